@@ -133,7 +133,7 @@ func TestDaysOracle(t *testing.T) {
 		for n := range 3 {
 			workers = append(workers, workerOf(t, n, f.querierWithout(), nil))
 		}
-		sharded := shardedOver(1, workers...)
+		sharded := bothOver(workers...)[round%2]
 		queriers := map[string]anyQuerier{"all rules": f.querierWithout(), "no days": f.querierWithout(plan.DaysRule), "no cache": f.querierWithout(plan.CacheRule), "sharded": sharded}
 		probes := f.longProbes(3)
 		check := func(w *truth) {

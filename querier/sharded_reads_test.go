@@ -35,7 +35,7 @@ func TestShardedSearchOracle(t *testing.T) {
 		for n := range 2 + rng.IntN(3) {
 			workers = append(workers, workerOf(t, n, querier.New(shardedConfig(), live, blocks, querier.Options{}), nil))
 		}
-		s := shardedOver(1, workers...)
+		s := bothOver(workers...)[round%2]
 		check(t, rng, fmt.Sprint("round ", round), s, spans)
 		blocks.merge(t, rng)
 		blocks.buildTraceTable(t)
@@ -46,7 +46,11 @@ func TestShardedSearchOracle(t *testing.T) {
 // scanOn runs a metrics query on some cold queriers. It returns the answer, and the bytes that they have read.
 func (l *largeTenant) scanOn(queriers int, text string) (*traceql.MetricsAnswer, float64) {
 	list, workers := l.queriers(queriers)
-	a, err := shardedOver(1, workers...).QueryMetrics(l.t.Context(), tenant.Single, &traceql.MetricsRequest{Query: parse(l.t, text),
+	s := shardedOver(1, workers...)
+	if l.led {
+		s = ledOver(workers...)
+	}
+	a, err := s.QueryMetrics(l.t.Context(), tenant.Single, &traceql.MetricsRequest{Query: parse(l.t, text),
 		Start: uint64(minutesBegin.UnixNano()), End: uint64(minutesBegin.Add(time.Hour).UnixNano()), Step: uint64(time.Minute), Explain: true})
 	if err != nil || !a.Complete() {
 		l.t.Fatalf("%s: %v, %+v", text, err, a)
@@ -125,8 +129,10 @@ func TestShardsCompareOwnDuplicates(t *testing.T) {
 		}
 		return bytes
 	}
-	if one, eight := read(1), read(8); eight > 4*one {
-		t.Errorf("eight queriers read %.0f bytes, and one alone %.0f", eight, one)
+	for _, l.led = range []bool{false, true} {
+		if one, eight := read(1), read(8); eight > 4*one {
+			t.Errorf("with a lead %t: eight queriers read %.0f bytes, and one alone %.0f", l.led, eight, one)
+		}
 	}
 }
 

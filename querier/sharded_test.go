@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -58,13 +59,28 @@ func shardedConfig() querier.Config {
 	return cfg
 }
 
-// shardedOver returns a dispatcher that shards every query of more than shardSpans.
+// shardedOver returns a dispatcher that shards every query of more than shardSpans. All live spans are too much
+// for a lead, so the shards divide them too.
 func shardedOver(shardSpans int, workers ...dispatch.Worker) *shardedQueriers {
+	return shardedWith(shardSpans, dispatch.Options{MaxLiveWork: -1}, workers)
+}
+
+// ledOver returns a dispatcher that shards the blocks of every query, and leaves the live spans to its lead.
+func ledOver(workers ...dispatch.Worker) *shardedQueriers {
+	return shardedWith(1, dispatch.Options{MaxLiveWork: math.MaxInt64, RowGroupRows: 1}, workers)
+}
+
+// bothOver returns a dispatcher without leads, and one with them.
+func bothOver(workers ...dispatch.Worker) []*shardedQueriers {
+	return []*shardedQueriers{shardedOver(1, workers...), ledOver(workers...)}
+}
+
+func shardedWith(shardSpans int, o dispatch.Options, workers []dispatch.Worker) *shardedQueriers {
 	s, cfg, limits := &shardedQueriers{metrics: prometheus.NewRegistry()}, dispatch.DefaultConfig(), shardedConfig()
 	cfg.ShardSpans, cfg.HedgeAfter = shardSpans, 0
+	o.Metrics, o.Logger, o.Registerer = limits.MetricsOptions(), slog.New(slog.DiscardHandler), s.metrics
 	s.workers.Store(&workers)
-	s.Dispatcher = dispatch.New(cfg, func() []dispatch.Worker { return *s.workers.Load() },
-		dispatch.Options{Metrics: limits.MetricsOptions(), Logger: slog.New(slog.DiscardHandler), Registerer: s.metrics})
+	s.Dispatcher = dispatch.New(cfg, func() []dispatch.Worker { return *s.workers.Load() }, o)
 	return s
 }
 
@@ -163,7 +179,8 @@ func printedErrors(t *testing.T, a *errorcount.Answer) string {
 }
 
 // TestShardedOracle is TestCombinedOracle for queries that several queriers share. Queriers come and go, so
-// their caches hold the results of other shards. One of them fails at random.
+// their caches hold the results of other shards. One of them fails at random. Each query is asked with a lead,
+// without one, and whole.
 func TestShardedOracle(t *testing.T) {
 	seed, rounds := testseed.New(t), max(minutesRounds(t)/10, 1)
 	shards := 0.0 // per query, in the round that had the most
@@ -188,7 +205,7 @@ func TestShardedOracle(t *testing.T) {
 		for n := 1; n < 4; n++ {
 			workers = append(workers, workerOf(t, n, f.querierWithout(), nil))
 		}
-		s := shardedOver(1)
+		s, led, whole := shardedOver(1), ledOver(), shardedOver(math.MaxInt32)
 		probes := append(randomProbes(f), againstOne(f, f.querierWithout())...)
 		for change := range 6 {
 			for range 1 + rng.IntN(5) {
@@ -201,19 +218,27 @@ func TestShardedOracle(t *testing.T) {
 			if rng.IntN(3) == 0 {
 				f.note()
 			}
-			s.workers.Store(new(workers[:2+rng.IntN(3)]))
+			present := workers[:2+rng.IntN(3)]
 			namespaces := pick(rng, nil, nil, []string{"n1"})
 			w := truthOf(f, namespaces)
-			for _, p := range probes {
-				if diff, _ := p.ask(w, s); diff != "" {
-					t.Fatalf("round %d, change %d, user of %v, deleted %v: %s: %s", round, change, namespaces, f.deleted, p.name, diff)
+			for _, n := range rng.Perm(3) {
+				by := []*shardedQueriers{s, led, whole}[n]
+				by.workers.Store(&present)
+				for _, p := range probes {
+					if diff, _ := p.ask(w, by); diff != "" {
+						t.Fatalf("round %d, change %d, dispatcher %d, user of %v, deleted %v: %s: %s", round, change, n, namespaces, f.deleted, p.name, diff)
+					}
 				}
 			}
 		}
 		if n := sumOf(t, s.metrics, "clew_frontend_unsharded_queries_total", ""); n > 0 {
 			t.Fatalf("round %d: %v queries were not sharded", round, n)
 		}
-		shards = max(shards, sumOf(t, s.metrics, "clew_frontend_query_shards", "")/float64(6*len(probes)))
+		if n := sumOf(t, led.metrics, "clew_frontend_retries_total", "manifest"); n > 0 {
+			t.Fatalf("round %d: %v shards disagreed with their lead", round, n)
+		}
+		fewer := min(sumOf(t, s.metrics, "clew_frontend_query_shards", ""), sumOf(t, led.metrics, "clew_frontend_query_shards", ""))
+		shards = max(shards, fewer/float64(6*len(probes)))
 	}
 }
 
@@ -277,7 +302,9 @@ func TestShardsSeeOtherLiveSpans(t *testing.T) {
 			}
 			workers = append(workers, workerOf(t, n, querier.New(shardedConfig(), seen, f.blocks, querier.Options{}), nil))
 		}
-		f.checkRollups(fmt.Sprint("round ", round), shardedOver(1, workers...), f.traces(nil))
+		for _, s := range bothOver(workers...) {
+			f.checkRollups(fmt.Sprint("round ", round), s, f.traces(nil))
+		}
 	}
 }
 
@@ -332,7 +359,18 @@ func TestShardsWithOtherManifests(t *testing.T) {
 		if late.stuck && alone == 0 || !late.stuck && (again != 3 || alone > 0) {
 			t.Errorf("round %d: %v shards ran again, and %v queries ran unsharded", round, again, alone)
 		}
+		for n := range 3 { // it is the lead once
+			late.refreshed.Store(false)
+			s = ledOver(workerOf(t, n, querier.New(shardedConfig(), late, late, querier.Options{}), nil),
+				workerOf(t, (n+1)%3, f.querierWithout(), nil), workerOf(t, (n+2)%3, f.querierWithout(), nil))
+			f.checkRollups(fmt.Sprint("round ", round, ", with a lead"), s, f.traces(nil))
+		}
 	}
+}
+
+// lacking makes a querier lack the methods that end with a suffix.
+func lacking(suffix string) func(*grpc.ClientConn) grpc.ClientConnInterface {
+	return intercepted(func(method string) (string, error) { return strings.Replace(method, suffix, "Unknown", 1), nil })
 }
 
 // TestShardsOfEarlierRelease has one querier lack the methods for shards.
@@ -342,7 +380,7 @@ func TestShardsOfEarlierRelease(t *testing.T) {
 		f.push()
 		f.cut()
 	}
-	old := intercepted(func(method string) (string, error) { return strings.Replace(method, "Shard", "Unknown", 1), nil })
+	old := lacking("Shard")
 	s := shardedOver(1, workerOf(t, 0, f.querierWithout(), old), workerOf(t, 1, f.querierWithout(), nil), workerOf(t, 2, f.querierWithout(), nil))
 	w := truthOf(f, nil)
 	for _, p := range append(randomProbes(f), againstOne(f, f.querierWithout())...) {
@@ -371,8 +409,8 @@ func (b withoutBlock) Open(id tenant.ID, e *manifest.Entry) (*block.Block, error
 // TestBlockFailsInOneShard checks that an answer which names a block is exactly the one without it, although the
 // other queriers can read the block.
 func TestBlockFailsInOneShard(t *testing.T) {
-	seed, repeated := testseed.New(t), 0.0
-	for round := 0; round < effort.Size(t, 4, minutesRounds(t)) || repeated == 0 && round < 100; round++ {
+	seed, repeated := testseed.New(t), [2]float64{}
+	for round := 0; round < effort.Size(t, 4, minutesRounds(t)) || min(repeated[0], repeated[1]) == 0 && round < 100; round++ {
 		f := newFleet(t, rand.New(rand.NewPCG(seed, uint64(round))))
 		for range 6 {
 			f.push()
@@ -382,9 +420,10 @@ func TestBlockFailsInOneShard(t *testing.T) {
 		if e == nil || e.OutOfWindow.Traces > 0 { // its parts fail one by one
 			continue
 		}
-		s := shardedOver(1, workerOf(t, 0, querier.New(shardedConfig(), f.live, withoutBlock{f.blocks, e.ID}, querier.Options{}), nil), workerOf(t, 1, f.querierWithout(), nil))
-		for _, req := range []*rollups.Request{allMinutes(rollups.Edges), allMinutes(rollups.Operations)} {
-			got, err := s.Rollups(t.Context(), tenant.Single, req)
+		both := bothOver(workerOf(t, round%2, querier.New(shardedConfig(), f.live, withoutBlock{f.blocks, e.ID}, querier.Options{}), nil), workerOf(t, 1-round%2, f.querierWithout(), nil))
+		for n := range 4 {
+			req := allMinutes([]rollups.Subject{rollups.Edges, rollups.Operations}[n%2])
+			got, err := both[n/2].Rollups(t.Context(), tenant.Single, req)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -398,9 +437,11 @@ func TestBlockFailsInOneShard(t *testing.T) {
 				t.Fatalf("round %d, %v failed: %s", round, got.Completeness.Failed, how)
 			}
 		}
-		repeated += sumOf(t, s.metrics, "clew_frontend_retries_total", "failed_block")
+		for n, s := range both {
+			repeated[n] += sumOf(t, s.metrics, "clew_frontend_retries_total", "failed_block")
+		}
 	}
-	if repeated == 0 {
+	if min(repeated[0], repeated[1]) == 0 {
 		t.Error("no query was repeated without the block")
 	}
 }
@@ -435,8 +476,13 @@ func TestShardedRemovedSpans(t *testing.T) {
 		}
 	}
 	f.push()
-	one := f.querierWithout()
-	s := shardedOver(1, workerOf(t, 0, f.querierWithout(), nil), workerOf(t, 1, f.querierWithout(), nil), workerOf(t, 2, f.querierWithout(), nil))
+	for _, s := range bothOver(workerOf(t, 0, f.querierWithout(), nil), workerOf(t, 1, f.querierWithout(), nil), workerOf(t, 2, f.querierWithout(), nil)) {
+		checkRemovedSpans(t, s, f.querierWithout())
+	}
+}
+
+func checkRemovedSpans(t *testing.T, s, one anyQuerier) {
+	t.Helper()
 	for _, req := range []*rollups.Request{allMinutes(rollups.Edges), allMinutes(rollups.Operations)} {
 		got, err := s.Rollups(t.Context(), tenant.Single, req)
 		want, failed := one.Rollups(t.Context(), tenant.Single, req)

@@ -27,10 +27,14 @@ type largeTenant struct {
 	t      *testing.T
 	blocks *memoryBlocks
 	live   sets
+	led    bool // scanOn uses a lead
 }
 
 // newLargeTenant makes the same spans each time, because the tests that use it compare counts with fixed bounds.
-func newLargeTenant(t *testing.T) *largeTenant {
+func newLargeTenant(t *testing.T) *largeTenant { return largeTenantWith(t, 40) }
+
+// largeTenantWith is newLargeTenant with row groups of some size. A block has 960 rows.
+func largeTenantWith(t *testing.T, groupRows int) *largeTenant {
 	l, rng := &largeTenant{t: t, blocks: newMemoryBlocks(nil)}, rand.New(rand.NewPCG(1, 1))
 	spansOf := func(minute int) []byte {
 		var spans []*oSpan
@@ -48,7 +52,7 @@ func newLargeTenant(t *testing.T) *largeTenant {
 		return encode(t, spans)
 	}
 	for minute := range 24 {
-		l.blocks.writeGroups(t, rng, setOf(t, spansOf(minute)), 40, 0)
+		l.blocks.writeGroups(t, rng, setOf(t, spansOf(minute)), groupRows, 0)
 	}
 	l.blocks.buildTraceTable(t)
 	for range 3 {
@@ -63,12 +67,29 @@ type countedQuerier struct {
 	metrics   *prometheus.Registry
 	ingesters *remotetest.Ingester
 	calls     atomic.Int64
+	// listings counts how often it has asked for the live sources, and liveCalls its calls to them.
+	listings, liveCalls atomic.Int64
+}
+
+// countedRecent counts the listings of a Recent.
+type countedRecent struct {
+	live     querier.Recent
+	listings *atomic.Int64
+}
+
+func (c countedRecent) Recent(ctx context.Context, id tenant.ID, version uint64) (storage.Recent, uint64) {
+	c.listings.Add(1)
+	return c.live.Recent(ctx, id, version)
 }
 
 func (l *largeTenant) queriers(n int) (list []*countedQuerier, workers []dispatch.Worker) {
 	for k := range n {
 		c := &countedQuerier{metrics: prometheus.NewRegistry(), ingesters: remotetest.New(l.t, pushdown.Evaluate)}
-		q := querier.New(shardedConfig(), remoteRecent{l.live, c.ingesters}, l.blocks, querier.Options{Registerer: c.metrics})
+		c.ingesters.Refuse.Store(new(func() bool {
+			c.liveCalls.Add(1)
+			return false
+		}))
+		q := querier.New(shardedConfig(), remoteRecent{countedRecent{l.live, &c.listings}, c.ingesters}, l.blocks, querier.Options{Registerer: c.metrics})
 		c.Worker = workerOf(l.t, k, q, intercepted(func(method string) (string, error) {
 			c.calls.Add(1)
 			return method, nil
@@ -123,6 +144,7 @@ func aggregatingQueries(t *testing.T) map[string]func(context.Context, anyQuerie
 			_, _, err := q.Search(ctx, tenant.Single, &storage.Query{Start: start, End: end, Service: "service-1", Tags: []storage.Tag{{Key: "span.kind", Value: "consumer"}}}, 20)
 			return err
 		},
+		"scan": metrics(`{ span.none = nil } | rate() by (name)`),
 		"errors": func(ctx context.Context, q anyQuerier) error {
 			_, err := q.CountErrors(ctx, tenant.Single, &errorcount.Request{Where: "status = error", Start: start, End: end, Step: time.Minute, Groups: 100, Messages: 10})
 			return err
@@ -173,7 +195,7 @@ func TestSmallQueriesAreOneCall(t *testing.T) {
 		if err := ask(t.Context(), s); err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
-		if want++; name == "structure" || name == "compare()" || name == "search" {
+		if want++; name == "structure" || name == "compare()" || name == "search" || name == "scan" {
 			want++
 		}
 	}

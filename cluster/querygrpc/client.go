@@ -70,21 +70,17 @@ func (c *Client) ask(ctx context.Context, q call.Call) (any, error) {
 func (c *Client) exchange(ctx context.Context, q call.Call, req []byte) (any, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel() // ends the stream
-	stream, isShard, err := sendTask(outgoing(ctx, q.Tenant))
+	stream, suffix, err := sendTask(outgoing(ctx, q.Tenant))
 	if err != nil {
 		return nil, err
 	}
-	method := q.Kind.Method()
-	if isShard {
-		method += shardSuffix
-	}
-	out, err := c.receive(stream, q, method, req)
+	out, err := c.receive(stream, q, q.Kind.Method()+suffix, req)
 	var broken *streamError
 	if errors.As(err, &broken) {
 		if ctx.Err() != nil {
 			return nil, context.Cause(ctx)
 		}
-		if isShard && status.Code(broken.err) == codes.Unimplemented {
+		if suffix != "" && status.Code(broken.err) == codes.Unimplemented {
 			return nil, plan.ErrNoTasks
 		}
 		return nil, &Unavailable{c.name, broken.err}
@@ -140,7 +136,7 @@ func (c *Client) receive(ctx context.Context, q call.Call, method string, req []
 			}
 			return nil, &streamError{err}
 		}
-		if len(b) == 0 || b[0] > kindReport {
+		if len(b) == 0 || b[0] > kindHandover {
 			return nil, &streamError{errors.New("its response has an unknown format: are the versions too far apart?")}
 		}
 		if size+len(b) > c.maxAnswerBytes {
@@ -163,8 +159,12 @@ func (c *Client) receive(ctx context.Context, q call.Call, method string, req []
 			}
 			return nil, f.error()
 		}
-		if kind == kindReport {
-			if err := receiveReport(ctx, all); err != nil {
+		if kind == kindReport || kind == kindHandover {
+			receive := receiveReport
+			if kind == kindHandover {
+				receive = receiveHandover
+			}
+			if err := receive(ctx, all); err != nil {
 				return nil, &streamError{err}
 			}
 			continue

@@ -93,11 +93,12 @@ type failure struct {
 	Field, Reason string // of a *traceql.RequestError
 	Status        int    // of an error that has an HTTP status
 	Work          int64  // of a *plan.TooMuchWorkError
+	OtherManifest bool   `json:",omitempty"` // it is plan.ErrOtherManifest
 	Text          string
 }
 
 func failureOf(err error) failure {
-	f := failure{Text: err.Error()}
+	f := failure{Text: err.Error(), OtherManifest: errors.Is(err, plan.ErrOtherManifest)}
 	var bad *traceql.RequestError
 	var own interface{ HTTPStatus() int }
 	var large *plan.TooMuchWorkError
@@ -113,6 +114,9 @@ func failureOf(err error) failure {
 }
 
 func (f *failure) error() error {
+	if f.OtherManifest {
+		return plan.ErrOtherManifest
+	}
 	if f.Work > 0 {
 		return &plan.TooMuchWorkError{Work: f.Work}
 	}

@@ -39,7 +39,7 @@ func Register(s grpc.ServiceRegistrar, q Querier, budget *memory.Budget, log *sl
 			handler := func(_ any, stream grpc.ServerStream) error {
 				ctx, err := readerOf(stream.Context(), as == limitedService)
 				if err == nil {
-					ctx, err = receiveTask(ctx)
+					ctx, err = receiveTask(ctx, stream)
 				}
 				if err != nil {
 					return err
@@ -48,7 +48,7 @@ func Register(s grpc.ServiceRegistrar, q Querier, budget *memory.Budget, log *sl
 				defer leave()
 				return handle(ctx, stream, kind, call.To(q), log)
 			}
-			for _, method := range []string{name, name + shardSuffix} {
+			for _, method := range []string{name, name + shardSuffix, name + ledSuffix} {
 				d.Streams = append(d.Streams, grpc.StreamDesc{StreamName: method, ServerStreams: true, Handler: handler})
 			}
 		}

@@ -19,11 +19,12 @@ const maxMessageBytes = 1 << 20
 
 // The first byte of every answer message is its kind. The values must not change between versions.
 const (
-	kindPart    byte = 0 // the answer continues in the next message
-	kindInterim byte = 1 // the end of an interim answer
-	kindLast    byte = 2 // the end of the final answer
-	kindFailed  byte = 3 // the end of a failure
-	kindReport  byte = 4 // the end of a plan.Report, which precedes the final answer to a request with a task
+	kindPart     byte = 0 // the answer continues in the next message
+	kindInterim  byte = 1 // the end of an interim answer
+	kindLast     byte = 2 // the end of the final answer
+	kindFailed   byte = 3 // the end of a failure
+	kindReport   byte = 4 // the end of a plan.Report, which precedes the final answer to a request with a task
+	kindHandover byte = 5 // the end of a plan.Handover; only a frontend that has set plan.Task.MaxLiveWork gets one
 )
 
 // message is raw bytes. Their meaning depends on the method and on the position in the stream.

@@ -81,6 +81,7 @@ func (n *Net) ServerOptions() []grpc.ServerOption {
 		grpc.Creds(n.creds), grpc.UnaryInterceptor(checkUnary), grpc.StreamInterceptor(checkStream), grpc.StatsHandler(n.served),
 		grpc.ForceServerCodecV2(n.codec), experimental.BufferPool(n.Buffers),
 		grpc.MaxRecvMsgSize(n.max), grpc.MaxSendMsgSize(n.max),
+		grpc.MaxHeaderListSize(16 << 20), // the task of a query travels as metadata, and gRPC is about to lower its default
 		grpc.ReadBufferSize(socketBuffer), grpc.WriteBufferSize(socketBuffer),
 		grpc.StaticStreamWindowSize(streamWindow), grpc.StaticConnWindowSize(connectionWindow),
 		grpc.KeepaliveParams(keepalive.ServerParameters{Time: ping, Timeout: connectTimeout}),

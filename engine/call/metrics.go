@@ -56,7 +56,7 @@ func splitMetrics(req *traceql.MetricsRequest, l Limits) (Split, error) {
 	}
 	s := Split{By: ByBlock, PartKind: CountMetrics, PartRequest: &Count{MetricsRequest: *req}, MergesOne: true}
 	if plan.Scans(m.Needs(), plan.DefaultRules()) { // otherwise a rollup covers all traces of its block
-		s.By, s.Within, s.Cost = ByScan, m.Within(), costOf(m)
+		s.By, s.Within, s.Cost, s.MayLead = ByScan, m.Within(), costOf(m), true
 	}
 	s.Keep = func(ctx context.Context, part any) error {
 		return memory.Of(ctx).Charge(part.(*wire.MetricsCount).Part.MemoryUsed())

@@ -99,7 +99,7 @@ func splitTags(listed bool, start, end uint64) Split {
 	if listed {
 		return Split{By: ByBlock}
 	}
-	return Split{By: ByScan, Within: storage.TimeRange{Start: start, End: end}, Cost: plan.ScanCost.WithAttributes(1)}
+	return Split{By: ByScan, Within: storage.TimeRange{Start: start, End: end}, Cost: plan.ScanCost.WithAttributes(1), MayLead: true}
 }
 
 // mayBeListed reports whether a request names no fields but the service and the span name, and concerns single

@@ -37,6 +37,8 @@ type Split struct {
 	Cost   plan.Cost
 	// StopsEarly is true if most shards of the scan stop early, so that few shards suffice.
 	StopsEarly bool
+	// MayLead is true if the queriers heed plan.Task.Large for the scan, so that it can be offered to a lead first.
+	MayLead bool
 
 	// PartKind, if not nil, and PartRequest are what the queriers are asked in place of the request.
 	PartKind    AnyKind

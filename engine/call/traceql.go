@@ -34,7 +34,7 @@ var SearchTraceQL = Define(Kind[traceql.SearchRequest, traceql.SearchAnswer]{
 })
 
 func splitSearch(req *traceql.SearchRequest, l Limits) (Split, error) {
-	s := Split{By: ByScan, Within: storage.TimeRange{Start: req.Start, End: req.End}, Cost: plan.ScanCost, StopsEarly: true}
+	s := Split{By: ByScan, Within: storage.TimeRange{Start: req.Start, End: req.End}, Cost: plan.ScanCost, StopsEarly: true, MayLead: true}
 	p, err := engine.New(req.Query.Pipeline, s.Within)
 	if err == nil { // the querier reports an error
 		if !p.PerSpan() {

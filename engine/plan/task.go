@@ -15,6 +15,8 @@ import (
 // block, each block of the manifest belongs to one shard, and only live spans are divided by trace ID. That
 // suits queries that read what a block has precomputed for all of its traces. It is exact only if all shards
 // use the same blocks, which their Reports show.
+//
+// Usually the live spans are not divided at all, but stay with the querier that gets the query first: see Handover.
 type Task struct {
 	// MaxWork, if not 0, has the querier answer the whole query unless it is more work than this. It then
 	// returns a *TooMuchWorkError.
@@ -22,6 +24,17 @@ type Task struct {
 	// Totals has the querier return rollups in their packed form, which is several times smaller than series.
 	// A shard always does.
 	Totals bool
+	// MaxLiveWork, if not 0, lets the querier lead a query that exceeds MaxWork, unless its live spans are more work
+	// than this. It calls HandOver as soon as the shards can start, and answers with its own part.
+	MaxLiveWork int64           `json:",omitempty"`
+	HandOver    func(*Handover) `json:"-"`
+	// Large says that the frontend has found the query to exceed MaxWork.
+	Large bool `json:",omitempty"`
+	// RowGroupRows is the usual size of a row group if the query scans its blocks, and otherwise 0. Shards that have a
+	// Handover then divide large blocks.
+	RowGroupRows int64 `json:",omitempty"`
+	// Handover, if not nil, has the shard count only blocks, and ask no ingester.
+	Handover *Handover `json:",omitempty"`
 
 	// Shard is the querier's shard. Its answer is then a partial result, which the frontend merges.
 	Shard storage.Shard
@@ -60,6 +73,8 @@ type Report struct {
 	// ignored the task.
 	Basis  string
 	Failed []FailedBlock
+	// Leads is true if the querier has handed over the blocks, so that its answer lacks them.
+	Leads bool `json:",omitempty"`
 }
 
 type taskKey struct{}

@@ -27,6 +27,9 @@ func (endless) Rows(context.Context, tenant.ID, storage.TimeRange) (int64, error
 }
 
 func (e endless) SearchTraceQL(ctx context.Context, _ tenant.ID, _ *traceql.SearchRequest) (*traceql.SearchAnswer, error) {
+	if err := refuseLead(ctx); err != nil {
+		return nil, err
+	}
 	e.began.Done()
 	<-ctx.Done()
 	e.ended.Done()

@@ -11,8 +11,8 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// completenessOf merges the completeness of the shards' results.
-func (s *splitCall) completenessOf(parts []any) traceql.Completeness {
+// completenessOf merges the completeness of the shards' results. If led is true, the first is that of their lead.
+func (s *splitCall) completenessOf(parts []any, led bool) traceql.Completeness {
 	of := make([]traceql.Completeness, len(parts))
 	for n, p := range parts {
 		b := s.each.Kind.BasisOf(p)
@@ -46,7 +46,10 @@ func (s *splitCall) completenessOf(parts []any) traceql.Completeness {
 		out.AddFailed(c.Failed) // the same source may have failed for several
 	}
 	listsort.Sort(out.Failed, func(a, b storage.FailedSource) int { return strings.Compare(a.Name, b.Name) })
-	if s.By == call.ByBlock { // every shard reports the sources of the whole query
+	if led { // it alone knows the live sources
+		of = of[:1]
+	}
+	if led || s.By == call.ByBlock { // every shard reports the sources of the whole query
 		worst := slices.MinFunc(of, func(a, b traceql.Completeness) int { return a.SourcesRead - b.SourcesRead })
 		out.SourcesPlanned, out.SourcesRead, out.SourcesPruned = worst.SourcesPlanned, worst.SourcesRead, worst.SourcesPruned
 		out.Completeness = out.Consistent()

@@ -1,16 +1,19 @@
 // Package dispatch runs queries on queriers in other processes. It splits a large query into shards and
 // merges their results.
 //
-// A query that reads spans is sharded by trace: a shard is a range of trace IDs (storage.Shard), with all of
-// their spans in every source. Blocks are sorted by ID, so each querier reads different row groups. A query
-// that reads the rollups or the lists of names in the blocks' indexes is sharded by block (plan.Task).
+// A query goes to one querier first, its lead. That querier alone asks the ingesters, and hands the blocks over to
+// shards if they are too much work (plan.Handover). Searches that do not end soon, and queries that cannot be led,
+// are sharded with their live spans (plan.Task). A shard is then a range of trace IDs (storage.Shard) with all of
+// their spans in every source, or some blocks with such a range of the live spans.
 //
 // A tenant's shard always goes to the same querier, as long as that querier is available and not overloaded,
 // which keeps its caches useful. Each kind of query says how it is sharded (call.Split).
 package dispatch
 
 import (
+	"cmp"
 	"log/slog"
+	"math"
 	"sync"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -35,8 +38,13 @@ type Options struct {
 	Metrics enginemetrics.Options
 	// MaxMemoryBytes limits the memory for a result's spans, summed over all queriers. 0 means unlimited.
 	MaxMemoryBytes setting.Bytes
-	Logger         *slog.Logger
-	Registerer     prometheus.Registerer // may be nil
+	// MaxLiveWork is the most work on live spans that is left to the lead of a query, in the unit of plan.Cost. 0
+	// selects that of 16 shards, about a second of CPU. Beside more, the calls of all shards to all ingesters cost little.
+	MaxLiveWork int64
+	// RowGroupRows is the usual size of a row group. 0 selects the default of blocks.
+	RowGroupRows int64
+	Logger       *slog.Logger
+	Registerer   prometheus.Registerer // may be nil
 }
 
 // Dispatcher is a call.Runner with the methods of a querier. It is safe for concurrent use.
@@ -57,6 +65,8 @@ type Dispatcher struct {
 
 // New returns a Dispatcher. workers returns the currently available queriers.
 func New(cfg Config, workers func() []Worker, o Options) *Dispatcher {
+	o.MaxLiveWork = cmp.Or(o.MaxLiveWork, 16*min(int64(cfg.ShardSpans), math.MaxInt64/16))
+	o.RowGroupRows = cmp.Or(o.RowGroupRows, 50_000)
 	d := &Dispatcher{cfg: cfg, opts: o, workers: workers, turns: memory.NewTurns(), running: map[string]int{}, metrics: newMetrics(o.Registerer)}
 	d.Runner = d
 	d.queue = fairqueue.New(func() int { return cfg.Concurrency * len(workers()) }, func(string) int { return cfg.TenantConcurrency })

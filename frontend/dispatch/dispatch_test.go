@@ -266,7 +266,10 @@ type large struct {
 
 func (large) Rows(context.Context, tenant.ID, storage.TimeRange) (int64, error) { return 4, nil }
 
-func (l large) SearchTraceQL(context.Context, tenant.ID, *traceql.SearchRequest) (*traceql.SearchAnswer, error) {
+func (l large) SearchTraceQL(ctx context.Context, _ tenant.ID, _ *traceql.SearchRequest) (*traceql.SearchAnswer, error) {
+	if err := refuseLead(ctx); err != nil {
+		return nil, err
+	}
 	return &traceql.SearchAnswer{Traces: []traceql.TraceMatch{{Spansets: []traceql.Spanset{{Spans: make([]traceql.SpanMatch, l.spans)}}}}}, nil
 }
 

@@ -68,7 +68,11 @@ func several(t testing.TB, rng *rand.Rand, l *lab.Lab) *dispatch.Dispatcher {
 		workers = append(workers, serve(t, fmt.Sprint("querier-", i), ask(l)))
 	}
 	limits := wide()
-	return dispatch.New(config(), func() []dispatch.Worker { return workers }, dispatch.Options{Metrics: limits.MetricsOptions(), Logger: slog.New(slog.DiscardHandler)})
+	o := dispatch.Options{Metrics: limits.MetricsOptions(), Logger: slog.New(slog.DiscardHandler)}
+	if rng.IntN(3) > 0 { // the live spans stay with a lead, and even small blocks are sharded
+		o.MaxLiveWork, o.RowGroupRows = 1<<62, 1
+	}
+	return dispatch.New(config(), func() []dispatch.Worker { return workers }, o)
 }
 
 // TestOracle compares what one to four queriers answer together, in other processes as far

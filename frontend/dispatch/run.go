@@ -60,24 +60,28 @@ func (d *Dispatcher) runSplit(ctx context.Context, c call.Call, split call.Split
 	if s.PartKind != nil {
 		s.each.Kind, s.each.Request = s.PartKind, s.PartRequest
 	}
-	shards := []storage.Shard{{}}
-	if s.By == call.ByScan {
-		if shards, err = d.shardsOfScan(ctx, c.Tenant, split); err != nil {
-			return nil, err
-		}
-	}
 	ctx, done := memory.Step(ctx) // for the parts; the caller charges for the answer
 	defer done()
+	r, shards := &taskRun{d: d, id: c.Tenant, do: s.runPart}, shardsOf(1)
+	if s.By == call.ByScan {
+		if r.work, err = d.workOfScan(ctx, c.Tenant, split); err != nil {
+			return nil, err
+		}
+		atLeast := minAggregateShards
+		if s.StopsEarly {
+			atLeast = 0
+		}
+		shards = d.shardsFor(r.work, atLeast)
+	}
 	if c.Progress != nil {
 		s.soFar = s.stream(ctx, len(shards), c.Progress)
 		defer s.soFar.end()
 	}
 	var parts []any
-	if s.By == call.ByScan {
-		d.metrics.shards.Observe(float64(len(shards)))
-		parts, err = runParts(ctx, d, c.Tenant, shards, s.runPart)
+	if s.By == call.ByScan { // the shards of a lead may have to run again, so they cannot stream
+		parts, err = r.runScan(ctx, shards, s.MayLead && c.Progress == nil)
 	} else {
-		parts, err = runTasks(ctx, d, c.Tenant, s.By, s.runPart)
+		parts, err = r.runTasks(ctx, s.By)
 	}
 	if err != nil {
 		return nil, err
@@ -85,7 +89,7 @@ func (d *Dispatcher) runSplit(ctx context.Context, c call.Call, split call.Split
 	if len(parts) == 1 && !s.MergesOne {
 		return parts[0], nil
 	}
-	return s.Merge(ctx, parts, s.completenessOf(parts))
+	return s.Merge(ctx, parts, s.completenessOf(parts, r.isLed()))
 }
 
 // stream returns what merges the interim answers of some shards, and passes the result to progress.
@@ -95,7 +99,7 @@ func (s *splitCall) stream(ctx context.Context, shards int, progress func(any)) 
 		merge = s.Interim(shards)
 	}
 	return &interimAnswers{of: map[int]any{}, notify: func(parts []any) {
-		answer, err := merge(ctx, parts, s.completenessOf(parts))
+		answer, err := merge(ctx, parts, s.completenessOf(parts, false))
 		if err == nil { // the final merge reports any error
 			progress(answer)
 		}
@@ -105,12 +109,12 @@ func (s *splitCall) stream(ctx context.Context, shards int, progress func(any)) 
 // runPart runs one shard on a querier.
 func (s *splitCall) runPart(ctx context.Context, q call.Runner, p part) (any, error) {
 	own := s.each
-	if s.By == call.ByScan {
+	if !p.task {
 		own.Request = own.Kind.Copy(own.Request)
 		*own.Kind.FieldsOf(own.Request).Shard = p.shard
 	}
 	// The shard of a task reports no progress, because it may have to run again on other blocks.
-	streams := s.soFar != nil && (s.By == call.ByScan || p.shard.All())
+	streams := s.soFar != nil && (!p.task || p.shard.All())
 	if streams && p.first { // otherwise another querier may be reporting too
 		own.Progress = func(a any) { s.soFar.update(p.n, a) }
 	}

@@ -26,7 +26,15 @@ func (d *Dispatcher) maxShards() int { return min(len(d.workers()), d.cfg.MaxSha
 func (d *Dispatcher) shardsFor(work int64, atLeast int) []storage.Shard {
 	needed := uint64(max(work-1, 0) / int64(d.cfg.ShardSpans)) // less one
 	n := min(d.maxShards(), max(atLeast, 1<<min(bits.Len64(needed), 30)))
-	if needed == 0 || n <= 1 {
+	if needed == 0 {
+		n = 1
+	}
+	return shardsOf(n)
+}
+
+// shardsOf returns all of n shards.
+func shardsOf(n int) []storage.Shard {
+	if n <= 1 {
 		return []storage.Shard{{}}
 	}
 	out := make([]storage.Shard, n)
@@ -36,21 +44,14 @@ func (d *Dispatcher) shardsFor(work int64, atLeast int) []storage.Shard {
 	return out
 }
 
-// shardsOfScan splits a scan into ranges of trace IDs. Live spans do not count as its work, because the ingesters
-// evaluate them.
-func (d *Dispatcher) shardsOfScan(ctx context.Context, id tenant.ID, s call.Split) ([]storage.Shard, error) {
+// workOfScan estimates the work of a scan, or returns 0 if it cannot be sharded anyway. Live spans do not count,
+// because the ingesters evaluate them.
+func (d *Dispatcher) workOfScan(ctx context.Context, id tenant.ID, s call.Split) (int64, error) {
 	if d.maxShards() <= 1 {
-		return []storage.Shard{{}}, nil
+		return 0, nil
 	}
 	rows, err := d.Rows(ctx, id, s.Within)
-	if err != nil {
-		return nil, err
-	}
-	atLeast := minAggregateShards
-	if s.StopsEarly {
-		atLeast = 0
-	}
-	return d.shardsFor(rows*s.Cost.Span, atLeast), nil
+	return rows * s.Cost.Span, err
 }
 
 // part is the shard of a query that one querier runs.
@@ -58,6 +59,7 @@ type part struct {
 	n     int // the shard's index
 	shard storage.Shard
 	first bool // this is the first attempt for the shard
+	task  bool // a plan.Task says what the querier does
 }
 
 // shardFunc runs one shard of a query on a querier.
@@ -80,7 +82,7 @@ func runParts[A any](ctx context.Context, d *Dispatcher, id tenant.ID, shards []
 		}
 		g.Go(func() (err error) {
 			out[n], err = runJob(ctx, d, id, r, func(ctx context.Context, q call.Runner, first bool) (A, error) {
-				return do(ctx, q, part{n, s, first})
+				return do(ctx, q, part{n: n, shard: s, first: first})
 			})
 			fastest.Do(func() { timer = time.AfterFunc((behindFactor-1)*time.Since(began), func() { close(behind) }) })
 			return err

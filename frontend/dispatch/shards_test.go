@@ -5,11 +5,13 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/clewtrace/clew/cluster/querygrpc"
+	"github.com/clewtrace/clew/engine/plan"
 	"github.com/clewtrace/clew/frontend/dispatch"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
@@ -31,6 +33,9 @@ func (s *searches) Rows(context.Context, tenant.ID, storage.TimeRange) (int64, e
 }
 
 func (s *searches) SearchTraceQL(ctx context.Context, _ tenant.ID, r *traceql.SearchRequest) (*traceql.SearchAnswer, error) {
+	if err := refuseLead(ctx); err != nil {
+		return nil, err
+	}
 	s.mu.Lock()
 	s.shards = append(s.shards, r.Shard)
 	s.mu.Unlock()
@@ -39,6 +44,14 @@ func (s *searches) SearchTraceQL(ctx context.Context, _ tenant.ID, r *traceql.Se
 	case <-ctx.Done():
 	}
 	return new(traceql.SearchAnswer), ctx.Err()
+}
+
+// refuseLead is what a querier does with a large search that does not end soon.
+func refuseLead(ctx context.Context) error {
+	if task, _ := plan.TaskOf(ctx); task.Large {
+		return &plan.TooMuchWorkError{Work: 1}
+	}
+	return nil
 }
 
 // searchOn runs a search on eight queriers, and returns how many shards each got, in ascending order.
@@ -92,6 +105,45 @@ func TestOnlyStragglersAreHedged(t *testing.T) {
 			})
 			if got[0] != 1 || got[7] != 1+hedged {
 				t.Errorf("seven shards take 10 s and one %v: the queriers got %v shards", slowest, got)
+			}
+		}
+	})
+}
+
+// leading is a querier that leads lists of services. The lead and each shard take some time.
+type leading struct {
+	querygrpc.Querier
+	lead  time.Duration
+	leads *atomic.Int64
+}
+
+func (l leading) Services(ctx context.Context, _ tenant.ID) ([]string, storage.Completeness, error) {
+	task, report := plan.TaskOf(ctx)
+	takes := 10 * time.Second
+	if task.Handover == nil {
+		l.leads.Add(1)
+		task.HandOver(&plan.Handover{Work: 1e12})
+		takes = l.lead
+	}
+	*report = plan.Report{Basis: "version 1", Leads: task.Handover == nil}
+	select {
+	case <-time.After(takes):
+	case <-ctx.Done():
+	}
+	return nil, storage.Completeness{}, ctx.Err()
+}
+
+// TestLeadIsHedgedLikeAShard checks that the live spans of a large query are not fetched again because it takes long.
+func TestLeadIsHedgedLikeAShard(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for takes, want := range map[time.Duration]int64{25 * time.Second: 1, 35 * time.Second: 2} {
+			f, leads := &fleet{}, new(atomic.Int64)
+			for n := range 8 {
+				f.all = append(f.all, dispatch.Worker{Name: fmt.Sprint("querier-", n), Querier: leading{lead: takes, leads: leads}})
+			}
+			_, _, err := dispatcher(dispatch.DefaultConfig(), f).Services(t.Context(), "a")
+			if err != nil || leads.Load() != want {
+				t.Errorf("the shards take 10 s and the lead %v: %d leads, want %d; %v", takes, leads.Load(), want, err)
 			}
 		}
 	})

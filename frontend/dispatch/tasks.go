@@ -14,58 +14,112 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
+// taskRun is a query that queriers may share. A single result is the answer to the whole query, and several are
+// partial results.
+type taskRun struct {
+	d    *Dispatcher
+	id   tenant.ID
+	do   shardFunc[any]
+	work int64 // as far as it is known
+
+	task   plan.Task       // of the lead, or else of all shards
+	shards []storage.Shard // if the query has no lead
+}
+
+// reported is the result of a querier, and what it is based on.
+type reported struct {
+	answer any
+	plan.Report
+}
+
+// isLed reports whether the first result is that of a lead.
+func (r *taskRun) isLed() bool { return r.task.MaxLiveWork != 0 }
+
+// offer returns the task for the querier that gets the query first.
+func (r *taskRun) offer(how call.Sharding) plan.Task {
+	task := plan.Task{Totals: true, MaxWork: int64(r.d.cfg.ShardSpans), MaxLiveWork: r.d.opts.MaxLiveWork, Large: how == call.ByScan}
+	if how != call.ByBlock {
+		task.RowGroupRows = r.d.opts.RowGroupRows
+	}
+	return task
+}
+
+// tryLead offers the query to a lead. ok is false if it must be sharded with its live spans instead.
+func (r *taskRun) tryLead(ctx context.Context, how call.Sharding) (parts []any, ok bool, err error) {
+	r.task = r.offer(how)
+	parts, err = r.agree(ctx)
+	var large *plan.TooMuchWorkError
+	if errors.As(err, &large) {
+		r.work = large.Work
+	} else if !errors.Is(err, plan.ErrNoTasks) && !errors.Is(err, errNoAgreement) {
+		r.d.metrics.shards.Observe(float64(max(len(parts)-1, 1)))
+		return parts, true, err
+	}
+	r.task = plan.Task{}
+	return nil, false, nil
+}
+
+// runScan runs a query that queriers of all releases can share by trace.
+func (r *taskRun) runScan(ctx context.Context, shards []storage.Shard, mayLead bool) ([]any, error) {
+	if mayLead && len(shards) > 1 {
+		if parts, ok, err := r.tryLead(ctx, call.ByScan); ok {
+			return parts, err
+		}
+	}
+	r.d.metrics.shards.Observe(float64(len(shards)))
+	return runParts(ctx, r.d, r.id, shards, r.do)
+}
+
 // runTasks runs a query that is usually small. It offers the whole query to the tenant's querier, so a small one
-// takes one call. If that querier finds it too large, it is sharded. A single result is the answer to the whole
-// query, and several are partial results.
+// takes one call.
 //
 // A query that cannot be sharded exactly runs whole: during an upgrade, or if the shards do not agree on the
 // blocks.
-func runTasks[A any](ctx context.Context, d *Dispatcher, id tenant.ID, how call.Sharding, do shardFunc[A]) ([]A, error) {
-	whole := func(maxWork int64) ([]A, error) {
-		return runParts(ctx, d, id, []storage.Shard{{}}, func(ctx context.Context, q call.Runner, p part) (A, error) {
-			ctx, _ = plan.WithTask(ctx, plan.Task{MaxWork: maxWork, Totals: true})
-			return do(ctx, q, p)
-		})
-	}
-	var limit int64
+func (r *taskRun) runTasks(ctx context.Context, how call.Sharding) ([]any, error) {
+	d := r.d
 	if d.maxShards() > 1 {
-		limit = int64(d.cfg.ShardSpans)
+		if parts, ok, err := r.tryLead(ctx, how); ok {
+			return parts, err
+		}
 	}
-	out, err := whole(limit)
-	var large *plan.TooMuchWorkError
-	if !errors.As(err, &large) {
-		d.metrics.shards.Observe(1)
-		return out, err
-	}
-	if shards := d.shardsFor(large.Work, minAggregateShards); len(shards) > 1 {
-		r := &taskRun[A]{d: d, id: id, shards: shards, do: do}
-		switch out, err = r.run(ctx, how); {
+	if r.shards = d.shardsFor(r.work, minAggregateShards); len(r.shards) > 1 {
+		switch parts, err := r.runWithLive(ctx, how); {
 		case errors.Is(err, plan.ErrNoTasks):
 			d.metrics.unsharded.WithLabelValues("old_querier").Inc()
 		case errors.Is(err, errNoAgreement):
 			d.metrics.unsharded.WithLabelValues("manifest").Inc()
 		default:
-			d.metrics.shards.Observe(float64(len(shards)))
-			return out, err
+			d.metrics.shards.Observe(float64(len(r.shards)))
+			return parts, err
 		}
 	}
 	d.metrics.shards.Observe(1)
-	return whole(0)
+	results, err := r.runShards(ctx, shardsOf(1), plan.Task{Totals: true})
+	return answersOf(results), err
 }
 
-// taskRun is a sharded query.
-type taskRun[A any] struct {
-	d      *Dispatcher
-	id     tenant.ID
-	shards []storage.Shard
-	do     shardFunc[A]
-	task   plan.Task // without its Shard
+// runWithLive runs shards that each ask the ingesters for their own traces.
+func (r *taskRun) runWithLive(ctx context.Context, how call.Sharding) ([]any, error) {
+	if how == call.ByTrace { // each shard has all spans of its traces, whichever blocks they are in
+		results, err := r.round(ctx)
+		return answersOf(results), err
+	}
+	if r.task.Seeds = r.seeds(len(r.shards)); r.task.Seeds == nil {
+		return nil, errNoAgreement
+	}
+	return r.agree(ctx)
 }
 
-// reported is the result of a shard, and what it is based on.
-type reported[A any] struct {
-	answer A
-	plan.Report
+// seeds returns plan.Task.Seeds for n shards, or nil if a querier has just gone.
+func (r *taskRun) seeds(n int) (seeds []uint64) {
+	ranked := r.d.ranked(routeOf(r.id).key)
+	if len(ranked) < n {
+		return nil
+	}
+	for _, w := range ranked[:n] {
+		seeds = append(seeds, xxhash.Sum64String(w.Name))
+	}
+	return seeds
 }
 
 // maxRounds is how often the shards of a query are run to have them use the same manifest. From the second
@@ -74,51 +128,52 @@ const maxRounds = 4
 
 var errNoAgreement = errors.New("the queriers use different versions of the manifest")
 
-func (r *taskRun[A]) run(ctx context.Context, how call.Sharding) ([]A, error) {
-	if how == call.ByTrace { // each shard has all spans of its traces, whichever blocks they are in
-		results, err := r.round(ctx)
-		return answersOf(results), err
-	}
-	ranked := r.d.ranked(routeOf(r.id).key)
-	if len(ranked) < len(r.shards) { // a querier has just gone
-		return nil, errNoAgreement
-	}
-	for _, w := range ranked[:len(r.shards)] {
-		r.task.Seeds = append(r.task.Seeds, xxhash.Sum64String(w.Name))
-	}
+// agree runs rounds until all results have the same basis.
+func (r *taskRun) agree(ctx context.Context) ([]any, error) {
 	for range maxRounds {
 		results, err := r.round(ctx)
-		if err != nil {
+		if err != nil && !errors.Is(err, plan.ErrOtherManifest) {
 			return nil, err
 		}
-		if sameBasis(results) {
+		if err == nil && sameBasis(results) {
 			return answersOf(r.withoutFailed(ctx, results)), nil
 		}
-		r.d.metrics.retries.WithLabelValues("manifest").Add(float64(len(r.shards)))
+		r.d.metrics.retries.WithLabelValues("manifest").Add(float64(len(r.d.shardsFor(r.work, minAggregateShards))))
 		r.task.Refresh = true
 	}
 	return nil, errNoAgreement
 }
 
-// round runs all shards once.
-func (r *taskRun[A]) round(ctx context.Context) ([]reported[A], error) {
-	task := r.task // a hedged request may outlive the round
-	return runParts(ctx, r.d, r.id, r.shards, func(ctx context.Context, q call.Runner, p part) (reported[A], error) {
-		own := task
-		own.Shard = p.shard
-		ctx, report := plan.WithTask(ctx, own)
-		answer, err := r.do(ctx, q, p)
-		if err == nil && report.Basis == "" {
-			err = plan.ErrNoTasks
-		}
-		return reported[A]{answer, *report}, err
+// round runs the query once.
+func (r *taskRun) round(ctx context.Context) ([]reported, error) {
+	if r.isLed() {
+		return r.ledRound(ctx)
+	}
+	return r.runShards(ctx, r.shards, r.task)
+}
+
+// runShards runs a task for each of some shards.
+func (r *taskRun) runShards(ctx context.Context, shards []storage.Shard, task plan.Task) ([]reported, error) {
+	return runParts(ctx, r.d, r.id, shards, func(ctx context.Context, q call.Runner, p part) (reported, error) {
+		return r.ask(ctx, q, p, task)
 	})
+}
+
+// ask gives a querier its part of a task.
+func (r *taskRun) ask(ctx context.Context, q call.Runner, p part, task plan.Task) (reported, error) {
+	task.Shard, p.task = p.shard, true
+	ctx, report := plan.WithTask(ctx, task)
+	answer, err := r.do(ctx, q, p)
+	if err == nil && report.Basis == "" && !p.shard.All() {
+		err = plan.ErrNoTasks
+	}
+	return reported{answer, *report}, err
 }
 
 // withoutFailed runs the shards again if only some of them know that a block cannot be read. The others have
 // hidden duplicates in its favour, and corrected the calls that it would have counted. If that does not work
 // in time, the results stay as they are. They name the block in any case.
-func (r *taskRun[A]) withoutFailed(ctx context.Context, results []reported[A]) []reported[A] {
+func (r *taskRun) withoutFailed(ctx context.Context, results []reported) []reported {
 	known := map[plan.FailedBlock]bool{}
 	for _, one := range results {
 		for _, f := range one.Failed {
@@ -127,10 +182,10 @@ func (r *taskRun[A]) withoutFailed(ctx context.Context, results []reported[A]) [
 			}
 		}
 	}
-	if !slices.ContainsFunc(results, func(one reported[A]) bool { return len(one.Failed) < len(known) }) {
+	if !slices.ContainsFunc(results, func(one reported) bool { return len(one.Failed) < len(known) }) {
 		return results
 	}
-	r.d.metrics.retries.WithLabelValues("failed_block").Add(float64(len(r.shards)))
+	r.d.metrics.retries.WithLabelValues("failed_block").Add(float64(len(results)))
 	ctx, cancel := memory.WithHalfTheTime(ctx)
 	defer cancel()
 	if again, err := r.round(ctx); err == nil && sameBasis(again) {
@@ -139,12 +194,12 @@ func (r *taskRun[A]) withoutFailed(ctx context.Context, results []reported[A]) [
 	return results
 }
 
-func sameBasis[A any](results []reported[A]) bool {
-	return !slices.ContainsFunc(results, func(one reported[A]) bool { return one.Basis != results[0].Basis })
+func sameBasis(results []reported) bool {
+	return !slices.ContainsFunc(results, func(one reported) bool { return one.Basis != results[0].Basis })
 }
 
-func answersOf[A any](results []reported[A]) []A {
-	out := make([]A, len(results))
+func answersOf(results []reported) []any {
+	out := make([]any, len(results))
 	for n := range results {
 		out[n] = results[n].answer
 	}

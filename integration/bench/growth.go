@@ -46,9 +46,6 @@ var growthSettings = slices.Concat(harness.HoldBlocks, []string{
 	"compactor.block_bytes=2MiB", "compactor.interval=1s",
 	// No queries run in the background.
 	"limits.findings.retention=0s",
-	// All processes share the cores of one machine, so a slow answer does not indicate a slow process.
-	"distributor.replication.promote_after=20s", "distributor.replication.timeout=25s", "frontend.queriers.hedge_after=0s", "frontend.query_timeout=5m",
-	"storage.breaker.timeout=1m",
 })
 
 // growthPart measures how work divides. It sends the same spans to clusters of three sizes, and runs the same

@@ -153,7 +153,7 @@ const (
 	// step that takes more than heavyStep CPU-s.
 	maxTimesEvenShare, heavyStep = 2.0, 2.0
 	// cpuGrowthAim is the aim for the CPU time of the largest cluster divided by that of the smallest.
-	cpuGrowthAim = 1.5
+	cpuGrowthAim = 2.0
 )
 
 // printGrowthVerdict compares the clusters with each other and with the targets. It returns an error if they

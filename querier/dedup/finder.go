@@ -4,7 +4,7 @@
 // Of two equal spans, the one in the earlier part is the original and the other is the duplicate.
 // The compactor's duplicate index covers most pairs of blocks. Other pairs that overlap in time are
 // compared once (package storage/crossblock/duplicates), and the result is cached. If a query is
-// sharded by trace, each shard compares only its own traces.
+// sharded by trace or by row group, each shard compares only its own traces.
 package dedup
 
 import (
@@ -18,6 +18,7 @@ import (
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
+	"github.com/clewtrace/clew/storage/cache"
 	"github.com/clewtrace/clew/storage/crossblock/duplicates"
 	"github.com/clewtrace/clew/storage/crossblock/traceindex"
 )
@@ -91,9 +92,12 @@ func (f *Finder) addKnown(p *snapshot.Part) (unknown []*snapshot.Part) {
 			continue
 		}
 		earlier, later := inOrder(p, o)
+		if !f.s.Owns(later.Source) { // another shard hides those duplicates
+			continue
+		}
 		c, ok := f.known(earlier.Key, later.Key, f.asStored(p.Source, o.Source))
-		if !ok && !f.s.Shard.All() {
-			c, ok = f.index.OfShard(f.s.Shard).Get(earlier.Key, later.Key)
+		if own := f.indexFor(later); !ok && own != f.index {
+			c, ok = own.Get(earlier.Key, later.Key)
 		}
 		if ok {
 			f.add(Found{later, earlier, c})
@@ -102,6 +106,14 @@ func (f *Finder) addKnown(p *snapshot.Part) (unknown []*snapshot.Part) {
 		}
 	}
 	return unknown
+}
+
+// indexFor returns the cache for the duplicates that this shard finds in a part.
+func (f *Finder) indexFor(later *snapshot.Part) *duplicates.Index {
+	if run := f.s.RowGroupsOf(later.Source); !run.All() {
+		return f.index.Under(cache.With(cache.With(f.redactions.Digest(), "row groups"), run))
+	}
+	return f.index.OfShard(f.s.Shard)
 }
 
 func (f *Finder) add(d Found) {
@@ -199,7 +211,7 @@ func (f *Finder) compare(ctx context.Context, p *snapshot.Part, others []*snapsh
 			case len(shared[k]) == 0: // that holds for all shards
 				f.index.Put(earlier.Key, later.Key, nil)
 			default:
-				f.index.OfShard(shard).Put(earlier.Key, later.Key, found)
+				f.indexFor(later).Put(earlier.Key, later.Key, found)
 			}
 		}
 	}
@@ -234,6 +246,9 @@ func (f *Finder) compareSpans(ctx context.Context, earlier, later *snapshot.Part
 	ctx, done := memory.Step(ctx)
 	defer done()
 	defer f.s.DoneWith(ctx, earlier.Source, later.Source)
+	if shared, err = f.inOwnRowGroups(ctx, later, shared); err != nil || len(shared) == 0 {
+		return nil, err == nil && !f.s.Sources[later.Source].Failed, err
+	}
 	c := duplicates.Comparison{Index: f.index, MaxSpans: f.s.MaxTraceSpans(), Shard: shard}
 	if c.Earlier, err = f.open(ctx, earlier); c.Earlier == nil {
 		return nil, false, err

@@ -6,6 +6,7 @@ import (
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
+	"github.com/clewtrace/clew/storage/crossblock/duplicates"
 )
 
 // Rows returns, for each batch of an opened source, the rows that are duplicates, or nil if it has
@@ -28,6 +29,29 @@ func (f *Finder) Rows(ctx context.Context, o *snapshot.Opened, list []Found) ([]
 		}
 	}
 	return out, nil
+}
+
+// inOwnRowGroups returns those of some traces that this shard scans in the later of their two parts. It returns none
+// if that part fails.
+func (f *Finder) inOwnRowGroups(ctx context.Context, later *snapshot.Part, shared []duplicates.Shared) (own []duplicates.Shared, err error) {
+	if f.s.RowGroupsOf(later.Source).All() {
+		return shared, nil
+	}
+	err = f.s.ReadOne(ctx, later.Source, func(ctx context.Context, _ storage.Source) error {
+		o, err := f.s.Open(ctx, later.Source)
+		if err != nil {
+			return err
+		}
+		from, to := f.s.OwnBatches(later.Source, len(o.Batches))
+		places, err := f.placesOf(ctx, &snapshot.Opened{Batches: o.Batches[from:to]}, later)
+		for k := 0; k < len(shared) && err == nil; k++ {
+			if _, _, ok := places.find(shared[k].Later); ok {
+				own = append(own, shared[k])
+			}
+		}
+		return err
+	})
+	return own, err
 }
 
 // mark sets some spans of the trace in the rows [from, to). If spans is nil it sets all.

@@ -100,6 +100,14 @@ type Seen struct {
 	Split         []split.Trace // those that may matter, and that the aggregate leaves out
 }
 
+// divide lets a query share its work with other queriers, if its task says so.
+func divide(ctx context.Context, s *view.Set, wholeTraces bool, within storage.TimeRange, cost plan.Cost) error {
+	if wholeTraces {
+		return s.DivideTraces(ctx, within, cost)
+	}
+	return s.Divide(within, cost)
+}
+
 // Run executes the job.
 func (j *Job[A]) Run(ctx context.Context) error {
 	s := j.Set
@@ -238,7 +246,7 @@ const SplitStep = "count traces of several sources"
 
 // addSplitTraces joins the split traces that may matter, and adds them.
 func (j *Job[A]) addSplitTraces(ctx context.Context) error {
-	list, err := j.addWeightedSplit(ctx, j.seen.Split)
+	list, err := j.addWeightedSplit(ctx, append(j.seen.Split, j.Set.Taken()...))
 	if err == nil {
 		list, err = split.Distinct(ctx, list)
 	}

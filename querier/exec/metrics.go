@@ -33,11 +33,13 @@ func Metrics(ctx context.Context, s *view.Set, m *metrics.Aggregator, progress b
 	if err != nil {
 		return err
 	}
-	if err := s.Divide(m.Within(), plan.MetricsRollupCost); err != nil { // only such queries have a task
+	// compare() needs the roots of traces. The cost of a scan does not matter here, because the frontend has estimated it.
+	wholeTraces := !m.PerSpan() || m.IsCompare()
+	if err := divide(ctx, s, wholeTraces, m.Within(), plan.MetricsRollupCost); err != nil {
 		return err
 	}
 	overall := plan.Build(m.Needs(), nil, s.Rules)
-	if overall.RootsAsSpans && len(sources) > 0 {
+	if overall.RootsAsSpans && len(sources) > 0 && !s.Leads() {
 		if hold, err := rootsHold(ctx, s, sources, m.Within()); err != nil {
 			return err
 		} else if hold {
@@ -59,7 +61,7 @@ func Metrics(ctx context.Context, s *view.Set, m *metrics.Aggregator, progress b
 	if roots := m.SplitRoots(); roots != nil {
 		j.BeforeRound = (&rootFinder{set: s, roots: roots}).find
 	}
-	if m.PerSpan() {
+	if m.PerSpan() && (!wholeTraces || !s.Leads()) { // a lead joins the traces that it has taken
 		j.Unit = view.Spans
 	}
 	if overall.Store && !m.IsCompare() {

@@ -37,7 +37,7 @@ func TagValues(ctx context.Context, s *view.Set, req *traceql.TagValuesRequest, 
 	if f, ok := operationFilterOf(req); ok {
 		j.Needs.Rollups, j.Rollup, cost = plan.OperationNames, f.addValues, plan.ListCost
 	}
-	if err := s.Divide(within, cost); err != nil {
+	if err := divide(ctx, s, !empty.PerSpan(), within, cost); err != nil {
 		return nil, err
 	}
 	if req.Progress != nil {
@@ -65,7 +65,7 @@ func TagNames(ctx context.Context, s *view.Set, req *traceql.TagNamesRequest, em
 	if listed {
 		cost = plan.ListCost
 	}
-	if err := s.Divide(within, cost); err != nil {
+	if err := divide(ctx, s, !empty.PerSpan(), within, cost); err != nil {
 		return nil, err
 	}
 	if listed {

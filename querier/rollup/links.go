@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sort"
 
+	"github.com/clewtrace/clew/engine/plan"
 	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/querier/snapshot"
@@ -46,7 +47,7 @@ func (q *query) corrects(p *snapshot.Part) bool {
 	if q.share != nil {
 		return q.share.Has(p.Source)
 	}
-	return q.set.Owns(p.Source)
+	return q.set.CorrectsLinksOf(p.Source)
 }
 
 // addLinks adds the calls that only links show.
@@ -191,9 +192,21 @@ func (q *query) readLinks(ctx context.Context, round []*linking) error {
 }
 
 // reachOf returns when the spans start on which the links of a part may depend.
-func reachOf(p *snapshot.Part) (reach snapshot.Extent) {
-	reach.From, reach.To = rollups.LinkReach(p.Starts.From, p.Starts.To)
+func reachOf(p *snapshot.Part) snapshot.Extent { return reachFrom(p.Starts) }
+
+func reachFrom(starts snapshot.Extent) (reach snapshot.Extent) {
+	reach.From, reach.To = rollups.LinkReach(starts.From, starts.To)
 	return reach
+}
+
+// leadEdges lets a request for edges hand over its blocks. Their shards cannot follow links into live spans.
+func leadEdges(ctx context.Context, s *view.Set, req *rollups.Request) {
+	s.BeforeHandover(func(h *plan.Handover, sources []int32) error {
+		if req.ScansSpans() || s.Split.Scoped(ctx) { // corrections need whole blocks, and their split traces
+			return snapshot.ErrCannotLead
+		}
+		return s.TakeLinks(h, sources, reachFrom, plan.EdgesCost.Span)
+	})
 }
 
 // reachesLive reports whether the links of a part may lead to live spans.

@@ -12,8 +12,8 @@
 // It also stores the sums of the other terms for whole days, which long ranges read instead of blocks (days.go).
 // Both sums also include the rollups of the spans that retention rules have removed (removed.go).
 //
-// Queriers share a large request by block (plan.Task). Each then adds up the terms of its own blocks, and
-// those of its own range of live traces.
+// Queriers share a large request by block (plan.Task). Each then adds up the terms of its own blocks. The lead
+// adds those of the live spans, or else each querier those of its own range of live traces.
 package rollup
 
 import (
@@ -67,6 +67,7 @@ func costOf(req *rollups.Request) plan.Cost {
 func Answer(ctx context.Context, s *view.Set, req *rollups.Request) (*rollups.Answer, error) {
 	if req.Subject == rollups.Edges {
 		s.OpenLiveWhole()
+		leadEdges(ctx, s, req)
 		if s.ByBlock() && s.Split.Scoped(ctx) {
 			s.AgreeOn("split traces by block") // see split.Share
 		}
@@ -245,7 +246,7 @@ func (q *query) each(ctx context.Context, v view.View, step string, fields []sto
 // exemplars finds the longest span of each operation. That needs no corrections, and duplicates do
 // not change it.
 func (q *query) exemplars(ctx context.Context, sources []int32) ([]rollups.Exemplar, error) {
-	views, err := q.views(ctx, sources)
+	views, err := q.views(ctx, q.set.Owned(sources))
 	found := rollups.NewExemplars(q.req)
 	for k := 0; k < len(views) && err == nil; k++ {
 		err = q.set.ReadOne(ctx, views[k].Source, func(ctx context.Context, _ storage.Source) error {

@@ -20,8 +20,8 @@ import (
 // trace, and subtracts those that its fragments have counted.
 //
 // In a query that is sharded by block, the shard of a block cannot know which live spans another shard has
-// seen. It therefore corrects its traces as if they had none. The shard that has the trace's ID subtracts that
-// correction, and adds the one for all fragments.
+// seen. It therefore corrects its traces as if they had none. The lead, or the shard that has the trace's ID,
+// subtracts that correction, and adds the one for all fragments.
 
 func (q *query) splitCorrection(o *split.Owner) correction {
 	return q.correctionOf(corrections.Split, o.Part, o.Digest, o.Starts)

@@ -53,7 +53,7 @@ func (c correction) name() corrections.Name {
 
 func (c correction) inputs() inputs {
 	digest := cache.With(cache.DigestOf(c.part.Key), c.name())
-	if !c.shard.All() {
+	if c.shard != (storage.Shard{}) { // a lead has all live traces, but corrects them as a shard does
 		digest = cache.With(digest, c.shard)
 	}
 	return inputs{digest, c.starts}

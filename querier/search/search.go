@@ -83,6 +83,10 @@ func (s *search) run(ctx context.Context, within storage.TimeRange) ([]split.Tra
 	set.PrefetchIndexes(ctx)
 	s.asked, s.verified = map[int32]*asked{}, map[trace.ID]bool{}
 	var pending []split.Trace // matches that are not verified yet
+	tried, total := int64(0), set.SpansInBlocks(unread)
+	if s.thinOut != nil { // it never stops early
+		tried = total
+	}
 	for width := 1; len(unread) > 0; {
 		// A trace with a match in an unread source starts no later than the newest fragment there.
 		// One that starts together with the last answer could still come before it by its ID.
@@ -104,6 +108,10 @@ func (s *search) run(ctx context.Context, within storage.TimeRange) ([]split.Tra
 		if len(left) < len(unread) {
 			unread = left
 			continue
+		}
+		tried += set.SpansInBlocks(round)
+		if err := set.CheckSearch(tried, total); err != nil {
+			return nil, err
 		}
 		width *= 2
 		found, err := s.readRound(ctx, round)

@@ -9,9 +9,12 @@ type Progress struct {
 	report func() error
 }
 
-// NewProgress returns a Progress that calls report.
-func (e *Env) NewProgress(report func() error) *Progress {
-	return &Progress{every: e.ProgressEvery, last: time.Now(), report: report}
+// NewProgress returns a Progress that calls report. It returns nil for a lead, whose part would pass for the answer.
+func (s *Snapshot) NewProgress(report func() error) *Progress {
+	if s.Leads() {
+		return nil
+	}
+	return &Progress{every: s.ProgressEvery, last: time.Now(), report: report}
 }
 
 // Due reports whether it is time for an intermediate answer.

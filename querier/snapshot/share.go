@@ -2,6 +2,7 @@ package snapshot
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -15,9 +16,9 @@ import (
 )
 
 // In a query that is sharded by block (plan.Task), every shard has all sources in its snapshot, because
-// duplicates and split traces lie in any of them. It counts only its own blocks, and its own range of trace
-// IDs in live sources. Live sources cannot belong to one shard, because they grow: each shard sees them at
-// another moment.
+// duplicates and split traces lie in any of them. It counts only its own blocks. The live sources usually stay with
+// the lead (lead.go). Otherwise each shard counts its own range of trace IDs in them: they cannot be divided by
+// source, because they grow, and each shard sees them at another moment.
 
 // share is the state of a query that has a plan.Task.
 type share struct {
@@ -28,6 +29,12 @@ type share struct {
 	firstLive bool                          // see LeaveLiveToFirst
 	rules     string                        // see CountBy
 	basis     string                        // see AgreeOn
+
+	leads       bool                                // see Leads
+	wholeTraces bool                                // see NeedWholeTraces
+	complete    func(*plan.Handover, []int32) error // see BeforeHandover
+	searchWork  int64                               // of a search that is too large; see CheckSearch
+	evenShare   uint64                              // a block with more rows is divided by row group; 0: none is
 }
 
 // stagedBlock is a block that an ingester of this process has not added to the manifest yet. Other shards see
@@ -41,15 +48,19 @@ func (s *Snapshot) refresh(ctx context.Context, id tenant.ID) {
 	}
 }
 
-// beginShare prepares a snapshot for sharding by block.
-func (s *Snapshot) beginShare() {
-	if !s.ByBlock() {
-		return
-	}
-	for i := range s.Sources {
+// stageBlocks has all live sources count as such.
+func (s *Snapshot) stageBlocks() {
+	for _, i := range s.Live() {
 		if b, ok := s.Sources[i].Handle.(*block.Part); ok {
-			s.Sources[i].Handle = stagedBlock{b}
+			s.Sources[i].Handle, s.Sources[i].parts = stagedBlock{b}, nil
 		}
+	}
+}
+
+// beginShare prepares a snapshot for its task.
+func (s *Snapshot) beginShare() {
+	if s.ByBlock() {
+		s.stageBlocks()
 	}
 	if len(s.share.task.Without) == 0 {
 		return
@@ -83,6 +94,10 @@ func (s *Snapshot) beginShare() {
 // report returns what the answer is based on.
 func (s *Snapshot) report() (r plan.Report) {
 	r.Basis = "rules " + s.share.rules + s.share.basis
+	if h := s.Handover(); h != nil {
+		r.Leads = s.Leads()
+		r.Basis += fmt.Sprintf(", handover %x", h.Digest())
+	}
 	for _, m := range s.Manifests {
 		r.Basis += fmt.Sprintf(", version %d", m.Version)
 	}
@@ -104,17 +119,20 @@ func (s *Snapshot) AgreeOn(decision string) { s.share.basis += ", " + decision }
 func (s *Snapshot) Refreshing() bool { return s.share.task.Refresh }
 
 // IsShard reports whether the query is the shard of a plan.Task, whose answer a frontend merges with others.
-func (s *Snapshot) IsShard() bool { return !s.share.task.Shard.All() }
+func (s *Snapshot) IsShard() bool { return !s.share.task.Shard.All() || s.Leads() }
 
 // SendsTotals reports whether the answer should have rollups in their packed form.
 func (s *Snapshot) SendsTotals() bool { return s.IsShard() || s.share.task.Totals }
 
 // ByBlock reports whether the query is sharded by block. It is safe for concurrent use.
-func (s *Snapshot) ByBlock() bool { return s.share.task.ByBlock() }
+func (s *Snapshot) ByBlock() bool { return s.share.task.ByBlock() || s.Leads() }
 
 // LiveShard returns the traces that count in live sources, if the query is sharded by block. Otherwise it
-// returns the shard of all traces. It is safe for concurrent use.
+// returns the zero Shard. It is safe for concurrent use.
 func (s *Snapshot) LiveShard() storage.Shard {
+	if s.Leads() {
+		return storage.Shard{Of: 1}
+	}
 	if s.ByBlock() && !s.share.firstLive {
 		return s.share.task.Shard
 	}
@@ -138,9 +156,10 @@ func (s *Snapshot) shardToOpen(i int32) storage.Shard {
 	return s.Shard
 }
 
-// CheckWork returns a *plan.TooMuchWorkError if reading some sources is more work than the task allows.
+// CheckWork returns a *plan.TooMuchWorkError if reading some sources is more work than the task allows, unless
+// the query can hand over its blocks.
 func (s *Snapshot) CheckWork(sources []int32, cost plan.Cost) error {
-	most, work := s.share.task.MaxWork, int64(0)
+	most, blockWork, liveWork := s.share.task.MaxWork, int64(0), int64(0)
 	if most == 0 {
 		return nil
 	}
@@ -149,15 +168,19 @@ func (s *Snapshot) CheckWork(sources []int32, cost plan.Cost) error {
 	}
 	for _, i := range sources {
 		if src := &s.Sources[i]; src.Entry == nil {
-			work += cost.LiveSpan * int64(src.Bounds.Spans)
+			liveWork += cost.LiveSpan * int64(src.Bounds.Spans)
 		} else if first, ok := s.share.follows[src.Entry]; !ok || first == src.Entry.ID {
-			work += cost.OfBlock(int64(src.Bounds.Spans))
+			blockWork += cost.OfBlock(int64(src.Bounds.Spans))
 		}
 	}
-	if work > most {
-		return &plan.TooMuchWorkError{Work: work}
+	if blockWork+liveWork <= most && !s.share.task.Large {
+		return nil
 	}
-	return nil
+	err := s.lead(sources, blockWork, liveWork)
+	if errors.Is(err, ErrCannotLead) {
+		return &plan.TooMuchWorkError{Work: max(blockWork+liveWork, 1)}
+	}
+	return err
 }
 
 // Divide is CheckWork for the sources of a time range. If the query is sharded by block, it places the blocks
@@ -171,10 +194,14 @@ func (s *Snapshot) Divide(within storage.TimeRange, cost plan.Cost) error {
 	s.Completeness.SourcesPruned = pruned // the query calls InRange again
 	if s.ByBlock() {
 		var blocks []*manifest.Entry
+		rows := uint64(0)
 		for _, i := range sources {
 			if e := s.Sources[i].Entry; e != nil {
-				blocks = append(blocks, e)
+				blocks, rows = append(blocks, e), rows+uint64(s.Sources[i].Bounds.Spans)
 			}
+		}
+		if s.Handover() != nil && s.share.task.RowGroupRows > 0 {
+			s.share.evenShare = rows/uint64(s.share.task.Shard.Of) + 1
 		}
 		slices.SortFunc(blocks, func(a, b *manifest.Entry) int { return a.ID.Compare(b.ID) })
 		s.share.placed = place(slices.Compact(blocks), s.share.task.Seeds)
@@ -187,14 +214,31 @@ func (s *Snapshot) Divide(within storage.TimeRange, cost plan.Cost) error {
 
 // OwnsBlock reports whether this shard counts a block of the manifest. It is safe for concurrent use.
 func (s *Snapshot) OwnsBlock(e *manifest.Entry) bool {
-	if !s.ByBlock() {
-		return true
+	return !s.ByBlock() || !s.Leads() && s.ownerOf(e) == s.share.task.Shard.N
+}
+
+func (s *Snapshot) ownerOf(e *manifest.Entry) uint32 {
+	if n, ok := s.share.placed[e.ID]; ok {
+		return n
 	}
-	n, ok := s.share.placed[e.ID]
-	if !ok {
-		n = preferred(e.ID, s.share.task.Seeds, nil)
+	return preferred(e.ID, s.share.task.Seeds, nil)
+}
+
+// RowGroupsOf says which of several equal runs of a source's row groups this shard scans. A block is divided only if
+// it has more than a shard's even share of the rows. Its owner has the first run. It is safe for concurrent use.
+func (s *Snapshot) RowGroupsOf(i int32) storage.Shard {
+	e, own := s.Sources[i].Entry, s.share.task.Shard
+	if e == nil || s.share.evenShare == 0 || e.Rows() <= s.share.evenShare {
+		return storage.Shard{}
 	}
-	return n == s.share.task.Shard.N
+	return storage.Shard{N: (own.N + own.Of - s.ownerOf(e)) % own.Of, Of: own.Of}
+}
+
+// OwnBatches returns the range of the batches that this shard scans, among the n of a source.
+func (s *Snapshot) OwnBatches(i int32, n int) (from, to int) {
+	run := s.RowGroupsOf(i)
+	k, of := int(run.N), max(int(run.Of), 1)
+	return (k*n + of - 1) / of, ((k+1)*n + of - 1) / of
 }
 
 // InManifest reports whether a source is a block of the manifest.
@@ -203,7 +247,7 @@ func (s *Snapshot) InManifest(i int32) bool { return s.Sources[i].Entry != nil }
 // Owns reports whether this shard counts any of a source.
 func (s *Snapshot) Owns(i int32) bool {
 	if e := s.Sources[i].Entry; e != nil {
-		return s.OwnsBlock(e)
+		return s.OwnsBlock(e) || !s.RowGroupsOf(i).All()
 	}
 	return !s.share.firstLive || s.share.task.Shard.N == 0
 }

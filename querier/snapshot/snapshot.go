@@ -211,8 +211,12 @@ func (s *Snapshot) ahead(now time.Time) time.Duration {
 // pinAll pins the manifest of each tenant. A query over several tenants treats their spans as
 // those of one.
 func (s *Snapshot) pinAll(ctx context.Context) error {
+	pin := s.pin
+	if s.Handover() != nil {
+		pin = s.pinHandedOver
+	}
 	for _, id := range s.Tenant.Each() {
-		if err := s.pin(ctx, id); err != nil {
+		if err := pin(ctx, id); err != nil {
 			return err
 		}
 	}

@@ -88,10 +88,11 @@ func (v View) Batches(ctx context.Context) ([]Batch, error) {
 	if err != nil {
 		return nil, err
 	}
-	stored := o.Batches
+	from, to := s.OwnBatches(v.Source, len(o.Batches))
 	if v.Part != nil && v.Part.Live() {
-		stored, duplicates = stored[v.Part.Batch:][:1], duplicates[v.Part.Batch:]
+		from, to = v.Part.Batch, v.Part.Batch+1
 	}
+	stored, duplicates := o.Batches[from:to], duplicates[from:to]
 	out := make([]Batch, len(stored))
 	byTrace := !s.Shard.All() || !v.Shard().All() || s.unit == Traces || s.tombstones.mayHold(v.Source)
 	deleted, err := v.deletedIn(ctx, stored)
@@ -119,11 +120,12 @@ func (v View) Batches(ctx context.Context) ([]Batch, error) {
 // that are duplicates.
 func (v View) mark(ctx context.Context, b *Batch, t *storage.TraceRows, deleted, duplicates storage.Bitmap) error {
 	s, shard, counted, all := v.set, v.Shard(), storage.NewBitmap(len(t.IDs)), true
+	taken := s.leftOutOf(v.Source).traces
 	for at := range t.IDs {
 		if at%storage.StepsPerCheck == 0 && ctx.Err() != nil {
 			return ctx.Err()
 		}
-		here := !s.hides(t.IDs, at, deleted) && shard.Has(&t.IDs[at])
+		here := !s.hides(t.IDs, at, deleted) && shard.Has(&t.IDs[at]) && !taken[t.IDs[at]]
 		if here && s.unit == Traces {
 			if hash := traceindex.Hash(&t.IDs[at]); s.Split.Has(hash) {
 				repeated := s.repeated.in(hash, v.Source)
@@ -153,7 +155,7 @@ func (v View) mark(ctx context.Context, b *Batch, t *storage.TraceRows, deleted,
 
 // Size returns how many spans and traces a query looks at in some batches of the view.
 func (v View) Size(ctx context.Context, batches []Batch) (spans, traces int64, err error) {
-	if _, isBlock := v.source().BlockKey(); isBlock && v.set.Shard.All() {
+	if _, isBlock := v.source().BlockKey(); isBlock && v.isUndivided() {
 		return int64(v.source().Bounds.Spans), int64(v.source().Bounds.Traces), nil
 	}
 	for _, b := range batches {

@@ -99,14 +99,9 @@ func (v View) OperationsWithin(ctx context.Context, t storage.TimeRange, l Listi
 // RecentOperations lists the operations of all live spans, and of the spans in blocks that started
 // at most lookback before the newest span. The result does not depend on how blocks were cut.
 func (s *Set) RecentOperations(ctx context.Context, lookback time.Duration, l Listing, add AddOperation) error {
-	newest := uint64(0)
+	newest := s.NewestLive()
 	for _, e := range s.Entries() {
 		newest = max(newest, e.Normal.MaxStart)
-	}
-	for i := range s.Sources { // the live ones, unless their clocks run ahead
-		if at := s.Sources[i].Bounds.MaxStart; at <= uint64(max(time.Now().UnixNano(), 0)) {
-			newest = max(newest, at)
-		}
 	}
 	since, live := newest-min(newest, uint64(lookback)), len(s.Sources)
 	s.AddBlocks(func(e *manifest.Entry, _ *manifest.Part, outOfWindow bool) bool { // the first part lists those of both

@@ -20,7 +20,7 @@ func (v View) Rollups() (r plan.Rollups) {
 	if intact {
 		r |= plan.AttributeNames | plan.OperationNames
 	}
-	if isBlock && s.Shard.All() {
+	if isBlock && v.isUndivided() {
 		if r |= plan.Operations; s.reader == nil {
 			r |= plan.Resources | plan.Derived
 		}

@@ -18,6 +18,8 @@ import (
 	"context"
 	"slices"
 
+	"github.com/oklog/ulid/v2"
+
 	"github.com/clewtrace/clew/querier/dedup"
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/querier/split"
@@ -52,6 +54,8 @@ type Set struct {
 	reader     *redact.Reader // nil: the user sees everything
 	tombstones tombstones
 	redactions redactions
+	taken      []split.Trace         // see Taken
+	leftOut    map[ulid.ULID]leftOut // by block
 
 	unit       Unit
 	pass       []int32 // its sources
@@ -76,6 +80,7 @@ func Run(ctx context.Context, env *snapshot.Env, req snapshot.Request, answer fu
 		s := &Set{Snapshot: snap, Derived: derived.FromContext(ctx), Split: split.NewFinder(snap), reader: redact.FromContext(ctx)}
 		snap.CountBy(s.Derived.ID())
 		s.tombstones.init(snap)
+		s.leaveToLead(snap.Handover())
 		if err := s.redactions.init(snap); err != nil {
 			return err
 		}

@@ -32,7 +32,7 @@ func (s *Set) TracesIn(ctx context.Context, sources []int32, wanted func(*trace.
 		for n, b := range o.Batches {
 			t, err := storage.TraceIDsOf(ctx, b)
 			for at := 0; err == nil && at < len(t.IDs); at++ {
-				if !wanted(&t.IDs[at]) || s.hides(t.IDs, at, deleted[n]) {
+				if !wanted(&t.IDs[at]) || s.hides(t.IDs, at, deleted[n]) || s.leftOutOf(sources[k]).traces[t.IDs[at]] {
 					continue
 				}
 				if t.Start == nil {

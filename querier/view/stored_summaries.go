@@ -40,7 +40,7 @@ func (v View) nameOf(of Summary) corrections.Name {
 // other shards.
 func (v View) isAsStored() bool {
 	s, src := v.set, v.source()
-	seesAll := s.reader == nil && s.Shard.All() && len(s.Manifests) == 1
+	seesAll := s.reader == nil && v.isUndivided() && len(s.Manifests) == 1
 	return seesAll && src.Entry != nil && !src.OutOfWindow && !s.tombstones.mayHold(v.Source) && len(s.redactions.Of(v.Source)) == 0
 }
 

@@ -46,6 +46,7 @@ func (v View) Digest() (d cache.Digest, ok bool) {
 	}
 	hidden := v.set.prepared[v.Source].traces
 	hidden.Add(v.set.tombstones.held[v.Source].digest)
+	hidden.Add(v.set.leftOutOf(v.Source).digest)
 	for _, found := range v.hiddenDuplicates() {
 		hidden.Add(cache.With(cache.DigestOf(found.Earlier.Key), found.Len()))
 	}
@@ -87,7 +88,7 @@ func (s *Set) CanSearch(q *storage.Query) bool {
 // digest of a block is part of the storage format, because stored corrections are named by sums
 // of such digests.
 func (s *Set) PartDigest(p *snapshot.Part) uint64 {
-	sum := s.tombstones.held[p.Source].stable + s.redactions.stable(p.Source)
+	sum := s.tombstones.held[p.Source].stable + s.redactions.stable(p.Source) + s.leftOutOf(p.Source).digest[0]
 	if p.Live() {
 		return sum + cache.DigestOf(p.Key)[0]
 	}
