@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/clewtrace/clew/engine/call"
+	"github.com/clewtrace/clew/engine/callsample"
 	"github.com/clewtrace/clew/engine/errorcount"
 	"github.com/clewtrace/clew/engine/scan"
 	"github.com/clewtrace/clew/querier/exec"
@@ -26,5 +27,12 @@ func (q *Querier) CountErrors(ctx context.Context, id tenant.ID, req *errorcount
 		s.DependsOn(derived.Parts{Operations: true, Weights: true})
 		s.DependsOn(scan.DerivedIn(req.Where))
 		return exec.Errors(ctx, s, req, reader)
+	})
+}
+
+// SampleCalls implements callsample.Source.
+func (q *Querier) SampleCalls(ctx context.Context, id tenant.ID, req *callsample.Request) (*callsample.Answer, error) {
+	return runKind(ctx, q, call.SampleCalls, snapshot.Request{Tenant: id, Kind: "statements"}, func(ctx context.Context, s *view.Set) (*callsample.Answer, error) {
+		return exec.Calls(ctx, s, *req)
 	})
 }

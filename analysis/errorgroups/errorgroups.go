@@ -118,7 +118,7 @@ var defaultBounds = bounds{groups: errorcount.MaxGroups, messages: 200, listed: 
 	joinedTraces: 50_000, joinedSpans: 500_000, joinedOfTrace: 20_000}
 
 // anyError is the TraceQL condition for the spans to group.
-var anyError = spans.Failed + " || " + errorkind.HasException
+var anyError = errorkind.AnyError
 
 // finder is the state of a running request.
 type finder struct {

@@ -144,7 +144,8 @@ func (f *finder) searchBefore(ctx context.Context, open map[string]*Group, all *
 	for end, window := within.End, firstWindow; end > within.Start && len(open) > 0 && whole; window = min(window, f.Before/windowGrowth+1) * windowGrowth {
 		req := &errorcount.Request{Where: "(" + anyError + ")", Start: end - min(uint64(window), end-within.Start), End: end, Known: all.Known}
 		if end < within.End && len(open) <= maxNamed {
-			req.Where, req.Start = anyOf(open)+" && "+req.Where, within.Start
+			req.Hint = anyOf(open)
+			req.Where, req.Start = req.Hint+" && "+req.Where, within.Start
 		}
 		req.Where = f.narrowed(req.Where)
 		a, cut, err := f.countBefore(ctx, req, open)

@@ -1,11 +1,10 @@
 package spans
 
 import (
-	"fmt"
-
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
+	"github.com/clewtrace/clew/engine/errorkind"
 	"github.com/clewtrace/clew/storage/semconv"
 )
 
@@ -47,16 +46,6 @@ func HasFailed(s ptrace.Span) bool {
 
 // The same rule as TraceQL conditions. The web app has a copy of HTTPFailed in model/traceql.ts.
 var (
-	HTTPFailed = "kind = server && status = unset && " + isServerError(semconv.HTTPStatus)
-	Failed     = "(status = error || (" + HTTPFailed + "))"
+	HTTPFailed = errorkind.HTTPFailed
+	Failed     = errorkind.Failed
 )
-
-// isServerError returns the condition that the first of some attributes that a span has is 500 to 599.
-func isServerError(names semconv.Fact) string {
-	field := "span." + names[0]
-	is := fmt.Sprintf(`(%[1]s >= 500 && %[1]s < 600) || %[1]s =~ "5[0-9][0-9]"`, field)
-	if len(names) > 1 {
-		is += fmt.Sprintf(" || (%s = nil && %s)", field, isServerError(names[1:]))
-	}
-	return "(" + is + ")"
-}

@@ -27,6 +27,7 @@ type call struct {
 	statement       *text
 	endpoint        *endpoint // nil in the previous period
 	failed          bool
+	summarized      bool // it is from the sample of a querier, and has its final weight
 }
 
 // endpoint is the operation during which a service makes a call. Only the service is set if there is none.
@@ -43,6 +44,17 @@ type calls struct {
 	list      []call
 	texts     *texts
 	endpoints map[endpoint]*endpoint
+	// summarized has the calls that no search has found, and summarizedOneIn is Answer.OneIn for them.
+	summarized      []call
+	summarizedOneIn float64
+}
+
+// endpoint returns the same pointer for equal endpoints.
+func (c *calls) endpoint(e endpoint) *endpoint {
+	if c.endpoints[e] == nil {
+		c.endpoints[e] = new(e)
+	}
+	return c.endpoints[e]
 }
 
 const (
@@ -71,17 +83,22 @@ func (f *finder) callQuery(where string, s sample, withEntries bool) string {
 
 // readCalls reads the current period, and then the previous one.
 func (f *finder) readCalls(ctx context.Context) (*calls, error) {
-	c := &calls{sample: f.planSample(), texts: newTexts(f.Node.Kind, f.Rules), endpoints: map[endpoint]*endpoint{}}
+	c := &calls{texts: newTexts(f.Node.Kind, f.Rules), endpoints: map[endpoint]*endpoint{}}
+	rest, err := f.readSummaries(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	c.sample = f.planSample(rest)
 	conditions := []string{spanfilter.Calls(f.Rules, f.Node)}
 	if f.Node.Kind == rollups.Queue {
 		conditions = append(conditions, spanfilter.Consumers(f.Node))
 	}
-	for _, period := range []Period{f.Current, f.Before} {
+	for n, period := range []Period{f.Current, f.Before} {
 		if period.isEmpty() {
 			return c, nil
 		}
-		for i, where := range conditions {
-			stopped, err := f.readPeriod(ctx, c, where, period, i > 0)
+		for i := 0; i < len(conditions) && !rest[n].isEmpty(); i++ {
+			stopped, err := f.readPeriod(ctx, c, conditions[i], rest[n], i > 0)
 			switch {
 			case err != nil:
 				return nil, err
@@ -100,7 +117,7 @@ func (f *finder) readCalls(ctx context.Context) (*calls, error) {
 }
 
 func (f *finder) readPeriod(ctx context.Context, c *calls, where string, period Period, consumers bool) (stopped string, err error) {
-	withEntries := period == f.Current && !consumers
+	withEntries := f.isCurrent(period) && !consumers
 	s := search{within: period, only: f.rowGroups.filter, query: func() string { return f.callQuery(where, c.sample, withEntries) }}
 	if withEntries {
 		s.within = f.earlier(period, min(max(period.To.Sub(period.From)/4, time.Minute), endpointLookback))
@@ -129,8 +146,11 @@ func (f *finder) readPeriod(ctx context.Context, c *calls, where string, period 
 	return stopped, cmp.Or(err, full)
 }
 
+// isCurrent reports whether a period is the current one, or its last part.
+func (f *finder) isCurrent(p Period) bool { return p.To.Equal(f.Current.To) }
+
 func (c *calls) bytes() int64 {
-	return int64((len(c.list)+len(c.endpoints))*heldBytes + c.texts.bytes)
+	return int64((len(c.list)+len(c.summarized)+len(c.endpoints))*heldBytes + c.texts.bytes)
 }
 
 // addCalls adds the calls among the spans of one trace.
@@ -155,7 +175,7 @@ func (f *finder) addCalls(c *calls, t *traceql.TraceMatch, matches []traceql.Spa
 			continue
 		}
 		o.statement = c.texts.of(s)
-		if period == f.Current {
+		if f.isCurrent(period) {
 			e := endpoint{service: f.serviceOf(s)}
 			var entry *spans.Span
 			if consumers {
@@ -166,10 +186,7 @@ func (f *finder) addCalls(c *calls, t *traceql.TraceMatch, matches []traceql.Spa
 			if entry != nil {
 				e.operation, e.kind, e.known = entry.Operation, int32(entry.Kind), true
 			}
-			if c.endpoints[e] == nil {
-				c.endpoints[e] = new(e)
-			}
-			o.endpoint = c.endpoints[e]
+			o.endpoint = c.endpoint(e)
 		}
 		c.list = append(c.list, o)
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/clewtrace/clew/analysis/spans"
+	"github.com/clewtrace/clew/engine/callsample"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/semconv"
@@ -29,10 +30,10 @@ func textFields(kind rollups.NodeKind) string {
 	case rollups.External:
 		return semconv.Fields(semconv.HTTPMethod, semconv.URL, semconv.Procedure)
 	}
-	return semconv.Fields(semconv.DBQuery, semconv.DBSummary, semconv.DBSystem, semconv.DBOperation, semconv.DBCollection, semconv.HTTPMethod, semconv.URL)
+	return semconv.Fields(callsample.Facts[:]...)
 }
 
-// source has all that the statement of a span depends on.
+// source has all that the statement of a span depends on: callsample.Facts, and the operation.
 type source struct {
 	query, summary, system, verb, collection, method, url, operation string
 }

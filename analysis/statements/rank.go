@@ -108,6 +108,7 @@ func (f *finder) rank(c *calls) {
 	if f.out.OneIn = c.Reported(); f.rowGroups.applied {
 		f.out.OneIn = math.Round(c.OneIn() * f.rowGroups.oneIn)
 	}
+	f.out.OneIn = max(f.out.OneIn, c.summarizedOneIn)
 	listed := min(len(groups), f.Limit)
 	for _, g := range groups[:listed] {
 		s := f.describe(g)
@@ -128,6 +129,7 @@ func (f *finder) rank(c *calls) {
 // groups returns the statements by descending total time. It multiplies the weights of the calls by those of
 // the sample.
 func (f *finder) groups(c *calls) (groups []*group) {
+	c.list = append(c.list, c.summarized...)
 	slices.SortFunc(c.list, byDuration)
 	folded, byText := c.texts.foldNames(), map[*text]*group{}
 	for i := range c.list {

@@ -27,8 +27,21 @@ const (
 	longPeriod, minRowGroupSaving = 8, 4
 )
 
-// planSample chooses a sample from the rollups of the node's edges. It also sets f.rowGroups.
-func (f *finder) planSample() (s sample) {
+func (f *finder) mostSearched() int64 { return cmp.Or(f.searchedSpans, searchedSpans) }
+
+// share returns which part of both periods some seconds are.
+func (f *finder) share(seconds float64) float64 {
+	return seconds / max(f.elapsed(f.Current)+max(f.elapsed(f.Before), 0), seconds, 1e-9)
+}
+
+// length returns how many times mostSearched spans are stored in some seconds of the periods.
+func (f *finder) length(seconds float64) float64 {
+	return f.Spans * f.share(seconds) / float64(f.mostSearched())
+}
+
+// planSample chooses a sample for the searches of some parts of both periods, from the rollups of the node's edges.
+// It also sets f.rowGroups.
+func (f *finder) planSample(searched [2]Period) (s sample) {
 	var calls, errors float64
 	var durations rollups.Histogram
 	for i := range f.Edges {
@@ -39,13 +52,11 @@ func (f *finder) planSample() (s sample) {
 			durations.Add(&p.Durations)
 		}
 	}
-	most, stored := float64(f.MaxSpans), f.Spans
-	if !f.Before.isEmpty() {
-		now := f.elapsed(f.Current)
-		stored *= now / (now + f.elapsed(f.Before))
-	}
+	now, before := max(f.elapsed(searched[0]), 0), max(f.elapsed(searched[1]), 0)
+	calls, errors = calls*f.share(now+before), errors*f.share(now+before)
+	most, length := float64(f.MaxSpans), f.length(max(now, min(before, f.elapsed(f.Current))))
+	stored := length * float64(f.mostSearched())
 	// The row groups that are read must still hold enough calls to fill the sample.
-	length := stored / float64(cmp.Or(f.searchedSpans, searchedSpans))
 	if oneIn := min(length, calls/most); length >= longPeriod && oneIn >= minRowGroupSaving {
 		f.rowGroups.filter, f.rowGroups.oneIn = spans.ByHash(1, int64(stored/oneIn)), oneIn
 		calls, errors = calls/oneIn, errors/oneIn
@@ -58,7 +69,7 @@ func (f *finder) planSample() (s sample) {
 }
 
 func (s sample) isCertain(c *call) bool {
-	return s.slow > 0 && c.duration >= s.slow || s.failed && c.failed
+	return c.summarized || s.slow > 0 && c.duration >= s.slow || s.failed && c.failed
 }
 
 func (s sample) has(c *call) bool { return s.isCertain(c) || s.Has(c.span) }

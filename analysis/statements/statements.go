@@ -2,9 +2,10 @@
 // normalised statements ranked by total time, the endpoints that cause them, the waits for a connection, and the
 // lag of a queue.
 //
-// It needs no index. It reads the dependency's spans with TraceQL searches, one page at a time, and
-// normalises each text. The cost therefore grows with the number of spans, and not with the number of
-// distinct texts. Beyond Request.MaxSpans it reads a sample; see sample.
+// It reads the dependency's spans with TraceQL searches, one page at a time, and normalises each text. The cost
+// therefore grows with the number of spans, and not with the number of distinct texts. Beyond Request.MaxSpans it
+// reads a sample; see sample. For a long period of a database or a cache, the sample comes from the summaries of
+// blocks; see readSummaries.
 package statements
 
 import (

@@ -61,8 +61,9 @@ func (t *texts) endPage() {
 }
 
 // of returns the statement of a span.
-func (t *texts) of(span *spans.Span) *text {
-	s := sourceOf(t.kind, span)
+func (t *texts) of(span *spans.Span) *text { return t.ofSource(sourceOf(t.kind, span)) }
+
+func (t *texts) ofSource(s source) *text {
 	if t.ofPage[s] == nil {
 		normalised, f := s.normalise(t.rules)
 		key := spelling{normalised, f}

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/clewtrace/clew/engine/call"
+	"github.com/clewtrace/clew/engine/callsample"
 	"github.com/clewtrace/clew/engine/errorcount"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -98,6 +99,8 @@ func (c *Client) withoutMethod(ctx context.Context, q call.Call, err error) (any
 		return nil, &Unavailable{c.name, rollups.ErrNoEnvironments}
 	case call.CountErrors:
 		return nil, errorcount.ErrUnsupported
+	case call.SampleCalls:
+		return nil, callsample.ErrUnsupported
 	case countWeighted:
 		return nil, &Unavailable{c.name, errNoWeights}
 	}

@@ -3,6 +3,7 @@ package call
 import (
 	"context"
 
+	"github.com/clewtrace/clew/engine/callsample"
 	"github.com/clewtrace/clew/engine/errorcount"
 	"github.com/clewtrace/clew/engine/wire"
 	"github.com/clewtrace/clew/query/traceql"
@@ -94,4 +95,9 @@ func (m Methods) Rollups(ctx context.Context, id tenant.ID, req *rollups.Request
 // CountErrors asks the kind of that name. It leaves req as it is.
 func (m Methods) CountErrors(ctx context.Context, id tenant.ID, req *errorcount.Request) (*errorcount.Answer, error) {
 	return CountErrors.Ask(ctx, m.Runner, id, new(*req))
+}
+
+// SampleCalls asks the kind of that name. It leaves req as it is.
+func (m Methods) SampleCalls(ctx context.Context, id tenant.ID, req *callsample.Request) (*callsample.Answer, error) {
+	return SampleCalls.Ask(ctx, m.Runner, id, new(*req))
 }

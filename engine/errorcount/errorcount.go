@@ -1,6 +1,8 @@
 // Package errorcount counts exceptions and failed spans by their errorkind.Kind.
 //
 //	batches ─► Builder ─► List, one for each block ─► Table, one for each request ─► Answer
+//	   │          ▲
+//	   └─► Summarizer ─► summary, which the compactor stores
 //
 // A List has the time and the kind of each error, and does not depend on the time range of a request. The
 // querier caches it, so the messages and stack traces of a block are read once. A Table takes no more memory
@@ -38,7 +40,9 @@ func Ask(ctx context.Context, q any, id tenant.ID, r *Request) (*Answer, error) 
 type Request struct {
 	// Where is a TraceQL condition on single spans. A span that it selects must have an exception, or have
 	// failed by its status or its HTTP status.
-	Where      string
+	Where string
+	// Hint, if not empty, has operands of the outer && of Where that only save work. A querier may ignore them.
+	Hint       string `cbor:",omitempty"`
 	Start, End uint64
 	// Step is the interval between the points of a group.
 	Step time.Duration

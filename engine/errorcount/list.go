@@ -48,6 +48,15 @@ func (e *example) isNewerThan(o *example) bool {
 	return cmp.Or(cmp.Compare(e.start, o.start), bytes.Compare(o.trace[:], e.trace[:]), bytes.Compare(o.span[:], e.span[:])) > 0
 }
 
+// kept returns a copy whose texts are within their limits.
+func (e *example) kept() *example {
+	return &example{e.start, e.trace, e.span, errorkind.Clip(e.message, maxMessage), shortened(e.stack)}
+}
+
+func (e *example) clone() *example {
+	return &example{e.start, e.trace, e.span, strings.Clone(e.message), strings.Clone(e.stack)}
+}
+
 func (e *example) shown(stacks bool) Example {
 	out := Example{Trace: hex.EncodeToString(e.trace[:]), Span: hex.EncodeToString(e.span[:]), Message: e.message}
 	if stacks {
@@ -69,8 +78,11 @@ const kindBytes, cellBytes = 500, 160
 // Bytes estimates the memory of the list.
 func (l *List) Bytes() int64 { return l.bytes + int64(8*cap(l.starts)+4*cap(l.cellOf)) }
 
-// AllBefore reports whether all errors start before a time.
-func (l *List) AllBefore(t uint64) bool { return len(l.starts) == 0 || slices.Max(l.starts) < t }
+// AllBefore reports whether all errors and all examples start before a time.
+func (l *List) AllBefore(t uint64) bool {
+	isLate := func(k listedKind) bool { return k.newest != nil && k.newest.start >= t }
+	return len(l.starts) == 0 || slices.Max(l.starts) < t && !slices.ContainsFunc(l.kinds, isLate)
+}
 
 // Span is a span that has failed or has exceptions. A Builder copies what it keeps of its strings.
 type Span struct {
@@ -126,25 +138,29 @@ type candidate struct {
 // valid until resolve.
 func (b *Builder) add(classifier *errorkind.Worker, n int, span func(i int) *Span) candidates {
 	found := candidates{b, map[int32][]candidate{}}
-	lastSpan := map[int32]int{} // by kind: 1 + the index of the last span with several exceptions that had it
 	for i := range n {
 		s := span(i)
-		if len(s.Exceptions) == 0 {
-			found.add(b.number(classifier.OfFailure(&s.Span)), s, true, candidate{example{start: s.Start, message: s.StatusMessage}, i})
-		}
-		for k := range s.Exceptions {
-			e := &s.Exceptions[k]
-			kind := b.number(classifier.OfException(&s.Span, e))
-			if len(s.Exceptions) > 1 {
-				if lastSpan[kind] == i+1 { // a span with the same exception twice counts once
-					continue
-				}
-				lastSpan[kind] = i + 1
-			}
-			found.add(kind, s, k == 0, candidate{example{start: s.Start, message: e.Message, stack: e.Stack}, i})
-		}
+		s.eachError(classifier, func(class *errorkind.Class, first bool, e example) {
+			found.add(b.number(class), s, first, candidate{e, i})
+		})
 	}
 	return found
+}
+
+// eachError yields the errors of a span, with examples that lack their IDs. The same exception twice counts once.
+func (s *Span) eachError(classifier *errorkind.Worker, yield func(class *errorkind.Class, first bool, e example)) {
+	if len(s.Exceptions) == 0 {
+		yield(classifier.OfFailure(&s.Span), true, example{start: s.Start, message: s.StatusMessage})
+	}
+	seen := map[string]bool{}
+	for k := range s.Exceptions {
+		e := &s.Exceptions[k]
+		class := classifier.OfException(&s.Span, e)
+		if !seen[class.ID] {
+			seen[class.ID] = true
+			yield(class, k == 0, example{start: s.Start, message: e.Message, stack: e.Stack})
+		}
+	}
 }
 
 func (c candidates) add(kind int32, s *Span, first bool, e candidate) {
@@ -172,7 +188,7 @@ func (c candidates) resolve(ids func(i int) (trace.ID, trace.SpanID)) {
 				newest = e
 			}
 		}
-		c.b.offer(kind, &example{newest.start, newest.trace, newest.span, errorkind.Clip(newest.message, maxMessage), shortened(newest.stack)})
+		c.b.offer(kind, newest.kept())
 	}
 }
 

@@ -18,9 +18,10 @@ import (
 
 // Reader finds the errors in batches. It is safe for concurrent use.
 type Reader struct {
-	filter     *engine.Program
-	except     SpanSet
-	classifier errorkind.Classifier
+	filter      *engine.Program
+	ofSummaries *engine.Program // nil if summaries cannot answer
+	except      SpanSet
+	classifier  errorkind.Classifier
 }
 
 // NewReader compiles Request.Where. The Reader finds errors of any time.
@@ -33,7 +34,7 @@ func NewReader(req *Request) (*Reader, error) {
 	if err == nil && !filter.PerSpan() {
 		err = &traceql.RequestError{Field: "q", Reason: "must be a condition on single spans"}
 	}
-	return &Reader{filter: filter, except: req.Except}, err
+	return &Reader{filter: filter, ofSummaries: summaryProgram(req), except: req.Except}, err
 }
 
 // Indexes of fields.

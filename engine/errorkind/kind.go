@@ -170,10 +170,8 @@ func And(conditions ...string) string {
 
 // TextBytes returns the size of the strings of k.
 func (k Kind) TextBytes() (n int) {
-	c := &k.Cause
-	for _, text := range [...]string{k.Type, k.Message, k.Service, k.Operation, k.typeIs, k.Place.Function, k.Place.File, k.Place.where,
-		k.Peer, k.peerIs, c.Type, c.Message, c.kinds, c.messages, c.typeIs, c.is} {
-		n += len(text)
+	for _, text := range k.texts() {
+		n += len(*text)
 	}
 	return n
 }

@@ -20,6 +20,25 @@ const ErrorPartials = "error_partials"
 
 var cachedErrors = cache.Kind[*errorcount.List]{Name: ErrorPartials, Size: (*errorcount.List).Bytes}
 
+// ErrorsSummary has all errors of a block.
+var ErrorsSummary = view.Summary{Kind: "own-errors1", Rules: errorcount.SummaryRules, Compute: func(ctx context.Context, v view.View) ([]byte, error) {
+	s, err := errorcount.NewSummarizer(v.Bounds().MinStart)
+	if err != nil {
+		return nil, err
+	}
+	fits, err := summarize(ctx, v, s.Fields(ctx), func(ctx context.Context, b storage.Batch) (int64, error) {
+		err := s.Add(ctx, b)
+		return s.Bytes(), err
+	})
+	if !fits {
+		return nil, err
+	}
+	return s.Summary(), nil
+}}
+
+// decodedPerByte estimates the memory that reading a summary takes for each of its bytes.
+const decodedPerByte = 4
+
 // errorQuery is a request for errors while it is answered. All goroutines add to one table, because tables
 // that have reached their limit of groups cannot be merged exactly.
 type errorQuery struct {
@@ -54,6 +73,11 @@ func Errors(ctx context.Context, s *view.Set, req *errorcount.Request, reader *e
 	if plan.Build(j.Needs, nil, s.Rules).Store {
 		j.Partials = q
 	}
+	if reader.ReadsSummaries() {
+		j.Summary = func(ctx context.Context, v view.View) *Partial[*errorFork] {
+			return q.fromSummary(ctx, v, j.Partials != nil)
+		}
+	}
 	var limit *snapshot.ReadLimitError
 	if err = j.Run(ctx); err != nil && (!errors.As(err, &limit) || q.table.Spans() == 0) {
 		return nil, err
@@ -65,7 +89,7 @@ func Errors(ctx context.Context, s *view.Set, req *errorcount.Request, reader *e
 	out := answer()
 	if out.Completeness = j.completeness(); limit != nil {
 		out.Stopped = "more would exceed the bytes that a query may read (querier.max_read_bytes or limits.query.max_read_bytes)"
-		for _, i := range sources[done:] { // newest first
+		for _, i := range s.Owned(sources)[done:] { // newest first
 			out.CountedFrom = max(out.CountedFrom, int64(min(s.Sources[i].Bounds.MaxStart, req.End)/1e6))
 		}
 	}
@@ -172,7 +196,7 @@ func (q *errorQuery) keyOf(v view.View, examplesBefore uint64) cache.Key {
 	for _, span := range q.req.Except.Between(bounds.MinStart, bounds.MaxStart) {
 		inputs.Add(cache.DigestOf(span))
 	}
-	return cache.Key{Tenant: q.set.Tenant, Query: cache.With(cache.DigestOf(q.req.Where), examplesBefore), Inputs: inputs}
+	return cache.Key{Tenant: q.set.Tenant, Query: cache.With(cache.DigestOf([...]string{q.req.Where, q.req.Hint}), examplesBefore), Inputs: inputs}
 }
 
 // examplesBefore returns the bound for the examples of the request, or 0 if it needs none.
@@ -190,6 +214,30 @@ func (q *errorQuery) Lookup(v view.View) *Partial[*errorFork] {
 		l, ok = cachedErrors.Get(q.set.Cache, q.keyOf(v, before))
 	}
 	if !ok {
+		return nil
+	}
+	return q.adding(l, Seen{})
+}
+
+// fromSummary returns the errors that the summary of a view has, or nil. A summary has only the newest examples, so
+// the block in which the request ends may have to be scanned.
+func (q *errorQuery) fromSummary(ctx context.Context, v view.View, keep bool) *Partial[*errorFork] {
+	summary, ok := v.Stored(ctx, ErrorsSummary)
+	if !ok || memory.Of(ctx).Charge(decodedPerByte*int64(len(summary))) != nil {
+		return nil
+	}
+	b, ok := q.reader.FromSummary(ctx, summary, v.Hides())
+	if !ok {
+		return nil
+	}
+	if v.Weight() > 1 {
+		b.Multiply(v.Weight())
+	}
+	l, before := b.List(), q.examplesBefore()
+	if keep && l.Bytes() <= q.set.MaxPartialBytes {
+		cachedErrors.Put(q.set.Cache, q.keyOf(v, 0), l)
+	}
+	if before > 0 && !l.AllBefore(before) {
 		return nil
 	}
 	return q.adding(l, Seen{})

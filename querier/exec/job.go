@@ -49,6 +49,9 @@ type Job[A Aggregator[A]] struct {
 	MayMatch func(a A, ctx context.Context, b storage.Batch, traces storage.Bitmap) (storage.Bitmap, error)
 	// Rollup adds a view from its rollups. If ok is false it has added nothing, and the view is scanned.
 	Rollup func(ctx context.Context, to A, v view.View) (ok bool, err error)
+	// Summary, if not nil, returns what a view's summary contributes, with the view's weight. If it returns nil, the
+	// view is scanned.
+	Summary func(ctx context.Context, v view.View) *Partial[A]
 	// Pushdown, if not nil, has several batches of a remote source evaluated with one request. If
 	// done is false it has added nothing, and Observe gets each batch.
 	Pushdown func(ctx context.Context, to A, batches []view.Batch) (done bool, err error)
@@ -185,7 +188,7 @@ func (j *Job[A]) round(ctx context.Context, sources []int32) error {
 		if j.Partials != nil {
 			cached[k] = j.Partials.Lookup(v)
 		}
-		facts[k] = plan.Source{Rollups: v.Rollups(), Cached: cached[k] != nil, Remote: v.Remote()}
+		facts[k] = plan.Source{Rollups: v.Rollups(), Cached: cached[k] != nil, Summary: j.Summary != nil && v.MayHaveSummaries(), Remote: v.Remote()}
 	}
 	began := time.Now()
 	j.worked = began

@@ -53,6 +53,13 @@ type reading struct {
 
 // read adds a view by a method other than plan.Cached.
 func (j *Job[A]) read(ctx context.Context, r reading) error {
+	if r.method == plan.Summary {
+		ok, err := j.addSummary(ctx, r.View)
+		if ok || err != nil {
+			return err
+		}
+		r.method = plan.Scan
+	}
 	if j.Partials != nil {
 		if empty, ok := j.Partials.Begin(r.View); ok {
 			err := j.readApart(ctx, r, &forks[A]{from: empty, apart: true})

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/clewtrace/clew/internal/memory"
+	"github.com/clewtrace/clew/querier/exec"
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/querier/view"
 	"github.com/clewtrace/clew/storage/crossblock/corrections"
@@ -12,7 +13,7 @@ import (
 )
 
 // summaries are those that the compactor stores for each large block.
-var summaries = []view.Summary{}
+var summaries = []view.Summary{exec.ErrorsSummary, exec.CallsSummary}
 
 // StoreSummaries computes the summaries that notes wants of its blocks, within a memory budget. The compactor
 // calls it.

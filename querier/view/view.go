@@ -31,6 +31,9 @@ func (v View) source() *snapshot.Source { return &v.set.Sources[v.Source] }
 // Name identifies the source in answers.
 func (v View) Name() string { return v.source().Name() }
 
+// Bounds returns those of the whole source.
+func (v View) Bounds() *storage.Bounds { return &v.source().Bounds }
+
 // Remote reports whether the source is in another process.
 func (v View) Remote() bool {
 	_, ok := v.source().Handle.(storage.Gatherer)

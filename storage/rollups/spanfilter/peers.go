@@ -78,7 +78,7 @@ func (scope spanNames) hasPort(port string) string {
 func (scope spanNames) namesExternal(name string) string {
 	isAWS := scope.named(naming.AWSSystem, naming.RPCSystem)
 	if name == "" {
-		return anyOf(scope.has(naming.PeerService, naming.Address, naming.NetworkAddress), scope.some(matches(`[^/?#]*://[^/?#].*`), naming.URLHost),
+		return anyOf(scope.has(naming.PeerService, naming.Address, naming.NetworkAddress), scope.some(matches(anyHost), naming.URLHost),
 			allOf(isAWS, anyOf(scope.has(naming.RPCService), scope.some(matches(".+/.*"), naming.RPCMethod))))
 	}
 	host, port := naming.SplitPort(name)
@@ -97,8 +97,8 @@ func (scope spanNames) namesExternal(name string) string {
 	return scope.orElse(name, naming.PeerService, anyOf(address(naming.Address), allOf(not(scope.has(naming.Address)), anyOf(
 		allOf(isAWS, scope.orElse(name, naming.RPCService, scope.some(matches(regexp.QuoteMeta(name)+"/.*"), naming.RPCMethod))),
 		allOf(not(hasService), anyOf(
-			scope.some(matches(`(?is)[^/?#]*://([^/?#]*@)?`+inURL+`([/?#].*)?`), naming.URLHost),
-			allOf(not(scope.some(matches(`[^/?#]*://.*`), naming.URLHost)), address(naming.NetworkAddress))))))))
+			scope.some(matches(beforeHost+inURL+afterHost), naming.URLHost),
+			allOf(not(scope.some(matches(anyURL), naming.URLHost)), address(naming.NetworkAddress))))))))
 }
 
 // isDatabase also holds for caches.
