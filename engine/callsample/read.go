@@ -21,7 +21,11 @@ var (
 
 // Fields returns the fields that Read is likely to read.
 func Fields(ctx context.Context) []storage.Field {
-	list := slices.Concat(rollups.EdgeFields(ctx), derived.OperationFields(ctx), []storage.Field{spanIDField, {Of: storage.OfTree}})
+	return append(rollups.EdgeFields(ctx), detailFields(ctx)...)
+}
+
+func detailFields(ctx context.Context) []storage.Field {
+	list := slices.Concat(derived.OperationFields(ctx), []storage.Field{serviceField, kindField, namespaceField, spanIDField, {Of: storage.OfTree}})
 	for _, key := range semconv.DBQuery {
 		list = append(list, storage.Field{Of: storage.OfSpan, Key: key})
 	}
@@ -31,19 +35,46 @@ func Fields(ctx context.Context) []storage.Field {
 // candidate is a call whose texts are still to be read.
 type candidate struct {
 	Call
-	row, entry int // entry is -1 if there is none
+	trace      int // an index in candidates.traces
+	row, entry int // in the batch of details; entry is -1 if there is none
 	in         *stratum
 	hash       uint64
 }
 
+type candidates struct {
+	list   []candidate
+	traces []uint32 // their indexes in the batch
+}
+
 // Read adds the calls among some rows of a batch. A nil set has all rows.
 func (s *Sampler) Read(ctx context.Context, b storage.Batch, rows storage.Bitmap) error {
-	traces, err := storage.TraceIDsOf(ctx, b)
+	found, err := s.count(ctx, b, rows)
+	if err != nil || len(found.list) == 0 {
+		return err
+	}
+	few, places, err := storage.ExcerptOf(ctx, b, found.traces, detailFields(ctx))
 	if err != nil {
 		return err
 	}
-	var list []candidate
-	at := uint32(0)
+	d := &details{ctx: storage.WithRowByRow(ctx), batch: few, columns: map[storage.Field]storage.Column{}}
+	if err := d.fill(found.list, places); err != nil {
+		return err
+	}
+	for i := range found.list {
+		c := &found.list[i]
+		s.keep(c.in, c.hash, c.Call)
+	}
+	s.trim()
+	return nil
+}
+
+// count adds calls to the sums of their strata, and returns those that may be kept.
+func (s *Sampler) count(ctx context.Context, b storage.Batch, rows storage.Bitmap) (found candidates, err error) {
+	traces, err := storage.TraceIDsOf(ctx, b)
+	if err != nil {
+		return found, err
+	}
+	strata, at := map[[4]int32]*stratum{}, uint32(0)
 	err = rollups.EachStoreCall(ctx, b, func(o *rollups.StoreCall) {
 		if rows != nil && !rows.Has(o.Row) || s.req != nil && !s.req.Selects(o.To, o.Environment, o.Start) {
 			return
@@ -51,25 +82,31 @@ func (s *Sampler) Read(ctx context.Context, b storage.Batch, rows storage.Bitmap
 		for traces.First[at+1] <= uint32(o.Row) {
 			at++
 		}
-		c := Call{Trace: traces.IDs[at], Start: o.Start, Duration: uint64(o.Duration), Failed: o.Failed, OneIn: 1, Weight: o.Weight,
-			to: o.To, environment: o.Environment, ordinal: traces.OrdinalOf(at), index: uint32(o.Row) - traces.First[at]}
-		in, hash, wanted := s.count(&c)
-		if wanted {
-			list = append(list, candidate{Call: c, row: o.Row, in: in, hash: hash})
+		ordinal, index := traces.OrdinalOf(at), uint32(o.Row)-traces.First[at]
+		call := func() *Call {
+			return &Call{Trace: traces.IDs[at], Start: o.Start, Duration: uint64(o.Duration), Failed: o.Failed, OneIn: 1, Weight: o.Weight,
+				to: o.To, environment: o.Environment, ordinal: ordinal, index: index}
 		}
+		key := [...]int32{o.Numbers[0], o.Numbers[1], o.Numbers[2], int32(magnitude(uint64(o.Duration)))}
+		if o.Failed {
+			key[3] = ^key[3]
+		}
+		in := strata[key]
+		if in == nil {
+			in = s.stratum(call().key())
+			strata[key] = in
+		}
+		in.oneIn, in.weight = in.oneIn+1, in.weight+o.Weight
+		hash := s.hashOf(o.Start, ordinal, index)
+		if hash > in.maxHash {
+			return
+		}
+		if len(found.traces) == 0 || found.traces[len(found.traces)-1] != at {
+			found.traces = append(found.traces, at)
+		}
+		found.list = append(found.list, candidate{Call: *call(), trace: len(found.traces) - 1, in: in, hash: hash})
 	})
-	if err != nil || len(list) == 0 {
-		return err
-	}
-	d := &details{ctx: storage.WithRowByRow(ctx), batch: b, columns: map[storage.Field]storage.Column{}}
-	if err := d.fill(list); err != nil {
-		return err
-	}
-	for i := range list {
-		s.keep(list[i].in, list[i].hash, list[i].Call)
-	}
-	s.trim()
-	return nil
+	return found, err
 }
 
 // details reads the columns of a batch on demand. After an error, which is kept in err, all values are empty.
@@ -80,8 +117,12 @@ type details struct {
 	err     error
 }
 
-// fill sets the other fields of some calls.
-func (d *details) fill(list []candidate) error {
+// fill sets the other fields of some calls. places has the indexes of their traces in the batch.
+func (d *details) fill(list []candidate, places []uint32) error {
+	traces, err := storage.TraceIDsOf(d.ctx, d.batch)
+	if err != nil {
+		return err
+	}
 	tree, err := d.batch.Tree(d.ctx)
 	if err != nil {
 		return err
@@ -89,6 +130,7 @@ func (d *details) fill(list []candidate) error {
 	named := storage.NewBitmap(d.batch.Rows())
 	for i := range list {
 		c := &list[i]
+		c.row = int(traces.First[places[c.trace]] + c.index)
 		c.entry = d.entryOf(c.row, tree.Parent)
 		named.Set(c.row)
 		named.Set(max(c.entry, 0))
@@ -101,16 +143,26 @@ func (d *details) fill(list []candidate) error {
 		c := &list[i]
 		copy(c.Span[:], d.value(spanIDField, c.row).Text)
 		c.Service, c.Namespace, c.Operation = d.text(serviceField, c.row), d.text(namespaceField, c.row), valueAt(operations, c.row).Text
-		for n, keys := range Facts {
-			for k := 0; k < len(keys) && c.Facts[n] == ""; k++ {
-				c.Facts[n] = d.text(storage.Field{Of: storage.OfSpan, Key: keys[k]}, c.row)
-			}
-		}
 		if c.entry >= 0 && d.text(serviceField, c.entry) == c.Service && d.text(namespaceField, c.entry) == c.Namespace {
 			c.Endpoint, c.EndpointKind, c.HasEndpoint = valueAt(operations, c.entry).Text, int32(d.value(kindField, c.entry).Num), true
 		}
 	}
+	for n, keys := range Facts {
+		for _, key := range keys {
+			d.fillFact(list, n, storage.Field{Of: storage.OfSpan, Key: key})
+		}
+	}
 	return d.err
+}
+
+// fillFact gives the calls that still lack a fact the value of a field.
+func (d *details) fillFact(list []candidate, fact int, f storage.Field) {
+	values, _, known := d.batch.Domain(f)
+	for i := 0; i < len(list) && (!known || len(values) > 0); i++ {
+		if list[i].Facts[fact] == "" {
+			list[i].Facts[fact] = d.text(f, list[i].row)
+		}
+	}
 }
 
 // entryOf returns the nearest row above another with which a service begins to work on a request, or -1.

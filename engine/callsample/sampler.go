@@ -17,7 +17,7 @@ type stratumKey struct {
 	to          rollups.Node
 	environment string
 	failed      bool
-	// These are logarithms. Calls that stand for very different numbers must not replace each other.
+	// These are magnitudes. Calls that stand for very different numbers must not replace each other.
 	duration, oneIn int
 }
 
@@ -56,16 +56,19 @@ func NewSummarizer() *Sampler {
 // Bytes estimates the memory of the Sampler.
 func (s *Sampler) Bytes() int64 { return s.bytes }
 
-// count adds a call to the sums of its stratum. It needs only the fields that a rollups.StoreCall has, and the
-// place. wanted is false if keep would drop the call.
-func (s *Sampler) count(c *Call) (_ *stratum, hash uint64, wanted bool) {
-	to := s.stratum(stratumKey{c.to, c.environment, c.Failed, bits.Len64(c.Duration) / 2, bits.Len64(uint64(c.OneIn)) / 2})
-	to.oneIn, to.weight = to.oneIn+c.OneIn, to.weight+c.Weight
-	hash = mix(c.Start + mix(uint64(c.ordinal)<<32|uint64(c.index)))
+func (c *Call) key() stratumKey {
+	return stratumKey{c.to, c.environment, c.Failed, magnitude(c.Duration), magnitude(uint64(c.OneIn))}
+}
+
+func magnitude(n uint64) int { return bits.Len64(n) / 2 }
+
+// hashOf returns the hash of the call with a start and a place.
+func (s *Sampler) hashOf(start uint64, ordinal, index uint32) uint64 {
+	hash := mix(start + mix(uint64(ordinal)<<32|uint64(index)))
 	if s.req != nil { // the calls of a summary were chosen for their small hashes
-		hash = mix(hash)
+		return mix(hash)
 	}
-	return to, hash, hash <= to.maxHash
+	return hash
 }
 
 // mix is the finalizer of SplitMix64.
@@ -86,7 +89,7 @@ func (s *Sampler) stratum(key stratumKey) *stratum {
 	return found
 }
 
-// keep adds a copy of a call that count has wanted.
+// keep adds a copy of a call that the sums of its stratum include, unless its hash is too large.
 func (s *Sampler) keep(to *stratum, hash uint64, c Call) {
 	if hash > to.maxHash {
 		return

@@ -49,8 +49,9 @@ func (s *Sampler) AddSummary(summary []byte, hidden func(trace, span uint32) boo
 		copy(c.Trace[:], in.Fixed(len(c.Trace)))
 		copy(c.Span[:], in.Fixed(len(c.Span)))
 		if s.req.Selects(c.to, c.environment, c.Start) && !hidden(c.ordinal, c.index) {
-			to, hash, _ := s.count(&c)
-			s.keep(to, hash, c)
+			to := s.stratum(c.key())
+			to.oneIn, to.weight = to.oneIn+c.OneIn, to.weight+c.Weight
+			s.keep(to, s.hashOf(c.Start, c.ordinal, c.index), c)
 		}
 	}
 	return in.Close()

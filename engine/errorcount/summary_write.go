@@ -70,6 +70,10 @@ func (s *Summarizer) Add(ctx context.Context, b storage.Batch) error {
 		return err
 	}
 	ctx = storage.WithFields(ctx, s.Fields(ctx))
+	b, rows, err = excerptOf(ctx, b, rows, detailFields(ctx))
+	if err != nil {
+		return err
+	}
 	c, err := readColumns(ctx, b, rows)
 	if err != nil {
 		return err

@@ -13,10 +13,12 @@ type StoreCall struct {
 	Row         int
 	To          Node
 	Environment string
-	Failed      bool
-	Start       uint64
-	Duration    int64
-	Weight      float64
+	// Numbers is the same for the calls of a batch with the same To and Environment, and is faster to compare.
+	Numbers  [3]int32
+	Failed   bool
+	Start    uint64
+	Duration int64
+	Weight   float64
 }
 
 var storeFields = naming.FieldsOf(naming.Database, naming.DatabaseSystem)
@@ -24,12 +26,9 @@ var storeFields = naming.FieldsOf(naming.Database, naming.DatabaseSystem)
 // EachStoreCall yields the calls to databases and caches in a batch, in the order of their rows. Like
 // spanfilter.Calls, it leaves out a span that has a stage, and one whose parent stands for the same call.
 func EachStoreCall(ctx context.Context, b storage.Batch, yield func(*StoreCall)) error {
-	mayHave := func(f storage.Field) bool {
-		values, _, known := b.Domain(f)
-		return !known || len(values) > 0
-	}
-	if !slices.ContainsFunc(storeFields, mayHave) {
-		return nil
+	stores, err := rowsWithAny(ctx, b, storeFields)
+	if err != nil || !stores.Any() {
+		return err
 	}
 	tree, err := b.Tree(ctx)
 	if err != nil {
@@ -39,22 +38,40 @@ func EachStoreCall(ctx context.Context, b storage.Batch, yield func(*StoreCall))
 	if err != nil {
 		return err
 	}
+	called := func(row int) (p peer) {
+		if stores.Has(row) && c.kindInGraph(row) == kindClient {
+			p = c.peerOf(row, kindClient)
+		}
+		return p
+	}
 	var call StoreCall
-	for row := range b.Rows() {
-		if c.kindInGraph(row) != kindClient {
-			continue
-		}
-		p := c.peerOf(row, kindClient)
-		if p.kind != Database && p.kind != Cache {
-			continue
-		}
-		up := row - int(tree.Parent[row])
-		if up != row && c.kindInGraph(up) == kindClient && c.peerOf(up, kindClient).kind == p.kind && textAt(c.service, up) == textAt(c.service, row) {
+	for row := range stores.Each {
+		p, up := called(row), row-int(tree.Parent[row])
+		if p.kind != Database && p.kind != Cache || up != row && called(up).kind == p.kind && textAt(c.service, up) == textAt(c.service, row) {
 			continue
 		}
 		call = StoreCall{Row: row, To: Node{Name: c.names.Text(p.name), Kind: p.kind}, Environment: c.environment(row),
 			Failed: valueAt(c.status, row).Num == storage.StatusError, Start: uint64(c.starts[row]), Duration: c.durations[row], Weight: c.weight(row)}
+		call.Numbers = [...]int32{int32(p.name), int32(p.kind), c.environments.At(row)}
 		yield(&call)
 	}
 	return c.err
+}
+
+// rowsWithAny returns the rows that have some of the fields.
+func rowsWithAny(ctx context.Context, b storage.Batch, fields []storage.Field) (storage.Bitmap, error) {
+	all, found := storage.NewBitmap(b.Rows()), storage.NewBitmap(b.Rows())
+	all.SetRange(0, b.Rows())
+	for _, f := range fields {
+		values, _, known := b.Domain(f)
+		if known && len(values) == 0 {
+			continue
+		}
+		c, err := b.Column(ctx, f)
+		if err != nil {
+			return nil, err
+		}
+		c.Select(slices.Repeat([]uint8{1}, c.Values()), all, found)
+	}
+	return found, nil
 }

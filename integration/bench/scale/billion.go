@@ -151,11 +151,11 @@ func (b *Billion) generate(plan fortnight.Plan, truthDir string) (periods int, e
 	})
 }
 
-// settleIndexes runs the compactor until it has built the trace index, the duplicate index and the edge deltas.
-// The compactor rests for nine tenths of the time, so the server is restarted whenever it is idle. The check
-// takes long itself, so a file records its success.
+// settleIndexes runs the compactor until it has built the trace index, the duplicate index, the edge deltas and the
+// summaries. The compactor rests for nine tenths of the time, so the server is restarted whenever it is idle. The
+// check takes long itself, so a file records its success.
 func (b *Billion) settleIndexes(periods int) error {
-	done := filepath.Join(b.dir, "fortnight", fmt.Sprintf("settled-%d", periods))
+	done := filepath.Join(b.dir, "fortnight", fmt.Sprintf("summarized-%d", periods))
 	if _, err := os.Stat(done); err == nil {
 		return nil
 	}

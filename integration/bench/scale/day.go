@@ -11,6 +11,7 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
+	"github.com/clewtrace/clew/compactor/job"
 	"github.com/clewtrace/clew/integration/bench/harness"
 	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/querier/offline"
@@ -148,10 +149,10 @@ func (d *Day) compared() (done bool) {
 	return err == nil && done
 }
 
-// corrected reports whether the edge deltas that were due at the given time have been stored.
+// corrected reports whether the edge deltas and the summaries that were due at the given time have been stored.
 func (d *Day) corrected(at time.Time) bool {
 	deltas := missingDeltas{at: at}
-	err := d.Read(func(store backend.Store, _ *manifest.State) error {
+	err := d.Read(func(store backend.Store, list *manifest.State) error {
 		lists, err := manifest.Open(store, manifest.Options{})
 		if err == nil {
 			deltas.stored, err = corrections.List(d.l.Ctx, store, tenant.Single)
@@ -159,23 +160,32 @@ func (d *Day) corrected(at time.Time) bool {
 		if err == nil {
 			_, err = offline.StoreCorrections(d.l.Ctx, blocklist.New(store, lists, blocklist.Options{}), nil, tenant.Single, &deltas)
 		}
+		if err == nil {
+			deltas.blocks = job.IDsOf(list.Blocks)
+			err = offline.StoreSummaries(d.l.Ctx, blocklist.New(store, lists, blocklist.Options{}), nil, tenant.Single, &deltas)
+		}
 		return err
 	})
 	return err == nil && !deltas.missing
 }
 
-// missingDeltas requests no edge deltas, but records whether a compactor would compute any.
+// missingDeltas requests no edge deltas or summaries, but records whether a compactor would compute any.
 type missingDeltas struct {
 	corrections.Sink
+	blocks  []ulid.ULID
 	stored  map[corrections.Name]bool
 	at      time.Time
 	missing bool
 }
 
-func (m *missingDeltas) Blocks() []ulid.ULID { return nil }
+func (m *missingDeltas) Blocks() []ulid.ULID { return m.blocks }
 
 func (m *missingDeltas) Wants(e *manifest.Entry, n corrections.Name) bool {
-	m.missing = m.missing || corrections.Due(e, m.at) && !m.stored[n]
+	due := corrections.Due
+	if n.Kind.IsSummary() {
+		due = corrections.SummariesDue
+	}
+	m.missing = m.missing || due(e, m.at) && !m.stored[n]
 	return false
 }
 
