@@ -15,7 +15,7 @@ const TraceIndex = 1
 // DuplicateIndex is the newest version of the duplicate index. It is not negotiated either.
 const DuplicateIndex = 1
 
-// Corrections is the newest version of the cross-block edge deltas. It is not negotiated either.
+// Corrections is the newest version of edge deltas, and of the envelope of summaries. It is not negotiated either.
 const Corrections = 2
 
 // Set holds one version for each format. A process that reads a version also reads all earlier ones.

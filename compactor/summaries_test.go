@@ -1,0 +1,187 @@
+package compactor
+
+import (
+	"bytes"
+	"context"
+	"maps"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/oklog/ulid/v2"
+	"go.opentelemetry.io/collector/pdata/ptrace"
+
+	"github.com/clewtrace/clew/compactor/job"
+	"github.com/clewtrace/clew/internal/memory"
+	"github.com/clewtrace/clew/querier/offline"
+	"github.com/clewtrace/clew/storage/blocklist"
+	"github.com/clewtrace/clew/storage/crossblock/corrections"
+	"github.com/clewtrace/clew/storage/deletion"
+	"github.com/clewtrace/clew/storage/derived"
+	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/storagetest/spans"
+	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/trace"
+)
+
+// summaryLab has two blocks that are due for summaries. The second has a failed call with markers in its texts.
+type summaryLab struct {
+	*purgeLab
+	other     ulid.ULID
+	computed  int
+	beforePut func()
+}
+
+const messageMarker, statementMarker = "marker-in-message", "marker-in-statement"
+
+func newSummaryLab(t *testing.T) *summaryLab {
+	correctSmallBlocks(t)
+	base, store := newMemoryLab(t, 3)
+	l := &summaryLab{purgeLab: &purgeLab{lab: base, memory: store, erasing: map[string]bool{}, trace: trace.ID{1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16}}}
+	call := func(id trace.ID, message, statement string) []byte {
+		batch := spans.New()
+		batch.Add(spans.Span{Trace: id, ID: spans.ID(1), Service: "cart", Kind: ptrace.SpanKindClient, Start: l.now, Status: ptrace.StatusCodeError, Message: message,
+			Attributes: spans.Attributes{"db.system.name": "postgresql", "db.query.text": statement}})
+		return batch.OTLP()
+	}
+	l.other = l.addRequests("a", call(spans.TraceID(2), "refused", "SELECT 2"))
+	l.now = l.now.Add(time.Second) // so that it is summarized first
+	l.addRequests("a", call(l.trace, messageMarker, statementMarker), call(spans.TraceID(1), "refused", "SELECT 1"))
+	l.start()
+	return l
+}
+
+// start replaces the compactor.
+func (l *summaryLab) start() {
+	l.purgeLab.start()
+	l.c.env.Correct = storeCorrections
+	l.c.env.Summarize = func(ctx context.Context, blocks *blocklist.List, budget *memory.Budget, id tenant.ID, notes corrections.Sink) error {
+		return offline.StoreSummaries(ctx, blocks, budget, id, watchedNotes{notes, l})
+	}
+}
+
+type watchedNotes struct {
+	corrections.Sink
+	l *summaryLab
+}
+
+func (w watchedNotes) Put(ctx context.Context, n corrections.Name, summary []byte) error {
+	w.l.computed++
+	if w.l.beforePut != nil {
+		w.l.beforePut()
+	}
+	return w.Sink.Put(ctx, n, summary)
+}
+
+// summarize lets some time pass, and returns how many summaries a pass then computes.
+func (l *summaryLab) summarize(after time.Duration) int {
+	l.t.Helper()
+	l.now, l.computed = l.now.Add(after), 0
+	l.must(l.c.lanes.summaries.pass(l.t.Context()))
+	return l.computed
+}
+
+// summaries returns the stored summaries, uncompressed.
+func (l *summaryLab) summaries() map[corrections.Name][]byte {
+	names, err := corrections.List(l.t.Context(), l.store, "a")
+	l.must(err)
+	all := map[corrections.Name][]byte{}
+	for n := range names {
+		if n.Kind.IsSummary() {
+			stored, err := corrections.Read(l.t.Context(), l.store, "a", n)
+			l.must(err)
+			all[n], _ = corrections.Decompress(stored, func(int64) error { return nil }) // an empty one has no text
+		}
+	}
+	return all
+}
+
+func (l *summaryLab) summariesHave(text string) bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(l.summaries())), func(b []byte) bool { return bytes.Contains(b, []byte(text)) })
+}
+
+func TestSummariesAreComputedOnce(t *testing.T) {
+	l := newSummaryLab(t)
+	if n := l.summarize(time.Minute); n > 0 {
+		t.Fatalf("%d summaries of blocks that are about to be merged", n)
+	}
+	all := l.summarize(4 * time.Hour)
+	if all == 0 || len(l.summaries()) != all {
+		t.Fatalf("%d summaries were computed, and %d are stored", all, len(l.summaries()))
+	}
+	l.must(l.c.correctAll(t.Context()))
+	again := l.summarize(7 * time.Hour)
+	l.start()
+	again += l.summarize(time.Minute)
+	if again > 0 || len(l.summaries()) != all {
+		t.Fatalf("after the edge deltas and a restart, %d were computed again, and %d of %d are stored", again, len(l.summaries()), all)
+	}
+
+	for n := range l.summaries() {
+		if n.Block == l.other {
+			l.must(l.store.Delete(t.Context(), n.Key("a")))
+		}
+	}
+	if n := l.summarize(7 * time.Hour); n != all/2 {
+		t.Errorf("%d of %d lost summaries were rebuilt", n, all/2)
+	}
+
+	rules, err := derived.Compile(derived.Config{EnvironmentAttribute: "cluster"})
+	l.must(err)
+	l.c.env.Rules = func(tenant.ID) *derived.Rules { return rules }
+	if n := l.summarize(time.Minute); n != all || len(l.summaries()) != all {
+		t.Errorf("with other rules, %d were computed and %d are stored, want %d", n, len(l.summaries()), all)
+	}
+
+	l.must(l.c.mergeAll(t.Context()))
+	l.summarize(time.Minute)
+	for n := range l.summaries() {
+		if len(l.blocks("a")) != 1 || n.Block != l.blocks("a")[0].ID {
+			t.Errorf("%v is left after the merge", n)
+		}
+	}
+}
+
+func TestPurgeErasesSummaries(t *testing.T) {
+	for _, attribute := range []string{"", "span.db.query.text"} {
+		l := newSummaryLab(t)
+		l.summarize(4 * time.Hour)
+		markers := []string{statementMarker, messageMarker, string(l.trace[:])}
+		for _, marker := range markers {
+			if !l.summariesHave(marker) {
+				t.Fatalf("no summary has %q", marker)
+			}
+		}
+		if attribute != "" {
+			markers = markers[:1]
+		}
+		l.deleteWith(deletion.ByIDs, true, manifest.AddTombstone{ID: job.NewID(l.now), Traces: []trace.ID{l.trace}, Attribute: attribute})
+		l.start() // it knows of no summary
+		l.must(l.run(2 * time.Minute))
+		if l.receipt().State != deletion.Finished || slices.ContainsFunc(markers, l.summariesHave) {
+			t.Errorf("%q: the receipt is %s, and the summaries are %q", attribute, l.receipt().State, slices.Collect(maps.Values(l.summaries())))
+		}
+		l.summarize(time.Minute)
+		if slices.ContainsFunc(markers, l.summariesHave) || !l.summariesHave("SELECT 1") {
+			t.Errorf("%q: the new summaries are %q", attribute, slices.Collect(maps.Values(l.summaries())))
+		}
+	}
+}
+
+// Another compactor may purge a block while this one summarizes it.
+func TestNoSummaryOfAPurgedBlock(t *testing.T) {
+	l := newSummaryLab(t)
+	l.now = l.now.Add(4 * time.Hour)
+	slow := l.c
+	l.c = l.compactor(DefaultConfig())
+	l.c.env.Purge = slow.env.Purge
+	l.beforePut = func() {
+		l.beforePut = nil
+		l.delete(true)
+		l.must(l.run(2 * time.Minute))
+	}
+	l.must(slow.lanes.summaries.pass(t.Context()))
+	if l.receipt().State != deletion.Finished || l.summariesHave(messageMarker) {
+		t.Errorf("the receipt is %s, and the summaries are %q", l.receipt().State, slices.Collect(maps.Values(l.summaries())))
+	}
+}
