@@ -21,11 +21,11 @@ var (
 
 // Fields returns the fields that Read is likely to read.
 func Fields(ctx context.Context) []storage.Field {
-	return append(rollups.EdgeFields(ctx), detailFields(ctx)...)
+	return slices.Concat(rollups.EdgeFields(ctx), detailFields(ctx), []storage.Field{{Of: storage.OfTree}})
 }
 
 func detailFields(ctx context.Context) []storage.Field {
-	list := slices.Concat(derived.OperationFields(ctx), []storage.Field{serviceField, kindField, namespaceField, spanIDField, {Of: storage.OfTree}})
+	list := slices.Concat(derived.OperationFields(ctx), []storage.Field{serviceField, kindField, namespaceField, spanIDField})
 	for _, key := range semconv.DBQuery {
 		list = append(list, storage.Field{Of: storage.OfSpan, Key: key})
 	}

@@ -7,7 +7,6 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
-	"github.com/clewtrace/clew/storage/block/page"
 	"github.com/clewtrace/clew/storage/manifest"
 )
 
@@ -35,10 +34,12 @@ func Compress(summary []byte) []byte {
 	if len(summary) == 0 || len(summary) > MaxBytes {
 		return nil
 	}
-	z := page.Compressors.Get().(*zstd.Encoder)
-	defer page.Compressors.Put(z)
+	z, _ := zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1), zstd.WithEncoderCRC(false), zstd.WithWindowSize(1<<20)) // the options are valid
 	return z.EncodeAll(summary, binary.AppendUvarint(nil, uint64(len(summary))))
 }
+
+// decoder never allocates for output beyond the announced size. Its options are valid.
+var decoder, _ = zstd.NewReader(nil, zstd.WithDecodeAllCapLimit(true), zstd.WithDecoderMaxMemory(MaxBytes))
 
 // Decompress undoes Compress. It calls reserve with the size before it allocates, and returns its error.
 func Decompress(stored []byte, reserve func(bytes int64) error) ([]byte, error) {
@@ -49,7 +50,7 @@ func Decompress(stored []byte, reserve func(bytes int64) error) ([]byte, error) 
 	if err := reserve(int64(size)); err != nil {
 		return nil, err
 	}
-	summary, err := page.Decoder.DecodeAll(stored[n:], make([]byte, 0, size+page.DecompressSlack))
+	summary, err := decoder.DecodeAll(stored[n:], make([]byte, 0, size))
 	if err != nil || uint64(len(summary)) != size {
 		return nil, errCorrupt
 	}
