@@ -56,14 +56,6 @@ func (f *fleet) summarize() {
 	}
 }
 
-// blockReads returns the number of reads from all blocks so far.
-func (f *fleet) blockReads() (n int64) {
-	for _, e := range f.blocks.list() {
-		n += f.blocks.objects(e.ID).gets.Load()
-	}
-	return n
-}
-
 // withErrors gives the spans that a fleet will push messages, exceptions and statements.
 func withErrors(f *fleet) {
 	for n, b := range f.spans {
