@@ -100,6 +100,13 @@ func (l *deltasLab) stored() map[corrections.Name]bool {
 	return names
 }
 
+// days returns the names of the stored summaries of days.
+func (l *deltasLab) days() []corrections.Name {
+	return slices.DeleteFunc(slices.Collect(maps.Keys(l.stored())), func(n corrections.Name) bool {
+		return n.Kind != corrections.DayOperations && n.Kind != corrections.DayEdges
+	})
+}
+
 // checkGraph has a new querier answer the whole service graph. It must be exact, and compute no edge deltas.
 func (l *deltasLab) checkGraph(without ...trace.ID) {
 	l.t.Helper()
@@ -129,10 +136,15 @@ func TestDeltasOfLargeTenant(t *testing.T) {
 		read := &watchedStore{Store: l.store}
 		l.hours(10 * time.Hour)
 		l.c.env.Reads = read
-		l.hours(14 * time.Hour)
-		blocks := l.blocks(thinned)
-		if l.checkGraph(); len(l.visits) != len(blocks) || read.has(blocks[1].ID.String()) || !read.has(blocks[7].ID.String()) {
-			t.Errorf("%d visits for %d blocks; the last ones have read an early block: %v", len(l.visits), len(blocks), read.has(blocks[1].ID.String()))
+		blocks, visits := l.blocks(thinned), len(l.visits)
+		early := blocks[1].ID.String()
+		l.hours(11 * time.Hour)
+		if len(l.visits) == visits || len(l.days()) > 0 || read.has(early) {
+			t.Errorf("%d more visits have stored %v, and read an early block: %v", len(l.visits)-visits, l.days(), read.has(early))
+		}
+		l.hours(14 * time.Hour) // the last visit also adds up the rollups of the day
+		if l.checkGraph(); len(l.visits) != len(blocks) || len(l.days()) != 2 || read.has(early+"/data") || !read.has(blocks[7].ID.String()) {
+			t.Errorf("%d visits for %d blocks have stored %v; the last ones have read early spans: %v", len(l.visits), len(blocks), l.days(), read.has(early+"/data"))
 		}
 
 		before := l.stored()
@@ -226,6 +238,39 @@ func TestDeletionPurgesDividedDeltas(t *testing.T) {
 		l.hours(time.Since(l.began) + 4*time.Hour)
 		l.checkGraph(numbered(77))
 	})
+}
+
+// TestDeletionPurgesDays deletes a trace of a block after which the summaries of its day are not named.
+func TestDeletionPurgesDays(t *testing.T) {
+	for _, large := range []bool{false, true} {
+		testwait.Bubble(t, func(t *testing.T) {
+			l := newDeltasLab(t)
+			if large {
+				l.makeLarge()
+				l.restart()
+			}
+			l.calls(0, 4)
+			l.hours(18 * time.Hour)
+			before := l.days()
+			p := &purgeLab{lab: l.lab}
+			l.now = time.Now()
+			p.deleteWith(deletion.ByIDs, true, manifest.AddTombstone{ID: job.NewID(time.Now()), Traces: []trace.ID{numbered(1000)}})
+			for n := 0; n < 30 && p.receipt().State != deletion.Finished; n++ {
+				time.Sleep(5 * time.Minute)
+				if err := errors.Join(l.work(), l.c.purgeAll(t.Context())); err != nil {
+					t.Fatal(err)
+				}
+			}
+			left := slices.ContainsFunc(l.days(), func(n corrections.Name) bool { return slices.Contains(before, n) })
+			if len(before) != 2 || left || p.receipt().State != deletion.Finished {
+				t.Fatalf("large %v: %+v; of %v, the store has %v", large, p.receipt().Purge, before, l.days())
+			}
+			l.hours(time.Since(l.began) + 8*time.Hour)
+			if len(l.days()) != 2 {
+				t.Errorf("large %v: the new summaries are %v", large, l.days())
+			}
+		})
+	}
 }
 
 // TestGroupsAreDivided runs three compactors. Each group must have one visit, a group that fails must not hold up

@@ -145,7 +145,11 @@ func (m *Aggregator) ObserveRemoved(ctx context.Context, series rollups.Packed) 
 
 // rollupRows returns the entries that have spans in the query's range.
 func (m *Aggregator) rollupRows(series rollups.Packed) *rollupBatch {
-	b := &rollupBatch{within: m.query.within()}
+	entries := 0
+	for range series.Entries {
+		entries++
+	}
+	b := &rollupBatch{list: make([]rollupRow, 0, entries), within: m.query.within()}
 	wholeMinutes := m.query.inWholeMinutes()
 	var r rollups.Reader
 	for e := range series.Entries {

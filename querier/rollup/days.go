@@ -2,8 +2,10 @@ package rollup
 
 import (
 	"context"
+	"errors"
 	"math"
 	"slices"
+	"time"
 
 	"github.com/clewtrace/clew/engine/plan"
 	"github.com/clewtrace/clew/internal/memory"
@@ -15,7 +17,8 @@ import (
 )
 
 func (q *query) daySteps() days.Steps {
-	return days.Steps{From: q.within.Start, To: q.within.End, Length: uint64(min(q.req.Step, uint32(rollups.OfNanos(math.MaxUint64)))) * 60e9}
+	step := min(q.req.Step, uint32(rollups.OfNanos(math.MaxUint64)))
+	return days.Steps{From: q.within.Start, To: q.within.End, Length: uint64(step) * uint64(time.Minute)}
 }
 
 // findDays looks for the summaries that can stand for some of the sources.
@@ -51,15 +54,7 @@ func storeDays(ctx context.Context, s *view.Set, blocks []int32, notes correctio
 			if !s.Wants(notes, s.PartsOf(d.Anchor)[0], d.Name) {
 				continue
 			}
-			if s.NearlyOver(ctx) {
-				s.NameMissing(storage.Failure("summaries of days", storage.ErrAskAgain))
-				return nil
-			}
-			summary, err := summarize(ctx, s, d)
-			if err != nil || len(s.Completeness.Failed) > 0 {
-				return err
-			}
-			if err := notes.Put(ctx, d.Name, summary); err != nil {
+			if err := storeDay(ctx, s, d, notes); err != nil || len(s.Completeness.Failed) > 0 {
 				return err
 			}
 		}
@@ -67,8 +62,30 @@ func storeDays(ctx context.Context, s *view.Set, blocks []int32, notes correctio
 	return nil
 }
 
+// putTime limits storing a summary. That may outlast the run, whose last seconds went into encoding it.
+const putTime = time.Minute
+
+func storeDay(ctx context.Context, s *view.Set, d *view.Day, notes corrections.Sink) error {
+	summary, err := summarize(ctx, s, d)
+	if errors.Is(err, errNoTime) {
+		s.NameMissing(storage.Failure("summaries of days", storage.ErrAskAgain))
+		return nil
+	}
+	if err != nil || len(s.Completeness.Failed) > 0 {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), putTime)
+	defer cancel()
+	return notes.Put(ctx, d.Name, summary)
+}
+
+var errNoTime = errors.New("the run is nearly over")
+
 // summarize returns the summary of a day. One that would be too large does without operations, or else is empty.
 func summarize(ctx context.Context, s *view.Set, d *view.Day) ([]byte, error) {
+	if s.NearlyOver(ctx) {
+		return nil, errNoTime
+	}
 	s.FreeMemory(ctx)
 	if err := d.Begin(ctx); err != nil {
 		return nil, err
@@ -105,6 +122,9 @@ func (sum *daySum) encode(ctx context.Context) ([]byte, error) {
 	ctx, done := memory.Step(ctx)
 	defer done()
 	for _, i := range sum.day.Blocks {
+		if sum.set.NearlyOver(ctx) {
+			return nil, errNoTime
+		}
 		err := sum.set.ReadOne(ctx, i, func(ctx context.Context, _ storage.Source) error {
 			return sum.add(ctx, sum.set.ViewOf(sum.set.PartsOf(i)[0]))
 		})

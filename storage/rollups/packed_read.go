@@ -170,12 +170,7 @@ func (u *unpacker) skipPoint() {
 	for range 4 {
 		u.number()
 	}
-	u.text()
-	if len(u.left) > 0 && u.left[0] == sameHistogram {
-		u.left = u.left[1:]
-	} else {
-		u.text()
-	}
+	u.histograms()
 }
 
 // read reads the rest of a point after its minute.
