@@ -134,11 +134,11 @@ func TestDeltasOfLargeTenant(t *testing.T) {
 		l.restart()
 		l.calls(0, 8)
 		read := &watchedStore{Store: l.store}
-		l.hours(10 * time.Hour)
+		l.hours(9 * time.Hour)
 		l.c.env.Reads = read
 		blocks, visits := l.blocks(thinned), len(l.visits)
 		early := blocks[1].ID.String()
-		l.hours(11 * time.Hour)
+		l.hours(10 * time.Hour)
 		if len(l.visits) == visits || len(l.days()) > 0 || read.has(early) {
 			t.Errorf("%d more visits have stored %v, and read an early block: %v", len(l.visits)-visits, l.days(), read.has(early))
 		}

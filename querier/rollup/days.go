@@ -111,8 +111,8 @@ type daySum struct {
 }
 
 const (
-	// maxSumBytes limits the counts of a day. Encoding them takes up to encodingFactor times their size.
-	maxSumBytes, encodingFactor = 64 << 20, 6
+	// Encoding the counts of a day takes up to encodingFactor times their size.
+	encodingFactor = 6
 	// minTermBytes is the size from which terms are added up before the end.
 	minTermBytes = 16 << 20
 )
@@ -131,13 +131,13 @@ func (sum *daySum) encode(ctx context.Context) ([]byte, error) {
 		if sum.bytes > 2*sum.last+minTermBytes {
 			sum.reduce()
 		}
-		if err != nil || sum.by == 0 || sum.last > maxSumBytes || !memory.Of(ctx).HasRoom(int64(2*sum.bytes)) {
+		if err != nil || sum.by == 0 || sum.last > days.MaxSumBytes || !memory.Of(ctx).HasRoom(int64(2*sum.bytes)) {
 			return nil, err
 		}
 		sum.set.FreeMemory(ctx)
 	}
 	sum.reduce()
-	if sum.last > maxSumBytes || !memory.Of(ctx).Try(encodingFactor*int64(sum.last)) {
+	if sum.last > days.MaxSumBytes || !memory.Of(ctx).Try(encodingFactor*int64(sum.last)) {
 		return nil, nil
 	}
 	return days.Encode(sum.day.Name.Digest, sum.day.Subject, sum.day.First, sum.by, sum.terms[0]), nil

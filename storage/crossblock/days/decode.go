@@ -2,15 +2,28 @@ package days
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
+	"hash/crc32"
 
-	"github.com/clewtrace/clew/storage/block/index"
-	"github.com/clewtrace/clew/storage/block/object"
+	"github.com/klauspost/compress/zstd"
+
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
 // HeadBytes is the size of the head, with which a summary begins.
 const HeadBytes = 8 + 12*int(pieces) + 4
+
+// MaxSumBytes limits the counts that Encode gets. No piece is more than twice as large.
+const MaxSumBytes = 64 << 20
+
+var errCorrupt = errors.New("corrupt")
+
+// decoder writes no more than its destination has room for. Its options are valid.
+var decoder, _ = zstd.NewReader(nil, zstd.WithDecoderConcurrency(0), zstd.WithDecodeAllCapLimit(true))
+
+// decoderSlack is the spare room with which the decoder takes its fast path.
+const decoderSlack = 64
 
 // Head says what a summary has, and where.
 type Head struct {
@@ -29,7 +42,7 @@ type place struct {
 func ParseHead(digest uint64, b []byte) (*Head, error) {
 	u32 := binary.LittleEndian.Uint32
 	if len(b) != HeadBytes || u32(b[HeadBytes-4:]) != checksum(digest, b[:HeadBytes-4]) {
-		return nil, object.ErrChecksum
+		return nil, errCorrupt
 	}
 	h, offset := &Head{Day: rollups.Minute(u32(b)), By: rollups.Fields(u32(b[4:]))}, int64(HeadBytes)
 	for p := range h.places {
@@ -66,18 +79,28 @@ func (h *Head) Runs(list []Piece) (runs []Run) {
 // Decode returns the counts of each piece. b is the bytes of the run.
 func (r *Run) Decode(b []byte) (list []rollups.Packed, err error) {
 	if int64(len(b)) != r.Length {
-		return nil, object.Corruptf("%d bytes: want %d", len(b), r.Length)
+		return nil, errCorrupt
 	}
 	for _, at := range r.places {
-		var codec uint16
-		if at.stored != at.raw {
-			codec = index.CodecZstd
-		}
-		raw, err := index.Unpack(codec, uint64(at.raw), at.crc, b[:at.stored:at.stored])
+		raw, err := at.decode(b[:at.stored:at.stored])
 		if err != nil {
 			return nil, fmt.Errorf("the piece at %d: %w", at.offset, err)
 		}
 		list, b = append(list, raw), b[at.stored:]
 	}
 	return list, nil
+}
+
+func (at place) decode(stored []byte) (rollups.Packed, error) {
+	if crc32.Checksum(stored, castagnoli) != at.crc || at.raw > 2*MaxSumBytes {
+		return nil, errCorrupt
+	}
+	if at.stored == at.raw {
+		return stored, nil
+	}
+	raw, err := decoder.DecodeAll(stored, make([]byte, 0, at.raw+decoderSlack))
+	if err == nil && len(raw) != int(at.raw) {
+		err = errCorrupt
+	}
+	return raw, err
 }

@@ -4,8 +4,8 @@ import (
 	"encoding/binary"
 	"hash/crc32"
 
-	"github.com/clewtrace/clew/storage/block/index"
-	"github.com/clewtrace/clew/storage/block/object"
+	"github.com/klauspost/compress/zstd"
+
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
@@ -37,12 +37,16 @@ func Encode(digest uint64, subject rollups.Subject, day rollups.Minute, by rollu
 	head := binary.LittleEndian.AppendUint32(out[:0], uint32(day))
 	head = binary.LittleEndian.AppendUint32(head, uint32(by))
 	var body []byte
+	encoder, _ := zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1), zstd.WithEncoderCRC(false), zstd.WithWindowSize(1<<20)) // the options are valid
 	for _, piece := range all {
-		p := index.Pack(index.SectionRollups, piece)
-		for _, n := range [...]uint32{uint32(len(p.Stored)), uint32(p.Raw), crc32.Checksum(p.Stored, object.Castagnoli)} {
+		stored := encoder.EncodeAll(piece, nil)
+		if len(stored) >= len(piece) {
+			stored = piece
+		}
+		for _, n := range [...]uint32{uint32(len(stored)), uint32(len(piece)), crc32.Checksum(stored, castagnoli)} {
 			head = binary.LittleEndian.AppendUint32(head, n)
 		}
-		body = append(body, p.Stored...)
+		body = append(body, stored...)
 	}
 	binary.LittleEndian.PutUint32(out[len(head):], checksum(digest, head))
 	return append(out, body...)
@@ -82,7 +86,9 @@ func cellsAndRest(all *[pieces]rollups.Packed, day rollups.Minute, v rollups.Vie
 	}
 }
 
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
 // checksum also covers the digest, so that one summary cannot be mistaken for another.
 func checksum(digest uint64, head []byte) uint32 {
-	return crc32.Update(crc32.Checksum(binary.LittleEndian.AppendUint64(nil, digest), object.Castagnoli), object.Castagnoli, head)
+	return crc32.Update(crc32.Checksum(binary.LittleEndian.AppendUint64(nil, digest), castagnoli), castagnoli, head)
 }
