@@ -21,3 +21,20 @@ test('where a text leads', () => {
   ];
   for (const [text, want] of cases) assert.deepEqual(destinations(text, pages).map((d) => `${d.kind} ${d.text}`), want);
 });
+
+test('conditions lead to the search, unless they may be a log line or one value', () => {
+  const cases: [string, string[]][] = [
+    ['customer.id=c-007 error=true', ['search', 'find']],
+    ['c-007 error=true', ['search', 'find']],
+    ['error=true', ['search', 'find']],
+    ['"user name"="a b" region=eu', ['search', 'find']],
+    ['customer.id=c-007', ['find']],
+    ['two words', ['find']],
+    ['customer.id = c-007', ['find']],
+    ['user name=Zoë', ['find', 'search']],
+    ['url.query=a=1 b=2', ['find', 'search']],
+    ['error=true dd.trace_id=4711', ['find', 'search']],
+    ['level=warn id=4bf92f3577b34da6a3ce929d0e0e4736', ['find', 'search']],
+  ];
+  for (const [text, want] of cases) assert.deepEqual(destinations(text, []).map((d) => d.kind), want, text);
+});

@@ -4,10 +4,11 @@ import { complete } from './complete';
 import { gap, titleOf } from './error-groups';
 import { serviceLabel } from './services';
 import { serviceSubject, subjectAddress, type Address } from './subject';
+import { parseTags } from './tags';
 
 /** A suggestion in the top bar's search box. */
 export interface Destination extends Address {
-  kind: 'service' | 'named' | 'query' | 'find';
+  kind: 'service' | 'named' | 'query' | 'find' | 'search';
   text: string;
   /** Says what it is. */
   detail: string;
@@ -32,6 +33,18 @@ export function namedPages(services: string[], names?: Names, groups: ErrorGroup
   ];
 }
 
+/** Says whether a text is conditions for the Traces page. It may also be a log line that names a trace, or one value
+ * with spaces, and is then only possibly so. */
+function readsAsConditions(text: string): 'likely' | 'possibly' | undefined {
+  const parsed = parseTags(text);
+  if ('error' in parsed) return undefined;
+  const pairs = Object.values(parsed.tags);
+  const errorsOnly = parsed.tags.error === 'true';
+  if (!errorsOnly && (pairs.length === 0 || pairs.length + parsed.values.length < 2)) return undefined;
+  if (/trace|[0-9a-f]{16}/i.test(text)) return 'possibly';
+  return errorsOnly || (parsed.values.length === 0 && !pairs.some((value) => value.includes('='))) ? 'likely' : 'possibly';
+}
+
 /** Returns the suggestions, most likely first: a page whose name equals or starts with the text, otherwise a
  * search for the text. Only the server can classify an ID, since 32 digits may be a trace ID or a request ID. */
 export function destinations(typed: string, pages: Destination[]): Destination[] {
@@ -44,6 +57,9 @@ export function destinations(typed: string, pages: Destination[]): Destination[]
   const list = complete(pages.map((page) => ({ value: page.text, page })), text).map((c) => c.page)
     .sort((a, b) => Number(b.text.toLowerCase() === lower) - Number(a.text.toLowerCase() === lower)).slice(0, mostNames);
   const find: Destination = { kind: 'find', text, detail: 'find in traces', path: '/search', query: { find: text } };
-  list.splice(list.filter((page) => page.text.toLowerCase().startsWith(lower)).length, 0, find);
+  const search: Destination = { kind: 'search', text, detail: 'search with these conditions', path: '/search', query: { tags: text, match: 'trace' } };
+  const conditions = logged ? undefined : readsAsConditions(text);
+  const searches = conditions ? { likely: [search, find], possibly: [find, search] }[conditions] : [find];
+  list.splice(list.filter((page) => page.text.toLowerCase().startsWith(lower)).length, 0, ...searches);
   return list;
 }
