@@ -5,6 +5,7 @@ package ui
 import (
 	"bytes"
 	"embed"
+	"fmt"
 	"html"
 	"io/fs"
 	"net/http"
@@ -26,6 +27,8 @@ type Options struct {
 	BasePath string
 	// Version is Clew's version, for programs that read it from the page.
 	Version string
+	// OTLPGRPC and OTLPHTTP are the ports that receive spans, which an empty start page names. 0 is unknown.
+	OTLPGRPC, OTLPHTTP int
 }
 
 // The handler replaces these placeholders in the built page with the app's base path and the version.
@@ -43,6 +46,7 @@ type handler struct {
 	api        http.Handler
 	files      map[string]*file
 	head, tail []byte // index.html, before and after its <base> element
+	ports      string // the <meta> element with the OTLP ports
 }
 
 // Handler returns a handler with the app at / and the API at /api/. Every path
@@ -70,6 +74,7 @@ func newHandler(dist fs.FS, o Options) http.Handler {
 	}
 	delete(files, "index.html")
 	h := &handler{api: o.API, files: files, head: head, tail: bytes.Replace(tail, []byte(defaultVersion), frontend.JaegerVersion(o.Version), 1)}
+	h.ports = fmt.Sprintf(`<meta name="otlp-ports" content="%d,%d" />`, o.OTLPGRPC, o.OTLPHTTP)
 	if h.api == nil {
 		h.api = http.NotFoundHandler()
 	}
@@ -105,11 +110,13 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h.servePage(w, r)
 }
 
-// servePage serves index.html with the base path and the user's account filled in.
+// servePage serves index.html with the base path filled in, and the user's account or else the OTLP ports.
 func (h *handler) servePage(w http.ResponseWriter, r *http.Request) {
 	base := `<base href="` + frontend.RelativeBase(r) + `" />`
 	if account := r.Header.Get(tenant.AccountHeader); account != "" { // set by the gateway
 		base += `<meta name="account" content="` + html.EscapeString(account) + `" />`
+	} else {
+		base += h.ports
 	}
 	if some := r.Header.Values(tenant.NamespacesHeader); len(some) > 0 { // absent if the user is not namespace-restricted
 		base += `<meta name="namespaces" content="` + html.EscapeString(some[0]) + `" />`

@@ -270,3 +270,16 @@ func TestSaysWhoReads(t *testing.T) {
 		}
 	}
 }
+
+func TestNamesOTLPPorts(t *testing.T) {
+	const want = `<meta name="otlp-ports" content="5317,5318" />`
+	h := Handler(Options{OTLPGRPC: 5317, OTLPHTTP: 5318})
+	page := get(h, "/services").Body.String()
+	if !strings.Contains(page, want) {
+		t.Errorf("no %s in\n%s", want, page)
+	}
+	page = get(h, "/services", "Clew-Account", "{}").Body.String()
+	if strings.Contains(page, want) {
+		t.Error("a user of the gateway, who sends spans there, is told the ports behind it")
+	}
+}

@@ -8,7 +8,7 @@ export interface Account {
   logout?: string;
 }
 
-const metaContent = (name: string): string | undefined => document.querySelector<HTMLMetaElement>(`meta[name=${name}]`)?.content;
+export const metaContent = (name: string): string | undefined => document.querySelector<HTMLMetaElement>(`meta[name=${name}]`)?.content;
 
 const text = metaContent('account');
 export const account: Account | undefined = text ? JSON.parse(text) : undefined;
