@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { OTLPEvent, OTLPValue } from '../api/otlp';
-import { countRecords, recordsOf, severityOf } from './records';
+import { countRecords, failureOf, recordsOf, severityOf } from './records';
 import { testTraces } from './testing';
 import { buildTrace } from './trace';
 
@@ -38,4 +38,18 @@ test('colour codes are left out, and no character reverses the text', () => {
   const [r] = recordsOf(t);
   assert.equal(r.summary, 'failed [2m] <U+202E>txt');
   assert.equal(r.details[0].value?.kvlistValue?.values?.[0].value?.stringValue, r.summary);
+});
+
+test('a failure without a status message is explained by an exception or a record', () => {
+  const t = buildTrace(testTraces([['root', '', 0, 100]]));
+  const logged = (body: string, severity: string, more = {}) => record(1, 'log', 'log', { 'log.body': body, 'log.severity_number': { intValue: severity }, ...more });
+  const events = [logged('retrying', '13'), logged('of a missing span', '17', { 'clew.log.span_id': 'ab' })];
+  t.spans[0].events = events;
+  assert.equal(failureOf(t, 0), '');
+  events.unshift(logged('gave up', '17'));
+  assert.equal(failureOf(t, 0), 'gave up');
+  events.unshift({ name: 'exception', attributes: [{ key: 'exception.type', value: { stringValue: 'Timeout' } }] });
+  assert.equal(failureOf(t, 0), 'Timeout');
+  t.spans[0].status = { code: 2, message: 'as sent' };
+  assert.equal(failureOf(t, 0), 'as sent');
 });

@@ -97,3 +97,12 @@ export const searchedText = (t: Trace, r: LogRecord): string =>
 
 /** An exception without a severity counts as an error. */
 export const severityOf = (r: LogRecord): number => r.severity || (r.isException ? severities.error : 0);
+
+/** Says why a span has failed: its status message, or else its last exception or its last record of an error. */
+export function failureOf(t: Trace, span: number): string {
+  const { status, events = [] } = t.spans[span];
+  if (status?.message) return status.message;
+  const thrown = events.findLast((e) => e.name === 'exception' && !isRecord(e));
+  if (thrown) return recordOf(t, span, thrown).summary;
+  return recordsOfSpan(t, span).findLast((r) => !r.stray && severityOf(r) >= severities.error)?.summary ?? '';
+}

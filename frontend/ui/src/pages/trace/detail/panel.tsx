@@ -9,7 +9,7 @@ import { ServiceName } from '../../../components/service-name';
 import type { Clock } from '../../../model/clocks';
 import { patternLinks, type LinkPattern } from '../../../model/link-patterns';
 import { formatDuration, formatExact, formatShare, formatTimeExact, groupDigits, plural } from '../../../model/format';
-import { isRecord, recordsOfSpan, searchedText } from '../../../model/records';
+import { failureOf, isRecord, recordsOfSpan, searchedText } from '../../../model/records';
 import { durationOf, kindOf, nameOf, serviceOf } from '../../../model/trace';
 import { namespaces } from '../../../app/login';
 import { isHidden, namespaceWords } from '../../../model/hidden';
@@ -61,6 +61,7 @@ export function DetailPanel({ source, analysis, span: i, width, patterns, clock,
   const events = filteredWithin(ownEvents, filter);
   const allRecords = useMemo(() => recordsOfSpan(t, i), [t, i]);
   const records = filter.trim() ? allRecords.filter((r) => fits(searchedText(t, r), filter)) : allRecords;
+  const failure = useMemo(() => failureOf(t, i), [t, i]);
   const spanLinks = filteredWithin(s.links, filter);
   return (
     <aside class="detail" style={{ width: `${width}px` }} aria-label="Span details">
@@ -79,7 +80,7 @@ export function DetailPanel({ source, analysis, span: i, width, patterns, clock,
       </header>
       <div class="detail-body" tabIndex={0} role="group" aria-label="Details">
         {t.error[i] === 1 && (
-          <p class="callout error"><Icon name="error" /><span><strong>Error</strong>{s.status?.message ? `: ${s.status.message}` : ''}</span></p>
+          <p class="callout error"><Icon name="error" /><span><strong>Error</strong>{failure && `: ${failure}`}</span></p>
         )}
         {(warnings.bySpan.get(i) ?? []).map((w) => (
           <p key={w.text} class={`callout ${w.tone}`}><Icon name={w.tone === 'warning' ? 'warning' : 'info'} /><span>{w.text}</span></p>
