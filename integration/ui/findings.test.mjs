@@ -38,5 +38,6 @@ test('a dead worker is the worst news on the start page and on its own', async (
   await first.getByRole('link', { name: 'audit-worker' }).click();
   await page.locator('.page-head').getByText(/silent since/).waitFor();
   assert.equal(await cards.count(), 1);
+  assert.equal(await cards.locator('.primary').innerText(), 'A trace from before'); // and not this page again
   assert.deepEqual(complaints, []);
 });

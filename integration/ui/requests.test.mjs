@@ -55,6 +55,11 @@ test("a customer's failed requests are found wherever they failed, and Explore g
   assert.equal(param('q'), '{ .customer.id = "c-007" } && { status = error }');
   await click('link', 'Open in Traces');
   assert.equal(page.url(), address);
+
+  await go('services', time);
+  await page.getByPlaceholder('Paste an ID').fill('customer.id=c-007 error=true');
+  await page.keyboard.press('Enter');
+  await page.getByRole('heading', { name: `${failed.length} traces`, exact: true }).waitFor();
 });
 
 test('an address of an earlier release matches within one span, until the user chooses otherwise', async () => {
@@ -91,6 +96,41 @@ test('Explore writes the query for a measure and a grouping', async () => {
   await click('link', 'Open in Traces');
   assert.deepEqual([await field('Service').inputValue(), await field('TraceQL').inputValue()], ['cart', '{ span:operation = "shop.v1.Cart/AddItem" }']);
   await page.locator('.trace-match', { hasText: 'shop.v1.Cart/AddItem' }).first().waitFor();
+});
+
+test('a service has its colour in Explore, whatever the measure', async () => {
+  const colors = (where) => Promise.all(['edge', 'catalog'].map((name) =>
+    where.getByRole('rowheader', { name }).locator('.swatch').evaluate((swatch) => getComputedStyle(swatch).backgroundColor)));
+  await go('services');
+  await page.waitForLoadState('networkidle'); // the list of all services decides the colours
+  const usual = await colors(page.getByRole('region', { name: 'Services', exact: true }));
+  await go('explore', { q: '{ kind = server } | quantile_over_time(duration, 0.95) by (resource.service.name)' });
+  await page.waitForLoadState('networkidle');
+  assert.deepEqual(await colors(page.getByRole('region', { name: 'Over time' })), usual);
+
+  await go('explore', { q: '{ resource.service.name = "cart" }' });
+  await field('Measure').selectOption('Error ratio');
+  await page.getByRole('rowheader', { name: 'Error ratio' }).waitFor();
+});
+
+test('the start page says each thing once, and leads to callers, objectives and what a failed span logged', async () => {
+  const card = page.getByRole('article').filter({ has: page.getByRole('heading', { name: 'AddItem' }) });
+  await go('services');
+  await card.waitFor();
+  assert.equal(await page.getByRole('region', { name: 'Time line' }).count(), 0);
+  await inspect('start');
+  await page.getByRole('link', { name: /% left/ }).click();
+  await page.getByRole('heading', { level: 1, name: 'storefront works' }).waitFor();
+  await page.goBack();
+  await card.getByRole('link', { name: 'storefront' }).click();
+  await page.getByRole('heading', { level: 1, name: 'storefront', exact: true }).waitFor();
+  assert.equal(param('environment'), 'production');
+
+  await card.getByRole('heading').getByRole('link').click();
+  await page.getByRole('region', { name: 'Numbers' }).getByRole('link', { name: 'storefront' }).waitFor();
+  await inspect('incident');
+  await page.locator('.next-steps .primary', { hasText: 'A failed trace' }).click();
+  await page.locator('.callout.error', { hasText: 'cannot add an item priced in EUR' }).waitFor();
 });
 
 test('every page with a time range has the same one control', async () => {

@@ -4,6 +4,9 @@ import type { Row } from '../api/services';
 import { isolated } from './search-form';
 import type { ServiceID } from './services';
 
+/** The number of cards shown initially. */
+export const firstCards = 3;
+
 const isOf = (f: Finding, s: ServiceID): boolean =>
   f.service === s.name && (f.serviceNamespace ?? s.serviceNamespace) === (s.serviceNamespace ?? f.serviceNamespace);
 

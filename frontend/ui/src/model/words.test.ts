@@ -14,6 +14,7 @@ const dropped: [RegExp, string][] = [
   [/\bMedian\b/, 'p50'],
   [/>Failed<\/th>/, 'Errors'],
   [/Service (graph|map)/, 'Map'],
+  [/\bnormal (trace|span)/, 'typical trace'],
   [/\bSLOs?\b/, 'objective'],
 ];
 

@@ -2,7 +2,7 @@ import { useMemo } from 'preact/hooks';
 import { getObjectives, type Objective } from '../../api/objectives';
 import { useCached } from '../../api/use-cached';
 import type { ShownRange } from '../../app/range';
-import { useEnvironment } from '../../app/router';
+import { href, useEnvironment } from '../../app/router';
 import { inEnvironment } from '../../model/alerts';
 import { formatPercent, formatSeconds } from '../../model/figures';
 import { Icon } from '../icon';
@@ -21,6 +21,8 @@ export function useObjectives(range: ShownRange): Objective[] {
 /** "99.9 % without an error and within 300 ms, over 30d". */
 export const objectiveWords = (o: Objective): string =>
   `${Number((o.target * 100).toFixed(4))} % good${o.fasterThanSeconds ? ` and within ${formatSeconds(o.fasterThanSeconds)}` : ''} over ${o.window}${inEnvironment(o.environment)}`;
+
+export const objectiveHref = (o: Objective): string => href('/objective', { name: o.name });
 
 /** Shows an objective's remaining error budget. */
 export function Budget({ of }: { of: Objective }) {

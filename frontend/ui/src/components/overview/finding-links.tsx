@@ -1,3 +1,4 @@
+import { Fragment } from 'preact';
 import type { Finding } from '../../api/findings';
 import { rangeHref } from '../../app/range';
 import { currentLocation, href } from '../../app/router';
@@ -46,7 +47,7 @@ export function traceLinks(f: Finding): Link[] {
   const { word } = wordsOf(f);
   return [
     { text: word === 'slow' || word === 'failed' ? `A ${word} trace` : 'An example trace', to: href(`/trace/${example.traceId}`, { span: example.spanId }) },
-    { text: 'Compare with a normal trace', to: href('/compare', { a: example.traceId, span: example.spanId, ...(normal && { b: normal.traceId, bSpan: normal.spanId }) }) },
+    { text: 'Compare with a typical trace', to: href('/compare', { a: example.traceId, span: example.spanId, ...(normal && { b: normal.traceId, bSpan: normal.spanId }) }) },
   ];
 }
 
@@ -56,6 +57,12 @@ export function subjectOf(f: Finding): Subject {
   return serviceSubject(blamedService(f), f.operation && f.operation !== otherOperations ? f.operation : undefined);
 }
 
+function isOpen(subject: Subject): boolean {
+  const { path, query } = currentLocation();
+  if (subject.of === 'dependency') return path === '/dependency';
+  return path === '/service' && query.get('name') === subject.service.name && (query.get('operation') ?? undefined) === subject.operation;
+}
+
 /** The links of a card, with its main action first. The incident's page has all others. */
 export function cardLinks(f: Finding, now: number): Link[] {
   const subject = subjectOf(f);
@@ -63,12 +70,12 @@ export function cardLinks(f: Finding, now: number): Link[] {
   const around = rangeAround(f, now);
   const isSlowdown = wordsOf(f).word === 'slow' || f.kind === 'calls';
   const main: Link[] = [];
-  if (subject.of === 'dependency' && currentLocation().path !== '/dependency') main.push({ text: `Open ${nameInText(subject.name)}`, to: subjectHref(subject, 'overview', environmentOf(f), around) });
+  if (subject.of === 'dependency' && !isOpen(subject)) main.push({ text: `Open ${nameInText(subject.name)}`, to: subjectHref(subject, 'overview', environmentOf(f), around) });
   if (isSlowdown && f.query) main.push({ text: 'Breakdown', to: rangeHref('/breakdown', breakdownParams(f), during) });
   // Calls that have not reached a service are not among its errors.
   if (main.length === 0 && f.kind === 'errors' && f.origin !== 'wait') main.push({ text: 'View errors', to: subjectHref(subject, 'errors', environmentOf(f), around) });
   const hasService = f.service && !isOfAllServices(f);
-  if (main.length === 0) main.push({ text: hasService ? `Open ${nameInText(blamedService(f).name)}` : 'Open all services', to: subjectHref(hasService ? subject : undefined, 'overview', environmentOf(f), around) });
+  if (main.length === 0 && !(hasService && isOpen(subject))) main.push({ text: hasService ? `Open ${nameInText(blamedService(f).name)}` : 'Open all services', to: subjectHref(hasService ? subject : undefined, 'overview', environmentOf(f), around) });
   const alert = findingAlertHref(f);
   return [...main, ...traceLinks(f).slice(0, 1), ...(alert ? [{ text: 'Create alert', to: alert }] : [])];
 }
@@ -78,4 +85,21 @@ export function cardLinks(f: Finding, now: number): Link[] {
 export const breakdownParams = (f: Finding): Record<string, string> =>
   ({ q: f.query, compare: 'before', ...((f.dependency || f.kind === 'calls') && { wholeTraces: 'true' }), ...environmentOf(f) });
 
-export const Links = ({ list }: { list: Link[] }) => <div class="next-steps">{list.map((l) => <a key={l.text} href={l.to}>{l.text}</a>)}</div>;
+/** The first link is the main action. */
+export function Links({ list }: { list: Link[] }) {
+  return <div class="next-steps">{list.map((l, i) => <a key={l.text} class={i === 0 ? 'button primary' : undefined} href={l.to}>{l.text}</a>)}</div>;
+}
+
+/** Links to the services that suffer from a finding. */
+export function AffectedCallers({ of: f, range, most }: { of: Finding; range: TimeRange; most?: number }) {
+  const shown = f.suffering.slice(0, most);
+  const more = f.suffering.length - shown.length;
+  return (
+    <span class="affected">
+      {shown.map((name, i) => (
+        <Fragment key={name}>{i > 0 && ', '}<a href={subjectHref(serviceSubject({ name }), 'overview', environmentOf(f), range)}>{nameInText(name)}</a></Fragment>
+      ))}
+      {more > 0 && ` and ${more} more`}
+    </span>
+  );
+}

@@ -9,7 +9,7 @@ import { serviceColor } from '../../app/service-colors';
 import { useStore } from '../../app/store';
 import { inEnvironment } from '../../model/alerts';
 import { changeValues, clockTime, formatFigure } from '../../model/figures';
-import { blamedService, concerns, nameInText, withNames, wordsOf } from '../../model/findings';
+import { blamedService, concerns, firstCards, nameInText, withNames, wordsOf } from '../../model/findings';
 import type { ServiceID } from '../../model/services';
 import { otherOperations } from '../../model/traceql';
 import { Answered } from '../answered';
@@ -18,7 +18,7 @@ import { subjectHref } from '../doors';
 import { Estimated } from '../estimated';
 import { TimeChart } from '../time-chart';
 import { Causes } from './causes';
-import { cardLinks, incidentHref, subjectOf } from './finding-links';
+import { AffectedCallers, cardLinks, incidentHref, Links, rangeAround, subjectOf } from './finding-links';
 import { ReviewTag } from './incident-line';
 
 interface Props {
@@ -29,9 +29,6 @@ interface Props {
   service?: ServiceID;
   operation?: string;
 }
-
-/** The number of findings shown initially. */
-const first = 3;
 
 /** Loads the findings of a time range. pageLoads is true while the page is loading its own metrics. */
 export function useFindings(range: ShownRange, pageLoads: boolean) {
@@ -68,10 +65,10 @@ export function Findings({ found, range, marks, service, operation }: Props) {
     <section class="findings" aria-label="Incidents">
       {lacks}
       <div class="finding-cards">
-        {(all ? list : list.slice(0, first)).map((f) => <Card key={`${f.incidentId} ${f.since}`} finding={f} review={best.answer.value.reviews?.[f.incidentId ?? '']} marks={marks.filter((m) => m.service === blamedService(f).name)} pending={pending} range={range} />)}
+        {(all ? list : list.slice(0, firstCards)).map((f) => <Card key={`${f.incidentId} ${f.since}`} finding={f} review={best.answer.value.reviews?.[f.incidentId ?? '']} marks={marks.filter((m) => m.service === blamedService(f).name)} pending={pending} range={range} />)}
       </div>
-      {list.length > first && (
-        <button type="button" class="button" aria-expanded={all} onClick={() => setAll(!all)}>{all ? 'Fewer incidents' : `${list.length - first} more`}</button>
+      {list.length > firstCards && (
+        <button type="button" class="button" aria-expanded={all} onClick={() => setAll(!all)}>{all ? 'Fewer incidents' : `${list.length - firstCards} more`}</button>
       )}
     </section>
   );
@@ -84,7 +81,6 @@ function Card({ finding: f, review, marks, pending, range }: { finding: Finding;
   const several = useStore(severalEnvironments);
   // A link should not select the only environment.
   const linked = several ? f : { ...f, environment: undefined };
-  const [main, ...others] = cardLinks(linked, range.to);
   return (
     <article class={`finding ${f.until ? 'over' : f.severity ?? ''}`}>
       <div class="finding-words">
@@ -103,13 +99,10 @@ function Card({ finding: f, review, marks, pending, range }: { finding: Finding;
         {f.estimatedFrom ? <p><Estimated from={f.estimatedFrom} /></p> : null}
         {word && <Causes finding={f} word={word} pending={pending} />}
         {f.details?.length ? <p>{withNames(f, f.details.join(' '))}</p> : null}
-        {f.suffering?.length ? <p class="quiet">Affected callers: {f.suffering.slice(0, 4).map(nameInText).join(', ')}{f.suffering.length > 4 && ` and ${f.suffering.length - 4} more`}.</p> : null}
+        {f.suffering?.length ? <p class="quiet">Affected callers: <AffectedCallers of={linked} range={rangeAround(f, range.to)} most={4} />.</p> : null}
       </div>
       <FindingChart finding={f} marks={marks} />
-      <div class="next-steps">
-        <a class="button primary" href={main.to}>{main.text}</a>
-        {others.map((l) => <a key={l.text} href={l.to}>{l.text}</a>)}
-      </div>
+      <Links list={cardLinks(linked, range.to)} />
     </article>
   );
 }

@@ -8,7 +8,7 @@ import { useStore } from '../../app/store';
 import { inEnvironment, timeWords } from '../../model/alerts';
 import { clockTime } from '../../model/figures';
 import { clockTicks, lineEntries, reviewWords, type LineEntry } from '../../model/incidents';
-import { withNames } from '../../model/findings';
+import { firstCards, withNames } from '../../model/findings';
 import { plural } from '../../model/format';
 import { rangeParams } from '../../model/time-range';
 import { incidentHref } from './finding-links';
@@ -17,7 +17,7 @@ import { incidentHref } from './finding-links';
 const first = 6;
 const mostFindings = 20;
 
-/** The incidents of the page's time range. It renders nothing if there are none. */
+/** The incidents of the page's time range. It renders nothing if it would only repeat the cards of ongoing ones. */
 export function IncidentsOfRange({ found, range }: { found: Findings; range: ShownRange }) {
   const showsAll = useLocation().query.get('incidents') === 'all';
   const isCut = found.findings.length >= mostFindings;
@@ -25,7 +25,7 @@ export function IncidentsOfRange({ found, range }: { found: Findings; range: Sho
     (isCut ? getIncidents(rangeParams(range), signal) : { value: null, incomplete: null }));
   const stored = history.state === 'loaded' ? history.answer.value : null;
   const entries = lineEntries(found, stored?.incidents ?? []);
-  if (entries.length === 0) return null;
+  if (entries.length <= firstCards && entries.every((e) => !e.until && e.review?.status !== 'dismissed')) return null;
   const shown = showsAll ? entries : entries.slice(0, first);
   return (
     <section class="panel" aria-label="Time line">

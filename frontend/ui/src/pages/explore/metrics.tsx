@@ -14,7 +14,7 @@ import { formatValue } from '../../model/alerts';
 import { serviceColors } from '../../model/colors';
 import { groupDigits, plural } from '../../model/format';
 import { sum, type Columns } from '../../model/heatmap';
-import { readMeasure } from '../../model/traceql-measure';
+import { measures, readMeasure } from '../../model/traceql-measure';
 import { isDuration } from '../../model/traceql-query';
 import { spell, splitAt, words } from '../../model/traceql-tokens';
 
@@ -44,6 +44,11 @@ function nameOf(s: Series): string {
     return key === 'p' ? `p${Number((Number(text) * 100).toFixed(3))}` : key === '__bucket' ? `up to ${Number(Number(text).toPrecision(3))}` : text || '""';
   });
   return parts.join(' · ') || 'value';
+}
+
+function serviceOf(s: Series): string | undefined {
+  const label = s.labels.find(({ key }) => /^(resource)?\.service\.name$/.test(key));
+  return label && valueText(label.value);
 }
 
 /** Returns the unit of a query's values. Any other result of several queries than an error ratio has no known unit. */
@@ -77,10 +82,12 @@ function Chart({ of, marks }: { of: Drawn; marks: Deployment[] }) {
   // A division has only the groups that both of its sides have.
   const hidesGroups = unit === 'ratio' && Boolean(readMeasure(of.query)?.by);
   if (all.length === 0) return <p class="explore-nothing"><strong>No series.</strong> No {hidesGroups && 'failed '}span matches in this time range.</p>;
+  // Several lines of one service could not be told apart in its colour.
+  const onePerService = new Set(all.map(serviceOf)).size === all.length;
   const lines = all.map((s) => ({ ...s, size: sum(s.known.map(Math.abs)) })).sort((a, b) => b.size - a.size).slice(0, mostLines).map((s, i) => {
-    const service = s.labels.length === 1 && /^(resource)?\.service\.name$/.test(s.labels[0].key);
-    const color = service ? serviceColor(nameOf(s)) : all.length === 1 ? 'var(--accent)' : `var(--service-${(1 + i * 11) % serviceColors})`;
-    return { name: nameOf(s), values: s.values, known: s.known, color };
+    const service = onePerService && serviceOf(s);
+    const color = service ? serviceColor(service) : all.length === 1 ? 'var(--accent)' : `var(--service-${(1 + i * 11) % serviceColors})`;
+    return { name: unit === 'ratio' && !hidesGroups ? measures.errors.title : nameOf(s), values: s.values, known: s.known, color };
   });
   const format = (v: number): string => formatValue(unit, v);
   // Rules cannot use compare().

@@ -21,6 +21,8 @@ export interface Fact {
   subject?: string;
   /** The page that subject names, or the number in value with its spans. */
   page?: Subject;
+  /** Whether subject lists the affected callers. */
+  callers?: boolean;
   counted?: { n: number; of: CountedSpans };
 }
 
@@ -99,7 +101,7 @@ export function factsOf(i: Incident): Fact[] {
     { name: `${measure} during it`, value: exactFigure(f.measure, f.now) },
     { name: f.estimatedFrom ? 'Calls, estimated from a sample' : 'Calls', value: count(f.calls), counted: calls },
     ...harmFacts(f, time, 'Requests', f.harm, f.counted), ...harmFacts(f, time, 'Messages and jobs', f.harm?.background, f.counted?.background),
-    ...named('Affected callers', f.suffering?.join(', ')),
+    ...named('Affected callers', f.suffering?.join(', ')).map((fact) => ({ ...fact, callers: true })),
   ];
 }
 

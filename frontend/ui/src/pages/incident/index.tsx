@@ -12,7 +12,7 @@ import { CopyButton } from '../../components/copy-button';
 import { Count, subjectHref } from '../../components/doors';
 import { Message } from '../../components/message';
 import { Causes } from '../../components/overview/causes';
-import { callLinks, environmentOf, incidentHref, Links, rangeAround, traceLinks, type Link } from '../../components/overview/finding-links';
+import { AffectedCallers, callLinks, environmentOf, incidentHref, Links, rangeAround, traceLinks, type Link } from '../../components/overview/finding-links';
 import { FindingChart } from '../../components/overview/findings';
 import { ReviewTag } from '../../components/overview/incident-line';
 import { useRefreshing } from '../../components/use-refreshing';
@@ -95,7 +95,8 @@ function Details({ incident: i, readOnly }: { incident: Incident; readOnly?: str
   const breakdown = difference.hrefOf ? [{ text: 'Breakdown', to: difference.hrefOf() }] : [];
   const links = [...traceLinks(f), ...callLinks(f, around), ...breakdown, ...placeLinks(i, around)];
   const alert = findingAlertHref(f);
-  const door = ({ value, subject, page, counted: spans }: Fact) => {
+  const door = ({ value, subject, page, callers, counted: spans }: Fact) => {
+    if (callers) return <AffectedCallers of={f} range={around} />;
     const text = <bdi>{value ?? subject}</bdi>;
     if (spans) return <Count {...spans} params={environmentOf(f)} range={around}>{text}</Count>;
     return page ? <a href={subjectHref(page, 'overview', environmentOf(f), around)}>{text}</a> : text;

@@ -9,7 +9,7 @@ import { setQuery, useLocation } from '../../app/router';
 import { Answered } from '../../components/answered';
 import { Banner } from '../../components/banner';
 import { subjectHref } from '../../components/doors';
-import { Budget, objectiveWords, useObjectives } from '../../components/overview/budget';
+import { Budget, objectiveHref, objectiveWords, useObjectives } from '../../components/overview/budget';
 import { Findings, useFindings } from '../../components/overview/findings';
 import { Firing } from '../../components/overview/firing';
 import { Changed, RowsTable, Silent } from '../../components/overview/rows-table';
@@ -184,7 +184,7 @@ function Objectives({ service, operation, range }: { service: string; operation?
         <tbody>
           {list.map((o) => (
             <tr key={o.name}>
-              <th scope="row"><bdi>{o.name}</bdi></th>
+              <th scope="row"><a href={objectiveHref(o)}><bdi>{o.name}</bdi></a></th>
               <td>{(o.operation ?? o.normalizedOperation) && <><bdi>{o.operation ?? o.normalizedOperation}</bdi>: </>}{objectiveWords(o)}</td>
               <td><Budget of={o} /></td>
               <td>{o.windows?.map((w) => `${formatNumber(w.burnRate)} in ${w.window}`).slice(0, 4).join(', ')}</td>

@@ -10,7 +10,7 @@ import { Answered } from '../../components/answered';
 import { Estimated } from '../../components/estimated';
 import { Loading, Message } from '../../components/message';
 import { NoSpansYet } from '../../components/no-spans';
-import { Budget, useObjectives } from '../../components/overview/budget';
+import { Budget, objectiveHref, useObjectives } from '../../components/overview/budget';
 import { Findings, useFindings } from '../../components/overview/findings';
 import { Firing } from '../../components/overview/firing';
 import { IncidentsOfRange } from '../../components/overview/incident-line';
@@ -79,7 +79,7 @@ function List({ overview, findings, range, marks }: { overview: Overview; findin
             </div>
           );
         }}
-        more={objectives.length === 0 ? undefined : { title: 'Budget', cell: (s) => tightest(s.name) && <Budget of={tightest(s.name)} /> }} />
+        more={objectives.length === 0 ? undefined : { title: 'Budget', cell: (s) => tightest(s.name) && <a href={objectiveHref(tightest(s.name))}><Budget of={tightest(s.name)} /></a> }} />
       {rows.length === 0 && filter && <p class="nothing">No service has “<bdi>{filter}</bdi>” in its name.</p>}
       {others.length < overview.services.length && !filter && <OwnService />}
     </section>
