@@ -153,8 +153,8 @@ const (
 	// findingsRate is the spans a second of all environments together.
 	findingsRate = 50
 	// The tenant is young, so that no release looks at steps of an hour. That is where a round has gained the least.
-	// findingsLive more are not in blocks yet.
-	findingsPast, findingsLive = 110 * time.Minute, 3 * time.Minute
+	// findingsLive more are not in blocks yet, which is longer than a round looks back: the seam is no change.
+	findingsPast, findingsLive = 100 * time.Minute, 15 * time.Minute
 	// findingsAhead is the time that the spans reach into the future, within which the rounds must end.
 	findingsAhead              = 4 * time.Minute
 	warmRounds, measuredRounds = 3, 15
@@ -166,7 +166,7 @@ func findingsPart(l *lab, out io.Writer) error {
 	if l.Against == "" {
 		return errors.New("name the binary to compare with: -against BINARY")
 	}
-	fmt.Fprintf(out, "\nMachine: %s. %d spans a second since %v, without faults.\n\n", host.Describe(l.Dir), findingsRate, findingsPast)
+	fmt.Fprintf(out, "\nMachine: %s. %d spans a second since %v, without faults.\n\n", host.Describe(l.Dir), findingsRate, findingsPast+findingsLive)
 	fmt.Fprint(out, "| environments | CPU-ms of a round |\n|---|---|\n")
 	for _, environments := range []int{1, 3} {
 		if l.Rows != nil && !l.Rows.MatchString(fmt.Sprint(environments)) {
