@@ -88,6 +88,9 @@ func tagConditions(t storage.Tag) []*byValue {
 	wanted := valuefilter.Tag(t)
 	for _, c := range ways {
 		c.wanted = wanted
+		if wanted != nil {
+			c.selectivity = rareValue / float64(len(ways))
+		}
 	}
 	return ways
 }

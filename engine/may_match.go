@@ -91,6 +91,45 @@ func selectivity(c condition) float64 {
 	return 0.5
 }
 
+// MinTraceDuration returns a duration in nanoseconds that every matching trace reaches. It is 0 unless the pipeline
+// tests trace:duration.
+func (p *Program) MinTraceDuration() uint64 { return minTraceDuration(p.parsed) }
+
+func minTraceDuration(part any) (least uint64) {
+	switch e := part.(type) {
+	case *traceql.Pipeline:
+		for _, s := range e.Stages {
+			least = max(least, minTraceDuration(s))
+		}
+	case *traceql.Filter:
+		return minTraceDuration(e.Expr)
+	case *traceql.SpansetOp:
+		if e.Op == traceql.OpOr {
+			return min(minTraceDuration(e.L), minTraceDuration(e.R))
+		}
+		return minTraceDuration(e.R) // a negated operator needs no span on its left side
+	case *traceql.Binary:
+		return minTraceDurationOf(e)
+	}
+	return least
+}
+
+func minTraceDurationOf(e *traceql.Binary) uint64 {
+	switch e.Op {
+	case traceql.OpAnd:
+		return max(minTraceDuration(e.L), minTraceDuration(e.R))
+	case traceql.OpOr:
+		return min(minTraceDuration(e.L), minTraceDuration(e.R))
+	case traceql.OpGreater, traceql.OpGreaterEqual:
+		f, isField := e.L.(*traceql.Field)
+		v, isLiteral := e.R.(*traceql.Literal)
+		if isField && isLiteral && *f == (traceql.Field{Intrinsic: traceql.TraceDuration}) && v.Value.Type == traceql.Duration {
+			return uint64(max(v.Value.N, 0))
+		}
+	}
+	return 0
+}
+
 // isPerSpan reports whether a single span is enough for a trace to match. depends identifies the
 // expressions that need other spans.
 func isPerSpan(p *traceql.Pipeline, depends func(traceql.FieldExpr) bool) bool {

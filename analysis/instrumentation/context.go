@@ -19,9 +19,9 @@ const maxBreaks = 5
 
 // checkCallers finds the calls to the service for which it began a new trace.
 func (c *checker) checkCallers(ctx context.Context) error {
-	in, ok := c.searchable(c.to)
+	in, ok, err := c.searchable(ctx, c.to)
 	if !ok {
-		return nil
+		return err
 	}
 	roots, err := c.readRoots(ctx, c.own, &in)
 	if err != nil || len(roots) < minPairs {
@@ -36,9 +36,9 @@ func (c *checker) checkCallers(ctx context.Context) error {
 
 // checkCallees finds the calls from the service for which another one began a new trace.
 func (c *checker) checkCallees(ctx context.Context) error {
-	in, ok := c.searchable(c.to)
+	in, ok, err := c.searchable(ctx, c.to)
 	if !ok {
-		return nil
+		return err
 	}
 	calls, err := c.readCalls(ctx, c.own, &in)
 	if err != nil || len(calls) < minPairs {

@@ -15,14 +15,14 @@ import (
 // checkModels finds the calls that genai.Usage counts as CallsWithoutUsage. Another service of the trace may report
 // their usage, so it lists the service's spans first, and then has their traces counted.
 func (c *checker) checkModels(ctx context.Context) error {
-	in, ok := c.searchable(c.to)
+	in, ok, err := c.searchable(ctx, c.to)
 	if !ok {
-		return nil
+		return err
 	}
 	recently := nanos(c.Window.Now.Add(-exportDelay))
 	names := map[trace.ID]map[trace.SpanID]string{}
 	query := fmt.Sprintf("%s | { %s }", genai.ModelSpans, c.own)
-	err := c.each(ctx, query, &in, func(t *traceql.TraceMatch, s spans.Span) {
+	err = c.each(ctx, query, &in, func(t *traceql.TraceMatch, s spans.Span) {
 		if t.Orphans > 0 && t.End >= recently { // an agent that is still running may report the usage
 			return
 		}

@@ -64,9 +64,9 @@ func (c *checker) checkParents(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	in, ok := c.searchable(rollups.Of(settled))
+	in, ok, err := c.searchable(ctx, rollups.Of(settled))
 	if !ok {
-		return nil
+		return err
 	}
 	found := map[Kind]*orphans{MissingParent: {}, UntracedCaller: {}}
 	query := fmt.Sprintf("{ %s && nestedSetParent = 0 } | select(kind)", c.own)

@@ -19,6 +19,8 @@ const (
 	// searchedSpans is how many spans of all services the period of a search has at most. A sample of traces would
 	// not do instead of a short period: it would have only one of the two halves of a broken trace.
 	searchedSpans = 2_000_000
+	// firstMinutes is the time in which those spans are looked for first.
+	firstMinutes rollups.Minute = 60
 )
 
 // period is the time that a check covers.
@@ -37,8 +39,8 @@ type recent struct {
 	minutes map[rollups.Minute]*minute
 	// estimated is set if retention rules have removed some of them.
 	estimated bool
-	// fleet has the spans of all services, oldest first.
-	fleet []rollups.Point
+	// fleet has the results of fleetIn.
+	fleet map[[2]rollups.Minute][]rollups.Point
 }
 
 // minute counts stored spans.
@@ -107,6 +109,7 @@ func (c *checker) readRecent(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	c.fleet = map[[2]rollups.Minute][]rollups.Point{}
 	c.minutes, c.estimated = map[rollups.Minute]*minute{}, got.Completeness.Estimated
 	for i := range got.Series {
 		s := &got.Series[i]
@@ -115,11 +118,7 @@ func (c *checker) readRecent(ctx context.Context) error {
 			c.addSeries(s, values[0])
 		}
 	}
-	got, err = c.rollups(ctx, rollups.Request{From: c.from, To: c.to, Step: 1})
-	if err == nil && len(got.Series) > 0 {
-		c.fleet = got.Series[0].Points
-	}
-	return err
+	return nil
 }
 
 func (r *recent) addSeries(s *rollups.Series, version string) {
@@ -143,28 +142,62 @@ func (c *checker) whole() period {
 
 // searchable returns the newest period before a minute that a search can afford. ok is false if the service has no
 // spans before that minute.
-func (c *checker) searchable(before rollups.Minute) (p period, ok bool) {
+func (c *checker) searchable(ctx context.Context, before rollups.Minute) (p period, ok bool, err error) {
+	var after rollups.Minute // the service's last minute
+	for at := range c.minutes {
+		if at < before {
+			after = max(after, at+1)
+		}
+	}
+	if after == 0 {
+		return p, false, nil
+	}
+	left := cmp.Or(c.maxSpans, searchedSpans)
+	// The minutes of a large fleet are costly to read, and few of them have enough spans.
+	for to, length := after, firstMinutes; to > c.from; length *= 8 {
+		from := to - min(length, to-c.from)
+		fleet, err := c.fleetIn(ctx, from, to)
+		if err != nil {
+			return p, false, err
+		}
+		for _, all := range slices.Backward(fleet) {
+			if all.Calls > left {
+				return period{storage.TimeRange{Start: c.startOfLast(left, &all), End: nanos(after.Time())}, true}, true, nil
+			}
+			left -= all.Calls
+		}
+		to = from
+	}
 	p = c.whole()
 	p.End = min(p.End, nanos(before.Time()))
-	left := cmp.Or(c.maxSpans, searchedSpans)
-	var lastEnd uint64 // of the service's last minute
-	for _, all := range slices.Backward(c.fleet) {
-		if all.Minute >= before || lastEnd == 0 && c.minutes[all.Minute] == nil {
-			continue
-		}
-		start, end := nanos(all.Minute.Time()), nanos((all.Minute + 1).Time())
-		lastEnd = max(lastEnd, end)
-		if all.Calls <= left {
-			left -= all.Calls
-			continue
-		}
-		if now := nanos(c.Window.Now); start < now {
-			end = min(end, now)
-		}
-		start = end - uint64(float64(end-start)*left/all.Calls)
-		return period{storage.TimeRange{Start: start, End: lastEnd}, true}, true
+	return p, true, nil
+}
+
+// fleetIn returns the spans of all services by minute, oldest first.
+func (c *checker) fleetIn(ctx context.Context, from, to rollups.Minute) ([]rollups.Point, error) {
+	key := [2]rollups.Minute{from, to}
+	known, ok := c.fleet[key]
+	if ok {
+		return known, nil
 	}
-	return p, lastEnd > 0
+	got, err := c.rollups(ctx, rollups.Request{From: from, To: to, Step: 1})
+	if err != nil {
+		return nil, err
+	}
+	c.fleet[key] = nil
+	if len(got.Series) > 0 {
+		c.fleet[key] = got.Series[0].Points
+	}
+	return c.fleet[key], nil
+}
+
+// startOfLast returns about when the last so many spans of a minute begin.
+func (c *checker) startOfLast(spans float64, of *rollups.Point) uint64 {
+	start, end := nanos(of.Minute.Time()), nanos((of.Minute + 1).Time())
+	if now := nanos(c.Window.Now); start < now {
+		end = min(end, now)
+	}
+	return end - uint64(float64(end-start)*spans/of.Calls)
 }
 
 // callsIn returns about how many calls the service had in a period, by the definition of package traffic.

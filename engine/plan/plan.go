@@ -71,6 +71,8 @@ type Plan struct {
 	StoredCorrections bool
 	// Days lets the summary of a day stand for the sources, if they are the blocks of that day.
 	Days bool
+	// SkipShortTraces has a search for long traces leave out the blocks and row groups that cannot have one.
+	SkipShortTraces bool
 }
 
 // Build returns the plan of a query. Without rules it scans every source.

@@ -20,14 +20,14 @@ func TestBuild(t *testing.T) {
 		without []string
 		want    Plan
 	}{
-		{"rate", rate, nil, Plan{[]Method{Rollup, Cached, Rollup, Scan, Pushdown}, true, false, true, false}},
-		{"rate without cache", rate, []string{CacheRule}, Plan{[]Method{Rollup, Rollup, Rollup, Scan, Pushdown}, false, false, true, false}},
-		{"rate without rollups", rate, []string{RollupRule}, Plan{[]Method{Scan, Cached, Scan, Scan, Pushdown}, true, false, true, false}},
-		{"rate without pushdown", rate, []string{PushdownRule}, Plan{[]Method{Rollup, Cached, Rollup, Scan, Scan}, true, false, true, false}},
-		{"edges", edges, []string{CorrectionsRule}, Plan{[]Method{Rollup, Cached, Scan, Scan, Pushdown}, true, false, false, false}},
-		{"names", Needs{Rollups: AttributeNames, Pushdown: true}, nil, Plan{[]Method{Rollup, Cached, Scan, Rollup, Rollup}, true, false, true, false}},
-		{"roots", roots, nil, Plan{[]Method{Scan, Cached, Scan, Scan, Scan}, true, true, true, false}},
-		{"roots without cache", roots, []string{CacheRule}, Plan{make([]Method, 5), false, false, true, false}},
+		{"rate", rate, nil, Plan{[]Method{Rollup, Cached, Rollup, Scan, Pushdown}, true, false, true, false, true}},
+		{"rate without cache", rate, []string{CacheRule}, Plan{[]Method{Rollup, Rollup, Rollup, Scan, Pushdown}, false, false, true, false, true}},
+		{"rate without rollups", rate, []string{RollupRule}, Plan{[]Method{Scan, Cached, Scan, Scan, Pushdown}, true, false, true, false, true}},
+		{"rate without pushdown", rate, []string{PushdownRule}, Plan{[]Method{Rollup, Cached, Rollup, Scan, Scan}, true, false, true, false, true}},
+		{"edges", edges, []string{CorrectionsRule}, Plan{[]Method{Rollup, Cached, Scan, Scan, Pushdown}, true, false, false, false, true}},
+		{"names", Needs{Rollups: AttributeNames, Pushdown: true}, nil, Plan{[]Method{Rollup, Cached, Scan, Rollup, Rollup}, true, false, true, false, true}},
+		{"roots", roots, nil, Plan{[]Method{Scan, Cached, Scan, Scan, Scan}, true, true, true, false, true}},
+		{"roots without cache", roots, []string{CacheRule}, Plan{make([]Method, 5), false, false, true, false, true}},
 	} {
 		if got := Build(c.needs, sources, DefaultRules().Without(c.without...)); !reflect.DeepEqual(got, c.want) {
 			t.Errorf("%s: %+v, want %+v", c.name, got, c.want)

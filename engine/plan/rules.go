@@ -20,6 +20,7 @@ const (
 	CacheRule       = "cache"
 	RootsRule       = "roots as spans"
 	CorrectionsRule = "stored corrections"
+	BoundsRule      = "duration bounds"
 )
 
 // DefaultRules returns all rules.
@@ -38,6 +39,7 @@ func DefaultRules() Rules {
 		// Checking the split traces costs as much as joining them. It pays only if the result is cached.
 		{RootsRule, func(p *Plan, q Needs, _ []Source) { p.RootsAsSpans = q.RootsOnly && p.Store }},
 		{CorrectionsRule, func(p *Plan, _ Needs, _ []Source) { p.StoredCorrections = true }},
+		{BoundsRule, func(p *Plan, _ Needs, _ []Source) { p.SkipShortTraces = true }},
 	}
 }
 

@@ -44,6 +44,12 @@ func (n *Names) Fork() *Names { return &Names{n.filter, n.scopes, map[storage.Fi
 // PerSpan reports whether the fragments of a split trace can be observed separately.
 func (n *Names) PerSpan() bool { return n.filter.PerSpan() }
 
+// Filter returns the program that selects the spans.
+func (n *Names) Filter() *engine.Program { return n.filter }
+
+// IsEmpty reports whether no name was found.
+func (n *Names) IsEmpty() bool { return len(n.found) == 0 }
+
 // MayMatch returns the traces that could contribute together with their spans in other batches; see
 // engine.Program.MayMatch.
 func (n *Names) MayMatch(ctx context.Context, b storage.Batch, only storage.Bitmap) (storage.Bitmap, error) {

@@ -74,6 +74,12 @@ func (v *Values) Fork() *Values {
 // PerSpan reports whether the fragments of a split trace can be observed separately.
 func (v *Values) PerSpan() bool { return v.filter.PerSpan() && !scan.DependsOnTrace(v.fields[0]) }
 
+// Filter returns the program that selects the spans.
+func (v *Values) Filter() *engine.Program { return v.filter }
+
+// IsEmpty reports whether no value was found.
+func (v *Values) IsEmpty() bool { return len(v.texts.list)+len(v.others) == 0 }
+
 // MayMatch returns the traces that could contribute together with their spans in other batches; see
 // engine.Program.MayMatch.
 func (v *Values) MayMatch(ctx context.Context, b storage.Batch, only storage.Bitmap) (storage.Bitmap, error) {

@@ -17,12 +17,15 @@ import (
 	"github.com/clewtrace/clew/analysis/errorgroups"
 	"github.com/clewtrace/clew/analysis/genai"
 	"github.com/clewtrace/clew/analysis/llm"
+	"github.com/clewtrace/clew/analysis/servicemap"
 	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/analysis/statements"
+	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -31,6 +34,8 @@ const (
 	// countedPage is the number of traces that are read at a time. It is also the number of spans beyond which a metrics
 	// query counts a selection in TraceQL, because each further page evaluates the query again.
 	countedPage = 5000
+	// searchedForCount is how many spans of a long time range are searched to count a selection in TraceQL.
+	searchedForCount = 16_000_000
 	// testedPerCounted is how many spans may be tested for each one that may be counted.
 	testedPerCounted = 10
 	// testedOfTrace limits the spans that are read of one trace.
@@ -53,7 +58,7 @@ type spansAnswer struct {
 	// StoredSpans and StoredTraces are what can be opened.
 	StoredSpans  int `json:"storedSpans"`
 	StoredTraces int `json:"storedTraces"`
-	// MoreStored is set if StoredSpans and StoredTraces cover only the newest spans. AtLeast says the same of Spans.
+	// MoreStored is set if StoredSpans and StoredTraces cover only some of the spans. AtLeast says the same of Spans.
 	MoreStored bool `json:"moreStored,omitempty"`
 	AtLeast    bool `json:"atLeast,omitempty"`
 	// Sampled is set if fewer spans are stored than Spans counts, because of sampling or a retention rule.
@@ -71,6 +76,9 @@ type spanCount struct {
 	account *memory.Account
 	out     spansAnswer
 	byTrace map[trace.ID]countedTrace
+	// among has the traces that a search for TraceQL counts. ofSample is set if it has left out row groups.
+	among    *traceql.TraceFilter
+	ofSample bool
 }
 
 // countedTrace has the number of a trace's counted spans, and the one that decides its place in the list.
@@ -87,23 +95,26 @@ func (a *api) spansOfCount(r *http.Request, t tenant.ID) (answerer, error) {
 	if err != nil {
 		return nil, err
 	}
-	exact, err := c.count(ctx)
-	if err != nil {
-		return nil, err
-	}
 	out := &c.out
-	out.Traces, out.Keys, out.StoredTraces = []listedTrace{}, []foundKey{}, len(c.byTrace)
-	out.AtLeast, out.Sampled = out.MoreStored && exact == "", math.Round(out.Spans) > float64(out.StoredSpans)
-	if out.MoreStored && exact != "" {
-		err = c.countAll(ctx, exact)
-	}
+	out.Traces, out.Keys, c.among = []listedTrace{}, []foundKey{}, spans.ByHash(1, searchedForCount)
+	exact, err := c.count(ctx)
 	switch {
 	case err != nil:
-		return nil, err
 	case exact == "" && out.StoredSpans > 0:
 		err = c.listByID(ctx)
 	case exact != "" && (out.StoredSpans > 0 || out.MoreStored):
 		err = a.listSelected(ctx, t, c.list, exact, &out.traceList)
+	}
+	if err == nil && c.ofSample {
+		err = c.countListed(ctx)
+	}
+	if err != nil {
+		return nil, err
+	}
+	out.StoredTraces = len(c.byTrace)
+	out.AtLeast, out.Sampled = out.MoreStored && exact == "", math.Round(out.Spans) > float64(out.StoredSpans)
+	if out.MoreStored && exact != "" {
+		err = c.countAll(ctx, exact)
 	}
 	out.Spans, out.More = math.Round(out.Spans), len(out.Traces) < out.StoredTraces || out.MoreStored
 	return out, err
@@ -159,6 +170,28 @@ func (c *spanCount) count(ctx context.Context) (exact string, err error) {
 	return exact, err
 }
 
+// countListed counts the spans of the listed traces, if they are more than a sample has had. That is exact if the list
+// has all traces.
+func (c *spanCount) countListed(ctx context.Context) error {
+	out := &c.out
+	if out.More && len(out.Traces) <= len(c.byTrace) {
+		return nil
+	}
+	ids := make([]trace.ID, len(out.Traces))
+	for i, t := range out.Traces {
+		ids[i], _ = trace.ParseID(t.TraceID) // it was formatted from an ID
+	}
+	clear(c.byTrace)
+	out.Spans, out.StoredSpans, out.MoreStored = 0, 0, false
+	if len(ids) == 0 {
+		return nil
+	}
+	c.among = spans.ByID(ids)
+	_, err := c.count(ctx)
+	out.MoreStored = out.MoreStored || out.More
+	return err
+}
+
 // add is a spans.Tally.
 func (c *spanCount) add(s spans.Counted) bool {
 	t, known := c.byTrace[s.Trace]
@@ -187,19 +220,20 @@ func (c *spanCount) countCalls(ctx context.Context) (exact string, err error) {
 		return "", err
 	}
 	exact = query
-	matches, fields := func(*spans.Span) bool { return true }, "kind"
+	matches, fields, among := func(*spans.Span) bool { return true }, "kind", c.among
 	if c.params.Get("statement") != "" {
 		matches, fields = statements.Matcher(s.dependency.Kind, c.params.Get("statement"), c.fe.Derived(c.tenant))
-		exact = ""
+		exact, among = "", nil // the list has the newest of the counted traces
 	} else {
 		c.most = min(c.most, countedPage-1)
 	}
 	_, maxTraces := c.fe.SearchLimits(c.tenant)
 	reader := spans.Reader{Source: c.q, Tenant: c.tenant, MaxTraces: maxTraces, OnRead: c.out.addCompleteness}
 	selection := spans.Selection{Query: fmt.Sprintf("%s | select(span:weight, %s)", query, fields), Within: c.list.within,
-		SpansOfTrace: testedOfTrace, Page: countedPage}
+		Sample: among, SpansOfTrace: testedOfTrace, Page: countedPage}
 	tested := 0
 	read, err := reader.Each(ctx, &selection, func(_ context.Context, page *traceql.SearchAnswer) error {
+		c.ofSample = c.ofSample || page.Sampled
 		for i := range page.Traces {
 			tested += c.addMatches(&page.Traces[i], matches)
 		}
@@ -211,7 +245,7 @@ func (c *spanCount) countCalls(ctx context.Context) (exact string, err error) {
 	if errors.As(err, new(*spans.QueryError)) {
 		return "", frontend.BadParam("q", "cannot be searched for together with the other parameters: %v", err)
 	}
-	c.out.MoreStored = c.out.MoreStored || read.Stopped || read.Truncated != ""
+	c.out.MoreStored = c.out.MoreStored || read.Stopped || read.Truncated != "" || c.ofSample && len(c.among.IDs) == 0
 	return exact, err
 }
 
@@ -286,13 +320,44 @@ func (c *spanCount) countAll(ctx context.Context, query string) error {
 	}
 	// The range may be one that only rollups can cover, or the query one that no function can follow.
 	if errors.As(err, new(*traceql.RequestError)) || errors.As(err, new(*traceql.Error)) {
+		return c.countFailed(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	c.out.Spans = max(c.out.Spans, weighted)
+	return nil
+}
+
+// countFailed counts the failed calls of a service or an operation from rollups, which TraceQL cannot do for calls that
+// fail by their HTTP status. Any other count stays a lower bound.
+func (c *spanCount) countFailed(ctx context.Context) error {
+	v, within := c.params, c.list.within
+	narrowed := slices.ContainsFunc([]string{"dependency", "caller", "q", "below", "requests"}, func(name string) bool { return v.Get(name) != "" })
+	if !c.failed || narrowed || v.Get("service") == "" || within.Start%uint64(time.Minute) != 0 || within.End%uint64(time.Minute) != 0 {
+		c.out.AtLeast = true
+		return nil
+	}
+	from, to := rollups.Minute(within.Start/uint64(time.Minute)), rollups.Minute(within.End/uint64(time.Minute))
+	got, err := c.q.Rollups(ctx, c.tenant, traffic.Request(rollups.Request{From: from, To: to, Step: uint32(to - from), By: traffic.ByOperation, Services: v["service"][:1]}))
+	if errors.As(err, new(*traceql.RequestError)) {
 		c.out.AtLeast = true
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	c.out.Spans = max(c.out.Spans, weighted)
+	c.out.addCompleteness(&got.Completeness)
+	incoming, _ := frontend.BoolParam(v, "incoming") // subjectOf has checked it
+	kind := strings.ToLower(strings.TrimSpace(v.Get("kind")))
+	var sum rollups.Point
+	for _, s := range ofOneService(v, got.Series) {
+		if (!v.Has("operation") || s.Operation == v.Get("operation")) && (kind == "" || servicemap.KindName(s.Kind) == kind) && (!incoming || traffic.IsIncoming(s.Kind)) {
+			sum.Add(new(s.Total()))
+		}
+	}
+	_, stored := sum.Stored()
+	c.out.Spans, c.out.Sampled = max(c.out.Spans, sum.Errors), c.out.Sampled || math.Round(sum.Errors) > stored
 	return nil
 }
 

@@ -2,6 +2,7 @@ package clewapi_test
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -15,6 +16,9 @@ import (
 	"github.com/clewtrace/clew/analysis/errorgroups"
 	"github.com/clewtrace/clew/analysis/llm"
 	"github.com/clewtrace/clew/analysis/servicemap"
+	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/storage/tenant"
 )
 
 type spansReply struct {
@@ -272,4 +276,38 @@ func TestNamesOfASpan(t *testing.T) {
 	var ofDatabase errorgroups.Answer
 	l.ask("errors?dependency=db&dependencyKind=database", &ofDatabase)
 	l.expect("the errors of a dependency", fmt.Sprint(len(ofDatabase.Groups), ofDatabase.Spans), fmt.Sprint(1, l.dependency("db", "").Node.Now.Errors))
+}
+
+// overLongRange answers as for a range with very many spans: a sample has few traces, and metrics queries are refused.
+type overLongRange struct{ frontend.FullQuerier }
+
+func (q overLongRange) SearchTraceQL(ctx context.Context, id tenant.ID, req *traceql.SearchRequest) (*traceql.SearchAnswer, error) {
+	a, err := q.FullQuerier.SearchTraceQL(ctx, id, req)
+	if err == nil && req.Only != nil && req.Only.MaxSpans > 0 {
+		a.Traces, a.Sampled = a.Traces[:len(a.Traces)/10], true
+	}
+	return a, err
+}
+
+func (overLongRange) QueryMetrics(context.Context, tenant.ID, *traceql.MetricsRequest) (*traceql.MetricsAnswer, error) {
+	return nil, &traceql.RequestError{Field: "end", Reason: "is too late"}
+}
+
+// A long range is searched in a sample. The count is still exact if the list has all traces, or if rollups have it.
+func TestCountOfALongRange(t *testing.T) {
+	l := newDependencyLab(t)
+	l.addOrders()
+	l.q = overLongRange{l.q}
+	for selection, want := range map[string]string{
+		"dependency=db&dependencyKind=database&limit=1000":             "109 109 false false",
+		"dependency=db&dependencyKind=database&limit=20":               "20 20 true true",
+		"dependency=db&dependencyKind=database&limit=2":                "10 10 true true",
+		"service=nobody&limit=2":                                       "0 0 false false",
+		"service=orders&incoming=true&failed=true&limit=5":             "36 5 true false",
+		"service=orders&operation=Get&kind=server&failed=true&limit=5": "36 5 true false",
+	} {
+		var got spansReply
+		l.ask("spans?"+selection, &got)
+		l.expect(selection, fmt.Sprint(got.Spans, got.StoredSpans, got.MoreStored, got.AtLeast), want)
+	}
 }

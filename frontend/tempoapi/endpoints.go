@@ -179,6 +179,10 @@ func (a *api) tagValues(ctx context.Context, who tenant.ID, v url.Values, field 
 	if req.Limit, err = countParam(v, "limit", 0, maxTags); err != nil {
 		return answer{}, err
 	}
+	req.MaxSpans, err = sampleParam(v)
+	if err != nil {
+		return answer{}, err
+	}
 	got := &traceql.TagValuesAnswer{}
 	if hasUsefulValues(f) {
 		if got, err = a.ql.TagValues(ctx, who, req); err != nil {

@@ -53,8 +53,24 @@ func tagNamesRequest(v url.Values) (r *traceql.TagNamesRequest, intrinsic bool, 
 	if r.Start, r.End, err = rangeParams(v); err != nil {
 		return nil, false, err
 	}
+	r.MaxSpans, err = sampleParam(v)
+	if err != nil {
+		return nil, false, err
+	}
 	r.Limit, err = countParam(v, "limit", 0, maxTags)
 	return r, scope == traceql.ScopeNone, err
+}
+
+// sampledSpans is the size of the sample from which a list may come.
+const sampledSpans = 8_000_000
+
+// sampleParam returns how many spans a list needs to look at, or 0 for all.
+func sampleParam(v url.Values) (int64, error) {
+	allowed, err := frontend.BoolParam(v, "sample")
+	if !allowed {
+		return 0, err
+	}
+	return sampledSpans, nil
 }
 
 // withScopeNames converts scopes to their names, and adds the scope of the intrinsic fields if intrinsic

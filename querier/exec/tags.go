@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/clewtrace/clew/engine"
 	"github.com/clewtrace/clew/engine/plan"
 	"github.com/clewtrace/clew/engine/tags"
 	"github.com/clewtrace/clew/querier/snapshot"
@@ -17,6 +18,8 @@ import (
 type tagAggregator[A any] interface {
 	Aggregator[A]
 	PerSpan() bool
+	Filter() *engine.Program
+	IsEmpty() bool
 	Observe(ctx context.Context, b storage.Batch, traces storage.Bitmap) error
 	MayMatch(ctx context.Context, b storage.Batch, traces storage.Bitmap) (storage.Bitmap, error)
 }
@@ -28,6 +31,26 @@ func newTagJob[A tagAggregator[A]](s *view.Set, empty A) *Job[A] {
 		j.Unit = view.Fragments
 	}
 	return j
+}
+
+// fromSample is traceql.Completeness.Truncated for a list from a sample.
+const fromSample = "the list comes from a sample of the spans, so rare entries may be missing; use a shorter time range to find them"
+
+// runTagJob runs a job on a sample of about maxSpans spans, unless that is 0, and says what it has covered.
+func runTagJob[A tagAggregator[A]](ctx context.Context, j *Job[A], maxSpans int64, within storage.TimeRange) (traceql.Completeness, error) {
+	s, all, pruned := j.Set, j.Sources, j.Set.Completeness.SourcesPruned
+	j.Sources = s.Sample(all, maxSpans)
+	err := j.Run(ctx)
+	// The filter asks for a value that is too rare for the sample, so value filters leave few row groups to read.
+	if err == nil && s.IsSampled() && j.Total.IsEmpty() && j.Empty.Filter().Wanted() != nil {
+		j.Sources, j.seen, s.Completeness.SourcesPruned = s.Sample(all, 0), Seen{}, pruned
+		err = j.Run(ctx)
+	}
+	c := j.completenessOf(within)
+	if s.IsSampled() {
+		c.Truncated = fromSample
+	}
+	return c, err
 }
 
 // TagValues returns the values that a field has. empty is the compiled request.
@@ -46,13 +69,15 @@ func TagValues(ctx context.Context, s *view.Set, req *traceql.TagValuesRequest, 
 			return nil
 		})
 	}
-	if j.Sources, err = s.WithSpansIn(ctx, within, snapshot.Encloses); err == nil {
-		err = j.Run(ctx)
-	}
+	j.Sources, err = s.WithSpansIn(ctx, within, snapshot.Encloses)
 	if err != nil {
 		return nil, err
 	}
-	out := &traceql.TagValuesAnswer{Values: j.Total.Answer(ctx), Completeness: j.completenessOf(within)}
+	covered, err := runTagJob(ctx, j, req.MaxSpans, within)
+	if err != nil {
+		return nil, err
+	}
+	out := &traceql.TagValuesAnswer{Values: j.Total.Answer(ctx), Completeness: covered}
 	return out, ctx.Err()
 }
 
@@ -88,15 +113,17 @@ func TagNames(ctx context.Context, s *view.Set, req *traceql.TagNamesRequest, em
 			return nil
 		})
 	}
-	if err := j.Run(ctx); err != nil {
+	out := new(traceql.TagNamesAnswer)
+	if listed { // the names are those of whole sources, so the answer covers no particular time range
+		err = j.Run(ctx)
+		s.Completeness.SourcesRead = s.Completeness.SourcesPlanned - len(s.Completeness.Failed)
+	} else {
+		out.Completeness, err = runTagJob(ctx, j, req.MaxSpans, within)
+	}
+	if err != nil {
 		return nil, err
 	}
-	out := &traceql.TagNamesAnswer{Scopes: j.Total.Answer(req.Limit)}
-	if j.Rollup == nil {
-		out.Completeness = j.completenessOf(within)
-	} else { // the names are those of whole sources, so the answer covers no particular time range
-		s.Completeness.SourcesRead = s.Completeness.SourcesPlanned - len(s.Completeness.Failed)
-	}
+	out.Scopes = j.Total.Answer(req.Limit)
 	return out, nil
 }
 

@@ -3,6 +3,7 @@ package search
 import (
 	"cmp"
 	"context"
+	"math"
 	"slices"
 	"sync"
 
@@ -23,8 +24,8 @@ type columnFinder struct {
 	set     *view.Set
 	program *engine.Program
 	only    *traceql.TraceFilter
-	sampled map[int32]blockSample // see sampleBlocks
-	width   int                   // batches of a source that are read at a time
+	floor   *durationFloor // nil if traces of any duration matter
+	width   int            // batches of a source that are read at a time
 
 	mu      sync.Mutex
 	matched map[int32][]matches // by source, in case it is asked again
@@ -44,37 +45,23 @@ func newColumnFinder(set *view.Set, program *engine.Program) *columnFinder {
 	return &columnFinder{set: set, program: program, matched: map[int32][]matches{}, spans: map[int32]int64{}}
 }
 
-// sample applies traceql.TraceFilter.MaxSpans, and returns the sources that are left.
-func (f *columnFinder) sample(sources []int32) []int32 {
-	if f.only != nil {
-		f.sampled = sampleBlocks(f.set.Sources, sources, f.only.MaxSpans)
-	}
-	return slices.DeleteFunc(sources, func(i int32) bool {
-		s, ok := f.sampled[i]
-		return ok && s.oneIn == 0
-	})
-}
-
-// weights returns traceql.TraceMatch.OneIn for some traces, from the sources in which they were found.
-func (f *columnFinder) weights(found []split.Trace) map[trace.ID]float64 {
-	if f.sampled == nil {
-		return nil
-	}
-	oneIn := make(map[trace.ID]float64, len(found))
-	for k := range found {
-		oneIn[found[k].ID] = f.sampled[found[k].Found.Source].oneIn
-	}
-	return oneIn
-}
-
 // prepare implements finder.
 func (f *columnFinder) prepare(ctx context.Context, sources []int32) error {
 	if f.set.FreeMemory(ctx) {
 		clear(f.matched)
 	}
-	if _, f.width = snapshot.RowGroupsEach(ctx, len(sources)); f.program.PerSpan() {
+	_, f.width = snapshot.RowGroupsEach(ctx, len(sources))
+	if f.program.PerSpan() && !f.floor.applies() {
 		return nil
 	}
+	err := f.findSplit(ctx, sources)
+	if err != nil || !f.floor.applies() {
+		return err
+	}
+	return f.floor.prepare(ctx, sources)
+}
+
+func (f *columnFinder) findSplit(ctx context.Context, sources []int32) error {
 	return f.set.Step(ctx, "compare trace IDs", "", func(ctx context.Context, _ *traceql.PlanStep) error { return f.set.Split.Find(ctx, sources) })
 }
 
@@ -91,24 +78,29 @@ func (f *columnFinder) find(ctx context.Context, v view.View, limit int) (_ []sp
 	return newestOf(ctx, found, v.Source, limit)
 }
 
-// match evaluates the pipeline on every batch of a view.
-func (f *columnFinder) match(ctx context.Context, v view.View) ([]matches, error) {
+// batches returns the batches of a view that the search has to evaluate.
+func (f *columnFinder) batches(ctx context.Context, v view.View) ([]view.Batch, error) {
 	if f.only != nil && len(f.only.IDs) > 0 && f.set.InManifest(v.Source) { // a Bloom filter costs less than the trace table
 		if has, err := v.Ordinals(ctx, f.only.IDs); err != nil || len(has) == 0 {
 			return nil, err
 		}
 	}
+	if f.floor.rulesOut(v.Source) {
+		return nil, nil
+	}
 	batches, err := v.Batches(ctx)
 	if err != nil {
 		return nil, err
 	}
-	sample, kept := f.sampled[v.Source], 0
-	for n := range batches {
-		if sample.has(n) {
-			batches[kept], kept = batches[n], kept+1
-		}
+	return f.floor.narrow(ctx, v, batches)
+}
+
+// match evaluates the pipeline on every batch of a view.
+func (f *columnFinder) match(ctx context.Context, v view.View) ([]matches, error) {
+	batches, err := f.batches(ctx, v)
+	if err != nil || len(batches) == 0 {
+		return nil, err
 	}
-	batches = batches[:kept]
 	found, spans := make([]matches, len(batches)), int64(0)
 	err = f.set.Step(ctx, "match", v.Name(), func(ctx context.Context, step *traceql.PlanStep) error {
 		snapshot.ExpectTraces(ctx, f.set.Sources[v.Source].Handle)
@@ -152,7 +144,7 @@ func (f *columnFinder) matchBatch(ctx context.Context, m *matches) (err error) {
 
 // narrow removes from a batch the traces that the request's filter excludes, and reports whether some remain.
 func (f *columnFinder) narrow(ctx context.Context, b *view.Batch) (some bool, err error) {
-	if f.only == nil {
+	if f.only == nil || len(f.only.IDs) == 0 && f.only.MaxHash == math.MaxUint64 {
 		return true, nil
 	}
 	rows, err := storage.TraceIDsOf(ctx, b.Spans)
@@ -165,6 +157,11 @@ func (f *columnFinder) narrow(ctx context.Context, b *view.Batch) (some bool, er
 			passed.Set(at)
 		}
 	}
+	return keepOnly(b, passed), nil
+}
+
+// keepOnly removes from a batch the traces that are not in a set, and reports whether the set has any.
+func keepOnly(b *view.Batch, passed storage.Bitmap) bool {
 	within := func(traces storage.Bitmap) storage.Bitmap { // the view's bitmaps must not change
 		out := slices.Clone(passed)
 		for i := range traces {
@@ -175,7 +172,7 @@ func (f *columnFinder) narrow(ctx context.Context, b *view.Batch) (some bool, er
 	if b.Traces = within(b.Traces); b.Split != nil {
 		b.Split = within(b.Split)
 	}
-	return passed.Any(), nil
+	return passed.Any()
 }
 
 // newestOf returns the n newest of the traces that were found in a source, or all if there are fewer.

@@ -7,8 +7,8 @@ import (
 
 	"github.com/clewtrace/clew/internal/ctxsort"
 	"github.com/clewtrace/clew/querier/split"
+	"github.com/clewtrace/clew/querier/view"
 	"github.com/clewtrace/clew/query/traceql"
-	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/crossblock/traceindex"
 )
 
@@ -17,6 +17,9 @@ const orderedBytes = 128
 
 // orderedAtOnce is the number of trace summaries that are read at a time for sorting.
 const orderedAtOnce = 4096
+
+// orderStep is what explain calls the sorting of traces.
+const orderStep = "order traces"
 
 // orderedTrace is a trace with its sort key.
 type orderedTrace struct {
@@ -36,31 +39,16 @@ func (s *traceSearch) findInOrder(ctx context.Context, out *traceql.SearchAnswer
 	if by.Limit > 0 {
 		limit = max(0, min(limit, by.Limit-int(after.Nth)))
 	}
-	s.search.thinOut = func(ctx context.Context, sources []int32, found [][]split.Trace) error {
-		return s.thinOut(ctx, sources, found, limit)
+	s.newest = &newestTraces{limit: int(min(s.set.MaxMemoryBytes/orderedBytes, math.MaxInt32))}
+	find := s.sortAll
+	if by.Key == traceql.ByDuration && !by.Asc && s.columns.floor != nil && limit <= min(orderedAtOnce, s.newest.limit/4) {
+		find = s.findSlowest
 	}
-	most := int(min(s.set.MaxMemoryBytes/orderedBytes, math.MaxInt32))
-	s.newest = &newestTraces{limit: most}
-	all, err := s.run(ctx, s.within)
+	first, more, err := find(ctx, limit)
 	if err != nil {
 		return nil, err
-	}
-	if s.truncated != "" {
-		return nil, &traceql.RequestError{Field: "q", Reason: s.truncated}
-	}
-	if len(all) == most {
-		return nil, s.set.OverMemoryLimit("q", "more traces match than can be sorted in %s; use a shorter time range, or set a minimum duration")
 	}
 	out.Completeness = s.completeness()
-	var first []orderedTrace
-	more := false
-	err = s.set.Step(ctx, "order traces", "", func(ctx context.Context, _ *traceql.PlanStep) (err error) {
-		first, more, err = s.firstInOrder(ctx, all, limit)
-		return err
-	})
-	if err != nil {
-		return nil, err
-	}
 	if nth := int(after.Nth) + limit; more && limit > 0 && nth != by.Limit {
 		last := first[limit-1]
 		out.Next = &traceql.Key{Start: last.Start, ID: last.ID, By: last.key, Nth: uint32(nth)}
@@ -70,6 +58,41 @@ func (s *traceSearch) findInOrder(ctx context.Context, out *traceql.SearchAnswer
 		found[i] = first[i].Trace
 	}
 	return found, nil
+}
+
+// runToEnd is run for a search that needs all matches.
+func (s *traceSearch) runToEnd(ctx context.Context) ([]split.Trace, error) {
+	all, err := s.run(ctx, s.within)
+	switch {
+	case err != nil:
+		return nil, err
+	case s.truncated != "":
+		return nil, &traceql.RequestError{Field: "q", Reason: s.truncated}
+	case len(all) == s.newest.limit:
+		return nil, s.tooManyToSort()
+	}
+	return all, nil
+}
+
+func (s *traceSearch) tooManyToSort() error {
+	return s.set.OverMemoryLimit("q", "more traces match than can be sorted in %s; use a shorter time range, or set a minimum duration")
+}
+
+// sortAll returns the first traces after the client's cursor, in any order of the query. more reports whether further
+// traces follow.
+func (s *traceSearch) sortAll(ctx context.Context, limit int) (first []orderedTrace, more bool, err error) {
+	s.search.thinOut = func(ctx context.Context, sources []int32, found [][]split.Trace) error {
+		return s.thinOut(ctx, sources, found, limit)
+	}
+	all, err := s.runToEnd(ctx)
+	if err != nil {
+		return nil, false, err
+	}
+	err = s.set.Step(ctx, orderStep, "", func(ctx context.Context, _ *traceql.PlanStep) (err error) {
+		first, more, err = s.firstInOrder(ctx, all, limit)
+		return err
+	})
+	return first, more, err
 }
 
 // thinOut reduces the matches of each source to the split traces and the first limit+1 of the others. The
@@ -86,7 +109,7 @@ func (s *traceSearch) thinOut(ctx context.Context, sources []int32, found [][]sp
 	if err := s.set.Split.Find(ctx, sources); err != nil {
 		return err
 	}
-	return s.set.Step(ctx, "order traces", "", func(ctx context.Context, _ *traceql.PlanStep) error {
+	return s.set.Step(ctx, orderStep, "", func(ctx context.Context, _ *traceql.PlanStep) error {
 		for k, list := range found {
 			var kept []split.Trace
 			whole := slices.DeleteFunc(list, func(c split.Trace) bool {
@@ -109,17 +132,23 @@ func (s *traceSearch) thinOut(ctx context.Context, sources []int32, found [][]sp
 	})
 }
 
+func (t *orderedTrace) position() *traceql.Key {
+	return &traceql.Key{By: t.key, Start: t.Start, ID: t.ID}
+}
+
+func (s *traceSearch) order(a, b orderedTrace) int {
+	return s.req.Query.Pipeline.Order().Compare(a.position(), b.position())
+}
+
+// wasListed reports whether a trace belongs to an earlier page.
+func (s *traceSearch) wasListed(t *orderedTrace) bool {
+	return s.req.After != nil && s.req.Query.Pipeline.Order().Compare(t.position(), s.req.After) <= 0
+}
+
 // firstInOrder returns the first traces after the client's cursor. more reports whether further traces
 // follow.
 func (s *traceSearch) firstInOrder(ctx context.Context, all []split.Trace, limit int) (first []orderedTrace, more bool, err error) {
 	by := s.req.Query.Pipeline.Order()
-	order := func(a, b orderedTrace) int {
-		return by.Compare(&traceql.Key{By: a.key, Start: a.Start, ID: a.ID}, &traceql.Key{By: b.key, Start: b.Start, ID: b.ID})
-	}
-	var last orderedTrace // the last trace of the previous page
-	if k := s.req.After; k != nil {
-		last = orderedTrace{split.Trace{ID: k.ID, Start: k.Start}, k.By}
-	}
 	for chunk := range slices.Chunk(all, orderedAtOnce) {
 		keyed, err := s.withKeys(ctx, chunk, by)
 		if err != nil {
@@ -127,13 +156,13 @@ func (s *traceSearch) firstInOrder(ctx context.Context, all []split.Trace, limit
 		}
 		for _, t := range keyed {
 			switch {
-			case s.req.After != nil && order(t, last) <= 0:
-			case more && limit > 0 && order(t, first[limit-1]) > 0: // sorts after the traces kept from earlier chunks
+			case s.wasListed(&t):
+			case more && limit > 0 && s.order(t, first[limit-1]) > 0: // sorts after the traces kept from earlier chunks
 			default:
 				first = append(first, t)
 			}
 		}
-		if err := ctxsort.Func(ctx, first, order); err != nil {
+		if err := ctxsort.Func(ctx, first, s.order); err != nil {
 			return nil, false, err
 		}
 		more = more || len(first) > limit
@@ -145,7 +174,7 @@ func (s *traceSearch) firstInOrder(ctx context.Context, all []split.Trace, limit
 // withKeys returns the traces with their sort keys.
 func (s *traceSearch) withKeys(ctx context.Context, list []split.Trace, by *traceql.OrderBy) ([]orderedTrace, error) {
 	if by.Key == traceql.ByDuration {
-		return s.durations(ctx, list)
+		return durations(ctx, s.set, list)
 	}
 	sums, err := s.set.Summarize(ctx, list)
 	out, k := make([]orderedTrace, len(sums)), 0 // a trace has no summary if its source failed meanwhile
@@ -158,18 +187,21 @@ func (s *traceSearch) withKeys(ctx context.Context, list []split.Trace, by *trac
 	return out, err
 }
 
-// durations returns the traces with their durations as sort keys. For a split trace it asks each source
+// durations returns located traces with their durations as sort keys. For a split trace it asks each source
 // for the end time of its fragment. That reads no spans, unlike a summary of the whole trace.
-func (s *traceSearch) durations(ctx context.Context, list []split.Trace) ([]orderedTrace, error) {
+func durations(ctx context.Context, set *view.Set, list []split.Trace) ([]orderedTrace, error) {
 	out := make([]orderedTrace, len(list))
 	var in split.BySource
 	for k := range list {
 		t := &list[k]
-		if out[k] = (orderedTrace{*t, t.End - t.Start}); t.IsSplit() {
+		out[k].Trace = *t
+		if t.IsSplit() {
 			in.AddAll(t, k)
+		} else {
+			out[k].key = t.End - t.Start
 		}
 	}
-	return out, s.set.EachSummary(ctx, &in, func(k int, sum *storage.Summary) {
-		out[k].key = max(out[k].key, sum.End-min(out[k].Start, sum.End))
+	return out, set.EachEnd(ctx, &in, func(k int, end uint64) {
+		out[k].key = max(out[k].key, end-min(out[k].Start, end))
 	})
 }

@@ -22,6 +22,7 @@ import (
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/querier/split"
 	"github.com/clewtrace/clew/querier/view"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -37,8 +38,7 @@ type search struct {
 	// in the answer.
 	thinOut func(ctx context.Context, sources []int32, found [][]split.Trace) error
 
-	// sample, if not nil, returns those of the sources in the time range that the search reads.
-	sample func(sources []int32) []int32
+	only *traceql.TraceFilter // may be nil
 
 	asked     map[int32]*asked
 	verified  map[trace.ID]bool // traces that were judged on all of their fragments
@@ -70,16 +70,10 @@ func (s *search) run(ctx context.Context, within storage.TimeRange) ([]split.Tra
 		return nil, nil
 	}
 	set := s.set
-	unread, err := set.ToSearch(ctx, within)
+	unread, err := s.sources(ctx, within)
 	if err != nil {
 		return nil, err
 	}
-	if s.sample != nil {
-		all := len(unread)
-		unread = s.sample(unread)
-		set.Completeness.SourcesPruned += all - len(unread)
-	}
-	unread = set.Owned(unread)
 	set.PrefetchIndexes(ctx)
 	s.asked, s.verified = map[int32]*asked{}, map[trace.ID]bool{}
 	var pending []split.Trace // matches that are not verified yet
@@ -142,6 +136,17 @@ func (s *search) run(ctx context.Context, within storage.TimeRange) ([]split.Tra
 	}
 	set.Completeness.SourcesRead = s.sourcesRead()
 	return s.newest.sorted(ctx)
+}
+
+// sources returns the sources that the search may have to read, newest first.
+func (s *search) sources(ctx context.Context, within storage.TimeRange) (list []int32, err error) {
+	only := cmp.Or(s.only, new(traceql.TraceFilter))
+	if len(only.IDs) > 0 { // a Bloom filter rules out a block for less than its minutes do
+		list, err = s.set.WithSpansIn(ctx, within, func(*storage.Bounds, storage.TimeRange) bool { return false })
+	} else {
+		list, err = s.set.ToSearch(ctx, within)
+	}
+	return s.set.Owned(s.set.Sample(list, only.MaxSpans)), err
 }
 
 func (s *search) sourcesRead() (n int) {

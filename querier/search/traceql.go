@@ -32,7 +32,10 @@ type traceSearch struct {
 func TraceQL(ctx context.Context, set *view.Set, req *traceql.SearchRequest, program *engine.Program) (*traceql.SearchAnswer, error) {
 	columns := newColumnFinder(set, program)
 	columns.only = req.Only
-	s := &traceSearch{search{set: set, finder: columns, sample: columns.sample, filter: set.NewValueFilter(program.Wanted())}, req, storage.TimeRange{Start: req.Start, End: req.End}, program, columns}
+	if plan.Build(plan.Needs{}, nil, set.Rules).SkipShortTraces {
+		columns.floor = &durationFloor{set: set, least: program.MinTraceDuration()}
+	}
+	s := &traceSearch{search{set: set, finder: columns, only: req.Only, filter: set.NewValueFilter(program.Wanted())}, req, storage.TimeRange{Start: req.Start, End: req.End}, program, columns}
 	out, find := &traceql.SearchAnswer{}, s.findNewest
 	if req.Query.Pipeline.Order() != nil {
 		find = s.findInOrder
@@ -49,7 +52,7 @@ func TraceQL(ctx context.Context, set *view.Set, req *traceql.SearchRequest, pro
 		covered.Start = out.Oldest
 	}
 	set.PlanRemoved(plan.Counts{}, covered)
-	out.Plan, out.Truncated, out.Sampled = set.Steps(), s.truncated, columns.sampled != nil
+	out.Plan, out.Truncated, out.Sampled = set.Steps(), s.truncated, set.IsSampled()
 	return out, nil
 }
 
@@ -134,10 +137,12 @@ func (s *traceSearch) describe(ctx context.Context, found []split.Trace) ([]trac
 		}
 		return nil, err
 	}
+	oneIn := make(map[trace.ID]float64, len(found))
 	for k := range found {
-		weigh(sets[found[k].ID], s.set.WeightOf(&found[k]))
+		t := &found[k]
+		weigh(sets[t.ID], s.set.WeightOf(t))
+		oneIn[t.ID] = s.set.OneIn(t.Found.Source)
 	}
-	oneIn := s.columns.weights(found)
 	out := make([]traceql.TraceMatch, 0, len(sums))
 	for _, sum := range sums {
 		if spansets := sets[sum.ID]; len(spansets) > 0 { // otherwise its source failed meanwhile, which the answer reports

@@ -71,6 +71,14 @@ func (f *Finder) Find(ctx context.Context, sources []int32) error {
 	return f.compareUnindexed(ctx)
 }
 
+// MostCompared returns how many trace IDs of blocks Find may have to read.
+func (f *Finder) MostCompared() (traces int) {
+	for _, e := range f.s.Entries() {
+		traces += int(e.Traces())
+	}
+	return traces
+}
+
 // MayBeSplit is Has for a trace of any source, including those that Find was not asked about.
 func (f *Finder) MayBeSplit(hash uint64) bool { return f.scope != nil || f.Has(hash) }
 
@@ -88,6 +96,28 @@ func (f *Finder) EachSource(hash uint64, yield func(source int32)) {
 		for _, o := range f.unindexed.of(hash) {
 			yield(o.list)
 		}
+	}
+}
+
+// EachOverlap calls yield with the hashes of split traces that the same sources have. Only the bits in
+// traceindex.Mask count. A trace may be listed twice, and then once with all of its sources.
+func (f *Finder) EachOverlap(yield func(sources []int32, hashes []uint64)) {
+	var sources []int32
+	for _, m := range f.index.Overlaps() {
+		sources = sources[:0]
+		for _, part := range m.Parts {
+			if f.sourceOf[part] >= 0 {
+				sources = append(sources, f.sourceOf[part])
+			}
+		}
+		yield(sources, m.Hashes)
+	}
+	for _, m := range traceindex.OverlapsOf(f.unindexed.each) {
+		sources = sources[:0]
+		for _, source := range m.Parts {
+			sources = append(sources, int32(source))
+		}
+		yield(sources, m.Hashes)
 	}
 }
 

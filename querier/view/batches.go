@@ -93,12 +93,13 @@ func (v View) Batches(ctx context.Context) ([]Batch, error) {
 		from, to = v.Part.Batch, v.Part.Batch+1
 	}
 	stored, duplicates := o.Batches[from:to], duplicates[from:to]
-	out := make([]Batch, len(stored))
 	byTrace := !s.Shard.All() || !v.Shard().All() || s.unit == Traces || s.tombstones.mayHold(v.Source)
 	deleted, err := v.deletedIn(ctx, stored)
 	if err != nil {
 		return nil, err
 	}
+	stored, duplicates, deleted = inSample(v, stored), inSample(v, duplicates), inSample(v, deleted)
+	out := make([]Batch, len(stored))
 	for n, b := range stored {
 		if out[n].Spans, err = v.redacted(ctx, b); err != nil {
 			return nil, err

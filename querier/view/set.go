@@ -56,6 +56,7 @@ type Set struct {
 	redactions redactions
 	taken      []split.Trace         // see Taken
 	leftOut    map[ulid.ULID]leftOut // by block
+	sampled    map[int32]blockSample // nil unless Sample has left out batches
 
 	unit       Unit
 	pass       []int32 // its sources

@@ -52,7 +52,7 @@ func (s *Set) Summarize(ctx context.Context, list []split.Trace) ([]storage.Summ
 		}
 		out[k].Services = slices.Clone(out[k].Services) // the caller may write
 	}
-	err := s.EachSummary(ctx, &whole, func(k int, sum *storage.Summary) { out[k] = *sum })
+	err := s.eachSummary(ctx, &whole, func(k int, sum *storage.Summary) { out[k] = *sum })
 	for chunk := range slices.Chunk(uncached, summarizedAtOnce) {
 		if err == nil {
 			err = s.summarizeSplit(ctx, list, chunk, out)
@@ -61,17 +61,53 @@ func (s *Set) Summarize(ctx context.Context, list []split.Trace) ([]storage.Summ
 	return slices.DeleteFunc(out, func(s storage.Summary) bool { return s.Spans == 0 }), err
 }
 
-// EachSummary calls yield with the label and the summary of each fragment that can be read.
-func (s *Set) EachSummary(ctx context.Context, in *split.BySource, yield func(label int, sum *storage.Summary)) error {
+// eachSummary calls yield with the label and the summary of each fragment that can be read.
+func (s *Set) eachSummary(ctx context.Context, in *split.BySource, yield func(label int, sum *storage.Summary)) error {
 	sums := make([][]storage.Summary, len(in.Sources))
-	err := s.Read(ctx, in.Sources, func(ctx context.Context, n int, src storage.Source) (err error) {
-		snapshot.ExpectTraces(ctx, src)
-		sums[n], err = src.Summaries(ctx, in.Ordinals[n])
+	err := s.Read(ctx, in.Sources, func(ctx context.Context, n int, src storage.Source) error {
+		outlines, err := s.View(in.Sources[n]).fewOutlines(ctx, in.Ordinals[n])
+		for i := range outlines {
+			sums[n] = append(sums[n], outlines[i].Summary)
+		}
+		if err == nil && outlines == nil {
+			snapshot.ExpectTraces(ctx, src)
+			sums[n], err = src.Summaries(ctx, in.Ordinals[n])
+		}
 		return err
 	})
 	for n := range sums {
 		for i := range sums[n] {
 			yield(in.Labels[n][i], &sums[n][i])
+		}
+	}
+	return err
+}
+
+// EachEnd calls yield with the label and the end of each fragment that can be read. Unlike the end that
+// split.Finder.Locate knows, it allows for spans that end before they start.
+func (s *Set) EachEnd(ctx context.Context, in *split.BySource, yield func(label int, end uint64)) error {
+	ends := make([]map[uint32]uint64, len(in.Sources)) // by ordinal
+	err := s.Read(ctx, in.Sources, func(ctx context.Context, n int, src storage.Source) error {
+		snapshot.ExpectTraces(ctx, src)
+		ends[n] = map[uint32]uint64{}
+		if !s.InManifest(in.Sources[n]) {
+			sums, err := src.Summaries(ctx, in.Ordinals[n])
+			for i := range sums {
+				ends[n][in.Ordinals[n][i]] = sums[i].End
+			}
+			return err
+		}
+		return s.View(in.Sources[n]).eachOf(ctx, in.Ordinals[n], nil, func(_ int, b storage.Batch, traces []uint32) error {
+			t, err := b.Traces(ctx)
+			for i := 0; i < len(traces) && err == nil; i++ {
+				ends[n][t.OrdinalOf(traces[i])] = t.End[traces[i]]
+			}
+			return err
+		})
+	})
+	for n := range ends {
+		for i, ordinal := range in.Ordinals[n] {
+			yield(in.Labels[n][i], ends[n][ordinal])
 		}
 	}
 	return err
@@ -134,7 +170,8 @@ func (s *Set) outlines(ctx context.Context, list []split.Trace, ks []int, starts
 	read := make([][]storage.Outline, len(in.Sources))
 	ctx, _ = snapshot.RowGroupsEach(ctx, len(read))
 	err := s.Read(ctx, in.Sources, func(ctx context.Context, n int, src storage.Source) (err error) {
-		if o, ok := src.(storage.Outliner); ok {
+		read[n], err = s.View(in.Sources[n]).fewOutlines(ctx, in.Ordinals[n])
+		if o, ok := src.(storage.Outliner); ok && err == nil && read[n] == nil {
 			snapshot.ExpectOf(ctx, src, func(e storage.Estimator) int64 { return e.OutlineBytes(ctx, in.Ordinals[n]) })
 			read[n], err = o.Outlines(ctx, in.Ordinals[n], starts)
 		}

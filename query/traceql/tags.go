@@ -12,6 +12,8 @@ type TagNamesRequest struct {
 	Filter *Filter `json:"-"`
 	// Limit is the maximum number of names per scope. 0 means no limit.
 	Limit int
+	// MaxSpans is as in TagValuesRequest. It applies only if spans must be read.
+	MaxSpans int64 `json:",omitempty"`
 	// Shard selects the traces to read when several processes share a query.
 	Shard storage.Shard
 	// Progress, if not nil, is called periodically with the names found so far. It must not modify its
@@ -45,6 +47,9 @@ type TagValuesRequest struct {
 	Filter *Filter `json:"-"`
 	// Limit is the maximum number of values in the answer. 0 means no limit.
 	Limit int
+	// MaxSpans, if above 0, lets the answer come from a sample as TraceFilter.MaxSpans does. Its Truncated then says so.
+	// A querier of an earlier release ignores it.
+	MaxSpans int64 `json:",omitempty"`
 	// Shard selects the traces to read when several processes share a query.
 	Shard storage.Shard
 	// Progress, if not nil, is called periodically with the values found so far. It must not modify its

@@ -39,9 +39,16 @@ func queriesOf(database string) totalOf {
 	}
 }
 
-// checkCount checks the spans behind a count. Their number may be a lower bound only if a limit has stopped the
-// counting, and not the time.
-func (b *Billion) checkCount(of totalOf) func([]byte, Interval) error {
+// checkCount checks the spans behind a count that rollups have.
+func (b *Billion) checkCount(of totalOf) func([]byte, Interval) error { return b.countCheck(of, false) }
+
+// checkLimitedCount checks a count that needs spans. It may be a lower bound if a limit has stopped the counting, or if
+// querier.max_metrics_range refuses it.
+func (b *Billion) checkLimitedCount(of totalOf) func([]byte, Interval) error {
+	return b.countCheck(of, true)
+}
+
+func (b *Billion) countCheck(of totalOf, limited bool) func([]byte, Interval) error {
 	return func(body []byte, in Interval) error {
 		var got struct {
 			Spans                     float64
@@ -56,7 +63,7 @@ func (b *Billion) checkCount(of totalOf) func([]byte, Interval) error {
 			return err
 		case len(got.Traces) < min(got.StoredTraces, 100):
 			return fmt.Errorf("%d of %d traces are listed", len(got.Traces), got.StoredTraces)
-		case got.AtLeast && got.StoredSpans >= leastCounted && got.Spans <= float64(want):
+		case got.AtLeast && limited && (got.StoredSpans >= leastCounted || in.Length > narrowed) && got.Spans <= float64(want):
 			return nil
 		}
 		return about("spans", got.Spans, want)
@@ -195,9 +202,9 @@ func checkSuggested(body []byte, all []string) error {
 		return err
 	}
 	slices.Sort(all)
-	var said struct{ Message string }
+	var said struct{ Completeness struct{ Truncated string } }
 	_ = json.Unmarshal(body, &said) // valuesIn has decoded it
-	if !strings.Contains(said.Message, "sample") {
+	if !strings.Contains(said.Completeness.Truncated, "sample") {
 		return sameSet(values, all[:min(len(all), suggestedValues)])
 	}
 	for _, v := range values {

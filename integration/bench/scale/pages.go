@@ -161,7 +161,7 @@ func (b *Billion) errors() []visit {
 	return []visit{
 		pageOf("Errors", errorsOf().checkedInPart(b.checkErrors), timed("/api/clew/deployments")),
 		visitOf("… one group", ofGroup(func(id string) Question { return errorsOf("group", id) })),
-		visitOf("… its traces", ofGroup(func(id string) Question { return spansOf("group", id).checked(b.checkCount(serverErrors)) })),
+		visitOf("… its traces", ofGroup(func(id string) Question { return spansOf("group", id).checked(b.checkLimitedCount(serverErrors)) })),
 	}
 }
 
@@ -175,7 +175,7 @@ func (b *Billion) dependencies() []visit {
 		for _, e := range g.Edges {
 			if strings.HasPrefix(e.From, "service-") && strings.HasPrefix(e.To, "service-") {
 				calls := func([]fortnight.Totals, fortnight.Totals) int64 { return int64(e.Now.Calls) }
-				return spansOf("caller", e.From, "service", e.To).checked(b.checkCount(calls)), true
+				return spansOf("caller", e.From, "service", e.To).checked(b.checkLimitedCount(calls)), true
 			}
 		}
 		return Question{}, false
@@ -185,7 +185,7 @@ func (b *Billion) dependencies() []visit {
 		if len(all.Statements) == 0 {
 			return Question{}, false
 		}
-		return spansOf(subject("statement", all.Statements[0].ID)...).checked(b.checkCount(queriesOf(database))), true
+		return spansOf(subject("statement", all.Statements[0].ID)...).checked(b.checkLimitedCount(queriesOf(database))), true
 	})
 	return []visit{
 		pageOf("Map", timed("/api/clew/graph").checked(b.checkGraph)),
@@ -194,7 +194,7 @@ func (b *Billion) dependencies() []visit {
 		pageOf("A database", timed("/api/clew/deployments"),
 			timed("/api/clew/statements", "name", database, "kind", "database", "lines", "true", "limit", "100").checkedInPart(b.checkDatabase(database))),
 		visitOf("… the traces of a statement", statement),
-		visitOf("… its tab Traces", spansOf(subject()...).checked(b.checkCount(queriesOf(database)))),
+		visitOf("… its tab Traces", spansOf(subject()...).checked(b.checkLimitedCount(queriesOf(database)))),
 		visitOf("… its tab Errors", errorsOf(subject()...).checked(checkEmpty("groups"))),
 		visitOf("… its tab Breakdown", timed("/api/clew/breakdown", subject("wholeTraces", "false")...)),
 	}
@@ -274,16 +274,19 @@ func (b *Billion) explore() []visit {
 // suggestions returns the lists that Explore's editor and filters offer.
 func (b *Billion) suggestions() []visit {
 	values := func(field string, params ...string) Question {
-		return timed("/tempo/api/v2/search/tag/"+field+"/values", append(params, "limit", fmt.Sprint(suggestedValues))...)
+		return timed("/tempo/api/v2/search/tag/"+field+"/values", append(params, "limit", fmt.Sprint(suggestedValues), "sample", "true", "completeness", "true")...)
+	}
+	fields := func(params ...string) Question {
+		return timed("/tempo/api/v2/search/tags", append(params, "limit", "2000", "sample", "true", "completeness", "true")...)
 	}
 	ofService := fmt.Sprintf("{ resource.service.name = %q }", failing)
 	return []visit{
-		visitOf("Suggestions of fields", timed("/tempo/api/v2/search/tags", "limit", "2000").checked(b.checkTagNames)),
+		visitOf("Suggestions of fields", fields().checked(b.checkTagNames)),
 		visitOf("… of few values", values("span.server.address").checkedInPart(b.checkAddresses)),
 		visitOf("… of services and operations", values("resource.service.name").checkedInPart(b.checkSuggestedServices), values("span:operation")),
 		visitOf("… of many values", values("span.user.id").checkedInPart(b.checkSuggestedUsers(""))),
 		visitOf("… of those with a typed text", values("span.user.id", "q", `{ span.user.id =~ "(?i).*123.*" }`).checkedInPart(b.checkSuggestedUsers("123"))),
-		visitOf("… within a service", timed("/tempo/api/v2/search/tags", "q", ofService, "limit", "2000"), values("span.http.response.status_code", "q", ofService)),
+		visitOf("… within a service", fields("q", ofService), values("span.http.response.status_code", "q", ofService)),
 	}
 }
 

@@ -218,6 +218,7 @@ func whatLacks(r *harness.Reply, refused bool) []string {
 	var said struct {
 		Error, Incomplete, Status, Message string
 		Cut, Warnings                      []string
+		Completeness                       struct{ Truncated string }
 	}
 	_ = json.Unmarshal(r.Body, &said) // Tempo's errors are plain text
 	if refused {
@@ -227,7 +228,7 @@ func whatLacks(r *harness.Reply, refused bool) []string {
 		said.Message = ""
 	}
 	said.Warnings = slices.DeleteFunc(said.Warnings, func(w string) bool { return !strings.HasPrefix(w, "the preview ") })
-	lacks := slices.Concat([]string{said.Message, r.Header.Get(frontend.TruncatedHeader)}, strings.Split(said.Incomplete, "; "), said.Cut, said.Warnings)
+	lacks := slices.Concat([]string{said.Message, said.Completeness.Truncated, r.Header.Get(frontend.TruncatedHeader)}, strings.Split(said.Incomplete, "; "), said.Cut, said.Warnings)
 	lacks = slices.DeleteFunc(lacks, func(sentence string) bool { return sentence == "" })
 	if len(lacks) == 0 && !r.Whole {
 		return []string{cmp.Or(r.Header.Get(frontend.CompletenessHeader), r.Header.Get("Clew-Coverage"))}

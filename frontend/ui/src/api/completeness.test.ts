@@ -19,5 +19,6 @@ test('the header in words', () => {
 
 test('a list of suggestions says what to narrow', () => {
   assert.equal(listNote(null), undefined);
+  assert.equal(listNote({ planned: 0, failed: 0, replaying: false, truncated: 'it is a sample' }), 'This list may be incomplete. It is a sample.');
   assert.match(listNote(parseCompleteness('incomplete; planned=168; failed=56; timeout'))!, /^This list may be incomplete\. 56 of 168 .* shorter time range\.$/);
 });

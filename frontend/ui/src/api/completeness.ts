@@ -8,6 +8,8 @@ export interface Completeness {
   advice?: string;
   /** Set if only parts of traces that are too large are missing. It names the limit. */
   limit?: string;
+  /** Why a list has been shortened, or that it comes from a sample. The body says so, and not the header. */
+  truncated?: string;
   /** The server has just started and is still replaying its WAL. */
   replaying: boolean;
   /** Retention rules have removed some of the traces. With 'only', nothing else is missing. */
@@ -37,6 +39,7 @@ export function incompleteText(c: Completeness): string {
   else if (c.failed > 0) parts.push(`${c.failed} of ${c.planned} sources (blocks or ingesters) could not be read`);
   if (c.timeout) parts.push('the query ran out of time, so choose a shorter time range');
   else if (c.advice) parts.push(`the query reached a limit, so ${c.advice}`);
+  if (c.truncated) parts.push(c.truncated);
   if (parts.length === 0 && c.estimated !== 'only') parts.push('the server could not read everything');
   if (c.estimated) parts.push('retention rules have removed traces in this time range, so lists have only the traces that were kept, and counts are estimated from those');
   const text = parts.join('; ');

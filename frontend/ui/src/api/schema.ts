@@ -3033,7 +3033,7 @@ export interface components {
         };
         /** @description `SpansResponse` counts some spans, and lists their traces. */
         SpansResponse: {
-            /** @description `moreStored` is set if `storedSpans` and `storedTraces` cover only the newest spans. `atLeast` says the same of `spans`. */
+            /** @description `moreStored` is set if `storedSpans` and `storedTraces` cover only some of the spans. `atLeast` says the same of `spans`. */
             atLeast?: boolean;
             /**
              * Format: int64
@@ -3046,7 +3046,7 @@ export interface components {
             keys: components["schemas"]["FoundKey"][];
             /** @description `more` is set if the limit was reached, so more traces may match. */
             more: boolean;
-            /** @description `moreStored` is set if `storedSpans` and `storedTraces` cover only the newest spans. `atLeast` says the same of `spans`. */
+            /** @description `moreStored` is set if `storedSpans` and `storedTraces` cover only some of the spans. `atLeast` says the same of `spans`. */
             moreStored?: boolean;
             /** @description `sampled` is set if fewer spans are stored than `spans` counts, because of sampling or a retention rule. */
             sampled?: boolean;

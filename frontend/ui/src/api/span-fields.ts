@@ -22,11 +22,18 @@ export const mostValues = 500;
 // Caches requests, because each keystroke usually repeats the previous one.
 const asked = new Map<string, Promise<unknown>>();
 
+/** Fetches a list, which over a long range comes from a sample. */
+async function getList<T>(route: string, params: Record<string, string>): Promise<Answer<T>> {
+  const a = await getJSON<T & { completeness?: { truncated?: string } }>(route, { ...params, sample: 'true', completeness: 'true' });
+  const truncated = a.value.completeness?.truncated;
+  return truncated ? { ...a, incomplete: { planned: 0, failed: 0, replaying: false, ...a.incomplete, truncated } } : a;
+}
+
 function once<T>(route: string, params: Record<string, string>): Promise<Answer<T>> {
   const key = JSON.stringify([currentEnvironment(), route, params]);
   if (!asked.has(key)) {
     if (asked.size >= 50) asked.delete(asked.keys().next().value!);
-    const answer = getJSON<T>(route, params);
+    const answer = getList<T>(route, params);
     asked.set(key, answer);
     answer.then(() => setTimeout(() => asked.delete(key), 30_000), () => asked.delete(key));
   }

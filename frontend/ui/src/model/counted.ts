@@ -104,7 +104,7 @@ function samplingWords(found: Found): string {
 /** Says why other spans are listed than were counted. It is empty if they are the same. */
 export function differenceWords(found: Found, claim: Claim | undefined, query: URLSearchParams): string {
   const sampled = samplingWords(found);
-  if (found.atLeast) return `Only the newest spans were read. Choose a shorter time range to count all. ${sampled}`.trim();
+  if (found.atLeast) return `Only some of the spans were read. Choose a shorter time range to count all. ${sampled}`.trim();
   if (!claim || claim.count === found.spans) return sampled;
   const said = `The link said ${groupDigits(claim.count)}`;
   const unit = Object.entries(units).find(([name]) => name === query.get('unit'));

@@ -1,4 +1,4 @@
-package search
+package view
 
 import (
 	"cmp"
@@ -15,13 +15,46 @@ import (
 // row groups are read.
 const sampledBlocks = 32
 
-// blockSample says which batches of a block a search reads for traceql.TraceFilter.MaxSpans.
+// blockSample says which batches of a block a query reads.
 type blockSample struct {
 	stride, phase int     // it reads every stride-th batch, from the one numbered phase
 	oneIn         float64 // how many traces each trace of those batches stands for
 }
 
 func (s blockSample) has(batch int) bool { return s.stride <= 1 || batch%s.stride == s.phase }
+
+// Sample restricts the query to batches with about most spans of the blocks among some sources, and returns the sources
+// that are left. It restricts nothing if most is 0, or if the blocks have less than twice as many spans. The results of
+// sampled views must not be cached.
+func (s *Set) Sample(sources []int32, most int64) []int32 {
+	s.sampled = sampleBlocks(s.Sources, sources, most)
+	left := slices.DeleteFunc(slices.Clone(sources), func(i int32) bool {
+		sample, ok := s.sampled[i]
+		return ok && sample.oneIn == 0
+	})
+	s.Completeness.SourcesPruned += len(sources) - len(left)
+	return left
+}
+
+// IsSampled reports whether Sample has left out batches.
+func (s *Set) IsSampled() bool { return s.sampled != nil }
+
+// OneIn returns how many traces each trace of a sampled source stands for. It is 0 for a source that is read whole.
+func (s *Set) OneIn(source int32) float64 { return s.sampled[source].oneIn }
+
+// inSample returns the elements of a list that belong to the sampled batches of a view.
+func inSample[T any](v View, byBatch []T) (kept []T) {
+	sample := v.set.sampled[v.Source]
+	if sample.stride <= 1 {
+		return byBatch
+	}
+	for n := range byBatch {
+		if sample.has(n) {
+			kept = append(kept, byBatch[n])
+		}
+	}
+	return kept
+}
 
 // sampleBlocks chooses batches with about most spans from the blocks among some sources, without reading anything.
 // The result has a zero blockSample for a block that is left out, and no entry for a source that is read whole. It
