@@ -148,3 +148,42 @@ func TestLeadIsHedgedLikeAShard(t *testing.T) {
 		}
 	})
 }
+
+// hurried is a querier that leads lists of services. Each shard lacks the first block, and lacks lostAgain more when
+// it is asked to leave that out.
+type hurried struct {
+	querygrpc.Querier
+	lostAgain int
+}
+
+func (h hurried) Services(ctx context.Context, _ tenant.ID) ([]string, storage.Completeness, error) {
+	task, report := plan.TaskOf(ctx)
+	*report = plan.Report{Basis: "version 1", Leads: task.Handover == nil, Failed: slices.Clone(task.Without)}
+	switch {
+	case task.Handover == nil:
+		task.HandOver(&plan.Handover{Work: 1e12})
+		return nil, storage.Completeness{}, nil
+	case len(task.Without) == 0:
+		report.Failed = []plan.FailedBlock{{ID: [16]byte{1}}}
+		return []string{"first run"}, storage.Completeness{}, nil
+	}
+	for n := range h.lostAgain {
+		report.Failed = append(report.Failed, plan.FailedBlock{ID: [16]byte{2, byte(n)}})
+	}
+	return []string{"second run"}, storage.Completeness{}, nil
+}
+
+// TestSecondRunMustNotLackMore checks that a run without a failed block, which has only half of the time that is left,
+// does not replace an answer with more blocks.
+func TestSecondRunMustNotLackMore(t *testing.T) {
+	for lost, want := range []string{"second run", "first run"} {
+		f := &fleet{}
+		for n := range 2 {
+			f.all = append(f.all, dispatch.Worker{Name: fmt.Sprint("querier-", n), Querier: hurried{lostAgain: lost}})
+		}
+		got, err := services(t, dispatcher(dispatch.DefaultConfig(), f), "a")
+		if err != nil || got != want {
+			t.Errorf("the second run lacks %d more blocks: the answer is of the %s, want the %s; %v", lost, got, want, err)
+		}
+	}
+}

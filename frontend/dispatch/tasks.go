@@ -188,10 +188,12 @@ func (r *taskRun) withoutFailed(ctx context.Context, results []reported) []repor
 	r.d.metrics.retries.WithLabelValues("failed_block").Add(float64(len(results)))
 	ctx, cancel := memory.WithHalfTheTime(ctx)
 	defer cancel()
-	if again, err := r.round(ctx); err == nil && sameBasis(again) {
-		return again
+	again, err := r.round(ctx)
+	lacksMore := func(one reported) bool { return len(one.Failed) > len(known) } // as a shard does that runs out of time
+	if err != nil || !sameBasis(again) || slices.ContainsFunc(again, lacksMore) {
+		return results
 	}
-	return results
+	return again
 }
 
 func sameBasis(results []reported) bool {
