@@ -14,6 +14,7 @@ import (
 
 	"github.com/clewtrace/clew/cluster/querygrpc"
 	"github.com/clewtrace/clew/engine/call"
+	"github.com/clewtrace/clew/engine/errorcount"
 	"github.com/clewtrace/clew/engine/plan"
 	"github.com/clewtrace/clew/frontend/dispatch"
 	"github.com/clewtrace/clew/querier"
@@ -98,8 +99,8 @@ func TestSearchesEndWithTheirLead(t *testing.T) {
 	}
 }
 
-// TestLargeBlocksAreDividedByRowGroup has a single block, which all shards must scan together.
-func TestLargeBlocksAreDividedByRowGroup(t *testing.T) {
+// tenantOfOneBlock has 2,000 errors in 20 row groups.
+func tenantOfOneBlock(t *testing.T) *largeTenant {
 	rng, l := rand.New(rand.NewPCG(1, 1)), &largeTenant{t: t, blocks: newMemoryBlocks(nil)}
 	var spans []*oSpan
 	for n := range 2000 {
@@ -107,6 +108,35 @@ func TestLargeBlocksAreDividedByRowGroup(t *testing.T) {
 		spans = append(spans, &oSpan{trace: [16]byte{byte(n), byte(n >> 8), 15: 1}, id: [8]byte{7: 1}, service: "a", name: "get", status: 2, start: start, end: start + 1})
 	}
 	l.blocks.writeGroups(t, rng, setOf(t, encode(t, spans)), 100, 0)
+	return l
+}
+
+// TestSummarizedBlocksStayWhole checks that shards do not scan a block whose summary one querier would read.
+func TestSummarizedBlocksStayWhole(t *testing.T) {
+	l := tenantOfOneBlock(t)
+	(&fleet{t: t, blocks: l.blocks}).summarize()
+	start, end := uint64(minutesBegin.UnixNano()), uint64(minutesBegin.Add(time.Hour).UnixNano())
+	var answers []string
+	for _, queriers := range []int{1, 8} {
+		work := l.ledWork(queriers, 100, func(ctx context.Context, q anyQuerier) error {
+			a, err := q.CountErrors(ctx, tenant.Single, &errorcount.Request{Where: allErrors, Start: start, End: end, Step: time.Minute, Groups: 100, Messages: 10, Listed: 100})
+			if err == nil && len(a.Groups) > 0 {
+				answers = append(answers, printedErrors(t, a))
+			}
+			return err
+		})
+		if totalOf(work.rows) != 0 || work.listings != 1 {
+			t.Errorf("%d queriers: %+v, want no scanned rows and one listing", queriers, work)
+		}
+	}
+	if len(answers) != 2 || answers[0] != answers[1] {
+		t.Errorf("one querier and eight must find the same errors: %q", answers)
+	}
+}
+
+// TestLargeBlocksAreDividedByRowGroup has a single block, which all shards must scan together.
+func TestLargeBlocksAreDividedByRowGroup(t *testing.T) {
+	l := tenantOfOneBlock(t)
 	for _, name := range []string{"scan", "errors"} {
 		rows := l.ledWork(8, 100, aggregatingQueries(t)[name]).rows
 		if totalOf(rows) != 2000 || slices.Min(rows) < 200 || slices.Max(rows) > 300 {

@@ -7,7 +7,7 @@ import (
 	"github.com/clewtrace/clew/query/traceql"
 )
 
-// CountErrors groups and counts errors. They are counted from spans, so a large request is sharded by trace.
+// CountErrors groups and counts errors. A large request that has no lead is sharded by trace.
 var CountErrors = Define(Kind[errorcount.Request, errorcount.Answer]{
 	Name:    "CountErrors",
 	Compute: errorcount.Ask,

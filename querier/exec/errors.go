@@ -54,6 +54,9 @@ type errorQuery struct {
 // Errors counts the errors that a request asks for. reader is its compiled condition. If the query reaches its
 // limit of bytes, the answer has the newest errors and says so.
 func Errors(ctx context.Context, s *view.Set, req *errorcount.Request, reader *errorcount.Reader) (*errorcount.Answer, error) {
+	if reader.ReadsSummaries() {
+		s.KeepSummarizedWhole()
+	}
 	if err := s.Divide(req.Within(), plan.ErrorsCost); err != nil {
 		return nil, err
 	}

@@ -35,6 +35,8 @@ type share struct {
 	complete    func(*plan.Handover, []int32) error // see BeforeHandover
 	searchWork  int64                               // of a search that is too large; see CheckSearch
 	evenShare   uint64                              // a block with more rows is divided by row group; 0: none is
+	keepWhole   func(source int32) bool             // see KeepWhole
+	whole       map[*manifest.Entry]bool            // the blocks that it has selected
 }
 
 // stagedBlock is a block that an ingester of this process has not added to the manifest yet. Other shards see
@@ -192,6 +194,7 @@ func (s *Snapshot) Divide(within storage.TimeRange, cost plan.Cost) error {
 	pruned := s.Completeness.SourcesPruned
 	sources := s.InRange(within)
 	s.Completeness.SourcesPruned = pruned // the query calls InRange again
+	s.findWhole(sources)
 	if s.ByBlock() {
 		var blocks []*manifest.Entry
 		rows := uint64(0)
@@ -228,7 +231,7 @@ func (s *Snapshot) ownerOf(e *manifest.Entry) uint32 {
 // it has more than a shard's even share of the rows. Its owner has the first run. It is safe for concurrent use.
 func (s *Snapshot) RowGroupsOf(i int32) storage.Shard {
 	e, own := s.Sources[i].Entry, s.share.task.Shard
-	if e == nil || s.share.evenShare == 0 || e.Rows() <= s.share.evenShare {
+	if e == nil || s.share.evenShare == 0 || e.Rows() <= s.share.evenShare || s.share.whole[e] {
 		return storage.Shard{}
 	}
 	return storage.Shard{N: (own.N + own.Of - s.ownerOf(e)) % own.Of, Of: own.Of}

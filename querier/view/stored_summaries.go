@@ -51,6 +51,14 @@ func (v View) MayHaveSummaries() bool {
 	return ok && v.isAsStored() && store.MayHaveSummaries(v.source().Entry) && plan.UsesSummaries(v.set.Rules)
 }
 
+// KeepSummarizedWhole keeps the blocks that may have summaries from being divided by row group. Call it before Divide.
+func (s *Set) KeepSummarizedWhole() {
+	s.KeepWhole(func(i int32) bool {
+		// All shards must decide alike, and only some may know that a pending redaction does not affect a block.
+		return len(s.redactions.pending(i)) == 0 && s.View(i).MayHaveSummaries()
+	})
+}
+
 // Stored returns a summary of the view, and charges it to ctx. ok is false if there is no usable one.
 func (v View) Stored(ctx context.Context, of Summary) (summary []byte, ok bool) {
 	if !v.MayHaveSummaries() {
