@@ -33,7 +33,7 @@ func TestClusterOracle(t *testing.T) {
 		flags, toUp = append(flags, "--set", s), append(toUp, "-set", s)
 	}
 	p := harness.Start(t, t.TempDir(), flags...)
-	c := up(t, "127.77.1.2", append(toUp, "-set", "frontend.queriers.shard_spans=1")...) // no query goes undivided
+	c := up(t, "127.77.1.2", append(toUp, "-set", "frontend.queriers.shard_spans=1")...) // even the smallest queries count as large
 	at := func(ports ...string) (urls []string) {
 		for _, port := range ports {
 			urls = append(urls, "http://"+c.host+":"+port)
