@@ -145,6 +145,22 @@ func TestLargeBlocksAreDividedByRowGroup(t *testing.T) {
 	}
 }
 
+// TestDividedBlockHasTheSameSample checks that the shards of a block together read the row groups that one querier
+// samples, although each has fewer than lie between two of those.
+func TestDividedBlockHasTheSameSample(t *testing.T) {
+	l := tenantOfOneBlock(t)
+	start, end := uint64(minutesBegin.UnixNano()), uint64(minutesBegin.Add(time.Hour).UnixNano())
+	for _, queriers := range []int{1, 8} {
+		rows := l.ledWork(queriers, 100, func(ctx context.Context, q anyQuerier) error {
+			_, err := q.TagValues(ctx, tenant.Single, &traceql.TagValuesRequest{Field: &traceql.Field{Intrinsic: traceql.SpanStatus}, Start: start, End: end, Limit: 10, MaxSpans: 200})
+			return err
+		}).rows
+		if totalOf(rows) != 200 {
+			t.Errorf("%d queriers scanned %v rows for a sample of 200", queriers, rows)
+		}
+	}
+}
+
 // meddledQuerier is a querier in this process whose calls a test can disturb.
 type meddledQuerier struct {
 	call.Methods

@@ -98,7 +98,7 @@ func (v View) Batches(ctx context.Context) ([]Batch, error) {
 	if err != nil {
 		return nil, err
 	}
-	stored, duplicates, deleted = inSample(v, stored), inSample(v, duplicates), inSample(v, deleted)
+	stored, duplicates, deleted = inSample(v, from, stored), inSample(v, from, duplicates), inSample(v, from, deleted)
 	out := make([]Batch, len(stored))
 	for n, b := range stored {
 		if out[n].Spans, err = v.redacted(ctx, b); err != nil {

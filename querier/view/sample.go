@@ -42,14 +42,15 @@ func (s *Set) IsSampled() bool { return s.sampled != nil }
 // OneIn returns how many traces each trace of a sampled source stands for. It is 0 for a source that is read whole.
 func (s *Set) OneIn(source int32) float64 { return s.sampled[source].oneIn }
 
-// inSample returns the elements of a list that belong to the sampled batches of a view.
-func inSample[T any](v View, byBatch []T) (kept []T) {
+// inSample returns the elements of a list that belong to the sampled batches of a view. The list begins with the
+// batch numbered first, because a shard may have only a run of them.
+func inSample[T any](v View, first int, byBatch []T) (kept []T) {
 	sample := v.set.sampled[v.Source]
 	if sample.stride <= 1 {
 		return byBatch
 	}
 	for n := range byBatch {
-		if sample.has(n) {
+		if sample.has(first + n) {
 			kept = append(kept, byBatch[n])
 		}
 	}
