@@ -61,6 +61,24 @@ func TestDockerfile(t *testing.T) {
 	}
 }
 
+// TestWritableDirectories checks that the image's user, and any other in group 0, can write the data and temporary
+// files, and nothing else. clew demo and clew import need /tmp, and the image sets no TMPDIR.
+func TestWritableDirectories(t *testing.T) {
+	var writable []string
+	for _, f := range baseFiles() {
+		if f.uid == 0 && f.mode&0o022 == 0 {
+			continue
+		}
+		writable = append(writable, f.name)
+		if !f.mode.IsDir() || f.uid != userID || f.mode.Perm() != 0o770 {
+			t.Errorf("%s: %v, of user %d", f.name, f.mode, f.uid)
+		}
+	}
+	if !slices.Equal(writable, []string{"data", "tmp"}) {
+		t.Errorf("%q can be written", writable)
+	}
+}
+
 // TestNotices checks that a package's licences are found, and that a module without one is rejected.
 func TestNotices(t *testing.T) {
 	dir := t.TempDir()
