@@ -1,12 +1,14 @@
 package findings
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
 	"slices"
 
 	"github.com/clewtrace/clew/analysis/spans"
+	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
@@ -20,6 +22,8 @@ const (
 	// minStored is the share of the bad calls in the rollups whose spans must be found. It is not 1, because a query has
 	// the bound of a histogram only to three digits.
 	minStored = 0.98
+	// keptEntries is how many of the newest spans of a count are kept, and how many of the slowest.
+	keptEntries = 2000
 )
 
 var errUncountable = errors.New("the spans do not allow an exact count")
@@ -32,6 +36,20 @@ type Counts struct {
 	Delayed *int `json:"delayed,omitempty"`
 	// Background has the same for messages and runs of jobs.
 	Background *Counts `json:"background,omitempty"`
+
+	lost, delayed []spans.Counted
+}
+
+// Spans returns Lost or Delayed, and the spans in which those requests begin: all, or else the newest and the slowest.
+// No query selects them, because it cannot tell whether a failure or a delay has reached an ancestor.
+func (c *Counts) Spans(delayed bool) (count *int, some []spans.Counted) {
+	switch {
+	case c == nil:
+		return nil, nil
+	case delayed:
+		return c.Delayed, c.delayed
+	}
+	return c.Lost, c.lost
 }
 
 // counter collects the entry points that the calls of a group have harmed.
@@ -50,6 +68,7 @@ type outcome struct {
 	reached, failed bool
 	// background is set for a message or the run of a job.
 	background bool
+	span       spans.Counted
 }
 
 type entryKey struct {
@@ -62,10 +81,14 @@ func (f *finder) count(ctx context.Context, g *group) *Counts {
 	c := &counter{finder: f, group: g, budget: countedSpans}
 	all := &Counts{Background: &Counts{}}
 	if g.harm.Lost > 0 { // otherwise the requests that fail with these calls do so for other reasons
-		all.Lost, all.Background.Lost = c.requests(ctx, Errors, (*span).failsEntry)
+		ofUsers, inBackground := c.requests(ctx, Errors, (*span).failsEntry)
+		all.Lost, all.lost = countAndKeep(ofUsers)
+		all.Background.Lost, all.Background.lost = countAndKeep(inBackground)
 	}
 	if g.lead().what() == Slow || g.harm.delay() >= noticeable {
-		all.Delayed, all.Background.Delayed = c.requests(ctx, Slow, (*span).holdsUpEntry)
+		ofUsers, inBackground := c.requests(ctx, Slow, (*span).holdsUpEntry)
+		all.Delayed, all.delayed = countAndKeep(ofUsers)
+		all.Background.Delayed, all.Background.delayed = countAndKeep(inBackground)
 	}
 	if all.Lost == nil && all.Delayed == nil || !f.Completeness.Complete() {
 		return nil
@@ -73,8 +96,18 @@ func (f *finder) count(ctx context.Context, g *group) *Counts {
 	return all
 }
 
-// requests counts the entry points that the bad calls of one kind reach. It returns nil unless it has seen them all.
-func (c *counter) requests(ctx context.Context, what Kind, reaches func(*span) bool) (ofUsers, inBackground *int) {
+// countAndKeep counts some spans, unless they are nil, and keeps the newest and the slowest. It reorders them.
+func countAndKeep(all []spans.Counted) (count *int, kept []spans.Counted) {
+	if all == nil {
+		return nil, nil
+	}
+	listsort.Sort(all, func(a, b spans.Counted) int { return cmp.Compare(b.Start, a.Start) })
+	listsort.Sort(all[min(len(all), keptEntries):], func(a, b spans.Counted) int { return cmp.Compare(b.End-b.Start, a.End-a.Start) })
+	return new(len(all)), slices.Clone(all[:min(len(all), 2*keptEntries)])
+}
+
+// requests returns the entry points that the bad calls of one kind reach. It returns nil unless it has seen them all.
+func (c *counter) requests(ctx context.Context, what Kind, reaches func(*span) bool) (ofUsers, inBackground []spans.Counted) {
 	// The symptoms without a cause are other kinds of change in the same place.
 	members := slices.DeleteFunc(c.group.episodes(), func(e *episode) bool { return e.cause != nil || e.isCount() || e.what() != what })
 	if len(members) == 0 {
@@ -90,14 +123,14 @@ func (c *counter) requests(ctx context.Context, what Kind, reaches func(*span) b
 	refused := countOf(all, func(o outcome) bool { return o.reached && !o.failed })
 	// As in the estimate, a few answers such as 404 are normal.
 	onlyErrors := what == Errors && float64(refused) < largeErrorShare*float64(len(all))
-	ofUsers, inBackground = new(0), new(0)
+	ofUsers, inBackground = []spans.Counted{}, []spans.Counted{}
 	for _, o := range all {
 		switch {
 		case !o.reached || onlyErrors && !o.failed:
 		case o.background:
-			*inBackground++
+			inBackground = append(inBackground, o.span)
 		default:
-			*ofUsers++
+			ofUsers = append(ofUsers, o.span)
 		}
 	}
 	return ofUsers, inBackground
@@ -125,7 +158,10 @@ func (c *counter) collect(ctx context.Context, e *episode, reaches func(*span) b
 				entry := call.entry()
 				key := entryKey{entry.trace, entry.id}
 				if entry.isRequest() {
-					into[key] = outcome{reached: into[key].reached || reaches(call), failed: entry.failed, background: fl.backgroundShare([]*span{entry}) > 0}
+					into[key] = outcome{
+						reached: into[key].reached || reaches(call), failed: entry.failed, background: fl.backgroundShare([]*span{entry}) > 0,
+						span: spans.Counted{Trace: entry.trace, ID: entry.id, Start: uint64(entry.start), End: uint64(entry.end()), Weight: 1},
+					}
 				}
 			}
 		})

@@ -2,9 +2,11 @@ package findings
 
 import (
 	"encoding/json"
+	"slices"
 	"testing"
 	"time"
 
+	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -49,6 +51,35 @@ func TestCountsLeaveOutTheUsualRefusals(t *testing.T) {
 	})
 	if got := asJSON(w.counts(w.find(true)[0])); got != `{"lost":40,"background":{"lost":0}}` {
 		t.Error(got)
+	}
+}
+
+// A request that fails above a service that has handled the failed call is not harmed, although a search finds it.
+func TestSpansOfCountsAreThoseThatWereHarmed(t *testing.T) {
+	w := newWorld(t).run(20, 30, func(m, i int) *step {
+		cart := server("cart", 5, query(3).failing(m >= -4, "paused")).failing(m >= -4 && i > 0, "gave up")
+		return server("web", 5, cart).failing(m >= -4, "gave up")
+	})
+	counts := w.counts(w.find(true)[0])
+	lost, some := counts.Spans(false)
+	if lost == nil || *lost != 4*29 || len(some) != *lost {
+		t.Errorf("%s with %d spans", asJSON(counts), len(some))
+	}
+	delayed, _ := counts.Spans(true)
+	if delayed != nil {
+		t.Errorf("%d are delayed", *delayed)
+	}
+}
+
+func TestLargeCountKeepsTheNewestAndTheSlowest(t *testing.T) {
+	var all []spans.Counted
+	for i := range uint64(5 * keptEntries) {
+		all = append(all, spans.Counted{Start: i, End: 5 * keptEntries}) // the oldest are the slowest
+	}
+	count, kept := countAndKeep(all)
+	isBetween := func(s spans.Counted) bool { return s.Start >= keptEntries && s.Start < 4*keptEntries }
+	if *count != len(all) || len(kept) != 2*keptEntries || slices.ContainsFunc(kept, isBetween) {
+		t.Errorf("%d of %d are kept, or the wrong ones", len(kept), *count)
 	}
 }
 

@@ -184,10 +184,10 @@ var routes = map[string]struct {
 		Params: inRange(apispec.Required(apispec.Text("trace", "The trace ID.")), apispec.Required(apispec.Text("span", "The span ID."))),
 		Errors: map[int]string{http.StatusNotFound: "No such span starts in the time range."},
 	}},
-	"GET /api/clew/spans": {(*api).spansOfCount, apispec.Operation{
+	"GET /api/clew/spans": {ofOneTenant((*api).spansOfCount), apispec.Operation{
 		ID: "listCountedSpans", Summary: "The spans behind a count of another route, and their traces", Manual: "docs/analyses.md#from-a-count-to-its-traces", Returns: "spansAnswer",
-		Details: "The spans are those of error groups with `group`, calls of language models with `llm`, and otherwise the calls that the other parameters select together.",
-		Params: ofSubject(docListed, docSort, docErrorVersion,
+		Details: "The spans are those of error groups with `group`, calls of language models with `llm`, harmed requests with `incident`, and otherwise the calls that the other parameters select together.",
+		Params: ofSubject(docListed, docSort, docErrorVersion, docTenant,
 			apispec.Flag("exact", "Does not round the time range as the other routes do."),
 			apispec.Flag("failed", "Selects the calls that have failed."),
 			apispec.Text("q", "Selects spans with TraceQL."),
@@ -201,6 +201,9 @@ var routes = map[string]struct {
 			apispec.Text("callerKind", "The kind of that node, by default `service`."),
 			apispec.Text("group", "The `id` of an error group. An empty value selects all groups."),
 			apispec.Flag("handled", "Says that `group` is among those that were logged in successful requests."),
+			apispec.Text("incident", "The `id` of an incident. Selects the first spans of the requests in its `counted`, whatever the time range."),
+			apispec.Choice("harm", "With `incident`, the figure of `counted`. The default is `lost`.", "lost", "delayed"),
+			apispec.Flag("background", "With `incident`, selects messages and runs of jobs instead of requests."),
 			apispec.Flag("llm", "Selects calls of language models."),
 			apispec.Text("model", "Selects the calls of one model. An empty value selects those without one, as in the next two."),
 			apispec.Text("user", "Selects the model calls of one user."),

@@ -73,6 +73,7 @@ type spanCount struct {
 	list    listRequest
 	failed  bool
 	most    int // the number of spans that may be counted one by one
+	known   int // the number of all spans, if the selection has come with it
 	account *memory.Account
 	out     spansAnswer
 	byTrace map[trace.ID]countedTrace
@@ -113,6 +114,9 @@ func (a *api) spansOfCount(r *http.Request, t tenant.ID) (answerer, error) {
 	}
 	out.StoredTraces = len(c.byTrace)
 	out.AtLeast, out.Sampled = out.MoreStored && exact == "", math.Round(out.Spans) > float64(out.StoredSpans)
+	if c.known > 0 {
+		out.Spans, out.AtLeast = float64(c.known), false
+	}
 	if out.MoreStored && exact != "" {
 		err = c.countAll(ctx, exact)
 	}
@@ -156,6 +160,8 @@ func (c *spanCount) count(ctx context.Context) (exact string, err error) {
 	half, cancel := memory.WithHalfTheTime(ctx)
 	defer cancel()
 	switch {
+	case c.params.Has("incident"):
+		return "", c.countHarmed(ctx) // a part of this count would be of no use
 	case c.params.Has("group"):
 		err = c.countErrors(half)
 	case ofModels:
@@ -312,10 +318,10 @@ func (c *spanCount) addMatches(t *traceql.TraceMatch, matches func(*spans.Span) 
 
 // countAll replaces the count of the newest spans by that of a metrics query, which has to hold none.
 func (c *spanCount) countAll(ctx context.Context, query string) error {
-	weighted, err := c.total(ctx, query+" | count_over_time() with (extrapolate=true)")
+	weighted, err := c.total(ctx, query, "count_over_time() with (extrapolate=true)")
 	if err == nil && !c.out.Sampled { // retention rules thin only the older spans
 		var stored float64
-		stored, err = c.total(ctx, query+" | count_over_time()")
+		stored, err = c.total(ctx, query, "count_over_time()")
 		c.out.Sampled = err == nil && math.Round(weighted) > stored
 	}
 	// The range may be one that only rollups can cover, or the query one that no function can follow.
@@ -361,21 +367,49 @@ func (c *spanCount) countFailed(ctx context.Context) error {
 	return nil
 }
 
-// total returns the one value of a metrics query.
-func (c *spanCount) total(ctx context.Context, query string) (float64, error) {
-	q, err := traceql.Parse(query)
+// total applies a counting function to the spans of a query that start in [Start, End), as those of a search do.
+// Metrics cover (Start, End], so it moves the range back by a nanosecond. Rollups cannot answer for such a range. So
+// where each span counts by itself, it corrects the two ends instead.
+func (c *spanCount) total(ctx context.Context, query, function string) (sum float64, err error) {
+	selected, err := traceql.Parse(query)
 	if err != nil {
 		return 0, err
 	}
-	got, err := c.q.QueryMetrics(ctx, c.tenant, &traceql.MetricsRequest{Query: q, Start: c.list.within.Start, End: c.list.within.End, Instant: true})
+	q, err := traceql.Parse(query + " | " + function)
 	if err != nil {
 		return 0, err
 	}
-	c.out.addCompleteness(&got.Completeness.Completeness)
-	if len(got.Series) == 0 || len(got.Series[0].Points) == 0 {
-		return 0, nil
+	type term struct {
+		after, until uint64
+		sign         float64
 	}
-	return got.Series[0].Points[0].Value, nil
+	start, end := c.list.within.Start, c.list.within.End
+	terms := []term{{start - 1, end - 1, 1}}
+	if !relatesSpans(selected.Pipeline) {
+		terms = []term{{start, end, 1}, {start - 1, start, 1}, {end - 1, end, -1}}
+	}
+	for _, t := range terms {
+		got, err := c.q.QueryMetrics(ctx, c.tenant, &traceql.MetricsRequest{Query: q, Start: t.after, End: t.until, Instant: true})
+		if err != nil {
+			return 0, err
+		}
+		c.out.addCompleteness(&got.Completeness.Completeness)
+		if len(got.Series) > 0 && len(got.Series[0].Points) > 0 {
+			sum += t.sign * got.Series[0].Points[0].Value
+		}
+	}
+	return sum, nil
+}
+
+// relatesSpans reports whether a stage has anything but filters.
+func relatesSpans(s traceql.Stage) bool {
+	switch s := s.(type) {
+	case *traceql.Filter:
+		return false
+	case *traceql.Pipeline:
+		return slices.ContainsFunc(s.Stages, relatesSpans)
+	}
+	return true
 }
 
 func (c *spanCount) countErrors(ctx context.Context) error {

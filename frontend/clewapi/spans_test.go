@@ -160,7 +160,7 @@ func TestSpansBeyondTheLimit(t *testing.T) {
 // Only the newest spans are read one by one. The count covers all, and tells of sampling among the others.
 func TestCountOfMoreThanAPage(t *testing.T) {
 	l := newDependencyLab(t)
-	l.span(nil, "web", ptrace.SpanKindServer, "old", time.Millisecond, time.Second).TraceState().FromRaw("ot=th:c")
+	l.span(nil, "web", ptrace.SpanKindServer, "old", 0, time.Second).TraceState().FromRaw("ot=th:c")
 	for i := range 5100 {
 		l.span(nil, "web", ptrace.SpanKindServer, "new", time.Second+time.Duration(i)*time.Millisecond, time.Second)
 	}
@@ -169,6 +169,26 @@ func TestCountOfMoreThanAPage(t *testing.T) {
 		var got spansReply
 		l.ask("spans?limit=2&"+selection, &got)
 		l.expect(selection, fmt.Sprint(got.Spans, got.StoredSpans, got.MoreStored, got.AtLeast, got.Sampled, len(got.Traces)), want)
+	}
+}
+
+// A count includes the start of its range and not the end, however many spans it has.
+func TestLargeCountAtTheEndsOfItsRange(t *testing.T) {
+	l := newDependencyLab(t)
+	var first time.Time
+	for i := range 5100 {
+		at := time.Duration(max(i/3-1, 0)) * time.Millisecond // six are at the start, and three at the end
+		root := l.span(nil, "web", ptrace.SpanKindServer, "GET /", at, time.Second)
+		l.span(root, "web", ptrace.SpanKindInternal, "work", at+time.Millisecond, time.Millisecond)
+		first = cmp.Or(first, root.StartTimestamp().AsTime())
+	}
+	l.push(true)
+	within := url.Values{"start": {first.Format(time.RFC3339Nano)}, "end": {first.Add(1690 * time.Millisecond).Format(time.RFC3339Nano)}}
+	// The children of the last three roots begin too late.
+	for selection, want := range map[string]string{"service=web&kind=server": "5073", "service=web&kind=internal&requests=traces": "5070"} {
+		var got spansReply
+		l.ask("spans?limit=1&exact=true&"+within.Encode()+"&"+selection, &got)
+		l.expect(selection, fmt.Sprint(got.Spans, got.MoreStored, got.AtLeast), want+" true false")
 	}
 }
 
@@ -219,7 +239,7 @@ func TestOddSelectionsOfSpans(t *testing.T) {
 	long := "dependencyKind=external&dependency=" + strings.Repeat("x", 5000)
 	for route, parameter := range map[string]string{
 		"spans?" + long: "dependency", "errors?" + long: "dependency", "breakdown?" + long: "dependency",
-		"spans?q=%7B%7D&requests=all": "requests", "spans?limit=0": "limit", "spans?sort=oldest": "sort", "spans?below=%7B": "below", "span?trace=1": "span", "span?trace=1&span=xyz": "span",
+		"spans?q=%7B%7D&requests=all": "requests", "spans?limit=0": "limit", "spans?incident=": "incident", "spans?incident=1&harm=all": "harm", "spans?sort=oldest": "sort", "spans?below=%7B": "below", "span?trace=1": "span", "span?trace=1&span=xyz": "span",
 	} {
 		var got struct{ Error string }
 		code := l.get(route, &got)

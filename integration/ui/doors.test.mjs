@@ -61,6 +61,8 @@ async function pagesWithCounts() {
   const { dependencies } = await api('statements');
   const ofKind = (kind) => dependencies.find((d) => d.kind === kind).name;
   const [statement] = (await api('statements?name=pg-reviews.data.svc')).statements;
+  // The tab lacks a root that began before the range, and says so. This range begins before the demo's three hours.
+  const firstHour = `lookback=custom&start=${(Date.now() - 4 * 3600e3) * 1000}&end=${(Date.now() - 2 * 3600e3) * 1000}`;
   return [
     '/services?', '/services?environment=production', '/service?name=storefront', '/service?name=cart&environment=production', '/service?name=cart&tab=errors',
     '/service?name=cart&operation=shop.v1.Cart/AddItem', '/service?name=cart&operation=shop.v1.Cart/AddItem&tab=errors',
@@ -69,9 +71,9 @@ async function pagesWithCounts() {
     '/errors?', `/errors?group=${groups[0].id}`, '/map?', '/map?service=reviews', '/models?', '/models?by=user',
     '/explore?q={ kind = server }&by=resource.service.name', '/objective?name=storefront works',
     '/breakdown?q={ resource.service.name = "cart" }&compare=slowest', '/service?name=cart&tab=breakdown&compare=version',
-    '/dependency?name=pg-catalog.data.svc&tab=breakdown&wholeTraces=true&compare=slowest',
+    `/dependency?name=pg-catalog.data.svc&tab=breakdown&wholeTraces=true&compare=slowest&${firstHour}`,
     ...['service', 'namespace', 'operation', 'attribute'].map((by) => `/usage?lookback=6h&by=${by}`),
-    ...findings.filter((f) => f.kind === 'errors').slice(0, 1).map((f) => `/incident/${f.incidentId}?`),
+    ...['errors', 'slow'].map((kind) => `/incident/${findings.find((f) => f.kind === kind && f.harm).incidentId}?`),
   ];
 }
 
@@ -79,7 +81,9 @@ async function pagesWithCounts() {
 const countedLinks = () => page.locator('main a[data-count]').evaluateAll((links) => links.map((a) => {
   const { pathname, searchParams } = new URL(a.href);
   const part = a.closest('section, header')?.querySelector('h1, h2')?.textContent;
-  return { href: a.href, count: Number(a.dataset.count), text: a.textContent, kind: JSON.stringify([part, pathname, searchParams.get('kind'), searchParams.get('having'), [...searchParams.keys()]]) };
+  const isEstimate = searchParams.has('unit', 'blocks') && a.previousSibling?.textContent === 'about ';
+  const kind = JSON.stringify([part, pathname, searchParams.get('kind'), searchParams.get('having'), [...searchParams.keys()]]);
+  return { href: a.href, count: Number(a.dataset.count), text: a.textContent, isEstimate, kind };
 }));
 
 test('every counted link leads to as many spans', async (t) => {
@@ -95,11 +99,11 @@ test('every counted link leads to as many spans', async (t) => {
   for (const address of addresses) {
     await visit(`${clew.ui}${basePath}${address}&lookback=1h`);
     await page.locator('main a[data-count]').first().waitFor({ timeout: 20_000 }).catch(() => wrong.push(`${address} has no counted link`));
-    if (address.startsWith('/incident')) await link(/^[\d\s]+$/, region('Numbers').locator('div', { hasText: 'Requests that failed with' })).waitFor();
+    if (address.startsWith('/incident')) await link(/^[\d\s]+$/, region('Numbers').locator('div', { hasText: /Requests that (failed with|waited for)/ })).waitFor();
     await settled();
     const links = await countedLinks();
     const chosen = process.env.CLEW_EFFORT === 'soak' ? links : [...new Map(links.toReversed().map((l) => [l.kind, l])).values()];
-    for (const { href, count, text } of chosen.filter((l) => !followed.has(l.href))) {
+    for (const { href, count, text, isEstimate } of chosen.filter((l) => !followed.has(l.href))) {
       followed.add(href);
       const shown = /^([\d\s]+) (calls?|errors?|spans?|messages?|requests?|failed)$/.exec(text);
       if (shown && Number(shown[1].replace(/\s/g, '')) !== count) wrong.push(`${address}: "${text}" stands for ${count}`);
@@ -107,9 +111,9 @@ test('every counted link leads to as many spans', async (t) => {
       const found = await page.evaluate(() => ({ count: Number(document.querySelector('[data-counted]')?.dataset.counted), rows: document.querySelectorAll('a.trace-row').length }));
       // The notifier takes messages in batches, which only span links connect with their queues.
       const isBatch = /service=notifier&side=consumers/.test(href) && (await page.getByText('One span can handle several messages').isVisible());
-      // Usage, and the Breakdown of many requests, count in a sample. TraceQL cannot tell which requests an incident has harmed.
-      const isClose = /unit=(blocks|requests)|requests=.*about=true/.test(href) && Math.abs(found.count - count) < count / 4 && (await page.getByText(/^The link said .*(estimate|The incident leaves out)/).isVisible());
-      if (!isBatch && ((found.count !== count && !isClose) || found.rows === 0)) wrong.push(`${address}: ${count} leads to ${found.count} spans and ${found.rows} traces: ${href}`);
+      // Such a number promises no bound, so usage.test.mjs follows the same links where they are exact.
+      const isExplained = isEstimate && (await page.getByText(/^The link said .*estimate/).isVisible());
+      if (!isBatch && ((found.count !== count && !isExplained) || found.rows === 0)) wrong.push(`${address}: ${count} leads to ${found.count} spans and ${found.rows} traces: ${href}`);
     }
   }
   t.diagnostic(`followed ${followed.size} links of ${addresses.length} pages`);

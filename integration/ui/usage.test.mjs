@@ -74,6 +74,18 @@ test('a trace is archived, listed and released', async () => {
   assert.deepEqual(complaints, []);
 });
 
+test('without a sample, each count of Usage leads to exactly as many spans', async () => {
+  for (const by of ['service', 'namespace', 'operation', 'attribute']) {
+    await page.goto(`${app}/usage?by=${by}`);
+    const counts = region('Bytes').locator('a[data-count]');
+    await counts.first().waitFor();
+    assert.doesNotMatch(await region('Bytes').innerText(), /about \d/);
+    const { href, count } = await counts.last().evaluate((a) => ({ href: a.href, count: a.dataset.count }));
+    await page.goto(href);
+    assert.deepEqual([count, await page.locator('[data-counted]').getAttribute('data-counted')], ['300', '300'], by);
+  }
+});
+
 test('the Usage page names what takes the bytes, and what is being deleted', async () => {
   const deletion = await fetch(`${clew.ui}/api/clew/deletions`, { method: 'POST', headers: { 'Content-Type': 'application/json' }, body: JSON.stringify({ traceIds: [traceID(2)] }) });
   assert.ok(deletion.ok, await deletion.text());
@@ -97,5 +109,6 @@ test('the Usage page names what takes the bytes, and what is being deleted', asy
   await spans().getByText('300', { exact: true }).waitFor();
   await page.getByLabel('Time range').selectOption('1h');
   await spans().getByText(/^1[012]\d$|^9\d$/).waitFor(); // those of the last 40 minutes
+  assert.match(await spans().innerText(), /^about \d+$/);
   assert.deepEqual(complaints, []);
 });

@@ -725,7 +725,7 @@ export interface paths {
         };
         /**
          * The spans behind a count of another route, and their traces
-         * @description The spans are those of error groups with `group`, calls of language models with `llm`, and otherwise the calls that the other parameters select together.
+         * @description The spans are those of error groups with `group`, calls of language models with `llm`, harmed requests with `incident`, and otherwise the calls that the other parameters select together.
          */
         get: operations["listCountedSpans"];
         put?: never;
@@ -5886,6 +5886,8 @@ export interface operations {
                 sort?: "newest" | "slowest";
                 /** @description Selects the errors of one `service.version`. */
                 version?: string;
+                /** @description Selects one of the tenants of a query over several. */
+                tenant?: string;
                 /** @description Does not round the time range as the other routes do. */
                 exact?: boolean;
                 /** @description Selects the calls that have failed. */
@@ -5912,6 +5914,12 @@ export interface operations {
                 group?: string;
                 /** @description Says that `group` is among those that were logged in successful requests. */
                 handled?: boolean;
+                /** @description The `id` of an incident. Selects the first spans of the requests in its `counted`, whatever the time range. */
+                incident?: string;
+                /** @description With `incident`, the figure of `counted`. The default is `lost`. */
+                harm?: "lost" | "delayed";
+                /** @description With `incident`, selects messages and runs of jobs instead of requests. */
+                background?: boolean;
                 /** @description Selects calls of language models. */
                 llm?: boolean;
                 /** @description Selects the calls of one model. An empty value selects those without one, as in the next two. */

@@ -27,13 +27,13 @@ export interface CountedSpans {
 /** Why the counts of some things may differ from those of the spans that stand for them. */
 const units = {
   traces: 'traces. These are their root spans, and a root may be missing, or have begun at another time.',
-  requests: 'requests, and these are the spans in which requests with such calls begin. The incident leaves out those that the calls have not harmed, and includes those that its other calls have harmed.',
-  blocks: 'spans in blocks, as estimated from a sample. The newest spans are not in a block yet, and deleted ones stay there for a while.',
+  blocks: 'spans in blocks, which is an estimate for a part of them. The newest spans are not in a block yet, and deleted ones stay there for a while.',
 };
 
 const narrowing = [
   'q', 'below', 'service', 'serviceNamespace', 'operation', 'caller', 'callerNamespace', 'callerKind', 'side', 'statement',
   'group', 'handled', 'version', 'llm', 'model', 'user', 'conversation', 'requests', 'having', 'kind', 'incoming', 'dependency', 'dependencyKind',
+  'incident', 'harm', 'background', 'tenant',
 ] as const;
 
 /** Limits the description in a link, which may be a statement or a query. */
@@ -71,6 +71,8 @@ export function spansRequest({ subject, incoming }: TabProps, query: URLSearchPa
   const own: Record<string, string> = subject && !only.q ? selectionOf(subject, incoming && Object.keys(only).length === 0) : {};
   // The page picks a kind for an operation that has several, but such a count is of all of them.
   if ('operation' in only && !query.has('kind')) delete own.kind;
+  // An incident's page counts its requests in all environments that they pass through.
+  if (only.incident) own.environment = '';
   return { ...own, ...only, failed: String(query.get('failed') === 'true'), exact: String(readClaim(query) !== undefined) };
 }
 

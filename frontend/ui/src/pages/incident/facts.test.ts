@@ -42,6 +42,13 @@ test('every number that was not counted is called an estimate', () => {
   ]);
 });
 
+test('a counted harm leads to its requests, and an estimate to none', () => {
+  const finding = { ...incident.finding, kind: 'errors', measure: 'errors', harm: { lost: 5, delayed: 0, waited: 0 }, counted: { lost: 9, background: { delayed: 2 } } };
+  const doors = factsOf({ ...incident, finding } as Incident).filter((fact) => /^(Requests|Messages)/.test(fact.name)).map((fact) => fact.counted?.of.only);
+  const only = { incident: 'a', tenant: undefined };
+  assert.deepEqual(doors, [{ ...only, harm: 'lost' }, undefined, { ...only, background: 'true', harm: 'delayed' }]);
+});
+
 test('the page says when its numbers are those of a return', () => {
   const returned = { ...incident, finding: { ...incident.finding, since: at(14) } };
   assert.match(caveatsOf(returned).join(), /returned/);

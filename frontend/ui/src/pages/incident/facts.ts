@@ -10,9 +10,7 @@ import { blamedService, isOfAllServices, wordsOf } from '../../model/findings';
 import { groupDigits } from '../../model/format';
 import { endOf, reviewWords } from '../../model/incidents';
 import { serviceSubject, type Subject } from '../../model/subject';
-import { fixedRange, type Counted, type TimeRange } from '../../model/time-range';
-import { failedCondition, spanset } from '../../model/traceql';
-import { narrow } from '../../model/traceql-query';
+import { fixedRange, type TimeRange } from '../../model/time-range';
 
 /** A line of the page. Only subject may have text from spans or users. */
 export interface Fact {
@@ -47,34 +45,16 @@ function exactFigure(measure: string, v: number): string {
 
 const count = (n: number): string => groupDigits(Math.round(n));
 
-const isRoot = 'nestedSetParent < 0';
-
-/** Where the harm of an incident is counted. */
-const entries = {
-  Requests: `${isRoot} && kind != consumer`,
-  'Messages and jobs': `(kind = consumer || (${isRoot} && kind = internal))`,
-};
-
-/** Returns the requests that have failed with a finding's calls, or waited for them. It has a query for only one of the two. */
-function harmedSpans(f: Finding, what: keyof typeof entries, verb: string, time: Counted): CountedSpans | undefined {
-  const failed = verb === 'failed';
-  if (!f.selection || wordsOf(f).word !== (failed ? 'failed' : 'slow')) return undefined;
-  const entry = failed ? `${entries[what]} && ${failedCondition(true)}` : entries[what];
-  const calls = narrow(f.selection, spanset(f.only ?? ''));
-  return { q: `(${calls} << { ${entry} }) || (${calls} | { ${entry} })`, what: `${what} that ${verb} in the incident`, unit: 'requests', time };
-}
-
 /** A count includes the calls that go wrong anyway, and misses small delays. So the estimate of what the incident has
- * added stays beside it, unless the two are within a fifth of each other. */
-function harmFacts(f: Finding, time: Counted, what: keyof typeof entries, harm?: Harm, counted?: Counts): Fact[] {
+ * added stays beside it, unless the two are within a fifth of each other. No particular spans are behind an estimate. */
+function harmFacts(what: string, { only, time }: CountedSpans, harm?: Harm, counted?: Counts): Fact[] {
   const fact = (verb: string, ofCalls: string, estimate = 0, exact?: number): Fact[] => {
-    const of = harmedSpans(f, what, verb, time);
-    const door = (n: number): Fact['counted'] => of && { n, of };
     const estimated = { name: `${what} that ${verb} because of it (estimate)`, value: count(estimate) };
-    if (exact === undefined) return harm && (estimate > 0 || !counted) ? [{ ...estimated, counted: door(estimate) }] : [];
+    if (exact === undefined) return harm && (estimate > 0 || !counted) ? [estimated] : [];
     if (!harm && exact === 0) return [];
     const agree = Math.abs(exact - estimate) <= exact / 5 + 1;
-    return [{ name: `${what} that ${verb} ${ofCalls}`, value: count(exact), counted: door(exact) }, ...(agree ? [] : [estimated])];
+    const of = { only: { ...only, harm: verb === 'failed' ? 'lost' : 'delayed' }, what: `${what} that ${verb} in the incident`, time };
+    return [{ name: `${what} that ${verb} ${ofCalls}`, value: count(exact), counted: { n: exact, of } }, ...(agree ? [] : [estimated])];
   };
   const waited = harm?.waited ? [{ name: 'Their added time in all (estimate)', value: formatSeconds(harm.waited) }] : [];
   return [...fact('failed', 'with these calls', harm?.lost, counted?.lost), ...fact('waited', 'for a slow call', harm?.delayed, counted?.delayed), ...waited];
@@ -91,6 +71,7 @@ export function factsOf(i: Incident): Fact[] {
   const service = { name: f.service, serviceNamespace: f.serviceNamespace };
   const dependency: Subject = f.origin === 'wait' ? serviceSubject(blamedService(f)) : { of: 'dependency', name: f.dependency ?? '', kind: '' };
   const time = { start: f.since, end: f.until ?? i.seen };
+  const only = { incident: i.id, tenant: i.tenant };
   const calls = f.query ? { n: f.calls, of: { q: f.query, what: 'calls of the incident', about: !f.until, time } } : undefined;
   return [
     ...named(f.dependency ? 'Caller' : 'Service', isOfAllServices(f) ? '' : f.service, serviceSubject(service)), ...named('Operation', f.operation, serviceSubject(service, f.operation)),
@@ -100,7 +81,8 @@ export function factsOf(i: Incident): Fact[] {
     { name: `${measure} before${i.previous ? ' the milder incident' : ''}`, value: exactFigure(f.measure, f.before) },
     { name: `${measure} during it`, value: exactFigure(f.measure, f.now) },
     { name: f.estimatedFrom ? 'Calls, estimated from a sample' : 'Calls', value: count(f.calls), counted: calls },
-    ...harmFacts(f, time, 'Requests', f.harm, f.counted), ...harmFacts(f, time, 'Messages and jobs', f.harm?.background, f.counted?.background),
+    ...harmFacts('Requests', { only, time }, f.harm, f.counted),
+    ...harmFacts('Messages and jobs', { only: { ...only, background: 'true' }, time }, f.harm?.background, f.counted?.background),
     ...named('Affected callers', f.suffering?.join(', ')).map((fact) => ({ ...fact, callers: true })),
   ];
 }

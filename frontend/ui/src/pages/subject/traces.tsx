@@ -42,7 +42,7 @@ export function TracesTab(of: TabProps) {
       <div class="panel-head">
         <h2><bdi>{what[0].toUpperCase() + what.slice(1)}</bdi></h2>
         {of.subject && isNarrowed && <a href={subjectHref(of.subject, 'traces')}>All calls</a>}
-        {!query.has('group') && (
+        {!query.has('group') && !query.has('incident') && (
           <Segmented label="Status" value={failed ? 'true' : ''} onChange={(to) => setQuery({ failed: to, [countedParam]: '' })}
             choices={[{ value: '', label: 'All' }, { value: 'true', label: 'Errors' }]} />
         )}

@@ -28,12 +28,16 @@ function ofRow({ name, service = '', summary }: SizeRow, by: UsageDimension): st
 /** The number of spans of a row, or of the whole report, linked to these spans. */
 export function StoredSpans({ of, row, by = 'service' }: { of: UsageReport; row?: SizeRow; by?: UsageDimension }) {
   const { query } = useLocation();
-  const range = useChosenRange() ?? fixedRange(of.start, of.start + of.points.stored.length * of.step * 1000);
+  const chosen = useChosenRange();
+  const range = chosen ?? fixedRange(of.start, of.start + of.points.stored.length * of.step * 1000);
   const n = (row ?? of.total).spans;
   const own = row ? ofRow(row, by) : '';
-  if (own === undefined) return <>{groupDigits(n)}</>;
+  // Only the blocks' own counts are known without a sample, and a time range may divide a block.
+  const isEstimate = n > 0 && n !== of.blocks.spans && (chosen !== undefined || of.sample.spans < of.sample.ofSpans);
+  const about = isEstimate && <span class="quiet">about </span>;
+  if (own === undefined) return <>{about}{groupDigits(n)}</>;
   const [service, namespace] = [query.get('service'), query.get('namespace')];
   const q = spanset(own, service === null ? '' : ofService(service), namespace === null ? '' : ofNamespace(namespace));
   const time = { start: range.from, end: range.to };
-  return <Count n={n} of={{ q, what: q === spanset() ? 'spans' : `spans that match ${q}`, unit: 'blocks', time }} params={{ environment: '' }} range={range} />;
+  return <>{about}<Count n={n} of={{ q, what: q === spanset() ? 'spans' : `spans that match ${q}`, unit: 'blocks', time }} params={{ environment: '' }} range={range} /></>;
 }
