@@ -60,7 +60,7 @@ func (f *finder) screen(ctx context.Context, line *timeline, withAttributes bool
 }
 
 // reportScreening says so if a fleet lacks the services that did not stand out. That is no lack in the window of a
-// lead, which is only read for what has stood out.
+// lead, which is only read for what has stood out. The web app knows this clause by its words, and does not warn of it.
 func (f *finder) reportScreening(fl *fleet) {
 	if fl.screened {
 		f.reportMissing("services were screened in steps of %d minutes, and only those that stood out were examined by the minute, and by version, region and pod", screeningMinutes)

@@ -1,4 +1,5 @@
 import { useMemo, useState } from 'preact/hooks';
+import { unusualLacks } from '../../api/completeness';
 import { getFindings, type Finding } from '../../api/findings';
 import type { Review } from '../../api/incidents';
 import { useCached } from '../../api/use-cached';
@@ -56,7 +57,7 @@ export function Findings({ found, range, marks, service, operation }: Props) {
   const list = found.list.filter((f) => service === undefined || concerns(f, service, operation));
   const pending = whole.state === 'loading' ? 'Looking for what is different about these calls…' : whole.state === 'failed' ? `Could not find what is different about these calls. ${whole.error.message}` : '';
   // Other clauses name fixed limits, about which the user can do nothing here.
-  const advice = best.answer.value.incomplete?.split('; ').find((clause) => /shorter time range|examined|not measured/.test(clause));
+  const advice = unusualLacks(best.answer.value.incomplete).find((clause) => /shorter time range|examined|not measured/.test(clause));
   const lacks = advice && !best.answer.incomplete
     ? <Banner onRetry={best.again}><strong>Incidents may be missing:</strong> {advice}.</Banner>
     : <IncompleteBanner of={best.answer.incomplete} onRetry={best.again} />;

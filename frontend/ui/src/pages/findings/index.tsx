@@ -1,4 +1,5 @@
 import { useEffect } from 'preact/hooks';
+import { unusualLacks } from '../../api/completeness';
 import { getIncidents, type History, type Incident } from '../../api/incidents';
 import { useCached } from '../../api/use-cached';
 import { useChosenRange, useRange } from '../../app/range';
@@ -56,10 +57,11 @@ function Days({ history: h, filter }: { history: History; filter: string }) {
     const day = new Date(i.since).toLocaleDateString('en-GB', { weekday: 'long', day: 'numeric', month: 'long', year: 'numeric' });
     days.set(day, [...(days.get(day) ?? []), i]);
   }
+  const lacks = unusualLacks(h.incomplete).join('; ');
   const kept = h.retention >= 2 * 86400 ? plural(Math.floor(h.retention / 86400), 'day') : plural(Math.ceil(h.retention / 3600), 'hour');
   return (
     <>
-      {h.incomplete && <Banner>The list is incomplete: {h.incomplete}.</Banner>}
+      {lacks && <Banner>The list is incomplete: {lacks}.</Banner>}
       {days.size === 0 && <Message title="No stored incidents match">A new incident is stored within a few minutes.</Message>}
       {[...days].map(([day, list]) => (
         <section key={day} class="panel" aria-label={day}>

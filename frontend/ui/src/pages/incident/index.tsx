@@ -1,4 +1,5 @@
 import { getRules } from '../../api/alerts';
+import { unusualLacks } from '../../api/completeness';
 import { getIncidents, type Incident } from '../../api/incidents';
 import { useCached } from '../../api/use-cached';
 import { getDeployments } from '../../api/versions';
@@ -33,6 +34,7 @@ export default function IncidentPage({ params: { id } }: PageProps) {
   const tenant = useLocation().query.get('tenant');
   const got = useCached(`incident ${id}`, useRange().version, (signal) => getIncidents({ id, environment: '' }, signal));
   const incident = got.state === 'loaded' ? got.answer.value.incidents.find((i) => !tenant || !i.tenant || i.tenant === tenant) : undefined;
+  const lacks = got.state === 'loaded' && unusualLacks(got.answer.value.incomplete).join('; ');
   useTitle(incident ? withNames(incident.finding) : 'Incident');
   useRefreshing(got.stale || !incident || incident.until ? 0 : 60_000);
   return (
@@ -40,7 +42,7 @@ export default function IncidentPage({ params: { id } }: PageProps) {
       <Answered of={got} what="the incident">
         {(h) => (
           <>
-            {h.incomplete && <Banner>This may be incomplete: {h.incomplete}.</Banner>}
+            {lacks && <Banner>This may be incomplete: {lacks}.</Banner>}
             {incident ? <Details key={id} incident={incident} readOnly={h.readOnly} /> : (
               <Message title="No such incident">
                 It has expired, was deleted, or is in a namespace that you may not see.
