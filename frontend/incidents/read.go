@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/clewtrace/clew/analysis/findings"
@@ -71,8 +72,10 @@ func (k *Keeper) Findings(ctx context.Context, source frontend.Counter, id tenan
 		out.Findings = append(out.Findings, f)
 	}
 	listsort.Stable(out.Findings, findings.ByHarm)
-	if crowded && len(out.Findings) == findings.MaxFindings && len(out.Lacks) == 0 {
-		out.Lack("there may be more findings than these: ask for one service")
+	const advice = "ask for one service"
+	isAdvised := slices.ContainsFunc(out.Lacks, func(text string) bool { return strings.Contains(text, advice) })
+	if crowded && len(out.Findings) == findings.MaxFindings && !isAdvised {
+		out.Lack("there may be more findings than these: " + advice)
 	}
 	out.Cut()
 	return out, nil

@@ -519,10 +519,11 @@ func TestServiceHasItsFindingAmongMany(t *testing.T) {
 		for i := range findings.MaxFindings {
 			full.add(new(outage(fmt.Sprint("other", i))), time.Now().UnixMilli())
 		}
+		full.Examined.Lacks = []lack{{Text: "services were screened", Until: full.Examined.Until}} // as in every large fleet
 		s.store(full)
 		r := findings.Request{Start: opening, End: time.Now(), Causes: true}
 		all, err := s.Findings(t.Context(), s.o.Querier, tenant.Single, r)
-		if err != nil || len(all.Findings) != findings.MaxFindings || len(all.Lacks) != 1 {
+		if err != nil || len(all.Findings) != findings.MaxFindings || len(all.Lacks) != 2 {
 			t.Errorf("%+v, %v", all, err)
 		}
 		r.Service = "s1"
