@@ -7,6 +7,7 @@
 package thin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -129,14 +130,21 @@ func Due(blocks *inventory.Inventory, p *retention.Policy, l plan.Limits) []*man
 	return slices.DeleteFunc(due, func(e *manifest.Entry) bool { return l.Exclude[e.ID] })
 }
 
-// oldestHour returns as many of the blocks of the oldest hour as one thinning takes.
+// oldestHour returns as many of the blocks of the oldest hour as one thinning takes, sorted by ID.
+//
+// It keeps the outputs of a merge together, because a thinning reads the span links of all blocks of the same time.
+// Their IDs would not do that after a deletion, which rewrites them one by one.
 func oldestHour(due []*manifest.Entry) (out []*manifest.Entry) {
-	hour, traces := retention.HourOf(slices.MinFunc(due, plan.ByAge)), uint64(0)
+	due = slices.SortedStableFunc(slices.Values(due), func(a, b *manifest.Entry) int {
+		return cmp.Or(cmp.Compare(a.Committed, b.Committed), cmp.Compare(QuarterOf(a), QuarterOf(b)))
+	})
+	hour, traces := retention.HourOf(due[0]), uint64(0)
 	for _, e := range due {
 		if retention.HourOf(e).Equal(hour) && traces < thinnedAtOnce && len(out) < plan.MaxInputs {
 			out, traces = append(out, e), traces+e.Traces()
 		}
 	}
+	slices.SortFunc(out, func(a, b *manifest.Entry) int { return a.ID.Compare(b.ID) })
 	return out
 }
 

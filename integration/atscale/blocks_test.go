@@ -32,14 +32,21 @@ func (w *world) newID(at time.Time) (id ulid.ULID) {
 	return id
 }
 
-// meta describes a new block whose spans start between two times. The trace IDs are divided into equal parts, of
-// which the block has the given one, as the outputs of a merge do.
+// meta describes a new block whose spans start between two times, and which has one part of the trace IDs.
 func (w *world) meta(level int, rows uint64, from, to time.Time, part, parts int) *block.Meta {
-	traces := max(rows/spansPerTrace, 1)
-	m := &block.Meta{Block: w.newID(time.Now()), Tenant: big, Format: block.FormatVersion(), MinReader: block.FormatVersion(), Level: level, Rows: rows, Traces: traces}
-	m.Rules = (*derived.Rules)(nil).ID() // otherwise a compactor would upgrade the block
+	m := blockOfPart(rows, part, parts)
+	m.Block, m.Level = w.newID(time.Now()), level
 	first, last := uint64(from.UnixNano()), uint64(to.UnixNano())
-	m.Normal = block.PartMeta{Rows: rows, Traces: traces, MinStart: first, MaxStart: last, MaxEnd: last + uint64(time.Second), MaxTraceStart: last}
+	m.Normal = block.PartMeta{Rows: rows, Traces: m.Traces, MinStart: first, MaxStart: last, MaxEnd: last + uint64(time.Second), MaxTraceStart: last}
+	return m
+}
+
+// blockOfPart describes a block without its ID and times. The trace IDs are divided into equal parts, of which the
+// block has the given one, as the outputs of a merge do. The ring divides the thinnings by these parts.
+func blockOfPart(rows uint64, part, parts int) *block.Meta {
+	traces := max(rows/spansPerTrace, 1)
+	m := &block.Meta{Tenant: big, Format: block.FormatVersion(), MinReader: block.FormatVersion(), Rows: rows, Traces: traces}
+	m.Rules = (*derived.Rules)(nil).ID() // otherwise a compactor would upgrade the block
 	blooms := (traces + bloomTraces - 1) / bloomTraces
 	width := math.MaxUint64 / (uint64(parts) * blooms)
 	idAt := func(position uint64) (id trace.ID) {

@@ -138,6 +138,10 @@ func (m *workModel) Merge(ctx context.Context, inputs []*manifest.Entry, o block
 	for part := range parts {
 		add(out.Spans/parts, from, to, int(part), int(parts))
 	}
+	if duty == "deletion" && parts == 1 {
+		// A rewritten block keeps its part of the trace IDs.
+		out.Blocks[0].Blooms = inputs[0].Meta(big).Blooms
+	}
 	return out, nil
 }
 

@@ -67,6 +67,7 @@ func asMerged(spansPerSecond float64) func(*manifest.Entry, time.Duration) []*ma
 		}
 		e.Committed = min(e.Committed, int64(e.Normal.MinStart)+int64(n/group+1)*int64(each))
 		e.Normal.MinStart, e.Normal.MaxStart = uint64(e.Committed-int64(each)), uint64(e.Committed)
+		e.Blooms = manifest.NewEntry(blockOfPart(e.Rows(), n%group, group), time.Time{}).Blooms
 		return []*manifest.Entry{e}
 	}
 }
@@ -349,8 +350,7 @@ func TestCompaction(t *testing.T) {
 }
 
 // TestDeletionFromEveryBlock deletes traces that are in all blocks. That takes days, so the test computes the time
-// from the rate. Merges and indexes must keep up meanwhile, and the deletion must get the time that they leave. At
-// full size thinning does not keep up, which docs/performance.md states as a limit, so its lag is only reported.
+// from the rate. All duties must keep up meanwhile, and the deletion must get the time that they leave.
 func TestDeletionFromEveryBlock(t *testing.T) {
 	effort.Require(t, effort.Full)
 	simulate(t, compactionSetup(), func(w *world) {
@@ -367,10 +367,6 @@ func TestDeletionFromEveryBlock(t *testing.T) {
 		bounds := maps.Clone(compactionBounds)
 		if !full { // the rounds of the trace index vary too much for half of their bound
 			delete(bounds, traceIndex)
-		} else {
-			w.report("beyond the bounds", "%q", c.behind(bounds))
-			delete(bounds, thinning)
-			delete(bounds, splitThinning)
 		}
 		c.checkKeepsUp(bounds)
 		w.report("deletion", "%d of %d blocks rewritten in %v, so all would take %.0f hours", done, blocks, took, took.Hours()*ratio(int64(blocks), int64(done)))
