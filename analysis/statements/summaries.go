@@ -9,6 +9,7 @@ import (
 
 	"github.com/clewtrace/clew/engine/callsample"
 	"github.com/clewtrace/clew/internal/memory"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
@@ -25,8 +26,9 @@ func (f *finder) readSummaries(ctx context.Context, c *calls) (rest [2]Period, e
 		p := &rest[i]
 		a, err := callsample.Ask(ctx, f.reader.Source, f.reader.Tenant, &callsample.Request{
 			Node: f.Node, Start: uint64(max(p.From.UnixNano(), 1)), End: uint64(p.To.UnixNano()), MaxCalls: most, MaxScanned: f.mostSearched()})
-		if errors.Is(err, callsample.ErrUnsupported) {
-			break
+		var refused *traceql.RequestError
+		if errors.Is(err, callsample.ErrUnsupported) || errors.As(err, &refused) && refused.Field == "q" {
+			break // at a limit, a search still returns the newest calls
 		}
 		if err != nil {
 			return rest, fmt.Errorf("read the calls of %.100q: %w", f.Node.Name, err)

@@ -11,6 +11,7 @@ import (
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
+	"github.com/clewtrace/clew/engine/callsample"
 	"github.com/clewtrace/clew/integration/lab"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/query/traceql"
@@ -93,6 +94,22 @@ func TestSampleOfSummaries(t *testing.T) {
 	if math.Abs(float64(g.Calls)-float64(w.Calls)) > 1 || g.Errors != w.Errors || math.Abs(g.Total/w.Total-1) > 0.15 || g.Max != w.Max {
 		t.Errorf("got %+v, want about %+v", g, w)
 	}
+}
+
+func TestRefusedSampleIsSearched(t *testing.T) {
+	l, req := shopWithSummaries(t, 5)
+	req.Spans = 1e9
+	a, err := Find(t.Context(), refusingQuerier{l.Querier}, "a", req)
+	if err != nil || a.Spans != 60 || !a.Compared {
+		t.Errorf("%+v, %v", a, err)
+	}
+}
+
+// refusingQuerier reaches its limit of bytes in every sample.
+type refusingQuerier struct{ *querier.Querier }
+
+func (refusingQuerier) SampleCalls(context.Context, tenant.ID, *callsample.Request) (*callsample.Answer, error) {
+	return nil, &traceql.RequestError{Field: "q", Reason: "would read more than 1MiB"}
 }
 
 // watchedQuerier adds up the spans that searches look at.
