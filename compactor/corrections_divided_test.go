@@ -102,9 +102,7 @@ func (l *deltasLab) stored() map[corrections.Name]bool {
 
 // days returns the names of the stored summaries of days.
 func (l *deltasLab) days() []corrections.Name {
-	return slices.DeleteFunc(slices.Collect(maps.Keys(l.stored())), func(n corrections.Name) bool {
-		return n.Kind != corrections.DayOperations && n.Kind != corrections.DayEdges
-	})
+	return slices.DeleteFunc(slices.Collect(maps.Keys(l.stored())), func(n corrections.Name) bool { return !n.Kind.IsDay() })
 }
 
 // checkGraph has a new querier answer the whole service graph. It must be exact, and compute no edge deltas.

@@ -185,3 +185,20 @@ func TestNoSummaryOfAPurgedBlock(t *testing.T) {
 		t.Errorf("the receipt is %s, and the summaries are %q", l.receipt().State, slices.Collect(maps.Values(l.summaries())))
 	}
 }
+
+// A run that ends within the summary of a day leaves nothing of it for the next one.
+func TestSlowDayIsGivenUp(t *testing.T) {
+	l, runs := newSummaryLab(t), 0
+	e := l.blocks("a")[0]
+	l.c.env.Correct = func(_ context.Context, _ *blocklist.List, _ *memory.Budget, _ tenant.ID, notes corrections.Sink) (more bool, err error) {
+		runs++
+		return notes.Wants(e, corrections.Name{Block: e.ID, Kind: corrections.DayOperations}), nil
+	}
+	for range 10 {
+		l.now = l.now.Add(4 * time.Hour)
+		l.must(l.c.correctAll(t.Context()))
+	}
+	if runs != 4 {
+		t.Errorf("%d runs, want three attempts and one that ends", runs)
+	}
+}

@@ -25,6 +25,9 @@ const (
 	correctAgain = time.Hour
 	// maxCorrections limits how often each kind of edge deltas is computed for one block.
 	maxCorrections = 3
+	// maxDayAttempts limits the runs that begin the same summary of a day. Each starts it afresh, so one that takes
+	// longer than correctTime would keep every run from ending.
+	maxDayAttempts = 3
 	// If more than 1/backlogShare of the spans are in new blocks, a run does not wait for
 	// compactor.corrections_interval.
 	backlogShare = 4
@@ -49,6 +52,7 @@ func New(k *policy.Keeper, t *traces.Index) *Index {
 type correctedBlocks struct {
 	stored map[corrections.Name]bool // nil until the store has been listed
 	made   map[corrections.Name]int  // number of computations, by name without its digest
+	begun  map[corrections.Name]int  // see maxDayAttempts; it may be nil
 	done   time.Time                 // when the last complete run ended
 	due    []ulid.ULID               // the blocks that were due in that run
 	next   time.Time                 // earliest retry after an error
@@ -110,6 +114,7 @@ func (ix *Index) correct(ctx context.Context, s *manifest.State, known *correcte
 		known.stored = stored
 	}
 	maps.DeleteFunc(known.made, func(n corrections.Name, _ int) bool { return s.Block(n.Block) == nil })
+	maps.DeleteFunc(known.begun, func(n corrections.Name, _ int) bool { return s.Block(n.Block) == nil })
 	err = ix.keepCorrections(ctx, known, func(n corrections.Name) bool { return s.Block(n.Block) != nil })
 	if len(due) == 0 {
 		known.due = nil
@@ -179,7 +184,18 @@ func (s *storedNotes) Wants(e *manifest.Entry, n corrections.Name) bool {
 	if keep := job.OrZero(s.ix.policy.Known().Longest()); keep > 0 && now.Sub(time.Unix(0, e.Committed)) > keep/2 {
 		most = 1
 	}
-	return corrections.Due(e, now) && !s.known.stored[n] && s.known.made[corrections.Name{Block: n.Block, Kind: n.Kind}] < most
+	wanted := corrections.Due(e, now) && !s.known.stored[n] && s.known.made[corrections.Name{Block: n.Block, Kind: n.Kind}] < most
+	if !wanted || !n.Kind.IsDay() {
+		return wanted
+	}
+	if s.known.begun == nil {
+		s.known.begun = map[corrections.Name]int{}
+	}
+	s.known.begun[n]++
+	if s.known.begun[n] == maxDayAttempts+1 {
+		s.ix.Logger.Warn("cannot finish the summary of a day: queries read its blocks instead, which is slower", "tenant", s.ix.ID, "object", n.Key(s.ix.ID))
+	}
+	return s.known.begun[n] <= maxDayAttempts
 }
 
 func (s *storedNotes) Put(ctx context.Context, n corrections.Name, counts []byte) error {

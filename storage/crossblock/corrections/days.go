@@ -14,12 +14,15 @@ const (
 	DayEdges      Kind = "day-edges1"
 )
 
+// IsDay reports whether objects of the kind are summaries of days.
+func (k Kind) IsDay() bool { return k == DayOperations || k == DayEdges }
+
 // MaxDayBytes is the maximum size of the summary of a day. A store can read an object of this size whole.
 const MaxDayBytes = 60 << 20
 
 // MaxBytes returns the size of the largest object of a kind that is stored.
 func (k Kind) MaxBytes() int {
-	if k == DayOperations || k == DayEdges {
+	if k.IsDay() {
 		return MaxDayBytes
 	}
 	return MaxBytes
