@@ -32,15 +32,16 @@ func TestKeptSummaries(t *testing.T) {
 	event.PutStr("exception.stacktrace", "shop.PayError: order 17 is unpaid\n\tat shop.Cart.pay(Cart.java:1)\nCaused by: java.io.IOException: reset\n\tat shop.Bank.call(Bank.java:2)")
 	f.blocks.writeGroups(t, f.rng, setOf(t, batch.OTLP()), 0, 0)
 	f.summarize()
+	byKind := map[corrections.Kind][]byte{}
 	for name, stored := range f.blocks.notes {
-		if name.Kind != exec.ErrorsSummary.Kind && name.Kind != exec.CallsSummary.Kind {
-			continue
-		}
-		got, err := corrections.Decompress(stored, func(int64) error { return nil })
+		byKind[name.Kind] = stored
+	}
+	for _, kind := range []corrections.Kind{exec.ErrorsSummary.Kind, exec.CallsSummary.Kind} {
+		got, err := corrections.Decompress(byKind[kind], func(int64) error { return nil })
 		if err != nil {
 			t.Fatal(err)
 		}
-		file := filepath.Join("testdata", string(name.Kind))
+		file := filepath.Join("testdata", string(kind))
 		want, err := os.ReadFile(file)
 		if os.IsNotExist(err) {
 			t.Errorf("%s was missing; writing it: %v", file, os.WriteFile(file, got, 0o644))

@@ -2,6 +2,7 @@ package realdata
 
 import (
 	"encoding/json"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -46,22 +47,27 @@ func TestRealDataSummaries(t *testing.T) {
 		t.Fatal(err, failed)
 	}
 
-	errorsOf := func(q *querier.Querier) string {
+	errorsOf := func(q *querier.Querier) (answer string, bytesRead int64) {
 		a, err := errorgroups.Find(t.Context(), q, "a", errorgroups.Request{Start: from, End: to, Stacks: true})
 		if err != nil || len(a.Groups) == 0 {
 			t.Fatal(a, err)
 		}
 		t.Logf("%d errors in %d groups, after reading %d bytes", a.Spans, len(a.Groups), a.Completeness.Bytes)
 		text, _ := json.Marshal(a)
-		return string(text)
+		return string(text), a.Completeness.Bytes
 	}
-	if got, want := errorsOf(l.Querier), errorsOf(scanning); got != want {
-		t.Errorf("got\n%s\nwant\n%s", got, want)
+	got, read := errorsOf(l.Querier)
+	want, scanned := errorsOf(scanning)
+	if got != want || read >= scanned {
+		t.Errorf("after reading %d bytes instead of %d, got\n%s\nwant\n%s", read, scanned, got, want)
 	}
-	for _, e := range edges.Series {
-		if e.Server.Kind != rollups.Database && e.Server.Kind != rollups.Cache {
-			continue
-		}
+	stores := slices.DeleteFunc(edges.Series, func(e rollups.Series) bool {
+		return e.Server.Kind != rollups.Database && e.Server.Kind != rollups.Cache
+	})
+	if len(stores) == 0 {
+		t.Fatal("the spans call no database")
+	}
+	for _, e := range stores {
 		var calls [2]float64
 		for i, q := range []*querier.Querier{l.Querier, scanning} {
 			a, err := statements.Find(t.Context(), q, "a", statements.Request{Node: e.Server, Current: statements.Period{From: from, To: to}, Spans: 1e9, Limit: 300, MaxSpans: 50_000})
