@@ -183,10 +183,14 @@ func TestBadRequestsDeleteNothing(t *testing.T) {
 
 func TestParseTime(t *testing.T) {
 	day := time.Date(2026, 1, 2, 0, 0, 0, 0, time.UTC)
-	for _, text := range []string{"2026-01-02", "2026-01-02T00:00:00Z", "2026-01-02 01:00:00+01:00", " 1767312000", "1767312000000", "1767312000.0", "now-36h", "NOW-1d12h"} {
+	for _, text := range []string{"2026-01-02", "2026-01-02T00:00:00Z", "2026-01-02 01:00:00+01:00", "2026-01-02 00:00:00 UTC", "2026-01-02 01:00 +01:00",
+		" 1767312000", "1767312000000", "1767312000.0", "now-36h", "NOW-1d12h"} {
 		if got, err := ParseTime(text, day.Add(36*time.Hour)); err != nil || got != uint64(day.UnixNano()) {
 			t.Errorf("%q: %d, %v", text, got, err)
 		}
+	}
+	if _, err := ParseTime("2026-01-02 16:00", day); err == nil || !strings.Contains(err.Error(), "2026-01-02T16:00:00Z (UTC) or local time") {
+		t.Errorf("a time without a zone: %v", err)
 	}
 }
 

@@ -1,9 +1,11 @@
 package deletions
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"net/url"
+	"regexp"
 	"strings"
 	"time"
 
@@ -120,16 +122,24 @@ func readTime(text string, now time.Time) (nanos uint64, ok bool) {
 	if day, err := time.Parse(time.DateOnly, text); err == nil {
 		text = day.Format(time.RFC3339)
 	}
-	nanos, set, err := frontend.TimeParam(url.Values{"t": {withT(text)}}, "t")
+	nanos, set, err := frontend.TimeParam(url.Values{"t": {asRFC3339(text)}}, "t")
 	return nanos, set && err == nil
 }
 
-// withT replaces the space between a date and a time.
-func withT(text string) string {
-	if len(text) > len(time.DateOnly) && text[len(time.DateOnly)] == ' ' {
-		return strings.Replace(text, " ", "T", 1)
+// spelledTime matches a date, a time of day whose seconds may be missing, and the rest.
+var spelledTime = regexp.MustCompile(`^(\d{4}-\d\d-\d\d)[ T](\d\d:\d\d)(:[\d.]+)? ?(.*)$`)
+
+// asRFC3339 respells a time such as 2026-01-02 15:04 UTC. It leaves any other text as it is, and adds no time zone.
+func asRFC3339(text string) string {
+	part := spelledTime.FindStringSubmatch(text)
+	if part == nil {
+		return text
 	}
-	return text
+	zone := part[4]
+	if strings.EqualFold(zone, "UTC") {
+		zone = "Z"
+	}
+	return part[1] + "T" + part[2] + cmp.Or(part[3], ":00") + zone
 }
 
 // twoReadings returns what an ambiguous text can mean. Both results are empty for any other text.
@@ -145,7 +155,7 @@ func twoReadings(text string, now time.Time) (one, other string) {
 	if readable && strings.Contains(text, "M") && !strings.Contains(strings.ToLower(text), "ms") { // Grafana's unit for months
 		return minutesOrMonths(text)
 	}
-	if at, err := time.Parse("2006-01-02T15:04:05", withT(text)); err == nil {
+	if at, err := time.Parse("2006-01-02T15:04:05", asRFC3339(text)); err == nil {
 		return at.Format(time.RFC3339Nano) + " (UTC)", "local time (add its offset, such as +01:00)"
 	}
 	dayFirst, dayErr := time.Parse("2/1/2006", text)

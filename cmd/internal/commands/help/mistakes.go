@@ -119,7 +119,7 @@ func ExplainFlagError(c *cobra.Command, err error) error {
 		err = fmt.Errorf("unknown flag: -%s", name)
 	}
 	// Cobra finds similar words only among commands.
-	names := &cobra.Command{SuggestionsMinimumDistance: min(2, len(name)/3)}
+	names := &cobra.Command{SuggestionsMinimumDistance: min(2, (len(name)+1)/3)}
 	c.Flags().VisitAll(func(f *pflag.Flag) {
 		names.AddCommand(&cobra.Command{Use: f.Name, Hidden: f.Hidden, SuggestFor: otherWords[f.Name], Run: func(*cobra.Command, []string) {}})
 	})
