@@ -245,13 +245,16 @@ func (o *Overview) lines(w Window, known []linePoint) (l Lines) {
 			points[w.pointOf(p.minute)] = p
 		}
 	}
-	none := Value(math.NaN())
+	none, firstCalls := Value(math.NaN()), slices.IndexFunc(points, func(p linePoint) bool { return p.calls > 0 })
 	for i, p := range points {
 		from, to := w.point(i)
 		length := to.Time().Sub(from.Time())
 		rate, errors, p50, p95 := Value(p.calls/length.Seconds()), none, none, none
-		// An unfinished point would look like a drop in the rate.
-		if from < o.first || to.Time().After(w.Now) {
+		unfinished := to.Time().After(w.Now)
+		switch {
+		case unfinished && i == firstCalls: // the line would otherwise show no calls at all
+			rate = Value(p.calls / max(w.Now.Sub(from.Time()).Seconds(), 1))
+		case unfinished || from < o.first: // it would look like a drop in the rate
 			rate = none
 		}
 		if p.calls > 0 {

@@ -1,6 +1,7 @@
 package servicemap
 
 import (
+	"math"
 	"slices"
 	"testing"
 	"time"
@@ -46,5 +47,20 @@ func TestHarmHeadsTheList(t *testing.T) {
 	want := []string{"outage: errors", "small and slow: p95", "twice as slow: p95", "always failing", "almost dead: rate", "calm", "far faster: p95", "recovered: errors"}
 	if !slices.Equal(got, want) {
 		t.Errorf("got  %q\nwant %q", got, want)
+	}
+}
+
+// A running minute is left out of the rates, unless the line would then have no calls.
+func TestRateOfTheFirstSeconds(t *testing.T) {
+	const from = rollups.Minute(29_000_000)
+	w := Window{From: from, To: from + 2, Step: 1, Now: (from + 1).Time().Add(10 * time.Second)}
+	o := &Overview{window: w, first: from}
+	young := o.lines(w, []linePoint{{minute: from + 1, calls: 50}})
+	if !slices.Equal(young.Rate, []Value{0, 5}) {
+		t.Errorf("ten seconds of calls: %v", young.Rate)
+	}
+	older := o.lines(w, []linePoint{{minute: from, calls: 300}, {minute: from + 1, calls: 20}})
+	if older.Rate[0] != 5 || !math.IsNaN(float64(older.Rate[1])) {
+		t.Errorf("70 seconds of calls: %v", older.Rate)
 	}
 }
