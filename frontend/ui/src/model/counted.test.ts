@@ -27,5 +27,5 @@ test('a count mentions sampling however many spans it has', () => {
   assert.equal(words({ moreStored: true }), '');
   assert.match(words({ sampled: true }), /^Only 4\s999 spans in 900 traces can be opened, because sampling/);
   assert.match(words({ sampled: true, moreStored: true }), /^Only some of these spans can be opened, because sampling/);
-  assert.match(words({ sampled: true, moreStored: true, atLeast: true }), /^Only the newest .* because sampling/);
+  assert.match(words({ sampled: true, moreStored: true, atLeast: true }), /^Only some of the spans were read\. .* because sampling/);
 });

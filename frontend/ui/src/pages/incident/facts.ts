@@ -52,7 +52,7 @@ function harmFacts(what: string, { only, time }: CountedSpans, harm?: Harm, coun
     const estimated = { name: `${what} that ${verb} because of it (estimate)`, value: count(estimate) };
     if (exact === undefined) return harm && (estimate > 0 || !counted) ? [estimated] : [];
     if (!harm && exact === 0) return [];
-    const agree = Math.abs(exact - estimate) <= exact / 5 + 1;
+    const agree = !harm || Math.abs(exact - estimate) <= exact / 5 + 1;
     const of = { only: { ...only, harm: verb === 'failed' ? 'lost' : 'delayed' }, what: `${what} that ${verb} in the incident`, time };
     return [{ name: `${what} that ${verb} ${ofCalls}`, value: count(exact), counted: { n: exact, of } }, ...(agree ? [] : [estimated])];
   };

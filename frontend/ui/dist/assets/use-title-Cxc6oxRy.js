@@ -1,1 +1,0 @@
-import{Q as u}from"./index-DlC1pw2F.js";let o;function n(e){u(()=>{const t={};return o=t,document.title=`${e.replace(/[\u202a-\u202e]/g,"")} · Clew`,()=>{o===t&&(document.title="Clew")}},[e])}export{n as u};
