@@ -136,7 +136,7 @@ func TestSuggestions(t *testing.T) {
 		"search {}":        "clew query",
 		"sql select":       "use one of views",
 		"query --since 1h": "did you mean --start?",
-		"query --strat 1h": "did you mean --start?",
+		"query --strta 1h": "did you mean --start?",
 		"check --servce a": "--service",
 		"query -o json":    "did you mean --output?",
 	} {
