@@ -39,7 +39,7 @@ type Index struct {
 
 // New returns the Index of a tenant.
 func New(t *job.Tenant) *Index {
-	return &Index{Tenant: t, done: map[ulid.ULID]bool{}, retry: map[ulid.ULID]time.Time{}}
+	return &Index{Tenant: t}
 }
 
 // Update computes the missing summaries of this compactor's blocks, newest first and for a limited time. It deletes
@@ -59,6 +59,12 @@ func (ix *Index) Update(ctx context.Context) error {
 	due := slices.DeleteFunc(slices.Clone(s.Blocks), func(e *manifest.Entry) bool {
 		return !corrections.SummariesDue(e, now) || job.IsUnchecked(s, e) || !owns(e.ID)
 	})
+	if ix.done == nil {
+		if len(due) == 0 { // most tenants never have a large block, and must cost no memory
+			return nil
+		}
+		ix.done, ix.retry = map[ulid.ULID]bool{}, map[ulid.ULID]time.Time{}
+	}
 	// Another compactor may have stored some since the last listing, and one of an earlier release deletes them.
 	if len(due) > 0 && now.Sub(ix.listed) >= ix.Config.CorrectionsInterval {
 		s, err = ix.list(ctx)
