@@ -159,6 +159,7 @@ func (l *lane) enqueue(tenants ...*tenantJobs) {
 // start starts as many of the queued visits as may be under way.
 func (l *lane) start(ctx context.Context) {
 	if len(l.busy) == 0 {
+		l.busy, l.queue = map[*tenantJobs]bool{}, nil // a map keeps its size, and the first pass has had all tenants
 		l.endPass()
 	}
 	for ; len(l.queue) > 0 && l.running < visitsAtOnce && ctx.Err() == nil; l.running++ {
