@@ -16,9 +16,9 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// The summary of a block has all its errors, already classified. Errors that no condition of a page can tell apart
-// share a summaryCell. Each also has its own start, because the steps of a request may begin at any time, and its
-// place and a hash of its IDs, because a request may have to leave it out.
+// The summary of a block has all its errors, already classified. Errors with the same values in all fields that a
+// page can filter by share a summaryCell. Each also has its own start, because the steps of a request may begin at any
+// time, and its row and a hash of its IDs, because a request may have to leave it out.
 
 // SummaryRules identifies the rules by which summaries are made.
 var SummaryRules = fmt.Sprint(errorkind.Grouping, facetFields)
@@ -177,7 +177,7 @@ func (s *Summarizer) Summary() []byte {
 	return w.Bytes()
 }
 
-// hashOf tells apart the spans that start in the same nanosecond.
+// hashOf hashes the IDs of a span. It distinguishes spans with the same start time.
 func hashOf(id trace.ID, span trace.SpanID) uint32 {
 	var ids [len(id) + len(span)]byte
 	copy(ids[copy(ids[:], id[:]):], span[:])

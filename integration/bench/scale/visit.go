@@ -85,7 +85,7 @@ func (d *Day) visit(v *visit, in Interval) (o outcome) {
 			}
 			running.Wait()
 			for _, s := range all {
-				d.remember(s.route(in), s.reply)
+				d.keepLatest(s.route(in), s.reply)
 			}
 		}
 		o.took = time.Since(began)
@@ -131,7 +131,7 @@ func (d *Day) toSend(stage []Question, in Interval) (out []Question) {
 	return out
 }
 
-func (d *Day) remember(route string, r *harness.Reply) {
+func (d *Day) keepLatest(route string, r *harness.Reply) {
 	if d.latest == nil {
 		d.latest = map[string][]byte{}
 	}
