@@ -219,6 +219,29 @@ func TestSampledValues(t *testing.T) {
 	}
 }
 
+// Only the blocks whose own lists cannot answer are sampled.
+func TestListedValuesAreNotSampled(t *testing.T) {
+	const blockSpans = hourlyGroups * hourlyGroupRows
+	h := newBlocksByHour(t, rand.New(rand.NewPCG(1, 2)), nil, 0)
+	for _, c := range []struct {
+		start    uint64
+		maxSpans int64
+		without  []string
+		sampled  bool
+	}{
+		{0, 2000, nil, false},
+		{base + uint64(time.Minute), blockSpans, nil, false}, // the first block is scanned
+		{base + uint64(time.Minute), 2000, nil, true},
+		{0, 2000, []string{plan.RollupRule}, true},
+	} {
+		q := querier.New(querier.DefaultConfig(), sets{}, h, querier.Options{WithoutRules: c.without})
+		a, err := q.TagValues(t.Context(), tenant.Single, &traceql.TagValuesRequest{Field: &traceql.Field{Intrinsic: traceql.SpanName}, Start: c.start, MaxSpans: c.maxSpans})
+		if err != nil || !a.Complete() || len(a.Values) != 2 || (a.Truncated != "") != c.sampled || !c.sampled && a.SourcesRead != 7 {
+			t.Errorf("%+v: %+v, %v", c, a, err)
+		}
+	}
+}
+
 // A search whose conditions hold in different spans asks the value filters for a tag, and not for the service.
 func TestTagAnywhereUsesValueFilter(t *testing.T) {
 	h := newBlocksByHour(t, rand.New(rand.NewPCG(1, 2)), nil, 0)

@@ -161,6 +161,19 @@ func TestDividedBlockHasTheSameSample(t *testing.T) {
 	}
 }
 
+func TestShardsSampleNoListedValues(t *testing.T) {
+	rows := tenantOfOneBlock(t).ledWork(8, 100, func(ctx context.Context, q anyQuerier) error {
+		a, err := q.TagValues(ctx, tenant.Single, &traceql.TagValuesRequest{Field: &traceql.Field{Intrinsic: traceql.SpanName}, Limit: 10, MaxSpans: 200})
+		if err == nil && (len(a.Values) == 0 || a.Truncated != "" || !a.Complete()) {
+			t.Errorf("%+v", a)
+		}
+		return err
+	}).rows
+	if totalOf(rows) > 0 {
+		t.Errorf("the queriers scanned %v rows", rows)
+	}
+}
+
 // meddledQuerier is a querier in this process whose calls a test can disturb.
 type meddledQuerier struct {
 	call.Methods

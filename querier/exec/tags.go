@@ -3,6 +3,7 @@ package exec
 import (
 	"context"
 	"slices"
+	"sync"
 
 	"github.com/clewtrace/clew/engine"
 	"github.com/clewtrace/clew/engine/plan"
@@ -37,7 +38,8 @@ func newTagJob[A tagAggregator[A]](s *view.Set, empty A) *Job[A] {
 const fromSample = "the list comes from a sample of the spans, so rare entries may be missing; use a shorter time range to find them"
 
 // runTagJob runs a job on a sample of about maxSpans spans, unless that is 0, and says what it has covered.
-func runTagJob[A tagAggregator[A]](ctx context.Context, j *Job[A], maxSpans int64, within storage.TimeRange) (traceql.Completeness, error) {
+// That includes so many sources which an earlier run has read.
+func runTagJob[A tagAggregator[A]](ctx context.Context, j *Job[A], maxSpans int64, within storage.TimeRange, readBefore int) (traceql.Completeness, error) {
 	s, all, pruned := j.Set, j.Sources, j.Set.Completeness.SourcesPruned
 	j.Sources = s.Sample(all, maxSpans)
 	err := j.Run(ctx)
@@ -46,6 +48,7 @@ func runTagJob[A tagAggregator[A]](ctx context.Context, j *Job[A], maxSpans int6
 		j.Sources, j.seen, s.Completeness.SourcesPruned = s.Sample(all, 0), Seen{}, pruned
 		err = j.Run(ctx)
 	}
+	s.Completeness.SourcesRead += readBefore
 	c := j.completenessOf(within)
 	if s.IsSampled() {
 		c.Truncated = fromSample
@@ -73,12 +76,48 @@ func TagValues(ctx context.Context, s *view.Set, req *traceql.TagValuesRequest, 
 	if err != nil {
 		return nil, err
 	}
-	covered, err := runTagJob(ctx, j, req.MaxSpans, within)
+	listed := 0
+	if req.MaxSpans > 0 && j.Rollup != nil {
+		listed, err = addListed(ctx, j)
+		if err != nil {
+			return nil, err
+		}
+	}
+	covered, err := runTagJob(ctx, j, req.MaxSpans, within, listed)
 	if err != nil {
 		return nil, err
 	}
 	out := &traceql.TagValuesAnswer{Values: j.Total.Answer(ctx), Completeness: covered}
 	return out, ctx.Err()
+}
+
+// addListed runs a job on the sources whose own lists answer it, and returns how many those are. Later runs begin
+// with its result and have only the other sources, so that a sample leaves out nothing that is cheap.
+func addListed(ctx context.Context, j *Job[*tags.Values]) (sources int, err error) {
+	s, all, fromList := j.Set, j.Sources, j.Rollup
+	var mu sync.Mutex
+	listed := map[int32]bool{}
+	for _, i := range all {
+		listed[i] = plan.Build(j.Needs, []plan.Source{{Rollups: s.View(i).Rollups()}}, s.Rules).Methods[0] == plan.Rollup
+	}
+	j.Sources = slices.DeleteFunc(slices.Clone(all), func(i int32) bool { return !listed[i] })
+	j.Rollup = func(ctx context.Context, to *tags.Values, v view.View) (bool, error) {
+		ok, err := fromList(ctx, to, v)
+		mu.Lock()
+		defer mu.Unlock()
+		listed[v.Source] = ok
+		return true, err
+	}
+	if err := j.Run(ctx); err != nil {
+		return 0, err
+	}
+	var texts []string
+	for _, v := range j.Total.Answer(ctx) {
+		texts = append(texts, v.S)
+	}
+	j.Rollup, j.First = fromList, func(ctx context.Context) error { return j.Total.AddTexts(ctx, texts) }
+	j.Sources = slices.DeleteFunc(slices.Clone(all), func(i int32) bool { return listed[i] })
+	return len(s.Working(all)) - len(s.Working(j.Sources)), nil
 }
 
 // TagNames returns the names of the attributes that spans have. empty is the compiled request.
@@ -118,7 +157,7 @@ func TagNames(ctx context.Context, s *view.Set, req *traceql.TagNamesRequest, em
 		err = j.Run(ctx)
 		s.Completeness.SourcesRead = s.Completeness.SourcesPlanned - len(s.Completeness.Failed)
 	} else {
-		out.Completeness, err = runTagJob(ctx, j, req.MaxSpans, within)
+		out.Completeness, err = runTagJob(ctx, j, req.MaxSpans, within, 0)
 	}
 	if err != nil {
 		return nil, err
