@@ -1,9 +1,11 @@
 package callsample
 
 import (
+	"context"
 	"fmt"
 
 	"github.com/clewtrace/clew/engine/packing"
+	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
@@ -36,9 +38,9 @@ func (s *Sampler) Summary() []byte {
 }
 
 // AddSummary adds the calls of a summary that the request asks for. It leaves out the rows for which hidden is true.
-// After an error, the Sampler must not be used.
-func (s *Sampler) AddSummary(summary []byte, hidden func(trace, span uint32) bool) error {
-	in := packing.NewReader(summary)
+// It charges its memory to ctx. After an error, the Sampler must not be used.
+func (s *Sampler) AddSummary(ctx context.Context, summary []byte, hidden func(trace, span uint32) bool) error {
+	in := packing.NewReader(summary, memory.Of(ctx))
 	var c Call
 	texts := c.texts()
 	for range in.Count(minCallBytes) {
@@ -49,9 +51,10 @@ func (s *Sampler) AddSummary(summary []byte, hidden func(trace, span uint32) boo
 		copy(c.Trace[:], in.Fixed(len(c.Trace)))
 		copy(c.Span[:], in.Fixed(len(c.Span)))
 		if s.req.Selects(c.to, c.environment, c.Start) && !hidden(c.ordinal, c.index) {
-			to := s.stratum(c.key())
+			to, before := s.stratum(c.key()), s.bytes
 			to.oneIn, to.weight = to.oneIn+c.OneIn, to.weight+c.Weight
 			s.keep(to, s.hashOf(c.Start, c.ordinal, c.index), c)
+			in.Reserve(s.bytes - before)
 		}
 	}
 	return in.Close()

@@ -7,11 +7,16 @@ import (
 
 	"github.com/clewtrace/clew/engine/errorkind"
 	"github.com/clewtrace/clew/engine/packing"
+	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/storage"
 )
 
 // The smallest sizes of a stored class, cell and error.
 const minClassBytes, minCellBytes, minErrorBytes = 22, 35, 8
+
+// The memory that reading takes for a cell with its values in the columns of a condition, and for an error while
+// the Builder grows and is copied into a List.
+const readCellBytes, readErrorBytes = 600, 30
 
 // storedCell is a cell of a summary while that is read.
 type storedCell struct {
@@ -27,10 +32,10 @@ type storedCell struct {
 func (r *Reader) ReadsSummaries() bool { return r.ofSummaries != nil }
 
 // FromSummary returns the errors of a summary that the Reader selects, with the newest as examples. It leaves out
-// the rows for which hidden is true. ok is false if the block must be scanned instead.
+// the rows for which hidden is true. It charges its memory to ctx. ok is false if the block must be scanned instead.
 func (r *Reader) FromSummary(ctx context.Context, summary []byte, hidden func(trace, span uint32) bool) (_ *Builder, ok bool) {
-	in := packing.NewReader(summary)
-	classes := make([]errorkind.Class, in.Count(minClassBytes))
+	in := packing.NewReader(summary, memory.Of(ctx))
+	classes := make([]errorkind.Class, in.List(minClassBytes, kindBytes))
 	for i := range classes {
 		classes[i].Unpack(in)
 	}
@@ -40,7 +45,7 @@ func (r *Reader) FromSummary(ctx context.Context, summary []byte, hidden func(tr
 		return nil, false
 	}
 	b, base, ordinal := NewBuilder(0), in.Uint(), uint32(0)
-	for range in.Count(minErrorBytes) {
+	for range in.List(minErrorBytes, readErrorBytes) {
 		ordinal += uint32(in.Uint())
 		index := uint32(in.Uint())
 		n, valid := in.Index(len(cells))
@@ -52,7 +57,9 @@ func (r *Reader) FromSummary(ctx context.Context, summary []byte, hidden func(tr
 		if r.excepts(start, binary.LittleEndian.Uint32([]byte(hash))) {
 			c.lostExample = r.except.Has(SpanKey{c.newest.start, c.newest.trace, c.newest.span})
 		} else if !hidden(ordinal, index) {
+			before := b.list.bytes
 			b.addStored(c, &classes[c.kind], start)
+			in.Reserve(b.list.bytes - before)
 		}
 	}
 	lacksExample := slices.ContainsFunc(cells, func(c storedCell) bool { return c.lostExample && c.number > 0 })
@@ -64,7 +71,7 @@ func (r *Reader) FromSummary(ctx context.Context, summary []byte, hidden func(tr
 }
 
 func unpackCells(in *packing.Reader, classes int) []storedCell {
-	cells := make([]storedCell, in.Count(minCellBytes))
+	cells := make([]storedCell, in.List(minCellBytes, readCellBytes))
 	for n := range cells {
 		c, e := &cells[n], &cells[n].newest
 		kind, _ := in.Index(classes)

@@ -33,7 +33,7 @@ func TestPackHasEveryField(t *testing.T) {
 	c.Mixed = false // only families are
 	var w packing.Writer
 	c.Pack(&w)
-	r := packing.NewReader(w.Bytes())
+	r := packing.NewReader(w.Bytes(), nil)
 	got.Unpack(r)
 	if r.Close() != nil || *got.Clone() != c {
 		t.Errorf("got %+v, want %+v", got, c)

@@ -7,6 +7,8 @@ import (
 	"errors"
 	"math"
 	"math/bits"
+
+	"github.com/clewtrace/clew/internal/memory"
 )
 
 // Writer builds a sequence. The zero value is ready.
@@ -60,15 +62,23 @@ var ErrCorrupt = errors.New("corrupt summary")
 
 // Reader decodes a sequence. After an error, all values are zero.
 type Reader struct {
-	rest   string
-	texts  []string
-	failed bool
+	rest    string
+	texts   []string
+	account *memory.Account
+	failed  bool
 }
 
+// stringBytes is the memory of a string without its contents.
+const stringBytes = 16
+
 // NewReader copies an encoded sequence. All texts point into that copy, so clone those that are kept for long.
-func NewReader(b []byte) *Reader {
-	r := &Reader{rest: string(b)}
-	r.texts = make([]string, r.Count(1))
+// The Reader's memory stays charged to the account, which may be nil.
+func NewReader(b []byte, account *memory.Account) *Reader {
+	r := &Reader{account: account}
+	if r.Reserve(int64(len(b))) {
+		r.rest = string(b)
+	}
+	r.texts = make([]string, r.List(1, stringBytes))
 	for i := range r.texts {
 		r.texts[i] = r.Fixed(r.Count(1))
 	}
@@ -113,6 +123,23 @@ func (r *Reader) Count(itemBytes int) int {
 	return n
 }
 
+// List is Count for a list whose items take some memory each when they are decoded. It reserves that.
+func (r *Reader) List(itemBytes int, decodedBytes int64) int {
+	n := r.Count(itemBytes)
+	if !r.Reserve(int64(n) * decodedBytes) {
+		return 0
+	}
+	return n
+}
+
+// Reserve charges memory for what is decoded. If the account has no room, that is an error of the Reader.
+func (r *Reader) Reserve(bytes int64) (ok bool) {
+	if !r.account.Try(bytes) {
+		r.fail()
+	}
+	return !r.failed
+}
+
 // Bool reads what Writer.Bool has written.
 func (r *Reader) Bool() bool { return r.Uint() != 0 }
 
@@ -140,7 +167,7 @@ func (r *Reader) Text(into ...*string) {
 	}
 }
 
-// Close returns ErrCorrupt if something could not be read, or is left.
+// Close returns ErrCorrupt if something could not be read or reserved, or is left.
 func (r *Reader) Close() error {
 	if r.failed || r.rest != "" {
 		return ErrCorrupt

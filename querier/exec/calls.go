@@ -57,7 +57,7 @@ func Calls(ctx context.Context, s *view.Set, req callsample.Request) (*callsampl
 	j.Summary = func(ctx context.Context, v view.View) *Partial[callsFork] {
 		own := j.Empty.Fork()
 		summary, ok := v.Stored(ctx, CallsSummary)
-		if ok && own.AddSummary(summary, v.Hides()) == nil {
+		if ok && own.AddSummary(ctx, summary, v.Hides()) == nil {
 			own.Multiply(v.Weight())
 			return &Partial[callsFork]{AddTo: func(ctx context.Context, to callsFork) error { return to.Merge(ctx, own) }}
 		}

@@ -36,9 +36,6 @@ var ErrorsSummary = view.Summary{Kind: "own-errors1", Rules: errorcount.SummaryR
 	return s.Summary(), nil
 }}
 
-// decodedPerByte estimates the memory that reading a summary takes for each of its bytes.
-const decodedPerByte = 4
-
 // errorQuery is a request for errors while it is answered. All goroutines add to one table, because tables
 // that have reached their limit of groups cannot be merged exactly.
 type errorQuery struct {
@@ -226,7 +223,7 @@ func (q *errorQuery) Lookup(v view.View) *Partial[*errorFork] {
 // the block in which the request ends may have to be scanned.
 func (q *errorQuery) fromSummary(ctx context.Context, v view.View, keep bool) *Partial[*errorFork] {
 	summary, ok := v.Stored(ctx, ErrorsSummary)
-	if !ok || memory.Of(ctx).Charge(decodedPerByte*int64(len(summary))) != nil {
+	if !ok {
 		return nil
 	}
 	b, ok := q.reader.FromSummary(ctx, summary, v.Hides())
