@@ -41,7 +41,7 @@ func BenchmarkCosts(b *testing.B) {
 		measure := func(unit string, work func(*manifest.State, plan.Job)) {
 			s, err := l.manifests.Read(ctx, "a", 0)
 			must(nil, err)
-			j, began := plan.JobOf(s.Blocks, plan.HourLevel, uint64(c.env.Config.BlockBytes)), blocktest.CPUSeconds(b)
+			j, began := plan.JobOf(s.Blocks, manifest.HourLevel, uint64(c.env.Config.BlockBytes)), blocktest.CPUSeconds(b)
 			work(s, j)
 			b.ReportMetric((blocktest.CPUSeconds(b)-began)*1e9/float64(j.Spans), unit)
 		}

@@ -17,7 +17,6 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/compactor/job"
-	"github.com/clewtrace/clew/compactor/plan"
 	"github.com/clewtrace/clew/compactor/rewrite"
 	"github.com/clewtrace/clew/integration/harness"
 	"github.com/clewtrace/clew/querier/deleter"
@@ -25,6 +24,7 @@ import (
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/deletion"
 	"github.com/clewtrace/clew/storage/derived"
+	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/storeclock"
@@ -358,7 +358,7 @@ func TestPurgeOfKeyInSiblingBlock(t *testing.T) {
 				t.Fatal(err)
 			}
 			split := l.c.tenant(thinned).rewriter.Begin(s, job.NewID(time.Now()), s.Blocks)
-			_, err = split.Write(t.Context(), s.Blocks, block.MergeOptions{Level: int(plan.HourLevel), MaxRows: 1, Origin: rewrite.OriginOf(s.Blocks...)})
+			_, err = split.Write(t.Context(), s.Blocks, block.MergeOptions{Level: int(manifest.HourLevel), MaxRows: 1, Origin: rewrite.OriginOf(s.Blocks...)})
 			op := split.Replace()
 			if err = errors.Join(err, split.Commit(t.Context(), op)); err != nil || len(op.Outputs) != 2 {
 				t.Fatal(err, op.Outputs)

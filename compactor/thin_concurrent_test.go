@@ -172,7 +172,7 @@ func TestConcurrentThinningsOracle(t *testing.T) {
 			meanwhile := func() {
 				switch n := l.rng.IntN(6); {
 				case n == 0 && len(waiting) >= 2: // a merge removes no trace, but may remove duplicates
-					j := plan.JobOf(waiting[:2], plan.HourLevel, uint64(l.cfg.BlockBytes))
+					j := plan.JobOf(waiting[:2], manifest.HourLevel, uint64(l.cfg.BlockBytes))
 					waiting = waiting[2:]
 					s, err := l.manifests.Read(t.Context(), thinned, 0)
 					if err == nil {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/clewtrace/clew/compactor/job"
 	"github.com/clewtrace/clew/compactor/plan"
+	"github.com/clewtrace/clew/storage/manifest"
 )
 
 // shareThreshold is the number of pending merges at which other compactors start to help the owner of a small tenant.
@@ -20,7 +21,7 @@ func (mg *Merger) own(p *job.Pass) []plan.Job {
 		switch {
 		case helped:
 			return !mg.Owns(string(mg.ID) + "/" + j.Inputs[0].ID.String())
-		case j.Level > int(plan.HourLevel): // merges by day and month depend on the rules in effect
+		case j.Level > int(manifest.HourLevel): // merges by day and month depend on the rules in effect
 			return !owner
 		default:
 			return !owns(j.Inputs[0].Committed)

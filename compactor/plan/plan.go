@@ -45,10 +45,7 @@ type window struct {
 	length time.Duration
 }
 
-// HourLevel is the level of the blocks into which the blocks of an hour are merged.
-const HourLevel uint8 = 2
-
-var hour, longer = window{HourLevel, time.Hour}, [...]window{{3, 24 * time.Hour}, {4, 30 * 24 * time.Hour}}
+var hour, longer = window{manifest.HourLevel, time.Hour}, [...]window{{3, 24 * time.Hour}, {4, 30 * 24 * time.Hour}}
 
 const (
 	// youngInputs is how many new blocks trigger a merge before their hour is over. A higher value would
@@ -81,7 +78,7 @@ func Merges(s *manifest.State, l Limits) []Job {
 
 // MayMerge is an inventory.Filter for the blocks that Merges looks at.
 func (l *Limits) MayMerge(e *manifest.Entry) bool {
-	return e.Thinning == nil && !e.RollupsOnly() && (e.Level < HourLevel || e.DataBytes < l.BlockBytes/4)
+	return e.Thinning == nil && !e.RollupsOnly() && (e.Level < manifest.HourLevel || e.DataBytes < l.BlockBytes/4)
 }
 
 // ByAge orders blocks by when they were stored.
@@ -94,7 +91,7 @@ func Blocks(all []*manifest.Entry, l Limits) []Job {
 	p := planner{Limits: l}
 	var blocks []*manifest.Entry
 	for _, e := range all {
-		if (e.Level < HourLevel || p.small(e)) && int(e.MinReader) <= block.FormatVersion() && !l.Exclude[e.ID] {
+		if (e.Level < manifest.HourLevel || p.small(e)) && int(e.MinReader) <= block.FormatVersion() && !l.Exclude[e.ID] {
 			blocks = append(blocks, e)
 		}
 	}
@@ -161,7 +158,7 @@ func (p *planner) each(blocks []*manifest.Entry, w window, plan func([]*manifest
 // waits reports whether an already planned merge will add blocks to a window.
 func (p *planner) waits(at int64, w window) bool {
 	return slices.ContainsFunc(p.jobs, func(j Job) bool {
-		return j.Level >= int(HourLevel) && j.Inputs[0].Committed/int64(w.length) == at
+		return j.Level >= int(manifest.HourLevel) && j.Inputs[0].Committed/int64(w.length) == at
 	})
 }
 

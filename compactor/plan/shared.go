@@ -39,7 +39,7 @@ func (p *planner) sharedHour(in []*manifest.Entry, over bool) {
 				continue
 			}
 			if i > first {
-				p.jobs = append(p.jobs, JobOf(part[first:i+1], HourLevel, p.BlockBytes))
+				p.jobs = append(p.jobs, JobOf(part[first:i+1], manifest.HourLevel, p.BlockBytes))
 			}
 			first, size = i+1, 0
 		}

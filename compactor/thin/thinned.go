@@ -36,7 +36,7 @@ type lane struct {
 func planThinned(blocks *inventory.Inventory, p *retention.Policy, l plan.Limits) (jobs []plan.Job) {
 	lanes, schedule := map[lane][]*manifest.Entry{}, p.Schedule()
 	mayMerge := func(e *manifest.Entry) bool {
-		return e.Thinning != nil && !e.Thinning.Waiting && (e.Level < plan.HourLevel || e.DataBytes < l.BlockBytes/4)
+		return e.Thinning != nil && !e.Thinning.Waiting && (e.Level < manifest.HourLevel || e.DataBytes < l.BlockBytes/4)
 	}
 	for _, e := range blocks.Select(mayMerge) {
 		t := e.Thinning

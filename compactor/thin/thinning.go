@@ -185,7 +185,7 @@ func byPart(edges rollups.Packed, blocks []*manifest.Entry) (parts [rollups.Part
 
 // levelOf returns the level of the outputs of a thinning.
 func levelOf(inputs []*manifest.Entry) uint8 {
-	level := plan.HourLevel
+	level := manifest.HourLevel
 	for _, e := range inputs {
 		level = max(level, e.Level)
 	}

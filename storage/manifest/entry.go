@@ -37,6 +37,9 @@ type Entry struct {
 	Thinning *block.Thinning `json:",omitempty"`
 }
 
+// HourLevel is the level of the blocks into which the blocks of an hour are merged.
+const HourLevel uint8 = 2
+
 // RollupsOnly reports whether the block has no spans, but only the rollups of spans that retention rules have
 // removed.
 func (e *Entry) RollupsOnly() bool {

@@ -28,7 +28,7 @@ type hourlyState struct {
 
 // awaitsMerge reports whether some compactor is about to merge the blocks of an hour.
 func awaitsMerge(h *inventory.Hour, now time.Time) bool {
-	return now.Sub(duplicates.Hour(h.Number).End()) < job.OverdueAfter && len(plan.Below(h.Blocks, plan.HourLevel)) > 1
+	return now.Sub(duplicates.Hour(h.Number).End()) < job.OverdueAfter && len(plan.Below(h.Blocks, manifest.HourLevel)) > 1
 }
 
 // UpdateNextHour works on the index of the newest of this compactor's hours whose blocks have changed, for

@@ -11,7 +11,6 @@ import (
 	"github.com/oklog/ulid/v2"
 
 	"github.com/clewtrace/clew/compactor/job"
-	"github.com/clewtrace/clew/compactor/plan"
 	"github.com/clewtrace/clew/storage/cache"
 	"github.com/clewtrace/clew/storage/crossblock/corrections"
 	"github.com/clewtrace/clew/storage/crossblock/duplicates"
@@ -184,7 +183,7 @@ func byTimeStored(s *manifest.State, x *segments.Index) []*storedTogether {
 	for _, e := range x.Lacking(s.Blocks) {
 		if !x.Tried(e.ID) {
 			t := of(e)
-			t.unindexed, t.unmerged = true, t.unmerged || e.Level < plan.HourLevel
+			t.unindexed, t.unmerged = true, t.unmerged || e.Level < manifest.HourLevel
 		}
 	}
 	return slices.SortedFunc(maps.Values(all), func(a, b *storedTogether) int { return cmp.Compare(a.at, b.at) })

@@ -16,16 +16,12 @@ import (
 // IsSummary reports whether objects of the kind are summaries.
 func (k Kind) IsSummary() bool { return strings.HasPrefix(string(k), "own-") }
 
-const (
-	// hourLevel is the level of the blocks into which an hour is merged. Lower ones are soon replaced.
-	hourLevel = 2
-	// unmergedAge is the age at which a block of a lower level has evidently nothing to be merged with.
-	unmergedAge = 2 * time.Hour
-)
+// unmergedAge is the age at which a block below manifest.HourLevel has evidently nothing to be merged with.
+const unmergedAge = 2 * time.Hour
 
 // SummariesDue reports whether a block's summaries are worth computing and fetching.
 func SummariesDue(e *manifest.Entry, now time.Time) bool {
-	return e.Normal.Rows >= MinRows && (e.Level >= hourLevel || now.Sub(time.Unix(0, e.Committed)) > unmergedAge)
+	return e.Normal.Rows >= MinRows && (e.Level >= manifest.HourLevel || now.Sub(time.Unix(0, e.Committed)) > unmergedAge)
 }
 
 // Compress returns the stored form of a summary. That is empty if there is none, or if it exceeds MaxBytes. The

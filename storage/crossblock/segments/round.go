@@ -137,7 +137,7 @@ func (x *Index) startRound(r *root, p Plan) (blocks []numbered, changed bool) {
 			if i := r.segmentOf(b.number); i < len(live) {
 				live[i] += e.Traces()
 			}
-		} else if e.Level >= 2 || p.Now.Sub(time.Unix(0, e.Committed)) > settledAfter {
+		} else if e.Level >= manifest.HourLevel || p.Now.Sub(time.Unix(0, e.Committed)) > settledAfter {
 			fresh, freshTraces = append(fresh, e), freshTraces+e.Traces()
 		}
 	})
