@@ -3,7 +3,9 @@ package compactor
 import (
 	"bytes"
 	"context"
+	"errors"
 	"maps"
+	"runtime"
 	"slices"
 	"testing"
 	"time"
@@ -183,6 +185,80 @@ func TestNoSummaryOfAPurgedBlock(t *testing.T) {
 	l.must(slow.lanes.summaries.pass(t.Context()))
 	if l.receipt().State != deletion.Finished || l.summariesHave(messageMarker) {
 		t.Errorf("the receipt is %s, and the summaries are %q", l.receipt().State, slices.Collect(maps.Values(l.summaries())))
+	}
+}
+
+func TestFailingSummariesBackOff(t *testing.T) {
+	l, attempts := newSummaryLab(t), 0
+	working := l.c.env.Summarize
+	l.c.env.Summarize = func(ctx context.Context, blocks *blocklist.List, budget *memory.Budget, id tenant.ID, notes corrections.Sink) error {
+		if notes.Blocks()[0] != l.other {
+			return working(ctx, blocks, budget, id, notes)
+		}
+		attempts++
+		return errors.New("damaged")
+	}
+	l.now = l.now.Add(4 * time.Hour)
+	for range 48 {
+		l.now = l.now.Add(time.Hour)
+		_ = l.c.lanes.summaries.pass(t.Context())
+	}
+	if attempts != 6 || !l.summariesHave(messageMarker) {
+		t.Errorf("%d attempts in two days; the other block has summaries: %t", attempts, l.summariesHave(messageMarker))
+	}
+	l.c.env.Summarize = working
+	if l.summarize(day) == 0 {
+		t.Error("the block was given up")
+	}
+}
+
+// A pass over finished blocks takes no memory for each, and still finds a large block beside a small one.
+func TestSummariesSkipFinishedHours(t *testing.T) {
+	const blocks = 5000
+	l, _ := newMemoryLab(t, 1)
+	model, _ := l.build("a", 1)
+	add := func(n int, rows uint64) {
+		var ops []manifest.Op
+		for range n {
+			e := *model.Block
+			e.ID, e.Normal.Rows, e.DataBytes = ulid.Make(), rows, rows
+			ops = append(ops, manifest.Add{Block: &e, BegunAt: model.BegunAt})
+		}
+		if err := l.commit("a", ops...); err != nil {
+			t.Fatal(err)
+		}
+	}
+	add(1, 10)
+	add(blocks, corrections.MinRows)
+	c, computed := l.compactor(DefaultConfig()), 0
+	c.env.Summarize = func(ctx context.Context, _ *blocklist.List, _ *memory.Budget, _ tenant.ID, notes corrections.Sink) error {
+		n := corrections.Name{Block: notes.Blocks()[0], Kind: "own-test1"}
+		if !notes.Wants(nil, n) {
+			return nil
+		}
+		computed++
+		return notes.Put(ctx, n, nil)
+	}
+	update := func() (allocated uint64) {
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		if err := c.tenant("a").summaries.Update(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		runtime.ReadMemStats(&after)
+		return after.TotalAlloc - before.TotalAlloc
+	}
+	l.now = l.now.Add(4 * time.Hour)
+	update()
+	if allocated := min(update(), update(), update()); computed != blocks || allocated > 4*blocks {
+		t.Errorf("%d summaries, and %d bytes for a pass without work", computed, allocated)
+	}
+	add(1, corrections.MinRows)
+	update()
+	l.now = l.now.Add(3 * time.Hour)
+	update()
+	if computed != blocks+1 {
+		t.Errorf("%d summaries for a further block", computed-blocks)
 	}
 }
 

@@ -14,7 +14,9 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
+	"github.com/clewtrace/clew/compactor/inventory"
 	"github.com/clewtrace/clew/compactor/job"
+	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/storage/crossblock/corrections"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/manifest"
@@ -23,18 +25,33 @@ import (
 const (
 	// After tenantTurn, Update begins no further block.
 	tenantTurn = 30 * time.Second
-	// blockTime limits the work on one block, and retryAfter is how long it waits after an error.
-	blockTime, retryAfter = 10 * time.Minute, time.Hour
+	// blockTime limits the work on one block.
+	blockTime = 10 * time.Minute
+	// After an error a block waits for firstRetry, and after each further one twice as long, up to lastRetry.
+	firstRetry, lastRetry = time.Hour, 7 * 24 * time.Hour
 )
 
 // Index keeps the summaries of one tenant. Update must be called with Env.Working held.
 type Index struct {
 	*job.Tenant
+	*progress // nil between the updates of a tenant without a large block, which must cost no memory
+}
+
+// progress is what a compactor knows of a tenant's summaries.
+type progress struct {
+	blocks []*manifest.Entry // of the last update
 	listed time.Time
 	stored map[ulid.ULID][]corrections.Name
-	done   map[ulid.ULID]bool      // the blocks that have all their summaries under rules
-	retry  map[ulid.ULID]time.Time // of the blocks that have failed
-	rules  string
+	failed map[ulid.ULID]failure
+
+	task    string                    // the rules, and the pieces that this compactor owns
+	done    map[ulid.ULID]bool        // the blocks that have all their summaries for task
+	settled map[int64]*inventory.Hour // the hours that have no work for task, until their blocks change
+}
+
+type failure struct {
+	retry  time.Time
+	pauses wait.Backoff
 }
 
 // New returns the Index of a tenant.
@@ -45,47 +62,87 @@ func New(t *job.Tenant) *Index {
 // Update computes the missing summaries of this compactor's blocks, newest first and for a limited time. It deletes
 // those of the blocks that are gone.
 func (ix *Index) Update(ctx context.Context) error {
-	if ix.Summarize == nil || ix.Config.CorrectionsInterval <= 0 {
+	if ix.Summarize == nil || ix.Config.CorrectionsInterval <= 0 || !ix.Owned() && !ix.Shared() {
+		ix.progress = nil
 		return nil
 	}
 	s, err := ix.Manifest(ctx)
 	if err != nil {
 		return err
 	}
-	ownsPiece := ix.OwnerOf("summaries")
-	owns := func(b ulid.ULID) bool { return ownsPiece(int64(b[len(b)-1])) }
-	now := ix.Now()
-	// A block that may hold deleted data is about to be checked, and perhaps rewritten.
-	due := slices.DeleteFunc(slices.Clone(s.Blocks), func(e *manifest.Entry) bool {
-		return !corrections.SummariesDue(e, now) || job.IsUnchecked(s, e) || !owns(e.ID)
-	})
-	if ix.done == nil {
-		if len(due) == 0 { // most tenants never have a large block, and must cost no memory
-			return nil
-		}
-		ix.done, ix.retry = map[ulid.ULID]bool{}, map[ulid.ULID]time.Time{}
+	if ix.progress == nil {
+		ix.progress = &progress{blocks: s.Blocks, failed: map[ulid.ULID]failure{}, done: map[ulid.ULID]bool{}, settled: map[int64]*inventory.Hour{}}
+	}
+	own := ix.ownPieces()
+	if len(ix.stored) == 0 && len(ix.pending(s, own)) == 0 {
+		ix.progress = nil
+		return nil
 	}
 	// Another compactor may have stored some since the last listing, and one of an earlier release deletes them.
-	if len(due) > 0 && now.Sub(ix.listed) >= ix.Config.CorrectionsInterval {
-		s, err = ix.list(ctx)
+	if ix.Now().Sub(ix.listed) >= ix.Config.CorrectionsInterval {
+		s, err = ix.list(ctx, own)
 		if err != nil {
 			return err
 		}
 	}
-	if err := ix.forget(ctx, s, owns); err != nil {
+	changed, _ := manifest.Diff(ix.blocks, s.Blocks)
+	if err := ix.forget(ctx, s, job.IDsOf(changed), own); err != nil {
 		return err
 	}
+	ix.blocks = s.Blocks
 	rules := ix.Rules(ix.ID)
-	if ix.rules != rules.ID()+rules.String() {
-		ix.rules = rules.ID() + rules.String()
-		clear(ix.done)
+	task := fmt.Sprint(rules.ID(), rules.String(), own)
+	if ix.task != task {
+		ix.task = task
+		ix.startOver()
 	}
-	due = slices.DeleteFunc(due, func(e *manifest.Entry) bool { return ix.done[e.ID] || now.Before(ix.retry[e.ID]) })
+	due := slices.DeleteFunc(ix.pending(s, own), func(e *manifest.Entry) bool { return ix.Now().Before(ix.failed[e.ID].retry) })
 	return ix.summarizeAll(derived.NewContext(ctx, rules), due)
 }
 
+// pieces is a set of blocks, by the last byte of their IDs.
+type pieces [256]bool
+
+func (p *pieces) has(b ulid.ULID) bool { return p[b[len(b)-1]] }
+
+func (ix *Index) ownPieces() *pieces {
+	own, owns := new(pieces), ix.OwnerOf("summaries")
+	for n := range own {
+		own[n] = owns(int64(n))
+	}
+	return own
+}
+
+func (p *progress) startOver() {
+	clear(p.done)
+	clear(p.settled)
+}
+
+// pending returns this compactor's blocks that are due and not done. An inventory.Filter cannot tell them from the
+// others of their kind, so it skips the settled hours itself.
+func (ix *Index) pending(s *manifest.State, own *pieces) (due []*manifest.Entry) {
+	now := ix.Now()
+	for _, h := range ix.Inventory(s).Hours() {
+		if h.Spans < corrections.MinRows || ix.settled[h.Number] == h {
+			continue
+		}
+		ix.settled[h.Number] = h
+		for _, e := range h.Blocks {
+			if e.Normal.Rows < corrections.MinRows || !own.has(e.ID) || ix.done[e.ID] {
+				continue
+			}
+			delete(ix.settled, h.Number)
+			// A block that may hold deleted data is about to be checked, and perhaps rewritten.
+			if corrections.SummariesDue(e, now) && !job.IsUnchecked(s, e) {
+				due = append(due, e)
+			}
+		}
+	}
+	return due
+}
+
 // list sets stored. It returns a manifest that has the blocks of all that it has found, unless they are gone.
-func (ix *Index) list(ctx context.Context) (*manifest.State, error) {
+func (ix *Index) list(ctx context.Context, own *pieces) (*manifest.State, error) {
 	stored := map[ulid.ULID][]corrections.Name{}
 	err := corrections.Each(ctx, ix.Store, ix.ID, func(n corrections.Name, _ bool) {
 		if n.Kind.IsSummary() {
@@ -96,27 +153,35 @@ func (ix *Index) list(ctx context.Context) (*manifest.State, error) {
 		return nil, err
 	}
 	s, err := ix.Manifests.Read(ctx, ix.ID, 0)
+	if err != nil {
+		return nil, err
+	}
+	ix.stored = stored
+	ix.startOver()
+	err = ix.forget(ctx, s, slices.Collect(maps.Keys(stored)), own)
 	if err == nil {
-		ix.stored, ix.listed = stored, ix.Now()
-		clear(ix.done)
+		ix.listed = ix.Now()
 	}
 	return s, err
 }
 
-// forget drops the blocks that a manifest lacks, and deletes the summaries of this compactor's among them.
-func (ix *Index) forget(ctx context.Context, s *manifest.State, owns func(ulid.ULID) bool) error {
-	var gone []corrections.Name
-	for b, names := range ix.stored {
-		if s.Block(b) == nil && owns(b) {
-			gone = append(gone, names...)
+// forget drops those of some blocks that a manifest lacks, and deletes the summaries of this compactor's among them.
+func (ix *Index) forget(ctx context.Context, s *manifest.State, blocks []ulid.ULID, own *pieces) error {
+	gone := slices.DeleteFunc(blocks, func(b ulid.ULID) bool { return s.Block(b) != nil })
+	var names []corrections.Name
+	for _, b := range gone {
+		if own.has(b) {
+			names = append(names, ix.stored[b]...)
 		}
 	}
-	if err := ix.delete(ctx, gone); err != nil {
+	if err := ix.delete(ctx, names); err != nil {
 		return err
 	}
-	maps.DeleteFunc(ix.stored, func(b ulid.ULID, _ []corrections.Name) bool { return s.Block(b) == nil })
-	maps.DeleteFunc(ix.done, func(b ulid.ULID, _ bool) bool { return s.Block(b) == nil })
-	maps.DeleteFunc(ix.retry, func(b ulid.ULID, _ time.Time) bool { return s.Block(b) == nil })
+	for _, b := range gone {
+		delete(ix.stored, b)
+		delete(ix.done, b)
+		delete(ix.failed, b)
+	}
 	return nil
 }
 
@@ -155,9 +220,12 @@ func (ix *Index) summarizeAll(ctx context.Context, due []*manifest.Entry) error 
 			err = notes.finish(ctx)
 		}
 		if err != nil && !errors.Is(err, errBlockGone) {
-			ix.retry[e.ID] = ix.Now().Add(retryAfter)
+			f := cmp.Or(ix.failed[e.ID], failure{pauses: wait.Backoff{First: firstRetry, Max: lastRetry}})
+			f.retry = ix.Now().Add(f.pauses.Next())
+			ix.failed[e.ID] = f
 			return fmt.Errorf("summarize block %s: %w", e.ID, err)
 		}
+		delete(ix.failed, e.ID)
 	}
 	return nil
 }
