@@ -60,9 +60,11 @@ func (l *deltasLab) restart() {
 	l.c.env.Purge = &PurgeOptions{Places: new(deletion.Places), Unreachable: func(tenant.ID) []string { return nil },
 		Ask: func(context.Context, deletion.Step, tenant.ID, []*deletion.Record) []string { return nil }}
 	l.c.env.Correct = func(ctx context.Context, blocks *blocklist.List, budget *memory.Budget, id tenant.ID, notes corrections.Sink) (bool, error) {
-		l.mu.Lock()
-		l.visits = append(l.visits, notes.Blocks())
-		l.mu.Unlock()
+		if _, isCheck := notes.(*corrections.DayCheck); !isCheck {
+			l.mu.Lock()
+			l.visits = append(l.visits, notes.Blocks())
+			l.mu.Unlock()
+		}
 		return storeCorrections(ctx, blocks, budget, id, notes)
 	}
 }
@@ -269,6 +271,87 @@ func TestDeletionPurgesDays(t *testing.T) {
 			}
 		})
 	}
+}
+
+// withSummarizedDay runs a test for a small and for a large tenant, each with the summaries of a day of eight blocks.
+// No visit for paused traces is near.
+func withSummarizedDay(t *testing.T, test func(l *deltasLab, summaries []corrections.Name)) {
+	for name, large := range map[string]bool{"small": false, "large": true} {
+		t.Run(name, func(t *testing.T) {
+			testwait.Bubble(t, func(t *testing.T) {
+				l := newDeltasLab(t)
+				l.cfg.CorrectionsInterval = time.Hour
+				if large {
+					l.makeLarge()
+				}
+				l.restart()
+				l.calls(0, 8)
+				l.hours(16 * time.Hour)
+				if len(l.days()) != 2 {
+					t.Fatalf("the summaries are %v", l.days())
+				}
+				test(l, l.days())
+			})
+		})
+	}
+}
+
+func (l *deltasLab) expireOldest() {
+	if err := l.commit(thinned, manifest.Expire{Job: job.NewID(time.Now()), Blocks: job.IDsOf(l.blocks(thinned)[:1])}); err != nil {
+		l.t.Fatal(err)
+	}
+}
+
+// daysLeft returns how many of some summaries are still stored.
+func (l *deltasLab) daysLeft(of []corrections.Name) int {
+	return len(slices.DeleteFunc(l.days(), func(n corrections.Name) bool { return !slices.Contains(of, n) }))
+}
+
+// TestDeletionAfterExpiryPurgesDays deletes a trace that no block has, but that the summaries of its day still count.
+func TestDeletionAfterExpiryPurgesDays(t *testing.T) {
+	withSummarizedDay(t, func(l *deltasLab, before []corrections.Name) {
+		purge := func(id trace.ID) {
+			p := &purgeLab{lab: l.lab}
+			l.now = time.Now()
+			p.deleteWith(deletion.ByIDs, true, manifest.AddTombstone{ID: job.NewID(time.Now()), Traces: []trace.ID{id}})
+			for n := 0; n < 30 && p.receipt().State != deletion.Finished; n++ {
+				time.Sleep(time.Minute)
+				p.must(errors.Join(l.c.mergeAll(l.t.Context()), l.c.purgeAll(l.t.Context())))
+			}
+			if r := p.receipt(); r.State != deletion.Finished || r.Purge.Blocks > 0 {
+				l.t.Fatalf("%s with %+v", r.State, r.Purge)
+			}
+		}
+		purge(numbered(5000))
+		if l.daysLeft(before) != 2 {
+			l.t.Errorf("the deletion of an unknown trace leaves %v of %v", l.days(), before)
+		}
+		l.expireOldest()
+		purge(numbered(1000))
+		if l.daysLeft(before) > 0 {
+			l.t.Errorf("%v are left", l.days())
+		}
+	})
+}
+
+// TestDaysFollowDistantBlocks has a block expire that is no neighbor of the one after which its day is named.
+func TestDaysFollowDistantBlocks(t *testing.T) {
+	withSummarizedDay(t, func(l *deltasLab, before []corrections.Name) {
+		l.hours(18 * time.Hour)
+		if l.daysLeft(before) != 2 {
+			l.t.Errorf("without a change, %v have become %v", before, l.days())
+		}
+		if !l.large { // the summaries must go long before its next run
+			l.cfg.CorrectionsInterval = day
+			l.restart()
+			l.at(18*time.Hour + 20*time.Minute)
+		}
+		l.expireOldest()
+		l.hours(19 * time.Hour)
+		if l.daysLeft(before) > 0 || l.large && len(l.days()) != 2 {
+			l.t.Errorf("%v have become %v", before, l.days())
+		}
+	})
 }
 
 // TestGroupsAreDivided runs three compactors. Each group must have one visit, a group that fails must not hold up

@@ -42,7 +42,8 @@ func (r *round) eraseIndexPages(ctx context.Context) error {
 	return nil
 }
 
-// eraseSummaries deletes the summaries of the blocks that are gone, which have texts and IDs of their spans. The
+// eraseSummaries deletes the summaries of the blocks that are gone, which have texts and IDs of their spans, and
+// those of days that count such a block. It may have expired before the deletion, which then rewrites nothing. The
 // grace period has let a compactor that was storing one finish.
 func (r *round) eraseSummaries(ctx context.Context) error {
 	if r.leftovers.summariesErased {

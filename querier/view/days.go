@@ -1,7 +1,6 @@
 package view
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"hash/fnv"
@@ -28,7 +27,7 @@ import (
 // leave the summary of their own day valid.
 
 const (
-	dayLength = uint64(24 * time.Hour)
+	dayLength = corrections.DayLength
 	// minDaysRange is the shortest range that uses summaries. A shorter one has too few blocks to gain by them.
 	minDaysRange = uint64(6 * time.Hour)
 )
@@ -113,11 +112,9 @@ func (s *Set) dayOf(number uint64, subject rollups.Subject) *Day {
 	return d
 }
 
-// anchorOf returns the large block that begins last, so that a day is not due while it still gets spans.
 func (s *Set) anchorOf(blocks []int32) int32 {
 	return slices.MaxFunc(blocks, func(a, b int32) int {
-		x, y := &s.Sources[a].Entry.Normal, &s.Sources[b].Entry.Normal
-		return cmp.Or(cmp.Compare(min(x.Rows, corrections.MinRows), min(y.Rows, corrections.MinRows)), cmp.Compare(x.MinStart, y.MinStart))
+		return corrections.CompareAnchors(s.Sources[a].Entry, s.Sources[b].Entry)
 	})
 }
 

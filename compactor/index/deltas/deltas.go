@@ -56,6 +56,7 @@ type correctedBlocks struct {
 	done   time.Time                 // when the last complete run ended
 	due    []ulid.ULID               // the blocks that were due in that run
 	next   time.Time                 // earliest retry after an error
+	expiry uint64                    // the lastExpiry after which the outdated days were deleted
 }
 
 // worthMaking reports whether to start a run for the blocks that are due. A run must first load the
@@ -91,6 +92,8 @@ func (ix *Index) Update(ctx context.Context) error {
 	}
 	if err = ix.correct(ctx, s, ix.known); err != nil {
 		ix.known.next = ix.Now().Add(correctAgain)
+	} else if ix.known.stored == nil { // most tenants never have a large block, and must cost no memory
+		ix.known = nil
 	}
 	return err
 }
@@ -102,9 +105,9 @@ func (ix *Index) correct(ctx context.Context, s *manifest.State, known *correcte
 			due = append(due, e.ID)
 		}
 	}
+	expiry := lastExpiry(s)
 	if known.stored == nil {
-		expired := slices.ContainsFunc(s.Removed, func(r manifest.Removed) bool { return r.Why == manifest.Expired })
-		if len(due) == 0 && !expired { // the tenant never had edge deltas, or they were deleted long ago
+		if len(due) == 0 && expiry == 0 { // the tenant never had edge deltas, or they were deleted long ago
 			return nil
 		}
 		stored, err := corrections.List(ctx, ix.Store, ix.ID)
@@ -116,11 +119,18 @@ func (ix *Index) correct(ctx context.Context, s *manifest.State, known *correcte
 	maps.DeleteFunc(known.made, func(n corrections.Name, _ int) bool { return s.Block(n.Block) == nil })
 	maps.DeleteFunc(known.begun, func(n corrections.Name, _ int) bool { return s.Block(n.Block) == nil })
 	err = ix.keepCorrections(ctx, known, func(n corrections.Name) bool { return s.Block(n.Block) != nil })
+	if err == nil && expiry > known.expiry {
+		err = ix.deleteOutdatedDays(ctx, known)
+	}
+	if err != nil {
+		return err
+	}
+	known.expiry = expiry
 	if len(due) == 0 {
 		known.due = nil
 	}
-	if err != nil || !known.worthMaking(s, due, ix.Now().Sub(known.done) >= ix.Config.CorrectionsInterval) {
-		return err
+	if !known.worthMaking(s, due, ix.Now().Sub(known.done) >= ix.Config.CorrectionsInterval) {
+		return nil
 	}
 	notes, began := &storedNotes{ix, known, map[corrections.Name]bool{}}, time.Now()
 	more, err := ix.runCorrector(ctx, notes, correctTime)

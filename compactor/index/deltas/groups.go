@@ -42,7 +42,7 @@ const (
 	// The neighbors of a group are the blocks that were stored from neighborsBefore it to neighborsAfter it. They
 	// have most other fragments of its traces, and the targets of its span links.
 	neighborsBefore, neighborsAfter = 2 * time.Hour, 20 * time.Minute
-	// sweepDeltasInterval is how often the owner deletes the edge deltas of blocks that are gone.
+	// sweepDeltasInterval is how often the owner deletes the edge deltas of blocks that are gone, and outdated days.
 	sweepDeltasInterval = 6 * time.Hour
 )
 
@@ -219,7 +219,7 @@ func (ix *Index) dueGroups(s *manifest.State, x *segments.Index) (groups []block
 	if ix.Config.CorrectionsInterval <= 0 {
 		return nil
 	}
-	owns := ix.OwnerOf("deltas")
+	owns, anchors := ix.OwnerOf("deltas"), anchorsOf(s)
 	list, now, common := byTimeStored(s, x), ix.Now(), cache.With(cache.DigestOf(x.Purged), ix.Rules(ix.ID).ID())
 	for n, t := range list {
 		// By then the hour has its duplicate index, which saves comparing the blocks.
@@ -244,6 +244,10 @@ func (ix *Index) dueGroups(s *manifest.State, x *segments.Index) (groups []block
 				if int64(e.ID[15])%groupsPerMerge == k && corrections.Due(e, now) && x.Covers(e.ID) {
 					g.blocks = append(g.blocks, e.ID)
 				}
+			}
+			// Any block of a day may outdate its summaries. Thinning and expiry do so every hour, too often to follow.
+			if slices.ContainsFunc(t.blocks, func(e *manifest.Entry) bool { return anchors[dayOf(e)] == e && slices.Contains(g.blocks, e.ID) }) {
+				g.inputs = cache.With(inputs, age/ix.Config.CorrectionsInterval)
 			}
 			if len(g.blocks) > 0 {
 				groups = append(groups, g)

@@ -7,8 +7,8 @@ import (
 	"github.com/clewtrace/clew/storage/manifest"
 )
 
-// Delete deletes the edge deltas and the summaries of the blocks that are not in the manifest, and those with counts
-// that alsoIf selects.
+// Delete deletes the edge deltas and the summaries of the blocks that are not in the manifest, those with counts
+// that alsoIf selects, and the outdated summaries of days.
 func (ix *Index) Delete(ctx context.Context, alsoIf func(corrections.Name) bool) error {
 	selected := map[corrections.Name]bool{}
 	if err := corrections.Each(ctx, ix.Store, ix.ID, func(n corrections.Name, empty bool) { selected[n] = !empty && alsoIf(n) }); err != nil || len(selected) == 0 {
@@ -18,7 +18,11 @@ func (ix *Index) Delete(ctx context.Context, alsoIf func(corrections.Name) bool)
 	if err != nil {
 		return err
 	}
-	return ix.keepCorrections(ctx, &correctedBlocks{stored: selected}, func(n corrections.Name) bool { return !selected[n] && s.Block(n.Block) != nil })
+	listed := &correctedBlocks{stored: selected}
+	if err := ix.keepCorrections(ctx, listed, func(n corrections.Name) bool { return !selected[n] && s.Block(n.Block) != nil }); err != nil {
+		return err
+	}
+	return ix.deleteOutdatedDays(ctx, listed)
 }
 
 // Recomputation replaces the edge deltas after a deletion.

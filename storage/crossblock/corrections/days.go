@@ -1,9 +1,15 @@
 package corrections
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"time"
+
+	"github.com/oklog/ulid/v2"
 
 	"github.com/clewtrace/clew/storage/backend"
+	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -16,6 +22,34 @@ const (
 
 // IsDay reports whether objects of the kind are summaries of days.
 func (k Kind) IsDay() bool { return k == DayOperations || k == DayEdges }
+
+// DayLength is a day in nanoseconds. A block belongs to the UTC day in which its last span starts.
+const DayLength = uint64(24 * time.Hour)
+
+// CompareAnchors orders the blocks of a day. Its summaries are named after the first greatest one, its anchor. That
+// is the large block that begins last, so that a day is not due while it still gets spans.
+func CompareAnchors(a, b *manifest.Entry) int {
+	x, y := &a.Normal, &b.Normal
+	return cmp.Or(cmp.Compare(min(x.Rows, MinRows), min(y.Rows, MinRows)), cmp.Compare(x.MinStart, y.MinStart))
+}
+
+// DayCheck is a Sink that only learns the names of the current summaries of an anchor's day. That needs no index.
+type DayCheck struct {
+	Anchor  ulid.ULID
+	Current []Name
+}
+
+// Blocks implements Sink.
+func (c *DayCheck) Blocks() []ulid.ULID { return []ulid.ULID{c.Anchor} }
+
+// Wants implements Sink.
+func (c *DayCheck) Wants(_ *manifest.Entry, n Name) bool {
+	c.Current = append(c.Current, n)
+	return false
+}
+
+// Put implements Sink.
+func (c *DayCheck) Put(context.Context, Name, []byte) error { return errors.ErrUnsupported }
 
 // MaxDayBytes is the maximum size of the summary of a day. A store can read an object of this size whole.
 const MaxDayBytes = 60 << 20
