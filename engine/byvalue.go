@@ -225,6 +225,11 @@ func (c *byValue) eval(r *scan.Scan, in, out storage.Bitmap) error {
 		d := r.Domain(f)
 		return d.Known && len(d.Values) == 0
 	})
+	if len(fields) == 1 {
+		if may, err := c.mayHold(r, fields[0], holds); err != nil || !may {
+			return err
+		}
+	}
 	for i, f := range fields {
 		column, err := r.ColumnOf(f, in)
 		if err != nil {
@@ -245,6 +250,20 @@ func (c *byValue) eval(r *scan.Scan, in, out storage.Bitmap) error {
 		scan.Union(out, in)
 	}
 	return nil
+}
+
+// mayHold returns false if the batch can tell without the column of the only field that no row matches. It asks only for
+// a single string, which most batches may lack.
+func (c *byValue) mayHold(r *scan.Scan, f storage.Field, holds func(*storage.Value) bool) (may bool, err error) {
+	b, ok := r.Batch.(storage.Prober)
+	if !ok || c.equal == nil || c.null || f.Of != storage.OfResource || r.Loaded(f) != nil {
+		return true, nil
+	}
+	err = r.WhileReading(func() (err error) {
+		may, err = b.MayHave(r.Ctx, f, holds)
+		return err
+	})
+	return may, err
 }
 
 // scan adds the matching rows of in to out. If without is not nil, it also adds the rows that have no

@@ -1,6 +1,8 @@
 package engine
 
 import (
+	"context"
+	"fmt"
 	"testing"
 	"time"
 
@@ -8,6 +10,8 @@ import (
 
 	"github.com/clewtrace/clew/engine/enginetest"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/block"
+	"github.com/clewtrace/clew/storage/columns"
 )
 
 // TestFilters selects spans of one trace: 1 is the root of 2 and 4, 3 is below 2, and
@@ -139,6 +143,54 @@ func TestTimeRange(t *testing.T) {
 		}
 		if got := selectedWithin(t, b, c.query, within); got != c.want {
 			t.Errorf("%s in [%d, %d) selects %q, want %q", c.query, c.start, c.end, got, c.want)
+		}
+	}
+}
+
+// columnCounter counts the columns that are read of a batch.
+type columnCounter struct {
+	storage.Prober
+	read *int
+}
+
+func (c columnCounter) Column(ctx context.Context, f storage.Field) (storage.Column, error) {
+	*c.read++
+	return c.Prober.Column(ctx, f)
+}
+
+// With more resources than the index lists for a row group, only the row group that has a service reads their column.
+func TestRareServiceOfALargeFleet(t *testing.T) {
+	const services, each, groups = 300, 8, 3 // with fewer spans each, a dictionary would not pay
+	const perGroup = services * each
+	traces := make([][]enginetest.Span, groups)
+	for i := range traces {
+		for n := range perGroup { // the names alternate, so that no bounds rule out a row group
+			traces[i] = append(traces[i], enginetest.Span{ID: byte(1 + n%250), At: time.Duration(n), Service: fmt.Sprintf("s%03d-%d", n%services, i)})
+		}
+		traces[i] = append(traces[i], enginetest.Span{ID: 251, Service: "everywhere"}, enginetest.Span{ID: 252})
+	}
+	for query, want := range map[string]string{
+		`{ resource.service.name = "s001-0" }`:                                     "8 spans, 1 columns",
+		`{ resource.service.name = "s001-2" || resource.service.name = "s002-1" }`: "16 spans, 2 columns",
+		`{ .service.name = "s001-1" }`:                                             "8 spans, 1 columns",
+		`{ resource.service.name = "everywhere" }`:                                 "3 spans, 3 columns",
+		`{ resource.service.name = nil }`:                                          "3 spans, 3 columns",
+		`{ resource.service.name != "s001-0" }`:                                    fmt.Sprint(groups*(perGroup+1)-each, " spans, 3 columns"),
+	} {
+		set := columns.New("test", columns.DefaultOptions())
+		if _, err := set.Append(enginetest.WireOf(t, traces...), 0); err != nil {
+			t.Fatal(err)
+		}
+		spans, read := 0, 0
+		for _, b := range enginetest.BatchesOf(t, enginetest.PartsOf(t, set, block.WriteOptions{RowGroupRows: perGroup})[0]) {
+			rows, err := compile(t, query, storage.TimeRange{}).SelectRows(t.Context(), columnCounter{b.(storage.Prober), &read}, nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			spans += rows.Count()
+		}
+		if got := fmt.Sprintf("%d spans, %d columns", spans, read); got != want {
+			t.Errorf("%s: %s, want %s", query, got, want)
 		}
 	}
 }

@@ -180,6 +180,13 @@ type Finder interface {
 	Find(text string, in, out Bitmap)
 }
 
+// Prober is a Batch that can rule out values of a field for less than its Column costs. It is only an optimization.
+type Prober interface {
+	Batch
+	// MayHave returns false only if no row has a value of the field that passes a test.
+	MayHave(ctx context.Context, f Field, passes func(*Value) bool) (bool, error)
+}
+
 // Field identifies a built-in field or an attribute of a span.
 type Field struct {
 	Of  FieldOf

@@ -48,10 +48,31 @@ func (g *rowGroup) column(ctx context.Context, col int, with ...int) (*vector.Ve
 	}
 	v, prefetched, err := g.decode(ctx, col, with)
 	if prefetched {
-		g.Block.Cache.Hold(&g.holder)
-		memory.Of(ctx).AtEnd(g.DropUnlessRead)
+		g.holdBytes(ctx)
 	}
 	return v, err
+}
+
+// dictionary returns the dictionary of a column, or nil if it has none. It reads as column does, and keeps the bytes
+// for that.
+func (g *rowGroup) dictionary(ctx context.Context, col int) (*vector.Values, error) {
+	if err := g.mu.Lock(ctx); err != nil {
+		return nil, err
+	}
+	g.setWanted(ctx, nil)
+	d, err := g.Dict(ctx, col)
+	prefetched := g.hasPrefetched()
+	g.mu.Unlock()
+	if prefetched {
+		g.holdBytes(ctx)
+	}
+	return d, err
+}
+
+// holdBytes keeps the bytes that were read until the end of the step, unless the cache needs the room.
+func (g *rowGroup) holdBytes(ctx context.Context) {
+	g.Block.Cache.Hold(&g.holder)
+	memory.Of(ctx).AtEnd(g.DropUnlessRead)
 }
 
 // decode decodes a column. prefetched reports whether the group now also holds the bytes of other columns.
@@ -64,15 +85,20 @@ func (g *rowGroup) decode(ctx context.Context, col int, with []int) (v *vector.V
 		v, err = g.Vector(ctx, col)
 		return v, g.hasPrefetched(), err
 	}
+	g.setWanted(ctx, with)
+	v, err = g.Vector(ctx, col)
+	g.read = append(g.read, col)
+	g.KeepWanted(g.read)
+	return v, g.hasPrefetched(), err
+}
+
+// setWanted chooses the columns that the next read may fetch too.
+func (g *rowGroup) setWanted(ctx context.Context, with []int) {
 	g.Want = append(g.Want[:0], with...)
 	for _, f := range storage.FieldsOf(ctx) {
 		g.Want = append(g.Want, g.columns.columnsOf(g.Group, f)...)
 	}
 	g.Want = slices.DeleteFunc(g.Want, func(c int) bool { return slices.Contains(g.read, c) })
-	v, err = g.Vector(ctx, col)
-	g.read = append(g.read, col)
-	g.KeepWanted(g.read)
-	return v, g.hasPrefetched(), err
 }
 
 func (g *rowGroup) hasPrefetched() bool { return g.HasBytes() && g.Block.Cache != nil }

@@ -2,6 +2,7 @@ package scan
 
 import (
 	"context"
+	"slices"
 
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block/index"
@@ -45,6 +46,25 @@ func (r *columnReader) tableField(ctx context.Context, g *rowGroup, col int, f s
 		return nil, err
 	}
 	return &tableColumn{v, t}, nil
+}
+
+var _ storage.Prober = (*batch)(nil)
+
+// MayHave implements storage.Prober for the attributes of resources. In a large fleet the index lists the resources of
+// no row group, but the dictionary of their column does, and costs a fraction of its pages.
+func (b *batch) MayHave(ctx context.Context, f storage.Field, passes func(*storage.Value) bool) (bool, error) {
+	g, col := b.groups[0], b.f.Resource
+	if f.Of != storage.OfResource || len(b.groups) > 1 || g.only != nil || g.Group.Chunks[col].Ints != nil || g.IsCached(col) {
+		return true, nil
+	}
+	d, err := g.dictionary(ctx, col)
+	if d == nil {
+		return true, err
+	}
+	t := b.table(f)
+	return slices.ContainsFunc(d.I32, func(n int32) bool {
+		return uint32(n) >= uint32(len(t.has)) || t.has[n] && passes(&t.values[n]) // references reports a number outside the table
+	}), nil
 }
 
 // some reports whether any entry that the chunk's rows refer to has the field.
