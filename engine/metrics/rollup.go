@@ -114,6 +114,13 @@ func (m *Aggregator) ObserveRollup(ctx context.Context, stored rollups.Stored) (
 		return false, nil
 	}
 	if len(stored.Hidden) > 0 {
+		stored.Series, err = m.selectedOf(ctx, stored.Series)
+		if err == nil {
+			stored.Hidden, err = m.selectedOf(ctx, stored.Hidden)
+		}
+		if err != nil {
+			return false, err
+		}
 		stored.Series = stored.In(m.RollupView())
 	}
 	b := m.rollupRows(stored.Series)
@@ -122,6 +129,35 @@ func (m *Aggregator) ObserveRollup(ctx context.Context, stored rollups.Stored) (
 	}
 	_, err = m.observeRollup(ctx, b)
 	return true, err
+}
+
+// selectedOf returns the entries that the query's filters select, and the unusual ones, for which they cannot tell.
+// Adding up all series of a large fleet would cost far more than this.
+func (m *Aggregator) selectedOf(ctx context.Context, series rollups.Packed) (out rollups.Packed, err error) {
+	selectsAll := func(p *metricsPipeline) bool { return len(p.program.Columns()) == 0 }
+	if len(series) == 0 || slices.ContainsFunc(m.query.pipelines, selectsAll) {
+		return series, nil
+	}
+	b := &rollupBatch{within: m.query.within()}
+	for e := range series.Entries {
+		b.list = append(b.list, rollupRow{Key: e.Key(), entry: e})
+	}
+	r, err := scan.Begin(ctx, b)
+	if err != nil {
+		return nil, err
+	}
+	defer r.End()
+	selected := r.Bitmap()
+	err = m.eachSelection(r, nil, nil, func(_ counter, rows storage.Bitmap) error {
+		scan.Union(selected, rows)
+		return nil
+	})
+	for i := range b.list {
+		if selected.Has(i) || b.list[i].State&rollups.Unusual != 0 {
+			out = out.With(b.list[i].entry)
+		}
+	}
+	return out, err
 }
 
 // CountsRemoved reports whether ObserveRemoved can answer the query. Its steps need not be whole minutes.

@@ -3,6 +3,7 @@ package metrics
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"testing"
 	"time"
 
@@ -64,6 +65,10 @@ func TestRollups(t *testing.T) {
 			want := text(answerOf(t, m.Fork(), enginetest.BatchesOf(t, part)...))
 			fork := m.Fork()
 			stored, ok, err := part.(rollups.Block).Rollup(t.Context(), rollups.Operations, m.RollupView())
+			if rng.IntN(2) == 0 { // as if the block had each span twice
+				copies := stored.In(m.RollupView())
+				stored.Series, stored.Hidden = slices.Concat(stored.Series, copies), copies.Negated(m.RollupView())
+			}
 			if ok {
 				ok, err = fork.ObserveRollup(t.Context(), stored)
 			}
