@@ -218,12 +218,11 @@ func (s *scanning[A]) read(ctx context.Context, from, to int, pushdown bool) err
 		for n := from; n < to && err == nil; n++ {
 			b := &s.batches[n]
 			err = s.Set.ReadBatch(ctx, s.prefetch, n, s.Empty.Bytes(b.Spans), func(ctx context.Context) error {
-				if !done && !b.Empty() {
-					if err := s.observe(ctx, a, b, s.weightOf(s.view)); err != nil {
-						return err
-					}
+				// This comes first because it caches the columns that it decodes, and observe may not.
+				if err := s.addSplit(ctx, a, b); err != nil || done || b.Empty() {
+					return err
 				}
-				return s.addSplit(ctx, a, b)
+				return s.observe(ctx, a, b, s.weightOf(s.view))
 			})
 		}
 		return err
