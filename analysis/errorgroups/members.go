@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/engine/errorkind"
@@ -13,8 +14,9 @@ import (
 
 // Members passes the spans of the group r.Group to count, or with handled those of the group of that ID in
 // Answer.Handled. Without r.Group, it passes those of all groups. Group.Query cannot replace it, because that also
-// finds similar errors and sees no log records. The answer says which limits were reached.
-func Members(ctx context.Context, q Querier, t tenant.ID, r Request, handled bool, count spans.Tally) (*Answer, error) {
+// finds similar errors and sees no log records. The answer says which limits were reached. If newest is
+// above 0, about so many traces are enough; see spans.Selection.OnlyNewest.
+func Members(ctx context.Context, q Querier, t tenant.ID, r Request, handled bool, newest int, count spans.Tally) (*Answer, error) {
 	f := &finder{Request: r, bounds: defaultBounds, q: q, tenant: t}
 	classifier := new(errorkind.Classifier).Worker()
 	wanted := true
@@ -41,6 +43,13 @@ func Members(ctx context.Context, q Querier, t tenant.ID, r Request, handled boo
 	}
 	selection := spans.Selection{Query: fmt.Sprintf("%s | select(%s)", query, selected), BySpan: true, SpansOfTrace: f.joinedOfTrace, Page: f.firstPage}
 	selection.Within.Start, selection.Within.End = uint64(r.Start.UnixNano()), uint64(r.End.UnixNano())
+	if newest > 0 {
+		selection.OnlyNewest(newest)
+	}
+	if g := found.Groups[0]; r.Group != "" && len(found.Cut) == 0 { // a rare group may fill only a little of the range
+		within := &selection.Within
+		within.Start, within.End = max(within.Start, uint64(time.UnixMilli(g.First).UnixNano())), min(within.End, uint64(time.UnixMilli(g.Last+1).UnixNano()))
+	}
 	read, err := f.reader().Each(ctx, &selection, func(ctx context.Context, page *traceql.SearchAnswer) error {
 		list, skipped := spansOfPage(page.Traces)
 		found.Cut = appendLimit(found.Cut, skipped, "%d spans were not read: of one trace the first %d are.", f.joinedOfTrace)
@@ -55,6 +64,9 @@ func Members(ctx context.Context, q Querier, t tenant.ID, r Request, handled boo
 	})
 	if read.Truncated != "" {
 		found.Cut = append(found.Cut, read.Truncated)
+	}
+	if read.Stopped {
+		found.Cut = append(found.Cut, "Only the newest spans were read.")
 	}
 	return found, err
 }

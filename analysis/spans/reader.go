@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/query/traceql"
@@ -18,6 +19,10 @@ const (
 	pageBytes = 32 << 20
 	// seenBytes is the memory of an entry in the set of visited traces.
 	seenBytes = 48
+	// newestParts is the number of parts in which OnlyNewest has a time range searched.
+	newestParts = 32
+	// newestMaxPage is its limit for a page. So many traces are in nearly all row groups of a large block.
+	newestMaxPage = 5000
 )
 
 // Reader reads the spans of one tenant.
@@ -46,13 +51,22 @@ type Selection struct {
 	// BySpan says that the query and the caller look at each span by itself. The reader then narrows the time
 	// range rather than evaluate earlier traces again, and may deliver a trace in parts that share no span.
 	BySpan bool
+
+	onlyNewest bool
+}
+
+// OnlyNewest is for a caller that wants about so many of the newest traces, of a time range that may have too many
+// spans to search. The first page is then small. With BySpan, each search covers only a part of the range. Each stops
+// after half of its time, so that no search is cut short.
+func (s *Selection) OnlyNewest(traces int) {
+	s.onlyNewest, s.Page, s.MaxPage = true, 2*traces, newestMaxPage
 }
 
 // Coverage says whether Each has read all of a selection, and why not.
 type Coverage struct {
 	// Truncated names the limit of the querier that has ended the reading. Only the newest traces were visited.
 	Truncated string
-	// Stopped is set if the caller has returned ErrStop before the last page.
+	// Stopped is set if the caller has returned ErrStop before the last page, or if OnlyNewest has run out of time.
 	Stopped bool
 	// From is the start of the time range of the last search. Few or no earlier spans were visited.
 	From uint64
@@ -68,6 +82,13 @@ func (e *QueryError) Error() string { return e.Err.Error() }
 
 // Unwrap returns the error of the parser.
 func (e *QueryError) Unwrap() error { return e.Err }
+
+// IsLong reports whether the blocks of a time range have so many spans that a search among some would take a sample.
+// See ByHash.
+func (r Reader) IsLong(ctx context.Context, within storage.TimeRange, among int64) (bool, error) {
+	found, err := r.First(ctx, Selection{Query: "{ }", Within: within, Sample: ByHash(1, among), Page: 1, SpansOfTrace: 1})
+	return err == nil && found.Sampled, err
+}
 
 // First returns the first page of a selection. It fails if that does not fit into memory.
 func (r Reader) First(ctx context.Context, s Selection) (*traceql.SearchAnswer, error) {
@@ -104,6 +125,12 @@ func (r Reader) Each(ctx context.Context, s *Selection, visit Visitor) (Coverage
 	ctx, done := memory.Step(ctx)
 	defer done()
 	p := pager{Reader: r, Selection: s, start: s.Within.Start, seen: map[trace.ID]bool{}}
+	if s.onlyNewest && s.BySpan && s.Within.End > s.Within.Start {
+		p.part = (s.Within.End-s.Within.Start)/newestParts + 1
+		p.goOnBefore(s.Within.End)
+	}
+	began := time.Now()
+	deadline, limited := ctx.Deadline()
 	for {
 		before := len(p.seen)
 		err := p.read(ctx, visit)
@@ -111,6 +138,7 @@ func (r Reader) Each(ctx context.Context, s *Selection, visit Visitor) (Coverage
 		if err != nil && !stop {
 			return Coverage{}, err
 		}
+		stop = stop || s.onlyNewest && limited && time.Until(deadline) < time.Since(began)
 		more := p.after != nil || s.Within.Start > p.start
 		if stop || !more || p.truncated != "" {
 			return Coverage{Truncated: p.truncated, Stopped: stop && more, From: s.Within.Start}, nil
@@ -119,8 +147,8 @@ func (r Reader) Each(ctx context.Context, s *Selection, visit Visitor) (Coverage
 		if err := memory.Of(ctx).Keep(grown); err != nil {
 			return Coverage{}, err
 		}
-		if p.after == nil { // go on with the time before
-			s.Within = storage.TimeRange{Start: p.start, End: s.Within.Start}
+		if p.after == nil {
+			p.goOnBefore(s.Within.Start)
 			memory.Of(ctx).Release(int64(len(p.seen)) * seenBytes)
 			clear(p.seen)
 		}
@@ -132,10 +160,19 @@ type pager struct {
 	Reader
 	*Selection
 	start     uint64 // of the whole selection
+	part      uint64 // the longest time range of one search; 0 means unlimited
 	after     *traceql.Key
 	truncated string
 	// seen holds the visited traces. A span that arrives meanwhile can move its trace to a later page.
 	seen map[trace.ID]bool
+}
+
+// goOnBefore sets the time range of the next search.
+func (p *pager) goOnBefore(end uint64) {
+	p.Within = storage.TimeRange{Start: p.start, End: end}
+	if p.part > 0 {
+		p.Within.Start = end - min(p.part, end-p.start)
+	}
 }
 
 // read visits one page, and prepares the search for the next.
@@ -157,7 +194,7 @@ func (p *pager) read(ctx context.Context, visit Visitor) error {
 		// The page ends at a trace that starts at time T. Of the spans from T onwards, only the few late ones of
 		// older traces are left.
 		if p.BySpan && p.after == nil && found.Next.Start < p.Within.End {
-			p.Within.Start = max(p.start, found.Next.Start)
+			p.Within.Start = max(p.Within.Start, found.Next.Start)
 		}
 	}
 	p.after, p.truncated = found.Next, found.Truncated

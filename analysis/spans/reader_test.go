@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/clewtrace/clew/integration/lab"
@@ -71,7 +72,8 @@ func TestEachSpanOnce(t *testing.T) {
 		}
 	}
 	l.Push("a", false)
-	for _, bySpan := range []bool{false, true} {
+	for _, c := range []struct{ bySpan, inParts bool }{{false, false}, {true, false}, {true, true}} {
+		bySpan := c.bySpan
 		most, searches, reported, narrowed := 1+rnd.IntN(9), 0, 0, false
 		r := Reader{Tenant: "a", MaxTraces: most, OnRead: func(*storage.Completeness) { reported++ }}
 		r.Source = searchFunc(func(ctx context.Context, req *traceql.SearchRequest) (*traceql.SearchAnswer, error) {
@@ -79,10 +81,16 @@ func TestEachSpanOnce(t *testing.T) {
 			if req.Limit > most {
 				t.Errorf("a search asks for %d traces, and the tenant's limit is %d", req.Limit, most)
 			}
+			if c.inParts && req.End-req.Start > 2e9 {
+				t.Errorf("a search covers %v of 40 s", time.Duration(req.End-req.Start))
+			}
 			return l.Querier.SearchTraceQL(ctx, "a", req)
 		})
 		var got []byte
 		s := Selection{Query: "{ }", Within: within, Page: 3, MaxPage: 100, BySpan: bySpan}
+		if c.inParts {
+			s.OnlyNewest(1)
+		}
 		read, err := r.Each(t.Context(), &s, func(_ context.Context, page *traceql.SearchAnswer) error {
 			for i := range page.Traces {
 				for _, m := range page.Traces[i].Spansets[0].Spans {
@@ -93,9 +101,26 @@ func TestEachSpanOnce(t *testing.T) {
 		})
 		slices.Sort(got)
 		if err != nil || read != (Coverage{From: within.Start}) || !slices.Equal(got, want) || reported != searches || narrowed != bySpan {
-			t.Errorf("by span %t: %+v, %v, narrowed %t, %d of %d searches reported; spans\n%v, want\n%v", bySpan, read, err, narrowed, reported, searches, got, want)
+			t.Errorf("%+v: %+v, %v, narrowed %t, %d of %d searches reported; spans\n%v, want\n%v", c, read, err, narrowed, reported, searches, got, want)
 		}
 	}
+}
+
+func TestOnlyNewestStopsInTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), 9*time.Second)
+		defer cancel()
+		slow := searchFunc(func(context.Context, *traceql.SearchRequest) (*traceql.SearchAnswer, error) {
+			time.Sleep(time.Second)
+			return &traceql.SearchAnswer{}, nil
+		})
+		s := Selection{Query: "{ }", Within: storage.TimeRange{Start: 1, End: 100 * newestParts}, BySpan: true}
+		s.OnlyNewest(10)
+		_, got, err := collect(ctx, Reader{Source: slow}, s, 10)
+		if want := (Coverage{Stopped: true, From: 100 * (newestParts - 5)}); got != want || err != nil {
+			t.Errorf("%+v, %v, want %+v", got, err, want)
+		}
+	})
 }
 
 func TestWhyEachEnds(t *testing.T) {

@@ -36,6 +36,9 @@ const (
 	countedPage = 5000
 	// searchedForCount is how many spans of a long time range are searched to count a selection in TraceQL.
 	searchedForCount = 16_000_000
+	// slowestAmong is how many traces of a long time range are read for each listed one, if the slowest come first and
+	// TraceQL cannot select them.
+	slowestAmong = 10
 	// testedPerCounted is how many spans may be tested for each one that may be counted.
 	testedPerCounted = 10
 	// testedOfTrace limits the spans that are read of one trace.
@@ -73,6 +76,7 @@ type spanCount struct {
 	list    listRequest
 	failed  bool
 	most    int // the number of spans that may be counted one by one
+	newest  int // the number of traces that may be counted, if the range is too long for more
 	known   int // the number of all spans, if the selection has come with it
 	account *memory.Account
 	out     spansAnswer
@@ -198,10 +202,25 @@ func (c *spanCount) countListed(ctx context.Context) error {
 	return err
 }
 
+// limitLongRange is for a selection that TraceQL cannot express. Its spans must be read to be tested, and a few of them in
+// each row group cost as much as all. So of a long time range it counts only the traces that the list needs.
+func (c *spanCount) limitLongRange(ctx context.Context) error {
+	long, err := spans.Reader{Source: c.q, Tenant: c.tenant}.IsLong(ctx, c.list.within, searchedForCount)
+	if !long {
+		return err
+	}
+	c.newest = c.list.limit
+	if c.list.slowest {
+		c.newest *= slowestAmong
+	}
+	return nil
+}
+
 // add is a spans.Tally.
 func (c *spanCount) add(s spans.Counted) bool {
 	t, known := c.byTrace[s.Trace]
-	if c.out.StoredSpans >= c.most || !known && c.account.Keep(countedTraceBytes) != nil {
+	isFull := c.newest > 0 && len(c.byTrace) >= c.newest
+	if c.out.StoredSpans >= c.most || !known && (isFull || c.account.Keep(countedTraceBytes) != nil) {
 		c.out.MoreStored = true
 		return false
 	}
@@ -230,13 +249,22 @@ func (c *spanCount) countCalls(ctx context.Context) (exact string, err error) {
 	if c.params.Get("statement") != "" {
 		matches, fields = statements.Matcher(s.dependency.Kind, c.params.Get("statement"), c.fe.Derived(c.tenant))
 		exact, among = "", nil // the list has the newest of the counted traces
+		err = c.limitLongRange(ctx)
 	} else {
 		c.most = min(c.most, countedPage-1)
+	}
+	if err != nil {
+		return "", err
 	}
 	_, maxTraces := c.fe.SearchLimits(c.tenant)
 	reader := spans.Reader{Source: c.q, Tenant: c.tenant, MaxTraces: maxTraces, OnRead: c.out.addCompleteness}
 	selection := spans.Selection{Query: fmt.Sprintf("%s | select(span:weight, %s)", query, fields), Within: c.list.within,
 		Sample: among, SpansOfTrace: testedOfTrace, Page: countedPage}
+	if c.newest > 0 {
+		parsed, err := traceql.Parse(query) // Each reports the error
+		selection.BySpan = err == nil && !relatesSpans(parsed.Pipeline)
+		selection.OnlyNewest(c.newest)
+	}
 	tested := 0
 	read, err := reader.Each(ctx, &selection, func(_ context.Context, page *traceql.SearchAnswer) error {
 		c.ofSample = c.ofSample || page.Sampled
@@ -422,9 +450,18 @@ func (c *spanCount) countErrors(ctx context.Context) error {
 		return err
 	}
 	req.Start, req.End = time.UnixMilli(c.out.Start), time.UnixMilli(c.out.End)
-	found, err := errorgroups.Members(ctx, c.q, c.tenant, req, handled, c.add)
+	if !handled { // those are found in log records
+		err = c.limitLongRange(ctx)
+	}
 	if err != nil {
 		return err
+	}
+	found, err := errorgroups.Members(ctx, c.q, c.tenant, req, handled, c.newest, c.add)
+	if err != nil {
+		return err
+	}
+	if c.newest > 0 && req.Group != "" && len(found.Groups) > 0 && found.CountedFrom == 0 {
+		c.known = found.Groups[0].Count
 	}
 	c.out.addCompleteness(&found.Completeness)
 	c.out.MoreStored = c.out.MoreStored || len(found.Cut) > 0

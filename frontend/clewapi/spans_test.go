@@ -331,3 +331,30 @@ func TestCountOfALongRange(t *testing.T) {
 		l.expect(selection, fmt.Sprint(got.Spans, got.StoredSpans, got.MoreStored, got.AtLeast), want)
 	}
 }
+
+// Of a long range, a selection that TraceQL cannot express is read only as far as its list needs.
+func TestTestedSpansOfALongRange(t *testing.T) {
+	l := newDependencyLab(t)
+	l.addOrders()
+	var errors errorgroups.Answer
+	l.ask("errors?dependency=db&dependencyKind=database", &errors)
+	group := "group=" + errors.Groups[0].ID
+	statement := "dependency=db&dependencyKind=database&statement=" + l.dependency("db", "").Statements[0].ID
+	external := "dependency=bank.example&dependencyKind=external&statement=" + l.dependency("bank.example", "").Statements[0].ID
+	short, long := l.q, overLongRange{l.q}
+	for _, selection := range []string{group, statement, external} {
+		var all, again, few spansReply
+		l.q = short
+		l.ask("spans?limit=1000&"+selection, &all)
+		l.q = long
+		l.ask("spans?limit=1000&"+selection, &again)
+		l.expect(selection, fmt.Sprint(again), fmt.Sprint(all))
+
+		want := spansReply{Spans: 3, StoredSpans: 3, StoredTraces: 3, More: true, MoreStored: true, AtLeast: true, Traces: all.Traces[:3]}
+		if selection == group { // its count is known
+			want.Spans, want.AtLeast = all.Spans, false
+		}
+		l.ask("spans?limit=3&"+selection, &few)
+		l.expect(selection+", the newest", fmt.Sprint(few), fmt.Sprint(want))
+	}
+}
