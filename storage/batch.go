@@ -153,6 +153,18 @@ type Column interface {
 	Select(set []uint8, in, out Bitmap)
 }
 
+// ValueAt returns the value of a row. Its type is None if the row has none, or if c is nil.
+func ValueAt(c Column, row int) Value {
+	if c == nil {
+		return Value{}
+	}
+	n := c.Number(row)
+	if n < 0 {
+		return Value{}
+	}
+	return c.Value(n)
+}
+
 // Picker is an optional interface for a Column that looks up many rows faster than Number does.
 type Picker interface {
 	Column
@@ -179,6 +191,9 @@ type Finder interface {
 	// Find adds to out the rows of in that have the text.
 	Find(text string, in, out Bitmap)
 }
+
+// RowGroupRows is the default number of spans in a row group of a block, and so in one of its batches.
+const RowGroupRows = 50_000
 
 // Prober is a Batch that can rule out values of a field for less than its Column costs. It is only an optimization.
 type Prober interface {

@@ -34,15 +34,7 @@ func ScanOperations(ctx context.Context, b Batch, wanted func(service string) bo
 		if err := check.Step(1); err != nil {
 			return err
 		}
-		yield(row, valueAt(services, row).Text, valueAt(names, row).Text, uint8(valueAt(kinds, row).Num), uint64(starts[row]))
+		yield(row, ValueAt(services, row).Text, ValueAt(names, row).Text, uint8(ValueAt(kinds, row).Num), uint64(starts[row]))
 	}
 	return nil
-}
-
-// valueAt returns the value of a row, which is of type None if it has none.
-func valueAt(c Column, row int) Value {
-	if n := c.Number(row); n >= 0 {
-		return c.Value(n)
-	}
-	return Value{}
 }

@@ -142,9 +142,9 @@ func (d *details) fill(list []candidate, places []uint32) error {
 	for i := range list {
 		c := &list[i]
 		copy(c.Span[:], d.value(spanIDField, c.row).Text)
-		c.Service, c.Namespace, c.Operation = d.text(serviceField, c.row), d.text(namespaceField, c.row), valueAt(operations, c.row).Text
+		c.Service, c.Namespace, c.Operation = d.text(serviceField, c.row), d.text(namespaceField, c.row), storage.ValueAt(operations, c.row).Text
 		if c.entry >= 0 && d.text(serviceField, c.entry) == c.Service && d.text(namespaceField, c.entry) == c.Namespace {
-			c.Endpoint, c.EndpointKind, c.HasEndpoint = valueAt(operations, c.entry).Text, int32(d.value(kindField, c.entry).Num), true
+			c.Endpoint, c.EndpointKind, c.HasEndpoint = storage.ValueAt(operations, c.entry).Text, int32(d.value(kindField, c.entry).Num), true
 		}
 	}
 	for n, keys := range Facts {
@@ -191,15 +191,7 @@ func (d *details) value(f storage.Field, row int) storage.Value {
 	if d.err != nil {
 		return storage.Value{}
 	}
-	return valueAt(c, row)
+	return storage.ValueAt(c, row)
 }
 
 func (d *details) text(f storage.Field, row int) string { return naming.StringOf(d.value(f, row)) }
-
-func valueAt(c storage.Column, row int) storage.Value {
-	n := c.Number(row)
-	if n < 0 {
-		return storage.Value{}
-	}
-	return c.Value(n)
-}

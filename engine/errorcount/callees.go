@@ -50,11 +50,11 @@ func (c *columns) readCalleeAttributes(ctx context.Context, b storage.Batch, att
 
 // setCallee sets the kind and the callee of the span in a row.
 func (c *columns) setCallee(s *errorkind.Span, row int) {
-	s.Kind, s.Callee = ptrace.SpanKind(valueAt(c.byField[kindField], row).Num), errorkind.Callee{}
+	s.Kind, s.Callee = ptrace.SpanKind(storage.ValueAt(c.byField[kindField], row).Num), errorkind.Callee{}
 	for a, byKey := range c.callees {
 		for _, column := range byKey {
 			if s.Callee[a] == "" {
-				s.Callee[a] = errorkind.CalleeValue(naming.Attribute(a), valueAt(column, row))
+				s.Callee[a] = errorkind.CalleeValue(naming.Attribute(a), storage.ValueAt(column, row))
 			}
 		}
 	}

@@ -60,7 +60,7 @@ func (f facetColumns) of(row int, isCall bool) string {
 		if c == nil || n >= firstPeerFacet && !isCall || c.Number(row) < 0 {
 			continue
 		}
-		v := valueAt(c, row)
+		v := storage.ValueAt(c, row)
 		if v.Type == storage.Text && isURL(facetFields[n].Key) {
 			v.Text = spanfilter.Origin(v.Text)
 		}

@@ -204,15 +204,6 @@ func columnIfAny(ctx context.Context, b storage.Batch, f storage.Field) (storage
 	return b.Column(ctx, f)
 }
 
-func valueAt(c storage.Column, row int) storage.Value {
-	if c != nil {
-		if n := c.Number(row); n >= 0 {
-			return c.Value(n)
-		}
-	}
-	return storage.Value{}
-}
-
 func textOf(v storage.Value) string {
 	if v.Type != storage.Text {
 		return ""
@@ -220,11 +211,11 @@ func textOf(v storage.Value) string {
 	return v.Text
 }
 
-func (c *columns) text(field, row int) string { return textOf(valueAt(c.byField[field], row)) }
+func (c *columns) text(field, row int) string { return textOf(storage.ValueAt(c.byField[field], row)) }
 
 // attribute returns the value that a search would select.
 func (c *columns) attribute(field, row int) traceql.Value {
-	stored := valueAt(c.byField[field], row)
+	stored := storage.ValueAt(c.byField[field], row)
 	v := datum.FromAttribute(&stored)
 	return datum.Expressible(&v)
 }
@@ -233,7 +224,7 @@ func (c *columns) attribute(field, row int) traceql.Value {
 func (c *columns) span(i int) *Span {
 	s, row := &c.current, c.rows[i]
 	*s = Span{Start: uint64(c.starts[row]), Extra: c.weights.Of(row) - 1, Exceptions: c.appendExceptions(s.Exceptions[:0], row)}
-	s.Service, s.Operation = c.text(serviceField, row), textOf(valueAt(c.operations, row))
+	s.Service, s.Operation = c.text(serviceField, row), textOf(storage.ValueAt(c.operations, row))
 	if version := c.attribute(versionField, row); version.Type != traceql.Nil {
 		s.Version = version.Text()
 	}
@@ -245,7 +236,7 @@ func (c *columns) span(i int) *Span {
 		return s
 	}
 	s.StatusMessage, s.ErrorType = c.text(messageField, row), c.attribute(errorTypeField, row)
-	if valueAt(c.byField[statusField], row).Num != storage.StatusError {
+	if storage.ValueAt(c.byField[statusField], row).Num != storage.StatusError {
 		for _, field := range [...]int{oldHTTPStatusField, httpStatusField} {
 			if status := c.attribute(field, row); status.Type != traceql.Nil {
 				s.HTTPStatus, s.HTTPKey = status, fields[field].Key
@@ -257,8 +248,8 @@ func (c *columns) span(i int) *Span {
 
 // appendExceptions appends the events of a row that have the type or the message of an exception.
 func (c *columns) appendExceptions(list []errorkind.Exception, row int) []errorkind.Exception {
-	types, messages := valueAt(c.byField[exceptionTypeField], row).List, valueAt(c.byField[exceptionMessageField], row).List
-	stacks := valueAt(c.byField[stackField], row).List
+	types, messages := storage.ValueAt(c.byField[exceptionTypeField], row).List, storage.ValueAt(c.byField[exceptionMessageField], row).List
+	stacks := storage.ValueAt(c.byField[stackField], row).List
 	at := func(values []storage.Value, event int) (v storage.Value) {
 		if event < len(values) {
 			v = values[event]
@@ -295,7 +286,7 @@ func readIDs(ctx context.Context, b storage.Batch) (func(row int) (trace.ID, tra
 	}
 	return func(row int) (_ trace.ID, span trace.SpanID) {
 		next, _ := slices.BinarySearch(traces.First, uint32(row)+1)
-		copy(span[:], valueAt(spans, row).Text)
+		copy(span[:], storage.ValueAt(spans, row).Text)
 		return traces.IDs[next-1], span
 	}, nil
 }

@@ -100,7 +100,7 @@ func (s *Summarizer) Add(ctx context.Context, b storage.Batch) error {
 			at++
 		}
 		span := c.span(i)
-		key := summaryCell{environment: textOf(valueAt(environments, row)), facets: facets.of(row, span.IsCall())}
+		key := summaryCell{environment: textOf(storage.ValueAt(environments, row)), facets: facets.of(row, span.IsCall())}
 		key.site, key.extra = site{span.Service, span.Operation, span.Version}, span.Extra
 		span.eachError(classifier, func(class *errorkind.Class, first bool, e example) {
 			key.kind, key.first = s.number(class), first

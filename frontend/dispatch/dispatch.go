@@ -24,6 +24,7 @@ import (
 	"github.com/clewtrace/clew/internal/fairqueue"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/internal/setting"
+	"github.com/clewtrace/clew/storage"
 )
 
 // Worker is a querier with a stable name.
@@ -66,7 +67,7 @@ type Dispatcher struct {
 // New returns a Dispatcher. workers returns the currently available queriers.
 func New(cfg Config, workers func() []Worker, o Options) *Dispatcher {
 	o.MaxLiveWork = cmp.Or(o.MaxLiveWork, 16*min(int64(cfg.ShardSpans), math.MaxInt64/16))
-	o.RowGroupRows = cmp.Or(o.RowGroupRows, 50_000)
+	o.RowGroupRows = cmp.Or(o.RowGroupRows, storage.RowGroupRows)
 	d := &Dispatcher{cfg: cfg, opts: o, workers: workers, turns: memory.NewTurns(), running: map[string]int{}, metrics: newMetrics(o.Registerer)}
 	d.Runner = d
 	d.queue = fairqueue.New(func() int { return cfg.Concurrency * len(workers()) }, func(string) int { return cfg.TenantConcurrency })

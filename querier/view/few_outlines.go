@@ -76,11 +76,7 @@ func (v View) inFewPages(ctx context.Context, ordinals []uint32) (bool, error) {
 type spanColumns map[storage.FieldOf]storage.Column
 
 func (c spanColumns) at(of storage.FieldOf, row int) storage.Value {
-	n := c[of].Number(row)
-	if n < 0 {
-		return storage.Value{}
-	}
-	return c[of].Value(n)
+	return storage.ValueAt(c[of], row)
 }
 
 func (c spanColumns) id(of storage.FieldOf, row int) (id trace.SpanID) {

@@ -72,18 +72,8 @@ func (c *columns) column(f storage.Field) storage.Column {
 	return col
 }
 
-// valueAt returns the value of a row. Its type is None if the row has no value or c is nil.
-func valueAt(c storage.Column, row int) storage.Value {
-	if c != nil {
-		if n := c.Number(row); n >= 0 {
-			return c.Value(n)
-		}
-	}
-	return storage.Value{}
-}
-
 // textAt returns the value of a row if it is a string.
-func textAt(c storage.Column, row int) string { return naming.StringOf(valueAt(c, row)) }
+func textAt(c storage.Column, row int) string { return naming.StringOf(storage.ValueAt(c, row)) }
 
 // weight returns the weight of a span. The weights are read on first use.
 func (c *columns) weight(row int) float64 {
@@ -134,7 +124,7 @@ func (c *columns) kindInGraph(row int) int32 {
 	if c.hasStage(row) {
 		return kindInternal
 	}
-	return int32(valueAt(c.kind, row).Num)
+	return int32(storage.ValueAt(c.kind, row).Num)
 }
 
 // span has the fields of a span that edges need.
@@ -151,8 +141,8 @@ type span struct {
 
 func (c *columns) span(row int) span {
 	s := span{
-		service:     Node{Name: valueAt(c.service, row).Text, Namespace: textAt(c.column(namespaceField), row)},
-		environment: c.environment(row), kind: c.kindInGraph(row), failed: valueAt(c.status, row).Num == storage.StatusError,
+		service:     Node{Name: storage.ValueAt(c.service, row).Text, Namespace: textAt(c.column(namespaceField), row)},
+		environment: c.environment(row), kind: c.kindInGraph(row), failed: storage.ValueAt(c.status, row).Num == storage.StatusError,
 		start: uint64(c.starts[row]), duration: c.durations[row], weight: c.weight(row),
 	}
 	s.httpFailed = s.kind == kindServer && c.httpFailed(row)

@@ -52,7 +52,7 @@ func (c *columns) httpFailed(row int) bool {
 	}
 	for i := range c.httpStatus {
 		if class := c.httpStatus[i].At(row); class != noHTTPStatus {
-			return class == httpServerError && valueAt(c.status, row).Num == 0
+			return class == httpServerError && storage.ValueAt(c.status, row).Num == 0
 		}
 	}
 	return false

@@ -136,7 +136,7 @@ func (l *Links) Gather(ctx context.Context, n int, b storage.Batch, rows storage
 			k++
 		}
 		id, inFew := own.IDs[places[k]], row-int(own.First[places[k]])+int(there.First[in[k]])
-		from, links := c.linkEnd(inFew), linksOf(valueAt(traces, row).List, valueAt(spans, row).List)
+		from, links := c.linkEnd(inFew), linksOf(storage.ValueAt(traces, row).List, storage.ValueAt(spans, row).List)
 		if links = c.targetsOf(inFew, id, from, links); len(links) > 0 {
 			l.linking = append(l.linking, id)
 		}
@@ -290,7 +290,7 @@ func (c *columns) targetsOf(row int, in trace.ID, from *linkEnd, links []link) [
 
 // spanID returns the ID of a span or of its parent.
 func (c *columns) spanID(of storage.FieldOf, row int) (id trace.SpanID, ok bool) {
-	ok = copy(id[:], valueAt(c.column(storage.Field{Of: of}), row).Text) > 0
+	ok = copy(id[:], storage.ValueAt(c.column(storage.Field{Of: of}), row).Text) > 0
 	return id, ok
 }
 
@@ -332,7 +332,7 @@ func (l *Links) Find(ctx context.Context, b storage.Batch, places []uint32) erro
 		from, to := int(traces.First[at]), int(traces.First[at+1])
 		for row := from; row < to; row++ {
 			var id trace.SpanID
-			copy(id[:], valueAt(ids, row).Text)
+			copy(id[:], storage.ValueAt(ids, row).Text)
 			if len(linksTo(wanted, id)) > 0 {
 				found[id] = append(found[id], c.linkEnd(row))
 			}

@@ -183,8 +183,8 @@ func (o *operations) admit(set storage.Bitmap, into *Table) error {
 	frequent := int32(max(2, o.batch.Rows()/MaxOperations))
 	for i := range o.admitted.Entries {
 		a := &o.admitted.Entries[i].Value
-		a.census = into.censusOf(valueAt(o.service, int(a.row)).Text)
-		a.admitted = a.census.admits(valueAt(o.operations, int(a.row)).Text, a.spans >= frequent)
+		a.census = into.censusOf(storage.ValueAt(o.service, int(a.row)).Text)
+		a.admitted = a.census.admits(storage.ValueAt(o.operations, int(a.row)).Text, a.spans >= frequent)
 		o.folds = o.folds || !a.admitted || a.census.namesAreFolded
 	}
 	o.dropsNames = into.dropsNames
@@ -263,17 +263,17 @@ func (o *operations) numberStage(row int) int32 {
 
 // key returns the Key of a series, of which row is one.
 func (o *operations) key(s *series, row int) Key {
-	k := Key{Service: valueAt(o.service, row).Text, Namespace: textAt(o.namespaces.Source, row), Operation: OtherOperations,
+	k := Key{Service: storage.ValueAt(o.service, row).Text, Namespace: textAt(o.namespaces.Source, row), Operation: OtherOperations,
 		Kind: s.kind, State: State(s.state), Attributes: o.others.text(row), Environment: o.environment(row)}
 	if s.staged != 0 {
 		staged := &o.staged.Entries[s.staged-1].Key
 		k.Stage, k.Server = staged.stage, o.node(staged.peer)
 	}
 	if s.name != folded {
-		k.Name = valueAt(o.names, row).Text
+		k.Name = storage.ValueAt(o.names, row).Text
 	}
 	if s.operation != folded {
-		k.Operation = valueAt(o.operations, row).Text
+		k.Operation = storage.ValueAt(o.operations, row).Text
 	}
 	if uint32(s.status) <= storage.StatusError {
 		k.Status = s.status
@@ -362,7 +362,7 @@ func (a *attributeSets) of(row int) (n int32) {
 func (a *attributeSets) text(row int) string {
 	values := make([]string, len(a.columns))
 	for i, c := range a.columns {
-		values[i] = textOf(valueAt(c, row))
+		values[i] = textOf(storage.ValueAt(c, row))
 	}
 	return JoinAttributes(values...)
 }

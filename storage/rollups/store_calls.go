@@ -51,7 +51,7 @@ func EachStoreCall(ctx context.Context, b storage.Batch, yield func(*StoreCall))
 			continue
 		}
 		call = StoreCall{Row: row, To: Node{Name: c.names.Text(p.name), Kind: p.kind}, Environment: c.environment(row),
-			Failed: valueAt(c.status, row).Num == storage.StatusError, Start: uint64(c.starts[row]), Duration: c.durations[row], Weight: c.weight(row)}
+			Failed: storage.ValueAt(c.status, row).Num == storage.StatusError, Start: uint64(c.starts[row]), Duration: c.durations[row], Weight: c.weight(row)}
 		call.Numbers = [...]int32{int32(p.name), int32(p.kind), c.environments.At(row)}
 		yield(&call)
 	}

@@ -77,9 +77,9 @@ func (a *UsualAttributes) OtherRows(ctx context.Context, b storage.Batch) (stora
 			}
 			c := &checked[at]
 			if c.service != 2+service {
-				usual := Key{Attributes: a.forService(valueAt(services, row).Text)}
+				usual := Key{Attributes: a.forService(storage.ValueAt(services, row).Text)}
 				texts := usual.AttributeValues()
-				*c = checkedValue{2 + service, i >= len(texts) || texts[i] != textOf(valueAt(values, row))}
+				*c = checkedValue{2 + service, i >= len(texts) || texts[i] != textOf(storage.ValueAt(values, row))}
 			}
 			if c.other {
 				rows.Set(row)

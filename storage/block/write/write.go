@@ -18,6 +18,7 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
+	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block/bloom"
 	"github.com/clewtrace/clew/storage/block/index"
 	"github.com/clewtrace/clew/storage/block/indexer"
@@ -84,7 +85,7 @@ func (o *Options) WithDefaults() Options {
 	}
 	set(&out.Format, meta.FormatVersion())
 	out.Rules = out.Rules.ForFormat(out.Format)
-	set(&out.RowGroupRows, 50_000)
+	set(&out.RowGroupRows, storage.RowGroupRows)
 	set(&out.RowGroupBytes, 16<<20)
 	set(&out.PageRows, 8_000)
 	set(&out.PageBytes, 1<<20)
