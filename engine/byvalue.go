@@ -226,7 +226,8 @@ func (c *byValue) eval(r *scan.Scan, in, out storage.Bitmap) error {
 		return d.Known && len(d.Values) == 0
 	})
 	if len(fields) == 1 {
-		if may, err := c.mayHold(r, fields[0], holds); err != nil || !may {
+		may, err := c.mayHold(r, fields[0], holds)
+		if err != nil || !may {
 			return err
 		}
 	}

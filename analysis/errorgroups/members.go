@@ -46,9 +46,10 @@ func Members(ctx context.Context, q Querier, t tenant.ID, r Request, handled boo
 	if newest > 0 {
 		selection.OnlyNewest(newest)
 	}
-	if g := found.Groups[0]; r.Group != "" && len(found.Cut) == 0 { // a rare group may fill only a little of the range
-		within := &selection.Within
-		within.Start, within.End = max(within.Start, uint64(time.UnixMilli(g.First).UnixNano())), min(within.End, uint64(time.UnixMilli(g.Last+1).UnixNano()))
+	if r.Group != "" && len(found.Cut) == 0 { // a rare group may fill only a little of the range
+		g, within := found.Groups[0], &selection.Within
+		within.Start = max(within.Start, uint64(time.UnixMilli(g.First).UnixNano()))
+		within.End = min(within.End, uint64(time.UnixMilli(g.Last+1).UnixNano()))
 	}
 	read, err := f.reader().Each(ctx, &selection, func(ctx context.Context, page *traceql.SearchAnswer) error {
 		list, skipped := spansOfPage(page.Traces)

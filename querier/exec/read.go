@@ -219,7 +219,8 @@ func (s *scanning[A]) read(ctx context.Context, from, to int, pushdown bool) err
 			b := &s.batches[n]
 			err = s.Set.ReadBatch(ctx, s.prefetch, n, s.Empty.Bytes(b.Spans), func(ctx context.Context) error {
 				// This comes first because it caches the columns that it decodes, and observe may not.
-				if err := s.addSplit(ctx, a, b); err != nil || done || b.Empty() {
+				err := s.addSplit(ctx, a, b)
+				if err != nil || done || b.Empty() {
 					return err
 				}
 				return s.observe(ctx, a, b, s.weightOf(s.view))
