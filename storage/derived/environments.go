@@ -127,13 +127,14 @@ func environmentIn(v storage.Value) string {
 // be empty, and spans of one environment have the same value number. There may be values that no row has.
 // It reads no column if the batch knows that all its spans have one environment, or none.
 func Environments(ctx context.Context, b storage.Batch) (storage.Column, error) {
-	e := environmentNumbers{byRow: make([]int32, b.Rows()), values: []storage.Value{{Type: storage.Text}}}
+	e := environmentNumbers{rows: b.Rows(), values: []storage.Value{{Type: storage.Text}}}
 	for _, f := range EnvironmentFields(ctx) {
 		domain, null, known := b.Domain(f)
 		if known && len(domain) == 0 {
 			continue
 		}
-		if known && len(domain) == 1 && !null && len(e.values) == 1 && environmentIn(domain[0]) != "" {
+		decides := known && !null && len(e.values) == 1 && !slices.ContainsFunc(domain, namesNone)
+		if decides && len(domain) == 1 {
 			e.values[0].Text = environmentIn(domain[0])
 			break
 		}
@@ -141,12 +142,21 @@ func Environments(ctx context.Context, b storage.Batch) (storage.Column, error) 
 		if err != nil {
 			return nil, err
 		}
+		if decides {
+			numbers := e.numbersOf(c)
+			return column.NewRenumbered(c, numbers, e.values), nil
+		}
 		if e.fill(c) {
 			break
 		}
 	}
+	if e.byRow == nil {
+		e.byRow = make([]int32, e.rows)
+	}
 	return column.NewColumn(e.byRow, e.values), nil
 }
+
+func namesNone(v storage.Value) bool { return environmentIn(v) == "" }
 
 // EnvironmentDomain returns the environments that the spans of a batch may have, if that is known without reading
 // a column. Like storage.Batch.Domain, it may include values that no row has.
@@ -174,7 +184,8 @@ func EnvironmentDomain(ctx context.Context, b storage.Batch) (values []storage.V
 
 // environmentNumbers numbers the environments of a batch. Rows that have none yet have the number 0.
 type environmentNumbers struct {
-	byRow  []int32
+	rows   int
+	byRow  []int32 // nil until a column fills it
 	values []storage.Value
 	byName map[string]int32
 }
@@ -184,20 +195,27 @@ func (e *environmentNumbers) fill(c storage.Column) (complete bool) {
 	if c.Values() == 0 {
 		return false
 	}
-	byValue := make([]int32, 1+c.Values())
-	for i := range c.Values() {
-		byValue[1+i] = e.of(environmentIn(c.Value(i)))
-	}
-	numbers := make([]int32, len(e.byRow))
+	byValue, numbers := e.numbersOf(c), make([]int32, e.rows)
 	c.Numbers(numbers)
 	complete = true
 	for row, n := range numbers {
-		if e.byRow[row] == 0 {
-			e.byRow[row] = byValue[1+n]
-			complete = complete && e.byRow[row] != 0
+		numbers[row] = byValue[1+n]
+		if e.byRow != nil && e.byRow[row] != 0 {
+			numbers[row] = e.byRow[row]
 		}
+		complete = complete && numbers[row] != 0
 	}
+	e.byRow = numbers
 	return complete
+}
+
+// numbersOf returns the numbers of the environments that no value, and then each value of a column, names.
+func (e *environmentNumbers) numbersOf(c storage.Column) []int32 {
+	numbers := make([]int32, 1+c.Values())
+	for i := range c.Values() {
+		numbers[1+i] = e.of(environmentIn(c.Value(i)))
+	}
+	return numbers
 }
 
 func (e *environmentNumbers) of(name string) int32 {

@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"go.opentelemetry.io/collector/pdata/pcommon"
+
+	"github.com/clewtrace/clew/storage"
 )
 
 func mustCompile(t *testing.T, c Config) *Rules {
@@ -89,6 +91,25 @@ func TestEnvironments(t *testing.T) {
 					t.Fatalf("%q has two numbers", want)
 				}
 				numbers[want] = c.Number(row)
+			}
+			checkColumn(t, c, len(places))
+		}
+	}
+}
+
+// checkColumn checks that all ways to read a column agree with Number.
+func checkColumn(t *testing.T, c storage.Column, rows int) {
+	t.Helper()
+	numbers, all := make([]int32, rows), storage.NewBitmap(rows)
+	c.Numbers(numbers)
+	all.SetRange(0, rows)
+	for value := range c.Values() {
+		set, selected := make([]uint8, c.Values()), storage.NewBitmap(rows)
+		set[value] = 1
+		c.Select(set, all, selected)
+		for row := range rows {
+			if int(numbers[row]) != c.Number(row) || selected.Has(row) != (c.Number(row) == value) {
+				t.Fatalf("row %d has the value %d, but Numbers gives %v, and value %d selects %v", row, c.Number(row), numbers, value, selected)
 			}
 		}
 	}

@@ -80,14 +80,27 @@ func (t *table) domain(dst []storage.Value, c *index.Chunk) (values []storage.Va
 		return nil, false, false
 	}
 	c.Each(len(t.has), func(n int) bool {
-		if t.has[n] {
-			dst = append(dst, t.values[n])
-		} else {
+		switch {
+		case !t.has[n]:
 			null = true
+		case !isAmongLast(dst, &t.values[n]):
+			dst = append(dst, t.values[n])
 		}
 		return true
 	})
 	return dst, null, true
+}
+
+// isAmongLast reports whether a text is one of the last values of a list. Hundreds of resources share a few
+// environments, regions or namespaces, and callers test each value that a domain has.
+func isAmongLast(list []storage.Value, v *storage.Value) bool {
+	const compared = 8
+	for i := max(len(list)-compared, 0); v.Type == storage.Text && i < len(list); i++ {
+		if list[i].Type == storage.Text && list[i].Text == v.Text {
+			return true
+		}
+	}
+	return false
 }
 
 // scopeOf returns the index scope that corresponds to a kind of field.

@@ -1,0 +1,36 @@
+package column
+
+import "github.com/clewtrace/clew/storage"
+
+// renumbered is a column whose values are a function of those of another.
+type renumbered struct {
+	of      storage.Column
+	numbers []int32
+	values  []storage.Value
+}
+
+// NewRenumbered returns a column that has values[numbers[1+i]] in the rows in which c has its value i. Every row of c
+// must have a value. It does no work for the rows that nobody asks about, and retains its arguments.
+func NewRenumbered(c storage.Column, numbers []int32, values []storage.Value) storage.Column {
+	return &renumbered{c, numbers, values}
+}
+
+func (c *renumbered) Values() int               { return len(c.values) }
+func (c *renumbered) Value(i int) storage.Value { return c.values[i] }
+func (c *renumbered) Number(row int) int        { return int(c.numbers[1+c.of.Number(row)]) }
+func (c *renumbered) Ints() []int64             { return nil }
+
+func (c *renumbered) Numbers(dst []int32) {
+	c.of.Numbers(dst)
+	for row, n := range dst {
+		dst[row] = c.numbers[1+n]
+	}
+}
+
+func (c *renumbered) Select(set []uint8, in, out storage.Bitmap) {
+	own := make([]uint8, c.of.Values())
+	for i, n := range c.numbers[1:] {
+		own[i] = set[n]
+	}
+	c.of.Select(own, in, out)
+}
