@@ -167,6 +167,14 @@ func (r *pointReader) nextMoved(move func(Minute) (Minute, bool)) bool {
 
 // skipPoint skips what pointReader.read reads.
 func (u *unpacker) skipPoint() {
+	// A request for the last minutes skips most points of a block. Nearly all their numbers have one byte.
+	if b := u.left; len(b) > 4 && (b[0]|b[1]|b[2]|b[3]|b[4])&0x80 == 0 {
+		client := 5 + int(b[4])
+		if client < len(b) && b[client] <= sameHistogram { // it is empty, or the same
+			u.left = b[client+1:]
+			return
+		}
+	}
 	for range 4 {
 		u.number()
 	}

@@ -1,5 +1,34 @@
 package rollups
 
+// slabs allocates the points and small histograms of a total many at a time. They all live until it is answered.
+type slabs struct {
+	points  []Point
+	buckets []BucketCount
+}
+
+// The sizes of slabs. A histogram that outgrows its place leaves that unused, so only small ones get one.
+const slabPoints, slabBuckets, maxReserved = 32, 256, 4
+
+func (s *slabs) point(m Minute) *Point {
+	if len(s.points) == 0 {
+		s.points = make([]Point, slabPoints)
+	}
+	p := &s.points[0]
+	p.Minute, s.points = m, s.points[1:]
+	return p
+}
+
+// reserve gives a new histogram room for n buckets.
+func (s *slabs) reserve(h *Histogram, n int) {
+	if h.Counts != nil || n == 0 || n > maxReserved {
+		return
+	}
+	if len(s.buckets) < n {
+		s.buckets = make([]BucketCount, slabBuckets)
+	}
+	h.Counts, s.buckets = s.buckets[:0:n], s.buckets[n:]
+}
+
 // scratchPoints holds the points of one series at a time, and reuses their memory for the next series.
 // Merging the series of a large fleet would otherwise allocate a point and two histograms for every few
 // spans.

@@ -2,6 +2,7 @@ package rollups
 
 import (
 	"cmp"
+	"maps"
 	"math"
 	"math/rand/v2"
 	"slices"
@@ -27,6 +28,7 @@ type Table struct {
 	logs     bool // see loggedCall
 	// moreTimes is the number of further spans that each added span stands for; see AddTimes.
 	moreTimes float64
+	slabs     slabs // of a total
 	folding
 }
 
@@ -194,7 +196,7 @@ func (r *row) listed(m Minute) *Point {
 		at = sort.Search(len(r.list), func(i int) bool { return r.list[i].Minute >= m })
 	}
 	if at == len(r.list) || r.list[at].Minute != m {
-		r.list = slices.Insert(r.list, at, &Point{Minute: m})
+		r.list = slices.Insert(r.list, at, r.table.slabs.point(m))
 		r.table.bytes += pointBytes
 	}
 	r.at, r.last = at, r.list[at]
@@ -215,6 +217,10 @@ func (r *row) add(p *Point) {
 		if r.table.total && to.Calls > 8*math.Abs(p.Calls) { // the sum of many blocks, and more will follow
 			to.Durations.fillGaps()
 			to.ClientDurations.fillGaps()
+		}
+		if r.table.total && to.Calls == 0 {
+			r.table.slabs.reserve(&to.Durations, len(p.Durations.Counts))
+			r.table.slabs.reserve(&to.ClientDurations, len(p.ClientDurations.Counts))
 		}
 		to.Add(p)
 		r.table.bytes += to.bucketBytes() - before
@@ -263,9 +269,11 @@ func (r *row) sorted(list []*Point) []*Point {
 // no calls. The table must not be used again.
 func (t *Table) Series() []Series {
 	t.fold()
-	out := make([]Series, 0, len(t.rows))
+	rows := slices.AppendSeq(make([]*row, 0, len(t.rows)), maps.Values(t.rows))
+	slices.SortFunc(rows, func(a, b *row) int { return a.key.Compare(&b.key.Key) })
+	out := make([]Series, 0, len(rows))
 	var list []*Point
-	for k, r := range t.rows {
+	for _, r := range rows {
 		list = slices.DeleteFunc(r.sorted(list[:0]), func(p *Point) bool { return p.Calls < 0.5 })
 		if len(list) == 0 {
 			continue
@@ -275,9 +283,8 @@ func (t *Table) Series() []Series {
 			points[i] = *p
 			points[i].Sampled = max(p.Sampled, 0) // an old block's rollup lacks the hidden spans that were subtracted here
 		}
-		out = append(out, Series{k.Key, points})
+		out = append(out, Series{r.key.Key, points})
 	}
-	slices.SortFunc(out, func(a, b Series) int { return a.Compare(&b.Key) })
 	t.rows, t.byPacked = nil, nil
 	return out
 }
