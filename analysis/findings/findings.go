@@ -246,6 +246,9 @@ type Request struct {
 	Ongoing []*Finding
 	// SkipHourly leaves out the ongoing findings that only steps of an hour show.
 	SkipHourly bool
+	// Followed is the End of the last request, if the caller has kept its findings and will ask again. An incident
+	// that had ended by then is left out until its Aftermath has passed, which gives it its final form.
+	Followed time.Time
 }
 
 // Answer lists the most harmful findings first; see group.rank.

@@ -161,7 +161,7 @@ func (p *parts) episodes(ctx context.Context, fl *fleet, whole []*episode, least
 	}
 	var sure, hints []*episode
 	var steps, partSteps []tally
-	detectors := []*detector{{kind: Slow}, {kind: Errors}}
+	both := []*detector{{kind: Slow}, {kind: Errors}}
 	for _, s := range fl.subjects {
 		parts := p.of[s.identity]
 		if len(parts) == 0 || s.role != plain {
@@ -169,6 +169,10 @@ func (p *parts) episodes(ctx context.Context, fl *fleet, whole []*episode, least
 		}
 		if err := ctx.Err(); err != nil {
 			return nil, err
+		}
+		detectors := both
+		if !slices.ContainsFunc(parts, (*subject).hasErrors) {
+			detectors = both[:1]
 		}
 		steps = fl.line.tallies(steps, s.points)
 		for _, d := range detectors {

@@ -142,6 +142,16 @@ func (s *subject) addSpans(series *rollups.Series) {
 	}
 }
 
+// hasErrors reports whether any call has failed. Most subjects need no test for errors.
+func (s *subject) hasErrors() bool {
+	for i := range s.points {
+		if s.points[i].Errors > 0 {
+			return true
+		}
+	}
+	return false
+}
+
 // isEntry reports whether the subject is an operation that other services call.
 func (s *subject) isEntry() bool { return traffic.IsIncoming(s.kind) }
 
@@ -474,7 +484,7 @@ func (fl *fleet) episodes(ctx context.Context) (all []*episode, err error) {
 			continue
 		}
 		steps = fl.line.tallies(steps, s.points)
-		if s.role == plain {
+		if s.role == plain && s.hasErrors() {
 			all = append(all, withFailedRuns(s, steps, d.whole(s, Errors, steps, least))...)
 		}
 		if s.role == answered || s.dependency.Name == "" || s.dependency.Kind != rollups.Service {

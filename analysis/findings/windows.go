@@ -78,6 +78,9 @@ func (f *finder) incidents(ctx context.Context) (found []*group, err error) {
 		}
 		f.reportScreening(fl)
 		found, leads = f.splitRecent(ctx, fl, episodes, last.to)
+		if f.allGoOn(found) {
+			leads = slices.DeleteFunc(leads, f.canWait)
+		}
 		if !f.request.SkipHourly { // it goes first, because a long range may use up most of the time
 			if hourly, err = f.longView(ctx, fl, f.request.Causes); err != nil {
 				f.reportMissing("creep and silence that last for hours were not looked for: %s", reason(ctx, err))
@@ -96,6 +99,25 @@ func (f *finder) incidents(ctx context.Context) (found []*group, err error) {
 	return append(found, slices.DeleteFunc(hourly, func(g *group) bool {
 		return slices.ContainsFunc(found, func(o *group) bool { return o.ongoing && o.includes(g.lead()) })
 	})...), nil
+}
+
+// allGoOn reports whether the findings that the caller knows as ongoing are all among some groups. Otherwise any
+// lead may be the one that tells how a finding has ended.
+func (f *finder) allGoOn(ongoing []*group) bool {
+	goesOn := map[string]bool{}
+	for _, g := range ongoing {
+		goesOn[g.finding().Incident] = true
+	}
+	return !slices.ContainsFunc(f.request.Ongoing, func(known *Finding) bool {
+		return known.Until == 0 && !known.Hourly && !goesOn[known.Incident]
+	})
+}
+
+// canWait reports whether the caller has a lead's incident with all of its spans, and its final form is not due.
+// Each look at it costs as much as the detection in the newest minutes.
+func (f *finder) canWait(lead *group) bool {
+	ended := lead.line.time(lead.to)
+	return !lead.ongoing && f.request.Followed.Sub(ended) >= time.Minute && f.request.End.Sub(ended) < Aftermath
 }
 
 // withShareOfTime returns a context with a share of the time that is left.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"reflect"
+	"slices"
 	"testing"
 	"time"
 
@@ -170,5 +171,38 @@ func TestIncidentOutsideTheRecordIsDetectedOnce(t *testing.T) {
 		s.empty()
 		s.stones = []Tombstone{{Seq: 1}}
 		expect("after a deletion", 0, 1)
+	})
+}
+
+// An incident that has ended is described at once, and again when its final form is due, but not in between.
+func TestEndedIncidentIsNotExaminedInEveryRound(t *testing.T) {
+	withSeed(t, func(t *testing.T, s *shop, rng *rand.Rand) {
+		of := randomFaults(rng, 1, 25, 10, 5, 8)[0]
+		s.send(traffic{to: 70, faults: []fault{of}})
+		var requests int
+		s.o.Querier = watched{s.o.Querier, func(*rollups.Request, *rollups.Answer) error {
+			requests++
+			return nil
+		}}
+		var after []int // the requests of each round
+		for m := 20.0; m < 65; m++ {
+			requests = 0
+			s.roundAt(m)
+			if m > of.to {
+				after = append(after, requests)
+			}
+			if m > of.to+3 && s.cardOf(s.page(), of).Until == 0 {
+				t.Errorf("at minute %g, %+v has not ended", m, of)
+			}
+		}
+		// Minutes 5 to 8 have a lead, which is compared with earlier days, but no window is read for it.
+		waiting, final := slices.Min(after[5:9]), slices.Max(after[9:13])
+		if 3*waiting > 2*final {
+			t.Errorf("requests of the rounds after the end: %v", after)
+		}
+		recorded, fresh := s.cardOf(s.page(), of), s.cardOf(s.ask(nil, opening, time.Now()), of)
+		if recorded.Summary != fresh.Summary || len(recorded.Series.Values) != len(fresh.Series.Values) {
+			t.Errorf("the record has %s\nand the spans give %s", recorded.Summary, fresh.Summary)
+		}
 	})
 }

@@ -203,6 +203,9 @@ func (w *worker) observe(ctx context.Context, s *state) (*observation, error) {
 	}
 	request := s.request(gaps, end)
 	request.Causes = true
+	if len(gaps) == 1 && s.Examined.Until != 0 { // nothing that the record has is in doubt
+		request.Followed = time.UnixMilli(s.Examined.Until)
+	}
 	request.SkipHourly = request.SkipHourly && now.Before(w.hourlyDue)
 	a, err := d.detect(ctx, request)
 	if err = cmp.Or(err, ctx.Err()); err != nil { // after a timeout, some kinds of findings were not looked for
