@@ -8,6 +8,7 @@ import (
 	"os"
 	"regexp"
 
+	"github.com/clewtrace/clew/integration/bench/background"
 	"github.com/clewtrace/clew/integration/bench/harness"
 	"github.com/clewtrace/clew/integration/bench/peer"
 	"github.com/clewtrace/clew/integration/bench/scale"
@@ -38,7 +39,7 @@ var parts = []part{
 	{"billion-pages", "the other pages of the web app", onRig(scale.OnFortnight((*scale.Billion).Pages))},
 	{"billion-queries", "the queries of scale", onRig(scale.OnFortnight((*scale.Billion).Queries))},
 	{"duties", "CPU that remote write and rules add to ingest, 17 minutes", dutiesCPU},
-	{"findings", "CPU of a round of findings in the background, beside that of the binary of -against", findingsPart},
+	{"findings", "CPU of findings in the background for 20 minutes, beside that of the binary of -against", onRig(background.Run)},
 	{"tenants", "memory, CPU and requests of 5,000 small tenants, idle and active, and the latency below; 55 minutes", tenantsPart},
 	{"tenants-idle", "only the rows in which the small tenants are idle, or 50 are active", tenantsRowsPart((*tenantsServer).whileIdleAndSomeActive)},
 	{"tenants-active", "only the rows in which all small tenants are active, and then stop", tenantsRowsPart((*tenantsServer).whileActiveAndAfter)},

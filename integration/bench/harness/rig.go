@@ -83,8 +83,9 @@ type Traffic struct {
 	IDsInNames float64
 	// Environment is that of all services, or production if it is empty.
 	Environment string
-	// Sequel is as in loadgen.Config.
+	// Sequel and Faults are as in loadgen.Config.
 	Sequel uint64
+	Faults []loadgen.Fault
 	// Wrap, if set, is applied to each connection.
 	Wrap func(drive.Sender) drive.Sender
 }
@@ -104,7 +105,7 @@ func (r *Rig) Feed(s *Server, spans int64, watch func(*loadgen.Span)) (*drive.Re
 func (r *Rig) Config(t *Traffic) loadgen.Config {
 	cfg := loadgen.DefaultConfig()
 	cfg.Seed, cfg.Spans, cfg.Watch = t.Seed, t.Spans, t.Watch
-	cfg.Environment, cfg.Sequel = t.Environment, t.Sequel
+	cfg.Environment, cfg.Sequel, cfg.Faults = t.Environment, t.Sequel, t.Faults
 	if t.IDsInNames > 0 {
 		cfg.IDsInNames, cfg.IDsWithoutRoute = t.IDsInNames, 0.5
 	}
