@@ -10,17 +10,19 @@ import (
 	"math"
 	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/clewtrace/clew/integration/bench/harness"
+	"github.com/clewtrace/clew/storage/block"
 )
 
-// addOther prepares the server of -against. Two processes cannot share a data directory, so it gets
-// hard links to the objects of the store. Neither server changes an object in place.
-func (d *Day) addOther() error {
+// addOther prepares the server of -against. If it cannot read the blocks of this binary, it gets the same spans in its
+// own format: fill stores those that are missing.
+func (d *Day) addOther(fill func(other *Day, format int) error) error {
 	if d.l.Against == "" {
 		return nil
 	}
@@ -30,6 +32,45 @@ func (d *Day) addOther() error {
 	if err := os.RemoveAll(l.Dir); err != nil {
 		return err
 	}
+	format := block.FormatVersion()
+	for format > oldestFormat && !writesFormat(l, format) {
+		format--
+	}
+	if format == block.FormatVersion() {
+		return d.linkStore()
+	}
+	d.other.dir = filepath.Join(d.dir, fmt.Sprint("against-format-", format))
+	if err := errors.Join(os.MkdirAll(l.Dir, 0o755), os.MkdirAll(d.other.dir, 0o755)); err != nil {
+		return err
+	}
+	if err := fill(d.other, format); err != nil {
+		return err
+	}
+	return d.other.compactAll()
+}
+
+// oldestFormat is the block format of the oldest release that can be compared.
+const oldestFormat = 4
+
+func writesFormat(l *harness.Rig, format int) bool {
+	return exec.CommandContext(l.Ctx, l.Binary, "--verify-config", "--set", fmt.Sprint("storage.block_format=", format)).Run() == nil
+}
+
+// compactAll restarts the compactor until it finds nothing to do. Only the binary itself knows what it has to build.
+func (d *Day) compactAll() error {
+	const runs, idle = 20, time.Second
+	for range runs {
+		used, err := d.compactUntilIdle()
+		if err != nil || used < idle {
+			return err
+		}
+	}
+	return errors.New("the compactor of -against does not come to an end")
+}
+
+// linkStore gives the other server hard links to the objects of the store, because two processes cannot share a data
+// directory. Neither changes an object in place.
+func (d *Day) linkStore() error {
 	return fs.WalkDir(os.DirFS(d.dir), harness.StoreDir, func(name string, e fs.DirEntry, err error) error {
 		from, to := filepath.Join(d.dir, name), filepath.Join(d.other.dir, name)
 		switch {

@@ -32,6 +32,8 @@ const (
 	billionSpans = 1_000_000_000
 	// billionMemory is the server's memory limit. Its resident memory must stay below it.
 	billionMemory = 4 << 30
+	// truthFolder, in the data folder, has what was generated.
+	truthFolder = "fortnight"
 )
 
 // billionSettings come before those of -set. The retention lets -data be reused for months. It is below 300
@@ -76,7 +78,7 @@ func OnFortnight(tables ...func(*Billion, io.Writer) error) func(*harness.Rig, i
 // indexes.
 func newBillion(l *harness.Rig, out io.Writer) (*Billion, error) {
 	b := &Billion{Day: &Day{l: l, dir: cmp.Or(l.Data, filepath.Join(l.Dir, "billion"))}}
-	truthDir := filepath.Join(b.dir, "fortnight")
+	truthDir := filepath.Join(b.dir, truthFolder)
 	plan, err := fortnight.KeepPlan(truthDir, fortnight.NewPlan(l.Seed, cmp.Or(l.DataSize, billionSpans), l.Began))
 	if err != nil {
 		return nil, err
@@ -84,7 +86,7 @@ func newBillion(l *harness.Rig, out io.Writer) (*Billion, error) {
 	if l.DataSize != 0 && l.DataSize != plan.Spans {
 		return nil, fmt.Errorf("%s is for %d spans: leave out -spans, or give -data another folder", b.dir, plan.Spans)
 	}
-	periods, err := b.generate(plan, truthDir)
+	periods, err := b.generate(plan, block.FormatVersion())
 	if err != nil {
 		return nil, err
 	}
@@ -100,7 +102,11 @@ func newBillion(l *harness.Rig, out io.Writer) (*Billion, error) {
 	if err := b.settleIndexes(periods); err != nil {
 		return nil, err
 	}
-	if err := b.addOther(); err != nil {
+	err = b.addOther(func(other *Day, format int) error {
+		_, err := other.generate(plan, format)
+		return err
+	})
+	if err != nil {
 		return nil, err
 	}
 	return b, b.describe(out)
@@ -139,15 +145,19 @@ func (b *Billion) newestHours(length time.Duration) Interval {
 }
 
 // generate writes the blocks that are missing, up to -blocks, and returns how many the store then has.
-func (b *Billion) generate(plan fortnight.Plan, truthDir string) (periods int, err error) {
-	store, err := local.Open(vfs.OS{}, filepath.ToSlash(filepath.Join(b.dir, harness.StoreDir)))
+func (d *Day) generate(plan fortnight.Plan, format int) (periods int, err error) {
+	truthDir := filepath.Join(d.dir, truthFolder)
+	if err := os.MkdirAll(truthDir, 0o755); err != nil {
+		return 0, err
+	}
+	store, err := local.Open(vfs.OS{}, filepath.ToSlash(filepath.Join(d.dir, harness.StoreDir)))
 	if err != nil {
 		return 0, err
 	}
 	defer func() { err = errors.Join(err, store.Close()) }()
-	wanted := min(cmp.Or(b.l.Blocks, plan.Periods()), plan.Periods())
-	return fortnight.Write(b.l.Ctx, plan, wanted, store, truthDir, func(period int, m *block.Meta) {
-		b.l.Progress("block %d of %d: %d spans", period+1, wanted, m.Rows)
+	wanted := min(cmp.Or(d.l.Blocks, plan.Periods()), plan.Periods())
+	return fortnight.Write(d.l.Ctx, plan, wanted, format, store, truthDir, func(period int, m *block.Meta) {
+		d.l.Progress("block %d of %d: %d spans", period+1, wanted, m.Rows)
 	})
 }
 
@@ -155,13 +165,13 @@ func (b *Billion) generate(plan fortnight.Plan, truthDir string) (periods int, e
 // summaries. The compactor rests for nine tenths of the time, so the server is restarted whenever it is idle. The
 // check takes long itself, so a file records its success.
 func (b *Billion) settleIndexes(periods int) error {
-	done := filepath.Join(b.dir, "fortnight", fmt.Sprintf("summarized-%d", periods))
+	done := filepath.Join(b.dir, truthFolder, fmt.Sprintf("summarized-%d", periods))
 	if _, err := os.Stat(done); err == nil {
 		return nil
 	}
 	for before, stalled := -1, 0; stalled < 3; {
 		began := time.Now()
-		if err := b.compactUntilIdle(); err != nil {
+		if _, err := b.compactUntilIdle(); err != nil {
 			return err
 		}
 		indexed, made, err := b.indexes()
@@ -176,25 +186,6 @@ func (b *Billion) settleIndexes(periods int) error {
 		}
 	}
 	return errors.New("the compactor does not complete its indexes: see its logs with -keep")
-}
-
-func (b *Billion) compactUntilIdle() error {
-	s, err := b.l.NewServer(b.dir, harness.MergeSoon...)
-	if err != nil {
-		return err
-	}
-	defer s.Kill()
-	last := time.Duration(-1)
-	err = s.WaitFor(b.l.Ctx, "build its indexes", time.Hour, 3*time.Second, func() bool {
-		now, err := host.CPU(s.PID())
-		idle := err == nil && last >= 0 && now-last <= 5*host.ClockTick
-		last = now
-		return idle
-	})
-	peak, failed := host.Peak(s.PID())
-	b.peak = max(b.peak, peak)
-	b.l.Progress("the compactor has used %s of CPU and %s", harness.Seconds(last), harness.GiB(peak))
-	return cmp.Or(err, failed)
 }
 
 // indexes reports whether there is a trace index, and counts the edge deltas and the compared blocks.

@@ -1,6 +1,7 @@
 package scale
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/clewtrace/clew/compactor/job"
 	"github.com/clewtrace/clew/integration/bench/harness"
+	"github.com/clewtrace/clew/integration/bench/host"
 	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/querier/offline"
 	"github.com/clewtrace/clew/storage/backend"
@@ -59,10 +61,8 @@ func newDay(l *harness.Rig) (*Day, error) {
 	if d.dir == "" {
 		d.dir = filepath.Join(l.Dir, "day")
 	}
-	if _, err := os.Stat(filepath.Join(d.dir, harness.StoreDir)); errors.Is(err, os.ErrNotExist) {
-		if err := d.make(); err != nil {
-			return nil, err
-		}
+	if err := d.make(l.Began.Truncate(widestStep)); err != nil {
+		return nil, err
 	}
 	var err error
 	if d.Truth, err = readTruth(d.dir); err != nil {
@@ -74,16 +74,23 @@ func newDay(l *harness.Rig) (*Day, error) {
 	if err := d.measure(); err != nil {
 		return nil, err
 	}
-	return d, d.addOther()
+	return d, d.addOther(func(other *Day, _ int) error {
+		if d.Truth == nil {
+			return errors.New("the binary of -against cannot read the blocks of -data")
+		}
+		return other.make(d.to)
+	})
 }
 
-// make sends a day of spans to a server as fast as it accepts them.
-func (d *Day) make() error {
+// make sends the day of spans before a time to a server as fast as it accepts them, unless there is a store already.
+func (d *Day) make(to time.Time) error {
+	if _, err := os.Stat(filepath.Join(d.dir, harness.StoreDir)); !errors.Is(err, os.ErrNotExist) {
+		return err
+	}
 	spans := d.l.DataSize
 	if spans == 0 {
 		spans = scaleSpans
 	}
-	to := d.l.Began.Truncate(widestStep)
 	d.Truth = newDayTruth(d.l.Seed, to, 24*time.Hour)
 	if err := os.MkdirAll(d.dir, 0o755); err != nil {
 		return err
@@ -137,6 +144,26 @@ func (d *Day) settle() error {
 	}
 	_, err = s.Stop()
 	return err
+}
+
+// compactUntilIdle runs a server until it rests, and returns its CPU time.
+func (d *Day) compactUntilIdle() (time.Duration, error) {
+	s, err := d.l.NewServer(d.dir, harness.MergeSoon...)
+	if err != nil {
+		return 0, err
+	}
+	defer s.Kill()
+	last := time.Duration(-1)
+	err = s.WaitFor(d.l.Ctx, "build its indexes", time.Hour, 3*time.Second, func() bool {
+		now, err := host.CPU(s.PID())
+		idle := err == nil && last >= 0 && now-last <= 5*host.ClockTick
+		last = now
+		return idle
+	})
+	peak, failed := host.Peak(s.PID())
+	d.peak = max(d.peak, peak)
+	d.l.Progress("the compactor has used %s of CPU and %s", harness.Seconds(last), harness.GiB(peak))
+	return last, cmp.Or(err, failed)
 }
 
 // compared reports whether the duplicate index is up to date.
