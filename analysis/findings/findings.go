@@ -242,12 +242,12 @@ type Request struct {
 	// Gaps, if not empty, are the only parts of the range in which findings are looked for. They are sorted, and do
 	// not overlap. A finding is followed beyond its gap.
 	Gaps []Period
-	// Ongoing are findings that may still go on at End. They would otherwise become their own baseline.
+	// Ongoing are findings that may still go on at End, or have just ended. They would otherwise become their own baseline.
 	Ongoing []*Finding
 	// SkipHourly leaves out the ongoing findings that only steps of an hour show.
 	SkipHourly bool
 	// Followed is the End of the last request, if the caller has kept its findings and will ask again. An incident
-	// that had ended by then is left out until its Aftermath has passed, which gives it its final form.
+	// in Ongoing that had ended by then is left out until its Aftermath has passed, which gives it its final form.
 	Followed time.Time
 }
 

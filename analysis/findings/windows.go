@@ -116,8 +116,15 @@ func (f *finder) allGoOn(ongoing []*group) bool {
 // canWait reports whether the caller has a lead's incident with all of its spans, and its final form is not due.
 // Each look at it costs as much as the detection in the newest minutes.
 func (f *finder) canWait(lead *group) bool {
-	ended := lead.line.time(lead.to)
-	return !lead.ongoing && f.request.Followed.Sub(ended) >= time.Minute && f.request.End.Sub(ended) < Aftermath
+	began, ended := lead.line.time(lead.since()), lead.line.time(lead.to)
+	if lead.ongoing || f.request.Followed.Sub(ended) < time.Minute || f.request.End.Sub(ended) >= Aftermath {
+		return false
+	}
+	// Late spans can show a new incident or a worsening minutes after it, and its notification must not wait.
+	return slices.ContainsFunc(f.request.Ongoing, func(known *Finding) bool {
+		endedThen := known.Until > began.UnixMilli() && known.Since < ended.UnixMilli()
+		return endedThen && (lead.concerns(known.Service) || slices.Contains(known.Suffering, lead.lead().service.Name))
+	})
 }
 
 // withShareOfTime returns a context with a share of the time that is left.

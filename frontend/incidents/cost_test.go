@@ -179,30 +179,55 @@ func TestEndedIncidentIsNotExaminedInEveryRound(t *testing.T) {
 	withSeed(t, func(t *testing.T, s *shop, rng *rand.Rand) {
 		of := randomFaults(rng, 1, 25, 10, 5, 8)[0]
 		s.send(traffic{to: 70, faults: []fault{of}})
-		var requests int
-		s.o.Querier = watched{s.o.Querier, func(*rollups.Request, *rollups.Answer) error {
-			requests++
-			return nil
-		}}
-		var after []int // the requests of each round
+		var described []int // how many whole minutes after the end
 		for m := 20.0; m < 65; m++ {
-			requests = 0
 			s.roundAt(m)
-			if m > of.to {
-				after = append(after, requests)
+			if m > of.to && s.stored().find(func(r *record) bool { return minuteOf(r.Seen) == m }) != nil {
+				described = append(described, int(m-of.to))
 			}
 			if m > of.to+3 && s.cardOf(s.page(), of).Until == 0 {
 				t.Errorf("at minute %g, %+v has not ended", m, of)
 			}
 		}
-		// Minutes 5 to 8 have a lead, which is compared with earlier days, but no window is read for it.
-		waiting, final := slices.Min(after[5:9]), slices.Max(after[9:13])
-		if 3*waiting > 2*final {
-			t.Errorf("requests of the rounds after the end: %v", after)
+		if slices.ContainsFunc(described, func(m int) bool { return m >= 5 && m < 9 }) || slices.Max(described) < 9 {
+			t.Errorf("it was described %v minutes after its end", described)
 		}
 		recorded, fresh := s.cardOf(s.page(), of), s.cardOf(s.ask(nil, opening, time.Now()), of)
 		if recorded.Summary != fresh.Summary || len(recorded.Series.Values) != len(fresh.Series.Values) {
 			t.Errorf("the record has %s\nand the spans give %s", recorded.Summary, fresh.Summary)
 		}
+	})
+}
+
+// Only an incident that the record has can wait. Spans that are too few to make their hour a gap may show a new one.
+func TestIncidentThatAppearsAfterItsEndNotifies(t *testing.T) {
+	inShop(t, 1, func(t *testing.T, s *shop) {
+		s.limits.MinSeverity = "minor"
+		s.send(traffic{to: 50})
+		for m := 30.0; m <= 35; m++ {
+			s.roundAt(m)
+		}
+		s.empty()
+		s.send(traffic{to: 50, faults: []fault{{place: "s1", from: 31, to: 34, failing: 1, message: "late"}}})
+		s.roundAt(36)
+		if past := s.history(Query{}); len(past) != 1 || past[0].Notified == 0 {
+			t.Errorf("%+v", past)
+		}
+	})
+}
+
+// The worse incident has the place of the mild one, which must end although the place has an ongoing finding.
+func TestWorseningThatAppearsLateEndsTheMildIncident(t *testing.T) {
+	inShop(t, 1, func(t *testing.T, s *shop) {
+		mild := fault{place: "s1", from: 30, to: 60, ms: 120}
+		s.send(traffic{to: 50, faults: []fault{mild}})
+		for m := 35.0; m <= 41; m++ {
+			s.roundAt(m)
+		}
+		s.empty()
+		s.send(traffic{to: 50, faults: []fault{mild, {place: "s1", from: 40, to: 60, ms: 2000}}})
+		s.roundAt(42)
+		s.roundAt(43)
+		s.expect(s.page(), "s1 30..40; s1 40..")
 	})
 }
