@@ -15,8 +15,9 @@ import (
 // Members passes the spans of the group r.Group to count, or with handled those of the group of that ID in
 // Answer.Handled. Without r.Group, it passes those of all groups. Group.Query cannot replace it, because that also
 // finds similar errors and sees no log records. The answer says which limits were reached. If newest is
-// above 0, about so many traces are enough; see spans.Selection.OnlyNewest.
-func Members(ctx context.Context, q Querier, t tenant.ID, r Request, handled bool, newest int, count spans.Tally) (*Answer, error) {
+// above 0, about so many traces are enough; see spans.Selection.OnlyNewest. total is the count of the group however
+// few of its spans are passed, or 0 if that is not known exactly.
+func Members(ctx context.Context, q Querier, t tenant.ID, r Request, handled bool, newest int, count spans.Tally) (found *Answer, total int, err error) {
 	f := &finder{Request: r, bounds: defaultBounds, q: q, tenant: t}
 	classifier := new(errorkind.Classifier).Worker()
 	wanted := true
@@ -33,9 +34,9 @@ func Members(ctx context.Context, q Querier, t tenant.ID, r Request, handled boo
 	if handled {
 		f.onHandled = offer
 	}
-	found, err := f.find(ctx)
+	found, err = f.find(ctx)
 	if err != nil || handled || len(found.Groups) == 0 {
-		return found, err
+		return found, 0, err
 	}
 	query := found.Groups[0].Query
 	if r.Group == "" {
@@ -50,6 +51,7 @@ func Members(ctx context.Context, q Querier, t tenant.ID, r Request, handled boo
 		g, within := found.Groups[0], &selection.Within
 		within.Start = max(within.Start, uint64(time.UnixMilli(g.First).UnixNano()))
 		within.End = min(within.End, uint64(time.UnixMilli(g.Last+1).UnixNano()))
+		total = g.Count
 	}
 	read, err := f.reader().Each(ctx, &selection, func(ctx context.Context, page *traceql.SearchAnswer) error {
 		list, skipped := spansOfPage(page.Traces)
@@ -69,5 +71,5 @@ func Members(ctx context.Context, q Querier, t tenant.ID, r Request, handled boo
 	if read.Stopped {
 		found.Cut = append(found.Cut, "Only the newest spans were read.")
 	}
-	return found, err
+	return found, total, err
 }

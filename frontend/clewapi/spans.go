@@ -64,6 +64,8 @@ type spansAnswer struct {
 	// MoreStored is set if StoredSpans and StoredTraces cover only some of the spans. AtLeast says the same of Spans.
 	MoreStored bool `json:"moreStored,omitempty"`
 	AtLeast    bool `json:"atLeast,omitempty"`
+	// OfStored is set if the list was chosen among StoredTraces only, so that slower traces may be missing.
+	OfStored bool `json:"ofStored,omitempty"`
 	// Sampled is set if fewer spans are stored than Spans counts, because of sampling or a retention rule.
 	Sampled bool `json:"sampled,omitempty"`
 }
@@ -117,7 +119,8 @@ func (a *api) spansOfCount(r *http.Request, t tenant.ID) (answerer, error) {
 		return nil, err
 	}
 	out.StoredTraces = len(c.byTrace)
-	out.AtLeast, out.Sampled = out.MoreStored && exact == "", math.Round(out.Spans) > float64(out.StoredSpans)
+	out.OfStored = out.MoreStored && exact == ""
+	out.AtLeast, out.Sampled = out.OfStored, math.Round(out.Spans) > float64(out.StoredSpans)
 	if c.known > 0 {
 		out.Spans, out.AtLeast = float64(c.known), false
 	}
@@ -456,12 +459,12 @@ func (c *spanCount) countErrors(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	found, err := errorgroups.Members(ctx, c.q, c.tenant, req, handled, c.newest, c.add)
+	found, total, err := errorgroups.Members(ctx, c.q, c.tenant, req, handled, c.newest, c.add)
 	if err != nil {
 		return err
 	}
-	if c.newest > 0 && req.Group != "" && len(found.Groups) > 0 && found.CountedFrom == 0 {
-		c.known = found.Groups[0].Count
+	if c.newest > 0 {
+		c.known = total
 	}
 	c.out.addCompleteness(&found.Completeness)
 	c.out.MoreStored = c.out.MoreStored || len(found.Cut) > 0

@@ -25,7 +25,7 @@ type spansReply struct {
 	Spans                     float64
 	StoredSpans, StoredTraces int
 	More, MoreStored, AtLeast bool
-	Sampled                   bool
+	OfStored, Sampled         bool
 	Traces                    []struct {
 		TraceID string
 		Match   struct {
@@ -350,7 +350,7 @@ func TestTestedSpansOfALongRange(t *testing.T) {
 		l.ask("spans?limit=1000&"+selection, &again)
 		l.expect(selection, fmt.Sprint(again), fmt.Sprint(all))
 
-		want := spansReply{Spans: 3, StoredSpans: 3, StoredTraces: 3, More: true, MoreStored: true, AtLeast: true, Traces: all.Traces[:3]}
+		want := spansReply{Spans: 3, StoredSpans: 3, StoredTraces: 3, More: true, MoreStored: true, AtLeast: true, OfStored: true, Traces: all.Traces[:3]}
 		if selection == group { // its count is known
 			want.Spans, want.AtLeast = all.Spans, false
 		}

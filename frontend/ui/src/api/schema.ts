@@ -3048,6 +3048,8 @@ export interface components {
             more: boolean;
             /** @description `moreStored` is set if `storedSpans` and `storedTraces` cover only some of the spans. `atLeast` says the same of `spans`. */
             moreStored?: boolean;
+            /** @description `ofStored` is set if the list was chosen among `storedTraces` only, so that slower traces may be missing. */
+            ofStored?: boolean;
             /** @description `sampled` is set if fewer spans are stored than `spans` counts, because of sampling or a retention rule. */
             sampled?: boolean;
             /**

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { countedParams, differenceWords, spansRequest, type CountedSpans } from './counted';
+import { countedParams, differenceWords, listedWords, spansRequest, type CountedSpans } from './counted';
 import { serviceSubject, subjectAddress } from './subject';
 
 const time = { start: 60_000, end: 120_000 };
@@ -28,4 +28,11 @@ test('a count mentions sampling however many spans it has', () => {
   assert.match(words({ sampled: true }), /^Only 4\s999 spans in 900 traces can be opened, because sampling/);
   assert.match(words({ sampled: true, moreStored: true }), /^Only some of these spans can be opened, because sampling/);
   assert.match(words({ sampled: true, moreStored: true, atLeast: true }), /^Only some of the spans were read\. .* because sampling/);
+});
+
+test('a list says if it has the slowest of only some traces', () => {
+  const found = { spans: 40_000, storedSpans: 300, storedTraces: 200, moreStored: true };
+  assert.equal(listedWords(found, 20, 'slowest'), 'The slowest 20 traces are listed.');
+  assert.equal(listedWords({ ...found, ofStored: true }, 20, 'newest'), 'The newest 20 traces are listed.');
+  assert.equal(listedWords({ ...found, ofStored: true }, 20, 'slowest'), 'The list has the slowest of only 200 traces, so others may be slower.');
 });

@@ -94,6 +94,7 @@ interface Found {
   storedTraces: number;
   moreStored?: boolean;
   atLeast?: boolean;
+  ofStored?: boolean;
   sampled?: boolean;
 }
 
@@ -101,6 +102,12 @@ function samplingWords(found: Found): string {
   if (!found.sampled) return '';
   const stored = found.moreStored ? 'some of these spans' : `${plural(found.storedSpans, 'span')} in ${plural(found.storedTraces, 'trace')}`;
   return `Only ${stored} can be opened, because sampling or a retention rule has kept only a part. The count is an estimate from those.`;
+}
+
+/** Says which traces are listed, if there are more. */
+export function listedWords(found: Found, listed: number, sort: string): string {
+  if (sort !== 'slowest' || !found.ofStored) return `The ${sort} ${plural(listed, 'trace')} are listed.`;
+  return `The list has the slowest of only ${plural(found.storedTraces, 'trace')}, so others may be slower.`;
 }
 
 /** Says why other spans are listed than were counted. It is empty if they are the same. */

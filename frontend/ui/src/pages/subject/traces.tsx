@@ -7,7 +7,7 @@ import { Answered } from '../../components/answered';
 import { subjectHref } from '../../components/doors';
 import { Segmented } from '../../components/segmented';
 import { useTitle } from '../../components/use-title';
-import { differenceWords, readClaim, readNarrowing, spansRequest, type Claim } from '../../model/counted';
+import { differenceWords, listedWords, readClaim, readNarrowing, spansRequest, type Claim } from '../../model/counted';
 import { clockTime } from '../../model/figures';
 import { groupDigits, plural } from '../../model/format';
 import { emptyForm, higherLimit } from '../../model/search-form';
@@ -62,7 +62,7 @@ function Total({ of, claim, sort }: { of: SpansOfCount; claim?: Claim; sort: str
       <p>
         <strong data-counted={of.spans}>{of.atLeast && 'At least '}{plural(of.spans, 'span')}</strong>
         {of.storedSpans === of.spans && !of.moreStored && ` in ${plural(of.storedTraces, 'trace')}`} from {clockTime(of.start)} to {clockTime(of.end)}.
-        {of.more && ` The ${sort} ${plural(of.traces.length, 'trace')} are listed.`}
+        {of.more && ` ${listedWords(of, of.traces.length, sort)}`}
       </p>
       {difference && <p class="spans-difference">{difference}</p>}
     </div>
