@@ -1,6 +1,5 @@
 import { account, metaContent } from '../app/login';
 import { apiURL } from '../app/router';
-import { otlpAdvice } from '../model/otlp-ports';
 import { CopyButton } from './copy-button';
 import { Message } from './message';
 
@@ -22,15 +21,14 @@ export function NoSpansYet({ again }: { again: () => void }) {
       </Message>
     );
   }
-  const otlp = otlpAdvice(metaContent('otlp-ports'), window.location.hostname);
+  const host = window.location.hostname;
+  const ports = metaContent('otlp-ports')?.split(',').map(Number) ?? [];
+  const grpc = ports[0] || 4317;
+  const http = ports[1] || 4318;
   return (
     <Message title="No spans yet">
-      {otlp ? (
-        <>
-          Send spans to this host over OTLP: {otlp.ways}. For an application with an OpenTelemetry SDK, set
-          <Lines what="the settings" text={otlp.settings} />
-        </>
-      ) : <p>The OTLP ports are closed. To open one, set ports.otlp_grpc or ports.otlp_http.</p>}
+      Send spans to this host over OTLP: gRPC on port {grpc}, or HTTP on port {http}. For an application with an OpenTelemetry SDK, set
+      <Lines what="the settings" text={[`export OTEL_EXPORTER_OTLP_ENDPOINT=http://${host}:${http}`, 'export OTEL_EXPORTER_OTLP_PROTOCOL=http/protobuf']} />
       To look around first, start a second Clew with a simulated shop, and open the address that it prints:
       <Lines what="the command" text={['clew demo']} />
       {look}
