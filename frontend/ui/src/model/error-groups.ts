@@ -1,5 +1,5 @@
 import type { ErrorGroup, ErrorGroups } from '../api/errors';
-import { clockTime } from './figures';
+import { clockRange, clockTime } from './figures';
 import { untilNow } from './time-range';
 import { ofOperation, ofService, spanset } from './traceql';
 
@@ -47,7 +47,7 @@ export function historyOf(g: ErrorGroup, a: ErrorGroups): string {
   const since = clockTime(g.since);
   switch (g.state) {
     case 'new':
-      if (a.countedFrom) return `New: not seen from ${clockTime(a.beforeStart)} to ${clockTime(a.start)}, and present since at least ${since}.`;
+      if (a.countedFrom) return `New: not seen from ${clockRange(a.beforeStart, a.start)}, and present since at least ${since}.`;
       return a.nothingBefore ? `New since ${since}, well after the first errors of other groups.` : `New since ${since}: not seen from ${clockTime(a.beforeStart)} until then.`;
     case 'returned':
       return `Returned at ${since}. Before that it was last seen at ${clockTime(g.lastBefore ?? 0)}.`;

@@ -24,6 +24,12 @@ export function clockTime(ms: number, seconds = false, now = Date.now()): string
   return d.toDateString() === new Date(now).toDateString() ? time : `${d.getDate()} ${months[d.getMonth()]} ${time}`;
 }
 
+/** Formats as "14:31 to 15:00". An end without a date would read as on the day of the start, so it gets "today". */
+export function clockRange(start: number, end: number, seconds = false, now = Date.now()): string {
+  const isToday = (ms: number) => new Date(ms).toDateString() === new Date(now).toDateString();
+  return `${clockTime(start, seconds, now)} to ${isToday(end) && !isToday(start) ? 'today ' : ''}${clockTime(end, seconds, now)}`;
+}
+
 /** Formats a value of the named metric. */
 export const formatFigure = (of: string, v: number): string =>
   of === 'errors' || of === 'status' ? formatPercent(v) : of === 'rate' ? `${formatNumber(v)}/s` : of === 'perRequest' ? formatNumber(v) : formatSeconds(v);

@@ -9,7 +9,7 @@ import type { ShownRange } from '../../app/range';
 import { serviceColor } from '../../app/service-colors';
 import { useStore } from '../../app/store';
 import { inEnvironment } from '../../model/alerts';
-import { changeValues, clockTime, formatFigure } from '../../model/figures';
+import { changeValues, clockRange, clockTime, formatFigure } from '../../model/figures';
 import { blamedService, concerns, firstCards, nameInText, withNames, wordsOf } from '../../model/findings';
 import type { ServiceID } from '../../model/services';
 import { otherOperations } from '../../model/traceql';
@@ -88,7 +88,7 @@ function Card({ finding: f, review, marks, pending, range }: { finding: Finding;
         <h2>
           {subjectOf(f).of === 'service' && <span class="swatch" style={{ background: serviceColor(service.name) }} />}
           <a href={f.incidentId ? incidentHref(f.incidentId) : subjectHref(subjectOf(f))}>
-            {withNames(f)}{several && <bdi>{inEnvironment(f.environment)}</bdi>} {f.until ? `from ${clockTime(f.since)} to ${clockTime(f.until)}` : `since ${clockTime(f.since)}`}
+            {withNames(f)}{several && <bdi>{inEnvironment(f.environment)}</bdi>} {f.until ? `from ${clockRange(f.since, f.until)}` : `since ${clockTime(f.since)}`}
           </a>
         </h2>
         {review && <p><ReviewTag of={review} /></p>}

@@ -9,7 +9,7 @@ import { useGradual } from '../../components/use-gradual';
 import { useTitle } from '../../components/use-title';
 import { foldEchoes, isEstimate } from '../../model/error-echoes';
 import { fits } from '../../model/error-groups';
-import { clockTime } from '../../model/figures';
+import { clockRange, clockTime } from '../../model/figures';
 import { plural } from '../../model/format';
 import { rangeWords } from '../../model/time-range';
 import { ErrorsOf, GroupCount } from './parts';
@@ -77,7 +77,7 @@ export function GroupList({ all, label, range }: { all: ErrorGroups; label: stri
         {failures.length > shown && <button type="button" class="button" onClick={() => setShown(shown + batch)}>Show more of {failures.length}</button>}
         <p class="quiet">
           {all.nothingBefore
-            ? `There are no spans from ${clockTime(all.beforeStart)} to ${clockTime(all.start)}, so only errors that began well after the first ones are marked as new.`
+            ? `There are no spans from ${clockRange(all.beforeStart, all.start)}, so only errors that began well after the first ones are marked as new.`
             : `New: not seen since ${clockTime(all.beforeStart)}. Returned: seen again after a gap of an hour or more.`}
           {all.groups.some((g) => g.echoOf) && ' ↳ An echo: it only repeats the failure above it.'}
           {all.groups.some(isEstimate) && ' ≈ A part of a group, estimated from a sample of traces.'}

@@ -10,7 +10,7 @@ import { Banner } from '../../components/banner';
 import { Estimated } from '../../components/estimated';
 import { Icon } from '../../components/icon';
 import { useTitle } from '../../components/use-title';
-import { clockTime } from '../../model/figures';
+import { clockRange, clockTime } from '../../model/figures';
 import { plural } from '../../model/format';
 import { mapOfOthers } from '../../model/own-service';
 import { Around } from './around';
@@ -67,8 +67,8 @@ export default function MapPage() {
 }
 
 function timeWords(g: Graph): string {
-  const before = g.edges.some((e) => e.before) ? `compared with ${clockTime(g.beforeStart)} to ${clockTime(g.start)}` : 'with no calls in the previous period';
-  return `${clockTime(g.start)} to ${clockTime(g.end)}, ${before}`;
+  const before = g.edges.some((e) => e.before) ? `compared with ${clockRange(g.beforeStart, g.start)}` : 'with no calls in the previous period';
+  return `${clockRange(g.start, g.end)}, ${before}`;
 }
 
 /** Fetches one service's graph separately, for when the whole graph was truncated. */

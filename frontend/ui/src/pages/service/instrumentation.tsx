@@ -2,7 +2,7 @@ import { getNotices, type Notice } from '../../api/instrumentation';
 import { useCached } from '../../api/use-cached';
 import type { ShownRange } from '../../app/range';
 import { href } from '../../app/router';
-import { clockTime } from '../../model/figures';
+import { clockRange } from '../../model/figures';
 import { groupDigits } from '../../model/format';
 import type { ServiceID } from '../../model/services';
 
@@ -23,7 +23,7 @@ export function Instrumentation({ service, range }: { service: ServiceID; range:
 }
 
 function Item({ notice: n }: { notice: Notice }) {
-  const remarks = [n.of && `of ${groupDigits(n.of)}`, n.sample && `in a sample from ${clockTime(n.start, true)} to ${clockTime(n.end, true)}`].filter(Boolean);
+  const remarks = [n.of && `of ${groupDigits(n.of)}`, n.sample && `in a sample from ${clockRange(n.start, n.end, true)}`].filter(Boolean);
   return (
     <details>
       <summary>{n.title} {remarks.length > 0 && <span class="quiet">({remarks.join(', ')})</span>}</summary>

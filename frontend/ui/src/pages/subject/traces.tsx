@@ -8,7 +8,7 @@ import { subjectHref } from '../../components/doors';
 import { Segmented } from '../../components/segmented';
 import { useTitle } from '../../components/use-title';
 import { differenceWords, listedWords, readClaim, readNarrowing, spansRequest, type Claim } from '../../model/counted';
-import { clockTime } from '../../model/figures';
+import { clockRange } from '../../model/figures';
 import { groupDigits, plural } from '../../model/format';
 import { emptyForm, higherLimit } from '../../model/search-form';
 import type { TabProps } from '../../model/subject';
@@ -61,7 +61,7 @@ function Total({ of, claim, sort }: { of: SpansOfCount; claim?: Claim; sort: str
     <div class="spans-total" role="status">
       <p>
         <strong data-counted={of.spans}>{of.atLeast && 'At least '}{plural(of.spans, 'span')}</strong>
-        {of.storedSpans === of.spans && !of.moreStored && ` in ${plural(of.storedTraces, 'trace')}`} from {clockTime(of.start)} to {clockTime(of.end)}.
+        {of.storedSpans === of.spans && !of.moreStored && ` in ${plural(of.storedTraces, 'trace')}`} from {clockRange(of.start, of.end)}.
         {of.more && ` ${listedWords(of, of.traces.length, sort)}`}
       </p>
       {difference && <p class="spans-difference">{difference}</p>}
