@@ -349,6 +349,8 @@ func (f *finder) detect(ctx context.Context, line *timeline, withAttributes bool
 
 // groupsOf folds episodes into incidents.
 func (f *finder) groupsOf(ctx context.Context, fl *fleet, episodes []*episode, withTraces bool) []*group {
+	// An environment that only the hours show as silent, and that has not returned, has more likely been retired.
+	episodes = slices.DeleteFunc(episodes, func(e *episode) bool { return e.everything && e.ongoing && fl.line.step > 1 })
 	suspects := 0
 	if withTraces {
 		suspects = maxSuspects

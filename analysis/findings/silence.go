@@ -15,6 +15,9 @@ const (
 	// minAllSilent is for how many steps all services must be silent. A shorter gap is often a restart of Clew
 	// or of a collector, which sends the spans later.
 	minAllSilent = 5
+	// longAllSilent is the minutes from which such a silence also counts in longer steps, and is the only finding
+	// however thin the traffic. A shorter one in thin traffic may be the death of the entry point.
+	longAllSilent = 60
 	// With plentyOfCalls stored calls, a baseline of two steps is enough to tell silence.
 	plentyOfCalls = 200
 	// The runs of a job need periodDiscount less evidence for being regular than a change does, because chance gets
@@ -163,8 +166,13 @@ func (fl *fleet) allSilent() (found []*episode) {
 		}
 	}
 	for _, e := range fl.silences(busiest.whole, all, false, thresholdFor(1).evidence) {
-		if e.everything = true; e.to-e.from >= minAllSilent && fl.line.step == 1 {
+		e.everything = true
+		isLong := (e.to-e.from)*int(fl.line.step) >= longAllSilent && e.period <= 1
+		if isLong || e.to-e.from >= minAllSilent && fl.line.step == 1 {
 			found = append(found, e)
+		}
+		if isLong && fl.line.step == 1 {
+			clear(fl.covered[e.from-1 : min(e.to+1, fl.line.steps)])
 		}
 	}
 	for _, g := range all.gaps() {

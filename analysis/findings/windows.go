@@ -19,6 +19,8 @@ const (
 	Aftermath = (maxSilentSteps + 1) * time.Minute
 	// maxWindows limits the windows that one request reads.
 	maxWindows = 3 * MaxFindings
+	// maxWindowMinutes is the longest window that is analyzed by the minute.
+	maxWindowMinutes = minutesPerDay + 2*60
 )
 
 // window is the minutes [from, to) of an incident.
@@ -33,7 +35,7 @@ func minutesOf(p Period) window {
 }
 
 // isLong reports whether a window is analyzed by the hour, because its minutes would take too much memory.
-func (w window) isLong() bool { return w.to-w.from > minutesPerDay+2*60 }
+func (w window) isLong() bool { return w.to-w.from > maxWindowMinutes }
 
 // windowOf returns the window of a group, or a longer one if the group outlasts its timeline.
 func (f *finder) windowOf(g *group) window {
@@ -41,6 +43,9 @@ func (f *finder) windowOf(g *group) window {
 	if g.ongoing {
 		end := g.line.minute(g.line.steps)
 		w.to = end + max(3*(end-w.from), recentMinutes)
+		if g.line.step == 1 && end < w.from+maxWindowMinutes { // hours may not show what minutes have shown
+			w.to = min(w.to, w.from+maxWindowMinutes)
+		}
 	}
 	w.rough = g.ongoing && w.to < f.to
 	w.to = min(w.to, f.to)

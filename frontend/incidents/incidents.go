@@ -3,7 +3,7 @@
 //
 //	findings.Find ─► worker of the tenant's frontend ─► state ─► store ─► Findings and List, in any frontend
 //	detect.go        worker.go, track.go, match.go      state.go     │      read.go, list.go, count.go, coverage.go, erase.go
-//	together.go                                                      └────► notify.Feed (notify.go)
+//	together.go, ranges.go                                           └────► notify.Feed (notify.go)
 //
 // The state is the record of what was found, and of which spans were examined. Readers run the same detection
 // only for what it does not cover.
@@ -76,6 +76,8 @@ type Options struct {
 	Tombstones   func(context.Context, tenant.ID) ([]Tombstone, error)
 	Limits       func(tenant.ID) *limits.Limits
 	Multitenancy bool
+	// MaxMetricsRange is querier.max_metrics_range, for tenants without their own limit. 0 means no limit.
+	MaxMetricsRange time.Duration
 	// QueryOffset delays the computation so that spans have time to arrive.
 	QueryOffset time.Duration
 
@@ -136,7 +138,7 @@ const (
 type Keeper struct {
 	cfg Config
 	o   Options
-	// find is findings.Find, except in tests.
+	// find is findWithinRange, except in tests.
 	find finder
 	// shared has the recent results of detections on demand, by newestKey and incidentKey.
 	shared sync.Map
@@ -160,11 +162,11 @@ func New(cfg Config, o Options) *Keeper {
 	f := promauto.With(o.Registerer)
 	k := &Keeper{
 		cfg: cfg, o: o, urgentTurns: make(chan struct{}, cfg.Concurrency), otherTurns: make(chan struct{}, 1), listTurns: make(chan struct{}, 4),
-		find:        findings.Find,
 		evaluations: f.NewCounterVec(prometheus.CounterOpts{Name: "clew_frontend_findings_evaluations_total", Help: "Times that the findings of a tenant were computed and stored in the background, by outcome: ok or failed."}, []string{"outcome"}),
 		posts:       f.NewCounterVec(prometheus.CounterOpts{Name: "clew_frontend_findings_notifications_total", Help: "Attempts to send the findings of a tenant to an Alertmanager, by outcome: ok or failed."}, []string{"outcome"}),
 		open:        f.NewGauge(prometheus.GaugeOpts{Name: "clew_frontend_findings_open_incidents", Help: "Unresolved incidents of the tenants that this process owns, except for idle tenants without notifications."}),
 	}
+	k.find = k.findWithinRange
 	for _, outcome := range []string{"ok", "failed"} {
 		k.evaluations.WithLabelValues(outcome)
 		k.posts.WithLabelValues(outcome)

@@ -80,8 +80,9 @@ func inShop(t *testing.T, seed uint64, test func(*testing.T, *shop)) {
 		notifier, _ := notify.New(notify.Options{})
 		s.Keeper = New(DefaultConfig(), Options{
 			Store: store, Notifier: notifier, Link: func(tenant.ID, string) string { return "" },
-			Limits:     func(tenant.ID) *limits.Limits { return &limits.Limits{Findings: s.limits} },
-			Tombstones: func(context.Context, tenant.ID) ([]Tombstone, error) { return s.stones, nil },
+			MaxMetricsRange: querier.DefaultConfig().MaxMetricsRange,
+			Limits:          func(tenant.ID) *limits.Limits { return &limits.Limits{Findings: s.limits} },
+			Tombstones:      func(context.Context, tenant.ID) ([]Tombstone, error) { return s.stones, nil },
 		})
 		s.find = countCalls(s.find, &s.detections)
 		s.worker = &worker{Keeper: s.Keeper, id: tenant.Single, object: duty.NewState(store, tenant.Single, dutyName), log: slog.New(slog.DiscardHandler)}
