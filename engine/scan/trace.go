@@ -166,14 +166,19 @@ func (r *Scan) treeReader(i traceql.Intrinsic) (Reader, error) {
 		}), nil
 	}
 	// Nested set numbers start at 1, and count each span once on entry and once on exit.
-	depth := make([]uint32, len(tree.Parent))
-	for row, up := range tree.Parent {
-		if up != 0 {
-			depth[row] = depth[row-int(up)] + 1
-		}
-	}
+	var first int      // row of the trace that was read last; a search reads only a few
+	var depth []uint32 // of its rows
 	left := func(row int) int {
-		return 2*(row-int(r.Traces.First[r.TraceOf(row)])) - int(depth[row]) + 1
+		if row < first || row >= first+len(depth) {
+			from, to := r.Bounds(r.TraceOf(row))
+			first, depth = from, Zeroed(depth, to-from)
+			for n, up := range tree.Parent[from:to] {
+				if up != 0 {
+					depth[n] = depth[n-int(up)] + 1
+				}
+			}
+		}
+		return 2*(row-first) - int(depth[row-first]) + 1
 	}
 	switch i {
 	case traceql.NestedSetLeft:

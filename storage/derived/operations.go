@@ -111,16 +111,12 @@ func computeOperations(ctx context.Context, b storage.Batch, rows storage.Bitmap
 	n := numbering{rewriter: FromContext(ctx).rewriter(), byImproved: map[string]*knownText{}}
 	attributes := attributeColumns{ctx: ctx, batch: b}
 	get, check := attributes.get, storage.NewCancelCheck(ctx)
-	byName, byRow := make([]knownName, 1+names.Values()), make([]int32, b.Rows())
-	names.Numbers(byRow)
-	for row, number := range byRow {
-		if rows != nil && !rows.Has(row) {
-			byRow[row] = -1
-			continue
-		}
+	byName := make([]knownName, 1+names.Values())
+	listed, numbers := numbersIn(names, rows, b.Rows())
+	for i, number := range numbers {
 		k := &byName[1+number]
 		if k.settled {
-			byRow[row] = k.operation - 1
+			numbers[i] = k.operation - 1
 			continue
 		}
 		var name string
@@ -133,22 +129,42 @@ func computeOperations(ctx context.Context, b storage.Batch, rows storage.Bitmap
 		if k.class == unclassified {
 			k.class = n.classify(name)
 		}
-		attributes.row, attributes.anyColumn = row, false
+		attributes.row, attributes.anyColumn = i, false
+		if listed != nil {
+			attributes.row = int(listed[i])
+		}
 		better := n.improve(name, k.class, get)
 		if better != nil && !n.overrules(name, &k.matched, better) {
-			byRow[row] = n.ofImproved(better, get)
+			numbers[i] = n.ofImproved(better, get)
 			continue
 		}
-		byRow[row] = n.of(name, &k.rewriting, get)
+		numbers[i] = n.of(name, &k.rewriting, get)
 		k.settled = !attributes.anyColumn
 	}
 	if attributes.err != nil {
 		return nil, attributes.err
 	}
 	operations := n.operations // the column must not retain the rest of n
-	return column.NewColumnOf(byRow, len(operations), func(i int) storage.Value {
-		return storage.Value{Type: storage.Text, Text: operations[i]}
-	}), nil
+	value := func(i int) storage.Value { return storage.Value{Type: storage.Text, Text: operations[i]} }
+	if listed != nil {
+		return column.NewSparseOf(b.Rows(), listed, numbers, len(operations), value), nil
+	}
+	return column.NewColumnOf(numbers, len(operations), value), nil
+}
+
+// numbersIn lists a set of rows, with their value numbers in a column of so many rows. For the nil set it returns no
+// list, and the numbers of all rows.
+func numbersIn(c storage.Column, set storage.Bitmap, rows int) (listed, numbers []int32) {
+	if set == nil {
+		numbers = make([]int32, rows)
+		c.Numbers(numbers)
+		return nil, numbers
+	}
+	listed = make([]int32, 0, set.Count())
+	for row := range set.Each {
+		listed = append(listed, int32(row))
+	}
+	return listed, storage.Pick(c, listed, nil)
 }
 
 // rewriting is what is known about a text.

@@ -398,6 +398,7 @@ func TestKeptOperations(t *testing.T) {
 		if err != nil || got.Value(got.Number(7)).Text != c.want || (got == before) != c.kept || (got.Number(8) < 0) != (i == 0) {
 			t.Fatalf("request %d: %+v, %v", i, got, err)
 		}
+		checkColumn(t, got, b.Rows())
 		before = got
 	}
 }
