@@ -45,6 +45,10 @@ func (k *Key) foldablePeer() (*Node, peerGroup) {
 // foldPeers moves the rare peers of services that have too many to OtherPeers.
 func (t *Table) foldPeers() {
 	kept := t.keptPeers()
+	if len(kept) == 0 {
+		t.rowsAfterFold = len(t.rows)
+		return
+	}
 	for k, r := range t.rows {
 		peer, group := k.foldablePeer()
 		if kept[group] == nil || peer == nil || peer.Name == OtherPeers || kept[group][peer.Name] {
@@ -55,9 +59,7 @@ func (t *Table) foldPeers() {
 		r.moveTo(t.rowOf(k))
 		t.bytes -= r.key.textBytes()
 	}
-	if len(kept) > 0 {
-		t.forgetPackedKeys()
-	}
+	t.forgetPackedKeys()
 	t.rowsAfterFold = len(t.rows)
 }
 

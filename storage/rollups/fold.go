@@ -122,7 +122,7 @@ func (t *Table) hasGrown() bool { return len(t.rows) > 2*t.rowsAfterFold+4*MaxOp
 func (t *Table) fold() {
 	t.flush()
 	t.foldPeers()
-	if !t.folds() || t.view.By&ByService == 0 {
+	if !t.folds() || t.view.By&ByService == 0 || !t.mayFold() {
 		return
 	}
 	busiest := callsByOperation{}
@@ -144,6 +144,18 @@ func (t *Table) fold() {
 		t.forgetPackedKeys()
 	}
 	t.rowsAfterFold = len(t.rows)
+}
+
+// mayFold reports whether any service has folded operations, or enough rows for too many. It reads no points.
+func (t *Table) mayFold() bool {
+	rows := map[string]int{}
+	for _, r := range t.rows {
+		rows[r.key.Service]++
+		if r.key.Operation == OtherOperations || rows[r.key.Service] > MaxOperations {
+			return true
+		}
+	}
+	return false
 }
 
 // forgetPackedKeys empties byPacked, which may refer to rows that folding has removed.

@@ -159,8 +159,8 @@ type keyReducer struct {
 // The number of texts in a packed key, and the positions of those that name services.
 const keyTexts, serviceText, clientText, serverText = 10, 0, 5, 7
 
-// The number of numbers in a packed key, and the positions of two.
-const keyNumbers, stateNumber, serverKindNumber = 5, 2, 4
+// The number of numbers in a packed key, and the positions of three.
+const keyNumbers, kindNumber, stateNumber, serverKindNumber = 5, 0, 2, 4
 
 func newKeyReducer(v *View) *keyReducer {
 	r := &keyReducer{view: v, services: serviceSet(v.Services)}
@@ -202,6 +202,9 @@ func (r *keyReducer) reduce(b []byte, e Entry) (_ []byte, wanted bool) {
 	var numbers [keyNumbers]int64
 	for i, mask := range r.masks {
 		numbers[i] = u.signed() & mask
+	}
+	if r.view.NoOutgoing && isCaller(int32(numbers[kindNumber])) {
+		return b, false
 	}
 	environment, stage := u.keyEnd()
 	if r.view.OneEnvironment && string(environment) != r.view.Environment {

@@ -80,3 +80,23 @@ func TestReduceWhereIncomingSuffice(t *testing.T) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 }
+
+func TestReduceWithoutOutgoing(t *testing.T) {
+	all := NewTable(Finest)
+	for kind := range int32(6) {
+		all.row(Key{Service: "a", Kind: kind}).count(call{start: 1, client: noDuration, weight: 1})
+	}
+	packed := all.Pack()
+	for by, want := range map[Fields]string{ByService | ByKind: "map[0:1 1:1 2:1 5:1]", ByService: "map[0:6]"} {
+		request, calls := Request{Step: 1, By: by, NoOutgoing: true}, map[int32]float64{}
+		var r Reader
+		for e := range Reduce(request.View(), packed).Entries {
+			for p := range r.Points(e) {
+				calls[e.Key().Kind] += p.Calls
+			}
+		}
+		if got := fmt.Sprint(calls); got != want {
+			t.Errorf("by %b: calls by kind are %s, want %s", by, got, want)
+		}
+	}
+}

@@ -96,7 +96,10 @@ type Request struct {
 	// IncomingSuffice lets the answer lack some or all of a service's other spans in the steps in which it has spans
 	// that are IsIncoming. It has an effect only for operations by service and kind, without Attributes.
 	IncomingSuffice bool `cbor:",omitempty"`
-	Explain         bool
+	// NoOutgoing says that the caller ignores the operations of kind CLIENT and PRODUCER, so the answer may lack some or
+	// all of their spans. It has an effect only for operations by kind.
+	NoOutgoing bool `cbor:",omitempty"`
+	Explain    bool
 }
 
 // Answer has the series that have calls in the requested range, sorted by key.

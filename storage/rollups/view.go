@@ -19,7 +19,8 @@ type View struct {
 	Durations, Percentiles bool // Percentiles requires Durations
 	HTTPErrors             bool
 	Weighted               bool // spans of different weights are counted apart
-	IncomingSuffice        bool // only Reduce makes use of it
+	// Only Reduce makes use of these.
+	IncomingSuffice, NoOutgoing bool
 }
 
 // Finest is the view from which every other view can be derived.
@@ -40,6 +41,7 @@ func (r *Request) View() View {
 		Durations: r.Durations || r.Percentiles, Percentiles: r.Percentiles, HTTPErrors: r.HTTPErrors, Weighted: r.Weighted}
 	const needed = ByService | ByKind
 	v.IncomingSuffice = r.IncomingSuffice && r.Subject == Operations && r.By&needed == needed && len(r.Attributes) == 0
+	v.NoOutgoing = r.NoOutgoing && r.Subject == Operations && r.By&ByKind != 0
 	if r.Environment != nil {
 		v.Environment, v.OneEnvironment = *r.Environment, true
 	}
@@ -49,7 +51,8 @@ func (r *Request) View() View {
 // Unfiltered returns the view for counts that have only the wanted services and environment, and may no longer
 // name them.
 func (v View) Unfiltered() View {
-	v.Services, v.Environment, v.OneEnvironment, v.IncomingSuffice = nil, "", false, false
+	v.Services, v.Environment, v.OneEnvironment = nil, "", false
+	v.IncomingSuffice, v.NoOutgoing = false, false
 	return v
 }
 
