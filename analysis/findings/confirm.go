@@ -35,6 +35,15 @@ func (d *detector) suspects(s *subject, steps []tally, ended []*episode) []*epis
 	})
 }
 
+// areRefuted reports whether some episodes are only suspects for which the caller's last request has read the traces
+// in vain. They have had no bad call since, so their evidence can only have fallen.
+func (f *finder) areRefuted(fl *fleet, episodes []*episode) bool {
+	isNews := func(e *episode) bool {
+		return !e.suspect || f.request.Followed.Before(fl.line.time(e.to))
+	}
+	return len(f.request.Ongoing) == 0 && !slices.ContainsFunc(episodes, isNews)
+}
+
 // withFewSuspects keeps the suspects that have lost most time, one for each service, and all other episodes.
 func withFewSuspects(episodes []*episode, most int) []*episode {
 	suspects := slices.DeleteFunc(slices.Clone(episodes), func(e *episode) bool { return !e.suspect })

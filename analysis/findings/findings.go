@@ -248,6 +248,7 @@ type Request struct {
 	SkipHourly bool
 	// Followed is the End of the last request, if the caller has kept its findings and will ask again. An incident
 	// in Ongoing that had ended by then is left out until its Aftermath has passed, which gives it its final form.
+	// No traces are read again for a faint change that they did not confirm then.
 	Followed time.Time
 }
 

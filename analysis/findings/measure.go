@@ -241,7 +241,7 @@ func (s fineSource) identitiesOf(k *rollups.Key) (all []identity) {
 		all = append(all, s.fleet.edgeOf(k))
 	case s.parts:
 		for place := range partKeys {
-			if p, ok := partOf(k, place); ok {
+			if p, ok := partOf(k.AttributeValues(), place); ok {
 				id := s.fleet.operationOf(k)
 				id.part = p
 				all = append(all, id)

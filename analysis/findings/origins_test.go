@@ -10,6 +10,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/storage/storagetest/effort"
+	"github.com/clewtrace/clew/storage/tenant"
 )
 
 // losses are the milliseconds that a fault adds in each place of shop.
@@ -79,7 +80,20 @@ func TestBlameForARareRoute(t *testing.T) {
 		return server("gateway", 1, client(2, server("search", pick(i == 1 && m%3 == 0, 900.0, 20))))
 	})
 	w.expect(false, "")
-	w.expect(true, "slow gateway orders wait -3..")
+	found := w.expect(true, "slow gateway orders wait -3..")
+
+	// A caller that has had the traces read since the last slow call would know a finding if there was one.
+	for _, c := range []struct {
+		followed time.Duration
+		known    []*Finding
+		want     int
+	}{{0, nil, 0}, {0, found, 1}, {time.Minute, nil, 1}} {
+		r := Request{Start: now.Add(-time.Hour), End: now, Causes: true, Followed: now.Add(-c.followed), Ongoing: c.known}
+		a, err := Find(t.Context(), w.querier, tenant.Single, r)
+		if err != nil || len(a.Findings) != c.want {
+			t.Errorf("%+v: %v, %v", c, a, err)
+		}
+	}
 }
 
 func TestBlameForFailures(t *testing.T) {

@@ -105,9 +105,8 @@ func (l *timeline) partsRequest(from int) *rollups.Request {
 	return r
 }
 
-// partOf returns the part of a series for partKeys[place]. ok is false if it has none.
-func partOf(k *rollups.Key, place int) (p part, ok bool) {
-	values := k.AttributeValues()
+// partOf returns the part for partKeys[place] of a series with some attribute values. ok is false if it has none.
+func partOf(values []string, place int) (p part, ok bool) {
 	if len(values) != len(partKeys) || values[place] == "" || partKeys[place] == semconv.HostName && values[place-1] != "" {
 		return p, false
 	}
@@ -116,6 +115,7 @@ func partOf(k *rollups.Key, place int) (p part, ok bool) {
 
 func (f *finder) readParts(ctx context.Context, fl *fleet, from int, services []string) (*parts, error) {
 	r := fl.line.partsRequest(from)
+	r.NoOutgoing = true // see isAnalyzed
 	if services != nil {
 		r.Services = services
 	}
@@ -124,10 +124,14 @@ func (f *finder) readParts(ctx context.Context, fl *fleet, from int, services []
 		return nil, err
 	}
 	all, known := &parts{from: from, of: map[identity][]*subject{}}, map[identity]*subject{}
+	values := make([][]string, len(series))
+	for i := range series {
+		values[i] = series[i].AttributeValues()
+	}
 	for place := range partKeys {
 		for i := range series {
 			s := &series[i]
-			p, ok := partOf(&s.Key, place)
+			p, ok := partOf(values[i], place)
 			if !ok || !isAnalyzed(s.Kind) {
 				continue
 			}

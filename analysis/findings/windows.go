@@ -196,6 +196,9 @@ func (f *finder) splitRecent(ctx context.Context, fl *fleet, episodes []*episode
 			past = append(past, e)
 		}
 	}
+	if f.areRefuted(fl, current) {
+		current = nil
+	}
 	for _, g := range f.groupsOf(ctx, fl, current, f.request.Causes) {
 		if ended := f.endOf(ctx, g); ended == nil {
 			ongoing = append(ongoing, g)

@@ -39,7 +39,8 @@ func (d *detector) detect(ctx context.Context, r findings.Request) (*findings.An
 	if err != nil {
 		return nil, err
 	}
-	all, source := &findings.Answer{}, readTogether(d.q, names, r)
+	all := &findings.Answer{}
+	source, names := readTogether(d.q, names, r)
 	for i, name := range names {
 		if r.Count != nil && r.Count.Environment != name {
 			continue

@@ -29,15 +29,17 @@ type together struct {
 	names   []string
 }
 
-// readTogether returns the source for a request in some environments.
-func readTogether(q frontend.Counter, names []string, r findings.Request) frontend.Counter {
+// readTogether returns the source for a request in some environments, and the order in which to go through them.
+func readTogether(q frontend.Counter, names []string, r findings.Request) (frontend.Counter, []string) {
 	calm := slices.DeleteFunc(slices.Clone(names), func(name string) bool {
 		return slices.ContainsFunc(r.Ongoing, func(f *findings.Finding) bool { return f.Environment == name })
 	})
-	if len(calm) < 2 || len(names) > maxEnvironments || r.Count != nil {
-		return q
+	if len(calm) == 0 || len(names) < 2 || len(names) > maxEnvironments || r.Count != nil {
+		return q, names
 	}
-	return &together{q, calm[0], rollups.Of(r.End), maxTogetherBytes, map[string]map[string]*rollups.Answer{}, names}
+	first := slices.Index(names, calm[0])
+	names = slices.Concat(calm[:1], names[:first], names[first+1:])
+	return &together{q, calm[0], rollups.Of(r.End), maxTogetherBytes, map[string]map[string]*rollups.Answer{}, names}, names
 }
 
 // Rollups implements rollups.Source. The context must select an environment.

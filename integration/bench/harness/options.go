@@ -44,7 +44,7 @@ func ParseFlags(args []string, stderr io.Writer) (*Options, error) {
 		o.Run, err = regexp.Compile(s)
 		return err
 	})
-	f.Func("rows", "in the tables of findings, scale and billion, measure only the rows whose name matches this `regexp`, and those that continue them", func(s string) (err error) {
+	f.Func("rows", "in the tables of scale and billion, measure only the rows whose name matches this `regexp`, and those that continue them", func(s string) (err error) {
 		o.Rows, err = regexp.Compile(s)
 		return err
 	})
