@@ -1,1 +1,0 @@
-import{T as t,r as n}from"./index-CaziRL8T.js";function i(r){t(()=>{if(r===0)return;const e=setInterval(()=>document.hidden||n(),r);return()=>clearInterval(e)},[r])}export{i as u};
