@@ -2,8 +2,9 @@ package traceql
 
 import (
 	"bytes"
+	"encoding/binary"
 	"math"
-	"slices"
+	"sort"
 
 	"github.com/cespare/xxhash/v2"
 
@@ -34,10 +35,11 @@ func (f *TraceFilter) Has(id *trace.ID) bool {
 	if f.MaxHash < math.MaxUint64 && SampleHash(id) > f.MaxHash {
 		return false
 	}
-	compare := func(a trace.ID, b *trace.ID) int { return bytes.Compare(a[:], b[:]) }
-	if n := len(f.IDs); n == 0 || compare(f.IDs[0], id) > 0 || compare(f.IDs[n-1], id) < 0 {
-		return n == 0
-	}
-	_, found := slices.BinarySearchFunc(f.IDs, id, compare)
-	return found
+	// A search tests every trace of its range, so most comparisons are of one number.
+	high := binary.BigEndian.Uint64(id[:])
+	at := sort.Search(len(f.IDs), func(i int) bool {
+		own := binary.BigEndian.Uint64(f.IDs[i][:])
+		return own > high || own == high && bytes.Compare(f.IDs[i][:], id[:]) >= 0
+	})
+	return len(f.IDs) == 0 || at < len(f.IDs) && f.IDs[at] == *id
 }

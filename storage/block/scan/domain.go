@@ -79,11 +79,20 @@ func (t *table) domain(dst []storage.Value, c *index.Chunk) (values []storage.Va
 	if c.Ints == nil && c.Max-c.Min >= maxDomain {
 		return nil, false, false
 	}
+	// Hundreds of resources share a few environments, regions or namespaces, and callers test each value.
+	var firsts []int32
+	var listed storage.Bitmap
+	if c.Ints == nil {
+		firsts, listed = t.firsts(), storage.NewBitmap(len(t.has))
+	}
 	c.Each(len(t.has), func(n int) bool {
 		switch {
 		case !t.has[n]:
 			null = true
-		case !isAmongLast(dst, &t.values[n]):
+		case firsts == nil:
+			dst = append(dst, t.values[n])
+		case !listed.Has(int(firsts[n])):
+			listed.Set(int(firsts[n]))
 			dst = append(dst, t.values[n])
 		}
 		return true
@@ -91,16 +100,22 @@ func (t *table) domain(dst []storage.Value, c *index.Chunk) (values []storage.Va
 	return dst, null, true
 }
 
-// isAmongLast reports whether a text is one of the last values of a list. Hundreds of resources share a few
-// environments, regions or namespaces, and callers test each value that a domain has.
-func isAmongLast(list []storage.Value, v *storage.Value) bool {
-	const compared = 8
-	for i := max(len(list)-compared, 0); v.Type == storage.Text && i < len(list); i++ {
-		if list[i].Type == storage.Text && list[i].Text == v.Text {
-			return true
+// firstsOf returns for each text the place of the first one that is equal, and for any other value its own.
+func firstsOf(values []storage.Value) []int32 {
+	firsts, byText := make([]int32, len(values)), map[string]int32{}
+	for n := range values {
+		firsts[n] = int32(n)
+		if values[n].Type != storage.Text {
+			continue
+		}
+		first, known := byText[values[n].Text]
+		if known {
+			firsts[n] = first
+		} else {
+			byText[values[n].Text] = int32(n)
 		}
 	}
-	return false
+	return firsts
 }
 
 // scopeOf returns the index scope that corresponds to a kind of field.

@@ -3,6 +3,7 @@ package scan
 import (
 	"context"
 	"slices"
+	"sync"
 
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block/index"
@@ -14,6 +15,7 @@ import (
 type table struct {
 	values []storage.Value
 	has    []bool
+	firsts func() []int32 // see firstsOf
 }
 
 // table returns the values of a field for all resources or scopes of the block.
@@ -26,7 +28,8 @@ func (r *columnReader) makeTable(f storage.Field) table {
 			return columns.ResourceValue(r.x.Tables.Resources[i].Raw, f.Key)
 		}
 	}
-	t := table{make([]storage.Value, n), make([]bool, n)}
+	values := make([]storage.Value, n)
+	t := table{values, make([]bool, n), sync.OnceValue(func() []int32 { return firstsOf(values) })}
 	if of := f.Of == storage.OfResource || f.Of == storage.OfScope; !of || r.x.Named(scopeOf(f.Of), f.Key) {
 		for i := range n {
 			t.values[i], t.has[i] = value(i)
