@@ -121,10 +121,18 @@ func (f *finder) longView(ctx context.Context, recent *fleet, withSpans bool) ([
 	history, cancel := forHistory(ctx)
 	defer cancel()
 	hours, last := uint32(longDays*24), (uint32(recent.line.minute(recent.line.steps))+59)/60
-	if recent.size > largeFleet {
-		hours = 26
-	}
 	hours = min(hours, last)
+	size := recent.size
+	if size == 0 { // a large fleet may have been silent for hours
+		var err error
+		_, size, err = f.survey(history, window{from: rollups.Minute((last - hours) * 60), to: rollups.Minute(last * 60)})
+		if err != nil {
+			return nil, err
+		}
+	}
+	if size > largeFleet {
+		hours = min(hours, 26)
+	}
 	line := &timeline{first: rollups.Minute((last - hours) * 60), step: 60, steps: int(hours), asked: int(hours) - 1, end: recent.line.end}
 	totals, err := f.minutes(history, &rollups.Request{From: line.first, To: line.minute(line.steps), Step: line.step})
 	if err != nil || len(totals) == 0 || len(totals[0].Points) < minLongHours {

@@ -132,3 +132,25 @@ func (q lastDay) Rollups(ctx context.Context, id tenant.ID, r *rollups.Request) 
 	}
 	return q.flows.Rollups(ctx, id, r)
 }
+
+// silentFleet has too many operations to return those of a week.
+type silentFleet struct{ flows }
+
+func (q silentFleet) Rollups(ctx context.Context, id tenant.ID, r *rollups.Request) (*rollups.Answer, error) {
+	switch {
+	case r.By == rollups.ByService|rollups.ByOperation:
+		return &rollups.Answer{Series: make([]rollups.Series, largeFleet+1)}, nil
+	case r.By&rollups.ByOperation != 0 && r.To-r.From > 2*minutesPerDay:
+		return nil, &storage.RequestError{Field: "query", Reason: "has too many points"}
+	}
+	return q.flows.Rollups(ctx, id, r)
+}
+
+func TestHoursOfLargeFleetWithoutRecentSpans(t *testing.T) {
+	untilSixHoursAgo := func(m int) (int, float64, float64) { return pick(m < -6*60, 5, 0), 0, 10 }
+	source := flows{minutes: minutesPerDay, list: []flow{{Key: operation("pay", "charge"), at: untilSixHoursAgo}}}
+	a, err := Find(t.Context(), silentFleet{source}, tenant.Single, Request{Start: now.Add(-time.Hour), End: now})
+	if err != nil || len(a.Lacks) > 0 {
+		t.Errorf("%+v, %v", a, err)
+	}
+}
