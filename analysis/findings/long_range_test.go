@@ -3,6 +3,7 @@ package findings
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -143,7 +144,11 @@ func (q silentFleet) Rollups(ctx context.Context, id tenant.ID, r *rollups.Reque
 	case r.By&rollups.ByOperation != 0 && r.To-r.From > 2*minutesPerDay:
 		return nil, &storage.RequestError{Field: "query", Reason: "has too many points"}
 	}
-	return q.flows.Rollups(ctx, id, r)
+	a, err := q.flows.Rollups(ctx, id, r)
+	if err == nil { // as a querier does
+		a.Series = slices.DeleteFunc(a.Series, func(s rollups.Series) bool { return len(s.Points) == 0 })
+	}
+	return a, err
 }
 
 func TestHoursOfLargeFleetWithoutRecentSpans(t *testing.T) {
