@@ -74,12 +74,17 @@ func wholeAnswers(t *testing.T, q *querier.Querier) map[string]string {
 		}
 		note(text, a.Completeness.Completeness, len(a.Series), a.Series)
 	}
-	for _, text := range []string{`{ } | order by duration desc`, `{ } | order by errors desc`, `{ kind = client } >> { status = error }`, `{ duration > 999500us }`} {
+	const slowest = `{ } | order by duration desc`
+	for _, text := range []string{slowest, `{ } | order by errors desc`, `{ kind = client } >> { status = error }`, `{ duration > 999500us }`} {
 		a, err := q.SearchTraceQL(t.Context(), tenant.Single, &traceql.SearchRequest{Query: parse(t, text), Limit: 150})
 		if err != nil {
 			t.Fatal(text, err)
 		}
-		note(text, a.Completeness.Completeness, len(a.Traces), []any{a.Traces, a.Spans})
+		answer := []any{a.Traces, a.Spans}
+		if text == slowest { // how many spans it may skip depends on how many blocks it reads at a time
+			answer = answer[:1]
+		}
+		note(text, a.Completeness.Completeness, len(a.Traces), answer)
 	}
 	found, c, err := q.Search(t.Context(), tenant.Single, &storage.Query{Service: "stock"}, 150)
 	if err != nil {
