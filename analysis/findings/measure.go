@@ -42,6 +42,15 @@ func (g *group) measured() []*episode {
 	})
 }
 
+// measuredTo returns the step after those that a finding's statistics cover. The newest steps of an ongoing finding may
+// have only good calls, too few to end it. They are in none of its episodes, but in the time that it reports.
+func (g *group) measuredTo() int {
+	if g.ongoing {
+		return g.line.steps
+	}
+	return g.to
+}
+
 // firstShown returns the first step of a finding's series.
 func (g *group) firstShown() int { return max(min(g.line.asked, g.since()-shownBefore), 0) }
 
@@ -58,7 +67,7 @@ func (g *group) measure(f *Finding, fine *latency) {
 		usual.add(&e.usual, 1)
 	}
 	steps := g.line.tallies(nil, points)
-	during := sum(steps[g.from:g.to])
+	during := sum(steps[g.from:g.measuredTo()])
 	if f.Calls = wholeCalls(during.Calls); during.Estimated() || usual.Estimated() {
 		f.EstimatedFrom = int64(during.StoredCalls)
 	}
@@ -67,7 +76,7 @@ func (g *group) measure(f *Finding, fine *latency) {
 	if g.lead().what() == Slow {
 		before, now := usual.corrected, during.corrected
 		at := func(step int, q float64) float64 { return steps[step].corrected(q) }
-		if all := fine.sum(g.from, g.to); all.Count() > 0 && fine.usual.Count() > 0 {
+		if all := fine.sum(g.from, g.measuredTo()); all.Count() > 0 && fine.usual.Count() > 0 {
 			before, now, at = fine.usual.Quantile, all.Quantile, func(step int, q float64) float64 { return fine.steps[step].Quantile(q) }
 		}
 		q := quantileToReport(before, now, during.StoredCalls)
