@@ -11,6 +11,8 @@ import { longestTasks } from './lib/tasks.mjs';
 import { until } from './lib/until.mjs';
 
 const odd = 'خدمة <b>"a b"</b> \\ ' + 'long'.repeat(30);
+// A time has its date unless it is of today.
+const clock = /(\d+ \w{3} )?\d\d:\d\d/.source;
 const dir = mkdtempSync(join(tmpdir(), 'clew-rules-'));
 let clew;
 let browser;
@@ -72,7 +74,7 @@ describe('services', () => {
       '--fault', 'slow service=checkout operation=PlaceOrder version=5.2.0 factor=6 from=-10m',
       '--fault', 'errors service=payment region=us-east-1 share=0.8 from=-15m exception=CardGatewayError message="card gateway refused the connection"');
     const page = await open(t, `${basePath}/services?lookback=30m`);
-    const slow = card(page, /checkout .*is .* slower.* since \d\d:\d\d/);
+    const slow = card(page, new RegExp(`checkout .*is .* slower.* since ${clock}`));
     await slow.getByText(/of the slow calls have service.version 5.2.0/).waitFor();
     assert.match(await slow.innerText(), /PlaceOrder/);
     await slow.getByRole('img', { name: /checkout 5.2.0 deployed at/ }).waitFor();
@@ -84,7 +86,7 @@ describe('services', () => {
     const worse = services.filter((s) => s.change?.worse).map((s) => s.name);
     assert.ok(worse.includes('checkout'), `worse: ${worse}`);
     assert.deepEqual((await names(page)).slice(0, worse.length).sort(), worse.sort());
-    await panel(page, 'Services').locator('tr', { hasText: 'checkout' }).getByText(/5.2.0 since \d\d:\d\d/).waitFor();
+    await panel(page, 'Services').locator('tr', { hasText: 'checkout' }).getByText(new RegExp(`5.2.0 since ${clock}`)).waitFor();
 
     // Only what has changed has a sparkline.
     const charted = await panel(page, 'Services').locator('tr:has(.sparkline) th a').allInnerTexts();
@@ -128,8 +130,15 @@ describe('services', () => {
     // The keys read a chart, and dragging in it chooses the time for all pages.
     const chart = panel(page, 'Duration').locator('.plot');
     await chart.locator('canvas').waitFor();
+    // The newest points are empty, and more of them the longer ago the spans were sent.
     await chart.press('End');
+    const time = panel(page, 'Duration').locator('figcaption time');
+    const last = await time.innerText();
     await chart.press('ArrowLeft');
+    await time.filter({ hasNotText: last }).waitFor();
+    const beforeLast = await time.innerText();
+    await chart.press('Home');
+    await time.filter({ hasNotText: beforeLast }).waitFor();
     await panel(page, 'Duration').locator('figcaption', { hasText: /p95 [\d.]+ m?s/ }).waitFor();
     const box = await chart.boundingBox();
     await page.mouse.move(box.x + box.width * 0.4, box.y + 50);
