@@ -99,7 +99,7 @@ func randomQuestions(rng *rand.Rand) (list []question) {
 		if rng.IntN(4) == 0 {
 			v.Set(pick("minDuration", "maxDuration"), pick("1ms", "2ms"))
 		}
-		start, end := uint64(0), traceqltest.Now+uint64(2*365*24*time.Hour)
+		start, end := uint64(0), traceqltest.Now+uint64(91*365*24*time.Hour)
 		if rng.IntN(3) == 0 {
 			start = traceqltest.Now + uint64(rng.IntN(4000))*uint64(time.Millisecond)
 			end = start + uint64(rng.IntN(4000))*uint64(time.Millisecond)

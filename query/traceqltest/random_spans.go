@@ -112,7 +112,7 @@ func RandomSet(rng *rand.Rand) Set {
 		}
 		start := Now + uint64(rng.IntN(5))*uint64(time.Second)
 		if oneIn(rng, 15) {
-			start = pick(rng, 0, Now-uint64(30*24*time.Hour), Now+uint64(365*24*time.Hour))
+			start = pick(rng, 0, Now-uint64(30*24*time.Hour), Now+uint64(90*365*24*time.Hour)) // clocks that are far off, also from the real one
 		}
 		apart := pick(rng, time.Millisecond, time.Millisecond, time.Millisecond, time.Second, 5*time.Minute, 100*time.Minute, 30*time.Hour)
 		for i := range n {

@@ -172,7 +172,7 @@ func (g *Generator) time() uint64 {
 	case 1:
 		return math.MaxUint64 - uint64(g.rng.IntN(3))
 	case 2:
-		return g.cfg.Now + 365*24*3600*1e9
+		return g.cfg.Now + 90*365*24*3600*1e9 // also far ahead of the real clock
 	case 3:
 		return g.cfg.Now - 30*24*3600*1e9
 	}
