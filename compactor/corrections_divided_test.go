@@ -6,6 +6,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -330,6 +331,32 @@ func TestDeletionAfterExpiryPurgesDays(t *testing.T) {
 		purge(numbered(1000))
 		if l.daysLeft(before) > 0 {
 			l.t.Errorf("%v are left", l.days())
+		}
+	})
+}
+
+// unreadableBlocks is a store in which no block can be read.
+type unreadableBlocks struct{ backend.Store }
+
+func (s unreadableBlocks) ReadRange(ctx context.Context, key string, off, length int64) ([]byte, error) {
+	if strings.Contains(key, "/blocks/") {
+		return nil, errors.New("connection reset")
+	}
+	return s.Store.ReadRange(ctx, key, off, length)
+}
+
+// TestDaysOutliveFailedReads has a tombstone, so that the names of the summaries depend on what the blocks hold.
+func TestDaysOutliveFailedReads(t *testing.T) {
+	withSummarizedDay(t, func(l *deltasLab, before []corrections.Name) {
+		p := &purgeLab{lab: l.lab}
+		l.now = time.Now()
+		p.deleteWith(deletion.ByIDs, false, manifest.AddTombstone{ID: job.NewID(time.Now()), Traces: []trace.ID{numbered(5000)}})
+		for _, store := range []backend.Store{unreadableBlocks{l.store}, l.store} {
+			l.c.env.Reads = store
+			err := l.c.tenant(thinned).deltas.Delete(l.t.Context(), func(corrections.Name) bool { return false })
+			if (err == nil) != (store == l.store) || l.daysLeft(before) != 2 {
+				l.t.Errorf("%T: %v have become %v: %v", store, before, l.days(), err)
+			}
 		}
 	})
 }
