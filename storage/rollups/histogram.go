@@ -18,6 +18,8 @@ type Histogram struct {
 	SumHigh, SumLow uint64
 
 	slot uint32 // not 0 while a Table has pending durations for it
+	// reserved is the number of buckets that a total has given it in a slab.
+	reserved uint8
 }
 
 // BucketCount is the number of durations in a bucket. Only weights give it a fraction.

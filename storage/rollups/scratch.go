@@ -27,6 +27,15 @@ func (s *slabs) reserve(h *Histogram, n int) {
 		s.buckets = make([]BucketCount, slabBuckets)
 	}
 	h.Counts, s.buckets = s.buckets[:0:n], s.buckets[n:]
+	h.reserved = uint8(n)
+}
+
+// heldBuckets returns for how many buckets a histogram holds memory. A place that it has outgrown stays in its slab.
+func (h *Histogram) heldBuckets() int {
+	if cap(h.Counts) == int(h.reserved) {
+		return cap(h.Counts)
+	}
+	return cap(h.Counts) + int(h.reserved)
 }
 
 // scratchPoints holds the points of one series at a time, and reuses their memory for the next series.

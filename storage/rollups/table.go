@@ -228,7 +228,7 @@ func (r *row) add(p *Point) {
 }
 
 func (p *Point) bucketBytes() int64 {
-	return int64(cap(p.Durations.Counts)+cap(p.ClientDurations.Counts)) * bucketBytes
+	return int64(p.Durations.heldBuckets()+p.ClientDurations.heldBuckets()) * bucketBytes
 }
 
 // each yields the points, in no order.
@@ -280,6 +280,7 @@ func (t *Table) Series() []Series {
 		}
 		points := make([]Point, len(list))
 		for i, p := range list {
+			p.Durations.reserved, p.ClientDurations.reserved = 0, 0 // they depend on the order of the parts
 			points[i] = *p
 			points[i].Sampled = max(p.Sampled, 0) // an old block's rollup lacks the hidden spans that were subtracted here
 		}

@@ -39,3 +39,20 @@ func TestTotalOfOverlappingParts(t *testing.T) {
 		}
 	}
 }
+
+func TestTotalCountsOutgrownSlabs(t *testing.T) {
+	total := NewTotal(&Request{From: 100, To: 101, Step: 1, By: ByService, Durations: true})
+	r := total.row(Key{Service: "web"})
+	sum := r.point(100)
+	empty := total.Bytes()
+	for b := range Bucket(3 * maxReserved) {
+		r.add(&Point{Minute: 100, Calls: 1, Durations: Histogram{Counts: []BucketCount{{b, 1}}}})
+		want := int64(cap(sum.Durations.Counts)) * bucketBytes
+		if b > 0 {
+			want += bucketBytes
+		}
+		if got := total.Bytes() - empty; got != want {
+			t.Fatalf("%d buckets count as %d bytes, want %d", b+1, got, want)
+		}
+	}
+}
