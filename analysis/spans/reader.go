@@ -92,10 +92,10 @@ func (r Reader) IsLong(ctx context.Context, within storage.TimeRange, among int6
 
 // First returns the first page of a selection. It fails if that does not fit into memory.
 func (r Reader) First(ctx context.Context, s Selection) (*traceql.SearchAnswer, error) {
-	return r.search(ctx, &s, nil)
+	return r.search(ctx, &s, nil, false)
 }
 
-func (r Reader) search(ctx context.Context, s *Selection, after *traceql.Key) (*traceql.SearchAnswer, error) {
+func (r Reader) search(ctx context.Context, s *Selection, after *traceql.Key, retries bool) (*traceql.SearchAnswer, error) {
 	query, err := traceql.Parse(s.Query)
 	if err != nil {
 		return nil, &QueryError{err}
@@ -105,7 +105,7 @@ func (r Reader) search(ctx context.Context, s *Selection, after *traceql.Key) (*
 	}
 	found, err := r.Source.SearchTraceQL(ctx, r.Tenant, &traceql.SearchRequest{
 		Query: query, Start: s.Within.Start, End: s.Within.End, Only: s.Sample,
-		Limit: s.Page, SpansPerSpanset: s.SpansOfTrace, After: after,
+		Limit: s.Page, SpansPerSpanset: s.SpansOfTrace, After: after, RetriesSmaller: retries && s.Page > 1,
 	})
 	if err == nil && r.OnRead != nil {
 		r.OnRead(&found.Completeness.Completeness)
@@ -209,12 +209,12 @@ func (p *pager) read(ctx context.Context, visit Visitor) error {
 func (p *pager) fetch(ctx context.Context) (found *traceql.SearchAnswer, step context.Context, done func(), err error) {
 	for {
 		step, done = memory.Step(ctx)
-		found, err = p.search(step, p.Selection, p.after)
+		found, err = p.search(step, p.Selection, p.after, true)
 		if err == nil {
 			return found, step, done, nil
 		}
 		done()
-		tooLarge := errors.As(err, new(*traceql.MemoryError)) || errors.As(err, new(*memory.FullError))
+		tooLarge := traceql.IsMemoryError(err) || errors.As(err, new(*memory.FullError))
 		if !tooLarge || p.Page <= 1 {
 			return nil, nil, nil, err
 		}

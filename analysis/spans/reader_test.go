@@ -156,7 +156,8 @@ func TestSmallerPagesInLittleMemory(t *testing.T) {
 	ctx, leave := memory.New(64<<20, "budget", nil, nil).Account(t.Context())
 	defer leave()
 	tooLarge := &traceql.MemoryError{RequestError: &traceql.RequestError{Field: "q"}}
-	for _, refusal := range []error{tooLarge, &memory.FullError{}} {
+	remote := errors.Unwrap(traceql.NewMemory(1).Take(make([]traceql.Spanset, 1)))
+	for _, refusal := range []error{tooLarge, remote, &memory.FullError{}} {
 		for _, fitting := range []int{2, 0} {
 			r := Reader{Source: searchFunc(func(step context.Context, req *traceql.SearchRequest) (*traceql.SearchAnswer, error) {
 				if held := memory.Of(ctx).Held(); held > 1<<10 {
@@ -164,6 +165,9 @@ func TestSmallerPagesInLittleMemory(t *testing.T) {
 				}
 				if err := memory.Of(step).Charge(1 << 20); err != nil {
 					t.Error(err)
+				}
+				if req.RetriesSmaller != (req.Limit > 1) {
+					t.Errorf("RetriesSmaller is %v for %d traces", req.RetriesSmaller, req.Limit)
 				}
 				if req.Limit > fitting {
 					return nil, refusal

@@ -2,7 +2,6 @@ package search
 
 import (
 	"context"
-	"errors"
 	"math"
 	"slices"
 	"sync"
@@ -131,8 +130,7 @@ func (s *traceSearch) describe(ctx context.Context, found []split.Trace) ([]trac
 		return err
 	})
 	if err != nil {
-		var over *traceql.MemoryError
-		if errors.As(err, &over) {
+		if traceql.IsMemoryError(err) && !s.req.RetriesSmaller {
 			s.set.ReportMemoryLimit()
 		}
 		return nil, err

@@ -24,6 +24,9 @@ type SearchRequest struct {
 	Shard storage.Shard
 	// Only, if not nil, narrows the search to some traces.
 	Only *TraceFilter `json:",omitempty"`
+	// RetriesSmaller says that the caller asks for fewer traces after a MemoryError. The querier then neither logs
+	// nor counts that error.
+	RetriesSmaller bool `json:",omitempty"`
 	// Explain requests the query plan in SearchAnswer.Plan.
 	Explain bool
 }

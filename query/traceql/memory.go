@@ -1,7 +1,9 @@
 package traceql
 
 import (
+	"errors"
 	"fmt"
+	"strings"
 	"sync/atomic"
 	"unsafe"
 
@@ -24,6 +26,15 @@ type MemoryError struct{ *RequestError }
 // Unwrap returns the underlying *RequestError.
 func (e *MemoryError) Unwrap() error { return e.RequestError }
 
+// tooManySpans begins the reason of a MemoryError. Other processes recognize it, so it must not change.
+const tooManySpans = "the spans in the answer would take more than"
+
+// IsMemoryError reports whether err is a MemoryError. That of another process arrives as a plain RequestError.
+func IsMemoryError(err error) bool {
+	var refused *RequestError
+	return errors.As(err, new(*MemoryError)) || errors.As(err, &refused) && strings.HasPrefix(refused.Reason, tooManySpans)
+}
+
 // Take charges the budget for spansets that are kept for the answer. Once the budget is exceeded, every
 // call returns an error. Strings are not counted, because many spans share them.
 func (m *Memory) Take(sets []Spanset) error {
@@ -38,5 +49,5 @@ func (m *Memory) Take(sets []Spanset) error {
 	if m.most == 0 || held <= int64(m.most) {
 		return nil
 	}
-	return &MemoryError{&RequestError{Field: "q", Reason: fmt.Sprintf("the spans in the answer would take more than %s of memory (querier.max_memory_bytes); ask for fewer traces (limit), or for fewer spans of each (spss)", m.most)}}
+	return &MemoryError{&RequestError{Field: "q", Reason: fmt.Sprintf(tooManySpans+" %s of memory (querier.max_memory_bytes); ask for fewer traces (limit), or for fewer spans of each (spss)", m.most)}}
 }
