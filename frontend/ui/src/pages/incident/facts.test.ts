@@ -49,6 +49,14 @@ test('a counted harm leads to its requests, and an estimate to none', () => {
   assert.deepEqual(doors, [{ ...only, harm: 'lost' }, undefined, { ...only, background: 'true', harm: 'delayed' }]);
 });
 
+test('the calls are a link only if all calls of the query were counted', () => {
+  const queries = [{}, { kind: 'creep' }, { only: 'resource.service.version = "2"' }].map((more) => {
+    const finding = { ...incident.finding, kind: 'slow', measure: 'p95', query: '{ }', calls: 7, ...more };
+    return factsOf({ ...incident, finding } as Incident).find((fact) => fact.name === 'Calls')?.counted?.of.q;
+  });
+  assert.deepEqual(queries, ['{ }', undefined, undefined]);
+});
+
 test('the page says when its numbers are those of a return', () => {
   const returned = { ...incident, finding: { ...incident.finding, since: at(14) } };
   assert.match(caveatsOf(returned).join(), /returned/);

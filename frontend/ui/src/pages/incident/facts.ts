@@ -72,7 +72,9 @@ export function factsOf(i: Incident): Fact[] {
   const dependency: Subject = f.origin === 'wait' ? serviceSubject(blamedService(f)) : { of: 'dependency', name: f.dependency ?? '', kind: '' };
   const time = { start: f.since, end: f.until ?? i.seen };
   const only = { incident: i.id, tenant: i.tenant };
-  const calls = f.query ? { n: f.calls, of: { q: f.query, what: 'calls of the incident', about: !f.until, time } } : undefined;
+  // A creep counts only its latest calls, and `only` one version, region or pod. The query would find more.
+  const countsAll = f.kind !== 'creep' && !f.only;
+  const calls = f.query && countsAll ? { n: f.calls, of: { q: f.query, what: 'calls of the incident', about: !f.until, time } } : undefined;
   return [
     ...named(f.dependency ? 'Caller' : 'Service', isOfAllServices(f) ? '' : f.service, serviceSubject(service)), ...named('Operation', f.operation, serviceSubject(service, f.operation)),
     ...named('Dependency', f.dependency, dependency),
