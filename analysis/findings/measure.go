@@ -249,8 +249,9 @@ func (s fineSource) identitiesOf(k *rollups.Key) (all []identity) {
 	case s.edges && k.Client.Kind == rollups.Service && !s.fleet.isWithinService(k):
 		all = append(all, s.fleet.edgeOf(k))
 	case s.parts:
+		values := k.AttributeValues()
 		for place := range partKeys {
-			if p, ok := partOf(k.AttributeValues(), place); ok {
+			if p, ok := partOf(values, place); ok {
 				id := s.fleet.operationOf(k)
 				id.part = p
 				all = append(all, id)
