@@ -9,7 +9,8 @@ import (
 // Config configures how spans are replicated to ingesters.
 type Config struct {
 	// PromoteAfter is how long the builder of some spans may take to write them to disk. After that,
-	// another ingester that has the spans is promoted to build their block.
+	// another ingester that has the spans is promoted to build their block. The builder gets more time
+	// while the other ingesters are slow too.
 	PromoteAfter time.Duration `yaml:"promote_after" min:"1ms" max:"timeout"`
 	// Timeout is how long ingesters may take to write spans to disk. If no quorum has them by then, the
 	// client gets a retryable error.

@@ -114,6 +114,7 @@ type delivery struct {
 	pending      int // calls that have not ended
 	start        time.Time
 	firstAck     time.Duration // how long the first successful owner took
+	decoding     time.Duration // how long a builder may take for the portion's size alone
 	promoteAfter time.Duration // how long the current builder may take
 	promoteTimer *time.Timer   // fires when that time is over
 }
@@ -122,7 +123,8 @@ type delivery struct {
 // when the last owner has responded, because the payload is in use until then.
 func (r *Replicator) deliver(ctx context.Context, p Delivery, decided chan<- outcome) {
 	d := &delivery{Replicator: r, p: p.Portion, acks: newAckTable(p.Portion, r.to.replicas/2+1), responses: make(chan response), start: time.Now()}
-	d.promoteAfter = r.cfg.PromoteAfter + time.Duration(p.RawSize)*time.Second/buildRate
+	d.decoding = time.Duration(p.RawSize) * time.Second / buildRate
+	d.promoteAfter = r.cfg.PromoteAfter + d.decoding
 	d.promoteTimer = time.NewTimer(d.promoteAfter)
 	defer d.promoteTimer.Stop()
 	if len(p.Owners) == 0 {
@@ -195,6 +197,9 @@ func (d *delivery) observe(a response) {
 		d.firstAck = time.Since(d.start)
 	}
 	o := &d.acks.owners[a.rank]
+	if a.err == nil {
+		d.recordDelay(o)
+	}
 	switch r := refusal(a.err); {
 	case errors.Is(a.err, errShareFull):
 	case r != nil && localReasons[r.Reason]:
@@ -208,15 +213,19 @@ func (d *delivery) observe(a response) {
 	}
 }
 
-// builderTimeout handles the expiry of the builder's timer. The builder gets at least twice as long as the
-// fastest follower took. If all ingesters are slow, a promotion would only add load.
+// builderTimeout handles the expiry of the builder's timer.
 func (d *delivery) builderTimeout() {
+	for i := range d.acks.owners {
+		if o := &d.acks.owners[i]; o.push == waiting {
+			d.recordDelay(o) // when an overload begins, no slow response has arrived yet
+		}
+	}
 	if len(d.acks.durable) == 0 {
 		d.promoteTimer.Reset(d.promoteAfter) // no follower can be promoted yet
 		return
 	}
-	if rest := 2*d.firstAck - time.Since(d.start); rest > 0 {
-		d.promoteTimer.Reset(rest)
+	if rest := d.builderDeadline() - time.Since(d.start); rest > 0 {
+		d.promoteTimer.Reset(min(rest, d.promoteAfter)) // a faster follower may respond meanwhile
 		return
 	}
 	d.acks.builderLate = true

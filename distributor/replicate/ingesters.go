@@ -27,6 +27,7 @@ type ingester struct {
 	misses       int       // misses since its last timely response
 	suspectUntil time.Time // others build until then
 	suspect      bool      // it has been logged as a suspect
+	peak         peakDelay
 	gauge        prometheus.Gauge
 }
 
