@@ -49,7 +49,7 @@ func TestCompareRoots(t *testing.T) {
 		for n := range 30 {
 			roots, first := rng.IntN(4), len(spans)
 			for i := range 1 + rng.IntN(1+n*4) {
-				s := &oSpan{trace: [16]byte{15: byte(n + 1)}, id: [8]byte{7: byte(i + 1)}, service: pick(rng, "a", "b"), name: pick(rng, "get", "put"), start: base + uint64(i)}
+				s := &oSpan{trace: [16]byte{byte(8 * n), 15: 1}, id: [8]byte{7: byte(i + 1)}, service: pick(rng, "a", "b"), name: pick(rng, "get", "put"), start: base + uint64(i)}
 				if s.end = s.start + 1; i >= roots {
 					s.parent[6] = 1
 				}
@@ -64,20 +64,24 @@ func TestCompareRoots(t *testing.T) {
 		}
 		own, blocks := mix(t, rng, pushesOf(t, rng, spans), newCache(t, rng))
 		live := []querier.Recent{own, overGRPC(t, own, pushdown.Evaluate)}[round%2]
-		a, err := newQuerier(live, blocks).QueryMetrics(t.Context(), tenant.Single,
-			&traceql.MetricsRequest{Query: parse(t, `{ } | compare({ name = "put" })`), Start: base - 1, End: base + 60e9, Instant: true})
-		if err != nil || !a.Complete() {
-			t.Fatal(a, err)
-		}
-		got := map[string]float64{}
-		for _, s := range a.Series {
-			side, field := s.Labels[0].Value.S, s.Labels[1]
-			if (side == traceql.MetaBaseline || side == traceql.MetaSelection) && (field.Name == "name" || field.Name == "rootName" || field.Name == "rootServiceName") {
-				got[fmt.Sprint(side, " ", field.Name, " ", field.Value.S)] = s.Points[0].Value
+		alone := newQuerier(live, blocks)
+		led := ledOver(workerOf(t, 0, newQuerier(live, blocks), nil), workerOf(t, 1, newQuerier(live, blocks), nil))
+		for name, q := range map[string]anyQuerier{"alone": alone, "with a lead": led} {
+			a, err := q.QueryMetrics(t.Context(), tenant.Single,
+				&traceql.MetricsRequest{Query: parse(t, `{ } | compare({ name = "put" })`), Start: base - 1, End: base + 60e9, Instant: true})
+			if err != nil || !a.Complete() {
+				t.Fatal(a, err)
 			}
-		}
-		if fmt.Sprint(got) != fmt.Sprint(want) {
-			t.Fatalf("round %d:\ngot  %v\nwant %v", round, got, want)
+			got := map[string]float64{}
+			for _, s := range a.Series {
+				side, field := s.Labels[0].Value.S, s.Labels[1]
+				if (side == traceql.MetaBaseline || side == traceql.MetaSelection) && (field.Name == "name" || field.Name == "rootName" || field.Name == "rootServiceName") {
+					got[fmt.Sprint(side, " ", field.Name, " ", field.Value.S)] = s.Points[0].Value
+				}
+			}
+			if fmt.Sprint(got) != fmt.Sprint(want) {
+				t.Fatalf("round %d, %s:\ngot  %v\nwant %v", round, name, got, want)
+			}
 		}
 	}
 }

@@ -77,6 +77,29 @@ func TestLargerClustersDoTheSameWork(t *testing.T) {
 	}
 }
 
+// TestCompareOfContinuedTraces counts the calls to an ingester that continues the traces of a block with many
+// attributes. Only exemplars need these traces joined, and then one call fetches many attributes.
+func TestCompareOfContinuedTraces(t *testing.T) {
+	const keys = 300
+	l, start := tenantOfOneBlock(t), uint64(minutesBegin.UnixNano())
+	var spans []*oSpan
+	for n := range keys {
+		spans = append(spans, &oSpan{trace: [16]byte{byte(n), byte(n >> 8), 15: 1}, id: [8]byte{7: 2}, parent: [8]byte{7: 1}, service: "b", name: "put",
+			start: start + 55e9, end: start + 56e9, attrs: []oAttr{{fmt.Sprint("key", n), true}}})
+	}
+	l.live = append(l.live, setOf(t, encode(t, spans)))
+	for _, exemplars := range []int{0, 10} {
+		ask := func(ctx context.Context, q anyQuerier) error {
+			_, err := q.QueryMetrics(ctx, tenant.Single, &traceql.MetricsRequest{Query: parse(t, `{ } | compare({ status = error })`), Start: start, End: start + 60e9, Step: 60e9, Exemplars: exemplars})
+			return err
+		}
+		one, eight := l.ledWork(1, 100, ask), l.ledWork(8, 100, ask)
+		if slices.Min(eight.rows) == 0 || eight.listings != 1 || eight.liveCalls > keys/10 || exemplars == 0 && eight.liveCalls > one.liveCalls {
+			t.Errorf("%d exemplars: eight queriers: %+v; one alone: %+v", exemplars, eight, one)
+		}
+	}
+}
+
 // TestSearchesEndWithTheirLead checks that a large search is sharded only if it goes beyond the newest spans.
 func TestSearchesEndWithTheirLead(t *testing.T) {
 	l := newLargeTenant(t)

@@ -109,6 +109,26 @@ func (c *Counter) Count(r *scan.Scan, rows storage.Bitmap) error {
 	if err != nil {
 		return err
 	}
+	for some := range slices.Chunk(fields, fieldsAtOnce) {
+		if err := c.countFields(r, some, b); err != nil {
+			return err
+		}
+	}
+	return exemplars.ReadIfInMemory(r, b.found)
+}
+
+// fieldsAtOnce is how many columns one request to an ingester or to the store may fetch.
+const fieldsAtOnce = 64
+
+// countFields counts some fields by column, and lets the batch fetch them together.
+func (c *Counter) countFields(r *scan.Scan, fields []traceql.Field, b *comparedBatch) error {
+	var reads []storage.Field
+	for _, f := range fields {
+		reads = append(reads, scan.Reads(&f)...)
+	}
+	outer := r.Ctx
+	r.Ctx = storage.WithFields(outer, reads)
+	defer func() { r.Ctx = outer }()
 	for _, f := range fields {
 		if err := c.countField(r, f, b); err != nil {
 			return err
@@ -117,7 +137,7 @@ func (c *Counter) Count(r *scan.Scan, rows storage.Bitmap) error {
 			r.Forget(scan.Reads(&f)[0])
 		}
 	}
-	return exemplars.ReadIfInMemory(r, b.found)
+	return nil
 }
 
 // comparedBatch holds the per-row data that is shared by all fields of a batch.

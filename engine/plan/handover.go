@@ -2,6 +2,7 @@ package plan
 
 import (
 	"errors"
+	"fmt"
 
 	"github.com/cespare/xxhash/v2"
 )
@@ -28,6 +29,16 @@ type Handover struct {
 	TraceShards int
 	// Taken lists the traces that the lead evaluates for such a query, because they have live spans.
 	Taken []Taken
+	// Roots replaces Taken for a query that needs only the root of each trace. The shards then count their spans
+	// of those traces too.
+	Roots []SharedRoot
+}
+
+// SharedRoot lists traces whose root spans have the same name and service.
+type SharedRoot struct {
+	Name, Service string
+	Exists        bool // false for traces without a root span
+	Traces        [][16]byte
 }
 
 // Taken lists the traces of a block that its shards leave out.
@@ -45,6 +56,12 @@ func (h *Handover) Digest() uint64 {
 	for _, taken := range h.Taken {
 		for _, id := range taken.Traces {
 			sum += xxhash.Sum64(append(taken.Block[:], id[:]...))
+		}
+	}
+	for _, root := range h.Roots {
+		key := fmt.Appendf(nil, "%q %q %t", root.Name, root.Service, root.Exists)
+		for _, id := range root.Traces {
+			sum += xxhash.Sum64(append(key, id[:]...))
 		}
 	}
 	return sum

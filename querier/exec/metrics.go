@@ -33,9 +33,14 @@ func Metrics(ctx context.Context, s *view.Set, m *metrics.Aggregator, progress b
 	if err != nil {
 		return err
 	}
-	// compare() needs the roots of traces. The cost of a scan does not matter here, because the frontend has estimated it.
-	wholeTraces := !m.PerSpan() || m.IsCompare()
-	if err := divide(ctx, s, wholeTraces, m.Within(), plan.MetricsRollupCost); err != nil {
+	// The cost of a scan does not matter here, because the frontend has estimated it.
+	finder := &rootFinder{set: s, roots: m.SplitRoots()}
+	if finder.roots != nil {
+		err = finder.divide(ctx, m.Within(), plan.MetricsRollupCost)
+	} else {
+		err = divide(ctx, s, !m.PerSpan(), m.Within(), plan.MetricsRollupCost)
+	}
+	if err != nil {
 		return err
 	}
 	overall := plan.Build(m.Needs(), nil, s.Rules)
@@ -44,6 +49,7 @@ func Metrics(ctx context.Context, s *view.Set, m *metrics.Aggregator, progress b
 			return err
 		} else if hold {
 			m = m.TrustingRoots()
+			finder.roots = m.SplitRoots()
 		}
 	}
 	j := &Job[*metrics.Aggregator]{Set: s, Needs: m.Needs(), Unit: view.Traces, Sources: sources, Empty: m,
@@ -58,10 +64,10 @@ func Metrics(ctx context.Context, s *view.Set, m *metrics.Aggregator, progress b
 	} else {
 		j.Multiply = (*metrics.Aggregator).Multiply
 	}
-	if roots := m.SplitRoots(); roots != nil {
-		j.BeforeRound = (&rootFinder{set: s, roots: roots}).find
+	if finder.roots != nil {
+		j.BeforeRound = finder.find
 	}
-	if m.PerSpan() && (!wholeTraces || !s.Leads()) { // a lead joins the traces that it has taken
+	if m.PerSpan() {
 		j.Unit = view.Spans
 	}
 	if overall.Store && !m.IsCompare() {

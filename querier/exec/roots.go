@@ -6,7 +6,9 @@ import (
 	"sync/atomic"
 
 	"github.com/clewtrace/clew/engine/compare"
+	"github.com/clewtrace/clew/engine/plan"
 	"github.com/clewtrace/clew/internal/memory"
+	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/querier/split"
 	"github.com/clewtrace/clew/querier/view"
 	"github.com/clewtrace/clew/query/traceql"
@@ -102,20 +104,81 @@ func (f *rootFinder) find(ctx context.Context, sources []int32) error {
 	if len(sources) == 0 {
 		return nil
 	}
-	err := s.Step(ctx, rootsStep, "", func(ctx context.Context, _ *traceql.PlanStep) error {
+	return s.Step(ctx, rootsStep, "", func(ctx context.Context, _ *traceql.PlanStep) error {
 		list, err := s.TracesIn(ctx, sources, func(id *trace.ID) bool { return s.Split.Has(traceindex.Hash(id)) && !f.roots.Has(*id) })
-		if err == nil {
-			list, err = s.KnownRoots(ctx, list, f.roots.Set)
-		}
 		if err != nil {
 			return err
 		}
-		return s.Join(ctx, list, view.Joining{Whole: f.roots.SetAll})
+		return f.resolve(ctx, list)
 	})
+}
+
+// resolve sets the roots of some located traces.
+func (f *rootFinder) resolve(ctx context.Context, list []split.Trace) error {
+	unclear, err := f.set.KnownRoots(ctx, list, f.roots.Set)
 	if err != nil {
 		return err
 	}
+	if err := f.set.Join(ctx, unclear, view.Joining{Whole: f.roots.SetAll}); err != nil {
+		return err
+	}
+	return f.charge(ctx)
+}
+
+func (f *rootFinder) charge(ctx context.Context) error {
 	more := f.roots.MemoryUsed() - f.charged
 	f.charged += more
 	return memory.Of(ctx).Query().Charge(more)
+}
+
+// divide shares the query with other queriers, if its task says so. The shards cannot see live spans, so the lead
+// tells them the roots of the traces that those continue.
+func (f *rootFinder) divide(ctx context.Context, within storage.TimeRange, cost plan.Cost) error {
+	if h := f.set.Handover(); h != nil {
+		if err := f.takeOver(ctx, h); err != nil {
+			return err
+		}
+	}
+	return f.set.DivideTracesWith(ctx, within, cost, func(h *plan.Handover, list []split.Trace) error {
+		return f.handOver(ctx, h, list)
+	})
+}
+
+// handOver adds the roots of some located traces to a handover.
+func (f *rootFinder) handOver(ctx context.Context, h *plan.Handover, list []split.Trace) error {
+	if err := f.resolve(ctx, list); err != nil {
+		return err
+	}
+	ids := make([]trace.ID, len(list))
+	for k := range list {
+		ids[k] = list[k].ID
+	}
+	byRoot := map[compare.Root][][16]byte{}
+	for k, root := range f.roots.Lookup(ids) {
+		if root != nil { // otherwise all sources of the trace have failed
+			byRoot[*root] = append(byRoot[*root], ids[k])
+		}
+	}
+	size := 0
+	for root, traces := range byRoot {
+		h.Roots = append(h.Roots, plan.SharedRoot{Name: root.Name, Service: root.Service, Exists: root.Exists, Traces: traces})
+		size += len(root.Name) + len(root.Service)
+	}
+	if size > maxRootBytes {
+		return snapshot.ErrCannotLead
+	}
+	return nil
+}
+
+// maxRootBytes limits the names in a handover, which is part of the request of every shard.
+const maxRootBytes = 1 << 20
+
+// takeOver sets the roots that a handover lists.
+func (f *rootFinder) takeOver(ctx context.Context, h *plan.Handover) error {
+	for _, root := range h.Roots {
+		for _, id := range root.Traces {
+			f.roots.Set(id, compare.Root{Name: root.Name, Service: root.Service, Exists: root.Exists})
+		}
+	}
+	return f.charge(ctx)
 }

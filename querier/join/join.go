@@ -6,6 +6,7 @@ package join
 import (
 	"context"
 	"slices"
+	"sync/atomic"
 
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/trace"
@@ -181,6 +182,7 @@ type joined struct {
 	rows    []ref
 	traces  storage.TraceRows
 	tree    storage.Tree
+	hint    atomic.Pointer[[]storage.Field] // see newHint
 
 	// Working state for the trace that is being added.
 	builder  preorder.Tree

@@ -23,29 +23,45 @@ const maxTaken = 64 << 10
 
 // DivideTraces is Divide for a query on whole traces.
 func (s *Set) DivideTraces(ctx context.Context, within storage.TimeRange, cost plan.Cost) error {
+	return s.DivideTracesWith(ctx, within, cost, s.take)
+}
+
+// DivideTracesWith is DivideTraces for a lead that need not take the traces that live spans continue. complete gets
+// them located, and adds to the handover what the shards must know of them.
+func (s *Set) DivideTracesWith(ctx context.Context, within storage.TimeRange, cost plan.Cost, complete func(*plan.Handover, []split.Trace) error) error {
 	s.NeedWholeTraces()
-	s.BeforeHandover(func(h *plan.Handover, sources []int32) error { return s.take(ctx, h, sources) })
+	s.BeforeHandover(func(h *plan.Handover, sources []int32) error {
+		list, err := s.continued(ctx, sources)
+		if err != nil {
+			return err
+		}
+		if len(list) > maxTaken {
+			return snapshot.ErrCannotLead
+		}
+		return complete(h, list)
+	})
 	return s.Divide(within, cost)
 }
 
-// take finds the live traces that the blocks among some sources have too.
-func (s *Set) take(ctx context.Context, h *plan.Handover, sources []int32) error {
+// continued finds the live traces that the blocks among some sources have too.
+func (s *Set) continued(ctx context.Context, sources []int32) ([]split.Trace, error) {
 	if s.Split.Scoped(ctx) { // all live traces would have to be looked up, even for a range long ago
-		return snapshot.ErrCannotLead
+		return nil, snapshot.ErrCannotLead
 	}
 	if err := s.Split.Find(ctx, sources); err != nil {
-		return err
+		return nil, err
 	}
 	wanted := storage.NewBitmap(len(s.Sources))
 	for _, i := range sources {
 		wanted.Set(int(i))
 	}
-	list, err := s.TracesIn(ctx, s.Working(s.Live()), func(id *trace.ID) bool {
+	return s.TracesIn(ctx, s.Working(s.Live()), func(id *trace.ID) bool {
 		return slices.ContainsFunc(s.blocksWith(id), func(i int32) bool { return wanted.Has(int(i)) })
 	})
-	if err != nil {
-		return err
-	}
+}
+
+// take has the lead evaluate some traces, and the shards leave them out.
+func (s *Set) take(h *plan.Handover, list []split.Trace) error {
 	byBlock, fragments := map[ulid.ULID][][16]byte{}, 0
 	for _, t := range list {
 		for _, i := range s.blocksWith(&t.ID) {
