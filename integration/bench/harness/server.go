@@ -224,7 +224,7 @@ func (s *Server) WaitQuiet(ctx context.Context) error {
 	last, _ := host.CPU(s.PID())
 	return s.WaitFor(ctx, "become idle", 2*time.Minute, 500*time.Millisecond, func() bool {
 		now, err := host.CPU(s.PID())
-		quiet := err == nil && last > 0 && now-last <= 2*host.ClockTick
+		quiet := err == nil && last > 0 && now-last <= 20*time.Millisecond
 		last = now
 		return quiet
 	})

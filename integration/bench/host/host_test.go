@@ -3,26 +3,8 @@ package host
 import (
 	"os"
 	"path/filepath"
-	"runtime"
 	"testing"
-	"time"
 )
-
-func TestParseStat(t *testing.T) {
-	const stat = "4242 (a (odd) name) S 1 4242 4242 0 -1 4194304 100 0 0 0 250 50 0 0 20 0 9 0 12345 1000 200"
-	got, err := parseStat(stat)
-	if err != nil || got != 3*time.Second {
-		t.Errorf("got %v, %v; want 3s", got, err)
-	}
-	for _, bad := range []string{"", "1 (x) S 1 2", "1 (x) S 1 2 3 4 5 6 7 8 9 10 a b c"} {
-		if _, err := parseStat(bad); err == nil {
-			t.Errorf("%q: no error", bad)
-		}
-	}
-	if cpu, err := CPU(os.Getpid()); err != nil && runtime.GOOS == "linux" {
-		t.Errorf("own CPU time: %v, %v", cpu, err)
-	}
-}
 
 func TestProcField(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "status")

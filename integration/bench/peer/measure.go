@@ -13,9 +13,9 @@ import (
 	"github.com/clewtrace/clew/integration/bench/host"
 )
 
-// leastCPU is how long a server works at a kind of query in each round, so that the kernel's clock can
-// measure it.
-const leastCPU = 20 * host.ClockTick
+// leastCPU is how long a server works at a kind of query in each round, so that one garbage collection does not
+// decide the result.
+const leastCPU = 200 * time.Millisecond
 
 // measure returns a cell for each server. The first is Clew.
 func measure(l *harness.Rig, servers []server, k kind) ([]string, error) {

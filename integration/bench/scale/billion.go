@@ -188,11 +188,14 @@ func (b *Billion) settleIndexes(periods int) error {
 	return errors.New("the compactor does not complete its indexes: see its logs with -keep")
 }
 
-// indexes reports whether there is a trace index, and counts the edge deltas and the compared blocks.
+// unindexedBlocks is the number of blocks up to which the compactor builds no trace index.
+const unindexedBlocks = 8
+
+// indexes reports whether there is a trace index if one is due, and counts the edge deltas and the compared blocks.
 func (b *Billion) indexes() (indexed bool, made int, err error) {
 	err = b.Read(func(store backend.Store, list *manifest.State) error {
 		log := slog.New(slog.DiscardHandler)
-		indexed = traceindex.New(store, log).Of(b.l.Ctx, tenant.Single) != nil
+		indexed = len(list.Blocks) <= unindexedBlocks || traceindex.New(store, log).Of(b.l.Ctx, tenant.Single) != nil
 		compared := duplicates.NewTables(store, log).Of(b.l.Ctx, tenant.Single, list.Blocks)
 		deltas, err := corrections.List(b.l.Ctx, store, tenant.Single)
 		made = len(deltas)

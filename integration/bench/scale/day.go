@@ -156,7 +156,7 @@ func (d *Day) compactUntilIdle() (time.Duration, error) {
 	last := time.Duration(-1)
 	err = s.WaitFor(d.l.Ctx, "build its indexes", time.Hour, 3*time.Second, func() bool {
 		now, err := host.CPU(s.PID())
-		idle := err == nil && last >= 0 && now-last <= 5*host.ClockTick
+		idle := err == nil && last >= 0 && now-last <= 50*time.Millisecond
 		last = now
 		return idle
 	})
