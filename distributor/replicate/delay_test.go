@@ -96,3 +96,22 @@ func TestSilentBuilderAfterDelays(t *testing.T) {
 		})
 	}
 }
+
+// TestSlowPromotionIsNotRepeated has a builder hang while its followers take 300 ms for everything.
+func TestSlowPromotionIsNotRepeated(t *testing.T) {
+	const slow = 300 * time.Millisecond
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, DefaultConfig(), 3, 3)
+		c.respondAfter(time.Hour, slow, slow)
+		var promotions atomic.Int64
+		for _, f := range c.ingesters {
+			f.promote = func(portion.ID) (time.Duration, error) {
+				promotions.Add(1)
+				return slow, nil
+			}
+		}
+		if took := c.timePush(t, 0); took != 3*slow || promotions.Load() != 1 {
+			t.Errorf("%d promotions in %s, want 1 in %s", promotions.Load(), took, 3*slow)
+		}
+	})
+}

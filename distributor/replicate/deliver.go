@@ -248,12 +248,14 @@ func (d *delivery) decide(timeout bool) *outcome {
 	return nil
 }
 
-// promote asks an owner to build, and gives it as much time as the previous builder had.
+// promote asks an owner to build, and gives it as much time as the previous builder had. In an overload that
+// is at most half of the time that is left, so that a third owner can still be asked.
 func (d *delivery) promote(ctx context.Context, rank int) {
 	o := &d.acks.owners[rank]
 	d.m.promoted(&d.acks.owners[0])
 	o.build, d.acks.builderLate = waiting, false
-	d.promoteTimer.Reset(d.promoteAfter)
+	left := d.cfg.Timeout - time.Since(d.start)
+	d.promoteTimer.Reset(max(d.promoteAfter, min(d.builderDeadline(), left/2)))
 	d.call(rank, true, func() (portion.Receipt, error) {
 		to, err := d.to.peer(o.Identity)
 		if err != nil {
