@@ -173,11 +173,13 @@ func (f *rootFinder) handOver(ctx context.Context, h *plan.Handover, list []spli
 // maxRootBytes limits the names in a handover, which is part of the request of every shard.
 const maxRootBytes = 1 << 20
 
-// takeOver sets the roots that a handover lists.
+// takeOver sets the roots that a handover lists for the traces of this shard.
 func (f *rootFinder) takeOver(ctx context.Context, h *plan.Handover) error {
 	for _, root := range h.Roots {
 		for _, id := range root.Traces {
-			f.roots.Set(id, compare.Root{Name: root.Name, Service: root.Service, Exists: root.Exists})
+			if f.set.Shard.Has((*trace.ID)(&id)) {
+				f.roots.Set(id, compare.Root{Name: root.Name, Service: root.Service, Exists: root.Exists})
+			}
 		}
 	}
 	return f.charge(ctx)
