@@ -181,12 +181,15 @@ func (c *byValue) prune(r *scan.Scan) (verdict, error) {
 		}
 		return undecided, nil
 	}
-	holds := c.testColumn(&r.Check)
+	var holds func(*storage.Value) bool
 	yes, no := false, false // whether some rows may match, and whether some may not
 	for _, f := range c.Fields {
 		d := r.Domain(f)
 		if !d.Known {
 			return undecided, nil
+		}
+		if holds == nil && len(d.Values) > 0 { // it allocates, and a batch lacks most attributes of a long query
+			holds = c.testColumn(&r.Check)
 		}
 		null := d.Null
 		for i := range d.Values {
