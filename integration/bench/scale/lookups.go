@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/url"
 	"strings"
+	"time"
 
 	"github.com/clewtrace/clew/integration/bench/harness"
 	"github.com/clewtrace/clew/loadgen"
@@ -16,9 +17,9 @@ var ErrIncomplete = errors.New("incomplete")
 const newestWithError = "20 newest of a service with an error"
 
 // lookups returns searches that must take only milliseconds at any data size. They look for data in the
-// oldest part of the day, and for the newest matches.
-func (d *Day) lookups() ([]Question, error) {
-	oldest := d.Newest(d.Length)
+// oldest tenth of the stored time, and for the newest matches.
+func (d *Day) lookups(stored time.Duration) ([]Question, error) {
+	oldest := d.Newest(stored)
 	oldest.To = oldest.To.Add(-oldest.Length * 9 / 10)
 	oldest.Length /= 10
 	r, err := d.server.Ask(d.l.Ctx, harness.PortTempo, Within("/api/search", url.Values{"q": {`{ status = error }`}, "limit": {"20"}})(oldest))

@@ -203,7 +203,10 @@ func (b *Billion) dependencies() []visit {
 // search returns the page Traces with some searches, and the search box of all pages.
 func (b *Billion) search() []visit {
 	search := func(params ...string) Question {
-		return timed("/api/clew/search", append(params, "match", "trace", "limit", "100")...)
+		if b.other == nil { // release 0.3.0 ignores this parameter, and would answer another question
+			params = append(params, "match", "trace")
+		}
+		return timed("/api/clew/search", append(params, "limit", "100")...)
 	}
 	return []visit{
 		pageOf("Search", plain("/api/v3/services").checked(b.checkNames), timed("/api/clew/operations", "service", failing), timed("/api/clew/deployments"),
@@ -295,7 +298,7 @@ func (b *Billion) Queries(out io.Writer) error {
 	if err := b.startAfresh(nil); err != nil {
 		return err
 	}
-	lookups, err := b.lookups()
+	lookups, err := b.lookups(b.to.Sub(b.data.From))
 	if err != nil {
 		return err
 	}

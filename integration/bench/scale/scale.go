@@ -60,7 +60,7 @@ func (d *Day) Searches(out io.Writer) error {
 	if err := d.restart(); err != nil {
 		return err
 	}
-	some, err := d.lookups()
+	some, err := d.lookups(d.Length)
 	if err != nil {
 		return err
 	}
