@@ -345,18 +345,41 @@ func (s unreadableBlocks) ReadRange(ctx context.Context, key string, off, length
 	return s.Store.ReadRange(ctx, key, off, length)
 }
 
-// TestDaysOutliveFailedReads has a tombstone, so that the names of the summaries depend on what the blocks hold.
-func TestDaysOutliveFailedReads(t *testing.T) {
+// breakDayCheck makes the blocks unreadable, and adds a tombstone so that the check of a day must read them.
+func (l *deltasLab) breakDayCheck() {
+	p := &purgeLab{lab: l.lab}
+	l.now = time.Now()
+	p.deleteWith(deletion.ByIDs, false, manifest.AddTombstone{ID: job.NewID(time.Now()), Traces: []trace.ID{numbered(5000)}})
+	l.c.env.Reads = unreadableBlocks{l.store}
+}
+
+func TestPurgeErasesUncheckedDays(t *testing.T) {
 	withSummarizedDay(t, func(l *deltasLab, before []corrections.Name) {
-		p := &purgeLab{lab: l.lab}
-		l.now = time.Now()
-		p.deleteWith(deletion.ByIDs, false, manifest.AddTombstone{ID: job.NewID(time.Now()), Traces: []trace.ID{numbered(5000)}})
-		for _, store := range []backend.Store{unreadableBlocks{l.store}, l.store} {
-			l.c.env.Reads = store
-			err := l.c.tenant(thinned).deltas.Delete(l.t.Context(), func(corrections.Name) bool { return false })
-			if (err == nil) != (store == l.store) || l.daysLeft(before) != 2 {
-				l.t.Errorf("%T: %v have become %v: %v", store, before, l.days(), err)
-			}
+		l.breakDayCheck()
+		err := l.c.tenant(thinned).deltas.Delete(l.t.Context(), func(corrections.Name) bool { return false })
+		if err != nil || l.daysLeft(before) > 0 {
+			l.t.Fatalf("%v are left: %v", l.days(), err)
+		}
+	})
+}
+
+func TestExpiryErasesUncheckedDays(t *testing.T) {
+	withSummarizedDay(t, func(l *deltasLab, before []corrections.Name) {
+		if l.large { // its sweep is the same call as a purge
+			return
+		}
+		l.breakDayCheck()
+		l.expireOldest()
+		runs := len(l.visits)
+		time.Sleep(time.Hour)
+		err := l.c.tenant(thinned).deltas.Update(l.t.Context())
+		if l.daysLeft(before) > 0 || len(l.visits) == runs {
+			l.t.Fatalf("%v are left after %d runs: %v", l.days(), len(l.visits)-runs, err)
+		}
+		l.c.env.Reads = l.store
+		l.hours(19 * time.Hour)
+		if len(l.days()) != 2 {
+			l.t.Errorf("the new summaries are %v", l.days())
 		}
 	})
 }

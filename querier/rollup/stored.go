@@ -164,7 +164,7 @@ func blocksFor(s *view.Set, notes corrections.Sink) []int32 {
 func Precompute(ctx context.Context, s *view.Set, notes corrections.Sink) (more bool, err error) {
 	blocks, traces := blocksFor(s, notes), 0
 	if _, onlyDays := notes.(*corrections.DayCheck); onlyDays {
-		return false, checkDays(ctx, s, blocks, notes)
+		return false, storeDays(ctx, s, blocks, notes)
 	}
 	for _, i := range blocks {
 		traces += s.Sources[i].Bounds.Traces
@@ -196,15 +196,4 @@ func Precompute(ctx context.Context, s *view.Set, notes corrections.Sink) (more 
 		}
 	}
 	return len(s.Completeness.Failed) > 0, nil
-}
-
-// checkDays tells notes the names of the current summaries of days. It fails if a block cannot be read, because the
-// name of its day is then unknown, and a valid summary would look outdated.
-func checkDays(ctx context.Context, s *view.Set, blocks []int32, notes corrections.Sink) error {
-	err := storeDays(ctx, s, blocks, notes)
-	if err != nil || len(s.Completeness.Failed) == 0 {
-		return err
-	}
-	f := s.Completeness.Failed[0]
-	return fmt.Errorf("check the summaries of a day: %s: %s", f.Name, f.Reason)
 }

@@ -27,7 +27,8 @@ func anchorsOf(s *manifest.State) map[uint64]*manifest.Entry {
 
 func dayOf(e *manifest.Entry) uint64 { return e.Normal.MaxStart / corrections.DayLength }
 
-// deleteOutdatedDays deletes the stored summaries of days that are not shown to be current.
+// deleteOutdatedDays deletes the stored summaries of days that are not shown to be current. That includes a day
+// with an unreadable block: queries can do without its summaries, and a deletion must not wait for them.
 func (ix *Index) deleteOutdatedDays(ctx context.Context, known *correctedBlocks) error {
 	checks := map[ulid.ULID]*corrections.DayCheck{}
 	for n := range known.stored {
