@@ -41,7 +41,7 @@ func (f *finder) areRefuted(fl *fleet, episodes []*episode) bool {
 	isNews := func(e *episode) bool {
 		return !e.suspect || f.request.Followed.Before(fl.line.time(e.to))
 	}
-	return len(f.request.Ongoing) == 0 && !slices.ContainsFunc(episodes, isNews)
+	return f.request.Checked && len(f.request.Ongoing) == 0 && !slices.ContainsFunc(episodes, isNews)
 }
 
 // withFewSuspects keeps the suspects that have lost most time, one for each service, and all other episodes.

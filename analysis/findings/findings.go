@@ -248,8 +248,10 @@ type Request struct {
 	SkipHourly bool
 	// Followed is the End of the last request, if the caller has kept its findings and will ask again. An incident
 	// in Ongoing that had ended by then is left out until its Aftermath has passed, which gives it its final form.
-	// No traces are read again for a faint change that they did not confirm then.
 	Followed time.Time
+	// Checked is set if the answer at Followed was not Unchecked. No traces are then read again for a faint change
+	// that they did not confirm.
+	Checked bool
 }
 
 // Answer lists the most harmful findings first; see group.rank.
@@ -258,6 +260,8 @@ type Answer struct {
 	Completeness storage.Completeness
 	// Lacks describes what is missing because of a limit or an error.
 	Lacks []string
+	// Unchecked is set if a limit or an error may have left the traces of a faint change unread.
+	Unchecked bool
 }
 
 // MaxFindings limits the findings of an Answer.
@@ -356,12 +360,17 @@ func (f *finder) groupsOf(ctx context.Context, fl *fleet, episodes []*episode, w
 	if withTraces {
 		suspects = maxSuspects
 	}
-	episodes, cut := fl.relevant(withFewSuspects(episodes, suspects))
+	few := withFewSuspects(episodes, suspects)
+	if withTraces && len(few) < len(episodes) {
+		f.Unchecked = true
+	}
+	episodes, cut := fl.relevant(few)
 	if cut {
 		f.reportMissing("so much is wrong that only the %d clearest changes were looked at", maxEpisodes)
 	}
 	if episodes = f.withoutBursts(ctx, fl, f.withoutUsual(ctx, fl, episodes), withTraces); withTraces {
 		if err := f.trace(ctx, fl, episodes); err != nil {
+			f.Unchecked = true
 			f.reportMissing("no traces show where the findings arise: %s", reason(ctx, err))
 		}
 	}

@@ -86,13 +86,37 @@ func TestBlameForARareRoute(t *testing.T) {
 	for _, c := range []struct {
 		followed time.Duration
 		known    []*Finding
+		checked  bool
 		want     int
-	}{{0, nil, 0}, {0, found, 1}, {time.Minute, nil, 1}} {
-		r := Request{Start: now.Add(-time.Hour), End: now, Causes: true, Followed: now.Add(-c.followed), Ongoing: c.known}
+	}{{0, nil, true, 0}, {0, nil, false, 1}, {0, found, true, 1}, {time.Minute, nil, true, 1}} {
+		r := Request{Start: now.Add(-time.Hour), End: now, Causes: true, Followed: now.Add(-c.followed), Ongoing: c.known, Checked: c.checked}
 		a, err := Find(t.Context(), w.querier, tenant.Single, r)
 		if err != nil || len(a.Findings) != c.want {
 			t.Errorf("%+v: %v, %v", c, a, err)
 		}
+	}
+}
+
+func TestUncheckedSuspects(t *testing.T) {
+	r := Request{Start: now.Add(-time.Hour), End: now, Causes: true}
+	for _, services := range []int{maxSuspects, maxSuspects + 1} {
+		w := newWorld(t)
+		w.noKinds = true
+		for n := range services {
+			w.run(10, 48, func(m, i int) *step {
+				slow := i%16 == 0 && m >= -3 || i == 1 && m%3 == 0
+				return server(fmt.Sprint("gateway", n), pick(slow, 900.0, 20))
+			})
+		}
+		a, err := Find(t.Context(), w.querier, tenant.Single, r)
+		if err != nil || a.Unchecked != (services > maxSuspects) {
+			t.Errorf("%d services: %+v, %v", services, a, err)
+		}
+	}
+	noTraces := flows{list: []flow{{Key: operation("pay", "charge"), at: change(-5, 0, 0, 50)}}, minutes: 120}
+	a, err := Find(t.Context(), noTraces, tenant.Single, r)
+	if err != nil || !a.Unchecked {
+		t.Errorf("without traces: %+v, %v", a, err)
 	}
 }
 

@@ -67,6 +67,7 @@ func (d *detector) detect(ctx context.Context, r findings.Request) (*findings.An
 		}
 		all.Findings = append(all.Findings, a.Findings...)
 		all.Completeness = storage.MergeCompleteness(&all.Completeness, &a.Completeness)
+		all.Unchecked = all.Unchecked || a.Unchecked
 		for _, text := range a.Lacks {
 			all.Lack(text)
 		}

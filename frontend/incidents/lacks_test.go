@@ -45,6 +45,23 @@ func TestRecordNamesWhatItDidNotExamine(t *testing.T) {
 	})
 }
 
+func TestUncheckedChangesAreReadAgain(t *testing.T) {
+	inShop(t, 1, func(t *testing.T, s *shop) {
+		s.send(traffic{to: 20})
+		var checked []bool
+		s.find = func(_ context.Context, _ spans.Counter, _ tenant.ID, r findings.Request) (*findings.Answer, error) {
+			checked = append(checked, r.Checked)
+			return &findings.Answer{Unchecked: len(checked) == 2}, nil
+		}
+		for m := 10.0; m < 14; m++ {
+			s.roundAt(m)
+		}
+		if want := []bool{false, true, false, true}; !slices.Equal(checked, want) {
+			t.Errorf("got %v, want %v", checked, want)
+		}
+	})
+}
+
 func TestTooManyLacksBecomeAGap(t *testing.T) {
 	inShop(t, 1, func(t *testing.T, s *shop) {
 		s.send(traffic{to: 20})

@@ -47,6 +47,9 @@ type worker struct {
 
 	// hourlyDue is when the next round looks at steps of an hour.
 	hourlyDue time.Time
+	// checked is the end, in milliseconds, of the last round that left no faint change unchecked. It is a time
+	// because that round may not have been saved.
+	checked int64
 	// recomputing is set while incidents wait to be computed again.
 	recomputing bool
 	// settled covers the deletions that the queriers are known to obey.
@@ -205,6 +208,7 @@ func (w *worker) observe(ctx context.Context, s *state) (*observation, error) {
 	request.Causes = true
 	if len(gaps) == 1 && s.Examined.Until != 0 { // nothing that the record has is in doubt
 		request.Followed = time.UnixMilli(s.Examined.Until)
+		request.Checked = w.checked == s.Examined.Until
 	}
 	request.SkipHourly = request.SkipHourly && now.Before(w.hourlyDue)
 	a, err := d.detect(ctx, request)
@@ -213,6 +217,9 @@ func (w *worker) observe(ctx context.Context, s *state) (*observation, error) {
 	}
 	if !request.SkipHourly {
 		w.hourlyDue = now.Add(hourlyInterval)
+	}
+	if !a.Unchecked {
+		w.checked = examined.Until
 	}
 	o.found, o.partial, o.cut = a.Findings, !a.Completeness.Complete(), len(a.Findings) >= findings.MaxFindings
 	if !o.partial {
