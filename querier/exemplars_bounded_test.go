@@ -1,9 +1,12 @@
 package querier_test
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"testing"
 
+	"github.com/clewtrace/clew/querier"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/query/traceqltest"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
@@ -51,5 +54,32 @@ func TestExemplarSearchIsBounded(t *testing.T) {
 			t.Errorf("%s: %d reads, then %d; the query before made %d and a scan %d", c.service, n, again.Gets.Load(), last, all.Gets.Load())
 		}
 		last = first.Gets.Load()
+	}
+}
+
+// TestExemplarsLeaveCountsCached has a block whose counts fit into the cache, but not with the exemplars of eight
+// row groups. Each has other services.
+func TestExemplarsLeaveCountsCached(t *testing.T) {
+	const groups, rows, minutes = 9, 8 << 10, 32
+	start := uint64(base / 60e9 * 60e9)
+	spans, blocks := make([]*oSpan, groups*rows), newMemoryBlocks(nil)
+	for k := range spans {
+		at := start + uint64(k%minutes)*60e9 + 1
+		spans[k] = &oSpan{trace: [16]byte{0: 1, 1: byte(k >> 16), 2: byte(k >> 8), 3: byte(k)}, id: [8]byte{7: 1}, service: fmt.Sprint("service-", k/128), start: at, end: at}
+	}
+	blocks.writeGroups(t, rand.New(rand.NewPCG(1, 0)), setOf(t, encode(t, spans)), rows, 0)
+	cfg := querier.DefaultConfig()
+	cfg.CountsCacheBytes = 6 << 20
+	q := querier.New(cfg, sets(nil), blocks, querier.Options{})
+	req := &traceql.MetricsRequest{Query: parse(t, `{ } | rate() by (resource.service.name)`), Start: start + 60e9, End: start + minutes*60e9, Step: 60e9, Exemplars: 100}
+	var first, again block.Usage
+	for _, u := range []*block.Usage{&first, &again} {
+		got, err := q.QueryMetrics(block.WithUsage(t.Context(), u), tenant.Single, req)
+		if err != nil || len(got.Series) != len(spans)/128 {
+			t.Fatalf("%v, %+v", err, got)
+		}
+	}
+	if first.Gets.Load() == 0 || again.Gets.Load() > 0 {
+		t.Errorf("%d reads, and %d for the refresh", first.Gets.Load(), again.Gets.Load())
 	}
 }

@@ -340,6 +340,15 @@ func (m *Aggregator) LacksExemplars() bool {
 	return false
 }
 
+// NearlyFull reports whether more exemplars might make an Aggregator from ForSource fail with ErrPartialTooLarge.
+// The source would then be counted again, and in every refresh.
+func (m *Aggregator) NearlyFull() bool {
+	return m.query.forSource && slices.ContainsFunc(m.counts, func(c counter) bool {
+		t := c.(*seriesCounter)
+		return t.MemoryUsed()+t.slack() > m.query.maxBytes
+	})
+}
+
 // FindExemplars takes exemplars from spans that ObserveRollup has already counted. Its arguments are as
 // for ObserveWithout.
 func (m *Aggregator) FindExemplars(ctx context.Context, b storage.Batch, only, without storage.Bitmap) error {

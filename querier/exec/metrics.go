@@ -109,7 +109,7 @@ func pushDownMetrics(ctx context.Context, to *metrics.Aggregator, batches []view
 // A rollup names no exemplars, so they come from the first traces of the block. Trace IDs are
 // random, so these traces are spread over the block's whole time. The search covers at least
 // minExemplarRows, which is normally one row group. It goes on while a series has no exemplar at all, up to
-// maxExemplarBatches.
+// maxExemplarBatches and as long as the result fits into the cache.
 const minExemplarRows, maxExemplarBatches = 8 << 10, 8
 
 // metricsFromRollup is Job.Rollup.
@@ -128,7 +128,10 @@ func metricsFromRollup(ctx context.Context, j *Job[*metrics.Aggregator], to *met
 	}
 	reads := func(ctx context.Context, n int) []storage.Field { return j.Empty.Reads(ctx, batches[n].Spans) }
 	prefetch := snapshot.NewPrefetch(view.SpansOf(batches), reads).StartFirst(ctx, first)
-	for n := 0; n < len(batches) && err == nil && (n < first || n < maxExemplarBatches && to.LacksExemplars()); n++ {
+	for n := 0; n < len(batches) && err == nil; n++ {
+		if n >= first && (n >= maxExemplarBatches || to.NearlyFull() || !to.LacksExemplars()) {
+			break
+		}
 		b := &batches[n]
 		err = j.Set.ReadBatch(ctx, prefetch, n, to.Bytes(b.Spans), func(ctx context.Context) error {
 			return to.FindExemplars(ctx, b.Spans, b.Traces, b.Except)
