@@ -64,3 +64,37 @@ func TestLongRange(t *testing.T) {
 		}
 	}
 }
+
+// A sample by span IDs that are not random must not pass for a uniform one.
+func TestNumberedSpans(t *testing.T) {
+	const calls = 4000
+	rng, start := rand.New(rand.NewPCG(1, 2)), time.Now().Add(-2*time.Hour).Truncate(time.Minute)
+	for name, spanID := range map[string]func() uint64{
+		"random":      rng.Uint64,
+		"all odd":     func() uint64 { return rng.Uint64() | 1 },
+		"from 1 to 3": func() uint64 { return 1 + rng.Uint64N(3) },
+		"aligned":     func() uint64 { return rng.Uint64() << 4 },
+	} {
+		l := lab.New(t)
+		for i := range calls {
+			l.Next.Join(testspans.Span{Trace: testspans.TraceID(rng.Uint64()), ID: testspans.ID(spanID()), Service: "cart", Name: "SELECT items",
+				Kind: ptrace.SpanKindClient, Start: start.Add(time.Duration(i) * time.Second / 2), Duration: time.Duration(rng.Int64N(2e9)),
+				Attributes: testspans.Attributes{"db.system.name": "postgresql", "server.address": "db"}})
+		}
+		l.AddBlock("a", 1000)
+		edges, err := l.Querier.Rollups(t.Context(), "a", &rollups.Request{Subject: rollups.Edges, From: rollups.Of(start), To: rollups.Of(start) + 60, Step: 60,
+			By: rollups.ByClient | rollups.ByServer, Percentiles: true})
+		if err != nil {
+			t.Fatal(err)
+		}
+		a, err := Find(t.Context(), l.Querier, "a", Request{Node: rollups.Node{Name: "db", Kind: rollups.Database}, Current: Period{start, start.Add(time.Hour)},
+			Edges: edges.Series, Spans: calls, Limit: 10, MaxSpans: calls / 2})
+		if err != nil || len(a.Statements) != 1 {
+			t.Fatalf("%s: %+v, %v", name, a, err)
+		}
+		warned, wrong := strings.Contains(strings.Join(a.Cut, " "), "not random"), math.Abs(float64(a.Statements[0].Now.Calls)/calls-1) > 0.1
+		if warned != wrong || warned == (name == "random") {
+			t.Errorf("%s: %v of %d calls, and %q", name, a.Statements[0].Now.Calls, calls, a.Cut)
+		}
+	}
+}

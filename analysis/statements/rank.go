@@ -97,6 +97,9 @@ type group struct {
 
 // rank fills in the statements of the answer.
 func (f *finder) rank(c *calls) {
+	if c.isBiased(c.list) {
+		f.report("The numbers may be far off: the calls are sampled by their span IDs, which are not random. Choose a shorter time range, or raise frontend.max_statement_spans.")
+	}
 	groups, all := f.groups(c), 0.0
 	for _, g := range groups {
 		f.out.Spans, all = f.out.Spans+len(g.current), all+g.total

@@ -3,6 +3,7 @@ package statements
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"strings"
 
 	"github.com/clewtrace/clew/analysis/spans"
@@ -110,4 +111,22 @@ func (s sample) shrink(calls []call) sample {
 	}
 	s.Level++
 	return s
+}
+
+// isBiased reports whether span IDs select far more or fewer calls than one in OneIn, as they do if a sender numbers
+// its spans. The calls that are read whatever their IDs show that.
+func (s sample) isBiased(calls []call) bool {
+	var certain, selected float64
+	for i := range calls {
+		if !s.isCertain(&calls[i]) {
+			continue
+		}
+		certain++
+		if s.Has(calls[i].span) {
+			selected++
+		}
+	}
+	const deviations = 6
+	expected := certain / s.OneIn()
+	return math.Abs(selected-expected) > deviations*math.Sqrt(expected+1)
 }
