@@ -75,6 +75,7 @@ func (f *finder) confirm(ctx context.Context, sm *sample, episodes []*episode) e
 		}
 		i := slices.IndexFunc(known, func(k sampled) bool { return k.of.verdict.place == v.place && k.of.overlaps(e) })
 		if i < 0 && len(known) == maxConfirmed {
+			f.Unchecked = f.Unchecked || e.suspect
 			continue
 		}
 		if i < 0 {

@@ -366,6 +366,7 @@ func (f *finder) groupsOf(ctx context.Context, fl *fleet, episodes []*episode, w
 	}
 	episodes, cut := fl.relevant(few)
 	if cut {
+		f.Unchecked = true
 		f.reportMissing("so much is wrong that only the %d clearest changes were looked at", maxEpisodes)
 	}
 	if episodes = f.withoutBursts(ctx, fl, f.withoutUsual(ctx, fl, episodes), withTraces); withTraces {

@@ -52,7 +52,11 @@ func (f *finder) trace(ctx context.Context, fl *fleet, episodes []*episode) erro
 	})
 	affected, reads := map[*episode][]*span{}, 0
 	for _, e := range todo {
-		if reads == maxReads || len(sm.affected(e)) >= 2*minJudgedCalls && len(sm.usualCalls(e)) >= 2*minJudgedCalls {
+		if reads == maxReads {
+			f.Unchecked = f.Unchecked || e.suspect
+			continue
+		}
+		if len(sm.affected(e)) >= 2*minJudgedCalls && len(sm.usualCalls(e)) >= 2*minJudgedCalls {
 			continue
 		}
 		if !e.suspect { // those have their own limit
