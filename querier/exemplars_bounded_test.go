@@ -61,7 +61,7 @@ func TestExemplarSearchIsBounded(t *testing.T) {
 // row groups. Each has other services.
 func TestExemplarsLeaveCountsCached(t *testing.T) {
 	const groups, rows, minutes = 9, 8 << 10, 32
-	start := uint64(base / 60e9 * 60e9)
+	start := base / 60e9 * 60e9
 	spans, blocks := make([]*oSpan, groups*rows), newMemoryBlocks(nil)
 	for k := range spans {
 		at := start + uint64(k%minutes)*60e9 + 1
