@@ -351,13 +351,16 @@ func TestCompaction(t *testing.T) {
 
 // TestDeletionFromEveryBlock deletes traces that are in all blocks. That takes days, so the test computes the time
 // from the rate. All duties must keep up meanwhile, and the deletion must get the time that they leave.
+//
+// One compactor with many jobs can raise the lag of split traces for three hours. The full run therefore lasts a
+// day: its means vary less, and a duty that falls behind exceeds lagNoise at half the rate.
 func TestDeletionFromEveryBlock(t *testing.T) {
 	effort.Require(t, effort.Full)
 	simulate(t, compactionSetup(), func(w *world) {
 		c := w.startCompactors(byName)
 		c.model.deletedEvery = 1
 		w.startIngesters()
-		blocks, id, took := len(w.manifest().Blocks), c.deleteTraces(), lasting(4*time.Hour, settlingTime)
+		blocks, id, took := len(w.manifest().Blocks), c.deleteTraces(), lasting(4*time.Hour, 2*settlingTime)
 		done := 0
 		for range took / time.Hour {
 			c.watch(time.Hour)
