@@ -58,7 +58,7 @@ async function drag(page, round) {
 const tour = [
   ['Services', (p) => go(p, 'Services'), '.causes'],
   ['a service', (p) => p.click('.health a[href*="name=checkout"]'), '.versions'],
-  ['Compare', (p) => p.click('.next-steps a[href*=compare]'), '.compare-rows'],
+  ['Compare', (p) => p.click('td a[href*="/compare"]'), '.compare-rows'],
   ['Errors', (p) => go(p, 'Errors'), '.errors-list tbody tr'],
   ['an error', (p) => p.click('.errors-list tbody a'), '.error-chart canvas'],
   ['Explore', (p) => go(p, 'Explore'), '.heat-spans'],
