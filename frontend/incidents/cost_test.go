@@ -3,9 +3,11 @@ package incidents
 import (
 	"context"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"reflect"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -69,6 +71,38 @@ func TestWorkOfTheBackground(t *testing.T) {
 			})
 		})
 	}
+}
+
+// Most tenants have no incident, so this is what each active tenant costs. The write stores the coverage.
+func TestStoreRequestsOfRoundsWithoutIncidents(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		l.limits.Notify = false
+		k, requests := l.keeper(), map[string]int{}
+		k.o.Querier = inEnvironments{l, 1}
+		k.o.Tombstones = func(context.Context, tenant.ID) ([]Tombstone, error) {
+			l.set(func() { requests["Read the manifest"]++ })
+			return nil, nil
+		}
+		l.store.Around = func(op, key string, do func() error) error {
+			if name, ok := strings.CutPrefix(key, string(acme)+"/"); ok {
+				l.set(func() { requests[op+" "+name]++ })
+			}
+			return do()
+		}
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		go k.Run(ctx, duty.New(duty.Options{Store: l.store}))
+		time.Sleep(20*time.Minute + time.Second/2)
+		l.set(func() { clear(requests) })
+		const rounds = 12
+		time.Sleep(rounds * l.cfg.HistoryInterval)
+		want := map[string]int{"Read the manifest": rounds, "Read state/findings": rounds, "Swap state/findings": rounds}
+		l.set(func() {
+			if !maps.Equal(requests, want) {
+				t.Errorf("the requests are %v, want %v", requests, want)
+			}
+		})
+	})
 }
 
 // watched passes each request for rollups and its answer through a function.

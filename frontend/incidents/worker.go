@@ -273,12 +273,14 @@ func (w *worker) save(ctx context.Context, s *state, before []byte) error {
 	if err != nil || bytes.Equal(data, before) {
 		return err
 	}
-	stones, err := w.o.Tombstones(ctx, w.id)
-	if err != nil {
-		return err
-	}
-	if len(s.Incidents) > 0 && !w.settled.covers(stones) {
-		return errNewDeletion
+	if len(s.Incidents) > 0 { // only incidents can quote deleted data
+		stones, err := w.o.Tombstones(ctx, w.id)
+		if err != nil {
+			return err
+		}
+		if !w.settled.covers(stones) {
+			return errNewDeletion
+		}
 	}
 	return w.object.Save(ctx, version, data)
 }
