@@ -27,7 +27,7 @@ campaigns() {
   $1 oracles 'queries against brute force' \
     'go test -count 1 -timeout 180m -v -run "Oracle|Failing" ./querier ./engine/... ./frontend/dispatch'
   $1 retention 'retention rules against brute force' \
-    'go test -count 1 -timeout 120m -run "RetentionOracle|ThinningsOracle|MillionsOfSplit" ./compactor'
+    'go test -count 1 -timeout 120m -run "RetentionOracle|ThinningsOracle|MillionsOfSplit" ./compactor ./storage/manifest'
   $1 race 'all quick tests under the race detector' \
     'CGO_ENABLED=1 CLEW_EFFORT=quick go test -race -count 1 -timeout 90m ./...'
   $1 promql 'PromQL against a real Prometheus' \

@@ -113,9 +113,7 @@ func (l *tenantManifest) scanBlocks(ctx context.Context, original backend.Store)
 	// per millisecond.
 	s := &State{Version: max(uint64(time.Now().UnixMilli()), l.cached().state.Version)}
 	s.ForgottenUpTo = s.Version
-	old := mergedInputs(blocks)
-	maps.Copy(old, supersededByThinning(blocks))
-	maps.Copy(old, ancestorsOfThinned(blocks))
+	old := superseded(blocks)
 	var coverage []block.Coverage
 	for id, f := range blocks {
 		stored := times.of(id, f.modified, original.Local())
@@ -189,6 +187,14 @@ func (l *tenantManifest) findBlocks(ctx context.Context, original backend.Store)
 		})
 	}
 	return out, g.Wait()
+}
+
+// superseded returns the blocks that a rebuilt manifest omits, each with the job or the block that is the reason.
+func superseded(blocks map[ulid.ULID]*scannedBlock) map[ulid.ULID]ulid.ULID {
+	old := mergedInputs(blocks)
+	maps.Copy(old, supersededByThinning(blocks))
+	maps.Copy(old, ancestorsOfThinned(blocks))
+	return old
 }
 
 // mergedInputs returns the inputs of finished merges, each mapped to one output of its merge. All their

@@ -19,7 +19,8 @@ func byFingerprint(blocks map[ulid.ULID]*scannedBlock) map[block.Fingerprint]uli
 }
 
 // findAncestors replaces the block's list of ancestors, which may be long, with those that are in the store. Only
-// the ancestors of a thinning matter: queries recognize other copies as duplicates.
+// the ancestors of a thinning matter: queries recognize other copies as duplicates. A block without rows also keeps
+// its list, for laterRollups.
 func (f *scannedBlock) findAncestors(stored map[block.Fingerprint]ulid.ULID) {
 	if f.meta == nil || f.meta.Origin == nil {
 		return
@@ -31,7 +32,9 @@ func (f *scannedBlock) findAncestors(stored map[block.Fingerprint]ulid.ULID) {
 			}
 		}
 	}
-	f.meta.Origin.Ancestors = ""
+	if f.meta.Rows > 0 {
+		f.meta.Origin.Ancestors = ""
+	}
 }
 
 // ancestorsOfThinned returns the blocks that a rebuilt manifest must omit, each with the job that is the reason.
@@ -49,7 +52,7 @@ func ancestorsOfThinned(blocks map[ulid.ULID]*scannedBlock) map[ulid.ULID]ulid.U
 }
 
 // replacedByMissingBlocks returns the ancestors whose path to a thinning is not in the store. A job that has one as
-// its input must count as finished: its other outputs may be the only copy of the traces that it kept.
+// its input must keep its other outputs: they may be the only copy of the traces that it kept.
 func replacedByMissingBlocks(blocks map[ulid.ULID]*scannedBlock, isInput map[ulid.ULID]bool) map[ulid.ULID]ulid.ULID {
 	out := ancestorsOfThinned(blocks)
 	for id, f := range blocks {

@@ -64,38 +64,22 @@ func (f *scannedBlock) ofThinning() bool {
 }
 
 // supersededByThinning returns the blocks that a rebuilt manifest must omit, each with the job that is the
-// reason. It omits either the inputs or the outputs of each thinning, because queries cannot recognize that
-// rollups and rows count the same spans.
+// reason. It omits either the inputs or the rollups of each thinning, because queries cannot recognize that
+// rollups and rows count the same spans. They do recognize copies of rows, so in doubt those stay.
 func supersededByThinning(blocks map[ulid.ULID]*scannedBlock) map[ulid.ULID]ulid.ULID {
-	jobs, isInput := map[ulid.ULID][]*block.Meta{}, map[ulid.ULID]bool{}
-	for _, f := range blocks {
-		if !f.whole() {
-			continue
-		}
-		for _, id := range f.meta.Lineage {
-			isInput[id] = true
-		}
-		if f.ofThinning() {
-			jobs[f.meta.Origin.Job] = append(jobs[f.meta.Origin.Job], f.meta)
-		}
-	}
-	replaced := replacedByMissingBlocks(blocks, isInput)
-	out, taken := map[ulid.ULID]ulid.ULID{}, map[ulid.ULID]bool{}
-	// Newest first: a job is repeated only if the earlier attempt was not committed.
-	for _, job := range slices.Backward(slices.SortedFunc(maps.Keys(jobs), ulid.ULID.Compare)) {
-		outputs := jobs[job]
-		inputs := outputs[0].Lineage
-		// The block without rows is written last. Outputs are merged, and inputs deleted, only after the commit.
-		finished := slices.ContainsFunc(outputs, func(m *block.Meta) bool { return m.Rows == 0 || isInput[m.Block] }) ||
-			slices.ContainsFunc(inputs, func(id ulid.ULID) bool { return blocks[id] == nil || !replaced[id].IsZero() })
-		if finished && !slices.ContainsFunc(inputs, func(id ulid.ULID) bool { return taken[id] }) {
-			for _, id := range inputs {
-				out[id], taken[id] = job, true
+	out, taken, takenWith := map[ulid.ULID]ulid.ULID{}, map[ulid.ULID]bool{}, map[ulid.ULID]evidence{}
+	for _, j := range rankedJobs(blocks) {
+		if j.evidence != noEvidence && !slices.ContainsFunc(j.inputs, func(id ulid.ULID) bool { return taken[id] }) {
+			for _, id := range j.inputs {
+				out[id], taken[id], takenWith[id] = j.id, true, j.evidence
 			}
 			continue
 		}
-		for _, m := range outputs {
-			out[m.Block] = job
+		keepRows := j.mayHaveOnlyCopy(takenWith)
+		for _, m := range j.outputs {
+			if m.Rows == 0 || !keepRows {
+				out[m.Block] = j.id
+			}
 		}
 	}
 	supersedeCopies(blocks, taken, out)

@@ -1,0 +1,166 @@
+package manifest
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/oklog/ulid/v2"
+
+	"github.com/clewtrace/clew/storage/block"
+)
+
+// Jobs with a common input are rivals, and at most one of them was committed. Only the manifest recorded which. A
+// missing input does not tell, and neither does age: two compactors may run their jobs at the same time.
+
+// evidence says how strongly the store suggests that a job's outputs can replace its inputs.
+type evidence int
+
+const (
+	// noEvidence: the job may have written only a part of its outputs.
+	noEvidence evidence = iota
+	// rollupsRepeated: the job has its block without rows, but later rollups seem to come from a rival.
+	rollupsRepeated
+	// rollupsMoved: the job lacks its block without rows, but later rollups descend from all its inputs.
+	rollupsMoved
+	// rollupsWritten: the job has its block without rows, which is written last.
+	rollupsWritten
+	// outputUsed: another job has read an output, which it can only have found in the manifest.
+	outputUsed
+)
+
+// scannedJob is what is left in the store of a thinning, or of a merge of blocks without rows.
+type scannedJob struct {
+	id      ulid.ULID
+	inputs  []ulid.ULID
+	outputs []*block.Meta
+	rollups *block.Meta // the output without rows, or nil
+	rows    uint64      // of all outputs
+
+	evidence evidence
+	gone     []ulid.ULID // the inputs that cannot return to the manifest
+	onlyHeir int         // how many of those no rival can replace
+}
+
+// rankedJobs returns the jobs that have whole outputs. Each precedes the rivals to which it is preferred.
+func rankedJobs(blocks map[ulid.ULID]*scannedBlock) []*scannedJob {
+	jobs, isInput := scanJobs(blocks)
+	replaced := replacedByMissingBlocks(blocks, isInput)
+	later := laterRollups(jobs)
+	heirs := map[ulid.ULID]int{}
+	for _, j := range jobs {
+		for _, id := range j.inputs {
+			if blocks[id] == nil || !replaced[id].IsZero() {
+				j.gone = append(j.gone, id)
+			}
+		}
+		j.evidence = j.weigh(isInput, later)
+		if j.evidence != noEvidence {
+			for _, id := range j.gone {
+				heirs[id]++
+			}
+		}
+	}
+	for _, j := range jobs {
+		for _, id := range j.gone {
+			if heirs[id] == 1 {
+				j.onlyHeir++
+			}
+		}
+	}
+	slices.SortFunc(jobs, func(a, b *scannedJob) int {
+		return cmp.Or(
+			cmp.Compare(b.evidence, a.evidence),
+			cmp.Compare(b.onlyHeir, a.onlyHeir),
+			cmp.Compare(len(a.inputs)-len(a.gone), len(b.inputs)-len(b.gone)), // a loser's other inputs stay
+			cmp.Compare(b.rows, a.rows),                                       // a sweep may have deleted a part of the loser
+			b.id.Compare(a.id),
+		)
+	})
+	return jobs
+}
+
+// scanJobs groups whole blocks by job. isInput has the blocks that are in the lineage of any whole block.
+func scanJobs(blocks map[ulid.ULID]*scannedBlock) (jobs []*scannedJob, isInput map[ulid.ULID]bool) {
+	byID, isInput := map[ulid.ULID]*scannedJob{}, map[ulid.ULID]bool{}
+	for _, f := range blocks {
+		if !f.whole() {
+			continue
+		}
+		for _, id := range f.meta.Lineage {
+			isInput[id] = true
+		}
+		if !f.ofThinning() || len(f.meta.Lineage) == 0 {
+			continue
+		}
+		j := byID[f.meta.Origin.Job]
+		if j == nil {
+			j = &scannedJob{id: f.meta.Origin.Job, inputs: f.meta.Lineage}
+			byID[j.id] = j
+		}
+		j.outputs = append(j.outputs, f.meta)
+		j.rows += f.meta.Rows
+		if f.meta.Rows == 0 {
+			j.rollups = f.meta
+		}
+	}
+	return slices.Collect(maps.Values(byID)), isInput
+}
+
+// laterRollups returns, for each input of some jobs, the blocks without rows that name it as an ancestor.
+func laterRollups(jobs []*scannedJob) map[ulid.ULID][]*block.Meta {
+	inputs := map[block.Fingerprint]ulid.ULID{}
+	for _, j := range jobs {
+		for _, id := range j.inputs {
+			inputs[block.FingerprintOf(id)] = id
+		}
+	}
+	out := map[ulid.ULID][]*block.Meta{}
+	for _, j := range jobs {
+		if j.rollups == nil {
+			continue
+		}
+		for ancestor := range j.rollups.Origin.Ancestors.All() {
+			if id, ok := inputs[ancestor]; ok {
+				out[id] = append(out[id], j.rollups)
+			}
+		}
+	}
+	return out
+}
+
+// weigh returns the evidence for a job. j.gone must be set.
+func (j *scannedJob) weigh(isInput map[ulid.ULID]bool, later map[ulid.ULID][]*block.Meta) evidence {
+	used := slices.ContainsFunc(j.outputs, func(m *block.Meta) bool { return isInput[m.Block] })
+	// What descends from the job descends from all its inputs. This is no proof: lists of ancestors may be incomplete.
+	descendants := later[j.inputs[0]]
+	diverged := slices.ContainsFunc(j.inputs, func(id ulid.ULID) bool { return !slices.Equal(later[id], descendants) })
+	switch {
+	case used && (j.rollups != nil || len(j.gone) == 0): // otherwise an earlier rebuild may have kept a loser's rows
+		return outputUsed
+	case j.rollups != nil && (diverged || slices.ContainsFunc(descendants, j.rollupsFitIn)):
+		return rollupsRepeated
+	case j.rollups != nil:
+		return rollupsWritten
+	case len(j.gone) > 0 && len(descendants) > 0 && !diverged:
+		return rollupsMoved
+	}
+	return noEvidence
+}
+
+// rollupsFitIn reports whether a block may have been merged from rollups equal to the job's. Ancestors alone do
+// not show that, because a later thinning of the job's outputs has the same ones.
+func (j *scannedJob) rollupsFitIn(m *block.Meta) bool {
+	own := j.rollups
+	sameRule := own.Thinning != nil && m.Thinning != nil && own.Thinning.At == m.Thinning.At
+	within := m.Normal.MinStart <= own.Normal.MinStart && own.Normal.MaxStart <= m.Normal.MaxStart
+	return sameRule && within && own.Removed <= m.Removed
+}
+
+// mayHaveOnlyCopy reports whether a job that was not chosen may have traces that no other block has. takenWith
+// has the evidence for the chosen job of each input.
+func (j *scannedJob) mayHaveOnlyCopy(takenWith map[ulid.ULID]evidence) bool {
+	return slices.ContainsFunc(j.gone, func(id ulid.ULID) bool {
+		return takenWith[id] < rollupsWritten || takenWith[id] <= j.evidence
+	})
+}

@@ -1,0 +1,261 @@
+package manifest
+
+import (
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/oklog/ulid/v2"
+
+	"github.com/clewtrace/clew/storage/block"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
+	"github.com/clewtrace/clew/storage/storagetest/testseed"
+)
+
+// modelBlock is a block whose traces are numbers, and have one span each.
+type modelBlock struct {
+	id, job            ulid.ULID
+	lineage, ancestors []ulid.ULID
+	rows, removed      []int
+	at                 time.Duration
+}
+
+// rivalry is a store in which jobs compete for blocks. It checks a rebuild after each change.
+type rivalry struct {
+	t      *testing.T
+	logs   bool // thinnings write no rollups
+	ids    byte
+	traces int
+	stored map[ulid.ULID]*modelBlock
+	steps  []string
+	// ambiguous has the traces that may count twice, because nothing shows that their job has lost.
+	ambiguous []int
+}
+
+// Of every three traces, the rules remove the first and give the others a weight each.
+const fates = 3
+
+func newRivalry(t *testing.T) *rivalry {
+	return &rivalry{t: t, stored: map[ulid.ULID]*modelBlock{}}
+}
+
+func (h *rivalry) newID() ulid.ULID {
+	h.ids++
+	return ulid.ULID{15: h.ids}
+}
+
+func (h *rivalry) ingest(n int) (out []*modelBlock) {
+	for range n {
+		b := &modelBlock{id: h.newID(), rows: []int{h.traces, h.traces + 1, h.traces + 2}}
+		h.traces += fates
+		h.write(b)
+		out = append(out, b)
+	}
+	return out
+}
+
+// merged returns the output of a merge, or of a deletion's rewrite. It does not write it.
+func (h *rivalry) merged(inputs ...*modelBlock) *modelBlock {
+	b := &modelBlock{id: h.newID()}
+	for _, in := range inputs {
+		b.lineage = append(b.lineage, in.id)
+		b.ancestors = slices.Concat(b.ancestors, in.lineage, in.ancestors)
+		b.rows = append(b.rows, in.rows...)
+		b.removed = append(b.removed, in.removed...)
+	}
+	if len(b.rows) == 0 {
+		b.job = h.newID()
+	}
+	return b
+}
+
+// thinned returns the outputs of a thinning, in the order in which they must be written.
+func (h *rivalry) thinned(inputs ...*modelBlock) (out []*modelBlock) {
+	job := h.newID()
+	for _, fate := range []int{1, 2, 0} {
+		b := h.merged(inputs...)
+		b.job = job
+		b.rows = slices.DeleteFunc(b.rows, func(n int) bool { return n%fates != fate })
+		if fate == 0 {
+			b.rows, b.removed = nil, b.rows
+		}
+		if fate != 0 || !h.logs {
+			out = append(out, b)
+		}
+	}
+	return out
+}
+
+func (h *rivalry) write(blocks ...*modelBlock) {
+	for _, b := range blocks {
+		h.stored[b.id] = b
+		h.check(fmt.Sprintf("write %d of job %d: rows %v, removed %v", b.id[15], b.job[15], b.rows, b.removed))
+	}
+}
+
+func (h *rivalry) sweep(blocks ...*modelBlock) {
+	for _, b := range blocks {
+		delete(h.stored, b.id)
+		h.check(fmt.Sprint("delete ", b.id[15]))
+	}
+}
+
+// rebuilt returns the live blocks of a rebuilt manifest.
+func (h *rivalry) rebuilt() map[ulid.ULID]*modelBlock {
+	blocks := map[ulid.ULID]*scannedBlock{}
+	for id, b := range h.stored {
+		var ancestors []block.Fingerprint
+		for _, a := range b.ancestors {
+			ancestors = append(ancestors, block.FingerprintOf(a))
+		}
+		all := slices.Concat(b.rows, b.removed)
+		blocks[id] = &scannedBlock{meta: &block.Meta{
+			Block: id, Lineage: b.lineage, Rows: uint64(len(b.rows)), Removed: uint64(len(b.removed)),
+			Normal:   block.PartMeta{Traces: uint64(len(b.rows)), MinStart: uint64(slices.Min(all)), MaxStart: uint64(slices.Max(all))},
+			Thinning: &block.Thinning{At: b.at},
+			Origin:   &block.Origin{Job: b.job, Ancestors: block.AncestorsOf(ancestors)},
+		}}
+	}
+	stored := byFingerprint(blocks)
+	for _, f := range blocks {
+		f.findAncestors(stored)
+	}
+	live := maps.Clone(h.stored)
+	for id := range superseded(blocks) {
+		delete(live, id)
+	}
+	return live
+}
+
+// check requires that each trace counts once. Queries recognize copies among rows, but not in rollups.
+func (h *rivalry) check(step string) {
+	h.steps = append(h.steps, step)
+	inRows, inRollups := map[int]int{}, map[int]int{}
+	for _, b := range h.rebuilt() {
+		for _, n := range b.rows {
+			inRows[n] = 1
+		}
+		for _, n := range b.removed {
+			inRollups[n]++
+		}
+	}
+	for n := range h.traces {
+		count := inRows[n] + inRollups[n]
+		lost := count == 0 && (!h.logs || n%fates != 0)
+		if lost || count > 1 && !slices.Contains(h.ambiguous, n) {
+			h.t.Fatalf("trace %d counts %d times after:\n%s", n, count, strings.Join(h.steps, "\n"))
+		}
+	}
+}
+
+// TestRivalThinningsOracle has two jobs thin some common blocks. Either may be the newer one, and the loser dies
+// at any step. The remaining blocks are then thinned, outputs are merged or rewritten, and sweeps delete the inputs.
+func TestRivalThinningsOracle(t *testing.T) {
+	r := rand.New(rand.NewPCG(testseed.New(t), 0))
+	for range effort.Rounds(t, 200, 5000, 200_000) {
+		h := newRivalry(t)
+		h.logs = r.IntN(5) == 0
+		inputs := h.ingest(3)
+		some := func() []*modelBlock { return inputs[r.IntN(2) : 2+r.IntN(2)] }
+		jobs := [][]*modelBlock{h.thinned(some()...), h.thinned(some()...)}
+		w := r.IntN(2)
+		winner, loser := jobs[w], jobs[1-w]
+		loser = loser[:1+r.IntN(len(loser))]
+		early := r.IntN(len(loser) + 1)
+		h.write(slices.Concat(loser[:early], winner, loser[early:])...)
+
+		live := slices.Clone(inputs)
+		var replaced []*modelBlock
+		commit := func(outputs ...*modelBlock) {
+			for _, i := range r.Perm(len(outputs[0].lineage)) {
+				replaced = append(replaced, h.stored[outputs[0].lineage[i]])
+			}
+			live = slices.DeleteFunc(live, func(b *modelBlock) bool { return slices.Contains(replaced, b) })
+			live = append(live, outputs...)
+		}
+		commit(winner...)
+		for range 20 {
+			a, b := live[r.IntN(len(live))], live[r.IntN(len(live))]
+			var outputs []*modelBlock
+			switch {
+			case len(replaced) > 0 && r.IntN(3) > 0:
+				h.noteAmbiguity(winner, loser, replaced[0])
+				h.sweep(replaced[0])
+				replaced = replaced[1:]
+				continue
+			case a.lineage == nil:
+				outputs = h.thinned(a)
+			case a != b && b.lineage != nil && (a.rows == nil) == (b.rows == nil):
+				outputs = []*modelBlock{h.merged(a, b)}
+			default:
+				outputs = []*modelBlock{h.merged(a)}
+			}
+			h.write(outputs...)
+			commit(outputs...)
+		}
+	}
+}
+
+// noteAmbiguity applies the limit that docs/components/manifest.md states, before a block is deleted: the loser's
+// rollups may stay once committed rollups are deleted, unless a block of a winner with the same inputs is left.
+func (h *rivalry) noteAmbiguity(winner, loser []*modelBlock, deleted *modelBlock) {
+	isLeft := func(b *modelBlock) bool { return b != deleted && h.stored[b.id] != nil }
+	sameInputs := slices.Equal(winner[0].lineage, loser[0].lineage)
+	if !slices.ContainsFunc(winner, isLeft) || !sameInputs && deleted.rows == nil {
+		h.ambiguous = loser[len(loser)-1].removed
+	}
+}
+
+func TestRebuildAmongRivals(t *testing.T) {
+	for name, history := range map[string]func(h *rivalry, inputs, winner, loser []*modelBlock){
+		"the loser is unfinished": func(h *rivalry, inputs, winner, loser []*modelBlock) {
+			h.write(loser[0])
+			h.write(winner...)
+			h.sweep(inputs...)
+			if h.rebuilt()[loser[0].id] != nil {
+				h.t.Error("the loser's block is live")
+			}
+		},
+		"the winner's rollups were merged": func(h *rivalry, inputs, winner, loser []*modelBlock) {
+			h.write(slices.Concat(loser, winner)...)
+			h.sweep(inputs...)
+			h.write(h.merged(winner[2]))
+			h.sweep(winner[2])
+		},
+		"an output was thinned again": func(h *rivalry, inputs, winner, loser []*modelBlock) {
+			h.write(loser[:2]...)
+			h.write(winner...)
+			h.sweep(inputs...)
+			again := h.merged(winner[1])
+			again.job, again.at = h.newID(), time.Hour
+			again.rows, again.removed = nil, again.rows
+			h.write(again)
+			h.sweep(winner[1])
+		},
+		"the loser is swept in part": func(h *rivalry, inputs, winner, loser []*modelBlock) {
+			h.write(slices.Concat(loser, winner)...)
+			h.sweep(loser[0])
+			h.sweep(inputs...)
+			h.write(h.merged(winner[1]))
+			h.sweep(winner[1], loser[1])
+		},
+		"a deletion has rewritten an input": func(h *rivalry, inputs, _, loser []*modelBlock) {
+			h.write(loser[0], h.merged(inputs[0]))
+			h.sweep(inputs[0])
+			h.write(h.merged(loser[0])) // a rebuild has kept it
+		},
+	} {
+		for w, age := range []string{"older", "newer"} {
+			t.Run(name+", "+age+" winner", func(t *testing.T) {
+				h := newRivalry(t)
+				inputs := h.ingest(2)
+				jobs := [][]*modelBlock{h.thinned(inputs...), h.thinned(inputs...)}
+				history(h, inputs, jobs[w], jobs[1-w])
+			})
+		}
+	}
+}
