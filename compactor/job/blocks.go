@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/oklog/ulid/v2"
 
@@ -55,9 +56,10 @@ func (t *Tenant) ObjectsOf(ctx context.Context, b ulid.ULID) (keys []string, err
 	return keys, err
 }
 
-// DeleteObjects deletes all objects of some blocks.
+// DeleteObjects deletes all objects of some blocks. It begins with the newest, because a rebuild of the manifest
+// takes the last output of a thinning as evidence that the others exist.
 func (t *Tenant) DeleteObjects(ctx context.Context, blocks []ulid.ULID) error {
-	for _, b := range blocks {
+	for _, b := range slices.Backward(slices.SortedFunc(slices.Values(blocks), ulid.ULID.Compare)) {
 		err := backend.DeleteBlock(ctx, t.Store, t.ID, b)
 		if err != nil {
 			return err
