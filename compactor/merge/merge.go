@@ -3,7 +3,6 @@ package merge
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"sync"
@@ -115,15 +114,9 @@ func (mg *Merger) Run(ctx context.Context, p *job.Pass, jobs []plan.Job) (change
 		return true, nil
 	case ctx.Err() != nil:
 		return false, ctx.Err()
-	case errors.Is(err, manifest.ErrRefused):
-		s, again := mg.Manifests.Read(ctx, mg.ID, 0)
-		if again != nil {
-			return false, again
-		}
-		if !s.HasAll(job.IDsOf(j.Inputs)) {
-			mg.Metrics.Failures.WithLabelValues("refused").Inc() // another compactor merged or removed an input
-			return true, nil
-		}
+	}
+	if lost, err := mg.rewriter.LostRace(ctx, job.IDsOf(j.Inputs), err); lost || err != nil {
+		return lost, err
 	}
 	mg.rewriter.Failed(ctx, j, err)
 	return false, nil

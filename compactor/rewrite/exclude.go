@@ -2,6 +2,7 @@ package rewrite
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"time"
 
@@ -10,6 +11,7 @@ import (
 	"github.com/clewtrace/clew/compactor/job"
 	"github.com/clewtrace/clew/compactor/plan"
 	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/retention"
 )
 
 // Exclusion records why a block is left out of plans: either it is damaged, or its merge failed and will
@@ -47,6 +49,21 @@ func (rw *Rewriter) Excluded(s *manifest.State) (all, damaged map[ulid.ULID]bool
 		}
 	}
 	return all, damaged
+}
+
+// LostRace reports whether a job has failed because another compactor has replaced or removed a block that it
+// needed, and counts that. Such a job needs a new plan, and must not be passed to Failed.
+func (rw *Rewriter) LostRace(ctx context.Context, needed []ulid.ULID, cause error) (bool, error) {
+	var unreadable *retention.UnreadableError
+	if !errors.Is(cause, manifest.ErrRefused) && !job.IsDamage(cause) && !errors.As(cause, &unreadable) {
+		return false, nil
+	}
+	s, err := rw.Manifests.Read(ctx, rw.ID, 0)
+	if err != nil || s.HasAll(needed) {
+		return false, err
+	}
+	rw.Metrics.Failures.WithLabelValues("refused").Inc()
+	return true, nil
 }
 
 // Failed handles a failed merge. If an input is damaged, it is excluded from now on, and its neighbours

@@ -93,7 +93,7 @@ func hasOtherWork(in *job.Pass) bool {
 	return len(in.Ready(in.Planned)) > 0
 }
 
-// run runs a thinning if it fits on the disk, and reports whether it has succeeded.
+// run runs a thinning if it fits on the disk, and reports whether it or a rival has changed the manifest.
 func (th *Thinner) run(ctx context.Context, in *job.Pass, order retention.Job) (bool, error) {
 	shown := plan.JobOf(order.Blocks, levelOf(order.Blocks), in.BlockBytes)
 	fits, err := th.rewriter.Progress.FirstThatFits([]plan.Job{shown})
@@ -108,10 +108,27 @@ func (th *Thinner) run(ctx context.Context, in *job.Pass, order retention.Job) (
 		return false, ctx.Err()
 	case errors.Is(err, manifest.ErrChanged): // the blocks are not at fault, so they need no backoff
 		th.Metrics.Failures.WithLabelValues("refused").Inc()
-	default:
-		th.failed(ctx, in.Manifest, &shown, err)
+		return false, nil
 	}
+	if lost, err := th.rewriter.LostRace(ctx, neededBy(in.Manifest, order, err), err); lost || err != nil {
+		return lost, err
+	}
+	th.failed(ctx, in.Manifest, &shown, err)
 	return false, nil
+}
+
+// neededBy returns the blocks of a manifest whose removal would explain the failure of a thinning.
+func neededBy(s *manifest.State, order retention.Job, cause error) []ulid.ULID {
+	needed := job.IDsOf(order.Blocks)
+	var r *rewriteError
+	if errors.As(cause, &r) {
+		needed = append(needed, r.inputs...)
+	}
+	var u *retention.UnreadableError
+	if errors.As(cause, &u) && s.Block(u.Block) != nil {
+		needed = append(needed, u.Block)
+	}
+	return needed
 }
 
 // Report exports, for the tenant's owner, how many blocks wait for thinning.

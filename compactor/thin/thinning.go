@@ -5,6 +5,8 @@ import (
 	"errors"
 	"time"
 
+	"github.com/oklog/ulid/v2"
+
 	"github.com/clewtrace/clew/compactor/job"
 	"github.com/clewtrace/clew/compactor/plan"
 	"github.com/clewtrace/clew/compactor/rewrite"
@@ -41,16 +43,8 @@ func (th *Thinner) Thin(ctx context.Context, s *manifest.State, order retention.
 		_, err = th.Manifests.Commit(ctx, th.ID, t.Unchanged)
 		return &t.sum, err
 	}
-	if err := th.KeepArchived(ctx, t.Inputs); err != nil {
-		return nil, err
-	}
-	t.Rewrite = th.rewriter.Begin(s, job.NewID(order.Now), t.Inputs)
-	defer t.End()
-	if err := t.writeKept(ctx); err != nil {
-		return nil, t.Abandon(ctx, err)
-	}
-	if err := t.commitWithRollups(ctx); err != nil {
-		return nil, err
+	if err := t.replaceInputs(ctx, s); err != nil {
+		return nil, &rewriteError{error: err, inputs: job.IDsOf(t.Inputs)}
 	}
 	if th.ID.IsLogs() {
 		th.Logger.Info("the log records of traces that are no longer stored were removed", "tenant", th.ID.Owner(), "blocks", len(t.Inputs), "kept_records", t.sum.Spans)
@@ -75,6 +69,27 @@ type thinning struct {
 	sum        block.Merged
 	loss       retention.Loss
 	operations *rollups.Built // of the removed spans
+}
+
+// rewriteError names the inputs of a failed thinning, which include the blocks that it took along.
+type rewriteError struct {
+	error
+	inputs []ulid.ULID
+}
+
+func (e *rewriteError) Unwrap() error { return e.error }
+
+// replaceInputs writes and commits all outputs, or else deletes them.
+func (t *thinning) replaceInputs(ctx context.Context, s *manifest.State) error {
+	if err := t.th.KeepArchived(ctx, t.Inputs); err != nil {
+		return err
+	}
+	t.Rewrite = t.th.rewriter.Begin(s, job.NewID(t.order.Now), t.Inputs)
+	defer t.End()
+	if err := t.writeKept(ctx); err != nil {
+		return t.Abandon(ctx, err)
+	}
+	return t.commitWithRollups(ctx)
 }
 
 // writeKept writes the traces that are kept, and computes what the service graph loses without the others.

@@ -1,0 +1,166 @@
+package compactor
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus/testutil"
+
+	"github.com/clewtrace/clew/compactor/job"
+	"github.com/clewtrace/clew/compactor/plan"
+	"github.com/clewtrace/clew/internal/memory"
+	judge "github.com/clewtrace/clew/querier/thin"
+	"github.com/clewtrace/clew/storage/backend/backendtest"
+	"github.com/clewtrace/clew/storage/blocklist"
+	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/retention"
+	"github.com/clewtrace/clew/storage/storagetest/testwait"
+	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/trace"
+)
+
+// steppingJudge announces the steps of a thinning before they begin.
+type steppingJudge struct {
+	retention.Judge
+	before func(step string)
+}
+
+func (j steppingJudge) Select(ctx context.Context, s *manifest.State, order retention.Job) (*retention.Selection, error) {
+	j.before("judging")
+	defer j.before("writing")
+	return j.Judge.Select(ctx, s, order)
+}
+
+func (j steppingJudge) LostEdges(ctx context.Context, before, after *manifest.State) (retention.Loss, error) {
+	j.before("comparing")
+	defer j.before("committing")
+	return j.Judge.LostEdges(ctx, before, after)
+}
+
+// loseRace runs the next thinning in another compactor, and calls win before one of its steps.
+func (l *rulesLab) loseRace(step string, win func()) {
+	l.t.Helper()
+	winner := l.c
+	l.start()
+	loser := l.c
+	l.c, loser.env.Clock = winner, winner.env.Clock
+	loser.env.Judge = func(blocks *blocklist.List, budget *memory.Budget, id tenant.ID) retention.Judge {
+		return steppingJudge{judge.New(blocks, budget, id), func(next string) {
+			if next == step {
+				win()
+			}
+		}}
+	}
+	_, err := mergeStep(l.t.Context(), loser.tenant(thinned))
+	noError(l.t, err)
+	refused := testutil.ToFloat64(loser.env.Metrics.Failures.WithLabelValues("refused"))
+	if refused != 1 || l.metric("merge_failures_total") != 1 || strings.Contains(l.logged.String(), "level=ERROR") {
+		l.t.Errorf("overtaken before %s: %v refusals, and the log has:\n%s", step, refused, &l.logged)
+	}
+}
+
+// dueLab has one block, whose thinning is due and has three outputs.
+func dueLab(t *testing.T) *rulesLab {
+	l := newRulesLab(t, 1, exampleRules, nil)
+	l.pushMany(1, 100)
+	l.at(2 * day)
+	l.at(2*day + time.Hour)
+	time.Sleep(day + time.Hour)
+	return l
+}
+
+func TestThinningLosesRace(t *testing.T) {
+	for _, step := range []string{"judging", "writing", "comparing", "committing"} {
+		for _, swept := range []bool{false, true} {
+			testwait.Bubble(t, func(t *testing.T) {
+				l := dueLab(t)
+				inputs := job.IDsOf(l.blocks(thinned))
+				l.loseRace(step, func() {
+					noError(t, l.work())
+					if swept {
+						noError(t, l.c.tenant(thinned).DeleteObjects(t.Context(), inputs))
+					}
+				})
+				l.checkAllRollups(l.all())
+			})
+		}
+	}
+}
+
+func TestThinningLosesBlockTakenAlong(t *testing.T) {
+	testwait.Bubble(t, func(t *testing.T) {
+		l := newRulesLab(t, 1, "rules: [{query: '{}', retention: 1d}]", nil)
+		time.Sleep(50 * time.Minute)
+		l.push(spanOf(1, 1, "get", unset), spanOf(2, 1, "get", unset))
+		time.Sleep(20 * time.Minute)
+		l.push(spanOf(2, 2, "get", unset))
+		l.hours(25 * time.Hour)
+		time.Sleep(time.Hour)
+		l.loseRace("committing", func() {
+			s, err := l.newest(t.Context(), thinned)
+			noError(t, err)
+			i := slices.IndexFunc(s.Blocks, func(e *manifest.Entry) bool { return e.Thinning != nil && e.Thinning.Waiting })
+			j := plan.JobOf(s.Blocks[i:i+1], manifest.HourLevel, uint64(l.cfg.BlockBytes))
+			_, err = l.c.tenant(thinned).merger.Merge(t.Context(), s, &j, job.NewID(time.Now()))
+			noError(t, err)
+		})
+	})
+}
+
+// TestRebuildAfterRivalDied leaves the first outputs of a newer job beside those of the committed one.
+func TestRebuildAfterRivalDied(t *testing.T) {
+	testwait.Bubble(t, func(t *testing.T) {
+		l := dueLab(t)
+		rival := l.on(unpack(t, true, l.store))
+		l.at(3*day + 2*time.Hour)
+		l.at(3*day + 3*time.Hour) // deletes the input
+		rival.at(3*day + 3*time.Hour)
+		var ids []trace.ID
+		for n := range 100 {
+			ids = append(ids, numbered(n+1))
+		}
+		const byRows = "{ duration > 1ns } | count_over_time()"
+		kept, estimate := l.spansOf(ids...), totalOf(l.metrics(t.Context(), thinned, byRows, day))
+		left := l.backup().withoutManifest()
+		for _, e := range rival.blocks(thinned) {
+			output := rival.backup()
+			maps.DeleteFunc(output, func(key string, _ []byte) bool { return !strings.Contains(key, "/blocks/"+e.ID.String()) })
+			maps.Copy(left, output)
+			store := new(backendtest.Memory)
+			left.unpack(t, store)
+			rebuild(t, store)
+			rebuilt := l.on(store)
+			if got := rebuilt.spansOf(ids...); !slices.Equal(got, kept) {
+				t.Fatalf("the traces have %v spans, want %v", got, kept)
+			}
+			if got := totalOf(rebuilt.metrics(t.Context(), thinned, byRows, day)); got != estimate {
+				t.Errorf("the rows stand for %v spans, want %v", got, estimate)
+			}
+			rebuilt.checkAllRollups(l.all())
+		}
+	})
+}
+
+// TestRebuildWhileOutputsAreDeleted interrupts the cleanup after a thinning that was not committed.
+func TestRebuildWhileOutputsAreDeleted(t *testing.T) {
+	testwait.Bubble(t, func(t *testing.T) {
+		l := dueLab(t)
+		noError(t, l.work())
+		store := new(backendtest.Memory)
+		l.backup().unpack(t, store)
+		watched := store.Client(func(op, _ string, do func() error) error {
+			err := do()
+			if op == "Delete" {
+				copied := unpack(t, false, store)
+				rebuild(t, copied)
+				l.on(copied).checkAllRollups(l.all())
+			}
+			return err
+		})
+		noError(t, l.on(watched).c.tenant(thinned).DeleteObjects(t.Context(), job.IDsOf(l.blocks(thinned))))
+	})
+}
