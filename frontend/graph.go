@@ -122,6 +122,7 @@ func graphOfRollups(ctx context.Context, q rollups.Source, id tenant.ID, r Graph
 	if sofar := now.Sub(from.Time()); sofar > 0 {
 		g.Counted = min(g.Counted, sofar)
 	}
+	g.Edges = slices.Grow(g.Edges, len(a.Series))
 	for i := range a.Series {
 		g.Edges = append(g.Edges, Edge{a.Series[i].Key, a.Series[i].Total()})
 	}

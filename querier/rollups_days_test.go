@@ -277,6 +277,23 @@ func TestLongRangeReadsNoBlock(t *testing.T) {
 	bytesOf("steps across midnight", func(r *rollups.Request) { r.From, r.To, r.Step = r.From-7*60, r.To+5*60, 12*60 })
 }
 
+// TestAdjacentPeriods asks one querier for single long steps that share blocks or days. What it caches for one lacks
+// the others, and must not answer them.
+func TestAdjacentPeriods(t *testing.T) {
+	f, from := steadyDays(t, 2, 3)
+	w, q := truthOf(f, nil), f.querierWithout()
+	for subject := range rollups.Subject(rollups.Subjects) {
+		for _, step := range []rollups.Minute{421, 480} {
+			for _, steps := range [][2]rollups.Minute{{1, 2}, {0, 1}, {2, 3}, {3, 4}, {0, 4}} {
+				p := f.rollupsProbe(&rollups.Request{Subject: subject, From: from + steps[0]*step, To: from + steps[1]*step, Step: uint32(step), By: rollups.ByAll, Percentiles: true})
+				if diff, _ := p.ask(w, q); diff != "" {
+					t.Errorf("%s: %s", p.name, diff)
+				}
+			}
+		}
+	}
+}
+
 // TestDamagedDays checks that a summary which is missing, cut, changed or that of another day is replaced by its
 // blocks, also after its head was cached.
 func TestDamagedDays(t *testing.T) {

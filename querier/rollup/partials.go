@@ -63,7 +63,7 @@ func newPartials(s *view.Set, req *rollups.Request, store bool) partials {
 	}
 	fine.By |= whole.Needs() & rollups.ByEnvironment
 	whole.Step, whole.Phase = 0, 0
-	p := partials{nil, s.Tenant, s.MaxPartialBytes, named(fine), named(req.View()), named(whole)}
+	p := partials{nil, s.Tenant, s.MaxPartialBytes, named(fine), named(steppedView(req)), named(whole)}
 	if req.By&rollups.ByEnvironment != 0 && req.Environment == nil {
 		// These counts may have other or unknown environments, so they must not pass for the fine ones of a request for one.
 		p.stepped.digest = cache.With(p.stepped.digest, "all environments")
@@ -72,6 +72,17 @@ func newPartials(s *view.Set, req *rollups.Request, store bool) partials {
 		p.cache = s.Cache
 	}
 	return p
+}
+
+// steppedView returns the view for parts that have several steps. It usually keeps the steps outside the range too,
+// which serve a range that has moved. A single long step does not move by its whole length, so it does without them.
+func steppedView(req *rollups.Request) rollups.View {
+	const hour = 60
+	v := req.View()
+	if req.Step > hour && uint32(req.To-req.From) == req.Step {
+		v.From, v.To = req.From, req.To
+	}
+	return v
 }
 
 // resolutionFor returns the resolution and the offset of a partial aggregate for this request.

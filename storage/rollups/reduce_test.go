@@ -81,6 +81,23 @@ func TestReduceWhereIncomingSuffice(t *testing.T) {
 	}
 }
 
+func TestReduceWithinRange(t *testing.T) {
+	all := NewTable(Finest)
+	for m := range uint64(40) {
+		all.row(Key{Service: "a"}).count(call{start: m*nanosPerMinute + 1, client: noDuration, weight: 1})
+	}
+	calls := map[Minute]float64{}
+	var r Reader
+	for e := range Reduce(View{Step: 10, Phase: 3, From: 13, To: 33}, all.Pack()).Entries {
+		for p := range r.Points(e) {
+			calls[p.Minute] += p.Calls
+		}
+	}
+	if got, want := fmt.Sprint(calls), "map[13:10 23:10]"; got != want {
+		t.Errorf("calls by step are %s, want %s", got, want)
+	}
+}
+
 func TestReduceWithoutOutgoing(t *testing.T) {
 	all := NewTable(Finest)
 	for kind := range int32(6) {

@@ -67,6 +67,13 @@ func (s *seriesSum) add(e Entry, omit []Minute) {
 	u, minute, at := unpacker{left: e.points}, Minute(0), 0
 	for len(u.left) > 0 {
 		minute += Minute(u.number())
+		if s.view.To != 0 && minute >= s.view.To {
+			return
+		}
+		if minute < s.view.From {
+			u.skipPoint()
+			continue
+		}
 		counts := [...]int64{u.signed(), u.signed(), u.signed(), u.signed()}
 		server, client := u.histograms()
 		step, ok := s.view.StepOf(minute)

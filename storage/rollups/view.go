@@ -21,6 +21,8 @@ type View struct {
 	Weighted               bool // spans of different weights are counted apart
 	// Only Reduce makes use of these.
 	IncomingSuffice, NoOutgoing bool
+	// If To is not 0, Reduce may leave out the steps outside [From, To). Both must be where steps begin.
+	From, To Minute
 }
 
 // Finest is the view from which every other view can be derived.
