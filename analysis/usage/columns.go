@@ -183,7 +183,7 @@ func (c *counter) slotShares() []slot {
 	for i, k := range keys {
 		a, sum := c.slots[k], sums[k.origin]
 		bytes := ratio(a.received, sum.received)
-		out[i] = slot{k.origin, interval{max(k.slot*c.slotWidth, c.times.from), min((k.slot+1)*c.slotWidth, c.times.to)}, amount{ratio(a.spans, sum.spans), bytes, bytes}}
+		out[i] = slot{int32(k.origin), interval{max(k.slot*c.slotWidth, c.times.from), min((k.slot+1)*c.slotWidth, c.times.to)}, amount{ratio(a.spans, sum.spans), bytes, bytes}}
 	}
 	return out
 }

@@ -74,10 +74,8 @@ type tally struct {
 
 type cellKey struct{ origin, attribute int32 }
 
-type slotKey struct {
-	origin int32
-	slot   int64
-}
+// slotKey has no padding, so that a map hashes it in one piece.
+type slotKey struct{ origin, slot int64 }
 
 // counter counts the bytes of sampled spans.
 type counter struct {
@@ -371,7 +369,7 @@ func (c *counter) addTime(origin int32, start uint64, a amount) {
 		c.times = interval{at, at + 1}
 	}
 	c.times = interval{min(c.times.from, at), max(c.times.to, at+1)}
-	k := slotKey{origin, at / c.slotWidth}
+	k := slotKey{int64(origin), at / c.slotWidth}
 	sum := c.slots[k]
 	sum.add(a)
 	c.slots[k] = sum
