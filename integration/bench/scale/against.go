@@ -107,6 +107,15 @@ func (d *Day) leaveOutNewRoutes() {
 	}
 }
 
+// newParam returns a parameter that release 0.3.0 lacks, or nothing with -against. That release would ignore it, and
+// so answer another question.
+func (d *Day) newParam(name, value string) []string {
+	if d.other != nil {
+		return nil
+	}
+	return []string{name, value}
+}
+
 // slowerRatio is the ratio of CPU times above which a query counts as slower than on the other binary.
 const slowerRatio = 1.15
 

@@ -160,7 +160,9 @@ func (b *Billion) errors() []visit {
 	}
 	return []visit{
 		pageOf("Errors", errorsOf().checkedInPart(b.checkErrors), timed("/api/clew/deployments")),
-		visitOf("… one group", ofGroup(func(id string) Question { return errorsOf("group", id) })),
+		visitOf("… one group", ofGroup(func(id string) Question {
+			return timed("/api/clew/errors", append(b.newParam("echoes", "true"), "group", id, "stacks", "true")...)
+		})),
 		visitOf("… its traces", ofGroup(func(id string) Question { return spansOf("group", id).checked(b.checkLimitedCount(serverErrors)) })),
 	}
 }
@@ -203,9 +205,7 @@ func (b *Billion) dependencies() []visit {
 // search returns the page Traces with some searches, and the search box of all pages.
 func (b *Billion) search() []visit {
 	search := func(params ...string) Question {
-		if b.other == nil { // release 0.3.0 ignores this parameter, and would answer another question
-			params = append(params, "match", "trace")
-		}
+		params = append(params, b.newParam("match", "trace")...)
 		return timed("/api/clew/search", append(params, "limit", "100")...)
 	}
 	return []visit{
