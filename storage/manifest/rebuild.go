@@ -191,18 +191,19 @@ func (l *tenantManifest) findBlocks(ctx context.Context, original backend.Store)
 
 // superseded returns the blocks that a rebuilt manifest omits, each with the job or the block that is the reason.
 func superseded(blocks map[ulid.ULID]*scannedBlock) map[ulid.ULID]ulid.ULID {
-	old := mergedInputs(blocks)
-	maps.Copy(old, supersededByThinning(blocks))
+	omitted := supersededByThinning(blocks)
+	old := mergedInputs(blocks, omitted)
+	maps.Copy(old, omitted)
 	maps.Copy(old, ancestorsOfThinned(blocks))
 	return old
 }
 
 // mergedInputs returns the inputs of finished merges, each mapped to one output of its merge. All their
-// spans are also in the outputs.
-func mergedInputs(blocks map[ulid.ULID]*scannedBlock) map[ulid.ULID]ulid.ULID {
+// spans are also in the outputs. An output that is omitted replaces nothing.
+func mergedInputs(blocks map[ulid.ULID]*scannedBlock, omitted map[ulid.ULID]ulid.ULID) map[ulid.ULID]ulid.ULID {
 	merges := map[string][]*block.Meta{}
 	for _, f := range blocks {
-		if f.whole() && len(f.meta.Lineage) > 0 && !f.ofThinning() {
+		if f.whole() && len(f.meta.Lineage) > 0 && !f.ofThinning() && omitted[f.meta.Block].IsZero() {
 			var inputs []byte
 			for _, id := range f.meta.Lineage {
 				inputs = append(inputs, id[:]...)

@@ -47,13 +47,16 @@ func rankedJobs(blocks map[ulid.ULID]*scannedBlock) []*scannedJob {
 	jobs, isInput := scanJobs(blocks)
 	replaced := replacedByMissingBlocks(blocks, isInput)
 	later := laterRollups(jobs)
-	heirs := map[ulid.ULID]int{}
 	for _, j := range jobs {
 		for _, id := range j.inputs {
 			if blocks[id] == nil || !replaced[id].IsZero() {
 				j.gone = append(j.gone, id)
 			}
 		}
+	}
+	addUnnamedRollups(later, jobs)
+	heirs := mergeOutputsByInput(blocks)
+	for _, j := range jobs {
 		j.evidence = j.weigh(isInput, later)
 		if j.evidence != noEvidence {
 			for _, id := range j.gone {
@@ -78,6 +81,19 @@ func rankedJobs(blocks map[ulid.ULID]*scannedBlock) []*scannedJob {
 		)
 	})
 	return jobs
+}
+
+// mergeOutputsByInput counts the whole outputs of ordinary merges, which also explain a missing input.
+func mergeOutputsByInput(blocks map[ulid.ULID]*scannedBlock) map[ulid.ULID]int {
+	out := map[ulid.ULID]int{}
+	for _, f := range blocks {
+		if f.whole() && !f.ofThinning() {
+			for _, id := range f.meta.Lineage {
+				out[id]++
+			}
+		}
+	}
+	return out
 }
 
 // scanJobs groups whole blocks by job. isInput has the blocks that are in the lineage of any whole block.
@@ -127,6 +143,44 @@ func laterRollups(jobs []*scannedJob) map[ulid.ULID][]*block.Meta {
 		}
 	}
 	return out
+}
+
+// addUnnamedRollups extends later with blocks of releases that named no ancestors. If a complete job was repeated,
+// and the retry lacks only its rollups, it looks for a block into which those may have been merged. The inputs of
+// the retry must be gone, so a wrong guess costs no rows.
+func addUnnamedRollups(later map[ulid.ULID][]*block.Meta, jobs []*scannedJob) {
+	complete := map[ulid.ULID][]*scannedJob{} // by first input
+	var unnamed []*block.Meta
+	for _, j := range jobs {
+		if j.rollups != nil {
+			complete[j.inputs[0]] = append(complete[j.inputs[0]], j)
+			if j.rollups.Origin.Ancestors == "" && len(j.gone) > 0 {
+				unnamed = append(unnamed, j.rollups)
+			}
+		}
+	}
+	for _, retry := range jobs {
+		var found []*block.Meta
+		for _, id := range retry.inputs {
+			for _, first := range complete[id] {
+				found = append(found, retry.mergedRollups(first, unnamed)...)
+			}
+		}
+		for _, id := range retry.inputs {
+			later[id] = append(later[id], found...)
+		}
+	}
+}
+
+// mergedRollups returns the candidates that may have the missing rollups of j, if j has repeated another job.
+func (j *scannedJob) mergedRollups(first *scannedJob, candidates []*block.Meta) []*block.Meta {
+	isNewer := func(id ulid.ULID) bool { return id.Compare(j.id) > 0 }
+	if j.rollups != nil || len(j.gone) < len(j.inputs) || isNewer(first.id) || j.rows < first.rows {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(candidates), func(m *block.Meta) bool {
+		return m == first.rollups || !first.rollupsFitIn(m) || !slices.ContainsFunc(m.Lineage, isNewer)
+	})
 }
 
 // weigh returns the evidence for a job. j.gone must be set.

@@ -28,6 +28,7 @@ type modelBlock struct {
 type rivalry struct {
 	t      *testing.T
 	logs   bool // thinnings write no rollups
+	legacy bool // blocks name no ancestors, as in release 1f598f6c
 	ids    byte
 	traces int
 	stored map[ulid.ULID]*modelBlock
@@ -104,13 +105,15 @@ func (h *rivalry) sweep(blocks ...*modelBlock) {
 	}
 }
 
-// rebuilt returns the live blocks of a rebuilt manifest.
-func (h *rivalry) rebuilt() map[ulid.ULID]*modelBlock {
+func (h *rivalry) scanned() map[ulid.ULID]*scannedBlock {
 	blocks := map[ulid.ULID]*scannedBlock{}
 	for id, b := range h.stored {
 		var ancestors []block.Fingerprint
 		for _, a := range b.ancestors {
 			ancestors = append(ancestors, block.FingerprintOf(a))
+		}
+		if h.legacy {
+			ancestors = nil
 		}
 		all := slices.Concat(b.rows, b.removed)
 		blocks[id] = &scannedBlock{meta: &block.Meta{
@@ -124,8 +127,13 @@ func (h *rivalry) rebuilt() map[ulid.ULID]*modelBlock {
 	for _, f := range blocks {
 		f.findAncestors(stored)
 	}
+	return blocks
+}
+
+// rebuilt returns the live blocks of a rebuilt manifest.
+func (h *rivalry) rebuilt() map[ulid.ULID]*modelBlock {
 	live := maps.Clone(h.stored)
-	for id := range superseded(blocks) {
+	for id := range superseded(h.scanned()) {
 		delete(live, id)
 	}
 	return live
@@ -134,6 +142,7 @@ func (h *rivalry) rebuilt() map[ulid.ULID]*modelBlock {
 // check requires that each trace counts once. Queries recognize copies among rows, but not in rollups.
 func (h *rivalry) check(step string) {
 	h.steps = append(h.steps, step)
+	h.checkKeptWithoutAncestors()
 	inRows, inRollups := map[int]int{}, map[int]int{}
 	for _, b := range h.rebuilt() {
 		for _, n := range b.rows {
@@ -148,6 +157,21 @@ func (h *rivalry) check(step string) {
 		lost := count == 0 && (!h.logs || n%fates != 0)
 		if lost || count > 1 && !slices.Contains(h.ambiguous, n) {
 			h.t.Fatalf("trace %d counts %d times after:\n%s", n, count, strings.Join(h.steps, "\n"))
+		}
+	}
+}
+
+// checkKeptWithoutAncestors requires that no kept trace is lost if the blocks name no ancestors.
+func (h *rivalry) checkKeptWithoutAncestors() {
+	old := *h
+	old.legacy = true
+	var found []int
+	for _, b := range old.rebuilt() {
+		found = slices.Concat(found, b.rows, b.removed)
+	}
+	for n := range h.traces {
+		if n%fates != 0 && !slices.Contains(found, n) {
+			h.t.Fatalf("without ancestors, trace %d is lost after:\n%s", n, strings.Join(h.steps, "\n"))
 		}
 	}
 }
@@ -258,4 +282,62 @@ func TestRebuildAmongRivals(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestRebuildAfterRetryWithoutAncestors(t *testing.T) {
+	h := newRivalry(t)
+	h.legacy = true
+	inputs := h.ingest(2)
+	loser, winner := h.thinned(inputs...), h.thinned(inputs...)
+	h.write(slices.Concat(loser, winner)...)
+	h.sweep(inputs...)
+	rollups := winner[2]
+	for range 2 {
+		next := h.merged(rollups)
+		h.write(next)
+		h.sweep(rollups)
+		rollups = next
+	}
+}
+
+func TestRebuildOfThinningAgainstMerge(t *testing.T) {
+	for _, winner := range []string{"thinning", "merge"} {
+		t.Run(winner, func(t *testing.T) {
+			h := newRivalry(t)
+			inputs := h.ingest(2)
+			thinned := h.thinned(inputs[0])
+			h.write(thinned...)
+			h.write(h.merged(inputs...))
+			h.sweep(inputs[0])
+			if winner == "merge" {
+				h.ambiguous = thinned[2].removed
+			} else {
+				h.write(h.merged(thinned[0]), h.merged(inputs[1]))
+			}
+			h.sweep(inputs[1])
+		})
+	}
+}
+
+// The unfinished thinning names the merge's inputs as its ancestors, so those cannot return.
+func TestRebuildKeepsMergeThatIsBeingThinned(t *testing.T) {
+	h := newRivalry(t)
+	inputs := h.ingest(2)
+	loser, merged := h.thinned(inputs[0]), h.merged(inputs...)
+	h.write(loser...)
+	h.write(merged)
+	h.ambiguous = loser[2].removed
+	h.write(h.thinned(merged)...)
+}
+
+func TestRebuildAfterInputOfLoserWasMerged(t *testing.T) {
+	h := newRivalry(t)
+	h.legacy = true
+	inputs := h.ingest(3)
+	h.write(h.thinned(inputs[:2]...)...)
+	merged := h.merged(inputs[0])
+	h.write(merged)
+	h.sweep(inputs[0])
+	h.write(h.thinned(inputs[1], inputs[2], merged)...)
+	h.sweep(inputs[2], inputs[1], merged)
 }

@@ -67,11 +67,12 @@ func (f *scannedBlock) ofThinning() bool {
 // reason. It omits either the inputs or the rollups of each thinning, because queries cannot recognize that
 // rollups and rows count the same spans. They do recognize copies of rows, so in doubt those stay.
 func supersededByThinning(blocks map[ulid.ULID]*scannedBlock) map[ulid.ULID]ulid.ULID {
-	out, taken, takenWith := map[ulid.ULID]ulid.ULID{}, map[ulid.ULID]bool{}, map[ulid.ULID]evidence{}
+	out, takenWith := map[ulid.ULID]ulid.ULID{}, map[ulid.ULID]evidence{}
+	isTaken := func(id ulid.ULID) bool { return takenWith[id] != noEvidence }
 	for _, j := range rankedJobs(blocks) {
-		if j.evidence != noEvidence && !slices.ContainsFunc(j.inputs, func(id ulid.ULID) bool { return taken[id] }) {
+		if j.evidence != noEvidence && !slices.ContainsFunc(j.inputs, isTaken) {
 			for _, id := range j.inputs {
-				out[id], taken[id], takenWith[id] = j.id, true, j.evidence
+				out[id], takenWith[id] = j.id, j.evidence
 			}
 			continue
 		}
@@ -82,15 +83,18 @@ func supersededByThinning(blocks map[ulid.ULID]*scannedBlock) map[ulid.ULID]ulid
 			}
 		}
 	}
-	supersedeCopies(blocks, taken, out)
+	supersedeCopies(blocks, takenWith, out)
 	return out
 }
 
 // supersedeCopies adds to out the other blocks that have the spans of thinned ones: their ancestors, and the
 // outputs of merges of either that were never committed. Unlike other duplicates, these would count twice.
-func supersedeCopies(blocks map[ulid.ULID]*scannedBlock, thinned map[ulid.ULID]bool, out map[ulid.ULID]ulid.ULID) {
+func supersedeCopies(blocks map[ulid.ULID]*scannedBlock, thinned map[ulid.ULID]evidence, out map[ulid.ULID]ulid.ULID) {
 	committed := map[ulid.ULID][]*block.Meta{} // by input: known outputs of the merge that replaced it
-	replaced := maps.Clone(thinned)
+	replaced := map[ulid.ULID]bool{}
+	for id := range thinned {
+		replaced[id] = true
+	}
 	for queue := slices.Collect(maps.Keys(thinned)); len(queue) > 0; queue = queue[1:] {
 		f := blocks[queue[0]]
 		if f == nil || f.meta == nil {
@@ -102,6 +106,8 @@ func supersedeCopies(blocks map[ulid.ULID]*scannedBlock, thinned map[ulid.ULID]b
 			}
 		}
 	}
+	ancestors := ancestorsOfThinned(blocks)
+	lacksHeir := func(id ulid.ULID) bool { return !replaced[id] && (blocks[id] == nil || !ancestors[id].IsZero()) }
 	for id, f := range blocks {
 		if !f.whole() || f.ofThinning() || replaced[id] {
 			continue
@@ -110,8 +116,13 @@ func supersedeCopies(blocks map[ulid.ULID]*scannedBlock, thinned map[ulid.ULID]b
 		isRival := func(o *block.Meta) bool {
 			return !slices.Equal(o.Lineage, f.meta.Lineage) || overlap(&o.Normal, &f.meta.Normal) || overlap(&o.Wild, &f.meta.Wild)
 		}
+		// A merge that may have the only copy of an input yields only to a thinning that was certainly committed.
+		yieldsTo := rollupsRepeated
+		if slices.ContainsFunc(f.meta.Lineage, lacksHeir) {
+			yieldsTo = outputUsed
+		}
 		for _, input := range f.meta.Lineage {
-			if thinned[input] || slices.ContainsFunc(committed[input], isRival) {
+			if thinned[input] >= yieldsTo || slices.ContainsFunc(committed[input], isRival) {
 				out[id] = out[input]
 			}
 		}
