@@ -12,6 +12,7 @@ import (
 
 	"github.com/clewtrace/clew/compactor/job"
 	"github.com/clewtrace/clew/compactor/plan"
+	"github.com/clewtrace/clew/compactor/sweep"
 	"github.com/clewtrace/clew/internal/memory"
 	judge "github.com/clewtrace/clew/querier/thin"
 	"github.com/clewtrace/clew/storage/backend/backendtest"
@@ -162,5 +163,34 @@ func TestRebuildWhileOutputsAreDeleted(t *testing.T) {
 			return err
 		})
 		noError(t, l.on(watched).c.tenant(thinned).DeleteObjects(t.Context(), job.IDsOf(l.blocks(thinned))))
+	})
+}
+
+// TestSweepAbortsWholeThinning sweeps when only the first output of an uncommitted thinning is old enough.
+func TestSweepAbortsWholeThinning(t *testing.T) {
+	testwait.Bubble(t, func(t *testing.T) {
+		l := dueLab(t)
+		left := l.backup()
+		noError(t, l.work())
+		outputs := job.IDsOf(l.blocks(thinned))
+		written := l.backup()
+		maps.DeleteFunc(written, func(key string, _ []byte) bool { return !strings.Contains(key, "/blocks/") })
+		maps.Copy(left, written)
+		store := new(backendtest.Memory)
+		left.unpack(t, store)
+
+		sweeper := l.on(store).c.tenant(thinned).sweeper
+		_, err := sweeper.SweepBlocks(t.Context(), func(f *sweep.Folder) bool { return f.Block == outputs[0] })
+		noError(t, err)
+		s, err := sweeper.Manifests.Read(t.Context(), thinned, 0)
+		noError(t, err)
+		if len(s.Aborted) != len(outputs) {
+			t.Errorf("%d of %d outputs are aborted", len(s.Aborted), len(outputs))
+		}
+		_, err = sweeper.DeleteDue(t.Context(), s)
+		noError(t, err)
+		copied := unpack(t, false, store)
+		rebuild(t, copied)
+		l.on(copied).checkAllRollups(l.all())
 	})
 }

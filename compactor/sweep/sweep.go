@@ -142,12 +142,15 @@ func (sw *Sweeper) SweepBlocks(ctx context.Context, abandoned func(*Folder) bool
 	sw.BackUpTimes(ctx, s, folders)
 	hasLost := sw.noteLostBlocks(earlier, s, folders)
 	a, change, tenantDeleted := manifest.Abort{}, job.NewID(clock.Latest), deletion.StoredBefore(s.Tombstones)
+	var recent []Folder
+	deadJobs := map[ulid.ULID]bool{}
 	for _, f := range folders {
 		if s.Block(f.Block) != nil || s.WasRemoved(f.Block) {
 			continue
 		}
 		if !abandoned(&f) {
 			sw.MarkActive() // a writer is, or recently was, working on the block
+			recent = append(recent, f)
 			continue
 		}
 		if s.IsAborted(f.Block) {
@@ -168,8 +171,20 @@ func (sw *Sweeper) SweepBlocks(ctx context.Context, abandoned func(*Folder) bool
 				kept++
 				continue
 			}
+			if m.Origin != nil && !m.Origin.Job.IsZero() {
+				deadJobs[m.Origin.Job] = true
+			}
 		}
 		a.Blocks = append(a.Blocks, manifest.Removed{ID: f.Block, Job: change})
+	}
+	rest, err := sw.outputsOf(ctx, deadJobs, recent)
+	if err != nil {
+		return kept, err
+	}
+	for _, b := range rest {
+		if !s.IsAborted(b) {
+			a.Blocks = append(a.Blocks, manifest.Removed{ID: b, Job: change})
+		}
 	}
 	if kept > 0 {
 		sw.Logger.Warn("blocks are missing from the manifest and may hold the only copy of their spans: clew inspect manifest --rebuild restores them", "tenant", sw.ID, "blocks", kept)
@@ -185,6 +200,27 @@ func (sw *Sweeper) SweepBlocks(ctx context.Context, abandoned func(*Folder) bool
 	sw.Metrics.Orphans.Add(float64(len(a.Blocks)))
 	sw.Logger.Info("unfinished blocks are deleted", "tenant", sw.ID, "blocks", len(a.Blocks))
 	return kept, nil
+}
+
+// outputsOf returns the whole blocks among some folders that certain thinnings have written. They must be aborted with
+// the older outputs, because a rebuild of the manifest takes the last output as evidence that the others exist.
+func (sw *Sweeper) outputsOf(ctx context.Context, jobs map[ulid.ULID]bool, folders []Folder) (out []ulid.ULID, err error) {
+	if len(jobs) == 0 {
+		return nil, nil
+	}
+	for _, f := range folders {
+		if !f.whole {
+			continue
+		}
+		m, err := sw.ReadMeta(ctx, f.Block)
+		if err != nil && !job.IsDamage(err) {
+			return nil, err
+		}
+		if err == nil && m.Origin != nil && jobs[m.Origin.Job] {
+			out = append(out, f.Block)
+		}
+	}
+	return out, nil
 }
 
 // begunAfterDeletion reports whether, by the machines' clocks, a block was begun well after the last request to
