@@ -36,6 +36,7 @@ func (d *Day) addOther(fill func(other *Day, format int) error) error {
 	for format > oldestFormat && !writesFormat(l, format) {
 		format--
 	}
+	d.otherFormat = format
 	if format == block.FormatVersion() {
 		return d.linkStore()
 	}
@@ -107,10 +108,10 @@ func (d *Day) leaveOutNewRoutes() {
 	}
 }
 
-// newParam returns a parameter that release 0.3.0 lacks, or nothing with -against. That release would ignore it, and
-// so answer another question.
+// newParam returns a parameter that release 0.3.0 lacks, or nothing beside that release, which would ignore it and so
+// answer another question.
 func (d *Day) newParam(name, value string) []string {
-	if d.other != nil {
+	if d.otherFormat == oldestFormat {
 		return nil
 	}
 	return []string{name, value}

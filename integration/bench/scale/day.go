@@ -53,6 +53,8 @@ type Day struct {
 	latest map[string][]byte
 	// unasked has the routes that are left out, because the binary of -against lacks them.
 	unasked map[string]bool
+	// otherFormat is the newest block format of that binary, or 0.
+	otherFormat int
 }
 
 // newDay opens the dataset in -data, and generates it if it does not exist.
