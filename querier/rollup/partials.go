@@ -75,7 +75,8 @@ func newPartials(s *view.Set, req *rollups.Request, store bool) partials {
 }
 
 // steppedView returns the view for parts that have several steps. It usually keeps the steps outside the range too,
-// which serve a range that has moved. A single long step does not move by its whole length, so it does without them.
+// which serve a range that has moved. A single long step seldom moves by its whole length, so it does without them.
+// Adjacent periods then each add up their own minutes of the block that they share.
 func steppedView(req *rollups.Request) rollups.View {
 	const hour = 60
 	v := req.View()

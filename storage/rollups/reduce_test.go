@@ -68,17 +68,23 @@ func TestReduceWhereIncomingSuffice(t *testing.T) {
 	count(hidden, "x", server, 22)
 	count(all, "y", client, 11)
 	v := View{By: ByService | ByNamespace | ByKind, Step: 10, IncomingSuffice: true}
-	got := map[string][]Minute{}
-	var r Reader
-	for e := range Reduce(v, all.Pack(), hidden.Pack().Negated(Finest)).Entries {
-		name := fmt.Sprint(e.Key().Namespace, e.Key().Kind)
-		for p := range r.Points(e) {
-			got[name] = append(got[name], p.Minute)
+	stored := Stored{Series: all.Pack(), Hidden: hidden.Pack().Negated(Finest)}
+	check := func(want map[string][]Minute) {
+		got := map[string][]Minute{}
+		var r Reader
+		for e := range stored.In(v).Entries {
+			name := fmt.Sprint(e.Key().Namespace, e.Key().Kind)
+			for p := range r.Points(e) {
+				got[name] = append(got[name], p.Minute)
+			}
+		}
+		if !reflect.DeepEqual(got, want) {
+			t.Errorf("got %v, want %v", got, want)
 		}
 	}
-	if want := (map[string][]Minute{"x2": {10, 30}, "x3": {0, 20}, "y3": {10}}); !reflect.DeepEqual(got, want) {
-		t.Errorf("got %v, want %v", got, want)
-	}
+	check(map[string][]Minute{"x2": {10, 30}, "x3": {0, 20}, "y3": {10}})
+	v.From, v.To = 10, 30
+	check(map[string][]Minute{"x2": {10}, "x3": {20}, "y3": {10}})
 }
 
 func TestReduceWithinRange(t *testing.T) {
