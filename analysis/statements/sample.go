@@ -40,11 +40,8 @@ func (f *finder) length(seconds float64) float64 {
 	return f.Spans * f.share(seconds) / float64(f.mostSearched())
 }
 
-// planSample chooses a sample for the searches of some parts of both periods, from the rollups of the node's edges.
-// It also sets f.rowGroups.
-func (f *finder) planSample(searched [2]Period) (s sample) {
-	var calls, errors float64
-	var durations rollups.Histogram
+// storedCalls adds up the rollups of the node's edges in both periods.
+func (f *finder) storedCalls() (calls, errors float64, durations rollups.Histogram) {
 	for i := range f.Edges {
 		if e := &f.Edges[i]; e.Server == f.Node || e.Client == f.Node {
 			p := e.Total()
@@ -53,6 +50,13 @@ func (f *finder) planSample(searched [2]Period) (s sample) {
 			durations.Add(&p.Durations)
 		}
 	}
+	return calls, errors, durations
+}
+
+// planSample chooses a sample for the searches of some parts of both periods, from the rollups of the node's edges.
+// It also sets f.rowGroups.
+func (f *finder) planSample(searched [2]Period) (s sample) {
+	calls, errors, durations := f.storedCalls()
 	now, before := max(f.elapsed(searched[0]), 0), max(f.elapsed(searched[1]), 0)
 	calls, errors = calls*f.share(now+before), errors*f.share(now+before)
 	most, length := float64(f.MaxSpans), f.length(max(now, min(before, f.elapsed(f.Current))))

@@ -13,12 +13,24 @@ import (
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
+// longBusyPeriod replaces longPeriod for the summaries of a node with too many calls to count exactly. A search
+// would give only a sample too, and run out of time well before longPeriod.
+const longBusyPeriod = 2
+
+func (f *finder) prefersSummaries() bool {
+	if f.Node.Kind != rollups.Database && f.Node.Kind != rollups.Cache {
+		return false
+	}
+	calls, _, _ := f.storedCalls()
+	length := f.length(f.elapsed(f.Current))
+	return length >= longPeriod || length >= longBusyPeriod && calls > float64(f.MaxSpans)
+}
+
 // readSummaries adds the calls of long periods that a querier can take from the summaries of blocks. It returns
 // what is left of the current and the previous period.
 func (f *finder) readSummaries(ctx context.Context, c *calls) (rest [2]Period, err error) {
 	rest = [2]Period{f.Current, f.Before}
-	hasSummaries := f.Node.Kind == rollups.Database || f.Node.Kind == rollups.Cache
-	if !hasSummaries || f.length(f.elapsed(f.Current)) < longPeriod {
+	if !f.prefersSummaries() {
 		return rest, nil
 	}
 	most := f.MaxSpans / 3 // for each period, and at least as many are left for the searches

@@ -96,6 +96,29 @@ func TestSampleOfSummaries(t *testing.T) {
 	}
 }
 
+// Below longPeriod, summaries replace only the searches that would give a sample too.
+func TestSummariesOfBusyDatabase(t *testing.T) {
+	const calls, spansOfPeriod = 480, 360
+	l, req := shopWithSummaries(t, 20)
+	edges, err := l.Querier.Rollups(t.Context(), "a", &rollups.Request{Subject: rollups.Edges, From: rollups.Of(req.Before.From), To: rollups.Of(req.Current.To), Step: 60,
+		By: rollups.ByAll, Percentiles: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	req.Edges = edges.Series
+	for _, c := range []struct {
+		length, maxSpans int
+		searches         bool
+	}{{3, calls - 1, false}, {3, calls, true}, {1, calls - 1, true}} {
+		req.searchedSpans, req.MaxSpans = int64(spansOfPeriod/c.length), c.maxSpans
+		w := &watchedQuerier{Querier: l.Querier}
+		a, err := Find(t.Context(), w, "a", req)
+		if err != nil || len(a.Statements) != 2 || (w.spans > 0) != c.searches {
+			t.Errorf("%+v: after searching %d spans, got %+v, %v", c, w.spans, a, err)
+		}
+	}
+}
+
 func TestRefusedSampleIsSearched(t *testing.T) {
 	l, req := shopWithSummaries(t, 5)
 	req.Spans = 1e9
