@@ -202,7 +202,7 @@ func (sw *Sweeper) SweepBlocks(ctx context.Context, abandoned func(*Folder) bool
 	return kept, nil
 }
 
-// outputsOf returns the whole blocks among some folders that certain thinnings have written. They must be aborted with
+// outputsOf returns the whole blocks among some folders that certain jobs have written. They must be aborted with
 // the older outputs, because a rebuild of the manifest takes the last output as evidence that the others exist.
 func (sw *Sweeper) outputsOf(ctx context.Context, jobs map[ulid.ULID]bool, folders []Folder) (out []ulid.ULID, err error) {
 	if len(jobs) == 0 {
@@ -213,7 +213,7 @@ func (sw *Sweeper) outputsOf(ctx context.Context, jobs map[ulid.ULID]bool, folde
 			continue
 		}
 		m, err := sw.ReadMeta(ctx, f.Block)
-		if err != nil && !job.IsDamage(err) {
+		if err != nil && !job.IsDamage(err) && !errors.Is(err, block.ErrNewer) {
 			return nil, err
 		}
 		if err == nil && m.Origin != nil && jobs[m.Origin.Job] {
