@@ -422,6 +422,23 @@ func TestPurgeNamesUnlistedBlock(t *testing.T) {
 	l.wantFinished()
 }
 
+// TestPurgeDeletesWholeJob has a job write its last output after the purge has listed the blocks. A rebuild would
+// take that output, left alone, as evidence that the job was committed.
+func TestPurgeDeletesWholeJob(t *testing.T) {
+	l := newPurgeLab(t)
+	first := l.orphan(true)
+	l.delete(false)
+	l.must(l.run(time.Minute))
+	l.wantOpen("the grace period")
+	last, change := l.orphan(true), job.NewID(l.now)
+	_, err := l.manifests.Commit(t.Context(), "a", manifest.Abort{Blocks: []manifest.Removed{{ID: first, Job: change}, {ID: last, Job: change}}})
+	l.must(err)
+
+	l.now = l.now.Add(DefaultConfig().Grace)
+	l.must(l.c.purgeAll(t.Context()))
+	l.wantFinished()
+}
+
 // TestPurgeOfTenant has a block that is in no manifest. It must be deleted, and not adopted.
 func TestPurgeOfTenant(t *testing.T) {
 	l := newPurgeLab(t)

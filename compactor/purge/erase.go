@@ -102,9 +102,7 @@ func (r *round) eraseBlocks(ctx context.Context) (waitingFor []string, err error
 		switch {
 		case s.Block(b) != nil:
 			delete(left, b)
-		case s.IsAborted(b):
-			due = append(due, b)
-		case !s.WasRemoved(b):
+		case !s.WasRemoved(b) && !s.IsAborted(b):
 			keys, err := pg.ObjectsOf(ctx, b)
 			if err != nil {
 				return waitingFor, err
@@ -116,6 +114,7 @@ func (r *round) eraseBlocks(ctx context.Context) (waitingFor []string, err error
 			}
 		}
 	}
+	due = append(due, abortedWith(s, left)...)
 	slices.Sort(waitingFor)
 	// A second deletion by listing finds objects that the manifest does not name.
 	if err = pg.Sweeper.DeleteRemoved(ctx, removed); err == nil {
@@ -135,4 +134,19 @@ func (r *round) eraseBlocks(ctx context.Context) (waitingFor []string, err error
 		}
 	}
 	return waitingFor, nil
+}
+
+// abortedWith returns the aborted ones among some blocks, and all that were aborted together with them. Those may be
+// later outputs of the same job, which a rebuild of the manifest would take as evidence that the others exist.
+func abortedWith(s *manifest.State, blocks map[ulid.ULID]bool) (out []ulid.ULID) {
+	sweeps := map[ulid.ULID]bool{}
+	for _, a := range s.Aborted {
+		sweeps[a.Job] = sweeps[a.Job] || blocks[a.ID]
+	}
+	for _, a := range s.Aborted {
+		if sweeps[a.Job] {
+			out = append(out, a.ID)
+		}
+	}
+	return out
 }
