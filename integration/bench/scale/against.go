@@ -111,11 +111,14 @@ func (d *Day) leaveOutNewRoutes() {
 // newParam returns a parameter that release 0.3.0 lacks, or nothing beside that release, which would ignore it and so
 // answer another question.
 func (d *Day) newParam(name, value string) []string {
-	if d.otherFormat == oldestFormat {
+	if d.besideOldest() {
 		return nil
 	}
 	return []string{name, value}
 }
+
+// besideOldest reports whether the binary of -against is release 0.3.0.
+func (d *Day) besideOldest() bool { return d.otherFormat == oldestFormat }
 
 // slowerRatio is the ratio of CPU times above which a query counts as slower than on the other binary.
 const slowerRatio = 1.15

@@ -92,7 +92,8 @@ func (b *Billion) Pages(out io.Writer) error {
 		})),
 		pageOf("Models", timed("/api/clew/llm").checked(checkNoModels)),
 		pageOf("Usage", timed("/api/clew/usage").checked(b.checkUsage)),
-		pageOf("Past incidents", timed("/api/clew/incidents", "limit", "500")),
+		pageOf("Past incidents", timed("/api/clew/incidents", "limit", "500"),
+			timed("/api/clew/incidents", append(b.newParam("examine", "true"), "limit", "500")...)),
 		visitOf("The release check", timed("/api/clew/check", "service", failing, "version", "1.0").checked(checkVerdict)),
 	}, b.alerts())
 }
@@ -133,8 +134,12 @@ func (b *Billion) service() []visit {
 }
 
 func (b *Billion) breakdown() []visit {
+	requests := []string{"service", failing, "incoming", "true"}
+	if b.besideOldest() { // it ignores incoming
+		requests = []string{"q", fmt.Sprintf("{ resource.service.name = %q && kind = server }", failing)}
+	}
 	of := func(params ...string) Question {
-		return timed("/api/clew/breakdown", append(params, "service", failing, "incoming", "true", "wholeTraces", "false")...)
+		return timed("/api/clew/breakdown", slices.Concat(params, requests, []string{"wholeTraces", "false"})...)
 	}
 	return []visit{
 		pageOf("Breakdown", of().checked(b.checkBreakdown)),
