@@ -94,7 +94,7 @@ func TestAnswersMatchDocument(t *testing.T) {
 // readEverything also asks as a tenant without spans and as a restricted user, for whom most lists are empty.
 func (c *apiClient) readEverything() {
 	users := [][]string{{tenant.Header, "shop"}, {tenant.Header, "empty"}, {tenant.Header, "shop", tenant.NamespacesHeader, "money"}}
-	paths := []string{"/statements?", "/statements?name=paid&lines=true&", "/statements?name=bank.example.com&lines=true&", "/errors?echoes=true&", "/incidents?",
+	paths := []string{"/statements?", "/statements?name=paid&lines=true&", "/statements?name=bank.example.com&lines=true&", "/errors?echoes=true&", "/incidents?", "/incidents?examine=true&",
 		fmt.Sprintf("/compare?a=%s&b=%[1]s&", orderTrace(100))}
 	for i := range paths {
 		paths[i] = clewapi.Prefix + paths[i] + recordedHour()
@@ -151,7 +151,7 @@ func (c *apiClient) changeEverything() {
 	c.must("PUT", archived, `{"reason": "an example", "by": "a test"}`)
 	c.must("DELETE", archived, "")
 
-	review := "/incidents/" + c.textAt(c.must("GET", "/incidents?"+recordedHour(), ""), "incidents", "id") + "/review"
+	review := "/incidents/" + c.textAt(c.must("GET", "/incidents?examine=true&"+recordedHour(), ""), "incidents", "id") + "/review"
 	c.must("PUT", review, `{"status": "acknowledged"}`)
 	c.must("GET", "/findings?"+recordedHour(), "")
 	c.must("DELETE", review, "")

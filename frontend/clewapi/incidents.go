@@ -61,8 +61,14 @@ func (a *api) incidents(r *http.Request, t tenant.ID) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	q.Examine = v.Get("start") != ""
-	if !q.Examine {
+	q.Examine, err = frontend.BoolParam(v, "examine")
+	if err != nil {
+		return nil, err
+	}
+	if v.Get("start") == "" {
+		if q.Examine {
+			return nil, frontend.BadParam("examine", "needs start, the beginning of the time to examine")
+		}
 		q.Start = time.Unix(0, 0)
 	}
 	if q.Limit, err = strconv.Atoi(cmp.Or(v.Get("limit"), strconv.Itoa(defaultIncidents))); err != nil || q.Limit < 1 || q.Limit > mostIncidents {

@@ -22,8 +22,9 @@ func (a *api) incidentRoutes() []Route {
 		{"GET /api/clew/incidents", a.incidents, apispec.Operation{
 			ID: "listIncidents", Summary: "Past incidents", Manual: "docs/incidents.md", Returns: "frontend/incidents.History",
 			Params: []apispec.Param{
-				apispec.Time("start", "The default range is all that is stored. With `start`, gaps of the record are examined too."),
+				apispec.Time("start", "The default range is all that is stored."),
 				docEnd, docService, docEnvironment,
+				apispec.Flag("examine", "With `start`, also detects the incidents in the gaps of the record, such as imported or late spans. That can take seconds."),
 				apispec.Text("id", "Selects one incident, whatever its time, and also one that is not stored. It is a finding's `incidentId`, and the `incident` label of the alert."),
 				apispec.Flag("count", "With `id`, adds `counted` to the finding, where its traces allow exact counts of requests."),
 				apispec.Limit("limit", "The number of incidents.", defaultIncidents, mostIncidents),

@@ -102,6 +102,20 @@ func (c *coverage) gapsIn(ctx context.Context, d *detector, p findings.Period) (
 	return gaps, err
 }
 
+// unrecordedIn says so if the record begins after the start of a period. It reads no rollups, so it does not know
+// whether that time has spans, or whether spans have arrived late.
+func (c *coverage) unrecordedIn(p findings.Period) []string {
+	const advice = ", so add examine=true to detect incidents in it"
+	if len(c.Spans) == 0 {
+		return []string{"the record does not cover this time" + advice}
+	}
+	first := slices.Min(slices.Collect(maps.Keys(c.Spans))).Time()
+	if p.Start.Before(first) {
+		return []string{"the record does not cover the time before " + first.UTC().Format(time.RFC3339) + advice}
+	}
+	return nil
+}
+
 // newest returns the part of a period that is not examined yet, with the overlap.
 func (c *coverage) newest(p findings.Period) findings.Period {
 	return findings.Period{Start: later(p.Start, earlier(time.UnixMilli(c.Until), p.End).Add(-overlap)), End: p.End}

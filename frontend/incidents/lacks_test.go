@@ -37,9 +37,11 @@ func TestRecordNamesWhatItDidNotExamine(t *testing.T) {
 			s.roundAt(m)
 		}
 		for from, want := range map[float64]string{15: "", 25: "status codes were not checked", 45: "status codes were not checked", 61: "", 75: ""} {
-			h, err := s.List(t.Context(), s.o.Querier, tenant.Single, &Query{Start: minute(from), End: minute(from + 10), Examine: true, Limit: 1})
-			if got := strings.Join(s.answer(t.Context(), from, from+10).Lacks, "; "); got != want || err != nil || h.Incomplete != want {
-				t.Errorf("from minute %g: %q and %+v, want %q: %v", from, got, h, want, err)
+			for _, examine := range []bool{false, true} {
+				h, err := s.List(t.Context(), s.o.Querier, tenant.Single, &Query{Start: minute(from), End: minute(from + 10), Examine: examine, Limit: 1})
+				if got := strings.Join(s.answer(t.Context(), from, from+10).Lacks, "; "); got != want || err != nil || h.Incomplete != want {
+					t.Errorf("from minute %g: %q and %+v, want %q: %v", from, got, h, want, err)
+				}
 			}
 		}
 	})

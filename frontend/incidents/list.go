@@ -19,7 +19,8 @@ import (
 type Query struct {
 	// ID, if set, selects one incident, whatever its time.
 	ID string
-	// Start and End select the incidents that were present at any time between them.
+	// Start and End select the incidents that were present at any time between them. A Start at the Unix epoch or
+	// before asks for all that are stored.
 	Start, End time.Time
 	// Examine detects incidents in the parts of that time that the record does not cover. An ID always does.
 	Examine bool
@@ -91,6 +92,7 @@ func (k *Keeper) list(ctx context.Context, d *detector, q *Query) (found []*reco
 	}
 	s.Incidents = slices.DeleteFunc(s.Incidents, func(r *record) bool { return !r.restrict(user) })
 	now := time.Now()
+	asked := findings.Period{Start: q.Start, End: earlier(q.End, now)}
 	var gaps, late []findings.Period
 	since, isID := sinceOf(q.ID)
 	stored := s.find(q.selects)
@@ -103,13 +105,14 @@ func (k *Keeper) list(ctx context.Context, d *detector, q *Query) (found []*reco
 	case q.ID != "" && stored != nil && stored.isOpen():
 		gaps = k.gapAfter(s, findings.Period{Start: now.Add(-time.Hour), End: now})
 	case q.ID == "" && q.Examine:
-		asked := findings.Period{Start: q.Start, End: earlier(q.End, now)}
 		late, err = s.Examined.gapsIn(ctx, d, asked)
 		if err != nil {
 			return nil, nil, err
 		}
 		gaps = slices.Concat(late, k.gapAfter(s, asked))
 		lacks = append(lacks, s.Examined.lacksIn(asked)...)
+	case q.ID == "" && q.Start.Unix() > 0:
+		lacks = slices.Concat(lacks, s.Examined.unrecordedIn(asked), s.Examined.lacksIn(asked))
 	}
 	if user == nil {
 		gaps = append(gaps, s.periodsOf(now, func(r *record) bool { return r.Recompute && q.selects(r) })...)

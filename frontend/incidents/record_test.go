@@ -369,6 +369,12 @@ func TestRecordAndItsGaps(t *testing.T) {
 			t.Errorf("%d incidents are stored, and %d are listed for their time", len(stored), len(all))
 		}
 
+		s.detections = 0
+		listed, err := s.List(t.Context(), s.o.Querier, tenant.Single, &Query{Start: opening, End: time.Now(), Limit: 10})
+		if err != nil || len(listed.Incidents) != 1 || s.detections > 0 || !strings.Contains(listed.Incomplete, "examine=true") {
+			t.Errorf("without Examine, %d detections list %+v: %v", s.detections, listed, err)
+		}
+
 		s.limits.Retention = 0
 		s.expect(day(), "db2 170..180; s0 30..40; s3 201..")
 	})

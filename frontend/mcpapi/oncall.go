@@ -23,6 +23,7 @@ var onCall = []tool{{
 	arguments: []argument{
 		{name: "id", description: "Only this incident."}, {name: "service", description: "Only those of this service."},
 		{name: "start", description: "The start of the time range, in RFC 3339; all that are kept without it."}, endArgument,
+		{name: "examine", description: "true also detects findings in the time from start on that Clew has not recorded. It takes seconds."},
 	},
 	request: own("incidents", url.Values{"limit": {"20"}}),
 }, {

@@ -69,6 +69,18 @@ test('past incidents are listed by day, and the link of an alert opens one', asy
   await entry.getByText(/\d\d:\d\d for \d+ min/).waitFor();
   assert.deepEqual(await axe(page), []);
   if (process.env.PICTURES) await page.screenshot({ path: `${process.env.PICTURES}/past.png` });
+
+  // The stored incidents do not wait for the gaps of the record.
+  const examining = [];
+  await page.route(/api\/clew\/incidents.*examine=true/, (route) => examining.push(route));
+  await page.goto(`${clew.ui}${basePath}/findings?lookback=6h`);
+  await page.getByText('Loading the incidents that are not stored').waitFor();
+  await entry.waitFor();
+  await examining[0].continue();
+  await page.getByText('Incidents are kept for').waitFor();
+  assert.equal(await entry.count(), 1);
+  await page.unrouteAll();
+
   await page.goto(`${clew.ui}${basePath}/findings?day=2020-01-07`); // an address of release 0.3.0
   await page.getByText('No stored incidents match').waitFor();
   await page.getByLabel('Time range').getByText('2020-01-07 00:00 to 2020-01-08 00:00').waitFor({ state: 'attached' });

@@ -4896,7 +4896,7 @@ export interface operations {
     listIncidents: {
         parameters: {
             query?: {
-                /** @description The default range is all that is stored. With `start`, gaps of the record are examined too. */
+                /** @description The default range is all that is stored. */
                 start?: components["schemas"]["Time"];
                 /** @description The end of the time range, by default now. */
                 end?: components["schemas"]["Time"];
@@ -4904,6 +4904,8 @@ export interface operations {
                 service?: string;
                 /** @description Selects one environment. `<none>` selects the spans that have none. */
                 environment?: string;
+                /** @description With `start`, also detects the incidents in the gaps of the record, such as imported or late spans. That can take seconds. */
+                examine?: boolean;
                 /** @description Selects one incident, whatever its time, and also one that is not stored. It is a finding's `incidentId`, and the `incident` label of the alert. */
                 id?: string;
                 /** @description With `id`, adds `counted` to the finding, where its traces allow exact counts of requests. */

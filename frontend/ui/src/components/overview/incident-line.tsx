@@ -22,7 +22,7 @@ export function IncidentsOfRange({ found, range }: { found: Findings; range: Sho
   const showsAll = useLocation().query.get('incidents') === 'all';
   const isCut = found.findings.length >= mostFindings;
   const history = useCached(`incidents of ${range.name} ${isCut}`, range.version, async (signal) =>
-    (isCut ? getIncidents(rangeParams(range), signal) : { value: null, incomplete: null }));
+    (isCut ? getIncidents({ ...rangeParams(range), examine: 'true' }, signal) : { value: null, incomplete: null }));
   const stored = history.state === 'loaded' ? history.answer.value : null;
   const entries = lineEntries(found, stored?.incidents ?? []);
   if (entries.length <= firstCards && entries.every((e) => !e.until && e.review?.status !== 'dismissed')) return null;
