@@ -15,7 +15,9 @@ import (
 	"github.com/clewtrace/clew/compactor/sweep"
 	"github.com/clewtrace/clew/internal/memory"
 	judge "github.com/clewtrace/clew/querier/thin"
+	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/backendtest"
+	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/blocklist"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/retention"
@@ -178,6 +180,9 @@ func TestSweepAbortsWholeThinning(t *testing.T) {
 		maps.Copy(left, written)
 		store := new(backendtest.Memory)
 		left.unpack(t, store)
+		// A recent block that this release cannot read must not stop the sweep.
+		newer := backend.BlockPrefix(thinned, job.NewID(time.Now())) + block.MetaObject
+		noError(t, store.Put(t.Context(), newer, []byte(`{"min_reader": 99}`)))
 
 		sweeper := l.on(store).c.tenant(thinned).sweeper
 		_, err := sweeper.SweepBlocks(t.Context(), func(f *sweep.Folder) bool { return f.Block == outputs[0] })
@@ -189,6 +194,7 @@ func TestSweepAbortsWholeThinning(t *testing.T) {
 		}
 		_, err = sweeper.DeleteDue(t.Context(), s)
 		noError(t, err)
+		noError(t, store.Delete(t.Context(), newer))
 		copied := unpack(t, false, store)
 		rebuild(t, copied)
 		l.on(copied).checkAllRollups(l.all())

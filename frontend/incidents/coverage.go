@@ -102,18 +102,18 @@ func (c *coverage) gapsIn(ctx context.Context, d *detector, p findings.Period) (
 	return gaps, err
 }
 
-// unrecordedIn says so if the record begins after the start of a period. It reads no rollups, so it does not know
-// whether that time has spans, or whether spans have arrived late.
+// unrecordedIn names the first time in a period of which the record has nothing. It reads no rollups, so it does not
+// know whether that time has spans, or whether other spans have arrived late.
 func (c *coverage) unrecordedIn(p findings.Period) []string {
-	const advice = ", so add examine=true to detect incidents in it"
-	if len(c.Spans) == 0 {
-		return []string{"the record does not cover this time" + advice}
+	first := p.Start
+	for c.Spans[hourOf(rollups.Of(first))] > 0 {
+		first = first.Truncate(time.Hour).Add(time.Hour)
 	}
-	first := slices.Min(slices.Collect(maps.Keys(c.Spans))).Time()
-	if p.Start.Before(first) {
-		return []string{"the record does not cover the time before " + first.UTC().Format(time.RFC3339) + advice}
+	first = later(p.Start, earlier(first, time.UnixMilli(c.Until)))
+	if !first.Before(p.End) {
+		return nil
 	}
-	return nil
+	return []string{"the record has a gap at " + first.UTC().Format(time.RFC3339) + ", so add examine=true to detect the incidents that are not stored"}
 }
 
 // newest returns the part of a period that is not examined yet, with the overlap.

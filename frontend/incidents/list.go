@@ -102,6 +102,9 @@ func (k *Keeper) list(ctx context.Context, d *detector, q *Query) (found []*reco
 		s = &state{Applied: s.Applied, unsettled: s.unsettled}
 		gaps = []findings.Period{{Start: since.Add(-sameStart), End: since.Add(3 * sameStart)}, {Start: now.Add(-time.Minute), End: now}}
 	case user != nil:
+		if q.ID == "" && q.Examine {
+			lacks = append(lacks, "only stored incidents are listed for a user who is restricted to namespaces")
+		}
 	case q.ID != "" && stored != nil && stored.isOpen():
 		gaps = k.gapAfter(s, findings.Period{Start: now.Add(-time.Hour), End: now})
 	case q.ID == "" && q.Examine:
@@ -112,7 +115,8 @@ func (k *Keeper) list(ctx context.Context, d *detector, q *Query) (found []*reco
 		gaps = slices.Concat(late, k.gapAfter(s, asked))
 		lacks = append(lacks, s.Examined.lacksIn(asked)...)
 	case q.ID == "" && q.Start.Unix() > 0:
-		lacks = slices.Concat(lacks, s.Examined.unrecordedIn(asked), s.Examined.lacksIn(asked))
+		due := findings.Period{Start: q.Start, End: earlier(q.End, now.Add(-2*k.cfg.HistoryInterval-inFlight))}
+		lacks = slices.Concat(lacks, s.Examined.unrecordedIn(due), s.Examined.lacksIn(asked))
 	}
 	if user == nil {
 		gaps = append(gaps, s.periodsOf(now, func(r *record) bool { return r.Recompute && q.selects(r) })...)

@@ -555,6 +555,10 @@ func TestRestrictedUserSeesOwnServiceSuffer(t *testing.T) {
 		if text, _ := json.Marshal([]any{a.Findings, byID}); err != nil || len(a.Findings) != 1 || strings.Contains(string(text), "secret") {
 			t.Errorf("%s, %v", text, err)
 		}
+		past, err := s.List(ctx, s.o.Querier, tenant.Single, &Query{Start: opening, End: time.Now(), Examine: true, Limit: 1})
+		if err != nil || !strings.Contains(past.Incomplete, "only stored incidents") {
+			t.Errorf("%+v, %v", past, err)
+		}
 	})
 }
 

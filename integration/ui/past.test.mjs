@@ -74,10 +74,12 @@ test('past incidents are listed by day, and the link of an alert opens one', asy
   const examining = [];
   await page.route(/api\/clew\/incidents.*examine=true/, (route) => examining.push(route));
   await page.goto(`${clew.ui}${basePath}/findings?lookback=6h`);
-  await page.getByText('Loading the incidents that are not stored').waitFor();
+  const loading = page.getByText('Loading the incidents that are not stored');
+  await loading.waitFor();
   await entry.waitFor();
+  assert.doesNotMatch(await page.locator('.past').innerText(), /examine/);
   await examining[0].continue();
-  await page.getByText('Incidents are kept for').waitFor();
+  await loading.waitFor({ state: 'detached' });
   assert.equal(await entry.count(), 1);
   await page.unrouteAll();
 

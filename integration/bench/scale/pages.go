@@ -92,10 +92,18 @@ func (b *Billion) Pages(out io.Writer) error {
 		})),
 		pageOf("Models", timed("/api/clew/llm").checked(checkNoModels)),
 		pageOf("Usage", timed("/api/clew/usage").checked(b.checkUsage)),
-		pageOf("Past incidents", timed("/api/clew/incidents", "limit", "500"),
-			timed("/api/clew/incidents", append(b.newParam("examine", "true"), "limit", "500")...)),
+		b.pastIncidents(),
 		visitOf("The release check", timed("/api/clew/check", "service", failing, "version", "1.0").checked(checkVerdict)),
 	}, b.alerts())
+}
+
+// pastIncidents returns the page of that name. Release 0.3.0 has no detection in the gaps of the record.
+func (b *Billion) pastIncidents() visit {
+	requests := []Question{timed("/api/clew/incidents", "limit", "500")}
+	if !b.besideOldest() {
+		requests = append(requests, timed("/api/clew/incidents", "limit", "500", "examine", "true"))
+	}
+	return pageOf("Past incidents", requests...)
 }
 
 // spansOf returns the request of a tab Traces, or of the link behind a count.

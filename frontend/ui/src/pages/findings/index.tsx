@@ -39,12 +39,12 @@ function Past() {
   const range = useChosenRange();
   const { version } = useRange();
   const params = { ...(range && rangeParams(range)), environment: '' };
-  const whole = useCached(`incidents of ${range?.name}`, version, (signal) => getIncidents({ ...params, examine: range ? 'true' : '' }, signal));
+  const whole = useCached(`incidents of ${range?.name}`, version, (signal) => getIncidents({ ...params, examine: String(Boolean(range)) }, signal));
   // Examining the gaps of the record can take seconds, so the stored incidents are shown meanwhile.
   const stored = useCached(`stored incidents of ${range?.name}`, version, async (signal) =>
     (range ? getIncidents(params, signal) : { value: null, incomplete: null }));
   const meanwhile = whole.state !== 'loaded' && stored.state === 'loaded' ? stored.answer.value : null;
-  const wanted = filter.trim().toLowerCase();
+  const days = (h: History) => <Days history={h} filter={filter.trim().toLowerCase()} />;
   useTitle('Past incidents');
   useRefreshing(whole.stale || whole.state === 'loading' ? 0 : 60_000);
   return (
@@ -53,44 +53,30 @@ function Past() {
         <h1>Past incidents</h1>
         <input class="select" type="search" aria-label="Filter incidents" placeholder="Filter" value={filter} onInput={(e) => setQuery({ filter: e.currentTarget.value })} />
       </div>
-      <Answered of={whole} what={meanwhile ? 'the incidents that are not stored' : 'past incidents'}>{(h) => <Listed history={h} filter={wanted} />}</Answered>
-      {meanwhile && <Days days={byDay(meanwhile.incidents, wanted)} />}
+      <Answered of={whole} what={meanwhile ? 'the incidents that are not stored' : 'past incidents'}>{days}</Answered>
+      {meanwhile && days(meanwhile)}
     </div>
   );
 }
 
-/** Groups the incidents that contain a text by the name of their first day. */
-function byDay(incidents: Incident[], filter: string): Map<string, Incident[]> {
+function Days({ history: h, filter }: { history: History; filter: string }) {
   const days = new Map<string, Incident[]>();
-  for (const i of incidents.filter(({ finding: f }) => `${f.title} ${f.summary} ${f.service} ${f.severity}`.toLowerCase().includes(filter))) {
+  for (const i of h.incidents.filter(({ finding: f }) => `${f.title} ${f.summary} ${f.service} ${f.severity}`.toLowerCase().includes(filter))) {
     const day = new Date(i.since).toLocaleDateString('en-GB', { weekday: 'long', day: 'numeric', month: 'long', year: 'numeric' });
     days.set(day, [...(days.get(day) ?? []), i]);
   }
-  return days;
-}
-
-function Days({ days }: { days: Map<string, Incident[]> }) {
+  const lacks = unusualLacks(h.incomplete).filter((clause) => !clause.includes('examine=true')).join('; ');
+  const kept = h.retention >= 2 * 86400 ? plural(Math.floor(h.retention / 86400), 'day') : plural(Math.ceil(h.retention / 3600), 'hour');
   return (
     <>
+      {lacks && <Banner>The list is incomplete: {lacks}.</Banner>}
+      {days.size === 0 && <Message title="No stored incidents match">A new incident is stored within a few minutes.</Message>}
       {[...days].map(([day, list]) => (
         <section key={day} class="panel" aria-label={day}>
           <div class="panel-head"><h2>{day}</h2></div>
           <IncidentLine entries={list.map(entryOf)} {...dayOf(list[0].since)} />
         </section>
       ))}
-    </>
-  );
-}
-
-function Listed({ history: h, filter }: { history: History; filter: string }) {
-  const days = byDay(h.incidents, filter);
-  const lacks = unusualLacks(h.incomplete).join('; ');
-  const kept = h.retention >= 2 * 86400 ? plural(Math.floor(h.retention / 86400), 'day') : plural(Math.ceil(h.retention / 3600), 'hour');
-  return (
-    <>
-      {lacks && <Banner>The list is incomplete: {lacks}.</Banner>}
-      {days.size === 0 && <Message title="No stored incidents match">A new incident is stored within a few minutes.</Message>}
-      <Days days={days} />
       <p class="quiet">
         {h.more ? `${plural(h.more, 'earlier incident')} not shown: choose a time range. ` : ''}
         {h.retention > 0 ? `Incidents are kept for ${kept}` : 'Incidents are not kept (limits.findings.retention)'}
