@@ -101,6 +101,11 @@ var intendedDifferences = []intendedDifference{
 		what:   `added \.body\.result\.tools\[(get-environments\]|[a-z-]+\]\.inputSchema\.properties\.environment)`,
 		reason: "A tool lists environments, and the others can select one.",
 	},
+	{
+		releases: "1f598f6c", request: `^POST /api/mcp`,
+		what:   `added \.body\.result\.tools\[get-past-findings\]\.inputSchema\.properties\.examine`,
+		reason: "The tool can detect the incidents that are not stored.",
+	},
 
 	// Dependencies. checkLinksOfRelease checks that the parameter links gives each release's answer exactly.
 	{

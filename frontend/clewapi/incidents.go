@@ -66,7 +66,7 @@ func (a *api) incidents(r *http.Request, t tenant.ID) (any, error) {
 		return nil, err
 	}
 	if v.Get("start") == "" {
-		if q.Examine {
+		if q.Examine && q.ID == "" {
 			return nil, frontend.BadParam("examine", "needs start, the beginning of the time to examine")
 		}
 		q.Start = time.Unix(0, 0)

@@ -103,13 +103,18 @@ func (c *coverage) gapsIn(ctx context.Context, d *detector, p findings.Period) (
 }
 
 // unrecordedIn names the first time in a period of which the record has nothing. It reads no rollups, so it does not
-// know whether that time has spans, or whether other spans have arrived late.
-func (c *coverage) unrecordedIn(p findings.Period) []string {
+// know whether that time has spans, or whether other spans have arrived late. The newest minutes are no gap
+// if there has been a round since lately.
+func (c *coverage) unrecordedIn(p findings.Period, lately time.Time) []string {
+	until := time.UnixMilli(c.Until)
+	if until.After(lately) {
+		p.End = earlier(p.End, until.Add(-inFlight-time.Minute))
+	}
 	first := p.Start
 	for c.Spans[hourOf(rollups.Of(first))] > 0 {
 		first = first.Truncate(time.Hour).Add(time.Hour)
 	}
-	first = later(p.Start, earlier(first, time.UnixMilli(c.Until)))
+	first = later(p.Start, earlier(first, until))
 	if !first.Before(p.End) {
 		return nil
 	}

@@ -49,19 +49,34 @@ func TestRecordNamesWhatItDidNotExamine(t *testing.T) {
 
 func TestListNamesTheFirstGap(t *testing.T) {
 	inShop(t, 1, func(t *testing.T, s *shop) {
-		s.send(traffic{to: 400})
-		s.roundAt(50)
-		s.roundAt(330) // leaves out the two hours from the minute 103
-		time.Sleep(time.Until(minute(400)))
-		for _, c := range []struct{ from, to, gap float64 }{{10, 50, 0}, {10, 300, 103}, {120, 300, 120}, {280, 330, 0}, {280, 400, 330}, {395, 400, 0}} {
-			h, err := s.List(t.Context(), s.o.Querier, tenant.Single, &Query{Start: minute(c.from), End: minute(c.to), Limit: 1})
+		const none = 0
+		expect := func(from, to, gap float64) {
+			t.Helper()
+			h, err := s.List(t.Context(), s.o.Querier, tenant.Single, &Query{Start: minute(from), End: minute(to), Limit: 1})
 			if err != nil {
 				t.Fatal(err)
 			}
-			if c.gap == 0 && h.Incomplete != "" || c.gap > 0 && !strings.Contains(h.Incomplete, "gap at "+minute(c.gap).UTC().Format(time.RFC3339)) {
-				t.Errorf("%+v: %q", c, h.Incomplete)
+			named := strings.Contains(h.Incomplete, "gap at "+minute(gap).UTC().Format(time.RFC3339))
+			if gap == none && h.Incomplete != "" || gap != none && !named {
+				t.Errorf("from minute %g to %g: %q, want a gap at %g", from, to, h.Incomplete, gap)
 			}
 		}
+		s.send(traffic{to: 400})
+		time.Sleep(time.Until(minute(44)))
+		expect(42, 44, 42)
+		s.roundAt(44) // has counted nothing of the hour that begins at the minute 43
+		time.Sleep(time.Until(minute(48)))
+		expect(10, 48, none)
+
+		s.roundAt(50)
+		s.roundAt(330) // leaves out the two hours from the minute 103
+		time.Sleep(time.Until(minute(400)))
+		expect(10, 50, none)
+		expect(10, 300, 103)
+		expect(120, 300, 120)
+		expect(280, 330, none)
+		expect(280, 400, 330)
+		expect(395, 400, 395)
 	})
 }
 

@@ -115,8 +115,7 @@ func (k *Keeper) list(ctx context.Context, d *detector, q *Query) (found []*reco
 		gaps = slices.Concat(late, k.gapAfter(s, asked))
 		lacks = append(lacks, s.Examined.lacksIn(asked)...)
 	case q.ID == "" && q.Start.Unix() > 0:
-		due := findings.Period{Start: q.Start, End: earlier(q.End, now.Add(-2*k.cfg.HistoryInterval-inFlight))}
-		lacks = slices.Concat(lacks, s.Examined.unrecordedIn(due), s.Examined.lacksIn(asked))
+		lacks = slices.Concat(lacks, s.Examined.unrecordedIn(asked, now.Add(-2*k.cfg.HistoryInterval-k.o.QueryOffset)), s.Examined.lacksIn(asked))
 	}
 	if user == nil {
 		gaps = append(gaps, s.periodsOf(now, func(r *record) bool { return r.Recompute && q.selects(r) })...)

@@ -86,3 +86,13 @@ func TestToolsPassTheEnvironmentOn(t *testing.T) {
 		}
 	}
 }
+
+func TestFlagMayBeABoolean(t *testing.T) {
+	past := tools[slices.IndexFunc(tools, func(t tool) bool { return t.name == "get-past-findings" })]
+	for _, raw := range []string{`{"examine": true}`, `{"examine": "true"}`} {
+		got, err := past.parseArguments([]byte(raw))
+		if err != nil || got["examine"] != "true" {
+			t.Errorf("%s: %v, %v", raw, got, err)
+		}
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/url"
 	"slices"
+	"strconv"
 
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 
@@ -133,6 +134,9 @@ func (t *tool) parseArguments(raw json.RawMessage) (map[string]string, error) {
 	out := map[string]string{}
 	for _, a := range t.arguments {
 		v, there := given[a.name]
+		if flag, isFlag := v.(bool); isFlag { // a model may send examine=true that way
+			v = strconv.FormatBool(flag)
+		}
 		s, ok := v.(string)
 		if there && v != nil && !ok {
 			return nil, fmt.Errorf("argument %s: want a string", a.name)

@@ -44,7 +44,7 @@ function Past() {
   const stored = useCached(`stored incidents of ${range?.name}`, version, async (signal) =>
     (range ? getIncidents(params, signal) : { value: null, incomplete: null }));
   const meanwhile = whole.state !== 'loaded' && stored.state === 'loaded' ? stored.answer.value : null;
-  const days = (h: History) => <Days history={h} filter={filter.trim().toLowerCase()} />;
+  const days = (h: History) => <Days history={h} filter={filter.trim().toLowerCase()} hasRange={Boolean(range)} />;
   useTitle('Past incidents');
   useRefreshing(whole.stale || whole.state === 'loading' ? 0 : 60_000);
   return (
@@ -59,7 +59,7 @@ function Past() {
   );
 }
 
-function Days({ history: h, filter }: { history: History; filter: string }) {
+function Days({ history: h, filter, hasRange }: { history: History; filter: string; hasRange: boolean }) {
   const days = new Map<string, Incident[]>();
   for (const i of h.incidents.filter(({ finding: f }) => `${f.title} ${f.summary} ${f.service} ${f.severity}`.toLowerCase().includes(filter))) {
     const day = new Date(i.since).toLocaleDateString('en-GB', { weekday: 'long', day: 'numeric', month: 'long', year: 'numeric' });
@@ -70,7 +70,12 @@ function Days({ history: h, filter }: { history: History; filter: string }) {
   return (
     <>
       {lacks && <Banner>The list is incomplete: {lacks}.</Banner>}
-      {days.size === 0 && <Message title="No stored incidents match">A new incident is stored within a few minutes.</Message>}
+      {days.size === 0 && (
+        <Message title="No stored incidents match">
+          {h.retention > 0 && 'A new incident is stored within a few minutes. '}
+          {!hasRange && 'Choose a time range to detect those that are not stored, such as in imported spans.'}
+        </Message>
+      )}
       {[...days].map(([day, list]) => (
         <section key={day} class="panel" aria-label={day}>
           <div class="panel-head"><h2>{day}</h2></div>
