@@ -105,7 +105,7 @@ test('the time line shows the six most harmful incidents, and all on request', a
   await row({ incidentId: 'copy7' }).waitFor();
   await panel('Time line').getByRole('button', { expanded: true }).click();
   await row({ incidentId: 'copy7' }).waitFor({ state: 'detached' });
-  await page.unrouteAll({ behavior: 'wait' });
+  await page.unrouteAll({ behavior: 'ignoreErrors' }); // removing the route releases a request that its handler still holds
   await page.reload();
 });
 
