@@ -10,7 +10,6 @@ import (
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/query/traceqltest"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
 // TestOrder has the order in which Tempo's engine puts the spans of a trace that came by their
@@ -72,7 +71,6 @@ func TestOrder(t *testing.T) {
 
 // TestOrderOfManyStages has so many stages that ranks would overflow without renumbering.
 func TestOrderOfManyStages(t *testing.T) {
-	testseed.Oracle(t)
 	trace := []enginetest.Span{{ID: 1, Name: "a"}}
 	for id := 2; id <= 16; id++ {
 		trace = append(trace, enginetest.Span{ID: byte(id), Parent: 1, At: time.Duration(id), Name: string("0123456789abcdef"[id%16])})

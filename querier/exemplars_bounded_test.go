@@ -9,7 +9,6 @@ import (
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/query/traceqltest"
 	"github.com/clewtrace/clew/storage/block"
-	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -17,7 +16,6 @@ import (
 // third, and another in the last. The search ends after the first row group unless a series has no
 // exemplar, and never goes past the eighth. A refresh reads nothing.
 func TestExemplarSearchIsBounded(t *testing.T) {
-	testseed.Oracle(t)
 	const groups, rows = 12, 8 << 10
 	spans, blocks := make([]*oSpan, groups*rows), newMemoryBlocks(nil)
 	for k := range spans {

@@ -14,7 +14,6 @@ import (
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/columns"
 	"github.com/clewtrace/clew/storage/manifest"
-	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
@@ -23,7 +22,6 @@ import (
 // TestHangingBlocks makes the reads of some or all blocks hang. Before the timeout, the query must answer
 // from the readable blocks and report the others.
 func TestHangingBlocks(t *testing.T) {
-	testseed.Oracle(t)
 	const timeout = 30 * time.Second
 	for _, hanging := range []int{1, 20, 40} {
 		rng, blocks := rand.New(rand.NewPCG(5, 6)), newMemoryBlocks(nil)

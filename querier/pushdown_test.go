@@ -15,7 +15,6 @@ import (
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage/rollups"
-	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/redact"
 )
@@ -24,7 +23,6 @@ import (
 // batch has duplicates of a block's spans, and traces whose root is in a block. The answers must equal
 // those of a single process, and no columns may be sent.
 func TestPushdown(t *testing.T) {
-	testseed.Oracle(t)
 	const batches, traces = 34, 420
 	var live, stored [][]byte
 	for minute := range batches {

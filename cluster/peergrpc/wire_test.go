@@ -14,13 +14,11 @@ import (
 	"github.com/clewtrace/clew/cluster/portion"
 	"github.com/clewtrace/clew/cluster/rpc"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
 // TestWireIsProtobuf compares the hand-written encoder and decoder with the generated code, including
 // messages with unknown fields from another version.
 func TestWireIsProtobuf(t *testing.T) {
-	testseed.Oracle(t)
 	rng := rand.New(rand.NewPCG(1, 2))
 	p := anyPortion(rng, 7, 3000)
 	buf, err := encodePush(rpc.NewBuffers(1<<20), 1<<40, p)

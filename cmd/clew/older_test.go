@@ -15,7 +15,6 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/clewtrace/clew/cmd/internal/commands/inspect"
-	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/trace"
 	"github.com/clewtrace/clew/storage/trace/tracetest"
 )
@@ -24,7 +23,6 @@ import (
 // spans that are only in the WAL, manifests with a pin, and a tenant's overrides. The archive also has
 // every pushed request, and is never regenerated.
 func TestOlderData(t *testing.T) {
-	testseed.Oracle(t)
 	dir := t.TempDir()
 	unpack(t, "testdata/f494173.tar.zst", dir)
 	c := testConfig(t)

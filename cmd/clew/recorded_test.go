@@ -29,7 +29,6 @@ import (
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/jaegerapi"
 	"github.com/clewtrace/clew/frontend/tempoapi"
-	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -45,7 +44,6 @@ type recording map[string]map[string]any
 // TestRecordedAnswers compares the answers of this program with those that each release gave to the same
 // requests on the same spans. Every difference must be listed in intendedDifferences.
 func TestRecordedAnswers(t *testing.T) {
-	testseed.Oracle(t)
 	c := testConfig(t)
 	c.Multitenancy, c.Frontend.MCP, c.SelfTracing.Enabled, c.Compactor.Retention = true, true, false, 0
 	c.Ruler.Path, c.Ruler.EvaluationInterval = writeRecordedRules(t), time.Second

@@ -10,7 +10,6 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 	"go.opentelemetry.io/collector/pdata/ptrace/ptraceotlp"
 
-	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant/reasons"
 	"github.com/clewtrace/clew/storage/trace/tracetest"
 )
@@ -177,7 +176,6 @@ func TestWarnings(t *testing.T) {
 
 // TestBothWays reads random requests quickly and field by field: the same must come out.
 func TestBothWays(t *testing.T) {
-	testseed.Oracle(t)
 	g := tracetest.New(rand.New(rand.NewPCG(1, 2)), tracetest.Config{Traces: 20, Now: 1_700_000_000_000_000_000})
 	compared := 0
 	for range 2500 {

@@ -9,12 +9,10 @@ import (
 
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
 // TestPatterns compares the shortcuts with package regexp.
 func TestPatterns(t *testing.T) {
-	testseed.Oracle(t)
 	patterns := []string{"", "a", "ab|ba", "a?b", "[ab]c", ".*", ".*ab.*", "ab.*", ".*ab", "a.*b.*c", "a.*a", ".+", ".*a[bc]+.*", "^ab.*$", "^a", "(?i)AB.*", ".*(?i:A)b.*",
 		"(a|b)c", "(a|b)*", "a{2}", "a.b", "(?-s:.*)b", "a|.*b", "\\Qa.b\\E", "a\\.b", "é.*", "[^a]", ".", "(?s).*b", "(?:a.*)?b", ".*?b", "a.*$", "(?m)^a$.*", ".*(ab|ba).*", "(ab|b.*)c", "(?i).*ab.*c", "(?i)(ab|.*k).*", ".*(?i:s).*", "(a|b)(a|.*)(b|c.*)", "(^a|b$)", "(?i)[ab]c.*", "a(?i:b)", "\\bab\\b.*", ".*\\Bb", "a$", "\xef\xbf\xbd"}
 	rng := rand.New(rand.NewPCG(1, 2))

@@ -17,7 +17,6 @@ import (
 	"github.com/clewtrace/clew/frontend"
 	ft "github.com/clewtrace/clew/frontend/frontendtest"
 	testspans "github.com/clewtrace/clew/storage/storagetest/spans"
-	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
 // fleetStart is a whole minute. The fleet has spans from 20 minutes before it to 20 minutes after.
@@ -91,7 +90,6 @@ func changeText(c *servicemap.Change) string {
 }
 
 func TestServices(t *testing.T) {
-	testseed.Oracle(t)
 	spans := fleet()
 	h := serveFleet(t, spans, fleetStart.Add(time.Hour))
 	got := askFleet[servicesAnswer](t, h, "/api/clew/services?", 0)

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/storage/storagetest/effort"
-	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
 // worlds are walked through to the end. They are small, and different: what one rule
@@ -36,7 +35,6 @@ var large = []world{
 // TestRules explores all states of some small clusters. In any order of events, no acknowledged span is
 // lost, and no query misses one without reporting that.
 func TestRules(t *testing.T) {
-	testseed.Oracle(t)
 	all := worlds
 	if effort.AtLeast(t, effort.Soak) {
 		all = append(all, large...)

@@ -17,7 +17,6 @@ import (
 	"github.com/clewtrace/clew/storage/block/read"
 	"github.com/clewtrace/clew/storage/columns"
 	"github.com/clewtrace/clew/storage/storagetest/effort"
-	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -32,7 +31,6 @@ func TestParquetGo(t *testing.T) {
 // TestReadBack reads every trace of written blocks, and compares searches and
 // summaries with those of the Set.
 func TestReadBack(t *testing.T) {
-	testseed.Oracle(t)
 	ctx := context.Background()
 	r := rand.New(rand.NewPCG(21, 22))
 	formattest.WriteCases(t, func(t *testing.T, s *columns.Set, objects blocktest.Memory, m *meta.Meta, _ *index.Index) {

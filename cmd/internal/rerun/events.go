@@ -2,11 +2,13 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/clewtrace/clew/storage/storagetest/effort"
@@ -20,9 +22,9 @@ type event struct {
 }
 
 // read consumes the events. When a package ends, it prints what go test would print for that package
-// and passes the result to done.
-func read(events io.Reader, out io.Writer, done func(result)) error {
-	suites := map[string]*suite{}
+// and passes its name and its state to done.
+func read(events io.Reader, out io.Writer, done func(name string, p *pkg)) error {
+	running := map[string]*pkg{}
 	lines := bufio.NewReader(events)
 	for {
 		b, err := lines.ReadBytes('\n')
@@ -40,40 +42,40 @@ func read(events io.Reader, out io.Writer, done func(result)) error {
 			_, _ = io.WriteString(out, e.Output)
 			continue
 		}
-		s := suites[e.Package]
-		if s == nil {
-			s = &suite{tests: map[string]*test{}}
-			suites[e.Package] = s
+		p := running[e.Package]
+		if p == nil {
+			p = &pkg{tests: map[string]*test{}, began: map[string]bool{}, left: map[string][]string{}}
+			running[e.Package] = p
 		}
-		s.take(e)
+		p.take(e)
 		if e.Test == "" && (e.Action == "pass" || e.Action == "skip" || e.Action == "fail") {
-			delete(suites, e.Package)
-			_, _ = io.WriteString(out, s.summary(e.Action))
-			done(s.result(e.Package, e.Action))
+			delete(running, e.Package)
+			p.failed = e.Action == "fail"
+			_, _ = io.WriteString(out, p.summary())
+			done(e.Package, p)
 		}
 	}
 }
 
-// suite is the state of one package while its tests run.
-type suite struct {
-	tests   map[string]*test // by name, without subtests
-	order   []*test
-	own     []string // output that belongs to no test
-	seed    string   // the first seed that a test logged
-	race    bool
-	cpu     float64  // seconds, if the test binary was measured
-	aborted *failure // why the package ended before all its tests had finished
+// pkg is the state of one package while its tests run.
+type pkg struct {
+	tests    map[string]*test // by name, without subtests
+	order    []*test
+	began    map[string]bool     // the tests and subtests that have started
+	left     map[string][]string // the tests and subtests that left work, by the tier or suite that does it
+	own      []string            // output that belongs to no test
+	cpu      float64             // seconds, if the test binary was measured
+	failed   bool
+	aborted  string // why the package ended before all its tests had finished
+	panicked bool   // the test binary has panicked, or a program that it started
 }
 
 type test struct {
 	name, outcome, seed string
 	seconds             float64
 	race                bool
-	oracle              bool // it or one of its subtests compares answers with a reference
 	onlyTooSlow         bool // it reported that its only failure is a missed deadline
-	leftToFull          bool // it has left some work, or all, to that tier
-	leftToSoak          bool
-	paused              bool // it is waiting in t.Parallel
+	leftWork            bool
 	lines               []line
 	passed              map[string]bool // subtests
 }
@@ -82,33 +84,32 @@ type line struct{ test, text string }
 
 var seeds = regexp.MustCompile(`\bCLEW_SEED=(\d+)`)
 
-func (s *suite) take(e event) {
+func (p *pkg) take(e event) {
 	root, _, _ := strings.Cut(e.Test, "/")
-	t := s.tests[root]
+	t := p.tests[root]
 	if t == nil {
 		t = &test{name: root, passed: map[string]bool{}}
 		if root != "" {
-			s.tests[root], s.order = t, append(s.order, t)
+			p.tests[root] = t
+			p.order = append(p.order, t)
 		}
 	}
-	t.oracle = t.oracle || strings.Contains(e.Test, "Oracle") || strings.HasPrefix(e.Test, "Fuzz")
 	switch e.Action {
-	case "pause", "cont":
-		if e.Test == root {
-			t.paused = e.Action == "pause"
-		}
+	case "run":
+		p.began[e.Test] = true
 	case "output":
-		s.classify(t, e.Output)
-		t.onlyTooSlow = t.onlyTooSlow || e.Test == root && strings.Contains(e.Output, testseed.TooSlowLine)
+		p.classify(t, e)
 		if root == "" {
-			s.own = append(s.own, e.Output)
+			p.own = append(p.own, e.Output)
 		} else if !strings.HasPrefix(e.Output, "=== ") {
 			t.lines = append(t.lines, line{e.Test, e.Output})
 		}
 	case "pass", "skip":
 		t.passed[e.Test] = true
 		if e.Test == root {
-			t.outcome, t.lines, t.seconds = e.Action, nil, e.Elapsed
+			t.outcome = e.Action
+			t.seconds = e.Elapsed
+			t.lines = nil
 		}
 	case "fail":
 		if e.Test == root {
@@ -117,64 +118,61 @@ func (s *suite) take(e event) {
 	}
 }
 
-// classify looks in a line of output for a seed, an oracle, a tier, the CPU time, a data race, a crash, a timeout
-// or a build failure.
-func (s *suite) classify(t *test, text string) {
-	if m := seeds.FindStringSubmatch(text); m != nil {
-		t.oracle = true
-		if t.seed == "" {
-			t.seed = m[1]
-		}
-		if s.seed == "" {
-			s.seed = m[1]
+// classify looks in a line of output for a seed, work that is left, a missed deadline, the CPU time, a data race,
+// a panic, a timeout or a build failure.
+func (p *pkg) classify(t *test, e event) {
+	text := e.Output
+	if m := seeds.FindStringSubmatch(text); m != nil && t.seed == "" {
+		t.seed = m[1]
+	}
+	if to, ok := effort.LeftTo(text); ok {
+		t.leftWork = true
+		if !slices.Contains(p.left[to], e.Test) {
+			p.left[to] = append(p.left[to], e.Test)
 		}
 	}
+	// The panic of another program is logged by a test, so it is not at the start of a line.
+	if strings.Contains(text, "panic: ") || strings.Contains(text, "fatal error: ") {
+		p.panicked = true
+	}
 	switch {
-	case strings.Contains(text, testseed.OracleLine):
-		t.oracle = true
-	case strings.Contains(text, effort.Full.LeftLine()):
-		t.leftToFull = true
-	case strings.Contains(text, effort.Soak.LeftLine()):
-		t.leftToSoak = true
+	case e.Test == t.name && strings.Contains(text, testseed.TooSlowLine):
+		t.onlyTooSlow = true
 	case strings.HasPrefix(text, cpuPrefix):
-		_, _ = fmt.Sscan(strings.TrimPrefix(text, cpuPrefix), &s.cpu) // without a number, the package is not listed
-	case strings.HasPrefix(text, "WARNING: DATA RACE"), strings.HasPrefix(text, "fatal error: concurrent map"):
-		t.race, s.race = true, true
+		_, _ = fmt.Sscan(strings.TrimPrefix(text, cpuPrefix), &p.cpu) // without a number, the package is not listed
+	case strings.HasPrefix(text, "WARNING: DATA RACE"):
+		t.race = true
 	case strings.HasPrefix(text, "panic: test timed out"):
-		s.aborted = &failure{Why: "timed out", Final: true}
+		p.aborted = "timed out"
 	case strings.HasSuffix(text, " [build failed]\n"), strings.HasSuffix(text, " [setup failed]\n"):
-		s.aborted = &failure{Why: "build failed", Final: true}
+		p.aborted = "build failed"
 	case strings.HasPrefix(text, "panic: "), strings.HasPrefix(text, "fatal error: "):
-		if s.aborted == nil {
-			s.aborted = &failure{Why: strings.TrimSpace(text)}
-		}
+		p.aborted = cmp.Or(p.aborted, strings.TrimSpace(text))
 	}
 }
 
 // summary returns what go test prints without -v: the output of the failed tests, or one line if none failed.
-func (s *suite) summary(outcome string) string {
-	if outcome != "fail" {
-		return strings.Join(s.own[max(0, len(s.own)-1):], "")
+func (p *pkg) summary() string {
+	if !p.failed {
+		return strings.Join(p.own[max(0, len(p.own)-1):], "")
 	}
 	var b strings.Builder
-	for _, t := range s.order {
+	for _, t := range p.order {
 		for _, l := range t.lines {
 			if !t.passed[l.test] {
 				b.WriteString(l.text)
 			}
 		}
 	}
-	return b.String() + strings.Join(s.own, "")
+	return b.String() + strings.Join(p.own, "")
 }
 
-// result lists the failures of a package that has ended, and decides which of them are final.
-func (s *suite) result(name, outcome string) result {
-	r := result{Package: name, CPU: s.cpu}
-	final := s.race // whether a retry of the whole package could hide a bug
-	for _, t := range s.order {
-		if t.leftToFull {
-			r.Left = append(r.Left, t.name)
-		}
+// addTo adds the outcome of a package that has ended to r, and decides which failures may be retried.
+func (p *pkg) addTo(r *result) {
+	r.CPU = p.cpu
+	r.Left = p.left
+	whole := p.aborted // why the package as a whole failed
+	for _, t := range p.order {
 		switch t.outcome {
 		case "pass":
 			r.Passed++
@@ -185,40 +183,32 @@ func (s *suite) result(name, outcome string) result {
 				r.Seeded = append(r.Seeded, timed{t.name, t.seconds})
 			}
 		case "skip":
-			if !t.leftToFull && !t.leftToSoak {
+			if !t.leftWork {
 				r.Skipped++
 			}
 		case "fail":
-			f := failure{Test: t.name, Seed: t.seed}
-			switch {
-			case t.race:
-				f.Why, f.Final = "data race", true
-			case t.oracle && !t.onlyTooSlow:
-				f.Why, f.Final = "oracle, not retried", true
-			}
-			final = final || f.Final
-			r.Failed = append(r.Failed, f)
+			r.Failed = append(r.Failed, p.failureOf(t, r.Browser))
 		default:
-			if s.aborted == nil {
-				s.aborted = &failure{Why: "exited during " + t.name}
-			}
-			// A crash in a goroutine names no test, so any running oracle may have caused it. The oracle
-			// may also have found a wrong answer already, which go test reports only when the test ends.
-			if t.oracle && !t.paused {
-				final = true
-				r.Failed = append(r.Failed, failure{Test: t.name, Seed: t.seed, Why: "oracle was interrupted, not retried", Final: true})
-			}
+			whole = cmp.Or(whole, "exited during "+t.name)
 		}
 	}
-	if outcome != "fail" {
-		return r
+	if p.failed && (whole != "" || len(r.Failed) == 0) {
+		why := cmp.Or(whole, "failed outside its tests")
+		r.Failed = append(r.Failed, failure{Why: why, Retry: r.Browser && !p.panicked})
 	}
-	if s.aborted == nil && len(r.Failed) == 0 {
-		s.aborted = &failure{Why: "failed after its tests had finished"}
+}
+
+func (p *pkg) failureOf(t *test, browser bool) failure {
+	f := failure{Test: t.name, Seed: t.seed}
+	switch {
+	case t.race:
+		f.Why = "data race"
+	case p.panicked: // the output does not say which test caused it
+	case t.onlyTooSlow:
+		f.Why = "too slow"
+		f.Retry = true
+	default:
+		f.Retry = browser
 	}
-	if s.aborted != nil {
-		s.aborted.Seed, s.aborted.Final = s.seed, s.aborted.Final || final
-		r.Failed = append(r.Failed, *s.aborted)
-	}
-	return r
+	return f
 }

@@ -2,6 +2,8 @@ package main
 
 import (
 	"bytes"
+	"fmt"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -10,114 +12,131 @@ import (
 	"testing"
 )
 
-// TestRerun runs the packages in testdata, which fail in each way that rerun distinguishes.
-func TestRerun(t *testing.T) {
+const (
+	samples  = "./cmd/internal/rerun/testdata/"
+	sampleAt = module + "/cmd/internal/rerun/testdata/"
+)
+
+// TestMain lets the test binary act as the command, so that the tests need not link it.
+func TestMain(m *testing.M) {
+	if os.Getenv("RERUN_MAIN") != "" {
+		main()
+		return
+	}
+	os.Exit(m.Run())
+}
+
+// call runs the command in the repository's root, and returns its output. ok says whether it must succeed.
+func call(t *testing.T, ok bool, args ...string) string {
+	t.Helper()
+	self, err := os.Executable()
+	if err != nil {
+		t.Fatal(err)
+	}
+	cmd := exec.Command(self, args...)
+	cmd.Dir = "../../.."
+	cmd.Env = append(cmd.Environ(), "RERUN_MAIN=1")
+	var out, problems bytes.Buffer
+	cmd.Stdout = &out
+	cmd.Stderr = &problems
+	if err := cmd.Run(); (err == nil) != ok || problems.Len() > 0 {
+		t.Fatalf("rerun %s: %v\n%s%s", args, err, &out, &problems)
+	}
+	return out.String()
+}
+
+// fresh makes the sample tests forget their earlier runs, and returns the name of a new file for results.
+func fresh(t *testing.T) string {
 	dir := t.TempDir()
-	program := filepath.Join(dir, "rerun")
-	if out, err := exec.Command("go", "build", "-o", program, ".").CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
 	t.Setenv("RERUN_DIR", dir)
-	t.Setenv("CLEW_SEED", "")
-	results := filepath.Join(dir, "results", "sample.json")
-	call := func(ok bool, args ...string) string {
-		t.Helper()
-		cmd := exec.Command(program, args...)
-		var out, problems bytes.Buffer
-		cmd.Stdout, cmd.Stderr = &out, &problems
-		if err := cmd.Run(); (err == nil) != ok || problems.Len() > 0 {
-			t.Fatalf("rerun %s: %v\n%s%s", args, err, &out, &problems)
-		}
-		return out.String()
+	for _, name := range []string{"CLEW_SEED", "CLEW_EFFORT", "CLEW_SUITES"} {
+		t.Setenv(name, "")
 	}
+	return filepath.Join(dir, "results", "sample.json")
+}
 
-	said := call(true, "-to", results, "-with", "go test -json -tags=broken", "--", "-vet=off", "./testdata/sample", "./testdata/panics", "./testdata/broken")
-	for _, want := range []string{"too slow", "panic: not yet", "undefined: missing", "--- FAIL: TestFault", "FAIL\tgithub.com/clewtrace/clew/cmd/internal/rerun/testdata/sample"} {
+// TestRerun runs packages in testdata, which fail in several ways, and then retries them.
+func TestRerun(t *testing.T) {
+	results := fresh(t)
+	said := call(t, true, "-to", results, "--", "-tags=broken", "-vet=off", samples+"sample", samples+"broken")
+	for _, want := range []string{"too slow", "undefined: missing", "--- FAIL: TestFault", "FAIL\t" + sampleAt + "sample"} {
 		if !strings.Contains(said, want) {
-			t.Errorf("the first run does not say %q", want)
+			t.Errorf("the first run does not say %q:\n%s", want, said)
 		}
 	}
-	if strings.Contains(said, "nobody needs to read this") || strings.Contains(said, "=== ") {
-		t.Error("the first run says what go test leaves out")
-	}
-	if t.Failed() {
-		t.Log(said)
+	if strings.Contains(said, "=== ") {
+		t.Errorf("the first run says what go test leaves out:\n%s", said)
 	}
 
-	said = call(false, "-again", results)
+	said = call(t, false, "-sum", results)
+	if strings.Contains(said, "retrying") || !strings.HasSuffix(said, "\n1 passed, 6 failed, 1 skipped\n") {
+		t.Errorf("without retries, the summary is\n%s", said)
+	}
+
+	said = call(t, false, "-again", results)
 	end := said[strings.LastIndex(said, "\n\n")+2:]
-	const at = "github.com/clewtrace/clew/cmd/internal/rerun/testdata/"
-	want := `flaky (sample): ` + at + `panics failed (panic: not yet [recovered, repanicked]), and passed on a retry: fix it next
-flaky (sample): ` + at + `panics TestPanics failed, and passed on a retry: fix it next
-flaky (sample): ` + at + `sample TestBusy failed, and passed on a retry: fix it next
-FAILED (sample): ` + at + `broken (build failed)
-FAILED (sample): ` + at + `sample TestFault
-FAILED (sample): ` + at + `sample TestGone (the retry did not run it)
-FAILED (sample): ` + at + `sample TestRace (data race)
-FAILED (sample): ` + at + `sample TestUnlucky
-5 passed, 5 failed, 1 skipped
+	want := `flaky (sample): ` + sampleAt + `sample TestBusy failed (too slow), and passed on a retry: fix it next
+FAILED (sample): ` + sampleAt + `broken (build failed)
+FAILED (sample): ` + sampleAt + `sample TestFault
+FAILED (sample): ` + sampleAt + `sample TestGone (the retry did not run it)
+FAILED (sample): ` + sampleAt + `sample TestRace (data race)
+FAILED (sample): ` + sampleAt + `sample TestUnlucky (too slow)
+2 passed, 5 failed, 1 skipped
 `
-	if lines(end) != lines(want) || !strings.HasSuffix(end, "\n5 passed, 5 failed, 1 skipped\n") {
+	if lines(end) != lines(want) || !strings.HasSuffix(end, "\n2 passed, 5 failed, 1 skipped\n") {
 		t.Errorf("the last lines are\n%s\nwant\n%s", end, want)
 	}
-	for test, n := range map[string]int{"TestFault": 2, "TestUnlucky": 2, "TestGone": 2, "TestBusy": 1, "TestRace": 0, "TestBroken": 0} {
+	for test, n := range map[string]int{"TestFault": 0, "TestUnlucky": 2, "TestGone": 1, "TestBusy": 1, "TestRace": 0, "broken": 0} {
 		if got := len(regexp.MustCompile("(?m)^retrying: .*"+test+"$").FindAllString(said, -1)); got != n {
-			t.Errorf("%s ran %d times again, want %d", test, got, n)
+			t.Errorf("%s ran %d times again, want %d:\n%s", test, got, n, said)
 		}
 	}
-	if t.Failed() {
-		t.Log(said)
-	}
 
-	call(true, "-to", results+"3", "--", "-vet=off", "-timeout=1s", "./testdata/hangs")
-	if said := call(false, "-again", results+"3"); said != "\nFAILED (sample): "+at+"hangs (timed out)\n0 passed, 1 failed, 0 skipped\n" {
+	call(t, true, "-to", results+"2", "--", "-vet=off", "-run=Good|Busy", samples+"sample")
+	if said := call(t, true, "-sum", results+"2"); said != "\n2 passed, 0 failed, 0 skipped\n" {
+		t.Errorf("what passed is summed up as %q", said)
+	}
+}
+
+func TestTimeoutIsNotRetried(t *testing.T) {
+	results := fresh(t)
+	call(t, true, "-to", results, "--", "-vet=off", "-timeout=1s", samples+"hangs")
+	if said := call(t, false, "-again", results); said != "\nFAILED (sample): "+sampleAt+"hangs (timed out)\n0 passed, 1 failed, 0 skipped\n" {
 		t.Errorf("of what hangs is said %q", said)
 	}
-	// Each of these tests fails only on its first run, so a retry would hide the failure.
-	for _, c := range []struct {
-		run     string
-		retried bool
-	}{
-		{"TestNamedOracle", false},
-		{"TestNamedSubtest", false},
-		{"TestSeeded", false},
-		{"TestSeededSubtest", false},
-		{"TestDeclared", false},
-		{"FuzzCorpus", false},
-		{"TestSlow", true},
-		{"TestSlowThenWrong", false},
-		{"TestSlowSubtestBesideWrong", false},
-		{"TestSeededPanics", false},
-		{"TestSeededGoroutinePanics", false},
-		{"TestSeeded|TestOtherPanics", false},
-		{"TestWaitingOracle|TestOtherPanics", true},
-	} {
-		t.Setenv("RERUN_DIR", t.TempDir())
-		file := filepath.Join(t.TempDir(), "results.json")
-		call(true, "-to", file, "--", "-vet=off", "-count=1", "-o="+filepath.Join(dir, "oracles.test"), "-run=^("+c.run+")$", "./testdata/oracles")
-		got, err := count(file)
-		if err != nil || len(got.open) == 0 {
-			t.Fatalf("%s did not fail: %v", c.run, err)
-		}
-		if final := slices.ContainsFunc(got.open, func(o open) bool { return o.Final }); final == c.retried {
-			t.Errorf("%s: final is %t for %+v", c.run, final, got.open)
-		}
-		for _, o := range got.open {
-			if o.Test == "" && o.Final == c.retried {
-				t.Errorf("%s: final is %t for the crash of the package", c.run, o.Final)
-			}
-		}
-	}
-	t.Setenv("RERUN_DIR", dir)
-	call(true, "-to", results+"4", "--", "-vet=off", "-run=^Test(Seeded|Slow)$", "./testdata/oracles")
-	said = call(false, "-again", results+"4")
-	if !strings.Contains(said, "oracles TestSeeded (oracle, not retried)\n") || strings.Count(said, "retrying: ") != 1 || !strings.HasSuffix(said, "1 passed, 1 failed, 0 skipped\n") {
-		t.Errorf("want TestSeeded to fail without a retry, and TestSlow to pass on a retry; got\n%s", said)
-	}
+}
 
-	call(true, "-to", results+"2", "--", "-vet=off", "-run=Good|Busy", "./testdata/sample")
-	if said := call(true, "-sum", results+"2"); said != "\n2 passed, 0 failed, 0 skipped\n" {
-		t.Errorf("what passed is summed up as %q", said)
+// TestWhatIsRetried runs tests that fail only on their first run, so that a retry would hide the failure.
+func TestWhatIsRetried(t *testing.T) {
+	kept := "-o=" + filepath.Join(t.TempDir(), "once.test")
+	for _, c := range []struct {
+		run              string
+		browser, retried bool
+	}{
+		{"TestWrong", false, false},
+		{"TestSlow", false, true},
+		{"TestSlowThenWrong", false, false},
+		{"TestSlowSubtestBesideWrong", false, false},
+		{"TestSlowAfterACrash", false, false},
+		{"TestPanics", false, false},
+		{"TestSlow|TestGoroutinePanics", false, false},
+		{"TestSlow|TestExits", false, false},
+		{"TestWrong", true, true},
+		{"TestExits", true, true},
+		{"TestWrong|TestGoroutinePanics", true, false},
+	} {
+		t.Run(fmt.Sprint(c), func(t *testing.T) {
+			results := fresh(t)
+			args := []string{"-to", results}
+			if c.browser {
+				args = append(args, "-browser", "go test -json")
+			}
+			call(t, true, append(args, "--", "-vet=off", "-count=1", kept, "-run=^("+c.run+")$", samples+"once")...)
+			said := call(t, c.retried, "-again", results)
+			if strings.Contains(said, "retrying: ") != c.retried || strings.Contains(said, "\nflaky ") != c.retried {
+				t.Errorf("the retries say\n%s", said)
+			}
+		})
 	}
 }
 

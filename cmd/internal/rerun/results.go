@@ -14,14 +14,17 @@ import (
 type result struct {
 	Dir, With       string   // where the tests ran, and the program that ran them
 	Flags           []string // the flags passed to that program
+	Browser         bool     `json:",omitempty"` // they are browser tests
 	Package         string
 	Alone           string    `json:",omitempty"` // the name of the test, if only one ran
 	Passed, Skipped int       // subtests are not counted, nor are tests that belong to a higher tier
 	Failed          []failure `json:",omitempty"`
 	Seeded          []timed   `json:",omitempty"` // the tests that took a seed and passed
 	Slow            []timed   `json:",omitempty"` // the tests that took at least slowSeconds and passed
-	Left            []string  `json:",omitempty"` // the tests that left work to the full tier
 	CPU             float64   `json:",omitempty"` // seconds, if the run had -cpu
+
+	// Left has the tests and subtests that left work, by the tier or suite that does it.
+	Left map[string][]string `json:",omitempty"`
 }
 
 type timed struct {
@@ -32,7 +35,7 @@ type timed struct {
 type failure struct {
 	Test  string `json:",omitempty"` // empty if the package as a whole failed
 	Why   string `json:",omitempty"`
-	Final bool   `json:",omitempty"` // a bug even if it does not happen again, so it is never retried
+	Retry bool   `json:",omitempty"` // a busy machine can cause it, so a retry that passes makes up for it
 	Seed  string `json:",omitempty"` // the seed of the test's random input
 }
 
@@ -118,7 +121,7 @@ func count(file string) (tally, error) {
 	whole := map[[2]string]result{} // by directory and package, so that a retried package counts once
 	for _, r := range results {
 		t.open = slices.DeleteFunc(t.open, func(o open) bool {
-			return !o.Final && o.in.Dir == r.Dir && o.in.Package == r.Package && (r.Alone == "" || r.Alone == o.Test)
+			return o.Retry && o.in.Dir == r.Dir && o.in.Package == r.Package && (r.Alone == "" || r.Alone == o.Test)
 		})
 		if r.Alone == "" {
 			key := [2]string{r.Dir, r.Package}

@@ -18,20 +18,14 @@ const (
 	many = 10
 )
 
-// first runs tests and records the results in the file. r has the directory and the program. A failed test is
-// not an error. The flags in once are not recorded, so a retry does not get them.
-func first(file string, r result, args []string, once ...string) error {
-	r.Flags = slices.DeleteFunc(slices.Clone(args), func(a string) bool { return !isFlag(a) })
-	return runTests(file, r, slices.Concat(once, args), nil)
-}
-
-func isFlag(arg string) bool { return strings.HasPrefix(arg, "-") }
-
-// runTests records one result per package in the file. r describes the run.
-func runTests(file string, r result, args, env []string) error {
+// runTests runs the tests that args name, and records one result per package in the file. r describes the run.
+// A failed test is not an error. A test of the selection that does not run counts as failed.
+func runTests(file string, r result, args, env []string, selected selection) error {
 	args = append(strings.Fields(r.With), args...)
 	cmd := exec.Command(args[0], args[1:]...)
-	cmd.Dir, cmd.Stderr, cmd.Env = r.Dir, os.Stderr, append(os.Environ(), env...)
+	cmd.Dir = r.Dir
+	cmd.Env = append(os.Environ(), env...)
+	cmd.Stderr = os.Stderr
 	events, err := cmd.StdoutPipe()
 	if err != nil {
 		return err
@@ -41,12 +35,18 @@ func runTests(file string, r result, args, env []string) error {
 	}
 	failed := false
 	var written error
-	err = read(events, os.Stdout, func(got result) {
+	err = read(events, os.Stdout, func(name string, p *pkg) {
+		got := r
+		got.Package = name
+		p.addTo(&got)
+		if len(got.Failed) == 0 {
+			got.Failed = selected.missing(name, p.began)
+		}
 		if r.Alone != "" && got.Passed == 0 && len(got.Failed) == 0 {
-			got.Skipped, got.Failed = 0, []failure{{Test: r.Alone, Why: "the retry did not run it"}}
+			got.Skipped = 0
+			got.Failed = []failure{{Test: r.Alone, Why: "the retry did not run it"}}
 		}
 		failed = failed || len(got.Failed) > 0
-		got.Dir, got.With, got.Flags, got.Alone = r.Dir, r.With, r.Flags, r.Alone
 		written = errors.Join(written, record(file, got))
 	})
 	if e := cmd.Wait(); e != nil && !failed {
@@ -55,7 +55,7 @@ func runTests(file string, r result, args, env []string) error {
 	return errors.Join(err, written)
 }
 
-// repeat retries the failures in the file one at a time, except the final ones, and prints the summary.
+// repeat retries the failures in the file that allow it, one at a time, and prints the summary.
 func repeat(file string) error {
 	for range tries {
 		t, err := count(file)
@@ -67,26 +67,35 @@ func repeat(file string) error {
 			break
 		}
 		for _, o := range t.open {
-			aborted := slices.ContainsFunc(t.open, func(p open) bool { return p.Test == "" && p.in.Dir == o.in.Dir && p.in.Package == o.in.Package })
-			if o.Final || aborted && o.Test != "" { // an aborted package is retried as a whole
+			if !o.Retry || o.Test != "" && slices.ContainsFunc(t.open, o.failsWith) {
 				continue
 			}
-			r := result{Dir: o.in.Dir, With: o.in.With, Flags: o.in.Flags, Alone: o.Test}
-			args := append([]string{"-count=1"}, r.Flags...)
-			if o.Test != "" {
-				args = append(args, "-run=^"+regexp.QuoteMeta(o.Test)+"$")
-			}
-			var env []string
-			if o.Seed != "" {
-				env = []string{"CLEW_SEED=" + o.Seed}
-			}
-			fmt.Printf("\nretrying: %s\n", strings.Join(append(env, o.name()), " "))
-			if err := runTests(file, r, append(args, o.in.Package), env); err != nil {
+			if err := retry(file, o); err != nil {
 				return err
 			}
 		}
 	}
 	return conclude(file)
+}
+
+// failsWith reports whether p is a failure of o's package as a whole, which decides about its tests too.
+func (o open) failsWith(p open) bool {
+	return p.Test == "" && p.in.Dir == o.in.Dir && p.in.Package == o.in.Package
+}
+
+// retry runs a failed test alone, with the seed that failed.
+func retry(file string, o open) error {
+	r := result{Dir: o.in.Dir, With: o.in.With, Flags: o.in.Flags, Browser: o.in.Browser, Alone: o.Test}
+	args := append([]string{"-count=1"}, r.Flags...)
+	if o.Test != "" {
+		args = append(args, "-run=^"+regexp.QuoteMeta(o.Test)+"$")
+	}
+	var env []string
+	if o.Seed != "" {
+		env = []string{"CLEW_SEED=" + o.Seed}
+	}
+	fmt.Printf("\nretrying: %s\n", strings.Join(append(env, o.name()), " "))
+	return runTests(file, r, append(args, o.in.Package), env, nil)
 }
 
 // conclude prints the failed and the flaky tests, and the totals. Programs that read CI logs parse the

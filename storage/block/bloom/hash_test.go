@@ -8,13 +8,11 @@ import (
 
 	"github.com/clewtrace/clew/storage/block/index"
 	"github.com/clewtrace/clew/storage/block/meta"
-	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
 // TestBloomHashes compares our bit positions with those of the library that builds the filters.
 func TestBloomHashes(t *testing.T) {
-	testseed.Oracle(t)
 	r := rand.New(rand.NewPCG(1, 2))
 	for range 1000 {
 		var id trace.ID

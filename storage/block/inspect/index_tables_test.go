@@ -23,7 +23,6 @@ import (
 	"github.com/clewtrace/clew/storage/block/page"
 	"github.com/clewtrace/clew/storage/block/read"
 	"github.com/clewtrace/clew/storage/columns"
-	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -161,7 +160,6 @@ func wrapSpan(tr *trace.Trace, s *trace.Span) []byte {
 
 // TestIndexTables compares the tables of written indexes with naive ones.
 func TestIndexTables(t *testing.T) {
-	testseed.Oracle(t)
 	formattest.WriteCases(t, func(t *testing.T, s *columns.Set, _ blocktest.Memory, m *meta.Meta, x *index.Index) {
 		want := naiveTables(t, s)
 		minutes := func(m map[string]string, key string, list []index.MinuteStats) {

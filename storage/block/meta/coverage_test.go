@@ -9,14 +9,11 @@ import (
 	"testing"
 
 	"github.com/google/uuid"
-
-	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
 // TestIntervals compares sets with maps of numbers. The numbers lie at both
 // ends of the range, where sums overflow.
 func TestIntervals(t *testing.T) {
-	testseed.Oracle(t)
 	const span = 40
 	number := func(i int) uint64 {
 		if i < span/2 {

@@ -9,13 +9,11 @@ import (
 
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/storagetest/effort"
-	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
 // TestEncodings decodes what the encoders make with the decoders of the read
 // side, which have their own tests against other writers.
 func TestEncodings(t *testing.T) {
-	testseed.Oracle(t)
 	for seed := range uint64(effort.Rounds(t, 400, 1000, 4000)) {
 		r := rand.New(rand.NewPCG(seed, 2))
 		n := 1 + r.IntN(300)

@@ -18,7 +18,6 @@ import (
 	"github.com/clewtrace/clew/storage/block/page"
 	"github.com/clewtrace/clew/storage/block/vector"
 	"github.com/clewtrace/clew/storage/storagetest/effort"
-	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
 func randomColumn(r *rand.Rand, p page.Physical, optional, dict, delta bool, rows, distinct int) *formattest.TestColumn {
@@ -168,7 +167,6 @@ func forms(r *rand.Rand, rows int) []*formattest.TestColumn {
 }
 
 func TestPagesOfArrow(t *testing.T) {
-	testseed.Oracle(t)
 	r := rand.New(rand.NewPCG(1, 2))
 	for _, rows := range []int{1, 63, 64, effort.Size(t, 300, 2000), effort.Size(t, 700, 9_999)} {
 		cols := forms(r, rows)
@@ -208,7 +206,6 @@ func TestPagesOfArrow(t *testing.T) {
 
 // TestPagesOfParquetGo decodes the same columns as written by parquet-go.
 func TestPagesOfParquetGo(t *testing.T) {
-	testseed.Oracle(t)
 	r := rand.New(rand.NewPCG(3, 4))
 	var cols []*formattest.TestColumn
 	for _, c := range forms(r, effort.Size(t, 700, 5000)) {

@@ -20,7 +20,6 @@ import (
 	"github.com/clewtrace/clew/storage/block/load"
 	"github.com/clewtrace/clew/storage/block/object"
 	"github.com/clewtrace/clew/storage/storagetest/effort"
-	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -72,7 +71,6 @@ func TestFragmentRoundTrip(t *testing.T) {
 }
 
 func TestSearchAgainstLive(t *testing.T) {
-	testseed.Oracle(t)
 	ctx := context.Background()
 	r := rand.New(rand.NewPCG(11, 12))
 	hits := 0

@@ -15,13 +15,11 @@ import (
 	"github.com/clewtrace/clew/storage/block/object"
 	"github.com/clewtrace/clew/storage/block/write"
 	"github.com/clewtrace/clew/storage/storagetest/effort"
-	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
 // TestBatches reads blocks of random traces by column, with row groups that end within
 // traces.
 func TestBatches(t *testing.T) {
-	testseed.Oracle(t)
 	for seed := range uint64(effort.Rounds(t, 4, 6, 12)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			r := rand.New(rand.NewPCG(seed, 3))

@@ -16,7 +16,6 @@ import (
 	"github.com/clewtrace/clew/storage/block/object"
 	"github.com/clewtrace/clew/storage/block/write"
 	"github.com/clewtrace/clew/storage/storagetest/effort"
-	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -173,7 +172,6 @@ func compareWithNaive(t *testing.T, seed uint64, traces, queries int) (hits int)
 }
 
 func TestSearchAgainstNaive(t *testing.T) {
-	testseed.Oracle(t)
 	hits := 0
 	for seed := range uint64(effort.Size(t, 1, 4)) {
 		hits += compareWithNaive(t, 1000+seed, 100, 100)

@@ -6,12 +6,10 @@ import (
 	"testing"
 
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
 // TestScanByte compares the scan of eight codes at a time with the plain one.
 func TestScanByte(t *testing.T) {
-	testseed.Oracle(t)
 	r := rand.New(rand.NewPCG(1, 2))
 	for range 200 {
 		codes := make([]uint8, r.IntN(300))

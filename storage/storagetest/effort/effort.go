@@ -1,12 +1,13 @@
 // Package effort tells a test how much work to do. CLEW_EFFORT selects one of three tiers, which
-// CONTRIBUTING.md describes.
+// CONTRIBUTING.md describes, and CLEW_SUITES adds suites to a tier.
 //
-// A test that would do more at the next tier says so in its log. That is how cmd/internal/rerun finds the
-// tests that make test-full must run after make test.
+// A test that would do more at the next tier, or in a suite, says so in its log. That is how cmd/internal/rerun
+// finds the tests that make test-full and make test-suites must run after make test.
 package effort
 
 import (
 	"os"
+	"regexp"
 	"slices"
 	"sync"
 	"testing"
@@ -28,15 +29,28 @@ var names = []string{"quick", "full", "soak"}
 
 func (tier Tier) String() string { return names[tier] }
 
-// LeftLine is the log line of a test that leaves some work to the tier.
-func (tier Tier) LeftLine() string { return Env + "=" + tier.String() + " runs more of this test" }
+// leftLine is the log line of a test that does more if the variable has the value.
+func leftLine(variable, value string) string {
+	return variable + "=" + value + " runs more of this test"
+}
+
+var left = regexp.MustCompile(leftLine(`CLEW_\w+`, `(\w+)`))
+
+// LeftTo reports whether a line of a test's log leaves work to a tier or a suite, and returns its name.
+func LeftTo(line string) (name string, ok bool) {
+	m := left.FindStringSubmatch(line)
+	if m == nil {
+		return "", false
+	}
+	return m[1], true
+}
 
 // Rounds returns the value for the current tier.
 func Rounds[T comparable](t testing.TB, quick, full, soak T) T {
 	t.Helper()
 	tier := current(t)
 	if tier == Quick && quick != full {
-		logOnce(t, Full.LeftLine())
+		logOnce(t, leftLine(Env, Full.String()))
 	}
 	return []T{quick, full, soak}[tier]
 }
@@ -58,7 +72,7 @@ func AtLeast(t testing.TB, tier Tier) bool {
 func Require(t testing.TB, tier Tier) {
 	t.Helper()
 	if current(t) < tier {
-		t.Skip(tier.LeftLine())
+		t.Skip(leftLine(Env, tier.String()))
 	}
 }
 

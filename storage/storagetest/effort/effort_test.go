@@ -3,6 +3,7 @@ package effort
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 )
 
@@ -52,6 +53,29 @@ func TestTiers(t *testing.T) {
 		r := &recorder{TB: t}
 		if got := c.call(r); got != c.want || !slices.Equal(r.said, c.said) {
 			t.Errorf("case %d: got %v and %q, want %v and %q", n, got, r.said, c.want, c.said)
+		}
+	}
+}
+
+func TestSuites(t *testing.T) {
+	for _, c := range []struct {
+		effort, suites string
+		runs           bool
+	}{
+		{"", "", false},
+		{"full", "", false},
+		{"full", "clouds", false},
+		{"full", "clouds stores", true},
+		{"", "stores,clouds", true},
+		{"soak", "", true},
+	} {
+		t.Setenv(Env, c.effort)
+		t.Setenv(SuitesEnv, c.suites)
+		r := &recorder{TB: t}
+		RequireSuite(r, Stores)
+		name, left := LeftTo(strings.Join(r.said, "\n"))
+		if left == c.runs || left && name != "stores" {
+			t.Errorf("%+v: the test said %q", c, r.said)
 		}
 	}
 }

@@ -1,8 +1,7 @@
 // Package testseed provides the seeds of randomized tests. The seed is the same on every machine, unless
 // CLEW_SEED sets another. The soak campaign "seeds" tries new ones.
 //
-// It also tells cmd/internal/rerun, through the test's log, which failures CI must not retry. A randomized
-// test checks its results against a model or a property, so every test that calls New counts as an oracle.
+// It also tells cmd/internal/rerun, through the test's log, which failures it may retry.
 package testseed
 
 import (

@@ -18,11 +18,9 @@ func TestSkipped(t *testing.T) { t.Skip("for a reason") }
 // TestBusy fails once, as on a machine that was busy.
 func TestBusy(t *testing.T) {
 	t.Run("good", func(t *testing.T) { t.Log("nobody needs to read this") })
-	t.Run("bad", func(t *testing.T) {
-		if first(t, "busy", "") {
-			t.Fatal("too slow")
-		}
-	})
+	if first(t, "busy", "") {
+		testseed.TooSlow(t, "too slow")
+	}
 }
 
 // TestFault fails always.
@@ -44,7 +42,7 @@ func TestUnlucky(t *testing.T) {
 func TestRace(t *testing.T) {
 	if first(t, "race", "") {
 		fmt.Println("WARNING: DATA RACE")
-		t.Fatal("race detected during execution of test")
+		testseed.TooSlow(t, "too slow as well")
 	}
 }
 
@@ -53,7 +51,7 @@ func TestGone(t *testing.T) {
 	if !first(t, "gone", "") {
 		t.Skip("not again")
 	}
-	t.Fatal("wrong")
+	testseed.TooSlow(t, "too slow")
 }
 
 func first(t *testing.T, name, text string) bool {
