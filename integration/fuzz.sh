@@ -8,8 +8,7 @@
 # every machine tries the same inputs.
 #
 # FUZZNOTES names a results file of cmd/internal/rerun. If it is set, each result is appended there
-# and a failed fuzzer does not stop the run. A fuzzer that failed without a failing input is retried
-# up to twice.
+# and a failed fuzzer does not stop the run.
 set -eu
 kept=$PWD/build/fuzzers # make test leaves test binaries here; up-to-date ones are not linked again
 fuzz() { # PACKAGE FUZZER FUZZTIME
@@ -26,17 +25,12 @@ package() {
   tmp=$(mktemp -d)
   trap 'rm -rf "$tmp"' EXIT
   for name in $(grep -ohE '^func Fuzz[A-Za-z0-9_]*' "$1"/*_test.go | cut -c6-); do
-    left=2
-    until (fuzz "$1" "$name" "$2") >"$tmp/said" 2>&1; do
+    if ! (fuzz "$1" "$name" "$2") >"$tmp/said" 2>&1; then
       cat "$tmp/said"
       [ -n "${FUZZNOTES:-}" ] || exit 1
-      if [ "$left" = 0 ] || grep -qE 'Failing input written to|failure while testing seed corpus entry' "$tmp/said"; then
-        note "$1" "$name" "\"Failed\":[{\"Test\":\"$name\",\"Final\":true}]"
-        continue 2
-      fi
       note "$1" "$name" "\"Failed\":[{\"Test\":\"$name\"}]"
-      left=$((left - 1))
-    done
+      continue
+    fi
     execs=$(grep -oE 'execs: [0-9]+' "$tmp/said" | tail -n 1)
     [ -n "$execs" ] || { cat "$tmp/said"; echo "$name tried no new input: raise FUZZTIME"; exit 1; }
     note "$1" "$name" '"Passed":1'

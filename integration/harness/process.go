@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -105,6 +106,7 @@ func LaunchCommand(t *testing.T, cmd *exec.Cmd) (*Process, error) {
 }
 
 // Run starts the process and returns when its ports are open. The process is killed when the test ends.
+// The test fails if the process has panicked.
 func (p *Process) Run(t *testing.T, log io.Writer) error {
 	p.Exited = make(chan error, 1)
 	pipe, err := p.Cmd.StderrPipe()
@@ -114,7 +116,14 @@ func (p *Process) Run(t *testing.T, log io.Writer) error {
 	if err := p.Cmd.Start(); err != nil {
 		return err
 	}
-	t.Cleanup(func() { p.Cmd.Process.Kill() })
+	var crash atomic.Pointer[string]
+	t.Cleanup(func() {
+		p.Cmd.Process.Kill()
+		// A cluster hides the loss of one process, so the test itself may not notice a panic.
+		if line := crash.Load(); line != nil {
+			t.Errorf("clew crashed: %s", *line)
+		}
+	})
 	up := make(chan struct{})
 	go func() {
 		lines := bufio.NewScanner(pipe)
@@ -123,6 +132,9 @@ func (p *Process) Run(t *testing.T, log io.Writer) error {
 			p.Mu.Lock()
 			fmt.Fprintln(log, line)
 			p.Mu.Unlock()
+			if strings.HasPrefix(line, "panic: ") || strings.HasPrefix(line, "fatal error: ") {
+				crash.CompareAndSwap(nil, &line)
+			}
 			for prefix, to := range map[string]*string{"OTLP gRPC": &p.OTLPGRPC, "OTLP HTTP": &p.OTLPHTTP, "UI": &p.Jaeger, "Tempo API, /metrics": &p.Tempo, "/metrics, /status": &p.Tempo} {
 				if f := strings.Fields(line); strings.HasPrefix(line, prefix) && len(f) > 0 {
 					*to = f[len(f)-1]

@@ -22,7 +22,6 @@ import (
 	"github.com/clewtrace/clew/ingester/ingestertest"
 	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage/storagetest/effort"
-	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -149,7 +148,6 @@ const someSpans = 25_000
 // went in: resource, scope, attributes, events, links and all. It looks at four
 // stages: live, after a restart, in blocks, and in blocks after a restart.
 func TestRealDataRoundTrip(t *testing.T) {
-	testseed.Oracle(t)
 	files, all := realData(t), effort.AtLeast(t, effort.Soak)
 	some := someSpans
 	if !all { // of recordings of the same systems, the first

@@ -290,7 +290,7 @@ func (w *witness) goesThrough(f fault, rng *rand.Rand, long time.Duration) {
 		testseed.TooSlow(w.t, "%s: %v without an acknowledgement", f.name, a.withoutPush)
 	}
 	if f.unnoticed && w.well && a.refuses() && calm(a) {
-		testseed.TooSlow(w.t, "%s, and clients notice:\n%s", f.name, strings.Join(a.whys, "\n"))
+		w.t.Errorf("%s, and clients notice:\n%s", f.name, strings.Join(a.whys, "\n"))
 	}
 	w.well = false
 	if !f.quorum { // the next fault has nothing to do with the time without one

@@ -25,25 +25,20 @@ func TestRestarts(t *testing.T) {
 				turn = append(turn, all[i])
 			}
 		}
-		for try := 1; ; try++ {
-			calm := w.calm()
-			c.restart(turn...)
-			a := w.since()
-			if !a.refuses() {
-				t.Log(a)
-				break
-			}
-			if calm(a) {
-				testseed.TooSlow(t, "restarts are noticed: %v\n%s", a, strings.Join(a.whys, "\n"))
-				w.recovers()
-				break
-			}
-			if try == 3 {
-				t.Skipf("this machine is too busy to judge: %v\n%s", a, strings.Join(a.whys, "\n"))
-			}
-			t.Logf("again, as processes that run were too slow: %v", a)
-			w.recovers()
+		calm := w.calm()
+		c.restart(turn...)
+		a := w.since()
+		t.Log(a)
+		if !a.refuses() {
+			continue
 		}
+		whys := strings.Join(a.whys, "\n")
+		if calm(a) {
+			t.Errorf("clients notice the restarts: %v\n%s", a, whys)
+		} else {
+			testseed.TooSlow(t, "clients notice the restarts, and processes had too little CPU: %v\n%s", a, whys)
+		}
+		w.recovers()
 	}
 	w.ends()
 }
