@@ -15,12 +15,13 @@ export GOFLAGS := $(strip $(subst $(PLAIN),,$(GOFLAGS)) $(PLAIN))
 # The compiler and the linker are short-lived, so they skip garbage collection below 2 GiB.
 TOOLS = env GOGC=off GOMEMLIMIT=2GiB
 
-# Runs tests, records the results in build/tests, and retries failed tests that are not oracles.
+# Runs tests and records the results in build/tests. -sum judges them. -again first retries browser tests and
+# tests that declared themselves too slow.
 RERUN = $(GO) run ./cmd/internal/rerun
 # TIMES=1 measures the CPU time of each package, for make test-times.
 RECORD = $(RERUN) $(if $(TIMES),-cpu) -to
 
-.PHONY: help demo run up build docs api proto image release test test-full test-build test-integration test-packages test-fuzzed test-fuzzers test-system test-clusters test-beside test-race-build test-race test-released test-seeds test-summary test-times lint fuzz soak chaos bench steady microbench ui test-ui screenshots
+.PHONY: help demo run up build docs api proto image release test test-full test-build test-integration test-packages test-fuzzed test-fuzzers test-system test-clusters test-chart test-suites test-left-suites test-clients test-race-slow test-race-build test-race test-released test-seeds test-summary test-times lint fuzz soak chaos bench steady microbench ui test-ui screenshots
 
 help: ## list the targets
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 15
@@ -61,22 +62,35 @@ test: ## run the quick tests of all packages (needs only Go)
 	@$(MAKE) --no-print-directory test-build
 	@rm -f build/tests/test.json
 	@$(MAKE) --no-print-directory -j 3 test-integration test-packages test-fuzzed
-	@$(RERUN) -again build/tests/test.json
+	@$(RERUN) -sum build/tests/test.json
 
 test-full: ## after make test, run the tests that have more rounds or need other programs, and the fuzzers
 	@rm -f build/tests/full.json
-	@$(MAKE) --no-print-directory -j 3 test-integration test-packages test-fuzzers RESULTS=build/tests/full.json ONLY_LEFT='-left build/tests/test.json' CLUSTERS=
+	@$(MAKE) --no-print-directory -j 3 test-integration test-packages test-fuzzers RESULTS=build/tests/full.json ONLY_LEFT='-left full -after build/tests/test.json' CLUSTERS=
 	@$(RERUN) -again build/tests/full.json
 
-test-system: ## test clusters of processes, the Helm chart, the packages and third-party clients
+test-system: ## test clusters of processes, and the Helm chart
 	@$(MAKE) --no-print-directory test-build
 	@rm -f build/tests/system.json
-	@$(MAKE) --no-print-directory -j 2 test-clusters test-beside
+	@$(MAKE) --no-print-directory -j 2 test-clusters test-chart
 	@$(RERUN) -again build/tests/system.json
 
+# The suite clients is a module of its own. The others are those of storage/storagetest/effort.
+SUITES ?= kubernetes packages stores clouds duckdb clients
+LEFT_SUITES = $(filter-out clients,$(SUITES))
+test-suites: export CLEW_SUITES = $(LEFT_SUITES)
+test-suites: ## after make test, install and run the suites whose inputs seldom change (SUITES="stores duckdb"; CONTRIBUTING.md)
+	@for suite in $(SUITES); do \
+		test -x integration/$$suite.sh || { echo "there is no suite $$suite: CONTRIBUTING.md lists them" >&2; exit 1; }; \
+		integration/$$suite.sh || exit 1; done
+	@$(MAKE) --no-print-directory test-build
+	@rm -f build/tests/suites.json
+	@$(MAKE) --no-print-directory -j 2 $(if $(LEFT_SUITES),test-left-suites) $(if $(filter clients,$(SUITES)),test-clients)
+	@$(RERUN) -again build/tests/suites.json
+
 # The tier of each target (storage/storagetest/effort). make test takes it from the environment.
-test-full test-system test-released microbench: export CLEW_EFFORT = full
-test-race: export CLEW_EFFORT = quick
+test-full test-system test-suites test-released microbench: export CLEW_EFFORT = full
+test-race test-race-slow: export CLEW_EFFORT = quick
 
 # Test-only libraries take longer to compile than to run. They are built without inlining and
 # DWARF, which halves the compile time. Benchmarks build them normally. Each entry slows down every
@@ -88,10 +102,10 @@ unoptimized = $(foreach p,$(1),'-gcflags=$(p)/...=-l -dwarf=false')
 lint: export GOFLAGS := $(GOFLAGS) $(call unoptimized,$(ONLY_IN_TESTS))
 
 # Test binaries are linked without symbols, which halves the link time.
-test test-full test-system test-released test-seeds test-race-build test-race steady: export GOFLAGS := $(GOFLAGS) $(call unoptimized,$(ONLY_IN_TESTS)) -ldflags=-s '-toolexec=$(TOOLS)'
+test test-full test-system test-suites test-released test-seeds test-race-build test-race test-race-slow test-ui steady: export GOFLAGS := $(GOFLAGS) $(call unoptimized,$(ONLY_IN_TESTS)) -ldflags=-s '-toolexec=$(TOOLS)'
 
 # Tests collect garbage less often, which saves a fifth of the CPU time and costs memory.
-test test-full test-system test-seeds steady: export GOGC ?= 400
+test test-full test-system test-suites test-seeds steady: export GOGC ?= 400
 
 # go list -export compiles every package without linking any binary. Tests that build clew start
 # from a copy of build/clew, so they need not link it again.
@@ -111,8 +125,6 @@ BESIDE = $(TESTFLAGS) '-toolexec=nice $(TOOLS)'
 KEEP = -o=build/fuzzers/
 FUZZED = $(shell integration/fuzz.sh)
 PACKAGES = $(patsubst github.com/clewtrace/clew/%,./%,$(shell $(GO) list -e ./...))
-# These packages have only tests that need other programs. make test-system runs them.
-SYSTEM_PACKAGES = ./integration/kubernetes ./integration/logintest
 # Of this package, make test runs TestClusterOracle, make test-released the upgrades, and make
 # test-system the rest.
 CLUSTERS = ./integration/system
@@ -126,7 +138,7 @@ test-clusters:
 
 # The slowest packages start first.
 SLOWEST = ./querier ./cmd/clew ./compactor ./storage/backend/s3
-OTHERS = $(filter-out ./integration ./integration/system $(SYSTEM_PACKAGES) $(FUZZED),$(SLOWEST) $(filter-out $(SLOWEST),$(PACKAGES)))
+OTHERS = $(filter-out ./integration ./integration/system $(FUZZED),$(SLOWEST) $(filter-out $(SLOWEST),$(PACKAGES)))
 test-packages:
 	@$(TEST) -- $(BESIDE) $(KEEP_OTHERS) $(OTHERS)
 
@@ -137,23 +149,26 @@ test-fuzzers: test-fuzzed
 	@$(MAKE) --no-print-directory fuzz FUZZSHORT=1 FUZZNOTES=$(RESULTS) FUZZTIME=$(FUZZTIME)
 
 # The modules ringdskit and mesh run only in make soak: they take 60 and 30 CPU-seconds to build.
-test-beside:
-	@$(TEST_SYSTEM) -- $(BESIDE) $(SYSTEM_PACKAGES)
-	@for m in $$(find integration -mindepth 2 -name go.mod -not -path '*/clientgotest/*' -not -path '*/ringdskit/*' -not -path '*/mesh/*' -not -path '*/instrumented/*' -exec dirname {} \;); do $(TEST_SYSTEM) -C $$m -- $(BESIDE) $(call unoptimized,$(ONLY_IN_MODULES)) ./... || exit 1; done
+MODULE = $(BESIDE) $(call unoptimized,$(ONLY_IN_MODULES)) ./...
+test-chart:
+	@$(TEST_SYSTEM) -C integration/chart -- $(MODULE)
 
-# The race detector makes tests ten times slower, so it runs only those in integration/race.txt: some
-# packages whole, and some tests of others.
-RACE_WHOLE = $(shell awk '/^\./ && NF == 1' integration/race.txt)
-RACE_PARTS = $(shell awk '/^\./ && NF > 1 && !seen[$$1]++ { print $$1 }' integration/race.txt)
-RACE_TESTS = $(shell awk '/^\./ { for (n = 2; n <= NF; n++) print $$n }' integration/race.txt | paste -sd '|' -)
-RACE = CGO_ENABLED=1 $(RECORD) build/tests/race.json -- -race $(TESTFLAGS)
+test-clients:
+	@$(RECORD) build/tests/suites.json -C integration/otlpclients -- $(MODULE)
+
+# Some tests reach their suite only in the full tier, so its results count too.
+test-left-suites:
+	@$(RECORD) build/tests/suites.json -left '$(LEFT_SUITES)' -after 'build/tests/test.json $(wildcard build/tests/full.json build/tests/system.json)' -- $(TESTFLAGS) $(PACKAGES)
+
+# The race detector makes tests ten times slower, so it runs only those in two lists.
 test-race-build:
-	@CGO_ENABLED=1 $(GO) list -race -export -deps -test -f '{{/* only compiles */}}' $(RACE_PARTS) $(RACE_WHOLE)
+	@CGO_ENABLED=1 $(GO) list -race -export -deps -test -f '{{/* only compiles */}}' $(sort $(shell awk '/^\./ { print $$1 }' integration/race.txt))
 test-race: ## run the concurrent tests under the race detector
-	@rm -f build/tests/race.json
-	@$(RACE) '-run=^Test($(RACE_TESTS))$$' $(RACE_PARTS)
-	@$(RACE) $(RACE_WHOLE)
-	@CGO_ENABLED=1 $(RERUN) -again build/tests/race.json
+test-race-slow: ## run the slowest concurrent tests under the race detector
+test-race test-race-slow: test-%:
+	@rm -f build/tests/$*.json
+	@CGO_ENABLED=1 $(RECORD) build/tests/$*.json -list integration/$*.txt -- -race $(TESTFLAGS)
+	@CGO_ENABLED=1 $(RERUN) -again build/tests/$*.json
 
 test-released: ## upgrade from the newest release, or from CLEW_RELEASED, and roll back (needs the git history)
 	@rm -f build/tests/released.json
@@ -165,12 +180,13 @@ test-seeds: export CLEW_EFFORT = full
 test-seeds:
 	@CLEW_SEED= $(MAKE) --no-print-directory test CLUSTERS=
 	@CLEW_SEED= $(MAKE) --no-print-directory test-system ELSEWHERE=^TestReleased
-	@$(RERUN) -seeds build/tests/test.json build/tests/system.json
+	@CLEW_SEED= $(MAKE) --no-print-directory test-suites
+	@CLEW_SUITES='$(LEFT_SUITES)' $(RERUN) -seeds build/tests/test.json build/tests/system.json build/tests/suites.json
 
 test-summary:
 	@$(RERUN) -sum build/tests/*.json
 
-test-times: ## after a test target with TIMES=1, print the CPU time of each package and the 50 slowest tests
+test-times: ## after a test target with TIMES=1, print the 30 slowest packages and tests
 	@$(RERUN) -times build/tests/*.json
 
 fuzz: ## run each fuzzer for FUZZTIME (a count such as 1000x, or a duration)
@@ -199,13 +215,14 @@ steady: ## run the tests of make test STEADY times under load, and stop at the f
 	@mkdir -p build/tests
 	@for n in $$(seq $(STEADY)); do echo "run $$n of $(STEADY)"; rm -f build/tests/test.json; \
 		$(NEW_SEED) $(MAKE) --no-print-directory -j 3 test-integration test-packages test-fuzzers $(STEADY_FLAGS) >build/tests/steady.txt 2>&1 && \
-		$(RERUN) -sum build/tests/test.json && ! grep -q '"Failed"' build/tests/test.json || { grep -av '^ok\|^fuzz\|no test files' build/tests/steady.txt; exit 1; }; \
+		$(RERUN) -sum build/tests/test.json || { grep -av '^ok\|^fuzz\|no test files' build/tests/steady.txt; exit 1; }; \
 		uptime; done
 
 microbench: ## run the Go benchmarks and report allocations
 	$(GO) test -run '^$$' -bench . -benchmem ./...
 
-lint: ## run golangci-lint
+lint: ## run golangci-lint, and check that new lines have one step each
+	$(GO) run ./cmd/internal/readable
 	$(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(LINT_VERSION) run ./...
 
 ui: ## rebuild the web UI into frontend/ui/dist, which is committed (needs Node 18.17 or newer)
@@ -215,7 +232,7 @@ test-ui: ## test the web UI in headless Chromium against a real process (as root
 	integration/ui/setup.sh
 	cd integration/ui && npm ci --no-audit --no-fund --ignore-scripts
 	@rm -f build/tests/ui.json
-	@$(RERUN) -to build/tests/ui.json -C integration/ui -with 'node events.mjs'
+	@$(RERUN) -to build/tests/ui.json -C integration/ui -browser 'node events.mjs'
 	@$(RERUN) -again build/tests/ui.json
 
 screenshots: ## retake the screenshots of the web UI in docs/images

@@ -3,6 +3,7 @@ package integration
 import (
 	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -31,6 +32,30 @@ func TestOnlyInTests(t *testing.T) {
 			if strings.Contains(string(packages), "\n"+prefix+"/") {
 				t.Errorf("clew imports packages of %s: take it out of %s in the Makefile", prefix, list[1])
 			}
+		}
+	}
+}
+
+// TestEveryModuleIsTested finds a module whose tests no target of make and no soak campaign runs.
+func TestEveryModuleIsTested(t *testing.T) {
+	t.Parallel()
+	var commands string
+	for _, name := range []string{"../Makefile", "soak.sh"} {
+		text, err := os.ReadFile(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		commands += string(text)
+	}
+	modules, err := filepath.Glob("*/go.mod")
+	if err != nil || len(modules) == 0 {
+		t.Fatalf("no modules were found: %v", err)
+	}
+	for _, module := range modules {
+		dir := filepath.Dir(module)
+		hasTests := strings.Contains(goSource(t, dir, true), "\nfunc Test")
+		if hasTests && !strings.Contains(commands, "-C integration/"+dir+" ") {
+			t.Errorf("nothing runs the tests of integration/%s: add them to the Makefile or to soak.sh", dir)
 		}
 	}
 }

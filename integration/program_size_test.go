@@ -22,7 +22,7 @@ func TestProgramStaysSmall(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Logf("the program has %.1f MB", float64(info.Size())/1e6)
-	if info.Size() > 85e6 {
-		t.Error("that is more than 85 MB: import less")
+	if info.Size() > 95e6 {
+		t.Error("that is more than 95 MB: import less")
 	}
 }

@@ -81,14 +81,18 @@ func TestSoakScript(t *testing.T) {
 	}
 }
 
-// TestRaceList finds packages and tests in race.txt that were renamed or moved.
+// TestRaceList finds packages and tests in race.txt and race-slow.txt that were renamed or moved.
 func TestRaceList(t *testing.T) {
 	t.Parallel()
-	list, err := os.ReadFile("race.txt")
-	if err != nil {
-		t.Fatal(err)
+	var lists string
+	for _, name := range []string{"race.txt", "race-slow.txt"} {
+		list, err := os.ReadFile(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		lists += string(list)
 	}
-	for line := range strings.Lines(string(list)) {
+	for line := range strings.Lines(lists) {
 		if !strings.HasPrefix(line, "./") {
 			continue
 		}

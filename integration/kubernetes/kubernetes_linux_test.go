@@ -11,7 +11,7 @@ func TestMain(m *testing.M) { harness.Main(m) }
 
 // TestKubernetes starts one API server for all that is asked of it.
 func TestKubernetes(t *testing.T) {
-	effort.Require(t, effort.Full)
+	effort.RequireSuite(t, effort.Kubernetes)
 	r := newRoute(t)
 	o := newOpenShift(t, r.callback("dev"), r.callback("prod"))
 	o.api = newCluster(t, o.URL+"/review", o.ca)

@@ -58,7 +58,7 @@ limited := {
 
 // TestPolicyAgent has an Open Policy Agent decide as Clew does by the same roles.
 func TestPolicyAgent(t *testing.T) {
-	effort.Require(t, effort.Full)
+	effort.RequireSuite(t, effort.Kubernetes)
 	agent, dir := find(t, "opa"), t.TempDir()
 	write(t, filepath.Join(dir, "policy.rego"), policy)
 	write(t, filepath.Join(dir, "rbac.yaml"), roles)

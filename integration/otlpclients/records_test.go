@@ -126,7 +126,7 @@ func sendFromNode(t *testing.T, to *harness.Process) (id trace.ID) {
 	modules := filepath.Join(cache, "clew-tests", "sdks", "node_modules")
 	_, noModules := os.Stat(modules)
 	if err := errors.Join(noCache, noModules); err != nil {
-		t.Fatalf("%v: integration/sdks.sh installs the packages for Node", err)
+		t.Fatalf("%v: integration/clients.sh installs the packages for Node", err)
 	}
 	model := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/json")

@@ -84,7 +84,7 @@ func orders(t *testing.T, from, to int) []byte {
 
 // TestRead reads a written block and a merged one together.
 func TestRead(t *testing.T) {
-	effort.Require(t, effort.Full)
+	effort.RequireSuite(t, effort.DuckDB)
 	dir := t.TempDir()
 	write(t, dir, block.WriteOptions{RowGroupRows: 64, PageRows: 20, PageBytes: 100}, orders(t, 0, 200))
 	writeMerged(t, dir, orders(t, 200, 400), orders(t, 400, 600))
@@ -108,7 +108,7 @@ func TestRead(t *testing.T) {
 
 // TestSkipRowGroups destroys the first row group. Only queries that the statistics keep away from it can succeed.
 func TestSkipRowGroups(t *testing.T) {
-	effort.Require(t, effort.Full)
+	effort.RequireSuite(t, effort.DuckDB)
 	dir := t.TempDir()
 	f, m := write(t, dir, block.WriteOptions{RowGroupRows: 100}, orders(t, 0, 200))
 	r, err := block.Inspect(t.Context(), f, m)
@@ -147,7 +147,7 @@ const readAll = `CREATE TABLE copied AS FROM spans;
 // TestOddValues puts each odd value into a promoted column, into the remaining attributes, and into all
 // other places that have attributes.
 func TestOddValues(t *testing.T) {
-	effort.Require(t, effort.Full)
+	effort.RequireSuite(t, effort.DuckDB)
 	odd := func(m pcommon.Map) {
 		m.PutStr("text", "a\xffb\x00")
 		m.PutStr("key\xff", "first")
@@ -190,7 +190,7 @@ func TestOddValues(t *testing.T) {
 
 // TestRandomSpans reads spans that use every feature of OTLP.
 func TestRandomSpans(t *testing.T) {
-	effort.Require(t, effort.Full)
+	effort.RequireSuite(t, effort.DuckDB)
 	gen := tracetest.New(rand.New(rand.NewPCG(testseed.New(t), 1)), tracetest.Config{Traces: 100, Now: now})
 	var requests [][]byte
 	for range 40 {

@@ -70,7 +70,7 @@ func TestOTLPIsLossless(t *testing.T) {
 }
 
 func TestSelections(t *testing.T) {
-	effort.Require(t, effort.Full)
+	effort.RequireSuite(t, effort.DuckDB)
 	l := newLab(t)
 	l.addShop()
 	var requests [][]byte
@@ -119,7 +119,7 @@ func TestSelections(t *testing.T) {
 
 // TestExportInLittleMemory exports three times as many bytes as the command may hold.
 func TestExportInLittleMemory(t *testing.T) {
-	effort.Require(t, effort.Full)
+	effort.RequireSuite(t, effort.DuckDB)
 	if _, err := os.Stat("/proc/self/status"); err != nil {
 		t.Skip(err)
 	}

@@ -128,7 +128,7 @@ func fill(r *rand.Rand, m pcommon.Map, fields []field) map[string]any {
 
 // TestRandomKeys compares all attributes in the views and in an export with those that were sent.
 func TestRandomKeys(t *testing.T) {
-	effort.Require(t, effort.Full)
+	effort.RequireSuite(t, effort.DuckDB)
 	l, r := newLab(t), rand.New(rand.NewPCG(testseed.New(t), 1))
 	const blocks, spans = 16, 6
 	want := map[string]map[string]any{} // by "PLACE|TRACE"
@@ -179,7 +179,7 @@ func TestRandomKeys(t *testing.T) {
 
 // TestTimesAreCutToMicroseconds has nanoseconds, which DuckDB 2.0 reads, and would round.
 func TestTimesAreCutToMicroseconds(t *testing.T) {
-	effort.Require(t, effort.Full)
+	effort.RequireSuite(t, effort.DuckDB)
 	l := newLab(t)
 	td := ptrace.NewTraces()
 	for n, start := range []pcommon.Timestamp{now + 999_999_999, 1, math.MaxInt64, math.MaxInt64 + 1, math.MaxInt64 + 2, math.MaxUint64} {

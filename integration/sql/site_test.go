@@ -46,7 +46,7 @@ type site struct {
 }
 
 func newSite(t *testing.T) *site {
-	effort.Require(t, effort.Full)
+	effort.RequireSuite(t, effort.DuckDB)
 	t.Parallel()
 	npmDuckDB(t, duckDBVersions[0])
 	return &site{T: t, dataDir: t.TempDir(), run: runDuckDB}

@@ -121,13 +121,13 @@ func (r *running) compare(when string, spans int) {
 }
 
 func TestCountsEqualTraceQL(t *testing.T) {
-	effort.Require(t, effort.Full)
+	effort.RequireSuite(t, effort.DuckDB)
 	r := newSite(t).start()
 	r.history(r.compare)
 }
 
 func TestCountsEqualTraceQLOnABucket(t *testing.T) {
-	effort.Require(t, effort.Full)
+	effort.RequireSuite(t, effort.DuckDB)
 	s := newSite(t)
 	program := must(filepath.EvalSymlinks(duckDBShell(t)))
 	extensions := must(filepath.Glob(filepath.Join(program, "../../duckdb/extensions/*/*/httpfs.duckdb_extension")))

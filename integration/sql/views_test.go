@@ -38,7 +38,7 @@ func documented(t *testing.T, page, heading string) (queries []string) {
 
 // TestTenQueries runs the queries of the manual. The results follow from the description of shop.
 func TestTenQueries(t *testing.T) {
-	effort.Require(t, effort.Full)
+	effort.RequireSuite(t, effort.DuckDB)
 	l := newLab(t)
 	l.addShop()
 	l.build(smallPages, orders(t, 1000, 1010)) // an unfinished block
@@ -73,7 +73,7 @@ func TestTenQueries(t *testing.T) {
 
 // TestHiddenBeforePurge has tombstones that no compactor has applied.
 func TestHiddenBeforePurge(t *testing.T) {
-	effort.Require(t, effort.Full)
+	effort.RequireSuite(t, effort.DuckDB)
 	l := newLab(t)
 	withTokens := func(from, to int) []byte {
 		td := must((&ptrace.ProtoUnmarshaler{}).UnmarshalTraces(orders(t, from, to)))
@@ -119,7 +119,7 @@ func TestHiddenBeforePurge(t *testing.T) {
 
 // TestAttributeColumns has keys that DuckDB would confuse or convert if it read all blocks together.
 func TestAttributeColumns(t *testing.T) {
-	effort.Require(t, effort.Full)
+	effort.RequireSuite(t, effort.DuckDB)
 	l := newLab(t)
 	for n, attributes := range []map[string]any{
 		{"id": 7}, {"id": "7"}, {"id": 7.0}, {"id": true}, {"id": []byte{0xff}}, {"id": []any{1, "a"}}, {"id": math.Inf(-1)},
@@ -139,7 +139,7 @@ func TestAttributeColumns(t *testing.T) {
 
 // TestViewsOfRandomSpans has every feature of OTLP, colliding IDs, duplicates and out-of-window traces.
 func TestViewsOfRandomSpans(t *testing.T) {
-	effort.Require(t, effort.Full)
+	effort.RequireSuite(t, effort.DuckDB)
 	l := newLab(t)
 	all := l.addRandom()
 	l.expect("SELECT count(*) FROM spans", fmt.Sprint(len(all)))
@@ -166,7 +166,7 @@ func (l *lab) addRandom() map[[32]byte]int {
 }
 
 func TestWeights(t *testing.T) {
-	effort.Require(t, effort.Full)
+	effort.RequireSuite(t, effort.DuckDB)
 	l := newLab(t)
 	td := ptrace.NewTraces()
 	for n, rate := range []any{10, " 2.5", 0.25, "many", nil, nil, 10} {
@@ -195,7 +195,7 @@ func TestWeights(t *testing.T) {
 }
 
 func TestTimeRangeAndTenants(t *testing.T) {
-	effort.Require(t, effort.Full)
+	effort.RequireSuite(t, effort.DuckDB)
 	l := newLab(t)
 	l.refuses("has no blocks", "sql", "views")
 	l.addShop()
@@ -224,7 +224,7 @@ func TestTimeRangeAndTenants(t *testing.T) {
 
 // TestNeverLess checks that what cannot be read causes an error, and not a smaller result.
 func TestNeverLess(t *testing.T) {
-	effort.Require(t, effort.Full)
+	effort.RequireSuite(t, effort.DuckDB)
 	l := newLab(t)
 	l.add(block.WriteOptions{Format: 3}, theShop.request(t, 0, 30))
 	l.add(smallPages, theShop.request(t, 30, 45))

@@ -21,7 +21,7 @@ import (
 
 // TestOnClouds runs Clew on the emulators of Azure Blob Storage and Google Cloud Storage.
 func TestOnClouds(t *testing.T) {
-	effort.Require(t, effort.Full)
+	effort.RequireSuite(t, effort.Clouds)
 	t.Parallel()
 	for _, e := range cloudtest.Emulators {
 		t.Run(e.Name, func(t *testing.T) {

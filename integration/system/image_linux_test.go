@@ -218,7 +218,7 @@ func checkRelease(t *testing.T, root string) {
 // TestImage builds the container image twice and expects identical bytes. It then runs the image as a
 // container engine would, with only its files, user, environment and entrypoint.
 func TestImage(t *testing.T) {
-	effort.Require(t, effort.Full)
+	effort.RequireSuite(t, effort.Packages)
 	t.Parallel()
 	if os.Geteuid() != 0 {
 		t.Fatal("changes its root and its user: run it as root")

@@ -1,5 +1,5 @@
 // Package system tests clusters of Clew processes, the Helm chart, the image, the packages and upgrades
-// between releases. All but one are left to make test-system and make test-released.
+// between releases. All but one are left to make test-system, make test-released and make test-suites.
 package system
 
 import (

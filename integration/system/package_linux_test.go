@@ -13,7 +13,7 @@ import (
 
 // TestPackage installs the packages, and has them run, upgraded and removed.
 func TestPackage(t *testing.T) {
-	effort.Require(t, effort.Full)
+	effort.RequireSuite(t, effort.Packages)
 	t.Parallel()
 	if os.Geteuid() != 0 {
 		t.Fatal("installs packages: run it as root")

@@ -14,7 +14,7 @@ import (
 // TestOnStores does the main job on S3 servers of other makers: blocks are written and merged,
 // and a process with an empty disk finds every span once.
 func TestOnStores(t *testing.T) {
-	effort.Require(t, effort.Full)
+	effort.RequireSuite(t, effort.Stores)
 	t.Parallel()
 	for _, m := range s3test.Vendors {
 		t.Run(m.Name, func(t *testing.T) {

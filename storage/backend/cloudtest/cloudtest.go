@@ -112,7 +112,7 @@ func freePort(t testing.TB) string {
 // run starts an installed program, and waits until it listens on a port.
 func run(t testing.TB, port string, env []string, program string, args ...string) {
 	t.Helper()
-	effort.Require(t, effort.Full)
+	effort.RequireSuite(t, effort.Clouds)
 	cache, err := os.UserCacheDir()
 	if err == nil {
 		program, err = exec.LookPath(filepath.Join(cache, "clew-tests", "clouds", program))

@@ -118,7 +118,6 @@ func rounds(t *testing.T) uint64 { return effort.Rounds[uint64](t, 50, 500, 20_0
 // After a power cut at any step, acknowledged writes survive, and every other object is entirely old or
 // entirely new.
 func TestPowerCutOfStore(t *testing.T) {
-	testseed.Oracle(t)
 	for seed := range rounds(t) {
 		rng := rand.New(rand.NewPCG(seed, 1))
 		mem, may := vfs.NewMemory(), may{}
@@ -157,7 +156,6 @@ func TestPowerCutOfStore(t *testing.T) {
 
 // Data that Read has returned survives a power cut, even if its writer was killed before the sync.
 func TestReadIsDurable(t *testing.T) {
-	testseed.Oracle(t)
 	saved := 0
 	for seed := range rounds(t) {
 		rng := rand.New(rand.NewPCG(seed, 2))

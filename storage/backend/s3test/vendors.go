@@ -102,10 +102,10 @@ api_bind_addr = "%s"
 func (s *Server) address() string { return strings.TrimPrefix(s.Endpoint, "http://") }
 
 // Start starts a server with an empty bucket, and stops it when the test ends. It needs the server's
-// program, so it leaves the test to the full tier.
+// program, so it leaves the test to the suite stores.
 func (m Vendor) Start(t testing.TB) *Server {
 	t.Helper()
-	effort.Require(t, effort.Full)
+	effort.RequireSuite(t, effort.Stores)
 	folder, err := m.find()
 	if err != nil {
 		t.Fatalf("%v: integration/stores.sh gets it", err)
