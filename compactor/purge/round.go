@@ -25,7 +25,7 @@ const (
 	// maxOpenRounds is the number of rounds after which a receipt is finished although late spans keep coming.
 	maxOpenRounds = 3
 	// sharedRecordPause is the least time between two updates of a record's progress while all compactors count their
-	// blocks in it. Some stores accept only one write per second to a key.
+	// blocks in it. Some stores accept only one write per second to a key, which allows about 3,000 rewrites an hour.
 	sharedRecordPause = 30 * time.Second
 	// maxWaitingFor and maxNotes limit the lines of a receipt.
 	maxWaitingFor, maxNotes = 20, 20

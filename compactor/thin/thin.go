@@ -31,6 +31,7 @@ const (
 	// thinnedAtOnce is the number of traces up to which a thinning takes further blocks that are due.
 	thinnedAtOnce = 2 << 20
 	// thinBytes is the memory budget for judging, and linkBytes limits the span links that are held afterwards.
+	// That is enough for about 400,000 links.
 	thinBytes, linkBytes = 512 << 20, 768 << 20
 	// maxRebases is how often a thinning tries to commit while others remove the ends of its span links.
 	maxRebases = 50
