@@ -7,6 +7,9 @@
 //
 // A tenant with a segmented index has too many split traces for memory. A query then finds only those of
 // the sources that it scans.
+//
+// The blocks' Bloom filters cannot replace the index. Every search would read one for each hour of retention, and
+// after 14 days their false positives would make a third of all traces look split.
 package split
 
 import (
