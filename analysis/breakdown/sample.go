@@ -69,7 +69,8 @@ func (s *sample) isSampled() bool { return s.maxHash < math.MaxUint64 || s.ofSom
 
 // list returns a sample of the matching traces. more is appended to the query. It looks at a limited number of
 // spans, so that its time does not grow with the time range. If that leaves the sample less than half full, it
-// looks at more, as long as there is time.
+// looks at more, as long as there is time. A sample of some row groups changes when blocks are merged, and slightly
+// favours traces that lie in several blocks.
 func (j *job) list(ctx context.Context, of Selection, more string, share float64) (*sample, error) {
 	for spans := int64(searchedSpans); ; share = 1 {
 		began := time.Now()
