@@ -6,6 +6,9 @@
 //	header: hashes, bits, sizes, checksums | filter | tail: ambiguous IDs, row groups
 //
 // Package indexer writes these objects and package read queries them.
+//
+// One filter covers both normal and out-of-window traces. With two filters, a false positive would cost a third
+// read.
 package bloom
 
 import (

@@ -9,6 +9,17 @@
 // The values are in PLAIN, in DELTA_BINARY_PACKED, or are codes into the column's dictionary page. Codes
 // are stored as a bit width (u8) followed by RLE and bit-packed runs. Package write encodes pages and
 // package vector decodes them.
+//
+// The studies in package read give the reasons for the encodings:
+//
+//   - Durations and integers are delta-encoded and bit-packed, without compression. That is smaller than plain
+//     values with zstd, and takes 1/15 of the CPU. Byte planes would save 0.2 to 0.4 bytes per span, for 6 to 20
+//     times the CPU.
+//   - Start times are delta-encoded in whole bytes and compressed, which takes 1.7 bytes per span less than
+//     bit-packing. They are absolute, because other tools could not read relative times.
+//   - Codes take whole or half bytes in compressed pages, which saves 0.6 bytes per span over bit-packing.
+//   - Checksums are in the page headers. In the index they would take 0.45 bytes per span, and make bloom objects
+//     too large for one request.
 package page
 
 import (

@@ -28,8 +28,8 @@ import (
 )
 
 // Writer writes data.parquet. It uses parquet-go's types for the schema and metadata but encodes pages
-// itself (docs/components/blocks.md explains why). Row groups are written one at a time, and their columns
-// in file order.
+// itself, because Arrow's encoder takes values instead of the dictionary codes that live columns already
+// have. Row groups are written one at a time, and their columns in file order.
 type Writer struct {
 	Out   *object.Writer
 	cols  []index.Column

@@ -12,8 +12,9 @@ import (
 )
 
 // Promotion is the rule that chooses which span attributes get dedicated columns. Other attributes are
-// stored in attrs_rest, which gives the same results but is slower to search. docs/components/blocks.md
-// has the measurements behind the defaults.
+// stored in attrs_rest, which gives the same results but is slower to search. Of the rules measured, the
+// default is the only one that keeps all common searches fast without a column for every attribute. With
+// MinShare alone, a search for a database system is 30 to 50 times slower.
 type Promotion struct {
 	// MaxColumns limits the number of promoted attributes. The most frequent attributes win.
 	MaxColumns int
