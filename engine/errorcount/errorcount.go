@@ -6,7 +6,7 @@
 //
 // A List has the time and the kind of each error, and does not depend on the time range of a request. The
 // querier caches it, so the messages and stack traces of a block are read once. A Table takes no more memory
-// for more errors.
+// for more errors. Counts by minute would be smaller than a List, but the steps of a request can begin at any time.
 package errorcount
 
 import (

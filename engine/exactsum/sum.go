@@ -1,5 +1,6 @@
 // Package exactsum adds floating-point numbers without rounding. The result therefore does not depend on
-// the order of the numbers, or on how they were divided among goroutines and processes.
+// the order of the numbers, or on how they were divided among goroutines and processes. Compensated
+// summation would still depend on the order.
 package exactsum
 
 import (
