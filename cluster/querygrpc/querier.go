@@ -4,7 +4,7 @@
 // Requests and answers are the structs of the packages storage, query/traceql and engine, encoded in
 // CBOR by field name. A receiver ignores unknown fields and leaves missing fields empty, so versions can
 // be mixed as long as fields keep their meaning. An answer that is too large for one gRPC message is split
-// into several.
+// into several. Protobuf would need a second definition of every struct.
 package querygrpc
 
 import (
