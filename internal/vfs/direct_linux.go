@@ -19,7 +19,8 @@ const (
 )
 
 // directFile writes whole blocks with O_DIRECT. If a write starts inside a block, it rewrites the block's
-// earlier bytes, as the kernel does with a page.
+// earlier bytes, as the kernel does with a page. The WAL is rarely read, so the page cache would only cost
+// CPU and evict the pages of stored blocks.
 type directFile struct {
 	file *osFile
 	buf  []byte // aligned; starts with the bytes of the last, partial block up to end
