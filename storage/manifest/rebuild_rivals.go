@@ -12,6 +12,20 @@ import (
 
 // Jobs with a common input are rivals, and at most one of them was committed. Only the manifest recorded which. A
 // missing input does not tell, and neither does age: two compactors may run their jobs at the same time.
+//
+// The blocks do not always show which job was committed. Counts can be wrong after a rebuild in these cases:
+//
+//   - The loser wrote all its outputs, and the committed rollups have been merged and deleted. The removed spans
+//     may count twice, unless a block of a winner with the same inputs is left.
+//   - A loser's rows stay, and a later thinning has removed some of those traces. They count twice.
+//   - The rollups of a later thinning look like a merge of the winner's: they are for the same rule, cover their
+//     time and count at least as many spans. An unfinished loser is then chosen, and the winner's removed spans are
+//     not counted.
+//   - A complete thinning and an ordinary merge share an input, and another input of the merge is gone. The merged
+//     block may have the only copy, so it stays, and the removed spans count twice.
+//   - The blocks name no ancestors, because an earlier release wrote them. Once the winner's outputs have been
+//     merged and deleted, a loser may be chosen, and removed spans count twice or not at all. They also count twice
+//     if only some inputs of such a winner return from a backup.
 
 // evidence says how strongly the store suggests that a job's outputs can replace its inputs.
 type evidence int

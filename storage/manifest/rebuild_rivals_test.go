@@ -224,7 +224,7 @@ func TestRivalThinningsOracle(t *testing.T) {
 	}
 }
 
-// noteAmbiguity applies the limit that docs/components/manifest.md states, before a block is deleted: the loser's
+// noteAmbiguity applies the limit that rebuild_rivals.go states, before a block is deleted: the loser's
 // rollups may stay once committed rollups are deleted, unless a block of a winner with the same inputs is left.
 func (h *rivalry) noteAmbiguity(winner, loser []*modelBlock, deleted *modelBlock) {
 	isLeft := func(b *modelBlock) bool { return b != deleted && h.stored[b.id] != nil }
