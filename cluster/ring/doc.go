@@ -14,4 +14,14 @@
 //
 // The ring decides where to write, but not which ingesters to query. An ingester that the ring has
 // forgotten may still hold spans, and the roster lists it.
+//
+// These alternatives were rejected:
+//
+//   - dskit's ring adds 53 modules and 12 MB, where this one adds 11 and 3.2 MB. It depends on a fork of
+//     memberlist, has no releases, and takes a minute to detect a dead ingester.
+//   - If the followers were the next ingesters on the ring, one push to 30 ingesters would have hundreds of
+//     portions.
+//   - memberlist's metadata cannot hold a record, because the tokens alone would fill its 512 bytes.
+//   - If a dead ingester kept its traces until it is forgotten, spans would have only two replicas for minutes, and
+//     a second failure would stop writes.
 package ring
