@@ -8,6 +8,9 @@
 //   - decodes it into standby columns while queries cannot reach its builder (columns.go), and
 //   - tells queries if they would miss it (gaps.go).
 //
+// A follower does not serve a portion while its builder does. Otherwise every trace would be in two sources, and
+// joining them would take seconds.
+//
 // Package ingester starts the Follower and calls it for queries. The Follower finds portions through the
 // ledger and the WAL, and uses package live to decode and build them. See rules R5, R9, R10 and R12 in
 // docs/components/replication.md.
