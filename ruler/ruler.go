@@ -5,6 +5,9 @@
 //	                            │                                               └───► notify.Feed
 //	                            └► recorded series, computed when PromQL reads them
 //
+// The ruler uses Prometheus's PromQL engine and templates, but not its packages rules and notifier, which import
+// the client libraries of all cloud providers.
+//
 // docs/rules.md describes the behaviour, and docs/components/ruler.md the design.
 package ruler
 
