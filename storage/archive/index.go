@@ -72,7 +72,7 @@ func (x *index) bytes() (n int64) {
 	return n
 }
 
-func (s *Store) indexDoc(t tenant.ID) document.Doc[*index] {
+func indexDoc(s *Store, t tenant.ID) document.Doc[*index] {
 	key := prefix(t) + indexName
 	decode := func(stored []byte) (*index, error) { return decodeIndex(key, stored) }
 	return document.Doc[*index]{Key: key, Encode: encodeIndex, Decode: decode, Lock: &s.writeMu}
@@ -111,7 +111,7 @@ func (s *Store) readIndex(ctx context.Context, t tenant.ID, known *index) (*inde
 	if known != nil {
 		last = document.Version[*index]{Value: known, Exists: true, Tag: known.tag}
 	}
-	v, err := s.indexDoc(t).Refresh(ctx, s.store, last)
+	v, err := indexDoc(s, t).Refresh(ctx, s.store, last)
 	switch {
 	case err != nil:
 		return nil, err
@@ -127,7 +127,7 @@ func (s *Store) readIndex(ctx context.Context, t tenant.ID, known *index) (*inde
 // because it sees its own result if the response to a write was lost.
 func (s *Store) change(ctx context.Context, t tenant.ID, how func(*index) error) error {
 	defer s.indexes.expire(t)
-	_, err := s.indexDoc(t).Update(ctx, s.store, func(x *index) (*index, bool, error) {
+	_, err := indexDoc(s, t).Update(ctx, s.store, func(x *index) (*index, bool, error) {
 		x = cmp.Or(x, &index{})
 		x.Format = indexFormat
 		return x, true, how(x)

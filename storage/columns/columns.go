@@ -111,8 +111,8 @@ type Set struct {
 	orderMu  sync.Mutex
 	ordering *Order // guarded by orderMu; set once the Set is sealed
 
-	snapshotting  chan struct{}            // a lock, held while lastSnapshot is being built
-	lastSnapshot  atomic.Pointer[snapshot] // the next snapshot reuses its runs
+	snapshotting  chan struct{} // a lock, held while lastSnapshot is being built
+	lastSnapshot  atomic.Value  // see latest
 	snapshotBytes atomic.Int64
 }
 

@@ -86,7 +86,7 @@ func (s *Set) Order() *Order {
 	w := &orderer{s: s}
 	traces := s.tracesByID()
 	var runs []*run
-	if known := s.lastSnapshot.Load(); known != nil && known.nrows > s.nrows/2 {
+	if known := s.latest(); known != nil && known.nrows > s.nrows/2 {
 		runs, w.arrivals = known.runs, s.chainsFrom(known.nrows)
 	} else {
 		s.rowsByTrace(traces, o.Rows)

@@ -24,7 +24,7 @@ func TestRunsGrow(t *testing.T) {
 	kept := 0
 	for step := range 8 {
 		var before []*run
-		if last := s.lastSnapshot.Load(); last != nil {
+		if last := s.latest(); last != nil {
 			before = last.runs
 		}
 		// Most spans are of new traces, some of one before.

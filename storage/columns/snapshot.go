@@ -50,7 +50,8 @@ func (s *Set) snapshot(ctx context.Context) (*snapshot, error) {
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	old, now := s.lastSnapshot.Load(), &snapshot{Set: s.freeze()}
+	old := s.latest()
+	now := &snapshot{Set: s.freeze()}
 	if old == nil {
 		old = &snapshot{Set: &Set{}}
 	} else if now.nrows == old.nrows {
@@ -89,6 +90,13 @@ func (s *Set) snapshot(ctx context.Context) (*snapshot, error) {
 	s.lastSnapshot.Store(now)
 	s.snapshotBytes.Store(bytes)
 	return now, nil
+}
+
+// latest returns the last snapshot, whose runs the next one reuses, or nil. With an atomic.Pointer[snapshot],
+// every package that uses a Set would compile wrappers for all methods of the embedded Set.
+func (s *Set) latest() *snapshot {
+	last, _ := s.lastSnapshot.Load().(*snapshot)
+	return last
 }
 
 // traceGrowth describes the rows that a trace has gained since it was last ordered.

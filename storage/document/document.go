@@ -24,6 +24,9 @@ import (
 )
 
 // Doc describes one object. Only Key, Encode and Decode are required.
+//
+// Keep a Doc out of the fields and method signatures of a type that other packages use, even unexported ones.
+// Each of those packages would compile the methods of Doc again.
 type Doc[T any] struct {
 	Key    string
 	Encode func(T) ([]byte, error)

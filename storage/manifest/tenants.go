@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/document"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -26,14 +27,14 @@ const CompanionsKey = "~companions.json"
 var nameKeys = [2]string{TenantsKey, CompanionsKey}
 
 // namesDoc returns the document at one of nameKeys. A conflict is retried without a pause, because namesMu is held.
-func (m *Manifests) namesDoc(key string) document.Doc[[]tenant.ID] {
+func namesDoc(store backend.Store, key string) document.Doc[[]tenant.ID] {
 	return document.Doc[[]tenant.ID]{
 		Key:    key,
 		Encode: func(ids []tenant.ID) ([]byte, error) { return encodeNames(ids), nil },
 		Decode: func(raw []byte) ([]tenant.ID, error) {
 			ids, err := decodeNames(raw)
 			if err != nil {
-				return nil, fmt.Errorf("%s in %s: %w: delete it", key, m.store, err)
+				return nil, fmt.Errorf("%s in %s: %w: delete it", key, store, err)
 			}
 			return ids, nil
 		},
@@ -78,7 +79,7 @@ func (m *Manifests) DiscoverTenants(ctx context.Context) error {
 
 // discover is DiscoverTenants for one of nameKeys. The caller holds namesMu.
 func (m *Manifests) discover(ctx context.Context, list int) error {
-	names, err := m.namesDoc(nameKeys[list]).Refresh(ctx, m.store, m.tenantNames[list])
+	names, err := namesDoc(m.store, nameKeys[list]).Refresh(ctx, m.store, m.tenantNames[list])
 	if err != nil {
 		return fmt.Errorf("read the list of tenants: %w", err)
 	}
@@ -101,7 +102,7 @@ func (m *Manifests) nameTenant(ctx context.Context, id tenant.ID) error {
 	if id.IsLogs() {
 		list = 1
 	}
-	names, err := m.namesDoc(nameKeys[list]).Update(ctx, m.store, func(ids []tenant.ID) ([]tenant.ID, bool, error) {
+	names, err := namesDoc(m.store, nameKeys[list]).Update(ctx, m.store, func(ids []tenant.ID) ([]tenant.ID, bool, error) {
 		if slices.Contains(ids, id) {
 			return ids, false, nil
 		}

@@ -30,7 +30,7 @@ const DefaultCacheBytes = 256 << 20
 // evicts only other columns, never Bloom filters or indexes.
 type Cache struct {
 	Decoders   *semaphore.Weighted // see newDecoders
-	partitions [numPartitions]*ristretto.Cache[uint64, *cacheEntry]
+	partitions [numPartitions]entryStore
 	seed       maphash.Seed
 	metrics    *cacheMetrics
 	prefetched prefetchedGroups
@@ -38,6 +38,19 @@ type Cache struct {
 
 	mu      sync.Mutex // guards flights
 	flights map[Key]*flight
+}
+
+// entryStore is a ristretto.Cache. The interface keeps the packages that use Cache from compiling that generic
+// type again.
+type entryStore interface {
+	Get(hash uint64) (*cacheEntry, bool)
+	Set(hash uint64, e *cacheEntry, cost int64) bool
+	Del(hash uint64)
+	IterValues(visit func(*cacheEntry) (stop bool))
+	MaxCost() int64
+	UpdateMaxCost(cost int64)
+	Wait()
+	Close()
 }
 
 // Key identifies one part of one block. Every key includes the tenant and the block, and a hit

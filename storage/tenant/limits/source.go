@@ -44,7 +44,7 @@ type Source struct {
 	opts Options
 	m    *metrics
 
-	tenants   sync.Map    // tenant.ID to *entry, for recently used tenants
+	tenants   any         // see entriesOf
 	storeDown atomic.Bool // the last request to the store failed
 	polling   bool        // notifications are incomplete, so Run polls for all active tenants
 
@@ -54,6 +54,10 @@ type Source struct {
 	mu         sync.Mutex        // held while limits change
 	lastErrors map[string]string // the last logged error, by file or object key
 }
+
+// entriesOf returns the map from tenant.ID to *entry, for recently used tenants. Source does not name its type,
+// because every package that uses a Source would compile the generic map inside sync.Map again.
+func entriesOf(s *Source) *sync.Map { return s.tenants.(*sync.Map) }
 
 // overridesFile is the content of limits.file.
 type overridesFile struct {
@@ -88,7 +92,7 @@ func New(cfg Config, o Options) (*Source, error) {
 	if bad := append(setting.CheckAll(&cfg), cfg.Check()...); len(bad) > 0 {
 		return nil, fmt.Errorf("limits.%w", bad[0])
 	}
-	s := &Source{cfg: cfg, opts: o, m: newMetrics(o.Registerer), lastErrors: map[string]string{}}
+	s := &Source{cfg: cfg, opts: o, m: newMetrics(o.Registerer), tenants: new(sync.Map), lastErrors: map[string]string{}}
 	if err := cfg.Metrics.checkGroups(); err != nil {
 		o.Logger.Warn(missingGroup, "err", err)
 	}
@@ -149,7 +153,7 @@ func (s *Source) Known(id tenant.ID) *Limits {
 }
 
 func (s *Source) entry(id tenant.ID) *entry {
-	v, ok := s.tenants.Load(id)
+	v, ok := entriesOf(s).Load(id)
 	if !ok {
 		return s.addEntry(id)
 	}
@@ -168,7 +172,7 @@ func (s *Source) addEntry(id tenant.ID) *entry {
 	e.changes.Add(1)
 	e.used.Store(true)
 	s.compute(e)
-	if old, loaded := s.tenants.LoadOrStore(id, e); loaded {
+	if old, loaded := entriesOf(s).LoadOrStore(id, e); loaded {
 		return old.(*entry)
 	}
 	return e
@@ -231,7 +235,7 @@ func (s *Source) readFile() (changed bool, err error) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.tenants.Range(func(_, e any) bool { s.compute(e.(*entry)); return true })
+	entriesOf(s).Range(func(_, e any) bool { s.compute(e.(*entry)); return true })
 	s.opts.Logger.Info("limits read", "file", s.cfg.File, "tenants", len(file.tenants))
 	return true, nil
 }

@@ -54,11 +54,11 @@ func (s *Source) dueForReload(now time.Time) (due []*entry) {
 	}
 	s.polling = polling
 	var longest *entry
-	s.tenants.Range(func(_, v any) bool {
+	entriesOf(s).Range(func(_, v any) bool {
 		switch e := v.(*entry); {
 		case !e.used.Swap(false):
 			if now.Sub(e.lastUsed) > forgetAfter {
-				s.tenants.Delete(e.id)
+				entriesOf(s).Delete(e.id)
 			} else if all {
 				e.changes.Add(1)
 			}
@@ -83,7 +83,7 @@ func (s *Source) dueForReload(now time.Time) (due []*entry) {
 // Changed notifies the source that another process has changed the limits of a tenant. The
 // tenant's next request reads them.
 func (s *Source) Changed(id tenant.ID) {
-	if v, ok := s.tenants.Load(id); ok {
+	if v, ok := entriesOf(s).Load(id); ok {
 		v.(*entry).changes.Add(1)
 	}
 }
