@@ -70,7 +70,7 @@ func checkLimited(t *testing.T, rng *rand.Rand, where string, q anyQuerier, all 
 
 // linesOf formats each span in full, sorted.
 func linesOf(t *trace.Trace) (out []string) {
-	for _, rs := range t.Data().ResourceSpans().All() {
+	for _, rs := range trace.Decode(t).ResourceSpans().All() {
 		for _, ss := range rs.ScopeSpans().All() {
 			for _, s := range ss.Spans().All() {
 				out = append(out, textOf(rs, ss, s))

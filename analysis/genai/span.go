@@ -180,7 +180,7 @@ func OfTrace(t *trace.Trace) ([]Span, error) {
 			s := Span{Trace: t.ID, ID: raw.ID, Start: raw.Start, End: max(raw.Start, raw.End), Service: strings.Clone(t.Service(raw)),
 				Failed: raw.Status == int32(ptrace.StatusCodeError), Weight: 1, Parent: parent, Index: i}
 			if _, ok := scopes[raw.Scope]; !ok {
-				scopes[raw.Scope] = t.DecodeScope(int(raw.Scope)).Scope().Name()
+				scopes[raw.Scope] = trace.DecodeScope(t, int(raw.Scope)).Scope().Name()
 			}
 			s.read(fieldsOf(decoded, scopes[raw.Scope]))
 			all, parent = append(all, s), len(all)

@@ -10,6 +10,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/internal/listsort"
+	"github.com/clewtrace/clew/storage/trace"
 )
 
 // Attribute is an attribute whose value differs between the traces.
@@ -142,7 +143,7 @@ func (m *merged) decode(side int, paths []int) map[int]decoded {
 		}
 	}
 	out, i := map[int]decoded{}, -1
-	for _, rs := range tr.t.Only(keep).Data().ResourceSpans().All() {
+	for _, rs := range trace.Decode(tr.t.Only(keep)).ResourceSpans().All() {
 		for _, ss := range rs.ScopeSpans().All() {
 			for _, s := range ss.Spans().All() {
 				i += 1 + slices.Index(keep[i+1:], true)

@@ -5,6 +5,8 @@ import (
 	"unicode/utf8"
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
+
+	"github.com/clewtrace/clew/storage/derived"
 )
 
 // operation is a step of a call path.
@@ -21,7 +23,7 @@ func (tr *Tree) operation(i int) operation {
 func (tr *Tree) hasPoorName(i int) bool {
 	bare := ptrace.NewSpan()
 	bare.SetName(tr.span(i).Name())
-	return tr.rules.Operation(bare) != tr.operation(i).name
+	return derived.SpanOperation(tr.rules, bare) != tr.operation(i).name
 }
 
 // withoutIDs replaces numbers in a URL, and long IDs anywhere, with {id}. It is for the values of attributes.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/semconv"
+	"github.com/clewtrace/clew/storage/trace"
 )
 
 var sideNames = [2]string{"A", "B"}
@@ -178,7 +179,7 @@ func (m *merged) reason(at, side int) string {
 	tr := m.trees[side]
 	keep := make([]bool, len(tr.t.Spans))
 	keep[tr.order[m.paths[at].calls[side].span]] = true
-	rs := tr.t.Only(keep).Data().ResourceSpans().At(0)
+	rs := trace.Decode(tr.t.Only(keep)).ResourceSpans().At(0)
 	f := decoded{rs.Resource(), rs.ScopeSpans().At(0).Spans().At(0)}.fields()
 	text := cmp.Or(f[field{"", "statusMessage"}], f[field{"event", semconv.ExceptionMessage}], f[field{"event", semconv.ExceptionType}], f[field{"span", semconv.ErrorType}])
 	status := ""

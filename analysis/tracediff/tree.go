@@ -31,8 +31,8 @@ func NewTree(t *trace.Trace, rules *derived.Rules) *Tree {
 	nodes := t.Nodes(nil)
 	order, size := l.Preorder(nodes, l.Parents(nodes, t.Less), t.Less)
 	tr := &Tree{t: t, rules: rules, operations: make([]string, len(t.Spans)), failures: make([]bool, len(t.Spans)), order: order, size: size}
-	for i, s := range t.DecodeSpans(order) {
-		tr.operations[i], tr.failures[i] = rules.Operation(s), spans.HasFailed(s)
+	for i, s := range trace.DecodeSpans(t, order) {
+		tr.operations[i], tr.failures[i] = derived.SpanOperation(rules, s), spans.HasFailed(s)
 	}
 	tr.waits = make([]int64, len(order))
 	for i := range order {

@@ -85,7 +85,7 @@ func (f *Finder) FindTypical(ctx context.Context, a *Tree, ago time.Duration) (*
 	root := a.span(a.root)
 	text := func(s string) string { return traceql.Value{Type: traceql.String, S: s}.String() }
 	conditions := "resource.service.name = " + text(a.service(a.root)) + " && span:operation = " + text(a.operation(a.root).name)
-	resource := a.t.DecodeResource(int(a.t.Scopes[root.Scope].Resource)).Resource()
+	resource := trace.DecodeResource(a.t, int(a.t.Scopes[root.Scope].Resource)).Resource()
 	if namespace, ok := resource.Attributes().Get(semconv.ServiceNamespace); ok && namespace.Str() != "" {
 		conditions += " && " + traffic.InNamespace(namespace.Str())
 	}

@@ -287,7 +287,7 @@ func (c *counter) operationOf(span []byte) label {
 	}
 	l = nameLabel(string(lastField(fields, 5)))
 	if td, err := new(ptrace.ProtoUnmarshaler).UnmarshalTraces(wrap(1, wrap(2, wrap(2, fields)))); err == nil {
-		l = nameLabel(c.operations.Operation(td.ResourceSpans().At(0).ScopeSpans().At(0).Spans().At(0)))
+		l = nameLabel(derived.SpanOperation(c.operations, td.ResourceSpans().At(0).ScopeSpans().At(0).Spans().At(0)))
 	}
 	if len(c.operationNames) == maxCached {
 		clear(c.operationNames)

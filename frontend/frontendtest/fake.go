@@ -95,7 +95,7 @@ func (q *Querier) Search(ctx context.Context, t tenant.ID, query *storage.Query,
 }
 
 func matches(tr *trace.Trace, q *storage.Query) bool {
-	for _, rs := range tr.Data().ResourceSpans().All() {
+	for _, rs := range trace.Decode(tr).ResourceSpans().All() {
 		for _, ss := range rs.ScopeSpans().All() {
 			for _, s := range ss.Spans().All() {
 				start := uint64(s.StartTimestamp())

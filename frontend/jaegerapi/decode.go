@@ -101,7 +101,7 @@ type span struct {
 
 // decode fills s from t.Spans[s.index].
 func (s *span) decode(t *trace.Trace) {
-	for _, from := range t.DecodeSpans([]int32{int32(s.index)}) {
+	for _, from := range trace.DecodeSpans(t, []int32{int32(s.index)}) {
 		s.name, s.traceState, s.statusReason, s.flags = from.Name(), from.TraceState().AsRaw(), from.Status().Message(), from.Flags()
 		s.attributes, s.events = attributesOf(from.Attributes()), s.events[:0]
 		for _, ev := range from.Events().All() {
@@ -187,7 +187,7 @@ func decodeResource(t *trace.Trace, r int) attributes {
 		return f.Num != 1 || eachPlain(f.Data, " RV", func(f trace.Field) bool { return f.Num != 1 || list.addPlain(f.Data) })
 	})
 	if !plain {
-		return attributesOf(t.DecodeResource(r).Resource().Attributes())
+		return attributesOf(trace.DecodeResource(t, r).Resource().Attributes())
 	}
 	return list
 }
@@ -206,7 +206,7 @@ func decodeScope(t *trace.Trace, i int) (s scope) {
 		})
 	})
 	if !plain {
-		from := t.DecodeScope(i).Scope()
+		from := trace.DecodeScope(t, i).Scope()
 		return scope{from.Name(), from.Version(), attributesOf(from.Attributes())}
 	}
 	return s

@@ -47,7 +47,7 @@ func newEvaluated(t *testing.T) *evaluated {
 	t.Helper()
 	var all [][]byte
 	for _, tr := range ft.Traces() {
-		b, err := (&ptrace.ProtoMarshaler{}).MarshalTraces(tr.Data())
+		b, err := (&ptrace.ProtoMarshaler{}).MarshalTraces(trace.Decode(tr))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -164,7 +164,7 @@ func TestStorageSplitsLargeTraces(t *testing.T) {
 		s.SetStartTimestamp(1_700_000_000e9)
 		s.Attributes().PutStr("long", strings.Repeat("x", 400<<10))
 	}
-	lab := labOf(t, td, ft.Zipkin().Data())
+	lab := labOf(t, td, trace.Decode(ft.Zipkin()))
 	c := &caller{serveGRPC(t, lab, frontend.Options{}), schema(t, ServiceTraceReader)}
 	messages, err := c.ask(t, "GetTraces", getTraces(trace.ID{7}, ft.ZipkinID))
 	if err != nil {
@@ -204,7 +204,7 @@ func TestStorageReportsIncompleteAnswers(t *testing.T) {
 		if err != nil || len(messages) != 1 {
 			t.Fatalf("%d messages, %v", len(messages), err)
 		}
-		first := chunks(t, messages)[0].Data().ResourceSpans().At(0).ScopeSpans().At(0).Spans().At(0)
+		first := trace.Decode(chunks(t, messages)[0]).ResourceSpans().At(0).ScopeSpans().At(0).Spans().At(0)
 		warnings, _ := first.Attributes().Get(warningsAttribute)
 		if n := strings.Count(string(wireOf(t, messages[0])), "incomplete answer"); n != 1 || !strings.Contains(warnings.Slice().At(0).Str(), "WAL") {
 			t.Errorf("%d warnings: %v", n, first.Attributes().AsRaw())

@@ -264,7 +264,7 @@ func TestGRPCHealth(t *testing.T) {
 // TestGRPCParts reads a trace that exceeds the message size.
 func TestGRPCParts(t *testing.T) {
 	td := ptrace.NewTraces()
-	ft.Shop().Data().CopyTo(td)
+	trace.Decode(ft.Shop()).CopyTo(td)
 	long := strings.Repeat("x", frontend.MaxMessage/4)
 	for i, rs := range td.ResourceSpans().All() {
 		for range 5 {

@@ -351,7 +351,7 @@ func TestTenantsDoNotMix(t *testing.T) {
 func TestTransform(t *testing.T) {
 	var docs []string
 	for _, tr := range ft.Traces()[:2] {
-		b, err := (&ptrace.JSONMarshaler{}).MarshalTraces(tr.Data())
+		b, err := (&ptrace.JSONMarshaler{}).MarshalTraces(trace.Decode(tr))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -242,7 +242,7 @@ func TestFindSpansReadsFewTraces(t *testing.T) {
 		s.SetStartTimestamp(pcommon.Timestamp(ft.Epoch + i*1e6))
 		s.SetEndTimestamp(s.StartTimestamp() + pcommon.Timestamp(r.Uint32()))
 	}
-	l := labOf(t, td, ft.Orphan().Data())
+	l := labOf(t, td, trace.Decode(ft.Orphan()))
 	h := New(frontend.DefaultConfig(), l, frontend.Options{})
 	for _, terms := range []string{"", "startTime:asc", "duration:desc", "traceID:asc", "spanID:asc"} {
 		l.read.Store(0)

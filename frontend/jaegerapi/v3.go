@@ -202,7 +202,7 @@ func (a *api) v3Answer(w http.ResponseWriter, r *http.Request, traces []*trace.T
 
 // resourceSpansJSON returns the members of the list "resourceSpans" of a trace.
 func resourceSpansJSON(t *trace.Trace) []byte {
-	b, err := (&ptrace.JSONMarshaler{}).MarshalTraces(t.Data())
+	b, err := (&ptrace.JSONMarshaler{}).MarshalTraces(trace.Decode(t))
 	list, ok := bytes.CutPrefix(b, []byte(`{"resourceSpans":[`))
 	if err != nil || !ok { // cannot happen: it writes to memory, and a trace has spans
 		panic(fmt.Errorf("OTLP JSON begins with %.40q: %w", b, err))

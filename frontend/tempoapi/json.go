@@ -18,8 +18,8 @@ type encoder struct{ *jsonenc.Encoder }
 func (e encoder) batches(t *trace.Trace) {
 	e.Array()
 	for r := range t.Resources {
-		rs := t.DecodeResource(r)
-		for ss, spans := range t.DecodeScopes(r) {
+		rs := trace.DecodeResource(t, r)
+		for ss, spans := range trace.DecodeScopes(t, r) {
 			e.beginResource(rs, t.Resources[r].Raw)
 			e.scopeSpans(ss, spans)
 			e.endResource(rs)
@@ -32,9 +32,9 @@ func (e encoder) batches(t *trace.Trace) {
 func (e encoder) resourceSpans(t *trace.Trace) {
 	e.Array()
 	for r := range t.Resources {
-		rs := t.DecodeResource(r)
+		rs := trace.DecodeResource(t, r)
 		e.beginResource(rs, t.Resources[r].Raw)
-		for ss, spans := range t.DecodeScopes(r) {
+		for ss, spans := range trace.DecodeScopes(t, r) {
 			e.scopeSpans(ss, spans)
 		}
 		e.endResource(rs)

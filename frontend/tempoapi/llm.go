@@ -40,7 +40,7 @@ func writeLLM(w io.Writer, t *trace.Trace, inspected int64, partial string) {
 	e.Key("services")
 	e.Array()
 	for r := range t.Resources {
-		rs := t.DecodeResource(r)
+		rs := trace.DecodeResource(t, r)
 		e.Object()
 		if name, ok := rs.Resource().Attributes().Get("service.name"); ok {
 			e.text("serviceName", name.AsString())
@@ -48,7 +48,7 @@ func writeLLM(w io.Writer, t *trace.Trace, inspected int64, partial string) {
 		e.members("resource", rs.Resource().Attributes(), "service.name")
 		e.Key("scopes")
 		e.Array()
-		for ss, spans := range t.DecodeScopes(r) {
+		for ss, spans := range trace.DecodeScopes(t, r) {
 			e.Object()
 			e.text("name", ss.Scope().Name())
 			e.text("version", ss.Scope().Version())

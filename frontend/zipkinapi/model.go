@@ -37,7 +37,7 @@ func (e encoder) writeTrace(t *trace.Trace) {
 // trace.
 func (e encoder) writeSpans(t *trace.Trace, clients map[trace.SpanID]bool) {
 	i := 0
-	for r, rs := range t.Data().ResourceSpans().All() {
+	for r, rs := range trace.Decode(t).ResourceSpans().All() {
 		// Translate one scope at a time, because the translator leaks the names of earlier scopes into
 		// later spans.
 		td := ptrace.NewTraces()

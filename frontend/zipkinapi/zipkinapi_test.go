@@ -152,7 +152,7 @@ func TestRoundTrip(t *testing.T) {
 // shows them. All traces must be found by what they show.
 func TestShownTagsAreFound(t *testing.T) {
 	td := ptrace.NewTraces()
-	ft.Shop().Data().CopyTo(td)
+	trace.Decode(ft.Shop()).CopyTo(td)
 	ev := td.ResourceSpans().At(0).ScopeSpans().At(0).Spans().At(0).Events().AppendEmpty()
 	ev.SetName("odd")
 	ev.Attributes().PutEmptySlice("list").AppendEmpty().SetDouble(math.Inf(1))

@@ -139,7 +139,7 @@ type placed struct {
 }
 
 func spansOf(t *trace.Trace) (list []placed) {
-	for _, rs := range t.Data().ResourceSpans().All() {
+	for _, rs := range trace.Decode(t).ResourceSpans().All() {
 		for _, ss := range rs.ScopeSpans().All() {
 			for _, s := range ss.Spans().All() {
 				list = append(list, placed{s, rs.Resource().Attributes(), ss.Scope()})

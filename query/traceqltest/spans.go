@@ -77,7 +77,7 @@ func Read(parts ...[]byte) (*Data, error) {
 func newTree(t *trace.Trace) *tree {
 	tr := &tree{}
 	i := 0
-	for _, rs := range t.Data().ResourceSpans().All() {
+	for _, rs := range trace.Decode(t).ResourceSpans().All() {
 		for _, ss := range rs.ScopeSpans().All() {
 			for _, sp := range ss.Spans().All() {
 				s := newSpan(rs.Resource(), ss.Scope(), sp)
@@ -98,7 +98,7 @@ func newSpan(r pcommon.Resource, scope pcommon.InstrumentationScope, sp ptrace.S
 		id: trace.SpanID(sp.SpanID()), names: trace.SpanID(sp.ParentSpanID()),
 		start: uint64(sp.StartTimestamp()), end: max(uint64(sp.StartTimestamp()), uint64(sp.EndTimestamp())),
 		name: sp.Name(), kind: int64(sp.Kind()), status: int64(sp.Status().Code()), message: sp.Status().Message(),
-		scope: [2]string{scope.Name(), scope.Version()}, traceState: sp.TraceState().AsRaw(), operation: (*derived.Rules)(nil).Operation(sp),
+		scope: [2]string{scope.Name(), scope.Version()}, traceState: sp.TraceState().AsRaw(), operation: derived.SpanOperation(nil, sp),
 		attributes: map[traceql.Scope]map[string]traceql.Value{
 			traceql.ScopeSpan:            valuesOf(sp.Attributes()),
 			traceql.ScopeResource:        valuesOf(r.Attributes()),
@@ -275,5 +275,5 @@ func (s *span) String() string {
 func operationOfName(name string) string {
 	s := ptrace.NewSpan()
 	s.SetName(name)
-	return (*derived.Rules)(nil).Operation(s)
+	return derived.SpanOperation(nil, s)
 }

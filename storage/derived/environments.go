@@ -80,8 +80,8 @@ func EnvironmentFields(ctx context.Context) []storage.Field {
 	return fields
 }
 
-// Environment returns the environment of a resource's spans. It is empty if the resource names none.
-func (r *Rules) Environment(resource pcommon.Resource) string {
+// ResourceEnvironment returns the environment of a resource's spans. It is empty if the resource names none.
+func ResourceEnvironment(r *Rules, resource pcommon.Resource) string {
 	return r.EnvironmentOf(func(key string) storage.Value {
 		v, ok := resource.Attributes().Get(key)
 		if !ok {
@@ -91,7 +91,7 @@ func (r *Rules) Environment(resource pcommon.Resource) string {
 	})
 }
 
-// EnvironmentOf is like Environment. get returns an attribute of the resource, or the zero Value.
+// EnvironmentOf is like ResourceEnvironment. get returns an attribute of the resource, or the zero Value.
 func (r *Rules) EnvironmentOf(get func(key string) storage.Value) string {
 	for _, key := range r.EnvironmentKeys() {
 		if name := environmentIn(get(key)); name != "" {

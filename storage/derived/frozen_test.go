@@ -57,7 +57,7 @@ func TestEarlierGenerationIsFrozen(t *testing.T) {
 		rules = rules.ForFormat(4)
 		spans, all, results := mixedSpans(rand.New(rand.NewPCG(5, 6)), 10_000), newSpans(), sha256.New()
 		for i, e := range spans {
-			spans[i].want = rules.Operation(all.add(t, e.name, e.attributes, nil))
+			spans[i].want = SpanOperation(rules, all.add(t, e.name, e.attributes, nil))
 			fmt.Fprintln(results, spans[i].want)
 		}
 		if got := fmt.Sprintf("%.8x %s %s", results.Sum(nil), rules.ID(), rules.String()); got != c.want {

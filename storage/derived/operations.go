@@ -16,8 +16,9 @@ import (
 // (poor_names.go, routes.go), unless the tenant's patterns overrule that. Then the IDs in the name, or in
 // that text, are replaced (rewrite.go), except where attributes declare constants (constants.go).
 
-// Operation returns the operation of a span.
-func (r *Rules) Operation(s ptrace.Span) string {
+// SpanOperation returns the operation of a span. It is not a method of Rules, because a method that names a type
+// of pdata makes every package that uses Rules compile the generic types inside pdata again.
+func SpanOperation(r *Rules, s ptrace.Span) string {
 	w, text := r.rewriter(), s.Name()
 	get := func(a attribute) string {
 		v, ok := s.Attributes().Get(attributeKeys[a])

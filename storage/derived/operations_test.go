@@ -76,7 +76,7 @@ func check(t *testing.T, rules *Rules, examples []example) {
 	t.Helper()
 	all := newSpans()
 	for _, e := range examples {
-		if got := rules.Operation(all.add(t, e.name, e.attributes, nil)); got != e.want {
+		if got := SpanOperation(rules, all.add(t, e.name, e.attributes, nil)); got != e.want {
 			t.Errorf("%.200q %v:\n got %q\nwant %q", e.name, e.attributes, got, e.want)
 		}
 	}
@@ -339,7 +339,7 @@ func checkValid(t *testing.T, rules *Rules, name string) {
 	s := ptrace.NewSpan()
 	s.SetName(name)
 	for _, r := range []*Rules{nil, rules} {
-		if got := r.Operation(s); len(got) > maxOperationBytes+len("…") || utf8.ValidString(name) && !utf8.ValidString(got) || got == Other {
+		if got := SpanOperation(r, s); len(got) > maxOperationBytes+len("…") || utf8.ValidString(name) && !utf8.ValidString(got) || got == Other {
 			t.Fatalf("%q gives %q", name, got)
 		}
 	}

@@ -126,7 +126,7 @@ func TestRawPathsAsRoutes(t *testing.T) {
 		all, operations := newSpans(), map[string]bool{}
 		for i := 1; i < 3000; i++ {
 			route := fmt.Sprintf(format, i)
-			operations[(*Rules)(nil).Operation(all.add(t, "GET "+route, attrs{"http.route": route}, nil))] = true
+			operations[SpanOperation(nil, all.add(t, "GET "+route, attrs{"http.route": route}, nil))] = true
 		}
 		if len(operations) > most {
 			t.Errorf("%s gives %d operations, want at most %d", format, len(operations), most)
@@ -163,7 +163,7 @@ func TestBatchesAgreeWithSingleSpans(t *testing.T) {
 	for _, rules := range []*Rules{nil, own} {
 		spans, all := mixedSpans(rng, 5000), newSpans()
 		for i, e := range spans {
-			spans[i].want = rules.Operation(all.add(t, e.name, e.attributes, nil))
+			spans[i].want = SpanOperation(rules, all.add(t, e.name, e.attributes, nil))
 		}
 		check(t, rules, spans)
 	}

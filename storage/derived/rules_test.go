@@ -84,8 +84,8 @@ func TestEnvironments(t *testing.T) {
 				if rules != nil {
 					want = e.own
 				}
-				if got := c.Value(c.Number(row)).Text; got != want || rules.Environment(resource) != want {
-					t.Fatalf("%v by %s: %q in a batch and %q alone, want %q", e.resource, rules, got, rules.Environment(resource), want)
+				if got := c.Value(c.Number(row)).Text; got != want || ResourceEnvironment(rules, resource) != want {
+					t.Fatalf("%v by %s: %q in a batch and %q alone, want %q", e.resource, rules, got, ResourceEnvironment(rules, resource), want)
 				}
 				if n, seen := numbers[want]; seen && n != c.Number(row) {
 					t.Fatalf("%q has two numbers", want)

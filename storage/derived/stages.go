@@ -37,8 +37,8 @@ func (s Stage) String() string {
 // MayHaveStage returns false if no span of this name has a stage.
 func MayHaveStage(spanName string) bool { return rulesNamed(spanName) != 0 }
 
-// Stage returns the stage of a span.
-func (r *Rules) Stage(s ptrace.Span, scope pcommon.InstrumentationScope) Stage {
+// SpanStage returns the stage of a span.
+func SpanStage(r *Rules, s ptrace.Span, scope pcommon.InstrumentationScope) Stage {
 	rules := rulesNamed(s.Name())
 	if rules == 0 || r.Earlier() {
 		return NoStage

@@ -54,7 +54,7 @@ func stagesOf(t *testing.T, rules *derived.Rules, examples []stageExample) []der
 	for i, resource := range traces.ResourceSpans().All() {
 		scope := resource.ScopeSpans().At(0)
 		span := scope.Spans().At(0)
-		stages = append(stages, rules.Stage(span, scope.Scope()))
+		stages = append(stages, derived.SpanStage(rules, span, scope.Scope()))
 		index[span.TraceID()] = i
 		if stages[i] != derived.NoStage && !derived.MayHaveStage(span.Name()) {
 			t.Errorf("%+v has a stage, but MayHaveStage denies it", examples[i])

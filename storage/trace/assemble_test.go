@@ -43,9 +43,9 @@ func wire(t *Trace) []byte {
 // checkTrace checks what must hold for every Trace.
 func checkTrace(t *testing.T, tr *Trace) {
 	t.Helper()
-	td := tr.Data()
+	td := Decode(tr)
 	if td.SpanCount() != len(tr.Spans) {
-		t.Fatalf("Data has %d spans, Spans %d", td.SpanCount(), len(tr.Spans))
+		t.Fatalf("Decode gives %d spans, Spans %d", td.SpanCount(), len(tr.Spans))
 	}
 	seen := map[[32]byte]bool{}
 	i := 0
@@ -54,7 +54,7 @@ func checkTrace(t *testing.T, tr *Trace) {
 			for _, sp := range ss.Spans().All() {
 				s := &tr.Spans[i]
 				if SpanID(sp.SpanID()) != s.ID || sp.Name() != s.Name() || uint64(sp.StartTimestamp()) != s.Start || int32(sp.Status().Code()) != s.Status {
-					t.Fatalf("span %d of Data is not span %d", i, i)
+					t.Fatalf("span %d of Decode is not span %d", i, i)
 				}
 				if got := ServiceName(rs.Resource().Attributes()); got != tr.Service(s) {
 					t.Fatalf("service %q, on the wire %q", got, tr.Service(s))
@@ -136,7 +136,7 @@ func TestAssembleShortTraceID(t *testing.T) {
 	if len(tr.Spans) != 1 || tr.ID.String() != "00000000000000003132333435363738" {
 		t.Fatalf("got %d spans of trace %s", len(tr.Spans), tr.ID)
 	}
-	if got := tr.Data().ResourceSpans().At(0).ScopeSpans().At(0).Spans().At(0).TraceID(); ID(got) != tr.ID {
+	if got := Decode(tr).ResourceSpans().At(0).ScopeSpans().At(0).Spans().At(0).TraceID(); ID(got) != tr.ID {
 		t.Errorf("decoded trace ID %s", got)
 	}
 }
@@ -176,7 +176,7 @@ func TestDataOfDamagedParts(t *testing.T) {
 			field(2, id, field(2, []byte("abcdefgh")), field(5, []byte("good")), field(9, kv("k", text("v")...))),
 			field(2, id, field(2, []byte("bcdefghi")), field(5, []byte("bad")), []byte{6 << 3, 2}, field(9, []byte{0xff}))))
 	tr := mustAssemble(t, fragment)
-	rs := tr.Data().ResourceSpans().At(0)
+	rs := Decode(tr).ResourceSpans().At(0)
 	spans := rs.ScopeSpans().At(0).Spans()
 	if got := ServiceName(rs.Resource().Attributes()); got != "shop" {
 		t.Errorf("service %q", got)
@@ -199,7 +199,7 @@ func TestDataOfDeepValues(t *testing.T) {
 		v = field(5, field(1, v))
 	}
 	tr := mustAssemble(t, field(1, field(2, field(2, field(1, []byte("12345678")), field(2, []byte("abcdefgh")), field(9, kv("k", v...))))))
-	if _, marked := tr.Data().ResourceSpans().At(0).ScopeSpans().At(0).Spans().At(0).Attributes().Get(UndecodedAttribute); marked {
+	if _, marked := Decode(tr).ResourceSpans().At(0).ScopeSpans().At(0).Spans().At(0).Attributes().Get(UndecodedAttribute); marked {
 		t.Error("49 arrays in each other cannot be decoded")
 	}
 }

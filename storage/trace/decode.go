@@ -7,17 +7,20 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 )
 
-// UndecodedAttribute marks a span, scope or resource in Data that is partly invalid OTLP. Its value says
+// These functions are not methods of Trace, because a method that names a type of pdata makes every package that
+// uses a Trace compile the generic types inside pdata again.
+
+// UndecodedAttribute marks a span, scope or resource from Decode that is partly invalid OTLP. Its value says
 // what was omitted.
 const UndecodedAttribute = "clew.undecoded"
 
-// Data returns the trace decoded: resources, scopes and spans in the order of the Trace. That takes
+// Decode returns the trace decoded: resources, scopes and spans in the order of the Trace. That takes
 // several times the memory of the trace, so it is for few spans: see Parts and DecodeSpans.
 //
 // Fields that are unknown to this version of OTLP are in Wire only. A span that
 // cannot be decoded keeps its IDs, name, kind, times and status code and gets
 // UndecodedAttribute: one odd span does not make a trace unreadable.
-func (t *Trace) Data() ptrace.Traces {
+func Decode(t *Trace) ptrace.Traces {
 	td, err := (&ptrace.ProtoUnmarshaler{}).UnmarshalTraces(t.Wire())
 	if err == nil {
 		return td
@@ -25,8 +28,8 @@ func (t *Trace) Data() ptrace.Traces {
 	td = ptrace.NewTraces()
 	for r := range t.Resources {
 		rs := td.ResourceSpans().AppendEmpty()
-		t.DecodeResource(r).MoveTo(rs)
-		for scope, spans := range t.DecodeScopes(r) {
+		DecodeResource(t, r).MoveTo(rs)
+		for scope, spans := range DecodeScopes(t, r) {
 			ss := rs.ScopeSpans().AppendEmpty()
 			scope.MoveTo(ss)
 			for s := range spans {
@@ -37,8 +40,8 @@ func (t *Trace) Data() ptrace.Traces {
 	return td
 }
 
-// DecodeResource returns t.Resources[r] as Data has it, without its scopes.
-func (t *Trace) DecodeResource(r int) ptrace.ResourceSpans {
+// DecodeResource returns t.Resources[r] as Decode does, without its scopes.
+func DecodeResource(t *Trace, r int) ptrace.ResourceSpans {
 	rs, ok := decodeOne(appendMessageField(nil, 1, t.Resources[r].Raw))
 	if !ok {
 		rs = ptrace.NewResourceSpans()
@@ -48,8 +51,8 @@ func (t *Trace) DecodeResource(r int) ptrace.ResourceSpans {
 	return rs
 }
 
-// DecodeScope returns t.Scopes[s] as Data has it, without its spans.
-func (t *Trace) DecodeScope(s int) ptrace.ScopeSpans {
+// DecodeScope returns t.Scopes[s] as Decode does, without its spans.
+func DecodeScope(t *Trace, s int) ptrace.ScopeSpans {
 	raw := t.Scopes[s].Raw
 	rs, ok := decodeOne(append(inScope(len(raw)), raw...))
 	if ok {
@@ -62,23 +65,23 @@ func (t *Trace) DecodeScope(s int) ptrace.ScopeSpans {
 
 // DecodeScopes yields each scope of t.Resources[r], without spans, together with an iterator over its
 // spans.
-func (t *Trace) DecodeScopes(r int) iter.Seq2[ptrace.ScopeSpans, iter.Seq[ptrace.Span]] {
+func DecodeScopes(t *Trace, r int) iter.Seq2[ptrace.ScopeSpans, iter.Seq[ptrace.Span]] {
 	return func(yield func(ptrace.ScopeSpans, iter.Seq[ptrace.Span]) bool) {
 		for s := t.Resources[r].First; s < t.Resources[r].End; s++ {
-			if !yield(t.DecodeScope(int(s)), t.spansOf(&t.Scopes[s])) {
+			if !yield(DecodeScope(t, int(s)), spansOf(t, &t.Scopes[s])) {
 				return
 			}
 		}
 	}
 }
 
-func (t *Trace) spansOf(scope *Scope) iter.Seq[ptrace.Span] {
+func spansOf(t *Trace, scope *Scope) iter.Seq[ptrace.Span] {
 	return func(yield func(ptrace.Span) bool) {
 		places := make([]int32, scope.End-scope.First)
 		for i := range places {
 			places[i] = scope.First + int32(i)
 		}
-		for _, s := range t.DecodeSpans(places) {
+		for _, s := range DecodeSpans(t, places) {
 			if !yield(s) {
 				return
 			}
@@ -89,18 +92,18 @@ func (t *Trace) spansOf(scope *Scope) iter.Seq[ptrace.Span] {
 // decodedAtOnce is about how many bytes of spans DecodeSpans decodes together.
 const decodedAtOnce = 64 << 10
 
-// DecodeSpans decodes the spans at the given indexes of t.Spans as Data does, and yields each with its
+// DecodeSpans decodes the spans at the given indexes of t.Spans as Decode does, and yields each with its
 // index. It decodes a few at a time, so it needs little memory for a trace of any size.
-func (t *Trace) DecodeSpans(places []int32) iter.Seq2[int, ptrace.Span] {
+func DecodeSpans(t *Trace, places []int32) iter.Seq2[int, ptrace.Span] {
 	return func(yield func(int, ptrace.Span) bool) {
 		for rest := places; len(rest) > 0; {
 			n := 0
 			for size := 0; n < len(rest) && size < decodedAtOnce; n++ {
 				size += len(t.Spans[rest[n]].Raw)
 			}
-			spans, ok := t.decodeTogether(rest[:n])
+			spans, ok := decodeTogether(t, rest[:n])
 			for k, i := range rest[:n] {
-				if ok && !yield(int(i), spans.At(k)) || !ok && !yield(int(i), t.decodeAlone(i)) {
+				if ok && !yield(int(i), spans.At(k)) || !ok && !yield(int(i), decodeAlone(t, i)) {
 					return
 				}
 			}
@@ -110,7 +113,7 @@ func (t *Trace) DecodeSpans(places []int32) iter.Seq2[int, ptrace.Span] {
 }
 
 // decodeTogether decodes some spans. ok is false if one of them is no OTLP.
-func (t *Trace) decodeTogether(places []int32) (spans ptrace.SpanSlice, ok bool) {
+func decodeTogether(t *Trace, places []int32) (spans ptrace.SpanSlice, ok bool) {
 	size := 0
 	for _, i := range places {
 		size += fieldSize(len(t.Spans[i].Raw))
@@ -127,8 +130,8 @@ func (t *Trace) decodeTogether(places []int32) (spans ptrace.SpanSlice, ok bool)
 }
 
 // decodeAlone decodes one span. If that fails, it returns only the fields that Span holds.
-func (t *Trace) decodeAlone(i int32) ptrace.Span {
-	if one, ok := t.decodeTogether([]int32{i}); ok {
+func decodeAlone(t *Trace, i int32) ptrace.Span {
+	if one, ok := decodeTogether(t, []int32{i}); ok {
 		return one.At(0)
 	}
 	s, out := &t.Spans[i], ptrace.NewSpan()

@@ -129,7 +129,7 @@ func TestIdentityOutlivesCodecs(t *testing.T) {
 		sp.CopyTo(td.ResourceSpans().AppendEmpty().ScopeSpans().AppendEmpty().Spans().AppendEmpty())
 		tr := mustAssemble(t, marshal(t, td))
 		checkReencoded(t, tr.Spans[0].Raw)
-		again := mustAssemble(t, marshal(t, tr.Data()))
+		again := mustAssemble(t, marshal(t, Decode(tr)))
 		a, _ := Identity(nil, nil, tr.Spans[0].Raw)
 		if b, _ := Identity(nil, nil, again.Spans[0].Raw); a != b {
 			t.Fatal("another identity after pdata")

@@ -43,7 +43,7 @@ func TestUnshare(t *testing.T) {
 	if again.Unshare() != again {
 		t.Error("unshared twice")
 	}
-	if got.Data().SpanCount() != len(got.Spans) {
+	if Decode(got).SpanCount() != len(got.Spans) {
 		t.Error("cannot be decoded")
 	}
 }

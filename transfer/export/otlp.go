@@ -99,7 +99,7 @@ func jsonLine(request []byte) ([]byte, error) {
 		}
 		data = ptrace.NewTraces()
 		for _, t := range traces {
-			t.Data().ResourceSpans().MoveAndAppendTo(data.ResourceSpans())
+			trace.Decode(t).ResourceSpans().MoveAndAppendTo(data.ResourceSpans())
 		}
 	}
 	line, err := (&ptrace.JSONMarshaler{}).MarshalTraces(data)

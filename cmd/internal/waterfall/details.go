@@ -12,6 +12,7 @@ import (
 	"github.com/clewtrace/clew/internal/plural"
 	"github.com/clewtrace/clew/internal/terminal"
 	"github.com/clewtrace/clew/storage/semconv"
+	"github.com/clewtrace/clew/storage/trace"
 )
 
 // These limit the details, unless all are asked for.
@@ -71,10 +72,10 @@ func (p *picture) describe(n *node) {
 	p.line()
 	p.line(heading)
 	p.line(piece{terminal.Faint, "  span " + n.ID.String()})
-	for _, s := range p.trace.DecodeSpans([]int32{n.index}) {
+	for _, s := range trace.DecodeSpans(p.trace, []int32{n.index}) {
 		p.message(n, "  ", s.Status().Message())
 		if n == p.focus {
-			p.attributes("  ", p.trace.DecodeResource(int(n.resource)).Resource().Attributes())
+			p.attributes("  ", trace.DecodeResource(p.trace, int(n.resource)).Resource().Attributes())
 			p.attributes("  ", s.Attributes())
 		} else if n.failed {
 			p.statusCodes(s)

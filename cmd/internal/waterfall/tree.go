@@ -55,7 +55,7 @@ func buildTree(t *trace.Trace) (all, roots []*node) {
 	parents := linker.Parents(links, t.Less)
 	order, sizes := linker.Preorder(links, parents, t.Less)
 	nodes := make([]node, len(t.Spans))
-	for i, decoded := range t.DecodeSpans(order) {
+	for i, decoded := range trace.DecodeSpans(t, order) {
 		s, n := &t.Spans[i], &nodes[i]
 		*n = node{Span: s, index: int32(i), service: t.Service(s), resource: t.Scopes[s.Scope].Resource, spans: int(sizes[len(all)])}
 		n.failed, n.records = spans.HasFailed(decoded), countRecords(decoded)

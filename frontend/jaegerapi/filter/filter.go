@@ -113,8 +113,8 @@ func (f *Filter) MatchingSpans(t *trace.Trace, within storage.TimeRange) iter.Se
 	return func(yield func(int) bool) {
 		i := -1
 		for r := range t.Resources {
-			rs := t.DecodeResource(r)
-			for ss, spans := range t.DecodeScopes(r) {
+			rs := trace.DecodeResource(t, r)
+			for ss, spans := range trace.DecodeScopes(t, r) {
 				for s := range spans {
 					i++
 					start := uint64(s.StartTimestamp())

@@ -64,7 +64,7 @@ func (all Traces) Rollups(ctx context.Context, _ tenant.ID, req *rollups.Request
 }
 
 func spansOf(t *trace.Trace, reader *redact.Reader) (out []*span) {
-	for _, rs := range t.Data().ResourceSpans().All() {
+	for _, rs := range trace.Decode(t).ResourceSpans().All() {
 		resource := rs.Resource().Attributes()
 		hidden := reader != nil && (text(resource, "k8s.namespace.name") == "" || !slices.Contains(strings.Split(reader.String(), ","), text(resource, "k8s.namespace.name")))
 		for _, ss := range rs.ScopeSpans().All() {
@@ -161,13 +161,13 @@ func (s *span) shown() ptrace.Span {
 	return shown
 }
 
-func (s *span) operation() string { return s.rules.Operation(s.shown()) }
+func (s *span) operation() string { return derived.SpanOperation(s.rules, s.shown()) }
 
 func (s *span) findStage() derived.Stage {
 	if s.hidden {
-		return s.rules.Stage(s.shown(), pcommon.NewInstrumentationScope())
+		return derived.SpanStage(s.rules, s.shown(), pcommon.NewInstrumentationScope())
 	}
-	return s.rules.Stage(s.Span, s.scope)
+	return derived.SpanStage(s.rules, s.Span, s.scope)
 }
 
 func (s *span) environment() string {

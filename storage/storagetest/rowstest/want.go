@@ -22,7 +22,7 @@ type span struct {
 // spansOf returns the spans of a trace in block order, and the tree that trace.Linker builds from them.
 func spansOf(t *trace.Trace) (spans []span, tree storage.Tree) {
 	var own []span
-	for _, rs := range t.Data().ResourceSpans().All() {
+	for _, rs := range trace.Decode(t).ResourceSpans().All() {
 		for _, ss := range rs.ScopeSpans().All() {
 			for _, sp := range ss.Spans().All() {
 				own = append(own, span{rs, ss, sp})

@@ -141,7 +141,7 @@ func TestTree(t *testing.T) {
 		if got, want := place(less), place(tr); !slices.Equal(got, want) {
 			t.Errorf("the reader sees\n%q\nof\n%q", got, want)
 		}
-		for _, rs := range less.Data().ResourceSpans().All() {
+		for _, rs := range trace.Decode(less).ResourceSpans().All() {
 			if namespace, ok := rs.Resource().Attributes().Get("k8s.namespace.name"); ok && namespace.AsString() == "n0" {
 				continue
 			}
@@ -187,7 +187,7 @@ func TestTwins(t *testing.T) {
 	if len(whole.Spans) != 3 || len(less.Spans) != 3 || len(again.Spans) != 3 || bytes.Contains(less.Wire(), []byte("secret")) {
 		t.Errorf("%d spans, redacted %d, put together again %d: %q", len(whole.Spans), len(less.Spans), len(again.Spans), less.Wire())
 	}
-	if n := less.Data().SpanCount(); n != 3 {
+	if n := trace.Decode(less).SpanCount(); n != 3 {
 		t.Errorf("%d spans are decoded", n)
 	}
 }

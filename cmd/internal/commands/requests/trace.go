@@ -143,7 +143,7 @@ func (o *traceFlags) focus(t *trace.Trace, named []trace.SpanID) (*trace.Span, e
 
 // printOTLP prints OTLP JSON. Its readers ignore the fields that say what is missing.
 func (o *traceFlags) printOTLP(out io.Writer, t *trace.Trace, exact exactness) error {
-	otlp, err := new(ptrace.JSONMarshaler).MarshalTraces(t.Data())
+	otlp, err := new(ptrace.JSONMarshaler).MarshalTraces(trace.Decode(t))
 	if err != nil {
 		return err
 	}
