@@ -17,16 +17,7 @@ type intendedDifference struct {
 }
 
 // unreleasedRoutes are the read routes that no recorded release has.
-var unreleasedRoutes = []string{
-	"GET /api/clew/environments", "MCP get-environments",
-	"GET /api/clew/instrumentation", "MCP check-instrumentation",
-	"GET /api/clew/notifications",
-	"GET /api/clew/check", "MCP check-release",
-	"GET /api/clew/log-settings",
-	"GET /api/clew/rules/chart",
-	"GET /api/clew/openapi.json",
-	"GET /api/clew/names", "GET /api/clew/span", "GET /api/clew/spans",
-}
+var unreleasedRoutes = []string{}
 
 const (
 	dependencyRoutes = `/dependencies |/GetDependencies`

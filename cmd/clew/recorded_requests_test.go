@@ -173,14 +173,14 @@ func recordedRequests() []recordedRequest {
 	jaeger("/api/clew/breakdown", "$HOUR&service=payment&slowest=5")
 	jaeger("/api/clew/deployments", "$HOUR")
 	jaeger("/api/clew/versions", "$HOUR&service=payment")
-	jaeger("/api/clew/check", "$HOUR&service=payment&version=none")
-	jaeger("/api/clew/instrumentation", "$HOUR&service=payment")
+	jaeger("/api/clew/check", "$HOUR&service=payment&version=none", "$HOUR&service=payment&version=1.1.0")
+	jaeger("/api/clew/instrumentation", "$HOUR&service=payment", "$HOUR&service=web", "$HOUR&service=orders")
 	jaeger("/api/clew/statements", "$LATE&name=paid")
 	jaeger("/api/clew/operations", "$HOUR&service=payment")
 	jaeger("/api/clew/environments", "$HOUR")
 	jaeger("/api/clew/totals", "$HOUR")
 	jaeger("/api/clew/names", "$HOUR")
-	jaeger("/api/clew/span", "$HOUR&trace=1&span=1")
+	jaeger("/api/clew/span", "$HOUR&trace=1&span=1", "$HOUR&trace=$FAILED&span=5e00000000014a01")
 	jaeger("/api/clew/spans", "$HOUR&service=payment&failed=true&limit=3")
 	jaeger("/api/clew/graph", "$LATE", "$LATE&service=billing&depth=2")
 	jaeger("/api/clew/llm", "$HOUR")
@@ -194,6 +194,7 @@ func recordedRequests() []recordedRequest {
 	jaeger("/api/clew/archive/{id}", "/api/clew/archive/$FAILED")
 	jaeger("/api/clew/links", "")
 	jaeger("/api/clew/openapi.json", "")
+	all[len(all)-1].outline = true // it grows with every new route and field
 	jaeger("/api/clew/log-settings", "")
 	jaeger("/api/clew/queries", "")
 	jaeger("/api/clew/incidents", "service=none")
@@ -202,7 +203,7 @@ func recordedRequests() []recordedRequest {
 	jaeger("/api/clew/alerts", "service=none")
 	jaeger("/api/clew/notifications", "")
 	jaeger("/api/clew/rules", "")
-	jaeger("/api/clew/rules/chart", "name=none")
+	jaeger("/api/clew/rules/chart", "name=none", "name=Watchdog")
 	jaeger("/api/clew/rules/export", "")
 
 	// A namespace-restricted user.
@@ -236,7 +237,7 @@ func recordedRequests() []recordedRequest {
 		{"get-past-findings", `"service":"none"`},
 		{"get-statements", `"name":"bank.example.com",$JSONLATE`},
 		{"check-instrumentation", `"service":"payment",$JSONHOUR`},
-		{"check-release", `"service":"payment","version":"none"`},
+		{"check-release", `"service":"payment","version":"1.1.0","end":"` + rfc(end) + `"`},
 		{"get-breakdown", `"service":"payment",$JSONHOUR`},
 		{"compare-traces", `"a":"$FAILED","b":"$LIVE"`}, {"get-errors", `"service":"billing",$JSONLATE`}, {"find-traces-by-value", `"text":"order-00007",$JSONHOUR`},
 	} {

@@ -387,6 +387,9 @@ func (r *recordedRequest) stableBody(body any, succeeded bool) any {
 		maskMembers(body, "lastEvaluation", "evaluationTime", "activeAt", "file", "traces", "failedTraces", "from", "until")
 	case r.route == "GET /api/clew/rules":
 		maskMembers(body, "since", "search", "traces", "failedTraces", "from", "until")
+	case r.route == "GET /api/clew/rules/chart": // it ends now
+		maskMembers(body, "start")
+		replaceMembers(body, shapeOf, "values")
 	case r.route == "GET /api/clew/deletions/{id}":
 		maskMembers(body, "id", "created", "finished", "bytes", "notes")
 	case r.route == "GET /api/clew/usage":
