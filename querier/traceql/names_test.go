@@ -126,3 +126,42 @@ func _(x *traceql.TagValuesRequest) {
 func _(x *traceql.TraceMatch) { use(&x.Spansets, &x.Summary) }
 func _(x *traceql.Unary)      { use(&x.Op, &x.X) }
 func _(x *traceql.Value)      { use(&x.A, &x.F, &x.N, &x.S, &x.Type) }
+
+// Releases up to 0.4.0 have added the names below.
+var (
+	_ = []any{ // constants, variables and functions
+		traceql.ParseSent, traceql.SampleHash, traceql.SpanEnvironment, traceql.SpanOperation, traceql.SpanWeight,
+		traceql.SpansetBytes,
+	}
+	_ = []any{ // types
+		(*traceql.Has)(nil), (*traceql.TraceFilter)(nil),
+	}
+	_ = []any{ // methods
+		(*traceql.Completeness).AddFailed, (*traceql.Completeness).Consistent, (*traceql.Completeness).HasFailure,
+		(*traceql.Completeness).OutOfTime, (*traceql.Completeness).OverLimit, (*traceql.Completeness).RestsOn,
+		(*traceql.Field).Known, (*traceql.Filter).InEnvironment, (*traceql.Filter).SelectsAll, (*traceql.Has).String,
+		(*traceql.MetricsAnswer).AddFailed, (*traceql.MetricsAnswer).Consistent, (*traceql.MetricsAnswer).HasFailure,
+		(*traceql.MetricsAnswer).MemoryUsed, (*traceql.MetricsAnswer).OutOfTime, (*traceql.MetricsAnswer).OverLimit,
+		(*traceql.MetricsAnswer).RestsOn, (*traceql.Pipeline).Environment, (*traceql.Query).CheckHints,
+		(*traceql.Query).Extrapolates, (*traceql.Query).InEnvironment, (*traceql.SearchAnswer).AddFailed,
+		(*traceql.SearchAnswer).Consistent, (*traceql.SearchAnswer).HasFailure, (*traceql.SearchAnswer).MemoryUsed,
+		(*traceql.SearchAnswer).OutOfTime, (*traceql.SearchAnswer).OverLimit, (*traceql.SearchAnswer).RestsOn,
+		(*traceql.TagNamesAnswer).AddFailed, (*traceql.TagNamesAnswer).Consistent, (*traceql.TagNamesAnswer).HasFailure,
+		(*traceql.TagNamesAnswer).MemoryUsed, (*traceql.TagNamesAnswer).OutOfTime, (*traceql.TagNamesAnswer).OverLimit,
+		(*traceql.TagNamesAnswer).RestsOn, (*traceql.TagValuesAnswer).AddFailed, (*traceql.TagValuesAnswer).Consistent,
+		(*traceql.TagValuesAnswer).HasFailure, (*traceql.TagValuesAnswer).MemoryUsed,
+		(*traceql.TagValuesAnswer).OutOfTime, (*traceql.TagValuesAnswer).OverLimit, (*traceql.TagValuesAnswer).RestsOn,
+		(*traceql.TraceFilter).Has, (*traceql.Value).Text,
+	}
+)
+
+func _(x *traceql.Completeness)     { use(&x.Sampled) }
+func _(x *traceql.Has)              { use(&x.Key, &x.Value) }
+func _(x *traceql.Limits)           { use(&x.Tokens) }
+func _(x *traceql.MetricsRequest)   { use(&x.Partial, &x.QuantileWindow) }
+func _(x *traceql.PlanStep)         { use(&x.Dollars, &x.Requests) }
+func _(x *traceql.SearchRequest)    { use(&x.Only, &x.RetriesSmaller) }
+func _(x *traceql.TagNamesRequest)  { use(&x.MaxSpans) }
+func _(x *traceql.TagValuesRequest) { use(&x.Everywhere, &x.MaxSpans) }
+func _(x *traceql.TraceFilter)      { use(&x.IDs, &x.MaxHash, &x.MaxSpans) }
+func _(x *traceql.TraceMatch)       { use(&x.OneIn) }

@@ -128,3 +128,85 @@ func _(x *block.Verified) { use(&x.Digest, &x.Spans, &x.Traces) }
 func _(x *block.WriteOptions) {
 	use(x.ClusterID, x.Coverage, x.Created, x.Format, x.ID, x.Level, x.Lineage, x.PageBytes, x.PageRows, x.Promotion, x.Quarantined, x.RowGroupBytes, x.RowGroupRows, x.Tenant)
 }
+
+// Releases up to 0.4.0 have added the names below.
+var (
+	_ = []any{ // constants, variables and functions
+		block.Ahead, block.AncestorsOf, block.AppendJSONValue, block.AppendValidText, block.CountCached,
+		block.ErrOldFormat, block.ErrRemovedLost, block.FingerprintOf, block.IsQuery, block.MinReaderOf,
+		block.SectionCallers, block.SectionPeers, block.SectionStates, block.SectionValues, block.WholeShare,
+		block.WithReadahead, block.WithoutValueFilters,
+	}
+	_ = []any{ // types
+		(*block.Ancestors)(nil), (*block.CachedObjects)(nil), (*block.CallerStats)(nil), (*block.Fingerprint)(nil),
+		(*block.Kept)(nil), (*block.Origin)(nil), (*block.Parser)(nil), (*block.PeerStats)(nil), (*block.Range)(nil),
+		(*block.RangeReader)(nil), (*block.SpanState)(nil), (*block.StartMinutes)(nil), (*block.StateStats)(nil),
+		(*block.Thinning)(nil),
+	}
+	_ = []any{ // methods
+		(*block.Ancestors).All, (*block.AttributeReport).TotalBytes, (*block.Block).AlwaysRemote, (*block.Block).Bloom,
+		(*block.Block).BloomError, (*block.Block).Cached, (*block.Block).DecodeSections, (*block.Block).Fragments,
+		(*block.Block).Group, (*block.Block).GroupsWith, (*block.Block).HasEmptyColumns, (*block.Block).Header,
+		(*block.Block).IDs, (*block.Block).Index, (*block.Block).IndexError, (*block.Block).Key,
+		(*block.Block).LacksHeader, (*block.Block).ListedOperations, (*block.Block).Local, (*block.Block).LocateByTimes,
+		(*block.Block).MissingFilterBytes, (*block.Block).NotPrefetched, (*block.Block).OperationStats,
+		(*block.Block).PooledGroup, (*block.Block).Prefetch, (*block.Block).PrefetchIndex, (*block.Block).Read,
+		(*block.Block).ReleaseParts, (*block.Block).Removed, (*block.Block).RollupInfo, (*block.Block).RootReader,
+		(*block.Block).SamplePages, (*block.Block).Sections, (*block.Block).StartMinutes,
+		(*block.Block).SummariesAndRoots, (*block.Block).Tail, (*block.Block).TimesAlone, (*block.Block).TraceEnds,
+		(*block.Block).TraceList, (*block.Block).TraceTable, (*block.Block).TraceTimes, (*block.Block).UsePrefetched,
+		(*block.Block).UsesValueFilter, (*block.Block).ValueFilterBytes, (*block.Block).VerifyObject,
+		(*block.BloomHeader).DecodeTail, (*block.BloomMeta).Covers, (*block.BloomMeta).Kinds, (*block.Cache).Has,
+		(*block.Cache).Hold, (*block.Cache).IndexBytes, (*block.Cache).IsTransient, (*block.Cache).KeepNoColumns,
+		(*block.Cache).RequestedRecently, (*block.Cache).Retain, (*block.Chunk).Each, (*block.Chunk).Empty,
+		(*block.Chunk).Extent, (*block.Chunk).MayHold, (*block.Column).IsText, (*block.Index).CheckRollups,
+		(*block.Index).Cost, (*block.Index).Fixed, (*block.Index).GroupOf, (*block.Index).HasService,
+		(*block.Index).Join, (*block.Index).Named, (*block.Index).WholeTraces, (*block.Meta).BloomVersion,
+		(*block.Meta).MayHold, (*block.Parser).Bool, (*block.Parser).Count, (*block.Parser).End, (*block.Parser).Fail,
+		(*block.Parser).Raw, (*block.Parser).Uint32v, (*block.Parser).Uvarint, (*block.Part).Calls,
+		(*block.Part).EachResource, (*block.Part).Forget, (*block.Part).ForgetTraces, (*block.Part).Minutes,
+		(*block.Part).OperationsSince, (*block.Part).OutOfWindow, (*block.Part).RemovedRollup, (*block.Part).Rollup,
+		(*block.Part).Roots, (*block.PartMeta).Bounds, (*block.Promotion).Pick, (*block.RowGroup).Inverted,
+		(*block.Section).Known, (*block.SectionPlace).Unpack, (*block.SectionPlace).UnpackRows,
+		(*block.SectionPlace).UnpackTimes, (*block.SectionSet).Has, (*block.StartMinutes).Median,
+		(*block.StartMinutes).Within, (*block.TraceTable).Details, (*block.TraceTable).Summary,
+		(*block.TraceTable).Whole, (*block.Usage).Requests, (*block.Vector).AppendNulls, (*block.Vector).AppendNumbers,
+		(*block.Vector).AppendPage, (*block.Vector).AppendRows, (*block.Vector).Bytes, (*block.Vector).BytesOf,
+		(*block.Vector).CopyPresence, (*block.Vector).Cost, (*block.Vector).Count, (*block.Vector).DecodeWindow,
+		(*block.Vector).Each, (*block.Vector).Index, (*block.Vector).Int32s, (*block.Vector).Number,
+		(*block.Vector).NumberOf, (*block.Vector).NumberOrCode, (*block.Vector).Numbers, (*block.Vector).Put,
+		(*block.Vector).Reserve, (*block.Vector).Reset, (*block.Vector).Row, (*block.Vector).ScanCodes,
+		(*block.Vector).ScanRange, (*block.Vector).ScanValues, (*block.Vector).Seal, (*block.Vector).SelectValues,
+		(*block.Vector).Shrink, (*block.Vector).TranslateCodes, (*block.Vector).Value, (*block.Vector).Values,
+		(*block.Vector).Zeros, (*block.WriteOptions).WithDefaults, block.CachedObjects.Cached,
+		block.CachedObjects.ReadRanges, block.LocalObjects.Local, block.LocalObjects.ReadRange, block.Objects.ReadRange,
+		block.Output.Create, block.OutputObject.Close, block.OutputObject.Sync, block.OutputObject.Write,
+		block.RangeReader.ReadRanges,
+	}
+)
+
+func _(x *block.AttributeReport) { use(&x.OtherBytes) }
+func _(x *block.Cache)           { use(&x.Decoders) }
+func _(x *block.CallerStats)     { use(&x.Edge, &x.Minutes) }
+func _(x *block.Index) {
+	use(&x.Callers, &x.LinkEnds, &x.MorePeers, &x.Peers, &x.Removed, &x.RollupInfo, &x.Rollups, &x.States)
+}
+func _(x *block.Kept) { use(&x.Rule, &x.Spans, &x.Traces) }
+func _(x *block.MergeOptions) {
+	use(&x.EditRemoved, &x.Origin, &x.Redactions, &x.Removed, &x.Rules, &x.Thinning, &x.WithoutColumns)
+}
+func _(x *block.Merged)     { use(&x.Removed, &x.UnusedKeys) }
+func _(x *block.Meta)       { use(&x.Origin, &x.Removed, &x.Rules, &x.Thinning) }
+func _(x *block.Origin)     { use(&x.Ancestors, &x.Job, &x.Stored) }
+func _(x *block.Parser)     { use(&x.B) }
+func _(x *block.PeerStats)  { use(&x.Kind, &x.Minutes, &x.Names, &x.Service) }
+func _(x *block.Range)      { use(&x.Into, &x.Off) }
+func _(x *block.Report)     { use(&x.SQLBytes) }
+func _(x *block.StateStats) { use(&x.Minutes, &x.Operation, &x.State) }
+func _(x *block.Thinning)   { use(&x.At, &x.Kept, &x.Policy, &x.Share, &x.Until, &x.Waiting, &x.Weight) }
+func _(x *block.Usage)      { use(&x.Cached, &x.CachedBytes, &x.Pages) }
+func _(x *block.Vector)     { use(&x.Dict, &x.N, &x.Plain, &x.Present, &x.Rows, &x.Scratch) }
+func _(x *block.Verified)   { use(&x.Removed) }
+func _(x *block.WriteOptions) {
+	use(&x.BloomBytes, &x.Origin, &x.Removed, &x.Rules, &x.ShardTraces, &x.Thinning)
+}
