@@ -10,10 +10,10 @@ import (
 	"github.com/clewtrace/clew/storage/storagetest/wiretest"
 )
 
-// TestKept checks the messages and method names between frontends and queriers against a file that release
-// f494173 wrote.
+// TestKept checks the messages and method names between frontends and queriers against the files that
+// releases wrote.
 func TestKept(t *testing.T) {
-	wiretest.Check(t, "testdata/f494173.txt", map[string]any{
+	wiretest.CheckReleases(t, map[string]any{
 		"ask Traces":           call.Lookup{},
 		"ask Search":           call.Conditions{},
 		"ask Operations":       "",

@@ -20,6 +20,17 @@ import (
 
 var record = flag.Bool("record", false, "write the messages of this release to a new file; those of releases stay as they are")
 
+// releases are the commits whose messages are recorded.
+var releases = []string{"f494173", "5d311dea"}
+
+// CheckReleases calls Check with testdata/COMMIT.txt for each recorded release, in a subtest named COMMIT.
+func CheckReleases(t *testing.T, messages map[string]any) {
+	t.Helper()
+	for _, commit := range releases {
+		t.Run(commit, func(t *testing.T) { Check(t, "testdata/"+commit+".txt", messages) })
+	}
+}
+
 // Check compares the current message types with the recordings in file. messages holds a zero value of
 // each type. Check tests both directions: each recording must decode without loss, and each current
 // message must contain everything that its recording has.

@@ -6,9 +6,9 @@ import (
 	"github.com/clewtrace/clew/storage/storagetest/wiretest"
 )
 
-// TestKept checks the request for a namespace-restricted user against a file that release f494173 wrote.
+// TestKept checks the request for a namespace-restricted user against the files that releases wrote.
 func TestKept(t *testing.T) {
-	wiretest.Check(t, "testdata/f494173.txt", map[string]any{"request": limited{}})
+	wiretest.CheckReleases(t, map[string]any{"request": limited{}})
 	if What != "redacted" {
 		t.Error("the release before calls it redacted")
 	}
