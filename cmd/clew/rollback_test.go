@@ -23,6 +23,10 @@ func TestCheckRollback(t *testing.T) {
 	if !errors.Is(err, checkrollback.ErrObstacle) || !strings.Contains(text, "storage.block_format=4") || !strings.Contains(text, "lose their environments") {
 		t.Error(err, text)
 	}
+	text, err = clew(t, "check-rollback", "0.4.0", "--data-dir", dir)
+	if err != nil || !strings.Contains(text, "can be rolled back to 0.4.0 (5d311dea)") || strings.Contains(text, "Warning") {
+		t.Error(err, text)
+	}
 	c := testConfig(t)
 	c.Storage.BlockFormat, c.SelfTracing.Enabled = 4, false
 	runFor(t, c, func(addr map[string]string) { furnish(t, addr) })
@@ -50,6 +54,10 @@ func TestCheckRollback(t *testing.T) {
 		text, err := clew(t, "check-rollback", "0.3.0", "--data-dir", dir, "--set", key+"="+value)
 		if !errors.Is(err, checkrollback.ErrObstacle) || !strings.Contains(text, key) || !strings.Contains(text, " write ") {
 			t.Errorf("%s: %v\n%s", key, err, text)
+		}
+		text, err = clew(t, "check-rollback", "0.4.0", "--data-dir", dir, "--set", key+"="+value)
+		if err != nil {
+			t.Errorf("%s, against which 0.4.0 guards: %v\n%s", key, err, text)
 		}
 	}
 

@@ -23,7 +23,7 @@ type Release struct {
 	limits                []string // keys of a tenant's overrides
 }
 
-// feature is a set of the features that store or remove something, which a release without them ignores.
+// feature is a set of the features that store, remove or protect something. A release without one ignores its data.
 type feature uint
 
 const (
@@ -37,6 +37,7 @@ const (
 	logRecords
 	receivers
 	incidentReviews
+	slipGuards // the release does not obey the settings that Settings describes
 )
 
 var (
@@ -50,6 +51,9 @@ var (
 	limitsOf030 = slices.Concat(limitsOf020, []string{
 		"findings.min_severity", "findings.notify", "findings.retention", "ingest.usage_dimensions",
 		"metrics.collector_names", "metrics.operation_patterns", "metrics.weight_attribute", "metrics.weight_attribute_is", "metrics.weighted",
+	})
+	limitsOf040 = slices.Concat(limitsOf030, []string{
+		"logs.min_severity", "logs.mode", "logs.rate_bytes", "metrics.environment_attribute", "metrics.sampling_ratios",
 	})
 )
 
@@ -68,7 +72,16 @@ var releases = []*Release{
 		features: deletions | retentionRules | archivedTraces | segmentedIndex | flushJournal | sizeLimits,
 		backends: []string{"local", "s3", "azure", "gcs"}, limits: limitsOf030,
 	},
+	{
+		Number: "0.4.0", Commit: "5d311dea", reads: versions.Set{RPC: 1, Log: 1, Block: 5}, manifest: 2, remoteWrite: 3, storedRules: 2,
+		features: deletions | retentionRules | archivedTraces | segmentedIndex | flushJournal | sizeLimits |
+			environments | logRecords | receivers | incidentReviews | slipGuards,
+		backends: []string{"local", "s3", "azure", "gcs"}, limits: limitsOf040,
+	},
 }
+
+// Previous returns the newest release, which is the only one to which a rollback is promised.
+func Previous() *Release { return releases[len(releases)-1] }
 
 // shortestCommit is the length of git's abbreviations.
 const shortestCommit = 7

@@ -120,17 +120,17 @@ func TestFindings(t *testing.T) {
 			l.settings.DiskExcess = func() (int64, error) { return bytes, nil }
 		}
 	}
-	before030 := func(kinds string) [3]string { return [3]string{kinds, kinds, ""} }
+	before030 := func(kinds string) [4]string { return [4]string{kinds, kinds, "", ""} }
 	for name, c := range map[string]struct {
 		change func(*lab)
-		want   [3]string // by release
+		want   [4]string // by release
 	}{
 		"nothing":  {func(*lab) {}, before030("")},
 		"format 4": {func(l *lab) { l.addBlock(manifest.Entry{MinReader: 4}) }, before030("block_format")},
-		"format 5": {func(l *lab) { l.addBlock(manifest.Entry{MinReader: 5}) }, [3]string{"block_format", "block_format", "block_format"}},
+		"format 5": {func(l *lab) { l.addBlock(manifest.Entry{MinReader: 5}) }, [4]string{"block_format", "block_format", "block_format", ""}},
 		"rollups of format 5": {func(l *lab) {
 			l.addBlock(manifest.Entry{MinReader: 5, Normal: manifest.Part{MaxEnd: 1}})
-		}, [3]string{"thinned_blocks", "thinned_blocks", "block_format"}},
+		}, [4]string{"thinned_blocks", "thinned_blocks", "block_format", ""}},
 		"sampled": {func(l *lab) {
 			l.addBlock(manifest.Entry{MinReader: 4, Thinning: &block.Thinning{Share: 1000, Weight: 1000}})
 		}, before030("thinned_blocks")},
@@ -151,14 +151,16 @@ func TestFindings(t *testing.T) {
 		"longer rollups":       {func(l *lab) { l.setRules(retention.Rules{Rollups: 99 * day}) }, before030("retention_rules")},
 		"removed rules":        {func(l *lab) { l.setRules(retention.Rules{}) }, before030("")},
 		"old overrides":        {func(l *lab) { l.put("a/overrides.json", `{"ingest":{"rate_bytes":1},"query":{}} `+"\n") }, before030("")},
-		"overrides of 0.2.0":   {func(l *lab) { l.put("a/overrides.json", `{"links":{"span":[]}}`) }, [3]string{"overrides", "", ""}},
+		"overrides of 0.2.0":   {func(l *lab) { l.put("a/overrides.json", `{"links":{"span":[]}}`) }, [4]string{"overrides", "", "", ""}},
 		"overrides of 0.3.0":   {func(l *lab) { l.put("a/overrides.json", `{"metrics":{"weighted":true}}`) }, before030("overrides")},
-		"doubtful overrides":   {func(l *lab) { l.put("a/overrides.json", `{"ingest":{"max_attribute_bytes":4}}`+" \t\n") }, [3]string{"slip", "slip", "slip"}},
-		"doubtful setting":     {func(l *lab) { l.settings.Slips = slips }, [3]string{"slip", "slip", "slip"}},
-		"doubtful rule":        {func(l *lab) { l.settings.RuleSlips = slips }, [3]string{"", "", "slip"}},
-		"limit without unit":   {func(l *lab) { l.settings.SizeSlips = slips }, [3]string{"", "", "slip"}},
+		"overrides of 0.4.0":   {func(l *lab) { l.put("a/overrides.json", `{"logs":{"mode":"enabled"}}`) }, [4]string{"overrides", "overrides", "overrides", ""}},
+		"later overrides":      {func(l *lab) { l.put("a/overrides.json", `{"logs":{"later":1}}`) }, [4]string{"overrides", "overrides", "overrides", "overrides"}},
+		"doubtful overrides":   {func(l *lab) { l.put("a/overrides.json", `{"ingest":{"max_attribute_bytes":4}}`+" \t\n") }, [4]string{"slip", "slip", "slip", ""}},
+		"doubtful setting":     {func(l *lab) { l.settings.Slips = slips }, [4]string{"slip", "slip", "slip", ""}},
+		"doubtful rule":        {func(l *lab) { l.settings.RuleSlips = slips }, [4]string{"", "", "slip", ""}},
+		"limit without unit":   {func(l *lab) { l.settings.SizeSlips = slips }, [4]string{"", "", "slip", ""}},
 		"blocks fill the disk": {diskExceededBy(1000), before030("")},
-		"others fill the disk": {diskExceededBy(1001), [3]string{"", "", "disk_limit"}},
+		"others fill the disk": {diskExceededBy(1001), [4]string{"", "", "disk_limit", ""}},
 		"removed blocks fill the disk": {func(l *lab) {
 			diskExceededBy(1004)(l)
 			l.removeBlock("four")
@@ -167,9 +169,9 @@ func TestFindings(t *testing.T) {
 			diskExceededBy(1004)(l)
 			at.Must(l.Manifests.Commit(l.t.Context(), "a", manifest.AddPin{Name: "backup"}))
 			l.removeBlock("four")
-		}, [3]string{"", "", "disk_limit"}},
-		"old counters": {func(l *lab) { l.saveCounters(1) }, [3]string{"(remote_write)", "", ""}},
-		"new counters": {func(l *lab) { l.saveCounters(2) }, [3]string{"(remote_write)", "remote_write", ""}},
+		}, [4]string{"", "", "disk_limit", ""}},
+		"old counters": {func(l *lab) { l.saveCounters(1) }, [4]string{"(remote_write)", "", "", ""}},
+		"new counters": {func(l *lab) { l.saveCounters(2) }, [4]string{"(remote_write)", "remote_write", "", ""}},
 		"azure":        {func(l *lab) { l.Backend = "azure" }, before030("backend")},
 		"segments":     {func(l *lab) { l.put(segments.RootKey("a"), "") }, before030("(trace_index)")},
 		"archive": {func(l *lab) {
@@ -185,28 +187,35 @@ func TestFindings(t *testing.T) {
 		}, before030("(stored_rules)")},
 		"review of an incident": {func(l *lab) {
 			l.must(duty.NewState(l.Store, "a", "reviews").Save(t.Context(), 1, []byte(`{"reviews":[{"id":"1","status":"dismissed"}]}`)))
-		}, [3]string{"(reviews)", "(reviews)", "(reviews)"}},
+		}, [4]string{"(reviews)", "(reviews)", "(reviews)", ""}},
 		"open notification": {func(l *lab) {
 			l.must(duty.NewState(l.Store, "a", "notifications").Save(t.Context(), 1, []byte(`{"entries":[{"key":"k","to":{"pager":{"opened":true}}}]}`)))
-		}, [3]string{"(notifications)", "(notifications)", "(notifications)"}},
+		}, [4]string{"(notifications)", "(notifications)", "(notifications)", ""}},
 		"stored rule with an environment": {func(l *lab) {
 			rule := &stored.Rule{Name: "shop", Environment: "prod", Objective: &stored.Objective{Service: "shop", Target: 0.9}}
 			at.Must(stored.Change(t.Context(), l.Store, "a", func([]*stored.Rule) ([]*stored.Rule, error) { return []*stored.Rule{rule}, nil }))
-		}, [3]string{"(stored_rules)", "(stored_rules)", "stored_rules"}},
+		}, [4]string{"(stored_rules)", "(stored_rules)", "stored_rules", ""}},
 		"stored query with an environment": {func(l *lab) {
 			rule := &stored.Rule{Name: "shop", ReadsEnvironments: true, Alert: &stored.Alert{Query: `{ span:environment = "prod" } | rate()`, Op: ">", Threshold: new(1.0)}}
 			at.Must(stored.Change(t.Context(), l.Store, "a", func([]*stored.Rule) ([]*stored.Rule, error) { return []*stored.Rule{rule}, nil }))
-		}, [3]string{"(stored_rules)", "(stored_rules)", "stored_rules"}},
+		}, [4]string{"(stored_rules)", "(stored_rules)", "stored_rules", ""}},
 		"retention of an environment": {func(l *lab) {
 			l.setRules(retention.Rules{List: []retention.Rule{{Query: `{ span:environment = "test" }`, Retention: day, Share: retention.All}}})
-		}, [3]string{"(retention_rules)", "(retention_rules)", "retention_rules"}},
-		"counters by environment": {func(l *lab) { l.saveCounters(3) }, [3]string{"(remote_write)", "remote_write", "remote_write"}},
+		}, [4]string{"(retention_rules)", "(retention_rules)", "retention_rules", ""}},
+		"counters by environment": {func(l *lab) { l.saveCounters(3) }, [4]string{"(remote_write)", "remote_write", "remote_write", ""}},
+		"later counters":          {func(l *lab) { l.saveCounters(4) }, [4]string{"(remote_write)", "remote_write", "remote_write", "remote_write"}},
+		"log records": {func(l *lab) {
+			companion := tenant.ID("a").Logs()
+			e := manifest.Entry{ID: ulid.Make(), MinReader: 5}
+			at.Must(l.Manifests.Commit(t.Context(), companion, manifest.Add{Block: &e}))
+			l.put(backend.BlockPrefix(companion, e.ID)+block.DataObject, "records")
+		}, [4]string{"(log_records)", "(log_records)", "(log_records)", ""}},
 		"unfinished copy": {func(l *lab) {
 			id, tag, err := backend.ReadIdentity(t.Context(), l.Store)
 			l.must(err)
 			id.SetCopying(true)
 			l.must(backend.WriteIdentity(t.Context(), l.Store, id, tag))
-		}, [3]string{"unfinished_copy", "unfinished_copy", "unfinished_copy"}},
+		}, [4]string{"unfinished_copy", "unfinished_copy", "unfinished_copy", "unfinished_copy"}},
 	} {
 		l := newLab(t)
 		c.change(l)
@@ -330,6 +339,7 @@ func TestWarnChecksOnceADay(t *testing.T) {
 func TestFind(t *testing.T) {
 	for name, want := range map[string]string{
 		"0.1.0": "f494173", "v0.2.0": "bf2859b0", " V0.3 ": "1f598f6c", "f494173": "f494173", "BF2859B": "bf2859b0", "1f598f6c0123456789": "1f598f6c",
+		"0.4.0": "5d311dea", "5d311de": "5d311dea",
 		"": "", "0": "", "0.2.1": "", "bf": "", "3": "",
 	} {
 		r, err := Find(name)

@@ -21,6 +21,9 @@ type Settings struct {
 }
 
 func (c *Checker) checkSlips(settings Settings) (found []Finding) {
+	if c.Release.has(slipGuards) {
+		return nil
+	}
 	add := func(slips []error) {
 		for _, s := range slips {
 			found = append(found, slip(s))
@@ -43,7 +46,7 @@ func slip(problem error) Finding {
 
 // checkDiskLimit finds a limit that other files alone exceed. ids are all tenants.
 func (c *Checker) checkDiskLimit(ctx context.Context, settings Settings, ids []tenant.ID) ([]Finding, error) {
-	if settings.DiskExcess == nil || !c.Release.has(sizeLimits) {
+	if settings.DiskExcess == nil || !c.Release.has(sizeLimits) || c.Release.has(slipGuards) {
 		return nil, nil
 	}
 	excess, err := settings.DiskExcess()

@@ -45,6 +45,9 @@ func (t *tenantCheck) checkOverrides(ctx context.Context) error {
 			Problem: "The release applies none of the limits that were set through the API, because it does not know " + strings.Join(unknown, ", ") + ".",
 			Remedy:  "Remove those keys from the tenant's overrides."})
 	}
+	if t.Release.has(slipGuards) {
+		return nil
+	}
 	doubts, err := limits.DoubtsIn(bytes.TrimSpace(raw))
 	for _, doubt := range doubts {
 		t.add(slip(fmt.Errorf("%s: %w", limits.Object, doubt)))

@@ -42,6 +42,7 @@ Each comes with what to do about it.
 
 RELEASE is a number or a commit:
 ` + rollback.Known() + `.
+A rollback is promised only to the previous release, ` + rollback.Previous().Number + `.
 
 Give the flags with which Clew runs. Nothing is changed, and Clew may be running.
 If the data directory has a WAL, that is checked too.
@@ -50,8 +51,8 @@ The exit status is 0 if a rollback is possible, 2 if there is an obstacle, and
 1 if the check failed.
 
 ` + config.Help,
-		Example: `  clew check-rollback 0.2.0 --config clew.yaml
-  clew check-rollback bf2859b0 --data-dir /var/lib/clew --output json`,
+		Example: `  clew check-rollback 0.4.0 --config clew.yaml
+  clew check-rollback 5d311dea --data-dir /var/lib/clew --output json`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) != 1 {
 				return fmt.Errorf("name one release: %s", rollback.Known())
