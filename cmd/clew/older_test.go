@@ -54,6 +54,65 @@ func TestOlderData(t *testing.T) {
 	}
 }
 
+// TestDataWithLogRecords opens the data that release 5d311dea left after being killed. Trace 1 and its log records
+// are in blocks and in the archive of traces. Trace 2 is in a block, and its records are in the WAL. Trace 3 is only
+// in the WAL, and trace 4 was deleted. The file also has the release's answer for each trace, and is never regenerated.
+func TestDataWithLogRecords(t *testing.T) {
+	testseed.Oracle(t)
+	dir := t.TempDir()
+	unpack(t, "testdata/5d311dea.tar.zst", dir)
+	c := testConfig(t)
+	c.DataDir = filepath.Join(dir, "data")
+	c.Multitenancy = true
+	c.SelfTracing.Enabled = false
+	c.Compactor.Retention = 0 // the spans grow old
+
+	report, err := clew(t, "check-rollback", "0.4.0", "--data-dir", c.DataDir)
+	if err != nil || strings.Contains(report, "Warning") {
+		t.Errorf("a rollback to the release that wrote the data: %v\n%s", err, report)
+	}
+	for range 2 { // from blocks and WAL, and after this version has flushed and stopped
+		runFor(t, c, func(addr map[string]string) {
+			api := "http://" + addr["ports.tempo"]
+			awaitReady(t, api)
+			for n := 1; n <= 3; n++ {
+				compareWithAnswer(t, api, filepath.Join(dir, "answers"), trace.ID{15: byte(n)})
+			}
+			shop := logsClient{T: t, addr: addr}
+			shop.expect("shop", "", "ports.tempo", "/api/traces/4", http.StatusNotFound, nil)
+			shop.expect("shop", "", "ports.jaeger", "/api/clew/archive", http.StatusOK, map[string]int{`"reason":"evidence"`: 1})
+			shop.expect("shop", "", "ports.jaeger", "/api/clew/rules/export", http.StatusOK, map[string]int{`environment: 'production'`: 1, `span:environment = \"staging\"`: 1})
+			code, body := send(t, "POST", api+"/flush", "")
+			if code != http.StatusOK {
+				t.Fatalf("flush: %d %s", code, body)
+			}
+		})
+	}
+}
+
+// compareWithAnswer compares the spans of a trace of the tenant shop, including their log records, with those in a
+// folder of answers.
+func compareWithAnswer(t *testing.T, api, answers string, id trace.ID) {
+	t.Helper()
+	kept, err := os.ReadFile(filepath.Join(answers, id.String()+".otlp"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	code, body := asked(t, api+"/api/traces/"+id.String(), "shop", "application/protobuf")
+	if code != http.StatusOK {
+		t.Fatalf("trace %s: %d %s", id, code, body)
+	}
+	want := map[[32]byte]int{}
+	got := map[[32]byte]int{}
+	if err := errors.Join(tracetest.Identities(want, kept), tracetest.Identities(got, []byte(body))); err != nil {
+		t.Fatal(err)
+	}
+	const records = 5
+	if strings.Count(body, "kept record") != records || !maps.Equal(got, want) {
+		t.Errorf("trace %s:\n got %q\nwant %q", id, body, kept)
+	}
+}
+
 // compareOlder asks for every trace, and compares each span with what was pushed.
 func compareOlder(t *testing.T, api, pushed string) {
 	t.Helper()

@@ -129,21 +129,24 @@ func TestConcurrentChangesAreAllKept(t *testing.T) {
 	}
 }
 
-// TestKeptRules reads version 1, and refuses to overwrite what it cannot read.
+// TestKeptRules reads versions 1 and 2, and refuses to overwrite what it cannot read.
 func TestKeptRules(t *testing.T) {
 	const kept = `{"stamp":"s1","rules":[{"id":"i1","revision":2,"by":"ann","at":1,"name":"a","labels":{"severity":"critical"},"alert":{"query":"{ } | rate()","op":"\u003c","threshold":2,"unit":"rate","window":"5m","for":"10m"}},` +
 		`{"id":"i2","revision":1,"at":2,"name":"b","annotations":{"x":"y"},"objective":{"service":"s","normalizedOperation":"o","kinds":["server"],"target":0.99,"fasterThan":"1s","ignoreErrors":true,"window":"7d","minCalls":3}}]}`
+	// Release 5d311dea has stored this as version 2.
+	const withEnvironments = `{"stamp":"23fqxan4cca4mm77","rules":[{"id":"el5k7fx67pqxxa4k","revision":1,"at":1798818894195,"readsEnvironments":true,"name":"calls in staging","alert":{"query":"{ span:environment = \"staging\" } | rate()","op":"\u003e","threshold":9}},` +
+		`{"id":"3ghb7j6rgry73ndb","revision":1,"at":1798818894185,"name":"orders in production","environment":"production","objective":{"service":"orders","target":0.99}}]}`
 	for _, c := range []struct {
 		version  uint32
 		data     string
 		readable bool
-	}{{1, kept, true}, {2, kept, true}, {3, kept, false}, {1, kept[:50], false}, {1, `{"rules":[null]}`, false}, {1, `{"rules":[{"name":"a"}]}`, false}} {
+	}{{1, kept, true}, {2, kept, true}, {2, withEnvironments, true}, {3, kept, false}, {1, kept[:50], false}, {1, `{"rules":[null]}`, false}, {1, `{"rules":[{"name":"a"}]}`, false}} {
 		store := &backendtest.Memory{}
 		if err := duty.NewState(store, "t", object).Save(t.Context(), c.version, []byte(c.data)); err != nil {
 			t.Fatal(err)
 		}
 		l, err := Change(t.Context(), store, "t", func(all []*Rule) ([]*Rule, error) { return all, nil })
-		if again, _ := json.Marshal(l); c.readable && string(again) != kept || errors.Is(err, ErrUnreadable) == c.readable {
+		if again, _ := json.Marshal(l); c.readable && string(again) != c.data || errors.Is(err, ErrUnreadable) == c.readable {
 			t.Errorf("version %d, %s: got %s, %v", c.version, c.data, again, err)
 		}
 	}

@@ -40,13 +40,20 @@ const (
 	keptAnswers  = "answers.txt"
 )
 
-// The golden block of a format version may be regenerated until that version is final.
+// newestReleased is the newest format version that a release has written.
+const newestReleased = 5
+
+// The golden block of a format version may be regenerated until that version is released.
 var update = flag.Bool("update", false, "write the newest testdata again")
 
 // TestKeptBlock opens the golden blocks and compares all their query results.
 func TestKeptBlock(t *testing.T) {
 	if *update {
-		writeKept(t, formattest.KeptFolders()[len(formattest.KeptFolders())-1])
+		folders := formattest.KeptFolders()
+		if len(folders) <= newestReleased {
+			t.Fatalf("format %d is released, so its golden block must stay as it is", len(folders))
+		}
+		writeKept(t, folders[len(folders)-1])
 	}
 	for _, dir := range formattest.KeptFolders() {
 		t.Run(filepath.Base(dir), func(t *testing.T) {

@@ -42,19 +42,37 @@ var mixedPatterns = []string{"/users/{name}", `(import|export) \S+$ => \1 {file}
 // TestEarlierGenerationIsFrozen compares with what this test has printed in release 1f598f6c. Never change
 // these values: that release reads the blocks and answers the queries of a cluster that writes format 4.
 func TestEarlierGenerationIsFrozen(t *testing.T) {
-	for _, c := range []struct {
-		config Config
-		want   string
-	}{
+	checkFrozen(t, 4, []frozen{
 		{Config{}, `cfb5dcf163074417 1/1 `},
 		{Config{OperationPatterns: mixedPatterns}, `542538730c46aba4 1-9c00146a0a64c88c/1 {"operation_patterns":["/users/{name}","(import|export) \\S+$ =\u003e \\1 {file}","^GET /Home.* =\u003e $0"]}`},
 		{Config{WeightAttribute: "SampleRate"}, `cfb5dcf163074417 1/1-650d9a0dd93bc4be {"weight_attribute":".SampleRate","weight_attribute_is":"one_in_n"}`},
-	} {
+	})
+}
+
+// TestGenerationOfFormat5IsFrozen does the same for release 5d311dea, which writes format 5.
+func TestGenerationOfFormat5IsFrozen(t *testing.T) {
+	checkFrozen(t, 5, []frozen{
+		{Config{}, `c502c02c2e6a289d 2/1/1 `},
+		{Config{OperationPatterns: mixedPatterns}, `c1ebc4185915f0a6 2-9c00146a0a64c88c/1/1 {"operation_patterns":["/users/{name}","(import|export) \\S+$ =\u003e \\1 {file}","^GET /Home.* =\u003e $0"]}`},
+		{Config{WeightAttribute: "SampleRate"}, `c502c02c2e6a289d 2/1-650d9a0dd93bc4be/1 {"weight_attribute":".SampleRate","weight_attribute_is":"one_in_n"}`},
+	})
+}
+
+// frozen has what a release gives for a configuration: a digest of the operations of mixedSpans, the ID of the
+// rules, and their text.
+type frozen struct {
+	config Config
+	want   string
+}
+
+func checkFrozen(t *testing.T, blockFormat int, cases []frozen) {
+	t.Helper()
+	for _, c := range cases {
 		rules, err := Compile(c.config)
 		if err != nil {
 			t.Fatal(err)
 		}
-		rules = rules.ForFormat(4)
+		rules = rules.ForFormat(blockFormat)
 		spans, all, results := mixedSpans(rand.New(rand.NewPCG(5, 6)), 10_000), newSpans(), sha256.New()
 		for i, e := range spans {
 			spans[i].want = SpanOperation(rules, all.add(t, e.name, e.attributes, nil))
