@@ -31,10 +31,12 @@ func (c *cluster) testUpgrades(t *testing.T) {
 	var all sync.WaitGroup
 	for name, test := range map[string]func(*testing.T){
 		"writes":             c.testWrites,
-		"manifests":          c.testManifests,
-		"from f494173":       func(t *testing.T) { c.testFromRelease(t, "f494173", clientSide) },
-		"from bf2859b0":      func(t *testing.T) { c.testFromRelease(t, "bf2859b0", nil) },
-		"from 1f598f6c":      func(t *testing.T) { c.testFromRelease(t, "1f598f6c", nil) },
+		"manifests 1f598f6c": func(t *testing.T) { c.testManifests(t, "1f598f6c") },
+		"manifests 5d311dea": func(t *testing.T) { c.testManifests(t, "5d311dea") },
+		"from f494173":       func(t *testing.T) { c.testFromRelease(t, "f494173", "dev", clientSide) },
+		"from bf2859b0":      func(t *testing.T) { c.testFromRelease(t, "bf2859b0", "dev", nil) },
+		"from 1f598f6c":      func(t *testing.T) { c.testFromRelease(t, "1f598f6c", "dev", nil) },
+		"from 5d311dea":      func(t *testing.T) { c.testFromRelease(t, "5d311dea", "0.4.0-dev", nil) },
 		"permissions":        c.testPermissions,
 		"volumes":            c.testVolumes,
 		"autoscaling":        func(t *testing.T) { c.testAutoscaling(t, "scale", nil) },
@@ -103,10 +105,11 @@ func (c *cluster) testWrites(t *testing.T) {
 	traffic.Check(t, door, "after the upgrades")
 }
 
-// testManifests upgrades rendered manifests of the last release, with two pods in each zone.
-func (c *cluster) testManifests(t *testing.T) {
-	r := c.newRelease(t, "manifests", 2)
-	r.apply(releasedChart(t, "1f598f6c"), r.values())
+// testManifests upgrades rendered manifests of a release, with two pods in each zone. The chart of 0.3.0 has no
+// rollout controller, and that of 0.4.0 has one.
+func (c *cluster) testManifests(t *testing.T, commit string) {
+	r := c.newRelease(t, "manifests-"+commit, 2)
+	r.apply(releasedChart(t, commit), r.values())
 	r.expect("", "")
 
 	r.apply(chart, r.values("image.tag=2"))
@@ -139,8 +142,9 @@ func (c *cluster) testManifests(t *testing.T) {
 	}
 }
 
-// testFromRelease fails to upgrade from a released chart, rolls back to it, and then succeeds.
-func (c *cluster) testFromRelease(t *testing.T, commit string, installFlags []string) {
+// testFromRelease fails to upgrade from a released chart, rolls back to it, and then succeeds. tag is the
+// default image tag of that chart.
+func (c *cluster) testFromRelease(t *testing.T, commit, tag string, installFlags []string) {
 	r := c.newRelease(t, "from-"+commit, 1)
 	r.upgrade(releasedChart(t, commit), r.values(), installFlags...)
 	r.expect("", "")
@@ -150,7 +154,7 @@ func (c *cluster) testFromRelease(t *testing.T, commit string, installFlags []st
 
 	r.helm("rollback", "clew", "1")
 	r.expect("a-0", "")
-	r.expectImage("dev")
+	r.expectImage(tag)
 
 	// With this flag, the defaults of values that are new since the release are missing.
 	r.upgrade(chart, []string{"--set", "image.tag=2"}, "--reuse-values")

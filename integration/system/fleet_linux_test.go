@@ -48,7 +48,7 @@ type fleet struct {
 	releases []string
 	behind   *member
 
-	released    string // the program of releasedCommit, which has no shutdown_delay
+	released    string // the program of releasedCommit. It gets no shutdown_delay, which 0.1.0 lacks
 	blockFormat int    // storage.block_format of the other programs
 }
 

@@ -26,9 +26,10 @@ import (
 
 // TestReleasedCluster does a rolling upgrade of a cluster from the released program, and a rollback, under
 // pushes and queries. While queriers and ingesters run different releases, results for the shop's traffic
-// must equal those of a single process of the queriers' release. The first upgrade keeps the old block
+// must equal those of a single process of the queriers' release. The first upgrade keeps the release's block
 // format, so that the rollback works. After the second, the compactors must upgrade all blocks. Log records
-// are sent throughout: they must be refused as retryable until then, and kept afterwards.
+// are sent throughout, and must be kept. If the release has none, they must be refused as retryable until the
+// second upgrade ends.
 func TestReleasedCluster(t *testing.T) {
 	effort.Require(t, effort.Full)
 	old, present := bothReleases(t)
@@ -50,6 +51,9 @@ func TestReleasedCluster(t *testing.T) {
 		r.compare(bin)
 		r.roll(bin, ingesters[1], ingesters[2], others[1], others[3])
 		r.compare(bin)
+		if !releasedBefore(release040) {
+			r.awaitRecords()
+		}
 		if bin == present {
 			c.awaitWrites(versions.Set{RPC: 1, Log: 1, Block: cmp.Or(releasedFormat, versions.Newest().Block)})
 		}
@@ -60,7 +64,7 @@ func TestReleasedCluster(t *testing.T) {
 	if blocks := c.blocks(); blocks[newest] > 0 && releasedFormat != 0 {
 		t.Errorf("while a compactor runs the earlier release, the blocks have these formats: %v", blocks)
 	}
-	if n := r.AckedRecords(); n > 0 && releasedFormat != 0 {
+	if n := r.AckedRecords(); n > 0 && releasedBefore(release040) {
 		t.Errorf("%d pushes of log records were accepted while the way back was open", n)
 	}
 	r.roll(present, others[3])
@@ -139,7 +143,7 @@ func (r *rollingUpdate) compare(bin string) {
 			return nil
 		})
 	}
-	for _, path := range shopQuestions(end.Add(-shopWindow-time.Minute), end.Add(shopWindow/2), bin == r.present || releasedCommit == "1f598f6c") {
+	for _, path := range shopQuestions(end.Add(-shopWindow-time.Minute), end.Add(shopWindow/2), bin == r.present || !releasedBefore(release030)) {
 		port, own := ":3200", alone.Tempo
 		if strings.HasPrefix(path, "/api/dependencies") {
 			port, own = ":16686", alone.Jaeger

@@ -28,13 +28,28 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
+// The commits of the releases.
+const (
+	release010 = "f494173"
+	release020 = "bf2859b0"
+	release030 = "1f598f6c"
+	release040 = "5d311dea"
+)
+
 // releasedCommit is the release to upgrade from and roll back to: the commit in CLEW_RELEASED, or else the
 // newest release.
-var releasedCommit = cmp.Or(os.Getenv("CLEW_RELEASED"), "1f598f6c")
+var releasedCommit = cmp.Or(os.Getenv("CLEW_RELEASED"), release040)
+
+// releasedBefore reports whether releasedCommit is older than a release. A commit that is no release counts as
+// newer than all of them.
+func releasedBefore(release string) bool {
+	inOrder := []string{release010, release020, release030, release040}
+	return slices.Contains(inOrder[:slices.Index(inOrder, release)], releasedCommit)
+}
 
 // releasedFormat is the storage.block_format that keeps the way back to that release open. It is 0 if the
 // release reads the newest format.
-var releasedFormat = map[string]int{"f494173": 3, "bf2859b0": 3, "1f598f6c": 4}[releasedCommit]
+var releasedFormat = map[string]int{release010: 3, release020: 3, release030: 4}[releasedCommit]
 
 // errNoHistory means that the released program cannot be built, because the git history is missing.
 var errNoHistory = fmt.Errorf("git does not have %s here", releasedCommit)
@@ -63,6 +78,8 @@ var releasedSource = sync.OnceValues(func() (string, error) {
 // released builds the program of that release.
 var released = sync.OnceValues(func() (string, error) { return buildReleased("clew-released") })
 
+// buildReleased inherits GOFLAGS, as harness.Build does. With the Makefile's flags, the release therefore takes
+// every package that has not changed since from the build cache.
 func buildReleased(name string, flags ...string) (string, error) {
 	source, err := releasedSource()
 	if err != nil {
@@ -96,7 +113,13 @@ func bothReleases(t *testing.T) (old, present string) {
 func bothReleasesWithFailpoints(t *testing.T) (old, present string) {
 	t.Helper()
 	bothReleases(t) // so that the release is compiled only once
-	old, err := buildReleased("clew-released-to-crash", "-ldflags", "-s -X "+harness.Module+"storage/base/failpoint.armed=yes")
+
+	// The linker ignores a variable that does not exist, so a wrong path would leave the failpoints off.
+	failpoints := "internal/failpoint"
+	if releasedBefore(release040) {
+		failpoints = "storage/base/failpoint"
+	}
+	old, err := buildReleased("clew-released-to-crash", "-ldflags", "-s -X "+harness.Module+failpoints+".armed=yes")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -140,10 +163,10 @@ func TestReleased(t *testing.T) {
 					t.Fatalf("round %d: trace %d: %v", round, k, v)
 				}
 			}
-			if of.bin == old && releasedCommit == "f494173" { // it has no edges to peers
+			if of.bin == old && releasedBefore(release020) { // it has no edges to peers
 				return
 			}
-			want := 2 * queries
+			want := queries * callsOfReleasedQuery()
 			if of.bin == present && of.format == 0 {
 				want = queries // a wait for a connection is no call
 			}
@@ -198,6 +221,15 @@ func pooledQueries(t *testing.T, n int, at time.Time) *collectortrace.ExportTrac
 	return request
 }
 
+// callsOfReleasedQuery returns how many calls the release counts for a trace of pooledQueries. Up to 0.3.0, the
+// wait for a connection is a call too.
+func callsOfReleasedQuery() int {
+	if releasedBefore(release040) {
+		return 2
+	}
+	return 1
+}
+
 // callsToDatabase returns what the service graph of the last day has counted of pooledQueries.
 func callsToDatabase(t *testing.T, p *harness.Process) (calls int) {
 	t.Helper()
@@ -223,7 +255,7 @@ func callsToDatabase(t *testing.T, p *harness.Process) (calls int) {
 // and forward again. Each removed call must count once throughout, by the rules under which it was removed.
 func TestReleasedThinned(t *testing.T) {
 	effort.Require(t, effort.Full)
-	if releasedCommit == "f494173" || releasedCommit == "bf2859b0" {
+	if releasedBefore(release030) {
 		return // they have no retention rules, and clew check-rollback refuses the way back to them
 	}
 	old, present := bothReleasesWithFailpoints(t)
@@ -253,7 +285,7 @@ func TestReleasedThinned(t *testing.T) {
 		p := start(bin, 0)
 		p.MustSend(t, pooledQueries(t, round, time.Now().Add(-5*time.Minute)))
 		p.Flush(t)
-		want += len(environments) * map[string]int{old: 2, present: 1}[bin]
+		want += len(environments) * map[string]int{old: callsOfReleasedQuery(), present: 1}[bin]
 		check("before thinning", p)
 		ageBlocks(t, dir)
 		p = start(bin, 0)

@@ -17,7 +17,7 @@ import (
 // noisy service overflows and loses series to new services. Each span must count once.
 func TestReleasedRemoteWrite(t *testing.T) {
 	effort.Require(t, effort.Full)
-	if releasedCommit == "f494173" {
+	if releasedBefore(release020) {
 		t.Skip("this release has no remote write")
 	}
 	old, present := bothReleases(t)

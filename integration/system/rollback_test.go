@@ -57,7 +57,7 @@ func TestReleasedAgreesWithCheckRollback(t *testing.T) {
 				api.AwaitFinished(t, receipt.ID)
 			}
 			p.Stop(t, syscall.SIGTERM)
-			if c.convert {
+			if c.convert && releasedFormat != 0 {
 				p = start(present, "--set", fmt.Sprint("storage.block_format=", releasedFormat))
 				testwait.Until(t, "the blocks are converted", func() bool {
 					return p.Metric(t, "clew_compactor_upgraded_blocks_total") > 0 && p.Metric(t, "clew_compactor_outdated_blocks") == 0
@@ -80,8 +80,9 @@ func TestReleasedAgreesWithCheckRollback(t *testing.T) {
 	}
 }
 
-// TestReleasedAfterLogRecords follows the advice of clew check-rollback about log records in the WAL. The release
-// must then find all spans, and this version all records again.
+// TestReleasedAfterLogRecords rolls back with log records in the WAL. A release that has log records must find them
+// at once. For an older one, the test follows the advice of clew check-rollback, and the release must then find all
+// spans. This version must find all records again.
 func TestReleasedAfterLogRecords(t *testing.T) {
 	effort.Require(t, effort.Full)
 	old, present := bothReleases(t)
@@ -108,27 +109,36 @@ func TestReleasedAfterLogRecords(t *testing.T) {
 		}
 	}
 	p.Stop(t, syscall.SIGKILL)
-	if report, err := check(); err == nil || !strings.Contains(report, "The WAL has log records") {
-		t.Fatalf("with records in the WAL: %v\n%s", err, report)
-	}
-
-	p = start(present, "--set", fmt.Sprint("storage.block_format=", releasedFormat))
-	p.Flush(t)
-	testwait.NoError(t, "the way back is open", func() error {
-		report, err := check()
-		if err != nil || !strings.Contains(report, "The tenant has log records") {
-			return errors.Join(err, errors.New(report))
+	report, err := check()
+	if releasedBefore(release040) {
+		if err == nil || !strings.Contains(report, "The WAL has log records") {
+			t.Fatalf("with records in the WAL: %v\n%s", err, report)
 		}
-		return nil
-	})
-	p.Stop(t, syscall.SIGTERM)
+		p = start(present, "--set", fmt.Sprint("storage.block_format=", releasedFormat))
+		p.Flush(t)
+		testwait.NoError(t, "the way back is open", func() error {
+			report, err := check()
+			if err != nil || !strings.Contains(report, "The tenant has log records") {
+				return errors.Join(err, errors.New(report))
+			}
+			return nil
+		})
+		p.Stop(t, syscall.SIGTERM)
+	} else if err != nil || strings.Contains(report, "log records") {
+		t.Fatalf("with records that the release can read: %v\n%s", err, report)
+	}
 
 	p = start(old)
-	if v := harness.Judge(all, p.SpansOf(t, tr.ID(0))); v != (harness.Verdict{}) {
-		t.Errorf("rolled back: %v", v)
+	spans := p.SpansOf(t, tr.ID(0))
+	verdict := harness.Judge(all, spans)
+	if !releasedBefore(release040) {
+		verdict = verdict.And(harness.JudgeRecords(all, spans))
+	}
+	if verdict != (harness.Verdict{}) {
+		t.Errorf("rolled back: %v", verdict)
 	}
 	p.Stop(t, syscall.SIGTERM)
-	spans := start(present).SpansOf(t, tr.ID(0))
+	spans = start(present).SpansOf(t, tr.ID(0))
 	if v := harness.Judge(all, spans).And(harness.JudgeRecords(all, spans)); v != (harness.Verdict{}) {
 		t.Errorf("upgraded again: %v", v)
 	}

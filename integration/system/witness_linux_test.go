@@ -137,12 +137,13 @@ func (w *witness) crowd() {
 }
 
 // logs adds clients that push log records. Their refusals are not in the account, because records are refused for
-// as long as the cluster has an earlier release. Its distributors do not know the service.
+// as long as the cluster has a release before 0.4.0. Its distributors do not know the service.
 func (w *witness) logs() {
 	ctx, cancel := context.WithCancel(w.t.Context())
 	stopped := w.stopped
 	w.stopped = func() { cancel(); stopped() }
-	service, hasReleased := collectorlogs.NewLogsServiceClient(w.dialAll()), w.released != ""
+	service := collectorlogs.NewLogsServiceClient(w.dialAll())
+	mayLackService := w.released != "" && releasedBefore(release040)
 	export := func(ctx context.Context, r *collectorlogs.ExportLogsServiceRequest) error {
 		ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 		defer cancel()
@@ -150,7 +151,7 @@ func (w *witness) logs() {
 		if n := res.GetPartialSuccess().GetRejectedLogRecords(); n > 0 {
 			w.wrong("%d log records of a push are rejected: %s", n, res.PartialSuccess.ErrorMessage)
 		}
-		if code := status.Code(err); err != nil && !again[code] && (code != codes.Unimplemented || !hasReleased) {
+		if code := status.Code(err); err != nil && !again[code] && (code != codes.Unimplemented || !mayLackService) {
 			w.wrong("log records are refused for good: %v", err)
 		}
 		return err
