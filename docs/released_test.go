@@ -8,24 +8,29 @@ import (
 	"testing"
 )
 
-// releasedLinks are the places that the errors, help texts and deployment files of releases 0.1.0 to 0.3.0
-// name. Installed copies cannot be changed, so never remove an entry.
+// releasedLinks are the places that the errors, help texts, OpenAPI documents and deployment files of releases 0.1.0
+// to 0.4.0 name. Installed copies cannot be changed, so never remove an entry.
 var releasedLinks = []string{
-	"cluster.md", "configuration.md", "connect.md", "delete.md", "gateway.md", "import.md", "install.md",
-	"kubernetes.md", "limits.md", "operate.md#a-damaged-segment-of-the-log", "remote-write.md", "retention.md",
-	"rules.md", "runbooks.md", "scaling.md", "sql.md", "storage.md",
+	"alerts.md", "analyses.md", "analyses.md#from-a-count-to-its-traces", "archive.md", "breakdown.md", "chart.md",
+	"cluster.md", "configuration.md", "connect.md", "delete.md", "dependencies.md", "environments.md", "findings.md",
+	"gateway.md", "http-api.md", "import.md", "incidents.md", "install.md", "instrumentation.md", "kubernetes.md",
+	"language-models.md", "limits.md", "logs.md", "notifications.md", "operate.md#a-damaged-segment-of-the-log",
+	"prometheus.md", "query.md#search-by-value", "release-check.md", "release-check.md#flagger", "remote-write.md",
+	"retention.md", "rules.md", "runbooks.md", "scaling.md", "sql.md", "storage.md", "traceql.md", "traces.md",
+	"traces.md#link-to-logs-metrics-and-code", "usage.md",
 }
 
 // releasedRunbooks are the anchors in runbooks.md that the alerts of those releases link to.
 var releasedRunbooks = []string{
 	"clewabsent", "clewalertsnotsent", "clewanswersincomplete", "clewblocksdamaged", "clewblocksnotbuilt",
-	"clewblocksnotstored", "clewbug", "clewclockoff", "clewcompactionbehind", "clewcopiesdropped",
-	"clewdeletionoverdue", "clewdiskfullwithinaday", "clewdisknearlyfull", "clewgatewayfilesstale",
-	"clewingesterdead", "clewlogdamaged", "clewlognearlyfull", "clewmemorynearlyfull", "clewnowrites",
-	"clewqueriesfailing", "clewqueriesslow", "clewremotewritebehind", "clewremotewriterefused", "clewrestarts",
-	"clewretentionrulesnotapplied", "clewretentionrulespending", "clewretentionshortened", "clewrolemissing",
-	"clewrulesfailing", "clewspansdiscarded", "clewstorefailing", "clewstoreunavailable", "clewwritesfailing",
-	"clewwritesrefused", "clewwritesslow",
+	"clewblocksnotstored", "clewbug", "clewclockjumped", "clewclockoff", "clewcompactionbehind", "clewcopiesdropped",
+	"clewdeletionoverdue", "clewdiskfullwithinaday", "clewdisklimitunreachable", "clewdisknearlyfull",
+	"clewgatewayfilesstale", "clewingesterdead", "clewlogdamaged", "clewlognearlyfull", "clewmemorynearlyfull",
+	"clewnotificationsnotdelivered", "clewnowrites", "clewqueriesfailing", "clewqueriesslow", "clewremotewritebehind",
+	"clewremotewriterefused", "clewrestarts", "clewretentionrulesnotapplied", "clewretentionrulespending",
+	"clewretentionshortened", "clewrolemissing", "clewrulesfailing", "clewsettingdoubtful", "clewsizelimitignored",
+	"clewspansdiscarded", "clewstorefailing", "clewstoreunavailable", "clewwritesfailing", "clewwritesrefused",
+	"clewwritesslow",
 }
 
 // placesOfManual returns the paths of the pages, and of their sections as PATH#ANCHOR.
@@ -86,7 +91,7 @@ func TestLinksInSource(t *testing.T) {
 }
 
 // releaseCommits are abbreviated to the shortest form that git prints.
-var releaseCommits = []string{"f494173", "bf2859b", "1f598f6"}
+var releaseCommits = []string{"f494173", "bf2859b", "1f598f6", "5d311de"}
 
 // TestReleasesHaveNumbers checks that users meet the commits of the releases only on the page on upgrading.
 func TestReleasesHaveNumbers(t *testing.T) {
