@@ -32,7 +32,8 @@ func NewTree(t *trace.Trace, rules *derived.Rules) *Tree {
 	order, size := l.Preorder(nodes, l.Parents(nodes, t.Less), t.Less)
 	tr := &Tree{t: t, rules: rules, operations: make([]string, len(t.Spans)), failures: make([]bool, len(t.Spans)), order: order, size: size}
 	for i, s := range trace.DecodeSpans(t, order) {
-		tr.operations[i], tr.failures[i] = derived.SpanOperation(rules, s), spans.HasFailed(s)
+		tr.operations[i] = derived.SpanOperation(rules, s)
+		tr.failures[i] = spans.HasFailed(s)
 	}
 	tr.waits = make([]int64, len(order))
 	for i := range order {

@@ -58,7 +58,6 @@ func TestOlderData(t *testing.T) {
 // are in blocks and in the archive of traces. Trace 2 is in a block, and its records are in the WAL. Trace 3 is only
 // in the WAL, and trace 4 was deleted. The file also has the release's answer for each trace, and is never regenerated.
 func TestDataWithLogRecords(t *testing.T) {
-	testseed.Oracle(t)
 	dir := t.TempDir()
 	unpack(t, "testdata/5d311dea.tar.zst", dir)
 	c := testConfig(t)

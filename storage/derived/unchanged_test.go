@@ -23,7 +23,8 @@ func TestKeepsOperation(t *testing.T) {
 		kept, changed := 0, 0
 		for _, e := range mixedSpans(rand.New(rand.NewPCG(seed, 8)), 15_000) {
 			s := all.add(t, e.name, e.attributes, nil)
-			earlier, newest := SpanOperation(rules.ForFormat(4), s), SpanOperation(rules, s)
+			earlier := SpanOperation(rules.ForFormat(4), s)
+			newest := SpanOperation(rules, s)
 			keeps := rules.KeepsOperation(e.name, earlier)
 			switch {
 			case keeps && earlier != newest:
@@ -50,7 +51,8 @@ func TestLiteralsOfDialectsAreCountedAgain(t *testing.T) {
 		{name: "SELECT a FROM t WHERE b = 5", attributes: attrs{"db.query.summary": "SELECT $$ann$$ FROM t"}},
 	} {
 		s := all.add(t, e.name, e.attributes, nil)
-		earlier, newest := SpanOperation(defaults.ForFormat(4), s), SpanOperation(defaults, s)
+		earlier := SpanOperation(defaults.ForFormat(4), s)
+		newest := SpanOperation(defaults, s)
 		if earlier == newest || defaults.KeepsOperation(e.name, earlier) {
 			t.Errorf("%.80q had the operation %.80q, has %.80q, and is not counted again", e.name, earlier, newest)
 		}
