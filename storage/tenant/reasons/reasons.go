@@ -52,7 +52,7 @@ var (
 	Starting        = pushes.add("starting", "the ingester has just started", "wait")
 	Stopping        = pushes.add("stopping", "the process is shutting down", "wait until it restarts or another process takes over")
 	Leaving         = pushes.add("leaving", "the ingester is leaving the cluster permanently", "wait")
-	OlderRelease    = pushes.add("older_release", "log records cannot be stored while the cluster has a process of an earlier release, or `storage.block_format` is set", "finish the upgrade, or set `limits.logs.mode` to `disabled`")
+	OlderRelease    = pushes.add("older_release", "log records cannot be stored while the cluster has a process of 0.3.0 or earlier, or `storage.block_format` is set", "finish the upgrade, or set `limits.logs.mode` to `disabled`")
 )
 
 var spans = &Group{
