@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -105,6 +106,9 @@ func LaunchCommand(t *testing.T, cmd *exec.Cmd) (*Process, error) {
 	return p, nil
 }
 
+// panics matches a panic that ended Clew, and one that Clew recovered from and logged.
+var panics = regexp.MustCompile(`^(panic|fatal error): | panic=`)
+
 // Run starts the process and returns when its ports are open. The process is killed when the test ends.
 // The test fails if the process has panicked.
 func (p *Process) Run(t *testing.T, log io.Writer) error {
@@ -121,7 +125,7 @@ func (p *Process) Run(t *testing.T, log io.Writer) error {
 		p.Cmd.Process.Kill()
 		// A cluster hides the loss of one process, so the test itself may not notice a panic.
 		if line := crash.Load(); line != nil {
-			t.Errorf("clew crashed: %s", *line)
+			t.Errorf("clew has panicked: %s", *line)
 		}
 	})
 	up := make(chan struct{})
@@ -132,7 +136,7 @@ func (p *Process) Run(t *testing.T, log io.Writer) error {
 			p.Mu.Lock()
 			fmt.Fprintln(log, line)
 			p.Mu.Unlock()
-			if strings.HasPrefix(line, "panic: ") || strings.HasPrefix(line, "fatal error: ") {
+			if panics.MatchString(line) {
 				crash.CompareAndSwap(nil, &line)
 			}
 			for prefix, to := range map[string]*string{"OTLP gRPC": &p.OTLPGRPC, "OTLP HTTP": &p.OTLPHTTP, "UI": &p.Jaeger, "Tempo API, /metrics": &p.Tempo, "/metrics, /status": &p.Tempo} {

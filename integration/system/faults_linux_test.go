@@ -289,14 +289,29 @@ func (w *witness) goesThrough(f fault, rng *rand.Rand, long time.Duration) {
 	if f.quorum && harness.Late(a.withoutPush, 20*time.Second) {
 		testseed.TooSlow(w.t, "%s: %v without an acknowledgement", f.name, a.withoutPush)
 	}
-	if f.unnoticed && w.well && a.refuses() && calm(a) {
-		w.t.Errorf("%s, and clients notice:\n%s", f.name, strings.Join(a.whys, "\n"))
+	if f.unnoticed && w.well {
+		w.mustNotNotice(f.name, a, calm)
 	}
 	w.well = false
 	if !f.quorum { // the next fault has nothing to do with the time without one
 		w.mu.Lock()
 		w.pushed = time.Now()
 		w.mu.Unlock()
+	}
+}
+
+// mustNotNotice fails the test if a request was refused during an event. It declares the test too slow if the
+// processes lacked CPU meanwhile.
+func (w *witness) mustNotNotice(event string, a account, calm func(account) bool) {
+	w.t.Helper()
+	if !a.refuses() {
+		return
+	}
+	whys := strings.Join(a.whys, "\n")
+	if calm(a) {
+		w.t.Errorf("%s, and clients notice: %v\n%s", event, a, whys)
+	} else {
+		testseed.TooSlow(w.t, "%s, processes have too little CPU, and clients notice: %v\n%s", event, a, whys)
 	}
 }
 

@@ -1,7 +1,6 @@
 package system
 
 import (
-	"strings"
 	"testing"
 
 	"github.com/clewtrace/clew/storage/storagetest/effort"
@@ -29,16 +28,10 @@ func TestRestarts(t *testing.T) {
 		c.restart(turn...)
 		a := w.since()
 		t.Log(a)
-		if !a.refuses() {
-			continue
+		w.mustNotNotice("one process of each role is restarted", a, calm)
+		if a.refuses() {
+			w.recovers()
 		}
-		whys := strings.Join(a.whys, "\n")
-		if calm(a) {
-			t.Errorf("clients notice the restarts: %v\n%s", a, whys)
-		} else {
-			testseed.TooSlow(t, "clients notice the restarts, and processes had too little CPU: %v\n%s", a, whys)
-		}
-		w.recovers()
 	}
 	w.ends()
 }

@@ -24,6 +24,7 @@ const timeout = 10 * 60_000;
 const workers = 2;
 
 const waiting = names.length ? names : readdirSync(dir).filter((f) => f.endsWith('.test.mjs'));
+for (const file of waiting) say({ Action: 'start', Package: file }); // so that rerun misses a file that never ends
 buildClew(); // or the first files would write the program at the same time
 await Promise.all(Array.from({ length: workers }, work));
 

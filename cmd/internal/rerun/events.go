@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -29,7 +30,7 @@ func read(events io.Reader, out io.Writer, done func(name string, p *pkg)) error
 	for {
 		b, err := lines.ReadBytes('\n')
 		if errors.Is(err, io.EOF) && len(b) == 0 {
-			return nil
+			break
 		} else if err != nil && !errors.Is(err, io.EOF) {
 			return fmt.Errorf("reading the events of go test: %w", err)
 		}
@@ -55,6 +56,10 @@ func read(events io.Reader, out io.Writer, done func(name string, p *pkg)) error
 			done(e.Package, p)
 		}
 	}
+	if len(running) > 0 {
+		return fmt.Errorf("the tests were interrupted in %s", strings.Join(slices.Sorted(maps.Keys(running)), ", "))
+	}
+	return nil
 }
 
 // pkg is the state of one package while its tests run.
@@ -83,6 +88,10 @@ type test struct {
 type line struct{ test, text string }
 
 var seeds = regexp.MustCompile(`\bCLEW_SEED=(\d+)`)
+
+// panics matches a panic that ended a program, and one that Clew recovered from and logged. A test logs the
+// output of the programs that it started, so a match need not be at the start of a line.
+var panics = regexp.MustCompile(`\b(panic|fatal error): | panic=`)
 
 func (p *pkg) take(e event) {
 	root, _, _ := strings.Cut(e.Test, "/")
@@ -131,8 +140,7 @@ func (p *pkg) classify(t *test, e event) {
 			p.left[to] = append(p.left[to], e.Test)
 		}
 	}
-	// The panic of another program is logged by a test, so it is not at the start of a line.
-	if strings.Contains(text, "panic: ") || strings.Contains(text, "fatal error: ") {
+	if panics.MatchString(text) {
 		p.panicked = true
 	}
 	switch {
@@ -149,6 +157,12 @@ func (p *pkg) classify(t *test, e event) {
 	case strings.HasPrefix(text, "panic: "), strings.HasPrefix(text, "fatal error: "):
 		p.aborted = cmp.Or(p.aborted, strings.TrimSpace(text))
 	}
+}
+
+// hasPassed reports whether a test has passed, and was not skipped. A subtest counts as its test.
+func (p *pkg) hasPassed(name string) bool {
+	root, _, _ := strings.Cut(name, "/")
+	return p.tests[root].outcome == "pass"
 }
 
 // summary returns what go test prints without -v: the output of the failed tests, or one line if none failed.
@@ -192,9 +206,11 @@ func (p *pkg) addTo(r *result) {
 			whole = cmp.Or(whole, "exited during "+t.name)
 		}
 	}
-	if p.failed && (whole != "" || len(r.Failed) == 0) {
-		why := cmp.Or(whole, "failed outside its tests")
-		r.Failed = append(r.Failed, failure{Why: why, Retry: r.Browser && !p.panicked})
+	switch {
+	case r.Browser && p.panicked: // the tests may have passed all the same
+		r.Failed = append(r.Failed, failure{Why: "Clew has panicked"})
+	case p.failed && (whole != "" || len(r.Failed) == 0):
+		r.Failed = append(r.Failed, failure{Why: cmp.Or(whole, "failed outside its tests"), Retry: r.Browser})
 	}
 }
 

@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -124,6 +125,7 @@ func TestWhatIsRetried(t *testing.T) {
 		{"TestWrong", true, true},
 		{"TestExits", true, true},
 		{"TestWrong|TestGoroutinePanics", true, false},
+		{"TestPassesAfterAPanic", true, false},
 	} {
 		t.Run(fmt.Sprint(c), func(t *testing.T) {
 			results := fresh(t)
@@ -137,6 +139,18 @@ func TestWhatIsRetried(t *testing.T) {
 				t.Errorf("the retries say\n%s", said)
 			}
 		})
+	}
+}
+
+// TestInterruptedRun ends the events while a package is running, after a failure that may be retried.
+func TestInterruptedRun(t *testing.T) {
+	events := `{"Action":"start","Package":"first"}
+{"Action":"start","Package":"second"}
+{"Action":"fail","Package":"first"}
+`
+	err := read(strings.NewReader(events), io.Discard, func(string, *pkg) {})
+	if err == nil || !strings.HasSuffix(err.Error(), "interrupted in second") {
+		t.Errorf("the error is %v", err)
 	}
 }
 

@@ -40,7 +40,7 @@ func runTests(file string, r result, args, env []string, selected selection) err
 		got.Package = name
 		p.addTo(&got)
 		if len(got.Failed) == 0 {
-			got.Failed = selected.missing(name, p.began)
+			got.Failed = selected.missing(name, p)
 		}
 		if r.Alone != "" && got.Passed == 0 && len(got.Failed) == 0 {
 			got.Skipped = 0
@@ -49,8 +49,10 @@ func runTests(file string, r result, args, env []string, selected selection) err
 		failed = failed || len(got.Failed) > 0
 		written = errors.Join(written, record(file, got))
 	})
-	if e := cmd.Wait(); e != nil && !failed {
-		err = errors.Join(err, fmt.Errorf("%s in %s: %w, although no test was reported as failed", strings.Join(args, " "), r.Dir, e))
+	ended := cmd.Wait()
+	explained := failed && cmd.ProcessState.ExitCode() == 1
+	if ended != nil && !explained {
+		err = errors.Join(err, fmt.Errorf("%s in %s: %w, and no failed test explains that", r.With, r.Dir, ended))
 	}
 	return errors.Join(err, written)
 }

@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 )
 
 // module is the import path of the directory in which selections are made.
@@ -85,12 +87,16 @@ func pattern(tests []string) string {
 	return strings.Join(alternatives, "|")
 }
 
-// missing returns a failure for each selected test of a package that never began.
-func (s selection) missing(importPath string, began map[string]bool) []failure {
+// missing returns a failure for each selected test of a package that never began, or that needs the full tier
+// and ran without it.
+func (s selection) missing(importPath string, p *pkg) []failure {
 	var failures []failure
 	for _, test := range s[pathOf(importPath)] {
-		if !began[test] {
+		switch {
+		case !p.began[test]:
 			failures = append(failures, failure{Test: test, Why: "it was selected, but there is no such test now"})
+		case slices.Contains(p.left[effort.Full.String()], test) && !p.hasPassed(test):
+			failures = append(failures, failure{Test: test, Why: "it was selected, but needs the full tier"})
 		}
 	}
 	return failures

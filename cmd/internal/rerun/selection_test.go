@@ -58,13 +58,16 @@ func TestTiers(t *testing.T) {
 func TestList(t *testing.T) {
 	results := fresh(t)
 	list := filepath.Join(t.TempDir(), "list.txt")
-	text := "# a comment\n" + samples + "tiers Rounds\r\n\n" + samples + "namesake\n" + samples + "tiers Renamed # gone\n"
+	text := "# a comment\n" + samples + "tiers Rounds\r\n\n" + samples + "namesake\n" + samples + "tiers MissingProgram Renamed # gone\n"
 	if err := os.WriteFile(list, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	call(t, true, "-to", results, "-list", list, "--", "-vet=off")
 	said := call(t, false, "-again", results)
-	if !strings.HasSuffix(said, "tiers TestRenamed (it was selected, but there is no such test now)\n2 passed, 1 failed, 0 skipped\n") {
+	want := "\nFAILED (sample): " + sampleAt + "tiers TestMissingProgram (it was selected, but needs the full tier)" +
+		"\nFAILED (sample): " + sampleAt + "tiers TestRenamed (it was selected, but there is no such test now)" +
+		"\n2 passed, 2 failed, 0 skipped\n"
+	if said != want {
 		t.Errorf("the summary is\n%s", said)
 	}
 	if got := runs(t); got != "TestRounds:1 " {

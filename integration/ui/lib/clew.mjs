@@ -35,8 +35,8 @@ export async function startClew(settings = {}) {
   const doors = await new Promise((resolve, reject) => {
     child.stderr.on('data', (b) => {
       log += b;
-      // With a panic in the output, no test of the file is retried.
-      if (/^(panic|fatal error): /m.test(log)) process.stderr.write(b);
+      // A panic in the output fails the file, and none of its tests is retried.
+      if (/^(panic|fatal error): | panic=/m.test(log)) process.stderr.write(b);
       const at = (name) => new RegExp(`^${name} +(\\S+:\\d+)$`, 'm').exec(log)?.[1];
       if (/msg=started/.test(log)) resolve({ grpc: at('OTLP gRPC'), http: at('OTLP HTTP'), ui: at('UI, Jaeger query API'), tempo: at('Tempo API, /metrics, /status'), gateway: at('Gateway') });
     });

@@ -40,8 +40,13 @@ func TestSlowSubtestBesideWrong(t *testing.T) {
 
 // TestSlowAfterACrash finds out only during its cleanup that a process has panicked, as the harness does.
 func TestSlowAfterACrash(t *testing.T) {
-	t.Cleanup(func() { t.Error("clew crashed: panic: index out of range") })
+	t.Cleanup(func() { t.Error("clew has panicked: panic: index out of range") })
 	TestSlow(t)
+}
+
+// TestPassesAfterAPanic does not notice that Clew has recovered from a panic.
+func TestPassesAfterAPanic(t *testing.T) {
+	t.Log(`level=ERROR msg="bug: query request" panic="index out of range"`)
 }
 
 func TestPanics(t *testing.T) {
