@@ -32,6 +32,7 @@ var foreign = map[string]string{
 
 // TestYAMLExamples loads each YAML example with the program that it is meant for.
 func TestYAMLExamples(t *testing.T) {
+	effort.Require(t, effort.Full)
 	t.Parallel()
 	var pages []string
 	for _, pattern := range []string{"../docs/*.md", "../docs/components/*.md"} {
@@ -163,9 +164,6 @@ func (e *examples) try(example string) error {
 		rules, err := os.ReadFile(harness.RuleFile)
 		if err := errors.Join(err, file("clew.yaml", string(rules)), file("prometheus.yaml", example)); err != nil {
 			return err
-		}
-		if !effort.AtLeast(e.t, effort.Full) {
-			return nil
 		}
 		if out, err := exec.CommandContext(e.t.Context(), harness.Tool(e.t, "promtool"), "check", "config", filepath.Join(e.dir, "prometheus.yaml")).CombinedOutput(); err != nil {
 			return fmt.Errorf("promtool: %w\n%s", err, out)

@@ -78,6 +78,7 @@ func flip(t *testing.T, rng *rand.Rand, file string, try func(what string)) {
 // TestBitFlips flips bits in every object of a block and of the manifest. Results may lack only the
 // contents of the damaged object, and must then say so and name it.
 func TestBitFlips(t *testing.T) {
+	effort.Require(t, effort.Full)
 	t.Parallel()
 	seed := testseed.New(t)
 	rng, dir := rand.New(rand.NewPCG(seed, 0)), t.TempDir()
@@ -296,6 +297,7 @@ func (a *asker) failures() float64 { return sumOf(a.reg, "clew_querier_source_fa
 // TestBitFlipsInLog flips bits in WAL segments. Replay finds the damage: each flip loses at most one push,
 // and every result says so.
 func TestBitFlipsInLog(t *testing.T) {
+	effort.Require(t, effort.Full)
 	t.Parallel()
 	seed := testseed.New(t)
 	rng, dir := rand.New(rand.NewPCG(seed, 0)), t.TempDir()

@@ -113,76 +113,78 @@ func TestSamplingOracle(t *testing.T) {
 		{Sampling{Share: 0.2, ErrorShare: 0.333, As: AsOneInN, Attribute: "n"}, class{"cccd", 0.2}, class{"aaab", 1.0 / 3}},
 	}
 	for name, cfg := range variants() {
-		if !effort.AtLeast(t, effort.Full) && name != "fleet" {
-			continue
-		}
-		if name != "plain" {
-			cfg.IDsInNames, cfg.IDsWithoutRoute, cfg.PodLifetime = 0.3, 0.5, time.Minute
-		}
-		all := generate(t, cfg)
-		failed := map[[16]byte]bool{}
-		for _, s := range all.watched {
-			failed[s.Trace] = failed[s.Trace] || s.Error && !s.Resumed
-		}
-		for _, c := range cases {
-			cfg.Sampling = c.sampling
-			got := generate(t, cfg)
-			var want Tally
-			var stats Stats
-			traces, services := map[[16]byte]bool{}, map[string]int64{}
-			for id, s := range all.spans {
-				w, class := all.watched[id], c.normal
-				if failed[w.Trace] {
-					class = c.failed
-				}
-				errors := int64(0)
-				if s.failed() {
-					errors = 1
-				}
-				want.Add(Tally{TrueSpans: 1, TrueErrors: errors})
-				th := class.th + strings.Repeat("0", 14-len(class.th))
-				kept, ok := got.spans[id]
-				if ok != (hex.EncodeToString(s.TraceId[9:]) >= th) {
-					t.Fatalf("%s, %+v: trace %x with threshold %s: kept is %v", name, c.sampling, s.TraceId, th, ok)
-				}
-				if !ok {
-					continue
-				}
-				w.Weight = 1 / class.probability
-				switch c.sampling.As {
-				case AsTraceState:
-					threshold, _ := strconv.ParseUint(th, 16, 64)
-					w.Weight = (1 << 56) / float64(1<<56-threshold)
-					ok, kept.TraceState = kept.TraceState == "ot=th:"+class.th, ""
-				case AsProbability:
-					ok = take(&kept.Attributes, "p").GetDoubleValue() == class.probability
-				case AsOneInN:
-					ok = float64(take(&kept.Attributes, "n").GetIntValue()) == w.Weight
-				}
-				if !ok || !proto.Equal(kept.Span, s.Span) || !proto.Equal(kept.resource, s.resource) || kept.scope != s.scope || got.watched[id] != w {
-					t.Fatalf("%s, %+v: probability recorded: %v\n got %v\n%+v\nwant %v\n%+v", name, c.sampling, ok, kept, got.watched[id], s, w)
-				}
-				want.Add(Tally{Spans: 1, Errors: errors, WeightedSpans: w.Weight, WeightedErrors: w.Weight * float64(errors)})
-				traces[w.Trace] = true
-				services[w.Service]++
-				stats.Links += int64(len(s.Links))
-				stats.Events += int64(len(s.Events))
+		t.Run(name, func(t *testing.T) {
+			if name != "fleet" {
+				effort.Require(t, effort.Full)
 			}
+			if name != "plain" {
+				cfg.IDsInNames, cfg.IDsWithoutRoute, cfg.PodLifetime = 0.3, 0.5, time.Minute
+			}
+			all := generate(t, cfg)
+			failed := map[[16]byte]bool{}
+			for _, s := range all.watched {
+				failed[s.Trace] = failed[s.Trace] || s.Error && !s.Resumed
+			}
+			for _, c := range cases {
+				cfg.Sampling = c.sampling
+				got := generate(t, cfg)
+				var want Tally
+				var stats Stats
+				traces, services := map[[16]byte]bool{}, map[string]int64{}
+				for id, s := range all.spans {
+					w, class := all.watched[id], c.normal
+					if failed[w.Trace] {
+						class = c.failed
+					}
+					errors := int64(0)
+					if s.failed() {
+						errors = 1
+					}
+					want.Add(Tally{TrueSpans: 1, TrueErrors: errors})
+					th := class.th + strings.Repeat("0", 14-len(class.th))
+					kept, ok := got.spans[id]
+					if ok != (hex.EncodeToString(s.TraceId[9:]) >= th) {
+						t.Fatalf("%s, %+v: trace %x with threshold %s: kept is %v", name, c.sampling, s.TraceId, th, ok)
+					}
+					if !ok {
+						continue
+					}
+					w.Weight = 1 / class.probability
+					switch c.sampling.As {
+					case AsTraceState:
+						threshold, _ := strconv.ParseUint(th, 16, 64)
+						w.Weight = (1 << 56) / float64(1<<56-threshold)
+						ok, kept.TraceState = kept.TraceState == "ot=th:"+class.th, ""
+					case AsProbability:
+						ok = take(&kept.Attributes, "p").GetDoubleValue() == class.probability
+					case AsOneInN:
+						ok = float64(take(&kept.Attributes, "n").GetIntValue()) == w.Weight
+					}
+					if !ok || !proto.Equal(kept.Span, s.Span) || !proto.Equal(kept.resource, s.resource) || kept.scope != s.scope || got.watched[id] != w {
+						t.Fatalf("%s, %+v: probability recorded: %v\n got %v\n%+v\nwant %v\n%+v", name, c.sampling, ok, kept, got.watched[id], s, w)
+					}
+					want.Add(Tally{Spans: 1, Errors: errors, WeightedSpans: w.Weight, WeightedErrors: w.Weight * float64(errors)})
+					traces[w.Trace] = true
+					services[w.Service]++
+					stats.Links += int64(len(s.Links))
+					stats.Events += int64(len(s.Events))
+				}
 
-			total, st := got.Sampled(), got.Stats()
-			if math.Abs(total.WeightedSpans-want.WeightedSpans) < 1e-3 && math.Abs(total.WeightedErrors-want.WeightedErrors) < 1e-3 {
-				want.WeightedSpans, want.WeightedErrors = total.WeightedSpans, total.WeightedErrors
+				total, st := got.Sampled(), got.Stats()
+				if math.Abs(total.WeightedSpans-want.WeightedSpans) < 1e-3 && math.Abs(total.WeightedErrors-want.WeightedErrors) < 1e-3 {
+					want.WeightedSpans, want.WeightedErrors = total.WeightedSpans, total.WeightedErrors
+				}
+				if total != want || want.Errors == 0 || int64(len(got.spans)) != want.Spans {
+					t.Errorf("%s, %+v: sent %d spans\n got %+v\nwant %+v", name, c.sampling, len(got.spans), total, want)
+				}
+				if st.Spans != want.Spans || st.Errors != want.Errors || st.Traces != int64(len(traces)) || st.Links != stats.Links || st.Events != stats.Events || !maps.Equal(got.Services(), services) {
+					t.Errorf("%s, %+v: stats %+v do not describe the %d sent spans of %d traces", name, c.sampling, st, want.Spans, len(traces))
+				}
+				// The requests lack only what the nodes dropped after their last one.
+				if r := got.tally; r.Spans != want.Spans || r.Errors != want.Errors || r.TrueSpans > want.TrueSpans || r.TrueSpans < want.TrueSpans*9/10 {
+					t.Errorf("%s, %+v: the requests add up to %+v of %+v", name, c.sampling, r, want)
+				}
 			}
-			if total != want || want.Errors == 0 || int64(len(got.spans)) != want.Spans {
-				t.Errorf("%s, %+v: sent %d spans\n got %+v\nwant %+v", name, c.sampling, len(got.spans), total, want)
-			}
-			if st.Spans != want.Spans || st.Errors != want.Errors || st.Traces != int64(len(traces)) || st.Links != stats.Links || st.Events != stats.Events || !maps.Equal(got.Services(), services) {
-				t.Errorf("%s, %+v: stats %+v do not describe the %d sent spans of %d traces", name, c.sampling, st, want.Spans, len(traces))
-			}
-			// The requests lack only what the nodes dropped after their last one.
-			if r := got.tally; r.Spans != want.Spans || r.Errors != want.Errors || r.TrueSpans > want.TrueSpans || r.TrueSpans < want.TrueSpans*9/10 {
-				t.Errorf("%s, %+v: the requests add up to %+v of %+v", name, c.sampling, r, want)
-			}
-		}
+		})
 	}
 }

@@ -42,11 +42,14 @@ func TestOraclesWithSegments(t *testing.T) {
 			useSegments(t, uint64(s.every), s.fragments)
 			t.Run("failing block", TestBlockFailsInOneShard)
 			t.Run("tenants", TestManyTenants)
-			if !effort.AtLeast(t, effort.Full) {
-				return
-			}
-			t.Run("TraceQL", TestTraceQLOracle)
-			t.Run("sharded", TestShardedOracle)
+			t.Run("TraceQL", func(t *testing.T) {
+				effort.Require(t, effort.Full)
+				TestTraceQLOracle(t)
+			})
+			t.Run("sharded", func(t *testing.T) {
+				effort.Require(t, effort.Full)
+				TestShardedOracle(t)
+			})
 			if !soak { // these check that their rounds have met enough cases
 				return
 			}

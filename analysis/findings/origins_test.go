@@ -38,10 +38,10 @@ func TestBlameForTime(t *testing.T) {
 		"a callee without CPU":   {losses{own: 100, webToStock: 100, cartToStock: 100}, "slow stock own -4..", ""},
 	} {
 		for _, setup := range []string{"plain", "without kinds", "istio", "a shared proxy"} {
-			if !effort.AtLeast(t, effort.Full) && name != "several callers wait" {
-				continue
-			}
 			t.Run(name+", "+setup, func(t *testing.T) {
+				if name != "several callers wait" {
+					effort.Require(t, effort.Full)
+				}
 				w, call, want := newWorld(t), direct, c.want
 				switch setup {
 				case "without kinds":

@@ -164,6 +164,7 @@ func tally(t *testing.T, rollouts int, verdict func(round int) Verdict) map[Verd
 
 // Half of the rollouts have 2 % of errors before, which is the hardest case.
 func TestPromisedVerdicts(t *testing.T) {
+	effort.Require(t, effort.Full)
 	seed := testseed.New(t)
 	for name, change := range sorts {
 		t.Run(name, func(t *testing.T) {

@@ -85,6 +85,7 @@ func (a *agreement) check(t *testing.T, target string, sets ...string) error {
 var everyTarget = []string{"all", "distributor", "ingester", "frontend", "querier", "compactor", "gateway"}
 
 func TestVerifyConfigAgreesWithStart(t *testing.T) {
+	effort.Require(t, effort.Full)
 	a, broken := newAgreement(t), file(t, "{")
 	targets, rules := file(t, "targets: []"), file(t, "groups: []")
 	for _, target := range everyTarget {

@@ -95,6 +95,7 @@ func TestLongQueries(t *testing.T) {
 // TestLongQueriesBetweenProcesses is like TestLongQueries, with a querier in another process and the
 // smallest possible portion size.
 func TestLongQueriesBetweenProcesses(t *testing.T) {
+	effort.Require(t, effort.Full)
 	size := large(t, 16<<20)
 	store := s3test.Start(t)
 	member := func(name string, join ...string) *config.Config {

@@ -3,10 +3,13 @@ package main
 import (
 	"strings"
 	"testing"
+
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 )
 
 // TestVerifySizeLimits gives byte limits with and without a unit, in each place that takes one.
 func TestVerifySizeLimits(t *testing.T) {
+	effort.Require(t, effort.Full)
 	for value, refused := range map[string]bool{"500": true, "'500'": true, "1048575": true, "0": false, "1048576": false, "500B": false, "500GiB": false} {
 		for _, c := range []struct{ key, value string }{{"retention_bytes", value}, {"tenant_retention_bytes", "{acme: " + value + "}"}} {
 			for _, source := range [][]string{
