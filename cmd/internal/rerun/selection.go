@@ -25,8 +25,8 @@ func leftTo(names []string, earlier []result) selection {
 	for _, r := range earlier {
 		path := pathOf(r.Package)
 		for _, name := range names {
-			for _, test := range r.Left[name] {
-				selected[path] = append(selected[path], test)
+			if tests, ok := r.Left[name]; ok {
+				selected[path] = append(selected[path], tests...)
 			}
 		}
 	}
