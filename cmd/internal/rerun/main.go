@@ -122,6 +122,7 @@ func (o options) selection(packages []string) (selection, []string, error) {
 		if err != nil {
 			return nil, nil, fmt.Errorf("%w: run make test first", err)
 		}
+		warnOfUnfinished(earlier, packages)
 		selected := leftTo(strings.Fields(o.left), earlier)
 		done := func(path string) bool { return len(selected[path]) == 0 }
 		return selected, slices.DeleteFunc(packages, done), nil

@@ -105,6 +105,10 @@ func TestTimeoutIsNotRetried(t *testing.T) {
 	if said := call(t, false, "-again", results); said != "\nFAILED (sample): "+sampleAt+"hangs (timed out)\n0 passed, 1 failed, 0 skipped\n" {
 		t.Errorf("of what hangs is said %q", said)
 	}
+	said := call(t, true, "-to", results+"2", "-left", "full", "-after", results, "--", samples+"hangs")
+	if !strings.Contains(said, "hangs did not finish") {
+		t.Errorf("the next tier says %q", said)
+	}
 }
 
 // TestWhatIsRetried runs tests that fail only on their first run, so that a retry would hide the failure.

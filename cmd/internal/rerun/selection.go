@@ -36,6 +36,16 @@ func leftTo(names []string, earlier []result) selection {
 	return selected
 }
 
+// warnOfUnfinished names the packages whose earlier run ended early, so that it did not find all tests that are left.
+func warnOfUnfinished(earlier []result, packages []string) {
+	ofPackage := func(f failure) bool { return f.Test == "" }
+	for _, r := range earlier {
+		if slices.ContainsFunc(r.Failed, ofPackage) && slices.Contains(packages, pathOf(r.Package)) {
+			fmt.Printf("%s did not finish in the earlier run, so tests of it may be left out: run make test again\n", r.Package)
+		}
+	}
+}
+
 // outermost sorts the tests, and drops the subtests of those that run whole.
 func outermost(tests []string) []string {
 	var kept []string
@@ -94,7 +104,7 @@ func (s selection) missing(importPath string, p *pkg) []failure {
 	for _, test := range s[pathOf(importPath)] {
 		switch {
 		case !p.began[test]:
-			failures = append(failures, failure{Test: test, Why: "it was selected, but there is no such test now"})
+			failures = append(failures, failure{Test: test, Why: "it was selected, but there is no such test now: run make test again, or correct the list"})
 		case slices.Contains(p.left[effort.Full.String()], test) && !p.hasPassed(test):
 			failures = append(failures, failure{Test: test, Why: "it was selected, but needs the full tier"})
 		}

@@ -65,7 +65,7 @@ func TestList(t *testing.T) {
 	call(t, true, "-to", results, "-list", list, "--", "-vet=off")
 	said := call(t, false, "-again", results)
 	want := "\nFAILED (sample): " + sampleAt + "tiers TestMissingProgram (it was selected, but needs the full tier)" +
-		"\nFAILED (sample): " + sampleAt + "tiers TestRenamed (it was selected, but there is no such test now)" +
+		"\nFAILED (sample): " + sampleAt + "tiers TestRenamed (it was selected, but there is no such test now: run make test again, or correct the list)" +
 		"\n2 passed, 2 failed, 0 skipped\n"
 	if said != want {
 		t.Errorf("the summary is\n%s", said)
