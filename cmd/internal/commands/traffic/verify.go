@@ -70,6 +70,7 @@ clew-verify-payment.`,
 	f.SortFlags = false
 	o.server.URL = "http://localhost:3200"
 	o.register(f, "URL to read from: that of the web app, of a tenant at the gateway, or of Tempo's API")
+	f.Lookup("protocol").Usage = "grpc or http/protobuf"
 	f.StringVar(&o.otlpURL, "otlp-url", "", otlpHelp)
 	sharedflags.Alias(f, "query", "url")
 	sharedflags.Alias(f, "endpoint", "otlp-url")
@@ -91,6 +92,8 @@ func (o *verifyFlags) run(ctx context.Context, stdout, stderr io.Writer) error {
 		return fmt.Errorf("--traces %d: want 1 to 100", o.traces)
 	case o.wait < 0 || o.every < 0:
 		return errors.New("--wait and --every must not be negative")
+	case o.target.Protocol == drive.HTTPJSON:
+		return errors.New("--protocol http/json: clew verify sends protobuf, so use grpc or http/protobuf")
 	}
 	o.server.PreferTenant(stderr)
 	if err := o.complete(o.otlpURL); err != nil {
