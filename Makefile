@@ -76,13 +76,14 @@ test-system: ## test clusters of processes, and the Helm chart
 	@$(RERUN) -again build/tests/system.json
 
 # The suite clients is a module of its own. The others are those of storage/storagetest/effort.
-SUITES ?= kubernetes packages stores clouds duckdb clients
+ALL_SUITES = kubernetes packages stores clouds duckdb clients
+SUITES ?= $(ALL_SUITES)
+UNKNOWN_SUITES = $(filter-out $(ALL_SUITES),$(SUITES))
 LEFT_SUITES = $(filter-out clients,$(SUITES))
 test-suites: export CLEW_SUITES = $(LEFT_SUITES)
 test-suites: ## after make test, install and run the suites whose inputs seldom change (SUITES="stores duckdb"; CONTRIBUTING.md)
-	@for suite in $(SUITES); do \
-		test -x integration/$$suite.sh || { echo "there is no suite $$suite: CONTRIBUTING.md lists them" >&2; exit 1; }; \
-		integration/$$suite.sh || exit 1; done
+	$(if $(UNKNOWN_SUITES),$(error there is no suite $(UNKNOWN_SUITES): choose from $(ALL_SUITES)))
+	@for suite in $(SUITES); do integration/$$suite.sh || exit 1; done
 	@$(MAKE) --no-print-directory test-build
 	@rm -f build/tests/suites.json
 	@$(MAKE) --no-print-directory -j 2 $(if $(LEFT_SUITES),test-left-suites) $(if $(filter clients,$(SUITES)),test-clients)
