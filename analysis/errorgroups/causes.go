@@ -2,7 +2,6 @@ package errorgroups
 
 import (
 	"net/http"
-	"regexp"
 	"slices"
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
@@ -73,18 +72,14 @@ func (t *tracer) nodeOf(id trace.ID, m *traceql.SpanMatch) *node {
 	return n
 }
 
-var (
-	// givingUp matches the types and messages of timeouts and cancellations.
-	givingUp = regexp.MustCompile(`(?i)time[ d_-]*out|deadline|cancel|abort|interrupt`)
-	// givingUpStatuses are what servers and proxies answer then. 499 says that the client has left.
-	givingUpStatuses = []float64{http.StatusRequestTimeout, 499, http.StatusServiceUnavailable, http.StatusGatewayTimeout}
-)
+// givingUpStatuses are what servers and proxies answer after a timeout. 499 says that the client has left.
+var givingUpStatuses = []float64{http.StatusRequestTimeout, 499, http.StatusServiceUnavailable, http.StatusGatewayTimeout}
 
 // gaveUp reports whether the error of a span says that it has stopped waiting. It must have one.
 func (n *node) gaveUp() bool {
 	c := n.class()
 	texts := []string{c.Type, c.Message, c.Cause.Type, c.Cause.Message}
-	return slices.Contains(givingUpStatuses, n.status) || slices.ContainsFunc(texts, givingUp.MatchString)
+	return slices.Contains(givingUpStatuses, n.status) || slices.ContainsFunc(texts, spans.SaysGivingUp)
 }
 
 func (n *node) end() int64 { return n.work.Start + n.work.Duration }

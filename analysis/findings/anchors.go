@@ -2,10 +2,15 @@ package findings
 
 import (
 	"cmp"
+	"maps"
 	"slices"
+	"strconv"
+	"strings"
 
+	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/semconv"
 )
 
 // anchor makes each episode that has a verdict a symptom of an episode in the place of that verdict. If the
@@ -94,6 +99,10 @@ func (fl *fleet) anchorOf(e *episode, all []*episode) *episode {
 	}
 	agrees := func(o *episode) bool { return o.verdict == nil || o.verdict.place == v.place }
 	switch v.Origin {
+	case Own:
+		if v.at == v.thrown {
+			return cmp.Or(first(func(o *episode) bool { return o.thrown != "" }), fl.episodeLike(e, fl.thrownSubject(e)))
+		}
 	case Wait:
 		callee, calling := nodeOf(v.callee), v.at.caller().identity
 		found := cmp.Or(first(func(o *episode) bool { return o.dependency == callee && agrees(o) }),
@@ -124,12 +133,100 @@ func (fl *fleet) anchorOf(e *episode, all []*episode) *episode {
 	return cmp.Or(fl.episodeLike(e, fl.operation(at.identity)), first(inService))
 }
 
+// thrownSubject returns the calls among which are the exceptions of e's verdict, or nil. Rollups count those as
+// successes, so the errors are those that only the callers have.
+func (fl *fleet) thrownSubject(e *episode) *subject {
+	at := e.verdict.thrown
+	operation := fl.operation(at.identity)
+	if operation == nil {
+		return nil
+	}
+	s := operation.alike(0)
+	s.thrown = exceptionsLike(at, e.sampled)
+	points := operation.points
+	if rollups.IsIncoming(at.kind) { // a handler that is cut short may not get to name its span after the route
+		s.operation = ""
+		points = nil
+		for _, o := range fl.service(at.service).operations {
+			if o.kind == s.kind && o.wrapper == s.wrapper {
+				points = append(points, o.points...)
+			}
+		}
+	}
+	own := fl.line.tallies(nil, points)
+	atCallers := fl.line.tallies(nil, fl.callsAnsweredBy(at.service, e))
+	s.points = fl.withoutErrors(points, 0)
+	for i := range s.points {
+		p := &s.points[i]
+		step := fl.line.stepOf(p.Minute)
+		p.Errors = min(max(atCallers[step].bad[failed]-own[step].bad[failed], 0), p.Calls)
+		p.ExtrapolatedErrors = p.Extrapolated * p.Errors / p.Calls
+	}
+	return s
+}
+
+// callsAnsweredBy returns the points of the edges to a service. If those lack the failures of a caller's episode, as
+// behind a proxy that sets no status, it returns the episode's own.
+func (fl *fleet) callsAnsweredBy(callee traffic.Service, e *episode) (points []rollups.Point) {
+	for _, s := range fl.callsTo(nodeOf(callee), derived.NoStage) {
+		if s.role == answered {
+			points = append(points, s.points...)
+		}
+	}
+	if fl.sumOf(points, e.includes).bad[failed] < minExplained*e.during.excess(&e.usual, Errors) {
+		return e.points
+	}
+	return points
+}
+
+// maxExceptionTypes keeps the query of a finding readable.
+const maxExceptionTypes = 5
+
+// exceptionsLike returns the TraceQL condition for the exceptions that spans like one have thrown in some calls. It
+// names their types, because the service may record others that it handles.
+func exceptionsLike(at *span, calls []*span) string {
+	classes := map[string]bool{at.exception.class: true}
+	for _, call := range calls {
+		for s := range call.below {
+			if s.service == at.service && s.kind == at.kind && s.threw() {
+				classes[s.exception.class] = true
+			}
+		}
+	}
+	var terms []string
+	for _, class := range slices.Sorted(maps.Keys(classes)) {
+		if class == "" || len(class) > maxTextBytes || len(terms) == maxExceptionTypes {
+			return `event:name = "exception"`
+		}
+		terms = append(terms, "event."+semconv.ExceptionType+" = "+strconv.Quote(class))
+	}
+	return bracketed(strings.Join(terms, " || "), len(terms) > 1)
+}
+
+// linkTimeouts makes the failed calls to a dependency a symptom of its slowness, if no traces were read for them, and
+// those of a caller show timeouts.
+func linkTimeouts(episodes []*episode) {
+	for _, e := range episodes {
+		if !e.verdict.timesOut() || e.cause == nil {
+			continue
+		}
+		for _, o := range episodes {
+			if o.subject == e.cause.subject && o.what() == Errors && o.cause == nil && len(o.sampled) == 0 && o.overlaps(e.cause) && e.root() != o {
+				o.cause = e.cause
+			}
+		}
+	}
+}
+
 // worstPeer returns the episode of the dependency on which the service of e's verdict has lost most. It returns
 // nil if that explains too little, as when the spans do not name their peer.
 func (fl *fleet) worstPeer(e *episode, all []*episode) (worst *episode) {
 	v, most := e.verdict, 0.0
-	for _, s := range fl.service(v.service).peers {
-		if s.role == answered {
+	peers := fl.service(v.service).peers
+	timedOut := func(s *subject) bool { return v.timesOut() && s.role == plain && s.address == v.at.address.value }
+	isNamed := slices.ContainsFunc(peers, timedOut)
+	for _, s := range peers {
+		if s.role == answered || isNamed && !timedOut(s) {
 			continue
 		}
 		i := slices.IndexFunc(all, func(o *episode) bool { return o.subject == s && o.what() == v.what && o.overlaps(e) })

@@ -160,6 +160,9 @@ func (g *group) own() (own []*episode) {
 		if !e.isCount() && (e.isEntry() != g.lead().isEntry() || e.wrapper != g.lead().wrapper) { // an inner operation repeats the requests that it is in
 			continue
 		}
+		if e.thrown != g.lead().thrown { // both count the same calls
+			continue
+		}
 		same := func(o *episode) bool { return o.operation == e.operation && o.kind == e.kind }
 		if e.service == g.lead().service && (e.role != whole || len(g.members) == 1) && !slices.ContainsFunc(own, same) && len(own) < maxOperations {
 			own = append(own, e)
@@ -203,6 +206,9 @@ func (s *subject) failedCalls() string {
 	if s.code.value != "" {
 		return traffic.HasStatus(s.code.key, s.code.value)
 	}
+	if s.thrown != "" {
+		return s.thrown
+	}
 	if s.httpErrors {
 		return spans.Failed
 	}
@@ -219,12 +225,18 @@ func (s *subject) callsOfAnyRole() string {
 		return "true"
 	case s.role == consuming:
 		return "kind = consumer"
+	case s.thrown != "" && s.operation == "":
+		return ofKind(s.kind)
 	case s.dependency.Name == "":
-		return traffic.OfOperation(s.operation) + " && kind = " + traceql.Value{Type: traceql.Kind, N: int64(s.kind)}.String()
+		return traffic.OfOperation(s.operation) + " && " + ofKind(s.kind)
 	case s.peerFilter != "":
 		return s.peerFilter
 	}
 	return s.callsByKeys(s.peerKeys()...)
+}
+
+func ofKind(kind int32) string {
+	return "kind = " + traceql.Value{Type: traceql.Kind, N: int64(kind)}.String()
 }
 
 // clients returns the TraceQL condition for the CLIENT spans of the subject's service that are calls.

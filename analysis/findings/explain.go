@@ -131,6 +131,10 @@ func (f *finder) explain(ctx context.Context, found *Finding) error {
 		}
 		found.Message, failure = d.Message()
 		found.Message = shortened(found.Message)
+		if v := lead.verdict; v != nil && v.thrown != nil && !d.HaveMessages() { // only a span inside the calls says why
+			found.Message = cmp.Or(v.thrown.exception.message, v.thrown.exception.class)
+			failure = ""
+		}
 	}
 	if err := f.findStatement(ctx, found, during); err != nil {
 		return err

@@ -41,6 +41,16 @@ type group struct {
 
 func (g *group) lead() *episode { return g.members[0] }
 
+// timeout returns a span that gave up waiting for a slow group, or nil.
+func (g *group) timeout() *span {
+	for _, e := range g.episodes() {
+		if e.verdict.timesOut() && g.lead().what() == Slow {
+			return e.verdict.timeout
+		}
+	}
+	return nil
+}
+
 // since returns the step in which the group began.
 func (g *group) since() int { return min(g.from, g.lead().start()) }
 
@@ -113,6 +123,7 @@ func (fl *fleet) relevant(episodes []*episode) (_ []*episode, cut bool) {
 func (fl *fleet) fold(episodes []*episode) []*group {
 	graph := &graph{fl, map[rollups.Node]map[rollups.Node]bool{}}
 	episodes = fl.anchor(fl.withoutCallersWaits(episodes))
+	linkTimeouts(episodes)
 	graph.link(episodes)
 	fl.markPoolWaits(episodes)
 	groups := fl.group(episodes)

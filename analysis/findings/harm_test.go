@@ -33,13 +33,13 @@ func TestHarmIsThatOfRequests(t *testing.T) {
 		severity      Severity
 		slow          float64 // the requests with a slow call, if those are not the delayed ones
 	}{
-		"a cache is out, and nobody waits for the writes": {want: "errors web redis dependency -4..", delayed: 120, severity: Major, root: func(broken bool, _, _ int) *step {
+		"a cache is out, and nobody waits for the writes": {want: "slow web redis dependency -4..", delayed: 120, severity: Major, root: func(broken bool, _, _ int) *step {
 			return server("web", 5, read(broken), detached(named("set", read(broken))))
 		}},
-		"a cache is out, and requests fail as they always did": {want: "errors web redis dependency -4..", delayed: 120, severity: Major, root: func(broken bool, _, i int) *step {
+		"a cache is out, and requests fail as they always did": {want: "slow web redis dependency -4..", delayed: 120, severity: Major, root: func(broken bool, _, i int) *step {
 			return server("web", 5, read(broken)).failing(i%10 == 0, "bug").with("http.response.status_code", pick(i%10 == 1, 404, 200))
 		}},
-		"a cache is out, and its requests fail": {want: "errors web redis dependency -4..", lost: 120, delayed: 120, severity: Critical, root: func(broken bool, _, _ int) *step {
+		"a cache is out, and its requests fail": {want: "slow web redis dependency -4..", lost: 120, delayed: 120, severity: Critical, root: func(broken bool, _, _ int) *step {
 			return server("web", 5, read(broken)).passing()
 		}},
 		"retries save most requests": {want: "errors web bank dependency -4..", lost: 24, severity: Major, root: func(broken bool, _, i int) *step {

@@ -7,9 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/internal/listsort"
-	"github.com/clewtrace/clew/storage/derived"
 )
 
 // Rollups show which operations changed, but a caller changes with its callee. A sample of the traces of an
@@ -35,6 +33,11 @@ type verdict struct {
 	what Kind
 	// at is a span in the place that has the change, and call is the affected call that it belongs to.
 	at, call *span
+	// timeout is the span that gave up waiting for the place, if one did. thrown is a span that an exception has
+	// ended without a failed status, if that explains the failure.
+	timeout, thrown *span
+	// beside is set if the call was cancelled because of a failure in another place.
+	beside bool
 	// unanswered is set if the callee has no spans for the calls.
 	unanswered bool
 	wait       *Change
@@ -85,10 +88,7 @@ func (f *finder) trace(ctx context.Context, fl *fleet, episodes []*episode) erro
 		if e.ordinary {
 			continue
 		}
-		j := &judge{sample: sm, episode: e, usualTimes: map[visit]float64{}, usualFailures: map[identity]bool{}, shifts: map[place]shift{}}
-		if e.dependency.Name == "" || e.role == answered {
-			e.verdict = j.verdictOn(felt)
-		}
+		e.verdict = newJudge(sm, e).verdictOn(felt)
 		if e.verdict != nil {
 			e.elsewhere = 1 - e.verdict.share
 		}
@@ -191,9 +191,16 @@ func (sm *sample) affected(e *episode) []*span {
 type judge struct {
 	*sample
 	*episode
-	usualTimes    map[visit]float64
-	usualFailures map[identity]bool
-	shifts        map[place]shift
+	usualTimes      map[visit]float64
+	usualFailures   map[identity]bool
+	usualExceptions map[identity]bool
+	usualLimits     map[target]float64
+	shifts          map[place]shift
+}
+
+func newJudge(sm *sample, e *episode) *judge {
+	return &judge{sample: sm, episode: e, usualTimes: map[visit]float64{}, usualFailures: map[identity]bool{},
+		usualExceptions: map[identity]bool{}, usualLimits: map[target]float64{}, shifts: map[place]shift{}}
 }
 
 // visit identifies spans whose own times are alike.
@@ -246,6 +253,8 @@ func (b *ballot) winner(calls int) *verdict {
 	return &best.verdict
 }
 
+// verdictOn returns where the trouble of some affected calls arises, or nil. The calls to a dependency get a verdict
+// only if they were cancelled, because they are otherwise the origin themselves.
 func (j *judge) verdictOn(calls []*span) *verdict {
 	var failures ballot
 	for _, call := range calls {
@@ -253,79 +262,30 @@ func (j *judge) verdictOn(calls []*span) *verdict {
 			failures.vote(v, 1)
 		}
 	}
-	// Calls may be slow because they retry, and may fail because they time out.
 	v := failures.winner(len(calls))
-	if v == nil && j.what() == Errors || v != nil && v.what == Errors && (j.what() == Errors || v.at != v.call) {
+	toDependency := j.dependency.Name != "" && j.role != answered
+	switch {
+	case toDependency && (j.what() == Slow || v == nil || !v.timesOut() && !v.beside):
+		return nil
+	case v.timesOut():
+		return j.delayBehind(v, calls)
+	case j.what() == Errors, v != nil && v.at != v.call: // calls may be slow because they retry
 		return v
 	}
-	if slow := j.delayIn(calls); slow != nil || j.what() == Slow {
-		return slow
-	}
-	return v
+	return j.delayIn(calls)
 }
 
-// failureIn returns where the failure of a call arises: in the deepest span below it that does not usually
-// fail.
-func (j *judge) failureIn(call *span) (v verdict, ok bool) {
-	var deepest *span
-	for s := range call.below {
-		if s.wentWrong() && (s == call || !j.usuallyFails(s)) {
-			deepest = s
-		}
-	}
-	if deepest == nil {
-		return v, false
-	}
-	deepest = deepest.failedCall()
-	v = verdict{place: deepest.place, what: Errors, at: deepest, call: call}
-	if callee := deepest.callee(); callee != nil && callee.duration >= deepest.duration-deepest.duration/10 {
-		v.place = place{Origin: Own, service: callee.service}
-		v.what = Slow
-		v.at = callee
-	}
-	return j.withMissingCallee(v), true
-}
+// timesOut reports whether a verdict, which may be nil, is about calls that were given up.
+func (v *verdict) timesOut() bool { return v != nil && v.timeout != nil }
 
-// usuallyFails reports whether the operation of a span fails about as often as before, as a cache miss may.
-func (j *judge) usuallyFails(s *span) bool {
-	usual, known := j.usualFailures[s.identity]
-	if !known {
-		share := func(when func(*span) bool) float64 {
-			spans := those(j.ofCalls[s.identity], when)
-			return float64(countOf(spans, (*span).wentWrong)) / float64(max(len(spans), 1))
-		}
-		before := share(j.isBefore)
-		usual = before >= 0.05 && share(j.isDuring) < min(2*before, before+largeErrorShare)
-		j.usualFailures[s.identity] = usual
-	}
-	return usual
-}
-
-// withMissingCallee turns a verdict on a span without children into one on the service that used to answer
-// such spans. If several did, it is the one whose calls have decreased most. A sidecar answers for its own service.
-func (j *judge) withMissingCallee(v verdict) verdict {
-	if len(v.at.children) > 0 {
+// delayBehind refines a verdict on timeouts by all the time that their calls have lost.
+func (j *judge) delayBehind(v *verdict, calls []*span) *verdict {
+	if !v.at.isBelow(v.call) { // the time was up before they began
 		return v
 	}
-	alike := those(j.ofCalls[v.at.identity], func(s *span) bool { return s.address == v.at.address && j.isBefore(s) })
-	answered := those(alike, func(s *span) bool { return s.place.Origin == Wait && s.place.callee != s.service })
-	if 2*len(answered) <= len(alike) {
-		return v
-	}
-	left := map[traffic.Service]float64{}
-	for _, s := range answered {
-		if _, known := left[s.place.callee]; !known {
-			left[s.place.callee] = j.fleet.trafficLeft(nodeOf(s.place.callee), j.episode)
-		}
-	}
-	gone := slices.MinFunc(answered, func(a, b *span) int { return cmp.Compare(left[a.place.callee], left[b.place.callee]) })
-	if len(left) == 1 || left[gone.place.callee] < 0.7 {
-		v.place, v.unanswered = gone.place, true
-		for v.at.awaited && (v.at.service != v.service || v.at.apart == derived.RoleRepeat) {
-			v.at = v.at.parent
-		}
-	}
-	return v
+	slow := cmp.Or(j.delayIn(calls), v)
+	slow.timeout = v.timeout
+	return slow
 }
 
 // delayIn returns where slow calls lose their time. Each call has one vote, so that one very slow call does

@@ -222,8 +222,8 @@ func TestOneIncidentIsOneFinding(t *testing.T) {
 		}
 		return web
 	})
-	f := w.expect(true, "errors pay bank.example dependency -5..")[0]
-	if details := strings.Join(f.Details, " "); !strings.Contains(details, "About 90 requests failed") || !strings.Contains(details, "became slower") || !strings.Contains(details, "calls a minute") {
+	f := w.expect(true, "slow pay bank.example dependency -5..")[0]
+	if details := strings.Join(f.Details, " "); !strings.Contains(details, "About 90 requests failed") || !strings.Contains(details, "90 % of the calls to pay failed") || !strings.Contains(details, "calls a minute") {
 		t.Error(details)
 	}
 	if !slices.Equal(f.Services(), []string{"mailer", "pay", "web"}) {

@@ -56,11 +56,13 @@ func (g *group) isOutage() bool {
 	if g.isDead() && g.silence().harm.Lost >= minMissed && g.fleet.services[g.silence().service].isEntryPoint() {
 		return true
 	}
-	if lead.what() != Errors || lead.part != (part{}) || g.ofUsers.Lost+backgroundWeight*g.inBackground.Lost < minBadCalls {
+	if lead.what() != Errors && g.timeout() == nil || lead.part != (part{}) || g.ofUsers.Lost+backgroundWeight*g.inBackground.Lost < minBadCalls {
 		return false
 	}
+	// Only the callers' figures tell how many calls of one kind time out, or end in an exception.
+	mostMayFail := lead.during.share(failed) >= outageShare || lead.what() == Slow || lead.thrown != ""
 	// A retry or a fallback saves the request of a failed call.
-	return g.isDead() || lead.during.share(failed) >= outageShare && slices.ContainsFunc(g.episodes(), func(e *episode) bool {
+	return g.isDead() || mostMayFail && slices.ContainsFunc(g.episodes(), func(e *episode) bool {
 		return e.what() == Errors && e.during.share(failed)*g.fatality(e) >= outageShare
 	})
 }

@@ -117,6 +117,9 @@ type subject struct {
 	identity
 	role role
 	code part // if set, the calls with this status code count as the errors
+	// thrown, if set, is the TraceQL condition for the exceptions that count as the errors. The subject then has all
+	// operations of its kind, unless it names one.
+	thrown string
 	// served has the seconds by step that the callee spent on answered calls. It is nil if the caller has no client
 	// spans.
 	served     []float64

@@ -29,8 +29,8 @@ const (
 )
 
 // allSpans selects the fields that are read of each span.
-var allSpans = "{ } | select(nestedSetLeft, nestedSetParent, resource.service.name, resource.service.namespace, span:operation, kind, status, span." + coldStartKey + ", " +
-	semconv.Fields(semconv.Component, semconv.Callee, semconv.DBSystem, semconv.MessagingSystem, traffic.StatusKeys) + ")"
+var allSpans = "{ } | select(nestedSetLeft, nestedSetParent, resource.service.name, resource.service.namespace, span:operation, kind, status, span." + coldStartKey + ", " + errorFields + ", " +
+	semconv.Fields(semconv.Component, semconv.Callee, semconv.DBSystem, semconv.MessagingSystem, semconv.RPCSystem, traffic.StatusKeys) + ")"
 
 const (
 	coldStartKey = "faas.coldstart"
@@ -56,6 +56,10 @@ type span struct {
 	coldStart  bool
 	isLoop     bool // see fleet.isLoop
 	callsStore bool // a database, cache or queue
+	isRPC      bool
+	exception  exception
+	// saysGivingUp is set if its error is a timeout or a cancellation, and neverConnected if that came before a connection.
+	saysGivingUp, neverConnected bool
 	// decides is set if its failure is that of its request, whatever the spans above it say, as in GraphQL.
 	decides bool
 	// environment is only read if the tenant has several.
@@ -131,7 +135,7 @@ func (s *span) isRequest() bool {
 func (s *span) failsEntry() bool {
 	for s.awaited && (!s.decides || !s.failed) {
 		s = s.parent
-		if s.isOuter() && !s.proxy && !s.wentWrong() {
+		if s.isOuter() && !s.proxy && !s.wentWrong() && !s.threw() {
 			return false
 		}
 	}
@@ -354,6 +358,8 @@ func (fl *fleet) spanOf(m *traceql.SpanMatch) (s span, left, parent int64) {
 			if traffic.IsNotableStatus(text) {
 				s.code = text
 			}
+		case name == "statusMessage", name == semconv.ErrorType, name == semconv.ExceptionType, name == semconv.ExceptionMessage:
+			s.readError(name, v.S)
 		case name == classField:
 			class = derived.Class(v.S)
 		case name == coldStartKey:
@@ -372,6 +378,7 @@ func (fl *fleet) spanOf(m *traceql.SpanMatch) (s span, left, parent int64) {
 	s.apart = apartAs(s.role, class, s.kind)
 	s.isLoop = fl.isLoop(s.identity, class)
 	s.callsStore = s.kind == kindClient && cmp.Or(of.Text(semconv.DBSystem), of.Text(semconv.MessagingSystem)) != ""
+	s.isRPC = of.Text(semconv.RPCSystem) != ""
 	s.isStage = fl.onlyStages[s.identity]
 	s.proxy = of.Text(semconv.Component) == "proxy" || s.service.Name != sender.Name
 	s.decides = class == derived.ClassResolver || class == derived.ClassGraphQL && s.role == derived.RoleRequest

@@ -229,6 +229,8 @@ func details(f *Finding) (sentences []string) {
 	g := f.group
 	lead, callee := g.lead(), dependencyLabel(g.lead().blamed())
 	switch {
+	case lead.thrown != "":
+		add("The spans of %s record an exception but no error status, and their callers %s.", lead.service, f.tense("fail", "failed"))
 	case lead.isUnanswered():
 		add("There are no spans of %s for them: they may not have reached it.", callee)
 	case f.Origin == Wait && f.Kind == Errors:
@@ -258,6 +260,9 @@ func details(f *Finding) (sentences []string) {
 	}
 	if slices.ContainsFunc(g.episodes(), func(e *episode) bool { return e.probesFail && e.node() == lead.node() }) {
 		add("The probes of %s %s failing.", dependencyLabel(lead.node()), f.tense("keep", "kept"))
+	}
+	if s := g.timeout(); s != nil {
+		add("Calls %s cancelled after a timeout, for example after %s.", f.tense("are", "were"), roughDuration(float64(s.duration)/1e9))
 	}
 	if names := g.stoppedToo(); g.ending == mayEnd && len(names) > 0 {
 		add("Within minutes, %s fell silent too.", listOf(names))

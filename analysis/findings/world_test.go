@@ -29,6 +29,8 @@ type step struct {
 	message       string // if set, the span fails
 	attributes    map[string]any
 	version       string
+	exception     string        // the message of one that it records
+	timeout       time.Duration // it ends after this time at the latest, while its children go on
 	children      []*step
 	late          time.Duration // a consumer starts this much later
 	unsent        bool          // it has not arrived yet
@@ -167,6 +169,15 @@ func (w *world) add(s *step, service string, parent pcommon.SpanID, spans *uint6
 		if after := w.add(c, service, out.SpanID(), spans, end); c.kind != ptrace.SpanKindConsumer && !c.detached {
 			end = after
 		}
+	}
+	if s.timeout > 0 && end.Sub(start) > s.timeout {
+		end = start.Add(s.timeout)
+	}
+	if s.exception != "" {
+		event := out.Events().AppendEmpty()
+		event.SetName("exception")
+		event.Attributes().PutStr("exception.type", "Error of "+s.exception)
+		event.Attributes().PutStr("exception.message", s.exception)
 	}
 	out.SetEndTimestamp(pcommon.NewTimestampFromTime(end))
 	return end

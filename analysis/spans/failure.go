@@ -1,6 +1,8 @@
 package spans
 
 import (
+	"regexp"
+
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
@@ -49,3 +51,8 @@ var (
 	HTTPFailed = errorkind.HTTPFailed
 	Failed     = errorkind.Failed
 )
+
+var givingUp = regexp.MustCompile(`(?i)time[ d_-]*out|deadline|cancel|abort|interrupt`)
+
+// SaysGivingUp reports whether the type or the message of an error is that of a timeout or a cancellation.
+func SaysGivingUp(text string) bool { return givingUp.MatchString(text) }

@@ -1,0 +1,289 @@
+package findings
+
+import (
+	"cmp"
+	"net"
+	"regexp"
+	"slices"
+
+	"github.com/clewtrace/clew/analysis/spans"
+	"github.com/clewtrace/clew/analysis/traffic"
+	"github.com/clewtrace/clew/storage/derived"
+	"github.com/clewtrace/clew/storage/semconv"
+)
+
+// A failure arises in the deepest span that has failed, with three exceptions. A handler that an exception has ended
+// may have no status. A call that was cancelled has only waited for something slow. And a server that is down sends
+// no span at all.
+
+const (
+	// Trouble that fewer than minUsualTrouble of some spans had before is too rare to be a part of their work.
+	minUsualTrouble = 0.05
+	// A service that keeps less than maxTrafficLeft of its requests has lost more than traffic varies.
+	maxTrafficLeft = 0.7
+	// The durations of the two spans of a call differ by up to callSlack, for the way and for ending the spans.
+	callSlack = 0.1
+)
+
+// failureIn returns where the failure of a call arises. ok is false if nothing unusual has failed in it.
+func (j *judge) failureIn(call *span) (v verdict, ok bool) {
+	deepest := j.deepestFailure(call)
+	if deepest == nil {
+		return v, false
+	}
+	first := deepest
+	if j.wasCutShort(deepest) {
+		deepest = cmp.Or(j.failureBeside(deepest), deepest)
+	}
+	at := deepest.failedCall()
+	v = j.withMissingCallee(verdict{place: at.place, what: Errors, at: at, call: call})
+	v.beside = deepest != first && v.place != first.place
+	v.thrown = j.exceptionBelow(at)
+	timeout := j.timeoutOf(cmp.Or(v.thrown, at))
+	unreachable := v.unanswered || deepest.isStage || at.neverConnected
+	switch callee := at.callee(); {
+	// A call that begins when the time is up reaches nobody either.
+	case timeout != nil && (!unreachable || at.duration < timeout.duration/2):
+		slow := j.slowestBelow(timeout)
+		return verdict{place: slow.place, what: Slow, at: slow, call: call, timeout: timeout}, true
+	case v.thrown != nil && (v.thrown.service != at.service || at.proxy):
+		v.place = place{Origin: Own, service: v.thrown.service}
+		v.at = v.thrown
+	case callee != nil && float64(callee.duration) >= (1-callSlack)*float64(at.duration) && j.isOverdue(at):
+		// The caller does not say why it has failed, but it was still waiting.
+		slow := j.slowestBelow(callee)
+		return verdict{place: slow.place, what: Slow, at: slow, call: call, timeout: at}, true
+	}
+	return v, true
+}
+
+// isNewFailure reports whether a span has failed, and does not usually.
+func (j *judge) isNewFailure(s *span) bool {
+	return s.wentWrong() && !j.isUsual(s, (*span).wentWrong, j.usualFailures)
+}
+
+// deepestFailure returns the deepest new failure below a call, or else the call if it has failed, or nil.
+func (j *judge) deepestFailure(call *span) (deepest *span) {
+	for s := range call.below {
+		if s == call && s.wentWrong() || j.isNewFailure(s) {
+			deepest = s
+		}
+	}
+	return deepest
+}
+
+// wasCutShort reports whether a span was cancelled although it was not slow.
+func (j *judge) wasCutShort(s *span) bool { return s.gaveUp() && !j.isOverdue(s) }
+
+// failureBeside returns the failure for which a span was cut short, or nil. Parallel calls often end with the first
+// error among them, and retries may use up the time of a request.
+func (j *judge) failureBeside(cut *span) *span {
+	for s := cut; s.awaited && len(s.parent.children) <= maxSiblings; s = s.parent {
+		for _, sibling := range s.parent.children {
+			isRelated := sibling.start <= s.end() && (sibling.end() >= s.start || sibling.identity == s.identity) // parallel, or an earlier attempt
+			if sibling == s || !sibling.awaited || !isRelated || !j.isNewFailure(sibling) {
+				continue
+			}
+			if failure := j.deepestFailure(sibling); !j.wasCutShort(failure) {
+				return failure
+			}
+		}
+	}
+	return nil
+}
+
+// isUsual reports whether the operation of a span has some trouble about as often as before, as a cache has misses.
+// known holds the earlier results for that trouble.
+func (j *judge) isUsual(s *span, trouble func(*span) bool, known map[identity]bool) bool {
+	usual, ok := known[s.identity]
+	if !ok {
+		share := func(when func(*span) bool) float64 {
+			alike := those(j.ofCalls[s.identity], when)
+			return float64(countOf(alike, trouble)) / float64(max(len(alike), 1))
+		}
+		before := share(j.isBefore)
+		usual = before >= minUsualTrouble && share(j.isDuring) < min(2*before, before+largeErrorShare)
+		known[s.identity] = usual
+	}
+	return usual
+}
+
+// exception is the last one that a span has recorded.
+type exception struct{ class, message string }
+
+func (s *span) hasException() bool { return s.exception != exception{} }
+
+// threw reports whether a span without a failed status has an exception that nobody seems to have caught: a span
+// around it in its service has failed, or the caller of that service has.
+func (s *span) threw() bool {
+	if !s.hasException() || s.wentWrong() {
+		return false
+	}
+	for service := s.service; s.awaited && (s.service == service || s.proxy); s = s.parent {
+		if s.parent.wentWrong() {
+			return true
+		}
+	}
+	return false
+}
+
+// exceptionBelow returns the outermost span that threw an unusual exception at a failed one, or nil.
+func (j *judge) exceptionBelow(failure *span) *span {
+	for s := range failure.below {
+		if s.threw() && !j.isUsual(s, (*span).hasException, j.usualExceptions) {
+			return s
+		}
+	}
+	return nil
+}
+
+var (
+	// timeoutCodes are the statuses of HTTP and gRPC for a call that was cancelled or ran out of time.
+	timeoutCodes = []string{"408", "499", "504", "1", "4", "CANCELLED", "DEADLINE_EXCEEDED"}
+	// connectTimeout matches the errors of calls that never got a connection. No convention tells them from other timeouts.
+	connectTimeout = regexp.MustCompile(`(?i)\bdial|connect(ion)?[ _]?e?time`)
+)
+
+// errorFields are those that readError needs.
+const errorFields = "statusMessage, span." + semconv.ErrorType + ", event." + semconv.ExceptionType + ", event." + semconv.ExceptionMessage
+
+// readError records what a field of errorFields says about the error of a span.
+func (s *span) readError(name, text string) {
+	if text == "" {
+		return
+	}
+	text = shortened(text)
+	switch name {
+	case semconv.ExceptionType:
+		s.exception.class = text
+	case semconv.ExceptionMessage:
+		s.exception.message = text
+	}
+	if spans.SaysGivingUp(text) {
+		s.saysGivingUp = true
+		s.neverConnected = s.neverConnected || connectTimeout.MatchString(text)
+	}
+}
+
+// gaveUp reports whether a span has stopped waiting: its error says so, or it has failed while its callee went on.
+func (s *span) gaveUp() bool {
+	if !s.wentWrong() && !s.threw() {
+		return false
+	}
+	callee := s.callee()
+	leftEarly := callee != nil && s.code == "" && float64(callee.duration) > (1+callSlack)*float64(s.duration)
+	return leftEarly || slices.Contains(timeoutCodes, s.code) || s.saysGivingUp
+}
+
+// timeoutOf returns the span whose timeout explains a failure, or nil. That is the nearest one, from the failure
+// upwards, that gave up after an unusually long time.
+func (j *judge) timeoutOf(failure *span) *span {
+	gotAnswer := failure.kind == kindClient && failure.code != ""
+	if !failure.gaveUp() && (gotAnswer || !j.isOverdue(failure)) {
+		return nil
+	}
+	for s := failure; ; s = s.parent {
+		if s.gaveUp() && j.isOverdue(s) {
+			return s
+		}
+		if !s.awaited {
+			return nil
+		}
+	}
+}
+
+// target identifies the spans of one operation and address.
+type target struct {
+	identity
+	address part
+}
+
+// isOverdue reports whether a span took longer than 90 % of its kind did before, and clearly longer than most.
+func (j *judge) isOverdue(s *span) bool {
+	key := target{s.identity, s.address}
+	limit, known := j.usualLimits[key]
+	if !known {
+		var times []float64
+		for _, o := range preferring(j.earlierSuccesses(s), s.hasAddressOf) {
+			times = append(times, float64(o.duration))
+		}
+		slices.Sort(times)
+		if len(times) > 0 {
+			limit = max(times[len(times)*9/10], minFactor*times[len(times)/2]) + noticeable*1e9
+		}
+		j.usualLimits[key] = limit
+	}
+	return limit > 0 && float64(s.duration) > limit
+}
+
+// slowestBelow returns the span that has lost most time, of one and those that it waited for.
+func (j *judge) slowestBelow(top *span) *span {
+	lost := func(s *span) float64 { return float64(s.own) - j.usualTime(s) }
+	return slices.MaxFunc(slices.Collect(top.below), func(a, b *span) int { return cmp.Compare(lost(a), lost(b)) })
+}
+
+// earlierSuccesses returns the spans of the baseline that have the operation of s, and went well.
+func (j *judge) earlierSuccesses(s *span) []*span {
+	return those(j.ofCalls[s.identity], func(o *span) bool { return j.isBefore(o) && !o.wentWrong() })
+}
+
+func (s *span) hasAddressOf(o *span) bool { return s.address == o.address }
+
+// preferring returns the spans that meet a condition, or all if none does.
+func preferring(all []*span, is func(*span) bool) []*span {
+	if some := those(all, is); len(some) > 0 {
+		return some
+	}
+	return all
+}
+
+// earlierCallsLike returns the calls of the baseline that were probably meant for the same server as one without an
+// answer. sameAddress is false if only their operation says so.
+func (j *judge) earlierCallsLike(call *span) (alike []*span, sameAddress bool) {
+	alike = those(j.ofCalls[call.identity], func(s *span) bool { return j.isBefore(s) && (!s.wentWrong() || s.callee() != nil) })
+	if slices.ContainsFunc(alike, call.hasAddressOf) {
+		return those(alike, call.hasAddressOf), true
+	}
+	// Many clients record the address only once they are connected, and a server that restarts may get another IP
+	// address. Another host name is another peer, unless the operation is a remote procedure, which names its service.
+	isIP := func(s *span) bool { return net.ParseIP(s.address.value) != nil }
+	switch {
+	case call.address.value == "" || call.isRPC:
+	case isIP(call):
+		alike = those(alike, isIP)
+	default:
+		return nil, false
+	}
+	// An operation such as GET goes to many servers, but seldom from one place in the code.
+	return preferring(alike, func(s *span) bool {
+		return s.parent != nil && call.parent != nil && s.parent.identity == call.parent.identity
+	}), false
+}
+
+// withMissingCallee turns a verdict on a call without an answer into one on the service that used to answer
+// such calls. If several did, it is the one whose calls have decreased most. A sidecar answers for its own service.
+func (j *judge) withMissingCallee(v verdict) verdict {
+	if slices.ContainsFunc(v.at.children, func(s *span) bool { return !s.isStage }) {
+		return v
+	}
+	alike, sameAddress := j.earlierCallsLike(v.at)
+	answered := those(alike, func(s *span) bool { return s.place.Origin == Wait && s.place.callee != s.service })
+	if 2*len(answered) <= len(alike) {
+		return v
+	}
+	left := map[traffic.Service]float64{}
+	for _, s := range answered {
+		if _, known := left[s.place.callee]; !known {
+			left[s.place.callee] = j.fleet.trafficLeft(nodeOf(s.place.callee), j.episode)
+		}
+	}
+	gone := slices.MinFunc(answered, func(a, b *span) int { return cmp.Compare(left[a.place.callee], left[b.place.callee]) })
+	isOnlyPeer := len(left) == 1 && (sameAddress || v.at.isRPC || len(answered) == len(alike))
+	if isOnlyPeer || left[gone.place.callee] < maxTrafficLeft {
+		v.place, v.unanswered = gone.place, true
+		for v.at.awaited && (v.at.service != v.service || v.at.apart == derived.RoleRepeat) {
+			v.at = v.at.parent
+		}
+	}
+	return v
+}
