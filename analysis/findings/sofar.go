@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"math"
+	"regexp"
+	"slices"
 	"strings"
 	"time"
 )
@@ -33,6 +35,41 @@ func (f *Finding) SoFar(at, measured time.Time) *Finding {
 	c.Series.Values = f.Series.Values[:max(min(steps, int64(len(f.Series.Values))), 0)]
 	c.Details = append(c.harmSentences(), "Its figures up to the end of this time range are estimated from those of its whole time.")
 	c.Summary = fmt.Sprintf("%s since %s UTC. %s", c.Title, since.UTC().Format("2006-01-02 15:04"), strings.Join(c.Details, " "))
+	return c
+}
+
+// quotedStart matches the start of a finding in its summary. Its groups are the date, if any, and the time.
+var quotedStart = regexp.MustCompile(` (?:since|from|at) (\d{4}-\d\d-\d\d |)(\d\d:\d\d) (?:UTC|to \d)`)
+
+// From returns a finding with another start, also in its summary. Its figures stay. It does not modify f.
+func (f *Finding) From(since int64) *Finding {
+	if since == f.Since {
+		return f
+	}
+	c := f.Copy()
+	c.Since = since
+	if at := quotedStart.FindStringSubmatchIndex(f.Summary); at != nil {
+		start := time.UnixMilli(since).UTC()
+		text := start.Format("15:04")
+		if at[2] < at[3] || start.YearDay() != time.UnixMilli(f.Since).UTC().YearDay() {
+			text = start.Format("2006-01-02 15:04")
+		}
+		c.Summary = f.Summary[:at[2]] + text + f.Summary[at[5]:]
+	}
+	return c
+}
+
+// WithSuffering returns a copy of a finding from which some more services suffer, also in its summary.
+func (f *Finding) WithSuffering(services []string) *Finding {
+	c := f.Copy()
+	for _, name := range services {
+		if name != f.Service && !slices.Contains(c.Suffering, name) {
+			c.Suffering = append(slices.Clip(c.Suffering), name)
+		}
+	}
+	if len(c.Suffering) > len(f.Suffering) {
+		c.Summary = strings.TrimSuffix(f.Summary, sufferingSentence(f)) + sufferingSentence(c)
+	}
 	return c
 }
 

@@ -147,10 +147,15 @@ func summary(f *Finding, now time.Time) string {
 	for _, sentence := range f.Details {
 		b.WriteString(" " + sentence)
 	}
-	if len(f.Suffering) > 0 {
-		fmt.Fprintf(&b, " Callers that suffer from it: %s.", listOf(f.Suffering))
+	return b.String() + sufferingSentence(f)
+}
+
+// sufferingSentence returns the end of a summary, with a space before it.
+func sufferingSentence(f *Finding) string {
+	if len(f.Suffering) == 0 {
+		return ""
 	}
-	return b.String()
+	return fmt.Sprintf(" Callers that suffer from it: %s.", listOf(f.Suffering))
 }
 
 // causeSentences describes the causes of a finding, with a space before each sentence. adjective describes the

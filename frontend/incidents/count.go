@@ -78,7 +78,7 @@ func (k *Keeper) count(ctx context.Context, d *detector, s *state, r *record) er
 		return err
 	}
 	for _, f := range o.Findings {
-		r.follow(f, &observation{at: o.at})
+		s.follow(map[*record]*findings.Finding{r: f}, &observation{at: o.at})
 	}
 	return nil
 }

@@ -156,7 +156,7 @@ func (s *state) request(gaps []findings.Period, end time.Time) findings.Request 
 	lately := findings.Period{Start: end.Add(-overlap), End: end}
 	for _, known := range s.Incidents {
 		if known.overlaps(lately) && !known.Retracted {
-			r.Ongoing = append(r.Ongoing, known.Finding)
+			r.Ongoing = append(r.Ongoing, known.Finding.From(min(known.Finding.Since, known.foundSince())))
 		}
 	}
 	r.SkipHourly = r.SkipHourly && !slices.ContainsFunc(r.Ongoing, func(f *findings.Finding) bool { return f.Hourly })

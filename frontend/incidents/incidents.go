@@ -4,7 +4,7 @@
 //	findings.Find ─► worker of the tenant's frontend ─► state ─► store ─► Findings and List, in any frontend
 //	detect.go        worker.go, track.go, match.go      state.go     │      read.go, list.go, count.go, coverage.go, erase.go
 //	together.go      limit.go, alerts.go, health.go                  └────► notify.Feed (notify.go)
-//	ranges.go
+//	ranges.go        likeness.go, follow.go, returns.go
 //
 // The detection runs once for each view of the environments: census.go counts where services run, layout.go and
 // links.go find what has moved and what calls across, view.go and joined.go give each view its spans, and across.go

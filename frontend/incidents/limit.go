@@ -67,7 +67,8 @@ func (r *record) isDisplaced() bool { return !r.isOpen() && r.Outcome == Displac
 
 // wasDisplacedAs reports whether an ongoing finding is the problem of a displaced incident.
 func (r *record) wasDisplacedAs(f *findings.Finding) bool {
-	return r.isDisplaced() && f.Until == 0 && f.Since < r.Until && r.Key == f.Incident && r.Finding.Environment == f.Environment
+	return r.isDisplaced() && f.Until == 0 && f.Since < r.Until && r.Key == f.Incident && r.Finding.Environment == f.Environment &&
+		!affectOtherCalls(r.Finding, f)
 }
 
 // reopen continues a displaced incident.

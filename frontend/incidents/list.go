@@ -151,11 +151,6 @@ func (k *Keeper) list(ctx context.Context, d *detector, q *Query) (found []*reco
 			return nil, nil, err
 		}
 	}
-	for _, r := range s.Incidents {
-		if time.UnixMilli(r.Since).Sub(time.UnixMilli(r.Finding.Since)).Abs() <= settlesAfter { // its alert keeps the first guess
-			r.Since = r.Finding.Since
-		}
-	}
 	return slices.DeleteFunc(s.Incidents, func(r *record) bool {
 		return r.PartOf != "" || r.Retracted && q.ID == "" || !q.selects(r) || !r.concerns(ctx, q.Service)
 	}), lacks, nil

@@ -18,6 +18,8 @@ const (
 	settlesAfter = 3 * time.Minute
 	// sameStart is how far apart two kinds of findings in one place may begin, and still be one incident.
 	sameStart = 10 * time.Minute
+	// precision is that of the start and the end of a finding. Two faults in a row can share so much time.
+	precision = time.Minute
 )
 
 // An ID is the minute in which an incident began and a hash of its place, each in 8 hexadecimal digits. So the
@@ -69,36 +71,16 @@ func (s *state) rename(id string) {
 // match pairs findings with the incidents that they continue, and returns the other findings. at is the time of
 // the findings, in milliseconds. The best pairs go first, so that no finding takes the incident of another.
 func (s *state) match(found []*findings.Finding, at int64) (current map[*record]*findings.Finding, others []*findings.Finding) {
-	type pair struct {
-		*record
-		found *findings.Finding
-	}
 	var pairs []pair
 	found = slices.DeleteFunc(slices.Clone(found), s.isHole)
 	for _, r := range slices.Backward(s.Incidents) {
 		for _, f := range found {
 			if r.continuesAs(f, at) {
-				pairs = append(pairs, pair{r, f})
+				pairs = append(pairs, pair{r, f, likenessOf(r.Finding, f)})
 			}
 		}
 	}
-	distance := func(p pair) time.Duration {
-		d := p.startsApart(p.found)
-		if !p.hasPlaceOf(p.found) {
-			d += 48 * time.Hour
-		}
-		if p.Standing == nil && !strings.HasSuffix(p.ID, placeOf(p.found)) { // after a rollback, only the ID may tell its environment
-			d += 24 * time.Hour
-		}
-		if p.Standing != nil && p.Finding.Environment != p.found.Environment {
-			d += 24 * time.Hour
-		}
-		if p.Finding.Kind != p.found.Kind {
-			d += time.Second
-		}
-		return d
-	}
-	listsort.Stable(pairs, func(a, b pair) int { return cmp.Compare(distance(a), distance(b)) })
+	listsort.Stable(pairs, func(a, b pair) int { return a.compare(b, at) })
 	current, others = map[*record]*findings.Finding{}, found
 	for _, p := range pairs {
 		if i := slices.Index(others, p.found); i >= 0 && current[p.record] == nil {
@@ -106,6 +88,35 @@ func (s *state) match(found []*findings.Finding, at int64) (current map[*record]
 		}
 	}
 	return current, others
+}
+
+// pair is an incident, and a finding that may continue it.
+type pair struct {
+	*record
+	found *findings.Finding
+	like  likeness
+}
+
+// compare puts the pair first that is more likely one fault.
+func (p pair) compare(o pair, at int64) int {
+	return cmp.Or(
+		listsort.FalseFirst(!p.hasPlaceOf(p.found), !o.hasPlaceOf(o.found)),
+		listsort.FalseFirst(p.changesEnvironment(), o.changesEnvironment()),
+		listsort.FalseFirst(p.endsBefore(p.found, at), o.endsBefore(o.found, at)),
+		listsort.FalseFirst(p.wasSeenBefore(p.found), o.wasSeenBefore(o.found)),
+		listsort.FalseFirst(p.like == different, o.like == different),
+		cmp.Compare(p.startsApart(p.found), o.startsApart(o.found)),
+		cmp.Compare(p.like, o.like),
+		listsort.FalseFirst(p.Finding.Message != p.found.Message, o.Finding.Message != o.found.Message),
+		listsort.FalseFirst(p.Finding.Kind != p.found.Kind, o.Finding.Kind != o.found.Kind),
+	)
+}
+
+func (p pair) changesEnvironment() bool {
+	if p.Standing == nil { // after a rollback, only the ID may tell its environment
+		return !strings.HasSuffix(p.ID, placeOf(p.found))
+	}
+	return p.Finding.Environment != p.found.Environment
 }
 
 // isHole reports whether a finding only shows that the spans of another incident were deleted.
@@ -125,8 +136,35 @@ func (s *state) isHole(f *findings.Finding) (is bool) {
 	return is
 }
 
+// elapsed returns the time between two Unix milliseconds.
+func elapsed(from, to int64) time.Duration { return time.UnixMilli(to).Sub(time.UnixMilli(from)) }
+
 func (r *record) startsApart(f *findings.Finding) time.Duration {
-	return time.UnixMilli(f.Since).Sub(time.UnixMilli(r.Finding.Since)).Abs()
+	return min(elapsed(r.Finding.Since, f.Since).Abs(), elapsed(r.foundSince(), f.Since).Abs())
+}
+
+// wasSeenBefore reports whether a finding begins too late to be what opened an incident.
+func (r *record) wasSeenBefore(f *findings.Finding) bool {
+	return f.Since >= r.Opened && elapsed(max(r.Finding.Since, r.foundSince()), f.Since) > precision
+}
+
+// endsBefore reports whether a finding at a time goes on after an incident was seen to end.
+func (r *record) endsBefore(f *findings.Finding, at int64) bool {
+	switch {
+	case r.end() == 0 || r.isDisplaced():
+		return false
+	case f.Until == 0:
+		return r.end() < at
+	}
+	return elapsed(r.end(), f.Until) > precision
+}
+
+// adjoins reports whether a finding only shares the last minute of an incident, or the first.
+func (r *record) adjoins(f *findings.Finding) bool {
+	precedes := func(a, b *findings.Finding) bool {
+		return a.Until != 0 && a.Since < b.Since && elapsed(b.Since, a.Until) <= precision && (b.Until == 0 || b.Until > a.Until)
+	}
+	return precedes(r.Finding, f) || precedes(f, r.Finding) && r.startsApart(f) > precision
 }
 
 // hasPlaceOf reports whether a finding blames the same as an incident. Release 0.4.0 has named a service like its
@@ -141,17 +179,19 @@ func (r *record) continuesAs(f *findings.Finding, at int64) bool {
 	old := r.Finding
 	during := findings.Period{Start: time.UnixMilli(f.Since), End: time.UnixMilli(cmp.Or(f.Until, at))}
 	switch apart := r.startsApart(f); {
-	case !r.mayBeIn(f) || !r.overlaps(during):
+	case !r.mayBeIn(f) || !r.overlaps(during) || r.adjoins(f):
 		return false
 	case f.Until == 0 && !r.isOpen() && r.Until < at: // it needs a new alert
 		return false
+	case r.endsBefore(f, at): // the detection may have joined two spells
+		return r.hasPlaceOf(f) && likenessOf(old, f) != different
+	case r.wasSeenBefore(f): // the detection may no longer see how it began
+		return r.hasPlaceOf(f) && likenessOf(old, f) != different && (apart < settlesAfter || !r.isOutdoneBy(f))
 	case !r.hasPlaceOf(f): // with more calls, the blame can move between a caller and its callee
 		_, names := r.Namespaces[f.Service]
 		return apart <= settlesAfter && (names || slices.Contains(f.Services(), old.Service))
-	case f.Since > old.Since && apart >= settlesAfter && f.Since >= r.Opened && r.isOutdoneBy(f):
-		return false
 	default:
-		return apart <= sameStart || old.Kind == f.Kind || isSlow(old) && isSlow(f)
+		return apart <= sameStart || haveSameKind(old, f)
 	}
 }
 
@@ -161,17 +201,6 @@ func (r *record) mayBeIn(f *findings.Finding) bool {
 	return isIn(f, r.Finding.Environment) || isIn(r.Finding, f.Environment) || r.Finding.Environment == "" && r.Standing == nil
 }
 
-func isSlow(f *findings.Finding) bool { return f.Kind == findings.Slow || f.Kind == findings.Creep }
-
 func (r *record) isOutdoneBy(f *findings.Finding) bool {
 	return rankOf(f.Severity) > rankOf(r.Finding.Severity) || f.Standing.Score > r.Finding.Standing.Score
-}
-
-// returnsAs reports whether a finding is the problem of an incident that has ended, but is not resolved yet. After
-// a shorter pause the detection itself continues a finding, unless it has become sharply worse.
-func (r *record) returnsAs(f *findings.Finding, within time.Duration) bool {
-	old := r.Finding
-	pause := time.UnixMilli(f.Since).Sub(time.UnixMilli(old.Until))
-	return r.isOpen() && old.Until != 0 && f.ID == old.ID && f.Environment == old.Environment &&
-		pause >= settlesAfter && pause <= within && rankOf(f.Severity) <= rankOf(old.Severity)
 }

@@ -207,8 +207,8 @@ func (m *model) beginAsEarlierRelease() {
 	now := time.Now().UnixMilli()
 	for _, service := range modelServices {
 		f := outage(service)
-		r := s.add(&f, now)
-		r.replace(&f, &observation{at: time.Now()})
+		r := s.add(&f, &observation{at: time.Now()})
+		r.AlertSince = 0
 		r.Labels = r.labels()
 		r.Notified = now
 		switch m.rng.IntN(3) {
@@ -233,6 +233,8 @@ func (m *model) passThroughEarlierRelease() {
 	s.Finished = 0
 	for _, r := range s.Incidents {
 		r.Earlier = nil
+		r.AlertSince = 0
+		r.FoundSince = 0
 		r.Outcome = ""
 	}
 	m.save(s)

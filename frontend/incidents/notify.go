@@ -39,7 +39,7 @@ func (w *worker) alertsOf(s *state, now time.Time) (alerts []Alert) {
 
 // alertOf returns the present form of one of an incident's alerts.
 func (w *worker) alertOf(s *state, r *record, stored storedAlert) Alert {
-	a := Alert{ID: stored.ID, Labels: map[string]string{}, StartsAt: time.UnixMilli(r.Since), GeneratorURL: w.o.Link(w.id, r.ID)}
+	a := Alert{ID: stored.ID, Labels: map[string]string{}, StartsAt: time.UnixMilli(r.AlertSince), GeneratorURL: w.o.Link(w.id, r.ID)}
 	maps.Copy(a.Labels, w.o.ExternalLabels)
 	for name, value := range stored.Labels {
 		if value != erased {
@@ -54,7 +54,7 @@ func (w *worker) alertOf(s *state, r *record, stored storedAlert) Alert {
 	if stored.End == 0 {
 		return a
 	}
-	a.EndsAt = time.UnixMilli(max(stored.End, r.Since))
+	a.EndsAt = time.UnixMilli(max(stored.End, r.AlertSince))
 	a.Successor = stored.Next
 	outcome := stored.Outcome
 	explanation := explanations[outcome]

@@ -226,18 +226,16 @@ type observed struct {
 // merge adds findings to a reader's copy of the record, and returns the incidents that now have one of them. late
 // are the gaps in which spans have arrived since the record examined them.
 func (s *state) merge(a *observed, late []findings.Period) (measured map[*record]bool) {
-	o, measured := &observation{at: a.at}, map[*record]bool{}
+	o := &observation{at: a.at}
 	current, others := s.match(a.Findings, a.at.UnixMilli())
 	if a.Completeness.Complete() && len(a.Failed) == 0 && len(a.Findings) < findings.MaxFindings {
 		s.retract(late, current)
 	}
-	for r, f := range current {
-		measured[r] = r.follow(f, o)
-	}
+	measured = s.follow(current, o)
 	for _, f := range others {
-		r := s.add(f, a.at.UnixMilli())
-		r.replace(f, o)
-		r.Since, r.Until, r.OnDemand = f.Since, f.Until, true
+		r := s.add(f, o)
+		r.Until = f.Until
+		r.OnDemand = true
 		measured[r], current[r] = true, f
 	}
 	s.linkWorsenings(current)

@@ -317,7 +317,7 @@ func TestSharpWorseningOpensAnIncident(t *testing.T) {
 
 func TestReturnKeepsItsAlertAndBothCards(t *testing.T) {
 	inShop(t, 1, func(t *testing.T, s *shop) {
-		s.send(visits{to: 60, faults: []fault{{place: "s1", from: 30, to: 40, failing: 1, message: "first"}, {place: "s1", from: 44, to: 46, failing: 1, message: "second"}}})
+		s.send(visits{to: 60, faults: []fault{{place: "s1", from: 30, to: 40, failing: 1, message: "timeout after 31 ms"}, {place: "s1", from: 44, to: 46, failing: 1, message: "timeout after 47 ms"}}})
 		for m := 35.0; m <= 60; m++ {
 			s.roundAt(m)
 		}
@@ -523,7 +523,7 @@ func TestServiceHasItsFindingAmongMany(t *testing.T) {
 		s.roundAt(40)
 		full := &state{Examined: s.stored().Examined}
 		for i := range findings.MaxFindings {
-			full.add(new(outage(fmt.Sprint("other", i))), time.Now().UnixMilli())
+			full.add(new(outage(fmt.Sprint("other", i))), &observation{at: time.Now()})
 		}
 		full.Examined.Lacks = []lack{{Text: "services were screened", Until: full.Examined.Until}} // as in every large fleet
 		s.store(full)

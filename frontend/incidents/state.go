@@ -50,6 +50,10 @@ type record struct {
 	// Namespaces has, for each service that the finding names, the k8s.namespace.name values of its spans. An
 	// empty name stands for spans without one.
 	Namespaces map[string][]string `json:"namespaces,omitempty"`
+	// AlertSince is the first guess at Since, which its alerts keep.
+	AlertSince int64 `json:"alertSince,omitempty"`
+	// FoundSince is the start that the detection gave Finding, which may have kept another.
+	FoundSince int64 `json:"foundSince,omitempty"`
 	// Lasted is the time up to which the problem is known to have lasted.
 	Lasted int64 `json:"lasted"`
 	// Quiet is the first of the latest computations that did not find the problem to be ongoing.
@@ -74,6 +78,8 @@ type record struct {
 
 // end returns when the problem ended, or 0 if it goes on. It may have ended before the incident is resolved.
 func (r *record) end() int64 { return cmp.Or(r.Finding.Until, r.Until) }
+
+func (r *record) foundSince() int64 { return cmp.Or(r.FoundSince, r.Finding.Since) }
 
 // overlaps reports whether the finding of an incident was present at any time in a period.
 func (r *record) overlaps(p findings.Period) bool {
@@ -105,6 +111,12 @@ func load(ctx context.Context, object *duty.State) (*state, error) {
 	for _, r := range s.Incidents {
 		r.Finding.IncidentID, r.Finding.Hourly = cmp.Or(r.PartOf, r.ID), r.Hourly
 		r.Finding.OngoingTitle = r.OngoingTitle
+		if r.AlertSince == 0 { // release 0.4.0 stores the first guess as Since, and corrects it in answers
+			r.AlertSince = r.Since
+			if elapsed(r.Since, r.Finding.Since).Abs() <= settlesAfter {
+				r.Since = r.Finding.Since
+			}
+		}
 		r.Finding.Standing = findings.Standing{}.Ended() // release 0.3.0 has stored none
 		if r.Standing != nil {
 			r.Finding.Standing = *r.Standing

@@ -17,6 +17,9 @@ const (
 	unsureFor = time.Hour
 	// normalAfter is the age from which a finding can vanish because it has become its own baseline.
 	normalAfter = 23 * time.Hour
+	// minWorsening is the factor by which the figure of an incident must exceed that of the one before, to be its worse
+	// form. It is far below that of the detection, because the first minute is only partly worse.
+	minWorsening = 1.5
 	// maxValues limits the series of a stored finding.
 	maxValues = 360
 )
@@ -50,13 +53,15 @@ type observation struct {
 func (s *state) track(o *observation, resolveAfter time.Duration) {
 	now := o.at.UnixMilli()
 	current, others := s.match(o.found, now)
-	for r, f := range current {
-		r.follow(f, o)
+	if s.undoReturns(current, now) {
+		current, others = s.match(o.found, now)
 	}
+	s.follow(current, o)
 	listsort.Stable(others, worstFirst)
 	for _, f := range others {
-		if r := s.admit(f, o, resolveAfter); r != nil {
-			r.replace(f, o)
+		own := f.From(s.startOfNew(f, current))
+		if r := s.admit(own, o, resolveAfter); r != nil {
+			r.FoundSince = f.Since
 			current[r] = f
 		}
 	}
@@ -74,17 +79,18 @@ func (s *state) track(o *observation, resolveAfter time.Duration) {
 	s.linkWorsenings(current)
 }
 
-// admit returns the incident for a finding that continues none, or nil if it gets none.
+// admit gives an incident to a finding that continues none. It returns nil if the finding gets none.
 func (s *state) admit(f *findings.Finding, o *observation, resolveAfter time.Duration) *record {
-	if r := s.find(func(r *record) bool { return r.returnsAs(f, resolveAfter) }); r != nil {
-		s.keepSpell(r)
+	if r := s.find(func(r *record) bool { return r.returnsAs(f, o.at.UnixMilli(), resolveAfter) }); r != nil {
+		s.beginSpell(r)
+		r.replace(f, o)
 		return r
 	}
 	if o.partial && missesCalls(f) || f.Until != 0 && f.Until <= s.Dropped {
 		return nil
 	}
 	if f.Until != 0 && f.Until < o.at.Add(-resolveAfter).UnixMilli() { // too late for a notification
-		r := s.add(f, o.at.UnixMilli())
+		r := s.add(f, o)
 		r.Until = f.Until
 		return r
 	}
@@ -94,9 +100,10 @@ func (s *state) admit(f *findings.Finding, o *observation, resolveAfter time.Dur
 		return nil
 	case displaced != nil:
 		displaced.reopen()
+		displaced.replace(f.From(displaced.Finding.Since), o)
 		return displaced
 	}
-	return s.add(f, o.at.UnixMilli())
+	return s.add(f, o)
 }
 
 // followEnd resolves an open incident whose problem has not been seen for long enough. f is its finding in an
@@ -184,11 +191,13 @@ func (r *record) worsensTo(next *record) bool {
 	if r.Key != next.Key || old.Environment != f.Environment || r.end() == 0 || f.Since <= old.Since || pause.Abs() >= settlesAfter {
 		return false
 	}
-	if f.Severity != old.Severity {
+	switch {
+	case affectOtherCalls(old, f), pause > 0 && likenessOf(old, f) == different:
+		return false
+	case f.Severity != old.Severity:
 		return rankOf(f.Severity) > rankOf(old.Severity)
 	}
-	// After so short a pause, the detection begins the same finding anew only if it is sharply worse.
-	return f.Kind == old.Kind && !missesCalls(f) && (f.ID == old.ID || f.Now > old.Now)
+	return f.Kind == old.Kind && !missesCalls(f) && f.Now > minWorsening*old.Now
 }
 
 // resolve ends an incident. outcome is empty after a recovery.
@@ -229,48 +238,11 @@ func (s *state) retract(late []findings.Period, found map[*record]*findings.Find
 }
 
 // add opens an incident.
-func (s *state) add(f *findings.Finding, now int64) *record {
-	r := &record{Incident: Incident{ID: s.newID(f), Since: f.Since, Opened: now, Finding: f}, Key: f.Incident}
-	last := s.find(func(o *record) bool {
-		return o.Key == r.Key && o.Finding.Kind == f.Kind && o.Finding.Environment == f.Environment
-	})
-	if last != nil && f.Until == 0 {
-		r.Since = max(r.Since, last.Until) // a finding can include its earlier occurrence
-	}
+func (s *state) add(f *findings.Finding, o *observation) *record {
+	r := &record{Incident: Incident{ID: s.newID(f), Since: f.Since, Opened: o.at.UnixMilli()}, AlertSince: f.Since}
+	r.replace(f, o)
 	s.Incidents = append(s.Incidents, r)
 	return r
-}
-
-// keepSpell stores the finding of an incident apart, before that of its return replaces it.
-func (s *state) keepSpell(r *record) {
-	spell := *r
-	spell.ID, spell.PartOf = s.newID(r.Finding), r.ID
-	spell.Since, spell.Until = r.Finding.Since, r.Finding.Until
-	spell.Notified = 0
-	spell.Labels = nil
-	spell.Earlier = nil
-	s.Incidents = append(s.Incidents, &spell)
-}
-
-// follow records the latest form of an incident's finding, unless that would make its card worse. It reports
-// whether it did.
-func (r *record) follow(f *findings.Finding, o *observation) bool {
-	r.Lasted, r.Retracted = cmp.Or(f.Until, o.at.UnixMilli()), false
-	old := r.Finding
-	old.Environment = f.Environment // see mayBeIn
-	isSettled := r.Seen-old.Since > settlesAfter.Milliseconds()
-	switch {
-	case r.Reduced == Deleted, f.EndsEnvironment:
-	case rankOf(f.Severity) > rankOf(old.Severity): // its alert must rise, whatever the card loses
-	case old.Example != nil && f.Example == nil && f.Kind != findings.Silent && f.Normal == nil: // its spans were not read
-		return false
-	case f.Until == 0 && old.Until == 0 && !r.hasPlaceOf(f) && isSettled: // another sample of traces is no reason to move the blame
-		return false
-	case f.ID != old.ID && f.Since > old.Since && rankOf(f.Severity) < rankOf(old.Severity): // the aftermath of an outage
-		return false
-	}
-	r.replace(f, o)
-	return true
 }
 
 // replace sets the finding of an incident.

@@ -1,0 +1,98 @@
+package incidents
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/clewtrace/clew/analysis/findings"
+)
+
+// This file decides what an incident takes from a new form of its finding, and what it keeps.
+
+// fixedAfter is the age from which the start of an incident stays. By then people have quoted it, and have looked for
+// what changed at that time.
+const fixedAfter = 5 * time.Minute
+
+// follow gives some incidents the latest forms of their findings, and returns those that took them.
+func (s *state) follow(current map[*record]*findings.Finding, o *observation) (taken map[*record]bool) {
+	taken = map[*record]bool{}
+	for _, r := range s.Incidents {
+		f := current[r]
+		if f == nil {
+			continue
+		}
+		r.Lasted, r.Retracted = cmp.Or(f.Until, o.at.UnixMilli()), false
+		r.Finding.Environment = f.Environment // see mayBeIn
+		if r.isBetterThan(f) {
+			continue
+		}
+		next := f.From(s.startOf(r, f, o.at.UnixMilli()))
+		if r.keepsCallers(f, o.at.UnixMilli()) {
+			next = next.WithSuffering(r.Finding.Suffering)
+		}
+		if r.Since == r.Finding.Since { // or else it is that of an earlier spell
+			r.Since = next.Since
+		}
+		r.replace(next, o)
+		r.FoundSince = f.Since
+		taken[r] = true
+	}
+	return taken
+}
+
+// isBetterThan reports whether a new form of its finding would make the card of an incident worse.
+func (r *record) isBetterThan(f *findings.Finding) bool {
+	old := r.Finding
+	switch {
+	case r.Reduced == Deleted, f.EndsEnvironment:
+		return false
+	case r.Reduced == "" && old.Until != 0 && f.Until == old.Until && elapsed(f.Since, old.Since) > settlesAfter: // it counts another time too
+		return true
+	case rankOf(f.Severity) > rankOf(old.Severity): // its alert must rise, whatever the card loses
+		return false
+	case old.Example != nil && f.Example == nil && f.Kind != findings.Silent && f.Normal == nil: // its spans were not read
+		return true
+	case f.Until == 0 && old.Until == 0 && !r.hasPlaceOf(f) && isSettled(old, r.Seen): // another sample of traces is no reason to move the blame
+		return true
+	}
+	return f.ID != old.ID && f.Since > r.foundSince() && rankOf(f.Severity) < rankOf(old.Severity) // the aftermath of an outage
+}
+
+// keepsCallers reports whether the affected callers of an incident stay, even if a finding at a time lacks them. They
+// have suffered, although their trouble may have become their baseline, or a part of a later incident.
+func (r *record) keepsCallers(f *findings.Finding, at int64) bool {
+	return r.hasPlaceOf(f) && isSettled(r.Finding, r.Seen) && elapsed(r.Finding.Since, at) >= fixedAfter && at >= r.Seen
+}
+
+// startOf returns the start that an incident has at a time, with a new form of its finding.
+func (s *state) startOf(r *record, f *findings.Finding, at int64) int64 {
+	old := r.Finding
+	isReached := func(earlier *record) bool {
+		return earlier != r && earlier.isReachedBy(f) && intersect(earlier.Finding.Services(), f.Services())
+	}
+	reachesBack := elapsed(f.Since, old.Since) > precision && slices.ContainsFunc(s.Incidents, isReached)
+	if reachesBack || elapsed(old.Since, max(at, r.Seen)) >= fixedAfter {
+		return old.Since
+	}
+	return f.Since
+}
+
+// startOfNew returns the start for a finding that continues no incident. It is after the incidents that the finding
+// includes: those of the same calls that have ended, and have no finding of their own in current.
+func (s *state) startOfNew(f *findings.Finding, current map[*record]*findings.Finding) int64 {
+	since := f.Since
+	for _, r := range s.Incidents {
+		old := r.Finding
+		isInPlace := r.hasPlaceOf(f) && old.Environment == f.Environment && old.Kind == f.Kind
+		if isInPlace && current[r] == nil && r.isReachedBy(f) && !affectOtherCalls(old, f) {
+			since = max(since, r.end())
+		}
+	}
+	return since
+}
+
+// isReachedBy reports whether a finding goes on after the end of an incident, and reaches back into its time.
+func (r *record) isReachedBy(f *findings.Finding) bool {
+	return !r.isDisplaced() && elapsed(f.Since, r.end()) > precision && (f.Until == 0 || f.Until > r.end())
+}

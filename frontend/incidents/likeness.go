@@ -1,0 +1,97 @@
+package incidents
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/clewtrace/clew/analysis/findings"
+	"github.com/clewtrace/clew/engine/errorkind"
+)
+
+// likeness says whether two findings in one place look like one fault, whatever their times.
+type likeness int
+
+const (
+	alike likeness = iota
+	// unconfirmed means that only one of them names an operation or a cause. The other may have too few calls for it.
+	unconfirmed
+	// different means that they contradict each other.
+	different
+)
+
+func likenessOf(a, b *findings.Finding) likeness {
+	hasOtherText := differ(messageOf(a), messageOf(b)) || differ(a.StatusCode, b.StatusCode)
+	if !haveSameKind(a, b) || hasOtherText || affectOtherCalls(a, b) {
+		return different
+	}
+	if slices.Contains(compareCauses(a, b), alike) {
+		return alike
+	}
+	hasOwnCause := len(causesOf(a)) > 0 && b.AttributesCompared || len(causesOf(b)) > 0 && a.AttributesCompared
+	sharesMessage := a.Message != "" && b.Message != ""
+	if hasOwnCause || a.Operation != b.Operation && !sharesMessage || differ(a.Origin, b.Origin) {
+		return unconfirmed
+	}
+	return alike
+}
+
+// differ reports whether two values are both known, and not the same.
+func differ[T ~string](a, b T) bool { return a != "" && b != "" && a != b }
+
+// haveSameKind also holds for kinds that one fault passes through as it lasts.
+func haveSameKind(a, b *findings.Finding) bool {
+	isSlow := func(f *findings.Finding) bool { return f.Kind == findings.Slow || f.Kind == findings.Creep }
+	isSurge := func(f *findings.Finding) bool { return f.Kind == findings.Traffic && f.Now > f.Before }
+	stops := func(f *findings.Finding) bool { return f.Down || missesCalls(f) }
+	return isSurge(a) == isSurge(b) && (a.Kind == b.Kind || isSlow(a) && isSlow(b) || stops(a) && stops(b))
+}
+
+// affectOtherCalls reports whether two findings in one place have no call in common.
+func affectOtherCalls(a, b *findings.Finding) bool {
+	haveOtherCallers := a.Dependency != "" && b.Dependency != "" && !nameEachOther(a, b)
+	return haveOtherCallers || differ(a.Operation, b.Operation) || differ(a.Statement, b.Statement) || differ(a.Peer, b.Peer) ||
+		slices.Contains(compareCauses(a, b), different)
+}
+
+// nameEachOther reports whether one of two findings names the service of the other.
+func nameEachOther(a, b *findings.Finding) bool {
+	return slices.Contains(a.Services(), b.Service) || slices.Contains(b.Services(), a.Service)
+}
+
+// messageOf returns the error message of a finding without its numbers, IDs and addresses.
+func messageOf(f *findings.Finding) string {
+	if f.Message == "" {
+		return ""
+	}
+	return errorkind.OfFailure(&errorkind.Span{StatusMessage: f.Message}).Message
+}
+
+// causesOf leaves out what changed in all calls as a finding began, because a return of the fault cannot show that.
+func causesOf(f *findings.Finding) []findings.Cause {
+	return slices.DeleteFunc(slices.Clone(f.Causes), func(c findings.Cause) bool { return c.Changed })
+}
+
+// compareCauses has a result for each attribute that is a cause of both findings.
+func compareCauses(a, b *findings.Finding) (results []likeness) {
+	for _, own := range causesOf(a) {
+		for _, other := range causesOf(b) {
+			switch {
+			case own.Attribute != other.Attribute:
+			case intersect(valuesOf(own), valuesOf(other)):
+				results = append(results, alike)
+			default:
+				results = append(results, different)
+			}
+		}
+	}
+	return results
+}
+
+// valuesOf returns the values that a cause lists. Of a range it returns the direction, because each sample gives
+// another bound.
+func valuesOf(c findings.Cause) []string {
+	if strings.IndexAny(c.Value, "<>") == 0 {
+		return []string{c.Value[:1]}
+	}
+	return strings.Split(strings.ReplaceAll(c.Value, " or ", ", "), ", ")
+}

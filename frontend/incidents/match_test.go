@@ -1,0 +1,201 @@
+package incidents
+
+import (
+	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/clewtrace/clew/analysis/findings"
+	"github.com/clewtrace/clew/storage/storagetest/testseed"
+	"github.com/clewtrace/clew/storage/tenant/limits"
+)
+
+// sketch returns the finding for a text such as "pay 3..7 op=a pod=b". The numbers are minutes.
+func sketch(text string) *findings.Finding {
+	words := strings.Fields(text)
+	f := &findings.Finding{Service: words[0], Incident: words[0], Kind: findings.Errors, Severity: findings.Major, Title: text, Now: 0.5, AttributesCompared: true}
+	var from, to float64
+	n, _ := fmt.Sscan(strings.Replace(words[1], "..", " ", 1), &from, &to)
+	f.Since = minute(from).UnixMilli()
+	if n == 2 {
+		f.Until = minute(to).UnixMilli()
+	}
+	f.Summary = "It fails since " + minute(from).Format("15:04") + " UTC."
+	for _, word := range words[2:] {
+		switch key, value, _ := strings.Cut(word, "="); key {
+		case "op":
+			f.Operation = value
+		case "message":
+			f.Message = value
+		case "kind":
+			f.Kind = findings.Kind(value)
+		case "severity":
+			f.Severity = findings.Severity(value)
+		case "caller":
+			f = f.WithSuffering([]string{value})
+		default:
+			f.Causes = append(f.Causes, findings.Cause{Attribute: key, Value: value})
+		}
+	}
+	f.ID = fmt.Sprint(f.Kind, f.Service, f.Operation)
+	return f
+}
+
+// see runs a round with some sketches at a minute. It checks that no start moves after its time.
+func (s *state) see(t *testing.T, at float64, sketches ...string) {
+	t.Helper()
+	o := &observation{at: minute(at)}
+	for _, text := range sketches {
+		o.found = append(o.found, sketch(text))
+	}
+	starts := map[*record]int64{}
+	for _, r := range s.Incidents {
+		starts[r] = r.Since
+	}
+	s.track(o, 5*time.Minute)
+	s.notify(o.at, limits.Findings{Notify: true, MinSeverity: "major"}, true)
+	for r, since := range starts {
+		if r.Since != since && at-minuteOf(since) >= 5 {
+			t.Errorf("at minute %g, a start moves from %g to %g", at, minuteOf(since), minuteOf(r.Since))
+		}
+		if !strings.Contains(r.Finding.Summary, time.UnixMilli(r.Finding.Since).UTC().Format("since 15:04 UTC")) {
+			t.Errorf("the start is minute %g: %s", minuteOf(r.Finding.Since), r.Finding.Summary)
+		}
+	}
+}
+
+// alerted returns the start and the latest sketch of each incident that has had an alert.
+func (s *state) alerted() (all []string) {
+	for _, r := range s.Incidents {
+		if r.Notified != 0 {
+			all = append(all, fmt.Sprintf("%g: %s", minuteOf(r.Since), r.Finding.Title))
+		}
+	}
+	return all
+}
+
+func TestWhichFindingsAreOneIncident(t *testing.T) {
+	// Each round is its minute and its findings.
+	for name, c := range map[string]struct{ rounds, want string }{
+		"the blame settles":        {"1: web 0.. | 2: pay 1.. caller=web", "1: pay 1.. caller=web"},
+		"the kind settles":         {"1: pay 0.. kind=slow op=a | 2: pay 0.. op=b", "0: pay 0.. op=b"},
+		"it spreads":               {"1: pay 0.. op=a pod=a | 20: pay 0..", "0: pay 0.."},
+		"another message prevails": {"1: pay 0.. message=a | 20: pay 0.. message=b", "0: pay 0.. message=b"},
+		"the start slides":         {"1: pay 0.. | 67: pay 5.. | 68: pay 6.. severity=critical", "0: pay 6.. severity=critical"},
+		"two spells are joined":    {"4: pay 0..3 | 6: pay 0..", "0: pay 0.."},
+		"they are joined later":    {"4: pay 0..3 | 5: pay 4.. | 6: pay 0..", "0: pay 0.."},
+		"and parted again":         {"4: pay 0..3 message=a | 5: pay 0.. | 6: pay 4.., pay 0..3 message=a | 7: pay 4.. message=b", "0: pay 0..3 message=a | 4: pay 4.. message=b"},
+		"a worse return":           {"4: pay 0..3 | 5: pay 4.. severity=critical", "0: pay 4.. severity=critical"},
+		"a return of a range":      {"4: pay 0..3 size=>=90 | 9: pay 5.. size=>=95", "0: pay 5.. size=>=95"},
+		"a late return":            {"5: pay 0..3 | 9: pay 9..", "0: pay 0..3 | 9: pay 9.."},
+		"one pod, and then all":    {"4: pay 0..3 pod=a | 6: pay 5.. | 8: pay 5..", "0: pay 0..3 pod=a | 5: pay 5.."},
+		"the callee is next":       {"3: web 0..3 | 4: pay 2.. caller=web", "0: web 0..3 | 2: pay 2.. caller=web"},
+		"the first has vanished":   {"1: pay 0.. op=a | 4: pay 3.. op=b", "0: pay 0.. op=a | 3: pay 3.. op=b"},
+		"a lesser one is next":     {"1: pay 0.. severity=critical | 5: pay 4.. kind=slow", "0: pay 0.. severity=critical | 4: pay 4.. kind=slow"},
+		"a new one reaches back":   {"4: pay 0..3 message=a | 5: pay 0.. message=b | 6: pay 0.. | 12: pay 0..9", "0: pay 0..3 message=a | 3: pay 0..9"},
+		"a young one reaches back": {"4: pay 0..3 caller=web | 6: web 5.. | 7: web 0..", "0: pay 0..3 caller=web | 5: web 0.."},
+		"an old one reaches back":  {"9: web 5..8 | 18: web 0..8", "5: web 5..8"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := &state{}
+			for round := range strings.SplitSeq(c.rounds, " | ") {
+				when, found, _ := strings.Cut(round, ": ")
+				var at float64
+				if _, err := fmt.Sscan(when, &at); err != nil {
+					t.Fatal(err)
+				}
+				s.see(t, at+0.5, strings.Split(found, ", ")...)
+			}
+			if got := strings.Join(s.alerted(), " | "); got != c.want {
+				t.Errorf("got  %s\nwant %s", got, c.want)
+			}
+		})
+	}
+}
+
+// sketchedFault lasts between two minutes. A finding may lack its trait in the first round.
+type sketchedFault struct {
+	service, trait string
+	from, to       int
+}
+
+// seenAt returns what a round in a minute finds of a fault, if anything.
+func (f sketchedFault) seenAt(m int, rng *rand.Rand) []string {
+	switch {
+	case m < f.from, m > f.to && rng.IntN(2) == 0: // rounds need not repeat what has ended
+		return nil
+	case m == f.from && rng.IntN(2) == 0:
+		return []string{fmt.Sprintf("%s %d.. caller=web", f.service, f.from)}
+	case m < f.to:
+		return []string{fmt.Sprintf("%s %d.. caller=web %s", f.service, f.from, f.trait)}
+	}
+	return []string{f.final()}
+}
+
+func (f sketchedFault) final() string {
+	return fmt.Sprintf("%s %d..%d caller=web %s", f.service, f.from, f.to, f.trait)
+}
+
+// Faults overlap, share a minute, or follow each other after a pause. Some are returns.
+func TestEachFaultHasOneIncident(t *testing.T) {
+	rng := rand.New(rand.NewPCG(testseed.New(t), 0))
+	for range 300 {
+		key := []string{"op", "message", "pod", "kind"}[rng.IntN(4)]
+		var faults []sketchedFault
+		var want []string
+		var last sketchedFault
+		began := 0
+		for i := range 3 {
+			pause := rng.IntN(9) - 3
+			f := sketchedFault{service: modelServices[rng.IntN(2)], trait: key + "=" + "xyz"[i:i+1], from: max(last.to+pause, last.from)}
+			if began < last.from && f.from == last.from { // nothing tells which of two vague findings is the return
+				f.from++
+			}
+			f.to = f.from + 2 + rng.IntN(5)
+			if i > 0 && pause > 0 && key != "kind" && rng.IntN(3) == 0 {
+				f.service = last.service
+				f.trait = last.trait
+				want = want[:len(want)-1]
+			} else {
+				began = f.from
+			}
+			want = append(want, fmt.Sprintf("%d: %s", began, f.final()))
+			faults = append(faults, f)
+			last = f
+		}
+		s := &state{}
+		var rounds [][]string
+		for m := range last.to + 12 {
+			var found []string
+			for _, i := range rng.Perm(len(faults)) {
+				found = append(found, faults[i].seenAt(m, rng)...)
+			}
+			rounds = append(rounds, found)
+			s.see(t, float64(m)+0.9, found...)
+		}
+		slices.Sort(want)
+		if got := slices.Sorted(slices.Values(s.alerted())); !slices.Equal(got, want) || s.open() > 0 {
+			t.Fatalf("got  %q\nwant %q\nfrom %q", got, want, rounds)
+		}
+	}
+}
+
+func TestOldIncidentKeepsItsStartAndCallers(t *testing.T) {
+	s := &state{}
+	s.see(t, 1, "pay 0.. caller=guess")
+	s.see(t, 2, "pay 0.. caller=web caller=cart")
+	s.see(t, 66, "pay 0.. caller=web caller=cart")
+	s.merge(&observed{Answer: findings.Answer{Findings: []*findings.Finding{sketch("pay 4..")}}, at: minute(66.5)}, nil)
+	s.see(t, 67, "pay 5.. caller=cart")
+	r := s.Incidents[0]
+	_, isRestricted := r.Namespaces["web"]
+	want := sketch("pay 0.. caller=cart caller=web")
+	if f := r.Finding; len(s.Incidents) != 1 || f.Since != want.Since || f.Summary != want.Summary || !slices.Equal(f.Suffering, want.Suffering) || !isRestricted {
+		text, _ := json.Marshal(s)
+		t.Errorf("%s", text)
+	}
+}

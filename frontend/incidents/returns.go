@@ -1,0 +1,76 @@
+package incidents
+
+import (
+	"slices"
+	"time"
+
+	"github.com/clewtrace/clew/analysis/findings"
+)
+
+// A fault that returns before its incident is resolved stays that incident. Each earlier spell keeps its finding in a
+// record of its own. The first minutes of a return may be too vague to tell it from another fault, so it can be undone.
+
+// returnsAs reports whether a finding at a time is the fault of an incident that has ended, but is not resolved yet.
+// Without a pause, the detection has parted the two because the second is another fault, or sharply worse.
+func (r *record) returnsAs(f *findings.Finding, at int64, within time.Duration) bool {
+	pause := elapsed(r.Finding.Until, f.Since)
+	return r.isOpen() && r.Finding.Until != 0 && pause > 0 && pause <= within && r.mayHaveFaultOf(f, at)
+}
+
+// mayHaveFaultOf reports whether a finding has the place, kind and cause of an incident, as far as it shows them by a time.
+func (r *record) mayHaveFaultOf(f *findings.Finding, at int64) bool {
+	if !r.hasPlaceOf(f) || f.Environment != r.Finding.Environment {
+		return false
+	}
+	like := likenessOf(r.Finding, f)
+	return like == alike || like == unconfirmed && !isSettled(f, at)
+}
+
+// isSettled reports whether more calls are unlikely to change what a finding at a time says.
+func isSettled(f *findings.Finding, at int64) bool {
+	return f.Until != 0 || elapsed(f.Since, at) > settlesAfter
+}
+
+// beginSpell stores the finding of an incident apart, before that of its return replaces it.
+func (s *state) beginSpell(r *record) {
+	spell := *r
+	spell.ID, spell.PartOf = s.newID(r.Finding), r.ID
+	spell.Since, spell.Until = r.Finding.Since, r.Finding.Until
+	spell.Notified = 0
+	spell.Labels = nil
+	spell.Earlier = nil
+	s.Incidents = append(s.Incidents, &spell)
+	r.Quiet = 0
+}
+
+// undoReturns takes back the recent returns that their current findings show to be other faults, or to have had no pause. It
+// reports whether there were any.
+func (s *state) undoReturns(current map[*record]*findings.Finding, at int64) (undone bool) {
+	for r, f := range current {
+		if !r.isOpen() || r.Reduced == Deleted || isSettled(r.Finding, r.Seen) {
+			continue
+		}
+		spell := s.find(func(o *record) bool { return o.PartOf == r.ID })
+		if spell == nil {
+			continue
+		}
+		isJoined := current[spell] == nil && f.Since <= spell.Since
+		if isJoined || !spell.mayHaveFaultOf(f, at) {
+			s.restoreSpell(r, spell)
+			undone = true
+		}
+	}
+	return undone
+}
+
+// restoreSpell is the reverse of beginSpell.
+func (s *state) restoreSpell(r, spell *record) {
+	r.replace(spell.Finding, &observation{at: time.UnixMilli(spell.Seen)})
+	r.Namespaces = spell.Namespaces
+	r.Sidecars = spell.Sidecars
+	r.Reduced = spell.Reduced
+	r.Recompute = spell.Recompute
+	r.FoundSince = spell.FoundSince
+	r.Quiet = spell.Quiet
+	s.Incidents = slices.DeleteFunc(s.Incidents, func(o *record) bool { return o == spell })
+}
