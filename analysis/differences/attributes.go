@@ -54,9 +54,11 @@ func describesOutcome(attribute string) bool {
 	}
 	key := KeyOf(attribute)
 	first, _, _ := strings.Cut(key, ".")
-	return first == "error" || first == "exception" || strings.HasSuffix(key, "status_code") || strings.HasSuffix(key, "error_code") ||
-		slices.Contains(semconv.Outcome, key)
+	return first == "error" || first == "exception" || codePattern.MatchString(key) || slices.Contains(semconv.Outcome, key)
 }
+
+// codePattern matches the keys of status codes and error codes, including those of POSIX and of the SQL standard.
+var codePattern = regexp.MustCompile(`(?i)((status|error)[._-]?code|errno|sql[._-]?state)$`)
 
 // hasWord reports whether the key of an attribute has one of some lower-case words, in any spelling such as
 // took_ms, took-ms or tookMs.
@@ -64,6 +66,12 @@ func hasWord(attribute string, words ...string) bool {
 	return slices.ContainsFunc(wordPattern.FindAllString(KeyOf(attribute), -1), func(word string) bool {
 		return slices.Contains(words, strings.ToLower(word))
 	})
+}
+
+// endsWith is like hasWord for the last word.
+func endsWith(attribute string, words ...string) bool {
+	all := wordPattern.FindAllString(KeyOf(attribute), -1)
+	return len(all) > 0 && slices.Contains(words, strings.ToLower(all[len(all)-1]))
 }
 
 var wordPattern = regexp.MustCompile(`[A-Z]?[a-z]+|[A-Z]+`)

@@ -80,7 +80,8 @@ func mayCause(attribute string) bool {
 
 // mayExplain reports whether an attribute can be the cause of what d has selected, rather than its effect.
 func (d *Differences) mayExplain(a *Difference) bool {
-	return mayCause(a.Attribute) && !a.Restates && (!d.outcome || !describesResponse(a.Attribute) && !describesDuration(a.Attribute))
+	followsFromFailure := d.outcome && (describesResponse(a.Attribute) || describesDuration(a.Attribute) || slices.Contains(d.errorCodes, a.Attribute))
+	return mayCause(a.Attribute) && !a.Restates && !followsFromFailure
 }
 
 // candidates returns the best explanation of each attribute for why calls are selected, best first. usual is the
@@ -89,8 +90,9 @@ func (d *Differences) candidates(usual float64) (all []candidate) {
 	for i := range d.Attributes {
 		a := &d.Attributes[i]
 		var best candidate
-		for n := 1; n <= len(a.typical) && d.mayExplain(a); n++ {
-			c := candidateOf(a, a.typical[:n])
+		values := d.actionable(a.Attribute, a.typical)
+		for n := 1; n <= len(values) && d.mayExplain(a); n++ {
+			c := candidateOf(a, values[:n])
 			if of := d.compared[a.Attribute]; n > 1 {
 				if of.isList {
 					break // the fractions of its values do not add up
@@ -105,7 +107,7 @@ func (d *Differences) candidates(usual float64) (all []candidate) {
 			}
 		}
 		// Among equivalent attributes the broadest comes first, and stays first.
-		if at := slices.IndexFunc(all, func(c candidate) bool { return best.evidence > c.evidence+0.01 }); at >= 0 {
+		if at := slices.IndexFunc(all, func(c candidate) bool { return best.weight() > c.weight()+0.01 }); at >= 0 {
 			all = slices.Insert(all, at, best)
 		} else if best.evidence > 0 {
 			all = append(all, best)
@@ -178,7 +180,7 @@ func (d *Differences) commonest(attribute string) (c candidate, ok bool) {
 	}
 	var values []Value
 	for _, literal := range slices.Sorted(maps.Keys(of.values)) {
-		if one := d.causeOf(attribute, literal); one.Affected >= 0.05 {
+		if one := d.causeOf(attribute, literal); one.Affected >= 0.05 && d.isActionable(attribute, one.Value) {
 			values = append(values, Value{Value: one.Value, Condition: one.Condition, Selected: one.Affected})
 		}
 	}
@@ -210,7 +212,7 @@ func (d *Differences) newValue(before, now *Differences) []Cause {
 		a := &d.Attributes[i]
 		c := candidateOf(a, a.typical[:1])
 		switch {
-		case !d.mayExplain(a) || c.Others > maxEarlierShare*c.Affected:
+		case !d.mayExplain(a) || !d.isActionable(a.Attribute, c.Value) || c.Others > maxEarlierShare*c.Affected:
 		case c.count(now.compared[a.Attribute]).both() < 2*c.Others*now.spans.both(): // it is as frequent as ever
 		case isRelease(a.Attribute) && c.Affected >= minReleased:
 			found = append(found, c)

@@ -63,6 +63,8 @@ type Query struct {
 	Usual float64
 	// PartAttribute and PartValue are set if the problem was detected in only one version, region or pod.
 	PartAttribute, PartValue string
+	// PartIsBlamed makes that part the cause, even if another attribute describes the affected calls more closely.
+	PartIsBlamed bool
 	// Weighted is set if the traffic is sampled.
 	Weighted bool
 }
@@ -94,6 +96,9 @@ type causeSearch struct {
 // be compared: only then does the lack of a cause mean that none distinguishes the affected calls.
 func (q *Query) FindCauses(ctx context.Context, now *Differences) (causes []Cause, compared bool, err error) {
 	s := &causeSearch{Query: q, now: now}
+	if now.errorCodes, err = s.findErrorCodes(ctx); err != nil {
+		return nil, false, err
+	}
 	causes, err = s.among(ctx)
 	conclusive := now.conclusive()
 	if len(causes) == 0 && err == nil {
@@ -108,16 +113,18 @@ func (q *Query) FindCauses(ctx context.Context, now *Differences) (causes []Caus
 
 // among returns up to two causes that distinguish the affected calls from the other calls of the same time.
 func (s *causeSearch) among(ctx context.Context) ([]Cause, error) {
+	// The detection has already found this part to be significantly worse than before.
+	part := s.now.causeOf(s.PartAttribute, strconv.Quote(s.PartValue))
+	partStandsOut := part.Affected-part.Others >= minShownGap && s.now.hasBothSides()
+	if partStandsOut && s.PartIsBlamed {
+		return []Cause{part}, nil
+	}
 	first, ok, err := s.firstValid(ctx, s.now.candidates(s.Usual))
 	if !ok && err == nil {
 		first, ok, err = s.frequentValues(ctx)
 	}
-	if !ok && err == nil && s.PartAttribute != "" {
-		// The detection has already found this part to be significantly worse than before.
-		first = s.now.causeOf(s.PartAttribute, strconv.Quote(s.PartValue))
-		if ok = first.Affected-first.Others >= minShownGap && s.now.hasBothSides(); ok {
-			return []Cause{first}, nil
-		}
+	if !ok && err == nil && partStandsOut {
+		return []Cause{part}, nil
 	}
 	if !ok || err != nil {
 		return nil, err
@@ -128,6 +135,7 @@ func (s *causeSearch) among(ctx context.Context) ([]Cause, error) {
 	if err != nil {
 		return []Cause{first}, err
 	}
+	within.errorCodes = s.now.errorCodes
 	first.Affected, first.Others = s.now.fractions(within.spans) // exact, also where a list of values was cut
 	next, ok, err := s.firstValid(ctx, slices.DeleteFunc(within.candidates(s.Usual), func(c candidate) bool { return c.Attribute == first.Attribute }))
 	if ok {
@@ -340,6 +348,7 @@ func (s *causeSearch) changed(ctx context.Context) ([]Cause, *Differences, error
 	if !s.before.complete() {
 		d.Completeness = s.before.Completeness
 	}
+	d.errorCodes = s.now.errorCodes
 	d.rank(c.Selection)
 	return d.newValue(s.before, s.now), d, nil
 }

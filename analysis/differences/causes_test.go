@@ -39,9 +39,31 @@ type testCall struct {
 	name, version string
 	ms            float64
 	failed        bool
+	message       string
+	kind          ptrace.SpanKind
 }
 
 func (c *testCall) during() bool { return c.at >= 0 }
+
+// failWithCodes records the outcome as various libraries do.
+func (c *testCall) failWithCodes(fails bool) {
+	c.failed = fails
+	c.attributes["grpc.code"] = pick(fails, "Internal", "OK")
+	if fails {
+		c.message = "ORA-00904: invalid identifier"
+		c.attributes["driver.sqlState"] = "42703"
+		c.attributes["driver.severity"] = "FATAL"
+		c.attributes["driver.number"] = 904
+	}
+}
+
+// failInSeventh returns one of ten values, and fails nearly all calls with "7". Another attribute fits a little better.
+func (c *testCall) failInSeventh() string {
+	hit := c.n%10 == 7 && c.n%400 != 7
+	c.attributes["accept"] = pick(hit, "xml", "json")
+	c.failed = hit && c.during()
+	return fmt.Sprint(c.n % 10)
+}
 
 // The calls of these tests cover ten minutes before the fault and four minutes of it.
 var faultStart = time.Unix(1_700_000_400, 0)
@@ -52,12 +74,12 @@ const beforeFault, ofFault = 10 * time.Minute, 4 * time.Minute
 func callsWith(t *testing.T, perMinute int, shape func(c *testCall)) *querier.Querier {
 	rng, halves := rand.New(rand.NewPCG(7, 7)), [2]*testspans.Batch{testspans.New(), testspans.New()}
 	for n, at := 0, -beforeFault+time.Millisecond; at < ofFault; n, at = n+1, at+time.Minute/time.Duration(perMinute) {
-		c := testCall{at: at, n: n, rng: rng, name: "charge", version: "1", ms: 10 * math.Exp(rng.NormFloat64()/5), attributes: map[string]any{
+		c := testCall{at: at, n: n, rng: rng, name: "charge", kind: ptrace.SpanKindServer, version: "1", ms: 10 * math.Exp(rng.NormFloat64()/5), attributes: map[string]any{
 			"request.id": fmt.Sprint(rng.Uint64()), "plan": []string{"free", "team", "plus"}[rng.IntN(3)], "noise": rng.Float64(), "dice": rng.IntN(6),
 		}}
 		shape(&c)
 		halves[c.n%2].Add(testspans.Span{Trace: [16]byte{1, byte(c.n >> 16), byte(c.n >> 8), byte(c.n)}, ID: [8]byte{1},
-			Service: "pay", Namespace: "money", Resource: testspans.Attributes{"service.version": c.version}, Name: c.name, Kind: ptrace.SpanKindServer,
+			Service: "pay", Namespace: "money", Resource: testspans.Attributes{"service.version": c.version}, Name: c.name, Kind: c.kind, Message: c.message,
 			Start: faultStart.Add(at), Duration: time.Duration(c.ms * 1e6), Status: testspans.ErrorIf(c.failed), Attributes: c.attributes})
 	}
 	return querierOver(t, lab.SetOf(t, halves[0], faultStart), lab.SetOf(t, halves[1], faultStart))
@@ -199,6 +221,50 @@ func TestCauses(t *testing.T) {
 				c.attributes["http.response.body.size"] = 20 + c.rng.IntN(40)
 			}
 		}},
+		{name: "new connections and threads of a slow version", bad: slow, want: `resource.service.version = "2"`, shape: func(c *testCall) {
+			c.version = fmt.Sprint(1 + c.n%2)
+			port := 41000
+			if c.version == "2" && c.at > time.Minute {
+				c.ms *= 10
+				port = 58400
+			}
+			for _, key := range []string{"network.peer.port", "net.sock.peer.port", "client.port", "thread.id", "connectionId"} {
+				c.attributes[key] = port
+			}
+			c.attributes["http.remote_addr"] = fmt.Sprint("10.0.0.9:", port)
+		}},
+		{name: "the port of a replica that is called", bad: failed, want: "span.network.peer.port = 8001", shape: func(c *testCall) {
+			c.kind = ptrace.SpanKindClient
+			c.failed = c.n%2 == 1 && c.at > time.Minute
+			c.attributes["network.peer.port"] = 8000 + c.n%2
+			c.attributes["network.local.port"] = pick(c.failed, 58400, 41000)
+		}},
+		{name: "the address of one caller", bad: failed, want: `span.client.address = "10.0.0.1"`, shape: func(c *testCall) {
+			c.attributes["client.address"] = fmt.Sprint("10.0.0.", c.n%4)
+			c.failed = c.n%4 == 1 && c.during()
+		}},
+		{name: "an empty query string", bad: failed, want: none, shape: func(c *testCall) {
+			c.failed = sometimes(c, 0.3)
+			c.attributes["url.query"] = pick(c.failed, "", "q=1")
+		}},
+		{name: "the codes of an error", bad: failed, want: none, shape: func(c *testCall) { c.failWithCodes(sometimes(c, 0.3)) }},
+		{name: "the codes of an error in all calls", bad: failed, want: none, shape: func(c *testCall) { c.failWithCodes(c.during()) }},
+		{name: "the codes of an error in one plan", bad: failed, want: `span.plan = "team"`, shape: func(c *testCall) {
+			c.failWithCodes(c.attributes["plan"] == "team" && sometimes(c, 0.5))
+		}},
+		{name: "a code that used to succeed", bad: failed, want: `span.coupon.code = "x"`, shape: func(c *testCall) {
+			if c.n%5 == 0 {
+				c.attributes["coupon.code"] = "x"
+				c.failed = c.during()
+			}
+		}},
+		{name: "a new code among others that succeed", bad: failed, want: `span.country.code = 49`, shape: func(c *testCall) {
+			c.failed = sometimes(c, 0.2)
+			c.attributes["country.code"] = pick(c.failed, 49, c.n%3)
+		}},
+		{name: "a route and what goes with it", bad: failed, want: `span.http.route = "7"`, shape: func(c *testCall) { c.attributes["http.route"] = c.failInSeventh() }},
+		{name: "a customer and what goes with it", bad: failed, want: `span.app.tenantId = "7"`, shape: func(c *testCall) { c.attributes["app.tenantId"] = c.failInSeventh() }},
+		{name: "a version and what goes with it", bad: failed, want: `resource.service.version = "7"`, shape: func(c *testCall) { c.version = c.failInSeventh() }},
 		{name: "a counter and a batch", bad: failed, want: none, shape: func(c *testCall) {
 			c.attributes["processed"], c.attributes["batch.id"], c.attributes["slot"] = c.n, c.n/400, fmt.Sprint("s", (c.at+beforeFault)/(5*time.Minute))
 			c.failed = c.at > 50*time.Second
@@ -252,7 +318,7 @@ func TestCauses(t *testing.T) {
 
 // queryOf asks about all calls of callsWith.
 func queryOf(source *querier.Querier, bad string) *Query {
-	return &Query{Source: source, Tenant: tenant.Single, OnRead: func(*storage.Completeness) {}, Calls: "kind = server", Bad: bad,
+	return &Query{Source: source, Tenant: tenant.Single, OnRead: func(*storage.Completeness) {}, Calls: `resource.service.name = "pay"`, Bad: bad,
 		Since: faultStart, During: between(faultStart, faultStart.Add(ofFault))}
 }
 

@@ -72,6 +72,16 @@ func (of *compared) count(value string) (n sides) {
 	return sides{cmp.Or(n[selected], of.unlisted[selected]), cmp.Or(n[rest], of.unlisted[rest])}
 }
 
+// literals returns the values that a side lists, in any order.
+func (of *compared) literals(side int) (listed []string) {
+	for literal, n := range of.values {
+		if n[side] > 0 {
+			listed = append(listed, literal)
+		}
+	}
+	return listed
+}
+
 // countValues counts the values of all attributes. The result is not ranked.
 func countValues(ctx context.Context, ql spans.TraceQL, id tenant.ID, c *Comparison) (d *Differences, err error) {
 	d = &Differences{}

@@ -55,6 +55,8 @@ type Differences struct {
 	stored  comparison // without weights
 	outcome bool       // the selection is about whether calls failed
 	queried bool       // Completeness is set
+	// errorCodes is set by the search for causes; see findErrorCodes.
+	errorCodes []string
 }
 
 // StoredSides has the numbers of stored spans behind the two sides.

@@ -1,0 +1,126 @@
+package differences
+
+import (
+	"context"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"github.com/clewtrace/clew/storage/semconv"
+)
+
+// A cause is something that a person can roll back, restart, block or repair. Many attributes tell the affected calls
+// apart only because they follow from the problem: a slow server gets new connections and threads, and a failure has a code.
+
+// equalEvidence is the share of another attribute's evidence with which a preferred one explains the calls as well.
+// The rest is a few stray calls.
+const equalEvidence = 0.9
+
+// weight orders the candidates that explain the calls. The highest comes first.
+func (c *candidate) weight() float64 {
+	switch {
+	case slices.Contains(broadest, c.Attribute): // its evidence has the bonus
+		return c.evidence / equalEvidence
+	case isRoute(c.Attribute) || isCustomer(c.Attribute):
+		return (c.evidence + usualSuspect) / equalEvidence
+	}
+	return c.evidence
+}
+
+func isRoute(attribute string) bool {
+	return slices.Contains(semconv.Path, KeyOf(attribute)) || slices.Contains(semconv.Procedure, KeyOf(attribute)) || endsWith(attribute, "route")
+}
+
+// isCustomer reports whether an attribute says for whom a call was made. No convention names it.
+func isCustomer(attribute string) bool {
+	words := []string{"customer", "tenant", "account", "organization", "org", "merchant", "workspace", "user", "enduser"}
+	identifies := isID(attribute) || endsWith(attribute, "name")
+	return endsWith(attribute, words...) || identifies && hasWord(attribute, words...) && !hasWord(attribute, "agent", "session")
+}
+
+// isActionable reports whether a value of an attribute tells a person where to look.
+func (d *Differences) isActionable(attribute, value string) bool {
+	if value == "" || value == "-" { // the dash is how proxies write that there is none
+		return isCustomer(attribute) // calls for nobody are a defect, while an empty query string is ordinary
+	}
+	if hasWord(attribute, "thread", "goroutine", "connection", "conn") && (isID(attribute) || hasWord(attribute, "thread") && endsWith(attribute, "name", "thread")) {
+		return false
+	}
+	_, err := netip.ParseAddrPort(value)
+	hasPort := err == nil || endsWith(attribute, "port")
+	return !hasPort || !d.isCallersEnd(attribute)
+}
+
+// isCallersEnd reports whether an attribute describes the end of a connection that has opened it, whose port the
+// operating system picks. The port at the other end can tell replicas apart.
+func (d *Differences) isCallersEnd(attribute string) bool {
+	kinds := d.compared["kind"]
+	// A consumer connects to its broker.
+	outgoing := kinds.count("client").plus(kinds.count("producer")).plus(kinds.count("consumer"))
+	switch {
+	case strings.HasPrefix(attribute, "resource."):
+		return false
+	case hasWord(attribute, "client", "source", "src"):
+		return true
+	case 2*outgoing[selected] > d.spans[selected]:
+		return hasWord(attribute, "local") || hasWord(attribute, "host") && endsWith(attribute, "port")
+	}
+	return hasWord(attribute, "peer", "remote")
+}
+
+// actionable returns those values of an attribute that can be a cause.
+func (d *Differences) actionable(attribute string, values []Value) []Value {
+	return slices.DeleteFunc(slices.Clone(values), func(v Value) bool { return !d.isActionable(attribute, v.Value) })
+}
+
+// findErrorCodes returns the attributes in which a library records how a call has failed, under a name that no
+// convention has. It reads earlier calls only if those of the problem's time suggest such an attribute.
+func (s *causeSearch) findErrorCodes(ctx context.Context) ([]string, error) {
+	if !s.now.outcome {
+		return nil, nil
+	}
+	message, _ := s.now.Message()
+	var codes []string
+	for attribute := range s.now.compared {
+		if strings.HasPrefix(attribute, "span.") && s.now.mayExplain(&Difference{Attribute: attribute}) && s.now.isErrorCode(attribute, message, s.now) {
+			codes = append(codes, attribute)
+		}
+	}
+	if codes == nil {
+		return nil, nil
+	}
+	comparison, err := s.comparison(s.Calls, s.Bad, s.earlier())
+	if err != nil {
+		return nil, err
+	}
+	earlier, err := s.countCalls(ctx, comparison, false)
+	if err != nil {
+		return nil, err
+	}
+	return slices.DeleteFunc(codes, func(attribute string) bool { return !s.now.isErrorCode(attribute, message, earlier) }), nil
+}
+
+// isErrorCode reports whether an attribute of d's failed calls behaves like the code of their error, compared with
+// the successful calls of another comparison. Those have no code, or one that means success. An input that always
+// fails looks the same, so the attribute must also be named like a code, or be quoted in the error's message.
+func (d *Differences) isErrorCode(attribute, message string, other *Differences) bool {
+	var ofSuccess []string
+	if of := other.compared[attribute]; of != nil {
+		if of.unlisted[rest] > 0 {
+			return false
+		}
+		ofSuccess = of.literals(rest)
+	}
+	if len(ofSuccess) > 1 {
+		return false
+	}
+	isNamed := endsWith(attribute, "code", "state", "status", "reason", "severity") || hasWord(attribute, "error", "err", "exception", "failure", "fault")
+	return slices.ContainsFunc(d.compared[attribute].literals(selected), func(literal string) bool {
+		text := strings.Trim(literal, `"`)
+		isQuoted := ofSuccess == nil && len(text) >= minQuoted && strings.Contains(message, text) && !isCustomer(attribute)
+		return !slices.Contains(ofSuccess, literal) && (isNamed || isQuoted)
+	})
+}
+
+// minQuoted is the length from which a value is not in a message by chance.
+const minQuoted = 3
