@@ -34,7 +34,7 @@ func (g *group) finding() *Finding {
 	if len(own) == 1 && f.Dependency == "" && lead.what() != Calls {
 		f.Operation = own[0].operation
 	}
-	if lead.isCount() || lead.ownPool {
+	if lead.isCount() || lead.blamesCaller() {
 		f.Peer = dependencyLabel(lead.dependency)
 	}
 	blamed, dependency := lead.service, dependencyLabel(lead.blamed())
@@ -117,7 +117,7 @@ func (g *group) origin() Origin {
 		return Wait
 	case lead.blamed().Name != "":
 		return Dependency
-	case lead.ownPool || lead.verdict != nil && lead.verdict.Origin == Own:
+	case lead.blamesCaller() || lead.verdict != nil && lead.verdict.Origin == Own:
 		return Own
 	}
 	return ""
@@ -161,6 +161,9 @@ func (g *group) own() (own []*episode) {
 			continue
 		}
 		if e.thrown != g.lead().thrown { // both count the same calls
+			continue
+		}
+		if e.ownVersion != g.lead().ownVersion { // calls to a dependency are no operation
 			continue
 		}
 		same := func(o *episode) bool { return o.operation == e.operation && o.kind == e.kind }

@@ -90,6 +90,8 @@ type episode struct {
 	ordinary  bool // see ordinary.go
 	nested    bool // traces have shown that a call has two client spans, one inside the other
 	ownPool   bool // the calls wait for their service's pool, and its database is not to blame
+	// ownVersion is set if the calls to the dependency fail only in this version of their service.
+	ownVersion string
 	// callee is set if the calls wait for that service, or fail on the way to it.
 	callee rollups.Node
 	wait   *Change // of answered calls

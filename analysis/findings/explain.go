@@ -12,6 +12,7 @@ import (
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/rollups/spanfilter"
+	"github.com/clewtrace/clew/storage/semconv"
 )
 
 const (
@@ -168,6 +169,11 @@ func (f *finder) causeQuery(g *group, during period) *differences.Query {
 	}
 	if lead.part != (part{}) {
 		q.PartAttribute, q.PartValue = lead.part.attribute(), lead.part.value
+	}
+	if lead.ownVersion != "" {
+		q.PartAttribute = "resource." + semconv.ServiceVersion
+		q.PartValue = lead.ownVersion
+		q.PartIsBlamed = true
 	}
 	return q
 }

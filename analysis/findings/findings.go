@@ -106,7 +106,8 @@ type Finding struct {
 	Wait   *Change `json:"wait,omitempty"`
 	// Down is set if the blamed service sends no spans, or only answers probes.
 	Down bool `json:"down,omitempty"`
-	// Peer is the queue of a Lag, what a service calls more often, or the database of a pool that it waits for.
+	// Peer is the queue of a Lag, what a service calls more often, the database of a pool that it waits for, or what
+	// one of its versions fails to call.
 	Peer string `json:"peer,omitempty"`
 	// Statement is what most of the affected calls to a database or a cache run, without its values. It is empty if
 	// their statements are affected alike.
@@ -389,6 +390,12 @@ func (f *finder) groupsOf(ctx context.Context, fl *fleet, episodes []*episode, w
 	}
 	episodes = withoutOrdinary(withFewSuspects(episodes, 0))
 	f.noteStrangers(episodes)
+	episodes = fl.linked(episodes)
+	if withTraces {
+		if err := f.markOwnVersions(ctx, fl, episodes); err != nil {
+			f.Lacks.Add(NewLack(LackCheckFailed, "failed calls to dependencies were not compared by version").Because(Reason(ctx, err)))
+		}
+	}
 	return f.withEndings(ctx, fl, fl.fold(episodes))
 }
 

@@ -57,7 +57,7 @@ func (g *group) since() int { return min(g.from, g.lead().start()) }
 // blamed returns the dependency or the callee that an episode blames. It has no name if the episode blames its own
 // service.
 func (e *episode) blamed() rollups.Node {
-	if e.isCount() || e.ownPool {
+	if e.isCount() || e.blamesCaller() {
 		return rollups.Node{}
 	}
 	return cmp.Or(e.callee, e.dependency)
@@ -119,13 +119,19 @@ func (fl *fleet) relevant(episodes []*episode) (_ []*episode, cut bool) {
 	return episodes[:min(len(episodes), maxEpisodes)], len(episodes) > maxEpisodes
 }
 
-// fold makes one group of each incident that somebody would feel.
-func (fl *fleet) fold(episodes []*episode) []*group {
+// linked sets the causes of episodes, and returns them with those that it has added as causes.
+func (fl *fleet) linked(episodes []*episode) []*episode {
 	graph := &graph{fl, map[rollups.Node]map[rollups.Node]bool{}}
 	episodes = fl.anchor(fl.withoutCallersWaits(episodes))
 	linkTimeouts(episodes)
 	graph.link(episodes)
 	fl.markPoolWaits(episodes)
+	return episodes
+}
+
+// fold makes one group of each incident that somebody would feel. The episodes must be linked.
+func (fl *fleet) fold(episodes []*episode) []*group {
+	graph := &graph{fl, map[rollups.Node]map[rollups.Node]bool{}}
 	groups := fl.group(episodes)
 	for _, g := range groups {
 		g.weigh()

@@ -70,7 +70,7 @@ func (fl *fleet) nameOf(episodes ...*episode) naming {
 	switch {
 	case isUnnamed(lead.blamed()):
 		n.who = fmt.Sprintf("%s (%s of %s)", lead.blamed().Name, roleOf(lead.blamed()), lead.service)
-	case lead.role == whole || lead.thrown != "" && lead.operation == "" || lead.ownPool || lead.what() == Calls || lead.what() == Lag:
+	case lead.role == whole || lead.thrown != "" && lead.operation == "" || lead.blamesCaller() || lead.what() == Calls || lead.what() == Lag:
 	case lead.blamed().Name == "":
 		if !fl.areAll(episodes, fl.requestsTo(lead.node(), lead)) || !lead.isEntry() && fl.services[lead.service].hasIncoming {
 			n.who += " (" + operationsWords(episodes) + ")"

@@ -90,33 +90,98 @@ func (s *span) failedCall() *span {
 	return s
 }
 
+// Queries become a little slower beside an exhausted pool, because the waiting ones are sent in bursts, and whatever holds
+// the connections also loads the database. They are the reason for the wait only beyond these limits.
+const (
+	// A pool has room for queries that take driftFactor times as long.
+	driftFactor = 2
+	// Queries that take drainingFactor times as long drain a pool, if they keep minDrained more connections busy on
+	// average, or if each loses minDrainingDelay seconds.
+	drainingFactor   = 5
+	minDrained       = 1
+	minDrainingDelay = 0.1
+	// stalled is the test for half a second. A lock holds connections that long, and may hit too few queries for their mean.
+	stalled test = 29 - firstBound
+)
+
 // markPoolWaits blames a service for the waits for its own pool, unless the database keeps the connections busy or
-// hands out no new ones.
+// hands out no new ones. What else is slower in its calls to that database becomes a symptom.
 func (fl *fleet) markPoolWaits(episodes []*episode) {
 	for _, e := range episodes {
 		if e.stage != derived.PoolWait {
 			continue
 		}
-		cannotConnect := slices.ContainsFunc(episodes, func(o *episode) bool {
-			return o.dependency == e.dependency && o.connects() && o.stage != derived.PoolWait && o.overlaps(e) && o.isStriking()
+		alongside := slices.DeleteFunc(slices.Clone(episodes), func(o *episode) bool {
+			return o.dependency != e.dependency || o.stage == derived.PoolWait || o.isCount() || !o.overlaps(e)
 		})
-		e.ownPool = !cannotConnect && fl.answersAsUsual(e)
+		e.ownPool = fl.answersAsUsual(e) && !slices.ContainsFunc(alongside, func(o *episode) bool { return fl.explainsWait(o, e) })
+		for _, o := range alongside {
+			if e.ownPool && o.service == e.service && o.what() == Slow && o.cause == nil && o.beginsWith(e) && e.root() != o {
+				o.cause = e
+			}
+		}
 	}
 }
 
-// answersAsUsual reports whether the database of a pool answers queries during an episode, and takes less than twice
-// its usual time for those of the pool's service.
+// explainsWait reports whether an episode of a database matters more than the wait for a pool of connections to it.
+func (fl *fleet) explainsWait(o, pool *episode) bool {
+	added := fl.addedTime(o.subject, pool)
+	waited := fl.addedTime(pool.subject, pool)
+	if o.connects() {
+		return o.what() == Errors || o.isStriking() && (added >= minExplained*waited || o.ownHarm().delay() >= minDrainingDelay)
+	}
+	return o.what() == Slow && pool.what() == Slow && o.service == pool.service && added > waited
+}
+
+// addedTime returns the seconds that the calls of a subject have lost in the time of an episode.
+func (fl *fleet) addedTime(s *subject, e *episode) float64 {
+	usual := fl.sumOf(s.points, e.inBaseline)
+	during := fl.sumOf(s.points, e.includes)
+	return during.excess(&usual, Slow)
+}
+
+// answersAsUsual reports whether the database of a pool answers queries during an episode, and is at most a little
+// slower for those of the pool's service.
 func (fl *fleet) answersAsUsual(e *episode) bool {
 	answers := false
 	for _, s := range fl.callsTo(e.dependency, derived.NoStage) {
-		usual, during := fl.sumOf(s.points, e.inBaseline), fl.sumOf(s.points, e.includes)
-		if s.service == e.service && (during.excess(&usual, Slow) > during.seconds/2 || during.share(failed)-usual.share(failed) >= largeErrorShare) {
+		if s.service == e.service && fl.holdsConnections(s, e) {
 			return false
 		}
 		inner := fl.sumOf(s.points, e.isWithin)
 		answers = answers || inner.Calls > 2*inner.bad[failed]
 	}
 	return answers || e.during.share(failed) < largeErrorShare && e.what() == Slow
+}
+
+// holdsConnections reports whether some queries fail, or are slow enough to explain the wait for their pool.
+func (fl *fleet) holdsConnections(queries *subject, pool *episode) bool {
+	steps := fl.line.tallies(nil, queries.points)
+	during := sum(steps[pool.from:pool.to])
+	var usual tally
+	for _, step := range pool.baselineSteps {
+		usual.add(&steps[step], 1)
+	}
+	added := during.excess(&usual, Slow)
+	expected := during.seconds - added
+	switch {
+	case during.share(failed)-usual.share(failed) >= largeErrorShare:
+		return true
+	case during.seconds <= driftFactor*expected:
+		return false
+	case added >= fl.addedTime(pool.subject, pool), usual.exceededBy(stalled, &during.Sample, during.bad[stalled]) >= hint.evidence:
+		return true
+	}
+	drained := added / (float64(pool.to-pool.from) * fl.line.seconds())
+	return during.seconds >= drainingFactor*expected && (drained >= minDrained || added >= minDrainingDelay*during.Calls)
+}
+
+// drainsPool reports whether a group is about slow queries whose service loses even more time in the wait for its pool.
+func (g *group) drainsPool() bool {
+	lead := g.lead()
+	return lead.what() == Slow && !lead.connects() && slices.ContainsFunc(g.fleet.callsTo(lead.dependency, derived.PoolWait), func(pool *subject) bool {
+		return pool.service == lead.service && g.fleet.addedTime(pool, lead) > max(g.fleet.addedTime(lead.subject, lead), 0)
+	})
 }
 
 // callsTo returns the subjects of all services for one stage of their calls to a dependency.

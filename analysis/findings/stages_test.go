@@ -51,6 +51,10 @@ func TestBlameForConnections(t *testing.T) {
 			"slow stock pg own -4..", "stock waits longer for its pool of connections to pg", "pg-pool.connect"},
 		"a pool is slow while the queries drift": {node, func() []*step { return []*step{checkout(200), query(5.5)} },
 			"slow stock pg own -4..", "stock waits longer for its pool", "pg-pool.connect"},
+		"a pool is slow, and the queries are a little slower": {node, func() []*step { return []*step{checkout(600), query(20)} },
+			"slow stock pg own -4..", "stock waits longer for its pool", "pg-pool.connect"},
+		"a pool is slow, and new connections are a little slower": {opening(2), func() []*step { return []*step{checkout(600, named("pg.connect", query(10))), query(3)} },
+			"slow stock pg own -4..", "stock waits longer for its pool", "pg-pool.connect"},
 		"new connections are slow": {opening(2), opening(200), slow, "Getting a connection to pg takes longer", "pg.connect"},
 		"slow queries fill the pool": {node, func() []*step { return []*step{checkout(100), query(200)} },
 			slow, "pg is ", "SELECT"},
@@ -68,6 +72,17 @@ func TestBlameForConnections(t *testing.T) {
 				t.Errorf("%s finds other spans than %s", found.Query, c.selects)
 			}
 		})
+	}
+}
+
+func TestLockThatDrainsThePool(t *testing.T) {
+	for wait, namesPool := range map[float64]bool{20: false, 900: true} {
+		found := newWorld(t).run(20, 30, func(m, i int) *step {
+			return server("stock", 5, checkout(pick(m >= -4, wait, 0.1)), query(pick(m >= -4 && i%5 == 0, 1500.0, 3)), query(3), query(3), query(3))
+		}).expect(true, "slow stock pg dependency -4..")[0]
+		if !strings.HasPrefix(found.Title, "pg is ") || strings.HasSuffix(found.Title, ", so stock waits for its pool of connections") != namesPool {
+			t.Errorf("with a wait of %v ms, the title is %q", wait, found.Title)
+		}
 	}
 }
 

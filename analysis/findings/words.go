@@ -41,6 +41,9 @@ func headline(f *Finding, n naming) string {
 	g := f.group
 	lead := g.lead()
 	who, is, fail, where := n.who, f.tense("is", "was"), f.tense("fail", "failed"), lead.part.words()
+	if g.drainsPool() {
+		where += fmt.Sprintf(", so %s %s for its pool of connections", lead.service, f.tense("waits", "waited"))
+	}
 	switch {
 	case g.ending == endsAsPlanned:
 		return fmt.Sprintf("The environment %s ended", g.environment)
@@ -48,6 +51,8 @@ func headline(f *Finding, n naming) string {
 		return fmt.Sprintf("All services without an environment %s silent", f.tense("are", "were"))
 	case g.ending == endsAlone:
 		return fmt.Sprintf("All services of %s %s silent", g.environment, f.tense("are", "were"))
+	case lead.ownVersion != "":
+		return fmt.Sprintf("%s %s in version %s: %s", who, f.tense("fails", "failed"), lead.ownVersion, failuresOfAllVersions(lead, f.Now, fail))
 	case lead.ownPool && f.Kind == Errors:
 		return fmt.Sprintf("%s of the attempts of %s to get a connection to %s from its pool %s", percent(f.Now), who, f.Peer, fail)
 	case lead.ownPool:
@@ -92,9 +97,18 @@ func headline(f *Finding, n naming) string {
 		slower += " at the " + f.Measure
 	}
 	if f.Kind == Creep {
-		return fmt.Sprintf("%s %s gradually become %s%s", who, f.tense("has", "had"), slower, n.forCaller())
+		return fmt.Sprintf("%s %s gradually become %s%s%s", who, f.tense("has", "had"), slower, n.forCaller(), where)
 	}
 	return fmt.Sprintf("%s %s %s%s%s", who, is, slower, n.forCaller(), where)
+}
+
+// failuresOfAllVersions returns a clause about the failed share of a service's calls to a dependency.
+func failuresOfAllVersions(e *episode, share float64, fail string) string {
+	calls := "calls"
+	if e.connects() {
+		calls = "attempts to get a connection"
+	}
+	return fmt.Sprintf("%s of all %s from %s to %s %s", percent(share), calls, e.service, dependencyLabel(e.dependency), fail)
 }
 
 func times(factor float64) string {
@@ -119,7 +133,7 @@ func summary(f *Finding, now time.Time) string {
 	switch {
 	case f.Dependency != "" && n.caller == "":
 		n.who = fmt.Sprintf("%s (%s of %s)", dependencyLabel(lead.blamed()), roleOf(lead.blamed()), lead.service)
-	case f.Operation != "" && !lead.ownPool && (lead.role != whole || f.Kind != Silent):
+	case f.Operation != "" && !lead.blamesCaller() && (lead.role != whole || f.Kind != Silent):
 		n.who = fmt.Sprintf("%s (%s)", dependencyLabel(lead.node()), operationWords(f.Operation))
 	}
 	if f.Until != 0 {
@@ -242,6 +256,8 @@ func details(f *Finding) (sentences []string) {
 		add("They fail between %s and %s, whose own spans do not fail.", listOf(g.callers()), callee)
 	case f.Origin == Wait:
 		add("The time is lost between the spans of %s and those of %s: in the network, in a proxy, or before %s accepts the call.", listOf(g.callers()), callee, callee)
+	case lead.ownVersion != "":
+		add("The calls of other versions to %s succeeded at the same time.", f.Peer)
 	case lead.ownPool:
 		add("The queries to %s do not explain it: the pool may be too small, or %s may hold its connections too long.", f.Peer, lead.service)
 	case lead.stage == derived.PoolWait:
@@ -340,6 +356,8 @@ func (g *group) effects() (clauses []string) {
 			return during.share(failed)
 		}
 		switch {
+		case e.ownVersion != "":
+			clauses = append(clauses, failuresOfAllVersions(e, failing(), "failed")+", only in version "+e.ownVersion)
 		case e.connects() && e.what() == Errors:
 			clauses = append(clauses, fmt.Sprintf("%s of the attempts of %s to get a connection to %s failed", percent(failing()), e.service, e.dependency.Name))
 		case e.connects():

@@ -1,0 +1,175 @@
+package findings
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/clewtrace/clew/analysis/differences"
+	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/semconv"
+)
+
+// A dependency that refuses the calls of one version, and answers those of another at the same time, works. The remedy
+// is a rollback, so the caller is blamed. The rollups of edges have no versions, so this takes a query.
+const (
+	// maxVersionChecks limits those queries in a widespread outage.
+	maxVersionChecks = 4
+	// versionTicks is the number of ticks into which the time is divided. Minutes are too coarse: a rollout may end in
+	// the one in which a database goes down.
+	versionTicks = 300
+	// minVersionEvidence is a chance of one in 20 that the failures have missed the other versions by luck. A version that
+	// has appeared with the failures is suspect anyway, and needs only minNewVersionEvidence.
+	minVersionEvidence    = 3
+	minNewVersionEvidence = 1
+	// maxStrayFailures is the share of the added failures that other versions may have, for reasons of their own.
+	maxStrayFailures = 0.05
+)
+
+// blamesCaller reports whether the trouble with the calls to a dependency is the fault of the service that makes them.
+func (e *episode) blamesCaller() bool { return e.ownPool || e.ownVersion != "" }
+
+// markOwnVersions sets ownVersion in the episodes whose failed calls to a dependency all come from one version.
+func (f *finder) markOwnVersions(ctx context.Context, fl *fleet, episodes []*episode) error {
+	checked := map[*episode]bool{}
+	checks := 0
+	for _, e := range episodes {
+		if checked[e] || e.what() != Errors || e.cause != nil || e.blamed().Kind == rollups.Service || checks == maxVersionChecks {
+			continue
+		}
+		alongside := slices.DeleteFunc(slices.Clone(episodes), func(o *episode) bool { return !o.isInPlaceOf(e) || !o.overlaps(e) })
+		if slices.ContainsFunc(alongside, func(o *episode) bool { return o.what() == Errors && o.service != e.service }) {
+			continue
+		}
+		checks++
+		version, err := f.failingVersion(ctx, fl, e)
+		if err != nil {
+			return err
+		}
+		for _, o := range alongside {
+			switch {
+			case o.what() == Errors:
+				checked[o] = true
+				o.ownVersion = version
+			case version != "" && o.cause == nil && o.service == e.service && o.ownHarm().Delayed <= 2*e.during.bad[failed]:
+				o.cause = e // most of its slow calls can be the failed ones
+			}
+		}
+	}
+	return nil
+}
+
+// failingVersion returns the version that alone fails to call the dependency of an episode, or "". It reads the start of
+// the episode, so that the answer stays the same when a bad version has replaced the good one.
+func (f *finder) failingVersion(ctx context.Context, fl *fleet, e *episode) (string, error) {
+	var conditions []string
+	var usual tally
+	for _, s := range fl.service(e.service).peers {
+		if s.dependency == e.dependency { // with its stages: a version that cannot connect sends no query
+			conditions = append(conditions, s.narrowed(cmp.Or(s.peerFilter, s.callsByRules())))
+			before := fl.sumOf(s.points, e.inBaseline)
+			usual.add(&before, 1)
+		}
+	}
+	from, to := fl.readableOf(e)
+	start := fl.line.time(e.from)
+	read := periodOf(start.Add(-maxGapSteps*time.Minute), start.Add(min(to.Sub(from), comparedMinutes*time.Minute)))
+	counts, err := f.countByVersion(ctx, spansOf(e.senders(), conditions...), read)
+	if err != nil {
+		return "", err
+	}
+	for _, version := range slices.Sorted(maps.Keys(counts)) {
+		if version != "" && counts.failsAlone(version, usual.StoredErrors/max(usual.StoredCalls, 1)) {
+			return version, nil
+		}
+	}
+	return "", nil
+}
+
+// outcomes counts stored calls, and the failed ones among them, by tick.
+type outcomes struct{ calls, failures [versionTicks]float64 }
+
+// versionCounts has the outcomes of each version.
+type versionCounts map[string]*outcomes
+
+func (f *finder) countByVersion(ctx context.Context, calls string, p period) (versionCounts, error) {
+	const attribute = "resource." + semconv.ServiceVersion
+	query, err := traceql.Parse(calls + " | count_over_time() by (" + attribute + ", status)")
+	if err != nil {
+		return nil, err
+	}
+	tick := time.Duration((p.to-p.from)/versionTicks).Truncate(time.Second) + time.Second
+	a, err := f.source.QueryMetrics(ctx, f.tenant, &traceql.MetricsRequest{Query: query, Start: p.from, End: p.to, Step: uint64(tick)})
+	if err != nil {
+		return nil, err
+	}
+	f.addCompleteness(&a.Completeness.Completeness)
+	counts := versionCounts{}
+	start := time.Unix(0, int64(p.from))
+	for _, series := range a.Series {
+		var version string
+		var hasFailed bool
+		for _, label := range series.Labels {
+			if label.Name == attribute {
+				version = label.Value.S
+			} else if label.Name == "status" {
+				hasFailed = label.Value.String() == "error"
+			}
+		}
+		if counts[version] == nil {
+			counts[version] = new(outcomes)
+		}
+		for _, point := range series.Points {
+			at := min(max(time.UnixMilli(point.Time).Sub(start)/tick, 0), versionTicks-1)
+			counts[version].calls[at] += point.Value
+			if hasFailed {
+				counts[version].failures[at] += point.Value
+			}
+		}
+	}
+	return counts, nil
+}
+
+// failsAlone reports whether a version has the failures beyond the usual share, and others succeeded meanwhile.
+func (c versionCounts) failsAlone(version string, usual float64) bool {
+	own := c[version]
+	others := c.without(version)
+	added := total(own.failures[:]) - usual*total(own.calls[:])
+	expected := usual * total(others.calls[:])
+	if total(others.failures[:]) > expected+3*math.Sqrt(expected)+maxStrayFailures*added {
+		return false
+	}
+	// Only the time counts in which the failures had begun, had not ended, and could have hit the others.
+	from := firstPositive(own.failures[:]) + 1
+	to := min(lastPositive(own.failures[:]), lastPositive(others.calls[:]))
+	if from >= to {
+		return false
+	}
+	calls := total(own.calls[from : to+1])
+	failures := total(own.failures[from : to+1])
+	otherCalls := total(others.calls[from:to])
+	if failures*otherCalls <= differences.MinContrast*total(others.failures[from:to])*calls {
+		return false
+	}
+	evidence := (failures - usual*calls) * math.Log1p(otherCalls/calls)
+	isNew := total(others.calls[:firstPositive(own.calls[:])]) >= minBaselineCalls
+	return evidence >= minVersionEvidence || isNew && evidence >= minNewVersionEvidence
+}
+
+// without adds up the outcomes of the other versions.
+func (c versionCounts) without(version string) (all outcomes) {
+	for name, o := range c {
+		if name == version {
+			continue
+		}
+		for tick := range versionTicks {
+			all.calls[tick] += o.calls[tick]
+			all.failures[tick] += o.failures[tick]
+		}
+	}
+	return all
+}
