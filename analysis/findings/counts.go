@@ -16,8 +16,15 @@ const (
 	surgeFactor, fallFactor, repeatFactor = 2.5, 0.5, 1.8
 	// A change of a count must last two steps, and amount to minCountChange calls.
 	minCountChange = 30
+	// More calls for each request count from their first step on, if they are suddenFactor times as many and their
+	// service is slow. Its callee would otherwise get an incident for that minute.
+	suddenFactor = 3
 	// A surge of fewer calls than this strains nothing.
 	minSurge = 150
+	// A fall ends a surge if the traffic was as low for calmSteps in a row, within the maxSurgeSteps before it. Further
+	// back, that may have been the night.
+	calmSteps     = 5
+	maxSurgeSteps = 120
 )
 
 // counted is the part of an episode that is about how many calls there are, and not how they went.
@@ -33,8 +40,12 @@ type counted struct {
 	stillCalled bool
 	// probesFail is set if a silent service keeps failing its probes.
 	probesFail bool
-	// backlog is the number of messages that wait in a queue.
-	backlog float64
+	// left is the share of the usual traffic after the step in which a fall began. endsSurge is set if the traffic has
+	// only returned to an earlier level.
+	left      float64
+	endsSurge bool
+	// backlog is the number of messages that wait in a queue, and peak the most that did.
+	backlog, peak float64
 }
 
 // counts is a number of calls by step.
@@ -146,7 +157,8 @@ type rateShift struct {
 	baselineSteps         []int
 }
 
-// shifts returns the periods in which the rate of a count is factor times the usual one, or further from it.
+// shifts returns the periods in which the rate of a count is factor times the usual one, or further from it. Only
+// one that begins in the last step may be shorter than two steps.
 func (c counts) shifts(exposure []float64, factor, least float64) (found []rateShift) {
 	u := usualRate{counts: c, exposure: exposure, steps: make([]int, 0, len(exposure))}
 	for s := firstPositive(c.calls) + 1; s < len(exposure); s++ { // the first step is incomplete
@@ -181,7 +193,7 @@ func (u *usualRate) shiftFrom(from int, factor, least float64) (shift rateShift,
 			peak, shift.to, callsAtPeak, exposedAtPeak = sum, s+1, calls, exposed
 		}
 	}
-	if shift.to-from < 2 || !u.holds(from, shift.to, factor) {
+	if shift.to-from < min(2, len(u.exposure)-from) || !u.holds(from, shift.to, factor) {
 		return shift, false
 	}
 	shift.from, shift.before, shift.now = from, rate, callsAtPeak/exposedAtPeak
@@ -236,13 +248,35 @@ func (fl *fleet) trafficEpisodes(s *subject, c counts, silences []*episode, leas
 	}
 	for _, factor := range []float64{surgeFactor, fallFactor} {
 		for _, shift := range c.shifts(exposure, factor, least) {
+			if shift.to-shift.from < 2 {
+				continue
+			}
 			e := c.episodeOf(s, Traffic, shift, exposure, fl.line.seconds())
+			if factor < 1 {
+				level := total(c.calls[e.from+1:e.to]) / total(exposure[e.from+1:e.to])
+				e.left = min(level, shift.now) / shift.before
+				e.endsSurge = c.wasAsLow(shift, slices.Concat(silences, found))
+			}
 			if !slices.ContainsFunc(silences, e.overlaps) && (factor > 1 && e.during.Calls >= minSurge || factor < 1 && !c.isBatch(exposure, e.from)) {
 				found = append(found, e)
 			}
 		}
 	}
 	return found
+}
+
+// wasAsLow reports whether the calls were nearer to the rate of a fall than to its baseline some time before it, and not
+// in one of the earlier episodes.
+func (c counts) wasAsLow(fall rateShift, earlier []*episode) bool {
+	low := 0
+	for step := max(firstPositive(c.calls), fall.from-maxSurgeSteps); step < fall.from && low < calmSteps; step++ {
+		low++
+		hadFallen := slices.ContainsFunc(earlier, func(e *episode) bool { return e.isFall() && !e.endsSurge && e.includes(step) })
+		if hadFallen || c.calls[step] == 0 || c.calls[step] > math.Sqrt(fall.before*fall.now) {
+			low = 0
+		}
+	}
+	return low == calmSteps
 }
 
 // repeatEpisodes returns the episodes in which a service makes more calls for each request that it gets.
@@ -265,6 +299,16 @@ func (fl *fleet) repeatEpisodes(sv *service, least float64) (found []*episode) {
 		}
 	}
 	return found
+}
+
+// withoutHastyRepeats drops the rises of calls for each request that have lasted one step; see suddenFactor.
+func withoutHastyRepeats(all []*episode) []*episode {
+	return slices.DeleteFunc(slices.Clone(all), func(e *episode) bool {
+		slows := func(o *episode) bool {
+			return o.what() == Slow && !o.suspect && o.service == e.service && o.from >= e.from-1
+		}
+		return e.what() == Calls && e.to-e.from < 2 && (e.now < suddenFactor*e.before || !slices.ContainsFunc(all, slows))
+	})
 }
 
 // mixChanged reports whether something else explains more calls for each request: the requests have become

@@ -11,7 +11,7 @@ import (
 
 // beginsWith reports whether two episodes overlap, and e began no earlier than o, with some tolerance.
 func (e *episode) beginsWith(o *episode) bool {
-	return e.overlaps(o) && e.from >= o.start()-maxGapSteps && (o.ongoing || !e.ongoing || e.to <= o.to+maxGapSteps)
+	return e.overlaps(o) && e.from >= o.start()-maxGapSteps && (o.ongoing || !e.ongoing || e.to <= o.to+maxGapSteps || e.catchesUpAfter(o))
 }
 
 func (e *episode) isFall() bool  { return e.what() == Silent || e.what() == Traffic && e.now < e.before }
@@ -41,11 +41,15 @@ func (g *graph) causeOfCount(e *episode, all []*episode) *episode {
 	upstream := func(o *episode) bool {
 		return inCaller(o) || o.service != e.service && e.from <= o.from+maxGapSteps && g.reaches(nodeOf(o.service), nodeOf(e.service))
 	}
+	lags := func(o *episode) bool { return o.what() == Lag && inService(o) }
 	var candidates []func(*episode) bool
 	switch {
 	case e.everything || e.probesFail:
 	case e.what() == Lag:
-		candidates = append(candidates, func(o *episode) bool { return !o.isCount() && o.kind == kindConsumer && inService(o) })
+		candidates = append(candidates, func(o *episode) bool { return !o.isCount() && o.kind == kindConsumer && inService(o) },
+			func(o *episode) bool { // the consumer's span may end before the work on its message begins
+				return o.what() == Slow && inService(o) && g.backgroundShare(requestsOf(o.sampled)) > 0.5 && o.ownHarm().delay() >= annoying
+			})
 	case e.what() == Calls: // retries
 		candidates = append(candidates, func(o *episode) bool {
 			return o.what() == Errors && (o.subject == e.subject || o.node() == e.dependency || e.dependency.Name == "" && (inService(o) && !o.isEntry() || g.callsDirectly(e, o)))
@@ -56,14 +60,21 @@ func (g *graph) causeOfCount(e *episode, all []*episode) *episode {
 		candidates = append(candidates,
 			func(o *episode) bool { return (o.isSurge() || o.what() == Calls) && upstream(o) },
 			func(o *episode) bool {
+				return (lags(o) || o.isFall() && o.kind == kindConsumer && inService(o)) && o.from < e.from
+			}, // it catches up
+			func(o *episode) bool {
 				return !o.isCount() && !o.sameSpeed && inService(o) && o.from <= e.from+maxGapSteps && e.from <= o.from+maxGapSteps
 			})
 	case e.what() == Silent && first(func(o *episode) bool { return o.isUnanswered() && o.node() == e.node() }) != nil:
 		// Its callers try to reach it, so it is down.
 	case e.role != whole && first(func(o *episode) bool { return o.what() == Silent && o.role == whole && inService(o) }) != nil:
 		candidates = append(candidates, func(o *episode) bool { return o.what() == Silent && o.role == whole && inService(o) })
-	case e.isFall() && first(func(o *episode) bool { return o.what() == Lag && inService(o) }) != nil:
-		// Its queue still gets messages.
+	case e.isFall() && first(lags) != nil: // its queue still gets messages
+		candidates = append(candidates,
+			func(o *episode) bool { return lags(o) && e.what() == Traffic },
+			func(o *episode) bool {
+				return o.what() == Slow && o.kind == kindConsumer && inService(o) && o.ownHarm().delay() >= stalledSeconds
+			})
 	default:
 		candidates = append(candidates,
 			func(o *episode) bool { return o.isFall() && upstream(o) && g.fellEnough(o, e) },
@@ -102,15 +113,32 @@ func (e *episode) isUnanswered() bool {
 	return !e.isCount() && e.role == plain && e.dependency.Name != "" && e.dependency.Kind == rollups.Service
 }
 
+// loadAsCause returns the episode of more calls for each request that has made their callee slow, or what it calls. A
+// callee that has slowed down by more than its load has grown is more likely polled or retried because it is slow.
+func (g *graph) loadAsCause(e *episode, all []*episode) *episode {
+	if e.what() != Slow {
+		return nil
+	}
+	load := e.during.Calls / float64(e.to-e.from) / (e.usual.Calls / float64(len(e.baselineSteps)))
+	for _, o := range all {
+		if o.what() != Calls || max(o.from-e.from, e.from-o.from) > 1 || o.root() == e {
+			continue
+		}
+		// A statement that is repeated shifts the durations of all calls to its database, though none is slower.
+		isShifted := o.subject == e.subject && e.callee.Name == ""
+		isLoaded := g.reaches(o.dependency, e.node()) && load >= max(repeatFactor, e.factor())
+		if isShifted || isLoaded {
+			return o
+		}
+	}
+	return nil
+}
+
 // countAsCause returns the episode about counts that explains slow or failed calls for which nothing else was
 // found: more calls for each request, or the only callee that has gone silent.
 func (g *graph) countAsCause(e *episode, all []*episode) *episode {
 	var silent []*episode
 	for _, o := range all {
-		// A statement that is repeated shifts the durations of all calls to its database, though none is slower.
-		if o.what() == Calls && e.what() == Slow && o.subject == e.subject && max(o.from-e.from, e.from-o.from) <= 1 && o.root() != e {
-			return o
-		}
 		if !o.isCount() || !e.beginsWith(o) || o.root() == e || e.dependency.Name != "" {
 			continue
 		}

@@ -88,6 +88,7 @@ type episode struct {
 	sameSpeed bool // or that nothing in them is slower, so that they must consist of more or other spans
 	suspect   bool // see confirm.go
 	ordinary  bool // see ordinary.go
+	stray     bool // see strays.go
 	nested    bool // traces have shown that a call has two client spans, one inside the other
 	ownPool   bool // the calls wait for their service's pool, and its database is not to blame
 	// ownVersion is set if the calls to the dependency fail only in this version of their service.

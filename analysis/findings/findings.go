@@ -17,6 +17,7 @@
 package findings
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -185,8 +186,7 @@ func (s Standing) Ended() Standing {
 
 // ByHarm orders findings, the most harmful first.
 func ByHarm(a, b *Finding) int {
-	of := func(s Standing) standing { return standing{rank: s.Rank, score: s.Score, above: s.Above} }
-	return of(a.Standing).compare(of(b.Standing))
+	return a.standing().compare(b.standing())
 }
 
 // Copy returns a shallow copy that does not keep the rollups and traces of the finding in memory.
@@ -280,18 +280,19 @@ type Answer struct {
 // MaxFindings limits the findings of an Answer.
 const MaxFindings = 20
 
-// Cut keeps the first MaxFindings findings. An ongoing critical one goes last, because the order is by harm, and that
-// of an outage is still small when it begins.
+// Cut keeps MaxFindings findings, in their order. The least severe go first, because the harm of an outage is still
+// small when it begins. One that is ongoing and not Minor never goes for one that has ended, or it would page nobody.
 func (a *Answer) Cut() {
-	if len(a.Findings) > MaxFindings {
-		for i := len(a.Findings) - 1; i >= 0 && len(a.Findings) > MaxFindings; i-- {
-			if f := a.Findings[i]; f.Severity != Critical || f.Until != 0 {
-				a.Findings = slices.Delete(a.Findings, i, i+1)
-			}
-		}
-		a.Findings = a.Findings[:MaxFindings]
-		a.Lacks.Add(NewLack(LackMoreFindings, "there are more than these %d findings", MaxFindings).Because("ask for one service, or a shorter range"))
+	if len(a.Findings) <= MaxFindings {
+		return
 	}
+	kept := slices.Clone(a.Findings)
+	isUrgent := func(f *Finding) bool { return f.Until == 0 && f.Severity != Minor }
+	listsort.Stable(kept, func(a, b *Finding) int {
+		return cmp.Or(listsort.FalseFirst(!isUrgent(a), !isUrgent(b)), b.Severity.compare(a.Severity))
+	})
+	a.Findings = slices.DeleteFunc(a.Findings, func(f *Finding) bool { return !slices.Contains(kept[:MaxFindings], f) })
+	a.Lacks.Add(NewLack(LackMoreFindings, "there are more than these %d findings", MaxFindings).Because("ask for one service, or a shorter range"))
 }
 
 // finder answers one request.
@@ -303,6 +304,8 @@ type finder struct {
 	request  Request
 	from, to rollups.Minute // of the request
 	looked   map[window][]*group
+	// partialReads counts the answers of rollups that lacked a source.
+	partialReads int
 }
 
 // Find answers a request. It fails only if the newest rollups cannot be read. Other failures are reported in
@@ -314,14 +317,14 @@ func Find(ctx context.Context, source spans.Counter, id tenant.ID, r Request) (*
 	if err != nil {
 		return nil, err
 	}
-	listsort.Stable(groups, func(a, b *group) int { return a.compare(b.standing) })
 	for _, g := range groups {
-		if f.wants(g) {
+		if f.wants(g) && !f.mayBeUnread(g) {
 			found := g.finding()
 			found.Standing, found.Hourly = Standing{g.standing.rank, g.score, g.above}, g.line.step > 1
 			f.Findings = append(f.Findings, found)
 		}
 	}
+	listsort.Stable(f.Findings, ByHarm)
 	f.Cut()
 	f.measure(ctx)
 	for _, found := range f.Findings {

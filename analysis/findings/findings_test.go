@@ -204,7 +204,7 @@ func TestFind(t *testing.T) {
 		"over":                   {flows: []flow{{Key: pay, at: change(-30, -20, 0.3, 10)}}, want: "errors pay charge -30..-20 []"},
 		"over before the start":  {flows: []flow{{Key: pay, at: change(-30, -20, 0.3, 10)}}, back: 15 * time.Minute},
 		"since before the start": {flows: []flow{{Key: pay, at: change(-40, 0, 0.3, 10)}}, back: 15 * time.Minute, want: "errors pay charge -40.. []"},
-		"in a day, hours ago and just now": {back: 24 * time.Hour, want: "slow web GET / -2.. []; errors pay charge -600..-480 []",
+		"in a day, hours ago and just now": {back: 24 * time.Hour, want: "errors pay charge -600..-480 []; slow web GET / -2.. []",
 			flows: []flow{{Key: pay, at: change(-600, -480, 0.3, 10)}, {Key: web, at: change(-2, 0, 0, 40)}}},
 		"just over the bound of a bucket": {flows: []flow{{Key: pay, at: func(m int) (int, float64, float64) {
 			return 100, 0, map[bool]float64{false: -16.5, true: -17}[m >= -10]

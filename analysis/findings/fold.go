@@ -122,6 +122,7 @@ func (fl *fleet) relevant(episodes []*episode) (_ []*episode, cut bool) {
 // linked sets the causes of episodes, and returns them with those that it has added as causes.
 func (fl *fleet) linked(episodes []*episode) []*episode {
 	graph := &graph{fl, map[rollups.Node]map[rollups.Node]bool{}}
+	strays, episodes := fl.groupStrays(episodes)
 	episodes = fl.anchor(fl.withoutCallersWaits(episodes))
 	linkTimeouts(episodes)
 	graph.link(episodes)
@@ -138,7 +139,7 @@ func (fl *fleet) fold(episodes []*episode) []*group {
 	}
 	groups = slices.DeleteFunc(merged(groups), func(g *group) bool { return !g.isFelt() })
 	graph.setStandings(groups)
-	return groups
+	return append(groups, strays...)
 }
 
 // withoutCallersWaits drops the waits of a service that waits longer for most of its callees, while nobody else
@@ -172,6 +173,9 @@ func (g *graph) link(episodes []*episode) {
 		}
 	}
 	for _, e := range episodes {
+		if e.cause == nil {
+			e.cause = g.loadAsCause(e, episodes)
+		}
 		if e.cause == nil && !e.isCount() && e.callee.Name == "" {
 			e.cause = cmp.Or(g.countAsCause(e, episodes), innerCause(e, episodes))
 		}

@@ -218,6 +218,7 @@ func (fl *fleet) delaysAtEntries(h *Harm, calls []*span) *Harm {
 // requests fail anyway, so no more are lost than the rollups of the entry points have in excess.
 func (g *group) lossesAtEntries(h *Harm, e *episode, calls []*span) *Harm {
 	entries, _ := entriesOf(calls, (*span).failsEntry)
+	entries = slices.DeleteFunc(entries, g.fleet.isStray)
 	requests := requestsOf(calls)
 	lost := h.Lost * float64(len(entries)) / float64(len(calls))
 	failures := those(entries, func(s *span) bool { return s.failed })

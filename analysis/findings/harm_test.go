@@ -209,7 +209,7 @@ func TestEndedDelayThatNobodyWaitedFor(t *testing.T) {
 	}
 }
 
-func TestDeadServiceWithAFallbackComesBeforeWhatHasEnded(t *testing.T) {
+func TestDeadServiceWithAFallbackComesAfterAnOutage(t *testing.T) {
 	found := newWorld(t).run(50, 30, func(m, i int) *step {
 		if i < 10 {
 			return server("shop", 5).failing(m >= -25 && m < -20, "bug")
@@ -217,7 +217,7 @@ func TestDeadServiceWithAFallbackComesBeforeWhatHasEnded(t *testing.T) {
 		call := pick(m >= -6, peer("reco", 1).failing(true, "connection refused"), client(1, server("reco", 5)).with("server.address", "reco"))
 		return server("web", 20, call)
 	}).find(true)
-	if len(found) != 2 || !found[0].Down || found[0].Severity != Minor {
+	if len(found) != 2 || found[0].Severity != Critical || !found[1].Down || found[1].Severity != Minor {
 		t.Error(outline(found))
 	}
 }

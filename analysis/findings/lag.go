@@ -17,6 +17,10 @@ const (
 	minLag, minBacklog, minLagSigmas = 5, 5, 6
 	// A lag that has recurred minHabit times is how the consumer works.
 	minHabit = 3
+	// A backlog is the aftermath of a fault if it will be gone catchUpSteps after it. Otherwise somebody has to act.
+	catchUpSteps = 30
+	// A consumer that takes stalledSeconds for a message may begin none in a whole minute.
+	stalledSeconds = 30
 )
 
 // lagEpisodes returns the episodes in which a consumer is behind its queue.
@@ -86,6 +90,7 @@ func (fl *fleet) lagFrom(s *subject, u *usualRate, from int, settled []float64) 
 	if e.during.Calls = total(out[e.from:e.to]); !e.ongoing {
 		e.backlog, e.now = peak, slices.Max(e.values)
 	}
+	e.peak = peak
 	e.during.StoredCalls = math.Round(e.during.Calls / u.weight)
 	for step := range e.values {
 		if settled[step] < 1 {
@@ -93,4 +98,9 @@ func (fl *fleet) lagFrom(s *subject, u *usualRate, from int, settled []float64) 
 		}
 	}
 	return e
+}
+
+// catchesUpAfter reports whether a lag began during an episode that has ended, and is shrinking fast enough.
+func (e *episode) catchesUpAfter(o *episode) bool {
+	return e.what() == Lag && e.from < o.to && (e.peak-e.backlog)*catchUpSteps >= e.peak*float64(e.to-o.to)
 }

@@ -3,6 +3,9 @@ package findings
 import (
 	"cmp"
 	"slices"
+
+	"github.com/clewtrace/clew/internal/listsort"
+	"github.com/clewtrace/clew/storage/rollups"
 )
 
 // Severity says how urgently somebody should look at a finding. It follows from the harm.
@@ -14,6 +17,12 @@ const (
 	Major    Severity = "major"    // requests fail or wait long, or work is not done
 	Minor    Severity = "minor"    // nobody needs to be woken
 )
+
+// compare returns a positive number if s is more severe than o, and a negative one if it is less.
+func (s Severity) compare(o Severity) int {
+	rising := []Severity{Minor, Major, Critical}
+	return slices.Index(rising, s) - slices.Index(rising, o)
+}
 
 const (
 	// A delay of a request below noticeable seconds is no finding, unless the calls have become strikingFactor times
@@ -31,6 +40,14 @@ const (
 	outageShare = 0.5
 	// A silence is Minor until minMissed calls are missing, or it has lasted minSilentMinutes.
 	minMissed, minSilentMinutes = 20, 5
+	// Thin traffic comes from a few senders, whose pauses are not independent. So a fall is a dip until minFallen
+	// stored calls are missing, or it has lasted minSilentMinutes.
+	minFallen = 200
+	// Demand may halve within minutes. If only collapseShare of the requests are left, the others probably fail before
+	// they reach anything that sends spans.
+	collapseShare = 0.25
+	// Retries cannot make up for calls of which hopelessShare fail.
+	hopelessShare = 0.9
 )
 
 // judge sets the severity of a group whose harm is known.
@@ -41,7 +58,9 @@ func (g *group) judge() {
 		g.severity = Critical
 	case lead.what() == Silent && g.isLull():
 		g.severity = Minor
-	case lead.isFall() || lead.what() == Lag || g.harm.Lost >= minLost || g.hasCostlyDelay() || slices.ContainsFunc(g.episodes(), (*episode).isFailingJob):
+	case lead.what() == Traffic && lead.isFall() && !slices.ContainsFunc(g.episodes(), g.isHarmOfFall):
+		g.severity = Minor
+	case lead.isFall() || g.harm.Lost >= minLost || g.hasCostlyDelay() || slices.ContainsFunc(g.episodes(), (*episode).leavesWorkUndone):
 		g.severity = Major
 	default:
 		g.severity = Minor
@@ -70,7 +89,36 @@ func (g *group) isOutage() bool {
 // isLull reports whether a silence has kept so few calls away that it may be a pause of their senders.
 func (g *group) isLull() bool {
 	lead := g.lead()
-	return !lead.probesFail && lead.period <= 1 && lead.harm.Lost < minMissed && g.minutes() < minSilentMinutes && (!g.traced || g.harm.Lost < minLost)
+	return !lead.probesFail && !g.missesRuns(lead) && lead.harm.Lost < minMissed && g.minutes() < minSilentMinutes && (!g.traced || g.harm.Lost < minLost)
+}
+
+// missesRuns reports whether a silence is that of a job. Calls that come by a timer may only be somebody's polls.
+func (g *group) missesRuns(e *episode) bool {
+	isJob := !g.fleet.services[e.service].hasIncoming || e.hasRequests && !e.entry
+	return e.period > 1 || e.period == 1 && isJob && e.harm.Lost >= minFailedRuns
+}
+
+// leavesWorkUndone reports whether messages are late, or a job fails.
+func (e *episode) leavesWorkUndone() bool { return e.what() == Lag || e.isFailingJob() }
+
+// isHarmOfFall reports whether an episode makes a fall of traffic harmful. Fewer calls are no harm by themselves. Where
+// the callers or the producers send spans, any harm shows as failures or as lag.
+func (g *group) isHarmOfFall(e *episode) bool {
+	switch {
+	case !e.isFall():
+		return e.leavesWorkUndone() || g.traced && g.harm.Lost >= minLost || g.hasCostlyDelay()
+	case e.what() == Silent:
+		return g.missesRuns(e)
+	}
+	sv := g.fleet.services[e.service]
+	isUnseen := func(n rollups.Node) bool { return n.Kind == rollups.Queue && len(g.fleet.producers[n]) == 0 }
+	isFromOutside := sv.byUsers || len(sv.callers) == 0 || slices.ContainsFunc(sv.callers, isUnseen)
+	return isFromOutside && e.cause == nil && e.left <= collapseShare && !e.endsSurge && !g.isDip(e)
+}
+
+// isDip reports whether an episode is a fall of traffic that may be chance.
+func (g *group) isDip(e *episode) bool {
+	return e.what() == Traffic && e.isFall() && e.to-e.from < g.line.stepsIn(minSilentMinutes) && e.harm.Lost < minFallen*g.fleet.countsOf(e.subject).weight
 }
 
 func (g *group) minutes() float64 { return float64(g.to-g.from) * float64(g.line.step) }
@@ -82,6 +130,9 @@ func (g *group) hasCostlyDelay() bool {
 
 func (g *group) isCostly(h *Harm) bool {
 	delay := h.delay()
+	if lead := g.lead(); lead.what() == Errors && lead.during.share(failed) < hopelessShare && delay < painful {
+		return false // a short wait is the intended price of a retry
+	}
 	annoys := delay >= annoying || delay >= annoying/2 && slices.ContainsFunc(g.members, (*episode).isStriking)
 	cripples := delay >= annoying && slices.ContainsFunc(g.episodes(), g.cripples)
 	return h.Waited >= patience && (delay >= painful || cripples || annoys && h.Waited >= minWaitedPerMinute*g.minutes())
@@ -99,6 +150,9 @@ func (e *episode) isStriking() bool {
 
 // isFelt reports whether a group is worth a finding.
 func (g *group) isFelt() bool {
+	if g.severity == Minor && !g.ongoing && g.isDip(g.lead()) {
+		return false
+	}
 	return g.noticed || slices.ContainsFunc(g.members, func(e *episode) bool {
 		// The calls themselves count, because no request may have waited for them.
 		return e.what() != Slow || e.isStriking() && (g.ongoing || max(g.harm.Waited, e.ownHarm().Waited) >= patience)
@@ -121,8 +175,7 @@ func (g *group) silence() *episode {
 	return nil
 }
 
-// The classes by which groups are ranked before their harm, worst first. An outage that has ended is worse than a
-// delay that goes on and that nobody notices.
+// The classes by which groups are ranked before their harm. Their numbers are stored.
 const (
 	deadRank = iota
 	ongoingRank
@@ -132,6 +185,9 @@ const (
 	minorRank
 	endedMinorRank
 )
+
+// rankOrder has the worst class first. Harm that has ended is worse than a change that goes on and harms nobody.
+var rankOrder = []int{deadRank, ongoingRank, vagueRank, endedRank, noticedRank, minorRank, endedMinorRank}
 
 func (g *group) rank() int {
 	switch {
@@ -157,10 +213,23 @@ type standing struct {
 	score float64
 	// above counts the groups that may be its cause.
 	above int
+	// wasOutage is set for a Critical finding that has ended.
+	wasOutage bool
+}
+
+// standing allows for a finding that has ended without being measured again.
+func (f *Finding) standing() standing {
+	s := standing{rank: f.Standing.Rank, score: f.Standing.Score, above: f.Standing.Above}
+	if s.rank == endedRank && f.Severity == Minor {
+		s.rank = endedMinorRank
+	}
+	s.wasOutage = s.rank == endedRank && f.Severity == Critical
+	return s
 }
 
 func (s standing) compare(o standing) int {
-	return cmp.Or(cmp.Compare(s.rank, o.rank), cmp.Compare(o.score, s.score), cmp.Compare(s.above, o.above))
+	return cmp.Or(slices.Index(rankOrder, s.rank)-slices.Index(rankOrder, o.rank), listsort.FalseFirst(!s.wasOutage, !o.wasOutage),
+		cmp.Compare(o.score, s.score), cmp.Compare(s.above, o.above))
 }
 
 // setStandings ranks groups by their harm. If no traces have shown where a group arises, its possible causes

@@ -52,6 +52,7 @@ func (f *finder) statusEpisodes(ctx context.Context, fl *fleet) (found []*episod
 			}
 		}
 	}
+	f.markStrays(ctx, fl, found)
 	return found, ctx.Err()
 }
 
@@ -74,12 +75,17 @@ func (fl *fleet) statusSubjects(series []rollups.Series, from int) (subjects []*
 			k.operation = rollups.OtherOperations
 		}
 		operation := fl.operation(k.identity)
+		if operation != nil && slices.Contains(unknownCodes, k.code.value) && fl.isCatchAll(operation, s, from) {
+			operation = fl.allEntries(k.service)
+			k.identity = operation.identity
+		}
 		for _, p := range s.Points {
 			if p.Errors >= p.Calls || operation == nil {
 				continue
 			}
 			if known[k] == nil {
 				known[k] = operation.alike(from)
+				known[k].role = operation.role
 				known[k].code = k.code
 				known[k].points = fl.withoutErrors(operation.points, from)
 				subjects = append(subjects, known[k])
@@ -91,6 +97,26 @@ func (fl *fleet) statusSubjects(series []rollups.Series, from int) (subjects []*
 		}
 	}
 	return subjects
+}
+
+// isCatchAll reports whether an operation has hardly any calls but the refused ones, from a step on. Frameworks give
+// one name to the calls that match no route. Their share only shows among all calls of the service.
+func (fl *fleet) isCatchAll(operation *subject, refused *rollups.Series, from int) bool {
+	all := fl.sumOf(operation.points, func(step int) bool { return step >= from })
+	return operation.entry && !operation.wrapper && all.Calls-refused.Total().Calls < minBaselineCalls
+}
+
+// allEntries returns a subject with the calls of all entry operations of a service.
+func (fl *fleet) allEntries(name traffic.Service) *subject {
+	all := *fl.services[name].whole
+	all.entry = true
+	all.points = nil
+	for _, s := range fl.services[name].operations {
+		if s.entry && !s.wrapper {
+			all.points = append(all.points, s.points...)
+		}
+	}
+	return &all
 }
 
 // withoutErrors returns one point for each step from a step on that has calls, in which none has failed.

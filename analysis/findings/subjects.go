@@ -244,6 +244,9 @@ type fleet struct {
 	guests   []string
 	ownCalls counts
 	ends     []*episode
+	strays   []*episode // see strays.go
+	// partial is set if some sources could not be read, so that calls only seem to be missing.
+	partial bool
 }
 
 type subjectKey struct {
@@ -310,6 +313,9 @@ func (f *finder) minutes(ctx context.Context, source rollups.Source, r *rollups.
 		return nil, err
 	}
 	f.addCompleteness(&a.Completeness)
+	if !a.Completeness.Complete() {
+		f.partialReads++
+	}
 	return a.Series, nil
 }
 
@@ -335,6 +341,7 @@ func (f *finder) readFleet(ctx context.Context, line *timeline, like *fleet) (*f
 	if like != nil {
 		reader = like.reader
 	}
+	partialBefore := f.partialReads
 	stageFields := traffic.StageFields(derived.FromContext(ctx))
 	operations, err := f.minutes(ctx, reader, line.request(rollups.Operations, byOperation|stageFields, 0))
 	if err != nil {
@@ -350,6 +357,7 @@ func (f *finder) readFleet(ctx context.Context, line *timeline, like *fleet) (*f
 	fl := &fleet{line: line, stageFields: stageFields, producers: map[rollups.Node][]*subject{}, services: map[traffic.Service]*service{},
 		byRole: make(map[subjectKey]*subject, len(operations)+len(edges)), calls: map[rollups.Node][]call{}, spans: make([]float64, line.steps), covered: make([]float64, line.steps)}
 	fl.reader = reader
+	fl.partial = f.partialReads > partialBefore
 	fl.profiles = map[traffic.Service]*traffic.Profile{}
 	fl.hasFacts = f.request.Rules.Derived.HasFacts()
 	if like != nil {
@@ -529,7 +537,7 @@ func (fl *fleet) episodes(ctx context.Context) (all []*episode, err error) {
 	for _, s := range fl.consumers {
 		all = append(all, fl.lagEpisodes(s)...)
 	}
-	return all, nil
+	return withoutHastyRepeats(all), nil
 }
 
 // countEpisodes returns the episodes in the numbers of calls that a service gets and makes.

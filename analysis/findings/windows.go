@@ -280,10 +280,11 @@ func (f *finder) follow(ctx context.Context, found, leads []*group) []*group {
 		return isExact && slices.ContainsFunc(found, func(o *group) bool { return o.has(g) || g.among(g.members, o) })
 	}
 	followed := map[window]bool{}
-	for len(leads) > 0 && countOf(found, f.wants) <= MaxFindings {
+	for len(leads) > 0 {
 		lead, w := leads[0], f.windowOf(leads[0])
 		leads = leads[1:]
-		if followed[w] || !f.wants(lead) || isFound(lead) {
+		outranks := func(g *group) bool { return f.wants(g) && g.severity.compare(lead.severity) >= 0 }
+		if followed[w] || !f.wants(lead) || countOf(found, outranks) > MaxFindings || isFound(lead) {
 			continue
 		}
 		if len(followed) == maxWindows {

@@ -250,6 +250,8 @@ func details(f *Finding) (sentences []string) {
 	switch {
 	case lead.thrown != "":
 		add("The spans of %s record an exception but no error status, and their callers %s.", lead.service, f.tense("fail", "failed"))
+	case lead.stray:
+		add("They %s on top of the usual calls, as those of a crawler do, so no request counts as lost.", f.tense("come", "came"))
 	case lead.isUnanswered():
 		add("There are no spans of %s for them: they may not have reached it.", callee)
 	case f.Origin == Wait && f.Kind == Errors:

@@ -1,0 +1,239 @@
+package findings
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// expectPages compares the outline of the findings that are not Minor.
+func expectPages(t *testing.T, found []*Finding, want string) {
+	t.Helper()
+	loud := slices.DeleteFunc(slices.Clone(found), func(f *Finding) bool { return f.Severity == Minor })
+	if got := outline(loud); got != want {
+		t.Errorf("got %q, want %q; all are %q", got, want, outline(found))
+	}
+}
+
+// Users make the first 40 calls of a minute. The others are only made in the last three minutes.
+func TestStraysAndBrokenRoutes(t *testing.T) {
+	get := func(path string, i, code int) *step {
+		return server("web", 5).with("url.path", fmt.Sprint(path, i)).with("http.response.status_code", code)
+	}
+	user := func(i int) *step { return get("/books/", i, 200) }
+	gone := func(i int) *step { return get("/books/", i, 404) }
+	crawl := func(_ bool, i int) *step { return pick(i < 40, user(i), get("/old/", i, 404)) }
+	const broken = "status web 404 own -3.."
+	for name, c := range map[string]struct {
+		calls int
+		root  func(late bool, i int) *step
+		want  string
+	}{
+		"a crawler":                 {140, crawl, ""},
+		"a slow crawler":            {48, crawl, ""},
+		"a crawler that tries IDs":  {100, func(_ bool, i int) *step { return pick(i < 40, user(i), gone(i)) }, ""},
+		"a crawler in a surge":      {140, func(late bool, i int) *step { return crawl(late, i%70) }, ""},
+		"a crawler without a route": {100, func(late bool, i int) *step { return named(pick(i < 40, "GET /books", "GET"), crawl(late, i)) }, ""},
+		"a crawler behind a proxy": {100, func(late bool, i int) *step {
+			return server("edge", 1, client(1, crawl(late, i)).failing(i >= 40, "404")).with("http.status_code", pick(i < 40, 200, 404))
+		}, ""},
+		"a crawler of a bucket": {100, func(_ bool, i int) *step {
+			return server("web", 1, peer("files", 5).failing(i >= 40, "404")).with("http.status_code", pick(i < 40, 200, 404))
+		}, ""},
+		"guessed tokens in gRPC":    {100, func(_ bool, i int) *step { return server("web", 5).with("rpc.grpc.status_code", pick(i < 40, 0, 16)) }, ""},
+		"a crawler beside a fault":  {140, func(late bool, i int) *step { return crawl(late, i).failing(late && i < 10, "bug") }, "errors web own -3.."},
+		"a broken route":            {40, func(late bool, i int) *step { return pick(late && i >= 15, gone(i), user(i)) }, broken},
+		"a rare broken route":       {40, func(late bool, i int) *step { return pick(late && i >= 35, gone(i), user(i)) }, broken},
+		"broken links":              {40, func(late bool, i int) *step { return crawl(late, pick(late, i+20, i)) }, broken},
+		"a broken route, retried":   {120, func(late bool, i int) *step { return pick(late && i >= 20, gone(i), user(i)) }, broken},
+		"a broken route in a surge": {120, func(late bool, i int) *step { return pick(late && i >= 80, gone(i), user(i)) }, broken},
+		"a replica lacks a route":   {40, func(late bool, i int) *step { return pick(late && i >= 20, named("GET", gone(i)), user(i)) }, broken},
+		"a surge hits a rate limit": {90, func(_ bool, i int) *step { return get("/books/", i, pick(i < 40, 200, 429)) }, "status web 429 own -3.."},
+	} {
+		t.Run(name, func(t *testing.T) {
+			found := newWorld(t).run(14, c.calls, func(m, i int) *step { return pick(i < 40 || m >= -3, c.root(m >= -3, i), nil) }).find(true)
+			expectPages(t, found, c.want)
+			if c.want == "" && !slices.ContainsFunc(found, func(f *Finding) bool { return f.Harm == nil && strings.Contains(f.Summary, "on top of") }) {
+				t.Errorf("no finding tells of the strays: %s", outline(found))
+			}
+		})
+	}
+}
+
+func TestRetriesThatHideEveryError(t *testing.T) {
+	for backoff, want := range map[float64]Severity{110: Minor, 1000: Major} {
+		f := newWorld(t).run(12, 60, func(m, i int) *step {
+			if m < -3 || i%3 == 0 {
+				return server("web", 2, client(1, server("pay", 2, peer("bank", 5))))
+			}
+			return server("web", 2, client(1, server("pay", backoff, peer("bank", 5).failing(true, "busy"), peer("bank", 5))))
+		}).expect(true, "errors pay bank dependency -3..")[0]
+		if f.Severity != want {
+			t.Errorf("%s: %s", f.Severity, f.Summary)
+		}
+	}
+}
+
+func TestWhichFallsPage(t *testing.T) {
+	for name, c := range map[string]struct {
+		calls  func(m int) int
+		caller string
+		want   string
+	}{
+		"a dip in thin traffic":    {calls: func(m int) int { return pick(m >= -3, 5, 36) }},
+		"thin traffic stays away":  {calls: func(m int) int { return pick(m >= -6, 5, 36) }, want: "traffic web -6.."},
+		"dense traffic collapses":  {calls: func(m int) int { return pick(m >= -3, 50, 360) }, want: "traffic web -3.."},
+		"demand halves":            {calls: func(m int) int { return pick(m >= -9, 80, 200) }},
+		"a caller has got a cache": {calls: func(m int) int { return pick(m >= -9, 20, 200) }, caller: "edge"},
+		"a slow surge ends":        {calls: func(m int) int { return pick(m >= -9, 40, min(max(40+2*(m+110), 40), 200)) }},
+		"a second collapse":        {calls: func(m int) int { return pick(m >= -9 || m >= -80 && m < -70, 20, 200) }, want: "traffic web -9.."},
+	} {
+		t.Run(name, func(t *testing.T) {
+			at := func(m int) (int, float64, float64) { return c.calls(m), 0, -10 }
+			source := flows{list: []flow{{Key: operation("web", "GET"), at: at}}}
+			if c.caller != "" {
+				source.list = append(source.list, flow{Key: edge(c.caller, "web", rollups.Service), at: at})
+			}
+			a, err := Find(t.Context(), source, tenant.Single, Request{Start: now.Add(-time.Hour), End: now})
+			if err != nil || !slices.ContainsFunc(a.Findings, func(f *Finding) bool { return f.Now < f.Before }) {
+				t.Fatal("no fall was found", err)
+			}
+			expectPages(t, a.Findings, c.want)
+		})
+	}
+}
+
+func TestDipThatHasEndedIsNoFinding(t *testing.T) {
+	newWorld(t).run(30, 36, func(m, i int) *step { return pick(i < 6 || m < -8 || m >= -6, server("web", 5), nil) }).expect(true, "")
+}
+
+func TestMissedRunsOfAFrequentJobPage(t *testing.T) {
+	found := newWorld(t).run(30, 12, func(m, i int) *step { return pick(i >= 2, server("web", 5), pick(m < -3, job("sync"), nil)) }).find(true)
+	expectPages(t, found, "silent sync -3..")
+}
+
+// A consumer takes 7 of 30 messages a minute for four minutes, and then as many as it can.
+func TestSlowConsumerIsOneIncident(t *testing.T) {
+	for name, c := range map[string]struct {
+		from, capacity int
+		want           string
+	}{
+		"while it is slow":       {-4, 30, "slow worker mail dependency -4.."},
+		"after it has caught up": {-12, 80, "slow worker mail dependency -12..-8"},
+		"while it catches up":    {-12, 36, "slow worker mail dependency -12..-8"},
+		"it never catches up":    {-12, 30, "lag worker scans -12..; slow worker mail dependency -12..-8"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			backlog := 0
+			newWorld(t).run(30, 30+c.capacity, func(m, i int) *step {
+				slow := m >= c.from && m < c.from+4
+				if i < 30 {
+					backlog++
+					return server("web", 5, publish("scans"))
+				}
+				if backlog == 0 || slow && i >= 37 {
+					return nil
+				}
+				backlog--
+				process := consumer("worker", 0).with("messaging.destination.name", "scans")
+				process.children = []*step{peer("mail", pick(slow, 6000.0, 50))}
+				return process
+			}).expect(true, c.want)
+		})
+	}
+}
+
+// In its first minute, more calls for each request only show as slowness. The incident must be the same by then.
+func TestRepeatedCallsAreOneIncident(t *testing.T) {
+	stock := func(way, ms float64) *step { return client(way, server("stock", ms, query(ms))) }
+	for name, c := range map[string]struct {
+		usual, added *step
+		oneIn        int
+	}{
+		"the same query":          {query(20), query(20), 1},
+		"a new query":             {query(20), named("SELECT item", query(20)), 1},
+		"a new and slower query":  {query(5), named("SELECT item", query(20)), 1},
+		"in a rare route":         {query(20), named("SELECT item", query(20)), 4},
+		"in a mapper":             {query(5), inner("load", 15, query(5)), 1},
+		"a new peer":              {query(5), cache("get", 20), 1},
+		"a service":               {stock(1, 10), stock(1, 10), 1},
+		"a service under load":    {stock(1, 5), stock(1, 12), 1},
+		"a longer way under load": {stock(6, 1), stock(18, 1), 1},
+		"a new operation":         {stock(1, 5), client(1, named("item", server("stock", 20))), 1},
+	} {
+		for _, minutes := range []int{1, 4} {
+			t.Run(fmt.Sprint(name, " ", minutes), func(t *testing.T) {
+				found := newWorld(t).run(11+minutes, 24, func(m, i int) *step {
+					more := slices.Repeat([]*step{c.added}, pick(m >= -minutes && i%c.oneIn == 0, 15, 0))
+					cart := named(pick(i%c.oneIn == 0, "list", "show"), server("cart", 5, append(more, c.usual)...))
+					return server("edge", 1, client(1, server("web", 5, client(1, cart))))
+				}).find(true)
+				if len(found) != 1 || found[0].Incident != hashOf("cart") || !slices.Contains(found[0].Suffering, "web") {
+					t.Error(outline(found))
+				}
+			})
+		}
+	}
+}
+
+func TestSlowCalleeThatIsAskedTwiceKeepsTheBlame(t *testing.T) {
+	found := newWorld(t).run(15, 40, func(m, _ int) *step {
+		call := client(1, server("stock", pick(m >= -4, 500.0, 10)))
+		return server("web", 5, slices.Repeat([]*step{call}, pick(m >= -4, 2, 1))...)
+	}).find(true)
+	expectPages(t, found, "slow stock own -4..")
+}
+
+func TestHarmlessFindingsDisplaceNoOutage(t *testing.T) {
+	source := flows{minutes: 50, list: []flow{{Key: operation("pay", "charge"), at: change(-30, -28, 1, 10)}, {Key: operation("cart", "add"), at: change(-35, -15, 0.3, 10)}}}
+	for i := range MaxFindings + 2 {
+		source.list = append(source.list, flow{Key: operation(fmt.Sprint("drift", i), "GET"), at: change(-5, 0, 0, 42)})
+	}
+	a, err := Find(t.Context(), source, tenant.Single, Request{Start: now.Add(-time.Hour), End: now})
+	if err != nil || len(a.Findings) != MaxFindings {
+		t.Fatal(err, a)
+	}
+	expectPages(t, a.Findings[:2], "errors pay -30..-28; errors cart -35..-15")
+
+	vanished := &Finding{Severity: Minor, Standing: Standing{Rank: noticedRank, Score: 1e6}.Ended()}
+	if ByHarm(vanished, a.Findings[1]) < 0 {
+		t.Error("a minor finding has passed a major one by ending")
+	}
+}
+
+// unread is a source that says that it lacks an ingester.
+type unread struct{ flows }
+
+func (s unread) Rollups(ctx context.Context, id tenant.ID, r *rollups.Request) (*rollups.Answer, error) {
+	a, err := s.flows.Rollups(ctx, id, r)
+	if err == nil {
+		a.Completeness.Failed = []storage.FailedSource{{Name: "ingester-1"}}
+	}
+	return a, err
+}
+
+func TestUnreadCallsAreNotMissing(t *testing.T) {
+	for _, left := range []int{0, 10} {
+		at := func(m int) (int, float64, float64) { return pick(m < -8, 100, left), 0, -10 }
+		source := flows{minutes: 40, list: []flow{{Key: operation("web", "GET"), at: at}, {Key: operation("pay", "charge"), at: at}}}
+		r := Request{Start: now.Add(-time.Hour), End: now}
+		complete, err := Find(t.Context(), source, tenant.Single, r)
+		if err != nil || len(complete.Findings) != 1 {
+			t.Fatal(err, complete)
+		}
+		for _, r.Ongoing = range [][]*Finding{nil, complete.Findings} {
+			a, err := Find(t.Context(), unread{source}, tenant.Single, r)
+			if err != nil {
+				t.Fatal(err)
+			}
+			expectPages(t, a.Findings, outline(r.Ongoing))
+		}
+	}
+}
