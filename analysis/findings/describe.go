@@ -84,7 +84,7 @@ func (g *group) finding() *Finding {
 // a slow database do not suffer if their latency merely drifts.
 func (g *group) suffers(e *episode) bool {
 	from, to := g.stepsOf(e)
-	if e.isCount() || from == to {
+	if e.isCount() || e.stray || from == to {
 		return false
 	}
 	return e == g.lead() || e.cause != nil && e.root().service == g.lead().service || e.isStriking() || e.ownHarm().delay() >= noticeable

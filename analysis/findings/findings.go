@@ -360,6 +360,7 @@ func (f *finder) detect(ctx context.Context, line *timeline, withAttributes bool
 		if err != nil {
 			f.Lacks.Add(NewLack(LackCheckFailed, "status codes were not checked").Because(Reason(ctx, err)))
 		}
+		episodes = slices.DeleteFunc(episodes, func(e *episode) bool { return e.catchAll && e.isFall() })
 		episodes = slices.Concat(episodes, more, codes)
 	}
 	f.reportGuesses(fleet)

@@ -162,7 +162,8 @@ func TestSeverityFollowsHarm(t *testing.T) {
 		"thin traffic is 34 times slower":  {thin(204), Major},
 		"a quiet minute, two calls missed": {quiet(2, -4), Minor},
 		"eight quiet minutes":              {quiet(2, -11), Major},
-		"a quiet minute, 40 calls missed":  {quiet(40, -4), Critical},
+		"a quiet minute, 40 calls missed":  {quiet(40, -4), Minor},
+		"two quiet minutes, 80 missed":     {quiet(40, -5), Critical},
 		"a surge that harms nobody":        {func(m, i int) *step { return pick(m >= -6 || i < 12, server("web", 5), nil) }, Minor},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -41,7 +41,7 @@ const (
 	// A silence is Minor until minMissed calls are missing, or it has lasted minSilentMinutes.
 	minMissed, minSilentMinutes = 20, 5
 	// Thin traffic comes from a few senders, whose pauses are not independent. So a fall is a dip until minFallen
-	// stored calls are missing, or it has lasted minSilentMinutes.
+	// stored calls are missing, or it has lasted minSilentMinutes. One silent minute needs as many.
 	minFallen = 200
 	// Demand may halve within minutes. If only collapseShare of the requests are left, the others probably fail before
 	// they reach anything that sends spans.
@@ -54,10 +54,10 @@ const (
 func (g *group) judge() {
 	lead := g.lead()
 	switch {
-	case g.isOutage():
-		g.severity = Critical
 	case lead.what() == Silent && g.isLull():
 		g.severity = Minor
+	case g.isOutage():
+		g.severity = Critical
 	case lead.what() == Traffic && lead.isFall() && !slices.ContainsFunc(g.episodes(), g.isHarmOfFall):
 		g.severity = Minor
 	case lead.isFall() || g.harm.Lost >= minLost || g.hasCostlyDelay() || slices.ContainsFunc(g.episodes(), (*episode).leavesWorkUndone):
@@ -89,7 +89,11 @@ func (g *group) isOutage() bool {
 // isLull reports whether a silence has kept so few calls away that it may be a pause of their senders.
 func (g *group) isLull() bool {
 	lead := g.lead()
-	return !lead.probesFail && !g.missesRuns(lead) && lead.harm.Lost < minMissed && g.minutes() < minSilentMinutes && (!g.traced || g.harm.Lost < minLost)
+	if lead.probesFail || g.missesRuns(lead) || g.traced && g.harm.Lost >= minLost {
+		return false
+	}
+	wasBrief := !g.ongoing && g.minutes() <= 1 && g.missesFew(lead) && !slices.ContainsFunc(g.episodes(), (*episode).leavesWorkUndone)
+	return wasBrief || lead.harm.Lost < minMissed && g.minutes() < minSilentMinutes
 }
 
 // missesRuns reports whether a silence is that of a job. Calls that come by a timer may only be somebody's polls.
@@ -118,7 +122,11 @@ func (g *group) isHarmOfFall(e *episode) bool {
 
 // isDip reports whether an episode is a fall of traffic that may be chance.
 func (g *group) isDip(e *episode) bool {
-	return e.what() == Traffic && e.isFall() && e.to-e.from < g.line.stepsIn(minSilentMinutes) && e.harm.Lost < minFallen*g.fleet.countsOf(e.subject).weight
+	return e.what() == Traffic && e.isFall() && e.to-e.from < g.line.stepsIn(minSilentMinutes) && g.missesFew(e)
+}
+
+func (g *group) missesFew(e *episode) bool {
+	return e.harm.Lost < minFallen*g.fleet.countsOf(e.subject).weight
 }
 
 func (g *group) minutes() float64 { return float64(g.to-g.from) * float64(g.line.step) }

@@ -60,11 +60,20 @@ func TestStraysAndBrokenRoutes(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			found := newWorld(t).run(14, c.calls, func(m, i int) *step { return pick(i < 40 || m >= -3, c.root(m >= -3, i), nil) }).find(true)
 			expectPages(t, found, c.want)
-			if c.want == "" && !slices.ContainsFunc(found, func(f *Finding) bool { return f.Harm == nil && strings.Contains(f.Summary, "on top of") }) {
+			if c.want == "" && !slices.ContainsFunc(found, func(f *Finding) bool {
+				return f.Harm == nil && len(f.Suffering) == 0 && strings.Contains(f.Summary, "on top of")
+			}) {
 				t.Errorf("no finding tells of the strays: %s", outline(found))
 			}
 		})
 	}
+}
+
+func TestNobodyMissesACrawler(t *testing.T) {
+	newWorld(t).run(20, 40, func(m, i int) *step {
+		stray := named("GET", server("web", 5)).with("http.response.status_code", 404)
+		return pick(i < 25, server("web", 5), pick(m < -6, stray, nil))
+	}).expect(true, "")
 }
 
 func TestRetriesThatHideEveryError(t *testing.T) {
@@ -87,13 +96,14 @@ func TestWhichFallsPage(t *testing.T) {
 		caller string
 		want   string
 	}{
-		"a dip in thin traffic":    {calls: func(m int) int { return pick(m >= -3, 5, 36) }},
-		"thin traffic stays away":  {calls: func(m int) int { return pick(m >= -6, 5, 36) }, want: "traffic web -6.."},
-		"dense traffic collapses":  {calls: func(m int) int { return pick(m >= -3, 50, 360) }, want: "traffic web -3.."},
-		"demand halves":            {calls: func(m int) int { return pick(m >= -9, 80, 200) }},
-		"a caller has got a cache": {calls: func(m int) int { return pick(m >= -9, 20, 200) }, caller: "edge"},
-		"a slow surge ends":        {calls: func(m int) int { return pick(m >= -9, 40, min(max(40+2*(m+110), 40), 200)) }},
-		"a second collapse":        {calls: func(m int) int { return pick(m >= -9 || m >= -80 && m < -70, 20, 200) }, want: "traffic web -9.."},
+		"a dip in thin traffic":            {calls: func(m int) int { return pick(m >= -3, 5, 36) }},
+		"thin traffic stays away":          {calls: func(m int) int { return pick(m >= -6, 5, 36) }, want: "traffic web -6.."},
+		"dense traffic collapses":          {calls: func(m int) int { return pick(m >= -3, 50, 360) }, want: "traffic web -3.."},
+		"a silent minute in dense traffic": {calls: func(m int) int { return pick(m == -4, 0, 360) }, want: "silent web -4..-3"},
+		"demand halves":                    {calls: func(m int) int { return pick(m >= -9, 80, 200) }},
+		"a caller has got a cache":         {calls: func(m int) int { return pick(m >= -9, 20, 200) }, caller: "edge"},
+		"a slow surge ends":                {calls: func(m int) int { return pick(m >= -9, 40, min(max(40+2*(m+110), 40), 200)) }},
+		"a second collapse":                {calls: func(m int) int { return pick(m >= -9 || m >= -80 && m < -70, 20, 200) }, want: "traffic web -9.."},
 	} {
 		t.Run(name, func(t *testing.T) {
 			at := func(m int) (int, float64, float64) { return c.calls(m), 0, -10 }

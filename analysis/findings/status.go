@@ -76,6 +76,7 @@ func (fl *fleet) statusSubjects(series []rollups.Series, from int) (subjects []*
 		}
 		operation := fl.operation(k.identity)
 		if operation != nil && slices.Contains(unknownCodes, k.code.value) && fl.isCatchAll(operation, s, from) {
+			operation.catchAll = true
 			operation = fl.allEntries(k.service)
 			k.identity = operation.identity
 		}
@@ -103,7 +104,8 @@ func (fl *fleet) statusSubjects(series []rollups.Series, from int) (subjects []*
 // one name to the calls that match no route. Their share only shows among all calls of the service.
 func (fl *fleet) isCatchAll(operation *subject, refused *rollups.Series, from int) bool {
 	all := fl.sumOf(operation.points, func(step int) bool { return step >= from })
-	return operation.entry && !operation.wrapper && all.Calls-refused.Total().Calls < minBaselineCalls
+	unknown := refused.Total().Calls
+	return operation.entry && !operation.wrapper && all.Calls-unknown < min(unknown, minBaselineCalls)
 }
 
 // allEntries returns a subject with the calls of all entry operations of a service.

@@ -131,6 +131,8 @@ type subject struct {
 	stage       derived.Stage // set for a stage of the calls to a dependency
 	// entry is set if the spans are calls or messages to their service, and wrapper if others stand for some of them.
 	entry, wrapper bool
+	// catchAll is set once status codes have shown that the calls match no route. Nobody misses such calls.
+	catchAll bool
 	// hasRequests is also set for the runs of a job, which are no entry.
 	hasRequests bool
 	classes     []derived.Class
