@@ -75,7 +75,7 @@ func (e *episode) isInPlaceOf(o *episode) bool {
 // isOfSame reports whether two episodes would be members of one group if they happened at the same time.
 func (e *episode) isOfSame(o *episode) bool {
 	switch {
-	case e.what() != o.what() || e.code.value != o.code.value || e.isSurge() != o.isSurge():
+	case e.what() != o.what() || e.code.value != o.code.value || e.isSurge() != o.isSurge() || e.stray != o.stray:
 		return false
 	case e.what() == Lag && e.dependency == o.dependency: // several consumers wait for one queue
 		return true
@@ -122,12 +122,12 @@ func (fl *fleet) relevant(episodes []*episode) (_ []*episode, cut bool) {
 // linked sets the causes of episodes, and returns them with those that it has added as causes.
 func (fl *fleet) linked(episodes []*episode) []*episode {
 	graph := &graph{fl, map[rollups.Node]map[rollups.Node]bool{}}
-	strays, episodes := fl.groupStrays(episodes)
+	strays, episodes := linkStrays(episodes)
 	episodes = fl.anchor(fl.withoutCallersWaits(episodes))
 	linkTimeouts(episodes)
 	graph.link(episodes)
 	fl.markPoolWaits(episodes)
-	return episodes
+	return append(episodes, strays...)
 }
 
 // fold makes one group of each incident that somebody would feel. The episodes must be linked.
@@ -139,7 +139,7 @@ func (fl *fleet) fold(episodes []*episode) []*group {
 	}
 	groups = slices.DeleteFunc(merged(groups), func(g *group) bool { return !g.isFelt() })
 	graph.setStandings(groups)
-	return append(groups, strays...)
+	return groups
 }
 
 // withoutCallersWaits drops the waits of a service that waits longer for most of its callees, while nobody else
@@ -242,7 +242,7 @@ func merged(groups []*group) (incidents []*group) {
 		i := slices.IndexFunc(incidents, func(o *group) bool {
 			a, b := g.lead(), o.lead()
 			together := max(a.from-b.from, b.from-a.from) <= maxGapSteps || a.isCount() && b.isCount()
-			return a.isInPlaceOf(b) && a.overlaps(b) && together && !a.everything && !b.everything
+			return a.isInPlaceOf(b) && a.overlaps(b) && together && !a.everything && !b.everything && a.stray == b.stray
 		})
 		if i < 0 {
 			incidents = append(incidents, g)

@@ -272,6 +272,10 @@ func (g *group) fatality(e *episode) float64 {
 // The episodes of one service and depth cover different requests, so their harm adds up. Those of different
 // services cover the same requests, so the largest sum counts. The entry points of all services are one depth.
 func (g *group) weigh() {
+	if g.lead().stray {
+		g.severity = Minor
+		return
+	}
 	type level struct {
 		traffic.Service
 		kind                         Kind

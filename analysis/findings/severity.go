@@ -262,7 +262,7 @@ func (g *graph) setStandings(groups []*group) {
 	}
 	for _, o := range groups {
 		for _, below := range groups {
-			if o == below || o.lead().verdict != nil || o.lead().isCount() || below.lead().isCount() || !g.mayFollow(o.lead(), below.lead()) {
+			if o == below || o.lead().verdict != nil || o.lead().isCount() || below.lead().isCount() || below.lead().stray || !g.mayFollow(o.lead(), below.lead()) {
 				continue
 			}
 			if o.above++; own(o).compare(below.standing) < 0 && (below.noticed || o.severity != Critical) {

@@ -153,11 +153,10 @@ func (fl *fleet) isStray(entry *span) bool {
 	})
 }
 
-// groupStrays makes groups of the strays and the surges that they are, and returns the other episodes. Strays neither
+// linkStrays links the strays and the surges that they are, and parts them from the other episodes. Strays neither
 // cause nor describe a fault that happens beside them.
-func (fl *fleet) groupStrays(episodes []*episode) (groups []*group, others []*episode) {
+func linkStrays(episodes []*episode) (linked, others []*episode) {
 	strays := slices.DeleteFunc(slices.Clone(episodes), func(e *episode) bool { return !e.stray })
-	var all []*episode
 	for _, e := range episodes {
 		first := slices.IndexFunc(strays, func(o *episode) bool {
 			return e == o || e.beginsWith(o) && (e.stray && e.code.value == o.code.value || e.isSurge() && e.service == o.service)
@@ -169,11 +168,7 @@ func (fl *fleet) groupStrays(episodes []*episode) (groups []*group, others []*ep
 		if strays[first] != e {
 			e.cause = strays[first]
 		}
-		all = append(all, e)
+		linked = append(linked, e)
 	}
-	groups = fl.group(all)
-	for _, g := range groups {
-		g.setSeverity(Minor)
-	}
-	return groups, others
+	return linked, others
 }
