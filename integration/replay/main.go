@@ -27,7 +27,8 @@ Feeds a recording, or generated traffic, to Clew at the times of its arrival, on
 configuration, with notifications to two webhooks: "chat" gets every alert, and "pager" the critical ones.
 
 For each fault it prints the messages, their delay and blame, and the incident as finally stored. Then it prints the
-needless alerts, the lost pages and the totals. It exits with 1 if a page was lost, and with 2 after wrong input.
+needless alerts, the lost pages, the titles that contradict the breakdown on their page, and the totals. It exits
+with 1 if a page was lost or a title is contradicted, and with 2 after wrong input.
 
 ` + replay.FolderFormat + `
 
@@ -66,7 +67,7 @@ func main() {
 	inTest(func(t *testing.T) {
 		report := replay.Run(t, recording, c.options)
 		exitAfter(c.print(report))
-		os.Exit(min(len(report.LostPages), 1))
+		os.Exit(min(len(report.LostPages)+len(report.Contradictions), 1))
 	})
 }
 

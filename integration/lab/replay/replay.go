@@ -8,6 +8,8 @@
 // is no compactor, which changes no answer. Computing takes no virtual time, so a delay is only that of the intervals
 // and the thresholds.
 //
+// The page of each delay is opened in each of its forms and at the end (pages.go), and compared with its title (titles.go).
+//
 // A test of generated faults compares reports:
 //
 //	traffic := replay.NewTraffic(seed, 40*time.Minute)
@@ -48,6 +50,7 @@ import (
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/querier/recent"
 	"github.com/clewtrace/clew/ruler"
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 )
@@ -69,6 +72,7 @@ type Options struct {
 
 // Run replays a recording, which it does not modify. It ends with the traffic, because what follows would be a
 // silence of all services. It has its own virtual clock, so call it outside lab.At, and in no parallel test.
+// It fails the test if a title contradicts the breakdown on its page.
 func Run(t *testing.T, r *Recording, o Options) *Report {
 	t.Helper()
 	if len(r.Pushes) == 0 {
@@ -86,7 +90,9 @@ func Run(t *testing.T, r *Recording, o Options) *Report {
 		p.finish()
 		report.Warnings = strings.FieldsFunc(p.log.String(), func(c rune) bool { return c == '\n' })
 		report.judge(r.Faults, p.inbox.received(), p.stored.incidents)
+		report.pages = p.pages
 	})
+	report.checkTitles(t)
 	return report
 }
 
@@ -96,11 +102,13 @@ type process struct {
 	distributor *distributor.Distributor
 	querier     frontend.Counter
 	keeper      *incidents.Keeper
+	rules       *derived.Rules
 	// stop ends the background work, and waits for it.
 	stop func()
 
 	inbox  inbox
 	stored stored
+	pages  []*page
 	log    strings.Builder // may be read after stop
 }
 
@@ -109,6 +117,7 @@ func start(t *testing.T, cfg limits.Config) *process {
 	log := slog.New(slog.NewTextHandler(&p.log, &slog.HandlerOptions{Level: slog.LevelWarn}))
 	source, err := limits.New(cfg, limits.Options{Logger: log})
 	p.must(err)
+	p.rules = source.Derived(tenant.Single)
 
 	in, err := ingestertest.OpenWith(t, vfs.NewMemory(), "data", ingester.DefaultConfig(), ingestertest.Options{Name: "replay", Limits: source})
 	p.must(err)
@@ -180,6 +189,9 @@ func (p *process) finish() {
 	for changed := true; changed; changed = p.look() {
 		advanceTo(time.Now().Add(deliveryTime))
 	}
+	for _, in := range p.stored.incidents {
+		p.open(in)
+	}
 	p.stop()
 }
 
@@ -187,7 +199,11 @@ func (p *process) finish() {
 func (p *process) look() bool {
 	history, err := p.keeper.List(p.t.Context(), p.querier, tenant.Single, &incidents.Query{End: time.Now().Add(time.Hour), Limit: 1 << 20})
 	p.must(err)
-	return p.stored.update(history.Incidents)
+	changed := p.stored.update(history.Incidents)
+	for _, in := range changed {
+		p.open(in)
+	}
+	return len(changed) > 0
 }
 
 // advanceTo lets time pass. Work that is due at that very instant goes first, so that every replay has the same order.

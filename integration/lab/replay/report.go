@@ -25,9 +25,13 @@ type Report struct {
 	// Incidents has all that were stored.
 	Incidents []*Incident `json:"incidents,omitempty"`
 	LostPages []LostPage  `json:"lostPages,omitempty"`
+	// Contradictions has the titles that the breakdown on their page contradicts.
+	Contradictions []Contradiction `json:"contradictions,omitempty"`
 	// Warnings has the warnings and errors that Clew logged.
 	Warnings []string `json:"warnings,omitempty"`
 	Totals   Totals   `json:"totals"`
+
+	pages []*page
 }
 
 // Verdict judges the alerts of a fault.

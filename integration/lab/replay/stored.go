@@ -43,8 +43,8 @@ type stored struct {
 	incidents []*Incident
 }
 
-// update takes the current list, which has the latest start first. It reports whether any incident has a new form.
-func (s *stored) update(list []incidents.Incident) (changed bool) {
+// update takes the current list, which has the latest start first. It returns the incidents that have a new form.
+func (s *stored) update(list []incidents.Incident) (changed []*Incident) {
 	for _, in := range s.incidents {
 		in.Retracted = true // unless the list still has it
 	}
@@ -55,7 +55,9 @@ func (s *stored) update(list []incidents.Incident) (changed bool) {
 			s.incidents = append(s.incidents, in)
 		}
 		in.Incident = current
-		changed = in.noteForm() || changed
+		if in.noteForm() {
+			changed = append(changed, in)
+		}
 	}
 	return changed
 }

@@ -48,6 +48,10 @@ func (r *Report) String() string {
 		title := incidentWithID(r.Incidents, lost.Incident).Finding.Title
 		p.line("  LOST: %s became %s, and did not reach %s: %s", lost.Incident, lost.Severity, lost.Receiver, title)
 	}
+	p.heading("Titles that contradict their breakdown: %d, in %s", len(r.Contradictions), plural.Of(len(r.pages), "page"))
+	for _, c := range r.Contradictions {
+		p.line("  CONTRADICTED: %s at %s: %q, but %s", c.Incident, clock(c.At), c.Title, c.Breakdown)
+	}
 	p.totals(&r.Totals, len(r.Faults))
 	return p.String()
 }
