@@ -16,8 +16,7 @@ import (
 func (fl *fleet) stageOf(k *rollups.Key) (id identity, ok bool) {
 	id = fl.operationOf(k)
 	id.dependency = fl.stagePeers[traffic.SourceOf(k)]
-	isStore := id.dependency.Kind == rollups.Database || id.dependency.Kind == rollups.Cache
-	return id, isStore && k.Operation != rollups.OtherOperations && id.apart == ""
+	return id, isStore(id.dependency) && k.Operation != rollups.OtherOperations && id.apart == ""
 }
 
 // addStages adds the subjects of stages, and tells the other subjects of dependencies which spans are no calls.
@@ -45,6 +44,7 @@ func (fl *fleet) addStages(operations, edges []rollups.Series) {
 		fl.onlyStages[operation] = (only || !seen) && series.Stage != derived.NoStage
 		id, ok := fl.stageOf(&series.Key)
 		if !ok {
+			fl.addInnerStage(id, series)
 			continue
 		}
 		s := fl.find(id, plain)
@@ -64,6 +64,20 @@ func (fl *fleet) addStages(operations, edges []rollups.Series) {
 		fl.calls[caller] = append(fl.calls[caller], call{to: s.dependency, points: s.points})
 	}
 }
+
+// addInnerStage keeps a series in which an HTTP client gets its connections. It ignores any other.
+func (fl *fleet) addInnerStage(id identity, series *rollups.Series) {
+	if series.Stage == derived.NoStage || series.Stage == derived.Part || id.apart != "" || isStore(series.Server) {
+		return
+	}
+	if callee, ok := fl.serviceAt(id.dependency, series.Namespace); ok {
+		id.dependency = callee
+	}
+	sv := fl.service(id.service)
+	sv.innerStages = append(sv.innerStages, &subject{identity: id, stage: series.Stage, points: series.Points})
+}
+
+func isStore(n rollups.Node) bool { return n.Kind == rollups.Database || n.Kind == rollups.Cache }
 
 // isStage reports whether the spans of a subject only prepare calls.
 func (fl *fleet) isStage(s *subject) bool {
@@ -109,6 +123,7 @@ const (
 func (fl *fleet) markPoolWaits(episodes []*episode) {
 	for _, e := range episodes {
 		if e.stage != derived.PoolWait {
+			fl.markInnerPoolWait(e, episodes)
 			continue
 		}
 		alongside := slices.DeleteFunc(slices.Clone(episodes), func(o *episode) bool {
@@ -121,6 +136,48 @@ func (fl *fleet) markPoolWaits(episodes []*episode) {
 			}
 		}
 	}
+}
+
+// markInnerPoolWait is markPoolWaits for an HTTP client, whose wait for its pool makes the calls themselves slow.
+func (fl *fleet) markInnerPoolWait(e *episode, all []*episode) {
+	waited := fl.innerPoolWait(e)
+	if waited == 0 {
+		return
+	}
+	added := fl.addedTime(e.subject, e)
+	if fl.canDrain(e, &e.during, e.during.seconds-added, added-waited) {
+		return
+	}
+	// Traces show only that the service waits for something that it calls.
+	e.ownPool = true
+	e.cause = nil
+	e.wait = nil
+	for _, o := range all {
+		if v := o.verdict; o.cause == nil && !o.ownPool && v != nil && v.service == e.service && v.at.isStage && o.overlaps(e) {
+			o.cause = e
+		}
+	}
+}
+
+// innerPoolWait returns the seconds that the slow calls of an episode have lost in the pool of their HTTP client. It is 0
+// unless those are most of what the calls have lost. The time to open connections does not count.
+func (fl *fleet) innerPoolWait(e *episode) (waited float64) {
+	if e.what() != Slow || e.role != answered && e.dependency.Kind != rollups.External {
+		return 0
+	}
+	for _, s := range fl.service(e.service).innerStages {
+		switch {
+		case s.stage != derived.PoolWait: // it may name the peer by its address
+			waited -= max(fl.addedTime(s, e), 0)
+		case s.dependency == e.dependency || s.dependency.Name == "":
+			waited += fl.addedTime(s, e)
+		}
+	}
+	// A wait far beyond what these calls have lost is that of others.
+	if added := fl.addedTime(e.subject, e); waited <= added/2 || waited > (1+comparable)*added {
+		return 0
+	}
+	return waited
 }
 
 // explainsWait reports whether an episode of a database matters more than the wait for a pool of connections to it.
@@ -172,13 +229,22 @@ func (fl *fleet) holdsConnections(queries *subject, pool *episode) bool {
 	case added >= fl.addedTime(pool.subject, pool), usual.exceededBy(stalled, &during.Sample, during.bad[stalled]) >= hint.evidence:
 		return true
 	}
-	drained := added / (float64(pool.to-pool.from) * fl.line.seconds())
-	return during.seconds >= drainingFactor*expected && (drained >= minDrained || added >= minDrainingDelay*during.Calls)
+	return fl.canDrain(pool, &during, expected, added)
 }
 
-// drainsPool reports whether a group is about slow queries whose service loses even more time in the wait for its pool.
+// canDrain reports whether some calls in the time of an episode have become slow enough to drain their pool. They were
+// expected to use their connections for some seconds in all, and have added others.
+func (fl *fleet) canDrain(e *episode, during *tally, expected, added float64) bool {
+	drained := added / (float64(e.to-e.from) * fl.line.seconds())
+	return expected+added >= drainingFactor*expected && (drained >= minDrained || added >= minDrainingDelay*during.Calls)
+}
+
+// drainsPool reports whether a group is about slow calls whose service loses even more time in the wait for its pool.
 func (g *group) drainsPool() bool {
 	lead := g.lead()
+	if g.fleet.innerPoolWait(lead) > 0 {
+		return true
+	}
 	return lead.what() == Slow && !lead.connects() && slices.ContainsFunc(g.fleet.callsTo(lead.dependency, derived.PoolWait), func(pool *subject) bool {
 		return pool.service == lead.service && g.fleet.addedTime(pool, lead) > max(g.fleet.addedTime(lead.subject, lead), 0)
 	})

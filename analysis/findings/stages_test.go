@@ -86,6 +86,35 @@ func TestLockThatDrainsThePool(t *testing.T) {
 	}
 }
 
+func TestPoolOfAnHTTPClient(t *testing.T) {
+	for name, c := range map[string]struct {
+		callee                string
+		wait, connect, answer float64
+		want, title           string
+	}{
+		"to an external service":   {"cards.test", 600, 1, 30, "slow api cards.test own -4..", "api waits longer for its pool of connections to cards.test"},
+		"to a service":             {"stock", 600, 1, 20, "slow api stock own -4..", "api waits longer for its pool of connections to stock"},
+		"slow answers drain it":    {"cards.test", 900, 1, 400, "slow api cards.test dependency -4..", "slower, so api waits for its pool of connections"},
+		"new connections are slow": {"cards.test", 0.1, 600, 20, "slow api cards.test dependency -4..", "times slower"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			found := newWorld(t).run(16, 30, func(m, _ int) *step {
+				pool := named("http.getconn", peer(c.callee, pick(m >= -4, c.wait, 0.1)))
+				pool.children = []*step{named("http.connect", peer("10.0.0.7", pick(m >= -4, c.connect, 1)))}
+				call := peer(c.callee, pick(m >= -4, c.answer, 20))
+				call.children = []*step{pool}
+				if c.callee == "stock" {
+					call.children = append(call.children, server("stock", 5))
+				}
+				return server("web", 5, client(1, server("api", 5, call)))
+			}).expect(true, c.want)[0]
+			if !strings.HasSuffix(found.Title, c.title) {
+				t.Errorf("the title is %q", found.Title)
+			}
+		})
+	}
+}
+
 func TestMoreLookupsAreNotMoreCalls(t *testing.T) {
 	newWorld(t).run(20, 30, func(m, _ int) *step {
 		root := server("web", 5, query(3))

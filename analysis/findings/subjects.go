@@ -181,6 +181,8 @@ type service struct {
 	// probes, waits and repeats are not among the operations. The spans in coldStarts are.
 	probes, waits, repeats []*subject
 	coldStarts             []rollups.Point
+	// innerStages are the stages within the spans of its calls to services. Their dependency may be unknown.
+	innerStages []*subject
 	// onlyAtProxy has the requests that a proxy has passed on, and for which no other span stands.
 	onlyAtProxy []rollups.Point
 	// withWaits has the requests and the waits, which show that an idle worker runs. It is nil without waits.

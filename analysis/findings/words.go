@@ -261,7 +261,11 @@ func details(f *Finding) (sentences []string) {
 	case lead.ownVersion != "":
 		add("The calls of other versions to %s succeeded at the same time.", f.Peer)
 	case lead.ownPool:
-		add("The queries to %s do not explain it: the pool may be too small, or %s may hold its connections too long.", f.Peer, lead.service)
+		calls := "queries to"
+		if !isStore(lead.dependency) {
+			calls = "answers of"
+		}
+		add("The %s %s do not explain it: the pool may be too small, or %s may hold its connections too long.", calls, f.Peer, lead.service)
 	case lead.stage == derived.PoolWait:
 		add("They take a connection from the pool of %s: either all are in use, or it has trouble opening new ones.", lead.service)
 	case g.ending == endsAsPlanned:
