@@ -59,6 +59,8 @@ type Query struct {
 	// Since is when the problem began. The spans that start in (During.Start, During.End] are read.
 	Since  time.Time
 	During storage.TimeRange
+	// Calm, if set, is the time before Since that may be compared with. Other problems may lie outside of it.
+	Calm storage.TimeRange
 	// Usual is the share of calls that Bad matches in the baseline.
 	Usual float64
 	// PartAttribute and PartValue are set if the problem was detected in only one version, region or pod.
@@ -81,8 +83,11 @@ func (q *Query) selection() string {
 // the problem may have begun unnoticed.
 func (q *Query) earlier() storage.TimeRange {
 	end := q.Since.Add(-time.Minute)
+	if at := uint64(max(end.UnixNano(), 0)); q.Calm.End != 0 && (at > q.Calm.End || at <= q.Calm.Start) {
+		end = time.Unix(0, int64(q.Calm.End))
+	}
 	start := end.Add(-max(time.Duration(q.During.End-q.During.Start)/2, minEarlier))
-	return storage.TimeRange{Start: uint64(max(start.UnixNano(), 0)), End: uint64(max(end.UnixNano(), 0))}
+	return storage.TimeRange{Start: max(uint64(max(start.UnixNano(), 0)), q.Calm.Start), End: uint64(max(end.UnixNano(), 0))}
 }
 
 // causeSearch looks for the causes of one finding.

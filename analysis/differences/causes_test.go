@@ -425,3 +425,17 @@ func TestRoundDown(t *testing.T) {
 		}
 	}
 }
+
+func TestEarlierTimeIsCalm(t *testing.T) {
+	ago := func(from, to time.Duration) storage.TimeRange {
+		return between(faultStart.Add(-from*time.Minute), faultStart.Add(-to*time.Minute))
+	}
+	for calm, want := range map[storage.TimeRange]storage.TimeRange{
+		{}: ago(7, 1), ago(30, 0): ago(7, 1), ago(5, 0): ago(5, 1), ago(30, 10): ago(16, 10), ago(1, 0): ago(1, 0),
+	} {
+		q := &Query{Since: faultStart, During: ago(0, -2), Calm: calm}
+		if got := q.earlier(); got != want {
+			t.Errorf("within %v: got %v, want %v", calm, got, want)
+		}
+	}
+}

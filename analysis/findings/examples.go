@@ -5,7 +5,6 @@ import (
 	"encoding/hex"
 	"fmt"
 	"math"
-	"time"
 
 	"github.com/clewtrace/clew/analysis/spans"
 )
@@ -54,13 +53,6 @@ func (v *verdict) spanOf(e *episode) *span {
 		}
 	}
 	return nil
-}
-
-// beforehand returns the end of a group's baseline.
-func (g *group) beforehand() period {
-	steps := g.lead().baselineSteps
-	end := g.line.time(steps[len(steps)-1] + 1)
-	return periodOf(end.Add(-max(comparedMinutes, time.Duration(g.line.step))*time.Minute), end)
 }
 
 // countExamples finds the examples of a finding about counts. Silence has only a call from before it.

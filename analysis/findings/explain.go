@@ -167,6 +167,8 @@ func (f *finder) causeQuery(g *group, during period) *differences.Query {
 		Since: g.line.time(g.since()), During: storage.TimeRange{Start: during.from, End: during.to},
 		Usual: lead.usual.share(lead.test), Weighted: lead.during.Estimated() || lead.usual.Estimated(),
 	}
+	calm := g.beforehand()
+	q.Calm = storage.TimeRange{Start: calm.from, End: calm.to}
 	if lead.part != (part{}) {
 		q.PartAttribute, q.PartValue = lead.part.attribute(), lead.part.value
 	}

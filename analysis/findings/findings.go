@@ -150,6 +150,9 @@ type Finding struct {
 	// Example is an affected call that has Message and the first cause. Normal is a typical call from before the change.
 	Example *Example `json:"example,omitempty"`
 	Normal  *Example `json:"normal,omitempty"`
+	// Baseline is a time to compare with: before the finding, and without earlier incidents of its services. Findings
+	// that release 0.4.0 or older has stored lack it.
+	Baseline *Interval `json:"baseline,omitempty"`
 
 	// Sidecars has the service for each name under which a sidecar of Services reports.
 	Sidecars map[string]string `json:"-"`
@@ -221,6 +224,12 @@ type Series struct {
 type Example struct {
 	TraceID string `json:"traceId"`
 	SpanID  string `json:"spanId"`
+}
+
+// Interval is the time from Start up to End, in milliseconds since the Unix epoch.
+type Interval struct {
+	Start int64 `json:"start"`
+	End   int64 `json:"end"`
 }
 
 // Period is the time from Start up to End.
@@ -364,6 +373,7 @@ func (f *finder) detect(ctx context.Context, line *timeline, withAttributes bool
 		episodes = slices.Concat(episodes, more, codes)
 	}
 	f.reportGuesses(fleet)
+	fleet.noteUnrest(episodes)
 	return fleet, fleet.withoutRepeats(episodes), nil
 }
 

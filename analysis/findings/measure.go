@@ -29,6 +29,7 @@ func (f *finder) measure(ctx context.Context) {
 	}
 	for _, found := range f.Findings {
 		found.group.measure(found, fine[found])
+		found.Baseline = found.group.reportedBaseline()
 		found.Title = title(found)
 	}
 }

@@ -251,6 +251,7 @@ type fleet struct {
 	strays   []*episode // see strays.go
 	// partial is set if some sources could not be read, so that calls only seem to be missing.
 	partial bool
+	unrest  []unrest
 }
 
 type subjectKey struct {

@@ -271,6 +271,14 @@ var intendedDifferences = []intendedDifference{
 		reason: "A finding says whether the attributes of its calls were compared, and a cause says which calls were.",
 	},
 	{
+		releases: "bf2859b0 1f598f6c 5d311dea", request: findingsRoutes + `|^GET /api/clew/incidents|^MCP get-past-findings`, what: `added \.body\..*(findings\[\w+\]|finding)\.baseline`,
+		reason: "A finding names a calm time to compare with.",
+	},
+	{
+		releases: "1f598f6c 5d311dea", request: `^POST /api/mcp`, what: `added \.body\.result\.tools\[get-breakdown\]\.inputSchema\.properties\.baselineEnd`,
+		reason: "The tool can compare with the baseline of a finding.",
+	},
+	{
 		releases: "bf2859b0", request: findingsRoutes, what: `added \.body\..*findings\[\w+\]\.(incident|severity|origin|harm|details)`,
 		reason: "A finding says where it arises and what it has cost.",
 	},

@@ -28,6 +28,10 @@ func (s *state) follow(current map[*record]*findings.Finding, o *observation) (t
 			continue
 		}
 		next := f.From(s.startOf(r, f, o.at.UnixMilli()))
+		if next.Since < f.Since && r.Finding.Baseline != nil { // the detection has taken its first minutes for normal
+			next.Baseline = r.Finding.Baseline
+			next.Normal = r.normalFor(f)
+		}
 		if r.keepsCallers(f, o.at.UnixMilli()) {
 			next = next.WithSuffering(r.Finding.Suffering)
 		}
@@ -57,6 +61,14 @@ func (r *record) isBetterThan(f *findings.Finding) bool {
 		return true
 	}
 	return f.ID != old.ID && f.Since > r.foundSince() && rankOf(f.Severity) < rankOf(old.Severity) // the aftermath of an outage
+}
+
+// normalFor returns the normal call of an incident, unless a finding is about other calls.
+func (r *record) normalFor(f *findings.Finding) *findings.Example {
+	if r.Finding.Normal == nil || r.Finding.ID != f.ID {
+		return f.Normal
+	}
+	return r.Finding.Normal
 }
 
 // keepsCallers reports whether the affected callers of an incident stay, even if a finding at a time lacks them. They

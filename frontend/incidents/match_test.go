@@ -24,6 +24,7 @@ func sketch(text string) *findings.Finding {
 	if n == 2 {
 		f.Until = minute(to).UnixMilli()
 	}
+	f.Baseline = &findings.Interval{Start: minute(from - 5).UnixMilli(), End: f.Since}
 	f.Summary = "It fails since " + minute(from).Format("15:04") + " UTC."
 	for _, word := range words[2:] {
 		switch key, value, _ := strings.Cut(word, "="); key {
@@ -194,7 +195,7 @@ func TestOldIncidentKeepsItsStartAndCallers(t *testing.T) {
 	r := s.Incidents[0]
 	_, isRestricted := r.Namespaces["web"]
 	want := sketch("pay 0.. caller=cart caller=web")
-	if f := r.Finding; len(s.Incidents) != 1 || f.Since != want.Since || f.Summary != want.Summary || !slices.Equal(f.Suffering, want.Suffering) || !isRestricted {
+	if f := r.Finding; len(s.Incidents) != 1 || f.Since != want.Since || *f.Baseline != *want.Baseline || f.Summary != want.Summary || !slices.Equal(f.Suffering, want.Suffering) || !isRestricted {
 		text, _ := json.Marshal(s)
 		t.Errorf("%s", text)
 	}

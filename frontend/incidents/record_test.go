@@ -655,3 +655,28 @@ func TestDeletionStripsOnlyItsTime(t *testing.T) {
 		check("after a round")
 	})
 }
+
+// The earlier fault is beside the later one, so only their caller shows both.
+func TestBaselineSkipsAnEarlierIncident(t *testing.T) {
+	withSeed(t, func(t *testing.T, s *shop, rng *rand.Rand) {
+		first := fault{place: "s0", from: 20 + rng.Float64(), to: 25, failing: 1, message: "first"}
+		second := fault{place: "db1", from: 26 + 4*rng.Float64(), to: 35, ms: 500}
+		s.send(visits{to: 35, faults: []fault{first, second}})
+		s.roundAt(35)
+		for _, of := range []fault{first, second} {
+			f := s.cardOf(s.page(), of)
+			start := minuteOf(f.Baseline.Start)
+			end := minuteOf(f.Baseline.End)
+			if end > first.from+0.5 || end < first.from-3 || end-start < 5 {
+				t.Errorf("%+v is compared with the minutes %g to %g", of, start, end)
+			}
+			isCalm := false
+			for n := range uint64(end * 2 * perMinute) {
+				isCalm = isCalm || fmt.Sprintf("%x", testspans.TraceID(1+n)) == f.Normal.TraceID
+			}
+			if !isCalm {
+				t.Errorf("the normal trace of %+v is from after minute %g", of, end)
+			}
+		}
+	})
+}

@@ -119,6 +119,7 @@ test('a card leads to the deployment, the alerts and the difference from before'
   await change.getByRole('button').click();
   await page.getByRole('heading', { level: 1, name: 'Breakdown' }).waitFor();
   assert.ok(new URL(page.url()).searchParams.get('path'));
+  await page.getByText('Before the incident').first().waitFor();
   await page.goBack();
   await page.getByRole('link', { name: 'A slow trace' }).click();
   await page.locator('.row.selected', { hasText: 'PlaceOrder' }).waitFor();

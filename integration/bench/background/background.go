@@ -43,6 +43,7 @@ type measured struct {
 
 // Run compares the CPU of findings in the background with that of the binary of -against, at the default
 // intervals. All servers get their spans at the same time. Those that compute no findings show what to subtract.
+// Against release 0.4.0, no ratio may exceed 1.25.
 func Run(l *harness.Rig, out io.Writer) error {
 	if l.Against == "" {
 		return errors.New("name the binary to compare with: -against BINARY")

@@ -1676,6 +1676,8 @@ export interface components {
         FindingsFinding: {
             /** @description `attributesCompared` is set if the attributes of the affected calls were compared with those of other calls. It is false if spans were unreadable, hidden from the user, or too few. An empty `causes` then says nothing. */
             attributesCompared: boolean;
+            /** @description `baseline` is a time to compare with: before the finding, and without earlier incidents of its services. Findings that release 0.4.0 or older has stored lack it. */
+            baseline?: components["schemas"]["FindingsInterval"];
             /**
              * Format: double
              * @description `measure` says what `before`, `now` and `series` measure: the p50, p95 or p99 duration, the share of "errors" or of a "status", the "rate" of calls a second, the "lag", or the calls "perRequest". A wait is measured at the caller. For a creep, `now` and `calls` cover the last fifth of the period.
@@ -1731,7 +1733,7 @@ export interface components {
             origin?: components["schemas"]["FindingsOrigin"];
             /** @description `otherEnvironments` are those that the finding affects too, or from which its calls have moved. The spans without an environment have the empty name. */
             otherEnvironments?: string[];
-            /** @description `peer` is the queue of a `lag`, what a service calls more often, or the database of a pool that it waits for. */
+            /** @description `peer` is the queue of a `lag`, what a service calls more often, the database of a pool that it waits for, or what one of its versions fails to call. */
             peer?: string;
             /** @description `query` is the TraceQL for all calls that the finding covers. `selection` is the TraceQL for the affected calls among them. If no attribute has the name of a dependency as its value, they find its calls only in a finding that has causes and examples. */
             query: string;
@@ -1784,6 +1786,13 @@ export interface components {
              * @description `lost` counts the requests that failed, and `delayed` those that were slow. `waited` is the sum of their delays in seconds.
              */
             waited: number;
+        };
+        /** @description `FindingsInterval` is the time from `start` up to `end`, in milliseconds since the Unix epoch. */
+        FindingsInterval: {
+            /** Format: int64 */
+            end: number;
+            /** Format: int64 */
+            start: number;
         };
         /**
          * @description `FindingsKind` is the type of a change.
@@ -3981,6 +3990,7 @@ export type FindingsCounts = components['schemas']['FindingsCounts'];
 export type FindingsExample = components['schemas']['FindingsExample'];
 export type FindingsFinding = components['schemas']['FindingsFinding'];
 export type FindingsHarm = components['schemas']['FindingsHarm'];
+export type FindingsInterval = components['schemas']['FindingsInterval'];
 export type FindingsKind = components['schemas']['FindingsKind'];
 export type FindingsLack = components['schemas']['FindingsLack'];
 export type FindingsLackKind = components['schemas']['FindingsLackKind'];

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { Finding } from '../api/findings';
-import { withNames } from './findings';
+import { calmSince, withNames } from './findings';
 
 const titleOf = (service: string): string => withNames({ service, title: `${service} is 4 times slower` } as Finding);
 
@@ -11,4 +11,9 @@ test('a name neither turns nor fills a title', () => {
   assert.equal(withNames({ service: 'cart', title: 'cart 1.2\u202e fails' } as Finding), 'cart 1.2 fails');
   assert.equal(titleOf('خدمة'), '\u2068خدمة\u2069 is 4 times slower');
   assert.equal(titleOf('🛒 '.repeat(140)), `${'🛒 '.repeat(24)}… is 4 times slower`);
+});
+
+test('a range reaches back only into a baseline that adjoins its finding', () => {
+  const baselines = [undefined, { start: 600e3, end: 900e3 }, { start: 60e3, end: 360e3 }];
+  assert.deepEqual(baselines.map((baseline) => calmSince({ since: 900e3, baseline } as Finding)), [0, 600e3, 900e3]);
 });

@@ -65,3 +65,10 @@ export function wordsOf(f: Finding): { measure: string; word?: string } {
     default: return { measure: f.measure, word: 'slow' };
   }
 }
+
+/** How far a range can reach back from a finding without including an earlier incident. Calls have paused before a
+ * silence, so its baseline may end earlier without one. */
+export function calmSince({ baseline, since, kind }: Finding): number {
+  if (!baseline || kind === 'silent') return 0;
+  return since - baseline.end > 2 * 60e3 ? since : Math.min(baseline.start, since);
+}

@@ -2,7 +2,7 @@ import { Fragment } from 'preact';
 import type { Finding } from '../../api/findings';
 import { rangeHref } from '../../app/range';
 import { currentLocation, href } from '../../app/router';
-import { blamedService, isOfAllServices, nameInText, wordsOf } from '../../model/findings';
+import { blamedService, calmSince, isOfAllServices, nameInText, wordsOf } from '../../model/findings';
 import { serviceSubject, type Subject } from '../../model/subject';
 import { fixedRange, type TimeRange } from '../../model/time-range';
 import { otherOperations } from '../../model/traceql';
@@ -20,10 +20,10 @@ export const incidentHref = (id: string, tenant?: string): string => href(`/inci
 /** The parameter that selects the environment of a finding. A finding of the selected environment names none. */
 export const environmentOf = (f: Finding): Record<string, string> => (f.environment ? { environment: f.environment } : {});
 
-/** The time of a finding, and an equally long period before it. now is the end of an ongoing one. */
+/** The time of a finding, and up to as much calm time before it. now is the end of an ongoing one. */
 export function rangeAround(f: Finding, now: number): TimeRange {
   const to = f.until ?? now;
-  return fixedRange(f.since - Math.max(to - f.since, 5 * 60e3), to);
+  return fixedRange(Math.max(f.since - Math.max(to - f.since, 5 * 60e3), calmSince(f)), to);
 }
 
 /** Links to the calls of a finding. */
@@ -81,9 +81,14 @@ export function cardLinks(f: Finding, now: number): Link[] {
 }
 
 /** The parameters of Breakdown that compare the calls of a finding with those before. The spans of calls to a
- * dependency have no children, so only their traces show what those calls cost. */
-export const breakdownParams = (f: Finding): Record<string, string> =>
-  ({ q: f.query, compare: 'before', ...((f.dependency || f.kind === 'calls') && { wholeTraces: 'true' }), ...environmentOf(f) });
+ * dependency or a pool have no children, so only their traces show what those calls cost. */
+export const breakdownParams = (f: Finding): Record<string, string> => ({
+  q: f.query,
+  compare: 'before',
+  ...(f.baseline && { before: `${f.baseline.start}-${f.baseline.end}` }),
+  ...((f.dependency || f.kind === 'calls' || (f.peer && f.origin === 'own')) && { wholeTraces: 'true' }),
+  ...environmentOf(f),
+});
 
 /** The first link is the main action. */
 export function Links({ list }: { list: Link[] }) {

@@ -1,7 +1,7 @@
 import type { Version } from '../../api/versions';
 import { serviceParams, type ServiceID } from '../../model/services';
 import { callsSelection, selectionOf, type TabProps } from '../../model/subject';
-import { rangeBefore, rangeParams, type TimeRange } from '../../model/time-range';
+import { fixedRange, rangeBefore, rangeParams, type TimeRange } from '../../model/time-range';
 import { ofVersion, spanset } from '../../model/traceql';
 import { measures, type Measure } from './tree';
 
@@ -20,6 +20,8 @@ export interface View {
   q: string;
   wholeTraces: boolean;
   compare: (typeof comparisons)[number];
+  /** The time of the baseline, if compare is "before" and it is not the previous period. */
+  before?: TimeRange;
   /** The query of the baseline, if compare is "query". */
   baseline: string;
   version: string;
@@ -34,6 +36,12 @@ export interface View {
   sort: string;
 }
 
+/** Reads two Unix milliseconds with a hyphen between them. */
+function readPeriod(text: string): TimeRange | undefined {
+  const [from, to] = text.split('-').map(Number);
+  return /^\d{1,13}-\d{1,13}$/.test(text) && from < to ? fixedRange(from, to) : undefined;
+}
+
 export function readView(query: URLSearchParams, { subject }: TabProps = {}): View {
   const text = (name: string): string => query.get(name) ?? '';
   const oneOf = <T extends string>(name: string, all: readonly T[]): T => all.find((x) => x === text(name)) ?? all[0];
@@ -46,7 +54,7 @@ export function readView(query: URLSearchParams, { subject }: TabProps = {}): Vi
   return {
     selection, service, allSpans, q: text('q').trim(), wholeTraces: text('wholeTraces') === 'true',
     compare: oneOf('compare', comparisons.filter((c) => service || c !== 'version')), baseline: text('baseline').trim(),
-    version: text('version'), baselineVersion: text('baselineVersion'),
+    before: readPeriod(text('before')), version: text('version'), baselineVersion: text('baselineVersion'),
     width: oneOf('width', measures), path: text('path'), zoom: text('zoom'), sort: text('sort'),
   };
 }
@@ -68,10 +76,11 @@ export function requestOf(view: View, range: TimeRange): Record<string, string> 
   if (!selection.service && !selection.dependency && !selection.operation && !q) return null;
   const all = { ...rangeParams(range), ...selection, q, wholeTraces: String(view.wholeTraces) };
   const inVersion = (name: string): string => `${q && q + ' | '}${spanset(ofVersion(view.versions?.find((v) => v.name === name) ?? { name }))}`;
+  const before = rangeParams(view.before ?? rangeBefore(range));
   switch (view.compare) {
     case '': return all;
     case 'slowest': return { ...all, slowest: String(slowestPercent) };
-    case 'before': return { ...all, baselineStart: rangeParams(rangeBefore(range)).start, baselineEnd: all.start };
+    case 'before': return { ...all, baselineStart: before.start, baselineEnd: before.end };
     case 'version': return view.version && view.baselineVersion ? { ...all, q: inVersion(view.version), baseline: inVersion(view.baselineVersion) } : null;
     case 'query': return { ...all, baseline: view.baseline };
   }
@@ -82,7 +91,7 @@ export function sideTitles(view: View): { selection: string; baseline: string } 
   const [selection, baseline] = {
     '': ['All requests', ''],
     slowest: [`Slowest ${slowestPercent} %`, 'The others'],
-    before: ['This period', 'Previous period'],
+    before: ['This period', view.before ? 'Before the incident' : 'Previous period'],
     version: [`Version ${view.version}`, `Version ${view.baselineVersion}`],
     query: ['Selection', 'Baseline'],
   }[view.compare];

@@ -45,7 +45,9 @@ export function Controls({ view, versions }: { view: View; versions: string[] })
         <Segmented<View['compare']> label="Comparison" value={view.compare} onChange={(compare) => ask({ compare })} choices={[
           { value: '', label: 'All requests' },
           { value: 'slowest', label: `Slowest ${slowestPercent} %`, what: 'Compare the slowest requests with the others' },
-          { value: 'before', label: 'Previous period', what: 'Compare with an equally long time before this range' },
+          view.before
+            ? { value: 'before', label: 'Before the incident', what: 'Compare with an earlier time without incidents' }
+            : { value: 'before', label: 'Previous period', what: 'Compare with an equally long time before this range' },
           ...(view.service ? [{ value: 'version' as const, label: 'Versions', what: 'Compare two versions of the service' }] : []),
           { value: 'query', label: 'Another query', what: 'Compare with the spans of a second query' },
         ]} />

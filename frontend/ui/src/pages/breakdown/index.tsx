@@ -61,7 +61,7 @@ const useVersions = (service: ServiceID | undefined, range: ShownRange) =>
 
 function Result({ view, request, range }: { view: View; request: Record<string, string>; range: ShownRange }) {
   // A relative range keeps its key while it advances.
-  const key = JSON.stringify({ ...request, start: range.name, end: '', baselineStart: view.compare, baselineEnd: '' });
+  const key = JSON.stringify({ ...request, start: range.name, end: '', baselineStart: view.compare, baselineEnd: view.before });
   const loaded = useCached(`breakdown ${key}`, range.version, (signal) => getBreakdown(request, signal));
   return <Answered of={loaded} what="the breakdown">{(breakdown) => <Panels view={view} breakdown={breakdown} range={range} />}</Answered>;
 }

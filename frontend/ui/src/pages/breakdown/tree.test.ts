@@ -75,3 +75,11 @@ test('a version is compared with the one before', () => {
   const view = readView(new URLSearchParams('compare=version'), { subject: { of: 'service', service: { name: 'cart' } } });
   assert.equal(requestOf(withVersions(view, versions), fixedRange(0, 1))?.baseline, '{ .revision = 2 }');
 });
+
+test('the calm time of an incident takes the place of the previous period', () => {
+  const baselineOf = (before: string): string => {
+    const request = requestOf(readView(new URLSearchParams({ q: '{}', compare: 'before', before })), fixedRange(8, 10))!;
+    return `${Date.parse(request.baselineStart)} ${Date.parse(request.baselineEnd)}`;
+  };
+  assert.deepEqual(['1-4', '', '4-1', 'x-y'].map(baselineOf), ['1 4', '6 8', '6 8', '6 8']);
+});

@@ -16,7 +16,7 @@ import { scopeOf } from './facts';
 /** Changes when costly figures of an incident are due again: every five minutes until it has ended. */
 export const versionOf = (i: Incident): string => String(i.finding.until ?? Math.floor(i.seen / (5 * 60e3)));
 
-/** Loads the breakdown of an incident's calls, compared with an equally long time before. */
+/** Loads the breakdown of an incident's calls, compared with a calm time before. */
 export function useDifference(i: Incident) {
   const { id, finding: f, seen } = i;
   const range = fixedRange(f.since, Math.max(f.until ?? seen, f.since + 60e3));
