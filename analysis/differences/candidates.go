@@ -80,7 +80,7 @@ func mayCause(attribute string) bool {
 
 // mayExplain reports whether an attribute can be the cause of what d has selected, rather than its effect.
 func (d *Differences) mayExplain(a *Difference) bool {
-	followsFromFailure := d.outcome && (describesResponse(a.Attribute) || describesDuration(a.Attribute) || slices.Contains(d.errorCodes, a.Attribute))
+	followsFromFailure := d.outcome && (describesResponse(a.Attribute) || describesDuration(a.Attribute)) || slices.Contains(d.effects, a.Attribute)
 	return mayCause(a.Attribute) && !a.Restates && !followsFromFailure
 }
 

@@ -67,6 +67,8 @@ type Query struct {
 	PartAttribute, PartValue string
 	// PartIsBlamed makes that part the cause, even if another attribute describes the affected calls more closely.
 	PartIsBlamed bool
+	// Effects are attributes that are known to follow from the failures, and so are no causes.
+	Effects []string
 	// Weighted is set if the traffic is sampled.
 	Weighted bool
 }
@@ -101,9 +103,10 @@ type causeSearch struct {
 // be compared: only then does the lack of a cause mean that none distinguishes the affected calls.
 func (q *Query) FindCauses(ctx context.Context, now *Differences) (causes []Cause, compared bool, err error) {
 	s := &causeSearch{Query: q, now: now}
-	if now.errorCodes, err = s.findErrorCodes(ctx); err != nil {
+	if now.effects, err = s.findErrorCodes(ctx); err != nil {
 		return nil, false, err
 	}
+	now.effects = append(now.effects, q.Effects...)
 	causes, err = s.among(ctx)
 	conclusive := now.conclusive()
 	if len(causes) == 0 && err == nil {
@@ -140,7 +143,7 @@ func (s *causeSearch) among(ctx context.Context) ([]Cause, error) {
 	if err != nil {
 		return []Cause{first}, err
 	}
-	within.errorCodes = s.now.errorCodes
+	within.effects = s.now.effects
 	first.Affected, first.Others = s.now.fractions(within.spans) // exact, also where a list of values was cut
 	next, ok, err := s.firstValid(ctx, slices.DeleteFunc(within.candidates(s.Usual), func(c candidate) bool { return c.Attribute == first.Attribute }))
 	if ok {
@@ -353,7 +356,7 @@ func (s *causeSearch) changed(ctx context.Context) ([]Cause, *Differences, error
 	if !s.before.complete() {
 		d.Completeness = s.before.Completeness
 	}
-	d.errorCodes = s.now.errorCodes
+	d.effects = s.now.effects
 	d.rank(c.Selection)
 	return d.newValue(s.before, s.now), d, nil
 }

@@ -55,8 +55,8 @@ type Differences struct {
 	stored  comparison // without weights
 	outcome bool       // the selection is about whether calls failed
 	queried bool       // Completeness is set
-	// errorCodes is set by the search for causes; see findErrorCodes.
-	errorCodes []string
+	// effects is set by the search for causes; see findErrorCodes and Query.Effects.
+	effects []string
 }
 
 // StoredSides has the numbers of stored spans behind the two sides.

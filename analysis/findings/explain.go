@@ -172,6 +172,9 @@ func (f *finder) causeQuery(g *group, during period) *differences.Query {
 	if lead.part != (part{}) {
 		q.PartAttribute, q.PartValue = lead.part.attribute(), lead.part.value
 	}
+	if lead.thrown != "" { // a handler that is cut short may keep its provisional name
+		q.Effects = []string{"name"}
+	}
 	if lead.ownVersion != "" {
 		q.PartAttribute = "resource." + semconv.ServiceVersion
 		q.PartValue = lead.ownVersion

@@ -27,6 +27,9 @@ func (c failureCase) check(t *testing.T) (*world, *Finding) {
 	if f.Harm == nil || math.Abs(f.Harm.Lost-48) > 3 {
 		t.Errorf("48 requests were lost: %+v", f.Harm)
 	}
+	if lost, _ := w.counts(f).Spans(false); lost == nil || math.Abs(float64(*lost)-48) > 3 {
+		t.Error("the lost requests were not counted")
+	}
 	return w, f
 }
 
@@ -93,7 +96,7 @@ func TestBlameForAnException(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			w, f := failureCase{want: "errors pay own", call: func(broken bool) *step { return call(broken).failing(broken, "EOF") }}.check(t)
-			if f.Message != "nil map" || f.Severity != Critical || !strings.HasPrefix(f.Title, "60 % of the calls to pay") {
+			if f.Message != "nil map" || len(f.Causes) > 0 || f.Severity != Critical || !strings.HasPrefix(f.Title, "60 % of the calls to pay") {
 				t.Errorf("%s: %s", f.Severity, f.Summary)
 			}
 			example := fmt.Sprintf(` | { trace:id = %q && span:id = %q && event.exception.message = "nil map" }`, f.Example.TraceID, f.Example.SpanID)
@@ -166,5 +169,37 @@ func TestBlameForTimeouts(t *testing.T) {
 				t.Errorf("%s: %s", f.Severity, f.Summary)
 			}
 		})
+	}
+}
+
+func TestFailuresOfOneVersion(t *testing.T) {
+	for name, c := range map[string]failureCase{
+		"it panics": {want: "errors pay own", call: func(broken bool) *step {
+			pay := named(pick(broken, "POST", "POST /pay"), server("pay", 5)).throwing(broken, "nil map")
+			pay.version = pick(broken, "2", "1")
+			return client(1, pay).failing(broken, "EOF")
+		}},
+		"its queries time out": {want: "errors pay pg own", call: func(broken bool) *step {
+			pay := server("pay", 5, query(pick(broken, 1000.0, 3)).failing(broken, "statement timeout")).passing()
+			pay.version = pick(broken, "2", "1")
+			pay.children[0].version = pay.version
+			return client(1, pay)
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			if _, f := c.check(t); len(f.Causes) != 1 || f.Causes[0].Value != "2" {
+				t.Error(f.Summary)
+			}
+		})
+	}
+}
+
+func TestExceptionInsideAFailedCallIsQuoted(t *testing.T) {
+	_, f := failureCase{want: "errors pay own", call: func(broken bool) *step {
+		pay := server("pay", 5, inside().throwing(broken, "nil map")).with("http.response.status_code", pick(broken, 500, 200))
+		return client(1, pay).failing(broken, "500")
+	}}.check(t)
+	if f.Message != "nil map" {
+		t.Error(f.Summary)
 	}
 }

@@ -109,10 +109,12 @@ func countAndKeep(all []spans.Counted) (count *int, kept []spans.Counted) {
 // requests returns the entry points that the bad calls of one kind reach. It returns nil unless it has seen them all.
 func (c *counter) requests(ctx context.Context, what Kind, reaches func(*span) bool) (ofUsers, inBackground []spans.Counted) {
 	// The symptoms without a cause are other kinds of change in the same place.
-	members := slices.DeleteFunc(c.group.episodes(), func(e *episode) bool {
-		// Timeouts may show as failures only in the callers.
-		return e.cause != nil && (what != Errors || !e.verdict.timesOut()) || e.isCount() || e.what() != what
-	})
+	members := slices.DeleteFunc(c.group.episodes(), func(e *episode) bool { return e.cause != nil || e.isCount() || e.what() != what })
+	if what == Errors && c.group.timeout() != nil { // the slow calls themselves may succeed
+		members = slices.DeleteFunc(c.group.episodes(), func(e *episode) bool {
+			return e.what() != Errors || e.cause != nil && (!e.verdict.timesOut() || e.service != e.verdict.timeout.service)
+		})
+	}
 	if len(members) == 0 {
 		return nil, nil
 	}

@@ -78,11 +78,12 @@ func (g *group) isOutage() bool {
 	if lead.what() != Errors && g.timeout() == nil || lead.part != (part{}) || g.ofUsers.Lost+backgroundWeight*g.inBackground.Lost < minBadCalls {
 		return false
 	}
-	// Only the callers' figures tell how many calls of one kind time out, or end in an exception.
-	mostMayFail := lead.during.share(failed) >= outageShare || lead.what() == Slow || lead.thrown != ""
+	// The lead's figures do not tell how many calls of one operation time out, or end in an exception.
+	showsInCallers := lead.what() == Slow || lead.thrown != ""
 	// A retry or a fallback saves the request of a failed call.
-	return g.isDead() || mostMayFail && slices.ContainsFunc(g.episodes(), func(e *episode) bool {
-		return e.what() == Errors && e.during.share(failed)*g.fatality(e) >= outageShare
+	return g.isDead() || slices.ContainsFunc(g.episodes(), func(e *episode) bool {
+		isWide := lead.during.share(failed) >= outageShare || showsInCallers && e.part == (part{})
+		return isWide && e.what() == Errors && e.during.share(failed)*g.fatality(e) >= outageShare
 	})
 }
 

@@ -38,7 +38,9 @@ func (f *finder) markOwnVersions(ctx context.Context, fl *fleet, episodes []*epi
 	checked := map[*episode]bool{}
 	checks := 0
 	for _, e := range episodes {
-		if checked[e] || e.what() != Errors || e.cause != nil || e.blamed().Kind == rollups.Service || checks == maxVersionChecks {
+		// The timeouts of one version make the dependency look slow.
+		isOrigin := e.cause == nil || e.cause.subject == e.subject && e.accountsFor(e.cause)
+		if checked[e] || e.what() != Errors || !isOrigin || e.blamed().Kind == rollups.Service || checks == maxVersionChecks {
 			continue
 		}
 		alongside := slices.DeleteFunc(slices.Clone(episodes), func(o *episode) bool { return !o.isInPlaceOf(e) || !o.overlaps(e) })
@@ -50,17 +52,25 @@ func (f *finder) markOwnVersions(ctx context.Context, fl *fleet, episodes []*epi
 		if err != nil {
 			return err
 		}
+		if version != "" {
+			e.cause = nil
+		}
 		for _, o := range alongside {
 			switch {
 			case o.what() == Errors:
 				checked[o] = true
 				o.ownVersion = version
-			case version != "" && o.cause == nil && o.service == e.service && o.ownHarm().Delayed <= 2*e.during.bad[failed]:
-				o.cause = e // most of its slow calls can be the failed ones
+			case version != "" && o.cause == nil && o.service == e.service && e.accountsFor(o):
+				o.cause = e
 			}
 		}
 	}
 	return nil
+}
+
+// accountsFor reports whether most of the slow calls of another episode can be the failed ones of e.
+func (e *episode) accountsFor(slow *episode) bool {
+	return slow.ownHarm().Delayed <= 2*e.during.bad[failed]
 }
 
 // failingVersion returns the version that alone fails to call the dependency of an episode, or "". It reads the start of
