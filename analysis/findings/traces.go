@@ -133,9 +133,11 @@ func (s *span) isRequest() bool {
 // failsEntry reports whether the failure of a span has reached its entry point: no service on the way has answered
 // in spite of it.
 func (s *span) failsEntry() bool {
+	uncaught := false // an exception is on its way out of the service
 	for s.awaited && (!s.decides || !s.failed) {
+		uncaught = (uncaught || s.threw()) && !s.isOuter()
 		s = s.parent
-		if s.isOuter() && !s.proxy && !s.wentWrong() && !s.threw() {
+		if s.isOuter() && !s.proxy && !s.wentWrong() && !s.threw() && !uncaught {
 			return false
 		}
 	}
