@@ -1,0 +1,109 @@
+package replay
+
+import (
+	"math"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/clewtrace/clew/storage/storagetest/effort"
+	"github.com/clewtrace/clew/storage/storagetest/testseed"
+)
+
+// TestFaultsStayApart replays two or three faults that follow or overlap each other, and then each alone.
+func TestFaultsStayApart(t *testing.T) {
+	rng := rand.New(rand.NewPCG(testseed.New(t), 0))
+	for range effort.Rounds(t, 1, 4, 100) {
+		seed := rng.Uint64()
+		mishaps := randomMishaps(rng)
+		together := Run(t, recordMarket(seed, mishaps...), Options{})
+		for i, m := range mishaps {
+			alone := Run(t, recordMarket(seed, m), Options{})
+			if alone.Faults[0].Verdict != Right || alone.Totals.Needless > 0 {
+				t.Fatalf("alone:\n%v", alone)
+			}
+			compareResults(t, together.Faults[i], alone.Faults[0])
+		}
+		if t.Failed() || together.Totals.Needless > 0 || together.Totals.LostPages > 0 {
+			t.Fatalf("together:\n%v", together)
+		}
+	}
+}
+
+func compareResults(t *testing.T, together, alone *Result) {
+	t.Helper()
+	if together.Verdict != Right {
+		t.Errorf("%s: the verdict is %s", together.Name, together.Verdict)
+		return
+	}
+	got := together.Incident()
+	want := alone.Incident()
+	callersOf := func(in *Incident) []string { return slices.Sorted(slices.Values(in.Finding.Suffering)) }
+	if got.Blame() != want.Blame() || !slices.Equal(callersOf(got), callersOf(want)) {
+		t.Errorf("%s: blames %s and affects %v, but alone %s and %v", together.Name, got.Blame(), callersOf(got), want.Blame(), callersOf(want))
+	}
+	if off := timeOf(got.Finding.Since).Sub(together.Start); off.Abs() > 90*time.Second {
+		t.Errorf("%s: the start is off by %v", together.Name, off)
+	}
+	if off := timeOf(got.Finding.Until).Sub(together.End); off.Abs() > 2*time.Minute {
+		t.Errorf("%s: the end is off by %v", together.Name, off)
+	}
+	if math.Abs(harmed(got)-harmed(want)) > harmed(want)/5 || harmed(want) == 0 {
+		t.Errorf("%s: harms %.0f requests, but alone %.0f", together.Name, harmed(got), harmed(want))
+	}
+	for _, form := range got.Forms {
+		if form.At.Sub(form.Since) > 6*time.Minute && !form.Since.Equal(timeOf(got.Finding.Since)) {
+			t.Errorf("%s: the start has moved after %v", together.Name, form.At)
+		}
+	}
+}
+
+// randomMishaps returns two or three independent faults. Each begins during the one before it, or up to five minutes
+// after its end. Short pauses are the likeliest, and so are faults on one route or in one service.
+func randomMishaps(rng *rand.Rand) []mishap {
+	seconds := func(n float64) time.Duration { return time.Duration(n) * time.Second }
+	all := []mishap{randomMishap(rng, 0, marketOpens.Add(8*time.Minute+seconds(60*rng.Float64())))}
+	for n := 2 + rng.IntN(2); len(all) < n; {
+		last := all[len(all)-1]
+		from := last.until.Add(seconds(300 * rng.Float64() * rng.Float64()))
+		overlaps := rng.IntN(3) == 0
+		if overlaps {
+			from = last.from.Add(seconds(last.until.Sub(last.from).Seconds() * rng.Float64()))
+		}
+		next := randomMishap(rng, len(all), from)
+		isNear := next.route == last.route || next.hop().place == last.hop().place
+		if (isNear || overlaps || rng.IntN(3) == 0) && !slices.ContainsFunc(all, next.mayBePartOf) {
+			all = append(all, next)
+		}
+	}
+	return all
+}
+
+func randomMishap(rng *rand.Rand, n int, from time.Time) mishap {
+	m := mishap{route: rng.IntN(len(routes)), share: 0.5 + rng.Float64()/2, from: from}
+	m.depth = rng.IntN(len(routes[m.route]))
+	m.until = from.Add(time.Duration(150+rng.IntN(120)) * time.Second)
+	switch kind := rng.IntN(7); {
+	case kind < 3:
+		m.delay = time.Duration(400*math.Pow(8, rng.Float64())) * time.Millisecond
+	case kind == 3 && m.depth == 1:
+		m.gone = true
+		m.share = 1
+		m.message = "connection refused"
+	default:
+		m.message = []string{"quota exceeded", "index out of range", "permission denied"}[n]
+	}
+	return m
+}
+
+// mayBePartOf reports whether nothing tells a fault from an earlier one.
+func (m mishap) mayBePartOf(earlier mishap) bool {
+	pause := m.from.Sub(earlier.until)
+	samePlace := m.hop().place == earlier.hop().place
+	if !m.sharesRequestsWith(earlier) {
+		return samePlace && m.from.Sub(earlier.from) < 90*time.Second // one release can break two operations
+	}
+	// It is the same fault again, or one whose errors change as it goes on.
+	return pause < 0 || samePlace && (m.message == earlier.message || pause < time.Minute)
+}
