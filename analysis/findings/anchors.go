@@ -29,6 +29,9 @@ func (fl *fleet) anchor(episodes []*episode) []*episode {
 			continue
 		case to != e:
 			e.cause = to
+			if len(to.sampled) == 0 {
+				to.origins = append(to.origins, e.origins...)
+			}
 		}
 		if !slices.Contains(episodes, to) {
 			episodes = append(episodes, to)
@@ -74,6 +77,14 @@ func (fl *fleet) dropPast(e, anchor *episode, all []*episode) bool {
 	return true
 }
 
+// encloses reports whether a span is a call of an episode, or a part of one.
+func (e *episode) encloses(s *span) bool {
+	for s.awaited && (s.service != e.service || s.operation != e.operation) {
+		s = s.parent
+	}
+	return e.isDuring(s) && s.service == e.service && s.operation == e.operation
+}
+
 // caller returns the span that made the call of which s is a part, before any proxies.
 func (s *span) caller() *span {
 	for s.awaited && s.parent.place == s.place && s.place.Origin == Wait {
@@ -92,10 +103,12 @@ func (fl *fleet) anchorOf(e *episode, all []*episode) *episode {
 		if fits(e) {
 			return e
 		}
-		if i := slices.IndexFunc(all, fits); i >= 0 {
-			return all[i]
+		// A service may have several faults, at once or in a row.
+		fitting := slices.DeleteFunc(slices.Clone(all), func(o *episode) bool { return !fits(o) })
+		if len(fitting) == 0 {
+			return nil
 		}
-		return nil
+		return slices.MaxFunc(fitting, func(a, b *episode) int { return countOf(e.origins, a.encloses) - countOf(e.origins, b.encloses) })
 	}
 	agrees := func(o *episode) bool { return o.verdict == nil || o.verdict.place == v.place }
 	switch v.Origin {
@@ -254,10 +267,9 @@ func (fl *fleet) episodeLike(e *episode, s *subject) *episode {
 		return nil
 	}
 	steps := fl.line.tallies(nil, s.points)
-	like := &episode{subject: s, from: e.from, to: e.to, ongoing: e.ongoing, noticed: e.noticed, superseded: e.superseded, supersedes: e.supersedes, test: failed, baselineSteps: e.baselineSteps, during: sum(steps[e.from:e.to])}
-	for _, step := range e.baselineSteps {
-		like.usual.add(&steps[step], 1)
-	}
+	like := &episode{subject: s, from: e.from, to: e.to, ongoing: e.ongoing, noticed: e.noticed, superseded: e.superseded, supersedes: e.supersedes, test: failed, baselineSteps: e.baselineSteps, edges: e.edges}
+	like.during = fl.tallyOf(like, e.from, e.to)
+	like.usual = sumAt(steps, e.baselineSteps)
 	if e.verdict.what == Slow {
 		like.test = like.clearestBound()
 	}

@@ -29,13 +29,12 @@ func (fl *fleet) noteUnrest(episodes []*episode) {
 	}
 }
 
-// troubledSteps marks the steps of the earlier episodes in a group's services. It includes one step on each side,
+// troubledSteps marks the steps of some episodes. It includes one step on each side,
 // which may have a few seconds of them.
-func (g *group) troubledSteps() []bool {
-	troubled := make([]bool, g.line.steps)
-	services := g.services()
-	for _, u := range g.fleet.unrest {
-		if u.from >= g.since() || !slices.Contains(services, u.service) {
+func (fl *fleet) troubledSteps(counts func(unrest) bool) []bool {
+	troubled := make([]bool, fl.line.steps)
+	for _, u := range fl.unrest {
+		if !counts(u) {
 			continue
 		}
 		for step := max(u.from-1, 0); step < min(u.to+1, len(troubled)); step++ {
@@ -70,7 +69,9 @@ func calmRange(baseline []int, troubled []bool) (from, to int) {
 
 // calmTime returns the end of the calm time before a group, up to a length.
 func (g *group) calmTime(length time.Duration) (start, end time.Time) {
-	from, to := calmRange(g.lead().baselineSteps, g.troubledSteps())
+	services := g.services()
+	troubled := g.fleet.troubledSteps(func(u unrest) bool { return u.from < g.since() && slices.Contains(services, u.service) })
+	from, to := calmRange(g.lead().baselineSteps, troubled)
 	end = g.line.time(to)
 	return end.Add(-min(length, end.Sub(g.line.time(from)))), end
 }
@@ -88,4 +89,30 @@ func (g *group) reportedBaseline() *Interval {
 	steps := max(g.measuredTo()-g.since(), minCalmSteps)
 	start, end := g.calmTime(time.Duration(steps*int(g.line.step)) * time.Minute)
 	return &Interval{start.UnixMilli(), end.UnixMilli()}
+}
+
+// troubledBefore marks the steps of the episodes in the service of e that had ended when it began. One that goes on is
+// a part of what is usual for e.
+func (fl *fleet) troubledBefore(e *episode) []bool {
+	return fl.troubledSteps(func(u unrest) bool { return u.service == nodeOf(e.service) && u.from < e.from-1 && u.to <= e.from+1 })
+}
+
+// cleanBaselines removes earlier incidents from the baselines of episodes, if enough is left. The detector has only
+// skipped those of the same subject, but a baseline is also applied to the spans below and above its calls.
+func (fl *fleet) cleanBaselines(episodes []*episode) {
+	for _, e := range episodes {
+		if e.isCount() || e.as == Creep || e.isFailingJob() || e.part != (part{}) {
+			continue
+		}
+		troubled := fl.troubledBefore(e)
+		calm := slices.DeleteFunc(slices.Clone(e.baselineSteps), func(step int) bool { return troubled[step] })
+		if len(calm) == len(e.baselineSteps) || len(calm) < minCalmSteps {
+			continue
+		}
+		usual := sumAt(fl.line.tallies(nil, e.points), calm)
+		if usual.StoredCalls >= minBaselineCalls && matters(e.test, &usual, &e.during) {
+			e.baselineSteps = calm
+			e.usual = usual
+		}
+	}
 }

@@ -54,8 +54,9 @@ func (g *group) finding() *Finding {
 	default:
 		f.Incident = hashOf(dependencyLabel(lead.node()))
 	}
-	for _, e := range g.episodes() {
-		if e.service != blamed && nodeOf(e.service) != lead.node() && g.suffers(e) && !slices.Contains(f.Suffering, e.service.Name) {
+	suffering := slices.DeleteFunc(g.episodes(), func(e *episode) bool { return !g.suffers(e) })
+	for _, e := range append(suffering, g.sharedCallers...) {
+		if e.service != blamed && nodeOf(e.service) != lead.node() && !slices.Contains(f.Suffering, e.service.Name) {
 			f.Suffering = append(f.Suffering, e.service.Name)
 		}
 	}

@@ -59,8 +59,10 @@ func thresholdFor(subjects int) threshold {
 type episode struct {
 	*subject
 	from, to int // the steps [from, to)
+	edges    edges
 	ongoing  bool
-	noticed  int // the step by which it was significant
+	aside    bool // it is outside the time in question, and is only there to explain others
+	noticed  int  // the step by which it was significant
 	// superseded is set if it has ended by becoming sharply worse, and supersedes in the episode that then follows.
 	superseded, supersedes bool
 	test                   test // the test that shows the change most clearly
@@ -81,6 +83,7 @@ type episode struct {
 	// harm is set for counts.
 	verdict   *verdict
 	sampled   []*span
+	origins   []*span // sampled spans in which its trouble arises
 	elsewhere float64 // the share of those whose trouble does not arise in the place of the verdict
 	harm      *Harm
 	outer     bool // traces have shown that its calls are the first of their requests in the service
@@ -127,17 +130,6 @@ func (e *episode) includes(step int) bool { return step >= e.from && step < e.to
 // isEntry reports whether the calls of an episode are requests to its service.
 func (e *episode) isEntry() bool { return e.entry || e.outer && e.dependency.Name == "" }
 
-// overlaps reports whether two episodes overlap, with a tolerance of one step.
-func (e *episode) overlaps(o *episode) bool { return e.start() <= o.reach() && o.start() <= e.reach() }
-
-// reach returns the last step in which another episode may begin, and still belong with e.
-func (e *episode) reach() int {
-	if e.superseded {
-		return e.to - 2
-	}
-	return e.to
-}
-
 // detector finds episodes. It scans the steps in order, so later data does not undo what it has found. It
 // reuses its buffers from one subject to the next.
 type detector struct {
@@ -166,7 +158,7 @@ func (d *detector) whole(s *subject, k Kind, steps []tally, least threshold) (fo
 				d.usual, d.known = append(d.usual, usual), append(d.known, len(d.baselineSteps))
 			}
 			found, after, now = join(found, e, steps), e.to, e.to-1
-		} else if steps[now].Calls > 0 {
+		} else if steps[now].Calls > 0 && (now > after || after == 0) { // the step after an episode may have its last seconds
 			usual.add(&steps[now], 1)
 			if d.baselineSteps = append(d.baselineSteps, now); len(d.baselineSteps) > maxBaselineSteps {
 				usual.add(&steps[d.baselineSteps[len(d.baselineSteps)-1-maxBaselineSteps]], -1)

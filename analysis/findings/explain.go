@@ -52,7 +52,7 @@ func (fl *fleet) readableOf(e *episode) (from, to time.Time) {
 		steps := min(minJudgedCalls*e.period, minutesPerDay/int(fl.line.step))
 		return fl.line.time(max(e.from, e.to-steps)), fl.line.time(e.to)
 	}
-	return fl.readable(e.from, e.to, e.ongoing)
+	return e.edges.narrow(fl.readable(e.from, e.to, e.ongoing))
 }
 
 // addCauses explains a finding, as far as the time for causes lasts.

@@ -153,6 +153,7 @@ func (s *span) readError(name, text string) {
 		return
 	}
 	text = shortened(text)
+	s.errorText = cmp.Or(s.errorText, text)
 	switch name {
 	case semconv.ExceptionType:
 		s.exception.class = text

@@ -395,9 +395,12 @@ func (f *finder) groupsOf(ctx context.Context, fl *fleet, episodes []*episode, w
 		f.Unchecked = true
 		f.Lacks.Add(NewLack(LackIncidentLimit, "so much is wrong that only the %d clearest changes were looked at", maxEpisodes))
 	}
+	fl.cleanBaselines(episodes)
 	fl.guessOrdinary(episodes)
 	if episodes = f.withoutBursts(ctx, fl, f.withoutUsual(ctx, fl, episodes), withTraces); withTraces {
-		if err := f.trace(ctx, fl, episodes); err != nil {
+		var err error
+		episodes, err = f.trace(ctx, fl, episodes)
+		if err != nil {
 			f.Unchecked = true
 			f.Lacks.Add(NewLack(LackCheckFailed, "no traces show where the findings arise").Because(Reason(ctx, err)))
 		}

@@ -26,6 +26,10 @@ type group struct {
 	ongoing  bool
 	// symptoms are the episodes that the members cause, strongest evidence first.
 	symptoms []*episode
+	// sharedCallers are episodes of other groups that this one has a part in. mixed has the trouble that others cause in
+	// its time.
+	sharedCallers []*episode
+	mixed         map[effect]bool
 
 	// harm is the sum of the other two.
 	harm, ofUsers, inBackground Harm
@@ -95,12 +99,12 @@ func (g *group) includes(e *episode) bool {
 func (g *group) concerns(service string) bool {
 	service = g.fleet.ownerOf(service)
 	of := func(e *episode) bool { return e.service.Name == service || e.blamed().Name == service }
-	return slices.ContainsFunc(g.members, of) || slices.ContainsFunc(g.symptoms, of)
+	return slices.ContainsFunc(g.episodes(), of) || slices.ContainsFunc(g.sharedCallers, of)
 }
 
 // services returns the services that the text about a group may name, some of them several times.
 func (g *group) services() (nodes []rollups.Node) {
-	for _, e := range g.episodes() {
+	for _, e := range slices.Concat(g.episodes(), g.sharedCallers) {
 		nodes = append(nodes, nodeOf(e.service), e.callee, e.dependency)
 	}
 	return slices.DeleteFunc(nodes, func(n rollups.Node) bool { return n.Kind != rollups.Service || n.Name == "" })
@@ -113,9 +117,11 @@ func (e *episode) root() *episode {
 	return e
 }
 
+func byEvidence(a, b *episode) int { return cmp.Compare(b.evidence, a.evidence) }
+
 // relevant sorts episodes, strongest evidence first. cut reports that some were dropped because there were too many.
 func (fl *fleet) relevant(episodes []*episode) (_ []*episode, cut bool) {
-	slices.SortStableFunc(episodes, func(a, b *episode) int { return cmp.Compare(b.evidence, a.evidence) })
+	slices.SortStableFunc(episodes, byEvidence)
 	return episodes[:min(len(episodes), maxEpisodes)], len(episodes) > maxEpisodes
 }
 
@@ -138,6 +144,7 @@ func (fl *fleet) fold(episodes []*episode) []*group {
 		g.weigh()
 	}
 	groups = slices.DeleteFunc(merged(groups), func(g *group) bool { return !g.isFelt() })
+	shareCallers(groups)
 	graph.setStandings(groups)
 	return groups
 }
@@ -196,7 +203,7 @@ func (fl *fleet) group(episodes []*episode) (groups []*group) {
 	for _, e := range roots {
 		i := slices.IndexFunc(groups, func(g *group) bool {
 			lead := g.lead()
-			return e.isOfSame(lead) && e.overlaps(lead) && (g.ongoing || !e.ongoing) && !e.escalates(lead) && !lead.escalates(e)
+			return e.isOfSame(lead) && e.overlaps(lead) && (g.ongoing || !e.ongoing) && !e.escalates(lead) && !lead.escalates(e) && !fl.beganApart(e, lead)
 		})
 		if i < 0 {
 			i, groups = len(groups), append(groups, &group{fleet: fl, line: fl.line, from: e.from, to: e.to, ongoing: e.ongoing})
@@ -242,7 +249,7 @@ func merged(groups []*group) (incidents []*group) {
 		i := slices.IndexFunc(incidents, func(o *group) bool {
 			a, b := g.lead(), o.lead()
 			together := max(a.from-b.from, b.from-a.from) <= maxGapSteps || a.isCount() && b.isCount()
-			return a.isInPlaceOf(b) && a.overlaps(b) && together && !a.everything && !b.everything && a.stray == b.stray
+			return a.isInPlaceOf(b) && a.overlaps(b) && together && !a.everything && !b.everything && !g.isApartFrom(o) && a.stray == b.stray
 		})
 		if i < 0 {
 			incidents = append(incidents, g)

@@ -139,7 +139,7 @@ func (g *group) harmOf(e *episode) *Harm {
 		return nil
 	}
 	from, to := g.stepsOf(e)
-	during := sum(g.line.tallies(nil, e.points)[from:to])
+	during := g.fleet.tallyOf(e, from, to)
 	h := e.harmIn(&during)
 	switch {
 	case g.traced && e.what() == Slow:
@@ -285,7 +285,7 @@ func (g *group) weigh() {
 		identity
 		Kind
 	}
-	all := g.episodes()
+	all := g.harmful()
 	g.traced = slices.ContainsFunc(all, func(e *episode) bool { return len(g.sampleOf(e)) > 0 })
 	sums, seen := map[level]*Harm{}, map[one]bool{}
 	var levels []*Harm
@@ -331,7 +331,7 @@ func (g *group) entryShares(kind Kind, reaches func(*span) bool) map[*subject]fl
 		if e.what() != kind {
 			continue
 		}
-		if e.elsewhere > comparable {
+		if e.elsewhere > comparable || e.edges.cutsMinute() {
 			return nil
 		}
 		for _, s := range g.sampleOf(e) {
@@ -346,6 +346,9 @@ func (g *group) entryShares(kind Kind, reaches func(*span) bool) map[*subject]fl
 	}
 	spans := map[*subject][]*span{}
 	for s := range passed {
+		if g.mixed[effect{s.identity, kind}] {
+			return nil
+		}
 		if operation := g.fleet.operation(s.identity); operation != nil {
 			spans[operation] = append(spans[operation], s)
 		}

@@ -116,10 +116,7 @@ func (fl *fleet) probesAndWaitsFor(e *episode, all []*episode) (points []rollups
 // badAmong returns how many more of some spans fail the test of an episode than in as much time before it.
 func (fl *fleet) badAmong(points []rollups.Point, e *episode) float64 {
 	steps := fl.line.tallies(nil, points)
-	var usual tally
-	for _, step := range e.baselineSteps {
-		usual.add(&steps[step], 1)
-	}
+	usual := sumAt(steps, e.baselineSteps)
 	during := sum(steps[e.from:e.to])
 	// Waits become fewer as they become longer.
 	expected := min(usual.bad[e.test]*float64(e.to-e.from)/float64(len(e.baselineSteps)), usual.share(e.test)*during.Calls)

@@ -2,22 +2,14 @@ package findings
 
 import (
 	"cmp"
-	"context"
 	"slices"
 	"strconv"
-	"strings"
-
-	"github.com/clewtrace/clew/internal/listsort"
 )
 
 // Rollups show which operations changed, but a caller changes with its callee. A sample of the traces of an
 // episode shows where its time or its failures arise: each affected call votes for the places below it that
 // differ from the baseline.
 const (
-	// maxReads is the number of episodes for which traces are read. Other episodes are judged by the same
-	// traces, if those have minJudgedCalls of their affected calls.
-	maxReads                       = 8
-	minJudgedCalls, maxJudgedCalls = 4, 60
 	// minVotes is the share of the votes that makes a place the origin.
 	minVotes = 0.35
 	// A place has slowed down if minSlowed of its spans took twice as long as 90 % did before. It matters to a
@@ -45,65 +37,6 @@ type verdict struct {
 	share float64
 }
 
-// trace sets the verdict and the harm of as many episodes as the limits allow. Episodes must be sorted by
-// evidence.
-func (f *finder) trace(ctx context.Context, fl *fleet, episodes []*episode) error {
-	sm := newSample(fl)
-	todo := slices.DeleteFunc(slices.Clone(episodes), func(e *episode) bool { return e.isCount() })
-	// An operation's traces also show its dependencies. What is still going on matters most.
-	slices.SortStableFunc(todo, func(a, b *episode) int {
-		return cmp.Or(listsort.FalseFirst(a.ordinary, b.ordinary), listsort.FalseFirst(!a.ongoing, !b.ongoing),
-			listsort.FalseFirst(!a.suspect, !b.suspect), listsort.FalseFirst(a.dependency.Name != "", b.dependency.Name != ""))
-	})
-	affected, reads := map[*episode][]*span{}, 0
-	for _, e := range todo {
-		if reads == maxReads {
-			f.Unchecked = f.Unchecked || e.suspect
-			continue
-		}
-		if len(sm.affected(e)) >= 2*minJudgedCalls && len(sm.usualCalls(e)) >= 2*minJudgedCalls {
-			continue
-		}
-		if !e.suspect { // those have their own limit
-			reads++
-		}
-		var err error
-		if affected[e], err = f.readEpisode(ctx, sm, e); err != nil {
-			return err
-		}
-	}
-	for _, e := range todo {
-		if err := ctx.Err(); err != nil {
-			return err
-		}
-		calls := affected[e]
-		if len(calls) == 0 {
-			if calls = sm.affected(e); len(calls) < minJudgedCalls {
-				continue
-			}
-		}
-		calls = calls[:min(len(calls), maxJudgedCalls)]
-		felt := those(calls, func(s *span) bool { return !fl.isOrdinary(s, e) })
-		e.ordinary = len(felt) < len(calls) && float64(len(calls)-len(felt)) >= minOrdinaryShare*e.addedShare()*float64(len(calls))
-		if e.ordinary {
-			continue
-		}
-		e.verdict = newJudge(sm, e).verdictOn(felt)
-		if e.verdict != nil {
-			e.elsewhere = 1 - e.verdict.share
-		}
-		// A library's span around that of its HTTP client is the same call.
-		e.sampled = those(calls, func(s *span) bool { return s.kind != kindClient || !slices.Contains(calls, s.parent) })
-		e.nested = e.role == plain && len(e.sampled) < len(calls)
-		if e.isFailingJob() && sm.fleet.backgroundShare(requestsOf(calls)) < 0.5 { // it is a part of a regular request
-			e.period, e.suspect = 0, e.evidence < thresholdFor(fl.size).evidence
-		}
-		e.outer = 2*countOf(calls, (*span).isOuter) > len(calls)
-		e.calling = 2*countOf(calls, func(s *span) bool { return s.place.Origin == Wait }) > len(calls)
-	}
-	return f.confirm(ctx, sm, todo)
-}
-
 func countOf[T any](list []T, is func(T) bool) (n int) {
 	for _, x := range list {
 		if is(x) {
@@ -111,80 +44,6 @@ func countOf[T any](list []T, is func(T) bool) (n int) {
 		}
 	}
 	return n
-}
-
-// spansOfCalls returns the TraceQL for the calls of an episode that meet a condition, if there is one.
-func (fl *fleet) spansOfCalls(e *episode, conditions ...string) string {
-	if e.role == answered { // nothing in the caller's span needs to name the callee
-		callee := spansOf(fl.sendersOf(fl.serviceOf(e.dependency)), "true")
-		return callee + " << " + spansOf(e.senders(), strings.Join(append([]string{e.narrowed("kind = client")}, conditions...), " && "))
-	}
-	return spansOf(e.senders(), strings.Join(append([]string{e.calls()}, conditions...), " && "))
-}
-
-// badSpans returns the TraceQL for the failed or slow calls of an episode.
-func (fl *fleet) badSpans(e *episode) string {
-	if e.part != (part{}) && e.role != answered {
-		return fl.spansOfCalls(e, e.part.condition(), e.badCalls())
-	}
-	return fl.spansOfCalls(e, e.badCalls())
-}
-
-// readEpisode reads traces of an episode and of its baseline, and returns the affected calls.
-func (f *finder) readEpisode(ctx context.Context, sm *sample, e *episode) ([]*span, error) {
-	all, bad := sm.fleet.spansOfCalls(e), sm.fleet.badSpans(e)
-	line := sm.fleet.line
-	from, to := sm.fleet.readableOf(e)
-	stored := e.during.storedBad(e.test) * to.Sub(from).Minutes() / line.time(e.to).Sub(line.time(e.from)).Minutes()
-	affected, err := f.read(ctx, sm, bad, periodOf(from, to), stored)
-	if err != nil || len(affected) == 0 || len(sm.usualCalls(e)) >= sampledTraces/2 {
-		return affected, err
-	}
-	steps := e.cleanBaseline()
-	from, to = sm.fleet.readable(steps[0], steps[len(steps)-1]+1, true)
-	stored = e.usual.StoredCalls * to.Sub(from).Minutes() / float64(len(e.baselineSteps)*int(line.step))
-	_, err = f.read(ctx, sm, all, periodOf(from, to), stored)
-	return affected, err
-}
-
-// cleanBaseline leaves out the last step of the baseline, in which the change may have begun.
-func (e *episode) cleanBaseline() []int {
-	return e.baselineSteps[:max(len(e.baselineSteps)-1, 1)]
-}
-
-func (e *episode) isDuring(s *span) bool { return s.step >= e.from && s.step < e.to }
-
-func (e *episode) isBefore(s *span) bool {
-	_, ok := slices.BinarySearch(e.cleanBaseline(), s.step)
-	return ok
-}
-
-func those(spans []*span, is func(*span) bool) []*span {
-	return slices.DeleteFunc(slices.Clone(spans), func(s *span) bool { return !is(s) })
-}
-
-// callsOf returns the sampled calls of an episode's subject. The calls to a peer cannot be recognized.
-func (sm *sample) callsOf(e *episode) []*span {
-	if e.role == answered {
-		return sm.ofPlace[place{Wait, e.service, sm.fleet.serviceOf(e.dependency)}]
-	}
-	return sm.ofCalls[e.identity]
-}
-
-func (sm *sample) usualCalls(e *episode) []*span { return those(sm.callsOf(e), e.isBefore) }
-
-func (sm *sample) affected(e *episode) []*span {
-	return those(sm.callsOf(e), func(s *span) bool {
-		switch {
-		case !e.isDuring(s):
-			return false
-		case e.code.value != "":
-			return s.code == e.code.value
-		case e.test == failed:
-			return s.failed
-		}
-		return s.duration > e.test.bound()
-	})
 }
 
 // judge compares the sampled spans of an episode with those of its baseline.
@@ -201,6 +60,39 @@ type judge struct {
 func newJudge(sm *sample, e *episode) *judge {
 	return &judge{sample: sm, episode: e, usualTimes: map[visit]float64{}, usualFailures: map[identity]bool{},
 		usualExceptions: map[identity]bool{}, usualLimits: map[target]float64{}, shifts: map[place]shift{}}
+}
+
+// decide records in the episode what some of its bad calls show.
+func (j *judge) decide(calls []*span) {
+	e := j.episode
+	fl := j.fleet
+	felt := those(calls, func(s *span) bool { return !fl.isOrdinary(s, e) })
+	e.ordinary = len(felt) < len(calls) && float64(len(calls)-len(felt)) >= minOrdinaryShare*e.addedShare()*float64(len(calls))
+	if e.ordinary {
+		return
+	}
+	var clues []clue
+	for _, call := range felt {
+		clues = append(clues, j.clueIn(call))
+	}
+	e.verdict = j.verdictOn(felt)
+	if e.verdict != nil {
+		e.elsewhere = 1 - e.verdict.share
+	}
+	for _, c := range clues {
+		if c.at != nil && (e.verdict == nil && c.at == c.call || e.verdict != nil && c.values[culprit] == e.verdict.culprit()) {
+			e.origins = append(e.origins, c.at)
+		}
+	}
+	// A library's span around that of its HTTP client is the same call.
+	e.sampled = those(calls, func(s *span) bool { return s.kind != kindClient || !slices.Contains(calls, s.parent) })
+	e.nested = e.role == plain && len(e.sampled) < len(calls)
+	if e.isFailingJob() && fl.backgroundShare(requestsOf(calls)) < 0.5 { // it is a part of a regular request
+		e.period = 0
+		e.suspect = e.evidence < thresholdFor(fl.size).evidence
+	}
+	e.outer = 2*countOf(calls, (*span).isOuter) > len(calls)
+	e.calling = 2*countOf(calls, func(s *span) bool { return s.place.Origin == Wait }) > len(calls)
 }
 
 // visit identifies spans whose own times are alike.

@@ -1,7 +1,6 @@
 package findings
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"strconv"
@@ -274,20 +273,22 @@ func corroborated(hints []*episode, least threshold) (sure []*episode) {
 	return sure
 }
 
-// strongestOfEach keeps the episode with the strongest evidence for each operation and kind. Ties go to the
+// strongestOfEach keeps the episode with the strongest evidence for each operation, kind and time. Ties go to the
 // first.
 func strongestOfEach(episodes []*episode) []*episode {
 	type key struct {
 		identity
 		what Kind
 	}
-	slices.SortStableFunc(episodes, func(a, b *episode) int { return cmp.Compare(b.evidence, a.evidence) })
-	seen := map[key]bool{}
+	slices.SortStableFunc(episodes, byEvidence)
+	kept := map[key][]*episode{}
 	return slices.DeleteFunc(episodes, func(e *episode) bool {
 		k := key{identity{service: e.service, operation: e.operation, kind: e.kind}, e.what()}
-		was := seen[k]
-		seen[k] = true
-		return was
+		if slices.ContainsFunc(kept[k], e.overlaps) {
+			return true
+		}
+		kept[k] = append(kept[k], e)
+		return false
 	})
 }
 

@@ -162,7 +162,7 @@ func (c *counter) collect(ctx context.Context, e *episode, reaches func(*span) b
 			for _, call := range calls {
 				entry := call.entry()
 				key := entryKey{entry.trace, entry.id}
-				if entry.isRequest() {
+				if entry.isRequest() && e.edges.enclose(call.start) {
 					into[key] = outcome{
 						reached: into[key].reached || reaches(call), failed: entry.failed, background: fl.backgroundShare([]*span{entry}) > 0,
 						span: spans.Counted{Trace: entry.trace, ID: entry.id, Start: uint64(entry.start), End: uint64(entry.end()), Weight: 1},

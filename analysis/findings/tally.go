@@ -62,17 +62,25 @@ func (t *tally) addTotals(p *rollups.Point) {
 	t.seconds += p.Durations.Seconds()
 }
 
-// add adds another tally, or subtracts it if sign is -1.
-func (t *tally) add(o *tally, sign float64) {
-	t.Add(&o.Sample, sign)
-	t.seconds += sign * o.seconds
+// add adds a multiple of another tally.
+func (t *tally) add(o *tally, times float64) {
+	t.Add(&o.Sample, times)
+	t.seconds += times * o.seconds
 	for i := range t.bad {
-		t.bad[i] += sign * o.bad[i]
+		t.bad[i] += times * o.bad[i]
 	}
 }
 
 func sum(steps []tally) (all tally) {
 	for i := range steps {
+		all.add(&steps[i], 1)
+	}
+	return all
+}
+
+// sumAt adds up the steps with some indexes.
+func sumAt(steps []tally, indexes []int) (all tally) {
+	for _, i := range indexes {
 		all.add(&steps[i], 1)
 	}
 	return all

@@ -29,7 +29,8 @@ const (
 )
 
 // allSpans selects the fields that are read of each span.
-var allSpans = "{ } | select(nestedSetLeft, nestedSetParent, resource.service.name, resource.service.namespace, span:operation, kind, status, span." + coldStartKey + ", " + errorFields + ", " +
+var allSpans = "{ } | select(nestedSetLeft, nestedSetParent, resource.service.name, resource.service.namespace, " +
+	"resource." + semconv.K8sPod + ", resource." + semconv.HostName + ", span:operation, kind, status, span." + coldStartKey + ", " + errorFields + ", " +
 	semconv.Fields(semconv.Component, semconv.Callee, semconv.DBSystem, semconv.MessagingSystem, semconv.RPCSystem, traffic.StatusKeys) + ")"
 
 const (
@@ -62,6 +63,8 @@ type span struct {
 	saysGivingUp, neverConnected bool
 	// decides is set if its failure is that of its request, whatever the spans above it say, as in GraphQL.
 	decides bool
+	// errorText is the first that it has of errorFields, and instance its pod or host.
+	errorText, instance string
 	// environment is only read if the tenant has several.
 	environment string
 
@@ -207,17 +210,20 @@ func newSample(fl *fleet) *sample {
 }
 
 // searchSample returns a page of the traces of a selection. expected is about how many spans match. The traces are
-// chosen by a hash of their IDs, because the newest ones are often incomplete.
+// chosen by a hash of their IDs, from all of the period.
 func (f *finder) searchSample(ctx context.Context, p period, s spans.Selection, expected float64) ([]traceql.TraceMatch, error) {
-	if share := 2 * float64(s.Page) / expected; share < 1 {
+	wanted := s.Page
+	s.Page *= 3 // a full page would have only the newest
+	if share := 2 * float64(wanted) / expected; share < 1 {
 		hashed := s
 		hashed.Sample = spans.ByHash(share, 0)
 		listed, err := f.search(ctx, p, hashed)
-		if err != nil || len(listed) >= s.Page/4 {
-			return listed, err
+		if err != nil || len(listed) >= wanted/4 {
+			return evenly(listed, wanted), err
 		}
 	}
-	return f.search(ctx, p, s)
+	listed, err := f.search(ctx, p, s)
+	return evenly(listed, wanted), err
 }
 
 // read adds a sample of the traces with spans that match a query, and returns the matching spans. expected is about
@@ -381,6 +387,7 @@ func (fl *fleet) spanOf(m *traceql.SpanMatch) (s span, left, parent int64) {
 	s.isLoop = fl.isLoop(s.identity, class)
 	s.callsStore = s.kind == kindClient && cmp.Or(of.Text(semconv.DBSystem), of.Text(semconv.MessagingSystem)) != ""
 	s.isRPC = of.Text(semconv.RPCSystem) != ""
+	s.instance = cmp.Or(of.AsText(semconv.K8sPod), of.AsText(semconv.HostName))
 	s.isStage = fl.onlyStages[s.identity]
 	s.proxy = of.Text(semconv.Component) == "proxy" || s.service.Name != sender.Name
 	s.decides = class == derived.ClassResolver || class == derived.ClassGraphQL && s.role == derived.RoleRequest

@@ -30,7 +30,7 @@ func TestUncheckedBeyondMaxReads(t *testing.T) {
 			f, fl, episodes := slowServices(t, others+1)
 			episodes[0].suspect = suspect
 			episodes[0].ongoing = false // so that it is read last
-			err := f.trace(t.Context(), fl, episodes)
+			_, err := f.trace(t.Context(), fl, episodes)
 			if err != nil || f.Unchecked != (suspect && others == maxReads) {
 				t.Errorf("after %d others, suspect: %t, unchecked: %t, %v", others, suspect, f.Unchecked, err)
 			}
@@ -44,7 +44,7 @@ func TestUncheckedBeyondMaxConfirmed(t *testing.T) {
 		for _, e := range episodes {
 			e.suspect = true
 		}
-		err := f.trace(t.Context(), fl, episodes)
+		_, err := f.trace(t.Context(), fl, episodes)
 		if err != nil || f.Unchecked != (places > maxConfirmed) {
 			t.Errorf("%d places, unchecked: %t, %v", places, f.Unchecked, err)
 		}

@@ -34,6 +34,16 @@ func minutesOf(p Period) window {
 	return window{from: rollups.Of(p.Start), to: rollups.Of(p.End.Add(-1)) + 1}
 }
 
+func (l *timeline) windowOf(e *episode) window {
+	return window{from: l.minute(e.start()), to: l.minute(e.to)}
+}
+
+// coincidesWith reports whether two windows share more than the minute in which one ends and the other begins.
+func (w window) coincidesWith(o window) bool {
+	shared := int(min(w.to, o.to)) - int(max(w.from, o.from))
+	return shared > 1 || shared == 1 && (w.from == o.from || w.to == o.to || min(w.to-w.from, o.to-o.from) == 1)
+}
+
 // isLong reports whether a window is analyzed by the hour, because its minutes would take too much memory.
 func (w window) isLong() bool { return w.to-w.from > maxWindowMinutes }
 
@@ -190,7 +200,7 @@ func (f *finder) splitRecent(ctx context.Context, fl *fleet, episodes []*episode
 	var current, past []*episode
 	lasting := slices.DeleteFunc(slices.Clone(episodes), func(e *episode) bool { return !e.ongoing || e.suspect })
 	for _, e := range episodes {
-		if e.ongoing || slices.ContainsFunc(lasting, e.overlaps) {
+		if e.ongoing || slices.ContainsFunc(lasting, e.touches) {
 			current = append(current, e)
 		} else if fl.line.minute(e.to) > recent {
 			past = append(past, e)
@@ -262,7 +272,10 @@ func (f *finder) look(ctx context.Context, w window) ([]*group, error) {
 	}
 	// A caller's episode may last through several incidents, and the others explain the rest of it.
 	within := slices.DeleteFunc(slices.Clone(episodes), func(e *episode) bool { return fl.isBefore(e) || fl.line.minute(e.start()) >= w.to })
-	episodes = slices.DeleteFunc(episodes, func(e *episode) bool { return !slices.ContainsFunc(within, e.overlaps) })
+	episodes = slices.DeleteFunc(episodes, func(e *episode) bool { return !slices.ContainsFunc(within, e.touches) })
+	for _, e := range episodes {
+		e.aside = !slices.Contains(within, e)
+	}
 	if w.rough {
 		f.looked[w] = f.leadsOf(ctx, fl, episodes)
 	} else {
@@ -321,7 +334,7 @@ func (g *group) has(o *group) bool { return g.among(g.members, o) || g.among(g.s
 func (g *group) among(episodes []*episode, o *group) bool {
 	lead := o.lead()
 	return slices.ContainsFunc(episodes, func(e *episode) bool {
-		together := g.line.minute(e.start()) < o.line.minute(lead.to) && o.line.minute(lead.start()) < g.line.minute(e.to)
+		together := g.line.windowOf(e).coincidesWith(o.line.windowOf(lead))
 		return together && e.what() == lead.what() && e.code == lead.code && e.service == lead.service && e.operation == lead.operation &&
 			e.kind == lead.kind && e.dependency == lead.dependency
 	})

@@ -1,0 +1,244 @@
+package findings
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/clewtrace/clew/internal/listsort"
+	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/trace"
+)
+
+// This file chooses the episodes for which traces are read. The others borrow those traces, because a trace of a bad
+// call also has the calls above and below it.
+const (
+	// maxReads is the number of episodes for which traces are read, and maxFurtherReads that of the reads which tell
+	// faults in a row apart.
+	maxReads, maxFurtherReads = 8, 6
+	// An episode is judged by up to maxJudgedCalls of its bad calls. It may borrow them if that gives it minJudgedCalls,
+	// and needs no read of its own with twice as many.
+	minJudgedCalls, maxJudgedCalls = 4, 60
+)
+
+// sampler finds sampled bad calls for episodes.
+type sampler struct {
+	finder *finder
+	*sample
+	// own has the calls that were read for an episode itself. Unlike borrowed ones, they are a fair sample.
+	own map[*episode][]*span
+	// reads is how many more reads are allowed.
+	reads int
+}
+
+// trace splits the episodes that have several faults in a row, and sets the verdict of as many as the limits allow.
+// Episodes must be sorted by evidence. It returns all episodes, also after an error.
+func (f *finder) trace(ctx context.Context, fl *fleet, episodes []*episode) ([]*episode, error) {
+	s := &sampler{finder: f, sample: newSample(fl), own: map[*episode][]*span{}, reads: maxReads}
+	if err := s.readFor(ctx, inOrderOfReading(episodes)); err != nil {
+		return episodes, err
+	}
+	s.reads += maxFurtherReads
+	episodes, err := s.splitAll(ctx, episodes)
+	if err != nil {
+		return episodes, err
+	}
+	judged := inOrderOfReading(episodes)
+	for _, e := range judged {
+		if err := ctx.Err(); err != nil {
+			return episodes, err
+		}
+		if calls := s.badCallsOf(e); len(calls) > 0 {
+			newJudge(s.sample, e).decide(calls)
+		}
+	}
+	return episodes, f.confirm(ctx, s.sample, judged)
+}
+
+// inOrderOfReading returns the episodes of bad calls. An operation's traces also show its dependencies, and what is
+// still going on matters most.
+func inOrderOfReading(episodes []*episode) []*episode {
+	list := slices.DeleteFunc(slices.Clone(episodes), (*episode).isCount)
+	slices.SortStableFunc(list, func(a, b *episode) int {
+		return cmp.Or(listsort.FalseFirst(a.ordinary, b.ordinary), listsort.FalseFirst(a.aside, b.aside), listsort.FalseFirst(!a.ongoing, !b.ongoing),
+			listsort.FalseFirst(!a.suspect, !b.suspect), listsort.FalseFirst(a.dependency.Name != "", b.dependency.Name != ""))
+	})
+	return list
+}
+
+// readFor reads traces for the episodes that cannot borrow enough.
+func (s *sampler) readFor(ctx context.Context, episodes []*episode) error {
+	for _, e := range episodes {
+		if s.reads == 0 {
+			s.finder.Unchecked = s.finder.Unchecked || e.suspect
+			continue
+		}
+		calls := s.badCallsOf(e)
+		if len(calls) >= 2*minJudgedCalls && len(s.usualCalls(e)) >= 2*minJudgedCalls && len(s.fleet.unsampled(e, calls)) == 0 {
+			continue
+		}
+		if !e.suspect { // those have their own limit
+			s.reads--
+		}
+		calls, err := s.readBadCalls(ctx, e)
+		if err == nil && len(calls) > 0 {
+			s.own[e] = calls
+			err = s.readBaseline(ctx, e)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// badCallsOf returns the calls by which an episode is judged, oldest first.
+func (s *sampler) badCallsOf(e *episode) []*span {
+	calls := s.own[e]
+	if len(calls) == 0 {
+		calls = s.affected(e)
+		if len(calls) < minJudgedCalls {
+			return nil
+		}
+	}
+	return spreadOverTime(calls)
+}
+
+// spreadOverTime returns up to maxJudgedCalls, oldest first. It keeps the calls of a trace together, because the harm
+// depends on how many of them a request has.
+func spreadOverTime(calls []*span) []*span {
+	var traces [][]*span
+	places := map[trace.ID]int{}
+	for _, call := range slices.SortedStableFunc(slices.Values(calls), byStart) {
+		if _, known := places[call.trace]; !known {
+			places[call.trace] = len(traces)
+			traces = append(traces, nil)
+		}
+		traces[places[call.trace]] = append(traces[places[call.trace]], call)
+	}
+	kept := slices.Concat(evenly(traces, max(len(traces)*maxJudgedCalls/len(calls), 1))...)
+	slices.SortStableFunc(kept, byStart)
+	return evenly(kept, maxJudgedCalls)
+}
+
+func byStart(a, b *span) int { return cmp.Compare(a.start, b.start) }
+
+// evenly returns at most n elements of a list, at equal distances.
+func evenly[T any](list []T, n int) []T {
+	if len(list) <= n {
+		return list
+	}
+	some := make([]T, n)
+	for i := range some {
+		some[i] = list[(2*i+1)*len(list)/(2*n)]
+	}
+	return some
+}
+
+// unsampled returns the stretches of an episode that have bad calls, but hardly any of some sampled ones. A milder
+// fault may hide there.
+func (fl *fleet) unsampled(e *episode, calls []*span) (stretches []*episode) {
+	if !fl.maySplit(e) {
+		return nil
+	}
+	start, end := fl.readableOf(e)
+	first := fl.line.stepOf(rollups.Of(start))
+	last := fl.line.stepOf(rollups.Of(end.Add(-1)))
+	perStep := float64(len(calls)) / float64(last+1-first)
+	isThin := func(step int) bool {
+		return float64(countOf(calls, func(s *span) bool { return s.step == step })) < perStep/3
+	}
+	for from := first; from <= last; from++ {
+		to := from
+		for to <= last && isThin(to) {
+			to++
+		}
+		// A single step may have only the first or the last seconds of the episode.
+		if to-from > 1 && perStep*float64(to-from) >= minJudgedCalls {
+			if stretch := fl.stretchOf(e, from, to, edges{}); stretch.exceeds(hint) {
+				stretches = append(stretches, stretch)
+			}
+		}
+		from = to
+	}
+	return stretches
+}
+
+func (s *sampler) readBadCalls(ctx context.Context, e *episode) ([]*span, error) {
+	line := s.fleet.line
+	from, to := s.fleet.readableOf(e)
+	stored := e.during.storedBad(e.test) * to.Sub(from).Minutes() / line.time(e.to).Sub(line.time(e.from)).Minutes()
+	return s.finder.read(ctx, s.sample, s.fleet.badSpans(e), periodOf(from, to), stored)
+}
+
+// readBaseline reads calls from before an episode, unless the sample has enough.
+func (s *sampler) readBaseline(ctx context.Context, e *episode) error {
+	if len(s.usualCalls(e)) >= sampledTraces/2 {
+		return nil
+	}
+	fl := s.fleet
+	first, last := calmRange(e.cleanBaseline(), fl.troubledBefore(e))
+	from, to := fl.readable(max(first, e.baselineSteps[0]), last, true)
+	stored := e.usual.StoredCalls * to.Sub(from).Minutes() / float64(len(e.baselineSteps)*int(fl.line.step))
+	_, err := s.finder.read(ctx, s.sample, fl.spansOfCalls(e), periodOf(from, to), stored)
+	return err
+}
+
+// spansOfCalls returns the TraceQL for the calls of an episode that meet a condition, if there is one.
+func (fl *fleet) spansOfCalls(e *episode, conditions ...string) string {
+	if e.role == answered { // nothing in the caller's span needs to name the callee
+		callee := spansOf(fl.sendersOf(fl.serviceOf(e.dependency)), "true")
+		return callee + " << " + spansOf(e.senders(), strings.Join(append([]string{e.narrowed("kind = client")}, conditions...), " && "))
+	}
+	return spansOf(e.senders(), strings.Join(append([]string{e.calls()}, conditions...), " && "))
+}
+
+// badSpans returns the TraceQL for the failed or slow calls of an episode.
+func (fl *fleet) badSpans(e *episode) string {
+	if e.part != (part{}) && e.role != answered {
+		return fl.spansOfCalls(e, e.part.condition(), e.badCalls())
+	}
+	return fl.spansOfCalls(e, e.badCalls())
+}
+
+// cleanBaseline leaves out the last step of the baseline, in which the change may have begun.
+func (e *episode) cleanBaseline() []int {
+	return e.baselineSteps[:max(len(e.baselineSteps)-1, 1)]
+}
+
+func (e *episode) isDuring(s *span) bool { return e.includes(s.step) && e.edges.enclose(s.start) }
+
+func (e *episode) isBefore(s *span) bool {
+	_, ok := slices.BinarySearch(e.cleanBaseline(), s.step)
+	return ok
+}
+
+func those(spans []*span, is func(*span) bool) []*span {
+	return slices.DeleteFunc(slices.Clone(spans), func(s *span) bool { return !is(s) })
+}
+
+// callsOf returns the sampled calls of an episode's subject. The calls to a peer cannot be recognized.
+func (sm *sample) callsOf(e *episode) []*span {
+	if e.role == answered {
+		return sm.ofPlace[place{Wait, e.service, sm.fleet.serviceOf(e.dependency)}]
+	}
+	return sm.ofCalls[e.identity]
+}
+
+func (sm *sample) usualCalls(e *episode) []*span { return those(sm.callsOf(e), e.isBefore) }
+
+func (sm *sample) affected(e *episode) []*span { return those(sm.callsOf(e), e.isBad) }
+
+// isBad reports whether a call of an episode's subject is in its time, and fails its test.
+func (e *episode) isBad(s *span) bool {
+	switch {
+	case !e.isDuring(s):
+		return false
+	case e.code.value != "":
+		return s.code == e.code.value
+	case e.test == failed:
+		return s.failed
+	}
+	return s.duration > e.test.bound()
+}
