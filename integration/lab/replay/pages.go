@@ -59,6 +59,10 @@ func (p *process) breakdownRequest(in *Incident) breakdown.Request {
 	p.must(err)
 	end := max(cmp.Or(f.Until, in.Seen), f.Since+time.Minute.Milliseconds())
 	before := breakdown.Selection{Spans: query.Pipeline, Start: timeOf(f.Since - (end - f.Since)), End: timeOf(f.Since)}
+	if f.Baseline != nil {
+		before.Start = timeOf(f.Baseline.Start)
+		before.End = timeOf(f.Baseline.End)
+	}
 	return breakdown.Request{
 		Selection:       breakdown.Selection{Spans: query.Pipeline, Start: timeOf(f.Since), End: timeOf(end)},
 		Baseline:        &before,
