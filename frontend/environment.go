@@ -1,17 +1,23 @@
 package frontend
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
 	"slices"
+	"sync"
+	"time"
 
+	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/engine/call"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/redact"
 )
 
 // A request selects an environment in two steps. SelectEnvironment puts it into the context, and InEnvironment
@@ -20,8 +26,14 @@ import (
 // EnvironmentParam is the parameter that selects an environment. If it is missing or empty, all are selected.
 const EnvironmentParam = "environment"
 
-// environmentKey holds a *string. nil selects all environments.
+// environmentKey holds a *selection. nil selects all environments.
 type environmentKey struct{}
+
+type selection struct {
+	name string
+	// withSidecars is nil unless Frontend.WithSidecars has set it.
+	withSidecars func() (traffic.Environment, error)
+}
 
 // SelectEnvironment returns a context with the environment that the parameters name. Errors have status 400.
 func SelectEnvironment(ctx context.Context, v url.Values) (context.Context, error) {
@@ -42,21 +54,74 @@ func SelectEnvironment(ctx context.Context, v url.Values) (context.Context, erro
 
 // WithEnvironment returns a context that selects an environment by the name that it has in rollups.
 func WithEnvironment(ctx context.Context, name string) context.Context {
-	return context.WithValue(ctx, environmentKey{}, &name)
+	return context.WithValue(ctx, environmentKey{}, &selection{name: name})
 }
 
 // AllEnvironments returns a context whose queries are not restricted.
 func AllEnvironments(ctx context.Context) context.Context {
-	return context.WithValue(ctx, environmentKey{}, (*string)(nil))
+	return context.WithValue(ctx, environmentKey{}, (*selection)(nil))
 }
 
 // EnvironmentOf returns the environment that a context selects. The spans without one have the empty name.
 func EnvironmentOf(ctx context.Context) (name string, selected bool) {
-	p, _ := ctx.Value(environmentKey{}).(*string)
+	p, _ := ctx.Value(environmentKey{}).(*selection)
 	if p == nil {
 		return "", false
 	}
-	return *p, true
+	return p.name, true
+}
+
+// Sidecars are looked for in the newest part of a time range. It is shorter for a restricted user, for whom spans are scanned.
+const (
+	sidecarRange           = 24 * time.Hour
+	restrictedSidecarRange = time.Hour
+)
+
+// WithSidecars adds its sidecars to the environment that a context selects, for the time range of some parameters. They
+// are read from q when the first query needs them, as the user of the context.
+func (f *Frontend) WithSidecars(ctx context.Context, q rollups.Source, id tenant.ID, v url.Values, now time.Time) context.Context {
+	name, selected := EnvironmentOf(ctx)
+	if !selected {
+		return ctx
+	}
+	find := func() (traffic.Environment, error) {
+		rules := f.Traffic(id)
+		rules.Recall = min(sidecarRange, cmp.Or(f.MaxRollupRange(id), sidecarRange))
+		longest := rules.Recall
+		if redact.FromContext(ctx) != nil {
+			longest = min(longest, restrictedSidecarRange)
+		}
+		from, to := newestMinutes(v, now, longest)
+		e, err := traffic.NewReader(q, rules, from, to).Environment(AllEnvironments(ctx), id, name)
+		// A limit or an older querier may still allow the query itself.
+		if errors.As(err, new(*traceql.RequestError)) || errors.Is(err, rollups.ErrNoEnvironments) || errors.Is(err, rollups.ErrNoFacts) {
+			return e, nil
+		}
+		return e, err
+	}
+	return context.WithValue(ctx, environmentKey{}, &selection{name, sync.OnceValues(find)})
+}
+
+// newestMinutes returns the end of the range from start to end, which is an hour by default. The route reports bad values.
+func newestMinutes(v url.Values, now time.Time, longest time.Duration) (from, to rollups.Minute) {
+	to = rollups.Of(now) + 1
+	if end, _, _ := TimeParam(v, "end"); end > 0 {
+		to = min(to, rollups.OfNanos(end-1)+1)
+	}
+	length := rollups.Minute(60)
+	if start, set, _ := TimeParam(v, "start"); set {
+		length = to - min(rollups.OfNanos(start), to)
+	}
+	return to - min(length, rollups.Minute(longest/time.Minute), to), to
+}
+
+// SelectedSpans returns what belongs to the environment of a context, which must select one. With an error, it has no sidecars.
+func SelectedSpans(ctx context.Context) (traffic.Environment, error) {
+	s := ctx.Value(environmentKey{}).(*selection)
+	if s.withSidecars == nil {
+		return traffic.Environment{Name: s.name}, nil
+	}
+	return s.withSidecars()
 }
 
 // InEnvironment restricts each query to the environment of its context. It refuses a kind of query whose
@@ -66,14 +131,25 @@ func EnvironmentOf(ctx context.Context) (name string, selected bool) {
 // would put the blame on the wrong spans. Log records are in the environment of their spans, whatever their resource says.
 func InEnvironment(next call.Runner) call.Methods {
 	run := func(ctx context.Context, c call.Call) (any, error) {
-		name, selected := EnvironmentOf(ctx)
+		_, selected := EnvironmentOf(ctx)
 		if !selected || readsWholeTraces(c) || c.Tenant.IsLogs() {
 			return next.Run(ctx, c)
+		}
+		e, err := SelectedSpans(ctx)
+		if err != nil {
+			return nil, err
+		}
+		if req, isRollups := c.Request.(*rollups.Request); isRollups && len(e.Sidecars) > 0 {
+			a, err := e.Source(call.Methods{Runner: next}).Rollups(ctx, c.Tenant, req)
+			if err != nil {
+				return nil, err
+			}
+			return a, nil
 		}
 		asked := c.Kind.FieldsOf(c.Request)
 		c.Request = c.Kind.Copy(c.Request)
 		sent := c.Kind.FieldsOf(c.Request)
-		if err := restrict(c.Kind, sent, name); err != nil {
+		if err := restrict(c.Kind, sent, e); err != nil {
 			return nil, err
 		}
 		answer, err := next.Run(ctx, c)
@@ -107,16 +183,17 @@ func readsWholeTraces(c call.Call) bool {
 	})
 }
 
-func restrict(kind call.AnyKind, f call.Fields, name string) error {
+func restrict(kind call.AnyKind, f call.Fields, e traffic.Environment) error {
 	switch {
 	case f.Query != nil:
-		*f.Query = (*f.Query).InEnvironment(name)
+		*f.Query = e.Restrict(*f.Query)
 	case f.Filter != nil:
-		*f.Filter = (*f.Filter).InEnvironment(name)
+		alone := &traceql.Query{Pipeline: &traceql.Pipeline{Stages: []traceql.Stage{*f.Filter}}}
+		*f.Filter = e.Restrict(alone).Pipeline.Stages[0].(*traceql.Filter)
 	case f.Condition != nil:
-		*f.Condition = fmt.Sprintf("(%s) && %s", *f.Condition, (*traceql.Filter)(nil).InEnvironment(name).Expr)
+		*f.Condition = fmt.Sprintf("(%s) && (%s)", *f.Condition, e.Condition())
 	case f.Environment != nil:
-		*f.Environment = &name
+		*f.Environment = &e.Name
 	default:
 		return BadParam(EnvironmentParam, "is not supported here, because a query of the kind %s covers all environments", kind.Method())
 	}

@@ -107,6 +107,9 @@ func (s *spans) read(id tenant.ID) (list []span, c storage.Completeness) {
 type environmentKey struct{}
 
 func inEnvironment(ctx context.Context, name string) (context.Context, error) {
+	if name == "" {
+		return context.WithValue(ctx, environmentKey{}, nil), nil
+	}
 	return context.WithValue(ctx, environmentKey{}, strings.TrimPrefix(name, derived.NoEnvironment)), nil
 }
 

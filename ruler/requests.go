@@ -2,6 +2,7 @@ package ruler
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -47,11 +48,29 @@ type withRoles struct {
 
 func (e *evaluator) withRoles() withRoles { return withRoles{e.querier, e} }
 
-func (q withRoles) reader(id tenant.ID, from, to rollups.Minute) *traffic.Reader {
-	least := rollups.Minute(min(habitsRange, q.evaluator.longestRead(id)) / time.Minute)
+// reader returns a reader for some minutes in an environment, or for nil in all. The context must select none.
+func (q withRoles) reader(ctx context.Context, id tenant.ID, environment *string, from, to rollups.Minute) (_ *traffic.Reader, e traffic.Environment, err error) {
+	longest := q.evaluator.longestRead(id)
+	from = min(from, to-min(to, rollups.Minute(min(habitsRange, longest)/time.Minute)))
 	rules := traffic.RulesOf(q.evaluator.ruler.o.Limits, id)
-	rules.Exact = true // an alert cannot say that its roles were guessed
-	return traffic.NewReader(q.Querier, rules, min(from, to-min(to, least)), to)
+	rules.Exact = true         // an alert cannot say that its roles were guessed
+	rules.Recall = 2 * longest // a day, or the tenant's limit
+	all := traffic.NewReader(q.Querier, rules, from, to)
+	if environment == nil {
+		return all, e, nil
+	}
+	e, err = all.Environment(ctx, id, *environment)
+	return traffic.NewReader(e.Source(q.Querier), rules, from, to), e, err
+}
+
+// liftEnvironment moves the environment of a rule from its context into a request, because its sidecars may lie outside.
+func (q withRoles) liftEnvironment(ctx context.Context, req *rollups.Request) (context.Context, error) {
+	name, selected := ctx.Value(ruleEnvironmentKey{}).(string)
+	if !selected || name == derived.NoEnvironment {
+		return ctx, nil
+	}
+	req.Environment = new(derived.EnvironmentNamed(name))
+	return q.evaluator.ruler.o.InEnvironment(ctx, "")
 }
 
 // Rollups implements rollups.Source. A service that is asked for by the name of its sidecar has that name in the answer.
@@ -61,7 +80,14 @@ func (q withRoles) Rollups(ctx context.Context, id tenant.ID, req *rollups.Reque
 	if sent.By&(rollups.ByService|rollups.ByClient|rollups.ByServer) != 0 {
 		sent.By |= rollups.ByNamespace
 	}
-	reader := q.reader(id, req.From, req.To)
+	ctx, err := q.liftEnvironment(ctx, &sent)
+	if err != nil {
+		return nil, err
+	}
+	reader, _, err := q.reader(ctx, id, sent.Environment, req.From, req.To)
+	if err != nil {
+		return nil, err
+	}
 	a, err := reader.Rollups(ctx, id, &sent)
 	if err != nil {
 		return nil, err
@@ -142,8 +168,14 @@ type requestsOf struct {
 }
 
 // Select implements objective.Source.
-func (s requestsOf) Select(ctx context.Context, service string, from, to rollups.Minute, condition string) (string, error) {
-	reader := s.roles.reader(s.id, from, to)
+func (s requestsOf) Select(ctx context.Context, service string, environment *string, from, to rollups.Minute, condition string) (string, error) {
+	reader, e, err := s.roles.reader(ctx, s.id, environment, from, to)
+	if err != nil {
+		return "", reasonOf(ctx, err)
+	}
+	if environment != nil {
+		condition += fmt.Sprintf(" && (%s)", e.Condition())
+	}
 	if err := reader.Survey(ctx, s.id, service); err != nil {
 		return "", reasonOf(ctx, err)
 	}

@@ -137,3 +137,37 @@ func TestRolesApplyToTheHistoryOfAnObjective(t *testing.T) {
 		})
 	}
 }
+
+// The application has been down for three hours. Only its sidecar sends spans, and it names no environment.
+func TestRulesOfAnEnvironmentCountItsSidecars(t *testing.T) {
+	testwait.Bubble(t, func(t *testing.T) {
+		l := newLab(t)
+		l.write("a.yaml", `objectives: [{service: shop, requests: true, environment: prod, target: 99%, window: 1h}]
+groups: [{name: g, rules: [
+  {alert: Prod, requests: true, environment: prod, expr: &calls 'sum(rate(traces_spanmetrics_calls_total[2m])) > 0'},
+  {alert: Staging, requests: true, environment: staging, expr: *calls},
+  {alert: Spans, environment: prod, expr: *calls},
+  {alert: Label, requests: true, expr: 'rate(traces_spanmetrics_calls_total{service="shop",environment="prod"}[2m]) > 0'}]}]`)
+		inProd := good
+		inProd.environment = "prod"
+		l.calls(tenant.Single, -190, -180, 1, inProd)
+		l.calls(tenant.Single, -9, 9, 3, bySidecar(failed))
+		l.start(nil)
+		l.wantFiring(3, "ErrorBudgetBurningFast Label Prod")
+	})
+}
+
+func TestHeartbeatsAreNoRequestsInALongOutage(t *testing.T) {
+	testwait.Bubble(t, func(t *testing.T) {
+		l := newLab(t)
+		l.write("a.yaml", `groups: [{name: g, rules: [
+  {alert: ShopWorks, requests: true, expr: 'rate(traces_spanmetrics_calls_total{service="shop"}[2m]) > 0'},
+  {alert: JobWorks, requests: true, expr: 'rate(traces_spanmetrics_calls_total{service="job"}[2m]) > 0'}]}]`)
+		l.calls(tenant.Single, -1210, -1200, 5, good)
+		for _, service := range []string{"shop", "job"} {
+			l.calls(tenant.Single, -130, 5, 1, span{service: service, name: "tick", kind: ptrace.SpanKindInternal, facts: derived.RemoteParent, took: time.Millisecond})
+		}
+		l.start(nil)
+		l.wantFiring(2, "JobWorks")
+	})
+}

@@ -65,6 +65,7 @@ type Options struct {
 	Notify func(tenant.ID)
 	// InEnvironment returns a context that restricts the queries of Querier, and of the querier of WebAPI, to the
 	// environment of an alerting rule. If it is nil, such rules fail.
+	// The empty name lifts the restriction.
 	InEnvironment func(ctx context.Context, name string) (context.Context, error)
 	// StoreProblem returns why this process cannot use Store for stored rules, and ClusterProblem why some frontend
 	// would not evaluate those of a version. Users see these errors. Both may be nil, but without a Store there is a

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -18,6 +19,8 @@ type Rules struct {
 	Roles   []limits.RoleRule
 	// Exact has older blocks scanned for their facts, so that an upgrade makes no step in the counts.
 	Exact bool
+	// Recall is how far a Reader looks back before its time range, for a service that may be down. With 0 it does not.
+	Recall time.Duration
 }
 
 // RulesOf returns the current rules of a tenant.
@@ -45,6 +48,8 @@ type Reader struct {
 	owners  map[rollups.Node]rollups.Node
 	members map[string][]rollups.Node
 	habits  map[rollups.Node]*habits
+	// hasServed says of the services that look like jobs whether they served calls within Rules.Recall.
+	hasServed map[rollups.Node]bool
 	// guessedUntil is the end of the last step that had guessed facts.
 	guessedUntil rollups.Minute
 }
@@ -54,7 +59,7 @@ func NewReader(source rollups.Source, rules Rules, from, to rollups.Minute) *Rea
 	return &Reader{
 		source: source, rules: rules, from: from, to: max(to, from+1),
 		surveyed: map[string]bool{}, totals: map[rollups.Node][]rollups.Series{}, owners: map[rollups.Node]rollups.Node{},
-		members: map[string][]rollups.Node{}, habits: map[rollups.Node]*habits{},
+		members: map[string][]rollups.Node{}, habits: map[rollups.Node]*habits{}, hasServed: map[rollups.Node]bool{},
 	}
 }
 

@@ -1,6 +1,7 @@
 package traffic
 
 import (
+	"fmt"
 	"math"
 	"math/rand/v2"
 	"slices"
@@ -8,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -231,5 +233,16 @@ func TestOneNameInTwoNamespacesOfTheMesh(t *testing.T) {
 		if got := describe(readSlices(t, readerOf(rows), rollups.Request{By: rollups.ByService, Services: []string{name}})); got != want {
 			t.Errorf("%s: got %s, want %s", name, got, want)
 		}
+	}
+}
+
+func TestConditionForALargeMeshParses(t *testing.T) {
+	e := Environment{Name: "prod", Sidecars: []string{strings.Repeat(".", 3000), "(\"\xff"}}
+	for i := range 2000 {
+		e.Sidecars = append(e.Sidecars, fmt.Sprintf("service-%d.shop", i))
+	}
+	text := fmt.Sprintf("{ %s }", e.Condition())
+	if _, err := traceql.Parse(text); err != nil || strings.Count(text, "shop") != 2000 {
+		t.Errorf("%.200s: %v", text, err)
 	}
 }

@@ -90,6 +90,9 @@ func (r *Reader) partOf(s rollups.Series) part {
 	return p
 }
 
+// roleAlone returns the role that a part has without regard to the other spans of its service.
+func (p *part) roleAlone() derived.Role { return cmp.Or(p.ruled, roleOfClass(p.class)) }
+
 // resolve gives stored series their roles, and may divide them. attributes are those that they are grouped by.
 func (r *Reader) resolve(series []rollups.Series, attributes []storage.Field) []*part {
 	parts := make([]part, len(series))
@@ -148,6 +151,9 @@ type habits struct {
 	carriers []string
 }
 
+// isJob reports whether spans that are no calls or messages count as requests.
+func (h *habits) isJob() bool { return h.roots == derived.RoleRequest || h.everySpan }
+
 // habitsOf returns the habits of an owner.
 func (r *Reader) habitsOf(owner rollups.Node) *habits {
 	if r.habits[owner] == nil {
@@ -155,7 +161,12 @@ func (r *Reader) habitsOf(owner rollups.Node) *habits {
 		for _, s := range r.totalsOf(Service{owner.Name, owner.Namespace, true}) {
 			parts = append(parts, r.partOf(s))
 		}
-		r.habits[owner] = findHabits(parts)
+		h := findHabits(parts)
+		if h.isJob() && r.hasServed[owner] {
+			h.roots = ""
+			h.everySpan = false
+		}
+		r.habits[owner] = h
 	}
 	return r.habits[owner]
 }
@@ -182,7 +193,7 @@ func findHabits(parts []part) *habits {
 	var outer, waited float64
 	for i := range parts {
 		p := &parts[i]
-		role := cmp.Or(p.ruled, roleOfClass(p.class))
+		role := p.roleAlone()
 		total := &p.Points[0]
 		if role == derived.RoleRequest {
 			served.Add(total)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/derived"
@@ -40,6 +41,19 @@ func (q *reading) read(req *rollups.Request) (*rollups.Answer, error) {
 // wholeRange returns a request for one point that covers the time range of the reader.
 func (r *Reader) wholeRange(by rollups.Fields) *rollups.Request {
 	return Request(rollups.Request{From: r.from, To: r.to, Step: uint32(r.to - r.from), By: by, Durations: true})
+}
+
+// earlierRange is wholeRange for Rules.Recall. It prefers whole hours, which are cheap to read and stay in the caches.
+func (r *Reader) earlierRange(by rollups.Fields) *rollups.Request {
+	const hour = 60
+	length := rollups.Minute(max(r.rules.Recall/time.Minute, 1))
+	to := max(r.from, 1)
+	if length >= 2*hour {
+		length -= length % hour
+		to += (hour - to%hour) % hour
+	}
+	length = min(length, to)
+	return Request(rollups.Request{From: to - length, To: to, Step: uint32(length), By: by, Durations: true})
 }
 
 // Survey prepares Name, Owner and Profile for some service names, or for all if none is given. It reads nothing that
@@ -177,6 +191,42 @@ func (q *reading) learn(names []string, series []rollups.Series) error {
 	for _, n := range nodes {
 		owner := q.owner(n)
 		q.members[owner.Name] = append(q.members[owner.Name], n)
+		delete(q.habits, owner)
+	}
+	return q.recall(nodes)
+}
+
+// recall sets hasServed for the owners of some nodes. A service whose calls have stopped has only its background work left.
+func (q *reading) recall(nodes []rollups.Node) error {
+	if q.rules.Recall == 0 {
+		return nil
+	}
+	req := q.earlierRange(ByService)
+	for _, n := range nodes {
+		if q.habitsOf(q.owner(n)).isJob() {
+			req.Services = append(req.Services, n.Name)
+		}
+	}
+	if len(req.Services) == 0 {
+		return nil
+	}
+	rules := q.rules
+	rules.Exact = false // the time is too long to be scanned
+	past := &reading{Reader: NewReader(q.source, rules, req.From, req.To), ctx: q.ctx, tenant: q.tenant}
+	a, err := past.storedOperations(*req)
+	if err != nil {
+		return err
+	}
+	q.failed = append(q.failed, past.failed...)
+	byOwner := map[rollups.Node][]part{}
+	for _, s := range a.Series {
+		p := q.partOf(s)
+		byOwner[CallerOf(&p.Key)] = append(byOwner[CallerOf(&p.Key)], p)
+	}
+	for owner, parts := range byOwner {
+		// The probes of a job may pass for calls where facts are guessed.
+		isServed := func(p part) bool { return p.roleAlone() == derived.RoleRequest && !p.Facts.Has(derived.Guessed) }
+		q.hasServed[owner] = slices.ContainsFunc(parts, isServed) && !findHabits(parts).isJob()
 		delete(q.habits, owner)
 	}
 	return nil

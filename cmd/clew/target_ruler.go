@@ -36,7 +36,7 @@ func (p *process) buildRuler(context.Context) (err error) {
 }
 
 func inEnvironment(ctx context.Context, name string) (context.Context, error) {
-	return frontend.SelectEnvironment(ctx, url.Values{frontend.EnvironmentParam: {name}})
+	return frontend.SelectEnvironment(frontend.AllEnvironments(ctx), url.Values{frontend.EnvironmentParam: {name}})
 }
 
 // previewRulesDeletion says what a deletion would remove from the stored rules and the alerts.

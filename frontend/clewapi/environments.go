@@ -184,13 +184,13 @@ func (e *environmentsAnswer) add(name string, spans float64) {
 // restrictQuery changes a TraceQL query of an answer, so that it selects the spans of the request's environment
 // wherever it is run. It leaves a text that does not parse as it is.
 func restrictQuery(ctx context.Context, text *string) {
-	name, selected := frontend.EnvironmentOf(ctx)
-	if !selected {
+	if _, selected := frontend.EnvironmentOf(ctx); !selected {
 		return
 	}
+	e, _ := frontend.SelectedSpans(ctx) // the queries of the answer have had the same error
 	q, err := traceql.Parse(*text)
 	if err == nil {
-		*text = q.InEnvironment(name).String()
+		*text = e.Restrict(q).String()
 	}
 }
 
@@ -201,6 +201,7 @@ func (a *api) inEnvironment(e endpoint) func(*http.Request, tenant.ID) (any, err
 		if err != nil {
 			return nil, err
 		}
+		ctx = a.fe.WithSidecars(ctx, a.q, t, r.URL.Query(), a.now())
 		return e(a, r.WithContext(ctx), t)
 	}
 }

@@ -36,7 +36,9 @@ type rolesLab struct {
 	*lab.Lab
 	api     http.Handler
 	headers []string
-	lastID  uint64
+	// params are added to every request, as in askRoles.
+	params []string
+	lastID uint64
 }
 
 func newRolesLab(t *testing.T) *rolesLab {
@@ -111,7 +113,7 @@ func (l *rolesLab) change(changes ...harmless.Change) {
 func askRoles[A any](l *rolesLab, route string, params ...string) (got A) {
 	l.Helper()
 	v := url.Values{"start": {fmt.Sprint(comparedStart.Unix())}, "end": {fmt.Sprint(comparedStart.Unix() + 600)}}
-	for pair := range slices.Chunk(params, 2) {
+	for pair := range slices.Chunk(slices.Concat(l.params, params), 2) {
 		v.Set(pair[0], pair[1])
 	}
 	w := ft.Get(l.api, "/api/clew/"+route+"?"+v.Encode(), l.headers...)

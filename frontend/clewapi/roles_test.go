@@ -7,6 +7,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clewtrace/clew/frontend"
+	ft "github.com/clewtrace/clew/frontend/frontendtest"
+	"github.com/clewtrace/clew/frontend/tempoapi"
 	"github.com/clewtrace/clew/loadgen/harmless"
 	"github.com/clewtrace/clew/storage/storagetest/spans"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -154,6 +157,38 @@ func TestSidecarsAddNoEnvironment(t *testing.T) {
 	l.chain(1, false, sidecar("reviews", serverKind, "v1"), application)
 	l.Push("shop", false)
 	l.want("environments", askRoles[environmentsAnswer](l, "environments").Environments, "[{production 2}]")
+}
+
+// reviews is down in the second half. ratings runs in two environments, so its sidecar belongs to neither.
+func TestEnvironmentHasItsSidecars(t *testing.T) {
+	l := newRolesLab(t)
+	in := func(environment string, s spans.Span) spans.Span {
+		s.Resource = spans.Attributes{"deployment.environment.name": environment}
+		return s
+	}
+	above := []spans.Span{in("prod", served("web", "/")), in("prod", calling("web", "reviews")), sidecar("web", clientKind, "v1"), sidecar("reviews", serverKind, "v1")}
+	for i := range 10 {
+		l.chain(i, false, append(above, in("prod", served("reviews", "/list")))...)
+		l.chain(500+i, true, above...)
+		l.chain(i, false, sidecar("ratings", serverKind, "v1"), in([]string{"test", "staging"}[i%2], served("ratings", "/")))
+	}
+	l.Push("shop", true)
+	l.params = []string{"environment", "staging"}
+	l.want("staging", l.services(), "[ratings 5/0]")
+	l.params = []string{"environment", "prod"}
+	l.want("services", l.services(), "[reviews 20/10 web 20/10]")
+	l.want("edges", l.edges(), "[user>web 20/10 web>reviews 20/10]")
+	l.want("versions", l.versions("reviews"), "[v1 20/10]")
+	l.want("errors", l.arisen("service", "reviews"), "[10 0]")
+	l.want("the environment of a sidecar's span", askRoles[spanAnswer](l, "span", "trace", "1", "span", "3").OtherEnvironment, "")
+	tempo := tempoapi.New(frontend.DefaultConfig(), l.Querier, l.Querier, frontend.Options{Multitenancy: true})
+	search := fmt.Sprintf("/api/search?environment=prod&start=%d&end=%d&q={span.component=`proxy`}&limit=99", comparedStart.Unix(), comparedStart.Unix()+600)
+	l.want("traces in Explore", strings.Count(ft.Get(tempo, search, l.headers...).Body.String(), `"traceID"`), "20")
+
+	l.params = append(l.params, "start", fmt.Sprint(comparedStart.Unix()+480))
+	l.want("long after the last span of reviews", l.services(), "[reviews 10/10 web 10/10]")
+	l.headers = append(l.headers, tenant.NamespacesHeader, "bank")
+	l.want("a restricted user", l.services(), "[]")
 }
 
 func TestSidecarsGrantNothing(t *testing.T) {

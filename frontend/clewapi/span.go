@@ -104,9 +104,14 @@ func (a *api) span(r *http.Request, t tenant.ID) (answerer, error) {
 	service := services.Service(owner.Name, owner.Namespace)
 	out.Role = reader.Profile(service).RoleOf(sender, s.Operation, int32(s.Kind), derived.Class(s.AsText("span:class")))
 	out.Operation = namedOperation{service.Name, service.Qualifier(), s.Operation, traffic.KindName(int32(s.Kind))}
-	environment, selected := frontend.EnvironmentOf(r.Context())
-	if selected && environment != s.AsText("span:environment") {
-		out.OtherEnvironment = cmp.Or(s.AsText("span:environment"), derived.NoEnvironment)
+	if _, selected := frontend.EnvironmentOf(r.Context()); selected {
+		e, err := frontend.SelectedSpans(r.Context())
+		if err != nil {
+			return nil, err
+		}
+		if own := s.AsText("span:environment"); !e.Includes(own, sender.Name) {
+			out.OtherEnvironment = cmp.Or(own, derived.NoEnvironment)
+		}
 	}
 	start := time.Unix(0, int64(s.Start))
 	if s.Kind == ptrace.SpanKindClient || s.Kind == ptrace.SpanKindProducer || s.Kind == ptrace.SpanKindConsumer {

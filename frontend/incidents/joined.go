@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"github.com/clewtrace/clew/analysis/findings"
+	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/frontend"
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -43,17 +43,6 @@ func sourceOf(q frontend.Counter, v *view) frontend.Counter {
 	return &joined{q, v, foreign}
 }
 
-// ownerOf returns the service whose span gives a series its environment.
-func ownerOf(k *rollups.Key, subject rollups.Subject) string {
-	switch {
-	case subject == rollups.Operations:
-		return k.Service
-	case k.Client.Kind == rollups.Service:
-		return k.Client.Name
-	}
-	return k.Server.Name
-}
-
 // Rollups implements rollups.Source. The own environment is read apart, which is exact even if it is a rare one.
 func (j *joined) Rollups(ctx context.Context, id tenant.ID, r *rollups.Request) (*rollups.Answer, error) {
 	detailed := *r
@@ -65,7 +54,7 @@ func (j *joined) Rollups(ctx context.Context, id tenant.ID, r *rollups.Request) 
 	if err != nil {
 		return nil, err
 	}
-	a.Series = slices.DeleteFunc(a.Series, func(s rollups.Series) bool { return !j.view.Includes(j.view.name, ownerOf(&s.Key, r.Subject)) })
+	a.Series = slices.DeleteFunc(a.Series, func(s rollups.Series) bool { return !j.view.Includes(j.view.name, traffic.SenderOf(&s.Key, r.Subject)) })
 	if len(j.foreign) > 0 {
 		detailed.By |= rollups.ByEnvironment
 		if len(r.Services) == 0 {
@@ -77,40 +66,13 @@ func (j *joined) Rollups(ctx context.Context, id tenant.ID, r *rollups.Request) 
 		}
 		a.Completeness = storage.MergeCompleteness(&a.Completeness, &others.Completeness)
 		for _, s := range others.Series {
-			if s.Environment != j.view.name && j.view.Includes(s.Environment, ownerOf(&s.Key, r.Subject)) {
+			if s.Environment != j.view.name && j.view.Includes(s.Environment, traffic.SenderOf(&s.Key, r.Subject)) {
 				a.Series = append(a.Series, s)
 			}
 		}
 	}
-	a.Series = summed(a.Series, r.By)
+	a.Series = traffic.WithoutRoles(a.Series, r.By)
 	return a, nil
-}
-
-// summed adds up the series that differ only outside of some fields, and sorts them.
-func summed(series []rollups.Series, by rollups.Fields) (sums []rollups.Series) {
-	for i := range series {
-		series[i].Key = series[i].Only(by)
-	}
-	listsort.Stable(series, func(a, b rollups.Series) int { return a.Compare(&b.Key) })
-	for _, s := range series {
-		if last := len(sums) - 1; last >= 0 && sums[last].Key == s.Key {
-			sums[last].Points = summedPoints(slices.Concat(sums[last].Points, s.Points))
-		} else {
-			sums = append(sums, s)
-		}
-	}
-	return sums
-}
-
-func summedPoints(points []rollups.Point) (sums []rollups.Point) {
-	listsort.Stable(points, func(a, b rollups.Point) int { return cmp.Compare(a.Minute, b.Minute) })
-	for i := range points {
-		if i == 0 || points[i].Minute != points[i-1].Minute {
-			sums = append(sums, rollups.Point{Minute: points[i].Minute})
-		}
-		sums[len(sums)-1].Add(&points[i])
-	}
-	return sums
 }
 
 // SearchTraceQL implements frontend.TraceQL. Traces that are asked for by their IDs stay whole, as in one environment.

@@ -112,7 +112,7 @@ func (s sidecars) fold(c *census) {
 func (s sidecars) requests(series []rollups.Series, subject rollups.Subject) []rollups.Series {
 	kept := series[:0]
 	for _, one := range series {
-		home := s.home(deployment{one.Environment, ownerOf(&one.Key, subject)})
+		home := s.home(deployment{one.Environment, traffic.SenderOf(&one.Key, subject)})
 		if !s.isUnplaced(home) && one.Role == derived.RoleRequest {
 			one.Environment = home.environment
 			kept = append(kept, one)

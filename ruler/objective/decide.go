@@ -86,9 +86,6 @@ func (q query) slowSpans(ctx context.Context, from, to rollups.Minute, longest u
 	if q.Operation != "" {
 		conditions = append(conditions, fmt.Sprintf("span:operation = %s", text(q.Operation)))
 	}
-	if name := q.environment(); name != nil {
-		conditions = append(conditions, fmt.Sprintf("span:environment = %s", text(*name)))
-	}
 	if q.Kinds != 0 {
 		conditions = append(conditions, "(kind = "+strings.Join(q.Kinds.Names(), " || kind = ")+")")
 	}
@@ -99,7 +96,7 @@ func (q query) slowSpans(ctx context.Context, from, to rollups.Minute, longest u
 	if q.weighted {
 		hint = " with (extrapolate=true)"
 	}
-	selected, err := q.src.Select(ctx, q.Service, from, to, strings.Join(conditions, " && "))
+	selected, err := q.src.Select(ctx, q.Service, q.environment(), from, to, strings.Join(conditions, " && "))
 	if err != nil {
 		return 0, err
 	}

@@ -1,0 +1,198 @@
+package traffic
+
+import (
+	"context"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/derived"
+	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// Environment is the spans that name an environment, and those of its sidecars that name none.
+type Environment struct {
+	Name string
+	// Sidecars has the sorted service names of the latter.
+	Sidecars []string
+}
+
+// Environment finds the sidecars of an environment. One belongs to it if its application runs nowhere else, and has no
+// second sidecar without an environment. The source of the reader must cover all environments.
+func (r *Reader) Environment(ctx context.Context, id tenant.ID, name string) (Environment, error) {
+	e := Environment{Name: name}
+	if name == "" || !r.rules.Derived.HasFacts() {
+		return e, nil
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	q := &reading{Reader: r, ctx: ctx, tenant: id}
+	req := q.wholeRange(ByService | ByReason)
+	req.Environment = new("")
+	bare, err := q.read(req)
+	if err != nil {
+		return e, err
+	}
+	proxies := slices.DeleteFunc(bare.Series, func(s rollups.Series) bool { return !s.Facts.Has(derived.Proxy) })
+	places, err := q.placesOfApplications(proxies)
+	if err != nil {
+		return e, err
+	}
+	applicationOf := func(proxy string) string {
+		if places[proxy] != nil {
+			return proxy
+		}
+		base, _, _ := splitMeshName(proxy)
+		return base
+	}
+	for _, sidecars := range groupBy(slices.Sorted(maps.Keys(namesIn(proxies))), applicationOf) {
+		if in := places[applicationOf(sidecars[0])]; len(sidecars) == 1 && len(in) == 1 && in[name] {
+			e.Sidecars = append(e.Sidecars, sidecars[0])
+		}
+	}
+	return e, nil
+}
+
+// places has the environments of applications, by their names.
+type places map[string]map[string]bool
+
+// placesOfApplications says where the applications run that some proxies may belong to. One that is down has no spans,
+// so it is where it was before.
+func (q *reading) placesOfApplications(proxies []rollups.Series) (places, error) {
+	found := places{}
+	const by = ByService | ByReason | rollups.ByEnvironment
+	if err := q.addPlaces(found, proxies, q.wholeRange(by)); err != nil || q.rules.Recall == 0 {
+		return found, err
+	}
+	var down []rollups.Series
+	for _, proxy := range groupBy(proxies, func(s rollups.Series) string { return s.Service }) {
+		var total rollups.Point
+		for _, s := range proxy {
+			total.Add(&s.Points[0])
+		}
+		base, _, _ := splitMeshName(proxy[0].Service)
+		if found[base] == nil && found[proxy[0].Service] == nil && total.Errors > total.Calls/2 {
+			down = append(down, proxy[0])
+		}
+	}
+	return found, q.addPlaces(found, down, q.earlierRange(by))
+}
+
+func (q *reading) addPlaces(to places, proxies []rollups.Series, req *rollups.Request) error {
+	if len(proxies) == 0 {
+		return nil
+	}
+	for name := range namesIn(proxies) {
+		base, _, _ := splitMeshName(name)
+		req.Services = append(req.Services, name, base)
+	}
+	slices.Sort(req.Services)
+	req.Services = slices.Compact(req.Services)
+	a, err := q.source.Rollups(q.ctx, q.tenant, req)
+	if err != nil {
+		return err
+	}
+	for _, s := range a.Series {
+		mayBeProxy := s.Facts.Has(derived.Proxy) || s.Facts.Has(derived.Guessed) && s.Environment == ""
+		if mayBeProxy || s.Environment == derived.UnknownEnvironment {
+			continue
+		}
+		if to[s.Service] == nil {
+			to[s.Service] = map[string]bool{}
+		}
+		to[s.Service][s.Environment] = true
+	}
+	return nil
+}
+
+// Includes reports whether the spans that have an environment and a service name belong to e.
+func (e Environment) Includes(environment, service string) bool {
+	_, isSidecar := slices.BinarySearch(e.Sidecars, service)
+	return environment == e.Name || environment == "" && isSidecar
+}
+
+// Condition is Includes in TraceQL.
+func (e Environment) Condition() traceql.FieldExpr {
+	var all *traceql.Filter
+	condition := all.InEnvironment(e.Name).Expr
+	service := &traceql.Field{Scope: traceql.ScopeResource, Name: "service.name"}
+	for _, pattern := range patternsOf(e.Sidecars) {
+		named := &traceql.Binary{Op: traceql.OpRegex, L: service, R: &traceql.Literal{Value: traceql.Value{Type: traceql.String, S: pattern}}}
+		condition = &traceql.Binary{Op: traceql.OpOr, L: condition, R: (&traceql.Filter{Expr: named}).InEnvironment("").Expr}
+	}
+	return condition
+}
+
+// patternsOf returns regular expressions that together match some names. It leaves out a name that TraceQL would refuse.
+func patternsOf(names []string) (patterns []string) {
+	most := traceql.DefaultLimits.Regex
+	for _, name := range names {
+		quoted := regexp.QuoteMeta(strings.ToValidUTF8(name, "\uFFFD"))
+		if last := len(patterns) - 1; last >= 0 && len(patterns[last])+len(quoted) < most {
+			patterns[last] += "|" + quoted
+		} else if len(quoted) <= most {
+			patterns = append(patterns, quoted)
+		}
+	}
+	return patterns
+}
+
+// Restrict returns a query that sees only the spans of e.
+func (e Environment) Restrict(q *traceql.Query) *traceql.Query {
+	if len(e.Sidecars) == 0 {
+		return q.InEnvironment(e.Name)
+	}
+	return q.Within(e.Condition())
+}
+
+// Source returns the part of a source that belongs to e. It ignores Request.Environment.
+func (e Environment) Source(all rollups.Source) rollups.Source { return environmentSource{e, all} }
+
+type environmentSource struct {
+	Environment
+	all rollups.Source
+}
+
+// Rollups reads twice, because grouping by environment would miss a rare one.
+func (e environmentSource) Rollups(ctx context.Context, id tenant.ID, req *rollups.Request) (*rollups.Answer, error) {
+	own := *req
+	own.Environment = &e.Name
+	a, err := e.all.Rollups(ctx, id, &own)
+	if err != nil || len(e.Sidecars) == 0 || req.Exemplars > 0 {
+		return a, err
+	}
+	bare := *req
+	bare.Environment = new("")
+	bare.By |= rollups.ByService
+	if req.Subject == rollups.Edges {
+		bare.By = req.By | rollups.ByClient | rollups.ByServer
+	}
+	more, err := e.all.Rollups(ctx, id, &bare)
+	if err != nil {
+		return nil, err
+	}
+	for _, s := range more.Series {
+		if e.Includes("", SenderOf(&s.Key, req.Subject)) {
+			s.Environment = e.Name
+			a.Series = append(a.Series, s)
+		}
+	}
+	a.Series = regroup(a.Series, req.By)
+	a.Completeness = storage.MergeCompleteness(&a.Completeness, &more.Completeness)
+	return a, nil
+}
+
+// SenderOf returns the service whose span gives a series its environment.
+func SenderOf(k *rollups.Key, subject rollups.Subject) string {
+	switch {
+	case subject == rollups.Operations:
+		return k.Service
+	case k.Client.Kind == rollups.Service:
+		return k.Client.Name
+	}
+	return k.Server.Name
+}
