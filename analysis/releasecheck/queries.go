@@ -135,7 +135,7 @@ func (c *check) queryOf(r *Reason) string {
 		condition = errorkind.And(r.clearest.condition, condition)
 	}
 	role := derived.RoleRequest
-	hasStandIns := c.profile.Query(role) != "{ "+errorkind.And(c.profile.Spans(), c.profile.Condition(role))+" }"
+	hasStandIns := c.profile.DividedQuery(role) != ""
 	if r.clearest.sort == waits {
 		role = derived.RoleWait
 	} else if c.place.atProxy || !hasStandIns {

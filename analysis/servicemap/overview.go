@@ -27,8 +27,10 @@ type Row struct {
 	// no requests of another kind.
 	Incoming bool `json:"incoming"`
 	// Condition is the TraceQL condition for the row's calls. It is set if the request names a service. Where only some
-	// spans of a proxy or a framework are requests, it takes all for what most are. The parameter role does not.
+	// spans of a proxy or a framework are requests, it takes all for what most are.
 	Condition string `json:"condition,omitempty"`
+	// Query is the TraceQL query for the row's calls. It is set only where Condition is not exact.
+	Query string `json:"query,omitempty"`
 	// Sidecars has the other service names whose spans belong to a service.
 	Sidecars []string `json:"sidecars,omitempty"`
 	// ProxyTime is the mean time that the proxies in front of a service add to a request. It is in no other figure.
@@ -235,6 +237,7 @@ func (o *Overview) Operations(service *traffic.Profile, most int) (rows []Row, o
 		r.Condition = traffic.And(service.Spans(), traffic.OfOperation(r.Name), "kind = "+r.Kind)
 		if roles[[2]string{r.Name, r.Kind}] > 1 {
 			r.Condition = traffic.And(r.Condition, service.Condition(r.Role))
+			r.Query = service.DividedQuery(r.Role, traffic.OfOperation(r.Name), "kind = "+r.Kind)
 		}
 	}
 	return rows, omitted

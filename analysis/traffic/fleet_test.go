@@ -37,10 +37,12 @@ type fleet struct {
 // row is some equal spans, or calls along an edge.
 type row struct {
 	rollups.Key
-	n       int
-	minute  rollups.Minute
-	took    time.Duration
-	version string
+	n      int
+	minute rollups.Minute
+	took   time.Duration
+	// onTheWay is what a call takes longer at its client.
+	onTheWay time.Duration
+	version  string
 }
 
 // spansOf describes spans with a parent. service may be "namespace/name".
@@ -101,7 +103,7 @@ func (f *fleet) Rollups(_ context.Context, _ tenant.ID, req *rollups.Request) (*
 		}
 		p := rollups.Point{Minute: r.minute - (r.minute-req.From)%rollups.Minute(req.Step), Calls: 1}
 		p.Durations.Observe(int64(r.took))
-		p.ClientDurations.Observe(int64(r.took))
+		p.ClientDurations.Observe(int64(r.took + r.onTheWay))
 		if r.Status == storage.StatusError {
 			p.Errors = 1
 		}

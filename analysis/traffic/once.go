@@ -24,7 +24,7 @@ const maxFailedResolvers = 20
 // countOnce turns the requests of one service into repeats where other spans stand for them.
 func countOnce(service []*part, attributes []storage.Field) []*part {
 	const layered = derived.Proxy | derived.Framework | derived.Receive | derived.GraphQLOperation
-	if !slices.ContainsFunc(service, func(p *part) bool { return p.Facts.Has(layered) }) {
+	if !slices.ContainsFunc(service, func(p *part) bool { return p.Facts.Has(layered) || p.class == derived.ClassDelivery }) {
 		return service
 	}
 	markRejected(service, attributes)
@@ -60,15 +60,14 @@ func countServersOnce(parts []*part) []*part {
 }
 
 // countProxiesOnce lets the calls that an application has received stand for its proxies, and a proxy for those of other
-// products.
+// layers.
 func countProxiesOnce(parts []*part, received amounts) []*part {
 	standing := selectParts(parts, isApplicationCall)
 	replies := requestsOf(parts, derived.ClassProxyReply)
-	productOf := func(p *part) derived.Facts { return p.Facts & derived.ProxyProduct }
-	layers := groupBy(requestsOf(parts, derived.ClassProxy), productOf)
-	slices.SortFunc(layers, func(a, b []*part) int { return int(productOf(a[0])) - int(productOf(b[0])) })
+	layers := groupBy(requestsOf(parts, derived.ClassProxy), func(p *part) derived.Facts { return p.layer })
+	slices.SortFunc(layers, func(a, b []*part) int { return int(a[0].layer) - int(b[0].layer) })
 	for _, layer := range layers {
-		seen := amountsOf(selectParts(replies, func(p *part) bool { return productOf(p) != productOf(layer[0]) }))
+		seen := amountsOf(selectParts(replies, func(p *part) bool { return p.layer != layer[0].layer }))
 		seen.addAll(received, 1)
 		for _, p := range repeat(layer, seen, standing) {
 			parts = append(parts, p)
@@ -85,8 +84,7 @@ func countProxiesOnce(parts []*part, received amounts) []*part {
 
 // countWorkOnce lets the processing of a message stand for its delivery, and a GraphQL operation for its HTTP request.
 func countWorkOnce(parts []*part) []*part {
-	processed := selectParts(requestsOf(parts, derived.ClassMessage), isInner)
-	parts = append(parts, repeat(requestsOf(parts, derived.ClassDelivery), amountsOf(processed), processed)...)
+	parts = countMessagesOnce(parts)
 	operations := requestsOf(parts, derived.ClassGraphQL)
 	resolvers := selectParts(parts, func(p *part) bool { return p.class == derived.ClassResolver })
 	parts = append(parts, countFailedResolvers(resolvers, operations)...)

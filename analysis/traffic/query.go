@@ -39,6 +39,14 @@ func (p *Profile) Query(role derived.Role, conditions ...string) string {
 	return anyOf(terms)
 }
 
+// DividedQuery is Query, but is empty where Condition selects the same spans.
+func (p *Profile) DividedQuery(role derived.Role, conditions ...string) string {
+	if query := p.Query(role, conditions...); query != p.filter(p.Condition(role), And(conditions...)) {
+		return query
+	}
+	return ""
+}
+
 // filter returns the filter for those spans of the service that meet some conditions.
 func (p *Profile) filter(conditions ...string) string {
 	return "{ " + And(p.Spans(), And(conditions...)) + " }"
@@ -53,6 +61,8 @@ func (p *Profile) divide(c cell, own string) (requests, others []string) {
 	switch {
 	case c.class == derived.ClassResolver:
 		return []string{failed}, []string{succeeded}
+	case c.class == derived.ClassMessage || c.class == derived.ClassDelivery:
+		return p.divideMessages(c.class, all, failed, succeeded)
 	case slices.Contains(p.replaced, c):
 		above := p.filter(AnyIncoming, errorkind.Failed)
 		standing := related(above, "!>>", all)
@@ -76,12 +86,25 @@ func (p *Profile) divide(c cell, own string) (requests, others []string) {
 	return requests, []string{related(inner, "<<", succeeded), related(failedInner, "<<", all)}
 }
 
+// divideMessages is divide for consumers. The two spans of a message may be siblings, or may have the same class.
+func (p *Profile) divideMessages(class derived.Class, all, failed, succeeded string) (requests, others []string) {
+	processed := p.filter(OfClasses(derived.ClassMessage))
+	badlyProcessed := p.filter(OfClasses(derived.ClassMessage), "status = error")
+	above := p.filter("kind = consumer", "status = error")
+	good := related(above, "!>>", related(processed, "!<<", succeeded))
+	bad := related(badlyProcessed, "!<<", failed)
+	others = []string{related(above, ">>", succeeded), related(processed, "<<", succeeded), related(badlyProcessed, "<<", all)}
+	if class == derived.ClassDelivery {
+		requests = []string{related(processed, "!~", good), related(badlyProcessed, "!~", bad)}
+		return requests, append(others, related(processed, "~", succeeded), related(badlyProcessed, "~", all))
+	}
+	beside := p.filter(OfClasses(derived.ClassDelivery), "status = error")
+	return []string{related(beside, "!~", good), bad}, append(others, related(beside, "~", succeeded))
+}
+
 // within returns the condition for the spans that stand for those of an outer layer.
 func (p *Profile) within(outer cell) string {
-	switch {
-	case outer.class == derived.ClassDelivery:
-		return OfClasses(derived.ClassMessage)
-	case outer.class == derived.ClassProxy || outer.node.Name != p.Service.Name:
+	if outer.class == derived.ClassProxy || outer.node.Name != p.Service.Name {
 		return "kind = server"
 	}
 	return OfClasses(derived.ClassGraphQL, derived.ClassResolver)

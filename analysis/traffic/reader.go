@@ -96,6 +96,9 @@ func (r *Reader) Rollups(ctx context.Context, id tenant.ID, req *rollups.Request
 func (r *Reader) Caveat() string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if !r.rules.Derived.HasFacts() {
+		return "probes, waits and repeats may count as requests until the cluster writes block format 6"
+	}
 	if r.guessedUntil == 0 {
 		return ""
 	}
@@ -150,14 +153,15 @@ func (q *reading) storedOperations(req rollups.Request) (*rollups.Answer, error)
 }
 
 // needOperations returns the sorted names of the services whose roles depend on operations.
-func (r *Reader) needOperations(series []rollups.Series) (names []string) {
+func (r *Reader) needOperations(series []rollups.Series) []string {
+	names := besideOuterMessages(series, isDelivery)
 	for name, facts := range factsByName(series) {
 		if r.mayOverrule(name) || facts.Has(derived.GraphQLOperation) && !facts.Has(derived.GraphQLPath) {
 			names = append(names, name)
 		}
 	}
 	slices.Sort(names)
-	return names
+	return slices.Compact(names)
 }
 
 func factsByName(series []rollups.Series) map[string]derived.Facts {

@@ -44,6 +44,14 @@ func TestRoles(t *testing.T) {
 			[]row{spansOf(8, "a", "receive", consumer, derived.Receive|derived.RemoteParent), spansOf(8, "a", "process", consumer, derived.LocalParent)},
 			nil, "a repeat 8, a request 8", `span:class = "message"`,
 		},
+		"a delivery from another queue": {
+			[]row{spansOf(8, "a", "receive mail", consumer, derived.Receive|derived.RemoteParent), spansOf(8, "a", "process orders", consumer, derived.RemoteParent)},
+			nil, "a request 16", AnyIncoming,
+		},
+		"polled and pushed messages": {
+			[]row{spansOf(5, "a", "receive", consumer, derived.Receive).root(), spansOf(8, "a", "mail", consumer, derived.LocalParent), spansOf(8, "a", "orders", consumer, derived.RemoteParent)},
+			nil, "a request 16, a wait 5", `span:class = "message"`,
+		},
 		"wrong flags":       {[]row{probes, spansOf(10, "a", "GET /", server, derived.LocalParent)}, nil, "a probe 50, a request 10", `span:class = "nested"`},
 		"only a sidecar":    {[]row{sidecar}, nil, "shop/a request 10", AnyIncoming},
 		"adjacent minutes":  {[]row{sidecar, calls.at(1)}, nil, "a repeat 10, a request 10", `span:class = "call"`},
@@ -183,7 +191,7 @@ func TestEdges(t *testing.T) {
 	pinned := NewReader(&fleet{rows: mesh}, Rules{Derived: (*derived.Rules)(nil).ForFormat(5)}, 0, minutes)
 	for i, r := range []*Reader{readerOf(mesh), readerOf(older), pinned} {
 		got := describe(readSlices(t, r, rollups.Request{Subject: rollups.Edges, By: byEnds, Services: []string{"a.shop"}}))
-		if got != "a a request 2, web a request 5" || strings.Contains(r.Caveat(), "before 1970-01-01 00:01") != (i == 1) {
+		if got != "a a request 2, web a request 5" || strings.Contains(r.Caveat(), "before 1970-01-01 00:01") != (i == 1) || strings.Contains(r.Caveat(), "format 6") != (i == 2) {
 			t.Errorf("reader %d: %s; caveat %q", i, got, r.Caveat())
 		}
 	}
@@ -197,6 +205,25 @@ func TestEdges(t *testing.T) {
 	const want = "a db request 6, a db wait 4, a redis request 9, a redis wait 1, user a probe 5, user a request 7, web a request 10"
 	if got := describe(edges); got != want || edges[0].Points[0].ClientDurations.Quantile(1) > .002 {
 		t.Errorf("got  %s\nwant %s\n%+v", got, want, edges[0].Points)
+	}
+}
+
+func TestOverruledCallsBetweenServices(t *testing.T) {
+	polls := callsOf(4, "worker", "a", 0).lasting(time.Minute)
+	results := callsOf(6, "worker", "a", 0)
+	polls.onTheWay = time.Second
+	results.onTheWay = time.Second
+	r := readerOf([]row{
+		spansOf(4, "a", "GET /next", server, 0).lasting(time.Minute), polls, results, callsOf(9, "web", "a", 0),
+		spansOf(7, "b", "GET /status", server, 0), spansOf(3, "b", "GET /status/db", server, 0), callsOf(5, "web", "b", 0), callsOf(5, "worker", "b", 0),
+	}, "GET /next => wait", "GET /status* => probe")
+	edges := readSlices(t, r, rollups.Request{Subject: rollups.Edges, By: byEnds})
+	const want = "web a request 9, web b probe 5, worker a request 6, worker a wait 4, worker b probe 5"
+	if got := describe(edges); got != want {
+		t.Fatalf("got  %s\nwant %s", got, want)
+	}
+	if h := edges[2].Points[0].ClientDurations; h.Count() != 6 || math.Abs(h.Quantile(1)-1) > .05 || math.Abs(h.Seconds()-6.006) > 1e-6 {
+		t.Errorf("the requests took %+v at their client", h)
 	}
 }
 

@@ -66,6 +66,8 @@ type part struct {
 	stored cell
 	// class is that of stored, corrected by what is known of the service.
 	class derived.Class
+	// layer is the same for proxies that stand side by side, and differs for those in a row.
+	layer derived.Facts
 	// ruled is the role that the tenant gives it, if any.
 	ruled derived.Role
 	// rejected is set if the series is grouped by status code, and has one that means no success.
@@ -147,6 +149,7 @@ type habits struct {
 	// nestedAreCalls is set if too few spans are above the nested ones.
 	nestedAreCalls bool
 	hasApplication bool
+	wrapsMessages  bool
 	// carriers are the operations that carry GraphQL although their paths do not say so.
 	carriers []string
 }
@@ -185,7 +188,7 @@ func (r *Reader) totalsOf(s Service) (series []rollups.Series) {
 }
 
 func findHabits(parts []part) *habits {
-	h := &habits{}
+	h := &habits{wrapsMessages: wrapsMessages(parts)}
 	spans := map[derived.Class]float64{}
 	seconds := map[derived.Class]float64{}
 	var served rollups.Point
@@ -271,6 +274,12 @@ func (h *habits) apply(p *part) {
 		p.class = derived.ClassOf(p.Facts&^derived.LocalParent, p.Kind, false)
 	case p.class == derived.ClassCall && slices.Contains(h.carriers, p.Operation):
 		p.class = derived.ClassGraphQLHTTP
+	case h.wrapsMessages && p.ruled == "" && isOuterMessage(&p.Key):
+		p.class = derived.ClassDelivery
+	}
+	p.layer = p.Facts & derived.ProxyProduct
+	if h.hasApplication && p.stored.node.Name != p.Service { // a proxy under the application's name is not this sidecar
+		p.layer |= derived.MeshName
 	}
 	p.Role = roleOfClass(p.class)
 	switch {

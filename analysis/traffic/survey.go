@@ -148,6 +148,9 @@ func unclearNames(series []rollups.Series, present map[string]bool) []string {
 			unclear[base] = true
 		}
 	}
+	for _, name := range besideOuterMessages(series, isNestedMessage) {
+		unclear[name] = true
+	}
 	for n, margin := range margins {
 		if margin <= 0 {
 			unclear[n.Name] = true

@@ -184,7 +184,7 @@ func (e *environmentsAnswer) add(name string, spans float64) {
 // restrictQuery changes a TraceQL query of an answer, so that it selects the spans of the request's environment
 // wherever it is run. It leaves a text that does not parse as it is.
 func restrictQuery(ctx context.Context, text *string) {
-	if _, selected := frontend.EnvironmentOf(ctx); !selected {
+	if _, selected := frontend.EnvironmentOf(ctx); !selected || *text == "" {
 		return
 	}
 	e, _ := frontend.SelectedSpans(ctx) // the queries of the answer have had the same error

@@ -158,6 +158,9 @@ func (l *rolesLab) services() (lines []string) {
 		}
 		page := l.page(cmp.Or(append(row.Sidecars, row.Name)...))
 		l.want("the page of "+row.Name, page.Services[0].Now, fmt.Sprint(row.Now))
+		for _, o := range append(page.Services, page.Operations...) {
+			l.follow(o.Now.Calls, 0, "q", cmp.Or(o.Query, filterOf(o.Condition)))
+		}
 		for _, o := range page.Operations {
 			l.follow(o.Now.Calls, o.Now.Errors, "service", row.Name, "operation", o.Name, "kind", o.Kind, "role", string(o.Role))
 		}

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"go.opentelemetry.io/collector/pdata/ptrace"
+
 	"github.com/clewtrace/clew/frontend"
 	ft "github.com/clewtrace/clew/frontend/frontendtest"
 	"github.com/clewtrace/clew/frontend/tempoapi"
@@ -228,4 +230,81 @@ func TestFailuresOfOuterSpansCount(t *testing.T) {
 	l.chain(30, true, proxy)
 	l.Push("shop", false)
 	l.want("services", l.services(), "[graph 20/6 reviews 21/7]")
+}
+
+func TestTwoEnvoysCountOnce(t *testing.T) {
+	l := newRolesLab(t)
+	own := spans.Span{Service: "reviews", Name: "ingress", Kind: serverKind, Attributes: spans.Attributes{"component": "proxy"}}
+	layers := []spans.Span{sidecar("reviews", serverKind, "v1"), own, served("reviews", "/list")}
+	for i := range 12 {
+		l.chain(i, i%3 < 2, layers[:1+i%3]...)
+	}
+	l.Push("shop", false)
+	l.want("services", l.services(), "[reviews 12/8]")
+}
+
+// Of ten messages, one fails before it is processed, one in both of its spans, and one in only one of them.
+func TestTwoConsumerSpansCountOnce(t *testing.T) {
+	t.Run("the first", func(t *testing.T) { checkTwoConsumerSpans(t, []int{0, 4, 8}, []int{4}) })
+	t.Run("the second", func(t *testing.T) { checkTwoConsumerSpans(t, []int{0, 4}, []int{4, 8}) })
+}
+
+func checkTwoConsumerSpans(t *testing.T, failFirst, failSecond []int) {
+	const local = 0x100
+	const remote = 0x300
+	l := newRolesLab(t)
+	add := func(service, name string, message int, id, parent uint64, flags uint32, failed bool) {
+		l.Next.Add(spans.Span{Service: service, Name: name, Kind: ptrace.SpanKindConsumer, Trace: spans.TraceID(uint64(1 + message)),
+			ID: spans.ID(id), Parent: spans.ID(parent), Start: comparedStart.Add(time.Duration(message)*time.Minute + time.Second), Duration: time.Second,
+			Status: spans.ErrorIf(failed), Attributes: spans.Attributes{"messaging.system": "rabbitmq"}}).SetFlags(flags)
+	}
+	for i := range 10 {
+		add("sender", "mail process", i, 1, 0, local, false)
+		add("nested", "orders process", i, 2, 1, remote, slices.Contains(failFirst, i))
+		add("siblings", "orders receive", i, 3, 1, remote, slices.Contains(failFirst, i))
+		if i > 0 {
+			add("nested", "listener", i, 4, 2, local, slices.Contains(failSecond, i))
+			add("siblings", "process orders", i, 5, 1, remote, slices.Contains(failSecond, i))
+		}
+	}
+	l.Push("shop", false)
+	l.want("services", l.services(), "[nested 10/3 sender 10/0 siblings 10/3]")
+}
+
+func TestSidecarsNameSelectsItsNamespace(t *testing.T) {
+	l := newRolesLab(t)
+	for _, namespace := range []string{"shop", "bank"} {
+		application := served("reviews", "/list")
+		application.Resource = spans.Attributes{"service.namespace": namespace}
+		l.chain(1, false, application)
+	}
+	l.chain(1, false, sidecar("reviews", serverKind, "v1"))
+	l.Push("shop", false)
+	if got := l.page("reviews.shop").Services[0].ServiceNamespace; got == nil || *got != "shop" {
+		t.Errorf("the namespace is %v", got)
+	}
+}
+
+// Node's instrumentation marks only resolvers, unless it has the hook that the manual shows.
+func TestFailedResolvers(t *testing.T) {
+	for hooked, want := range map[bool]string{false: "[graphql.resolve cart 4]", true: "[query Cart 4]"} {
+		l := newRolesLab(t)
+		query := spans.Span{Service: "graph", Name: "query Cart", Kind: internalKind, Attributes: spans.Attributes{"graphql.operation.type": "query"}}
+		resolver := spans.Span{Service: "graph", Name: "graphql.resolve cart", Kind: internalKind, Attributes: spans.Attributes{"graphql.field.path": "cart"}}
+		for i := range 10 {
+			query.Status = spans.ErrorIf(hooked && i < 4)
+			resolver.Status = spans.ErrorIf(i < 4)
+			l.chain(i, false, served("graph", "/graphql"), query, resolver)
+		}
+		l.Push("shop", false)
+		l.want("services", l.services(), "[graph 10/4]")
+		var failing []any
+		for _, o := range l.page("graph").Operations {
+			if o.Role == "request" && o.Now.Errors > 0 {
+				failing = append(failing, o.Name, o.Now.Errors)
+			}
+		}
+		l.want("failed requests", failing, want)
+		l.follow(4, 0, "q", `{ span:class = "resolver" && status = error } << { span:class = "graphql" }`)
+	}
 }

@@ -114,11 +114,19 @@ func (a *api) services(r *http.Request, t tenant.ID) (answerer, error) {
 		for i := range rows {
 			rows[i].Sidecars = profile.Sidecars
 			rows[i].Condition = traffic.And(out.Spans, profile.Condition(derived.RoleRequest))
+			rows[i].Query = profile.DividedQuery(derived.RoleRequest)
+			restrictQuery(r.Context(), &rows[i].Query)
+			if profile.Service.Name != v.Get("service") { // the name of a sidecar also selects a namespace
+				rows[i].ServiceNamespace = profile.Service.Qualifier()
+			}
 		}
 		if all := namespaces[profile.Service.Name]; len(all) > 1 {
 			out.ServiceNamespaces = all
 		}
 		rows = out.Operations
+		for i := range rows {
+			restrictQuery(r.Context(), &rows[i].Query)
+		}
 	}
 	out.EstimatedFrom = servicemap.EstimatedFrom(rows, func(r *servicemap.Row) *servicemap.Figures { return &r.Now })
 	return out, nil

@@ -3045,7 +3045,7 @@ export interface components {
             before?: components["schemas"]["ServicemapFigures"];
             /** @description `change` is the largest change from the previous period, or absent if there is no significant change. */
             change?: components["schemas"]["ServicemapChange"];
-            /** @description `condition` is the TraceQL condition for the row's calls. It is set if the request names a service. Where only some spans of a proxy or a framework are requests, it takes all for what most are. The parameter role does not. */
+            /** @description `condition` is the TraceQL condition for the row's calls. It is set if the request names a service. Where only some spans of a proxy or a framework are requests, it takes all for what most are. */
             condition?: string;
             /** @description `failedStage` is set if more stages than calls have failed in the current period. */
             failedStage?: components["schemas"]["ServicemapFailedStage"];
@@ -3067,6 +3067,8 @@ export interface components {
              * @description `proxyTime` is the mean time that the proxies in front of a service add to a request. It is in no other figure.
              */
             proxyTime?: number;
+            /** @description `query` is the TraceQL query for the row's calls. It is set only where `condition` is not exact. */
+            query?: string;
             /** @description `role` is what the spans of an operation count as, and `why` gives the reason. An operation has a row for each of its roles. */
             role?: components["schemas"]["DerivedRole"];
             /** @description `serviceNamespace` is set if the list has services of this name in several service.namespaces. */
