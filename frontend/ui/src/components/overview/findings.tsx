@@ -1,7 +1,7 @@
 import { useMemo, useState } from 'preact/hooks';
 import { getFindings, type Finding } from '../../api/findings';
 import type { Review } from '../../api/incidents';
-import { hidesIncidents, lacksText, rolesNote, warningsOf } from '../../api/lacks';
+import { hidesIncidents, lacksText, warningsOf } from '../../api/lacks';
 import { useCached } from '../../api/use-cached';
 import type { Deployment } from '../../api/versions';
 import { severalEnvironments } from '../../app/environments';
@@ -75,7 +75,6 @@ export function Findings({ found, range, marks, service, operation }: Props) {
   return (
     <section class="findings" aria-label="Incidents">
       {lacks}
-      {rolesNote(best.answer.value) && <p class="quiet">Note: {rolesNote(best.answer.value)}.</p>}
       <div class="finding-cards">
         {(all ? list : list.slice(0, firstCards)).map((f) => <Card key={`${f.incidentId} ${f.since}`} finding={f} review={best.answer.value.reviews?.[f.incidentId ?? '']} marks={marks.filter((m) => m.service === blamedService(f).name)} pending={pending} range={range} />)}
       </div>

@@ -60,7 +60,7 @@ export const hasRequests = (s: Subject, row?: Row): boolean =>
   s.of === 'dependency' || (s.of === 'service' && (row?.role ?? s.role ?? (['client', 'producer', 'internal'].includes(s.kind ?? '') ? 'none' : 'request')) === 'request');
 
 /** Returns the span kinds that a rule names, or undefined for all kinds. A rule on requests names them too:
- * during a long outage, the service's background spans would otherwise become its requests. */
+ * after a day of outage, the service's background spans would otherwise become its requests. */
 export function kindsOf(s: Subject & { of: 'service' }, row?: Row): string[] | undefined {
   if (s.operation === undefined) return row?.incoming === false ? undefined : ['server', 'consumer'];
   const kind = row?.kind ?? s.kind ?? '';

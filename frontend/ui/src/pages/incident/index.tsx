@@ -1,6 +1,6 @@
 import { getRules } from '../../api/alerts';
 import { getIncidents, type Incident } from '../../api/incidents';
-import { lacksText, rolesNote, warningsOf } from '../../api/lacks';
+import { lacksText, warningsOf } from '../../api/lacks';
 import { useCached } from '../../api/use-cached';
 import { getDeployments } from '../../api/versions';
 import { rangeHref, useRange } from '../../app/range';
@@ -18,6 +18,7 @@ import { FindingChart } from '../../components/overview/findings';
 import { ReviewTag } from '../../components/overview/incident-line';
 import { useRefreshing } from '../../components/use-refreshing';
 import { useTitle } from '../../components/use-title';
+import { RolesNote } from '../../components/roles-note';
 import { timeWords } from '../../model/alerts';
 import { clockTime } from '../../model/figures';
 import { blamedService, withNames, wordsOf } from '../../model/findings';
@@ -34,7 +35,6 @@ export default function IncidentPage({ params: { id } }: PageProps) {
   const tenant = useLocation().query.get('tenant');
   const got = useCached(`incident ${id}`, useRange().version, (signal) => getIncidents({ id, environment: '' }, signal));
   const incident = got.state === 'loaded' ? got.answer.value.incidents.find((i) => !tenant || !i.tenant || i.tenant === tenant) : undefined;
-  const note = got.state === 'loaded' && rolesNote(got.answer.value);
   const lacks = got.state === 'loaded' && lacksText(warningsOf(got.answer.value));
   useTitle(incident ? withNames(incident.finding) : 'Incident');
   useRefreshing(got.stale || !incident || incident.until ? 0 : 60_000);
@@ -44,7 +44,7 @@ export default function IncidentPage({ params: { id } }: PageProps) {
         {(h) => (
           <>
             {lacks && <Banner>This may be incomplete: {lacks}.</Banner>}
-            {note && <p class="quiet">Note: {note}.</p>}
+            <RolesNote of={got} />
             {incident ? <Details key={id} incident={incident} readOnly={h.readOnly} /> : (
               <Message title="No such incident">
                 It has expired, was deleted, or is in a namespace that you may not see.

@@ -10,6 +10,7 @@ import { Banner } from '../../components/banner';
 import { Estimated } from '../../components/estimated';
 import { Icon } from '../../components/icon';
 import { useTitle } from '../../components/use-title';
+import { RolesNote } from '../../components/roles-note';
 import { clockRange, clockTime } from '../../model/figures';
 import { plural } from '../../model/format';
 import { mapOfOthers } from '../../model/own-service';
@@ -62,6 +63,7 @@ export default function MapPage() {
         {graph && <p class="quiet map-times">{timeWords(graph)}</p>}
         <Estimated from={graph?.estimatedFrom} />
       </div>
+      <RolesNote of={loaded} />
       <Answered of={loaded} what="the map">
         {(g) => (service && g.omittedEdges ? <OwnGraph service={service} range={range} /> : <Shown graph={g} service={service} range={range} />)}
       </Answered>

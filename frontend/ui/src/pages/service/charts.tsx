@@ -12,7 +12,7 @@ import { rowSubject } from '../../model/subject';
 import { failedCondition, otherOperations, spanset } from '../../model/traceql';
 
 /** The spans that a row counts, in TraceQL. */
-export const callsOf = (service: ServiceID, row?: Row): string => spanset(row?.condition ?? inService(service));
+export const callsOf = (service: ServiceID, row?: Row): string => row?.query ?? spanset(row?.condition ?? inService(service));
 
 /** Returns the URL of the editor for an alert on a row. No query selects the folded operations, so they have none. */
 const alertOn = (service: ServiceID, row: Row, measure?: string): string | undefined =>

@@ -14,6 +14,7 @@ import { Firing } from '../../components/overview/firing';
 import { Changed, Silent } from '../../components/overview/rows-table';
 import { ServiceName } from '../../components/service-name';
 import { useRefreshing } from '../../components/use-refreshing';
+import { RolesNote } from '../../components/roles-note';
 import { formatNumber, formatSeconds } from '../../model/figures';
 import { failedWaitsText } from '../../model/row-order';
 import { withSilence } from '../../model/findings';
@@ -95,6 +96,7 @@ function OverviewTab({ subject: { service, operation }, overview, row, found, ra
       {loaded?.serviceNamespaces && <Namespaces service={service} all={loaded.serviceNamespaces} />}
       <Firing range={range} service={service.name} operation={operation} />
       <Findings found={operation === undefined ? found : { ...found, list: found.list.filter(reaches) }} range={range} marks={marks} service={service} operation={operation} />
+      <RolesNote of={overview} />
       <Answered of={overview} what="the service">
         {(o) => (
           <>

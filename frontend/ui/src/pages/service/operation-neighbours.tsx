@@ -69,7 +69,7 @@ export function useCallTree(service: ServiceID, row: Row | undefined, range: Sho
 /** Replaces each of some calls with the span of the service's proxy above it, if it has one. That knows the caller. */
 function atProxy(calls: string, ofService: string): string {
   const proxy = spanset(ofService, 'span:class = "proxy"');
-  return `(${calls} < ${proxy}) || (${proxy} !> ${calls})`;
+  return `((${calls}) < ${proxy}) || (${proxy} !> (${calls}))`;
 }
 
 /** Returns a function that finds the service of a neighbour's spans, which in a mesh may have the name of its sidecar. */

@@ -18,6 +18,7 @@ import { RowsTable } from '../../components/overview/rows-table';
 import { ServiceName } from '../../components/service-name';
 import { useRefreshing } from '../../components/use-refreshing';
 import { useTitle } from '../../components/use-title';
+import { RolesNote } from '../../components/roles-note';
 import { clockTime } from '../../model/figures';
 import { withSilence } from '../../model/findings';
 import { plural } from '../../model/format';
@@ -42,6 +43,7 @@ export default function ServicesPage() {
       <Firing range={range} />
       <Findings found={found} range={range} marks={marks} />
       {found.value && <IncidentsOfRange found={found.value} range={range} />}
+      <RolesNote of={overview} />
       <Answered of={overview} what="services">{(o) => <List overview={o} findings={found.list} range={range} marks={marks} />}</Answered>
     </div>
   );
