@@ -78,8 +78,8 @@ const (
 )
 
 // WithSidecars adds its sidecars to the environment that a context selects, for the time range of some parameters. They
-// are read from q when the first query needs them, as the user of the context.
-func (f *Frontend) WithSidecars(ctx context.Context, q rollups.Source, id tenant.ID, v url.Values, now time.Time) context.Context {
+// are read when the first query needs them, as the user of the context. querier is as for call.To.
+func (f *Frontend) WithSidecars(ctx context.Context, querier any, id tenant.ID, v url.Values, now time.Time) context.Context {
 	name, selected := EnvironmentOf(ctx)
 	if !selected {
 		return ctx
@@ -92,7 +92,7 @@ func (f *Frontend) WithSidecars(ctx context.Context, q rollups.Source, id tenant
 			longest = min(longest, restrictedSidecarRange)
 		}
 		from, to := newestMinutes(v, now, longest)
-		e, err := traffic.NewReader(q, rules, from, to).Environment(AllEnvironments(ctx), id, name)
+		e, err := traffic.NewReader(call.Methods{Runner: call.To(querier)}, rules, from, to).Environment(AllEnvironments(ctx), id, name)
 		// A limit or an older querier may still allow the query itself.
 		if errors.As(err, new(*traceql.RequestError)) || errors.Is(err, rollups.ErrNoEnvironments) || errors.Is(err, rollups.ErrNoFacts) {
 			return e, nil

@@ -6,7 +6,6 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/clewtrace/clew/engine/call"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/tempopb"
 	"github.com/clewtrace/clew/internal/memory"
@@ -59,7 +58,7 @@ func (a *api) answer(ask endpoint) frontend.Handler {
 				return err
 			}
 		}
-		ctx = a.fe.WithSidecars(ctx, call.Methods{Runner: call.To(a.ql)}, frontend.TenantOf(r), v, a.now())
+		ctx = a.fe.WithSidecars(ctx, a.ql, frontend.TenantOf(r), v, a.now())
 		got, err := a.run(ctx, ask, frontend.TenantOf(r), v, nil)
 		var wire []byte
 		if err == nil && wantsProto(r) {
