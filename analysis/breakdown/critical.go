@@ -3,10 +3,32 @@ package breakdown
 import (
 	"cmp"
 	"slices"
+	"time"
 )
 
 // The rules in this file are those of the trace page, in frontend/ui/src/model/critical-path.ts and
 // self-time.ts. The tests of both read testdata/critical_paths.json.
+
+// Interval is a span for CriticalTimes. Children are indexes, ordered by their start.
+type Interval struct {
+	Begin, Duration time.Duration
+	Children        []int32
+}
+
+// CriticalTimes returns for each interval the time that it is itself on the critical path of root.
+func CriticalTimes(intervals []Interval, root int32) []time.Duration {
+	t := spanTree{list: make([]span, len(intervals))}
+	for i, in := range intervals {
+		begin := min(max(int64(in.Begin), -maxTime), maxTime)
+		t.list[i] = span{begin: begin, end: begin + min(int64(in.Duration), maxTime), children: in.Children}
+	}
+	t.criticalPath(root)
+	times := make([]time.Duration, len(intervals))
+	for i := range times {
+		times[i] = time.Duration(t.list[i].critical)
+	}
+	return times
+}
 
 // frame is a span whose critical path is being computed, backwards from its end.
 type frame struct {
@@ -62,7 +84,7 @@ func (t *spanTree) nextChild(f *frame) (int32, bool) {
 
 // endsBefore reports whether a span has ended at a time, or has at most a quarter of its duration left.
 // Clocks are coarse, and spans often end just after the next one has started.
-func (s *span) endsBefore(time int64) bool { return s.end-time <= (s.end-s.begin)/4 }
+func (s *span) endsBefore(at int64) bool { return s.end-at <= (s.end-s.begin)/4 }
 
 // idle calls yield for each interval of a span in which none of its children runs. next is the child that
 // starts at its end, or -1.

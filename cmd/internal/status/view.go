@@ -67,7 +67,7 @@ func Bytes[T ~int64 | ~uint64](n T) Cell {
 // Duration is a cell with a duration, rounded to three significant digits.
 func Duration(d time.Duration) Cell {
 	round := time.Duration(1)
-	for d/round >= 1000 {
+	for d.Abs()/round >= 1000 {
 		round *= 10
 	}
 	return Cell{Text: d.Round(round).String(), Title: fmt.Sprintf("%g s", d.Seconds()), Number: true}

@@ -9,6 +9,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
+	"github.com/clewtrace/clew/analysis/outline"
 	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/internal/plural"
 	"github.com/clewtrace/clew/internal/terminal"
@@ -26,11 +27,11 @@ const (
 // levels are the names of OTLP's severities, each for four numbers.
 var levels = []string{"TRACE", "DEBUG", "INFO", "WARN", "ERROR", "FATAL"}
 
-func countRecords(s ptrace.Span) (n int) {
-	for _, e := range s.Events().All() {
-		n += oneIf(isRecord(e))
+func oneIf(holds bool) int {
+	if holds {
+		return 1
 	}
-	return n
+	return 0
 }
 
 func isRecord(e ptrace.SpanEvent) bool { return textOf(e.Attributes(), semconv.LogKind) != "" }
@@ -45,13 +46,15 @@ func textOf(attributes pcommon.Map, key string) string {
 
 // details describes the failed spans, origins first, and then the focus.
 func (p *picture) details() {
-	var listed []*node
-	for _, n := range p.all {
-		if n != p.focus && (n.failed || p.Logs && n.records > 0) {
+	var listed []*outline.Node
+	for _, n := range p.All {
+		if n != p.focus && (n.Failed || p.Logs && n.Records > 0) {
 			listed = append(listed, n)
 		}
 	}
-	slices.SortStableFunc(listed, func(a, b *node) int { return cmp.Compare(oneIf(!a.isOrigin()), oneIf(!b.isOrigin())) })
+	// Of repeated failures only one is shown, so the shown spans have the most different ones.
+	slices.SortStableFunc(listed, func(a, b *outline.Node) int { return cmp.Compare(oneIf(!a.Shown), oneIf(!b.Shown)) })
+	slices.SortStableFunc(listed, func(a, b *outline.Node) int { return cmp.Compare(oneIf(!a.IsOrigin()), oneIf(!b.IsOrigin())) })
 	for i, n := range listed {
 		if i == maxFailures && !p.Logs {
 			p.line()
@@ -65,20 +68,20 @@ func (p *picture) details() {
 	}
 }
 
-func (p *picture) describe(n *node) {
-	heading := piece{terminal.Bold, n.service + " " + n.Name()}
-	if n.failed {
+func (p *picture) describe(n *outline.Node) {
+	heading := piece{terminal.Bold, n.Service + " " + n.Name()}
+	if n.Failed {
 		heading = piece{terminal.Red, "✗ " + heading.text}
 	}
 	p.line()
 	p.line(heading)
 	p.line(piece{terminal.Faint, "  span " + n.ID.String()})
-	for _, s := range trace.DecodeSpans(p.trace, []int32{n.index}) {
+	for _, s := range trace.DecodeSpans(p.trace, []int32{n.Index}) {
 		p.message(n, "  ", s.Status().Message())
 		if n == p.focus {
-			p.attributes("  ", trace.DecodeResource(p.trace, int(n.resource)).Resource().Attributes())
+			p.attributes("  ", trace.DecodeResource(p.trace, int(n.Resource)).Resource().Attributes())
 			p.attributes("  ", s.Attributes())
-		} else if n.failed {
+		} else if n.Failed {
 			p.statusCodes(s)
 		}
 		p.events(n, s)
@@ -97,7 +100,7 @@ func (p *picture) statusCodes(s ptrace.Span) {
 }
 
 // events prints the exceptions and log records of a span. Of the focus, it prints all events with their attributes.
-func (p *picture) events(n *node, s ptrace.Span) {
+func (p *picture) events(n *outline.Node, s ptrace.Span) {
 	var events []ptrace.SpanEvent
 	for _, e := range s.Events().All() {
 		if n == p.focus || isRecord(e) || e.Name() == "exception" {
@@ -113,7 +116,7 @@ func (p *picture) events(n *node, s ptrace.Span) {
 	for _, e := range events {
 		when := "?"
 		if e.Timestamp() != 0 {
-			when = short(n.at(uint64(e.Timestamp())).Sub(p.begin))
+			when = short(n.At(uint64(e.Timestamp())).Sub(p.begin))
 		}
 		p.message(n, fmt.Sprintf("  at %s %s ", when, labelOf(e)), summaryOf(e))
 		if n == p.focus {
@@ -144,7 +147,7 @@ func summaryOf(e ptrace.SpanEvent) string {
 	return strings.TrimSuffix(body+" · "+exception, " · ")
 }
 
-func (p *picture) message(n *node, prefix, text string) {
+func (p *picture) message(n *outline.Node, prefix, text string) {
 	if text == "" {
 		return
 	}

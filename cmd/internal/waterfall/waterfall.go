@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clewtrace/clew/analysis/outline"
 	"github.com/clewtrace/clew/cmd/internal/status"
 	"github.com/clewtrace/clew/internal/plural"
 	"github.com/clewtrace/clew/internal/terminal"
@@ -22,7 +23,7 @@ import (
 // Options say what to draw.
 type Options struct {
 	Screen terminal.Screen
-	Limit  int         // the most spans to draw; 0 means all
+	Limit  int         // the most spans to draw; 0 means all, and folds none
 	Focus  *trace.Span // one of the trace's spans to show in detail, or nil
 	Logs   bool        // show the errors and log records of all spans
 }
@@ -31,6 +32,9 @@ const (
 	durationColumns = 9
 	minBar, maxBar  = 10, 40
 	maxIndent       = 40 // levels
+	// The summary names at most maxParts of the critical path, each with at least minShare of it.
+	maxParts = 5
+	minShare = 0.01
 )
 
 // serviceStyles lack red, which marks failures.
@@ -38,66 +42,55 @@ var serviceStyles = []terminal.Style{terminal.Blue, terminal.Green, terminal.Mag
 
 type picture struct {
 	Options
-	out        *bufio.Writer
-	trace      *trace.Trace
-	all, roots []*node
-	focus      *node
-	begin      time.Time
-	length     time.Duration
-	styles     map[string]terminal.Style // by service
+	*outline.Tree
+	out    *bufio.Writer
+	trace  *trace.Trace
+	focus  *outline.Node
+	begin  time.Time
+	length time.Duration
+	styles map[string]terminal.Style // by service
 	// bar is the width of the bars in columns, and depth the deepest level that is indented.
 	bar, depth int
 }
 
 // Draw writes a trace, which must have a span: a summary, the waterfall, and the details of the failed spans.
 func Draw(w io.Writer, t *trace.Trace, o Options) error {
-	p := &picture{Options: o, out: bufio.NewWriter(w), trace: t, styles: map[string]terminal.Style{}}
-	p.all, p.roots = buildTree(t)
+	p := &picture{Options: o, Tree: outline.New(t), out: bufio.NewWriter(w), trace: t, styles: map[string]terminal.Style{}}
 	p.measure()
-	choose(p.all, p.focus, cmp.Or(o.Limit, len(p.all)))
+	p.Choose(p.focus, o.Limit)
 	p.summary()
+	p.criticalPath()
 	total := short(p.length)
 	axis := "0" + strings.Repeat(" ", p.bar-1-min(terminal.Width(total), p.bar-1)) + total
 	p.line()
 	p.line(piece{terminal.Faint, strings.Repeat(" ", durationColumns+1) + axis})
-	p.rows(p.roots, "", 0)
+	p.rows(p.Roots, "", 0)
 	p.notes()
 	p.details()
 	return p.out.Flush()
 }
 
 func (p *picture) measure() {
-	var end time.Time
-	for _, n := range p.all {
+	for _, n := range p.All {
 		if n.Span == p.Focus {
 			p.focus = n
 		}
-		if p.styles[n.service] == "" {
-			p.styles[n.service] = serviceStyles[len(p.styles)%len(serviceStyles)]
-		}
-		if !n.timed() {
-			continue
-		}
-		if p.begin.IsZero() || n.begin().Before(p.begin) {
-			p.begin = n.begin()
-		}
-		over := n.begin().Add(n.duration())
-		if over.After(end) {
-			end = over
+		if p.styles[n.Service] == "" {
+			p.styles[n.Service] = serviceStyles[len(p.styles)%len(serviceStyles)]
 		}
 	}
-	p.length = end.Sub(p.begin)
+	p.begin, p.length = p.Bounds()
 	p.bar = min(max(p.Screen.Columns/4, minBar), maxBar)
 	p.depth = min(max((p.Screen.Columns-durationColumns-p.bar)/5, 1), maxIndent)
 }
 
 func (p *picture) summary() {
 	failures, records := 0, 0
-	for _, n := range p.all {
-		failures += oneIf(n.failed)
-		records += n.records
+	for _, n := range p.All {
+		failures += oneIf(n.Failed)
+		records += n.Records
 	}
-	facts := []string{short(p.length), plural.Of(len(p.all), "span"), plural.Of(len(p.styles), "service")}
+	facts := []string{short(p.length), plural.Of(len(p.All), "span"), plural.Of(len(p.styles), "service")}
 	if failures > 0 {
 		facts = append(facts, plural.Of(failures, "error"))
 	}
@@ -113,38 +106,101 @@ func (p *picture) summary() {
 	if len(environments) > 0 {
 		when += " in " + strings.Join(slices.Sorted(maps.Keys(environments)), ", ")
 	}
-	p.line(piece{terminal.Bold, p.roots[0].service + " " + p.roots[0].Name()})
+	p.line(piece{terminal.Bold, p.Roots[0].Service + " " + p.Roots[0].Name()})
 	p.paragraph("trace " + p.trace.ID.String())
 	p.paragraph(when)
 	p.paragraph(strings.Join(facts, ", "))
 }
 
-// rows draws siblings and their descendants. guides has the lines of their ancestors.
-func (p *picture) rows(siblings []*node, guides string, depth int) {
-	var shown []*node
-	hidden, failures := 0, 0
-	for _, n := range siblings {
-		if n.shown {
-			shown = append(shown, n)
-			continue
-		}
-		hidden += n.spans
-		failures += n.failures
-	}
-	for i, n := range shown {
-		branch, below := p.branch(depth, i == len(shown)-1 && hidden == 0)
-		p.row(n, guides+branch)
-		p.rows(n.children, guides+below, depth+1)
-	}
-	if hidden == 0 {
+// criticalPath says where the time went. A span that only waits for its children gets none of it.
+func (p *picture) criticalPath() {
+	services, operations := p.CriticalPath()
+	if len(p.All) == 1 || len(services) == 0 {
 		return
 	}
-	branch, _ := p.branch(depth, true)
-	text := "… " + plural.Of(hidden, "more span")
-	if failures > 0 {
-		text += ", " + plural.Of(failures, "error")
+	var shares []string
+	for _, part := range largest(services) {
+		shares = append(shares, fmt.Sprintf("%s %.0f %%", part.Longest.Service, 100*part.Share))
 	}
-	p.line(piece{terminal.Faint, strings.Repeat(" ", durationColumns+p.bar+2) + guides + branch + text})
+	p.paragraph("critical path: " + strings.Join(shares, ", "))
+	for _, part := range largest(operations) {
+		n := part.Longest
+		count := ""
+		if part.Spans > 1 {
+			count = " (" + plural.Of(part.Spans, "span") + ")"
+		}
+		p.line(piece{terminal.Plain, fmt.Sprintf("%*s %3.0f %% ", durationColumns, short(part.Time), 100*part.Share)},
+			piece{p.styles[n.Service], n.Service + " "}, piece{terminal.Plain, n.Name()}, piece{terminal.Faint, count})
+	}
+}
+
+func largest(parts []outline.Part) []outline.Part {
+	n := 1
+	for n < min(len(parts), maxParts) && parts[n].Share >= minShare {
+		n++
+	}
+	return parts[:n]
+}
+
+// rows draws siblings and their descendants. guides has the lines of their ancestors.
+func (p *picture) rows(siblings []*outline.Node, guides string, depth int) {
+	var shown []*outline.Node
+	var hidden, failures int
+	for _, n := range siblings {
+		if n.Shown {
+			shown = append(shown, n)
+		} else if n.FoldedInto == nil || !n.FoldedInto.Shown {
+			hidden += n.Spans
+			failures += n.Failures
+		}
+	}
+	for i, n := range shown {
+		last := i == len(shown)-1 && hidden == 0
+		branch, below := p.branch(depth, last && n.Repeats == nil)
+		p.row(n, guides+branch)
+		if !isCollapsed(n) {
+			p.rows(n.Children, guides+below, depth+1)
+		}
+		if n.Repeats != nil {
+			branch, _ = p.branch(depth, last)
+			p.repeats(n, guides+branch)
+		}
+	}
+	if hidden > 0 {
+		branch, _ := p.branch(depth, true)
+		p.line(piece{terminal.Faint, strings.Repeat(" ", durationColumns+p.bar+2) + guides + branch + "… " + spansAndErrors(hidden, "more span", failures)})
+	}
+}
+
+// isCollapsed reports whether a span has children, of which none is drawn. Its own row then counts them.
+func isCollapsed(n *outline.Node) bool {
+	return len(n.Children) > 0 && !slices.ContainsFunc(n.Children, func(c *outline.Node) bool { return c.Shown })
+}
+
+func spansAndErrors(count int, noun string, failures int) string {
+	if failures == 0 {
+		return plural.Of(count, noun)
+	}
+	return plural.Of(count, noun) + ", " + plural.Of(failures, "error")
+}
+
+// repeats draws one row for the siblings that are like n: the sum of their durations, and when they ran.
+func (p *picture) repeats(n *outline.Node, guides string) {
+	bar := []rune(strings.Repeat(" ", p.bar))
+	for _, r := range n.Repeats {
+		if !r.Timed() {
+			continue
+		}
+		for i, column := range []rune(p.barOf(r)) {
+			if column != ' ' {
+				bar[i] = '░'
+			}
+		}
+	}
+	_, failures, total := n.Folded()
+	each := slices.Compact([]string{short(n.Repeats[0].Duration()), short(n.Repeats[len(n.Repeats)-1].Duration())})
+	text := fmt.Sprintf(" %s… %s, %s each: %s", guides, spansAndErrors(len(n.Repeats), "repeat", failures), strings.Join(each, " to "), n.Name())
+	p.line(piece{terminal.Faint, fmt.Sprintf("%*s ", durationColumns, short(total))}, piece{p.styles[n.Service], string(bar)}, piece{terminal.Faint, text})
 }
 
 // branch returns the guide before a span, and the one before its descendants. Deep levels have a number instead.
@@ -160,43 +216,54 @@ func (p *picture) branch(depth int, last bool) (own, below string) {
 	return "├ ", "│ "
 }
 
-func (p *picture) row(n *node, guides string) {
+func (p *picture) row(n *outline.Node, guides string) {
 	duration, bar := "?", strings.Repeat(" ", p.bar)
-	if n.timed() {
-		duration, bar = short(n.duration()), p.barOf(n)
+	if n.Timed() {
+		duration = short(n.Duration())
+		bar = p.barOf(n)
 	}
-	barStyle, nameStyle, marks := p.styles[n.service], terminal.Plain, ""
+	barStyle := p.styles[n.Service]
+	nameStyle := terminal.Plain
+	marks := ""
 	if n == p.focus {
 		nameStyle, marks = terminal.Bold, "► "
 	}
-	if n.failed {
+	if n.Failed {
 		barStyle, nameStyle, marks = terminal.Red, terminal.Red, marks+"✗ "
 	}
-	service := n.service + " "
-	if n.parent != nil && n.parent.service == n.service {
+	if n.Outlier {
+		marks += "▲ "
+	}
+	below := ""
+	if isCollapsed(n) {
+		below = " (+" + spansAndErrors(n.Spans-1, "span", n.Failures-oneIf(n.Failed)) + ")"
+	}
+	service := n.Service + " "
+	if n.Above != nil && n.Above.Service == n.Service {
 		service = ""
 	}
 	p.line(piece{terminal.Plain, fmt.Sprintf("%*s ", durationColumns, duration)}, piece{barStyle, bar}, piece{terminal.Faint, " " + guides + remarkOn(n)},
-		piece{nameStyle, marks}, piece{p.styles[n.service], service}, piece{nameStyle, n.Name()})
+		piece{nameStyle, marks}, piece{p.styles[n.Service], service}, piece{nameStyle, n.Name()}, piece{terminal.Faint, below})
 }
 
 // remarkOn says why a span may not be where one expects it. A moved span stands for its descendants.
-func remarkOn(n *node) string {
+func remarkOn(n *outline.Node) string {
 	switch {
-	case n.isOrphan():
+	case n.IsOrphan():
 		return "(parent missing) "
-	case n.shift == 0 || n.parent != nil && n.shift == n.parent.shift:
+	case n.Shift == 0 || n.Above != nil && n.Shift == n.Above.Shift:
 		return ""
-	case n.shift > 0:
-		return "(moved +" + short(n.shift) + ") "
+	case n.Shift > 0:
+		return "(moved +" + short(n.Shift) + ") "
 	}
-	return "(moved " + short(n.shift) + ") "
+	return "(moved " + short(n.Shift) + ") "
 }
 
 // barOf returns the bar of a span with the space around it. One that is shorter than half a column is a thin line.
-func (p *picture) barOf(n *node) string {
+func (p *picture) barOf(n *outline.Node) string {
 	scale := float64(p.bar) / float64(max(p.length, 1))
-	from, width := float64(n.begin().Sub(p.begin))*scale, float64(n.duration())*scale
+	from := float64(n.Begin().Sub(p.begin)) * scale
+	width := float64(n.Duration()) * scale
 	first := min(int(from), p.bar-1)
 	if width < 0.5 {
 		return strings.Repeat(" ", first) + "▏" + strings.Repeat(" ", p.bar-first-1)
@@ -209,15 +276,18 @@ func (p *picture) barOf(n *node) string {
 // notes explain where the picture differs from the trace.
 func (p *picture) notes() {
 	hidden, moved := 0, 0
-	for _, n := range p.all {
-		hidden += oneIf(!n.shown)
-		moved += oneIf(n.shift != 0)
+	for _, n := range p.All {
+		hidden += oneIf(!n.Shown)
+		moved += oneIf(n.Shift != 0)
 	}
 	if hidden+moved > 0 {
 		p.line()
 	}
 	if hidden > 0 {
 		p.paragraph(fmt.Sprintf("Not drawn: %s. --limit 0 draws all.", plural.Of(hidden, "span")))
+	}
+	if slices.ContainsFunc(p.All, func(n *outline.Node) bool { return n.Shown && n.Outlier }) {
+		p.paragraph("▲ takes much longer than the siblings that do the same.")
 	}
 	if moved > 0 {
 		p.paragraph(fmt.Sprintf("Moved because their clocks differ from those of their callers: %s.", plural.Of(moved, "span")))
@@ -248,9 +318,4 @@ func (p *picture) line(pieces ...piece) {
 func (p *picture) paragraph(text string) { fmt.Fprintln(p.out, terminal.Safe(text)) }
 
 // short returns a duration with three significant digits.
-func short(d time.Duration) string {
-	if d < 0 {
-		return "-" + status.Duration(d.Abs()).Text
-	}
-	return status.Duration(d).Text
-}
+func short(d time.Duration) string { return status.Duration(d).Text }

@@ -1,6 +1,7 @@
 package waterfall
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"regexp"
 	"strings"
@@ -74,6 +75,10 @@ func TestDraw(t *testing.T) {
 trace 00000000000000000000000000000001
 2026-01-02 03:04:05 UTC in prod
 200ms, 5 spans, 3 services, 3 errors, 1 log record
+critical path: edge 60 %, payment 40 %
+     99ms  50 % edge POST /pay
+     80ms  40 % payment charge
+     20ms  10 % edge POST
 
           0              200ms
     200ms ████████████████████ ✗ edge POST /pay
@@ -157,15 +162,46 @@ func TestLargeTrace(t *testing.T) {
 	}
 	o := Options{Screen: terminal.Screen{Columns: 100}, Limit: 50}
 	out := draw(t, b, o)
-	expect(t, out, "├ ✗ the one that fails\n", "├ the slow one\n", "└ … 9,950 more spans\n", "Not drawn: 9,950 spans")
-	if strings.Count(out, "\n") > 70 {
+	expect(t, out, "├ ✗ the one that fails\n", "└ the slow one\n", "├ … 9,996 repeats, 1ms each: INSERT\n", "Not drawn: 9,996 spans")
+	if strings.Count(out, "\n") > 25 {
 		t.Errorf("%d lines", strings.Count(out, "\n"))
 	}
 	o.Limit = 0
-	drawn := strings.Count(draw(t, b, o), "INSERT")
+	drawn := strings.Count(draw(t, b, o), "INSERT\n")
 	if drawn != count-3 {
 		t.Errorf("without a limit, %d spans are drawn", drawn)
 	}
+}
+
+func TestRepeatedSubtreesFold(t *testing.T) {
+	b := spans.New()
+	add(b, 1, 0, "gateway", "POST", server, 0, 16_000)
+	var at time.Duration
+	for i := range uint64(1200) {
+		length := time.Duration(10)
+		if i == 700 {
+			length = 4000
+		}
+		add(b, 2*i+2, 1, "batch", fmt.Sprint("item ", i), server, at, length)
+		save := add(b, 2*i+3, 2*i+2, "batch", "save", client, at, length)
+		if i >= 1000 {
+			save.Status().SetCode(ptrace.StatusCodeError)
+			save.Status().SetMessage(fmt.Sprint("row ", i, " is locked"))
+		}
+		if i == 1100 {
+			save.Status().SetMessage("disk full")
+		}
+		at += length
+	}
+	o := Options{Screen: terminal.Screen{Columns: 120}, Limit: 200}
+	out := draw(t, b, o)
+	expect(t, out, "critical path: batch 100 %\n", "batch save (1,200 spans)", "… 998 repeats, 10ms each", "▲ batch item 700\n",
+		"… 198 repeats, 198 errors", "batch item 1100\n", "  disk full\n")
+	if rows := strings.Count(strings.Split(out, "\n\n")[1], "\n"); rows != 11 {
+		t.Errorf("%d rows:\n%.3000s", rows, out)
+	}
+	o.Limit = 4
+	expect(t, draw(t, b, o), "✗ save\n", "▲ batch item 700 (+1 span)\n", "└ … 2,000 more spans, 1 error\n")
 }
 
 func TestFocusAndLogs(t *testing.T) {

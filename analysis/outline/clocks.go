@@ -1,4 +1,4 @@
-package waterfall
+package outline
 
 import (
 	"cmp"
@@ -22,12 +22,12 @@ type shifts struct{ least, most float64 }
 
 // alignClocks moves the spans of each process by one amount, so that they fit the processes before it in the trace.
 // The rule is that of the web app (model/clocks.ts), except for clockTolerance. Parents must come first.
-func alignClocks(t *trace.Trace, all []*node) {
+func alignClocks(t *trace.Trace, all []*Node) {
 	clockOf, count := numberClocks(t, all)
-	calls := make([][]*node, count) // the spans whose parent has another clock, by the later of the two
+	calls := make([][]*Node, count) // the spans whose parent has another clock, by the later of the two
 	for _, n := range all {
-		if n.parent != nil && clockOf[n.parent.resource] != clockOf[n.resource] && n.timed() && n.parent.timed() {
-			later := max(clockOf[n.resource], clockOf[n.parent.resource])
+		if n.Above != nil && clockOf[n.Above.Resource] != clockOf[n.Resource] && n.Timed() && n.Above.Timed() {
+			later := max(clockOf[n.Resource], clockOf[n.Above.Resource])
 			calls[later] = append(calls[later], n)
 		}
 	}
@@ -35,7 +35,9 @@ func alignClocks(t *trace.Trace, all []*node) {
 	for clock := range calls {
 		var allowed []shifts
 		for _, n := range calls[clock] {
-			fit, callee, caller := n.fit(), clockOf[n.resource], clockOf[n.parent.resource]
+			fit := n.fit()
+			callee := clockOf[n.Resource]
+			caller := clockOf[n.Above.Resource]
 			if callee == clock {
 				allowed = append(allowed, shifts{moved[caller] + fit.least, moved[caller] + fit.most})
 			} else {
@@ -45,39 +47,41 @@ func alignClocks(t *trace.Trace, all []*node) {
 		moved[clock] = mostCommon(allowed).choice()
 	}
 	for _, n := range all {
-		n.shift = time.Duration(moved[clockOf[n.resource]])
+		n.Shift = time.Duration(moved[clockOf[n.Resource]])
 	}
 }
 
 // numberClocks gives the resources of one process one number, in the order of their first spans.
-func numberClocks(t *trace.Trace, all []*node) (byResource map[int32]int, count int) {
+func numberClocks(t *trace.Trace, all []*Node) (byResource map[int32]int, count int) {
 	byResource, byProcess := map[int32]int{}, map[string]int{}
 	for _, n := range all {
-		_, known := byResource[n.resource]
+		_, known := byResource[n.Resource]
 		if known {
 			continue
 		}
-		process := n.service
+		process := n.Service
 		for _, key := range places {
-			process += "\x00" + trace.ResourceText(t.Resources[n.resource].Raw, key)
+			process += "\x00" + trace.ResourceText(t.Resources[n.Resource].Raw, key)
 		}
 		_, known = byProcess[process]
 		if !known {
 			byProcess[process] = len(byProcess)
 		}
-		byResource[n.resource] = byProcess[process]
+		byResource[n.Resource] = byProcess[process]
 	}
 	return byResource, len(byProcess)
 }
 
 // fit returns the shifts against its parent with which a span starts after it, and ends before a parent that has
 // waited for it. A failed caller may have stopped waiting. One without a duration has made a one-way call.
-func (n *node) fit() shifts {
-	parent, kind, parentKind := n.parent, ptrace.SpanKind(n.Kind), ptrace.SpanKind(n.parent.Kind)
-	least := float64(parent.begin().Sub(n.begin()))
+func (n *Node) fit() shifts {
+	parent := n.Above
+	kind := ptrace.SpanKind(n.Kind)
+	parentKind := ptrace.SpanKind(n.Above.Kind)
+	least := float64(parent.Begin().Sub(n.Begin()))
 	isCall := parentKind == ptrace.SpanKindClient && kind != ptrace.SpanKindConsumer || kind == ptrace.SpanKindServer && parentKind != ptrace.SpanKindProducer
-	if isCall && !parent.failed && parent.duration() > 0 && n.duration() <= parent.duration() {
-		return shifts{least, least + float64(parent.duration()-n.duration())}
+	if isCall && !parent.Failed && parent.Duration() > 0 && n.Duration() <= parent.Duration() {
+		return shifts{least, least + float64(parent.Duration()-n.Duration())}
 	}
 	return shifts{least, math.Inf(1)}
 }

@@ -1,0 +1,142 @@
+// Package outline finds what matters in one trace, for a reader who cannot take all of it: a person at a terminal, or
+// a language model. It corrects clocks, follows the critical path, folds repeated siblings, and chooses spans to show.
+package outline
+
+import (
+	"slices"
+	"time"
+
+	"github.com/clewtrace/clew/analysis/spans"
+	"github.com/clewtrace/clew/storage/semconv"
+	"github.com/clewtrace/clew/storage/trace"
+)
+
+// BytesPerSpan is about the most memory that a Tree and its methods take for a span.
+const BytesPerSpan = 600
+
+// Tree has the spans of a trace. Siblings are ordered by their start.
+type Tree struct {
+	All []*Node // in depth-first order
+	// Roots has the true root before the spans whose parent is missing.
+	Roots []*Node
+}
+
+// Node is a span in the tree of its trace.
+type Node struct {
+	*trace.Span
+	Index    int32 // in Trace.Spans
+	Service  string
+	Resource int32
+	Above    *Node // its parent, or nil
+	Children []*Node
+
+	Failed  bool
+	Records int           // the number of its log records
+	Shift   time.Duration // corrects its clock
+	// Spans and Failures count in the subtree, including the node.
+	Spans, Failures int
+
+	// Choose sets the rest. Repeats are the siblings for which the node stands, the shortest first. FoldedInto is the
+	// same link from their side. An Outlier has many siblings of its shape, and takes much longer.
+	Shown, Outlier bool
+	Repeats        []*Node
+	FoldedInto     *Node
+
+	shape uint64    // is equal for subtrees that do the same with the same outcome
+	over  time.Time // when the last span of the subtree ends
+}
+
+// Timed reports whether the span has a start. One without would stretch the trace back to 1970.
+func (n *Node) Timed() bool { return n.Start != 0 }
+
+// Begin returns the corrected start.
+func (n *Node) Begin() time.Time { return n.At(n.Start) }
+
+// At returns a time of the span's clock, corrected.
+func (n *Node) At(nanos uint64) time.Time { return time.Unix(0, int64(nanos)).Add(n.Shift) }
+
+// Duration is 0 for a span without a start.
+func (n *Node) Duration() time.Duration {
+	if !n.Timed() {
+		return 0
+	}
+	return time.Duration(trace.Duration(n.Start, n.End))
+}
+
+// IsOrigin reports whether a failure began in the span.
+func (n *Node) IsOrigin() bool {
+	return n.Failed && !slices.ContainsFunc(n.Children, func(c *Node) bool { return c.Failed })
+}
+
+// IsOrphan reports whether the span names a parent that the trace lacks.
+func (n *Node) IsOrphan() bool { return n.Above == nil && !n.Parent.IsZero() }
+
+// New returns the tree of a trace, with corrected clocks.
+func New(t *trace.Trace) *Tree {
+	var linker trace.Linker
+	links := t.Nodes(nil)
+	parents := linker.Parents(links, t.Less)
+	order, sizes := linker.Preorder(links, parents, t.Less)
+	nodes := make([]Node, len(t.Spans))
+	var all, roots, orphans []*Node
+	for i, decoded := range trace.DecodeSpans(t, order) {
+		s := &t.Spans[i]
+		n := &nodes[i]
+		*n = Node{Span: s, Index: int32(i), Service: t.Service(s), Resource: t.Scopes[s.Scope].Resource, Spans: int(sizes[len(all)])}
+		n.Failed = spans.HasFailed(decoded)
+		n.shape = n.ownShape(decoded)
+		for _, e := range decoded.Events().All() {
+			if _, ok := e.Attributes().Get(semconv.LogKind); ok {
+				n.Records++
+			}
+		}
+		all = append(all, n)
+		switch {
+		case parents[i] != trace.NoParent:
+			n.Above = &nodes[parents[i]]
+			n.Above.Children = append(n.Above.Children, n)
+		case n.IsOrphan():
+			orphans = append(orphans, n)
+		default:
+			roots = append(roots, n)
+		}
+	}
+	alignClocks(t, all)
+	for _, n := range slices.Backward(all) {
+		n.addChildren()
+	}
+	return &Tree{all, append(roots, orphans...)}
+}
+
+// addChildren completes a node whose children are complete.
+func (n *Node) addChildren() {
+	slices.SortStableFunc(n.Children, func(a, b *Node) int { return a.Begin().Compare(b.Begin()) })
+	if n.Failed {
+		n.Failures++
+	}
+	n.over = n.Begin().Add(n.Duration())
+	for _, c := range n.Children {
+		n.Failures += c.Failures
+		if n.Timed() && c.over.After(n.over) {
+			n.over = c.over
+		}
+	}
+	n.shape = n.subtreeShape()
+}
+
+// Bounds returns when the first span begins, and the time until the last one ends.
+func (t *Tree) Bounds() (begin time.Time, length time.Duration) {
+	var end time.Time
+	for _, n := range t.All {
+		if !n.Timed() {
+			continue
+		}
+		if begin.IsZero() || n.Begin().Before(begin) {
+			begin = n.Begin()
+		}
+		if n.over.After(end) {
+			end = n.over
+		}
+	}
+	return begin, end.Sub(begin)
+}
