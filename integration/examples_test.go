@@ -3,6 +3,7 @@ package integration
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"maps"
 	"os"
 	"os/exec"
@@ -49,7 +50,7 @@ var elsewhere = map[string]string{
 var brought = map[string]string{
 	"tempo.yaml":     "distributor: {receivers: {otlp: {protocols: {grpc: }}}}\ncompactor: {compaction: {block_retention: 720h}}\n",
 	"overrides.yaml": "overrides: {acme: {ingestion: {rate_limit_bytes: 1000000}}}\n",
-	"traces.json":    `[{"traceId":"5b4c3d2e1f001122","id":"5b4c3d2e1f001122","name":"get /cart","timestamp":1700000000000000,"duration":1500}]`,
+	"traces.json":    `[{"traceId":"5b4c3d2e1f001122","id":"5b4c3d2e1f001122","name":"get /cart","timestamp":` + fmt.Sprint(time.Now().Add(-time.Hour).UnixMicro()) + `,"duration":1500}]`,
 }
 
 // page holds the commands that a page tells its readers to type, in sh blocks and indented.

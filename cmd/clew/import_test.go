@@ -52,6 +52,19 @@ func spansOfLastDays(t *testing.T, addr map[string]string) (n int) {
 	return n
 }
 
+func TestImportSaysWhenSpansAreFrom(t *testing.T) {
+	first := time.Date(2020, 1, 2, 3, 4, 5, 0, time.UTC)
+	otlp := append(it.Request("shop", it.Span(1, 1, first.Add(time.Minute))), it.Request("shop", it.Span(2, 1, first))...)
+	const times = "from 2020-01-02T03:04:05Z to 2020-01-02T03:05:05Z"
+	args := []string{"files", file(t, string(otlp)), "--data-dir", t.TempDir()}
+	out, err := clew(t, append([]string{"import"}, args...)...)
+	if exitStatus(err) != 1 || !strings.Contains(out, times) {
+		t.Fatalf("all spans are past retention: %v\n%s", err, out)
+	}
+	advised := regexp.MustCompile(`compactor\.retention=\w+`).FindString(err.Error())
+	mustImport(t, times+": choose", append(args, "--set", advised)...)
+}
+
 // TestImportFilesAndJaeger imports a file into one Clew, and imports that through its Jaeger API into another.
 func TestImportFilesAndJaeger(t *testing.T) {
 	first, second, spans := testConfig(t), testConfig(t), oldSpans(t)

@@ -136,6 +136,9 @@ type Result struct {
 	Blocks     int // committed
 	Problems   int // pieces of the source that were not imported
 	After      Stored
+	// Times covers the starts of the spans that were read and not left out, and LeftOutTimes those of the others.
+	Times        Range
+	LeftOutTimes [Reasons]Range
 }
 
 // Progress may be read while an import runs.

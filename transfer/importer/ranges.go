@@ -31,6 +31,17 @@ func (r Range) Empty() bool { return r.From >= r.To }
 
 func (r Range) has(t uint64) bool { return r.From <= t && t < r.To }
 
+// with returns the smallest range that also has the start of a span, unless that is no time.
+func (r Range) with(t uint64) Range {
+	switch {
+	case t == 0 || t > math.MaxInt64:
+		return r
+	case r.Empty():
+		return Range{t, t + 1}
+	}
+	return Range{min(r.From, t), max(r.To, t+1)}
+}
+
 func (r Range) intersect(o Range) Range { return Range{max(r.From, o.From), min(r.To, o.To)} }
 
 func (r Range) widen(by uint64) Range {

@@ -282,9 +282,11 @@ func (r *unitReader) assignHours() (hours []uint64, err error) {
 		}
 		if excluded {
 			r.j.result.LeftOut[why]++
+			r.j.result.LeftOutTimes[why] = r.j.result.LeftOutTimes[why].with(start)
 			r.groups = append(r.groups, 0)
 			continue
 		}
+		r.j.result.Times = r.j.result.Times.with(start)
 		if h := start / hour * hour; group == 0 || hours[group-1] != h {
 			if group = groupOf[h]; group == 0 {
 				hours = append(hours, h)

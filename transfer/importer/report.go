@@ -43,6 +43,10 @@ func (p *Printer) Line(label, format string, args ...any) {
 
 func timeText(t uint64) string { return time.Unix(0, int64(t)).UTC().Format(time.RFC3339) }
 
+func startsText(r Range) string {
+	return "they started from " + timeText(r.From) + " to " + timeText(r.To-1)
+}
+
 func (s Stored) String() string {
 	return plural.Of(s.Spans, "span") + " in " + plural.Of(s.Blocks, "block")
 }
@@ -52,7 +56,7 @@ func (p *Printer) Plan(j *Job) {
 	plan := &j.Plan
 	p.Line("Before", "Clew has %s", plan.Before)
 	if plan.RetainedFrom > j.o.Range.From {
-		p.Line("Leaves out", "spans that started before %s: they are past retention", timeText(plan.RetainedFrom))
+		p.Line("Leaves out", "spans that started before %s: they are past retention (compactor.retention)", timeText(plan.RetainedFrom))
 	}
 	if plan.RetainedFrom >= j.o.Range.To {
 		p.Line("Warning", "--end is %s, so all spans before it are past retention", timeText(j.o.Range.To))
@@ -115,13 +119,21 @@ func (p *Printer) Result(j *Job, r *Result, took time.Duration) {
 	} else {
 		p.Line("Imported", "%s, in %s", Stored{int64(r.Blocks), r.Imported}, took.Round(100*time.Millisecond))
 	}
+	if r.Imported > 0 && !r.Times.Empty() {
+		p.Line("Times", "%s: choose this time range to see them", startsText(r.Times))
+	}
 	if r.Duplicates > 0 {
 		p.Line("Left out", "%s: duplicates", plural.Of(r.Duplicates, "span"))
 	}
 	for why, n := range r.LeftOut {
-		if n > 0 {
-			p.Line("Left out", "%s: %s", plural.Of(n, "span"), Reason(why))
+		if n == 0 {
+			continue
 		}
+		text := Reason(why).String()
+		if times := r.LeftOutTimes[why]; !times.Empty() {
+			text += "; " + startsText(times)
+		}
+		p.Line("Left out", "%s: %s", plural.Of(n, "span"), text)
 	}
 	if r.Problems > 0 {
 		p.Line("Not read", "%s, named above", plural.Of(r.Problems, "problem"))

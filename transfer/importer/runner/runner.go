@@ -3,6 +3,7 @@
 package runner
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -48,6 +49,7 @@ type Runner struct {
 	manifests *manifest.Manifests
 	closeAll  func() error
 	problems  int
+	outcome   importer.Outcome
 }
 
 // Warn prints a warning.
@@ -55,7 +57,7 @@ func (r *Runner) Warn(format string, args ...any) {
 	fmt.Fprintln(r.ErrOut, "warning:", terminal.Safe(fmt.Sprintf(format, args...)))
 }
 
-// run opens the store, calls imports, and turns what could not be read into an error.
+// run opens the store, calls imports, and returns an error if something could not be read, or all was left out.
 func (r *Runner) run(ctx context.Context, imports func() error) error {
 	if err := r.open(ctx); err != nil {
 		return err
@@ -64,7 +66,7 @@ func (r *Runner) run(ctx context.Context, imports func() error) error {
 	if err == nil && r.problems > 0 {
 		return fmt.Errorf("parts of the source could not be read (%s, named above); the rest is not affected", plural.Of(r.problems, "problem"))
 	}
-	return err
+	return cmp.Or(err, r.outcome.Err())
 }
 
 // source is what one tenant imports.
@@ -107,6 +109,7 @@ func (r *Runner) into(ctx context.Context, id tenant.ID, from source) error {
 	result, err := job.Run(ctx)
 	stop()
 	p.Result(job, &result, time.Since(began))
+	r.outcome.Add(job, &result)
 	r.problems += result.Problems
 	if err != nil {
 		return fmt.Errorf("the import is not finished: %w. Run the same command again to resume it", err)
