@@ -55,6 +55,18 @@ var intendedDifferences = []intendedDifference{
 		what:   `added \.body\.(spans|(services|operations|versions)\[.*\]\.(role|why|condition|query))|reordered \.body\.operations`,
 		reason: "Rows have their roles and their TraceQL, and requests come first.",
 	},
+	{
+		releases: "f494173 bf2859b0 1f598f6c 5d311dea", request: `^POST /api/mcp|^MCP get-trace`,
+		what: `added \S*(\.inputSchema\.properties\.(max_chars|group)|\.text\.summary)`, reason: "Answers have a limit, and a trace has a summary.",
+	},
+	{
+		releases: "f494173 bf2859b0 1f598f6c 5d311dea", request: `^GET /api/search .*(completeness|explain)|^MCP traceql-search`,
+		what: `added \S*\.traces\[\w+\]\.durationNanos`, reason: "durationMs is rounded down.",
+	},
+	{
+		releases: "1f598f6c 5d311dea", request: `^MCP get-past-findings`,
+		what: `added \.body\.result\.isError|changed \.body\.result\.content\[0\]\.text`, reason: "An unknown service is an error.",
+	},
 	{releases: "5d311dea", request: `^GET /api/clew/span `, what: `added \.body\.role`, reason: "A span has a role."},
 	{
 		releases: "1f598f6c 5d311dea", request: `^POST /api/mcp|^MCP get-breakdown`,

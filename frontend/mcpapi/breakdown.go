@@ -26,4 +26,5 @@ var breakdownTool = tool{
 		}
 		return own("breakdown", defaults)(a)
 	},
+	shorten: shortening{advice: "give the service and operation of a node", whole: []string{"nodes"}, fewer: lower("paths", "nodes")},
 }

@@ -14,4 +14,5 @@ var languageModelTools = []tool{{
 		{name: "text_bytes", description: "The length at which each text is cut; 2000 without it."}, startArgument, endArgument, environmentArgument,
 	},
 	request: own("llm", url.Values{"rows": {"10"}, "text_bytes": {"2000"}}),
+	shorten: shortening{advice: "give one trace, model or service, or a smaller text_bytes", details: []string{"points"}},
 }}

@@ -13,6 +13,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"strconv"
 	"strings"
 
 	"github.com/modelcontextprotocol/go-sdk/jsonrpc"
@@ -46,7 +47,7 @@ func New(tempo http.Handler, version string, cfg frontend.Config) http.Handler {
 			s.AddTool(d, func(_ context.Context, call *mcp.CallToolRequest) (*mcp.CallToolResult, error) {
 				text, err := tools[i].call(r, tempo, call)
 				if err != nil {
-					text = err.Error()
+					text = head(err.Error(), leastChars)
 				}
 				return &mcp.CallToolResult{Content: []mcp.Content{&mcp.TextContent{Text: text}}, IsError: err != nil}, nil
 			})
@@ -91,29 +92,62 @@ func writeError(w http.ResponseWriter, code int, msg string) {
 // call runs a tool call that arrived in r.
 func (t *tool) call(r *http.Request, tempo http.Handler, call *mcp.CallToolRequest) (string, error) {
 	given, err := t.parseArguments(call.Params.Arguments)
-	if err != nil || t.request == nil {
-		return t.text, err
+	if err != nil {
+		return "", err
 	}
-	get := func(path string, v url.Values) (string, error) { return ask(r, tempo, path, v) }
+	most, err := parseChars(given[charsArgument.name])
+	if err != nil {
+		return "", err
+	}
+	delete(given, charsArgument.name)
+	if t.request == nil {
+		return cutText(t.text, most), nil
+	}
+	get := func(path string, v url.Values) (reply, error) { return ask(r, tempo, path, v) }
+	warning, err := checkNames(given, get)
+	if err != nil {
+		return "", err
+	}
 	if text := given["trace_id"]; text != "" {
 		given["trace_id"] = resolveTrace(text, get)
 	}
 	path, v := t.request(given)
-	text, err := get(path, v)
-	if errors.Is(err, errTooLong) && t.hasRecords { // a flood of records must not hide the spans
-		text, err = ask(r.WithContext(records.Without(r.Context())), tempo, path, v)
-		text += "\nThe trace's log records are left out, because the answer would be too long with them. To see some, select their spans with the argument query."
+	if t.isTrace {
+		v.Set("max_spans", strconv.Itoa(most/shortestSpan))
 	}
-	return text, err
+	return t.shorten.fit(most, v, func() (reply, error) {
+		got, err := get(path, v)
+		if errors.Is(err, errTooLong) && t.isTrace { // a flood of records must not hide the spans
+			got, err = ask(r.WithContext(records.Without(r.Context())), tempo, path, v)
+			got.note = "\nThe trace's log records are left out, because the answer would be too long with them. To see some, select their spans with the argument query."
+		}
+		if warning != "" {
+			got.body = withMember(got.body, "warning", warning)
+		}
+		return got, err
+	})
 }
 
-// ask sends a GET request to the API on behalf of the client of r, and returns the response body.
-func ask(r *http.Request, tempo http.Handler, path string, v url.Values) (string, error) {
+// shortestSpan is fewer characters than a span takes in JSON, so a trace that fits keeps all its spans.
+const shortestSpan = 150
+
+// reply is a successful response of the API.
+type reply struct {
+	header http.Header
+	body   string
+	note   string // a line to follow the body, or empty
+}
+
+// getter asks a route of the API.
+type getter func(path string, v url.Values) (reply, error)
+
+// ask sends a GET request to the API on behalf of the client of r.
+func ask(r *http.Request, tempo http.Handler, path string, v url.Values) (reply, error) {
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, path+"?"+v.Encode(), http.NoBody)
 	if err != nil {
-		return "", fmt.Errorf("ask for %.100q: %w", path, err)
+		return reply{}, fmt.Errorf("ask for %.100q: %w", path, err)
 	}
 	req.Header = r.Header.Clone()
 	req.Header.Set("Accept", "application/vnd.grafana.llm")
@@ -121,16 +155,17 @@ func ask(r *http.Request, tempo http.Handler, path string, v url.Values) (string
 	req.RemoteAddr = r.RemoteAddr
 	a := &response{header: http.Header{}, status: http.StatusOK, cancel: cancel}
 	if err := a.serve(tempo, req); err != nil {
-		return "", err
+		return reply{}, err
 	}
 	if a.status != http.StatusOK {
-		return "", fmt.Errorf("status %d: %s", a.status, a.body)
+		return reply{}, fmt.Errorf("status %d: %s", a.status, a.body)
 	}
+	got := reply{header: a.header, body: string(a.body)}
 	// Only the headers say what a list of attributes or values lacks, and the model does not see them.
 	if lacks := cmp.Or(a.header.Get(frontend.CompletenessHeader), a.header.Get(frontend.TruncatedHeader)); lacks != "" && strings.HasPrefix(path, "/api/v2/search/tag") {
-		return string(a.body) + "\nThis list is " + lacks, nil
+		got.note = "\nThis list is " + head(lacks, enoughText)
 	}
-	return string(a.body), nil
+	return got, nil
 }
 
 var errTooLong = fmt.Errorf("the answer has more than %d MiB: ask for a shorter time, or for fewer spans", maxAnswer>>20)

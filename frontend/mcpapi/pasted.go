@@ -8,15 +8,16 @@ import (
 )
 
 // resolveTrace returns the ID of the trace that a text names: a header, a log line, or an ID in
-// any form. It returns the text itself if that names none. get asks a route of the API.
-func resolveTrace(text string, get func(path string, v url.Values) (string, error)) string {
+// any form. It returns the text itself if that names none.
+func resolveTrace(text string, get getter) string {
 	ids := pasted.Read(text).Traces
 	if len(ids) == 0 {
 		return text
 	}
 	if len(ids) > 1 || pasted.IsHalf(ids[0]) { // only the stored traces can tell which is meant
 		var found struct{ TraceID string }
-		if answer, err := get("/api/clew/find", url.Values{"text": {text}, "limit": {"1"}}); err == nil && json.Unmarshal([]byte(answer), &found) == nil && found.TraceID != "" {
+		answer, err := get("/api/clew/find", url.Values{"text": {text}, "limit": {"1"}})
+		if err == nil && json.Unmarshal([]byte(answer.body), &found) == nil && found.TraceID != "" {
 			return found.TraceID
 		}
 	}

@@ -16,4 +16,5 @@ var statementsTool = tool{
 		{name: "limit", description: "The number of statements; 10 without it."}, startArgument, endArgument, environmentArgument,
 	},
 	request: own("statements", url.Values{"limit": {"10"}}),
+	shorten: shortening{advice: "give name and a smaller limit", details: []string{"lines", "linesBefore"}, rank: ranks{"dependencies": byHealth}},
 }

@@ -25,14 +25,19 @@ func wantsLLM(r *http.Request) bool {
 // llmEncoder writes typeLLM.
 type llmEncoder struct{ encoder }
 
-// writeLLM writes a trace. partial says why spans are missing, or is empty.
-func writeLLM(w io.Writer, t *trace.Trace, inspected int64, partial string) {
+// writeLLM writes a trace.
+func writeLLM(w io.Writer, a *llmTrace) {
+	t := a.trace
 	e := llmEncoder{encoder{jsonenc.New(w)}}
 	defer e.Close()
 	e.Object()
 	defer e.EndObject()
 	if t == nil || len(t.Spans) == 0 {
 		return
+	}
+	if a.summary != nil {
+		e.Key("summary")
+		e.Raw(a.summary)
 	}
 	e.Key("trace")
 	e.Object()
@@ -65,20 +70,20 @@ func writeLLM(w io.Writer, t *trace.Trace, inspected int64, partial string) {
 	}
 	e.EndArray()
 	e.EndObject()
-	if inspected > 0 {
+	if a.inspected > 0 {
 		e.Key("metrics")
 		e.Object()
 		e.Key("inspectedBytes")
-		e.Int(inspected)
+		e.Int(a.inspected)
 		e.EndObject()
 	}
 	e.Key("status")
-	if partial == "" {
+	if a.partial == "" {
 		e.Str("COMPLETE")
 		return
 	}
 	e.Str("PARTIAL")
-	e.text("message", partial)
+	e.text("message", a.partial)
 }
 
 func (e llmEncoder) span(s ptrace.Span) {

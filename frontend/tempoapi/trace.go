@@ -2,6 +2,7 @@ package tempoapi
 
 import (
 	"encoding/binary"
+	"math"
 	"net/http"
 	"net/url"
 
@@ -66,6 +67,13 @@ func (a *api) traceV1(w http.ResponseWriter, r *http.Request) error {
 // filteredMessage reports that a filter has left spans out.
 const filteredMessage = "the trace has more spans than q selects"
 
+func joinClauses(a, b string) string {
+	if a == "" || b == "" {
+		return a + b
+	}
+	return a + "; " + b
+}
+
 // traceV2 returns an empty trace with status 200 if the trace does not exist.
 func (a *api) traceV2(w http.ResponseWriter, r *http.Request) error {
 	v, err := parameters(r)
@@ -76,20 +84,17 @@ func (a *api) traceV2(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	t, c, err := a.fetchTrace(w, r, v)
+	whole, c, err := a.fetchTrace(w, r, v)
 	if err != nil {
 		return err
 	}
-	t, less, err := f.apply(r.Context(), t)
+	t, less, err := f.apply(r.Context(), whole)
 	if err != nil {
 		return err
 	}
 	partial := frontend.IncompleteMessage(&c)
-	switch {
-	case less && partial == "":
-		partial = filteredMessage
-	case less:
-		partial = filteredMessage + "; " + partial
+	if less {
+		partial = joinClauses(filteredMessage, partial)
 	}
 	w.Header().Set("Vary", "Accept")
 	if wantsProto(r) {
@@ -98,8 +103,16 @@ func (a *api) traceV2(w http.ResponseWriter, r *http.Request) error {
 		return nil
 	}
 	if wantsLLM(r) {
+		answer := &llmTrace{trace: t, inspected: c.Bytes, partial: partial}
+		limit, err := countParam(v, "max_spans", 0, math.MaxInt32)
+		if err == nil && limit > 0 && t != nil {
+			err = answer.shorten(r.Context(), whole.Unshare(), limit)
+		}
+		if err != nil {
+			return err
+		}
 		w.Header().Set("Content-Type", typeLLM+"+json")
-		writeLLM(w, t, c.Bytes, partial)
+		writeLLM(w, answer)
 		return nil
 	}
 	w.Header().Set("Content-Type", typeJSON)

@@ -20,7 +20,7 @@ type Search struct {
 func (s Search) write(w *writer) {
 	w.list("traces")
 	for i := range s.Traces {
-		writeTrace(w, &s.Traces[i])
+		writeTrace(w, &s.Traces[i], s.Extra.Show)
 		w.endElement()
 	}
 	w.endList()
@@ -30,7 +30,7 @@ func (s Search) write(w *writer) {
 
 // writeTrace writes a TraceSearchMetadata. Some clients read the spans of spanSet
 // without looking whether there are any, so a set of none is left out.
-func writeTrace(w *writer, t *traceql.TraceMatch) {
+func writeTrace(w *writer, t *traceql.TraceMatch, extra bool) {
 	m := w.open(1, "")
 	w.string(1, "traceID", t.ID.String())
 	if t.HasRoot {
@@ -40,7 +40,11 @@ func writeTrace(w *writer, t *traceql.TraceMatch) {
 		w.string(2, "rootServiceName", noRoot)
 	}
 	w.uint64(4, "startTimeUnixNano", t.Start)
-	w.uint32(5, "durationMs", int64((t.End-min(t.Start, t.End))/uint64(time.Millisecond))) // a span may end before it starts
+	duration := t.End - min(t.Start, t.End) // a span may end before it starts
+	w.uint32(5, "durationMs", int64(duration/uint64(time.Millisecond)))
+	if extra && w.json != nil { // Tempo's message has no such field
+		w.uint64(0, "durationNanos", duration)
+	}
 	first := true
 	for i := range t.Spansets {
 		if s := &t.Spansets[i]; len(s.Spans) > 0 {
