@@ -131,14 +131,14 @@ func TestHelpBeginsWithTheDemo(t *testing.T) {
 
 func TestSuggestions(t *testing.T) {
 	for args, want := range map[string]string{
-		"lod":              "did you mean clew load?",
-		"copy":             "did you mean clew store copy?",
-		"search {}":        "clew query",
-		"sql select":       "use one of views",
-		"query --since 1h": "did you mean --start?",
-		"query --strta 1h": "did you mean --start?",
-		"check --servce a": "--service",
-		"query -o json":    "did you mean --output?",
+		"lod":                 "did you mean clew load?",
+		"copy":                "did you mean clew store copy?",
+		"search {}":           "clew query",
+		"sql select":          "use one of views",
+		"delete --since 1h":   "did you mean --start?",
+		"query --strta 1h":    "did you mean --start?",
+		"check --servce a":    "--service",
+		"query --format json": "did you mean --output?",
 	} {
 		_, err := clew(t, strings.Fields(args)...)
 		if !strings.Contains(fmt.Sprint(err), want) {

@@ -85,7 +85,8 @@ process, stores its data in ./clew-data and listens on localhost only.`,
 	root.SetVersionTemplate("{{.Version}}\n")
 	root.Flags().AddFlagSet(run.Flags())
 	help.AddGroup(root, "Start", demo.NewCommand(runForDemo), traffic.NewLoadCommand(), run)
-	help.AddGroup(root, "Ask a running Clew", requests.NewQueryCommand(), requests.NewTraceCommand(), requests.NewCheckCommand())
+	help.AddGroup(root, "Ask a running Clew", requests.NewIncidentsCommand(), requests.NewServicesCommand(),
+		requests.NewQueryCommand(), requests.NewTraceCommand(), requests.NewCheckCommand())
 	help.AddGroup(root, "Keep and delete traces", requests.NewArchiveCommand(), requests.NewDeleteCommand(), trial.NewCommand())
 	help.AddGroup(root, "Move data in and out", spans.NewImportCommand(), spans.NewExportCommand(), spans.NewSQLCommand(), spans.NewStoreCommand())
 	help.AddGroup(root, "Operate", configure.NewCommand(), hash.NewCommand(), traffic.NewVerifyCommand(), inspect.NewCommand(),

@@ -2,6 +2,7 @@ package main
 
 import (
 	"net/http"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -46,6 +47,13 @@ func TestModels(t *testing.T) {
 		if got, failed := call("shop", "get-findings", nil); failed || !strings.Contains(got, `"service":"payment"`) {
 			t.Errorf("payment fails, and the findings are %.600s", got)
 		}
+		if got, _ := call("shop", "get-errors", nil); len([]rune(got)) > 40_000 || !strings.HasPrefix(got, `{"leftOut":`) {
+			t.Errorf("the errors have %d bytes: %.600s", len(got), got)
+		}
+		listed, err := clew(t, "services", "--since", "2m", "--url", addr["ports.jaeger"], "--tenant", "shop")
+		if err != nil || !regexp.MustCompile(`\npayment .*(critical|major).* fail`).MatchString(listed) {
+			t.Errorf("in a range that begins after the incident: %v\n%s", err, listed)
+		}
 		found, _ := call("a", "traceql-search", map[string]any{"query": "{ }"})
 		_, id, _ := strings.Cut(found, `"traceID":"`)
 		if len(id) < 32 {
@@ -80,8 +88,10 @@ func TestModels(t *testing.T) {
 			{"a", "get-llm-usage", nil, `"total":{"name":"","calls":0,`, false},
 			{"a", "get-llm-usage", map[string]any{"trace": id}, `"steps":[]`, false},
 			{"a", "get-statements", nil, `"dependencies":[`, false},
-			{"a", "check-instrumentation", map[string]any{"service": "none"}, `"notices":[]`, false},
-			{"a", "check-release", map[string]any{"service": "none", "version": "2"}, `"verdict":"unknown"`, false},
+			{"a", "check-instrumentation", map[string]any{"service": telling}, `"notices":[`, false},
+			{"shop", "get-findings", map[string]any{"service": "paymnet"}, `did you mean "payment"?`, true},
+			{"b", "get-errors", map[string]any{"service": "paymnet"}, "nothing has sent spans", true},
+			{"a", "check-release", map[string]any{"service": telling, "version": "2"}, `"verdict":"unknown"`, false},
 			{"a", "get-errors", nil, `"groups":[`, false},
 			{"a", "find-traces-by-value", map[string]any{"text": telling}, "resource.service.name", false},
 			{"b", "compare-traces", map[string]any{"a": id}, "status 404", true},

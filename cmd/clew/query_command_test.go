@@ -27,6 +27,9 @@ func pushOrders(t *testing.T, base string) {
 	} {
 		s.Trace, s.ID, s.Kind = spans.TraceID(uint64(0xa1+n)), spans.ID(1), ptrace.SpanKindServer
 		s.Start, s.Duration = start.Add(time.Duration(n)*time.Second), 20*time.Millisecond
+		if n == 0 {
+			s.Duration = 7620 * time.Microsecond
+		}
 		batch.Add(s)
 	}
 	code, body := send(t, "POST", base+"/v1/traces", string(batch.OTLP()), "Content-Type", "application/x-protobuf", "Authorization", "Bearer writer-b")
@@ -71,6 +74,17 @@ func TestQueryAndTraceCommands(t *testing.T) {
 			{[]string{"query", "{}", "--token", "nobody"}, `check --tenant and --token`, 1},
 			{[]string{"query", "{}", "--url", addr["ports.tempo"], "--tenant", "id-of-b"}, `\n0+a1 `, 0},
 			{[]string{"query", "{}", "--url", addr["ports.jaeger"]}, `check --tenant`, 1},
+			{[]string{"query", "{}", "--since", "10m"}, `\n0+a1 .* 7.62ms `, 0},
+			{[]string{"query", "{}", "--since", "1m"}, `^Nothing matches`, 0},
+			{[]string{"query", "{}", "-o", "json"}, `"durationMs": 7,\s+"durationNanos": 7620000,`, 0},
+			{[]string{"query", "{} | min_over_time(duration)"}, ` 7.62ms\n$`, 0},
+			{[]string{"query", "{} | min_over_time(duration)", "-o", "json"}, `(?s)"value": 0.00762.*"unit": "seconds"`, 0},
+			{[]string{"services"}, `\ncart +2 +50.0 % .*\nledger +1 `, 0},
+			{[]string{"services", "--environment", "stagin"}, `did you mean "staging"`, 0},
+			{[]string{"incidents", "--service", "cart"}, `^No incidents`, 0},
+			{[]string{"incidents", "--token", "guest-b"}, `^No incidents`, 0},
+			{[]string{"incidents", "--service", "crat"}, `did you mean "cart"`, 1},
+			{[]string{"incidents", "--service", "crat", "--url", addr["ports.jaeger"], "--tenant", "id-of-b"}, `did you mean "cart"`, 1},
 			{[]string{"trace", "a2"}, `(?s)in production\n20ms, 1 span.*█ ✗ cart pay.*\n  declined\n`, 0},
 			{[]string{"trace", "a2", "--span", "0000000000000001"}, `\n  user.id = ann\n`, 0},
 			{[]string{"trace", "a2", "--span", "0000000000000002"}, `no span with this ID`, 1},

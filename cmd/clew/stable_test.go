@@ -93,6 +93,7 @@ func checkStable(t *testing.T, release string, now map[string]string) {
 		case kind == "key":
 			problem = keyChange(&c, strings.TrimPrefix(thing, "key "), was, is)
 		case kind == "flag" && sameDuration(was, is):
+		case kind == "flag" && strings.HasSuffix(was, " ") && was == is[:len(is)-1]: // it has gained a short form
 		case kind == "metric":
 			problem = metricChange(was, is)
 		case kind == "format":

@@ -41,7 +41,7 @@ comment. Secrets are not printed.
 		},
 	}
 	o.Register(cmd.Flags())
-	cmd.Flags().StringVar(&output, "output", "yaml", "output format: yaml or json")
+	cmd.Flags().StringVarP(&output, "output", "o", "yaml", "output format: yaml or json")
 	cmd.AddCommand(newFromTempoCommand())
 	return cmd
 }

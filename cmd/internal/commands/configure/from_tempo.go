@@ -69,7 +69,7 @@ output is the file for limits.file.`,
 		},
 	}
 	cmd.Flags().BoolVar(&tenants, "tenants", false, "convert Tempo's per-tenant overrides instead of its main configuration")
-	cmd.Flags().StringVar(&output, "output", "yaml", "output format: yaml or json, both valid for --config")
+	cmd.Flags().StringVarP(&output, "output", "o", "yaml", "output format: yaml or json, both valid for --config")
 	return cmd
 }
 

@@ -76,6 +76,7 @@ verdict: the calls do not tell yet, or Clew could not be asked.`,
 	f := cmd.Flags()
 	o.api.register(f)
 	o.within.Register(f, "look for the versions from then on", "answer as at that time, by default now")
+	sharedflags.Since(f, "now")
 	watched := []string{"tenant", "start", "end"}
 	for _, p := range checkParameters {
 		f.String(p.flag, "", p.help)

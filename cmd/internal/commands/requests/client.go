@@ -1,5 +1,5 @@
 // Package requests has the commands that ask a running Clew to run a query, to show, delete or archive traces,
-// or to check a release.
+// to list incidents and services, or to check a release.
 package requests
 
 import (

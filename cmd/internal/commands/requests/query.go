@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/clewtrace/clew/cmd/internal/commands/sharedflags"
 	"github.com/clewtrace/clew/cmd/internal/commands/strictflags"
@@ -36,6 +37,8 @@ type queryAnswer struct {
 	End      time.Time    `json:"end"`
 	Traces   []foundTrace `json:"traces,omitzero"`
 	Series   []series     `json:"series,omitzero"`
+	// Unit is "seconds" if the values of the series are known to be durations.
+	Unit string `json:"unit,omitempty"`
 	// More is set if the limit has left out traces, or may have. Missing series make the answer incomplete.
 	More bool `json:"more,omitempty"`
 	exactness
@@ -69,7 +72,7 @@ Times are in UTC. Notes go to standard error, and no result is no error.
 	f.SortFlags = false
 	o.query.Register(f, "the query, if it is not the argument")
 	f.StringVar(&o.language, "language", "", "traceql or promql, if the query does not tell")
-	o.within.Register(f, "start of the time range, by default an hour before its end", "end of the time range, by default now")
+	registerLastHour(f, &o.within)
 	f.Var(setting.Duration{To: &o.step}, "step", "time between the values of a series")
 	f.StringVar(&o.environment, "environment", "", "only the spans of this environment; <none> selects those without one")
 	f.IntVar(&o.limit, "limit", 0, "largest number of results (default 20 traces, or 1,000 series)")
@@ -91,7 +94,8 @@ func (o *queryFlags) run(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return err
 	}
-	a, err := o.emptyAnswer(time.Now())
+	a := &queryAnswer{Unit: q.unit()}
+	a.Start, a.End, err = parseLastHour(o.within, time.Now())
 	if err != nil {
 		return err
 	}
@@ -134,24 +138,29 @@ func (o *queryFlags) parse(cmd *cobra.Command, args []string) (*parsedQuery, err
 	return parseQuery(text, o.language)
 }
 
-// emptyAnswer returns an answer that has only its time range.
-func (o *queryFlags) emptyAnswer(now time.Time) (*queryAnswer, error) {
-	within, err := o.within.Parse(now)
+// registerLastHour adds the flags of a time range whose default is the last hour.
+func registerLastHour(f *pflag.FlagSet, r *sharedflags.Range) {
+	r.Register(f, "start of the time range, by default an hour before its end", "end of the time range, by default now")
+	sharedflags.Since(f, "now")
+}
+
+func parseLastHour(r sharedflags.Range, now time.Time) (start, end time.Time, err error) {
+	within, err := r.Parse(now)
 	if err != nil {
-		return nil, err
+		return start, end, err
 	}
-	a := &queryAnswer{End: now.UTC()}
+	end = now.UTC()
 	if within.End != 0 {
-		a.End = timeOf(within.End)
+		end = timeOf(within.End)
 	}
-	a.Start = a.End.Add(-defaultRange)
-	if o.within.Start != "" {
-		a.Start = timeOf(within.Start)
+	start = end.Add(-defaultRange)
+	if r.Start != "" {
+		start = timeOf(within.Start)
 	}
-	if !a.Start.Before(a.End) {
-		return nil, errors.New("--start is not in the past: give an earlier time, or a later --end")
+	if !start.Before(end) {
+		err = errors.New("--start is not in the past: give an earlier time, or a later --end")
 	}
-	return a, nil
+	return start, end, err
 }
 
 func timeOf(nanos uint64) time.Time { return time.Unix(0, int64(nanos)).UTC() }

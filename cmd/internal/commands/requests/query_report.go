@@ -14,6 +14,7 @@ import (
 	"github.com/clewtrace/clew/cmd/internal/status"
 	"github.com/clewtrace/clew/internal/plural"
 	"github.com/clewtrace/clew/internal/terminal"
+	"github.com/clewtrace/clew/query/traceql"
 )
 
 const (
@@ -32,7 +33,7 @@ func (o *queryFlags) print(cmd *cobra.Command, q *parsedQuery, a *queryAnswer) (
 	case o.output == "json":
 		err = (&status.View{Data: a}).PrintJSON(out)
 	case len(a.Series) > 0:
-		_, err = io.WriteString(out, seriesTable(a.Series).Text(columns))
+		_, err = io.WriteString(out, seriesTable(a.Series, a.Unit, q.bucketUnit()).Text(columns))
 	case len(a.Traces) == 0:
 		notes = append(notes, o.nothingFound(a))
 	case listsSpans(q.traceQL):
@@ -80,8 +81,8 @@ func traceTable(traces []foundTrace, allColumns bool) *status.Table {
 		layout = time.TimeOnly
 	}
 	for _, found := range traces {
-		duration := status.Duration(time.Duration(found.DurationMs) * time.Millisecond)
-		if found.DurationMs == 0 { // the API has whole milliseconds
+		duration := status.Duration(cmp.Or(time.Duration(found.DurationNanos), time.Duration(found.DurationMs)*time.Millisecond))
+		if found.DurationMs == 0 && found.DurationNanos == 0 {
 			duration.Text = "<1ms"
 		}
 		match := ""
@@ -121,7 +122,7 @@ func spanTable(traces []foundTrace) (t *status.Table, omitted int) {
 }
 
 // seriesTable has a column for each label, and a row for each value.
-func seriesTable(all []series) *status.Table {
+func seriesTable(all []series, unit, bucketUnit string) *status.Table {
 	named := map[string]any{}
 	for _, s := range all {
 		maps.Copy(named, s.Labels)
@@ -139,12 +140,14 @@ func seriesTable(all []series) *status.Table {
 		labels := cellsOf(s.Labels, keys)
 		if shared {
 			labels[0] = status.Text(terminal.Cut(pairsOf(s.Labels), roomy))
+		} else if bound, ok := s.Labels[traceql.LabelBucket].(number); ok && bucketUnit != "" {
+			labels[slices.Index(keys, traceql.LabelBucket)] = bound.cell(bucketUnit)
 		}
 		if s.Value != nil {
-			t.Rows = append(t.Rows, slices.Concat(labels, []status.Cell{s.Value.cell()}))
+			t.Rows = append(t.Rows, slices.Concat(labels, []status.Cell{s.Value.cell(unit)}))
 		}
 		for _, p := range s.Points {
-			t.Rows = append(t.Rows, slices.Concat(labels, []status.Cell{status.Code(p.Time.Format(time.DateTime)), p.Value.cell()}))
+			t.Rows = append(t.Rows, slices.Concat(labels, []status.Cell{status.Code(p.Time.Format(time.DateTime)), p.Value.cell(unit)}))
 		}
 	}
 	return t

@@ -41,8 +41,11 @@ func (n number) MarshalJSON() ([]byte, error) {
 	return json.Marshal(float64(n))
 }
 
-// cell rounds to six significant digits. It keeps the whole part, which may be a count.
-func (n number) cell() status.Cell {
+// cell writes seconds as a duration, and rounds others to six significant digits. It keeps the whole part, which may be a count.
+func (n number) cell(unit string) status.Cell {
+	if unit == unitSeconds && math.Abs(float64(n)) < time.Duration(math.MaxInt64).Seconds() {
+		return status.Duration(time.Duration(math.Round(float64(n) * 1e9)))
+	}
 	text := fmt.Sprintf("%.6g", n)
 	if math.Abs(float64(n)) >= 1e5 {
 		text = fmt.Sprintf("%.0f", n)

@@ -15,6 +15,7 @@ import (
 	"github.com/clewtrace/clew/cluster/rpc/porttest"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/frontendtest"
+	"github.com/clewtrace/clew/frontend/pasted"
 	"github.com/clewtrace/clew/frontend/tempoapi"
 	"github.com/clewtrace/clew/storage"
 )
@@ -153,6 +154,41 @@ func TestEstimated(t *testing.T) {
 		out, err := execute(t, NewQueryCommand(), query, "--url", address, "--output", "json")
 		if !errors.Is(err, ErrNotExact) || !strings.Contains(out, `"estimated": true`) || strings.Contains(out, "incomplete") || strings.Contains(out, "warnings") {
 			t.Errorf("%s: %v\n%s", query, err, out)
+		}
+	}
+}
+
+func TestUnit(t *testing.T) {
+	const quantile = "histogram_quantile(0.9, sum by (le) (rate(traces_spanmetrics_latency_bucket[5m])))"
+	for text, want := range map[string]string{
+		"{} | quantile_over_time(duration, .9)":                           "7.62ms",
+		"({} | sum_over_time(duration)) / ({} | count_over_time())":       "7.62ms",
+		"({} | max_over_time(duration)) / ({} | min_over_time(duration))": "0.00762",
+		"{} | histogram_over_time(duration)":                              "0.00762",
+		"{} | avg_over_time(span.size)":                                   "0.00762",
+		"topk(3, " + quantile + ") > 0":                                   "7.62ms",
+		quantile + " * 1000":                                              "0.00762",
+		"count(" + quantile + ")":                                         "0.00762",
+	} {
+		q, err := parseQuery(text, "")
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := number(0.00762).cell(q.unit()).Text; got != want {
+			t.Errorf("%s: %s, want %s", text, got, want)
+		}
+	}
+}
+
+func TestTraceFromStandardInput(t *testing.T) {
+	const id = "4bf92f3577b34da6a3ce929d0e0e4736"
+	for _, input := range []string{
+		id + "\r\n", "starting\nlevel=error trace_id=" + id, "{\n  \"traceId\": \"" + id + "\",\n",
+		"TRACE  START\n" + id + "  2026-01-02 03:04:05\n" + strings.Repeat("a1", 16) + "  2026-01-02 03:04:04\n",
+	} {
+		text, err := traceArgument("-", strings.NewReader(input))
+		if got := pasted.Read(text).Traces; err != nil || len(got) != 1 || got[0].String() != id {
+			t.Errorf("%q: %v, %v", input, got, err)
 		}
 	}
 }

@@ -22,13 +22,15 @@ const maxSpansListed = 100
 
 // foundTrace is a result of a search.
 type foundTrace struct {
-	TraceID     string    `json:"traceId"`
-	Start       time.Time `json:"start"`
-	DurationMs  int64     `json:"durationMs"`
-	RootService string    `json:"rootService"`
-	RootName    string    `json:"rootName"`
-	Spans       int       `json:"spans"`
-	Errors      int       `json:"errors"`
+	TraceID    string    `json:"traceId"`
+	Start      time.Time `json:"start"`
+	DurationMs int64     `json:"durationMs"`
+	// DurationNanos is exact, while DurationMs is rounded down. A server of an earlier release does not send it.
+	DurationNanos uint64 `json:"durationNanos,omitempty"`
+	RootService   string `json:"rootService"`
+	RootName      string `json:"rootName"`
+	Spans         int    `json:"spans"`
+	Errors        int    `json:"errors"`
 	// Matched counts the matching spans. Matches has the first of them.
 	Matched int         `json:"matched"`
 	Matches []foundSpan `json:"matches"`
@@ -66,7 +68,7 @@ type tempoAnswer struct {
 
 type tempoTrace struct {
 	TraceID, RootServiceName, RootTraceName string
-	StartTimeUnixNano                       uint64 `json:",string"`
+	StartTimeUnixNano, DurationNanos        uint64 `json:",string"`
 	DurationMs                              int64
 	ServiceStats                            map[string]struct{ SpanCount, ErrorCount int }
 	SpanSets                                []struct {
@@ -147,7 +149,7 @@ func (o *queryFlags) search(ctx context.Context, q *parsedQuery, a *queryAnswer)
 
 func (t *tempoTrace) found() foundTrace {
 	found := foundTrace{
-		TraceID: t.TraceID, Start: timeOf(t.StartTimeUnixNano), DurationMs: t.DurationMs,
+		TraceID: t.TraceID, Start: timeOf(t.StartTimeUnixNano), DurationMs: t.DurationMs, DurationNanos: t.DurationNanos,
 		RootService: t.RootServiceName, RootName: t.RootTraceName, Matches: []foundSpan{},
 	}
 	for _, s := range t.ServiceStats {

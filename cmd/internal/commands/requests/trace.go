@@ -45,8 +45,11 @@ their errors and log records, first those in which a failure began.
 
 ID is a trace ID in any common form, a traceparent header, a log line that has one,
 or the address of the trace in the web app. An address also names the server, unless
-you give --url, and may name a span.
+you give --url, and may name a span. With -, the first such line of standard input
+is read.
 
+The summary says where the time went on the critical path. Repeated siblings share a
+row with the sum of their durations, except those that fail differently or are slow.
 Of a large trace, the failed and the longest spans are drawn. The spans of a process
 with a wrong clock are moved, and say by how much. The JSON is OTLP, has
 all spans as they were sent, and can be read by clew import files.
@@ -58,14 +61,15 @@ without colours. NO_COLOR turns the colours off.
 		Example: `  clew trace 4bf92f3577b34da6a3ce929d0e0e4736
   clew trace 'http://localhost:16686/trace/4bf92f3577b34da6a3ce929d0e0e4736' --logs
   clew trace 4bf92f3577b34da6a3ce929d0e0e4736 --span 00f067aa0ba902b7
-  clew trace 4bf92f3577b34da6a3ce929d0e0e4736 --output json > trace.json`,
+  clew trace 4bf92f3577b34da6a3ce929d0e0e4736 --output json > trace.json
+  clew query '{ status = error }' | clew trace -`,
 		RunE: o.run,
 	}
 	f := cmd.Flags()
 	f.SortFlags = false
 	f.StringVar(&o.span, "span", "", "show the attributes, events and stack traces of the span with this `ID`")
 	f.BoolVar(&o.draw.Logs, "logs", false, "show the errors and log records of all spans")
-	f.IntVar(&o.draw.Limit, "limit", 200, "largest number of spans to draw; 0 means all")
+	f.IntVar(&o.draw.Limit, "limit", 200, "largest number of spans to draw; 0 draws all, and folds none")
 	sharedflags.Output(f, &o.output)
 	o.api.register(f)
 	return cmd
@@ -78,11 +82,15 @@ func (o *traceFlags) run(cmd *cobra.Command, args []string) error {
 	case o.draw.Limit < 0:
 		return errors.New("--limit must not be negative")
 	}
-	named := pasted.Read(args[0])
-	if len(named.Traces) == 0 {
-		return fmt.Errorf("%.80q has no trace ID: clew query finds traces by other values", args[0])
+	text, err := traceArgument(args[0], cmd.InOrStdin())
+	if err != nil {
+		return err
 	}
-	page := tracePage.FindStringSubmatch(args[0])
+	named := pasted.Read(text)
+	if len(named.Traces) == 0 {
+		return fmt.Errorf("%.80q has no trace ID: clew query finds traces by other values", text)
+	}
+	page := tracePage.FindStringSubmatch(text)
 	if page != nil && !cmd.Flags().Changed("url") {
 		o.api.URL = page[1]
 	}
@@ -100,6 +108,26 @@ func (o *traceFlags) run(cmd *cobra.Command, args []string) error {
 	}
 	o.draw.Screen = terminal.Of(out)
 	return cmp.Or(waterfall.Draw(out, t, o.draw), exact.err())
+}
+
+// traceArgument returns the argument. For -, it returns the first line of stdin that clearly names a trace, or else all.
+func traceArgument(argument string, stdin io.Reader) (string, error) {
+	if argument != "-" {
+		return argument, nil
+	}
+	text, err := sharedflags.ReadFile(argument, stdin)
+	if err != nil {
+		return "", fmt.Errorf("read a trace ID from standard input: %w", err)
+	}
+	for line := range strings.Lines(text) {
+		firstColumn, _, _ := strings.Cut(line, " ") // as in the table of clew query
+		for _, part := range []string{line, firstColumn} {
+			if named := pasted.Read(part); len(named.Traces) > 0 && !named.Unsure {
+				return part, nil
+			}
+		}
+	}
+	return text, nil
 }
 
 // fetch returns the first of some traces that is stored.

@@ -8,7 +8,7 @@ import (
 
 // Output adds --output. Its value is text or json: any other fails before the command runs.
 func Output(f *pflag.FlagSet, to *string) {
-	f.StringVar(to, "output", "text", "output format: text or json")
+	f.StringVarP(to, "output", "o", "text", "output format: text or json")
 	flag := f.Lookup("output")
 	flag.Value = format{flag.Value}
 }

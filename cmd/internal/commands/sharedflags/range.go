@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/clewtrace/clew/frontend/deletions"
+	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/storage"
 )
 
@@ -22,6 +23,32 @@ type Range struct{ Start, End string }
 func (r *Range) Register(f *pflag.FlagSet, startHelp, endHelp string) {
 	f.StringVar(&r.Start, "start", "", startHelp+"; a `time` "+TimeForms)
 	f.StringVar(&r.End, "end", "", endHelp+"; a `time` as for --start")
+}
+
+// Since adds --since DURATION, which other programs have, as a spelling of --start. zero is the start that 0 stands
+// for. A command that deletes does not take it: "since 30d" is too easily read as "older than 30 days".
+func Since(f *pflag.FlagSet, zero string) {
+	flag := Alias(f, "since", "start")
+	flag.Value = since{flag.Value, zero}
+	flag.DefValue = "0s"
+}
+
+type since struct {
+	pflag.Value
+	zero string
+}
+
+func (since) Type() string { return "duration" }
+
+func (s since) Set(text string) error {
+	ago, err := setting.ParseDuration(text)
+	switch {
+	case err != nil:
+		return err
+	case ago == 0:
+		return s.Value.Set(s.zero)
+	}
+	return s.Value.Set("now-" + text)
 }
 
 // Parse returns the range. An end that is not given is 0.

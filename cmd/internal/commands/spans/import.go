@@ -48,6 +48,7 @@ func (o *importFlags) register(f *pflag.FlagSet) {
 	f.StringVar(&o.runner.Tenant, "tenant", "", "tenant in Clew that gets the spans; only with multitenancy")
 	o.within.Register(f, "import only spans that started then or later",
 		"import only spans that started earlier, such as before Clew received them itself")
+	sharedflags.Since(f, "now")
 	f.BoolVar(&o.runner.DryRun, "dry-run", false, "read and count, but write nothing")
 	f.BoolVar(&o.runner.Again, "again", false, "also read what earlier runs have imported")
 	f.BoolVar(&o.runner.IncludeRecent, "include-recent", false, "also import spans that are recent enough to change alerts and the counters of remote write")

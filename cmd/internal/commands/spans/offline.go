@@ -26,6 +26,7 @@ const minOfflineMemory setting.Bytes = 128 << 20
 func (o *offlineFlags) register(f *pflag.FlagSet) {
 	f.StringVar(&o.tenant, "tenant", "", "the tenant; needed if the store has several")
 	o.within.Register(f, "only spans that start then or later", "only spans that start earlier")
+	sharedflags.Since(f, "now")
 	f.StringVar(&o.memory, "max-memory", "1GiB", "memory limit of the command; at least "+minOfflineMemory.String())
 	o.config.RegisterOffline(f)
 }

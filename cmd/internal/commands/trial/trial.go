@@ -11,14 +11,12 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"github.com/clewtrace/clew/cmd/internal/commands/sharedflags"
 	"github.com/clewtrace/clew/cmd/internal/config"
 	"github.com/clewtrace/clew/cmd/internal/status"
 	"github.com/clewtrace/clew/compactor/retentionfile"
 	"github.com/clewtrace/clew/internal/plural"
-	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/querier/thin"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/backend/stores"
@@ -48,8 +46,7 @@ So are log records, which stay as long as their traces.`,
 	f := try.Flags()
 	f.StringVar(&o.tenant, "tenant", "", "read only this tenant")
 	o.within.Register(f, "read only the blocks that were stored then or later", "read only the blocks that were stored earlier")
-	released := sharedflags.Alias(f, "since", "start")
-	released.Value, released.DefValue = since{released.Value}, "0s"
+	sharedflags.Since(f, "") // 0 means all blocks
 	sharedflags.Output(f, &o.Format)
 	o.config.RegisterOffline(f)
 	cmd := &cobra.Command{Use: "retention", Short: "Try retention rules", Args: cobra.NoArgs}
@@ -63,19 +60,6 @@ type flags struct {
 	config config.Flags
 	tenant string
 	within sharedflags.Range
-}
-
-// since is the released --since DURATION, which sets --start. 0 means all blocks.
-type since struct{ pflag.Value }
-
-func (since) Type() string { return "duration" }
-
-func (s since) Set(text string) error {
-	ago, err := setting.ParseDuration(text)
-	if err != nil || ago == 0 {
-		return cmp.Or(err, s.Value.Set(""))
-	}
-	return s.Value.Set("now-" + text)
 }
 
 // Tenant is the report for one tenant. A size in the long run is null if it grows without limit.

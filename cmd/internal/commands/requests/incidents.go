@@ -1,0 +1,119 @@
+package requests
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/clewtrace/clew/analysis/findings"
+	"github.com/clewtrace/clew/cmd/internal/status"
+	"github.com/clewtrace/clew/frontend/incidents"
+	"github.com/clewtrace/clew/internal/plural"
+	"github.com/clewtrace/clew/internal/terminal"
+)
+
+// NewIncidentsCommand returns clew incidents.
+func NewIncidentsCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "incidents", Short: "List the open incidents, and those that have ended", SuggestFor: []string{"findings", "problems"},
+		Long: `List the incidents of a running Clew: first the open ones, however old, by severity,
+and then those that ended in the time range. The default is the last hour. Times are
+in UTC. A wide terminal also shows an example for clew trace. The JSON has all details.
+
+` + exactnessHelp,
+		Example: `  clew incidents
+  clew incidents --service checkout --start now-7d --output json`,
+	}
+	service := cmd.Flags().String("service", "", "only the incidents of this service, and those that affect it")
+	var o lister
+	o.register(cmd, func(cmd *cobra.Command) error { return o.listIncidents(cmd, *service) }, "service")
+	return cmd
+}
+
+func (o *lister) listIncidents(cmd *cobra.Command, service string) error {
+	list, err := o.incidents(cmd.Context(), service)
+	if err == nil && len(list) == 0 {
+		err = o.checkNames(cmd.Context(), service)
+	}
+	if err != nil {
+		return err
+	}
+	data := struct {
+		listed
+		Incidents []incidents.Incident `json:"incidents"`
+	}{o.listed, list}
+	return o.print(cmd, data, incidentTable(list, terminal.Of(cmd.OutOrStdout()).Columns), "incidents")
+}
+
+// incidents returns those of the time range: the open ones by severity, and then the others, the latest first.
+func (o *lister) incidents(ctx context.Context, service string) ([]incidents.Incident, error) {
+	var h incidents.History
+	// Without examine, the list would lack the last minutes, and the time of imported spans.
+	err := o.ask(ctx, "incidents", url.Values{"service": {service}, "examine": {"true"}, "limit": {"1000"}}, &h)
+	if err != nil {
+		return nil, err
+	}
+	o.addLacks(h.Lacks, h.Incomplete)
+	if h.More > 0 {
+		o.addIncomplete("it lacks " + plural.Of(h.More, "earlier incident") + ": shorten the time range")
+	}
+	urgency := func(i *incidents.Incident) int {
+		if !o.isOpen(i) {
+			return -1
+		}
+		return slices.Index([]findings.Severity{findings.Minor, findings.Major, findings.Critical}, i.Finding.Severity)
+	}
+	slices.SortStableFunc(h.Incidents, func(a, b incidents.Incident) int { return urgency(&b) - urgency(&a) })
+	return h.Incidents, nil
+}
+
+// isOpen reports whether an incident goes on at the end of the time range, and nobody has dismissed it.
+func (o *lister) isOpen(i *incidents.Incident) bool {
+	until := untilOf(i)
+	return (until == 0 || until > o.End.UnixMilli()) && (i.Review == nil || i.Review.Status != incidents.Dismissed)
+}
+
+// untilOf returns the end of an incident, or 0. The record resolves an incident only some time after that.
+func untilOf(i *incidents.Incident) int64 { return cmp.Or(i.Until, i.Finding.Until) }
+
+// incidentTable leaves the room of a narrow terminal to the titles.
+func incidentTable(list []incidents.Incident, columns int) *status.Table {
+	t := &status.Table{Columns: []string{"STATE", "SEVERITY", "SINCE", "INCIDENT", "LASTED", "ENVIRONMENT", "ID", "EXAMPLE TRACE"}}
+	layout := "2006-01-02 15:04"
+	if columns < roomy {
+		t.Columns = t.Columns[:4]
+		layout = "01-02 15:04"
+	} else if columns < roomy*3/2 {
+		t.Columns = t.Columns[:6]
+	}
+	for _, i := range list {
+		f := i.Finding
+		since := time.UnixMilli(i.Since).UTC()
+		state := "open"
+		lasted := time.Since(since)
+		if until := untilOf(&i); until != 0 {
+			state = "ended"
+			lasted = time.UnixMilli(until).Sub(since)
+		}
+		if i.Review != nil && (state == "open" || i.Review.Status == incidents.Dismissed) {
+			state = string(i.Review.Status)
+		}
+		example := "-"
+		if f.Example != nil {
+			example = fmt.Sprint(f.Example.TraceID)
+		}
+		row := []status.Cell{
+			status.Code(state), status.Code(string(f.Severity)), status.Code(since.Format(layout)), status.Text(f.Title),
+			{Text: strings.TrimSuffix(max(lasted, time.Minute).Round(time.Minute).String(), "0s"), Number: true},
+			status.Text(cmp.Or(f.Environment, "-")), status.Code(i.ID), status.Code(example),
+		}
+		t.Rows = append(t.Rows, row[:len(t.Columns)])
+	}
+	return t
+}

@@ -1,0 +1,43 @@
+package requests
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"regexp"
+	"testing"
+)
+
+func TestIncidentsAndServices(t *testing.T) {
+	t.Setenv("COLUMNS", "")
+	const services = `{"services":[{"name":"web","now":{"calls":2000,"errors":1,"p95":0.00762}},{"name":"auth"},{"name":"cart"},{"name":"mail","trouble":["slower"]}]}`
+	const incidents = `{"incidents":[
+		{"since":60000,"until":180000,"finding":{"service":"auth","severity":"critical","title":"over"}},
+		{"since":60000,"review":{"status":"dismissed"},"finding":{"service":"auth","severity":"major","title":"harmless"}},
+		{"since":1,"finding":{"service":"cart","dependency":"db","severity":"minor","title":"slow\u001b[2J","suffering":["web"]}},
+		{"since":1,"finding":{"service":"cart","severity":"major","title":"fails"}}]}`
+	address := serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch {
+		case r.URL.Path == "/api/clew/services":
+			fmt.Fprint(w, services)
+		case r.FormValue("environment") == "unreadable":
+			w.WriteHeader(http.StatusServiceUnavailable)
+		default:
+			fmt.Fprint(w, incidents)
+		}
+	}))
+	expect := func(out, pattern string, ok bool) {
+		t.Helper()
+		if !ok || !regexp.MustCompile(pattern).MatchString(out) {
+			t.Errorf("want %s, and the status is right: %v\n%s", pattern, ok, out)
+		}
+	}
+	out, err := execute(t, NewIncidentsCommand(), "--url", address)
+	expect(out, `INCIDENT.*\nopen +major +1970.*\nopen +minor .*\nended .* over +2m .*\ndismissed .*\n$`, err == nil)
+	out, err = execute(t, NewServicesCommand(), "--url", address, "--since", "1m")
+	expect(out, `\ncart .* major \(\+1\): fails\ndb .* minor: slow.*\nweb +2,000 +<0.1 % +7.62ms +affected: slow.*\nauth .* -\nmail .* slower\)\n$`, err == nil)
+	out, err = execute(t, NewServicesCommand(), "--url", address, "-o", "json")
+	expect(out, `(?s)"name": "web".*"affected": true`, err == nil)
+	out, err = execute(t, NewServicesCommand(), "--url", address, "--environment", "unreadable")
+	expect(out, `\ncart .* \?\n`, errors.Is(err, ErrNotExact))
+}
