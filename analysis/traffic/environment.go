@@ -33,6 +33,9 @@ func (r *Reader) Environment(ctx context.Context, id tenant.ID, name string) (En
 	q := &reading{Reader: r, ctx: ctx, tenant: id}
 	req := q.wholeRange(ByService | ByReason)
 	req.Environment = new("")
+	// The list of services asks like this, so live spans are counted once for both.
+	req.Percentiles = true
+	req.IncomingSuffice = true
 	bare, err := q.read(req)
 	if err != nil {
 		return e, err
