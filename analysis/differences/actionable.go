@@ -19,6 +19,7 @@ const equalEvidence = 0.9
 // weight orders the candidates that explain the calls. The highest comes first.
 func (c *candidate) weight() float64 {
 	switch {
+	case c.Attribute == "name" || c.Attribute == "span:operation": // a statement or a model may say more
 	case slices.Contains(broadest, c.Attribute): // its evidence has the bonus
 		return c.evidence / equalEvidence
 	case isRoute(c.Attribute) || isCustomer(c.Attribute):
