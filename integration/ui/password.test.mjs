@@ -4,6 +4,7 @@ import { after, before, test } from 'node:test';
 import { axe } from './lib/axe.mjs';
 import { newContext, startBrowser } from './lib/browser.mjs';
 import { logInAtProvider, readers, startGateway, withPassword } from './lib/people.mjs';
+import { bigTrace } from './lib/traces.mjs';
 
 let gateway, browser, base;
 
@@ -96,5 +97,41 @@ test('on a phone the top bar reaches every page and the manual, and nothing in i
     });
     assert.deepEqual(faults, [], `at ${width} pixels`);
   }
+  await context.close();
+});
+
+const chooseTenant = async (page, name) => {
+  await page.getByRole('textbox', { name: 'Tenant' }).fill(name);
+  assert.deepEqual(await axe(page), []);
+  if (process.env.PICTURES) await page.screenshot({ path: `${process.env.PICTURES}/tenant-${name}.png` });
+  await page.keyboard.press('Enter');
+};
+
+test('a link without a tenant asks for one, and leads through the login to its page', async () => {
+  const context = await newContext(browser);
+  const page = await context.newPage();
+  await page.goto(`${base}/search?lookback=2d&limit=7`);
+  await chooseTenant(page, 'shop');
+  await fill(page, 'ann', 'open sesame');
+  await page.locator('.account').waitFor();
+  assert.equal(page.url(), `${base}/api/traces/v1/shop/search?lookback=2d&limit=7`);
+  await context.close();
+});
+
+test('without the gateway, the UI asks for the tenant and keeps it in the address', async () => {
+  const id = '7'.repeat(32);
+  const headers = { 'Content-Type': 'application/json', 'X-Scope-OrgID': 'acme' };
+  assert.equal((await fetch(`${gateway.clew.otlp}/v1/traces`, { method: 'POST', headers, body: JSON.stringify(bigTrace(5, id)) })).status, 200);
+  const context = await newContext(browser);
+  const page = await context.newPage();
+  await page.goto(`${gateway.clew.ui}/trace/${id}`);
+  const found = page.waitForResponse((res) => res.url().includes(`traces/${id}`) && res.ok());
+  await chooseTenant(page, 'acme');
+  await found;
+  await page.getByRole('link', { name: 'Clew: start page' }).click();
+  assert.equal(new URL(page.url()).searchParams.get('tenant'), 'acme');
+  await page.getByRole('link', { name: 'acme', exact: true }).click();
+  await page.getByRole('heading', { name: 'Choose a tenant' }).waitFor();
+  assert.equal(await page.getByText('no org id').count(), 0);
   await context.close();
 });

@@ -1,3 +1,4 @@
+import { tenantHeaders } from '../app/login';
 import { apiURL, currentEnvironment } from '../app/router';
 import { createStore } from '../app/store';
 import { environmentParam, takesEnvironment } from '../model/environments';
@@ -25,6 +26,9 @@ export class APIError extends Error {
 /** True if the last response said that the user is not logged in. */
 export const loggedOut = createStore(false);
 
+/** True once a response has said that requests must name a tenant. */
+export const needsTenant = createStore(false);
+
 /** Fetches a route ("api/v3/services") as text. Throws APIError, or the signal's reason if it is aborted. */
 export const getText = (route: string, params: Record<string, string> | string[][], signal?: AbortSignal): Promise<Answer<string>> =>
   request(route, params, { signal, headers: { Accept: 'application/json' } });
@@ -43,13 +47,14 @@ async function request(route: string, params: Record<string, string> | string[][
   let res: Response;
   let body: string;
   try {
-    res = await fetch(url, init);
+    res = await fetch(url, { ...init, headers: { ...init.headers, ...tenantHeaders } });
     body = await res.text();
   } catch (err) {
     if (init.signal?.aborted) throw err;
     throw new APIError(0, 'The server did not respond.');
   }
   loggedOut.set(res.status === 401);
+  if (res.status === 401 && body.includes('no org id')) needsTenant.set(true);
   const incomplete = parseCompleteness(res.headers.get('Clew-Completeness'));
   if (!res.ok) throw new APIError(res.status, errorText(body) || `${res.status} ${res.statusText}`, incomplete);
   return { value: body, incomplete };

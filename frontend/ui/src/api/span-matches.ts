@@ -1,6 +1,7 @@
 // TraceQL searches through the Tempo API.
 import { getJSON, type Answer } from './http';
 import { labelText, type Label } from './span-metrics';
+import { tenantHeaders } from '../app/login';
 import { apiURL } from '../app/router';
 import { sum } from '../model/heatmap';
 import { rangeParams } from '../model/time-range';
@@ -61,7 +62,7 @@ export async function getSyntaxError(q: string, metrics: boolean, signal: AbortS
   if (!q) return { value: null, incomplete: null };
   const url = apiURL(metrics ? 'tempo/api/metrics/query' : 'tempo/api/search');
   url.search = new URLSearchParams({ q, start: '1', end: '2' }).toString();
-  const res = await fetch(url, { signal });
+  const res = await fetch(url, { signal, headers: tenantHeaders });
   const body = await res.text();
   if (!res.ok && res.status !== 400) throw new Error(res.statusText);
   return { value: res.ok ? null : readSyntaxError(q, res.headers.get('Clew-Error-Position'), body), incomplete: null };

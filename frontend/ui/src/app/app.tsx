@@ -1,5 +1,7 @@
 import type { ComponentType } from 'preact';
 import { useEffect, useMemo, useState } from 'preact/hooks';
+import { ChooseTenant } from './choose-tenant';
+import { tenantParam } from './login';
 import { refreshIfStale } from './range';
 import { currentLocation, href, navigate, useEnvironment, useLocation } from './router';
 import { match, routes, type PageProps, type Route } from './routes';
@@ -7,6 +9,7 @@ import { useServiceColors } from './service-colors';
 import { Shell } from './shell';
 import { useStore } from './store';
 import { tenantKnown } from './tenant';
+import { needsTenant } from '../api/http';
 import { Loading, Message } from '../components/message';
 import { environmentParam } from '../model/environments';
 import { rangeNames } from '../model/time-range';
@@ -34,6 +37,7 @@ function Outlet() {
   const { path } = useLocation();
   const environment = useEnvironment();
   const waiting = !useStore(tenantKnown);
+  const unnamed = useStore(needsTenant);
   const [, render] = useState({});
   const [failed, setFailed] = useState<Route | null>(null);
 
@@ -46,7 +50,7 @@ function Outlet() {
     if (path !== '/') return;
     // The Jaeger UI served its search at this path.
     const { query } = currentLocation();
-    navigate(href([...query.keys()].every((name) => [...rangeNames, environmentParam].includes(name)) ? '/services' : '/search', query), { replace: true });
+    navigate(href([...query.keys()].every((name) => [...rangeNames, tenantParam, environmentParam].includes(name)) ? '/services' : '/search', query), { replace: true });
   }, [path]);
   useEffect(() => {
     if (!route || Page) return;
@@ -59,6 +63,7 @@ function Outlet() {
   }, [route]);
 
   if (path === '/') return null;
+  if (unnamed && path !== '/upload') return <ChooseTenant />;
   if (!found) {
     return (
       <Message title="Page not found">

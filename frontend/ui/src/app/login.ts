@@ -15,3 +15,11 @@ export const account: Account | undefined = text ? JSON.parse(text) : undefined;
 
 /** The Kubernetes namespaces of a namespace-restricted user, or null if the user is not restricted. */
 export const namespaces: readonly string[] | null = metaContent('namespaces')?.split(',').filter(Boolean) ?? null;
+
+export const tenantParam = 'tenant';
+
+/** The tenant in the page's address, or ''. Behind the gateway, the path names the tenant instead. */
+export const chosenTenant: string = account ? '' : new URLSearchParams(window.location.search).get(tenantParam) ?? '';
+
+/** The headers that every request to the API needs. */
+export const tenantHeaders: Record<string, string> = chosenTenant ? { 'X-Scope-OrgID': chosenTenant } : {};

@@ -1,3 +1,4 @@
+import { chosenTenant, tenantParam } from './login';
 import { createStore, useStore } from './store';
 import { environmentParam } from '../model/environments';
 import { countedParam, rangeNames } from '../model/time-range';
@@ -50,6 +51,7 @@ export function href(path: string, query?: URLSearchParams | Record<string, stri
   const environment = params.get(environmentParam) ?? currentEnvironment();
   if (environment) params.set(environmentParam, environment);
   else params.delete(environmentParam);
+  if (chosenTenant) params.set(tenantParam, chosenTenant);
   const q = params.toString();
   return new URL(path.slice(1) + (q && '?' + q), base).href;
 }

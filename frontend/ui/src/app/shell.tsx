@@ -2,6 +2,7 @@ import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import { AccountMenu, LoginEnded } from './account';
 import { announcement } from './announce';
+import { ChosenTenant } from './choose-tenant';
 import { useHasModels } from './has-models';
 import { Help } from './help';
 import { useShortcuts } from './keyboard';
@@ -57,6 +58,7 @@ export function Shell({ children }: { children: ComponentChildren }) {
         <IconButton icon="help" label="Keyboard shortcuts" onClick={() => setHelp(true)} />
         <a class="icon-button" href={`${manual}#readme`} target="_blank" rel="noreferrer" aria-label="Manual" title="Manual"><Icon name="book" /></a>
         <AccountMenu />
+        <ChosenTenant />
       </header>
       <LoginEnded />
       <main id="main" tabIndex={-1}>

@@ -1,4 +1,4 @@
-import { account, metaContent } from '../app/login';
+import { account, chosenTenant, metaContent } from '../app/login';
 import { apiURL } from '../app/router';
 import { CopyButton } from './copy-button';
 import { Message } from './message';
@@ -25,10 +25,11 @@ export function NoSpansYet({ again }: { again: () => void }) {
   const ports = metaContent('otlp-ports')?.split(',').map(Number) ?? [];
   const grpc = ports[0] || 4317;
   const http = ports[1] || 4318;
+  const header = /^[\w.-]+$/.test(chosenTenant) ? [`export OTEL_EXPORTER_OTLP_HEADERS=X-Scope-OrgID=${chosenTenant}`] : []; // it comes from a link, and goes to a shell
   return (
     <Message title="No spans yet">
       Send spans to this host over OTLP: gRPC on port {grpc}, or HTTP on port {http}. For an application with an OpenTelemetry SDK, set
-      <Lines what="the settings" text={[`export OTEL_EXPORTER_OTLP_ENDPOINT=http://${host}:${http}`, 'export OTEL_EXPORTER_OTLP_PROTOCOL=http/protobuf']} />
+      <Lines what="the settings" text={[`export OTEL_EXPORTER_OTLP_ENDPOINT=http://${host}:${http}`, 'export OTEL_EXPORTER_OTLP_PROTOCOL=http/protobuf', ...header]} />
       To look around first, start a second Clew with a simulated shop, and open the address that it prints:
       <Lines what="the command" text={['clew demo']} />
       {look}

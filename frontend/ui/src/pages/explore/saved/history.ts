@@ -1,5 +1,5 @@
 // Stores the user's query history and saved queries in the browser.
-import { account } from '../../../app/login';
+import { account, chosenTenant } from '../../../app/login';
 import { apiURL } from '../../../app/router';
 import { createStore, type Store } from '../../../app/store';
 
@@ -17,7 +17,7 @@ const maxHistory = 50;
 
 // The key includes the base URL and the user. Behind the gateway the base URL names the tenant, and several users
 // may share a browser.
-const keyOf = (list: string): string => `clew.${list} ${JSON.stringify([apiURL('').pathname, account?.tenant ?? '', account?.user ?? ''])}`;
+const keyOf = (list: string): string => `clew.${list} ${JSON.stringify([apiURL('').pathname, account?.tenant ?? chosenTenant, account?.user ?? ''])}`;
 
 const isKept = (q: Partial<KeptQuery> | null): q is KeptQuery => typeof q?.name === 'string' && typeof q.query === 'string' && Number.isFinite(q.at);
 
