@@ -8,7 +8,9 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-func TestWhoMayArchive(t *testing.T) {
+func TestWhoMayArchive(t *testing.T) { inBothModes(t, testWhoMayArchive) }
+
+func testWhoMayArchive(t *testing.T, m mode) {
 	permissions := map[string]string{"reader": "read", "saver": "read, save", "writer": "read, write", "collector": "write", "sre": "read, alert"}
 	var tokens, roles, bindings []string
 	for name, list := range permissions {
@@ -18,7 +20,7 @@ func TestWhoMayArchive(t *testing.T) {
 	}
 	known := "tokens: [" + strings.Join(tokens, ", ") + "]"
 	s := &seen{}
-	g, err := New(write(t, t.TempDir(), "tenants: [{name: a, "+known+"}, {name: b, "+known+"}]", "roles: ["+strings.Join(roles, ", ")+"]\nroleBindings: ["+strings.Join(bindings, ", ")+"]"),
+	g, err := New(m.config(t, known, "roles: ["+strings.Join(roles, ", ")+"]\nroleBindings: ["+strings.Join(bindings, ", ")+"]"),
 		Options{Upstreams: &Upstreams{Jaeger: s, JaegerGRPC: s}})
 	if err != nil {
 		t.Fatal(err)

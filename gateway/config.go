@@ -23,6 +23,9 @@ type Config struct {
 	// each tenant's spans. It is reloaded when it changes. A user without a role has no access, unless the
 	// tenant uses an authorization hook.
 	RBACFile string `yaml:"rbac_file" path:"file"`
+	// SingleTenant tells a separate gateway that the other processes run without multitenancy. It then
+	// accepts only one tenant, with the ID single-tenant. A gateway in their process does not need it.
+	SingleTenant bool `yaml:"single_tenant"`
 	// QueryRBAC restricts readers to the Kubernetes namespaces that their tenant's authorization hook
 	// returns, or that they can see in OpenShift. Spans of other namespaces are redacted. Roles in
 	// rbac_file list their own namespaces.
@@ -80,7 +83,7 @@ func (c *Config) Enabled() bool { return c.TenantsFile != "" }
 
 // access returns the configuration of package access.
 func (c *Config) access() access.Config {
-	return access.Config{TenantsFile: c.TenantsFile, RBACFile: c.RBACFile, QueryRBAC: c.QueryRBAC, BasePath: c.base()}
+	return access.Config{TenantsFile: c.TenantsFile, RBACFile: c.RBACFile, SingleTenant: c.SingleTenant, QueryRBAC: c.QueryRBAC, BasePath: c.base()}
 }
 
 // CheckFiles validates the configured files and reports errors by key. It makes no requests, and skips

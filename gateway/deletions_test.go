@@ -9,7 +9,9 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-func TestWhoMayDelete(t *testing.T) {
+func TestWhoMayDelete(t *testing.T) { inBothModes(t, testWhoMayDelete) }
+
+func testWhoMayDelete(t *testing.T, m mode) {
 	roles := map[string]string{"admin": "read, delete", "everything-else": "read, others", "blind": "delete", "reads-some": "read-some, delete", "deletes-some": "read, delete-some"}
 	var tokens, bindings []string
 	for name, of := range roles {
@@ -17,7 +19,7 @@ func TestWhoMayDelete(t *testing.T) {
 		bindings = append(bindings, "- {name: "+name+", roles: ["+of+"], subjects: [{kind: user, name: "+name+"}]}")
 	}
 	known := "tokens: [" + strings.Join(tokens, ", ") + "]"
-	g, s := newGateway(t, write(t, t.TempDir(), "tenants: [{name: a, "+known+"}, {name: b, "+known+"}]", `
+	g, s := newGateway(t, m.config(t, known, `
 roles:
 - {name: read, resources: [traces], tenants: [a, b], permissions: [read]}
 - {name: others, resources: [traces], tenants: [a], permissions: [write, save, alert]}

@@ -62,7 +62,7 @@ func (g *Gateway) Run(ctx context.Context) { g.access.Run(ctx) }
 
 // identityHeaders lists the headers that are removed from client requests. Components trust them, except
 // for Connection, which a client could use to make the reverse proxy drop the others.
-var identityHeaders = []string{tenant.Header, tenant.NamespacesHeader, tenant.AccountHeader, "X-Forwarded-Prefix", "X-Tenant", "Connection"}
+var identityHeaders = []string{tenant.Header, tenant.NamespacesHeader, tenant.AccountHeader, severalTenantsHeader, "X-Forwarded-Prefix", "X-Tenant", "Connection"}
 
 func isIdentityHeader(name string) bool {
 	return slices.ContainsFunc(identityHeaders, func(t string) bool { return strings.EqualFold(t, name) })
@@ -80,6 +80,9 @@ func setIdentityHeaders(h http.Header, g *access.Grant) {
 	h.Del("X-Forwarded-Access-Token")
 	h.Del("Cookie")
 	h.Set(tenant.Header, string(g.Tenant.ID))
+	if g.OneOfSeveral {
+		h.Set(severalTenantsHeader, "true")
+	}
 	if g.Namespaces != nil {
 		h.Set(tenant.NamespacesHeader, strings.Join(g.Namespaces, ","))
 	}

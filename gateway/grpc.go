@@ -23,7 +23,6 @@ import (
 	"github.com/clewtrace/clew/gateway/authz"
 	"github.com/clewtrace/clew/gateway/relay"
 	"github.com/clewtrace/clew/storage/tenant"
-	"github.com/clewtrace/clew/storage/tenant/grpctenant"
 	"github.com/clewtrace/clew/storage/tenant/reasons"
 )
 
@@ -76,7 +75,7 @@ func (g *Gateway) AuthorizeRelayedExport(ctx context.Context, c *relay.Call) ([]
 
 // authorizePush decides on a push by its metadata and the client's certificates. Errors have a status.
 func (g *Gateway) authorizePush(ctx context.Context, method string, md metadata.MD, state *tls.ConnectionState) (*access.Grant, error) {
-	names := grpctenant.Names(md.Get)
+	names := g.grpcTenants(md.Get, authz.Write)
 	if len(names) != 1 {
 		return nil, status.Error(codes.InvalidArgument, tenant.MetadataKey+": must name exactly one tenant")
 	}

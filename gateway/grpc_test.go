@@ -29,7 +29,7 @@ func TestAuthorizeRelayedExport(t *testing.T) {
 	}
 	got, err := push(exportMethod, "x-scope-orgid", "a", "authorization", "Bearer ann", "cookie", "c", "x-forwarded-access-token", "t", "clew-namespaces", "z",
 		"x-tenant", "b", "user-agent", "exporter", "grpc-encoding", "zstd", "many", "1", "many", "2")
-	want := []string{":path=" + exportMethod, "grpc-encoding=zstd", "many=1", "many=2", "user-agent=exporter", "x-scope-orgid=id-a"}
+	want := []string{":path=" + exportMethod, "clew-several-tenants=true", "grpc-encoding=zstd", "many=1", "many=2", "user-agent=exporter", "x-scope-orgid=id-a"}
 	if err != nil || !slices.Equal(got, want) {
 		t.Errorf("the distributor gets %q, %v, want %q", got, err, want)
 	}

@@ -10,7 +10,6 @@ import (
 	"github.com/clewtrace/clew/gateway/authn"
 	"github.com/clewtrace/clew/gateway/authz"
 	"github.com/clewtrace/clew/storage/tenant"
-	"github.com/clewtrace/clew/storage/tenant/grpctenant"
 	"github.com/clewtrace/clew/storage/tenant/reasons"
 )
 
@@ -19,6 +18,9 @@ func (g *Gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) { g.http.Ser
 
 func (g *Gateway) handler() http.Handler {
 	return stripBase(g.base, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		// The server must find its own Body in the original. Otherwise it resets a connection with unread bytes at
+		// once, and the client loses the end of the response.
+		r = r.WithContext(r.Context())
 		r.Body = http.MaxBytesReader(w, r.Body, int64(g.cfg.MaxBodyBytes))
 		if r.TLS != nil {
 			w.Header().Set("Strict-Transport-Security", "max-age=31536000")
@@ -55,8 +57,8 @@ func (g *Gateway) serveTenant(w http.ResponseWriter, r *http.Request) {
 		g.refusePath(w, r, name, http.StatusBadRequest, "the path names no tenant, or leads through . or ..")
 		return
 	}
-	if rest == "" && r.Method == http.MethodGet { // Jaeger's UI would mistake /trace… in this path for its trace page
-		http.Redirect(w, r, (&url.URL{Path: g.base + at + startPage}).EscapedPath(), http.StatusFound) // the name may be anything
+	if r.Method == http.MethodGet && (r.URL.Path == at || rest == "" && r.URL.RawQuery == "") {
+		g.redirectToPage(w, r, name, "", http.StatusFound)
 		return
 	}
 	to, ok := routeOf(r.Method, "/"+rest)
@@ -148,27 +150,24 @@ func (g *Gateway) forward(w http.ResponseWriter, r *http.Request, p *access.Gran
 	h.ServeHTTP(w, out)
 }
 
-// serveRoot answers all other paths: /{kind}/{tenant}/ are the pages of a login, such as
-// /oidc/shop/callback, and /{tenant} leads to the web app.
+// serveRoot answers all other paths: the pages of a login, such as /oidc/shop/callback, and short links to the web app.
 func (g *Gateway) serveRoot(w http.ResponseWriter, r *http.Request) {
-	first, rest, deeper := strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/")
-	if deeper {
-		name, page, _ := strings.Cut(rest, "/")
-		if t := g.access.Tenant(name); t != nil && t.Login(first) != nil {
-			if page == "logout" {
-				g.logout(w, r, t, t.Login(first))
-				return
-			}
-			out := r.Clone(r.Context())
-			out.URL.Path, out.URL.RawPath = "/"+page, ""
-			t.Login(first).ServeHTTP(w, out)
+	kind, rest, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/")
+	name, page, _ := strings.Cut(rest, "/")
+	if t := g.access.Tenant(name); t != nil && t.Login(kind) != nil {
+		if page == "logout" {
+			g.logout(w, r, t, t.Login(kind))
 			return
 		}
-	} else if r.Method == http.MethodGet && g.access.Tenant(first) != nil {
-		http.Redirect(w, r, g.base+tenantPrefix+first+startPage, http.StatusMovedPermanently)
+		out := r.Clone(r.Context())
+		out.URL.Path = "/" + page
+		out.URL.RawPath = ""
+		t.Login(kind).ServeHTTP(w, out)
 		return
 	}
-	g.refusePath(w, r, "", http.StatusNotFound, "not found: tenants are below "+tenantPrefix)
+	if !g.serveLink(w, r) {
+		g.refusePath(w, r, "", http.StatusNotFound, "not found: tenants are below "+tenantPrefix)
+	}
 }
 
 // grpcRoutes has the gRPC services that clients may call.
@@ -207,7 +206,7 @@ func withJaegerToken(r *http.Request) *http.Request {
 func (g *Gateway) serveGRPC(w http.ResponseWriter, r *http.Request) {
 	service, _, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/")
 	to, ok := grpcRoutes[service]
-	names := grpctenant.Names(r.Header.Values)
+	names := g.grpcTenants(r.Header.Values, to.permission)
 	switch {
 	case !ok:
 		writeError(w, r, http.StatusNotFound, "unknown service "+service)

@@ -27,7 +27,7 @@ func (g *Gateway) writeRefusal(w http.ResponseWriter, r *http.Request, err error
 	if refusal.RetryAfter > 0 {
 		w.Header().Set("Retry-After", strconv.Itoa(refusal.RetryAfter))
 	}
-	people := r.Method == http.MethodGet && strings.Contains(r.Header.Get("Accept"), "text/html") && !isGRPC(r)
+	people := isFromBrowser(r)
 	if people && refusal.Login != nil {
 		http.Redirect(w, r, g.loginURL(r, refusal.Login), http.StatusFound)
 		return
@@ -49,6 +49,11 @@ func (g *Gateway) writeRefusal(w http.ResponseWriter, r *http.Request, err error
 		refusal.Code = http.StatusBadRequest // in gRPC 404 is UNIMPLEMENTED
 	}
 	writeError(w, r, refusal.Code, refusal.Msg)
+}
+
+// isFromBrowser reports whether a person is opening a page.
+func isFromBrowser(r *http.Request) bool {
+	return r.Method == http.MethodGet && strings.Contains(r.Header.Get("Accept"), "text/html") && !isGRPC(r)
 }
 
 // refusalPage explains a refusal to a person.

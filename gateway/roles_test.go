@@ -11,7 +11,9 @@ import (
 
 // TestRolesNeverWidenEachOther gives a user each permission not at all, for one namespace, for all, or both, in
 // every combination. A change must reach the frontend without a restriction only if unrestricted roles allow it.
-func TestRolesNeverWidenEachOther(t *testing.T) {
+func TestRolesNeverWidenEachOther(t *testing.T) { inBothModes(t, testRolesNeverWidenEachOther) }
+
+func testRolesNeverWidenEachOther(t *testing.T, m mode) {
 	const restricted, unrestricted = 1, 2
 	permissions := []string{"read", "write", "save", "alert", "delete"}
 	users := 1 << (2 * len(permissions))
@@ -33,7 +35,7 @@ func TestRolesNeverWidenEachOther(t *testing.T) {
 			bindings = append(bindings, "{name: "+name+", roles: ["+name+"], subjects: ["+strings.Join(subjects, ", ")+"]}")
 		}
 	}
-	g, s := newGateway(t, write(t, t.TempDir(), "tenants: [{name: a, tokens: ["+strings.Join(tokens, ", ")+"]}]",
+	g, s := newGateway(t, m.config(t, "tokens: ["+strings.Join(tokens, ", ")+"]",
 		"roles: ["+strings.Join(roles, ", ")+"]\nroleBindings: ["+strings.Join(bindings, ", ")+"]"))
 	unlimited := func(user int, method, path string) bool {
 		s.last = nil

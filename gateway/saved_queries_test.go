@@ -8,13 +8,15 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-func TestWhoMaySaveQueries(t *testing.T) {
+func TestWhoMaySaveQueries(t *testing.T) { inBothModes(t, testWhoMaySaveQueries) }
+
+func testWhoMaySaveQueries(t *testing.T, m mode) {
 	var tokens []string
 	for _, name := range []string{"writer", "saver", "blind", "some"} {
 		tokens = append(tokens, "{subject: "+name+", sha256: "+token(name)+"}")
 	}
 	known := "tokens: [" + strings.Join(tokens, ", ") + "]"
-	g, s := newGateway(t, write(t, t.TempDir(), "tenants: [{name: a, "+known+"}, {name: b, "+known+"}]", `
+	g, s := newGateway(t, m.config(t, known, `
 roles:
 - {name: read, resources: [traces], tenants: [a, b], permissions: [read]}
 - {name: write, resources: [traces], tenants: [a], permissions: [write]}
@@ -38,7 +40,7 @@ roleBindings:
 		{"saver", "DELETE", "a" + at + "/7", []string{"Sec-Fetch-Site", "same-origin"}, 200, `{"user":"saver"}`, ""},
 		{"saver", "PUT", "a" + at, []string{"Sec-Fetch-Site", "same-site"}, 403, "", ""},
 		{"saver", "DELETE", "a" + at + "/7", []string{"Origin", "http://other.example"}, 403, "", ""},
-		{"saver", "PUT", "b" + at, nil, 403, "", ""},
+		{"saver", "PUT", "b" + at, nil, m.deniedInB(), "", ""},
 		{"saver", "PUT", "a|b" + at, nil, 400, "", ""},
 		{"saver", "POST", "a" + at, nil, 404, "", ""},
 		{"saver", "PUT", "a/api/clew/errors", nil, 404, "", ""},

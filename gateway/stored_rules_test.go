@@ -8,13 +8,15 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-func TestWhoMayChangeAlerts(t *testing.T) {
+func TestWhoMayChangeAlerts(t *testing.T) { inBothModes(t, testWhoMayChangeAlerts) }
+
+func testWhoMayChangeAlerts(t *testing.T, m mode) {
 	var tokens []string
 	for _, name := range []string{"saver", "sre", "blind", "some"} {
 		tokens = append(tokens, "{subject: "+name+", sha256: "+token(name)+"}")
 	}
 	known := "tokens: [" + strings.Join(tokens, ", ") + "]"
-	g, s := newGateway(t, write(t, t.TempDir(), "tenants: [{name: a, "+known+"}, {name: b, "+known+"}]", `
+	g, s := newGateway(t, m.config(t, known, `
 roles:
 - {name: read, resources: [traces], tenants: [a, b], permissions: [read]}
 - {name: others, resources: [traces], tenants: [a], permissions: [write, save]}
@@ -38,7 +40,7 @@ roleBindings:
 		{"sre", "PUT", "a" + rulesPath + "/7", nil, 200, `{"user":"sre"}`, ""},
 		{"sre", "DELETE", "a" + rulesPath + "/7", nil, 200, `{"user":"sre"}`, ""},
 		{"sre", "POST", "a" + rulesPath, []string{"Sec-Fetch-Site", "cross-site"}, 403, "", ""},
-		{"sre", "POST", "b" + rulesPath, nil, 403, "", ""},
+		{"sre", "POST", "b" + rulesPath, nil, m.deniedInB(), "", ""},
 		{"sre", "POST", "a|b" + rulesPath, nil, 400, "", ""},
 		{"sre", "PUT", "a" + queriesPath, nil, 403, "", ""},
 		{"saver", "GET", "a" + rulesPath, []string{tenant.AccountHeader, `{"user":"sre"}`}, 200,
@@ -51,13 +53,13 @@ roleBindings:
 		{"sre", "GET", "a" + notificationsPath, nil, 200, `{"user":"sre"}`, ""},
 		{"sre", "POST", "a" + notificationsPath + "/test", nil, 200, `{"user":"sre"}`, ""},
 		{"sre", "DELETE", "a" + notificationsPath + "/mutes/7", nil, 200, `{"user":"sre"}`, ""},
-		{"sre", "POST", "b" + notificationsPath + "/mutes", nil, 403, "", ""},
+		{"sre", "POST", "b" + notificationsPath + "/mutes", nil, m.deniedInB(), "", ""},
 		{"saver", "POST", "a" + notificationsPath + "/test", nil, 403, "", ""},
 		{"saver", "POST", "a" + notificationsPath + "/mutes", nil, 403, "", ""},
 		{"saver", "DELETE", "a" + notificationsPath + "/mutes/7", nil, 403, "", ""},
 		{"sre", "GET", "a" + incidentsPath, nil, 200, `{"user":"sre"}`, ""},
 		{"sre", "PUT", "a" + incidentsPath + "/7/review", nil, 200, `{"user":"sre"}`, ""},
-		{"sre", "PUT", "b" + incidentsPath + "/7/review", nil, 403, "", ""},
+		{"sre", "PUT", "b" + incidentsPath + "/7/review", nil, m.deniedInB(), "", ""},
 		{"some", "DELETE", "a" + incidentsPath + "/7/review", nil, 200, `{"user":"some"}`, "x"},
 		{"saver", "PUT", "a" + incidentsPath + "/7/review", nil, 403, "", ""},
 		{"saver", "DELETE", "a" + incidentsPath + "/7/review", nil, 403, "", ""},

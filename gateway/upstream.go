@@ -4,11 +4,13 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"io"
 	"log/slog"
 	"net"
 	"net/http"
 	"net/http/httputil"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -55,13 +57,18 @@ func remote(address string, http2 bool, secure *tls.Config, log *slog.Logger) ht
 		ReadBufferSize: 64 << 10, WriteBufferSize: 64 << 10,
 		HTTP2: &http.HTTP2Config{SendPingTimeout: 10 * time.Second, PingTimeout: 5 * time.Second, MaxReceiveBufferPerStream: 4 << 20, MaxReceiveBufferPerConnection: 16 << 20},
 	}
-	return &httputil.ReverseProxy{
+	return fullDuplex(httputil.ReverseProxy{
 		Transport: t, FlushInterval: -1, // for streams
 		BufferPool: bufferPool{},
 		Rewrite: func(r *httputil.ProxyRequest) {
 			r.Out.URL.Scheme, r.Out.URL.Host = scheme, address
 			r.Out.Host = r.In.Host
 			r.SetXForwarded()
+			if r.In.Method == http.MethodGet { // no component reads this body, and a failure to send it would end the response
+				r.Out.Body = nil
+				r.Out.ContentLength = 0
+				r.Out.TransferEncoding = nil
+			}
 		},
 		ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelDebug),
 		ErrorHandler: func(w http.ResponseWriter, r *http.Request, err error) {
@@ -77,7 +84,44 @@ func remote(address string, http2 bool, secure *tls.Config, log *slog.Logger) ht
 				writeError(w, r, http.StatusServiceUnavailable, "the upstream component is unavailable: try again")
 			}
 		},
+	})
+}
+
+// fullDuplex lets a response begin before the request's body has passed. By default, Go's HTTP/1 server closes the
+// body at that moment, and the proxy then abandons the response (golang/go#40747).
+func fullDuplex(shared httputil.ReverseProxy) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.ProtoMajor > 1 || r.ContentLength == 0 {
+			shared.ServeHTTP(w, r)
+			return
+		}
+		body := &watchedBody{ReadCloser: r.Body}
+		r.Body = body
+		proxy := shared
+		proxy.ModifyResponse = func(response *http.Response) error {
+			if !body.ended.Load() {
+				_ = http.NewResponseController(w).EnableFullDuplex() // a writer without it does not close the body
+				response.Header.Set("Connection", "close")           // the rest of the body must not pass for the next request
+			}
+			return nil
+		}
+		proxy.ServeHTTP(w, r)
+	})
+}
+
+// watchedBody records that a body was read to its end.
+type watchedBody struct {
+	io.ReadCloser
+	ended atomic.Bool
+}
+
+func (b *watchedBody) Read(p []byte) (int, error) {
+	if b.ended.Load() { // the transport checks for surplus bytes, and the server may have closed the body by then
+		return 0, io.EOF
 	}
+	n, err := b.ReadCloser.Read(p)
+	b.ended.Store(errors.Is(err, io.EOF))
+	return n, err
 }
 
 // statusClientClosedRequest is nginx's status for a client that has disconnected.

@@ -122,7 +122,7 @@ func (e *examples) try(example string) error {
 		return err
 	case has("tenants"):
 		e.read["tenants"]++
-		_, err := tenants.Parse([]byte(example))
+		_, err := tenants.Parse([]byte(example), false)
 		return err
 	case has("roles"):
 		_, err := tenants.ParseRBAC([]byte(example))

@@ -245,11 +245,7 @@ func throughGateway(t *testing.T, addr map[string]string) {
 		{"GET", "a%7cb/tempo/api/v2/search/tag/resource.service%2Ename/values", "auditor", 200}, {"GET", "a|%62/tempo/api/traces/%32", "auditor", 200},
 		{"POST", "a%7Cb/v1/traces", "auditor", 400}, {"GET", "a%7C/api/services", "auditor", 400}, {"GET", "a%7Cc/api/services", "auditor", 404},
 	} {
-		var sent []byte
-		if c.method == "POST" { // a component answers a GET without reading its body, which can abort the proxied stream
-			sent = push
-		}
-		code, body := do(c.method, c.path, c.token, sent)
+		code, body := do(c.method, c.path, c.token, push)
 		if code != c.want || code == 200 && !strings.Contains(body, "bank-of-b") {
 			t.Errorf("%s %s as %s: %d %.200s, want %d", c.method, c.path, c.token, code, body, c.want)
 		}

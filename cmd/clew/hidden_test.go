@@ -30,13 +30,15 @@ var notOfSpans = regexp.MustCompile(`(?i)\bdate:\[[^]]*\]`)
 // the namespace bank. That user must get byte-identical responses from both, including headers, wherever
 // the spans are: in memory, replayed from the WAL, in blocks whose boundaries differ because of larger
 // values, and after compaction.
-func TestHidden(t *testing.T) {
+func TestHidden(t *testing.T) { inBothModes(t, testHidden) }
+
+func testHidden(t *testing.T, newConfig func(*testing.T) *config.Config) {
 	const portions = 24
 	at := time.Now().Add(-10 * time.Minute).Truncate(time.Second)
 	spans := twoTellings(t, testseed.New(t), at, 30, portions)
 	var configs [2]*config.Config
 	for i := range configs {
-		c := gatewayConfig(t)
+		c := newConfig(t)
 		c.SelfTracing.Enabled, c.Compactor.Interval = false, time.Second
 		c.Limits.Ingest.MaxTraceBytes = 400 // some are larger, and are marked
 		c.Limits.Metrics.Attributes = []string{"span.http.route", "resource.k8s.pod.name"}

@@ -63,7 +63,7 @@ func inUse(name string, port int, host, key string) error {
 func (p *process) openHTTP(name, key string, port int, h http.Handler) error {
 	l, err := listen(p.c.ListenHost, port, name, key)
 	if err == nil {
-		h = p.closeOnShutdown(h)
+		h = p.closeOnShutdown(p.guardTenants(h))
 		secure := p.secure(tls.VerifyClientCertIfGiven)
 		if secure != nil {
 			h = requireClientCert(h)

@@ -29,8 +29,8 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/emptypb"
 
+	"github.com/clewtrace/clew/cmd/internal/config"
 	"github.com/clewtrace/clew/frontend/tempoapi"
-	"github.com/clewtrace/clew/gateway"
 	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
@@ -131,9 +131,13 @@ func pushWithRecords(t *testing.T, base, token string, otlp []byte) {
 
 // TestMarker sends random requests through the gateway as one tenant, and searches every response byte for
 // another tenant's data. It does the same for a namespace-restricted user and hidden data. The same
-// requests from the other tenant prove that the data can be found.
-func TestMarker(t *testing.T) {
+// requests from the other tenant prove that the data can be found. Without multitenancy, the first tenant does not
+// exist, and its user is a stranger.
+func TestMarker(t *testing.T) { inBothModes(t, testMarker) }
+
+func testMarker(t *testing.T, newConfig func(*testing.T) *config.Config) {
 	rounds := effort.Rounds(t, 250, 1000, 200_000)
+	c := newConfig(t)
 	seed := testseed.New(t)
 	const marker = "Quagga7b"
 	hidden := []string{strings.ToLower(marker + inner), strings.ToLower(base64.StdEncoding.EncodeToString([]byte(marker))[:10]), hex.EncodeToString([]byte(marker))}
@@ -190,14 +194,16 @@ func TestMarker(t *testing.T) {
 			}
 		}
 		t.Logf("%d requests, %d answered with 200, %d would have told of the tenant, %d of the namespace", rounds, answered, told, seen)
-		if answered < rounds/20 || told < rounds/20 || seen < rounds/40 {
+		if c.Multitenancy && answered < rounds/20 || told < rounds/20 || seen < rounds/40 {
 			t.Error("too few requests ask for anything")
 		}
 	}
-	c := gatewayConfig(t)
 	c.Limits.Metrics.Attributes = []string{"span.text", "resource.list"}
 	out := runFor(t, c, func(addr map[string]string) {
 		push := func(tenant, text string) {
+			if tenant == "a" && !c.Multitenancy {
+				return
+			}
 			body, err := marked(text).MarshalProto()
 			if err != nil {
 				t.Fatal(err)
@@ -212,10 +218,7 @@ func TestMarker(t *testing.T) {
 		push("a", "Okapi3a") // half of it in blocks, half of it live
 		push("b", marker)
 
-		apart := testConfig(t)
-		apart.Target, apart.Gateway = "gateway", c.Gateway
-		apart.Gateway.Upstreams = gateway.UpstreamsConfig{OTLPGRPC: addr["ports.otlp_grpc"], OTLPHTTP: addr["ports.otlp_http"], Jaeger: addr["ports.jaeger"], Tempo: addr["ports.tempo"]}
-		runFor(t, apart, func(far map[string]string) {
+		runFor(t, separateGateway(t, c, addr), func(far map[string]string) {
 			ask(addr["ports.gateway"], rounds/2)
 			ask(far["ports.gateway"], rounds/2)
 		})

@@ -36,7 +36,7 @@ func (p *process) buildDistributor(context.Context) error {
 	p.atEnd(func() error { p.distributor.Close(); return nil })
 	p.background(func(ctx context.Context) error { p.distributor.Run(ctx); return nil })
 	s := grpc.NewServer(p.distributor.GRPCOptions()...)
-	p.distributor.RegisterOTLP(s, nil)
+	p.distributor.RegisterOTLP(s, p.guardExports())
 	if err := p.openGRPCBeside("OTLP gRPC", "ports.otlp_grpc", p.c.Ports.OTLPGRPC, s, p.distributor.ToHTTP1); err != nil {
 		return err
 	}

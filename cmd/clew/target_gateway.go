@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
 
+	"github.com/clewtrace/clew/distributor"
 	"github.com/clewtrace/clew/gateway"
 	"github.com/clewtrace/clew/gateway/authn"
 	"github.com/clewtrace/clew/gateway/relay"
@@ -18,7 +19,7 @@ import (
 // buildGateway builds the gateway. It passes authorized requests to the components of this process, or
 // else to the configured upstreams.
 func (p *process) buildGateway(context.Context) error {
-	c := &p.c.Gateway
+	c := p.c.GatewayConfig()
 	if !c.Enabled() {
 		return nil
 	}
@@ -52,6 +53,22 @@ func (p *process) buildGateway(context.Context) error {
 	inside.Handle("/", newOpsHandler(&ops{process: p}))
 	inside.Handle(authn.RenewalPath, g.RenewalHandler())
 	return p.openHTTP("Gateway: /metrics, /status", "ports.gateway_internal", p.c.Ports.GatewayInternal, inside)
+}
+
+// guardTenants keeps the tenants of a separate gateway from sharing the spans of a process without multitenancy.
+func (p *process) guardTenants(h http.Handler) http.Handler {
+	if p.c.Multitenancy {
+		return h
+	}
+	return gateway.RefuseSeveralTenants(h)
+}
+
+// guardExports is like guardTenants, for OTLP over gRPC.
+func (p *process) guardExports() distributor.Authorize {
+	if p.c.Multitenancy {
+		return nil
+	}
+	return gateway.RefuseExportOfSeveralTenants
 }
 
 // openGatewayGRPC opens the gateway's OTLP/gRPC port. If this process has a distributor, that serves the

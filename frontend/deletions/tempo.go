@@ -81,7 +81,7 @@ func (a *API) submitRedaction(ctx context.Context, request []byte) ([]byte, erro
 		if err == nil && named != "" && named != string(c.tenant) && a.o.Multitenancy && c.user == "" {
 			err = badRequest("tenant_id is %.150q, but %s names the tenant %q", named, tenant.Header, c.tenant)
 		}
-		if !a.o.Multitenancy && (c.org == "" || c.org == string(tenant.Single)) {
+		if !a.o.Multitenancy && c.user == "" && (c.org == "" || c.org == string(tenant.Single)) {
 			c.org = named
 		}
 		return q, err

@@ -64,6 +64,8 @@ type Grant struct {
 	Tenant *TenantAuth
 	Caller *authn.Caller
 	authz.Decision
+	// OneOfSeveral is true if the gateway has other tenants too.
+	OneOfSeveral bool
 }
 
 // Refusal is the error for a request that is not allowed.
@@ -105,7 +107,7 @@ func (c *Control) Authorize(ctx context.Context, a *Request) (*Grant, error) {
 	if wait := t.rateLimits.take(a.Path); wait > 0 {
 		return nil, refuse(&Refusal{Code: http.StatusTooManyRequests, Reason: reasons.GatewayRate, Msg: "too many requests to this address (rateLimits of the tenant)", RetryAfter: wait})
 	}
-	g := &Grant{Tenant: t, Caller: caller}
+	g := &Grant{Tenant: t, Caller: caller, OneOfSeveral: now.only == ""}
 	g.Decision, err = t.decide(ctx, caller, a.Permission, a.Path)
 	if err != nil {
 		if c.logLimit.Allow(t.Name + " authorize") {
@@ -159,6 +161,9 @@ func (c *Control) Audit(outcome string, a *Request, who *authn.Caller) {
 
 // Tenant returns the tenant of a name, nil if there is none.
 func (c *Control) Tenant(name string) *TenantAuth { return c.current.Load().tenants[name] }
+
+// OnlyTenant returns the name of the tenant, or "" if there are several.
+func (c *Control) OnlyTenant() string { return c.current.Load().only }
 
 // TakesClientCerts reports whether any tenant accepts client certificates.
 func (c *Control) TakesClientCerts() bool { return c.current.Load().clientCerts }

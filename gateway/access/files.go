@@ -17,6 +17,8 @@ import (
 type Config struct {
 	// TenantsFile is tenants.yaml. RBACFile is rbac.yaml; empty: there are no roles.
 	TenantsFile, RBACFile string
+	// SingleTenant is true if the components run without multitenancy.
+	SingleTenant bool
 	// QueryRBAC restricts readers to the namespaces that authorization hooks and OpenShift return.
 	QueryRBAC bool
 	// BasePath is the gateway's path prefix as browsers see it.
@@ -38,7 +40,7 @@ func (c *Config) read() (*parsedFiles, error) {
 		return nil, fmt.Errorf("gateway.tenants_file: %w", err)
 	}
 	d := &parsedFiles{roles: &tenants.RBAC{}}
-	if d.tenants, err = tenants.Parse(doc); err != nil {
+	if d.tenants, err = tenants.Parse(doc, c.SingleTenant); err != nil {
 		return nil, fmt.Errorf("gateway.tenants_file: %s: %w", c.TenantsFile, err)
 	}
 	var roleDoc []byte

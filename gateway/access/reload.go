@@ -12,6 +12,7 @@ import (
 // snapshot has all tenants of one version of the files. It is immutable.
 type snapshot struct {
 	tenants     map[string]*TenantAuth
+	only        string                   // the name of the tenant; empty if there are several
 	realms      map[string][]authn.Login // see realmOf
 	clientCerts bool                     // some tenant takes certificates
 }
@@ -46,6 +47,9 @@ func (c *Control) newSnapshot(d *parsedFiles) (*snapshot, error) {
 		}
 		next.tenants[t.Name] = p
 		next.clientCerts = next.clientCerts || t.MTLS != nil
+	}
+	if len(d.tenants.Tenants) == 1 {
+		next.only = d.tenants.Tenants[0].Name
 	}
 	next.indexRealms()
 	if err := errors.Join(errs...); err != nil {

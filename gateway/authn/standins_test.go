@@ -87,7 +87,7 @@ func documented(t *testing.T) map[string]tenants.OIDC {
 		for _, line := range code.FindAllStringSubmatch(row[2], -1) {
 			doc += "    " + line[1] + "\n"
 		}
-		f, err := tenants.Parse([]byte(doc))
+		f, err := tenants.Parse([]byte(doc), false)
 		if err != nil {
 			t.Fatalf("%s: %v\n%s", row[1], err, doc)
 		}

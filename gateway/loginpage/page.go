@@ -18,7 +18,9 @@ type Page struct {
 	Failed bool
 	// Password is a login form; nil: there is none.
 	Password *Password
-	Actions  []Action
+	// Tenant is a form for the name of a tenant; nil: there is none.
+	Tenant  *Tenant
+	Actions []Action
 	// Facts are details for the administrator whom the user asks for help.
 	Facts []Fact
 }
@@ -27,6 +29,11 @@ type Page struct {
 type Password struct {
 	URL   string // the address that takes the fields user and password
 	User  string // the previously entered user name
+	Error string // why the previous attempt failed; empty before the first attempt
+}
+
+// Tenant is a form that posts the field tenant to the address of its page.
+type Tenant struct {
 	Error string // why the previous attempt failed; empty before the first attempt
 }
 
@@ -59,9 +66,8 @@ var body = template.Must(template.New("").Funcs(template.FuncMap{
 	"script": func() template.JS { return template.JS(script) },
 }).Parse(text))
 
-// policy allows the style and the script of the page, and forms that go to this server. Browsers apply
-// form-action to redirects after a form too.
-var policy = "default-src 'none'; style-src '" + hash(style) + "'; script-src '" + hash(script) + "'; base-uri 'none'; frame-ancestors 'none'; form-action 'self'"
+// policy allows the style and the script of the page.
+var policy = "default-src 'none'; style-src '" + hash(style) + "'; script-src '" + hash(script) + "'; base-uri 'none'; frame-ancestors 'none'"
 
 func hash(s string) string {
 	sum := sha256.Sum256([]byte(s))
@@ -72,7 +78,11 @@ func hash(s string) string {
 func (p *Page) Write(w http.ResponseWriter, code int) {
 	h := w.Header()
 	h.Set("Content-Type", "text/html; charset=utf-8")
-	h.Set("Content-Security-Policy", policy)
+	forms := "; form-action 'self'"
+	if p.Tenant != nil { // browsers apply form-action to redirects too, and this form may end at an identity provider
+		forms = ""
+	}
+	h.Set("Content-Security-Policy", policy+forms)
 	h.Set("Cache-Control", "no-store")
 	h.Set("Referrer-Policy", "same-origin") // the address of a callback has a code in it
 	h.Set("X-Content-Type-Options", "nosniff")

@@ -134,13 +134,21 @@ type RateLimit struct {
 }
 
 // Parse reads tenants.yaml. The error names every tenant and key that cannot be used.
-func Parse(doc []byte) (*File, error) {
+//
+// single is for components without multitenancy, which ignore the tenant of a request. The file must then have one
+// tenant, whose ID is tenant.Single.
+func Parse(doc []byte, single bool) (*File, error) {
 	var f File
 	if err := configfile.Decode(doc, &f); err != nil {
 		return nil, err
 	}
 	if len(f.Tenants) == 0 {
 		return nil, errors.New("tenants: there is none")
+	}
+	if single {
+		if err := f.makeSingle(); err != nil {
+			return nil, err
+		}
 	}
 	var errs []error
 	names, ids := map[string]bool{}, map[tenant.ID]string{}
@@ -162,6 +170,19 @@ func Parse(doc []byte) (*File, error) {
 		names[t.Name], ids[t.ID] = true, t.Name
 	}
 	return &f, errors.Join(errs...)
+}
+
+func (f *File) makeSingle() error {
+	const otherwise = "or set multitenancy=true on all processes, without gateway.single_tenant"
+	if n := len(f.Tenants); n > 1 {
+		return fmt.Errorf("tenants: without multitenancy, these %d tenants would share all spans: keep one, %s", n, otherwise)
+	}
+	t := &f.Tenants[0]
+	if t.ID != "" && t.ID != tenant.Single {
+		return fmt.Errorf("tenant %q: id: without multitenancy, all spans belong to %s: leave out the id, %s", t.Name, tenant.Single, otherwise)
+	}
+	t.ID = tenant.Single
+	return nil
 }
 
 // resolve converts Authenticator to Clew's own keys.

@@ -45,7 +45,7 @@ tenants:
 `
 
 func TestParse(t *testing.T) {
-	f, err := Parse([]byte(operator))
+	f, err := Parse([]byte(operator), false)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -53,7 +53,7 @@ func TestParse(t *testing.T) {
 		f.Tenants[1].RateLimits[0].Window != time.Second || f.Tenants[1].OIDC.GroupClaim != "groups" || f.Tenants[2].MTLS == nil || f.Tenants[2].MTLS.CAPath != "/etc/ca.pem" {
 		t.Errorf("read %+v", f)
 	}
-	if f, err := Parse([]byte("tenants: [{name: a}]")); err != nil || f.Tenants[0].ID != "a" {
+	if f, err := Parse([]byte("tenants: [{name: a}]"), false); err != nil || f.Tenants[0].ID != "a" {
 		t.Errorf("without an id: %+v, %v", f, err)
 	}
 	for doc, says := range map[string]string{
@@ -67,7 +67,7 @@ func TestParse(t *testing.T) {
 		"tenants: [{name: a, users: [{bcrypt: x}]}]":                                "users[0].name",
 		"tenants: {": "line",
 	} {
-		if _, err := Parse([]byte(doc)); err == nil || !strings.Contains(err.Error(), says) {
+		if _, err := Parse([]byte(doc), false); err == nil || !strings.Contains(err.Error(), says) {
 			t.Errorf("%q: %v, want %q in it", doc, err, says)
 		}
 	}
@@ -105,7 +105,7 @@ func TestDocs(t *testing.T) {
 			continue // that is Clew's configuration
 		}
 		if strings.HasPrefix(doc, "tenants:") {
-			_, err = Parse([]byte(doc))
+			_, err = Parse([]byte(doc), false)
 		} else {
 			_, err = ParseRBAC([]byte(doc))
 		}
@@ -122,7 +122,7 @@ func FuzzParse(f *testing.F) {
 	f.Add([]byte(operator))
 	f.Add([]byte("roles: [{name: a, permissions: [read]}]"))
 	f.Fuzz(func(_ *testing.T, doc []byte) {
-		_, _ = Parse(doc)
+		_, _ = Parse(doc, false)
 		_, _ = ParseRBAC(doc)
 	})
 }

@@ -55,7 +55,7 @@ func (c *Config) ValidateFiles() error {
 		{ring.Frontend, c.checkRemoteWriteFiles},
 		{ring.Compactor | ring.Frontend, c.checkRetentionRules},
 		{ring.Frontend, c.checkDuties},
-		{ring.Gateway, c.Gateway.CheckFiles},
+		{ring.Gateway, c.GatewayConfig().CheckFiles},
 	} {
 		if c.Roles()&check.of != 0 {
 			errs = append(errs, check.run())

@@ -18,7 +18,8 @@ type Directions struct {
 	Ops string
 }
 
-// Directions returns the addresses that users need. They are the gateway's, if the process has one.
+// Directions returns the addresses that users need. They are the gateway's, if the process has one. Without
+// multitenancy, senders keep the ports that need no header.
 func (c *Config) Directions(open OpenPorts) Directions {
 	scheme := "http://"
 	if c.TLS.CertFile != "" && !Loopback(c.ListenHost) {
@@ -44,8 +45,15 @@ func (c *Config) Directions(open OpenPorts) Directions {
 	if c.Gateway.TLS.CertFile != "" {
 		scheme = "https://"
 	}
-	d.UI = address(scheme, c.GatewayHost(), "ports.gateway", path.Join("/", c.Gateway.BasePath, "api/traces/v1/{tenant}"))
-	d.OTLPHTTP = d.UI
+	d.UI = address(scheme, c.GatewayHost(), "ports.gateway", path.Join("/", c.Gateway.BasePath))
+	if !c.Multitenancy && d.OTLPHTTP != "" {
+		return d
+	}
+	name := "{tenant}"
+	if all := c.gatewayTenants(); len(all) == 1 {
+		name = all[0].Name
+	}
+	d.OTLPHTTP = address(scheme, c.GatewayHost(), "ports.gateway", c.tenantPath(name))
 	d.OTLPGRPC = address("", c.GatewayHost(), "ports.gateway_grpc", "")
 	return d
 }

@@ -25,7 +25,7 @@ func TestDirections(t *testing.T) {
 		},
 		"gateway": {
 			func(c *Config) { c.Gateway.TenantsFile, c.Gateway.TLS.CertFile = "tenants.yaml", "cert.pem" }, gateway,
-			"https://localhost:5/api/traces/v1/{tenant}", "https://localhost:5/api/traces/v1/{tenant} (HTTP) or localhost:6 (gRPC)",
+			"https://localhost:5", "https://localhost:5/api/traces/v1/{tenant} (HTTP) or localhost:6 (gRPC)",
 		},
 	} {
 		c := Default()

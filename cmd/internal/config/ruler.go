@@ -7,7 +7,6 @@ import (
 	"strconv"
 
 	"github.com/clewtrace/clew/cluster/ring"
-	tenantsfile "github.com/clewtrace/clew/gateway/tenants"
 	"github.com/clewtrace/clew/ruler"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 )
@@ -20,11 +19,8 @@ func (c *Config) RulerConfig() ruler.Config {
 	}
 	if len(cfg.TenantNames) == 0 && c.hasGateway() {
 		cfg.TenantNames = map[string]string{}
-		doc, _ := os.ReadFile(c.Gateway.TenantsFile) // the gateway reports errors in this file
-		if file, err := tenantsfile.Parse(doc); err == nil {
-			for _, t := range file.Tenants {
-				cfg.TenantNames[string(t.ID)] = t.Name
-			}
+		for _, t := range c.gatewayTenants() {
+			cfg.TenantNames[string(t.ID)] = t.Name
 		}
 	}
 	return cfg
@@ -34,7 +30,10 @@ func (c *Config) RulerConfig() ruler.Config {
 func (c *Config) ownUI() string {
 	scheme, host, port, base := "http://", c.ListenHost, c.Ports.Jaeger, path.Clean(c.UI.BasePath)
 	if c.hasGateway() {
-		if host, port, base = c.GatewayHost(), c.Ports.Gateway, "/api/traces/v1/{tenant}"; c.Gateway.TLS.CertFile != "" {
+		host = c.GatewayHost()
+		port = c.Ports.Gateway
+		base = c.tenantPath("{tenant}")
+		if c.Gateway.TLS.CertFile != "" {
 			scheme = "https://"
 		}
 	}
