@@ -254,7 +254,7 @@ properties:
   networkPolicy:
     type: object
     additionalProperties: false
-    properties: {enabled: {type: boolean}, clients: {$ref: "#/definitions/objects"}, monitoring: {$ref: "#/definitions/objects"}}
+    properties: {enabled: {type: boolean}, clients: {$ref: "#/definitions/objects"}, senders: {$ref: "#/definitions/objects"}, monitoring: {$ref: "#/definitions/objects"}}
   monitoring:
     type: object
     additionalProperties: false

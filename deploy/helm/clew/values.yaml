@@ -81,7 +81,7 @@ storage:
     secretName: ""
     bucket: ""     # empty: bucketname of the Secret
 
-# Reads each request's tenant from the X-Scope-OrgID header. The gateway requires it.
+# Reads each request's tenant from the X-Scope-OrgID header. Without it, the gateway has one tenant.
 multitenancy: false
 
 # The gateway authenticates and authorizes clients. See docs/gateway.md.
@@ -213,12 +213,14 @@ openshiftConsole:
   enabled: false
   tenants: []            # empty: those of gateway.tenants that have the key openshift
 
-# Restricts ingress to this release's pods, which can always reach each other. Both lists use the
+# Restricts ingress to this release's pods, which can always reach each other. The lists use the
 # format of a NetworkPolicy's "from". Egress is not restricted.
 networkPolicy:
   enabled: false
   # Who may send spans and queries, only through the gateway if it is enabled. Empty: everybody.
   clients: []
+  # Who else may send spans to the distributors, without a login. They cannot query. Empty: nobody.
+  senders: []
   # Prometheus, and Grafana if it queries without a login, because the Tempo API is on the metrics port.
   # Empty: nobody.
   monitoring: []

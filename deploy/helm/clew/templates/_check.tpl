@@ -16,7 +16,11 @@
 {{- fail "storage.s3.webIdentity.roleARN: name the role, or set storage.s3.secretName to a Secret with role_arn" -}}
 {{- end -}}
 {{- if and $v.gateway.enabled (not $v.multitenancy) -}}
-{{- fail "multitenancy: the gateway requires multitenancy: set multitenancy=true" -}}
+{{- range $i, $tenant := $v.gateway.tenants -}}
+{{- if or $i (ne (toString ($tenant.id | default "single-tenant")) "single-tenant") -}}
+{{- fail "multitenancy: without it, the gateway serves one tenant, whose id is single-tenant: list one tenant without an id, or set multitenancy=true" -}}
+{{- end -}}
+{{- end -}}
 {{- end -}}
 {{- if and $v.gateway.enabled (not $v.gateway.tenants) (not $v.gateway.secretName) -}}
 {{- fail "gateway.tenants: list the tenants, or set gateway.secretName to a Secret with tenants.yaml and rbac.yaml" -}}
@@ -48,6 +52,9 @@
 {{- end -}}
 {{- if and $v.networkPolicy.enabled $v.monitoring.serviceMonitor.enabled (not $v.networkPolicy.monitoring) -}}
 {{- fail "networkPolicy.monitoring: list Prometheus here, or the policy blocks its scrapes" -}}
+{{- end -}}
+{{- if and (eq $v.mode "single") $v.networkPolicy.enabled $v.networkPolicy.senders (dig "frontend" "zipkin_queries" true (include "clew.config" (dict "root" . "name" "single") | fromYaml)) -}}
+{{- fail "networkPolicy.senders: with mode=single, they could query on Zipkin's port: leave out config.frontend.zipkin_queries" -}}
 {{- end -}}
 {{- if and $v.monitoring.datasource.enabled $v.multitenancy (not $v.monitoring.datasource.tenant) -}}
 {{- fail "monitoring.datasource.tenant: with multitenancy, set the tenant that the data source queries" -}}

@@ -13,8 +13,13 @@
 {{- if eq .name "gateway" -}}
 {{- $_ := set $g "upstreams" (dict "otlp_grpc" (printf "%s-distributor:4317" $name) "otlp_http" (printf "%s-distributor:4318" $name) "jaeger" (printf "%s-frontend:16686" $name) "tempo" (printf "%s-frontend:3200" $name)) -}}
 {{- $_ := set $g "peers" (list (printf "%s-gateway-peers:8081" $name)) -}}
+{{- if not $v.multitenancy -}}{{- $_ := set $g "single_tenant" true -}}{{- end -}}
 {{- end -}}
 {{- $_ := set $c "gateway" $g -}}
+{{- end -}}
+{{- /* In one pod, the port for Zipkin's spans would let senders query. */ -}}
+{{- if and (eq .name "single") $v.networkPolicy.enabled $v.networkPolicy.senders -}}
+{{- $_ := set $c "frontend" (dict "zipkin_queries" false) -}}
 {{- end -}}
 {{- if ne .name "single" -}}
 {{- $_ := set $c "self_tracing" (dict "endpoint" (printf "%s-distributor:4317" $name)) -}}
@@ -123,6 +128,7 @@
 {{- $local := ternary (printf "%s://localhost:8080" (ternary "http" "https" (not (include "clew.gatewayTLS" .)))) "http://localhost:16686" $v.gateway.enabled -}}
 {{- ternary $local (printf "https://%v" $host) (not $host) -}}
 {{- end -}}
-{{- ternary "/api/traces/v1/{tenant}" "" $v.gateway.enabled -}}
+{{- /* A gateway with one tenant redirects to it, so its name may stay in a Secret. */ -}}
+{{- ternary "/api/traces/v1/{tenant}" "" (and $v.gateway.enabled $v.multitenancy) -}}
 {{- end -}}
 

@@ -25,13 +25,16 @@ spec:
       ports: [{port: admin}]
     {{- end }}
 {{- $entries := ternary (list "gateway") (list "distributor" "frontend") $v.gateway.enabled }}
-{{- range $entry := $entries }}
+{{- if $v.networkPolicy.senders }}{{ $entries = append $entries "senders" }}{{ end }}
+{{- range $policy := $entries }}
+{{- $senders := eq $policy "senders" }}
+{{- $entry := ternary "distributor" $policy $senders }}
 {{- $doer := include "clew.doer" (dict "root" $ "name" $entry) }}
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
-  name: {{ $name }}-{{ $entry }}
+  name: {{ $name }}-{{ $policy }}
   labels:
     {{- include "clew.labels" $ | nindent 4 }}
     app.kubernetes.io/component: {{ $entry }}
@@ -51,7 +54,7 @@ spec:
         - {port: {{ .name }}, protocol: {{ .protocol | default "TCP" }}}
         {{- end }}
         {{- end }}
-      {{- with $v.networkPolicy.clients }}
+      {{- with ternary $v.networkPolicy.senders $v.networkPolicy.clients $senders }}
       from:
         {{- toYaml . | nindent 8 }}
       {{- end }}

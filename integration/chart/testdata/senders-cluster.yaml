@@ -1,0 +1,1694 @@
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: traces-clew
+  labels:
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
+    app.kubernetes.io/version: "0.5.0-dev"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: clew-0.5.0-dev
+---
+# A stopping ingester asks the Kubernetes API whether it will be restarted.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: traces-clew-ingester
+  labels:
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
+    app.kubernetes.io/version: "0.5.0-dev"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: clew-0.5.0-dev
+rules:
+  - apiGroups: [apps]
+    resources: [statefulsets]
+    verbs: [get]
+    resourceNames:
+      - traces-clew-ingester-a
+      - traces-clew-ingester-b
+      - traces-clew-ingester-c
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: traces-clew-ingester
+  labels:
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
+    app.kubernetes.io/version: "0.5.0-dev"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: clew-0.5.0-dev
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: traces-clew-ingester}
+subjects:
+  - {kind: ServiceAccount, name: traces-clew, namespace: "observability"}
+---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: traces-clew
+  labels:
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
+    app.kubernetes.io/version: "0.5.0-dev"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: clew-0.5.0-dev
+data:
+  distributor.yaml: |
+    data_dir: /var/lib/clew
+    listen_host: 0.0.0.0
+    multitenancy: false
+    ring:
+      advertise_host: ${POD_IP}
+      enabled: true
+      join:
+      - traces-clew-ingester:7946
+      name: ${POD_NAME}
+      replication_factor: 1
+    self_tracing:
+      endpoint: traces-clew-distributor:4317
+    storage:
+      cluster_id: observability-traces
+    target: distributor
+  ingester.yaml: |
+    data_dir: /var/lib/clew
+    ingester:
+      block:
+        max_bytes: 100MiB
+      log:
+        max_bytes: 4GiB
+      max_live_bytes: 384MiB
+    listen_host: 0.0.0.0
+    multitenancy: false
+    ring:
+      advertise_host: ${POD_IP}
+      enabled: true
+      join:
+      - traces-clew-ingester:7946
+      name: ${POD_NAME}
+      replication_factor: 1
+    self_tracing:
+      endpoint: traces-clew-distributor:4317
+    storage:
+      backend: s3
+      cache_bytes: 128MiB
+      cluster_id: observability-traces
+      prefix: ""
+      s3:
+        access_key_id: ${S3_ACCESS_KEY_ID:-}
+        bucket: ${S3_BUCKET}
+        endpoint: ${S3_ENDPOINT:-}
+        region: ${S3_REGION:-}
+        secret_access_key: ${S3_ACCESS_KEY_SECRET:-}
+    target: ingester
+  frontend.yaml: |
+    data_dir: /var/lib/clew
+    listen_host: 0.0.0.0
+    multitenancy: false
+    ring:
+      advertise_host: ${POD_IP}
+      enabled: true
+      join:
+      - traces-clew-ingester:7946
+      name: ${POD_NAME}
+      replication_factor: 1
+    ruler:
+      external_url: http://localhost:8080
+    self_tracing:
+      endpoint: traces-clew-distributor:4317
+    storage:
+      backend: s3
+      cluster_id: observability-traces
+      prefix: ""
+      s3:
+        access_key_id: ${S3_ACCESS_KEY_ID:-}
+        bucket: ${S3_BUCKET}
+        endpoint: ${S3_ENDPOINT:-}
+        region: ${S3_REGION:-}
+        secret_access_key: ${S3_ACCESS_KEY_SECRET:-}
+    target: frontend
+  querier.yaml: |
+    data_dir: /var/lib/clew
+    listen_host: 0.0.0.0
+    multitenancy: false
+    ring:
+      advertise_host: ${POD_IP}
+      enabled: true
+      join:
+      - traces-clew-ingester:7946
+      name: ${POD_NAME}
+      replication_factor: 1
+    self_tracing:
+      endpoint: traces-clew-distributor:4317
+    storage:
+      backend: s3
+      cluster_id: observability-traces
+      prefix: ""
+      s3:
+        access_key_id: ${S3_ACCESS_KEY_ID:-}
+        bucket: ${S3_BUCKET}
+        endpoint: ${S3_ENDPOINT:-}
+        region: ${S3_REGION:-}
+        secret_access_key: ${S3_ACCESS_KEY_SECRET:-}
+    target: querier
+  compactor.yaml: |
+    data_dir: /var/lib/clew
+    listen_host: 0.0.0.0
+    multitenancy: false
+    ring:
+      advertise_host: ${POD_IP}
+      enabled: true
+      join:
+      - traces-clew-ingester:7946
+      name: ${POD_NAME}
+      replication_factor: 1
+    self_tracing:
+      endpoint: traces-clew-distributor:4317
+    storage:
+      backend: s3
+      cluster_id: observability-traces
+      prefix: ""
+      s3:
+        access_key_id: ${S3_ACCESS_KEY_ID:-}
+        bucket: ${S3_BUCKET}
+        endpoint: ${S3_ENDPOINT:-}
+        region: ${S3_REGION:-}
+        secret_access_key: ${S3_ACCESS_KEY_SECRET:-}
+    target: compactor
+  gateway.yaml: |
+    data_dir: /var/lib/clew
+    gateway:
+      peers:
+      - traces-clew-gateway-peers:8081
+      rbac_file: /etc/clew/gateway/rbac.yaml
+      single_tenant: true
+      tenants_file: /etc/clew/gateway/tenants.yaml
+      upstreams:
+        jaeger: traces-clew-frontend:16686
+        otlp_grpc: traces-clew-distributor:4317
+        otlp_http: traces-clew-distributor:4318
+        tempo: traces-clew-frontend:3200
+    listen_host: 0.0.0.0
+    multitenancy: false
+    ring:
+      replication_factor: 1
+    self_tracing:
+      endpoint: traces-clew-distributor:4317
+    storage:
+      cluster_id: observability-traces
+    target: gateway
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: traces-clew-distributor
+  labels:
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
+    app.kubernetes.io/version: "0.5.0-dev"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: clew-0.5.0-dev
+    app.kubernetes.io/component: distributor
+spec:
+  replicas: 1
+  strategy:
+    rollingUpdate: {maxSurge: 1, maxUnavailable: 0}
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: "clew"
+      app.kubernetes.io/instance: "traces"
+      app.kubernetes.io/component: distributor
+  template:
+    metadata:
+      annotations:
+        checksum/config: bf794caa81c7a6c432ebcfa417e5381d0bc7b48640589c52d8705d9e768d6319
+      labels:
+        app.kubernetes.io/name: "clew"
+        app.kubernetes.io/instance: "traces"
+        app.kubernetes.io/component: distributor
+    spec:
+      serviceAccountName: traces-clew
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      terminationGracePeriodSeconds: 60
+      securityContext:
+        fsGroup: 65532
+        fsGroupChangePolicy: OnRootMismatch
+        runAsGroup: 65532
+        runAsNonRoot: true
+        runAsUser: 65532
+        seccompProfile:
+          type: RuntimeDefault
+      topologySpreadConstraints:
+        - topologyKey: kubernetes.io/hostname
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels:
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
+              app.kubernetes.io/component: distributor
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels:
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
+              app.kubernetes.io/component: distributor
+      containers:
+        - name: clew
+          image: clewtrace/clew:0.5.0-dev
+          imagePullPolicy: IfNotPresent
+          command: [clew]
+          args:
+            - --config=/etc/clew/config/clew.yaml
+          env:
+            - name: POD_NAME
+              valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            - name: POD_IP
+              valueFrom: {fieldRef: {fieldPath: status.podIP}}
+          ports:
+            - {name: admin, containerPort: 3200, protocol: TCP}
+            - {name: internal, containerPort: 9096, protocol: TCP}
+            - {name: gossip, containerPort: 7946, protocol: TCP}
+            - {name: gossip-udp, containerPort: 7946, protocol: UDP}
+            - {name: otlp-grpc, containerPort: 4317, protocol: TCP}
+            - {name: otlp-http, containerPort: 4318, protocol: TCP}
+            - {name: jaeger-http, containerPort: 14268, protocol: TCP}
+            - {name: jaeger-grpc, containerPort: 14250, protocol: TCP}
+            - {name: zipkin, containerPort: 9411, protocol: TCP}
+            - {name: sampling-http, containerPort: 5778, protocol: TCP}
+            - {name: sampling-grpc, containerPort: 5779, protocol: TCP}
+            - {name: jaeger-compact, containerPort: 6831, protocol: UDP}
+            - {name: jaeger-binary, containerPort: 6832, protocol: UDP}
+          readinessProbe:
+            httpGet: {path: /ready, port: admin, scheme: HTTP}
+            periodSeconds: 5
+            timeoutSeconds: 3
+          # Liveness avoids /ready, which depends on the whole cluster, so a restart would not help.
+          livenessProbe:
+            httpGet: {path: /metrics, port: admin, scheme: HTTP}
+            initialDelaySeconds: 30
+            periodSeconds: 30
+            timeoutSeconds: 10
+            failureThreshold: 5
+          lifecycle:
+            preStop:
+              # Wait until clients have stopped sending requests to this pod.
+              sleep: {seconds: 10}
+          resources:
+            limits:
+              memory: 512Mi
+            requests:
+              cpu: 100m
+              memory: 256Mi
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+              - ALL
+            readOnlyRootFilesystem: true
+          volumeMounts:
+            - {name: config, mountPath: /etc/clew/config, readOnly: true}
+            - {name: data, mountPath: /var/lib/clew}
+      volumes:
+        - name: config
+          configMap: {name: traces-clew, items: [{key: distributor.yaml, path: clew.yaml}]}
+        - name: data
+          emptyDir: {}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: traces-clew-frontend
+  labels:
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
+    app.kubernetes.io/version: "0.5.0-dev"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: clew-0.5.0-dev
+    app.kubernetes.io/component: frontend
+spec:
+  replicas: 1
+  strategy:
+    rollingUpdate: {maxSurge: 1, maxUnavailable: 0}
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: "clew"
+      app.kubernetes.io/instance: "traces"
+      app.kubernetes.io/component: frontend
+  template:
+    metadata:
+      annotations:
+        checksum/config: 83533072c68431e57e040b8ed1f418e3a51f2a6fc3460ab1c007a747fa9daee0
+      labels:
+        app.kubernetes.io/name: "clew"
+        app.kubernetes.io/instance: "traces"
+        app.kubernetes.io/component: frontend
+    spec:
+      serviceAccountName: traces-clew
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      terminationGracePeriodSeconds: 60
+      securityContext:
+        fsGroup: 65532
+        fsGroupChangePolicy: OnRootMismatch
+        runAsGroup: 65532
+        runAsNonRoot: true
+        runAsUser: 65532
+        seccompProfile:
+          type: RuntimeDefault
+      topologySpreadConstraints:
+        - topologyKey: kubernetes.io/hostname
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels:
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
+              app.kubernetes.io/component: frontend
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels:
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
+              app.kubernetes.io/component: frontend
+      containers:
+        - name: clew
+          image: clewtrace/clew:0.5.0-dev
+          imagePullPolicy: IfNotPresent
+          command: [clew]
+          args:
+            - --config=/etc/clew/config/clew.yaml
+          env:
+            - name: POD_NAME
+              valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            - name: POD_IP
+              valueFrom: {fieldRef: {fieldPath: status.podIP}}
+            - name: S3_ACCESS_KEY_ID
+              valueFrom: {secretKeyRef: {name: "bucket", key: access_key_id, optional: true}}
+            - name: S3_ACCESS_KEY_SECRET
+              valueFrom: {secretKeyRef: {name: "bucket", key: access_key_secret, optional: true}}
+            - name: S3_BUCKET
+              valueFrom: {secretKeyRef: {name: "bucket", key: bucket, optional: false}}
+            - name: S3_ENDPOINT
+              valueFrom: {secretKeyRef: {name: "bucket", key: endpoint, optional: true}}
+            - name: S3_REGION
+              valueFrom: {secretKeyRef: {name: "bucket", key: region, optional: true}}
+          ports:
+            - {name: admin, containerPort: 3200, protocol: TCP}
+            - {name: internal, containerPort: 9096, protocol: TCP}
+            - {name: gossip, containerPort: 7946, protocol: TCP}
+            - {name: gossip-udp, containerPort: 7946, protocol: UDP}
+            - {name: ui, containerPort: 16686, protocol: TCP}
+            - {name: zipkin, containerPort: 9411, protocol: TCP}
+            - {name: jaeger-query, containerPort: 16685, protocol: TCP}
+            - {name: tempo-grpc, containerPort: 9095, protocol: TCP}
+          readinessProbe:
+            httpGet: {path: /ready, port: admin, scheme: HTTP}
+            periodSeconds: 5
+            timeoutSeconds: 3
+          # Liveness avoids /ready, which depends on the whole cluster, so a restart would not help.
+          livenessProbe:
+            httpGet: {path: /metrics, port: admin, scheme: HTTP}
+            initialDelaySeconds: 30
+            periodSeconds: 30
+            timeoutSeconds: 10
+            failureThreshold: 5
+          lifecycle:
+            preStop:
+              # Wait until clients have stopped sending requests to this pod.
+              sleep: {seconds: 10}
+          resources:
+            limits:
+              memory: 512Mi
+            requests:
+              cpu: 100m
+              memory: 256Mi
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+              - ALL
+            readOnlyRootFilesystem: true
+          volumeMounts:
+            - {name: config, mountPath: /etc/clew/config, readOnly: true}
+            - {name: data, mountPath: /var/lib/clew}
+      volumes:
+        - name: config
+          configMap: {name: traces-clew, items: [{key: frontend.yaml, path: clew.yaml}]}
+        - name: data
+          emptyDir: {}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: traces-clew-querier
+  labels:
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
+    app.kubernetes.io/version: "0.5.0-dev"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: clew-0.5.0-dev
+    app.kubernetes.io/component: querier
+spec:
+  replicas: 1
+  strategy:
+    rollingUpdate: {maxSurge: 1, maxUnavailable: 0}
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: "clew"
+      app.kubernetes.io/instance: "traces"
+      app.kubernetes.io/component: querier
+  template:
+    metadata:
+      annotations:
+        checksum/config: eb26e2845a2edbeae4a1f7a3439b0ae4b6eed8e6d2343fa8cded4878af315023
+      labels:
+        app.kubernetes.io/name: "clew"
+        app.kubernetes.io/instance: "traces"
+        app.kubernetes.io/component: querier
+    spec:
+      serviceAccountName: traces-clew
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      terminationGracePeriodSeconds: 60
+      securityContext:
+        fsGroup: 65532
+        fsGroupChangePolicy: OnRootMismatch
+        runAsGroup: 65532
+        runAsNonRoot: true
+        runAsUser: 65532
+        seccompProfile:
+          type: RuntimeDefault
+      topologySpreadConstraints:
+        - topologyKey: kubernetes.io/hostname
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels:
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
+              app.kubernetes.io/component: querier
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels:
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
+              app.kubernetes.io/component: querier
+      containers:
+        - name: clew
+          image: clewtrace/clew:0.5.0-dev
+          imagePullPolicy: IfNotPresent
+          command: [clew]
+          args:
+            - --config=/etc/clew/config/clew.yaml
+          env:
+            - name: POD_NAME
+              valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            - name: POD_IP
+              valueFrom: {fieldRef: {fieldPath: status.podIP}}
+            - name: S3_ACCESS_KEY_ID
+              valueFrom: {secretKeyRef: {name: "bucket", key: access_key_id, optional: true}}
+            - name: S3_ACCESS_KEY_SECRET
+              valueFrom: {secretKeyRef: {name: "bucket", key: access_key_secret, optional: true}}
+            - name: S3_BUCKET
+              valueFrom: {secretKeyRef: {name: "bucket", key: bucket, optional: false}}
+            - name: S3_ENDPOINT
+              valueFrom: {secretKeyRef: {name: "bucket", key: endpoint, optional: true}}
+            - name: S3_REGION
+              valueFrom: {secretKeyRef: {name: "bucket", key: region, optional: true}}
+          ports:
+            - {name: admin, containerPort: 3200, protocol: TCP}
+            - {name: internal, containerPort: 9096, protocol: TCP}
+            - {name: gossip, containerPort: 7946, protocol: TCP}
+            - {name: gossip-udp, containerPort: 7946, protocol: UDP}
+          readinessProbe:
+            httpGet: {path: /ready, port: admin, scheme: HTTP}
+            periodSeconds: 5
+            timeoutSeconds: 3
+          # Liveness avoids /ready, which depends on the whole cluster, so a restart would not help.
+          livenessProbe:
+            httpGet: {path: /metrics, port: admin, scheme: HTTP}
+            initialDelaySeconds: 30
+            periodSeconds: 30
+            timeoutSeconds: 10
+            failureThreshold: 5
+          lifecycle:
+            preStop:
+              # Wait until clients have stopped sending requests to this pod.
+              sleep: {seconds: 10}
+          resources:
+            limits:
+              memory: 1Gi
+            requests:
+              cpu: 100m
+              memory: 512Mi
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+              - ALL
+            readOnlyRootFilesystem: true
+          volumeMounts:
+            - {name: config, mountPath: /etc/clew/config, readOnly: true}
+            - {name: data, mountPath: /var/lib/clew}
+      volumes:
+        - name: config
+          configMap: {name: traces-clew, items: [{key: querier.yaml, path: clew.yaml}]}
+        - name: data
+          emptyDir: {}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: traces-clew-compactor
+  labels:
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
+    app.kubernetes.io/version: "0.5.0-dev"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: clew-0.5.0-dev
+    app.kubernetes.io/component: compactor
+spec:
+  replicas: 1
+  strategy:
+    rollingUpdate: {maxSurge: 1, maxUnavailable: 1}
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: "clew"
+      app.kubernetes.io/instance: "traces"
+      app.kubernetes.io/component: compactor
+  template:
+    metadata:
+      annotations:
+        checksum/config: a1553284310043ec7dd906eb6b4ff2c7f34436ec635fc3239056e5f3a673e60a
+      labels:
+        app.kubernetes.io/name: "clew"
+        app.kubernetes.io/instance: "traces"
+        app.kubernetes.io/component: compactor
+    spec:
+      serviceAccountName: traces-clew
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      terminationGracePeriodSeconds: 60
+      securityContext:
+        fsGroup: 65532
+        fsGroupChangePolicy: OnRootMismatch
+        runAsGroup: 65532
+        runAsNonRoot: true
+        runAsUser: 65532
+        seccompProfile:
+          type: RuntimeDefault
+      topologySpreadConstraints:
+        - topologyKey: kubernetes.io/hostname
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels:
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
+              app.kubernetes.io/component: compactor
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels:
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
+              app.kubernetes.io/component: compactor
+      containers:
+        - name: clew
+          image: clewtrace/clew:0.5.0-dev
+          imagePullPolicy: IfNotPresent
+          command: [clew]
+          args:
+            - --config=/etc/clew/config/clew.yaml
+          env:
+            - name: POD_NAME
+              valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            - name: POD_IP
+              valueFrom: {fieldRef: {fieldPath: status.podIP}}
+            - name: S3_ACCESS_KEY_ID
+              valueFrom: {secretKeyRef: {name: "bucket", key: access_key_id, optional: true}}
+            - name: S3_ACCESS_KEY_SECRET
+              valueFrom: {secretKeyRef: {name: "bucket", key: access_key_secret, optional: true}}
+            - name: S3_BUCKET
+              valueFrom: {secretKeyRef: {name: "bucket", key: bucket, optional: false}}
+            - name: S3_ENDPOINT
+              valueFrom: {secretKeyRef: {name: "bucket", key: endpoint, optional: true}}
+            - name: S3_REGION
+              valueFrom: {secretKeyRef: {name: "bucket", key: region, optional: true}}
+          ports:
+            - {name: admin, containerPort: 3200, protocol: TCP}
+            - {name: internal, containerPort: 9096, protocol: TCP}
+            - {name: gossip, containerPort: 7946, protocol: TCP}
+            - {name: gossip-udp, containerPort: 7946, protocol: UDP}
+          readinessProbe:
+            httpGet: {path: /ready, port: admin, scheme: HTTP}
+            periodSeconds: 5
+            timeoutSeconds: 3
+          # Liveness avoids /ready, which depends on the whole cluster, so a restart would not help.
+          livenessProbe:
+            httpGet: {path: /metrics, port: admin, scheme: HTTP}
+            initialDelaySeconds: 30
+            periodSeconds: 30
+            timeoutSeconds: 10
+            failureThreshold: 5
+          lifecycle:
+            preStop:
+              # Wait until clients have stopped sending requests to this pod.
+              sleep: {seconds: 10}
+          resources:
+            limits:
+              memory: 1Gi
+            requests:
+              cpu: 100m
+              memory: 512Mi
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+              - ALL
+            readOnlyRootFilesystem: true
+          volumeMounts:
+            - {name: config, mountPath: /etc/clew/config, readOnly: true}
+            - {name: data, mountPath: /var/lib/clew}
+      volumes:
+        - name: config
+          configMap: {name: traces-clew, items: [{key: compactor.yaml, path: clew.yaml}]}
+        - name: data
+          emptyDir: {}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: traces-clew-gateway
+  labels:
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
+    app.kubernetes.io/version: "0.5.0-dev"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: clew-0.5.0-dev
+    app.kubernetes.io/component: gateway
+spec:
+  replicas: 1
+  strategy:
+    rollingUpdate: {maxSurge: 1, maxUnavailable: 0}
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: "clew"
+      app.kubernetes.io/instance: "traces"
+      app.kubernetes.io/component: gateway
+  template:
+    metadata:
+      annotations:
+        checksum/config: b42a9bd4aeb7f4c6e29b02dd80cee46182e5993c6a0941abe97b427596b93490
+      labels:
+        app.kubernetes.io/name: "clew"
+        app.kubernetes.io/instance: "traces"
+        app.kubernetes.io/component: gateway
+    spec:
+      serviceAccountName: traces-clew
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      terminationGracePeriodSeconds: 60
+      securityContext:
+        fsGroup: 65532
+        fsGroupChangePolicy: OnRootMismatch
+        runAsGroup: 65532
+        runAsNonRoot: true
+        runAsUser: 65532
+        seccompProfile:
+          type: RuntimeDefault
+      topologySpreadConstraints:
+        - topologyKey: kubernetes.io/hostname
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels:
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
+              app.kubernetes.io/component: gateway
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels:
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
+              app.kubernetes.io/component: gateway
+      containers:
+        - name: clew
+          image: clewtrace/clew:0.5.0-dev
+          imagePullPolicy: IfNotPresent
+          command: [clew]
+          args:
+            - --config=/etc/clew/config/clew.yaml
+          env:
+            - name: POD_NAME
+              valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            - name: POD_IP
+              valueFrom: {fieldRef: {fieldPath: status.podIP}}
+          ports:
+            - {name: admin, containerPort: 8081, protocol: TCP}
+            - {name: gateway, containerPort: 8080, protocol: TCP}
+            - {name: gateway-grpc, containerPort: 8090, protocol: TCP}
+          readinessProbe:
+            httpGet: {path: /ready, port: admin, scheme: HTTP}
+            periodSeconds: 5
+            timeoutSeconds: 3
+          # Liveness avoids /ready, which depends on the whole cluster, so a restart would not help.
+          livenessProbe:
+            httpGet: {path: /metrics, port: admin, scheme: HTTP}
+            initialDelaySeconds: 30
+            periodSeconds: 30
+            timeoutSeconds: 10
+            failureThreshold: 5
+          lifecycle:
+            preStop:
+              # Wait until clients have stopped sending requests to this pod.
+              sleep: {seconds: 10}
+          resources:
+            limits:
+              memory: 256Mi
+            requests:
+              cpu: 100m
+              memory: 128Mi
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+              - ALL
+            readOnlyRootFilesystem: true
+          volumeMounts:
+            - {name: config, mountPath: /etc/clew/config, readOnly: true}
+            - {name: data, mountPath: /var/lib/clew}
+            - {name: gateway, mountPath: /etc/clew/gateway, readOnly: true}
+      volumes:
+        - name: config
+          configMap: {name: traces-clew, items: [{key: gateway.yaml, path: clew.yaml}]}
+        - name: data
+          emptyDir: {}
+        - name: gateway
+          secret: {secretName: "tenants"}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: traces-clew-distributor
+  labels:
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
+    app.kubernetes.io/version: "0.5.0-dev"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: clew-0.5.0-dev
+    app.kubernetes.io/component: distributor
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: "clew"
+      app.kubernetes.io/instance: "traces"
+      app.kubernetes.io/component: distributor
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: traces-clew-ingester
+  labels:
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
+    app.kubernetes.io/version: "0.5.0-dev"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: clew-0.5.0-dev
+    app.kubernetes.io/component: ingester
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: "clew"
+      app.kubernetes.io/instance: "traces"
+      app.kubernetes.io/component: ingester
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: traces-clew-frontend
+  labels:
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
+    app.kubernetes.io/version: "0.5.0-dev"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: clew-0.5.0-dev
+    app.kubernetes.io/component: frontend
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: "clew"
+      app.kubernetes.io/instance: "traces"
+      app.kubernetes.io/component: frontend
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: traces-clew-querier
+  labels:
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
+    app.kubernetes.io/version: "0.5.0-dev"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: clew-0.5.0-dev
+    app.kubernetes.io/component: querier
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: "clew"
+      app.kubernetes.io/instance: "traces"
+      app.kubernetes.io/component: querier
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: traces-clew-compactor
+  labels:
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
+    app.kubernetes.io/version: "0.5.0-dev"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: clew-0.5.0-dev
+    app.kubernetes.io/component: compactor
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: "clew"
+      app.kubernetes.io/instance: "traces"
+      app.kubernetes.io/component: compactor
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: traces-clew-gateway
+  labels:
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
+    app.kubernetes.io/version: "0.5.0-dev"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: clew-0.5.0-dev
+    app.kubernetes.io/component: gateway
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: "clew"
+      app.kubernetes.io/instance: "traces"
+      app.kubernetes.io/component: gateway
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: traces-clew
+  labels:
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
+    app.kubernetes.io/version: "0.5.0-dev"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: clew-0.5.0-dev
+spec:
+  podSelector:
+    matchLabels:
+      app.kubernetes.io/name: "clew"
+      app.kubernetes.io/instance: "traces"
+  policyTypes: [Ingress]
+  ingress:
+    - from:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: traces-clew-gateway
+  labels:
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
+    app.kubernetes.io/version: "0.5.0-dev"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: clew-0.5.0-dev
+    app.kubernetes.io/component: gateway
+spec:
+  podSelector:
+    matchLabels:
+      app.kubernetes.io/name: "clew"
+      app.kubernetes.io/instance: "traces"
+      app.kubernetes.io/component: gateway
+  policyTypes: [Ingress]
+  ingress:
+    - ports:
+        - {port: gateway, protocol: TCP}
+        - {port: gateway-grpc, protocol: TCP}
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: traces-clew-senders
+  labels:
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
+    app.kubernetes.io/version: "0.5.0-dev"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: clew-0.5.0-dev
+    app.kubernetes.io/component: distributor
+spec:
+  podSelector:
+    matchLabels:
+      app.kubernetes.io/name: "clew"
+      app.kubernetes.io/instance: "traces"
+      app.kubernetes.io/component: distributor
+  policyTypes: [Ingress]
+  ingress:
+    - ports:
+        - {port: otlp-grpc, protocol: TCP}
+        - {port: otlp-http, protocol: TCP}
+        - {port: jaeger-http, protocol: TCP}
+        - {port: jaeger-grpc, protocol: TCP}
+        - {port: zipkin, protocol: TCP}
+        - {port: sampling-http, protocol: TCP}
+        - {port: sampling-grpc, protocol: TCP}
+        - {port: jaeger-compact, protocol: UDP}
+        - {port: jaeger-binary, protocol: UDP}
+      from:
+        - namespaceSelector: {}
+---
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: traces-clew-rollout
+  labels:
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
+    app.kubernetes.io/version: "0.5.0-dev"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: clew-0.5.0-dev
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: traces-clew-rollout
+  labels:
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
+    app.kubernetes.io/version: "0.5.0-dev"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: clew-0.5.0-dev
+rules:
+  - {apiGroups: [apps], resources: [statefulsets], verbs: [get], resourceNames: ["traces-clew-ingester-a","traces-clew-ingester-b","traces-clew-ingester-c"]}
+  - {apiGroups: [apps], resources: [statefulsets/status], verbs: [patch], resourceNames: ["traces-clew-ingester-a","traces-clew-ingester-b","traces-clew-ingester-c"]}
+  - {apiGroups: [""], resources: [pods], verbs: [list]}
+  - {apiGroups: [""], resources: [pods], verbs: [delete], resourceNames: ["traces-clew-ingester-a-0","traces-clew-ingester-b-0","traces-clew-ingester-c-0"]}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: traces-clew-rollout
+  labels:
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
+    app.kubernetes.io/version: "0.5.0-dev"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: clew-0.5.0-dev
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: traces-clew-rollout}
+subjects:
+  - {kind: ServiceAccount, name: traces-clew-rollout, namespace: "observability"}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: traces-clew-rollout
+  labels:
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
+    app.kubernetes.io/version: "0.5.0-dev"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: clew-0.5.0-dev
+    app.kubernetes.io/component: rollout
+spec:
+  replicas: 1
+  # The new controller is ready when the rollout is complete. The old one must not count as available meanwhile.
+  strategy: {type: Recreate}
+  progressDeadlineSeconds: 7200
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: "clew"
+      app.kubernetes.io/instance: "traces"
+      app.kubernetes.io/component: rollout
+  template:
+    metadata:
+      labels:
+        app.kubernetes.io/name: "clew"
+        app.kubernetes.io/instance: "traces"
+        app.kubernetes.io/component: rollout
+    spec:
+      serviceAccountName: traces-clew-rollout
+      enableServiceLinks: false
+      securityContext:
+        fsGroup: 65532
+        fsGroupChangePolicy: OnRootMismatch
+        runAsGroup: 65532
+        runAsNonRoot: true
+        runAsUser: 65532
+        seccompProfile:
+          type: RuntimeDefault
+      containers:
+        - name: rollout
+          image: clewtrace/clew:0.5.0-dev
+          imagePullPolicy: IfNotPresent
+          command: [clew, rollout]
+          args:
+            - --namespace=observability
+            - --selector=app.kubernetes.io/name=clew,app.kubernetes.io/instance=traces,app.kubernetes.io/component=ingester
+            - --checksum=bd9b2c120688c061
+            - --listen=:8081
+            - traces-clew-ingester-a
+            - traces-clew-ingester-b
+            - traces-clew-ingester-c
+          ports:
+            - {name: ready, containerPort: 8081, protocol: TCP}
+          readinessProbe:
+            httpGet: {path: /ready, port: ready}
+            periodSeconds: 2
+          resources:
+            limits:
+              memory: 256Mi
+            requests:
+              cpu: 10m
+              memory: 64Mi
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+              - ALL
+            readOnlyRootFilesystem: true
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: traces-clew-distributor
+  labels:
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
+    app.kubernetes.io/version: "0.5.0-dev"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: clew-0.5.0-dev
+    app.kubernetes.io/component: distributor
+spec:
+  type: ClusterIP
+  selector:
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
+    app.kubernetes.io/component: distributor
+  ports:
+    - {name: otlp-grpc, port: 4317, targetPort: otlp-grpc, protocol: TCP, appProtocol: kubernetes.io/h2c}
+    - {name: otlp-http, port: 4318, targetPort: otlp-http, protocol: TCP}
+    - {name: jaeger-http, port: 14268, targetPort: jaeger-http, protocol: TCP}
+    - {name: jaeger-grpc, port: 14250, targetPort: jaeger-grpc, protocol: TCP, appProtocol: kubernetes.io/h2c}
+    - {name: zipkin, port: 9411, targetPort: zipkin, protocol: TCP}
+    - {name: sampling-http, port: 5778, targetPort: sampling-http, protocol: TCP}
+    - {name: sampling-grpc, port: 5779, targetPort: sampling-grpc, protocol: TCP, appProtocol: kubernetes.io/h2c}
+    - {name: jaeger-compact, port: 6831, targetPort: jaeger-compact, protocol: UDP}
+    - {name: jaeger-binary, port: 6832, targetPort: jaeger-binary, protocol: UDP}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: traces-clew-frontend
+  labels:
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
+    app.kubernetes.io/version: "0.5.0-dev"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: clew-0.5.0-dev
+    app.kubernetes.io/component: frontend
+spec:
+  type: ClusterIP
+  selector:
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
+    app.kubernetes.io/component: frontend
+  ports:
+    - {name: tempo, port: 3200, targetPort: admin}
+    - {name: ui, port: 16686, targetPort: ui, protocol: TCP}
+    - {name: zipkin, port: 9411, targetPort: zipkin, protocol: TCP}
+    - {name: jaeger-query, port: 16685, targetPort: jaeger-query, protocol: TCP, appProtocol: kubernetes.io/h2c}
+    - {name: tempo-grpc, port: 9095, targetPort: tempo-grpc, protocol: TCP, appProtocol: kubernetes.io/h2c}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: traces-clew-gateway
+  labels:
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
+    app.kubernetes.io/version: "0.5.0-dev"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: clew-0.5.0-dev
+    app.kubernetes.io/component: gateway
+spec:
+  type: ClusterIP
+  selector:
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
+    app.kubernetes.io/component: gateway
+  ports:
+    - {name: gateway, port: 8080, targetPort: gateway, protocol: TCP}
+    - {name: gateway-grpc, port: 8090, targetPort: gateway-grpc, protocol: TCP, appProtocol: kubernetes.io/h2c}
+---
+# All pods, for metrics.
+apiVersion: v1
+kind: Service
+metadata:
+  name: traces-clew-members
+  labels:
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
+    app.kubernetes.io/version: "0.5.0-dev"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: clew-0.5.0-dev
+    app.kubernetes.io/component: members
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector:
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
+  ports:
+    - {name: admin, port: 3200, targetPort: admin}
+---
+# Gateways discover each other here, so that only one of them renews each browser session.
+apiVersion: v1
+kind: Service
+metadata:
+  name: traces-clew-gateway-peers
+  labels:
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
+    app.kubernetes.io/version: "0.5.0-dev"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: clew-0.5.0-dev
+    app.kubernetes.io/component: gateway
+spec:
+  clusterIP: None
+  selector:
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
+    app.kubernetes.io/component: gateway
+  ports:
+    - {name: admin, port: 8081, targetPort: admin}
+---
+# Members discover the ring here. They become ready only after joining it.
+apiVersion: v1
+kind: Service
+metadata:
+  name: traces-clew-ingester
+  labels:
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
+    app.kubernetes.io/version: "0.5.0-dev"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: clew-0.5.0-dev
+    app.kubernetes.io/component: ingester
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector:
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
+    app.kubernetes.io/component: ingester
+  ports:
+    - {name: gossip, port: 7946, targetPort: gossip}
+    - {name: gossip-udp, port: 7946, targetPort: gossip-udp, protocol: UDP}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: traces-clew-ingester-a
+  labels:
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
+    app.kubernetes.io/version: "0.5.0-dev"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: clew-0.5.0-dev
+    app.kubernetes.io/component: ingester
+  annotations:
+    clew.rollout/checksum: "bd9b2c120688c061"
+spec:
+  replicas: 1
+  serviceName: traces-clew-ingester
+  # Ring members become ready only after they have found each other.
+  podManagementPolicy: Parallel
+  # Kubernetes updates no pod below the partition. The rollout controller does, one zone at a time.
+  updateStrategy: {type: RollingUpdate, rollingUpdate: {partition: 10000}}
+  persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: "clew"
+      app.kubernetes.io/instance: "traces"
+      app.kubernetes.io/component: ingester
+      clew.zone: "a"
+  template:
+    metadata:
+      annotations:
+        checksum/config: a8ea442aaa1af39c28833db46cccd4824c160983f43849a681f20660570d59a8
+      labels:
+        app.kubernetes.io/name: "clew"
+        app.kubernetes.io/instance: "traces"
+        app.kubernetes.io/component: ingester
+        clew.zone: "a"
+    spec:
+      serviceAccountName: traces-clew
+      automountServiceAccountToken: true
+      enableServiceLinks: false
+      terminationGracePeriodSeconds: 1800
+      securityContext:
+        fsGroup: 65532
+        fsGroupChangePolicy: OnRootMismatch
+        runAsGroup: 65532
+        runAsNonRoot: true
+        runAsUser: 65532
+        seccompProfile:
+          type: RuntimeDefault
+      topologySpreadConstraints:
+        - topologyKey: kubernetes.io/hostname
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels:
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
+              app.kubernetes.io/component: ingester
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels:
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
+              app.kubernetes.io/component: ingester
+      containers:
+        - name: clew
+          image: clewtrace/clew:0.5.0-dev
+          imagePullPolicy: IfNotPresent
+          command: [clew]
+          args:
+            - --config=/etc/clew/config/clew.yaml
+            - --set=ring.zone=a
+          env:
+            - name: POD_NAME
+              valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            - name: POD_IP
+              valueFrom: {fieldRef: {fieldPath: status.podIP}}
+            - name: INGESTER_SETS
+              value: traces-clew-ingester-a traces-clew-ingester-b traces-clew-ingester-c
+            - name: S3_ACCESS_KEY_ID
+              valueFrom: {secretKeyRef: {name: "bucket", key: access_key_id, optional: true}}
+            - name: S3_ACCESS_KEY_SECRET
+              valueFrom: {secretKeyRef: {name: "bucket", key: access_key_secret, optional: true}}
+            - name: S3_BUCKET
+              valueFrom: {secretKeyRef: {name: "bucket", key: bucket, optional: false}}
+            - name: S3_ENDPOINT
+              valueFrom: {secretKeyRef: {name: "bucket", key: endpoint, optional: true}}
+            - name: S3_REGION
+              valueFrom: {secretKeyRef: {name: "bucket", key: region, optional: true}}
+          ports:
+            - {name: admin, containerPort: 3200, protocol: TCP}
+            - {name: internal, containerPort: 9096, protocol: TCP}
+            - {name: gossip, containerPort: 7946, protocol: TCP}
+            - {name: gossip-udp, containerPort: 7946, protocol: UDP}
+          readinessProbe:
+            httpGet: {path: /ready, port: admin, scheme: HTTP}
+            periodSeconds: 5
+            timeoutSeconds: 3
+          # Liveness avoids /ready, which depends on the whole cluster, so a restart would not help.
+          livenessProbe:
+            httpGet: {path: /metrics, port: admin, scheme: HTTP}
+            initialDelaySeconds: 30
+            periodSeconds: 30
+            timeoutSeconds: 10
+            failureThreshold: 5
+          lifecycle:
+            preStop:
+              exec:
+                command: [clew, leave, --config=/etc/clew/config/clew.yaml, --set=ring.zone=a, --stateful-set=traces-clew-ingester-a]
+          resources:
+            limits:
+              memory: 1Gi
+            requests:
+              cpu: 100m
+              memory: 512Mi
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+              - ALL
+            readOnlyRootFilesystem: true
+          volumeMounts:
+            - {name: config, mountPath: /etc/clew/config, readOnly: true}
+            - {name: data, mountPath: /var/lib/clew}
+      volumes:
+        - name: config
+          configMap: {name: traces-clew, items: [{key: ingester.yaml, path: clew.yaml}]}
+  volumeClaimTemplates:
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources: {requests: {storage: 10Gi}}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: traces-clew-ingester-b
+  labels:
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
+    app.kubernetes.io/version: "0.5.0-dev"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: clew-0.5.0-dev
+    app.kubernetes.io/component: ingester
+  annotations:
+    clew.rollout/checksum: "bd9b2c120688c061"
+spec:
+  replicas: 0
+  serviceName: traces-clew-ingester
+  # Ring members become ready only after they have found each other.
+  podManagementPolicy: Parallel
+  # Kubernetes updates no pod below the partition. The rollout controller does, one zone at a time.
+  updateStrategy: {type: RollingUpdate, rollingUpdate: {partition: 10000}}
+  persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: "clew"
+      app.kubernetes.io/instance: "traces"
+      app.kubernetes.io/component: ingester
+      clew.zone: "b"
+  template:
+    metadata:
+      annotations:
+        checksum/config: a8ea442aaa1af39c28833db46cccd4824c160983f43849a681f20660570d59a8
+      labels:
+        app.kubernetes.io/name: "clew"
+        app.kubernetes.io/instance: "traces"
+        app.kubernetes.io/component: ingester
+        clew.zone: "b"
+    spec:
+      serviceAccountName: traces-clew
+      automountServiceAccountToken: true
+      enableServiceLinks: false
+      terminationGracePeriodSeconds: 1800
+      securityContext:
+        fsGroup: 65532
+        fsGroupChangePolicy: OnRootMismatch
+        runAsGroup: 65532
+        runAsNonRoot: true
+        runAsUser: 65532
+        seccompProfile:
+          type: RuntimeDefault
+      topologySpreadConstraints:
+        - topologyKey: kubernetes.io/hostname
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels:
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
+              app.kubernetes.io/component: ingester
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels:
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
+              app.kubernetes.io/component: ingester
+      containers:
+        - name: clew
+          image: clewtrace/clew:0.5.0-dev
+          imagePullPolicy: IfNotPresent
+          command: [clew]
+          args:
+            - --config=/etc/clew/config/clew.yaml
+            - --set=ring.zone=b
+          env:
+            - name: POD_NAME
+              valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            - name: POD_IP
+              valueFrom: {fieldRef: {fieldPath: status.podIP}}
+            - name: INGESTER_SETS
+              value: traces-clew-ingester-a traces-clew-ingester-b traces-clew-ingester-c
+            - name: S3_ACCESS_KEY_ID
+              valueFrom: {secretKeyRef: {name: "bucket", key: access_key_id, optional: true}}
+            - name: S3_ACCESS_KEY_SECRET
+              valueFrom: {secretKeyRef: {name: "bucket", key: access_key_secret, optional: true}}
+            - name: S3_BUCKET
+              valueFrom: {secretKeyRef: {name: "bucket", key: bucket, optional: false}}
+            - name: S3_ENDPOINT
+              valueFrom: {secretKeyRef: {name: "bucket", key: endpoint, optional: true}}
+            - name: S3_REGION
+              valueFrom: {secretKeyRef: {name: "bucket", key: region, optional: true}}
+          ports:
+            - {name: admin, containerPort: 3200, protocol: TCP}
+            - {name: internal, containerPort: 9096, protocol: TCP}
+            - {name: gossip, containerPort: 7946, protocol: TCP}
+            - {name: gossip-udp, containerPort: 7946, protocol: UDP}
+          readinessProbe:
+            httpGet: {path: /ready, port: admin, scheme: HTTP}
+            periodSeconds: 5
+            timeoutSeconds: 3
+          # Liveness avoids /ready, which depends on the whole cluster, so a restart would not help.
+          livenessProbe:
+            httpGet: {path: /metrics, port: admin, scheme: HTTP}
+            initialDelaySeconds: 30
+            periodSeconds: 30
+            timeoutSeconds: 10
+            failureThreshold: 5
+          lifecycle:
+            preStop:
+              exec:
+                command: [clew, leave, --config=/etc/clew/config/clew.yaml, --set=ring.zone=b, --stateful-set=traces-clew-ingester-b]
+          resources:
+            limits:
+              memory: 1Gi
+            requests:
+              cpu: 100m
+              memory: 512Mi
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+              - ALL
+            readOnlyRootFilesystem: true
+          volumeMounts:
+            - {name: config, mountPath: /etc/clew/config, readOnly: true}
+            - {name: data, mountPath: /var/lib/clew}
+      volumes:
+        - name: config
+          configMap: {name: traces-clew, items: [{key: ingester.yaml, path: clew.yaml}]}
+  volumeClaimTemplates:
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources: {requests: {storage: 10Gi}}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: traces-clew-ingester-c
+  labels:
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
+    app.kubernetes.io/version: "0.5.0-dev"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: clew-0.5.0-dev
+    app.kubernetes.io/component: ingester
+  annotations:
+    clew.rollout/checksum: "bd9b2c120688c061"
+spec:
+  replicas: 0
+  serviceName: traces-clew-ingester
+  # Ring members become ready only after they have found each other.
+  podManagementPolicy: Parallel
+  # Kubernetes updates no pod below the partition. The rollout controller does, one zone at a time.
+  updateStrategy: {type: RollingUpdate, rollingUpdate: {partition: 10000}}
+  persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: "clew"
+      app.kubernetes.io/instance: "traces"
+      app.kubernetes.io/component: ingester
+      clew.zone: "c"
+  template:
+    metadata:
+      annotations:
+        checksum/config: a8ea442aaa1af39c28833db46cccd4824c160983f43849a681f20660570d59a8
+      labels:
+        app.kubernetes.io/name: "clew"
+        app.kubernetes.io/instance: "traces"
+        app.kubernetes.io/component: ingester
+        clew.zone: "c"
+    spec:
+      serviceAccountName: traces-clew
+      automountServiceAccountToken: true
+      enableServiceLinks: false
+      terminationGracePeriodSeconds: 1800
+      securityContext:
+        fsGroup: 65532
+        fsGroupChangePolicy: OnRootMismatch
+        runAsGroup: 65532
+        runAsNonRoot: true
+        runAsUser: 65532
+        seccompProfile:
+          type: RuntimeDefault
+      topologySpreadConstraints:
+        - topologyKey: kubernetes.io/hostname
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels:
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
+              app.kubernetes.io/component: ingester
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels:
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
+              app.kubernetes.io/component: ingester
+      containers:
+        - name: clew
+          image: clewtrace/clew:0.5.0-dev
+          imagePullPolicy: IfNotPresent
+          command: [clew]
+          args:
+            - --config=/etc/clew/config/clew.yaml
+            - --set=ring.zone=c
+          env:
+            - name: POD_NAME
+              valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            - name: POD_IP
+              valueFrom: {fieldRef: {fieldPath: status.podIP}}
+            - name: INGESTER_SETS
+              value: traces-clew-ingester-a traces-clew-ingester-b traces-clew-ingester-c
+            - name: S3_ACCESS_KEY_ID
+              valueFrom: {secretKeyRef: {name: "bucket", key: access_key_id, optional: true}}
+            - name: S3_ACCESS_KEY_SECRET
+              valueFrom: {secretKeyRef: {name: "bucket", key: access_key_secret, optional: true}}
+            - name: S3_BUCKET
+              valueFrom: {secretKeyRef: {name: "bucket", key: bucket, optional: false}}
+            - name: S3_ENDPOINT
+              valueFrom: {secretKeyRef: {name: "bucket", key: endpoint, optional: true}}
+            - name: S3_REGION
+              valueFrom: {secretKeyRef: {name: "bucket", key: region, optional: true}}
+          ports:
+            - {name: admin, containerPort: 3200, protocol: TCP}
+            - {name: internal, containerPort: 9096, protocol: TCP}
+            - {name: gossip, containerPort: 7946, protocol: TCP}
+            - {name: gossip-udp, containerPort: 7946, protocol: UDP}
+          readinessProbe:
+            httpGet: {path: /ready, port: admin, scheme: HTTP}
+            periodSeconds: 5
+            timeoutSeconds: 3
+          # Liveness avoids /ready, which depends on the whole cluster, so a restart would not help.
+          livenessProbe:
+            httpGet: {path: /metrics, port: admin, scheme: HTTP}
+            initialDelaySeconds: 30
+            periodSeconds: 30
+            timeoutSeconds: 10
+            failureThreshold: 5
+          lifecycle:
+            preStop:
+              exec:
+                command: [clew, leave, --config=/etc/clew/config/clew.yaml, --set=ring.zone=c, --stateful-set=traces-clew-ingester-c]
+          resources:
+            limits:
+              memory: 1Gi
+            requests:
+              cpu: 100m
+              memory: 512Mi
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+              - ALL
+            readOnlyRootFilesystem: true
+          volumeMounts:
+            - {name: config, mountPath: /etc/clew/config, readOnly: true}
+            - {name: data, mountPath: /var/lib/clew}
+      volumes:
+        - name: config
+          configMap: {name: traces-clew, items: [{key: ingester.yaml, path: clew.yaml}]}
+  volumeClaimTemplates:
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources: {requests: {storage: 10Gi}}
+---
+apiVersion: v1
+kind: Pod
+metadata:
+  name: traces-clew-verify
+  labels:
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
+    app.kubernetes.io/version: "0.5.0-dev"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: clew-0.5.0-dev
+  annotations:
+    helm.sh/hook: test
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+spec:
+  restartPolicy: Never
+  automountServiceAccountToken: false
+  securityContext:
+    fsGroup: 65532
+    fsGroupChangePolicy: OnRootMismatch
+    runAsGroup: 65532
+    runAsNonRoot: true
+    runAsUser: 65532
+    seccompProfile:
+      type: RuntimeDefault
+  containers:
+    - name: verify
+      image: clewtrace/clew:0.5.0-dev
+      imagePullPolicy: IfNotPresent
+      command: [clew, verify]
+      args:
+        - --endpoint=traces-clew-distributor:4317
+        - --query=http://traces-clew-frontend:3200
+        - --wait=30s
+      securityContext:
+        allowPrivilegeEscalation: false
+        capabilities:
+          drop:
+          - ALL
+        readOnlyRootFilesystem: true
+      resources: {requests: {cpu: 100m, memory: 64Mi}, limits: {memory: 256Mi}}
