@@ -220,6 +220,9 @@ type Series struct {
 	Values []*float64 `json:"values"`
 }
 
+// end returns the end of the last step.
+func (s *Series) end() int64 { return s.Start + s.Step*int64(len(s.Values)) }
+
 // Example identifies the span of one call.
 type Example struct {
 	TraceID string `json:"traceId"`

@@ -139,6 +139,7 @@ func (f *finder) readParts(ctx context.Context, fl *fleet, from int, services []
 	for i := range series {
 		values[i] = series[i].AttributeValues()
 	}
+	sources := map[*subject][]*rollups.Series{}
 	for place := range partKeys {
 		for i := range series {
 			s := &series[i]
@@ -157,8 +158,11 @@ func (f *finder) readParts(ctx context.Context, fl *fleet, from int, services []
 				known[id].part = p
 				all.of[operation] = append(all.of[operation], known[id])
 			}
-			known[id].addSpans(s)
+			sources[known[id]] = append(sources[known[id]], s)
 		}
+	}
+	for one, of := range sources {
+		one.setSpans(of)
 	}
 	all.count = len(known)
 	return all, nil
@@ -300,4 +304,18 @@ func (e *episode) isNew(steps []tally, known int) bool {
 	}
 	past := sum(steps[known : e.from-maxGapSteps])
 	return past.share(e.test) < (e.usual.share(e.test)+e.during.share(e.test))/2
+}
+
+// setSpans gives a new part its series. It allocates once, because points are large, and a version has those of all pods.
+func (s *subject) setSpans(series []*rollups.Series) {
+	points := 0
+	for _, one := range series {
+		points += len(one.Points)
+	}
+	if len(series) > 1 {
+		s.points = make([]rollups.Point, 0, points)
+	}
+	for _, one := range series {
+		s.addSpans(one)
+	}
 }

@@ -94,7 +94,7 @@ func (f *finder) incidents(ctx context.Context) (found []*group, err error) {
 		f.reportScreening(fl)
 		found, leads = f.splitRecent(ctx, fl, episodes, last.to)
 		if f.allGoOn(found) {
-			leads = slices.DeleteFunc(leads, f.canWait)
+			leads = slices.DeleteFunc(slices.Clone(leads), func(lead *group) bool { return f.canWait(lead, leads) })
 		}
 		if !f.request.SkipHourly { // it goes first, because a long range may use up most of the time
 			if hourly, err = f.longView(ctx, fl, f.request.Causes); err != nil {
@@ -130,16 +130,29 @@ func (f *finder) allGoOn(ongoing []*group) bool {
 
 // canWait reports whether the caller has a lead's incident with all of its spans, and its final form is not due.
 // Each look at it costs as much as the detection in the newest minutes.
-func (f *finder) canWait(lead *group) bool {
-	began, ended := lead.line.time(lead.since()), lead.line.time(lead.to)
-	if lead.ongoing || f.request.Followed.Sub(ended) < time.Minute || f.request.End.Sub(ended) >= Aftermath {
+func (f *finder) canWait(lead *group, leads []*group) bool {
+	r := &f.request
+	ended := lead.line.time(lead.to)
+	known := slices.DeleteFunc(slices.Clone(r.Ongoing), func(k *Finding) bool { return !lead.mayBePartOf(k) })
+	// Late spans can show a new incident or a worsening minutes after it, and its notification must not wait.
+	if lead.ongoing || r.Followed.Sub(ended) < time.Minute || len(known) == 0 {
 		return false
 	}
-	// Late spans can show a new incident or a worsening minutes after it, and its notification must not wait.
-	return slices.ContainsFunc(f.request.Ongoing, func(known *Finding) bool {
-		endedThen := known.Until > began.UnixMilli() && known.Since < ended.UnixMilli()
-		return endedThen && (lead.concerns(known.Service) || slices.Contains(known.Suffering, lead.lead().service.Name))
-	})
+	isDue := func(k *Finding) bool {
+		final := time.UnixMilli(k.Until).Add(Aftermath)
+		if r.End.Before(final) { // a symptom may end first, and another lead then brings the final form
+			return !slices.ContainsFunc(leads, func(o *group) bool { return o.mayBePartOf(k) && o.line.time(o.to).UnixMilli() >= k.Until })
+		}
+		wasLookedAt := r.Checked && !r.Followed.Before(final) && ended.Sub(time.UnixMilli(k.Until)) <= time.Minute
+		return !wasLookedAt || k.Series.end() < final.UnixMilli() || k.Example == nil
+	}
+	return r.End.Sub(ended) < Aftermath || !slices.ContainsFunc(known, isDue)
+}
+
+// mayBePartOf reports whether a group is in the time and in the services of a finding that has ended.
+func (g *group) mayBePartOf(known *Finding) bool {
+	endedThen := known.Until > g.line.time(g.since()).UnixMilli() && known.Since < g.line.time(g.to).UnixMilli()
+	return endedThen && (g.concerns(known.Service) || slices.Contains(known.Suffering, g.lead().service.Name))
 }
 
 // WithShareOfTime returns a context with a share of the time that is left.

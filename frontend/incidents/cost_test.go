@@ -249,6 +249,9 @@ func TestEndedIncidentIsNotExaminedInEveryRound(t *testing.T) {
 		if slices.ContainsFunc(described, func(m int) bool { return m >= 5 && m < 9 }) || slices.Max(described) < 9 {
 			t.Errorf("it was described %v minutes after its end", described)
 		}
+		if final := slices.DeleteFunc(slices.Clone(described), func(m int) bool { return m < 9 }); len(final) > 1 {
+			t.Errorf("it got its final form %v minutes after its end", final)
+		}
 		recorded, fresh := s.cardOf(s.page(), of), s.cardOf(s.ask(nil, opening, time.Now()), of)
 		if recorded.Summary != fresh.Summary || len(recorded.Series.Values) != len(fresh.Series.Values) {
 			t.Errorf("the record has %s\nand the spans give %s", recorded.Summary, fresh.Summary)

@@ -153,7 +153,8 @@ func (s *state) request(gaps []findings.Period, end time.Time) findings.Request 
 		return r
 	}
 	r.Start = r.Gaps[0].Start
-	lately := findings.Period{Start: end.Add(-overlap), End: end}
+	// The newest gap overlaps the round before, so the detection would take an incident at its start for unknown.
+	lately := findings.Period{Start: end.Add(-overlap - time.Minute), End: end}
 	for _, known := range s.Incidents {
 		if known.overlaps(lately) && !known.Retracted {
 			r.Ongoing = append(r.Ongoing, known.Finding.From(min(known.Finding.Since, known.foundSince())))
