@@ -185,6 +185,13 @@ func Pick(c Column, rows, dst []int32) []int32 {
 	return dst
 }
 
+// RowLister is an optional interface for a Column that knows which rows have a value without looking the values up.
+type RowLister interface {
+	Column
+	// RowsWithValue returns those rows in ascending order. It stores them in dst, which has one element per row.
+	RowsWithValue(dst []int32) []int32
+}
+
 // Finder is an optional interface for a text Column that can find a string without testing each value.
 type Finder interface {
 	Column

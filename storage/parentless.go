@@ -36,15 +36,36 @@ func ParentlessOf(ctx context.Context, b Batch) (*Parentless, error) {
 	if err != nil {
 		return nil, err
 	}
+	rows, err := ParentlessRows(ctx, b)
+	if err != nil {
+		return nil, err
+	}
+	out := NewParentless(b.Rows())
+	for row := range rows.Each {
+		out.Add(row, tree.Parent[row] == 0)
+	}
+	return out, nil
+}
+
+// ParentlessRows returns Parentless.All, for which no tree is needed.
+func ParentlessRows(ctx context.Context, b Batch) (Bitmap, error) {
+	if l, ok := b.(ParentlessLister); ok {
+		p, err := l.Parentless(ctx)
+		if err != nil {
+			return nil, err
+		}
+		return p.All, nil
+	}
 	parents, err := b.Column(ctx, Field{Of: OfParentID})
 	if err != nil {
 		return nil, err
 	}
-	out, numbers := NewParentless(b.Rows()), make([]int32, b.Rows())
+	numbers := make([]int32, b.Rows())
 	parents.Numbers(numbers)
+	out := NewBitmap(b.Rows())
 	for row, n := range numbers {
 		if n < 0 {
-			out.Add(row, tree.Parent[row] == 0)
+			out.Set(row)
 		}
 	}
 	return out, nil

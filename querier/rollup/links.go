@@ -180,7 +180,7 @@ func (q *query) readLinks(ctx context.Context, round []*linking) error {
 				return nil
 			}
 			l.links.Sort()
-			if err := q.findIn(ctx, l.links, views[k], l.part.Starts); err != nil {
+			if err := q.findIn(ctx, l.links, views[k], l.part.Starts, false); err != nil {
 				return err
 			}
 		}
@@ -236,17 +236,21 @@ func (q *query) findTargets(ctx context.Context, links *rollups.Links, live bool
 		return err
 	}
 	return q.set.Read(ctx, sources, func(ctx context.Context, k int, _ storage.Source) error {
-		return q.findIn(ctx, links, q.set.View(sources[k]), starts[sources[k]])
+		return q.findIn(ctx, links, q.set.View(sources[k]), starts[sources[k]], live)
 	})
 }
 
 // findIn looks for the targets of links in a source whose spans start within an extent.
-func (q *query) findIn(ctx context.Context, links *rollups.Links, v view.View, starts snapshot.Extent) error {
+func (q *query) findIn(ctx context.Context, links *rollups.Links, v view.View, starts snapshot.Extent, live bool) error {
 	ordinals, err := v.Ordinals(ctx, links.Traces(starts.From, starts.To))
 	if err != nil || len(ordinals) == 0 {
 		return err
 	}
-	return v.EachExcerpt(ctx, ordinals, q.prefetched(rollups.TargetFields(ctx), rollups.AllLinkFields(ctx)), links.Find)
+	usual := rollups.BlockTargetFields
+	if live {
+		usual = rollups.TargetFields
+	}
+	return v.EachExcerpt(ctx, ordinals, q.prefetched(usual(ctx), rollups.AllLinkFields(ctx)), links.Find)
 }
 
 // partsByTime gives the sum of the digests of the parts that have spans in any extent.

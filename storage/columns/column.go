@@ -2,6 +2,7 @@ package columns
 
 import (
 	"context"
+	"iter"
 	"slices"
 
 	"github.com/clewtrace/clew/storage"
@@ -23,7 +24,9 @@ func (b *batch) Column(ctx context.Context, f storage.Field) (storage.Column, er
 	case storage.OfService, storage.OfResource:
 		return b.tableColumn(f, b.r.resources, b.r.resourcesIn), nil
 	case storage.OfScope, storage.OfScopeName, storage.OfScopeVersion:
-		return b.interned(f, func(r *Row) uint32 { return r.Scope }), nil
+		t := b.s.table(f)
+		return b.narrowed(b.r.scopes, func(r *Row) uint32 { return r.Scope },
+			func(scope uint32) (storage.Value, bool) { return t.values[scope], t.has[scope] }), nil
 	case storage.OfSpan:
 		if storage.RowByRow(ctx) {
 			return b.lazyAttribute(f.Key), nil
@@ -36,8 +39,8 @@ func (b *batch) Column(ctx context.Context, f storage.Field) (storage.Column, er
 	case storage.OfStatus:
 		return b.statuses(), nil
 	case storage.OfFlags:
-		return b.numbered(func(r *Row) (uint64, bool) { return uint64(int32(r.Flags)), true },
-			func(flags uint64) storage.Value { return storage.Value{Type: storage.Int, Num: flags} }), nil
+		return b.narrowed(b.r.spanFlags, func(r *Row) uint32 { return r.Flags },
+			func(flags uint32) (storage.Value, bool) { return intValue(uint64(int32(flags))), true }), nil
 	case storage.OfWeight:
 		return b.weights(ctx)
 	}
@@ -84,11 +87,15 @@ func (b *batch) ids(flags uint8, of func(r *Row) *trace.SpanID) storage.Column {
 	})
 }
 
-// interned reads a field of an interned entry that rows refer to by number.
-func (b *batch) interned(f storage.Field, number func(r *Row) uint32) storage.Column {
-	t := b.s.table(f)
-	return b.numbered(func(r *Row) (uint64, bool) { i := number(r); return uint64(i), t.has[i] },
-		func(n uint64) storage.Value { return t.values[n] })
+// Parentless implements storage.ParentlessLister.
+func (b *batch) Parentless(context.Context) (*storage.Parentless, error) {
+	out := storage.NewParentless(b.Rows())
+	for row, flags := range b.r.flags {
+		if flags&hasParentID == 0 {
+			out.Add(row, b.r.tree.Parent[row] == 0)
+		}
+	}
+	return out, nil
 }
 
 // numbered reads a field whose values are identified by integer keys. value returns the value of a key.
@@ -133,21 +140,13 @@ func (b *batch) attribute(key string) storage.Column {
 	if rows <= len(b.r.rows)/rareAttribute {
 		return b.sparseAttribute(places)
 	}
-	byRow := make([]int32, len(b.r.rows))
+	byRow := slices.Repeat([]int32{-1}, len(b.r.rows))
 	var values []storage.Value
 	memos := map[uint32]*memo{} // by attribute column
 	var m *memo
 	last := none
-	var prefetcher slotPrefetcher
-	for i, shape := range b.r.shapes {
-		if i%prefetchRows == 0 {
-			prefetcher.touch(b, places, i)
-		}
-		p := places[shape]
-		if p.slot == 0 {
-			byRow[i] = -1
-			continue
-		}
+	for i := range b.prefetchedRows(places) {
+		p := places[b.r.shapes[i]]
 		if p.attr != last {
 			if m, last = memos[p.attr], p.attr; m == nil {
 				m = new(memo)
@@ -177,10 +176,8 @@ const rareAttribute = 32
 
 func (b *batch) sparseAttribute(places []place) storage.Column {
 	c := column.NewSparse(len(b.r.rows))
-	for i, shape := range b.r.shapes {
-		if p := places[shape]; p.slot != 0 {
-			c.Add(i, b.valueAt(i, p))
-		}
+	for i := range b.prefetchedRows(places) {
+		c.Add(i, b.valueAt(i, places[b.r.shapes[i]]))
 	}
 	return c
 }
@@ -198,23 +195,44 @@ func (b *batch) valueAt(row int, p place) storage.Value {
 // prefetchRows is the number of rows whose slots are loaded into the CPU cache together.
 const prefetchRows = 256
 
-// slotPrefetcher loads an attribute's slots for many rows together, so that their cache misses overlap.
-type slotPrefetcher struct {
-	addresses, slots [prefetchRows]uint32
-	sum              uint32
+// rowsWith stores in dst those of len(dst) rows, starting at from, that have an attribute. It has no branch, which the
+// CPU could not predict.
+func (b *batch) rowsWith(places []place, from int, dst []int32) []int32 {
+	n := uint64(0)
+	for i, shape := range b.r.shapes[from:][:len(dst)] {
+		dst[n] = int32(from + i)
+		n += -uint64(places[shape].slot) >> 63
+	}
+	return dst[:n]
 }
 
-// touch loads the slots of up to prefetchRows rows, starting at from.
-func (a *slotPrefetcher) touch(b *batch, places []place, from int) {
-	n := 0
-	for i := from; i < min(from+prefetchRows, len(b.r.rows)); i++ {
-		slot := places[b.r.shapes[i]].slot
-		a.addresses[n], a.slots[n] = b.r.slots[i], slot
-		n += int(min(slot, 1))
+// prefetchedRows yields the rows that have an attribute.
+func (b *batch) prefetchedRows(places []place) iter.Seq[int] {
+	return func(yield func(int) bool) {
+		var prefetcher slotPrefetcher
+		for from := 0; from < len(b.r.rows); from += prefetchRows {
+			for _, row := range prefetcher.touch(b, places, from) {
+				if !yield(int(row)) {
+					return
+				}
+			}
+		}
 	}
-	for k, address := range a.addresses[:n] {
-		a.sum += b.s.slots.peek(address, a.slots[k]-1)
+}
+
+// slotPrefetcher loads an attribute's slots for many rows together, so that their cache misses overlap.
+type slotPrefetcher struct {
+	rows [prefetchRows]int32
+	sum  uint32
+}
+
+// touch loads the slots of up to prefetchRows rows, starting at from, and returns the rows that have one.
+func (a *slotPrefetcher) touch(b *batch, places []place, from int) []int32 {
+	rows := b.rowsWith(places, from, a.rows[:min(prefetchRows, len(b.r.rows)-from)])
+	for _, row := range rows {
+		a.sum += b.s.slots.peek(b.r.slots[row], places[b.r.shapes[row]].slot-1)
 	}
+	return rows
 }
 
 // listed reads a field from the spans' extra bytes: the status message, or a field of events or links.
@@ -267,6 +285,9 @@ func (m *memo) number(key uint64, next int) (n int32, known bool) {
 
 // weights reads the weights from the spans' extra bytes.
 func (b *batch) weights(ctx context.Context) (storage.Column, error) {
+	if !b.r.mayHaveWeights {
+		return column.NewSparse(len(b.r.rows)), nil
+	}
 	return column.NewWeights(ctx, len(b.r.rows), func(row int) []byte {
 		if b.r.flags[row]&hasExtra == 0 {
 			return nil

@@ -89,6 +89,14 @@ func (c *lazy) Pick(rows, dst []int32) {
 	}
 }
 
+// RowsWithValue implements storage.RowLister.
+func (c *lazy) RowsWithValue(dst []int32) []int32 {
+	if c.places == nil {
+		return nil
+	}
+	return c.rowsWith(c.places, 0, dst)
+}
+
 func (c *lazy) Numbers(dst []int32) {
 	for row := range dst {
 		dst[row] = int32(c.Number(row))

@@ -8,7 +8,7 @@ import (
 
 // tabled is a storage.Column for a field of table entries, such as operations, whose numbers the run
 // already stores. Creating it does not scan the rows.
-type tabled[T uint8 | uint32] struct {
+type tabled[T uint8 | uint16 | uint32] struct {
 	rows    []T      // each row's table entry
 	numbers []int32  // each entry's value number, or -1 if it has no value
 	entries []uint32 // the table entry of each value number
@@ -16,7 +16,7 @@ type tabled[T uint8 | uint32] struct {
 }
 
 // newTabled returns a column for rows. in lists the distinct table entries that occur in rows.
-func newTabled[T uint8 | uint32](rows []T, in []uint32, t *table) *tabled[T] {
+func newTabled[T uint8 | uint16 | uint32](rows []T, in []uint32, t *table) *tabled[T] {
 	c := &tabled[T]{rows, make([]int32, len(t.values)), make([]uint32, 0, len(in)), t.values}
 	for _, entry := range in {
 		if c.numbers[entry] = -1; t.has[entry] {
@@ -67,19 +67,21 @@ const (
 	otherKind   uint8 = 7 // stands for all kinds that do not fit; also the mask of the kind
 )
 
-func (s *Set) flagsOf(row *Row) uint8 {
-	flags := uint8(min(uint32(row.Status), uint32(otherStatus)))
+// flagsOf also reports whether a span has any of the fields that SplitExtra returns as its rest.
+func (s *Set) flagsOf(row *Row) (flags uint8, hasRest bool) {
+	flags = uint8(min(uint32(row.Status), uint32(otherStatus)))
 	flags |= uint8(min(uint32(s.ops[row.Op].Kind), uint32(otherKind))) << kindShift
 	if !row.Parent.IsZero() {
 		flags |= hasParentID
 	}
 	if row.Extra.Len() == 0 {
-		return flags
+		return flags, false
 	}
-	if _, links, _, _ := SplitExtra(s.ExtraOf(row)); len(links) > 0 {
+	_, links, rest, _ := SplitExtra(s.ExtraOf(row))
+	if len(links) > 0 {
 		flags |= hasLinks
 	}
-	return flags | hasExtra
+	return flags | hasExtra, len(rest) > 0
 }
 
 func intValue(n uint64) storage.Value { return storage.Value{Type: storage.Int, Num: n} }
@@ -113,6 +115,42 @@ func (b *batch) flagged(shift, mask, in uint8) storage.Column {
 	}
 	for flags := range c.numbers {
 		c.numbers[flags] = numbers[uint8(flags)>>shift&mask]
+	}
+	return c
+}
+
+// tooWide stands for the numbers that a run does not copy. All flags that OTLP defines are below it.
+const tooWide = 1 << 10
+
+func narrow(n uint32) uint16 { return uint16(min(n, tooWide)) }
+
+// narrowed reads a field by the numbers that the run has copied with narrow. It reads the rows of the Set only if some
+// number is too wide.
+func (b *batch) narrowed(rows []uint16, number func(*Row) uint32, value func(n uint32) (v storage.Value, ok bool)) storage.Column {
+	var seen [tooWide + 1]bool
+	for _, n := range rows {
+		seen[n] = true
+	}
+	if seen[tooWide] {
+		return b.numbered(func(r *Row) (uint64, bool) {
+			_, ok := value(number(r))
+			return uint64(number(r)), ok
+		}, func(n uint64) storage.Value {
+			v, _ := value(uint32(n))
+			return v
+		})
+	}
+	c := &tabled[uint16]{rows: rows, numbers: make([]int32, tooWide)}
+	for n := range c.numbers {
+		if !seen[n] {
+			continue
+		}
+		c.numbers[n] = -1
+		if v, ok := value(uint32(n)); ok {
+			c.numbers[n] = int32(len(c.values))
+			c.entries = append(c.entries, uint32(len(c.values)))
+			c.values = append(c.values, v)
+		}
 	}
 	return c
 }

@@ -1,6 +1,10 @@
 package columns
 
-import "github.com/clewtrace/clew/storage"
+import (
+	"slices"
+
+	"github.com/clewtrace/clew/storage"
+)
 
 // maxDomain limits the number of values that Domain returns.
 const maxDomain = 1024
@@ -13,6 +17,7 @@ func (b *batch) Domain(f storage.Field) (values []storage.Value, null, ok bool) 
 		if len(b.r.opsIn) > maxDomain {
 			return nil, false, false
 		}
+		values = make([]storage.Value, 0, len(b.r.opsIn))
 		for _, op := range b.r.opsIn {
 			values = append(values, b.s.opValue(f.Of, op))
 		}
@@ -22,12 +27,15 @@ func (b *batch) Domain(f storage.Field) (values []storage.Value, null, ok bool) 
 		if len(t.values) > maxDomain {
 			return nil, false, false
 		}
+		if t.all {
+			return slices.Clip(t.values), false, true
+		}
 		for i, v := range t.values {
 			if t.has[i] {
 				values = append(values, v)
 			}
 		}
-		return values, !t.all, true
+		return values, true, true
 	case storage.OfSpan:
 		if b.placesIn(f.Key) == nil {
 			return nil, true, true
@@ -44,6 +52,7 @@ func (b *batch) Domain(f storage.Field) (values []storage.Value, null, ok bool) 
 			case !a.Type.HasDict() || len(values)+a.Dict.Len() > maxDomain:
 				return nil, false, false
 			default:
+				values = slices.Grow(values, a.Dict.Len())
 				for c := range uint32(a.Dict.Len()) {
 					values = append(values, ValueOf(a.Type, 0, a.Dict.Value(c)))
 				}

@@ -24,6 +24,9 @@ type run struct {
 	ops, shapes, resources []uint32
 	slots                  []uint32 // Row.Slots
 	flags                  []uint8
+	scopes, spanFlags      []uint16 // Row.Scope and Row.Flags; see narrow
+	// mayHaveWeights is false only if no span has a trace state.
+	mayHaveWeights bool
 	// The distinct operations, shapes and resources of the rows, and a bit for each status code and
 	// each kind that occurs.
 	opsIn, shapesIn, resourcesIn []uint32
@@ -43,7 +46,7 @@ type run struct {
 func (r *run) end() uint32 { return r.traces.Ordinal + uint32(len(r.traces.IDs)) }
 
 func (r *run) bytes() int64 {
-	return int64(49*cap(r.rows) + 40*cap(r.traces.IDs) + 4*(cap(r.opsIn)+cap(r.shapesIn)+cap(r.resourcesIn)))
+	return int64(53*cap(r.rows) + 40*cap(r.traces.IDs) + 4*(cap(r.opsIn)+cap(r.shapesIn)+cap(r.resourcesIn)))
 }
 
 // trace returns the row range [from, to) of the run's trace i.
@@ -104,6 +107,7 @@ func (m *runBuilder) runs(g segment) (out []*run) {
 func (m *runBuilder) start(t uint32, rows int) *run {
 	numbers := func() []uint32 { return make([]uint32, 0, rows) }
 	return &run{rows: numbers(), starts: make([]int64, 0, rows), durations: make([]int64, 0, rows), ops: numbers(), shapes: numbers(), resources: numbers(), slots: numbers(),
+		scopes: make([]uint16, 0, rows), spanFlags: make([]uint16, 0, rows),
 		flags: make([]uint8, 0, rows), traces: storage.TraceRows{Ordinal: t, Source: m.s.mark}, tree: storage.Tree{Parent: numbers(), Subtree: numbers()}}
 }
 
@@ -125,6 +129,9 @@ func (r *run) keep(from *run, i, j int) {
 	r.ops, r.shapes, r.resources = append(r.ops, from.ops[a:b]...), append(r.shapes, from.shapes[a:b]...), append(r.resources, from.resources[a:b]...)
 	r.slots, r.tree.Parent = append(r.slots, from.slots[a:b]...), append(r.tree.Parent, from.tree.Parent[a:b]...)
 	r.tree.Subtree = append(r.tree.Subtree, from.tree.Subtree[a:b]...)
+	r.scopes = append(r.scopes, from.scopes[a:b]...)
+	r.spanFlags = append(r.spanFlags, from.spanFlags[a:b]...)
+	r.mayHaveWeights = r.mayHaveWeights || from.mayHaveWeights
 }
 
 // order appends trace t, whose newest row is last-1.
@@ -140,9 +147,18 @@ func (m *runBuilder) order(r *run, t, last uint32) {
 	rows, starts, durations, flags := extend(&r.rows, n), extend(&r.starts, n), extend(&r.durations, n), extend(&r.flags, n)
 	ops, shapes, resources := extend(&r.ops, n), extend(&r.shapes, n), extend(&r.resources, n)
 	slots, parents := extend(&r.slots, n), extend(&r.tree.Parent, n)
+	scopes := extend(&r.scopes, n)
+	spanFlags := extend(&r.spanFlags, n)
 	for k, i := range w.tree.Order {
 		row := m.s.Row(w.rows[i])
-		rows[k], starts[k], durations[k], flags[k] = w.rows[i], int64(row.Start), row.Duration(), m.s.flagsOf(row)
+		rows[k] = w.rows[i]
+		starts[k] = int64(row.Start)
+		durations[k] = row.Duration()
+		scopes[k] = narrow(row.Scope)
+		spanFlags[k] = narrow(row.Flags)
+		var hasRest bool
+		flags[k], hasRest = m.s.flagsOf(row)
+		r.mayHaveWeights = r.mayHaveWeights || hasRest
 		ops[k], shapes[k], resources[k], slots[k] = row.Op, row.Shape, row.Resource, row.Slots
 		start, end = min(start, row.Start), max(end, row.EffectiveEnd())
 		up := w.tree.Parent[k]

@@ -64,7 +64,7 @@ func (b *ShardBatch) add(from *batch, content *xxhash.Digest) {
 	own.MinDuration, own.MaxDuration = min(own.MinDuration, all.MinDuration), max(own.MaxDuration, all.MaxDuration)
 }
 
-// Build copies the rows into a batch, at 49 bytes each. It is safe for concurrent use.
+// Build copies the rows into a batch, at 53 bytes each. It is safe for concurrent use.
 func (b *ShardBatch) Build() storage.Batch {
 	m := runBuilder{s: b.s.Set}
 	r := m.start(0, b.Rows)

@@ -41,7 +41,7 @@ func (s *Set) freeze() *Set {
 }
 
 // snapshot returns a view of the Set as it is now. It orders the traces that have grown since the last
-// snapshot, at about 0.2 µs per span. The result is cached, and takes 49 bytes per span and 40 per trace.
+// snapshot, at about 0.2 µs per span. The result is cached, and takes 53 bytes per span and 40 per trace.
 // Appends can run concurrently.
 func (s *Set) snapshot(ctx context.Context) (*snapshot, error) {
 	select {

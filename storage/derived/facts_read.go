@@ -120,21 +120,31 @@ func IsFactKey(key string) bool {
 func IsRevisionKey(key string) bool { return key == revisionField.Key }
 
 // ReadFacts returns the facts of each row of a batch, or nil if no span has any. It reads a column only if some row
-// needs it, and looks at each of its values at most once. The caller must not modify the result.
+// needs it. The caller must not modify the result.
 func ReadFacts(ctx context.Context, b storage.Batch) ([]Facts, error) {
 	if !FromContext(ctx).HasFacts() {
 		return nil, nil
 	}
 	k, keeps := b.(factKeeper)
 	if !keeps {
-		return computeFacts(ctx, b)
+		return computeFacts(ctx, b, anyKind)
 	}
 	kept, err := k.KeepFacts(ctx, func() (any, int64, error) {
-		facts, err := computeFacts(ctx, b)
+		facts, err := computeFacts(ctx, b, anyKind)
 		return facts, 24 + 4*int64(len(facts)), err
 	})
 	facts, _ := kept.([]Facts)
 	return facts, err
+}
+
+// ReadFactsOfKind is like ReadFacts, but the spans of other kinds may lack their facts. Producers and consumers need few
+// columns. kind is as in OTLP.
+func ReadFactsOfKind(ctx context.Context, b storage.Batch, kind int32) ([]Facts, error) {
+	_, isLive := b.(keeper) // it is counted from its spans, so all its facts are needed anyway
+	if isLive || !FromContext(ctx).HasFacts() {
+		return ReadFacts(ctx, b)
+	}
+	return computeFacts(ctx, b, signOfKind(kind))
 }
 
 // factKeeper is a batch that keeps its facts for later queries. They depend on no setting of the tenant. A view that
@@ -143,10 +153,12 @@ type factKeeper interface {
 	KeepFacts(ctx context.Context, compute func() (facts any, bytes int64, err error)) (any, error)
 }
 
-func computeFacts(ctx context.Context, b storage.Batch) ([]Facts, error) {
+func computeFacts(ctx context.Context, b storage.Batch, kinds signs) ([]Facts, error) {
 	r := signReaders.Get().(*signReader)
 	r.batch = b
+	r.kinds = kinds
 	defer r.release()
+	ctx = storage.WithRowByRow(ctx) // live spans then copy no values
 	for _, step := range []func(context.Context) error{r.readKinds, r.applyTests, r.readParents, r.readMeshNames} {
 		if err := step(ctx); err != nil {
 			return nil, err
@@ -158,11 +170,12 @@ func computeFacts(ctx context.Context, b storage.Batch) ([]Facts, error) {
 // signReader collects the signs of the rows of a batch.
 type signReader struct {
 	batch storage.Batch
+	kinds signs // no test applies to the spans of other kinds
 	byRow []signs
 	seen  signs // the union of byRow
 
-	numbers []int32 // scratch
-	byValue []signs // scratch
+	rows, numbers []int32 // scratch
+	byValue       []signs // scratch
 }
 
 var signReaders = sync.Pool{New: func() any { return new(signReader) }}
@@ -178,13 +191,14 @@ func (r *signReader) readKinds(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	r.byValue = append(r.byValue[:0], isInternal)
+	r.byValue = append(r.byValue[:0], r.kinds&isInternal)
 	for i := range kinds.Values() {
-		r.byValue = append(r.byValue, signOfKind(int32(kinds.Value(i).Num)))
+		r.byValue = append(r.byValue, r.kinds&signOfKind(int32(kinds.Value(i).Num)))
 	}
 	rows := r.batch.Rows()
 	r.byRow = slices.Grow(r.byRow[:0], rows)[:rows]
 	r.numbers = slices.Grow(r.numbers[:0], rows)[:rows]
+	r.rows = slices.Grow(r.rows[:0], rows)[:rows]
 	kinds.Numbers(r.numbers)
 	var seen signs
 	for row, n := range r.numbers {
@@ -216,7 +230,8 @@ func (r *signReader) isFew(values int) bool { return values <= len(r.byRow)/32 }
 // isRuledOut reports whether the batch knows that no value of a field gives a sign.
 func (r *signReader) isRuledOut(t *signTest, f storage.Field) bool {
 	values, _, known := r.batch.Domain(f)
-	return known && r.isFew(len(values)) && !slices.ContainsFunc(values, func(v storage.Value) bool { return t.signsOf(v) != 0 })
+	isWorthIt := known && (r.isFew(len(values)) || r.batch.Bytes(f) > 0)
+	return isWorthIt && !slices.ContainsFunc(values, func(v storage.Value) bool { return t.signsOf(v) != 0 })
 }
 
 func (r *signReader) apply(ctx context.Context, t *signTest, f storage.Field) error {
@@ -227,31 +242,71 @@ func (r *signReader) apply(ctx context.Context, t *signTest, f storage.Field) er
 	if err != nil || !r.mayGiveSigns(t, c) {
 		return err
 	}
-	c.Numbers(r.numbers)
-	var seen signs
-	for row, n := range r.numbers {
-		s := r.byValue[1+n]
-		if s == 0 || !t.appliesTo(r.byRow[row]) {
-			continue
-		}
-		if s == unexamined {
-			s = t.signsOf(c.Value(int(n)))
-			r.byValue[1+n] = s
-		}
-		r.byRow[row] |= s
-		seen |= s
+	if f.Of != storage.OfSpan && r.isFew(c.Values()) {
+		r.applyToAll(t, c)
+	} else {
+		r.applyToSome(t, c)
 	}
-	r.seen |= seen
 	return ctx.Err()
 }
 
+// applyToAll is for a field that most rows have, and whose values are examined. It has no branch, which the CPU could
+// not predict.
+func (r *signReader) applyToAll(t *signTest, c storage.Column) {
+	c.Numbers(r.numbers)
+	byValue := r.byValue
+	byRow := r.byRow[:len(r.numbers)]
+	var seen signs
+	for row, n := range r.numbers {
+		has := byRow[row]
+		has |= byValue[1+n].when(has.has(t.on)).when(!has.has(t.unless))
+		byRow[row] = has
+		seen |= has
+	}
+	r.seen = seen
+}
+
+func (r *signReader) applyToSome(t *signTest, c storage.Column) {
+	rows, numbers := r.rowsToTest(t, c)
+	for i, n := range numbers {
+		s := unexamined
+		known := &s
+		if int(1+n) < len(r.byValue) {
+			known = &r.byValue[1+n]
+		}
+		if *known == unexamined {
+			*known = t.signsOf(c.Value(int(n)))
+		}
+		r.byRow[rows[i]] |= *known
+		r.seen |= *known
+	}
+}
+
+// rowsToTest returns the rows that have a value and to which a test applies, and the numbers of their values.
+func (r *signReader) rowsToTest(t *signTest, c storage.Column) (rows, numbers []int32) {
+	if l, ok := c.(storage.RowLister); ok {
+		rows = slices.DeleteFunc(l.RowsWithValue(r.rows), func(row int32) bool { return !t.appliesTo(r.byRow[row]) })
+		return rows, storage.Pick(c, rows, r.numbers)
+	}
+	c.Numbers(r.numbers)
+	found := 0
+	for row, n := range r.numbers {
+		if n >= 0 && t.appliesTo(r.byRow[row]) {
+			r.rows[found] = int32(row)
+			r.numbers[found] = n
+			found++
+		}
+	}
+	return r.rows[:found], r.numbers[:found]
+}
+
 // mayGiveSigns resets byValue for a column, and examines the values at once if they are few. The first element is for
-// no value.
+// no value. A live column may have far more values than rows, and those get no element.
 func (r *signReader) mayGiveSigns(t *signTest, c storage.Column) bool {
 	r.byValue = append(r.byValue[:0], 0)
 	few := r.isFew(c.Values())
 	var all signs
-	for i := range c.Values() {
+	for i := range min(c.Values(), len(r.byRow)) {
 		s := unexamined
 		if few {
 			s = t.signsOf(c.Value(i))
@@ -267,12 +322,12 @@ func (r *signReader) readParents(ctx context.Context) error {
 	if !r.seen.has(needsParent) {
 		return nil
 	}
-	parentless, err := storage.ParentlessOf(ctx, r.batch)
+	parentless, err := storage.ParentlessRows(ctx, r.batch)
 	if err != nil {
 		return err
 	}
 	var ofRoots signs
-	for row := range parentless.All.Each {
+	for row := range parentless.Each {
 		r.byRow[row] |= isParentless
 		ofRoots |= r.byRow[row]
 	}
@@ -281,7 +336,7 @@ func (r *signReader) readParents(ctx context.Context) error {
 	}
 	stages, err := Stages(ctx, r.batch)
 	for row, stage := range stages {
-		r.byRow[row] |= signs(Staged).when(stage != NoStage && parentless.All.Has(row))
+		r.byRow[row] |= signs(Staged).when(stage != NoStage && parentless.Has(row) && r.byRow[row].has(r.kinds))
 	}
 	return err
 }
@@ -299,6 +354,9 @@ func (r *signReader) readMeshNames(ctx context.Context) error {
 		if name := services.Value(i).Text; strings.Contains(name, ".") {
 			dotted[1+i] = name
 		}
+	}
+	if slices.Max(dotted) == "" {
+		return nil
 	}
 	serviceOf := func(row int32) string { return dotted[1+services.Number(int(row))] }
 	rows := r.numbers[:0]

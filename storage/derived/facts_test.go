@@ -11,6 +11,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/columns"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
@@ -175,12 +176,22 @@ func (s *spans) facts(t *testing.T, rules *Rules) []Facts {
 	if err != nil {
 		t.Fatal(err)
 	}
+	byKind := map[ptrace.SpanKind][]Facts{}
+	for kind := range ptrace.SpanKind(8) {
+		byKind[kind-1], err = ReadFactsOfKind(NewContext(t.Context(), rules), plainBatch{b}, int32(kind-1))
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
 	all := make([]Facts, len(places))
 	for row, place := range places {
 		rs := s.td.ResourceSpans().At(place)
 		scope := rs.ScopeSpans().At(0)
 		span := scope.Spans().At(0)
 		all[place] = SpanFacts(rules, span, scope.Scope(), rs.Resource())
+		if some := byKind[span.Kind()]; some == nil && all[place] != 0 || some != nil && some[row] != all[place] {
+			t.Fatalf("%v %q with %v differs among its kind", span.Kind(), span.Name(), span.Attributes().AsRaw())
+		}
 		if byRow != nil && byRow[row] != all[place] || storage.ValueAt(revisions, row).Text != SpanRevision(span) {
 			t.Fatalf("%v %q with %v differs in a batch", span.Kind(), span.Name(), span.Attributes().AsRaw())
 		}
@@ -285,6 +296,13 @@ func TestGuessFacts(t *testing.T) {
 	}
 }
 
+// plainBatch has none of the shortcuts of live spans.
+type plainBatch struct{ storage.Batch }
+
+func (b plainBatch) Column(_ context.Context, f storage.Field) (storage.Column, error) {
+	return b.Batch.Column(context.Background(), f)
+}
+
 // refusingBatch fails to read some attributes.
 type refusingBatch struct {
 	storage.Batch
@@ -310,5 +328,32 @@ func TestFactsReadLargeColumnsOnDemand(t *testing.T) {
 		if (err != nil) != reads {
 			t.Errorf("%s: %v", line, err)
 		}
+	}
+}
+
+func TestFactsOfOneKindReadNoColumnsOfOthers(t *testing.T) {
+	b, _ := spansOfLines(t, "Server GET | url.path=/users/7", "Producer send").batch(t)
+	for kind, reads := range map[ptrace.SpanKind]bool{ptrace.SpanKindServer: true, ptrace.SpanKindProducer: false} {
+		_, err := ReadFactsOfKind(t.Context(), refusingBatch{b, []string{"url.path"}}, int32(kind))
+		if (err != nil) != reads {
+			t.Errorf("%v: %v", kind, err)
+		}
+	}
+}
+
+// The values of a live column are those of all batches.
+func TestFactsWithMoreValuesThanRows(t *testing.T) {
+	all := newSpans()
+	for i := range 100 {
+		all.addLine(t, "Server GET | url.path=/"+strings.Repeat("a", i+1)+[]string{"/healthz", "/cart"}[i%2])
+		all.td.ResourceSpans().At(i).ScopeSpans().At(0).Spans().At(0).SetTraceID([16]byte(slices.Repeat([]byte{byte(2*i + 1)}, 16)))
+	}
+	whole, _ := all.batch(t)
+	shards, _ := columns.ShardOf([]storage.Batch{whole}, storage.Shard{Of: 2})
+	b := shards[0].Build()
+	got, err := ReadFacts(t.Context(), b)
+	want, _ := ReadFacts(t.Context(), plainBatch{b})
+	if err != nil || b.Rows() == whole.Rows() || !slices.Contains(got, HealthPath) || !slices.Equal(got, want) {
+		t.Errorf("got %x, %v; want %x", got, err, want)
 	}
 }

@@ -1,6 +1,7 @@
 package rollups
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -34,7 +35,8 @@ type columns struct {
 	parentIDs             storage.Column
 	httpStatus            []numbering.Column // nil until httpFailed reads the columns
 	others                map[storage.Field]storage.Column
-	environments          numbering.Column // see readEnvironments
+	environments          numbering.Column                   // see readEnvironments
+	factsByKind           [kindConsumer + 1]*[]derived.Facts // see factsOfLinkEnd
 	*computed
 
 	// For peers.
@@ -138,11 +140,29 @@ const edgeFacts = derived.ProbeFacts | derived.Blocking | derived.Proxy
 // factsOfEnd returns the edgeFacts of a span. The facts are read on first use.
 func (c *columns) factsOfEnd(row int, kind int32) derived.Facts {
 	c.readFacts()
-	if c.facts == nil || c.facts[row] == 0 {
+	return c.edgeFactsIn(c.facts, row, kind)
+}
+
+// factsOfLinkEnd is factsOfEnd for the few spans that links join. It reads only what the facts of their kinds depend on.
+func (c *columns) factsOfLinkEnd(row int, kind int32) derived.Facts {
+	stored := int32(storage.ValueAt(c.kind, row).Num)
+	if stored < kindServer || stored > kindConsumer {
+		stored = kindInternal
+	}
+	if c.factsByKind[stored] == nil {
+		facts, err := derived.ReadFactsOfKind(c.ctx, c.batch, stored)
+		c.err = cmp.Or(c.err, err)
+		c.factsByKind[stored] = &facts
+	}
+	return c.edgeFactsIn(*c.factsByKind[stored], row, kind)
+}
+
+func (c *columns) edgeFactsIn(byRow []derived.Facts, row int, kind int32) derived.Facts {
+	if byRow == nil || byRow[row] == 0 {
 		return 0
 	}
-	facts := c.facts[row] & (derived.ProbeFacts | derived.Proxy)
-	if derived.ClassOf(c.facts[row], kind, c.namesParent(row)) == derived.ClassWait {
+	facts := byRow[row] & (derived.ProbeFacts | derived.Proxy)
+	if derived.ClassOf(byRow[row], kind, c.namesParent(row)) == derived.ClassWait {
 		facts |= derived.Blocking
 	}
 	return facts
@@ -199,7 +219,7 @@ func (c *columns) span(row int) span {
 		start: uint64(c.starts[row]), duration: c.durations[row], weight: c.weight(row),
 	}
 	s.httpFailed = s.kind == kindServer && c.httpFailed(row)
-	s.facts = c.factsOfEnd(row, s.kind)
+	s.facts = c.factsOfLinkEnd(row, s.kind)
 	return s
 }
 

@@ -5,6 +5,8 @@ import (
 	"math/bits"
 	"slices"
 	"sort"
+
+	"github.com/clewtrace/clew/storage"
 )
 
 // Histogram counts durations. The zero value is empty.
@@ -245,3 +247,37 @@ func Rank(q, n float64) float64 { return q * n * (1 - 1e-12) }
 func (h *Histogram) Seconds() float64 { return h.nanoseconds() / 1e9 }
 
 func (h *Histogram) nanoseconds() float64 { return float64(h.SumHigh)*(1<<64) + float64(h.SumLow) }
+
+// HistogramSum adds up many histograms faster than Histogram.Add, with the same result. It has a place for every bucket,
+// so it should be reused. The zero value is empty.
+type HistogramSum struct {
+	sum    Histogram // without counts
+	counts []float64 // by bucket
+	used   storage.Bitmap
+}
+
+// Add adds the durations of a histogram.
+func (s *HistogramSum) Add(h *Histogram) {
+	if s.counts == nil {
+		s.counts = make([]float64, len(bounds))
+		s.used = storage.NewBitmap(len(bounds))
+	}
+	s.sum.addSum(h.SumHigh, h.SumLow)
+	for _, c := range h.Counts {
+		s.counts[c.Bucket] += c.Count
+		s.used.Set(int(c.Bucket))
+	}
+}
+
+// MoveTo replaces a histogram with the sum, which becomes empty. It reuses the histogram's memory.
+func (s *HistogramSum) MoveTo(h *Histogram) {
+	counts := slices.Grow(h.Counts[:0], s.used.Count())
+	for b := range s.used.Each {
+		counts = append(counts, BucketCount{Bucket(b), s.counts[b]})
+		s.counts[b] = 0
+	}
+	clear(s.used)
+	*h = s.sum
+	h.Counts = counts
+	s.sum = Histogram{}
+}

@@ -89,3 +89,25 @@ func TestQuantiles(t *testing.T) {
 		}
 	}
 }
+
+func TestHistogramSumEqualsAdd(t *testing.T) {
+	rng := rand.New(rand.NewPCG(testseed.New(t), 0))
+	var sum HistogramSum
+	var got Histogram
+	for n := range 20 {
+		var want Histogram
+		for range n {
+			var h Histogram
+			for range rng.IntN(100) {
+				h.Observe(rng.Int64() >> rng.IntN(64))
+			}
+			h.scale(1 + rng.Float64())
+			want.Add(&h)
+			sum.Add(&h)
+		}
+		sum.MoveTo(&got)
+		if !got.equal(&want) {
+			t.Fatalf("got %v, want %v", got, want)
+		}
+	}
+}

@@ -95,13 +95,17 @@ var LinkFields = append(naming.FieldsOf(naming.Operation, naming.MessagingSystem
 
 // TargetFields returns the fields that Find usually reads.
 func TargetFields(ctx context.Context) []storage.Field {
+	return withFields(BlockTargetFields(ctx), derived.FactFields(ctx))
+}
+
+// BlockTargetFields is TargetFields for a block. Its index rules out most fields of facts, so they are read on demand.
+func BlockTargetFields(ctx context.Context) []storage.Field {
 	return append(endFields(ctx), storage.Field{Of: storage.OfSpanID})
 }
 
 func endFields(ctx context.Context) []storage.Field {
-	fields := slices.Concat(SpanFields, []storage.Field{namespaceField, nameField}, naming.FieldsOf(naming.Template, naming.Destination, naming.Operation),
-		derived.EnvironmentFields(ctx))
-	return withFields(fields, derived.FactFields(ctx))
+	return slices.Concat(SpanFields, []storage.Field{namespaceField, nameField, {Of: storage.OfScopeName}},
+		naming.FieldsOf(naming.Template, naming.Destination, naming.Operation), derived.EnvironmentFields(ctx))
 }
 
 // Gather records the links of some rows of batch n, and the create and receive spans among these rows.
@@ -123,7 +127,11 @@ func (l *Links) Gather(ctx context.Context, n int, b storage.Batch, rows storage
 		return err
 	}
 	places := tracesWith(own, linking)
-	few, in, err := storage.ExcerptOf(ctx, b, places, endFields(ctx))
+	fields := endFields(ctx)
+	if _, remote := b.(storage.Evaluator); remote { // it rules out no field
+		fields = withFields(fields, derived.FactFields(ctx))
+	}
+	few, in, err := storage.ExcerptOf(ctx, b, places, fields)
 	if err != nil {
 		return err
 	}
@@ -131,7 +139,7 @@ func (l *Links) Gather(ctx context.Context, n int, b storage.Batch, rows storage
 	if err != nil {
 		return err
 	}
-	c, err := readEnds(ctx, few)
+	c, err := readEnds(ctx, few, derived.FactFields(ctx)...)
 	if err != nil {
 		return err
 	}

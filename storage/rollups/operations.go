@@ -80,7 +80,7 @@ type operations struct {
 	names, operations           storage.Column
 	services, namespaces, state numbering.Column
 	kinds, statuses             numbering.Column
-	parents                     []int32 // by row; negative without a parent ID
+	parentless                  storage.Bitmap
 	others                      attributeSets
 	admitted                    numbering.Memo[[2]int32, admission] // by service and operation; empty if nothing is folded
 	staged                      numbering.Memo[stageAndPeer, int32] // the values are those of series.staged
@@ -114,11 +114,8 @@ func readOperations(ctx context.Context, b storage.Batch, v View, attributes []s
 	if v.By&ByState != 0 {
 		o.state = numbering.NewColumn(c.column(serviceNameField), stateOfServiceName)
 	}
-	if v.By&ByNoParent != 0 {
-		o.parents = make([]int32, b.Rows())
-		if ids := c.column(storage.Field{Of: storage.OfParentID}); ids != nil {
-			ids.Numbers(o.parents) // row by row, each ID would be loaded
-		}
+	if v.By&ByNoParent != 0 && c.err == nil {
+		o.parentless, c.err = storage.ParentlessRows(c.ctx, c.batch)
 	}
 	if v.Needs()&ByEnvironment != 0 {
 		c.readEnvironments()
@@ -228,7 +225,7 @@ func (o *operations) each(set storage.Bitmap, first func(Key), yield func(rows, 
 			if s.facts.Has(derived.Proxy) {
 				s.revision = o.revision(int(row))
 			}
-			if o.parents != nil && o.parents[row] < 0 {
+			if o.parentless != nil && o.parentless.Has(int(row)) {
 				s.state |= int32(NoParent)
 			}
 			if o.hasStage(int(row)) {

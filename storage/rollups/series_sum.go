@@ -74,14 +74,18 @@ func (s *seriesSum) add(e Entry, omit []Minute) {
 			u.skipPoint()
 			continue
 		}
-		counts := [...]int64{u.signed(), u.signed(), u.signed(), u.signed()}
-		server, client := u.histograms()
 		step, ok := s.view.StepOf(minute)
 		for len(omit) > 0 && omit[0] < step {
 			omit = omit[1:]
 		}
-		if !ok || u.bad || len(omit) > 0 && omit[0] == step {
+		if !ok || len(omit) > 0 && omit[0] == step {
+			u.skipPoint()
 			continue
+		}
+		counts := u.wholeCounts()
+		server, client := u.histograms()
+		if u.bad {
+			return
 		}
 		at = s.placeOf(step, at)
 		sum := s.steps[at]
@@ -92,6 +96,15 @@ func (s *seriesSum) add(e Entry, omit []Minute) {
 			sum.histograms = append(sum.histograms, [2][]byte{server, client})
 		}
 	}
+}
+
+// wholeCounts reads the counts of a point, which nearly always are positive and have one byte each.
+func (u *unpacker) wholeCounts() [4]int64 {
+	if b := u.left; len(b) > 4 && (b[0]|b[1]|b[2]|b[3])&0x81 == 0 {
+		u.left = b[4:]
+		return [...]int64{int64(b[0] >> 1), int64(b[1] >> 1), int64(b[2] >> 1), int64(b[3] >> 1)}
+	}
+	return [...]int64{u.signed(), u.signed(), u.signed(), u.signed()}
 }
 
 // placeOf returns the index of a step, which it adds if it is new. It is usually at or just after near.
