@@ -70,6 +70,10 @@ type Overview struct {
 	first      rollups.Minute // of the first point of any series
 	services   map[rollups.Key]*serviceTrack
 	operations map[rollups.Key]*operationTrack // nil if they are not wanted
+
+	// Scratch space.
+	sum  rollups.HistogramSum
+	step rollups.Histogram
 }
 
 // track holds the calls of one row.
@@ -127,7 +131,8 @@ func (o *Overview) Add(series []rollups.Series) {
 			}
 		}
 		for t, series := range rows {
-			t.add(series, o.window.From)
+			o.addCalls(t, series)
+			o.addLinePoints(t, series)
 		}
 	}
 }
@@ -169,18 +174,46 @@ func (o *Overview) First() rollups.Minute { return o.first }
 // first span may be late in its point.
 func (o *Overview) SetFirst(m rollups.Minute) { o.first = m }
 
-// add adds all series of some steps. The current period begins at minute now.
-func (t *track) add(series []*rollups.Series, now rollups.Minute) {
-	steps := map[rollups.Minute]*rollups.Point{}
-	for _, s := range series {
-		for i := range s.Points {
-			p := &s.Points[i]
-			t.counts.at(p.Minute, now).addSpans(&s.Key, p)
-			entry(steps, p.Minute).Add(p)
+// addCalls adds all series of some steps to the totals of both periods.
+func (o *Overview) addCalls(t *track, series []*rollups.Series) {
+	for period := range t.counts {
+		total := &t.counts[period]
+		o.sum.Add(&total.durations)
+		for _, s := range series {
+			for i := range s.Points {
+				if p := &s.Points[i]; t.counts.at(p.Minute, o.window.From) == total {
+					total.AddPoint(p)
+					total.httpErrors += traffic.HTTPErrors(&s.Key, p)
+					o.sum.Add(&p.Durations)
+				}
+			}
 		}
+		o.sum.MoveTo(&total.durations)
 	}
-	for at, p := range steps {
-		t.points = append(t.points, linePoint{at, p.Calls, p.Errors, p.Durations.Quantile(.5), p.Durations.Quantile(.95)})
+}
+
+// addLinePoints adds a point for each step that some series have.
+func (o *Overview) addLinePoints(t *track, series []*rollups.Series) {
+	left := make([][]rollups.Point, len(series))
+	for i, s := range series {
+		left[i] = s.Points
+	}
+	for len(left) > 0 {
+		first := slices.MinFunc(left, func(a, b []rollups.Point) int { return cmp.Compare(a[0].Minute, b[0].Minute) })
+		step := linePoint{minute: first[0].Minute}
+		o.step = rollups.Histogram{Counts: o.step.Counts[:0]}
+		for i, points := range left {
+			if p := &points[0]; p.Minute == step.minute {
+				step.calls += p.Calls
+				step.errors += p.Errors
+				o.step.Add(&p.Durations)
+				left[i] = points[1:]
+			}
+		}
+		step.p50 = o.step.Quantile(.5)
+		step.p95 = o.step.Quantile(.95)
+		t.points = append(t.points, step)
+		left = slices.DeleteFunc(left, func(points []rollups.Point) bool { return len(points) == 0 })
 	}
 }
 
@@ -320,6 +353,9 @@ func (o *Overview) lines(w Window, known []linePoint) (l Lines) {
 		if p.minute >= w.From && p.minute < w.To {
 			points[w.pointOf(p.minute)] = p
 		}
+	}
+	for _, line := range []*[]Value{&l.Rate, &l.Errors, &l.P50, &l.P95} {
+		*line = make([]Value, 0, len(points))
 	}
 	none, firstCalls := Value(math.NaN()), slices.IndexFunc(points, func(p linePoint) bool { return p.calls > 0 })
 	for i, p := range points {
