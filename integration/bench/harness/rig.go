@@ -79,6 +79,8 @@ type Traffic struct {
 	End    time.Time
 	// Fleet retries some requests and pauses some traces, as real fleets do.
 	Fleet bool
+	// System is the simulated system. The zero value means the shop.
+	System loadgen.Fleet
 	// IDsInNames is the share of spans with an ID in their name.
 	IDsInNames float64
 	// Environment is that of all services, or production if it is empty.
@@ -106,6 +108,7 @@ func (r *Rig) Config(t *Traffic) loadgen.Config {
 	cfg := loadgen.DefaultConfig()
 	cfg.Seed, cfg.Spans, cfg.Watch = t.Seed, t.Spans, t.Watch
 	cfg.Environment, cfg.Sequel, cfg.Faults = t.Environment, t.Sequel, t.Faults
+	cfg.Fleet = t.System
 	if t.IDsInNames > 0 {
 		cfg.IDsInNames, cfg.IDsWithoutRoute = t.IDsInNames, 0.5
 	}
