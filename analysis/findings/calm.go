@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
@@ -91,22 +92,37 @@ func (g *group) reportedBaseline() *Interval {
 	return &Interval{start.UnixMilli(), end.UnixMilli()}
 }
 
-// troubledBefore marks the steps of the episodes in the service of e that had ended when it began. One that goes on is
-// a part of what is usual for e.
-func (fl *fleet) troubledBefore(e *episode) []bool {
-	return fl.troubledSteps(func(u unrest) bool { return u.service == nodeOf(e.service) && u.from < e.from-1 && u.to <= e.from+1 })
+// troubledBefore marks the steps of the episodes in a service that had ended when e began. One that goes on is a part of
+// what is usual for e.
+func (fl *fleet) troubledBefore(e *episode, service traffic.Service) []bool {
+	return fl.troubledSteps(func(u unrest) bool { return u.service == nodeOf(service) && u.from < e.from-1 && u.to <= e.from+1 })
 }
 
-// cleanBaselines removes earlier incidents from the baselines of episodes, if enough is left. The detector has only
-// skipped those of the same subject, but a baseline is also applied to the spans below and above its calls.
+// baselineFor returns the baseline of an episode without the earlier incidents in a service, if enough is left.
+func (fl *fleet) baselineFor(service traffic.Service, e *episode) []int {
+	troubled := fl.troubledBefore(e, service)
+	calm := slices.DeleteFunc(slices.Clone(e.baselineSteps), func(step int) bool { return troubled[step] })
+	if len(calm) < minCalmSteps {
+		return e.baselineSteps
+	}
+	return calm
+}
+
+// usualOf adds up the calls, errors and seconds of any subject in the calm time before an episode.
+func (fl *fleet) usualOf(s *subject, e *episode) tally {
+	calm := fl.baselineFor(s.service, e)
+	return fl.sumOf(s.points, func(step int) bool { return slices.Contains(calm, step) })
+}
+
+// cleanBaselines removes earlier incidents from the baselines of episodes. The detector has only skipped those of the
+// same subject and kind, but a baseline is also applied to the spans below its calls.
 func (fl *fleet) cleanBaselines(episodes []*episode) {
 	for _, e := range episodes {
 		if e.isCount() || e.as == Creep || e.isFailingJob() || e.part != (part{}) {
 			continue
 		}
-		troubled := fl.troubledBefore(e)
-		calm := slices.DeleteFunc(slices.Clone(e.baselineSteps), func(step int) bool { return troubled[step] })
-		if len(calm) == len(e.baselineSteps) || len(calm) < minCalmSteps {
+		calm := fl.baselineFor(e.service, e)
+		if len(calm) == len(e.baselineSteps) {
 			continue
 		}
 		usual := sumAt(fl.line.tallies(nil, e.points), calm)

@@ -74,7 +74,9 @@ func (e *episode) harmIn(during *tally) *Harm {
 	if e.what() == Slow && bad > 0 {
 		// The median of the slow calls keeps a few unrelated outliers from adding to the harm.
 		before, now := slowCalls(e.test, &e.usual, during)
-		added = max(added, during.Calls*e.delayedShare(during, now-before))
+		if e.mayHideDelays(during, now-before) {
+			added = max(added, during.Calls*e.delayedShare(during, now-before))
+		}
 		bad = here * max(bad, added)
 		h = &Harm{Delayed: min(added, bad), Waited: max(min(during.excess(&e.usual, Slow), bad*(now-before)), 0)}
 	}
@@ -84,15 +86,25 @@ func (e *episode) harmIn(during *tally) *Harm {
 	return h
 }
 
+// mayHideDelays reports whether the test of an episode can miss calls that have lost about some seconds. It does not if
+// they are clearly apart: hardly any call was that slow before, and no more than usual stay just below its bound.
+func (e *episode) mayHideDelays(during *tally, delay float64) bool {
+	added := func(t test) float64 { return during.share(t) - e.usual.share(t) }
+	isApart := e.usual.share(e.test) < minSlowShare && delay > float64(e.test.bound())/1e9
+	return !isApart || e.test > 0 && added(e.test-1) > (1+minSlowShare)*added(e.test)
+}
+
 // delayedShare estimates the share of some calls that an episode has delayed, of which the slow ones have lost the
 // given seconds. Its test misses the calls that stay below the bound, and those that would be above it anyway.
 //
 // A delay makes the fast calls rarer by the share that it hits. That is too much if it hits only fast calls, or if the
-// others have merely drifted. So the share must also show in as many quantiles.
+// others have merely drifted. So bounds far below the delay do not count, and the share must also show in as many
+// quantiles.
 func (e *episode) delayedShare(during *tally, delay float64) float64 {
 	var rarer, later float64
 	for t := range e.test + 1 {
-		if fast := 1 - e.usual.share(t); fast >= minFastShare {
+		isNearDelay := 2*float64(t.bound())/1e9 > minDelayShare*delay
+		if fast := 1 - e.usual.share(t); fast >= minFastShare && isNearDelay {
 			rarer = max(rarer, 1-(1-during.share(t))/fast)
 		}
 	}
@@ -243,7 +255,7 @@ func (g *group) excessFailures(e *episode, spans []*span) (excess float64) {
 		if operation == nil { // a service whose rollups were not read
 			return math.Inf(1)
 		}
-		usual := g.fleet.sumOf(operation.points, e.inBaseline)
+		usual := g.fleet.usualOf(operation, e)
 		during := g.fleet.sumOf(operation.points, func(step int) bool { return step >= from && step < to })
 		if usual.Calls == 0 || usual.exceededBy(failed, &during.Sample, during.bad[failed]) >= minLikeEvidence {
 			excess += during.excess(&usual, Errors)
@@ -360,8 +372,9 @@ func (g *group) entryShares(kind Kind, reaches func(*span) bool) map[*subject]fl
 	return shares
 }
 
-// riseAtEntries adds up the harmed calls of the operations of entryShares, and of the rare ones beside them.
-func (g *group) riseAtEntries(shares map[*subject]float64, harmed func(*subject) float64) (rise float64) {
+// riseAtEntries adds up the harmed calls of the operations of entryShares, and of the rare ones beside them. atMost
+// includes all beside them.
+func (g *group) riseAtEntries(shares map[*subject]float64, harmed func(*subject) float64) (rise, atMost float64) {
 	type layer struct {
 		traffic.Service
 		kind    int32
@@ -382,43 +395,45 @@ func (g *group) riseAtEntries(shares map[*subject]float64, harmed func(*subject)
 		if share == 0 {
 			continue
 		}
+		n := harmed(s)
+		atMost += share * max(n, 0)
 		// The sample misses operations whose bad calls are too few for an episode of their own.
-		if n := harmed(s); isReached || n < 2*minBadCalls {
+		if isReached || n < 2*minBadCalls {
 			rise += share * n
 		}
 	}
-	return rise
+	return rise, atMost
 }
 
-// maxUsualFailures is the share of failures above which an entry point was probably not healthy in a baseline.
-const maxUsualFailures = 0.05
-
 // refineLosses replaces the estimate of lost requests by the rise of failures at the entry points, if they differ only
-// as a sample does.
+// as a sample does. Where the rollups show every lost request, no more can be lost than they have.
 func (g *group) refineLosses() {
-	var expected float64
-	rise := g.riseAtEntries(g.entryShares(Errors, (*span).failsEntry), func(s *subject) float64 {
-		usual := g.fleet.sumOf(s.points, g.lead().inBaseline)
+	rise, atMost := g.riseAtEntries(g.entryShares(Errors, (*span).failsEntry), func(s *subject) float64 {
+		usual := g.fleet.usualOf(s, g.lead())
 		during := g.fleet.sumOf(s.points, func(step int) bool { return step >= g.since() && step < g.measuredTo() })
-		excess := during.excess(&usual, Errors)
-		if usual.share(failed) > maxUsualFailures {
-			expected += during.bad[failed] - excess
-		}
-		return excess
+		return during.excess(&usual, Errors)
 	})
-	if g.ofUsers.Lost > rise && g.ofUsers.Lost <= math.Ceil(rise+expected) { // an earlier fault may be in the baseline
-		return
-	}
-	if math.Abs(g.ofUsers.Lost-rise) <= sampleError*rise {
+	switch {
+	case math.Abs(g.ofUsers.Lost-rise) <= sampleError*rise:
 		g.ofUsers.Lost = rise
+	case atMost >= minBadCalls && g.lossesAreErrors():
+		g.ofUsers.Lost = min(g.ofUsers.Lost, atMost)
 	}
+}
+
+// lossesAreErrors reports whether the entry point of each lost request in the sample is an error in rollups that were read.
+func (g *group) lossesAreErrors() bool {
+	return !slices.ContainsFunc(g.episodes(), func(e *episode) bool {
+		entries, _ := entriesOf(g.sampleOf(e), (*span).failsEntry)
+		return slices.ContainsFunc(entries, func(s *span) bool { return !s.failed || g.fleet.operation(s.identity) == nil })
+	})
 }
 
 // refineDelays adds the delayed requests of entry points that are too rare for an episode of their own. It never lowers
 // the estimate, because a small delay is lost in the noise there.
 func (g *group) refineDelays() {
 	period := &episode{from: g.since(), to: g.measuredTo(), baselineSteps: g.lead().baselineSteps, verdict: &verdict{what: Slow}}
-	rise := g.riseAtEntries(g.entryShares(Slow, (*span).holdsUpEntry), func(s *subject) float64 {
+	rise, _ := g.riseAtEntries(g.entryShares(Slow, (*span).holdsUpEntry), func(s *subject) float64 {
 		like := g.fleet.episodeLike(period, s)
 		if like == nil {
 			return 0

@@ -178,7 +178,7 @@ func (s *sampler) readBaseline(ctx context.Context, e *episode) error {
 		return nil
 	}
 	fl := s.fleet
-	first, last := calmRange(e.cleanBaseline(), fl.troubledBefore(e))
+	first, last := calmRange(e.cleanBaseline(), fl.troubledBefore(e, e.service))
 	from, to := fl.readable(max(first, e.baselineSteps[0]), last, true)
 	stored := e.usual.StoredCalls * to.Sub(from).Minutes() / float64(len(e.baselineSteps)*int(fl.line.step))
 	_, err := s.finder.read(ctx, s.sample, fl.spansOfCalls(e), periodOf(from, to), stored)
