@@ -267,7 +267,7 @@ func (fl *fleet) episodeLike(e *episode, s *subject) *episode {
 		return nil
 	}
 	steps := fl.line.tallies(nil, s.points)
-	like := &episode{subject: s, from: e.from, to: e.to, ongoing: e.ongoing, noticed: e.noticed, superseded: e.superseded, supersedes: e.supersedes, test: failed, baselineSteps: fl.baselineFor(s.service, e), edges: e.edges}
+	like := &episode{subject: s, from: e.from, to: e.to, ongoing: e.ongoing, noticed: e.noticed, superseded: e.superseded, supersedes: e.supersedes, test: failed, baselineSteps: fl.baselineFor(s, e), edges: e.edges}
 	like.during = fl.tallyOf(like, e.from, e.to)
 	like.usual = sumAt(steps, like.baselineSteps)
 	if e.verdict.what == Slow {

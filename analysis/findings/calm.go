@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
@@ -92,15 +91,14 @@ func (g *group) reportedBaseline() *Interval {
 	return &Interval{start.UnixMilli(), end.UnixMilli()}
 }
 
-// troubledBefore marks the steps of the episodes in a service that had ended when e began. One that goes on is a part of
-// what is usual for e.
-func (fl *fleet) troubledBefore(e *episode, service traffic.Service) []bool {
-	return fl.troubledSteps(func(u unrest) bool { return u.service == nodeOf(service) && u.from < e.from-1 && u.to <= e.from+1 })
+// endedBefore marks the steps of the episodes in the service of e that had ended when it began. One that goes on is a
+// part of what is usual for e.
+func (fl *fleet) endedBefore(e *episode) []bool {
+	return fl.troubledSteps(func(u unrest) bool { return u.service == nodeOf(e.service) && u.from < e.from-1 && u.to <= e.from+1 })
 }
 
-// baselineFor returns the baseline of an episode without the earlier incidents in a service, if enough is left.
-func (fl *fleet) baselineFor(service traffic.Service, e *episode) []int {
-	troubled := fl.troubledBefore(e, service)
+// baselineWithout returns the baseline of an episode without some steps, if enough is left.
+func (e *episode) baselineWithout(troubled []bool) []int {
 	calm := slices.DeleteFunc(slices.Clone(e.baselineSteps), func(step int) bool { return troubled[step] })
 	if len(calm) < minCalmSteps {
 		return e.baselineSteps
@@ -108,9 +106,14 @@ func (fl *fleet) baselineFor(service traffic.Service, e *episode) []int {
 	return calm
 }
 
-// usualOf adds up the calls, errors and seconds of any subject in the calm time before an episode.
+// baselineFor returns the steps of an episode's baseline in which the service of another subject was calm.
+func (fl *fleet) baselineFor(s *subject, e *episode) []int {
+	return e.baselineWithout(fl.troubledSteps(func(u unrest) bool { return u.service == nodeOf(s.service) && u.from < e.from-1 }))
+}
+
+// usualOf adds up the calls, errors and seconds of any subject in its calm time before an episode.
 func (fl *fleet) usualOf(s *subject, e *episode) tally {
-	calm := fl.baselineFor(s.service, e)
+	calm := fl.baselineFor(s, e)
 	return fl.sumOf(s.points, func(step int) bool { return slices.Contains(calm, step) })
 }
 
@@ -121,7 +124,7 @@ func (fl *fleet) cleanBaselines(episodes []*episode) {
 		if e.isCount() || e.as == Creep || e.isFailingJob() || e.part != (part{}) {
 			continue
 		}
-		calm := fl.baselineFor(e.service, e)
+		calm := e.baselineWithout(fl.endedBefore(e))
 		if len(calm) == len(e.baselineSteps) {
 			continue
 		}

@@ -16,10 +16,14 @@ import (
 const (
 	// maxReads is the number of episodes for which traces are read, and maxFurtherReads that of the reads which tell
 	// faults in a row apart.
-	maxReads, maxFurtherReads = 8, 6
+	maxReads        = 8
+	maxFurtherReads = 6
+	// turnSteps is how many steps are read on each side of a time at which the fault may have changed.
+	turnSteps = 4
 	// An episode is judged by up to maxJudgedCalls of its bad calls. It may borrow them if that gives it minJudgedCalls,
 	// and needs no read of its own with twice as many.
-	minJudgedCalls, maxJudgedCalls = 4, 60
+	minJudgedCalls = 4
+	maxJudgedCalls = 60
 )
 
 // sampler finds sampled bad calls for episodes.
@@ -142,9 +146,7 @@ func (fl *fleet) unsampled(e *episode, calls []*span) (stretches []*episode) {
 	if !fl.maySplit(e) {
 		return nil
 	}
-	start, end := fl.readableOf(e)
-	first := fl.line.stepOf(rollups.Of(start))
-	last := fl.line.stepOf(rollups.Of(end.Add(-1)))
+	first, last := fl.readableSteps(e)
 	perStep := float64(len(calls)) / float64(last+1-first)
 	isThin := func(step int) bool {
 		return float64(countOf(calls, func(s *span) bool { return s.step == step })) < perStep/3
@@ -165,6 +167,41 @@ func (fl *fleet) unsampled(e *episode, calls []*span) (stretches []*episode) {
 	return stretches
 }
 
+// readableSteps returns the first and the last step of an episode whose traces are read.
+func (fl *fleet) readableSteps(e *episode) (first, last int) {
+	start, end := fl.readableOf(e)
+	return fl.line.stepOf(rollups.Of(start.Add(1))), fl.line.stepOf(rollups.Of(end.Add(-1)))
+}
+
+// unreadTurns returns a few steps before and after the readable ones of a long episode, if its fault may have changed
+// there: it has paused, or another episode of its service has begun or ended.
+func (fl *fleet) unreadTurns(e *episode) (stretches []*episode) {
+	steps := fl.line.tallies(nil, e.points)
+	isTurn := func(step int) bool {
+		missing := steps[step].StoredCalls * (e.during.share(e.test) - steps[step].share(e.test))
+		pauses := missing >= minSpared && steps[step].share(e.test) < e.during.share(e.test)/2
+		return pauses || slices.ContainsFunc(fl.unrest, func(u unrest) bool {
+			return (u.from == step || u.to == step) && u.service == nodeOf(e.service)
+		})
+	}
+	addNearest := func(step, direction int) {
+		for ; step > e.from+1 && step < e.to-1; step += direction {
+			if isTurn(step) {
+				stretches = append(stretches, fl.stretchOf(e, max(step-turnSteps, e.from), min(step+turnSteps, e.to), edges{}))
+				return
+			}
+		}
+	}
+	first, last := fl.readableSteps(e)
+	if first > e.from {
+		addNearest(min(first+turnSteps, e.to-2), -1)
+	}
+	if last+1 < e.to {
+		addNearest(max(last-turnSteps, e.from+2), 1)
+	}
+	return stretches
+}
+
 func (s *sampler) readBadCalls(ctx context.Context, e *episode) ([]*span, error) {
 	line := s.fleet.line
 	from, to := s.fleet.readableOf(e)
@@ -178,7 +215,7 @@ func (s *sampler) readBaseline(ctx context.Context, e *episode) error {
 		return nil
 	}
 	fl := s.fleet
-	first, last := calmRange(e.cleanBaseline(), fl.troubledBefore(e, e.service))
+	first, last := calmRange(e.cleanBaseline(), fl.endedBefore(e))
 	from, to := fl.readable(max(first, e.baselineSteps[0]), last, true)
 	stored := e.usual.StoredCalls * to.Sub(from).Minutes() / float64(len(e.baselineSteps)*int(fl.line.step))
 	_, err := s.finder.read(ctx, s.sample, fl.spansOfCalls(e), periodOf(from, to), stored)

@@ -18,13 +18,19 @@ const (
 	// minSplitSteps is the length of the shortest episode that can hold two faults.
 	minSplitSteps = 3
 	// A trait changes if the calls on each side of a cut have one value in at least typicalShare, and that of the other
-	// side in at most strayShare. minCutEvidence is reached by 2 such calls after 40, or by 6 after 6.
-	typicalShare, strayShare, minCutEvidence = 0.6, 0.25, 8
+	// side in at most maxOtherShare.
+	typicalShare  = 0.6
+	maxOtherShare = 0.25
+	// minCutEvidence is reached by 2 calls of a new fault after 40 of the old, or by 6 after 6.
+	minCutEvidence = 8
+	// A gap of wideGap times the median has a chance of under 2 % among independent calls.
+	wideGap = 6
 	// nearCalls is how many calls on each side are compared too, because the first fault may return after the second.
 	nearCalls = 12
 	// Calls that were healthy for minPause have recovered. Without that, both sides of a cut must last minPhase: a fault
 	// often begins and ends in another way than it goes on, and the newest traces lack spans.
-	minPause, minPhase = 25 * time.Second, time.Minute
+	minPause = 25 * time.Second
+	minPhase = time.Minute
 )
 
 // trait is a property of the trouble in one call.
@@ -103,15 +109,21 @@ func (s *sampler) splitAll(ctx context.Context, episodes []*episode) ([]*episode
 		}
 	}
 	slices.SortStableFunc(episodes, byEvidence)
+	s.fleet.noteUnrest(added)
+	s.fleet.cleanBaselines(episodes)
 	return episodes, s.readFor(ctx, inOrderOfReading(added))
 }
 
 // cluesOf returns clues from all the time of an episode, oldest first.
 func (s *sampler) cluesOf(ctx context.Context, e *episode) (clues []clue, err error) {
 	calls := s.badCallsOf(e)
-	for _, stretch := range s.fleet.unsampled(e, calls) {
+	if len(calls) == 0 {
+		return nil, nil
+	}
+	for _, stretch := range slices.Concat(s.fleet.unsampled(e, calls), s.fleet.unreadTurns(e)) {
 		more := s.affected(stretch)
-		if len(more) < minJudgedCalls && s.reads > 0 {
+		isCovered := len(more) >= nearCalls && len(s.fleet.unsampled(stretch, more)) == 0
+		if !isCovered && s.reads > 0 {
 			s.reads--
 			more, err = s.readBadCalls(ctx, stretch)
 		}
@@ -119,7 +131,7 @@ func (s *sampler) cluesOf(ctx context.Context, e *episode) (clues []clue, err er
 			return nil, err
 		}
 		slices.SortStableFunc(more, byStart)
-		calls = append(calls, evenly(more, nearCalls)...)
+		calls = append(calls, evenly(more, 2*nearCalls)...)
 	}
 	slices.SortStableFunc(calls, byStart)
 	j := newJudge(s.sample, e)
@@ -159,6 +171,9 @@ func (c *cutter) phases(clues []clue) [][]clue {
 func (c *cutter) evidenceOfCut(before, after []clue) (evidence float64) {
 	last := before[len(before)-1].call
 	next := after[0].call
+	if next.step-last.step > maxSilentSteps { // nothing tells when it changed
+		return 0
+	}
 	compared := traits
 	if !c.recoversBetween(last, next) {
 		compared = culprit + 1
@@ -178,11 +193,11 @@ func changeOf(t trait, before, after []clue) float64 {
 	typical := func(value string, here, there []clue) float64 {
 		has := func(c clue) bool { return c.values[t] == value }
 		own := float64(countOf(here, has))
-		stray := float64(countOf(there, has))
-		if own < typicalShare*float64(len(here)) || stray > strayShare*float64(len(there)) {
+		other := float64(countOf(there, has))
+		if own < typicalShare*float64(len(here)) || other > maxOtherShare*float64(len(there)) {
 			return 0
 		}
-		return significance.Evidence(own, float64(len(here)), stray, float64(len(there)))
+		return significance.Evidence(own, float64(len(here)), other, float64(len(there)))
 	}
 	last := before[len(before)-1].values[t]
 	next := after[0].values[t]
@@ -272,9 +287,9 @@ func (fl *fleet) pieceOf(e *episode, phases [][]clue, i int) *episode {
 
 // boundary returns when a phase ends and the next begins. Each has whole minutes, unless they meet in one.
 func boundary(before, after []clue) (end, start int64) {
-	last := withoutStrays(before)
+	last := coreOf(before)
 	end = last[len(last)-1].call.start + 1
-	start = withoutStrays(after)[0].call.start
+	start = coreOf(after)[0].call.start
 	const minute = int64(time.Minute)
 	if end/minute < start/minute {
 		return (end/minute + 1) * minute, start / minute * minute
@@ -282,10 +297,26 @@ func boundary(before, after []clue) (end, start int64) {
 	return end, start
 }
 
-// withoutStrays drops the clues of a phase that are about other trouble, such as the failures that happen anyway.
-func withoutStrays(phase []clue) []clue {
+// coreOf drops the clues of a phase that are about other trouble, such as the failures that happen anyway: those of
+// another culprit, and one that stands alone at either end.
+func coreOf(phase []clue) []clue {
 	value := commonest(culprit, phase)
-	return slices.DeleteFunc(slices.Clone(phase), func(c clue) bool { return c.values[culprit] != value })
+	core := slices.DeleteFunc(slices.Clone(phase), func(c clue) bool { return c.values[culprit] != value })
+	var gaps []int64
+	for i := 1; i < len(core); i++ {
+		gaps = append(gaps, core[i].call.start-core[i-1].call.start)
+	}
+	if len(gaps) < minJudgedCalls {
+		return core
+	}
+	wide := max(wideGap*slices.Sorted(slices.Values(gaps))[len(gaps)/2], int64(minPause))
+	if gaps[len(gaps)-1] > wide {
+		core = core[:len(core)-1]
+	}
+	if gaps[0] > wide {
+		core = core[1:]
+	}
+	return core
 }
 
 // edges are the times in nanoseconds at which a piece was cut from an episode. 0 means that it was not cut there.

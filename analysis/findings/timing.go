@@ -6,7 +6,8 @@ import "slices"
 const (
 	// Two operations of a service have a fault each if one stayed healthy for minHeadStart steps of the other's trouble,
 	// in which it would have had minSpared bad calls.
-	minHeadStart, minSpared = 1.0, 10
+	minHeadStart = 1
+	minSpared    = 10
 	// A change is abrupt if the steps before it had less than maxForeboding of its added cost.
 	maxForeboding = 0.1
 )

@@ -63,7 +63,8 @@ func (m mishap) String() string {
 
 // recordMarket returns the traffic up to five minutes after the last of some mishaps.
 func recordMarket(seed uint64, mishaps ...mishap) *Recording {
-	const batchTime, requestsPerSecond = 5 * time.Second, 2.5
+	const batchTime = 5 * time.Second
+	const requestsPerSecond = 2.5
 	r := &Recording{}
 	for _, m := range mishaps {
 		r.Faults = append(r.Faults, Fault{Name: m.String(), Blame: []string{m.hop().place}, Start: m.from, End: m.until})

@@ -1,0 +1,78 @@
+package findings
+
+import (
+	"math"
+	"slices"
+	"testing"
+)
+
+func between(m, from, to int) bool { return m >= from && m < to }
+
+func behindWeb(s *step) *step { return server("web", 2, client(1, s.passing())).passing() }
+
+func TestFaultsInOneOperation(t *testing.T) {
+	onPod := func(i int, slow bool) *step {
+		s := server("api", pick(slow, 600.0, 10))
+		s.resource = map[string]any{"k8s.pod.name": pick(i%2 == 0, "api-a", "api-b")}
+		return s
+	}
+	for name, c := range map[string]struct {
+		api  func(m, i int) *step
+		want string
+	}{
+		"another error after a pause": {func(m, _ int) *step {
+			return server("api", 10).failing(between(m, -8, -4), "no rate").failing(m >= -3, "nil map")
+		}, "errors api own -3..; errors api own -8..-4"},
+		"the same error after a pause": {func(m, _ int) *step {
+			return server("api", 10).failing(between(m, -8, -4), "order 17 is gone").failing(m >= -3, "order 42 is gone")
+		}, "errors api own -8.."},
+		"errors that change as an outage goes on": {func(m, _ int) *step {
+			return server("api", 10, query(3).failing(m >= -8, "shutting down").failing(m >= -4, "starting up"))
+		}, "errors api pg dependency -8.."},
+		"another place without a pause": {func(m, _ int) *step {
+			return server("api", 10, query(3).failing(between(m, -8, -4), "deadlock")).failing(m >= -4, "nil map")
+		}, "errors api own -4..; errors api pg dependency -8..-4"},
+		"another pod after a pause": {func(m, i int) *step {
+			return onPod(i, pick(i%2 == 0, between(m, -8, -4), m >= -3))
+		}, "slow api own -3..; slow api own -8..-4"},
+		"a far milder fault": {func(m, _ int) *step {
+			return server("api", pick(m >= -3, 300.0, 10), query(pick(between(m, -8, -4), 5000.0, 3)))
+		}, "slow api own -3..; slow api pg dependency -8..-4"},
+		"a second fault that lasts": {func(m, _ int) *step {
+			return server("api", 10, query(3).failing(between(m, -50, -46), "deadlock")).failing(m >= -45, "nil map")
+		}, "errors api own -45..; errors api pg dependency -50..-46"},
+		"a first fault that has lasted": {func(m, _ int) *step {
+			return server("api", 10, query(3).failing(between(m, -7, -3), "deadlock")).failing(between(m, -55, -8), "nil map")
+		}, "errors api own -55..-8; errors api pg dependency -7..-3"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t).run(65, 20, func(m, i int) *step { return behindWeb(c.api(m, i)) })
+			for _, f := range w.expect(true, c.want) {
+				if !slices.Equal(f.Suffering, []string{"web"}) {
+					t.Errorf("%s: affects %v", f.Title, f.Suffering)
+				}
+			}
+		})
+	}
+}
+
+func TestFaultsThatOverlapInOneService(t *testing.T) {
+	for second, want := range map[int]string{-8: "errors api own -8..", -4: "errors api own -8..; errors api own -4.."} {
+		w := newWorld(t).run(25, 40, func(m, i int) *step {
+			if i%2 == 0 {
+				return behindWeb(named("list", server("api", 10)).failing(m >= -8, "no rate"))
+			}
+			return behindWeb(named("get", server("api", 10)).failing(m >= second, "nil map"))
+		})
+		var lost float64
+		for _, f := range w.expect(true, want) {
+			lost += f.Harm.Lost
+			if !slices.Equal(f.Suffering, []string{"web"}) {
+				t.Errorf("%s: affects %v", f.Title, f.Suffering)
+			}
+		}
+		if failed := float64(20 * (8 - second)); math.Abs(lost-failed) > failed/20 {
+			t.Errorf("%.0f requests are lost, and %.0f have failed", lost, failed)
+		}
+	}
+}
