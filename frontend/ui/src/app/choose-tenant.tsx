@@ -11,7 +11,9 @@ export function ChooseTenant() {
       Multitenancy is on. Enter the name that your senders put in the header X-Scope-OrgID. Spans that were stored without multitenancy are in <code>single-tenant</code>.
       <form class="actions">
         {kept.map(([name, value], i) => <input key={i} type="hidden" name={name} value={value} />)}
-        <input type="text" name={tenantParam} aria-label="Tenant" placeholder="Tenant" pattern="[!-~]+" autocapitalize="none" spellcheck={false} required />
+        <div class="field">
+          <input type="text" name={tenantParam} aria-label="Tenant" placeholder="Tenant" pattern="[!-~]+" autocapitalize="none" spellcheck={false} required />
+        </div>
         <button type="submit" class="button primary">Open</button>
       </form>
     </Message>
