@@ -2,15 +2,11 @@ package findings
 
 import (
 	"cmp"
-	"maps"
 	"slices"
-	"strconv"
-	"strings"
 
-	"github.com/clewtrace/clew/analysis/traffic"
+	"github.com/clewtrace/clew/analysis/findings/tally"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
-	"github.com/clewtrace/clew/storage/semconv"
 )
 
 // anchor makes each episode that has a verdict a symptom of an episode in the place of that verdict. If the
@@ -69,10 +65,11 @@ func (fl *fleet) dropPast(e, anchor *episode, all []*episode) bool {
 		return false
 	}
 	steps := fl.line.tallies(nil, e.points)
-	for steps[rest.from].bad[e.test] == 0 && rest.from < e.to-1 {
+	for steps[rest.from].Bad[e.test] == 0 && rest.from < e.to-1 {
 		rest.from++
 	}
-	e.from, e.during = rest.from, sum(steps[rest.from:e.to])
+	e.from = rest.from
+	e.during = tally.Sum(steps[rest.from:e.to])
 	e.elsewhere = 0
 	return true
 }
@@ -108,7 +105,9 @@ func (fl *fleet) anchorOf(e *episode, all []*episode) *episode {
 		if len(fitting) == 0 {
 			return nil
 		}
-		return slices.MaxFunc(fitting, func(a, b *episode) int { return countOf(e.origins, a.encloses) - countOf(e.origins, b.encloses) })
+		return slices.MaxFunc(fitting, func(a, b *episode) int {
+			return tally.Count(e.origins, a.encloses) - tally.Count(e.origins, b.encloses)
+		})
 	}
 	agrees := func(o *episode) bool { return o.verdict == nil || o.verdict.place == v.place }
 	switch v.Origin {
@@ -146,76 +145,6 @@ func (fl *fleet) anchorOf(e *episode, all []*episode) *episode {
 	return cmp.Or(fl.episodeLike(e, fl.operation(at.identity)), first(inService))
 }
 
-// thrownSubject returns the calls among which are the exceptions of e's verdict, or nil. Rollups count those as
-// successes, so the errors are those that only the callers have.
-func (fl *fleet) thrownSubject(e *episode) *subject {
-	at := e.verdict.thrown
-	operation := fl.operation(at.identity)
-	if operation == nil {
-		return nil
-	}
-	s := operation.alike(0)
-	s.thrown = exceptionsLike(at, e.sampled)
-	points := operation.points
-	if rollups.IsIncoming(at.kind) { // a handler that is cut short may not get to name its span after the route
-		s.operation = ""
-		points = nil
-		for _, o := range fl.service(at.service).operations {
-			if o.kind == s.kind && o.wrapper == s.wrapper {
-				points = append(points, o.points...)
-			}
-		}
-	}
-	own := fl.line.tallies(nil, points)
-	atCallers := fl.line.tallies(nil, fl.callsAnsweredBy(at.service, e))
-	s.points = fl.withoutErrors(points, 0)
-	for i := range s.points {
-		p := &s.points[i]
-		step := fl.line.stepOf(p.Minute)
-		p.Errors = min(max(atCallers[step].bad[failed]-own[step].bad[failed], 0), p.Calls)
-		p.ExtrapolatedErrors = p.Extrapolated * p.Errors / p.Calls
-	}
-	return s
-}
-
-// callsAnsweredBy returns the points of the edges to a service. If those lack the failures of a caller's episode, as
-// behind a proxy that sets no status, it returns the episode's own.
-func (fl *fleet) callsAnsweredBy(callee traffic.Service, e *episode) (points []rollups.Point) {
-	for _, s := range fl.callsTo(nodeOf(callee), derived.NoStage) {
-		if s.role == answered {
-			points = append(points, s.points...)
-		}
-	}
-	if fl.sumOf(points, e.includes).bad[failed] < minExplained*e.during.excess(&e.usual, Errors) {
-		return e.points
-	}
-	return points
-}
-
-// maxExceptionTypes keeps the query of a finding readable.
-const maxExceptionTypes = 5
-
-// exceptionsLike returns the TraceQL condition for the exceptions that spans like one have thrown in some calls. It
-// names their types, because the service may record others that it handles.
-func exceptionsLike(at *span, calls []*span) string {
-	classes := map[string]bool{at.exception.class: true}
-	for _, call := range calls {
-		for s := range call.below {
-			if s.service == at.service && s.kind == at.kind && s.threw() {
-				classes[s.exception.class] = true
-			}
-		}
-	}
-	var terms []string
-	for _, class := range slices.Sorted(maps.Keys(classes)) {
-		if class == "" || len(class) > maxTextBytes || len(terms) == maxExceptionTypes {
-			return `event:name = "exception"`
-		}
-		terms = append(terms, "event."+semconv.ExceptionType+" = "+strconv.Quote(class))
-	}
-	return bracketed(strings.Join(terms, " || "), len(terms) > 1)
-}
-
 // linkTimeouts makes the failed calls to a dependency a symptom of its slowness, if no traces were read for them, and
 // those of a caller show timeouts.
 func linkTimeouts(episodes []*episode) {
@@ -250,7 +179,7 @@ func (fl *fleet) worstPeer(e *episode, all []*episode) (worst *episode) {
 			continue
 		}
 		during := fl.sumOf(s.points, e.includes)
-		if lost := during.excess(&o.usual, v.what); lost > most && (v.what != e.what() || lost >= minExplained/2*e.during.excess(&e.usual, v.what)) {
+		if lost := during.Excess(&o.usual, v.what.cost()); lost > most && (v.what != e.what() || lost >= minExplained/2*e.during.Excess(&e.usual, v.what.cost())) {
 			worst, most = o, lost
 		}
 	}
@@ -267,28 +196,15 @@ func (fl *fleet) episodeLike(e *episode, s *subject) *episode {
 		return nil
 	}
 	steps := fl.line.tallies(nil, s.points)
-	like := &episode{subject: s, from: e.from, to: e.to, ongoing: e.ongoing, noticed: e.noticed, superseded: e.superseded, supersedes: e.supersedes, test: failed, baselineSteps: fl.baselineFor(s, e), edges: e.edges}
+	like := &episode{subject: s, from: e.from, to: e.to, ongoing: e.ongoing, noticed: e.noticed, superseded: e.superseded, supersedes: e.supersedes, test: tally.Failed, baselineSteps: fl.baselineFor(s, e), cuts: e.cuts}
 	like.during = fl.tallyOf(like, e.from, e.to)
-	like.usual = sumAt(steps, like.baselineSteps)
+	like.usual = tally.SumAt(steps, like.baselineSteps)
 	if e.verdict.what == Slow {
 		like.test = like.clearestBound()
 	}
-	if like.evidence = like.usual.exceededBy(like.test, &like.during.Sample, like.during.bad[like.test]); like.evidence < minLikeEvidence {
+	like.evidence = like.usual.ExceededBy(like.test, &like.during.Sample, like.during.Bad[like.test])
+	if like.evidence < minLikeEvidence {
 		return nil
 	}
 	return like
-}
-
-// minLikeEvidence is low, because traces have already shown the change.
-const minLikeEvidence = 2
-
-// clearestBound returns the test of durations that separates an episode from its baseline best.
-func (e *episode) clearestBound() (best test) {
-	most := 0.0
-	for t := range test(bounds) {
-		if sure := e.usual.exceededBy(t, &e.during.Sample, e.during.bad[t]); sure > most {
-			best, most = t, sure
-		}
-	}
-	return best
 }

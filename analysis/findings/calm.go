@@ -4,15 +4,12 @@ import (
 	"slices"
 	"time"
 
+	"github.com/clewtrace/clew/analysis/findings/tally"
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
 // A baseline is a set of steps, but a search for spans needs one range of time. This file finds a range that has no
 // earlier incident.
-
-// minCalmSteps is how many steps with calls a calm time should have. The pause between two faults has too few calls
-// to compare with, and may have the backlog of the first.
-const minCalmSteps = 5
 
 // unrest is the steps [from, to) of an episode in a service.
 type unrest struct {
@@ -112,7 +109,7 @@ func (fl *fleet) baselineFor(s *subject, e *episode) []int {
 }
 
 // usualOf adds up the calls, errors and seconds of any subject in its calm time before an episode.
-func (fl *fleet) usualOf(s *subject, e *episode) tally {
+func (fl *fleet) usualOf(s *subject, e *episode) tally.Calls {
 	calm := fl.baselineFor(s, e)
 	return fl.sumOf(s.points, func(step int) bool { return slices.Contains(calm, step) })
 }
@@ -128,7 +125,7 @@ func (fl *fleet) cleanBaselines(episodes []*episode) {
 		if len(calm) == len(e.baselineSteps) {
 			continue
 		}
-		usual := sumAt(fl.line.tallies(nil, e.points), calm)
+		usual := tally.SumAt(fl.line.tallies(nil, e.points), calm)
 		if usual.StoredCalls >= minBaselineCalls && matters(e.test, &usual, &e.during) {
 			e.baselineSteps = calm
 			e.usual = usual

@@ -8,6 +8,7 @@ import (
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
+	"github.com/clewtrace/clew/analysis/findings/tally"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -90,7 +91,7 @@ func TestRandomCallsAreNoJob(t *testing.T) {
 			c.calls[int(at)]++
 		}
 		found := fl.silences(&subject{}, c, false, thresholdFor(services).evidence)
-		missed += countOf(found, func(e *episode) bool { return e.period > 1 })
+		missed += tally.Count(found, func(e *episode) bool { return e.period > 1 })
 	}
 	if missed > 2 { // chance gives about 0.1
 		t.Errorf("%d jobs have missed a run", missed)

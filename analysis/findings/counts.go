@@ -1,30 +1,13 @@
 package findings
 
 import (
+	"cmp"
 	"math"
 	"slices"
 
+	"github.com/clewtrace/clew/analysis/findings/tally"
 	"github.com/clewtrace/clew/analysis/significance"
 	"github.com/clewtrace/clew/storage/rollups"
-)
-
-const (
-	// Counts are compared with the last countBaselineSteps normal steps, of which there must be minCountSteps.
-	// The baseline is short, so that it follows the daily cycle.
-	countBaselineSteps, minCountSteps = 30, 8
-	// The factors by which traffic must rise or fall, and by which the calls for each request must rise.
-	surgeFactor, fallFactor, repeatFactor = 2.5, 0.5, 1.8
-	// A change of a count must last two steps, and amount to minCountChange calls.
-	minCountChange = 30
-	// More calls for each request count from their first step on, if they are suddenFactor times as many and their
-	// service is slow. Its callee would otherwise get an incident for that minute.
-	suddenFactor = 3
-	// A surge of fewer calls than this strains nothing.
-	minSurge = 150
-	// A fall ends a surge if the traffic was as low for calmSteps in a row, within the maxSurgeSteps before it. Further
-	// back, that may have been the night.
-	calmSteps     = 5
-	maxSurgeSteps = 120
 )
 
 // counted is the part of an episode that is about how many calls there are, and not how they went.
@@ -91,6 +74,16 @@ func firstPositive(values []float64) int {
 		return i
 	}
 	return len(values)
+}
+
+// lastPositive returns the index of the last positive value, or -1.
+func lastPositive(values []float64) int {
+	for i, v := range slices.Backward(values) {
+		if v > 0 {
+			return i
+		}
+	}
+	return -1
 }
 
 // usualRate is the baseline of a count: its rate for each unit of exposure, which is time or requests.
@@ -193,7 +186,7 @@ func (u *usualRate) shiftFrom(from int, factor, least float64) (shift rateShift,
 			peak, shift.to, callsAtPeak, exposedAtPeak = sum, s+1, calls, exposed
 		}
 	}
-	if shift.to-from < min(2, len(u.exposure)-from) || !u.holds(from, shift.to, factor) {
+	if shift.to-from < min(minShiftSteps, len(u.exposure)-from) || !u.holds(from, shift.to, factor) {
 		return shift, false
 	}
 	shift.from, shift.before, shift.now = from, rate, callsAtPeak/exposedAtPeak
@@ -230,9 +223,9 @@ func (c counts) episodeOf(s *subject, as Kind, shift rateShift, exposure []float
 			e.values[step] = math.NaN()
 		}
 	}
-	e.during.Calls = total(c.calls[e.from:e.to])
+	e.during.Calls = tally.Total(c.calls[e.from:e.to])
 	e.during.StoredCalls = math.Round(e.during.Calls / c.weight)
-	e.harm = &Harm{Lost: max(shift.before-shift.now, 0) * total(exposure[e.from:e.to])}
+	e.harm = &Harm{Lost: max(shift.before-shift.now, 0) * tally.Total(exposure[e.from:e.to])}
 	if s.kind == kindConsumer {
 		e.harm.background = 1
 	}
@@ -248,12 +241,12 @@ func (fl *fleet) trafficEpisodes(s *subject, c counts, silences []*episode, leas
 	}
 	for _, factor := range []float64{surgeFactor, fallFactor} {
 		for _, shift := range c.shifts(exposure, factor, least) {
-			if shift.to-shift.from < 2 {
+			if shift.to-shift.from < minShiftSteps {
 				continue
 			}
 			e := c.episodeOf(s, Traffic, shift, exposure, fl.line.seconds())
 			if factor < 1 {
-				level := total(c.calls[e.from+1:e.to]) / total(exposure[e.from+1:e.to])
+				level := tally.Total(c.calls[e.from+1:e.to]) / tally.Total(exposure[e.from+1:e.to])
 				e.left = min(level, shift.now) / shift.before
 				e.endsSurge = c.wasAsLow(shift, slices.Concat(silences, found))
 			}
@@ -286,14 +279,14 @@ func (fl *fleet) repeatEpisodes(sv *service, least float64) (found []*episode) {
 		return nil
 	}
 	for _, s := range slices.Concat(sv.peers, sv.operations) {
-		if s.entry || s.apart != "" || fl.isStage(s) || s.role == plain && s.dependency.Kind == rollups.Service && s.kind != kindInternal {
+		if s.entry || s.apart != "" || fl.isCallStage(s) || s.role == plain && s.dependency.Kind == rollups.Service && s.kind != kindInternal {
 			continue
 		}
 		c := fl.line.countsOf(s)
 		for _, shift := range c.shifts(requests, repeatFactor, least) {
 			if !fl.mixChanged(sv, s, shift) {
 				e := c.episodeOf(s, Calls, shift, requests, 1)
-				e.during.seconds = (shift.now - shift.before) * total(requests[e.from:e.to]) * c.seconds
+				e.during.Seconds = (shift.now - shift.before) * tally.Total(requests[e.from:e.to]) * c.seconds
 				found = append(found, e)
 			}
 		}
@@ -307,7 +300,7 @@ func withoutHastyRepeats(all []*episode) []*episode {
 		slows := func(o *episode) bool {
 			return o.what() == Slow && !o.suspect && o.service == e.service && o.from >= e.from-1
 		}
-		return e.what() == Calls && e.to-e.from < 2 && (e.now < suddenFactor*e.before || !slices.ContainsFunc(all, slows))
+		return e.what() == Calls && e.to-e.from < minShiftSteps && (e.now < suddenFactor*e.before || !slices.ContainsFunc(all, slows))
 	})
 }
 
@@ -320,7 +313,7 @@ func (fl *fleet) mixChanged(sv *service, repeated *subject, shift rateShift) boo
 				idle++
 			}
 		}
-		return before * total(fl.covered[shift.from:shift.to]) / float64(len(shift.baselineSteps)), total(calls[shift.from:shift.to]), idle
+		return before * tally.Total(fl.covered[shift.from:shift.to]) / float64(len(shift.baselineSteps)), tally.Total(calls[shift.from:shift.to]), idle
 	}
 	before, now, _ := rates(fl.line.countsOf(repeated).calls)
 	rise := now / before
@@ -334,4 +327,90 @@ func (fl *fleet) mixChanged(sv *service, repeated *subject, shift rateShift) boo
 		}
 		return s != repeated && s.kind == kindInternal && idle > len(shift.baselineSteps)*3/4 && now > 4*before+1
 	})
+}
+
+// The messages that went into a queue and have not come out are its backlog. Rollups count both sides, so this
+// needs no link between the spans of a message.
+
+// lagEpisodes returns the episodes in which a consumer is behind its queue.
+func (fl *fleet) lagEpisodes(s *subject) (found []*episode) {
+	out, in := fl.line.countsOf(s), fl.line.countsOf(fl.producers[s.dependency]...)
+	settled := fl.settled(out.seconds)
+	u := usualRate{counts: out, exposure: in.calls}
+	for step := max(firstPositive(out.calls), firstPositive(in.calls)) + 1; step < len(settled); step++ {
+		if settled[step] < 1 {
+			continue
+		}
+		if len(u.steps) >= minCountSteps && min(u.calls, u.exposed) >= minBaselineCalls {
+			if e := fl.lagFrom(s, &u, step, settled); e != nil {
+				found, step = append(found, e), e.to
+				continue
+			}
+		}
+		u.add(step)
+	}
+	if len(found) < minHabit {
+		return found
+	}
+	usual := slices.SortedFunc(slices.Values(found), func(a, b *episode) int { return cmp.Compare(a.now, b.now) })[len(found)/2].now
+	return slices.DeleteFunc(found, func(e *episode) bool { return e.now < 2*usual })
+}
+
+// lagFrom returns the episode whose backlog begins in a step, or nil.
+func (fl *fleet) lagFrom(s *subject, u *usualRate, from int, settled []float64) *episode {
+	in, out, share := u.exposure, u.counts.calls, u.rate() // a consumer may take only some of the messages
+	if math.Abs(u.calls-u.exposed) <= 2*u.weight+0.01*u.exposed {
+		share = 1
+	}
+	if share*in[from]-out[from] < 1 {
+		return nil
+	}
+	var squares float64
+	for _, step := range u.steps {
+		squares += (share*in[step] - out[step]) * (share*in[step] - out[step])
+	}
+	n := float64(len(u.steps))
+	measured := math.Sqrt(squares / (n - 1))
+	sigma := max(measured, u.weight/2)
+	e := &episode{subject: s, as: Lag, from: from, to: from, baselineSteps: slices.Clone(u.steps), harm: &Harm{background: 1}}
+	e.values = make([]float64, len(in))
+	var backlog, peak, sure float64
+	for e.ongoing = true; e.to < len(in) && settled[e.to] == 1; e.to++ {
+		if backlog += share*in[e.to] - out[e.to]; backlog < max(2*sigma, peak/10) {
+			e.ongoing = false
+			break
+		}
+		// The oldest message that waits was sent this many steps ago.
+		var age float64
+		for step, left := e.to, backlog; step >= 0 && left > 0; step-- {
+			age, left = age+min(left/(share*in[step]), 1), left-share*in[step]
+		}
+		steps := float64(e.to - from + 1)
+		perStep := backlog / math.Sqrt(steps+steps*steps/n)
+		sigmas := perStep / sigma
+		sure = max(sure, min(sigmas*sigmas/2, significance.Student(perStep/measured, n)))
+		peak, e.values[e.to], e.evidence = max(peak, backlog), age*fl.line.seconds(), max(e.evidence, sigmas*sigmas/2)
+		e.backlog, e.now = backlog, e.values[e.to]
+		e.harm.Delayed, e.harm.Waited = e.harm.Delayed+share*in[e.to], e.harm.Waited+backlog*fl.line.seconds()
+	}
+	if peak < minBacklog*u.weight || sure < minLagSigmas*minLagSigmas/2 || slices.Max(e.values) < minLag {
+		return nil
+	}
+	e.during.Calls = tally.Total(out[e.from:e.to])
+	if !e.ongoing {
+		e.backlog, e.now = peak, slices.Max(e.values)
+	}
+	e.peak = peak
+	e.during.StoredCalls = math.Round(e.during.Calls / u.weight)
+	for step := range e.values {
+		if settled[step] < 1 {
+			e.values[step] = math.NaN()
+		}
+	}
+	return e
+}
+
+// catchesUpAfter reports whether a lag began during an episode that has ended, and is shrinking fast enough.
+func (e *episode) catchesUpAfter(o *episode) bool {
+	return e.what() == Lag && e.from < o.to && (e.peak-e.backlog)*catchUpSteps >= e.peak*float64(e.to-o.to)
 }

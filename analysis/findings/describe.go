@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/clewtrace/clew/analysis/findings/tally"
 	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/query/traceql"
@@ -155,7 +156,7 @@ func isUnnamed(n rollups.Node) bool {
 // own returns the members that belong to the lead's service, one per operation.
 func (g *group) own() (own []*episode) {
 	for _, e := range g.members {
-		if e != g.lead() && cmp.Or(e.stage, g.lead().stage) != derived.NoStage { // stages repeat each other, and their calls
+		if e != g.lead() && cmp.Or(e.callStage, g.lead().callStage) != derived.NoStage { // stages repeat each other, and their calls
 			continue
 		}
 		if !e.isCount() && (e.isEntry() != g.lead().isEntry() || e.wrapper != g.lead().wrapper) { // an inner operation repeats the requests that it is in
@@ -199,10 +200,10 @@ func bracketed(condition string, needed bool) string {
 
 // badCalls returns the TraceQL condition for the calls that fail the episode's test.
 func (e *episode) badCalls() string {
-	if e.test == failed {
+	if e.test == tally.Failed {
 		return e.failedCalls()
 	}
-	return "duration > " + durationText(float64(e.test.bound())/1e9)
+	return "duration > " + durationText(float64(e.test.Bound())/1e9)
 }
 
 // failedCalls returns the shortest TraceQL condition for the subject's failed calls.
@@ -273,4 +274,30 @@ func (s *subject) peerKeys() []string {
 		return slices.Concat(keys, names[storage.PeerSystem])
 	}
 	return keys
+}
+
+// filter returns the TraceQL condition for spans like s among those of its service. clients selects its
+// CLIENT spans.
+func (s *span) filter(clients string) string {
+	if s.address.value != "" {
+		return clients + " && span." + s.address.key + " = " + strconv.Quote(s.address.value)
+	}
+	return (&subject{identity: s.identity}).calls()
+}
+
+// spansOfCalls returns the TraceQL for the calls of an episode that meet a condition, if there is one.
+func (fl *fleet) spansOfCalls(e *episode, conditions ...string) string {
+	if e.role == answered { // nothing in the caller's span needs to name the callee
+		callee := spansOf(fl.sendersOf(fl.serviceOf(e.dependency)), "true")
+		return callee + " << " + spansOf(e.senders(), strings.Join(append([]string{e.narrowed("kind = client")}, conditions...), " && "))
+	}
+	return spansOf(e.senders(), strings.Join(append([]string{e.calls()}, conditions...), " && "))
+}
+
+// badSpans returns the TraceQL for the failed or slow calls of an episode.
+func (fl *fleet) badSpans(e *episode) string {
+	if e.part != (part{}) && e.role != answered {
+		return fl.spansOfCalls(e, e.part.condition(), e.badCalls())
+	}
+	return fl.spansOfCalls(e, e.badCalls())
 }

@@ -2,105 +2,66 @@ package findings
 
 import (
 	"cmp"
-	"math"
 	"slices"
 
-	"github.com/clewtrace/clew/analysis/significance"
-	"github.com/clewtrace/clew/analysis/traffic"
+	"github.com/clewtrace/clew/analysis/findings/tally"
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
-// A change is measured against a baseline: the last maxBaselineSteps normal steps before it. The baseline needs
-// a minimum number of steps and calls.
-const (
-	maxBaselineSteps = 60
-	minBaselineSteps = 3
-	minBaselineCalls = 20
-	// maxOnsetSteps is the maximum number of steps over which evidence accumulates.
-	maxOnsetSteps = 30
-)
-
-// Minimum effect sizes. A smaller change is ignored, however significant it is.
-const (
-	minBadCalls = 5
-	// Slow: the increase in the share of slow calls, their slowdown factor, and their added delay in
-	// seconds.
-	minSlowShare = 0.02
-	minFactor    = 1.5
-	minDelay     = 0.001
-	// Errors: the increase in the error rate. The rate must also double, unless it increases by
-	// largeErrorShare.
-	minErrorShare   = 0.01
-	largeErrorShare = 0.2
-)
-
-// Thresholds for the end of an episode.
-const (
-	// Evidence that calls are back to normal. At seemsOver the episode is reported as over, and at isOver
-	// it can no longer be extended.
-	seemsOver, isOver = 4, 8
-	// maxSilentSteps is how many steps without bad calls an episode survives when there are too few calls
-	// to tell.
-	maxSilentSteps = 10
-	// maxGapSteps is the maximum number of consecutive normal steps within an episode.
-	maxGapSteps = 2
-)
-
-// threshold is the minimum evidence and number of bad calls for an episode.
-type threshold struct{ evidence, bad float64 }
-
-// thresholdFor returns the threshold for testing the given number of subjects. It keeps false findings
-// below one per day, whatever the size of the fleet.
-func thresholdFor(subjects int) threshold {
-	return threshold{11 + math.Log(float64(max(subjects, 20))), minBadCalls}
-}
-
-// episode is a period in which a subject is slower, or fails more, than before.
+// episode is a period in which a subject differs from its baseline. Its fields are in the order of the stages that
+// first set them.
 type episode struct {
+	// Set by detect. Sift may narrow the baseline, and trace and link the steps.
+
 	*subject
 	from, to int // the steps [from, to)
-	edges    edges
 	ongoing  bool
-	aside    bool // it is outside the time in question, and is only there to explain others
-	noticed  int  // the step by which it was significant
+	noticed  int // the step by which it was significant
 	// superseded is set if it has ended by becoming sharply worse, and supersedes in the episode that then follows.
 	superseded, supersedes bool
-	test                   test // the test that shows the change most clearly
+	test                   tally.Test // the test that shows the change most clearly
 	evidence               float64
 	// usual sums the steps in baselineSteps, and during sums the steps [from, to). The baseline of a part
 	// is that of its whole operation.
-	usual, during tally
+	usual, during tally.Calls
 	baselineSteps []int
-
 	// as is the kind of an episode that is neither plainly Slow nor Errors. Creep has a test of durations and
 	// Status has the test failed. The other kinds have counted instead.
 	as Kind
 	counted
 	partFactor float64 // the largest factor of any part of the subject
 	began      int     // for Creep: the step in which the rise began
+	harm       *Harm   // of a count
+	wait       *Change // of answered calls
+	suspect    bool    // trace clears it if it confirms the change
+	stray      bool
 
-	// verdict is set if traces have shown where the episode arises. sampled has affected calls from those traces.
-	// harm is set for counts.
-	verdict   *verdict
-	sampled   []*span
-	origins   []*span // sampled spans in which its trouble arises
-	elsewhere float64 // the share of those whose trouble does not arise in the place of the verdict
-	harm      *Harm
-	outer     bool // traces have shown that its calls are the first of their requests in the service
-	calling   bool // or that they do nothing but call another service
-	sameSpeed bool // or that nothing in them is slower, so that they must consist of more or other spans
-	suspect   bool // see confirm.go
-	ordinary  bool // see ordinary.go
-	stray     bool // see strays.go
-	nested    bool // traces have shown that a call has two client spans, one inside the other
-	ownPool   bool // the calls wait for their service's pool, and its database is not to blame
-	// ownVersion is set if the calls to the dependency fail only in this version of their service.
-	ownVersion string
-	// callee is set if the calls wait for that service, or fail on the way to it.
-	callee rollups.Node
-	wait   *Change // of answered calls
+	// Set by look, which chooses the episodes of a window.
 
-	cause *episode // the episode that this one is a symptom of, or nil
+	aside bool // it is outside the time in question, and is only there to explain others
+
+	// Set by sift, and overruled by trace.
+
+	ordinary bool // probes, waits or cold starts account for it
+
+	// Set by trace. Link also passes a verdict and its origins on to their anchor.
+
+	cuts      cuts     // of a piece
+	verdict   *verdict // nil unless traces have shown where it arises
+	sampled   []*span  // its bad calls in those traces
+	origins   []*span  // sampled spans in which its trouble arises
+	elsewhere float64  // the share of sampled whose trouble does not arise in the place of the verdict
+	outer     bool     // its calls are the first of their requests in the service
+	calling   bool     // they do nothing but call another service
+	sameSpeed bool     // nothing in them is slower, so that they must consist of more or other spans
+	nested    bool     // a call has two client spans, one inside the other
+
+	// Set by link.
+
+	cause      *episode     // the episode that this one is a symptom of, or nil
+	callee     rollups.Node // the service that the calls wait for, or fail on the way to
+	ownPool    bool         // the calls wait for their service's pool, and its database is not to blame
+	ownVersion string       // the only version of their service in which the calls to the dependency fail
 }
 
 // isCount reports whether an episode is about the number of calls.
@@ -111,7 +72,18 @@ func (e *episode) what() Kind {
 	if e.isCount() {
 		return e.as
 	}
-	return e.test.kind()
+	if e.test == tally.Failed {
+		return Errors
+	}
+	return Slow
+}
+
+// cost returns the quantity by which a kind of change is measured.
+func (k Kind) cost() tally.Cost {
+	if k == Errors {
+		return tally.Failures
+	}
+	return tally.Time
 }
 
 // reported returns the kind of an episode's finding.
@@ -130,199 +102,90 @@ func (e *episode) includes(step int) bool { return step >= e.from && step < e.to
 // isEntry reports whether the calls of an episode are requests to its service.
 func (e *episode) isEntry() bool { return e.entry || e.outer && e.dependency.Name == "" }
 
-// detector finds episodes. It scans the steps in order, so later data does not undo what it has found. It
-// reuses its buffers from one subject to the next.
-type detector struct {
-	kind          Kind
-	steps         []tally // of the whole subject
-	baselineSteps []int   // steps with calls outside of episodes
-	usual         []tally // for each step, the sum of its baseline
-	known         []int   // for each step, how many of baselineSteps precede it
+// blamed returns the dependency or the callee that an episode blames. It has no name if the episode blames its own
+// service.
+func (e *episode) blamed() rollups.Node {
+	if e.isCount() || e.blamesCaller() {
+		return rollups.Node{}
+	}
+	return cmp.Or(e.callee, e.dependency)
 }
 
-// whole returns the episodes of a subject. It must be called before part is called for that subject's
-// parts.
-func (d *detector) whole(s *subject, k Kind, steps []tally, least threshold) (found []*episode) {
-	d.kind, d.steps, d.baselineSteps, d.usual, d.known = k, steps, d.baselineSteps[:0], d.usual[:0], d.known[:0]
-	var usual tally
-	for now, after := 0, 0; now < len(steps); now++ {
-		d.usual, d.known = append(d.usual, usual), append(d.known, len(d.baselineSteps))
-		if e := d.detect(s, steps, after, now, least); e != nil {
-			if worse := d.worsening(e, least); worse > 0 {
-				e = d.detect(s, steps[:worse], after, now, least)
-				e.to, e.during, e.ongoing, e.superseded = worse, sum(steps[e.from:worse]), false, true
-			}
-			// The episode's first steps were counted as normal. Remove them from the baseline.
-			usual, d.baselineSteps = d.usual[e.from], d.baselineSteps[:d.known[e.from]]
-			for d.usual, d.known = d.usual[:e.from], d.known[:e.from]; len(d.usual) < e.to; {
-				d.usual, d.known = append(d.usual, usual), append(d.known, len(d.baselineSteps))
-			}
-			found, after, now = join(found, e, steps), e.to, e.to-1
-		} else if steps[now].Calls > 0 && (now > after || after == 0) { // the step after an episode may have its last seconds
-			usual.add(&steps[now], 1)
-			if d.baselineSteps = append(d.baselineSteps, now); len(d.baselineSteps) > maxBaselineSteps {
-				usual.add(&steps[d.baselineSteps[len(d.baselineSteps)-1-maxBaselineSteps]], -1)
-			}
+// node returns the node of the service graph that an episode blames.
+func (e *episode) node() rollups.Node { return cmp.Or(e.blamed(), nodeOf(e.service)) }
+
+// isInPlaceOf reports whether two episodes blame the same thing. An address such as localhost is another thing
+// for each caller.
+func (e *episode) isInPlaceOf(o *episode) bool {
+	return e.node() == o.node() && (e.service == o.service || !isLocal(e.node()))
+}
+
+func (e *episode) root() *episode {
+	for e.cause != nil {
+		e = e.cause
+	}
+	return e
+}
+
+func byEvidence(a, b *episode) int { return cmp.Compare(b.evidence, a.evidence) }
+
+// clearest sorts episodes, strongest evidence first. cut reports that some were dropped because there were too many.
+func (f *finder) clearest(episodes []*episode) (_ []*episode, cut bool) {
+	slices.SortStableFunc(episodes, byEvidence)
+	if len(episodes) <= maxEpisodes {
+		return episodes, false
+	}
+	f.Lacks.Add(NewLack(LackIncidentLimit, "so much is wrong that only the %d clearest changes were looked at", maxEpisodes))
+	return episodes[:maxEpisodes], true
+}
+
+// sumOf adds up the calls, errors and seconds of the steps that in selects.
+func (fl *fleet) sumOf(points []rollups.Point, in func(step int) bool) (t tally.Calls) {
+	for i := range points {
+		if p := &points[i]; in(fl.line.stepOf(p.Minute)) {
+			t.RecordTotals(p)
 		}
 	}
+	return t
+}
+
+// tallyOf adds up the calls of an episode in some of its steps. Of a step that it shares with another fault it gets
+// its part of the time, at the rates of its step next to it.
+func (fl *fleet) tallyOf(e *episode, from, to int) (all tally.Calls) {
+	steps := fl.line.tallies(nil, e.points)
+	for step := from; step < to; step++ {
+		start, end := e.cuts.narrow(fl.line.time(step), fl.line.time(step+1))
+		share := end.Sub(start).Seconds() / fl.line.seconds()
+		like := step
+		switch {
+		case share == 1:
+		case step == e.from:
+			like = min(step+1, e.to-1)
+		default:
+			like = step - 1
+		}
+		all.Merge(&steps[like], share)
+	}
+	return all
+}
+
+// exceeds reports whether an episode has the evidence and the size to be reported.
+func (e *episode) exceeds(least threshold) bool {
+	return e.evidence >= least.evidence && e.during.StoredBad(e.test) >= least.bad && matters(e.test, &e.usual, &e.during)
+}
+
+func (e *episode) inBaseline(step int) bool {
+	_, found := slices.BinarySearch(e.baselineSteps, step)
 	return found
 }
 
-// part returns the episodes that start at step after or later in a part of the subject that was last
-// passed to whole.
-func (d *detector) part(s *subject, steps []tally, after int, least threshold) (found []*episode) {
-	for now := after; now < len(steps); now++ {
-		if e := d.detect(s, steps, after, now, least); e != nil {
-			found, after, now = join(found, e, steps), e.to, e.to-1
-		}
-	}
-	if n := len(found); n > 0 && found[n-1].ongoing {
-		found[n-1].ongoing = !d.isGone(found[n-1], steps)
-	}
-	return found
+// cleanBaseline leaves out the last step of the baseline, in which the change may have begun.
+func (e *episode) cleanBaseline() []int {
+	return e.baselineSteps[:max(len(e.baselineSteps)-1, 1)]
 }
 
-// isGone reports whether a part has had no calls since its episode, while the rest of its operation has had so
-// many that it would have got some: the version was rolled back, or the pod replaced.
-func (d *detector) isGone(e *episode, steps []tally) bool {
-	last := len(steps)
-	for last > e.to && steps[last-1].Calls == 0 {
-		last--
-	}
-	share := e.during.Calls / sum(d.steps[e.from:e.to]).Calls
-	return share*sum(d.steps[last:]).StoredCalls >= isOver
-}
-
-// join appends an episode, or extends the last one if the gap between them is short.
-func join(found []*episode, e *episode, steps []tally) []*episode {
-	if len(found) == 0 || e.from-found[len(found)-1].to > maxGapSteps {
-		return append(found, e)
-	}
-	last := found[len(found)-1]
-	if last.superseded || last.to-last.from >= minMildSteps && last.isSharplyWorse(&e.during, &last.during) {
-		last.ongoing, last.superseded, e.supersedes = false, true, true
-		return append(found, e)
-	}
-	last.to, last.ongoing, last.superseded, last.during = e.to, e.ongoing, e.superseded, sum(steps[last.from:e.to])
-	last.evidence = max(last.evidence, e.evidence) // a sum would turn two chance events into a significant one
-	return found
-}
-
-func (d *detector) tests() (from, to test) {
-	if d.kind == Errors {
-		return failed, failed + 1
-	}
-	return 0, bounds
-}
-
-func (d *detector) baselineBefore(step int) []int {
-	return d.baselineSteps[max(d.known[step]-maxBaselineSteps, 0):d.known[step]]
-}
-
-// detect returns the episode that is significant by step now and starts at step after or later. It returns
-// nil if there is none.
-func (d *detector) detect(s *subject, steps []tally, after, now int, least threshold) (best *episode) {
-	step, usual := &steps[now], &d.usual[now]
-	for t, end := d.tests(); t < end && step.bad[t] > 0; t++ {
-		if isUsual(step.bad[t], step.Calls, usual.bad[t]/usual.Calls) { // as nearly always
-			continue
-		}
-		from, sure := d.onset(steps, t, after, now, least.evidence)
-		if sure < least.evidence || best != nil && sure <= best.evidence {
-			continue
-		}
-		e := &episode{subject: s, from: from, to: now + 1, noticed: now, test: t, usual: d.usual[from], during: sum(steps[from : now+1])}
-		e.evidence = sure / d.overdispersion(t, from)
-		if e.evidence >= least.evidence && e.during.storedBad(t) >= least.bad && matters(t, &e.usual, &e.during) && (best == nil || e.evidence > best.evidence) {
-			best = e
-		}
-	}
-	if best != nil {
-		best.baselineSteps = slices.Clone(d.baselineBefore(best.from))
-		d.follow(best, steps)
-		// The calls may only have dropped below the bound of the test, and still be slow.
-		for !best.ongoing && best.test != failed && best.test > 0 && best.to < len(steps) {
-			next := sum(steps[best.to:min(best.to+maxGapSteps, len(steps))])
-			if t := best.test - 1; best.usual.exceededBy(t, &next.Sample, next.bad[t]) < hint.evidence || !matters(t, &best.usual, &next) {
-				break
-			}
-			to := best.to
-			best.test--
-			if d.follow(best, steps); best.to == to {
-				break
-			}
-		}
-	}
-	return best
-}
-
-// isUsual reports whether the share of bad calls is hardly above a usual one.
-func isUsual(bad, calls, share float64) bool { return bad <= 1.2*share*calls }
-
-// onset returns the most likely first step of an increase in bad calls that lasts until step now, and the
-// evidence for that increase.
-func (d *detector) onset(steps []tally, t test, after, now int, least float64) (from int, sure float64) {
-	var worse, bad float64
-	var sample traffic.Sample
-	for s := now; s >= max(after, now+1-maxOnsetSteps); s-- {
-		usual := &d.usual[s]
-		if d.known[s] < minBaselineSteps || usual.StoredCalls < minBaselineCalls {
-			break
-		}
-		sample.Add(&steps[s].Sample, 1)
-		bad, worse = bad+steps[s].bad[t], worse+steps[s].worse(t)
-		p, calls := usual.bad[t]/usual.Calls, sample.Calls
-		if isUsual(bad, calls, p) {
-			break
-		}
-		// Pearson's statistic is a cheap filter: it is about twice the evidence or more, and needs no
-		// logarithms.
-		if more := bad - p*calls; steps[s].bad[t] == 0 || more*more < least*p*(1-p)*calls {
-			continue
-		}
-		if e := usual.against(t, &sample, bad, worse); e > sure {
-			from, sure = s, e
-		}
-	}
-	return from, sure
-}
-
-// overdispersion returns a lower bound on how much the share of bad calls varied before a step, as a
-// multiple of the variance expected by chance. Real traffic is bursty, and a share that always fluctuates
-// should not cause a finding.
-func (d *detector) overdispersion(t test, step int) float64 {
-	usual := &d.usual[step]
-	scale := scaleOf(t, &usual.Sample, &usual.Sample)
-	x, n := scale.Reduce(usual.bad[t], usual.Calls)
-	baseline, p := d.baselineBefore(step), x/max(n, 1)
-	if p <= 0 || p >= 1 {
-		return 1
-	}
-	var pearson float64
-	for _, s := range baseline {
-		bad, calls := scale.Reduce(d.steps[s].bad[t], d.steps[s].Calls)
-		off := bad - p*calls
-		pearson += off * off / (p*(1-p)*calls + 0.5) // 0.5 limits the weight of a single bad call among few
-	}
-	free := float64(len(baseline) - 1)
-	return max(pearson/free/(1+2*math.Sqrt(2/free)), 1)
-}
-
-// matters reports whether a change is large enough to report.
-func matters(t test, usual, during *tally) bool {
-	before, now := usual.share(t), during.share(t)
-	if t == failed {
-		return now-before >= minErrorShare && (now >= 2*before || now-before >= largeErrorShare)
-	}
-	was, is := slowCalls(t, usual, during)
-	return now-before >= minSlowShare && is >= minFactor*was && is-was >= minDelay
-}
-
-// slowCalls returns the median duration of the calls that fail a test, and the same quantile of the baseline.
-func slowCalls(t test, usual, during *tally) (before, now float64) {
-	q := 1 - during.share(t)/2
-	return usual.corrected(q), during.corrected(q)
-}
+// isWithin reports whether a step belongs to an episode, and is not one in which it began or ended.
+func (e *episode) isWithin(step int) bool { return step > e.from && (e.ongoing || step < e.to-1) }
 
 // factor returns how many times slower the slow calls of an episode have become.
 func (e *episode) factor() float64 {
@@ -330,30 +193,93 @@ func (e *episode) factor() float64 {
 	return now / before
 }
 
-// follow extends an episode for as long as later calls resemble it more than they resemble the baseline.
-func (d *detector) follow(e *episode, steps []tally) {
-	var over float64
-	for s := e.to; s < len(steps) && over < isOver && s-e.to <= maxOnsetSteps; s++ {
-		scale := scaleOf(e.test, &e.usual.Sample, &e.during.Sample).Max(scaleOf(e.test, &e.usual.Sample, &steps[s].Sample))
-		share := func(t *tally) float64 {
-			x, n := scale.Reduce(t.bad[e.test], t.Calls)
-			return (x + 0.5) / (n + 1)
-		}
-		bad, calls := scale.Reduce(steps[s].bad[e.test], steps[s].Calls)
-		over += significance.LogLikelihood(bad, calls, share(&e.usual)) - significance.LogLikelihood(bad, calls, share(&e.during))
-		if over < 0 {
-			more := sum(steps[e.to : s+1])
-			e.during.add(&more, 1)
-			over, e.to = 0, s+1
-		}
+// The times of two episodes tell whether they can be one fault.
+
+// touches reports whether two episodes overlap or are next to each other.
+func (e *episode) touches(o *episode) bool { return e.start() <= o.reach() && o.start() <= e.reach() }
+
+// overlaps reports whether two episodes happen at the same time, as far as steps can tell.
+func (e *episode) overlaps(o *episode) bool { return e.touches(o) && !e.follows(o) && !o.follows(e) }
+
+// follows reports whether e begins as o ends. A count may change that late and still be an effect, as when a consumer
+// catches up.
+func (e *episode) follows(o *episode) bool {
+	goesOn := e.to > o.to || e.ongoing
+	return !e.isCount() && !o.isCount() && !o.ongoing && goesOn && e.start() >= o.to-1 && e.start() > o.start()+1
+}
+
+// reach returns the last step in which another episode may begin, and still belong with e.
+func (e *episode) reach() int {
+	if e.superseded {
+		return e.to - 2
 	}
-	e.ongoing = over < seemsOver && len(steps)-e.to <= maxSilentSteps
-	sure := func(t test) float64 { return e.usual.exceededBy(t, &e.during.Sample, e.during.bad[t]) }
-	for t, end := d.tests(); t < end; t++ {
-		if sure(t) > sure(e.test) {
-			e.test = t
-		}
+	return e.to
+}
+
+// beganApart reports whether two episodes in a service's own work are about other operations, of which one was clearly
+// healthy while the other was not. The callers of a dependency may feel one fault at different times.
+func (fl *fleet) beganApart(a, b *episode) bool {
+	isOwnWork := func(e *episode) bool {
+		return !e.isCount() && e.as != Creep && e.dependency.Name == "" && e.callee.Name == ""
 	}
-	all := e.usual.against(e.test, &e.during.Sample, e.during.bad[e.test], e.during.worse(e.test))
-	e.evidence = max(e.evidence, all/d.overdispersion(e.test, e.from))
+	if !isOwnWork(a) || !isOwnWork(b) || a.operation == b.operation || a.sharesTracesWith(b) {
+		return false
+	}
+	earlier := fl.onsetOf(a)
+	later := fl.onsetOf(b)
+	if earlier.at > later.at {
+		earlier, later = later, earlier
+	}
+	headStart := later.at - earlier.at
+	return later.isAbrupt && headStart >= minHeadStart && headStart*later.badPerStep >= minSpared
+}
+
+// sharesTracesWith reports whether most sampled calls of one episode are above or below those of the other.
+func (e *episode) sharesTracesWith(o *episode) bool {
+	shared := tally.Count(e.sampled, func(s *span) bool {
+		return slices.ContainsFunc(o.sampled, func(other *span) bool { return s.isBelow(other) || other.isBelow(s) })
+	})
+	return 2*shared > min(len(e.sampled), len(o.sampled))
+}
+
+// onset is how an episode began.
+type onset struct {
+	at         float64 // in steps, with a fraction
+	badPerStep float64
+	// isAbrupt is false if the change is mild or has crept in. Its start then depends on the bound of its test.
+	isAbrupt bool
+}
+
+// onsetOf compares the first step of an episode with the second, which has the change all the time.
+func (fl *fleet) onsetOf(e *episode) onset {
+	steps := fl.line.tallies(nil, e.points)
+	added := func(t *tally.Calls) float64 { return max(t.Excess(&e.usual, e.what().cost())/max(t.Calls, 1), 0) }
+	first := &steps[e.from]
+	second := &steps[min(e.from+1, e.to-1)]
+	level := max(added(first), added(second))
+	if level == 0 {
+		return onset{at: float64(e.from)}
+	}
+	// The step just before may have its first seconds.
+	var before tally.Calls
+	for _, step := range slices.Backward(e.cleanBaseline()) {
+		if step < e.from-1-maxGapSteps {
+			break
+		}
+		before.Merge(&steps[step], 1)
+	}
+	return onset{
+		at:         float64(e.from) + 1 - added(first)/level,
+		badPerStep: max(first.StoredBad(e.test), second.StoredBad(e.test)) * e.addedShare(),
+		isAbrupt:   e.isStriking() && added(&before) < maxForeboding*level,
+	}
+}
+
+// escalates reports whether an episode began after another subject's was noticed, and does far more harm.
+func (e *episode) escalates(mild *episode) bool {
+	if e.isCount() || mild.isCount() || e.as == Creep || e.from <= mild.noticed || e.from-mild.from < minMildSteps {
+		return false
+	}
+	perStep := func(e *episode) float64 { return e.ownHarm().score() / float64(e.to-e.from) }
+	return perStep(e) > sharplySlower*perStep(mild)
 }

@@ -2,28 +2,24 @@ package findings
 
 import (
 	"cmp"
+	"maps"
 	"net"
 	"regexp"
 	"slices"
+	"strconv"
+	"strings"
 
+	"github.com/clewtrace/clew/analysis/findings/tally"
 	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/storage/derived"
+	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/semconv"
 )
 
 // A failure arises in the deepest span that has failed, with three exceptions. A handler that an exception has ended
 // may have no status. A call that was cancelled has only waited for something slow. And a server that is down sends
 // no span at all.
-
-const (
-	// Trouble that fewer than minUsualTrouble of some spans had before is too rare to be a part of their work.
-	minUsualTrouble = 0.05
-	// A service that keeps less than maxTrafficLeft of its requests has lost more than traffic varies.
-	maxTrafficLeft = 0.7
-	// The durations of the two spans of a call differ by up to callSlack, for the way and for ending the spans.
-	callSlack = 0.1
-)
 
 // failureIn returns where the failure of a call arises. ok is false if nothing unusual has failed in it.
 func (j *judge) failureIn(call *span) (v verdict, ok bool) {
@@ -40,7 +36,7 @@ func (j *judge) failureIn(call *span) (v verdict, ok bool) {
 	v.beside = deepest != first && v.place != first.place
 	v.thrown = j.exceptionBelow(at)
 	timeout := j.timeoutOf(cmp.Or(v.thrown, at))
-	unreachable := v.unanswered || deepest.isStage || at.neverConnected
+	unreachable := v.unanswered || deepest.isCallStage || at.neverConnected
 	switch callee := at.callee(); {
 	// A call that begins when the time is up reaches nobody either.
 	case timeout != nil && (!unreachable || at.duration < timeout.duration/2):
@@ -99,10 +95,10 @@ func (j *judge) isUsual(s *span, trouble func(*span) bool, known map[identity]bo
 	if !ok {
 		share := func(when func(*span) bool) float64 {
 			alike := those(j.ofCalls[s.identity], when)
-			return float64(countOf(alike, trouble)) / float64(max(len(alike), 1))
+			return float64(tally.Count(alike, trouble)) / float64(max(len(alike), 1))
 		}
 		before := share(j.isBefore)
-		usual = before >= minUsualTrouble && share(j.isDuring) < min(2*before, before+largeErrorShare)
+		usual = before >= minUsualTrouble && share(j.isDuring) < min(errorFactor*before, before+largeErrorShare)
 		known[s.identity] = usual
 	}
 	return usual
@@ -199,7 +195,7 @@ type target struct {
 	address part
 }
 
-// isOverdue reports whether a span took longer than 90 % of its kind did before, and clearly longer than most.
+// isOverdue reports whether a span took longer than overduePercentile of its kind did before, and clearly longer than most.
 func (j *judge) isOverdue(s *span) bool {
 	key := target{s.identity, s.address}
 	limit, known := j.usualLimits[key]
@@ -210,7 +206,7 @@ func (j *judge) isOverdue(s *span) bool {
 		}
 		slices.Sort(times)
 		if len(times) > 0 {
-			limit = max(times[len(times)*9/10], minFactor*times[len(times)/2]) + noticeable*1e9
+			limit = max(times[len(times)*overduePercentile/100], minFactor*times[len(times)/2]) + noticeable*1e9
 		}
 		j.usualLimits[key] = limit
 	}
@@ -264,7 +260,7 @@ func (j *judge) earlierCallsLike(call *span) (alike []*span, sameAddress bool) {
 // withMissingCallee turns a verdict on a call without an answer into one on the service that used to answer
 // such calls. If several did, it is the one whose calls have decreased most. A sidecar answers for its own service.
 func (j *judge) withMissingCallee(v verdict) verdict {
-	if slices.ContainsFunc(v.at.children, func(s *span) bool { return !s.isStage }) {
+	if slices.ContainsFunc(v.at.children, func(s *span) bool { return !s.isCallStage }) {
 		return v
 	}
 	alike, sameAddress := j.earlierCallsLike(v.at)
@@ -287,4 +283,74 @@ func (j *judge) withMissingCallee(v verdict) verdict {
 		}
 	}
 	return v
+}
+
+// thrownSubject returns the calls among which are the exceptions of e's verdict, or nil. Rollups count those as
+// successes, so the errors are those that only the callers have.
+func (fl *fleet) thrownSubject(e *episode) *subject {
+	at := e.verdict.thrown
+	operation := fl.operation(at.identity)
+	if operation == nil {
+		return nil
+	}
+	s := operation.alike(0)
+	s.thrown = exceptionsLike(at, e.sampled)
+	points := operation.points
+	if rollups.IsIncoming(at.kind) { // a handler that is cut short may not get to name its span after the route
+		s.operation = ""
+		points = nil
+		for _, o := range fl.service(at.service).operations {
+			if o.kind == s.kind && o.wrapper == s.wrapper {
+				points = append(points, o.points...)
+			}
+		}
+	}
+	own := fl.line.tallies(nil, points)
+	atCallers := fl.line.tallies(nil, fl.callsAnsweredBy(at.service, e))
+	s.points = fl.withoutErrors(points, 0)
+	for i := range s.points {
+		p := &s.points[i]
+		step := fl.line.stepOf(p.Minute)
+		p.Errors = min(max(atCallers[step].Bad[tally.Failed]-own[step].Bad[tally.Failed], 0), p.Calls)
+		p.ExtrapolatedErrors = p.Extrapolated * p.Errors / p.Calls
+	}
+	return s
+}
+
+// callsAnsweredBy returns the points of the edges to a service. If those lack the failures of a caller's episode, as
+// behind a proxy that sets no status, it returns the episode's own.
+func (fl *fleet) callsAnsweredBy(callee traffic.Service, e *episode) (points []rollups.Point) {
+	for _, s := range fl.callsTo(nodeOf(callee), derived.NoStage) {
+		if s.role == answered {
+			points = append(points, s.points...)
+		}
+	}
+	if fl.sumOf(points, e.includes).Bad[tally.Failed] < minExplained*e.during.Excess(&e.usual, tally.Failures) {
+		return e.points
+	}
+	return points
+}
+
+// maxExceptionTypes keeps the query of a finding readable.
+const maxExceptionTypes = 5
+
+// exceptionsLike returns the TraceQL condition for the exceptions that spans like one have thrown in some calls. It
+// names their types, because the service may record others that it handles.
+func exceptionsLike(at *span, calls []*span) string {
+	classes := map[string]bool{at.exception.class: true}
+	for _, call := range calls {
+		for s := range call.below {
+			if s.service == at.service && s.kind == at.kind && s.threw() {
+				classes[s.exception.class] = true
+			}
+		}
+	}
+	var terms []string
+	for _, class := range slices.Sorted(maps.Keys(classes)) {
+		if class == "" || len(class) > maxTextBytes || len(terms) == maxExceptionTypes {
+			return `event:name = "exception"`
+		}
+		terms = append(terms, "event."+semconv.ExceptionType+" = "+strconv.Quote(class))
+	}
+	return bracketed(strings.Join(terms, " || "), len(terms) > 1)
 }

@@ -1,37 +1,15 @@
-// Package findings detects what has gone wrong in a fleet, where it arises, when it started, and whom it harms.
-//
-//	rollups ─► subjects ─► episodes ─► not usual ─► origins ─► incidents ─► findings ─► causes and examples
-//	          subjects.go  episodes.go  history.go  traces.go   fold.go     describe.go  explain.go
-//	          parts.go     creep.go                 origins.go  effects.go  measure.go   statement.go
-//	          status.go    counts.go                anchors.go  harm.go     words.go     examples.go
-//	          stages.go    silence.go  moves.go                 endings.go
-//	          roles.go     lag.go      ordinary.go
-//
-// A subject is a set of calls: an operation, the calls to a dependency, or the part of an operation that runs in
-// one version, region or pod. An episode is a period in which a subject differs from before. A sample of its
-// traces shows where it arises, and an episode that another explains is folded into the finding of that one.
-//
-// These steps run on a timeline of minutes. windows.go chooses the timelines so that a finding does not depend on
-// the range of the request, and screen.go screens long ranges for the times that are worth one. The package keeps no
-// state: package incidents records what it finds. docs/analyses.md lists the thresholds.
 package findings
 
 import (
 	"cmp"
-	"context"
-	"errors"
-	"net/http"
+	"fmt"
+	"math"
+	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/clewtrace/clew/analysis/differences"
-	"github.com/clewtrace/clew/analysis/spans"
-	"github.com/clewtrace/clew/analysis/traffic"
-	"github.com/clewtrace/clew/internal/listsort"
-	"github.com/clewtrace/clew/query/traceql"
-	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/rollups"
-	"github.com/clewtrace/clew/storage/tenant"
 )
 
 // Kind is the type of a change.
@@ -235,214 +213,75 @@ type Interval struct {
 	End   int64 `json:"end"`
 }
 
-// Period is the time from Start up to End.
-type Period struct{ Start, End time.Time }
-
-// Request asks for the findings that overlap the time from Start to End. One that goes on after End is reported
-// as ongoing, as it was then.
-type Request struct {
-	Start, End time.Time
-	// Now is the time up to which spans may exist, if that is after End.
-	Now time.Time
-	// Service, if set, keeps only the findings that are about this service or affect it.
-	Service string
-	// Causes enables reading spans, which is needed for causes, examples, harm, status codes, the origin of a
-	// change without span kinds, and changes that show only in one version, region or pod.
-	Causes bool
-	// CausesBy, if set, is when the search for causes and examples ends. Findings that have none by then stay without.
-	CausesBy time.Time
-	// Environment is that of the source's spans.
-	Environment Environment
-	// Rules decide the roles of spans.
-	Rules traffic.Rules
-	// Count, if set, is a finding whose new form gets Counted. It needs Causes.
-	Count *Finding
-
-	// The other fields are for a caller that knows some of the findings already.
-
-	// Gaps, if not empty, are the only parts of the range in which findings are looked for. They are sorted, and do
-	// not overlap. A finding is followed beyond its gap.
-	Gaps []Period
-	// Ongoing are findings that may still go on at End, or have just ended. They would otherwise become their own baseline.
-	Ongoing []*Finding
-	// SkipHourly leaves out the ongoing findings that only steps of an hour show.
-	SkipHourly bool
-	// Followed is the End of the last request, if the caller has kept its findings and will ask again. An incident
-	// in Ongoing that had ended by then is left out until its Aftermath has passed, which gives it its final form.
-	Followed time.Time
-	// Checked is set if the answer at Followed was not Unchecked. No traces are then read again for a faint change
-	// that they did not confirm.
-	Checked bool
-}
-
-// Answer lists the most harmful findings first; see group.rank.
-type Answer struct {
-	Findings     []*Finding
-	Completeness storage.Completeness
-	// Lacks describes what is missing because of a limit or an error.
-	Lacks Lacks
-	// Unchecked is set if a limit or an error may have left the traces of a faint change unread.
-	Unchecked bool
-	// Failed has the environments whose detection has not finished, and why. Package incidents sets it.
-	Failed map[string]error
-	// Strangers has the services in which traces show trouble, and whose spans the source lacks.
-	Strangers []Stranger
-}
-
-// MaxFindings limits the findings of an Answer.
-const MaxFindings = 20
-
-// Cut keeps MaxFindings findings, in their order. The least severe go first, because the harm of an outage is still
-// small when it begins. One that is ongoing and not Minor never goes for one that has ended, or it would page nobody.
-func (a *Answer) Cut() {
-	if len(a.Findings) <= MaxFindings {
-		return
+// ongoingTitle returns the title of a finding that has ended in the present tense, and "" for any other.
+func ongoingTitle(f *Finding) string {
+	if f.Until == 0 {
+		return ""
 	}
-	kept := slices.Clone(a.Findings)
-	isUrgent := func(f *Finding) bool { return f.Until == 0 && f.Severity != Minor }
-	listsort.Stable(kept, func(a, b *Finding) int {
-		return cmp.Or(listsort.FalseFirst(!isUrgent(a), !isUrgent(b)), b.Severity.compare(a.Severity))
-	})
-	a.Findings = slices.DeleteFunc(a.Findings, func(f *Finding) bool { return !slices.Contains(kept[:MaxFindings], f) })
-	a.Lacks.Add(NewLack(LackMoreFindings, "there are more than these %d findings", MaxFindings).Because("ask for one service, or a shorter range"))
+	ongoing := *f
+	ongoing.Until = 0
+	return title(&ongoing)
 }
 
-// finder answers one request.
-type finder struct {
-	source spans.Counter
-	tenant tenant.ID
-	*Answer
-
-	request  Request
-	from, to rollups.Minute // of the request
-	looked   map[window][]*group
-	// partialReads counts the answers of rollups that lacked a source.
-	partialReads int
-}
-
-// Find answers a request. It fails only if the newest rollups cannot be read. Other failures are reported in
-// Answer.Lacks.
-func Find(ctx context.Context, source spans.Counter, id tenant.ID, r Request) (*Answer, error) {
-	all := minutesOf(Period{r.Start, r.End})
-	f := &finder{source: source, tenant: id, Answer: &Answer{Findings: []*Finding{}}, request: r, from: all.from, to: all.to, looked: map[window][]*group{}}
-	groups, err := f.incidents(ctx)
-	if err != nil {
-		return nil, err
+// SoFar returns a finding as ongoing at an earlier time than that up to which it was measured. It needs no spans:
+// it takes the calls and the harm to be spread evenly over time, and says so.
+func (f *Finding) SoFar(at, measured time.Time) *Finding {
+	since := time.UnixMilli(f.Since)
+	share := min(at.Sub(since).Seconds()/max(measured.Sub(since).Seconds(), 1), 1)
+	c := f.Copy()
+	c.Until, c.Title, c.OngoingTitle = 0, cmp.Or(f.OngoingTitle, f.Title), ""
+	c.Calls, c.Harm, c.Counted = wholeCalls(share*float64(f.Calls)), f.Harm.part(share), nil
+	if f.EstimatedFrom > 0 {
+		c.EstimatedFrom = int64(math.Ceil(share * float64(f.EstimatedFrom)))
 	}
-	for _, g := range groups {
-		if f.wants(g) && !f.mayBeUnread(g) {
-			found := g.finding()
-			found.Standing, found.Hourly = Standing{g.standing.rank, g.score, g.above}, g.line.step > 1
-			f.Findings = append(f.Findings, found)
+	steps := (at.UnixMilli()-f.Series.Start-1)/max(f.Series.Step, 1) + 1
+	c.Series.Values = f.Series.Values[:max(min(steps, int64(len(f.Series.Values))), 0)]
+	c.Details = append(c.harmSentences(), "Its figures up to the end of this time range are estimated from those of its whole time.")
+	c.Summary = fmt.Sprintf("%s since %s UTC. %s", c.Title, since.UTC().Format("2006-01-02 15:04"), strings.Join(c.Details, " "))
+	return c
+}
+
+// quotedStart matches the start of a finding in its summary. Its groups are the date, if any, and the time.
+var quotedStart = regexp.MustCompile(` (?:since|from|at) (\d{4}-\d\d-\d\d |)(\d\d:\d\d) (?:UTC|to \d)`)
+
+// From returns a finding with another start, also in its summary. Its figures stay. It does not modify f.
+func (f *Finding) From(since int64) *Finding {
+	if since == f.Since {
+		return f
+	}
+	c := f.Copy()
+	c.Since = since
+	if at := quotedStart.FindStringSubmatchIndex(f.Summary); at != nil {
+		start := time.UnixMilli(since).UTC()
+		text := start.Format("15:04")
+		if at[2] < at[3] || start.YearDay() != time.UnixMilli(f.Since).UTC().YearDay() {
+			text = start.Format("2006-01-02 15:04")
+		}
+		c.Summary = f.Summary[:at[2]] + text + f.Summary[at[5]:]
+	}
+	return c
+}
+
+// WithSuffering returns a copy of a finding from which some more services suffer, also in its summary.
+func (f *Finding) WithSuffering(services []string) *Finding {
+	c := f.Copy()
+	for _, name := range services {
+		if name != f.Service && !slices.Contains(c.Suffering, name) {
+			c.Suffering = append(slices.Clip(c.Suffering), name)
 		}
 	}
-	listsort.Stable(f.Findings, ByHarm)
-	f.Cut()
-	f.measure(ctx)
-	for _, found := range f.Findings {
-		if r.Causes {
-			f.addCauses(ctx, found)
-		}
-		if r.Count != nil && found.Incident == r.Count.Incident && found.Harm != nil {
-			found.Counted = f.count(ctx, found.group)
-		}
-		found.OngoingTitle = ongoingTitle(found)
-		found.Details = details(found)
-		found.Summary = summary(found, r.End)
+	if len(c.Suffering) > len(f.Suffering) {
+		c.Summary = strings.TrimSuffix(f.Summary, sufferingSentence(f)) + sufferingSentence(c)
 	}
-	return f.Answer, nil
+	return c
 }
 
-// detect returns the episodes in a timeline. withAttributes lets it read all spans of the last steps.
-func (f *finder) detect(ctx context.Context, line *timeline, withAttributes bool) (*fleet, []*episode, error) {
-	fleet, err := f.readScreened(ctx, line, withAttributes)
-	if err != nil {
-		return nil, nil, err
+// part returns a share of the harm of a finding, which may be nil.
+func (h *Harm) part(share float64) *Harm {
+	if h == nil {
+		return nil
 	}
-	episodes, err := fleet.episodes(ctx)
-	if err != nil {
-		return nil, nil, err
-	}
-	if withAttributes && len(fleet.subjects) > 0 {
-		more, err := f.partEpisodes(ctx, fleet, episodes)
-		if err != nil {
-			f.Lacks.Add(NewLack(LackCheckFailed, "versions, regions and pods were not judged one by one").Because(Reason(ctx, err)))
-		}
-		codes, err := f.statusEpisodes(ctx, fleet)
-		if err != nil {
-			f.Lacks.Add(NewLack(LackCheckFailed, "status codes were not checked").Because(Reason(ctx, err)))
-		}
-		episodes = slices.DeleteFunc(episodes, func(e *episode) bool { return e.catchAll && e.isFall() })
-		episodes = slices.Concat(episodes, more, codes)
-	}
-	f.reportGuesses(fleet)
-	fleet.noteUnrest(episodes)
-	return fleet, fleet.withoutRepeats(episodes), nil
-}
-
-// groupsOf folds episodes into incidents.
-func (f *finder) groupsOf(ctx context.Context, fl *fleet, episodes []*episode, withTraces bool) []*group {
-	// An environment that only the hours show as silent, and that has not returned, has more likely been retired.
-	episodes = slices.DeleteFunc(episodes, func(e *episode) bool { return e.everything && e.ongoing && fl.line.step > 1 })
-	episodes = f.withoutMoved(ctx, fl, episodes)
-	suspects := 0
-	if withTraces {
-		suspects = maxSuspects
-	}
-	few := withFewSuspects(episodes, suspects)
-	if withTraces && len(few) < len(episodes) {
-		f.Unchecked = true
-	}
-	episodes, cut := fl.relevant(few)
-	if cut {
-		f.Unchecked = true
-		f.Lacks.Add(NewLack(LackIncidentLimit, "so much is wrong that only the %d clearest changes were looked at", maxEpisodes))
-	}
-	fl.cleanBaselines(episodes)
-	fl.guessOrdinary(episodes)
-	if episodes = f.withoutBursts(ctx, fl, f.withoutUsual(ctx, fl, episodes), withTraces); withTraces {
-		var err error
-		episodes, err = f.trace(ctx, fl, episodes)
-		if err != nil {
-			f.Unchecked = true
-			f.Lacks.Add(NewLack(LackCheckFailed, "no traces show where the findings arise").Because(Reason(ctx, err)))
-		}
-	}
-	episodes = withoutOrdinary(withFewSuspects(episodes, 0))
-	f.noteStrangers(episodes)
-	episodes = fl.linked(episodes)
-	if withTraces {
-		if err := f.markOwnVersions(ctx, fl, episodes); err != nil {
-			f.Lacks.Add(NewLack(LackCheckFailed, "failed calls to dependencies were not compared by version").Because(Reason(ctx, err)))
-		}
-	}
-	return f.withEndings(ctx, fl, fl.fold(episodes))
-}
-
-// search returns the newest traces of a selection in a period.
-func (f *finder) search(ctx context.Context, p period, s spans.Selection) ([]traceql.TraceMatch, error) {
-	s.Within = storage.TimeRange{Start: p.from, End: p.to}
-	found, err := spans.Reader{Source: f.source, Tenant: f.tenant, OnRead: f.addCompleteness}.First(ctx, s)
-	if err != nil {
-		return nil, err
-	}
-	return found.Traces, nil
-}
-
-func (f *finder) addCompleteness(c *storage.Completeness) {
-	f.Completeness = storage.MergeCompleteness(&f.Completeness, c)
-}
-
-// Reason returns an error text that is safe to show to any user. Only errors that reject the request are
-// certain not to reveal hidden data.
-func Reason(ctx context.Context, err error) string {
-	var refused *traceql.RequestError
-	var own interface{ HTTPStatus() int }
-	switch {
-	case ctx.Err() != nil || errors.Is(err, context.DeadlineExceeded): // a step may have a deadline of its own
-		return "the query ran out of time, so use a shorter time range, or raise frontend.query_timeout"
-	case errors.As(err, &refused) || errors.As(err, &own) && own.HTTPStatus() < http.StatusInternalServerError:
-		return err.Error()
-	}
-	return "spans could not be read"
+	part := h.times(share).inWholeRequests()
+	part.Background = h.Background.part(share)
+	return part
 }

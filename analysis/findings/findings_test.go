@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clewtrace/clew/analysis/findings/tally"
 	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
@@ -179,7 +180,7 @@ func TestLargeSampledTraceIsNoBaseline(t *testing.T) {
 		points = append(points, rollups.Point{Minute: line.minute(step), Calls: errors + 20*kept, Errors: errors, Extrapolated: 19 * kept, Sampled: kept})
 	}
 	if found := new(detector).whole(&subject{}, Errors, line.tallies(nil, points), thresholdFor(1)); len(found) > 0 {
-		t.Errorf("%.3f of the calls fail, before %.3f", found[0].during.share(failed), found[0].usual.share(failed))
+		t.Errorf("%.3f of the calls fail, before %.3f", found[0].during.Share(tally.Failed), found[0].usual.Share(tally.Failed))
 	}
 }
 

@@ -4,17 +4,10 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/clewtrace/clew/analysis/findings/tally"
 	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
-)
-
-const (
-	// maxEpisodes limits the work during a widespread outage, because episodes are compared pairwise.
-	maxEpisodes = 500
-	// minExplained is the share of a caller's excess time or errors that a callee must account for to
-	// make the caller's episode a symptom.
-	minExplained = 0.4
 )
 
 // group holds the episodes of one finding.
@@ -58,24 +51,6 @@ func (g *group) timeout() *span {
 // since returns the step in which the group began.
 func (g *group) since() int { return min(g.from, g.lead().start()) }
 
-// blamed returns the dependency or the callee that an episode blames. It has no name if the episode blames its own
-// service.
-func (e *episode) blamed() rollups.Node {
-	if e.isCount() || e.blamesCaller() {
-		return rollups.Node{}
-	}
-	return cmp.Or(e.callee, e.dependency)
-}
-
-// node returns the node of the service graph that an episode blames.
-func (e *episode) node() rollups.Node { return cmp.Or(e.blamed(), nodeOf(e.service)) }
-
-// isInPlaceOf reports whether two episodes blame the same thing. An address such as localhost is another thing
-// for each caller.
-func (e *episode) isInPlaceOf(o *episode) bool {
-	return e.node() == o.node() && (e.service == o.service || !isLocal(e.node()))
-}
-
 // isOfSame reports whether two episodes would be members of one group if they happened at the same time.
 func (e *episode) isOfSame(o *episode) bool {
 	switch {
@@ -110,92 +85,13 @@ func (g *group) services() (nodes []rollups.Node) {
 	return slices.DeleteFunc(nodes, func(n rollups.Node) bool { return n.Kind != rollups.Service || n.Name == "" })
 }
 
-func (e *episode) root() *episode {
-	for e.cause != nil {
-		e = e.cause
-	}
-	return e
-}
-
-func byEvidence(a, b *episode) int { return cmp.Compare(b.evidence, a.evidence) }
-
-// relevant sorts episodes, strongest evidence first. cut reports that some were dropped because there were too many.
-func (fl *fleet) relevant(episodes []*episode) (_ []*episode, cut bool) {
-	slices.SortStableFunc(episodes, byEvidence)
-	return episodes[:min(len(episodes), maxEpisodes)], len(episodes) > maxEpisodes
-}
-
-// linked sets the causes of episodes, and returns them with those that it has added as causes.
-func (fl *fleet) linked(episodes []*episode) []*episode {
-	graph := &graph{fl, map[rollups.Node]map[rollups.Node]bool{}}
-	strays, episodes := linkStrays(episodes)
-	episodes = fl.anchor(fl.withoutCallersWaits(episodes))
-	linkTimeouts(episodes)
-	graph.link(episodes)
-	fl.markPoolWaits(episodes)
-	return append(episodes, strays...)
-}
-
-// fold makes one group of each incident that somebody would feel. The episodes must be linked.
-func (fl *fleet) fold(episodes []*episode) []*group {
-	graph := &graph{fl, map[rollups.Node]map[rollups.Node]bool{}}
-	groups := fl.group(episodes)
-	for _, g := range groups {
-		g.weigh()
-	}
-	groups = slices.DeleteFunc(merged(groups), func(g *group) bool { return !g.isFelt() })
-	shareCallers(groups)
-	graph.setStandings(groups)
-	return groups
-}
-
-// withoutCallersWaits drops the waits of a service that waits longer for most of its callees, while nobody else
-// does. Its own episodes then have no other cause.
-func (fl *fleet) withoutCallersWaits(all []*episode) []*episode {
-	return slices.DeleteFunc(slices.Clone(all), func(e *episode) bool {
-		if e.wait == nil || e.verdict != nil {
-			return false
-		}
-		with := func(is func(*episode) bool) int {
-			return countOf(all, func(o *episode) bool { return o.what() == Slow && o.overlaps(e) && is(o) })
-		}
-		waits := with(func(o *episode) bool { return o.wait != nil && o.service == e.service })
-		callees := countOf(fl.services[e.service].peers, func(s *subject) bool { return s.served != nil })
-		return waits >= 2 && 2*waits > callees && with(func(o *episode) bool { return o.wait != nil && o.dependency == e.dependency }) == 1 &&
-			with(func(o *episode) bool { return o.service == e.service && o.dependency.Name == "" }) > 0
-	})
-}
-
-// link sets the causes that traces have not shown, from the service graph.
-func (g *graph) link(episodes []*episode) {
-	unexplained := func(e *episode) bool { return e.cause == nil && e.verdict == nil && !e.isCount() && e.wait == nil }
-	for _, e := range slices.Backward(episodes) { // weakest first, so that in a call cycle the strongest remains the root
-		if unexplained(e) {
-			e.cause = g.causeOf(e, episodes)
-		}
-	}
-	for _, e := range slices.Backward(episodes) {
-		if e.isCount() {
-			e.cause = g.causeOfCount(e, episodes)
-		}
-	}
-	for _, e := range episodes {
-		if e.cause == nil {
-			e.cause = g.loadAsCause(e, episodes)
-		}
-		if e.cause == nil && !e.isCount() && e.callee.Name == "" {
-			e.cause = cmp.Or(g.countAsCause(e, episodes), innerCause(e, episodes))
-		}
-	}
-}
-
 // group makes groups of the episodes that have no cause, and adds the others as their symptoms.
 func (fl *fleet) group(episodes []*episode) (groups []*group) {
 	groupOf := map[*episode]*group{}
 	// The episodes that cover most lead their groups: a service, then an operation, then a part of one. Spans
 	// without a kind have inner operations that repeat the outer one. Slow calls explain the wait for a pool.
 	roots := slices.DeleteFunc(slices.Clone(episodes), func(e *episode) bool { return e.cause != nil })
-	mayBeInner := func(e *episode) bool { return (e.kind == 0 || e.stage != derived.NoStage) && !e.outer }
+	mayBeInner := func(e *episode) bool { return (e.kind == 0 || e.callStage != derived.NoStage) && !e.outer }
 	slices.SortStableFunc(roots, func(a, b *episode) int {
 		return cmp.Or(listsort.FalseFirst(a.role != whole, b.role != whole), listsort.FalseFirst(a.part != part{}, b.part != part{}),
 			listsort.FalseFirst(mayBeInner(a), mayBeInner(b)), listsort.FalseFirst(a.waitsForPool(), b.waitsForPool()))
@@ -222,11 +118,11 @@ func (fl *fleet) group(episodes []*episode) (groups []*group) {
 // precedence orders the kinds of change in one place. The first describes the incident best.
 func (g *group) precedence() int {
 	switch e := g.lead(); {
-	case e.isUnanswered() && e.what() == Errors && e.during.share(failed) >= largeErrorShare: // more than a restart
+	case e.isUnanswered() && e.what() == Errors && e.during.Share(tally.Failed) >= largeErrorShare: // more than a restart
 		return 0
 	case g.fleet.isMute(e):
 		return 1
-	case e.what() == Calls && g.noticed, e.what() == Errors && e.during.share(failed) >= outageShare: // timeouts are slow too
+	case e.what() == Calls && g.noticed, e.what() == Errors && e.during.Share(tally.Failed) >= outageShare: // timeouts are slow too
 		return 2
 	case !e.isCount():
 		return 3
@@ -238,6 +134,14 @@ func (g *group) precedence() int {
 		return 7
 	}
 	return 6
+}
+
+// isApartFrom reports whether two groups in one service have no operation in common, and began apart.
+func (g *group) isApartFrom(o *group) bool {
+	isInBoth := func(e *episode) bool {
+		return slices.ContainsFunc(o.members, func(other *episode) bool { return other.identity == e.identity })
+	}
+	return !slices.ContainsFunc(g.members, isInBoth) && g.fleet.beganApart(g.lead(), o.lead())
 }
 
 // merged joins the groups that are different kinds of change in one place at one time.
@@ -262,139 +166,94 @@ func merged(groups []*group) (incidents []*group) {
 	return incidents
 }
 
-// graph is the service graph, with cached reachability.
-type graph struct {
-	*fleet
-	below map[rollups.Node]map[rollups.Node]bool
-}
+// An episode is the symptom of one group, but faults that overlap can reach the same operation of a caller: a proxy
+// often has one for all routes. The traces of each fault show which callers it reaches.
 
-// reaches reports whether from is to, or calls it directly or indirectly.
-func (g *graph) reaches(from, to rollups.Node) bool {
-	if from.Kind != rollups.Service {
-		return from == to
-	}
-	if g.below[from] == nil {
-		seen := map[rollups.Node]bool{from: true}
-		for next := []rollups.Node{from}; len(next) > 0; next = next[1:] {
-			for _, c := range g.calls[next[0]] {
-				if !seen[c.to] && c.to.Kind == rollups.Service {
-					next = append(next, c.to)
-				}
-				seen[c.to] = true
-			}
-		}
-		g.below[from] = seen
-	}
-	return g.below[from][to]
-}
-
-// mayFollow reports whether e could be a symptom of from: they overlap in time, and e is on the caller's
-// side of from in the graph.
-func (g *graph) mayFollow(e, from *episode) bool {
-	switch {
-	case !e.overlaps(from) || e.ongoing && !from.ongoing && e.to > from.to+maxGapSteps:
-		return false
-	case e.dependency.Name != "": // only a dependency that is a service, and answers too late, can have a cause of its own
-		return e.dependency.Kind == rollups.Service && from.blamed() != e.dependency && g.reaches(e.dependency, from.node())
-	case from.blamed().Name != "":
-		return g.reaches(e.node(), nodeOf(from.service))
-	}
-	return e.service != from.service && g.reaches(e.node(), from.node())
-}
-
-// causeOf returns the episode among e's callees that explains the most of e's excess time or errors. It
-// returns nil if none explains enough.
-func (g *graph) causeOf(e *episode, all []*episode) (cause *episode) {
-	type site struct {
-		rollups.Node
-		Kind
-	}
-	lost, clearest := map[site]float64{}, map[site]*episode{}
-	var places []site
-	for _, c := range all {
-		if c.isCount() || c == e || !g.mayFollow(e, c) || c.root() == e || e.what() == Errors && c.what() == Slow {
+// shareCallers finds the episodes of other groups that each group has a part in, and weighs those groups again.
+func shareCallers(groups []*group) {
+	for _, g := range groups {
+		if g.severity == Minor && !g.noticed {
 			continue
 		}
-		p := site{c.node(), c.what()}
-		if clearest[p] == nil {
-			clearest[p], places = c, append(places, p)
-		}
-		during := g.sumOf(c.points, e.includes)
-		excess := during.excess(&c.usual, c.what())
-		if c.what() != e.what() { // failed calls are retried, which takes time
-			excess *= during.seconds / max(during.Calls, 1)
-		}
-		lost[p] += max(excess, 0)
-	}
-	if len(places) == 0 {
-		return nil
-	}
-	waited := g.waited(e)
-	most := minExplained * e.during.excess(&e.usual, e.what())
-	for _, p := range places {
-		explained := lost[p]
-		// Skip this check for a part: edges are not broken down by part, so the other calls would mask it.
-		// Nor do they have status codes.
-		if e.part == (part{}) && e.dependency.Name == "" && e.as != Status {
-			explained = min(explained, g.waitedFor(e, waited, p.Node))
-		}
-		if explained > most {
-			cause, most = clearest[p], explained
+		reached := g.reachedSpans()
+		for _, other := range groups {
+			if other == g {
+				continue
+			}
+			for _, e := range other.episodes() {
+				witnesses := those(reached[e.identity], e.isWorseIn)
+				if len(witnesses) >= minWitnesses {
+					g.sharedCallers = append(g.sharedCallers, e)
+				}
+			}
+			other.noteIntruder(g, reached)
 		}
 	}
-	return cause
+	for _, g := range groups {
+		if len(g.mixed) > 0 {
+			g.weigh()
+		}
+	}
 }
 
-// waited returns the excess time or errors on each outgoing edge of e's service during the episode.
-func (g *graph) waited(e *episode) (lost []float64) {
-	for _, c := range g.calls[nodeOf(e.service)] {
-		usual := g.sumOf(c.points, e.inBaseline)
-		during := g.sumOf(c.points, e.includes)
-		lost = append(lost, during.excess(&usual, e.what()))
-	}
-	return lost
-}
-
-// waitedFor adds up the results of waited for the edges that lead to a node.
-func (g *graph) waitedFor(e *episode, waited []float64, n rollups.Node) (lost float64) {
-	for i, c := range g.calls[nodeOf(e.service)] {
-		if g.reaches(c.to, n) {
-			lost += max(waited[i], 0)
+// noteIntruder records the operations that another group harms in the time of g.
+func (g *group) noteIntruder(intruder *group, reached map[identity][]*span) {
+	isDuring := func(s *span) bool { return s.step >= g.since() && s.step < g.measuredTo() }
+	for operation, spans := range reached {
+		for _, s := range those(spans, isDuring) {
+			if g.mixed == nil {
+				g.mixed = map[effect]bool{}
+			}
+			g.mixed[effect{operation, intruder.lead().what()}] = true
+			if s.wentWrong() {
+				g.mixed[effect{operation, Errors}] = true
+			}
 		}
 	}
-	return lost
 }
 
-// sumOf adds up the calls, errors and seconds of the steps that in selects.
-func (fl *fleet) sumOf(points []rollups.Point, in func(step int) bool) (t tally) {
-	for i := range points {
-		if p := &points[i]; in(fl.line.stepOf(p.Minute)) {
-			t.addTotals(p)
-		}
-	}
-	return t
+// effect is one kind of trouble in one operation.
+type effect struct {
+	identity
+	Kind
 }
 
-// innerCause returns the service's only degraded inner operation, if its excess is about the same as that
-// of all entry operations together. It returns nil if there is no such operation or e is not an entry.
-func innerCause(e *episode, all []*episode) *episode {
-	if !e.entry {
-		return nil
-	}
-	var inner []*episode
-	var entries float64
-	perStep := func(e *episode) float64 { return e.during.excess(&e.usual, e.what()) / float64(e.to-e.from) }
-	for _, o := range all {
-		switch {
-		case !o.isOfSame(e) || !o.overlaps(e) || o.cause != nil && !o.cause.isOfSame(e):
-		case o.isEntry():
-			entries += perStep(o)
-		default:
-			inner = append(inner, o)
+// reachedSpans returns the sampled spans that fail or wait because of a group, by operation.
+func (g *group) reachedSpans() map[identity][]*span {
+	reached := map[identity][]*span{}
+	seen := map[*span]bool{}
+	for _, e := range g.members {
+		for _, origin := range those(e.origins, e.isDuring) {
+			for s := origin; !seen[s] && (s.wentWrong() || s == origin || e.what() == Slow && 2*origin.duration > s.duration); s = s.parent {
+				seen[s] = true
+				reached[s.identity] = append(reached[s.identity], s)
+				if !s.awaited {
+					break
+				}
+			}
 		}
 	}
-	if len(inner) == 1 && inner[0].root() != e && perStep(inner[0]) > 0.7*entries && perStep(inner[0]) < 1.5*entries {
-		return inner[0]
+	return reached
+}
+
+// isWorseIn reports whether a span of an episode's subject has its kind of trouble. The episode's bound for a slow call
+// may be that of a worse fault, and its time that of another.
+func (e *episode) isWorseIn(s *span) bool {
+	switch {
+	case e.isCount():
+		return false
+	case e.what() == Errors:
+		return s.wentWrong()
 	}
-	return nil
+	return float64(s.duration)/1e9 > strikingFactor*e.usual.Seconds/e.usual.Calls
+}
+
+// harmful returns the episodes that measure the harm of a group. A symptom that another fault has a part in counts
+// only if nothing else shows its kind of harm.
+func (g *group) harmful() []*episode {
+	isMixed := func(e *episode) bool { return e.cause != nil && g.mixed[effect{e.identity, e.what()}] }
+	all := g.episodes()
+	return slices.DeleteFunc(g.episodes(), func(e *episode) bool {
+		return isMixed(e) && slices.ContainsFunc(all, func(o *episode) bool { return !isMixed(o) && o.what() == e.what() && len(g.sampleOf(o)) > 0 })
+	})
 }

@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/clewtrace/clew/analysis/findings/tally"
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -24,19 +25,6 @@ type Harm struct {
 	// background is the share of those in the numbers.
 	background float64
 }
-
-const (
-	// A request that waits patience seconds longer counts as lost.
-	patience = 5.0
-	// backgroundWeight is the weight of messages and of the runs of jobs. unseenWeight is that of a change in a
-	// service whose entry points show none.
-	backgroundWeight, unseenWeight = 0.1, 0.25
-	// A call counts as delayed if it has lost minDelayShare of what the slow calls have. The calls below a bound tell
-	// how many those are if they used to be minFastShare of all.
-	minDelayShare, minFastShare = 0.2, 0.25
-	// sampleError is the share by which an estimate from sampledTraces traces may be off.
-	sampleError = 0.3
-)
 
 // delay returns the mean delay of the delayed requests.
 func (h *Harm) delay() float64 { return h.Waited / max(h.Delayed, 1) }
@@ -63,9 +51,9 @@ func (h *Harm) times(share float64) *Harm {
 func (e *episode) ownHarm() *Harm { return e.harmIn(&e.during) }
 
 // harmIn is ownHarm for some of the calls of an episode.
-func (e *episode) harmIn(during *tally) *Harm {
-	bad := during.bad[e.test]
-	added := max(bad-during.Calls*e.usual.share(e.test), 0)
+func (e *episode) harmIn(during *tally.Calls) *Harm {
+	bad := during.Bad[e.test]
+	added := max(bad-during.Calls*e.usual.Share(e.test), 0)
 	here := 1.0
 	if e.verdict != nil {
 		here -= e.elsewhere
@@ -78,7 +66,7 @@ func (e *episode) harmIn(during *tally) *Harm {
 			added = max(added, during.Calls*e.delayedShare(during, now-before))
 		}
 		bad = here * max(bad, added)
-		h = &Harm{Delayed: min(added, bad), Waited: max(min(during.excess(&e.usual, Slow), bad*(now-before)), 0)}
+		h = &Harm{Delayed: min(added, bad), Waited: max(min(during.Excess(&e.usual, tally.Time), bad*(now-before)), 0)}
 	}
 	if e.kind == kindConsumer || e.apart == derived.RoleWait {
 		h.background = 1
@@ -88,9 +76,9 @@ func (e *episode) harmIn(during *tally) *Harm {
 
 // mayHideDelays reports whether the test of an episode can miss calls that have lost about some seconds. It does not if
 // they are clearly apart: hardly any call was that slow before, and no more than usual stay just below its bound.
-func (e *episode) mayHideDelays(during *tally, delay float64) bool {
-	added := func(t test) float64 { return during.share(t) - e.usual.share(t) }
-	isApart := e.usual.share(e.test) < minSlowShare && delay > float64(e.test.bound())/1e9
+func (e *episode) mayHideDelays(during *tally.Calls, delay float64) bool {
+	added := func(t tally.Test) float64 { return during.Share(t) - e.usual.Share(t) }
+	isApart := e.usual.Share(e.test) < minSlowShare && delay > float64(e.test.Bound())/1e9
 	return !isApart || e.test > 0 && added(e.test-1) > (1+minSlowShare)*added(e.test)
 }
 
@@ -100,18 +88,18 @@ func (e *episode) mayHideDelays(during *tally, delay float64) bool {
 // A delay makes the fast calls rarer by the share that it hits. That is too much if it hits only fast calls, or if the
 // others have merely drifted. So bounds far below the delay do not count, and the share must also show in as many
 // quantiles.
-func (e *episode) delayedShare(during *tally, delay float64) float64 {
+func (e *episode) delayedShare(during *tally.Calls, delay float64) float64 {
 	var rarer, later float64
 	for t := range e.test + 1 {
-		isNearDelay := 2*float64(t.bound())/1e9 > minDelayShare*delay
-		if fast := 1 - e.usual.share(t); fast >= minFastShare && isNearDelay {
-			rarer = max(rarer, 1-(1-during.share(t))/fast)
+		isNearDelay := 2*float64(t.Bound())/1e9 > minDelayShare*delay
+		if fast := 1 - e.usual.Share(t); fast >= minFastShare && isNearDelay {
+			rarer = max(rarer, 1-(1-during.Share(t))/fast)
 		}
 	}
 	const quantiles = 50
 	for i := range quantiles {
 		q := float64(i) / quantiles
-		if during.quantile(q)-e.usual.quantile(q) >= minDelayShare*delay {
+		if during.Quantile(q)-e.usual.Quantile(q) >= minDelayShare*delay {
 			later++
 		}
 	}
@@ -197,7 +185,7 @@ func requestsOf(calls []*span) []*span {
 
 // backgroundShare returns the share of entry points that are messages or runs of a job.
 func (fl *fleet) backgroundShare(entries []*span) float64 {
-	n := countOf(entries, func(s *span) bool {
+	n := tally.Count(entries, func(s *span) bool {
 		if s.role == derived.RoleWait {
 			return true
 		}
@@ -257,16 +245,11 @@ func (g *group) excessFailures(e *episode, spans []*span) (excess float64) {
 		}
 		usual := g.fleet.usualOf(operation, e)
 		during := g.fleet.sumOf(operation.points, func(step int) bool { return step >= from && step < to })
-		if usual.Calls == 0 || usual.exceededBy(failed, &during.Sample, during.bad[failed]) >= minLikeEvidence {
-			excess += during.excess(&usual, Errors)
+		if usual.Calls == 0 || usual.ExceededBy(tally.Failed, &during.Sample, during.Bad[tally.Failed]) >= minLikeEvidence {
+			excess += during.Excess(&usual, tally.Failures)
 		}
 	}
 	return excess
-}
-
-func (e *episode) inBaseline(step int) bool {
-	_, found := slices.BinarySearch(e.baselineSteps, step)
-	return found
 }
 
 // fatality returns the share of the requests with a failed call of an episode that fail themselves.
@@ -277,6 +260,12 @@ func (g *group) fatality(e *episode) float64 {
 	calls := g.sampleOf(e)
 	lost, _ := entriesOf(calls, (*span).failsEntry)
 	return float64(len(lost)) / float64(max(len(requestsOf(calls)), 1))
+}
+
+func weighAll(groups []*group) {
+	for _, g := range groups {
+		g.weigh()
+	}
 }
 
 // weigh sets the harm and the severity of a group.
@@ -343,7 +332,7 @@ func (g *group) entryShares(kind Kind, reaches func(*span) bool) map[*subject]fl
 		if e.what() != kind {
 			continue
 		}
-		if e.elsewhere > comparable || e.edges.cutsMinute() {
+		if e.elsewhere > comparable || e.cuts.splitMinute() {
 			return nil
 		}
 		for _, s := range g.sampleOf(e) {
@@ -367,7 +356,7 @@ func (g *group) entryShares(kind Kind, reaches func(*span) bool) map[*subject]fl
 	}
 	shares := map[*subject]float64{}
 	for operation, all := range spans {
-		shares[operation] = float64(countOf(all, func(s *span) bool { return !s.awaited })) / float64(len(all))
+		shares[operation] = float64(tally.Count(all, func(s *span) bool { return !s.awaited })) / float64(len(all))
 	}
 	return shares
 }
@@ -390,7 +379,7 @@ func (g *group) riseAtEntries(shares map[*subject]float64, harmed func(*subject)
 	for _, s := range g.fleet.subjects {
 		share, isReached := shares[s]
 		if !isReached && s.entry {
-			share = meanOf(ofLayer[layer{s.service, s.kind, s.wrapper}])
+			share = tally.Mean(ofLayer[layer{s.service, s.kind, s.wrapper}])
 		}
 		if share == 0 {
 			continue
@@ -411,7 +400,7 @@ func (g *group) refineLosses() {
 	rise, atMost := g.riseAtEntries(g.entryShares(Errors, (*span).failsEntry), func(s *subject) float64 {
 		usual := g.fleet.usualOf(s, g.lead())
 		during := g.fleet.sumOf(s.points, func(step int) bool { return step >= g.since() && step < g.measuredTo() })
-		return during.excess(&usual, Errors)
+		return during.Excess(&usual, tally.Failures)
 	})
 	switch {
 	case math.Abs(g.ofUsers.Lost-rise) <= sampleError*rise:

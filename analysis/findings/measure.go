@@ -7,15 +7,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/clewtrace/clew/analysis/findings/tally"
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/storage/rollups"
-)
-
-const (
-	// shownBefore is the minimum number of steps that a finding's series shows before the finding starts.
-	shownBefore = 15
-	// minCallsForTail is the minimum number of stored calls for a meaningful 95th percentile.
-	minCallsForTail = 40
 )
 
 // measure fills in the statistics and titles of the findings.
@@ -61,21 +55,24 @@ func (g *group) measure(f *Finding, fine *latency) {
 		return
 	}
 	var points []rollups.Point
-	var usual tally
+	var usual tally.Calls
 	for _, e := range g.measured() {
 		points = append(points, e.points...)
-		usual.add(&e.usual, 1)
+		usual.Merge(&e.usual, 1)
 	}
 	steps := g.line.tallies(nil, points)
-	during := sum(steps[g.from:g.measuredTo()])
+	during := tally.Sum(steps[g.from:g.measuredTo()])
 	if f.Calls = wholeCalls(during.Calls); during.Estimated() || usual.Estimated() {
 		f.EstimatedFrom = int64(during.StoredCalls)
 	}
-	f.Measure, f.Before, f.Now = string(f.Kind), usual.share(failed), during.share(failed)
-	valueAt := func(step int) float64 { return steps[step].share(failed) }
+	f.Measure = string(f.Kind)
+	f.Before = usual.Share(tally.Failed)
+	f.Now = during.Share(tally.Failed)
+	valueAt := func(step int) float64 { return steps[step].Share(tally.Failed) }
 	if g.lead().what() == Slow {
-		before, now := usual.corrected, during.corrected
-		at := func(step int, q float64) float64 { return steps[step].corrected(q) }
+		before := usual.Corrected
+		now := during.Corrected
+		at := func(step int, q float64) float64 { return steps[step].Corrected(q) }
 		if all := fine.sum(g.from, g.measuredTo()); all.Count() > 0 && fine.usual.Count() > 0 {
 			before, now, at = fine.usual.Quantile, all.Quantile, func(step int, q float64) float64 { return fine.steps[step].Quantile(q) }
 		}
@@ -256,7 +253,7 @@ func (s fineSource) identitiesOf(k *rollups.Key) (all []identity) {
 		}
 	case !s.edges:
 		all = append(all, s.fleet.operationOf(k))
-		if id, ok := s.fleet.stageOf(k); ok {
+		if id, ok := s.fleet.callStageOf(k); ok {
 			all = append(all, id)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/clewtrace/clew/analysis/findings/tally"
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -12,24 +13,6 @@ import (
 
 // Calls have moved if other environments gain about as many as one loses, at the same time. This file drops the
 // episodes that only show such a move. TakeoverOf is for the baseline of a new environment.
-const (
-	// The other side of a move must change by minMovedShare of the calls, or by half of them if chance may explain the
-	// rest, and by no more than maxMovedShare.
-	minMovedShare = 0.75
-	maxMovedShare = 2
-	// Its change must be movedSigmas standard deviations of independent calls, and swingSigmas of its usual swings.
-	movedSigmas = 2.5
-	swingSigmas = 3
-	// moveMinutes is how far apart the loss and the gain may begin. The gain must follow within
-	// productionMinutes if the calls leave production.
-	moveMinutes       = 5
-	productionMinutes = 1
-	// The first onsetMinutes of an episode are compared, or as many as have onsetCalls. The gain must then last for
-	// lastingMinutes, or it was a burst.
-	onsetMinutes   = 10
-	onsetCalls     = 50
-	lastingMinutes = 30
-)
 
 // MaxPause returns the minutes for which calls may be missing on their way from one environment to another.
 func MaxPause(from, to string) int {
@@ -255,13 +238,13 @@ func (m *moves) explainsMissedRuns(ctx context.Context, e *episode) bool {
 	periods := func(steps int) float64 { return math.Ceil(float64(steps) / float64(e.period)) }
 	missed := e.before * fl.line.seconds() * float64(e.period) * periods(e.to-e.from)
 	// A few runs are weak evidence, and any preview may run the jobs of a production that goes on.
-	goesOn := meanOf(fl.spans[since:e.to]) >= meanOf(fl.spans[first:since])/2
+	goesOn := tally.Mean(fl.spans[since:e.to]) >= tally.Mean(fl.spans[first:since])/2
 	isProtected := goesOn && IsNamedLikeProduction(m.finder.request.Environment.Name)
 	c := comparison{own: fl.countsOf(e.subject), baseline: e.baselineSteps, from: e.from, to: e.to}
 	for name, calls := range fl.line.byEnvironment(m.today, m.callsOf(e)) {
 		// The other environment may have begun within the baseline.
-		perPeriod := max(meanOf(calls[first:since])*float64(e.period), total(calls[max(since-e.period, 0):since]))
-		gain := total(calls[since:e.to]) - perPeriod*periods(e.to-since)
+		perPeriod := max(tally.Mean(calls[first:since])*float64(e.period), tally.Total(calls[max(since-e.period, 0):since]))
+		gain := tally.Total(calls[since:e.to]) - perPeriod*periods(e.to-since)
 		if gain >= missed/2 && (!isProtected || IsNamedLikeProduction(name)) && !m.haveOwnTraffic(ctx, c, []string{name}) {
 			return true
 		}
@@ -272,16 +255,6 @@ func (m *moves) explainsMissedRuns(ctx context.Context, e *episode) bool {
 // completeSteps returns the number of steps that have ended.
 func (l *timeline) completeSteps() int {
 	return min(int(l.end.Sub(l.time(0)).Seconds()/l.seconds()), l.steps)
-}
-
-// lastPositive returns the index of the last positive value, or -1.
-func lastPositive(values []float64) int {
-	for i, v := range slices.Backward(values) {
-		if v > 0 {
-			return i
-		}
-	}
-	return -1
 }
 
 // comparison measures how counts in the steps [from, to) differ from a baseline. own is the count that has changed.
@@ -326,7 +299,7 @@ func (c comparison) usual(calls func(step int) float64) (mean, swings float64) {
 // change returns how many more calls than usual a count has. It is negative for fewer.
 func (c comparison) change(calls []float64) float64 {
 	mean, _ := c.usual(func(step int) float64 { return calls[step] })
-	return total(calls[c.from:c.to]) - mean*float64(c.steps())
+	return tally.Total(calls[c.from:c.to]) - mean*float64(c.steps())
 }
 
 // chance returns the variance of the change of independent calls with a mean.
@@ -403,16 +376,6 @@ func (c comparison) isOffset(others map[string][]float64, names []string, share 
 // A new environment has no baseline, and so no findings. If it has taken over the calls of a service from another, the
 // caller of Find can give it the spans of both. Their sum hides the loss of one, so this needs more evidence than
 // dropping an episode does.
-const (
-	// At some time, the old side must have lost minTakenShare of its calls and takenSigmas standard deviations.
-	minTakenShare = 0.25
-	takenSigmas   = 4
-	// The new side must then have between minHeirShare and maxHeirShare of those. That leaves room for only one heir.
-	minHeirShare = 0.65
-	maxHeirShare = 1.5
-	// maxTakenSteps is the longest time that is compared.
-	maxTakenSteps = 32
-)
 
 // Takeover says whether a new count has the calls of an old one.
 type Takeover uint8
@@ -440,7 +403,7 @@ func TakeoverOf(heir, old []float64, minutes, pause int) Takeover {
 	rate, swings := c.usual(func(step int) float64 { return old[step] })
 	// The missing calls tell the length of a pause even if it is shorter than a step.
 	resumed := min(began+1, len(old))
-	missing := rate*float64(resumed-last) - total(old[last:resumed]) - total(heir[last:resumed])
+	missing := rate*float64(resumed-last) - tally.Total(old[last:resumed]) - tally.Total(heir[last:resumed])
 	if missing > rate*float64(pause)/float64(minutes)+2*math.Sqrt(2*(rate+swings)) {
 		return NotTaken
 	}
@@ -449,8 +412,8 @@ func TakeoverOf(heir, old []float64, minutes, pause int) Takeover {
 		for c.from = began; c.from+n <= len(old); c.from++ {
 			c.to = c.from + n
 			usual := rate * float64(n)
-			gain := total(heir[c.from:c.to])
-			loss := usual - total(old[c.from:c.to])
+			gain := tally.Total(heir[c.from:c.to])
+			loss := usual - tally.Total(old[c.from:c.to])
 			least := max(minTakenShare*usual, takenSigmas*math.Sqrt(c.chance(rate)+swings*float64(n)))
 			isSettled := c.from > began+slack || c.to == len(old) // the gain may come first
 			if isSettled && loss < usual/2 && gain-loss > max(gain/2, least) {

@@ -11,9 +11,6 @@ import (
 // A figure is true only of the calls that were measured. A sentence therefore names a service or a dependency alone
 // only if those are all its calls, and otherwise says which they are.
 
-// maxUnnamedShare is the share of its calls that a figure about a service or a dependency may leave out.
-const maxUnnamedShare = 0.02
-
 // naming has the words for the calls that some episodes measure.
 type naming struct {
 	// who is the blamed service or dependency. It includes the operations, if those are not all.
@@ -85,7 +82,7 @@ func (fl *fleet) nameOf(episodes ...*episode) naming {
 func (fl *fleet) callerOf(episodes []*episode) (caller, spans string) {
 	lead := episodes[0]
 	var all, own float64
-	for _, s := range fl.callsTo(lead.blamed(), lead.stage) {
+	for _, s := range fl.callsTo(lead.blamed(), lead.callStage) {
 		// The calls that a service has not answered are a subject that repeats the answered ones.
 		if s.role == answered && fl.find(s.identity, plain) != nil {
 			continue

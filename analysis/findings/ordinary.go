@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/clewtrace/clew/analysis/findings/tally"
 	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -13,14 +14,107 @@ import (
 
 // This file drops the episodes that only show ordinary life.
 
+const minutesPerDay = 24 * 60
+
+// forHistory returns a context for reading earlier days. They must not take all the time of a request: they
+// may be in blocks of an earlier format, whose spans have to be scanned.
+func forHistory(ctx context.Context) (context.Context, context.CancelFunc) {
+	return WithShareOfTime(ctx, 0.25)
+}
+
+// withoutUsual drops the episodes that also happened at the same time yesterday or last week. Failures are
+// dropped only if they happened on each of these days that has data, and an outage never is.
+func (f *finder) withoutUsual(ctx context.Context, fl *fleet, episodes []*episode) []*episode {
+	var services []string
+	for _, e := range episodes {
+		services = append(services, e.service.Name)
+		for _, producer := range fl.producers[e.dependency] {
+			services = append(services, producer.service.Name)
+		}
+	}
+	if slices.Sort(services); len(services) == 0 {
+		return episodes
+	}
+	services = slices.Compact(services)
+	ctx, cancel := forHistory(ctx)
+	defer cancel()
+	same, different := map[*episode]bool{}, map[*episode]bool{}
+	slack := max(slackMinutes/int(fl.line.step), 1)
+	for _, back := range []rollups.Minute{minutesPerDay, 7 * minutesPerDay} {
+		if fl.line.first < back {
+			break
+		}
+		line := &timeline{first: fl.line.first - back, step: fl.line.step, steps: fl.line.steps + slack, services: services}
+		line.end = line.time(line.steps + 1)
+		then, err := f.readFleet(ctx, line, fl)
+		if err != nil {
+			f.Lacks.Add(NewLack(LackCheckFailed, "findings were not compared with yesterday and last week").Because(Reason(ctx, err)))
+			break
+		}
+		for _, e := range episodes {
+			if happened, known := then.had(e, slack); known {
+				same[e], different[e] = same[e] || happened, different[e] || !happened
+			}
+		}
+	}
+	return slices.DeleteFunc(episodes, func(e *episode) bool {
+		return same[e] && (e.what() != Errors || !different[e] && e.during.Share(tally.Failed) < outageShare)
+	})
+}
+
+// had reports whether the fleet of another day had an episode too, up to slack steps earlier or later. known is
+// false if its subject had no calls that tell.
+func (fl *fleet) had(e *episode, slack int) (happened, known bool) {
+	id := e.identity
+	id.part = part{}
+	s := fl.find(id, e.role)
+	if s == nil || e.code.value != "" {
+		return false, false
+	}
+	if e.what() == Lag {
+		return slices.ContainsFunc(fl.lagEpisodes(s), func(o *episode) bool {
+			return o.from <= e.from+slack && o.to >= e.to-slack && slices.Max(o.values[o.from:o.to]) >= usualShare*e.now
+		}), true
+	}
+	c := fl.countsOf(s)
+	if e.isCount() && firstPositive(c.calls) >= e.from-slack { // it may not have existed yet
+		return false, false
+	}
+	var steps []tally.Calls
+	if !e.isCount() {
+		steps = fl.line.tallies(nil, s.points)
+	}
+	for from := max(e.from-slack, 0); from <= e.from+slack && !happened; from++ {
+		to := from + e.to - e.from
+		calls := tally.Total(c.calls[from:to])
+		switch e.what() {
+		case Silent:
+			if e.period > 1 { // one run decides
+				return tally.Total(c.calls[max(e.from-slack, 0):e.to+slack]) == 0, true
+			}
+			happened, known = calls/float64(to-from)/fl.line.seconds() <= (1-usualSilence)*e.before, true
+		case Traffic:
+			// The level counts, and not the step that led to it.
+			level := calls / float64(to-from) / fl.line.seconds() / e.now
+			happened, known = e.now > e.before && level >= usualShare || e.now < e.before && level <= 1/usualShare && level > 0, true
+		case Calls:
+			if requests := fl.services[e.service].received(); requests != nil && tally.Total(requests[from:to]) > 0 {
+				happened = calls/tally.Total(requests[from:to])-e.before >= usualShare*(e.now-e.before)
+				known = true
+			}
+		default:
+			then := tally.Sum(steps[from:to])
+			known = known || calls > 0
+			happened = then.Share(e.test)-e.usual.Share(e.test) >= usualShare*(e.during.Share(e.test)-e.usual.Share(e.test)) &&
+				e.usual.ExceededBy(e.test, &then.Sample, then.Bad[e.test]) >= hint.evidence &&
+				(e.what() == Errors || then.Seconds/then.Calls >= usualShare*e.during.Seconds/e.during.Calls)
+		}
+	}
+	return happened, known
+}
+
 // One run of a batch job can make more calls than a service otherwise gets in minutes. In rollups that looks like a
 // surge, or like more calls for each request.
-const (
-	// A rise is a burst if half of its calls are in at most maxBurstTraces traces of minBurstCalls calls or more.
-	maxBurstTraces, minBurstCalls = 4, 25
-	// maxBurstChecks limits the searches. A rise that is not checked must have lasted minUncheckedSteps.
-	maxBurstChecks, minUncheckedSteps = 12, 15
-)
 
 // withoutBursts drops the rises of counts that a few traces have made. Episodes must be sorted by evidence.
 func (f *finder) withoutBursts(ctx context.Context, fl *fleet, episodes []*episode, withTraces bool) []*episode {
@@ -55,23 +149,14 @@ func (f *finder) isBurst(ctx context.Context, fl *fleet, e *episode) (bool, erro
 		}
 	}
 	slices.Sort(sizes)
-	return total(sizes[max(len(sizes)-maxBurstTraces, 0):]) >= added/2, nil
+	return tally.Total(sizes[max(len(sizes)-maxBurstTraces, 0):]) >= added/2, nil
 }
 
 // The spans below a probe or a wait have no role that says so, and nor have the callers of a function that starts cold.
-const (
-	// An episode is ordinary if such spans are minOrdinaryShare of the bad calls that it has added.
-	minOrdinaryShare = 0.7
-	// Cold starts are a fault once they are maxColdShare of a service's requests, take maxColdFactor times as long as
-	// before, or add maxColdSeconds to a call.
-	maxColdSeconds = 10
-	maxColdShare   = 0.25
-	maxColdFactor  = 2.5
-)
 
 // guessOrdinary sets episode.ordinary from rollups. Traces overrule it, if any are read.
 func (fl *fleet) guessOrdinary(episodes []*episode) {
-	g := &graph{fl, map[rollups.Node]map[rollups.Node]bool{}}
+	g := newGraph(fl)
 	for _, e := range episodes {
 		if e.isCount() || e.apart == derived.RoleWait || e.as == Status {
 			continue
@@ -82,7 +167,7 @@ func (fl *fleet) guessOrdinary(episodes []*episode) {
 				points = append(points, callee.coldStarts...)
 			}
 		}
-		e.ordinary = points != nil && fl.badAmong(points, e) >= minOrdinaryShare*e.addedShare()*e.during.bad[e.test]
+		e.ordinary = points != nil && fl.badAmong(points, e) >= minOrdinaryShare*e.addedShare()*e.during.Bad[e.test]
 	}
 }
 
@@ -116,15 +201,15 @@ func (fl *fleet) probesAndWaitsFor(e *episode, all []*episode) (points []rollups
 // badAmong returns how many more of some spans fail the test of an episode than in as much time before it.
 func (fl *fleet) badAmong(points []rollups.Point, e *episode) float64 {
 	steps := fl.line.tallies(nil, points)
-	usual := sumAt(steps, e.baselineSteps)
-	during := sum(steps[e.from:e.to])
+	usual := tally.SumAt(steps, e.baselineSteps)
+	during := tally.Sum(steps[e.from:e.to])
 	// Waits become fewer as they become longer.
-	expected := min(usual.bad[e.test]*float64(e.to-e.from)/float64(len(e.baselineSteps)), usual.share(e.test)*during.Calls)
-	return during.bad[e.test] - expected
+	expected := min(usual.Bad[e.test]*float64(e.to-e.from)/float64(len(e.baselineSteps)), usual.Share(e.test)*during.Calls)
+	return during.Bad[e.test] - expected
 }
 
 // addedShare returns the share of the bad calls of an episode that there would not be anyway.
-func (e *episode) addedShare() float64 { return 1 - e.usual.share(e.test)/e.during.share(e.test) }
+func (e *episode) addedShare() float64 { return 1 - e.usual.Share(e.test)/e.during.Share(e.test) }
 
 // startsCold reports whether a service, which may be nil, has more ordinary cold starts than before an episode of slow calls.
 func (fl *fleet) startsCold(sv *service, e *episode) bool {
@@ -133,11 +218,11 @@ func (fl *fleet) startsCold(sv *service, e *episode) bool {
 	}
 	usual := fl.sumOf(sv.coldStarts, e.inBaseline)
 	during := fl.sumOf(sv.coldStarts, e.includes)
-	requests := total(sv.requests.calls[e.from:e.to])
+	requests := tally.Total(sv.requests.calls[e.from:e.to])
 	areMore := during.Calls/requests > minFactor*usual.Calls/max(fl.requestsTo(nodeOf(sv.whole.service), e), 1)
 	areFew := during.Calls-2*math.Sqrt(during.Calls) < maxColdShare*requests
-	areSlower := usual.StoredCalls >= minBadCalls && during.seconds/during.Calls >= maxColdFactor*usual.seconds/usual.Calls
-	areShort := during.excess(&e.usual, Slow) < maxColdSeconds*during.Calls
+	areSlower := usual.StoredCalls >= minBadCalls && during.Seconds/during.Calls >= maxColdFactor*usual.Seconds/usual.Calls
+	areShort := during.Excess(&e.usual, tally.Time) < maxColdSeconds*during.Calls
 	return areMore && areFew && areShort && !areSlower
 }
 

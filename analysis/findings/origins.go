@@ -3,19 +3,13 @@ package findings
 import (
 	"cmp"
 	"slices"
-	"strconv"
+
+	"github.com/clewtrace/clew/analysis/findings/tally"
 )
 
 // Rollups show which operations changed, but a caller changes with its callee. A sample of the traces of an
 // episode shows where its time or its failures arise: each affected call votes for the places below it that
 // differ from the baseline.
-const (
-	// minVotes is the share of the votes that makes a place the origin.
-	minVotes = 0.35
-	// A place has slowed down if minSlowed of its spans took twice as long as 90 % did before. It matters to a
-	// wait if it lost at least the share comparable of what that wait did.
-	minSlowed, comparable = 0.3, 0.15
-)
 
 // verdict says where an episode arises.
 type verdict struct {
@@ -35,15 +29,6 @@ type verdict struct {
 	wait       *Change
 	// share is the share of the affected calls in which the place matters.
 	share float64
-}
-
-func countOf[T any](list []T, is func(T) bool) (n int) {
-	for _, x := range list {
-		if is(x) {
-			n++
-		}
-	}
-	return n
 }
 
 // judge compares the sampled spans of an episode with those of its baseline.
@@ -87,12 +72,12 @@ func (j *judge) decide(calls []*span) {
 	// A library's span around that of its HTTP client is the same call.
 	e.sampled = those(calls, func(s *span) bool { return s.kind != kindClient || !slices.Contains(calls, s.parent) })
 	e.nested = e.role == plain && len(e.sampled) < len(calls)
-	if e.isFailingJob() && fl.backgroundShare(requestsOf(calls)) < 0.5 { // it is a part of a regular request
+	if e.isFailingJob() && fl.backgroundShare(requestsOf(calls)) < mostlyBackground { // it is a part of a regular request
 		e.period = 0
 		e.suspect = e.evidence < thresholdFor(fl.size).evidence
 	}
-	e.outer = 2*countOf(calls, (*span).isOuter) > len(calls)
-	e.calling = 2*countOf(calls, func(s *span) bool { return s.place.Origin == Wait }) > len(calls)
+	e.outer = 2*tally.Count(calls, (*span).isOuter) > len(calls)
+	e.calling = 2*tally.Count(calls, func(s *span) bool { return s.place.Origin == Wait }) > len(calls)
 }
 
 // visit identifies spans whose own times are alike.
@@ -138,7 +123,7 @@ func (b *ballot) winner(calls int) *verdict {
 	voters := 0
 	for _, o := range b.options {
 		if o.mayShareFault(best.place) {
-			voters += countOf(o.voters, func(s *span) bool { return best.Origin != Dependency || s.mayCallPeerOf(best.at) })
+			voters += tally.Count(o.voters, func(s *span) bool { return best.Origin != Dependency || s.mayCallPeerOf(best.at) })
 		}
 	}
 	best.share = min(float64(voters)/float64(calls), 1)
@@ -184,7 +169,7 @@ func (j *judge) delayBehind(v *verdict, calls []*span) *verdict {
 // not decide. It returns nil if the spans below the calls are as fast as ever, and only more numerous.
 func (j *judge) delayIn(calls []*span) *verdict {
 	var b ballot
-	usual := j.usual.seconds / max(j.usual.Calls, 1) * 1e9
+	usual := j.usual.Seconds / max(j.usual.Calls, 1) * 1e9
 	for _, call := range calls {
 		var own ballot
 		if len(call.children) == 0 && call.own < call.duration/2 { // it encloses its siblings
@@ -197,7 +182,7 @@ func (j *judge) delayIn(calls []*span) *verdict {
 		for _, o := range own.options {
 			all += max(o.votes, 0)
 		}
-		all = max(all, 0.7*(float64(call.duration)-usual))
+		all = max(all, minLostShare*(float64(call.duration)-usual))
 		for _, o := range own.options {
 			if o.votes > 0 {
 				v := j.withCulpritOfWait(o.verdict)
@@ -223,7 +208,7 @@ func (j *judge) usualTime(s *span) float64 {
 	mean, known := j.usualTimes[key]
 	if !known {
 		times := ownTimes(j.ofCalls[s.identity], func(o *span) bool { return o.place == s.place && j.isBefore(o) })
-		mean = meanOf(times[:len(times)-len(times)/20])
+		mean = tally.Mean(times[:len(times)-len(times)/20])
 		j.usualTimes[key] = mean
 	}
 	return mean
@@ -240,15 +225,6 @@ func ownTimes(spans []*span, is func(*span) bool) (times []float64) {
 	return times
 }
 
-func meanOf(values []float64) float64 { return total(values) / float64(max(len(values), 1)) }
-
-func total(values []float64) (sum float64) {
-	for _, v := range values {
-		sum += v
-	}
-	return sum
-}
-
 // shift is the change of the time that a call spends in a place.
 type shift struct {
 	// known is false if there are too few spans to tell, and clear is set if the place has clearly slowed down.
@@ -262,8 +238,8 @@ func (j *judge) shift(p place) shift {
 		return c
 	}
 	if before, during := j.timesIn(p, j.isBefore), j.timesIn(p, j.isDuring); len(before) >= 2 && len(during) >= 2 {
-		slowed := countOf(during, func(t float64) bool { return t > slowedBeyond(before) })
-		c = shift{true, slowed >= 2 && float64(slowed) >= minSlowed*float64(len(during)), meanOf(during) - meanOf(before)}
+		slowed := tally.Count(during, func(t float64) bool { return t > slowedBeyond(before) })
+		c = shift{true, slowed >= 2 && float64(slowed) >= minSlowed*float64(len(during)), tally.Mean(during) - tally.Mean(before)}
 	}
 	j.shifts[p] = c
 	return c
@@ -326,13 +302,4 @@ func (j *judge) withCulpritOfWait(v verdict) verdict {
 		v.place = place{Origin: Own, service: v.service}
 	}
 	return v
-}
-
-// filter returns the TraceQL condition for spans like s among those of its service. clients selects its
-// CLIENT spans.
-func (s *span) filter(clients string) string {
-	if s.address.value != "" {
-		return clients + " && span." + s.address.key + " = " + strconv.Quote(s.address.value)
-	}
-	return (&subject{identity: s.identity}).calls()
 }

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"github.com/clewtrace/clew/analysis/differences"
+	"github.com/clewtrace/clew/analysis/findings/tally"
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -14,16 +15,7 @@ import (
 
 // If one pod in ten is four times slower, that hardly shows in the whole operation but is obvious in the
 // pod's own calls. Versions, regions and pods are therefore analyzed separately too. Rollups do not have
-// these attributes, so the analysis reads spans, up to the following limits.
-const (
-	// Screening reads the last screeningSteps of all services, or as many steps as fit in screeningSpans.
-	// The services that stand out are then examined over a longer time, to find when the change began or
-	// whether they were always different.
-	screeningSteps, screeningSpans = 10, 1e6
-	examinedSteps, examinedSpans   = 90, 3e6
-	maxExamined                    = 10
-	minPartSteps                   = 3
-)
+// these attributes, so the analysis reads spans, up to some limits.
 
 // part selects the calls whose attribute key has the given value. The zero value selects all
 // calls.
@@ -44,6 +36,15 @@ func (p part) condition() string { return p.attribute() + " = " + strconv.Quote(
 // partKeys are the attributes that define parts, broadest first. The host name is used only if there is no
 // pod name.
 var partKeys = []string{semconv.ServiceVersion, semconv.CloudRegion, semconv.K8sPod, semconv.HostName}
+
+// withParts adds the episodes of versions, regions and pods.
+func (f *finder) withParts(ctx context.Context, fl *fleet, episodes []*episode) []*episode {
+	more, err := f.partEpisodes(ctx, fl, episodes)
+	if err != nil {
+		f.Lacks.Add(NewLack(LackCheckFailed, "versions, regions and pods were not judged one by one").Because(Reason(ctx, err)))
+	}
+	return append(episodes, more...)
+}
 
 // partEpisodes returns the episodes of parts whose whole operation has no matching episode.
 func (f *finder) partEpisodes(ctx context.Context, fl *fleet, whole []*episode) ([]*episode, error) {
@@ -168,12 +169,6 @@ func (f *finder) readParts(ctx context.Context, fl *fleet, from int, services []
 	return all, nil
 }
 
-// hint is the threshold for a weak episode. Weak episodes of the same part in several operations of a
-// service are combined: each further one adds its evidence minus hintCost.
-var hint = threshold{evidence: 6, bad: 2}
-
-const hintCost = 4
-
 // episodes returns the strongest episode of any part for each operation and kind. If changed is set, the
 // part must have been better before the episode.
 func (p *parts) episodes(ctx context.Context, fl *fleet, whole []*episode, least threshold, changed bool) ([]*episode, error) {
@@ -184,7 +179,7 @@ func (p *parts) episodes(ctx context.Context, fl *fleet, whole []*episode, least
 		}
 	}
 	var sure, hints []*episode
-	var steps, partSteps []tally
+	var steps, partSteps []tally.Calls
 	both := []*detector{{kind: Slow}, {kind: Errors}}
 	for _, s := range fl.subjects {
 		parts := p.of[s.identity]
@@ -230,22 +225,23 @@ func (p *parts) episodes(ctx context.Context, fl *fleet, whole []*episode, least
 
 // standsOut reports whether the part of an episode explains it: the rest of its operation has calls at the same
 // time, and they are clearly better. steps are those of the whole operation.
-func (e *episode) standsOut(steps []tally) bool {
-	others := sum(steps[e.from:e.to])
-	others.add(&e.during, -1)
-	usual := e.usual.share(e.test)
-	return others.StoredCalls >= 1 && others.exceededBy(e.test, &e.during.Sample, e.during.bad[e.test]) >= minLikeEvidence &&
-		e.during.share(e.test)-usual >= differences.MinContrast*(others.share(e.test)-usual)
+func (e *episode) standsOut(steps []tally.Calls) bool {
+	others := tally.Sum(steps[e.from:e.to])
+	others.Merge(&e.during, -1)
+	usual := e.usual.Share(e.test)
+	return others.StoredCalls >= 1 && others.ExceededBy(e.test, &e.during.Sample, e.during.Bad[e.test]) >= minLikeEvidence &&
+		e.during.Share(e.test)-usual >= differences.MinContrast*(others.Share(e.test)-usual)
 }
 
 // ownOrWhole gives the episodes that their parts do not explain to the whole operation, whose steps are given. It
 // drops those that are too small there.
-func ownOrWhole(episodes []*episode, operation *subject, steps []tally) []*episode {
+func ownOrWhole(episodes []*episode, operation *subject, steps []tally.Calls) []*episode {
 	return slices.DeleteFunc(episodes, func(e *episode) bool {
 		if e.standsOut(steps) {
 			return false
 		}
-		e.subject, e.during = operation, sum(steps[e.from:e.to])
+		e.subject = operation
+		e.during = tally.Sum(steps[e.from:e.to])
 		return !matters(e.test, &e.usual, &e.during)
 	})
 }
@@ -267,7 +263,8 @@ func corroborated(hints []*episode, least threshold) (sure []*episode) {
 		all := threshold{evidence: hintCost}
 		for _, o := range alike[key{e.service, e.part, e.what()}] {
 			if o.from < e.to && e.from < o.to {
-				all.evidence, all.bad = all.evidence+o.evidence-hintCost, all.bad+o.during.storedBad(o.test)
+				all.evidence = all.evidence + o.evidence - hintCost
+				all.bad = all.bad + o.during.StoredBad(o.test)
 			}
 		}
 		if all.evidence >= least.evidence && all.bad >= least.bad {
@@ -298,12 +295,12 @@ func strongestOfEach(episodes []*episode) []*episode {
 
 // isNew reports whether a part was better, or absent, before its episode. The check is needed because one
 // region may always be slower than the others. known is the first step that has data.
-func (e *episode) isNew(steps []tally, known int) bool {
+func (e *episode) isNew(steps []tally.Calls, known int) bool {
 	if e.from-known <= maxGapSteps {
 		return false
 	}
-	past := sum(steps[known : e.from-maxGapSteps])
-	return past.share(e.test) < (e.usual.share(e.test)+e.during.share(e.test))/2
+	past := tally.Sum(steps[known : e.from-maxGapSteps])
+	return past.Share(e.test) < (e.usual.Share(e.test)+e.during.Share(e.test))/2
 }
 
 // setSpans gives a new part its series. It allocates once, because points are large, and a version has those of all pods.

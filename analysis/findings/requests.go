@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/clewtrace/clew/analysis/findings/tally"
 	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/internal/memory"
@@ -125,7 +126,7 @@ func (c *counter) requests(ctx context.Context, what Kind, reaches func(*span) b
 		}
 	}
 	all := slices.Collect(maps.Values(found))
-	refused := countOf(all, func(o outcome) bool { return o.reached && !o.failed })
+	refused := tally.Count(all, func(o outcome) bool { return o.reached && !o.failed })
 	// As in the estimate, a few answers such as 404 are normal.
 	onlyErrors := what == Errors && float64(refused) < largeErrorShare*float64(len(all))
 	ofUsers, inBackground = []spans.Counted{}, []spans.Counted{}
@@ -145,8 +146,9 @@ func (c *counter) requests(ctx context.Context, what Kind, reaches func(*span) b
 func (c *counter) collect(ctx context.Context, e *episode, reaches func(*span) bool, into entries) error {
 	fl := c.group.fleet
 	from, to := c.group.stepsOf(e)
-	during := sum(fl.line.tallies(nil, e.points)[from:to])
-	expected, seen := during.bad[e.test], 0
+	during := tally.Sum(fl.line.tallies(nil, e.points)[from:to])
+	expected := during.Bad[e.test]
+	seen := 0
 	if during.Estimated() || expected > float64(c.budget) {
 		return errUncountable
 	}
@@ -162,7 +164,7 @@ func (c *counter) collect(ctx context.Context, e *episode, reaches func(*span) b
 			for _, call := range calls {
 				entry := call.entry()
 				key := entryKey{entry.trace, entry.id}
-				if entry.isRequest() && e.edges.enclose(call.start) {
+				if entry.isRequest() && e.cuts.enclose(call.start) {
 					into[key] = outcome{
 						reached: into[key].reached || reaches(call), failed: entry.failed, background: fl.backgroundShare([]*span{entry}) > 0,
 						span: spans.Counted{Trace: entry.trace, ID: entry.id, Start: uint64(entry.start), End: uint64(entry.end()), Weight: 1},

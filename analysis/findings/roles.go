@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/clewtrace/clew/analysis/findings/tally"
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -280,7 +281,7 @@ func (fl *fleet) goesOnAtProxy(sv *service, e *episode) bool {
 	for _, step := range e.baselineSteps {
 		atApplication += sv.requests.calls[step]
 	}
-	succeeded := (during.Calls - during.bad[failed]) * float64(len(e.baselineSteps)) / float64(e.to-e.from)
+	succeeded := (during.Calls - during.Bad[tally.Failed]) * float64(len(e.baselineSteps)) / float64(e.to-e.from)
 	return atApplication >= minBaselineCalls && succeeded-usual.Calls >= atApplication/2
 }
 
@@ -309,7 +310,7 @@ func (fl *fleet) withoutRepeats(all []*episode) []*episode {
 		}
 		usual := fl.sumOf(points, e.inBaseline)
 		during := fl.sumOf(points, e.includes)
-		excess := e.during.excess(&e.usual, e.what())
-		return usual.Calls > 0 && (excess <= 0 || during.excess(&usual, e.what()) >= excess/2)
+		excess := e.during.Excess(&e.usual, e.what().cost())
+		return usual.Calls > 0 && (excess <= 0 || during.Excess(&usual, e.what().cost()) >= excess/2)
 	})
 }

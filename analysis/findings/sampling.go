@@ -3,9 +3,11 @@ package findings
 import (
 	"cmp"
 	"context"
+	"math"
 	"slices"
-	"strings"
 
+	"github.com/clewtrace/clew/analysis/findings/tally"
+	"github.com/clewtrace/clew/analysis/significance"
 	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/trace"
@@ -13,18 +15,6 @@ import (
 
 // This file chooses the episodes for which traces are read. The others borrow those traces, because a trace of a bad
 // call also has the calls above and below it.
-const (
-	// maxReads is the number of episodes for which traces are read, and maxFurtherReads that of the reads which tell
-	// faults in a row apart.
-	maxReads        = 8
-	maxFurtherReads = 6
-	// turnSteps is how many steps are read on each side of a time at which the fault may have changed.
-	turnSteps = 4
-	// An episode is judged by up to maxJudgedCalls of its bad calls. It may borrow them if that gives it minJudgedCalls,
-	// and needs no read of its own with twice as many.
-	minJudgedCalls = 4
-	maxJudgedCalls = 60
-)
 
 // sampler finds sampled bad calls for episodes.
 type sampler struct {
@@ -34,6 +24,16 @@ type sampler struct {
 	own map[*episode][]*span
 	// reads is how many more reads are allowed.
 	reads int
+}
+
+// withVerdicts is trace with a lack in place of an error.
+func (f *finder) withVerdicts(ctx context.Context, fl *fleet, episodes []*episode) []*episode {
+	episodes, err := f.trace(ctx, fl, episodes)
+	if err != nil {
+		f.Unchecked = true
+		f.Lacks.Add(NewLack(LackCheckFailed, "no traces show where the findings arise").Because(Reason(ctx, err)))
+	}
+	return episodes
 }
 
 // trace splits the episodes that have several faults in a row, and sets the verdict of as many as the limits allow.
@@ -149,7 +149,7 @@ func (fl *fleet) unsampled(e *episode, calls []*span) (stretches []*episode) {
 	first, last := fl.readableSteps(e)
 	perStep := float64(len(calls)) / float64(last+1-first)
 	isThin := func(step int) bool {
-		return float64(countOf(calls, func(s *span) bool { return s.step == step })) < perStep/3
+		return float64(tally.Count(calls, func(s *span) bool { return s.step == step })) < perStep/thinFactor
 	}
 	for from := first; from <= last; from++ {
 		to := from
@@ -158,7 +158,7 @@ func (fl *fleet) unsampled(e *episode, calls []*span) (stretches []*episode) {
 		}
 		// A single step may have only the first or the last seconds of the episode.
 		if to-from > 1 && perStep*float64(to-from) >= minJudgedCalls {
-			if stretch := fl.stretchOf(e, from, to, edges{}); stretch.exceeds(hint) {
+			if stretch := fl.stretchOf(e, from, to, cuts{}); stretch.exceeds(hint) {
 				stretches = append(stretches, stretch)
 			}
 		}
@@ -178,8 +178,8 @@ func (fl *fleet) readableSteps(e *episode) (first, last int) {
 func (fl *fleet) unreadTurns(e *episode) (stretches []*episode) {
 	steps := fl.line.tallies(nil, e.points)
 	isTurn := func(step int) bool {
-		missing := steps[step].StoredCalls * (e.during.share(e.test) - steps[step].share(e.test))
-		pauses := missing >= minSpared && steps[step].share(e.test) < e.during.share(e.test)/2
+		missing := steps[step].StoredCalls * (e.during.Share(e.test) - steps[step].Share(e.test))
+		pauses := missing >= minSpared && steps[step].Share(e.test) < pauseShare*e.during.Share(e.test)
 		return pauses || slices.ContainsFunc(fl.unrest, func(u unrest) bool {
 			return (u.from == step || u.to == step) && u.service == nodeOf(e.service)
 		})
@@ -187,7 +187,7 @@ func (fl *fleet) unreadTurns(e *episode) (stretches []*episode) {
 	addNearest := func(step, direction int) {
 		for ; step > e.from+1 && step < e.to-1; step += direction {
 			if isTurn(step) {
-				stretches = append(stretches, fl.stretchOf(e, max(step-turnSteps, e.from), min(step+turnSteps, e.to), edges{}))
+				stretches = append(stretches, fl.stretchOf(e, max(step-turnSteps, e.from), min(step+turnSteps, e.to), cuts{}))
 				return
 			}
 		}
@@ -205,7 +205,7 @@ func (fl *fleet) unreadTurns(e *episode) (stretches []*episode) {
 func (s *sampler) readBadCalls(ctx context.Context, e *episode) ([]*span, error) {
 	line := s.fleet.line
 	from, to := s.fleet.readableOf(e)
-	stored := e.during.storedBad(e.test) * to.Sub(from).Minutes() / line.time(e.to).Sub(line.time(e.from)).Minutes()
+	stored := e.during.StoredBad(e.test) * to.Sub(from).Minutes() / line.time(e.to).Sub(line.time(e.from)).Minutes()
 	return s.finder.read(ctx, s.sample, s.fleet.badSpans(e), periodOf(from, to), stored)
 }
 
@@ -222,29 +222,7 @@ func (s *sampler) readBaseline(ctx context.Context, e *episode) error {
 	return err
 }
 
-// spansOfCalls returns the TraceQL for the calls of an episode that meet a condition, if there is one.
-func (fl *fleet) spansOfCalls(e *episode, conditions ...string) string {
-	if e.role == answered { // nothing in the caller's span needs to name the callee
-		callee := spansOf(fl.sendersOf(fl.serviceOf(e.dependency)), "true")
-		return callee + " << " + spansOf(e.senders(), strings.Join(append([]string{e.narrowed("kind = client")}, conditions...), " && "))
-	}
-	return spansOf(e.senders(), strings.Join(append([]string{e.calls()}, conditions...), " && "))
-}
-
-// badSpans returns the TraceQL for the failed or slow calls of an episode.
-func (fl *fleet) badSpans(e *episode) string {
-	if e.part != (part{}) && e.role != answered {
-		return fl.spansOfCalls(e, e.part.condition(), e.badCalls())
-	}
-	return fl.spansOfCalls(e, e.badCalls())
-}
-
-// cleanBaseline leaves out the last step of the baseline, in which the change may have begun.
-func (e *episode) cleanBaseline() []int {
-	return e.baselineSteps[:max(len(e.baselineSteps)-1, 1)]
-}
-
-func (e *episode) isDuring(s *span) bool { return e.includes(s.step) && e.edges.enclose(s.start) }
+func (e *episode) isDuring(s *span) bool { return e.includes(s.step) && e.cuts.enclose(s.start) }
 
 func (e *episode) isBefore(s *span) bool {
 	_, ok := slices.BinarySearch(e.cleanBaseline(), s.step)
@@ -274,8 +252,157 @@ func (e *episode) isBad(s *span) bool {
 		return false
 	case e.code.value != "":
 		return s.code == e.code.value
-	case e.test == failed:
+	case e.test == tally.Failed:
 		return s.failed
 	}
-	return s.duration > e.test.bound()
+	return s.duration > e.test.Bound()
 }
+
+// An operation such as "HTTP GET" or "/*" mixes many kinds of requests, so a fault that hits one of them shows only
+// faintly in its rollups. Such an episode is a suspect: its traces point to a place, and a fair sample of the calls
+// in that place then decides.
+
+// suspects returns the ongoing episodes of a subject that are large, but not significant. d must have just looked
+// for its Slow episodes, and found only some that have ended. A suspect begins after those.
+func (d *detector) suspects(s *subject, steps []tally.Calls, ended []*episode) []*episode {
+	after := max(len(steps)-suspectSteps, 0)
+	for _, e := range ended {
+		after = max(after, e.to)
+	}
+	return slices.DeleteFunc(d.part(s, steps, after, suspicion), func(e *episode) bool {
+		before, now := slowCalls(e.test, &e.usual, &e.during)
+		e.suspect = true
+		return !e.ongoing || now-before < suspectDelay
+	})
+}
+
+// areRefuted reports whether some episodes are only suspects for which the caller's last request has read the traces
+// in vain. They have had no bad call since, so their evidence can only have fallen.
+func (f *finder) areRefuted(fl *fleet, episodes []*episode) bool {
+	isNews := func(e *episode) bool {
+		return !e.suspect || f.request.Followed.Before(fl.line.time(e.to))
+	}
+	return f.request.Checked && len(f.request.Ongoing) == 0 && !slices.ContainsFunc(episodes, isNews)
+}
+
+func withoutSuspects(episodes []*episode) []*episode {
+	return slices.DeleteFunc(episodes, func(e *episode) bool { return e.suspect })
+}
+
+// withCheckableSuspects drops the suspects for which no traces will be read.
+func (f *finder) withCheckableSuspects(episodes []*episode, withTraces bool) []*episode {
+	if !withTraces {
+		return withoutSuspects(episodes)
+	}
+	few := withFewSuspects(episodes)
+	f.Unchecked = f.Unchecked || len(few) < len(episodes)
+	return few
+}
+
+// withFewSuspects keeps the suspects that have lost most time, one for each service, and all other episodes.
+func withFewSuspects(episodes []*episode) []*episode {
+	suspects := slices.DeleteFunc(slices.Clone(episodes), func(e *episode) bool { return !e.suspect })
+	slices.SortStableFunc(suspects, func(a, b *episode) int { return cmp.Compare(b.ownHarm().Waited, a.ownHarm().Waited) })
+	var kept []*episode
+	for _, e := range suspects {
+		if len(kept) < maxSuspects && !slices.ContainsFunc(kept, func(o *episode) bool { return o.service == e.service }) {
+			kept = append(kept, e)
+		}
+	}
+	return slices.DeleteFunc(episodes, func(e *episode) bool { return e.suspect && !slices.Contains(kept, e) })
+}
+
+// placeTimes has the sorted times that a fair sample of calls spent in a place, in nanoseconds.
+type placeTimes struct{ before, during []float64 }
+
+// confirm samples the calls in the places of suspects, and in those that are blamed for a wait. The traces that were
+// read so far cannot measure them, because they were chosen for being slow.
+func (f *finder) confirm(ctx context.Context, sm *sample, episodes []*episode) error {
+	type sampled struct {
+		placeTimes
+		of *episode
+	}
+	var known []sampled
+	for _, e := range episodes {
+		v := e.verdict
+		if v == nil || v.what != Slow || v.unanswered || v.Origin != Wait && !e.suspect {
+			continue
+		}
+		i := slices.IndexFunc(known, func(k sampled) bool { return k.of.verdict.place == v.place && k.of.overlaps(e) })
+		if i < 0 && len(known) == maxConfirmed {
+			f.Unchecked = f.Unchecked || e.suspect
+			continue
+		}
+		if i < 0 {
+			times, err := f.readPlace(ctx, sm, e)
+			if err != nil {
+				return err
+			}
+			i, known = len(known), append(known, sampled{times, e})
+		}
+		t := &known[i].placeTimes
+		if sure := t.evidence(); e.suspect && sure >= thresholdFor(sm.fleet.size).evidence {
+			e.suspect, e.evidence = false, sure
+		}
+		before := tally.Mean(t.before) / 1e9
+		now := tally.Mean(t.during) / 1e9
+		if v.Origin == Wait && len(t.before) > 0 && now-before >= minDelay {
+			v.wait = &Change{before, now}
+		}
+	}
+	return nil
+}
+
+func (f *finder) readPlace(ctx context.Context, sm *sample, e *episode) (t placeTimes, err error) {
+	fl, v := sm.fleet, e.verdict
+	rate := fl.operation(v.at.measured().identity)
+	var query string
+	if rate != nil {
+		query = spansOf(rate.senders(), rate.calls())
+	}
+	if v.Origin == Wait {
+		query = spansOf(fl.sendersOf(v.service), "true") + " >> " + spansOf(fl.sendersOf(v.callee), "true")
+		rate = cmp.Or(fl.find(identity{service: v.service, dependency: nodeOf(v.callee)}, answered), fl.service(v.callee).whole)
+	}
+	if rate == nil {
+		return t, nil
+	}
+	calls, baseline := fl.countsOf(rate), e.cleanBaseline()
+	read := func(first, last int, when func(*span) bool) []float64 {
+		var matching []*span
+		if from, to := fl.readable(first, last, e.ongoing); err == nil {
+			expected := tally.Mean(calls.calls[first:last]) / calls.weight * to.Sub(from).Seconds() / fl.line.seconds()
+			matching, err = f.read(ctx, sm, query, periodOf(from, to), expected)
+		}
+		return sm.timesIn(v.place, func(s *span) bool {
+			return when(s) && slices.ContainsFunc(matching, func(m *span) bool { return m.trace == s.trace })
+		})
+	}
+	t.before, t.during = read(baseline[0], baseline[len(baseline)-1]+1, e.isBefore), read(e.from, e.to, e.isDuring)
+	return t, err
+}
+
+// evidence returns how unlikely it is by chance that so many calls are far slower than 90 % were before. If
+// they are also slower than all were before, it adds what even a heavy tail would need for that.
+func (t *placeTimes) evidence() float64 {
+	if len(t.before) < minBadCalls {
+		return 0
+	}
+	limit := slowedBeyond(t.before)
+	bad := func(times []float64) []float64 {
+		at, _ := slices.BinarySearch(times, limit)
+		return times[at:]
+	}
+	slow := bad(t.during)
+	if len(slow) < int(suspicion.bad) || float64(len(slow)) < minSlowed*float64(len(t.during)) {
+		return 0
+	}
+	sure := significance.Evidence(float64(len(slow)), float64(len(t.during)), float64(len(bad(t.before))), float64(len(t.before)))
+	for _, time := range slow {
+		sure += max(math.Log(time/max(t.before[len(t.before)-1], limit)), 0) / 2
+	}
+	return sure
+}
+
+// slowedBeyond returns the time above which a call is clearly slower than some sorted ones.
+func slowedBeyond(before []float64) float64 { return 2*before[(len(before)-1)*9/10] + minDelay*1e9 }

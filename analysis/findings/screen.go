@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/clewtrace/clew/analysis/findings/tally"
 	"github.com/clewtrace/clew/analysis/significance"
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/storage/derived"
@@ -13,14 +14,6 @@ import (
 
 // Reading every minute of every operation is what findings cost. A large fleet is therefore screened in longer
 // steps first, with lenient tests, and only the services that stand out are read minute by minute.
-const (
-	minScreenedServices = 300
-	// A timeline of minScreenedSteps is screened if it has a tenth of those services.
-	minScreenedSteps = 10 * minSteps
-	screeningMinutes = 10
-	// The evidence for more bad calls, and the standard deviations of a count, from which a service stands out.
-	screeningEvidence, screeningSigmas = 7, 3.5
-)
 
 // screen returns a fleet in long steps, and the services of it that may have a finding in a timeline. It returns
 // no fleet if screening saves too little.
@@ -38,16 +31,16 @@ func (f *finder) screen(ctx context.Context, line *timeline, withAttributes bool
 	if err != nil {
 		return nil, nil, err
 	}
-	suspect := map[string]bool{}
+	marked := map[string]bool{}
 	if withAttributes {
-		if err := f.screenStatuses(ctx, fl, suspect); err != nil {
+		if err := f.screenStatuses(ctx, fl, marked); err != nil {
 			f.Lacks.Add(NewLack(LackCheckFailed, "status codes were not checked").Because(Reason(ctx, err)))
 		}
 	}
-	fl.screen(suspect)
+	fl.screen(marked)
 	var names []string
 	for i := range services {
-		if suspect[fl.ownerOf(services[i].Service)] {
+		if marked[fl.ownerOf(services[i].Service)] {
 			names = append(names, services[i].Service)
 		}
 	}
@@ -58,7 +51,7 @@ func (f *finder) screen(ctx context.Context, line *timeline, withAttributes bool
 }
 
 // reportScreening says so if a fleet lacks the services that did not stand out. That is no lack in the window of a
-// lead, which is only read for what has stood out.
+// sighting, which is only read for what has stood out.
 func (f *finder) reportScreening(fl *fleet) {
 	if fl.screened {
 		f.Lacks.Add(NewLack(LackScreened, "services were screened in steps of %d minutes, and only those that stood out were examined by the minute, and by version, region and pod", screeningMinutes))
@@ -72,42 +65,42 @@ func (l *timeline) coarser(step uint32) *timeline {
 }
 
 // screen marks the services in which anything has changed.
-func (fl *fleet) screen(suspect map[string]bool) {
-	var steps []tally
+func (fl *fleet) screen(marked map[string]bool) {
+	var steps []tally.Calls
 	for _, s := range fl.subjects {
-		if !suspect[s.service.Name] {
+		if !marked[s.service.Name] {
 			steps = fl.line.tallies(steps, s.points)
-			suspect[s.service.Name] = gotWorse(steps) || len(withFailedRuns(s, steps, nil)) > 0
+			marked[s.service.Name] = gotWorse(steps) || len(withFailedRuns(s, steps, nil)) > 0
 		}
 	}
 	exposure := fl.settled(0)
 	for _, sv := range fl.ordered {
 		name, changed := sv.whole.service.Name, func(s *subject) bool { return fl.countsOf(s).changed(exposure) }
-		suspect[name] = suspect[name] || changed(sv.whole) || slices.ContainsFunc(sv.operations, changed) || slices.ContainsFunc(sv.peers, changed)
-		suspect[name] = suspect[name] || sv.withWaits != nil && changed(sv.withWaits)
+		marked[name] = marked[name] || changed(sv.whole) || slices.ContainsFunc(sv.operations, changed) || slices.ContainsFunc(sv.peers, changed)
+		marked[name] = marked[name] || sv.withWaits != nil && changed(sv.withWaits)
 	}
 	for _, s := range fl.consumers {
 		in, out := fl.line.countsOf(fl.producers[s.dependency]...), fl.line.countsOf(s)
 		for step := range in.calls {
-			suspect[s.service.Name] = suspect[s.service.Name] || in.calls[step]-out.calls[step] >= minBacklog/2
+			marked[s.service.Name] = marked[s.service.Name] || in.calls[step]-out.calls[step] >= minBacklog/2
 		}
 		for _, producer := range fl.producers[s.dependency] {
-			suspect[producer.service.Name] = suspect[producer.service.Name] || suspect[s.service.Name]
+			marked[producer.service.Name] = marked[producer.service.Name] || marked[s.service.Name]
 		}
 	}
 }
 
 // gotWorse reports whether any step has more bad calls than the steps before it.
-func gotWorse(steps []tally) bool {
-	var before tally
+func gotWorse(steps []tally.Calls) bool {
+	var before tally.Calls
 	for i := range steps {
 		now := &steps[i]
-		for t := range failed + 1 {
-			if now.bad[t] >= 2 && now.bad[t]*before.Calls > 1.2*before.bad[t]*now.Calls && before.exceededBy(t, &now.Sample, now.bad[t]) >= screeningEvidence {
+		for t := range tally.Failed + 1 {
+			if now.Bad[t] >= 2 && now.Bad[t]*before.Calls > usualFactor*before.Bad[t]*now.Calls && before.ExceededBy(t, &now.Sample, now.Bad[t]) >= screeningEvidence {
 				return true
 			}
 		}
-		before.add(now, 1)
+		before.Merge(now, 1)
 	}
 	return false
 }
@@ -133,7 +126,7 @@ func (c counts) changed(exposure []float64) bool {
 }
 
 // screenStatuses marks the services in which a notable status code has become more frequent.
-func (f *finder) screenStatuses(ctx context.Context, fl *fleet, suspect map[string]bool) error {
+func (f *finder) screenStatuses(ctx context.Context, fl *fleet, marked map[string]bool) error {
 	from := fl.line.steps - fl.stepsWith(fl.line.steps, examinedSteps/screeningMinutes, examinedSpans)
 	if fl.line.steps-from < 2 {
 		f.Lacks.Add(NewLack(LackCoarse, "status codes were not checked in all services").Because(tooManySpans(2 * screeningMinutes)))
@@ -153,7 +146,7 @@ func (f *finder) screenStatuses(ctx context.Context, fl *fleet, suspect map[stri
 				now, at = s.Points[at].Calls, at+1
 			}
 			calls, w := max(sv.requests.calls[step], now), sv.requests.weight
-			suspect[s.Service] = suspect[s.Service] || significance.Evidence(now/w, calls/w, with/w, before/w) >= screeningEvidence
+			marked[s.Service] = marked[s.Service] || significance.Evidence(now/w, calls/w, with/w, before/w) >= screeningEvidence
 			before, with = before+calls, with+now
 		}
 	}
@@ -186,18 +179,18 @@ func (f *finder) readScreened(ctx context.Context, line *timeline, withAttribute
 	return fl, nil
 }
 
-// A long time is screened for leads in rollups alone, piece by piece and the newest first. The more operations and
+// A long time is screened for sightings in rollups alone, chunk by chunk and the newest first. The more operations and
 // minutes it has, the longer are the steps.
 const (
 	// Up to these products of operations and minutes, steps are a minute and five minutes. Beyond them they are an
 	// hour, for which blocks have a small rollup.
 	finePoints, mediumPoints = 200_000, 2_000_000
-	// pieceSteps is the length of a piece. One in hours has a third of it, because its fleet may be of any size.
-	pieceSteps = 360
+	// chunkSteps is the length of a chunk. One in hours has a third of it, because its fleet may be of any size.
+	chunkSteps = 360
 )
 
-// screenGap returns leads for the incidents in some minutes. It reports what it has left out.
-func (f *finder) screenGap(ctx context.Context, gap window) (leads []*group) {
+// screenGap returns sightings for the incidents in some minutes. It reports what it has left out.
+func (f *finder) screenGap(ctx context.Context, gap window) (sightings []*group) {
 	if gap.from >= gap.to {
 		return nil
 	}
@@ -211,7 +204,7 @@ func (f *finder) screenGap(ctx context.Context, gap window) (leads []*group) {
 		return nil
 	}
 	step := gap.stepFor(operations, len(hours))
-	length := rollups.Minute(pieceSteps * step)
+	length := rollups.Minute(chunkSteps * step)
 	if step == 60 {
 		length /= 3
 	}
@@ -249,9 +242,9 @@ func (f *finder) screenGap(ctx context.Context, gap window) (leads []*group) {
 			break
 		}
 		f.reportScreening(fl)
-		leads = append(leads, f.leadsOf(ctx, fl, slices.DeleteFunc(episodes, fl.isBefore))...)
+		sightings = append(sightings, f.sightingsOf(ctx, fl, slices.DeleteFunc(episodes, fl.isBefore))...)
 	}
-	return leads
+	return sightings
 }
 
 // keepChangedServices restricts a timeline of complete steps to the services whose spans, taken together, have changed
@@ -259,7 +252,7 @@ func (f *finder) screenGap(ctx context.Context, gap window) (leads []*group) {
 func (f *finder) keepChangedServices(ctx context.Context, line *timeline) (bool, error) {
 	services, err := f.minutes(ctx, f.source, line.request(rollups.Operations, rollups.ByService, 0))
 	exposure := slices.Repeat([]float64{1}, line.steps)
-	var steps []tally
+	var steps []tally.Calls
 	var names []string
 	for i := range services {
 		s := &subject{points: services[i].Points}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/clewtrace/clew/analysis/findings/tally"
 	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/rollups"
 )
@@ -23,32 +24,6 @@ func (s Severity) compare(o Severity) int {
 	rising := []Severity{Minor, Major, Critical}
 	return slices.Index(rising, s) - slices.Index(rising, o)
 }
-
-const (
-	// A delay of a request below noticeable seconds is no finding, unless the calls have become strikingFactor times
-	// slower, which warns of worse. Once it is over, it must also have added up to patience.
-	noticeable, strikingFactor = 0.025, 2.5
-	// A delay of painful seconds is Major. One of annoying seconds, or half of that if it is striking, is Major if
-	// all requests together lose minWaitedPerMinute seconds a minute. Each must have added up to patience.
-	painful, annoying, minWaitedPerMinute = 0.25, 0.1, 2
-	// An annoying delay is also Major, however thin the traffic, if most requests of some kind take cripplingFactor
-	// times as long.
-	cripplingFactor = 10
-	// minLost is the number of failed requests that is Major.
-	minLost = 2
-	// outageShare is the share of failed requests that is Critical.
-	outageShare = 0.5
-	// A silence is Minor until minMissed calls are missing, or it has lasted minSilentMinutes.
-	minMissed, minSilentMinutes = 20, 5
-	// Thin traffic comes from a few senders, whose pauses are not independent. So a fall is a dip until minFallen
-	// stored calls are missing, or it has lasted minSilentMinutes. One silent minute needs as many.
-	minFallen = 200
-	// Demand may halve within minutes. If only collapseShare of the requests are left, the others probably fail before
-	// they reach anything that sends spans.
-	collapseShare = 0.25
-	// Retries cannot make up for calls of which hopelessShare fail.
-	hopelessShare = 0.9
-)
 
 // judge sets the severity of a group whose harm is known.
 func (g *group) judge() {
@@ -82,8 +57,8 @@ func (g *group) isOutage() bool {
 	showsInCallers := lead.what() == Slow || lead.thrown != ""
 	// A retry or a fallback saves the request of a failed call.
 	return g.isDead() || slices.ContainsFunc(g.episodes(), func(e *episode) bool {
-		isWide := lead.during.share(failed) >= outageShare || showsInCallers && e.part == (part{})
-		return isWide && e.what() == Errors && e.during.share(failed)*g.fatality(e) >= outageShare
+		isWide := lead.during.Share(tally.Failed) >= outageShare || showsInCallers && e.part == (part{})
+		return isWide && e.what() == Errors && e.during.Share(tally.Failed)*g.fatality(e) >= outageShare
 	})
 }
 
@@ -139,7 +114,7 @@ func (g *group) hasCostlyDelay() bool {
 
 func (g *group) isCostly(h *Harm) bool {
 	delay := h.delay()
-	if lead := g.lead(); lead.what() == Errors && lead.during.share(failed) < hopelessShare && delay < painful {
+	if lead := g.lead(); lead.what() == Errors && lead.during.Share(tally.Failed) < hopelessShare && delay < painful {
 		return false // a short wait is the intended price of a retry
 	}
 	annoys := delay >= annoying || delay >= annoying/2 && slices.ContainsFunc(g.members, (*episode).isStriking)
@@ -149,12 +124,16 @@ func (g *group) isCostly(h *Harm) bool {
 
 // cripples reports whether an episode is about requests of which most have become many times slower.
 func (g *group) cripples(e *episode) bool {
-	return e.what() == Slow && e.isEntry() && g.isAtEntryPoint(e) && e.during.corrected(0.5) >= cripplingFactor*e.usual.corrected(0.5)
+	return e.what() == Slow && e.isEntry() && g.isAtEntryPoint(e) && e.during.Corrected(0.5) >= cripplingFactor*e.usual.Corrected(0.5)
 }
 
 // isStriking reports whether an episode is more than latency that drifts.
 func (e *episode) isStriking() bool {
 	return e.what() != Slow || max(e.factor(), e.partFactor) >= strikingFactor || e.as == Creep && e.factor() >= 2
+}
+
+func withoutUnfelt(groups []*group) []*group {
+	return slices.DeleteFunc(groups, func(g *group) bool { return !g.isFelt() })
 }
 
 // isFelt reports whether a group is worth a finding.

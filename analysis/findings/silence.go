@@ -4,27 +4,8 @@ import (
 	"math"
 	"slices"
 
+	"github.com/clewtrace/clew/analysis/findings/tally"
 	"github.com/clewtrace/clew/storage/rollups"
-)
-
-const (
-	// lateness is how long after its end a span may take to arrive, in seconds.
-	lateness = 30
-	// minOngoingSilence is for how many steps calls must be missing while they may still arrive.
-	minOngoingSilence = 1.5
-	// minAllSilent is for how many steps all services must be silent. A shorter gap is often a restart of Clew
-	// or of a collector, which sends the spans later.
-	minAllSilent = 5
-	// longAllSilent is the minutes from which such a silence also counts in longer steps, and is the only finding
-	// however thin the traffic. A shorter one in thin traffic may be the death of the entry point.
-	longAllSilent = 60
-	// With plentyOfCalls stored calls, a baseline of two steps is enough to tell silence.
-	plentyOfCalls = 200
-	// The runs of a job need periodDiscount less evidence for being regular than a change does, because chance gets
-	// one try in a timeline and not one in each step.
-	periodDiscount = 6
-	// A probe keeps failing from this share of failures on. In a rollout, the old pods still pass it.
-	failingProbeShare = 0.8
 )
 
 // settled returns for each step which part of it is known: the spans that started in it, and take the given
@@ -66,7 +47,7 @@ func (fl *fleet) silences(s *subject, c counts, timed bool, least float64) (foun
 	}
 	exposure := fl.settled(c.seconds)
 	for i, g := range gaps {
-		quiet := total(exposure[g.from:g.to])
+		quiet := tally.Total(exposure[g.from:g.to])
 		if quiet < 1 || quiet < minOngoingSilence && g.to == fl.line.steps {
 			continue
 		}
@@ -119,7 +100,7 @@ func (fl *fleet) failsProbes(sv *service, e *episode) bool {
 	return slices.ContainsFunc(sv.probes, func(s *subject) bool {
 		usual := fl.sumOf(s.points, e.inBaseline)
 		during := fl.sumOf(s.points, e.includes)
-		return s.role == plain && during.StoredErrors >= minBadCalls && during.share(failed) >= failingProbeShare && usual.share(failed) < outageShare
+		return s.role == plain && during.StoredErrors >= minBadCalls && during.Share(tally.Failed) >= failingProbeShare && usual.Share(tally.Failed) < outageShare
 	})
 }
 
@@ -154,7 +135,7 @@ func (c counts) missedRun(earlier []gap, g gap, quiet, least float64, shift *rat
 	}
 	last := earlier[len(earlier)-1].to
 	slices.Reverse(shift.baselineSteps)
-	shift.before = total(c.calls[shift.baselineSteps[0]:last]) / float64(last-shift.baselineSteps[0])
+	shift.before = tally.Total(c.calls[shift.baselineSteps[0]:last]) / float64(last-shift.baselineSteps[0])
 	// Random calls have an interval in a given range with a probability below its width over e times its middle. Only
 	// the pauses count: a busy subject has an empty step now and then, and its calls between those are no runs.
 	shift.evidence = float64(runs-1) * (1 + math.Log(float64(shortestPause+1)/float64(longest-shortest+1)))
@@ -195,7 +176,7 @@ func (c counts) stopped(gaps []gap, i int, exposure []float64, least float64, sh
 	}
 	// Like the evidence for a fall, this allows for the error of the usual rate.
 	shift.before, shift.baselineSteps = u.rate(), u.steps
-	shift.evidence = u.calls * math.Log1p(total(exposure[g.from:g.to])/u.exposed) / noise
+	shift.evidence = u.calls * math.Log1p(tally.Total(exposure[g.from:g.to])/u.exposed) / noise
 	return period, shift.evidence >= least
 }
 
@@ -212,7 +193,8 @@ func (fl *fleet) allSilent() (found []*episode) {
 		for step, n := range sv.requests.calls {
 			all.calls[step] += n
 		}
-		if all.weight = max(all.weight, sv.requests.weight); total(sv.requests.calls) > total(busiest.requests.calls) {
+		all.weight = max(all.weight, sv.requests.weight)
+		if tally.Total(sv.requests.calls) > tally.Total(busiest.requests.calls) {
 			busiest = sv
 		}
 	}
@@ -241,7 +223,7 @@ func (fl *fleet) allSilent() (found []*episode) {
 		}
 	}
 	for _, g := range all.gaps() {
-		if around := all.calls[max(g.from-minCountSteps, 0):g.from]; meanOf(around) >= minBaselineCalls && !slices.Contains(explained, g.to) {
+		if around := all.calls[max(g.from-minCountSteps, 0):g.from]; tally.Mean(around) >= minBaselineCalls && !slices.Contains(explained, g.to) {
 			clear(fl.covered[g.from-1 : min(g.to+1, fl.line.steps)])
 		}
 	}
@@ -262,25 +244,22 @@ func (fl *fleet) isMute(e *episode) bool {
 	isProbed := len(sv.probes) > 0 && fl.isProbed(e)
 	return e.everything || !slices.ContainsFunc(slices.Concat(sv.operations, sv.waits), func(s *subject) bool {
 		mayServeProbes := isProbed && s.apart == "" && !slices.ContainsFunc(s.classes, isRun)
-		return !fl.isStage(s) && !mayServeProbes && fl.sumOf(s.points, during).Calls > 0
+		return !fl.isCallStage(s) && !mayServeProbes && fl.sumOf(s.points, during).Calls > 0
 	})
 }
 
-// isWithin reports whether a step belongs to an episode, and is not one in which it began or ended.
-func (e *episode) isWithin(step int) bool { return step > e.from && (e.ongoing || step < e.to-1) }
-
 // isStillCalled reports whether the callers of a silent service go on calling it, and succeed.
 func (fl *fleet) isStillCalled(e *episode) bool {
-	var calls tally
+	var calls tally.Calls
 	for _, caller := range fl.services[e.service].callers {
 		for _, c := range fl.calls[caller] {
 			if c.to == e.node() && !c.answered && caller.Kind == rollups.Service {
 				during := fl.sumOf(c.points, e.includes)
-				calls.add(&during, 1)
+				calls.Merge(&during, 1)
 			}
 		}
 	}
-	return calls.Calls >= e.harm.Lost/2 && calls.share(failed) < largeErrorShare
+	return calls.Calls >= e.harm.Lost/2 && calls.Share(tally.Failed) < largeErrorShare
 }
 
 // trafficLeft returns the rate of a service's calls during an episode, as a share of that in its baseline.
@@ -293,7 +272,7 @@ func (fl *fleet) trafficLeft(s rollups.Node, e *episode) float64 {
 	for _, step := range e.baselineSteps {
 		before += sv.requests.calls[step]
 	}
-	return meanOf(sv.requests.calls[e.from:e.to]) * float64(len(e.baselineSteps)) / max(before, 1)
+	return tally.Mean(sv.requests.calls[e.from:e.to]) * float64(len(e.baselineSteps)) / max(before, 1)
 }
 
 // mayBeUnread reports whether a group is about calls that may only be missing because their source was not read. A

@@ -8,30 +8,13 @@ import (
 	"time"
 	"unicode"
 
+	"github.com/clewtrace/clew/analysis/findings/tally"
 	"github.com/clewtrace/clew/analysis/significance"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
 // Rollups cannot tell one fault that pauses from two in a row, least of all at a caller that both reach. Traces can:
 // each sampled call shows where its own trouble arises, and an episode is split where that changes.
-const (
-	// minSplitSteps is the length of the shortest episode that can hold two faults.
-	minSplitSteps = 3
-	// A trait changes if the calls on each side of a cut have one value in at least typicalShare, and that of the other
-	// side in at most maxOtherShare.
-	typicalShare  = 0.6
-	maxOtherShare = 0.25
-	// minCutEvidence is reached by 2 calls of a new fault after 40 of the old, or by 6 after 6.
-	minCutEvidence = 8
-	// A gap of wideGap times the median has a chance of under 2 % among independent calls.
-	wideGap = 6
-	// nearCalls is how many calls on each side are compared too, because the first fault may return after the second.
-	nearCalls = 12
-	// Calls that were healthy for minPause have recovered. Without that, both sides of a cut must last minPhase: a fault
-	// often begins and ends in another way than it goes on, and the newest traces lack spans.
-	minPause = 25 * time.Second
-	minPhase = time.Minute
-)
 
 // trait is a property of the trouble in one call.
 type trait int
@@ -148,7 +131,7 @@ func (s *sampler) cluesOf(ctx context.Context, e *episode) (clues []clue, err er
 // cutter finds the times at which the fault behind an episode changes.
 type cutter struct {
 	*episode
-	steps []tally // of its subject
+	steps []tally.Calls // of its subject
 }
 
 // phases returns the clues of each fault.
@@ -192,8 +175,8 @@ func (c *cutter) evidenceOfCut(before, after []clue) (evidence float64) {
 func changeOf(t trait, before, after []clue) float64 {
 	typical := func(value string, here, there []clue) float64 {
 		has := func(c clue) bool { return c.values[t] == value }
-		own := float64(countOf(here, has))
-		other := float64(countOf(there, has))
+		own := float64(tally.Count(here, has))
+		other := float64(tally.Count(there, has))
 		if own < typicalShare*float64(len(here)) || other > maxOtherShare*float64(len(there)) {
 			return 0
 		}
@@ -234,7 +217,7 @@ func (c *cutter) recoversBetween(last, next *span) bool {
 		if !c.includes(step) {
 			return 0
 		}
-		return max(c.steps[step].excess(&c.usual, c.what())/max(c.steps[step].Calls, 1), 0)
+		return max(c.steps[step].Excess(&c.usual, c.what().cost())/max(c.steps[step].Calls, 1), 0)
 	}
 	before := max(added(last.step-1), added(last.step))
 	after := max(added(next.step), added(next.step+1))
@@ -273,7 +256,7 @@ func (s *sampler) piecesOf(e *episode, phases [][]clue) (pieces []*episode) {
 func (fl *fleet) pieceOf(e *episode, phases [][]clue, i int) *episode {
 	from := e.from
 	to := e.to
-	var shared edges
+	var shared cuts
 	if i > 0 {
 		_, shared.start = boundary(phases[i-1], phases[i])
 		from = max(from, fl.line.stepAt(uint64(shared.start)))
@@ -319,33 +302,33 @@ func coreOf(phase []clue) []clue {
 	return core
 }
 
-// edges are the times in nanoseconds at which a piece was cut from an episode. 0 means that it was not cut there.
-type edges struct{ start, end int64 }
+// cuts are the times in nanoseconds at which a piece was cut from an episode. 0 means that it was not cut there.
+type cuts struct{ start, end int64 }
 
-func (e edges) enclose(at int64) bool { return at >= e.start && (e.end == 0 || at < e.end) }
+func (c cuts) enclose(at int64) bool { return at >= c.start && (c.end == 0 || at < c.end) }
 
-// cutsMinute reports whether a step has calls from both sides of an edge.
-func (e edges) cutsMinute() bool {
-	return e.start%int64(time.Minute) != 0 || e.end%int64(time.Minute) != 0
+// splitMinute reports whether a step has calls from both sides of a cut.
+func (c cuts) splitMinute() bool {
+	return c.start%int64(time.Minute) != 0 || c.end%int64(time.Minute) != 0
 }
 
-// narrow returns the part of a period that is between the edges.
-func (e edges) narrow(from, to time.Time) (_, _ time.Time) {
-	if start := time.Unix(0, e.start-1); start.After(from) {
+// narrow returns the part of a period that is between the cuts.
+func (c cuts) narrow(from, to time.Time) (_, _ time.Time) {
+	if start := time.Unix(0, c.start-1); start.After(from) {
 		from = start
 	}
-	if end := time.Unix(0, e.end); e.end != 0 && end.Before(to) {
+	if end := time.Unix(0, c.end); c.end != 0 && end.Before(to) {
 		to = end
 	}
 	return from, to
 }
 
 // stretchOf returns some steps of an episode as an episode of their own, with the same baseline.
-func (fl *fleet) stretchOf(e *episode, from, to int, cut edges) *episode {
+func (fl *fleet) stretchOf(e *episode, from, to int, cut cuts) *episode {
 	stretch := *e
 	stretch.from = from
 	stretch.to = to
-	stretch.edges = cut
+	stretch.cuts = cut
 	stretch.noticed = max(e.noticed, from)
 	stretch.supersedes = e.supersedes && from == e.from
 	if to < e.to || cut.end != 0 {
@@ -356,31 +339,6 @@ func (fl *fleet) stretchOf(e *episode, from, to int, cut edges) *episode {
 	if e.what() == Slow {
 		stretch.test = stretch.clearestBound()
 	}
-	stretch.evidence = min(e.evidence, e.usual.exceededBy(stretch.test, &stretch.during.Sample, stretch.during.bad[stretch.test]))
+	stretch.evidence = min(e.evidence, e.usual.ExceededBy(stretch.test, &stretch.during.Sample, stretch.during.Bad[stretch.test]))
 	return &stretch
-}
-
-// tallyOf adds up the calls of an episode in some of its steps. Of a step that it shares with another fault it gets
-// its part of the time, at the rates of its step next to it.
-func (fl *fleet) tallyOf(e *episode, from, to int) (all tally) {
-	steps := fl.line.tallies(nil, e.points)
-	for step := from; step < to; step++ {
-		start, end := e.edges.narrow(fl.line.time(step), fl.line.time(step+1))
-		share := end.Sub(start).Seconds() / fl.line.seconds()
-		like := step
-		switch {
-		case share == 1:
-		case step == e.from:
-			like = min(step+1, e.to-1)
-		default:
-			like = step - 1
-		}
-		all.add(&steps[like], share)
-	}
-	return all
-}
-
-// exceeds reports whether an episode has the evidence and the size to be reported.
-func (e *episode) exceeds(least threshold) bool {
-	return e.evidence >= least.evidence && e.during.storedBad(e.test) >= least.bad && matters(e.test, &e.usual, &e.during)
 }

@@ -1,266 +1,95 @@
 package findings
 
-import (
-	"slices"
+import "context"
 
-	"github.com/clewtrace/clew/analysis/traffic"
-	"github.com/clewtrace/clew/storage/derived"
-	"github.com/clewtrace/clew/storage/rollups"
-)
+// This file lists the stages that turn the rollups of a timeline into groups. The comment on a step says what it reads
+// beyond its episodes, and what it sets. A step that cannot read adds a lack, and the others go on.
 
-// While a database is down or its pool is exhausted, no query is sent, so its edge shows nothing. Each stage of the
-// calls to a database or a cache is therefore a subject of that dependency too. The stages of other calls are within
-// the spans of those calls.
-
-// stageOf returns the identity of the subject that a series of operations belongs to as a stage.
-func (fl *fleet) stageOf(k *rollups.Key) (id identity, ok bool) {
-	id = fl.operationOf(k)
-	id.dependency = fl.stagePeers[traffic.SourceOf(k)]
-	return id, isStore(id.dependency) && k.Operation != rollups.OtherOperations && id.apart == ""
+// detect runs the stages read and detect. withAttributes lets it read all spans of the last steps.
+func (f *finder) detect(ctx context.Context, line *timeline, withAttributes bool) (*fleet, []*episode, error) {
+	fl, err := f.readScreened(ctx, line, withAttributes) // reads rollups; makes subjects
+	if err != nil {
+		return nil, nil, err
+	}
+	episodes, err := fl.episodes(ctx) // reads subjects; makes episodes, sets fl.ends
+	if err != nil {
+		return nil, nil, err
+	}
+	if withAttributes && len(fl.subjects) > 0 {
+		episodes = f.withParts(ctx, fl, episodes)    // reads spans; adds episodes, sets partFactor
+		episodes = f.withStatuses(ctx, fl, episodes) // reads spans; adds episodes, sets stray
+	}
+	f.reportGuesses(fl)                    // reads roles; adds a lack
+	fl.noteUnrest(episodes)                // sets fl.unrest
+	episodes = fl.withoutRepeats(episodes) // reads roles
+	return fl, episodes, nil
 }
 
-// addStages adds the subjects of stages, and tells the other subjects of dependencies which spans are no calls.
-func (fl *fleet) addStages(operations, edges []rollups.Series) {
-	fl.stagePeers = traffic.PeersOfStages(operations, edges)
-	fl.onlyStages = map[identity]bool{}
-	if !slices.ContainsFunc(operations, func(s rollups.Series) bool { return s.Stage != derived.NoStage }) {
-		return
-	}
-	keys := fl.namespaces.KeysByService(operations)
-	clientCalls := map[traffic.Service]string{}
-	for service, list := range keys {
-		clientCalls[service] = traffic.ClientCalls(list)
-	}
-	for _, sv := range fl.ordered {
-		for _, s := range sv.peers {
-			s.clientCalls = clientCalls[s.service]
-		}
-	}
-	var added []*subject
-	for i := range operations {
-		series := &operations[i]
-		operation := fl.operationOf(&series.Key)
-		only, seen := fl.onlyStages[operation]
-		fl.onlyStages[operation] = (only || !seen) && series.Stage != derived.NoStage
-		id, ok := fl.stageOf(&series.Key)
-		if !ok {
-			fl.addInnerStage(id, series)
-			continue
-		}
-		s := fl.find(id, plain)
-		if s == nil {
-			s = &subject{identity: id, stage: series.Stage, address: id.dependency.Name}
-			fl.addPeer(s)
-			added = append(added, s)
-		}
-		s.addSpans(series)
-	}
-	for _, s := range added {
-		s.peerFilter = traffic.StageCondition(keys[s.service], func(k *rollups.Key) bool {
-			id, _ := fl.stageOf(k)
-			return id == s.identity
-		})
-		caller := nodeOf(s.service)
-		fl.calls[caller] = append(fl.calls[caller], call{to: s.dependency, points: s.points})
-	}
+// groupsOf runs the stages sift, trace, link and fold.
+func (f *finder) groupsOf(ctx context.Context, fl *fleet, episodes []*episode, withTraces bool) []*group {
+	episodes = f.sifted(ctx, fl, episodes, withTraces)
+	episodes = f.traced(ctx, fl, episodes, withTraces)
+	episodes = f.linked(ctx, fl, episodes, withTraces)
+	return f.fold(ctx, fl, episodes)
 }
 
-// addInnerStage keeps a series in which an HTTP client gets its connections. It ignores any other.
-func (fl *fleet) addInnerStage(id identity, series *rollups.Series) {
-	if series.Stage == derived.NoStage || series.Stage == derived.Part || id.apart != "" || isStore(series.Server) {
-		return
-	}
-	if callee, ok := fl.serviceAt(id.dependency, series.Namespace); ok {
-		id.dependency = callee
-	}
-	sv := fl.service(id.service)
-	sv.innerStages = append(sv.innerStages, &subject{identity: id, stage: series.Stage, points: series.Points})
+// sightingsOf sifts and folds episodes by rollups alone.
+func (f *finder) sightingsOf(ctx context.Context, fl *fleet, episodes []*episode) []*group {
+	episodes = withoutSuspects(episodes)
+	episodes = f.withoutMoved(ctx, fl, episodes)
+	episodes, _ = f.clearest(episodes)
+	fl.guessOrdinary(episodes)
+	episodes = withoutOrdinary(episodes)
+	episodes = f.withoutUsual(ctx, fl, episodes)
+	return f.fold(ctx, fl, episodes)
 }
 
-func isStore(n rollups.Node) bool { return n.Kind == rollups.Database || n.Kind == rollups.Cache }
-
-// isStage reports whether the spans of a subject only prepare calls.
-func (fl *fleet) isStage(s *subject) bool {
-	return s.stage != derived.NoStage || fl.onlyStages[s.identity]
+// sifted returns the episodes that may be faults, strongest evidence first.
+func (f *finder) sifted(ctx context.Context, fl *fleet, episodes []*episode, withTraces bool) []*episode {
+	episodes = fl.withoutRetired(episodes)
+	episodes = f.withoutMoved(ctx, fl, episodes)             // reads other environments
+	episodes = f.withCheckableSuspects(episodes, withTraces) // sets f.Unchecked
+	episodes, cut := f.clearest(episodes)                    // sorts by evidence
+	f.Unchecked = f.Unchecked || cut
+	fl.cleanBaselines(episodes)                           // reads fl.unrest; sets baselineSteps, usual
+	fl.guessOrdinary(episodes)                            // reads probes, waits and cold starts; sets ordinary
+	episodes = f.withoutUsual(ctx, fl, episodes)          // reads yesterday and last week
+	return f.withoutBursts(ctx, fl, episodes, withTraces) // reads the sizes of traces
 }
 
-// connects reports whether a subject is the wait for a connection to its dependency.
-func (s *subject) connects() bool { return s.stage != derived.NoStage && s.stage != derived.Part }
-
-// failedCall returns the failed call for which a stage tried to connect, or else the span itself. Some libraries
-// record the stage below the call, and others beside it.
-func (s *span) failedCall() *span {
-	isFailedCall := func(o *span) bool { return o.kind == kindClient && !o.isStage && o.wentWrong() }
-	for stage := s; stage.isStage && stage.awaited; stage = stage.parent {
-		if isFailedCall(stage.parent) {
-			return stage.parent
-		}
-		for _, o := range stage.parent.children {
-			if isFailedCall(o) && o.start <= stage.start && stage.start <= o.end() {
-				return o
-			}
-		}
+// traced returns an episode for each fault in a subject, with a verdict if traces give one.
+func (f *finder) traced(ctx context.Context, fl *fleet, episodes []*episode, withTraces bool) []*episode {
+	if withTraces {
+		episodes = f.withVerdicts(ctx, fl, episodes) // reads traces; makes pieces, sets verdict, suspect, ordinary
 	}
-	return s
+	episodes = withoutSuspects(episodes)
+	episodes = withoutOrdinary(episodes)
+	f.noteStrangers(episodes) // reads verdicts; sets f.Strangers
+	return episodes
 }
 
-// Queries become a little slower beside an exhausted pool, because the waiting ones are sent in bursts, and whatever holds
-// the connections also loads the database. They are the reason for the wait only beyond these limits.
-const (
-	// A pool has room for queries that take driftFactor times as long.
-	driftFactor = 2
-	// Queries that take drainingFactor times as long drain a pool, if they keep minDrained more connections busy on
-	// average, or if each loses minDrainingDelay seconds.
-	drainingFactor   = 5
-	minDrained       = 1
-	minDrainingDelay = 0.1
-	// stalled is the test for half a second. A lock holds connections that long, and may hit too few queries for their mean.
-	stalled test = 29 - firstBound
-)
-
-// markPoolWaits blames a service for the waits for its own pool, unless the database keeps the connections busy or
-// hands out no new ones. What else is slower in its calls to that database becomes a symptom.
-func (fl *fleet) markPoolWaits(episodes []*episode) {
-	for _, e := range episodes {
-		if e.stage != derived.PoolWait {
-			fl.markInnerPoolWait(e, episodes)
-			continue
-		}
-		alongside := slices.DeleteFunc(slices.Clone(episodes), func(o *episode) bool {
-			return o.dependency != e.dependency || o.stage == derived.PoolWait || o.isCount() || !o.overlaps(e)
-		})
-		e.ownPool = fl.answersAsUsual(e) && !slices.ContainsFunc(alongside, func(o *episode) bool { return fl.explainsWait(o, e) })
-		for _, o := range alongside {
-			if e.ownPool && o.service == e.service && o.what() == Slow && o.cause == nil && o.beginsWith(e) && e.root() != o {
-				o.cause = e
-			}
-		}
+// linked sets the causes of episodes, and returns them with the anchors that it has added.
+func (f *finder) linked(ctx context.Context, fl *fleet, episodes []*episode, withTraces bool) []*episode {
+	strays, episodes := linkStrays(episodes)    // reads stray; sets cause
+	episodes = fl.withoutCallersWaits(episodes) // reads wait
+	episodes = fl.anchor(episodes)              // reads verdicts; adds anchors, sets cause, callee
+	linkTimeouts(episodes)                      // reads verdicts; sets cause
+	newGraph(fl).link(episodes)                 // reads the service graph; sets the remaining causes
+	fl.markPoolWaits(episodes)                  // reads call stages; sets ownPool, cause
+	episodes = append(episodes, strays...)
+	if withTraces {
+		f.markOwnVersions(ctx, fl, episodes) // reads spans; sets ownVersion, cause
 	}
+	return episodes
 }
 
-// markInnerPoolWait is markPoolWaits for an HTTP client, whose wait for its pool makes the calls themselves slow.
-func (fl *fleet) markInnerPoolWait(e *episode, all []*episode) {
-	waited := fl.innerPoolWait(e)
-	if waited == 0 {
-		return
-	}
-	added := fl.addedTime(e.subject, e)
-	if fl.canDrain(e, &e.during, e.during.seconds-added, added-waited) {
-		return
-	}
-	// Traces show only that the service waits for something that it calls.
-	e.ownPool = true
-	e.cause = nil
-	e.wait = nil
-	for _, o := range all {
-		if v := o.verdict; o.cause == nil && !o.ownPool && v != nil && v.service == e.service && v.at.isStage && o.overlaps(e) {
-			o.cause = e
-		}
-	}
+// fold makes one group of each incident that somebody would feel.
+func (f *finder) fold(ctx context.Context, fl *fleet, episodes []*episode) []*group {
+	groups := fl.group(episodes)          // reads cause; sets members, symptoms
+	weighAll(groups)                      // reads sampled calls; sets harm, severity
+	groups = merged(groups)               // joins those of one place and time
+	groups = withoutUnfelt(groups)        // reads harm, severity
+	shareCallers(groups)                  // reads origins; sets sharedCallers, mixed, harm, severity
+	newGraph(fl).setStandings(groups)     // reads harm, severity; sets standing
+	return f.withEndings(ctx, fl, groups) // reads fl.ends and other environments; joins groups, sets ending
 }
-
-// innerPoolWait returns the seconds that the slow calls of an episode have lost in the pool of their HTTP client. It is 0
-// unless those are most of what the calls have lost. The time to open connections does not count.
-func (fl *fleet) innerPoolWait(e *episode) (waited float64) {
-	if e.what() != Slow || e.role != answered && e.dependency.Kind != rollups.External {
-		return 0
-	}
-	for _, s := range fl.service(e.service).innerStages {
-		switch {
-		case s.stage != derived.PoolWait: // it may name the peer by its address
-			waited -= max(fl.addedTime(s, e), 0)
-		case s.dependency == e.dependency || s.dependency.Name == "":
-			waited += fl.addedTime(s, e)
-		}
-	}
-	// A wait far beyond what these calls have lost is that of others.
-	if added := fl.addedTime(e.subject, e); waited <= added/2 || waited > (1+comparable)*added {
-		return 0
-	}
-	return waited
-}
-
-// explainsWait reports whether an episode of a database matters more than the wait for a pool of connections to it.
-func (fl *fleet) explainsWait(o, pool *episode) bool {
-	added := fl.addedTime(o.subject, pool)
-	waited := fl.addedTime(pool.subject, pool)
-	if o.connects() {
-		return o.what() == Errors || o.isStriking() && (added >= minExplained*waited || o.ownHarm().delay() >= minDrainingDelay)
-	}
-	return o.what() == Slow && pool.what() == Slow && o.service == pool.service && added > waited
-}
-
-// addedTime returns the seconds that the calls of a subject have lost in the time of an episode.
-func (fl *fleet) addedTime(s *subject, e *episode) float64 {
-	usual := fl.sumOf(s.points, e.inBaseline)
-	during := fl.sumOf(s.points, e.includes)
-	return during.excess(&usual, Slow)
-}
-
-// answersAsUsual reports whether the database of a pool answers queries during an episode, and is at most a little
-// slower for those of the pool's service.
-func (fl *fleet) answersAsUsual(e *episode) bool {
-	answers := false
-	for _, s := range fl.callsTo(e.dependency, derived.NoStage) {
-		if s.service == e.service && fl.holdsConnections(s, e) {
-			return false
-		}
-		inner := fl.sumOf(s.points, e.isWithin)
-		answers = answers || inner.Calls > 2*inner.bad[failed]
-	}
-	return answers || e.during.share(failed) < largeErrorShare && e.what() == Slow
-}
-
-// holdsConnections reports whether some queries fail, or are slow enough to explain the wait for their pool.
-func (fl *fleet) holdsConnections(queries *subject, pool *episode) bool {
-	steps := fl.line.tallies(nil, queries.points)
-	during := sum(steps[pool.from:pool.to])
-	var usual tally
-	for _, step := range pool.baselineSteps {
-		usual.add(&steps[step], 1)
-	}
-	added := during.excess(&usual, Slow)
-	expected := during.seconds - added
-	switch {
-	case during.share(failed)-usual.share(failed) >= largeErrorShare:
-		return true
-	case during.seconds <= driftFactor*expected:
-		return false
-	case added >= fl.addedTime(pool.subject, pool), usual.exceededBy(stalled, &during.Sample, during.bad[stalled]) >= hint.evidence:
-		return true
-	}
-	return fl.canDrain(pool, &during, expected, added)
-}
-
-// canDrain reports whether some calls in the time of an episode have become slow enough to drain their pool. They were
-// expected to use their connections for some seconds in all, and have added others.
-func (fl *fleet) canDrain(e *episode, during *tally, expected, added float64) bool {
-	drained := added / (float64(e.to-e.from) * fl.line.seconds())
-	return expected+added >= drainingFactor*expected && (drained >= minDrained || added >= minDrainingDelay*during.Calls)
-}
-
-// drainsPool reports whether a group is about slow calls whose service loses even more time in the wait for its pool.
-func (g *group) drainsPool() bool {
-	lead := g.lead()
-	if g.fleet.innerPoolWait(lead) > 0 {
-		return true
-	}
-	return lead.what() == Slow && !lead.connects() && slices.ContainsFunc(g.fleet.callsTo(lead.dependency, derived.PoolWait), func(pool *subject) bool {
-		return pool.service == lead.service && g.fleet.addedTime(pool, lead) > max(g.fleet.addedTime(lead.subject, lead), 0)
-	})
-}
-
-// callsTo returns the subjects of all services for one stage of their calls to a dependency.
-func (fl *fleet) callsTo(dependency rollups.Node, stage derived.Stage) (found []*subject) {
-	for _, sv := range fl.ordered {
-		for _, s := range sv.peers {
-			if s.dependency == dependency && s.stage == stage {
-				found = append(found, s)
-			}
-		}
-	}
-	return found
-}
-
-// waitsForPool reports whether an episode is about connections that are slow to get from a pool.
-func (e *episode) waitsForPool() bool { return e.stage == derived.PoolWait && e.what() == Slow }

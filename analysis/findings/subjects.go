@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clewtrace/clew/analysis/findings/tally"
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -64,12 +65,12 @@ func (l *timeline) request(subject rollups.Subject, by rollups.Fields, from int)
 }
 
 // tallies adds up points by step. It reuses buf.
-func (l *timeline) tallies(buf []tally, points []rollups.Point) []tally {
+func (l *timeline) tallies(buf []tally.Calls, points []rollups.Point) []tally.Calls {
 	buf = slices.Grow(buf[:0], l.steps)[:l.steps]
 	clear(buf)
 	sampled := false
 	for i := range points {
-		buf[l.stepOf(points[i].Minute)].addPoint(&points[i])
+		buf[l.stepOf(points[i].Minute)].Record(&points[i])
 		sampled = sampled || points[i].Sampled > 0
 	}
 	if sampled {
@@ -128,7 +129,7 @@ type subject struct {
 	httpErrors bool   // some calls have failed only by their HTTP status
 	// clientCalls is the TraceQL condition for the CLIENT spans of the service that are calls, if it has stages.
 	clientCalls string
-	stage       derived.Stage // set for a stage of the calls to a dependency
+	callStage   derived.Stage // set for a stage of the calls to a dependency
 	// entry is set if the spans are calls or messages to their service, and wrapper if others stand for some of them.
 	entry, wrapper bool
 	// catchAll is set once status codes have shown that the calls match no route. Nobody misses such calls.
@@ -181,8 +182,8 @@ type service struct {
 	// probes, waits and repeats are not among the operations. The spans in coldStarts are.
 	probes, waits, repeats []*subject
 	coldStarts             []rollups.Point
-	// innerStages are the stages within the spans of its calls to services. Their dependency may be unknown.
-	innerStages []*subject
+	// innerCallStages are the stages within the spans of its calls to services. Their dependency may be unknown.
+	innerCallStages []*subject
 	// onlyAtProxy has the requests that a proxy has passed on, and for which no other span stands.
 	onlyAtProxy []rollups.Point
 	// withWaits has the requests and the waits, which show that an idle worker runs. It is nil without waits.
@@ -241,14 +242,14 @@ type fleet struct {
 	// covered is 1 for the steps in which spans arrived at all, so that the lack of a call means something.
 	covered []float64
 	// stageFields is what the operations are grouped by for their stages.
-	stageFields rollups.Fields
-	stagePeers  traffic.StagePeers
-	onlyStages  map[identity]bool // the operations whose spans all have a stage
+	stageFields    rollups.Fields
+	stagePeers     traffic.StagePeers
+	onlyCallStages map[identity]bool // the operations whose spans all have a stage
 	// guests is as in Environment. ownCalls counts the requests of all other services, and ends are its silences.
 	guests   []string
 	ownCalls counts
 	ends     []*episode
-	strays   []*episode // see strays.go
+	strays   []*episode // see markStrays
 	// partial is set if some sources could not be read, so that calls only seem to be missing.
 	partial bool
 	unrest  []unrest
@@ -333,7 +334,7 @@ func (f *finder) withoutOwn(operations, edges []rollups.Series) (_, _ []rollups.
 	isOwn := func(s rollups.Series) bool {
 		return s.Service == OwnService || s.Client.Name == OwnService || s.Server.Kind == rollups.Service && s.Server.Name == OwnService
 	}
-	own := countOf(operations, isOwn)
+	own := tally.Count(operations, isOwn)
 	if own == 0 || own == len(operations) && f.tenant != tenant.Single {
 		return operations, edges
 	}
@@ -377,10 +378,10 @@ func (f *finder) readFleet(ctx context.Context, line *timeline, like *fleet) (*f
 	fl.addOperations(operations)
 	fl.addEdges(edges)
 	fl.narrowPeers(edges)
-	fl.addStages(operations, edges)
+	fl.addCallStages(operations, edges)
 	fl.size = max(len(fl.subjects), line.size)
 	// A few very long spans may have begun before Clew got any data.
-	busy := meanOf(fl.spans[firstPositive(fl.spans):]) / 20
+	busy := tally.Mean(fl.spans[firstPositive(fl.spans):]) / 20
 	for step := slices.IndexFunc(fl.spans, func(n float64) bool { return n > busy }); step >= 0 && step < line.steps; step++ {
 		fl.covered[step] = 1
 	}
@@ -509,7 +510,7 @@ func (fl *fleet) serviceAt(n rollups.Node, callerNamespace string) (rollups.Node
 // episodes returns the episodes of all subjects.
 func (fl *fleet) episodes(ctx context.Context) (all []*episode, err error) {
 	least := thresholdFor(fl.size)
-	var steps []tally
+	var steps []tally.Calls
 	var d detector
 	for _, s := range fl.subjects {
 		if err := ctx.Err(); err != nil {
@@ -572,7 +573,7 @@ func (fl *fleet) wasRenamed(sv *service, e *episode) bool {
 	var taken float64
 	for _, s := range sv.operations {
 		if calls := fl.line.countsOf(s).calls; s.kind == e.kind && firstPositive(calls) >= e.from-maxOnsetSteps && firstPositive(calls) > firstPositive(fl.covered)+maxGapSteps {
-			taken += total(calls[e.from:e.to])
+			taken += tally.Total(calls[e.from:e.to])
 		}
 	}
 	return taken >= e.harm.Lost/2
@@ -597,7 +598,7 @@ func (e *episode) setWait() bool {
 	for _, step := range e.baselineSteps {
 		before += e.served[step]
 	}
-	e.wait = &Change{max(e.usual.seconds-before, 0) / e.usual.Calls, max(e.during.seconds-total(e.served[e.from:e.to]), 0) / e.during.Calls}
-	excess := e.during.excess(&e.usual, Slow)
+	e.wait = &Change{max(e.usual.Seconds-before, 0) / e.usual.Calls, max(e.during.Seconds-tally.Total(e.served[e.from:e.to]), 0) / e.during.Calls}
+	excess := e.during.Excess(&e.usual, tally.Time)
 	return excess > 0 && (e.wait.Now-e.wait.Before)*e.during.Calls > excess/2
 }

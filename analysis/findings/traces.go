@@ -8,8 +8,6 @@ import (
 	"strconv"
 	"unsafe"
 
-	"go.opentelemetry.io/collector/pdata/ptrace"
-
 	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/internal/memory"
@@ -18,6 +16,7 @@ import (
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/trace"
+	"go.opentelemetry.io/collector/pdata/ptrace"
 )
 
 const (
@@ -42,23 +41,23 @@ var environmentField = traceql.SpanEnvironment.String()
 
 // span is a span of a sampled trace. Times are nanoseconds.
 type span struct {
-	identity   // that of its operation
-	role       derived.Role
-	trace      trace.ID
-	id         trace.SpanID
-	step       int
-	start      int64
-	duration   int64
-	address    part   // the first attribute of semconv.Callee that it has
-	code       string // its HTTP or gRPC status, unless that means success
-	failed     bool   // as the pages count it
-	proxy      bool
-	isStage    bool // it only prepares a call
-	coldStart  bool
-	isLoop     bool // see fleet.isLoop
-	callsStore bool // a database, cache or queue
-	isRPC      bool
-	exception  exception
+	identity    // that of its operation
+	role        derived.Role
+	trace       trace.ID
+	id          trace.SpanID
+	step        int
+	start       int64
+	duration    int64
+	address     part   // the first attribute of semconv.Callee that it has
+	code        string // its HTTP or gRPC status, unless that means success
+	failed      bool   // as the pages count it
+	proxy       bool
+	isCallStage bool // it only prepares a call
+	coldStart   bool
+	isLoop      bool // see fleet.isLoop
+	callsStore  bool // a database, cache or queue
+	isRPC       bool
+	exception   exception
 	// saysGivingUp is set if its error is a timeout or a cancellation, and neverConnected if that came before a connection.
 	saysGivingUp, neverConnected bool
 	// decides is set if its failure is that of its request, whatever the spans above it say, as in GraphQL.
@@ -130,7 +129,7 @@ func (s *span) isRequest() bool {
 	case s.role == derived.RoleProbe, s.role == derived.RoleNone && rollups.IsIncoming(s.kind):
 		return false
 	}
-	return s.kind == kindConsumer || !s.isStage && (s.parent == nil || s.parent.kind == kindProducer)
+	return s.kind == kindConsumer || !s.isCallStage && (s.parent == nil || s.parent.kind == kindProducer)
 }
 
 // failsEntry reports whether the failure of a span has reached its entry point: no service on the way has answered
@@ -154,7 +153,7 @@ func (s *span) holdsUpEntry() bool {
 		outlasts := func(o *span) bool {
 			return o.awaited && o.isCall() && o.start < s.start+s.duration/2 && o.end() > s.end()
 		}
-		if !s.isStage && len(s.parent.children) <= maxSiblings && slices.ContainsFunc(s.parent.children, outlasts) {
+		if !s.isCallStage && len(s.parent.children) <= maxSiblings && slices.ContainsFunc(s.parent.children, outlasts) {
 			return false
 		}
 	}
@@ -325,7 +324,7 @@ func (sm *sample) add(t *traceql.TraceMatch) {
 // bridgeProxies joins the parts of a trace whose sidecars have not sent their spans yet, or its calls would seem
 // unanswered. The caller of a request is the last call without an answer that encloses it.
 func (fl *fleet) bridgeProxies(spans []span) {
-	isAnswer := func(s *span) bool { return !s.isStage }
+	isAnswer := func(s *span) bool { return !s.isCallStage }
 	for i := range spans {
 		s := &spans[i]
 		if sv := fl.services[s.service]; s.parent != nil || s.kind != kindServer || sv == nil || sv.whole.withProxies == "" {
@@ -388,7 +387,7 @@ func (fl *fleet) spanOf(m *traceql.SpanMatch) (s span, left, parent int64) {
 	s.callsStore = s.kind == kindClient && cmp.Or(of.Text(semconv.DBSystem), of.Text(semconv.MessagingSystem)) != ""
 	s.isRPC = of.Text(semconv.RPCSystem) != ""
 	s.instance = cmp.Or(of.AsText(semconv.K8sPod), of.AsText(semconv.HostName))
-	s.isStage = fl.onlyStages[s.identity]
+	s.isCallStage = fl.onlyCallStages[s.identity]
 	s.proxy = of.Text(semconv.Component) == "proxy" || s.service.Name != sender.Name
 	s.decides = class == derived.ClassResolver || class == derived.ClassGraphQL && s.role == derived.RoleRequest
 	if operation := fl.operation(s.identity); operation != nil {
@@ -413,7 +412,7 @@ func (s *span) ownTime() int64 {
 		return max(s.duration-s.children[0].duration, 0)
 	}
 	others, counts := s.children, func(o *span) bool { return o.awaited }
-	if len(s.children) == 0 && !s.isOuter() && s.kind != kindClient && !s.isStage && len(s.parent.children) <= maxSiblings {
+	if len(s.children) == 0 && !s.isOuter() && s.kind != kindClient && !s.isCallStage && len(s.parent.children) <= maxSiblings {
 		// The span of a filter or a middleware often encloses the work that is recorded as its sibling.
 		others, counts = s.parent.children, (*span).isCall
 	}
@@ -441,7 +440,7 @@ func (s *span) placeOfOwnTime() place {
 			return place{Wait, caller.service, callee.service}
 		}
 	}
-	if s.kind == kindClient || s.kind == kindProducer || s.isStage {
+	if s.kind == kindClient || s.kind == kindProducer || s.isCallStage {
 		return place{Origin: Dependency, service: s.service}
 	}
 	return place{Origin: Own, service: s.service}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/analysis/differences"
+	"github.com/clewtrace/clew/analysis/findings/tally"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/semconv"
@@ -16,25 +17,12 @@ import (
 
 // A dependency that refuses the calls of one version, and answers those of another at the same time, works. The remedy
 // is a rollback, so the caller is blamed. The rollups of edges have no versions, so this takes a query.
-const (
-	// maxVersionChecks limits those queries in a widespread outage.
-	maxVersionChecks = 4
-	// versionTicks is the number of ticks into which the time is divided. Minutes are too coarse: a rollout may end in
-	// the one in which a database goes down.
-	versionTicks = 300
-	// minVersionEvidence is a chance of one in 20 that the failures have missed the other versions by luck. A version that
-	// has appeared with the failures is suspect anyway, and needs only minNewVersionEvidence.
-	minVersionEvidence    = 3
-	minNewVersionEvidence = 1
-	// maxStrayFailures is the share of the added failures that other versions may have, for reasons of their own.
-	maxStrayFailures = 0.05
-)
 
 // blamesCaller reports whether the trouble with the calls to a dependency is the fault of the service that makes them.
 func (e *episode) blamesCaller() bool { return e.ownPool || e.ownVersion != "" }
 
 // markOwnVersions sets ownVersion in the episodes whose failed calls to a dependency all come from one version.
-func (f *finder) markOwnVersions(ctx context.Context, fl *fleet, episodes []*episode) error {
+func (f *finder) markOwnVersions(ctx context.Context, fl *fleet, episodes []*episode) {
 	checked := map[*episode]bool{}
 	checks := 0
 	for _, e := range episodes {
@@ -50,7 +38,8 @@ func (f *finder) markOwnVersions(ctx context.Context, fl *fleet, episodes []*epi
 		checks++
 		version, err := f.failingVersion(ctx, fl, e)
 		if err != nil {
-			return err
+			f.Lacks.Add(NewLack(LackCheckFailed, "failed calls to dependencies were not compared by version").Because(Reason(ctx, err)))
+			return
 		}
 		if version != "" {
 			e.cause = nil
@@ -65,24 +54,23 @@ func (f *finder) markOwnVersions(ctx context.Context, fl *fleet, episodes []*epi
 			}
 		}
 	}
-	return nil
 }
 
 // accountsFor reports whether most of the slow calls of another episode can be the failed ones of e.
 func (e *episode) accountsFor(slow *episode) bool {
-	return slow.ownHarm().Delayed <= 2*e.during.bad[failed]
+	return slow.ownHarm().Delayed <= 2*e.during.Bad[tally.Failed]
 }
 
 // failingVersion returns the version that alone fails to call the dependency of an episode, or "". It reads the start of
 // the episode, so that the answer stays the same when a bad version has replaced the good one.
 func (f *finder) failingVersion(ctx context.Context, fl *fleet, e *episode) (string, error) {
 	var conditions []string
-	var usual tally
+	var usual tally.Calls
 	for _, s := range fl.service(e.service).peers {
 		if s.dependency == e.dependency { // with its stages: a version that cannot connect sends no query
 			conditions = append(conditions, s.narrowed(cmp.Or(s.peerFilter, s.callsByRules())))
 			before := fl.sumOf(s.points, e.inBaseline)
-			usual.add(&before, 1)
+			usual.Merge(&before, 1)
 		}
 	}
 	from, to := fl.readableOf(e)
@@ -148,9 +136,9 @@ func (f *finder) countByVersion(ctx context.Context, calls string, p period) (ve
 func (c versionCounts) failsAlone(version string, usual float64) bool {
 	own := c[version]
 	others := c.without(version)
-	added := total(own.failures[:]) - usual*total(own.calls[:])
-	expected := usual * total(others.calls[:])
-	if total(others.failures[:]) > expected+3*math.Sqrt(expected)+maxStrayFailures*added {
+	added := tally.Total(own.failures[:]) - usual*tally.Total(own.calls[:])
+	expected := usual * tally.Total(others.calls[:])
+	if tally.Total(others.failures[:]) > expected+otherFailureSigmas*math.Sqrt(expected)+maxOtherFailures*added {
 		return false
 	}
 	// Only the time counts in which the failures had begun, had not ended, and could have hit the others.
@@ -159,14 +147,14 @@ func (c versionCounts) failsAlone(version string, usual float64) bool {
 	if from >= to {
 		return false
 	}
-	calls := total(own.calls[from : to+1])
-	failures := total(own.failures[from : to+1])
-	otherCalls := total(others.calls[from:to])
-	if failures*otherCalls <= differences.MinContrast*total(others.failures[from:to])*calls {
+	calls := tally.Total(own.calls[from : to+1])
+	failures := tally.Total(own.failures[from : to+1])
+	otherCalls := tally.Total(others.calls[from:to])
+	if failures*otherCalls <= differences.MinContrast*tally.Total(others.failures[from:to])*calls {
 		return false
 	}
 	evidence := (failures - usual*calls) * math.Log1p(otherCalls/calls)
-	isNew := total(others.calls[:firstPositive(own.calls[:])]) >= minBaselineCalls
+	isNew := tally.Total(others.calls[:firstPositive(own.calls[:])]) >= minBaselineCalls
 	return evidence >= minVersionEvidence || isNew && evidence >= minNewVersionEvidence
 }
 

@@ -5,12 +5,13 @@ import (
 	"slices"
 	"time"
 
+	"github.com/clewtrace/clew/analysis/findings/tally"
 	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
 // What a timeline shows of an incident depends on where it begins and ends, and on which other incidents share its
-// sample of traces. So the range of a request only yields leads: groups that say when something has happened. An
+// sample of traces. So the range of a request only yields sightings: groups that say when something has happened. An
 // incident that has ended is described from its own window, which is the same in every range.
 const (
 	// recentMinutes is the end of a range that is analyzed together with the ongoing incidents.
@@ -81,7 +82,7 @@ func (f *finder) incidents(ctx context.Context) (found []*group, err error) {
 			gaps = append(gaps, minutesOf(p))
 		}
 	}
-	var leads, hourly []*group
+	var sightings, hourly []*group
 	if last := &gaps[len(gaps)-1]; last.to >= f.to {
 		last.to = last.from
 		if f.to-last.from > recentMinutes+1 { // an hour that begins inside a minute touches one more
@@ -92,9 +93,9 @@ func (f *finder) incidents(ctx context.Context) (found []*group, err error) {
 			return nil, err
 		}
 		f.reportScreening(fl)
-		found, leads = f.splitRecent(ctx, fl, episodes, last.to)
+		found, sightings = f.splitRecent(ctx, fl, episodes, last.to)
 		if f.allGoOn(found) {
-			leads = slices.DeleteFunc(slices.Clone(leads), func(lead *group) bool { return f.canWait(lead, leads) })
+			sightings = slices.DeleteFunc(slices.Clone(sightings), func(sighting *group) bool { return f.canWait(sighting, sightings) })
 		}
 		if !f.request.SkipHourly { // it goes first, because a long range may use up most of the time
 			if hourly, err = f.longView(ctx, fl, f.request.Causes); err != nil {
@@ -106,18 +107,18 @@ func (f *finder) incidents(ctx context.Context) (found []*group, err error) {
 	screening, cancel := WithShareOfTime(ctx, 0.5)
 	defer cancel()
 	for _, gap := range slices.Backward(gaps) {
-		leads = append(leads, f.screenGap(screening, gap)...)
+		sightings = append(sightings, f.screenGap(screening, gap)...)
 	}
 	following, cancel := WithShareOfTime(ctx, 0.75)
 	defer cancel()
-	found = f.follow(following, found, leads)
+	found = f.follow(following, found, sightings)
 	return append(found, slices.DeleteFunc(hourly, func(g *group) bool {
 		return slices.ContainsFunc(found, func(o *group) bool { return o.ongoing && o.includes(g.lead()) })
 	})...), nil
 }
 
 // allGoOn reports whether the findings that the caller knows as ongoing are all among some groups. Otherwise any
-// lead may be the one that tells how a finding has ended.
+// sighting may be the one that tells how a finding has ended.
 func (f *finder) allGoOn(ongoing []*group) bool {
 	goesOn := map[string]bool{}
 	for _, g := range ongoing {
@@ -128,20 +129,20 @@ func (f *finder) allGoOn(ongoing []*group) bool {
 	})
 }
 
-// canWait reports whether the caller has a lead's incident with all of its spans, and its final form is not due.
+// canWait reports whether the caller has a sighting's incident with all of its spans, and its final form is not due.
 // Each look at it costs as much as the detection in the newest minutes.
-func (f *finder) canWait(lead *group, leads []*group) bool {
+func (f *finder) canWait(sighting *group, sightings []*group) bool {
 	r := &f.request
-	ended := lead.line.time(lead.to)
-	known := slices.DeleteFunc(slices.Clone(r.Ongoing), func(k *Finding) bool { return !lead.mayBePartOf(k) })
+	ended := sighting.line.time(sighting.to)
+	known := slices.DeleteFunc(slices.Clone(r.Ongoing), func(k *Finding) bool { return !sighting.mayBePartOf(k) })
 	// Late spans can show a new incident or a worsening minutes after it, and its notification must not wait.
-	if lead.ongoing || r.Followed.Sub(ended) < time.Minute || len(known) == 0 {
+	if sighting.ongoing || r.Followed.Sub(ended) < time.Minute || len(known) == 0 {
 		return false
 	}
 	isDue := func(k *Finding) bool {
 		final := time.UnixMilli(k.Until).Add(Aftermath)
-		if r.End.Before(final) { // a symptom may end first, and another lead then brings the final form
-			return !slices.ContainsFunc(leads, func(o *group) bool { return o.mayBePartOf(k) && o.line.time(o.to).UnixMilli() >= k.Until })
+		if r.End.Before(final) { // a symptom may end first, and another sighting then brings the final form
+			return !slices.ContainsFunc(sightings, func(o *group) bool { return o.mayBePartOf(k) && o.line.time(o.to).UnixMilli() >= k.Until })
 		}
 		wasLookedAt := r.Checked && !r.Followed.Before(final) && ended.Sub(time.UnixMilli(k.Until)) <= time.Minute
 		return !wasLookedAt || k.Series.end() < final.UnixMilli() || k.Example == nil
@@ -208,8 +209,8 @@ func (f *finder) detectRecent(ctx context.Context, recent rollups.Minute) (*flee
 	return detect(ctx, fl.line.minute(first))
 }
 
-// splitRecent returns the ongoing incidents among the recent episodes, and leads for those that ended after a minute.
-func (f *finder) splitRecent(ctx context.Context, fl *fleet, episodes []*episode, recent rollups.Minute) (ongoing, leads []*group) {
+// splitRecent returns the ongoing incidents among the recent episodes, and sightings for those that ended after a minute.
+func (f *finder) splitRecent(ctx context.Context, fl *fleet, episodes []*episode, recent rollups.Minute) (ongoing, sightings []*group) {
 	var current, past []*episode
 	lasting := slices.DeleteFunc(slices.Clone(episodes), func(e *episode) bool { return !e.ongoing || e.suspect })
 	for _, e := range episodes {
@@ -226,10 +227,10 @@ func (f *finder) splitRecent(ctx context.Context, fl *fleet, episodes []*episode
 		if ended := f.endOf(ctx, g); ended == nil {
 			ongoing = append(ongoing, g)
 		} else if ended.line.minute(ended.to) > recent {
-			leads = append(leads, ended)
+			sightings = append(sightings, ended)
 		}
 	}
-	return ongoing, append(leads, f.leadsOf(ctx, fl, past)...)
+	return ongoing, append(sightings, f.sightingsOf(ctx, fl, past)...)
 }
 
 // endOf returns the form of a recent group that has ended within the range, or nil if it goes on. If its last
@@ -252,16 +253,6 @@ func (f *finder) endOf(ctx context.Context, g *group) *group {
 
 // isBefore reports whether an episode has ended before the steps to analyze.
 func (fl *fleet) isBefore(e *episode) bool { return e.to <= fl.line.asked && !e.ongoing }
-
-// leadsOf folds episodes without reading traces.
-func (f *finder) leadsOf(ctx context.Context, fl *fleet, episodes []*episode) []*group {
-	episodes, cut := fl.relevant(f.withoutMoved(ctx, fl, withFewSuspects(episodes, 0)))
-	if cut {
-		f.Lacks.Add(NewLack(LackIncidentLimit, "so much is wrong that only the %d clearest changes were looked at", maxEpisodes))
-	}
-	fl.guessOrdinary(episodes)
-	return f.withEndings(ctx, fl, fl.fold(f.withoutUsual(ctx, fl, withoutOrdinary(episodes))))
-}
 
 // look returns the groups that overlap a window.
 func (f *finder) look(ctx context.Context, w window) ([]*group, error) {
@@ -290,37 +281,38 @@ func (f *finder) look(ctx context.Context, w window) ([]*group, error) {
 		e.aside = !slices.Contains(within, e)
 	}
 	if w.rough {
-		f.looked[w] = f.leadsOf(ctx, fl, episodes)
+		f.looked[w] = f.sightingsOf(ctx, fl, episodes)
 	} else {
 		f.looked[w] = f.groupsOf(ctx, fl, episodes, f.request.Causes)
 	}
 	return f.looked[w], ctx.Err()
 }
 
-// follow adds the incidents behind some leads to those that are found, the most harmful first. A window that shows
-// an incident at another time is in turn a lead.
-func (f *finder) follow(ctx context.Context, found, leads []*group) []*group {
-	listsort.Stable(leads, func(a, b *group) int { return a.compare(b.standing) })
+// follow adds the incidents behind some sightings to those that are found, the most harmful first. A window that shows
+// an incident at another time is in turn a sighting.
+func (f *finder) follow(ctx context.Context, found, sightings []*group) []*group {
+	listsort.Stable(sightings, func(a, b *group) int { return a.compare(b.standing) })
 	isFound := func(g *group) bool {
 		isExact := g.line.step == 1 || g.ongoing || f.windowOf(g).isLong() // a long step may hold another incident too
 		return isExact && slices.ContainsFunc(found, func(o *group) bool { return o.has(g) || g.among(g.members, o) })
 	}
 	followed := map[window]bool{}
-	for len(leads) > 0 {
-		lead, w := leads[0], f.windowOf(leads[0])
-		leads = leads[1:]
-		outranks := func(g *group) bool { return f.wants(g) && g.severity.compare(lead.severity) >= 0 }
-		if followed[w] || !f.wants(lead) || countOf(found, outranks) > MaxFindings || isFound(lead) {
+	for len(sightings) > 0 {
+		sighting := sightings[0]
+		w := f.windowOf(sightings[0])
+		sightings = sightings[1:]
+		outranks := func(g *group) bool { return f.wants(g) && g.severity.compare(sighting.severity) >= 0 }
+		if followed[w] || !f.wants(sighting) || tally.Count(found, outranks) > MaxFindings || isFound(sighting) {
 			continue
 		}
 		if len(followed) == maxWindows {
-			f.Lacks.Add(NewLack(LackNotExamined, "%d smaller changes were not measured", len(leads)+1).So(adviceShorterRange))
+			f.Lacks.Add(NewLack(LackNotExamined, "%d smaller changes were not measured", len(sightings)+1).So(adviceShorterRange))
 			break
 		}
 		followed[w] = true
 		groups, err := f.look(ctx, w)
 		if err != nil {
-			lack := NewLack(LackNotExamined, "the change at %s and %d smaller ones were not measured", clockOf(w.from), len(leads))
+			lack := NewLack(LackNotExamined, "the change at %s and %d smaller ones were not measured", clockOf(w.from), len(sightings))
 			f.Lacks.Add(lack.So(adviceShorterRange).Because(Reason(ctx, err)))
 			break
 		}
@@ -328,14 +320,14 @@ func (f *finder) follow(ctx context.Context, found, leads []*group) []*group {
 		for _, g := range groups {
 			// Two windows may point to each other. The later one then stands.
 			own := f.windowOf(g)
-			isSettled := !w.rough && (own == w || followed[own] && g.has(lead))
+			isSettled := !w.rough && (own == w || followed[own] && g.has(sighting))
 			if !isSettled {
 				next = append(next, g)
 			} else if !isFound(g) {
 				found = append(found, g)
 			}
 		}
-		leads = append(next, leads...)
+		sightings = append(next, sightings...)
 	}
 	return found
 }
@@ -354,3 +346,52 @@ func (g *group) among(episodes []*episode, o *group) bool {
 }
 
 func clockOf(m rollups.Minute) string { return m.Time().UTC().Format("2006-01-02 15:04 UTC") }
+
+// longView returns what takes longer to show than the timeline of a fleet lasts: creep over hours or days, a job
+// that runs rarely and has not run, and a service that has been silent for hours.
+func (f *finder) longView(ctx context.Context, recent *fleet, withSpans bool) ([]*group, error) {
+	history, cancel := forHistory(ctx)
+	defer cancel()
+	hours, last := uint32(longDays*24), (uint32(recent.line.minute(recent.line.steps))+59)/60
+	hours = min(hours, last)
+	size := recent.size
+	if size == 0 { // a large fleet may have been silent for hours
+		var err error
+		_, size, err = f.survey(history, window{from: rollups.Minute((last - hours) * 60), to: rollups.Minute(last * 60)})
+		if err != nil {
+			return nil, err
+		}
+	}
+	if size > largeFleet {
+		hours = min(hours, 26)
+	}
+	line := &timeline{first: rollups.Minute((last - hours) * 60), step: 60, steps: int(hours), asked: int(hours) - 1, end: recent.line.end}
+	totals, err := f.minutes(history, f.source, &rollups.Request{From: line.first, To: line.minute(line.steps), Step: line.step})
+	if err != nil || len(totals) == 0 || len(totals[0].Points) < minLongHours {
+		return nil, err
+	}
+	fl, err := f.readFleet(history, line, nil)
+	if err != nil {
+		return nil, err
+	}
+	episodes, err := fl.episodes(ctx)
+	if err != nil {
+		return nil, err
+	}
+	episodes = slices.DeleteFunc(fl.withoutRepeats(episodes), func(e *episode) bool {
+		// A service that is silent for a day has more likely been retired, and so has an endpoint after hours.
+		silent := e.as == Silent && e.to-e.from <= 24 && (e.role == whole || e.period > 0 || e.kind == kindConsumer)
+		return !e.ongoing || e.as != Creep && !silent && !e.isFailingJob()
+	})
+	if len(episodes) > 0 && fl.reader.Caveat() != "" {
+		f.reportGuesses(fl)
+		// What seems to have stopped may have been probes or waits all along.
+		episodes = slices.DeleteFunc(episodes, func(e *episode) bool {
+			goesOn := func(s *subject) bool { return fl.sumOf(s.points, e.isWithin).Calls > 0 }
+			sv := fl.services[e.service]
+			return e.as == Silent && !e.probesFail && slices.ContainsFunc(slices.Concat(sv.probes, sv.waits), goesOn)
+		})
+	}
+	// The minutes have shown the end of a temporary environment.
+	return slices.DeleteFunc(f.groupsOf(ctx, fl, episodes, withSpans), func(g *group) bool { return g.ending == endsAsPlanned }), nil
+}

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clewtrace/clew/analysis/findings/tally"
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -209,7 +210,7 @@ func listOf(names []string) string {
 func figures(f *Finding) string {
 	lead, is := f.group.lead(), f.tense("is", "was")
 	calls := "calls"
-	if lead.stage != derived.NoStage {
+	if lead.callStage != derived.NoStage {
 		calls = lead.operation + " spans"
 	}
 	before := "before it was"
@@ -266,7 +267,7 @@ func details(f *Finding) (sentences []string) {
 			calls = "answers of"
 		}
 		add("The %s %s do not explain it: the pool may be too small, or %s may hold its connections too long.", calls, f.Peer, lead.service)
-	case lead.stage == derived.PoolWait:
+	case lead.callStage == derived.PoolWait:
 		add("They take a connection from the pool of %s: either all are in use, or it has trouble opening new ones.", lead.service)
 	case g.ending == endsAsPlanned:
 		add("It counts as temporary, and other environments still %s spans.", f.tense("send", "sent"))
@@ -359,7 +360,7 @@ func (g *group) effects() (clauses []string) {
 		who := n.who + e.part.words()
 		failing := func() float64 {
 			during := g.fleet.sumOf(e.points, func(step int) bool { return step >= from && step < to })
-			return during.share(failed)
+			return during.Share(tally.Failed)
 		}
 		switch {
 		case e.ownVersion != "":

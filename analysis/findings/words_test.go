@@ -12,6 +12,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/plog"
 
+	"github.com/clewtrace/clew/analysis/findings/tally"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage/record"
@@ -129,29 +130,30 @@ func TestPartMustExplainItsFinding(t *testing.T) {
 		return func(m int) (int, float64, float64) { return 100, pick(m >= -8, failing, 0.01), 10 }
 	}
 	line := timelineOf(100, time.Unix(140*60, 0), 1, maxBaselineSteps)
-	tallies := func(at ...func(int) (int, float64, float64)) []tally {
-		steps := make([]tally, line.steps)
+	tallies := func(at ...func(int) (int, float64, float64)) []tally.Calls {
+		steps := make([]tally.Calls, line.steps)
 		for step := range steps {
 			for _, one := range at {
 				calls, failing, _ := one(step - line.steps)
 				steps[step].Calls += float64(calls)
 				steps[step].StoredCalls += float64(calls)
-				steps[step].bad[failed] += failing * float64(calls)
+				steps[step].Bad[tally.Failed] += failing * float64(calls)
 			}
 		}
 		return steps
 	}
 	pod, operation := &subject{identity: identity{part: part{"k8s.pod.name", "a"}}}, &subject{}
 	for name, c := range map[string]struct {
-		whole []tally
+		whole []tally.Calls
 		want  *subject
 	}{
 		"the others are well":     {tallies(steady(0.2), steady(0.01)), pod},
 		"the others fail as well": {tallies(steady(0.2), steady(0.15)), operation},
 		"it is the only pod":      {tallies(steady(0.2)), operation},
 	} {
-		e := &episode{subject: pod, from: line.steps - 8, to: line.steps, test: failed}
-		e.usual, e.during = sum(c.whole[:e.from]), sum(tallies(steady(0.2))[e.from:])
+		e := &episode{subject: pod, from: line.steps - 8, to: line.steps, test: tally.Failed}
+		e.usual = tally.Sum(c.whole[:e.from])
+		e.during = tally.Sum(tallies(steady(0.2))[e.from:])
 		if found := ownOrWhole([]*episode{e}, operation, c.whole); len(found) != 1 || found[0].subject != c.want {
 			t.Errorf("%s: %+v", name, e.identity)
 		}

@@ -1,13 +1,186 @@
 package findings
 
 import (
+	"cmp"
 	"slices"
 
+	"github.com/clewtrace/clew/analysis/findings/tally"
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
+// This file sets the causes that no verdict shows.
+
+// withoutCallersWaits drops the waits of a service that waits longer for most of its callees, while nobody else
+// does. Its own episodes then have no other cause.
+func (fl *fleet) withoutCallersWaits(all []*episode) []*episode {
+	return slices.DeleteFunc(slices.Clone(all), func(e *episode) bool {
+		if e.wait == nil || e.verdict != nil {
+			return false
+		}
+		with := func(is func(*episode) bool) int {
+			return tally.Count(all, func(o *episode) bool { return o.what() == Slow && o.overlaps(e) && is(o) })
+		}
+		waits := with(func(o *episode) bool { return o.wait != nil && o.service == e.service })
+		callees := tally.Count(fl.services[e.service].peers, func(s *subject) bool { return s.served != nil })
+		return waits >= 2 && 2*waits > callees && with(func(o *episode) bool { return o.wait != nil && o.dependency == e.dependency }) == 1 &&
+			with(func(o *episode) bool { return o.service == e.service && o.dependency.Name == "" }) > 0
+	})
+}
+
+// link sets the causes that traces have not shown, from the service graph.
+func (g *graph) link(episodes []*episode) {
+	unexplained := func(e *episode) bool { return e.cause == nil && e.verdict == nil && !e.isCount() && e.wait == nil }
+	for _, e := range slices.Backward(episodes) { // weakest first, so that in a call cycle the strongest remains the root
+		if unexplained(e) {
+			e.cause = g.causeOf(e, episodes)
+		}
+	}
+	for _, e := range slices.Backward(episodes) {
+		if e.isCount() {
+			e.cause = g.causeOfCount(e, episodes)
+		}
+	}
+	for _, e := range episodes {
+		if e.cause == nil {
+			e.cause = g.loadAsCause(e, episodes)
+		}
+		if e.cause == nil && !e.isCount() && e.callee.Name == "" {
+			e.cause = cmp.Or(g.countAsCause(e, episodes), innerCause(e, episodes))
+		}
+	}
+}
+
+// graph is the service graph, with cached reachability.
+type graph struct {
+	*fleet
+	below map[rollups.Node]map[rollups.Node]bool
+}
+
+func newGraph(fl *fleet) *graph { return &graph{fl, map[rollups.Node]map[rollups.Node]bool{}} }
+
+// reaches reports whether from is to, or calls it directly or indirectly.
+func (g *graph) reaches(from, to rollups.Node) bool {
+	if from.Kind != rollups.Service {
+		return from == to
+	}
+	if g.below[from] == nil {
+		seen := map[rollups.Node]bool{from: true}
+		for next := []rollups.Node{from}; len(next) > 0; next = next[1:] {
+			for _, c := range g.calls[next[0]] {
+				if !seen[c.to] && c.to.Kind == rollups.Service {
+					next = append(next, c.to)
+				}
+				seen[c.to] = true
+			}
+		}
+		g.below[from] = seen
+	}
+	return g.below[from][to]
+}
+
+// mayFollow reports whether e could be a symptom of from: they overlap in time, and e is on the caller's
+// side of from in the graph.
+func (g *graph) mayFollow(e, from *episode) bool {
+	switch {
+	case !e.overlaps(from) || e.ongoing && !from.ongoing && e.to > from.to+maxGapSteps:
+		return false
+	case e.dependency.Name != "": // only a dependency that is a service, and answers too late, can have a cause of its own
+		return e.dependency.Kind == rollups.Service && from.blamed() != e.dependency && g.reaches(e.dependency, from.node())
+	case from.blamed().Name != "":
+		return g.reaches(e.node(), nodeOf(from.service))
+	}
+	return e.service != from.service && g.reaches(e.node(), from.node())
+}
+
+// causeOf returns the episode among e's callees that explains the most of e's excess time or errors. It
+// returns nil if none explains enough.
+func (g *graph) causeOf(e *episode, all []*episode) (cause *episode) {
+	type site struct {
+		rollups.Node
+		Kind
+	}
+	lost, clearest := map[site]float64{}, map[site]*episode{}
+	var places []site
+	for _, c := range all {
+		if c.isCount() || c == e || !g.mayFollow(e, c) || c.root() == e || e.what() == Errors && c.what() == Slow {
+			continue
+		}
+		p := site{c.node(), c.what()}
+		if clearest[p] == nil {
+			clearest[p], places = c, append(places, p)
+		}
+		during := g.sumOf(c.points, e.includes)
+		excess := during.Excess(&c.usual, c.what().cost())
+		if c.what() != e.what() { // failed calls are retried, which takes time
+			excess *= during.Seconds / max(during.Calls, 1)
+		}
+		lost[p] += max(excess, 0)
+	}
+	if len(places) == 0 {
+		return nil
+	}
+	waited := g.waited(e)
+	most := minExplained * e.during.Excess(&e.usual, e.what().cost())
+	for _, p := range places {
+		explained := lost[p]
+		// Skip this check for a part: edges are not broken down by part, so the other calls would mask it.
+		// Nor do they have status codes.
+		if e.part == (part{}) && e.dependency.Name == "" && e.as != Status {
+			explained = min(explained, g.waitedFor(e, waited, p.Node))
+		}
+		if explained > most {
+			cause, most = clearest[p], explained
+		}
+	}
+	return cause
+}
+
+// waited returns the excess time or errors on each outgoing edge of e's service during the episode.
+func (g *graph) waited(e *episode) (lost []float64) {
+	for _, c := range g.calls[nodeOf(e.service)] {
+		usual := g.sumOf(c.points, e.inBaseline)
+		during := g.sumOf(c.points, e.includes)
+		lost = append(lost, during.Excess(&usual, e.what().cost()))
+	}
+	return lost
+}
+
+// waitedFor adds up the results of waited for the edges that lead to a node.
+func (g *graph) waitedFor(e *episode, waited []float64, n rollups.Node) (lost float64) {
+	for i, c := range g.calls[nodeOf(e.service)] {
+		if g.reaches(c.to, n) {
+			lost += max(waited[i], 0)
+		}
+	}
+	return lost
+}
+
+// innerCause returns the service's only degraded inner operation, if its excess is about the same as that
+// of all entry operations together. It returns nil if there is no such operation or e is not an entry.
+func innerCause(e *episode, all []*episode) *episode {
+	if !e.entry {
+		return nil
+	}
+	var inner []*episode
+	var entries float64
+	perStep := func(e *episode) float64 { return e.during.Excess(&e.usual, e.what().cost()) / float64(e.to-e.from) }
+	for _, o := range all {
+		switch {
+		case !o.isOfSame(e) || !o.overlaps(e) || o.cause != nil && !o.cause.isOfSame(e):
+		case o.isEntry():
+			entries += perStep(o)
+		default:
+			inner = append(inner, o)
+		}
+	}
+	if len(inner) == 1 && inner[0].root() != e && perStep(inner[0]) > 0.7*entries && perStep(inner[0]) < 1.5*entries {
+		return inner[0]
+	}
+	return nil
+}
+
 // Latency and errors spread from a callee to its callers. Traffic spreads the other way, and falls when callers
-// fail or are slow. This file links the episodes about counts to their causes.
+// fail or are slow. So the episodes about counts have rules of their own.
 
 // beginsWith reports whether two episodes overlap, and e began no earlier than o, with some tolerance.
 func (e *episode) beginsWith(o *episode) bool {
@@ -48,7 +221,7 @@ func (g *graph) causeOfCount(e *episode, all []*episode) *episode {
 	case e.what() == Lag:
 		candidates = append(candidates, func(o *episode) bool { return !o.isCount() && o.kind == kindConsumer && inService(o) },
 			func(o *episode) bool { // the consumer's span may end before the work on its message begins
-				return o.what() == Slow && inService(o) && g.backgroundShare(requestsOf(o.sampled)) > 0.5 && o.ownHarm().delay() >= annoying
+				return o.what() == Slow && inService(o) && g.backgroundShare(requestsOf(o.sampled)) > mostlyBackground && o.ownHarm().delay() >= annoying
 			})
 	case e.what() == Calls: // retries
 		candidates = append(candidates, func(o *episode) bool {
@@ -79,7 +252,7 @@ func (g *graph) causeOfCount(e *episode, all []*episode) *episode {
 		candidates = append(candidates,
 			func(o *episode) bool { return o.isFall() && upstream(o) && g.fellEnough(o, e) },
 			func(o *episode) bool { // the caller gives up before it gets to this call
-				return o.what() == Errors && o.during.share(failed) >= largeErrorShare && (upstream(o) || inService(o) && e.role != whole) &&
+				return o.what() == Errors && o.during.Share(tally.Failed) >= largeErrorShare && (upstream(o) || inService(o) && e.role != whole) &&
 					(e.what() != Silent || e.role != whole || o.root().verdict != nil || o.root().node() != nodeOf(o.service))
 			},
 			func(o *episode) bool { // users and callers wait, and so ask less often
@@ -98,7 +271,7 @@ func (g *graph) causeOfCount(e *episode, all []*episode) *episode {
 // messages shows that it cannot.
 func (g *graph) fellEnough(caller, callee *episode) bool {
 	for _, n := range g.services[callee.service].callers {
-		if sent := g.line.countsOf(g.producers[n]...).calls; callee.what() == Silent && callee.role == whole && total(sent[callee.from:callee.to]) >= minBacklog {
+		if sent := g.line.countsOf(g.producers[n]...).calls; callee.what() == Silent && callee.role == whole && tally.Total(sent[callee.from:callee.to]) >= minBacklog {
 			return false
 		}
 	}
@@ -144,11 +317,11 @@ func (g *graph) countAsCause(e *episode, all []*episode) *episode {
 		}
 		switch {
 		case o.what() == Calls && e.what() == Slow && g.reaches(e.node(), o.node()):
-			added := o.during.seconds * float64(e.to-e.from) / float64(o.to-o.from)
+			added := o.during.Seconds * float64(e.to-e.from) / float64(o.to-o.from)
 			if o.service != e.service { // it may have other callers
 				added = min(added, g.waitedFor(e, g.waited(e), o.node()))
 			}
-			if e.sameSpeed || added >= minExplained*e.during.excess(&e.usual, Slow) {
+			if e.sameSpeed || added >= minExplained*e.during.Excess(&e.usual, tally.Time) {
 				return o
 			}
 		case e.sameSpeed && o.what() != Lag && g.reaches(e.node(), o.node()): // the mix of requests has changed

@@ -1,0 +1,255 @@
+package findings
+
+import (
+	"slices"
+
+	"github.com/clewtrace/clew/analysis/findings/tally"
+	"github.com/clewtrace/clew/analysis/traffic"
+	"github.com/clewtrace/clew/storage/derived"
+	"github.com/clewtrace/clew/storage/rollups"
+)
+
+// While a database is down or its pool is exhausted, no query is sent, so its edge shows nothing. Each stage of the
+// calls to a database or a cache is therefore a subject of that dependency too. The stages of other calls are within
+// the spans of those calls.
+
+// callStageOf returns the identity of the subject that a series of operations belongs to as a stage.
+func (fl *fleet) callStageOf(k *rollups.Key) (id identity, ok bool) {
+	id = fl.operationOf(k)
+	id.dependency = fl.stagePeers[traffic.SourceOf(k)]
+	return id, isStore(id.dependency) && k.Operation != rollups.OtherOperations && id.apart == ""
+}
+
+// addCallStages adds the subjects of stages, and tells the other subjects of dependencies which spans are no calls.
+func (fl *fleet) addCallStages(operations, edges []rollups.Series) {
+	fl.stagePeers = traffic.PeersOfStages(operations, edges)
+	fl.onlyCallStages = map[identity]bool{}
+	if !slices.ContainsFunc(operations, func(s rollups.Series) bool { return s.Stage != derived.NoStage }) {
+		return
+	}
+	keys := fl.namespaces.KeysByService(operations)
+	clientCalls := map[traffic.Service]string{}
+	for service, list := range keys {
+		clientCalls[service] = traffic.ClientCalls(list)
+	}
+	for _, sv := range fl.ordered {
+		for _, s := range sv.peers {
+			s.clientCalls = clientCalls[s.service]
+		}
+	}
+	var added []*subject
+	for i := range operations {
+		series := &operations[i]
+		operation := fl.operationOf(&series.Key)
+		only, seen := fl.onlyCallStages[operation]
+		fl.onlyCallStages[operation] = (only || !seen) && series.Stage != derived.NoStage
+		id, ok := fl.callStageOf(&series.Key)
+		if !ok {
+			fl.addInnerCallStage(id, series)
+			continue
+		}
+		s := fl.find(id, plain)
+		if s == nil {
+			s = &subject{identity: id, callStage: series.Stage, address: id.dependency.Name}
+			fl.addPeer(s)
+			added = append(added, s)
+		}
+		s.addSpans(series)
+	}
+	for _, s := range added {
+		s.peerFilter = traffic.StageCondition(keys[s.service], func(k *rollups.Key) bool {
+			id, _ := fl.callStageOf(k)
+			return id == s.identity
+		})
+		caller := nodeOf(s.service)
+		fl.calls[caller] = append(fl.calls[caller], call{to: s.dependency, points: s.points})
+	}
+}
+
+// addInnerCallStage keeps a series in which an HTTP client gets its connections. It ignores any other.
+func (fl *fleet) addInnerCallStage(id identity, series *rollups.Series) {
+	if series.Stage == derived.NoStage || series.Stage == derived.Part || id.apart != "" || isStore(series.Server) {
+		return
+	}
+	if callee, ok := fl.serviceAt(id.dependency, series.Namespace); ok {
+		id.dependency = callee
+	}
+	sv := fl.service(id.service)
+	sv.innerCallStages = append(sv.innerCallStages, &subject{identity: id, callStage: series.Stage, points: series.Points})
+}
+
+func isStore(n rollups.Node) bool { return n.Kind == rollups.Database || n.Kind == rollups.Cache }
+
+// isCallStage reports whether the spans of a subject only prepare calls.
+func (fl *fleet) isCallStage(s *subject) bool {
+	return s.callStage != derived.NoStage || fl.onlyCallStages[s.identity]
+}
+
+// connects reports whether a subject is the wait for a connection to its dependency.
+func (s *subject) connects() bool {
+	return s.callStage != derived.NoStage && s.callStage != derived.Part
+}
+
+// failedCall returns the failed call for which a stage tried to connect, or else the span itself. Some libraries
+// record the stage below the call, and others beside it.
+func (s *span) failedCall() *span {
+	isFailedCall := func(o *span) bool { return o.kind == kindClient && !o.isCallStage && o.wentWrong() }
+	for stage := s; stage.isCallStage && stage.awaited; stage = stage.parent {
+		if isFailedCall(stage.parent) {
+			return stage.parent
+		}
+		for _, o := range stage.parent.children {
+			if isFailedCall(o) && o.start <= stage.start && stage.start <= o.end() {
+				return o
+			}
+		}
+	}
+	return s
+}
+
+// markPoolWaits blames a service for the waits for its own pool, unless the database keeps the connections busy or
+// hands out no new ones. What else is slower in its calls to that database becomes a symptom.
+func (fl *fleet) markPoolWaits(episodes []*episode) {
+	for _, e := range episodes {
+		if e.callStage != derived.PoolWait {
+			fl.markInnerPoolWait(e, episodes)
+			continue
+		}
+		alongside := slices.DeleteFunc(slices.Clone(episodes), func(o *episode) bool {
+			return o.dependency != e.dependency || o.callStage == derived.PoolWait || o.isCount() || !o.overlaps(e)
+		})
+		e.ownPool = fl.answersAsUsual(e) && !slices.ContainsFunc(alongside, func(o *episode) bool { return fl.explainsWait(o, e) })
+		for _, o := range alongside {
+			if e.ownPool && o.service == e.service && o.what() == Slow && o.cause == nil && o.beginsWith(e) && e.root() != o {
+				o.cause = e
+			}
+		}
+	}
+}
+
+// markInnerPoolWait is markPoolWaits for an HTTP client, whose wait for its pool makes the calls themselves slow.
+func (fl *fleet) markInnerPoolWait(e *episode, all []*episode) {
+	waited := fl.innerPoolWait(e)
+	if waited == 0 {
+		return
+	}
+	added := fl.addedTime(e.subject, e)
+	if fl.canDrain(e, &e.during, e.during.Seconds-added, added-waited) {
+		return
+	}
+	// Traces show only that the service waits for something that it calls.
+	e.ownPool = true
+	e.cause = nil
+	e.wait = nil
+	for _, o := range all {
+		if v := o.verdict; o.cause == nil && !o.ownPool && v != nil && v.service == e.service && v.at.isCallStage && o.overlaps(e) {
+			o.cause = e
+		}
+	}
+}
+
+// innerPoolWait returns the seconds that the slow calls of an episode have lost in the pool of their HTTP client. It is 0
+// unless those are most of what the calls have lost. The time to open connections does not count.
+func (fl *fleet) innerPoolWait(e *episode) (waited float64) {
+	if e.what() != Slow || e.role != answered && e.dependency.Kind != rollups.External {
+		return 0
+	}
+	for _, s := range fl.service(e.service).innerCallStages {
+		switch {
+		case s.callStage != derived.PoolWait: // it may name the peer by its address
+			waited -= max(fl.addedTime(s, e), 0)
+		case s.dependency == e.dependency || s.dependency.Name == "":
+			waited += fl.addedTime(s, e)
+		}
+	}
+	// A wait far beyond what these calls have lost is that of others.
+	if added := fl.addedTime(e.subject, e); waited <= minPoolShare*added || waited > (1+comparable)*added {
+		return 0
+	}
+	return waited
+}
+
+// explainsWait reports whether an episode of a database matters more than the wait for a pool of connections to it.
+func (fl *fleet) explainsWait(o, pool *episode) bool {
+	added := fl.addedTime(o.subject, pool)
+	waited := fl.addedTime(pool.subject, pool)
+	if o.connects() {
+		return o.what() == Errors || o.isStriking() && (added >= minExplained*waited || o.ownHarm().delay() >= minDrainingDelay)
+	}
+	return o.what() == Slow && pool.what() == Slow && o.service == pool.service && added > waited
+}
+
+// addedTime returns the seconds that the calls of a subject have lost in the time of an episode.
+func (fl *fleet) addedTime(s *subject, e *episode) float64 {
+	usual := fl.sumOf(s.points, e.inBaseline)
+	during := fl.sumOf(s.points, e.includes)
+	return during.Excess(&usual, tally.Time)
+}
+
+// answersAsUsual reports whether the database of a pool answers queries during an episode, and is at most a little
+// slower for those of the pool's service.
+func (fl *fleet) answersAsUsual(e *episode) bool {
+	answers := false
+	for _, s := range fl.callsTo(e.dependency, derived.NoStage) {
+		if s.service == e.service && fl.holdsConnections(s, e) {
+			return false
+		}
+		inner := fl.sumOf(s.points, e.isWithin)
+		answers = answers || inner.Calls > 2*inner.Bad[tally.Failed]
+	}
+	return answers || e.during.Share(tally.Failed) < largeErrorShare && e.what() == Slow
+}
+
+// holdsConnections reports whether some queries fail, or are slow enough to explain the wait for their pool.
+func (fl *fleet) holdsConnections(queries *subject, pool *episode) bool {
+	steps := fl.line.tallies(nil, queries.points)
+	during := tally.Sum(steps[pool.from:pool.to])
+	var usual tally.Calls
+	for _, step := range pool.baselineSteps {
+		usual.Merge(&steps[step], 1)
+	}
+	added := during.Excess(&usual, tally.Time)
+	expected := during.Seconds - added
+	switch {
+	case during.Share(tally.Failed)-usual.Share(tally.Failed) >= largeErrorShare:
+		return true
+	case during.Seconds <= driftFactor*expected:
+		return false
+	case added >= fl.addedTime(pool.subject, pool), usual.ExceededBy(stalled, &during.Sample, during.Bad[stalled]) >= hint.evidence:
+		return true
+	}
+	return fl.canDrain(pool, &during, expected, added)
+}
+
+// canDrain reports whether some calls in the time of an episode have become slow enough to drain their pool. They were
+// expected to use their connections for some seconds in all, and have added others.
+func (fl *fleet) canDrain(e *episode, during *tally.Calls, expected, added float64) bool {
+	drained := added / (float64(e.to-e.from) * fl.line.seconds())
+	return expected+added >= drainingFactor*expected && (drained >= minDrained || added >= minDrainingDelay*during.Calls)
+}
+
+// drainsPool reports whether a group is about slow calls whose service loses even more time in the wait for its pool.
+func (g *group) drainsPool() bool {
+	lead := g.lead()
+	if g.fleet.innerPoolWait(lead) > 0 {
+		return true
+	}
+	return lead.what() == Slow && !lead.connects() && slices.ContainsFunc(g.fleet.callsTo(lead.dependency, derived.PoolWait), func(pool *subject) bool {
+		return pool.service == lead.service && g.fleet.addedTime(pool, lead) > max(g.fleet.addedTime(lead.subject, lead), 0)
+	})
+}
+
+// callsTo returns the subjects of all services for one stage of their calls to a dependency.
+func (fl *fleet) callsTo(dependency rollups.Node, stage derived.Stage) (found []*subject) {
+	for _, sv := range fl.ordered {
+		for _, s := range sv.peers {
+			if s.dependency == dependency && s.callStage == stage {
+				found = append(found, s)
+			}
+		}
+	}
+	return found
+}
+
+// waitsForPool reports whether an episode is about connections that are slow to get from a pool.
+func (e *episode) waitsForPool() bool { return e.callStage == derived.PoolWait && e.what() == Slow }

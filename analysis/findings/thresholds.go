@@ -1,0 +1,482 @@
+package findings
+
+import (
+	"math"
+	"time"
+
+	"github.com/clewtrace/clew/analysis/findings/tally"
+)
+
+// This file has the thresholds of the stages in stages.go, and the limits on their work. The thresholds were tuned on
+// recorded and generated faults, so compare those scores before and after a change. docs/analyses.md quotes many.
+
+// Stage read: which services are examined.
+
+const (
+	// A fleet of minScreenedServices is screened, because reading all its minutes costs too much.
+	minScreenedServices = 300
+	// A timeline of minScreenedSteps is screened if it has a tenth of those services.
+	minScreenedSteps = 10 * minSteps
+	// screeningMinutes is the length of a step in screening.
+	screeningMinutes = 10
+	// The evidence for more bad calls, and the standard deviations of a count, from which a service stands out.
+	screeningEvidence = 7
+	screeningSigmas   = 3.5
+)
+
+// Stage detect: slow and failed calls.
+
+// A change is measured against a baseline: the last maxBaselineSteps normal steps before it. The baseline needs
+// a minimum number of steps and calls.
+const (
+	maxBaselineSteps = 60
+	minBaselineSteps = 3
+	minBaselineCalls = 20
+	// maxOnsetSteps is the maximum number of steps over which evidence accumulates.
+	maxOnsetSteps = 30
+	// Up to usualFactor times the usual share of bad calls, a step is not tested. That spares nearly all tests.
+	usualFactor = 1.2
+)
+
+// Minimum effect sizes. A smaller change is ignored, however significant it is.
+const (
+	minBadCalls = 5
+	// Slow: the increase in the share of slow calls, their slowdown factor, and their added delay in
+	// seconds.
+	minSlowShare = 0.02
+	minFactor    = 1.5
+	minDelay     = 0.001
+	// Errors: the increase in the error rate. The rate must also grow by errorFactor, unless it increases by
+	// largeErrorShare.
+	minErrorShare   = 0.01
+	errorFactor     = 2
+	largeErrorShare = 0.2
+)
+
+// Thresholds for the end of an episode.
+const (
+	// Evidence that calls are back to normal. At seemsOver the episode is reported as over, and at isOver
+	// it can no longer be extended.
+	seemsOver = 4
+	isOver    = 8
+	// maxSilentSteps is how many steps without bad calls an episode survives when there are too few calls
+	// to tell.
+	maxSilentSteps = 10
+	// maxGapSteps is the maximum number of consecutive normal steps within an episode.
+	maxGapSteps = 2
+)
+
+// threshold is the minimum evidence and number of bad calls for an episode.
+type threshold struct{ evidence, bad float64 }
+
+// thresholdFor returns the threshold for testing the given number of subjects. It keeps false findings
+// below one per day, whatever the size of the fleet.
+func thresholdFor(subjects int) threshold {
+	return threshold{11 + math.Log(float64(max(subjects, 20))), minBadCalls}
+}
+
+const (
+	// An episode is sharply worse once the added time or the added failures of a call grow by these factors.
+	sharplySlower     = 4
+	sharplyMoreErrors = 3
+	// minMildSteps is how long the mild incident must have lasted. A fault often needs some time to build up.
+	minMildSteps = 3
+	// maxWorseSteps is how many steps may add up to the evidence for a worsening.
+	maxWorseSteps = 5
+)
+
+const (
+	// creepParts is the number of periods of which each must be slower than the one before.
+	creepParts = 5
+	// minCreepRise is the share of the whole rise that each of them must add. A sudden change is in one or two.
+	minCreepRise = 0.08
+)
+
+const (
+	// A job fails run after run if minFailedRuns have failed in a row, and at most a quarter of the runs before them.
+	minFailedRuns = 3
+	// minRegularSteps is how many steps with runs show that they are regular, including those with the failed runs.
+	minRegularSteps = 7
+	// maxRunsPerStep is the most that a job may run in one step. The usual tests suffice for more.
+	maxRunsPerStep = 6
+)
+
+const (
+	// A suspect has begun in the last suspectSteps, and its slow calls have lost suspectDelay seconds.
+	suspectSteps = 10
+	suspectDelay = 0.1
+	// maxSuspects and maxConfirmed limit the suspects and the places for which traces are read.
+	maxSuspects  = 3
+	maxConfirmed = 4
+)
+
+// suspicion is the threshold for a suspect. It is low, because traces must confirm it.
+var suspicion = threshold{evidence: 4, bad: 4}
+
+// Stage detect: numbers of calls.
+
+const (
+	// Counts are compared with the last countBaselineSteps normal steps, of which there must be minCountSteps.
+	// The baseline is short, so that it follows the daily cycle.
+	countBaselineSteps = 30
+	minCountSteps      = 8
+	// The factors by which traffic must rise or fall, and by which the calls for each request must rise.
+	surgeFactor  = 2.5
+	fallFactor   = 0.5
+	repeatFactor = 1.8
+	// A change of a count must last minShiftSteps, and amount to minCountChange calls.
+	minCountChange = 30
+	minShiftSteps  = 2
+	// More calls for each request count from their first step on, if they are suddenFactor times as many and their
+	// service is slow. Its callee would otherwise get an incident for that minute.
+	suddenFactor = 3
+	// A surge of fewer calls than this strains nothing.
+	minSurge = 150
+	// A fall ends a surge if the traffic was as low for calmSteps in a row, within the maxSurgeSteps before it. Further
+	// back, that may have been the night.
+	calmSteps     = 5
+	maxSurgeSteps = 120
+)
+
+const (
+	// lateness is how long after its end a span may take to arrive, in seconds.
+	lateness = 30
+	// minOngoingSilence is for how many steps calls must be missing while they may still arrive.
+	minOngoingSilence = 1.5
+	// minAllSilent is for how many steps all services must be silent. A shorter gap is often a restart of Clew
+	// or of a collector, which sends the spans later.
+	minAllSilent = 5
+	// longAllSilent is the minutes from which such a silence also counts in longer steps, and is the only finding
+	// however thin the traffic. A shorter one in thin traffic may be the death of the entry point.
+	longAllSilent = 60
+	// With plentyOfCalls stored calls, a baseline of two steps is enough to tell silence.
+	plentyOfCalls = 200
+	// The runs of a job need periodDiscount less evidence for being regular than a change does, because chance gets
+	// one try in a timeline and not one in each step.
+	periodDiscount = 6
+	// A probe keeps failing from this share of failures on. In a rollout, the old pods still pass it.
+	failingProbeShare = 0.8
+)
+
+const (
+	// A finding needs a lag of minLag seconds, and a backlog of minBacklog stored messages that is minLagSigmas
+	// standard deviations above what the usual differences add up to. A short baseline may understate those
+	// differences, so the backlog must be as significant by Student's t-test.
+	minLag       = 5
+	minBacklog   = 5
+	minLagSigmas = 6
+	// A lag that has recurred minHabit times is how the consumer works.
+	minHabit = 3
+	// A backlog is the aftermath of a fault if it will be gone catchUpSteps after it. Otherwise somebody has to act.
+	catchUpSteps = 30
+	// A consumer that takes stalledSeconds for a message may begin none in a whole minute.
+	stalledSeconds = 30
+)
+
+// Stage detect: parts, status codes and strays.
+
+const (
+	// Screening reads the last screeningSteps of all services, or as many steps as fit in screeningSpans.
+	// The services that stand out are then examined over a longer time, to find when the change began or
+	// whether they were always different.
+	screeningSteps = 10
+	screeningSpans = 1e6
+	examinedSteps  = 90
+	examinedSpans  = 3e6
+	// maxExamined limits the services whose spans are read for that longer time.
+	maxExamined = 10
+	// Parts are not judged if the spans of minPartSteps exceed the limit.
+	minPartSteps = 3
+)
+
+// hint is the threshold for a weak episode. Weak episodes of the same part in several operations of a
+// service are combined: each further one adds its evidence minus hintCost.
+var hint = threshold{evidence: 6, bad: 2}
+
+const hintCost = 4
+
+// minStatusShare is how much the share of a status code must rise.
+const minStatusShare = 0.05
+
+const (
+	// Calls are expected at the median rate of the last levelSteps normal steps, which an earlier surge hardly moves.
+	levelSteps = 10
+	// A count may be off by levelSigmas standard deviations by chance, and by levelDrift because users come and go.
+	levelSigmas = 3
+	levelDrift  = 0.2
+	// Refused calls have replaced successful ones if replacedShare as many are missing. Their senders may try again.
+	replacedShare = 0.5
+	// exportDelay is how many seconds the SDKs hold a span back by default.
+	exportDelay = 5
+	// A sample of sampledPaths traces has every route with minStatusShare of the calls.
+	sampledPaths = 200
+	// A route is broken if minKnownPaths of the refused calls ask for what used to exist. A scanner hits a few by luck.
+	minKnownPaths = 0.25
+	// maxPathChecks limits the searches for one timeline.
+	maxPathChecks = 4
+)
+
+// Stage sift: what is no fault.
+
+const (
+	// The other side of a move must change by minMovedShare of the calls, or by half of them if chance may explain the
+	// rest, and by no more than maxMovedShare.
+	minMovedShare = 0.75
+	maxMovedShare = 2
+	// Its change must be movedSigmas standard deviations of independent calls, and swingSigmas of its usual swings.
+	movedSigmas = 2.5
+	swingSigmas = 3
+	// moveMinutes is how far apart the loss and the gain may begin. The gain must follow within
+	// productionMinutes if the calls leave production.
+	moveMinutes       = 5
+	productionMinutes = 1
+	// The first onsetMinutes of an episode are compared, or as many as have onsetCalls. The gain must then last for
+	// lastingMinutes, or it was a burst.
+	onsetMinutes   = 10
+	onsetCalls     = 50
+	lastingMinutes = 30
+)
+
+const (
+	// At some time, the old side must have lost minTakenShare of its calls and takenSigmas standard deviations.
+	minTakenShare = 0.25
+	takenSigmas   = 4
+	// The new side must then have between minHeirShare and maxHeirShare of those. That leaves room for only one heir.
+	minHeirShare = 0.65
+	maxHeirShare = 1.5
+	// maxTakenSteps is the longest time that is compared.
+	maxTakenSteps = 32
+)
+
+// minCalmSteps is how many steps with calls a calm time should have. The pause between two faults has too few calls
+// to compare with, and may have the backlog of the first.
+const minCalmSteps = 5
+
+const (
+	// slackMinutes is how much earlier or later the same thing may have happened on another day.
+	slackMinutes = 10
+	// A change is usual if another day had usualShare of it. For silence it is nearly all.
+	usualShare   = 0.7
+	usualSilence = 0.95
+	// The long view has the hours of longDays days. A fleet with more than largeFleet subjects gets one day.
+	longDays   = 7
+	largeFleet = 2000
+	// minLongHours is how many hours must have data for the long view to add anything.
+	minLongHours = 4
+)
+
+const (
+	// A rise is a burst if half of its calls are in at most maxBurstTraces traces of minBurstCalls calls or more.
+	maxBurstTraces = 4
+	minBurstCalls  = 25
+	// maxBurstChecks limits the searches. A rise that is not checked must have lasted minUncheckedSteps.
+	maxBurstChecks    = 12
+	minUncheckedSteps = 15
+)
+
+const (
+	// An episode is ordinary if such spans are minOrdinaryShare of the bad calls that it has added.
+	minOrdinaryShare = 0.7
+	// mostlyBackground is the share of messages and runs of jobs that tells background work from a part of requests.
+	mostlyBackground = 0.5
+	// Cold starts are a fault once they are maxColdShare of a service's requests, take maxColdFactor times as long as
+	// before, or add maxColdSeconds to a call.
+	maxColdSeconds = 10
+	maxColdShare   = 0.25
+	maxColdFactor  = 2.5
+)
+
+// Stage trace: the sample, faults in a row, and verdicts.
+
+const (
+	// maxReads is the number of episodes for which traces are read, and maxFurtherReads that of the reads which tell
+	// faults in a row apart.
+	maxReads        = 8
+	maxFurtherReads = 6
+	// turnSteps is how many steps are read on each side of a time at which the fault may have changed.
+	turnSteps = 4
+	// A step with less than pauseShare of the share of bad calls in its episode is a pause, and so such a time.
+	pauseShare = 0.5
+	// An episode is judged by up to maxJudgedCalls of its bad calls. It may borrow them if that gives it minJudgedCalls,
+	// and needs no read of its own with twice as many.
+	minJudgedCalls = 4
+	maxJudgedCalls = 60
+	// A step with thinFactor times fewer sampled calls than the mean may hide a milder fault.
+	thinFactor = 3
+)
+
+const (
+	// minSplitSteps is the length of the shortest episode that can hold two faults.
+	minSplitSteps = 3
+	// A trait changes if the calls on each side of a cut have one value in at least typicalShare, and that of the other
+	// side in at most maxOtherShare.
+	typicalShare  = 0.6
+	maxOtherShare = 0.25
+	// minCutEvidence is reached by 2 calls of a new fault after 40 of the old, or by 6 after 6.
+	minCutEvidence = 8
+	// A gap of wideGap times the median has a chance of under 2 % among independent calls.
+	wideGap = 6
+	// nearCalls is how many calls on each side are compared too, because the first fault may return after the second.
+	nearCalls = 12
+	// Calls that were healthy for minPause have recovered. Without that, both sides of a cut must last minPhase: a fault
+	// often begins and ends in another way than it goes on, and the newest traces lack spans.
+	minPause = 25 * time.Second
+	minPhase = time.Minute
+)
+
+const (
+	// minVotes is the share of the votes that makes a place the origin.
+	minVotes = 0.35
+	// A place has slowed down if minSlowed of its spans took twice as long as 90 % did before. It matters to a
+	// wait if it lost at least the share comparable of what that wait did.
+	minSlowed  = 0.3
+	comparable = 0.15
+	// The spans of a slow call share its whole vote if they explain minLostShare of its delay. Otherwise they may
+	// only be more numerous.
+	minLostShare = 0.7
+)
+
+const (
+	// Trouble that fewer than minUsualTrouble of some spans had before is too rare to be a part of their work.
+	minUsualTrouble = 0.05
+	// A service that keeps less than maxTrafficLeft of its requests has lost more than traffic varies.
+	maxTrafficLeft = 0.7
+	// The durations of the two spans of a call differ by up to callSlack, for the way and for ending the spans.
+	callSlack = 0.1
+	// A call is overdue only beyond overduePercentile of the earlier ones, so that a usual tail is no timeout.
+	overduePercentile = 90
+)
+
+// Stage link: causes, pools and versions.
+
+const (
+	// maxEpisodes limits the work during a widespread outage, because episodes are compared pairwise.
+	maxEpisodes = 500
+	// minExplained is the share of a caller's excess time or errors that a callee must account for to
+	// make the caller's episode a symptom.
+	minExplained = 0.4
+)
+
+// minLikeEvidence is low, because traces have already shown the change.
+const minLikeEvidence = 2
+
+// Queries become a little slower beside an exhausted pool, because the waiting ones are sent in bursts, and whatever holds
+// the connections also loads the database. They are the reason for the wait only beyond these limits.
+const (
+	// A pool has room for queries that take driftFactor times as long.
+	driftFactor = 2
+	// Queries that take drainingFactor times as long drain a pool, if they keep minDrained more connections busy on
+	// average, or if each loses minDrainingDelay seconds.
+	drainingFactor   = 5
+	minDrained       = 1
+	minDrainingDelay = 0.1
+	// A pool is blamed for slow calls only if it has more than minPoolShare of their added time, so that the title
+	// agrees with the breakdown.
+	minPoolShare = 0.5
+	// stalled is the test for half a second. A lock holds connections that long, and may hit too few queries for their mean.
+	stalled tally.Test = 29 - tally.FirstBound
+)
+
+const (
+	// maxVersionChecks limits those queries in a widespread outage.
+	maxVersionChecks = 4
+	// versionTicks is the number of ticks into which the time is divided. Minutes are too coarse: a rollout may end in
+	// the one in which a database goes down.
+	versionTicks = 300
+	// minVersionEvidence is a chance of one in 20 that the failures have missed the other versions by luck. A version that
+	// has appeared with the failures is suspect anyway, and needs only minNewVersionEvidence.
+	minVersionEvidence    = 3
+	minNewVersionEvidence = 1
+	// maxOtherFailures is the share of the added failures that other versions may have, for reasons of their own.
+	maxOtherFailures = 0.05
+	// Their usual failures may also vary by otherFailureSigmas standard deviations by chance.
+	otherFailureSigmas = 3
+)
+
+// Stage fold: groups, harm and severity.
+
+const (
+	// Two operations of a service have a fault each if one stayed healthy for minHeadStart steps of the other's trouble,
+	// in which it would have had minSpared bad calls.
+	minHeadStart = 1
+	minSpared    = 10
+	// A change is abrupt if the steps before it had less than maxForeboding of its added cost.
+	maxForeboding = 0.1
+)
+
+// A fault reaches an operation if minWitnesses of its sampled calls do.
+const minWitnesses = 3
+
+const (
+	// A request that waits patience seconds longer counts as lost.
+	patience = 5.0
+	// backgroundWeight is the weight of messages and of the runs of jobs. unseenWeight is that of a change in a
+	// service whose entry points show none.
+	backgroundWeight = 0.1
+	unseenWeight     = 0.25
+	// A call counts as delayed if it has lost minDelayShare of what the slow calls have. The calls below a bound tell
+	// how many those are if they used to be minFastShare of all.
+	minDelayShare = 0.2
+	minFastShare  = 0.25
+	// sampleError is the share by which an estimate from sampledTraces traces may be off.
+	sampleError = 0.3
+)
+
+const (
+	// A delay of a request below noticeable seconds is no finding, unless the calls have become strikingFactor times
+	// slower, which warns of worse. Once it is over, it must also have added up to patience.
+	noticeable     = 0.025
+	strikingFactor = 2.5
+	// A delay of painful seconds is Major. One of annoying seconds, or half of that if it is striking, is Major if
+	// all requests together lose minWaitedPerMinute seconds a minute. Each must have added up to patience.
+	painful            = 0.25
+	annoying           = 0.1
+	minWaitedPerMinute = 2
+	// An annoying delay is also Major, however thin the traffic, if most requests of some kind take cripplingFactor
+	// times as long.
+	cripplingFactor = 10
+	// minLost is the number of failed requests that is Major.
+	minLost = 2
+	// outageShare is the share of failed requests that is Critical.
+	outageShare = 0.5
+	// A silence is Minor until minMissed calls are missing, or it has lasted minSilentMinutes.
+	minMissed        = 20
+	minSilentMinutes = 5
+	// Thin traffic comes from a few senders, whose pauses are not independent. So a fall is a dip until minFallen
+	// stored calls are missing, or it has lasted minSilentMinutes. One silent minute needs as many.
+	minFallen = 200
+	// Demand may halve within minutes. If only collapseShare of the requests are left, the others probably fail before
+	// they reach anything that sends spans.
+	collapseShare = 0.25
+	// Retries cannot make up for calls of which hopelessShare fail.
+	hopelessShare = 0.9
+)
+
+const (
+	// endingMinutes is how long before the last service the first may stop. The end of a temporary environment is an
+	// ongoing finding for as long.
+	endingMinutes = 10
+	// Another environment has ended too if it has missed minMissedByOthers calls.
+	minMissedByOthers = 7
+)
+
+// Stage describe: what a finding may claim.
+
+const (
+	// shownBefore is the minimum number of steps that a finding's series shows before the finding starts.
+	shownBefore = 15
+	// minCallsForTail is the minimum number of stored calls for a meaningful 95th percentile.
+	minCallsForTail = 40
+)
+
+// maxUnnamedShare is the share of its calls that a figure about a service or a dependency may leave out.
+const maxUnnamedShare = 0.02
+
+// minUsualShare is the share of the selected calls from which it matters what the usual ones run.
+const minUsualShare = 0.05
+
+// All statements are affected alike if those of alikeShare of the other calls are, and these are minOtherShare of all.
+const (
+	alikeShare    = 0.8
+	minOtherShare = 0.05
+)
