@@ -185,7 +185,10 @@ func TestEnvironmentHasItsSidecars(t *testing.T) {
 	l.want("the environment of a sidecar's span", askRoles[spanAnswer](l, "span", "trace", "1", "span", "3").OtherEnvironment, "")
 	tempo := tempoapi.New(frontend.DefaultConfig(), l.Querier, l.Querier, frontend.Options{Multitenancy: true})
 	search := fmt.Sprintf("/api/search?environment=prod&start=%d&end=%d&q={span.component=`proxy`}&limit=99", comparedStart.Unix(), comparedStart.Unix()+600)
-	l.want("traces in Explore", strings.Count(ft.Get(tempo, search, l.headers...).Body.String(), `"traceID"`), "20")
+	for more, want := range map[string]string{"": "[200 0]", "&sidecars=true": "[200 20]", "&sidecars=some": "[400 0]"} {
+		got := ft.Get(tempo, search+more, l.headers...)
+		l.want("Tempo's search"+more, []int{got.Code, strings.Count(got.Body.String(), `"traceID"`)}, want)
+	}
 
 	l.params = append(l.params, "start", fmt.Sprint(comparedStart.Unix()+480))
 	l.want("long after the last span of reviews", l.services(), "[reviews 10/10 web 10/10]")

@@ -2,6 +2,7 @@ package tempoapi
 
 import (
 	"bytes"
+	"context"
 	"net/http"
 	"net/url"
 	"strings"
@@ -36,6 +37,19 @@ const (
 	nextHeader     = "Clew-Next"
 )
 
+// selectEnvironment adds sidecars only on request. TraceQL counts spans, so theirs would double a service's calls.
+func (a *api) selectEnvironment(r *http.Request, v url.Values) (context.Context, error) {
+	withSidecars, err := frontend.BoolParam(v, "sidecars")
+	if err != nil {
+		return nil, err
+	}
+	ctx, err := frontend.SelectEnvironment(r.Context(), v)
+	if err != nil || !withSidecars {
+		return ctx, err
+	}
+	return a.fe.WithSidecars(ctx, a.ql, frontend.TenantOf(r), v, a.now()), nil
+}
+
 // answer returns the HTTP handler of an endpoint.
 func (a *api) answer(ask endpoint) frontend.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
@@ -53,12 +67,11 @@ func (a *api) answer(ask endpoint) frontend.Handler {
 		}
 		ctx := r.Context()
 		if r.URL.Path != "/api/search" || !paramsAreTags(v) {
-			ctx, err = frontend.SelectEnvironment(ctx, v)
+			ctx, err = a.selectEnvironment(r, v)
 			if err != nil {
 				return err
 			}
 		}
-		ctx = a.fe.WithSidecars(ctx, a.ql, frontend.TenantOf(r), v, a.now())
 		got, err := a.run(ctx, ask, frontend.TenantOf(r), v, nil)
 		var wire []byte
 		if err == nil && wantsProto(r) {
