@@ -185,10 +185,27 @@ func TestTraceFromStandardInput(t *testing.T) {
 	for _, input := range []string{
 		id + "\r\n", "starting\nlevel=error trace_id=" + id, "{\n  \"traceId\": \"" + id + "\",\n",
 		"TRACE  START\n" + id + "  2026-01-02 03:04:05\n" + strings.Repeat("a1", 16) + "  2026-01-02 03:04:04\n",
+		"TRACE  SPAN\n" + id + "  retry trace_id=" + strings.Repeat("a1", 16), strings.Repeat("a1", 16) + " trace_id=" + id,
 	} {
 		text, err := traceArgument("-", strings.NewReader(input))
 		if got := pasted.Read(text).Traces; err != nil || len(got) != 1 || got[0].String() != id {
 			t.Errorf("%q: %v, %v", input, got, err)
 		}
+	}
+}
+
+func TestStandardInputNamesNoServer(t *testing.T) {
+	other := serve(t, http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("the server of the input was asked") }))
+	own := serve(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		http.Error(w, "the default server", http.StatusBadRequest)
+	}))
+	cmd := NewTraceCommand()
+	if err := cmd.Flags().Lookup("url").Value.Set(own); err != nil { // this way, the flag does not count as given
+		t.Fatal(err)
+	}
+	cmd.SetContext(t.Context())
+	cmd.SetIn(strings.NewReader(other + "/trace/4bf92f3577b34da6a3ce929d0e0e4736\n"))
+	if err := cmd.RunE(cmd, []string{"-"}); !strings.Contains(fmt.Sprint(err), "the default server") {
+		t.Error(err)
 	}
 }

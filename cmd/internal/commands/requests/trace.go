@@ -46,7 +46,7 @@ their errors and log records, first those in which a failure began.
 ID is a trace ID in any common form, a traceparent header, a log line that has one,
 or the address of the trace in the web app. An address also names the server, unless
 you give --url, and may name a span. With -, the first such line of standard input
-is read.
+is read, and names no server.
 
 The summary says where the time went on the critical path. Repeated siblings share a
 row with the sum of their durations, except those that fail differently or are slow.
@@ -90,7 +90,7 @@ func (o *traceFlags) run(cmd *cobra.Command, args []string) error {
 	if len(named.Traces) == 0 {
 		return fmt.Errorf("%.80q has no trace ID: clew query finds traces by other values", text)
 	}
-	page := tracePage.FindStringSubmatch(text)
+	page := tracePage.FindStringSubmatch(args[0]) // a line of a piped log must not choose who gets the credentials
 	if page != nil && !cmd.Flags().Changed("url") {
 		o.api.URL = page[1]
 	}
@@ -119,9 +119,14 @@ func traceArgument(argument string, stdin io.Reader) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("read a trace ID from standard input: %w", err)
 	}
+	isTable := strings.HasPrefix(text, "TRACE ") // of clew query, whose other columns may name other traces
 	for line := range strings.Lines(text) {
-		firstColumn, _, _ := strings.Cut(line, " ") // as in the table of clew query
-		for _, part := range []string{line, firstColumn} {
+		firstColumn, _, _ := strings.Cut(line, " ")
+		parts := []string{line, firstColumn}
+		if isTable {
+			parts = []string{firstColumn, line}
+		}
+		for _, part := range parts {
 			if named := pasted.Read(part); len(named.Traces) > 0 && !named.Unsure {
 				return part, nil
 			}
