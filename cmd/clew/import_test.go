@@ -61,6 +61,7 @@ func TestImportSaysWhenSpansAreFrom(t *testing.T) {
 	if exitStatus(err) != 1 || !strings.Contains(out, times) {
 		t.Fatalf("all spans are past retention: %v\n%s", err, out)
 	}
+	mustImport(t, times, append(args, "--start", "now-1d")...) // no span was asked for
 	advised := regexp.MustCompile(`compactor\.retention=\w+`).FindString(err.Error())
 	mustImport(t, times+": choose", append(args, "--set", advised)...)
 }

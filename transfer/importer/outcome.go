@@ -33,9 +33,10 @@ func (o *Outcome) Add(j *Job, r *Result) {
 	}
 }
 
-// Err returns an error with the remedies if every span was left out. An empty source is no error.
+// Err returns an error with the remedies if every span was left out. An empty source is no error, and neither is an
+// empty time range, which a script that imports day by day may meet.
 func (o *Outcome) Err() error {
-	if o.stored || o.leftOut == [Reasons]bool{} {
+	if o.stored || o.leftOut == [Reasons]bool{} || o.leftOut == [Reasons]bool{OutsideRange: true} {
 		return nil
 	}
 	text := "every span was left out"
