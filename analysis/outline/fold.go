@@ -140,21 +140,7 @@ func (t *Tree) Choose(focus *Node, limit int) {
 		}
 		return
 	}
-	count := 0
-	var path []*Node
-	show := func(n *Node, most int) bool {
-		for path = path[:0]; n != nil && !n.Shown; n = n.Above {
-			path = append(path, n)
-			if count+len(path) > most || n.FoldedInto != nil {
-				return false
-			}
-		}
-		for _, step := range path {
-			step.Shown = true
-		}
-		count += len(path)
-		return true
-	}
+	show := (&chooser{needs: make([]int, len(t.All))}).show
 	// The first span of a kind may take the whole limit, because it may be deep. The others leave room.
 	showSome := func(nodes []*Node, wanted func(*Node) bool, share int) {
 		most := limit
@@ -176,4 +162,38 @@ func (t *Tree) Choose(focus *Node, limit int) {
 	for _, n := range longest {
 		show(n, limit)
 	}
+}
+
+// chooser counts the shown spans.
+type chooser struct {
+	count int
+	// needs has, by Node.Index, a lower bound of the count with that span shown. Without it, every span of a deep
+	// trace would walk up the same ancestors in vain.
+	needs []int
+	path  []*Node
+}
+
+// show marks a span and its ancestors as shown, unless one is folded or the count would exceed most.
+func (c *chooser) show(n *Node, most int) bool {
+	most = min(most, len(c.needs))
+	needed := 0
+	for c.path = c.path[:0]; n != nil && !n.Shown && needed <= most; n = n.Above {
+		if n.FoldedInto != nil {
+			c.needs[n.Index] = len(c.needs) + 1
+		}
+		needed = c.needs[n.Index] + len(c.path)
+		c.path = append(c.path, n)
+	}
+	needed = max(needed, c.count+len(c.path))
+	if len(c.path) > 0 && needed > most {
+		for i, step := range c.path {
+			c.needs[step.Index] = needed - i
+		}
+		return false
+	}
+	for _, step := range c.path {
+		step.Shown = true
+	}
+	c.count += len(c.path)
+	return true
 }
