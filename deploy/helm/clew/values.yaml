@@ -219,7 +219,7 @@ networkPolicy:
   enabled: false
   # Who may send spans and queries, only through the gateway if it is enabled. Empty: everybody.
   clients: []
-  # Who else may send spans to the distributors, without a login. They cannot query. Empty: nobody.
+  # Who else may send spans as any tenant, without a login. They cannot query. Empty: nobody.
   senders: []
   # Prometheus, and Grafana if it queries without a login, because the Tempo API is on the metrics port.
   # Empty: nobody.
