@@ -58,8 +58,8 @@ func remote(address string, http2 bool, secure *tls.Config, log *slog.Logger) ht
 		HTTP2: &http.HTTP2Config{SendPingTimeout: 10 * time.Second, PingTimeout: 5 * time.Second, MaxReceiveBufferPerStream: 4 << 20, MaxReceiveBufferPerConnection: 16 << 20},
 	}
 	return fullDuplex(httputil.ReverseProxy{
-		Transport: t, FlushInterval: -1, // for streams
-		BufferPool: bufferPool{},
+		// Streams are flushed without a FlushInterval. One would part the head of a gRPC error from the end of its stream.
+		Transport: t, BufferPool: bufferPool{},
 		Rewrite: func(r *httputil.ProxyRequest) {
 			r.Out.URL.Scheme, r.Out.URL.Host = scheme, address
 			r.Out.Host = r.In.Host
@@ -98,6 +98,7 @@ func fullDuplex(shared httputil.ReverseProxy) http.Handler {
 		body := &watchedBody{ReadCloser: r.Body}
 		r.Body = body
 		proxy := shared
+		proxy.FlushInterval = -1 // the client may wait for the response before it sends more
 		proxy.ModifyResponse = func(response *http.Response) error {
 			if !body.ended.Load() {
 				_ = http.NewResponseController(w).EnableFullDuplex() // a writer without it does not close the body

@@ -65,3 +65,23 @@ func TestEarlyResponse(t *testing.T) {
 		}
 	}
 }
+
+// A gRPC error is a head that ends its stream. Flushed on its own, it reads as an internal error, which no sender retries.
+// The proxy flushes from another goroutine, so only some calls would show that.
+func TestGRPCErrorStaysInOnePiece(t *testing.T) {
+	component := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		writeError(w, r, http.StatusServiceUnavailable, "try again")
+	}))
+	component.Config.Protocols = new(http.Protocols)
+	component.Config.Protocols.SetUnencryptedHTTP2(true)
+	component.Start()
+	defer component.Close()
+	proxy := remote(component.Listener.Addr().String(), true, nil, slog.New(slog.DiscardHandler))
+	for i := range 300 {
+		w := httptest.NewRecorder()
+		proxy.ServeHTTP(w, request("POST", exportMethod, "", "Content-Type", "application/grpc"))
+		if w.Flushed || w.Header().Get("Grpc-Message") != "try again" {
+			t.Fatalf("call %d: flushed %t, %v", i, w.Flushed, w.Header())
+		}
+	}
+}
