@@ -102,6 +102,38 @@ func TestRollupsOfGrowingColumns(t *testing.T) {
 	}
 }
 
+func TestRollupsByServiceAreCountedOnceForBothResolutions(t *testing.T) {
+	rng := rand.New(rand.NewPCG(testseed.New(t), 0))
+	f := newFleet(t, rng)
+	for _, span := range rollupstest.RandomSpans(rng, minutesBegin, 15) {
+		if _, err := f.live.sets[0].Append(span, base); err != nil {
+			t.Fatal(err)
+		}
+		f.inLive[0] = append(f.inLive[0], span)
+	}
+	now := momentOf(f, f.live.sets[0])
+	q := newCaching(&now, f.blocks, 64<<20)
+	for _, percentiles := range []bool{false, true} {
+		req := allMinutes(rollups.Operations)
+		req.By = rollups.ByService | rollups.ByFacts
+		req.Percentiles = percentiles
+		got, err := q.Rollups(t.Context(), tenant.Single, req)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if how := f.differs(t.Context(), req, got, now.traces); how != "" {
+			t.Fatal(how)
+		}
+		counted := false
+		for _, step := range got.Plan {
+			counted = counted || step.Step == "count" && step.Spans > 0
+		}
+		if counted == percentiles {
+			t.Errorf("with percentiles: %t; spans were counted: %t", percentiles, counted)
+		}
+	}
+}
+
 // callsOfMinute returns traces of 40 spans that start in one minute, or one late span for each of them.
 // Their clients name more peers than a counter caches.
 func callsOfMinute(t *testing.T, minute, traces int, late bool) []byte {

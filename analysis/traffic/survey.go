@@ -117,7 +117,7 @@ func (q *reading) learnFrom(req *rollups.Request, series []rollups.Series) error
 		return q.learn(slices.Collect(maps.Keys(present)), series)
 	}
 	like := q.wholeRange(req.By)
-	like.Percentiles = req.Percentiles
+	like.Percentiles = req.Percentiles && req.By&rollups.ByOperation != 0 // counts by service serve both resolutions
 	unclear := unclearNames(series, present)
 	if err := q.survey(unclear, like); err != nil {
 		return err

@@ -56,6 +56,9 @@ func newPartials(s *view.Set, req *rollups.Request, store bool) partials {
 		fine.By |= rollups.ByService | rollups.ByKind | rollups.ByStatus
 		if !req.Narrow {
 			fine.Step, fine.Phase, fine.Durations = 1, 0, true
+			// Pages ask for the roles of services with and without percentiles, and must not count the spans twice.
+			isByService := req.By&(rollups.ByFacts|rollups.ByOperation|rollups.ByName) == rollups.ByFacts && len(req.Attributes) == 0
+			fine.Percentiles = fine.Percentiles || isByService && req.Durations
 		}
 		if req.MaxBytes == 0 && !req.Narrow { // otherwise the names of other services must not count against the limit
 			fine = fine.Unfiltered()
