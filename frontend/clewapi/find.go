@@ -65,7 +65,7 @@ func (a *api) find(r *http.Request, t tenant.ID) (answerer, error) {
 	if named != nil {
 		out.putFirst(named, read.Spans, list.limit)
 	}
-	return out, nil
+	return out, a.addOutcomes(ctx, t, list, &out.traceList)
 }
 
 // putFirst adds the trace that the text names, with the span that it names if the trace has it.

@@ -19,7 +19,9 @@ var (
 	docNamespace   = apispec.Text(namespaceParam, "Selects one of several services of the same name, by its `service.namespace`. "+
 		"An empty value selects the one without a namespace. Without the parameter, all count together.")
 	docListed = apispec.Count("limit", "The number of traces. The tenant's limit on results applies.").With("default", defaultListed)
-	docSort   = apispec.Choice("sort", "Which of all matching traces to return.", "newest", "slowest").With("default", "newest")
+	docSort   = apispec.Choice("sort", "Which of all matching traces to return. `slowest` compares whole traces, and `slowest-span` their longest matching spans.",
+		"newest", "slowest", "slowest-span").With("default", "newest")
+	docOutcomes = apispec.Flag("outcomes", "Adds whether each request has failed, and where. That takes one more search.")
 
 	// docSubject has the parameters of subjectOf.
 	docSubject = []apispec.Param{
@@ -120,7 +122,7 @@ var routes = map[string]struct {
 	}},
 	"GET /api/clew/find": {(*api).find, apispec.Operation{
 		ID: "findTraces", Summary: "The traces that contain a pasted ID or value", Manual: "docs/query.md#search-by-value", Returns: "findAnswer",
-		Params: inRange(apispec.Required(apispec.Text("text", "The ID of a trace or a span, or the value of an attribute, in up to 8 KiB.")), docListed, docSort),
+		Params: inRange(apispec.Required(apispec.Text("text", "The ID of a trace or a span, or the value of an attribute, in up to 8 KiB.")), docListed, docSort, docOutcomes),
 	}},
 	"GET /api/clew/findings": {(*api).findings, apispec.Operation{
 		ID: "listFindings", Summary: "The findings that were present at any time in a range", Manual: "docs/findings.md", Returns: "findingsAnswer",
@@ -168,7 +170,7 @@ var routes = map[string]struct {
 	}},
 	"GET /api/clew/search": {(*api).search, apispec.Operation{
 		ID: "searchTraces", Summary: "The newest or slowest matching traces, each with its matching span", Returns: "traceList",
-		Params: inRange(docService, docNamespace, docRole, docListed, docSort,
+		Params: inRange(docService, docNamespace, docRole, docListed, docSort, docOutcomes,
 			apispec.Text("operation", "An operation, or an exact span name."),
 			apispec.Text("q", "TraceQL that selects spans, as a further condition. It cannot have a metrics function or `order by`."),
 			apispec.Choice("match", "Whether one span must meet all conditions, or each may hold anywhere in the trace. "+
@@ -191,7 +193,7 @@ var routes = map[string]struct {
 	"GET /api/clew/spans": {ofOneTenant((*api).spansOfCount), apispec.Operation{
 		ID: "listCountedSpans", Summary: "The spans behind a count of another route, and their traces", Manual: "docs/analyses.md#from-a-count-to-its-traces", Returns: "spansAnswer",
 		Details: "The spans are those of error groups with `group`, calls of language models with `llm`, harmed requests with `incident`, and otherwise the calls that the other parameters select together.",
-		Params: ofSubject(docListed, docSort, docErrorVersion, docTenant,
+		Params: ofSubject(docListed, docSort, docOutcomes, docErrorVersion, docTenant,
 			apispec.Flag("exact", "Does not round the time range as the other routes do."),
 			apispec.Flag("failed", "Selects the calls that have failed."),
 			apispec.Text("q", "Selects spans with TraceQL."),

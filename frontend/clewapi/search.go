@@ -53,7 +53,10 @@ func (a *api) search(r *http.Request, t tenant.ID) (answerer, error) {
 	if err != nil {
 		return nil, err
 	}
-	return out, a.listSelected(r.Context(), t, list, spans, out)
+	if err := a.listSelected(r.Context(), t, list, spans, out); err != nil {
+		return nil, err
+	}
+	return out, a.addOutcomes(r.Context(), t, list, out)
 }
 
 // searchPipeline returns a search as a TraceQL pipeline. It is empty if the search has no conditions.

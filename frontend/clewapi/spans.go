@@ -115,6 +115,9 @@ func (a *api) spansOfCount(r *http.Request, t tenant.ID) (answerer, error) {
 	if err == nil && c.ofSample {
 		err = c.countListed(ctx)
 	}
+	if err == nil {
+		err = a.addOutcomes(ctx, t, c.list, &out.traceList)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -192,7 +195,7 @@ func (c *spanCount) countListed(ctx context.Context) error {
 	}
 	ids := make([]trace.ID, len(out.Traces))
 	for i, t := range out.Traces {
-		ids[i], _ = trace.ParseID(t.TraceID) // it was formatted from an ID
+		ids[i] = t.id
 	}
 	clear(c.byTrace)
 	out.Spans, out.StoredSpans, out.MoreStored = 0, 0, false

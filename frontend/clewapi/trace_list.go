@@ -4,11 +4,14 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"net/url"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/clewtrace/clew/analysis/listing"
+	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/query/traceql"
@@ -22,6 +25,9 @@ const defaultListed = 100
 
 // spansForKeys is how many matching spans per trace are inspected to find the keys that matched.
 const spansForKeys = 20
+
+// withService is the stage that listedSpanOf needs.
+const withService = " | select(resource.service.name)"
 
 // traceList is the answer of a search.
 type traceList struct {
@@ -46,8 +52,13 @@ type listedTrace struct {
 	// Orphans counts the spans whose parent is missing.
 	Orphans  int             `json:"orphans"`
 	Services []listedService `json:"services"`
-	// Match is the first matching span. It is omitted if the search has no span conditions.
+	// Match is the first matching span, or with sort=slowest-span the longest. It is omitted if the search has no span conditions.
 	Match *listedSpan `json:"match,omitempty"`
+	// Outcome needs the parameter outcomes.
+	Outcome *listing.Outcome `json:"outcome,omitempty"`
+
+	id     trace.ID
+	within storage.TimeRange // has the starts of all spans
 }
 
 type listedService struct {
@@ -81,13 +92,15 @@ type foundKey struct {
 
 // listRequest says which of the traces that match are wanted.
 type listRequest struct {
-	within  storage.TimeRange
-	limit   int
-	slowest bool
-	only    *traceql.TraceFilter // may be nil
+	within   storage.TimeRange
+	limit    int
+	slowest  bool
+	bySpan   bool // slowest is about the matching spans
+	outcomes bool
+	only     *traceql.TraceFilter // may be nil
 }
 
-// listRequest parses start, end, limit and sort. Without an end, the range includes spans with future
+// listRequest parses start, end, limit, sort and outcomes. Without an end, the range includes spans with future
 // timestamps.
 func (a *api) listRequest(v url.Values, t tenant.ID) (l listRequest, err error) {
 	start, end, err := a.timeRange(v)
@@ -104,10 +117,13 @@ func (a *api) listRequest(v url.Values, t tenant.ID) (l listRequest, err error) 
 	}
 	l.limit = min(l.limit, most)
 	sort := strings.ToLower(v.Get("sort"))
-	if l.slowest = sort == "slowest"; !l.slowest && sort != "" && sort != "newest" {
-		return l, frontend.BadParam("sort", "%.40q: want newest or slowest", sort)
+	l.bySpan = sort == "slowest-span"
+	l.slowest = sort == "slowest" || l.bySpan
+	if !l.slowest && sort != "" && sort != "newest" {
+		return l, frontend.BadParam("sort", "%.40q: want newest, slowest or slowest-span", sort)
 	}
-	return l, nil
+	l.outcomes, err = frontend.BoolParam(v, "outcomes")
+	return l, err
 }
 
 // listTraces fills out with the traces in which one span satisfies all of the TraceQL conditions.
@@ -117,9 +133,14 @@ func (a *api) listTraces(ctx context.Context, t tenant.ID, l listRequest, condit
 
 // listSelected fills out with the traces in which a TraceQL pipeline selects spans, or with all if it is empty.
 func (a *api) listSelected(ctx context.Context, t tenant.ID, l listRequest, pipeline string, out *traceList) error {
-	text, spans := "{ }", 1
+	if l.bySpan {
+		return a.listLongest(ctx, t, l, cmp.Or(pipeline, "{ }"), out)
+	}
+	text := "{ }"
+	perTrace := 1
 	if pipeline != "" {
-		text, spans = pipeline+" | select(resource.service.name)", spansForKeys
+		text = pipeline + withService
+		perTrace = spansForKeys
 	}
 	if l.slowest {
 		text += " | order by duration"
@@ -128,7 +149,7 @@ func (a *api) listSelected(ctx context.Context, t tenant.ID, l listRequest, pipe
 	if err != nil {
 		return fmt.Errorf("search as TraceQL: %w", err)
 	}
-	found, err := a.q.SearchTraceQL(ctx, t, &traceql.SearchRequest{Query: q, Start: l.within.Start, End: l.within.End, Only: l.only, Limit: l.limit, SpansPerSpanset: spans})
+	found, err := a.q.SearchTraceQL(ctx, t, &traceql.SearchRequest{Query: q, Start: l.within.Start, End: l.within.End, Only: l.only, Limit: l.limit, SpansPerSpanset: perTrace})
 	if err != nil {
 		return err
 	}
@@ -141,16 +162,73 @@ func (a *api) listSelected(ctx context.Context, t tenant.ID, l listRequest, pipe
 		m := &found.Traces[i]
 		out.Traces[i] = listedTraceOf(&m.Summary)
 		if set := &m.Spansets[0]; pipeline != "" {
-			s := &set.Spans[0]
-			service, places := placesOf(s)
-			out.Traces[i].Match = &listedSpan{s.ID.String(), service, s.Name, listedTime(s.Start), listedDuration(s.Start, s.End), set.Matched, places}
+			out.Traces[i].Match = listedSpanOf(&set.Spans[0], set.Matched)
 		}
 	}
 	return nil
 }
 
+// listLongest is listSelected in the order of each trace's longest selected span.
+func (a *api) listLongest(ctx context.Context, t tenant.ID, l listRequest, pipeline string, out *traceList) error {
+	selection := spans.Selection{Query: pipeline + withService, Within: l.within, Sample: l.only}
+	calls, read, err := listing.Longest(ctx, a.listReader(t, out), selection, l.limit)
+	out.addTruncation(read.Truncated)
+	out.Traces = []listedTrace{}
+	out.Keys = []foundKey{}
+	if err != nil || len(calls) == 0 {
+		return err
+	}
+	places := map[trace.ID]int{}
+	for i, c := range calls {
+		places[c.Trace] = i
+	}
+	// The ranking has not seen the short spans, which Of and Keys count too.
+	chosen := listRequest{within: l.within, limit: l.limit, only: spans.ByID(slices.Collect(maps.Keys(places)))}
+	err = a.listSelected(ctx, t, chosen, pipeline, out)
+	for i, listed := range out.Traces {
+		if at, ok := places[listed.id]; ok {
+			out.Traces[i].Match = listedSpanOf(&calls[at].SpanMatch, listed.Match.Of)
+		}
+	}
+	listsort.Sort(out.Traces, func(a, b listedTrace) int { return cmp.Compare(places[a.id], places[b.id]) })
+	out.More = len(calls) == l.limit
+	return err
+}
+
+// addOutcomes completes a list, if the request asks for outcomes.
+func (a *api) addOutcomes(ctx context.Context, t tenant.ID, l listRequest, out *traceList) error {
+	if !l.outcomes || len(out.Traces) == 0 {
+		return nil
+	}
+	matches := map[trace.ID]string{}
+	within := out.Traces[0].within
+	for _, listed := range out.Traces {
+		matches[listed.id] = cmp.Or(listed.Match, &listedSpan{}).SpanID
+		within.Start = min(within.Start, listed.within.Start)
+		within.End = max(within.End, listed.within.End)
+	}
+	outcomes, read, err := listing.Outcomes(ctx, a.listReader(t, out), matches, within)
+	out.addTruncation(read.Truncated)
+	for i := range out.Traces {
+		out.Traces[i].Outcome = outcomes[out.Traces[i].id]
+	}
+	return out.unlessRefused(err, "The list does not say which requests have failed")
+}
+
+func (a *api) listReader(t tenant.ID, out *traceList) spans.Reader {
+	return spans.Reader{Source: a.q, Tenant: t, MaxTraces: a.fe.MaxResults(t), OnRead: out.addCompleteness}
+}
+
+func listedSpanOf(s *traceql.SpanMatch, of int) *listedSpan {
+	service, places := placesOf(s)
+	return &listedSpan{s.ID.String(), service, s.Name, listedTime(s.Start), listedDuration(s.Start, s.End), of, places}
+}
+
 func listedTraceOf(s *storage.Summary) listedTrace {
-	t := listedTrace{s.ID.String(), s.RootService, s.RootName, listedTime(s.Start), listedDuration(s.Start, s.End), s.Spans, s.Errors, s.Orphans, nil, nil}
+	t := listedTrace{
+		TraceID: s.ID.String(), RootService: s.RootService, RootOperation: s.RootName, Start: listedTime(s.Start), Duration: listedDuration(s.Start, s.End),
+		Spans: s.Spans, Errors: s.Errors, Orphans: s.Orphans, id: s.ID, within: storage.TimeRange{Start: s.Start, End: max(s.End, s.End+1)},
+	}
 	for _, c := range s.Services {
 		t.Services = append(t.Services, listedService(c))
 	}

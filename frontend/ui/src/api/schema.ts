@@ -2207,13 +2207,15 @@ export interface components {
             duration: number;
             /** Format: int64 */
             errors: number;
-            /** @description `match` is the first matching span. It is omitted if the search has no span conditions. */
+            /** @description `match` is the first matching span, or with sort=slowest-span the longest. It is omitted if the search has no span conditions. */
             match?: components["schemas"]["ListedSpan"];
             /**
              * Format: int64
              * @description `orphans` counts the spans whose parent is missing.
              */
             orphans: number;
+            /** @description `outcome` needs the parameter outcomes. */
+            outcome?: components["schemas"]["ListingOutcome"];
             rootOperation?: string;
             rootService?: string;
             services: components["schemas"]["ListedService"][];
@@ -2222,6 +2224,23 @@ export interface components {
             /** Format: double */
             start: number;
             traceId: string;
+        };
+        /** @description `ListingFailureOrigin` is the span in which a failure began: that of the matching span, or else of the root span, or else the first. */
+        ListingFailureOrigin: {
+            /** @description `message` is the beginning of its error message, or else of that of its nearest caller that has one. */
+            message?: string;
+            name: string;
+            service: string;
+            spanId: string;
+        };
+        /** @description `ListingOutcome` says how the request of a trace has ended. */
+        ListingOutcome: {
+            /** @description `failed` is set if the root span has failed. A request can succeed although other spans have failed. */
+            failed: boolean;
+            /** @description `origin` is omitted if no span has failed. */
+            origin?: components["schemas"]["ListingFailureOrigin"];
+            /** @description `status` is the HTTP or RPC status of the root span, such as "503" or "gRPC 14". */
+            status?: string;
         };
         LlmExistsResponse: {
             exists: boolean;
@@ -4026,6 +4045,8 @@ export type ListedOperation = components['schemas']['ListedOperation'];
 export type ListedService = components['schemas']['ListedService'];
 export type ListedSpan = components['schemas']['ListedSpan'];
 export type ListedTrace = components['schemas']['ListedTrace'];
+export type ListingFailureOrigin = components['schemas']['ListingFailureOrigin'];
+export type ListingOutcome = components['schemas']['ListingOutcome'];
 export type LlmExistsResponse = components['schemas']['LlmExistsResponse'];
 export type LlmMessage = components['schemas']['LlmMessage'];
 export type LlmOverviewResponse = components['schemas']['LlmOverviewResponse'];
@@ -4979,8 +5000,10 @@ export interface operations {
                 text: string;
                 /** @description The number of traces. The tenant's limit on results applies. */
                 limit?: number;
-                /** @description Which of all matching traces to return. */
-                sort?: "newest" | "slowest";
+                /** @description Which of all matching traces to return. `slowest` compares whole traces, and `slowest-span` their longest matching spans. */
+                sort?: "newest" | "slowest" | "slowest-span";
+                /** @description Adds whether each request has failed, and where. That takes one more search. */
+                outcomes?: boolean;
                 /** @description The start of the time range, by default an hour before `end`. */
                 start?: components["schemas"]["Time"];
                 /** @description The end of the time range, by default now. */
@@ -5931,8 +5954,10 @@ export interface operations {
                 role?: "request" | "probe" | "wait" | "repeat" | "none";
                 /** @description The number of traces. The tenant's limit on results applies. */
                 limit?: number;
-                /** @description Which of all matching traces to return. */
-                sort?: "newest" | "slowest";
+                /** @description Which of all matching traces to return. `slowest` compares whole traces, and `slowest-span` their longest matching spans. */
+                sort?: "newest" | "slowest" | "slowest-span";
+                /** @description Adds whether each request has failed, and where. That takes one more search. */
+                outcomes?: boolean;
                 /** @description An operation, or an exact span name. */
                 operation?: string;
                 /** @description TraceQL that selects spans, as a further condition. It cannot have a metrics function or `order by`. */
@@ -6085,8 +6110,10 @@ export interface operations {
                 dependencyKind?: "database" | "cache" | "queue" | "external";
                 /** @description The number of traces. The tenant's limit on results applies. */
                 limit?: number;
-                /** @description Which of all matching traces to return. */
-                sort?: "newest" | "slowest";
+                /** @description Which of all matching traces to return. `slowest` compares whole traces, and `slowest-span` their longest matching spans. */
+                sort?: "newest" | "slowest" | "slowest-span";
+                /** @description Adds whether each request has failed, and where. That takes one more search. */
+                outcomes?: boolean;
                 /** @description Selects the errors of one `service.version`, or of the sidecars that have it as their revision. */
                 version?: string;
                 /** @description Selects one of the tenants of a query over several. */
