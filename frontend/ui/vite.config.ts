@@ -15,6 +15,8 @@ export default defineConfig({
     cssCodeSplit: false,
     assetsInlineLimit: 0,
     reportCompressedSize: false,
+    // A tiny script costs more in imports and lost compression than it holds.
+    rollupOptions: { output: { experimentalMinChunkSize: 1500 } },
   },
   server: {
     proxy: { '^/(api|tempo|prometheus)/': process.env['CLEW'] ?? 'http://127.0.0.1:16686' },
