@@ -138,7 +138,7 @@ test('probes, waits and a sidecar are shown apart from requests', async () => {
   await link(/:8080/, region('Operations')).click();
   await page.getByText('A repeat.').waitFor();
   await tab('Traces').click();
-  await page.locator('a.trace-row').first().click();
+  await page.locator('a.trace-row', { hasNotText: 'Failed' }).first().click();
   await page.locator('.span-doors a[href*="name=reviews&"][href*="role=repeat"]').first().waitFor();
 
   await go('/dependency?name=redis-cart.data.svc');

@@ -66,6 +66,7 @@ async function inspect(name) {
 test('the tab lists records by time, and their text stays text', async () => {
   await page.goto(`${app}/trace/${failed}`);
   await page.getByRole('tab', { name: 'Logs (3)' }).waitFor();
+  await page.getByRole('button', { name: 'Close the details' }).click(); // those of the failure
   await page.keyboard.press('7');
   await page.getByText('limits.logs.min_severity').waitFor();
   assert.deepEqual(await lines(), ['Slow basket', 'Payment failed · IllegalStateException: no price', hostile]);

@@ -49,6 +49,7 @@ try {
     await visit('/search?limit=400', '.trace-row .trace-duration', 'search');
     await page.goto(`${clew.ui}/trace/${trace.traceId}`);
     await page.locator('.row').first().waitFor();
+    await page.keyboard.press('Escape'); // a failed trace opens with details
     await shoot('trace');
     await page.locator('.row', { has: page.locator('.mark.error') }).last().click();
     await page.locator('.detail').waitFor();

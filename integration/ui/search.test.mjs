@@ -147,7 +147,7 @@ describe('results', () => {
   test('a row says what the trace is', async () => {
     await open('?service=haystack');
     const row = page.locator(`[data-trace="${needle}"]`);
-    assert.match((await row.innerText()).replace(/\s+/g, ' '), /^haystack ?(: )?GET \/needle 1 error haystack ?1 1 span 1\.5 s \d+ minutes? ago \d\d:\d\d:\d\d\.\d{3}$/);
+    assert.match((await row.innerText()).replace(/\s+/g, ' '), /^haystack ?(: )?GET \/needle Failed 500 haystack: GET \/needle haystack ?1 1 span 1\.5 s \d+ minutes? ago \d\d:\d\d:\d\d\.\d{3}$/);
     assert.match(await row.locator('.trace-start').getAttribute('title'), /^\d{4}-\d\d-\d\d \d\d:/);
     assert.equal(new URL(await row.getAttribute('href')).pathname, `/trace/${needle}`);
     const other = (await page.locator(`[data-trace="${lost}"]`).innerText()).replace(/\s+/g, ' ');
@@ -191,7 +191,7 @@ describe('results', () => {
     }
     await page.keyboard.press('PageDown');
     await page.keyboard.press('Enter');
-    await page.waitForURL(`**/trace/${list[10]}`);
+    await page.waitForURL(`**/trace/${list[10]}*`);
     let asked = 0;
     page.on('request', (r) => { asked += Number(r.url().includes('api/clew/search')); });
     await page.goBack();
@@ -292,7 +292,7 @@ describe('plot', () => {
     assert.match(await page.locator(`[data-trace="${needle}"]`).getAttribute('class'), /pointed/);
     await page.mouse.down();
     await page.mouse.up();
-    await page.waitForURL(`**/trace/${needle}`);
+    await page.waitForURL(`**/trace/${needle}?span=*`);
   });
 });
 
@@ -319,7 +319,7 @@ describe('links', () => {
     await open(`?traceID=c1e5&traceID=${needle}&span=00000000000000a1@${needle}&traceID=dead`);
     assert.deepEqual(await ids(), [needle, lost]);
     assert.match(await page.locator('.banner').innerText(), /One trace is not stored here: 0+dead/);
-    assert.match(await rows().first().innerText(), /GET \/needle[\s\S]*1 error[\s\S]*1\.5 s/);
+    assert.match(await rows().first().innerText(), /GET \/needle[\s\S]*Failed 500[\s\S]*1\.5 s/);
     assert.match(await page.locator(`[data-trace="${needle}"]`).getAttribute('href'), /uiFind=00000000000000a1/);
     const first = (await f.clew.summaries(1))[0];
     await page.goto(`${f.clew.ui}/search?traceID=${first.traceId}`);

@@ -22,6 +22,7 @@ describe('timeline', () => {
     await f.open(`/trace/${odd}`);
     await f.rows().first().waitFor();
     assert.equal(await f.rows().count(), 6);
+    await f.page.keyboard.press('Escape'); // closes the details of the failure
     await f.page.keyboard.press('ArrowDown');
     assert.match(await f.selected().innerText(), /web\s*cart\.Get/);
     await f.page.keyboard.press('ArrowLeft'); // folds

@@ -1,15 +1,15 @@
 // Traces that have been hard on the trace page.
 
 const hex = (n) => n.toString(16).padStart(16, '0');
-const idOf = (name) => name.padEnd(32, '0');
+export const idOf = (name) => name.padEnd(32, '0');
 const pair = (key, v) => ({ key, value: typeof v === 'object' ? v : { stringValue: v } });
-const pairs = (o) => Object.entries(o).map(([k, v]) => pair(k, v));
+export const pairs = (o) => Object.entries(o).map(([k, v]) => pair(k, v));
 
 export const ids = { gaps: idOf('9a'), names: idOf('a1'), skew: idOf('c1'), order: idOf('d1'), batch: idOf('ba'), late: idOf('1a') };
 export const spanID = hex;
 
 /** rows are [service, number, parent's number, name, from, to, more], in milliseconds after the start. */
-function trace(id, rows, ago = 120_000) {
+export function trace(id, rows, ago = 120_000) {
   const start = BigInt(Date.now() - ago) * 1_000_000n;
   const at = (ms) => String(start + BigInt(Math.round(ms * 1e6)));
   return {

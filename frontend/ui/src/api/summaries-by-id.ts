@@ -58,7 +58,7 @@ export function summarize(t: LegacyTrace): TraceSummary {
     const of = services.get(name) ?? { name, spans: 0, errors: 0 };
     services.set(name, of);
     of.spans++;
-    if (s.tags?.some((tag) => tag.key === 'error' && tag.value === true)) {
+    if (tagOf(s, 'error') === true) {
       of.errors++;
       errors++;
     }
@@ -71,8 +71,16 @@ export function summarize(t: LegacyTrace): TraceSummary {
     duration: Math.max(0, end - start) * 1000,
     spans: t.spans.length,
     errors, orphans,
+    outcome: root ? outcomeOf(root) : undefined,
     services: [...services.values()].sort((a, b) => (a.name < b.name ? -1 : 1)),
   };
 }
 
 const serviceOf = (t: LegacyTrace, s: LegacySpan): string => t.processes[s.processID]?.serviceName ?? 'unknown-service';
+
+const tagOf = (s: LegacySpan, key: string): unknown => s.tags?.find((tag) => tag.key === key)?.value;
+
+function outcomeOf(root: LegacySpan): TraceSummary['outcome'] {
+  const status = String(tagOf(root, 'http.response.status_code') ?? tagOf(root, 'http.status_code') ?? '');
+  return { failed: tagOf(root, 'error') === true || status.startsWith('5'), status };
+}

@@ -10,8 +10,10 @@ export interface ListQuery {
   /** Undefined means no end, so that traces with future timestamps are included. */
   startMax?: number;
   limit: number;
-  /** "slowest" considers all traces in the range. */
-  sort?: Sort;
+  /** "slowest" considers all traces in the range, and "slowest-span" compares their matching spans. */
+  sort?: Sort | 'slowest-span';
+  /** Says that errors were asked for, so that even a successful request opens at its error. */
+  ofErrors?: boolean;
 }
 
 export interface SummaryQuery extends ListQuery {
@@ -37,7 +39,7 @@ export type Converted<T> = Omit<T, 'traces'> & { traces: TraceSummary[] };
 
 export type FoundValue = api.FoundValue;
 export type Match = InNanos<api.ListedSpan>;
-export type TraceSummary = InNanos<Omit<api.ListedTrace, 'match'>> & { rootService: string; rootOperation: string; match?: Match };
+export type TraceSummary = InNanos<Omit<api.ListedTrace, 'match'>> & { rootService: string; rootOperation: string; match?: Match; opensAt?: string };
 export type Listing = Converted<api.TraceList>;
 export type Pasted = Converted<api.FindResponse>;
 
@@ -45,7 +47,7 @@ export type Pasted = Converted<api.FindResponse>;
 export function getSummaries(q: SummaryQuery, signal?: AbortSignal): Promise<Answer<Listing>> {
   const tags = q.attributes && Object.keys(q.attributes).length > 0 ? JSON.stringify(q.attributes) : '';
   const asked = Object.entries({ service: q.service, operation: q.operation, minDuration: q.durationMin, maxDuration: q.durationMax, tags, q: q.q, match: q.anywhere ? 'trace' : '' });
-  return getListing('api/clew/search', [...asked, ...(q.values ?? []).map((v) => ['value', v])], q, signal);
+  return getListing('api/clew/search', [...asked, ...(q.values ?? []).map((v) => ['value', v])], { ...q, ofErrors: q.attributes?.error === 'true' }, signal);
 }
 
 /** Looks up pasted text as a trace ID, a span ID or an attribute value. */
@@ -55,11 +57,12 @@ export const getPasted = (text: string, q: ListQuery, signal?: AbortSignal): Pro
 /** Fetches a list of traces. Empty values of asked are left out, and those of always are not. */
 export async function getListing<T extends api.TraceList>(route: string, asked: (string | undefined)[][], q: ListQuery, signal?: AbortSignal, always: Record<string, string> = {}): Promise<Answer<Converted<T>>> {
   const iso = (ms: number): string => new Date(Math.max(ms, 0)).toISOString();
-  const params = [...asked, ['start', iso(q.startMin)], ['end', q.startMax === undefined ? '' : iso(q.startMax + 1)], ['limit', String(q.limit)], ['sort', q.sort]];
+  const params = [...asked, ['start', iso(q.startMin)], ['end', q.startMax === undefined ? '' : iso(q.startMax + 1)], ['limit', String(q.limit)], ['sort', q.sort], ['outcomes', 'true']];
   const a = await getText(route, [...params.filter((p): p is string[] => Boolean(p[1])), ...Object.entries(always)], signal);
   const wire = parseJSON<T>(a.value);
   const traces = wire.traces.map((t): TraceSummary => ({
     ...inNanos(t), rootService: t.rootService ?? '', rootOperation: t.rootOperation ?? '', match: t.match && inNanos(t.match),
+    opensAt: q.sort === 'slowest-span' ? t.match?.spanId : q.ofErrors || t.outcome?.failed ? t.outcome?.origin?.spanId : undefined,
   }));
   return { ...a, value: { ...wire, traces } };
 }

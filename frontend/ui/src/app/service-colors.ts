@@ -1,8 +1,9 @@
-import { useEffect, useState } from 'preact/hooks';
+import { useEffect, useMemo, useState } from 'preact/hooks';
 import { getServices } from '../api/catalog';
-import { assignSlots, serviceColors, slotOfName } from '../model/colors';
+import { assignSlots, serviceColors, slotOfName, slotsInTrace } from '../model/colors';
 import { ownService } from '../model/own-service';
 import { useRange } from './range';
+import { currentLocation } from './router';
 import { createStore, useStore } from './store';
 
 const slots = createStore<ReadonlyMap<string, number>>(new Map());
@@ -10,8 +11,18 @@ const slots = createStore<ReadonlyMap<string, number>>(new Map());
 /** How long the first page waits at most for the list of services, in milliseconds. */
 const patience = 1000;
 
-/** A service's place in the palette. It is the same on every page, and in every time range and environment. */
-export const serviceSlot = (name: string): number => slots.get().get(name) ?? slotOfName(name);
+/** The slots of the last trace, and the page on which they apply. The next page renders before that one is removed. */
+let ofTrace: { path: string; slots: ReadonlyMap<string, number> } | undefined;
+
+/** Makes the services of a trace differ on its page, even if the tenant has more services than there are colours. */
+export function useTraceColors(names: readonly string[]): void {
+  const usual = useStore(slots);
+  ofTrace = { path: currentLocation().path, slots: useMemo(() => slotsInTrace(names, usual), [names, usual]) };
+}
+
+/** A service's place in the palette. But for useTraceColors, it is the same on every page, at any time and in any environment. */
+export const serviceSlot = (name: string): number =>
+  (ofTrace?.path === currentLocation().path ? ofTrace.slots.get(name) : undefined) ?? slots.get().get(name) ?? slotOfName(name);
 
 /** A CSS colour that follows the theme. */
 export const serviceColor = (name: string): string => `var(--service-${serviceSlot(name)})`;

@@ -26,3 +26,7 @@ export function assignSlots(names: readonly string[], given: ReadonlyMap<string,
   }
   return slots;
 }
+
+/** Gives the services of one trace different slots, as far as the palette goes. Those with a usual slot keep it. */
+export const slotsInTrace = (names: readonly string[], usual: ReadonlyMap<string, number>): Map<string, number> =>
+  assignSlots(names, new Map([...usual].filter(([name]) => names.includes(name))));

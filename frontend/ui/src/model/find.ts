@@ -60,7 +60,7 @@ export class Finder {
     const s = this.t.spans[i];
     const kind = kindOf(this.t, i);
     const parts = [serviceOf(this.t, i), nameOf(this.t, i), s.spanId, s.parentSpanId ?? '', kind && `kind=${kind}`];
-    if (s.status?.code === 2) parts.push('error=true', 'status=error');
+    if (this.t.error[i]) parts.push('error=true', 'status=error');
     if (s.status?.message) parts.push(s.status.message);
     if (s.traceState) parts.push(s.traceState);
     parts.push(...pairs(s.attributes));

@@ -1,10 +1,14 @@
 import type { Trace } from './trace';
 
-/** Returns the spans that have a row, which are those without a collapsed ancestor. */
-export function visibleSpans(t: Trace, folded: Uint8Array): Int32Array {
+/** Returns the spans that have a row, which are those without a collapsed ancestor and outside hidden subtrees. */
+export function visibleSpans(t: Trace, folded: Uint8Array, isHidden?: (i: number) => boolean): Int32Array {
   const rows = new Int32Array(t.count);
   let n = 0;
-  for (let i = 0; i < t.count; i += folded[i] ? t.size[i] : 1) rows[n++] = i;
+  for (let i = 0; i < t.count;) {
+    const hidden = isHidden?.(i);
+    if (!hidden) rows[n++] = i;
+    i += hidden || folded[i] ? t.size[i] : 1;
+  }
   return rows.subarray(0, n);
 }
 
@@ -27,10 +31,16 @@ export function rowOf(rows: Int32Array, span: number): number {
   return lo;
 }
 
+/** Marks some spans and their ancestors with 1. */
+export function withAncestors(t: Trace, spans: number[]): Uint8Array {
+  const marked = new Uint8Array(t.count);
+  for (const span of spans) for (let i = span; i >= 0 && !marked[i]; i = t.parent[i]) marked[i] = 1;
+  return marked;
+}
+
 /** Returns the rows of a filtered tree: the matching spans and their ancestors. */
 export function matchingRows(t: Trace, found: number[]): Int32Array {
-  const keep = new Uint8Array(t.count);
-  for (const f of found) for (let i = f; i >= 0 && !keep[i]; i = t.parent[i]) keep[i] = 1;
+  const keep = withAncestors(t, found);
   return Int32Array.from({ length: t.count }, (_, i) => i).filter((i) => keep[i] === 1);
 }
 

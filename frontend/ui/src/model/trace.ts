@@ -1,5 +1,6 @@
 import type { OTLPKeyValue, OTLPScopeSpans, OTLPSpan, OTLPTraces } from '../api/otlp';
 import { order, type Problem } from './tree';
+import { textOf } from './values';
 
 export interface Resource {
   service: string;
@@ -42,7 +43,7 @@ export interface Trace {
   resources: Resource[];
   scope: Int32Array;
   scopes: Scope[];
-  /** 1 where the status is an error. */
+  /** 1 where the span has failed. */
   error: Uint8Array;
   errors: number;
   /** Levels of the tree. */
@@ -110,7 +111,7 @@ export function buildTrace(traces: OTLPTraces): Trace {
     let service = services.get(name);
     if (service === undefined) services.set(name, (service = services.size));
     t.service[i] = service;
-    if (s.status?.code === 2) {
+    if (hasFailed(s)) {
       t.error[i] = 1;
       t.errors++;
     }
@@ -121,6 +122,15 @@ export function buildTrace(traces: OTLPTraces): Trace {
   t.services = [...services.keys()];
   return t;
 }
+
+/** Returns the HTTP status of a span, or ''. */
+export function httpStatus(s: OTLPSpan): string {
+  const status = s.attributes?.find((a) => a.key === 'http.response.status_code') ?? s.attributes?.find((a) => a.key === 'http.status_code');
+  return status ? textOf(status.value) : '';
+}
+
+/** As on the server, a server span without a status has also failed if its HTTP status is 5xx. */
+const hasFailed = (s: OTLPSpan): boolean => (s.status?.code ? s.status.code === 2 : s.kind === 2 && /^5\d\d$/.test(httpStatus(s)));
 
 interface Flat {
   spans: OTLPSpan[];

@@ -32,6 +32,7 @@ export function Head({ address, found, shown, area, every, setEvery, onView, lin
   const byID = address.traceIDs.length > 0;
   const full = found.more && list.length > 0;
   const higher = full && list.length >= limit ? higherLimit(limit) : null;
+  const failed = list.filter((t) => t.outcome?.failed).length;
   const time = formatTime(BigInt(found.at) * 1_000_000n).slice(11, 19);
   return (
     <header class="results-head">
@@ -50,6 +51,7 @@ export function Head({ address, found, shown, area, every, setEvery, onView, lin
             <p class="results-words" title={`Searched at ${time}`}>
               {byID ? <>listed by ID · <a href={href('/search')}>Search</a></> : pasted ? `with “${isolated(pasted.value)}”, ${rangeWords(searched)}` : formWords(searched)}
               {higher && <> · <a href={link({ limit: String(higher) })}>show up to {groupDigits(higher)}</a></>}
+              {failed > 0 && ` · ${groupDigits(failed)} of these failed`}
             </p>
           )}
       </div>

@@ -3,6 +3,7 @@ import { serviceColor } from '../../app/service-colors';
 import { Icon } from '../../components/icon';
 import { formatAgo, formatDuration, formatTime, groupDigits, plural } from '../../model/format';
 import { matchToShow, servicesOf } from '../../model/results';
+import { Outcome } from './outcome';
 import { traceHref } from './trace-href';
 
 interface Props {
@@ -25,6 +26,8 @@ const day = 86_400_000;
 export function TraceRow({ trace: t, slowest, now, span, pointed, onPoint, onOpen }: Props) {
   const services = servicesOf(t);
   const match = matchToShow(t);
+  const origin = t.outcome?.origin;
+  const failure = origin && `${origin.service}: ${origin.message ?? origin.name}`;
   const time = formatTime(t.start);
   return (
     <li>
@@ -35,11 +38,12 @@ export function TraceRow({ trace: t, slowest, now, span, pointed, onPoint, onOpe
             {t.rootService
               ? <><bdi class="trace-root" title={t.rootService}>{t.rootService}</bdi><span class="sr-only">: </span><bdi class="trace-operation" title={t.rootOperation}>{t.rootOperation || 'no name'}</bdi></>
               : <span class="trace-root none">No root span</span>}
-            {t.errors > 0 && <span class="badge error"><Icon name="error" />{plural(t.errors, 'error')}</span>}
+            <Outcome of={t} />
             {t.orphans > 0 && <span class="badge warn" title="Spans whose parent is not stored, or has not arrived yet"><Icon name="warning" />{plural(t.orphans, 'orphan')}</span>}
             {match && <FoundBy match={match} />}
           </span>
           <span class="chips">
+            {failure && <bdi class={t.outcome?.failed ? 'trace-failure fatal' : 'trace-failure'} title={failure}>{failure}</bdi>}
             {services.slice(0, mostChips).map((s) => (
               <span class={`chip ${s.errors ? 'error' : ''}`} key={s.name} title={s.errors ? `${s.name}: ${plural(s.spans, 'span')}, ${plural(s.errors, 'error')}` : `${s.name}: ${plural(s.spans, 'span')}`}>
                 <span class="swatch" style={{ background: serviceColor(s.name) }} /><bdi>{s.name}</bdi><b>{groupDigits(s.spans)}</b>{s.errors > 0 && <Icon name="error" />}
@@ -62,11 +66,11 @@ export function TraceRow({ trace: t, slowest, now, span, pointed, onPoint, onOpe
   );
 }
 
-/** The span at which the trace opens. */
+/** The span that has matched. */
 function FoundBy({ match: m }: { match: Match }) {
   const found = (m.found ?? []).map((f) => `\n${f.key} = ${f.value}`).join('');
   return (
-    <span class="trace-match" title={`Opens at ${m.service}: ${m.name}${m.of > 1 ? `, the first of ${groupDigits(m.of)} matching spans` : ''}${found}`}>
+    <span class="trace-match" title={`Matches ${m.service}: ${m.name}${m.of > 1 ? `, one of ${groupDigits(m.of)} matching spans` : ''}${found}`}>
       <Icon name="right" /><span class="sr-only">matching span </span>
       <bdi>{m.service}</bdi><bdi>{m.name || 'no name'}</bdi>
       <span>{formatDuration(m.duration)}{m.of > 1 && ` +${groupDigits(m.of - 1)}`}</span>

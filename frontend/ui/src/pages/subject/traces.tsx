@@ -1,4 +1,4 @@
-import { useState } from 'preact/hooks';
+import { useMemo, useState } from 'preact/hooks';
 import { getSpans, type SpansOfCount } from '../../api/spans';
 import { useCached } from '../../api/use-cached';
 import { useRange } from '../../app/range';
@@ -34,7 +34,7 @@ export function TracesTab(of: TabProps) {
   const request = spansRequest(of, query);
   const { start, end } = claim ?? { start: range.from, end: range.to };
   const got = useCached(`spans ${JSON.stringify([request, claim ?? range.name, sort, limit])}`, range.version,
-    (signal) => getSpans(request, { startMin: start, startMax: end - 1, sort, limit }, signal));
+    (signal) => getSpans(request, { startMin: start, startMax: end - 1, sort: sort === 'slowest' ? 'slowest-span' : sort, limit, ofErrors: failed }, signal));
   const higher = got.state === 'loaded' && got.answer.value.more ? higherLimit(limit) : null;
   const what = `${failed ? 'Failed: ' : ''}${query.get('what') || (isNarrowed || !of.subject ? 'spans' : 'calls')}`;
   return (
@@ -49,7 +49,7 @@ export function TracesTab(of: TabProps) {
         <Segmented label="Order" value={sort} onChange={(to) => setQuery({ sort: to === 'slowest' ? to : '' })}
           choices={[{ value: 'newest', label: 'Newest' }, { value: 'slowest', label: 'Slowest' }]} />
       </div>
-      <Answered of={got} what="traces">{(spans) => <><Total of={spans} claim={claim} sort={sort} /><Rows of={spans} /></>}</Answered>
+      <Answered of={got} what="traces">{(spans) => <><Total of={spans} claim={claim} sort={sort} /><Rows of={spans} bySpan={sort === 'slowest'} /></>}</Answered>
       {higher && <p class="nothing"><button type="button" class="button" onClick={() => setQuery({ limit: String(higher) })}>Show up to {groupDigits(higher)}</button></p>}
     </section>
   );
@@ -69,7 +69,9 @@ function Total({ of, claim, sort }: { of: SpansOfCount; claim?: Claim; sort: str
   );
 }
 
-function Rows({ of: { traces } }: { of: SpansOfCount }) {
+function Rows({ of, bySpan }: { of: SpansOfCount; bySpan: boolean }) {
+  // A row shows the duration by which it is ordered.
+  const traces = useMemo(() => of.traces.map((t) => (bySpan && t.match ? { ...t, duration: t.match.duration } : t)), [of, bySpan]);
   const [pointed, setPointed] = useState<string | null>(null);
   if (traces.length === 0) return null;
   return <TraceRows list={traces} slowest={Math.max(1, ...traces.map((t) => t.duration))} spans={{}} pointed={pointed} onPoint={setPointed} />;

@@ -43,7 +43,7 @@ test('all that is shown goes through the address, and nothing else is in it', ()
   const s: Shown = {
     view: 'table', selected: 3, open: true, filter: 'a b', folded: foldBelow(t, 2), window: { from: 200, to: 900 }, top: 2,
     find: 'x="&"', only: true, warnings: true, by: 'span', sort: '-self', focus: 4, form: 'jaeger', reach: 'day',
-    logFilter: 'card "x"', severity: 'warn',
+    logFilter: 'card "x"', severity: 'warn', repeats: 'all',
   };
   assert.deepEqual(readShown(t, new URLSearchParams(writeShown(t, s))), s);
   assert.deepEqual(readShown(t, new URLSearchParams('view=x&span=zz&fold=1.0.a&zoom=a-b&by=__proto__&top=-1')), plain);

@@ -1,3 +1,4 @@
+import { failureOrigin, requestFailed } from '../../model/failure';
 import { readFolds, writeFolds } from '../../model/folds';
 import { severities, type Severity } from '../../model/records';
 import type { Trace } from '../../model/trace';
@@ -19,6 +20,8 @@ export interface Shown {
   /** What the details are filtered by. */
   filter: string;
   folded: Uint8Array;
+  /** The repeated siblings that are unfolded. See isUnfolded. */
+  repeats: string;
   window: Window;
   /** The first visible row. */
   top: number;
@@ -50,7 +53,9 @@ export function readShown(t: Trace, q: URLSearchParams): Shown {
     const id = text(name).trim().toLowerCase().padStart(16, '0');
     return text(name) ? t.spans.findIndex((s) => s.spanId === id) : -1;
   };
-  const opened = span('span');
+  // A failed trace opens on the origin of the failure, unless the URL says what to look at.
+  const isPlain = !['span', 'at', 'uiFind', 'view', 'fold', 'top', 'zoom'].some(text);
+  const opened = isPlain && requestFailed(t) ? failureOrigin(t) : span('span');
   const zoom = /^(\d{1,19})-(\d{1,19})$/.exec(text('zoom'));
   return {
     view: oneOf('view', views),
@@ -58,6 +63,7 @@ export function readShown(t: Trace, q: URLSearchParams): Shown {
     open: opened >= 0,
     filter: text('filter'),
     folded: readFolds(t, text('fold')),
+    repeats: text('repeats'),
     window: zoom ? clampWindow(Number(zoom[1]), Number(zoom[2]), t.duration) : { from: 0, to: t.duration },
     top: span('top'),
     find: text('uiFind'),
@@ -85,9 +91,10 @@ export function writeShown(t: Trace, s: Shown): Record<string, string> {
   return {
     view: unless(views, s.view),
     span: s.open ? id(Math.max(0, s.selected)) : '',
-    at: !s.open && (s.selected > 0 || find) ? id(s.selected) : '',
+    at: !s.open && (s.selected > 0 || find || requestFailed(t)) ? id(s.selected) : '',
     filter: s.open ? s.filter : '',
     fold: foldTexts.get(s.folded)!,
+    repeats: s.repeats,
     zoom: isWhole(s.window, t.duration) ? '' : `${Math.round(s.window.from)}-${Math.round(s.window.to)}`,
     top: id(s.top),
     uiFind: find,

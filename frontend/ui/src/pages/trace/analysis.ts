@@ -1,4 +1,5 @@
 import { criticalPath, type CriticalPath } from '../../model/critical-path';
+import { findRepeats, type Repeats } from '../../model/repeats';
 import { selfTimes } from '../../model/self-time';
 import { buildTrace, type Trace } from '../../model/trace';
 import { findWarnings, type Warnings } from '../../model/warnings';
@@ -9,6 +10,7 @@ export interface Analysis {
   t: Trace;
   self: Float64Array;
   path: CriticalPath;
+  repeats: Repeats;
   warnings: Warnings;
   /** The model and the tokens of calls of language models, by span ID. */
   notes?: ReadonlyMap<string, string>;
@@ -16,18 +18,15 @@ export interface Analysis {
 
 export function analyse(traces: OTLPTraces): Analysis {
   const t = buildTrace(traces);
-  return { t, self: selfTimes(t), path: criticalPath(t), warnings: findWarnings(t) };
+  return { t, self: selfTimes(t), path: criticalPath(t), repeats: findRepeats(t), warnings: findWarnings(t) };
 }
 
-/** The share of the trace's self time that each service has, largest first. */
-export function serviceShares({ t, self }: Analysis): { name: string; share: number; spans: number }[] {
+/** The share of the critical path that each service has, largest first. */
+export function serviceShares({ t, path }: Analysis): { name: string; share: number; spans: number }[] {
   const sums = t.services.map((name) => ({ name, share: 0, spans: 0 }));
-  let total = 0;
   for (let i = 0; i < t.count; i++) {
-    sums[t.service[i]].share += self[i];
+    sums[t.service[i]].share += path.time[i] / (path.total || 1);
     sums[t.service[i]].spans++;
-    total += self[i];
   }
-  for (const s of sums) s.share = total > 0 ? s.share / total : 0;
   return sums.sort((a, b) => b.share - a.share || b.spans - a.spans);
 }

@@ -1,14 +1,13 @@
-import { useEffect, useMemo, useState } from 'preact/hooks';
+import { useEffect, useMemo } from 'preact/hooks';
 import { getTraceTranscript, type Transcript } from '../../api/llm';
 import { useAnswer, type Loaded } from '../../api/use-answer';
 import { hasModels } from '../../app/has-models';
 import { rangeHref } from '../../app/range';
 import { Answered } from '../../components/answered';
-import type { Conversation } from '../../components/conversation';
-import { Loading } from '../../components/message';
 import { tokenWords } from '../../model/llm';
 import { fixedRange } from '../../model/time-range';
 import type { Trace } from '../../model/trace';
+import { LazyTab } from './lazy-tab';
 import type { Source } from './source';
 
 /** What the server says about the language models in a trace. */
@@ -37,12 +36,10 @@ export function useModels(source: Source, t: Trace): Models {
   return { present: likely && (loaded.state !== 'loaded' || Boolean(transcript)), loaded, transcript, notes };
 }
 
+const conversation = () => import('../../components/conversation');
+
 /** The Conversation tab. Most traces have none, so its code is loaded when it is opened. */
 export function ConversationView({ models, t, onSpan }: { models: Models; t: Trace; onSpan: (i: number) => void }) {
-  const [code, setCode] = useState<{ Conversation: typeof Conversation } | 'failed'>();
-  useEffect(() => void import('../../components/conversation').then(setCode, () => setCode('failed')), []);
-  if (code === 'failed') return <p class="failed" role="alert">This tab did not load. Reload the page.</p>;
-  if (!code) return <Loading what="the conversation" />;
   const open = (id: string): void => {
     const i = t.spans.findIndex((s) => s.spanId === id);
     if (i >= 0) onSpan(i);
@@ -59,7 +56,7 @@ export function ConversationView({ models, t, onSpan }: { models: Models; t: Tra
                 {transcript.conversations.map((id) => <a key={id} href={rangeHref('/models', { conversation: id }, hour)}>Whole conversation <bdi>{id}</bdi></a>)}
               </p>
             )}
-            <code.Conversation transcript={transcript} onSpan={open} />
+            <LazyTab load={conversation}>{(code) => <code.Conversation transcript={transcript} onSpan={open} />}</LazyTab>
           </>
         )}
       </Answered>

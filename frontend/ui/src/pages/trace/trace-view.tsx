@@ -3,14 +3,17 @@ import { getLinkPatterns } from '../../api/links';
 import { useCached } from '../../api/use-cached';
 import { useShortcuts } from '../../app/keyboard';
 import { setQuery, useLocation } from '../../app/router';
+import { useTraceColors } from '../../app/service-colors';
 import { Splitter } from '../../components/splitter';
 import { Tabs, type Tab } from '../../components/tabs';
 import { useRemembered } from '../../components/use-remembered';
 import { useTitle } from '../../components/use-title';
 import { alignClocks, wrongClocks } from '../../model/clocks';
+import { failureOrigin } from '../../model/failure';
 import { groupDigits } from '../../model/format';
 import type { LinkPatterns } from '../../model/link-patterns';
 import { countRecords } from '../../model/records';
+import { hiddenRepeats } from '../../model/repeats';
 import { matchingRows, reveal, visibleSpans } from '../../model/rows';
 import { mainRoot, nameOf, serviceOf } from '../../model/trace';
 import type { Shown } from './address';
@@ -18,12 +21,10 @@ import { analyse } from './analysis';
 import { DetailPanel } from './detail/panel';
 import { FindBar } from './find-bar';
 import { FlameGraph } from './flame/flame-graph';
-import { JSONView } from './json/json-view';
+import { LazyTab } from './lazy-tab';
 import { LogsView } from './logs/logs-view';
 import { ConversationView, useModels } from './models';
-import { RelatedView } from './related/related-view';
 import type { Source } from './source';
-import { TableView } from './table/table-view';
 import { Timeline } from './timeline/timeline';
 import { TraceHeader, WarningList } from './trace-header';
 import { useFind } from './use-find';
@@ -37,6 +38,8 @@ const allTabs: Tab<Shown['view']>[] = [
   { id: 'related', label: 'Related' },
   { id: 'conversation', label: 'Conversation' },
 ];
+
+const otherViews = () => import('./other-views');
 
 const noPatterns: LinkPatterns = { trace: [], span: [] };
 
@@ -54,6 +57,7 @@ export function TraceView({ source }: { source: Source }) {
   const hasLogs = records > 0 || !source.file; // without records, the tab says how to get them
   if (hasLogs) tabs.push({ id: 'logs', label: records > 0 ? `Logs (${groupDigits(records)})` : 'Logs' });
   const { t } = analysis;
+  useTraceColors(t.services);
   const { shown, show, noteTop, write, visit } = useShown(t);
   const { folded, open } = shown;
   const view = tabs.some((tab) => tab.id === shown.view) ? shown.view : 'timeline';
@@ -70,10 +74,16 @@ export function TraceView({ source }: { source: Source }) {
   useTitle(`${serviceOf(t, mainRoot(t))}: ${nameOf(t, mainRoot(t))}`);
 
   const filtered = shown.only && find.found.length > 0;
-  const rows = useMemo(() => (filtered ? matchingRows(t, find.found) : visibleSpans(t, folded)), [t, folded, filtered, find.found]);
+  const rows = useMemo(
+    () => (filtered ? matchingRows(t, find.found) : visibleSpans(t, folded, hiddenRepeats(t, analysis.repeats, shown.repeats, [selected, ...find.found]))),
+    [t, folded, filtered, find.found, shown.repeats, selected]);
 
   const select = useCallback((i: number, panel?: boolean) => show((s) => ({ folded: reveal(t, s.folded, i), selected: i, open: panel ?? s.open })), [t]);
   const details = (i: number): void => select(i, true);
+  const showErrors = (): void => {
+    show({ find: 'error=true' });
+    details(failureOrigin(t));
+  };
 
   const position = useMemo(() => find.found.indexOf(selected), [find.found, selected]);
   const step = (by: 1 | -1): void => {
@@ -119,7 +129,7 @@ export function TraceView({ source }: { source: Source }) {
   const head = useMemo(() => (
     <>
       <TraceHeader source={source} models={models.transcript} analysis={analysis} patterns={patterns.trace} clocks={clocks} aligned={aligned} onAlign={align}
-        onErrors={() => show({ find: 'error=true' })} onWarnings={() => show((s) => ({ warnings: !s.warnings }))} />
+        onErrors={showErrors} onWarnings={() => show((s) => ({ warnings: !s.warnings }))} />
       {shown.warnings && <WarningList analysis={analysis} onSpan={details} />}
     </>
   ), [analysis, patterns, shown.warnings]);
@@ -139,13 +149,19 @@ export function TraceView({ source }: { source: Source }) {
       <div ref={body} class="trace-body">
         <div key={visit} class="trace-content" id={`panel-${view}`} role="tabpanel" aria-labelledby={`tab-${view}`}>
           {view === 'timeline' && (
-            <Timeline analysis={analysis} rows={rows} folded={folded} window={shown.window} show={show} top={shown.top} onTop={noteTop} busy={find.busy}
+            <Timeline analysis={analysis} rows={rows} folded={folded} repeats={shown.repeats} window={shown.window} show={show} top={shown.top} onTop={noteTop} busy={find.busy}
               filtered={filtered} selected={selected} open={open} select={select} marked={find.marked} />
           )}
           {view === 'flame' && <FlameGraph analysis={analysis} marked={find.marked} focus={shown.focus} onFocus={(focus) => show({ focus })} onSpan={details} />}
-          {view === 'table' && <TableView analysis={analysis} marked={find.marked} selected={open ? selected : -1} by={shown.by} sort={shown.sort} show={show} onSpan={details} />}
-          {view === 'json' && <JSONView source={source} form={shown.form} onForm={(form) => show({ form })} />}
-          {view === 'related' && <RelatedView source={source} t={t} reach={shown.reach} onReach={(reach) => show({ reach })} onSpan={details} />}
+          {view === 'table' && (
+            <LazyTab load={otherViews}>{(code) => <code.TableView analysis={analysis} marked={find.marked} selected={open ? selected : -1} by={shown.by} sort={shown.sort} show={show} onSpan={details} />}</LazyTab>
+          )}
+          {view === 'json' && (
+            <LazyTab load={otherViews}>{(code) => <code.JSONView source={source} form={shown.form} onForm={(form) => show({ form })} />}</LazyTab>
+          )}
+          {view === 'related' && (
+            <LazyTab load={otherViews}>{(code) => <code.RelatedView source={source} t={t} reach={shown.reach} onReach={(reach) => show({ reach })} onSpan={details} />}</LazyTab>
+          )}
           {view === 'conversation' && <ConversationView models={models} t={t} onSpan={details} />}
           {view === 'logs' && <LogsView source={source} t={t} filter={shown.logFilter} severity={shown.severity} show={show} onSpan={details} />}
         </div>

@@ -1,6 +1,7 @@
 import { serviceSlot } from '../../../app/service-colors';
 import { serviceColors } from '../../../model/colors';
 import type { FlameNode } from '../../../model/flame';
+import { formatDuration } from '../../../model/format';
 import { cssColor } from '../paint';
 import { boxHeight, type Box } from './layout';
 
@@ -61,13 +62,15 @@ export function paintFlame(canvas: HTMLCanvasElement, boxes: Box[], width: numbe
   c.globalAlpha = 1;
 }
 
-/** The name, and as much of the service as there is room for. */
+/** The name and the total duration, and as much of the service as there is room for. */
 function drawLabel(c: CanvasRenderingContext2D, n: FlameNode, x: number, y: number, room: number): void {
   const count = n.count > 1 ? ` ×${n.count}` : '';
-  const whole = `${n.name}${count}`;
+  const figures = `${count} · ${formatDuration(n.total)}`;
+  const whole = n.name + figures;
   const width = c.measureText(whole).width;
   if (width > room) {
-    c.fillText(cut(c, whole, room), x, y);
+    const forName = room - c.measureText(figures).width;
+    c.fillText(forName > 40 ? cut(c, n.name, forName) + figures : cut(c, n.name + count, room), x, y);
     return;
   }
   c.fillText(whole, x, y);

@@ -1,4 +1,5 @@
 import { formatDuration, groupDigits } from '../../../model/format';
+import type { Group } from '../../../model/repeats';
 import { nameOf, serviceOf } from '../../../model/trace';
 import { serviceColor } from '../../../app/service-colors';
 import { hasWarning } from '../../../model/warnings';
@@ -19,14 +20,16 @@ export interface RowProps {
   /** Pixels by which each level is indented. */
   indent: number;
   folded: boolean;
+  /** Whether the siblings that the span stands for have their own rows. */
+  unfolded: boolean;
   selected: boolean;
   /** null if there is no find query. */
   match: boolean | null;
 }
 
 /** One span's row. It uses few elements, because scrolling creates new rows at every step. */
-export function Row({ analysis, span: i, row, window: w, pixels, indent, folded, selected, match }: RowProps) {
-  const { t, warnings } = analysis;
+export function Row({ analysis, span: i, row, window: w, pixels, indent, folded, unfolded, selected, match }: RowProps) {
+  const { t, warnings, repeats } = analysis;
   const kids = t.children[i] > 0;
   const service = serviceOf(t, i);
   const parent = t.parent[i];
@@ -34,6 +37,8 @@ export function Row({ analysis, span: i, row, window: w, pixels, indent, folded,
   const color = serviceColor(service);
   const hidden = folded ? t.size[i] - 1 : 0;
   const note = analysis.notes?.get(t.spans[i].spanId);
+  const group = repeats.groups.get(i);
+  const usual = repeats.outliers.get(i);
   return (
     <div role="row" id={`span-${i}`} data-span={i} class={`row${selected ? ' selected' : ''}${match === null ? '' : match ? ' match' : ' other'}`}
       aria-rowindex={row + 2} aria-level={t.depth[i] + 1} aria-selected={selected} aria-expanded={kids ? !folded : undefined}
@@ -44,10 +49,16 @@ export function Row({ analysis, span: i, row, window: w, pixels, indent, folded,
         <bdi>{nameOf(t, i)}</bdi>
         {note && <bdi class="model-note">{withoutNamed(note, nameOf(t, i))}</bdi>}
         {hidden > 0 && <span class="hidden-count" title={`${groupDigits(hidden)} collapsed spans`}>+{groupDigits(hidden)}</span>}
+        {group && (
+          <span class="hidden-count repeats" title={`${unfolded ? 'Collapse' : 'Expand'} ${groupDigits(group.count)} similar spans (*)`}>
+            ×{groupDigits(group.count)}<span> · {formatDuration(group.total)} in total</span>
+          </span>
+        )}
+        {usual !== undefined && <span class="hidden-count outlier" title="Much slower than similar spans">▲<span> usually {formatDuration(usual)}</span></span>}
         {error && <span class="mark error" role="img" aria-label="error" title="Error" />}
         {hasWarning(warnings, i) && <span class="mark warn" role="img" aria-label="warning" title="Warning" />}
       </div>
-      <TimeCell analysis={analysis} span={i} window={w} pixels={pixels} />
+      <TimeCell analysis={analysis} span={i} window={w} pixels={pixels} group={unfolded ? undefined : group} />
     </div>
   );
 }
@@ -58,11 +69,13 @@ const withoutNamed = (note: string, name: string): string => note.split(' · ').
 /** Room for a label such as "12.4 ms". */
 const labelPixels = 58;
 
-function TimeCell({ analysis, span: i, window: w, pixels }: { analysis: Analysis; span: number; window: Window; pixels: number }) {
+function TimeCell({ analysis, span: i, window: w, pixels, group }: { analysis: Analysis; span: number; window: Window; pixels: number; group?: Group }) {
   const { t } = analysis;
   const label = formatDuration(t.end[i] - t.begin[i]);
   const bar = barOf(analysis, i, w, pixels);
-  if (!bar) return <div role="gridcell" class="time" aria-label={label}>{t.end[i] < w.from ? <i class="outside left" /> : <i class="outside right" />}</div>;
+  const percent = (length: number): string => `${Math.max(0, (100 * length) / (w.to - w.from))}%`;
+  const stretch = group && <i class="repeated" style={{ left: percent(group.begin - w.from), right: percent(w.to - group.end) }} />;
+  if (!bar) return <div role="gridcell" class="time" aria-label={label}>{stretch}{t.end[i] < w.from ? <i class="outside left" /> : <i class="outside right" />}</div>;
   const end = Math.min(100, bar.left + bar.width);
   const begin = Math.max(0, bar.left);
   // After the bar if there is room, else before it, else at its beginning.
@@ -74,7 +87,8 @@ function TimeCell({ analysis, span: i, window: w, pixels }: { analysis: Analysis
     : before ? { paddingRight: `${(1 - begin / 100) * pixels + 6}px`, textAlign: 'right' } : { paddingLeft: `${(begin / 100) * pixels + 6}px` };
   return (
     <div role="gridcell" class="time" style={place}>
-      <i class="bar" style={{
+      {stretch}
+      <i class={t.error[i] ? 'bar erred' : 'bar'} style={{
         left: `${bar.left}%`, width: `${bar.width}%`,
         '--fill': bar.fill || 'none', '--path': bar.critical || 'none', '--events': bar.events || 'none',
       }} />

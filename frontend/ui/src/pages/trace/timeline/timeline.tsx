@@ -2,6 +2,7 @@ import { useMemo, useRef } from 'preact/hooks';
 import { Splitter } from '../../../components/splitter';
 import { useRemembered } from '../../../components/use-remembered';
 import { useSize } from '../../../components/use-size';
+import { toggleGroup } from '../../../model/repeats';
 import { foldBelow } from '../../../model/rows';
 import type { Show } from '../address';
 import type { Analysis } from '../analysis';
@@ -17,6 +18,7 @@ interface Props {
   analysis: Analysis;
   rows: Int32Array;
   folded: Uint8Array;
+  repeats: string;
   window: Window;
   show: Show;
   /** The span in the first visible row, or -1 to scroll to the selected span. */
@@ -48,8 +50,12 @@ export function Timeline(p: Props) {
     next[span] = folded[span] ? 0 : 1;
     show({ folded: next });
   };
+  const toggleRepeats = (span: number): void => {
+    const example = analysis.repeats.foldedInto.get(span) ?? span;
+    if (analysis.repeats.groups.has(example)) show({ repeats: toggleGroup(t, analysis.repeats, p.repeats, example), selected: example });
+  };
   const setLevels = (n: number): void => show({ folded: foldBelow(t, n >= t.levels ? 0 : Math.max(1, n)) });
-  useRowKeys({ ...p, toggle, levels, setLevels, setWindow, scroller });
+  useRowKeys({ ...p, toggle, toggleRepeats, levels, setLevels, setWindow, scroller });
 
   return (
     <div class="timeline">
@@ -61,12 +67,16 @@ export function Timeline(p: Props) {
         <Waterfall analysis={analysis} rows={rows} folded={folded} selected={selected} open={p.open} marked={p.marked} window={window}
           nameWidth={width} width={size.width} height={size.height} scroller={scroller} top={p.top} onTop={p.onTop} busy={p.busy}
           corner={<Levels levels={levels} all={t.levels} disabled={p.filtered} onLevels={setLevels} />}
-          onWindow={setWindow} onToggle={toggle} onSelect={p.select} />
+          onWindow={setWindow} onToggle={toggle} repeats={p.repeats} onRepeats={toggleRepeats} onSelect={p.select} />
         <div class="name-splitter" style={{ left: `${width}px` }}>
           <Splitter label="Width of the name column" side="left" value={width} min={140} max={Math.max(200, size.width * 0.7)} onChange={setNameWidth} />
         </div>
       </div>
-      <Legend rows={rows.length} spans={t.count} filtered={p.filtered} zoomed={!isWhole(window, t.duration)} onWhole={() => setWindow({ from: 0, to: t.duration })} />
+      <Legend rows={rows.length} spans={t.count} filtered={p.filtered} zoomed={!isWhole(window, t.duration)} onWhole={() => setWindow({ from: 0, to: t.duration })}>
+        {analysis.repeats.groups.size > 0 && !p.filtered && (
+          <button type="button" class="text-link" onClick={() => show({ repeats: p.repeats ? '' : 'all' })}>{p.repeats ? 'Collapse' : 'Expand'} similar spans</button>
+        )}
+      </Legend>
     </div>
   );
 

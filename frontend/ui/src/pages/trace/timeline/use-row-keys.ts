@@ -14,6 +14,7 @@ interface Args {
   open: boolean;
   select: (span: number, open?: boolean) => void;
   toggle: (span: number) => void;
+  toggleRepeats: (span: number) => void;
   levels: number;
   setLevels: (n: number) => void;
   window: Window;
@@ -60,6 +61,7 @@ export function useRowKeys(a: Args): void {
     { keys: ['ArrowLeft'], what: 'Collapse, or go to the parent', run: left, when: atRest },
     { keys: ['ArrowRight'], what: 'Expand, or go to the first child', run: right, when: atRest },
     { keys: ['Enter'], what: 'Details of the span', run: () => a.select(selected, !a.open), when: atRest },
+    { keys: ['*'], what: 'Expand or collapse similar spans', run: () => a.toggleRepeats(selected) },
     { keys: ['[', ']'], what: 'Collapse or expand one level', run: (key) => a.setLevels(a.levels + (key === '[' ? -1 : 1)) },
     { keys: ['{', '}'], what: 'Collapse or expand all', run: (key) => a.setLevels(key === '{' ? 1 : t.levels) },
     { keys: ['+', '-'], what: 'Zoom in, zoom out', run: (key) => a.setWindow(zoom(w, middle, key === '+' ? 0.5 : 2, t.duration)) },

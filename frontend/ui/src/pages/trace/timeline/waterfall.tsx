@@ -1,5 +1,6 @@
 import type { ComponentChild, RefObject } from 'preact';
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
+import { isUnfolded } from '../../../model/repeats';
 import { rowOf } from '../../../model/rows';
 import { ticks } from '../../../model/ticks';
 import type { Analysis } from '../analysis';
@@ -17,6 +18,7 @@ interface Props {
   analysis: Analysis;
   rows: Int32Array;
   folded: Uint8Array;
+  repeats: string;
   selected: number;
   open: boolean;
   marked: Uint8Array | null;
@@ -35,6 +37,7 @@ interface Props {
   corner: ComponentChild;
   onWindow: (w: Window) => void;
   onToggle: (span: number) => void;
+  onRepeats: (span: number) => void;
   onSelect: (span: number, open: boolean) => void;
 }
 
@@ -60,7 +63,7 @@ export function Waterfall(p: Props) {
     if (!el) {
       el = (
         <Row key={span} analysis={analysis} span={span} row={row} window={w} pixels={pixels} indent={indent}
-          folded={p.folded[span] === 1} selected={span === selected} match={p.marked && p.marked[span] === 1} />
+          folded={p.folded[span] === 1} unfolded={isUnfolded(t, p.repeats, span)} selected={span === selected} match={p.marked && p.marked[span] === 1} />
       );
       made.set(span, el);
     }
@@ -85,6 +88,7 @@ export function Waterfall(p: Props) {
     if (!row || !window.getSelection()?.isCollapsed) return;
     const span = Number(row.dataset.span);
     if (target.closest('.toggle')) p.onToggle(span);
+    else if (target.closest('.repeats')) p.onRepeats(span);
     else p.onSelect(span, !(p.open && span === selected));
   };
   return (

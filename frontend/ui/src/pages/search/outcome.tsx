@@ -1,0 +1,15 @@
+import type { TraceSummary } from '../../api/summaries';
+import { Icon } from '../../components/icon';
+import { plural } from '../../model/format';
+
+/** Says whether the request has failed, or only some of its spans. */
+export function Outcome({ of: { outcome, errors, rootService } }: { of: TraceSummary }) {
+  if (outcome?.failed) return <span class="badge error"><Icon name="error" />Failed {outcome.status}</span>;
+  const succeeded = outcome && rootService;
+  return (
+    <>
+      {outcome?.status && <span class="badge plain" title="Status of the request">{outcome.status}</span>}
+      {errors > 0 && <span class={succeeded ? 'badge plain' : 'badge error'}>{plural(errors, 'error')}{succeeded && ' inside'}</span>}
+    </>
+  );
+}

@@ -1,0 +1,4 @@
+// The tabs that a first visit does not load. They share one script, which compresses better than three.
+export { JSONView } from './json/json-view';
+export { RelatedView } from './related/related-view';
+export { TableView } from './table/table-view';
