@@ -136,28 +136,34 @@ func (b *batch) attribute(key string) storage.Column {
 	rows := 0
 	for _, shape := range b.r.shapes {
 		rows += int(min(places[shape].slot, 1))
+		if rows > len(b.r.rows)/rareAttribute {
+			return b.denseAttribute(places)
+		}
 	}
-	if rows <= len(b.r.rows)/rareAttribute {
-		return b.sparseAttribute(places)
-	}
+	return b.sparseAttribute(places)
+}
+
+func (b *batch) denseAttribute(places []place) storage.Column {
 	byRow := slices.Repeat([]int32{-1}, len(b.r.rows))
 	var values []storage.Value
 	memos := map[uint32]*memo{} // by attribute column
 	var m *memo
 	last := none
+	width := 0 // the slots of a value of last
 	for i := range b.prefetchedRows(places) {
 		p := places[b.r.shapes[i]]
 		if p.attr != last {
+			width = b.s.attrs[p.attr].Type.slots()
 			if m, last = memos[p.attr], p.attr; m == nil {
 				m = new(memo)
 				memos[p.attr] = m
 			}
 		}
-		a, slots := b.s.attrs[p.attr], b.slotsOf(i)
 		k := uint64(0)
-		if n := a.Type.slots(); n > 0 {
+		if width > 0 {
+			slots := b.s.slots.get(b.r.slots[i], int(p.slot)-1+width)
 			k = uint64(slots[p.slot-1])
-			if n == 2 {
+			if width == 2 {
 				k |= uint64(slots[p.slot]) << 32
 			}
 		}

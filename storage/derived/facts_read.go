@@ -3,6 +3,7 @@ package derived
 import (
 	"cmp"
 	"context"
+	"math/bits"
 	"slices"
 	"strings"
 	"sync"
@@ -174,8 +175,9 @@ type signReader struct {
 	byRow []signs
 	seen  signs // the union of byRow
 
-	rows, numbers []int32 // scratch
-	byValue       []signs // scratch
+	rows, numbers, services []int32           // scratch
+	byValue                 []signs           // scratch
+	recent                  [4096]recentSigns // scratch
 }
 
 var signReaders = sync.Pool{New: func() any { return new(signReader) }}
@@ -239,12 +241,16 @@ func (r *signReader) apply(ctx context.Context, t *signTest, f storage.Field) er
 		return nil
 	}
 	c, err := r.batch.Column(ctx, f)
-	if err != nil || !r.mayGiveSigns(t, c) {
+	if err != nil {
 		return err
 	}
-	if f.Of != storage.OfSpan && r.isFew(c.Values()) {
+	_, listsRows := c.(storage.RowLister) // isRuledOut has seen the same values
+	few := r.isFew(c.Values()) && !listsRows
+	switch {
+	case few && !r.examine(t, c):
+	case few && f.Of != storage.OfSpan:
 		r.applyToAll(t, c)
-	} else {
+	default:
 		r.applyToSome(t, c)
 	}
 	return ctx.Err()
@@ -266,26 +272,42 @@ func (r *signReader) applyToAll(t *signTest, c storage.Column) {
 	r.seen = seen
 }
 
+// applyToSome remembers recent values only, because a live column may have far more values than rows.
 func (r *signReader) applyToSome(t *signTest, c storage.Column) {
 	rows, numbers := r.rowsToTest(t, c)
+	recent := r.recentFor(len(rows))
 	for i, n := range numbers {
-		s := unexamined
-		known := &s
-		if int(1+n) < len(r.byValue) {
-			known = &r.byValue[1+n]
+		e := &recent[int(n)&(len(recent)-1)]
+		if e.key != uint64(1+n) {
+			*e = recentSigns{uint64(1 + n), t.signsOf(c.Value(int(n)))}
 		}
-		if *known == unexamined {
-			*known = t.signsOf(c.Value(int(n)))
-		}
-		r.byRow[rows[i]] |= *known
-		r.seen |= *known
+		r.byRow[rows[i]] |= e.signs
+		r.seen |= e.signs
 	}
+}
+
+// recentSigns is an entry of a direct-mapped cache. No key is 0.
+type recentSigns struct {
+	key   uint64
+	signs signs
+}
+
+// recentFor returns an empty cache for some rows. Its length is a power of two.
+func (r *signReader) recentFor(rows int) []recentSigns {
+	recent := r.recent[:min(1<<bits.Len(uint(rows)), len(r.recent))]
+	clear(recent)
+	return recent
 }
 
 // rowsToTest returns the rows that have a value and to which a test applies, and the numbers of their values.
 func (r *signReader) rowsToTest(t *signTest, c storage.Column) (rows, numbers []int32) {
 	if l, ok := c.(storage.RowLister); ok {
-		rows = slices.DeleteFunc(l.RowsWithValue(r.rows), func(row int32) bool { return !t.appliesTo(r.byRow[row]) })
+		rows = r.rows[:0]
+		for _, row := range l.RowsWithValue(r.rows) {
+			if t.appliesTo(r.byRow[row]) {
+				rows = append(rows, row)
+			}
+		}
 		return rows, storage.Pick(c, rows, r.numbers)
 	}
 	c.Numbers(r.numbers)
@@ -300,17 +322,12 @@ func (r *signReader) rowsToTest(t *signTest, c storage.Column) (rows, numbers []
 	return r.rows[:found], r.numbers[:found]
 }
 
-// mayGiveSigns resets byValue for a column, and examines the values at once if they are few. The first element is for
-// no value. A live column may have far more values than rows, and those get no element.
-func (r *signReader) mayGiveSigns(t *signTest, c storage.Column) bool {
+// examine sets byValue for a column, and reports whether any value gives a sign. The first element is for no value.
+func (r *signReader) examine(t *signTest, c storage.Column) bool {
 	r.byValue = append(r.byValue[:0], 0)
-	few := r.isFew(c.Values())
 	var all signs
-	for i := range min(c.Values(), len(r.byRow)) {
-		s := unexamined
-		if few {
-			s = t.signsOf(c.Value(i))
-		}
+	for i := range c.Values() {
+		s := t.signsOf(c.Value(i))
 		r.byValue = append(r.byValue, s)
 		all |= s
 	}
@@ -358,10 +375,11 @@ func (r *signReader) readMeshNames(ctx context.Context) error {
 	if slices.Max(dotted) == "" {
 		return nil
 	}
-	serviceOf := func(row int32) string { return dotted[1+services.Number(int(row))] }
-	rows := r.numbers[:0]
+	r.services = slices.Grow(r.services[:0], len(r.byRow))[:len(r.byRow)]
+	services.Numbers(r.services)
+	rows := r.rows[:0]
 	for row, s := range r.byRow {
-		if s.has(signs(Proxy)) && serviceOf(int32(row)) != "" {
+		if s.has(signs(Proxy)) && dotted[1+r.services[row]] != "" {
 			rows = append(rows, int32(row))
 		}
 	}
@@ -373,12 +391,29 @@ func (r *signReader) readMeshNames(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		for _, row := range rows {
-			r.byRow[row] |= signs(MeshName).when(isMeshName(serviceOf(row), f, storage.ValueAt(c, int(row))))
-		}
-		rows = slices.DeleteFunc(rows, func(row int32) bool { return r.byRow[row].has(signs(MeshName)) })
+		rows = r.markMeshNames(rows, dotted, f, c)
 	}
 	return nil
+}
+
+// markMeshNames tests some rows with the column of one of namespaceFields, and returns those that it has not marked.
+func (r *signReader) markMeshNames(rows []int32, dotted []string, f storage.Field, c storage.Column) []int32 {
+	recent := r.recentFor(len(rows))
+	left := rows[:0]
+	for i, n := range storage.Pick(c, rows, r.numbers) {
+		row := rows[i]
+		service := 1 + r.services[row]
+		key := uint64(service)<<32 | uint64(1+n)
+		e := &recent[int(service*67+n)&(len(recent)-1)]
+		if e.key != key {
+			*e = recentSigns{key, signs(MeshName).when(n >= 0 && isMeshName(dotted[service], f, c.Value(int(n))))}
+		}
+		r.byRow[row] |= e.signs
+		if e.signs == 0 {
+			left = append(left, row)
+		}
+	}
+	return left
 }
 
 func (r *signReader) facts() (byRow []Facts) {

@@ -60,8 +60,6 @@ const (
 	hasFieldPath
 	namedStage
 
-	unexamined // no span has it: it marks a value that has not been read yet
-
 	anyKind     = isServer | isClient | isProducer | isConsumer | isInternal
 	eitherEnd   = isServer | isClient
 	mayReceive  = isClient | isConsumer | isInternal

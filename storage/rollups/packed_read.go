@@ -229,13 +229,18 @@ func (h *Histogram) decode(b []byte, extra bool) bool {
 	// its slices in local variables, which need no write barriers.
 	counts, left, at, next := h.Counts, u.left, 0, uint64(0)
 	for ; at < len(left) && next <= uint64(len(bounds)); next++ {
-		head, count := uint64(left[at]), 1.0
-		switch {
-		case head&0x81 == 0:
-			at++
-		case head < 0x80 && !extra && at+1 < len(left) && left[at+1]&0x81 == 0:
-			count, at = float64(left[at+1]>>1), at+2
-		default:
+		head := uint64(left[at])
+		after := uint64(0x80)
+		if at+1 < len(left) && !extra {
+			after = uint64(left[at+1])
+		}
+		hasCount := head & 1 // a branch on it would often be mispredicted
+		after &= -hasCount
+		count := float64(int64(1 - hasCount + after>>1))
+		if head&0x80|after&0x81 == 0 {
+			at += 1 + int(hasCount)
+		} else {
+			count = 1
 			u.left = left[at:]
 			if head = u.number(); head&1 != 0 {
 				count = u.count()
