@@ -157,7 +157,7 @@ func (s *state) request(gaps []findings.Period, end time.Time) findings.Request 
 	lately := findings.Period{Start: end.Add(-overlap - time.Minute), End: end}
 	for _, known := range s.Incidents {
 		if known.overlaps(lately) && !known.Retracted {
-			r.Ongoing = append(r.Ongoing, known.Finding.From(min(known.Finding.Since, known.foundSince())))
+			r.Ongoing = append(r.Ongoing, known.Finding.From(known.earliestSince()))
 		}
 	}
 	r.SkipHourly = r.SkipHourly && !slices.ContainsFunc(r.Ongoing, func(f *findings.Finding) bool { return f.Hourly })

@@ -79,7 +79,7 @@ func (k *Keeper) erase(ctx context.Context, id tenant.ID, s *state, stones []Tom
 		deleted := s.periodsDeleted(ctx, k.o.Querier, request)
 		for _, r := range s.Incidents {
 			mayHaveNormal := func(p findings.Period) bool {
-				return r.Finding.Since > p.Start.UnixMilli() && r.Finding.Since < p.End.Add(longestReach).UnixMilli()
+				return r.Finding.Since > p.Start.UnixMilli() && r.earliestSince() < p.End.Add(longestReach).UnixMilli()
 			}
 			if slices.ContainsFunc(deleted, r.mayQuote) && !slices.Contains(stripped, r) {
 				stripped = append(stripped, r)
@@ -129,9 +129,9 @@ func (s *state) periodsDeleted(ctx context.Context, source rollups.Source, reque
 	if request.Kind != deletion.ByQuery {
 		return periods
 	}
-	oldest := slices.MinFunc(s.Incidents, func(a, b *record) int { return cmp.Compare(a.Finding.Since, b.Finding.Since) })
+	oldest := slices.MinFunc(s.Incidents, func(a, b *record) int { return cmp.Compare(a.earliestSince(), b.earliestSince()) })
 	expired := periodOf(deletion.Period{From: request.Start, To: request.End})
-	expired.End = earlier(expired.End, firstSpan(ctx, source, request.Tenant, time.UnixMilli(oldest.Finding.Since).Add(-longestReach-time.Hour)))
+	expired.End = earlier(expired.End, firstSpan(ctx, source, request.Tenant, time.UnixMilli(oldest.earliestSince()).Add(-longestReach-time.Hour)))
 	if expired.Start.Before(expired.End) {
 		periods = append(periods, expired)
 	}
@@ -159,6 +159,7 @@ func (r *record) mayQuote(p findings.Period) bool {
 	if r.Finding.Kind == findings.Silent || r.Hourly {
 		before = longestReach
 	}
+	before += elapsed(r.earliestSince(), r.Finding.Since)
 	return r.overlaps(findings.Period{Start: p.Start.Add(-traceReach), End: p.End.Add(before)})
 }
 

@@ -200,3 +200,34 @@ func TestOldIncidentKeepsItsStartAndCallers(t *testing.T) {
 		t.Errorf("%s", text)
 	}
 }
+
+func TestDeletionReachesWhatIsQuotedFromBeforeAFixedStart(t *testing.T) {
+	s := &state{}
+	s.see(t, 36, "pay 30.. message=a")
+	deleted := findings.Period{Start: minute(8), End: minute(18)}
+	r := s.Incidents[0]
+	if r.mayQuote(deleted) {
+		t.Error("it has read nothing of that time yet")
+	}
+	s.see(t, 37, "pay 8.. message=secret")
+	if r.Finding.Message != "secret" || !r.mayQuote(deleted) {
+		t.Errorf("%q would stay", r.Finding.Message)
+	}
+}
+
+func TestUnconfirmedReturnRaisesNoAlert(t *testing.T) {
+	for _, first := range []string{"major", "critical"} {
+		s := &state{}
+		s.see(t, 4.5, "pay 0..3 pod=a")
+		s.see(t, 5.5, "pay 5.. severity="+first)
+		s.see(t, 6.5, "pay 5.. severity=critical")
+		s.see(t, 8.5, "pay 5.. severity=critical")
+		var got []string
+		for _, r := range s.Incidents {
+			got = append(got, r.Labels["severity"])
+		}
+		if !slices.Equal(got, []string{"major", "critical"}) {
+			t.Errorf("%s at first: the alerts are %q", first, got)
+		}
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/analysis/findings"
+	"github.com/clewtrace/clew/notify/receivers"
 )
 
 // A fault that returns before its incident is resolved stays that incident. Each earlier spell keeps its finding in a
@@ -23,7 +24,9 @@ func (r *record) mayHaveFaultOf(f *findings.Finding, at int64) bool {
 		return false
 	}
 	like := likenessOf(r.Finding, f)
-	return like == alike || like == unconfirmed && !isSettled(f, at)
+	// The alert of a higher severity could not be undone.
+	isWorse := rankOf(f.Severity) > max(rankOf(r.Finding.Severity), rankOf(findings.Severity(r.Labels[receivers.SeverityLabel])))
+	return like == alike || like == unconfirmed && !isSettled(f, at) && !isWorse
 }
 
 // isSettled reports whether more calls are unlikely to change what a finding at a time says.

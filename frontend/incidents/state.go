@@ -81,6 +81,9 @@ func (r *record) end() int64 { return cmp.Or(r.Finding.Until, r.Until) }
 
 func (r *record) foundSince() int64 { return cmp.Or(r.FoundSince, r.Finding.Since) }
 
+// earliestSince is the start of the time that the finding describes, which may be before the start that it shows.
+func (r *record) earliestSince() int64 { return min(r.Finding.Since, r.foundSince()) }
+
 // overlaps reports whether the finding of an incident was present at any time in a period.
 func (r *record) overlaps(p findings.Period) bool {
 	return r.Finding.Since < p.End.UnixMilli() && (r.end() == 0 || r.end() > p.Start.UnixMilli())
