@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/clewtrace/clew/analysis/findings/tally"
+	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 )
@@ -90,25 +91,33 @@ func (s *span) caller() *span {
 	return s
 }
 
+// bestAnchor returns the episode that has most of the origins of e, among those of its verdict's service and kind that
+// meet a condition. A service may have several faults, at once or in a row. The result may be e itself, or nil.
+func (e *episode) bestAnchor(all []*episode, is func(*episode) bool) *episode {
+	lasts := func(o *episode) bool { return o.ongoing || !e.ongoing || e.to <= o.to+maxGapSteps }
+	fits := func(o *episode) bool {
+		if o.service != e.verdict.service || o.what() != e.verdict.what || !o.overlaps(e) || !is(o) {
+			return false
+		}
+		// If the verdict is about the time of one that has ended, e goes on for another reason.
+		return lasts(o) || float64(tally.Count(e.origins, o.isDuring)) > (1-comparable)*float64(len(e.origins))
+	}
+	if fits(e) {
+		return e
+	}
+	fitting := slices.DeleteFunc(slices.Clone(all), func(o *episode) bool { return !fits(o) })
+	if len(fitting) == 0 {
+		return nil
+	}
+	return slices.MaxFunc(fitting, func(a, b *episode) int {
+		return cmp.Or(listsort.FalseFirst(lasts(a), lasts(b)), tally.Count(e.origins, a.encloses)-tally.Count(e.origins, b.encloses))
+	})
+}
+
 // anchorOf returns the episode that measures the place of e's verdict best, or nil. It may be e itself.
 func (fl *fleet) anchorOf(e *episode, all []*episode) *episode {
 	v := e.verdict
-	first := func(is func(*episode) bool) *episode {
-		fits := func(o *episode) bool {
-			return o.service == v.service && o.what() == v.what && o.overlaps(e) && (o.ongoing || !e.ongoing || e.to <= o.to+maxGapSteps) && is(o)
-		}
-		if fits(e) {
-			return e
-		}
-		// A service may have several faults, at once or in a row.
-		fitting := slices.DeleteFunc(slices.Clone(all), func(o *episode) bool { return !fits(o) })
-		if len(fitting) == 0 {
-			return nil
-		}
-		return slices.MaxFunc(fitting, func(a, b *episode) int {
-			return tally.Count(e.origins, a.encloses) - tally.Count(e.origins, b.encloses)
-		})
-	}
+	first := func(is func(*episode) bool) *episode { return e.bestAnchor(all, is) }
 	agrees := func(o *episode) bool { return o.verdict == nil || o.verdict.place == v.place }
 	switch v.Origin {
 	case Own:

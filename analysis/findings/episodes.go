@@ -46,15 +46,17 @@ type episode struct {
 
 	// Set by trace. Link also passes a verdict and its origins on to their anchor.
 
-	cuts      cuts     // of a piece
-	verdict   *verdict // nil unless traces have shown where it arises
-	sampled   []*span  // its bad calls in those traces
-	origins   []*span  // sampled spans in which its trouble arises
-	elsewhere float64  // the share of sampled whose trouble does not arise in the place of the verdict
-	outer     bool     // its calls are the first of their requests in the service
-	calling   bool     // they do nothing but call another service
-	sameSpeed bool     // nothing in them is slower, so that they must consist of more or other spans
-	nested    bool     // a call has two client spans, one inside the other
+	cuts    cuts     // of a piece
+	verdict *verdict // nil unless traces have shown where it arises
+	sampled []*span  // its bad calls in those traces
+	origins []*span  // sampled spans in which its trouble arises
+	// wording is the error of most origins, without its values. release is their version, unless most usual calls had it.
+	wording, release string
+	elsewhere        float64 // the share of sampled whose trouble does not arise in the place of the verdict
+	outer            bool    // its calls are the first of their requests in the service
+	calling          bool    // they do nothing but call another service
+	sameSpeed        bool    // nothing in them is slower, so that they must consist of more or other spans
+	nested           bool    // a call has two client spans, one inside the other
 
 	// Set by link.
 
@@ -216,15 +218,26 @@ func (e *episode) reach() int {
 	return e.to
 }
 
-// beganApart reports whether two episodes in a service's own work are about other operations, of which one was clearly
-// healthy while the other was not. The callers of a dependency may feel one fault at different times.
-func (fl *fleet) beganApart(a, b *episode) bool {
-	isOwnWork := func(e *episode) bool {
-		return !e.isCount() && e.as != Creep && e.dependency.Name == "" && e.callee.Name == ""
-	}
-	if !isOwnWork(a) || !isOwnWork(b) || a.operation == b.operation || a.sharesTracesWith(b) {
+// areTwoFaults reports whether two episodes in one place and time have nothing to do with each other. They must touch
+// different requests, and differ in their kind or their start.
+func (fl *fleet) areTwoFaults(a, b *episode) bool {
+	isSudden := func(e *episode) bool { return !e.isCount() && e.as != Creep }
+	isOwnWork := func(e *episode) bool { return e.dependency.Name == "" && e.callee.Name == "" }
+	switch {
+	case !isSudden(a) || !isSudden(b) || a.service == b.service && a.operation == b.operation || a.sharesTracesWith(b):
 		return false
+	case a.wording != "" && a.wording == b.wording, a.release != "" && a.release == b.release: // one fault has spread
+		return false
+	case !isOwnWork(a) || !isOwnWork(b): // the callers of a dependency may feel one fault at different times
+		return a.service != b.service && a.wording != "" && b.wording != "" && !a.isUnanswered() && fl.beganApart(a, b)
+	case a.what() != b.what() && a.verdict != nil && b.verdict != nil && fl.onsetOf(a).isAbrupt && fl.onsetOf(b).isAbrupt:
+		return true
 	}
+	return fl.beganApart(a, b)
+}
+
+// beganApart reports whether the subject of one episode was clearly healthy while that of the other was not.
+func (fl *fleet) beganApart(a, b *episode) bool {
 	earlier := fl.onsetOf(a)
 	later := fl.onsetOf(b)
 	if earlier.at > later.at {

@@ -99,7 +99,7 @@ func (fl *fleet) group(episodes []*episode) (groups []*group) {
 	for _, e := range roots {
 		i := slices.IndexFunc(groups, func(g *group) bool {
 			lead := g.lead()
-			return e.isOfSame(lead) && e.overlaps(lead) && (g.ongoing || !e.ongoing) && !e.escalates(lead) && !lead.escalates(e) && !fl.beganApart(e, lead)
+			return e.isOfSame(lead) && e.overlaps(lead) && (g.ongoing || !e.ongoing) && !e.escalates(lead) && !lead.escalates(e) && !fl.areTwoFaults(e, lead)
 		})
 		if i < 0 {
 			i, groups = len(groups), append(groups, &group{fleet: fl, line: fl.line, from: e.from, to: e.to, ongoing: e.ongoing})
@@ -136,12 +136,14 @@ func (g *group) precedence() int {
 	return 6
 }
 
-// isApartFrom reports whether two groups in one service have no operation in common, and began apart.
+// isApartFrom reports whether two groups in one place have no operation in common, and are two faults.
 func (g *group) isApartFrom(o *group) bool {
 	isInBoth := func(e *episode) bool {
-		return slices.ContainsFunc(o.members, func(other *episode) bool { return other.identity == e.identity })
+		return slices.ContainsFunc(o.episodes(), func(other *episode) bool {
+			return other.identity == e.identity && (e.cause == nil || other.cause == nil)
+		})
 	}
-	return !slices.ContainsFunc(g.members, isInBoth) && g.fleet.beganApart(g.lead(), o.lead())
+	return !slices.ContainsFunc(g.episodes(), isInBoth) && g.fleet.areTwoFaults(g.lead(), o.lead())
 }
 
 // merged joins the groups that are different kinds of change in one place at one time.

@@ -69,6 +69,7 @@ func (j *judge) decide(calls []*span) {
 			e.origins = append(e.origins, c.at)
 		}
 	}
+	j.describeOrigins()
 	// A library's span around that of its HTTP client is the same call.
 	e.sampled = those(calls, func(s *span) bool { return s.kind != kindClient || !slices.Contains(calls, s.parent) })
 	e.nested = e.role == plain && len(e.sampled) < len(calls)
@@ -78,6 +79,32 @@ func (j *judge) decide(calls []*span) {
 	}
 	e.outer = 2*tally.Count(calls, (*span).isOuter) > len(calls)
 	e.calling = 2*tally.Count(calls, func(s *span) bool { return s.place.Origin == Wait }) > len(calls)
+}
+
+// describeOrigins sets the wording and the release of the episode.
+func (j *judge) describeOrigins() {
+	if j.what() == Errors {
+		j.wording = ofMost(j.origins, func(s *span) string { return withoutValues(s.errorText) })
+	}
+	version := ofMost(j.origins, func(s *span) string { return s.version })
+	usual := j.usualCalls(j.episode)
+	isKnown := func(s *span) bool { return s.version == version }
+	if len(usual) > 0 && 2*tally.Count(usual, isKnown) <= len(usual) {
+		j.release = version
+	}
+}
+
+// ofMost returns the value that more than half of some spans have, or "".
+func ofMost(spans []*span, valueOf func(*span) string) string {
+	counts := map[string]int{}
+	for _, s := range spans {
+		value := valueOf(s)
+		counts[value]++
+		if 2*counts[value] > len(spans) {
+			return value
+		}
+	}
+	return ""
 }
 
 // visit identifies spans whose own times are alike.

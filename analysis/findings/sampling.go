@@ -148,8 +148,11 @@ func (fl *fleet) unsampled(e *episode, calls []*span) (stretches []*episode) {
 	}
 	first, last := fl.readableSteps(e)
 	perStep := float64(len(calls)) / float64(last+1-first)
+	steps := fl.line.tallies(nil, e.points)
 	isThin := func(step int) bool {
-		return float64(tally.Count(calls, func(s *span) bool { return s.step == step })) < perStep/thinFactor
+		sampled := float64(tally.Count(calls, func(s *span) bool { return s.step == step }))
+		isMild := steps[step].Share(e.test) < e.during.Share(e.test)/thinFactor
+		return sampled < perStep/thinFactor || isMild && sampled < minJudgedCalls
 	}
 	for from := first; from <= last; from++ {
 		to := from

@@ -76,3 +76,40 @@ func TestFaultsThatOverlapInOneService(t *testing.T) {
 		}
 	}
 }
+
+func TestOneFaultOrTwo(t *testing.T) {
+	get := func(ms float64) *step { return named("get", server("api", ms)) }
+	list := func() *step { return named("list", server("api", 10)) }
+	for name, c := range map[string]struct {
+		first, second func(m int) *step
+		released      bool
+		want          int
+	}{
+		"an error that spreads": {want: 1,
+			first:  func(m int) *step { return list().failing(m >= -8, "certificate expired") },
+			second: func(m int) *step { return get(10).failing(m >= -4, "certificate expired") }},
+		"two kinds at once": {want: 2,
+			first:  func(m int) *step { return list().failing(m >= -4, "no rate") },
+			second: func(m int) *step { return get(pick(m >= -4, 900.0, 10)) }},
+		"two kinds in one release": {want: 1, released: true,
+			first:  func(m int) *step { return list().failing(m >= -4, "no rate") },
+			second: func(m int) *step { return get(pick(m >= -4, 900.0, 10)) }},
+		"two errors of one database": {want: 2,
+			first:  func(m int) *step { return server("api", 5, query(3).failing(m >= -8, "no such column")) },
+			second: func(m int) *step { return server("cart", 5, query(3).failing(m >= -4, "permission denied")) }},
+		"two drivers in one outage": {want: 1,
+			first:  func(m int) *step { return server("api", 5, query(3).failing(m >= -4, "connection refused")) },
+			second: func(m int) *step { return server("cart", 5, query(3).failing(m >= -4, "ECONNREFUSED")) }},
+	} {
+		t.Run(name, func(t *testing.T) {
+			found := newWorld(t).run(25, 40, func(m, i int) *step {
+				s := pick(i%2 == 0, c.first, c.second)(m)
+				s.version = pick(c.released && m >= -4, "2", "1")
+				return behindWeb(s)
+			}).find(true)
+			if len(found) != c.want {
+				t.Errorf("got %s, want %d findings", outline(found), c.want)
+			}
+		})
+	}
+}

@@ -33,7 +33,7 @@ func (f *finder) groupsOf(ctx context.Context, fl *fleet, episodes []*episode, w
 	return f.fold(ctx, fl, episodes)
 }
 
-// sightingsOf sifts and folds episodes by rollups alone.
+// sightingsOf sifts, links and folds episodes by rollups alone.
 func (f *finder) sightingsOf(ctx context.Context, fl *fleet, episodes []*episode) []*group {
 	episodes = withoutSuspects(episodes)
 	episodes = f.withoutMoved(ctx, fl, episodes)
@@ -41,6 +41,7 @@ func (f *finder) sightingsOf(ctx context.Context, fl *fleet, episodes []*episode
 	fl.guessOrdinary(episodes)
 	episodes = withoutOrdinary(episodes)
 	episodes = f.withoutUsual(ctx, fl, episodes)
+	episodes = f.linked(ctx, fl, episodes, false)
 	return f.fold(ctx, fl, episodes)
 }
 

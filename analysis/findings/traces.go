@@ -29,7 +29,8 @@ const (
 
 // allSpans selects the fields that are read of each span.
 var allSpans = "{ } | select(nestedSetLeft, nestedSetParent, resource.service.name, resource.service.namespace, " +
-	"resource." + semconv.K8sPod + ", resource." + semconv.HostName + ", span:operation, kind, status, span." + coldStartKey + ", " + errorFields + ", " +
+	"resource." + semconv.K8sPod + ", resource." + semconv.HostName + ", resource." + semconv.ServiceVersion + ", " +
+	"span:operation, kind, status, span." + coldStartKey + ", " + errorFields + ", " +
 	semconv.Fields(semconv.Component, semconv.Callee, semconv.DBSystem, semconv.MessagingSystem, semconv.RPCSystem, traffic.StatusKeys) + ")"
 
 const (
@@ -63,7 +64,7 @@ type span struct {
 	// decides is set if its failure is that of its request, whatever the spans above it say, as in GraphQL.
 	decides bool
 	// errorText is the first that it has of errorFields, and instance its pod or host.
-	errorText, instance string
+	errorText, instance, version string
 	// environment is only read if the tenant has several.
 	environment string
 
@@ -386,6 +387,7 @@ func (fl *fleet) spanOf(m *traceql.SpanMatch) (s span, left, parent int64) {
 	s.isLoop = fl.isLoop(s.identity, class)
 	s.callsStore = s.kind == kindClient && cmp.Or(of.Text(semconv.DBSystem), of.Text(semconv.MessagingSystem)) != ""
 	s.isRPC = of.Text(semconv.RPCSystem) != ""
+	s.version = of.AsText(semconv.ServiceVersion)
 	s.instance = cmp.Or(of.AsText(semconv.K8sPod), of.AsText(semconv.HostName))
 	s.isCallStage = fl.onlyCallStages[s.identity]
 	s.proxy = of.Text(semconv.Component) == "proxy" || s.service.Name != sender.Name

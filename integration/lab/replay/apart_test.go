@@ -52,9 +52,9 @@ func compareResults(t *testing.T, together, alone *Result) {
 	if math.Abs(harmed(got)-harmed(want)) > harmed(want)/5 || harmed(want) == 0 {
 		t.Errorf("%s: harms %.0f requests, but alone %.0f", together.Name, harmed(got), harmed(want))
 	}
-	for _, form := range got.Forms {
-		if form.At.Sub(form.Since) > 6*time.Minute && !form.Since.Equal(timeOf(got.Finding.Since)) {
-			t.Errorf("%s: the start has moved after %v", together.Name, form.At)
+	for i, form := range got.Forms[1:] {
+		if since := got.Forms[i].Since; form.At.Sub(since) >= 5*time.Minute && !form.Since.Equal(since) {
+			t.Errorf("%s: the start has moved at %v", together.Name, form.At)
 		}
 	}
 }
@@ -102,7 +102,8 @@ func (m mishap) mayBePartOf(earlier mishap) bool {
 	pause := m.from.Sub(earlier.until)
 	samePlace := m.hop().place == earlier.hop().place
 	if !m.sharesRequestsWith(earlier) {
-		return samePlace && m.from.Sub(earlier.from) < 90*time.Second // one release can break two operations
+		sameKind := (m.delay == 0) == (earlier.delay == 0)
+		return samePlace && sameKind && m.from.Sub(earlier.from) < 90*time.Second // one fault can break two operations
 	}
 	// It is the same fault again, or one whose errors change as it goes on.
 	return pause < 0 || samePlace && (m.message == earlier.message || pause < time.Minute)

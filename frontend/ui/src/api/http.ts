@@ -44,6 +44,8 @@ async function request(route: string, params: Record<string, string> | string[][
   url.search = new URLSearchParams(params).toString();
   // A request may name its own environment. An empty one selects all.
   if (currentEnvironment() && takesEnvironment(route) && !url.searchParams.has(environmentParam)) url.searchParams.set(environmentParam, currentEnvironment());
+  // The counts that lead to a search include the sidecars of their environment.
+  if (route.startsWith('tempo/') && url.searchParams.get(environmentParam)) url.searchParams.set('sidecars', 'true');
   let res: Response;
   let body: string;
   try {
