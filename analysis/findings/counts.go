@@ -258,14 +258,16 @@ func (fl *fleet) trafficEpisodes(s *subject, c counts, silences []*episode, leas
 	return found
 }
 
-// wasAsLow reports whether the calls were nearer to the rate of a fall than to its baseline some time before it, and not
-// in one of the earlier episodes.
+// wasAsLow reports whether the calls were near the rate of a fall some time before it, and not in one of the earlier
+// episodes.
 func (c counts) wasAsLow(fall rateShift, earlier []*episode) bool {
+	chance := levelSigmas * math.Sqrt(c.weight*fall.now)
+	limit := min(fall.now/minReturnShare+chance, math.Sqrt(fall.before*fall.now))
 	low := 0
 	for step := max(firstPositive(c.calls), fall.from-maxSurgeSteps); step < fall.from && low < calmSteps; step++ {
 		low++
 		hadFallen := slices.ContainsFunc(earlier, func(e *episode) bool { return e.isFall() && !e.endsSurge && e.includes(step) })
-		if hadFallen || c.calls[step] == 0 || c.calls[step] > math.Sqrt(fall.before*fall.now) {
+		if hadFallen || c.calls[step] == 0 || c.calls[step] > limit {
 			low = 0
 		}
 	}

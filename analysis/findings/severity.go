@@ -114,8 +114,8 @@ func (g *group) hasCostlyDelay() bool {
 
 func (g *group) isCostly(h *Harm) bool {
 	delay := h.delay()
-	if lead := g.lead(); lead.what() == Errors && lead.during.Share(tally.Failed) < hopelessShare && delay < painful {
-		return false // a short wait is the intended price of a retry
+	if lead := g.lead(); lead.what() == Errors && lead.during.Share(tally.Failed) < hopelessShare && delay < retryDelay {
+		return false // a short wait is the intended price of a retry or a fallback
 	}
 	annoys := delay >= annoying || delay >= annoying/2 && slices.ContainsFunc(g.members, (*episode).isStriking)
 	cripples := delay >= annoying && slices.ContainsFunc(g.episodes(), g.cripples)

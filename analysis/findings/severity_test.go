@@ -69,6 +69,44 @@ func TestStraysAndBrokenRoutes(t *testing.T) {
 	}
 }
 
+func answer(path string, code int) *step {
+	return server("web", 5).with("url.path", path).with("http.response.status_code", code)
+}
+
+// Users make 100 calls a minute. In the last five, fewer of them are missing than demand may drift.
+func TestFewRefusedUsersAreNoStrays(t *testing.T) {
+	for name, c := range map[string]struct {
+		served, known, unknown, code int
+		want                         string
+	}{
+		"users try three times":        {85, 45, 0, 404, "status web 404 own -5.."},
+		"users log in three times":     {85, 45, 0, 401, "status web 401 own -5.."},
+		"a broken route and a crawler": {85, 15, 100, 404, "status web 404 own -5.."},
+		"broken links":                 {92, 0, 8, 404, "status web 404 own -5.."},
+		"less demand and a crawler":    {85, 1, 100, 404, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			found := newWorld(t).run(16, c.served+c.known+c.unknown, func(m, i int) *step {
+				if m < -5 || i < c.served {
+					return pick(i < 100, answer("/books/1", 200), nil)
+				}
+				return answer(pick(i < c.served+c.known, "/books/1", "/undefined/1"), c.code)
+			}).find(true)
+			expectPages(t, found, c.want)
+		})
+	}
+}
+
+func TestRefusedCallThatFailsRequestsIsNoStray(t *testing.T) {
+	pay := func(code int) *step {
+		return client(1, server("pay", 5).with("http.response.status_code", code)).failing(code != 200, "refused")
+	}
+	found := newWorld(t).run(14, 40, func(m, i int) *step {
+		return pick(m >= -4 && i < 30, server("web", 2, pay(200), pay(403)), server("web", 2, pay(200))).passing()
+	}).expect(true, "status pay 403 own -4..")
+	expectPages(t, found, outline(found))
+}
+
 func TestNobodyMissesACrawler(t *testing.T) {
 	newWorld(t).run(20, 40, func(m, i int) *step {
 		stray := named("GET", server("web", 5)).with("http.response.status_code", 404)
@@ -90,6 +128,14 @@ func TestRetriesThatHideEveryError(t *testing.T) {
 	}
 }
 
+func TestSlowFallbackPages(t *testing.T) {
+	found := newWorld(t).run(12, 40, func(m, i int) *step {
+		fails := m >= -3 && i < 32
+		return server("web", 5, peer("memo", pick(fails, 200.0, 1)).failing(fails, "reset"))
+	}).find(true)
+	expectPages(t, found, "errors web memo dependency -3..")
+}
+
 func TestWhichFallsPage(t *testing.T) {
 	for name, c := range map[string]struct {
 		calls  func(m int) int
@@ -103,6 +149,7 @@ func TestWhichFallsPage(t *testing.T) {
 		"demand halves":                    {calls: func(m int) int { return pick(m >= -9, 80, 200) }},
 		"a caller has got a cache":         {calls: func(m int) int { return pick(m >= -9, 20, 200) }, caller: "edge"},
 		"a slow surge ends":                {calls: func(m int) int { return pick(m >= -9, 40, min(max(40+2*(m+110), 40), 200)) }},
+		"a collapse after the morning":     {calls: func(m int) int { return pick(m >= -15, 150, min(max(300+7*(m+120), 300), 1000)) }, want: "traffic web -15.."},
 		"a second collapse":                {calls: func(m int) int { return pick(m >= -9 || m >= -80 && m < -70, 20, 200) }, want: "traffic web -9.."},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -65,7 +65,8 @@ func (f *finder) traced(ctx context.Context, fl *fleet, episodes []*episode, wit
 	}
 	episodes = withoutSuspects(episodes)
 	episodes = withoutOrdinary(episodes)
-	f.noteStrangers(episodes) // reads verdicts; sets f.Strangers
+	fl.unmarkNeededCalls(episodes) // reads sampled calls; clears stray
+	f.noteStrangers(episodes)      // reads verdicts; sets f.Strangers
 	return episodes
 }
 

@@ -164,31 +164,48 @@ func (f *finder) markStrays(ctx context.Context, fl *fleet, episodes []*episode)
 		if fl.isBefore(e) || !slices.Contains(mistakeCodes, e.code.value) {
 			continue
 		}
-		ofOperation := fl.balanceOf(e, fl.countsOf(e.subject))
-		// The calls of a route that is gone get the name of another operation.
-		ofService := fl.balanceOf(e, fl.services[e.service].requests)
-		switch {
-		case ofOperation.takesAway() || ofService.takesAway():
-		case ofOperation.comesOnTop():
-			e.stray = true
-		case slices.Contains(unknownCodes, e.code.value) && checks < maxPathChecks:
-			checks++
-			var err error
-			if e.stray, err = f.neverExisted(ctx, fl, e); err != nil {
+		e.stray = fl.areStrays(e, func() float64 {
+			if checks++; checks > maxPathChecks {
+				return 1
+			}
+			share, err := f.knownShare(ctx, fl, e)
+			if err != nil {
 				f.Lacks.Add(NewLack(LackCheckFailed, "the paths of refused calls were not checked").Because(Reason(ctx, err)))
 			}
-		}
+			return share
+		})
 		if e.stray {
 			fl.strays = append(fl.strays, e)
 		}
 	}
 }
 
+// areStrays judges the refused calls of an episode. It asks for their knownShare only if the counts leave a doubt.
+func (fl *fleet) areStrays(e *episode, knownShare func() float64) bool {
+	ofOperation := fl.balanceOf(e, fl.countsOf(e.subject))
+	// The calls of a route that is gone get the name of another operation.
+	ofService := fl.balanceOf(e, fl.services[e.service].requests)
+	onTop := ofOperation.comesOnTop()
+	switch {
+	case ofOperation.takesAway() || ofService.takesAway() || ofOperation.isReplacedBy(ofOperation.refused):
+		return false
+	case onTop && !ofOperation.lacksCalls() && !ofService.lacksCalls():
+		return true
+	case !onTop && !slices.Contains(unknownCodes, e.code.value):
+		return false
+	}
+	share := knownShare()
+	known := share * ofOperation.refused
+	return (onTop || share < minKnownPaths) && !ofOperation.isExplainedBy(known) && !ofService.isExplainedBy(known)
+}
+
 // balance compares the calls that an episode has refused with the other calls that are missing meanwhile.
 type balance struct {
 	refused, missing float64
-	// chance is how far missing may be off in steady traffic, and tolerance in any ordinary traffic.
+	// chance is how far missing may be off among independent calls, and tolerance in any ordinary traffic.
 	chance, tolerance float64
+	// sigma is the standard deviation of missing, by how much these calls used to vary.
+	sigma float64
 }
 
 // balanceOf returns the balance of some calls that include those of an episode.
@@ -203,9 +220,38 @@ func (fl *fleet) balanceOf(e *episode, c counts) balance {
 	expected := levels[len(levels)/2] * steps
 	b := balance{refused: e.during.Excess(&e.usual, tally.Failures)}
 	b.missing = expected - (tally.Total(c.calls[e.from:e.to]) - b.refused)
-	b.chance = levelSigmas * math.Sqrt(c.weight*expected*(1+steps/float64(len(levels))))
+	variance := expected * (1 + steps/float64(len(levels)))
+	b.sigma = math.Sqrt(c.dispersionOf(levels) * variance)
+	b.chance = levelSigmas * math.Sqrt(c.weight*variance)
 	b.tolerance = max(b.chance, levelDrift*expected)
 	return b
+}
+
+// dispersionOf returns the variance of some sorted counts as a multiple of their median. It uses absolute deviations,
+// which one odd step moves less than squares.
+func (c counts) dispersionOf(levels []float64) float64 {
+	median := levels[len(levels)/2]
+	var deviation float64
+	for _, level := range levels {
+		deviation += math.Abs(level-median) / float64(max(len(levels)-1, 1))
+	}
+	measured := math.Pi / 2 * deviation * deviation / max(median, 1)
+	if len(levels) == levelSteps && measured < steadyDispersion*c.weight {
+		return steadyDispersion * c.weight
+	}
+	return max(measured, c.weight)
+}
+
+func (b balance) lacksCalls() bool { return b.missing > lackSigmas*b.sigma }
+
+// isReplacedBy reports whether some refused calls stand in the place of successful ones, and hardly add to the total.
+func (b balance) isReplacedBy(refused float64) bool {
+	return b.lacksCalls() && b.missing >= replacedShare*refused
+}
+
+// isExplainedBy reports whether calls are missing, and enough were refused on known paths to be those or their retries.
+func (b balance) isExplainedBy(known float64) bool {
+	return known >= replacedShare*b.missing && (b.isReplacedBy(known) || b.missing > levelSigmas*b.sigma)
 }
 
 // takesAway reports whether successful calls are missing. Far more may be refused, if their senders try again.
@@ -218,24 +264,25 @@ func (b balance) comesOnTop() bool {
 	return b.refused-b.missing > b.tolerance && math.Abs(b.missing) <= min(b.tolerance, replacedShare*b.refused)
 }
 
-// neverExisted reports whether the refused calls of an episode have paths unlike those that the service answered before.
-func (f *finder) neverExisted(ctx context.Context, fl *fleet, e *episode) (bool, error) {
+// knownShare returns the share of the refused calls of an episode whose paths are like those that the service answered
+// before. It is 1 if the paths do not tell.
+func (f *finder) knownShare(ctx context.Context, fl *fleet, e *episode) (float64, error) {
 	refused, err := f.readRoutes(ctx, fl.badSpans(e), periodOf(fl.readableOf(e)))
 	if err != nil || len(refused) == 0 {
-		return false, err
+		return 1, err
 	}
 	steps := e.cleanBaseline()
 	before := periodOf(fl.readable(steps[0], steps[len(steps)-1]+1, true))
 	key := "span." + e.code.key
 	known, err := f.readRoutes(ctx, fl.spansOfCalls(e, "kind = server", "("+key+" < 300 || "+key+` =~ "2..")`), before)
 	if err != nil || len(known) == 0 {
-		return false, err
+		return 1, err
 	}
 	if len(slices.Compact(slices.Sorted(slices.Values(known)))) > len(known)/2 { // paths begin with a name, such as a user's
-		return false, nil
+		return 1, nil
 	}
 	existed := tally.Count(refused, func(route string) bool { return slices.Contains(known, route) })
-	return float64(existed) < minKnownPaths*float64(len(refused)), nil
+	return float64(existed) / float64(len(refused)), nil
 }
 
 // readRoutes returns the guessed route of each of the newest spans of a query that has a path.
@@ -272,6 +319,19 @@ func (fl *fleet) isStray(entry *span) bool {
 	return !entry.failed && slices.ContainsFunc(fl.strays, func(e *episode) bool {
 		return e.service == entry.service && (e.role == whole || e.operation == entry.operation) && e.code.value == entry.code && e.isDuring(entry)
 	})
+}
+
+// unmarkNeededCalls clears episode.stray where requests fail with the refused calls. A service that begins to make a
+// further call also adds it on top of the usual ones.
+func (fl *fleet) unmarkNeededCalls(episodes []*episode) {
+	for _, e := range episodes {
+		if !e.stray {
+			continue
+		}
+		fatal := tally.Count(e.sampled, func(s *span) bool { return !s.failed && s.entry().failed && s.failsEntry() })
+		e.stray = fatal < minWitnesses
+	}
+	fl.strays = slices.DeleteFunc(fl.strays, func(e *episode) bool { return !e.stray })
 }
 
 // linkStrays links the strays and the surges that they are, and parts them from the other episodes. Strays neither

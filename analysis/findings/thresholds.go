@@ -136,6 +136,8 @@ const (
 	// back, that may have been the night.
 	calmSteps     = 5
 	maxSurgeSteps = 120
+	// It was as low if minReturnShare of it is left. A fall far below the level before a rise is a collapse.
+	minReturnShare = 0.7
 )
 
 const (
@@ -204,6 +206,11 @@ const (
 	// A count may be off by levelSigmas standard deviations by chance, and by levelDrift because users come and go.
 	levelSigmas = 3
 	levelDrift  = 0.2
+	// lackSigmas are enough if the number of refused calls agrees with that of the missing ones.
+	lackSigmas = 2.5
+	// Calls with less than steadyDispersion of the variance of independent ones come at a fixed pace, so that a smaller
+	// loss shows. Independent calls hardly ever look that steady for levelSteps.
+	steadyDispersion = 0.1
 	// Refused calls have replaced successful ones if replacedShare as many are missing. Their senders may try again.
 	replacedShare = 0.5
 	// exportDelay is how many seconds the SDKs hold a span back by default.
@@ -448,6 +455,8 @@ const (
 	// Demand may halve within minutes. If only collapseShare of the requests are left, the others probably fail before
 	// they reach anything that sends spans.
 	collapseShare = 0.25
+	// Making up for a failed call may take retryDelay seconds: a tenth of a second, and the error of its estimate.
+	retryDelay = 0.15
 	// Retries cannot make up for calls of which hopelessShare fail.
 	hopelessShare = 0.9
 )
