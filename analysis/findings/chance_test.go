@@ -9,6 +9,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/analysis/findings/tally"
+	"github.com/clewtrace/clew/loadgen"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -73,6 +74,31 @@ func TestEarlierSpikeHidesNoSurge(t *testing.T) {
 	newWorld(t).run(90, 1000, func(m, i int) *step {
 		return pick(i < 20 || m == -70 || m >= -5 && i < 80, server("web", 5), nil)
 	}).expect(true, "traffic web -5..")
+}
+
+// This is the traffic of clew load --replay --seed 7 --spans 90000 --window 2h, which has dips by chance.
+func TestThinGeneratedTrafficPagesNobody(t *testing.T) {
+	const window = 2 * time.Hour
+	cfg := loadgen.DefaultConfig()
+	cfg.Seed = 7
+	cfg.Spans = 90_000
+	cfg.SpansPerSecond = float64(cfg.Spans) / window.Seconds()
+	cfg.Origin = now.Add(-window)
+	g, err := loadgen.New(cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	w := newWorld(t)
+	for r, ok := g.Next(nil); ok; r, ok = g.Next(r.Body) {
+		if _, err := w.live.Append(r.Body, uint64(r.Clock)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	a, err := Find(t.Context(), w.querier, tenant.Single, Request{Start: cfg.Origin, End: cfg.Origin.Add(window), Causes: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	expectPages(t, a.Findings, "")
 }
 
 // Among thousands of services with a few random calls a minute, some have pauses at regular times.
