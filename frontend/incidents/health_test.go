@@ -181,12 +181,29 @@ func TestLimitOnBytesRemovesTheLeastSevere(t *testing.T) {
 		if got := titles(l.list(t.Context(), Query{})); !slices.Equal(got, []string{"8", "7", "6", "5", "4", "0"}) {
 			t.Errorf("the record has %q", got)
 		}
+		if h := l.list(t.Context(), Query{Limit: 3}); !slices.Equal(titles(h), []string{"8", "7", "0"}) || h.More != 3 {
+			t.Errorf("a short list has %q and %d more", titles(h), h.More)
+		}
 		l.wantLack(t.Context(), k, findings.LackIncidentLimit, false)
 		l.wantLogged("findings.max_bytes", 3)
 		if got := testutil.ToFloat64(k.limited.WithLabelValues(limitBytes)); got != 3 {
 			t.Errorf("the metric has %g rounds at the limit", got)
 		}
 	})
+}
+
+func TestNewMinorIncidentIsRemovedBeforeOldOutage(t *testing.T) {
+	now := time.Now()
+	endedAgo := func(ago time.Duration, severity findings.Severity) *record {
+		return &record{Incident: Incident{Until: now.Add(-ago).UnixMilli(), Finding: &findings.Finding{Severity: severity}}}
+	}
+	critical := endedAgo(2*keptWhole, findings.Critical)
+	major := endedAgo(2*time.Hour, findings.Major)
+	minor := endedAgo(time.Hour, findings.Minor)
+	s := &state{Incidents: []*record{critical, major, minor}}
+	if !slices.Equal(s.removable(now), []*record{minor, critical, major}) {
+		t.Error("want the minor incident removed first, and the new major one last")
+	}
 }
 
 func TestStalledDetectionIsReported(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 const (
 	// maxOpen limits the open incidents of a tenant, and so its alerts.
 	maxOpen = 100
-	// keptWhole is how long after its end an incident is not removed in favour of an older one that is more severe.
+	// keptWhole is how long after its end a major incident is not removed in favour of an older one that is more severe.
 	keptWhole = 24 * time.Hour
 )
 
@@ -79,11 +79,12 @@ func (r *record) reopen() {
 }
 
 // removable returns the incidents that may be removed to save bytes, in that order: the least severe first, and of
-// those the oldest. The incidents of the last day go last, because the time before a removed one is a gap of the record.
+// those the oldest. The incidents of the last day go last unless they are minor, because the time before a removed one is
+// a gap of the record.
 func (s *state) removable(now time.Time) []*record {
 	all := slices.DeleteFunc(slices.Clone(s.Incidents), func(r *record) bool { return r.isOpen() || r.isSent(now) })
 	worth := func(r *record) int {
-		if now.Sub(time.UnixMilli(r.Until)) < keptWhole {
+		if r.Finding.Severity != findings.Minor && now.Sub(time.UnixMilli(r.Until)) < keptWhole {
 			return rankOf(findings.Critical) + 1 + rankOf(r.Finding.Severity)
 		}
 		return rankOf(r.Finding.Severity)

@@ -73,13 +73,23 @@ func (k *Keeper) List(ctx context.Context, source frontend.Counter, tenants tena
 			}
 			h.Incidents = append(h.Incidents, r.Incident)
 		}
-		listsort.Sort(h.Incidents, func(a, b Incident) int { return cmp.Or(cmp.Compare(b.Since, a.Since), strings.Compare(a.ID, b.ID)) })
-		if more := len(h.Incidents) - q.Limit; more > 0 {
-			h.Incidents, h.More = slices.Delete(h.Incidents, q.Limit, len(h.Incidents)), h.More+more
-		}
+		h.cut(q.Limit)
 	}
 	h.Incomplete = h.Lacks.String()
 	return h, nil
+}
+
+// cut sorts the incidents, and keeps at most limit. Minor ones go first, so that they hide no harm, and then the oldest.
+func (h *History) cut(limit int) {
+	latestFirst := func(a, b Incident) int { return cmp.Or(cmp.Compare(b.Since, a.Since), strings.Compare(a.ID, b.ID)) }
+	if more := len(h.Incidents) - limit; more > 0 {
+		listsort.Sort(h.Incidents, func(a, b Incident) int {
+			return cmp.Or(listsort.FalseFirst(a.Finding.Severity == findings.Minor, b.Finding.Severity == findings.Minor), latestFirst(a, b))
+		})
+		h.Incidents = slices.Delete(h.Incidents, limit, len(h.Incidents))
+		h.More += more
+	}
+	listsort.Sort(h.Incidents, latestFirst)
 }
 
 // list returns the incidents of one tenant, and what they lack.

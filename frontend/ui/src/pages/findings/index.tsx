@@ -84,7 +84,7 @@ function Days({ history: h, filter, hasRange }: { history: History; filter: stri
         </section>
       ))}
       <p class="quiet">
-        {h.more ? `${plural(h.more, 'earlier incident')} not shown: choose a time range. ` : ''}
+        {h.more ? `${plural(h.more, 'earlier or minor incident')} not shown: choose a time range. ` : ''}
         {h.retention > 0 ? `Incidents are kept for ${kept}` : 'Incidents are not kept (limits.findings.retention)'}
         {h.notify ? ', and sent as alerts.' : '. To have them sent as alerts, set limits.findings.notify.'}
       </p>
