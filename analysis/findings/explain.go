@@ -140,6 +140,9 @@ func (f *finder) explain(ctx context.Context, found *Finding) error {
 			found.Message = cmp.Or(v.thrown.exception.message, v.thrown.exception.class)
 			failure = ""
 		}
+	} else if g.timeout() != nil && d.HaveMessages() {
+		message, _ := d.Message()
+		found.Message = shortened(message)
 	}
 	if err := f.findStatement(ctx, found, during); err != nil {
 		return err

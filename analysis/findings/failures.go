@@ -36,7 +36,7 @@ func (j *judge) failureIn(call *span) (v verdict, ok bool) {
 	v.beside = deepest != first && v.place != first.place
 	v.thrown = j.exceptionBelow(at)
 	timeout := j.timeoutOf(cmp.Or(v.thrown, at))
-	unreachable := v.unanswered || deepest.isCallStage || at.neverConnected
+	unreachable := v.unanswered || deepest.isCallStage || at.neverConnected()
 	switch callee := at.callee(); {
 	// A call that begins when the time is up reaches nobody either.
 	case timeout != nil && (!unreachable || at.duration < timeout.duration/2):
@@ -55,7 +55,7 @@ func (j *judge) failureIn(call *span) (v verdict, ok bool) {
 
 // isNewFailure reports whether a span has failed, and does not usually.
 func (j *judge) isNewFailure(s *span) bool {
-	return s.wentWrong() && !j.isUsual(s, (*span).wentWrong, j.usualFailures)
+	return s.wentWrong() && !j.isUsual(trouble{identity: s.identity})
 }
 
 // deepestFailure returns the deepest new failure below a call, or else the call if it has failed, or nil.
@@ -88,18 +88,31 @@ func (j *judge) failureBeside(cut *span) *span {
 	return nil
 }
 
-// isUsual reports whether the operation of a span has some trouble about as often as before, as a cache has misses.
-// known holds the earlier results for that trouble.
-func (j *judge) isUsual(s *span, trouble func(*span) bool, known map[identity]bool) bool {
-	usual, ok := known[s.identity]
+// trouble is the failures of an operation, or its exceptions of one class.
+type trouble struct {
+	identity
+	isException bool
+	class       string
+}
+
+func (t trouble) showsIn(s *span) bool {
+	if t.isException {
+		return s.hasException() && s.exception.class == t.class
+	}
+	return s.wentWrong()
+}
+
+// isUsual reports whether some trouble is about as frequent as before, as the misses of a cache are.
+func (j *judge) isUsual(t trouble) bool {
+	usual, ok := j.usualTroubles[t]
 	if !ok {
 		share := func(when func(*span) bool) float64 {
-			alike := those(j.ofCalls[s.identity], when)
-			return float64(tally.Count(alike, trouble)) / float64(max(len(alike), 1))
+			alike := those(j.ofCalls[t.identity], when)
+			return float64(tally.Count(alike, t.showsIn)) / float64(max(len(alike), 1))
 		}
 		before := share(j.isBefore)
 		usual = before >= minUsualTrouble && share(j.isDuring) < min(errorFactor*before, before+largeErrorShare)
-		known[s.identity] = usual
+		j.usualTroubles[t] = usual
 	}
 	return usual
 }
@@ -126,7 +139,7 @@ func (s *span) threw() bool {
 // exceptionBelow returns the outermost span that threw an unusual exception at a failed one, or nil.
 func (j *judge) exceptionBelow(failure *span) *span {
 	for s := range failure.below {
-		if s.threw() && !j.isUsual(s, (*span).hasException, j.usualExceptions) {
+		if s.threw() && !j.isUsual(trouble{identity: s.identity, isException: true, class: s.exception.class}) {
 			return s
 		}
 	}
@@ -136,8 +149,10 @@ func (j *judge) exceptionBelow(failure *span) *span {
 var (
 	// timeoutCodes are the statuses of HTTP and gRPC for a call that was cancelled or ran out of time.
 	timeoutCodes = []string{"408", "499", "504", "1", "4", "CANCELLED", "DEADLINE_EXCEEDED"}
-	// connectTimeout matches the errors of calls that never got a connection. No convention tells them from other timeouts.
-	connectTimeout = regexp.MustCompile(`(?i)\bdial|connect(ion)?[ _]?e?time`)
+	// unavailableCodes are the status of gRPC for a server that cannot be reached.
+	unavailableCodes = []string{"14", "UNAVAILABLE"}
+	// connecting matches the errors of attempts to connect. Outside gRPC, no convention tells them from other timeouts.
+	connecting = regexp.MustCompile(`(?i)\bdial|connect(ion)?[ _]?e?time|(^| )connect(ing)?($|[ :])|connection (to|attempt)\b.* failed`)
 )
 
 // errorFields are those that readError needs.
@@ -151,15 +166,25 @@ func (s *span) readError(name, text string) {
 	text = shortened(text)
 	s.errorText = cmp.Or(s.errorText, text)
 	switch name {
+	case semconv.ErrorType:
+		s.errorType = text
 	case semconv.ExceptionType:
 		s.exception.class = text
 	case semconv.ExceptionMessage:
 		s.exception.message = text
 	}
-	if spans.SaysGivingUp(text) {
-		s.saysGivingUp = true
-		s.neverConnected = s.neverConnected || connectTimeout.MatchString(text)
+	s.saysGivingUp = s.saysGivingUp || spans.SaysGivingUp(text)
+}
+
+// neverConnected reports whether a span gave up before it had a connection.
+func (s *span) neverConnected() bool {
+	if !s.saysGivingUp || s.callee() != nil {
+		return false
 	}
+	if s.kind == kindClient && slices.Contains(unavailableCodes, s.code) {
+		return true
+	}
+	return slices.ContainsFunc([]string{s.errorType, s.exception.class, s.errorText, s.exception.message}, connecting.MatchString)
 }
 
 // gaveUp reports whether a span has stopped waiting: its error says so, or it has failed while its callee went on.
@@ -189,19 +214,27 @@ func (j *judge) timeoutOf(failure *span) *span {
 	}
 }
 
-// target identifies the spans of one operation and address.
+// target identifies the spans of one operation, address and callee.
 type target struct {
 	identity
 	address part
+	callee  traffic.Service
 }
 
-// isOverdue reports whether a span took longer than overduePercentile of its kind did before, and clearly longer than most.
+// isOverdue reports whether a span or its callee took unusually long. A tight timeout keeps the span itself short.
 func (j *judge) isOverdue(s *span) bool {
-	key := target{s.identity, s.address}
+	callee := s.callee()
+	return j.tookLong(s) || callee != nil && callee.duration > s.duration && j.tookLong(callee)
+}
+
+// tookLong reports whether a span took longer than overduePercentile of its kind did before, and clearly longer than most.
+func (j *judge) tookLong(s *span) bool {
+	key := target{s.identity, s.address, s.place.callee}
 	limit, known := j.usualLimits[key]
 	if !known {
 		var times []float64
-		for _, o := range preferring(j.earlierSuccesses(s), s.hasAddressOf) {
+		hasCallee := func(o *span) bool { return key.callee.Name == "" || o.place.callee == key.callee }
+		for _, o := range preferring(preferring(j.earlierSuccesses(s), hasCallee), s.hasAddressOf) {
 			times = append(times, float64(o.duration))
 		}
 		slices.Sort(times)

@@ -83,11 +83,12 @@ func TestBlameForACrashLoop(t *testing.T) {
 func TestBlameForAnException(t *testing.T) {
 	pay := func(broken bool) *step { return server("pay", 20).throwing(broken, "nil map") }
 	for name, call := range map[string]func(broken bool) *step{
-		"no status":      func(broken bool) *step { return client(1, pay(broken)) },
-		"no route":       func(broken bool) *step { return client(1, named(pick(broken, "POST", "POST /pay"), pay(broken))) },
-		"status 200":     func(broken bool) *step { return client(1, pay(broken).with("http.response.status_code", 200)) },
-		"an inner span":  func(broken bool) *step { return client(1, server("pay", 5, inside().throwing(broken, "nil map"))) },
-		"behind a proxy": func(broken bool) *step { return client(1, envoy("envoy", 1, pay(broken))) },
+		"no status":            func(broken bool) *step { return client(1, pay(broken)) },
+		"no route":             func(broken bool) *step { return client(1, named(pick(broken, "POST", "POST /pay"), pay(broken))) },
+		"status 200":           func(broken bool) *step { return client(1, pay(broken).with("http.response.status_code", 200)) },
+		"an inner span":        func(broken bool) *step { return client(1, server("pay", 5, inside().throwing(broken, "nil map"))) },
+		"behind a proxy":       func(broken bool) *step { return client(1, envoy("envoy", 1, pay(broken))) },
+		"beside a handled one": func(broken bool) *step { return client(1, pay(broken).throwing(!broken, "cache miss")) },
 		"in a mesh": func(broken bool) *step {
 			call := istio("web", 1, pay(broken))
 			call.children[0].failing(broken, "reset").children[0].failing(broken, "reset")
@@ -142,6 +143,17 @@ func TestBlameForTimeouts(t *testing.T) {
 			call := client(1, server("pay", ms(broken)).throwing(broken, "broken pipe")).failing(broken, "?")
 			call.timeout = 300 * time.Millisecond
 			return call
+		}},
+		"a tight timeout": {call: func(broken bool) *step {
+			call := deadline(broken, server("pay", ms(broken)))
+			call.timeout = 40 * time.Millisecond
+			return call
+		}},
+		"the operation also has a slower callee": {call: func(broken bool) *step {
+			return inside(client(1, server("report", 900)), deadline(broken, server("pay", ms(broken))))
+		}},
+		"not if it is unavailable": {want: "errors web bank dependency", call: func(broken bool) *step {
+			return peer("bank", ms(broken)).failing(broken, "i/o timeout").with("rpc.grpc.status_code", pick(broken, 14, 0))
 		}},
 		"a query finds the time used up": {call: func(broken bool) *step {
 			return deadline(broken, server("pay", ms(broken), query(1).failing(broken, "canceled")))
@@ -201,5 +213,36 @@ func TestExceptionInsideAFailedCallIsQuoted(t *testing.T) {
 	}}.check(t)
 	if f.Message != "nil map" {
 		t.Error(f.Summary)
+	}
+}
+
+func TestWordingOfOneFault(t *testing.T) {
+	for name, api := range map[string]func(fails, isFirst bool) *step{
+		"errors api own": func(fails, isFirst bool) *step {
+			return server("api", 10).failing(fails, pick(isFirst, "no rate for 'acme'", "no rate for 'globex'"))
+		},
+		"errors api pg dependency": func(fails, isFirst bool) *step {
+			return server("api", 10, query(3).failing(fails, pick(isFirst, "connection refused", "unexpected EOF")))
+		},
+	} {
+		w := newWorld(t).run(20, 20, func(m, _ int) *step { return behindWeb(api(m >= -8 && m != -4, m < -4)) })
+		w.expect(true, name+" -8..")
+	}
+}
+
+func TestLateErrorsOfADatabase(t *testing.T) {
+	for message, kind := range map[string]string{
+		"Timeout connecting to server":                       "errors",
+		"connection to server at pg failed: timeout expired": "errors",
+		"Transaction aborted: deadlock":                      "errors",
+		"The operation was aborted":                          "slow",
+		"read from connect.example.test timed out":           "slow",
+	} {
+		w := newWorld(t).run(12, 20, func(m, _ int) *step {
+			return server("api", 5, query(pick(m >= -4, 1000.0, 3)).failing(m >= -4, message)).passing()
+		})
+		if f := w.expect(true, kind+" api pg dependency -4..")[0]; f.Message != message {
+			t.Errorf("%q is not quoted: %s", message, f.Summary)
+		}
 	}
 }

@@ -35,16 +35,15 @@ type verdict struct {
 type judge struct {
 	*sample
 	*episode
-	usualTimes      map[visit]float64
-	usualFailures   map[identity]bool
-	usualExceptions map[identity]bool
-	usualLimits     map[target]float64
-	shifts          map[place]shift
+	usualTimes    map[visit]float64
+	usualTroubles map[trouble]bool
+	usualLimits   map[target]float64
+	shifts        map[place]shift
 }
 
 func newJudge(sm *sample, e *episode) *judge {
-	return &judge{sample: sm, episode: e, usualTimes: map[visit]float64{}, usualFailures: map[identity]bool{},
-		usualExceptions: map[identity]bool{}, usualLimits: map[target]float64{}, shifts: map[place]shift{}}
+	return &judge{sample: sm, episode: e, usualTimes: map[visit]float64{}, usualTroubles: map[trouble]bool{},
+		usualLimits: map[target]float64{}, shifts: map[place]shift{}}
 }
 
 // decide records in the episode what some of its bad calls show.

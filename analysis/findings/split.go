@@ -3,13 +3,13 @@ package findings
 import (
 	"cmp"
 	"context"
+	"regexp"
 	"slices"
-	"strings"
 	"time"
-	"unicode"
 
 	"github.com/clewtrace/clew/analysis/findings/tally"
 	"github.com/clewtrace/clew/analysis/significance"
+	"github.com/clewtrace/clew/engine/errorkind"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -49,7 +49,7 @@ func (j *judge) clueIn(call *span) clue {
 	return clue{call: call, at: v.at, values: [traits]string{
 		culprit:  v.culprit(),
 		site:     string(v.Origin) + " " + v.at.operation,
-		wording:  v.at.code + " " + withoutValues(v.at.errorText),
+		wording:  Wording(v.Origin, v.at.code, v.at.errorText),
 		instance: v.at.instance,
 	}}
 }
@@ -62,10 +62,29 @@ func (v *verdict) culprit() string {
 	return "service " + cmp.Or(v.callee, v.service).String()
 }
 
-// withoutValues drops the words of a message that have digits, such as IDs and addresses.
+var (
+	// quotedName matches one quoted word in a sentence. A longer quote, or one in JSON, may be the error itself.
+	quotedName = regexp.MustCompile(`(\w[ =])('[^' ]+'|"[^" ]+")`)
+	// socketError matches what operating systems say of a peer that is gone.
+	socketError = regexp.MustCompile(`(?i)conn(ection )?(refused|reset)|broken pipe|\b(EPIPE|EOF)\b`)
+)
+
+// Wording returns what the errors of one fault have in common. All calls without an answer have the same, because
+// their errors only tell at which moment the peer went away.
+func Wording(origin Origin, code, message string) string {
+	if origin == Wait || origin == Dependency && socketError.MatchString(message) {
+		return "no answer"
+	}
+	return code + " " + withoutValues(message)
+}
+
+// withoutValues replaces the numbers, IDs, addresses and quoted names in a message.
 func withoutValues(message string) string {
-	hasDigit := func(word string) bool { return strings.ContainsFunc(word, unicode.IsDigit) }
-	return strings.Join(slices.DeleteFunc(strings.Fields(message), hasDigit), " ")
+	if message == "" {
+		return ""
+	}
+	template := errorkind.OfFailure(&errorkind.Span{StatusMessage: message}).Message
+	return quotedName.ReplaceAllString(template, "${1}"+errorkind.Gap)
 }
 
 // maySplit reports whether an episode can have two faults that traces tell apart.
@@ -160,6 +179,9 @@ func (c *cutter) evidenceOfCut(before, after []clue) (evidence float64) {
 	compared := traits
 	if !c.recoversBetween(last, next) {
 		compared = culprit + 1
+		if sparesVersions(before, after) || sparesVersions(after, before) {
+			compared = wording + 1
+		}
 		if min(last.start-before[0].call.start, after[len(after)-1].call.start-next.start) < int64(minPhase) {
 			return 0
 		}

@@ -59,8 +59,9 @@ type span struct {
 	callsStore  bool // a database, cache or queue
 	isRPC       bool
 	exception   exception
-	// saysGivingUp is set if its error is a timeout or a cancellation, and neverConnected if that came before a connection.
-	saysGivingUp, neverConnected bool
+	errorType   string
+	// saysGivingUp is set if its error is a timeout or a cancellation.
+	saysGivingUp bool
 	// decides is set if its failure is that of its request, whatever the spans above it say, as in GraphQL.
 	decides bool
 	// errorText is the first that it has of errorFields, and instance its pod or host.

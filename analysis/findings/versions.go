@@ -10,6 +10,7 @@ import (
 
 	"github.com/clewtrace/clew/analysis/differences"
 	"github.com/clewtrace/clew/analysis/findings/tally"
+	"github.com/clewtrace/clew/analysis/significance"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/semconv"
@@ -74,18 +75,26 @@ func (f *finder) failingVersion(ctx context.Context, fl *fleet, e *episode) (str
 		}
 	}
 	from, to := fl.readableOf(e)
-	start := fl.line.time(e.from)
+	start, _ := e.cuts.narrow(fl.line.time(e.from), to)
 	read := periodOf(start.Add(-maxGapSteps*time.Minute), start.Add(min(to.Sub(from), comparedMinutes*time.Minute)))
 	counts, err := f.countByVersion(ctx, spansOf(e.senders(), conditions...), read)
 	if err != nil {
 		return "", err
 	}
 	for _, version := range slices.Sorted(maps.Keys(counts)) {
-		if version != "" && counts.failsAlone(version, usual.StoredErrors/max(usual.StoredCalls, 1)) {
+		if version != "" && counts.failsAlone(version, read.tickAt(start), usual.StoredErrors/max(usual.StoredCalls, 1)) {
 			return version, nil
 		}
 	}
 	return "", nil
+}
+
+func (p period) tick() time.Duration {
+	return time.Duration((p.to-p.from)/versionTicks).Truncate(time.Second) + time.Second
+}
+
+func (p period) tickAt(t time.Time) int {
+	return int(min(max(t.Sub(time.Unix(0, int64(p.from)))/p.tick(), 0), versionTicks-1))
 }
 
 // outcomes counts stored calls, and the failed ones among them, by tick.
@@ -100,14 +109,12 @@ func (f *finder) countByVersion(ctx context.Context, calls string, p period) (ve
 	if err != nil {
 		return nil, err
 	}
-	tick := time.Duration((p.to-p.from)/versionTicks).Truncate(time.Second) + time.Second
-	a, err := f.source.QueryMetrics(ctx, f.tenant, &traceql.MetricsRequest{Query: query, Start: p.from, End: p.to, Step: uint64(tick)})
+	a, err := f.source.QueryMetrics(ctx, f.tenant, &traceql.MetricsRequest{Query: query, Start: p.from, End: p.to, Step: uint64(p.tick())})
 	if err != nil {
 		return nil, err
 	}
 	f.addCompleteness(&a.Completeness.Completeness)
 	counts := versionCounts{}
-	start := time.Unix(0, int64(p.from))
 	for _, series := range a.Series {
 		var version string
 		var hasFailed bool
@@ -122,7 +129,7 @@ func (f *finder) countByVersion(ctx context.Context, calls string, p period) (ve
 			counts[version] = new(outcomes)
 		}
 		for _, point := range series.Points {
-			at := min(max(time.UnixMilli(point.Time).Sub(start)/tick, 0), versionTicks-1)
+			at := p.tickAt(time.UnixMilli(point.Time))
 			counts[version].calls[at] += point.Value
 			if hasFailed {
 				counts[version].failures[at] += point.Value
@@ -133,11 +140,16 @@ func (f *finder) countByVersion(ctx context.Context, calls string, p period) (ve
 }
 
 // failsAlone reports whether a version has the failures beyond the usual share, and others succeeded meanwhile.
-func (c versionCounts) failsAlone(version string, usual float64) bool {
-	own := c[version]
+// start is the first tick of the episode.
+func (c versionCounts) failsAlone(version string, start int, usual float64) bool {
+	own := *c[version]
 	others := c.without(version)
-	added := tally.Total(own.failures[:]) - usual*tally.Total(own.calls[:])
-	expected := usual * tally.Total(others.calls[:])
+	// What has hit the others before the start is another fault.
+	first := lastPositive(others.failures[:start+1]) + 1
+	clear(own.failures[:first])
+	clear(others.failures[:first])
+	added := tally.Total(own.failures[:]) - usual*tally.Total(own.calls[first:])
+	expected := usual * tally.Total(others.calls[first:])
 	if tally.Total(others.failures[:]) > expected+otherFailureSigmas*math.Sqrt(expected)+maxOtherFailures*added {
 		return false
 	}
@@ -170,4 +182,20 @@ func (c versionCounts) without(version string) (all outcomes) {
 		}
 	}
 	return all
+}
+
+// sparesVersions reports whether some clues are about the calls of one version to a dependency, while others are about
+// more versions. Another error is then another fault, even without a pause.
+func sparesVersions(some, others []clue) bool {
+	at := some[len(some)/2].at
+	if at == nil || at.version == "" || at.place.Origin != Dependency {
+		return false
+	}
+	inOther := func(c clue) bool { return c.at != nil && c.at.service == at.service && c.at.version != at.version }
+	here := float64(tally.Count(some, inOther))
+	there := float64(tally.Count(others, inOther))
+	if here > maxOtherFailures*float64(len(some)) || there <= maxOtherFailures*float64(len(others)) {
+		return false
+	}
+	return significance.Evidence(there, float64(len(others)), here, float64(len(some))) >= minVersionEvidence
 }

@@ -71,3 +71,20 @@ func TestFailedCallsOfOneVersion(t *testing.T) {
 		})
 	}
 }
+
+func TestBadVersionBesideAnOutage(t *testing.T) {
+	for name, c := range map[string]struct {
+		canary, from, to int
+		want             string
+	}{
+		"after it":  {-5, -10, -6, "errors api pg own -5..; errors api pg dependency -10..-6"},
+		"before it": {-25, -5, 0, "errors api pg dependency -5..; errors api pg own -25..-5"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			newWorld(t).run(20-c.canary, 40, func(m, i int) *step {
+				isNew := m >= c.canary && i%2 == 0
+				return inVersion(isNew, query(3).failing(isNew, "no such column").failing(between(m, c.from, c.to), "refused"))
+			}).expect(true, c.want)
+		})
+	}
+}

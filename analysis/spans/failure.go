@@ -52,7 +52,9 @@ var (
 	Failed     = errorkind.Failed
 )
 
-var givingUp = regexp.MustCompile(`(?i)time[ d_-]*out|deadline|cancel|abort|interrupt`)
+// "Aborted" and "interrupted" count only for the call itself: transactions and connections end so for other reasons.
+var givingUp = regexp.MustCompile(`(?i)time[ d_-]*out|deadline|cancel|abort_?e(rr|xception)|interrupted(io)?exception|` +
+	`(operation|request|execution) (was )?(aborted|interrupted)`)
 
 // SaysGivingUp reports whether the type or the message of an error is that of a timeout or a cancellation.
 func SaysGivingUp(text string) bool { return givingUp.MatchString(text) }

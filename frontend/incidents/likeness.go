@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"github.com/clewtrace/clew/analysis/findings"
-	"github.com/clewtrace/clew/engine/errorkind"
 )
 
 // likeness says whether two findings in one place look like one fault, whatever their times.
@@ -20,15 +19,17 @@ const (
 )
 
 func likenessOf(a, b *findings.Finding) likeness {
-	hasOtherText := differ(messageOf(a), messageOf(b)) || differ(a.StatusCode, b.StatusCode)
-	if !haveSameKind(a, b) || hasOtherText || affectOtherCalls(a, b) {
+	if !haveSameKind(a, b) || differ(a.StatusCode, b.StatusCode) || affectOtherCalls(a, b) {
 		return different
 	}
 	if slices.Contains(compareCauses(a, b), alike) {
 		return alike
 	}
+	if haveOtherErrors(a, b) {
+		return different
+	}
 	hasOwnCause := len(causesOf(a)) > 0 && b.AttributesCompared || len(causesOf(b)) > 0 && a.AttributesCompared
-	sharesMessage := a.Message != "" && b.Message != ""
+	sharesMessage := hasError(a) && hasError(b)
 	if hasOwnCause || a.Operation != b.Operation && !sharesMessage || differ(a.Origin, b.Origin) {
 		return unconfirmed
 	}
@@ -58,12 +59,17 @@ func nameEachOther(a, b *findings.Finding) bool {
 	return slices.Contains(a.Services(), b.Service) || slices.Contains(b.Services(), a.Service)
 }
 
-// messageOf returns the error message of a finding without its numbers, IDs and addresses.
-func messageOf(f *findings.Finding) string {
-	if f.Message == "" {
-		return ""
+// hasError reports whether the message of a finding says what is wrong. That of slow calls only says who gave up.
+func hasError(f *findings.Finding) bool { return f.Message != "" && f.Kind != findings.Slow }
+
+// haveOtherErrors reports whether the messages of two findings differ. Equal texts never do, although the
+// origin may have moved.
+func haveOtherErrors(a, b *findings.Finding) bool {
+	if !hasError(a) || !hasError(b) {
+		return false
 	}
-	return errorkind.OfFailure(&errorkind.Span{StatusMessage: f.Message}).Message
+	hasOtherText := findings.Wording(findings.Own, "", a.Message) != findings.Wording(findings.Own, "", b.Message)
+	return hasOtherText && findings.Wording(a.Origin, "", a.Message) != findings.Wording(b.Origin, "", b.Message)
 }
 
 // causesOf leaves out what changed in all calls as a finding began, because a return of the fault cannot show that.

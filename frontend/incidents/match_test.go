@@ -32,6 +32,8 @@ func sketch(text string) *findings.Finding {
 			f.Operation = value
 		case "message":
 			f.Message = value
+		case "origin":
+			f.Origin = findings.Origin(value)
 		case "kind":
 			f.Kind = findings.Kind(value)
 		case "severity":
@@ -92,6 +94,10 @@ func TestWhichFindingsAreOneIncident(t *testing.T) {
 		"and parted again":         {"4: pay 0..3 message=a | 5: pay 0.. | 6: pay 4.., pay 0..3 message=a | 7: pay 4.. message=b", "0: pay 0..3 message=a | 4: pay 4.. message=b"},
 		"a worse return":           {"4: pay 0..3 | 5: pay 4.. severity=critical", "0: pay 4.. severity=critical"},
 		"a return of a range":      {"4: pay 0..3 size=>=90 | 9: pay 5.. size=>=95", "0: pay 5.. size=>=95"},
+		"a crash loop":             {"4: pay 0..3 origin=wait message=a | 6: pay 5.. origin=wait message=b", "0: pay 5.. origin=wait message=b"},
+		"that of a database":       {"4: pg 0..3 origin=dependency message=ECONNRESET | 6: pg 5.. origin=dependency message=EOF", "0: pg 5.. origin=dependency message=EOF"},
+		"a crash, then a bug":      {"4: pay 0..3 origin=wait message=a | 6: pay 5.. origin=own message=b", "0: pay 0..3 origin=wait message=a | 5: pay 5.. origin=own message=b"},
+		"one cause, two errors":    {"4: pay 0..3 version=2 message=a | 6: pay 5.. version=2 message=b", "0: pay 5.. version=2 message=b"},
 		"a late return":            {"5: pay 0..3 | 9: pay 9..", "0: pay 0..3 | 9: pay 9.."},
 		"one pod, and then all":    {"4: pay 0..3 pod=a | 6: pay 5.. | 8: pay 5..", "0: pay 0..3 pod=a | 5: pay 5.."},
 		"the callee is next":       {"3: web 0..3 | 4: pay 2.. caller=web", "0: web 0..3 | 2: pay 2.. caller=web"},
