@@ -65,7 +65,7 @@ func (f *Figures) errorShare() float64 { return float64(f.Errors) / float64(f.Ca
 const minRateFactor = 1.5
 
 func changeOfRate(c *counts, h *Health, periods [2]extent) *Change {
-	if h.Before == nil {
+	if h.Before == nil || !periods[1].hasTraffic {
 		return nil
 	}
 	weight := traffic.CallScale(&c[0].Sample, &c[1].Sample).Good

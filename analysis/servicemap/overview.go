@@ -68,6 +68,7 @@ type Overview struct {
 	window     Window
 	reader     *traffic.Reader
 	first      rollups.Minute // of the first point of any series
+	opening    Presence       // in the points at first
 	services   map[rollups.Key]*serviceTrack
 	operations map[rollups.Key]*operationTrack // nil if they are not wanted
 
@@ -120,7 +121,13 @@ func (o *Overview) Add(series []rollups.Series) {
 		rows := map[*track][]*rollups.Series{}
 		for i := range part {
 			s := &part[i]
-			o.first = min(o.first, s.Points[0].Minute)
+			if s.Points[0].Minute < o.first {
+				o.first = s.Points[0].Minute
+				o.opening = 0
+			}
+			if s.Points[0].Minute == o.first {
+				o.opening.Add(&s.Points[0])
+			}
 			service := o.addToService(s)
 			if s.Role == derived.RoleRequest {
 				rows[service] = append(rows[service], s)
@@ -170,8 +177,11 @@ func (o *Overview) addToOperation(s *rollups.Series) *track {
 // since then.
 func (o *Overview) First() rollups.Minute { return o.first }
 
+// MayBeginWithStrays reports whether the spans at First are too few or too long to be the beginning of traffic.
+func (o *Overview) MayBeginWithStrays() bool { return !o.opening.IsSure() }
+
 // SetFirst corrects First after the last Add. The tenant may have earlier spans that belong to no row, and its
-// first span may be late in its point.
+// first span may be a stray, or late in its point.
 func (o *Overview) SetFirst(m rollups.Minute) { o.first = m }
 
 // addCalls adds all series of some steps to the totals of both periods.

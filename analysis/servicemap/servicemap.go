@@ -67,7 +67,7 @@ type Rollups struct {
 	// traffic.ByService and traffic.StageFields. Both are from a traffic.Reader.
 	Edges, Services []rollups.Series
 	Now, Before     Window
-	// First is the minute of the first span in either period. Rates are over the time since then.
+	// First is the Beginning of the traffic in the two periods. Rates are over the time since then.
 	First rollups.Minute
 }
 

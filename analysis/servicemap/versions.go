@@ -95,8 +95,8 @@ type Version struct {
 	Query string `json:"query"`
 	// Condition is the TraceQL condition that a span has the version, or has it as its revision.
 	Condition string `json:"condition"`
-	// Against names the baseline: the version that this one has replaced in its environment. Versions that ran from
-	// the start have the busiest of them as their baseline, and that one has none. Differences lists the operations
+	// Against names the baseline: the version that this one has replaced in its environment. A version that ran from
+	// the start has the busiest older one as its baseline, and the oldest has none. Differences lists the operations
 	// in which this version differs from its baseline.
 	Against     *string      `json:"against,omitempty"`
 	Differences []Difference `json:"differences"`
@@ -119,6 +119,7 @@ type versionsByName map[string]*versionCalls
 
 type versionCalls struct {
 	first, last rollups.Minute
+	age         rollups.Minute // how long before the range FindAges has seen it
 	activity    Activity
 	requests    total
 	// isRevision is set if sidecars have it as their revision, and inApplication if an application's spans have it.
@@ -236,15 +237,15 @@ func (vs versionsByName) list(w Window, environment string, most int) (list []Ve
 		seen := Window{From: v.first, To: min(v.last+rollups.Minute(w.Step), w.To), Now: w.Now}
 		list = append(list, Version{Name: name, Environment: environment, First: v.first.Time().UnixMilli(), Last: v.last.Time().UnixMilli(), Figures: figuresOf(&v.requests, seen.since(v.first)), Differences: []Difference{}})
 	}
-	listsort.Stable(list, func(a, b Version) int { return cmp.Or(cmp.Compare(a.First, b.First), cmp.Compare(b.Calls, a.Calls)) })
+	listsort.Stable(list, vs.oldestFirst)
 	if omitted = max(len(list)-most, 0); omitted > 0 {
 		list = slices.Delete(list, 1, 1+omitted)
 	}
 	for i := 1; i < len(list); i++ {
 		v := &list[i]
 		against, found := timeline.Replaced(v.Name, vs[v.Name].first)
-		if !found {
-			against = list[0].Name
+		if !found || vs[v.Name].age > 0 {
+			against = slices.MaxFunc(list[:i], func(a, b Version) int { return cmp.Compare(a.Calls, b.Calls) }).Name
 		}
 		v.Against, v.Differences = &against, differences(vs[v.Name], vs[against])
 	}

@@ -116,11 +116,17 @@ func (a *api) readGraph(ctx context.Context, t tenant.ID, in *servicemap.Rollups
 		}
 	}
 	in.Edges = slices.DeleteFunc(in.Edges, isProbe)
-	if slices.ContainsFunc(in.Services, func(s rollups.Series) bool { return s.Points[0].Minute == in.First }) {
+	var opening servicemap.Presence
+	for i := range in.Services {
+		if p := &in.Services[i].Points[0]; p.Minute == in.First {
+			opening.Add(p)
+		}
+	}
+	if opening.IsSure() {
 		return nil
 	}
 	// The tenant has only begun to send spans.
-	first, err := a.firstTraffic(ctx, t, in.Now.WithBefore(), out)
+	first, err := a.firstTraffic(ctx, t, in.Now.WithBefore(), in.Now.To, out)
 	if first < in.Now.To {
 		in.First = first
 	}

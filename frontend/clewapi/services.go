@@ -94,13 +94,16 @@ func (a *api) services(r *http.Request, t tenant.ID) (answerer, error) {
 	if err != nil {
 		return nil, err
 	}
-	// As on the map, rates are over the time since the tenant's first span.
-	if early := units.WithBefore(); o.First() > early.From {
-		early.To = min(o.First()+rollups.Minute(w.Step), w.To)
+	// As on the map, rates are over the time since the tenant's traffic began.
+	if early := units.WithBefore(); o.First() > early.From || o.MayBeginWithStrays() {
+		likelyBy := min(o.First()+rollups.Minute(w.Step), w.To)
 		if !one { // the list has all spans
 			early.From = o.First()
+			if o.MayBeginWithStrays() {
+				likelyBy = w.To
+			}
 		}
-		first, err := a.firstTraffic(r.Context(), t, early, &out.answer)
+		first, err := a.firstTraffic(r.Context(), t, early, likelyBy, &out.answer)
 		if err != nil {
 			return nil, err
 		}

@@ -188,3 +188,57 @@ func TestVersions(t *testing.T) {
 		t.Errorf("without a service: %d %s", w.Code, w.Body)
 	}
 }
+
+func TestNewerVersionIsJudged(t *testing.T) {
+	for _, c := range []struct {
+		older, newer string
+		deployed     int // in minutes after fleetStart
+	}{
+		{"f3a9", "07bc", -30},
+		{"2.0", "1.9", -100},
+		{"1.9.0", "1.10.0", -200}, // both are as old as the data
+	} {
+		var spans []fleetSpan
+		for minute := -200; minute < 20; minute++ {
+			s := fleetSpan{service: "shop", name: "get", version: c.older, kind: ptrace.SpanKindServer, at: fleetStart.Add(time.Duration(minute) * time.Minute)}
+			if minute != 0 { // so the newer one is the first in the range
+				spans = append(spans, s)
+			}
+			if minute >= c.deployed {
+				s.version = c.newer
+				spans = append(spans, s, s)
+			}
+		}
+		got := askFleet[versionsAnswer](t, serveFleet(t, spans, fleetStart.Add(time.Hour)), "/api/clew/versions?service=shop", 0).Versions
+		if len(got) != 2 || got[0].Against != nil || got[1].Name != c.newer || *got[1].Against != c.older {
+			t.Errorf("%+v: %+v", c, got)
+		}
+	}
+}
+
+func TestStraySpansDoNotChangeRates(t *testing.T) {
+	var steady []fleetSpan
+	for second := -1200; second < 1200; second++ {
+		steady = append(steady, fleetSpan{service: "web", name: "get", kind: ptrace.SpanKindServer, at: fleetStart.Add(time.Duration(second) * time.Second)})
+	}
+	for name, c := range map[string]struct {
+		from, at int64 // in minutes after fleetStart
+		took     time.Duration
+		n        int
+	}{
+		"a trial":             {-15, -45, time.Millisecond, 3},
+		"in the first minute": {-15, -50, time.Hour, 1},
+		"many streams":        {-40, -95, 90 * time.Minute, 25},
+	} {
+		stray := fleetSpan{service: "feed", name: "watch", kind: ptrace.SpanKindServer, at: fleetStart.Add(time.Duration(c.at) * time.Minute), took: c.took}
+		h := serveFleet(t, append(slices.Repeat([]fleetSpan{stray}, c.n), steady...), fleetStart.Add(time.Hour))
+		for _, route := range []string{"services?", "services?service=web", "graph?"} {
+			got := askFleet[struct{ Services, Nodes []servicemap.Row }](t, h, "/api/clew/"+route, c.from)
+			rows := slices.Concat(got.Services, got.Nodes)
+			web := rows[slices.IndexFunc(rows, func(r servicemap.Row) bool { return r.Name == "web" })]
+			if web.Change != nil || web.New || web.Now.Rate != 1 || web.Before != nil && web.Before.Rate != 1 {
+				t.Errorf("%s, %s: %+v, before %+v", name, route, web.Health, web.Before)
+			}
+		}
+	}
+}

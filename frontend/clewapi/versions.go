@@ -164,7 +164,15 @@ func (a *api) versions(r *http.Request, t tenant.ID) (answerer, error) {
 		for _, req := range requests {
 			req.By = traffic.ByOperation | traffic.ByReason | by
 		}
-		return readPoints(r.Context(), reader, t, requests, 1, &out.answer, func(got []rollups.Series) { versions.Add(ofOneService(profile.Service, got)) })
+		err := readPoints(r.Context(), reader, t, requests, 1, &out.answer, func(got []rollups.Series) { versions.Add(ofOneService(profile.Service, got)) })
+		if err != nil {
+			return err
+		}
+		return versions.FindAges(w.From, func(from, to rollups.Minute) ([]rollups.Series, error) {
+			sample := servicemap.Window{From: from, To: to, Step: 1}.Newest(most)
+			got, err := readTotals(r.Context(), reader, t, sample, *requests[0], &out.answer)
+			return ofOneService(profile.Service, got), err
+		})
 	})
 	if err != nil {
 		return nil, err

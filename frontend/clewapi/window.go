@@ -1,12 +1,14 @@
 package clewapi
 
 import (
+	"cmp"
 	"context"
 	"net/url"
 	"time"
 
 	"github.com/clewtrace/clew/analysis/servicemap"
 	"github.com/clewtrace/clew/analysis/traffic"
+	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -90,13 +92,37 @@ func readPoints(ctx context.Context, source rollups.Source, t tenant.ID, request
 	return nil
 }
 
-// firstTraffic returns the start of the first point of a window in which the tenant has spans, or else its end.
-func (a *api) firstTraffic(ctx context.Context, t tenant.ID, w servicemap.Window, out *answer) (rollups.Minute, error) {
-	first := w.To
-	err := readPoints(ctx, a.q, t, w.Requests(traffic.Request(rollups.Request{})), 1, out, func(all []rollups.Series) {
-		if len(all) > 0 {
-			first = min(first, all[0].Points[0].Minute)
+// firstTraffic returns the point of a window at which the tenant's traffic begins after any stray spans, or else
+// its end. It reads beyond likelyBy only if there are few spans until then.
+func (a *api) firstTraffic(ctx context.Context, t tenant.ID, w servicemap.Window, likelyBy rollups.Minute, out *answer) (rollups.Minute, error) {
+	early := w
+	early.To = likelyBy
+	var points []rollups.Point
+	var seen, earlier servicemap.Presence
+	err := readPoints(ctx, a.q, t, early.Requests(traffic.Request(rollups.Request{})), 1, out, func(all []rollups.Series) {
+		for i := range all {
+			points = append(points, all[i].Points...)
+			seen.Add(new(all[i].Total()))
 		}
 	})
-	return first, err
+	if err != nil || len(points) == 0 {
+		return early.To, err
+	}
+	if !seen.IsSure() && early.To < w.To {
+		return a.firstTraffic(ctx, t, w, w.To, out)
+	}
+	listsort.Stable(points, func(p, q rollups.Point) int { return cmp.Compare(p.Minute, q.Minute) })
+	sparse := servicemap.Window{From: points[0].Minute, To: servicemap.Beginning(points, early.To)}
+	if sparse.From == sparse.To {
+		return sparse.From, nil
+	}
+	// Durations cost more than counts, so only this part is read with them.
+	series, err := readTotals(ctx, a.q, t, sparse, rollups.Request{Durations: true}, out)
+	for i := range series {
+		earlier.Add(&series[i].Points[0])
+	}
+	if earlier.IsSure() {
+		return sparse.From, err
+	}
+	return sparse.To, err
 }
