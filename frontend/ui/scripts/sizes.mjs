@@ -26,7 +26,8 @@ function check(what, names, budget) {
 
 const frame = [...scripts.keys()].find((name) => html.includes(name));
 if (scripts.get(frame).later.length === 0) throw new Error('no pages were found in the build');
-// The shell prefetches Services, Explore (whose script is named index) and Map on every first visit.
-const ahead = scripts.get(frame).later.filter((name) => /^(services|index|map)-/.test(name));
+// The shell prefetches some pages on every first visit. The names of their scripts are not stable, but the routes have them.
+const ahead = [...readFileSync(join(dist, 'assets', frame), 'utf8').matchAll(/prefetch:!0.*?import\("\.\/([^"]+\.js)"\)/g)].map((m) => m[1]);
+if (ahead.length === 0) throw new Error('no prefetched pages were found in the build');
 for (const page of scripts.get(frame).later) check(page, [frame, page, ...ahead], budgets.page);
 check('all pages and the editor', scripts.keys(), budgets.all);
