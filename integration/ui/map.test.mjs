@@ -149,28 +149,34 @@ test('zoom and pan are in the address', async () => {
   await page.waitForURL(/view=0.938/);
   const zoomed = page.url();
   const box = page.locator('.map-box.failing');
+  const inFrame = () => box.evaluate((e) => {
+    const [own, frame] = [e, e.closest('.map-frame')].map((of) => of.getBoundingClientRect());
+    return { x: own.x, y: own.y - frame.y };
+  });
+  await region('Incidents').waitFor();
   const { x, y, width } = await box.boundingBox();
   await page.mouse.move(x + width / 2, y - 3);
   await page.mouse.down();
   await page.mouse.move(x + width / 2 + 100, y + 57, { steps: 2 });
   await page.mouse.up();
   await page.waitForURL((url) => url.href !== zoomed);
-  const moved = await box.boundingBox();
+  const moved = await inFrame();
   assert.ok(moved.x > x + 40, `from ${x} to ${moved.x}`);
   await page.waitForFunction(() => new Promise((done) => { const was = location.href; setTimeout(() => done(was === location.href), 400); }));
   await page.reload();
   await drawn(240);
-  const again = await box.boundingBox();
+  const again = await inFrame();
   assert.ok(Math.abs(again.x - moved.x) <= 2 && Math.abs(again.y - moved.y) <= 2, JSON.stringify([moved, again]));
 });
 
 test('by keyboard alone, and with odd names', async () => {
   await page.goto(`${base}/map?${fleetTime}&healthy=hide`);
   await drawn(6);
+  await page.locator('.map-box[title*="incident since"]').waitFor();
   await page.getByLabel('Hide healthy').focus();
   await page.keyboard.press('Tab');
   const focused = () => page.evaluate(() => document.activeElement.textContent);
-  assert.match(await focused(), /^ledger-3: failing; Calls 0.4\/s, Errors 50 %, p95 .*; before: /);
+  assert.match(await focused(), /^ledger-3: failing; incident since [^;]+; Calls 0.4\/s, Errors 50 %, p95 .*; before: /);
   await page.keyboard.press('ArrowLeft');
   await page.keyboard.press('Enter');
   await page.getByRole('heading', { name: 'Map of ledger-0' }).waitFor();

@@ -1,10 +1,11 @@
-// On the demo: searching for requests, picking measures, the one time control, and alerts from incidents.
+// On the demo: health on every page, searching for requests, picking measures, the one time control, and alerts from incidents.
 // PICTURES=FOLDER keeps pictures of the pages.
 import assert from 'node:assert/strict';
 import { after, afterEach, before, test } from 'node:test';
 import { axe } from './lib/axe.mjs';
 import { newPage, startBrowser } from './lib/browser.mjs';
 import { basePath, startDemo } from './lib/clew.mjs';
+import { until } from './lib/until.mjs';
 
 let clew, browser, page, complaints;
 
@@ -33,6 +34,51 @@ async function inspect(name) {
     await page.screenshot({ path: `${process.env.PICTURES}/requests-${name}-${width}.png` });
   }
 }
+
+// The demo's incidents began 35 and 20 minutes ago.
+const late = { lookback: '15m', environment: 'production' };
+const region = (name) => page.getByRole('region', { name, exact: true });
+const incident = (title) => region('Incidents').getByRole('article').filter({ has: page.getByRole('link', { name: new RegExp(`${title}.* since `) }) });
+const listedAs = (service, text) => region('Services').getByRole('row', { name: new RegExp(`^${service} `) }).getByText(text).waitFor();
+
+test('in a range that begins after the incidents, every page shows them with their alerts', async () => {
+  await until('the alert fires', async () => (await (await fetch(`${clew.ui}/api/clew/alerts?service=catalog`)).json()).alerts.length > 0);
+  const marks = {
+    services: () => Promise.all([listedAs('cart', 'incident since'), listedAs('catalog', 'alert firing')]),
+    service: () => region('Callees').getByRole('row', { name: /^cart incident since/ }).waitFor(),
+    errors: () => page.locator('.errors-origin:first-child', { hasText: 'cannot add an item priced in' }).waitFor(),
+    map: () => Promise.all(['cart', 'pg-catalog'].map((name) => page.locator(`.map-box.failing[title^="${name}"][title*="incident since"]`).waitFor())),
+  };
+  for (const [path, areMarked] of Object.entries(marks)) {
+    await go(path, { ...late, ...(path === 'service' && { name: 'storefront' }) });
+    await incident('pg-catalog').getByRole('link', { name: 'catalog is slow', exact: true }).waitFor();
+    await incident('cart').waitFor();
+    assert.equal(await region('Firing alerts').count(), 0, path);
+    await areMarked();
+    if (path === 'map' || process.env.PICTURES) await inspect(`health-${path}`);
+  }
+  await go('service', { ...late, name: 'cart' });
+  await region('Versions').locator('tbody', { hasText: /^1\.13\.0.*Compared with 1\.12\.0/ }).waitFor();
+});
+
+test('an operation has the incidents that touch its own requests', async () => {
+  await go('service', { ...late, name: 'storefront', operation: 'GET /c/{page}' });
+  await incident('pg-catalog').waitFor();
+  await region('Elsewhere in this service').getByRole('link', { name: /cart/ }).waitFor();
+  assert.equal(await incident('cart').count(), 0);
+  await inspect('health-operation');
+});
+
+test('the list and the map do not wait for the incidents, and call nothing healthy without them', async (t) => {
+  await page.route('**/api/clew/findings?*', () => {});
+  t.after(() => page.unrouteAll());
+  await go('services', late);
+  await listedAs('catalog', 'alert firing');
+  await region('Firing alerts').getByText('catalog is slow').waitFor();
+  await go('map', { ...late, environment: 'staging' });
+  await page.locator('.map-box').first().waitFor();
+  assert.equal(await page.getByText('all healthy').count(), 0);
+});
 
 test("a customer's failed requests are found wherever they failed, and Explore gets the same conditions", async () => {
   const end = Date.now();

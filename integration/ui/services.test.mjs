@@ -81,11 +81,13 @@ describe('services', () => {
     await card(page, 'payment').getByText(/of the failed calls have cloud.region us-east-1/).waitFor();
     assert.equal(await page.locator('.finding').count(), 2);
 
-    // What changed stands first, with the figures of the API.
+    // The causes of the incidents stand first, then their callers and what else has got worse.
     const { services } = await api(`clew/services?start=${Date.now() - 1800e3}`);
     const worse = services.filter((s) => s.change?.worse).map((s) => s.name);
     assert.ok(worse.includes('checkout'), `worse: ${worse}`);
-    assert.deepEqual((await names(page)).slice(0, worse.length).sort(), worse.sort());
+    const marked = new Set([...await panel(page, 'Services').locator('tr:has(.problem) th a').allInnerTexts(), ...worse]);
+    assert.deepEqual((await names(page)).slice(0, 2).sort(), ['checkout', 'payment']);
+    assert.deepEqual((await names(page)).slice(0, marked.size).sort(), [...marked].sort());
     await panel(page, 'Services').locator('tr', { hasText: 'checkout' }).getByText(new RegExp(`5.2.0 since ${clock}`)).waitFor();
 
     // Only what has changed has a sparkline.

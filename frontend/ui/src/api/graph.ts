@@ -1,3 +1,4 @@
+import type { Problem } from '../model/health';
 import { rangeParams } from '../model/time-range';
 import { getJSON, type Answer } from './http';
 import type * as api from './schema';
@@ -7,10 +8,11 @@ export type Figures = api.ServicemapFigures;
 export type Estimate = Pick<api.GraphResponse, 'estimatedFrom'>;
 export type Trouble = NonNullable<Health['trouble']>[number];
 export type StageName = api.ServicemapFailedStage['stage'];
-export type Health = Omit<api.ServicemapEdge, 'from' | 'to'>;
-export type GraphNode = api.ServicemapNode;
-export type GraphEdge = api.ServicemapEdge;
-export type Graph = api.GraphResponse;
+/** The page sets problem. */
+export type Health = Omit<api.ServicemapEdge, 'from' | 'to'> & { problem?: Problem };
+export type GraphNode = api.ServicemapNode & Health;
+export type GraphEdge = api.ServicemapEdge & Health;
+export type Graph = Omit<api.GraphResponse, 'nodes' | 'edges'> & { nodes: GraphNode[]; edges: GraphEdge[] };
 
 /** Fetches the whole service graph, or only the callers and callees of one service. */
 export const getGraph = (range: { from: number; to: number }, service?: string, signal?: AbortSignal): Promise<Answer<Graph>> =>

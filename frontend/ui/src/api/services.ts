@@ -1,3 +1,4 @@
+import type { Problem } from '../model/health';
 import { serviceParams, type ServiceID } from '../model/services';
 import { rangeParams } from '../model/time-range';
 import { getJSON, type Answer } from './http';
@@ -7,8 +8,8 @@ export type Line = Lines['rate'];
 export type Lines = api.ServicemapLines;
 export type Change = api.ServicemapChange;
 export type Row = api.ServicemapRow & {
-  /** Set by the page, from the findings. */
-  silentSince?: number;
+  /** Set by the page. */
+  problem?: Problem;
 };
 
 export type Points = Pick<Overview, 'start' | 'end' | 'step'>;

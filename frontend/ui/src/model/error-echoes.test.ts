@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ErrorGroup } from '../api/errors';
+import type { Finding } from '../api/findings';
 import { foldEchoes } from './error-echoes';
 
 const group = (id: string, count: number, origins: Record<string, number> = {}, state = 'ongoing'): ErrorGroup =>
@@ -19,6 +20,9 @@ test('no error is lost to an origin that is not listed, or to groups that echo e
   assert.deepEqual(folded(group('a', 9, { b: 9 }), group('b', 5, { a: 2 })), ['b 3, a 9', 'a 0, b 2']);
 });
 
-test('a new echo lifts an old origin', () => {
-  assert.deepEqual(folded(group('echo', 1, { old: 1 }, 'new'), group('loud', 99), group('old', 2)), ['old 2, echo 1', 'loud 99']);
+test('the errors of an incident come first, then the frequent ones, however new the others are', () => {
+  const groups = [group('once', 1, {}, 'new'), group('loud', 99), group('no item <*>', 40)].map((g) => ({ ...g, message: g.id, last: 9, operations: [{ service: 'cart' }] }) as ErrorGroup);
+  const order = (service: string) => foldEchoes(groups, [{ kind: 'errors', service, since: 5, message: 'no item 7' } as Finding]).map((r) => r.count);
+  assert.deepEqual(order('cart'), [40, 99, 1]);
+  assert.deepEqual(order('mail'), [99, 40, 1]);
 });

@@ -1,4 +1,6 @@
 import type { ErrorGroup, ErrorOrigin } from '../api/errors';
+import type { Finding } from '../api/findings';
+import { gap } from './error-groups';
 
 /** The part of a group's errors that only repeats one origin. */
 export interface Echo {
@@ -21,9 +23,17 @@ export const isFresh = (g: ErrorGroup): boolean => g.state === 'new' || g.state 
 
 const total = (parts: { count: number }[]): number => parts.reduce((n, p) => n + p.count, 0);
 
-/** Folds echoes into their origins. A group keeps its row for the errors that arose in it. New failures come first,
- * also if only an echo is new, and then those with the most errors. */
-export function foldEchoes(groups: ErrorGroup[]): Failure[] {
+/** Returns the first row that has the errors of an incident. */
+function failureOf(f: Finding, rows: Failure[]): Failure | undefined {
+  const isAtSite = ({ group: g }: Echo): boolean => g.last >= f.since && g.operations.some((o) => o.service === f.service && (!f.operation || o.name === f.operation));
+  const hasMessage = ({ group: g }: Echo) => g.message && g.message.split(gap).every((part) => f.message?.includes(part));
+  const atSite = rows.filter((r) => [r, ...r.echoes].some(isAtSite));
+  return atSite.find(hasMessage) ?? atSite[0];
+}
+
+/** Folds echoes into their origins. A group keeps its row for the errors that arose in it. The most harmful come first:
+ * the failures of open incidents in the order of those, and then the ones with the most errors. */
+export function foldEchoes(groups: ErrorGroup[], open: Finding[] = []): Failure[] {
   const rows = new Map(groups.map((group): [string, Failure] => [group.id, { group, count: group.count, echoes: [], elsewhere: [] }]));
   for (const row of rows.values()) {
     for (const origin of row.group.echoOf ?? []) {
@@ -39,8 +49,9 @@ export function foldEchoes(groups: ErrorGroup[]): Failure[] {
   }
   const shown = [...rows.values()].filter((r) => r.count > 0 || r.echoes.length > 0);
   for (const row of shown) row.echoes.sort((a, b) => Number(isFresh(b.group)) - Number(isFresh(a.group)) || b.count - a.count);
-  const freshness = (r: Failure): number => (isFresh(r.group) ? 2 : Number(r.echoes.some((e) => isFresh(e.group))));
-  return shown.sort((a, b) => freshness(b) - freshness(a) || b.count + total(b.echoes) - a.count - total(a.echoes));
+  shown.sort((a, b) => b.count + total(b.echoes) - a.count - total(a.echoes));
+  const ofIncidents = open.filter((f) => f.kind === 'errors').flatMap((f) => failureOf(f, shown) ?? []);
+  return [...new Set([...ofIncidents, ...shown])];
 }
 
 /** Reports whether a part of a group's count comes from a sample of traces. */

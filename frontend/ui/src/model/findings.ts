@@ -1,6 +1,5 @@
 // Relates findings to the services and operations of a page.
 import type { Finding } from '../api/findings';
-import type { Row } from '../api/services';
 import { isolated } from './search-form';
 import type { ServiceID } from './services';
 
@@ -20,22 +19,10 @@ export const isOfAllServices = (f: Finding): boolean => f.incident === blamesNob
 export const blamedService = (f: Finding): ServiceID =>
   f.origin === 'wait' && f.dependency ? { name: f.dependency } : { name: f.service, serviceNamespace: f.serviceNamespace };
 
-const blames = (f: Finding, s: ServiceID): boolean => (f.origin === 'wait' && f.dependency ? f.dependency === s.name : isOf(f, s));
+export const blames = (f: Finding, s: ServiceID): boolean => (f.origin === 'wait' && f.dependency ? f.dependency === s.name : isOf(f, s));
 
-/** Whether a service causes a finding or is affected by it. With an operation, findings about its other operations are left out. */
-export const concerns = (f: Finding, s: ServiceID, operation?: string): boolean =>
-  isOf(f, s) ? operation === undefined || !f.operation || f.operation === operation : blames(f, s) || (f.suffering?.includes(s.name) ?? false);
-
-/** Marks the rows that have gone silent, and moves them to the top. Their figures cover the whole time range, and would
- * make a dead service look healthy. The rows are services, or the operations of the given one. */
-export function withSilence(rows: readonly Row[], findings: readonly Finding[], service?: ServiceID): Row[] {
-  const silent = findings.filter((f) => !f.until && (f.down || f.kind === 'silent'));
-  const marked = rows.map((row) => {
-    const f = silent.find((f) => blames(f, service ?? row) && (f.down ? !service || row.role === 'request' || row.name === f.operation : service && row.name === f.operation));
-    return f ? { ...row, silentSince: f.since } : row;
-  });
-  return [...marked.filter((r) => r.silentSince), ...marked.filter((r) => !r.silentSince)];
-}
+/** Whether a service causes a finding or is affected by it. */
+export const concerns = (f: Finding, s: ServiceID): boolean => isOf(f, s) || blames(f, s) || (f.suffering?.includes(s.name) ?? false);
 
 const longestName = 48;
 

@@ -24,6 +24,4 @@ export function sortRows(rows: readonly Row[], by: Order): readonly Row[] {
 export const failedWaitsText = ({ now, waits, trouble }: Health): string =>
   (trouble?.includes('failing') && waits && waits.errors > now.errors ? plural(waits.errors, 'failed wait') : '');
 
-/** Reports whether the error ratio is high and has increased. A constant error ratio is not highlighted. */
-export const failsMore = ({ now, before, trouble }: Health): boolean =>
-  Boolean(trouble?.includes('failing')) && (!before || now.errors / now.calls >= (1.5 * before.errors) / before.calls);
+export const isFailing = ({ trouble }: Health): boolean => Boolean(trouble?.includes('failing'));

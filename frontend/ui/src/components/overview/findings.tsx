@@ -1,8 +1,8 @@
-import { useMemo, useState } from 'preact/hooks';
-import { getFindings, type Finding } from '../../api/findings';
+import { useState } from 'preact/hooks';
+import type { Episode } from '../../api/alerts';
+import type { Finding } from '../../api/findings';
 import type { Review } from '../../api/incidents';
 import { hidesIncidents, lacksText, warningsOf } from '../../api/lacks';
-import { useCached } from '../../api/use-cached';
 import type { Deployment } from '../../api/versions';
 import { severalEnvironments } from '../../app/environments';
 import type { ShownRange } from '../../app/range';
@@ -10,8 +10,8 @@ import { serviceColor } from '../../app/service-colors';
 import { useStore } from '../../app/store';
 import { inEnvironment } from '../../model/alerts';
 import { changeValues, clockRange, clockTime, formatFigure } from '../../model/figures';
-import { blamedService, concerns, firstCards, nameInText, withNames, wordsOf } from '../../model/findings';
-import type { ServiceID } from '../../model/services';
+import { blamedService, firstCards, nameInText, withNames, wordsOf } from '../../model/findings';
+import { incidentOf } from '../../model/health';
 import { otherOperations } from '../../model/traceql';
 import { Answered } from '../answered';
 import { Banner, IncompleteBanner } from '../banner';
@@ -20,36 +20,23 @@ import { Estimated } from '../estimated';
 import { TimeChart } from '../time-chart';
 import { Causes } from './causes';
 import { AffectedCallers, cardLinks, incidentHref, Links, rangeAround, subjectOf } from './finding-links';
+import { Firing } from './firing';
 import { ReviewTag } from './incident-line';
+import type { Found } from './use-health';
 
 interface Props {
-  found: ReturnType<typeof useFindings>;
+  found: Found;
   range: ShownRange;
-  marks: readonly Deployment[];
-  /** Shows only findings that this service causes or is affected by. */
-  service?: ServiceID;
-  operation?: string;
-}
-
-/** Loads the findings of a time range. pageLoads is true while the page is loading its own metrics. */
-export function useFindings(range: ShownRange, pageLoads: boolean) {
-  // The findings themselves load quickly. Their common attributes require reading spans.
-  const quick = useCached(`findings ${range.name}`, range.version, (signal) => getFindings(range, false, signal));
-  // The slower request waits, so that it does not compete for CPU with the page's first requests and rendering.
-  const waits = pageLoads || quick.state === 'loading' || quick.stale;
-  const whole = useCached(`causes ${range.name}`, waits ? 'waits' : range.version, async (signal) => {
-    await new Promise((resolve) => waits || setTimeout(resolve, 100));
-    return getFindings(range, true, signal);
-  });
-  const best = whole.state === 'loaded' || quick.state === 'failed' ? whole : quick;
-  const value = best.state === 'loaded' ? best.answer.value : null;
-  // What is marked as no problem stays on the time line only.
-  const list = useMemo(() => value?.findings.filter((f) => value.reviews?.[f.incidentId ?? '']?.status !== 'dismissed') ?? [], [value]);
-  return { best, whole, value, list };
+  /** The incidents and the alerts to show. The default is all. */
+  list?: Finding[];
+  alerts?: Episode[];
+  /** The deployments for the charts of cards. Without them, an incident is one line. */
+  marks?: readonly Deployment[];
 }
 
 /** Says what the findings lack. It renders nothing if they are complete, or have not been loaded. */
-export function FindingsWarnings({ of }: { of: Props['found']['best'] }) {
+function FindingsWarnings({ of }: { of: Found['best'] }) {
+  if (of.state === 'failed') return <Answered of={of} what="incidents">{() => null}</Answered>;
   if (of.state !== 'loaded') return null;
   // The header has the first two kinds. The user can do nothing about fixed limits, and the time line has the further findings.
   const warnings = warningsOf(of.answer.value, ['unread', 'estimated', 'coarse', 'more_findings']);
@@ -62,30 +49,48 @@ export function FindingsWarnings({ of }: { of: Props['found']['best'] }) {
   );
 }
 
-/** Lists the findings. Without any, it renders only their warnings. */
-export function Findings({ found, range, marks, service, operation }: Props) {
+/** Lists incidents, each with its alerts, below the other alerts. Without any, it renders only what could not be loaded. */
+export function Findings({ found, range, list = found.list, alerts = found.alerts, marks }: Props) {
   const [all, setAll] = useState(false);
-  const { best, whole } = found;
-  if (best.state === 'loading') return null;
-  if (best.state === 'failed') return <Answered of={best} what="incidents">{() => null}</Answered>;
-  const list = found.list.filter((f) => service === undefined || concerns(f, service, operation));
+  const { best, whole, ruled, known } = found;
+  const shown = all ? list : list.slice(0, firstCards);
+  const alertsOf = (f: Finding): Episode[] => known.firing.filter((a) => incidentOf(a, known.open) === f);
+  const attached = shown.flatMap(alertsOf);
+  const alone = alerts.filter((a) => !attached.includes(a));
   const pending = whole.state === 'loading' ? 'Looking for what is different about these calls…' : whole.state === 'failed' ? `Could not find what is different about these calls. ${whole.error.message}` : '';
   const lacks = <FindingsWarnings of={best} />;
-  if (list.length === 0) return lacks;
   return (
-    <section class="findings" aria-label="Incidents">
-      {lacks}
-      <div class="finding-cards">
-        {(all ? list : list.slice(0, firstCards)).map((f) => <Card key={`${f.incidentId} ${f.since}`} finding={f} review={best.answer.value.reviews?.[f.incidentId ?? '']} marks={marks.filter((m) => m.service === blamedService(f).name)} pending={pending} range={range} />)}
-      </div>
-      {list.length > firstCards && (
-        <button type="button" class="button" aria-expanded={all} onClick={() => setAll(!all)}>{all ? 'Fewer incidents' : `${list.length - firstCards} more`}</button>
+    <>
+      {/* A frontend of an earlier release does not have the route. */}
+      {ruled.state === 'failed' && ruled.error.status !== 404 && <p class="quiet">Firing alerts cannot be shown. {ruled.error.message}</p>}
+      {alone.length > 0 && <section class="panel alarming" aria-label="Firing alerts"><Firing list={alone} omitted={found.omitted} /></section>}
+      {list.length === 0 ? lacks : (
+        <section class="findings" aria-label="Incidents">
+          {lacks}
+          <div class={marks ? 'finding-cards' : 'panel alarming'}>
+            {shown.map((f) => (marks
+              ? <Card key={`${f.incidentId} ${f.since}`} finding={f} alerts={alertsOf(f)} review={found.value?.reviews?.[f.incidentId ?? '']} marks={marks.filter((m) => m.service === blamedService(f).name)} pending={pending} range={range} />
+              : <article key={`${f.incidentId} ${f.since}`}><IncidentLink of={f} /> <span class="quiet">{f.severity}</span><Firing list={alertsOf(f)} /></article>))}
+          </div>
+          {list.length > firstCards && (
+            <button type="button" class="button" aria-expanded={all} onClick={() => setAll(!all)}>{all ? 'Fewer incidents' : `${list.length - firstCards} more`}</button>
+          )}
+        </section>
       )}
-    </section>
+    </>
   );
 }
 
-function Card({ finding: f, review, marks, pending, range }: { finding: Finding; review?: Review; marks: Deployment[]; pending: string; range: ShownRange }) {
+export function IncidentLink({ of: f }: { of: Finding }) {
+  const several = useStore(severalEnvironments);
+  return (
+    <a href={f.incidentId ? incidentHref(f.incidentId) : subjectHref(subjectOf(f))}>
+      {withNames(f)}{several && <bdi>{inEnvironment(f.environment)}</bdi>} {f.until ? `from ${clockRange(f.since, f.until)}` : `since ${clockTime(f.since)}`}
+    </a>
+  );
+}
+
+function Card({ finding: f, alerts, review, marks, pending, range }: { finding: Finding; alerts: Episode[]; review?: Review; marks: Deployment[]; pending: string; range: ShownRange }) {
   const service = blamedService(f);
   const { measure, word } = wordsOf(f);
   const slow = word === 'slow';
@@ -97,9 +102,7 @@ function Card({ finding: f, review, marks, pending, range }: { finding: Finding;
       <div class="finding-words">
         <h2>
           {subjectOf(f).of === 'service' && <span class="swatch" style={{ background: serviceColor(service.name) }} />}
-          <a href={f.incidentId ? incidentHref(f.incidentId) : subjectHref(subjectOf(f))}>
-            {withNames(f)}{several && <bdi>{inEnvironment(f.environment)}</bdi>} {f.until ? `from ${clockRange(f.since, f.until)}` : `since ${clockTime(f.since)}`}
-          </a>
+          <IncidentLink of={f} />
         </h2>
         {review && <p><ReviewTag of={review} /></p>}
         <p>
@@ -111,6 +114,7 @@ function Card({ finding: f, review, marks, pending, range }: { finding: Finding;
         {word && <Causes finding={f} word={word} pending={pending} />}
         {f.details?.length ? <p>{withNames(f, f.details.join(' '))}</p> : null}
         {f.suffering?.length ? <p class="quiet">Affected callers: <AffectedCallers of={linked} range={rangeAround(f, range.to)} most={4} />.</p> : null}
+        <Firing list={alerts} />
       </div>
       <FindingChart finding={f} marks={marks} />
       <Links list={cardLinks(linked, range.to)} />

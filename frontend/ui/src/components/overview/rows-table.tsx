@@ -3,9 +3,10 @@ import { useMemo } from 'preact/hooks';
 import type { Change, Points, Row } from '../../api/services';
 import type { Deployment } from '../../api/versions';
 import { setQuery, useLocation } from '../../app/router';
-import { changeValues, changeWords, clockTime, formatNumber, formatPercent, formatSeconds } from '../../model/figures';
+import { changeValues, changeWords, formatNumber, formatPercent, formatSeconds } from '../../model/figures';
+import type { Problem } from '../../model/health';
 import { roleOrder, roles, type Role } from '../../model/roles';
-import { failedWaitsText, failsMore, readOrder, sortRows, type Order } from '../../model/row-order';
+import { failedWaitsText, isFailing, readOrder, sortRows, type Order } from '../../model/row-order';
 import type { Subject } from '../../model/subject';
 import { Count } from '../doors';
 import { Sparkline } from '../sparkline';
@@ -68,9 +69,9 @@ function RoleHead({ role }: { role: Role }) {
 
 /** The one measure of a row that is worth a chart: the one that has changed. */
 function changedMeasure(row: Row): keyof Row['lines'] | undefined {
-  if (row.silentSince) return 'rate';
+  if (row.problem?.silent) return 'rate';
   if (row.change) return row.change.of === 'mean' ? 'p95' : row.change.of;
-  return failsMore(row) ? 'errors' : undefined;
+  return isFailing(row) ? 'errors' : undefined;
 }
 
 function Line({ row, table }: { row: Row; table: Props }) {
@@ -78,8 +79,7 @@ function Line({ row, table }: { row: Row; table: Props }) {
   const marks = table.marks(row).map((m) => (m.at - start) / Math.max(end - start - step, 1)).filter((x) => x >= 0).map((x) => Math.min(x, 1));
   const { now, change } = row;
   const changed = changedMeasure(row);
-  const failing = failedWaitsText(row) || (changed && 'errors');
-  const isBad = (of: keyof Row['lines']): boolean => (of === changed && Boolean(row.silentSince || change?.worse)) || (of === 'errors' && failsMore(row));
+  const isBad = (of: keyof Row['lines']): boolean => (of === changed && Boolean(row.problem?.silent || change?.worse)) || (of === 'errors' && isFailing(row));
   const subject = table.subject?.(row);
   const cell = (of: keyof Row['lines'], figure: string, count = 0) => (
     <td class={`number of-${of}`}>
@@ -91,7 +91,7 @@ function Line({ row, table }: { row: Row; table: Props }) {
       <th scope="row">{table.name(row)}</th>
       <td class="of-change">
         {changed && <Sparkline values={row.lines[changed]} before={row.linesBefore?.[changed]} tone={isBad(changed) ? 'bad' : 'quiet'} marks={marks} />}
-        {row.silentSince ? <Silent since={row.silentSince} /> : change ? <Changed change={change} /> : failing ? <span class="bad">{failing}</span> : row.new && <span class="quiet">new</span>}
+        <State of={row} />
       </td>
       {cell('rate', formatNumber(now.rate), now.calls)}
       {cell('errors', formatPercent(now.errors / now.calls), now.errors)}
@@ -102,7 +102,19 @@ function Line({ row, table }: { row: Row; table: Props }) {
   );
 }
 
-export const Silent = ({ since }: { since: number }) => <span class="bad">silent since {clockTime(since)}</span>;
+export const ProblemTag = ({ of }: { of?: Problem }) => (of ? <span class={`problem ${of.minor ? 'minor' : ''}`}>{of.text}</span> : null);
+
+/** Says what is wrong with a row, and what has changed. The figures of a silent one are from before the silence. */
+export function State({ of: row }: { of: Row }) {
+  const { problem, change } = row;
+  const failing = failedWaitsText(row) || (isFailing(row) && !change?.worse && 'failing');
+  return (
+    <>
+      <ProblemTag of={problem} />{' '}
+      {!problem?.silent && <>{failing && <span class="bad">{failing} </span>}{change ? <Changed change={change} /> : row.new && <span class="quiet">new</span>}</>}
+    </>
+  );
+}
 
 export function Changed({ change }: { change: Change }) {
   return <><span class={change.worse ? 'bad' : 'changed'}>{changeWords(change)}</span> <span class="quiet values">{changeValues(change)}</span></>;

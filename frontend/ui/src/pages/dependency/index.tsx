@@ -7,12 +7,15 @@ import { useLocation } from '../../app/router';
 import { Answered } from '../../components/answered';
 import { Banner } from '../../components/banner';
 import { subjectHref } from '../../components/doors';
-import { Findings, useFindings } from '../../components/overview/findings';
+import { Findings } from '../../components/overview/findings';
+import { ProblemTag } from '../../components/overview/rows-table';
+import { useHealth, type Found } from '../../components/overview/use-health';
 import { ServiceName } from '../../components/service-name';
 import { useTitle } from '../../components/use-title';
 import { edgeSpans } from '../../model/counted';
-import { nodeSubject, serviceSubject, type DependencySubject } from '../../model/subject';
+import { nodeSubject, readTab, serviceSubject, type DependencySubject } from '../../model/subject';
 import { rangeWords } from '../../model/time-range';
+import { markedNode } from '../map/problems';
 import { healthText, kindWords } from '../map/words';
 import { SubjectFrame } from '../subject/frame';
 import { Charts } from './charts';
@@ -29,9 +32,10 @@ export default function DependencyPage() {
   const kind = query.get('kind') ?? '';
   const range = useRange();
   const found = useCached(`dependency ${range.name} ${kind} ${name}`, range.version, (signal) => getDependency(range, name, kind, signal));
+  const health = useHealth(range, Boolean(name) && readTab(query) === 'overview');
   const content = (
     <Answered of={found} what={name ? 'the dependency' : 'dependencies'}>
-      {(d) => (d.node ? <Details of={d} range={range} /> : <List of={d} wanted={name} range={range} />)}
+      {(d) => (d.node ? <Details of={d} found={health} range={range} /> : <List of={d} found={health} wanted={name} range={range} />)}
     </Answered>
   );
   if (!name) return <AllDependencies>{content}</AllDependencies>;
@@ -41,6 +45,7 @@ export default function DependencyPage() {
     <>
       <h1><bdi>{name}</bdi></h1>
       {d && <p class="quiet">{kindWords[d.node.kind]}</p>}
+      {d && <ProblemTag of={markedNode(d.node, health.known).problem} />}
       {d?.node.trouble && <p class="bad">{healthText(d.node)}</p>}
     </>
   );
@@ -72,9 +77,8 @@ function AllDependencies({ children }: { children: ComponentChildren }) {
   );
 }
 
-function Details({ of: d, range }: { of: Dependency; range: ShownRange }) {
+function Details({ of: d, found, range }: { of: Dependency; found: Found; range: ShownRange }) {
   const isQueue = d.node.kind === 'queue';
-  const found = useFindings(range, false);
   const marks = useDeployments(range);
   const about = found.list.filter((f) => [f.dependency, f.peer].some((name) => name === d.node.name || (name && name === d.node.peer)));
   const services = (title: string, list: Dependency['callers'] = [], consume = false) => (
@@ -83,7 +87,7 @@ function Details({ of: d, range }: { of: Dependency; range: ShownRange }) {
   );
   return (
     <>
-      <Findings found={{ ...found, list: about }} range={range} marks={marks} />
+      <Findings found={found} list={about} alerts={found.alerts.filter((a) => a.services?.includes(d.node.peer ?? d.node.name))} range={range} marks={marks} />
       {d.shortened && <Banner>The time range is longer than this tenant may query, so only its most recent part is shown.</Banner>}
       {d.cut?.map((sentence) => <Banner key={sentence}>{sentence}</Banner>)}
       <Charts of={d} />
@@ -98,12 +102,12 @@ function Details({ of: d, range }: { of: Dependency; range: ShownRange }) {
   );
 }
 
-function List({ of, wanted, range }: { of: Dependencies; wanted: string; range: ShownRange }) {
+function List({ of, found, wanted, range }: { of: Dependencies; found: Found; wanted: string; range: ShownRange }) {
   return (
     <>
       {wanted && <p class="panel nothing">No calls to <bdi>{wanted}</bdi> in this time range: {rangeWords(range)}.</p>}
       <HealthTable title="Dependencies by total time" of="Name" rows={of.dependencies} spans={(n) => ({ subject: nodeSubject(n), time: of })}
-        name={(n) => <><a class="cut" href={subjectHref(nodeSubject(n))}><bdi>{n.peer ?? n.name}</bdi></a><span class="quiet kind">{kindWords[n.kind]}</span></>} />
+        name={(n) => <><a class="cut" href={subjectHref(nodeSubject(n))}><bdi>{n.peer ?? n.name}</bdi></a><span class="quiet kind">{kindWords[n.kind]}</span><ProblemTag of={markedNode(n, found.known).problem} /></>} />
       {of.omittedDependencies && <p class="quiet">The {of.omittedDependencies} with the least total time are left out.</p>}
     </>
   );

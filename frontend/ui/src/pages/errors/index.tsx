@@ -7,7 +7,10 @@ import { useStore } from '../../app/store';
 import { hidesOwnService } from '../../app/tenant';
 import { Answered } from '../../components/answered';
 import { Banner } from '../../components/banner';
+import { Findings } from '../../components/overview/findings';
+import { useHealth } from '../../components/overview/use-health';
 import { clockTime } from '../../model/figures';
+import { concerns } from '../../model/findings';
 import { errorsOfOthers } from '../../model/own-service';
 import { readService } from '../../model/services';
 import { selectionOf, serviceSubject, subjectLabel, type TabProps } from '../../model/subject';
@@ -49,14 +52,18 @@ function Errors() {
   const id = query.get('group')?.trim().toLowerCase() ?? '';
   const apart = apartLists.find((name) => query.get(name) === 'true');
   const got = useErrors(range, '');
+  const service = subject?.of === 'service' ? subject.service : undefined;
+  const found = useHealth(range, false, service?.name);
+  const open = found.known.open.filter((f) => !service || concerns(f, service));
   const loaded = got.state === 'loaded' ? got.answer.value : undefined;
   return (
     <>
       {id ? <a class="errors-back" href={groupHref('')}>‹ All errors{label && <> of <bdi>{label}</bdi></>}</a> : <ListHead all={loaded} label={label} />}
       {id && !loaded && !isTab && <h1 class="sr-only">Errors</h1>}
+      {!id && !isTab && <Findings found={found} list={open} alerts={found.alerts.filter((a) => !service || a.services?.includes(service.name))} range={range} />}
       <Answered of={got} what="errors">
         {(all) => {
-          if (!id) return <><Cuts of={all} /><GroupList all={all} label={label} range={range} />{apartLists.map((of) => <ApartList key={of} of={of} all={all} range={range} />)}</>;
+          if (!id) return <><Cuts of={all} /><GroupList all={all} open={found.known.open} label={label} range={range} />{apartLists.map((of) => <ApartList key={of} of={of} all={all} range={range} />)}</>;
           const unlisted = all.cut && !groupsOf(all, apart).some((g) => g.id === id);
           return unlisted ? <Unlisted id={id} apart={apart} range={range} /> : <Opened all={all} id={id} apart={apart} range={range} />;
         }}

@@ -1,5 +1,6 @@
 import { useContext, useMemo, useRef, useState } from 'preact/hooks';
 import type { ErrorGroups } from '../../api/errors';
+import type { Finding } from '../../api/findings';
 import { useDeployments } from '../../api/versions';
 import { useShortcuts } from '../../app/keyboard';
 import { rangeHref, type ShownRange } from '../../app/range';
@@ -51,11 +52,11 @@ export function ListHead({ all, label: service }: { all?: ErrorGroups; label: st
   );
 }
 
-export function GroupList({ all, label, range }: { all: ErrorGroups; label: string; range: ShownRange }) {
+export function GroupList({ all, open, label, range }: { all: ErrorGroups; open: Finding[]; label: string; range: ShownRange }) {
   const filter = useLocation().query.get('filter') ?? '';
   const marks = useDeployments(range);
   const [shown, setShown] = useState(batch);
-  const failures = useMemo(() => foldEchoes(all.groups).filter((f) => [f, ...f.echoes].some((part) => fits(part.group, filter))), [all, filter]);
+  const failures = useMemo(() => foldEchoes(all.groups, open).filter((f) => [f, ...f.echoes].some((part) => fits(part.group, filter))), [all, open, filter]);
   const rows = useMemo(() => failures.slice(0, shown).map((f) => <FailureRows key={f.group.id} failure={f} all={all} marks={marks} />), [failures, shown, marks]);
   const drawn = useGradual(rows, 6);
   if (failures.length === 0) {

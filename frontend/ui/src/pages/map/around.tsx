@@ -1,6 +1,7 @@
 import { useState } from 'preact/hooks';
 import type { GraphEdge, GraphNode } from '../../api/graph';
 import { subjectHref } from '../../components/doors';
+import { ProblemTag } from '../../components/overview/rows-table';
 import { nodeSubject } from '../../model/subject';
 import { otherPeers } from './calls';
 import type { Links } from './links';
@@ -39,6 +40,7 @@ function Centre({ node, links }: { node: GraphNode; links: Links }) {
         {node.namespace && <> in <a href={links.namespace(node.namespace)}><bdi>{node.namespace}</bdi></a></>}
         {node.trouble?.map((t) => <span key={t} class={`map-state ${t}`}>{t}</span>)}
       </p>
+      {node.problem && <p><ProblemTag of={node.problem} /></p>}
       {node.failedStage && <p><FailedStage of={node} /></p>}
       {(node.peer ?? node.name) === otherPeers && <p class="quiet">The rarely called peers of services that have too many to count each.</p>}
       {(node.now.calls > 0 || node.before) && (

@@ -1,7 +1,7 @@
 // Converts the layered layout to pixel positions for boxes, labels and edge paths.
 import type { Fleet, Line } from './fleet';
 import { layers, nodeHeight, nodeWidth, type Layers } from './layers';
-import { toneOf } from './words';
+import { isUnhealthy, toneOf } from './words';
 
 const margin = 16;
 
@@ -71,7 +71,7 @@ const crowded = 70;
 export function strokes(lines: Line[], d: Drawing, which: number[]): { look: string; d: string }[] {
   const busiest = lines[0]?.now.calls ?? 0;
   const looks = new Map<string, string>();
-  for (const i of [...which].sort((a, b) => Number(!!lines[a].trouble) - Number(!!lines[b].trouble))) {
+  for (const i of [...which].sort((a, b) => Number(isUnhealthy(lines[a])) - Number(isUnhealthy(lines[b])))) {
     const share = lines[i].now.calls / busiest;
     const look = `${toneOf(lines[i])} ${lines.length > crowded ? (share > 0.3 ? 'usual' : 'rare') : share > 0.3 ? 'busy' : share > 0.03 ? 'usual' : 'rare'}`;
     looks.set(look, (looks.get(look) ?? '') + d.paths[i]);

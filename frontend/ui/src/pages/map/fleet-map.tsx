@@ -11,7 +11,7 @@ import { nodeHeight, nodeWidth } from './layers';
 import type { Links } from './links';
 import { KindIcon, MainFigures, NodeName } from './node-name';
 import { readable, useView } from './use-view';
-import { byUrgency, healthWords, kindWords, toneOf } from './words';
+import { byUrgency, healthWords, isUnhealthy, kindWords, toneOf } from './words';
 
 /** Up to this many lines, all are labelled. Above it, only unhealthy lines or those of the hovered box are. */
 const fewLines = 16;
@@ -46,7 +46,7 @@ export function FleetMap({ fleet, links }: { fleet: Fleet; links: Links }) {
   ] : []), [laidOut, drawing, links.centre]);
   const urgent = useMemo(() => [...lines.keys()].sort((a, b) => byUrgency(lines[a], lines[b])), [lines]);
   const lit = urgent.filter((i) => lines[i].from === pointed || lines[i].to === pointed);
-  const labelled = lit.length > 0 ? lit : urgent.filter((i) => lines[i].trouble || lines.length <= fewLines);
+  const labelled = lit.length > 0 ? lit : urgent.filter((i) => isUnhealthy(lines[i]) || lines.length <= fewLines);
 
   const placeOf = (e: Event): number => Number((e.target as Element).closest<HTMLElement>('[data-box]')?.dataset.box ?? -1);
   const onKeyDown = (e: KeyboardEvent): void => {
@@ -105,7 +105,7 @@ function BoxLink({ box, place, at, first, links }: { box: Box; place: number; at
       </a>
     );
   }
-  const troubled = box.members.filter((n) => n.trouble).sort(byUrgency);
+  const troubled = box.members.filter(isUnhealthy).sort(byUrgency);
   const services = plural(box.members.filter((n) => n.kind === 'service').length, 'service');
   const tone = troubled.length > 0 ? toneOf(troubled[0]) : '';
   return (
@@ -119,7 +119,7 @@ function BoxLink({ box, place, at, first, links }: { box: Box; place: number; at
 /** Returns the initial box: a search match, else the most unhealthy box, else the leftmost. */
 function firstBox(boxes: Box[], at: Point[]): number {
   const nodes = boxes.flatMap((b, place) => ('node' in b ? [{ ...b, place }] : []));
-  const best = nodes.find((b) => b.found) ?? nodes.filter((b) => b.node.trouble).sort((a, b) => byUrgency(a.node, b.node))[0];
+  const best = nodes.find((b) => b.found) ?? nodes.filter((b) => isUnhealthy(b.node)).sort((a, b) => byUrgency(a.node, b.node))[0];
   return best?.place ?? at.reduce((left, p, i) => (p.x < at[left].x ? i : left), 0);
 }
 

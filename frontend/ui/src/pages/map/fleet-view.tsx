@@ -8,13 +8,20 @@ import { fleetOf, manyNodes, namespacesOf } from './fleet';
 import { FleetMap } from './fleet-map';
 import type { Links } from './links';
 import { NodeName } from './node-name';
-import { byUrgency, toneOf, healthText } from './words';
+import { byUrgency, isUnhealthy, toneOf, healthText } from './words';
 
 /** The maximum number of unhealthy nodes to name above the map. */
 const mostNamed = 6;
 
+interface Props {
+  graph: Graph;
+  links: Links;
+  /** Whether it is certain that no incident is open and no alert fires. */
+  isCalm: boolean;
+}
+
 /** Shows the whole service graph, or the part that the URL selects. */
-export function FleetView({ graph, links }: { graph: Graph; links: Links }) {
+export function FleetView({ graph, links, isCalm }: Props) {
   const { query } = useLocation();
   const namespaces = useMemo(() => namespacesOf(graph), [graph]);
   const several = useMemo(() => new Set(namespaces.values()).size > 1, [namespaces]);
@@ -38,13 +45,13 @@ export function FleetView({ graph, links }: { graph: Graph; links: Links }) {
   return (
     <>
       <div class="map-bar">
-        <Troubled graph={graph} links={links} />
+        <Troubled isCalm={isCalm} graph={graph} links={links} />
         {several && <label><input type="checkbox" checked={grouped} onChange={() => choose('group', grouped ? 'none' : 'namespace')} /> Group by namespace</label>}
         <label><input type="checkbox" checked={onlyUnhealthy} onChange={() => choose('healthy', onlyUnhealthy ? '' : 'hide')} /> Hide healthy</label>
       </div>
       {fleet.edges.length > 0 ? parts : (
         <p class="panel map-none" role="status">
-          {onlyUnhealthy ? 'Nothing is unhealthy' : 'No node has calls in this time range'}
+          {onlyUnhealthy ? 'No node is marked as unhealthy' : 'No node has calls in this time range'}
           {namespace && <> in the namespace <bdi>{namespace}</bdi></>}
           {find.trim() && <> with “<bdi>{find.trim()}</bdi>” in its name</>}.
         </p>
@@ -54,14 +61,14 @@ export function FleetView({ graph, links }: { graph: Graph; links: Links }) {
 }
 
 /** Lists the unhealthy nodes above the graph. */
-function Troubled({ graph: { nodes, edges }, links }: { graph: Graph; links: Links }) {
-  const troubled = nodes.filter((n) => n.trouble).sort(byUrgency);
+function Troubled({ graph: { nodes, edges }, links, isCalm }: Props) {
+  const troubled = nodes.filter(isUnhealthy).sort(byUrgency);
   // Callers can see errors or delays that the callee's own spans lack.
   const troubledEdges = edges.filter((e) => e.trouble).length;
   const services = nodes.filter((n) => n.kind === 'service').length;
   return (
     <ul class="map-troubled" aria-label="Unhealthy">
-      {troubled.length === 0 && <li class="quiet">{plural(services, 'service')}, {troubledEdges > 0 ? `with ${plural(troubledEdges, 'unhealthy edge')}` : 'all healthy'}.</li>}
+      {troubled.length === 0 && <li class="quiet">{plural(services, 'service')}{troubledEdges > 0 ? `, with ${plural(troubledEdges, 'unhealthy edge')}` : isCalm && ', all healthy'}.</li>}
       {troubled.slice(0, mostNamed).map((n) => (
         <li key={n.name}><a href={links.centre(n.name)}><NodeName node={n} /> <span class={toneOf(n)}>{healthText(n)}</span></a></li>
       ))}

@@ -1,7 +1,7 @@
 // Selects what the all-services map shows: every node, the search matches, the unhealthy nodes, or namespaces
 // instead of their services.
 import type { Figures, Graph, GraphEdge, GraphNode, Health } from '../../api/graph';
-import { byUrgency } from './words';
+import { byUrgency, isUnhealthy } from './words';
 
 export interface FleetChoice {
   find: string;
@@ -67,9 +67,10 @@ export function fleetOf(g: Graph, namespaces: Map<string, string>, c: FleetChoic
   const found = new Set(findNodes(g, c.find).map((n) => n.name));
   const inside = (name: string): boolean => namespaces.get(name) === c.namespace;
   // A node can be unhealthy in total although none of its edges is.
-  const explained = new Set(g.edges.filter((e) => e.trouble).map((e) => e.to));
+  const explained = new Set(g.edges.filter(isUnhealthy).map((e) => e.to));
+  const called = new Set(g.edges.map((e) => e.to));
   const edges = g.edges.filter((e) => (!c.find.trim() || found.has(e.from) || found.has(e.to))
-    && (!c.onlyUnhealthy || e.trouble || (nodes.get(e.to)!.trouble && !explained.has(e.to)))
+    && (!c.onlyUnhealthy || isUnhealthy(e) || (isUnhealthy(nodes.get(e.to)!) && !explained.has(e.to)) || (isUnhealthy(nodes.get(e.from)!) && !called.has(e.from)))
     && (!c.namespace || inside(e.from) || inside(e.to))).sort(byUrgency);
 
   const members = new Map<string, GraphNode[]>();
@@ -78,7 +79,7 @@ export function fleetOf(g: Graph, namespaces: Map<string, string>, c: FleetChoic
   const boxes: Box[] = [];
   const places = new Map<string, number>();
   const boxOf = (name: string, end: string): number => {
-    const namespace = c.grouped && !found.has(name) && !inside(name) && !(c.onlyUnhealthy && nodes.get(name)!.trouble) ? namespaces.get(name) : undefined;
+    const namespace = c.grouped && !found.has(name) && !inside(name) && !(c.onlyUnhealthy && isUnhealthy(nodes.get(name)!)) ? namespaces.get(name) : undefined;
     // When a namespace is expanded, another namespace can appear on both sides, as a caller and as a callee.
     const id = namespace === undefined ? `node ${name}` : `${c.namespace ? end : 'namespace'} ${namespace}`;
     if (!places.has(id)) {
@@ -95,7 +96,7 @@ export function fleetOf(g: Graph, namespaces: Map<string, string>, c: FleetChoic
     const key = from * 2 * g.nodes.length + to;
     const had = between.get(key);
     if (had) had.edges.push(e);
-    between.set(key, { ...(had ? sum(had, e) : { now: e.now, before: e.before, trouble: e.trouble, failedStage: e.failedStage }), from, to, edges: had?.edges ?? [e] });
+    between.set(key, { ...(had ? sum(had, e) : { now: e.now, before: e.before, trouble: e.trouble, problem: e.problem, failedStage: e.failedStage }), from, to, edges: had?.edges ?? [e] });
   }
   return { boxes, lines: [...between.values()].sort((a, b) => b.now.calls - a.now.calls), edges };
 }
@@ -107,5 +108,5 @@ function sum(a: Health, b: Health): Health {
   const trouble = (['failing', 'slower', 'gone'] as const).filter((t) => a.trouble?.includes(t) || b.trouble?.includes(t));
   const failed = a.failedStage ?? b.failedStage;
   const failedStage = failed && { stage: failed.stage, errors: (a.failedStage?.errors ?? 0) + (b.failedStage?.errors ?? 0) };
-  return { now: add(a.now, b.now), before: (a.before ?? b.before) && add(a.before, b.before), trouble: trouble.length > 0 ? trouble : undefined, failedStage };
+  return { now: add(a.now, b.now), before: (a.before ?? b.before) && add(a.before, b.before), trouble: trouble.length > 0 ? trouble : undefined, problem: a.problem ?? b.problem, failedStage };
 }

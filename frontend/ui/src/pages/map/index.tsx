@@ -1,5 +1,6 @@
 import { useEffect, useMemo, useRef } from 'preact/hooks';
 import { getGraph, type Graph } from '../../api/graph';
+import { hidesIncidents, warningsOf } from '../../api/lacks';
 import { useCached } from '../../api/use-cached';
 import { announce } from '../../app/announce';
 import { useShortcuts } from '../../app/keyboard';
@@ -9,6 +10,8 @@ import { Answered } from '../../components/answered';
 import { Banner } from '../../components/banner';
 import { Estimated } from '../../components/estimated';
 import { Icon } from '../../components/icon';
+import { Findings } from '../../components/overview/findings';
+import { useHealth, type Found } from '../../components/overview/use-health';
 import { useTitle } from '../../components/use-title';
 import { RolesNote } from '../../components/roles-note';
 import { clockRange, clockTime } from '../../model/figures';
@@ -19,6 +22,7 @@ import { CallsTable } from './calls-table';
 import { findNodes } from './fleet';
 import { FleetView } from './fleet-view';
 import { useLinks, type Links } from './links';
+import { markedGraph } from './problems';
 import { byUrgency } from './words';
 
 export default function MapPage() {
@@ -29,6 +33,7 @@ export default function MapPage() {
   // All views share one response, so moving between nodes needs no request.
   const loaded = useCached(`graph ${range.name}`, range.version, (signal) => getGraph(range, undefined, signal));
   const graph = loaded.state === 'loaded' ? loaded.answer.value : null;
+  const found = useHealth(range);
 
   const owner = graph?.nodes.find((n) => n.sidecars?.includes(service))?.name;
   useEffect(() => { if (owner) setQuery({ service: owner }); }, [owner]);
@@ -63,9 +68,10 @@ export default function MapPage() {
         {graph && <p class="quiet map-times">{timeWords(graph)}</p>}
         <Estimated from={graph?.estimatedFrom} />
       </div>
+      <Findings found={found} list={found.known.open} range={range} />
       <RolesNote of={loaded} />
       <Answered of={loaded} what="the map">
-        {(g) => (service && g.omittedEdges ? <OwnGraph service={service} range={range} /> : <Shown graph={g} service={service} range={range} />)}
+        {(g) => (service && g.omittedEdges ? <OwnGraph service={service} found={found} range={range} /> : <Shown graph={g} service={service} found={found} range={range} />)}
       </Answered>
     </div>
   );
@@ -77,12 +83,16 @@ function timeWords(g: Graph): string {
 }
 
 /** Fetches one service's graph separately, for when the whole graph was truncated. */
-function OwnGraph({ service, range }: { service: string; range: ShownRange }) {
+function OwnGraph({ service, found, range }: { service: string; found: Found; range: ShownRange }) {
   const loaded = useCached(`graph ${range.name} of ${service}`, range.version, (signal) => getGraph(range, service, signal));
-  return <Answered of={loaded} what="the map">{(g) => <Shown graph={g} service={service} range={range} />}</Answered>;
+  return <Answered of={loaded} what="the map">{(g) => <Shown graph={g} service={service} found={found} range={range} />}</Answered>;
 }
 
-function Shown({ graph, service, range }: { graph: Graph; service: string; range: ShownRange }) {
+const isCalm = ({ best, ruled, known }: Found): boolean => best.state === 'loaded' && ruled.state === 'loaded' && !best.answer.incomplete
+  && !warningsOf(best.answer.value).some(hidesIncidents) && known.open.length + known.firing.length === 0;
+
+function Shown({ graph: counted, service, found, range }: { graph: Graph; service: string; found: Found; range: ShownRange }) {
+  const graph = useMemo(() => markedGraph(counted, found.known), [counted, found.known]);
   const links = useLinks(graph, range);
   const others = useMemo(() => mapOfOthers(graph), [graph]);
   return (
@@ -91,7 +101,7 @@ function Shown({ graph, service, range }: { graph: Graph; service: string; range
       {graph.omittedEdges && <Banner>{plural(graph.omittedEdges, 'low-traffic edge is', 'low-traffic edges are')} left out.{!service && ' Open a service to see all of its edges.'}</Banner>}
       {graph.namespacesMissing && !service && <Banner>The namespaces of some services could not be read in time. Refresh to load more.</Banner>}
       {service ? <OneNode key={service} graph={graph} name={service} links={links} />
-        : others.edges.length > 0 ? <FleetView graph={others} links={links} />
+        : others.edges.length > 0 ? <FleetView graph={others} links={links} isCalm={isCalm(found)} />
           : <p class="panel map-none">No calls in this time range. The map is built from spans that call other services, or that name a database, a queue or a peer. Choose a longer range, or see <a href={rangeHref('/services')}>which services send spans</a>.</p>}
     </>
   );

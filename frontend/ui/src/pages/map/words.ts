@@ -1,6 +1,7 @@
 import type { Figures, Health, NodeKind } from '../../api/graph';
 import { formatNumber, formatPercent, formatSeconds } from '../../model/figures';
 import { plural } from '../../model/format';
+import { byProblem } from '../../model/health';
 import { failedWaitsText } from '../../model/row-order';
 
 export const kindWords: Record<NodeKind, string> = {
@@ -20,8 +21,11 @@ const [rate, errors, , p95] = figures;
 /** The metrics that fit in the drawing. */
 export const mainFigures = [rate, errors, p95];
 
+export const isUnhealthy = (h: Health): boolean => Boolean(h.trouble ?? h.problem);
+
 /** The class that colours something by its health. */
 export function toneOf(h: Health): 'failing' | 'slower' | 'gone' | 'idle' | 'healthy' {
+  if (h.problem) return h.problem.minor ? h.trouble?.[0] ?? 'slower' : 'failing';
   return h.trouble?.[0] ?? (h.now.calls === 0 && h.before ? 'idle' : 'healthy');
 }
 
@@ -45,13 +49,13 @@ export function healthText(h: Health): string {
     if (t === 'failing') return failsInStages(h) ? failedStageText(h) : failedWaitsText(h) || change('errors', errors.of);
     // A few very slow calls raise the mean alone.
     return before && now.p95 < 1.2 * before.p95 ? change('mean', (f) => formatSeconds(f.mean)) : change('p95', p95.of);
-  }).join(', ');
+  }).concat(h.problem?.text ?? []).join(', ');
 }
 
 /** For tips and screen readers: "Calls 12/s, Errors 0.2 %, p95 84 ms; before: …". */
 export function healthWords(h: Health): string {
   const all = (f: Figures): string => mainFigures.map((x) => `${x.name} ${x.of(f)}`).join(', ');
-  return [h.trouble?.join(' and '), h.new && 'new', failedStageText(h), all(h.now), h.before && `before: ${all(h.before)}`].filter(Boolean).join('; ');
+  return [h.trouble?.join(' and '), h.problem?.text, h.new && 'new', failedStageText(h), all(h.now), h.before && `before: ${all(h.before)}`].filter(Boolean).join('; ');
 }
 
 const weights = { failing: 4, slower: 2, gone: 1 };
@@ -65,4 +69,4 @@ function extent({ trouble, now, before, failedStage }: Health): number {
 }
 
 /** Sorts the most unhealthy first, then the busiest. */
-export const byUrgency = (a: Health, b: Health): number => weight(b) - weight(a) || extent(b) - extent(a) || b.now.calls - a.now.calls;
+export const byUrgency = (a: Health, b: Health): number => byProblem(a, b) || weight(b) - weight(a) || extent(b) - extent(a) || b.now.calls - a.now.calls;

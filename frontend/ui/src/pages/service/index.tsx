@@ -9,15 +9,13 @@ import { Answered } from '../../components/answered';
 import { Banner } from '../../components/banner';
 import { subjectHref } from '../../components/doors';
 import { Budget, objectiveHref, objectiveWords, useObjectives } from '../../components/overview/budget';
-import { Findings, useFindings } from '../../components/overview/findings';
-import { Firing } from '../../components/overview/firing';
-import { Changed, Silent } from '../../components/overview/rows-table';
+import { State } from '../../components/overview/rows-table';
+import { useHealth, type Found } from '../../components/overview/use-health';
 import { ServiceName } from '../../components/service-name';
 import { useRefreshing } from '../../components/use-refreshing';
 import { RolesNote } from '../../components/roles-note';
 import { formatNumber, formatSeconds } from '../../model/figures';
-import { failedWaitsText } from '../../model/row-order';
-import { withSilence } from '../../model/findings';
+import { problemOf } from '../../model/health';
 import { findOperation, readRole, roles } from '../../model/roles';
 import { readService, serviceLabel, type ServiceID } from '../../model/services';
 import { readTab, serviceSubject, type ServiceSubject } from '../../model/subject';
@@ -25,9 +23,10 @@ import { rangeWords } from '../../model/time-range';
 import { otherOperations, quote, spanset } from '../../model/traceql';
 import { SubjectFrame } from '../subject/frame';
 import { callsOf, Charts } from './charts';
+import { Incidents } from './incidents';
 import { Instrumentation } from './instrumentation';
 import { Neighbours } from './neighbours';
-import { OperationNeighbours, useCallTree } from './operation-neighbours';
+import { OperationNeighbours } from './operation-neighbours';
 import { Operations } from './operations';
 import { Slowest } from './slowest';
 import { VersionsPanel } from './versions';
@@ -41,20 +40,19 @@ export default function ServicePage() {
   const subject = serviceSubject(service, operation, query.get('kind') ?? undefined, readRole(query));
   const range = useRange();
   const overview = useCached(`service ${range.name} ${JSON.stringify(service)}`, range.version, (signal) => getOverview(range, service, signal));
-  const found = useFindings(range, overview.state === 'loading' || readTab(query) !== 'overview');
+  const found = useHealth(range, overview.state !== 'loading' && readTab(query) === 'overview', service.name);
   const loaded = overview.state === 'loaded' ? overview.answer.value : undefined;
   const row = operation === undefined ? loaded?.services[0] : findOperation(loaded?.operations, subject);
   useOwnerOfSidecar(service, loaded?.services[0]);
   useOperationOfSpanName(loaded, loaded && !row ? operation : undefined, range);
-  const silentSince = row && withSilence([row], found.list, operation === undefined ? undefined : service)[0]!.silentSince;
+  const problem = problemOf(found.known, service, operation === undefined ? undefined : row);
   const head = (
     <>
       <h1>
         {operation === undefined ? <ServiceName {...service} />
           : <><a href={subjectHref(serviceSubject(service), readTab(query))}><ServiceName {...service} /></a> <span class="quiet">›</span> <bdi>{operation}</bdi></>}
       </h1>
-      {silentSince ? <p><Silent since={silentSince} /></p> : row?.change && <p><Changed change={row.change} /></p>}
-      {row && failedWaitsText(row) && <p class="bad">{failedWaitsText(row)}</p>}
+      {row && <p><State of={{ ...row, problem }} /></p>}
     </>
   );
   const links = (
@@ -76,26 +74,21 @@ interface OverviewProps {
   overview: Cached<Overview>;
   /** The subject's figures, if it has spans. */
   row?: Row;
-  found: ReturnType<typeof useFindings>;
+  found: Found;
   range: ShownRange;
 }
 
-function OverviewTab({ subject: { service, operation }, overview, row, found, range }: OverviewProps) {
+function OverviewTab({ subject, overview, row, found, range }: OverviewProps) {
+  const { service, operation } = subject;
   const marks = useDeployments(range, service.name);
   useRefreshing(range.lookback ? 30_000 : 0);
   const loaded = overview.state === 'loaded' ? overview.answer.value : undefined;
   // No search selects the folded operations.
   const searched = operation === otherOperations ? undefined : operation;
-  const tree = useCallTree(service, searched === undefined ? undefined : row, range);
-  // A finding names the services that it affects, but not their operations. It affects this one if that calls the
-  // finding's service, or is in trouble.
-  const reaches = (f: { service: string }): boolean => f.service === service.name || Boolean(row?.trouble) || tree.state === 'failed'
-    || (tree.state === 'loaded' && Boolean(tree.answer.value?.nodes.some((n) => n.service === f.service)));
   return (
     <>
       {loaded?.serviceNamespaces && <Namespaces service={service} all={loaded.serviceNamespaces} />}
-      <Firing range={range} service={service.name} operation={operation} />
-      <Findings found={operation === undefined ? found : { ...found, list: found.list.filter(reaches) }} range={range} marks={marks} service={service} operation={operation} />
+      {(operation === undefined || overview.state !== 'loading') && <Incidents subject={subject} row={row} found={found} range={range} marks={marks} />}
       <RolesNote of={overview} />
       <Answered of={overview} what="the service">
         {(o) => (
@@ -104,13 +97,13 @@ function OverviewTab({ subject: { service, operation }, overview, row, found, ra
             {row ? <Charts service={service} row={row} points={o} marks={marks} /> : <p class="panel nothing">No spans in this time range: {rangeWords(range)}.</p>}
             {operation === undefined && <Instrumentation service={service} range={range} />}
             <Objectives service={service.name} operation={operation} range={range} />
-            {o.operations && <Operations findings={found.list} service={service} overview={o} marks={marks} range={range} current={row} />}
+            {o.operations && <Operations known={found.known} service={service} overview={o} marks={marks} range={range} current={row} />}
           </>
         )}
       </Answered>
       <div class="panels">
-        {operation === undefined && <Neighbours service={service} range={range} />}
-        {searched !== undefined && row && loaded && <OperationNeighbours service={service} overview={loaded} row={row} tree={tree} range={range} />}
+        {operation === undefined && <Neighbours service={service} known={found.known} range={range} />}
+        {searched !== undefined && row && loaded && <OperationNeighbours service={service} overview={loaded} row={row} range={range} />}
         <VersionsPanel service={service} spans={loaded?.spans} operation={operation} range={range} />
         {overview.state !== 'loading' && <Slowest subject={searched === undefined ? serviceSubject(service) : serviceSubject(service, searched, row?.kind, row?.role)} range={range} />}
       </div>

@@ -4,17 +4,20 @@ import { useCached } from '../../api/use-cached';
 import { rangeHref, type ShownRange } from '../../app/range';
 import { Answered } from '../../components/answered';
 import { Count, ErrorShare, subjectHref } from '../../components/doors';
+import { ProblemTag } from '../../components/overview/rows-table';
 import { ServiceName } from '../../components/service-name';
 import { useVisibleRows } from '../../components/use-visible-rows';
 import { edgeSpans } from '../../model/counted';
 import { formatNumber, formatPercent, formatSeconds } from '../../model/figures';
-import { failsMore } from '../../model/row-order';
+import { byProblem, type Known } from '../../model/health';
+import { isFailing } from '../../model/row-order';
 import { serviceOfNode, type ServiceID } from '../../model/services';
 import { nodeSubject } from '../../model/subject';
 import { FailedStage } from '../map/node-name';
+import { markedGraph } from '../map/problems';
 
 /** Lists the service's callers and callees. */
-export function Neighbours({ service, range }: { service: ServiceID; range: ShownRange }) {
+export function Neighbours({ service, known, range }: { service: ServiceID; known: Known; range: ShownRange }) {
   const graph = useCached(`neighbours ${range.name} ${service.name}`, range.version, (signal) => getGraph(range, service.name, signal));
   const edgesOf = (g: Graph, end: 'from' | 'to'): GraphEdge[] => {
     const own = g.nodes.filter((n) => n.kind === 'service' && serviceOfNode(n).name === service.name
@@ -26,7 +29,7 @@ export function Neighbours({ service, range }: { service: ServiceID; range: Show
       {([['Callers', 'to', 'from'], ['Callees', 'from', 'to']] as const).map(([title, own, other]) => (
         <section key={title} class="panel" aria-label={title}>
           <div class="panel-head"><h2>{title}</h2><p class="quiet">As the caller sees them</p></div>
-          <Answered of={graph} what={title.toLowerCase()}>{(g) => <Edges graph={g} edges={edgesOf(g, own)} other={other} />}</Answered>
+          <Answered of={graph} what={title.toLowerCase()}>{(g) => <Edges graph={g} edges={edgesOf(markedGraph(g, known), own)} other={other} />}</Answered>
         </section>
       ))}
     </>
@@ -37,19 +40,19 @@ function Edges({ graph, edges, other }: { graph: Graph; edges: GraphEdge[]; othe
   const [shown, end] = useVisibleRows(edges.length);
   if (edges.length === 0) return <p class="nothing">None in this time range.</p>;
   const nodes = new Map(graph.nodes.map((n) => [n.name, n]));
-  const sorted = edges.toSorted((a, b) => (b.trouble?.length ?? 0) - (a.trouble?.length ?? 0) || b.now.calls - a.now.calls);
+  const sorted = edges.toSorted((a, b) => byProblem(a, b) || (b.trouble?.length ?? 0) - (a.trouble?.length ?? 0) || b.now.calls - a.now.calls);
   return (
     <div class="figures-frame">
       <table class="figures">
         <thead><tr><th scope="col">Name</th><th scope="col" class="number">Calls/s</th><th scope="col" class="number">Errors</th><th scope="col" class="number">p95</th></tr></thead>
         <tbody>
-          {sorted.slice(0, shown).map(({ [other]: name, from, to, now, before, trouble, failedStage }) => {
+          {sorted.slice(0, shown).map(({ [other]: name, from, to, now, before, trouble, failedStage, problem }) => {
             const spans = edgeSpans(nodes.get(from)!, nodes.get(to)!, graph);
             return (
               <tr key={`${from}\n${to}`}>
-                <th scope="row"><NodeLink node={nodes.get(name)!} /><FailedStage of={{ now, trouble, failedStage }} /></th>
+                <th scope="row"><NodeLink node={nodes.get(name)!} /><ProblemTag of={problem} /><FailedStage of={{ now, trouble, failedStage }} /></th>
                 <Figure now={<Count n={now.calls} of={spans}>{formatNumber(now.rate)}</Count>} was={trouble?.includes('gone') && before && formatNumber(before.rate)} />
-                <Figure now={<ErrorShare of={now} spans={spans} />} was={now.calls > 0 && failsMore({ now, before, trouble }) && (before ? formatPercent(before.errors / before.calls) : '')} />
+                <Figure now={<ErrorShare of={now} spans={spans} />} was={now.calls > 0 && isFailing({ now, before, trouble }) && (before ? formatPercent(before.errors / before.calls) : '')} />
                 <Figure now={now.p95 > 0 ? formatSeconds(now.p95) : '–'} was={trouble?.includes('slower') && before && formatSeconds(before.p95)} />
               </tr>
             );

@@ -1,10 +1,10 @@
-import { getBreakdown, type Breakdown } from '../../api/breakdown';
+import { getBreakdown } from '../../api/breakdown';
 import { getGraph } from '../../api/graph';
 import type { Answer } from '../../api/http';
 import type { Overview, Row } from '../../api/services';
 import { getTotals, labelText, lacksOf, type Metrics } from '../../api/span-metrics';
 import { weighted } from '../../api/totals';
-import { useCached, type Cached } from '../../api/use-cached';
+import { useCached } from '../../api/use-cached';
 import type { ShownRange } from '../../app/range';
 import { Answered } from '../../components/answered';
 import { Count, ErrorShare, subjectHref } from '../../components/doors';
@@ -57,14 +57,7 @@ const More = ({ of }: { of: unknown[] }) => (of.length === 0 ? <p class="nothing
 
 const lastDayOf = (range: ShownRange) => ({ from: Math.max(range.from, range.to - day + 60_000), to: range.to });
 
-const versionOf = (range: ShownRange): string => String(Math.floor(Number(range.version) / reloadAfter));
-
-/** Loads the merged call tree of an operation. Without a row, its value is null. */
-export function useCallTree(service: ServiceID, row: Row | undefined, range: ShownRange): Cached<Breakdown | null> {
-  const q = row ? callsOf(service, row) : '';
-  return useCached<Breakdown | null>(`call tree ${range.name} ${q}`, versionOf(range), async (signal) =>
-    (q ? getBreakdown({ q, ...rangeParams(lastDayOf(range)) }, signal) : { value: null, incomplete: null }));
-}
+export const versionOf = (range: ShownRange): string => String(Math.floor(Number(range.version) / reloadAfter));
 
 /** Replaces each of some calls with the span of the service's proxy above it, if it has one. That knows the caller. */
 function atProxy(calls: string, ofService: string): string {
@@ -82,12 +75,14 @@ function useOwners({ name }: ServiceID, neighbours: string[], range: ShownRange)
 }
 
 /** Lists the callers and callees of one operation. */
-export function OperationNeighbours({ service, overview, row, tree, range }: { service: ServiceID; overview: Overview; row: Row; tree: Cached<Breakdown | null>; range: ShownRange }) {
-  const spans = overview.services[0]?.proxyTime && overview.spans && row.kind === 'server' ? atProxy(callsOf(service, row), overview.spans) : callsOf(service, row);
+export function OperationNeighbours({ service, overview, row, range }: { service: ServiceID; overview: Overview; row: Row; range: ShownRange }) {
+  const q = callsOf(service, row);
+  const tree = useCached(`call tree ${range.name} ${q}`, versionOf(range), (signal) => getBreakdown({ q, ...rangeParams(lastDayOf(range)) }, signal));
+  const spans = overview.services[0]?.proxyTime && overview.spans && row.kind === 'server' ? atProxy(q, overview.spans) : q;
   const callers = useCached(`callers ${range.name} ${spans}`, versionOf(range), (signal) => getCallers(spans, row, lastDayOf(range), signal));
   const ownerOf = useOwners(service, [
     ...(callers.state === 'loaded' ? callers.answer.value.list.map((c) => c.name) : []),
-    ...(tree.state === 'loaded' ? tree.answer.value?.nodes.map((n) => n.service) ?? [] : []),
+    ...(tree.state === 'loaded' ? tree.answer.value.nodes.map((n) => n.service) : []),
   ], range);
   const link = (named: ServiceID) => <a href={subjectHref(serviceSubject(ownerOf(named)))}><ServiceName {...ownerOf(named)} /></a>;
   const scope = `Of this operation${range.to - range.from > day ? ', in the last day of the range' : ''}`;
@@ -95,7 +90,7 @@ export function OperationNeighbours({ service, overview, row, tree, range }: { s
     subject: rowSubject(service, row), what: c.name ? `calls from ${c.name}` : 'calls without a calling span', time,
     q: narrow(spans, spanset(c.name ? inService(c, 'parent.') : '!(parent.resource.service.name != "")')),
   });
-  const read = tree.state === 'loaded' ? tree.answer.value?.selection : undefined;
+  const read = tree.state === 'loaded' ? tree.answer.value.selection : undefined;
   return (
     <>
       <section class="panel" aria-label="Callers">

@@ -1,19 +1,18 @@
 import { useMemo } from 'preact/hooks';
-import type { Finding } from '../../api/findings';
 import type { Overview, Row } from '../../api/services';
 import type { Deployment } from '../../api/versions';
 import type { ShownRange } from '../../app/range';
 import { setQuery, useLocation } from '../../app/router';
 import { subjectHref } from '../../components/doors';
 import { RowsTable } from '../../components/overview/rows-table';
-import { withSilence } from '../../model/findings';
+import { withProblems, type Known } from '../../model/health';
 import { manual } from '../../model/manual';
 import type { ServiceID } from '../../model/services';
 import { rowSubject } from '../../model/subject';
 import { otherOperations } from '../../model/traceql';
 
 interface Props {
-  findings: Finding[];
+  known: Known;
   service: ServiceID;
   overview: Overview;
   marks: Deployment[];
@@ -22,8 +21,8 @@ interface Props {
 }
 
 /** The operations of a service by their roles. The URL says whether the reasons for those are shown. */
-export function Operations({ findings, service, overview, marks, range, current }: Props) {
-  const rows = useMemo(() => withSilence(overview.operations ?? [], findings, service), [overview, findings, service]);
+export function Operations({ known, service, overview, marks, range, current }: Props) {
+  const rows = useMemo(() => withProblems(overview.operations ?? [], known, service), [overview, known, service]);
   const explains = useLocation().query.get('why') === 'true';
   const isCurrent = (r: Row): boolean => r.name === current?.name && r.kind === current.kind && r.role === current.role;
   return (

@@ -1,6 +1,5 @@
 import { useMemo } from 'preact/hooks';
 import { getServices } from '../../api/catalog';
-import type { Finding } from '../../api/findings';
 import { getOverview, type Overview } from '../../api/services';
 import { useCached } from '../../api/use-cached';
 import { deployedWords, useDeployments, type Deployment } from '../../api/versions';
@@ -11,17 +10,17 @@ import { Estimated } from '../../components/estimated';
 import { Loading, Message } from '../../components/message';
 import { NoSpansYet } from '../../components/no-spans';
 import { Budget, objectiveHref, useObjectives } from '../../components/overview/budget';
-import { Findings, FindingsWarnings, useFindings } from '../../components/overview/findings';
-import { Firing } from '../../components/overview/firing';
+import { Findings } from '../../components/overview/findings';
 import { IncidentsOfRange } from '../../components/overview/incident-line';
 import { RowsTable } from '../../components/overview/rows-table';
+import { useHealth } from '../../components/overview/use-health';
 import { ServiceName } from '../../components/service-name';
 import { useRefreshing } from '../../components/use-refreshing';
 import { useTitle } from '../../components/use-title';
 import { RolesNote } from '../../components/roles-note';
 import { clockTime } from '../../model/figures';
-import { withSilence } from '../../model/findings';
 import { plural } from '../../model/format';
+import { withProblems, type Known } from '../../model/health';
 import { onlyClew, ownService } from '../../model/own-service';
 import { serviceLabel, serviceParams } from '../../model/services';
 import { serviceSubject } from '../../model/subject';
@@ -32,28 +31,27 @@ export default function ServicesPage() {
   const range = useRange();
   const overview = useCached(`services ${range.name}`, range.version, (signal) => getOverview(range, undefined, signal));
   const marks = useDeployments(range);
-  const found = useFindings(range, overview.state === 'loading');
+  const found = useHealth(range, overview.state !== 'loading');
   const empty = overview.state === 'loaded' && !overview.answer.incomplete && onlyClew(overview.answer.value.services.map((s) => s.name));
   useTitle('Services');
   useRefreshing(!range.lookback || overview.stale ? 0 : empty ? 2000 : 30_000);
-  if (empty) return <><div class="page firing-alone"><Firing range={range} /><FindingsWarnings of={found.best} /></div><Nothing range={range} /></>;
+  if (empty) return <><div class="page firing-alone"><Findings found={found} list={found.known.open} range={range} /></div><Nothing range={range} /></>;
   return (
     <div class="page">
       <h1 class="sr-only">Services</h1>
-      <Firing range={range} />
       <Findings found={found} range={range} marks={marks} />
       {found.value && <IncidentsOfRange found={found.value} range={range} />}
       <RolesNote of={overview} />
-      <Answered of={overview} what="services">{(o) => <List overview={o} findings={found.list} range={range} marks={marks} />}</Answered>
+      <Answered of={overview} what="services">{(o) => <List overview={o} known={found.known} range={range} marks={marks} />}</Answered>
     </div>
   );
 }
 
-function List({ overview, findings, range, marks }: { overview: Overview; findings: Finding[]; range: ShownRange; marks: Deployment[] }) {
+function List({ overview, known, range, marks }: { overview: Overview; known: Known; range: ShownRange; marks: Deployment[] }) {
   const filter = useLocation().query.get('filter') ?? '';
   const objectives = useObjectives(range);
   const others = useMemo(() => overview.services.filter((s) => s.name !== ownService), [overview]);
-  const rows = useMemo(() => withSilence(filter.trim() ? overview.services : others, findings).filter((s) => serviceLabel(s).toLowerCase().includes(filter.trim().toLowerCase())), [overview, others, findings, filter]);
+  const rows = useMemo(() => withProblems(filter.trim() ? overview.services : others, known).filter((s) => serviceLabel(s).toLowerCase().includes(filter.trim().toLowerCase())), [overview, others, known, filter]);
   const marksOf = (service: string) => marks.filter((m) => m.service === service);
   const tightest = (service: string) => objectives.filter((o) => o.service === service).sort((a, b) => (a.budgetLeft ?? 1) - (b.budgetLeft ?? 1))[0];
   const compared = others.some((s) => s.before);

@@ -1,0 +1,26 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { Episode } from '../api/alerts';
+import type { Finding } from '../api/findings';
+import { incidentOf, problemOf } from './health';
+
+const since = 3600e3;
+const slow = { measure: 'p95', service: 'books', dependency: 'pg', origin: 'dependency', suffering: ['web'], since, environment: 'prod' } as Finding;
+const failing = { kind: 'errors', measure: 'errors', service: 'cart', serviceNamespace: 'shop', operation: 'add', suffering: ['web'], since } as Finding;
+const open = [slow, failing];
+
+test('an alert belongs to the incident with its service, measure, operation, environment and time', () => {
+  const of = (service: string, more: Partial<Episode> = {}) => incidentOf({ services: [service], since, ...more } as Episode, open);
+  assert.equal(of('web', { search: 'sort=slowest' }), slow);
+  assert.equal(of('web', { search: 'tags={"error":"true"}' }), failing);
+  assert.equal(of('pg'), slow);
+  for (const other of [of('mail'), of('cart', { search: 'minDuration=1s' }), of('cart', { operation: 'list' }), of('pg', { environment: 'test' }), of('pg', { since: 0 })]) {
+    assert.equal(other, undefined);
+  }
+});
+
+test('the cause has the incident, its callers are affected, and a namesake has nothing', () => {
+  const known = { open, firing: [{ services: ['mail'] } as Episode] };
+  const word = (name: string) => problemOf(known, { name, serviceNamespace: 'lab' })?.text.split(' ')[0];
+  assert.deepEqual(['pg', 'books', 'web', 'mail', 'cart'].map(word), ['incident', 'affected', 'affected', 'alert', undefined]);
+});
