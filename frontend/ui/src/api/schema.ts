@@ -3110,13 +3110,13 @@ export interface components {
         };
         /** @description `ServicemapVersion` describes the health of one version of a service in one environment. */
         ServicemapVersion: {
-            /** @description `against` names the baseline: the version that this one has replaced in its environment. Versions that ran from the start have the busiest of them as their baseline, and that one has none. `differences` lists the operations in which this version differs from its baseline. */
+            /** @description `against` names the baseline: the version that this one has replaced in its environment. A version that ran from the start has the busiest older one as its baseline, and the oldest has none. `differences` lists the operations in which this version differs from its baseline. */
             against?: string;
             /** Format: int64 */
             calls: number;
             /** @description `condition` is the TraceQL condition that a span has the version, or has it as its revision. */
             condition: string;
-            /** @description `against` names the baseline: the version that this one has replaced in its environment. Versions that ran from the start have the busiest of them as their baseline, and that one has none. `differences` lists the operations in which this version differs from its baseline. */
+            /** @description `against` names the baseline: the version that this one has replaced in its environment. A version that ran from the start has the busiest older one as its baseline, and the oldest has none. `differences` lists the operations in which this version differs from its baseline. */
             differences: components["schemas"]["ServicemapDifference"][];
             environment?: string;
             /** Format: int64 */
