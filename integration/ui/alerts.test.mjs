@@ -71,7 +71,8 @@ const go = (path, query = {}) => page.goto(`${clew.gateway}/api/traces/v1/shop/$
 const button = (name, within = page) => within.getByRole('button', { name, exact: true });
 const link = (name, within = page) => within.getByRole('link', { name, exact: true });
 const row = (name) => page.getByRole('article', { name, exact: true });
-const firing = () => page.getByRole('region', { name: 'Firing alerts' });
+// An alert is on the card of its incident, if it has one.
+const firing = () => page.locator('ul.firing');
 const verdict = (text) => page.locator('.alert-verdict', { hasText: text }).waitFor();
 
 async function logIn(user) {
