@@ -172,7 +172,7 @@ test('zoom and pan are in the address', async () => {
 test('by keyboard alone, and with odd names', async () => {
   await page.goto(`${base}/map?${fleetTime}&healthy=hide`);
   await drawn(6);
-  await page.locator('.map-box[title*="incident since"]').waitFor();
+  await page.locator('.map-box.failing[title*="incident since"]').waitFor();
   await page.getByLabel('Hide healthy').focus();
   await page.keyboard.press('Tab');
   const focused = () => page.evaluate(() => document.activeElement.textContent);
