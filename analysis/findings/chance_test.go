@@ -83,7 +83,7 @@ func TestThinGeneratedTrafficPagesNobody(t *testing.T) {
 	cfg.Seed = 7
 	cfg.Spans = 90_000
 	cfg.SpansPerSecond = float64(cfg.Spans) / window.Seconds()
-	cfg.Origin = now.Add(-window)
+	cfg.Origin = now.Add(10*time.Second - window) // a pause of one service then covers two whole minutes
 	g, err := loadgen.New(cfg)
 	if err != nil {
 		t.Fatal(err)

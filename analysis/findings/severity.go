@@ -68,7 +68,9 @@ func (g *group) isLull() bool {
 	if lead.probesFail || g.missesRuns(lead) || g.traced && g.harm.Lost >= minLost {
 		return false
 	}
-	wasBrief := !g.ongoing && g.minutes() <= 1 && g.missesFew(lead) && !slices.ContainsFunc(g.episodes(), (*episode).leavesWorkUndone)
+	// Callers that send spans would have shown failures.
+	isShort := g.minutes() <= 1 || g.minutes() < minSilentMinutes && !lead.everything && !g.fleet.isCalledFromOutside(lead)
+	wasBrief := !g.ongoing && isShort && g.missesFew(lead) && !slices.ContainsFunc(g.episodes(), (*episode).leavesWorkUndone)
 	return wasBrief || lead.harm.Lost < minMissed && g.minutes() < minSilentMinutes
 }
 
@@ -90,10 +92,14 @@ func (g *group) isHarmOfFall(e *episode) bool {
 	case e.what() == Silent:
 		return g.missesRuns(e)
 	}
-	sv := g.fleet.services[e.service]
-	isUnseen := func(n rollups.Node) bool { return n.Kind == rollups.Queue && len(g.fleet.producers[n]) == 0 }
-	isFromOutside := sv.byUsers || len(sv.callers) == 0 || slices.ContainsFunc(sv.callers, isUnseen)
-	return isFromOutside && e.cause == nil && e.left <= collapseShare && !e.endsSurge && !g.isDip(e)
+	return g.fleet.isCalledFromOutside(e) && e.cause == nil && e.left <= collapseShare && !e.endsSurge && !g.isDip(e)
+}
+
+// isCalledFromOutside reports whether the service of an episode has callers or producers that send no spans.
+func (fl *fleet) isCalledFromOutside(e *episode) bool {
+	sv := fl.services[e.service]
+	isUnseen := func(n rollups.Node) bool { return n.Kind == rollups.Queue && len(fl.producers[n]) == 0 }
+	return sv.byUsers || len(sv.callers) == 0 || slices.ContainsFunc(sv.callers, isUnseen)
 }
 
 // isDip reports whether an episode is a fall of traffic that may be chance.

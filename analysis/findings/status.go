@@ -165,7 +165,8 @@ func (f *finder) markStrays(ctx context.Context, fl *fleet, episodes []*episode)
 			continue
 		}
 		e.stray = fl.areStrays(e, func() float64 {
-			if checks++; checks > maxPathChecks {
+			checks++
+			if checks > maxPathChecks {
 				return 1
 			}
 			share, err := f.knownShare(ctx, fl, e)
