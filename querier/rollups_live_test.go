@@ -102,7 +102,7 @@ func TestRollupsOfGrowingColumns(t *testing.T) {
 	}
 }
 
-func TestRollupsByServiceAreCountedOnceForBothResolutions(t *testing.T) {
+func TestRollupsByServiceAreCountedOnceForAPage(t *testing.T) {
 	rng := rand.New(rand.NewPCG(testseed.New(t), 0))
 	f := newFleet(t, rng)
 	for _, span := range rollupstest.RandomSpans(rng, minutesBegin, 15) {
@@ -113,10 +113,11 @@ func TestRollupsByServiceAreCountedOnceForBothResolutions(t *testing.T) {
 	}
 	now := momentOf(f, f.live.sets[0])
 	q := newCaching(&now, f.blocks, 64<<20)
-	for _, percentiles := range []bool{false, true} {
+	const byRole = rollups.ByService | rollups.ByNamespace | rollups.ByFacts | rollups.ByNoParent
+	for i, asked := range []rollups.Request{{By: byRole}, {By: byRole, Percentiles: true}, {}} {
 		req := allMinutes(rollups.Operations)
-		req.By = rollups.ByService | rollups.ByFacts
-		req.Percentiles = percentiles
+		req.By = asked.By
+		req.Percentiles = asked.Percentiles
 		got, err := q.Rollups(t.Context(), tenant.Single, req)
 		if err != nil {
 			t.Fatal(err)
@@ -128,8 +129,8 @@ func TestRollupsByServiceAreCountedOnceForBothResolutions(t *testing.T) {
 		for _, step := range got.Plan {
 			counted = counted || step.Step == "count" && step.Spans > 0
 		}
-		if counted == percentiles {
-			t.Errorf("with percentiles: %t; spans were counted: %t", percentiles, counted)
+		if counted != (i == 0) {
+			t.Errorf("request %d: spans were counted: %t", i, counted)
 		}
 	}
 }

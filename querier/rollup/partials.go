@@ -26,6 +26,8 @@ type partials struct {
 	fine    resolution // in which spans are counted
 	stepped resolution // of the request
 	whole   resolution // the same for an aggregate that lies within one step, and so serves any step
+	// finer has the fine resolutions of other requests, whose counts serve this one too.
+	finer []resolution
 }
 
 // resolution is a rollups.View with a digest of it and of what is counted.
@@ -67,7 +69,10 @@ func newPartials(s *view.Set, req *rollups.Request, store bool) partials {
 	fine.By |= whole.Needs() & rollups.ByEnvironment
 	fine.ExactFacts = whole.ExactFacts // a request at the fine resolution caches guessed facts there too
 	whole.Step, whole.Phase = 0, 0
-	p := partials{nil, s.Tenant, s.MaxPartialBytes, named(fine), named(steppedView(req)), named(whole)}
+	p := partials{nil, s.Tenant, s.MaxPartialBytes, named(fine), named(steppedView(req)), named(whole), nil}
+	for _, v := range finerViews(req, fine) {
+		p.finer = append(p.finer, named(v))
+	}
 	if req.By&rollups.ByEnvironment != 0 && req.Environment == nil {
 		// These counts may have other or unknown environments, so they must not pass for the fine ones of a request for one.
 		p.stepped.digest = cache.With(p.stepped.digest, "all environments")
@@ -76,6 +81,20 @@ func newPartials(s *view.Set, req *rollups.Request, store bool) partials {
 		p.cache = s.Cache
 	}
 	return p
+}
+
+// finerViews returns views in which the spans of a request have probably been counted already. The list of services and
+// the map ask for the sum of all services after their own counts.
+func finerViews(req *rollups.Request, fine rollups.View) []rollups.View {
+	if req.Subject != rollups.Operations || req.By != 0 {
+		return nil
+	}
+	ofList := fine
+	ofList.By |= rollups.ByNamespace | rollups.ByFacts | rollups.ByNoParent
+	ofList.Percentiles = true
+	ofMap := ofList
+	ofMap.By |= rollups.ByStage | rollups.ByServer
+	return []rollups.View{ofList, ofMap}
 }
 
 // steppedView returns the view for parts that have several steps. It usually keeps the steps outside the range too,
@@ -120,6 +139,9 @@ func (p *partials) find(in inputs) (partial, bool) {
 		return partial{series, offset}, true
 	}
 	fine, ok := p.get(&p.fine, in.digest)
+	for i := 0; !ok && i < len(p.finer); i++ {
+		fine, ok = p.get(&p.finer[i], in.digest)
+	}
 	if !ok {
 		return partial{}, false
 	}
