@@ -45,21 +45,41 @@ type Row struct {
 
 // Lines are chart series with one value for each point of the time range. Errors are fractions of the calls.
 type Lines struct {
-	Rate   []Value `json:"rate"`
-	Errors []Value `json:"errors"`
-	P50    []Value `json:"p50"`
-	P95    []Value `json:"p95"`
+	Rate   Line `json:"rate"`
+	Errors Line `json:"errors"`
+	P50    Line `json:"p50"`
+	P95    Line `json:"p95"`
 }
 
 // Value is one point of a line. NaN means no value.
 type Value float64
 
 // MarshalJSON writes the four digits that a chart can show, or null.
-func (v Value) MarshalJSON() ([]byte, error) {
+func (v Value) MarshalJSON() ([]byte, error) { return v.appendTo(nil), nil }
+
+func (v Value) appendTo(b []byte) []byte {
 	if math.IsNaN(float64(v)) {
+		return append(b, "null"...)
+	}
+	return strconv.AppendFloat(b, float64(v), 'g', 4, 64)
+}
+
+// Line is a list of values that is encoded at once, which saves an allocation for each.
+type Line []Value
+
+// MarshalJSON implements json.Marshaler.
+func (l Line) MarshalJSON() ([]byte, error) {
+	if l == nil {
 		return []byte("null"), nil
 	}
-	return strconv.AppendFloat(nil, float64(v), 'g', 4, 64), nil
+	b := append(make([]byte, 0, 8*len(l)), '[')
+	for i, v := range l {
+		if i > 0 {
+			b = append(b, ',')
+		}
+		b = v.appendTo(b)
+	}
+	return append(b, ']'), nil
 }
 
 // Overview builds rows from the operation rollups of a window and the previous window. It keeps one
@@ -251,7 +271,7 @@ func (o *Overview) Services(most int) (rows []Row, omitted int) {
 		t := o.services[k]
 		service := namespaces.Service(k.Service, k.Namespace)
 		d := o.draft(Row{Name: k.Service, ServiceNamespace: service.Qualifier(), Incoming: t.incoming && !t.otherRequests, ProxyTime: t.proxies.added()}, &t.track)
-		d.Sidecars = o.reader.Profile(service).Sidecars
+		d.Sidecars = o.reader.Sidecars(service)
 		d.addAside(&t.aside)
 		all = append(all, d)
 	}
@@ -364,8 +384,8 @@ func (o *Overview) lines(w Window, known []linePoint) (l Lines) {
 			points[w.pointOf(p.minute)] = p
 		}
 	}
-	for _, line := range []*[]Value{&l.Rate, &l.Errors, &l.P50, &l.P95} {
-		*line = make([]Value, 0, len(points))
+	for _, line := range []*Line{&l.Rate, &l.Errors, &l.P50, &l.P95} {
+		*line = make(Line, 0, len(points))
 	}
 	none, firstCalls := Value(math.NaN()), slices.IndexFunc(points, func(p linePoint) bool { return p.calls > 0 })
 	for i, p := range points {

@@ -126,8 +126,13 @@ func isCarried(p *part) bool {
 	return p.class == derived.ClassGraphQL && isInner(p) && !p.Facts.Has(derived.GraphQLPath)
 }
 
-func selectParts(parts []*part, wanted func(*part) bool) []*part {
-	return slices.DeleteFunc(slices.Clone(parts), func(p *part) bool { return !wanted(p) })
+func selectParts(parts []*part, wanted func(*part) bool) (selected []*part) {
+	for _, p := range parts {
+		if wanted(p) {
+			selected = append(selected, p)
+		}
+	}
+	return selected
 }
 
 func requestsOf(parts []*part, class derived.Class) []*part {

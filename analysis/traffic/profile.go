@@ -52,12 +52,29 @@ func (r *Reader) Profile(s Service) *Profile {
 	}
 	slices.SortFunc(p.nodes, rollups.Node.Compare)
 	p.nodes = slices.Compact(p.nodes)
-	for _, n := range p.nodes {
-		if n.Name != p.Service.Name && !slices.Contains(p.Sidecars, n.Name) {
-			p.Sidecars = append(p.Sidecars, n.Name)
+	p.Sidecars = r.sidecars(p.Service)
+	return p
+}
+
+// Sidecars returns Profile.Sidecars without working out any role.
+func (r *Reader) Sidecars(s Service) []string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.sidecars(r.name(s))
+}
+
+func (r *Reader) sidecars(s Service) (names []string) {
+	for _, n := range r.members[s.Name] {
+		if n.Name != s.Name && r.isInNamespaceOf(s, n) {
+			names = append(names, n.Name)
 		}
 	}
-	return p
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+func (r *Reader) isInNamespaceOf(s Service, member rollups.Node) bool {
+	return !s.Ambiguous || r.owner(member).Namespace == s.Namespace
 }
 
 // Has reports whether the service has spans with a name and a service.namespace.

@@ -160,9 +160,10 @@ func (h *habits) isJob() bool { return h.roots == derived.RoleRequest || h.every
 // habitsOf returns the habits of an owner.
 func (r *Reader) habitsOf(owner rollups.Node) *habits {
 	if r.habits[owner] == nil {
-		var parts []part
-		for _, s := range r.totalsOf(Service{owner.Name, owner.Namespace, true}) {
-			parts = append(parts, r.partOf(s))
+		totals := r.totalsOf(Service{owner.Name, owner.Namespace, true})
+		parts := make([]part, len(totals))
+		for i := range totals {
+			parts[i] = r.partOf(totals[i])
 		}
 		h := findHabits(parts)
 		if h.isJob() && r.hasServed[owner] {
@@ -177,7 +178,7 @@ func (r *Reader) habitsOf(owner rollups.Node) *habits {
 // totalsOf returns a copy of the surveyed series of a service and its sidecars.
 func (r *Reader) totalsOf(s Service) (series []rollups.Series) {
 	for _, n := range r.members[s.Name] {
-		if !s.Ambiguous || r.owner(n).Namespace == s.Namespace {
+		if r.isInNamespaceOf(s, n) {
 			series = append(series, r.totals[n]...)
 		}
 	}
