@@ -1,6 +1,7 @@
 package columns
 
 import (
+	"strings"
 	"unsafe"
 
 	"github.com/clewtrace/clew/storage"
@@ -122,6 +123,9 @@ func ScopeValue(raw []byte, f storage.Field) (v storage.Value, ok bool) {
 
 // within calls first on the message in field 1 of raw.
 func within(raw []byte, num uint32, key string) (v storage.Value, ok bool) {
+	if !strings.Contains(aliasOf(raw), key) { // most keys are absent, and parsing takes longer
+		return v, false
+	}
 	for i := 0; i < len(raw) && !ok; {
 		f, n := trace.NextField(raw, i)
 		if n < 0 {

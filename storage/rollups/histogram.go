@@ -75,6 +75,9 @@ func (h *Histogram) Add(o *Histogram) {
 		h.Counts = append(h.Counts, o.Counts...)
 		return
 	}
+	if h.mergeAlike(o.Counts) {
+		return
+	}
 	at, missing := 0, 0
 	for _, c := range o.Counts {
 		for at < len(h.Counts) && h.Counts[at].Bucket < c.Bucket {
@@ -91,6 +94,38 @@ func (h *Histogram) Add(o *Histogram) {
 	if missing > 0 {
 		h.insert(o.Counts, missing)
 	}
+}
+
+// mergeAlike adds a list by way of an array of buckets, which needs no comparisons that the CPU could not predict. It
+// reports false, and does nothing, if the list is so short that a search is faster, or if the buckets are too far apart.
+func (h *Histogram) mergeAlike(list []BucketCount) bool {
+	const places = 512
+	if len(list) < 8 || len(h.Counts) > 8*len(list) {
+		return false
+	}
+	first := min(h.Counts[0].Bucket, list[0].Bucket)
+	last := max(h.Counts[len(h.Counts)-1].Bucket, list[len(list)-1].Bucket)
+	if last-first >= places {
+		return false
+	}
+	var counts [places]float64
+	var used [places / 64]uint64
+	for _, from := range [...][]BucketCount{h.Counts, list} {
+		for _, c := range from {
+			at := uint(c.Bucket-first) % places
+			counts[at] += c.Count
+			used[at/64] |= 1 << (at % 64)
+		}
+	}
+	all := slices.Grow(h.Counts[:0], storage.Bitmap(used[:]).Count())
+	for w, word := range used {
+		for ; word != 0; word &= word - 1 {
+			at := 64*w + bits.TrailingZeros64(word)
+			all = append(all, BucketCount{first + Bucket(at), counts[at]})
+		}
+	}
+	h.Counts = all
+	return true
 }
 
 // width returns the number of buckets from the first to the last of a histogram that is not empty.

@@ -96,10 +96,11 @@ func TestHistogramSumEqualsAdd(t *testing.T) {
 	var got Histogram
 	for n := range 20 {
 		var want Histogram
+		octaves := []int{64, 8, 2}[n%3] // Add has another method for narrow histograms
 		for range n {
 			var h Histogram
 			for range rng.IntN(100) {
-				h.Observe(rng.Int64() >> rng.IntN(64))
+				h.Observe(rng.Int64() >> (32 - octaves/2 + rng.IntN(octaves)))
 			}
 			h.scale(1 + rng.Float64())
 			want.Add(&h)

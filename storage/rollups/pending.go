@@ -2,8 +2,7 @@ package rollups
 
 import (
 	"math/bits"
-
-	"github.com/clewtrace/clew/internal/grow"
+	"sync"
 )
 
 // pending collects the durations that a Table has observed, and adds them to their histograms in bulk.
@@ -11,7 +10,20 @@ import (
 // several times.
 type pending struct {
 	histograms []*Histogram // by Histogram.slot - 1
-	observed   []observation
+	pages      []*observations
+	observed   int // the number of observations in pages
+}
+
+// observations is a page of them. Pages are reused, because a query counts into a new table for each part.
+type observations [pageLength]observation
+
+const pageLength = 128
+
+var sparePages = sync.Pool{New: func() any { return new(observations) }}
+
+// page returns the observations in one page.
+func (p *pending) page(n int) []observation {
+	return p.pages[n][:min(pageLength, p.observed-n*pageLength)]
 }
 
 type observation struct {
@@ -36,32 +48,42 @@ func (t *Table) observe(h *Histogram, duration int64) {
 		h.slot = uint32(len(p.histograms))
 	}
 	h.addSum(0, uint64(max(duration, 0)))
-	p.observed = append(grow.Doubling(p.observed, 1), observation{h.slot, b})
-	if len(p.observed) == maxPending {
+	at := uint(p.observed) % pageLength
+	if at == 0 {
+		p.pages = append(p.pages, sparePages.Get().(*observations))
+	}
+	p.pages[len(p.pages)-1][at] = observation{h.slot, b}
+	p.observed++
+	if p.observed == maxPending {
 		t.flush()
 	}
 }
 
-func (p *pending) bytes() int64 { return 8 * int64(cap(p.histograms)+cap(p.observed)) }
+func (p *pending) bytes() int64 { return 8 * int64(cap(p.histograms)+pageLength*cap(p.pages)) }
 
 // flush completes the histograms and the logs of the rows. It must be called before they are read.
 func (t *Table) flush() {
 	t.flushLog()
 	p := &t.pending
-	if len(p.observed) == 0 {
+	if p.observed == 0 {
 		return
 	}
 	ends := make([]uint32, len(p.histograms)+2) // a counting sort by slot
-	for _, o := range p.observed {
-		ends[o.slot+1]++
+	for n := range p.pages {
+		for _, o := range p.page(n) {
+			ends[o.slot+1]++
+		}
 	}
 	for i := range ends[1:] {
 		ends[i+1] += ends[i]
 	}
-	sorted := make([]Bucket, len(p.observed))
-	for _, o := range p.observed {
-		sorted[ends[o.slot]] = o.bucket
-		ends[o.slot]++
+	sorted := make([]Bucket, p.observed)
+	for n := range p.pages {
+		for _, o := range p.page(n) {
+			sorted[ends[o.slot]] = o.bucket
+			ends[o.slot]++
+		}
+		sparePages.Put(p.pages[n])
 	}
 	var one Histogram
 	counts, used := make([]uint32, len(bounds)), make([]uint64, (len(bounds)+63)/64)
@@ -81,5 +103,5 @@ func (t *Table) flush() {
 		h.Add(&one)
 		h.slot, t.bytes = 0, t.bytes+int64(cap(h.Counts)-before)*bucketBytes
 	}
-	p.histograms, p.observed = p.histograms[:0], p.observed[:0]
+	*p = pending{histograms: p.histograms[:0], pages: p.pages[:0]}
 }

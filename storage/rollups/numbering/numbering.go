@@ -27,8 +27,12 @@ func NewColumn(c storage.Column, of func(v storage.Value, present bool) int32) C
 // Pick returns the numbers of some rows, as storage.Pick does.
 func (n *Column) Pick(rows, dst []int32) []int32 {
 	if dst = Pick(n.Source, rows, dst); n.Source != nil {
-		for i, value := range dst {
-			dst[i] = n.ofValue(value)
+		known := n.known
+		for i, value := range dst { // as ofValue, which is too large to be inlined
+			if known[value+1] == 0 {
+				n.compute(value)
+			}
+			dst[i] = int32(known[value+1] >> 1)
 		}
 	}
 	return dst
