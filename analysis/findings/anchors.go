@@ -174,10 +174,12 @@ func linkTimeouts(episodes []*episode) {
 func (fl *fleet) worstPeer(e *episode, all []*episode) (worst *episode) {
 	v, most := e.verdict, 0.0
 	peers := fl.service(v.service).peers
-	timedOut := func(s *subject) bool { return v.timesOut() && s.role == plain && s.address == v.at.address.value }
-	isNamed := slices.ContainsFunc(peers, timedOut)
+	// Another dependency of the service may have a worse fault of its own.
+	tracesAgree := v.timesOut() || 2*len(e.origins) > len(e.sampled)
+	hasAddress := func(s *subject) bool { return s.role == plain && s.address == v.at.address.value }
+	isNamed := tracesAgree && slices.ContainsFunc(peers, hasAddress)
 	for _, s := range peers {
-		if s.role == answered || isNamed && !timedOut(s) {
+		if s.role == answered || isNamed && !hasAddress(s) {
 			continue
 		}
 		i := slices.IndexFunc(all, func(o *episode) bool { return o.subject == s && o.what() == v.what && o.overlaps(e) })

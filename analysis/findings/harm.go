@@ -311,6 +311,9 @@ func (g *group) weigh() {
 		}
 		sums[l].add(h)
 	}
+	if len(g.mixed) > 0 { // the entry points, where all of the harm shows, may have been left out
+		levels = append(levels, g.sumOfUnrelated(all, Errors), g.sumOfUnrelated(all, Slow))
+	}
 	g.ofUsers = worstOf(levels, func(h *Harm) float64 { return 1 - h.background })
 	if g.traced {
 		g.refineLosses()
@@ -321,6 +324,34 @@ func (g *group) weigh() {
 	g.harm = g.ofUsers
 	g.harm.add(&g.inBackground)
 	g.judge()
+}
+
+// sumOfUnrelated adds up the harm of those episodes of a kind whose requests have no calls of each other.
+func (g *group) sumOfUnrelated(episodes []*episode, what Kind) *Harm {
+	sum := new(Harm)
+	counted := map[identity]bool{}
+	passed := map[identity]bool{} // by the requests that are counted
+	for _, e := range episodes {
+		calls := g.sampleOf(e)
+		if e.what() != what || len(calls) == 0 || slices.ContainsFunc(calls, func(s *span) bool { return passed[s.identity] }) {
+			continue
+		}
+		var around []*span
+		for _, entry := range requestsOf(calls) {
+			around = slices.AppendSeq(around, entry.below)
+		}
+		if slices.ContainsFunc(around, func(s *span) bool { return counted[s.identity] }) {
+			continue
+		}
+		for _, s := range around {
+			passed[s.identity] = true
+		}
+		for _, s := range calls {
+			counted[s.identity] = true
+		}
+		sum.add(g.harmOf(e))
+	}
+	return sum
 }
 
 // entryShares returns the operations through which a kind of harm has reached users in the sample, each with the share

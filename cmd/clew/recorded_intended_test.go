@@ -267,6 +267,10 @@ var intendedDifferences = []intendedDifference{
 		reason: "Percentiles are within 2 %. The release estimated them from powers of two.",
 	},
 	{
+		releases: "5d311dea", request: findingsRoutes, what: `changed \.body\..*findings\[a25a7a5727433841\]\.harm\.(delayed|waited)`,
+		reason: "Harm is estimated from traces of all the time of an incident. The release took the newer half.",
+	},
+	{
 		releases: "1f598f6c", request: findingsRoutes, what: `changed \.body\..*findings\[\w+\]\.(title|summary|harm\.(delayed|waited))|(added|removed) \.body\..*findings\[\w+\]\.details\[.*\]`,
 		reason: "A sentence names an operation if its figure is not about the whole service, and failures no longer hide the delays of the same incident.",
 	},

@@ -39,7 +39,6 @@ func compareResults(t *testing.T, together, alone *Result) {
 	}
 	got := together.Incident()
 	want := alone.Incident()
-	callersOf := func(in *Incident) []string { return slices.Sorted(slices.Values(in.Finding.Suffering)) }
 	if got.Blame() != want.Blame() || !slices.Equal(callersOf(got), callersOf(want)) {
 		t.Errorf("%s: blames %s and affects %v, but alone %s and %v", together.Name, got.Blame(), callersOf(got), want.Blame(), callersOf(want))
 	}
@@ -57,6 +56,16 @@ func compareResults(t *testing.T, together, alone *Result) {
 			t.Errorf("%s: the start has moved at %v", together.Name, form.At)
 		}
 	}
+}
+
+// callersOf returns the affected callers. If a callee is blamed, any one of them is the service of the incident.
+func callersOf(in *Incident) []string {
+	callers := slices.Clone(in.Finding.Suffering)
+	if in.Finding.Dependency != "" {
+		callers = append(callers, in.Finding.Service)
+	}
+	slices.Sort(callers)
+	return callers
 }
 
 // randomMishaps returns two or three independent faults. Each begins during the one before it, or up to five minutes
