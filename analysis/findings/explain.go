@@ -179,6 +179,13 @@ func (f *finder) causeQuery(g *group, during period) *differences.Query {
 	if lead.part != (part{}) {
 		q.PartAttribute, q.PartValue = lead.part.attribute(), lead.part.value
 	}
+	if lead.as == Status && lead.role == whole { // the calls match no route, and are named for that
+		q.Calls += " && kind != internal && kind != client"
+		q.Effects = []string{"name", "span.http.route"}
+		if g.isOfRequests(lead) {
+			q.Effects = append(q.Effects, "rootName")
+		}
+	}
 	if lead.thrown != "" { // a handler that is cut short may keep its provisional name
 		q.Effects = []string{"name"}
 	}

@@ -107,6 +107,33 @@ func TestRefusedCallThatFailsRequestsIsNoStray(t *testing.T) {
 	expectPages(t, found, outline(found))
 }
 
+// The rollups of the last minute also have the calls after the end of a request.
+func TestBrokenRouteInAnUnfinishedMinute(t *testing.T) {
+	w := newWorld(t).run(12, 90, func(m, i int) *step {
+		return pick(m >= -2 && i < 27, named("GET", answer("/books/1", 404)), answer("/books/1", 200))
+	})
+	a, err := Find(t.Context(), w.querier, tenant.Single, Request{Start: now.Add(-time.Hour), End: now.Add(-25 * time.Second), Causes: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	expectPages(t, a.Findings, "status web 404 own -2..")
+	if causes := a.Findings[0].Causes; len(causes) > 0 {
+		t.Errorf("the name of unmatched calls is no cause: %v", causes)
+	}
+}
+
+// Other users make up for the calls that web loses, so that only its caller shows the loss.
+func TestForwardedRefusalsPageOnce(t *testing.T) {
+	found := newWorld(t).run(12, 60, func(m, i int) *step {
+		if i >= 20 {
+			return pick(i < 40 || m >= -3, answer("/books/1", 200), nil)
+		}
+		code := pick(m >= -3, 404, 200)
+		return server("edge", 1, client(1, answer("/books/1", code))).with("http.response.status_code", code)
+	}).find(true)
+	expectPages(t, found, "status web 404 own -3..")
+}
+
 func TestNobodyMissesACrawler(t *testing.T) {
 	newWorld(t).run(20, 40, func(m, i int) *step {
 		stray := named("GET", server("web", 5)).with("http.response.status_code", 404)

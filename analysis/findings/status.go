@@ -6,6 +6,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/clewtrace/clew/analysis/findings/tally"
 	"github.com/clewtrace/clew/analysis/spans"
@@ -203,6 +204,9 @@ func (fl *fleet) areStrays(e *episode, knownShare func() float64) bool {
 // balance compares the calls that an episode has refused with the other calls that are missing meanwhile.
 type balance struct {
 	refused, missing float64
+	// later is how many calls are expected after the end of the request. The last step has them unless they are delayed,
+	// so that up to as many more may be missing.
+	later float64
 	// chance is how far missing may be off among independent calls, and tolerance in any ordinary traffic.
 	chance, tolerance float64
 	// sigma is the standard deviation of missing, by how much these calls used to vary.
@@ -216,11 +220,16 @@ func (fl *fleet) balanceOf(e *episode, c counts) balance {
 		levels = append(levels, c.calls[step])
 	}
 	slices.Sort(levels)
-	arrived := (fl.line.end.Sub(fl.line.time(e.from)).Seconds() - exportDelay) / fl.line.seconds()
-	steps := min(float64(e.to-e.from), max(arrived, 0))
-	expected := levels[len(levels)/2] * steps
+	stepsBy := func(t time.Time) float64 {
+		arrived := (t.Sub(fl.line.time(e.from)).Seconds() - exportDelay) / fl.line.seconds()
+		return min(float64(e.to-e.from), max(arrived, 0))
+	}
+	level := levels[len(levels)/2]
+	steps := stepsBy(fl.line.end)
+	expected := level * steps
 	b := balance{refused: e.during.Excess(&e.usual, tally.Failures)}
 	b.missing = expected - (tally.Total(c.calls[e.from:e.to]) - b.refused)
+	b.later = level * max(stepsBy(time.Now())-steps, 0)
 	variance := expected * (1 + steps/float64(len(levels)))
 	b.sigma = math.Sqrt(c.dispersionOf(levels) * variance)
 	b.chance = levelSigmas * math.Sqrt(c.weight*variance)
@@ -262,7 +271,8 @@ func (b balance) takesAway() bool {
 
 // comesOnTop reports whether there are clearly more calls, and as many successful ones as ever.
 func (b balance) comesOnTop() bool {
-	return b.refused-b.missing > b.tolerance && math.Abs(b.missing) <= min(b.tolerance, replacedShare*b.refused)
+	missing := b.missing + b.later
+	return b.refused-missing > b.tolerance && math.Abs(missing) <= min(b.tolerance, replacedShare*b.refused)
 }
 
 // knownShare returns the share of the refused calls of an episode whose paths are like those that the service answered
@@ -322,15 +332,18 @@ func (fl *fleet) isStray(entry *span) bool {
 	})
 }
 
-// unmarkNeededCalls clears episode.stray where requests fail with the refused calls. A service that begins to make a
-// further call also adds it on top of the usual ones.
+// unmarkNeededCalls clears episode.stray where requests fail or are turned away with the refused calls. A service that
+// begins to make a further call also adds it on top of the usual ones.
 func (fl *fleet) unmarkNeededCalls(episodes []*episode) {
 	for _, e := range episodes {
 		if !e.stray {
 			continue
 		}
 		fatal := tally.Count(e.sampled, func(s *span) bool { return !s.failed && s.entry().failed && s.failsEntry() })
-		e.stray = fatal < minWitnesses
+		passesOn := func(o *episode) bool {
+			return !o.stray && o.code.value == e.code.value && o.service != e.service && o.sharesTracesWith(e)
+		}
+		e.stray = fatal < minWitnesses && !slices.ContainsFunc(episodes, passesOn)
 	}
 	fl.strays = slices.DeleteFunc(fl.strays, func(e *episode) bool { return !e.stray })
 }
