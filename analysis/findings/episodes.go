@@ -236,6 +236,19 @@ func (fl *fleet) areTwoFaults(a, b *episode) bool {
 	return fl.beganApart(a, b)
 }
 
+// isBesideRepeats reports whether e is another fault than an episode of more calls for each request. A count has neither
+// routes nor traces, so e is compared with the operations that those calls have made slow.
+func (fl *fleet) isBesideRepeats(e, repeats *episode, all []*episode) bool {
+	if repeats.what() != Calls || e.verdict == nil {
+		return false
+	}
+	slowed := slices.DeleteFunc(slices.Clone(all), func(o *episode) bool {
+		return !o.sameSpeed || o.service != repeats.service || !o.beginsWith(repeats)
+	})
+	isRelated := func(o *episode) bool { return o.overlaps(e) && !fl.areTwoFaults(e, o) }
+	return len(slowed) > 0 && !slices.ContainsFunc(slowed, isRelated)
+}
+
 // beganApart reports whether the subject of one episode was clearly healthy while that of the other was not.
 func (fl *fleet) beganApart(a, b *episode) bool {
 	earlier := fl.onsetOf(a)

@@ -136,8 +136,11 @@ func (g *group) precedence() int {
 	return 6
 }
 
-// isApartFrom reports whether two groups in one place have no operation in common, and are two faults.
+// isApartFrom reports whether two groups in one place are two faults, which share no operation at any time.
 func (g *group) isApartFrom(o *group) bool {
+	if g.fleet.isBesideRepeats(g.lead(), o.lead(), o.symptoms) || g.fleet.isBesideRepeats(o.lead(), g.lead(), g.symptoms) {
+		return true
+	}
 	isInBoth := func(e *episode) bool {
 		return slices.ContainsFunc(o.episodes(), func(other *episode) bool {
 			return other.identity == e.identity && (e.cause == nil || other.cause == nil)

@@ -31,7 +31,7 @@ func (fl *fleet) withoutCallersWaits(all []*episode) []*episode {
 func (g *graph) link(episodes []*episode) {
 	unexplained := func(e *episode) bool { return e.cause == nil && e.verdict == nil && !e.isCount() && e.wait == nil }
 	for _, e := range slices.Backward(episodes) { // weakest first, so that in a call cycle the strongest remains the root
-		if unexplained(e) {
+		if unexplained(e) && !g.waitsForRepeats(e, episodes) {
 			e.cause = g.causeOf(e, episodes)
 		}
 	}
@@ -48,6 +48,15 @@ func (g *graph) link(episodes []*episode) {
 			e.cause = cmp.Or(g.countAsCause(e, episodes), innerCause(e, episodes))
 		}
 	}
+}
+
+// waitsForRepeats reports whether traces show that an episode is slow only by the added calls of another.
+func (g *graph) waitsForRepeats(e *episode, all []*episode) bool {
+	if !e.sameSpeed {
+		return false
+	}
+	cause := g.countAsCause(e, all)
+	return cause != nil && cause.what() == Calls
 }
 
 // graph is the service graph, with cached reachability.
@@ -312,7 +321,7 @@ func (g *graph) loadAsCause(e *episode, all []*episode) *episode {
 func (g *graph) countAsCause(e *episode, all []*episode) *episode {
 	var silent []*episode
 	for _, o := range all {
-		if !o.isCount() || !e.beginsWith(o) || o.root() == e || e.dependency.Name != "" {
+		if !o.isCount() || !e.beginsWith(o) || o.root() == e || e.dependency.Name != "" || g.isBesideRepeats(e, o, all) {
 			continue
 		}
 		switch {

@@ -113,3 +113,32 @@ func TestOneFaultOrTwo(t *testing.T) {
 		})
 	}
 }
+
+// Route a repeats a query in the last four minutes.
+func TestRepeatedQueryBesideAnotherFault(t *testing.T) {
+	for name, c := range map[string]struct {
+		service, route string
+		from, to       int
+		want           string
+	}{
+		"later on another route":   {"api", "b", -2, 0, "calls api pg -4..; slow api own -2.."},
+		"at once on another route": {"api", "b", -4, 0, "calls api pg -4.."},
+		"before on its route":      {"api", "a", -6, -4, "calls api pg -4..; slow api own -6..-4"},
+		"in another service":       {"pay", "b", -4, 0, "slow pay own -4..; calls api pg -4.."},
+	} {
+		t.Run(name, func(t *testing.T) {
+			found := newWorld(t).run(16, 40, func(m, i int) *step {
+				route := pick(i < 20, "a", "b")
+				isSlow := route == c.route && m >= c.from && m < c.to
+				queries := slices.Repeat([]*step{query(40)}, pick(route == "a" && m >= -4, 20, 1))
+				callee := server(pick(route == "a", "api", c.service), pick(isSlow, 1000.0, 5), queries...)
+				return named(route, server("web", 1, client(1, named(route, callee))))
+			}).expect(true, c.want)
+			for _, f := range found {
+				if !slices.Contains(f.Suffering, "web") || f.Kind == Calls && f.Harm.Delayed < 70 {
+					t.Error(f.Summary)
+				}
+			}
+		})
+	}
+}
