@@ -128,16 +128,23 @@ func compileRegexp(text string, parts []*syntax.Regexp) (*regexp.Regexp, error) 
 	begin, end := `\A`, `\z`
 	if len(parts) > 0 && isAnything(parts[0]) {
 		begin, parts = "", parts[1:]
+		text = strings.TrimPrefix(text, ".*")
 	}
 	if n := len(parts) - 1; n >= 0 && isAnything(parts[n]) {
 		end, parts = "", parts[:n]
+		text = strings.TrimSuffix(text, ".*")
 	}
 	// Printing the parts takes milliseconds for each negated class, so the text is used where it can be.
-	if begin != "" && end != "" && !strings.Contains(text, `\Q`) {
+	if !strings.Contains(text, `\Q`) && (begin != "" && end != "" || parsesAs(text, parts)) {
 		return regexp.Compile(begin + "(?s:" + text + ")" + end)
 	}
 	inner := syntax.Regexp{Op: syntax.OpConcat, Sub: parts}
 	return regexp.Compile(begin + "(?:" + inner.String() + ")" + end)
+}
+
+func parsesAs(text string, parts []*syntax.Regexp) bool {
+	re, err := syntax.Parse(text, syntax.Perl|syntax.DotNL)
+	return err == nil && slices.EqualFunc(flatten(nil, re), parts, (*syntax.Regexp).Equal)
 }
 
 func isAnything(re *syntax.Regexp) bool {

@@ -14,7 +14,7 @@ import (
 // TestPatterns compares the shortcuts with package regexp.
 func TestPatterns(t *testing.T) {
 	patterns := []string{"", "a", "ab|ba", "a?b", "[ab]c", ".*", ".*ab.*", "ab.*", ".*ab", "a.*b.*c", "a.*a", ".+", ".*a[bc]+.*", "^ab.*$", "^a", "(?i)AB.*", ".*(?i:A)b.*",
-		"(a|b)c", "(a|b)*", "a{2}", "a.b", "(?-s:.*)b", "a|.*b", "\\Qa.b\\E", "a\\.b", "é.*", "[^a]", ".", "(?s).*b", "(?:a.*)?b", ".*?b", "a.*$", "(?m)^a$.*", ".*(ab|ba).*", "(ab|b.*)c", "(?i).*ab.*c", "(?i)(ab|.*k).*", ".*(?i:s).*", "(a|b)(a|.*)(b|c.*)", "(^a|b$)", "(?i)[ab]c.*", "a(?i:b)", "\\bab\\b.*", ".*\\Bb", "a$", "\xef\xbf\xbd"}
+		"(a|b)c", "(a|b)*", "a{2}", "a.b", "(?-s:.*)b", "a|.*b", "\\Qa.b\\E", "a\\.b", "é.*", "[^a]", ".", "(?s).*b", "(?:a.*)?b", ".*?b", "a.*$", "(?m)^a$.*", ".*(ab|ba).*", "(ab|b.*)c", "(?i).*ab.*c", "(?i)(ab|.*k).*", ".*(?i:s).*", "(a|b)(a|.*)(b|c.*)", "(^a|b$)", "(?i)[ab]c.*", "a(?i:b)", "\\bab\\b.*", ".*\\Bb", "a$", ".*?[^a]", ".*^[^a]", "[^a]$.*", "[^a]\\.*.*", "\xef\xbf\xbd"}
 	rng := rand.New(rand.NewPCG(1, 2))
 	letters := []string{"a", "b", "c", "A", "B", ".", "\n", "é", "\xff", "\uFFFD", "K", "ſ", "k"}
 	texts := []string{""}
@@ -40,6 +40,19 @@ func TestPatterns(t *testing.T) {
 				t.Errorf("%q matches %q: %t, want %t", p, s, got, want)
 				break
 			}
+		}
+	}
+}
+
+// Printing a negated class takes milliseconds, and would sort its characters.
+func TestOpenEndsAreCompiledFromTheText(t *testing.T) {
+	for _, text := range []string{`[^/?#]*://.*`, `.*://[^/?#]`, `.*[^/?#].*`} {
+		p, err := Compile(text)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := p.regexp.String(); !strings.Contains(got, `[^/?#]`) || strings.Contains(got, ".*") {
+			t.Errorf("%s is compiled as %s", text, got)
 		}
 	}
 }
