@@ -429,8 +429,10 @@ func (g *group) riseAtEntries(shares map[*subject]float64, harmed func(*subject)
 // as a sample does. Where the rollups show every lost request, no more can be lost than they have.
 func (g *group) refineLosses() {
 	rise, atMost := g.riseAtEntries(g.entryShares(Errors, (*span).failsEntry), func(s *subject) float64 {
-		usual := g.fleet.usualOf(s, g.lead())
-		during := g.fleet.sumOf(s.points, func(step int) bool { return step >= g.since() && step < g.measuredTo() })
+		from, to := g.stepsWithMargins(s)
+		calm := g.fleet.baselineFor(s, g.lead())
+		usual := g.fleet.sumOf(s.points, func(step int) bool { return step < from && slices.Contains(calm, step) })
+		during := g.fleet.sumOf(s.points, func(step int) bool { return step >= from && step < to })
 		return during.Excess(&usual, tally.Failures)
 	})
 	switch {
@@ -439,6 +441,21 @@ func (g *group) refineLosses() {
 	case atMost >= minBadCalls && g.lossesAreErrors():
 		g.ofUsers.Lost = min(g.ofUsers.Lost, atMost)
 	}
+}
+
+// stepsWithMargins returns the steps of a group, and the one on each side, which may have a few seconds of its fault.
+// It leaves out a margin that may have those of another fault in a subject's service.
+func (g *group) stepsWithMargins(s *subject) (from, to int) {
+	from = g.since()
+	to = g.measuredTo()
+	troubled := g.fleet.troubledSteps(func(u unrest) bool { return u.service == nodeOf(s.service) && (u.from < from-1 || u.to > to+1) })
+	if from > 0 && !troubled[from-1] {
+		from--
+	}
+	if to < g.line.steps && !troubled[to] {
+		to++
+	}
+	return from, to
 }
 
 // lossesAreErrors reports whether the entry point of each lost request in the sample is an error in rollups that were read.
