@@ -276,6 +276,55 @@ func (f *Finding) WithSuffering(services []string) *Finding {
 	return c
 }
 
+// harmSentence matches what Harm.sentences returns.
+var harmSentence = regexp.MustCompile(`^(About )?\d\S* [a-z ]+ (failed because of it|took .+ longer)\.$`)
+
+// After returns a finding that includes an earlier spell of its fault: its start, baseline, series, calls and harm.
+// It modifies neither.
+func (f *Finding) After(earlier *Finding) *Finding {
+	c := f.From(earlier.Since).Copy()
+	c.Baseline = earlier.Baseline
+	c.Calls += earlier.Calls
+	c.EstimatedFrom += earlier.EstimatedFrom
+	c.Counted = nil
+	if f.Measure == earlier.Measure {
+		c.Series = f.Series.after(earlier.Series)
+	}
+	c.Harm = f.Harm.plus(earlier.Harm)
+	if f.Summary == "" { // it has lost its details
+		return c
+	}
+	c.Details = slices.DeleteFunc(slices.Clone(f.Details), harmSentence.MatchString)
+	at := max(slices.IndexFunc(f.Details, harmSentence.MatchString), 0)
+	c.Details = slices.Insert(c.Details, at, c.harmSentences()...)
+	opening := strings.TrimSuffix(c.Summary, strings.Join(f.Details, " ")+sufferingSentence(f))
+	c.Summary = strings.Join(append([]string{strings.TrimSpace(opening)}, c.Details...), " ") + sufferingSentence(f)
+	return c.WithSuffering(earlier.Suffering)
+}
+
+// after returns a series that begins with an earlier one, and keeps its own step.
+func (s Series) after(earlier Series) Series {
+	var values []*float64
+	for s.Step > 0 && s.Start-s.Step >= earlier.Start && s.Start-s.Step < earlier.end() {
+		s.Start -= s.Step
+		values = append(values, earlier.Values[(s.Start-earlier.Start)/earlier.Step])
+	}
+	slices.Reverse(values)
+	s.Values = slices.Insert(slices.Clip(s.Values), 0, values...)
+	return s
+}
+
+// plus returns the sum of the harm of two findings, which may be nil.
+func (h *Harm) plus(o *Harm) *Harm {
+	if h == nil || o == nil {
+		return cmp.Or(h, o)
+	}
+	sum := *h
+	sum.add(o)
+	sum.Background = h.Background.plus(o.Background)
+	return &sum
+}
+
 // part returns a share of the harm of a finding, which may be nil.
 func (h *Harm) part(share float64) *Harm {
 	if h == nil {

@@ -95,7 +95,7 @@ func (h *History) cut(limit int) {
 // list returns the incidents of one tenant, and what they lack.
 func (k *Keeper) list(ctx context.Context, d *detector, q *Query) (found []*record, lacks findings.Lacks, err error) {
 	user := redact.FromContext(ctx)
-	s, lacks, err := k.read(ctx, d.id, func(r *record) bool { return r.isOpen() || q.selects(r) })
+	s, lacks, err := k.read(ctx, d.id, func(r *record) bool { return r.isOpen() || r.PartOf != "" || q.selects(r) })
 	if err != nil {
 		return nil, nil, err
 	}
@@ -159,6 +159,11 @@ func (k *Keeper) list(ctx context.Context, d *detector, q *Query) (found []*reco
 	if q.Count && q.ID != "" && user == nil { // a restricted user's querier would show only parts of the traces
 		if err := k.count(ctx, d, s, s.find(q.selects)); err != nil {
 			return nil, nil, err
+		}
+	}
+	for _, r := range s.Incidents {
+		if r.Since < r.Finding.Since {
+			r.Finding = s.withSpells(r)
 		}
 	}
 	return slices.DeleteFunc(s.Incidents, func(r *record) bool {

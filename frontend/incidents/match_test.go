@@ -237,3 +237,25 @@ func TestUnconfirmedReturnRaisesNoAlert(t *testing.T) {
 		}
 	}
 }
+
+func TestEachSpellCountsOnce(t *testing.T) {
+	s := &state{}
+	expect := func(lost float64) {
+		t.Helper()
+		for _, r := range s.Incidents {
+			r.Finding.Harm = &findings.Harm{Lost: 100}
+		}
+		s.expire(minute(20), 0)
+		f := s.withSpells(s.Incidents[0])
+		want := fmt.Sprintf("%s About %g requests failed because of it. Callers", sketch("pay 0..").Summary, lost)
+		if minuteOf(f.Since) != 0 || f.Harm.Lost != lost || !strings.HasPrefix(f.Summary, want) {
+			t.Errorf("%g are lost since minute %g: %s", f.Harm.Lost, minuteOf(f.Since), f.Summary)
+		}
+	}
+	s.see(t, 4, "pay 0..3 caller=web")
+	s.see(t, 9, "pay 6..8")
+	s.see(t, 17, "pay 11..")
+	expect(300)
+	s.see(t, 18, "pay 6..")
+	expect(200)
+}

@@ -46,6 +46,23 @@ func (s *state) beginSpell(r *record) {
 	r.Quiet = 0
 }
 
+// withSpells returns the finding of an incident as people read it: from its first start, and with all its harm.
+func (s *state) withSpells(r *record) *findings.Finding {
+	f := r.Finding
+	measuredFrom := r.earliestSince()
+	for _, spell := range slices.Backward(s.Incidents) {
+		switch {
+		case spell.PartOf != r.ID || spell.Retracted:
+		case measuredFrom < spell.end(): // the detection has joined them since
+			f = f.From(spell.Since)
+		default:
+			f = f.After(spell.Finding)
+			measuredFrom = spell.earliestSince()
+		}
+	}
+	return f
+}
+
 // undoReturns takes back the recent returns that their current findings show to be other faults, or to have had no pause. It
 // reports whether there were any.
 func (s *state) undoReturns(current map[*record]*findings.Finding, at int64) (undone bool) {

@@ -131,10 +131,13 @@ func load(ctx context.Context, object *duty.State) (*state, error) {
 }
 
 // expire removes the incidents that ended longer ago than the retention, once their alerts need not be sent again.
+// A spell stays as long as its incident.
 func (s *state) expire(now time.Time, retention time.Duration) {
-	s.Incidents = slices.DeleteFunc(s.Incidents, func(r *record) bool {
-		return !r.isOpen() && r.Until < now.Add(-retention).UnixMilli() && !r.isSent(now)
-	})
+	kept := map[string]bool{}
+	for _, r := range s.Incidents {
+		kept[r.ID] = r.isOpen() || r.Until >= now.Add(-retention).UnixMilli() || r.isSent(now)
+	}
+	s.Incidents = slices.DeleteFunc(s.Incidents, func(r *record) bool { return !kept[r.ID] && !kept[r.PartOf] })
 	if s.Dropped < now.Add(-retention).UnixMilli() {
 		s.Dropped = 0
 	}

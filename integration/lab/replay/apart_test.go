@@ -4,6 +4,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -28,6 +29,20 @@ func TestFaultsStayApart(t *testing.T) {
 		if t.Failed() || together.Totals.Needless > 0 || together.Totals.LostPages > 0 {
 			t.Fatalf("together:\n%v", together)
 		}
+	}
+}
+
+func TestReturnKeepsTheFirstOutage(t *testing.T) {
+	outage := func(after time.Duration) mishap {
+		from := marketOpens.Add(after)
+		return mishap{depth: 1, share: 1, message: "quota exceeded", from: from, until: from.Add(2 * time.Minute)}
+	}
+	first := outage(8 * time.Minute)
+	alone := Run(t, recordMarket(1, first), Options{}).Faults[0].Incident()
+	both := Run(t, recordMarket(1, first, outage(14*time.Minute)), Options{}).Faults[0].Incident()
+	f := both.Finding
+	if f.Since != alone.Since || math.Abs(harmed(both)/harmed(alone)-2) > 0.4 || strings.Count(f.Summary, "failed because of it") != 1 {
+		t.Errorf("twice: %s\nonce: %s", f.Summary, alone.Finding.Summary)
 	}
 }
 
