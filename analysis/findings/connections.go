@@ -1,6 +1,7 @@
 package findings
 
 import (
+	"math"
 	"slices"
 
 	"github.com/clewtrace/clew/analysis/findings/tally"
@@ -195,13 +196,31 @@ func (fl *fleet) answersAsUsual(e *episode) bool {
 			return false
 		}
 		inner := fl.sumOf(s.points, e.isWithin)
-		answers = answers || inner.Calls > 2*inner.Bad[tally.Failed]
+		answers = answers || inner.Calls > 2*inner.Bad[tally.Failed] || inner.Calls == 0 && fl.answersBetweenTimeouts(s, e)
 	}
 	return answers || e.during.Share(tally.Failed) < largeErrorShare && e.what() == Slow
 }
 
+// answersBetweenTimeouts reports whether more queries succeeded in the steps of a pool's episode than fit before its
+// first timeout and after its last. That tells a full pool from an outage before a whole step can.
+func (fl *fleet) answersBetweenTimeouts(queries *subject, pool *episode) bool {
+	timeouts := those(slices.Concat(pool.sampled, pool.origins), func(s *span) bool { return s.saysGivingUp && pool.isDuring(s) })
+	if len(timeouts) < minJudgedCalls {
+		return false
+	}
+	first := slices.MinFunc(timeouts, byStart)
+	last := slices.MaxFunc(timeouts, byStart)
+	otherSteps := float64(last.step+1-first.step) - float64(last.start-first.start)/1e9/fl.line.seconds()
+	expected := otherSteps * fl.sumOf(queries.points, pool.inBaseline).Calls / float64(len(pool.baselineSteps))
+	during := fl.sumOf(queries.points, func(step int) bool { return step >= first.step && step <= last.step })
+	return during.Calls-during.Bad[tally.Failed] > expected+math.Hypot(levelDrift*expected, levelSigmas*math.Sqrt(expected))
+}
+
 // holdsConnections reports whether some queries fail, or are slow enough to explain the wait for their pool.
 func (fl *fleet) holdsConnections(queries *subject, pool *episode) bool {
+	if !pool.ongoing && pool.to-pool.from >= minSplitSteps { // what begins in its last step is the next fault
+		pool = fl.stretchOf(pool, pool.from, pool.to-1, pool.cuts)
+	}
 	steps := fl.line.tallies(nil, queries.points)
 	during := tally.Sum(steps[pool.from:pool.to])
 	var usual tally.Calls
