@@ -257,7 +257,11 @@ func (fl *fleet) beganApart(a, b *episode) bool {
 		earlier, later = later, earlier
 	}
 	headStart := later.at - earlier.at
-	return later.isAbrupt && headStart >= minHeadStart && headStart*later.badPerStep >= minSpared
+	least := float64(minHeadStart)
+	if a.service == b.service && a.wording != "" && b.wording != "" && a.wording != b.wording {
+		least = minHeadStartOfOtherError
+	}
+	return later.isAbrupt && headStart >= least && headStart*later.badPerStep >= minSpared
 }
 
 // sharesTracesWith reports whether most sampled calls of one episode are above or below those of the other.

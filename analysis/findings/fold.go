@@ -105,6 +105,9 @@ func (fl *fleet) group(episodes []*episode) (groups []*group) {
 			i, groups = len(groups), append(groups, &group{fleet: fl, line: fl.line, from: e.from, to: e.to, ongoing: e.ongoing})
 		}
 		groupOf[e], groups[i].members = groups[i], append(groups[i].members, e)
+		if g := groups[i]; e.wording != "" && e.from < g.from && g.from-e.from <= maxGapSteps && fl.onsetOf(e).isAbrupt {
+			g.from = e.from // the failures have spread to the lead
+		}
 	}
 	for _, e := range episodes {
 		if e.cause != nil {

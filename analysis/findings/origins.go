@@ -83,7 +83,12 @@ func (j *judge) decide(calls []*span) {
 // describeOrigins sets the wording and the release of the episode.
 func (j *judge) describeOrigins() {
 	if j.what() == Errors {
-		j.wording = ofMost(j.origins, func(s *span) string { return withoutValues(s.errorText) })
+		j.wording = ofMost(j.origins, func(s *span) string {
+			if s.kind == kindClient { // each driver has its own exception for one error of its peer
+				return withoutValues(s.errorText)
+			}
+			return s.exception.class + withoutValues(s.errorText)
+		})
 	}
 	version := ofMost(j.origins, func(s *span) string { return s.version })
 	usual := j.usualCalls(j.episode)

@@ -407,6 +407,8 @@ const (
 	// in which it would have had minSpared bad calls.
 	minHeadStart = 1
 	minSpared    = 10
+	// Less is enough if their errors differ. It is not zero, because one fault can break each operation in its own way.
+	minHeadStartOfOtherError = 0.4
 	// A change is abrupt if the steps before it had less than maxForeboding of its added cost.
 	maxForeboding = 0.1
 )
