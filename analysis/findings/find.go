@@ -99,6 +99,7 @@ type finder struct {
 
 	request  Request
 	from, to rollups.Minute // of the request
+	now      time.Time      // Request.Now, or else when Find was called
 	looked   map[window][]*group
 	// partialReads counts the answers of rollups that lacked a source.
 	partialReads int
@@ -109,6 +110,7 @@ type finder struct {
 func Find(ctx context.Context, source spans.Counter, id tenant.ID, r Request) (*Answer, error) {
 	all := minutesOf(Period{r.Start, r.End})
 	f := &finder{source: source, tenant: id, Answer: &Answer{Findings: []*Finding{}}, request: r, from: all.from, to: all.to, looked: map[window][]*group{}}
+	f.now = cmp.Or(r.Now, time.Now())
 	groups, err := f.incidents(ctx)
 	if err != nil {
 		return nil, err

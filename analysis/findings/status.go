@@ -229,7 +229,7 @@ func (fl *fleet) balanceOf(e *episode, c counts) balance {
 	expected := level * steps
 	b := balance{refused: e.during.Excess(&e.usual, tally.Failures)}
 	b.missing = expected - (tally.Total(c.calls[e.from:e.to]) - b.refused)
-	b.later = level * max(stepsBy(time.Now())-steps, 0)
+	b.later = level * max(stepsBy(fl.now)-steps, 0)
 	variance := expected * (1 + steps/float64(len(levels)))
 	b.sigma = math.Sqrt(c.dispersionOf(levels) * variance)
 	b.chance = levelSigmas * math.Sqrt(c.weight*variance)

@@ -35,3 +35,13 @@ func TestSuccessesAreNotCounted(t *testing.T) {
 		r.Ordinary = nil
 	}
 }
+
+func TestLaterCallsDoNotDependOnTheClock(t *testing.T) {
+	line := timelineOf(1000, rollups.Minute(1060).Time().Add(-30*time.Second), 1, maxBaselineSteps)
+	e := &episode{from: line.steps - 3, to: line.steps, baselineSteps: []int{0}}
+	c := counts{calls: slices.Repeat([]float64{60}, line.steps), weight: 1}
+	fl := &fleet{line: line, now: line.end.Add(10 * time.Second)}
+	if got := fmt.Sprintf("%.0f", fl.balanceOf(e, c).later); got != "10" {
+		t.Errorf("%s calls are expected in 10 seconds, at one a second", got)
+	}
+}

@@ -224,6 +224,7 @@ type call struct {
 // fleet holds the rollups of all services for a timeline. Its nodes have a namespace only if their name is
 // ambiguous.
 type fleet struct {
+	now        time.Time // as in finder
 	line       *timeline
 	namespaces traffic.Namespaces
 	reader     *traffic.Reader
@@ -362,6 +363,7 @@ func (f *finder) readFleet(ctx context.Context, line *timeline, like *fleet) (*f
 	operations, edges = f.withoutOwn(operations, edges)
 	fl := &fleet{line: line, stageFields: stageFields, producers: map[rollups.Node][]*subject{}, services: map[traffic.Service]*service{},
 		byRole: make(map[subjectKey]*subject, len(operations)+len(edges)), calls: map[rollups.Node][]call{}, spans: make([]float64, line.steps), covered: make([]float64, line.steps)}
+	fl.now = f.now
 	fl.reader = reader
 	fl.partial = f.partialReads > partialBefore
 	fl.profiles = map[traffic.Service]*traffic.Profile{}
