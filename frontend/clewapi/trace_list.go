@@ -171,7 +171,9 @@ func (a *api) listSelected(ctx context.Context, t tenant.ID, l listRequest, pipe
 // listLongest is listSelected in the order of each trace's longest selected span.
 func (a *api) listLongest(ctx context.Context, t tenant.ID, l listRequest, pipeline string, out *traceList) error {
 	selection := spans.Selection{Query: pipeline + withService, Within: l.within, Sample: l.only}
-	calls, read, err := listing.Longest(ctx, a.listReader(t, out), selection, l.limit)
+	calls, read, err := listing.Longest(ctx, a.listReader(t, out), selection, l.limit+1)
+	more := len(calls) > l.limit
+	calls = calls[:min(len(calls), l.limit)]
 	out.addTruncation(read.Truncated)
 	out.Traces = []listedTrace{}
 	out.Keys = []foundKey{}
@@ -191,7 +193,7 @@ func (a *api) listLongest(ctx context.Context, t tenant.ID, l listRequest, pipel
 		}
 	}
 	listsort.Sort(out.Traces, func(a, b listedTrace) int { return cmp.Compare(places[a.id], places[b.id]) })
-	out.More = len(calls) == l.limit
+	out.More = more
 	return err
 }
 

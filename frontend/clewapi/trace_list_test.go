@@ -83,3 +83,13 @@ func TestListsSayWhichRequestsFailed(t *testing.T) {
 	l.headers = append(l.headers, tenant.NamespacesHeader, "shop")
 	l.want("messages of other namespaces", outcomes("search")[1], "false 200 cart()")
 }
+
+func TestSlowestSpansHaveMoreOnlyAboveTheLimit(t *testing.T) {
+	s := newSite(t, []siteCall{{second: 1}, {second: 2}})
+	for _, limit := range []int{1, 2} {
+		got := askSite[traceList](s, "search", "service", "pay", "sort", "slowest-span", "limit", fmt.Sprint(limit))
+		if len(got.Traces) != limit || got.More != (limit == 1) {
+			t.Errorf("limit %d: %d traces, more is %v", limit, len(got.Traces), got.More)
+		}
+	}
+}
