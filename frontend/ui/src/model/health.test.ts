@@ -24,3 +24,11 @@ test('the cause has the incident, its callers are affected, and a namesake has n
   const word = (name: string) => problemOf(known, { name, serviceNamespace: 'lab' })?.text.split(' ')[0];
   assert.deepEqual(['pg', 'books', 'web', 'mail', 'cart'].map(word), ['incident', 'affected', 'affected', 'alert', undefined]);
 });
+
+test('a minor incident hides neither an alert nor a major incident', () => {
+  const minor = { ...slow, service: 'web', dependency: '', origin: 'own', severity: 'minor' } as Finding;
+  const word = (others: Finding[], firing: Episode[] = []) => problemOf({ open: [minor, ...others], firing }, { name: 'web' })?.text.split(' ')[0];
+  assert.equal(word([], [{ services: ['web'] } as Episode]), 'alert');
+  assert.equal(word([slow]), 'affected');
+  assert.equal(word([{ ...slow, severity: 'minor' }]), 'incident');
+});

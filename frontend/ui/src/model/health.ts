@@ -26,18 +26,24 @@ export interface Problem {
 /** Reports whether the cause of a finding is in a service or a dependency. */
 export const isCause = (f: Finding, s: ServiceID): boolean => (f.dependency ? f.dependency === s.name : blames(f, s));
 
-export const incidentProblem = (f: Finding): Problem => ({ text: `incident since ${clockTime(f.since)}`, rank: 3, minor: f.severity === 'minor' });
+const isMinor = (f: Finding): boolean => f.severity === 'minor';
+
+const ranks = { affectedByMinor: 1, minor: 2, affected: 3, alert: 4, incident: 5, silent: 6 };
+
+export const incidentProblem = (f: Finding): Problem => ({ text: `incident since ${clockTime(f.since)}`, rank: isMinor(f) ? ranks.minor : ranks.incident, minor: isMinor(f) });
 
 /** Returns the problem of a service or a dependency, or of one operation of a service. */
 export function problemOf({ open, firing }: Known, s: ServiceID, operation?: Pick<Row, 'name' | 'role'>): Problem | undefined {
   const isNamed = (by: { operation?: string }): boolean => !operation || by.operation === operation.name;
   const silence = open.find((f) => blames(f, s) && (f.down ? isNamed(f) || operation?.role === 'request' : f.kind === 'silent' && operation && isNamed(f)));
-  if (silence) return { text: `silent since ${clockTime(silence.since)}`, rank: 4, silent: true };
-  const own = open.find((f) => isCause(f, s) && isNamed(f) && !isOfAllServices(f));
-  if (own) return incidentProblem(own);
-  if (firing.some((a) => a.services?.includes(s.name) && isNamed(a))) return { text: 'alert firing', rank: 2 };
-  const other = operation ? undefined : open.find((f) => concerns(f, s) && !isOfAllServices(f));
-  return other && { ...incidentProblem(other), text: `affected by ${nameInText(other.dependency || other.service)}`, rank: 1 };
+  if (silence) return { text: `silent since ${clockTime(silence.since)}`, rank: ranks.silent, silent: true };
+  const problems = open.filter((f) => !isOfAllServices(f)).flatMap((f): Problem[] => {
+    if (isCause(f, s) && isNamed(f)) return [incidentProblem(f)];
+    if (operation || !concerns(f, s)) return [];
+    return [{ text: `affected by ${nameInText(f.dependency || f.service)}`, rank: isMinor(f) ? ranks.affectedByMinor : ranks.affected, minor: isMinor(f) }];
+  });
+  if (firing.some((a) => a.services?.includes(s.name) && isNamed(a))) problems.push({ text: 'alert firing', rank: ranks.alert });
+  return problems.sort((a, b) => b.rank - a.rank)[0];
 }
 
 export const byProblem = (a: { problem?: Problem }, b: { problem?: Problem }): number => (b.problem?.rank ?? 0) - (a.problem?.rank ?? 0);
