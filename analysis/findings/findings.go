@@ -94,7 +94,7 @@ type Finding struct {
 	// StatusCode is the code of a Status.
 	StatusCode string `json:"statusCode,omitempty"`
 	Harm       *Harm  `json:"harm,omitempty"`
-	// Counted is only set for one incident, on request.
+	// Counted is only set for one incident, on request. If its fault has returned, it covers only the latest return.
 	Counted *Counts `json:"counted,omitempty"`
 	// Details are the sentences of Summary about the origin, the harm, and the other effects of the incident.
 	Details []string `json:"details,omitempty"`
@@ -280,13 +280,12 @@ func (f *Finding) WithSuffering(services []string) *Finding {
 var harmSentence = regexp.MustCompile(`^(About )?\d\S* [a-z ]+ (failed because of it|took .+ longer)\.$`)
 
 // After returns a finding that includes an earlier spell of its fault: its start, baseline, series, calls and harm.
-// It modifies neither.
+// Counted stays that of f. It modifies neither.
 func (f *Finding) After(earlier *Finding) *Finding {
 	c := f.From(earlier.Since).Copy()
 	c.Baseline = earlier.Baseline
 	c.Calls += earlier.Calls
 	c.EstimatedFrom += earlier.EstimatedFrom
-	c.Counted = nil
 	if f.Measure == earlier.Measure {
 		c.Series = f.Series.after(earlier.Series)
 	}

@@ -41,7 +41,8 @@ func (c *spanCount) countHarmed(ctx context.Context) error {
 		return errNotCounted
 	}
 	c.known, c.out.MoreStored = *count, len(some) < *count
-	c.out.Start, c.out.End = f.Since, cmp.Or(f.Until, incident.Seen)
+	c.out.Start = cmp.Or(incident.Returned, f.Since)
+	c.out.End = cmp.Or(f.Until, incident.Seen)
 	// A request may have begun before the incident.
 	within := storage.TimeRange{Start: math.MaxUint64}
 	c.most = len(some)

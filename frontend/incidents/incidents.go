@@ -111,6 +111,8 @@ type Incident struct {
 	// Since and Until limit the problem. Until is 0 until the incident is resolved.
 	Since int64 `json:"since"`
 	Until int64 `json:"until,omitempty"`
+	// Returned is when the problem last came back after a pause. It is only set in answers.
+	Returned int64 `json:"returned,omitempty"`
 	// Opened is when Clew noticed the problem, and Seen is when it computed Finding.
 	Opened int64 `json:"opened"`
 	Seen   int64 `json:"seen"`

@@ -83,11 +83,13 @@ func (r *record) reopen() {
 // a gap of the record.
 func (s *state) removable(now time.Time) []*record {
 	all := slices.DeleteFunc(slices.Clone(s.Incidents), func(r *record) bool { return r.isOpen() || r.isSent(now) })
+	worst := s.worstSeverities()
 	worth := func(r *record) int {
-		if r.Finding.Severity != findings.Minor && now.Sub(time.UnixMilli(r.Until)) < keptWhole {
-			return rankOf(findings.Critical) + 1 + rankOf(r.Finding.Severity)
+		severity := cmp.Or(worst[cmp.Or(r.PartOf, r.ID)], r.Finding.Severity)
+		if severity != findings.Minor && now.Sub(time.UnixMilli(r.Until)) < keptWhole {
+			return rankOf(findings.Critical) + 1 + rankOf(severity)
 		}
-		return rankOf(r.Finding.Severity)
+		return rankOf(severity)
 	}
 	listsort.Stable(all, func(a, b *record) int { return cmp.Compare(worth(a), worth(b)) })
 	return all

@@ -71,7 +71,7 @@ func (k *Keeper) List(ctx context.Context, source frontend.Counter, tenants tena
 			if tenants.Many() {
 				r.Tenant = id
 			}
-			h.Incidents = append(h.Incidents, r.Incident)
+			h.Incidents = append(h.Incidents, r.listed())
 		}
 		h.cut(q.Limit)
 	}
@@ -161,11 +161,7 @@ func (k *Keeper) list(ctx context.Context, d *detector, q *Query) (found []*reco
 			return nil, nil, err
 		}
 	}
-	for _, r := range s.Incidents {
-		if r.Since < r.Finding.Since {
-			r.Finding = s.withSpells(r)
-		}
-	}
+	s.joinSpells()
 	return slices.DeleteFunc(s.Incidents, func(r *record) bool {
 		return r.PartOf != "" || r.Retracted && q.ID == "" || !q.selects(r) || !r.concerns(ctx, q.Service)
 	}), lacks, nil

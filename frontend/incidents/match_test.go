@@ -259,3 +259,25 @@ func TestEachSpellCountsOnce(t *testing.T) {
 	s.see(t, 18, "pay 6..")
 	expect(200)
 }
+
+func TestOutageThatReturnsMildly(t *testing.T) {
+	s := &state{}
+	s.see(t, 4, "pay 0..3 severity=critical")
+	s.see(t, 9, "pay 6..8 severity=minor", "mail 6..8")
+	r := s.Incidents[0]
+	for _, o := range s.Incidents {
+		o.Until = o.Finding.Until
+		o.Labels = nil // its alert is over
+	}
+	if first := s.removable(minute(600))[0].Finding; first.Service != "mail" {
+		t.Errorf("%s is removed first", first.Title)
+	}
+	r.Finding.Counted = &findings.Counts{}
+	s.joinSpells()
+	if i := r.listed(); i.Finding.Severity != findings.Critical || i.Finding.Counted == nil || minuteOf(i.Returned) != 6 {
+		t.Errorf("it returned at minute %g as %+v", minuteOf(i.Returned), i.Finding)
+	}
+	if r.Finding.Severity != findings.Minor {
+		t.Errorf("a dismissal would hold up to the severity %s", r.Finding.Severity)
+	}
+}

@@ -1,6 +1,7 @@
 package incidents
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -61,6 +62,45 @@ func (s *state) withSpells(r *record) *findings.Finding {
 		}
 	}
 	return f
+}
+
+// worstSeverities returns the highest severity of the spells of each incident that has several, by its ID.
+func (s *state) worstSeverities() map[string]findings.Severity {
+	worst := map[string]findings.Severity{}
+	for _, r := range s.Incidents {
+		if r.PartOf != "" {
+			worst[r.PartOf] = findings.Minor
+		}
+	}
+	for _, r := range s.Incidents {
+		id := cmp.Or(r.PartOf, r.ID)
+		if worst[id] != "" && !r.Retracted && rankOf(r.Finding.Severity) > rankOf(worst[id]) {
+			worst[id] = r.Finding.Severity
+		}
+	}
+	return worst
+}
+
+// joinSpells prepares the incidents that have returned for an answer. The state must not be stored afterwards.
+func (s *state) joinSpells() {
+	worst := s.worstSeverities()
+	for _, r := range s.Incidents {
+		if r.Since < r.Finding.Since {
+			r.Returned = r.Finding.Since
+			r.worst = worst[r.ID]
+			r.Finding = s.withSpells(r)
+		}
+	}
+}
+
+// listed returns an incident with its highest severity. The record keeps the present one, which reviews and alerts need.
+func (r *record) listed() Incident {
+	i := r.Incident
+	if r.worst != "" {
+		i.Finding = r.Finding.Copy()
+		i.Finding.Severity = r.worst
+	}
+	return i
 }
 
 // undoReturns takes back the recent returns that their current findings show to be other faults, or to have had no pause. It

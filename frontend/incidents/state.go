@@ -74,6 +74,9 @@ type record struct {
 	PartOf string `json:"partOf,omitempty"`
 	// Recompute is set from a deletion until the remaining spans of its time have been examined.
 	Recompute bool `json:"recompute,omitempty"`
+
+	// worst is the highest severity of all spells. Only Keeper.list sets it.
+	worst findings.Severity
 }
 
 // end returns when the problem ended, or 0 if it goes on. It may have ended before the incident is resolved.

@@ -1689,7 +1689,7 @@ export interface components {
              */
             calls: number;
             causes: components["schemas"]["DifferencesCause"][];
-            /** @description `counted` is only set for one incident, on request. */
+            /** @description `counted` is only set for one incident, on request. If its fault has returned, it covers only the latest return. */
             counted?: components["schemas"]["FindingsCounts"];
             /** @description `operation` is empty if several operations are affected, or if the finding is about the service's calls to `dependency`. It is `<other>` for the rare operations of a service that has too many. */
             dependency: string;
@@ -2031,6 +2031,11 @@ export interface components {
             reduced?: components["schemas"]["IncidentsReason"];
             /** @description `retracted` is set if the calls that the finding missed have arrived since. Only its `id` then selects the incident. */
             retracted?: boolean;
+            /**
+             * Format: int64
+             * @description `returned` is when the problem last came back after a pause. It is only set in answers.
+             */
+            returned?: number;
             /** @description `review` is only set in answers. */
             review?: components["schemas"]["IncidentsReview"];
             /**

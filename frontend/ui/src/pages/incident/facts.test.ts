@@ -63,8 +63,11 @@ test('the calls are a link only if all calls of the query were counted', () => {
   assert.deepEqual(queries, ['{ }', undefined, undefined]);
 });
 
-test('the page says when its numbers are those of a return', () => {
-  const returned = { ...incident, finding: { ...incident.finding, since: at(14) } };
+test('the page says that a problem returned, and links no number that covers another time', () => {
+  const finding = { ...incident.finding, kind: 'errors', measure: 'errors', since: at(0), query: '{ }', harm: { lost: 10 }, counted: { lost: 9 } };
+  const returned = { ...incident, returned: at(14), finding } as Incident;
+  assert.deepEqual(factsOf(returned).filter((fact) => fact.counted), []);
+  assert.equal(factsOf(returned).find((fact) => fact.name.startsWith('Requests that failed'))?.value, '10');
   assert.match(caveatsOf(returned).join(), /returned/);
   assert.equal(momentsOf(returned, [], [], at(60)).find((m) => m.what.includes('returned'))?.at, at(14));
   assert.deepEqual(caveatsOf(incident), []);

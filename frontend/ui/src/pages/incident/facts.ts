@@ -60,8 +60,8 @@ function harmFacts(what: string, { only, time }: CountedSpans, harm?: Harm, coun
   return [...fact('failed', 'with these calls', harm?.lost, counted?.lost), ...fact('waited', 'for a slow call', harm?.delayed, counted?.delayed), ...waited];
 }
 
-/** Reports whether the problem has paused and returned. The finding is then about its return. */
-export const hasReturned = (i: Incident): boolean => i.finding.since > i.since;
+/** Reports whether the finding adds up the times before and after a pause. Its exact counts cover only the return. */
+const includesPause = (i: Incident): boolean => (i.returned ?? 0) > i.finding.since;
 
 export function factsOf(i: Incident): Fact[] {
   const f = i.finding;
@@ -72,8 +72,9 @@ export function factsOf(i: Incident): Fact[] {
   const dependency: Subject = f.origin === 'wait' ? serviceSubject(blamedService(f)) : { of: 'dependency', name: f.dependency ?? '', kind: '' };
   const time = { start: f.since, end: f.until ?? i.seen };
   const only = { incident: i.id, tenant: i.tenant };
-  // A creep counts only its latest calls, and `only` one version, region or pod. The query would find more.
-  const countsAll = f.kind !== 'creep' && !f.only;
+  // A creep counts only its latest calls, and `only` one version, region or pod. The query would find more, as it would in a pause.
+  const countsAll = f.kind !== 'creep' && !f.only && !includesPause(i);
+  const counted = includesPause(i) ? undefined : f.counted;
   const calls = f.query && countsAll ? { n: f.calls, of: { q: f.query, what: 'calls of the incident', about: !f.until, time } } : undefined;
   return [
     ...named(f.dependency ? 'Caller' : 'Service', isOfAllServices(f) ? '' : f.service, serviceSubject(service)), ...named('Operation', f.operation, serviceSubject(service, f.operation)),
@@ -83,8 +84,8 @@ export function factsOf(i: Incident): Fact[] {
     { name: `${measure} before${i.previous ? ' the milder incident' : ''}`, value: exactFigure(f.measure, f.before) },
     { name: `${measure} during it`, value: exactFigure(f.measure, f.now) },
     { name: f.estimatedFrom ? 'Calls, estimated from a sample' : 'Calls', value: count(f.calls), counted: calls },
-    ...harmFacts('Requests', { only, time }, f.harm, f.counted),
-    ...harmFacts('Messages and jobs', { only: { ...only, background: 'true' }, time }, f.harm?.background, f.counted?.background),
+    ...harmFacts('Requests', { only, time }, f.harm, counted),
+    ...harmFacts('Messages and jobs', { only: { ...only, background: 'true' }, time }, f.harm?.background, counted?.background),
     ...named('Affected callers', f.suffering?.join(', ')).map((fact) => ({ ...fact, callers: true })),
   ];
 }
@@ -97,10 +98,11 @@ const reasons = {
 
 /** What a reader must know about the rest of the page. */
 export function caveatsOf(i: Incident): string[] {
+  const numbers = includesPause(i) ? 'The calls and the harm are totals. The measure is that of its return.' : 'The text and the numbers are those of its return.';
   return [
     i.retracted ? 'This was a false alarm: the spans of the missing calls arrived late.' : '',
     i.reduced ? reasons[i.reduced] : '',
-    hasReturned(i) ? 'The problem paused and returned. The text and the numbers are those of its return.' : '',
+    i.returned ? `The problem paused and returned. ${numbers}` : '',
   ].filter(Boolean);
 }
 
@@ -132,7 +134,7 @@ export function momentsOf(i: Incident, deployments: Deployment[], alerts: Episod
   };
   if (i.previous) moments.push({ at: i.since, what: 'The problem became worse. It began as', link: { text: 'a milder incident', id: i.previous } });
   else add(i.since, 'The problem began');
-  if (hasReturned(i)) add(f.since, 'It returned after a pause');
+  add(i.returned, 'It returned after a pause');
   if (!i.onDemand) add(i.opened, 'Clew noticed it');
   add(i.notified, 'Its alert was opened');
   if (end && i.next) moments.push({ at: end, what: 'The problem became worse, and continues as', link: { text: 'another incident', id: i.next } });
