@@ -40,6 +40,8 @@ campaigns() {
     'go test -count 1 -timeout 60m ./frontend/incidents'
   $1 ordinary-life 'probes, sidecars and other harmless changes cause no message, and change no incident' \
     'go test -count 10 -timeout 120m -run OrdinaryLifeChangesNoVerdict ./integration/lab/replay'
+  $1 faults-apart 'faults in a row, or at once, get the incidents that they get alone' \
+    'go test -count 1 -timeout 60m -run FaultsStayApart ./integration/lab/replay'
   $1 remote-write 'remote write counts every span once' \
     'go test -count 50 -timeout 60m -run "EverySpan|Overflow|EvictionsKeepTotals|NativeHistograms" ./remotewrite'
   $1 requests 'invalid parameters, and data leaks through the gateway' \
