@@ -17,7 +17,6 @@ import (
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
-	"github.com/clewtrace/clew/storage/tenant/redact"
 )
 
 // A request selects an environment in two steps. SelectEnvironment puts it into the context, and InEnvironment
@@ -88,7 +87,7 @@ func (f *Frontend) WithSidecars(ctx context.Context, querier any, id tenant.ID, 
 		rules := f.Traffic(id)
 		rules.Recall = min(sidecarRange, cmp.Or(f.MaxRollupRange(id), sidecarRange))
 		longest := rules.Recall
-		if redact.FromContext(ctx) != nil {
+		if Restricted(ctx) {
 			longest = min(longest, restrictedSidecarRange)
 		}
 		from, to := newestMinutes(v, now, longest)
