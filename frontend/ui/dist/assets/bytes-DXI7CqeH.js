@@ -1,1 +1,0 @@
-const n=["B","kB","MB","GB","TB","PB"];function e(r){const t=Number(r.toPrecision(3)),o=Math.min(Math.max(Math.floor(Math.log10(t)/3),0),n.length-1);return`${o===0?Math.round(t):Number((t/1e3**o).toPrecision(3))} ${n[o]}`}export{e as f};

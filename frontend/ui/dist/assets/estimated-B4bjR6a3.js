@@ -1,1 +1,0 @@
-import{a,p as t}from"./index-F5CnHzZN.js";function n({from:s}){return s?a("span",{class:"estimated",title:"A sampler has kept only some spans. Each stored span counts for as many as it stands for.",children:["Sampled: estimates from ",t(s,"stored span")]}):null}export{n as E};

@@ -1,1 +1,0 @@
-import{a as t}from"./index-F5CnHzZN.js";function o({label:l,value:a,choices:r,onChange:n}){return t("div",{class:"segmented",role:"group","aria-label":l,children:r.map(e=>t("button",{type:"button","aria-pressed":e.value===a,title:e.what,onClick:()=>e.value!==a&&n(e.value),children:e.label},e.value))})}export{o as S};

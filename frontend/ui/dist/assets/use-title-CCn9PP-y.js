@@ -1,1 +1,0 @@
-import{V as u}from"./index-F5CnHzZN.js";let o;function n(e){u(()=>{const t={};return o=t,document.title=`${e.replace(/[\u202a-\u202e]/g,"")} · Clew`,()=>{o===t&&(document.title="Clew")}},[e])}export{n as u};

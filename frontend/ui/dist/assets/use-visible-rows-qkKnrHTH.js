@@ -1,1 +1,0 @@
-import{a3 as u,a8 as a,V as b}from"./index-F5CnHzZN.js";function m(e,r=8){const[n,t]=u(r),s=a(null);return b(()=>{if(n>=e)return;const o=new IntersectionObserver(i=>i.some(c=>c.isIntersecting)&&t(n+r),{rootMargin:"600px"});return o.observe(s.current),()=>o.disconnect()},[n,e]),[Math.min(n,e),s]}export{m as u};
