@@ -25,10 +25,15 @@ type detector struct {
 // parts.
 func (d *detector) whole(s *subject, k Kind, steps []tally.Calls, least threshold) (found []*episode) {
 	d.kind, d.steps, d.baselineSteps, d.usual, d.known = k, steps, d.baselineSteps[:0], d.usual[:0], d.known[:0]
+	isCalm := slices.Contains(s.calm, k) // only the baselines are needed again
 	var usual tally.Calls
 	for now, after := 0, 0; now < len(steps); now++ {
 		d.usual, d.known = append(d.usual, usual), append(d.known, len(d.baselineSteps))
-		if e := d.detect(s, steps, after, now, least); e != nil {
+		var e *episode
+		if !isCalm {
+			e = d.detect(s, steps, after, now, least)
+		}
+		if e != nil {
 			if worse := d.worsening(e, least); worse > 0 {
 				e = d.detect(s, steps[:worse], after, now, least)
 				e.to = worse
@@ -48,6 +53,9 @@ func (d *detector) whole(s *subject, k Kind, steps []tally.Calls, least threshol
 				usual.Merge(&steps[d.baselineSteps[len(d.baselineSteps)-1-maxBaselineSteps]], -1)
 			}
 		}
+	}
+	if len(found) == 0 && !isCalm {
+		s.calm = append(s.calm, k)
 	}
 	return found
 }
@@ -110,8 +118,9 @@ func (d *detector) baselineBefore(step int) []int {
 // nil if there is none.
 func (d *detector) detect(s *subject, steps []tally.Calls, after, now int, least threshold) (best *episode) {
 	step, usual := &steps[now], &d.usual[now]
+	recent := steps[max(after, now+1-maxOnsetSteps) : now+1]
 	for t, end := d.tests(); t < end && step.Bad[t] > 0; t++ {
-		if isUsual(step.Bad[t], step.Calls, usual.Bad[t]/usual.Calls) { // as nearly always
+		if step.Bad[t]*usual.Calls <= usualFactor*usual.Bad[t]*step.Calls || !hasBadCalls(recent, t, least.bad) { // as nearly always
 			continue
 		}
 		from, sure := d.onset(steps, t, after, now, least.evidence)
@@ -141,6 +150,14 @@ func (d *detector) detect(s *subject, steps []tally.Calls, after, now int, least
 		}
 	}
 	return best
+}
+
+// hasBadCalls reports whether at least some calls fail a test.
+func hasBadCalls(steps []tally.Calls, t tally.Test, least float64) bool {
+	for i := len(steps) - 1; i >= 0 && least > 0; i-- {
+		least -= steps[i].Bad[t]
+	}
+	return least <= 0
 }
 
 // isUsual reports whether the share of bad calls is hardly above a usual one.

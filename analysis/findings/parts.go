@@ -198,6 +198,9 @@ func (p *parts) episodes(ctx context.Context, fl *fleet, whole []*episode, least
 			d.whole(s, d.kind, steps, thresholdFor(fl.size))
 		}
 		for _, one := range parts {
+			if len(one.points) == 1 && one.points[0].Calls < hint.bad {
+				continue
+			}
 			partSteps = fl.line.tallies(partSteps, one.points)
 			known := func(e *episode) bool {
 				for _, w := range ofWhole[s] {

@@ -130,7 +130,7 @@ func (f *finder) sampleStatements(ctx context.Context, g *group, selection strin
 	lead := g.lead()
 	query := spansOf(lead.senders(), lead.narrowed(cmp.Or(lead.peerFilter, lead.callsByRules()))+" && "+selection) + " | select(" + statements.Fields + ")"
 	expected := stored * time.Duration(p.to-p.from).Minutes() / g.minutes()
-	traces, err := f.searchSample(ctx, p, spans.Selection{Query: query, Page: statementTraces, SpansOfTrace: statementsOfTrace}, expected)
+	traces, err := f.searchSample(ctx, p, spans.Selection{Query: query, Page: statementTraces, SpansOfTrace: statementsOfTrace}, expected, newerHalf)
 	calls, durations := map[string]float64{}, map[string][]float64{}
 	for i := range traces {
 		for _, set := range traces[i].Spansets {
@@ -186,7 +186,7 @@ type spanKey struct {
 // findLoggedException sets the message of a finding to the exception that most of its failed calls have logged, and
 // its example to one of those calls. It changes nothing if they have logged none. query selects the calls.
 func (f *finder) findLoggedException(ctx context.Context, found *Finding, query string, during period) error {
-	calls, err := f.read(ctx, newSample(found.group.fleet), query, during, found.group.lead().during.StoredErrors)
+	calls, err := f.read(ctx, newSample(found.group.fleet), query, during, found.group.lead().during.StoredErrors, newerHalf)
 	if err != nil || len(calls) == 0 {
 		return err
 	}

@@ -209,7 +209,7 @@ func (s *sampler) readBadCalls(ctx context.Context, e *episode) ([]*span, error)
 	line := s.fleet.line
 	from, to := s.fleet.readableOf(e)
 	stored := e.during.StoredBad(e.test) * to.Sub(from).Minutes() / line.time(e.to).Sub(line.time(e.from)).Minutes()
-	return s.finder.read(ctx, s.sample, s.fleet.badSpans(e), periodOf(from, to), stored)
+	return s.finder.read(ctx, s.sample, s.fleet.badSpans(e), periodOf(from, to), stored, wholePeriod)
 }
 
 // readBaseline reads calls from before an episode, unless the sample has enough.
@@ -221,7 +221,7 @@ func (s *sampler) readBaseline(ctx context.Context, e *episode) error {
 	first, last := calmRange(e.cleanBaseline(), fl.endedBefore(e))
 	from, to := fl.readable(max(first, e.baselineSteps[0]), last, true)
 	stored := e.usual.StoredCalls * to.Sub(from).Minutes() / float64(len(e.baselineSteps)*int(fl.line.step))
-	_, err := s.finder.read(ctx, s.sample, fl.spansOfCalls(e), periodOf(from, to), stored)
+	_, err := s.finder.read(ctx, s.sample, fl.spansOfCalls(e), periodOf(from, to), stored, newerHalf)
 	return err
 }
 
@@ -375,7 +375,7 @@ func (f *finder) readPlace(ctx context.Context, sm *sample, e *episode) (t place
 		var matching []*span
 		if from, to := fl.readable(first, last, e.ongoing); err == nil {
 			expected := tally.Mean(calls.calls[first:last]) / calls.weight * to.Sub(from).Seconds() / fl.line.seconds()
-			matching, err = f.read(ctx, sm, query, periodOf(from, to), expected)
+			matching, err = f.read(ctx, sm, query, periodOf(from, to), expected, newerHalf)
 		}
 		return sm.timesIn(v.place, func(s *span) bool {
 			return when(s) && slices.ContainsFunc(matching, func(m *span) bool { return m.trace == s.trace })

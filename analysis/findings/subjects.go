@@ -1,7 +1,6 @@
 package findings
 
 import (
-	"cmp"
 	"context"
 	"math"
 	"slices"
@@ -143,6 +142,8 @@ type subject struct {
 	// points are unordered, and a step may have several. They have been read from step firstRead on.
 	points    []rollups.Point
 	firstRead int
+	// calm has the kinds for which the detector has found no episode.
+	calm []Kind
 }
 
 // alike returns a subject without points for some spans of an operation, which are read from a step on.
@@ -266,7 +267,10 @@ func (fl *fleet) find(id identity, r role) *subject { return fl.byRole[subjectKe
 
 // operation returns the subject of an operation of any kind, or nil.
 func (fl *fleet) operation(id identity) *subject {
-	return cmp.Or(fl.find(id, plain), fl.find(id, calling))
+	if s := fl.find(id, plain); s != nil {
+		return s
+	}
+	return fl.find(id, calling)
 }
 
 func (fl *fleet) serviceOf(n rollups.Node) traffic.Service {
@@ -522,13 +526,15 @@ func (fl *fleet) episodes(ctx context.Context) (all []*episode, err error) {
 			continue
 		}
 		steps = fl.line.tallies(steps, s.points)
+		var failures []*episode
 		if s.role == plain && s.hasErrors() {
-			all = append(all, withFailedRuns(s, steps, d.whole(s, Errors, steps, least))...)
+			failures = withFailedRuns(s, steps, d.whole(s, Errors, steps, least))
+			all = append(all, failures...)
 		}
 		if s.apart != derived.RoleWait && (s.role == answered || s.dependency.Name == "" || s.dependency.Kind != rollups.Service) {
 			slow := withCreep(d.whole(s, Slow, steps, least), fl.creep(s, steps, least))
 			if s.dependency.Name == "" && !s.wrapper && s.apart == "" && fl.line.step == 1 && (len(slow) == 0 || !slow[len(slow)-1].ongoing) {
-				slow = append(slow, d.suspects(s, steps, slow)...)
+				slow = append(slow, withoutFailing(d.suspects(s, steps, slow), failures)...)
 			}
 			all = append(all, slices.DeleteFunc(slow, func(e *episode) bool { return s.role == answered && !e.setWait() })...)
 		}
@@ -546,6 +552,14 @@ func (fl *fleet) episodes(ctx context.Context) (all []*episode, err error) {
 		all = append(all, fl.lagEpisodes(s)...)
 	}
 	return withoutHastyRepeats(all), nil
+}
+
+// withoutFailing drops the suspects in whose time many calls of their subject fail. That changes the durations anyway,
+// and has its own finding.
+func withoutFailing(suspects, failures []*episode) []*episode {
+	return slices.DeleteFunc(suspects, func(e *episode) bool {
+		return slices.ContainsFunc(failures, func(o *episode) bool { return o.overlaps(e) && o.during.Share(tally.Failed) >= largeErrorShare })
+	})
 }
 
 // countEpisodes returns the episodes in the numbers of calls that a service gets and makes.

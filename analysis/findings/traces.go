@@ -210,11 +210,21 @@ func newSample(fl *fleet) *sample {
 	return &sample{fleet: fl, traces: map[trace.ID][]span{}, ofCalls: map[identity][]*span{}, ofPlace: map[place][]*span{}}
 }
 
+// spread says over how much of its period a sample is spread.
+type spread int
+
+const (
+	// newerHalf touches fewer blocks, and is enough for calls that stay alike.
+	newerHalf spread = 1
+	// wholePeriod lists so many pages that all traces with a matching hash fit.
+	wholePeriod spread = 3
+)
+
 // searchSample returns a page of the traces of a selection. expected is about how many spans match. The traces are
-// chosen by a hash of their IDs, from all of the period.
-func (f *finder) searchSample(ctx context.Context, p period, s spans.Selection, expected float64) ([]traceql.TraceMatch, error) {
+// chosen by a hash of their IDs, because the newest ones are often incomplete.
+func (f *finder) searchSample(ctx context.Context, p period, s spans.Selection, expected float64, over spread) ([]traceql.TraceMatch, error) {
 	wanted := s.Page
-	s.Page *= 3 // a full page would have only the newest
+	s.Page *= int(over)
 	if share := 2 * float64(wanted) / expected; share < 1 {
 		hashed := s
 		hashed.Sample = spans.ByHash(share, 0)
@@ -229,10 +239,10 @@ func (f *finder) searchSample(ctx context.Context, p period, s spans.Selection, 
 
 // read adds a sample of the traces with spans that match a query, and returns the matching spans. expected is about
 // how many spans match.
-func (f *finder) read(ctx context.Context, into *sample, query string, p period, expected float64) ([]*span, error) {
+func (f *finder) read(ctx context.Context, into *sample, query string, p period, expected float64, over spread) ([]*span, error) {
 	ctx, done := memory.Step(ctx)
 	defer done()
-	listed, err := f.searchSample(ctx, p, spans.Selection{Query: query, Page: sampledTraces, SpansOfTrace: maxJudgedCalls}, expected)
+	listed, err := f.searchSample(ctx, p, spans.Selection{Query: query, Page: sampledTraces, SpansOfTrace: maxJudgedCalls}, expected, over)
 	if err != nil {
 		return nil, err
 	}
@@ -297,7 +307,9 @@ func (sm *sample) add(t *traceql.TraceMatch) {
 		return
 	}
 	matches := t.Spansets[0].Spans
-	spans, parents, byLeft := make([]span, len(matches)), make([]int64, len(matches)), map[int64]*span{}
+	spans := make([]span, len(matches))
+	parents := make([]int64, len(matches))
+	byLeft := make(map[int64]*span, len(matches))
 	for i := range matches {
 		var left int64
 		spans[i], left, parents[i] = sm.fleet.spanOf(&matches[i])
@@ -318,7 +330,8 @@ func (sm *sample) add(t *traceql.TraceMatch) {
 		if s.place.Origin == Wait && sm.ofPlace[s.place] == nil {
 			sm.waits = append(sm.waits, s.place)
 		}
-		sm.ofCalls[s.identity], sm.ofPlace[s.place] = append(sm.ofCalls[s.identity], s), append(sm.ofPlace[s.place], s)
+		sm.ofCalls[s.identity] = append(sm.ofCalls[s.identity], s)
+		sm.ofPlace[s.place] = append(sm.ofPlace[s.place], s)
 	}
 	sm.traces[t.ID] = spans
 }
