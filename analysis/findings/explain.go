@@ -181,7 +181,7 @@ func (f *finder) causeQuery(g *group, during period) *differences.Query {
 	}
 	if lead.as == Status && lead.role == whole { // the calls match no route, and are named for that
 		q.Calls += " && kind != internal && kind != client"
-		q.Effects = []string{"name", "span.http.route"}
+		q.Effects = []string{"name", "span." + semconv.HTTPRoute}
 		if g.isOfRequests(lead) {
 			q.Effects = append(q.Effects, "rootName")
 		}

@@ -8,6 +8,7 @@ import (
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
+	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -15,7 +16,7 @@ import (
 const clockTolerance = time.Millisecond
 
 // places are the attributes that tell the processes of a service apart.
-var places = []string{"k8s.pod.name", "host.name", "service.instance.id", "host.id", "hostname", "ip"}
+var places = []string{semconv.K8sPod, semconv.HostName, semconv.ServiceInstance, semconv.HostID, "hostname", "ip"}
 
 // shifts is a range of corrections of a clock, in nanoseconds. An end may be infinite.
 type shifts struct{ least, most float64 }

@@ -30,7 +30,7 @@ var needed = []struct {
 	{ForCalls, []Fact{HTTPMethod, URL, Path, Target, UserAgent, ResendCount, Procedure}},
 	{ForPlaces, []Fact{{
 		ServiceName, ServiceNamespace, ServiceVersion, Environment, OldEnvironment, ImageName, ImageTag, CloudRegion, CloudZone,
-		K8sCluster, K8sNamespace, K8sDeployment, K8sReplicaSet, K8sPod, K8sNode, HostName,
+		K8sCluster, K8sNamespace, K8sDeployment, K8sReplicaSet, K8sPod, K8sNode, HostName, HostID, ServiceInstance,
 	}}},
 	{ForLogs, []Fact{{LogBody, LogSeverity, LogSeverityText, EventName, LogKind, LogScope, LogSpanID, LogService}}},
 	{ForModels, []Fact{

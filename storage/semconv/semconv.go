@@ -43,7 +43,12 @@ const (
 	K8sPod           = "k8s.pod.name"
 	K8sNode          = "k8s.node.name"
 	HostName         = "host.name"
+	HostID           = "host.id"
+	ServiceInstance  = "service.instance.id"
 )
+
+// HTTPRoute is the route that a server has matched.
+const HTTPRoute = "http.route"
 
 // Attributes of errors. Those of exceptions are on events.
 const (
@@ -74,7 +79,7 @@ var (
 	HTTPMethod = Fact{"http.request.method", "http.method"}
 	// URL is what a client has requested, and Path is the same at the server.
 	URL       = Fact{"url.template", "url.full", "http.url", "url.path", "http.target"}
-	Path      = Fact{"http.route", "url.path", "http.target"}
+	Path      = Fact{HTTPRoute, "url.path", "http.target"}
 	UserAgent = Fact{"user_agent.original", "http.user_agent"}
 	// ResendCount is above 0 for a repeated attempt.
 	ResendCount = Fact{"http.request.resend_count"}
