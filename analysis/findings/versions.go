@@ -119,9 +119,10 @@ func (f *finder) countByVersion(ctx context.Context, calls string, p period) (ve
 		var version string
 		var hasFailed bool
 		for _, label := range series.Labels {
-			if label.Name == attribute {
+			switch label.Name {
+			case attribute:
 				version = label.Value.S
-			} else if label.Name == "status" {
+			case "status":
 				hasFailed = label.Value.String() == "error"
 			}
 		}
