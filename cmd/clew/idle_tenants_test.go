@@ -176,7 +176,8 @@ func (v *virtualClew) costUntilStop(d time.Duration) (c idleCost) {
 	v.takeRequests()
 	time.Sleep(d)
 	synctest.Wait()
-	c.byKey, c.goroutines = v.takeRequests(), runtime.NumGoroutine()
+	c.byKey = v.takeRequests()
+	c.goroutines = v.goroutines()
 	for _, n := range c.byKey {
 		c.requests += n
 	}
@@ -190,6 +191,16 @@ func (v *virtualClew) costUntilStop(d time.Duration) (c idleCost) {
 	v.stop()
 	c.retained -= liveHeap() // which leaves out the bucket
 	return c
+}
+
+// goroutines counts those on the virtual clock. Other tests leave some behind, which come and go in real time.
+func (v *virtualClew) goroutines() int {
+	stacks := make([]byte, 8<<20)
+	n := strings.Count(string(stacks[:runtime.Stack(stacks, true)]), ", synctest bubble ")
+	if n == 0 {
+		v.t.Fatal("no stack names its bubble")
+	}
+	return n
 }
 
 func liveHeap() int64 {
