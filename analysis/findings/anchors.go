@@ -13,7 +13,12 @@ import (
 // anchor makes each episode that has a verdict a symptom of an episode in the place of that verdict. If the
 // change in that place was not significant by itself, it adds an episode there. It returns all episodes.
 func (fl *fleet) anchor(episodes []*episode) []*episode {
-	for _, e := range episodes { // not those that are added
+	// An added episode gets the time of its first symptom, so those that also have other faults go last.
+	ordered := slices.Clone(episodes)
+	slices.SortStableFunc(ordered, func(a, b *episode) int {
+		return listsort.FalseFirst(a.elsewhere > comparable, b.elsewhere > comparable)
+	})
+	for _, e := range ordered {
 		if e.verdict == nil {
 			continue
 		}

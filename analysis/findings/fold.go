@@ -259,7 +259,10 @@ func (e *episode) isWorseIn(s *span) bool {
 // harmful returns the episodes that measure the harm of a group. A symptom that another fault has a part in counts
 // only if nothing else shows its kind of harm.
 func (g *group) harmful() []*episode {
-	isMixed := func(e *episode) bool { return e.cause != nil && g.mixed[effect{e.identity, e.what()}] }
+	isMixed := func(e *episode) bool {
+		isCutFree := e.cuts.splitMinute() && e.elsewhere == 0 // its count leaves out the other fault already
+		return e.cause != nil && g.mixed[effect{e.identity, e.what()}] && !isCutFree
+	}
 	all := g.episodes()
 	return slices.DeleteFunc(g.episodes(), func(e *episode) bool {
 		return isMixed(e) && slices.ContainsFunc(all, func(o *episode) bool { return !isMixed(o) && o.what() == e.what() && len(g.sampleOf(o)) > 0 })
