@@ -1,5 +1,5 @@
 import { defineConfig } from 'vite';
-import { lazyIntl } from './scripts/lazy-intl';
+import { leanUPlot } from './scripts/lean-uplot';
 import { licences } from './scripts/licences';
 
 // URLs in the output are relative: the server puts a <base> into the page
@@ -7,16 +7,29 @@ import { licences } from './scripts/licences';
 // nothing else, so the same sources give the same bytes on every machine.
 export default defineConfig({
   base: './',
-  plugins: [lazyIntl(), licences()],
-  esbuild: { jsx: 'automatic', jsxImportSource: 'preact', legalComments: 'none' },
+  plugins: [leanUPlot(), licences()],
+  esbuild: {
+    // Children as arguments are shorter than the `children` properties of the automatic runtime.
+    jsx: 'transform',
+    jsxFactory: '_h',
+    jsxFragment: '_Fragment',
+    jsxInject: "import { h as _h, Fragment as _Fragment } from 'preact'",
+    legalComments: 'none',
+  },
   build: {
     target: 'es2022',
     modulePreload: { polyfill: false },
     cssCodeSplit: false,
     assetsInlineLimit: 0,
     reportCompressedSize: false,
-    // A tiny script costs more in imports and lost compression than it holds.
-    rollupOptions: { output: { experimentalMinChunkSize: 1500 } },
+    rollupOptions: {
+      output: {
+        // A tiny script costs more in imports and lost compression than it holds.
+        experimentalMinChunkSize: 4000,
+        // Vite already preloads all scripts that a page needs.
+        hoistTransitiveImports: false,
+      },
+    },
   },
   server: {
     proxy: { '^/(api|tempo|prometheus)/': process.env['CLEW'] ?? 'http://127.0.0.1:16686' },
