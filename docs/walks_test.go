@@ -14,7 +14,7 @@ var walkStep = regexp.MustCompile("^\\d+\\. `([^`]+)`: ")
 var maxFiles = map[string]int{
 	"A metrics query gets its answer":    10,
 	"A deletion gets its receipt":        12,
-	"A findings request gets its answer": 12,
+	"A request for incidents gets its answer": 12,
 }
 
 // TestWalks looks for each file of the walks in ARCHITECTURE.md, and holds them to their lengths.
