@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/clewtrace/clew/analysis/findings/tally"
+	"github.com/clewtrace/clew/analysis/significance"
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -215,7 +216,7 @@ func (fl *fleet) delaysAtEntries(h *Harm, calls []*span) *Harm {
 }
 
 // lossesAtEntries converts the harm of failed calls to that of their requests, by a sample of the calls. Some
-// requests fail anyway, so no more are lost than the rollups of the entry points have in excess.
+// requests fail anyway, so no more are lost than the entry points have in excess.
 func (g *group) lossesAtEntries(h *Harm, e *episode, calls []*span) *Harm {
 	entries, _ := entriesOf(calls, (*span).failsEntry)
 	entries = slices.DeleteFunc(entries, g.fleet.isStray)
@@ -224,17 +225,18 @@ func (g *group) lossesAtEntries(h *Harm, e *episode, calls []*span) *Harm {
 	failures := those(entries, func(s *span) bool { return s.failed })
 	// Rollups do not count a status such as 404, and a few of those are normal.
 	if refused := len(entries) - len(failures); float64(refused) < largeErrorShare*float64(len(requests)) {
-		lost = min(lost, g.excessFailures(e, failures))
+		lost = min(lost, g.excessFailures(e, failures, calls, h.Lost/float64(len(calls))))
 	}
 	return &Harm{Lost: lost, background: g.fleet.backgroundShare(entries)}
 }
 
-// excessFailures returns how many more calls than usual have failed in the operations of some spans, while an
-// episode harmed a group. An excess that may be chance does not count.
-func (g *group) excessFailures(e *episode, spans []*span) (excess float64) {
+// excessFailures returns how many more requests than usual have failed in the operations of some failures, while an
+// episode harmed a group. Those are the entry points of its sampled calls, each of which stands for weight calls. An
+// excess that may be chance does not count.
+func (g *group) excessFailures(e *episode, failures, calls []*span, weight float64) (excess float64) {
 	from, to := g.stepsOf(e)
 	seen := map[identity]bool{}
-	for _, s := range spans {
+	for _, s := range failures {
 		if seen[s.identity] {
 			continue
 		}
@@ -247,9 +249,27 @@ func (g *group) excessFailures(e *episode, spans []*span) (excess float64) {
 		during := g.fleet.sumOf(operation.points, func(step int) bool { return step >= from && step < to })
 		if usual.Calls == 0 || usual.ExceededBy(tally.Failed, &during.Sample, during.Bad[tally.Failed]) >= minLikeEvidence {
 			excess += during.Excess(&usual, tally.Failures)
+			continue
 		}
+		below := those(calls, func(call *span) bool { return call.entry().identity == s.identity })
+		excess += weight * e.sampledLosses(below, &during)
 	}
 	return excess
+}
+
+// sampledLosses returns how many requests of one operation have failed because of some sampled calls of an episode.
+// A fault that touches few requests hides among the operation's other failures, but the requests that it touches then
+// fail far more often than all do.
+func (e *episode) sampledLosses(calls []*span, all *tally.Calls) float64 {
+	entries, _ := entriesOf(calls, (*span).failsEntry)
+	// Some of the calls would have failed without the fault, and each may have failed its request.
+	usual := float64(len(calls)) * e.usual.Share(e.test) / e.during.Share(e.test)
+	failed := float64(tally.Count(entries, func(s *span) bool { return s.failed })) - usual
+	requests := float64(len(requestsOf(calls)))
+	if failed > 0 && significance.Evidence(failed, requests, all.StoredBad(tally.Failed), all.StoredCalls) >= minLikeEvidence {
+		return failed - requests*all.Share(tally.Failed)
+	}
+	return 0
 }
 
 // fatality returns the share of the requests with a failed call of an episode that fail themselves.

@@ -99,6 +99,25 @@ func TestHarmIsThatOfRequests(t *testing.T) {
 	}
 }
 
+// A fifth of the requests always fail, and one in fifty needs the bank.
+func TestFewLossesAmongManyUsualFailures(t *testing.T) {
+	for _, isFatal := range []bool{true, false} {
+		w := newWorld(t).run(20, 200, func(m, i int) *step {
+			failsAnyway := (m+20+i)%5 == 0
+			if i >= 4 {
+				return server("web", 5).failing(failsAnyway, "bug")
+			}
+			broken := m >= -4
+			return server("web", 5, peer("bank", 1).failing(broken, "busy")).failing(failsAnyway || broken && isFatal, "bug")
+		})
+		f := w.expect(true, "errors web bank dependency -4..")[0]
+		want := pick(isFatal, 13.0, 0)
+		if math.Abs(f.Harm.Lost-want) > want/5 || isFatal == (f.Severity == Minor) {
+			t.Errorf("fatal %t: %s, %+v", isFatal, f.Severity, *f.Harm)
+		}
+	}
+}
+
 func TestDelayedRequestsAreThoseOfThePlainestLevel(t *testing.T) {
 	entry, callee, drift := &Harm{Delayed: 50, Waited: 9}, &Harm{Delayed: 75, Waited: 8}, &Harm{Delayed: 400, Waited: 2}
 	got := worstOf([]*Harm{entry, callee, drift}, func(*Harm) float64 { return 1 })
