@@ -86,7 +86,10 @@ describe('services', () => {
     const worse = services.filter((s) => s.change?.worse).map((s) => s.name);
     assert.ok(worse.includes('checkout'), `worse: ${worse}`);
     const marked = new Set([...await panel(page, 'Services').locator('tr:has(.problem) th a').allInnerTexts(), ...worse]);
-    assert.deepEqual((await names(page)).slice(0, 2).sort(), ['checkout', 'payment']);
+    // payment has about one call a minute in that region, so its incident may look ended or minor.
+    const causes = await panel(page, 'Services').locator('tr:has(.problem:not(.minor):text("incident since")) th a').allInnerTexts();
+    assert.deepEqual(causes.filter((name) => name !== 'payment'), ['checkout']);
+    assert.deepEqual((await names(page)).slice(0, causes.length), causes);
     assert.deepEqual((await names(page)).slice(0, marked.size).sort(), [...marked].sort());
     await panel(page, 'Services').locator('tr', { hasText: 'checkout' }).getByText(new RegExp(`5.2.0 since ${clock}`)).waitFor();
 

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { axe } from './lib/axe.mjs';
 import { fixture } from './lib/fixture.mjs';
 import { idOf, pairs, spanID, trace } from './lib/trace-cases.mjs';
+import { until } from './lib/until.mjs';
 
 const [failed, survived, loop, waiting, brief, wide, crowd] = ['f1', 'f2', 'f3', 'f4', 'f5', 'f6', 'f7'].map(idOf);
 const error = (message) => ({ status: { code: 2, message } });
@@ -23,7 +24,11 @@ const f = fixture((clew) => Promise.all([
   trace(brief, [['gateway', 1, 0, 'GET /', 0, 3000], ['pricing', 2, 1, 'Quote', 3, 4, { kind: 2 }]]),
 ].map((traces) => clew.push(traces))));
 
-const words = async (selector) => (await f.page.locator(selector).first().innerText()).replace(/\s+/g, ' ');
+/** The text of an element. A row of a long list has none until the browser has laid it out. */
+async function words(selector) {
+  const text = await until(`${selector} has a text`, () => f.page.locator(selector).first().innerText());
+  return text.replace(/\s+/g, ' ');
+}
 const colours = (selector) => f.page.locator(selector).evaluateAll((all) => all.map((e) => getComputedStyle(e).backgroundColor));
 const legendSays = (hasText) => f.page.locator('.legend', { hasText }).waitFor();
 
