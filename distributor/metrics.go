@@ -52,7 +52,7 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 		inFlight:    gauge("in_flight_bytes", "Bytes of requests being pushed."),
 		waiting:     gauge("waiting_requests", "Requests that are waiting for memory under distributor.max_in_flight_bytes."),
 		budget:      gauge("in_flight_limit_bytes", "Memory budget for requests in flight (distributor.max_in_flight_bytes)."),
-		writable:    gauge("writable", "Whether spans can be written: 0 after 5 s in which every push failed, or too few ingesters took spans. /ready and the log say why."),
+		writable:    gauge("writable", "Whether spans can be written: 0 after 5 s in which every push failed, or too few ingesters took spans. /ready and Clew's log say why."),
 		requestSeconds: f.NewHistogramVec(prometheus.HistogramOpts{Name: "clew_distributor_request_seconds", Help: "Time to receive and answer a request, by receiver (door).",
 			Buckets: prometheus.ExponentialBuckets(0.001, 2, 14)}, []string{"door"}),
 		seconds: f.NewHistogram(prometheus.HistogramOpts{Name: "clew_distributor_push_seconds", Help: "Time from receiving a request until its spans are durable.",

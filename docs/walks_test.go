@@ -12,8 +12,8 @@ var walkStep = regexp.MustCompile("^\\d+\\. `([^`]+)`: ")
 
 // maxFiles limits the walks with these titles.
 var maxFiles = map[string]int{
-	"A metrics query gets its answer":    10,
-	"A deletion gets its receipt":        12,
+	"A metrics query gets its answer":         10,
+	"A deletion gets its receipt":             12,
 	"A request for incidents gets its answer": 12,
 }
 

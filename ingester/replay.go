@@ -73,11 +73,11 @@ func (i *Ingester) readRecord(ctx context.Context, r wal.Record, decodeQueue cha
 	case portionlog.KindRole:
 		return i.log.ReplayRole(r)
 	default:
-		return fmt.Errorf("WAL record at %d has kind %d, which this version does not know: run the version that wrote it, or a later one", r.Position, r.Kind)
+		return fmt.Errorf("WAL entry at %d has kind %d, which this version does not know: run the version that wrote it, or a later one", r.Position, r.Kind)
 	}
 	p, err := portion.Parse(r.Data)
 	if err != nil {
-		return fmt.Errorf("WAL record at %d: %w", r.Position, err)
+		return fmt.Errorf("WAL entry at %d: %w", r.Position, err)
 	}
 	id, size := p.Stream.Tenant, wal.RecordSize(len(r.Data))
 	i.log.AddBytes(id, size)

@@ -68,7 +68,7 @@ type statusJSON struct {
 type receiverJSON struct {
 	Name string `json:"name"`
 	Type string `json:"type" enum:"slack,pagerduty,webhook"`
-	// Pending counts the alerts with a message that is due, and Muted those whose opening is held back.
+	// Pending counts the alerts with a message that is due, and Muted those whose firing notification is held back.
 	Pending     int     `json:"pending"`
 	Muted       int     `json:"muted"`
 	LastAttempt Attempt `json:"lastAttempt,omitzero"`
@@ -145,7 +145,7 @@ func (n *Notifier) Test(ctx context.Context, id tenant.ID, user string, body []b
 	failure = n.send(ctx, f, name, m)
 	if failure != nil {
 		go n.retryResolution(ctx, f, name, m)
-		return nil, errorf(http.StatusBadGateway, "receiver %s accepted the test, but not its resolution: %v", name, failure)
+		return nil, errorf(http.StatusBadGateway, "receiver %s accepted the test, but not its resolved notification: %v", name, failure)
 	}
 	return struct{}{}, nil
 }

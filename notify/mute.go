@@ -21,10 +21,10 @@ const (
 	longestMute = 30 * 24 * time.Hour
 )
 
-// Mute holds back the openings of the alerts that meet all its conditions. Times are Unix milliseconds.
+// Mute holds back the firing notifications of the alerts that meet all its conditions. Times are Unix milliseconds.
 type Mute struct {
 	ID string `json:"id"`
-	// Name is the name of a rule or an objective, or ClewFinding.
+	// Name is the name of a rule or an SLO, or ClewFinding.
 	Name        string `json:"name,omitempty"`
 	Service     string `json:"service,omitempty"`
 	Environment string `json:"environment,omitempty"`
@@ -59,7 +59,7 @@ func (m *Mute) matches(d *receivers.Details) bool {
 type muteRequest struct {
 	// For is a duration of up to 30d, such as 2h.
 	For string `json:"for"`
-	// Name is the name of a rule or an objective, or ClewFinding.
+	// Name is the name of a rule or an SLO, or ClewFinding.
 	Name        string `json:"name,omitempty"`
 	Service     string `json:"service,omitempty"`
 	Environment string `json:"environment,omitempty"`

@@ -98,7 +98,7 @@ func (r *Ruler) answer(req *http.Request, list func(*view, *http.Request) (any, 
 		return http.StatusBadRequest, response{Status: "error", ErrorType: "bad_data", Error: err.Error()}
 	}
 	if v.limited {
-		res.Infos = []string{"namespace-restricted users can see only objectives and their alerts, not other rules"}
+		res.Infos = []string{"namespace-restricted users can see only SLOs and their alerts, not other rules"}
 	}
 	return http.StatusOK, res
 }

@@ -26,19 +26,19 @@ import (
 // These bound a chart. The points are enough for the hours of 30 days.
 const maxChartPoints, maxChartSeries = 750, 10
 
-// chartJSON has the values of an alerting rule or an objective over time.
+// chartJSON has the values of an alerting rule or an SLO over time.
 type chartJSON struct {
 	// Start is the time of the first point, and Step the time between points, in milliseconds.
 	Start int64 `json:"start"`
 	Step  int64 `json:"step"`
 	// Series are the values of an alerting rule before its comparison, those closest to firing first. For an
-	// objective there is one, the share of good calls in each step.
+	// SLO there is one, the share of good calls in each step.
 	Series []chartSeriesJSON `json:"series"`
 	// OmittedSeries is the number of further series.
 	OmittedSeries int `json:"omittedSeries,omitempty"`
-	// Threshold is the target of an objective, or the number with which a rule's query ends its comparison.
+	// Threshold is the target of an SLO, or the number with which a rule's query ends its comparison.
 	Threshold *float64 `json:"threshold,omitempty"`
-	// BudgetLeft is the share of the error budget of an objective's current window that was left after each step.
+	// BudgetLeft is the share of the error budget of an SLO's current window that was left after each step.
 	BudgetLeft []float64 `json:"budgetLeft,omitempty"`
 	Warnings   []string  `json:"warnings,omitempty"`
 }
@@ -70,7 +70,7 @@ func (a *WebAPI) Chart(ctx context.Context, id tenant.ID, name, query string, st
 			return a.previews.alertChart(ctx, id, rule, start)
 		}
 	}
-	return nil, stored.Errorf(http.StatusNotFound, "no alerting rule or objective named %.200q is evaluated: GET /api/clew/rules lists them", name)
+	return nil, stored.Errorf(http.StatusNotFound, "no alerting rule or SLO named %.200q is evaluated: GET /api/clew/rules lists them", name)
 }
 
 // objectiveChart needs no query. It ends with the budget that the objective reports.

@@ -66,7 +66,7 @@ func unavailable(problem func() error) error {
 	return nil
 }
 
-var errManyTenants = stored.Errorf(http.StatusBadRequest, "rules and objectives belong to one tenant: specify a single tenant")
+var errManyTenants = stored.Errorf(http.StatusBadRequest, "rules and SLOs belong to one tenant: specify a single tenant")
 
 // decode reads and checks a rule from the body of a request. unnamed, if not empty, replaces a missing name.
 func (a *WebAPI) decode(body []byte, unnamed string) (storedRule, error) {

@@ -31,14 +31,14 @@ type objectiveJSON struct {
 	Until    time.Time `json:"until,omitzero"`
 	Weighted bool      `json:"weighted,omitempty"`
 	Warnings []string  `json:"warnings,omitempty"`
-	// BudgetLeft is 1 if all of the error budget remains, and below 0 if the objective is missed.
+	// BudgetLeft is 1 if all of the error budget remains, and below 0 if the SLO is missed.
 	// It is absent before the first evaluation.
 	BudgetLeft *float64     `json:"budgetLeft,omitempty"`
 	Total      *windowJSON  `json:"total,omitempty"`
 	Windows    []windowJSON `json:"windows,omitempty"`
 }
 
-// windowJSON describes the calls in a window that ends where all of the objective's windows end.
+// windowJSON describes the calls in a window that ends where all of the SLO's windows end.
 type windowJSON struct {
 	Window       string           `json:"window"`
 	From         time.Time        `json:"from"`

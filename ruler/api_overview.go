@@ -37,7 +37,7 @@ type overviewJSON struct {
 	Warnings   []string `json:"warnings,omitempty"`
 }
 
-// entryJSON is an alerting rule or an objective.
+// entryJSON is an alerting rule or an SLO.
 type entryJSON struct {
 	Name        string `json:"name"`
 	Environment string `json:"environment,omitempty"`
@@ -62,7 +62,7 @@ type entryJSON struct {
 
 // episodeJSON is an alert that is pending, firing or resolved.
 type episodeJSON struct {
-	// Rule is the name of its rule or objective.
+	// Rule is the name of its rule or SLO.
 	Rule   string            `json:"rule"`
 	State  string            `json:"state" enum:"pending,firing,resolved"`
 	Labels map[string]string `json:"labels"`

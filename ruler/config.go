@@ -15,17 +15,17 @@ import (
 
 // Config says where the rules are and where alerts go. All frontends need the same.
 type Config struct {
-	// Path is a file of rules and objectives, or a folder of such files. With multitenancy it is a folder with
+	// Path is a file of rules and SLOs, or a folder of such files. With multitenancy it is a folder with
 	// one subfolder per tenant. Empty: there are only stored rules.
 	Path string `yaml:"path" path:"file"`
 	// Reload is how often the files are checked for changes.
 	Reload time.Duration `yaml:"reload" min:"100ms" max:"1h"`
 	// EvaluationInterval is the interval of groups that do not set their own.
 	EvaluationInterval time.Duration `yaml:"evaluation_interval" min:"1s" max:"24h"`
-	// QueryOffset delays evaluations so that spans have time to arrive. It applies to objectives, and to
+	// QueryOffset delays evaluations so that spans have time to arrive. It applies to SLOs, and to
 	// groups that do not set their own query_offset.
 	QueryOffset time.Duration `yaml:"query_offset" min:"0s" max:"1h"`
-	// Timeout limits one evaluation of a rule or an objective.
+	// Timeout limits one evaluation of a rule or an SLO.
 	Timeout time.Duration `yaml:"timeout" min:"1s" max:"5m"`
 	// Concurrency is how many evaluations a process runs at the same time.
 	Concurrency int `yaml:"concurrency" min:"1" max:"256"`
@@ -46,7 +46,7 @@ type Config struct {
 	// ReceiversFile lists Slack channels, PagerDuty services and webhooks, and routes alerts to them without an
 	// Alertmanager. It is checked for changes as often as the rule files.
 	ReceiversFile string `yaml:"receivers_file" path:"file"`
-	// Stored configures the alerts and objectives that users create in the web app.
+	// Stored configures the alerts and SLOs that users create in the web app.
 	Stored StoredConfig `yaml:"stored"`
 	// History configures the list of resolved alerts.
 	History HistoryConfig `yaml:"history"`
@@ -54,10 +54,10 @@ type Config struct {
 
 // StoredConfig configures stored rules.
 type StoredConfig struct {
-	// Enabled lets users create alerts and objectives in the web app. If it is false, only rule files count, and
+	// Enabled lets users create alerts and SLOs in the web app. If it is false, only rule files count, and
 	// existing stored rules are kept but not evaluated.
 	Enabled bool `yaml:"enabled"`
-	// MaxRules is how many alerts and objectives a tenant may store.
+	// MaxRules is how many alerts and SLOs a tenant may store.
 	MaxRules int `yaml:"max_rules" min:"1" max:"2000"`
 	// PreviewTimeout limits the preview of a rule. A preview that reaches it covers only the most recent part of
 	// the week.

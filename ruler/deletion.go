@@ -111,9 +111,9 @@ func PreviewDeletion(ctx context.Context, o Options, d *deletion.Record) ([]stri
 	err := errors.Join(rulesErr, stateErr)
 	if d.DeletesTenant() {
 		return slices.Concat(
-			deletion.CountNote("Stored rules (alerts and objectives) that would be deleted", len(rules)),
+			deletion.CountNote("Stored rules (alerts and SLOs) that would be deleted", len(rules)),
 			deletion.CountNote("Past alerts that would be deleted", len(s.History)),
-			deletion.CountNote("Objectives whose counts would be deleted", len(s.Ledgers))), err
+			deletion.CountNote("SLOs whose counts would be deleted", len(s.Ledgers))), err
 	}
 	return slices.Concat(
 		deletion.CountNote("Stored rules that would lose a deleted value, and stop alerting until they are edited", len(rules)),

@@ -111,7 +111,7 @@ func TestDeletedTenantLosesRulesAndHistory(t *testing.T) {
 			}
 			notes, err := PreviewDeletion(t.Context(), r.o, &deletion.Record{Tenant: tenant.Single, Kind: deletion.All})
 			said := strings.Join(notes, " ")
-			if err != nil || !strings.Contains(said, "Past alerts") || strings.Contains(said, "objectives) that would be deleted: 2.") != rulesRemain || rulesRemain && !strings.Contains(said, "Objectives whose counts") {
+			if err != nil || !strings.Contains(said, "Past alerts") || strings.Contains(said, "SLOs) that would be deleted: 2.") != rulesRemain || rulesRemain && !strings.Contains(said, "SLOs whose counts") {
 				t.Errorf("the preview: %s, %v", said, err)
 			}
 			l.purge(&deletion.Record{Kind: deletion.All}, func(span) bool { return true }, r)

@@ -47,7 +47,7 @@ func (c *Config) CheckFiles(o Options) (report []string, err error) {
 		if o.Multitenancy {
 			of = " of " + string(id)
 		}
-		report = append(report, fmt.Sprintf("rules%s: files %d, rules %d, objectives %d", of, len(t.files), t.count(), len(t.Objectives)))
+		report = append(report, fmt.Sprintf("rules%s: files %d, rules %d, SLOs %d", of, len(t.files), t.count(), len(t.Objectives)))
 		for _, w := range append(t.check(&o.Limits.Of(id).Metrics).lines(), dryRun(t.Set, id, &o)...) {
 			report = append(report, "warning: "+w)
 		}

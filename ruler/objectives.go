@@ -74,7 +74,7 @@ func (w *worker) runObjectives(ctx context.Context, list []*rulefile.Objective, 
 			return true
 		}
 		if unread != nil && w.logLimit.Allow(string(w.id)+indicator.Key()) {
-			w.log.Warn("cannot read the spans near the latency threshold of an objective; these calls stay undecided", "objective", list[0].Name, "err", unread)
+			w.log.Warn("cannot read the spans near the latency threshold of an SLO; these calls stay undecided", "objective", list[0].Name, "err", unread)
 		}
 		w.stateMu.Lock()
 		ledger, w.state.Ledgers[indicator.Key()] = next, next
@@ -207,7 +207,7 @@ func (b burnRule) alert(l *objective.Ledger, burn objective.Burn, long, short ob
 	a.Labels[model.AlertNameLabel] = b.name()
 	a.Annotations = map[string]string{
 		"summary": fmt.Sprintf("%s spends its error budget %.1f times as fast as it may.", b.Name, a.Value),
-		"description": fmt.Sprintf("%.0f of %.0f calls in the last %s were bad (%.0f failed, %.0f slow), and %.0f of %.0f in the last %s. The objective is %.10g%% good calls in %s; %.0f%% of its budget is left.",
+		"description": fmt.Sprintf("%.0f of %.0f calls in the last %s were bad (%.0f failed, %.0f slow), and %.0f of %.0f in the last %s. The SLO is %.10g%% good calls in %s; %.0f%% of its error budget is left.",
 			long.Bad(), long.Calls, model.Duration(burn.Long), long.Errors, long.Slow, short.Bad(), short.Calls, model.Duration(burn.Short),
 			b.Target*100, model.Duration(b.Window), 100*max(0, b.BudgetLeft(l.Count(l.To, b.Window)))),
 	}

@@ -44,11 +44,11 @@ type previewJSON struct {
 	// FiringSeconds is the time during which at least one of them fired.
 	FiringSeconds float64 `json:"firingSeconds"`
 	// Each point of the chart covers Step milliseconds. For an alert, Values has its highest value, or with < the
-	// lowest. For an objective it has the highest share of bad calls in 5 minutes.
+	// lowest. For an SLO it has the highest share of bad calls in 5 minutes.
 	Step   int64      `json:"step"`
 	Values []*float64 `json:"values"`
 	Firing []bool     `json:"firing"`
-	// Calls and BadCalls are the totals of an objective.
+	// Calls and BadCalls are the totals of an SLO.
 	Calls    *objective.Number `json:"calls,omitempty"`
 	BadCalls *objective.Number `json:"badCalls,omitempty"`
 	Warnings []string          `json:"warnings,omitempty"`
@@ -310,7 +310,7 @@ func (e *evaluator) previewObjective(ctx context.Context, id tenant.ID, o *rulef
 	out := p.summary(0)
 	total := calls.Count(to, end.Sub(p.timeOf(p.known))+time.Minute)
 	if out.Calls, out.BadCalls = &total.Calls, new(total.Bad()); total.Calls == 0 {
-		out.Warnings = append(out.Warnings, "the objective has no calls in this time range: "+checkObjective)
+		out.Warnings = append(out.Warnings, "the SLO has no calls in this time range: "+checkObjective)
 	}
 	return out, nil
 }

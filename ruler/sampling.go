@@ -42,7 +42,7 @@ func (w *worker) warnUnweighted(kind, name string) {
 	defer w.stateMu.Unlock()
 	if time.Since(w.warnedUnweighted) >= unweightedLogInterval {
 		w.warnedUnweighted = time.Now()
-		w.log.Warn("rules or objectives count each sampled span once, so rates are too low and error shares may be wrong: set limits.metrics.weighted to count their weights", kind, name)
+		w.log.Warn("rules or SLOs count each sampled span once, so rates are too low and error shares may be wrong: set limits.metrics.weighted to count their weights", kind, name)
 	}
 }
 

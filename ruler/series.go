@@ -73,7 +73,7 @@ func (q *seriesQuerier) Select(outer context.Context, _ bool, hints *promstorage
 	set := &seriesSet{}
 	if q.id.Many() {
 		if slices.ContainsFunc(q.id.Each(), func(id tenant.ID) bool { return len(q.ruler.rulesOf(id).names(matchers)) > 0 }) {
-			set.warnings.Add(errors.New("the series of rules and objectives are left out: ask one tenant for them"))
+			set.warnings.Add(errors.New("the series of rules and SLOs are left out: ask one tenant for them"))
 		}
 		return set
 	}

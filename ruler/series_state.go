@@ -51,12 +51,12 @@ func (q *seriesQuerier) fromState(ctx context.Context, matchers []*labels.Matche
 // objectiveSeries returns an objective's matching series, with one sample per minute.
 func objectiveSeries(ctx context.Context, o *rulefile.Objective, l *objective.Ledger, matchers []*labels.Matcher, from, to time.Time) (m promql.Matrix) {
 	if l == nil {
-		recordGap(ctx, fmt.Sprintf("objective %s has not been evaluated yet", o.Name))
+		recordGap(ctx, fmt.Sprintf("SLO %s has not been evaluated yet", o.Name))
 		return nil
 	}
 	first, last := max(rollups.Of(from.Add(time.Minute-time.Millisecond)), rollups.Of(l.To.Time().Add(-objective.History))), min(rollups.Of(to), l.To)
 	if to.Sub(l.To.Time()) >= lookback {
-		recordGap(ctx, fmt.Sprintf("objective %s is evaluated up to %s", o.Name, l.To.Time().UTC().Format(time.RFC3339)))
+		recordGap(ctx, fmt.Sprintf("SLO %s is evaluated up to %s", o.Name, l.To.Time().UTC().Format(time.RFC3339)))
 	}
 	for _, g := range gaugesOf(o) {
 		if !matches(matchers, g.labels) || first > last {

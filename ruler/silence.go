@@ -23,7 +23,7 @@ const (
 	namesInterval = 15 * time.Minute
 
 	checkObjective = "check its service, operation, kind and environment"
-	noCallsWarning = "objective has no calls so far: " + checkObjective
+	noCallsWarning = "SLO has no calls so far: " + checkObjective
 )
 
 // namer is a rule or an objective, with the names that it requires of calls.

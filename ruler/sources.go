@@ -79,7 +79,7 @@ func (t *tenantRules) add(s storedRule) error {
 			return taken(t.Objectives[i].File)
 		}
 		if len(t.Objectives) >= rulefile.MaxObjectives {
-			return fmt.Errorf("a tenant can have at most %d objectives, including those in files", rulefile.MaxObjectives)
+			return fmt.Errorf("a tenant can have at most %d SLOs, including those in files", rulefile.MaxObjectives)
 		}
 		t.Objectives = append(t.Objectives, s.objective)
 		return nil

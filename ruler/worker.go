@@ -62,7 +62,7 @@ func (r *Ruler) work(ctx context.Context, id tenant.ID, saved *duty.State) error
 		return err
 	}
 	if w.state, err = loadState(ctx, saved); errors.Is(err, duty.ErrDamaged) {
-		w.log.Error("the state of the rules is damaged; alerts and objectives are reset", "err", err)
+		w.log.Error("the state of the rules is damaged; alerts and SLOs are reset", "err", err)
 	} else if err != nil {
 		return err
 	}

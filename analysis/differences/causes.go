@@ -38,11 +38,11 @@ type Cause struct {
 	Affected  float64 `json:"affected"`
 	Others    float64 `json:"others"`
 	// Changed is set if the attribute changed in all calls at once. Others is then the fraction of the calls
-	// before the finding.
+	// before the incident.
 	Changed bool `json:"changed,omitempty"`
-	// Operation is set if the finding covers several operations. The fractions are those of this one.
+	// Operation is set if the incident covers several operations. The fractions are those of this one.
 	Operation string `json:"operation,omitempty"`
-	// Minutes is set if the fractions are those of only so many minutes of the finding.
+	// Minutes is set if the fractions are those of only so many minutes of the incident.
 	Minutes int `json:"minutes,omitempty"`
 }
 

@@ -91,7 +91,7 @@ type Answer struct {
 	CountedFrom int64 `json:"countedFrom,omitempty"`
 	// NothingBefore is set if the lookback period has no spans at all.
 	NothingBefore bool `json:"nothingBefore,omitempty"`
-	// Untraced is the number of groups of which too few traces were read to tell whether they are echoes.
+	// Untraced is the number of groups of which too few traces were read to tell whether they are propagated errors.
 	Untraced int `json:"untraced,omitempty"`
 	// Cut has one sentence for each limit that was reached. If it is empty, counts and states are exact.
 	Cut []string `json:"cut,omitempty"`

@@ -88,7 +88,7 @@ func (a *Answer) Cut() {
 		return cmp.Or(listsort.FalseFirst(!isUrgent(a), !isUrgent(b)), b.Severity.compare(a.Severity))
 	})
 	a.Findings = slices.DeleteFunc(a.Findings, func(f *Finding) bool { return !slices.Contains(kept[:MaxFindings], f) })
-	a.Lacks.Add(NewLack(LackMoreFindings, "there are more than these %d findings", MaxFindings).Because("ask for one service, or a shorter range"))
+	a.Lacks.Add(NewLack(LackMoreFindings, "there are more than these %d incidents", MaxFindings).Because("ask for one service, or a shorter range"))
 }
 
 // finder answers one request.

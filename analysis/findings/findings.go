@@ -37,7 +37,7 @@ const (
 	Dependency Origin = "dependency" // in a database, cache, queue or external service
 )
 
-// Change is a figure before a finding and during it.
+// Change is a figure before an incident and during it.
 type Change struct {
 	Before float64 `json:"before"`
 	Now    float64 `json:"now"`
@@ -58,7 +58,7 @@ type Finding struct {
 	// Package incidents sets both.
 	IncidentID  string `json:"incidentId,omitempty"`
 	Environment string `json:"environment,omitempty"`
-	// OtherEnvironments are those that the finding affects too, or from which its calls have moved. The spans without
+	// OtherEnvironments are those that the incident affects too, or from which its calls have moved. The spans without
 	// an environment have the empty name.
 	OtherEnvironments []string `json:"otherEnvironments,omitempty"`
 
@@ -69,11 +69,11 @@ type Finding struct {
 	Service string `json:"service"`
 	// ServiceNamespace is set if there are services of this name in several service.namespaces.
 	ServiceNamespace *string `json:"serviceNamespace,omitempty"`
-	// Operation is empty if several operations are affected, or if the finding is about the service's calls to
+	// Operation is empty if several operations are affected, or if the incident is about the service's calls to
 	// Dependency. It is <other> for the rare operations of a service that has too many.
 	Operation  string `json:"operation"`
 	Dependency string `json:"dependency"`
-	// Since and Until are its start and end, to the minute. An ongoing finding has no Until. A finding in one version
+	// Since and Until are its start and end, to the minute. An ongoing incident has no Until. An incident in one version
 	// ends when that version is rolled back.
 	Since   int64  `json:"since"`
 	Until   int64  `json:"until,omitempty"`
@@ -96,18 +96,18 @@ type Finding struct {
 	Harm       *Harm  `json:"harm,omitempty"`
 	// Counted is only set for one incident, on request. If its fault has returned, it covers only the latest return.
 	Counted *Counts `json:"counted,omitempty"`
-	// Details are the sentences of Summary about the origin, the harm, and the other effects of the incident.
+	// Details are the sentences of Summary about the origin, the impact, and the other effects of the incident.
 	Details []string `json:"details,omitempty"`
 	// Measure says what Before, Now and Series measure: the p50, p95 or p99 duration, the share of "errors" or of a
 	// "status", the "rate" of calls a second, the "lag", or the calls "perRequest". A wait is measured at the caller.
-	// For a creep, Now and Calls cover the last fifth of the period.
+	// For a gradual slowdown, Now and Calls cover the last fifth of the period.
 	Measure string  `json:"measure"`
 	Before  float64 `json:"before"`
 	Now     float64 `json:"now"`
 	// Only is set if the change is too small to show in the whole operation. It is the condition for the
 	// version, region or pod that Now and Calls cover.
 	Only  string `json:"only,omitempty"`
-	Calls int64  `json:"calls"` // since the finding began
+	Calls int64  `json:"calls"` // since the incident began
 	// EstimatedFrom is set if the numbers are estimates from sampled spans. It counts the stored ones of Calls.
 	EstimatedFrom int64   `json:"estimatedFrom,omitempty"`
 	Series        Series  `json:"series"`
@@ -117,18 +117,18 @@ type Finding struct {
 	AttributesCompared bool `json:"attributesCompared"`
 	// Message is the most common error message of the failed calls.
 	Message string `json:"message,omitempty"`
-	// Suffering lists the services that are slower or fail only because of this finding, most affected
+	// Suffering lists the services that are slower or fail only because of this incident, most affected
 	// first.
 	Suffering []string `json:"suffering"`
-	// Query is the TraceQL for all calls that the finding covers. Selection is the TraceQL for the affected calls among
-	// them. If no attribute has the name of a dependency as its value, they find its calls only in a finding that has
+	// Query is the TraceQL for all calls that the incident covers. Selection is the TraceQL for the affected calls among
+	// them. If no attribute has the name of a dependency as its value, they find its calls only in an incident that has
 	// causes and examples.
 	Query     string `json:"query"`
 	Selection string `json:"selection"`
 	// Example is an affected call that has Message and the first cause. Normal is a typical call from before the change.
 	Example *Example `json:"example,omitempty"`
 	Normal  *Example `json:"normal,omitempty"`
-	// Baseline is a time to compare with: before the finding, and without earlier incidents of its services. Findings
+	// Baseline is a time to compare with: before the incident, and without earlier incidents of its services. Incidents
 	// that release 0.4.0 or older has stored lack it.
 	Baseline *Interval `json:"baseline,omitempty"`
 

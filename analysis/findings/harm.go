@@ -11,7 +11,7 @@ import (
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
-// Harm is what a finding has cost in its time at the entry points, which are the root spans of traces. The numbers are
+// Harm is what an incident has cost in its time at the entry points, which are the root spans of traces. The numbers are
 // estimates, and count only what exceeds the baseline.
 type Harm struct {
 	// Lost counts the requests that failed, and Delayed those that were slow. Waited is the sum of their delays
@@ -19,7 +19,7 @@ type Harm struct {
 	Lost    float64 `json:"lost"`
 	Delayed float64 `json:"delayed"`
 	Waited  float64 `json:"waited"`
-	// Background has the same for messages and runs of jobs, for which no user waits. Only the harm of a finding has
+	// Background has the same for messages and runs of jobs, for which no user waits. Only the impact of an incident has
 	// it. Any other includes them in its own numbers.
 	Background *Harm `json:"background,omitempty"`
 

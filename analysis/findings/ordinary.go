@@ -48,7 +48,7 @@ func (f *finder) withoutUsual(ctx context.Context, fl *fleet, episodes []*episod
 		line.end = line.time(line.steps + 1)
 		then, err := f.readFleet(ctx, line, fl)
 		if err != nil {
-			f.Lacks.Add(NewLack(LackCheckFailed, "findings were not compared with yesterday and last week").Because(Reason(ctx, err)))
+			f.Lacks.Add(NewLack(LackCheckFailed, "incidents were not compared with yesterday and last week").Because(Reason(ctx, err)))
 			break
 		}
 		for _, e := range episodes {

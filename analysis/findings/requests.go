@@ -29,7 +29,7 @@ const (
 
 var errUncountable = errors.New("the spans do not allow an exact count")
 
-// Counts are counted in all traces of a finding's failed or slow calls. Unlike the harm they include such calls that
+// Counts are counted in all traces of an incident's failed or slow calls. Unlike the impact they include such calls that
 // would have happened anyway, and no delays below the bound for a slow call. A figure that could not be counted is absent.
 type Counts struct {
 	// Lost counts the requests that such a call made fail, and Delayed those that waited for one.

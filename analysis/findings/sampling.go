@@ -31,7 +31,7 @@ func (f *finder) withVerdicts(ctx context.Context, fl *fleet, episodes []*episod
 	episodes, err := f.trace(ctx, fl, episodes)
 	if err != nil {
 		f.Unchecked = true
-		f.Lacks.Add(NewLack(LackCheckFailed, "no traces show where the findings arise").Because(Reason(ctx, err)))
+		f.Lacks.Add(NewLack(LackCheckFailed, "no traces show where the incidents arise").Because(Reason(ctx, err)))
 	}
 	return episodes
 }

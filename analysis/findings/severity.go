@@ -9,7 +9,7 @@ import (
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
-// Severity says how urgently somebody should look at a finding. It follows from the harm.
+// Severity says how urgently somebody should look at an incident. It follows from the impact.
 type Severity string
 
 // The severities.

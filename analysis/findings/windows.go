@@ -99,7 +99,7 @@ func (f *finder) incidents(ctx context.Context) (found []*group, err error) {
 		}
 		if !f.request.SkipHourly { // it goes first, because a long range may use up most of the time
 			if hourly, err = f.longView(ctx, fl, f.request.Causes); err != nil {
-				f.Lacks.Add(NewLack(LackCheckFailed, "creep and silence that last for hours were not looked for").Because(Reason(ctx, err)))
+				f.Lacks.Add(NewLack(LackCheckFailed, "gradual slowdowns and silences that last for hours were not looked for").Because(Reason(ctx, err)))
 			}
 		}
 	}
@@ -190,7 +190,7 @@ func (f *finder) detectRecent(ctx context.Context, recent rollups.Minute) (*flee
 		if err == nil {
 			return fl, episodes, nil
 		}
-		f.Lacks.Add(NewLack(LackNotExamined, "findings that began hours ago were not measured").Because(Reason(limited, err)))
+		f.Lacks.Add(NewLack(LackNotExamined, "incidents that began hours ago were not measured").Because(Reason(limited, err)))
 		from = recent
 	}
 	fl, episodes, err := detect(ctx, from)

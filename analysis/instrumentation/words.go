@@ -16,14 +16,14 @@ var wordsOf = map[Kind]words{
 		remedy: "Set `OTEL_SERVICE_NAME` for each program, or `service.name` in the resource of its tracer provider.",
 	},
 	BrokenContext: {
-		harm: "Each of these requests is two traces. The map shows the callee as called by a user, and findings and the breakdown cannot follow a fault into it.",
+		harm: "Each of these requests is two traces. The map shows the callee as called by a user, and incident detection and the breakdown cannot follow a fault into it.",
 		remedy: "Give both services the same `OTEL_PROPAGATORS`, such as `tracecontext,baggage`. " +
 			"In Go, call `otel.SetTextMapPropagator(propagation.TraceContext{})` in both, because the default passes nothing. " +
 			"Check that no proxy between them removes the header `traceparent`.",
 	},
 	MissingParent: {
 		one: "span has a parent that has not arrived", many: "spans have a parent that has not arrived",
-		harm: "Their traces are in pieces. The map lacks the calls across the gap, and findings and the breakdown cannot follow them.",
+		harm: "Their traces are in pieces. The map lacks the calls across the gap, and incident detection and the breakdown cannot follow them.",
 		remedy: "Find the program that made the parent. It must end every span, shut down its tracer provider before it exits, and export to this tenant. " +
 			"If it logs dropped spans, raise `OTEL_BSP_MAX_QUEUE_SIZE`. " +
 			"Check for a filter or a sampler that drops single spans, and for pushes that Clew has refused.",
@@ -43,7 +43,7 @@ var wordsOf = map[Kind]words{
 	},
 	NoVersion: {
 		one: "span has no version", many: "spans have no version",
-		harm:   "Charts have no deployment markers, versions cannot be compared, and a finding cannot name the version that caused it.",
+		harm:   "Charts have no deployment markers, versions cannot be compared, and an incident cannot name the version that caused it.",
 		remedy: "Add `" + semconv.ServiceVersion + "=1.4.2` to `OTEL_RESOURCE_ATTRIBUTES`, with a value that changes with each release.",
 	},
 }

@@ -84,9 +84,9 @@ func New(o Options) *Runner {
 	}
 	f := promauto.With(o.Registerer)
 	return &Runner{o: o, activity: activity{hearsAll: o.HearsAll, wokenAt: map[tenant.ID]time.Time{}},
-		idleTenants: f.NewGaugeVec(prometheus.GaugeOpts{Name: "clew_duty_idle_tenants", Help: "Tenants for which this process has paused remote write or findings until they have new spans. They are not in clew_duty_tenants."}, []string{"duty"}),
-		owned:       f.NewGaugeVec(prometheus.GaugeOpts{Name: "clew_duty_tenants", Help: "Tenants for which this process runs remote write, rules or findings."}, []string{"duty"}),
-		restarts:    f.NewCounterVec(prometheus.CounterOpts{Name: "clew_duty_restarts_total", Help: "Times that remote write, the rules or the findings of a tenant restarted from their saved state, after an error or because the state had changed in the store."}, []string{"duty"}),
+		idleTenants: f.NewGaugeVec(prometheus.GaugeOpts{Name: "clew_duty_idle_tenants", Help: "Tenants for which this process has paused remote write or incident detection until they have new spans. They are not in clew_duty_tenants."}, []string{"duty"}),
+		owned:       f.NewGaugeVec(prometheus.GaugeOpts{Name: "clew_duty_tenants", Help: "Tenants for which this process runs remote write, rules or incident detection."}, []string{"duty"}),
+		restarts:    f.NewCounterVec(prometheus.CounterOpts{Name: "clew_duty_restarts_total", Help: "Times that remote write, the rules or the incident detection of a tenant restarted from their saved state, after an error or because the state had changed in the store."}, []string{"duty"}),
 	}
 }
 

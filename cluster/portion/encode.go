@@ -13,7 +13,7 @@ import (
 const version = 1
 
 // ErrRecord reports bytes that are not a valid portion record.
-var ErrRecord = errors.New("not a portion record")
+var ErrRecord = errors.New("not the WAL entry of a portion")
 
 // maxOwners bounds the owner list; replication factors are small.
 const maxOwners = 32

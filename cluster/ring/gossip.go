@@ -179,7 +179,7 @@ func (r *Ring) send(ctx context.Context, b []byte) {
 		r.sends.Go(func() {
 			if n.Name != r.member {
 				if err := r.gossip.SendReliable(n, b); err != nil {
-					r.log.Debug("cannot send a record to a ring member", "address", n.Address(), "err", err)
+					r.log.Debug("cannot send an entry to a ring member", "address", n.Address(), "err", err)
 				}
 			}
 			select {

@@ -27,7 +27,7 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 		roles:   f.NewGaugeVec(gauge("live_members", "Active processes in the cluster, by role. A process with several roles counts once for each."), []string{"role"}),
 		owned:   f.NewGauge(gauge("owned_ratio", "Fraction of all traces for which this ingester is the builder.")),
 		last:    f.NewGauge(gauge("gossip_timestamp_seconds", "Time of the last gossip message from another ring member.")),
-		refused: f.NewCounter(prometheus.CounterOpts{Name: "clew_ingester_ring_refused_records_total", Help: "Ring records that were ignored because they were invalid or from a newer version. The reason is logged at debug level."}),
+		refused: f.NewCounter(prometheus.CounterOpts{Name: "clew_ingester_ring_refused_records_total", Help: "Ring entries that were ignored because they were invalid or from a newer version. The reason is logged at debug level."}),
 		updates: f.NewCounterVec(prometheus.CounterOpts{Name: "clew_ingester_ring_news_total", Help: "Notifications that a tenant's limits, manifest or deletion requests changed, or that it has new spans, by topic (limits, blocks, deletions, spans) and by whether this process sent them (told) or received them (heard)."}, []string{"of", "way"}),
 	}
 }

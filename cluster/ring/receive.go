@@ -15,7 +15,7 @@ func (r *Ring) receive(b []byte, full bool) {
 	}
 	for _, err := range m.refused {
 		r.metrics.refused.Inc()
-		r.log.Debug("ignored an invalid ring record", "sender", m.sender, "err", err)
+		r.log.Debug("ignored an invalid ring entry", "sender", m.sender, "err", err)
 	}
 	if err != nil {
 		return

@@ -43,5 +43,5 @@ func (p *process) buildIncidents(context.Context) error {
 
 // storedFindings fails until the store is known to belong to this process.
 func (p *process) storedFindings() (*incidents.Keeper, error) {
-	return p.incidents, p.storeProblem("past findings")
+	return p.incidents, p.storeProblem("past incidents")
 }

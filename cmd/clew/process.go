@@ -207,13 +207,13 @@ func (p *process) serve(ctx context.Context, out io.Writer, ready func(*process)
 func (p *process) warnOfDoubts() {
 	doubts := p.c.Doubtful()
 	for _, doubt := range doubts {
-		p.log.Warn("a setting is probably a slip, and is not used as it is written", "err", doubt)
+		p.log.Warn("a setting is a likely mistake, and is not used as it is written", "err", doubt)
 	}
 	for _, warning := range p.c.CheckRollupRetention() {
 		p.log.Warn(warning)
 	}
 	promauto.With(p.reg).NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "clew_storage_doubtful_settings",
-		Help: "Values in the configuration and in limits.file that are probably slips, such as 6m for months, and that were replaced by safe ones.",
+		Help: "Values in the configuration and in limits.file that are likely mistakes, such as 6m for months, and that were replaced by safe ones.",
 	}, func() float64 { return float64(len(doubts) + len(p.limits.Doubts())) })
 }

@@ -49,6 +49,17 @@ var intendedDifferences = []intendedDifference{
 		reason: "Advice says whether it saves anything, and what Clew's pages would lose.",
 	},
 
+	// Terms.
+	{
+		releases: "5d311dea", request: `^GET (/prometheus/api/v1/(rules|objectives)|/api/clew/rules)`,
+		what:   `(removed .*\.warnings\[the objective|added .*\.warnings\[the SLO) has no calls so far: .*\]`,
+		reason: "Messages say SLO.",
+	},
+	{
+		releases: "5d311dea", request: `^GET /api/clew/instrumentation|^MCP check-instrumentation`, what: `changed \S*\.harm`,
+		values: `and findings and the breakdown.* to .*and incident detection and the breakdown`, reason: "Messages say incident.",
+	},
+
 	// Roles.
 	{
 		releases: "bf2859b0 1f598f6c 5d311dea", request: `^GET /api/clew/(services|versions) .*service=`,
@@ -231,7 +242,7 @@ var intendedDifferences = []intendedDifference{
 	},
 	{
 		releases: "bf2859b0 1f598f6c", request: `^GET (/prometheus/api/v1/(rules|objectives)|/api/clew/rules)\b`, what: `added \.body\..*payment\].*\.warnings`,
-		values: `the objective has no calls so far`,
+		values: `the SLO has no calls so far`,
 		reason: "An objective that has never had a call says so. The releases only logged that.",
 	},
 	{

@@ -78,7 +78,7 @@ func TestRuleFilesAreVerified(t *testing.T) {
 	c := gatewayConfig(t)
 	file := withRules(t, c, "groups:\n- name: g\n  rules:\n  - {alert: A, expr: up}\n")
 	var report strings.Builder
-	if err := errors.Join(c.ValidateFiles(), c.Report(&report, config.MemoryLimit{})); err != nil || !strings.Contains(report.String(), "rules of id-of-b: files 1, rules 1, objectives 0\nwarning: "+file+":4: ") {
+	if err := errors.Join(c.ValidateFiles(), c.Report(&report, config.MemoryLimit{})); err != nil || !strings.Contains(report.String(), "rules of id-of-b: files 1, rules 1, SLOs 0\nwarning: "+file+":4: ") {
 		t.Errorf("%v\n%s", err, report.String())
 	}
 	file = withRules(t, c, "groups:\n- name: g\n  rules:\n  - {alert: A, expr: sum(}\n")

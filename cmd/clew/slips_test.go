@@ -231,7 +231,7 @@ func TestPreviewListsWhatElseGoes(t *testing.T) {
 			"archive":    "Archived traces that would be deleted from the archive, with their reasons: 1 (" + at.ID(1).String() + ").",
 			"redacted":   "Archived traces that would lose the attribute in the archive too: 1",
 			"queries":    "Saved queries that would be deleted: 1.",
-			"rules":      "Stored rules (alerts and objectives) that would be deleted: 1.",
+			"rules":      "Stored rules (alerts and SLOs) that would be deleted: 1.",
 			"values":     "Stored rules that would lose a deleted value, and stop alerting until they are edited: 1.",
 			"protection": `end the protection of retention rule "customers", which reads this attribute. Traces that no longer match may be removed at the age of 14d, instead of being kept for 90d.`,
 		}

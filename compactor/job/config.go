@@ -22,7 +22,7 @@ type Config struct {
 	// TraceQL query for a longer or shorter time. It is reloaded when it changes. Empty means no rules.
 	RetentionRulesFile string `yaml:"retention_rules_file" path:"file"`
 	// RetentionRulesDelay is how long the previous retention rules still apply if new ones may delete
-	// something earlier. The log warns meanwhile.
+	// something earlier. Clew's log warns meanwhile.
 	RetentionRulesDelay time.Duration `yaml:"retention_rules_delay" min:"0" max:"720h" months:"24h"`
 	// RollupRetention is how long rates, errors, percentiles and the service graph are kept, if that is longer
 	// than the retention of all spans. 0 keeps them as long as the longest retention.

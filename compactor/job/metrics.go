@@ -70,7 +70,7 @@ func newMetrics(reg prometheus.Registerer) *Metrics {
 	m.OverdueDeletions = f.NewGauge(prometheus.GaugeOpts{Name: "clew_compactor_overdue_deletions", Help: "Open deletions whose deadline has passed. Their receipts say what they wait for."})
 	m.ThinnedSpans = counter("thinned_spans_total", "Spans that retention rules have removed. Their rollups are kept.")
 	m.ThinningRewrote = counter("thinning_rewritten_spans_total", "Spans that were rewritten because retention rules removed other spans of their blocks.")
-	m.ThinningRebases = counter("thinning_recounts_total", "Times that a thinning counted the edges of its span links again, because another compactor had replaced a linked block.")
+	m.ThinningRebases = counter("thinning_recounts_total", "Times that a downsampling job counted the edges of its span links again, because another compactor had replaced a linked block.")
 	m.RulesPending = vector("retention_rules_pending_timestamp_seconds", "When retention rules that may delete a tenant's traces earlier take effect. It is reported only until then.", "tenant")
 	m.ThinningDue = vector("thinning_due_blocks", "Blocks that retention rules must judge now. It is reported only for tenants with rules or with a longer retention of rollups.", "tenant")
 	return m

@@ -151,7 +151,7 @@ func keepThinning(o *block.MergeOptions, inputs []*manifest.Entry, id ulid.ULID)
 	first := inputs[0]
 	for _, e := range inputs {
 		if e.Share() != first.Share() || e.Weight() != first.Weight() || e.RollupsOnly() != first.RollupsOnly() {
-			return fmt.Errorf("blocks %s and %s cannot be merged: retention rules have thinned them differently", first.ID, e.ID)
+			return fmt.Errorf("blocks %s and %s cannot be merged: retention rules have downsampled them differently", first.ID, e.ID)
 		}
 	}
 	if first.NeedsThinningFormat() {

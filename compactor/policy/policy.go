@@ -113,7 +113,7 @@ func (k *Keeper) updateHistory(ctx context.Context, clock storeclock.Reading) (*
 		return next, changed
 	}
 	next, err := retention.Update(ctx, k.Store, k.ID, change, func(err error) {
-		k.Logger.Error("the record of the retention rules in effect is damaged and is written again; nothing expires until compactor.retention_rules_delay has passed", "tenant", k.ID, "err", err)
+		k.Logger.Error("the history of the retention rules in effect is damaged and is written again; nothing expires until compactor.retention_rules_delay has passed", "tenant", k.ID, "err", err)
 		rewritten = true
 	})
 	if err != nil {

@@ -11,8 +11,8 @@ import (
 )
 
 type findingsAnswer struct {
-	// Findings is empty if nothing is wrong. It has at most 20 entries, and one for each time that a problem occurred. A
-	// finding that goes on after the end of the range is ongoing, with its harm up to then.
+	// Findings is empty if nothing is wrong. It has at most 20 entries, and one for each time that a problem occurred. An
+	// incident that goes on after the end of the range is ongoing, with its impact up to then.
 	Findings []*findings.Finding `json:"findings"`
 	// Reviews are by the IDs of incidents.
 	Reviews map[string]*incidents.Review `json:"reviews,omitempty"`

@@ -30,7 +30,7 @@ func NotificationRoutes(n Notifications) []Route {
 			Details: "Only the operator's file can add a receiver.",
 		}},
 		{"POST /api/clew/notifications/test", a.withOnlyBody(Notifications.Test), apispec.Operation{
-			ID: "testReceiver", Summary: "Sends a test alert and its resolution to a receiver", Body: "notify.testRequest",
+			ID: "testReceiver", Summary: "Sends a test alert to a receiver, and resolves it", Body: "notify.testRequest",
 			Errors: map[int]string{
 				http.StatusNotFound:        "The tenant has no such receiver.",
 				http.StatusConflict:        noRoute,

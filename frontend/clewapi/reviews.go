@@ -11,7 +11,7 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// reviewRequest acknowledges an incident, or dismisses it as no problem.
+// reviewRequest acknowledges an incident, or dismisses it.
 type reviewRequest struct {
 	Status incidents.Status `json:"status"`
 }
@@ -24,17 +24,17 @@ func (a *api) incidentRoutes() []Route {
 			Params: []apispec.Param{
 				apispec.Time("start", "The default range is all that is stored."),
 				docEnd, docService, docEnvironment,
-				apispec.Flag("examine", "With `start`, also detects the incidents in the gaps of the record, such as imported or late spans. That can take seconds."),
-				apispec.Text("id", "Selects one incident, whatever its time, and also one that is not stored. It is a finding's `incidentId`, and the `incident` label of the alert."),
-				apispec.Flag("count", "With `id`, adds `counted` to the finding, where its traces allow exact counts of requests."),
+				apispec.Flag("examine", "With `start`, also detects the incidents in the gaps of the incident history, such as imported or late spans. That can take seconds."),
+				apispec.Text("id", "Selects one incident, whatever its time, and also one that is not stored. It is the `incidentId` in `findings`, and the `incident` label of the alert."),
+				apispec.Flag("count", "With `id`, adds `counted` to `finding`, where its traces allow exact counts of requests."),
 				apispec.Limit("limit", "The number of incidents.", defaultIncidents, mostIncidents),
 			},
 		}},
 		{"PUT /api/clew/incidents/{id}/review", a.putReview, apispec.Operation{
-			ID: "putReview", Summary: "Acknowledges an incident, or marks it as no problem", Params: id, Body: "reviewRequest", Returns: "frontend/incidents.Review",
+			ID: "putReview", Summary: "Acknowledges or dismisses an incident", Params: id, Body: "reviewRequest", Returns: "frontend/incidents.Review",
 		}},
 		{"DELETE /api/clew/incidents/{id}/review", a.deleteReview, apispec.Operation{
-			ID: "deleteReview", Summary: "Removes the mark of an incident", Params: id,
+			ID: "deleteReview", Summary: "Removes the review of an incident", Params: id,
 		}},
 	}
 }

@@ -125,10 +125,10 @@ var routes = map[string]struct {
 		Params: inRange(apispec.Required(apispec.Text("text", "The ID of a trace or a span, or the value of an attribute, in up to 8 KiB.")), docListed, docSort, docOutcomes),
 	}},
 	"GET /api/clew/findings": {(*api).findings, apispec.Operation{
-		ID: "listFindings", Summary: "The findings that were present at any time in a range", Manual: "docs/findings.md", Returns: "findingsAnswer",
+		ID: "listFindings", Summary: "The incidents that were present at any time in a range", Manual: "docs/findings.md", Returns: "findingsAnswer",
 		Params: inRange(
-			apispec.Text("service", "Selects the findings of one service, and findings elsewhere that affect it."),
-			apispec.Flag("causes", "Where findings are not recorded, `false` is faster, but returns no causes, examples or harm. There it also misses "+
+			apispec.Text("service", "Selects the incidents of one service, and incidents elsewhere that affect it."),
+			apispec.Flag("causes", "In gaps of the incident history, `false` is faster, but returns no causes, examples or impact. There it also misses "+
 				"status codes and problems in only one version, region or pod, and it sees waits only where callers have client spans.").With("default", true)),
 	}},
 	"GET /api/clew/graph": {(*api).graph, apispec.Operation{
@@ -192,7 +192,7 @@ var routes = map[string]struct {
 	}},
 	"GET /api/clew/spans": {ofOneTenant((*api).spansOfCount), apispec.Operation{
 		ID: "listCountedSpans", Summary: "The spans behind a count of another route, and their traces", Manual: "docs/analyses.md#from-a-count-to-its-traces", Returns: "spansAnswer",
-		Details: "The spans are those of error groups with `group`, calls of language models with `llm`, harmed requests with `incident`, and otherwise the calls that the other parameters select together.",
+		Details: "The spans are those of error groups with `group`, calls of language models with `llm`, affected requests with `incident`, and otherwise the calls that the other parameters select together.",
 		Params: ofSubject(docListed, docSort, docOutcomes, docErrorVersion, docTenant,
 			apispec.Flag("exact", "Does not round the time range as the other routes do."),
 			apispec.Flag("failed", "Selects the calls that have failed."),

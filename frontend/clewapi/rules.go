@@ -43,16 +43,16 @@ func RuleRoutes(rules Rules) []Route {
 			Params: []apispec.Param{docService, apispec.Text(frontend.EnvironmentParam, "Leaves out the alerts of other environments.")},
 		}},
 		{"GET /api/clew/rules", a.list, apispec.Operation{
-			ID: "listRules", Summary: "The alerting rules and objectives, with their state and history", Manual: "docs/alerts.md", Returns: "ruler.overviewJSON",
+			ID: "listRules", Summary: "The alerting rules and SLOs, with their state and history", Manual: "docs/alerts.md", Returns: "ruler.overviewJSON",
 		}},
 		{"GET /api/clew/rules/chart", a.chart, apispec.Operation{
-			ID: "getRuleChart", Summary: "The values of an alerting rule or an objective over time", Returns: "ruler.chartJSON",
+			ID: "getRuleChart", Summary: "The values of an alerting rule or an SLO over time", Returns: "ruler.chartJSON",
 			Params: []apispec.Param{
-				apispec.Required(apispec.Text("name", "The name of the rule or the objective.")),
+				apispec.Required(apispec.Text("name", "The name of the rule or the SLO.")),
 				apispec.Text("query", "Selects the rule that has this query, because rule files may repeat a name."),
 				apispec.Time("start", "By default, the chart goes as far back as its limits allow."),
 			},
-			Errors: map[int]string{http.StatusNotFound: "No such rule or objective is evaluated."},
+			Errors: map[int]string{http.StatusNotFound: "No such rule or SLO is evaluated."},
 		}},
 		{"GET /api/clew/rules/export", a.export, apispec.Operation{
 			ID: "exportRules", Summary: "All rules, as files", Returns: "ruler.exportJSON",
@@ -93,7 +93,7 @@ func (a rulesAPI) list(r *http.Request, t tenant.ID) (any, error) {
 func (a rulesAPI) chart(r *http.Request, t tenant.ID) (any, error) {
 	v := r.URL.Query()
 	if v.Get("name") == "" {
-		return nil, frontend.BadParam("name", "is required: the name of an alerting rule or an objective")
+		return nil, frontend.BadParam("name", "is required: the name of an alerting rule or an SLO")
 	}
 	start, _, err := frontend.TimeParam(v, "start")
 	if err != nil {

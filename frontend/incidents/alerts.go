@@ -40,7 +40,7 @@ const (
 // explanations has what the summary of a resolved alert adds for each outcome.
 var explanations = map[Outcome]string{
 	Worsened:  "It continues as another alert, because it became worse or now affects production",
-	NoProblem: "Somebody has marked it as no problem",
+	NoProblem: "Somebody has dismissed the incident",
 	Displaced: "It may go on: a worse incident took its place at the limit on open incidents",
 	Expired:   "It may go on: Clew can no longer compare it with normal traffic",
 	Merged:    "It goes on as a part of another incident",

@@ -118,7 +118,7 @@ func (c *coverage) unrecordedIn(p findings.Period, lately time.Time) findings.La
 	if !first.Before(p.End) {
 		return nil
 	}
-	gap := findings.NewLack(findings.LackUnrecorded, "the record has a gap at %s", first.UTC().Format(time.RFC3339))
+	gap := findings.NewLack(findings.LackUnrecorded, "the incident history has a gap at %s", first.UTC().Format(time.RFC3339))
 	return findings.Lacks{gap.So("add examine=true to detect the incidents that are not stored").During(findings.Period{Start: first, End: p.End})}
 }
 

@@ -200,7 +200,7 @@ var kindTitles = map[findings.Kind]string{
 
 // titleOf returns a title that uses only the fields of a reduced finding.
 func titleOf(f *findings.Finding) string {
-	title := cmp.Or(kindTitles[f.Kind], "A finding")
+	title := cmp.Or(kindTitles[f.Kind], "An incident")
 	switch {
 	case f.Service != "" && f.Dependency != "":
 		return title + " from " + f.Service + " to " + f.Dependency
@@ -240,13 +240,13 @@ func PreviewDeletion(ctx context.Context, store backend.Store, source rollups.So
 	s, err := load(ctx, duty.NewState(store, r.Tenant, dutyName))
 	if r.DeletesTenant() {
 		marks, reviewsErr := CountReviews(ctx, store, r.Tenant)
-		notes := deletion.CountNote("Past findings that would be deleted", len(s.Incidents))
-		return append(notes, deletion.CountNote("Marks on incidents that would be deleted", marks)...), errors.Join(err, reviewsErr)
+		notes := deletion.CountNote("Past incidents that would be deleted", len(s.Incidents))
+		return append(notes, deletion.CountNote("Reviews of incidents that would be deleted", marks)...), errors.Join(err, reviewsErr)
 	}
 	if len(s.Incidents) == 0 {
 		return nil, err
 	}
 	deleted := s.periodsDeleted(ctx, source, r)
 	s.Incidents = slices.DeleteFunc(s.Incidents, func(stored *record) bool { return !slices.ContainsFunc(deleted, stored.mayQuote) })
-	return deletion.CountNote("Past findings that would be computed again, or lose their details", len(s.Incidents)), nil
+	return deletion.CountNote("Past incidents that would be computed again, or lose their details", len(s.Incidents)), nil
 }

@@ -29,7 +29,7 @@ const (
 // limitEffects has what the log says of each limit.
 var limitEffects = map[string]error{
 	limitOpen:         errors.New(tooManyOpen.Text),
-	limitFindings:     errors.New("an environment has more problems than one round follows, so the least harmful get no incident"),
+	limitFindings:     errors.New("an environment has more problems than one round follows, so those with the least impact get no incident"),
 	limitEnvironments: errors.New("there are more environments than one round examines, so some get no incidents: temporary ones first, then the least busy, and production last"),
 	limitBytes:        errors.New("the stored incidents have reached findings.max_bytes, so ended ones are removed"),
 }

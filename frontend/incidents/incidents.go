@@ -42,20 +42,20 @@ import (
 
 // Config says how often findings are computed in the background. All frontends need the same.
 type Config struct {
-	// Interval is how often findings are computed for tenants that have notifications
+	// Interval is how often incidents are computed for tenants that have notifications
 	// (limits.findings.notify).
 	Interval time.Duration `yaml:"interval" min:"1s" max:"5m"`
 	// HistoryInterval is how often they are computed for tenants that only keep them.
 	HistoryInterval time.Duration `yaml:"history_interval" min:"1s" max:"30m"`
-	// ResolveAfter is how long a finding must be over before its incident is resolved. If it returns within this
+	// ResolveAfter is how long a problem must be over before its incident is resolved. If it returns within this
 	// time, it is the same incident.
 	ResolveAfter time.Duration `yaml:"resolve_after" min:"0s" max:"1h"`
-	// Timeout limits one computation of a tenant's findings. What it has found by then is kept.
+	// Timeout limits one computation of a tenant's incidents. What it has found by then is kept.
 	Timeout time.Duration `yaml:"timeout" min:"1s" max:"5m"`
-	// Concurrency is for how many tenants with notifications a process computes findings at the same time. One
+	// Concurrency is for how many tenants with notifications a process computes incidents at the same time. One
 	// more computation may run for the other tenants.
 	Concurrency int `yaml:"concurrency" min:"1" max:"64"`
-	// MaxBytes limits the stored findings of a tenant. Above it, ended ones are removed, the least severe and
+	// MaxBytes limits the stored incidents of a tenant. Above it, ended ones are removed, the least severe and
 	// oldest first. One takes about 2 KiB.
 	MaxBytes setting.Bytes `yaml:"max_bytes" min:"64KiB" max:"4MiB"`
 
@@ -102,7 +102,7 @@ type Options struct {
 	Registerer prometheus.Registerer // may be nil
 }
 
-// Incident is a finding over its whole life. Times are milliseconds since the Unix epoch.
+// Incident is a problem over its whole life. Times are milliseconds since the Unix epoch.
 type Incident struct {
 	// ID is new for a problem that returns after it was resolved.
 	ID string `json:"id"`
@@ -128,17 +128,17 @@ type Incident struct {
 	Previous string `json:"previous,omitempty"`
 	// Review is only set in answers.
 	Review *Review `json:"review,omitempty"`
-	// Finding is the latest form of the finding, unless that was less severe than an earlier form.
+	// Finding is the latest form of the incident, unless that was less severe than an earlier form.
 	Finding *findings.Finding `json:"finding"`
-	// Reduced is set if Finding lacks its details, and says why. The size of a stored finding is limited to 16 KiB.
+	// Reduced is set if Finding lacks its details, and says why. The size of a stored incident is limited to 16 KiB.
 	Reduced Reason `json:"reduced,omitempty"`
-	// Retracted is set if the calls that the finding missed have arrived since. Only its ID then selects the incident.
+	// Retracted is set if the calls that were missing have arrived since. Only its ID then selects the incident.
 	Retracted bool `json:"retracted,omitempty"`
 	// OnDemand is set if the incident is not stored, and was detected for this answer.
 	OnDemand bool `json:"onDemand,omitempty"`
 }
 
-// Reason says why a finding lacks its details.
+// Reason says why an incident lacks its details.
 type Reason string
 
 // The reasons.
@@ -185,11 +185,11 @@ func New(cfg Config, o Options) *Keeper {
 	f := promauto.With(o.Registerer)
 	k := &Keeper{
 		cfg: cfg, o: o, urgentTurns: make(chan struct{}, cfg.Concurrency), otherTurns: make(chan struct{}, 1), listTurns: make(chan struct{}, 4),
-		evaluations: f.NewCounterVec(prometheus.CounterOpts{Name: "clew_frontend_findings_evaluations_total", Help: "Times that the findings of a tenant were computed and stored in the background, by outcome: ok or failed."}, []string{"outcome"}),
-		posts:       f.NewCounterVec(prometheus.CounterOpts{Name: "clew_frontend_findings_notifications_total", Help: "Attempts to send the findings of a tenant to an Alertmanager, by outcome: ok or failed."}, []string{"outcome"}),
+		evaluations: f.NewCounterVec(prometheus.CounterOpts{Name: "clew_frontend_findings_evaluations_total", Help: "Times that the incidents of a tenant were computed and stored in the background, by outcome: ok or failed."}, []string{"outcome"}),
+		posts:       f.NewCounterVec(prometheus.CounterOpts{Name: "clew_frontend_findings_notifications_total", Help: "Attempts to send the incidents of a tenant to an Alertmanager, by outcome: ok or failed."}, []string{"outcome"}),
 		open:        f.NewGauge(prometheus.GaugeOpts{Name: "clew_frontend_findings_open_incidents", Help: "Unresolved incidents of the tenants that this process owns, except for idle tenants without notifications."}),
-		limited:     f.NewCounterVec(prometheus.CounterOpts{Name: "clew_frontend_findings_limited_total", Help: "Times that the findings of a tenant were computed and a limit on incidents was reached, by limit: open_incidents, findings, environments or bytes."}, []string{"limit"}),
-		stalled:     f.NewGaugeVec(prometheus.GaugeOpts{Name: "clew_frontend_findings_stalled_tenants", Help: "Tenants of this process whose findings have not been computed and stored for some minutes, by whether their notifications are on or off."}, []string{"notifications"}),
+		limited:     f.NewCounterVec(prometheus.CounterOpts{Name: "clew_frontend_findings_limited_total", Help: "Times that the incidents of a tenant were computed and a limit on incidents was reached, by limit: open_incidents, findings, environments or bytes."}, []string{"limit"}),
+		stalled:     f.NewGaugeVec(prometheus.GaugeOpts{Name: "clew_frontend_findings_stalled_tenants", Help: "Tenants of this process whose incidents have not been computed and stored for some minutes, by whether their notifications are on or off."}, []string{"notifications"}),
 		started:     time.Now(),
 	}
 	k.find = k.findWithinRange

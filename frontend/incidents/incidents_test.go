@@ -468,7 +468,7 @@ func TestDeletion(t *testing.T) {
 		stop()
 
 		l.mark("pay", Acknowledged)
-		for kind, want := range map[deletion.Kind]string{deletion.ByIDs: "lose their details: 2.", deletion.All: "be deleted: 2. Marks on incidents that would be deleted: 1."} {
+		for kind, want := range map[deletion.Kind]string{deletion.ByIDs: "lose their details: 2.", deletion.All: "be deleted: 2. Reviews of incidents that would be deleted: 1."} {
 			notes, err := PreviewDeletion(t.Context(), l.store, l, &deletion.Record{Tenant: acme, Kind: kind})
 			if err != nil || !strings.HasSuffix(strings.Join(notes, " "), want) {
 				t.Errorf("the preview of the kind %s: %q, %v", kind, notes, err)

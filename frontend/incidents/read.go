@@ -76,7 +76,7 @@ func (k *Keeper) Findings(ctx context.Context, source frontend.Counter, id tenan
 	}
 	listsort.Stable(out.Findings, findings.ByHarm)
 	if crowded && len(out.Findings) == findings.MaxFindings && !isAdvised {
-		out.Lacks.Add(findings.NewLack(findings.LackMoreFindings, "there may be more findings than these").Because("ask for one service"))
+		out.Lacks.Add(findings.NewLack(findings.LackMoreFindings, "there may be more incidents than these").Because("ask for one service"))
 	}
 	out.Cut()
 	return out, nil

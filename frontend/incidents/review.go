@@ -170,7 +170,7 @@ func (k *Keeper) addReviews(ctx context.Context, id tenant.ID, records []*record
 }
 
 // ReviewsUnread is what an answer lacks after an error of Reviews.
-var ReviewsUnread = findings.NewLack(findings.LackReviews, "the store did not say which incidents are acknowledged or no problem")
+var ReviewsUnread = findings.NewLack(findings.LackReviews, "the store did not say which incidents are acknowledged or dismissed")
 
 // MayReview returns why the user in the context cannot review an incident that List has returned to them, or nil.
 func MayReview(ctx context.Context, i *Incident) error {
@@ -178,12 +178,12 @@ func MayReview(ctx context.Context, i *Incident) error {
 	case i.Tenant != "":
 		return errManyTenants
 	case redact.FromContext(ctx) != nil && (i.OnDemand || i.Reduced != ""):
-		return &frontend.Error{Code: http.StatusForbidden, Msg: "namespace-restricted users can mark an incident only once it is stored, and if all its services are in their namespaces"}
+		return &frontend.Error{Code: http.StatusForbidden, Msg: "namespace-restricted users can review an incident only once it is stored, and if all its services are in their namespaces"}
 	}
 	return nil
 }
 
-var errManyTenants = &frontend.Error{Code: http.StatusBadRequest, Msg: "an incident belongs to one tenant: open only that tenant to mark it"}
+var errManyTenants = &frontend.Error{Code: http.StatusBadRequest, Msg: "an incident belongs to one tenant: open only that tenant to review it"}
 
 // SetReview replaces the review of an incident, or removes it if review is nil. source is as for List.
 func (k *Keeper) SetReview(ctx context.Context, source frontend.Counter, id tenant.ID, incident string, review *Review) error {
@@ -195,7 +195,7 @@ func (k *Keeper) SetReview(ctx context.Context, source frontend.Counter, id tena
 		return err
 	}
 	if len(found) == 0 {
-		return &frontend.Error{Code: http.StatusNotFound, Msg: "there is no incident with this ID: use the incidentId of a finding"}
+		return &frontend.Error{Code: http.StatusNotFound, Msg: "there is no incident with this ID: use an incidentId from /api/clew/findings"}
 	}
 	if err := MayReview(ctx, &found[0].Incident); err != nil {
 		return err
@@ -230,7 +230,7 @@ func (w *worker) applyReviews(ctx context.Context, s *state) {
 	}
 	all, err := readReviews(ctx, w.o.Store, w.id)
 	if err != nil {
-		w.log.Warn("cannot read which incidents are marked as no problem", "err", err)
+		w.log.Warn("cannot read which incidents are dismissed", "err", err)
 		return
 	}
 	var lapsed []storedReview
@@ -246,7 +246,7 @@ func (w *worker) applyReviews(ctx context.Context, s *state) {
 		r.Dismissed = review != nil && review.Status == Dismissed
 	}
 	if err := w.removeReviews(ctx, lapsed); err != nil {
-		w.log.Warn("cannot remove the marks of incidents that have become worse", "err", err)
+		w.log.Warn("cannot remove the reviews of incidents that have become worse", "err", err)
 	}
 }
 

@@ -68,7 +68,7 @@ func TestReviewsAndAlerts(t *testing.T) {
 		l.after(5 * time.Minute)
 		l.mark("pay", Dismissed)
 		l.after(time.Minute, "resolved pay")
-		if said := alert().Annotations; said["outcome"] != "dismissed" || said["summary"] != "pay fails. Somebody has marked it as no problem" {
+		if said := alert().Annotations; said["outcome"] != "dismissed" || said["summary"] != "pay fails. Somebody has dismissed the incident" {
 			t.Errorf("the resolution says %v", said)
 		}
 		stop()

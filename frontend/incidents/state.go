@@ -112,7 +112,7 @@ func load(ctx context.Context, object *duty.State) (*state, error) {
 		return s, err
 	}
 	if err := json.Unmarshal(data, s); err != nil || slices.ContainsFunc(s.Incidents, func(r *record) bool { return r == nil || r.Finding == nil }) {
-		return &state{}, fmt.Errorf("read the stored findings: %w", duty.ErrDamaged) // JSON errors may quote the data
+		return &state{}, fmt.Errorf("read the stored incidents: %w", duty.ErrDamaged) // JSON errors may quote the data
 	}
 	for _, r := range s.Incidents {
 		r.Finding.IncidentID, r.Finding.Hourly = cmp.Or(r.PartOf, r.ID), r.Hourly

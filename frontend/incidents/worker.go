@@ -39,7 +39,7 @@ const (
 )
 
 // errNewDeletion reports findings that may have been computed from data that is now deleted.
-var errNewDeletion = errors.New("data was deleted while the findings were computed")
+var errNewDeletion = errors.New("data was deleted while the incidents were computed")
 
 // worker follows the findings of one tenant. It holds no state between rounds, except for the alerts: each round
 // reads the state, which a deletion may have changed, and replaces it with a conditional write.
@@ -78,7 +78,7 @@ func (k *Keeper) newWorker(id tenant.ID, object *duty.State) *worker {
 	w.feed = w.newFeed()
 	w.limitLog = newLimitLog(w.log)
 	w.partialLog = loglimit.Streak{Log: w.log, Level: slog.LevelWarn, RecoverAfter: lateSpans,
-		Failed: "findings are incomplete", Recovered: "findings are complete again"}
+		Failed: "incident detection is incomplete", Recovered: "incident detection is complete again"}
 	return w
 }
 
@@ -91,7 +91,7 @@ func (k *Keeper) work(ctx context.Context, id tenant.ID, object *duty.State) err
 	wg.Go(func() { w.feed.Run(ctx) })
 	defer func() { k.open.Sub(float64(w.opened)) }()
 
-	failures := loglimit.Streak{Log: w.log, Level: slog.LevelError, Failed: "cannot compute or store findings; retrying", Recovered: "findings are computed and stored again"}
+	failures := loglimit.Streak{Log: w.log, Level: slog.LevelError, Failed: "cannot compute or store incidents; retrying", Recovered: "incidents are computed and stored again"}
 	var due time.Time // of the next round without notifications
 	if k.o.Notifier.Configured() {
 		due = time.Now().Add(rand.N(k.cfg.HistoryInterval)) // spreads the tenants
@@ -138,7 +138,7 @@ func (k *Keeper) work(ctx context.Context, id tenant.ID, object *duty.State) err
 func (w *worker) checkRoutes(l limits.Findings) {
 	unrouted := l.Notify && !w.o.Notifier.Notifies(w.id)
 	if unrouted && !w.unrouted {
-		w.log.Warn("findings are not sent to any Alertmanager or receiver: limits.findings.notify is set, but ruler.alertmanager.urls is empty, and ruler.receivers_file has no route for the tenant")
+		w.log.Warn("incidents are not sent to any Alertmanager or receiver: limits.findings.notify is set, but ruler.alertmanager.urls is empty, and ruler.receivers_file has no route for the tenant")
 	}
 	w.unrouted = unrouted
 }
@@ -229,7 +229,7 @@ func (w *worker) expire(ctx context.Context, s *state, retention time.Duration) 
 func (w *worker) load(ctx context.Context) (*state, error) {
 	s, err := load(ctx, w.object)
 	if errors.Is(err, duty.ErrDamaged) {
-		w.log.Error("the stored findings are damaged; starting with none", "err", err)
+		w.log.Error("the stored incidents are damaged; starting with none", "err", err)
 		err = w.object.Save(ctx, version, []byte("{}"))
 	}
 	return s, err
@@ -298,7 +298,7 @@ func (w *worker) observe(ctx context.Context, s *state) (*observation, error) {
 		o.examined.Lacks = lacksOf(a, added, o.hourly)
 	}
 	if err := w.findNamespaces(whole, services(o.found), now); err != nil && whole.Err() == nil {
-		w.log.Warn("cannot find the namespaces of services; namespace-restricted users may not see their findings", "err", err)
+		w.log.Warn("cannot find the namespaces of services; namespace-restricted users may not see their incidents", "err", err)
 	}
 	o.namespaces = w.namespaces
 	return o, nil

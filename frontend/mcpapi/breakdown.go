@@ -15,7 +15,7 @@ var breakdownTool = tool{
 		{name: "slowest", description: "A percentage, as in 5. The selection is then the slowest requests, and the baseline is the others."},
 		{name: "baseline", description: "TraceQL that takes the place of q for the baseline, as in { resource.service.version = \"2.0\" }."},
 		{name: "baselineStart", description: "Compares with an equally long time range that starts at this time: RFC 3339."},
-		{name: "baselineEnd", description: "Ends that range at this time instead. For a finding, give its baseline.start and baseline.end as they are: that time has no earlier incident."},
+		{name: "baselineEnd", description: "Ends that range at this time instead. For an incident, give its baseline.start and baseline.end as they are: that time has no earlier incident."},
 		{name: "wholeTraces", description: "true to break down the whole traces of the selected spans, and not only what is below those spans."},
 		startArgument, endArgument, environmentArgument,
 	},

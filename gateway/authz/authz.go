@@ -32,7 +32,7 @@ const (
 // changes describes, for messages, the permissions with which a user changes something in the web app.
 var changes = map[Permission]string{
 	Save:    "change the team's queries",
-	Alert:   "change alerts and objectives",
+	Alert:   "change alerts and SLOs",
 	Archive: "archive and release traces",
 	Delete:  "delete traces",
 }

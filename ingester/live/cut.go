@@ -153,7 +153,7 @@ func (s *Spans) Flush(ctx context.Context) error {
 			return err
 		}
 	}
-	return errors.New(`flush: blocks had to be built again and again: see "block is unusable" in the log`)
+	return errors.New(`flush: blocks had to be built again and again: see "block is unusable" in Clew's log`)
 }
 
 // maxFlushRounds is how often Flush builds blocks that then turn out to be unusable.

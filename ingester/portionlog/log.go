@@ -126,7 +126,7 @@ func (l *Log) ReadRecord(pos wal.Position) ([]byte, error) {
 		return nil, err
 	}
 	if kind != KindPortion {
-		return nil, fmt.Errorf("WAL record at %d has kind %d, and should be a portion", pos, kind)
+		return nil, fmt.Errorf("WAL entry at %d has kind %d, and should be a portion", pos, kind)
 	}
 	return data, nil
 }
@@ -139,7 +139,7 @@ func (l *Log) Read(pos wal.Position) (*portion.Portion, error) {
 	}
 	p, err := portion.Parse(data)
 	if err != nil {
-		return nil, fmt.Errorf("WAL record at %d: %w", pos, err)
+		return nil, fmt.Errorf("WAL entry at %d: %w", pos, err)
 	}
 	return p, nil
 }

@@ -55,7 +55,7 @@ func (l *Log) AppendRole(pos wal.Position) (*wal.Commit, error) {
 // ReplayRole registers a KindRole record that was read during replay.
 func (l *Log) ReplayRole(r wal.Record) error {
 	if len(r.Data) != 8 {
-		return fmt.Errorf("WAL record at %d: a role has 8 bytes, not %d", r.Position, len(r.Data))
+		return fmt.Errorf("WAL entry at %d: a role has 8 bytes, not %d", r.Position, len(r.Data))
 	}
 	l.roles.add(wal.Position(binary.LittleEndian.Uint64(r.Data)), r.Position)
 	return nil

@@ -147,7 +147,7 @@ func (l *Log) cleanSegment(s *segment) error {
 	left := s.liveN
 	l.mu.Unlock()
 	if left > 0 { // cannot happen, but would make cleaning loop forever
-		l.markDamaged(s, fmt.Errorf("%d of its records are needed after all were moved", left))
+		l.markDamaged(s, fmt.Errorf("%d of its entries are needed after all were moved", left))
 		return nil
 	}
 	l.opts.Logger.Info("WAL segment cleaned", "segment", s.name, "bytes", s.size, "moved", moved)
@@ -164,7 +164,7 @@ func readRecords(f vfs.File, s *segment, part []rec, buf []byte) error {
 		}
 		h, ok := parseRecordHead(b, s.base)
 		if !ok || h.pos != r.pos || h.size() != int64(r.size) || crc32.Checksum(b[recordHeader:], castagnoli) != h.dataCRC {
-			return fmt.Errorf("offset %d: no valid record", s.offset(r.pos))
+			return fmt.Errorf("offset %d: no valid entry", s.offset(r.pos))
 		}
 	}
 	return nil

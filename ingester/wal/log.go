@@ -187,7 +187,7 @@ func (l *Log) append(kind Kind, budget bool, parts [][]byte) (Position, *Commit,
 		h.dataCRC = crc32.Update(h.dataCRC, castagnoli, p)
 	}
 	if kind >= kindInternal || h.length > maxData {
-		return 0, nil, fmt.Errorf("append a record of kind %d and %d bytes to the WAL: the kind must be below %d and the size at most %d bytes", kind, h.length, kindInternal, maxData)
+		return 0, nil, fmt.Errorf("append an entry of kind %d and %d bytes to the WAL: the kind must be below %d and the size at most %d bytes", kind, h.length, kindInternal, maxData)
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()

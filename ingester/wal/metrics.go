@@ -26,9 +26,9 @@ func newMetrics(reg prometheus.Registerer, free func() (int64, error)) *metrics 
 	}
 	m := &metrics{
 		written: counter("written_bytes_total", "Bytes written to the WAL, including headers."),
-		records: counter("records_total", "WAL records written and fsynced."),
-		dropped: counter("segments_deleted_total", "WAL segments deleted because none of their records were needed."),
-		cleaned: counter("cleaned_bytes_total", "Bytes of WAL records that were rewritten so that their segments can be deleted."),
+		records: counter("records_total", "WAL entries written and fsynced."),
+		dropped: counter("segments_deleted_total", "WAL segments deleted because none of their entries were needed."),
+		cleaned: counter("cleaned_bytes_total", "Bytes of WAL entries that were rewritten so that their segments can be deleted."),
 		damaged: counter("damaged_ranges_total", "Ranges of the WAL that could not be read."),
 		refused: f.NewCounterVec(prometheus.CounterOpts{Name: "clew_ingester_log_refused_total", Help: "WAL appends refused, by reason."}, []string{"reason"}),
 		fsync: f.NewHistogram(prometheus.HistogramOpts{Name: "clew_ingester_log_fsync_seconds", Help: "Duration of WAL fsyncs.",

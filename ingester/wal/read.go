@@ -16,7 +16,7 @@ func (l *Log) Read(pos Position) (Kind, []byte, error) {
 		s, r := l.findLocked(pos)
 		if r == nil || r.dropped {
 			l.mu.Unlock()
-			return 0, nil, fmt.Errorf("read WAL record at %d: %w", pos, ErrMissing)
+			return 0, nil, fmt.Errorf("read WAL entry at %d: %w", pos, ErrMissing)
 		}
 		at := *r
 		l.mu.Unlock()
@@ -34,7 +34,7 @@ func (l *Log) Read(pos Position) (Kind, []byte, error) {
 		moved := now != s || again == nil || again.pos != at.pos // cleaning moved it meanwhile
 		l.mu.Unlock()
 		if !moved {
-			return 0, nil, fmt.Errorf("read WAL record at %d: %s: %w", pos, s.name, err)
+			return 0, nil, fmt.Errorf("read WAL entry at %d: %s: %w", pos, s.name, err)
 		}
 	}
 }

@@ -91,7 +91,7 @@ func (l *Log) replaySegment(ctx context.Context, sc *scanner, s *segment, rep *R
 		return fn(Record{r.origin, r.kind, r.data})
 	})
 	for _, b := range bad {
-		d := Damage{Segment: s.name, Offset: b.off, Bytes: b.end - b.off, From: s.at(b.off), To: min(s.at(b.end), s.end), Reason: "no valid record"}
+		d := Damage{Segment: s.name, Offset: b.off, Bytes: b.end - b.off, From: s.at(b.off), To: min(s.at(b.end), s.end), Reason: "no valid entry"}
 		switch {
 		case b.err != nil:
 			d.Reason = b.err.Error()

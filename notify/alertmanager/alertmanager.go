@@ -52,7 +52,7 @@ func (c *Config) Check() (out []*setting.Violation) {
 		case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "":
 			refuse("urls", fmt.Sprintf("number %d: want a URL such as http://alertmanager:9093", i+1))
 		case u.User != nil:
-			refuse("urls", fmt.Sprintf("the URL of %s has a login, which logs would show: set username and password", u.Host))
+			refuse("urls", fmt.Sprintf("the URL of %s has credentials for basic authentication, which Clew's log would show: set username and password", u.Host))
 		case slices.Contains(c.URLs[:i], text):
 			refuse("urls", setting.HideURL(text)+" is listed twice")
 		}

@@ -57,7 +57,7 @@ func TestPost(t *testing.T) {
 func TestCheck(t *testing.T) {
 	for want, c := range map[string]Config{
 		"want a URL such as": {URLs: []string{"alertmanager:9093"}},
-		"has a login":        {URLs: []string{"http://me:secret@alertmanager"}},
+		"has credentials":    {URLs: []string{"http://me:secret@alertmanager"}},
 		"goes with key_file": {CertFile: "a"},
 	} {
 		if got := fmt.Sprint(c.Check()); !strings.Contains(got, want) || strings.Contains(got, "secret") {

@@ -33,7 +33,7 @@ const (
 	linkConcurrency = 8
 )
 
-var errTooManyLinks = errors.New("the span links of the thinned blocks need too much memory")
+var errTooManyLinks = errors.New("the span links of the downsampled blocks need too much memory")
 
 // linkLoss is the links that depend on the removed traces.
 type linkLoss struct {

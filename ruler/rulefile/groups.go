@@ -101,7 +101,7 @@ func (r *reader) readRule(n *yaml.Node, g *Group, common labels.Labels) *Rule {
 	case rule.Range != 0 && rule.PromQL != nil:
 		r.failf(n.Line, "rule %.80q: range is for TraceQL; in PromQL write it in brackets, as in [5m]", rule.Name)
 	case rule.Requests && (rule.TraceQL != nil || !rule.Alerting):
-		r.failf(n.Line, "rule %.80q: requests is for objectives, and for alerts in PromQL; in TraceQL select spans by span:class", rule.Name)
+		r.failf(n.Line, "rule %.80q: requests is for SLOs, and for alerts in PromQL; in TraceQL select spans by span:class", rule.Name)
 	case rule.Alerting:
 	case rule.For != 0 || rule.KeepFiringFor != 0 || !rule.Annotations.IsEmpty():
 		r.failf(n.Line, "rule %.80q records: for, keep_firing_for and annotations are for alerts", rule.Name)

@@ -18,13 +18,13 @@ import (
 
 func (r *reader) readObjective(n *yaml.Node) {
 	if len(r.set.Objectives) == MaxObjectives {
-		r.failf(n.Line, "a tenant has at most %d objectives", MaxObjectives)
+		r.failf(n.Line, "a tenant has at most %d SLOs", MaxObjectives)
 		return
 	}
 	o := &Objective{Place: Place{r.file, n.Line}, Alerts: true}
 	o.Window = objective.DefaultWindow
 	before := len(r.errs)
-	for _, e := range r.entries(n, "an objective") {
+	for _, e := range r.entries(n, "an SLO") {
 		r.readObjectiveKey(e, o)
 	}
 	if o.Kinds == 0 && o.SpanName+o.Operation == "" && !o.Requests {
@@ -35,17 +35,17 @@ func (r *reader) readObjective(n *yaml.Node) {
 	switch {
 	case len(r.errs) > before:
 	case o.Service == "":
-		r.failf(n.Line, "the objective has no service")
+		r.failf(n.Line, "the SLO has no service")
 	case o.SpanName != "" && o.Operation != "":
-		r.failf(n.Line, "objective %.80q has both a span name and a normalized_operation: use one of them", o.Name)
+		r.failf(n.Line, "SLO %.80q has both a span name and a normalized_operation: use one of them", o.Name)
 	case o.Operation == rollups.OtherOperations:
-		r.failf(n.Line, "objective %.80q: %s is not an operation, but stands for the rare ones: leave normalized_operation out", o.Name, o.Operation)
+		r.failf(n.Line, "SLO %.80q: %s is not an operation, but stands for the rare ones: leave normalized_operation out", o.Name, o.Operation)
 	case o.Target == 0:
-		r.failf(n.Line, "objective %.80q has no target, such as 99.9%%", o.Name)
+		r.failf(n.Line, "SLO %.80q has no target, such as 99.9%%", o.Name)
 	case o.IgnoreErrors && o.FasterThan == 0:
-		r.failf(n.Line, "objective %.80q ignores errors and has no faster_than: every call would be good", o.Name)
+		r.failf(n.Line, "SLO %.80q ignores errors and has no faster_than: every call would be good", o.Name)
 	case same >= 0:
-		r.failf(n.Line, "there is an objective %.80q at %s already: give each a name of its own", o.Name, r.set.Objectives[same].Place)
+		r.failf(n.Line, "there is an SLO %.80q at %s already: give each a name of its own", o.Name, r.set.Objectives[same].Place)
 	}
 	r.set.Objectives = append(r.set.Objectives, o)
 }
@@ -73,7 +73,7 @@ func (r *reader) environment(e entry) string {
 func (r *reader) readObjectiveKey(e entry, o *Objective) {
 	plain := func(text string) error {
 		if strings.Contains(text, "{{") {
-			return errors.New("objectives do not support templates")
+			return errors.New("SLOs do not support templates")
 		}
 		return nil
 	}
@@ -114,7 +114,7 @@ func (r *reader) readObjectiveKey(e entry, o *Objective) {
 	case "annotations":
 		o.Annotations = r.labels(e, plain)
 	default:
-		r.unknown(e, "an objective", "name, service, span_name, operation, normalized_operation, environment, requests, kind, target, faster_than, ignore_errors, window, min_calls, alerts, labels, annotations")
+		r.unknown(e, "an SLO", "name, service, span_name, operation, normalized_operation, environment, requests, kind, target, faster_than, ignore_errors, window, min_calls, alerts, labels, annotations")
 	}
 }
 

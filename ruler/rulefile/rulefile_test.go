@@ -108,7 +108,7 @@ func TestMistakes(t *testing.T) {
 		{chain, `13: rule "r9" ends a chain`},
 		{rules + strings.Repeat("  - {record: a, expr: x}\n", MaxRules+1), "2004: a tenant has at most 2000 rules"},
 		{bomb + "]\ngroups: [*a12]", "1: with its aliases written out"},
-		{objective, `2: objective "a" has no target`},
+		{objective, `2: SLO "a" has no target`},
 		{objective + "  target: 100%", `3: target: "100%": want a share`},
 		{objective + "  target: 99,9 %", `3: target: "99,9 %": want a share`},
 		{objective + "  target: 99%\n  operation: a\n  span_name: a", "5: span_name and operation both"},
@@ -118,8 +118,8 @@ func TestMistakes(t *testing.T) {
 		{objective + "  target: 99%\n  faster_than: 300", `4: faster_than: "300": want a duration`},
 		{objective + "  target: 99%\n  window: 1y", "4: window: 1y: want whole hours, from 1h to 92d"},
 		{objective + "  target: 99%\n  kind: sever", `4: kind: "sever": want one of`},
-		{objective + "  target: 99%\n  ignore_errors: true", "2: objective \"a\" ignores errors"},
-		{objective + "  target: 99%\n- {service: a, target: 90%}", `4: there is an objective "a" at f.yaml:2`},
+		{objective + "  target: 99%\n  ignore_errors: true", "2: SLO \"a\" ignores errors"},
+		{objective + "  target: 99%\n- {service: a, target: 90%}", `4: there is an SLO "a" at f.yaml:2`},
 	} {
 		if _, err := parse(c[0]); err == nil || !strings.HasPrefix(err.Error(), "f.yaml:") || !strings.Contains(err.Error(), c[1]) {
 			t.Errorf("%.200s\n got %v\nwant %s", c[0], err, c[1])

@@ -33,7 +33,7 @@ const (
 	MaxWait = 24 * time.Hour
 )
 
-// Rule is a stored alert or objective. All of its texts are plain text, never templates.
+// Rule is a stored alert or SLO. All of its texts are plain text, never templates.
 //
 // Its JSON encoding is both the API's and the stored format. A Rule that was loaded or saved is immutable.
 type Rule struct {
@@ -53,7 +53,7 @@ type Rule struct {
 	Annotations map[string]string `json:"annotations,omitempty"`
 	// Environment is the only one whose spans count, as in a rule file. Empty means all.
 	Environment string `json:"environment,omitempty"`
-	// Requests has an objective, or an alert in PromQL, count requests as the pages do. Otherwise it counts spans.
+	// Requests has an SLO, or an alert in PromQL, count requests as the pages do. Otherwise it counts spans.
 	Requests bool `json:"requests,omitempty"`
 	// Exactly one of Alert and Objective is set.
 	Alert     *Alert     `json:"alert,omitempty"`
@@ -87,7 +87,7 @@ type Alert struct {
 	For    string `json:"for,omitempty"`
 }
 
-// Objective has the settings of an objective. They mean the same as in a rule file.
+// Objective has the settings of an SLO. They mean the same as in a rule file.
 type Objective struct {
 	Service             string   `json:"service"`
 	SpanName            string   `json:"spanName,omitempty"`

@@ -108,7 +108,7 @@ func (j *Job) addBlocks(ctx context.Context, hours []*hourBatch) ([]*hourBatch, 
 	return hours, j.o.Store.Delete(ctx, pending)
 }
 
-var errClosed = fmt.Errorf("%w: spans of its time were thinned, or the tenant was deleted, during the import", manifest.ErrRefused)
+var errClosed = fmt.Errorf("%w: spans of its time were downsampled, or the tenant was deleted, during the import", manifest.ErrRefused)
 
 // addHours adds blocks, unless the time of one of them has been closed since its spans were filtered.
 type addHours []*hourBatch

@@ -18,7 +18,7 @@ var reasonTexts = [Reasons]string{
 	Future:         "in the future, or without a time",
 	Recent:         "too recent",
 	TenantDeleted:  "from before the tenant was deleted",
-	Thinned:        "in a time that was already thinned",
+	Thinned:        "in a time that was already downsampled",
 	ImportedBefore: "imported before",
 	Deleted:        "in deleted traces",
 }
@@ -70,11 +70,11 @@ func (p *Printer) Plan(j *Job) {
 			continue
 		}
 		if named++; named <= maxRangesNamed {
-			p.Line("Leaves out", "spans that started from %s to %s: retention rules have already thinned that time", timeText(r.From), timeText(r.To))
+			p.Line("Leaves out", "spans that started from %s to %s: retention rules have already downsampled that time", timeText(r.From), timeText(r.To))
 		}
 	}
 	if named > maxRangesNamed {
-		p.Line("Leaves out", "spans in %s that retention rules have thinned", plural.Of(named-maxRangesNamed, "more period"))
+		p.Line("Leaves out", "spans in %s that retention rules have downsampled", plural.Of(named-maxRangesNamed, "more period"))
 	}
 	if from := j.filter.recentFrom; from < j.o.Range.To {
 		p.Line("Leaves out", "spans that started from %s on: they would change %s. Run the import again later, or add --include-recent", timeText(from), p.Watched)

@@ -55,7 +55,7 @@ func TestWithCompactor(t *testing.T) {
 		if r := f.run(f.unit("copy 3", hour)); r.Imported != 0 || r.LeftOut[Thinned] != 3 {
 			t.Errorf("%+v", r)
 		}
-		f.says("from 2030-05-15T12:", "already thinned that time", "--- begins", "3 spans: in a time that was already thinned")
+		f.says("from 2030-05-15T12:", "already downsampled that time", "--- begins", "3 spans: in a time that was already downsampled")
 		check()
 	})
 }

@@ -154,7 +154,7 @@ func (m *tenantMerge) chooseBlocks() (chosen []*manifest.Entry) {
 		m.omit(TenantDeleted, "%s, stored before the tenant was deleted in the destination at %s", some("block", ids), time.Unix(0, deletedAt).UTC().Format(time.RFC3339))
 	}
 	if ids := left[Thinned]; ids != nil {
-		m.omit(Thinned, "%s: both stores have data of that time, and retention rules have thinned it in one, so shared spans would count twice", some("block", ids))
+		m.omit(Thinned, "%s: both stores have data of that time, and retention rules have downsampled it in one, so shared spans would count twice", some("block", ids))
 	}
 	if ids := left[Expired]; ids != nil {
 		m.omit(Expired, "%s, which the destination has removed by its retention or size limit", some("block", ids))

@@ -15,10 +15,10 @@ import (
 // documents names the objects that a deletion of the tenant empties.
 var documents = map[string]string{
 	"state/queries":      "the saved queries",
-	"state/stored_rules": "the alerts and objectives that were created in the UI",
-	"state/findings":     "the stored findings",
+	"state/stored_rules": "the alerts and SLOs that were created in the UI",
+	"state/findings":     "the stored incidents",
 	"state/reviews":      "the reviews of incidents",
-	"state/rules":        "the alert history and the counts of objectives",
+	"state/rules":        "the alert history and the counts of SLOs",
 }
 
 // mergeState copies the limits, documents and receipts that the destination does not have.

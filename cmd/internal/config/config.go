@@ -84,9 +84,9 @@ type Config struct {
 	Frontend frontend.Config `yaml:"frontend"`
 	// RemoteWrite sends span metrics to Prometheus-compatible receivers.
 	RemoteWrite remotewrite.Config `yaml:"remote_write"`
-	// Ruler evaluates rules and objectives, and sends their alerts. It runs in frontends.
+	// Ruler evaluates rules and SLOs, and sends their alerts. It runs in frontends.
 	Ruler ruler.Config `yaml:"ruler"`
-	// Findings computes findings in the background, to keep them and to send them. It runs in frontends.
+	// Findings detects incidents in the background, to keep them and to send them. It runs in frontends.
 	Findings incidents.Config `yaml:"findings"`
 	// UI is the web app on the Jaeger port.
 	UI UI `yaml:"ui"`

@@ -46,7 +46,7 @@ var counted = map[string]string{
 // unweightedGauges maps the gauges that are above 0 while sampled spans count without weights to what counts them.
 var unweightedGauges = map[string]string{
 	"clew_remote_write_unweighted_spans": "remote write",
-	"clew_ruler_unweighted_rules":        "rules or objectives",
+	"clew_ruler_unweighted_rules":        "rules or SLOs",
 }
 
 // count copies the per-tenant counters of this process into the status of each tenant.

@@ -81,6 +81,6 @@ func logFindings(log *slog.Logger, found []Finding) {
 		log.Warn(message, "tenant", f.Tenant, "kind", f.Kind, "problem", f.Problem, "remedy", f.Remedy)
 	}
 	if len(found) > maxWarnings {
-		log.Warn("clew check-rollback lists further findings", "findings", len(found)-maxWarnings)
+		log.Warn("clew check-rollback lists further problems", "findings", len(found)-maxWarnings)
 	}
 }

@@ -152,7 +152,7 @@ func Unjournaled(id tenant.ID, spans int) Finding {
 func RecordsInWAL(companion tenant.ID) Finding {
 	return Finding{Kind: LogRecords, Tenant: companion.Owner(), Prevents: true,
 		Problem: "The WAL has log records. The release cannot read a WAL that has any.",
-		Remedy:  "Run this version with storage.block_format set, which refuses new records. POST to /flush of every ingester, and repeat that until clew inspect wal no longer lists " + string(companion) + "."}
+		Remedy:  "Run this version with storage.block_format set, which refuses new log records. POST to /flush of every ingester, and repeat that until clew inspect wal no longer lists " + string(companion) + "."}
 }
 
 // checkIgnoredRecords checks a companion's folder, which the release ignores. A deletion makes one even for a

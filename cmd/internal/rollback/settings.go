@@ -41,7 +41,7 @@ func (c *Checker) checkSlips(settings Settings) (found []Finding) {
 
 func slip(problem error) Finding {
 	return Finding{Kind: Slip, Prevents: true, Problem: problem.Error(),
-		Remedy: "Correct it first. The release does not guard against this slip, and may delete data or stop writes."}
+		Remedy: "Correct it first. The release does not guard against this likely mistake, and may delete data or stop writes."}
 }
 
 // checkDiskLimit finds a limit that other files alone exceed. ids are all tenants.

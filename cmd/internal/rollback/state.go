@@ -113,7 +113,7 @@ func (t *tenantCheck) checkStoredRules(ctx context.Context) error {
 	case len(list.Rules) == 0:
 	case t.Release.storedRules == 0:
 		t.add(Finding{Kind: StoredRules,
-			Problem: fmt.Sprintf("The release does not evaluate the alerts and objectives that were created in the UI (%d).", len(list.Rules)),
+			Problem: fmt.Sprintf("The release does not evaluate the alerts and SLOs that were created in the UI (%d).", len(list.Rules)),
 			Remedy:  "Export them to a rule file."})
 	case list.Version() > t.Release.storedRules:
 		var names []string
@@ -127,7 +127,7 @@ func (t *tenantCheck) checkStoredRules(ctx context.Context) error {
 			unknown = "an environment, " + unknown
 		}
 		t.add(Finding{Kind: StoredRules, Prevents: true,
-			Problem: fmt.Sprintf("The release evaluates none of the alerts and objectives that were created in the UI (%d), because these name %s: %.1000s.", len(list.Rules), unknown, strings.Join(names, ", ")),
+			Problem: fmt.Sprintf("The release evaluates none of the alerts and SLOs that were created in the UI (%d), because these name %s: %.1000s.", len(list.Rules), unknown, strings.Join(names, ", ")),
 			Remedy:  "Delete those rules, or save them through the API without " + unknown + "."})
 	}
 	return err
@@ -140,7 +140,7 @@ func (t *tenantCheck) checkNotifications(ctx context.Context) error {
 	alerts, err := notify.Unfinished(ctx, t.Store, t.id, "")
 	if alerts > 0 {
 		t.add(Finding{Kind: Notifications,
-			Problem: fmt.Sprintf("The release notifies only through Alertmanager. It does not send the resolution of %s to the receivers of ruler.receivers_file, and its deletions do not reach their stored text.", plural.Of(alerts, "alert")),
+			Problem: fmt.Sprintf("The release notifies only through Alertmanager. It does not send resolved notifications for %s to the receivers of ruler.receivers_file, and its deletions do not reach their stored text.", plural.Of(alerts, "alert")),
 			Remedy:  "Wait until they are resolved, or close them in PagerDuty and delete " + path.Join(string(t.id), duty.Folder, notify.Object) + "."})
 	}
 	return err
@@ -153,8 +153,8 @@ func (t *tenantCheck) checkReviews(ctx context.Context) error {
 	n, err := incidents.CountReviews(ctx, t.Store, t.id)
 	if n > 0 {
 		t.add(Finding{Kind: Reviews,
-			Problem: fmt.Sprintf("The release ignores which incidents are acknowledged or no problem (%d), and may send alerts for them.", n),
-			Remedy:  "Silence those in Alertmanager. The marks stay in the store for the next upgrade."})
+			Problem: fmt.Sprintf("The release ignores which incidents are acknowledged or dismissed (%d), and may send alerts for them.", n),
+			Remedy:  "Silence those in Alertmanager. The reviews stay in the store for the next upgrade."})
 	}
 	return err
 }

@@ -110,7 +110,7 @@ func (p *picture) events(n *outline.Node, s ptrace.Span) {
 	slices.SortStableFunc(events, func(a, b ptrace.SpanEvent) int { return cmp.Compare(a.Timestamp(), b.Timestamp()) })
 	earlier := len(events) - maxEvents
 	if earlier > 0 && n != p.focus && !p.Logs { // the last ones are nearest to the failure
-		p.paragraph(fmt.Sprintf("  … %s. --logs shows all.", plural.Of(earlier, "earlier record")))
+		p.paragraph(fmt.Sprintf("  … %s. --logs shows all.", plural.Of(earlier, "earlier log record")))
 		events = events[earlier:]
 	}
 	for _, e := range events {

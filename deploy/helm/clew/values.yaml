@@ -26,7 +26,7 @@ config: {}
 tenantLimits: {}
 # Retention rules, in the format of their file (docs/retention.md). Changes need no restart.
 #   retentionRules: {rules: [{query: '{ status = error }', retention: 90d}]}
-# Rules and objectives (docs/rules.md). Each key is a file name, or with multitenancy a tenant. Each
+# Rules and SLOs (docs/rules.md). Each key is a file name, or with multitenancy a tenant. Each
 # value is YAML or text (--set-file rules.slo=slo.yaml). Configure Alertmanager in config.ruler.
 # Changes need no restart, except for adding a tenant.
 #   rules: {slo: {objectives: [{service: checkout, target: 99.9%}]}}
@@ -219,9 +219,9 @@ networkPolicy:
   enabled: false
   # Who may send spans and queries, only through the gateway if it is enabled. Empty: everybody.
   clients: []
-  # Who else may send spans as any tenant, without a login. They cannot query. Empty: nobody.
+  # Who else may send spans as any tenant, without authentication. They cannot query. Empty: nobody.
   senders: []
-  # Prometheus, and Grafana if it queries without a login, because the Tempo API is on the metrics port.
+  # Prometheus, and Grafana if it queries without authentication, because the Tempo API is on the metrics port.
   # Empty: nobody.
   monitoring: []
 

@@ -1189,7 +1189,7 @@ spec:
     - alert: ClewSettingDoubtful
       annotations:
         runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewsettingdoubtful
-        summary: A setting of {{ $labels.instance }} is probably a slip, and is not
+        summary: A setting of {{ $labels.instance }} is a likely mistake, and is not
           used.
       expr: clew_storage_doubtful_settings > 0
       for: 5m

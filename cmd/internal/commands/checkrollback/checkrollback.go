@@ -36,7 +36,7 @@ func NewCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "check-rollback RELEASE", Short: "Say whether the store can be rolled back to a release, and what prevents it",
 		Long: `Check whether an earlier release can use the store. An obstacle is data that the
-release cannot read, would lose, or would fail to delete, or a slip in the
+release cannot read, would lose, or would fail to delete, or a likely mistake in the
 settings that it would obey. A warning names something that it ignores.
 Each comes with what to do about it.
 

@@ -33,7 +33,7 @@ func NewCommand(serve Serve) *cobra.Command {
 		Use: "demo", Short: "Try Clew on a simulated shop, with incidents to explore", Args: cobra.NoArgs,
 		Long: `Run Clew with the last three hours of a simulated shop, and keep its traffic
 flowing until Ctrl-C. The shop has an incident that has ended, one that goes on,
-a bad release, an agent, logs, and the environments production and staging.
+a bad release, an agent, log records, and the environments production and staging.
 
 The demo never touches real data. It reads no configuration file, and ignores
 CLEW_DATA_DIR. It keeps a day of spans in a temporary folder of its own, and

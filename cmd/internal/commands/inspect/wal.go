@@ -157,7 +157,7 @@ func (r *WALReport) add(ctx context.Context, manifests *manifest.Manifests, rec 
 		}
 	}
 	if err != nil {
-		r.Unreadable = append(r.Unreadable, fmt.Sprintf("record at %d: %v", rec.Position, err))
+		r.Unreadable = append(r.Unreadable, fmt.Sprintf("entry at %d: %v", rec.Position, err))
 		return
 	}
 	id := p.Stream.Tenant
@@ -236,7 +236,7 @@ func (r *WALReport) sections() []status.Section {
 				status.Count(t.RecoverableSpans).Text, t.Tenant))})
 		}
 	}
-	segments := &status.Table{Columns: []string{"Segment", "Size", "Records", "From", "To", "State"}, Empty: "No segments."}
+	segments := &status.Table{Columns: []string{"Segment", "Size", "Entries", "From", "To", "State"}, Empty: "No segments."}
 	for i, s := range r.Segments {
 		state := "sealed"
 		switch {
@@ -246,7 +246,7 @@ func (r *WALReport) sections() []status.Section {
 			state = "newest"
 		}
 		if s.Tail > 0 {
-			state += fmt.Sprintf(", %s after the last record", status.Bytes(s.Tail).Text)
+			state += fmt.Sprintf(", %s after the last entry", status.Bytes(s.Tail).Text)
 		}
 		segments.Rows = append(segments.Rows, []status.Cell{status.Code(s.Segment), status.Bytes(s.Bytes), status.Count(s.Records), status.Count(s.From), status.Count(s.To),
 			status.Text(state).BadIf(s.Damaged)})

@@ -210,7 +210,7 @@ func (t *Tenant) section() status.Section {
 	result := fmt.Sprintf("%s with these rules, and %s without", size(t.LongRun).Text, size(t.Without).Text)
 	switch {
 	case t.BytesPerDay == 0:
-		result = "unknown, because no block was read that retention rules have not thinned yet"
+		result = "unknown, because no block was read that retention rules have not downsampled yet"
 	case t.LongRun == nil || t.Without == nil:
 	case *t.LongRun < *t.Without:
 		result += fmt.Sprintf(": they save %.0f %%", 100*(1 - *t.LongRun / *t.Without))

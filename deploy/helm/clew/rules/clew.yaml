@@ -207,7 +207,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: A setting of {{ $labels.instance }} is probably a slip, and is not used.
+          summary: A setting of {{ $labels.instance }} is a likely mistake, and is not used.
           runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewsettingdoubtful
       - alert: ClewSizeLimitIgnored
         expr: clew_compactor_ignored_size_limits > 0

@@ -288,7 +288,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** The findings that were present at any time in a range */
+        /** The incidents that were present at any time in a range */
         get: operations["listFindings"];
         put?: never;
         post?: never;
@@ -340,10 +340,10 @@ export interface paths {
             cookie?: never;
         };
         get?: never;
-        /** Acknowledges an incident, or marks it as no problem */
+        /** Acknowledges or dismisses an incident */
         put: operations["putReview"];
         post?: never;
-        /** Removes the mark of an incident */
+        /** Removes the review of an incident */
         delete: operations["deleteReview"];
         options?: never;
         head?: never;
@@ -504,7 +504,7 @@ export interface paths {
         };
         get?: never;
         put?: never;
-        /** Sends a test alert and its resolution to a receiver */
+        /** Sends a test alert to a receiver, and resolves it */
         post: operations["testReceiver"];
         delete?: never;
         options?: never;
@@ -588,7 +588,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** The alerting rules and objectives, with their state and history */
+        /** The alerting rules and SLOs, with their state and history */
         get: operations["listRules"];
         put?: never;
         /** Stores a rule */
@@ -606,7 +606,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** The values of an alerting rule or an objective over time */
+        /** The values of an alerting rule or an SLO over time */
         get: operations["getRuleChart"];
         put?: never;
         post?: never;
@@ -728,7 +728,7 @@ export interface paths {
         };
         /**
          * The spans behind a count of another route, and their traces
-         * @description The spans are those of error groups with `group`, calls of language models with `llm`, harmed requests with `incident`, and otherwise the calls that the other parameters select together.
+         * @description The spans are those of error groups with `group`, calls of language models with `llm`, affected requests with `incident`, and otherwise the calls that the other parameters select together.
          */
         get: operations["listCountedSpans"];
         put?: never;
@@ -1337,15 +1337,15 @@ export interface components {
             affected: number;
             /** @description in TraceQL syntax */
             attribute: string;
-            /** @description `changed` is set if the attribute changed in all calls at once. `others` is then the fraction of the calls before the finding. */
+            /** @description `changed` is set if the attribute changed in all calls at once. `others` is then the fraction of the calls before the incident. */
             changed?: boolean;
             condition: string;
             /**
              * Format: int64
-             * @description `minutes` is set if the fractions are those of only so many minutes of the finding.
+             * @description `minutes` is set if the fractions are those of only so many minutes of the incident.
              */
             minutes?: number;
-            /** @description `operation` is set if the finding covers several operations. The fractions are those of this one. */
+            /** @description `operation` is set if the incident covers several operations. The fractions are those of this one. */
             operation?: string;
             /** Format: double */
             others: number;
@@ -1623,7 +1623,7 @@ export interface components {
             step: number;
             /**
              * Format: int64
-             * @description `untraced` is the number of groups of which too few traces were read to tell whether they are echoes.
+             * @description `untraced` is the number of groups of which too few traces were read to tell whether they are propagated errors.
              */
             untraced?: number;
         };
@@ -1645,14 +1645,14 @@ export interface components {
             /** @description `value` is the value that found the traces or, if there are none, the first value that was tried. */
             value: string;
         };
-        /** @description `FindingsChange` is a figure before a finding and during it. */
+        /** @description `FindingsChange` is a figure before an incident and during it. */
         FindingsChange: {
             /** Format: double */
             before: number;
             /** Format: double */
             now: number;
         };
-        /** @description `FindingsCounts` are counted in all traces of a finding's failed or slow calls. Unlike the harm they include such calls that would have happened anyway, and no delays below the bound for a slow call. A figure that could not be counted is absent. */
+        /** @description `FindingsCounts` are counted in all traces of an incident's failed or slow calls. Unlike the impact they include such calls that would have happened anyway, and no delays below the bound for a slow call. A figure that could not be counted is absent. */
         FindingsCounts: {
             /** @description `background` has the same for messages and runs of jobs. */
             background?: components["schemas"]["FindingsCounts"];
@@ -1676,24 +1676,24 @@ export interface components {
         FindingsFinding: {
             /** @description `attributesCompared` is set if the attributes of the affected calls were compared with those of other calls. It is false if spans were unreadable, hidden from the user, or too few. An empty `causes` then says nothing. */
             attributesCompared: boolean;
-            /** @description `baseline` is a time to compare with: before the finding, and without earlier incidents of its services. Findings that release 0.4.0 or older has stored lack it. */
+            /** @description `baseline` is a time to compare with: before the incident, and without earlier incidents of its services. Incidents that release 0.4.0 or older has stored lack it. */
             baseline?: components["schemas"]["FindingsInterval"];
             /**
              * Format: double
-             * @description `measure` says what `before`, `now` and `series` measure: the p50, p95 or p99 duration, the share of "errors" or of a "status", the "rate" of calls a second, the "lag", or the calls "perRequest". A wait is measured at the caller. For a creep, `now` and `calls` cover the last fifth of the period.
+             * @description `measure` says what `before`, `now` and `series` measure: the p50, p95 or p99 duration, the share of "errors" or of a "status", the "rate" of calls a second, the "lag", or the calls "perRequest". A wait is measured at the caller. For a gradual slowdown, `now` and `calls` cover the last fifth of the period.
              */
             before: number;
             /**
              * Format: int64
-             * @description since the finding began
+             * @description since the incident began
              */
             calls: number;
             causes: components["schemas"]["DifferencesCause"][];
             /** @description `counted` is only set for one incident, on request. If its fault has returned, it covers only the latest return. */
             counted?: components["schemas"]["FindingsCounts"];
-            /** @description `operation` is empty if several operations are affected, or if the finding is about the service's calls to `dependency`. It is `<other>` for the rare operations of a service that has too many. */
+            /** @description `operation` is empty if several operations are affected, or if the incident is about the service's calls to `dependency`. It is `<other>` for the rare operations of a service that has too many. */
             dependency: string;
-            /** @description `details` are the sentences of `summary` about the origin, the harm, and the other effects of the incident. */
+            /** @description `details` are the sentences of `summary` about the origin, the impact, and the other effects of the incident. */
             details?: string[];
             /** @description `down` is set if the blamed service sends no spans, or only answers probes. */
             down?: boolean;
@@ -1714,7 +1714,7 @@ export interface components {
             /** @description `incidentId` identifies this one occurrence, and `environment` is that of its spans. */
             incidentId?: string;
             kind: components["schemas"]["FindingsKind"];
-            /** @description `measure` says what `before`, `now` and `series` measure: the p50, p95 or p99 duration, the share of "errors" or of a "status", the "rate" of calls a second, the "lag", or the calls "perRequest". A wait is measured at the caller. For a creep, `now` and `calls` cover the last fifth of the period. */
+            /** @description `measure` says what `before`, `now` and `series` measure: the p50, p95 or p99 duration, the share of "errors" or of a "status", the "rate" of calls a second, the "lag", or the calls "perRequest". A wait is measured at the caller. For a gradual slowdown, `now` and `calls` cover the last fifth of the period. */
             measure: string;
             /** @description `message` is the most common error message of the failed calls. */
             message?: string;
@@ -1722,24 +1722,24 @@ export interface components {
             normal?: components["schemas"]["FindingsExample"];
             /**
              * Format: double
-             * @description `measure` says what `before`, `now` and `series` measure: the p50, p95 or p99 duration, the share of "errors" or of a "status", the "rate" of calls a second, the "lag", or the calls "perRequest". A wait is measured at the caller. For a creep, `now` and `calls` cover the last fifth of the period.
+             * @description `measure` says what `before`, `now` and `series` measure: the p50, p95 or p99 duration, the share of "errors" or of a "status", the "rate" of calls a second, the "lag", or the calls "perRequest". A wait is measured at the caller. For a gradual slowdown, `now` and `calls` cover the last fifth of the period.
              */
             now: number;
             /** @description `only` is set if the change is too small to show in the whole operation. It is the condition for the version, region or pod that `now` and `calls` cover. */
             only?: string;
-            /** @description `operation` is empty if several operations are affected, or if the finding is about the service's calls to `dependency`. It is `<other>` for the rare operations of a service that has too many. */
+            /** @description `operation` is empty if several operations are affected, or if the incident is about the service's calls to `dependency`. It is `<other>` for the rare operations of a service that has too many. */
             operation: string;
             /** @description `origin` is set for slow and failed calls, if it is known. For a wait, `wait` may have the mean time between the two spans of a call. */
             origin?: components["schemas"]["FindingsOrigin"];
-            /** @description `otherEnvironments` are those that the finding affects too, or from which its calls have moved. The spans without an environment have the empty name. */
+            /** @description `otherEnvironments` are those that the incident affects too, or from which its calls have moved. The spans without an environment have the empty name. */
             otherEnvironments?: string[];
             /** @description `peer` is the queue of a `lag`, what a service calls more often, the database of a pool that it waits for, or what one of its versions fails to call. */
             peer?: string;
-            /** @description `query` is the TraceQL for all calls that the finding covers. `selection` is the TraceQL for the affected calls among them. If no attribute has the name of a dependency as its value, they find its calls only in a finding that has causes and examples. */
+            /** @description `query` is the TraceQL for all calls that the incident covers. `selection` is the TraceQL for the affected calls among them. If no attribute has the name of a dependency as its value, they find its calls only in an incident that has causes and examples. */
             query: string;
-            /** @description `query` is the TraceQL for all calls that the finding covers. `selection` is the TraceQL for the affected calls among them. If no attribute has the name of a dependency as its value, they find its calls only in a finding that has causes and examples. */
+            /** @description `query` is the TraceQL for all calls that the incident covers. `selection` is the TraceQL for the affected calls among them. If no attribute has the name of a dependency as its value, they find its calls only in an incident that has causes and examples. */
             selection: string;
-            /** @description `measure` says what `before`, `now` and `series` measure: the p50, p95 or p99 duration, the share of "errors" or of a "status", the "rate" of calls a second, the "lag", or the calls "perRequest". A wait is measured at the caller. For a creep, `now` and `calls` cover the last fifth of the period. */
+            /** @description `measure` says what `before`, `now` and `series` measure: the p50, p95 or p99 duration, the share of "errors" or of a "status", the "rate" of calls a second, the "lag", or the calls "perRequest". A wait is measured at the caller. For a gradual slowdown, `now` and `calls` cover the last fifth of the period. */
             series: components["schemas"]["FindingsSeries"];
             /** @description `service` and `dependency` say where the problem is. The blame is on `dependency` if there is one, and `service` is then its caller. If several callers wait for one callee, `service` is the callee. */
             service: string;
@@ -1748,28 +1748,28 @@ export interface components {
             severity: components["schemas"]["FindingsSeverity"];
             /**
              * Format: int64
-             * @description `since` and `until` are its start and end, to the minute. An ongoing finding has no `until`. A finding in one version ends when that version is rolled back.
+             * @description `since` and `until` are its start and end, to the minute. An ongoing incident has no `until`. An incident in one version ends when that version is rolled back.
              */
             since: number;
             /** @description `statement` is what most of the affected calls to a database or a cache run, without its values. It is empty if their statements are affected alike. */
             statement?: string;
             /** @description `statusCode` is the code of a `status`. */
             statusCode?: string;
-            /** @description `suffering` lists the services that are slower or fail only because of this finding, most affected first. */
+            /** @description `suffering` lists the services that are slower or fail only because of this incident, most affected first. */
             suffering: string[];
             summary: string;
             title: string;
             /**
              * Format: int64
-             * @description `since` and `until` are its start and end, to the minute. An ongoing finding has no `until`. A finding in one version ends when that version is rolled back.
+             * @description `since` and `until` are its start and end, to the minute. An ongoing incident has no `until`. An incident in one version ends when that version is rolled back.
              */
             until?: number;
             /** @description `origin` is set for slow and failed calls, if it is known. For a wait, `wait` may have the mean time between the two spans of a call. */
             wait?: components["schemas"]["FindingsChange"];
         };
-        /** @description `FindingsHarm` is what a finding has cost in its time at the entry points, which are the root spans of traces. The numbers are estimates, and count only what exceeds the baseline. */
+        /** @description `FindingsHarm` is what an incident has cost in its time at the entry points, which are the root spans of traces. The numbers are estimates, and count only what exceeds the baseline. */
         FindingsHarm: {
-            /** @description `background` has the same for messages and runs of jobs, for which no user waits. Only the harm of a finding has it. Any other includes them in its own numbers. */
+            /** @description `background` has the same for messages and runs of jobs, for which no user waits. Only the impact of an incident has it. Any other includes them in its own numbers. */
             background?: components["schemas"]["FindingsHarm"];
             /**
              * Format: double
@@ -1826,7 +1826,7 @@ export interface components {
          */
         FindingsOrigin: "dependency" | "own" | "wait";
         FindingsResponse: {
-            /** @description `findings` is empty if nothing is wrong. It has at most 20 entries, and one for each time that a problem occurred. A finding that goes on after the end of the range is ongoing, with its harm up to then. */
+            /** @description `findings` is empty if nothing is wrong. It has at most 20 entries, and one for each time that a problem occurred. An incident that goes on after the end of the range is ongoing, with its impact up to then. */
             findings: components["schemas"]["FindingsFinding"][];
             /** @description `incomplete` says what is missing from the response, or that it is an estimate, in clauses that are separated by semicolons. */
             incomplete?: string;
@@ -1853,7 +1853,7 @@ export interface components {
             values: (number | null)[];
         };
         /**
-         * @description `FindingsSeverity` says how urgently somebody should look at a finding. It follows from the harm.
+         * @description `FindingsSeverity` says how urgently somebody should look at an incident. It follows from the impact.
          * @enum {string}
          */
         FindingsSeverity: "critical" | "major" | "minor";
@@ -1998,14 +1998,14 @@ export interface components {
              */
             retention: number;
         };
-        /** @description `IncidentsIncident` is a finding over its whole life. Times are milliseconds since the Unix epoch. */
+        /** @description `IncidentsIncident` is a problem over its whole life. Times are milliseconds since the Unix epoch. */
         IncidentsIncident: {
             /**
              * Format: int64
              * @description `notified` is when its alert was opened, if it has one, and `alertEnd` when that was resolved. A successor of a higher severity counts as the same alert.
              */
             alertEnd?: number;
-            /** @description `finding` is the latest form of the finding, unless that was less severe than an earlier form. */
+            /** @description `finding` is the latest form of the incident, unless that was less severe than an earlier form. */
             finding: components["schemas"]["FindingsFinding"];
             /** @description `id` is new for a problem that returns after it was resolved. */
             id: string;
@@ -2027,9 +2027,9 @@ export interface components {
             outcome?: components["schemas"]["IncidentsOutcome"];
             /** @description `next` is the `id` of the incident in which the problem continues, if this one ended because it became worse. `previous` is the same link from the other side. */
             previous?: string;
-            /** @description `reduced` is set if `finding` lacks its details, and says why. The size of a stored finding is limited to 16 KiB. */
+            /** @description `reduced` is set if `finding` lacks its details, and says why. The size of a stored incident is limited to 16 KiB. */
             reduced?: components["schemas"]["IncidentsReason"];
-            /** @description `retracted` is set if the calls that the finding missed have arrived since. Only its `id` then selects the incident. */
+            /** @description `retracted` is set if the calls that were missing have arrived since. Only its `id` then selects the incident. */
             retracted?: boolean;
             /**
              * Format: int64
@@ -2062,7 +2062,7 @@ export interface components {
          */
         IncidentsOutcome: "dismissed" | "displaced" | "expired" | "merged" | "withdrawn" | "worsened";
         /**
-         * @description `IncidentsReason` says why a finding lacks its details.
+         * @description `IncidentsReason` says why an incident lacks its details.
          * @enum {string}
          */
         IncidentsReason: "deletion" | "namespaces" | "size";
@@ -2514,7 +2514,7 @@ export interface components {
             at: number;
             error?: string;
         };
-        /** @description `NotifyMute` holds back the openings of the alerts that meet all its conditions. Times are Unix milliseconds. */
+        /** @description `NotifyMute` holds back the firing notifications of the alerts that meet all its conditions. Times are Unix milliseconds. */
         NotifyMute: {
             /** Format: int64 */
             at: number;
@@ -2522,7 +2522,7 @@ export interface components {
             comment?: string;
             environment?: string;
             id: string;
-            /** @description `name` is the name of a rule or an objective, or ClewFinding. */
+            /** @description `name` is the name of a rule or an SLO, or ClewFinding. */
             name?: string;
             service?: string;
             severity?: string;
@@ -2537,7 +2537,7 @@ export interface components {
             environment?: string;
             /** @description `for` is a duration of up to 30d, such as 2h. */
             for: string;
-            /** @description `name` is the name of a rule or an objective, or ClewFinding. */
+            /** @description `name` is the name of a rule or an SLO, or ClewFinding. */
             name?: string;
             service?: string;
             severity?: string;
@@ -2546,13 +2546,13 @@ export interface components {
             lastAttempt?: components["schemas"]["NotifyAttempt"];
             /**
              * Format: int64
-             * @description `pending` counts the alerts with a message that is due, and `muted` those whose opening is held back.
+             * @description `pending` counts the alerts with a message that is due, and `muted` those whose firing notification is held back.
              */
             muted: number;
             name: string;
             /**
              * Format: int64
-             * @description `pending` counts the alerts with a message that is due, and `muted` those whose opening is held back.
+             * @description `pending` counts the alerts with a message that is due, and `muted` those whose firing notification is held back.
              */
             pending: number;
             /** @enum {string} */
@@ -2637,7 +2637,7 @@ export interface components {
          * @enum {string}
          */
         RetentionKind: "default" | "rollups" | "rule" | "unjudged";
-        /** @description `ReviewRequest` acknowledges an incident, or dismisses it as no problem. */
+        /** @description `ReviewRequest` acknowledges an incident, or dismisses it. */
         ReviewRequest: {
             status: components["schemas"]["IncidentsStatus"];
         };
@@ -2655,16 +2655,16 @@ export interface components {
             state: string;
             value: string;
         };
-        /** @description `RulerChart` has the values of an alerting rule or an objective over time. */
+        /** @description `RulerChart` has the values of an alerting rule or an SLO over time. */
         RulerChart: {
-            /** @description `budgetLeft` is the share of the error budget of an objective's current window that was left after each step. */
+            /** @description `budgetLeft` is the share of the error budget of an SLO's current window that was left after each step. */
             budgetLeft?: number[];
             /**
              * Format: int64
              * @description `omittedSeries` is the number of further series.
              */
             omittedSeries?: number;
-            /** @description `series` are the values of an alerting rule before its comparison, those closest to firing first. For an objective there is one, the share of good calls in each step. */
+            /** @description `series` are the values of an alerting rule before its comparison, those closest to firing first. For an SLO there is one, the share of good calls in each step. */
             series: components["schemas"]["RulerChartSeries"][];
             /**
              * Format: int64
@@ -2678,7 +2678,7 @@ export interface components {
             step: number;
             /**
              * Format: double
-             * @description `threshold` is the target of an objective, or the number with which a rule's query ends its comparison.
+             * @description `threshold` is the target of an SLO, or the number with which a rule's query ends its comparison.
              */
             threshold?: number;
             warnings?: string[];
@@ -2690,7 +2690,7 @@ export interface components {
             /** @description `values` has null for a point without a value. */
             values: (number | null)[];
         };
-        /** @description `RulerEntry` is an alerting rule or an objective. */
+        /** @description `RulerEntry` is an alerting rule or an SLO. */
         RulerEntry: {
             /** @description `alerts` are pending or firing, and `history` has the resolved ones, newest first. */
             alerts: components["schemas"]["RulerEpisode"][];
@@ -2731,7 +2731,7 @@ export interface components {
             operation?: string;
             /** Format: int64 */
             resolvedAt?: number;
-            /** @description `rule` is the name of its rule or objective. */
+            /** @description `rule` is the name of its rule or SLO. */
             rule: string;
             /** @description the parameters of the search page */
             search?: string;
@@ -2775,7 +2775,7 @@ export interface components {
             alerts: components["schemas"]["RulerAlert"][];
             /**
              * Format: double
-             * @description `budgetLeft` is 1 if all of the error budget remains, and below 0 if the objective is missed. It is absent before the first evaluation.
+             * @description `budgetLeft` is 1 if all of the error budget remains, and below 0 if the SLO is missed. It is absent before the first evaluation.
              */
             budgetLeft?: number;
             environment?: string;
@@ -2826,12 +2826,12 @@ export interface components {
         RulerPreview: {
             /**
              * Format: double
-             * @description `calls` and `badCalls` are the totals of an objective.
+             * @description `calls` and `badCalls` are the totals of an SLO.
              */
             badCalls?: number;
             /**
              * Format: double
-             * @description `calls` and `badCalls` are the totals of an objective.
+             * @description `calls` and `badCalls` are the totals of an SLO.
              */
             calls?: number;
             /**
@@ -2853,14 +2853,14 @@ export interface components {
             start: number;
             /**
              * Format: int64
-             * @description Each point of the chart covers `step` milliseconds. For an alert, `values` has its highest value, or with < the lowest. For an objective it has the highest share of bad calls in 5 minutes.
+             * @description Each point of the chart covers `step` milliseconds. For an alert, `values` has its highest value, or with < the lowest. For an SLO it has the highest share of bad calls in 5 minutes.
              */
             step: number;
-            /** @description Each point of the chart covers `step` milliseconds. For an alert, `values` has its highest value, or with < the lowest. For an objective it has the highest share of bad calls in 5 minutes. */
+            /** @description Each point of the chart covers `step` milliseconds. For an alert, `values` has its highest value, or with < the lowest. For an SLO it has the highest share of bad calls in 5 minutes. */
             values: (number | null)[];
             warnings?: string[];
         };
-        /** @description `RulerWindow` describes the calls in a window that ends where all of the objective's windows end. */
+        /** @description `RulerWindow` describes the calls in a window that ends where all of the SLO's windows end. */
         RulerWindow: {
             /** Format: double */
             burnRate: number;
@@ -3491,7 +3491,7 @@ export interface components {
             /** @description `window` is the time range of a TraceQL query, a minute by default, and also its evaluation interval. PromQL has none, and is evaluated every minute. `window` and `for` are whole minutes, up to 1d. */
             window?: string;
         };
-        /** @description `StoredObjective` has the settings of an objective. They mean the same as in a rule file. */
+        /** @description `StoredObjective` has the settings of an SLO. They mean the same as in a rule file. */
         StoredObjective: {
             fasterThan?: string;
             ignoreErrors?: boolean;
@@ -3508,7 +3508,7 @@ export interface components {
             target: number;
             window?: string;
         };
-        /** @description `StoredRule` is a stored alert or objective. All of its texts are plain text, never templates. */
+        /** @description `StoredRule` is a stored alert or SLO. All of its texts are plain text, never templates. */
         StoredRule: {
             /** @description Exactly one of `alert` and `objective` is set. */
             alert?: components["schemas"]["StoredAlert"];
@@ -3536,7 +3536,7 @@ export interface components {
             objective?: components["schemas"]["StoredObjective"];
             /** @description `readsEnvironments` is set if the query named the environment of spans when it was saved. Its text alone does not show that, because a tenant may have an attribute as the label environment. */
             readsEnvironments?: boolean;
-            /** @description `requests` has an objective, or an alert in PromQL, count requests as the pages do. Otherwise it counts spans. */
+            /** @description `requests` has an SLO, or an alert in PromQL, count requests as the pages do. Otherwise it counts spans. */
             requests?: boolean;
             /**
              * Format: int64
@@ -5043,9 +5043,9 @@ export interface operations {
     listFindings: {
         parameters: {
             query?: {
-                /** @description Selects the findings of one service, and findings elsewhere that affect it. */
+                /** @description Selects the incidents of one service, and incidents elsewhere that affect it. */
                 service?: string;
-                /** @description Where findings are not recorded, `false` is faster, but returns no causes, examples or harm. There it also misses status codes and problems in only one version, region or pod, and it sees waits only where callers have client spans. */
+                /** @description In gaps of the incident history, `false` is faster, but returns no causes, examples or impact. There it also misses status codes and problems in only one version, region or pod, and it sees waits only where callers have client spans. */
                 causes?: boolean;
                 /** @description The start of the time range, by default an hour before `end`. */
                 start?: components["schemas"]["Time"];
@@ -5127,11 +5127,11 @@ export interface operations {
                 service?: string;
                 /** @description Selects one environment. `<none>` selects the spans that have none. */
                 environment?: string;
-                /** @description With `start`, also detects the incidents in the gaps of the record, such as imported or late spans. That can take seconds. */
+                /** @description With `start`, also detects the incidents in the gaps of the incident history, such as imported or late spans. That can take seconds. */
                 examine?: boolean;
-                /** @description Selects one incident, whatever its time, and also one that is not stored. It is a finding's `incidentId`, and the `incident` label of the alert. */
+                /** @description Selects one incident, whatever its time, and also one that is not stored. It is the `incidentId` in `findings`, and the `incident` label of the alert. */
                 id?: string;
-                /** @description With `id`, adds `counted` to the finding, where its traces allow exact counts of requests. */
+                /** @description With `id`, adds `counted` to `finding`, where its traces allow exact counts of requests. */
                 count?: boolean;
                 /** @description The number of incidents. */
                 limit?: number;
@@ -5790,7 +5790,7 @@ export interface operations {
     getRuleChart: {
         parameters: {
             query: {
-                /** @description The name of the rule or the objective. */
+                /** @description The name of the rule or the SLO. */
                 name: string;
                 /** @description Selects the rule that has this query, because rule files may repeat a name. */
                 query?: string;
@@ -5815,7 +5815,7 @@ export interface operations {
                     "application/json": components["schemas"]["RulerChart"];
                 };
             };
-            /** @description No such rule or objective is evaluated. */
+            /** @description No such rule or SLO is evaluated. */
             404: {
                 headers: {
                     [name: string]: unknown;
