@@ -125,7 +125,8 @@ func TestObjectiveBurns(t *testing.T) {
 		if got, want := fmt.Sprint(a.Labels), "map[alertname:ErrorBudgetBurningFast objective:shop service:shop severity:critical team:web]"; got != want {
 			t.Errorf("got %s, want %s", got, want)
 		}
-		if got, want := a.Annotations["description"], "24 of 144 calls in the last 1h were bad (24 failed, 0 slow), and 24 of 34 in the last 5m. The SLO is 99% good calls in 30d; 60% of its error budget is left."; got != want {
+		const want = "24 of 144 calls in the last 1h were bad (24 failed, 0 slow), and 24 of 34 in the last 5m. The SLO is 99% good calls in 30d; 60% of its error budget is left."
+		if got := a.Annotations["description"]; got != want {
 			t.Errorf("got %s", got)
 		}
 		if link, _ := url.QueryUnescape(a.GeneratorURL); link != `http://ui/single-tenant/search?end=946684980000000&service=shop&start=946681380000000&tags={"error":"true","span.kind":"server"}` {
