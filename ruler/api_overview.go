@@ -3,6 +3,7 @@ package ruler
 import (
 	"cmp"
 	"context"
+	"math"
 	"net/http"
 	"net/url"
 	"slices"
@@ -78,6 +79,24 @@ type episodeJSON struct {
 	Search      string   `json:"search,omitempty"` // the parameters of the search page
 	// Erased is set if a deletion has removed its labels.
 	Erased bool `json:"erased,omitempty"`
+	// Measured is set for an active alert of a stored rule that has no description of its own.
+	Measured *measuredJSON `json:"measured,omitempty"`
+}
+
+// measuredJSON is the latest value of an alert, with the condition that it meets.
+type measuredJSON struct {
+	Value     float64 `json:"value"`
+	Op        string  `json:"op"`
+	Threshold float64 `json:"threshold"`
+	Unit      string  `json:"unit,omitempty" enum:"ratio,seconds,rate"`
+}
+
+// measuredBy returns nil unless the description of the rule's alerts only states their value. rule may be nil.
+func measuredBy(rule *stored.Rule, value float64) *measuredJSON {
+	if rule == nil || rule.Alert == nil || rule.Annotations["description"] != "" || math.IsInf(value, 0) || math.IsNaN(value) {
+		return nil
+	}
+	return &measuredJSON{Value: value, Op: rule.Alert.Op, Threshold: *rule.Alert.Threshold, Unit: rule.Alert.Unit}
 }
 
 func episodeOf(rule, state string, labels map[string]string, search string) episodeJSON {
@@ -109,7 +128,10 @@ func (v *view) addState(e *entryJSON, key string) {
 		e.Warnings = append(slices.Clip(e.Warnings), promeval.UnweightedWarning)
 	}
 	for _, a := range rs.Alerts {
-		e.Alerts, e.State = append(e.Alerts, a.episode(e.Name)), worse(e.State, a.state())
+		episode := a.episode(e.Name)
+		episode.Measured = measuredBy(e.Stored, a.Value)
+		e.Alerts = append(e.Alerts, episode)
+		e.State = worse(e.State, a.state())
 	}
 	for _, a := range rs.Failing {
 		if a.firing() && !v.limited {
@@ -168,8 +190,8 @@ func (v *view) entries() []*entryJSON {
 		if rule.For > 0 {
 			e.For = model.Duration(rule.For).String()
 		}
-		v.addState(e, rule.Key)
 		add(e, rule, rule.Place)
+		v.addState(e, rule.Key)
 	}
 	for _, o := range v.objectives() {
 		shown := v.objective(o)

@@ -60,6 +60,24 @@ func (g *group) naming() naming {
 	return n
 }
 
+// route returns the episode of the one route that suffers from a group's one inner operation, or nil.
+func (g *group) route() (route *episode) {
+	lead := g.lead()
+	if lead.isEntry() || lead.isCount() || lead.operation == "" || lead.blamesCaller() || lead.blamed().Name != "" || len(g.measured()) != 1 {
+		return nil
+	}
+	for _, e := range g.episodes() {
+		if e.service != lead.service || !e.isEntry() || e.wrapper || e.what() != lead.what() || e.operation == "" {
+			continue
+		}
+		if e.operation == lead.operation || e.operation == rollups.OtherOperations || route != nil && route.operation != e.operation {
+			return nil
+		}
+		route = e
+	}
+	return route
+}
+
 // nameOf returns the words for the calls of some episodes of one service and place.
 func (fl *fleet) nameOf(episodes ...*episode) naming {
 	lead := episodes[0]

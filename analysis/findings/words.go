@@ -27,7 +27,23 @@ func dependencyLabel(n rollups.Node) string {
 	return traffic.Service{Name: n.Name, Namespace: n.Namespace}.String()
 }
 
-func title(f *Finding) string { return headline(f, f.group.naming()) }
+// title names the route that people know. If the figures are those of a span within it, it says so.
+func title(f *Finding) string {
+	g := f.group
+	n := g.naming()
+	route := g.route()
+	if route == nil {
+		return headline(f, n)
+	}
+	lead := g.lead()
+	requests := g.fleet.sumOf(route.points, lead.inBaseline).Calls
+	if f.Kind == Errors && !g.fleet.areAll(g.measured(), requests) { // the share is not one of the route's calls
+		n.who = fmt.Sprintf("%s (%s, in %s)", dependencyLabel(lead.node()), route.operation, operationWords(lead.operation))
+		return headline(f, n)
+	}
+	n.who = fmt.Sprintf("%s (%s)", dependencyLabel(lead.node()), route.operation)
+	return headline(f, n) + " in " + operationWords(lead.operation)
+}
 
 // tense returns the first word while a finding is ongoing, and the second once it is over.
 func (f *Finding) tense(ongoing, over string) string {
@@ -87,9 +103,9 @@ func headline(f *Finding, n naming) string {
 	case f.Kind == Calls:
 		return fmt.Sprintf("%s %s %s %s as often for each request", who, f.tense("calls", "called"), cmp.Or(f.Peer, lead.operation), times(f.Now/f.Before))
 	case f.Wait != nil:
-		return fmt.Sprintf("Calls%s to %s %s %s longer on the way", n.from(), who, f.tense("wait", "waited"), roughDuration(f.Wait.Now-f.Wait.Before))
+		return fmt.Sprintf("Calls%s to %s %s %s more network or queue time", n.from(), who, f.tense("have", "had"), roughDuration(f.Wait.Now-f.Wait.Before))
 	case f.Origin == Wait:
-		return fmt.Sprintf("Calls%s to %s %s delayed on the way", n.from(), who, f.tense("are", "were"))
+		return fmt.Sprintf("Calls%s to %s %s more network or queue time", n.from(), who, f.tense("have", "had"))
 	case f.Before == 0 || f.Now < 1.15*f.Before:
 		return fmt.Sprintf("%s %s slower at times%s%s", who, is, n.forCaller(), where)
 	}

@@ -27,11 +27,11 @@ func TestTitleNamesWhatWasMeasured(t *testing.T) {
 	}
 	// A title's factor is an estimate, so titles are compared without it.
 	for want, root := range map[string]func(broken bool, i int) *step{
-		"100 % of the calls to web (handle /ask) fail":         func(broken bool, i int) *step { return route(i, 5, broken && i%5 == 0) },
-		"100 % of the calls to web (2 of its operations) fail": func(broken bool, i int) *step { return route(i, 5, broken && i%5 < 2) },
-		"100 % of the calls to web fail":                       func(broken bool, i int) *step { return route(i, 5, broken) },
-		"web (handle /ask) is * times slower":                  func(broken bool, i int) *step { return route(i, pick(broken && i%5 == 0, 500.0, 5), false) },
-		"web is * times slower at the p95":                     func(broken bool, i int) *step { return server("web", pick(broken && i%5 == 0, 500.0, 5)) },
+		"100 % of the calls to web (GET /ask) fail in handle /ask": func(broken bool, i int) *step { return route(i, 5, broken && i%5 == 0) },
+		"100 % of the calls to web (2 of its operations) fail":     func(broken bool, i int) *step { return route(i, 5, broken && i%5 < 2) },
+		"100 % of the calls to web fail":                           func(broken bool, i int) *step { return route(i, 5, broken) },
+		"web (GET /ask) is * times slower in handle /ask":          func(broken bool, i int) *step { return route(i, pick(broken && i%5 == 0, 500.0, 5), false) },
+		"web is * times slower at the p95":                         func(broken bool, i int) *step { return server("web", pick(broken && i%5 == 0, 500.0, 5)) },
 		"100 % of the calls from cart to pg fail": func(broken bool, i int) *step {
 			return server(pick(i%5 == 0, "cart", "stock"), 5, query(3).failing(broken && i%5 == 0, "denied")).passing()
 		},

@@ -78,7 +78,7 @@ func (all *requests) judge() []Reason {
 		say: func(o outcome) string {
 			return "a typical request makes " + count(o.now) + ", against " + count(o.before)
 		},
-		limit: "that requests make twice as many calls",
+		limit: "twice the calls per request",
 	}.judge(operations, nil)
 	if verdictOf(reasons) != Fail {
 		reasons = append(reasons, measure{

@@ -202,7 +202,7 @@ func TestCheck(t *testing.T) {
 		request    func(*Request)
 		want, says string
 	}{
-		"no change":    {fill: replace(healthy, healthy), want: "pass against 1", says: "rules out 5 more failures in 100 calls"},
+		"no change":    {fill: replace(healthy, healthy), want: "pass against 1", says: "Within the limit (+5 points of errors)"},
 		"slower":       {fill: replace(healthy, slow), want: "fail of latency against 1", says: "a typical call takes 100 ms, against 25 ms"},
 		"more errors":  {fill: replace(throwing(50, "Timeout"), throwing(2, "Timeout")), want: "fail of errors against 1", says: "In “GET /cart”, 100 % of the calls fail, against 4 %"},
 		"no calls":     {fill: func(s *site) { s.serve("1", 0, 20, 50, healthy) }, want: "unknown of data", says: "no spans whose service.version is “2”"},

@@ -94,9 +94,9 @@ func (m measure) judge(operations, apart []*operation) (reasons []Reason) {
 		return nil
 	case !whole.ruledOut || !m.test(partsOf(baselinesMix, operations...), false).ruledOut:
 		// The version will get the baseline's calls, so it must have served enough of each sort.
-		return []Reason{{Verdict: Unknown, Of: m.of, Text: "More calls are needed to rule out " + m.limit + "."}}
+		return []Reason{{Verdict: Unknown, Of: m.of, Text: "More calls are needed to show that it is within the limit (" + m.limit + ")."}}
 	}
-	return []Reason{{Verdict: Pass, Of: m.of, Text: "Over all operations, " + m.say(whole) + ". That rules out " + m.limit + "."}}
+	return []Reason{{Verdict: Pass, Of: m.of, Text: "Over all operations, " + m.say(whole) + ". Within the limit (" + m.limit + ")."}}
 }
 
 // worse returns the reason for a worsening. clearest is the operation that shows it best.
@@ -130,7 +130,7 @@ func (all *comparison) judgeFailures() []Reason {
 		of:    "errors",
 		test:  func(parts []part, _ bool) outcome { return test.run(parts) },
 		say:   func(o outcome) string { return percent(o.now) + " of the calls fail, against " + percent(o.before) },
-		limit: "5 more failures in 100 calls",
+		limit: "+5 points of errors",
 		where: func(*operation) string { return spans.Failed },
 	}.judge(all.shared, added)
 }
@@ -151,7 +151,7 @@ func (all *comparison) judgeLatency() []Reason {
 		say: func(o outcome) string {
 			return "a typical call takes " + duration(o.now) + ", against " + duration(o.before)
 		},
-		limit: "that calls take twice as long",
+		limit: "twice the duration",
 		where: longer(func(o *operation) float64 { return leastFactor * o.total.before.quantile(.5) }),
 	}.judge(all.shared, nil)
 	if verdictOf(typical) == Fail {
@@ -163,7 +163,7 @@ func (all *comparison) judgeLatency() []Reason {
 		say: func(o outcome) string {
 			return percent(o.now) + " of the calls take over twice the baseline's p95, against " + percent(o.before)
 		},
-		limit: "5 more slow calls in 100",
+		limit: "+5 points of slow calls",
 		where: longer(func(o *operation) float64 { return o.tail(operationSlack) }),
 	}.judge(all.shared, nil)...)
 }

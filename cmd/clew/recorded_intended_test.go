@@ -48,6 +48,10 @@ var intendedDifferences = []intendedDifference{
 		releases: "1f598f6c", request: `^GET /api/clew/usage`, what: `added \.body\.savings\[\d\]\.(negligible|neededFor)|changed \.body\.savings\[2\]\.effect`,
 		reason: "Advice says whether it saves anything, and what Clew's pages would lose.",
 	},
+	{
+		releases: "5d311dea", request: `^GET /api/clew/check |^MCP check-release`, what: `changed \S*\.reasons\[\w+\]\.text`,
+		values: `rules? out .* to .*ithin the limit`, reason: "A reason names its limit in plainer words.",
+	},
 
 	// Terms.
 	{

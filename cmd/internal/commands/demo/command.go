@@ -34,6 +34,7 @@ func NewCommand(serve Serve) *cobra.Command {
 		Long: `Run Clew with the last three hours of a simulated shop, and keep its traffic
 flowing until Ctrl-C. The shop has an incident that has ended, one that goes on,
 a bad release, an agent, log records, and the environments production and staging.
+Its alerts go to a receiver inside the demo, which discards them.
 
 The demo never touches real data. It reads no configuration file, and ignores
 CLEW_DATA_DIR. It keeps a day of spans in a temporary folder of its own, and
@@ -75,6 +76,13 @@ func (d *demo) run(ctx context.Context) (err error) {
 	if err != nil || ctx.Err() != nil {
 		return err
 	}
+	c.Ruler.ReceiversFile = dir.receivers()
+	c.Limits.Findings.Notify = true
+	receiver, err := startReceiver(c.Ruler.ReceiversFile)
+	if err != nil {
+		return err
+	}
+	defer receiver.Close()
 	return d.show(ctx, *c, s)
 }
 

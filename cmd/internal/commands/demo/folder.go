@@ -46,6 +46,9 @@ func newFolder() (*folder, error) {
 // data is the data directory.
 func (f *folder) data() string { return filepath.Join(f.path, "data") }
 
+// receivers is the file of receivers.
+func (f *folder) receivers() string { return filepath.Join(f.path, "receivers.yaml") }
+
 // remove deletes the marker last, so that the next demo finishes a removal that was cut short.
 func (f *folder) remove() error {
 	return errors.Join(os.RemoveAll(f.data()), os.RemoveAll(f.path), f.lock.Close())
