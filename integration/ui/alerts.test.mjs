@@ -82,7 +82,7 @@ async function logIn(user) {
   await page.getByLabel('Name').fill(user);
   await page.getByLabel('Password').fill('open sesame');
   await page.keyboard.press('Enter');
-  await page.getByRole('heading', { name: 'Alerts and objectives' }).waitFor();
+  await page.getByRole('heading', { name: 'Alerts and SLOs' }).waitFor();
 }
 
 /** With PICTURES, saves the page in both themes and on a phone. */
@@ -110,7 +110,7 @@ test('an alert is created from a chart in three steps, and fires on the start pa
   await page.getByLabel('Threshold').fill('many');
   await page.getByText('Enter a number').waitFor();
   await page.getByLabel('Threshold').fill('20,5 %');
-  await page.getByLabel('And stays so for').selectOption('Fire at once');
+  await page.getByLabel('For', { exact: true }).selectOption('Fire at once');
   await verdict(/would have fired 2 times, for [34]\d min/);
   assert.deepEqual(await axe(page), []);
   await picture('when');
@@ -155,7 +155,7 @@ test('an objective is created from an operation', async () => {
   await go('service', { name: service, operation, kind: 'server' });
   await link('Alerts', page.getByRole('navigation', { name: 'Views' })).click();
   await row(name).waitFor();
-  await link('Create objective').click();
+  await link('Create SLO').click();
   await button('Next').click();
   await page.getByText(/^Proposed: 8[05] %, because 8[5-7][.\d]* % of 5\d\d recent calls were good/).waitFor();
   assert.match(await page.getByLabel('Good calls').inputValue(), /^8[05]$/);
@@ -207,7 +207,7 @@ test('other users see alerts, but cannot change them', async () => {
   await go('alert', { service });
   await page.getByText('that takes the permissions read and alert').waitFor();
   await logIn('cat');
-  await page.getByText('There are no alerts or objectives yet').waitFor();
+  await page.getByText('There are no alerts or SLOs yet').waitFor();
   await go('alert', { service });
   await page.getByText('namespace-restricted users cannot create, preview or change rules').waitFor();
 });
@@ -281,11 +281,11 @@ test('rules take the selected environment, and warn about a name without calls',
 
   await go('service', { name: 'cart', environment: 'prod' });
   await link('Create alert: Errors over time').click();
-  const environment = page.getByLabel('Count the spans of');
+  const environment = page.getByRole('main').getByLabel('Environment', { exact: true });
   assert.equal(await environment.inputValue(), 'prod');
   await picture('environment');
   await button('Next').click();
-  await page.getByLabel('And stays so for').selectOption('Fire at once');
+  await page.getByLabel('For', { exact: true }).selectOption('Fire at once');
   await verdict('would not have fired');
   await button('Back').click();
   await environment.selectOption('staging');

@@ -52,7 +52,7 @@ async function inspect(name) {
 /** The pages that show no count of spans in a time range. */
 const withoutCounts = {
   '/search': 'lists traces', '/traces': 'is where counts lead', '/trace/:id': 'counts only within its trace', '/compare': 'shows two traces', '/upload': 'shows files',
-  '/archive': 'lists traces', '/findings': 'lists incidents', '/alerts': 'lists rules', '/alert': 'is a form',
+  '/archive': 'lists traces', '/incidents': 'lists incidents', '/findings': 'lists incidents', '/alerts': 'lists rules', '/alert': 'is a form',
 };
 
 async function pagesWithCounts() {
@@ -298,7 +298,7 @@ describe('five questions take at most three steps from the start page', () => {
   });
 
   test('what happened last night?', async () => {
-    await steps(() => page.getByLabel('Time range').selectOption('Last 12 hours'), follow(/pg-reviews/, region('Time line')));
+    await steps(follow('Incidents', page.getByRole('navigation', { name: 'Main' })), follow(/pg-reviews/, page.locator('.past')));
     assert.match(await words(region('Summary')), /^Ended/);
     const numbers = await words(region('Numbers'));
     // For 20 minutes, nine in ten of these calls failed.

@@ -1,4 +1,4 @@
-// The time line of the start page and the page of an incident, behind the gateway.
+// The list of incidents and the page of an incident, behind the gateway.
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -62,7 +62,8 @@ after(async () => {
 
 const button = (name) => page.getByRole('button', { name, exact: true });
 const panel = (name) => page.getByRole('region', { name, exact: true });
-const row = (f) => panel('Time line').getByRole('listitem').filter({ has: page.locator(`a[href*="/incident/${f.incidentId}"]`) });
+const row = (f) => page.locator('.past').getByRole('listitem').filter({ has: page.locator(`a[href*="/incident/${f.incidentId}"]`) });
+const openList = () => page.getByRole('navigation', { name: 'Main' }).getByRole('link', { name: 'Incidents' }).click();
 const card = (f) => panel('Incidents').locator(`h2 a[href*="/incident/${f.incidentId}"]`);
 
 async function logIn(user, path) {
@@ -81,32 +82,16 @@ async function inspect(what) {
   assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), 'the page scrolls sideways');
 }
 
-test('the start page shows when each incident happened', async () => {
+test('the Incidents tab shows when each incident happened', async () => {
   await logIn('ann', start);
   await card(outage).waitFor();
+  await openList();
   await row(outage).getByText(/\d\d:\d\d for 1\d min/).waitFor();
   const [track, bar] = [await row(outage).locator('.incident-track').boundingBox(), await row(outage).locator('i').boundingBox()];
   const minutes = [bar.x - track.x, bar.width].map((px) => 60 * px / track.width);
   assert.ok(Math.abs(minutes[0] - 28) < 3 && Math.abs(minutes[1] - 12) < 3, `${minutes}`);
-  await inspect('start');
-});
-
-test('the time line shows the six most harmful incidents, and all on request', async () => {
-  await page.route('**/api/clew/findings?*', async (route) => {
-    const answer = await (await route.fetch()).json();
-    answer.findings = Array.from({ length: 8 }, (_, k) => ({ ...outage, id: `id${k}`, incidentId: `copy${k}`, since: outage.since - k * 60e3 }));
-    await route.fulfill({ json: answer });
-  });
-  await page.reload();
-  await row({ incidentId: 'copy5' }).waitFor();
-  assert.equal(await panel('Time line').getByRole('listitem').count(), 6);
-  await panel('Time line').getByRole('button', { name: /^Show all/ }).click();
-  await page.reload(); // the choice is in the address
-  await row({ incidentId: 'copy7' }).waitFor();
-  await panel('Time line').getByRole('button', { expanded: true }).click();
-  await row({ incidentId: 'copy7' }).waitFor({ state: 'detached' });
-  await page.unrouteAll({ behavior: 'ignoreErrors' }); // removing the route releases a request that its handler still holds
-  await page.reload();
+  await inspect('list');
+  await page.goBack();
 });
 
 test('a card leads to the deployment, the alerts and the difference from before', async () => {
@@ -160,14 +145,15 @@ test('marks are set with the keyboard, and others see them', async () => {
   await panel('Timeline').getByText('Acknowledged by ann').waitFor();
   await page.keyboard.press('Tab');
   await page.keyboard.press('Space');
-  await panel('Summary').getByText('Marked as no problem by ann').waitFor();
+  await panel('Summary').getByText('Dismissed by ann').waitFor();
 
   await logIn('bob', start);
-  await row(outage).getByText('Marked as no problem by ann').waitFor();
   await card(release).waitFor();
   assert.equal(await card(outage).count(), 0);
+  await openList();
+  await row(outage).getByText('Dismissed by ann').waitFor();
   await row(outage).getByRole('link').click();
-  await page.getByText(/You cannot mark this incident: no role allows "bob"/).waitFor();
+  await page.getByText(/You cannot review this incident: no role allows "bob"/).waitFor();
   assert.equal(await page.evaluate(async (url) => (await fetch(url, { method: 'DELETE' })).status, `${app}/api/clew/incidents/${outage.incidentId}/review`), 403);
   assert.match(complaints.splice(0).join(), /^console: [^,]*status of 403[^,]*$/);
 
@@ -181,8 +167,8 @@ test('a mark is undone, on a phone in the dark', async () => {
   await logIn('ann', `/incident/${outage.incidentId}`);
   await panel('What is different?').waitFor();
   await inspect('phone');
-  await page.getByRole('button', { name: 'No problem', pressed: true }).click();
-  await page.getByRole('button', { name: 'No problem', pressed: false }).waitFor();
+  await page.getByRole('button', { name: 'Dismiss', pressed: true }).click();
+  await page.getByRole('button', { name: 'Dismiss', pressed: false }).waitFor();
   await page.goto(app + start);
   await card(outage).waitFor();
   await inspect('phone-start');

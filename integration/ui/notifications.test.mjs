@@ -90,7 +90,13 @@ test('a mute holds an alert back', async () => {
   await button('Mute', panel()).click();
   const dialog = page.getByRole('dialog');
   await dialog.getByLabel('Duration').selectOption('4 hours');
-  await dialog.getByLabel('Service').fill('<b>cart');
+  await button('Mute', dialog).click();
+  await dialog.getByRole('checkbox', { name: 'This selects every alert' }).check();
+  await dialog.getByLabel('Service', { exact: true }).fill('<b>cart');
+  const anyway = dialog.getByRole('checkbox', { name: 'No known service matches “<b>cart”' });
+  await anyway.waitFor();
+  await button('Mute', dialog).click();
+  await anyway.check();
   await dialog.getByLabel('Reason').fill('Moving the database');
   await picture('dialog');
   assert.deepEqual(await axe(page), []);
@@ -101,6 +107,9 @@ test('a mute holds an alert back', async () => {
     assert.equal((await fetch(`${clew.ui}/api/clew/rules`, { method: 'POST', headers: { 'X-Scope-OrgID': 'shop' }, body })).status, 200);
   }
   await row('team').getByText(/last delivered.*1 alert muted/).waitFor();
+  assert.equal(await button('Unmute', panel()).count(), 1); // neither attempt without the tick has made a mute
+  await page.getByRole('article', { name: 'Held' }).getByText('Muted until').first().waitFor();
+  assert.doesNotMatch(await page.getByRole('article', { name: 'Sent' }).innerText(), /Muted/);
   await row('old').getByText('Failing').waitFor();
   assert.deepEqual(messages.splice(0), ['Firing: Sent in pay']);
   await picture('page');

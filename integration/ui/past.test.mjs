@@ -38,24 +38,12 @@ async function open(t, path, options) {
 
 test('a card names a range or a customer, and "What is different?" shows the range', async (t) => {
   const page = await open(t, '/services');
-  const card = page.locator('.finding', { hasText: /of the failed calls.* have document.pages >= 6\d/ });
-  await page.getByText(/of the failed calls.* have customer.id c-001/).waitFor();
+  const card = page.locator('.finding', { hasText: /document.pages >= 6\d.* of failed calls/ });
+  await page.getByText(/customer.id c-001: .* of failed calls/).waitFor();
   await card.getByRole('heading').getByRole('link').click();
   await page.getByRole('link', { name: 'What is different?' }).click();
   await page.getByRole('button', { name: /^Only document.pages >= 6\d/ }).click();
   assert.match(new URL(page.url()).searchParams.get('q'), /span.document.pages >= 6\d/);
-});
-
-test('a card claims that no attribute explains it only if they were compared', async (t) => {
-  const page = await open(t, '/search');
-  await page.route('**/api/clew/findings?*', async (route) => {
-    const answer = await (await route.fetch()).json();
-    answer.findings = answer.findings.slice(0, 2).map((f, i) => ({ ...f, title: `card ${i}`, causes: [], attributesCompared: i === 0 && route.request().url().includes('causes=true') }));
-    await route.fulfill({ json: answer });
-  });
-  await page.goto(`${clew.ui}/services`);
-  await page.locator('.finding', { hasText: 'card 0' }).getByText('No attribute explains the failed calls.').waitFor();
-  assert.doesNotMatch(await page.locator('.finding', { hasText: 'card 1' }).innerText(), /attribute|Looking/);
 });
 
 test('what incidents lack is a warning by its kind, also if none are listed', async (t) => {
@@ -82,7 +70,7 @@ test('past incidents are listed by day, and the link of an alert opens one', asy
     return incidents.find((i) => i.until && i.finding.service === 'accounts' && i.finding.causes.length);
   });
   const page = await open(t, '/services');
-  await page.getByRole('link', { name: 'Past incidents' }).click();
+  await page.getByRole('link', { name: 'Incidents', exact: true }).click();
   const entry = page.locator('.past').getByRole('listitem').filter({ has: page.locator(`a[href*="${basePath}/incident/${past.id}"]`) });
   await entry.getByText(/\d\d:\d\d for \d+ min/).waitFor();
   assert.deepEqual(await axe(page), []);
@@ -106,9 +94,9 @@ test('past incidents are listed by day, and the link of an alert opens one', asy
   await page.getByLabel('Time range').getByText('2020-01-07 00:00 to 2020-01-08 00:00').waitFor({ state: 'attached' });
 
   await page.goto(`${clew.ui}${basePath}/findings?id=${past.id}`); // as release 0.3.0 has sent it
-  await page.getByText(/of the failed calls.* have customer.id c-001/).waitFor();
+  await page.getByText(/customer.id c-001: .* of failed calls/).waitFor();
   assert.equal(new URL(page.url()).pathname, `${basePath}/incident/${past.id}`);
-  await page.getByRole('region', { name: 'Timeline' }).getByText('Clew noticed it').waitFor();
-  await page.getByRole('link', { name: 'The service at that time' }).click();
+  await page.getByRole('region', { name: 'Timeline' }).getByText('The problem ended').waitFor();
+  await page.getByRole('region', { name: 'Numbers' }).getByRole('link', { name: 'accounts', exact: true }).click();
   await page.getByRole('heading', { level: 1, name: 'accounts', exact: true }).waitFor();
 });

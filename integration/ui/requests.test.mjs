@@ -61,6 +61,12 @@ test('in a range that begins after the incidents, every page shows them with the
   await region('Versions').locator('tbody', { hasText: /^1\.13\.0.*Compared with 1\.12\.0/ }).waitFor();
 });
 
+test('a card keeps its callers and its deployment after both have left the range', async () => {
+  await go('services', late);
+  await incident('cart').getByRole('img', { name: /cart 1\.13\.0.* deployed at/ }).waitFor();
+  await incident('cart').getByRole('link', { name: 'storefront', exact: true }).waitFor();
+});
+
 test('an operation has the incidents that touch its own requests', async () => {
   await go('service', { ...late, name: 'storefront', operation: 'GET /c/{page}' });
   await incident('pg-catalog').waitFor();
@@ -164,7 +170,6 @@ test('the start page says each thing once, and leads to callers, objectives and 
   const card = page.getByRole('article').filter({ has: page.getByRole('heading', { name: 'AddItem' }) });
   await go('services');
   await card.waitFor();
-  assert.equal(await page.getByRole('region', { name: 'Time line' }).count(), 0);
   await inspect('start');
   await page.getByRole('link', { name: /% left/ }).click();
   await page.getByRole('heading', { level: 1, name: 'storefront works' }).waitFor();
@@ -181,7 +186,7 @@ test('the start page says each thing once, and leads to callers, objectives and 
 });
 
 test('every page with a time range has the same one control', async () => {
-  for (const [path, first] of [['search', '1h'], ['usage', 'whole'], ['findings', 'whole']]) {
+  for (const [path, first] of [['search', '1h'], ['usage', 'whole'], ['incidents', 'whole']]) {
     await go(path);
     assert.equal(await page.getByRole('banner').getByLabel('Time range', { exact: true }).inputValue(), first);
     const asked = page.waitForRequest((r) => /api\/clew\/(search|usage|incidents)\?.*start=/.test(r.url()) && Date.now() - Date.parse(new URL(r.url()).searchParams.get('start')) > 23 * 3600e3);
@@ -198,7 +203,7 @@ test('"Create alert" on a card watches the calls of its incident, and would have
     await page.getByRole('article').filter({ has: page.getByRole('heading', { name: card }) }).first().getByRole('link', { name: 'Create alert' }).click();
     assert.match(await page.locator('.alert-editor pre').innerText(), watched);
     assert.match(await page.locator('.alert-choices label:has(:checked)').innerText(), measure);
-    assert.equal(await field('Count the spans of').inputValue(), 'production');
+    assert.equal(await page.getByRole('main').getByLabel('Environment', { exact: true }).inputValue(), 'production');
     await click('button', 'Next');
     await page.locator('.alert-verdict', { hasText: 'would have fired' }).waitFor();
     await inspect(`card-${card}`);
@@ -217,4 +222,59 @@ test('a firing alert has its chart, and an objective has its page', async () => 
   assert.ok((await page.locator('.facts').innerText()).includes(`${Math.floor((1 - bad / total) * 1e5) / 1e3} %`));
   await calls.last().click();
   await page.locator(`[data-counted="${bad}"]`).waitFor();
+});
+
+test('the page of an outage shows where calls fail, and its statement once', async () => {
+  await go('incidents');
+  await page.locator('.incident-row.over').getByRole('link', { name: /pg-reviews/ }).first().click();
+  assert.match(await region('What is different?').getByRole('listitem').first().innerText(), /^Origin\s+SELECT reviews.*errors .* → [\d.]+\s%/s);
+  assert.equal((await region('Summary').innerText()).match(/FROM reviews/g).length, 1);
+  assert.equal(await page.locator('.next-steps a').count(), 4);
+  if (process.env.PICTURES) await inspect('outage');
+});
+
+const press = (name, within) => within.getByRole('button', { name, exact: true }).click();
+const slowRule = () => page.getByRole('article', { name: 'catalog is slow' });
+
+test('an alert and an incident are muted where they are shown, and nothing else is', async () => {
+  const tag = (within) => within.getByText('Muted until').first().waitFor();
+  const tab = (name) => page.getByRole('navigation', { name: 'Main' }).getByRole('link', { name }).click();
+  await go('alerts');
+  await press('Send a test', region('Notifications'));
+  await page.getByText('It accepted a test').waitFor();
+  await press('Mute', slowRule());
+  await press('Mute', page.getByRole('dialog'));
+  await tag(slowRule());
+  if (process.env.PICTURES) await inspect('muted-alerts');
+  await tab('Incidents');
+  await region('Ongoing').getByRole('link', { name: /AddItem/ }).first().click();
+  await press('Mute', page);
+  await page.getByRole('dialog').getByText('All incidents of cart in production').waitFor();
+  if (process.env.PICTURES) await inspect('muted-dialog');
+  await press('Mute', page.getByRole('dialog'));
+  await tag(region('Summary'));
+  await tab('Incidents');
+  await tag(region('Ongoing'));
+  await tab('Services');
+  await tag(incident('cart').locator('.finding-tags'));
+  await tag(page.locator('.firing li', { hasText: /catalog is slow p95 [\d.]+\sm?s > 100\sms.*· firing since/ }));
+  assert.equal(await incident('pg-catalog').locator('.finding-tags').innerText(), '');
+  await inspect('muted-start');
+  await tab('Alerts');
+  await press('Unmute', slowRule());
+  await slowRule().getByText('Muted until').first().waitFor({ state: 'detached' });
+});
+
+test('a threshold is changed in the list, and the rest of its rule stays', async () => {
+  const stored = async () => (await (await fetch(`${clew.ui}/api/clew/rules`)).json()).rules.find((r) => r.name === 'catalog is slow').stored;
+  const old = await stored();
+  await go('alerts');
+  await press('Threshold', slowRule());
+  for (const [text, answer] of [['soon', 'Enter a number'], ['0.12s', 'Above 120 ms']]) {
+    await page.getByLabel('Fire above (ms)').fill(text);
+    await page.keyboard.press('Enter');
+    await slowRule().getByText(answer).waitFor();
+  }
+  const saved = await stored();
+  assert.deepEqual(saved, { ...old, at: saved.at, revision: saved.revision, alert: { ...old.alert, threshold: 0.12 } });
 });

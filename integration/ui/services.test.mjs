@@ -75,10 +75,10 @@ describe('services', () => {
       '--fault', 'errors service=payment region=us-east-1 share=0.8 from=-15m exception=CardGatewayError message="card gateway refused the connection"');
     const page = await open(t, `${basePath}/services?lookback=30m`);
     const slow = card(page, new RegExp(`checkout .*is .* slower.* since ${clock}`));
-    await slow.getByText(/of the slow calls have service.version 5.2.0/).waitFor();
+    await slow.getByText(/service.version 5.2.0: .* of slow calls/).waitFor();
     assert.match(await slow.innerText(), /PlaceOrder/);
     await slow.getByRole('img', { name: /checkout 5.2.0 deployed at/ }).waitFor();
-    await card(page, 'payment').getByText(/of the failed calls have cloud.region us-east-1/).waitFor();
+    await card(page, 'payment').getByText(/cloud.region us-east-1: .* of failed calls/).waitFor();
     assert.equal(await page.locator('.finding').count(), 2);
 
     // The causes of the incidents stand first, then their callers and what else has got worse.
@@ -167,7 +167,7 @@ describe('services', () => {
     await row.getByText(/% left|used up/).waitFor();
     assert.ok(await row.locator('.of-more').evaluate((cell) => cell.scrollWidth <= cell.clientWidth), 'the budget is cut');
     await row.getByRole('link', { name: 'catalog' }).click();
-    assert.match(await panel(page, 'Objectives').innerText(), /quick\s+99 % good and within 2 s over 30d/);
+    assert.match(await panel(page, 'SLOs').innerText(), /quick\s+99 % good and within 2 s over 30d/);
   });
 
   test('by keyboard: order, filter and range stand in the address, and names stay text', async (t) => {

@@ -1,5 +1,7 @@
+import { useRange } from '../app/range';
 import { getJSON, sendJSON, type Answer } from './http';
 import type * as api from './schema';
+import { useCached } from './use-cached';
 
 export type Receiver = api.NotifyReceiver;
 export type Conditions = Omit<NewMute, 'for' | 'comment'>;
@@ -9,7 +11,16 @@ export type Notifications = api.NotifyStatus;
 
 const route = 'api/clew/notifications';
 
-export const getNotifications = (signal: AbortSignal): Promise<Answer<Notifications>> => getJSON(route, {}, signal);
+let loading: { version: string; answer: Promise<Answer<Notifications>> } | undefined;
+
+/** Loads the receivers and mutes. Every alert on a page asks, so they share one request, which none can cancel. */
+export function useNotifications() {
+  const { version } = useRange();
+  return useCached('notifications', version, () => {
+    if (loading?.version !== version) loading = { version, answer: getJSON<Notifications>(route, {}).finally(() => { loading = undefined; }) };
+    return loading.answer;
+  });
+}
 
 export const testReceiver = (receiver: string): Promise<unknown> => sendJSON('POST', `${route}/test`, { receiver });
 

@@ -2727,6 +2727,8 @@ export interface components {
             labels: {
                 [key: string]: string;
             };
+            /** @description `measured` is set for an active alert of a stored rule that has no description of its own. */
+            measured?: components["schemas"]["RulerMeasured"];
             /** @description `services` are the services that it is about, and `operation` their operation or span name, if known. `environment` is set if it is about only one. */
             operation?: string;
             /** Format: int64 */
@@ -2770,6 +2772,16 @@ export interface components {
              * @description `alerts` has at most 100, the most urgent first. `omitted` counts the others.
              */
             omitted?: number;
+        };
+        /** @description `RulerMeasured` is the latest value of an alert, with the condition that it meets. */
+        RulerMeasured: {
+            op: string;
+            /** Format: double */
+            threshold: number;
+            /** @enum {string} */
+            unit?: "ratio" | "seconds" | "rate";
+            /** Format: double */
+            value: number;
         };
         RulerObjective: {
             alerts: components["schemas"]["RulerAlert"][];
@@ -4088,6 +4100,7 @@ export type RulerExport = components['schemas']['RulerExport'];
 export type RulerFile = components['schemas']['RulerFile'];
 export type RulerFiring = components['schemas']['RulerFiring'];
 export type RulerFiringAlerts = components['schemas']['RulerFiringAlerts'];
+export type RulerMeasured = components['schemas']['RulerMeasured'];
 export type RulerObjective = components['schemas']['RulerObjective'];
 export type RulerOverview = components['schemas']['RulerOverview'];
 export type RulerPreview = components['schemas']['RulerPreview'];

@@ -28,19 +28,22 @@ export interface Route {
   load: () => Promise<{ default: ComponentType<PageProps> }>;
 }
 
+const incidents = { timed: true, whole: 'All stored', coversAll: 'The incidents of all environments are listed.', load: () => import('../pages/findings') };
+
 export const routes: Route[] = [
   { pattern: '/services', nav: 'Services', key: 'v', prefetch: true, timed: true, load: () => import('../pages/services') },
   { pattern: '/service', within: '/services', timed: true, load: () => import('../pages/service') },
-  { pattern: '/findings', within: '/services', timed: true, whole: 'All stored', coversAll: 'Past incidents cover all environments.', load: () => import('../pages/findings') },
-  { pattern: '/incident/:id', within: '/services', load: () => import('../pages/incident') },
+  { pattern: '/incidents', nav: 'Incidents', key: 'i', ...incidents },
+  { pattern: '/findings', within: '/incidents', ...incidents },
+  { pattern: '/incident/:id', within: '/incidents', load: () => import('../pages/incident') },
   { pattern: '/breakdown', within: '/services', timed: true, load: () => import('../pages/breakdown') },
   { pattern: '/errors', nav: 'Errors', key: 'e', timed: true, load: () => import('../pages/errors') },
   { pattern: '/explore', nav: 'Explore', key: 'x', prefetch: true, timed: true, load: () => import('../pages/explore') },
   { pattern: '/map', nav: 'Map', key: 'm', prefetch: true, timed: true, load: () => import('../pages/map') },
   { pattern: '/models', nav: 'Models', key: 'l', timed: true, needsModels: true, load: () => import('../pages/models') },
-  { pattern: '/alerts', nav: 'Alerts', key: 'a', coversAll: 'The rules and objectives of all environments are listed.', load: () => import('../pages/alerts') },
+  { pattern: '/alerts', nav: 'Alerts', key: 'a', coversAll: 'The rules and SLOs of all environments are listed.', load: () => import('../pages/alerts') },
   { pattern: '/alert', within: '/alerts', load: () => import('../pages/alert') },
-  { pattern: '/objective', within: '/alerts', coversAll: 'An objective counts the spans of its own environment, or of all.', load: () => import('../pages/objective') },
+  { pattern: '/objective', within: '/alerts', coversAll: 'An SLO counts the spans of its own environment, or of all.', load: () => import('../pages/objective') },
   { pattern: '/dependency', within: '/map', timed: true, load: () => import('../pages/dependency') },
   { pattern: '/compare', load: () => import('../pages/compare') },
   { pattern: '/upload', load: () => import('../pages/upload') },

@@ -36,9 +36,16 @@ export const timeWords = (from: number, to?: number): string => (to ? `${clockTi
 /** " in staging", or nothing for all environments. */
 export const inEnvironment = (name?: string): string => (!name ? '' : name === noEnvironment ? ' without an environment' : ` in ${name}`);
 
+/** Names the label that TraceQL gives a quantile: "p95". It is empty for another label. */
+const quantileWords = (name: string, value = ''): string => (name === 'p' && /^0\.\d+$/.test(value) ? `p${exact(Number(value) * 100)}` : '');
+
+/** "p95 850 ms > 100 ms", if the value of an alert is known. */
+export const measuredWords = ({ measured: m, labels }: Episode): string | undefined =>
+  m && `${quantileWords('p', labels.p)} ${formatValue(m.unit, m.value)} ${m.op} ${thresholdText(m.unit, m.threshold)}`.trim();
+
 /** The labels that tell the alerts of one rule apart, as "name=value". */
 export const labelWords = (labels: Record<string, string>): string[] =>
-  Object.entries(labels).filter(([name]) => !['alertname', 'severity', 'objective'].includes(name)).map(([name, value]) => `${name}=${value}`);
+  Object.entries(labels).filter(([name]) => !['alertname', 'severity', 'objective'].includes(name)).map(([name, value]) => quantileWords(name, value) || `${name}=${value}`);
 
 const kinds: Record<string, string> = {
   ErrorBudgetBurningFast: 'error budget is burning fast', ErrorBudgetBurningSlowly: 'error budget is burning slowly', ClewRuleNotEvaluated: 'cannot be evaluated',

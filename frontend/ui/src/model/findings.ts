@@ -41,6 +41,9 @@ export function withNames(f: Finding, text = f.title): string {
   return names.sort((a, b) => b.length - a.length).reduce((done, name) => done.replaceAll(name, () => nameInText(name)), withoutTurns(text));
 }
 
+/** The class that colours an incident: red, amber if it is minor, and grey once it has ended. */
+export const incidentTone = (f: Finding, end = f.until): string => (end ? 'over' : f.severity ?? '');
+
 /** The name of each kind's measure, and the adjective for its affected calls. */
 export function wordsOf(f: Finding): { measure: string; word?: string } {
   switch (f.kind) {

@@ -15,7 +15,11 @@ const dropped: [RegExp, string][] = [
   [/>Failed<\/th>/, 'Errors'],
   [/Service (graph|map)/, 'Map'],
   [/\bnormal (trace|span)/, 'typical trace'],
-  [/\bSLOs?\b/, 'objective'],
+  [/\b(an|the|no|such|and|or|only|create) objectives?\b|['">]Objectives?[<:]/i, 'SLO'],
+  [/['">]Budget['"<]/, 'Error budget'],
+  [/no problem/i, 'Dismiss'],
+  [/past incidents/i, 'Incidents'],
+  [/harmful|the harm/, 'impact'],
 ];
 
 // Tests run in the directory of package.json. src/api has the server's words.

@@ -10,11 +10,10 @@ interface Props {
   pending: string;
 }
 
-/** What the affected calls of a finding have in common. It claims nothing if their attributes were not compared. */
+/** What the affected calls of a finding have in common. */
 export function Causes({ finding: f, word, pending }: Props) {
   if (f.causes?.length) return <ul class="causes">{f.causes.slice(0, 2).map((c) => <Shared key={c.condition} cause={c} word={word} />)}</ul>;
-  const text = pending || (f.attributesCompared && `No attribute explains the ${word} calls.`);
-  return text ? <p class="quiet">{text}</p> : null;
+  return pending ? <p class="quiet">{pending}</p> : null;
 }
 
 /** A value can be a whole SQL statement. */
@@ -28,9 +27,9 @@ function Shared({ cause: c, word }: { cause: Cause; word: string }) {
     <li>
       <span class="cause-bars" aria-hidden="true"><i style={{ width: `${c.affected * 100}%` }} /><i style={{ width: `${c.others * 100}%` }} /></span>
       <span>
-        {formatPercent(c.affected)} of the {word} calls{c.operation && <> to <bdi>{c.operation === otherOperations ? 'rare operations' : c.operation}</bdi></>} have{' '}
-        <b title={c.condition}><bdi>{c.attribute.replace(/^(resource|span|event)\./, '')}</bdi> <bdi>{shorten(c.value) || '""'}</bdi></b>,{' '}
-        {c.changed ? 'earlier calls' : 'others'}&nbsp;{formatPercent(c.others).replace(' ', '\u00a0')}{c.minutes ? `, in a sample of ${c.minutes} minutes` : ''}.
+        <b title={c.condition}>{c.attribute !== 'name' && <><bdi>{c.attribute.replace(/^(resource|span|event)\./, '')}</bdi> </>}<bdi>{shorten(c.value) || '""'}</bdi></b>:{' '}
+        {formatPercent(c.affected)} of {word} calls{c.operation && <> to <bdi>{c.operation === otherOperations ? 'rare operations' : c.operation}</bdi></>},{' '}
+        {formatPercent(c.others).replace(' ', '\u00a0')} of {c.changed ? 'earlier calls' : 'the rest'}{c.minutes ? `, in a sample of ${c.minutes} minutes` : ''}.
       </span>
     </li>
   );

@@ -3,15 +3,17 @@ import type { Episode } from '../../api/alerts';
 import type { Finding } from '../../api/findings';
 import type { Review } from '../../api/incidents';
 import { hidesIncidents, lacksText, warningsOf } from '../../api/lacks';
-import type { Deployment } from '../../api/versions';
+import { useCached } from '../../api/use-cached';
+import { getDeployments, type Deployment } from '../../api/versions';
 import { severalEnvironments } from '../../app/environments';
-import type { ShownRange } from '../../app/range';
+import { rangeHref, type ShownRange } from '../../app/range';
 import { serviceColor } from '../../app/service-colors';
 import { useStore } from '../../app/store';
 import { inEnvironment } from '../../model/alerts';
 import { changeValues, clockRange, clockTime, formatFigure } from '../../model/figures';
-import { blamedService, firstCards, nameInText, withNames, wordsOf } from '../../model/findings';
+import { blamedService, firstCards, incidentTone, nameInText, withNames, wordsOf } from '../../model/findings';
 import { incidentOf } from '../../model/health';
+import { incidentTarget } from '../../model/mutes';
 import { otherOperations } from '../../model/traceql';
 import { Answered } from '../answered';
 import { Banner, IncompleteBanner } from '../banner';
@@ -19,9 +21,10 @@ import { subjectHref } from '../doors';
 import { Estimated } from '../estimated';
 import { TimeChart } from '../time-chart';
 import { Causes } from './causes';
-import { AffectedCallers, cardLinks, incidentHref, Links, rangeAround, subjectOf } from './finding-links';
+import { AffectedCallers, cardLinks, environmentOf, incidentHref, Links, rangeAround, subjectOf } from './finding-links';
 import { Firing } from './firing';
 import { ReviewTag } from './incident-line';
+import { Muted } from './muted';
 import type { Found } from './use-health';
 
 interface Props {
@@ -38,7 +41,7 @@ interface Props {
 function FindingsWarnings({ of }: { of: Found['best'] }) {
   if (of.state === 'failed') return <Answered of={of} what="incidents">{() => null}</Answered>;
   if (of.state !== 'loaded') return null;
-  // The header has the first two kinds. The user can do nothing about fixed limits, and the time line has the further findings.
+  // The header has the first two kinds. The user can do nothing about fixed limits, and the Incidents page has the further ones.
   const warnings = warningsOf(of.answer.value, ['unread', 'estimated', 'coarse', 'more_findings']);
   const heading = warnings.some(hidesIncidents) ? 'Incidents may be missing:' : 'Details of incidents are missing:';
   return (
@@ -70,11 +73,12 @@ export function Findings({ found, range, list = found.list, alerts = found.alert
           <div class={marks ? 'finding-cards' : 'panel alarming'}>
             {shown.map((f) => (marks
               ? <Card key={`${f.incidentId} ${f.since}`} finding={f} alerts={alertsOf(f)} review={found.value?.reviews?.[f.incidentId ?? '']} marks={marks.filter((m) => m.service === blamedService(f).name)} pending={pending} range={range} />
-              : <article key={`${f.incidentId} ${f.since}`}><IncidentLink of={f} /> <span class="quiet">{f.severity}</span><Firing list={alertsOf(f)} /></article>))}
+              : <article key={`${f.incidentId} ${f.since}`}><IncidentLink of={f} /> <span class="quiet">{f.severity}</span> {!f.until && <Muted of={[incidentTarget(f)]} />}<Firing list={alertsOf(f)} /></article>))}
           </div>
           {list.length > firstCards && (
             <button type="button" class="button" aria-expanded={all} onClick={() => setAll(!all)}>{all ? 'Fewer incidents' : `${list.length - firstCards} more`}</button>
           )}
+          {all && <a class="button" href={rangeHref('/incidents')}>All incidents</a>}
         </section>
       )}
     </>
@@ -90,21 +94,31 @@ export function IncidentLink({ of: f }: { of: Finding }) {
   );
 }
 
+/** Loads the deployments of the blamed service that are within an incident's chart, but before the page's time range. */
+function useEarlierMarks(f: Finding, range: ShownRange): Deployment[] {
+  const from = Math.max(f.series.start, f.since - 15 * 60e3);
+  const got = useCached(`deployments since ${from} ${range.name} ${f.environment}`, range.version, async (signal) =>
+    (from < range.from ? getDeployments({ from, to: range.to }, signal, environmentOf(f)) : { value: null, incomplete: null }));
+  const all = got.state === 'loaded' ? got.answer.value?.deployments ?? [] : [];
+  return all.filter((m) => m.service === blamedService(f).name && m.at < range.from);
+}
+
 function Card({ finding: f, alerts, review, marks, pending, range }: { finding: Finding; alerts: Episode[]; review?: Review; marks: Deployment[]; pending: string; range: ShownRange }) {
   const service = blamedService(f);
   const { measure, word } = wordsOf(f);
+  const earlier = useEarlierMarks(f, range).filter((m) => !marks.some((other) => other.at === m.at));
   const slow = word === 'slow';
   const several = useStore(severalEnvironments);
   // A link should not select the only environment.
   const linked = several ? f : { ...f, environment: undefined };
   return (
-    <article class={`finding ${f.until ? 'over' : f.severity ?? ''}`}>
+    <article class={`finding ${incidentTone(f)}`}>
       <div class="finding-words">
         <h2>
           {subjectOf(f).of === 'service' && <span class="swatch" style={{ background: serviceColor(service.name) }} />}
           <IncidentLink of={f} />
         </h2>
-        {review && <p><ReviewTag of={review} /></p>}
+        <p class="finding-tags"><ReviewTag of={review} />{!f.until && <Muted of={[incidentTarget(f)]} />}</p>
         <p>
           {measure}{f.origin === 'wait' && slow && ' at the caller'}{f.operation && <> of <b>{f.operation === otherOperations ? 'rare operations' : nameInText(f.operation)}</b></>}{f.dependency && <> {f.origin === 'wait' ? `from ${nameInText(f.service)} to` : 'in'} <b>{nameInText(f.dependency)}</b></>}:{' '}
           {f.kind === 'lag' ? formatFigure(f.measure, f.now) : changeValues({ ...f, of: f.measure })}.{f.message && <> Most common error: <q><bdi>{f.message}</bdi></q>.</>}
@@ -116,7 +130,7 @@ function Card({ finding: f, alerts, review, marks, pending, range }: { finding: 
         {f.suffering?.length ? <p class="quiet">Affected callers: <AffectedCallers of={linked} range={rangeAround(f, range.to)} most={4} />.</p> : null}
         <Firing list={alerts} />
       </div>
-      <FindingChart finding={f} marks={marks} />
+      <FindingChart finding={f} marks={[...earlier, ...marks]} />
       <Links list={cardLinks(linked, range.to)} />
     </article>
   );
@@ -126,7 +140,7 @@ function Card({ finding: f, alerts, review, marks, pending, range }: { finding: 
 export function FindingChart({ finding: f, marks, large }: { finding: Finding; marks: Deployment[]; large?: boolean }) {
   const { measure } = wordsOf(f);
   const { start, step, values } = f.series;
-  const tone = f.until || f.severity === 'minor' ? 'var(--warn)' : 'var(--error)';
+  const tone = f.until ? 'var(--ink-3)' : f.severity === 'minor' ? 'var(--warn)' : 'var(--error)';
   const isDuring = (at: number): boolean => at + step > f.since && at < (f.until ?? Infinity);
   return (
     <TimeChart bare label={`${measure} over time`} height={large ? 180 : 104} start={start} step={step} marks={marks} still={large}

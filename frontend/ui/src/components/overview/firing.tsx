@@ -1,8 +1,10 @@
 import type { Episode } from '../../api/alerts';
 import { rangeHref } from '../../app/range';
 import { currentLocation, href } from '../../app/router';
-import { labelWords, timeWords, titleOf } from '../../model/alerts';
+import { labelWords, measuredWords, timeWords, titleOf } from '../../model/alerts';
+import { alertTarget } from '../../model/mutes';
 import { Icon } from '../icon';
+import { Muted } from './muted';
 
 /** The number of alerts shown. The Alerts page has all. */
 const first = 5;
@@ -18,8 +20,9 @@ export function Firing({ list, omitted = 0 }: { list: Episode[]; omitted?: numbe
           <Icon name="bell" />
           <p>
             <a class="firing-name" href={a.labels.objective === a.rule ? href('/objective', { name: a.rule }) : href('/alerts', { filter: a.rule })}><bdi>{titleOf(a)}</bdi></a>{' '}
-            <span class="quiet">{a.labels.severity && <><bdi>{a.labels.severity}</bdi>, </>}firing {timeWords(a.since)}</span>{' '}
-            <EpisodeWords of={a} />
+            <EpisodeWords of={a} />{' '}
+            <span class="quiet">· firing {timeWords(a.since)}{a.labels.severity && <> · <bdi>{a.labels.severity}</bdi></>}</span>{' '}
+            <Muted of={[alertTarget(a)]} />
           </p>
           {a.services && a.services[0] !== currentLocation().query.get('name') && <a href={rangeHref('/service', { name: a.services[0], ...(a.environment && { environment: a.environment }) })}>Service</a>}
           <TracesLink of={a} />
@@ -32,10 +35,11 @@ export function Firing({ list, omitted = 0 }: { list: Episode[]; omitted?: numbe
 
 /** The summary and labels of an alert. */
 export function EpisodeWords({ of }: { of: Episode }) {
+  const measured = measuredWords(of);
   return (
     <>
-      <bdi>{of.summary ?? of.description}</bdi>{' '}
-      {labelWords(of.labels).map((l) => <bdi key={l} class="alert-label">{l}</bdi>)}
+      <bdi>{measured ? [measured, of.summary].filter(Boolean).join(' · ') : of.summary ?? of.description}</bdi>{' '}
+      {labelWords(of.labels).filter((l) => !measured?.startsWith(`${l} `)).map((l) => <bdi key={l} class="alert-label">{l}</bdi>)}
       {of.erased && <span class="quiet">A deletion has removed its labels.</span>}
     </>
   );

@@ -29,7 +29,7 @@ export function useHealth(range: ShownRange, withCauses = false, service?: strin
   const fired = ruled.state === 'loaded' ? ruled.answer.value : null;
   const end = range.lookback ? Infinity : range.to;
   const lists = useMemo(() => {
-    // What is marked as no problem stays on the time line only.
+    // What is dismissed stays on the Incidents page only.
     const list = value?.findings.filter((f) => value.reviews?.[f.incidentId ?? '']?.status !== 'dismissed') ?? [];
     const alerts = withoutSlower(fired?.alerts ?? [], (a) => a.since);
     const known: Known = { open: list.filter((f) => !f.until), firing: alerts.filter((a) => a.since < end) };

@@ -44,7 +44,7 @@ export function readEdits(textOf: (name: string) => string | null): Partial<Draf
   return edits;
 }
 
-const inputText = (unit: Unit, v: number): string => String(exact(v * inputUnits[unit].factor));
+export const inputText = (unit: Unit, v: number): string => String(exact(v * inputUnits[unit].factor));
 
 /** Returns the fields that choosing a measure sets. */
 export const chosen = (m: Measure): Partial<Draft> => ({ choice: m.key, unit: m.unit, op: m.op, threshold: inputText(m.unit, m.threshold) });

@@ -78,7 +78,7 @@ function Editor({ rules, old }: { rules: Rules; old?: StoredRule }) {
   const proposes = !old && overview.state !== 'loading';
   const proposal = useProposal(proposes ? conditionOf(entered, text, calls, requests).condition : {});
   const draft = old ? entered : { ...entered, target: edits.target ?? (proposes ? proposal.target : '') };
-  const title = [subjectName(subject), isObjective ? 'objective' : measure?.title.toLowerCase()].filter(Boolean).join(' ');
+  const title = [subjectName(subject), isObjective ? 'SLO' : measure?.title.toLowerCase()].filter(Boolean).join(' ');
   const name = draft.name ?? (title && title + inEnvironment(draft.environment)).slice(-200);
   const { condition, mistakes: ofCondition } = conditionOf(draft, text, calls, requests);
   const { naming, mistakes: ofNaming } = namingOf(draft, name, old);
@@ -118,7 +118,7 @@ function Editor({ rules, old }: { rules: Rules; old?: StoredRule }) {
   return (
     <form class="page alert-editor" onSubmit={submit} noValidate>
       <header class="page-head">
-        <h1>{old ? <>Edit <bdi>{old.name}</bdi></> : isObjective ? 'Create an objective' : 'Create an alert'}</h1>
+        <h1>{old ? <>Edit <bdi>{old.name}</bdi></> : isObjective ? 'Create an SLO' : 'Create an alert'}</h1>
         <p class="quiet"><bdi>{subjectName(subject)}</bdi></p>
       </header>
       <ol class="alert-steps">{steps.map((s, i) => <li key={s} aria-current={i === step ? 'step' : undefined}>{s}</li>)}</ol>
@@ -130,8 +130,8 @@ function Editor({ rules, old }: { rules: Rules; old?: StoredRule }) {
         {measure?.key === 'errors' && measures.some((m) => m.key === 'connections') && (
           <Banner>The error ratio counts only calls, and a service without a connection may make none. To hear of an outage, also create an alert on <b>Failed connections</b>.</Banner>
         )}
-        {isObjective && known?.serviceNamespaces && <Banner>An objective counts the services of this name in all namespaces together.</Banner>}
-        {isObjective && !requests && row?.now.httpErrors ? <Banner>Some of these calls have an HTTP status of 5xx but no error status. The charts count them as errors, and an objective does not.</Banner> : null}
+        {isObjective && known?.serviceNamespaces && <Banner>An SLO counts the services of this name in all namespaces together.</Banner>}
+        {isObjective && !requests && row?.now.httpErrors ? <Banner>Some of these calls have an HTTP status of 5xx but no error status. The charts count them as errors, and an SLO does not.</Banner> : null}
         {step === 1 && <When form={form} query={text} proposal={proposes ? proposal.why : undefined} />}
         {step === 1 && (valid ? <PreviewPanel of={condition} /> : <p class="alert-preview nothing">{awaitsProposal ? 'Reading the past calls, to propose a target…' : 'Complete the fields to see when this would have fired.'}</p>)}
         {step === 2 && <Name form={form} name={name} />}

@@ -91,7 +91,7 @@ export function EnvironmentField({ form }: { form: Form }) {
   const listed = got.state === 'loaded' ? got.answer.value.environments.map((e) => e.name) : [];
   if (listed.length < 2 && !first && !currentEnvironment()) return null;
   const choices = Object.fromEntries([['', 'All environments together'], ...[...listed, first, currentEnvironment()].filter(Boolean).map((name) => [name, environmentWords(name)])]);
-  return <div class="alert-fields"><Choice form={form} of="environment" label="Count the spans of" choices={choices} /></div>;
+  return <div class="alert-fields"><Choice form={form} of="environment" label="Environment" choices={choices} /></div>;
 }
 
 /** Step 1. query is the text of the current choice. */
@@ -106,7 +106,7 @@ export function What({ form, measures, query, offers }: { form: Form; measures: 
         <legend class="field-label">Measure</legend>
         {measures.map((m) => option(m.key, m.title, chosen(m)))}
         {offers.query && option('query', 'A query of your own', { query })}
-        {offers.objective && option('objective', 'An objective', {})}
+        {offers.objective && option('objective', 'An SLO', {})}
       </fieldset>
       {draft.choice === 'query' ? (
         <>
@@ -114,7 +114,7 @@ export function What({ form, measures, query, offers }: { form: Form; measures: 
           <div class="alert-fields"><Choice form={form} of="unit" label="Its values are" choices={{ '': 'Numbers', ratio: 'Ratios from 0 to 1', seconds: 'Seconds', rate: 'Rates per second' }} /></div>
         </>
       ) : draft.choice === 'objective'
-        ? <p class="quiet">An objective sets the share of calls that must be good. It alerts when bad calls use up the error budget too fast.</p>
+        ? <p class="quiet">An SLO sets the share of calls that must be good. It alerts when bad calls use up the error budget too fast.</p>
         : query && <pre>{query}</pre>}
     </>
   );
@@ -147,7 +147,7 @@ export function When({ form, query, proposal }: { form: Form; query: string; pro
       {(draft.choice !== 'query' || isTraceQL(query)) && (
         <Choice form={form} of="window" label="Measured over" choices={minutes} hint={isTraceQL(query) ? 'Checked once in each such period' : 'Checked every minute'} />
       )}
-      <Choice form={form} of="wait" label="And stays so for" choices={{ '': 'Fire at once', ...minutes }} />
+      <Choice form={form} of="wait" label="For" choices={{ '': 'Fire at once', ...minutes }} />
     </div>
   );
 }

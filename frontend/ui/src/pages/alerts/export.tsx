@@ -17,7 +17,7 @@ export function Export({ close }: { close: () => void }) {
   const got = useAnswer('files', getRuleFiles);
   return (
     <Dialog title="Export as files" dismiss="Close" close={close}>
-      <p>These files have all rules and objectives. Clew loads them from the directory <code>ruler.path</code>, and then uses them instead of stored rules with the same names.</p>
+      <p>These files have all rules and SLOs. Clew loads them from the directory <code>ruler.path</code>, and then uses them instead of stored rules with the same names.</p>
       <Answered of={got} what="the files">
         {({ files }) => (
           <ul class="rule-files">

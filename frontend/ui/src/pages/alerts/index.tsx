@@ -20,7 +20,7 @@ export default function AlertsPage() {
   return (
     <div class="page alerts">
       <header class="page-head">
-        <h1>Alerts and objectives</h1>
+        <h1>Alerts and SLOs</h1>
         <div class="page-links">
           {all && !all.restricted && all.rules.length > 0 && <button type="button" class="button" onClick={() => setExporting(true)}><Icon name="download" />Export</button>}
           {all?.mayEdit && <a class="button primary" href={href('/alert')}><Icon name="plus" />Create</a>}
@@ -43,11 +43,11 @@ function Lists({ of, changed }: { of: Rules; changed: () => void }) {
   return (
     <>
       {of.warnings?.map((w) => <Banner key={w}>{w}</Banner>)}
-      {of.rules.length > 0 && !of.notifies && <Banner>Alerts are shown here, but nobody is notified. An operator can set <code>ruler.receivers_file</code> or <code>ruler.alertmanager.urls</code>.</Banner>}
-      {of.restricted ? <p class="quiet">Your access is restricted to some namespaces, so you see only objectives and cannot change them.</p>
+      {of.rules.length > 0 && !of.notifies && <Banner>Alerts are shown here, but nobody is notified, so there is nothing to mute. An operator can set <code>ruler.receivers_file</code> or <code>ruler.alertmanager.urls</code>.</Banner>}
+      {of.restricted ? <p class="quiet">Your access is restricted to some namespaces, so you see only SLOs and cannot change them.</p>
         : of.reason && <p class="quiet">You cannot change alerts: {of.reason}.</p>}
       {of.rules.length === 0
-        ? <p class="panel nothing">There are no alerts or objectives yet.{of.mayEdit && ' Choose “Create alert” under any chart, or “Create” above.'}</p>
+        ? <p class="panel nothing">There are no alerts or SLOs yet.{of.mayEdit && ' Choose “Create alert” under any chart, or “Create” above.'}</p>
         : (
           <div class="panel-head alerts-summary">
             <p>

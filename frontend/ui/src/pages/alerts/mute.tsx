@@ -1,24 +1,48 @@
 import { useState } from 'preact/hooks';
-import { addMute, endMute, type Conditions, type Mute, type NewMute } from '../../api/notifications';
+import { getServices } from '../../api/catalog';
+import { getEnvironments } from '../../api/environments';
+import { addMute, endMute, useNotifications, type Conditions, type Mute, type NewMute } from '../../api/notifications';
+import { useAnswer } from '../../api/use-answer';
 import { announce } from '../../app/announce';
+import { refresh, useRange } from '../../app/range';
 import { Field } from '../../components/field';
 import { clockTime } from '../../model/figures';
+import { conditionNames, incidentAlert, meets, scopeWords } from '../../model/mutes';
 import { Dialog } from './dialog';
 
-/** Says which alerts a mute selects. */
-function scopeWords({ name, service, environment, severity }: Conditions): string {
-  return ['All', severity, 'alerts', name && `named ${name}`, service && `of ${service}`, environment && `in ${environment}`].filter(Boolean).join(' ');
+function useUnmute() {
+  const [error, setError] = useState('');
+  const unmute = (mute: Mute, done?: () => void): void => void endMute(mute.id).then(() => {
+    setError('');
+    announce('The mute has ended');
+    done?.();
+  }, (err: Error) => setError(err.message)).finally(refresh);
+  return { unmute, error };
 }
 
-export function MuteRow({ mute, mayEdit, changed }: { mute: Mute; mayEdit: boolean; changed: () => void }) {
-  const [error, setError] = useState('');
-  const end = (): Promise<void> => endMute(mute.id).then(() => {
-    announce('The mute has ended');
-    document.getElementById('main')!.focus();
-  }, (err: Error) => setError(err.message)).finally(changed);
+/** Mutes the alerts that meet some conditions, or ends the mute that has just those. names are further rules to offer.
+ * It is absent if the user cannot mute. */
+export function MuteButton({ of, names = [] }: { of: Conditions; names?: string[] }) {
+  const got = useNotifications();
+  const [asks, setAsks] = useState(false);
+  const { unmute, error } = useUnmute();
+  if (got.state !== 'loaded' || !got.answer.value.mayEdit) return null;
+  const own = of.name && got.answer.value.mutes.find((m) => conditionNames.every((key) => (m[key] ?? '') === (of[key] ?? '')));
+  return (
+    <>
+      <button type="button" class="button" onClick={() => (own ? unmute(own) : setAsks(true))}>{own ? 'Unmute' : 'Mute'}</button>
+      {error && <p class="bad" role="alert">{error}</p>}
+      {asks && <MuteDialog given={of} names={names} close={() => setAsks(false)} />}
+    </>
+  );
+}
+
+export function MuteRow({ mute, mayEdit }: { mute: Mute; mayEdit: boolean }) {
+  const { unmute, error } = useUnmute();
+  const end = (): void => unmute(mute, () => document.getElementById('main')?.focus());
   return (
     <li aria-label={scopeWords(mute)}>
-      <span class="alert-state pending">Muted</span>
+      <span class="alert-state">Muted</span>
       <div>
         <p>
           <b><bdi>{scopeWords(mute)}</bdi></b>{' '}
@@ -34,26 +58,55 @@ export function MuteRow({ mute, mayEdit, changed }: { mute: Mute; mayEdit: boole
 
 const lengths = { '30m': '30 minutes', '1h': '1 hour', '4h': '4 hours', '12h': '12 hours', '1d': '1 day', '7d': '7 days' };
 
-export function MuteDialog({ names, close, changed }: { names: string[]; close: () => void; changed: () => void }) {
-  const [mute, setMute] = useState<NewMute>({ for: '1h' });
+type KnownNames = Partial<Record<keyof NewMute, string[]>>;
+
+/** The names that a mute can have without a question. Until they are loaded, those are the given ones. */
+function useKnownNames(given: Conditions): KnownNames {
+  const range = useRange();
+  const services = useAnswer('services', getServices);
+  const environments = useAnswer('environments', (signal) => getEnvironments(range, '', signal));
+  return {
+    service: [given.service ?? '', ...(services.state === 'loaded' ? services.answer.value : [])],
+    environment: [given.environment ?? '', ...(environments.state === 'loaded' ? environments.answer.value.environments.map((e) => e.name) : [])],
+  };
+}
+
+/** Says why a mute may be a mistake. It is no error, because a rule's label can have any name. */
+function doubtOf(mute: NewMute, known: KnownNames): string {
+  const set = conditionNames.filter((key) => /[^\s*]/.test(mute[key] ?? ''));
+  if (set.length === 0) return 'This selects every alert and incident.';
+  const unknown = set.filter((key) => known[key]?.every((name) => !meets(name, mute[key]?.trim() ?? '')));
+  return unknown.map((key) => `No known ${key} matches “${mute[key]}”.`).join(' ');
+}
+
+function MuteDialog({ given, names, close }: { given: Conditions; names: string[]; close: () => void }) {
+  const [mute, setMute] = useState<NewMute>({ ...given, for: '1h' });
+  const known = useKnownNames(given);
+  const doubt = doubtOf(mute, known);
   const [saving, setSaving] = useState(false);
   const [error, setError] = useState('');
   const save = (e: Event): void => {
     e.preventDefault();
     if (saving) return;
     setSaving(true);
+    const dialog = (e.target as Element).closest('dialog');
     addMute(mute).then((saved) => {
       announce(`Muted until ${clockTime(saved.until)}`);
-      close();
+      dialog?.close(); // which gives the focus back
     }, (err: Error) => {
       setError(err.message);
       setSaving(false);
-    }).finally(changed);
+    }).finally(refresh);
   };
   const set = (key: keyof NewMute, value: string): void => setMute((old) => ({ ...old, [key]: value }));
   const text = (key: keyof NewMute, label: string, placeholder: string) => (
     <Field id={`mute-${key}`} label={label}>
-      {(control) => <input {...control} class="select" placeholder={placeholder} value={mute[key] ?? ''} onInput={(e) => set(key, e.currentTarget.value)} />}
+      {(control) => (
+        <>
+          <input {...control} class="select" list={known[key] && `known-${key}`} placeholder={placeholder} value={mute[key] ?? ''} onInput={(e) => set(key, e.currentTarget.value)} />
+          <datalist id={`known-${key}`}>{[...new Set(known[key])].map((name) => <option key={name} value={name} />)}</datalist>
+        </>
+      )}
     </Field>
   );
   const choice = (key: keyof NewMute, label: string, options: string[][]) => (
@@ -69,12 +122,13 @@ export function MuteDialog({ names, close, changed }: { names: string[]; close: 
     <Dialog title="Mute notifications" dismiss="Cancel" close={close} action={<button type="submit" form="mute" class="button primary">Mute</button>}>
       <form id="mute" class="alert-fields" onSubmit={save}>
         {choice('for', 'Duration', Object.entries(lengths))}
-        {choice('name', 'Alert', [['', 'All'], ['ClewFinding', 'Incidents'], ...[...new Set(names)].map((name) => [name, name])])}
+        {choice('name', 'Alert', [['', 'All'], [incidentAlert, 'Incidents'], ...[...new Set(names)].map((name) => [name, name])])}
         {text('service', 'Service', 'All')}
         {text('environment', 'Environment', 'All')}
         {text('severity', 'Severity', 'All')}
         {text('comment', 'Reason', 'Optional')}
       </form>
+      {doubt && <label key={doubt} class="alert-check bad"><input type="checkbox" form="mute" required /><span><bdi>{doubt}</bdi> Mute anyway</span></label>}
       <p class="quiet"><bdi>{scopeWords(mute)}</bdi> are held back, and sent afterwards if they still fire. Alertmanager is not muted.</p>
       {error && <p class="bad" role="alert">{error}</p>}
     </Dialog>

@@ -1,16 +1,13 @@
 import { useState } from 'preact/hooks';
-import { getNotifications, testReceiver, type Receiver } from '../../api/notifications';
-import { useCached } from '../../api/use-cached';
-import { useRange } from '../../app/range';
+import { testReceiver, useNotifications, type Receiver } from '../../api/notifications';
 import { Answered } from '../../components/answered';
 import { clockTime } from '../../model/figures';
 import { plural } from '../../model/format';
-import { MuteDialog, MuteRow } from './mute';
+import { MuteButton, MuteRow } from './mute';
 
 /** The tenant's receivers and mutes. It is absent if there is no receiver. names are those of the rules. */
 export function NotificationsPanel({ names }: { names: string[] }) {
-  const got = useCached('notifications', useRange().version, getNotifications);
-  const [muting, setMuting] = useState(false);
+  const got = useNotifications();
   if (got.state === 'loading') return null;
   return (
     <Answered of={got} what="notifications">
@@ -18,13 +15,12 @@ export function NotificationsPanel({ names }: { names: string[] }) {
         <section class="panel notifications" aria-label="Notifications">
           <div class="panel-head">
             <h2>Notifications</h2>
-            {mayEdit && <button type="button" class="button" onClick={() => setMuting(true)}>Mute</button>}
+            <MuteButton of={{}} names={names} />
           </div>
           <ul>
-            {mutes.map((m) => <MuteRow key={m.id} mute={m} mayEdit={mayEdit} changed={got.again} />)}
+            {mutes.map((m) => <MuteRow key={m.id} mute={m} mayEdit={mayEdit} />)}
             {receivers.map((r) => <ReceiverRow key={r.name} receiver={r} mayEdit={mayEdit} />)}
           </ul>
-          {muting && <MuteDialog names={names} close={() => setMuting(false)} changed={got.again} />}
         </section>
       )}
     </Answered>
@@ -48,7 +44,7 @@ function ReceiverRow({ receiver, mayEdit }: { receiver: Receiver; mayEdit: boole
     if (test?.state === 'sending') return;
     setTest({ state: 'sending', text: 'Sending a test…' });
     testReceiver(receiver.name).then(
-      () => setTest({ state: 'sent', text: 'It accepted a test alert and its resolution.' }),
+      () => setTest({ state: 'sent', text: 'It accepted a test alert, firing and resolved.' }),
       (err: Error) => setTest({ state: 'failed', text: err.message }));
   };
   const { lastAttempt: last } = receiver;

@@ -7,11 +7,15 @@ import { href } from '../../app/router';
 import { Icon } from '../../components/icon';
 import { Budget, objectiveWords } from '../../components/overview/budget';
 import { EpisodeWords, TracesLink } from '../../components/overview/firing';
+import { Muted } from '../../components/overview/muted';
 import { episodesOf, goodPercent, inEnvironment, kindWords, thresholdText, timeWords, titleOf } from '../../model/alerts';
 import { clockTime } from '../../model/figures';
 import { plural } from '../../model/format';
+import { alertTarget, ruleTargets } from '../../model/mutes';
 import { RecentChart } from './chart';
 import { Dialog } from './dialog';
+import { MuteButton } from './mute';
+import { ThresholdButton } from './threshold';
 
 const stateWords: Record<RuleState | Episode['state'], string> = {
   firing: 'Firing', pending: 'Pending', failing: 'Failing', ok: 'OK', new: 'Starting', unused: 'Unused', resolved: 'Resolved',
@@ -19,10 +23,10 @@ const stateWords: Record<RuleState | Episode['state'], string> = {
 
 export const State = ({ of }: { of: keyof typeof stateWords }) => <span class={`alert-state ${of}`}>{stateWords[of]}</span>;
 
-function conditionOf({ stored, objective: o, query, for: wait, environment }: Rule): string {
+function conditionOf({ stored, objective: o, for: wait, environment }: Rule): string {
   if (o) return `${[o.service, o.operation ?? o.normalizedOperation].filter(Boolean).join(' › ')}: ${objectiveWords(o)}`;
   const a = stored?.alert;
-  return (a ? `${a.op === '>' ? 'Above' : 'Below'} ${thresholdText(a.unit, a.threshold)}` : query ?? '') + (wait ? ` for ${wait}` : '') + inEnvironment(environment);
+  return (a ? `${a.op === '>' ? 'Above' : 'Below'} ${thresholdText(a.unit, a.threshold)}` : 'Its query matches') + (wait ? ` for ${wait}` : '') + inEnvironment(environment);
 }
 
 const attainmentWords = ({ total: t }: Objective): string => (t?.calls ? `${goodPercent(t.calls, t.failed + t.slow)} good ` : '');
@@ -39,12 +43,15 @@ export function RuleRow({ rule, mayEdit, open, changed }: { rule: Rule; mayEdit:
         <State of={rule.state} />
         <div class="rule-name">
           <h3><button type="button" aria-expanded={unfolded} onClick={() => setToggled(!unfolded)}><Icon name={unfolded ? 'down' : 'right'} /><bdi>{rule.name}</bdi></button></h3>
+          <Muted of={ruleTargets(rule)} />
           <p class="quiet"><bdi>{conditionOf(rule)}</bdi></p>
         </div>
         <div class="rule-budget">{objective && <a href={href('/objective', { name: rule.name })}>{attainmentWords(objective)}<Budget of={objective} /></a>}</div>
         <Week rule={rule} />
         <div class="rule-actions">
           {rule.file && <span class="quiet" title={`Only the operator can change ${rule.file}`}>From a file</span>}
+          <MuteButton of={{ name: rule.name }} names={[rule.name]} />
+          {stored?.alert && mayEdit && <ThresholdButton rule={stored} alert={stored.alert} />}
           {stored && mayEdit && <a class="button" href={href('/alert', { id: stored.id! })}>Edit</a>}
           {stored && mayEdit && <Delete id={stored.id!} name={rule.name} changed={changed} />}
         </div>
@@ -56,7 +63,7 @@ export function RuleRow({ rule, mayEdit, open, changed }: { rule: Rule; mayEdit:
           {rule.state !== 'unused' && <RecentChart rule={rule} />}
           {episodes.length > 0 ? <Episodes list={episodes} /> : <p class="quiet">It has no history of firing.</p>}
           {rule.omittedAlerts && <p class="quiet">{plural(rule.omittedAlerts, 'more active alert')} not shown.</p>}
-          {rule.query && <pre>{rule.query}</pre>}
+          {rule.query && <details><summary>Query</summary><pre>{rule.query}</pre></details>}
           <p class="quiet">
             {rule.file && <>Defined in <bdi>{rule.file}</bdi>, so it is read-only here.</>}
             {stored && <>Last saved {clockTime(stored.at!)}{stored.by && <> by <bdi>{stored.by}</bdi></>}.</>}
@@ -96,7 +103,7 @@ export function Episodes({ list, named }: { list: Episode[]; named?: boolean }) 
         {(all ? list : list.slice(0, first)).map((e, i) => (
           <li key={i}>
             <State of={e.state} />
-            <p><b><bdi>{named ? titleOf(e) : kindWords(e.labels)}</bdi></b> {timeWords(e.since, e.resolvedAt)} <span class="quiet"><EpisodeWords of={e} /></span></p>
+            <p><b><bdi>{named ? titleOf(e) : kindWords(e.labels)}</bdi></b> {timeWords(e.since, e.resolvedAt)} <span class="quiet"><EpisodeWords of={e} /></span> {!e.resolvedAt && <Muted of={[alertTarget(e)]} />}</p>
             <TracesLink of={e} />
           </li>
         ))}

@@ -31,7 +31,7 @@ export function RuleLists({ rules, ...row }: Props) {
   return (
     <>
       <List title="alert" rules={rules.filter((r) => !isObjective(r))} open={open} {...row} />
-      <List title="objective" rules={rules.filter(isObjective)} open={open} {...row} />
+      <List title="SLO" rules={rules.filter(isObjective)} open={open} {...row} />
     </>
   );
 }
@@ -43,7 +43,7 @@ function List({ title, rules, open, ...row }: Props & { title: string; open: Rul
   const seen = new Map<string, number>();
   const keyOf = (r: Rule): string => r.stored?.id ?? `${r.name} ${seen.set(r.name, (seen.get(r.name) ?? 0) + 1).get(r.name)}`;
   return (
-    <section class="panel" aria-label={title === 'alert' ? 'Alerts' : 'Objectives'}>
+    <section class="panel" aria-label={title === 'alert' ? 'Alerts' : 'SLOs'}>
       <div class="panel-head"><h2>{plural(rules.length, title)}</h2></div>
       {rules.slice(0, shown).map((r) => <RuleRow key={keyOf(r)} rule={r} open={open.includes(r)} {...row} />)}
       <div ref={end} />

@@ -21,10 +21,10 @@ export function SubjectAlerts({ subject }: { subject: Subject }) {
             {mayEdit && watchable && (
               <div class="create-rules">
                 <a class="button primary" href={alertHref(subject)}>Create alert</a>
-                {subject.of === 'service' && <a class="button" href={alertHref(subject, 'objective')}>Create objective</a>}
+                {subject.of === 'service' && <a class="button" href={alertHref(subject, 'objective')}>Create SLO</a>}
               </div>
             )}
-            {own.length === 0 && <p class="panel nothing">No alert or objective names this {subject.of === 'service' && subject.operation !== undefined ? 'operation' : subject.of}.</p>}
+            {own.length === 0 && <p class="panel nothing">No alert or SLO names this {subject.of === 'service' && subject.operation !== undefined ? 'operation' : subject.of}.</p>}
             <RuleLists rules={own} mayEdit={mayEdit} changed={got.again} />
           </>
         );

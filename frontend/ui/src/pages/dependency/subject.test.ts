@@ -25,3 +25,9 @@ test('the error ratio of calls is not red for failed connections', () => {
   assert.equal(tone(0), undefined);
   assert.equal(tone(60), 'failing');
 });
+
+test('the colour of a figure is that of its incident: amber only if that is minor', () => {
+  const tone = (trouble: string, minor: boolean) =>
+    figures.flatMap((f) => toneOfFigure({ now: { calls: 9, errors: 1 }, trouble: [trouble], problem: { minor } } as Health, f) ?? [])[0];
+  assert.deepEqual([tone('slower', false), tone('failing', true)], ['failing', 'slower']);
+});

@@ -12,8 +12,8 @@ import { IncidentLine } from '../../components/overview/incident-line';
 import { useRefreshing } from '../../components/use-refreshing';
 import { useTitle } from '../../components/use-title';
 import { plural } from '../../model/format';
-import { entryOf } from '../../model/incidents';
-import { rangeParams, rangeQuery } from '../../model/time-range';
+import { endOf } from '../../model/incidents';
+import { rangeParams, rangeQuery, type TimeRange } from '../../model/time-range';
 
 /** The limits of the local day of a time. */
 function dayOf(at: number): { from: number; to: number } {
@@ -22,7 +22,16 @@ function dayOf(at: number): { from: number; to: number } {
   return { from: midnight(0), to: midnight(1) };
 }
 
-/** The stored incidents, by day. Earlier releases link here with the ID of one, or with a day such as 2026-03-04. */
+const ongoing = 'Ongoing';
+
+/** The time that the bars of some incidents are drawn in: a chosen range of up to a day, or else their days. */
+function axisOf(list: Incident[], range?: TimeRange): { from: number; to: number } {
+  if (range && range.to - range.from <= 86_400_000) return { from: range.from, to: range.to };
+  const first = Math.min(...list.map((i) => i.since));
+  return { from: dayOf(first).from, to: dayOf(endOf(list[0]) ? first : Date.now()).to };
+}
+
+/** The ongoing incidents, and the others by day. Earlier releases link here with the ID of one, or with a day such as 2026-03-04. */
 export default function FindingsPage() {
   const { query } = useLocation();
   const id = query.get('id');
@@ -44,25 +53,25 @@ function Past() {
   const stored = useCached(`stored incidents of ${range?.name}`, version, async (signal) =>
     (range ? getIncidents(params, signal) : { value: null, incomplete: null }));
   const meanwhile = whole.state !== 'loaded' && stored.state === 'loaded' ? stored.answer.value : null;
-  const days = (h: History) => <Days history={h} filter={filter.trim().toLowerCase()} hasRange={Boolean(range)} />;
-  useTitle('Past incidents');
+  const days = (h: History) => <Days history={h} filter={filter.trim().toLowerCase()} range={range ?? undefined} />;
+  useTitle('Incidents');
   useRefreshing(whole.stale || whole.state === 'loading' ? 0 : 60_000);
   return (
     <div class="page past">
       <div class="page-head">
-        <h1>Past incidents</h1>
+        <h1>Incidents</h1>
         <input class="select" type="search" aria-label="Filter incidents" placeholder="Filter" value={filter} onInput={(e) => setQuery({ filter: e.currentTarget.value })} />
       </div>
-      <Answered of={whole} what={meanwhile ? 'the incidents that are not stored' : 'past incidents'}>{days}</Answered>
+      <Answered of={whole} what={meanwhile ? 'the incidents that are not stored' : 'incidents'}>{days}</Answered>
       {meanwhile && days(meanwhile)}
     </div>
   );
 }
 
-function Days({ history: h, filter, hasRange }: { history: History; filter: string; hasRange: boolean }) {
+function Days({ history: h, filter, range }: { history: History; filter: string; range?: TimeRange }) {
   const days = new Map<string, Incident[]>();
   for (const i of h.incidents.filter(({ finding: f }) => `${f.title} ${f.summary} ${f.service} ${f.severity}`.toLowerCase().includes(filter))) {
-    const day = new Date(i.since).toLocaleDateString('en-GB', { weekday: 'long', day: 'numeric', month: 'long', year: 'numeric' });
+    const day = !endOf(i) ? ongoing : new Date(i.since).toLocaleDateString('en-GB', { weekday: 'long', day: 'numeric', month: 'long', year: 'numeric' });
     days.set(day, [...(days.get(day) ?? []), i]);
   }
   const warnings = warningsOf(h, ['unrecorded']); // the page examines those gaps next
@@ -74,13 +83,13 @@ function Days({ history: h, filter, hasRange }: { history: History; filter: stri
       {days.size === 0 && (
         <Message title={mayHide ? 'No incidents are listed, but some may be missing' : 'No stored incidents match'}>
           {h.retention > 0 && !mayHide && 'A new incident is stored within a few minutes. '}
-          {!hasRange && 'Choose a time range to detect those that are not stored, such as in imported spans.'}
+          {!range && 'Choose a time range to detect those that are not stored, such as in imported spans.'}
         </Message>
       )}
-      {[...days].map(([day, list]) => (
+      {[...days].sort(([a], [b]) => Number(b === ongoing) - Number(a === ongoing)).map(([day, list]) => (
         <section key={day} class="panel" aria-label={day}>
           <div class="panel-head"><h2>{day}</h2></div>
-          <IncidentLine entries={list.map(entryOf)} {...dayOf(list[0].since)} />
+          <IncidentLine incidents={list} {...axisOf(list, range)} />
         </section>
       ))}
       <p class="quiet">

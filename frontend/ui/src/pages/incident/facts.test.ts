@@ -1,9 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Episode } from '../../api/alerts';
-import type { Findings } from '../../api/findings';
 import type { Incident } from '../../api/incidents';
-import { lineEntries } from '../../model/incidents';
 import { caveatsOf, factsOf, momentsOf } from './facts';
 
 const at = (minute: number): number => Date.UTC(2026, 2, 4, 3, minute);
@@ -21,7 +19,7 @@ test('the timeline has the alerts of the incident’s time, services and environ
   ];
   const moments = momentsOf(incident, [{ at: at(-1), service: 'pay', version: '2' }], alerts, at(60));
   assert.deepEqual(moments.map((m) => m.subject ?? m.what), [
-    'pay 2', 'The problem began', 'Clew noticed it', 'Its alert was opened', 'ann', 'caller', 'any', 'The problem ended', 'caller', 'Its alert was resolved',
+    'pay 2', 'The problem began', 'Its alert fired', 'ann', 'caller', 'any', 'The problem ended', 'caller', 'Its alert was resolved',
   ]);
 });
 
@@ -31,20 +29,15 @@ test('an incident that ended without a recovery does not say that its problem en
   assert.equal(last('dismissed'), 'The problem ended');
 });
 
-test('the time line adds the incidents that the findings leave out, and puts no problem last', () => {
-  const found = { findings: [{ incidentId: 'b' }, { incidentId: 'c' }], reviews: { b: { status: 'dismissed', at: 1 } } } as unknown as Findings;
-  assert.deepEqual(lineEntries(found, [{ ...incident, id: 'c' }, incident]).map((e) => e.id), ['c', 'a', 'b']);
-});
-
 test('every number that was not counted is called an estimate', () => {
   const harms = (finding: object): string[] => factsOf({ ...incident, finding: { ...incident.finding, kind: 'errors', measure: 'errors', ...finding } })
-    .filter((fact) => /^(Requests|Messages|Their)/.test(fact.name)).map((fact) => `${fact.name} ${fact.value}`.replace(/ [\d.]+\s?s$/, ''));
+    .filter((fact) => /^(Requests|Messages|Total)/.test(fact.name)).map((fact) => `${fact.name} ${fact.value}`.replace(/ [\d.]+\s?s$/, ''));
   const harm = { lost: 50, delayed: 0, waited: 0 };
   assert.deepEqual(harms({ harm }), ['Requests that failed because of it (estimate) 50', 'Requests that waited because of it (estimate) 0']);
   assert.deepEqual(harms({ harm, counted: { lost: 53, background: { lost: 0 } } }), ['Requests that failed with these calls 53']);
   assert.deepEqual(harms({ harm, counted: { lost: 90 } }), ['Requests that failed with these calls 90', 'Requests that failed because of it (estimate) 50']);
   assert.deepEqual(harms({ harm: { lost: 5, delayed: 9, waited: 3 }, counted: { delayed: 8, background: { delayed: 1 } } }), [
-    'Requests that failed because of it (estimate) 5', 'Requests that waited for a slow call 8', 'Their added time in all (estimate)', 'Messages and jobs that waited for a slow call 1',
+    'Requests that failed because of it (estimate) 5', 'Requests that waited for a slow call 8', 'Total delay (estimate)', 'Messages and jobs that waited for a slow call 1',
   ]);
 });
 

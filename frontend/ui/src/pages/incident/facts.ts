@@ -56,7 +56,7 @@ function harmFacts(what: string, { only, time }: CountedSpans, harm?: Harm, coun
     const of = { only: { ...only, harm: verb === 'failed' ? 'lost' : 'delayed' }, what: `${what} that ${verb} in the incident`, time };
     return [{ name: `${what} that ${verb} ${ofCalls}`, value: count(exact), counted: { n: exact, of } }, ...(agree ? [] : [estimated])];
   };
-  const waited = harm?.waited ? [{ name: 'Their added time in all (estimate)', value: formatSeconds(harm.waited) }] : [];
+  const waited = harm?.waited ? [{ name: 'Total delay (estimate)', value: formatSeconds(harm.waited) }] : [];
   return [...fact('failed', 'with these calls', harm?.lost, counted?.lost), ...fact('waited', 'for a slow call', harm?.delayed, counted?.delayed), ...waited];
 }
 
@@ -98,7 +98,7 @@ const reasons = {
 
 /** What a reader must know about the rest of the page. */
 export function caveatsOf(i: Incident): string[] {
-  const numbers = includesPause(i) ? 'The calls and the harm are totals. The measure is that of its return.' : 'The text and the numbers are those of its return.';
+  const numbers = includesPause(i) ? 'The calls and the impact are totals. The measure is that of its return.' : 'The text and the numbers are those of its return.';
   return [
     i.retracted ? 'This was a false alarm: the spans of the missing calls arrived late.' : '',
     i.reduced ? reasons[i.reduced] : '',
@@ -109,6 +109,16 @@ export function caveatsOf(i: Incident): string[] {
 /** The statement and the error message of a finding, with their headings. */
 export const quotesOf = (f: Finding): [string, string][] =>
   Object.entries({ Statement: f.statement ?? '', 'Most common error': f.message ?? '' }).filter(([, text]) => text);
+
+/** Lets the sentences and causes of a finding refer to its statement, which the page quotes below them. */
+export function withoutStatement(f: Finding): Finding {
+  if (!f.statement) return f;
+  return {
+    ...f,
+    details: f.details?.map((sentence) => sentence.replace(/ calls run ".*"\.$/, ' calls run the statement below.')),
+    causes: f.causes?.map((c) => (c.value === f.statement ? { ...c, value: 'as below' } : c)),
+  };
+}
 
 /** Keeps the deployments and alerts of the services that an incident involves, in its environment. */
 export function involves(f: Finding, service: string, environment?: string): boolean {
@@ -135,8 +145,7 @@ export function momentsOf(i: Incident, deployments: Deployment[], alerts: Episod
   if (i.previous) moments.push({ at: i.since, what: 'The problem became worse. It began as', link: { text: 'a milder incident', id: i.previous } });
   else add(i.since, 'The problem began');
   add(i.returned, 'It returned after a pause');
-  if (!i.onDemand) add(i.opened, 'Clew noticed it');
-  add(i.notified, 'Its alert was opened');
+  add(i.notified, 'Its alert fired');
   if (end && i.next) moments.push({ at: end, what: 'The problem became worse, and continues as', link: { text: 'another incident', id: i.next } });
   else add(end, (i.outcome && endings[i.outcome]) ?? 'The problem ended');
   add(i.alertEnd, 'Its alert was resolved');

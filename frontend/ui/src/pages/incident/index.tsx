@@ -3,30 +3,30 @@ import { getIncidents, type Incident } from '../../api/incidents';
 import { lacksText, warningsOf } from '../../api/lacks';
 import { useCached } from '../../api/use-cached';
 import { getDeployments } from '../../api/versions';
-import { rangeHref, useRange } from '../../app/range';
+import { useRange } from '../../app/range';
 import { href, useLocation } from '../../app/router';
 import type { PageProps } from '../../app/routes';
-import { findingAlertHref } from '../../components/alert-link';
 import { Answered } from '../../components/answered';
 import { Banner } from '../../components/banner';
 import { CopyButton } from '../../components/copy-button';
 import { Count, subjectHref } from '../../components/doors';
 import { Message } from '../../components/message';
 import { Causes } from '../../components/overview/causes';
-import { AffectedCallers, callLinks, environmentOf, incidentHref, Links, rangeAround, traceLinks, type Link } from '../../components/overview/finding-links';
+import { AffectedCallers, callLinks, environmentOf, incidentHref, Links, rangeAround, traceLinks } from '../../components/overview/finding-links';
 import { FindingChart } from '../../components/overview/findings';
 import { ReviewTag } from '../../components/overview/incident-line';
+import { Muted } from '../../components/overview/muted';
 import { useRefreshing } from '../../components/use-refreshing';
 import { useTitle } from '../../components/use-title';
 import { RolesNote } from '../../components/roles-note';
 import { timeWords } from '../../model/alerts';
 import { clockTime } from '../../model/figures';
-import { blamedService, withNames, wordsOf } from '../../model/findings';
+import { incidentTone, withNames, wordsOf } from '../../model/findings';
 import { endOf } from '../../model/incidents';
-import { serviceParams } from '../../model/services';
-import type { TimeRange } from '../../model/time-range';
+import { incidentConditions, incidentTarget } from '../../model/mutes';
+import { MuteButton } from '../alerts/mute';
 import { Difference, useDifference, versionOf } from './difference';
-import { caveatsOf, factsOf, involves, momentsOf, quotesOf, scopeOf, surroundings, type Fact } from './facts';
+import { caveatsOf, factsOf, involves, momentsOf, quotesOf, scopeOf, surroundings, withoutStatement, type Fact } from './facts';
 import { markdownOf } from './markdown';
 import { ReviewButtons } from './review';
 
@@ -48,7 +48,7 @@ export default function IncidentPage({ params: { id } }: PageProps) {
             {incident ? <Details key={id} incident={incident} readOnly={h.readOnly} /> : (
               <Message title="No such incident">
                 It has expired, was deleted, or is in a namespace that you may not see.
-                <div class="actions"><a class="button" href={href('/findings')}>Past incidents</a></div>
+                <div class="actions"><a class="button" href={href('/incidents')}>All incidents</a></div>
               </Message>
             )}
           </>
@@ -56,13 +56,6 @@ export default function IncidentPage({ params: { id } }: PageProps) {
       </Answered>
     </div>
   );
-}
-
-function placeLinks({ finding: f }: Incident, around: TimeRange): Link[] {
-  const service = blamedService(f);
-  const all = { text: 'All services at that time', to: rangeHref('/services', environmentOf(f), around) };
-  if (!service.name) return [all];
-  return [{ text: 'The service at that time', to: rangeHref('/service', { ...serviceParams(service, 'name'), ...environmentOf(f) }, around) }, all];
 }
 
 /** Loads the deployments and alerts around an incident. missing names what could not be loaded. */
@@ -96,9 +89,10 @@ function Details({ incident: i, readOnly }: { incident: Incident; readOnly?: str
   const { word } = wordsOf(f);
   const end = endOf(i);
   const around = rangeAround(f, now);
-  const breakdown = difference.hrefOf ? [{ text: 'Breakdown', to: difference.hrefOf() }] : [];
-  const links = [...traceLinks(f), ...callLinks(f, around), ...breakdown, ...placeLinks(i, around)];
-  const alert = findingAlertHref(f);
+  const breakdown = difference.hrefOf && !difference.ofFailures ? [{ text: 'Breakdown', to: difference.hrefOf() }] : [];
+  const links = [...traceLinks(f), ...callLinks(f, around), ...breakdown];
+  // Mutes belong to one tenant.
+  const isMutable = !end && !i.tenant;
   const door = ({ value, subject, page, callers, counted: spans }: Fact) => {
     if (callers) return <AffectedCallers of={f} range={around} />;
     const text = <bdi>{value ?? subject}</bdi>;
@@ -110,16 +104,18 @@ function Details({ incident: i, readOnly }: { incident: Incident; readOnly?: str
       <header class="page-head">
         <h1>{withNames(f)}</h1>
         <ReviewButtons incident={i} readOnly={readOnly} />
+        {isMutable && <MuteButton of={incidentConditions(f)} />}
         <CopyButton text={() => markdownOf(counted, moments, difference.changes, links)} what="the incident" caption="Copy as Markdown" />
       </header>
-      <section class={`finding ${end ? 'over' : f.severity}`} aria-label="Summary">
+      <section class={`finding ${incidentTone(f, end)}`} aria-label="Summary">
         <div class="finding-words">
           <p>
-            <b>{i.next ? <a href={incidentHref(i.next, i.tenant)}>Became worse</a> : end ? 'Ended' : 'Ongoing'}</b> · {timeWords(i.since, end)} · {f.severity}{i.tenant && <> · <bdi>{i.tenant}</bdi></>} <ReviewTag of={i.review} />
+            <b>{i.next ? <a href={incidentHref(i.next, i.tenant)}>Became worse</a> : end ? 'Ended' : 'Ongoing'}</b> · {timeWords(i.since, end)} · {f.severity}{i.tenant && <> · <bdi>{i.tenant}</bdi></>} <ReviewTag of={i.review} />{' '}
+            {isMutable && <Muted of={[incidentTarget(f)]} />}
           </p>
           {caveatsOf(i).map((text) => <p key={text} class="quiet">{text}</p>)}
-          {word && <Causes finding={f} word={word} pending="" />}
-          {counted.finding.details?.map((sentence) => <p key={sentence}>{withNames(f, sentence)}</p>)}
+          {word && <Causes finding={withoutStatement(f)} word={word} pending="" />}
+          {withoutStatement(counted.finding).details?.map((sentence) => <p key={sentence}>{withNames(f, sentence)}</p>)}
           {quotesOf(f).map(([heading, text]) => (
             <div key={heading}>
               <b>{heading}</b>
@@ -128,7 +124,7 @@ function Details({ incident: i, readOnly }: { incident: Incident; readOnly?: str
           ))}
         </div>
         <FindingChart finding={f} marks={marks} large />
-        <Links list={alert ? [...links, { text: 'Create alert', to: alert }] : links} />
+        <Links list={links} />
       </section>
       <div class="panels">
         <section class="panel" aria-label="Timeline">

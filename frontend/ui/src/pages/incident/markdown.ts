@@ -7,6 +7,7 @@ import { codeBlock, inlineCode } from '../../model/markdown';
 import { formatChange, operationName } from '../breakdown/parts';
 import type { Path } from '../breakdown/tree';
 import { caveatsOf, factsOf, quotesOf, type Moment } from './facts';
+import { failureWords } from './failures';
 
 /** A reader may be in any time zone. */
 const utc = (ms: number): string => `${new Date(ms).toISOString().slice(0, 16).replace('T', ' ')} UTC`;
@@ -22,7 +23,7 @@ export function markdownOf(i: Incident, moments: Moment[], changes: Path[], link
   // The address has neither the reader's time range nor their environment.
   const address = (id: string): string => href(`/incident/${encodeURIComponent(id)}`, new URLSearchParams({ environment: '', ...(i.tenant && { tenant: i.tenant }) }));
   const change = (p: Path): string =>
-    item(`${formatChange(p.change)} per request (now ${formatSeconds(p.selection?.critical ?? 0)}) in`, `${p.service} ${operationName(p)}`);
+    item(f.kind === 'errors' ? `${failureWords(p)} in` : `${formatChange(p.change)} per request (now ${formatSeconds(p.selection?.critical ?? 0)}) in`, `${p.service} ${operationName(p)}`);
   return [
     `## ${inlineCode(f.title)}`,
     `[Incident](${address(i.id)}), ${f.severity}, ${end ? `from ${utc(i.since)} to ${utc(end)}` : `ongoing since ${utc(i.since)}`}`,

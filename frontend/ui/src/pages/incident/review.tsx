@@ -5,8 +5,8 @@ import { refresh } from '../../app/range';
 import { reviewWords } from '../../model/incidents';
 
 const buttons: { status: Review['status']; text: string; title: string }[] = [
-  { status: 'acknowledged', text: 'Acknowledge', title: 'Tell others that somebody works on it. Its alert stays open.' },
-  { status: 'dismissed', text: 'No problem', title: 'Hide its card and resolve its alert, unless it becomes more severe.' },
+  { status: 'acknowledged', text: 'Acknowledge', title: 'Tell others that somebody works on it. Its alert keeps firing.' },
+  { status: 'dismissed', text: 'Dismiss', title: 'Hide its card and resolve its alert, unless it becomes more severe.' },
 ];
 
 /** Buttons that set the review of an incident. Pressing one again undoes it. readOnly says why the user may not. */
@@ -24,7 +24,7 @@ export function ReviewButtons({ incident, readOnly }: { incident: Incident; read
       setError((err as Error).message);
     }
   };
-  if (readOnly) return <p class="quiet">You cannot mark this incident: {readOnly}.</p>;
+  if (readOnly) return <p class="quiet">You cannot review this incident: {readOnly}.</p>;
   return (
     <>
       {buttons.map(({ status, text, title }) => (

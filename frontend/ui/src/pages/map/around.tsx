@@ -6,7 +6,7 @@ import { nodeSubject } from '../../model/subject';
 import { otherPeers } from './calls';
 import type { Links } from './links';
 import { FailedStage, Figure, MainFigures, NodeName } from './node-name';
-import { figures, healthWords, kindWords, mainFigures, toneOf, toneOfFigure } from './words';
+import { figures, healthWords, kindWords, mainFigures, toneOf, toneOfFigure, toneOfTrouble } from './words';
 
 /** The number of callers or callees shown initially. */
 const atOnce = 12;
@@ -38,7 +38,7 @@ function Centre({ node, links }: { node: GraphNode; links: Links }) {
       <p class="quiet">
         {kindWords[node.kind]}
         {node.namespace && <> in <a href={links.namespace(node.namespace)}><bdi>{node.namespace}</bdi></a></>}
-        {node.trouble?.map((t) => <span key={t} class={`map-state ${t}`}>{t}</span>)}
+        {node.trouble?.map((t) => <span key={t} class={`map-state ${toneOfTrouble(node, t)}`}>{t}</span>)}
       </p>
       {node.problem && <p><ProblemTag of={node.problem} /></p>}
       {node.failedStage && <p><FailedStage of={node} /></p>}

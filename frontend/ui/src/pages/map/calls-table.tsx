@@ -6,7 +6,7 @@ import { edgeSpans } from '../../model/counted';
 import { groupDigits } from '../../model/format';
 import type { Links } from './links';
 import { FailedStage, Figure, NodeName } from './node-name';
-import { figures, toneOf, toneOfFigure } from './words';
+import { figures, toneOf, toneOfFigure, toneOfTrouble } from './words';
 
 const atOnce = 30;
 
@@ -54,7 +54,7 @@ function Row({ edge: e, links }: { edge: GraphEdge; links: Links }) {
     <tr>
       <td>{end(e.from)}</td>
       <td>{end(e.to)}{e.failedStage && <p><a href={links.open(links.node(e.to))}><FailedStage of={e} /></a></p>}</td>
-      <td>{e.trouble?.map((t) => <span key={t} class={`map-state ${t}`}>{t}</span>)}{e.problem && !e.trouble && <span class={`map-state ${toneOf(e)}`}>incident</span>}{e.new && <span class="map-state">new</span>}</td>
+      <td>{e.trouble?.map((t) => <span key={t} class={`map-state ${toneOfTrouble(e, t)}`}>{t}</span>)}{e.problem && !e.trouble && <span class={`map-state ${toneOf(e)}`}>incident</span>}{e.new && <span class="map-state">new</span>}</td>
       {figures.map((f) => (
         <Fragment key={f.name}>
           <td class={`number ${toneOfFigure(e, f) ?? ''}`}><Figure figure={f} of={e} spans={spans} /></td>

@@ -23,15 +23,17 @@ export const mainFigures = [rate, errors, p95];
 
 export const isUnhealthy = (h: Health): boolean => Boolean(h.trouble ?? h.problem);
 
-/** The class that colours something by its health. */
+/** The class that colours something by its health. An incident has the colour of its card, whatever its kind. */
 export function toneOf(h: Health): 'failing' | 'slower' | 'gone' | 'idle' | 'healthy' {
-  if (h.problem) return h.problem.minor ? h.trouble?.[0] ?? 'slower' : 'failing';
+  if (h.problem) return h.problem.minor ? (h.trouble?.[0] === 'gone' ? 'gone' : 'slower') : 'failing';
   return h.trouble?.[0] ?? (h.now.calls === 0 && h.before ? 'idle' : 'healthy');
 }
 
+export const toneOfTrouble = (h: Health, trouble?: string): string | undefined => (trouble && h.problem ? toneOf(h) : trouble);
+
 /** The class of one figure. The error ratio is that of calls, so the failures of stages do not colour it. */
 export const toneOfFigure = (h: Health, f: (typeof figures)[number]): string | undefined =>
-  (f === errors && failsInStages(h) ? undefined : h.trouble?.find((t) => t === f.trouble));
+  (f === errors && failsInStages(h) ? undefined : toneOfTrouble(h, h.trouble?.find((t) => t === f.trouble)));
 
 /** "30 failed connections"; empty if the calls show all failures. */
 export const failedStageText = ({ failedStage: f }: Health): string =>

@@ -6,11 +6,14 @@ import { Banner } from '../../components/banner';
 import { subjectHref } from '../../components/doors';
 import { Message } from '../../components/message';
 import { Budget, objectiveWords } from '../../components/overview/budget';
+import { Muted } from '../../components/overview/muted';
 import { TimeChart } from '../../components/time-chart';
 import { useTitle } from '../../components/use-title';
 import { episodesOf, formatValue, goodPercent, thresholdText } from '../../model/alerts';
 import { groupDigits } from '../../model/format';
+import { ruleTargets } from '../../model/mutes';
 import { useChart, ValuesChart } from '../alerts/chart';
+import { MuteButton } from '../alerts/mute';
 import { Episodes, State } from '../alerts/row';
 import { useRules } from '../alerts/rule-lists';
 import { subjectOf, Windows } from './windows';
@@ -21,13 +24,13 @@ export default function ObjectivePage() {
   const got = useRules();
   useTitle(name);
   return (
-    <Answered of={got} what="the objective">
+    <Answered of={got} what="the SLO">
       {({ rules, mayEdit }) => {
         const rule = rules.find((r) => r.name === name && r.objective);
         if (rule?.objective) return <Details rule={rule} of={rule.objective} mayEdit={mayEdit} />;
         return (
-          <Message title="No such objective">
-            No objective is named “<bdi>{name}</bdi>”. It may have been renamed or deleted.
+          <Message title="No such SLO">
+            No SLO is named “<bdi>{name}</bdi>”. It may have been renamed or deleted.
             <div class="actions"><a class="button" href={href('/alerts')}>All alerts</a></div>
           </Message>
         );
@@ -44,11 +47,15 @@ function Details({ rule, of: o, mayEdit }: { rule: Rule; of: Objective; mayEdit:
       <header class="page-head">
         <h1><bdi>{o.name}</bdi></h1>
         <State of={rule.state} />
+        <Muted of={ruleTargets(rule)} />
         <p class="quiet">
           <a href={subjectHref(subjectOf(o), 'overview', o.environment ? { environment: o.environment } : {})}><bdi>{[o.service, o.operation ?? o.normalizedOperation].filter(Boolean).join(' › ')}</bdi></a>
           : {objectiveWords(o)}
         </p>
-        {rule.stored?.id && mayEdit && <div class="page-links"><a class="button" href={href('/alert', { id: rule.stored.id })}>Edit</a></div>}
+        <div class="page-links">
+          <MuteButton of={{ name: rule.name }} names={[rule.name]} />
+          {rule.stored?.id && mayEdit && <a class="button" href={href('/alert', { id: rule.stored.id })}>Edit</a>}
+        </div>
       </header>
       {rule.error && <Banner>Not evaluated: <bdi>{rule.error}</bdi></Banner>}
       {rule.warnings?.map((w) => <Banner key={w}><bdi>{w}</bdi></Banner>)}
@@ -59,7 +66,7 @@ function Details({ rule, of: o, mayEdit }: { rule: Rule; of: Objective; mayEdit:
             <section class="panel" aria-label="Error budget left">
               <div class="panel-head"><h2>Error budget left</h2><p class="headline">of the last {o.window}</p></div>
               <TimeChart still label="Error budget left over time" start={c.start} step={c.step} format={(v) => formatValue('ratio', v)}
-                lines={[{ name: 'budget left', values: c.budgetLeft, color: 'var(--accent)', filled: true }]} />
+                lines={[{ name: 'error budget left', values: c.budgetLeft, color: 'var(--accent)', filled: true }]} />
             </section>
             <section class="panel" aria-label="Bad calls">
               <div class="panel-head"><h2>Bad calls</h2></div>

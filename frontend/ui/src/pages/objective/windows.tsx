@@ -32,7 +32,7 @@ export function Windows({ of: o }: { of: Objective }) {
   };
   return (
     <section class="panel" aria-label="Burn rate">
-      <div class="panel-head"><h2>Burn rate</h2><p class="headline">At 1, the budget lasts exactly {o.window}.</p></div>
+      <div class="panel-head"><h2>Burn rate</h2><p class="headline">At 1, the error budget lasts exactly {o.window}.</p></div>
       <div class="figures-frame">
         <table class="figures">
           <thead>

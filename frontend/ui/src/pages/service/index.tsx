@@ -167,9 +167,9 @@ function Objectives({ service, operation, range }: { service: string; operation?
   const list = useObjectives(range).filter((o) => o.service === service && (operation === undefined || operation === (o.normalizedOperation ?? o.operation)));
   if (list.length === 0) return null;
   return (
-    <section class="panel figures-frame" aria-label="Objectives" tabIndex={0}>
+    <section class="panel figures-frame" aria-label="SLOs" tabIndex={0}>
       <table class="figures">
-        <thead><tr><th scope="col">Objective</th><th scope="col">Target</th><th scope="col">Budget</th><th scope="col">Burn rate</th></tr></thead>
+        <thead><tr><th scope="col">SLO</th><th scope="col">Target</th><th scope="col">Error budget</th><th scope="col">Burn rate</th></tr></thead>
         <tbody>
           {list.map((o) => (
             <tr key={o.name}>
@@ -181,7 +181,7 @@ function Objectives({ service, operation, range }: { service: string; operation?
           ))}
         </tbody>
       </table>
-      {[...new Set(list.flatMap((o) => o.warnings ?? []))].map((w) => <Banner key={w}>Objectives: {w}</Banner>)}
+      {[...new Set(list.flatMap((o) => o.warnings ?? []))].map((w) => <Banner key={w}>SLOs: {w}</Banner>)}
     </section>
   );
 }

@@ -4,14 +4,13 @@ import { getOverview, type Overview } from '../../api/services';
 import { useCached } from '../../api/use-cached';
 import { deployedWords, useDeployments, type Deployment } from '../../api/versions';
 import { rangeHref, refresh, useRange, type ShownRange } from '../../app/range';
-import { currentEnvironment, href, setQuery, useLocation } from '../../app/router';
+import { currentEnvironment, setQuery, useLocation } from '../../app/router';
 import { Answered } from '../../components/answered';
 import { Estimated } from '../../components/estimated';
 import { Loading, Message } from '../../components/message';
 import { NoSpansYet } from '../../components/no-spans';
 import { Budget, objectiveHref, useObjectives } from '../../components/overview/budget';
 import { Findings } from '../../components/overview/findings';
-import { IncidentsOfRange } from '../../components/overview/incident-line';
 import { RowsTable } from '../../components/overview/rows-table';
 import { useHealth } from '../../components/overview/use-health';
 import { ServiceName } from '../../components/service-name';
@@ -40,7 +39,6 @@ export default function ServicesPage() {
     <div class="page">
       <h1 class="sr-only">Services</h1>
       <Findings found={found} range={range} marks={marks} />
-      {found.value && <IncidentsOfRange found={found.value} range={range} />}
       <RolesNote of={overview} />
       <Answered of={overview} what="services">{(o) => <List overview={o} known={found.known} range={range} marks={marks} />}</Answered>
     </div>
@@ -65,7 +63,6 @@ function List({ overview, known, range, marks }: { overview: Overview; known: Kn
           {overview.omitted ? ` The ${overview.omitted} with the fewest calls are left out.` : ''}
         </p>
         <Estimated from={overview.estimatedFrom} />
-        <a href={href('/findings')}>Past incidents</a>
         <input class="select filter" type="search" aria-label="Filter services" placeholder="Filter" value={filter} onInput={(e) => setQuery({ filter: e.currentTarget.value })} />
       </div>
       <RowsTable of="Service" rows={rows} points={overview} subject={(s) => serviceSubject(s)} marks={(s) => marksOf(s.name)} deps={[marks, objectives, range]}
@@ -79,7 +76,7 @@ function List({ overview, known, range, marks }: { overview: Overview; known: Kn
             </div>
           );
         }}
-        more={objectives.length === 0 ? undefined : { title: 'Budget', cell: (s) => tightest(s.name) && <a href={objectiveHref(tightest(s.name))}><Budget of={tightest(s.name)} /></a> }} />
+        more={objectives.length === 0 ? undefined : { title: 'Error budget', cell: (s) => tightest(s.name) && <a href={objectiveHref(tightest(s.name))}><Budget of={tightest(s.name)} /></a> }} />
       {rows.length === 0 && filter && <p class="nothing">No service has “<bdi>{filter}</bdi>” in its name.</p>}
       {others.length < overview.services.length && !filter && <OwnService />}
     </section>

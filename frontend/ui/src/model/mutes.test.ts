@@ -1,0 +1,20 @@
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import type { Episode } from '../api/alerts';
+import type { Finding } from '../api/findings';
+import { alertTarget, incidentConditions, incidentTarget, meets, selects } from './mutes';
+
+test('a condition ignores case, and only its * is special', () => {
+  const met = ['CART', 'c*', '*rt', 'c*a*t', '*'];
+  assert.deepEqual([...met, 'car', 'c.rt', 'car*art', 'c*x*t', 'a*'].filter((condition) => meets('Cart', condition)), met);
+  assert.equal(meets(undefined, '*'), false);
+});
+
+test('the mute of an incident leaves other incidents and the alerts of rules alone', () => {
+  const f = { service: 'cart', dependency: 'pg', environment: 'prod', severity: 'major' } as Finding;
+  const mute = incidentConditions(f);
+  const changes: Partial<Finding>[] = [{}, { severity: 'critical' }, { dependency: '' }, { environment: 'staging' }];
+  assert.deepEqual(changes.map((change) => selects(mute, incidentTarget({ ...f, ...change }))), [true, true, false, false]);
+  const alert: Episode = { rule: 'up', state: 'firing', since: 0, labels: { alertname: 'ErrorBudgetBurningFast', objective: 'up' }, services: ['pg'], environment: 'prod' };
+  assert.deepEqual([mute, { name: 'up' }, { service: 'pg' }].map((m) => selects(m, alertTarget(alert))), [false, true, true]);
+});
