@@ -25,5 +25,5 @@ export function useAnswer<T>(key: string, get: (signal: AbortSignal) => Promise<
     return () => abort.abort();
   }, [wanted]);
   const loaded: Loaded<T> = result?.key === wanted ? result.loaded : { state: 'loading' };
-  return { ...loaded, again: () => setAttempt(attempt + 1) };
+  return { ...loaded, again: () => setAttempt((n) => n + 1) };
 }

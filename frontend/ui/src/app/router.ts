@@ -1,3 +1,4 @@
+import { keepScroll, restoreScroll } from './history-entry';
 import { chosenTenant, tenantParam } from './login';
 import { createStore, useStore } from './store';
 import { environmentParam } from '../model/environments';
@@ -22,7 +23,10 @@ function read(walked = false): Location {
 }
 
 const location = createStore(read());
-window.addEventListener('popstate', () => location.set(read(true)));
+window.addEventListener('popstate', () => {
+  location.set(read(true));
+  restoreScroll();
+});
 
 export const useLocation = (): Location => useStore(location);
 export const currentLocation = (): Location => location.get();
@@ -61,8 +65,11 @@ export const apiURL = (route: string): URL => new URL(route, base);
 
 /** Navigates to a URL that href returned. */
 export function navigate(to: string, how?: { replace?: boolean }): void {
-  if (how?.replace) history.replaceState(null, '', to);
-  else history.pushState(null, '', to);
+  if (how?.replace) history.replaceState(history.state, '', to);
+  else {
+    keepScroll();
+    history.pushState(null, '', to);
+  }
   location.set(read());
   if (!how?.replace) window.scrollTo(0, 0);
 }

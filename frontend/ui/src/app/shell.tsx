@@ -8,10 +8,11 @@ import { Help } from './help';
 import { useShortcuts } from './keyboard';
 import { PasteBox } from './paste-box';
 import { rangeHref, refresh, useRange } from './range';
-import { navigate, useEnvironment, useLocation } from './router';
+import { href, navigate, useEnvironment, useLocation } from './router';
 import { match, routes } from './routes';
 import { useStore } from './store';
 import { toggleTheme, useTheme } from './theme';
+import { EmptyRange, FailedRefresh } from './time-notes';
 import { Banner } from '../components/banner';
 import { EnvironmentPicker } from '../components/environment-picker';
 import { Icon } from '../components/icon';
@@ -39,7 +40,7 @@ export function Shell({ children }: { children: ComponentChildren }) {
     <>
       <a class="skip" href="#main" onClick={toMain}>Skip to content</a>
       <header class="topbar">
-        <a class="brand" href={rangeHref('/services')} aria-label="Clew: start page">
+        <a class="brand" href={href('/services', new URLSearchParams({ environment: '' }))} aria-label="Clew: start page">
           <Icon name="clew" />
           <span>Clew</span>
         </a>
@@ -62,6 +63,8 @@ export function Shell({ children }: { children: ComponentChildren }) {
       </header>
       <LoginEnded />
       <main id="main" tabIndex={-1}>
+        <FailedRefresh />
+        {timed && <EmptyRange whole={whole} coversAll={coversAll} />}
         {environment && coversAll && <div class="covers-all"><Banner>{coversAll}</Banner></div>}
         {children}
       </main>

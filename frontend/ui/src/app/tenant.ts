@@ -11,6 +11,9 @@ import { createStore } from './store';
 /** True if the time range has spans of Clew itself and of other services. */
 export const hidesOwnService = createStore(false);
 
+/** The busiest environments of the time range. It is null until they are known. */
+export const environmentsWithSpans = createStore<string[] | null>(null);
+
 /** False while the first page waits for these defaults, so that it is not drawn twice. */
 export const tenantKnown = createStore(false);
 
@@ -26,6 +29,7 @@ export function useTenant(): Environments {
     const answer = await getEnvironments(chosen ?? readRange(new URLSearchParams(), to), '', signal);
     const { environments, ownSpans, since } = answer.value;
     severalEnvironments.set(environments.filter((e) => e.name !== noEnvironment).length > 1);
+    environmentsWithSpans.set(environments.map((e) => e.name));
     hidesOwnService.set(Boolean(ownSpans) && since !== undefined);
     if (!chosen) usualLookback.set(suitedLookback(answer.incomplete ? undefined : since, to));
     return answer;

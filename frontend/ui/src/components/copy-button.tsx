@@ -3,8 +3,8 @@ import { announce } from '../app/announce';
 import { Icon } from './icon';
 import { IconButton } from './icon-button';
 
-/** Without a caption, the button has only an icon. */
-export function CopyButton({ text, what, caption }: { text: string | (() => string); what: string; caption?: string }) {
+/** Returns whether the text has just been copied, and the function that copies it. */
+export function useCopy(text: string | (() => string), what: string): [boolean, () => void] {
   const [done, setDone] = useState(false);
   useEffect(() => {
     if (!done) return;
@@ -16,6 +16,12 @@ export function CopyButton({ text, what, caption }: { text: string | (() => stri
     setDone(ok);
     announce(ok ? `Copied ${what}` : 'The browser does not allow copying');
   };
+  return [done, copy];
+}
+
+/** Without a caption, the button has only an icon. */
+export function CopyButton({ text, what, caption }: { text: string | (() => string); what: string; caption?: string }) {
+  const [done, copy] = useCopy(text, what);
   if (caption) return <button type="button" class="button" onClick={copy}><Icon name={done ? 'check' : 'copy'} />{caption}</button>;
   return <IconButton icon={done ? 'check' : 'copy'} label={`Copy ${what}`} onClick={copy} />;
 }

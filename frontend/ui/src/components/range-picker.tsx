@@ -1,12 +1,17 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { refresh, setRange, useChosenRange, useRange } from '../app/range';
 import { lookbackWords, parseLookback } from '../model/durations';
-import { fromLocalInput, toLocalInput, zoneName } from '../model/local-time';
-import { fixedRange, rangeWords, type TimeRange } from '../model/time-range';
+import { zoneName } from '../model/local-time';
+import { centred, fixedRange, localTime, rangeWords, shifted, zoomedOut, type TimeRange } from '../model/time-range';
+import { parseTimestamp } from '../model/timestamp';
+import { useCopy } from './copy-button';
 import { Field } from './field';
 import { IconButton } from './icon-button';
 
 const lookbacks = ['5m', '15m', '30m', '1h', '3h', '6h', '12h', '24h', '2d', '7d', '14d'];
+
+/** The length of the range around a pasted timestamp, in milliseconds. */
+const around = 30 * 60e3;
 
 const upper = (s: string): string => s[0].toUpperCase() + s.slice(1);
 
@@ -27,45 +32,82 @@ export function RangePicker({ whole }: { whole?: string }) {
         {value === '' && <option value="">{upper(rangeWords(range))}</option>}
         {whole && <option value="whole">{whole}</option>}
         {lookbacks.map((l) => <option key={l} value={l}>{upper(lookbackWords(l))}</option>)}
-        <option value="custom">Custom range…</option>
+        <option value="custom">Timestamp or range…</option>
       </select>
-      {!isWhole && <Pin range={range} />}
+      {!isWhole && <><Steps range={range} /><Pin range={range} /></>}
       <IconButton icon="refresh" label="Refresh" onClick={refresh} />
       {custom && <CustomRange range={range} close={() => setCustom(false)} />}
     </div>
   );
 }
 
-/** Turns a relative range into the times that it covers now, so that a shared link shows the same data. A fixed range
+function Steps({ range }: { range: TimeRange }) {
+  // With `disabled`, the button would lose the focus when the range reaches the present.
+  const isLatest = range.lookback !== '' || range.to > Date.now();
+  return (
+    <>
+      <IconButton icon="left" label="Earlier" onClick={() => setRange(shifted(range, -1, Date.now()))} />
+      <IconButton icon="right" label="Later" aria-disabled={isLatest} onClick={() => isLatest || setRange(shifted(range, 1, Date.now()))} />
+      <IconButton icon="wider" label="Zoom out in time" onClick={() => setRange(zoomedOut(range, Date.now()))} />
+    </>
+  );
+}
+
+/** Turns a relative range into the times that it covers now, and copies a link that shows the same data. A fixed range
  * goes back to the shortest relative range of at least its length. */
 function Pin({ range }: { range: TimeRange }) {
-  if (range.lookback) return <IconButton icon="pin" label="Pin these times, to share the link" aria-pressed={false} onClick={() => setRange(fixedRange(range.from, range.to))} />;
+  const [copied, copy] = useCopy(() => window.location.href, 'the link');
+  const pin = (): void => {
+    setRange(fixedRange(range.from, range.to));
+    copy();
+  };
+  if (range.lookback) return <IconButton icon="pin" label="Pin these times, and copy the link" aria-pressed={false} onClick={pin} />;
   const lookback = lookbacks.find((l) => parseLookback(l)! >= range.to - range.from) ?? lookbacks.at(-1)!;
-  return <IconButton icon="pin" label={`Unpin, and show the ${lookbackWords(lookback)}`} aria-pressed onClick={() => setRange({ ...range, lookback })} />;
+  return <IconButton icon={copied ? 'check' : 'pin'} label={`Unpin, and show the ${lookbackWords(lookback)}`} aria-pressed onClick={() => setRange({ ...range, lookback })} />;
 }
 
 function CustomRange({ range, close }: { range: TimeRange; close: () => void }) {
   const dialog = useRef<HTMLDialogElement>(null);
-  const [moments, setMoments] = useState([range.from, range.to].map((ms) => toLocalInput(ms * 1000)));
-  const [error, setError] = useState<string>();
+  const [pasted, setPasted] = useState('');
+  // An end stays a number until it is edited, because its local time may occur twice.
+  const [ends, setEnds] = useState<(number | string)[]>([range.from, range.to]);
+  const [submitted, setSubmitted] = useState(false);
   useEffect(() => dialog.current!.showModal(), []);
+  const middle = pasted.trim() ? parseTimestamp(pasted, Date.now()) : undefined;
+  const [from, to] = ends.map((end) => (typeof end === 'string' ? parseTimestamp(end, Date.now()) : end));
+  const errors = [middle, from, Number(from) >= Number(to) ? 'The end must be after the start.' : to].map((m) => (typeof m === 'string' ? m : undefined));
+  const shownErrors = submitted ? errors : [];
+  const paste = (text: string): void => {
+    setPasted(text);
+    const at = parseTimestamp(text, Date.now());
+    if (typeof at === 'string') return;
+    const r = centred(at, around);
+    setEnds([r.from, r.to]);
+  };
+  const edit = (i: number, text: string): void => {
+    setPasted('');
+    setEnds(ends.with(i, text));
+  };
   const submit = (e: Event) => {
     e.preventDefault();
-    const [from, to] = moments.map(fromLocalInput);
-    if (from === null || to === null) return setError('Enter both dates and times.');
-    if (from >= to) return setError('The end must be after the start.');
-    setRange(fixedRange(from / 1000, to / 1000));
+    setSubmitted(true);
+    const error = errors.find(Boolean);
+    if (error) return dialog.current!.querySelectorAll('input')[errors.indexOf(error)].focus();
+    setRange(fixedRange(Number(from), Number(to)));
     dialog.current!.close();
   };
   return (
     <dialog ref={dialog} class="custom-range" aria-label="Custom range" onClose={close}>
       <form onSubmit={submit}>
-        {['From', 'To'].map((label, i) => (
-          <Field key={label} id={`range-${i}`} label={label} error={i === 1 ? error : undefined}>
-            {(control) => <input {...control} type="datetime-local" step="1" value={moments[i]} onInput={(e) => setMoments(moments.with(i, e.currentTarget.value))} />}
+        <Field id="range-around" label="Around a timestamp" error={shownErrors[0]}>
+          {(control) => <input {...control} type="text" autocomplete="off" placeholder="Paste a date and time, or Unix time" value={pasted} onInput={(e) => paste(e.currentTarget.value)} />}
+        </Field>
+        {ends.map((end, i) => (
+          <Field key={i} id={`range-${i}`} label={i ? 'To' : 'From'} error={shownErrors[i + 1]}>
+            {(control) => <input {...control} type="text" autocomplete="off" value={typeof end === 'string' ? end : localTime(end)} onInput={(e) => edit(i, e.currentTarget.value)} />}
           </Field>
         ))}
-        <p class="field-message">Local time: {zoneName()}</p>
+        <p class="field-message">A time without a zone is local: {zoneName(new Date(Number(from) || range.from))}</p>
         <div class="actions">
           <button type="button" class="button" onClick={() => dialog.current!.close()}>Cancel</button>
           <button type="submit" class="button primary">Show</button>

@@ -1,6 +1,6 @@
 // Formats rates, ratios and times for the metrics pages.
 import type { Change } from '../api/services';
-import { formatDuration, groupDigits } from './format';
+import { formatDuration, groupDigits, two } from './format';
 
 export const formatSeconds = (s: number): string => formatDuration(s * 1e9);
 
@@ -14,8 +14,7 @@ export function formatPercent(share: number): string {
   return `${share < 0.001 ? Number((share * 100).toFixed(2)) : formatNumber(share * 100)} %`;
 }
 
-const two = (n: number): string => String(n).padStart(2, '0');
-const months = ['Jan', 'Feb', 'Mar', 'Apr', 'May', 'Jun', 'Jul', 'Aug', 'Sep', 'Oct', 'Nov', 'Dec'];
+export const months = ['Jan', 'Feb', 'Mar', 'Apr', 'May', 'Jun', 'Jul', 'Aug', 'Sep', 'Oct', 'Nov', 'Dec'];
 
 /** Formats as "14:31" in the local time zone, with the date if it is not today. */
 export function clockTime(ms: number, seconds = false, now = Date.now()): string {

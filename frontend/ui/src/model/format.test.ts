@@ -1,12 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { formatAgo, formatDuration, formatTimeExact, groupDigits } from './format';
+import { formatAgo, formatDuration, formatEstimate, formatTimeExact, groupDigits } from './format';
 
 test('durations', () => {
   const cases: [number, string][] = [
     [0, '0 ns'], [7, '7 ns'], [999, '999 ns'], [1000, '1 µs'], [1240, '1.24 µs'], [12_400, '12.4 µs'],
     [830_400, '830 µs'], [1_000_000, '1 ms'], [1_240_000_000, '1.24 s'], [59_900_000_000, '59.9 s'],
-    [60e9, '1 m'], [185e9, '3 m 5 s'], [3600e9, '1 h'], [90_061e9, '1 d 1 h'], [-2e6, '−2 ms'],
+    [999.7, '1 µs'], [999_600_000, '1 s'], [59.97e9, '1 min'],
+    [60e9, '1 min'], [185e9, '3 min 5 s'], [3600e9, '1 h'], [90_061e9, '1 d 1 h'], [-2e6, '−2 ms'],
   ];
   for (const [ns, want] of cases) assert.equal(formatDuration(ns), want);
 });
@@ -18,6 +19,10 @@ test('moments keep every digit', () => {
 test('ages', () => {
   const at = (s: number): string => formatAgo(0n, s * 1000);
   assert.deepEqual([at(1), at(42), at(60), at(7300), at(200_000)], ['just now', '42 seconds ago', '1 minute ago', '2 hours ago', '2 days ago']);
+});
+
+test('an estimate claims three digits', () => {
+  assert.deepEqual([7, 123_095].map(formatEstimate), ['7', '123\u2009000']);
 });
 
 test('digits are grouped', () => {

@@ -5,27 +5,22 @@ const units: [number, string][] = [
   [1, 'ns'],
 ];
 
-/** Formats nanoseconds with three significant digits: "1.24 s", "830 µs", "3 m 5 s". */
+/** Formats nanoseconds with three significant digits: "1.24 s", "830 µs", "3 min 5 s". */
 export function formatDuration(ns: number): string {
   if (ns < 0) return '−' + formatDuration(-ns);
-  if (ns >= 60e9) return longDuration(ns);
-  for (const [size, unit] of units) {
-    if (ns < size && size > 1) continue;
-    const v = ns / size;
-    const text = v >= 100 ? v.toFixed(0) : v >= 10 ? trim(v.toFixed(1)) : trim(v.toFixed(2));
-    return `${text} ${unit}`;
-  }
-  return '0 ns';
+  // Rounding comes first, because it can reach the next unit.
+  const rounded = Number(ns.toPrecision(3));
+  if (rounded >= 60e9) return longDuration(ns);
+  const [size, unit] = units.find(([n]) => rounded >= n) ?? [1, 'ns'];
+  return `${Number((rounded / size).toFixed(2))} ${unit}`;
 }
-
-const trim = (s: string): string => (s.includes('.') ? s.replace(/\.?0+$/, '') : s);
 
 function longDuration(ns: number): string {
   const s = Math.round(ns / 1e9);
   const parts: [number, string][] = [
     [Math.floor(s / 86400), 'd'],
     [Math.floor(s / 3600) % 24, 'h'],
-    [Math.floor(s / 60) % 60, 'm'],
+    [Math.floor(s / 60) % 60, 'min'],
     [s % 60, 's'],
   ];
   const from = parts.findIndex(([n]) => n > 0);
@@ -38,7 +33,10 @@ export const formatExact = (ns: number): string => groupDigits(Math.round(ns)) +
 /** 12 345 with thin spaces. */
 export const groupDigits = (n: number): string => String(n).replace(/\B(?=(\d{3})+$)/g, '\u2009');
 
-const two = (n: number): string => String(n).padStart(2, '0');
+/** Formats an estimated count with three significant digits. */
+export const formatEstimate = (n: number): string => groupDigits(Math.round(Number(n.toPrecision(3))));
+
+export const two = (n: number): string => String(n).padStart(2, '0');
 
 /** Formats a timestamp in the local time zone, to the millisecond. */
 export function formatTime(unixNano: bigint): string {
@@ -68,8 +66,3 @@ export const formatShare = (x: number): string => (x > 0 && x < 0.005 ? '<1 %' :
 
 /** "1 span", "2 spans". */
 export const plural = (n: number, one: string, many = one + 's'): string => `${groupDigits(n)} ${n === 1 ? one : many}`;
-
-export function formatBytes(n: number): string {
-  if (n < 1000) return `${n} B`;
-  return n < 1e6 ? `${trim((n / 1e3).toFixed(1))} kB` : `${trim((n / 1e6).toFixed(1))} MB`;
-}

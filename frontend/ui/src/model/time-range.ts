@@ -64,9 +64,54 @@ export const untilNow = (values: number[], start: number, step: number): (number
 /** Returns the previous period: the range of the same length that ends where r starts. */
 export const rangeBefore = (r: TimeRange): TimeRange => fixedRange(Math.max(2 * r.from - r.to, 0), r.from);
 
+/** "2026-03-04 14:00:05". */
+export const localTime = (ms: number): string => formatTime(BigInt(Math.round(ms)) * 1_000_000n).slice(0, 19);
+
 /** "last hour", "2026-03-04 14:00 to 14:30". */
 export function rangeWords(r: TimeRange): string {
   if (r.lookback) return lookbackWords(r.lookback);
-  const [from, to] = [r.from, r.to].map((ms) => formatTime(BigInt(Math.round(ms)) * 1_000_000n).slice(0, r.to - r.from < 120e3 ? 19 : 16));
+  const [from, to] = [r.from, r.to].map((ms) => localTime(ms).slice(0, r.to - r.from < 120e3 ? 19 : 16));
   return `${from} to ${from.slice(0, 10) === to.slice(0, 10) ? to.slice(11) : to}`;
 }
+
+const minute = 60e3;
+
+/** Returns the relative range of a length. */
+function lastOf(length: number, now: number): TimeRange {
+  const [size, unit] = ([[86400e3, 'd'], [3600e3, 'h'], [minute, 'm']] as const).find(([n]) => length % n === 0) ?? [1000, 's'];
+  return { from: now - length, to: now, lookback: `${Math.ceil(length / size)}${unit}`.replace(/^1d$/, '24h') };
+}
+
+/** Returns the fixed range of a length around a moment, or from 1970 if that is too near. */
+export function centred(at: number, length: number): TimeRange {
+  const from = Math.max(Math.round(at - length / 2), 0);
+  return fixedRange(from, from + length);
+}
+
+/** Makes a range relative if it has about reached the present, so that the page refreshes again. */
+function upToNow(r: TimeRange, now: number): TimeRange {
+  const length = Math.min(r.to - r.from, now);
+  return r.to > now - length / 10 ? lastOf(length, now) : r;
+}
+
+/** Moves a range by half its length, so that what was at its edge is in the middle. */
+export function shifted(r: TimeRange, direction: -1 | 1, now: number): TimeRange {
+  return direction < 0 ? centred(r.from, r.to - r.from) : upToNow(centred(r.to, r.to - r.from), now);
+}
+
+/** Doubles a range. It reaches into the future only if it did before. */
+export function zoomedOut(r: TimeRange, now: number): TimeRange {
+  const wider = centred((r.from + r.to) / 2, Math.min(2 * (r.to - r.from), now));
+  return r.to > now ? wider : upToNow(wider, now);
+}
+
+/** Returns a range about as long as like, which ends just after a moment. */
+export function rangeUpTo(at: number, like: TimeRange, now: number): TimeRange {
+  const length = Math.max(Math.round((like.to - like.from) / minute), 5) * minute;
+  const r = centred((Math.floor(at / minute) + 1) * minute - length / 2, length);
+  return at > now ? r : upToNow(r, now);
+}
+
+/** Shortens a relative range to the whole minutes since a moment. */
+export const sinceStart = (since: number, r: TimeRange): TimeRange =>
+  (since <= r.from ? r : lastOf(Math.max(Math.floor((r.to - since) / minute), 1) * minute, r.to));

@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks';
 import type { ChatMessage, Part } from '../../api/llm';
-import { formatBytes } from '../../model/format';
+import { formatSize } from '../../model/bytes';
 import { layOut } from '../../model/layout';
 import { SpanLink } from './span-link';
 
@@ -45,7 +45,7 @@ export function ToolCall({ part: p, errors }: { part: Part; errors: ReadonlyMap<
 }
 
 function Omitted({ of }: { of: Part }) {
-  return of.omitted ? <p class="quiet">{formatBytes(of.omitted)} more are in the span's details.</p> : null;
+  return of.omitted ? <p class="quiet">{formatSize(of.omitted)} more are in the span's details.</p> : null;
 }
 
 function PartView({ part: p, errors }: { part: Part; errors: ReadonlyMap<string, string> }) {

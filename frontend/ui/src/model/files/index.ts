@@ -1,5 +1,6 @@
 import type { OTLPResourceSpans, OTLPScopeSpans, OTLPTraces } from '../../api/otlp';
-import { formatBytes, plural } from '../format';
+import { formatSize } from '../bytes';
+import { plural } from '../format';
 import { buildTrace, mainRoot, nameOf, serviceOf } from '../trace';
 import { decode, documents } from './documents';
 import { fromJaeger } from './jaeger';
@@ -51,7 +52,7 @@ export async function readFiles(files: (Blob & { name: string })[]): Promise<Rea
 }
 
 async function unpack(file: Blob, most: number): Promise<Uint8Array> {
-  const tooLarge = new Unreadable(`The limit is ${formatBytes(maxBytes)} uncompressed. Choose fewer or smaller files, or send the spans to Clew.`);
+  const tooLarge = new Unreadable(`The limit is ${formatSize(maxBytes)} uncompressed. Choose fewer or smaller files, or send the spans to Clew.`);
   if (file.size > most) throw tooLarge;
   const bytes = new Uint8Array(await file.arrayBuffer());
   if (bytes[0] !== 0x1f || bytes[1] !== 0x8b) return bytes;

@@ -1,7 +1,8 @@
-import { useContext, useMemo, useRef, useState } from 'preact/hooks';
+import { useContext, useMemo, useRef } from 'preact/hooks';
 import type { ErrorGroups } from '../../api/errors';
 import type { Finding } from '../../api/findings';
 import { useDeployments } from '../../api/versions';
+import { useEntryState } from '../../app/history-entry';
 import { useShortcuts } from '../../app/keyboard';
 import { rangeHref, type ShownRange } from '../../app/range';
 import { navigate, setQuery, useLocation } from '../../app/router';
@@ -55,7 +56,7 @@ export function ListHead({ all, label: service }: { all?: ErrorGroups; label: st
 export function GroupList({ all, open, label, range }: { all: ErrorGroups; open: Finding[]; label: string; range: ShownRange }) {
   const filter = useLocation().query.get('filter') ?? '';
   const marks = useDeployments(range);
-  const [shown, setShown] = useState(batch);
+  const [shown, setShown] = useEntryState('groups', batch);
   const failures = useMemo(() => foldEchoes(all.groups, open).filter((f) => [f, ...f.echoes].some((part) => fits(part.group, filter))), [all, open, filter]);
   const rows = useMemo(() => failures.slice(0, shown).map((f) => <FailureRows key={f.group.id} failure={f} all={all} marks={marks} />), [failures, shown, marks]);
   const drawn = useGradual(rows, 6);
@@ -109,7 +110,7 @@ const apartWords: Record<Apart, { title: string; reason: string }> = {
 export function ApartList({ of, all, range }: { of: Apart; all: ErrorGroups; range: ShownRange }) {
   const filter = useLocation().query.get('filter') ?? '';
   const marks = useDeployments(range);
-  const [shown, setShown] = useState(apartAtFirst);
+  const [shown, setShown] = useEntryState(of, apartAtFirst);
   const groups = (all[of] ?? []).filter((g) => fits(g, filter));
   if (groups.length === 0) return null;
   return (

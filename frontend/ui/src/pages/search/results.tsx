@@ -104,7 +104,6 @@ export function Results({ address, search, every, setEvery, onView, onSearch, li
   return (
     <section class={`results ${stale ? 'stale' : ''}`} aria-label="Results" aria-busy={running}>
       {running && <div class="progress" />}
-      {error && <Banner onRetry={again}><strong>The traces below are from an earlier search.</strong> {error.message}</Banner>}
       <IncompleteBanner of={search.found!.incomplete} onRetry={again} />
       {found.missing.length > 0 && (
         <Banner><strong>{found.missing.length === 1 ? 'One trace is not stored here:' : `${found.missing.length} traces are not stored here:`}</strong> {found.missing.join(', ')}</Banner>

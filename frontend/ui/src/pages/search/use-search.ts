@@ -1,5 +1,6 @@
 import { useRef, useState } from 'preact/hooks';
 import type { Answer, APIError } from '../../api/http';
+import { useOutdated } from '../../api/outdated';
 import { getSummaries, type Listing, type Sort, type TraceSummary } from '../../api/summaries';
 import { getSummariesByID } from '../../api/summaries-by-id';
 import { currentEnvironment, currentLocation } from '../../app/router';
@@ -70,12 +71,13 @@ export function useSearch(address: SearchAddress, version: string): Search {
   });
   if (answer.state === 'loaded') last.current = kept = answer.answer;
   const running = valid && answer.state === 'loading';
+  const current = last.current?.value.key === key;
+  const error = answer.state === 'failed' ? answer.error : null;
+  useOutdated(last.current?.value.at, current ? error : null, answer.again);
   return {
-    valid, running,
+    valid, running, current, error,
     further: running ? further : null,
     found: last.current,
-    current: last.current?.value.key === key,
-    error: answer.state === 'failed' ? answer.error : null,
     again: answer.again,
   };
 }

@@ -8,7 +8,8 @@ import { Loading } from '../../components/message';
 import { useTitle } from '../../components/use-title';
 import type { FileTrace, Read } from '../../model/files';
 import { maxBytes } from '../../model/files/limit';
-import { formatBytes, plural } from '../../model/format';
+import { formatSize } from '../../model/bytes';
+import { plural } from '../../model/format';
 import type { Source } from '../trace/source';
 import { TraceView } from '../trace/trace-view';
 import { opened, openFiles } from './opened';
@@ -82,7 +83,7 @@ function Chooser({ read, reading, wanted, over }: { read: Read | null; reading: 
       <div class={`drop${over ? ' over' : ''}${some ? ' small' : ''}`}>
         <button type="button" class="button primary" onClick={() => input.current!.click()}>Choose files</button>
         <input ref={input} type="file" multiple hidden onChange={chosen} />
-        <p>or drop them here: OTLP, Jaeger or Zipkin JSON, also as JSON Lines or gzipped, up to {formatBytes(maxBytes)}.</p>
+        <p>or drop them here: OTLP, Jaeger or Zipkin JSON, also as JSON Lines or gzipped, up to {formatSize(maxBytes)}.</p>
         <p>They are read in this browser. Nothing is sent or stored.</p>
         {reading && <Loading what="the files" />}
       </div>

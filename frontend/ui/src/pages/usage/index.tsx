@@ -59,7 +59,7 @@ function Totals({ of }: { of: UsageReport }) {
           <div>
             <dt>Log records</dt>
             <dd title="All stored log records, whatever the time range and the filters. The other numbers do not include them.">
-              {groupDigits(logRecords.records)}, {formatSize(logRecords.storedBytes)}{price && `, ${formatMonthly(logRecords.monthlyCost ?? 0, price.currency)} per month`}
+              {plural(logRecords.records, 'record')}, {formatSize(logRecords.storedBytes)}{price && `, ${formatMonthly(logRecords.monthlyCost ?? 0, price.currency)} per month`}
             </dd>
           </div>
         )}

@@ -2,7 +2,7 @@ import type { SizeRow, UsageDimension, UsageReport } from '../../api/usage';
 import { useChosenRange } from '../../app/range';
 import { useLocation } from '../../app/router';
 import { Count } from '../../components/doors';
-import { groupDigits } from '../../model/format';
+import { formatEstimate, groupDigits } from '../../model/format';
 import { fixedRange } from '../../model/time-range';
 import { attribute, ofOperation, ofService, quote, spanset } from '../../model/traceql';
 
@@ -35,9 +35,10 @@ export function StoredSpans({ of, row, by = 'service' }: { of: UsageReport; row?
   // Only the blocks' own counts are known without a sample, and a time range may divide a block.
   const isEstimate = n > 0 && n !== of.blocks.spans && (chosen !== undefined || of.sample.spans < of.sample.ofSpans);
   const about = isEstimate && <span class="quiet">about </span>;
-  if (own === undefined) return <>{about}{groupDigits(n)}</>;
+  const text = isEstimate ? formatEstimate(n) : groupDigits(n);
+  if (own === undefined) return <>{about}{text}</>;
   const [service, namespace] = [query.get('service'), query.get('namespace')];
   const q = spanset(own, service === null ? '' : ofService(service), namespace === null ? '' : ofNamespace(namespace));
   const time = { start: range.from, end: range.to };
-  return <>{about}<Count n={n} of={{ q, what: q === spanset() ? 'spans' : `spans that match ${q}`, unit: 'blocks', time }} params={{ environment: '' }} range={range} /></>;
+  return <>{about}<Count n={n} of={{ q, what: q === spanset() ? 'spans' : `spans that match ${q}`, unit: 'blocks', time }} params={{ environment: '' }} range={range}>{text}</Count></>;
 }

@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks';
 import type { OTLPValue } from '../../../api/otlp';
 import { byteLength, hexOf, textOf, typeOf } from '../../../model/values';
-import { formatBytes } from '../../../model/format';
+import { formatSize } from '../../../model/bytes';
 
 /** Longer text is initially truncated. */
 const shortText = 600;
@@ -36,7 +36,7 @@ function Content({ value }: { value: OTLPValue | undefined }) {
     }
     case 'bytes': {
       const base64 = value!.bytesValue!;
-      return <span title={base64}>{hexOf(base64, 64) || 'no bytes'} <span class="of">{formatBytes(byteLength(base64))}</span></span>;
+      return <span title={base64}>{hexOf(base64, 64) || 'no bytes'} <span class="of">{formatSize(byteLength(base64))}</span></span>;
     }
     case 'empty':
       return <span class="of">no value</span>;

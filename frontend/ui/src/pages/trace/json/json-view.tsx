@@ -5,7 +5,8 @@ import { CopyButton } from '../../../components/copy-button';
 import { Icon } from '../../../components/icon';
 import { Loading, Message } from '../../../components/message';
 import { VirtualList } from '../../../components/virtual-list';
-import { formatBytes, plural } from '../../../model/format';
+import { formatSize } from '../../../model/bytes';
+import { plural } from '../../../model/format';
 import type { Shown } from '../address';
 import type { Source } from '../source';
 import { traceDocument } from './document';
@@ -50,7 +51,7 @@ function Document({ id, form, onForm, text }: { id: string; form: Form; onForm?:
             <button type="button" aria-pressed={form === 'jaeger'} onClick={() => onForm('jaeger')}>Jaeger</button>
           </div>
         ) : 'OTLP'}
-        <span class="of">{plural(lines.length, 'line')}, {formatBytes(doc.length)}</span>
+        <span class="of">{plural(lines.length, 'line')}, {formatSize(doc.length)}</span>
         <CopyButton what="the document" text={doc} />
         <button type="button" class="button" onClick={save}><Icon name="download" />Download</button>
       </div>

@@ -1,0 +1,62 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { fixedRange, rangeUpTo, shifted, sinceStart, zoomedOut } from './time-range';
+import { parseTimestamp } from './timestamp';
+
+process.env.TZ = 'Europe/Berlin';
+const at = Date.parse('2026-03-04T13:05:06Z');
+const hour = 3600e3;
+const now = at + 20 * hour;
+
+test('timestamps are read as people bring them', () => {
+  const whole = [
+    '2026-03-04T13:05:06Z', '2026-03-04t13:05:06z', '2026-03-04 14:05:06', '2026-03-04, 14:05:06', '2026/03/04 14:05:06',
+    '2026-03-04T18:35:06+05:30', '2026-03-04 08:05:06-05', '2026-03-04 08:05:06 UTC−5', '2026-03-04 18:35:06 +0530',
+    '2026-03-04 14:05:06 +0100 CET m=+0.25', '2026-03-04T14:05:06+01:00[Europe/Berlin]', ' "2026-03-04T13:05:06Z",\n',
+    '[04/Mar/2026:06:05:06 -0700]', 'Wed, 04 Mar 2026 13:05:06 GMT', 'Wednesday, 04-Mar-26 13:05:06 GMT', 'Wed Mar  4 14:05:06 2026',
+    'Wed Mar  4 13:05:06 UTC 2026', 'Wed Mar 04 2026 14:05:06 GMT+0100 (Central European Standard Time)', 'Mar  4 14:05:06',
+    'March 4, 2026, 2:05:06 PM', '14:05:06', '13:05:06Z', '1772629506', "('1772629506')", '1.772629506e+09',
+  ];
+  for (const text of whole) assert.equal(parseTimestamp(text, now), at, text);
+  const fractions = ['2026-03-04 14:05:06,120', '2026-03-04T13:05:06.120456789Z', 'Mar 4, 2026 @ 14:05:06.12', '1772629506.12', '1772629506120', '1772629506120000', '1772629506120000000'];
+  for (const text of fractions) assert.equal(parseTimestamp(text, now), at + 120, text);
+  assert.equal(parseTimestamp('2026-07-01', now), Date.parse('2026-06-30T22:00Z'));
+  assert.equal(parseTimestamp('Dec 31 12:30 AM', now), Date.parse('2025-12-30T23:30Z'));
+});
+
+test('a text that names no single moment gets the cause', () => {
+  const causes = {
+    '""': /Enter a date/, 'yesterday': /no timestamp/, '-5': /no timestamp/, '2026-03-04T14': /no timestamp/, '2026-03-04 14:05:6': /no timestamp/,
+    '2026-03-04 14:05 2026-03-05 14:05': /no timestamp/, '03/04/2026 14:05': /day and month/, '2026-03-04 14:05 IST': /“IST”/,
+    '2026-03-04 14:05 (PST)': /“PST”/, '2026-02-29 14:05': /no such date/, '2026-13-01': /no such date/, '2026-03-04 25:00': /No day has/, '2026-03-04 14:05+25:00': /offset/,
+    '20260304140506': /digits/, '0': /digits/, '0099-01-01T00:00:00Z': /year/, '9999-12-31': /year/, '2026-03-29 02:30': /skip/, '2026-10-25 02:30': /repeat/,
+  };
+  for (const [text, cause] of Object.entries(causes)) assert.match(String(parseTimestamp(text, now)), cause, text);
+});
+
+const lastHour = { from: now - hour, to: now, lookback: '1h' };
+
+test('a range moves by half its length, and stays between 1970 and now', () => {
+  const earlier = shifted(lastHour, -1, now);
+  assert.deepEqual(earlier, fixedRange(now - 1.5 * hour, now - 0.5 * hour));
+  assert.deepEqual(shifted(shifted(earlier, -1, now), 1, now), earlier);
+  assert.equal(shifted(earlier, 1, now + 5000).lookback, '1h');
+  assert.deepEqual(shifted(fixedRange(1, hour + 1), -1, now), fixedRange(0, hour));
+  assert.deepEqual(shifted(fixedRange(now + hour, now + 2 * hour), -1, now), fixedRange(now + 0.5 * hour, now + 1.5 * hour));
+});
+
+test('zooming out doubles a range, and a relative one stays relative', () => {
+  assert.equal(zoomedOut(lastHour, now).lookback, '2h');
+  assert.deepEqual(zoomedOut(fixedRange(at, at + 2 * hour), now), fixedRange(at - hour, at + 3 * hour));
+  assert.deepEqual(zoomedOut(fixedRange(0, hour), now), fixedRange(0, 2 * hour));
+  assert.equal(zoomedOut(fixedRange(0, now), now).from, 0);
+});
+
+test('the range of the newest spans has them, and follows those that still arrive', () => {
+  assert.deepEqual(rangeUpTo(at, lastHour, now), fixedRange(at + 54e3 - hour, at + 54e3));
+  assert.equal(rangeUpTo(now - 1000, fixedRange(0, hour), now).lookback, '1h');
+});
+
+test('the range of an ongoing incident stays relative, and has no time before it', () => {
+  assert.deepEqual([now - 750e3, now - 9 * hour].map((since) => sinceStart(since, lastHour).lookback), ['12m', '1h']);
+});

@@ -1,0 +1,73 @@
+// Reads the timestamps that people paste from logs, headers and other tools.
+import { months } from './figures';
+
+/** Unix milliseconds, or a sentence that says why the text names no single moment. */
+export type Moment = number | string;
+
+const unknown = 'This is no timestamp. Write it like 2026-03-04 14:05:00, or as Unix time.';
+const day = 86400e3;
+
+/** URLs hold microseconds in at most 16 digits, and the server holds nanoseconds in 63 bits. */
+const latest = Date.UTC(2200, 0);
+
+// A zone's name after its offset, as Go prints it, adds nothing.
+const clock = /(?:^|[T\s_:,@]+)(\d\d?):(\d\d)(?::(\d\d)(?:[.,](\d+))?)?\s*([AP]M\b)?\s*(?:(?:UTC|GMT)?([+-])(\d\d?):?(\d\d)?(?: [A-Z]+| [+-]\d+)?|([A-Z]+))?(?=\s|$)/;
+
+/** Reads a timestamp. One without a zone is local time. One without a year or a date is the most recent such time. */
+export function parseTimestamp(pasted: string, now: number): Moment {
+  const text = pasted.slice(0, 200).toUpperCase().replace('−', '-')
+    .replace(/([+-]\d\d:?\d\d|Z)(?: \(.+\)|\[.+?\])/, '$1') // JavaScript and Java add the zone's name to its offset
+    .replace(/\(([A-Z]+)\)/, '$1')
+    .replace(/^[\s"'`“‘[(<{]+|[\s"'`”’\])>},;.]+$| M=[+-][\d.]+/g, '');
+  if (!text) return 'Enter a date and a time.';
+  const at = /^\d+([.,]\d+)?(E\+?\d+)?$/.test(text) ? fromUnix(Number(text.replace(',', '.'))) : fromCalendar(text, now);
+  return typeof at === 'number' && (at < 0 || at >= latest) ? 'The year must be from 1970 to 2199.' : at;
+}
+
+function fromUnix(n: number): Moment {
+  const ms = [n * 1e3, n, n / 1e3, n / 1e6].find((v) => v >= 1e12 && v < 1e13);
+  return ms ? Math.round(ms) : 'The unit is unclear: Unix time has 10, 13, 16 or 19 digits.';
+}
+
+/** Returns the year, the month from 1 and the day. */
+function readDate(text: string, now: number): number[] | string {
+  const yearFirst = /^(\d{4})[-/.](\d\d?)[-/.](\d\d?)$/.exec(text);
+  if (yearFirst) return yearFirst.slice(1).map(Number);
+  if (/^\d\d?[-/.]\d\d?[-/.]\d+$/.test(text)) return 'The order of day and month is unclear. Write the date like 2026-03-04.';
+  const words = text.replace(/^(MON|TUE|WED|THU|FRI|SAT|SUN)[A-Z]*,?\s+/, '').replace(/^(\d+)\W+([A-Z]+)/, '$2 $1');
+  const [, name, date, year] = /^([A-Z]{3})[A-Z]*\W+(\d\d?)(?:\W+(\d{4}|\d\d))?$/.exec(words) ?? [];
+  const month = months.findIndex((m) => m.toUpperCase() === name);
+  if (month < 0) return unknown;
+  const thisYear = new Date(now).getFullYear();
+  const recentYear = Date.UTC(thisYear, month, Number(date)) > now + day ? thisYear - 1 : thisYear;
+  return [year ? Number(year.padStart(4, '20')) : recentYear, month + 1, Number(date)];
+}
+
+/** The local zone's offset from UTC at a moment, in milliseconds. */
+const offsetAt = (ms: number): number => -new Date(ms).getTimezoneOffset() * 60e3;
+
+function fromCalendar(text: string, now: number): Moment {
+  const [time = '', h = 0, min = 0, s = 0, fraction = '0', half, sign, zoneHours = 0, zoneMinutes = 0, zone] = clock.exec(text) ?? [];
+  if (zone && !/^(Z|UTC?|GMT)$/.test(zone)) return `The zone “${zone}” is unknown or ambiguous. Write its offset, such as +01:00.`;
+  if (+zoneHours > 14 || +zoneMinutes > 59) return 'No time zone has this offset.';
+  if (+h > (half ? 12 : 23) || +min > 59 || +s > 60) return 'No day has this time.';
+  const hour = half ? (+h % 12) + (half === 'PM' ? 12 : 0) : +h;
+  const ofDay = Date.UTC(1970, 0, 1, hour, +min, +s, +fraction.padEnd(3, '0').slice(0, 3));
+  const offset = sign || zone ? (+zoneHours * 60 + +zoneMinutes) * (sign === '-' ? -60e3 : 60e3) : undefined;
+
+  let midnight = Math.floor((now + (offset ?? offsetAt(now)) - ofDay) / day) * day;
+  if (time !== text) {
+    const date = readDate(text.replace(time, ' ').trim(), now);
+    if (typeof date === 'string') return date;
+    midnight = new Date(0).setUTCFullYear(date[0], date[1] - 1, date[2]);
+    if (new Date(midnight).getUTCMonth() !== date[1] - 1) return 'The calendar has no such date.';
+  }
+  return offset === undefined ? fromLocal(midnight + ofDay) : midnight + ofDay - offset;
+}
+
+/** Returns the moment at which local clocks show what UTC clocks show at wall. */
+function fromLocal(wall: number): Moment {
+  const offsets = [...new Set([wall - day, wall + day].map(offsetAt))].filter((o) => offsetAt(wall - o) === o);
+  if (offsets.length === 1) return wall - offsets[0];
+  return `The clocks change that day, and ${offsets.length ? 'repeat' : 'skip'} this time. Add its offset, such as +01:00.`;
+}
