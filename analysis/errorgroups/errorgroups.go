@@ -10,7 +10,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -20,6 +19,7 @@ import (
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/engine/errorcount"
 	"github.com/clewtrace/clew/engine/errorkind"
+	"github.com/clewtrace/clew/internal/figure"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/cache"
@@ -211,7 +211,7 @@ func (f *finder) reportHandled(a *errorcount.Answer) {
 	}
 	f.out.Handled = a.Groups
 	if a.Unlisted+a.Ungrouped > 0 {
-		f.out.Cut = append(f.out.Cut, fmt.Sprintf("Of the exceptions in successful requests, only %d groups are listed. Ask for less time, or for one service.", len(a.Groups)))
+		f.out.Cut = append(f.out.Cut, figure.Sprintf("Of the exceptions in successful requests, only %d groups are listed. Ask for less time, or for one service.", len(a.Groups)))
 	}
 }
 
@@ -235,7 +235,7 @@ func (f *finder) report(a *errorcount.Answer, cut []string) {
 	}
 	if a.Stopped != "" {
 		f.out.CountedFrom = a.CountedFrom
-		f.out.Cut = append(f.out.Cut, fmt.Sprintf("Only the newest %d spans with errors were counted: %s. Ask for less time, or for one service.", a.Spans, a.Stopped))
+		f.out.Cut = append(f.out.Cut, figure.Sprintf("Only the newest %d spans with errors were counted: %s. Ask for less time, or for one service.", a.Spans, a.Stopped))
 	}
 	f.out.Cut = append(f.out.Cut, cut...)
 	f.out.Cut = appendLimit(f.out.Cut, a.Ungrouped, "%d errors are in no group: one answer tells %d kinds apart. Ask for less time, or for one service.", f.groups)
@@ -277,7 +277,7 @@ func (f *finder) addCompleteness(c *storage.Completeness) {
 // appendLimit appends a sentence if some is positive. The first verb of format receives some.
 func appendLimit(cut []string, some int, format string, args ...any) []string {
 	if some > 0 {
-		return append(cut, fmt.Sprintf(format, append([]any{some}, args...)...))
+		return append(cut, figure.Sprintf(format, append([]any{some}, args...)...))
 	}
 	return cut
 }

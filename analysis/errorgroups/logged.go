@@ -3,13 +3,13 @@ package errorgroups
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
 	"github.com/clewtrace/clew/engine/errorcount"
 	"github.com/clewtrace/clew/engine/errorkind"
+	"github.com/clewtrace/clew/internal/figure"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/storage/record"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -71,9 +71,9 @@ func (f *finder) joinLogged(ctx context.Context, req *errorcount.Request, where 
 		return nil, context.Cause(ctx)
 	case errors.Is(err, record.ErrUnavailable):
 	case j.outOfTime || errors.Is(err, context.DeadlineExceeded) || err != nil && half.Err() != nil:
-		j.cut = append(j.cut, fmt.Sprintf("The query ran out of time (frontend.query_timeout) after the logged exceptions of %d traces. Other spans are grouped without them. %s, or ask for less time.", len(j.traces), j.adviceOnTime()))
+		j.cut = append(j.cut, figure.Sprintf("The query ran out of time (frontend.query_timeout) after the logged exceptions of %d traces. Other spans are grouped without them. %s, or ask for less time.", len(j.traces), j.adviceOnTime()))
 	case errors.Is(err, errTooMany):
-		j.cut = append(j.cut, fmt.Sprintf("Only the logged exceptions of the newest %d traces were read. Older spans are grouped without them. Ask for less time.", len(j.traces)))
+		j.cut = append(j.cut, figure.Sprintf("Only the logged exceptions of the newest %d traces were read. Older spans are grouped without them. Ask for less time.", len(j.traces)))
 	case err != nil:
 		j.cut = append(j.cut, "Some logged exceptions could not be read. Their spans are grouped without them. Try again, or ask for less time.")
 	}

@@ -112,7 +112,7 @@ func TestEachTryGetsFurther(t *testing.T) {
 	if cut := fmt.Sprint(try(10).Cut); !strings.Contains(cut, "of 0 traces") || !strings.Contains(cut, "Raise that timeout") {
 		t.Errorf("without progress: %s", cut)
 	}
-	if cut := fmt.Sprint(try(1200).Cut); !strings.Contains(cut, "of 1000 traces") || !strings.Contains(cut, "Try again") {
+	if cut := fmt.Sprint(try(1200).Cut); !strings.Contains(cut, "of 1\u2009000 traces") || !strings.Contains(cut, "Try again") {
 		t.Errorf("the first try: %s", cut)
 	}
 	if a := try(1200); len(a.Cut) > 0 || summary(a.Groups) != "E|no order <*>|Price.java 2500" {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/clewtrace/clew/analysis/findings/tally"
 	"github.com/clewtrace/clew/analysis/traffic"
+	"github.com/clewtrace/clew/internal/figure"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/semconv"
@@ -162,7 +163,7 @@ func summary(f *Finding, now time.Time) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s %s UTC%s", headline(f, n), when, figures(f))
 	if f.EstimatedFrom > 0 {
-		fmt.Fprintf(&b, " The traffic is sampled, so these are estimates from %d stored spans.", f.EstimatedFrom)
+		fmt.Fprintf(&b, " The traffic is sampled, so these are estimates from %s stored spans.", figure.Count(f.EstimatedFrom))
 	}
 	if own := len(f.group.own()); own > 1 && lead.operation != "" && f.Kind != Calls {
 		count := strconv.Itoa(own)
@@ -234,11 +235,11 @@ func figures(f *Finding) string {
 		before = "it was milder just before, and is normally"
 	}
 	if lead.isFailingJob() && f.Dependency == "" {
-		return fmt.Sprintf(": %.0f of %d runs failed; %s %s.", f.Now*float64(f.Calls), f.Calls, before, percent(f.Before))
+		return figure.Sprintf(": %.0f of %d runs failed; %s %s.", f.Now*float64(f.Calls), f.Calls, before, percent(f.Before))
 	}
 	switch f.Kind {
 	case Errors, Status:
-		return fmt.Sprintf(", of %d %s; %s %s.", f.Calls, calls, before, percent(f.Before))
+		return figure.Sprintf(", of %d %s; %s %s.", f.Calls, calls, before, percent(f.Before))
 	case Silent:
 		if lead.period > 1 {
 			return "."
@@ -247,7 +248,7 @@ func figures(f *Finding) string {
 	case Traffic:
 		return fmt.Sprintf(": %s, and before there were %s.", rateText(f.Now), rateText(f.Before))
 	case Lag:
-		return fmt.Sprintf(": about %.0f messages were sent and %s.", lead.backlog, f.tense("have not been taken", "had to wait"))
+		return fmt.Sprintf(": about %s messages were sent and %s.", figure.Rounded(math.Round(lead.backlog), 3), f.tense("have not been taken", "had to wait"))
 	case Calls:
 		return fmt.Sprintf(": %s calls, and before it was %s.", rounded(f.Now, 2), rounded(f.Before, 2))
 	}
@@ -256,7 +257,7 @@ func figures(f *Finding) string {
 	} else if f.Origin == Wait {
 		calls += " from " + lead.service.String()
 	}
-	return fmt.Sprintf(": the %s of %d %s %s %s, and %s %s.", f.Measure, f.Calls, calls, is, durationText(f.Now), before, durationText(f.Before))
+	return figure.Sprintf(": the %s of %d %s %s %s, and %s %s.", f.Measure, f.Calls, calls, is, figure.Duration(f.Now*1e9), before, figure.Duration(f.Before*1e9))
 }
 
 // details returns the sentences about the origin of a finding, its harm and its other effects.
@@ -347,9 +348,9 @@ func (f *Finding) harmSentences() []string {
 func (h *Harm) sentences(counted *Counts, what string) (sentences []string) {
 	number := func(estimate float64, count *int) string {
 		if count != nil && math.Abs(float64(*count)-estimate) <= float64(*count)/5+1 {
-			return strconv.Itoa(*count)
+			return figure.Count(*count)
 		}
-		return "About " + rounded(estimate, 2)
+		return "About " + figure.Rounded(estimate, 2)
 	}
 	if h != nil && h.Lost > 1 {
 		sentences = append(sentences, fmt.Sprintf("%s %s failed because of it.", number(h.Lost, counted.Lost), what))
@@ -413,7 +414,7 @@ func rounded(value float64, digits int) string {
 func rateText(perSecond float64) string {
 	switch { // from 2 on, so that the plural is right
 	case perSecond >= 2:
-		return rounded(perSecond, 2) + " calls a second"
+		return figure.Rounded(perSecond, 2) + " calls a second"
 	case perSecond >= 2.0/60:
 		return rounded(60*perSecond, 2) + " calls a minute"
 	}
@@ -423,7 +424,7 @@ func rateText(perSecond float64) string {
 // roughDuration formats an estimate for a reader.
 func roughDuration(seconds float64) string {
 	switch {
-	case seconds < 1:
+	case seconds < 0.995:
 		return rounded(seconds*1e3, 2) + " ms"
 	case seconds < 120:
 		return rounded(seconds, 2) + " s"

@@ -1,8 +1,7 @@
 package instrumentation
 
 import (
-	"fmt"
-
+	"github.com/clewtrace/clew/internal/figure"
 	"github.com/clewtrace/clew/storage/semconv"
 )
 
@@ -56,10 +55,10 @@ func (n *Notice) describe() {
 	n.Harm, n.Remedy = w.harm, w.remedy
 	switch {
 	case n.Kind == BrokenContext:
-		n.Title = fmt.Sprintf("%d calls from %s to %s lost their trace context", n.Count, n.Caller, n.Callee)
+		n.Title = figure.Sprintf("%d calls from %s to %s lost their trace context", n.Count, n.Caller, n.Callee)
 	case n.Count == 1:
 		n.Title = "1 " + w.one
 	default:
-		n.Title = fmt.Sprintf("%d %s", n.Count, w.many)
+		n.Title = figure.Sprintf("%d %s", n.Count, w.many)
 	}
 }

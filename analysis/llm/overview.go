@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/analysis/genai"
+	"github.com/clewtrace/clew/internal/figure"
 	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/storage/trace"
@@ -84,7 +85,7 @@ type call struct {
 }
 
 const (
-	maxPoints = 60
+	maxPoints = 90
 	// rowBytes and callBytes include the room that maps and slices need to grow.
 	rowBytes, callBytes = 256, 112
 )
@@ -103,9 +104,21 @@ type overviewer struct {
 	sampled bool
 }
 
+// stepOf returns a round length for the points of a range, because charts show sums per point.
+func stepOf(length time.Duration) time.Duration {
+	for _, unit := range []time.Duration{time.Second, time.Minute} {
+		for _, n := range []time.Duration{1, 2, 5, 10, 15, 30} {
+			if length <= maxPoints*n*unit {
+				return n * unit
+			}
+		}
+	}
+	return ((length-1)/maxPoints/time.Hour + 1) * time.Hour
+}
+
 // Overview adds up the usage in a time range.
 func (s Source) Overview(ctx context.Context, r OverviewRequest) (*Overview, error) {
-	o := &overviewer{OverviewRequest: r, Source: s, account: memory.Of(ctx), step: ((r.End.Sub(r.Start)-1)/maxPoints/time.Millisecond + 1) * time.Millisecond}
+	o := &overviewer{OverviewRequest: r, Source: s, account: memory.Of(ctx), step: stepOf(r.End.Sub(r.Start))}
 	o.prices = genai.NewPrices(s.Prices)
 	out := &o.out
 	*out = Overview{Total: &Row{}, Currency: s.Prices.Currency(), UnknownAttributes: genai.UnknownAttributes{}, By: map[string]*Table{}, Start: r.Start.UnixMilli(), Step: o.step.Seconds()}
@@ -122,7 +135,7 @@ func (s Source) Overview(ctx context.Context, r OverviewRequest) (*Overview, err
 	case read.Truncated != "":
 		out.Cut = append(out.Cut, fmt.Sprintf("Only the newest traces were counted: %s. Ask for less time.", read.Truncated))
 	case read.Stopped:
-		out.Cut = append(out.Cut, fmt.Sprintf("Only the newest traces were counted, because one answer reads about %d spans (frontend.llm.max_spans). Ask for less time.", s.MaxSpans))
+		out.Cut = append(out.Cut, figure.Sprintf("Only the newest traces were counted, because one answer reads about %d spans (frontend.llm.max_spans). Ask for less time.", s.MaxSpans))
 	}
 	if o.sampled {
 		out.EstimatedFrom = o.spans

@@ -3,7 +3,6 @@ package llm
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/clewtrace/clew/analysis/genai"
 	"github.com/clewtrace/clew/analysis/spans"
+	"github.com/clewtrace/clew/internal/figure"
 	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/storage/semconv"
@@ -110,7 +110,7 @@ func (s Source) Conversation(ctx context.Context, id string, start, end time.Tim
 	}
 	t := s.newTranscriber(l)
 	if t.conversation = id; more {
-		t.out.Cut = append(t.out.Cut, fmt.Sprintf("Only the newest %d traces of the conversation are shown and counted (frontend.llm.max_traces).", len(ids)))
+		t.out.Cut = append(t.out.Cut, figure.Sprintf("Only the newest %d traces of the conversation are shown and counted (frontend.llm.max_traces).", len(ids)))
 	}
 	slices.Reverse(ids)
 	if err := s.EachTrace(ctx, ids, func(whole *trace.Trace) error { return t.addTrace(ctx, whole) }); err != nil {
@@ -121,7 +121,7 @@ func (s Source) Conversation(ctx context.Context, id string, start, end time.Tim
 
 func (t *transcriber) finish() *Transcript {
 	if t.skipped > 0 {
-		t.out.Cut = append(t.out.Cut, fmt.Sprintf("The last %d steps are counted but not shown, because one answer has at most %d bytes (frontend.llm.max_bytes).", t.skipped, t.limits.Bytes))
+		t.out.Cut = append(t.out.Cut, figure.Sprintf("The last %d steps are counted but not shown, because one answer has at most %d bytes (frontend.llm.max_bytes).", t.skipped, t.limits.Bytes))
 	}
 	return &t.out
 }

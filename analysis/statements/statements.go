@@ -10,12 +10,12 @@ package statements
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
 	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/analysis/traffic"
+	"github.com/clewtrace/clew/internal/figure"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/derived"
@@ -137,7 +137,7 @@ func Find(ctx context.Context, q spans.Searcher, t tenant.ID, r Request) (*Answe
 }
 
 func (f *finder) report(format string, args ...any) {
-	if sentence := fmt.Sprintf(format, args...); !slices.Contains(f.out.Cut, sentence) {
+	if sentence := figure.Sprintf(format, args...); !slices.Contains(f.out.Cut, sentence) {
 		f.out.Cut = append(f.out.Cut, sentence)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clewtrace/clew/internal/figure"
 	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/trace"
@@ -99,7 +100,7 @@ func (m *merged) explain() *explanation {
 
 func (m *merged) summary(e *explanation, shown []int, attributes []Attribute) string {
 	var said []string
-	say := func(format string, args ...any) { said = append(said, fmt.Sprintf(format, args...)) }
+	say := func(format string, args ...any) { said = append(said, figure.Sprintf(format, args...)) }
 	// sayAttribute reports the most informative attribute difference on a path, or in the resource of its
 	// service.
 	told := map[string]bool{}
@@ -118,7 +119,7 @@ func (m *merged) summary(e *explanation, shown []int, attributes []Attribute) st
 	sayQueue := func(lead string) {
 		if e.queue >= 0 {
 			c := &m.paths[e.queue].calls
-			say("%s %s waited in a queue for %s in A, and for %s in B.", lead, m.words(e.queue), duration(c[0].queued), duration(c[1].queued))
+			say("%s %s waited in a queue for %s in A, and for %s in B.", lead, m.words(e.queue), figure.Duration(c[0].queued), figure.Duration(c[1].queued))
 			sayAttribute(e.queue)
 		}
 	}
@@ -131,31 +132,31 @@ func (m *merged) summary(e *explanation, shown []int, attributes []Attribute) st
 	long, short := m.duration(e.longer), m.duration(1-e.longer)
 	switch {
 	case m.roots[0] != m.roots[1]:
-		say("The traces begin with different operations: A with %s (%s), B with %s (%s).", m.words(m.roots[0]), duration(m.duration(0)), m.words(m.roots[1]), duration(m.duration(1)))
+		say("The traces begin with different operations: A with %s (%s), B with %s (%s).", m.words(m.roots[0]), figure.Duration(m.duration(0)), m.words(m.roots[1]), figure.Duration(m.duration(1)))
 		return strings.Join(said, " ")
 	case len(e.causes) == 0:
 		subject := "Both"
 		if e.queue >= 0 { // the traces as a whole did not take equally long
 			subject = "Both root spans"
 		}
-		say("%s took about as long: %s and %s.", subject, duration(m.duration(0)), duration(m.duration(1)))
+		say("%s took about as long: %s and %s.", subject, figure.Duration(m.duration(0)), figure.Duration(m.duration(1)))
 		sayQueue("But")
 		if e.ownTimeOutlier >= 0 {
 			c := &m.paths[e.ownTimeOutlier].calls
-			say("But %s has %s of self time in A, and %s in B.", m.words(e.ownTimeOutlier), duration(c[0].own), duration(c[1].own))
+			say("But %s has %s of self time in A, and %s in B.", m.words(e.ownTimeOutlier), figure.Duration(c[0].own), figure.Duration(c[1].own))
 			sayAttribute(e.ownTimeOutlier)
 		} else if e.failing < 0 && e.queue < 0 {
 			say("%s", m.shapes())
 		}
 		return strings.Join(said, " ")
 	case short > 0:
-		say("%s took %s, %s times as long as %s (%s).", sideNames[e.longer], duration(long), number(long/short, 2), sideNames[1-e.longer], duration(short))
+		say("%s took %s, %s times as long as %s (%s).", sideNames[e.longer], figure.Duration(long), number(long/short, 2), sideNames[1-e.longer], figure.Duration(short))
 	default:
-		say("%s took %s, and %s no time.", sideNames[e.longer], duration(long), sideNames[1-e.longer])
+		say("%s took %s, and %s no time.", sideNames[e.longer], figure.Duration(long), sideNames[1-e.longer])
 	}
 	var parts []string
 	for _, c := range e.causes {
-		parts = append(parts, duration(c.more)+" more in "+m.words(c.path)+m.howOften(c.path, e.longer))
+		parts = append(parts, figure.Duration(c.more)+" more in "+m.words(c.path)+m.howOften(c.path, e.longer))
 	}
 	say("It spent %s.", strings.Join(parts, ", and "))
 	if len(e.causes) == 1 {
@@ -220,7 +221,7 @@ func (m *merged) shapes() string {
 	}
 	switch {
 	case only[0]+only[1] > 0:
-		return fmt.Sprintf("Of %d call paths, A alone has %d and B alone %d.", len(m.paths), only[0], only[1])
+		return figure.Sprintf("Of %d call paths, A alone has %d and B alone %d.", len(m.paths), only[0], only[1])
 	case recounted > 0:
 		return "They make the same calls, but not equally often."
 	}
@@ -234,7 +235,7 @@ func times(n int32) string {
 	case 2:
 		return "twice"
 	}
-	return fmt.Sprintf("%d times", n)
+	return figure.Sprintf("%d times", n)
 }
 
 // number formats x with the given number of significant digits, or more if its integer part is longer.
@@ -243,17 +244,4 @@ func number(x float64, digits int) string {
 		return strconv.FormatFloat(x, 'f', 0, 64)
 	}
 	return strconv.FormatFloat(x, 'g', digits, 64)
-}
-
-// duration formats nanoseconds as the UI does: "1.24 s".
-func duration(ns float64) string {
-	for _, u := range []struct {
-		size time.Duration
-		name string
-	}{{time.Second, " s"}, {time.Millisecond, " ms"}, {time.Microsecond, " µs"}} {
-		if ns >= float64(u.size) {
-			return number(ns/float64(u.size), 3) + u.name
-		}
-	}
-	return number(ns, 3) + " ns"
 }

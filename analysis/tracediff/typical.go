@@ -13,6 +13,7 @@ import (
 
 	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/analysis/traffic"
+	"github.com/clewtrace/clew/internal/figure"
 	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
@@ -153,7 +154,7 @@ func (f *Finder) FindTypical(ctx context.Context, a *Tree, ago time.Duration) (*
 	c := pick(list, share, a)
 	t := &Typical{
 		Calls: best.calls, Start: int64(best.start / 1e6), End: int64(best.end / 1e6), Query: "{ " + conditions + " }", Trace: c.trace.ID, Span: c.span.ID,
-		How: fmt.Sprintf("B is typical: its duration is %s of the %d calls of this operation that did not fail %s.", how, best.calls, best.words),
+		How: figure.Sprintf("B is typical: its duration is %s of the %d calls of this operation that did not fail %s.", how, best.calls, best.words),
 	}
 	if best.calls == 1 {
 		t.How = "B is the only call of this operation that did not fail " + best.words + "."

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { formatAgo, formatDuration, formatEstimate, formatTimeExact, groupDigits } from './format';
 
@@ -6,10 +7,14 @@ test('durations', () => {
   const cases: [number, string][] = [
     [0, '0 ns'], [7, '7 ns'], [999, '999 ns'], [1000, '1 µs'], [1240, '1.24 µs'], [12_400, '12.4 µs'],
     [830_400, '830 µs'], [1_000_000, '1 ms'], [1_240_000_000, '1.24 s'], [59_900_000_000, '59.9 s'],
-    [999.7, '1 µs'], [999_600_000, '1 s'], [59.97e9, '1 min'],
     [60e9, '1 min'], [185e9, '3 min 5 s'], [3600e9, '1 h'], [90_061e9, '1 d 1 h'], [-2e6, '−2 ms'],
   ];
   for (const [ns, want] of cases) assert.equal(formatDuration(ns), want);
+});
+
+test('durations are those of the server', () => {
+  const cases: Record<string, number> = JSON.parse(readFileSync('../../internal/figure/testdata/durations.json', 'utf8'));
+  assert.deepEqual(Object.values(cases).map(formatDuration), Object.keys(cases));
 });
 
 test('moments keep every digit', () => {
