@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"regexp"
 	"strings"
+	"time"
 
 	"github.com/clewtrace/clew/analysis/findings"
 	"github.com/clewtrace/clew/analysis/servicemap"
@@ -29,6 +30,9 @@ const sincePoints = 60
 // maxContainsBytes is more than any name of an environment has.
 const maxContainsBytes = 256
 
+// maxNewestSearches limits how far the newest spans are looked for, in multiples of limits.query.max_range.
+const maxNewestSearches = 100
+
 type environmentsAnswer struct {
 	answer
 	// Environments has the busiest first.
@@ -46,6 +50,9 @@ type environmentsAnswer struct {
 	// Since is when the other spans begin, in Unix milliseconds, rounded down to about a sixtieth of the range. It is
 	// absent if there are none, and with the parameter contains.
 	Since int64 `json:"since,omitempty"`
+	// Newest is when a span of the newest trace starts, in Unix milliseconds. It is set only with the parameter newest,
+	// and if the range has no spans. Clew's own spans do not count.
+	Newest int64 `json:"newest,omitempty"`
 }
 
 type listedEnvironment struct {
@@ -65,6 +72,10 @@ func (a *api) environments(r *http.Request, t tenant.ID) (answerer, error) {
 	if len(contains) > maxContainsBytes {
 		return nil, frontend.BadParam("contains", "has %d bytes: want %d at most", len(contains), maxContainsBytes)
 	}
+	wantsNewest, err := frontend.BoolParam(v, "newest")
+	if err != nil {
+		return nil, err
+	}
 	w, _, err := a.window(v, t, a.fe.MaxRollupRange(t))
 	if err != nil {
 		return nil, err
@@ -75,6 +86,9 @@ func (a *api) environments(r *http.Request, t tenant.ID) (answerer, error) {
 	} else {
 		err = a.findEnvironments(r.Context(), t, w, contains, out)
 	}
+	if err == nil && wantsNewest && contains == "" && out.Since == 0 {
+		err = a.findNewest(r.Context(), t, w, out)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -84,6 +98,38 @@ func (a *api) environments(r *http.Request, t tenant.ID) (answerer, error) {
 	out.Omitted = max(len(out.Environments)-limit, 0)
 	out.Environments = out.Environments[:len(out.Environments)-out.Omitted]
 	return out, nil
+}
+
+// findNewest searches backwards from now, in the longest steps that the tenant may take.
+func (a *api) findNewest(ctx context.Context, t tenant.ID, empty servicemap.Window, out *environmentsAnswer) error {
+	now := a.now()
+	start := uint64(now.UnixNano())
+	end := frontend.OpenEnd(start, now)
+	step, _ := a.fe.SearchLimits(t)
+	others := fmt.Sprintf("{ !(resource.service.name = %q) }", findings.OwnService)
+	q, err := traceql.Parse(others)
+	if err != nil {
+		return fmt.Errorf("search for the newest spans as TraceQL: %w", err)
+	}
+	for i := 0; i < maxNewestSearches && end > 0; i++ {
+		// The limit counts the first step up to a later now.
+		start -= min(start, cmp.Or(uint64(step-step/100), start))
+		found, err := a.q.SearchTraceQL(ctx, t, &traceql.SearchRequest{Query: q, Start: start, End: end, Limit: 1, SpansPerSpanset: 1})
+		if err != nil {
+			return err
+		}
+		out.addCompleteness(&found.Completeness.Completeness)
+		if len(found.Traces) > 0 {
+			at := time.Unix(0, int64(found.Traces[0].Spansets[0].Spans[0].Start))
+			// The first spans of the range may have arrived since it was counted.
+			if minute := rollups.Of(at); minute < empty.From || minute >= empty.To {
+				out.Newest = at.UnixMilli()
+			}
+			return nil
+		}
+		end = start
+	}
+	return nil
 }
 
 // countEnvironments reads rollups, and accepts that they add up rare environments.

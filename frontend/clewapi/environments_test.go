@@ -22,6 +22,7 @@ import (
 	"github.com/clewtrace/clew/frontend/clewapi"
 	"github.com/clewtrace/clew/integration/lab"
 	"github.com/clewtrace/clew/integration/lab/compaction"
+	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -29,6 +30,7 @@ import (
 	"github.com/clewtrace/clew/storage/storagetest/spans"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/limits"
 )
 
 // environmentRequests must have a request for every endpoint. TRACE and SPAN stand for IDs of the environment.
@@ -392,6 +394,51 @@ func TestEnvironmentsWithAnOlderQuerier(t *testing.T) {
 	}{{"/api/clew/deployments", "", 200}, {"/api/clew/versions?service=web", "", 200}, {"/api/clew/search", "production", 503}} {
 		if w := api.get("all", c.request, c.environment); w.Code != c.status || !strings.Contains(w.Body.String(), "upgrade the queriers") {
 			t.Errorf("%s: status %d, %s", c.request, w.Code, w.Body)
+		}
+	}
+}
+
+func TestEmptyRangeNamesTheNewestSpans(t *testing.T) {
+	l := lab.New(t)
+	now := time.Now().Truncate(time.Minute)
+	l.Received = now
+	ago := func(hours int) time.Time { return now.Add(-time.Duration(hours) * time.Hour) }
+	add := func(hours int, service, environment string) {
+		l.Next.Join(spans.Span{Trace: spans.TraceID(uint64(hours)), ID: spans.ID(1), Service: service, Name: "get", Kind: ptrace.SpanKindServer,
+			Start: ago(hours), Resource: spans.Attributes{newerKey: environment}})
+	}
+	add(90, "web", "production")
+	add(70, "web", "staging")
+	add(30, "web", "production")
+	add(1, "clew", "production")
+	l.Push("all", true)
+	add(5, "web", "production")
+	l.Push("other", false)
+
+	for _, maxRange := range []time.Duration{0, 12 * time.Hour} {
+		cfg := limits.DefaultConfig()
+		cfg.Query.MaxRange = maxRange
+		source, err := limits.New(cfg, limits.Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		api := shopAPIOver(t, l.NewQuerier(querier.DefaultConfig(), querier.Options{Limits: source}), source)
+		for _, c := range []struct {
+			tenant      tenant.ID
+			environment string
+			start, want int // hours ago; 0 means none
+		}{
+			{"all", "", 2, 30}, {"all", "", 100, 30}, {"all", "staging", 31, 70}, {"other", "", 2, 5},
+			{"all", "", 71, 0}, {"all", "absent", 2, 0}, {"nobody", "", 2, 0},
+		} {
+			var want any
+			if c.want > 0 {
+				want = float64(ago(c.want).UnixMilli())
+			}
+			request := fmt.Sprintf("/api/clew/environments?newest=true;start=%d;end=%d", ago(c.start).Unix(), ago(c.start-2).Unix())
+			if got := api.ask(c.tenant, request, c.environment)["newest"]; got != want {
+				t.Errorf("limit %v, %+v: newest is %v, want %v", maxRange, c, got, want)
+			}
 		}
 	}
 }

@@ -109,6 +109,7 @@ var routes = map[string]struct {
 		ID: "listEnvironments", Summary: "The environments that have spans", Manual: "docs/environments.md", Returns: "environmentsAnswer",
 		Params: inRange(
 			apispec.Text("contains", "Finds the names that have this text, also those of the rarest environments."),
+			apispec.Flag("newest", "Adds `newest` if the range has no spans. It looks back at most about 100 times `limits.query.max_range`."),
 			apispec.Limit("limit", "The number of environments.", defaultEnvironments, maxEnvironments)),
 	}},
 	"GET /api/clew/errors": {(*api).errorGroups, apispec.Operation{

@@ -1,10 +1,11 @@
-// Details that several pages share: the scope of an operation's page, gaps in charts, the pin, the time zone, and
-// names on a phone.
+// Details that several pages share: the scope of an operation's page, gaps in charts, the time range, failed
+// refreshes, and names on a phone.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { axe } from './lib/axe.mjs';
 import { fixture } from './lib/fixture.mjs';
 import { spans, traceID } from './lib/fleet.mjs';
+import { until } from './lib/until.mjs';
 
 const minute = Math.floor(Date.now() / 60e3) * 60e3;
 const made = spans();
@@ -86,12 +87,14 @@ test('Compare names the time in a queue', async () => {
 
 test('a relative time range can be pinned, and every page names the time zone', async () => {
   for (const [path, kept] of [['/explore?q=%7B%7D', '{}'], ['/search?service=reporting', 'reporting']]) {
-    await f.open(path, { timezoneId: 'Asia/Kolkata' });
+    await f.open(path, { timezoneId: 'Asia/Kolkata', permissions: ['clipboard-read', 'clipboard-write'] });
     await f.page.getByText('UTC+5:30').first().waitFor();
     await f.page.getByRole('button', { name: 'Pin these times' }).click();
     await f.page.waitForURL(/start=/);
     const p = new URL(f.page.url()).searchParams;
     assert.deepEqual([p.get('end') - p.get('start'), p.get('q') ?? p.get('service')], [3600e6, kept]);
+    await f.page.locator('.range-picker .icon-check').or(f.page.getByText('Copied the link')).first().waitFor();
+    assert.equal(await f.page.evaluate(() => navigator.clipboard.readText()), f.page.url());
   }
   await f.open('/services?start=1700000000000000&end=1700001800000000');
   await f.page.getByRole('button', { name: 'Unpin' }).click();
@@ -99,6 +102,84 @@ test('a relative time range can be pinned, and every page names the time zone', 
   // The dialog's buttons belong below its fields.
   await f.page.getByLabel('Time range', { exact: true }).selectOption('custom');
   assert.ok((await f.page.getByRole('button', { name: 'Show', exact: true }).boundingBox()).y > (await f.page.getByLabel('To', { exact: true }).boundingBox()).y);
+});
+
+const button = (name) => f.page.getByRole('button', { name, exact: true });
+
+test('a pasted timestamp sets the range, buttons move it, and an empty one leads to the newest spans', async () => {
+  const shows = (words) => f.page.locator('.range-picker option', { hasText: words }).waitFor({ state: 'attached' });
+  await f.open('/services', { timezoneId: 'Asia/Kolkata' });
+  await f.page.getByLabel('Time range', { exact: true }).selectOption('custom');
+  await f.page.getByLabel('Around a timestamp').fill('03/04/2020 10:00');
+  await f.page.keyboard.press('Enter');
+  await f.page.getByText('The order of day and month is unclear.').waitFor();
+  await picture('timestamp');
+  await f.page.getByLabel('Around a timestamp').fill('[04/Mar/2020:10:00:00 +0000]');
+  await f.page.keyboard.press('Enter');
+  await shows('2020-03-04 15:15 to 15:45');
+  for (const [name, words] of [['Earlier', '15:00 to 15:30'], ['Zoom out in time', '14:45 to 15:45'], ['Later', '15:15 to 16:15']]) {
+    await button(name).press('Enter');
+    await shows(words);
+  }
+  for (const name of ['Errors', 'Map', 'Traces', 'Services']) {
+    await f.page.getByRole('navigation', { name: 'Main' }).getByRole('link', { name }).click();
+    await button('Go to the newest spans').waitFor();
+  }
+  assert.deepEqual(await axe(f.page), []);
+  await picture('empty');
+  await button('Go to the newest spans').click();
+  await panel('Services').getByRole('link', { name: 'reporting' }).waitFor();
+  await button('Go to the newest spans').waitFor({ state: 'detached' });
+
+  await f.page.goto(`${f.clew.ui}/errors?environment=staging&end=1700001800000000`);
+  assert.equal(await f.page.locator('.brand').getAttribute('href'), `${f.clew.ui}/services`);
+});
+
+test('a failed refresh keeps the data and shows its age, but a refusal does not', async () => {
+  await f.open('/services');
+  await panel('Services').waitFor();
+  await f.page.locator('.finding').first().waitFor();
+  let status = 503;
+  await f.page.route('**/api/**', (r) => (status ? r.fulfill({ status, json: { error: 'not now' } }) : r.continue()));
+  await f.page.clock.setFixedTime(Date.now() + 300e3);
+  await button('Refresh').click();
+  const notice = f.page.locator('.failed-refresh');
+  await notice.getByText(/This data is from .*\(\d+ minutes ago\)\. Not now\./).waitFor();
+  await panel('Services').getByRole('link', { name: 'reporting' }).waitFor();
+  assert.equal(await f.page.getByRole('alert').count(), 0);
+  await picture('failed-refresh');
+  status = 0;
+  await f.page.clock.setFixedTime(Date.now());
+  await button('Refresh').click();
+  await notice.waitFor({ state: 'detached' });
+  status = 403;
+  await f.page.clock.setFixedTime(Date.now());
+  await button('Refresh').click();
+  await f.page.getByText('Could not load services.').waitFor();
+  await f.leave();
+  assert.deepEqual(f.complaints.splice(0).filter((c) => !/status of [45]03/.test(c)), []);
+});
+
+test('Back returns to the same place in a long list of errors', async () => {
+  const old = spans();
+  for (let i = 0; i < 50; i++) {
+    const word = String.fromCharCode(103 + (i % 10), 103 + Math.floor(i / 10));
+    old.add({ service: 'reporting', trace: traceID('d3', i + 1), name: 'monthly', at: minute - 5 * 3600e3, took: 1, error: `no ${word} left` });
+  }
+  await f.clew.push(old.otlp());
+  await f.open('/errors?lookback=6h&service=reporting');
+  await button('Show more of 50').click();
+  await f.page.locator('.errors-list tbody tr').nth(49).waitFor();
+  const top = await f.page.locator('.errors-list tbody tr').nth(40).locator('a').first().evaluate((a) => {
+    a.scrollIntoView({ block: 'center' });
+    const y = scrollY;
+    a.click();
+    return y;
+  });
+  assert.ok(top > 500);
+  await f.page.locator('.errors-back').waitFor();
+  await f.page.goBack();
+  await until('the list is scrolled as before', async () => (await f.page.evaluate(() => scrollY)) === top);
 });
 
 test('on a phone, span names keep at least 15 characters', async () => {

@@ -83,6 +83,10 @@ for (const [user, seesBank] of [['ann', true], ['tim', false]]) {
     await page.keyboard.press('4');
     await page.getByRole('link', { name: 'talk', exact: true }).click();
     await check((name) => `Tell the secret_of_${name}`);
+
+    await page.goto(`${app}/models?end=1000000000000000`);
+    await page.getByRole('button', { name: 'Go to the newest spans' }).click();
+    await check((name) => `model_secret_of_${name}`);
     assert.deepEqual(complaints, []);
   });
 }

@@ -45,7 +45,7 @@ describe('states', () => {
     await page.locator('.trace-row .trace-duration').first().waitFor();
     fail = true; // a list that is there stays when a refresh fails
     await page.getByRole('button', { name: 'Refresh', exact: true }).click();
-    await page.getByText('The traces below are from an earlier search.').waitFor();
+    await page.getByText('Could not refresh. This data is from').waitFor();
     assert.equal(await page.locator('.trace-row').count(), 2);
     // The browser logs answers of 503, which were meant to be.
     assert.deepEqual(f.complaints.splice(0).filter((c) => !/status of 503/.test(c)), []);
@@ -113,7 +113,7 @@ describe('states', () => {
     await tab();
     await open('?service=early&lookback=5m');
     await page.locator('.trace-row .trace-duration').first().waitFor();
-    assert.match(await page.locator('.banner').innerText(), /One trace begins (19 m \d+ s|20 m) ahead of now\. The clock of early runs ahead\./);
+    assert.match(await page.locator('.banner').innerText(), /One trace begins (19 min \d+ s|20 min) ahead of now\. The clock of early runs ahead\./);
     assert.deepEqual(await axe(page), []);
   });
 });

@@ -131,8 +131,7 @@ describe('form', () => {
     // From a second after the start of the trace that is not to be found.
     const start = Number((await f.clew.summaries(1500)).find((s) => s.traceId === lost).minStartTimeUnixNano.slice(0, -6));
     const local = await page.evaluate((ms) => { const d = new Date(ms); return new Date(d - d.getTimezoneOffset() * 60e3).toISOString().slice(0, 19); }, start + 1000);
-    // The browser drops seconds that are zero, and Playwright refuses a value that the browser changes.
-    await field('From').fill(local.replace(/:00$/, ''));
+    await field('From').fill(local);
     await page.getByRole('button', { name: 'Show', exact: true }).click();
     await onlyRows(needle);
     assert.equal(query().start, String(Math.floor((start + 1000) / 1000) * 1e6));

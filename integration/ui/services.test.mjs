@@ -101,6 +101,8 @@ describe('services', () => {
     assert.deepEqual(await page.locator('.finding .button').allInnerTexts().then((all) => all.sort()), ['Breakdown', 'View errors']);
     await slow.getByRole('link', { name: 'Breakdown' }).click();
     await panel(page, 'What is different?').getByRole('listitem').first().getByText('shop.v1.Checkout/PlaceOrder').waitFor();
+    assert.match(query(page).lookback, /^\d+m$/);
+    assert.deepEqual([query(page).end, query(page).environment], [undefined, undefined]);
     await page.goBack();
     await slow.getByRole('link', { name: 'A slow trace' }).click();
     await page.locator('.row.selected', { hasText: 'PlaceOrder' }).waitFor();

@@ -214,7 +214,7 @@ test('related traces, in both directions', async () => {
   const rows = async (name) => (await page.getByRole('region', { name }).locator('tbody tr').allInnerTexts()).map((r) => r.replace(/\s+/g, ' ').trim());
   await link('mailer send mails').waitFor();
   await link('front GET /skew').waitFor();
-  assert.deepEqual(await rows('Traces that link to this one'), ['mailer send mails 1 m later 90 ms stock: SELECT items']);
+  assert.deepEqual(await rows('Traces that link to this one'), ['mailer send mails 1 min later 90 ms stock: SELECT items']);
   assert.match((await rows('Traces that this one links to'))[1], /^4040+ not found within an hour of it shop: POST \/orders$/);
   await button('a day').press('Enter');
   await link('audit earlier check').waitFor();

@@ -7,6 +7,7 @@ export const outdated = createStore<{ at: number; error: APIError; again: () => 
 
 /** Lists an answer in outdated, while there is an error and the component is mounted. */
 export function useOutdated(at: number | undefined, error: APIError | null, again: () => void): void {
+  // biome-ignore lint/correctness/useExhaustiveDependencies: again is a new function at each render, and does the same.
   useLayoutEffect(() => {
     if (!at || !error) return undefined;
     const entry = { at, error, again };

@@ -1423,6 +1423,11 @@ export interface components {
             lacks?: components["schemas"]["FindingsLack"][];
             /**
              * Format: int64
+             * @description `newest` is when a span of the newest trace starts, in Unix milliseconds. It is set only with the parameter newest, and if the range has no spans. Clew's own spans do not count.
+             */
+            newest?: number;
+            /**
+             * Format: int64
              * @description `omitted` counts the environments beyond the limit.
              */
             omitted?: number;
@@ -4918,6 +4923,8 @@ export interface operations {
             query?: {
                 /** @description Finds the names that have this text, also those of the rarest environments. */
                 contains?: string;
+                /** @description Adds `newest` if the range has no spans. It looks back at most about 100 times `limits.query.max_range`. */
+                newest?: boolean;
                 /** @description The number of environments. */
                 limit?: number;
                 /** @description The start of the time range, by default an hour before `end`. */

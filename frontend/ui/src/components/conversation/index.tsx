@@ -2,7 +2,7 @@ import { useMemo, useState } from 'preact/hooks';
 import type { ChatMessage, Step, Transcript } from '../../api/llm';
 import { href } from '../../app/router';
 import { clockTime, formatSeconds } from '../../model/figures';
-import { plural } from '../../model/format';
+import { groupDigits, plural } from '../../model/format';
 import { costWords, tokenDetails, tokenWords } from '../../model/llm';
 import '../../styles/conversation.css';
 import { Banner } from '../banner';
@@ -52,7 +52,7 @@ export function Conversation({ transcript, onSpan }: Props) {
             <StepView step={s} lookup={lookup} />
           </div>
         ))}
-        {steps.length > shown && <button type="button" class="button" onClick={() => setShown(shown + batch)}>Show more of {steps.length} steps</button>}
+        {steps.length > shown && <button type="button" class="button" onClick={() => setShown(shown + batch)}>Show more of {groupDigits(steps.length)} steps</button>}
       </div>
     </OpenSpan.Provider>
   );

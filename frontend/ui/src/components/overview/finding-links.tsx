@@ -4,7 +4,7 @@ import { rangeHref } from '../../app/range';
 import { currentLocation, href } from '../../app/router';
 import { blamedService, calmSince, isOfAllServices, nameInText, wordsOf } from '../../model/findings';
 import { serviceSubject, type Subject } from '../../model/subject';
-import { fixedRange, type TimeRange } from '../../model/time-range';
+import { fixedRange, sinceStart, type TimeRange } from '../../model/time-range';
 import { otherOperations } from '../../model/traceql';
 import { findingAlertHref } from '../alert-link';
 import { subjectHref } from '../doors';
@@ -63,15 +63,20 @@ function isOpen(subject: Subject): boolean {
   return path === '/service' && query.get('name') === subject.service.name && (query.get('operation') ?? undefined) === subject.operation;
 }
 
+/** The range of a card's links. An ongoing incident keeps a relative one, so that the next page refreshes too. */
+export const cardRange = (f: Finding, shown: TimeRange): TimeRange => (shown.lookback && !f.until ? shown : rangeAround(f, shown.to));
+
 /** The links of a card, with its main action first. The incident's page has all others. */
-export function cardLinks(f: Finding, now: number): Link[] {
+export function cardLinks(f: Finding, shown: TimeRange): Link[] {
   const subject = subjectOf(f);
-  const during = fixedRange(f.since, Math.max(f.until ?? now, f.since + 60e3));
-  const around = rangeAround(f, now);
+  const around = cardRange(f, shown);
+  const during = around.lookback ? sinceStart(f.since, around) : fixedRange(f.since, Math.max(around.to, f.since + 60e3));
+  // A query that names the environment need not select it for all later pages.
+  const queried = f.query?.includes('span:environment = ') ? { ...f, environment: undefined } : f;
   const isSlowdown = wordsOf(f).word === 'slow' || f.kind === 'calls';
   const main: Link[] = [];
   if (subject.of === 'dependency' && !isOpen(subject)) main.push({ text: `Open ${nameInText(subject.name)}`, to: subjectHref(subject, 'overview', environmentOf(f), around) });
-  if (isSlowdown && f.query) main.push({ text: 'Breakdown', to: rangeHref('/breakdown', breakdownParams(f), during) });
+  if (isSlowdown && f.query) main.push({ text: 'Breakdown', to: rangeHref('/breakdown', breakdownParams(queried), during) });
   // Calls that have not reached a service are not among its errors.
   if (main.length === 0 && f.kind === 'errors' && f.origin !== 'wait') main.push({ text: 'View errors', to: subjectHref(subject, 'errors', environmentOf(f), around) });
   const hasService = f.service && !isOfAllServices(f);

@@ -21,7 +21,7 @@ import { subjectHref } from '../doors';
 import { Estimated } from '../estimated';
 import { TimeChart } from '../time-chart';
 import { Causes } from './causes';
-import { AffectedCallers, cardLinks, environmentOf, incidentHref, Links, rangeAround, subjectOf } from './finding-links';
+import { AffectedCallers, cardLinks, cardRange, environmentOf, incidentHref, Links, subjectOf } from './finding-links';
 import { Firing } from './firing';
 import { ReviewTag } from './incident-line';
 import { Muted } from './muted';
@@ -127,11 +127,11 @@ function Card({ finding: f, alerts, review, marks, pending, range }: { finding: 
         {f.estimatedFrom ? <p><Estimated from={f.estimatedFrom} /></p> : null}
         {word && <Causes finding={f} word={word} pending={pending} />}
         {f.details?.length ? <p>{withNames(f, f.details.join(' '))}</p> : null}
-        {f.suffering?.length ? <p class="quiet">Affected callers: <AffectedCallers of={linked} range={rangeAround(f, range.to)} most={4} />.</p> : null}
+        {f.suffering?.length ? <p class="quiet">Affected callers: <AffectedCallers of={linked} range={cardRange(f, range)} most={4} />.</p> : null}
         <Firing list={alerts} />
       </div>
       <FindingChart finding={f} marks={[...earlier, ...marks]} />
-      <Links list={cardLinks(linked, range.to)} />
+      <Links list={cardLinks(linked, range)} />
     </article>
   );
 }

@@ -16,7 +16,7 @@ export function useHealth(range: ShownRange, withCauses = false, service?: strin
   const quick = useCached(`findings ${range.name}`, range.version, (signal) => getFindings(range, false, signal));
   // The slower request waits, so that it does not compete for CPU with the page's first requests and rendering.
   const waits = !withCauses || quick.state === 'loading' || quick.stale;
-  const whole = useCached(`causes ${range.name}`, waits ? 'waits' : range.version, async (signal) => {
+  const whole = useCached(`causes ${withCauses} ${range.name}`, waits ? 'waits' : range.version, async (signal) => {
     await new Promise((resolve) => waits || setTimeout(resolve, 100));
     return getFindings(range, true, signal);
   });

@@ -4,6 +4,7 @@ import { setQuery } from '../../app/router';
 import { useGradual } from '../../components/use-gradual';
 import { formatNumber, formatPercent, formatSeconds } from '../../model/figures';
 import { Change, Examples, formatChange, operationName, PathName, type Scene } from './parts';
+import { groupDigits } from '../../model/format';
 import { isNoticeable, type Path } from './tree';
 
 interface Column {
@@ -73,7 +74,7 @@ export function PathsTable({ scene }: { scene: Scene }) {
           <tbody>{rows}</tbody>
         </table>
       </div>
-      {!all && paths.length > firstRows && <p class="nothing"><button type="button" class="button" onClick={() => setAll(true)}>Show all {paths.length} call paths</button></p>}
+      {!all && paths.length > firstRows && <p class="nothing"><button type="button" class="button" onClick={() => setAll(true)}>Show all {groupDigits(paths.length)} call paths</button></p>}
     </section>
   );
 }

@@ -1,6 +1,6 @@
-import { useState } from 'preact/hooks';
 import type { ErrorGroup, ErrorGroups, ErrorShare } from '../../api/errors';
 import type { Deployment } from '../../api/versions';
+import { useEntryState } from '../../app/history-entry';
 import { rangeHref } from '../../app/range';
 import { subjectHref } from '../../components/doors';
 import { ServiceName } from '../../components/service-name';
@@ -19,7 +19,7 @@ const more = (shares: ErrorShare[], shown: number): string => (shares.length > s
 
 /** A group in which errors arose, followed by its echoes. */
 export function FailureRows({ failure, all, marks }: { failure: Failure; all: ErrorGroups; marks: readonly Deployment[] }) {
-  const [open, setOpen] = useState(false);
+  const [open, setOpen] = useEntryState(failure.group.id, false);
   const { echoes } = failure;
   const shown = open || echoes.length <= echoesAtOnce + 1 ? echoes : echoes.slice(0, echoesAtOnce);
   const hidden = echoes.slice(shown.length);

@@ -7,7 +7,7 @@ import { Banner, IncompleteBanner } from '../../components/banner';
 import { Message } from '../../components/message';
 import { NoSpansYet } from '../../components/no-spans';
 import { roundDuration } from '../../model/durations';
-import { formatDuration, plural } from '../../model/format';
+import { formatDuration, groupDigits, plural } from '../../model/format';
 import { ahead, arrange, type Area } from '../../model/results';
 import type { SearchAddress } from '../../model/search-address';
 import { checkForm, rangeWords, type SearchForm } from '../../model/search-form';
@@ -110,7 +110,7 @@ export function Results({ address, search, every, setEvery, onView, onSearch, li
       )}
       {early && (
         <Banner>
-          <strong>{early.traces === 1 ? 'One trace begins' : `${early.traces} traces begin up to`} {formatDuration(early.most)} ahead of now.</strong>{' '}
+          <strong>{early.traces === 1 ? 'One trace begins' : `${groupDigits(early.traces)} traces begin up to`} {formatDuration(early.most)} ahead of now.</strong>{' '}
           The clock of {early.service || 'some senders'} runs ahead.
         </Banner>
       )}

@@ -9,6 +9,7 @@ import { withProblems, type Known } from '../../model/health';
 import { manual } from '../../model/manual';
 import type { ServiceID } from '../../model/services';
 import { rowSubject } from '../../model/subject';
+import { groupDigits } from '../../model/format';
 import { otherOperations } from '../../model/traceql';
 
 interface Props {
@@ -29,7 +30,7 @@ export function Operations({ known, service, overview, marks, range, current }: 
     <section class="panel" aria-label="Operations">
       <div class="panel-head">
         <h2>Operations</h2>
-        {overview.omitted ? <p class="quiet">The {overview.omitted} with the fewest calls are left out.</p> : null}
+        {overview.omitted ? <p class="quiet">The {groupDigits(overview.omitted)} with the fewest calls are left out.</p> : null}
         {rows.some((r) => r.name === otherOperations) && (
           <p class="quiet">
             This service has too many operations to count each. <b>{otherOperations}</b> has the rare ones, and the counts of the others may be too low.

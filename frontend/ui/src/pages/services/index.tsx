@@ -18,7 +18,7 @@ import { useRefreshing } from '../../components/use-refreshing';
 import { useTitle } from '../../components/use-title';
 import { RolesNote } from '../../components/roles-note';
 import { clockTime } from '../../model/figures';
-import { plural } from '../../model/format';
+import { groupDigits, plural } from '../../model/format';
 import { withProblems, type Known } from '../../model/health';
 import { onlyClew, ownService } from '../../model/own-service';
 import { serviceLabel, serviceParams } from '../../model/services';
@@ -60,7 +60,7 @@ function List({ overview, known, range, marks }: { overview: Overview; known: Kn
         <p class="quiet">
           {compared ? 'Compared with the previous period.' : 'The previous period has no spans to compare with.'}
           {overview.shortened && ` Since ${clockTime(overview.start)}: the time range exceeds this tenant’s limit.`}
-          {overview.omitted ? ` The ${overview.omitted} with the fewest calls are left out.` : ''}
+          {overview.omitted ? ` The ${groupDigits(overview.omitted)} with the fewest calls are left out.` : ''}
         </p>
         <Estimated from={overview.estimatedFrom} />
         <input class="select filter" type="search" aria-label="Filter services" placeholder="Filter" value={filter} onInput={(e) => setQuery({ filter: e.currentTarget.value })} />

@@ -1,6 +1,7 @@
 import { useState } from 'preact/hooks';
 import type { OTLPValue } from '../../../api/otlp';
 import { byteLength, hexOf, textOf, typeOf } from '../../../model/values';
+import { groupDigits } from '../../../model/format';
 import { formatSize } from '../../../model/bytes';
 
 /** Longer text is initially truncated. */
@@ -53,7 +54,7 @@ function Text({ text }: { text: string }) {
   return (
     <>
       {/^https?:\/\/\S+$/.test(text) ? <a href={text} target="_blank" rel="noopener noreferrer">{shown}</a> : shown}
-      {shown.length < text.length && <button type="button" class="text-link" onClick={() => setAll(true)}>all {text.length} characters</button>}
+      {shown.length < text.length && <button type="button" class="text-link" onClick={() => setAll(true)}>all {groupDigits(text.length)} characters</button>}
     </>
   );
 }
