@@ -31,28 +31,36 @@ func (m *Map) FindNamespaces(ctx context.Context, q rollups.Source, t tenant.ID,
 			active[e.From], active[e.To] = true, true
 		}
 	}
-	own := map[traffic.Service]*Node{}
-	var meshed []*Node
+	var services []*Node
 	for i := range m.Nodes {
 		if n := &m.Nodes[i]; n.isService() && active[n.Name] {
-			n.addNames(own)
-			if n.hasProxy {
-				meshed = append(meshed, n)
-			}
+			services = append(services, n)
 		}
 	}
+	return findNamespaces(ctx, q, t, services, from, to, fewMinutes)
+}
+
+// fewMinutes is enough to see most services.
+const fewMinutes = 4
+
+// findNamespaces begins with the resources of so many of the latest minutes.
+func findNamespaces(ctx context.Context, q rollups.Source, t tenant.ID, services []*Node, from, to, latest rollups.Minute) error {
+	own := map[traffic.Service]*Node{}
+	for _, n := range services {
+		n.addNames(own)
+	}
 	req := rollups.Request{From: from, To: to, By: rollups.ByService, Attributes: namespaceFields}
-	if err := readNamespaces(ctx, q, t, req, own); err != nil {
+	if err := readNamespaces(ctx, q, t, req, latest, own); err != nil {
 		return err
 	}
 	clear(own)
-	for _, n := range meshed {
-		if n.Namespace == "" {
+	for _, n := range services {
+		if n.hasProxy && n.Namespace == "" {
 			n.addNames(own)
 		}
 	}
 	req.Attributes = []storage.Field{meshNamespaceField, namespaceFields[1]}
-	return readNamespaces(ctx, q, t, req, own)
+	return readNamespaces(ctx, q, t, req, fewMinutes, own)
 }
 
 // addNames adds a service under each name that its spans have.
@@ -64,8 +72,8 @@ func (n *Node) addNames(to map[traffic.Service]*Node) {
 }
 
 // readNamespaces takes namespaces from the attributes of a request, and removes from unseen the nodes that have spans.
-func readNamespaces(ctx context.Context, q rollups.Source, t tenant.ID, whole rollups.Request, unseen map[traffic.Service]*Node) error {
-	for back := rollups.Minute(4); len(unseen) > 0 && whole.From < whole.To; back *= 8 {
+func readNamespaces(ctx context.Context, q rollups.Source, t tenant.ID, whole rollups.Request, latest rollups.Minute, unseen map[traffic.Service]*Node) error {
+	for back := latest; len(unseen) > 0 && whole.From < whole.To; back *= 8 {
 		back = min(back, whole.To-whole.From)
 		req := whole
 		req.From = req.To - back
@@ -90,6 +98,8 @@ func readNamespaces(ctx context.Context, q rollups.Source, t tenant.ID, whole ro
 			namespace, spans := cmp.Or(values...), s.Total().Calls
 			if namespace == "" {
 				spans = 0
+			} else if !slices.Contains(n.namespaces, namespace) {
+				n.namespaces = append(n.namespaces, namespace)
 			}
 			if spans >= most[n] && (n.Namespace == "" || spans > most[n]) {
 				n.Namespace, most[n] = namespace, spans

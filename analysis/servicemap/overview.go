@@ -259,9 +259,9 @@ func byService(series []rollups.Series) (parts [][]rollups.Series) {
 	return parts
 }
 
-// Services returns a limited number of service rows, and the number that it omits. The rows that have
+// Services returns a limited number of rows for a team's services, and the number that it omits. The rows that have
 // got worse come first; see Row.urgency.
-func (o *Overview) Services(most int) (rows []Row, omitted int) {
+func (o *Overview) Services(team *Team, most int) (rows []Row, omitted int) {
 	namespaces := traffic.Namespaces{}
 	for k := range o.services {
 		namespaces.Add(k.Service, k.Namespace)
@@ -270,6 +270,9 @@ func (o *Overview) Services(most int) (rows []Row, omitted int) {
 	for _, k := range sortedKeys(o.services) {
 		t := o.services[k]
 		service := namespaces.Service(k.Service, k.Namespace)
+		if !team.Has(k.Service, service.Qualifier()) {
+			continue
+		}
 		d := o.draft(Row{Name: k.Service, ServiceNamespace: service.Qualifier(), Incoming: t.incoming && !t.otherRequests, ProxyTime: t.proxies.added()}, &t.track)
 		d.Sidecars = o.reader.Sidecars(service)
 		d.addAside(&t.aside)

@@ -39,7 +39,7 @@ func TestHarmHeadsTheList(t *testing.T) {
 		}
 		o.Add([]rollups.Series{s})
 	}
-	rows, _ := o.Services(100)
+	rows, _ := o.Services(nil, 100)
 	var got []string
 	for _, r := range rows {
 		if got = append(got, r.Name); r.Change != nil {

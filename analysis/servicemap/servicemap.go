@@ -49,6 +49,8 @@ type Node struct {
 
 	service  traffic.Service // zero for the other kinds
 	hasProxy bool
+	// namespaces has Namespace, and those with fewer spans.
+	namespaces []string
 }
 
 // Edge represents the calls from one node to another, with durations measured at the caller. No caller

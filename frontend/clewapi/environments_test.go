@@ -52,6 +52,7 @@ var environmentRequests = []string{
 	"/api/clew/llm",
 	"/api/clew/llm?conversation=talk-3",
 	"/api/clew/names",
+	"/api/clew/namespaces?namespaces=other",
 	"/api/clew/operations?service=pay",
 	"/api/clew/search?limit=7",
 	"/api/clew/search?service=web;value=user-2;sort=slowest;limit=7",

@@ -106,7 +106,11 @@ func (a *api) errorsRequest(ctx context.Context, t tenant.ID, v url.Values, out 
 	if s.service != nil && s.service.HasProxy {
 		req.WithProxies = s.service
 	}
-	req.Part = traffic.And(s.withinService()...)
+	team, err := a.teamOf(ctx, t, v, out)
+	if err != nil {
+		return req, "", err
+	}
+	req.Part = traffic.And(append(s.withinService(), team.Condition())...)
 	if v.Has("version") {
 		req.Part = traffic.And(req.Part, servicemap.OfVersion(v.Get("version"), req.WithProxies != nil))
 	}

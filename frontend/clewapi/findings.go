@@ -16,6 +16,8 @@ type findingsAnswer struct {
 	Findings []*findings.Finding `json:"findings"`
 	// Reviews are by the IDs of incidents.
 	Reviews map[string]*incidents.Review `json:"reviews,omitempty"`
+	// Hidden counts the findings that affect no service of the selected namespaces. With 20 or more in all, it may be too low.
+	Hidden int `json:"hidden,omitempty"`
 	answer
 }
 
@@ -37,16 +39,22 @@ func (a *api) findings(r *http.Request, t tenant.ID) (answerer, error) {
 	}
 	request := findings.Request{Start: start, End: end, Now: a.now(), Service: strings.TrimSpace(v.Get("service")), Causes: causes || v.Get("causes") == ""}
 	request.Rules = a.fe.Traffic(t)
-	found, err := a.record.keeper().Findings(r.Context(), a.q, t, request)
+	out := &findingsAnswer{}
+	team, err := a.teamOf(r.Context(), t, v, &out.answer)
 	if err != nil {
 		return nil, err
 	}
-	out := &findingsAnswer{Findings: found.Findings}
+	found, err := a.record.keeper().FindingsOf(r.Context(), a.q, t, request, team)
+	if err != nil {
+		return nil, err
+	}
+	out.Findings = found.Findings
+	out.Hidden = found.Hidden
 	out.Reviews, err = a.record.keeper().Reviews(r.Context(), t, found.Findings)
 	if err != nil {
 		found.Lacks.Add(incidents.ReviewsUnread)
 	}
 	out.addCompleteness(&found.Completeness)
-	out.Lacks = found.Lacks
+	out.Lacks = append(found.Lacks, out.Lacks...)
 	return out, nil
 }

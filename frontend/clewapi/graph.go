@@ -63,6 +63,11 @@ func (a *api) graph(r *http.Request, t tenant.ID) (answerer, error) {
 	if around.Service != "" {
 		out.Around(around.Service, around.Depth)
 	}
+	team, err := a.teamOf(r.Context(), t, v, &out.answer)
+	if err != nil {
+		return nil, err
+	}
+	out.Within(team)
 	out.Limit(maxGraphEdges)
 	operations, err := a.readStages(r.Context(), t, in, rollups.Request{Services: out.WithClientStages(in)}, &out.answer)
 	if err != nil {

@@ -78,9 +78,19 @@ func (a *api) incidents(r *http.Request, t tenant.ID) (any, error) {
 	if err != nil {
 		return nil, &frontend.Error{Code: http.StatusServiceUnavailable, Msg: err.Error()}
 	}
+	var ofTeam answer
+	q.Team, err = a.teamOf(a.fe.WithSidecars(ctx, a.q, t, v, a.now()), t, v, &ofTeam)
+	if err != nil {
+		return nil, err
+	}
 	h, err := keeper.List(ctx, a.q, t, q)
-	if err == nil && q.ID != "" && len(h.Incidents) > 0 {
+	if err != nil {
+		return nil, err
+	}
+	h.Lacks.Add(ofTeam.Lacks...)
+	h.Incomplete = h.Lacks.String()
+	if q.ID != "" && len(h.Incidents) > 0 {
 		h.ReadOnly = whyNoReview(r, &h.Incidents[0])
 	}
-	return h, err
+	return h, nil
 }

@@ -18,6 +18,7 @@ var (
 	docRole        = apispec.Choice("role", "Selects the spans of `service` that have this role.", "request", "probe", "wait", "repeat", "none")
 	docNamespace   = apispec.Text(namespaceParam, "Selects one of several services of the same name, by its `service.namespace`. "+
 		"An empty value selects the one without a namespace. Without the parameter, all count together.")
+	docTeam   = apispec.Text(teamParam, "Selects the services that run in these namespaces, which are separated by commas. It is no access control.")
 	docListed = apispec.Count("limit", "The number of traces. The tenant's limit on results applies.").With("default", defaultListed)
 	docSort   = apispec.Choice("sort", "Which of all matching traces to return. `slowest` compares whole traces, and `slowest-span` their longest matching spans.",
 		"newest", "slowest", "slowest-span").With("default", "newest")
@@ -115,7 +116,7 @@ var routes = map[string]struct {
 	"GET /api/clew/errors": {(*api).errorGroups, apispec.Operation{
 		ID: "listErrors", Summary: "Exceptions and failed spans, in groups", Manual: "docs/analyses.md", Returns: "errorsAnswer",
 		Details: "`role=probe` returns the `probes` as `groups`, and needs no `service`.",
-		Params: ofSubject(docErrorVersion,
+		Params: ofSubject(docErrorVersion, docTeam,
 			apispec.Text("group", "Selects one group, by its `id` or `formerId`."),
 			apispec.Flag("stacks", "Adds the stack traces of the examples."),
 			apispec.Flag("echoes", "Adds `echoOf` to the groups."),
@@ -127,14 +128,14 @@ var routes = map[string]struct {
 	}},
 	"GET /api/clew/findings": {(*api).findings, apispec.Operation{
 		ID: "listFindings", Summary: "The incidents that were present at any time in a range", Manual: "docs/findings.md", Returns: "findingsAnswer",
-		Params: inRange(
+		Params: inRange(docTeam,
 			apispec.Text("service", "Selects the incidents of one service, and incidents elsewhere that affect it."),
 			apispec.Flag("causes", "In gaps of the incident history, `false` is faster, but returns no causes, examples or impact. There it also misses "+
 				"status codes and problems in only one version, region or pod, and it sees waits only where callers have client spans.").With("default", true)),
 	}},
 	"GET /api/clew/graph": {(*api).graph, apispec.Operation{
 		ID: "getGraph", Summary: "The service graph", Returns: "graphAnswer",
-		Params: inRange(
+		Params: inRange(docTeam,
 			apispec.Text("service", "Keeps only the nodes around this one. It may be `namespace/name`."),
 			apispec.Limit("depth", "The number of steps from `service`, which it needs.", 1, frontend.MaxDepth)),
 	}},
@@ -165,6 +166,10 @@ var routes = map[string]struct {
 	"GET /api/clew/names": {(*api).names, apispec.Operation{
 		ID: "listNames", Summary: "The operations of all services, and the dependencies", Returns: "namesAnswer", Params: inRange(),
 	}},
+	"GET /api/clew/namespaces": {(*api).namespaces, apispec.Operation{
+		ID: "listNamespaces", Summary: "The namespaces of services", Returns: "namespacesAnswer",
+		Params: inRange(docTeam, apispec.Flag("recent", "Reads only the newest spans. That is faster, but misses the namespaces of silent services.")),
+	}},
 	"GET /api/clew/operations": {(*api).operations, apispec.Operation{
 		ID: "listOperations", Summary: "The operations of a service", Returns: "operationsAnswer",
 		Params: inRange(apispec.Required(docService), docNamespace),
@@ -184,7 +189,7 @@ var routes = map[string]struct {
 	}},
 	"GET /api/clew/services": {(*api).services, apispec.Operation{
 		ID: "listServices", Summary: "Statistics and time series of all services, or of one and its operations", Returns: "servicesAnswer",
-		Params: inRange(docService, docNamespace),
+		Params: inRange(docService, docNamespace, docTeam),
 	}},
 	"GET /api/clew/span": {(*api).span, apispec.Operation{
 		ID: "getNamesOfSpan", Summary: "The operation, dependency and error groups of a span", Returns: "spanAnswer",
@@ -207,6 +212,7 @@ var routes = map[string]struct {
 			apispec.Text("callerNamespace", "The `service.namespace` of that node."),
 			apispec.Text("callerKind", "The kind of that node, by default `service`."),
 			apispec.Text("group", "The `id` of an error group. An empty value selects all groups."),
+			apispec.Text(teamParam, "With `group`, selects the services that run in these namespaces."),
 			apispec.Flag("handled", "Says that `group` is among those that were logged in successful requests."),
 			apispec.Text("incident", "The `id` of an incident. Selects the first spans of the requests in its `counted`, whatever the time range."),
 			apispec.Choice("harm", "With `incident`, the figure of `counted`. The default is `lost`.", "lost", "delayed"),

@@ -109,7 +109,11 @@ func (a *api) services(r *http.Request, t tenant.ID) (answerer, error) {
 		}
 		o.SetFirst(first)
 	}
-	out.Services, out.Omitted = o.Services(maxServices)
+	team, err := a.teamOf(r.Context(), t, v, &out.answer)
+	if err != nil {
+		return nil, err
+	}
+	out.Services, out.Omitted = o.Services(team, maxServices)
 	rows := out.Services
 	if one {
 		out.Operations, out.Omitted = o.Operations(profile, maxOperations)

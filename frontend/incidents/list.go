@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/analysis/findings"
+	"github.com/clewtrace/clew/analysis/servicemap"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -27,7 +28,9 @@ type Query struct {
 	Count bool
 	// Service, if set, selects the incidents of this service and those that affected it.
 	Service string
-	Limit   int
+	// Team, if not nil, does the same for several services.
+	Team  *servicemap.Team
+	Limit int
 }
 
 // History lists the incidents that a query selects.
@@ -36,6 +39,8 @@ type History struct {
 	Incidents []Incident `json:"incidents"`
 	// More counts the incidents that the limit has left out.
 	More int `json:"more,omitempty"`
+	// Hidden counts the incidents that affect no service of the selected namespaces.
+	Hidden int `json:"hidden,omitempty"`
 	// Retention is for how many seconds incidents are kept. Notify says whether they are sent to anybody. With
 	// several tenants they are the shortest retention, and whether all have notifications.
 	Retention float64 `json:"retention"`
@@ -68,6 +73,10 @@ func (k *Keeper) List(ctx context.Context, source frontend.Counter, tenants tena
 		h.Lacks.Add(lacks...)
 		h.Lacks.Add(k.addReviews(ctx, id, found)...)
 		for _, r := range found {
+			if !r.affects(q.Team) {
+				h.Hidden++
+				continue
+			}
 			if tenants.Many() {
 				r.Tenant = id
 			}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/analysis/findings"
+	"github.com/clewtrace/clew/analysis/servicemap"
 	"github.com/clewtrace/clew/cluster/duty"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/internal/listsort"
@@ -18,6 +19,14 @@ import (
 // Findings answers a request from the record, and detects what that does not cover. source is the querier for the
 // user in the context. k may be nil, and everything is then detected by the rules in the request.
 func (k *Keeper) Findings(ctx context.Context, source frontend.Counter, id tenant.ID, r findings.Request) (*findings.Answer, error) {
+	out, err := k.findings(ctx, source, id, r, nil)
+	if err != nil {
+		return nil, err
+	}
+	return &out.Answer, nil
+}
+
+func (k *Keeper) findings(ctx context.Context, source frontend.Counter, id tenant.ID, r findings.Request, team *servicemap.Team) (*TeamAnswer, error) {
 	d := k.detector(source, id)
 	if k == nil {
 		d.rules = r.Rules
@@ -40,7 +49,7 @@ func (k *Keeper) Findings(ctx context.Context, source frontend.Counter, id tenan
 			gaps = append(gaps, findings.Period{Start: r.End.Add(-time.Minute), End: r.End})
 		}
 	}
-	out := &findings.Answer{Findings: []*findings.Finding{}}
+	out := &TeamAnswer{Answer: findings.Answer{Findings: []*findings.Finding{}}}
 	var measured map[*record]bool
 	if request := s.request(gaps, r.End); len(request.Gaps) > 0 {
 		request.Now, request.Causes = r.Now, r.Causes
@@ -57,9 +66,14 @@ func (k *Keeper) Findings(ctx context.Context, source frontend.Counter, id tenan
 	isAdvised := out.Lacks.Has(findings.LackMoreFindings) // a stored lack has no advice
 	out.Lacks.Add(s.Examined.lacksIn(asked)...)
 	out.Lacks.Add(warnings...)
+	out.crowded = crowded || out.Lacks.Has(findings.LackMoreFindings)
 	environment, selected := frontend.EnvironmentOf(ctx)
 	for _, stored := range s.Incidents {
 		if !stored.overlaps(asked) || stored.Retracted || stored.isDisplaced() || stored.Reduced == Deleted || !stored.concerns(ctx, r.Service) {
+			continue
+		}
+		if !stored.affects(team) {
+			out.Hidden++
 			continue
 		}
 		f := stored.Finding

@@ -1,0 +1,84 @@
+package incidents
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/clewtrace/clew/analysis/findings"
+	"github.com/clewtrace/clew/analysis/servicemap"
+	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/internal/listsort"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// TeamAnswer has the findings that the services of a team cause or suffer from.
+type TeamAnswer struct {
+	findings.Answer
+	// Hidden counts the other findings. Those that a detection has cut are not among them.
+	Hidden int
+	// crowded is set if a detection may have cut findings.
+	crowded bool
+}
+
+// maxExamined limits the services of a team that each get a detection of their own.
+const maxExamined = 10
+
+// FindingsOf is Findings for a team, which may be nil. Those of other teams do not count towards findings.MaxFindings.
+func (k *Keeper) FindingsOf(ctx context.Context, source frontend.Counter, id tenant.ID, r findings.Request, team *servicemap.Team) (*TeamAnswer, error) {
+	out, err := k.findings(ctx, source, id, r, team)
+	if err != nil || !out.crowded || out.Hidden == 0 || r.Service != "" {
+		return out, err
+	}
+	out.Lacks = slices.DeleteFunc(out.Lacks, func(l findings.Lack) bool { return l.Kind == findings.LackMoreFindings })
+	services, _ := team.Names()
+	if len(services) > maxExamined {
+		services = services[:maxExamined]
+		out.Lacks.Add(findings.NewLack(findings.LackNotExamined, "the many incidents of other namespaces may have displaced some").Because("ask for one service"))
+	}
+	for _, r.Service = range services {
+		own, err := k.findings(ctx, source, id, r, team)
+		if err != nil {
+			return nil, err
+		}
+		out.add(&own.Answer)
+	}
+	listsort.Stable(out.Findings, findings.ByHarm)
+	out.Cut()
+	return out, nil
+}
+
+// add adds the findings that an answer does not have yet. Its own stay, because they have the IDs of stored incidents.
+func (a *TeamAnswer) add(more *findings.Answer) {
+	known := a.Findings
+	for _, f := range more.Findings {
+		isSame := func(o *findings.Finding) bool {
+			return o.Incident == f.Incident && o.Environment == f.Environment && coincide(o, f)
+		}
+		if !slices.ContainsFunc(known, isSame) {
+			a.Findings = append(a.Findings, f)
+		}
+	}
+	a.Lacks.Add(more.Lacks...)
+	a.Completeness.AddFailed(more.Completeness.Failed)
+}
+
+// ofAllServices is the Finding.Incident that blames nobody: all services are silent.
+const ofAllServices = "e3b0c44298fc1c14"
+
+// affects reports whether a service of a team causes an incident or suffers from it.
+func (r *record) affects(team *servicemap.Team) bool {
+	f := r.Finding
+	if team == nil || f.Incident == ofAllServices {
+		return true
+	}
+	return slices.ContainsFunc(slices.AppendSeq(f.Services(), maps.Keys(r.Namespaces)), func(name string) bool {
+		if name == f.Service && f.ServiceNamespace != nil { // the stored namespaces are those of all its namesakes
+			return team.Has(name, f.ServiceNamespace)
+		}
+		// The stored namespaces outlive the spans, but are only those of Kubernetes.
+		stored := r.Namespaces[name]
+		isUnsure := len(stored) == 0 || slices.Contains(stored, "")
+		return slices.ContainsFunc(stored, team.Owns) || isUnsure && team.Has(name, nil)
+	})
+}
