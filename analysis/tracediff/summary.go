@@ -98,36 +98,20 @@ func (m *merged) explain() *explanation {
 	return e
 }
 
-func (m *merged) summary(e *explanation, shown []int, attributes []Attribute) string {
+// summary names no attribute: two traces differ in many, and only more traces can tell which one matters.
+func (m *merged) summary(e *explanation) string {
 	var said []string
 	say := func(format string, args ...any) { said = append(said, figure.Sprintf(format, args...)) }
-	// sayAttribute reports the most informative attribute difference on a path, or in the resource of its
-	// service.
-	told := map[string]bool{}
-	sayAttribute := func(at int) {
-		service, _ := m.names(at)
-		for _, a := range attributes {
-			other, _ := m.names(shown[a.Rows[0]])
-			here := slices.ContainsFunc(a.Rows, func(row int) bool { return shown[row] == at }) || a.Scope == "resource" && other == service
-			if here && a.class == significant && a.A != nil && a.B != nil && !told[a.Key] {
-				say("There %s is %s in A and %s in B.", a.Key, cutTo(*a.A, 80), cutTo(*a.B, 80))
-				told[a.Key] = true
-				return
-			}
-		}
-	}
 	sayQueue := func(lead string) {
 		if e.queue >= 0 {
 			c := &m.paths[e.queue].calls
 			say("%s %s waited in a queue for %s in A, and for %s in B.", lead, m.words(e.queue), figure.Duration(c[0].queued), figure.Duration(c[1].queued))
-			sayAttribute(e.queue)
 		}
 	}
 	// If there is a slowdown to explain, an error that a caller recovered from is mentioned last.
 	failsLast := e.failing >= 0 && !e.fatal && len(e.causes) > 0 && m.roots[0] == m.roots[1]
 	if e.failing >= 0 && !failsLast {
 		say("Only %s fails in %s%s.", sideNames[e.failingSide], m.words(e.failing), m.reason(e.failing, e.failingSide))
-		sayAttribute(e.failing)
 	}
 	long, short := m.duration(e.longer), m.duration(1-e.longer)
 	switch {
@@ -144,7 +128,6 @@ func (m *merged) summary(e *explanation, shown []int, attributes []Attribute) st
 		if e.ownTimeOutlier >= 0 {
 			c := &m.paths[e.ownTimeOutlier].calls
 			say("But %s has %s of self time in A, and %s in B.", m.words(e.ownTimeOutlier), figure.Duration(c[0].own), figure.Duration(c[1].own))
-			sayAttribute(e.ownTimeOutlier)
 		} else if e.failing < 0 && e.queue < 0 {
 			say("%s", m.shapes())
 		}
@@ -159,9 +142,6 @@ func (m *merged) summary(e *explanation, shown []int, attributes []Attribute) st
 		parts = append(parts, figure.Duration(c.more)+" more in "+m.words(c.path)+m.howOften(c.path, e.longer))
 	}
 	say("It spent %s.", strings.Join(parts, ", and "))
-	if len(e.causes) == 1 {
-		sayAttribute(e.causes[0].path)
-	}
 	sayQueue("Also,")
 	if failsLast {
 		say("Also, only %s fails in %s.", sideNames[e.failingSide], m.words(e.failing))

@@ -86,6 +86,6 @@ func Compare(a, b *Tree, maxRows int) *Diff {
 	shown := m.choose(found.paths(), maxRows)
 	d.Rows, d.OmittedRows = m.rows(shown, found.paths()), len(m.paths)-len(shown)
 	d.Attributes, d.OmittedAttributes = m.attributes(shown, d.Rows)
-	d.Summary = m.summary(found, shown, d.Attributes)
+	d.Summary = m.summary(found)
 	return d
 }

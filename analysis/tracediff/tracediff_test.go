@@ -71,7 +71,7 @@ func TestSummary(t *testing.T) {
 	usual := []span{{0, "web", "GET /cart/7", 0, 100, ""}, {1, "pricing", "Quote", 10, 90, "@service.version=1"}, {2, "pricing", "SELECT", 20, 40, ""}}
 	for want, spans := range map[string][]span{
 		"Both took about as long: 100 ms and 100 ms. They make the same calls.": usual,
-		"A took 400 ms, 4 times as long as B (100 ms). It spent 300 ms more in “SELECT” of pricing, called twice instead of once. There service.version is 2 in A and 1 in B.": {
+		"A took 400 ms, 4 times as long as B (100 ms). It spent 300 ms more in “SELECT” of pricing, called twice instead of once.": {
 			{0, "web", "GET /cart/8", 0, 400, ""}, {1, "pricing", "Quote", 10, 390, "@service.version=2"}, {2, "pricing", "SELECT", 20, 180, ""}, {2, "pricing", "SELECT", 180, 340, ""},
 			{2, "mail", "send", 30, 5000, "consumer"}, // longer still, but nobody waits
 		},

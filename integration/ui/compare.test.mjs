@@ -52,7 +52,7 @@ const param = (name) => new URL(page.url()).searchParams.get(name);
 test('a slow trace is compared with a normal one in one step', async () => {
   await page.goto(`${base}/trace/${slow.trace}`);
   await page.getByRole('link', { name: 'Compare with a typical trace' }).click();
-  await says('A took 520 ms, 4 times as long as B (131 ms). It spent 360 ms more in “SELECT tax_rules” of rates, called 14 times instead of twice. There service.version is 2.0 in A and 1.0 in B.');
+  await says('A took 520 ms, 4 times as long as B (131 ms). It spent 360 ms more in “SELECT tax_rules” of rates, called 14 times instead of twice.');
   await says('near the median of the 21 calls of this operation that did not fail in the hour before A');
   assert.equal(await page.getByLabel('ID of trace B').inputValue(), usual[10].trace);
   await page.getByRole('button', { name: 'Show 2 more' }).waitFor();

@@ -63,6 +63,8 @@ test('the page of an operation shows only that operation, and its charts stop wh
   }, share);
   assert.deepEqual([await drawnAt(0.1), await drawnAt(0.47), await drawnAt(0.8)], [true, false, true]);
 
+  assert.equal(await panel('Operations').count(), 0);
+  await f.page.locator('h1 a').click();
   await panel('Operations').getByRole('link', { name: 'OrderService/ListOrders' }).click();
   await panel('Callers').getByText('reporting').waitFor();
   await panel('Callees').getByText('order-archive').waitFor();

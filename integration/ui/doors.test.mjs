@@ -135,6 +135,7 @@ test('probes, waits and a sidecar are shown apart from requests', async () => {
   await link(/^GET \/reviews/, region('Operations')).click();
   await link('storefront', region('Callers').filter({ hasText: 'Of this operation' })).waitFor();
 
+  await page.goBack();
   await link(/:8080/, region('Operations')).click();
   await page.getByText('A repeat.').waitFor();
   await tab('Traces').click();

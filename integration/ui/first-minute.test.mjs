@@ -72,6 +72,7 @@ test('Clew’s own service is in no default view, and can be reached', async () 
     await page.locator('main').getByText('storefront', { exact: true }).first().waitFor();
     assert.equal(await own().count(), 0, path);
   }
+  assert.doesNotMatch(await page.locator('main').innerText(), /"clew"/);
   for (const path of ['/services?filter=clew', '/map?service=clew', '/search?service=clew']) {
     await open(path);
     await own().first().waitFor();

@@ -10,5 +10,5 @@ export type Finding = api.FindingsFinding;
 export type Findings = api.FindingsResponse;
 
 /** Fetches the findings. Without causes, the server reads no spans and responds quickly. */
-export const getFindings = (range: { from: number; to: number }, causes: boolean, signal?: AbortSignal): Promise<Answer<Findings>> =>
-  getJSON<Findings>('api/clew/findings', { ...rangeParams(range), causes: String(causes) }, signal);
+export const getFindings = (range: { from: number; to: number }, causes: boolean, signal?: AbortSignal, namespaces = ''): Promise<Answer<Findings>> =>
+  getJSON<Findings>('api/clew/findings', { ...rangeParams(range), causes: String(causes), ...(namespaces && { namespaces }) }, signal);

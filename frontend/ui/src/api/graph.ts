@@ -15,5 +15,5 @@ export type GraphEdge = api.ServicemapEdge & Health;
 export type Graph = Omit<api.GraphResponse, 'nodes' | 'edges'> & { nodes: GraphNode[]; edges: GraphEdge[] };
 
 /** Fetches the whole service graph, or only the callers and callees of one service. */
-export const getGraph = (range: { from: number; to: number }, service?: string, signal?: AbortSignal): Promise<Answer<Graph>> =>
-  getJSON<Graph>('api/clew/graph', { ...rangeParams(range), ...(service ? { service } : {}) }, signal);
+export const getGraph = (range: { from: number; to: number }, service?: string, signal?: AbortSignal, namespaces = ''): Promise<Answer<Graph>> =>
+  getJSON<Graph>('api/clew/graph', { ...rangeParams(range), ...(service ? { service } : {}), ...(namespaces && { namespaces }) }, signal);

@@ -16,5 +16,5 @@ export type Points = Pick<Overview, 'start' | 'end' | 'step'>;
 export type Overview = api.ServicesResponse;
 
 /** Fetches the metrics of all services, or of one service and its operations. */
-export const getOverview = (range: { from: number; to: number }, service: ServiceID | undefined, signal?: AbortSignal): Promise<Answer<Overview>> =>
-  getJSON<Overview>('api/clew/services', { ...rangeParams(range), ...(service && serviceParams(service)) }, signal);
+export const getOverview = (range: { from: number; to: number }, service: ServiceID | undefined, signal?: AbortSignal, namespaces = ''): Promise<Answer<Overview>> =>
+  getJSON<Overview>('api/clew/services', { ...rangeParams(range), ...(service && serviceParams(service)), ...(namespaces && { namespaces }) }, signal);

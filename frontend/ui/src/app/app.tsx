@@ -3,7 +3,7 @@ import { useEffect, useMemo, useState } from 'preact/hooks';
 import { ChooseTenant } from './choose-tenant';
 import { tenantParam } from './login';
 import { refreshIfStale } from './range';
-import { currentLocation, href, navigate, useEnvironment, useLocation } from './router';
+import { currentLocation, href, namespacesParam, navigate, useEnvironment, useLocation } from './router';
 import { match, routes, type PageProps, type Route } from './routes';
 import { useServiceColors } from './service-colors';
 import { Shell } from './shell';
@@ -50,7 +50,7 @@ function Outlet() {
     if (path !== '/') return;
     // The Jaeger UI served its search at this path.
     const { query } = currentLocation();
-    navigate(href([...query.keys()].every((name) => [...rangeNames, tenantParam, environmentParam].includes(name)) ? '/services' : '/search', query), { replace: true });
+    navigate(href([...query.keys()].every((name) => [...rangeNames, tenantParam, environmentParam, namespacesParam].includes(name)) ? '/services' : '/search', query), { replace: true });
   }, [path]);
   useEffect(() => {
     if (!route || Page) return;

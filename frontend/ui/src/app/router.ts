@@ -8,6 +8,9 @@ import { countedParam, rangeNames } from '../model/time-range';
 // inside the app are relative to it.
 const base = new URL('.', document.baseURI);
 
+/** The parameter of the picker of namespaces. Map and Usage have one of their own, in the singular. */
+export const namespacesParam = 'namespaces';
+
 export interface Location {
   /** Path below the base, beginning with a slash: "/trace/…". */
   path: string;
@@ -44,17 +47,19 @@ export function setEnvironment(name: string): void {
   navigate(href(path, next));
 }
 
-/** Returns an app URL for use in links. path begins with a slash. The link keeps the selected environment, unless
- * query has one of its own. An empty one selects all. It also keeps the time range, so that this survives a visit to
+/** Returns an app URL for use in links. path begins with a slash. The link keeps the environment and namespaces, unless
+ * query has its own. An empty one selects all. It also keeps the time range, so that this survives a visit to
  * a page that has none, unless query has a range or is a URLSearchParams, which is taken as a whole address. */
 export function href(path: string, query?: URLSearchParams | Record<string, string>): string {
   const params = new URLSearchParams(query);
   if (!(query instanceof URLSearchParams) && !rangeNames.some((name) => params.has(name))) {
     for (const [name, value] of location.get().query) if (rangeNames.includes(name)) params.set(name, value);
   }
-  const environment = params.get(environmentParam) ?? currentEnvironment();
-  if (environment) params.set(environmentParam, environment);
-  else params.delete(environmentParam);
+  for (const name of [environmentParam, namespacesParam]) {
+    const selected = params.get(name) ?? location.get().query.get(name);
+    if (selected) params.set(name, selected);
+    else params.delete(name);
+  }
   if (chosenTenant) params.set(tenantParam, chosenTenant);
   const q = params.toString();
   return new URL(path.slice(1) + (q && '?' + q), base).href;

@@ -20,6 +20,8 @@ export interface Route {
   whole?: string;
   /** What a page that cannot show one environment says while one is selected. */
   coversAll?: string;
+  /** Whether the shell shows the picker of namespaces, unless the URL opens one service or namespace. */
+  byNamespace?: boolean;
   /** Whether the entry appears only for tenants that have spans of language models. */
   needsModels?: boolean;
   /** Whether the page is prefetched. */
@@ -31,15 +33,15 @@ export interface Route {
 const incidents = { timed: true, whole: 'All stored', coversAll: 'The incidents of all environments are listed.', load: () => import('../pages/findings') };
 
 export const routes: Route[] = [
-  { pattern: '/services', nav: 'Services', key: 'v', prefetch: true, timed: true, load: () => import('../pages/services') },
+  { pattern: '/services', nav: 'Services', key: 'v', prefetch: true, timed: true, byNamespace: true, load: () => import('../pages/services') },
   { pattern: '/service', within: '/services', timed: true, load: () => import('../pages/service') },
   { pattern: '/incidents', nav: 'Incidents', key: 'i', ...incidents },
   { pattern: '/findings', within: '/incidents', ...incidents },
   { pattern: '/incident/:id', within: '/incidents', load: () => import('../pages/incident') },
   { pattern: '/breakdown', within: '/services', timed: true, load: () => import('../pages/breakdown') },
-  { pattern: '/errors', nav: 'Errors', key: 'e', timed: true, load: () => import('../pages/errors') },
+  { pattern: '/errors', nav: 'Errors', key: 'e', timed: true, byNamespace: true, load: () => import('../pages/errors') },
   { pattern: '/explore', nav: 'Explore', key: 'x', prefetch: true, timed: true, load: () => import('../pages/explore') },
-  { pattern: '/map', nav: 'Map', key: 'm', prefetch: true, timed: true, load: () => import('../pages/map') },
+  { pattern: '/map', nav: 'Map', key: 'm', prefetch: true, timed: true, byNamespace: true, load: () => import('../pages/map') },
   { pattern: '/models', nav: 'Models', key: 'l', timed: true, needsModels: true, load: () => import('../pages/models') },
   { pattern: '/alerts', nav: 'Alerts', key: 'a', coversAll: 'The rules and SLOs of all environments are listed.', load: () => import('../pages/alerts') },
   { pattern: '/alert', within: '/alerts', load: () => import('../pages/alert') },

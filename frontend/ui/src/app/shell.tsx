@@ -17,16 +17,17 @@ import { Banner } from '../components/banner';
 import { EnvironmentPicker } from '../components/environment-picker';
 import { Icon } from '../components/icon';
 import { IconButton } from '../components/icon-button';
+import { NamespacePicker } from '../components/namespace-picker';
 import { RangePicker } from '../components/range-picker';
 import { zoneName } from '../model/local-time';
 import { manual } from '../model/manual';
 
 /** The layout around every page: navigation, environment, time range, search box, theme and help. */
 export function Shell({ children }: { children: ComponentChildren }) {
-  const { path } = useLocation();
+  const { path, query } = useLocation();
   const theme = useTheme();
   const [help, setHelp] = useState(false);
-  const { timed = false, whole, within, coversAll } = routes.find((r) => match(r.pattern, path)) ?? {};
+  const { timed = false, whole, within, coversAll, byNamespace } = routes.find((r) => match(r.pattern, path)) ?? {};
   const environment = useEnvironment();
   const models = useHasModels();
   const listed = routes.filter((r) => r.nav && (!r.needsModels || models));
@@ -52,6 +53,7 @@ export function Shell({ children }: { children: ComponentChildren }) {
         <div class="scope">
           <Zone />
           {path !== '/upload' && <EnvironmentPicker /> /* the page for files promises to make no requests */}
+          {byNamespace && !query.get('service') && !query.get('namespace') && <NamespacePicker />}
           {timed && <RangePicker whole={whole} />}
         </div>
         <PasteBox />

@@ -12,7 +12,7 @@ test('a line stops where values are missing, and a value without neighbours is a
 
 test('a change by a huge factor is described in words', () => {
   for (const [of, before, now, want] of [
-    ['p95', 1, 4.1, 'p95 4.1×'], ['errors', 0.3, 0.1, 'errors ÷3'], ['p95', 30, 0.0004, 'p95 far lower'], ['mean', 0.00001, 2, 'mean far higher'], ['rate', 500, 0.1, 'calls far lower'],
-    ['p95', 1, 0, 'p95 far lower'], ['p95', 0, 1, 'p95 far higher'], ['errors', 0, 0.1, 'errors are new'], ['rate', 1, 0, 'no calls any more'],
-  ] as const) assert.equal(changeWords({ of, before, now, worse: false }), want);
+    ['p95', 1, 4.1, 'p95 4.1×'], ['errors', 0.3, 0.1, 'errors 30 % → 10 %'], ['p95', 4, 1, 'p95 −75 %'], ['p95', 30, 0.0004, 'p95 far lower'], ['mean', 0.00001, 2, 'mean far higher'], ['rate', 500, 0.1, 'calls far lower'],
+    ['p95', 1, 0, 'p95 far lower'], ['p95', 0, 1, 'p95 far higher'], ['errors', 0, 0.1, 'errors 0 % → 10 %'], ['rate', 1, 0, 'no calls any more'],
+  ] as const) assert.equal(changeWords({ of, before, now, worse: false }).replace(/\s/g, ' '), want);
 });

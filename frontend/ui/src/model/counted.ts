@@ -33,7 +33,7 @@ const units = {
 const narrowing = [
   'q', 'below', 'service', 'serviceNamespace', 'operation', 'caller', 'callerNamespace', 'callerKind', 'side', 'statement',
   'group', 'handled', 'version', 'llm', 'model', 'user', 'conversation', 'requests', 'having', 'kind', 'incoming', 'dependency', 'dependencyKind',
-  'incident', 'harm', 'background', 'tenant', 'role', 'probes',
+  'incident', 'harm', 'background', 'tenant', 'role', 'probes', 'within',
 ] as const;
 
 /** Limits the description in a link, which may be a statement or a query. */
@@ -67,9 +67,11 @@ export function readNarrowing(query: URLSearchParams): Record<string, string> {
 
 /** Returns the parameters of /api/clew/spans for the Traces tab. */
 export function spansRequest({ subject }: TabProps, query: URLSearchParams): Record<string, string> {
-  const { probes, ...only } = readNarrowing(query);
+  const { probes, within, ...only } = readNarrowing(query);
   // In the URL, role is that of the page's subject.
   if (probes) only.role = 'probe';
+  // In the URL, namespaces is the state of the picker, which not every count follows.
+  if (within) only.namespaces = within;
   const select = Object.keys(only).length === 0 ? callsSelection : selectionOf;
   const own: Record<string, string> = subject && !only.q ? select(subject) : {};
   // The page picks a kind for an operation that has several, but such a count is of all of them.

@@ -36,15 +36,14 @@ export const formatFigure = (of: string, v: number): string =>
 /** A larger factor says more about how small one value is than about the change. */
 const largestFactor = 100;
 
-/** "p95 4.1×", "errors ÷3", "p95 far lower", "errors are new". */
+/** "p95 4.1×", "calls −75 %", "p95 far lower", "errors 8.4 % → 0.14 %". */
 export function changeWords(c: Change): string {
+  if (c.of === 'errors') return `errors ${changeValues(c)}`;
   const name = c.of === 'rate' ? 'calls' : c.of;
-  const counted = c.of === 'rate' || c.of === 'errors';
-  if (counted && c.now === 0) return `no ${name} any more`;
-  if (counted && c.before === 0) return `${name} are new`;
+  if (c.of === 'rate' && c.now === 0) return 'no calls any more';
   const factor = Math.max(c.now / c.before, c.before / c.now);
   if (factor > largestFactor) return `${name} far ${c.now > c.before ? 'higher' : 'lower'}`;
-  return c.now > c.before ? `${name} ${formatNumber(factor)}×` : `${name} ÷${formatNumber(factor)}`;
+  return c.now > c.before ? `${name} ${formatNumber(factor)}×` : `${name} −${formatPercent(1 - 1 / factor)}`;
 }
 
 /** "84 ms → 347 ms". */

@@ -10,6 +10,7 @@ const dropped: [RegExp, string][] = [
   [/what differs|have in common|different here/i, 'What is different?'],
   [/\b(filter|past|stored|earlier|fewer|more|new|no|a) findings?\b(?![:.,)(]\S)|['">]Findings?[ '"<]/i, 'incident'],
   [/['">]Tags['"<]/, 'Attributes'],
+  [/\b(an|are|more) echo|[">]Echo/i, 'propagated error'],
   [/\bAverage\b/, 'Mean'],
   [/\bMedian\b/, 'p50'],
   [/>Failed<\/th>/, 'Errors'],

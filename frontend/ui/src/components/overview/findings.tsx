@@ -25,6 +25,7 @@ import { AffectedCallers, cardLinks, cardRange, environmentOf, incidentHref, Lin
 import { Firing } from './firing';
 import { ReviewTag } from './incident-line';
 import { Muted } from './muted';
+import { HiddenNote } from './hidden-note';
 import type { Found } from './use-health';
 
 interface Props {
@@ -81,6 +82,7 @@ export function Findings({ found, range, list = found.list, alerts = found.alert
           {all && <a class="button" href={rangeHref('/incidents')}>All incidents</a>}
         </section>
       )}
+      <HiddenNote {...found.hidden} />
     </>
   );
 }

@@ -117,5 +117,5 @@ export function State({ of: row }: { of: Row }) {
 }
 
 export function Changed({ change }: { change: Change }) {
-  return <><span class={change.worse ? 'bad' : 'changed'}>{changeWords(change)}</span> <span class="quiet values">{changeValues(change)}</span></>;
+  return <><span class={change.worse ? 'bad' : 'changed'}>{changeWords(change)}</span> {change.of !== 'errors' && <span class="quiet values">{changeValues(change)}</span>}</>;
 }

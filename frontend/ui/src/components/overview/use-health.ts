@@ -1,24 +1,26 @@
 import { useMemo } from 'preact/hooks';
 import { getFiring } from '../../api/alerts';
 import { getFindings } from '../../api/findings';
+import { getNamespaces } from '../../api/namespaces';
 import { useCached } from '../../api/use-cached';
 import type { ShownRange } from '../../app/range';
 import { currentEnvironment } from '../../app/router';
 import { withoutSlower } from '../../model/alerts';
-import type { Known } from '../../model/health';
+import { incidentOf, type Known } from '../../model/health';
 
 export type Found = ReturnType<typeof useHealth>;
 
 /** Loads the incidents of a time range, and the alerts that fire now. Only cards need withCauses, and not before the
- * page has its own figures. If there are too many alerts for one answer, it loads those of the service. */
-export function useHealth(range: ShownRange, withCauses = false, service?: string) {
+ * page has its own figures. If there are too many alerts for one answer, it loads those of the service. With
+ * namespaces, it keeps what their services cause or suffer from. */
+export function useHealth(range: ShownRange, withCauses = false, service?: string, namespaces = '') {
   // The findings themselves load quickly. Their common attributes require reading spans.
-  const quick = useCached(`findings ${range.name}`, range.version, (signal) => getFindings(range, false, signal));
+  const quick = useCached(`findings ${range.name} ${namespaces}`, range.version, (signal) => getFindings(range, false, signal, namespaces));
   // The slower request waits, so that it does not compete for CPU with the page's first requests and rendering.
   const waits = !withCauses || quick.state === 'loading' || quick.stale;
-  const whole = useCached(`causes ${withCauses} ${range.name}`, waits ? 'waits' : range.version, async (signal) => {
+  const whole = useCached(`causes ${withCauses} ${range.name} ${namespaces}`, waits ? 'waits' : range.version, async (signal) => {
     await new Promise((resolve) => waits || setTimeout(resolve, 100));
-    return getFindings(range, true, signal);
+    return getFindings(range, true, signal, namespaces);
   });
   const ruled = useCached(`firing ${JSON.stringify([service])}`, range.version, async (signal) => {
     const all = await getFiring(undefined, currentEnvironment(), signal);
@@ -27,13 +29,19 @@ export function useHealth(range: ShownRange, withCauses = false, service?: strin
   const best = withCauses && (whole.state === 'loaded' || quick.state === 'failed') ? whole : quick;
   const value = best.state === 'loaded' ? best.answer.value : null;
   const fired = ruled.state === 'loaded' ? ruled.answer.value : null;
+  const named = namespaces && [...new Set(fired?.alerts.flatMap((a) => a.services ?? []))].join();
+  const placed = useCached(`hidden services ${range.name} ${namespaces}`, named, async (signal) =>
+    (named ? getNamespaces(range, { namespaces }, signal) : { value: null, incomplete: null }));
+  const others = placed.state === 'loaded' ? placed.answer.value?.hiddenServices : undefined;
   const end = range.lookback ? Infinity : range.to;
   const lists = useMemo(() => {
     // What is dismissed stays on the Incidents page only.
     const list = value?.findings.filter((f) => value.reviews?.[f.incidentId ?? '']?.status !== 'dismissed') ?? [];
-    const alerts = withoutSlower(fired?.alerts ?? [], (a) => a.since);
-    const known: Known = { open: list.filter((f) => !f.until), firing: alerts.filter((a) => a.since < end) };
-    return { list, alerts, known };
-  }, [value, fired, end]);
+    const open = list.filter((f) => !f.until);
+    const all = withoutSlower(fired?.alerts ?? [], (a) => a.since);
+    const alerts = all.filter((a) => !a.services?.every((name) => others?.includes(name)) || incidentOf(a, open));
+    const known: Known = { open, firing: alerts.filter((a) => a.since < end) };
+    return { list, alerts, known, hidden: { incidents: value?.hidden, alerts: all.length - alerts.length } };
+  }, [value, fired, end, others]);
   return { best, whole, ruled, value, omitted: fired?.omitted ?? 0, ...lists };
 }

@@ -76,7 +76,7 @@ function Details({ group: g, all }: { group: ErrorGroup; all: ErrorGroups }) {
         <Related title="Where it arose" rows={origins.map((o) => [
           o.listed ? <GroupLink group={o.listed} /> : <a href={rangeHref('/errors', { group: o.group })}>An error of <bdi>{o.service}</bdi></a>, <PartCount count={o.count} of={g} all={all} />,
         ])} />
-        <Related title="Echoes" rows={echoes.map((e) => [<GroupLink group={e.group} />, <PartCount count={e.count} of={e.group} all={all} />])} />
+        <Related title="Propagated errors" rows={echoes.map((e) => [<GroupLink group={e.group} />, <PartCount count={e.count} of={e.group} all={all} />])} />
         <Shares title="Versions" shares={g.versions} of={g} all={all} rest="in other versions or without one" by="version" />
         <Shares title="Operations" shares={g.operations} of={g} all={all} rest="in other operations" by="operation" />
       </div>

@@ -1,6 +1,7 @@
 import { useContext, useMemo } from 'preact/hooks';
 import { getErrors, type ErrorGroup, type ErrorGroups } from '../../api/errors';
 import { useCached } from '../../api/use-cached';
+import { useNamespaces } from '../../app/namespaces';
 import { useRange, type ShownRange } from '../../app/range';
 import { useLocation } from '../../app/router';
 import { useStore } from '../../app/store';
@@ -21,8 +22,8 @@ import { ApartList, GroupList, ListHead } from './list';
 import { apartLists, ErrorsOf, groupHref, GroupLink, useHeading, type Apart } from './parts';
 
 function useErrors(range: ShownRange, group: string) {
-  const { subject } = useContext(ErrorsOf);
-  const selection = subject ? selectionOf(subject) : {};
+  const { subject, namespaces } = useContext(ErrorsOf);
+  const selection = subject ? selectionOf(subject) : { ...(namespaces && { namespaces }) };
   const isOpened = useLocation().query.has('group');
   const hidesOwn = useStore(hidesOwnService) && !subject;
   const got = useCached(`errors ${JSON.stringify([range.name, selection, group])}`, range.version, (signal) => getErrors(range, selection, group, signal));
@@ -36,7 +37,8 @@ const groupsOf = (all: ErrorGroups, apart?: Apart): ErrorGroup[] => all[apart ??
 /** The errors of all services, or of the one that the filter names. */
 export default function ErrorsPage() {
   const service = readService(useLocation().query, 'service');
-  return <ErrorsOf.Provider value={{ subject: service.name ? serviceSubject(service) : undefined, isTab: false }}><div class="page errors"><Errors /></div></ErrorsOf.Provider>;
+  const namespaces = useNamespaces();
+  return <ErrorsOf.Provider value={{ ...(service.name ? { subject: serviceSubject(service) } : { namespaces }), isTab: false }}><div class="page errors"><Errors /></div></ErrorsOf.Provider>;
 }
 
 export function ErrorsTab({ subject }: TabProps) {
@@ -47,13 +49,13 @@ export function ErrorsTab({ subject }: TabProps) {
 function Errors() {
   const { query } = useLocation();
   const range = useRange();
-  const { subject, isTab } = useContext(ErrorsOf);
+  const { subject, namespaces, isTab } = useContext(ErrorsOf);
   const label = subject ? subjectLabel(subject) : '';
   const id = query.get('group')?.trim().toLowerCase() ?? '';
   const apart = apartLists.find((name) => query.get(name) === 'true');
   const got = useErrors(range, '');
   const service = subject?.of === 'service' ? subject.service : undefined;
-  const found = useHealth(range, false, service?.name);
+  const found = useHealth(range, false, service?.name, namespaces);
   const open = found.known.open.filter((f) => !service || concerns(f, service));
   const loaded = got.state === 'loaded' ? got.answer.value : undefined;
   return (
@@ -64,15 +66,15 @@ function Errors() {
       <Answered of={got} what="errors">
         {(all) => {
           if (!id) return <><Cuts of={all} /><GroupList all={all} open={found.known.open} label={label} range={range} />{apartLists.map((of) => <ApartList key={of} of={of} all={all} range={range} />)}</>;
-          const unlisted = all.cut && !groupsOf(all, apart).some((g) => g.id === id);
-          return unlisted ? <Unlisted id={id} apart={apart} range={range} /> : <Opened all={all} id={id} apart={apart} range={range} />;
+          const unlisted = (all.cut || namespaces) && !groupsOf(all, apart).some((g) => g.id === id);
+          return unlisted ? <ErrorsOf.Provider value={{ subject, isTab }}><Unlisted id={id} apart={apart} range={range} /></ErrorsOf.Provider> : <Opened all={all} id={id} apart={apart} range={range} />;
         }}
       </Answered>
     </>
   );
 }
 
-/** Fetches a group separately, because a truncated list may have omitted it. */
+/** Fetches a group separately, because a truncated list may have omitted it, or because it is in other namespaces. */
 function Unlisted({ id, apart, range }: { id: string; apart?: Apart; range: ShownRange }) {
   return <Answered of={useErrors(range, id)} what="the group">{(all) => <Opened all={all} id={id} apart={apart} range={range} />}</Answered>;
 }

@@ -56,6 +56,7 @@ export function ListHead({ all, label: service }: { all?: ErrorGroups; label: st
 export function GroupList({ all, open, label, range }: { all: ErrorGroups; open: Finding[]; label: string; range: ShownRange }) {
   const filter = useLocation().query.get('filter') ?? '';
   const marks = useDeployments(range);
+  const { namespaces } = useContext(ErrorsOf);
   const [shown, setShown] = useEntryState('groups', batch);
   const failures = useMemo(() => foldEchoes(all.groups, open).filter((f) => [f, ...f.echoes].some((part) => fits(part.group, filter))), [all, open, filter]);
   const rows = useMemo(() => failures.slice(0, shown).map((f) => <FailureRows key={f.group.id} failure={f} all={all} marks={marks} />), [failures, shown, marks]);
@@ -65,7 +66,7 @@ export function GroupList({ all, open, label, range }: { all: ErrorGroups; open:
       <section class="panel errors-none" role="status">
         {all.groups.length > 0
           ? <><h2>No group matches the filter</h2><button type="button" class="button" onClick={() => setQuery({ filter: '' })}>Show all {all.groups.length}</button></>
-          : <><h2>No errors</h2><p class="quiet">No span{label && <> of <bdi>{label}</bdi></>} failed or recorded an exception{all.probes && ', apart from probes'} ({rangeWords(range)}).</p></>}
+          : <><h2>No errors</h2><p class="quiet">No span{label && <> of <bdi>{label}</bdi></>}{namespaces && <> in <bdi>{namespaces}</bdi></>} failed or recorded an exception{all.probes && ', apart from probes'} ({rangeWords(range)}).</p></>}
       </section>
     );
   }
@@ -81,7 +82,7 @@ export function GroupList({ all, open, label, range }: { all: ErrorGroups; open:
           {all.nothingBefore
             ? `There are no spans from ${clockRange(all.beforeStart, all.start)}, so only errors that began well after the first ones are marked as new.`
             : `New: not seen since ${clockTime(all.beforeStart)}. Returned: seen again after a gap of an hour or more.`}
-          {all.groups.some((g) => g.echoOf) && ' ↳ An echo: it only repeats the failure above it.'}
+          {all.groups.some((g) => g.echoOf) && ' ↳ Propagated from the error above it.'}
           {all.groups.some(isEstimate) && ' ≈ A part of a group, estimated from a sample of traces.'}
           {all.untraced && ` Too few traces were read to tell whether ${plural(all.untraced, 'group')} could be folded.`}
         </p>

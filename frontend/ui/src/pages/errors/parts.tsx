@@ -14,7 +14,7 @@ export const apartLists = ['handled', 'probes'] as const;
 export type Apart = (typeof apartLists)[number];
 
 /** Whose errors are shown, and whether they are a tab of its page. */
-export const ErrorsOf = createContext<{ subject?: Subject; isTab: boolean }>({ isTab: false });
+export const ErrorsOf = createContext<{ subject?: Subject; namespaces?: string; isTab: boolean }>({ isTab: false });
 
 /** Returns the element for the main heading. The page around a tab has the first one. */
 export const useHeading = (): 'h1' | 'h2' => (useContext(ErrorsOf).isTab ? 'h2' : 'h1');
@@ -37,12 +37,12 @@ interface GroupCountProps {
 
 /** A number of spans of a group, linked to these spans. */
 export function GroupCount({ n, group, all, only, children }: GroupCountProps) {
-  const { subject } = useContext(ErrorsOf);
+  const { subject, namespaces } = useContext(ErrorsOf);
   // The Traces tab would count Clew's own errors too.
   if (!group && 'withoutOwn' in all) return <>{children}</>;
   const apart = group && apartLists.find((name) => all[name]?.includes(group));
   const what = group ? [titleOf(group), group.message?.replaceAll(gap, '*')].filter(Boolean).join(': ') : 'spans with errors';
-  return <Count n={n} of={{ subject, only: { ...only, group: group?.id ?? '', ...(apart && { [apart]: 'true' }) }, what, about: Boolean(all.cut), time: all }}>{children}</Count>;
+  return <Count n={n} of={{ subject, only: { ...only, within: namespaces || undefined, group: group?.id ?? '', ...(apart && { [apart]: 'true' }) }, what, about: Boolean(all.cut), time: all }}>{children}</Count>;
 }
 
 /** Renders text with a * for each variable part. */

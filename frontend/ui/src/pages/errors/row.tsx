@@ -29,7 +29,7 @@ export function FailureRows({ failure, all, marks }: { failure: Failure; all: Er
       {shown.map((e) => <EchoRow key={e.group.id} echo={e} all={all} />)}
       {hidden.length > 0 && (
         <tr class="errors-echo">
-          <th scope="row"><button type="button" class="errors-unfold" onClick={() => setOpen(true)}>{hidden.length} more echoes</button></th>
+          <th scope="row"><button type="button" class="errors-unfold" onClick={() => setOpen(true)}>{hidden.length} more propagated errors</button></th>
           <td class="wide" colSpan={2} />
           <td class="number">{groupDigits(hidden.reduce((n, e) => n + e.count, 0))}</td>
           <td class="wide" colSpan={2} />
@@ -54,7 +54,7 @@ export function OriginRow({ failure, all, marks, apart }: { failure: Failure; al
           <bdi class="narrow">{main}{more(g.services, 1)} · </bdi>
           {g.place ? <code><Gapped text={placeOf(g)} /></code> : <bdi>{g.operations[0]?.name}{more(g.operations, 1)}</bdi>}
           {g.logged && apart !== 'handled' && ' · logged'}
-          {failure.count < g.count && <> · <GroupCount n={g.count} group={g} all={all}>{plural(g.count, 'span')}</GroupCount> with those that are echoes</>}
+          {failure.count < g.count && <> · <GroupCount n={g.count} group={g} all={all}>{plural(g.count, 'span')}</GroupCount> in all</>}
           {elsewhere && <> · <a href={rangeHref('/errors', { group: elsewhere.group })}>{groupDigits(elsewhere.count)} arose in <bdi>{elsewhere.service}</bdi></a></>}
         </div>
       </th>
@@ -73,7 +73,7 @@ export function OriginRow({ failure, all, marks, apart }: { failure: Failure; al
 function EchoRow({ echo: { group: g, count }, all }: { echo: Echo; all: ErrorGroups }) {
   return (
     <tr class="errors-echo">
-      <th scope="row"><span class="sr-only">Echo: </span><GroupLink group={g} /></th>
+      <th scope="row"><span class="sr-only">Propagated: </span><GroupLink group={g} /></th>
       <td class="wide"><Services group={g} /></td>
       <td class="wide" />
       <td class="number"><PartCount count={count} of={g} all={all} /></td>

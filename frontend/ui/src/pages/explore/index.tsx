@@ -52,13 +52,13 @@ export default function Page() {
   return (
     <div class="explore">
       <h1 class="sr-only">Explore</h1>
-      <QueryLine query={query} mistake={mistake} time={columns} onRun={(q) => { refresh(); show(q); }}>
+      <QueryLine query={query === usual ? '' : query} mistake={mistake} time={columns} onRun={(q) => { refresh(); show(q || usual); }}>
         <button type="button" class="button explore-live" aria-pressed={live} title="Show new matches as they arrive"
           onClick={() => (live ? change({ live: '' }) : goLive(range))}>Live</button>
       </QueryLine>
       {!mistake && (
         <div class="page">
-          <Filters scene={scene} onChange={showSpans} tail={measured ? '' : parts.tail} />
+          <Filters scene={query === usual ? { ...scene, parts: queryParts('') } : scene} onChange={showSpans} tail={measured ? '' : parts.tail} />
           {parts.spans && <MeasurePicker scene={scene} measured={measured} />}
           <Results scene={scene} />
         </div>

@@ -4,6 +4,7 @@ import { hidesIncidents, warningsOf } from '../../api/lacks';
 import { useCached } from '../../api/use-cached';
 import { announce } from '../../app/announce';
 import { useShortcuts } from '../../app/keyboard';
+import { useNamespaces } from '../../app/namespaces';
 import { rangeHref, useRange, type ShownRange } from '../../app/range';
 import { navigate, setQuery, useLocation } from '../../app/router';
 import { Answered } from '../../components/answered';
@@ -30,10 +31,13 @@ export default function MapPage() {
   const range = useRange();
   const [service, namespace, find] = ['service', 'namespace', 'find'].map((name) => query.get(name) ?? '');
   useTitle(service || namespace ? `${service || namespace} · Map` : 'Map');
-  // All views share one response, so moving between nodes needs no request.
-  const loaded = useCached(`graph ${range.name}`, range.version, (signal) => getGraph(range, undefined, signal));
+  // A node or a namespace that is opened has all its edges.
+  const picked = useNamespaces();
+  const namespaces = service || namespace ? '' : picked;
+  // The views share one response, so moving between nodes needs no request.
+  const loaded = useCached(`graph ${range.name} in ${namespaces}`, range.version, (signal) => getGraph(range, undefined, signal, namespaces));
   const graph = loaded.state === 'loaded' ? loaded.answer.value : null;
-  const found = useHealth(range);
+  const found = useHealth(range, false, undefined, namespaces);
 
   const owner = graph?.nodes.find((n) => n.sidecars?.includes(service))?.name;
   useEffect(() => { if (owner) setQuery({ service: owner }); }, [owner]);
@@ -88,7 +92,7 @@ function OwnGraph({ service, found, range }: { service: string; found: Found; ra
   return <Answered of={loaded} what="the map">{(g) => <Shown graph={g} service={service} found={found} range={range} />}</Answered>;
 }
 
-const isCalm = ({ best, ruled, known }: Found): boolean => best.state === 'loaded' && ruled.state === 'loaded' && !best.answer.incomplete
+const isCalm = ({ best, ruled, known, hidden }: Found): boolean => !hidden.incidents && !hidden.alerts && best.state === 'loaded' && ruled.state === 'loaded' && !best.answer.incomplete
   && !warningsOf(best.answer.value).some(hidesIncidents) && known.open.length + known.firing.length === 0;
 
 function Shown({ graph: counted, service, found, range }: { graph: Graph; service: string; found: Found; range: ShownRange }) {

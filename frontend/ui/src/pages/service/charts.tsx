@@ -3,7 +3,7 @@ import type { Lines, Points, Row } from '../../api/services';
 import type { Deployment } from '../../api/versions';
 import { countedHref } from '../../app/range';
 import { alertHref } from '../../components/alert-link';
-import { Count, ErrorShare } from '../../components/doors';
+import { Count, ErrorShare, subjectHref } from '../../components/doors';
 import { TimeChart, type ChartLine } from '../../components/time-chart';
 import { roundDuration } from '../../model/durations';
 import { formatNumber, formatPercent, formatSeconds } from '../../model/figures';
@@ -32,16 +32,20 @@ export function Charts({ service, row, points, marks }: { service: ServiceID; ro
       <TimeChart label={`${title} over time`} start={points.start} step={points.step} lines={drawn} format={format} marks={marks} alert={alertOn(service, row, measure)} />
     </section>
   );
-  const different = (diff: string) => <a class="next" href={countedHref('/explore', { q: callsOf(service, row), diff }, points)}>What is different?</a>;
+  const attributesOf = (diff: string): string => countedHref('/explore', { q: callsOf(service, row), diff }, points);
+  const different = (to: string) => <a class="next" href={to}>What is different?</a>;
+  // Slow calls differ in where their time goes, and often in none of their own attributes.
+  const whereTimeGoes = subjectHref(calls.subject, 'breakdown', { compare: row.trouble?.includes('slower') ? 'before' : 'slowest' });
   // The threshold for slow calls is the lower of the previous and the current p95.
   const slow = Math.min(row.before?.p95 ?? Infinity, now.p95) * 1e9;
+  const slowCalls = attributesOf(`{ duration > ${roundDuration(slow, 'floor')} }`);
   return (
     <div class="charts">
       {chart('rate', 'Calls', <Count n={now.calls} of={calls}>{formatNumber(now.rate)} per second</Count>, lines('rate', 'calls per second', 'var(--accent)'), formatNumber)}
       {chart('errors', 'Errors', now.calls > 0 && <ErrorShare of={now} spans={calls} />, lines('errors', 'errors', 'var(--error)'), formatPercent,
-        now.errors > 0 && different(spanset(failedCondition(Boolean(now.httpErrors)))))}
-      {chart('p95', 'Duration', now.calls > 0 ? `p95 ${formatSeconds(now.p95)}` : '', [...lines('p95', 'p95', 'var(--warn)'), { name: 'p50', values: row.lines.p50, color: 'var(--accent)' }], formatSeconds,
-        now.calls > 0 && different(`{ duration > ${roundDuration(slow, 'floor')} }`))}
+        now.errors > 0 && different(attributesOf(spanset(failedCondition(Boolean(now.httpErrors))))))}
+      {chart('p95', 'Duration', now.calls > 0 && <a href={slowCalls} title="Explore the slow calls">p95 {formatSeconds(now.p95)}</a>, [...lines('p95', 'p95', 'var(--warn)'), { name: 'p50', values: row.lines.p50, color: 'var(--accent)' }], formatSeconds,
+        now.calls > 0 && different(whereTimeGoes))}
     </div>
   );
 }

@@ -97,7 +97,7 @@ function OverviewTab({ subject, overview, row, found, range }: OverviewProps) {
             {row ? <Charts service={service} row={row} points={o} marks={marks} /> : <p class="panel nothing">No spans in this time range: {rangeWords(range)}.</p>}
             {operation === undefined && <Instrumentation service={service} range={range} />}
             <Objectives service={service.name} operation={operation} range={range} />
-            {o.operations && <Operations known={found.known} service={service} overview={o} marks={marks} range={range} current={row} />}
+            {o.operations && (operation === undefined || !row) && <Operations known={found.known} service={service} overview={o} marks={marks} range={range} />}
           </>
         )}
       </Answered>

@@ -1,5 +1,5 @@
 import { useMemo } from 'preact/hooks';
-import type { Overview, Row } from '../../api/services';
+import type { Overview } from '../../api/services';
 import type { Deployment } from '../../api/versions';
 import type { ShownRange } from '../../app/range';
 import { setQuery, useLocation } from '../../app/router';
@@ -18,14 +18,12 @@ interface Props {
   overview: Overview;
   marks: Deployment[];
   range: ShownRange;
-  current?: Row;
 }
 
 /** The operations of a service by their roles. The URL says whether the reasons for those are shown. */
-export function Operations({ known, service, overview, marks, range, current }: Props) {
+export function Operations({ known, service, overview, marks, range }: Props) {
   const rows = useMemo(() => withProblems(overview.operations ?? [], known, service), [overview, known, service]);
   const explains = useLocation().query.get('why') === 'true';
-  const isCurrent = (r: Row): boolean => r.name === current?.name && r.kind === current.kind && r.role === current.role;
   return (
     <section class="panel" aria-label="Operations">
       <div class="panel-head">
@@ -45,11 +43,11 @@ export function Operations({ known, service, overview, marks, range, current }: 
           See <a href={`${manual}/requests.md`} target="_blank" rel="noreferrer">what counts as a request</a>.
         </p>
       )}
-      <RowsTable of="Operation" subject={(r) => rowSubject(service, r)} rows={rows} points={overview} marks={() => marks} deps={[marks, range, current, explains]}
+      <RowsTable of="Operation" subject={(r) => rowSubject(service, r)} rows={rows} points={overview} marks={() => marks} deps={[marks, range, explains]}
         name={(r) => (
           <>
             <div class="row-name">
-              <a class="cut" title={r.name} aria-current={isCurrent(r) ? 'page' : undefined} href={subjectHref(rowSubject(service, r))}><bdi>{r.name || 'without a name'}</bdi></a>
+              <a class="cut" title={r.name} href={subjectHref(rowSubject(service, r))}><bdi>{r.name || 'without a name'}</bdi></a>
               <span class="quiet kind">{r.kind}</span>
             </div>
             {explains && <p class="quiet row-why">{r.why}</p>}

@@ -3,9 +3,11 @@ import { getServices } from '../../api/catalog';
 import { getOverview, type Overview } from '../../api/services';
 import { useCached } from '../../api/use-cached';
 import { deployedWords, useDeployments, type Deployment } from '../../api/versions';
+import { useNamespaces } from '../../app/namespaces';
 import { rangeHref, refresh, useRange, type ShownRange } from '../../app/range';
 import { currentEnvironment, setQuery, useLocation } from '../../app/router';
 import { Answered } from '../../components/answered';
+import { subjectHref } from '../../components/doors';
 import { Estimated } from '../../components/estimated';
 import { Loading, Message } from '../../components/message';
 import { NoSpansYet } from '../../components/no-spans';
@@ -21,17 +23,18 @@ import { clockTime } from '../../model/figures';
 import { groupDigits, plural } from '../../model/format';
 import { withProblems, type Known } from '../../model/health';
 import { onlyClew, ownService } from '../../model/own-service';
-import { serviceLabel, serviceParams } from '../../model/services';
+import { serviceLabel, serviceParams, type ServiceID } from '../../model/services';
 import { serviceSubject } from '../../model/subject';
 import { fixedRange, rangeWords } from '../../model/time-range';
 
 /** The start page: the findings, and the metrics of each service. */
 export default function ServicesPage() {
   const range = useRange();
-  const overview = useCached(`services ${range.name}`, range.version, (signal) => getOverview(range, undefined, signal));
+  const namespaces = useNamespaces();
+  const overview = useCached(`services ${range.name} ${namespaces}`, range.version, (signal) => getOverview(range, undefined, signal, namespaces));
   const marks = useDeployments(range);
-  const found = useHealth(range, overview.state !== 'loading');
-  const empty = overview.state === 'loaded' && !overview.answer.incomplete && onlyClew(overview.answer.value.services.map((s) => s.name));
+  const found = useHealth(range, overview.state !== 'loading', undefined, namespaces);
+  const empty = !namespaces && overview.state === 'loaded' && !overview.answer.incomplete && onlyClew(overview.answer.value.services.map((s) => s.name));
   useTitle('Services');
   useRefreshing(!range.lookback || overview.stale ? 0 : empty ? 2000 : 30_000);
   if (empty) return <><div class="page firing-alone"><Findings found={found} list={found.known.open} range={range} /></div><Nothing range={range} /></>;
@@ -47,6 +50,7 @@ export default function ServicesPage() {
 
 function List({ overview, known, range, marks }: { overview: Overview; known: Known; range: ShownRange; marks: Deployment[] }) {
   const filter = useLocation().query.get('filter') ?? '';
+  const namespaces = useNamespaces();
   const objectives = useObjectives(range);
   const others = useMemo(() => overview.services.filter((s) => s.name !== ownService), [overview]);
   const rows = useMemo(() => withProblems(filter.trim() ? overview.services : others, known).filter((s) => serviceLabel(s).toLowerCase().includes(filter.trim().toLowerCase())), [overview, others, known, filter]);
@@ -72,16 +76,20 @@ function List({ overview, known, range, marks }: { overview: Overview; known: Kn
             <div class="row-name">
               <a href={rangeHref('/service', serviceParams(s, 'name'))}><ServiceName name={s.name} serviceNamespace={s.serviceNamespace} /></a>
               {s.serviceNamespace === '' && <span class="quiet kind">no namespace</span>}
-              {newest && <span class="tag"><bdi>{deployedWords(newest)}</bdi> since {clockTime(newest.at)}</span>}
+              {newest && <a class="tag" title="Compare with the version before" href={versionHref(s, newest)}><bdi>{deployedWords(newest)}</bdi> since {clockTime(newest.at)}</a>}
             </div>
           );
         }}
         more={objectives.length === 0 ? undefined : { title: 'Error budget', cell: (s) => tightest(s.name) && <a href={objectiveHref(tightest(s.name))}><Budget of={tightest(s.name)} /></a> }} />
       {rows.length === 0 && filter && <p class="nothing">No service has “<bdi>{filter}</bdi>” in its name.</p>}
+      {overview.services.length === 0 && namespaces && <p class="nothing">No service of <bdi>{namespaces}</bdi> has spans in this time range.</p>}
       {others.length < overview.services.length && !filter && <OwnService />}
     </section>
   );
 }
+
+const versionHref = (service: ServiceID, { version, environment }: Deployment): string =>
+  subjectHref(serviceSubject(service), 'breakdown', { compare: 'version', version, ...(environment && { environment }) });
 
 const OwnService = () => <p class="nothing">Clew traces itself: <a href={rangeHref('/service', { name: ownService })}>open its service page</a>.</p>;
 

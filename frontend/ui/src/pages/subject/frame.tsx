@@ -51,7 +51,8 @@ export function SubjectFrame({ subject, resolved, head, counted, links, children
     <div class={`page ${subject.of}`}>
       <header class="page-head">
         {head}
-        {counted && <Totals subject={resolved?.subject ?? subject} {...counted} />}
+        {/* The other tabs count for themselves, at another moment, so two totals would disagree. */}
+        {counted && tab === 'overview' && <Totals subject={resolved?.subject ?? subject} {...counted} />}
         <nav class="page-links" aria-label="Other pages">{links}</nav>
       </header>
       <nav class="tabs subject-tabs" aria-label="Views">

@@ -1,0 +1,27 @@
+// The namespaces whose services the lists show. They are separated by commas, and none means all.
+import { chosenTenant } from './login';
+import { currentLocation, href, namespacesParam, navigate, setQuery, useLocation } from './router';
+
+/** Each tenant has its own namespaces. */
+const storageKey = `clew.namespaces ${document.baseURI} ${chosenTenant}`;
+
+export const useNamespaces = (): string => useLocation().query.get(namespacesParam) ?? '';
+
+/** Shows the current page for some namespaces, and remembers them for the next visit. */
+export function setNamespaces(list: string): void {
+  const { path, query } = currentLocation();
+  const next = new URLSearchParams(query);
+  next.set(namespacesParam, list);
+  navigate(href(path, next));
+  try {
+    localStorage.setItem(storageKey, list);
+  } catch {
+    // localStorage is blocked, so only the address has them.
+  }
+}
+
+try {
+  if (!currentLocation().query.has(namespacesParam)) setQuery({ [namespacesParam]: localStorage.getItem(storageKey) ?? '' });
+} catch {
+  // localStorage is blocked.
+}
