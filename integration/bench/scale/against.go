@@ -90,7 +90,7 @@ func (d *Day) linkStore() error {
 }
 
 // newRoutes are the routes of the pages that release 0.3.0 lacks.
-var newRoutes = []string{"check", "environments", "instrumentation", "names", "notifications", "rules/chart", "span", "spans"}
+var newRoutes = []string{"check", "environments", "instrumentation", "names", "namespaces", "notifications", "rules/chart", "span", "spans"}
 
 // leaveOutNewRoutes has neither server asked for the routes that the binary of -against lacks, so that both do the
 // same work. The other server must be running.
@@ -119,6 +119,10 @@ func (d *Day) newParam(name, value string) []string {
 
 // besideOldest reports whether the binary of -against is release 0.3.0.
 func (d *Day) besideOldest() bool { return d.otherFormat == oldestFormat }
+
+// besideRelease reports whether that binary is release 0.4.0 or older. Both are then asked as the pages of 0.4.0 ask,
+// without roles, outcomes and the order by span.
+func (d *Day) besideRelease() bool { return d.besideOldest() || d.otherFormat == oldestFormat+1 }
 
 // slowerRatio is the ratio of CPU times above which a query counts as slower than on the other binary.
 const slowerRatio = 1.15

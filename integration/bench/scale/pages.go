@@ -24,11 +24,10 @@ var (
 
 // Aims measures the pages that are opened most.
 func (b *Billion) Aims(out io.Writer) error {
-	start := pageOf("Services, the start page",
+	start := b.withHealth("Services, the start page", namespacePicker(),
 		timed("/api/clew/services").checked(b.checkServices),
-		timed("/api/clew/findings", "causes", "false").checked(b.checkFindings),
 		timed("/api/clew/deployments").checked(checkEmpty("deployments")),
-		plain("/api/clew/alerts"), plain("/prometheus/api/v1/objectives"))
+		plain("/prometheus/api/v1/objectives"))
 	causes := visitOf("… the causes of its findings", timed("/api/clew/findings", "causes", "true").checked(b.checkCauses))
 	trace := visitOf("A trace by ID, of the last hour or the first day", b.ofColumn(func(e fortnight.Example) Question {
 		return plain("/api/v3/traces/" + e.ID).checked(checkSpans(e))
@@ -40,10 +39,10 @@ func (b *Billion) Aims(out io.Writer) error {
 			return timed("/api/clew/span", "trace", e.ID, "span", hexSpanID(e.Root)).checked(checkNamesOfRoot(e))
 		}))
 	pasted := visitOf("A pasted value that one such trace has", b.ofColumn(func(e fortnight.Example) Question {
-		return timed("/api/clew/find", "text", e.Order, "limit", "100").checked(checkFound(e))
+		return b.listOf("/api/clew/find", "text", e.Order, "limit", "100").checked(checkFound(e))
 	}))
 	pasted.aim = []time.Duration{time.Second, 2 * time.Second}
-	absent := visitOf("A pasted value that no trace has", timed("/api/clew/find", "text", "ord-00000000000x", "limit", "100").checked(checkEmpty("traces")))
+	absent := visitOf("A pasted value that no trace has", b.listOf("/api/clew/find", "text", "ord-00000000000x", "limit", "100").checked(checkEmpty("traces")))
 	absent.aim = pasted.aim
 	return b.measurePages(out, []visit{start, causes, b.incident(), trace, details, visitOf("… the traces that link to it", b.ofColumn(linking)), pasted, absent})
 }
@@ -97,18 +96,51 @@ func (b *Billion) Pages(out io.Writer) error {
 	}, b.alerts())
 }
 
-// pastIncidents returns the page of that name. Release 0.3.0 has no detection in the gaps of the record.
+// pastIncidents returns the page Incidents. Release 0.3.0 has no detection in the gaps of the record.
 func (b *Billion) pastIncidents() visit {
-	requests := []Question{timed("/api/clew/incidents", "limit", "500")}
+	requests := []Question{timed("/api/clew/incidents", "limit", "500"), namespacePicker()}
 	if !b.besideOldest() {
 		requests = append(requests, timed("/api/clew/incidents", "limit", "500", "examine", "true"))
 	}
-	return pageOf("Past incidents", requests...)
+	return pageOf("Incidents", requests...)
+}
+
+// withHealth returns the visit of a page that also shows open incidents and firing alerts.
+func (b *Billion) withHealth(what string, requests ...Question) visit {
+	return pageOf(what, append(requests, timed("/api/clew/findings", "causes", "false").checked(b.checkFindings), plain("/api/clew/alerts"))...)
+}
+
+// namespacePicker is the request of the picker of namespaces before anybody uses it.
+func namespacePicker() Question { return timed("/api/clew/namespaces", "recent", "true") }
+
+// listOf returns a request for a list of traces, whose rows say whether each request has failed.
+func (b *Billion) listOf(route string, params ...string) Question {
+	if !b.besideRelease() {
+		params = append(params, "outcomes", "true")
+	}
+	return timed(route, params...)
+}
+
+// requests adds the parameters that select the requests to the service that fails.
+func (b *Billion) requests(params ...string) []string {
+	if b.besideRelease() {
+		return append(params, "service", failing, "incoming", "true")
+	}
+	return append(params, "service", failing, "role", "request")
+}
+
+// slowestCalls returns the request for the traces with the longest of those.
+func (b *Billion) slowestCalls(route string, limit int, params ...string) Question {
+	order := "slowest-span"
+	if b.besideRelease() {
+		order = "slowest"
+	}
+	return b.listOf(route, append(b.requests(params...), "sort", order, "limit", fmt.Sprint(limit))...).checked(b.checkSlowestCalls(limit))
 }
 
 // spansOf returns the request of a tab Traces, or of the link behind a count.
-func spansOf(selection ...string) Question {
-	return timed("/api/clew/spans", append(selection, "limit", "100")...)
+func (b *Billion) spansOf(selection ...string) Question {
+	return b.listOf("/api/clew/spans", append(selection, "limit", "100")...)
 }
 
 // errorsOf returns the request of the page Errors, or of such a tab.
@@ -119,13 +151,12 @@ func errorsOf(selection ...string) Question {
 // service returns the page of a service, and then its tabs.
 func (b *Billion) service() []visit {
 	const byCaller = " by (parent.resource.service.name)"
-	page := pageOf("A service",
+	page := b.withHealth("A service",
 		timed("/api/clew/services", "service", failing).checked(b.checkServices),
-		timed("/api/clew/findings", "causes", "false").checked(b.checkFindings),
-		timed("/api/clew/deployments"), plain("/api/clew/alerts", "service", failing),
+		timed("/api/clew/deployments"),
 		timed("/api/clew/versions", "service", failing).checked(b.checkVersions),
 		timed("/api/clew/graph", "service", failing).checked(b.checkCallers),
-		timed("/api/clew/search", "service", failing, "sort", "slowest", "limit", "5").checked(b.checkSlowest(5, ofFailing)))
+		b.slowestCalls("/api/clew/search", 5))
 	return []visit{
 		page.then(timed("/api/clew/instrumentation", "service", failing), plain("/prometheus/api/v1/objectives")),
 		visitOf("… one of its operations",
@@ -133,16 +164,16 @@ func (b *Billion) service() []visit {
 			instant(failingCalls+" | { status = error } | count_over_time()"+byCaller).checked(b.checkSum(errorsOfFailing)).over(atMostADay),
 			instant(failingCalls+" | quantile_over_time(duration, .95)"+byCaller).over(atMostADay),
 			timed("/api/clew/breakdown", "q", failingCalls).checked(b.checkBreakdown).over(atMostADay),
-			timed("/api/clew/search", "service", failing, "operation", failingOperation, "sort", "slowest", "limit", "5").checked(b.checkSlowest(5, servesFailing))),
+			b.slowestCalls("/api/clew/search", 5, "operation", failingOperation, "kind", "server")),
 		visitOf("… its tab Errors", errorsOf("service", failing).checkedInPart(b.checkErrorsOfFailing)),
-		visitOf("… its tab Traces", spansOf("service", failing, "incoming", "true").checked(b.checkCount(weightedServersOfFailing))),
-		visitOf("… only the failed ones", spansOf("service", failing, "incoming", "true", "failed", "true").checked(b.checkCount(errorsOfFailing))),
-		visitOf("… the slowest first", spansOf("service", failing, "incoming", "true", "sort", "slowest").checked(b.checkSlowest(100, servesFailing))),
+		visitOf("… its tab Traces", b.spansOf(b.requests()...).checked(b.checkCount(weightedServersOfFailing))),
+		visitOf("… only the failed ones", b.spansOf(b.requests("failed", "true")...).checked(b.checkCount(errorsOfFailing))),
+		visitOf("… the slowest first", b.slowestCalls("/api/clew/spans", 100)),
 	}
 }
 
 func (b *Billion) breakdown() []visit {
-	requests := []string{"service", failing, "incoming", "true"}
+	requests := b.requests()
 	if b.besideOldest() { // it ignores incoming
 		requests = []string{"q", fmt.Sprintf("{ resource.service.name = %q && kind = server }", failing)}
 	}
@@ -172,11 +203,11 @@ func (b *Billion) errors() []visit {
 		})
 	}
 	return []visit{
-		pageOf("Errors", errorsOf().checkedInPart(b.checkErrors), timed("/api/clew/deployments")),
+		b.withHealth("Errors", namespacePicker(), errorsOf().checkedInPart(b.checkErrors), timed("/api/clew/deployments")),
 		visitOf("… one group", ofGroup(func(id string) Question {
 			return timed("/api/clew/errors", append(b.newParam("echoes", "true"), "group", id, "stacks", "true")...)
 		})),
-		visitOf("… its traces", ofGroup(func(id string) Question { return spansOf("group", id).checked(b.checkLimitedCount(serverErrors)) })),
+		visitOf("… its traces", ofGroup(func(id string) Question { return b.spansOf("group", id).checked(b.checkLimitedCount(serverErrors)) })),
 	}
 }
 
@@ -190,7 +221,7 @@ func (b *Billion) dependencies() []visit {
 		for _, e := range g.Edges {
 			if strings.HasPrefix(e.From, "service-") && strings.HasPrefix(e.To, "service-") {
 				calls := func([]fortnight.Totals, fortnight.Totals) int64 { return int64(e.Now.Calls) }
-				return spansOf("caller", e.From, "service", e.To).checked(b.checkLimitedCount(calls)), true
+				return b.spansOf("caller", e.From, "service", e.To).checked(b.checkLimitedCount(calls)), true
 			}
 		}
 		return Question{}, false
@@ -200,16 +231,16 @@ func (b *Billion) dependencies() []visit {
 		if len(all.Statements) == 0 {
 			return Question{}, false
 		}
-		return spansOf(subject("statement", all.Statements[0].ID)...).checked(b.checkLimitedCount(queriesOf(database))), true
+		return b.spansOf(subject("statement", all.Statements[0].ID)...).checked(b.checkLimitedCount(queriesOf(database))), true
 	})
 	return []visit{
-		pageOf("Map", timed("/api/clew/graph").checked(b.checkGraph)),
+		b.withHealth("Map", namespacePicker(), timed("/api/clew/graph").checked(b.checkGraph)),
 		visitOf("… the traces of an edge", edge),
-		pageOf("Dependencies", timed("/api/clew/statements", "lines", "true", "limit", "100")),
-		pageOf("A database", timed("/api/clew/deployments"),
+		b.withHealth("Dependencies", timed("/api/clew/statements", "lines", "true", "limit", "100")),
+		b.withHealth("A database", timed("/api/clew/deployments"),
 			timed("/api/clew/statements", "name", database, "kind", "database", "lines", "true", "limit", "100").checkedInPart(b.checkDatabase(database))),
 		visitOf("… the traces of a statement", statement),
-		visitOf("… its tab Traces", spansOf(subject()...).checked(b.checkLimitedCount(queriesOf(database)))),
+		visitOf("… its tab Traces", b.spansOf(subject()...).checked(b.checkLimitedCount(queriesOf(database)))),
 		visitOf("… its tab Errors", errorsOf(subject()...).checked(checkEmpty("groups"))),
 		visitOf("… its tab Breakdown", timed("/api/clew/breakdown", subject("wholeTraces", "false")...)),
 	}
@@ -219,7 +250,7 @@ func (b *Billion) dependencies() []visit {
 func (b *Billion) search() []visit {
 	search := func(params ...string) Question {
 		params = append(params, b.newParam("match", "trace")...)
-		return timed("/api/clew/search", append(params, "limit", "100")...)
+		return b.listOf("/api/clew/search", append(params, "limit", "100")...)
 	}
 	return []visit{
 		pageOf("Search", plain("/api/v3/services").checked(b.checkNames), timed("/api/clew/operations", "service", failing), timed("/api/clew/deployments"),

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -135,6 +136,41 @@ func (b *Billion) checkSlowest(limit int, selected func(*fortnight.Span) bool) f
 		}
 		if !slices.Equal(listed, longest) {
 			return fmt.Errorf("the listed traces last %v, want %v", listed, longest)
+		}
+		return nil
+	}
+}
+
+// checkSlowestCalls checks the traces with the longest requests to the service that fails.
+func (b *Billion) checkSlowestCalls(limit int) func([]byte, Interval) error {
+	if b.besideRelease() {
+		return b.checkSlowest(limit, servesFailing)
+	}
+	return func(body []byte, in Interval) error {
+		var got struct{ Traces []struct{ TraceID string } }
+		if err := json.Unmarshal(body, &got); err != nil {
+			return err
+		}
+		if b.affordable(in) != in {
+			return errNotChecked
+		}
+		longest := map[string]time.Duration{}
+		b.data.EachTrace(in.from(), in.To, false, func(t *fortnight.Trace) {
+			for _, s := range t.Spans {
+				if s.In(in.from(), in.To) && servesFailing(&s) {
+					longest[t.ID] = max(longest[t.ID], time.Duration(s.End-s.Start))
+				}
+			}
+		})
+		want := slices.Sorted(maps.Values(longest))
+		slices.Reverse(want)
+		want = want[:min(limit, len(want))]
+		var listed []time.Duration
+		for _, t := range got.Traces {
+			listed = append(listed, longest[t.TraceID])
+		}
+		if !slices.Equal(listed, want) {
+			return fmt.Errorf("the listed calls last %v, want %v", listed, want)
 		}
 		return nil
 	}
