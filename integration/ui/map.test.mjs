@@ -141,6 +141,44 @@ test('200 services: by namespace, one namespace, only trouble, found, all', asyn
   await picture('trouble');
 });
 
+test('the picker of namespaces selects services on all lists, and is remembered', async () => {
+  const picker = page.getByRole('combobox', { name: 'Namespaces' });
+  const go = (name) => page.getByRole('navigation', { name: 'Main' }).getByRole('link', { name }).click();
+  const alerts = ['geo-1', 'ledger-9'].map((service) => ({ rule: `Busy ${service}`, services: [service], labels: {}, since: then - 3600e3 }));
+  await page.route('**/api/clew/alerts*', (route) => route.fulfill({ json: { alerts } }));
+  await page.goto(`${base}/services?${fleetTime}`);
+  await picker.selectOption('ledger');
+  await page.getByRole('heading', { name: '10 services', exact: true }).waitFor();
+  await page.getByText(/Hidden: \d+ incidents? and 1 firing alert in other namespaces/).waitFor();
+  await region('Incidents').getByText('ledger-3').first().waitFor();
+  await page.getByText('Busy ledger-9').waitFor();
+  assert.doesNotMatch(await page.locator('main').innerText(), /search-5|geo-1/);
+  await looksRight('team');
+  await page.unroute('**/api/clew/alerts*');
+
+  await go('Errors');
+  await page.locator('.errors-list').getByText('books are closed').waitFor();
+  assert.match(await page.locator('.errors-sum a').getAttribute('href'), /within=ledger/);
+  const group = new URL(await page.locator('a.errors-what').first().getAttribute('href')).searchParams.get('group');
+  await picker.selectOption('search');
+  await page.getByText('No span in search failed').waitFor();
+  await picture('team-errors');
+  await go('Map');
+  await page.locator('.map-troubled').getByText('search-5').waitFor();
+  assert.deepEqual(await page.locator('.map-troubled .map-name').allTextContents(), ['search-5']);
+  await picture('team-map');
+  await picker.selectOption({ label: '+ geo' });
+
+  // It is no access control.
+  await page.goto(`${base}/errors?${fleetTime}&group=${group}`);
+  await page.getByText('books are closed').first().waitFor();
+  await page.goto(`${base}/?${fleetTime}`);
+  await page.getByRole('heading', { name: '20 services', exact: true }).waitFor();
+  assert.equal(param('namespaces'), 'search,geo');
+  await page.getByRole('button', { name: 'Show all namespaces' }).click();
+  await page.getByRole('heading', { name: '200 services' }).waitFor();
+});
+
 test('zoom and pan are in the address', async () => {
   await page.goto(`${base}/map?${fleetTime}&group=none`);
   await drawn(240);

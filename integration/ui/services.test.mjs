@@ -39,7 +39,7 @@ async function open(t, path, options) {
 }
 
 const panel = (page, name) => page.getByRole('region', { name, exact: true });
-const names = (page, of = 'Services') => panel(page, of).locator('tbody th a').allInnerTexts();
+const names = (page, of = 'Services') => panel(page, of).locator('tbody th a:not(.tag)').allInnerTexts();
 const card = (page, text) => page.locator('.finding', { hasText: text });
 const query = (page) => Object.fromEntries(new URL(page.url()).searchParams);
 const api = async (route) => (await fetch(`${clew.ui}/api/${route}`)).json();
@@ -85,16 +85,16 @@ describe('services', () => {
     const { services } = await api(`clew/services?start=${Date.now() - 1800e3}`);
     const worse = services.filter((s) => s.change?.worse).map((s) => s.name);
     assert.ok(worse.includes('checkout'), `worse: ${worse}`);
-    const marked = new Set([...await panel(page, 'Services').locator('tr:has(.problem) th a').allInnerTexts(), ...worse]);
+    const marked = new Set([...await panel(page, 'Services').locator('tr:has(.problem) th a:not(.tag)').allInnerTexts(), ...worse]);
     // payment has about one call a minute in that region, so its incident may look ended or minor.
-    const causes = await panel(page, 'Services').locator('tr:has(.problem:not(.minor):text("incident since")) th a').allInnerTexts();
+    const causes = await panel(page, 'Services').locator('tr:has(.problem:not(.minor):text("incident since")) th a:not(.tag)').allInnerTexts();
     assert.deepEqual(causes.filter((name) => name !== 'payment'), ['checkout']);
     assert.deepEqual((await names(page)).slice(0, causes.length), causes);
     assert.deepEqual((await names(page)).slice(0, marked.size).sort(), [...marked].sort());
     await panel(page, 'Services').locator('tr', { hasText: 'checkout' }).getByText(new RegExp(`5.2.0 since ${clock}`)).waitFor();
 
     // Only what has changed has a sparkline.
-    const charted = await panel(page, 'Services').locator('tr:has(.sparkline) th a').allInnerTexts();
+    const charted = await panel(page, 'Services').locator('tr:has(.sparkline) th a:not(.tag)').allInnerTexts();
     assert.ok(charted.includes('checkout') && !charted.includes('catalog'), `sparklines: ${charted}`);
     assert.equal(await page.locator('.sparkline').count(), charted.length);
 
@@ -106,6 +106,22 @@ describe('services', () => {
     await page.goBack();
     await slow.getByRole('link', { name: 'A slow trace' }).click();
     await page.locator('.row.selected', { hasText: 'PlaceOrder' }).waitFor();
+  });
+
+  test('a version badge and an endpoint’s duration chart lead to where the time goes', async (t) => {
+    const page = await open(t, '/services?lookback=30m');
+    const blamed = () => panel(page, 'What is different?').getByRole('listitem').first().getByText('shop.v1.Checkout/PlaceOrder').waitFor();
+    await panel(page, 'Services').getByRole('link', { name: '5.2.0 since' }).click();
+    await panel(page, 'What is different?').getByText('Version 5.2.0').waitFor();
+    await blamed();
+    await page.getByRole('link', { name: 'Overview' }).click();
+    await panel(page, 'Operations').getByRole('link', { name: 'shop.v1.Checkout/PlaceOrder' }).click();
+    await panel(page, 'Operations').waitFor({ state: 'detached' });
+    await page.locator('.subject-totals').waitFor();
+    if (process.env.PICTURES) await page.screenshot({ path: `${process.env.PICTURES}/services-endpoint.png` });
+    await panel(page, 'Duration').getByRole('link', { name: 'What is different?' }).click();
+    await blamed();
+    assert.equal(await page.locator('.subject-totals').count(), 0, 'two totals on one screen');
   });
 
   test('a service has one colour on every page', async (t) => {

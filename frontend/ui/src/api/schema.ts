@@ -438,6 +438,23 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/namespaces": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** The namespaces of services */
+        get: operations["listNamespaces"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/notifications": {
         parameters: {
             query?: never;
@@ -1833,6 +1850,11 @@ export interface components {
         FindingsResponse: {
             /** @description `findings` is empty if nothing is wrong. It has at most 20 entries, and one for each time that a problem occurred. An incident that goes on after the end of the range is ongoing, with its impact up to then. */
             findings: components["schemas"]["FindingsFinding"][];
+            /**
+             * Format: int64
+             * @description `hidden` counts the findings that affect no service of the selected namespaces. With 20 or more in all, it may be too low.
+             */
+            hidden?: number;
             /** @description `incomplete` says what is missing from the response, or that it is an estimate, in clauses that are separated by semicolons. */
             incomplete?: string;
             /** @description `lacks` has the same as `incomplete`, with a kind for each entry. */
@@ -1982,6 +2004,11 @@ export interface components {
         };
         /** @description `IncidentsHistory` lists the incidents that a query selects. */
         IncidentsHistory: {
+            /**
+             * Format: int64
+             * @description `hidden` counts the incidents that affect no service of the selected namespaces.
+             */
+            hidden?: number;
             /** @description `incidents` has the latest start first. */
             incidents: components["schemas"]["IncidentsIncident"][];
             /** @description `incomplete` says what is missing. It also says if incidents of the range were removed because of findings.max_bytes. */
@@ -2491,6 +2518,16 @@ export interface components {
              */
             omitted?: number;
             operations: components["schemas"]["NamedOperation"][];
+        };
+        NamespacesResponse: {
+            /** @description `hiddenServices` has the services that the parameter namespaces leaves out. */
+            hiddenServices?: string[];
+            /** @description `incomplete` says what is missing from the response, or that it is an estimate, in clauses that are separated by semicolons. */
+            incomplete?: string;
+            /** @description `lacks` has the same as `incomplete`, with a kind for each entry. */
+            lacks?: components["schemas"]["FindingsLack"][];
+            /** @description `namespaces` has up to 1000, sorted. Those of a service are its values of k8s.namespace.name, or else of service.namespace, or else those of its sidecars. */
+            namespaces: string[];
         };
         NodeCharts: {
             /**
@@ -4081,6 +4118,7 @@ export type LogSettingsResponse = components['schemas']['LogSettingsResponse'];
 export type NamedDependency = components['schemas']['NamedDependency'];
 export type NamedOperation = components['schemas']['NamedOperation'];
 export type NamesResponse = components['schemas']['NamesResponse'];
+export type NamespacesResponse = components['schemas']['NamespacesResponse'];
 export type NodeCharts = components['schemas']['NodeCharts'];
 export type NotifyAttempt = components['schemas']['NotifyAttempt'];
 export type NotifyMute = components['schemas']['NotifyMute'];
@@ -4979,6 +5017,8 @@ export interface operations {
                 dependencyKind?: "database" | "cache" | "queue" | "external";
                 /** @description Selects the errors of one `service.version`, or of the sidecars that have it as their revision. */
                 version?: string;
+                /** @description Selects the services that run in these namespaces, which are separated by commas. It is no access control. */
+                namespaces?: string;
                 /** @description Selects one group, by its `id` or `formerId`. */
                 group?: string;
                 /** @description Adds the stack traces of the examples. */
@@ -5063,6 +5103,8 @@ export interface operations {
     listFindings: {
         parameters: {
             query?: {
+                /** @description Selects the services that run in these namespaces, which are separated by commas. It is no access control. */
+                namespaces?: string;
                 /** @description Selects the incidents of one service, and incidents elsewhere that affect it. */
                 service?: string;
                 /** @description In gaps of the incident history, `false` is faster, but returns no causes, examples or impact. There it also misses status codes and problems in only one version, region or pod, and it sees waits only where callers have client spans. */
@@ -5101,6 +5143,8 @@ export interface operations {
     getGraph: {
         parameters: {
             query?: {
+                /** @description Selects the services that run in these namespaces, which are separated by commas. It is no access control. */
+                namespaces?: string;
                 /** @description Keeps only the nodes around this one. It may be `namespace/name`. */
                 service?: string;
                 /** @description The number of steps from `service`, which it needs. */
@@ -5147,6 +5191,8 @@ export interface operations {
                 service?: string;
                 /** @description Selects one environment. `<none>` selects the spans that have none. */
                 environment?: string;
+                /** @description Selects the services that run in these namespaces, which are separated by commas. It is no access control. */
+                namespaces?: string;
                 /** @description With `start`, also detects the incidents in the gaps of the incident history, such as imported or late spans. That can take seconds. */
                 examine?: boolean;
                 /** @description Selects one incident, whatever its time, and also one that is not stored. It is the `incidentId` in `findings`, and the `incident` label of the alert. */
@@ -5422,6 +5468,44 @@ export interface operations {
                 };
                 content: {
                     "application/json": components["schemas"]["NamesResponse"];
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    listNamespaces: {
+        parameters: {
+            query?: {
+                /** @description Selects the services that run in these namespaces, which are separated by commas. It is no access control. */
+                namespaces?: string;
+                /** @description Reads only the newest spans. That is faster, but misses the namespaces of silent services. */
+                recent?: boolean;
+                /** @description The start of the time range, by default an hour before `end`. */
+                start?: components["schemas"]["Time"];
+                /** @description The end of the time range, by default now. */
+                end?: components["schemas"]["Time"];
+                /** @description Selects one environment. `<none>` selects the spans that have none. */
+                environment?: string;
+            };
+            header?: {
+                /** @description The tenant, if multitenancy is on. Behind the gateway, the path names it. */
+                "X-Scope-OrgID"?: components["parameters"]["Tenant"];
+            };
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    "Clew-Ahead": components["headers"]["Clew-Ahead"];
+                    "Clew-Completeness": components["headers"]["Clew-Completeness"];
+                    "Clew-Reads": components["headers"]["Clew-Reads"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["NamespacesResponse"];
                 };
             };
             default: components["responses"]["Error"];
@@ -6035,6 +6119,8 @@ export interface operations {
                 service?: string;
                 /** @description Selects one of several services of the same name, by its `service.namespace`. An empty value selects the one without a namespace. Without the parameter, all count together. */
                 serviceNamespace?: string;
+                /** @description Selects the services that run in these namespaces, which are separated by commas. It is no access control. */
+                namespaces?: string;
                 /** @description The start of the time range, by default an hour before `end`. */
                 start?: components["schemas"]["Time"];
                 /** @description The end of the time range, by default now. */
@@ -6167,6 +6253,8 @@ export interface operations {
                 callerKind?: string;
                 /** @description The `id` of an error group. An empty value selects all groups. */
                 group?: string;
+                /** @description With `group`, selects the services that run in these namespaces. */
+                namespaces?: string;
                 /** @description Says that `group` is among those that were logged in successful requests. */
                 handled?: boolean;
                 /** @description The `id` of an incident. Selects the first spans of the requests in its `counted`, whatever the time range. */
