@@ -30,6 +30,8 @@ type Request struct {
 	Now time.Time
 	// Service, if set, keeps only the findings that are about this service or affect it.
 	Service string
+	// AnyOf, if not empty, does the same for several services.
+	AnyOf []string
 	// Causes enables reading spans, which is needed for causes, examples, harm, status codes, the origin of a
 	// change without span kinds, and changes that show only in one version, region or pod.
 	Causes bool

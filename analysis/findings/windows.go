@@ -70,7 +70,8 @@ func (f *finder) windowOf(g *group) window {
 // wants reports whether a group is in the range of the request, and concerns its service.
 func (f *finder) wants(g *group) bool {
 	inRange := g.line.minute(g.since()) < f.to && (g.ongoing || g.line.minute(g.to) > f.from)
-	return inRange && (f.request.Service == "" || g.concerns(f.request.Service))
+	isOfAny := len(f.request.AnyOf) == 0 || slices.ContainsFunc(f.request.AnyOf, g.concerns)
+	return inRange && isOfAny && (f.request.Service == "" || g.concerns(f.request.Service))
 }
 
 // incidents returns the groups that become findings.

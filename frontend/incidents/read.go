@@ -34,7 +34,7 @@ func (k *Keeper) findings(ctx context.Context, source frontend.Counter, id tenan
 	asked := findings.Period{Start: r.Start, End: r.End}
 	s, late, warnings := k.usable(ctx, d, asked)
 	crowded := s.isCrowded()
-	if crowded && r.Service != "" { // its findings may be among those that were left out
+	if crowded && r.Service != "" || len(r.AnyOf) > 0 { // its findings may be among those that were left out
 		s, late = &state{}, nil
 	}
 	lacksDetails := func(stored *record) bool {
@@ -55,6 +55,7 @@ func (k *Keeper) findings(ctx context.Context, source frontend.Counter, id tenan
 		request.Now, request.Causes = r.Now, r.Causes
 		if s.Examined.Until == 0 {
 			request.Service = r.Service
+			request.AnyOf = r.AnyOf
 		}
 		a, err := k.examine(ctx, d, s, request)
 		if err != nil {

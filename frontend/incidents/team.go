@@ -21,9 +21,6 @@ type TeamAnswer struct {
 	crowded bool
 }
 
-// maxExamined limits the services of a team that each get a detection of their own.
-const maxExamined = 10
-
 // FindingsOf is Findings for a team, which may be nil. Those of other teams do not count towards findings.MaxFindings.
 func (k *Keeper) FindingsOf(ctx context.Context, source frontend.Counter, id tenant.ID, r findings.Request, team *servicemap.Team) (*TeamAnswer, error) {
 	out, err := k.findings(ctx, source, id, r, team)
@@ -31,18 +28,15 @@ func (k *Keeper) FindingsOf(ctx context.Context, source frontend.Counter, id ten
 		return out, err
 	}
 	out.Lacks = slices.DeleteFunc(out.Lacks, func(l findings.Lack) bool { return l.Kind == findings.LackMoreFindings })
-	services, _ := team.Names()
-	if len(services) > maxExamined {
-		services = services[:maxExamined]
-		out.Lacks.Add(findings.NewLack(findings.LackNotExamined, "the many incidents of other namespaces may have displaced some").Because("ask for one service"))
+	r.AnyOf, _ = team.Names()
+	if len(r.AnyOf) == 0 {
+		return out, nil
 	}
-	for _, r.Service = range services {
-		own, err := k.findings(ctx, source, id, r, team)
-		if err != nil {
-			return nil, err
-		}
-		out.add(&own.Answer)
+	own, err := k.findings(ctx, source, id, r, team)
+	if err != nil {
+		return nil, err
 	}
+	out.add(&own.Answer)
 	listsort.Stable(out.Findings, findings.ByHarm)
 	out.Cut()
 	return out, nil
