@@ -16,7 +16,7 @@ type findingsAnswer struct {
 	Findings []*findings.Finding `json:"findings"`
 	// Reviews are by the IDs of incidents.
 	Reviews map[string]*incidents.Review `json:"reviews,omitempty"`
-	// Hidden counts the findings that affect no service of the selected namespaces. With 20 or more in all, it may be too low.
+	// Hidden counts the incidents that affect no service of the selected namespaces. With 20 or more in all, it may be too low.
 	Hidden int `json:"hidden,omitempty"`
 	answer
 }

@@ -156,6 +156,10 @@ test('the picker of namespaces selects services on all lists, and is remembered'
   await looksRight('team');
   await page.unroute('**/api/clew/alerts*');
 
+  await go('Incidents');
+  await page.locator('.past').getByText(/Hidden: \d+ incidents? in other/).waitFor();
+  await page.locator('.past').getByText('ledger-3').first().waitFor();
+  assert.doesNotMatch(await page.locator('main').innerText(), /search-5/);
   await go('Errors');
   await page.locator('.errors-list').getByText('books are closed').waitFor();
   assert.match(await page.locator('.errors-sum a').getAttribute('href'), /within=ledger/);

@@ -1852,7 +1852,7 @@ export interface components {
             findings: components["schemas"]["FindingsFinding"][];
             /**
              * Format: int64
-             * @description `hidden` counts the findings that affect no service of the selected namespaces. With 20 or more in all, it may be too low.
+             * @description `hidden` counts the incidents that affect no service of the selected namespaces. With 20 or more in all, it may be too low.
              */
             hidden?: number;
             /** @description `incomplete` says what is missing from the response, or that it is an estimate, in clauses that are separated by semicolons. */

@@ -30,7 +30,7 @@ export interface Route {
   load: () => Promise<{ default: ComponentType<PageProps> }>;
 }
 
-const incidents = { timed: true, whole: 'All stored', coversAll: 'The incidents of all environments are listed.', load: () => import('../pages/findings') };
+const incidents = { timed: true, byNamespace: true, whole: 'All stored', coversAll: 'The incidents of all environments are listed.', load: () => import('../pages/findings') };
 
 export const routes: Route[] = [
   { pattern: '/services', nav: 'Services', key: 'v', prefetch: true, timed: true, byNamespace: true, load: () => import('../pages/services') },

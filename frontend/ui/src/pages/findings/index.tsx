@@ -2,12 +2,14 @@ import { useEffect } from 'preact/hooks';
 import { getIncidents, type History, type Incident } from '../../api/incidents';
 import { hidesIncidents, lacksText, warningsOf } from '../../api/lacks';
 import { useCached } from '../../api/use-cached';
+import { useNamespaces } from '../../app/namespaces';
 import { useChosenRange, useRange } from '../../app/range';
 import { navigate, setQuery, useLocation } from '../../app/router';
 import { Answered } from '../../components/answered';
 import { Banner } from '../../components/banner';
 import { Message } from '../../components/message';
 import { incidentHref } from '../../components/overview/finding-links';
+import { HiddenNote } from '../../components/overview/hidden-note';
 import { IncidentLine } from '../../components/overview/incident-line';
 import { useRefreshing } from '../../components/use-refreshing';
 import { useTitle } from '../../components/use-title';
@@ -47,10 +49,11 @@ function Past() {
   const filter = useLocation().query.get('filter') ?? '';
   const range = useChosenRange();
   const { version } = useRange();
-  const params = { ...(range && rangeParams(range)), environment: '' };
-  const whole = useCached(`incidents of ${range?.name}`, version, (signal) => getIncidents({ ...params, examine: String(Boolean(range)) }, signal));
+  const namespaces = useNamespaces();
+  const params = { ...(range && rangeParams(range)), ...(namespaces && { namespaces }), environment: '' };
+  const whole = useCached(`incidents of ${range?.name} ${namespaces}`, version, (signal) => getIncidents({ ...params, examine: String(Boolean(range)) }, signal));
   // Examining the gaps of the record can take seconds, so the stored incidents are shown meanwhile.
-  const stored = useCached(`stored incidents of ${range?.name}`, version, async (signal) =>
+  const stored = useCached(`stored incidents of ${range?.name} ${namespaces}`, version, async (signal) =>
     (range ? getIncidents(params, signal) : { value: null, incomplete: null }));
   const meanwhile = whole.state !== 'loaded' && stored.state === 'loaded' ? stored.answer.value : null;
   const days = (h: History) => <Days history={h} filter={filter.trim().toLowerCase()} range={range ?? undefined} />;
@@ -80,6 +83,7 @@ function Days({ history: h, filter, range }: { history: History; filter: string;
   return (
     <>
       {warnings.length > 0 && <Banner>The list is incomplete: <bdi>{lacksText(warnings)}</bdi>.</Banner>}
+      <HiddenNote incidents={h.hidden} />
       {days.size === 0 && (
         <Message title={mayHide ? 'No incidents are listed, but some may be missing' : 'No stored incidents match'}>
           {h.retention > 0 && !mayHide && 'A new incident is stored within a few minutes. '}
