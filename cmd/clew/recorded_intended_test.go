@@ -63,6 +63,10 @@ var intendedDifferences = []intendedDifference{
 		releases: "5d311dea", request: `^GET /api/clew/instrumentation|^MCP check-instrumentation`, what: `changed \S*\.harm`,
 		values: `and findings and the breakdown.* to .*and incident detection and the breakdown`, reason: "Messages say incident.",
 	},
+	{
+		releases: "5d311dea", request: findingsRoutes, what: `changed \.body\..*findings\[\w+\]\.summary`, values: `calls is [\d.]+ms, .*calls is [\d.]+ ms, `,
+		reason: "Sentences write durations as the pages do.",
+	},
 
 	// Roles.
 	{
