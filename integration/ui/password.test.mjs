@@ -86,7 +86,7 @@ test('on a phone the top bar reaches every page and the manual, and nothing in i
   await page.getByRole('link', { name: 'Models' }).waitFor();
   await page.locator('.environment-picker').waitFor();
   assert.match(await page.getByRole('link', { name: 'Manual' }).getAttribute('href'), /\/docs/);
-  for (const width of [320, 390, 700, 1024, 1180]) {
+  for (const width of [320, 390, 700, 1024, 1180, 1366]) {
     await page.setViewportSize({ width, height: 800 });
     const faults = await page.locator('.topbar').evaluate((bar) => {
       const boxes = [...bar.querySelectorAll(':scope > nav a, :scope > a, button, select, input, summary, .zone')]

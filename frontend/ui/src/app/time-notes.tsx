@@ -52,8 +52,10 @@ export function EmptyRange({ whole, coversAll }: { whole?: string; coversAll?: s
 function Newest({ environment }: { environment: string }) {
   const range = useRange();
   const got = useCached(`newest ${range.name} ${environment}`, String(Math.floor(Number(range.version) / interval)), (signal) => getNewest(range, environment, signal));
-  const at = got.state === 'loaded' && got.answer.value.newest;
-  if (!at) return null;
+  if (got.state !== 'loaded') return null;
+  const { value: { newest: at }, incomplete } = got.answer;
+  // Spans that could not be read may be in the range.
+  if (!at || incomplete?.failed || incomplete?.replaying) return null;
   const go = (): void => {
     setRange(rangeUpTo(at, range, Date.now()));
     document.getElementById('main')?.focus({ preventScroll: true }); // the button goes away
