@@ -61,10 +61,42 @@ test('in a range that begins after the incidents, every page shows them with the
   await region('Versions').locator('tbody', { hasText: /^1\.13\.0.*Compared with 1\.12\.0/ }).waitFor();
 });
 
-test('a card keeps its callers and its deployment after both have left the range', async () => {
+test('a card keeps its callers and its deployment after its start has left the range', async () => {
   await go('services', late);
   await incident('cart').getByRole('img', { name: /cart 1\.13\.0.* deployed at/ }).waitFor();
   await incident('cart').getByRole('link', { name: 'storefront', exact: true }).waitFor();
+});
+
+const press = (name, within) => within.getByRole('button', { name, exact: true }).click();
+const slowRule = () => page.getByRole('article', { name: 'catalog is slow' });
+
+test('an alert and an incident are muted where they are shown, and nothing else is', async () => {
+  const tag = (within) => within.getByText('Muted until').first().waitFor();
+  const tab = (name) => page.getByRole('navigation', { name: 'Main' }).getByRole('link', { name }).click();
+  await go('alerts');
+  await press('Send a test', region('Notifications'));
+  await page.getByText('It accepted a test').waitFor();
+  await press('Mute', slowRule());
+  await press('Mute', page.getByRole('dialog'));
+  await tag(slowRule());
+  if (process.env.PICTURES) await inspect('muted-alerts');
+  await tab('Incidents');
+  await region('Ongoing').getByRole('link', { name: /AddItem/ }).first().click();
+  await press('Mute', page);
+  await page.getByRole('dialog').getByText('All incidents of cart in production').waitFor();
+  if (process.env.PICTURES) await inspect('muted-dialog');
+  await press('Mute', page.getByRole('dialog'));
+  await tag(region('Summary'));
+  await tab('Incidents');
+  await tag(region('Ongoing'));
+  await tab('Services');
+  await tag(incident('cart').locator('.finding-tags'));
+  await tag(page.locator('.firing li', { hasText: /catalog is slow p95 [\d.]+\sm?s > 100\sms.*· firing since/ }));
+  assert.equal(await incident('pg-catalog').locator('.finding-tags').innerText(), '');
+  await inspect('muted-start');
+  await tab('Alerts');
+  await press('Unmute', slowRule());
+  await slowRule().getByText('Muted until').first().waitFor({ state: 'detached' });
 });
 
 test('an operation has the incidents that touch its own requests', async () => {
@@ -231,38 +263,6 @@ test('the page of an outage shows where calls fail, and its statement once', asy
   assert.equal((await region('Summary').innerText()).match(/FROM reviews/g).length, 1);
   assert.equal(await page.locator('.next-steps a').count(), 4);
   if (process.env.PICTURES) await inspect('outage');
-});
-
-const press = (name, within) => within.getByRole('button', { name, exact: true }).click();
-const slowRule = () => page.getByRole('article', { name: 'catalog is slow' });
-
-test('an alert and an incident are muted where they are shown, and nothing else is', async () => {
-  const tag = (within) => within.getByText('Muted until').first().waitFor();
-  const tab = (name) => page.getByRole('navigation', { name: 'Main' }).getByRole('link', { name }).click();
-  await go('alerts');
-  await press('Send a test', region('Notifications'));
-  await page.getByText('It accepted a test').waitFor();
-  await press('Mute', slowRule());
-  await press('Mute', page.getByRole('dialog'));
-  await tag(slowRule());
-  if (process.env.PICTURES) await inspect('muted-alerts');
-  await tab('Incidents');
-  await region('Ongoing').getByRole('link', { name: /AddItem/ }).first().click();
-  await press('Mute', page);
-  await page.getByRole('dialog').getByText('All incidents of cart in production').waitFor();
-  if (process.env.PICTURES) await inspect('muted-dialog');
-  await press('Mute', page.getByRole('dialog'));
-  await tag(region('Summary'));
-  await tab('Incidents');
-  await tag(region('Ongoing'));
-  await tab('Services');
-  await tag(incident('cart').locator('.finding-tags'));
-  await tag(page.locator('.firing li', { hasText: /catalog is slow p95 [\d.]+\sm?s > 100\sms.*· firing since/ }));
-  assert.equal(await incident('pg-catalog').locator('.finding-tags').innerText(), '');
-  await inspect('muted-start');
-  await tab('Alerts');
-  await press('Unmute', slowRule());
-  await slowRule().getByText('Muted until').first().waitFor({ state: 'detached' });
 });
 
 test('a threshold is changed in the list, and the rest of its rule stays', async () => {
