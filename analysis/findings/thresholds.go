@@ -15,11 +15,12 @@ import (
 const (
 	// A fleet of minScreenedServices is screened, because reading all its minutes costs too much.
 	minScreenedServices = 300
-	// A timeline of minScreenedSteps is screened if it has a tenth of those services.
+	// A timeline of minScreenedSteps is screened if it has a tenth of those services. It then has as many points.
 	minScreenedSteps = 10 * minSteps
-	// screeningMinutes is the length of a step in screening.
+	// screeningMinutes is the length of a step in screening. A longer one would dilute a short fault.
 	screeningMinutes = 10
-	// The evidence for more bad calls, and the standard deviations of a count, from which a service stands out.
+	// The evidence for more bad calls, and the standard deviations of a count, from which a service stands out. They are
+	// below those of an episode, because a false alarm here only costs a read.
 	screeningEvidence = 7
 	screeningSigmas   = 3.5
 )
@@ -27,18 +28,21 @@ const (
 // Stage detect: slow and failed calls.
 
 // A change is measured against a baseline: the last maxBaselineSteps normal steps before it. The baseline needs
-// a minimum number of steps and calls.
+// a minimum number of steps and calls. An hour has enough calls and still follows the daily cycle. The minimums are
+// low, so that a new installation is judged soon.
 const (
 	maxBaselineSteps = 60
 	minBaselineSteps = 3
 	minBaselineCalls = 20
-	// maxOnsetSteps is the maximum number of steps over which evidence accumulates.
+	// maxOnsetSteps is the maximum number of steps over which evidence accumulates. A change that needs longer cannot be
+	// told from drift.
 	maxOnsetSteps = 30
 	// Up to usualFactor times the usual share of bad calls, a step is not tested. That spares nearly all tests.
 	usualFactor = 1.2
 )
 
-// Minimum effect sizes. A smaller change is ignored, however significant it is.
+// Minimum effect sizes. A smaller change is ignored, however significant it is. In heavy traffic every drift is
+// significant, and in thin traffic one retrying client makes a few bad calls.
 const (
 	minBadCalls = 5
 	// Slow: the increase in the share of slow calls, their slowdown factor, and their added delay in
@@ -56,13 +60,15 @@ const (
 // Thresholds for the end of an episode.
 const (
 	// Evidence that calls are back to normal. At seemsOver the episode is reported as over, and at isOver
-	// it can no longer be extended.
+	// it can no longer be extended. Chance reaches them once in 50 and once in 3,000 times: the first verdict can be
+	// undone, and the second cannot.
 	seemsOver = 4
 	isOver    = 8
 	// maxSilentSteps is how many steps without bad calls an episode survives when there are too few calls
 	// to tell.
 	maxSilentSteps = 10
-	// maxGapSteps is the maximum number of consecutive normal steps within an episode.
+	// maxGapSteps is the maximum number of consecutive normal steps within an episode. A crash loop or a flapping
+	// dependency pauses that long.
 	maxGapSteps = 2
 )
 
@@ -76,17 +82,19 @@ func thresholdFor(subjects int) threshold {
 }
 
 const (
-	// An episode is sharply worse once the added time or the added failures of a call grow by these factors.
+	// An episode is sharply worse once the added time or the added failures of a call grow by these factors. The load on
+	// a lasting fault can double them.
 	sharplySlower     = 4
 	sharplyMoreErrors = 3
 	// minMildSteps is how long the mild incident must have lasted. A fault often needs some time to build up.
 	minMildSteps = 3
-	// maxWorseSteps is how many steps may add up to the evidence for a worsening.
+	// maxWorseSteps is how many steps may add up to the evidence for a worsening. A slower rise is the same fault.
 	maxWorseSteps = 5
 )
 
 const (
-	// creepParts is the number of periods of which each must be slower than the one before.
+	// creepParts is the number of periods of which each must be slower than the one before. Chance orders five periods
+	// that way once in 120 times.
 	creepParts = 5
 	// minCreepRise is the share of the whole rise that each of them must add. A sudden change is in one or two.
 	minCreepRise = 0.08
@@ -94,15 +102,18 @@ const (
 
 const (
 	// A job fails run after run if minFailedRuns have failed in a row, and at most a quarter of the runs before them.
+	// That happens by chance at most once in 64 times.
 	minFailedRuns = 3
-	// minRegularSteps is how many steps with runs show that they are regular, including those with the failed runs.
+	// minRegularSteps is how many steps with runs show that they are regular, including those with the failed runs. It
+	// leaves four before those.
 	minRegularSteps = 7
 	// maxRunsPerStep is the most that a job may run in one step. The usual tests suffice for more.
 	maxRunsPerStep = 6
 )
 
 const (
-	// A suspect has begun in the last suspectSteps, and its slow calls have lost suspectDelay seconds.
+	// A suspect has begun in the last suspectSteps, and its slow calls have lost suspectDelay seconds. An older one has
+	// been checked already, and a shorter delay would hardly page.
 	suspectSteps = 10
 	suspectDelay = 0.1
 	// maxSuspects and maxConfirmed limit the suspects and the places for which traces are read.
@@ -120,11 +131,13 @@ const (
 	// The baseline is short, so that it follows the daily cycle.
 	countBaselineSteps = 30
 	minCountSteps      = 8
-	// The factors by which traffic must rise or fall, and by which the calls for each request must rise.
+	// The factors by which traffic must rise or fall, and by which the calls for each request must rise. Demand varies
+	// within the first two. The last is just below 2, so that a call that is now made twice shows.
 	surgeFactor  = 2.5
 	fallFactor   = 0.5
 	repeatFactor = 1.8
-	// A change of a count must last minShiftSteps, and amount to minCountChange calls.
+	// A change of a count must last minShiftSteps, and amount to minCountChange calls. A late batch of spans distorts
+	// one step, and one user can make fewer calls.
 	minCountChange = 30
 	minShiftSteps  = 2
 	// More calls for each request count from their first step on, if they are suddenFactor times as many and their
@@ -141,7 +154,8 @@ const (
 )
 
 const (
-	// lateness is how long after its end a span may take to arrive, in seconds.
+	// lateness is how long after its end a span may take to arrive, in seconds. It covers the batches of an SDK and a
+	// collector, and a retry.
 	lateness = 30
 	// minOngoingSilence is for how many steps calls must be missing while they may still arrive.
 	minOngoingSilence = 1.5
@@ -197,7 +211,8 @@ var hint = threshold{evidence: 6, bad: 2}
 
 const hintCost = 4
 
-// minStatusShare is how much the share of a status code must rise.
+// minStatusShare is how much the share of a status code must rise. It is above minErrorShare, because clients cause
+// some refusals all the time.
 const minStatusShare = 0.05
 
 const (
@@ -227,14 +242,14 @@ const (
 
 const (
 	// The other side of a move must change by minMovedShare of the calls, or by half of them if chance may explain the
-	// rest, and by no more than maxMovedShare.
+	// rest, and by no more than maxMovedShare. Calls that move keep their number.
 	minMovedShare = 0.75
 	maxMovedShare = 2
 	// Its change must be movedSigmas standard deviations of independent calls, and swingSigmas of its usual swings.
 	movedSigmas = 2.5
 	swingSigmas = 3
 	// moveMinutes is how far apart the loss and the gain may begin. The gain must follow within
-	// productionMinutes if the calls leave production.
+	// productionMinutes if the calls leave production. A rollout takes minutes, but a gap in production is an outage.
 	moveMinutes       = 5
 	productionMinutes = 1
 	// The first onsetMinutes of an episode are compared, or as many as have onsetCalls. The gain must then last for
@@ -260,9 +275,11 @@ const (
 const minCalmSteps = 5
 
 const (
-	// slackMinutes is how much earlier or later the same thing may have happened on another day.
+	// slackMinutes is how much earlier or later the same thing may have happened on another day. Scheduled work waits
+	// for its turn.
 	slackMinutes = 10
-	// A change is usual if another day had usualShare of it. For silence it is nearly all.
+	// A change is usual if another day had usualShare of it. For silence it is nearly all. A batch varies in size from
+	// day to day, but a quiet hour is no silent one.
 	usualShare   = 0.7
 	usualSilence = 0.95
 	// The long view has the hours of longDays days. A fleet with more than largeFleet subjects gets one day.
@@ -273,7 +290,8 @@ const (
 )
 
 const (
-	// A rise is a burst if half of its calls are in at most maxBurstTraces traces of minBurstCalls calls or more.
+	// A rise is a burst if half of its calls are in at most maxBurstTraces traces of minBurstCalls calls or more. One
+	// export or import is no change of the system.
 	maxBurstTraces = 4
 	minBurstCalls  = 25
 	// maxBurstChecks limits the searches. A rise that is not checked must have lasted minUncheckedSteps.
@@ -282,12 +300,13 @@ const (
 )
 
 const (
-	// An episode is ordinary if such spans are minOrdinaryShare of the bad calls that it has added.
+	// An episode is ordinary if such spans are minOrdinaryShare of the bad calls that it has added. The rest allows for
+	// the error of a sample.
 	minOrdinaryShare = 0.7
 	// mostlyBackground is the share of messages and runs of jobs that tells background work from a part of requests.
 	mostlyBackground = 0.5
 	// Cold starts are a fault once they are maxColdShare of a service's requests, take maxColdFactor times as long as
-	// before, or add maxColdSeconds to a call.
+	// before, or add maxColdSeconds to a call. A rollout or scaling stays below these.
 	maxColdSeconds = 10
 	maxColdShare   = 0.25
 	maxColdFactor  = 2.5
@@ -316,7 +335,7 @@ const (
 	// minSplitSteps is the length of the shortest episode that can hold two faults.
 	minSplitSteps = 3
 	// A trait changes if the calls on each side of a cut have one value in at least typicalShare, and that of the other
-	// side in at most maxOtherShare.
+	// side in at most maxOtherShare. Both leave room for the failures that happen anyway.
 	typicalShare  = 0.6
 	maxOtherShare = 0.25
 	// minCutEvidence is reached by 2 calls of a new fault after 40 of the old, or by 6 after 6.
@@ -329,10 +348,13 @@ const (
 	// often begins and ends in another way than it goes on, and the newest traces lack spans.
 	minPause = 25 * time.Second
 	minPhase = time.Minute
+	// maxCauseChecks limits the pauses around which causes are compared, because that reads all attributes.
+	maxCauseChecks = 3
 )
 
 const (
-	// minVotes is the share of the votes that makes a place the origin.
+	// minVotes is the share of the votes that makes a place the origin. It is below half, because incomplete traces and
+	// usual outliers vote for other places.
 	minVotes = 0.35
 	// A place has slowed down if minSlowed of its spans took twice as long as 90 % did before. It matters to a
 	// wait if it lost at least the share comparable of what that wait did.
@@ -360,7 +382,8 @@ const (
 	// maxEpisodes limits the work during a widespread outage, because episodes are compared pairwise.
 	maxEpisodes = 500
 	// minExplained is the share of a caller's excess time or errors that a callee must account for to
-	// make the caller's episode a symptom.
+	// make the caller's episode a symptom. It is below half, because retries and queues in the caller add to what it
+	// gets.
 	minExplained = 0.4
 )
 
@@ -413,14 +436,14 @@ const (
 	maxForeboding = 0.1
 )
 
-// A fault reaches an operation if minWitnesses of its sampled calls do.
+// A fault reaches an operation if minWitnesses of its sampled calls do. One or two may be its usual failures.
 const minWitnesses = 3
 
 const (
-	// A request that waits patience seconds longer counts as lost.
+	// A request that waits patience seconds longer counts as lost. Users give up after about that long.
 	patience = 5.0
 	// backgroundWeight is the weight of messages and of the runs of jobs. unseenWeight is that of a change in a
-	// service whose entry points show none.
+	// service whose entry points show none. Both are low, so that what users are known to feel ranks first.
 	backgroundWeight = 0.1
 	unseenWeight     = 0.25
 	// A call counts as delayed if it has lost minDelayShare of what the slow calls have. The calls below a bound tell
@@ -437,18 +460,20 @@ const (
 	noticeable     = 0.025
 	strikingFactor = 2.5
 	// A delay of painful seconds is Major. One of annoying seconds, or half of that if it is striking, is Major if
-	// all requests together lose minWaitedPerMinute seconds a minute. Each must have added up to patience.
+	// all requests together lose minWaitedPerMinute seconds a minute. Each must have added up to patience. People notice
+	// a tenth of a second, but a few such requests are no reason to wake anybody.
 	painful            = 0.25
 	annoying           = 0.1
 	minWaitedPerMinute = 2
 	// An annoying delay is also Major, however thin the traffic, if most requests of some kind take cripplingFactor
 	// times as long.
 	cripplingFactor = 10
-	// minLost is the number of failed requests that is Major.
+	// minLost is the number of failed requests that is Major. An estimate of one may be a usual failure.
 	minLost = 2
-	// outageShare is the share of failed requests that is Critical.
+	// outageShare is the share of failed requests that is Critical. A user is then likelier to fail than not.
 	outageShare = 0.5
-	// A silence is Minor until minMissed calls are missing, or it has lasted minSilentMinutes.
+	// A silence is Minor until minMissed calls are missing, or it has lasted minSilentMinutes. A restart stays below
+	// both.
 	minMissed        = 20
 	minSilentMinutes = 5
 	// Thin traffic comes from a few senders, whose pauses are not independent. So a fall is a dip until minFallen
@@ -467,7 +492,8 @@ const (
 	// endingMinutes is how long before the last service the first may stop. The end of a temporary environment is an
 	// ongoing finding for as long.
 	endingMinutes = 10
-	// Another environment has ended too if it has missed minMissedByOthers calls.
+	// Another environment has ended too if it has missed minMissedByOthers calls. Chance keeps so many away once in a
+	// thousand times.
 	minMissedByOthers = 7
 )
 
@@ -476,7 +502,7 @@ const (
 const (
 	// shownBefore is the minimum number of steps that a finding's series shows before the finding starts.
 	shownBefore = 15
-	// minCallsForTail is the minimum number of stored calls for a meaningful 95th percentile.
+	// minCallsForTail is the minimum number of stored calls for a meaningful 95th percentile. Two are then above it.
 	minCallsForTail = 40
 )
 
