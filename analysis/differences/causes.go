@@ -46,6 +46,21 @@ type Cause struct {
 	Minutes int `json:"minutes,omitempty"`
 }
 
+// Excludes reports whether two causes have the same attribute, and no value in common.
+func (c Cause) Excludes(o Cause) bool {
+	others := o.values()
+	return c.Attribute == o.Attribute && !slices.ContainsFunc(c.values(), func(v string) bool { return slices.Contains(others, v) })
+}
+
+// values returns the values that a cause lists. Of a range it returns the direction, because each sample gives
+// another bound.
+func (c Cause) values() []string {
+	if strings.IndexAny(c.Value, "<>") == 0 {
+		return []string{c.Value[:1]}
+	}
+	return strings.Split(strings.ReplaceAll(c.Value, " or ", ", "), ", ")
+}
+
 // Query describes the calls of a problem.
 type Query struct {
 	Source spans.TraceQL

@@ -8,7 +8,7 @@
 //	read      makes subjects of rollups         subjects.go roles.go connections.go screen.go
 //	detect    finds their episodes              detector.go counts.go silence.go parts.go status.go
 //	sift      drops those that are no fault     moves.go ordinary.go calm.go
-//	trace     splits them, and gives verdicts   sampling.go traces.go split.go origins.go failures.go
+//	trace     splits them, and gives verdicts   sampling.go traces.go split.go victims.go origins.go failures.go
 //	link      gives each symptom its cause      anchors.go links.go connections.go versions.go
 //	fold      makes groups, and ranks them      fold.go harm.go severity.go environment.go
 //	describe  makes a finding of each group     describe.go measure.go explain.go quotes.go requests.go words.go
@@ -40,6 +40,7 @@
 //   - A place is the own work of a service, its calls to dependencies, or the way from it to a callee.
 //   - A verdict names the place in which the sampled bad calls of an episode fail or lose their time.
 //   - A clue is what one such call says. A phase is a run of clues that agree.
+//   - A spell is a run of clues without a pause. A handover is a pause after which the bad calls share another value.
 //   - A piece is the episode that is made of a phase. Its cuts are the times at which it was parted from the others.
 //   - An anchor is the episode that measures the place of a verdict best.
 //   - A symptom is an episode that another explains, which is its cause. A [Cause] of a finding is an attribute instead.

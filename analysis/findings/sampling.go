@@ -24,6 +24,9 @@ type sampler struct {
 	own map[*episode][]*span
 	// reads is how many more reads are allowed.
 	reads int
+	// handovers were found in causeChecks comparisons.
+	handovers   []handover
+	causeChecks int
 }
 
 // withVerdicts is trace with a lack in place of an error.

@@ -25,6 +25,7 @@ const (
 	site     // the operation there
 	wording  // the error
 	instance // the pod or host
+	victims  // the attribute that the bad calls share
 	traits
 )
 
@@ -94,7 +95,7 @@ func (fl *fleet) maySplit(e *episode) bool {
 
 // splitAll replaces each episode that has several faults in a row by one episode for each.
 func (s *sampler) splitAll(ctx context.Context, episodes []*episode) ([]*episode, error) {
-	var added []*episode
+	var cutters []*cutter
 	for _, e := range inOrderOfReading(episodes) {
 		if !s.fleet.maySplit(e) {
 			continue
@@ -103,9 +104,17 @@ func (s *sampler) splitAll(ctx context.Context, episodes []*episode) ([]*episode
 		if err != nil {
 			return episodes, err
 		}
-		c := &cutter{episode: e, steps: s.fleet.line.tallies(nil, e.points)}
-		if pieces := s.piecesOf(e, c.phases(clues)); len(pieces) > 0 {
-			at := slices.Index(episodes, e)
+		c := &cutter{episode: e, steps: s.fleet.line.tallies(nil, e.points), clues: clues}
+		if err := s.findHandovers(ctx, c); err != nil {
+			s.finder.Lacks.Add(NewLack(LackDetails, "the causes before and after a pause were not compared").Because(Reason(ctx, err)))
+		}
+		cutters = append(cutters, c)
+	}
+	var added []*episode
+	for _, c := range cutters {
+		s.markVictims(c.clues)
+		if pieces := s.piecesOf(c.episode, c.phases(c.clues)); len(pieces) > 0 {
+			at := slices.Index(episodes, c.episode)
 			episodes = slices.Replace(episodes, at, at+1, pieces...)
 			added = append(added, pieces...)
 		}
@@ -151,6 +160,7 @@ func (s *sampler) cluesOf(ctx context.Context, e *episode) (clues []clue, err er
 type cutter struct {
 	*episode
 	steps []tally.Calls // of its subject
+	clues []clue
 }
 
 // phases returns the clues of each fault.

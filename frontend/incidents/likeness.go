@@ -2,7 +2,6 @@ package incidents
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/clewtrace/clew/analysis/findings"
 )
@@ -83,21 +82,12 @@ func compareCauses(a, b *findings.Finding) (results []likeness) {
 		for _, other := range causesOf(b) {
 			switch {
 			case own.Attribute != other.Attribute:
-			case intersect(valuesOf(own), valuesOf(other)):
-				results = append(results, alike)
-			default:
+			case own.Excludes(other):
 				results = append(results, different)
+			default:
+				results = append(results, alike)
 			}
 		}
 	}
 	return results
-}
-
-// valuesOf returns the values that a cause lists. Of a range it returns the direction, because each sample gives
-// another bound.
-func valuesOf(c findings.Cause) []string {
-	if strings.IndexAny(c.Value, "<>") == 0 {
-		return []string{c.Value[:1]}
-	}
-	return strings.Split(strings.ReplaceAll(c.Value, " or ", ", "), ", ")
 }

@@ -17,18 +17,35 @@ func TestFaultsStayApart(t *testing.T) {
 	rng := rand.New(rand.NewPCG(testseed.New(t), 0))
 	for range effort.Rounds(t, 1, 4, 100) {
 		seed := rng.Uint64()
-		mishaps := randomMishaps(rng)
-		together := Run(t, recordMarket(seed, mishaps...), Options{})
-		for i, m := range mishaps {
-			alone := Run(t, recordMarket(seed, m), Options{})
-			if alone.Faults[0].Verdict != Right || alone.Totals.Needless > 0 {
-				t.Fatalf("alone:\n%v", alone)
-			}
-			compareResults(t, together.Faults[i], alone.Faults[0])
+		checkApart(t, seed, randomMishaps(rng))
+	}
+}
+
+// The faults differ only in their customer, whom the callers' spans do not name.
+func TestCustomersStayApart(t *testing.T) {
+	rng := rand.New(rand.NewPCG(testseed.New(t), 0))
+	first := mishap{route: 2, depth: 1, share: 1, message: "quota exceeded", customer: "acme"}
+	first.from = marketOpens.Add(8*time.Minute + time.Duration(rng.IntN(60))*time.Second)
+	first.until = first.from.Add(3 * time.Minute)
+	second := first
+	second.customer = "globex"
+	second.from = first.until.Add(time.Duration(60+rng.IntN(120)) * time.Second)
+	second.until = second.from.Add(3 * time.Minute)
+	checkApart(t, rng.Uint64(), []mishap{first, second})
+}
+
+// checkApart compares the incident of each fault with the one that it gets alone.
+func checkApart(t *testing.T, seed uint64, mishaps []mishap) {
+	together := Run(t, recordMarket(seed, mishaps...), Options{})
+	for i, m := range mishaps {
+		alone := Run(t, recordMarket(seed, m), Options{})
+		if alone.Faults[0].Verdict != Right || alone.Totals.Needless > 0 {
+			t.Fatalf("alone:\n%v", alone)
 		}
-		if t.Failed() || together.Totals.Needless > 0 || together.Totals.LostPages > 0 {
-			t.Fatalf("together:\n%v", together)
-		}
+		compareResults(t, together.Faults[i], alone.Faults[0])
+	}
+	if t.Failed() || together.Totals.Needless > 0 || together.Totals.LostPages > 0 {
+		t.Fatalf("together:\n%v", together)
 	}
 }
 

@@ -42,6 +42,8 @@ type mishap struct {
 	share        float64
 	delay        time.Duration
 	message      string
+	// customer, if set, is the only one whose calls it hits.
+	customer string
 	// gone makes the service fail on all routes, without a span.
 	gone        bool
 	from, until time.Time
@@ -58,7 +60,7 @@ func (m mishap) sharesRequestsWith(o mishap) bool {
 }
 
 func (m mishap) String() string {
-	return fmt.Sprintf("%s %s: %.0f %% %v %q", m.hop().place, m.hop().operation, 100*m.share, m.delay, m.message)
+	return fmt.Sprintf("%s %s: %.0f %% %v %q %s", m.hop().place, m.hop().operation, 100*m.share, m.delay, m.message, m.customer)
 }
 
 // recordMarket returns the traffic up to five minutes after the last of some mishaps.
@@ -93,6 +95,8 @@ type visit struct {
 	mishaps []mishap
 }
 
+func (v *visit) customer() string { return []string{"acme", "globex"}[v.trace%2] }
+
 // serve adds the spans of a chain, except that of its first caller. It returns its end, and its error if it fails.
 func (v *visit) serve(chain []hop, parent uint64, start time.Time) (end time.Time, failure string) {
 	h := chain[0]
@@ -102,7 +106,8 @@ func (v *visit) serve(chain []hop, parent uint64, start time.Time) (end time.Tim
 		failure = "connection reset"
 	}
 	for _, m := range v.mishaps {
-		if m.hits(h) && luck < m.share && start.After(m.from) && start.Before(m.until) {
+		isVictim := m.customer == "" || m.customer == v.customer()
+		if m.hits(h) && isVictim && luck < m.share && start.After(m.from) && start.Before(m.until) {
 			end = end.Add(time.Duration(float64(m.delay) * (0.8 + 0.4*luck)))
 			failure = m.message
 			if m.gone {
@@ -119,7 +124,11 @@ func (v *visit) serve(chain []hop, parent uint64, start time.Time) (end time.Tim
 		end = end.Add(200 * time.Microsecond)
 		v.add(spans.Span{Service: h.place, Name: chain[1].operation, Kind: ptrace.SpanKindClient, Start: called, Message: failure, Attributes: chain[1].peer}, parent+1, end)
 	}
-	v.add(spans.Span{Service: h.place, Name: h.operation, Kind: ptrace.SpanKindServer, Start: start, Message: failure}, parent, end)
+	served := spans.Span{Service: h.place, Name: h.operation, Kind: ptrace.SpanKindServer, Start: start, Message: failure}
+	if h.place == "billing" {
+		served.Attributes = spans.Attributes{"shop.customer": v.customer()}
+	}
+	v.add(served, parent, end)
 	if failure != "" {
 		failure = "bad gateway"
 	}
