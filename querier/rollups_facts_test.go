@@ -10,6 +10,7 @@ import (
 
 	"github.com/clewtrace/clew/querier/view"
 	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/crossblock/days"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -97,6 +98,37 @@ func TestGuessedFactsOfDays(t *testing.T) {
 		got, err := f.querier.Rollups(t.Context(), tenant.Single, &rollups.Request{From: from, To: from + days.Minutes, Step: 60, By: rollups.ByFacts, ExactFacts: exact, Explain: true})
 		if err != nil || len(got.Series) != 1 || got.Series[0].Facts != want || (countSteps(got.Plan, view.DayStep) == 0) != exact {
 			t.Errorf("exact %t: %+v, %v", exact, got, err)
+		}
+	}
+}
+
+// Detection asks for the pods of all environments within a limit, and then for those of one service.
+func TestPodsAreCountedOnce(t *testing.T) {
+	f := factsFleet(t, nil, "")
+	batch := spans.New()
+	for n := range 18 {
+		batch.Add(spans.Span{Trace: spans.TraceID(uint64(1 + n)), ID: spans.ID(1), Kind: ptrace.SpanKind(n % 6), Start: minutesBegin,
+			Service: "shop", Resource: spans.Attributes{"k8s.pod.name": fmt.Sprint("shop-", n/6)}})
+	}
+	f.format = 6
+	f.live.sets[0] = setOf(t, batch.OTLP())
+	f.inLive[0] = [][]byte{batch.OTLP()}
+	f.cutWith(0, nil, 0)
+	for i, asked := range []rollups.Request{{MaxBytes: 1 << 20}, {Services: []string{"shop"}}} {
+		req := allMinutes(rollups.Operations)
+		req.By = rollups.ByService | rollups.ByKind
+		req.Attributes = []storage.Field{{Of: storage.OfResource, Key: "k8s.pod.name"}}
+		req.NoOutgoing = true
+		req.MaxBytes = asked.MaxBytes
+		req.Services = asked.Services
+		got, err := f.querier.Rollups(t.Context(), tenant.Single, req)
+		if err != nil {
+			t.Fatal(err)
+		}
+		scans := slices.ContainsFunc(got.Plan, func(s traceql.PlanStep) bool { return s.Step == "count" })
+		const pods, kinds = 3, 4
+		if len(got.Series) != pods*kinds || scans != (i == 0) {
+			t.Errorf("request %d: scans %t, %+v", i, scans, got.Series)
 		}
 	}
 }

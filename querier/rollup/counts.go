@@ -2,6 +2,9 @@ package rollup
 
 import (
 	"context"
+	"slices"
+
+	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/engine/pushdown"
 	"github.com/clewtrace/clew/querier/exec"
@@ -9,6 +12,7 @@ import (
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/cache"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/semconv"
 )
 
 // counts is the exec.Aggregator of one part. It has either counted spans or read a rollup.
@@ -64,10 +68,30 @@ func (c *counts) observeOperations(ctx context.Context, b *view.Batch) error {
 	if err == nil {
 		rows, err = c.q.req.NotOrdinary(ctx, b.Spans, rows)
 	}
+	if err == nil && c.q.fine.NoOutgoing {
+		rows, err = withoutOutgoing(ctx, b.Spans, rows)
+	}
 	if err != nil || !rows.Any() {
 		return err
 	}
 	return rollups.CountOperations(ctx, b.Spans, rows, c.q.req.Attributes, c.spans)
+}
+
+// withoutOutgoing returns those of some rows that are neither of kind CLIENT nor PRODUCER.
+func withoutOutgoing(ctx context.Context, b storage.Batch, rows storage.Bitmap) (storage.Bitmap, error) {
+	kinds, err := b.Column(ctx, storage.Field{Of: storage.OfKind})
+	if err != nil {
+		return nil, err
+	}
+	wanted := make([]uint8, kinds.Values())
+	for i := range wanted {
+		if kind := ptrace.SpanKind(kinds.Value(i).Num); kind != ptrace.SpanKindClient && kind != ptrace.SpanKindProducer {
+			wanted[i] = 1
+		}
+	}
+	kept := storage.NewBitmap(b.Rows())
+	kinds.Select(wanted, rows, kept)
+	return kept, nil
 }
 
 func (c *counts) observeEdges(ctx context.Context, b *view.Batch) error {
@@ -148,6 +172,10 @@ func (q *query) reduceOperations(ctx context.Context, from rollups.Block, stored
 	usual, err := rollups.ReadUsualAttributes(ctx, from, attributes, q.req.Services)
 	if err != nil || usual.Others && (stored.Folded || stored.Guessed) { // the remainder would be subtracted from other keys
 		return nil, nil, false, err
+	}
+	// No pod is usual among several, and moving most spans costs more than counting all.
+	if usual.Others && slices.Contains(attributes, storage.Field{Of: storage.OfResource, Key: semconv.K8sPod}) {
+		return nil, nil, false, nil
 	}
 	if usual.Others {
 		rest = &remainder{"count", rollups.OperationFields(ctx, q.fine.View, attributes), func(ctx context.Context, b storage.Batch, counted storage.Bitmap, to *rollups.Table) error {

@@ -64,6 +64,7 @@ func newPartials(s *view.Set, req *rollups.Request, store bool) partials {
 		}
 		if req.MaxBytes == 0 && !req.Narrow { // otherwise the names of other services must not count against the limit
 			fine = fine.Unfiltered()
+			fine.NoOutgoing = whole.NoOutgoing // spares nearly half of the spans
 		}
 	}
 	fine.By |= whole.Needs() & rollups.ByEnvironment
