@@ -74,11 +74,11 @@ test('parallel work counts once, a sample is named, and the keyboard and the add
   await page.getByRole('button', { name: 'Zoom in' }).press('Enter');
   await page.getByRole('button', { name: 'Self time' }).click();
   await page.reload();
-  await page.getByRole('button', { name: 'Zoom out' }).waitFor();
+  await page.getByRole('main').getByRole('button', { name: 'Zoom out' }).waitFor();
   assert.match(await flame.getByRole('button', { pressed: true }).getAttribute('title'), /^Reserve /);
   assert.match(await words(page.getByRole('group', { name: 'Selected call path' })), /Called by POST \/orders .*Examples: typical/);
   assert.match(await words(page.getByRole('rowheader').first()), /^Price pricing/);
-  await page.getByRole('button', { name: 'Zoom out' }).click();
+  await page.getByRole('main').getByRole('button', { name: 'Zoom out' }).click();
   await check(page, 'dark');
 });
 

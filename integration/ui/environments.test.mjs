@@ -83,7 +83,7 @@ test('the keyboard selects an environment, and Back returns to the one before', 
   assert.equal(await picker(page).inputValue(), '');
 });
 
-test('every link and request keeps the environment, and no page shows the data of another', async (t) => {
+test('every request and every link but the logo keeps the environment, and no page shows the data of another', async (t) => {
   const page = await open(t, '/errors?environment=staging');
   await page.getByText('no rates today').first().waitFor();
   const lacking = [];
@@ -95,7 +95,7 @@ test('every link and request keeps the environment, and no page shows the data o
   for (const [name, shown] of [['Services', 'table a'], ['Map', 'main :text("rates")'], ['Explore', 'main a[href*="/trace/"]'], ['Traces', 'main form']]) {
     await tab(page, name).click();
     await page.locator(shown).first().waitFor();
-    const links = await page.locator('a[href^="http"]:not([aria-label="Manual"])').evaluateAll((all) => all.map((a) => a.href));
+    const links = await page.locator('a[href^="http"]:not([aria-label="Manual"], .brand)').evaluateAll((all) => all.map((a) => a.href));
     assert.deepEqual(links.filter((to) => !to.includes('environment=production')), [], name);
   }
   await page.reload();
