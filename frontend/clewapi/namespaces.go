@@ -14,7 +14,6 @@ import (
 	"github.com/clewtrace/clew/storage/cache"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
-	"github.com/clewtrace/clew/storage/tenant/redact"
 )
 
 const (
@@ -29,9 +28,9 @@ var directories = cache.Kind[*servicemap.Directory]{Name: "namespaces", Size: (*
 
 // directoryKey has the current minute, because new spans may have other namespaces.
 type directoryKey struct {
-	from, to, now        rollups.Minute
-	environment, user    string
-	selected, restricted bool
+	from, to, now rollups.Minute
+	environment   string
+	selected      bool
 }
 
 type namespacesAnswer struct {
@@ -94,13 +93,14 @@ func (a *api) teamOf(ctx context.Context, t tenant.ID, v url.Values, out *answer
 	if err != nil {
 		return nil, err
 	}
-	inputs := directoryKey{from: req.From, to: req.To, now: rollups.Of(a.now()), restricted: frontend.Restricted(ctx)}
+	inputs := directoryKey{from: req.From, to: req.To, now: rollups.Of(a.now())}
 	inputs.environment, inputs.selected = frontend.EnvironmentOf(ctx)
-	if inputs.restricted {
-		inputs.user = redact.FromContext(ctx).String()
+	known := a.joined
+	if frontend.Restricted(ctx) { // each of them sees other attributes
+		known = nil
 	}
 	key := cache.Key{Tenant: t, Inputs: cache.DigestOf(inputs)}
-	if d, ok := directories.Get(a.joined, key); ok {
+	if d, ok := directories.Get(known, key); ok {
 		return d.Team(list), nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, namespacesWait)
@@ -109,7 +109,7 @@ func (a *api) teamOf(ctx context.Context, t tenant.ID, v url.Values, out *answer
 	if d.Partial {
 		out.Lacks.Add(findings.NewLack(findings.LackDetails, "not all namespaces could be read, so services of other namespaces may be included"))
 	} else {
-		directories.Put(a.joined, key, d)
+		directories.Put(known, key, d)
 	}
 	return d.Team(list), nil
 }
