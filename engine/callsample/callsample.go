@@ -9,6 +9,7 @@ package callsample
 import (
 	"context"
 	"errors"
+	"strings"
 
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -91,6 +92,15 @@ func (c *Call) texts() (list [6 + len(Facts)]*string) {
 		list[n+i] = &c.Facts[i]
 	}
 	return list
+}
+
+// clone returns a copy that has its own texts.
+func (c *Call) clone() *Call {
+	out := *c
+	for _, text := range out.texts() {
+		*text = strings.Clone(*text)
+	}
+	return &out
 }
 
 // callBytes is the memory of a Call without its texts.

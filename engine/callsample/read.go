@@ -3,9 +3,11 @@ package callsample
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
+	"github.com/clewtrace/clew/internal/grow"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -34,7 +36,7 @@ func detailFields(ctx context.Context) []storage.Field {
 
 // candidate is a call whose texts are still to be read.
 type candidate struct {
-	Call
+	*Call
 	trace      int // an index in candidates.traces
 	row, entry int // in the batch of details; entry is -1 if there is none
 	in         *stratum
@@ -56,7 +58,7 @@ func (s *Sampler) Read(ctx context.Context, b storage.Batch, rows storage.Bitmap
 	if err != nil {
 		return err
 	}
-	d := &details{ctx: storage.WithRowByRow(ctx), batch: few, columns: map[storage.Field]storage.Column{}}
+	d := &details{ctx: storage.WithRowByRow(ctx), batch: few}
 	if err := d.fill(found.list, places); err != nil {
 		return err
 	}
@@ -104,17 +106,19 @@ func (s *Sampler) count(ctx context.Context, b storage.Batch, rows storage.Bitma
 		if len(found.traces) == 0 || found.traces[len(found.traces)-1] != at {
 			found.traces = append(found.traces, at)
 		}
-		found.list = append(found.list, candidate{Call: *call(), trace: len(found.traces) - 1, in: in, hash: hash})
+		c := call()
+		c.to = in.key.to
+		c.environment = in.key.environment
+		found.list = append(grow.Doubling(found.list, 1), candidate{Call: c, trace: len(found.traces) - 1, in: in, hash: hash})
 	})
 	return found, err
 }
 
 // details reads the columns of a batch on demand. After an error, which is kept in err, all values are empty.
 type details struct {
-	ctx     context.Context
-	batch   storage.Batch
-	columns map[storage.Field]storage.Column
-	err     error
+	ctx   context.Context
+	batch storage.Batch
+	err   error
 }
 
 // fill sets the other fields of some calls. places has the indexes of their traces in the batch.
@@ -127,11 +131,13 @@ func (d *details) fill(list []candidate, places []uint32) error {
 	if err != nil {
 		return err
 	}
+	kinds := d.column(kindField)
+	services := &textColumn{Column: d.column(serviceField)}
 	named := storage.NewBitmap(d.batch.Rows())
 	for i := range list {
 		c := &list[i]
 		c.row = int(traces.First[places[c.trace]] + c.index)
-		c.entry = d.entryOf(c.row, tree.Parent)
+		c.entry = entryOf(c.row, tree.Parent, kinds, services)
 		named.Set(c.row)
 		named.Set(max(c.entry, 0))
 	}
@@ -139,12 +145,18 @@ func (d *details) fill(list []candidate, places []uint32) error {
 	if err != nil {
 		return err
 	}
-	for i := range list {
-		c := &list[i]
-		copy(c.Span[:], d.value(spanIDField, c.row).Text)
-		c.Service, c.Namespace, c.Operation = d.text(serviceField, c.row), d.text(namespaceField, c.row), storage.ValueAt(operations, c.row).Text
-		if c.entry >= 0 && d.text(serviceField, c.entry) == c.Service && d.text(namespaceField, c.entry) == c.Namespace {
-			c.Endpoint, c.EndpointKind, c.HasEndpoint = storage.ValueAt(operations, c.entry).Text, int32(d.value(kindField, c.entry).Num), true
+	spanIDs := d.column(spanIDField)
+	namespaces := &textColumn{Column: d.column(namespaceField)}
+	names := &textColumn{Column: operations}
+	for _, c := range list {
+		copy(c.Span[:], storage.ValueAt(spanIDs, c.row).Text)
+		c.Service = services.at(c.row)
+		c.Namespace = namespaces.at(c.row)
+		c.Operation = names.at(c.row)
+		if c.entry >= 0 && services.at(c.entry) == c.Service && namespaces.at(c.entry) == c.Namespace {
+			c.Endpoint = names.at(c.entry)
+			c.EndpointKind = int32(storage.ValueAt(kinds, c.entry).Num)
+			c.HasEndpoint = true
 		}
 	}
 	for n, keys := range Facts {
@@ -158,23 +170,29 @@ func (d *details) fill(list []candidate, places []uint32) error {
 // fillFact gives the calls that still lack a fact the value of a field.
 func (d *details) fillFact(list []candidate, fact int, f storage.Field) {
 	values, _, known := d.batch.Domain(f)
-	for i := 0; i < len(list) && (!known || len(values) > 0); i++ {
-		if list[i].Facts[fact] == "" {
-			list[i].Facts[fact] = d.text(f, list[i].row)
+	lacks := func(c candidate) bool { return c.Facts[fact] == "" }
+	if known && len(values) == 0 || !slices.ContainsFunc(list, lacks) {
+		return
+	}
+	texts := textColumn{Column: d.column(f)}
+	for _, c := range list {
+		// The column comes first, because most rows lack the field and the calls are scattered in memory.
+		if text := texts.at(c.row); text != "" && lacks(c) {
+			c.Facts[fact] = text
 		}
 	}
 }
 
 // entryOf returns the nearest row above another with which a service begins to work on a request, or -1.
-func (d *details) entryOf(row int, parents []uint32) int {
+func entryOf(row int, parents []uint32, kinds storage.Column, services *textColumn) int {
 	for parents[row] > 0 {
 		row -= int(parents[row])
-		switch ptrace.SpanKind(d.value(kindField, row).Num) {
+		switch ptrace.SpanKind(storage.ValueAt(kinds, row).Num) {
 		case ptrace.SpanKindServer, ptrace.SpanKindConsumer:
 			return row
 		case ptrace.SpanKindClient, ptrace.SpanKindProducer:
 		default:
-			if parents[row] == 0 || d.text(serviceField, row) != d.text(serviceField, row-int(parents[row])) {
+			if parents[row] == 0 || services.at(row) != services.at(row-int(parents[row])) {
 				return row
 			}
 		}
@@ -182,16 +200,38 @@ func (d *details) entryOf(row int, parents []uint32) int {
 	return -1
 }
 
-func (d *details) value(f storage.Field, row int) storage.Value {
-	c, read := d.columns[f]
-	if !read && d.err == nil {
+// column returns nil after an error.
+func (d *details) column(f storage.Field) (c storage.Column) {
+	if d.err == nil {
 		c, d.err = d.batch.Column(d.ctx, f)
-		d.columns[f] = c
 	}
 	if d.err != nil {
-		return storage.Value{}
+		return nil
 	}
-	return storage.ValueAt(c, row)
+	return c
 }
 
-func (d *details) text(f storage.Field, row int) string { return naming.StringOf(d.value(f, row)) }
+// textColumn copies texts out of a column, which may be nil. Rows share the copy of a recent value.
+type textColumn struct {
+	storage.Column
+	recent [512]struct {
+		key  int // 1 + the number of the value
+		text string
+	}
+}
+
+func (t *textColumn) at(row int) string {
+	if t.Column == nil {
+		return ""
+	}
+	n := t.Number(row)
+	if n < 0 {
+		return ""
+	}
+	e := &t.recent[n%len(t.recent)]
+	if e.key != 1+n {
+		e.key = 1 + n
+		e.text = strings.Clone(naming.StringOf(t.Value(n)))
+	}
+	return e.text
+}

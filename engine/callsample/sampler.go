@@ -23,6 +23,7 @@ type stratumKey struct {
 
 // stratum keeps the calls with the smallest hashes.
 type stratum struct {
+	key           stratumKey // owns its texts
 	kept          []hashed
 	maxHash       uint64
 	oneIn, weight float64 // the sums of all its calls
@@ -30,6 +31,7 @@ type stratum struct {
 
 type hashed struct {
 	hash uint64
+	size int64 // Call.bytes
 	*Call
 }
 
@@ -82,23 +84,20 @@ func mix(x uint64) uint64 {
 func (s *Sampler) stratum(key stratumKey) *stratum {
 	found := s.strata[key]
 	if found == nil {
-		found = &stratum{maxHash: math.MaxUint64}
 		key.to.Name, key.environment = strings.Clone(key.to.Name), strings.Clone(key.environment)
+		found = &stratum{key: key, maxHash: math.MaxUint64}
 		s.strata[key] = found
 	}
 	return found
 }
 
-// keep adds a copy of a call that the sums of its stratum include, unless its hash is too large.
-func (s *Sampler) keep(to *stratum, hash uint64, c Call) {
-	if hash > to.maxHash {
-		return
-	}
-	for _, text := range c.texts() {
-		*text = strings.Clone(*text)
-	}
-	to.kept = append(to.kept, hashed{hash, &c})
-	s.calls, s.bytes = s.calls+1, s.bytes+c.bytes()
+// keep takes over a call that the sums of its stratum include. Its hash must be at most maxHash, and its texts must not
+// point into a batch or a summary.
+func (s *Sampler) keep(to *stratum, hash uint64, c *Call) {
+	size := c.bytes()
+	to.kept = append(to.kept, hashed{hash, size, c})
+	s.calls++
+	s.bytes += size
 }
 
 // trim shrinks the sample if it has reached twice its limits.
@@ -124,7 +123,8 @@ func (s *Sampler) truncate() {
 			continue
 		}
 		for _, dropped := range t.kept[s.most:] {
-			s.calls, s.bytes = s.calls-1, s.bytes-dropped.bytes()
+			s.calls--
+			s.bytes -= dropped.size
 		}
 		t.kept = slices.Delete(t.kept, s.most, len(t.kept))
 		t.maxHash = t.kept[s.most-1].hash

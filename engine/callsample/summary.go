@@ -53,7 +53,9 @@ func (s *Sampler) AddSummary(ctx context.Context, summary []byte, hidden func(tr
 		if s.req.Selects(c.to, c.environment, c.Start) && !hidden(c.ordinal, c.index) {
 			to, before := s.stratum(c.key()), s.bytes
 			to.oneIn, to.weight = to.oneIn+c.OneIn, to.weight+c.Weight
-			s.keep(to, s.hashOf(c.Start, c.ordinal, c.index), c)
+			if hash := s.hashOf(c.Start, c.ordinal, c.index); hash <= to.maxHash {
+				s.keep(to, hash, c.clone())
+			}
 			in.Reserve(s.bytes - before)
 		}
 	}

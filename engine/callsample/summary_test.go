@@ -14,7 +14,7 @@ func TestSummaryIsCharged(t *testing.T) {
 	all := NewSummarizer()
 	for n := range uint64(calls) {
 		c := Call{Start: n, OneIn: 1, Weight: 1, Operation: strings.Repeat("SELECT ", 100)}
-		all.keep(all.stratum(c.key()), n, c)
+		all.keep(all.stratum(c.key()), n, &c)
 	}
 	summary := all.Summary()
 	for budget, fits := range map[setting.Bytes]bool{64 << 20: true, setting.Bytes(10 * len(summary)): false} {
