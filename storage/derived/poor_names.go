@@ -153,6 +153,9 @@ func (w *rewriter) classify(name string) nameClass {
 		}
 	}
 	if isSQL(name) {
+		if !w.hasLiterals(name) {
+			return good
+		}
 		return statement
 	}
 	if a, b, ok := strings.Cut(name, " "); ok && !strings.Contains(b, " ") && (isMessagingVerb(a) || isMessagingVerb(b)) {
@@ -235,9 +238,7 @@ func (w *rewriter) improve(name string, class nameClass, get getter) []byte {
 			return w.join(get(graphqlType), " ", own)
 		}
 	case statement:
-		if better := w.ofQuery("", get); better != nil && w.hasLiterals(name) {
-			return better
-		}
+		return w.ofQuery("", get)
 	case destination:
 		return w.withDestination(name, get)
 	}

@@ -43,6 +43,8 @@ type columns struct {
 	names      numbering.Names
 	attributes [naming.NumAttributes]attributeColumns
 	composed   numbering.Memo[composed, numbering.Name]
+	// remote is a direct-mapped cache of the addresses that are not local.
+	remote [64]numbering.Name
 }
 
 // computed has what package derived has computed for the spans of a batch.

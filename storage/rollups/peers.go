@@ -102,8 +102,13 @@ func (c *columns) databaseName(row int, system numbering.Name, kind NodeKind) nu
 			address = socket
 		}
 	}
+	remote := &c.remote[int(address)%len(c.remote)]
+	if address != 0 && *remote == address {
+		return address
+	}
 	host, port := naming.SplitPort(c.names.Text(address))
 	if address != 0 && !naming.IsLocal(host) {
+		*remote = address
 		return address
 	}
 	if kind != Cache { // whose databases are only numbers

@@ -19,11 +19,15 @@ type batch struct {
 	l *Layout
 	g *RowGroup
 
+	// lacking says how many of the block's first resources lack each key. Most keys are in none.
+	lacking map[string]int
+
 	columns map[storage.Field]storage.Column
 	shapes  []uint32 // the distinct shapes of the rows
 	// resources has the distinct resources of the rows, and resourceOf each row's index into it.
 	resources         []uint32
 	resourceOf        []int32
+	parentless        *storage.Parentless // nil until it is needed
 	starts, durations []int64
 	spare             [][]int32
 	used              [][]int32
@@ -37,6 +41,7 @@ var errNotWhileWriting = errors.New("a row group that is being written does not 
 // reset makes the batch present another row group. Earlier columns become invalid.
 func (b *batch) reset(g *RowGroup) {
 	b.g, b.columns = g, map[storage.Field]storage.Column{}
+	b.parentless = nil
 	b.spare, b.used = append(b.spare, b.used...), b.used[:0]
 	_, b.shapes = b.renumber(g.Fields.Shapes)
 	b.resourceOf, b.resources = b.renumber(g.Fields.Resources)
@@ -122,6 +127,20 @@ func (b *batch) Tree(context.Context) (*storage.Tree, error) {
 		}
 	}
 	return t, nil
+}
+
+// Parentless implements storage.ParentlessLister. Its roots are those of Tree.
+func (b *batch) Parentless(context.Context) (*storage.Parentless, error) {
+	if b.parentless != nil {
+		return b.parentless, nil
+	}
+	b.parentless = storage.NewParentless(b.Rows())
+	for row := range b.g.Rows {
+		if b.g.Rows[row].Parent.IsZero() {
+			b.parentless.Add(row, b.g.Parents[row] <= uint32(b.g.First))
+		}
+	}
+	return b.parentless, nil
 }
 
 func (b *batch) Column(ctx context.Context, f storage.Field) (c storage.Column, err error) {

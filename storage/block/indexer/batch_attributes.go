@@ -2,7 +2,6 @@ package indexer
 
 import (
 	"math/bits"
-	"strings"
 
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block/index"
@@ -11,13 +10,21 @@ import (
 )
 
 func (b *batch) resourceAttribute(key string) storage.Column {
-	return b.fromTable(b.resourceOf, b.resources, func(n uint32) (storage.Value, bool) {
-		raw := b.l.Tables.Resources[n].Raw
-		if !strings.Contains(index.UnsafeString(raw), key) { // most keys are missing, and a search is faster than decoding
-			return storage.Value{}, false
+	if b.lacking == nil {
+		b.lacking = map[string]int{}
+	}
+	all := b.l.Tables.Resources // it only grows
+	lacking := b.lacking[key]
+	for ; lacking < len(all); lacking++ {
+		if _, ok := columns.ResourceValue(all[lacking].Raw, key); ok {
+			break
 		}
-		return columns.ResourceValue(raw, key)
-	})
+	}
+	b.lacking[key] = lacking
+	if lacking == len(all) {
+		return b.nulls()
+	}
+	return b.fromTable(b.resourceOf, b.resources, func(n uint32) (storage.Value, bool) { return columns.ResourceValue(all[n].Raw, key) })
 }
 
 func (b *batch) scopeField(f storage.Field) storage.Column {

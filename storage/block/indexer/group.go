@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"math/bits"
 
+	"github.com/clewtrace/clew/internal/grow"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block/index"
 	"github.com/clewtrace/clew/storage/columns"
@@ -129,7 +130,8 @@ type Blobs struct {
 
 // Add gives a row its value. Rows come in ascending order.
 func (b *Blobs) Add(row uint32, val []byte) {
-	b.Rows, b.Vals = append(b.Rows, row), append(b.Vals, val)
+	b.Rows = append(grow.Doubling(b.Rows, 1), row)
+	b.Vals = append(grow.Doubling(b.Vals, 1), val)
 }
 
 func (b *Blobs) reset() {

@@ -10,6 +10,7 @@ import (
 	"github.com/clewtrace/clew/storage/block/index"
 	"github.com/clewtrace/clew/storage/block/meta"
 	"github.com/clewtrace/clew/storage/columns"
+	"github.com/clewtrace/clew/storage/rollups/numbering"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -24,7 +25,7 @@ type collector struct {
 	operations  rollupTable
 	edges       rollupTable
 	more        *moreStats // only in format 3
-	edgeNumber  map[edgeKey]uint32
+	edgeNumber  numbering.Memo[edgeKey, uint32]
 	edgeKeys    []edgeKey // by number
 	linked      []index.LinkedEntry
 	names       nameTable
@@ -67,7 +68,7 @@ type parentlessSpan struct {
 type serviceCount struct{ spans, errors uint32 }
 
 func newCollector(l *Layout, format int) *collector {
-	c := &collector{l: l, format: format, edgeNumber: map[edgeKey]uint32{}, services: make([]serviceCount, len(l.Services)),
+	c := &collector{l: l, format: format, services: make([]serviceCount, len(l.Services)),
 		serviceTexts: make([]uint32, len(l.Services))}
 	if format == 3 {
 		c.more = newMoreStats(l)

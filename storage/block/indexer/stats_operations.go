@@ -8,6 +8,7 @@ import (
 	"github.com/clewtrace/clew/storage/block/index"
 	"github.com/clewtrace/clew/storage/block/vector"
 	"github.com/clewtrace/clew/storage/columns"
+	"github.com/clewtrace/clew/storage/rollups/numbering"
 )
 
 // rollupTable counts spans by number (of an operation or an edge), minute and duration bucket. It keeps
@@ -139,12 +140,12 @@ func (c *collector) edge(parent *Ancestor, child *columns.Row, bucket uint8, fai
 	if k.client == k.server && !isCall(l.OpKind[parent.Op], k.kind) {
 		return false
 	}
-	n, ok := c.edgeNumber[k]
-	if !ok {
-		n = uint32(len(c.edgeKeys))
-		c.edgeNumber[k] = n
+	number, known := c.edgeNumber.Of(k, numbering.Mix(numbering.Mix(0, int32(k.client), int32(k.server)), k.kind, 0))
+	if !known {
+		*number = uint32(len(c.edgeKeys))
 		c.edgeKeys = append(c.edgeKeys, k)
 	}
+	n := *number
 	c.edges.add(n, child.Start, bucket, failed, child.Duration())
 	if kind := l.OpKind[parent.Op]; c.more != nil && (kind == kindClient || kind == kindProducer) {
 		c.more.callers.add(n, child.Start, durationBucket(parent.Duration), parent.Failed && !failed, parent.Duration)

@@ -51,7 +51,7 @@ func (v *Values) appendValues(o *Values, from, to int) {
 	case page.ByteArray:
 		for i := from; i < to; i++ {
 			b := o.Bytes(i)
-			v.Data = binary.LittleEndian.AppendUint32(v.Data, uint32(len(b)))
+			v.Data = binary.LittleEndian.AppendUint32(grow(v.Data, 4+len(b)), uint32(len(b)))
 			v.Offs, v.Data = append(v.Offs, uint32(len(v.Data))), append(v.Data, b...)
 		}
 	}
