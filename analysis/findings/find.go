@@ -180,7 +180,8 @@ const (
 	LackEstimated LackKind = "estimated"
 	// LackTruncated is for a list that a limit has shortened, or that comes from a sample.
 	LackTruncated LackKind = "truncated"
-	// LackRoles is for spans that an earlier release has counted, whose probes, waits and repeats may count as requests.
+	// LackRoles is for spans that an earlier release has counted, whose probes, waits and repeats may count as requests,
+	// and for sidecars that an environment leaves out.
 	LackRoles LackKind = "roles"
 
 	// LackScreened is for the screening that a large fleet always gets.

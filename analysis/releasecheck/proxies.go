@@ -41,8 +41,8 @@ func versionsOfRevisions(series []rollups.Series) map[string]string {
 	return versions
 }
 
-// placeProxies adds the proxies without an environment to the place, if the application runs nowhere else. Otherwise
-// it sets c.unplaced. The series are those of all environments.
+// placeProxies adds the proxies without an environment to the place, if it is the home of the application and of the
+// version. Otherwise it sets c.unplaced. The series are those of all environments.
 func (c *check) placeProxies(series []rollups.Series) {
 	c.unplaced = nil
 	p := c.place
@@ -50,12 +50,23 @@ func (c *check) placeProxies(series []rollups.Series) {
 		return
 	}
 	application := where(series, isOfApplication)
-	isElsewhere := func(s rollups.Series) bool { return !slices.Contains(p.environments, s.Environment) }
-	if len(application) > 0 && !slices.ContainsFunc(application, isElsewhere) {
+	version := preferring(application, func(s rollups.Series) bool { return isNamed(versionOf(&s), c.Version) })
+	if p.isHomeOf(application) && p.isHomeOf(version) {
 		p.environments = append(p.environments, "")
 		return
 	}
 	c.unplaced = where(where(series, isRequest), isServer)
+}
+
+func (p *place) isHomeOf(series []rollups.Series) bool {
+	spread := traffic.Spread{}
+	for _, s := range series {
+		if slices.Contains(p.environments, s.Environment) {
+			s.Environment = p.environments[0]
+		}
+		spread[s.Environment] += s.Total().Calls
+	}
+	return spread.IsHome(p.environments[0])
 }
 
 func (p period) sampleOf(series []rollups.Series) (sum traffic.Sample) {

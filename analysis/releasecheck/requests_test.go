@@ -121,6 +121,8 @@ func TestLikeWithLike(t *testing.T) {
 		want, says             string
 		// earlier has the flows of the ten minutes before.
 		earlier []flow
+		// once has the flows of one minute.
+		once []flow
 		// counted is the number of spans a minute to which the first reason leads.
 		counted int
 	}{
@@ -162,6 +164,8 @@ func TestLikeWithLike(t *testing.T) {
 
 		"sidecars without the environment": {environment: new("live"), want: "fail of errors", counted: 9,
 			flows: []flow{of("1", 30, proxy("1"), live), of("2", 30, proxy("2"), live), of("2", 9, reply("2"))}},
+		"a stray span": {environment: new("live"), want: "fail of errors", counted: 9, once: []flow{of("2", 1, trial)},
+			flows: []flow{of("1", 30, proxy("1"), live), of("2", 30, proxy("2"), live), of("2", 9, reply("2"))}},
 		"it is down in one of two environments": {environment: new("live"), want: "unknown of data", says: "no environment",
 			flows: []flow{of("1", 30, proxy("1"), live), of("2", 30, proxy("2"), live), of("2", 9, proxy("2"), trial), of("2", 9, reply("2"))}},
 		"failures in another environment": {environment: new("live"), want: "pass",
@@ -198,6 +202,9 @@ func TestLikeWithLike(t *testing.T) {
 			s := newSite(t)
 			for _, f := range c.earlier {
 				s.add(0, 10, f)
+			}
+			for _, f := range c.once {
+				s.add(15, 16, f)
 			}
 			for _, f := range c.flows {
 				s.add(10, 20, f)

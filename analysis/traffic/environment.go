@@ -1,7 +1,9 @@
 package traffic
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"maps"
 	"regexp"
 	"slices"
@@ -19,10 +21,12 @@ type Environment struct {
 	Name string
 	// Sidecars has the sorted service names of the latter.
 	Sidecars []string
+	// leftOut has the sorted names of the other sidecars without an environment whose applications run in this one.
+	leftOut []string
 }
 
-// Environment finds the sidecars of an environment. One belongs to it if its application runs nowhere else, and has no
-// second sidecar without an environment. The source of the reader must cover all environments.
+// Environment finds the sidecars of an environment. One belongs to it if, apart from strays, its application runs nowhere
+// else and has no second sidecar without an environment. The source of the reader must cover all environments.
 func (r *Reader) Environment(ctx context.Context, id tenant.ID, name string) (Environment, error) {
 	e := Environment{Name: name}
 	if name == "" || !r.rules.Derived.HasFacts() {
@@ -52,21 +56,36 @@ func (r *Reader) Environment(ctx context.Context, id tenant.ID, name string) (En
 		base, _, _ := splitMeshName(proxy)
 		return base
 	}
-	for _, sidecars := range groupBy(slices.Sorted(maps.Keys(namesIn(proxies))), applicationOf) {
-		if in := places[applicationOf(sidecars[0])]; len(sidecars) == 1 && len(in) == 1 && in[name] {
-			e.Sidecars = append(e.Sidecars, sidecars[0])
+	sidecars := Spreads{}
+	for _, s := range proxies {
+		sidecars.Add(applicationOf(s.Service), s.Service, s.Total().Calls)
+	}
+	for application, own := range sidecars {
+		in := places[application]
+		main, hasMain := own.Home()
+		if hasMain && in.IsHome(name) {
+			e.Sidecars = append(e.Sidecars, main)
+		} else if in[name] > 0 {
+			e.leftOut = slices.AppendSeq(e.leftOut, maps.Keys(own))
 		}
 	}
+	slices.Sort(e.Sidecars)
+	slices.Sort(e.leftOut)
 	return e, nil
 }
 
-// places has the environments of applications, by their names.
-type places map[string]map[string]bool
+// Caveat says that sidecars which may belong to e are left out. It is empty if there are none.
+func (e Environment) Caveat() string {
+	if len(e.leftOut) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("sidecars that name no environment and may serve several, such as %q, are left out, with the requests that only they have seen", e.leftOut[0])
+}
 
-// placesOfApplications says where the applications run that some proxies may belong to. One that is down has no spans,
+// placesOfApplications says where the applications run that some proxies may belong to. One that is down has only strays,
 // so it is where it was before.
-func (q *reading) placesOfApplications(proxies []rollups.Series) (places, error) {
-	found := places{}
+func (q *reading) placesOfApplications(proxies []rollups.Series) (Spreads, error) {
+	found := Spreads{}
 	const by = ByService | ByReason | rollups.ByEnvironment
 	if err := q.addPlaces(found, proxies, q.wholeRange(by)); err != nil || q.rules.Recall == 0 {
 		return found, err
@@ -78,14 +97,15 @@ func (q *reading) placesOfApplications(proxies []rollups.Series) (places, error)
 			total.Add(&s.Points[0])
 		}
 		base, _, _ := splitMeshName(proxy[0].Service)
-		if found[base] == nil && found[proxy[0].Service] == nil && total.Errors > total.Calls/2 {
+		spans := cmp.Or(found[proxy[0].Service].total(), found[base].total())
+		if areStrays(spans, total.Calls) && total.Errors > total.Calls/2 {
 			down = append(down, proxy[0])
 		}
 	}
 	return found, q.addPlaces(found, down, q.earlierRange(by))
 }
 
-func (q *reading) addPlaces(to places, proxies []rollups.Series, req *rollups.Request) error {
+func (q *reading) addPlaces(to Spreads, proxies []rollups.Series, req *rollups.Request) error {
 	if len(proxies) == 0 {
 		return nil
 	}
@@ -104,10 +124,7 @@ func (q *reading) addPlaces(to places, proxies []rollups.Series, req *rollups.Re
 		if mayBeProxy || s.Environment == derived.UnknownEnvironment {
 			continue
 		}
-		if to[s.Service] == nil {
-			to[s.Service] = map[string]bool{}
-		}
-		to[s.Service][s.Environment] = true
+		to.Add(s.Service, s.Environment, s.Total().Calls)
 	}
 	return nil
 }

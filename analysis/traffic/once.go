@@ -28,7 +28,7 @@ func countOnce(service []*part, attributes []storage.Field) []*part {
 		return service
 	}
 	markRejected(service, attributes)
-	shareEnvironment(service)
+	shareEnvironment(service, attributes)
 	placeOf, atProxy := useRevisions(service, attributes)
 	resourceOf := func(p *part) string { return resourceValues(p, attributes) }
 	return eachGroup(service, placeOf, func(place []*part) []*part {
@@ -158,15 +158,24 @@ func resourceValues(p *part, attributes []storage.Field) string {
 	return rollups.JoinAttributes(values...)
 }
 
-// shareEnvironment gives proxies that name no environment that of their application, if it has only one.
-func shareEnvironment(service []*part) {
-	application := selectParts(service, func(p *part) bool { return !p.Facts.Has(derived.Proxy) })
-	if len(groupBy(application, func(p *part) string { return p.Environment })) != 1 {
+// shareEnvironment gives proxies that name no environment the home of their application. With attributes it allows no
+// strays, which may be all spans of one version.
+func shareEnvironment(service []*part, attributes []storage.Field) {
+	application := Spread{}
+	for _, p := range selectParts(service, func(p *part) bool { return !p.Facts.Has(derived.Proxy) }) {
+		var spans float64
+		for i := range p.Points { // Total would also add up the histograms
+			spans += p.Points[i].Calls
+		}
+		application[p.Environment] += spans
+	}
+	home, ok := application.Home()
+	if !ok || len(application) > 1 && len(attributes) > 0 {
 		return
 	}
 	for _, p := range service {
-		if p.Environment == "" {
-			p.Environment = application[0].Environment
+		if p.Environment == "" && p.Facts.Has(derived.Proxy) {
+			p.Environment = home
 		}
 	}
 }

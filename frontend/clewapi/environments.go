@@ -248,7 +248,22 @@ func (a *api) inEnvironment(e endpoint) func(*http.Request, tenant.ID) (any, err
 			return nil, err
 		}
 		ctx = a.fe.WithSidecars(ctx, a.q, t, r.URL.Query(), a.now())
-		return e(a, r.WithContext(ctx), t)
+		value, err := e(a, r.WithContext(ctx), t)
+		if out, ok := value.(answerer); ok && err == nil {
+			out.base().noteSidecars(ctx)
+		}
+		return value, err
+	}
+}
+
+// noteSidecars makes an answer that depends on roles say that its environment leaves out sidecars.
+func (a *answer) noteSidecars(ctx context.Context) {
+	if _, selected := frontend.EnvironmentOf(ctx); !selected || a.reader == nil {
+		return
+	}
+	e, _ := frontend.SelectedSpans(ctx) // the queries of the answer have had the same error
+	if caveat := e.Caveat(); caveat != "" {
+		a.Lacks.Add(findings.Lack{Kind: findings.LackRoles, Text: caveat})
 	}
 }
 

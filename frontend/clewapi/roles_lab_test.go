@@ -39,6 +39,8 @@ type rolesLab struct {
 	// params are added to every request, as in askRoles.
 	params []string
 	lastID uint64
+	// lacks is a part of what answers must say that they lack, except those to TraceQL. If it is empty, all must be complete.
+	lacks string
 }
 
 func newRolesLab(t *testing.T) *rolesLab {
@@ -117,7 +119,12 @@ func askRoles[A any](l *rolesLab, route string, params ...string) (got A) {
 		v.Set(pair[0], pair[1])
 	}
 	w := ft.Get(l.api, "/api/clew/"+route+"?"+v.Encode(), l.headers...)
-	if err := json.Unmarshal(w.Body.Bytes(), &got); err != nil || w.Code != http.StatusOK || strings.Contains(w.Body.String(), `"incomplete"`) {
+	body := w.Body.String()
+	lacksAsExpected := !strings.Contains(body, `"incomplete"`)
+	if l.lacks != "" && !v.Has("q") {
+		lacksAsExpected = strings.Contains(body, l.lacks)
+	}
+	if err := json.Unmarshal(w.Body.Bytes(), &got); err != nil || w.Code != http.StatusOK || !lacksAsExpected {
 		l.Fatalf("%s %v: %d %.500s: %v", route, params, w.Code, w.Body, err)
 	}
 	return got

@@ -176,7 +176,9 @@ func TestEnvironmentHasItsSidecars(t *testing.T) {
 	}
 	l.Push("shop", true)
 	l.params = []string{"environment", "staging"}
+	l.lacks = `ratings.shop\", are left out`
 	l.want("staging", l.services(), "[ratings 5/0]")
+	l.lacks = ""
 	l.params = []string{"environment", "prod"}
 	l.want("services", l.services(), "[reviews 20/10 web 20/10]")
 	l.want("edges", l.edges(), "[user>web 20/10 web>reviews 20/10]")
@@ -194,6 +196,27 @@ func TestEnvironmentHasItsSidecars(t *testing.T) {
 	l.want("long after the last span of reviews", l.services(), "[reviews 10/10 web 10/10]")
 	l.headers = append(l.headers, tenant.NamespacesHeader, "bank")
 	l.want("a restricted user", l.services(), "[]")
+}
+
+// reviews is down in the second half, when it has one span elsewhere.
+func TestStraySpanDetachesNoSidecar(t *testing.T) {
+	for elsewhere, resource := range map[string]spans.Attributes{"dev": {"deployment.environment.name": "dev"}, "<none>": nil} {
+		l := newRolesLab(t)
+		application := served("reviews", "/list")
+		application.Resource = spans.Attributes{"deployment.environment.name": "prod"}
+		for i := range 30 {
+			l.chain(i, false, sidecar("reviews", serverKind, "v1"), application)
+			l.chain(500+i, true, sidecar("reviews", serverKind, "v1"))
+		}
+		application.Resource = resource
+		l.chain(510, false, application)
+		l.Push("shop", true)
+		l.want("environments", askRoles[environmentsAnswer](l, "environments").Environments, "[{prod 90} {"+elsewhere+" 1}]")
+		l.params = []string{"environment", "prod"}
+		l.want("services", l.services(), "[reviews 60/30]")
+		l.params = append(l.params, "start", fmt.Sprint(comparedStart.Unix()+480))
+		l.want("when the stray is the only span", l.services(), "[reviews 30/30]")
+	}
 }
 
 func TestSidecarsGrantNothing(t *testing.T) {

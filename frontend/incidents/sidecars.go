@@ -34,7 +34,7 @@ type sidecars struct {
 func findSidecars(reader *traffic.Reader, operations []rollups.Series, spans *census) sidecars {
 	proxied := map[string]float64{}
 	served := map[string]float64{}
-	applications := map[string][]string{}
+	applications := traffic.Spreads{}
 	for i := range operations {
 		s := &operations[i]
 		var calls float64
@@ -45,29 +45,32 @@ func findSidecars(reader *traffic.Reader, operations []rollups.Series, spans *ce
 			proxied[s.Service] += calls
 		} else {
 			served[s.Service] += calls
-			applications[s.Service] = union(applications[s.Service], []string{s.Environment})
+			applications.Add(s.Service, s.Environment, s.Total().Calls)
 		}
 	}
 	found := sidecars{owners: map[string]string{}, adopted: map[string]string{}, unplaced: map[string]bool{}}
-	bareNames := map[string]int{}
-	for of := range spans.calls {
+	bareNames := traffic.Spreads{}
+	for of, calls := range spans.calls {
 		owner := reader.Name(traffic.Service{Name: of.service}).Name
 		if owner != of.service {
 			found.owners[of.service] = owner
 		}
 		if of.environment == "" {
 			found.bare = append(found.bare, of.service)
-			bareNames[owner]++
+			bareNames.Add(owner, of.service, calls.total())
 		}
 	}
 	slices.Sort(found.bare)
 	for owner, calls := range proxied {
-		switch in := applications[owner]; {
-		case bareNames[owner] == 0 || in == nil || slices.Contains(in, ""):
-		case bareNames[owner] > 1, len(in) > 1, calls > maxProxyExcess*served[owner] && !findings.IsNamedLikeProduction(in[0]):
+		in := applications[owner]
+		home, hasHome := in.Home()
+		_, hasOneName := bareNames[owner].Home()
+		switch {
+		case bareNames[owner] == nil, in == nil, home == "" && in[""] > 0:
+		case !hasOneName, !hasHome, calls > maxProxyExcess*served[owner] && !findings.IsNamedLikeProduction(home):
 			found.unplaced[owner] = true
 		default:
-			found.adopted[owner] = in[0]
+			found.adopted[owner] = home
 		}
 	}
 	return found
