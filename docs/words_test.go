@@ -26,13 +26,13 @@ var synonyms = map[string]string{
 }
 
 // notSynonym matches link targets, the headings of configuration sections, lists of label values, and SLO spelled out.
-var notSynonym = regexp.MustCompile(`\]\([^)]*\)|^### [a-z_]+$|by limit: .*|service level objective`)
+var notSynonym = regexp.MustCompile(`\]\([^)]*\)|^#+ [a-z_.]+$|by limit: .*|service level objective`)
 
 // TestOneWordForEachThing checks the prose for users. Released names belong in code spans, which are not checked.
 func TestOneWordForEachThing(t *testing.T) {
 	for _, p := range pages(t) {
 		forUsers := p.inManual() || p.name == "README.md" || p.name == "ARCHITECTURE.md"
-		if !forUsers || p.name == "docs/configuration.md" {
+		if !forUsers {
 			continue
 		}
 		p.prose(func(no int, text string) {

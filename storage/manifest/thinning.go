@@ -30,7 +30,7 @@ func (t Thin) Apply(s *State) (*State, error) {
 	if !t.done(s) {
 		isNew := func(e *Entry) bool { return e.RollupsOnly() && t.OnlyAfter.Block(e.ID) == nil }
 		if s.LastTombstone != t.LastTombstone || !s.HasAll(t.Needs) || t.OnlyAfter != nil && slices.ContainsFunc(s.Blocks, isNew) {
-			return nil, fmt.Errorf("thinning %s: %w", t.Job, ErrChanged)
+			return nil, fmt.Errorf("downsampling %s: %w", t.Job, ErrChanged)
 		}
 	}
 	return t.Replace.Apply(s)

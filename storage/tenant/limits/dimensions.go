@@ -41,7 +41,7 @@ type Metrics struct {
 	// or 1/20. It is for samplers that record no weight, as the SDKs' ratio sampler. "*" stands for all
 	// other services. A threshold and WeightAttribute take precedence. A change also applies to stored spans.
 	SamplingRatios map[string]string `yaml:"sampling_ratios"`
-	// Weighted makes PromQL series, objectives, recording rules and remote write count each sampled span
+	// Weighted makes PromQL series, SLOs, recording rules and remote write count each sampled span
 	// for the number of spans that it stands for. Otherwise they count stored spans.
 	Weighted bool `yaml:"weighted"`
 	// EnvironmentAttribute is the resource attribute that names a span's environment, such as

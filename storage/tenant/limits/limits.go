@@ -23,7 +23,7 @@ type Limits struct {
 	Metrics Metrics `yaml:"metrics"`
 	// Links are links from the web app to other tools.
 	Links Links `yaml:"links"`
-	// Findings says whether findings are kept, and whether they notify.
+	// Findings says whether incidents are kept, and whether they notify.
 	Findings Findings `yaml:"findings"`
 	// Logs says which log records are kept.
 	Logs Logs `yaml:"logs"`
@@ -118,7 +118,7 @@ type Config struct {
 	Metrics Metrics `yaml:"metrics"`
 	// Links are links from the web app to other tools.
 	Links Links `yaml:"links"`
-	// Findings says whether findings are kept, and whether they notify.
+	// Findings says whether incidents are kept, and whether they notify.
 	Findings Findings `yaml:"findings"`
 	// Logs says which log records are kept.
 	Logs Logs `yaml:"logs"`

@@ -234,7 +234,7 @@ func (s *Source) readFile() (changed bool, err error) {
 	}
 	file := s.file.Load()
 	if len(file.doubts) > 0 {
-		s.opts.Logger.Warn("some limits are probably slips, and are not used as they are written", "err", errors.Join(file.doubts...))
+		s.opts.Logger.Warn("some limits are likely mistakes, and are not used as they are written", "err", errors.Join(file.doubts...))
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

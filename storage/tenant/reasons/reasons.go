@@ -41,10 +41,10 @@ var (
 	InFlightBytes   = pushes.add("in_flight_bytes", "the requests in flight exceed the distributor's memory budget, or the disk is slow", "send smaller batches or fewer at once, or raise `distributor.max_in_flight_bytes`; check the fsync times at `/status/log`")
 	RateBytes       = pushes.add("rate_bytes", "the tenant sends more than `limits.ingest.rate_bytes`", "send less, or raise the limit; see `/status/tenants`")
 	TenantLiveBytes = pushes.add("tenant_live_bytes", "the tenant's spans that are not yet in a block exceed `limits.ingest.max_live_bytes`", "send less, or raise the limit; see `/status/tenants`")
-	LiveBytes       = pushes.add("live_bytes", "spans arrive faster than blocks are built, block building fails, or slow queries still hold flushed spans in memory (`clew_ingester_retained_bytes`)", "look for `block cannot be built` in the log; raise `ingester.max_live_bytes`")
+	LiveBytes       = pushes.add("live_bytes", "spans arrive faster than blocks are built, block building fails, or slow queries still hold flushed spans in memory (`clew_ingester_retained_bytes`)", "look for `block cannot be built` in Clew's log; raise `ingester.max_live_bytes`")
 	LogBytes        = pushes.add("log_bytes", "the WAL has reached its size limit and is being flushed into blocks", "wait; if it recurs, raise `ingester.log.max_bytes`")
 	LogSegments     = pushes.add("log_segments", "the WAL has reached its maximum number of segments", "wait: the WAL shrinks as blocks are stored")
-	TenantLogBytes  = pushes.add("tenant_log_bytes", "one tenant has too much unflushed data in the WAL", "look for errors with the tenant's name in the log, or raise `ingester.log.max_tenant_bytes`")
+	TenantLogBytes  = pushes.add("tenant_log_bytes", "one tenant has too much unflushed data in the WAL", "look for errors with the tenant's name in Clew's log, or raise `ingester.log.max_tenant_bytes`")
 	DiskFull        = pushes.add("disk_full", "the disk has less than `ingester.log.min_free_bytes` free", "free some space; pushes are accepted again within a second")
 	Quorum          = pushes.add("quorum", "too few ingesters acknowledged the spans in time; the message says what each one did", "start the missing ingesters; see `/status/ring`")
 	Owners          = pushes.add("owners", "the distributor's view of the ring is out of date, or the roster cannot be read", "wait; if it persists, compare `/status/ring` on the distributor and the ingester")
@@ -73,7 +73,7 @@ var (
 	MalformedScope      = spans.add("malformed_scope", "the instrumentation scope cannot be decoded", "fix the sender")
 	TooOld              = spans.add("too_old", "the span ended longer ago than `limits.ingest.max_span_age`", "fix the sender's clock, or raise the limit")
 	TooFarAhead         = spans.add("too_far_ahead", "the span starts further in the future than `limits.ingest.max_span_ahead`", "fix the sender's clock, or raise the limit")
-	Quarantined         = spans.add("quarantined", "the spans triggered a bug in Clew; they are kept as received, and query answers say that they are missing", "report the error from the log")
+	Quarantined         = spans.add("quarantined", "the spans triggered a bug in Clew; they are kept as received, and query answers say that they are missing", "report the error from Clew's log")
 )
 
 var records = &Group{
@@ -113,8 +113,8 @@ var packets = &Group{
 var (
 	PacketQueueFull = packets.add("queue_full", "packets arrive faster than they can be stored", "send over OTLP, which retries")
 	PacketMalformed = packets.add("malformed", "the packet is not in the Jaeger format that this port expects", "fix the sender")
-	PacketRefused   = packets.add("refused", "the push was refused; the log says why", "see the reasons for pushes above")
-	PacketBug       = packets.add("bug", "the packet triggered a bug in Clew", "report the error from the log")
+	PacketRefused   = packets.add("refused", "the push was refused; Clew's log says why", "see the reasons for pushes above")
+	PacketBug       = packets.add("bug", "the packet triggered a bug in Clew", "report the error from Clew's log")
 )
 
 var forwarded = &Group{
