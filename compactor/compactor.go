@@ -1,14 +1,14 @@
 // Package compactor schedules the jobs that maintain a store. cmd/clew runs one Compactor in each process that has
 // the compactor role. When several share a store, each owns some of the tenants. Each job is a package:
 //
-//	merge          merges blocks, as package plan decides
-//	thin           removes the traces whose retention rule has ended, by the rules that package policy keeps
-//	expire         removes the blocks whose retention has ended
-//	sweep          deletes the objects of removed blocks, and what crashes left behind
-//	purge          removes the bytes of deleted data
-//	index/traces   indexes which blocks contain which traces
-//	index/compare  indexes the spans that are in two blocks
-//	index/deltas   precomputes the cross-block edges of the service graph
+//	merge            merges blocks, as package plan decides
+//	thin             removes the traces whose retention rule has ended, by the rules that package policy keeps
+//	expire           removes the blocks whose retention has ended
+//	sweep            deletes the objects of removed blocks, and what crashes left behind
+//	purge            removes the bytes of deleted data
+//	index/traces     indexes which blocks contain which traces
+//	index/compare    indexes the spans that are in two blocks
+//	index/summaries  keeps the edge deltas of the service graph, and the summaries of blocks and of days
 //
 // Package job has what they share, and package rewrite is their only way to replace blocks. lanes.go says when each
 // job runs, and next.go which block is rewritten next. The manifest (storage/manifest) is authoritative: the
@@ -24,7 +24,6 @@ import (
 
 	"github.com/clewtrace/clew/compactor/expire"
 	"github.com/clewtrace/clew/compactor/index/compare"
-	"github.com/clewtrace/clew/compactor/index/deltas"
 	"github.com/clewtrace/clew/compactor/index/summaries"
 	"github.com/clewtrace/clew/compactor/index/traces"
 	"github.com/clewtrace/clew/compactor/job"
@@ -80,8 +79,7 @@ type tenantJobs struct {
 	expirer    *expire.Expirer
 	traces     *traces.Index
 	duplicates *compare.Index
-	deltas     *deltas.Index
-	summaries  *summaries.Index
+	summaries  *summaries.Keeper
 	checker    *purge.Checker
 	purger     *purge.Purger
 
@@ -140,10 +138,9 @@ func (c *Compactor) tenant(id tenant.ID) *tenantJobs {
 	t.sweeper = sweep.New(t.policy)
 	t.expirer = expire.New(t.policy, t.sweeper)
 	t.duplicates = compare.New(t.traces)
-	t.deltas = deltas.New(t.policy, t.traces)
-	t.summaries = summaries.New(t.Tenant)
+	t.summaries = summaries.New(t.policy, t.traces)
 	t.checker = purge.NewChecker(t.rewriter, t.policy)
-	t.purger = purge.New(purge.Jobs{Checker: t.checker, Sweeper: t.sweeper, Traces: t.traces, Duplicates: t.duplicates, Deltas: t.deltas,
+	t.purger = purge.New(purge.Jobs{Checker: t.checker, Sweeper: t.sweeper, Traces: t.traces, Duplicates: t.duplicates, Summaries: t.summaries,
 		WakeMerges: c.lanes.merge.wake})
 	c.tenants[id] = t
 	return t

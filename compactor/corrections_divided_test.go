@@ -13,6 +13,7 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
+	"github.com/clewtrace/clew/compactor/index/summaries"
 	"github.com/clewtrace/clew/compactor/job"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/querier"
@@ -61,7 +62,7 @@ func (l *deltasLab) restart() {
 	l.c.env.Purge = &PurgeOptions{Places: new(deletion.Places), Unreachable: func(tenant.ID) []string { return nil },
 		Ask: func(context.Context, deletion.Step, tenant.ID, []*deletion.Record) []string { return nil }}
 	l.c.env.Correct = func(ctx context.Context, blocks *blocklist.List, budget *memory.Budget, id tenant.ID, notes corrections.Sink) (bool, error) {
-		if _, isCheck := notes.(*corrections.DayCheck); !isCheck {
+		if !notes.Kind().IsDay() {
 			l.mu.Lock()
 			l.visits = append(l.visits, notes.Blocks())
 			l.mu.Unlock()
@@ -276,7 +277,7 @@ func TestDeletionPurgesDays(t *testing.T) {
 
 // withSummarizedDay runs a test for a small and for a large tenant, each with the summaries of a day of eight blocks.
 // No visit for paused traces is near.
-func withSummarizedDay(t *testing.T, test func(l *deltasLab, summaries []corrections.Name)) {
+func withSummarizedDay(t *testing.T, test func(l *deltasLab, days []corrections.Name)) {
 	for name, large := range map[string]bool{"small": false, "large": true} {
 		t.Run(name, func(t *testing.T) {
 			testwait.Bubble(t, func(t *testing.T) {
@@ -356,7 +357,7 @@ func (l *deltasLab) breakDayCheck() {
 func TestPurgeErasesUncheckedDays(t *testing.T) {
 	withSummarizedDay(t, func(l *deltasLab, before []corrections.Name) {
 		l.breakDayCheck()
-		err := l.c.tenant(thinned).deltas.Delete(l.t.Context(), func(corrections.Name) bool { return false })
+		err := l.c.tenant(thinned).summaries.Prune(l.t.Context(), summaries.Change{Loss: summaries.Expired})
 		if err != nil || l.daysLeft(before) > 0 {
 			l.t.Fatalf("%v are left: %v", l.days(), err)
 		}
@@ -372,7 +373,7 @@ func TestExpiryErasesUncheckedDays(t *testing.T) {
 		l.expireOldest()
 		runs := len(l.visits)
 		time.Sleep(time.Hour)
-		err := l.c.tenant(thinned).deltas.Update(l.t.Context())
+		err := l.c.tenant(thinned).summaries.UpdateTenant(l.t.Context())
 		if l.daysLeft(before) > 0 || len(l.visits) == runs {
 			l.t.Fatalf("%v are left after %d runs: %v", l.days(), len(l.visits)-runs, err)
 		}
@@ -465,7 +466,7 @@ func TestNoDeltasAcrossDeletion(t *testing.T) {
 		err := l.commit(id, manifest.AddTombstone{ID: job.NewID(l.now), Traces: []trace.ID{{1}}})
 		return false, errors.Join(err, notes.Put(ctx, corrections.Name{Block: b, Kind: corrections.Links}, []byte("counts")))
 	}
-	if more, err := c.tenant("a").deltas.VisitGroup(t.Context(), []ulid.ULID{b}); !more || err != nil || len(l.keys(corrections.Prefix("a"))) > 0 {
+	if more, err := c.tenant("a").summaries.VisitGroup(t.Context(), []ulid.ULID{b}); !more || err != nil || len(l.keys(corrections.Prefix("a"))) > 0 {
 		t.Errorf("to be repeated: %v, %v; stored are %v", more, err, l.keys(corrections.Prefix("a")))
 	}
 }
@@ -520,7 +521,7 @@ func BenchmarkDeltas(b *testing.B) {
 			reads, began, spans := &rangeCounter{Store: l.store}, blocktest.CPUSeconds(b), float64(s.Block(later).Rows())
 			start := time.Now()
 			c.env.Reads = reads
-			if _, e := c.tenant("a").deltas.VisitGroup(ctx, []ulid.ULID{later}); errors.Join(err, e) != nil {
+			if _, e := c.tenant("a").summaries.VisitGroup(ctx, []ulid.ULID{later}); errors.Join(err, e) != nil {
 				b.Fatal(err, e)
 			}
 			b.ReportMetric((blocktest.CPUSeconds(b)-began)*1e9/spans, visit+"-ns/span")

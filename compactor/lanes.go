@@ -59,13 +59,13 @@ func (c *Compactor) newLanes() (l lanes) {
 	l.compare = add(c.inSpareTime(duty{name: "updating the duplicate index", every: interval, tenants: c.inTurns()},
 		func(ctx context.Context, t *tenantJobs) error { return t.duplicates.Update(ctx) }))
 	l.deltas = add(c.inSpareTime(duty{name: "updating the cross-block edge deltas", every: interval, tenants: c.inTurns()},
-		deltasStep))
+		func(ctx context.Context, t *tenantJobs) error { return t.summaries.UpdateTenant(ctx) }))
 	l.summaries = add(c.inSpareTime(duty{name: "updating the summaries of blocks", every: interval, tenants: c.inTurns()},
-		summariesStep))
+		func(ctx context.Context, t *tenantJobs) error { return t.summaries.UpdateBlocks(ctx) }))
 	l.compareHours = add(duty{name: "updating the hourly duplicate indexes", every: interval, tenants: c.segmented,
 		step: func(ctx context.Context, t *tenantJobs) (bool, error) { return t.duplicates.UpdateNextHour(ctx) }})
 	l.groups = add(duty{name: "updating the edge deltas of groups of blocks", every: interval, tenants: c.segmented,
-		step: groupsStep})
+		step: func(ctx context.Context, t *tenantJobs) (bool, error) { return false, t.summaries.UpdateGroups(ctx) }})
 	return l
 }
 
@@ -91,27 +91,6 @@ func sweepStep(ctx context.Context, t *tenantJobs) (bool, error) {
 		return false, nil
 	}
 	return false, t.sweeper.Sweep(ctx)
-}
-
-func deltasStep(ctx context.Context, t *tenantJobs) error {
-	if t.ID.IsLogs() { // log records have no service graph
-		return nil
-	}
-	return t.deltas.Update(ctx)
-}
-
-func summariesStep(ctx context.Context, t *tenantJobs) error {
-	if t.ID.IsLogs() {
-		return nil
-	}
-	return t.summaries.Update(ctx)
-}
-
-func groupsStep(ctx context.Context, t *tenantJobs) (bool, error) {
-	if t.ID.IsLogs() {
-		return false, nil
-	}
-	return false, t.deltas.UpdateGroups(ctx)
 }
 
 func traceIndexStep(ctx context.Context, t *tenantJobs) (bool, error) {

@@ -10,5 +10,5 @@ const (
 
 	orphanAge, removedRetention, tombstoneGrace = 6 * time.Hour, day, 7 * day
 	groupsInterval, correctAgain                = 10 * time.Minute, time.Hour
-	stalledAfter, correctPatience               = 30 * time.Minute, 10 * time.Minute
+	stalledAfter                                = 30 * time.Minute
 )

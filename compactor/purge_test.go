@@ -365,7 +365,7 @@ func TestPurgeOfDamagedBlock(t *testing.T) {
 }
 
 // TestPurgeRebuildsIndexes checks that no object remains that was derived from the block with the trace, and that
-// queries lose no index.
+// queries lose no index but the edge deltas, until the next pass.
 func TestPurgeRebuildsIndexes(t *testing.T) {
 	l := newPurgeLab(t)
 	ctx, old := t.Context(), l.blocks("a")[2].ID
@@ -403,6 +403,10 @@ func TestPurgeRebuildsIndexes(t *testing.T) {
 	}
 	l.delete(true)
 	l.must(l.run(2 * time.Minute))
+	if left, outdated := derived(); len(left) != 3 || len(outdated) > 0 {
+		t.Errorf("the purge leaves %v, of which %v name the old block", left, outdated)
+	}
+	l.must(l.c.correctAll(ctx))
 	after, outdated := derived()
 	pages := slices.IndexFunc(before, func(key string) bool { return strings.HasPrefix(key, traceindex.Prefix("a")+"0") })
 	if l.receipt().State != deletion.Finished || len(after) != 4 || len(outdated) > 0 || slices.Contains(after, before[pages]) {

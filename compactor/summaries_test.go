@@ -233,8 +233,9 @@ func TestSummariesSkipFinishedHours(t *testing.T) {
 	c, computed := l.compactor(DefaultConfig()), 0
 	c.env.Summarize = func(ctx context.Context, _ *blocklist.List, _ *memory.Budget, _ tenant.ID, notes corrections.Sink) error {
 		n := corrections.Name{Block: notes.Blocks()[0], Kind: "own-test1"}
-		if !notes.Wants(nil, n) {
-			return nil
+		s, err := c.tenant("a").Manifest(ctx)
+		if err != nil || !notes.Wants(s.Block(n.Block), n) {
+			return err
 		}
 		computed++
 		return notes.Put(ctx, n, nil)
@@ -242,7 +243,7 @@ func TestSummariesSkipFinishedHours(t *testing.T) {
 	update := func() (allocated uint64) {
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
-		if err := c.tenant("a").summaries.Update(t.Context()); err != nil {
+		if err := c.tenant("a").summaries.UpdateBlocks(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		runtime.ReadMemStats(&after)

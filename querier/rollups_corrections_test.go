@@ -30,6 +30,8 @@ type notes map[corrections.Name][]byte
 
 func (n notes) Blocks() []ulid.ULID { return nil }
 
+func (n notes) Kind() corrections.Kind { return "" }
+
 func (n notes) Wants(_ *manifest.Entry, name corrections.Name) bool {
 	_, has := n[name]
 	return !has

@@ -8,9 +8,9 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
+	"github.com/clewtrace/clew/compactor/index/summaries"
 	"github.com/clewtrace/clew/compactor/sweep"
 	"github.com/clewtrace/clew/internal/failpoint"
-	"github.com/clewtrace/clew/storage/crossblock/corrections"
 	"github.com/clewtrace/clew/storage/deletion"
 	"github.com/clewtrace/clew/storage/manifest"
 )
@@ -42,14 +42,13 @@ func (r *round) eraseIndexPages(ctx context.Context) error {
 	return nil
 }
 
-// eraseSummaries deletes the summaries of the blocks that are gone, which have texts and IDs of their spans, and
-// those of days that count such a block. It may have expired before the deletion, which then rewrites nothing. The
-// grace period has let a compactor that was storing one finish.
+// eraseSummaries prunes the stored summaries after the grace period, which has let a compactor that was storing one
+// finish. It does so even if nothing was rewritten, because the block with the data may have expired before.
 func (r *round) eraseSummaries(ctx context.Context) error {
 	if r.leftovers.summariesErased {
 		return nil
 	}
-	err := r.pg.Deltas.Delete(ctx, func(corrections.Name) bool { return false })
+	err := r.pg.Summaries.Prune(ctx, summaries.Change{Loss: summaries.Expired})
 	r.leftovers.summariesErased = err == nil
 	return err
 }

@@ -3,16 +3,13 @@ package purge
 import (
 	"context"
 	"errors"
-	"fmt"
 	"strings"
-	"time"
 
 	"github.com/oklog/ulid/v2"
 
-	"github.com/clewtrace/clew/compactor/index/deltas"
+	"github.com/clewtrace/clew/compactor/index/summaries"
 	"github.com/clewtrace/clew/compactor/job"
 	"github.com/clewtrace/clew/storage/backend"
-	"github.com/clewtrace/clew/storage/crossblock/corrections"
 	"github.com/clewtrace/clew/storage/crossblock/duplicates"
 	"github.com/clewtrace/clew/storage/crossblock/segments"
 	"github.com/clewtrace/clew/storage/crossblock/traceindex"
@@ -20,23 +17,16 @@ import (
 	"github.com/clewtrace/clew/storage/manifest"
 )
 
-// correctPatience is how long a round retries edge deltas that it cannot compute. The old ones count the deleted
-// spans, so they cannot stay for ever.
-const correctPatience = 10 * time.Minute
-
 // leftovers are the objects that may hold the data once the blocks are rewritten.
 type leftovers struct {
 	// blocks have objects, but are not live. Queries or their writers get the grace period to finish.
 	blocks map[ulid.ULID]bool
-	// indexPages are objects of the trace index, and corrections are edge deltas, both of earlier blocks.
-	indexPages  []string
-	corrections map[corrections.Name]bool
+	// indexPages are objects of the trace index of earlier blocks.
+	indexPages []string
 
-	indexBuilt, compared bool
-	summariesErased      bool
-	corrected            *deltas.Recomputation
-	failingSince         time.Time       // when computing the edge deltas first failed
-	cleanQuarantine      map[string]bool // keys
+	indexBuilt, compared             bool
+	summariesPruned, summariesErased bool
+	cleanQuarantine                  map[string]bool // keys
 }
 
 // findLeftovers lists the leftovers at the time when no block of a manifest holds the data any more.
@@ -61,76 +51,49 @@ func (r *round) findLeftovers(ctx context.Context, s *manifest.State) error {
 			}
 			return nil
 		})
-		if err == nil {
-			l.corrections, err = corrections.List(ctx, r.pg.Store, r.pg.ID)
-		}
 	} else {
 		l.compared = true
+		l.summariesPruned = true
 	}
 	r.leftovers = l
 	return err
 }
 
 // rebuildIndexes is the step Indexing. It brings the existing indexes up to date instead of deleting them, so
-// that queries read no more afterwards than before.
-func (r *round) rebuildIndexes(ctx context.Context) (done bool, err error) {
+// that queries read no more afterwards than before. Only the stored summaries are left to their next visit.
+func (r *round) rebuildIndexes(ctx context.Context) error {
 	pg, l := r.pg, &r.leftovers
 	s, err := pg.Manifests.Read(ctx, pg.ID, job.PurgeInterval)
 	if err == nil && !l.indexBuilt && len(l.indexPages) > 0 {
 		err = pg.Indexing.Try(ctx, func() error { return pg.Traces.Rebuild(ctx, s) })
 		l.indexBuilt = err == nil
 	}
-	if err != nil || l.compared && len(l.corrections) == 0 {
-		return err == nil, err
+	if err != nil || l.compared && l.summariesPruned {
+		return err
 	}
-	err = pg.Working.Try(ctx, func() error {
+	return pg.Working.Try(ctx, func() error {
 		if !l.compared {
 			if err := pg.Duplicates.Refresh(ctx, s); err != nil {
 				return err
 			}
 			l.compared = true
 		}
-		done, err = r.updateCorrections(ctx, s)
-		return err
+		return r.pruneSummaries(ctx, false) // after the indexes, which tell cheaply what is current
 	})
-	return done, err
 }
 
-// updateCorrections computes the edge deltas for a limited time. A complete run deletes the outdated ones. If
-// no run can complete, all earlier deltas are deleted.
-func (r *round) updateCorrections(ctx context.Context, s *manifest.State) (done bool, err error) {
-	l := &r.leftovers
-	if len(l.corrections) == 0 {
-		return true, nil
+// pruneSummaries deletes the stored summaries that may hold data of the rewritten blocks, once in a round.
+func (r *round) pruneSummaries(ctx context.Context, segmented bool) error {
+	if r.leftovers.summariesPruned {
+		return nil
 	}
-	if l.corrected == nil {
-		if l.corrected, err = r.pg.Deltas.Recompute(ctx); err != nil {
-			return false, err
-		}
+	change := summaries.Change{Loss: summaries.Deleted, Segmented: segmented}
+	if r.any(func(d *deletion.Record) bool { return d.Attribute != "" }) {
+		change.Loss = summaries.Redacted
 	}
-	more, err := l.corrected.Continue(ctx, s)
-	if err != nil {
-		err = r.giveUpCorrections(ctx, err)
-	}
-	if more || err != nil {
-		return false, err
-	}
-	err = l.corrected.Finish(ctx, l.corrections)
-	return err == nil, err
-}
-
-// giveUpCorrections returns the error of computing the edge deltas, until they have failed for correctPatience.
-// Then it reports in the log and the receipts that the old ones go without a replacement.
-func (r *round) giveUpCorrections(ctx context.Context, cause error) error {
-	l := &r.leftovers
-	if l.failingSince.IsZero() {
-		l.failingSince = r.pg.Now()
-	}
-	if ctx.Err() != nil || r.pg.Now().Sub(l.failingSince) < correctPatience {
-		return fmt.Errorf("compute the edge deltas again: %w", cause)
-	}
-	r.pg.Logger.Warn("cannot compute the edge deltas after a deletion, so the old ones are deleted without a replacement", "tenant", r.pg.ID, "err", cause)
-	return r.note(ctx, "The edge deltas could not be computed again, and were deleted. The service graph is slower until the compactor has new ones.")
+	err := r.pg.Summaries.Prune(ctx, change)
+	r.leftovers.summariesPruned = err == nil
+	return err
 }
 
 // purgeSegments is the part of the step Indexing for a tenant with a segmented index. The hashes of the deleted
@@ -146,7 +109,7 @@ func (r *round) purgeSegments(ctx context.Context) (waitingFor []string, err err
 	}
 	x, err := segments.Read(ctx, pg.Store, pg.ID, pg.Traces.Segments())
 	if x != nil { // before the index, whose purge has the compactors compute them again
-		if err := r.purgeDeltas(ctx); err != nil {
+		if err := r.pruneSummaries(ctx, true); err != nil {
 			return nil, err
 		}
 	}
@@ -162,24 +125,4 @@ func (r *round) purgeSegments(ctx context.Context) (waitingFor []string, err err
 	}
 	r.segmentsPurged = err == nil
 	return nil, err
-}
-
-// purgeDeltas deletes the edge deltas that may contain deleted data. The compactors compute them again when the
-// trace index has been purged.
-//
-// Every block with a fragment of a deleted trace was rewritten, so summaries and the deltas of split traces and of
-// duplicates go with their blocks. But a span link may lead to a deleted trace from any block, and a redacted
-// attribute may be in only one fragment.
-func (r *round) purgeDeltas(ctx context.Context) error {
-	if len(r.leftovers.corrections) == 0 {
-		return nil
-	}
-	redacts := r.any(func(d *deletion.Record) bool { return d.Attribute != "" })
-	err := r.pg.Deltas.Delete(ctx, func(n corrections.Name) bool {
-		return !n.Kind.IsSummary() && n.Kind != corrections.Duplicates && (n.Kind != corrections.Split || redacts)
-	})
-	if err == nil {
-		r.leftovers.corrections = nil
-	}
-	return err
 }

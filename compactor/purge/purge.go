@@ -13,7 +13,7 @@ import (
 	"github.com/oklog/ulid/v2"
 
 	"github.com/clewtrace/clew/compactor/index/compare"
-	"github.com/clewtrace/clew/compactor/index/deltas"
+	"github.com/clewtrace/clew/compactor/index/summaries"
 	"github.com/clewtrace/clew/compactor/index/traces"
 	"github.com/clewtrace/clew/compactor/job"
 	"github.com/clewtrace/clew/compactor/sweep"
@@ -43,7 +43,7 @@ type Jobs struct {
 	Sweeper    *sweep.Sweeper
 	Traces     *traces.Index
 	Duplicates *compare.Index
-	Deltas     *deltas.Index
+	Summaries  *summaries.Keeper
 	// WakeMerges has the scheduler run the tenant's checks and rewrites soon.
 	WakeMerges func()
 }

@@ -105,7 +105,7 @@ func (r *round) attempt(ctx context.Context) (waitingFor []string, err error) {
 		if waitingFor, err = r.purgeSegments(ctx); err != nil || len(waitingFor) > 0 {
 			return waitingFor, err
 		}
-		if done, err := r.rebuildIndexes(ctx); !done {
+		if err := r.rebuildIndexes(ctx); err != nil {
 			return nil, err
 		}
 		failpoint.Reach("purge-indexed")

@@ -39,7 +39,9 @@ type allSummaries struct {
 	blocks []ulid.ULID
 }
 
-func (a *allSummaries) Blocks() []ulid.ULID                          { return a.blocks }
+func (a *allSummaries) Blocks() []ulid.ULID    { return a.blocks }
+func (a *allSummaries) Kind() corrections.Kind { return "" }
+
 func (a *allSummaries) Wants(*manifest.Entry, corrections.Name) bool { return true }
 
 func (a *allSummaries) Put(ctx context.Context, n corrections.Name, summary []byte) error {

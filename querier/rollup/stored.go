@@ -166,7 +166,7 @@ func blocksFor(s *view.Set, notes corrections.Sink) []int32 {
 // the other corrections.
 func Precompute(ctx context.Context, s *view.Set, notes corrections.Sink) (more bool, err error) {
 	blocks, traces := blocksFor(s, notes), 0
-	if _, onlyDays := notes.(*corrections.DayCheck); onlyDays {
+	if notes.Kind().IsDay() {
 		return false, storeDays(ctx, s, blocks, notes)
 	}
 	for _, i := range blocks {

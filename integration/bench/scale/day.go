@@ -209,6 +209,8 @@ type missingDeltas struct {
 
 func (m *missingDeltas) Blocks() []ulid.ULID { return m.blocks }
 
+func (m *missingDeltas) Kind() corrections.Kind { return "" }
+
 func (m *missingDeltas) Wants(e *manifest.Entry, n corrections.Name) bool {
 	due := corrections.Due
 	if n.Kind.IsSummary() {

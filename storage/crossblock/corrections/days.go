@@ -3,10 +3,7 @@ package corrections
 import (
 	"cmp"
 	"context"
-	"errors"
 	"time"
-
-	"github.com/oklog/ulid/v2"
 
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/manifest"
@@ -32,24 +29,6 @@ func CompareAnchors(a, b *manifest.Entry) int {
 	x, y := &a.Normal, &b.Normal
 	return cmp.Or(cmp.Compare(min(x.Rows, MinRows), min(y.Rows, MinRows)), cmp.Compare(x.MinStart, y.MinStart))
 }
-
-// DayCheck is a Sink that only learns the names of the current summaries of an anchor's day. That needs no index.
-type DayCheck struct {
-	Anchor  ulid.ULID
-	Current []Name
-}
-
-// Blocks implements Sink.
-func (c *DayCheck) Blocks() []ulid.ULID { return []ulid.ULID{c.Anchor} }
-
-// Wants implements Sink.
-func (c *DayCheck) Wants(_ *manifest.Entry, n Name) bool {
-	c.Current = append(c.Current, n)
-	return false
-}
-
-// Put implements Sink.
-func (c *DayCheck) Put(context.Context, Name, []byte) error { return errors.ErrUnsupported }
 
 // MaxDayBytes is the maximum size of the summary of a day. A store can read an object of this size whole.
 const MaxDayBytes = 60 << 20
