@@ -18,6 +18,8 @@ import (
 	"github.com/clewtrace/clew/storage/crossblock/corrections"
 	"github.com/clewtrace/clew/storage/deletion"
 	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/storagetest/spans"
+	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -170,4 +172,34 @@ func TestPurgeLeavesOnlyCurrentSummaries(t *testing.T) {
 			}
 		}
 	})
+}
+
+// TestRedactionPurgesDeltasOfSplitTraces checks that the keeper learns from the purge of a large tenant what the
+// blocks have lost. Only a redaction can leave data in these deltas of a block that is not rewritten.
+func TestRedactionPurgesDeltasOfSplitTraces(t *testing.T) {
+	for _, attribute := range []string{"", "span.peer.service"} {
+		testwait.Bubble(t, func(t *testing.T) {
+			ctx := t.Context()
+			l := newDeltasLab(t)
+			l.makeLarge()
+			l.restart()
+			l.calls(0, 3)
+			batch := spans.New()
+			batch.Add(spans.Span{Trace: numbered(77), ID: spans.ID(1), Service: "cart", Start: time.Now(), Attributes: spans.Attributes{"peer.service": "secret"}})
+			l.push(batch.OTLP())
+			l.hours(5 * time.Hour)
+			p := &purgeLab{lab: l.lab}
+			name := corrections.Name{Block: l.blocks(thinned)[0].ID, Kind: corrections.Split}
+			p.must(corrections.Put(ctx, l.store, thinned, name, []byte("counts")))
+			l.now = time.Now()
+			p.deleteWith(deletion.ByIDs, true, manifest.AddTombstone{ID: job.NewID(time.Now()), Traces: []trace.ID{numbered(77)}, Attribute: attribute})
+			for n := 0; n < 30 && p.receipt().State != deletion.Finished; n++ {
+				time.Sleep(5 * time.Minute)
+				p.must(errors.Join(l.work(), l.c.purgeAll(ctx)))
+			}
+			if r := p.receipt(); r.State != deletion.Finished || r.Purge.Blocks != 1 || l.stored()[name] != (attribute == "") {
+				t.Errorf("%q: %s with %+v; the deltas are stored: %t", attribute, r.State, r.Purge, l.stored()[name])
+			}
+		})
+	}
 }

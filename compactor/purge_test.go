@@ -102,7 +102,7 @@ func (l *purgeLab) delete(now bool) {
 
 func (l *purgeLab) deleteWith(kind deletion.Kind, now bool, add manifest.AddTombstone) {
 	l.id = add.ID
-	l.must(deletion.Create(l.t.Context(), l.store, &deletion.Record{ID: l.id, Tenant: "a", Kind: kind, Now: now, Created: l.now, Deadline: l.now.Add(24 * time.Hour)}))
+	l.must(deletion.Create(l.t.Context(), l.store, &deletion.Record{ID: l.id, Tenant: "a", Kind: kind, Attribute: add.Attribute, Now: now, Created: l.now, Deadline: l.now.Add(24 * time.Hour)}))
 	_, err := l.manifests.AddTombstone(l.t.Context(), "a", add)
 	l.must(err)
 	_, err = deletion.Update(l.t.Context(), l.store, "a", l.id, func(r *deletion.Record) error { r.Hide(l.now); return nil })
