@@ -203,3 +203,21 @@ func TestRedactionPurgesDeltasOfSplitTraces(t *testing.T) {
 		})
 	}
 }
+
+// TestPruneChecksEachDayOnce has outdated summaries of one day. A run for a kind of another release would read the
+// indexes, without Env.Working.
+func TestPruneChecksEachDayOnce(t *testing.T) {
+	l := newPurgeLab(t)
+	for _, kind := range []corrections.Kind{"day-edges0", corrections.DayEdges, corrections.DayOperations} {
+		l.must(corrections.Put(t.Context(), l.store, "a", corrections.Name{Block: l.blocks("a")[0].ID, Kind: kind}, []byte("counts")))
+	}
+	var runs []corrections.Kind
+	l.c.env.Correct = func(_ context.Context, _ *blocklist.List, _ *memory.Budget, _ tenant.ID, notes corrections.Sink) (bool, error) {
+		runs = append(runs, notes.Kind())
+		return false, nil
+	}
+	l.must(l.c.tenant("a").summaries.Prune(t.Context(), summaries.Change{Loss: summaries.Expired}))
+	if left := l.keys(corrections.Prefix("a")); len(runs) != 1 || !runs[0].IsDay() || len(left) > 0 {
+		t.Errorf("runs for %v leave %v", runs, left)
+	}
+}

@@ -51,7 +51,7 @@ func goesWithItsBlock(context.Context, *check, object) bool { return true }
 // isCurrentDay checks after any change. The summary of a day counts all of its blocks, so it outlives the first
 // that expires by up to a day.
 func isCurrentDay(ctx context.Context, c *check, o object) bool {
-	return c.isCurrent(ctx, o.Name, scope{o.Block, o.Kind})
+	return c.isCurrent(ctx, o.Name, scope{anchor: o.Block})
 }
 
 // isCleanDelta returns kind.clean for edge deltas in which no loss up to harmless can leave data. That decides for a

@@ -58,11 +58,8 @@ func (k *Keeper) prune(ctx context.Context, stored listing, s *manifest.State, c
 	return len(outdated) > 0, k.delete(ctx, stored, outdated)
 }
 
-// scope is one kind of one block. The zero scope is all kinds that are not local, of all blocks.
-type scope struct {
-	block ulid.ULID
-	kind  corrections.Kind
-}
+// scope is the summaries of one day. The zero scope is all kinds that are not local, of all blocks.
+type scope struct{ anchor ulid.ULID }
 
 // check learns which names are current. It is a corrections.Sink that wants nothing built.
 type check struct {
@@ -94,10 +91,15 @@ func (c *check) Blocks() []ulid.ULID {
 	if c.asking == (scope{}) {
 		return nil
 	}
-	return []ulid.ULID{c.asking.block}
+	return []ulid.ULID{c.asking.anchor}
 }
 
-func (c *check) Kind() corrections.Kind { return c.asking.kind }
+func (c *check) Kind() corrections.Kind {
+	if c.asking == (scope{}) {
+		return ""
+	}
+	return corrections.DayEdges // it stands for all kinds of days
+}
 
 func (c *check) Wants(_ *manifest.Entry, n corrections.Name) bool {
 	c.current[n] = true

@@ -70,8 +70,8 @@ type Sink interface {
 	// Blocks returns the blocks whose corrections are wanted, or nil for all. Only a tenant with a segmented
 	// trace index may name some, and the work then does not depend on its other blocks.
 	Blocks() []ulid.ULID
-	// Kind returns the only kind that matters, or "" if all do. Others may be offered too. A kind of days needs no
-	// index, so any tenant may name blocks for it.
+	// Kind returns the only kind that matters, or "" if all do. Others may be offered too. A kind of days stands for
+	// all of them. They need no index, so any tenant may name blocks for them.
 	Kind() Kind
 	// Wants is called for each correction that a block currently has, and reports whether to compute it.
 	Wants(e *manifest.Entry, n Name) bool
