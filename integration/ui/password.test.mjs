@@ -129,7 +129,11 @@ test('without the gateway, the UI asks for the tenant and keeps it in the addres
   await chooseTenant(page, 'acme');
   await found;
   await page.getByRole('link', { name: 'Clew: start page' }).click();
-  assert.equal(new URL(page.url()).searchParams.get('tenant'), 'acme');
+  assert.equal(new URL(page.url()).searchParams.get('org'), 'acme');
+  await page.locator('.health tbody th a').first().click();
+  const listed = page.waitForRequest(/api\/clew\/spans\?/);
+  await page.getByRole('navigation', { name: 'Views' }).getByRole('link', { name: 'Traces' }).click();
+  assert.equal(new URL((await listed).url()).searchParams.get('role'), 'request', 'the tenant has changed what the tab lists');
   await page.getByRole('link', { name: 'acme', exact: true }).click();
   await page.getByRole('heading', { name: 'Choose a tenant' }).waitFor();
   assert.equal(await page.getByText('no org id').count(), 0);

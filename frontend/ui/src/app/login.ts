@@ -16,7 +16,8 @@ export const account: Account | undefined = text ? JSON.parse(text) : undefined;
 /** The Kubernetes namespaces of a namespace-restricted user, or null if the user is not restricted. */
 export const namespaces: readonly string[] | null = metaContent('namespaces')?.split(',').filter(Boolean) ?? null;
 
-export const tenantParam = 'tenant';
+/** It is not `tenant`, with which incidents and counts name one of several tenants that are read together. */
+export const tenantParam = 'org';
 
 /** The tenant in the page's address, or ''. Behind the gateway, the path names the tenant instead. */
 export const chosenTenant: string = account ? '' : new URLSearchParams(window.location.search).get(tenantParam) ?? '';
