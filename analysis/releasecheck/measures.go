@@ -10,6 +10,7 @@ import (
 	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/engine/errorkind"
+	"github.com/clewtrace/clew/internal/figure"
 	"github.com/clewtrace/clew/internal/listsort"
 )
 
@@ -149,7 +150,7 @@ func (all *comparison) judgeLatency() []Reason {
 			return typicalTest(parts, serviceSlack)
 		},
 		say: func(o outcome) string {
-			return "a typical call takes " + duration(o.now) + ", against " + duration(o.before)
+			return "a typical call takes " + figure.Duration(o.now) + ", against " + figure.Duration(o.before)
 		},
 		limit: "twice the duration",
 		where: longer(func(o *operation) float64 { return leastFactor * o.total.before.quantile(.5) }),
@@ -240,10 +241,3 @@ func rounded(x float64) string {
 }
 
 func percent(share float64) string { return rounded(100*share) + " %" }
-
-func duration(nanoseconds float64) string {
-	if nanoseconds >= 1e9 {
-		return rounded(nanoseconds/1e9) + " s"
-	}
-	return rounded(nanoseconds/1e6) + " ms"
-}
