@@ -44,7 +44,7 @@ roleBindings:
 		{"sre", "POST", "a|b" + rulesPath, nil, 400, "", ""},
 		{"sre", "PUT", "a" + queriesPath, nil, 403, "", ""},
 		{"saver", "GET", "a" + rulesPath, []string{tenant.AccountHeader, `{"user":"sre"}`}, 200,
-			`{"user":"saver","readOnly":"no role allows \"saver\" to change alerts and objectives: that takes the permissions read and alert"}`, ""},
+			`{"user":"saver","readOnly":"no role allows \"saver\" to change alerts and SLOs: that takes the permissions read and alert"}`, ""},
 		{"saver", "GET", "a" + rulesPath + "/export", nil, 200, "", ""},
 		{"saver", "POST", "a" + rulesPath, nil, 403, "", ""},
 		{"saver", "POST", "a" + rulesPath + "/preview", nil, 403, "", ""},

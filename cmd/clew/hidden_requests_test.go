@@ -154,6 +154,9 @@ func hiddenRequests(at time.Time, spans *told) map[string][]string {
 		}
 	}
 	own("environments", "", "contains=e")
+	for _, environment := range []string{"", "value-1"} {
+		to("frontend/clewapi")("GET /api/clew/environments", "/api/clew/environments?start=1000000000&end=1000003600&newest=true&environment="+environment)
+	}
 	for _, route := range []string{"services", "deployments", "graph", "findings", "errors"} {
 		own(route, "", "service=service-1", "environment=value-1", "environment=%3Cnone%3E")
 	}
@@ -164,7 +167,7 @@ func hiddenRequests(at time.Time, spans *told) map[string][]string {
 	to("frontend/clewapi")("POST /api/clew/check", "/api/clew/check") // the same check as for GET
 	own("operations", "service=service-1", "service=service-2")
 	own("totals", "", "service=service-1")
-	own("errors", "stacks=true")
+	own("errors", "stacks=true", "namespaces=bank")
 	own("statements", "", "name=value-0&lines=true", "name=value-1&kind=external", "name=value-2&kind=queue&lines=true")
 	own("breakdown", "q="+q("{}"), "service=service-1&slowest=20", "wholeTraces=true&q="+q("{ .http.route != nil }")+"&baseline="+q("{ status = error }"))
 	own("names", "", "environment=value-1")

@@ -24,6 +24,7 @@ import (
 	"github.com/clewtrace/clew/frontend"
 	ft "github.com/clewtrace/clew/frontend/frontendtest"
 	"github.com/clewtrace/clew/integration/lab"
+	"github.com/clewtrace/clew/internal/figure"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -312,7 +313,7 @@ func TestPagesWeighSampledSpans(t *testing.T) {
 		t.Errorf("a service with 4 %% errors: %+v", calm)
 	}
 	f := s.onlyFinding()
-	if math.Abs(f.Before-0.04) > 0.01 || math.Abs(f.Now-0.16) > 0.03 || !strings.Contains(f.Summary, fmt.Sprintf("estimates from %d stored spans", f.EstimatedFrom)) ||
+	if math.Abs(f.Before-0.04) > 0.01 || math.Abs(f.Now-0.16) > 0.03 || !strings.Contains(f.Summary, figure.Sprintf("estimates from %d stored spans", f.EstimatedFrom)) ||
 		len(f.Causes) != 1 || f.Causes[0].Value != "acme" {
 		t.Errorf("finding: %s", f.Summary)
 	}

@@ -190,7 +190,7 @@ test('zoom and pan are in the address', async () => {
   await page.getByRole('button', { name: 'Zoom in' }).click();
   await page.waitForURL(/view=0.938/);
   const zoomed = page.url();
-  const box = page.locator('.map-box.failing');
+  const box = page.locator('.map-box.failing', { hasText: 'ledger-3' });
   const inFrame = () => box.evaluate((e) => {
     const [own, frame] = [e, e.closest('.map-frame')].map((of) => of.getBoundingClientRect());
     return { x: own.x, y: own.y - frame.y };
@@ -214,7 +214,7 @@ test('zoom and pan are in the address', async () => {
 test('by keyboard alone, and with odd names', async () => {
   await page.goto(`${base}/map?${fleetTime}&healthy=hide`);
   await drawn(6);
-  await page.locator('.map-box.failing[title*="incident since"]').waitFor();
+  await page.locator('.map-box.failing[title*="incident since"]', { hasText: 'ledger-3' }).waitFor();
   await page.getByLabel('Hide healthy').focus();
   await page.keyboard.press('Tab');
   const focused = () => page.evaluate(() => document.activeElement.textContent);
