@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -117,4 +119,62 @@ func TestCorrections(t *testing.T) {
 		t.Fatal(err)
 	}
 	step("a trace of no block is deleted", time.Minute, 0, digests{last: 4})
+}
+
+func TestFailedPlanWaits(t *testing.T) {
+	for _, refused := range []string{"List", "Delete"} {
+		l := newOneDeltaLab(t)
+		l.must(corrections.Put(t.Context(), l.store, "a", corrections.Name{Block: ulid.Make(), Kind: corrections.Split}, nil))
+		correct := l.c.env.Correct
+		l.start()
+		l.c.env.Correct = correct
+		attempts := 0
+		l.c.env.Store = l.memory.Client(func(op, key string, do func() error) error {
+			if op != refused || !strings.HasPrefix(key, corrections.Prefix("a")) {
+				return do()
+			}
+			attempts++
+			return errors.New("access denied")
+		})
+		for range 9 {
+			l.now = l.now.Add(10 * time.Minute)
+			_ = l.c.correctAll(t.Context())
+		}
+		if attempts != 2 {
+			t.Errorf("%d attempts to %s in 90 minutes, want 2", attempts, refused)
+		}
+	}
+}
+
+// TestDayIsGivenUpOnlyIfSlow ends five visits early while they build the summary of a day.
+func TestDayIsGivenUpOnlyIfSlow(t *testing.T) {
+	for _, slow := range []bool{false, true} {
+		l := newOneDeltaLab(t)
+		l.start()
+		l.name.Kind = corrections.DayEdges
+		blocks := l.blocks("a")
+		anchor := blocks[slices.IndexFunc(blocks, func(e *manifest.Entry) bool { return e.ID == l.name.Block })]
+		begun := 0
+		l.c.env.Correct = func(ctx context.Context, _ *blocklist.List, _ *memory.Budget, id tenant.ID, notes corrections.Sink) (bool, error) {
+			if !notes.Wants(anchor, l.name) {
+				return false, nil
+			}
+			begun++
+			switch {
+			case begun > 5:
+			case slow:
+				return true, nil
+			default:
+				l.must(l.commit(id, manifest.AddTombstone{ID: job.NewID(l.now), Traces: []trace.ID{{1}}}))
+			}
+			return false, notes.Put(ctx, l.name, []byte("counts"))
+		}
+		for range 6 {
+			l.now = l.now.Add(time.Minute)
+			l.must(l.c.correctAll(t.Context()))
+		}
+		if stored := len(l.keys(l.name.Key("a"))) > 0; stored == slow {
+			t.Errorf("slow %t: begun %d times, stored: %t", slow, begun, stored)
+		}
+	}
 }

@@ -43,12 +43,15 @@ func (r *round) eraseIndexPages(ctx context.Context) error {
 }
 
 // eraseSummaries prunes the stored summaries after the grace period, which has let a compactor that was storing one
-// finish. It does so even if nothing was rewritten, because the block with the data may have expired before.
-func (r *round) eraseSummaries(ctx context.Context) error {
-	if r.leftovers.summariesErased {
-		return nil
+// finish. If purgeSegments has pruned them, the edge deltas of live blocks have been built since, and must stay.
+func (r *round) eraseSummaries(ctx context.Context) (err error) {
+	switch {
+	case r.leftovers.summariesErased:
+	case r.leftovers.summariesPruned:
+		err = r.pg.Summaries.Prune(ctx, summaries.Change{Loss: summaries.Expired})
+	default:
+		err = r.pruneSummaries(ctx)
 	}
-	err := r.pg.Summaries.Prune(ctx, summaries.Change{Loss: summaries.Expired})
 	r.leftovers.summariesErased = err == nil
 	return err
 }

@@ -53,7 +53,6 @@ func (r *round) findLeftovers(ctx context.Context, s *manifest.State) error {
 		})
 	} else {
 		l.compared = true
-		l.summariesPruned = true
 	}
 	r.leftovers = l
 	return err
@@ -68,30 +67,37 @@ func (r *round) rebuildIndexes(ctx context.Context) error {
 		err = pg.Indexing.Try(ctx, func() error { return pg.Traces.Rebuild(ctx, s) })
 		l.indexBuilt = err == nil
 	}
-	if err != nil || l.compared && l.summariesPruned {
+	if err != nil || l.compared {
 		return err
 	}
 	return pg.Working.Try(ctx, func() error {
-		if !l.compared {
-			if err := pg.Duplicates.Refresh(ctx, s); err != nil {
-				return err
-			}
-			l.compared = true
-		}
-		return r.pruneSummaries(ctx, false) // after the indexes, which tell cheaply what is current
+		err := pg.Duplicates.Refresh(ctx, s)
+		l.compared = err == nil
+		return err
 	})
 }
 
-// pruneSummaries deletes the stored summaries that may hold data of the rewritten blocks, once in a round.
-func (r *round) pruneSummaries(ctx context.Context, segmented bool) error {
+// pruneSummaries deletes the stored summaries that may hold the data, once in a round. It does so even if nothing was
+// rewritten, because retention may have removed the spans before. The data must have been hidden for a grace period,
+// so that the writes which began before that have arrived.
+func (r *round) pruneSummaries(ctx context.Context) error {
 	if r.leftovers.summariesPruned {
 		return nil
 	}
-	change := summaries.Change{Loss: summaries.Deleted, Segmented: segmented}
-	if r.any(func(d *deletion.Record) bool { return d.Attribute != "" }) {
-		change.Loss = summaries.Redacted
+	pg := r.pg
+	x, err := segments.Read(ctx, pg.Store, pg.ID, pg.Traces.Segments())
+	unusable := errors.Is(err, segments.ErrUnusable)
+	if err != nil && !unusable {
+		return err
 	}
-	err := r.pg.Summaries.Prune(ctx, change)
+	change := summaries.Change{Loss: summaries.Deleted, Segmented: x != nil || unusable}
+	switch {
+	case r.any(func(d *deletion.Record) bool { return d.Attribute != "" }):
+		change.Loss = summaries.Redacted
+	case r.any(func(d *deletion.Record) bool { return d.Kind != deletion.ByIDs }):
+		change.Loss = summaries.Matched
+	}
+	err = pg.Summaries.Prune(ctx, change)
 	r.leftovers.summariesPruned = err == nil
 	return err
 }
@@ -109,7 +115,12 @@ func (r *round) purgeSegments(ctx context.Context) (waitingFor []string, err err
 	}
 	x, err := segments.Read(ctx, pg.Store, pg.ID, pg.Traces.Segments())
 	if x != nil { // before the index, whose purge has the compactors compute them again
-		if err := r.pruneSummaries(ctx, true); err != nil {
+		// Record.Hidden is by the clock of another process, so the time of the rewriting limits the wait.
+		recent := pg.Now().Add(-r.grace())
+		if r.rewritten.After(recent) && r.any(func(d *deletion.Record) bool { return d.Hidden.After(recent) }) {
+			return []string{"the grace period of the compactors that were storing edge deltas"}, nil
+		}
+		if err := r.pruneSummaries(ctx); err != nil {
 			return nil, err
 		}
 	}

@@ -20,8 +20,8 @@ type kind struct {
 	local bool
 	// due reports whether the object of a block is worth building.
 	due func(*manifest.Entry, time.Time) bool
-	// maxBegun, unless it is 0, limits the visits that begin the same object. It is for objects that may take longer
-	// than a visit, and would then keep every visit from ending.
+	// maxBegun, unless it is 0, limits the visits that begin the same object and do not finish it. It is for objects
+	// that may take longer than a visit, and would then keep every visit from ending.
 	maxBegun int
 	// clean reports whether an object of a live block is known to hold nothing that has left the other blocks.
 	clean func(context.Context, *check, object) bool
@@ -33,8 +33,7 @@ var kinds = []kind{
 	{name: "day-*", due: corrections.Due, maxBegun: 3, clean: isCurrentDay},
 	// These count only spans of their own block.
 	{name: string(corrections.Duplicates), due: corrections.Due, clean: isCleanDelta(Redacted)},
-	// Every block with a fragment of a deleted trace is rewritten, but a redacted attribute may be in only one.
-	{name: string(corrections.Split), due: corrections.Due, clean: isCleanDelta(Deleted)},
+	{name: string(corrections.Split), due: corrections.Due, clean: isCleanSplit},
 	// A span link may lead to a deleted trace from any block. The kinds of other releases get the same distrust.
 	{name: "*", due: corrections.Due, clean: isCleanDelta(Expired)},
 }
@@ -52,6 +51,16 @@ func goesWithItsBlock(context.Context, *check, object) bool { return true }
 // that expires by up to a day.
 func isCurrentDay(ctx context.Context, c *check, o object) bool {
 	return c.isCurrent(ctx, o.Name, scope{anchor: o.Block})
+}
+
+// isCleanSplit relies on the rewriting of every block with a fragment of a deleted trace. But a redacted attribute may
+// be in only one fragment, and a query misses the trace if retention has removed the fragment that it would match.
+func isCleanSplit(ctx context.Context, c *check, o object) bool {
+	harmless := Matched
+	if e := c.manifest.Block(o.Block); min(e.Committed, int64(e.Normal.MinStart)) <= c.intactAfter+int64(neighborsBefore) {
+		harmless = Deleted
+	}
+	return isCleanDelta(harmless)(ctx, c, o)
 }
 
 // isCleanDelta returns kind.clean for edge deltas in which no loss up to harmless can leave data. That decides for a

@@ -16,7 +16,7 @@ import (
 // compactor.corrections_interval.
 const backlogShare = 4
 
-var tenantPace = pace{atOnce: 1, visitTime: time.Minute, maxErrors: 1, lastRetry: firstRetry}
+var tenantPace = pace{atOnce: 1, visitTime: time.Minute, maxErrors: 1, lastRetry: firstRetry, planRetry: firstRetry}
 
 // tenantPlan is what the owner knows of a tenant that is one group.
 type tenantPlan struct {

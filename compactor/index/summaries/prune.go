@@ -21,35 +21,44 @@ type Loss int
 // The values of Loss.
 const (
 	Expired  Loss = iota // whole blocks are gone
-	Deleted              // blocks were rewritten without some traces
-	Redacted             // or without an attribute
+	Deleted              // traces were deleted by their IDs, whether or not a block still had them
+	Matched              // or by a query
+	Redacted             // or an attribute was
 )
 
 // Change is the reason for a call of Prune.
 type Change struct {
-	Loss Loss
-	// Segmented is true if the tenant has a segmented trace index. The caller must have that purged afterwards, which
-	// tells all compactors to visit their groups again.
-	Segmented bool
+	Loss      Loss
+	Segmented bool // the tenant has a segmented trace index
 }
 
-// Prune deletes every object that may hold data which the blocks have lost. It builds nothing. If blocks were
-// rewritten and the tenant is not segmented, it reads the indexes as a visit does, so Env.Working must be held.
+// Prune deletes every object that may hold data which the blocks have lost. It builds nothing. Env.Working must not be
+// held: Prune takes it if it must read the indexes as a visit does, and may then return job.ErrBusy.
 func (k *Keeper) Prune(ctx context.Context, change Change) error {
 	stored, s, err := k.list(ctx, func(corrections.Name) bool { return true })
 	if err != nil {
 		return err
 	}
-	found, err := k.prune(ctx, stored, s, change)
-	if found || change.Loss > Expired {
-		k.pruned.Store(true)
+	prune := func() error {
+		found, err := k.prune(ctx, stored, s, change)
+		if found || change.Loss > Expired {
+			k.pruned.Store(true)
+		}
+		if found && err == nil && change.Segmented {
+			k.traces.RequestPurge(s.Version) // which tells all compactors to visit their groups again
+		}
+		return err
 	}
-	return err
+	needsCheck := func(o object) bool { return !kindOf(o.Name).local }
+	if change.Segmented || change.Loss == Expired || len(stored.where(stored.blocks(), needsCheck)) == 0 {
+		return prune()
+	}
+	return k.Working.Try(ctx, prune)
 }
 
 // prune is Prune for a listing. It reports whether there was something to delete.
 func (k *Keeper) prune(ctx context.Context, stored listing, s *manifest.State, change Change) (found bool, err error) {
-	c := &check{Change: change, k: k, asked: map[scope]bool{}, current: map[corrections.Name]bool{}}
+	c := &check{Change: change, k: k, manifest: s, intactAfter: intactAfter(s), asked: map[scope]bool{}, current: map[corrections.Name]bool{}}
 	defer c.reader.close()
 	outdated := stored.where(stored.blocks(), func(o object) bool { return s.Block(o.Block) == nil || !kindOf(o.Name).clean(ctx, c, o) })
 	if ctx.Err() != nil { // the check was cut short
@@ -58,17 +67,33 @@ func (k *Keeper) prune(ctx context.Context, stored listing, s *manifest.State, c
 	return len(outdated) > 0, k.delete(ctx, stored, outdated)
 }
 
+// intactAfter returns the Entry.Committed up to which blocks may have expired or been downsampled.
+func intactAfter(s *manifest.State) int64 {
+	var oldest, thinned int64
+	for i, e := range s.Blocks {
+		if i == 0 || e.Committed < oldest {
+			oldest = e.Committed
+		}
+		if e.Thinning != nil {
+			thinned = max(thinned, e.Committed)
+		}
+	}
+	return max(oldest, thinned)
+}
+
 // scope is the summaries of one day. The zero scope is all kinds that are not local, of all blocks.
 type scope struct{ anchor ulid.ULID }
 
 // check learns which names are current. It is a corrections.Sink that wants nothing built.
 type check struct {
 	Change
-	k       *Keeper
-	reader  reader
-	asking  scope
-	asked   map[scope]bool
-	current map[corrections.Name]bool
+	k           *Keeper
+	manifest    *manifest.State
+	intactAfter int64
+	reader      reader
+	asking      scope
+	asked       map[scope]bool
+	current     map[corrections.Name]bool
 }
 
 // isCurrent reports whether a run for a scope shows a name to be current. What a failed run has not reached counts

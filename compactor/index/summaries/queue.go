@@ -27,7 +27,8 @@ type pace struct {
 	lastRetry time.Duration // the pause of a group doubles with each error, up to this
 	// planTime is how long a plan is followed, within a turn and across turns. An unfinished visit is then repeated
 	// at once. If planTime is 0, each turn has one plan, and an unfinished visit waits for the next.
-	planTime time.Duration
+	planTime  time.Duration
+	planRetry time.Duration // how long the tenant gets no turn after a plan has failed
 }
 
 // group is the blocks of one visit.
@@ -43,6 +44,7 @@ type group struct {
 type queue struct {
 	todo    []group // the most urgent last
 	planned time.Time
+	retry   time.Time       // see pace.planRetry
 	failed  map[any]failure // by group.id
 }
 
@@ -61,6 +63,9 @@ type outcome struct {
 // takeTurn visits groups until none is left, or until it is the turn of other tenants. plan returns those that need
 // a visit, the most urgent last. Only the caller's goroutine calls plan and group.done.
 func (k *Keeper) takeTurn(ctx context.Context, q *queue, p *pace, plan func(context.Context) ([]group, error)) error {
+	if k.Now().Before(q.retry) {
+		return nil
+	}
 	var errs []error
 	began := k.Now()
 	running := map[any]bool{}
@@ -75,6 +80,7 @@ func (k *Keeper) takeTurn(ctx context.Context, q *queue, p *pace, plan func(cont
 		if p.planTime == 0 && first || p.planTime > 0 && k.Now().Sub(q.planned) >= p.planTime {
 			if groups, err := plan(ctx); err != nil {
 				errs = append(errs, err)
+				q.retry = k.Now().Add(p.planRetry)
 			} else {
 				q.fill(slices.DeleteFunc(groups, func(g group) bool { return running[g.id] }), p, k.Now())
 			}

@@ -17,6 +17,9 @@ import (
 // maxBuilds limits how often each kind is built for one block.
 const maxBuilds = 3
 
+// undoTime limits the check after a write, which may outlast its visit.
+const undoTime = 10 * time.Second
+
 // attempts counts the work of a group's visits.
 type attempts struct {
 	built map[corrections.Name]int // by name without its digest
@@ -109,31 +112,50 @@ func (k *Keeper) buildsFor(e *manifest.Entry) int {
 	return maxBuilds
 }
 
-// Put stores nothing that may have data which was deleted during the visit. Its purge may be over already.
+// Put leaves nothing stored that may have data which was deleted during the visit. Its purge may be over already.
 func (b *builder) Put(ctx context.Context, n corrections.Name, contents []byte) error {
 	k := b.k
-	s, err := k.Manifests.Read(ctx, k.ID, job.PurgeInterval)
-	if err != nil {
+	delete(b.attempts.begun, n) // it does not take too long, whatever becomes of it now
+	if err := b.checkInputs(ctx, n); err != nil {
 		return err
-	}
-	local := kindOf(n).local
-	if s.Block(n.Block) == nil || !local && s.LastTombstone != b.lastTombstone {
-		return errOvertaken
 	}
 	b.attempts.built[withoutDigest(n)]++
 	if len(contents) > n.Kind.MaxBytes() {
 		return nil
 	}
-	if err := corrections.Put(ctx, k.Store, k.ID, n, contents); err != nil {
-		b.catalog.valid = false // the write may have succeeded
+	err := corrections.Put(ctx, k.Store, k.ID, n, contents)
+	if err := cmp.Or(b.undoIfOvertaken(ctx, n), err); err != nil {
+		b.catalog.valid = false // the object may be stored
 		return err
 	}
 	b.catalog.stored.add(object{Name: n})
 	b.puts++
-	if !local {
+	if !kindOf(n).local {
 		k.Metrics.Corrections.Inc()
 	}
 	return nil
+}
+
+// checkInputs returns errOvertaken if the block of an object is gone, or if data that it counts may have been deleted.
+func (b *builder) checkInputs(ctx context.Context, n corrections.Name) error {
+	s, err := b.k.Manifests.Read(ctx, b.k.ID, job.PurgeInterval)
+	if err == nil && (s.Block(n.Block) == nil || !kindOf(n).local && s.LastTombstone != b.lastTombstone) {
+		return errOvertaken
+	}
+	return err
+}
+
+// undoIfOvertaken deletes an object unless checkInputs still passes, because its write may have stalled for a whole
+// purge. A write that has failed or was canceled may have stored it too.
+func (b *builder) undoIfOvertaken(ctx context.Context, n corrections.Name) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoTime)
+	defer cancel()
+	err := b.checkInputs(ctx, n)
+	if err == nil {
+		return nil
+	}
+	b.attempts.built[withoutDigest(n)]--
+	return cmp.Or(b.k.Store.Delete(ctx, n.Key(b.k.ID)), err)
 }
 
 func withoutDigest(n corrections.Name) corrections.Name {
