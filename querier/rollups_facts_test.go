@@ -126,7 +126,8 @@ func TestPodsAreCountedOnce(t *testing.T) {
 			t.Fatal(err)
 		}
 		scans := slices.ContainsFunc(got.Plan, func(s traceql.PlanStep) bool { return s.Step == "count" })
-		const pods, kinds = 3, 4
+		const pods = 3
+		const kinds = 4
 		if len(got.Series) != pods*kinds || scans != (i == 0) {
 			t.Errorf("request %d: scans %t, %+v", i, scans, got.Series)
 		}
