@@ -5,7 +5,8 @@ import { serviceOfNode } from '../../model/services';
 
 export const markedNode = (n: GraphNode, known: Known): GraphNode => (n.kind === 'user' ? n : { ...n, problem: problemOf(known, serviceOfNode(n)) });
 
-/** Marks the nodes that have a problem, and the edges from an incident's affected callers to its cause. */
+/** Marks the nodes that have a problem, the edges from an incident's affected callers to its cause, and the troubled
+ * edges between those callers. */
 export function markedGraph(g: Graph, known: Known): Graph {
   const nodes = g.nodes.map((n) => markedNode(n, known));
   const marked = new Map(nodes.filter((n) => n.problem).map((n) => [n.name, serviceOfNode(n)]));
@@ -14,7 +15,7 @@ export function markedGraph(g: Graph, known: Known): Graph {
   const edges = g.edges.map((e) => {
     const from = marked.get(e.from);
     const to = marked.get(e.to);
-    const incident = from && to && known.open.find((f) => isCause(f, to) && concerns(f, from));
+    const incident = from && to && known.open.find((f) => concerns(f, from) && (isCause(f, to) || (e.trouble && concerns(f, to))));
     return incident ? { ...e, problem: incidentProblem(incident) } : e;
   });
   return { ...g, nodes, edges };

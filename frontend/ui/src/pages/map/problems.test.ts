@@ -1,0 +1,15 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { Finding } from '../../api/findings';
+import type { Graph } from '../../api/graph';
+import { markedGraph } from './problems';
+import { toneOf } from './words';
+
+test('the slow edges on the way to a major incident have its colour', () => {
+  const incident = { service: 'books', dependency: 'pg', origin: 'dependency', suffering: ['web', 'admin'], severity: 'major', since: 0 } as Finding;
+  const nodes = ['web', 'admin', 'books', 'pg', 'mail'].map((name) => ({ name, kind: 'service' }));
+  const edge = (from: string, to: string, trouble?: string[]) => ({ from, to, trouble, now: { calls: 9 } });
+  const edges = [edge('books', 'pg'), edge('web', 'books', ['slower']), edge('admin', 'web'), edge('web', 'mail', ['slower'])];
+  const marked = markedGraph({ nodes, edges } as Graph, { open: [incident], firing: [] });
+  assert.deepEqual(marked.edges.map(toneOf), ['failing', 'failing', 'healthy', 'slower']);
+});
