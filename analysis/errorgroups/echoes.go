@@ -39,6 +39,8 @@ type votes struct {
 	weight float64
 	// echoes has the weights by the origin's group, and then by its service.
 	echoes map[string]map[string]float64
+	// round has the votes of all groups in the same traces.
+	round map[string]*votes
 }
 
 // tracer is the state of findEchoes.
@@ -78,14 +80,30 @@ func (f *finder) findEchoes(parent context.Context, known []string) error {
 			exhausted[id] = all
 		}
 	}
+	complete := t.complete()
 	for _, g := range f.out.Groups {
 		if t.hasVotes(g, minTraced) {
-			t.votes[g.ID].apply(g)
+			t.votes[g.ID].apply(g, complete)
 		} else {
 			f.out.Untraced++
 		}
 	}
 	return parent.Err()
+}
+
+// complete returns the votes of the groups whose traces were all read. A narrowed request has none, because an
+// origin may have further errors outside it.
+func (t *tracer) complete() map[string]*votes {
+	if t.inRequests(anyError) != anyError {
+		return nil
+	}
+	all := map[string]*votes{}
+	for _, g := range t.out.Groups {
+		if t.hasVotes(g, storedCount(g)) {
+			all[g.ID] = t.votes[g.ID]
+		}
+	}
+	return all
 }
 
 func storedCount(g *Group) int { return cmp.Or(g.StoredCount, g.Count) }
@@ -159,7 +177,7 @@ func (t *tracer) judge(match *traceql.TraceMatch, found map[string]*votes) {
 			}
 			voted[id] = true
 			if found[id] == nil {
-				found[id] = &votes{echoes: map[string]map[string]float64{}}
+				found[id] = &votes{echoes: map[string]map[string]float64{}, round: found}
 			}
 			found[id].add(n, origin, n.origin != n && (origin != id || n.probe != nil || n.wrapsOrigin()))
 		}
@@ -197,10 +215,46 @@ func (v *votes) add(n *node, origin string, isEcho bool) {
 	v.echoes[origin][errorkind.Clip(n.origin.Service, errorkind.MaxText)] += 1 + n.Extra
 }
 
+// withCounted returns the votes of a group, scaled to its count. The echoes of complete origins are counted in the
+// traces of those, since the group's own sample has too few of a rare origin. The sample divides the rest.
+func (v *votes) withCounted(g *Group, complete map[string]*votes) *votes {
+	out := &votes{weight: float64(g.Count), echoes: map[string]map[string]float64{}}
+	rest := out.weight
+	sampled := v.weight
+	for id, origin := range complete {
+		counted := origin.round[g.ID]
+		// The sample has more if the origin also has errors outside Request.Part.
+		if counted == nil || counted.weightOf(id) < v.weightOf(id) {
+			continue
+		}
+		out.echoes[id] = counted.echoes[id]
+		rest -= counted.weightOf(id)
+		sampled -= v.weightOf(id)
+	}
+	for id, byService := range v.echoes {
+		if out.echoes[id] != nil {
+			continue
+		}
+		out.echoes[id] = map[string]float64{}
+		for service, weight := range byService {
+			out.echoes[id][service] = weight / sampled * max(rest, 0)
+		}
+	}
+	return out
+}
+
+func (v *votes) weightOf(origin string) (sum float64) {
+	for _, weight := range v.echoes[origin] {
+		sum += weight
+	}
+	return sum
+}
+
 // apply divides the count of a group as its votes are divided. The parts never add up to more than the count.
-func (v *votes) apply(g *Group) {
+func (v *votes) apply(g *Group, complete map[string]*votes) {
 	if v.spans < storedCount(g) {
 		g.EchoSample = v.spans
+		v = v.withCounted(g, complete)
 	}
 	weight, given := 0.0, 0
 	for _, id := range slices.Sorted(maps.Keys(v.echoes)) {

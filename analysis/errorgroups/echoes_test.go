@@ -163,3 +163,23 @@ func TestEchoesFromASample(t *testing.T) {
 		t.Errorf("without searches: %d spans, %d groups untraced, %s", a.Spans, a.Untraced, echoes(a))
 	}
 }
+
+func TestEchoesOfARareOriginAreCounted(t *testing.T) {
+	rnd := rand.New(rand.NewPCG(testseed.New(t), 0))
+	l := newLab(t)
+	for i := range 400 {
+		cause := in("web", client, "down").to("bank")
+		if i < 7 {
+			cause = in("web", client, "gone").to("disk")
+		}
+		l.request(rnd.Uint64(), time.Duration(i)*time.Second, in("web", server, "failed", cause))
+	}
+	l.Push("a", true)
+	a := l.find(t.Context(), func(f *finder) {
+		f.Echoes = true
+		f.traced = 150
+	})
+	if got := echoes(a); got != "failed<down@web 393, failed<gone@web 7" {
+		t.Error(got)
+	}
+}
