@@ -38,5 +38,15 @@ test('a dead worker is the worst news on the start page and on its own', async (
   await page.locator('.page-head').getByText(/silent since/).waitFor();
   assert.equal(await cards.count(), 1);
   assert.equal(await cards.locator('.primary').innerText(), 'A trace from before'); // and not this page again
+
+  // Neither this range nor its previous period has spans of the worker.
+  const late = `start=${(end - 120e3) * 1000}&end=${end * 1000}`;
+  await page.goto(`${clew.ui}/map?${late}`);
+  await page.locator('.map-box.failing[title^="audit-worker"][title*="silent since"]').waitFor();
+  await page.getByRole('navigation', { name: 'Main' }).getByRole('link', { name: 'Services' }).click();
+  await first.filter({ hasText: 'silent since' }).getByRole('link', { name: 'audit-worker' }).click();
+  await page.locator('.page-head').getByText(/silent since/).waitFor();
+  await page.getByRole('link', { name: 'Go to its newest spans' }).click();
+  await page.getByRole('region', { name: 'Operations' }).waitFor();
   assert.deepEqual(complaints, []);
 });

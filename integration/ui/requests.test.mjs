@@ -92,6 +92,7 @@ test('an alert and an incident are muted where they are shown, and nothing else 
   await tab('Services');
   await tag(incident('cart').locator('.finding-tags'));
   await tag(page.locator('.firing li', { hasText: /catalog is slow p95 [\d.]+\sm?s > 100\sms.*· firing since/ }));
+  await incident('pg-catalog').filter({ hasNotText: 'Preliminary' }).waitFor();
   assert.equal(await incident('pg-catalog').locator('.finding-tags').innerText(), '');
   await inspect('muted-start');
   await tab('Alerts');
@@ -105,6 +106,40 @@ test('an operation has the incidents that touch its own requests', async () => {
   await region('Elsewhere in this service').getByRole('link', { name: /cart/ }).waitFor();
   assert.equal(await incident('cart').count(), 0);
   await inspect('health-operation');
+});
+
+test('an incident is marked all the way from its direct caller to the endpoints', async () => {
+  await go('service', { ...late, name: 'storefront' });
+  const operation = (name) => region('Operations').getByRole('row').filter({ has: page.getByRole('link', { name, exact: true }) });
+  await operation('POST /cart/items').getByText(/affected by.* cart/).waitFor();
+  await operation('POST /cart/items').locator('.of-errors .bad').waitFor();
+  await operation('GET /c/{page}').getByText('affected by pg-catalog.data.svc', { exact: true }).waitFor();
+  assert.equal(await operation('POST /login').locator('.problem').count(), 0);
+  await incident('pg-catalog').getByText('Affected callers: catalog,').waitFor();
+  await region('Callers').getByRole('row', { name: /^edge affected by.* cart/ }).waitFor();
+  if (process.env.PICTURES) await page.screenshot({ path: `${process.env.PICTURES}/requests-affected.png`, fullPage: true });
+});
+
+test('every page goes from a preliminary verdict to that of the traces, and an open incident comes first', async (t) => {
+  const { findings } = await (await fetch(`${clew.ui}/api/clew/findings?causes=false&environment=production`)).json();
+  const open = { ...findings.find((f) => f.service === 'cart'), severity: 'minor', suffering: [] };
+  const ended = [1, 2, 3].map((n) => ({ ...open, severity: 'major', since: open.since - n * 60e3, until: open.since }));
+  let read;
+  await page.route('**/api/clew/findings?*', async (route) => {
+    const traced = route.request().url().includes('causes=true');
+    if (traced) await read;
+    await route.fulfill({ json: { findings: [...ended, { ...open, title: traced ? 'final' : 'guess' }] } });
+  });
+  t.after(() => page.unrouteAll());
+  for (const [path, query] of [['services'], ['map'], ['errors'], ['service', { name: 'cart', tab: 'alerts' }]]) {
+    let finish;
+    read = new Promise((resolve) => { finish = resolve; });
+    await go(path, { ...late, ...query });
+    const verdict = query ? page.locator('.page-head .problem') : region('Incidents').getByRole('article').first();
+    await verdict.filter({ hasText: /preliminary/i }).waitFor();
+    finish();
+    await verdict.filter({ hasText: query ? 'incident since' : 'final', hasNotText: /preliminary/i }).waitFor();
+  }
 });
 
 test('the list and the map do not wait for the incidents, and call nothing healthy without them', async (t) => {

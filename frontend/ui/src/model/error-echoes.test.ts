@@ -26,3 +26,11 @@ test('the errors of an incident come first, then the frequent ones, however new 
   assert.deepEqual(order('cart'), [40, 99, 1]);
   assert.deepEqual(order('mail'), [99, 40, 1]);
 });
+
+test('an incident without a message gets the errors of its dependency, and none that ended before it', () => {
+  const groups = [{ ...group('ended', 90), last: 1 }, group('echo', 90, { ended: 90 }), group('loud', 50), { ...group('query', 9), peer: 'db' }]
+    .map((g) => ({ ...g, last: g.last ?? 9, operations: [{ service: 'api' }] }) as ErrorGroup);
+  const first = (dependency: string) => foldEchoes(groups, [{ kind: 'errors', service: 'api', since: 5, dependency } as Finding])[0].group.id;
+  assert.equal(first('db'), 'query');
+  assert.equal(first(''), 'loud');
+});

@@ -23,12 +23,15 @@ export const isFresh = (g: ErrorGroup): boolean => g.state === 'new' || g.state 
 
 const total = (parts: { count: number }[]): number => parts.reduce((n, p) => n + p.count, 0);
 
-/** Returns the first row that has the errors of an incident. */
+/** Returns the row that has the errors of an incident. An echo can have origins that ended long before. */
 function failureOf(f: Finding, rows: Failure[]): Failure | undefined {
   const isAtSite = ({ group: g }: Echo): boolean => g.last >= f.since && g.operations.some((o) => o.service === f.service && (!f.operation || o.name === f.operation));
   const hasMessage = ({ group: g }: Echo) => g.message && g.message.split(gap).every((part) => f.message?.includes(part));
-  const atSite = rows.filter((r) => [r, ...r.echoes].some(isAtSite));
-  return atSite.find(hasMessage) ?? atSite[0];
+  const recent = rows.filter((r) => r.group.last >= f.since);
+  const inService = recent.filter((r) => r.group.operations.some((o) => o.service === f.service));
+  const hasPeer = ({ group: g }: Echo) => g.peer && g.peer === (f.dependency || f.peer);
+  const atSite = recent.filter((r) => [r, ...r.echoes].some(isAtSite));
+  return atSite.find(hasMessage) ?? inService.find(hasMessage) ?? atSite.find(hasPeer) ?? atSite[0];
 }
 
 /** Folds echoes into their origins. A group keeps its row for the errors that arose in it. The most harmful come first:

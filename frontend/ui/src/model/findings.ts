@@ -6,8 +6,11 @@ import type { ServiceID } from './services';
 /** The number of cards shown initially. */
 export const firstCards = 3;
 
-const isOf = (f: Finding, s: ServiceID): boolean =>
-  f.service === s.name && (f.serviceNamespace ?? s.serviceNamespace) === (s.serviceNamespace ?? f.serviceNamespace);
+/** A service without a serviceNamespace stands for all of its name. */
+export const isSameService = (a: ServiceID, b: ServiceID): boolean =>
+  a.name === b.name && (a.serviceNamespace ?? b.serviceNamespace) === (b.serviceNamespace ?? a.serviceNamespace);
+
+const isOf = (f: Finding, s: ServiceID): boolean => isSameService({ name: f.service, serviceNamespace: f.serviceNamespace }, s);
 
 /** The key of an incident that blames nobody: the server's hash of no names. */
 const blamesNobody = 'e3b0c44298fc1c14';
@@ -23,6 +26,9 @@ export const blames = (f: Finding, s: ServiceID): boolean => (f.origin === 'wait
 
 /** Whether a service causes a finding or is affected by it. */
 export const concerns = (f: Finding, s: ServiceID): boolean => isOf(f, s) || blames(f, s) || (f.suffering?.includes(s.name) ?? false);
+
+/** The services that a finding affects. The direct caller of a dependency comes first. */
+export const affectedCallers = (f: Finding): string[] => [...new Set([...(f.dependency ? [f.service] : []), ...(f.suffering ?? [])])];
 
 const longestName = 48;
 

@@ -32,3 +32,10 @@ test('a minor incident hides neither an alert nor a major incident', () => {
   assert.equal(word([slow]), 'affected');
   assert.equal(word([{ ...slow, severity: 'minor' }]), 'incident');
 });
+
+test('a caller names the incidents that affect it, and says if they are preliminary', () => {
+  const text = (list: Finding[], preliminary = false) => problemOf({ open: list, firing: [], preliminary }, { name: 'web' })?.text;
+  assert.equal(text([...open, slow]), 'affected by pg and cart');
+  assert.equal(text([...open, { ...slow, dependency: 'redis' }]), 'affected by pg, cart and 1 more');
+  assert.equal(text([slow], true), 'affected by pg (preliminary)');
+});

@@ -4,14 +4,20 @@ import type { Episode } from '../api/alerts';
 import type { Finding } from '../api/findings';
 import type { Row } from '../api/services';
 import { clockTime } from './figures';
-import { blames, concerns, isOfAllServices, nameInText } from './findings';
-import type { ServiceID } from './services';
+import { blamedService, blames, concerns, isOfAllServices, isSameService, nameInText } from './findings';
+import { serviceLabel, type ServiceID } from './services';
 
 /** What Clew knows to be wrong at the end of a time range. */
 export interface Known {
   /** The open incidents that nobody has dismissed, the most harmful first. */
   open: Finding[];
   firing: Episode[];
+  /** Set until the traces of the incidents have been read. */
+  preliminary?: boolean;
+  /** The services that a list must show even without spans. */
+  silent?: ServiceID[];
+  /** On a service's page, reports whether traces show that an incident affects an operation. */
+  affects?: (f: Finding, operation: Row) => boolean;
 }
 
 /** The worst that is known of a service, an operation or a dependency. */
@@ -21,6 +27,8 @@ export interface Problem {
   rank: number;
   minor?: boolean;
   silent?: boolean;
+  /** The figures of an operation that incidents affect. */
+  figures?: (keyof Row['lines'])[];
 }
 
 /** Reports whether the cause of a finding is in a service or a dependency. */
@@ -30,21 +38,50 @@ const isMinor = (f: Finding): boolean => f.severity === 'minor';
 
 const ranks = { affectedByMinor: 1, minor: 2, affected: 3, alert: 4, incident: 5, silent: 6 };
 
-export const incidentProblem = (f: Finding): Problem => ({ text: `incident since ${clockTime(f.since)}`, rank: isMinor(f) ? ranks.minor : ranks.incident, minor: isMinor(f) });
+const incidentProblem = (f: Finding): Problem => ({ text: `incident since ${clockTime(f.since)}`, rank: isMinor(f) ? ranks.minor : ranks.incident, minor: isMinor(f) });
+
+const mostNamed = 2;
+
+function affectedProblem(by: Finding[]): Problem {
+  const names = [...new Set(by.map((f) => nameInText(f.dependency || f.service)))];
+  const more = names.splice(mostNamed).length;
+  const minor = by.every(isMinor);
+  return { text: `affected by ${more ? `${names.join(', ')} and ${more} more` : names.join(' and ')}`, rank: minor ? ranks.affectedByMinor : ranks.affected, minor };
+}
+
+/** Returns the worst problem of something that causes some incidents, and is affected by others. */
+export function worstProblem(known: Known, caused: Finding[], affecting: Finding[]): Problem | undefined {
+  const [worst] = caused.map(incidentProblem).concat(affecting.length > 0 ? affectedProblem(affecting) : []).sort((a, b) => b.rank - a.rank);
+  return worst && known.preliminary ? { ...worst, text: `${worst.text} (preliminary)` } : worst;
+}
 
 /** Returns the problem of a service or a dependency, or of one operation of a service. */
-export function problemOf({ open, firing }: Known, s: ServiceID, operation?: Pick<Row, 'name' | 'role'>): Problem | undefined {
+export function problemOf(known: Known, s: ServiceID, operation?: Row): Problem | undefined {
   const isNamed = (by: { operation?: string }): boolean => !operation || by.operation === operation.name;
-  const silence = open.find((f) => blames(f, s) && (f.down ? isNamed(f) || operation?.role === 'request' : f.kind === 'silent' && operation && isNamed(f)));
+  const silence = known.open.find((f) => blames(f, s) && (f.down ? isNamed(f) || operation?.role === 'request' : f.kind === 'silent' && operation && isNamed(f)));
   if (silence) return { text: `silent since ${clockTime(silence.since)}`, rank: ranks.silent, silent: true };
-  const problems = open.filter((f) => !isOfAllServices(f)).flatMap((f): Problem[] => {
-    if (isCause(f, s) && isNamed(f)) return [incidentProblem(f)];
-    if (operation || !concerns(f, s)) return [];
-    return [{ text: `affected by ${nameInText(f.dependency || f.service)}`, rank: isMinor(f) ? ranks.affectedByMinor : ranks.affected, minor: isMinor(f) }];
-  });
-  if (firing.some((a) => a.services?.includes(s.name) && isNamed(a))) problems.push({ text: 'alert firing', rank: ranks.alert });
-  return problems.sort((a, b) => b.rank - a.rank)[0];
+  const open = known.open.filter((f) => !isOfAllServices(f));
+  const traced = open.filter((f) => operation && known.affects?.(f, operation));
+  const caused = open.filter((f) => isCause(f, s) && (isNamed(f) || traced.includes(f)));
+  const worst = worstProblem(known, caused, (operation ? traced : open).filter((f) => !isCause(f, s) && concerns(f, s)));
+  const fires = known.firing.some((a) => a.services?.includes(s.name) && isNamed(a));
+  const problem = fires && (worst?.rank ?? 0) < ranks.alert ? { text: 'alert firing', rank: ranks.alert } : worst;
+  return problem && { ...problem, figures: traced.filter((f) => f.kind !== 'status').map((f) => (f.kind === 'errors' ? 'errors' : 'p95')) };
 }
+
+export const isSilence = (f: Finding): boolean => (f.down || f.kind === 'silent') && !isOfAllServices(f);
+
+/** Returns each service that has stopped, wholly or in part, once. */
+export const silentServices = (list: Finding[]): ServiceID[] => [...new Map(list.filter(isSilence).map(blamedService).map((s) => [serviceLabel(s), s])).values()];
+
+export const noCalls = { calls: 0, errors: 0, rate: 0, mean: 0, p50: 0, p95: 0 };
+
+/** Returns the silent services that a list lacks, because their last spans are older than its previous period. */
+export const missingFrom = (listed: ServiceID[], { silent = [] }: Known): ServiceID[] =>
+  silent.filter((s) => !listed.some((other) => isSameService(s, other)));
+
+export const withSilent = (rows: Row[], known: Known): Row[] =>
+  [...rows, ...missingFrom(rows, known).map((s) => ({ ...s, incoming: true, now: noCalls, lines: { rate: [], errors: [], p50: [], p95: [] } }))];
 
 export const byProblem = (a: { problem?: Problem }, b: { problem?: Problem }): number => (b.problem?.rank ?? 0) - (a.problem?.rank ?? 0);
 

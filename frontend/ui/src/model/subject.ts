@@ -1,4 +1,5 @@
 // What a page can be about: a service, one of its operations, or a dependency. Each has one page with the same tabs.
+import type { Finding } from '../api/findings';
 import { readRole, type Role } from './roles';
 import { readService, serviceLabel, serviceOfNode, serviceParams, type ServiceID } from './services';
 import { otherOperations } from './traceql';
@@ -75,6 +76,8 @@ export function subjectLabel(s: Subject): string {
 
 /** What a tab shows. Without a subject, it is a page of its own, about all spans. */
 export interface TabProps {
+  /** The open incidents, which the page has loaded. */
+  open?: Finding[];
   subject?: Subject;
 }
 

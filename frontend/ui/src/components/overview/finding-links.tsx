@@ -2,7 +2,7 @@ import { Fragment } from 'preact';
 import type { Finding } from '../../api/findings';
 import { rangeHref } from '../../app/range';
 import { currentLocation, href } from '../../app/router';
-import { blamedService, calmSince, isOfAllServices, nameInText, wordsOf } from '../../model/findings';
+import { affectedCallers, blamedService, calmSince, isOfAllServices, nameInText, wordsOf } from '../../model/findings';
 import { serviceSubject, type Subject } from '../../model/subject';
 import { fixedRange, sinceStart, type TimeRange } from '../../model/time-range';
 import { otherOperations } from '../../model/traceql';
@@ -102,8 +102,9 @@ export function Links({ list }: { list: Link[] }) {
 
 /** Links to the services that suffer from a finding. */
 export function AffectedCallers({ of: f, range, most }: { of: Finding; range: TimeRange; most?: number }) {
-  const shown = f.suffering.slice(0, most);
-  const more = f.suffering.length - shown.length;
+  const all = affectedCallers(f);
+  const shown = all.slice(0, most);
+  const more = all.length - shown.length;
   return (
     <span class="affected">
       {shown.map((name, i) => (

@@ -11,7 +11,7 @@ import { serviceColor } from '../../app/service-colors';
 import { useStore } from '../../app/store';
 import { inEnvironment } from '../../model/alerts';
 import { changeValues, clockRange, clockTime, formatFigure } from '../../model/figures';
-import { blamedService, firstCards, incidentTone, nameInText, withNames, wordsOf } from '../../model/findings';
+import { affectedCallers, blamedService, firstCards, incidentTone, nameInText, withNames, wordsOf } from '../../model/findings';
 import { incidentOf } from '../../model/health';
 import { incidentTarget } from '../../model/mutes';
 import { otherOperations } from '../../model/traceql';
@@ -62,7 +62,12 @@ export function Findings({ found, range, list = found.list, alerts = found.alert
   const attached = shown.flatMap(alertsOf);
   const alone = alerts.filter((a) => !attached.includes(a));
   const pending = whole.state === 'loading' ? 'Looking for what is different about these calls…' : whole.state === 'failed' ? `Could not find what is different about these calls. ${whole.error.message}` : '';
-  const lacks = <FindingsWarnings of={best} />;
+  const lacks = (
+    <>
+      <FindingsWarnings of={best} />
+      {!marks && whole.state === 'failed' && best !== whole && <Banner onRetry={whole.again}><strong>Incidents are preliminary: their traces could not be read.</strong> {whole.error.message}</Banner>}
+    </>
+  );
   return (
     <>
       {/* A frontend of an earlier release does not have the route. */}
@@ -74,7 +79,7 @@ export function Findings({ found, range, list = found.list, alerts = found.alert
           <div class={marks ? 'finding-cards' : 'panel alarming'}>
             {shown.map((f) => (marks
               ? <Card key={`${f.incidentId} ${f.since}`} finding={f} alerts={alertsOf(f)} review={found.value?.reviews?.[f.incidentId ?? '']} marks={marks.filter((m) => m.service === blamedService(f).name)} pending={pending} range={range} />
-              : <article key={`${f.incidentId} ${f.since}`}><IncidentLink of={f} /> <span class="quiet">{f.severity}</span> {!f.until && <Muted of={[incidentTarget(f)]} />}<Firing list={alertsOf(f)} /></article>))}
+              : <article key={`${f.incidentId} ${f.since}`}><IncidentLink of={f} /> <span class="quiet">{f.severity}</span> {pending && <Preliminary />} {!f.until && <Muted of={[incidentTarget(f)]} />}<Firing list={alertsOf(f)} /></article>))}
           </div>
           {list.length > firstCards && (
             <button type="button" class="button" aria-expanded={all} onClick={() => setAll(!all)}>{all ? 'Fewer incidents' : `${list.length - firstCards} more`}</button>
@@ -86,6 +91,8 @@ export function Findings({ found, range, list = found.list, alerts = found.alert
     </>
   );
 }
+
+const Preliminary = () => <span class="review-tag">Preliminary: traces may show another cause</span>;
 
 export function IncidentLink({ of: f }: { of: Finding }) {
   const several = useStore(severalEnvironments);
@@ -120,7 +127,7 @@ function Card({ finding: f, alerts, review, marks, pending, range }: { finding: 
           {subjectOf(f).of === 'service' && <span class="swatch" style={{ background: serviceColor(service.name) }} />}
           <IncidentLink of={f} />
         </h2>
-        <p class="finding-tags"><ReviewTag of={review} />{!f.until && <Muted of={[incidentTarget(f)]} />}</p>
+        <p class="finding-tags">{pending && <Preliminary />}<ReviewTag of={review} />{!f.until && <Muted of={[incidentTarget(f)]} />}</p>
         <p>
           {measure}{f.origin === 'wait' && slow && ' at the caller'}{f.operation && <> of <b>{f.operation === otherOperations ? 'rare operations' : nameInText(f.operation)}</b></>}{f.dependency && <> {f.origin === 'wait' ? `from ${nameInText(f.service)} to` : 'in'} <b>{nameInText(f.dependency)}</b></>}:{' '}
           {f.kind === 'lag' ? formatFigure(f.measure, f.now) : changeValues({ ...f, of: f.measure })}.{f.message && <> Most common error: <q><bdi>{f.message}</bdi></q>.</>}
@@ -129,7 +136,7 @@ function Card({ finding: f, alerts, review, marks, pending, range }: { finding: 
         {f.estimatedFrom ? <p><Estimated from={f.estimatedFrom} /></p> : null}
         {word && <Causes finding={f} word={word} pending={pending} />}
         {f.details?.length ? <p>{withNames(f, f.details.join(' '))}</p> : null}
-        {f.suffering?.length ? <p class="quiet">Affected callers: <AffectedCallers of={linked} range={cardRange(f, range)} most={4} />.</p> : null}
+        {affectedCallers(f).length > 0 && <p class="quiet">Affected callers: <AffectedCallers of={linked} range={cardRange(f, range)} most={4} />.</p>}
         <Firing list={alerts} />
       </div>
       <FindingChart finding={f} marks={[...earlier, ...marks]} />

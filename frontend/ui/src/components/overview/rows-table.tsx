@@ -79,7 +79,8 @@ function Line({ row, table }: { row: Row; table: Props }) {
   const marks = table.marks(row).map((m) => (m.at - start) / Math.max(end - start - step, 1)).filter((x) => x >= 0).map((x) => Math.min(x, 1));
   const { now, change } = row;
   const changed = changedMeasure(row);
-  const isBad = (of: keyof Row['lines']): boolean => (of === changed && Boolean(row.problem?.silent || change?.worse)) || (of === 'errors' && isFailing(row));
+  const isBad = (of: keyof Row['lines']): boolean => (of === changed && Boolean(row.problem?.silent || change?.worse)) || (of === 'errors' && isFailing(row))
+    || Boolean(row.problem?.figures?.includes(of));
   const subject = table.subject?.(row);
   const cell = (of: keyof Row['lines'], figure: string, count = 0) => (
     <td class={`number of-${of}`}>

@@ -6,19 +6,18 @@ import { useCached } from '../../api/use-cached';
 import type { ShownRange } from '../../app/range';
 import { currentEnvironment } from '../../app/router';
 import { withoutSlower } from '../../model/alerts';
-import { incidentOf, type Known } from '../../model/health';
+import { incidentOf, silentServices, type Known } from '../../model/health';
 
 export type Found = ReturnType<typeof useHealth>;
 
-/** Loads the incidents of a time range, and the alerts that fire now. Only cards need withCauses, and not before the
- * page has its own figures. If there are too many alerts for one answer, it loads those of the service. With
- * namespaces, it keeps what their services cause or suffer from. */
-export function useHealth(range: ShownRange, withCauses = false, service?: string, namespaces = '') {
-  // The findings themselves load quickly. Their common attributes require reading spans.
+/** Loads the incidents of a time range, and the alerts that fire now. Traces can change the blame and the end
+ * of an incident, so every page has them read, once it is ready with its own figures. If there are too many alerts for
+ * one answer, it loads those of the service. With namespaces, it keeps what their services cause or suffer from. */
+export function useHealth(range: ShownRange, ready: boolean, service?: string, namespaces = '') {
   const quick = useCached(`findings ${range.name} ${namespaces}`, range.version, (signal) => getFindings(range, false, signal, namespaces));
   // The slower request waits, so that it does not compete for CPU with the page's first requests and rendering.
-  const waits = !withCauses || quick.state === 'loading' || quick.stale;
-  const whole = useCached(`causes ${withCauses} ${range.name} ${namespaces}`, waits ? 'waits' : range.version, async (signal) => {
+  const waits = !ready || quick.state === 'loading' || quick.stale;
+  const whole = useCached(`causes ${range.name} ${namespaces}`, waits ? 'waits' : range.version, async (signal) => {
     await new Promise((resolve) => waits || setTimeout(resolve, 100));
     return getFindings(range, true, signal, namespaces);
   });
@@ -26,22 +25,25 @@ export function useHealth(range: ShownRange, withCauses = false, service?: strin
     const all = await getFiring(undefined, currentEnvironment(), signal);
     return all.value.omitted && service ? getFiring(service, currentEnvironment(), signal) : all;
   });
-  const best = withCauses && (whole.state === 'loaded' || quick.state === 'failed') ? whole : quick;
+  const best = whole.state === 'loaded' || quick.state === 'failed' ? whole : quick;
+  const preliminary = whole.state !== 'loaded';
   const value = best.state === 'loaded' ? best.answer.value : null;
   const fired = ruled.state === 'loaded' ? ruled.answer.value : null;
-  const named = namespaces && [...new Set(fired?.alerts.flatMap((a) => a.services ?? []))].join();
+  const named = namespaces && [...new Set(fired?.alerts.flatMap((a) => a.services ?? [])), ...silentServices(value?.findings ?? []).map((s) => s.name)].join();
   const placed = useCached(`hidden services ${range.name} ${namespaces}`, named, async (signal) =>
     (named ? getNamespaces(range, { namespaces }, signal) : { value: null, incomplete: null }));
   const others = placed.state === 'loaded' ? placed.answer.value?.hiddenServices : undefined;
   const end = range.lookback ? Infinity : range.to;
   const lists = useMemo(() => {
     // What is dismissed stays on the Incidents page only.
-    const list = value?.findings.filter((f) => value.reviews?.[f.incidentId ?? '']?.status !== 'dismissed') ?? [];
-    const open = list.filter((f) => !f.until);
+    const kept = value?.findings.filter((f) => value.reviews?.[f.incidentId ?? '']?.status !== 'dismissed') ?? [];
+    const open = kept.filter((f) => !f.until);
+    const list = [...open, ...kept.filter((f) => f.until)];
     const all = withoutSlower(fired?.alerts ?? [], (a) => a.since);
     const alerts = all.filter((a) => !a.services?.every((name) => others?.includes(name)) || incidentOf(a, open));
-    const known: Known = { open, firing: alerts.filter((a) => a.since < end) };
+    const silent = silentServices(open).filter((s) => !others?.includes(s.name));
+    const known: Known = { open, silent, preliminary, firing: alerts.filter((a) => a.since < end) };
     return { list, alerts, known, hidden: { incidents: value?.hidden, alerts: all.length - alerts.length } };
-  }, [value, fired, end, others]);
+  }, [value, fired, end, others, preliminary]);
   return { best, whole, ruled, value, omitted: fired?.omitted ?? 0, ...lists };
 }

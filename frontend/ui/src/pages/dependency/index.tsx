@@ -13,7 +13,7 @@ import { useHealth, type Found } from '../../components/overview/use-health';
 import { ServiceName } from '../../components/service-name';
 import { useTitle } from '../../components/use-title';
 import { edgeSpans } from '../../model/counted';
-import { nodeSubject, readTab, serviceSubject, type DependencySubject } from '../../model/subject';
+import { nodeSubject, serviceSubject, type DependencySubject } from '../../model/subject';
 import { rangeWords } from '../../model/time-range';
 import { markedNode } from '../map/problems';
 import { healthText, kindWords } from '../map/words';
@@ -32,7 +32,7 @@ export default function DependencyPage() {
   const kind = query.get('kind') ?? '';
   const range = useRange();
   const found = useCached(`dependency ${range.name} ${kind} ${name}`, range.version, (signal) => getDependency(range, name, kind, signal));
-  const health = useHealth(range, Boolean(name) && readTab(query) === 'overview');
+  const health = useHealth(range, found.state !== 'loading');
   const content = (
     <Answered of={found} what={name ? 'the dependency' : 'dependencies'}>
       {(d) => (d.node ? <Details of={d} found={health} range={range} /> : <List of={d} found={health} wanted={name} range={range} />)}
@@ -58,7 +58,7 @@ export default function DependencyPage() {
   // A dependency without calls has no kind, and any kind finds as little.
   const resolved = d ? subjectOf(d) : { ...subject, kind: kind || 'external' };
   return (
-    <SubjectFrame subject={subject} resolved={found.state === 'loading' && !kind ? undefined : { subject: resolved }} head={head} links={links} counted={d && { now: d.node.now, time: d }}>
+    <SubjectFrame subject={subject} resolved={found.state === 'loading' && !kind ? undefined : { subject: resolved, open: health.known.open }} head={head} links={links} counted={d && { now: d.node.now, time: d }}>
       {content}
     </SubjectFrame>
   );

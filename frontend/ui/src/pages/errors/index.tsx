@@ -1,5 +1,7 @@
-import { useContext, useMemo } from 'preact/hooks';
+import type { ComponentChildren } from 'preact';
+import { useContext, useEffect, useMemo, useState } from 'preact/hooks';
 import { getErrors, type ErrorGroup, type ErrorGroups } from '../../api/errors';
+import type { Finding } from '../../api/findings';
 import { useCached } from '../../api/use-cached';
 import { useNamespaces } from '../../app/namespaces';
 import { useRange, type ShownRange } from '../../app/range';
@@ -38,15 +40,21 @@ const groupsOf = (all: ErrorGroups, apart?: Apart): ErrorGroup[] => all[apart ??
 export default function ErrorsPage() {
   const service = readService(useLocation().query, 'service');
   const namespaces = useNamespaces();
-  return <ErrorsOf.Provider value={{ ...(service.name ? { subject: serviceSubject(service) } : { namespaces }), isTab: false }}><div class="page errors"><Errors /></div></ErrorsOf.Provider>;
+  const range = useRange();
+  const [ready, setReady] = useState(false);
+  const found = useHealth(range, ready, service.name || undefined, service.name ? '' : namespaces);
+  const list = found.known.open.filter((f) => !service.name || concerns(f, service));
+  const alerts = found.alerts.filter((a) => !service.name || a.services?.includes(service.name));
+  const errors = <Errors open={found.known.open} incidents={<Findings found={found} list={list} alerts={alerts} range={range} />} onLoaded={setReady} />;
+  return <ErrorsOf.Provider value={{ ...(service.name ? { subject: serviceSubject(service) } : { namespaces }), isTab: false }}><div class="page errors">{errors}</div></ErrorsOf.Provider>;
 }
 
-export function ErrorsTab({ subject }: TabProps) {
-  return <ErrorsOf.Provider value={{ subject, isTab: true }}><div class="subject-tab errors"><Errors /></div></ErrorsOf.Provider>;
+export function ErrorsTab({ subject, open }: TabProps) {
+  return <ErrorsOf.Provider value={{ subject, isTab: true }}><div class="subject-tab errors"><Errors open={open} /></div></ErrorsOf.Provider>;
 }
 
 /** Lists the error groups, or shows the group that the URL names. */
-function Errors() {
+function Errors({ open = [], incidents, onLoaded }: { open?: Finding[]; incidents?: ComponentChildren; onLoaded?: (loaded: boolean) => void }) {
   const { query } = useLocation();
   const range = useRange();
   const { subject, namespaces, isTab } = useContext(ErrorsOf);
@@ -54,18 +62,16 @@ function Errors() {
   const id = query.get('group')?.trim().toLowerCase() ?? '';
   const apart = apartLists.find((name) => query.get(name) === 'true');
   const got = useErrors(range, '');
-  const service = subject?.of === 'service' ? subject.service : undefined;
-  const found = useHealth(range, false, service?.name, namespaces);
-  const open = found.known.open.filter((f) => !service || concerns(f, service));
+  useEffect(() => onLoaded?.(got.state !== 'loading'), [got.state]);
   const loaded = got.state === 'loaded' ? got.answer.value : undefined;
   return (
     <>
       {id ? <a class="errors-back" href={groupHref('')}>‹ All errors{label && <> of <bdi>{label}</bdi></>}</a> : <ListHead all={loaded} label={label} />}
       {id && !loaded && !isTab && <h1 class="sr-only">Errors</h1>}
-      {!id && !isTab && <Findings found={found} list={open} alerts={found.alerts.filter((a) => !service || a.services?.includes(service.name))} range={range} />}
+      {!id && incidents}
       <Answered of={got} what="errors">
         {(all) => {
-          if (!id) return <><Cuts of={all} /><GroupList all={all} open={found.known.open} label={label} range={range} />{apartLists.map((of) => <ApartList key={of} of={of} all={all} range={range} />)}</>;
+          if (!id) return <><Cuts of={all} /><GroupList all={all} open={open} label={label} range={range} />{apartLists.map((of) => <ApartList key={of} of={of} all={all} range={range} />)}</>;
           const unlisted = (all.cut || namespaces) && !groupsOf(all, apart).some((g) => g.id === id);
           return unlisted ? <ErrorsOf.Provider value={{ subject, isTab }}><Unlisted id={id} apart={apart} range={range} /></ErrorsOf.Provider> : <Opened all={all} id={id} apart={apart} range={range} />;
         }}

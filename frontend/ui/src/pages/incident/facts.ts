@@ -6,7 +6,7 @@ import type { Deployment } from '../../api/versions';
 import { lengthWords, titleOf } from '../../model/alerts';
 import type { CountedSpans } from '../../model/counted';
 import { formatFigure, formatSeconds } from '../../model/figures';
-import { blamedService, isOfAllServices, wordsOf } from '../../model/findings';
+import { affectedCallers, blamedService, isOfAllServices, wordsOf } from '../../model/findings';
 import { groupDigits } from '../../model/format';
 import { endOf, reviewWords } from '../../model/incidents';
 import { serviceSubject, type Subject } from '../../model/subject';
@@ -86,7 +86,7 @@ export function factsOf(i: Incident): Fact[] {
     { name: f.estimatedFrom ? 'Calls, estimated from a sample' : 'Calls', value: count(f.calls), counted: calls },
     ...harmFacts('Requests', { only, time }, f.harm, counted),
     ...harmFacts('Messages and jobs', { only: { ...only, background: 'true' }, time }, f.harm?.background, counted?.background),
-    ...named('Affected callers', f.suffering?.join(', ')).map((fact) => ({ ...fact, callers: true })),
+    ...named('Affected callers', affectedCallers(f).join(', ')).map((fact) => ({ ...fact, callers: true })),
   ];
 }
 

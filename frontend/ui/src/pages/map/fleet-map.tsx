@@ -95,7 +95,7 @@ function BoxLink({ box, place, at, first, links }: { box: Box; place: number; at
   const common = { 'data-box': place, tabIndex: first ? 0 : -1, style: { left: `${at.x}px`, top: `${at.y}px` } };
   if ('node' in box) {
     const n = box.node;
-    const called = n.now.calls > 0 || n.before;
+    const called = n.now.calls > 0 || n.before || n.problem;
     const words = `${n.name}, ${kindWords[n.kind]}${called ? ': ' + healthWords(n) : ''}`;
     return (
       <a {...common} class={`map-box ${n.kind} ${toneOf(n)} ${box.found ? 'found' : ''}`} href={links.open(n)} title={words}>

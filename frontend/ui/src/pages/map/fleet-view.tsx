@@ -49,7 +49,7 @@ export function FleetView({ graph, links, isCalm }: Props) {
         {several && <label><input type="checkbox" checked={grouped} onChange={() => choose('group', grouped ? 'none' : 'namespace')} /> Group by namespace</label>}
         <label><input type="checkbox" checked={onlyUnhealthy} onChange={() => choose('healthy', onlyUnhealthy ? '' : 'hide')} /> Hide healthy</label>
       </div>
-      {fleet.edges.length > 0 ? parts : (
+      {fleet.boxes.length > 0 ? parts : (
         <p class="panel map-none" role="status">
           {onlyUnhealthy ? 'No node is marked as unhealthy' : 'No node has calls in this time range'}
           {namespace && <> in the namespace <bdi>{namespace}</bdi></>}

@@ -1,6 +1,7 @@
 // Selects what the all-services map shows: every node, the search matches, the unhealthy nodes, or namespaces
 // instead of their services.
 import type { Figures, Graph, GraphEdge, GraphNode, Health } from '../../api/graph';
+import { noCalls } from '../../model/health';
 import { byUrgency, isUnhealthy } from './words';
 
 export interface FleetChoice {
@@ -38,7 +39,8 @@ export const manyNodes = 60;
 /** Maps node names to namespaces. A node without spans inherits its neighbours' namespace if they all have the same
  * one. */
 export function namespacesOf(g: Graph): Map<string, string> {
-  const own = new Map(g.nodes.filter((n) => n.kind === 'service').map((n) => [n.name, n.namespace ?? noNamespace]));
+  // The namespace of a service that only an incident names is unknown.
+  const own = new Map(g.nodes.filter((n) => n.kind === 'service' && n.now !== noCalls).map((n) => [n.name, n.namespace ?? noNamespace]));
   const users = new Set(g.nodes.filter((n) => n.kind === 'user').map((n) => n.name));
   const lent = new Map<string, string | null>();
   for (const e of g.edges) {
@@ -97,6 +99,11 @@ export function fleetOf(g: Graph, namespaces: Map<string, string>, c: FleetChoic
     const had = between.get(key);
     if (had) had.edges.push(e);
     between.set(key, { ...(had ? sum(had, e) : { now: e.now, before: e.before, trouble: e.trouble, problem: e.problem, failedStage: e.failedStage }), from, to, edges: had?.edges ?? [e] });
+  }
+  // A silent service may have no edges left.
+  const calling = new Set(g.edges.map((e) => e.from));
+  for (const { name } of g.nodes.filter((n) => n.problem && !called.has(n.name) && !calling.has(n.name))) {
+    if ((!c.find.trim() || found.has(name)) && (!c.namespace || inside(name))) boxOf(name, 'to');
   }
   return { boxes, lines: [...between.values()].sort((a, b) => b.now.calls - a.now.calls), edges };
 }

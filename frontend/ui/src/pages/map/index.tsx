@@ -37,7 +37,7 @@ export default function MapPage() {
   // The views share one response, so moving between nodes needs no request.
   const loaded = useCached(`graph ${range.name} in ${namespaces}`, range.version, (signal) => getGraph(range, undefined, signal, namespaces));
   const graph = loaded.state === 'loaded' ? loaded.answer.value : null;
-  const found = useHealth(range, false, undefined, namespaces);
+  const found = useHealth(range, loaded.state !== 'loading', undefined, namespaces);
 
   const owner = graph?.nodes.find((n) => n.sidecars?.includes(service))?.name;
   useEffect(() => { if (owner) setQuery({ service: owner }); }, [owner]);
@@ -93,7 +93,7 @@ function OwnGraph({ service, found, range }: { service: string; found: Found; ra
 }
 
 const isCalm = ({ best, ruled, known, hidden }: Found): boolean => !hidden.incidents && !hidden.alerts && best.state === 'loaded' && ruled.state === 'loaded' && !best.answer.incomplete
-  && !warningsOf(best.answer.value).some(hidesIncidents) && known.open.length + known.firing.length === 0;
+  && !known.preliminary && !warningsOf(best.answer.value).some(hidesIncidents) && known.open.length + known.firing.length === 0;
 
 function Shown({ graph: counted, service, found, range }: { graph: Graph; service: string; found: Found; range: ShownRange }) {
   const graph = useMemo(() => markedGraph(counted, found.known), [counted, found.known]);
@@ -105,7 +105,7 @@ function Shown({ graph: counted, service, found, range }: { graph: Graph; servic
       {graph.omittedEdges && <Banner>{plural(graph.omittedEdges, 'low-traffic edge is', 'low-traffic edges are')} left out.{!service && ' Open a service to see all of its edges.'}</Banner>}
       {graph.namespacesMissing && !service && <Banner>The namespaces of some services could not be read in time. Refresh to load more.</Banner>}
       {service ? <OneNode key={service} graph={graph} name={service} links={links} />
-        : others.edges.length > 0 ? <FleetView graph={others} links={links} isCalm={isCalm(found)} />
+        : others.edges.length > 0 || others.nodes.some((n) => n.problem) ? <FleetView graph={others} links={links} isCalm={isCalm(found)} />
           : <p class="panel map-none">No calls in this time range. The map is built from spans that call other services, or that name a database, a queue or a peer. Choose a longer range, or see <a href={rangeHref('/services')}>which services send spans</a>.</p>}
     </>
   );

@@ -13,3 +13,13 @@ test('the slow edges on the way to a major incident have its colour', () => {
   const marked = markedGraph({ nodes, edges } as Graph, { open: [incident], firing: [] });
   assert.deepEqual(marked.edges.map(toneOf), ['failing', 'failing', 'healthy', 'slower']);
 });
+
+test('an edge between affected callers is marked by its figures if the incident outlasts the range', () => {
+  const isMarked = (kind: string, now: object) => {
+    const graph = { nodes: [{ name: 'web' }, { name: 'api' }], edges: [{ from: 'web', to: 'api', now }] } as Graph;
+    const open = [{ kind, service: 'api', dependency: 'db', suffering: ['web'], before: 0, now: 1 } as Finding];
+    return Boolean(markedGraph(graph, { open, firing: [] }).edges[0].problem);
+  };
+  assert.deepEqual([5, 0].map((errors) => isMarked('errors', { errors })), [true, false]);
+  assert.deepEqual([0.9, 0.1].map((p95) => isMarked('slow', { p95 })), [true, false]);
+});

@@ -1,22 +1,30 @@
-import type { Graph, GraphNode } from '../../api/graph';
-import { concerns } from '../../model/findings';
-import { incidentProblem, isCause, problemOf, type Known } from '../../model/health';
-import { serviceOfNode } from '../../model/services';
+import type { Finding } from '../../api/findings';
+import type { Graph, GraphEdge, GraphNode } from '../../api/graph';
+import { concerns, wordsOf } from '../../model/findings';
+import { isCause, missingFrom, noCalls, problemOf, worstProblem, type Known } from '../../model/health';
+import { serviceLabel, serviceOfNode } from '../../model/services';
 
 export const markedNode = (n: GraphNode, known: Known): GraphNode => (n.kind === 'user' ? n : { ...n, problem: problemOf(known, serviceOfNode(n)) });
 
-/** Marks the nodes that have a problem, the edges from an incident's affected callers to its cause, and the troubled
- * edges between those callers. */
+/** Reports whether the calls of an edge show an incident further down. One that outlasts the range causes no trouble. */
+const shows = ({ trouble, now }: GraphEdge, f: Finding): boolean =>
+  Boolean(trouble) || (f.kind === 'errors' ? now.errors > 0 : wordsOf(f).word === 'slow' && now.p95 > (f.before + f.now) / 2);
+
+/** Adds the silent services. Marks the nodes that have a problem, and the edges along which an incident spreads. */
 export function markedGraph(g: Graph, known: Known): Graph {
-  const nodes = g.nodes.map((n) => markedNode(n, known));
+  const silent = missingFrom(g.nodes.map(serviceOfNode), known)
+    .map((s): GraphNode => ({ ...s, name: serviceLabel(s), peer: s.serviceNamespace ? s.name : undefined, kind: 'service', now: noCalls }));
+  const nodes = [...g.nodes, ...silent].map((n) => markedNode(n, known));
   const marked = new Map(nodes.filter((n) => n.problem).map((n) => [n.name, serviceOfNode(n)]));
   // The same graph is not laid out again.
   if (marked.size === 0) return g;
   const edges = g.edges.map((e) => {
     const from = marked.get(e.from);
     const to = marked.get(e.to);
-    const incident = from && to && known.open.find((f) => concerns(f, from) && (isCause(f, to) || (e.trouble && concerns(f, to))));
-    return incident ? { ...e, problem: incidentProblem(incident) } : e;
+    if (!from || !to) return e;
+    const ofCaller = known.open.filter((f) => concerns(f, from));
+    const passed = ofCaller.filter((f) => concerns(f, to) && !isCause(f, to) && !isCause(f, from) && shows(e, f));
+    return { ...e, problem: worstProblem(known, ofCaller.filter((f) => isCause(f, to)), passed) };
   });
   return { ...g, nodes, edges };
 }

@@ -10,6 +10,7 @@ import { blames, concerns, wordsOf } from '../../model/findings';
 import type { ServiceSubject } from '../../model/subject';
 import { otherOperations } from '../../model/traceql';
 import { narrow } from '../../model/traceql-query';
+import { affectedCalls, keyOf } from './affected';
 import { callsOf } from './charts';
 import { versionOf } from './operation-neighbours';
 
@@ -18,15 +19,12 @@ const searched = 3600e3;
 
 /** Reports whether some calls are among those that an incident affects, or lead to one. In doubt, they do. */
 async function touches(f: Finding, calls: string, range: ShownRange, signal: AbortSignal): Promise<boolean> {
-  // The selection has the calls of only one of the services that use a dependency.
-  const affected = f.dependency || f.origin === 'wait' ? f.selection.replace(/resource\.service\.name = "(\\.|[^"\\])*"/, 'true') : f.selection;
+  const affected = affectedCalls(f);
   const to = Math.min(f.until ?? range.to, range.to);
   // Calls that have stopped can be found only before the incident.
   const time = wordsOf(f).word ? { from: Math.max(f.since, to - searched), to } : { from: f.since - searched, to: f.since + 60e3 };
   return getMatches(`((${calls}) >> (${affected})) || (${narrow(calls, affected)})`, '', time, 1, signal).then((a) => a.value.length > 0 || Boolean(a.incomplete), () => true);
 }
-
-const keyOf = (f: Finding): string => `${f.incidentId} ${f.since}`;
 
 /** The incidents and alerts of a service or an operation. An incident names the services that it affects but not their
  * operations, so the traces decide which ones an operation has. */

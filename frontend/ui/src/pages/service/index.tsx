@@ -9,19 +9,21 @@ import { Answered } from '../../components/answered';
 import { Banner } from '../../components/banner';
 import { subjectHref } from '../../components/doors';
 import { Budget, objectiveHref, objectiveWords, useObjectives } from '../../components/overview/budget';
-import { State } from '../../components/overview/rows-table';
+import { ProblemTag, State } from '../../components/overview/rows-table';
 import { useHealth, type Found } from '../../components/overview/use-health';
 import { ServiceName } from '../../components/service-name';
 import { useRefreshing } from '../../components/use-refreshing';
 import { RolesNote } from '../../components/roles-note';
 import { formatNumber, formatSeconds } from '../../model/figures';
-import { problemOf } from '../../model/health';
+import { blames } from '../../model/findings';
+import { isSilence, problemOf, type Known } from '../../model/health';
 import { findOperation, readRole, roles } from '../../model/roles';
 import { readService, serviceLabel, type ServiceID } from '../../model/services';
 import { readTab, serviceSubject, type ServiceSubject } from '../../model/subject';
-import { rangeWords } from '../../model/time-range';
+import { rangeUpTo, rangeWords } from '../../model/time-range';
 import { otherOperations, quote, spanset } from '../../model/traceql';
 import { SubjectFrame } from '../subject/frame';
+import { useAffected } from './affected';
 import { callsOf, Charts } from './charts';
 import { Incidents } from './incidents';
 import { Instrumentation } from './instrumentation';
@@ -40,19 +42,20 @@ export default function ServicePage() {
   const subject = serviceSubject(service, operation, query.get('kind') ?? undefined, readRole(query));
   const range = useRange();
   const overview = useCached(`service ${range.name} ${JSON.stringify(service)}`, range.version, (signal) => getOverview(range, service, signal));
-  const found = useHealth(range, overview.state !== 'loading' && readTab(query) === 'overview', service.name);
+  const found = useHealth(range, overview.state !== 'loading', service.name);
   const loaded = overview.state === 'loaded' ? overview.answer.value : undefined;
   const row = operation === undefined ? loaded?.services[0] : findOperation(loaded?.operations, subject);
   useOwnerOfSidecar(service, loaded?.services[0]);
   useOperationOfSpanName(loaded, loaded && !row ? operation : undefined, range);
-  const problem = problemOf(found.known, service, operation === undefined ? undefined : row);
+  const known = useAffected(found.known, service, operation !== undefined || readTab(query) === 'overview' ? loaded?.services[0] : undefined, range);
+  const problem = problemOf(known, service, operation === undefined ? undefined : row);
   const head = (
     <>
       <h1>
         {operation === undefined ? <ServiceName {...service} />
           : <><a href={subjectHref(serviceSubject(service), readTab(query))}><ServiceName {...service} /></a> <span class="quiet">›</span> <bdi>{operation}</bdi></>}
       </h1>
-      {row && <p><State of={{ ...row, problem }} /></p>}
+      {row ? <p><State of={{ ...row, problem }} /></p> : problem?.silent && <p><ProblemTag of={problem} /></p>}
     </>
   );
   const links = (
@@ -61,10 +64,10 @@ export default function ServicePage() {
       <a class="button" href={rangeHref('/map', { service: serviceLabel(service) })}>Map</a>
     </>
   );
-  const resolved = { subject: { ...subject, kind: row?.kind ?? subject.kind, role: row?.role ?? subject.role } };
+  const resolved = { subject: { ...subject, kind: row?.kind ?? subject.kind, role: row?.role ?? subject.role }, open: known.open };
   return (
     <SubjectFrame subject={subject} resolved={overview.state === 'loading' ? undefined : resolved} head={head} links={links} counted={loaded && row && { now: row.now, time: loaded }}>
-      <OverviewTab subject={subject} overview={overview} row={row} found={found} range={range} />
+      <OverviewTab subject={subject} overview={overview} row={row} found={{ ...found, known }} range={range} />
     </SubjectFrame>
   );
 }
@@ -94,7 +97,7 @@ function OverviewTab({ subject, overview, row, found, range }: OverviewProps) {
         {(o) => (
           <>
             {row && <Counting row={row} />}
-            {row ? <Charts service={service} row={row} points={o} marks={marks} /> : <p class="panel nothing">No spans in this time range: {rangeWords(range)}.</p>}
+            {row ? <Charts service={service} row={row} points={o} marks={marks} /> : <NoSpans service={service} known={found.known} range={range} />}
             {operation === undefined && <Instrumentation service={service} range={range} />}
             <Objectives service={service.name} operation={operation} range={range} />
             {o.operations && (operation === undefined || !row) && <Operations known={found.known} service={service} overview={o} marks={marks} range={range} />}
@@ -108,6 +111,16 @@ function OverviewTab({ subject, overview, row, found, range }: OverviewProps) {
         {overview.state !== 'loading' && <Slowest subject={searched === undefined ? serviceSubject(service) : serviceSubject(service, searched, row?.kind, row?.role)} range={range} />}
       </div>
     </>
+  );
+}
+
+function NoSpans({ service, known, range }: { service: ServiceID; known: Known; range: ShownRange }) {
+  const silence = known.open.find((f) => f.down && isSilence(f) && blames(f, service) && f.since <= range.from);
+  return (
+    <p class="panel nothing">
+      No spans in this time range: {rangeWords(range)}.
+      {silence && <> <a href={subjectHref(serviceSubject(service), 'overview', {}, rangeUpTo(silence.since, range, Date.now()))}>Go to its newest spans</a></>}
+    </p>
   );
 }
 

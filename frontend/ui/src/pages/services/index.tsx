@@ -21,7 +21,7 @@ import { useTitle } from '../../components/use-title';
 import { RolesNote } from '../../components/roles-note';
 import { clockTime } from '../../model/figures';
 import { groupDigits, plural } from '../../model/format';
-import { withProblems, type Known } from '../../model/health';
+import { withProblems, withSilent, type Known } from '../../model/health';
 import { onlyClew, ownService } from '../../model/own-service';
 import { serviceLabel, serviceParams, type ServiceID } from '../../model/services';
 import { serviceSubject } from '../../model/subject';
@@ -52,8 +52,9 @@ function List({ overview, known, range, marks }: { overview: Overview; known: Kn
   const filter = useLocation().query.get('filter') ?? '';
   const namespaces = useNamespaces();
   const objectives = useObjectives(range);
-  const others = useMemo(() => overview.services.filter((s) => s.name !== ownService), [overview]);
-  const rows = useMemo(() => withProblems(filter.trim() ? overview.services : others, known).filter((s) => serviceLabel(s).toLowerCase().includes(filter.trim().toLowerCase())), [overview, others, known, filter]);
+  const all = useMemo(() => withSilent(overview.services, known), [overview, known]);
+  const others = useMemo(() => all.filter((s) => s.name !== ownService), [all]);
+  const rows = useMemo(() => withProblems(filter.trim() ? all : others, known).filter((s) => serviceLabel(s).toLowerCase().includes(filter.trim().toLowerCase())), [all, others, known, filter]);
   const marksOf = (service: string) => marks.filter((m) => m.service === service);
   const tightest = (service: string) => objectives.filter((o) => o.service === service).sort((a, b) => (a.budgetLeft ?? 1) - (b.budgetLeft ?? 1))[0];
   const compared = others.some((s) => s.before);
@@ -82,8 +83,8 @@ function List({ overview, known, range, marks }: { overview: Overview; known: Kn
         }}
         more={objectives.length === 0 ? undefined : { title: 'Error budget', cell: (s) => tightest(s.name) && <a href={objectiveHref(tightest(s.name))}><Budget of={tightest(s.name)} /></a> }} />
       {rows.length === 0 && filter && <p class="nothing">No service has “<bdi>{filter}</bdi>” in its name.</p>}
-      {overview.services.length === 0 && namespaces && <p class="nothing">No service of <bdi>{namespaces}</bdi> has spans in this time range.</p>}
-      {others.length < overview.services.length && !filter && <OwnService />}
+      {all.length === 0 && namespaces && <p class="nothing">No service of <bdi>{namespaces}</bdi> has spans in this time range.</p>}
+      {others.length < all.length && !filter && <OwnService />}
     </section>
   );
 }
