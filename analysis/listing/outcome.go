@@ -45,6 +45,9 @@ type FailureOrigin struct {
 	Name    string `json:"name"`
 	// Message is the beginning of its error message, or else of that of its nearest caller that has one.
 	Message string `json:"message,omitempty"`
+
+	// unexplained has the IDs of the failed spans whose logged exception would say more than Message, the origin last.
+	unexplained []string
 }
 
 // Outcomes reads the outcomes of one or more traces, whose spans start within a time. matches has the ID of each trace's
@@ -89,9 +92,18 @@ func outcomeOf(list []traceql.SpanMatch, match string) *Outcome {
 		out.Status = statusOf(root)
 	}
 	message := ""
+	var unexplained []string
 	for s := from; s != nil; s = causeOf(s, failed) {
 		message = cmp.Or(s.Text(semconv.Fact{semconv.ExceptionMessage, "statusMessage", semconv.ExceptionType}), message, s.AsText(semconv.ErrorType))
-		out.Origin = &FailureOrigin{s.ID.String(), cmp.Or(s.Service, trace.UnknownService), s.Name, shortened(message)}
+		switch {
+		case s.AsText(semconv.ExceptionMessage) != "":
+			unexplained = nil
+		case out.Origin != nil && out.Origin.Service != s.Service && s.AsText("statusMessage") != "":
+			unexplained = []string{s.ID.String()}
+		default:
+			unexplained = append(unexplained, s.ID.String())
+		}
+		out.Origin = &FailureOrigin{s.ID.String(), cmp.Or(s.Service, trace.UnknownService), s.Name, shortened(message), unexplained}
 	}
 	return out
 }

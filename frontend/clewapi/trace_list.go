@@ -214,7 +214,15 @@ func (a *api) addOutcomes(ctx context.Context, t tenant.ID, l listRequest, out *
 	for i := range out.Traces {
 		out.Traces[i].Outcome = outcomes[out.Traces[i].id]
 	}
-	return out.unlessRefused(err, "The list does not say which requests have failed")
+	if err != nil {
+		return out.unlessRefused(err, "The list does not say which requests have failed")
+	}
+	err = listing.AddLogged(ctx, a.listReader(t, out), outcomes, within)
+	if err != nil && ctx.Err() == nil {
+		out.addTruncation("The list lacks the messages of logged exceptions, which could not be read")
+		return nil
+	}
+	return err
 }
 
 func (a *api) listReader(t tenant.ID, out *traceList) spans.Reader {

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clewtrace/clew/storage/storagetest/recordtest"
 	"github.com/clewtrace/clew/storage/storagetest/spans"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -80,6 +81,12 @@ func TestListsSayWhichRequestsFailed(t *testing.T) {
 	l.want("find", outcomes("find", "text", "c-007"), all)
 	l.want("spans", outcomes("spans", "service", "web"), all)
 	l.want("the failure that was searched for", outcomes("search", "value", "cache miss"), "[true 503 db(cache miss)]")
+	logged := func(span uint64, message string) recordtest.Record {
+		return recordtest.Record{Trace: spans.TraceID(2), Span: spans.ID(span), Time: comparedStart.Add(3 * time.Second),
+			Attributes: map[string]any{"exception.message": message}, Resource: map[string]any{"k8s.namespace.name": "cart"}}
+	}
+	l.PushOTLP(tenant.ID("shop").Logs(), recordtest.Stored(logged(4, "wrong currency"), logged(3, "cart has failed")), true)
+	l.want("a logged exception", outcomes("search")[1], "false 200 cart(wrong currency)")
 	l.headers = append(l.headers, tenant.NamespacesHeader, "shop")
 	l.want("messages of other namespaces", outcomes("search")[1], "false 200 cart()")
 }
