@@ -95,7 +95,7 @@ func TestMuteConditions(t *testing.T) {
 		`"name": "ErrorBudget*"`: true, `"name": "check*"`: true, `"name": "shop*"`: false, `"service": "Sh*", "environment": "*od"`: true, `"environment": "test*"`: false,
 	} {
 		m, err := parseMute([]byte(`{"for": "1h", `+body+`}`), "")
-		if must(t, err); m.matches(a.details()) != want {
+		if must(t, err); m.Matches(a.details()) != want {
 			t.Errorf("%s: want %v", body, want)
 		}
 	}
@@ -104,7 +104,7 @@ func TestMuteConditions(t *testing.T) {
 func TestMuteOfEverything(t *testing.T) {
 	m, err := parseMute([]byte(`{"for": "1h", "name": "*", "service": "*", "environment": "*", "severity": "*"}`), "")
 	must(t, err)
-	if a := firing("A"); !m.matches(a.details()) {
+	if a := firing("A"); !m.Matches(a.details()) {
 		t.Error("the mute leaves out an alert without a service")
 	}
 }

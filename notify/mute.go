@@ -40,7 +40,8 @@ type Mute struct {
 
 func (m *Mute) isActive(now time.Time) bool { return now.UnixMilli() < m.Until }
 
-func (m *Mute) matches(d *receivers.Details) bool {
+// Matches reports whether an alert meets all conditions.
+func (m *Mute) Matches(d *receivers.Details) bool {
 	if m.Name != "" && !receivers.Meets(d.Labels[receivers.NameLabel], m.Name) && !receivers.Meets(d.Labels["objective"], m.Name) {
 		return false
 	}

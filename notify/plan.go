@@ -203,7 +203,7 @@ func (p *plan) applyMutes(e *entry) {
 		if details == nil { // so it stays as it was while there is any mute
 			return e.Muted && m.isActive(p.now)
 		}
-		return m.isActive(p.now) && m.matches(details)
+		return m.isActive(p.now) && m.Matches(details)
 	})
 	for name, d := range e.To {
 		switch {

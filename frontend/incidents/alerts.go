@@ -180,6 +180,17 @@ func (r *record) labels() map[string]string {
 	return labels
 }
 
+// EndOfMutes returns when the last of the mutes ends that select an incident by its own names, or 0.
+func (i *Incident) EndOfMutes(mutes []notify.Mute) (until int64) {
+	alert := &receivers.Details{Labels: (&record{Incident: *i}).labels()}
+	for _, m := range mutes {
+		if m.Matches(alert) {
+			until = max(until, m.Until)
+		}
+	}
+	return until
+}
+
 // namespace returns that of an incident's service, or "" if it may have several.
 func (r *record) namespace() string {
 	in := r.Namespaces[r.Finding.Service]

@@ -52,6 +52,9 @@ func decode(r *sharedflags.Response, answer any) error {
 	return refusal(r)
 }
 
+// gatewayTenants ends the gateway's refusal of a path without a tenant.
+const gatewayTenants = "/api/traces/v1/"
+
 // refusal explains a response that is not the expected one.
 func refusal(r *sharedflags.Response) error {
 	var failure struct{ Error string }
@@ -63,6 +66,9 @@ func refusal(r *sharedflags.Response) error {
 	switch {
 	case r.Code == http.StatusUnauthorized:
 		return fmt.Errorf("%s: check --tenant and --token", text)
+	case r.Code == http.StatusNotFound && strings.HasSuffix(text, gatewayTenants):
+		base, _, _ := strings.Cut(r.From, "/api/")
+		return fmt.Errorf("this is a gateway, so name your tenant as the address of the web app does: --url %s%sTENANT", base, gatewayTenants)
 	case !explained && (r.Code/100 == 2 || r.Code == http.StatusNotFound || r.Code == http.StatusMethodNotAllowed):
 		return fmt.Errorf("%s does not serve this API (%d %s): --url must name the web app, with its path prefix, on this version of Clew or a later one", r.From, r.Code, http.StatusText(r.Code))
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"net/http"
 	"net/url"
 	"slices"
 	"strings"
@@ -16,15 +17,18 @@ import (
 	"github.com/clewtrace/clew/frontend/incidents"
 	"github.com/clewtrace/clew/internal/plural"
 	"github.com/clewtrace/clew/internal/terminal"
+	"github.com/clewtrace/clew/notify"
 )
 
 // NewIncidentsCommand returns clew incidents.
 func NewIncidentsCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "incidents", Short: "List the open incidents, and those that have ended", SuggestFor: []string{"findings", "problems"},
-		Long: `List the incidents of a running Clew: first the open ones, however old, by severity,
-and then those that ended in the time range. The default is the last hour. Times are
-in UTC. A wide terminal also shows an example for clew trace. The JSON has all details.
+		Long: `List the incidents of a running Clew: first the open ones by severity, and then those
+that ended in the time range. The default is the last hour. A stored incident that is
+open is listed however old it is. Others, as in imported spans, are detected only in
+the time range. Times are in UTC. A wide terminal also shows an example for clew trace.
+The JSON has all details.
 
 ` + exactnessHelp,
 		Example: `  clew incidents
@@ -44,11 +48,33 @@ func (o *lister) listIncidents(cmd *cobra.Command, service string) error {
 	if err != nil {
 		return err
 	}
+	shown := o.withMutes(cmd.Context(), list)
 	data := struct {
 		listed
-		Incidents []incidents.Incident `json:"incidents"`
-	}{o.listed, list}
-	return o.print(cmd, data, incidentTable(list, terminal.Of(cmd.OutOrStdout()).Columns), "incidents")
+		Incidents []listedIncident `json:"incidents"`
+	}{o.listed, shown}
+	return o.print(cmd, data, incidentTable(shown, terminal.Of(cmd.OutOrStdout()).Columns), "incidents")
+}
+
+// listedIncident is an incident in the JSON of clew incidents.
+type listedIncident struct {
+	incidents.Incident
+	// MutedUntil is when the last mute of an open incident ends, in Unix milliseconds.
+	MutedUntil int64 `json:"mutedUntil,omitempty"`
+}
+
+func (o *lister) withMutes(ctx context.Context, list []incidents.Incident) []listedIncident {
+	var got struct{ Mutes []notify.Mute }
+	// Not every user may see mutes, and a request over several tenants has none.
+	_ = o.api.call(ctx, http.MethodGet, "/api/clew/notifications", nil, &got)
+	shown := make([]listedIncident, len(list))
+	for at, i := range list {
+		shown[at].Incident = i
+		if untilOf(&i) == 0 {
+			shown[at].MutedUntil = i.EndOfMutes(got.Mutes)
+		}
+	}
+	return shown
 }
 
 // incidents returns those of the time range: the open ones by severity, and then the others, the latest first.
@@ -83,7 +109,7 @@ func (o *lister) isOpen(i *incidents.Incident) bool {
 func untilOf(i *incidents.Incident) int64 { return cmp.Or(i.Until, i.Finding.Until) }
 
 // incidentTable leaves the room of a narrow terminal to the titles.
-func incidentTable(list []incidents.Incident, columns int) *status.Table {
+func incidentTable(list []listedIncident, columns int) *status.Table {
 	t := &status.Table{Columns: []string{"STATE", "SEVERITY", "SINCE", "INCIDENT", "LASTED", "ENVIRONMENT", "ID", "EXAMPLE TRACE"}}
 	layout := "2006-01-02 15:04"
 	if columns < roomy {
@@ -97,12 +123,15 @@ func incidentTable(list []incidents.Incident, columns int) *status.Table {
 		since := time.UnixMilli(i.Since).UTC()
 		state := "open"
 		lasted := time.Since(since)
-		if until := untilOf(&i); until != 0 {
+		if until := untilOf(&i.Incident); until != 0 {
 			state = "ended"
 			lasted = time.UnixMilli(until).Sub(since)
 		}
 		if i.Review != nil && (state == "open" || i.Review.Status == incidents.Dismissed) {
 			state = string(i.Review.Status)
+		}
+		if i.MutedUntil != 0 {
+			state += ",muted"
 		}
 		example := "-"
 		if f.Example != nil {

@@ -20,6 +20,10 @@ func TestIncidentsAndServices(t *testing.T) {
 		switch {
 		case r.URL.Path == "/api/clew/services":
 			fmt.Fprint(w, services)
+		case r.URL.Path == "/api/clew/notifications":
+			fmt.Fprint(w, `{"mutes":[{"name":"ClewFinding","service":"db","until":7},{"name":"a rule","until":8},{"service":"auth","severity":"critical","until":9}]}`)
+		case r.FormValue("environment") == "gateway":
+			http.Error(w, `{"error":"not found: tenants are below /api/traces/v1/"}`, http.StatusNotFound)
 		case r.FormValue("environment") == "unreadable":
 			w.WriteHeader(http.StatusServiceUnavailable)
 		default:
@@ -33,7 +37,11 @@ func TestIncidentsAndServices(t *testing.T) {
 		}
 	}
 	out, err := execute(t, NewIncidentsCommand(), "--url", address)
-	expect(out, `INCIDENT.*\nopen +major +1970.*\nopen +minor .*\nended .* over +2m .*\ndismissed .*\n$`, err == nil)
+	expect(out, `INCIDENT.*\nopen +major +1970.*\nopen,muted +minor .*\nended .* over +2m .*\ndismissed .*\n$`, err == nil)
+	out, err = execute(t, NewIncidentsCommand(), "--url", address, "-o", "json")
+	expect(out, `"mutedUntil": 7`, err == nil)
+	_, err = execute(t, NewIncidentsCommand(), "--url", address, "--environment", "gateway")
+	expect(fmt.Sprint(err), `--url \S+:\d+/api/traces/v1/TENANT$`, err != nil)
 	out, err = execute(t, NewServicesCommand(), "--url", address, "--since", "1m")
 	expect(out, `\ncart .* major \(\+1\): fails\ndb .* minor: slow.*\nweb +2,000 +<0.1 % +7.62ms +affected: slow.*\nauth .* -\nmail .* slower\)\n$`, err == nil)
 	out, err = execute(t, NewServicesCommand(), "--url", address, "-o", "json")
