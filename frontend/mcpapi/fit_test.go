@@ -169,3 +169,15 @@ func TestNamesThatAreNoError(t *testing.T) {
 		}
 	}
 }
+
+func TestMisspeltOperationOrDependency(t *testing.T) {
+	api := answering(`{"operations":[{"name":"search"}],"nodes":[{"name":"search"}]}`)
+	for name, warns := range map[string]bool{"serch": true, "search": false} {
+		for tool, given := range map[string]map[string]any{"get-breakdown": {"service": "payment", "operation": name}, "get-statements": {"name": name}} {
+			got, err := callTool(tool, api, given)
+			if err != nil || strings.Contains(got, `did you mean \"search\"?`) != warns {
+				t.Errorf("%s of %s: %s, %v", tool, name, got, err)
+			}
+		}
+	}
+}

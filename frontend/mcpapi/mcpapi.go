@@ -104,7 +104,7 @@ func (t *tool) call(r *http.Request, tempo http.Handler, call *mcp.CallToolReque
 		return cutText(t.text, most), nil
 	}
 	get := func(path string, v url.Values) (reply, error) { return ask(r, tempo, path, v) }
-	warning, err := checkNames(given, get)
+	warning, err := t.checkNames(given, get)
 	if err != nil {
 		return "", err
 	}

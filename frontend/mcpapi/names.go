@@ -14,7 +14,7 @@ import (
 
 // checkNames returns an error if a call names a service that does not exist, because an empty answer would read as
 // "nothing is wrong". The warning has the doubts that are no errors.
-func checkNames(given map[string]string, get getter) (warning string, err error) {
+func (t *tool) checkNames(given map[string]string, get getter) (warning string, err error) {
 	names := misspelt.Checker{Start: given["start"], End: given["end"], Get: func(path string, v url.Values, answer any) error {
 		got, err := get(path, v)
 		if err != nil {
@@ -40,6 +40,10 @@ func checkNames(given map[string]string, get getter) (warning string, err error)
 	}
 	if _, ok := given["start"]; ok { // the tool has a time range
 		warnings = append(warnings, names.Environment(given["environment"]))
+	}
+	warnings = append(warnings, names.Operation(given["service"], given["operation"]))
+	if t.name == statementsTool.name {
+		warnings = append(warnings, names.Dependency(given["name"]))
 	}
 	return strings.TrimSpace(strings.Join(warnings, "\n")), nil
 }

@@ -58,9 +58,8 @@ func (c Checker) Service(name string) error {
 		return nil
 	}
 	// The next two routes may be unavailable, as in a process that keeps no incidents. The list above then decides.
-	var graph struct{ Nodes named }
-	_ = c.Get("/api/clew/graph", url.Values{"start": {c.Start}, "end": {c.End}}, &graph)
-	known := append(services, graph.Nodes.names()...)
+	nodes, _ := c.nodes()
+	known := append(services, nodes...)
 	if slices.Contains(known, name) {
 		return nil
 	}
@@ -92,6 +91,41 @@ func (c Checker) Environment(name string) string {
 		return ""
 	}
 	return fmt.Sprintf("the time range has no spans of the environment %.100q: %s", name, suggest(name, known))
+}
+
+// Operation is like Environment, for an operation of a service.
+func (c Checker) Operation(service, name string) string {
+	if service == "" || name == "" {
+		return ""
+	}
+	var list struct {
+		Operations named
+		More       bool
+	}
+	err := c.Get("/api/clew/operations", url.Values{"start": {c.Start}, "end": {c.End}, "service": {service}}, &list)
+	known := slices.Compact(list.Operations.names())
+	if err != nil || list.More || len(known) == 0 || slices.Contains(known, name) {
+		return ""
+	}
+	return fmt.Sprintf("the time range has no spans of the operation %.100q: %s", name, suggest(name, known))
+}
+
+// Dependency is like Environment, for a node of the service graph.
+func (c Checker) Dependency(name string) string {
+	if name == "" {
+		return ""
+	}
+	known, err := c.nodes()
+	if err != nil || slices.Contains(known, name) {
+		return ""
+	}
+	return fmt.Sprintf("the service graph of the time range has no dependency %.100q: %s", name, suggest(name, known))
+}
+
+func (c Checker) nodes() ([]string, error) {
+	var graph struct{ Nodes named }
+	err := c.Get("/api/clew/graph", url.Values{"start": {c.Start}, "end": {c.End}}, &graph)
+	return graph.Nodes.names(), err
 }
 
 func suggest(name string, known []string) string {
