@@ -89,6 +89,14 @@ test('past incidents are listed by day, and the link of an alert opens one', asy
   assert.equal(await entry.count(), 1);
   await page.unrouteAll();
 
+  // Without a range, an incident that is not stored yet is listed too.
+  const fresh = { ...past, id: 'fresh', finding: { ...past.finding, title: 'just detected' } };
+  await page.route(/api\/clew\/incidents.*examine=true/, (route) => route.fulfill({ json: { incidents: [fresh] } }));
+  await page.goto(`${clew.ui}${basePath}/incidents`);
+  await page.getByRole('link', { name: 'just detected' }).first().waitFor();
+  assert.equal(await entry.count(), 1);
+  await page.unrouteAll();
+
   await page.goto(`${clew.ui}${basePath}/findings?day=2020-01-07`); // an address of release 0.3.0
   await page.getByText('No stored incidents match').waitFor();
   await page.getByLabel('Time range').getByText('2020-01-07 00:00 to 2020-01-08 00:00').waitFor({ state: 'attached' });

@@ -313,3 +313,13 @@ test('a threshold is changed in the list, and the rest of its rule stays', async
   const saved = await stored();
   assert.deepEqual(saved, { ...old, at: saved.at, revision: saved.revision, alert: { ...old.alert, threshold: 0.12 } });
 });
+
+test('a result row has the message that only the log knows, and a phone has the navigation in one row', async () => {
+  await page.setViewportSize({ width: 375, height: 800 });
+  await go('search?service=cart&tags=error%3Dtrue');
+  await page.getByText('cart: cannot add an item priced in EUR').first().waitFor();
+  await page.getByRole('link', { name: 'Models', exact: true }).waitFor();
+  await page.evaluate(() => document.fonts.ready);
+  const tops = await page.locator('.topbar > nav a').evaluateAll((links) => links.map((a) => a.offsetTop));
+  assert.equal(new Set(tops).size, 1);
+});

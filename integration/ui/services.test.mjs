@@ -64,6 +64,11 @@ describe('services', () => {
     assert.equal(new URL(page.url()).pathname, '/services');
     assert.match(await page.locator('main').innerText(), /OTEL_EXPORTER_OTLP_ENDPOINT=http:\/\/127.0.0.1:4318/);
     assert.deepEqual(await axe(page), []);
+    // The list of services lacks those of an old import.
+    await page.route(/environments.*newest=true/, (route) => route.fulfill({ json: { environments: [], newest: Date.now() - 72 * 3600e3 } }));
+    await page.reload();
+    await page.getByRole('heading', { name: 'No spans in this time range' }).waitFor();
+    await page.unrouteAll();
     await clew.push(spansOf([odd], 1000));
     await panel(page, 'Services').getByRole('link', { name: odd }).waitFor();
     assert.equal(await page.locator('.findings').count(), 0);

@@ -1,7 +1,19 @@
+import { getServices } from '../api/catalog';
+import { getNewest } from '../api/environments';
+import type { Answer } from '../api/http';
 import { account, chosenTenant, metaContent } from '../app/login';
 import { apiURL } from '../app/router';
+import { onlyClew } from '../model/own-service';
 import { CopyButton } from './copy-button';
 import { Message } from './message';
+
+/** Says whose spans are stored. The list of services alone cannot tell, because it covers only recent days. */
+export async function getSenders(signal: AbortSignal): Promise<Answer<'nobody' | 'clew' | 'others'>> {
+  const services = await getServices(signal);
+  if (!onlyClew(services.value)) return { ...services, value: 'others' };
+  const older = await getNewest({ from: Date.now() - 60e3, to: Date.now() }, '', signal);
+  return { incomplete: services.incomplete ?? older.incomplete, value: older.value.newest ? 'others' : services.value.length > 0 ? 'clew' : 'nobody' };
+}
 
 /** Says how to send spans. */
 export function NoSpansYet({ again }: { again: () => void }) {

@@ -1,10 +1,28 @@
 // Arranges incidents on a time line.
-import type { Incident, Review } from '../api/incidents';
+import type { History, Incident, Review } from '../api/incidents';
 
 export const reviewWords: Record<Review['status'], string> = { acknowledged: 'Acknowledged', dismissed: 'Dismissed' };
 
 /** Returns when the problem of an incident ended, which may be before the incident is resolved. */
 export const endOf = (i: Incident): number | undefined => i.until ?? i.finding.until;
+
+/** Adds the result of examining a recent time to all stored incidents. It is the newer account of those that both have. */
+export function withRecent(stored: History, recent?: History): History {
+  if (!recent) return stored;
+  const incidents = new Map([...stored.incidents, ...recent.incidents].map((i) => [`${i.tenant} ${i.id}`, i]));
+  const lacks = new Map([...stored.lacks ?? [], ...recent.lacks ?? []].map((l) => [l.text, l]));
+  return {
+    ...stored,
+    incidents: [...incidents.values()].sort((a, b) => b.since - a.since),
+    lacks: stored.lacks || recent.lacks ? [...lacks.values()].filter((l) => l.kind !== 'only_stored') : undefined,
+    hidden: Math.max(stored.hidden ?? 0, recent.hidden ?? 0) || undefined,
+  };
+}
+
+const intrinsicWords: Record<string, string> = { rootName: 'Requests to', rootServiceName: 'Requests that begin in' };
+
+/** Names the attribute of a cause, to stand before its value. */
+export const attributeWords = (attribute: string): string => intrinsicWords[attribute] ?? attribute.replace(/^(resource|span|event)\./, '');
 
 const tickMinutes = [1, 2, 5, 10, 15, 30, 60, 120, 180, 360, 720, 1440, 2880];
 

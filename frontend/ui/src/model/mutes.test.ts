@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { Episode } from '../api/alerts';
 import type { Finding } from '../api/findings';
-import { alertTarget, incidentConditions, incidentTarget, meets, selects } from './mutes';
+import { alertTarget, incidentConditions, incidentTarget, isOwnMute, meets, scopeWords, selects } from './mutes';
 
 test('a condition ignores case, and only its * is special', () => {
   const met = ['CART', 'c*', '*rt', 'c*a*t', '*'];
@@ -17,4 +17,12 @@ test('the mute of an incident leaves other incidents and the alerts of rules alo
   assert.deepEqual(changes.map((change) => selects(mute, incidentTarget({ ...f, ...change }))), [true, true, false, false]);
   const alert: Episode = { rule: 'up', state: 'firing', since: 0, labels: { alertname: 'ErrorBudgetBurningFast', objective: 'up' }, services: ['pg'], environment: 'prod' };
   assert.deepEqual([mute, { name: 'up' }, { service: 'pg' }].map((m) => selects(m, alertTarget(alert))), [false, true, true]);
+});
+
+test('a rule offers to end a narrower mute that holds its alerts back, but no wider one', () => {
+  const name = 'cart is slow';
+  const target = { name: [name], service: ['cart'], environment: [], severity: [] };
+  const mutes = [{ name }, { name, service: 'cart' }, { name, service: 'pay' }, { service: 'cart' }];
+  assert.deepEqual(mutes.map((m) => isOwnMute(m, { name }, [target])), [true, true, false, false]);
+  assert.equal(scopeWords(mutes[1]), 'All alerts named “cart is slow” of cart');
 });

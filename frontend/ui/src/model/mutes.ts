@@ -30,6 +30,13 @@ export function meets(value: string | undefined, condition: string): boolean {
 export const selects = (mute: Conditions, target: Target): boolean =>
   conditionNames.every((key) => !mute[key] || target[key].some((value) => meets(value, mute[key] ?? '')));
 
+/** Reports whether a mute has the conditions of a rule or an incident, and any others select all its targets. Ending it
+ * then unmutes nothing else. */
+export function isOwnMute(mute: Conditions, of: Conditions, targets: Target[]): boolean {
+  const differing = conditionNames.filter((key) => (mute[key] ?? '') !== (of[key] ?? ''));
+  return Boolean(of.name) && differing.every((key) => !of[key] && targets.every((target) => selects(mute, target)));
+}
+
 export const alertTarget = ({ labels: l, services = [], environment }: Episode): Target =>
   ({ name: [l.alertname, l.objective], service: [...services, l.service, l.dependency], environment: [l.environment ?? environment], severity: [l.severity] });
 
@@ -51,6 +58,6 @@ export const incidentConditions = (f: Finding): Conditions =>
 
 /** Says which alerts a mute selects. */
 export function scopeWords({ name, service, environment, severity }: Conditions): string {
-  const what = name === incidentAlert ? 'incidents' : name ? `alerts named ${name}` : 'alerts';
+  const what = name === incidentAlert ? 'incidents' : name ? `alerts named “${name}”` : 'alerts';
   return ['All', severity, what, service && `of ${service}`, environment && `in ${environment}`].filter(Boolean).join(' ');
 }

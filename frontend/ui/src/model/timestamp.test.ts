@@ -16,6 +16,7 @@ test('timestamps are read as people bring them', () => {
     '[04/Mar/2026:06:05:06 -0700]', 'Wed, 04 Mar 2026 13:05:06 GMT', 'Wednesday, 04-Mar-26 13:05:06 GMT', 'Wed Mar  4 14:05:06 2026',
     'Wed Mar  4 13:05:06 UTC 2026', 'Wed Mar 04 2026 14:05:06 GMT+0100 (Central European Standard Time)', 'Mar  4 14:05:06',
     'March 4, 2026, 2:05:06 PM', '14:05:06', '13:05:06Z', '1772629506', "('1772629506')", '1.772629506e+09',
+    '2026-03-04 14:05:06,000 ERROR x', '[2026-03-04T13:05:06Z] [warn] retry at 15:00', '2026-03-04 13:05:06 UTC - INFO - x',
   ];
   for (const text of whole) assert.equal(parseTimestamp(text, now), at, text);
   const fractions = ['2026-03-04 14:05:06,120', '2026-03-04T13:05:06.120456789Z', 'Mar 4, 2026 @ 14:05:06.12', '1772629506.12', '1772629506120', '1772629506120000', '1772629506120000000'];

@@ -13,9 +13,12 @@ const latest = Date.UTC(2200, 0);
 // A zone's name after its offset, as Go prints it, adds nothing.
 const clock = /(?:^|[T\s_:,@]+)(\d\d?):(\d\d)(?::(\d\d)(?:[.,](\d+))?)?\s*([AP]M\b)?\s*(?:(?:UTC|GMT)?([+-])(\d\d?):?(\d\d)?(?: [A-Z]+| [+-]\d+)?|([A-Z]+))?(?=\s|$)/;
 
+// A level is no zone. Any other word after the time might be one.
+const restOfLogLine = /\s[\s|[-]*(?:LEVEL=)?(?:TRACE|DEBUG|INFO|NOTICE|WARN|WARNING|ERROR|SEVERE|CRITICAL|FATAL)\b[^]*/;
+
 /** Reads a timestamp. One without a zone is local time. One without a year or a date is the most recent such time. */
 export function parseTimestamp(pasted: string, now: number): Moment {
-  const text = pasted.slice(0, 200).toUpperCase().replace('−', '-')
+  const text = pasted.slice(0, 200).toUpperCase().replace('−', '-').replace(restOfLogLine, '')
     .replace(/([+-]\d\d:?\d\d|Z)(?: \(.+\)|\[.+?\])/, '$1') // JavaScript and Java add the zone's name to its offset
     .replace(/\(([A-Z]+)\)/, '$1')
     .replace(/^[\s"'`“‘[(<{]+|[\s"'`”’\])>},;.]+$| M=[+-][\d.]+/g, '');

@@ -1,5 +1,6 @@
 import type { Cause, Finding } from '../../api/findings';
 import { formatPercent } from '../../model/figures';
+import { attributeWords } from '../../model/incidents';
 import { otherOperations } from '../../model/traceql';
 
 interface Props {
@@ -27,7 +28,7 @@ function Shared({ cause: c, word }: { cause: Cause; word: string }) {
     <li>
       <span class="cause-bars" aria-hidden="true"><i style={{ width: `${c.affected * 100}%` }} /><i style={{ width: `${c.others * 100}%` }} /></span>
       <span>
-        <b title={c.condition}>{c.attribute !== 'name' && <><bdi>{c.attribute.replace(/^(resource|span|event)\./, '')}</bdi> </>}<bdi>{shorten(c.value) || '""'}</bdi></b>:{' '}
+        <b title={c.condition}>{c.attribute !== 'name' && <><bdi>{attributeWords(c.attribute)}</bdi> </>}<bdi>{shorten(c.value) || '""'}</bdi></b>:{' '}
         {formatPercent(c.affected)} of {word} calls{c.operation && <> to <bdi>{c.operation === otherOperations ? 'rare operations' : c.operation}</bdi></>},{' '}
         {formatPercent(c.others).replace(' ', '\u00a0')} of {c.changed ? 'earlier calls' : 'the rest'}{c.minutes ? `, in a sample of ${c.minutes} minutes` : ''}.
       </span>

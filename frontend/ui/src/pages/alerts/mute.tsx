@@ -7,7 +7,7 @@ import { announce } from '../../app/announce';
 import { refresh, useRange } from '../../app/range';
 import { Field } from '../../components/field';
 import { clockTime } from '../../model/figures';
-import { conditionNames, incidentAlert, meets, scopeWords } from '../../model/mutes';
+import { conditionNames, incidentAlert, isOwnMute, meets, scopeWords, type Target } from '../../model/mutes';
 import { Dialog } from './dialog';
 
 function useUnmute() {
@@ -20,14 +20,14 @@ function useUnmute() {
   return { unmute, error };
 }
 
-/** Mutes the alerts that meet some conditions, or ends the mute that has just those. names are further rules to offer.
+/** Mutes the alerts that meet some conditions, or ends their own mute. names are further rules to offer.
  * It is absent if the user cannot mute. */
-export function MuteButton({ of, names = [] }: { of: Conditions; names?: string[] }) {
+export function MuteButton({ of, targets = [], names = [] }: { of: Conditions; targets?: Target[]; names?: string[] }) {
   const got = useNotifications();
   const [asks, setAsks] = useState(false);
   const { unmute, error } = useUnmute();
   if (got.state !== 'loaded' || !got.answer.value.mayEdit) return null;
-  const own = of.name && got.answer.value.mutes.find((m) => conditionNames.every((key) => (m[key] ?? '') === (of[key] ?? '')));
+  const own = got.answer.value.mutes.find((m) => isOwnMute(m, of, targets));
   return (
     <>
       <button type="button" class="button" onClick={() => (own ? unmute(own) : setAsks(true))}>{own ? 'Unmute' : 'Mute'}</button>
@@ -129,7 +129,10 @@ function MuteDialog({ given, names, close }: { given: Conditions; names: string[
         {text('comment', 'Reason', 'Optional')}
       </form>
       {doubt && <label key={doubt} class="alert-check bad"><input type="checkbox" form="mute" required /><span><bdi>{doubt}</bdi> Mute anyway</span></label>}
-      <p class="quiet"><bdi>{scopeWords(mute)}</bdi> are held back, and sent afterwards if they still fire. Alertmanager is not muted.</p>
+      <p class="quiet">
+        <bdi>{scopeWords(mute)}</bdi> are held back, and sent afterwards if they still fire.
+        {mute.name && ` ${mute.name === incidentAlert ? 'Alerts of rules' : 'Incidents'} about the same problem are still sent.`} Alertmanager is not muted.
+      </p>
       {error && <p class="bad" role="alert">{error}</p>}
     </Dialog>
   );

@@ -50,7 +50,7 @@ export function RuleRow({ rule, mayEdit, open, changed }: { rule: Rule; mayEdit:
         <Week rule={rule} />
         <div class="rule-actions">
           {rule.file && <span class="quiet" title={`Only the operator can change ${rule.file}`}>From a file</span>}
-          <MuteButton of={{ name: rule.name }} names={[rule.name]} />
+          <MuteButton of={{ name: rule.name }} targets={ruleTargets(rule)} names={[rule.name]} />
           {stored?.alert && mayEdit && <ThresholdButton rule={stored} alert={stored.alert} />}
           {stored && mayEdit && <a class="button" href={href('/alert', { id: stored.id! })}>Edit</a>}
           {stored && mayEdit && <Delete id={stored.id!} name={rule.name} changed={changed} />}

@@ -20,7 +20,7 @@ export function Attributes({ diff }: { diff: Diff }) {
       <div class="panel-head">
         <h2 id="compare-attributes">Attributes that differ</h2>
         <span class="quiet">
-          {diff.attributes.length === 0 ? 'No attributes differ on the calls that both traces make.' : rows.length === 0 ? 'Only IDs, times and instances.' : 'Attributes closest to the cause come first. IDs, times and instances come last.'}
+          {diff.attributes.length === 0 ? 'No attributes differ on the calls that both traces make.' : rows.length === 0 ? 'Only IDs, times and instances.' : 'Versions, regions, flags and errors come first. IDs, times and instances come last.'}
           {all && diff.omittedAttributes && ` ${plural(diff.omittedAttributes, 'more is', 'more are')} left out.`}
         </span>
         {(all || rest > 0) && <button type="button" class="button" onClick={() => setQuery({ attributes: all ? '' : 'all' })}>{all ? 'Show fewer' : `Show ${rest} more`}</button>}

@@ -125,7 +125,7 @@ function Change({ of: { change, share, now, new: isNew } }: { of: Statement }) {
   if (change === undefined) return <span class="quiet">–</span>;
   if (change === 0) return <span class="quiet">{now.calls === 0 ? 'gone' : '–'}</span>;
   if (change >= changeFactor) return <span class={tone}>{formatNumber(change)}×</span>;
-  return change <= 1 / changeFactor ? <span>÷{formatNumber(1 / change)}</span> : <span class="quiet">steady</span>;
+  return change <= 1 / changeFactor ? <span>{formatPercent(1 - change)} less</span> : <span class="quiet">steady</span>;
 }
 
 const timings: [string, (t: Timings) => string][] = [

@@ -14,7 +14,7 @@ import { IncidentLine } from '../../components/overview/incident-line';
 import { useRefreshing } from '../../components/use-refreshing';
 import { useTitle } from '../../components/use-title';
 import { plural } from '../../model/format';
-import { endOf } from '../../model/incidents';
+import { endOf, withRecent } from '../../model/incidents';
 import { rangeParams, rangeQuery, type TimeRange } from '../../model/time-range';
 
 /** The limits of the local day of a time. */
@@ -51,22 +51,23 @@ function Past() {
   const { version } = useRange();
   const namespaces = useNamespaces();
   const params = { ...(range && rangeParams(range)), ...(namespaces && { namespaces }), environment: '' };
-  const whole = useCached(`incidents of ${range?.name} ${namespaces}`, version, (signal) => getIncidents({ ...params, examine: String(Boolean(range)) }, signal));
+  // Without a range the last hour is examined, because other pages show an incident before it is stored.
+  const examined = useCached(`incidents of ${range?.name} ${namespaces}`, version, (signal) =>
+    getIncidents({ start: new Date(Date.now() - 3600e3).toISOString(), ...params, examine: 'true' }, signal));
   // Examining the gaps of the record can take seconds, so the stored incidents are shown meanwhile.
-  const stored = useCached(`stored incidents of ${range?.name} ${namespaces}`, version, async (signal) =>
-    (range ? getIncidents(params, signal) : { value: null, incomplete: null }));
-  const meanwhile = whole.state !== 'loaded' && stored.state === 'loaded' ? stored.answer.value : null;
-  const days = (h: History) => <Days history={h} filter={filter.trim().toLowerCase()} range={range ?? undefined} />;
+  const stored = useCached(`stored incidents of ${range?.name} ${namespaces}`, version, (signal) => getIncidents(params, signal));
+  const [first, second] = [stored, examined].map((got) => (got.state === 'loaded' ? got.answer.value : undefined));
+  const history = range ? second ?? first : first && withRecent(first, second);
   useTitle('Incidents');
-  useRefreshing(whole.stale || whole.state === 'loading' ? 0 : 60_000);
+  useRefreshing(examined.stale || examined.state === 'loading' ? 0 : 60_000);
   return (
     <div class="page past">
       <div class="page-head">
         <h1>Incidents</h1>
         <input class="select" type="search" aria-label="Filter incidents" placeholder="Filter" value={filter} onInput={(e) => setQuery({ filter: e.currentTarget.value })} />
       </div>
-      <Answered of={whole} what={meanwhile ? 'the incidents that are not stored' : 'incidents'}>{days}</Answered>
-      {meanwhile && days(meanwhile)}
+      <Answered of={range || first ? examined : stored} what={first ? 'the incidents that are not stored' : 'incidents'}>{() => null}</Answered>
+      {history && <Days history={history} filter={filter.trim().toLowerCase()} range={range} />}
     </div>
   );
 }
@@ -87,7 +88,7 @@ function Days({ history: h, filter, range }: { history: History; filter: string;
       {days.size === 0 && (
         <Message title={mayHide ? 'No incidents are listed, but some may be missing' : 'No stored incidents match'}>
           {h.retention > 0 && !mayHide && 'A new incident is stored within a few minutes. '}
-          {!range && 'Choose a time range to detect those that are not stored, such as in imported spans.'}
+          {!range && 'Choose a time range to detect older ones that are not stored, such as in imported spans.'}
         </Message>
       )}
       {[...days].sort(([a], [b]) => Number(b === ongoing) - Number(a === ongoing)).map(([day, list]) => (

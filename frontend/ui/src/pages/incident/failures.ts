@@ -10,8 +10,11 @@ const shareOf = (f?: PathFigures): number => (f?.calls ? Math.min((f.errors ?? 0
 /** The added failures per request. */
 const riseOf = (p: Path): number => Math.max((p.selection?.errors ?? 0) - (p.baseline?.errors ?? 0), 0);
 
+/** The added failures of a path's callees. Middleware often has no status, so a callee in the same service passes on those below it. */
+const riseBelow = (p: Path): number => p.children.reduce((sum, c) => sum + Math.max(riseOf(c), c.service === p.service ? riseBelow(c) : 0), 0);
+
 /** Reports whether the callees of a path have most of its added failures. */
-export const isPropagated = (p: Path): boolean => p.children.reduce((sum, c) => sum + riseOf(c), 0) > riseOf(p) / 2;
+export const isPropagated = (p: Path): boolean => riseBelow(p) > riseOf(p) / 2;
 
 /** Returns the paths with the most added failures, their origins first. A tenth of the largest rise may be chance. */
 export function failingPaths(paths: Path[]): Path[] {

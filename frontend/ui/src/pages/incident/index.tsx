@@ -104,7 +104,7 @@ function Details({ incident: i, readOnly }: { incident: Incident; readOnly?: str
       <header class="page-head">
         <h1>{withNames(f)}</h1>
         <ReviewButtons incident={i} readOnly={readOnly} />
-        {isMutable && <MuteButton of={incidentConditions(f)} />}
+        {isMutable && <MuteButton of={incidentConditions(f)} targets={[incidentTarget(f)]} />}
         <CopyButton text={() => markdownOf(counted, moments, difference.changes, links)} what="the incident" caption="Copy as Markdown" />
       </header>
       <section class={`finding ${incidentTone(f, end)}`} aria-label="Summary">

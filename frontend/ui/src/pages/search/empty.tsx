@@ -1,8 +1,8 @@
 import { useRef } from 'preact/hooks';
-import { getServices } from '../../api/catalog';
 import { useAnswer } from '../../api/use-answer';
 import { namespaces } from '../../app/login';
 import { Message } from '../../components/message';
+import { getSenders } from '../../components/no-spans';
 import { lookbackWords, parseLookback } from '../../model/durations';
 import { namespaceWords } from '../../model/hidden';
 import { onlyClew } from '../../model/own-service';
@@ -58,9 +58,9 @@ function widerRange(form: SearchForm): string | null {
 export function useNoSpans(found: Found | null, byID: boolean): boolean {
   const asked = byID || Boolean(found?.form.service || found?.form.tags || found?.form.q);
   const may = found !== null && found.list.every((t) => !asked && onlyClew(t.services.map((s) => s.name)));
-  const services = useAnswer(may ? String(found.at) : '', (signal) => (may ? getServices(signal) : new Promise<never>(() => {})));
+  const senders = useAnswer(may ? String(found.at) : '', (signal) => (may ? getSenders(signal) : new Promise<never>(() => {})));
   const last = useRef(false); // keeps the last value while the request is repeated
   if (!may) last.current = false;
-  else if (services.state === 'loaded') last.current = !services.answer.incomplete && onlyClew(services.answer.value);
+  else if (senders.state === 'loaded') last.current = !senders.answer.incomplete && senders.answer.value !== 'others';
   return last.current;
 }

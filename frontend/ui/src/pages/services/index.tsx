@@ -1,5 +1,4 @@
 import { useMemo } from 'preact/hooks';
-import { getServices } from '../../api/catalog';
 import { getOverview, type Overview } from '../../api/services';
 import { useCached } from '../../api/use-cached';
 import { deployedWords, useDeployments, type Deployment } from '../../api/versions';
@@ -10,7 +9,7 @@ import { Answered } from '../../components/answered';
 import { subjectHref } from '../../components/doors';
 import { Estimated } from '../../components/estimated';
 import { Loading, Message } from '../../components/message';
-import { NoSpansYet } from '../../components/no-spans';
+import { getSenders, NoSpansYet } from '../../components/no-spans';
 import { Budget, objectiveHref, useObjectives } from '../../components/overview/budget';
 import { Findings } from '../../components/overview/findings';
 import { RowsTable } from '../../components/overview/rows-table';
@@ -96,13 +95,13 @@ const OwnService = () => <p class="nothing">Clew traces itself: <a href={rangeHr
 
 /** The empty state: there are no spans at all, or none in this time range. */
 function Nothing({ range }: { range: ShownRange }) {
-  const all = useCached('all services', range.version, getServices);
+  const all = useCached('senders', range.version, getSenders);
   if (all.state === 'loading') return <Loading what="services" />;
-  if (all.state === 'loaded' && onlyClew(all.answer.value)) {
+  if (all.state === 'loaded' && all.answer.value !== 'others') {
     return (
       <>
         <NoSpansYet again={refresh} />
-        {all.answer.value.length > 0 && <OwnService />}
+        {all.answer.value === 'clew' && <OwnService />}
       </>
     );
   }
