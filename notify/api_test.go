@@ -95,7 +95,8 @@ func TestMuteConditions(t *testing.T) {
 		`"name": "ErrorBudget*"`: true, `"name": "check*"`: true, `"name": "shop*"`: false, `"service": "Sh*", "environment": "*od"`: true, `"environment": "test*"`: false,
 	} {
 		m, err := parseMute([]byte(`{"for": "1h", `+body+`}`), "")
-		if must(t, err); m.Matches(a.details()) != want {
+		must(t, err)
+		if m.Matches(a.details()) != want {
 			t.Errorf("%s: want %v", body, want)
 		}
 	}

@@ -11,7 +11,7 @@ func TestMuteMustMatchAllSidecars(t *testing.T) {
 		"service": "reviews", "service_sidecar": "reviews.canary,reviews.shop", "dependency_sidecar": "ratings.shop",
 	}}
 	for service, want := range map[string]bool{"reviews": true, "reviews.*": true, "ratings.shop": true, "reviews.canary": false, "*.canary*": false} {
-		if got := (&Mute{Service: service}).matches(d); got != want {
+		if got := (&Mute{Service: service}).Matches(d); got != want {
 			t.Errorf("a mute of %s matches: %t", service, got)
 		}
 	}

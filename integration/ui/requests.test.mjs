@@ -316,7 +316,7 @@ test('a threshold is changed in the list, and the rest of its rule stays', async
 
 test('a result row has the message that only the log knows, and a phone has the navigation in one row', async () => {
   await page.setViewportSize({ width: 375, height: 800 });
-  await go('search?service=cart&tags=error%3Dtrue');
+  await go('search', { service: 'cart', tags: 'error=true' });
   await page.getByText('cart: cannot add an item priced in EUR').first().waitFor();
   await page.getByRole('link', { name: 'Models', exact: true }).waitFor();
   await page.evaluate(() => document.fonts.ready);
