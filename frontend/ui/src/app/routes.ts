@@ -35,7 +35,7 @@ const incidents = { timed: true, byNamespace: true, whole: 'All stored', coversA
 export const routes: Route[] = [
   { pattern: '/services', nav: 'Services', key: 'v', prefetch: true, timed: true, byNamespace: true, load: () => import('../pages/services') },
   { pattern: '/service', within: '/services', timed: true, load: () => import('../pages/service') },
-  { pattern: '/incidents', nav: 'Incidents', key: 'i', ...incidents },
+  { pattern: '/incidents', nav: 'Incidents', key: 'n', ...incidents },
   { pattern: '/findings', within: '/incidents', ...incidents },
   { pattern: '/incident/:id', within: '/incidents', load: () => import('../pages/incident') },
   { pattern: '/breakdown', within: '/services', timed: true, load: () => import('../pages/breakdown') },
