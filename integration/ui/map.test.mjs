@@ -124,11 +124,13 @@ test('200 services: by namespace, one namespace, only trouble, found, all', asyn
 
   await page.goto(`${base}/map?${fleetTime}`);
   await drawn(20);
-  assert.deepEqual(await page.locator('.map-troubled .map-name').allTextContents(), ['ledger-3', 'search-5']);
+  // The traces show that no request fails because of ledger-3, so its incident is minor.
+  await region('Incidents').filter({ hasNotText: 'Preliminary' }).waitFor();
+  assert.deepEqual(await page.locator('.map-troubled .map-name').allTextContents(), ['search-5', 'ledger-3']);
   await picture('grouped');
   await boxes().filter({ hasText: 'ledger1 unhealthy' }).click();
   await page.getByRole('heading', { name: 'Map of ledger' }).waitFor();
-  await page.locator('.map-box.failing', { hasText: 'ledger-3' }).waitFor();
+  await page.locator('.map-box.slower[title*="incident since"]', { hasText: 'ledger-3' }).waitFor();
   await page.locator('.map-box.database', { hasText: 'pg-ledger-8' }).waitFor();
   await picture('namespace');
 
