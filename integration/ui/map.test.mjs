@@ -31,6 +31,7 @@ const region = (name) => page.getByRole('region', { name, exact: true });
 const namesIn = async (within) => (await within.locator('.map-box .map-name bdi').allTextContents()).sort();
 const boxes = () => page.locator('.map-drawing .map-box');
 const drawn = (count) => page.waitForFunction((n) => document.querySelectorAll('.map-drawing .map-box').length === n, count);
+const judged = () => region('Incidents').filter({ hasNotText: 'Preliminary' }).waitFor();
 const param = (name) => new URL(page.url()).searchParams.get(name);
 
 /** Looks at the page in both themes, on a phone, and at 200 %. */
@@ -125,7 +126,7 @@ test('200 services: by namespace, one namespace, only trouble, found, all', asyn
   await page.goto(`${base}/map?${fleetTime}`);
   await drawn(20);
   // The traces show that no request fails because of ledger-3, so its incident is minor.
-  await region('Incidents').filter({ hasNotText: 'Preliminary' }).waitFor();
+  await judged();
   assert.deepEqual(await page.locator('.map-troubled .map-name').allTextContents(), ['search-5', 'ledger-3']);
   await picture('grouped');
   await boxes().filter({ hasText: 'ledger1 unhealthy' }).click();
@@ -188,16 +189,17 @@ test('the picker of namespaces selects services on all lists, and is remembered'
 test('zoom and pan are in the address', async () => {
   await page.goto(`${base}/map?${fleetTime}&group=none`);
   await drawn(240);
+  await judged();
   await picture('all');
   await page.getByRole('button', { name: 'Zoom in' }).click();
   await page.waitForURL(/view=0.938/);
   const zoomed = page.url();
-  const box = page.locator('.map-box.failing', { hasText: 'ledger-3' });
+  const box = boxes().filter({ hasText: 'ledger-3' });
   const inFrame = () => box.evaluate((e) => {
     const [own, frame] = [e, e.closest('.map-frame')].map((of) => of.getBoundingClientRect());
     return { x: own.x, y: own.y - frame.y };
   });
-  await region('Incidents').waitFor();
+  await box.evaluate((e) => e.scrollIntoView({ block: 'center', inline: 'center' }));
   const { x, y, width } = await box.boundingBox();
   await page.mouse.move(x + width / 2, y - 3);
   await page.mouse.down();
@@ -216,14 +218,15 @@ test('zoom and pan are in the address', async () => {
 test('by keyboard alone, and with odd names', async () => {
   await page.goto(`${base}/map?${fleetTime}&healthy=hide`);
   await drawn(6);
-  await page.locator('.map-box.failing[title*="incident since"]', { hasText: 'ledger-3' }).waitFor();
+  await judged();
+  await page.locator('.map-box.failing[title*="incident since"]', { hasText: 'search-5' }).waitFor();
   await page.getByLabel('Hide healthy').focus();
   await page.keyboard.press('Tab');
   const focused = () => page.evaluate(() => document.activeElement.textContent);
-  assert.match(await focused(), /^ledger-3: failing; incident since [^;]+; Calls 0.4\/s, Errors 50 %, p95 .*; before: /);
+  assert.match(await focused(), /^search-5: slower; incident since [^;]+; Calls 0.4\/s, Errors 0 %, p95 .*; before: /);
   await page.keyboard.press('ArrowLeft');
   await page.keyboard.press('Enter');
-  await page.getByRole('heading', { name: 'Map of ledger-0' }).waitFor();
+  await page.getByRole('heading', { name: 'Map of search-1' }).waitFor();
   await page.waitForFunction(() => document.activeElement.tagName === 'H1');
 
   await page.keyboard.press('f');
