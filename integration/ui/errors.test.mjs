@@ -110,7 +110,9 @@ test('by keyboard: the filter, a group that has come back, its example', async (
   await page.keyboard.press('f');
   await page.keyboard.type(' "SMTP" postbox');
   await page.waitForFunction(() => document.querySelectorAll('.errors-origin').length === 1);
-  await page.keyboard.press('Tab');
+  // The links of open incidents come before the list, once they have loaded.
+  do await page.keyboard.press('Tab');
+  while (await page.locator('.findings :focus').count());
   await page.keyboard.press('Enter');
   await heading('Returned SMTPServerDisconnected');
   await page.reload(); // as a colleague who gets the address
