@@ -164,12 +164,12 @@ func (b *batch) KeptColumn(id string) storage.Column {
 func (b *batch) KeepColumn(id string, c storage.Column) { b.r.kept.Store(&keptColumn{id, c}) }
 
 // KeepFacts keeps the facts of the rows for package derived, in at most 4 bytes for each.
-func (b *batch) KeepFacts(_ context.Context, compute func() (facts any, bytes int64, err error)) (any, error) {
+func (b *batch) KeepFacts(_ context.Context, slot int, compute func() (facts any, bytes int64, err error)) (any, error) {
 	if facts := b.r.facts.Load(); facts != nil {
 		return facts, nil
 	}
 	facts, _, err := compute()
-	if err == nil {
+	if err == nil && slot == 0 { // those of all spans serve any slot
 		b.r.facts.Store(facts)
 	}
 	return facts, err

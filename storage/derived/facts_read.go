@@ -123,15 +123,20 @@ func IsRevisionKey(key string) bool { return key == revisionField.Key }
 // ReadFacts returns the facts of each row of a batch, or nil if no span has any. It reads a column only if some row
 // needs it. The caller must not modify the result.
 func ReadFacts(ctx context.Context, b storage.Batch) ([]Facts, error) {
+	return keptFacts(ctx, b, 0, anyKind)
+}
+
+// keptFacts returns the facts of the spans of some kinds, which the batch may keep in a slot.
+func keptFacts(ctx context.Context, b storage.Batch, slot int, kinds signs) ([]Facts, error) {
 	if !FromContext(ctx).HasFacts() {
 		return nil, nil
 	}
 	k, keeps := b.(factKeeper)
 	if !keeps {
-		return computeFacts(ctx, b, anyKind)
+		return computeFacts(ctx, b, kinds)
 	}
-	kept, err := k.KeepFacts(ctx, func() (any, int64, error) {
-		facts, err := computeFacts(ctx, b, anyKind)
+	kept, err := k.KeepFacts(ctx, slot, func() (any, int64, error) {
+		facts, err := computeFacts(ctx, b, kinds)
 		return facts, 24 + 4*int64(len(facts)), err
 	})
 	facts, _ := kept.([]Facts)
@@ -142,16 +147,17 @@ func ReadFacts(ctx context.Context, b storage.Batch) ([]Facts, error) {
 // columns. kind is as in OTLP.
 func ReadFactsOfKind(ctx context.Context, b storage.Batch, kind int32) ([]Facts, error) {
 	_, isLive := b.(keeper) // it is counted from its spans, so all its facts are needed anyway
-	if isLive || !FromContext(ctx).HasFacts() {
+	if isLive {
 		return ReadFacts(ctx, b)
 	}
-	return computeFacts(ctx, b, signOfKind(kind))
+	sign := signOfKind(kind)
+	return keptFacts(ctx, b, 1+bits.TrailingZeros64(uint64(sign)), sign)
 }
 
 // factKeeper is a batch that keeps its facts for later queries. They depend on no setting of the tenant. A view that
-// hides fields must not pass this method on.
+// hides fields must not pass this method on. Slot 0 has the facts of all spans, and each other slot those of one kind.
 type factKeeper interface {
-	KeepFacts(ctx context.Context, compute func() (facts any, bytes int64, err error)) (any, error)
+	KeepFacts(ctx context.Context, slot int, compute func() (facts any, bytes int64, err error)) (any, error)
 }
 
 func computeFacts(ctx context.Context, b storage.Batch, kinds signs) ([]Facts, error) {

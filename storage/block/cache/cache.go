@@ -86,7 +86,7 @@ const (
 	Vector                   // *Vector, by row group and column
 	Tree                     // *storage.Tree, by row group
 	Shapes                   // *shapeRows, by row group
-	Facts                    // []derived.Facts, by first row group
+	Facts                    // []derived.Facts, by first row group and slot
 	numParts
 )
 

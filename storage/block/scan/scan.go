@@ -171,9 +171,9 @@ func (b *batch) Tree(ctx context.Context) (*storage.Tree, error) {
 }
 
 // KeepFacts caches the facts of the rows for package derived.
-func (b *batch) KeepFacts(ctx context.Context, compute func() (facts any, bytes int64, err error)) (any, error) {
+func (b *batch) KeepFacts(ctx context.Context, slot int, compute func() (facts any, bytes int64, err error)) (any, error) {
 	g := b.groups[0]
-	return cache.Load(ctx, g.cache(), g.Block.Key(cache.Facts, g.Number, 0), compute)
+	return cache.Load(ctx, g.cache(), g.Block.Key(cache.Facts, g.Number, slot), compute)
 }
 
 var errNoTree = object.Corruptf("parents or subtrees lie outside the rows")
