@@ -44,7 +44,7 @@ func ParseFlags(args []string, stderr io.Writer) (*Options, error) {
 		o.Run, err = regexp.Compile(s)
 		return err
 	})
-	f.Func("rows", "in the tables of scale and billion, measure only the rows whose name matches this `regexp`, and those that continue them", func(s string) (err error) {
+	f.Func("rows", "in the tables of pages, week, scale and billion, measure only the rows whose name matches this `regexp`, and those that continue them", func(s string) (err error) {
 		o.Rows, err = regexp.Compile(s)
 		return err
 	})
@@ -54,7 +54,7 @@ func ParseFlags(args []string, stderr io.Writer) (*Options, error) {
 	f.Uint64Var(&o.Seed, "seed", 1, "seed of the generated traffic")
 	f.StringVar(&o.Out, "out", "", "also write the table to this `file`")
 	f.StringVar(&o.Binary, "clew", "", "measure this `binary` instead of building ./cmd/clew")
-	f.StringVar(&o.Against, "against", "", "in ingest, findings, pages, peer and in the tables of scale and billion, also measure this other `binary`, and print the ratio of the CPU times")
+	f.StringVar(&o.Against, "against", "", "in ingest, findings, pages, week, peer and in the tables of scale and billion, also measure this other `binary`, and print the ratio of the CPU times")
 	f.StringVar(&o.Peer, "peer", "", "in peer, the `binary` of VictoriaTraces to compare with")
 	f.IntVar(&o.Blocks, "blocks", 0, "in billion, generate only this many of the oldest blocks, and query those (default: all)")
 	f.IntVar(&o.Rounds, "rounds", 3, "with -against or -peer, how often to run each table; the table reports the medians")

@@ -1,4 +1,4 @@
-// Package pages compares the CPU that two binaries take for the list of services and for the map.
+// Package pages compares the CPU that two binaries take for pages of the UI.
 package pages
 
 import (
@@ -13,8 +13,11 @@ import (
 	"github.com/clewtrace/clew/loadgen"
 )
 
-// settings stop the background work that would warm the caches or change the data between rounds.
-var settings = slices.Concat(harness.HoldBlocks, harness.NoMerges, []string{"limits.findings.retention=0s"})
+// quiet stops the background work that would warm the caches or change the data between rounds.
+var quiet = slices.Concat(harness.NoMerges, []string{"limits.findings.retention=0s"})
+
+// held also keeps spans live until they are flushed.
+var held = slices.Concat(harness.HoldBlocks, quiet)
 
 // A visit asks for a page some times, for a period that ends with the traffic.
 type visit struct {
@@ -23,14 +26,18 @@ type visit struct {
 	times  int
 }
 
-// visits follow each other in a process that has just started.
-var visits = []visit{{"first", time.Hour, 1}, {"again", time.Hour, 30}, {"then 6 hours", 6 * time.Hour, 1}}
+// A page is a route of Clew's API with its parameters, apart from the time range.
+type page struct{ name, route, params string }
 
-// A scene is traffic that each binary stores in its own format.
+// A scene is traffic that each binary stores in its own format, and what is asked about it.
 type scene struct {
-	name    string
-	traffic harness.Traffic
-	flushed bool
+	name     string
+	traffic  harness.Traffic
+	flushed  bool
+	settings []string
+	pages    []page
+	// Each tour has visits that follow each other in a process that has just started.
+	tours [][]visit
 }
 
 // stored is a binary with its data of a scene.
@@ -39,21 +46,53 @@ type stored struct {
 	dataDir string
 }
 
-// Run writes a table with a row for each scene, page and visit.
+// Run measures the list of services and the map, on live spans and on a block.
 func Run(r *harness.Rig, out io.Writer) error {
+	pages := []page{{"services", "services", ""}, {"graph", "graph", ""}}
+	tours := [][]visit{{{"first", time.Hour, 1}, {"again", time.Hour, 30}, {"then 6 hours", 6 * time.Hour, 1}}}
+	var scenes []scene
+	for _, system := range loadgen.Fleets {
+		traffic := func(spans int64, window time.Duration) harness.Traffic {
+			return harness.Traffic{System: system, Seed: r.Seed, Spans: spans, Window: window, End: r.Began}
+		}
+		scenes = append(scenes,
+			scene{"live", traffic(r.Spans/3, 10*time.Minute), false, held, pages, tours},
+			scene{"in a block", traffic(r.Spans, 12*time.Hour), true, held, pages, tours})
+	}
+	return writeTable(r, out, scenes...)
+}
+
+// Week measures the pages that read spans, on a week of blocks with neither summaries nor an incident history.
+func Week(r *harness.Rig, out io.Writer) error {
+	const week = 7 * 24 * time.Hour
+	return writeTable(r, out, scene{
+		name:    "in a week",
+		traffic: harness.Traffic{System: loadgen.Fleets[0], Seed: r.Seed, Spans: r.Spans, Window: week, End: r.Began},
+		flushed: true,
+		// Blocks are cut only by size, so that they do not depend on the speed of the machine.
+		settings: slices.Concat(quiet, []string{"compactor.corrections_interval=0s", "ingester.block.max_age=1h", "ingester.block.max_idle=1h"}),
+		pages: []page{
+			{"Breakdown of checkout", "breakdown", "service=checkout"},
+			{"Usage", "usage", ""},
+			{"Errors", "errors", "stacks=true"},
+			{"Errors and their propagation", "errors", "stacks=true&echoes=true"},
+			{"Incidents", "incidents", "examine=true"},
+			{"Map", "graph", ""},
+		},
+		tours: [][]visit{{{"last hour", time.Hour, 1}}, {{"7 days", week, 1}, {"7 days again", week, 1}}},
+	})
+}
+
+// writeTable writes a row for each scene, page and visit.
+func writeTable(r *harness.Rig, out io.Writer, scenes ...scene) error {
 	if r.Against == "" {
 		return errors.New("name the binary to compare with: -against BINARY")
 	}
 	fmt.Fprintf(out, "\nMachine: %s. Medians of %d alternating rounds.\n\n", host.Describe(r.Dir), r.Rounds)
 	fmt.Fprint(out, "| spans | page | visit | CPU-ms | of the other | ratio | range of the ratio |\n|---|---|---|---|---|---|---|\n")
-	for _, system := range loadgen.Fleets {
-		traffic := func(spans int64, window time.Duration) harness.Traffic {
-			return harness.Traffic{System: system, Seed: r.Seed, Spans: spans, Window: window, End: r.Began}
-		}
-		for _, s := range []scene{{"live", traffic(r.Spans/3, 10*time.Minute), false}, {"in a block", traffic(r.Spans, 12*time.Hour), true}} {
-			if err := s.compare(r, out); err != nil {
-				return err
-			}
+	for i := range scenes {
+		if err := scenes[i].compare(r, out); err != nil {
+			return err
 		}
 	}
 	return nil
@@ -69,24 +108,30 @@ func (s *scene) compare(r *harness.Rig, out io.Writer) error {
 			return err
 		}
 	}
-	for _, page := range []string{"services", "graph"} {
+	for _, page := range s.pages {
+		if r.Rows != nil && !r.Rows.MatchString(page.name) {
+			continue
+		}
 		rounds := make([][2][]float64, r.Rounds)
 		for round := range rounds {
 			for _, i := range []int{round % 2, 1 - round%2} {
-				var err error
-				if rounds[round][i], err = both[i].measure(page); err != nil {
-					return err
+				for _, tour := range s.tours {
+					used, err := both[i].measure(s, page, tour)
+					if err != nil {
+						return err
+					}
+					rounds[round][i] = append(rounds[round][i], used...)
 				}
 			}
 		}
-		s.report(out, page, rounds)
+		s.report(out, page.name, rounds)
 	}
 	return nil
 }
 
 // report takes the results of measure by round and binary.
 func (s *scene) report(out io.Writer, page string, rounds [][2][]float64) {
-	for n, v := range visits {
+	for n, v := range slices.Concat(s.tours...) {
 		var own, other, ratios []float64
 		for _, round := range rounds {
 			own = append(own, round[0][n])
@@ -99,7 +144,7 @@ func (s *scene) report(out io.Writer, page string, rounds [][2][]float64) {
 }
 
 func (d *stored) fill(s *scene) error {
-	server, err := d.rig.NewServer("", settings...)
+	server, err := d.rig.NewServer("", s.settings...)
 	if err != nil {
 		return err
 	}
@@ -118,8 +163,8 @@ func (d *stored) fill(s *scene) error {
 }
 
 // measure starts the binary, and returns the CPU of a request in each visit, in milliseconds.
-func (d *stored) measure(page string) (used []float64, err error) {
-	server, err := d.rig.NewServer(d.dataDir, settings...)
+func (d *stored) measure(s *scene, p page, visits []visit) (used []float64, err error) {
+	server, err := d.rig.NewServer(d.dataDir, s.settings...)
 	if err != nil {
 		return nil, err
 	}
@@ -128,7 +173,7 @@ func (d *stored) measure(page string) (used []float64, err error) {
 		return nil, err
 	}
 	for _, v := range visits {
-		path := fmt.Sprintf("/api/clew/%s?start=%d&end=%d", page, d.rig.Began.Add(-v.period).UnixMicro(), d.rig.Began.UnixMicro())
+		path := fmt.Sprintf("/api/clew/%s?start=%d&end=%d&%s", p.route, d.rig.Began.Add(-v.period).UnixMicro(), d.rig.Began.UnixMicro(), p.params)
 		cpu, err := harness.CPUOf(server, func() (err error) {
 			for i := 0; i < v.times && err == nil; i++ {
 				_, err = server.Get(harness.PortJaeger, path, nil)
