@@ -1,6 +1,7 @@
 package columns
 
 import (
+	"encoding/binary"
 	"strings"
 	"unsafe"
 
@@ -94,7 +95,7 @@ func first(b []byte, num uint32, key string) (v storage.Value, ok bool) {
 		if n < 0 {
 			return v, false
 		}
-		if f.Num == num && f.Wire == 2 {
+		if f.Num == num && f.Wire == 2 && !hasOtherKey(f.Data, key) {
 			if k, typ, val, sound := parseKeyValue(f.Data); sound && string(k) == key {
 				return ValueOf(typ, val.bits, val.data), true
 			}
@@ -102,6 +103,21 @@ func first(b []byte, num uint32, key string) (v storage.Value, ok bool) {
 		i = n
 	}
 	return v, false
+}
+
+// hasOtherKey reports whether a KeyValue has the usual form, a short key and then one value, and is not that of key.
+func hasOtherKey(b []byte, key string) bool {
+	const keyTag = 1<<3 | 2
+	const valueTag = 2<<3 | 2
+	if len(b) < 2 || b[0] != keyTag || b[1] >= 0x80 {
+		return false
+	}
+	end := 2 + int(b[1])
+	if end >= len(b) || b[end] != valueTag || string(b[2:end]) == key {
+		return false
+	}
+	size, n := binary.Uvarint(b[end+1:])
+	return n > 0 && size == uint64(len(b)-end-1-n)
 }
 
 // ResourceValue returns an attribute of a resource. raw is the wire form of

@@ -9,13 +9,25 @@ import (
 
 // Lists reads fields of events and links. It allocates the elements of many lists together. The zero value
 // is ready to use. It is not safe for concurrent use.
-type Lists struct{ buf []storage.Value }
+type Lists struct {
+	buf []storage.Value
+	// likely is how many more spans are walked without a search for the key first, because one before had its text.
+	likely int
+}
+
+// likelyRun is Lists.likely after a search that has found the key.
+const likelyRun = 7
 
 // Of returns a list with one element per event or link of a span, up to the last that has the field. ok is
 // false if none has it. raw is the wire form of the span's events or links, and start is the span's start
 // time. The result aliases raw.
 func (l *Lists) Of(f storage.Field, raw []byte, start uint64) (v storage.Value, ok bool) {
-	if f.Key != "" && !bytes.Contains(raw, []byte(f.Key)) { // far cheaper than walking messages
+	switch {
+	case l.likely > 0:
+		l.likely--
+	case bytes.Contains(raw, []byte(f.Key)): // for a rare key, cheaper than walking messages
+		l.likely = likelyRun
+	default:
 		return v, false
 	}
 	from, there := len(l.buf), 0 // there counts the elements up to the last that has a value

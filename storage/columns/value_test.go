@@ -48,6 +48,16 @@ func TestAnyValue(t *testing.T) {
 	}
 }
 
+// TestRepeatedKey checks that the last key of a KeyValue counts, as in protobuf.
+func TestRepeatedKey(t *testing.T) {
+	event := message(3, message(1, []byte("a")), message(2, message(1, []byte("v"))), message(1, []byte("b")))
+	for key, want := range map[string]bool{"a": false, "b": true} {
+		if _, ok := first(event, 3, key); ok != want {
+			t.Errorf("%s is found: %t", key, ok)
+		}
+	}
+}
+
 // FuzzValues reads any bytes as values, events and links.
 func FuzzValues(f *testing.F) {
 	f.Add(message(5, message(1, message(1, []byte("a")))))

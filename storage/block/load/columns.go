@@ -143,10 +143,16 @@ func (r *RowGroupReader) Vector(ctx context.Context, col int) (*vector.Vector, e
 		return v, err
 	}
 	return cache.Load(ctx, r.Block.Cache, r.Block.Key(cache.Vector, r.Number, col), func() (*vector.Vector, int64, error) {
-		v := new(vector.Vector)
+		// The size of byte arrays is known only at the end, so they grow in pooled memory.
+		spare := VectorPool.Get().(*vector.Vector)
+		defer Recycle(spare)
+		v := &vector.Vector{Scratch: spare.Scratch, Plain: vector.Values{Data: spare.Plain.Data}}
 		if err := r.DecodeVector(ctx, v, col, d, AllPages); err != nil {
 			return nil, 0, err
 		}
+		spare.Scratch = v.Scratch
+		spare.Plain.Data = v.Plain.Data
+		v.Plain.Data = append([]byte(nil), v.Plain.Data...)
 		v.Shrink()
 		return v, v.Cost(), nil
 	})

@@ -134,6 +134,14 @@ func narrow(src []byte, n int, width uint, limit int) bool {
 }
 
 func fill[T any](dst []T, v T) {
+	if len(dst) >= 8 {
+		eight := [8]T{v, v, v, v, v, v, v, v}
+		*(*[8]T)(dst[len(dst)-8:]) = eight
+		for ; len(dst) > 8; dst = dst[8:] {
+			*(*[8]T)(dst) = eight
+		}
+		return
+	}
 	for i := range dst {
 		dst[i] = v
 	}

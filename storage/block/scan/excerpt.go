@@ -7,8 +7,6 @@ import (
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block/cache"
-	"github.com/clewtrace/clew/storage/block/load"
-	"github.com/clewtrace/clew/storage/block/vector"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -37,7 +35,8 @@ func (b *batch) Excerpt(ctx context.Context, places []uint32, fields []storage.F
 	if err != nil {
 		return nil, err
 	}
-	e, rows := &excerpt{whole: b, places: places}, &pickedRows{reading: load.NewReadLock(), vectors: map[int]*vector.Vector{}}
+	e := &excerpt{whole: b, places: places}
+	rows := newPickedRows()
 	for _, at := range places {
 		from, to := t.First[at], t.First[at+1]
 		e.from, e.traces.First = append(e.from, from), append(e.traces.First, uint32(rows.rows))

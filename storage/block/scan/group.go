@@ -22,6 +22,10 @@ type rowGroup struct {
 	read    []int       // columns of spans that were decoded
 	only    *pickedRows // of an excerpt; nil: all rows
 
+	// fieldColumns are the columns of fields. Finding them takes a pass over the shapes for each attribute.
+	fields       []storage.Field
+	fieldColumns []int
+
 	events, links weak.Pointer[vector.Vector] // see columnReader.lists
 }
 
@@ -94,10 +98,15 @@ func (g *rowGroup) decode(ctx context.Context, col int, with []int) (v *vector.V
 
 // setWanted chooses the columns that the next read may fetch too.
 func (g *rowGroup) setWanted(ctx context.Context, with []int) {
-	g.Want = append(g.Want[:0], with...)
-	for _, f := range storage.FieldsOf(ctx) {
-		g.Want = append(g.Want, g.columns.columnsOf(g.Group, f)...)
+	if fields := storage.FieldsOf(ctx); !slices.Equal(fields, g.fields) {
+		g.fields = fields
+		g.fieldColumns = nil
+		for _, f := range fields {
+			g.fieldColumns = append(g.fieldColumns, g.columns.columnsOf(g.Group, f)...)
+		}
 	}
+	g.Want = append(g.Want[:0], with...)
+	g.Want = append(g.Want, g.fieldColumns...)
 	g.Want = slices.DeleteFunc(g.Want, func(c int) bool { return slices.Contains(g.read, c) })
 }
 
@@ -110,6 +119,8 @@ func (g *rowGroup) DropUnlessRead() {
 		defer g.mu.Unlock()
 		g.Release()
 		g.read = nil
+		g.fields = nil
+		g.fieldColumns = nil
 	}
 }
 

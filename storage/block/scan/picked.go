@@ -25,6 +25,10 @@ type pickedRows struct {
 	vectors map[int]*vector.Vector // by column
 }
 
+func newPickedRows() *pickedRows {
+	return &pickedRows{reading: load.NewReadLock(), vectors: map[int]*vector.Vector{}}
+}
+
 // column returns a column of r's row group. It also reads the columns in with.
 func (p *pickedRows) column(ctx context.Context, r *load.RowGroupReader, col int, with ...int) (*vector.Vector, error) {
 	if err := p.reading.Lock(ctx); err != nil {

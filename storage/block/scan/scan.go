@@ -210,9 +210,7 @@ func (g *rowGroup) tree(ctx context.Context, f *index.FixedColumns, whole bool) 
 
 // Column implements storage.Batch.
 func (b *batch) Column(ctx context.Context, f storage.Field) (storage.Column, error) {
-	if storage.FieldsOf(ctx) == nil {
-		ctx = storage.WithFields(ctx, []storage.Field{f}) // some fields need several columns
-	}
+	ctx = withField(ctx, f)
 	if f.Of == storage.OfParentID {
 		return b.parentIDs(ctx)
 	}
@@ -229,6 +227,14 @@ func (b *batch) Column(ctx context.Context, f storage.Field) (storage.Column, er
 	}
 	j.ints = j.allInts()
 	return j, nil
+}
+
+// withField lets the columns of a field share a read, if the query has not named its fields.
+func withField(ctx context.Context, f storage.Field) context.Context {
+	if storage.FieldsOf(ctx) != nil {
+		return ctx
+	}
+	return storage.WithFields(ctx, []storage.Field{f})
 }
 
 // plainColumn returns the column of the file that has a field as queries see it, or -1.
@@ -259,6 +265,9 @@ func (r *columnReader) column(ctx context.Context, g *rowGroup, f storage.Field)
 	if col, typ := r.plainColumn(f.Of); col >= 0 {
 		return r.whole(ctx, g, col, typ)
 	}
+	if col := r.listColumn(f.Of); col >= 0 {
+		return r.listField(ctx, g, col, f, nil)
+	}
 	switch f.Of {
 	case storage.OfDuration:
 		return r.durations(ctx, g)
@@ -268,10 +277,6 @@ func (r *columnReader) column(ctx context.Context, g *rowGroup, f storage.Field)
 		return r.tableField(ctx, g, r.f.Scope, f)
 	case storage.OfSpan:
 		return r.attribute(ctx, g, f.Key)
-	case storage.OfEvent, storage.OfEventName, storage.OfEventTime:
-		return r.listField(ctx, g, r.f.Events, f)
-	case storage.OfLink, storage.OfLinkTrace, storage.OfLinkSpan:
-		return r.listField(ctx, g, r.f.Links, f)
 	case storage.OfWeight:
 		return r.weights(ctx, g)
 	}
@@ -301,9 +306,5 @@ func (r *columnReader) whole(ctx context.Context, g *rowGroup, col int, typ colu
 	if err != nil {
 		return nil, err
 	}
-	c := vectorColumn{v, typ}
-	if typ == columns.String {
-		return &textColumn{c}, nil
-	}
-	return &c, nil
+	return columnOf(v, typ), nil
 }

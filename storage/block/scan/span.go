@@ -10,8 +10,19 @@ import (
 	"github.com/clewtrace/clew/storage/columns"
 )
 
-// listField returns a field of the events, or links, of each span.
-func (r *columnReader) listField(ctx context.Context, g *rowGroup, col int, f storage.Field) (storage.Column, error) {
+// listColumn returns the column that has a field of events or links, or -1.
+func (r *columnReader) listColumn(of storage.FieldOf) int {
+	switch of {
+	case storage.OfEvent, storage.OfEventName, storage.OfEventTime:
+		return r.f.Events
+	case storage.OfLink, storage.OfLinkTrace, storage.OfLinkSpan:
+		return r.f.Links
+	}
+	return -1
+}
+
+// listField returns a field of the events, or links, of some rows. The nil set has all rows.
+func (r *columnReader) listField(ctx context.Context, g *rowGroup, col int, f storage.Field, rows storage.Bitmap) (storage.Column, error) {
 	if g.Group.Chunks[col].Nulls == g.Group.Rows || !r.named(f) {
 		return nullColumn{}, nil
 	}
@@ -36,21 +47,23 @@ func (r *columnReader) listField(ctx context.Context, g *rowGroup, col int, f st
 	}
 	defer slots.Release()
 	out := column.NewSparse(g.rows())
-	out.Grow(v.N)
-	var lists columns.Lists
-	present, i := v.Present, 0
-	if present == nil {
-		present = storage.NewBitmap(g.rows())
-		present.SetRange(0, g.rows())
-	}
-	for row := range present.Each {
-		if i%4096 == 0 && ctx.Err() != nil {
-			return nil, ctx.Err()
+	wanted := storage.NewBitmap(g.rows())
+	wanted.SetRange(0, g.rows())
+	for _, set := range []storage.Bitmap{v.Present, rows} {
+		for i, word := range set {
+			wanted[i] &= word
 		}
-		if val, ok := lists.Of(f, v.Bytes(i), start(row)); ok {
+	}
+	check := storage.NewCancelCheck(ctx)
+	out.Grow(wanted.Count())
+	var lists columns.Lists
+	for row := range wanted.Each {
+		if err := check.Step(1); err != nil {
+			return nil, err
+		}
+		if val, ok := lists.Of(f, v.BytesOf(row), start(row)); ok {
 			out.Add(row, val)
 		}
-		i++
 	}
 	return out, nil
 }

@@ -25,6 +25,13 @@ type vectorColumn struct {
 	typ columns.ValueType
 }
 
+func columnOf(v *vector.Vector, typ columns.ValueType) storage.Column {
+	if typ == columns.String {
+		return &textColumn{vectorColumn{v, typ}}
+	}
+	return &vectorColumn{v, typ}
+}
+
 func (c *vectorColumn) Values() int { return c.v.Values().N }
 
 func (c *vectorColumn) Value(i int) storage.Value {

@@ -15,16 +15,8 @@ import (
 // the whole batch about those rows. It reports whether the batch produced an excerpt.
 func CheckExcerpt(t testing.TB, rng *rand.Rand, whole storage.Batch) (made bool) {
 	ctx := t.Context()
-	var fields, first []storage.Field
-	for of := storage.OfStart; of <= storage.OfFlags; of++ {
-		if !attributes(of) {
-			fields = append(fields, storage.Field{Of: of})
-			continue
-		}
-		for _, key := range must(whole.Keys(ctx, of)) {
-			fields = append(fields, storage.Field{Of: of, Key: key})
-		}
-	}
+	fields := Fields(ctx, whole)
+	var first []storage.Field
 	for range rng.IntN(6) {
 		first = append(first, fields[rng.IntN(len(fields))])
 	}
@@ -80,6 +72,20 @@ func CheckExcerpt(t testing.TB, rng *rand.Rand, whole storage.Batch) (made bool)
 		}
 	}
 	return true
+}
+
+// Fields returns all fields that a batch stores.
+func Fields(ctx context.Context, b storage.Batch) (fields []storage.Field) {
+	for of := storage.OfStart; of <= storage.OfFlags; of++ {
+		if !attributes(of) {
+			fields = append(fields, storage.Field{Of: of})
+			continue
+		}
+		for _, key := range must(b.Keys(ctx, of)) {
+			fields = append(fields, storage.Field{Of: of, Key: key})
+		}
+	}
+	return fields
 }
 
 func allRows(b storage.Batch) storage.Bitmap {
