@@ -51,6 +51,9 @@ func newByValue(f *scan.Columns, s scope, x expr) *byValue {
 	default:
 		c.unitCost *= 2
 	}
+	if isByRow(c) { // similar conditions on stored fields come first, and leave fewer rows
+		c.unitCost++
+	}
 	c.null = c.test(nil)(datum.None)
 	return c
 }

@@ -65,7 +65,26 @@ func (c constant) eval(_ *scan.Scan, in, out storage.Bitmap) error {
 // negation is `!x`.
 type negation struct{ x condition }
 
-func (c negation) cost() int { return c.x.cost() + 1 }
+// cost puts the exclusion of operations late: it takes time for each row, and removes few.
+func (c negation) cost() int {
+	if isByRow(c.x) {
+		return c.x.cost() + 1<<10
+	}
+	return c.x.cost() + 1
+}
+
+// isByRow reports whether a condition tests a field for which scan.IsByRow holds.
+func isByRow(c condition) bool {
+	switch c := c.(type) {
+	case *byValue:
+		return slices.ContainsFunc(c.Fields, scan.IsByRow)
+	case conjunction:
+		return slices.ContainsFunc(c, isByRow)
+	case disjunction:
+		return slices.ContainsFunc(c, isByRow)
+	}
+	return false
+}
 
 func (c negation) prune(r *scan.Scan) (verdict, error) {
 	v, err := c.x.prune(r)

@@ -42,17 +42,17 @@ func (s SpanSet) Between(first, last uint64) SpanSet {
 }
 
 // leaveOut removes the rows of some spans.
-func (c *columns) leaveOut(ctx context.Context, b storage.Batch, except SpanSet) error {
+func (c *columns) leaveOut(ctx context.Context, b storage.Batch, rows storage.Bitmap, except SpanSet) error {
 	if len(except) == 0 {
 		return nil
 	}
-	idsOf, err := readIDs(ctx, b)
+	idsOf, err := readIDs(ctx, b, rows)
 	if err != nil {
 		return err
 	}
 	c.rows = slices.DeleteFunc(c.rows, func(row int) bool {
 		id, span := idsOf(row)
-		return except.Has(SpanKey{uint64(c.starts[row]), id, span})
+		return except.Has(SpanKey{storage.ValueAt(c.starts, row).Num, id, span})
 	})
 	return nil
 }

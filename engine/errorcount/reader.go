@@ -137,7 +137,7 @@ func (r *Reader) Read(ctx context.Context, b storage.Batch, traces, except stora
 	if err != nil {
 		return err
 	}
-	if err := c.leaveOut(ctx, b, r.except); err != nil {
+	if err := c.leaveOut(ctx, b, rows, r.except); err != nil {
 		return err
 	}
 	slots := storage.ComputeSlotsOf(ctx)
@@ -188,13 +188,15 @@ type columns struct {
 	rows       []int
 	byField    []storage.Column                       // nil if no row has the field
 	callees    [naming.NumAttributes][]storage.Column // of the keys that some row has
-	starts     []int64
+	detailed   storage.Bitmap                         // the rows that need errorkind.CalleeDetails
+	starts     storage.Column
 	operations storage.Column
 	weights    *derived.Weights
 	current    Span
 }
 
-func readColumns(ctx context.Context, b storage.Batch, rows storage.Bitmap) (c *columns, err error) {
+func readColumns(ctx context.Context, whole storage.Batch, rows storage.Bitmap) (c *columns, err error) {
+	b := scan.Narrow(whole, rows)
 	c = &columns{rows: slices.Collect(rows.Each), byField: make([]storage.Column, len(fields))}
 	for n, f := range fields {
 		if n == logNameField && !c.anyHas(logMessageField) { // all events have names, which matter only with a message
@@ -204,14 +206,13 @@ func readColumns(ctx context.Context, b storage.Batch, rows storage.Bitmap) (c *
 			return nil, err
 		}
 	}
-	if err := c.readCallees(ctx, b); err != nil {
+	if err := c.readCallees(ctx, whole, b); err != nil {
 		return nil, err
 	}
-	starts, err := b.Column(ctx, startField)
+	c.starts, err = scan.ColumnOnce(ctx, whole, startField, rows)
 	if err != nil {
 		return nil, err
 	}
-	c.starts = starts.Ints()
 	if c.operations, err = derived.OperationsOf(ctx, b, rows); err != nil {
 		return nil, err
 	}
@@ -229,7 +230,11 @@ func columnIfAny(ctx context.Context, b storage.Batch, f storage.Field) (storage
 	if values, _, known := b.Domain(f); known && len(values) == 0 {
 		return nil, nil
 	}
-	return b.Column(ctx, f)
+	c, err := b.Column(ctx, f)
+	if err != nil || c.Values() == 0 {
+		return nil, err
+	}
+	return c, nil
 }
 
 func textOf(v storage.Value) string {
@@ -239,10 +244,18 @@ func textOf(v storage.Value) string {
 	return v.Text
 }
 
-func (c *columns) text(field, row int) string { return textOf(storage.ValueAt(c.byField[field], row)) }
+func (c *columns) text(field, row int) string {
+	if c.byField[field] == nil {
+		return ""
+	}
+	return textOf(storage.ValueAt(c.byField[field], row))
+}
 
 // attribute returns the value that a search would select.
 func (c *columns) attribute(field, row int) traceql.Value {
+	if c.byField[field] == nil {
+		return traceql.Value{}
+	}
 	stored := storage.ValueAt(c.byField[field], row)
 	v := datum.FromAttribute(&stored)
 	return datum.Expressible(&v)
@@ -251,7 +264,7 @@ func (c *columns) attribute(field, row int) traceql.Value {
 // span returns the i-th span. The result is valid until the next call, and its strings as long as the batch.
 func (c *columns) span(i int) *Span {
 	s, row := &c.current, c.rows[i]
-	*s = Span{Start: uint64(c.starts[row]), Extra: c.weights.Of(row) - 1, Exceptions: c.appendExceptions(s.Exceptions[:0], row)}
+	*s = Span{Start: storage.ValueAt(c.starts, row).Num, Extra: c.weights.Of(row) - 1, Exceptions: c.appendExceptions(s.Exceptions[:0], row)}
 	s.Service, s.Operation = c.text(serviceField, row), textOf(storage.ValueAt(c.operations, row))
 	if version := c.attribute(versionField, row); version.Type != traceql.Nil {
 		s.Version = version.Text()
@@ -316,7 +329,13 @@ func ofEvent(values []storage.Value, event int) (v storage.Value) {
 
 // resolve reads the IDs of the spans that may become examples.
 func (c *columns) resolve(ctx context.Context, b storage.Batch, found candidates) error {
-	idsOf, err := readIDs(ctx, b)
+	rows := storage.NewBitmap(b.Rows())
+	for _, list := range found.byKind {
+		for i := range list {
+			rows.Set(c.rows[list[i].index])
+		}
+	}
+	idsOf, err := readIDs(ctx, b, rows)
 	if err != nil {
 		return err
 	}
@@ -324,13 +343,13 @@ func (c *columns) resolve(ctx context.Context, b storage.Batch, found candidates
 	return nil
 }
 
-// readIDs returns a function that gives the IDs of the span in a row.
-func readIDs(ctx context.Context, b storage.Batch) (func(row int) (trace.ID, trace.SpanID), error) {
+// readIDs returns a function that gives the IDs of the span in one of some rows.
+func readIDs(ctx context.Context, b storage.Batch, rows storage.Bitmap) (func(row int) (trace.ID, trace.SpanID), error) {
 	traces, err := storage.TraceIDsOf(ctx, b)
 	if err != nil {
 		return nil, err
 	}
-	spans, err := b.Column(ctx, spanIDField)
+	spans, err := scan.ColumnOnce(ctx, b, spanIDField, rows)
 	if err != nil {
 		return nil, err
 	}

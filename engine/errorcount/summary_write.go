@@ -90,7 +90,7 @@ func (s *Summarizer) Add(ctx context.Context, b storage.Batch) error {
 	if err != nil {
 		return err
 	}
-	idsOf, err := readIDs(ctx, b)
+	idsOf, err := readIDs(ctx, b, rows)
 	if err != nil {
 		return err
 	}

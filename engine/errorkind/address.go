@@ -41,7 +41,14 @@ func ipv6Length(s string) int {
 	return len(address)
 }
 
-func hasDigit(s string) bool { return strings.ContainsAny(s, "0123456789") }
+func hasDigit(s string) bool {
+	for i := range len(s) {
+		if isDigit(s[i]) {
+			return true
+		}
+	}
+	return false
+}
 
 const (
 	// Linux hands out the ports from firstEphemeralPort on. gRPC's customary port is among them.
@@ -57,6 +64,9 @@ const anyAddress = Gap + ":"
 
 // isFixedPort reports whether a port is likely to be the same for all instances of a peer, and after a restart.
 func isFixedPort(port string) bool {
+	if port == "" { // Atoi would allocate an error
+		return false
+	}
 	n, err := strconv.Atoi(port)
 	return err == nil && n > 0 && (n < firstEphemeralPort || n == grpcPort)
 }

@@ -74,7 +74,7 @@ func (w *Worker) OfFailure(s *Span) *Class {
 // essence returns the template of a message if a kind depends on nothing else in it but the peer, and otherwise
 // the message. See causeInMessage.
 func essence(message string) (text string, templated bool) {
-	if len(message) > MaxText || strings.ContainsAny(message, "\r\n") {
+	if len(message) > MaxText || lineEnd(message) >= 0 {
 		return message, false
 	}
 	return template(message), true
@@ -84,10 +84,10 @@ func essence(message string) (text string, templated bool) {
 // the end of its first or its last line. Whichever exception that line belongs to, only the template of its
 // message counts. That is not so for a leading number, which the words before it may make a status code.
 func cutMessage(stack, message string) (before, after string) {
-	if message == "" || !strings.Contains(message, " ") || strings.ContainsAny(message[:min(len(message), 4)], "0123456789") {
+	if message == "" || !strings.Contains(message, " ") || hasDigit(message[:min(len(message), 4)]) {
 		return stack, ""
 	}
-	for _, end := range [...]int{strings.IndexAny(stack, "\r\n"), len(strings.TrimRight(stack, "\r\n"))} {
+	for _, end := range [...]int{lineEnd(stack), len(strings.TrimRight(stack, "\r\n"))} {
 		if end < 0 {
 			continue
 		}

@@ -47,11 +47,11 @@ func isCut(line string) bool {
 func templateOf(message string) (string, int) {
 	line := message[:min(len(message), maxScanned)]
 	blank := len(line) - len(strings.TrimLeft(line, " \t\r\n"))
-	if end := strings.IndexAny(line[blank:], "\r\n"); end >= 0 {
+	if end := lineEnd(line[blank:]); end >= 0 {
 		line = line[:blank+end]
 	}
-	out := make([]byte, 0, min(len(line), MaxText)+len(Gap))
-	gapEnd := -1 // in out
+	out := make([]byte, 0, MaxText+len(Gap)) // on the stack
+	gapEnd := -1                             // in out
 	gap := func() {
 		if gapEnd >= 0 && joins(out[gapEnd:]) {
 			out = out[:gapEnd]
@@ -65,6 +65,11 @@ func templateOf(message string) (string, int) {
 	}
 	at := 0
 	for at < len(line) && len(out) < MaxText {
+		if line[at] == ' ' {
+			out = append(out, ' ')
+			at++
+			continue
+		}
 		n, varies := nextToken(line[at:], gapEnd >= 0 && string(out[gapEnd:]) == "-")
 		if varies && !isStatus(line[:at], line[at:at+n], line[at+n:]) {
 			gap()
@@ -77,6 +82,18 @@ func templateOf(message string) (string, int) {
 		gap()
 	}
 	return string(out), at
+}
+
+// lineEnd returns the index of the first carriage return or line feed, or -1. strings.IndexAny is several times slower.
+func lineEnd(s string) int {
+	end := strings.IndexByte(s, '\n')
+	if end >= 0 {
+		s = s[:end]
+	}
+	if earlier := strings.IndexByte(s, '\r'); earlier >= 0 {
+		return earlier
+	}
+	return end
 }
 
 // joins reports whether two gaps separated by between should merge, as in an address, a time or a list.
@@ -95,11 +112,13 @@ func nextToken(s string, suffix bool) (n int, varies bool) {
 		r, size := utf8.DecodeRuneInString(s)
 		return size, r == utf8.RuneError || unicode.IsControl(r) && r != '\t' || unicode.IsDigit(r)
 	}
-	if isUUID(s) {
-		return 36, true
-	}
-	if address := max(emailLength(s), ipv6Length(s)); address > 0 {
-		return address, true
+	if n < len(s) && s[n] != ' ' { // the word may be the start of something longer
+		if isUUID(s) {
+			return 36, true
+		}
+		if address := max(emailLength(s), ipv6Length(s)); address > 0 {
+			return address, true
+		}
 	}
 	word := s[:n]
 	return n, n > maxWord || isID(word) || suffix && n == 5 && !strings.ContainsAny(word, "aeiouAEIOU") // the random suffix of a Kubernetes pod name
@@ -122,7 +141,14 @@ func wordLength(s string) (n int) {
 
 func isDigit(c byte) bool { return c >= '0' && c <= '9' }
 
-func isHex(s string) bool { return strings.Trim(s, "0123456789abcdefABCDEF") == "" }
+func isHex(s string) bool {
+	for i := range len(s) {
+		if !isDigit(s[i]) && (s[i]|0x20 < 'a' || s[i]|0x20 > 'f') {
+			return false
+		}
+	}
+	return true
+}
 
 func isUUID(s string) bool {
 	return len(s) >= 36 && s[8] == '-' && s[13] == '-' && s[18] == '-' && s[23] == '-' && isHex(strings.ReplaceAll(s[:36], "-", ""))
@@ -156,8 +182,11 @@ func emailLength(s string) int {
 // isID reports whether a word looks like an ID: it contains digits, or it is a hexadecimal or random
 // string that happens to have none.
 func isID(word string) bool {
-	if strings.ContainsAny(word, "0123456789") {
+	if hasDigit(word) {
 		return !terms[strings.ToLower(word)]
+	}
+	if len(word) < 6 {
+		return false
 	}
 	word = word[strings.LastIndexByte(word, '_')+1:] // cus_…, req_…
 	upper := 0

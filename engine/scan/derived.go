@@ -25,6 +25,9 @@ func IsDerived(f storage.Field) bool {
 	return f == operationField || f == weightField || f == environmentField || f == classField
 }
 
+// IsByRow reports whether a field is computed only for the rows that Scan.ColumnOf is given.
+func IsByRow(f storage.Field) bool { return f == operationField }
+
 // DerivedIn returns the parts of the tenant's rules that the fields in a query, or in parts of one, depend on.
 func DerivedIn(nodes ...traceql.Node) (used derived.Parts) {
 	for _, f := range traceql.Fields(nodes...) {
@@ -48,6 +51,9 @@ type ClassLister interface{ Classes() storage.Column }
 // ColumnOf is like Column, but rows outside a set may have no value. That saves time if the values are
 // computed row by row.
 func (r *Scan) ColumnOf(f storage.Field, rows storage.Bitmap) (c storage.Column, err error) {
+	if f.Of == storage.OfEvent || f.Of == storage.OfLink {
+		return r.listsOf(f, rows)
+	}
 	if f != operationField || r.columns[f] != nil {
 		return r.Column(f)
 	}
@@ -55,7 +61,7 @@ func (r *Scan) ColumnOf(f storage.Field, rows storage.Bitmap) (c storage.Column,
 		return r.Column(f)
 	}
 	err = r.WhileReading(func() (err error) {
-		c, err = readColumn(r.Ctx, r.Batch, f, rows)
+		c, err = readColumn(r.Ctx, Narrow(r.Batch, rows), f, rows)
 		return err
 	})
 	return c, err
@@ -67,6 +73,7 @@ func (r *Scan) OnlyTraces(traces []uint32) {
 	for _, t := range traces {
 		r.usedRows.SetRange(r.Bounds(int(t)))
 	}
+	r.narrowed = nil
 }
 
 // readColumn is Batch.Column, for the pseudo-fields too. Only some rows need a value, unless rows is nil.

@@ -25,8 +25,10 @@ type Scan struct {
 	slots      *storage.ComputeSlots
 	hasSlot    bool // false while reading
 
-	usedRows     storage.Bitmap // see OnlyTraces; nil means all
-	computedRows int            // the work of ColumnOf so far
+	usedRows     storage.Bitmap  // see OnlyTraces; nil means all
+	narrowed     storage.Batch   // to usedRows; see batchFor
+	parsed       []storage.Field // see listsOf
+	computedRows int             // the work of ColumnOf so far
 
 	// Scratch space, reused by later scans. Bitmaps are allocated and released like a stack.
 	bitmaps      []storage.Bitmap
@@ -105,6 +107,8 @@ func (r *Scan) End() {
 	clear(r.columns)
 	clear(r.domains)
 	r.usedRows, r.computedRows = nil, 0
+	r.narrowed = nil
+	r.parsed = nil
 	r.Ctx, r.Batch, r.Traces, r.spanTree, r.parentless, r.bitmapsInUse, r.Check, r.slots, r.hasSlot = nil, nil, nil, nil, nil, 0, storage.CancelCheck{}, nil, false
 	runs.Put(r)
 }
@@ -142,7 +146,7 @@ func (r *Scan) Column(f storage.Field) (storage.Column, error) {
 	}
 	var c storage.Column
 	err := r.WhileReading(func() (err error) {
-		c, err = readColumn(r.Ctx, r.Batch, f, r.usedRows)
+		c, err = readColumn(r.Ctx, r.batchFor(f), f, r.usedRows)
 		return err
 	})
 	if err == nil {

@@ -1,0 +1,79 @@
+package errorcount
+
+import (
+	"encoding/binary"
+	"fmt"
+	"testing"
+
+	"go.opentelemetry.io/collector/pdata/pcommon"
+	"go.opentelemetry.io/collector/pdata/ptrace"
+
+	"github.com/clewtrace/clew/engine/errorkind"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/block/blocktest"
+	"github.com/clewtrace/clew/storage/block/formattest"
+	"github.com/clewtrace/clew/storage/block/load"
+	"github.com/clewtrace/clew/storage/block/read"
+	live "github.com/clewtrace/clew/storage/columns"
+)
+
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
+}
+
+// oneFailedCall returns a row group of 40 pages, in which only the first call has failed. It has no URL.
+func oneFailedCall(t *testing.T) storage.Batch {
+	data := ptrace.NewTraces()
+	spans := data.ResourceSpans().AppendEmpty().ScopeSpans().AppendEmpty().Spans()
+	for i := range uint64(4000) {
+		var id [16]byte
+		binary.BigEndian.PutUint64(id[:], i+1)
+		s := spans.AppendEmpty()
+		s.SetTraceID(id)
+		s.SetSpanID([8]byte(id[:]))
+		s.SetName("charge")
+		s.SetKind(ptrace.SpanKindClient)
+		s.SetStartTimestamp(pcommon.Timestamp(blocktest.TestEpoch + i))
+		s.SetEndTimestamp(s.StartTimestamp())
+		s.Attributes().PutStr("db.system", "redis")
+		if i == 0 {
+			s.Status().SetCode(ptrace.StatusCodeError)
+		} else {
+			s.Attributes().PutStr("url.full", fmt.Sprint("http://shop/", i))
+		}
+	}
+	set := live.New("calls", live.DefaultOptions())
+	must(set.Append(must(new(ptrace.ProtoMarshaler).MarshalTraces(data)), blocktest.RandomArrival))
+	opts := formattest.TestOptions()
+	opts.PageRows = 100
+	objects, meta := formattest.WriteSet(t, set, opts)
+	part, _ := must(read.Open(t.Context(), blocktest.LocalMemory{Memory: objects}, meta, nil)).Part(false)
+	return must(part.Batches(t.Context()))[0]
+}
+
+// TestFewRowsCostFewPages counts the pages that are decoded on their own. A column that is decoded whole is missing
+// from that count, and an attribute that the row lacks would add to it.
+func TestFewRowsCostFewPages(t *testing.T) {
+	b := oneFailedCall(t)
+	var ofErrors, ofSearch load.Usage
+	found := NewBuilder(0)
+	reader := must(NewReader(&Request{Where: errorkind.AnyError}))
+	if err := reader.Read(load.WithUsage(t.Context(), &ofErrors), b, nil, nil, found); err != nil {
+		t.Fatal(err)
+	}
+	if kinds := found.List().kinds; len(kinds) != 1 || kinds[0].Peer != "redis" {
+		t.Fatalf("kinds of errors: %v", kinds)
+	}
+	// Status, kind, name, start, span ID, db.system, and the shape, which shows that there is no URL.
+	if got := ofErrors.Pages.Load(); got != 7 {
+		t.Errorf("the error takes %d pages, want 7", got)
+	}
+	must(reader.filter.Spansets(load.WithUsage(t.Context(), &ofSearch), b, []uint32{0}, 0))
+	// Status, kind, name and span ID.
+	if got := ofSearch.Pages.Load(); got != 4 {
+		t.Errorf("the search result takes %d pages, want 4", got)
+	}
+}

@@ -1,0 +1,58 @@
+package scan
+
+import (
+	"context"
+	"slices"
+
+	"github.com/clewtrace/clew/storage"
+)
+
+// Narrow returns a batch in whose columns the rows outside a set may have no value. A block then decodes only the
+// pages and the attributes of those rows. The result retains the set, may lack the optional interfaces of b, and is not
+// safe for concurrent use.
+func Narrow(b storage.Batch, rows storage.Bitmap) storage.Batch {
+	if n, ok := b.(narrower); ok {
+		return n.Narrow(rows)
+	}
+	return b
+}
+
+// ColumnOnce is like a column of Narrow, for a caller that caches its own result. Its Ints may be nil. It is for starts
+// and span IDs, which take longer to keep in memory than to decode.
+func ColumnOnce(ctx context.Context, b storage.Batch, f storage.Field, rows storage.Bitmap) (storage.Column, error) {
+	if n, ok := b.(narrower); ok {
+		return n.ColumnOnce(ctx, f, rows)
+	}
+	return b.Column(ctx, f)
+}
+
+type narrower interface {
+	ColumnOnce(ctx context.Context, f storage.Field, rows storage.Bitmap) (storage.Column, error)
+	Narrow(rows storage.Bitmap) storage.Batch
+}
+
+// listsOf is ColumnOf for an attribute of events or links, which a block parses row by row. If it is asked for again,
+// all rows are parsed and kept.
+func (r *Scan) listsOf(f storage.Field, rows storage.Bitmap) (c storage.Column, err error) {
+	b, ok := r.Batch.(narrower)
+	if !ok || r.usedRows != nil || r.columns[f] != nil || slices.Contains(r.parsed, f) || rows.Count() == r.Rows {
+		return r.Column(f)
+	}
+	r.parsed = append(r.parsed, f)
+	err = r.WhileReading(func() (err error) {
+		c, err = b.ColumnOnce(r.Ctx, f, rows)
+		return err
+	})
+	return c, err
+}
+
+// batchFor returns the batch to read a field from. Most derived fields are computed for all rows, and may be cached.
+func (r *Scan) batchFor(f storage.Field) storage.Batch {
+	if r.usedRows == nil || IsDerived(f) && f != operationField {
+		return r.Batch
+	}
+	if r.narrowed == nil {
+		r.narrowed = Narrow(r.Batch, r.usedRows)
+	}
+	return r.narrowed
+}
