@@ -151,8 +151,12 @@ func (r *RowGroupReader) Vector(ctx context.Context, col int) (*vector.Vector, e
 			return nil, 0, err
 		}
 		spare.Scratch = v.Scratch
-		spare.Plain.Data = v.Plain.Data
-		v.Plain.Data = append([]byte(nil), v.Plain.Data...)
+		if cap(v.Plain.Data) <= maxPooledVector {
+			spare.Plain.Data = v.Plain.Data
+			v.Plain.Data = append([]byte(nil), v.Plain.Data...)
+		} else {
+			spare.Plain.Data = nil
+		}
 		v.Shrink()
 		return v, v.Cost(), nil
 	})

@@ -186,7 +186,7 @@ func (n *narrowed) rest(ctx context.Context, where []attrPlace, rows []int, shap
 			return nil, n.g.ColumnError(r.f.Rest, object.Corruptf("row %d: values do not fit the shape", row))
 		}
 		bits, val, _, _ := index.NextRestValue(raw[at:], s.typ)
-		out.Add(row, columns.ValueOf(s.typ, bits, val))
+		out.Add(row, columns.ValueOf(s.typ, bits, slices.Clone(val))) // or each key would retain a copy of all attributes
 	}
 	return out, nil
 }
