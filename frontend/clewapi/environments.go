@@ -249,8 +249,8 @@ func (a *api) inEnvironment(e endpoint) func(*http.Request, tenant.ID) (any, err
 		}
 		ctx = a.fe.WithSidecars(ctx, a.q, t, r.URL.Query(), a.now())
 		value, err := e(a, r.WithContext(ctx), t)
-		if out, ok := value.(answerer); ok && err == nil {
-			out.base().noteSidecars(ctx)
+		if value != nil && err == nil {
+			value.base().noteSidecars(ctx)
 		}
 		return value, err
 	}
