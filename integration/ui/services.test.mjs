@@ -156,6 +156,9 @@ describe('services', () => {
     await panel(page, 'Slowest traces').getByRole('link').first().waitFor();
     for (const title of ['Calls', 'Errors', 'Duration']) await panel(page, title).getByRole('img', { name: /5.2.0 deployed/ }).waitFor();
 
+    // The card grows with its causes, which would move the chart from under the pointer.
+    await page.locator('.finding .causes', { hasText: '5.2.0' }).first().waitFor();
+
     // The keys read a chart, and dragging in it chooses the time for all pages.
     const chart = panel(page, 'Duration').locator('.plot');
     await chart.locator('canvas').waitFor();
