@@ -10,10 +10,8 @@ import (
 
 	"github.com/clewtrace/clew/engine/errorkind"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/block/blocktest"
-	"github.com/clewtrace/clew/storage/block/formattest"
-	"github.com/clewtrace/clew/storage/block/load"
-	"github.com/clewtrace/clew/storage/block/read"
 	live "github.com/clewtrace/clew/storage/columns"
 )
 
@@ -47,10 +45,11 @@ func oneFailedCall(t *testing.T) storage.Batch {
 	}
 	set := live.New("calls", live.DefaultOptions())
 	must(set.Append(must(new(ptrace.ProtoMarshaler).MarshalTraces(data)), blocktest.RandomArrival))
-	opts := formattest.TestOptions()
-	opts.PageRows = 100
-	objects, meta := formattest.WriteSet(t, set, opts)
-	part, _ := must(read.Open(t.Context(), blocktest.LocalMemory{Memory: objects}, meta, nil)).Part(false)
+	set.Seal()
+	objects := blocktest.Memory{}
+	opts := block.WriteOptions{ID: [16]byte{1}, Tenant: "tenant", ClusterID: "cluster", PageRows: 100}
+	meta := must(block.Write(t.Context(), &blocktest.MemoryOutput{Objects: objects}, set, set.Order(), opts))
+	part, _ := must(block.Open(t.Context(), blocktest.LocalMemory{Memory: objects}, meta, nil)).Part(false)
 	return must(part.Batches(t.Context()))[0]
 }
 
@@ -58,10 +57,10 @@ func oneFailedCall(t *testing.T) storage.Batch {
 // from that count, and an attribute that the row lacks would add to it.
 func TestFewRowsCostFewPages(t *testing.T) {
 	b := oneFailedCall(t)
-	var ofErrors, ofSearch load.Usage
+	var ofErrors, ofSearch block.Usage
 	found := NewBuilder(0)
 	reader := must(NewReader(&Request{Where: errorkind.AnyError}))
-	if err := reader.Read(load.WithUsage(t.Context(), &ofErrors), b, nil, nil, found); err != nil {
+	if err := reader.Read(block.WithUsage(t.Context(), &ofErrors), b, nil, nil, found); err != nil {
 		t.Fatal(err)
 	}
 	if kinds := found.List().kinds; len(kinds) != 1 || kinds[0].Peer != "redis" {
@@ -71,7 +70,7 @@ func TestFewRowsCostFewPages(t *testing.T) {
 	if got := ofErrors.Pages.Load(); got != 7 {
 		t.Errorf("the error takes %d pages, want 7", got)
 	}
-	must(reader.filter.Spansets(load.WithUsage(t.Context(), &ofSearch), b, []uint32{0}, 0))
+	must(reader.filter.Spansets(block.WithUsage(t.Context(), &ofSearch), b, []uint32{0}, 0))
 	// Status, kind, name and span ID.
 	if got := ofSearch.Pages.Load(); got != 4 {
 		t.Errorf("the search result takes %d pages, want 4", got)
