@@ -112,4 +112,10 @@ test('the services of a trace differ in colour, although the tenant has more ser
   await f.open(`/trace/${wide}`);
   await f.rows().nth(15).waitFor();
   assert.equal(new Set(await colours('.row .bar')).size, 16);
+  await f.open('/search?lookback=1h');
+  for (const id of [wide, crowd]) {
+    const swatches = `[data-trace="${id}"] .chip .swatch`;
+    await f.page.locator(swatches).nth(7).waitFor();
+    assert.equal(new Set(await colours(swatches)).size, 8);
+  }
 });

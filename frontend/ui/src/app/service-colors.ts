@@ -27,6 +27,12 @@ export const serviceSlot = (name: string): number =>
 /** A CSS colour that follows the theme. */
 export const serviceColor = (name: string): string => `var(--service-${serviceSlot(name)})`;
 
+/** Returns different colours for some services of one trace in a list, in their order. */
+export function colorsInTrace(names: readonly string[]): string[] {
+  const own = slotsInTrace(names, slots.get());
+  return names.map((name) => `var(--service-${own.get(name) ?? slotOfName(name)})`);
+}
+
 /** Gives colours to all of the tenant's services, and returns false while the first page should wait for them. A
  * service that appears later gets a free colour, and moves no other until the app is loaded again. */
 export function useServiceColors(wanted: boolean): boolean {

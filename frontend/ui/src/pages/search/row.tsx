@@ -1,5 +1,5 @@
 import type { Match, TraceSummary } from '../../api/summaries';
-import { serviceColor } from '../../app/service-colors';
+import { colorsInTrace } from '../../app/service-colors';
 import { Icon } from '../../components/icon';
 import { formatAgo, formatDuration, formatTime, groupDigits, plural } from '../../model/format';
 import { matchToShow, servicesOf } from '../../model/results';
@@ -25,6 +25,8 @@ const day = 86_400_000;
 /** One trace in the list. The whole row is a link, so that it can be opened in a new tab. */
 export function TraceRow({ trace: t, slowest, now, span, pointed, onPoint, onOpen }: Props) {
   const services = servicesOf(t);
+  const chips = services.slice(0, mostChips);
+  const colors = colorsInTrace(chips.map((s) => s.name));
   const match = matchToShow(t);
   const origin = t.outcome?.origin;
   const failure = origin && `${origin.service}: ${origin.message ?? origin.name}`;
@@ -44,9 +46,9 @@ export function TraceRow({ trace: t, slowest, now, span, pointed, onPoint, onOpe
           </span>
           <span class="chips">
             {failure && <bdi class={t.outcome?.failed ? 'trace-failure fatal' : 'trace-failure'} title={failure}>{failure}</bdi>}
-            {services.slice(0, mostChips).map((s) => (
+            {chips.map((s, i) => (
               <span class={`chip ${s.errors ? 'error' : ''}`} key={s.name} title={s.errors ? `${s.name}: ${plural(s.spans, 'span')}, ${plural(s.errors, 'error')}` : `${s.name}: ${plural(s.spans, 'span')}`}>
-                <span class="swatch" style={{ background: serviceColor(s.name) }} /><bdi>{s.name}</bdi><b>{groupDigits(s.spans)}</b>{s.errors > 0 && <Icon name="error" />}
+                <span class="swatch" style={{ background: colors[i] }} /><bdi>{s.name}</bdi><b>{groupDigits(s.spans)}</b>{s.errors > 0 && <Icon name="error" />}
               </span>
             ))}
             {services.length > mostChips && <span class="chip more" title={services.slice(mostChips).map((s) => s.name).join(', ')}>{services.length - mostChips} more</span>}
