@@ -53,6 +53,7 @@ func TestQueryAndTraceCommands(t *testing.T) {
 			status int
 		}{
 			{[]string{"query", "{}"}, `^TRACE .*\n0+a3 .* 20ms  ledger book .*\n0+a2 .*\n0+a1 .*\n$`, 0},
+			{[]string{"query", "{ status = error }"}, `OUTCOME\n0+a2 .* failed.*, cart: `, 0},
 			{[]string{"query", "{}", "--limit", "1", "--output", "json"}, `(?s)"traceId": "0+a3".*"more": true`, 0},
 			{[]string{"query", "--query", "{ status = error } | select(span.user.id)"}, `user.id\n0+a2 .* ann\n$`, 0},
 			{[]string{"query", "{ status = error }", "--output", "json"}, `"rootName": "pay\\u202e\\u001b\[2J"`, 0},

@@ -20,6 +20,8 @@ import (
 const (
 	// roomy is the width of a terminal from which a list of traces has all its columns.
 	roomy = 120
+	// outcomeRoom is added to roomy if the list has outcomes, which matter more than the counts.
+	outcomeRoom = 40
 	// maxLabelColumns is exceeded by compare(), which has a label for every attribute. They then share a column.
 	maxLabelColumns = 8
 )
@@ -43,7 +45,7 @@ func (o *queryFlags) print(cmd *cobra.Command, q *parsedQuery, a *queryAnswer) (
 			notes = append(notes, fmt.Sprintf("Not listed: %s of these traces. Narrow the query, or use clew export.", plural.Of(omitted, "more matching span")))
 		}
 	default:
-		_, err = io.WriteString(out, traceTable(a.Traces, columns >= roomy).Text(columns))
+		_, err = io.WriteString(out, traceTable(a.Traces, columns).Text(columns))
 	}
 	if a.More && a.Incomplete == "" {
 		notes = append(notes, o.moreResults(a))
@@ -72,10 +74,11 @@ func (o *queryFlags) moreResults(a *queryAnswer) string {
 	return "There may be more traces: raise --limit. clew trace ID shows one."
 }
 
-func traceTable(traces []foundTrace, allColumns bool) *status.Table {
+func traceTable(traces []foundTrace, columns int) *status.Table {
 	t := &status.Table{Columns: []string{"TRACE", "START", "DURATION", "ROOT"}}
 	layout := time.DateTime
-	if allColumns {
+	hasOutcomes := slices.ContainsFunc(traces, func(found foundTrace) bool { return found.Outcome != nil })
+	if columns >= roomy+outcomeRoom || columns >= roomy && !hasOutcomes {
 		t.Columns = append(t.Columns, "SPANS", "ERRORS", "MATCHING SPAN")
 	} else if !slices.ContainsFunc(traces, func(found foundTrace) bool { return time.Since(found.Start) > 24*time.Hour }) {
 		layout = time.TimeOnly
@@ -97,6 +100,12 @@ func traceTable(traces []foundTrace, allColumns bool) *status.Table {
 			status.Count(found.Spans), status.Count(found.Errors), status.Text(match),
 		}
 		t.Rows = append(t.Rows, row[:len(t.Columns)])
+	}
+	if hasOutcomes {
+		t.Columns = append(t.Columns, "OUTCOME")
+		for i, found := range traces {
+			t.Rows[i] = append(t.Rows[i], status.Text(outcomeText(found.Outcome)))
+		}
 	}
 	return t
 }

@@ -158,6 +158,27 @@ func TestEstimated(t *testing.T) {
 	}
 }
 
+func TestOutcomes(t *testing.T) {
+	id := strings.Repeat("0", 30) + "a1"
+	for outcome, want := range map[string]string{
+		`{"failed":true,"status":"502","origin":{"service":"cart","message":"no such item"}}`: "failed 502, cart: no such item\n",
+		`{"origin":{"service":"cart","name":"GET"}}`:                                          "ok, cart: GET\n",
+		"unreadable": "MATCHING SPAN\n",
+	} {
+		address := serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.FormValue("q") == `{trace:id="`+id+`"}` {
+				fmt.Fprintf(w, `{"traces":[{"traceId":%q,"outcome":%s}]}`, id, outcome)
+				return
+			}
+			fmt.Fprint(w, `{"traces":[{"traceID":"a1","serviceStats":{"cart":{"errorCount":1}}},{"traceID":"b2"}]}`)
+		}))
+		out, err := execute(t, NewQueryCommand(), "{}", "--url", address)
+		if err != nil || !strings.Contains(out, want) {
+			t.Errorf("%v, want %q in\n%s", err, want, out)
+		}
+	}
+}
+
 func TestUnit(t *testing.T) {
 	const quantile = "histogram_quantile(0.9, sum by (le) (rate(traces_spanmetrics_latency_bucket[5m])))"
 	for text, want := range map[string]string{

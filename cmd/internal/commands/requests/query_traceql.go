@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/clewtrace/clew/analysis/listing"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
@@ -31,6 +32,8 @@ type foundTrace struct {
 	RootName      string `json:"rootName"`
 	Spans         int    `json:"spans"`
 	Errors        int    `json:"errors"`
+	// Outcome is only set for traces with errors.
+	Outcome *listing.Outcome `json:"outcome,omitempty"`
 	// Matched counts the matching spans. Matches has the first of them.
 	Matched int         `json:"matched"`
 	Matches []foundSpan `json:"matches"`
@@ -143,6 +146,9 @@ func (o *queryFlags) search(ctx context.Context, q *parsedQuery, a *queryAnswer)
 	a.Traces, a.More = []foundTrace{}, got.Next != ""
 	for _, t := range got.Traces {
 		a.Traces = append(a.Traces, t.found())
+	}
+	if !listsSpans(q.traceQL) {
+		o.addOutcomes(ctx, a)
 	}
 	return nil
 }
