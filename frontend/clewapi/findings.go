@@ -16,6 +16,8 @@ type findingsAnswer struct {
 	Findings []*findings.Finding `json:"findings"`
 	// Reviews are by the IDs of incidents.
 	Reviews map[string]*incidents.Review `json:"reviews,omitempty"`
+	// Sidecars has, by the IDs of ongoing incidents, the service for each name under which a sidecar reports.
+	Sidecars map[string]map[string]string `json:"sidecars,omitempty"`
 	// Hidden counts the incidents that affect no service of the selected namespaces. With 20 or more in all, it may be too low.
 	Hidden int `json:"hidden,omitempty"`
 	answer
@@ -49,6 +51,7 @@ func (a *api) findings(r *http.Request, t tenant.ID) (answerer, error) {
 		return nil, err
 	}
 	out.Findings = found.Findings
+	out.Sidecars = found.Sidecars
 	out.Hidden = found.Hidden
 	out.Reviews, err = a.record.keeper().Reviews(r.Context(), t, found.Findings)
 	if err != nil {

@@ -130,6 +130,8 @@ type Incident struct {
 	Review *Review `json:"review,omitempty"`
 	// Finding is the latest form of the incident, unless that was less severe than an earlier form.
 	Finding *findings.Finding `json:"finding"`
+	// Sidecars has the service for each name under which a sidecar of its services reports.
+	Sidecars map[string]string `json:"sidecars,omitempty"`
 	// Reduced is set if Finding lacks its details, and says why. The size of a stored incident is limited to 16 KiB.
 	Reduced Reason `json:"reduced,omitempty"`
 	// Retracted is set if the calls that were missing have arrived since. Only its ID then selects the incident.

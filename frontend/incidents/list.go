@@ -3,6 +3,7 @@ package incidents
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -213,5 +214,6 @@ func (r *record) restrict(user *redact.Reader) bool {
 			break
 		}
 	}
+	maps.DeleteFunc(r.Sidecars, func(_, service string) bool { return hidden(service) }) // their names have namespaces
 	return true
 }

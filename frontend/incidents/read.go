@@ -49,7 +49,7 @@ func (k *Keeper) findings(ctx context.Context, source frontend.Counter, id tenan
 			gaps = append(gaps, findings.Period{Start: r.End.Add(-time.Minute), End: r.End})
 		}
 	}
-	out := &TeamAnswer{Answer: findings.Answer{Findings: []*findings.Finding{}}}
+	out := &TeamAnswer{Answer: findings.Answer{Findings: []*findings.Finding{}}, Sidecars: map[string]map[string]string{}}
 	var measured map[*record]bool
 	if request := s.request(gaps, r.End); len(request.Gaps) > 0 {
 		request.Now, request.Causes = r.Now, r.Causes
@@ -88,6 +88,9 @@ func (k *Keeper) findings(ctx context.Context, source frontend.Counter, id tenan
 			f.Environment = ""
 		}
 		out.Findings = append(out.Findings, f)
+		if f.Until == 0 && len(stored.Sidecars) > 0 {
+			out.Sidecars[f.IncidentID] = stored.Sidecars
+		}
 	}
 	listsort.Stable(out.Findings, findings.ByHarm)
 	if crowded && len(out.Findings) == findings.MaxFindings && !isAdvised {

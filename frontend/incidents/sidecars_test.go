@@ -12,6 +12,7 @@ import (
 	"github.com/clewtrace/clew/engine/call"
 	"github.com/clewtrace/clew/frontend"
 	testlab "github.com/clewtrace/clew/integration/lab"
+	"github.com/clewtrace/clew/notify"
 	"github.com/clewtrace/clew/notify/receivers"
 	testspans "github.com/clewtrace/clew/storage/storagetest/spans"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
@@ -174,6 +175,24 @@ func TestAlertWithSeveralSidecars(t *testing.T) {
 	r.eraseLabels(func(name string) bool { return name != "reviews.canary" })
 	if got := r.Labels["service_sidecar"]; got != "reviews.shop" {
 		t.Errorf("a deletion leaves %q", got)
+	}
+}
+
+func TestListedIncidentHasVisibleSidecars(t *testing.T) {
+	f := meshOutage()
+	f.Dependency = "vault"
+	f.Sidecars["vault.secret"] = "vault"
+	r := &record{}
+	r.replace(&f, &observation{})
+	r.Namespaces = map[string][]string{"reviews": {"shop"}, "vault": {"secret"}}
+	mute := notify.Mute{Until: 7}
+	mute.Service = "vault.secret"
+	if got := new(r.listed()).EndOfMutes([]notify.Mute{mute}); got != 7 {
+		t.Errorf("the mute of a sidecar ends at %d", got)
+	}
+	r.restrict(redact.Parse("shop"))
+	if got := r.listed().Sidecars; len(got) != 1 || got["reviews.shop"] != "reviews" {
+		t.Errorf("a restricted user gets %v", got)
 	}
 }
 

@@ -65,8 +65,7 @@ type record struct {
 	Earlier []storedAlert `json:"earlier,omitempty"`
 	// Dismissed is set while a review holds back its alert.
 	Dismissed bool `json:"dismissed,omitempty"`
-	// These four are those of Finding, whose JSON lacks them.
-	Sidecars     map[string]string  `json:"sidecars,omitempty"`
+	// These three are those of Finding, whose JSON lacks them.
 	OngoingTitle string             `json:"ongoingTitle,omitempty"`
 	Standing     *findings.Standing `json:"standing,omitempty"`
 	Hourly       bool               `json:"hourly,omitempty"`

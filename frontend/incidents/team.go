@@ -15,6 +15,8 @@ import (
 // TeamAnswer has the findings that the services of a team cause or suffer from.
 type TeamAnswer struct {
 	findings.Answer
+	// Sidecars has Incident.Sidecars by the IDs of ongoing incidents.
+	Sidecars map[string]map[string]string
 	// Hidden counts the other findings. Those that a detection has cut are not among them.
 	Hidden int
 	// crowded is set if a detection may have cut findings.
@@ -37,6 +39,7 @@ func (k *Keeper) FindingsOf(ctx context.Context, source frontend.Counter, id ten
 		return nil, err
 	}
 	out.add(&own.Answer)
+	maps.Copy(out.Sidecars, own.Sidecars)
 	listsort.Stable(out.Findings, findings.ByHarm)
 	out.Cut()
 	return out, nil

@@ -1863,6 +1863,12 @@ export interface components {
             reviews?: {
                 [key: string]: components["schemas"]["IncidentsReview"];
             };
+            /** @description `sidecars` has, by the IDs of ongoing incidents, the service for each name under which a sidecar reports. */
+            sidecars?: {
+                [key: string]: {
+                    [key: string]: string;
+                };
+            };
         };
         /** @description `FindingsSeries` has one value per step. */
         FindingsSeries: {
@@ -2075,6 +2081,10 @@ export interface components {
              * @description `opened` is when Clew noticed the problem, and `seen` is when it computed `finding`.
              */
             seen: number;
+            /** @description `sidecars` has the service for each name under which a sidecar of its services reports. */
+            sidecars?: {
+                [key: string]: string;
+            };
             /**
              * Format: int64
              * @description `since` and `until` limit the problem. `until` is 0 until the incident is resolved.
