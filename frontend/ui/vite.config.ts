@@ -25,7 +25,7 @@ export default defineConfig({
     rollupOptions: {
       output: {
         // A tiny script costs more in imports and lost compression than it holds.
-        experimentalMinChunkSize: 4000,
+        experimentalMinChunkSize: 3000,
         // Vite already preloads all scripts that a page needs.
         hoistTransitiveImports: false,
       },
