@@ -73,6 +73,13 @@ test('Clew’s own service is in no default view, and can be reached', async () 
     assert.equal(await own().count(), 0, path);
   }
   assert.doesNotMatch(await page.locator('main').innerText(), /"clew"/);
+  await open(`/explore?q=${encodeURIComponent('{ !(resource.service.name = "clew") && kind = server && status = error }')}`);
+  await page.getByRole('button', { name: 'Remove status = error' }).click();
+  await page.getByRole('button', { name: 'Remove status = error' }).waitFor({ state: 'detached' });
+  await page.getByRole('button', { name: 'Run', exact: true }).click();
+  assert.equal(new URL(page.url()).searchParams.get('q'), '{ !(resource.service.name = "clew") && kind = server }');
+  await page.getByText('without Clew’s own spans').waitFor();
+  assert.doesNotMatch(await page.locator('main').innerText(), /"clew"/);
   for (const path of ['/services?filter=clew', '/map?service=clew', '/search?service=clew']) {
     await open(path);
     await own().first().waitFor();

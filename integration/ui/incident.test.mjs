@@ -118,7 +118,7 @@ test('the address alone gives the numbers and the exception, also as Markdown', 
   assert.equal(await panel('Summary').locator('pre').innerText(), message);
   await panel('Numbers').getByText('Requests that failed with these calls', { exact: true }).waitFor();
   const numbers = (await panel('Numbers').innerText()).replaceAll('\u2009', '');
-  assert.match(numbers, new RegExp(`Errors during it\\s+${Number((outage.now * 100).toFixed(2))} %\\s+Calls\\s+${outage.calls}\\s+Requests that failed with these calls\\s+${lost}\\s`));
+  assert.match(numbers, new RegExp(`Errors during it\\s+${Math.round(outage.now * 100)} %\\s+Calls\\s+${outage.calls}\\s+Requests that failed with these calls\\s+${lost}\\s`));
   await panel('What is different?').waitFor();
   await button('Copy as Markdown').click();
   await page.getByText('Copied the incident').waitFor();

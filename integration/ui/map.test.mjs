@@ -131,7 +131,7 @@ test('200 services: by namespace, one namespace, only trouble, found, all', asyn
   await picture('grouped');
   await boxes().filter({ hasText: 'ledger1 unhealthy' }).click();
   await page.getByRole('heading', { name: 'Map of ledger' }).waitFor();
-  await page.locator('.map-box.slower[title*="incident since"]', { hasText: 'ledger-3' }).waitFor();
+  await page.locator('.map-box.minor[title*="incident since"]', { hasText: 'ledger-3' }).waitFor();
   await page.locator('.map-box.database', { hasText: 'pg-ledger-8' }).waitFor();
   await picture('namespace');
 
@@ -141,6 +141,9 @@ test('200 services: by namespace, one namespace, only trouble, found, all', asyn
   assert.deepEqual(await namesIn(page), ['ledger-0', 'ledger-3', 'mail-0', oddNames[0], 'search-1', 'search-5']);
   await page.waitForFunction(() => document.querySelectorAll('.map-table tbody tr').length === 3);
   assert.deepEqual(await page.locator('.map-table .map-state').allTextContents(), ['failing', 'slower', 'gone']);
+  const minor = await page.locator('.map-troubled .minor').evaluate((e) => getComputedStyle(e).color);
+  const others = await page.locator('.map-table .map-state').evaluateAll((all) => all.map((e) => getComputedStyle(e).color));
+  assert.ok(!others.includes(minor), 'only the minor incident is amber');
   await picture('trouble');
 });
 

@@ -67,6 +67,47 @@ test('a card keeps its callers and its deployment after its start has left the r
   await incident('cart').getByRole('link', { name: 'storefront', exact: true }).waitFor();
 });
 
+test('a card selects no environment, and the next page offers that of the incident', async () => {
+  for (const title of ['cart', 'pg-catalog']) {
+    await go('services');
+    await incident(title).getByRole('heading', { name: 'in production' }).waitFor();
+    const selecting = await incident(title).locator(':is(.next-steps, .affected) a[href*="environment=production"]').allInnerTexts();
+    assert.deepEqual(selecting, ['Create alert']);
+    await incident(title).locator('.primary').click();
+    const note = page.getByText('This page counts all environments.');
+    await note.waitFor();
+    if (title === 'cart') await inspect('all-environments');
+    await note.getByRole('button', { name: 'Only calls in production' }).click();
+    await note.waitFor({ state: 'detached' });
+    assert.equal(param('environment'), 'production');
+  }
+});
+
+test('on a laptop, a service that two incidents affect takes one line', async (t) => {
+  const size = page.viewportSize();
+  t.after(() => page.setViewportSize(size));
+  await go('services');
+  await listedAs('storefront', /^affected by \S+ and [^(]+$/);
+  const height = async (name) => (await region('Services').getByRole('row', { name: new RegExp(`^${name} `) }).boundingBox()).height;
+  for (const width of [1280, 1360, 1510]) {
+    await page.setViewportSize({ width, height: 860 });
+    assert.ok(await height('storefront') < 1.2 * await height('identity'), `${width} pixels`);
+  }
+});
+
+test('in a past range, pages say as of when they show an incident, and a mute of its sidecar shows', async (t) => {
+  const { findings } = await (await fetch(`${clew.ui}/api/clew/findings?causes=false&start=${new Date(Date.now() - 3 * 3600e3).toISOString()}`)).json();
+  const { since } = findings.find((f) => f.dependency === 'pg-reviews.data.svc');
+  await page.route('**/api/clew/notifications', (route) => route.fulfill({ json: { mutes: [{ service: 'reviews.shop*', until: Date.now() + 3600e3 }] } }));
+  t.after(() => page.unrouteAll());
+  await go('services', { start: since * 1000, end: (since + 600e3) * 1000 });
+  await incident('pg-reviews').getByText('Muted until').waitFor();
+  await inspect('past');
+  await page.getByText(/^As of .*, the end of this time range/).getByRole('link').click();
+  await page.getByText('As of now.').waitFor();
+  await page.locator('.incident-row.over', { hasText: 'pg-reviews' }).waitFor();
+});
+
 const press = (name, within) => within.getByRole('button', { name, exact: true }).click();
 const slowRule = () => page.getByRole('article', { name: 'catalog is slow' });
 
@@ -243,7 +284,7 @@ test('the start page says each thing once, and leads to callers, objectives and 
   await page.goBack();
   await card.getByRole('link', { name: 'storefront' }).click();
   await page.getByRole('heading', { level: 1, name: 'storefront', exact: true }).waitFor();
-  assert.equal(param('environment'), 'production');
+  assert.equal(param('environment'), null);
 
   await card.getByRole('heading').getByRole('link').click();
   await page.getByRole('region', { name: 'Numbers' }).getByRole('link', { name: 'storefront' }).waitFor();

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { assignSlots, serviceColors, slotOfName } from './colors';
+import { assignSlots, serviceColors, slotOfName, slotsInTrace } from './colors';
 
 // The colours must be told apart by people who see fewer of them, and must
 // stand out from the background. Distances are in OKLab, where 0.02 is about
@@ -107,4 +107,13 @@ test('a new service moves no colour of an open app, and few otherwise', () => {
     moved += movedIn(assignSlots(all));
   }
   assert.ok(moved < 100, `${moved} of 1,000 moved`);
+});
+
+test('a service whose colour is taken in a trace gets another hue', () => {
+  for (const name of fleet(1, 100)) {
+    const taken = slotOfName(name);
+    const slots = slotsInTrace(['owner', name], new Map([['owner', taken]]));
+    const [a, b] = [...slots.values()].map((slot) => oklab(palettes[0].colors[slot])).map(([, x, y]) => Math.atan2(y, x));
+    assert.ok(Math.cos(a - b) < 0.5, `the hue after slot ${taken} is within 60 degrees`);
+  }
 });

@@ -26,3 +26,9 @@ test('a rule offers to end a narrower mute that holds its alerts back, but no wi
   assert.deepEqual(mutes.map((m) => isOwnMute(m, { name }, [target])), [true, true, false, false]);
   assert.equal(scopeWords(mutes[1]), 'All alerts named “cart is slow” of cart');
 });
+
+test('a mute selects an incident by all sidecars of its service or its dependency', () => {
+  const sidecars = { 'cart.shop': 'cart', 'cart.canary': 'cart', 'pay.shop': 'pay', 'web.shop': 'web' };
+  const target = incidentTarget({ service: 'cart', dependency: 'pay' } as Finding, sidecars);
+  assert.deepEqual(['cart.*', 'pay.shop', 'cart.shop', 'web.shop'].filter((service) => selects({ service }, target)), ['cart.*', 'pay.shop']);
+});

@@ -9,8 +9,8 @@ export const incidentAlert = 'ClewFinding';
 
 export const conditionNames = ['name', 'service', 'environment', 'severity'] as const;
 
-/** The values that an alert has for each condition. One of them must meet it. */
-export type Target = Record<keyof Conditions, (string | undefined)[]>;
+/** The values that an alert has for each condition. One of them must meet it, or all in one list. */
+export type Target = Record<keyof Conditions, (string | string[] | undefined)[]>;
 
 /** Ignores case, and lets a * stand for any text. A regular expression with many of them could take minutes. */
 export function meets(value: string | undefined, condition: string): boolean {
@@ -28,7 +28,7 @@ export function meets(value: string | undefined, condition: string): boolean {
 }
 
 export const selects = (mute: Conditions, target: Target): boolean =>
-  conditionNames.every((key) => !mute[key] || target[key].some((value) => meets(value, mute[key] ?? '')));
+  conditionNames.every((key) => !mute[key] || target[key].some((value) => value?.length && [value].flat().every((one) => meets(one, mute[key] ?? ''))));
 
 /** Reports whether a mute has the conditions of a rule or an incident, and any others select all its targets. Ending it
  * then unmutes nothing else. */
@@ -49,8 +49,11 @@ export function ruleTargets({ alerts, name, objective, environment, stored }: Ru
 /** The alert of an incident in several environments may have any of them. */
 const onlyEnvironment = (f: Finding): string | undefined => (f.otherEnvironments?.length ? undefined : f.environment);
 
-export const incidentTarget = (f: Finding): Target =>
-  ({ name: [incidentAlert], service: [f.service, f.dependency], environment: [onlyEnvironment(f)], severity: [f.severity] });
+/** sidecars has the service of each sidecar. A mute of all sidecars of a service is one of that service. */
+export function incidentTarget(f: Finding, sidecars: Record<string, string> = {}): Target {
+  const service = [f.service, f.dependency].flatMap((name) => [name, Object.keys(sidecars).filter((sidecar) => sidecars[sidecar] === name)]);
+  return { name: [incidentAlert], service, environment: [onlyEnvironment(f)], severity: [f.severity] };
+}
 
 /** The narrowest conditions that select an incident, also if its severity changes. */
 export const incidentConditions = (f: Finding): Conditions =>

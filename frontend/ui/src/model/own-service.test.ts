@@ -2,8 +2,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ErrorGroups } from '../api/errors';
 import type { Graph } from '../api/graph';
-import { errorsOfOthers, mapOfOthers } from './own-service';
+import { errorsOfOthers, mapOfOthers, otherSpans, usersPart } from './own-service';
 import { suitedLookback } from './time-range';
+import { measureQuery } from './traceql-measure';
+import { narrow } from './traceql-query';
 
 const graphOf = (...services: string[]) => ({
   nodes: [{ name: 'user', kind: 'user' }, ...services.map((name) => ({ name, kind: 'service' }))],
@@ -26,4 +28,12 @@ test('the default range grows with the data, and never cuts it', () => {
   const after = (minutes: number) => suitedLookback(now - minutes * 60e3, now);
   assert.deepEqual([0, 4, 5, 14, 15, 29, 30, 60].map(after), ['5m', '5m', '15m', '15m', '30m', '30m', '1h', '1h']);
   assert.equal(suitedLookback(undefined, now), '1h');
+});
+
+test('filters and measures are shown without the condition that leaves Clew out', () => {
+  for (const spans of ['{ }', '{ kind = server }']) {
+    for (const measure of ['rate', 'errors'] as const) {
+      assert.equal(usersPart(measureQuery({ spans: narrow(otherSpans, spans), measure })), measureQuery({ spans, measure }));
+    }
+  }
 });

@@ -4,8 +4,14 @@ import type { Graph } from '../api/graph';
 /** The service of the spans that Clew makes about its own work. Default views leave it out once there are others. */
 export const ownService = 'clew';
 
-/** The TraceQL for all other spans. With != it would miss those that name no service. */
-export const otherSpans = `{ !(resource.service.name = "${ownService}") }`;
+/** With != it would miss the spans that name no service. */
+const isOther = `!(resource.service.name = "${ownService}")`;
+
+/** The TraceQL for all other spans. */
+export const otherSpans = `{ ${isOther} }`;
+
+/** Returns what the user has added to otherSpans. Any other query stays as it is. */
+export const usersPart = (query: string): string => (query === otherSpans ? '' : query.replaceAll(otherSpans, '{ }').replaceAll(`{ ${isOther} && `, '{ '));
 
 /** Reports whether the only service is Clew, which traces itself. */
 export const onlyClew = (services: readonly string[]): boolean => services.every((s) => s === ownService);

@@ -1,7 +1,7 @@
 import { Fragment } from 'preact';
 import type { Finding } from '../../api/findings';
 import { rangeHref } from '../../app/range';
-import { currentLocation, href } from '../../app/router';
+import { currentEnvironment, currentLocation, href } from '../../app/router';
 import { affectedCallers, blamedService, calmSince, isOfAllServices, nameInText, wordsOf } from '../../model/findings';
 import { serviceSubject, type Subject } from '../../model/subject';
 import { fixedRange, sinceStart, type TimeRange } from '../../model/time-range';
@@ -66,22 +66,25 @@ function isOpen(subject: Subject): boolean {
 /** The range of a card's links. An ongoing incident keeps a relative one, so that the next page refreshes too. */
 export const cardRange = (f: Finding, shown: TimeRange): TimeRange => (shown.lookback && !f.until ? shown : rangeAround(f, shown.to));
 
+/** A finding as the links of its card take it. They select no environment, because all later pages would keep it.
+ * They do replace a selected one that only suffers from the finding, and lacks its calls. */
+export const onCard = (f: Finding): Finding => (currentEnvironment() ? f : { ...f, environment: undefined });
+
 /** The links of a card, with its main action first. The incident's page has all others. */
-export function cardLinks(f: Finding, shown: TimeRange): Link[] {
+export function cardLinks(finding: Finding, shown: TimeRange): Link[] {
+  const f = onCard(finding);
   const subject = subjectOf(f);
   const around = cardRange(f, shown);
   const during = around.lookback ? sinceStart(f.since, around) : fixedRange(f.since, Math.max(around.to, f.since + 60e3));
-  // A query that names the environment need not select it for all later pages.
-  const queried = f.query?.includes('span:environment = ') ? { ...f, environment: undefined } : f;
   const isSlowdown = wordsOf(f).word === 'slow' || f.kind === 'calls';
   const main: Link[] = [];
   if (subject.of === 'dependency' && !isOpen(subject)) main.push({ text: `Open ${nameInText(subject.name)}`, to: subjectHref(subject, 'overview', environmentOf(f), around) });
-  if (isSlowdown && f.query) main.push({ text: 'Breakdown', to: rangeHref('/breakdown', breakdownParams(queried), during) });
+  if (isSlowdown && f.query) main.push({ text: 'Breakdown', to: rangeHref('/breakdown', breakdownParams(f), during) });
   // Calls that have not reached a service are not among its errors.
   if (main.length === 0 && f.kind === 'errors' && f.origin !== 'wait') main.push({ text: 'View errors', to: subjectHref(subject, 'errors', environmentOf(f), around) });
   const hasService = f.service && !isOfAllServices(f);
   if (main.length === 0 && !(hasService && isOpen(subject))) main.push({ text: hasService ? `Open ${nameInText(blamedService(f).name)}` : 'Open all services', to: subjectHref(hasService ? subject : undefined, 'overview', environmentOf(f), around) });
-  const alert = findingAlertHref(f);
+  const alert = findingAlertHref(finding);
   return [...main, ...traceLinks(f).slice(0, 1), ...(alert ? [{ text: 'Create alert', to: alert }] : [])];
 }
 

@@ -1,7 +1,7 @@
+import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import type { Episode } from '../../api/alerts';
 import type { Finding } from '../../api/findings';
-import type { Review } from '../../api/incidents';
 import { hidesIncidents, lacksText, warningsOf } from '../../api/lacks';
 import { useCached } from '../../api/use-cached';
 import { getDeployments, type Deployment } from '../../api/versions';
@@ -21,7 +21,7 @@ import { subjectHref } from '../doors';
 import { Estimated } from '../estimated';
 import { TimeChart } from '../time-chart';
 import { Causes } from './causes';
-import { AffectedCallers, cardLinks, cardRange, environmentOf, incidentHref, Links, subjectOf } from './finding-links';
+import { AffectedCallers, cardLinks, cardRange, environmentOf, incidentHref, Links, onCard, subjectOf } from './finding-links';
 import { Firing } from './firing';
 import { ReviewTag } from './incident-line';
 import { Muted } from './muted';
@@ -62,6 +62,13 @@ export function Findings({ found, range, list = found.list, alerts = found.alert
   const attached = shown.flatMap(alertsOf);
   const alone = alerts.filter((a) => !attached.includes(a));
   const pending = whole.state === 'loading' ? 'Looking for what is different about these calls…' : whole.state === 'failed' ? `Could not find what is different about these calls. ${whole.error.message}` : '';
+  const tagsOf = (f: Finding) => (
+    <>
+      {pending && <span class="review-tag">Preliminary: traces may show another cause</span>}
+      <ReviewTag of={found.value?.reviews?.[f.incidentId ?? '']} />
+      {!f.until && <Muted of={[incidentTarget(f, found.value?.sidecars?.[f.incidentId ?? ''])]} />}
+    </>
+  );
   const lacks = (
     <>
       <FindingsWarnings of={best} />
@@ -76,10 +83,13 @@ export function Findings({ found, range, list = found.list, alerts = found.alert
       {list.length === 0 ? lacks : (
         <section class="findings" aria-label="Incidents">
           {lacks}
+          {!range.lookback && range.to < Number(range.version) && list.some((f) => !f.until) && (
+            <p class="quiet as-of">As of {clockTime(range.to)}, the end of this time range. <a href={rangeHref('/incidents')}>See what has ended since</a></p>
+          )}
           <div class={marks ? 'finding-cards' : 'panel alarming'}>
             {shown.map((f) => (marks
-              ? <Card key={`${f.incidentId} ${f.since}`} finding={f} alerts={alertsOf(f)} review={found.value?.reviews?.[f.incidentId ?? '']} marks={marks.filter((m) => m.service === blamedService(f).name)} pending={pending} range={range} />
-              : <article key={`${f.incidentId} ${f.since}`}><IncidentLink of={f} /> <span class="quiet">{f.severity}</span> {pending && <Preliminary />} {!f.until && <Muted of={[incidentTarget(f)]} />}<Firing list={alertsOf(f)} /></article>))}
+              ? <Card key={`${f.incidentId} ${f.since}`} finding={f} alerts={alertsOf(f)} tags={tagsOf(f)} marks={marks.filter((m) => m.service === blamedService(f).name)} pending={pending} range={range} />
+              : <article key={`${f.incidentId} ${f.since}`}><IncidentLink of={f} /> <span class="quiet">{f.severity}</span> {tagsOf(f)}<Firing list={alertsOf(f)} /></article>))}
           </div>
           {list.length > firstCards && (
             <button type="button" class="button" aria-expanded={all} onClick={() => setAll(!all)}>{all ? 'Fewer incidents' : `${list.length - firstCards} more`}</button>
@@ -91,8 +101,6 @@ export function Findings({ found, range, list = found.list, alerts = found.alert
     </>
   );
 }
-
-const Preliminary = () => <span class="review-tag">Preliminary: traces may show another cause</span>;
 
 export function IncidentLink({ of: f }: { of: Finding }) {
   const several = useStore(severalEnvironments);
@@ -112,13 +120,13 @@ function useEarlierMarks(f: Finding, range: ShownRange): Deployment[] {
   return all.filter((m) => m.service === blamedService(f).name && m.at < range.from);
 }
 
-function Card({ finding: f, alerts, review, marks, pending, range }: { finding: Finding; alerts: Episode[]; review?: Review; marks: Deployment[]; pending: string; range: ShownRange }) {
+function Card({ finding: f, alerts, tags, marks, pending, range }: { finding: Finding; alerts: Episode[]; tags: ComponentChildren; marks: Deployment[]; pending: string; range: ShownRange }) {
   const service = blamedService(f);
   const { measure, word } = wordsOf(f);
   const earlier = useEarlierMarks(f, range).filter((m) => !marks.some((other) => other.at === m.at));
   const slow = word === 'slow';
   const several = useStore(severalEnvironments);
-  // A link should not select the only environment.
+  // A new alert should not name the only environment.
   const linked = several ? f : { ...f, environment: undefined };
   return (
     <article class={`finding ${incidentTone(f)}`}>
@@ -127,7 +135,7 @@ function Card({ finding: f, alerts, review, marks, pending, range }: { finding: 
           {subjectOf(f).of === 'service' && <span class="swatch" style={{ background: serviceColor(service.name) }} />}
           <IncidentLink of={f} />
         </h2>
-        <p class="finding-tags">{pending && <Preliminary />}<ReviewTag of={review} />{!f.until && <Muted of={[incidentTarget(f)]} />}</p>
+        <p class="finding-tags">{tags}</p>
         <p>
           {measure}{f.origin === 'wait' && slow && ' at the caller'}{f.operation && <> of <b>{f.operation === otherOperations ? 'rare operations' : nameInText(f.operation)}</b></>}{f.dependency && <> {f.origin === 'wait' ? `from ${nameInText(f.service)} to` : 'in'} <b>{nameInText(f.dependency)}</b></>}:{' '}
           {f.kind === 'lag' ? formatFigure(f.measure, f.now) : changeValues({ ...f, of: f.measure })}.{f.message && <> Most common error: <q><bdi>{f.message}</bdi></q>.</>}
@@ -136,7 +144,7 @@ function Card({ finding: f, alerts, review, marks, pending, range }: { finding: 
         {f.estimatedFrom ? <p><Estimated from={f.estimatedFrom} /></p> : null}
         {word && <Causes finding={f} word={word} pending={pending} />}
         {f.details?.length ? <p>{withNames(f, f.details.join(' '))}</p> : null}
-        {affectedCallers(f).length > 0 && <p class="quiet">Affected callers: <AffectedCallers of={linked} range={cardRange(f, range)} most={4} />.</p>}
+        {affectedCallers(f).length > 0 && <p class="quiet">Affected callers: <AffectedCallers of={onCard(f)} range={cardRange(f, range)} most={4} />.</p>}
         <Firing list={alerts} />
       </div>
       <FindingChart finding={f} marks={[...earlier, ...marks]} />

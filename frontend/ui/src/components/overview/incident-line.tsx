@@ -22,14 +22,14 @@ export function IncidentLine({ incidents, from, to }: { incidents: Incident[]; f
         </div>
       </div>
       <ol>
-        {entries.map(({ finding: f, id, since, until, review, tenant }) => (
+        {entries.map(({ finding: f, id, since, until, review, tenant, sidecars }) => (
           <li key={`${tenant} ${id} ${since}`} class={`incident-row ${review?.status === 'dismissed' ? 'over' : incidentTone(f, until)}`}>
             <p>
               <a href={incidentHref(id, tenant)}>{withNames(f)}</a>{' '}
               <span class="quiet">
                 {timeWords(since, until)} · {f.severity}{several && <bdi>{inEnvironment(f.environment)}</bdi>}{tenant && <> · <bdi>{tenant}</bdi></>}
               </span>{' '}
-              <ReviewTag of={review} /> {!until && !tenant && <Muted of={[incidentTarget(f)]} />}
+              <ReviewTag of={review} /> {!until && !tenant && <Muted of={[incidentTarget(f, sidecars)]} />}
             </p>
             <div class="incident-track" aria-hidden="true">
               <i style={{ left: `min(${percent(since)}%, 100% - 4px)`, width: `${percent(until ?? Date.now()) - percent(since)}%` }} />

@@ -58,11 +58,14 @@ export default function DependencyPage() {
   // A dependency without calls has no kind, and any kind finds as little.
   const resolved = d ? subjectOf(d) : { ...subject, kind: kind || 'external' };
   return (
-    <SubjectFrame subject={subject} resolved={found.state === 'loading' && !kind ? undefined : { subject: resolved, open: health.known.open }} head={head} links={links} counted={d && { now: d.node.now, time: d }}>
+    <SubjectFrame subject={subject} resolved={found.state === 'loading' && !kind ? undefined : { subject: resolved, open: health.known.open }} head={head} links={links}
+      incidents={d ? incidentsOf(d, health) : []} counted={d && { now: d.node.now, time: d }}>
       {content}
     </SubjectFrame>
   );
 }
+
+const incidentsOf = ({ node }: Dependency, found: Found) => found.list.filter((f) => [f.dependency, f.peer].some((name) => name === node.name || (name && name === node.peer)));
 
 function AllDependencies({ children }: { children: ComponentChildren }) {
   useTitle('Dependencies');
@@ -80,14 +83,13 @@ function AllDependencies({ children }: { children: ComponentChildren }) {
 function Details({ of: d, found, range }: { of: Dependency; found: Found; range: ShownRange }) {
   const isQueue = d.node.kind === 'queue';
   const marks = useDeployments(range);
-  const about = found.list.filter((f) => [f.dependency, f.peer].some((name) => name === d.node.name || (name && name === d.node.peer)));
   const services = (title: string, list: Dependency['callers'] = [], consume = false) => (
     <HealthTable title={title} of="Service" rows={list} name={(s) => <a href={subjectHref(serviceSubject(s))}><ServiceName {...s} /></a>}
       spans={(s) => (consume ? edgeSpans(d.node, { ...s, kind: 'service' }, d) : edgeSpans({ ...s, kind: 'service' }, d.node, d))} />
   );
   return (
     <>
-      <Findings found={found} list={about} alerts={found.alerts.filter((a) => a.services?.includes(d.node.peer ?? d.node.name))} range={range} marks={marks} />
+      <Findings found={found} list={incidentsOf(d, found)} alerts={found.alerts.filter((a) => a.services?.includes(d.node.peer ?? d.node.name))} range={range} marks={marks} />
       {d.shortened && <Banner>The time range is longer than this tenant may query, so only its most recent part is shown.</Banner>}
       {d.cut?.map((sentence) => <Banner key={sentence}>{sentence}</Banner>)}
       <Charts of={d} />

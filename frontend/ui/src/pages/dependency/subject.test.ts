@@ -29,5 +29,5 @@ test('the error ratio of calls is not red for failed connections', () => {
 test('the colour of a figure is that of its incident: amber only if that is minor', () => {
   const tone = (trouble: string, minor: boolean) =>
     figures.flatMap((f) => toneOfFigure({ now: { calls: 9, errors: 1 }, trouble: [trouble], problem: { minor } } as Health, f) ?? [])[0];
-  assert.deepEqual([tone('slower', false), tone('failing', true)], ['failing', 'slower']);
+  assert.deepEqual([tone('slower', false), tone('failing', true)], ['failing', 'minor']);
 });

@@ -3,6 +3,7 @@ import { FilterForm } from './filter-form';
 import type { Scene } from './scene';
 import { Icon } from '../../components/icon';
 import { IconButton } from '../../components/icon-button';
+import { usersPart } from '../../model/own-service';
 import { spanset } from '../../model/traceql';
 import { conditionsOf, plainValue, readComparison, readWithout, shortField } from '../../model/traceql-query';
 
@@ -10,7 +11,9 @@ import { conditionsOf, plainValue, readComparison, readWithout, shortField } fro
  * rest of the query, if no other control shows it. */
 export function Filters({ scene, tail, onChange }: { scene: Scene; tail: string; onChange: (spans: string) => void }) {
   const { parts, query } = scene;
-  const conditions = conditionsOf(parts.spans);
+  const added = usersPart(parts.spans);
+  const omitsOwn = added !== parts.spans;
+  const conditions = omitsOwn && !added ? [] : conditionsOf(added);
   /** The index of the chip being edited, or one past the last for a new chip. */
   const [editing, setEditing] = useState<{ query: string; index: number } | null>(null);
   const add = useRef<HTMLButtonElement>(null);
@@ -46,6 +49,7 @@ export function Filters({ scene, tail, onChange }: { scene: Scene; tail: string;
       <button type="button" class="pill filter-add" ref={add} aria-expanded={index === conditions.length} onClick={() => edit(conditions.length)}>
         <Icon name="plus" />Filter
       </button>
+      {omitsOwn && <span class="quiet filter-tail">without Clew’s own spans</span>}
       {tail && <span class="quiet filter-tail">then <code>{tail.replace(/^\| ?/, '')}</code></span>}
       {index >= 0 && (
         <FilterForm key={index} condition={conditions[index] ?? ''} others={spanset(...conditions.filter((_, i) => i !== index))} time={scene.columns}

@@ -15,7 +15,7 @@ import { useStore } from '../../app/store';
 import { hidesOwnService } from '../../app/tenant';
 import { useTitle } from '../../components/use-title';
 import { columnsOf } from '../../model/heatmap';
-import { otherSpans } from '../../model/own-service';
+import { otherSpans, ownService, usersPart } from '../../model/own-service';
 import { spanset } from '../../model/traceql';
 import { measureQuery, readMeasure } from '../../model/traceql-measure';
 import { narrow, queryParts, withSpans } from '../../model/traceql-query';
@@ -34,15 +34,19 @@ export default function Page() {
   const ratio = measured?.measure === 'errors' ? measured : undefined;
   const parts = useMemo(() => (ratio ? { spans: ratio.spans, tail: '', metrics: true } : queryParts(query)), [query, ratio]);
   const columns = useMemo(() => columnsOf(range), [range]);
-  useTitle(query !== usual ? `Explore ${query.slice(0, 80)}` : 'Explore');
+  const added = usersPart(query);
+  useTitle(added ? `Explore ${added.slice(0, 80)}` : 'Explore');
 
   const checked = useCached(`explore mistake ${query}`, '', (signal) => getSyntaxError(query, parts.metrics, signal));
   const mistake = checked.state === 'loaded' ? checked.answer.value : null;
   const right = checked.state === 'loaded' && !mistake;
-  useEffect(() => { if (right && query !== otherSpans) remember(query); }, [query, right]);
+  useEffect(() => { if (right && added) remember(added); }, [query, right]);
 
   const show = (q: string): void => change({ q: (q || spanset()) === (usual || spanset()) ? '' : q || spanset(), rows: '' });
   const showSpans = (spans: string): void => show(ratio ? measureQuery({ ...ratio, spans }) : withSpans(parts, spans));
+  const showFilters = (spans: string): void => showSpans(added !== query && !spans.includes(`"${ownService}"`) ? narrow(otherSpans, spans) : spans);
+  // The position of a mistake is one in the whole query.
+  const text = mistake ? query : added;
   const slowVersion = live ? String(Math.floor(range.to / slowRefreshEvery)) : range.version;
   const counting = useMemo(() => getCounting(columns), [range.name, slowVersion]);
   const scene: Scene = {
@@ -52,13 +56,13 @@ export default function Page() {
   return (
     <div class="explore">
       <h1 class="sr-only">Explore</h1>
-      <QueryLine query={query === usual ? '' : query} mistake={mistake} time={columns} onRun={(q) => { refresh(); show(q || usual); }}>
+      <QueryLine query={text} mistake={mistake} time={columns} onRun={(q) => { refresh(); show(q === text ? query : q || usual); }}>
         <button type="button" class="button explore-live" aria-pressed={live} title="Show new matches as they arrive"
           onClick={() => (live ? change({ live: '' }) : goLive(range))}>Live</button>
       </QueryLine>
       {!mistake && (
         <div class="page">
-          <Filters scene={query === usual ? { ...scene, parts: queryParts('') } : scene} onChange={showSpans} tail={measured ? '' : parts.tail} />
+          <Filters scene={scene} onChange={showFilters} tail={measured ? '' : parts.tail} />
           {parts.spans && <MeasurePicker scene={scene} measured={measured} />}
           <Results scene={scene} />
         </div>

@@ -3,6 +3,7 @@ import type { Counting } from '../../api/totals';
 import type { ShownRange } from '../../app/range';
 import type { CountedSpans } from '../../model/counted';
 import type { Columns } from '../../model/heatmap';
+import { usersPart } from '../../model/own-service';
 import { spanset } from '../../model/traceql';
 import { narrow, type QueryParts } from '../../model/traceql-query';
 
@@ -23,5 +24,5 @@ export interface Scene extends View {
 /** Returns the spans of the query in some columns, or those that also meet a condition. */
 export function countedOf({ parts }: Scene, { from, to }: Columns, condition?: string): CountedSpans {
   const q = (condition ? narrow(parts.spans, spanset(condition)) : parts.spans) || spanset();
-  return { q, what: q, time: { start: from, end: to } };
+  return { q, what: usersPart(q) || spanset(), time: { start: from, end: to } };
 }

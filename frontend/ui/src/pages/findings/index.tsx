@@ -64,6 +64,7 @@ function Past() {
     <div class="page past">
       <div class="page-head">
         <h1>Incidents</h1>
+        {range && !range.lookback && <p class="quiet">As of now. Other pages show them as of the end of the time range.</p>}
         <input class="select" type="search" aria-label="Filter incidents" placeholder="Filter" value={filter} onInput={(e) => setQuery({ filter: e.currentTarget.value })} />
       </div>
       <Answered of={range || first ? examined : stored} what={first ? 'the incidents that are not stored' : 'incidents'}>{() => null}</Answered>

@@ -38,11 +38,6 @@ export const surroundings = (i: Incident, now: number): TimeRange => fixedRange(
 /** The parameters that select the spans of an incident's environment and, while several are open, of its tenant. */
 export const scopeOf = (i: Incident): Record<string, string> => ({ environment: i.finding.environment ?? '', ...(i.tenant && { tenant: i.tenant }) });
 
-/** Formats with more digits than a card has. */
-function exactFigure(measure: string, v: number): string {
-  return measure === 'errors' || measure === 'status' ? `${Number((v * 100).toFixed(2))} %` : formatFigure(measure, v);
-}
-
 const count = (n: number): string => groupDigits(Math.round(n));
 
 /** A count includes the calls that go wrong anyway, and misses small delays. So the estimate of what the incident has
@@ -81,8 +76,8 @@ export function factsOf(i: Incident): Fact[] {
     ...named('Dependency', f.dependency, dependency),
     ...named('Environment', f.environment), ...named('Only', f.only), ...named('Status code', f.statusCode),
     { name: end ? 'Duration' : 'Duration so far', value: lengthWords((end ?? i.seen) - Math.max(i.since, f.since)) },
-    { name: `${measure} before${i.previous ? ' the milder incident' : ''}`, value: exactFigure(f.measure, f.before) },
-    { name: `${measure} during it`, value: exactFigure(f.measure, f.now) },
+    { name: `${measure} before${i.previous ? ' the milder incident' : ''}`, value: formatFigure(f.measure, f.before) },
+    { name: `${measure} during it`, value: formatFigure(f.measure, f.now) },
     { name: f.estimatedFrom ? 'Calls, estimated from a sample' : 'Calls', value: count(f.calls), counted: calls },
     ...harmFacts('Requests', { only, time }, f.harm, counted),
     ...harmFacts('Messages and jobs', { only: { ...only, background: 'true' }, time }, f.harm?.background, counted?.background),

@@ -104,14 +104,14 @@ function Details({ incident: i, readOnly }: { incident: Incident; readOnly?: str
       <header class="page-head">
         <h1>{withNames(f)}</h1>
         <ReviewButtons incident={i} readOnly={readOnly} />
-        {isMutable && <MuteButton of={incidentConditions(f)} targets={[incidentTarget(f)]} />}
+        {isMutable && <MuteButton of={incidentConditions(f)} targets={[incidentTarget(f, i.sidecars)]} />}
         <CopyButton text={() => markdownOf(counted, moments, difference.changes, links)} what="the incident" caption="Copy as Markdown" />
       </header>
       <section class={`finding ${incidentTone(f, end)}`} aria-label="Summary">
         <div class="finding-words">
           <p>
             <b>{i.next ? <a href={incidentHref(i.next, i.tenant)}>Became worse</a> : end ? 'Ended' : 'Ongoing'}</b> · {timeWords(i.since, end)} · {f.severity}{i.tenant && <> · <bdi>{i.tenant}</bdi></>} <ReviewTag of={i.review} />{' '}
-            {isMutable && <Muted of={[incidentTarget(f)]} />}
+            {isMutable && <Muted of={[incidentTarget(f, i.sidecars)]} />}
           </p>
           {caveatsOf(i).map((text) => <p key={text} class="quiet">{text}</p>)}
           {word && <Causes finding={withoutStatement(f)} word={word} pending="" />}

@@ -79,7 +79,7 @@ export function FleetMap({ fleet, links }: { fleet: Fleet; links: Links }) {
         </div>
       </div>
       <div class="map-foot">
-        <p class="quiet">Nodes show errors and p95. Hover over one to see calls per second, errors and p95 on its edges. Arrow keys move between nodes.</p>
+        <p class="quiet">Nodes show errors and p95. Hover over one to see calls per second, errors and p95 on its edges. Amber is a minor incident. Arrow keys move between nodes.</p>
         <IconButton icon="minus" label="Zoom out" onClick={() => view.zoomBy(0.8)} />
         <span class="map-zoom">{Math.round(view.zoom * 100)} %</span>
         <IconButton icon="plus" label="Zoom in" onClick={() => view.zoomBy(1.25)} />

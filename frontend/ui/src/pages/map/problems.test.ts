@@ -23,3 +23,9 @@ test('an edge between affected callers is marked by its figures if the incident 
   assert.deepEqual([5, 0].map((errors) => isMarked('errors', { errors })), [true, false]);
   assert.deepEqual([0.9, 0.1].map((p95) => isMarked('slow', { p95 })), [true, false]);
 });
+
+test('the slow calls of users have the colour of the incident that they meet', () => {
+  const graph = { nodes: [{ name: 'user', kind: 'user' }, { name: 'web' }], edges: [{ from: 'user', to: 'web', trouble: ['slower'] }] } as Graph;
+  const tone = (severity: string) => toneOf(markedGraph(graph, { open: [{ service: 'web', severity } as Finding], firing: [] }).edges[0]);
+  assert.deepEqual(['minor', 'major'].map(tone), ['minor', 'failing']);
+});

@@ -18,9 +18,11 @@ export function markedGraph(g: Graph, known: Known): Graph {
   const marked = new Map(nodes.filter((n) => n.problem).map((n) => [n.name, serviceOfNode(n)]));
   // The same graph is not laid out again.
   if (marked.size === 0) return g;
+  const users = g.nodes.find((n) => n.kind === 'user')?.name;
   const edges = g.edges.map((e) => {
     const from = marked.get(e.from);
     const to = marked.get(e.to);
+    if (to && e.from === users) return { ...e, problem: worstProblem(known, [], known.open.filter((f) => concerns(f, to) && shows(e, f))) };
     if (!from || !to) return e;
     const ofCaller = known.open.filter((f) => concerns(f, from));
     const passed = ofCaller.filter((f) => concerns(f, to) && !isCause(f, to) && !isCause(f, from) && shows(e, f));

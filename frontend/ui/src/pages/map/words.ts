@@ -24,8 +24,8 @@ export const mainFigures = [rate, errors, p95];
 export const isUnhealthy = (h: Health): boolean => Boolean(h.trouble ?? h.problem);
 
 /** The class that colours something by its health. An incident has the colour of its card, whatever its kind. */
-export function toneOf(h: Health): 'failing' | 'slower' | 'gone' | 'idle' | 'healthy' {
-  if (h.problem) return h.problem.minor ? (h.trouble?.[0] === 'gone' ? 'gone' : 'slower') : 'failing';
+export function toneOf(h: Health): 'failing' | 'slower' | 'gone' | 'minor' | 'minor gone' | 'idle' | 'healthy' {
+  if (h.problem) return h.problem.minor ? (h.trouble?.[0] === 'gone' ? 'minor gone' : 'minor') : 'failing';
   return h.trouble?.[0] ?? (h.now.calls === 0 && h.before ? 'idle' : 'healthy');
 }
 

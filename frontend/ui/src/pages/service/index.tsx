@@ -16,6 +16,7 @@ import { useRefreshing } from '../../components/use-refreshing';
 import { RolesNote } from '../../components/roles-note';
 import { formatNumber, formatSeconds } from '../../model/figures';
 import { blames } from '../../model/findings';
+import { concerns } from '../../model/findings';
 import { isSilence, problemOf, type Known } from '../../model/health';
 import { findOperation, readRole, roles } from '../../model/roles';
 import { readService, serviceLabel, type ServiceID } from '../../model/services';
@@ -66,7 +67,8 @@ export default function ServicePage() {
   );
   const resolved = { subject: { ...subject, kind: row?.kind ?? subject.kind, role: row?.role ?? subject.role }, open: known.open };
   return (
-    <SubjectFrame subject={subject} resolved={overview.state === 'loading' ? undefined : resolved} head={head} links={links} counted={loaded && row && { now: row.now, time: loaded }}>
+    <SubjectFrame subject={subject} resolved={overview.state === 'loading' ? undefined : resolved} head={head} links={links}
+      incidents={found.list.filter((f) => concerns(f, service))} counted={loaded && row && { now: row.now, time: loaded }}>
       <OverviewTab subject={subject} overview={overview} row={row} found={{ ...found, known }} range={range} />
     </SubjectFrame>
   );

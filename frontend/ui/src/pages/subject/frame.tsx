@@ -1,12 +1,16 @@
 import type { ComponentChildren, ComponentType } from 'preact';
+import type { Finding } from '../../api/findings';
 import type { Figures } from '../../api/graph';
 import { useCached } from '../../api/use-cached';
-import { useLocation } from '../../app/router';
+import { severalEnvironments } from '../../app/environments';
+import { setEnvironment, useEnvironment, useLocation } from '../../app/router';
+import { useStore } from '../../app/store';
 import { Answered } from '../../components/answered';
 import { Count, subjectHref } from '../../components/doors';
 import { Estimated } from '../../components/estimated';
 import { Loading } from '../../components/message';
 import { useTitle } from '../../components/use-title';
+import { inEnvironment } from '../../model/alerts';
 import { plural } from '../../model/format';
 import { isFolded, readTab, subjectLabel, tabs, type Subject, type Tab, type TabProps } from '../../model/subject';
 import type { Counted } from '../../model/time-range';
@@ -33,6 +37,8 @@ interface Props {
   head: ComponentChildren;
   /** Its calls in the time range, if it has any. */
   counted?: { now: Figures; time: Counted };
+  /** Those of the time range that it causes or suffers from. */
+  incidents: Finding[];
   /** Links to other pages. */
   links: ComponentChildren;
   /** The overview. */
@@ -40,7 +46,7 @@ interface Props {
 }
 
 /** The page of a service, an operation or a dependency. */
-export function SubjectFrame({ subject, resolved, head, counted, links, children }: Props) {
+export function SubjectFrame({ subject, resolved, head, counted, incidents, links, children }: Props) {
   const tab = readTab(useLocation().query);
   useTitle(tab === 'overview' ? subjectLabel(subject) : `${labels[tab]} · ${subjectLabel(subject)}`);
   const otherTab = (other: OtherTab) => {
@@ -58,8 +64,23 @@ export function SubjectFrame({ subject, resolved, head, counted, links, children
       <nav class="tabs subject-tabs" aria-label="Views">
         {tabs.map((t) => <a key={t} href={subjectHref(subject, t)} aria-current={t === tab ? 'page' : undefined}>{labels[t]}</a>)}
       </nav>
+      {tab !== 'alerts' && <EnvironmentNote incidents={incidents} />}
       {tab === 'overview' ? children : otherTab(tab)}
     </div>
+  );
+}
+
+/** Explains why the page's figures differ from those of its incidents. */
+function EnvironmentNote({ incidents }: { incidents: Finding[] }) {
+  const selected = useEnvironment();
+  const several = useStore(severalEnvironments);
+  const names = [...new Set(incidents.flatMap((f) => f.environment || []))];
+  if (selected || !several || names.length === 0) return null;
+  return (
+    <p class="environment-note quiet">
+      This page counts all environments. An incident counts only its own, while it lasts.
+      {names.map((name) => <button key={name} type="button" class="button" onClick={() => setEnvironment(name)}><bdi>Only calls{inEnvironment(name)}</bdi></button>)}
+    </p>
   );
 }
 
