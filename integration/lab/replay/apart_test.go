@@ -34,15 +34,38 @@ func TestCustomersStayApart(t *testing.T) {
 	checkApart(t, rng.Uint64(), []mishap{first, second})
 }
 
+// Random faults are seldom twins.
+func TestTwinsLoseNothing(t *testing.T) {
+	rng := rand.New(rand.NewPCG(testseed.New(t), 0))
+	for range effort.Rounds(t, 1, 1, 40) {
+		var mishaps []mishap
+		for len(mishaps) != 2 || !mishaps[0].isTwinOf(mishaps[1]) {
+			mishaps = randomMishaps(rng)
+		}
+		checkApart(t, rng.Uint64(), mishaps)
+	}
+}
+
 // checkApart compares the incident of each fault with the one that it gets alone.
 func checkApart(t *testing.T, seed uint64, mishaps []mishap) {
 	together := Run(t, recordMarket(seed, mishaps...), Options{})
-	for i, m := range mishaps {
-		alone := Run(t, recordMarket(seed, m), Options{})
-		if alone.Faults[0].Verdict != Right || alone.Totals.Needless > 0 {
-			t.Fatalf("alone:\n%v", alone)
+	var alone []*Result
+	for _, m := range mishaps {
+		r := Run(t, recordMarket(seed, m), Options{})
+		if r.Faults[0].Verdict != Right || r.Totals.Needless > 0 {
+			t.Fatalf("alone:\n%v", r)
 		}
-		compareResults(t, together.Faults[i], alone.Faults[0])
+		alone = append(alone, r.Faults[0])
+	}
+	for i, m := range mishaps {
+		got := together.Faults[i]
+		twin := slices.IndexFunc(mishaps, m.isTwinOf)
+		switch {
+		case twin >= 0 && together.Faults[twin].Verdict == Untold:
+			compareResults(t, got, alone[i], alone[twin])
+		case twin < 0 || got.Verdict != Untold:
+			compareResults(t, got, alone[i])
+		}
 	}
 	if t.Failed() || together.Totals.Needless > 0 || together.Totals.LostPages > 0 {
 		t.Fatalf("together:\n%v", together)
@@ -63,25 +86,37 @@ func TestReturnKeepsTheFirstOutage(t *testing.T) {
 	}
 }
 
-func compareResults(t *testing.T, together, alone *Result) {
+// compareResults checks that one incident has all that some faults get alone.
+func compareResults(t *testing.T, together *Result, alone ...*Result) {
 	t.Helper()
 	if together.Verdict != Right {
 		t.Errorf("%s: the verdict is %s", together.Name, together.Verdict)
 		return
 	}
-	got := together.Incident()
-	want := alone.Incident()
-	if got.Blame() != want.Blame() || !slices.Equal(callersOf(got), callersOf(want)) {
-		t.Errorf("%s: blames %s and affects %v, but alone %s and %v", together.Name, got.Blame(), callersOf(got), want.Blame(), callersOf(want))
+	var callers []string
+	var starts, ends []time.Time
+	var harm float64
+	for _, r := range alone {
+		callers = append(callers, callersOf(r.Incident())...)
+		starts = append(starts, r.Start)
+		ends = append(ends, r.End)
+		harm += harmed(r.Incident())
 	}
-	if off := timeOf(got.Finding.Since).Sub(together.Start); off.Abs() > 90*time.Second {
+	slices.Sort(callers)
+	callers = slices.Compact(callers)
+
+	got := together.Incident()
+	if blame := alone[0].Incident().Blame(); got.Blame() != blame || !slices.Equal(callersOf(got), callers) {
+		t.Errorf("%s: blames %s and affects %v, but alone %s and %v", together.Name, got.Blame(), callersOf(got), blame, callers)
+	}
+	if off := timeOf(got.Finding.Since).Sub(slices.MinFunc(starts, time.Time.Compare)); off.Abs() > 90*time.Second {
 		t.Errorf("%s: the start is off by %v", together.Name, off)
 	}
-	if off := timeOf(got.Finding.Until).Sub(together.End); off.Abs() > 2*time.Minute {
+	if off := timeOf(got.Finding.Until).Sub(slices.MaxFunc(ends, time.Time.Compare)); off.Abs() > 2*time.Minute {
 		t.Errorf("%s: the end is off by %v", together.Name, off)
 	}
-	if math.Abs(harmed(got)-harmed(want)) > harmed(want)/5 || harmed(want) == 0 {
-		t.Errorf("%s: harms %.0f requests, but alone %.0f", together.Name, harmed(got), harmed(want))
+	if math.Abs(harmed(got)-harm) > harm/5 || harm == 0 {
+		t.Errorf("%s: harms %.0f requests, but alone %.0f", together.Name, harmed(got), harm)
 	}
 	for i, form := range got.Forms[1:] {
 		if since := got.Forms[i].Since; form.At.Sub(since) >= 5*time.Minute && !form.Since.Equal(since) {
@@ -143,9 +178,14 @@ func (m mishap) mayBePartOf(earlier mishap) bool {
 	pause := m.from.Sub(earlier.until)
 	samePlace := m.hop().place == earlier.hop().place
 	if !m.sharesRequestsWith(earlier) {
-		sameKind := (m.delay == 0) == (earlier.delay == 0)
-		return samePlace && sameKind && m.from.Sub(earlier.from) < 90*time.Second // one fault can break two operations
+		return false
 	}
 	// It is the same fault again, or one whose errors change as it goes on.
 	return pause < 0 || samePlace && (m.message == earlier.message || pause < time.Minute)
+}
+
+// isTwinOf reports whether two faults look like one that breaks two operations of a service. They may share an incident.
+func (m mishap) isTwinOf(o mishap) bool {
+	sameKind := (m.delay == 0) == (o.delay == 0)
+	return m.hop().place == o.hop().place && !m.sharesRequestsWith(o) && sameKind && m.from.Sub(o.from).Abs() < 90*time.Second
 }
