@@ -298,11 +298,15 @@ func (fl *fleet) onsetOf(e *episode) onset {
 		}
 		before.Merge(&steps[step], 1)
 	}
-	return onset{
+	o := onset{
 		at:         float64(e.from) + 1 - added(first)/level,
 		badPerStep: max(first.StoredBad(e.test), second.StoredBad(e.test)) * e.addedShare(),
 		isAbrupt:   e.isStriking() && added(&before) < maxForeboding*level,
 	}
+	if o.isAbrupt && e.inBaseline(e.from-1) {
+		o.at -= min(added(&steps[e.from-1])/level, 1)
+	}
+	return o
 }
 
 // escalates reports whether an episode began after another subject's was noticed, and does far more harm.

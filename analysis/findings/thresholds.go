@@ -427,8 +427,8 @@ const (
 
 const (
 	// Two operations of a service have a fault each if one stayed healthy for minHeadStart steps of the other's trouble,
-	// in which it would have had minSpared bad calls.
-	minHeadStart = 1
+	// in which it would have had minSpared bad calls. That is a whole step, less the error of its estimate.
+	minHeadStart = 0.75
 	minSpared    = 10
 	// Less is enough if their errors differ. It is not zero, because one fault can break each operation in its own way.
 	minHeadStartOfOtherError = 0.4
