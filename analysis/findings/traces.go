@@ -58,6 +58,7 @@ type span struct {
 	isLoop      bool // see fleet.isLoop
 	callsStore  bool // a database, cache or queue
 	isRPC       bool
+	isGraphQL   bool // an operation, and no resolver
 	exception   exception
 	errorType   string
 	// saysGivingUp is set if its error is a timeout or a cancellation.
@@ -405,7 +406,8 @@ func (fl *fleet) spanOf(m *traceql.SpanMatch) (s span, left, parent int64) {
 	s.instance = cmp.Or(of.AsText(semconv.K8sPod), of.AsText(semconv.HostName))
 	s.isCallStage = fl.onlyCallStages[s.identity]
 	s.proxy = of.Text(semconv.Component) == "proxy" || s.service.Name != sender.Name
-	s.decides = class == derived.ClassResolver || class == derived.ClassGraphQL && s.role == derived.RoleRequest
+	s.isGraphQL = class == derived.ClassGraphQL
+	s.decides = class == derived.ClassResolver || s.isGraphQL && s.role == derived.RoleRequest
 	if operation := fl.operation(s.identity); operation != nil {
 		s.proxy = s.proxy || operation.withProxies != ""
 		s.decides = s.decides || operation.entry && !operation.wrapper && !rollups.IsIncoming(s.kind)

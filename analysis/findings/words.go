@@ -306,6 +306,9 @@ func details(f *Finding) (sentences []string) {
 	if slices.ContainsFunc(g.episodes(), func(e *episode) bool { return e.probesFail && e.node() == lead.node() }) {
 		add("The probes of %s %s failing.", dependencyLabel(lead.node()), f.tense("keep", "kept"))
 	}
+	if names := g.hidingOperations(); len(names) > 0 {
+		add("The GraphQL operations that %s include %s.", f.tense("fail", "failed"), listOf(names))
+	}
 	if s := g.timeout(); s != nil {
 		add("Calls %s cancelled after a timeout, for example after %s.", f.tense("are", "were"), roughDuration(float64(s.duration)/1e9))
 	}
