@@ -36,19 +36,22 @@ type summaryLab struct {
 
 const messageMarker, statementMarker = "marker-in-message", "marker-in-statement"
 
+// keyMarker is the key of an attribute, which only the summary for Usage has.
+const keyMarker = "marker-in-key"
+
 func newSummaryLab(t *testing.T) *summaryLab {
 	correctSmallBlocks(t)
 	base, store := newMemoryLab(t, 3)
 	l := &summaryLab{purgeLab: &purgeLab{lab: base, memory: store, erasing: map[string]bool{}, trace: trace.ID{1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16}}}
-	call := func(id trace.ID, message, statement string) []byte {
+	call := func(id trace.ID, message, statement, key string) []byte {
 		batch := spans.New()
 		batch.Add(spans.Span{Trace: id, ID: spans.ID(1), Service: "cart", Kind: ptrace.SpanKindClient, Start: l.now, Status: ptrace.StatusCodeError, Message: message,
-			Attributes: spans.Attributes{"db.system.name": "postgresql", "db.query.text": statement}})
+			Attributes: spans.Attributes{"db.system.name": "postgresql", "db.query.text": statement, key: 1}})
 		return batch.OTLP()
 	}
-	l.other = l.addRequests("a", call(spans.TraceID(2), "refused", "SELECT 2"))
+	l.other = l.addRequests("a", call(spans.TraceID(2), "refused", "SELECT 2", "key-2"))
 	l.now = l.now.Add(time.Second) // so that it is summarized first
-	l.addRequests("a", call(l.trace, messageMarker, statementMarker), call(spans.TraceID(1), "refused", "SELECT 1"))
+	l.addRequests("a", call(l.trace, messageMarker, statementMarker, keyMarker), call(spans.TraceID(1), "refused", "SELECT 1", "key-1"))
 	l.start()
 	return l
 }
@@ -145,17 +148,20 @@ func TestSummariesAreComputedOnce(t *testing.T) {
 }
 
 func TestPurgeErasesSummaries(t *testing.T) {
-	for _, attribute := range []string{"", "span.db.query.text"} {
+	for _, attribute := range []string{"", "span.db.query.text", "span." + keyMarker} {
 		l := newSummaryLab(t)
 		l.summarize(4 * time.Hour)
-		markers := []string{statementMarker, messageMarker, string(l.trace[:])}
+		markers := []string{statementMarker, messageMarker, string(l.trace[:]), keyMarker}
 		for _, marker := range markers {
 			if !l.summariesHave(marker) {
 				t.Fatalf("no summary has %q", marker)
 			}
 		}
-		if attribute != "" {
-			markers = markers[:1]
+		switch attribute {
+		case "span.db.query.text":
+			markers = []string{statementMarker}
+		case "span." + keyMarker:
+			markers = []string{keyMarker}
 		}
 		l.deleteWith(deletion.ByIDs, true, manifest.AddTombstone{ID: job.NewID(l.now), Traces: []trace.ID{l.trace}, Attribute: attribute})
 		l.start() // it knows of no summary
@@ -164,7 +170,7 @@ func TestPurgeErasesSummaries(t *testing.T) {
 			t.Errorf("%q: the receipt is %s, and the summaries are %q", attribute, l.receipt().State, slices.Collect(maps.Values(l.summaries())))
 		}
 		l.summarize(time.Minute)
-		if slices.ContainsFunc(markers, l.summariesHave) || !l.summariesHave("SELECT 1") {
+		if slices.ContainsFunc(markers, l.summariesHave) || !l.summariesHave("SELECT 1") || !l.summariesHave("key-1") {
 			t.Errorf("%q: the new summaries are %q", attribute, slices.Collect(maps.Values(l.summaries())))
 		}
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/cache"
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -28,6 +29,13 @@ const (
 	readers = 4
 	// pageRows is the usual number of spans in a page.
 	pageRows = 8000
+	// spansPerPage is how many spans a sample has for each of its pages, if a census corrects it.
+	spansPerPage = 1000
+	// leastSpans is the smallest such sample of a block.
+	leastSpans = 2000
+	// A block with a summary gets one in summarizedShare of its pages, if that still doubles the summary's sample.
+	// So a report on a few small blocks sees enough of them.
+	summarizedShare = 4
 )
 
 // interval is a half-open range of Unix milliseconds.
@@ -54,6 +62,11 @@ type blockUsage struct {
 	// profile divides the block. It was computed from this block if own is set, and otherwise from another.
 	profile *profile
 	own     bool
+}
+
+func (b *blockUsage) setOwn(p *profile) {
+	b.profile = p
+	b.own = true
 }
 
 // storedAt is the time for which out-of-window spans count, because their own times are implausible.
@@ -92,20 +105,29 @@ func blocksIn(s *manifest.State, within interval) (out []blockUsage) {
 // choice is a block to sample.
 type choice struct{ block, pages int }
 
-// choose divides a number of pages among the blocks. If there are more blocks than pages, it draws blocks
-// in proportion to their size. The draw depends on a hash of each ID, so a new block changes at most one
-// choice, and all frontends give the same report.
-func choose(blocks []blockUsage, pages int) (out []choice) {
-	priority, rows := make([]float64, len(blocks)), uint64(0)
+// drawOrder returns the blocks with spans, as if drawn in proportion to their size. The draw depends on a hash of
+// each ID, so a new block does not change the order of the others, and all frontends give the same report.
+func drawOrder(blocks []blockUsage) (order []int) {
+	priority := make([]float64, len(blocks))
 	for i, b := range blocks {
 		if b.Rows() > 0 {
 			priority[i] = float64(b.Bytes()) / (float64(xxhash.Sum64(b.ID[:])) + 1)
-			out, rows = append(out, choice{i, 1}), rows+b.Rows()
+			order = append(order, i)
 		}
 	}
-	if len(out) >= pages {
-		listsort.Sort(out, func(a, b choice) int { return cmp.Compare(priority[b.block], priority[a.block]) })
-		return out[:pages]
+	listsort.Sort(order, func(a, b int) int { return cmp.Compare(priority[b], priority[a]) })
+	return order
+}
+
+// choose divides a number of pages among the first blocks of an order.
+func choose(blocks []blockUsage, order []int, pages int) (out []choice) {
+	var rows uint64
+	for _, i := range order[:min(len(order), pages)] {
+		out = append(out, choice{i, 1})
+		rows += blocks[i].Rows()
+	}
+	if len(out) == pages {
+		return out
 	}
 	spare := float64(pages - len(out))
 	for i := range out {
@@ -119,27 +141,66 @@ func choose(blocks []blockUsage, pages int) (out []choice) {
 	return out
 }
 
+// effortFor returns what to read of a block that has been given some pages.
+func (s *Service) effortFor(state *manifest.State, e *manifest.Entry, pages int) effort {
+	if mayHoldDeleted(state, e) { // a census would name what is deleted
+		return effort{spans: uint64(pages * pageRows), pages: pages}
+	}
+	// However few its pages are, a report samples as many spans as one of them has.
+	spans := max(pages*spansPerPage, pages*pageRows/s.cfg.SamplePages, leastSpans)
+	return effort{spans: uint64(spans), pages: pages, rowGroups: (pages + 1) / 2}
+}
+
 var cachedProfile = cache.Kind[*profile]{Name: "usage", Size: func(p *profile) int64 { return p.memory }}
 
-// profile gives each block a profile. If half of the request's time is not enough for sampling, it goes on
+// profile gives each block a profile. If half of the request's time is not enough for reading, it goes on
 // with the profiles that it has.
-func (s *Service) profile(ctx context.Context, t tenant.ID, state *manifest.State, blocks []blockUsage, c *storage.Completeness) error {
-	operations := s.o.Limits.Derived(t)
+func (s *Service) profile(ctx context.Context, t tenant.ID, state *manifest.State, blocks []blockUsage, a axis, c *storage.Completeness) error {
+	var reads block.Usage
+	ctx = derived.NewContext(block.WithUsage(ctx, &reads), s.o.Limits.Derived(t))
+	order := drawOrder(blocks)
+	s.readSummaries(ctx, t, state, blocks, order, a)
+	var chosen []choice
+	for _, ch := range choose(blocks, order, s.cfg.SamplePages) {
+		b := &blocks[ch.block]
+		if b.own {
+			ch.pages /= summarizedShare
+		}
+		if !b.own || min(b.Rows(), uint64(ch.pages*spansPerPage)) >= 2*summaryEffort(b.Entry).spans {
+			chosen = append(chosen, ch)
+		}
+	}
+	if err := s.sampleAll(ctx, t, state, blocks, chosen, c); err != nil {
+		return err
+	}
+	for _, b := range blocks {
+		if b.own {
+			c.SourcesRead++
+		}
+	}
+	c.SourcesPlanned = c.SourcesRead + len(c.Failed)
+	c.Gets, c.Bytes = reads.Gets.Load(), reads.Bytes.Load()
+	borrow(blocks)
+	return nil
+}
+
+// sampleAll gives the chosen blocks the profiles of their samples. It names in c those that are left without any.
+func (s *Service) sampleAll(ctx context.Context, t tenant.ID, state *manifest.State, blocks []blockUsage, missing []choice, c *storage.Completeness) error {
+	operations := derived.FromContext(ctx)
 	keyOf := func(ch choice) cache.Key {
 		e, tombstones := blocks[ch.block].Entry, uint64(0)
 		if e.AppliedTombstones < state.LastTombstone {
 			tombstones = state.LastTombstone
 		}
-		return cache.Key{Tenant: t, Query: cache.With(cache.DigestOf(operations.OperationsID()), ch.pages), Inputs: cache.With(cache.DigestOf(e.ID), tombstones)}
+		return cache.Key{Tenant: t, Query: cache.With(cache.DigestOf(operations.OperationsID()), s.effortFor(state, e, ch.pages)), Inputs: cache.With(cache.DigestOf(e.ID), tombstones)}
 	}
 	isCached := func(ch choice) bool {
-		b := &blocks[ch.block]
-		b.profile, b.own = cachedProfile.Get(s.profiles, keyOf(ch))
-		return b.own
+		p, ok := cachedProfile.Get(s.profiles, keyOf(ch))
+		if ok {
+			blocks[ch.block].setOwn(p)
+		}
+		return ok
 	}
-	missing := choose(blocks, s.cfg.SamplePages)
-	c.SourcesPlanned = len(missing)
-	defer func() { c.SourcesRead = c.SourcesPlanned - len(c.Failed) }()
 	if missing = slices.DeleteFunc(missing, isCached); len(missing) > 0 {
 		select {
 		case s.sampling <- struct{}{}:
@@ -149,8 +210,7 @@ func (s *Service) profile(ctx context.Context, t tenant.ID, state *manifest.Stat
 		}
 		missing = slices.DeleteFunc(missing, isCached)
 	}
-	var reads block.Usage
-	step, cancel := memory.WithHalfTheTime(block.WithUsage(ctx, &reads))
+	step, cancel := memory.WithHalfTheTime(ctx)
 	defer cancel()
 	var mu sync.Mutex // guards c
 	var g errgroup.Group
@@ -158,11 +218,13 @@ func (s *Service) profile(ctx context.Context, t tenant.ID, state *manifest.Stat
 	for _, ch := range missing {
 		g.Go(func() error {
 			b := &blocks[ch.block]
-			p, err := s.sample(step, t, state, b.Entry, ch.pages, operations)
+			p, err := s.sample(step, t, state, b.Entry, s.effortFor(state, b.Entry, ch.pages))
 			if err == nil {
-				b.profile, b.own = p, true
+				b.setOwn(p)
 				cachedProfile.Put(s.profiles, keyOf(ch), p)
 				s.sampled.Add(float64(p.sampled))
+			}
+			if b.own {
 				return nil
 			}
 			if step.Err() != nil {
@@ -175,8 +237,6 @@ func (s *Service) profile(ctx context.Context, t tenant.ID, state *manifest.Stat
 		})
 	}
 	_ = g.Wait() // the functions return no error
-	c.Gets, c.Bytes = reads.Gets.Load(), reads.Bytes.Load()
-	borrow(blocks)
 	return ctx.Err()
 }
 

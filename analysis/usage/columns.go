@@ -104,14 +104,11 @@ func (c *counter) ratios() []float64 {
 }
 
 // profile divides each part of the block among the cells that have values in it, by how much room their
-// values would take. The rest of the block is divided by spans.
+// values would take. The rest of the block is divided by spans. The profile has no times yet.
 func (c *counter) profile(s *sizes, e *manifest.Entry) *profile {
-	if c.spans == 0 {
-		return unreadProfile
-	}
-	keys := listsort.Sorted(maps.Keys(c.cells), func(a, b cellKey) int { return int(cmp.Or(a.origin-b.origin, a.attribute-b.attribute)) })
+	keys := c.sortedCells()
 	ratios, weights, poolWeights := c.ratios(), make([]float64, len(keys)), map[pool]float64{}
-	var novel, spans, received, deleted float64
+	var novel, spans, received, deleted, deletedSpans float64
 	for i, k := range keys {
 		t, a := c.cells[k], &c.attributes[k.attribute]
 		weights[i] = t.novelBytes*ratios[k.attribute] + (t.novel+t.seen)*repeatedValueBytes
@@ -123,17 +120,18 @@ func (c *counter) profile(s *sizes, e *manifest.Entry) *profile {
 			spans += t.spans
 		case deletedScope:
 			deleted += t.received
+			deletedSpans += t.spans
 		case spanScope, resourceScope, eventScope, linkScope, instrumentationScope:
 			novel += t.novel
 		}
 		in, _ := s.poolOf(a)
 		poolWeights[in] += weights[i]
 	}
-	p := &profile{origins: c.origins, totals: make([]amount, len(c.origins)), cells: make([]cell, len(keys)), sampled: c.spans}
+	p := &profile{origins: c.origins, cells: make([]cell, len(keys)), sampled: c.spans}
 	total, divided := float64(e.Bytes()), 0.0
 	for i, k := range keys {
 		t, a := c.cells[k], &c.attributes[k.attribute]
-		p.cells[i] = cell{k.origin, k.attribute, amount{spans: t.spans / float64(c.spans), received: t.received / float64(c.spans)}}
+		p.cells[i] = cell{k.origin, k.attribute, amount{spans: t.spans / (spans + deletedSpans), received: t.received / (spans + deletedSpans)}}
 		in, bytes := s.poolOf(a)
 		stored := ratio(weights[i], poolWeights[in]) * bytes
 		if a.scope < baseScope {
@@ -151,17 +149,11 @@ func (c *counter) profile(s *sizes, e *manifest.Entry) *profile {
 		if to.stored *= (1 - deleted) / max(divided, 1); s == deletedScope {
 			to.stored = deleted
 		}
-		sum := to.amount
-		if s != baseScope && s != deletedScope {
-			sum.spans = 0
-		}
-		p.totals[k.origin].add(sum)
 	}
 	for i := range c.attributes {
 		p.attributes = append(p.attributes, c.attributes[i].label)
 	}
-	p.slots = c.slotShares()
-	p.measure()
+	p.addUp()
 	return p
 }
 
@@ -172,18 +164,20 @@ func ratio(part, all float64) float64 {
 	return part / all
 }
 
-// slotShares divides each origin over time. Stored bytes are taken to follow the received ones.
-func (c *counter) slotShares() []slot {
-	sums := make([]amount, len(c.origins))
+// timelines divides each origin over time as the sample does.
+func (c *counter) timelines() ([]*timeline, grid) {
+	out := make([]*timeline, len(c.origins))
+	for i := range out {
+		out[i] = new(timeline)
+	}
 	keys := listsort.Sorted(maps.Keys(c.slots), func(a, b slotKey) int { return cmp.Or(cmp.Compare(a.origin, b.origin), cmp.Compare(a.slot, b.slot)) })
 	for _, k := range keys {
-		sums[k.origin].add(c.slots[k])
+		out[k.origin].add(k.slot, c.slots[k].spans, c.slots[k].received)
 	}
-	out := make([]slot, len(keys))
-	for i, k := range keys {
-		a, sum := c.slots[k], sums[k.origin]
-		bytes := ratio(a.received, sum.received)
-		out[i] = slot{int32(k.origin), interval{max(k.slot*c.slotWidth, c.times.from), min((k.slot+1)*c.slotWidth, c.times.to)}, amount{ratio(a.spans, sum.spans), bytes, bytes}}
-	}
-	return out
+	return out, grid{c.times, c.slotWidth}
+}
+
+// sortedCells gives sums of floats the same order in every process.
+func (c *counter) sortedCells() []cellKey {
+	return listsort.Sorted(maps.Keys(c.cells), func(a, b cellKey) int { return int(cmp.Or(a.origin-b.origin, a.attribute-b.attribute)) })
 }

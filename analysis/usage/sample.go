@@ -7,86 +7,166 @@ import (
 
 	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/internal/memory"
+	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/deletion"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/redaction"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
 const (
-	// samplerBytes bounds the memory of a counter, without the pages that it reads.
-	samplerBytes = 12 << 20
+	// samplerBytes bounds the memory of a counter and a census, without the pages that they read.
+	samplerBytes = 18 << 20
 	// minSample is the number of spans from which a sample is used although the time has run out.
 	minSample = 1000
 )
 
-// sample computes the profile of a block from some of its pages. The profile names nothing that tombstones
-// have deleted.
-func (s *Service) sample(ctx context.Context, t tenant.ID, state *manifest.State, e *manifest.Entry, pages int, operations *derived.Rules) (*profile, error) {
+// effort limits what is read of a block.
+type effort struct {
+	spans     uint64 // of the sample
+	pages     int    // from which those are taken
+	rowGroups int    // of the census; 0 for none
+}
+
+// sampler computes the profile of a block.
+type sampler struct {
+	effort
+	block *block.Block
+	entry *manifest.Entry
+	// What tombstones hide. deleted may be nil.
+	deleted    *deletion.Set
+	redactions redaction.List
+}
+
+// mayHoldDeleted reports whether a block has yet to be checked for some tombstones.
+func mayHoldDeleted(state *manifest.State, e *manifest.Entry) bool {
+	return len(state.Tombstones) > 0 && e.AppliedTombstones < state.Tombstones[len(state.Tombstones)-1].Seq
+}
+
+// sample computes the profile of a block for a report. The profile names nothing that tombstones have deleted.
+func (s *Service) sample(ctx context.Context, t tenant.ID, state *manifest.State, e *manifest.Entry, limits effort) (*profile, error) {
+	b, err := block.Open(ctx, backend.BlockObjects(s.o.Store, t, e.ID), e.Meta(t), nil)
+	if err != nil {
+		return nil, err
+	}
+	redactions, err := deletion.Redactions(s.o.Store, s.profiles, t, state.Tombstones, e.AppliedTombstones)
+	if err != nil {
+		return nil, err
+	}
+	deleted := deletion.Deleted(s.o.Store, s.profiles, t, state.Tombstones, e.AppliedTombstones)
+	return (&sampler{limits, b, e, deleted, redactions}).profile(ctx)
+}
+
+// profile takes the tenant's rules from ctx. If the time runs out, it may return a profile of less than its effort:
+// a smaller sample is still random, and repeating the work might time out again.
+func (s *sampler) profile(ctx context.Context) (*profile, error) {
 	ctx, done := memory.Step(ctx)
 	defer done()
 	if err := memory.Of(ctx).Charge(samplerBytes); err != nil {
 		return nil, err
 	}
-	b, err := block.Open(ctx, backend.BlockObjects(s.o.Store, t, e.ID), e.Meta(t), nil)
+	header, err := s.block.Header(ctx)
 	if err != nil {
 		return nil, err
 	}
-	header, err := b.Header(ctx)
+	x, err := s.block.Index(ctx)
 	if err != nil {
 		return nil, err
 	}
-	x, err := b.Index(ctx)
+	sizes, err := columnSizes(x, header, s.entry)
 	if err != nil {
-		return nil, err
+		return nil, s.block.IndexError(err)
 	}
-	deleted := deletion.Deleted(s.o.Store, s.profiles, t, state.Tombstones, e.AppliedTombstones)
-	redactions, err := deletion.Redactions(s.o.Store, s.profiles, t, state.Tombstones, e.AppliedTombstones)
-	if err != nil {
-		return nil, err
+	c := newCounter(derived.FromContext(ctx), storedAt(s.entry))
+	var counts *census
+	err = s.countPages(ctx, x, c)
+	if err == nil && s.rowGroups > 0 && c.spans < s.entry.Rows() {
+		counts, err = takeCensus(ctx, s, c)
 	}
-	c := newCounter(operations, storedAt(e))
-	for _, g := range choosePages(x, pages) {
-		c.beginRowGroup(x.RowGroups[g.group].Wild)
-		err := b.SamplePages(ctx, x, g.group, g.pages, func(id trace.ID, otlp []byte) error {
-			if !deleted.Empty() {
-				if found, err := deleted.Has(ctx, []trace.ID{id}); err != nil {
-					return err
-				} else if found != nil {
-					c.addDeleted(otlp, len(otlp), true)
-					return nil
-				}
+	switch {
+	case err != nil && (!errors.Is(ctx.Err(), context.DeadlineExceeded) || c.spans < minSample):
+		return nil, err
+	case c.spans == 0:
+		return unreadProfile, nil
+	}
+	var p *profile
+	if counts == nil {
+		p = c.profile(sizes, s.entry)
+		p.timelines, p.grid = c.timelines()
+	} else {
+		counts.extrapolate(c, len(x.Tables.Resources))
+		p = c.profile(sizes, s.entry)
+		p.timelines, p.grid = counts.timelines(c)
+	}
+	p.measure()
+	return p, nil
+}
+
+var errEnough = errors.New("the row group has given its share of the sample")
+
+// countPages takes the same share of the chosen pages of each row group.
+func (s *sampler) countPages(ctx context.Context, x *block.Index, c *counter) error {
+	groups := choosePages(x, s.pages)
+	var offered, passed, clearedAt uint64
+	for _, g := range groups {
+		offered += g.rows(x)
+	}
+	for _, g := range groups {
+		c.wild = x.RowGroups[g.group].Wild
+		// Values must have as many chances to repeat as in a row group.
+		if s.spans >= s.entry.Rows() || c.spans-clearedAt >= storage.RowGroupRows {
+			clear(c.values[:])
+			clearedAt = c.spans
+		}
+		passed += g.rows(x)
+		err := s.block.SamplePages(ctx, x, g.group, g.pages, func(id trace.ID, otlp []byte) error {
+			if c.spans*offered >= s.spans*passed {
+				return errEnough
 			}
-			visible, err := redactions.Strip(ctx, otlp)
-			if err != nil {
-				return err
-			}
-			if len(visible) < len(otlp) {
-				c.addDeleted(otlp, len(otlp)-len(visible), false)
-			}
-			c.addTrace(visible)
-			return nil
+			return s.countTrace(ctx, c, id, otlp)
 		})
-		if errors.Is(ctx.Err(), context.DeadlineExceeded) && c.spans >= minSample {
-			break // a smaller sample is still random, and repeating the work might time out again
-		} else if err != nil {
-			return nil, err
+		if err != nil && !errors.Is(err, errEnough) {
+			return err
 		}
 	}
-	sizes, err := columnSizes(x, header, e)
-	if err != nil {
-		return nil, b.IndexError(err)
+	return nil
+}
+
+func (s *sampler) countTrace(ctx context.Context, c *counter, id trace.ID, otlp []byte) error {
+	if s.deleted != nil && !s.deleted.Empty() {
+		if found, err := s.deleted.Has(ctx, []trace.ID{id}); err != nil {
+			return err
+		} else if found != nil {
+			c.addDeleted(otlp, len(otlp), true)
+			return nil
+		}
 	}
-	return c.profile(sizes, e), nil
+	visible, err := s.redactions.Strip(ctx, otlp)
+	if err != nil {
+		return err
+	}
+	if len(visible) < len(otlp) {
+		c.addDeleted(otlp, len(otlp)-len(visible), false)
+	}
+	c.addTrace(visible)
+	return nil
 }
 
 // groupPages are the pages to read in one row group.
 type groupPages struct {
 	group int
 	pages []int
+}
+
+func (g groupPages) rows(x *block.Index) (n uint64) {
+	for _, page := range g.pages {
+		n += uint64(x.RowGroups[g.group].Pages[page].Rows)
+	}
+	return n
 }
 
 // choosePages spreads n pages evenly over a block's rows. Rows are sorted by trace ID, so this is a random

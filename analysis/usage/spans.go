@@ -63,6 +63,7 @@ type attribute struct {
 	key    string
 	label  label
 	values []byte // the first distinct values
+	naming bool   // operations may depend on it
 }
 
 // tally counts an attribute of an origin. A value is novel if the row group has not had it before: only
@@ -70,6 +71,21 @@ type attribute struct {
 type tally struct {
 	spans, received         float64
 	novel, novelBytes, seen float64
+}
+
+func (t *tally) add(o tally, times float64) {
+	t.spans += o.spans * times
+	t.received += o.received * times
+	t.novel += o.novel * times
+	t.novelBytes += o.novelBytes * times
+	t.seen += o.seen * times
+}
+
+// occurrence is a value of an attribute, which takes size bytes in OTLP.
+type occurrence struct {
+	attribute int32
+	size      int
+	value     []byte
 }
 
 type cellKey struct{ origin, attribute int32 }
@@ -83,16 +99,18 @@ type counter struct {
 	storedAt   int64
 	wild       bool // the current row group is out of window
 
-	origins    []origin
-	originOf   map[origin]int32
-	attributes []attribute
-	byKey      [scopes]map[string]int32
-	cells      map[cellKey]*tally
-	slots      map[slotKey]amount
-	slotWidth  int64
-	times      interval
-	spans      uint64
+	origins       []origin
+	originOf      map[origin]int32
+	attributes    []attribute
+	byKey         [scopes]map[string]int32
+	cells         map[cellKey]*tally
+	slots         map[slotKey]amount
+	slotWidth     int64
+	times         interval
+	spans         uint64
+	resourceCount int
 
+	pending        []occurrence    // of a span whose origin is not known yet
 	values         [1 << 16]uint64 // hashes of recent values
 	resources      map[uint64]origin
 	operationNames map[string]label
@@ -107,11 +125,6 @@ func newCounter(operations *derived.Rules, storedAt int64) *counter {
 		c.attributes = append(c.attributes, attribute{scope: s, label: cmp.Or(scopeLabels[s], otherLabel)})
 	}
 	return c
-}
-
-func (c *counter) beginRowGroup(wild bool) {
-	c.wild = wild
-	clear(c.values[:])
 }
 
 // eachField calls fn with each field of a message and its encoded size.
@@ -160,8 +173,9 @@ func (c *counter) addTrace(otlp []byte) {
 				}
 				at := c.addSpan(o, f.Data, size)
 				if !known { // requests repeat them once for many spans, and a block stores them once
-					c.addAttributes(at, resourceScope, resource, 1)
-					c.addAttributes(at, instrumentationScope, lastField(ss, 1), 3)
+					c.noteAttributes(resourceScope, resource, 1)
+					c.noteAttributes(instrumentationScope, lastField(ss, 1), 3)
+					c.addPending(at)
 					known = true
 				}
 			})
@@ -179,43 +193,68 @@ func (c *counter) resource(rs, resource []byte) (o origin, known bool) {
 			clear(c.resources)
 		}
 		c.resources[hash] = o
+		c.resourceCount++
 	}
 	return o, known
 }
 
 // addSpan counts a span that takes size bytes, and returns its origin.
 func (c *counter) addSpan(o origin, span []byte, size int) int32 {
-	o.operation = c.operationOf(span)
-	at, rest, start := c.origin(o), size, uint64(0)
-	eachField(span, func(f trace.Field, size int) {
+	rest := size
+	var start uint64
+	c.scratch = c.scratch[:0]
+	var pathKeys []string
+	for i := 0; i < len(span); {
+		f, next := trace.NextField(span, i)
+		if next < 0 {
+			break
+		}
+		field := span[i:next]
+		i = next
 		switch f.Num {
+		case 5: // a block emits the name before the attributes
+			pathKeys = derived.PathKeys(string(f.Data))
+			c.scratch = append(c.scratch, field...)
+			continue
 		case 7:
 			start = f.Val
-			return
+			continue
 		case 9:
-			c.addAttribute(at, spanScope, f.Data, size)
+			key, a := c.noteAttribute(spanScope, f.Data, len(field))
+			if a.naming || a.label.summary && operationKeys()[string(key)] || pathKeys != nil && slices.Contains(pathKeys, string(key)) {
+				c.scratch = append(c.scratch, field...)
+			}
 		case 11:
-			c.addValue(at, int32(eventsScope), lastField(f.Data, 2), size-c.addAttributes(at, eventScope, f.Data, 3))
+			c.note(eventsScope, lastField(f.Data, 2), len(field)-c.noteAttributes(eventScope, f.Data, 3))
 		case 13:
-			c.addValue(at, int32(linksScope), f.Data[:min(len(f.Data), 28)], size-c.addAttributes(at, linkScope, f.Data, 4))
+			c.note(linksScope, f.Data[:min(len(f.Data), 28)], len(field)-c.noteAttributes(linkScope, f.Data, 4))
 		case 3:
-			c.addValue(at, int32(statusScope), f.Data, size)
+			c.note(statusScope, f.Data, len(field))
 		case 15:
 			message := lastField(f.Data, 2)
 			if len(message) == 0 {
-				return
+				continue
 			}
-			c.addValue(at, int32(statusScope), message, size)
+			c.note(statusScope, message, len(field))
 		default:
-			return
+			continue
 		}
-		rest -= size
-	})
-	t := c.tally(at, int32(baseScope))
-	t.spans, t.received = t.spans+1, t.received+float64(rest)
+		rest -= len(field)
+	}
+	o.operation = c.operationOf(c.scratch)
+	at := c.origin(o)
+	c.addPending(at)
+	c.tally(at, int32(baseScope)).add(tally{spans: 1, received: float64(rest)}, 1)
 	c.addTime(at, start, amount{spans: 1, received: float64(size)})
 	c.spans++
 	return at
+}
+
+func (c *counter) addPending(origin int32) {
+	for i := range c.pending {
+		c.addValue(origin, &c.pending[i])
+	}
+	c.pending = c.pending[:0]
 }
 
 // addDeleted counts bytes of a trace that a tombstone hides: all of it, or some attributes.
@@ -268,19 +307,9 @@ var operationKeys = sync.OnceValue(func() map[string]bool {
 	return keys
 })
 
-// operationOf returns the operation that the other pages show for a span. It decodes only the fields that
-// the operation depends on, and only once for equal ones.
-func (c *counter) operationOf(span []byte) label {
-	keys, fields, i := operationKeys(), c.scratch[:0], 0
-	pathKeys := derived.PathKeys(string(lastField(span, 5)))
-	isRead := func(key []byte) bool { return keys[string(key)] || slices.Contains(pathKeys, string(key)) }
-	eachField(span, func(f trace.Field, size int) {
-		if f.Num == 5 || f.Num == 9 && isRead(lastField(f.Data, 1)) {
-			fields = append(fields, span[i:i+size]...)
-		}
-		i += size
-	})
-	c.scratch = fields
+// operationOf returns the operation that the other pages show for a span, given the fields that it depends on. It
+// decodes equal ones only once.
+func (c *counter) operationOf(fields []byte) label {
 	l, ok := c.operationNames[string(fields)]
 	if ok {
 		return l
@@ -302,39 +331,60 @@ func wrap(num protowire.Number, message []byte) []byte {
 	return protowire.AppendBytes(protowire.AppendTag(nil, num, protowire.BytesType), message)
 }
 
-// addAttributes counts the attributes in a field of a message, and returns their size.
-func (c *counter) addAttributes(origin int32, s scope, message []byte, num uint32) (bytes int) {
+// note makes a value of a scope's unnamed attribute pending.
+func (c *counter) note(s scope, value []byte, size int) {
+	c.pending = append(c.pending, occurrence{int32(s), size, value})
+}
+
+// noteAttributes makes the attributes in a field of a message pending, and returns their size.
+func (c *counter) noteAttributes(s scope, message []byte, num uint32) (bytes int) {
 	eachField(message, func(f trace.Field, size int) {
 		if f.Num == num {
-			c.addAttribute(origin, s, f.Data, size)
+			c.noteAttribute(s, f.Data, size)
 			bytes += size
 		}
 	})
 	return bytes
 }
 
-func (c *counter) addAttribute(origin int32, s scope, keyValue []byte, size int) {
-	key := lastField(keyValue, 1)
+// splitAttribute returns the fields of a KeyValue.
+func splitAttribute(b []byte) (key, value []byte) {
+	const keyTag = 1<<3 | 2
+	const valueTag = 2<<3 | 2
+	if len(b) > 2 && len(b) < 0x80 && b[0] == keyTag { // nearly all: the two fields in order, with lengths of one byte
+		if end := 2 + int(b[1]); end+2 <= len(b) && b[end] == valueTag && end+2+int(b[end+1]) == len(b) {
+			return b[2:end], b[end+2:]
+		}
+	}
+	return lastField(b, 1), lastField(b, 2)
+}
+
+func (c *counter) noteAttribute(s scope, keyValue []byte, size int) (key []byte, a *attribute) {
+	key, value := splitAttribute(keyValue)
 	at, ok := c.byKey[s][string(key)]
 	if !ok {
 		if at = int32(s); len(c.attributes) < maxAttributes && len(key) <= maxName {
 			at = int32(len(c.attributes))
-			c.attributes = append(c.attributes, attribute{scope: s, key: string(key), label: label{name: scopePrefixes[s] + nameLabel(string(key)).name}})
+			c.attributes = append(c.attributes, attribute{scope: s, key: string(key), label: label{name: scopePrefixes[s] + nameLabel(string(key)).name},
+				naming: operationKeys()[string(key)]})
 			c.byKey[s][string(key)] = at
 		}
 	}
-	value := lastField(keyValue, 2)
 	if len(value) > 0 {
 		if f, next := trace.NextField(value, 0); next > 0 && f.Data != nil {
 			value = f.Data
 		}
 	}
-	c.addValue(origin, at, value, size)
+	c.pending = append(c.pending, occurrence{at, size, value})
+	return key, &c.attributes[at]
 }
 
-func (c *counter) addValue(origin, at int32, value []byte, size int) {
+func (c *counter) addValue(origin int32, o *occurrence) {
+	at := o.attribute
+	value := o.value
 	t := c.tally(origin, at)
-	t.spans, t.received = t.spans+1, t.received+float64(size)
+	t.spans++
+	t.received += float64(o.size)
 	hash := xxhash.Sum64(value) ^ uint64(at)*0x9e3779b97f4a7c15
 	if slot := &c.values[hash>>48]; *slot == hash {
 		t.seen++

@@ -2,6 +2,7 @@ package usage
 
 import (
 	"math"
+	"slices"
 	"time"
 )
 
@@ -12,6 +13,16 @@ const (
 )
 
 var steps = []time.Duration{5 * time.Second, 15 * time.Second, time.Minute, 5 * time.Minute, 15 * time.Minute, time.Hour, 3 * time.Hour, 6 * time.Hour, 24 * time.Hour}
+
+// stepAfter returns the next longer step, in milliseconds. Each step is a multiple of the one before.
+func stepAfter(step int64) int64 {
+	for _, s := range steps {
+		if s.Milliseconds() > step {
+			return s.Milliseconds()
+		}
+	}
+	return 2 * step
+}
 
 // axis divides the time range of a report into points. Its times are Unix milliseconds.
 type axis struct {
@@ -30,14 +41,17 @@ func newAxis(blocks []blockUsage, within interval) axis {
 		data = interval{min(data.from, r.from), max(data.to, r.to)}
 	}
 	a := axis{within: interval{max(within.from, data.from), min(within.to, data.to)}}
-	for i := 0; a.points == 0 || a.points > maxPoints; i++ {
-		if a.step *= 2; i < len(steps) {
-			a.step = steps[i].Milliseconds()
-		}
+	for a.points == 0 || a.points > maxPoints {
+		a.step = stepAfter(a.step)
 		a.start = a.within.from - a.within.from%a.step
 		a.points = int((a.within.to-1-a.start)/a.step) + 1
 	}
 	return a
+}
+
+// resolves reports whether the times of spans within an interval make a difference.
+func (a axis) resolves(when interval) bool {
+	return when.to-when.from > a.step || when.overlap(a.within) < when.to-when.from
 }
 
 // spread divides an amount evenly over an interval, and calls add with the part in each point.
@@ -84,10 +98,23 @@ func (o *origin) selectedBy(req *Request) bool {
 // size gives spans and bytes.
 type scaled struct {
 	*profile
-	own      *blockUsage // the block that was sampled; nil for a profile that is one summary row
-	borrowed []amount    // the size of the other blocks, by point
-	selected []bool      // by origin
-	size     []amount    // by origin: of all blocks, within the time range
+	own      *blockUsage // the block that was sampled; nil for a profile without times
+	borrowed []pointSize // the size of the other blocks
+	size     []amount    // by origin: of all blocks, within the time range; 0 unless it is selected
+}
+
+type pointSize struct {
+	point int
+	amount
+}
+
+// lend adds the size of another block at a point.
+func (p *scaled) lend(point int, size amount) {
+	i, found := slices.BinarySearchFunc(p.borrowed, point, func(s pointSize, point int) int { return s.point - point })
+	if !found {
+		p.borrowed = slices.Insert(p.borrowed, i, pointSize{point: point})
+	}
+	p.borrowed[i].add(size)
 }
 
 func sizeOf(b *blockUsage) amount {
@@ -136,38 +163,38 @@ func scale(blocks []blockUsage, a axis, req *Request) (out []*scaled) {
 		b := &blocks[i]
 		p := byProfile[b.profile]
 		if p == nil {
-			p = &scaled{profile: b.profile, borrowed: make([]amount, a.points)}
+			p = &scaled{profile: b.profile}
 			byProfile[b.profile], out = p, append(out, p)
 		}
-		if b.own && len(p.slots) > 0 {
+		if b.own && p.timelines != nil {
 			p.own = b
 		} else {
-			a.spread(startsOf(b.Entry), sizeOf(b), func(point int, part amount) { p.borrowed[point].add(part) })
+			a.spread(startsOf(b.Entry), sizeOf(b), p.lend)
 		}
 	}
 	for _, p := range out {
-		p.selected, p.size = make([]bool, len(p.origins)), make([]amount, len(p.origins))
+		p.size = make([]amount, len(p.origins))
 		for i := range p.origins {
-			p.selected[i] = p.origins[i].selectedBy(req)
+			if p.origins[i].selectedBy(req) {
+				p.eachPoint(a, i, func(_ int, size amount) { p.size[i].add(size) })
+			}
 		}
-		p.eachPoint(a, func(origin int32, _ int, size amount) { p.size[origin].add(size) })
 	}
 	return out
 }
 
-// eachPoint calls fn with the sizes that apply to each selected origin over time.
-func (p *scaled) eachPoint(a axis, fn func(origin int32, point int, size amount)) {
-	for point, size := range p.borrowed {
-		for origin := 0; origin < len(p.origins) && size.stored > 0; origin++ {
-			if p.selected[origin] {
-				fn(int32(origin), point, size)
-			}
-		}
+// eachPoint calls fn with the sizes that apply to an origin over time.
+func (p *scaled) eachPoint(a axis, origin int, fn func(point int, size amount)) {
+	for _, b := range p.borrowed {
+		fn(b.point, b.amount)
 	}
-	for i := 0; p.own != nil && i < len(p.slots); i++ {
-		if s := &p.slots[i]; p.selected[s.origin] {
-			a.spread(s.when, sizeOf(p.own).times(s.share), func(point int, size amount) { fn(s.origin, point, size) })
-		}
+	if p.own == nil {
+		return
+	}
+	size := sizeOf(p.own)
+	t := p.timelines[origin]
+	for _, s := range t.slots {
+		a.spread(p.slot(s.number), size.times(t.share(s)), fn)
 	}
 }
 
@@ -208,11 +235,16 @@ func (s *sums) overTime(a axis, series int, seriesOf func(p *profile, add func(o
 	for _, p := range s.profiles {
 		parts := make([][]part, len(p.origins))
 		seriesOf(p.profile, func(origin int32, series int, a amount) { parts[origin] = append(parts[origin], part{series, a}) })
-		p.eachPoint(a, func(origin int32, point int, size amount) {
-			for _, part := range parts[origin] {
-				out[part.series][point].add(part.times(size))
+		for origin, own := range parts {
+			if len(own) == 0 || p.size[origin].stored == 0 {
+				continue
 			}
-		})
+			p.eachPoint(a, origin, func(point int, size amount) {
+				for _, part := range own {
+					out[part.series][point].add(part.times(size))
+				}
+			})
+		}
 	}
 	return out
 }

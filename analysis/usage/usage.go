@@ -3,13 +3,18 @@
 //
 // The manifest gives the exact size of each block, and a block's index gives the exact size of each column.
 // A column holds the values of all services, compressed together, so its division among them is an
-// estimate. The package samples the spans of a block to compute it, and caches the result as the block's
-// profile. Only a fixed number of blocks is sampled, and each other block is divided like the sampled one
-// that is closest in time. Nothing is stored, and ingest does no work for it.
+// estimate, the block's profile. A sample says how large the spans of each operation are, and a census, which reads
+// a few columns of many more spans, says how many there are and when.
+//
+// The compactor stores the profile of each large block as a summary. A report reads a limited number of those, and
+// samples a limited number of the blocks that have none. Each other block is divided like the one with a profile
+// that is closest in time.
 //
 //	choose.go    selects the blocks to sample
+//	summary.go   builds and reads summaries; stored.go encodes them
 //	sample.go    reads a block's sample
 //	spans.go     counts the bytes of sampled spans
+//	census.go    counts a block's spans; extrapolate.go scales the sample to them
 //	columns.go   divides the block's columns among what was counted
 //	sum.go       adds up profiles
 //	report.go    turns the sums into rows and points
@@ -43,12 +48,12 @@ type Config struct {
 	StoragePrice float64 `yaml:"storage_price" min:"0" max:"1000000"`
 	// Currency is the currency of StoragePrice, such as USD or EUR.
 	Currency string `yaml:"currency" notempty:"true"`
-	// SamplePages is how many pages of up to 8,000 spans are read for one report, from at most as many
-	// blocks. More pages give better estimates, and make the first report slower.
+	// SamplePages is how many pages one report samples, 1,000 to 2,000 spans of each, from at most as many blocks.
+	// Summaries of blocks replace most of them. More pages give better estimates, but a slower first report.
 	SamplePages int `yaml:"sample_pages" min:"1" max:"1024"`
 }
 
-// DefaultConfig has no price, and samples about half a million spans.
+// DefaultConfig has no price, and samples up to 128,000 spans.
 func DefaultConfig() Config { return Config{Currency: "USD", SamplePages: 64} }
 
 // The reasons for which a report is refused.
@@ -124,10 +129,10 @@ func (s *Service) Report(ctx context.Context, t tenant.ID, req *Request) (*Repor
 	}
 	within := rangeOf(req)
 	blocks := blocksIn(state, within)
-	if err := s.profile(ctx, t, state, blocks, &c); err != nil {
+	axis := newAxis(blocks, within)
+	if err := s.profile(ctx, t, state, blocks, axis, &c); err != nil {
 		return nil, c, err
 	}
-	axis := newAxis(blocks, within)
 	all := add(blocks, axis, &Request{})
 	selected := all
 	if req.Service != nil || req.Namespace != nil {

@@ -143,6 +143,13 @@ func TestEstimatesMatchWhatRemovalSaves(t *testing.T) {
 			t.Errorf("sample %+v; %d bytes received, %d sent", r.Sample, r.Total.ReceivedBytes, len(sent))
 		}
 	}
+	reports := map[string]*Report{}
+	for _, f.s.cfg.SamplePages = range []int{1, 64} {
+		reports[fmt.Sprint(f.s.cfg.SamplePages, " pages")] = f.report(Request{})
+	}
+	f.summarize(whole)
+	f.s.cfg.SamplePages = 8
+	reports["summary"] = f.reportFromSummaries(Request{})
 	attribute := func(key string) func(*at.Span) bool {
 		return func(s *at.Span) bool { delete(s.Attributes, key); return false }
 	}
@@ -160,11 +167,11 @@ func TestEstimatesMatchWhatRemovalSaves(t *testing.T) {
 	} {
 		less := at.OTLP(without(spans, c.drop)...)
 		saved := float64(whole.Bytes() - at.New(t).AddBlock(noon, less).Bytes())
-		for _, f.s.cfg.SamplePages = range []int{1, 64} {
-			row := rowOf(f.report(Request{}), c.d, c.name)
-			t.Logf("%s, %d pages: %d stored, removal saves %.0f of %d", c.name, f.s.cfg.SamplePages, row.StoredBytes, saved, whole.Bytes())
+		for from, r := range reports {
+			row := rowOf(r, c.d, c.name)
+			t.Logf("%s, %s: %d stored, removal saves %.0f of %d", c.name, from, row.StoredBytes, saved, whole.Bytes())
 			if math.Abs(float64(row.StoredBytes)-saved) > 0.1*saved+0.03*float64(whole.Bytes()) || math.Abs(float64(row.ReceivedBytes)/float64(len(sent)-len(less))-1) > 0.2 {
-				t.Errorf("%s, %d pages: %+v; removing it saves %.0f stored and %d received bytes", c.name, f.s.cfg.SamplePages, row.Size, saved, len(sent)-len(less))
+				t.Errorf("%s, %s: %+v; removing it saves %.0f stored and %d received bytes", c.name, from, row.Size, saved, len(sent)-len(less))
 			}
 		}
 	}
@@ -262,8 +269,16 @@ func TestManyNames(t *testing.T) {
 }
 
 func TestDeletedDataIsNotNamed(t *testing.T) {
+	t.Run("sampled", func(t *testing.T) { checkDeletedDataIsNotNamed(t, false) })
+	t.Run("summarized", func(t *testing.T) { checkDeletedDataIsNotNamed(t, true) })
+}
+
+func checkDeletedDataIsNotNamed(t *testing.T, summarized bool) {
 	f := newFixture(t)
 	e := f.AddBlock(noon.Add(time.Hour), at.OTLP(append(shop(0, 50, noon), at.Span{Trace: 77, N: 1, Service: "leak-s", Namespace: "leak-n", Name: "leak-o", Start: noon, Attributes: map[string]any{"leak-k": 1}})...))
+	if summarized {
+		f.summarize(e)
+	}
 	text := func() string { return string(at.Must(json.Marshal(f.report(Request{})))) }
 	if before := text(); strings.Count(before, "leak-") < 4 || !strings.Contains(before, "request.body") {
 		t.Fatal(before)
@@ -345,6 +360,7 @@ func TestOutOfTime(t *testing.T) {
 func TestWhoSeesUsage(t *testing.T) {
 	f := newFixture(t)
 	f.AddBlock(noon.Add(time.Hour), at.OTLP(shop(0, 5, noon)...))
+	f.summarize(f.AddBlock(noon.Add(time.Hour), at.OTLP(shop(5, 5, noon)...)))
 	f.report(Request{})
 	if r, _, err := f.s.Report(t.Context(), "bank", &Request{Limit: 5}); err != nil || r.Total != (Size{}) || len(r.By[ByService].Rows) > 0 {
 		t.Errorf("another tenant: %+v, %v", r, err)

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/fstest"
 
 	"github.com/clewtrace/clew/cmd/internal/commands/inspect"
 	"github.com/clewtrace/clew/cmd/internal/config"
@@ -93,6 +94,9 @@ func TestInspectBucket(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := os.WriteFile(filepath.Join(store, "notes.txt"), nil, 0o644); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.CopyFS(filepath.Join(store, "acme", "corrections"), fstest.MapFS{keptID + ".own-usage1.00000000000000ff": {}}); err != nil { // no unknown object
 		t.Fatal(err)
 	}
 	r, err := look()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/clewtrace/clew/analysis/usage"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/querier/exec"
 	"github.com/clewtrace/clew/querier/snapshot"
@@ -13,7 +14,7 @@ import (
 )
 
 // summaries are those that the compactor stores for each large block.
-var summaries = []view.Summary{exec.ErrorsSummary, exec.CallsSummary}
+var summaries = []view.Summary{exec.ErrorsSummary, exec.CallsSummary, view.BlockSummary(usage.SummaryKind, usage.Summarize)}
 
 // StoreSummaries computes the summaries that notes wants of its blocks, within a memory budget. The compactor
 // calls it.

@@ -2,11 +2,11 @@ package view
 
 import (
 	"context"
-	"hash/fnv"
 
 	"github.com/clewtrace/clew/engine/plan"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/crossblock/corrections"
 	"github.com/clewtrace/clew/storage/manifest"
 )
@@ -23,6 +23,18 @@ type Summary struct {
 	Compute func(ctx context.Context, v View) ([]byte, error)
 }
 
+// BlockSummary returns a Summary of how a whole block is stored, including its out-of-window part. Its reader must
+// not use it while a tombstone may affect either part.
+func BlockSummary(kind corrections.Kind, compute func(context.Context, *block.Block, *manifest.Entry) ([]byte, error)) Summary {
+	return Summary{Kind: kind, Compute: func(ctx context.Context, v View) ([]byte, error) {
+		b, err := v.set.Blocks.Open(v.set.Tenant, v.source().Entry)
+		if err != nil {
+			return nil, err
+		}
+		return compute(ctx, b, v.source().Entry)
+	}}
+}
+
 // summaryStore is implemented by snapshot.Blocks that have the summaries which the compactor has stored.
 type summaryStore interface {
 	correctionStore
@@ -31,9 +43,7 @@ type summaryStore interface {
 }
 
 func (v View) nameOf(of Summary) corrections.Name {
-	h := fnv.New64a()
-	h.Write([]byte(v.set.Derived.ID() + "\n" + v.set.Derived.Config().EnvironmentAttribute + "\n" + of.Rules))
-	return corrections.Name{Block: v.source().Entry.ID, Kind: of.Kind, Digest: h.Sum64()}
+	return corrections.SummaryName(v.source().Entry.ID, of.Kind, v.set.Derived, of.Rules)
 }
 
 // isAsStored reports whether the view is the normal part of a block with nothing deleted, redacted or left to

@@ -38,7 +38,8 @@ func filled(t *testing.T, cluster string, blockBytes int) (*backendtest.Memory, 
 	must(t, err)
 	key := backend.BlockPrefix("acme", id) + "data.parquet"
 	must(t, s.Put(t.Context(), key, bytes.Repeat([]byte("0123456"), blockBytes/7)))
-	for _, key := range []string{"roster.json", "acme/overrides.json", "acme/copies", "acme/traces/root", "acme/state/rules", "other/state/" + id.String()} {
+	for _, key := range []string{"roster.json", "acme/overrides.json", "acme/copies", "acme/traces/root", "acme/state/rules", "acme/corrections/" + id.String() + ".own-usage1.00000000000000ff",
+		"other/state/" + id.String()} {
 		must(t, s.Put(t.Context(), key, id[:]))
 	}
 	must(t, s.Put(t.Context(), "acme/corrections/empty", nil))

@@ -2,11 +2,14 @@ package corrections
 
 import (
 	"encoding/binary"
+	"hash/fnv"
 	"strings"
 	"time"
 
 	"github.com/klauspost/compress/zstd"
+	"github.com/oklog/ulid/v2"
 
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/manifest"
 )
 
@@ -15,6 +18,14 @@ import (
 
 // IsSummary reports whether objects of the kind are summaries.
 func (k Kind) IsSummary() bool { return strings.HasPrefix(string(k), "own-") }
+
+// SummaryName returns the name of a block's summary. kindRules identifies what the contents depend on, besides the
+// block and the tenant's rules.
+func SummaryName(block ulid.ULID, k Kind, tenantRules *derived.Rules, kindRules string) Name {
+	h := fnv.New64a()
+	h.Write([]byte(tenantRules.ID() + "\n" + tenantRules.Config().EnvironmentAttribute + "\n" + kindRules))
+	return Name{Block: block, Kind: k, Digest: h.Sum64()}
+}
 
 // unmergedAge is the age at which a block below manifest.HourLevel has evidently nothing to be merged with.
 const unmergedAge = 2 * time.Hour
