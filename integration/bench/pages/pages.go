@@ -36,6 +36,10 @@ type scene struct {
 	flushed  bool
 	settings []string
 	pages    []page
+	// summarized are asked for once the blocks have their summaries for Usage.
+	summarized []page
+	// folder, unless it is empty, keeps the data for later runs.
+	folder string
 	// Each tour has visits that follow each other in a process that has just started.
 	tours [][]visit
 }
@@ -56,21 +60,23 @@ func Run(r *harness.Rig, out io.Writer) error {
 			return harness.Traffic{System: system, Seed: r.Seed, Spans: spans, Window: window, End: r.Began}
 		}
 		scenes = append(scenes,
-			scene{"live", traffic(r.Spans/3, 10*time.Minute), false, held, pages, tours},
-			scene{"in a block", traffic(r.Spans, 12*time.Hour), true, held, pages, tours})
+			scene{name: "live", traffic: traffic(r.Spans/3, 10*time.Minute), settings: held, pages: pages, tours: tours},
+			scene{name: "in a block", traffic: traffic(r.Spans, 12*time.Hour), flushed: true, settings: held, pages: pages, tours: tours})
 	}
 	return writeTable(r, out, scenes...)
 }
 
-// Week measures the pages that read spans, on a week of blocks with neither summaries nor an incident history.
+// Week measures the pages that read spans, on a week of blocks without an incident history. The blocks have no
+// summaries, unless a row says so.
 func Week(r *harness.Rig, out io.Writer) error {
 	const week = 7 * 24 * time.Hour
 	return writeTable(r, out, scene{
 		name:    "in a week",
 		traffic: harness.Traffic{System: loadgen.Fleets[0], Seed: r.Seed, Spans: r.Spans, Window: week, End: r.Began},
 		flushed: true,
+		folder:  r.Data,
 		// Blocks are cut only by size, so that they do not depend on the speed of the machine.
-		settings: slices.Concat(quiet, []string{"compactor.corrections_interval=0s", "ingester.block.max_age=1h", "ingester.block.max_idle=1h"}),
+		settings: slices.Concat(quiet, []string{"compactor.retention=7000h", "compactor.corrections_interval=0s", "ingester.block.max_age=1h", "ingester.block.max_idle=1h"}),
 		pages: []page{
 			{"Breakdown of checkout", "breakdown", "service=checkout"},
 			{"Usage", "usage", ""},
@@ -79,7 +85,8 @@ func Week(r *harness.Rig, out io.Writer) error {
 			{"Incidents", "incidents", "examine=true"},
 			{"Map", "graph", ""},
 		},
-		tours: [][]visit{{{"last hour", time.Hour, 1}}, {{"7 days", week, 1}, {"7 days again", week, 1}}},
+		summarized: []page{{"Usage with summaries", "usage", ""}},
+		tours:      [][]visit{{{"last hour", time.Hour, 1}}, {{"7 days", week, 1}, {"7 days again", week, 1}}},
 	})
 }
 
@@ -104,14 +111,26 @@ func (s *scene) compare(r *harness.Rig, out io.Writer) error {
 		r.Count++ // the copies must not choose the same folder
 		both[i].rig = *r
 		both[i].rig.Binary = binary
-		if err := both[i].fill(s); err != nil {
+	}
+	if err := s.fill(r, &both); err != nil {
+		return err
+	}
+	isLeftOut := func(p page) bool { return r.Rows != nil && !r.Rows.MatchString(p.name) }
+	err := s.comparePages(r, out, &both, slices.DeleteFunc(slices.Clone(s.pages), isLeftOut))
+	summarized := slices.DeleteFunc(slices.Clone(s.summarized), isLeftOut)
+	if err != nil || len(summarized) == 0 {
+		return err
+	}
+	for i := range both {
+		if err := both[i].summarize(); err != nil {
 			return err
 		}
 	}
-	for _, page := range s.pages {
-		if r.Rows != nil && !r.Rows.MatchString(page.name) {
-			continue
-		}
+	return s.comparePages(r, out, &both, summarized)
+}
+
+func (s *scene) comparePages(r *harness.Rig, out io.Writer, both *[2]stored, pages []page) error {
+	for _, page := range pages {
 		rounds := make([][2][]float64, r.Rounds)
 		for round := range rounds {
 			for _, i := range []int{round % 2, 1 - round%2} {
@@ -143,25 +162,6 @@ func (s *scene) report(out io.Writer, page string, rounds [][2][]float64) {
 	}
 }
 
-func (d *stored) fill(s *scene) error {
-	server, err := d.rig.NewServer("", s.settings...)
-	if err != nil {
-		return err
-	}
-	defer server.Kill() // live spans stay in the WAL
-	d.dataDir = server.DataDir
-	traffic := s.traffic
-	traffic.To = []*harness.Server{server}
-	if _, err := d.rig.Send(d.rig.Ctx, traffic); err != nil || !s.flushed {
-		return err
-	}
-	if err := server.Flush(d.rig.Ctx); err != nil {
-		return err
-	}
-	_, err = server.Stop()
-	return err
-}
-
 // measure starts the binary, and returns the CPU of a request in each visit, in milliseconds.
 func (d *stored) measure(s *scene, p page, visits []visit) (used []float64, err error) {
 	server, err := d.rig.NewServer(d.dataDir, s.settings...)
@@ -173,7 +173,7 @@ func (d *stored) measure(s *scene, p page, visits []visit) (used []float64, err 
 		return nil, err
 	}
 	for _, v := range visits {
-		path := fmt.Sprintf("/api/clew/%s?start=%d&end=%d&%s", p.route, d.rig.Began.Add(-v.period).UnixMicro(), d.rig.Began.UnixMicro(), p.params)
+		path := fmt.Sprintf("/api/clew/%s?start=%d&end=%d&%s", p.route, s.traffic.End.Add(-v.period).UnixMicro(), s.traffic.End.UnixMicro(), p.params)
 		cpu, err := harness.CPUOf(server, func() (err error) {
 			for i := 0; i < v.times && err == nil; i++ {
 				_, err = server.Get(harness.PortJaeger, path, nil)

@@ -5,10 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
-	"path/filepath"
-	"strings"
 	"time"
 
 	"github.com/clewtrace/clew/integration/bench/harness"
@@ -30,7 +27,7 @@ func (d *Day) Duplicates(out io.Writer) (err error) {
 			c.Close()
 			err = errors.Join(err, os.RemoveAll(c.dir))
 		}()
-		if err := cloneData(d.dir, c.dir); err != nil {
+		if err := harness.CloneData(d.dir, c.dir); err != nil {
 			return err
 		}
 		if err := c.push(1 + i); err != nil {
@@ -57,31 +54,6 @@ func (d *Day) Duplicates(out io.Writer) (err error) {
 	fmt.Fprintf(out, "| twice over once; target ≤ 1.2 × | %.1f × | %.2f × |\n", float64(twice.first.Took)/float64(once.first.Took), harness.Median(twice.later)/harness.Median(once.later))
 	fmt.Fprintf(out, "\nBefore that, the first count of a process that had just started took %s (%s).\n", harness.Seconds(twice.cold.Took), harness.Seconds(twice.cold.CPU))
 	return nil
-}
-
-// cloneData copies a data directory. Block objects are immutable, so it hard-links them.
-func cloneData(from, to string) error {
-	return filepath.WalkDir(from, func(name string, e fs.DirEntry, err error) error {
-		if err != nil {
-			return err
-		}
-		inside, err := filepath.Rel(from, name)
-		if err != nil {
-			return err
-		}
-		copied := filepath.Join(to, inside)
-		if e.IsDir() {
-			return os.MkdirAll(copied, 0o755)
-		}
-		if strings.Contains(filepath.ToSlash(inside), "/"+harness.BlockFolder+"/") && os.Link(name, copied) == nil {
-			return nil
-		}
-		b, err := os.ReadFile(name)
-		if err != nil {
-			return err
-		}
-		return os.WriteFile(copied, b, 0o644)
-	})
 }
 
 // extendedDay is a day with extraSpans extra spans.
