@@ -78,30 +78,18 @@ func (f *columnFinder) find(ctx context.Context, v view.View, limit int) (_ []sp
 	return newestOf(ctx, found, v.Source, limit)
 }
 
-// batches returns the batches of a view that the search has to evaluate.
-func (f *columnFinder) batches(ctx context.Context, v view.View) ([]view.Batch, error) {
-	if f.only != nil && len(f.only.IDs) > 0 && f.set.InManifest(v.Source) { // a Bloom filter costs less than the trace table
-		if has, err := v.Ordinals(ctx, f.only.IDs); err != nil || len(has) == 0 {
-			return nil, err
-		}
-	}
-	if f.floor.rulesOut(v.Source) {
-		return nil, nil
-	}
-	batches, err := v.Batches(ctx)
-	if err != nil {
-		return nil, err
-	}
-	return f.floor.narrow(ctx, v, batches)
-}
-
-// match evaluates the pipeline on every batch of a view.
+// match evaluates the pipeline on the candidates of a view.
 func (f *columnFinder) match(ctx context.Context, v view.View) ([]matches, error) {
-	batches, err := f.batches(ctx, v)
-	if err != nil || len(batches) == 0 {
+	batches, ruledOut, err := f.candidates(ctx, v)
+	if err != nil || len(batches) == 0 && ruledOut == 0 {
 		return nil, err
 	}
-	found, spans := make([]matches, len(batches)), int64(0)
+	found := make([]matches, len(batches))
+	spans := ruledOut
+	matchBatch := f.matchBatch
+	if f.mayBeRare(v.Source) && !f.program.PerSpan() {
+		matchBatch = f.matchFew
+	}
 	err = f.set.Step(ctx, "match", v.Name(), func(ctx context.Context, step *traceql.PlanStep) error {
 		snapshot.ExpectTraces(ctx, f.set.Sources[v.Source].Handle)
 		prefetch := snapshot.NewPrefetch(view.SpansOf(batches), func(ctx context.Context, n int) []storage.Field {
@@ -112,13 +100,10 @@ func (f *columnFinder) match(ctx context.Context, v view.View) ([]matches, error
 		for n, b := range batches {
 			spans, found[n].Batch = spans+int64(b.Spans.Rows()), b
 			g.Go(func() error {
-				if f.program.Lacks(ctx, b.Spans) { // Bytes costs more than this
-					return nil
-				}
 				if some, err := f.narrow(ctx, &found[n].Batch); err != nil || !some {
 					return err
 				}
-				return f.set.ReadBatch(ctx, prefetch, n, f.program.Bytes(b.Spans), func(ctx context.Context) error { return f.matchBatch(ctx, &found[n]) })
+				return f.set.ReadBatch(ctx, prefetch, n, f.program.Bytes(b.Spans), func(ctx context.Context) error { return matchBatch(ctx, &found[n]) })
 			})
 		}
 		step.Spans = spans
@@ -134,7 +119,7 @@ func (f *columnFinder) match(ctx context.Context, v view.View) ([]matches, error
 }
 
 func (f *columnFinder) matchBatch(ctx context.Context, m *matches) (err error) {
-	if m.traces, err = f.program.Match(ctx, m.Spans, m.Traces); err != nil || m.Split == nil {
+	if m.traces, err = f.program.Match(ctx, m.Spans, m.Traces); err != nil || !m.Split.Any() {
 		return err
 	}
 	maybe, err := f.program.MayMatch(ctx, m.Spans, m.Split)

@@ -178,7 +178,7 @@ func (s *traceSearch) spansets(ctx context.Context, found []split.Trace) (map[tr
 		}
 	}
 	err := s.set.Read(ctx, whole.Sources, func(ctx context.Context, n int, _ storage.Source) error {
-		return s.set.View(whole.Sources[n]).EachTrace(ctx, whole.Ordinals[n], s.program.Shows(), r.read)
+		return s.set.View(whole.Sources[n]).EachTrace(ctx, whole.Ordinals[n], s.program.Shows(), s.columns.byPages(whole.Sources[n], r.read))
 	})
 	if err != nil {
 		return nil, err

@@ -79,6 +79,12 @@ func (v View) NumberOf(b storage.Batch) int {
 
 // Batches returns the batches of the view. It reads no columns of spans.
 func (v View) Batches(ctx context.Context) ([]Batch, error) {
+	return v.BatchesWhere(ctx, nil)
+}
+
+// BatchesWhere returns those batches of the view that keep accepts, or all if it is nil. n is as for NumberOf.
+// Deciding which traces count takes a pass over their IDs, which this saves for the others.
+func (v View) BatchesWhere(ctx context.Context, keep func(n int, spans storage.Batch) bool) ([]Batch, error) {
 	s := v.set
 	o, err := s.OpenAsStep(ctx, v.Source)
 	if err != nil {
@@ -104,7 +110,9 @@ func (v View) Batches(ctx context.Context) ([]Batch, error) {
 		if out[n].Spans, err = v.redacted(ctx, b); err != nil {
 			return nil, err
 		}
-		if byTrace || duplicates[n] != nil {
+		if keep != nil && !keep(slices.Index(o.Batches, b), out[n].Spans) {
+			out[n].Spans = nil
+		} else if byTrace || duplicates[n] != nil {
 			t, err := storage.TraceIDsOf(ctx, b)
 			if err == nil {
 				err = v.mark(ctx, &out[n], t, deleted[n], duplicates[n])
@@ -114,7 +122,7 @@ func (v View) Batches(ctx context.Context) ([]Batch, error) {
 			}
 		}
 	}
-	return out, nil
+	return slices.DeleteFunc(out, func(b Batch) bool { return b.Spans == nil }), nil
 }
 
 // mark decides for each trace of a batch whether it counts, given the traces that are deleted and the rows
@@ -261,4 +269,18 @@ func (v View) Ordinals(ctx context.Context, ids []trace.ID) (ordinals []uint32, 
 		}
 	}
 	return ordinals, err
+}
+
+// ByBatch returns, by NumberOf, the indexes of those of some traces that count in the view. It returns nil if there are
+// none, which the Bloom filters of a block usually tell without its index. It is not safe for concurrent use.
+func (v View) ByBatch(ctx context.Context, ids []trace.ID) ([][]uint32, error) {
+	ordinals, err := v.Ordinals(ctx, ids)
+	if err != nil || len(ordinals) == 0 {
+		return nil, err
+	}
+	o, err := v.set.OpenAsStep(ctx, v.Source)
+	if err != nil {
+		return nil, err
+	}
+	return o.ByBatch(ctx, ordinals)
 }

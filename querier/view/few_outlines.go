@@ -34,7 +34,7 @@ func (v View) fewOutlines(ctx context.Context, ordinals []uint32) ([]storage.Out
 	if !isBlock || !part.Block().TimesAlone() {
 		return nil, nil
 	}
-	few, err := v.inFewPages(ctx, ordinals)
+	few, err := v.inFewPages(ctx, part.Block(), ordinals)
 	if err != nil || !few {
 		return nil, err
 	}
@@ -59,17 +59,20 @@ func (v View) fewOutlines(ctx context.Context, ordinals []uint32) ([]storage.Out
 }
 
 // inFewPages reports whether reading the pages of some traces costs less than the trace table.
-func (v View) inFewPages(ctx context.Context, ordinals []uint32) (bool, error) {
+func (v View) inFewPages(ctx context.Context, b *block.Block, ordinals []uint32) (bool, error) {
 	o, err := v.set.Open(ctx, v.Source)
 	if err != nil {
 		return false, err
 	}
 	byBatch, err := o.ByBatch(ctx, ordinals)
+	if err != nil {
+		return false, err
+	}
 	pages := 0
 	for _, traces := range byBatch {
 		pages += min(len(traces), pagesOfBatch)
 	}
-	return pages*batchesPerPage <= len(byBatch)*int(max(v.set.Shard.Of, 1)), err
+	return b.ChoosePages(ctx, pages, len(byBatch)*int(max(v.set.Shard.Of, 1))/batchesPerPage)
 }
 
 // spanColumns has the outlineFields of a batch.

@@ -12,20 +12,46 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// The trace table of a merged block takes 50 MB and 0.1 s to decode, and a query may return to it
-// repeatedly for a few traces. If the table is unlikely to stay cached, only its times are read, and they
-// are decoded on demand.
+// The trace table of a merged block takes 50 MB and 0.1 s to decode, and a query often wants only a few
+// of its traces. Until a query needs the whole table, only its times are read, and they are decoded on demand.
 
 const (
 	// usualTraceBytes is the typical memory of one trace in the trace table, excluding its ID.
 	usualTraceBytes = 64
 	// cachedTables is how many tables of this size must fit in the cache for the whole table to be used.
 	cachedTables = 32
+	// largeTable is the number of traces from which decoding the table costs more than reading it once more.
+	largeTable = 16 << 10
 )
 
 // TimesAlone reports whether callers that need only times should avoid loading the whole trace table.
 func (b *Block) TimesAlone() bool {
-	return b.Cache != nil && int64(b.meta.Traces)*usualTraceBytes*cachedTables > b.Cache.IndexBytes() && !b.Cached(cache.Traces, 0, 0)
+	return b.Cache != nil && (b.meta.Traces >= largeTable || !b.tableStaysCached()) && !b.Cached(cache.Traces, 0, 0)
+}
+
+func (b *Block) tableStaysCached() bool {
+	return int64(b.meta.Traces)*usualTraceBytes*cachedTables <= b.Cache.IndexBytes()
+}
+
+// ChoosePages reports whether to summarize traces from some pages rather than from the trace table, which costs as
+// much as tablePages. A table that stays cached serves later queries too, so it is chosen once the pages of all
+// queries together have cost as much. TimesAlone must be true.
+func (b *Block) ChoosePages(ctx context.Context, pages, tablePages int) (bool, error) {
+	if pages > tablePages || !b.tableStaysCached() {
+		return pages <= tablePages, nil
+	}
+	t, err := b.TraceTimes(ctx)
+	if err != nil {
+		return false, err
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.pagesChosen += pages
+	if t.pagesChosen <= tablePages {
+		return true, nil
+	}
+	t.pagesChosen = 0
+	return false, nil
 }
 
 // TraceTimes holds the encoded trace times of a block and the ranges decoded so far. It is safe for
@@ -34,6 +60,8 @@ type TraceTimes struct {
 	*index.TraceTimes
 	mu      sync.Mutex
 	decoded map[uint32][]uint64 // by the first trace of a batch: starts, then ends
+	// pagesChosen is the count of ChoosePages. It is here because a Block lasts for only one query.
+	pagesChosen int
 }
 
 // TraceTimes returns the times of the traces, without the rest of the trace table.

@@ -14,6 +14,7 @@ var (
 	_ storage.Excerpter   = (*batch)(nil)
 	_ storage.Identifier  = (*excerpt)(nil)
 	_ storage.Prefetcher  = (*excerpt)(nil)
+	_ storage.Seeker      = (*excerpt)(nil)
 	_ storage.TraceLister = (*excerpt)(nil)
 )
 
@@ -52,7 +53,11 @@ func (b *batch) Excerpt(ctx context.Context, places []uint32, fields []storage.F
 	}
 	// attrs_rest is large, so defer it until the shapes show that one of the rows has a field there.
 	cols = slices.DeleteFunc(cols, func(col int) bool { return col == b.f.Rest && g.OnDisk(ctx, col) })
-	if 2*rows.rows > b.rows || (b.b.AlwaysRemote() || b.requestedRecently(cols)) && memory.Of(ctx).Plentiful() {
+	if 2*rows.rows > b.rows {
+		return nil, nil
+	}
+	rows.cached = (b.b.AlwaysRemote() || b.requestedRecently(cols)) && memory.Of(ctx).Plentiful()
+	if rows.cached && (b.b.AlwaysRemote() || 2*len(places) > len(g.Group.Pages)) {
 		return nil, nil
 	}
 	if len(cols) > 0 {
@@ -63,8 +68,8 @@ func (b *batch) Excerpt(ctx context.Context, places []uint32, fields []storage.F
 	return e, nil
 }
 
-// requestedRecently reports whether an excerpt with the same columns was made recently. If so, the columns
-// should be cached, by the same rule as for a transient column.
+// requestedRecently reports whether an excerpt with the same columns was made recently. If so, the columns,
+// or the pages of very few traces, should be cached, by the same rule as for a transient column.
 func (b *batch) requestedRecently(cols []int) bool {
 	key := b.b.Key(cache.Vector, b.groups[0].Number, 0)
 	return b.b.Cache.RequestedRecently(key, cols, 4*int64(len(cols)*b.rows))
@@ -81,6 +86,12 @@ func (e *excerpt) Domain(f storage.Field) (values []storage.Value, null, ok bool
 func (e *excerpt) Keys(ctx context.Context, of storage.FieldOf) ([]string, error) {
 	return e.whole.Keys(ctx, of)
 }
+
+func (e *excerpt) AttributesWith(ctx context.Context, s *storage.Sought) ([]storage.Field, error) {
+	return e.whole.AttributesWith(ctx, s)
+}
+
+func (e *excerpt) SeekBytes(s *storage.Sought) int64 { return e.whole.SeekBytes(s) }
 
 func (e *excerpt) Column(ctx context.Context, f storage.Field) (storage.Column, error) {
 	return e.picked.Column(ctx, f)

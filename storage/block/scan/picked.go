@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"github.com/clewtrace/clew/internal/memory"
+	"github.com/clewtrace/clew/storage/block/cache"
 	"github.com/clewtrace/clew/storage/block/load"
 	"github.com/clewtrace/clew/storage/block/page"
 	"github.com/clewtrace/clew/storage/block/vector"
@@ -15,10 +16,11 @@ import (
 type rowRun struct{ from, to uint32 }
 
 // pickedRows is a subset of the rows of a row group, with the columns read for it so far. Only pages that
-// contain these rows are decoded, one at a time into the same buffer, and they are not cached.
+// contain these rows are decoded, one at a time into the same buffer unless they are to be cached.
 type pickedRows struct {
 	ranges []rowRun // ascending, and not empty
 	rows   int
+	cached bool
 
 	reading load.ReadLock
 	mu      sync.Mutex             // writing to vectors requires both reading and mu
@@ -102,7 +104,11 @@ func (p *pickedRows) missing(ctx context.Context, r *load.RowGroupReader) (list 
 		return r.IsCached(col) || !r.OnDisk(ctx, col)
 	})
 	_ = p.pages(r, func(i int, _ []rowRun) error {
-		list = r.Missing(list, cols, i)
+		for k, col := range cols {
+			if !p.cached || !r.Block.Cached(cache.Vector, r.Number, pageKey(r, col, i)) {
+				list = r.Missing(list, cols[k:k+1], i)
+			}
+		}
 		return nil
 	})
 	return list
@@ -130,6 +136,15 @@ func (p *pickedRows) decode(ctx context.Context, r *load.RowGroupReader, col int
 		return nil, err
 	}
 	p.begin(out, r, col, d)
+	if p.cached {
+		return out, p.pages(r, func(i int, rows []rowRun) error {
+			v, err := cachedPage(ctx, r, col, i, d)
+			if err == nil {
+				appendRows(out, v, rows)
+			}
+			return err
+		})
+	}
 	v := load.VectorPool.Get().(*vector.Vector)
 	defer load.Recycle(v)
 	return out, p.pages(r, func(i int, rows []rowRun) error {

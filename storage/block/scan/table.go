@@ -60,11 +60,14 @@ func (b *batch) MayHave(ctx context.Context, f storage.Field, passes func(*stora
 	if f.Of != storage.OfResource || len(b.groups) > 1 || g.only != nil || g.Group.Chunks[col].Ints != nil || g.IsCached(col) {
 		return true, nil
 	}
+	t := b.table(f)
+	if !t.some(&g.Group.Chunks[col]) {
+		return false, nil
+	}
 	d, err := g.dictionary(ctx, col)
 	if d == nil {
 		return true, err
 	}
-	t := b.table(f)
 	return slices.ContainsFunc(d.I32, func(n int32) bool {
 		return uint32(n) >= uint32(len(t.has)) || t.has[n] && passes(&t.values[n]) // references reports a number outside the table
 	}), nil

@@ -6,14 +6,13 @@ import (
 
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block/index"
-	"github.com/clewtrace/clew/storage/block/load"
 	"github.com/clewtrace/clew/storage/columns"
 )
 
 // plan is a query compiled for one block.
 type plan struct {
 	x                *index.Index
-	traces           func() (*load.Traces, error) // read when the first row matches
+	traces           func() (*traces, error) // read when the first row matches
 	f                index.FixedColumns
 	service, name    string
 	startLo, startHi uint64 // both included

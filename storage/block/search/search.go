@@ -31,7 +31,6 @@ func Matches(ctx context.Context, b *load.Block, x *index.Index, outOfWindow boo
 	if err != nil {
 		return nil, err
 	}
-	p.traces = load.ReadOnce(ctx, func() (*load.Traces, error) { return b.TraceTable(ctx) })
 	var groups []int
 	for g := range x.RowGroups {
 		if rg := &x.RowGroups[g]; rg.Wild == outOfWindow && rg.Rows > 0 && !with.Lacks(g) && !p.prune(rg) {
@@ -41,6 +40,7 @@ func Matches(ctx context.Context, b *load.Block, x *index.Index, outOfWindow boo
 	if len(groups) == 0 {
 		return nil, nil
 	}
+	p.traces = load.ReadOnce(ctx, func() (*traces, error) { return readTraces(ctx, b, with != nil) })
 	var (
 		found = make([][]uint32, len(groups)) // ordinals, ascending
 		errs  = make([]error, len(groups))
@@ -86,11 +86,10 @@ func (p *plan) matches(found [][]uint32, newest int) ([]storage.Match, error) {
 	if n == 0 {
 		return nil, nil
 	}
-	traces, err := p.traces()
+	t, err := p.traces()
 	if err != nil {
 		return nil, err
 	}
-	t := &traces.Table
 	if newest <= 0 || newest > n {
 		newest = n
 	}
@@ -98,15 +97,15 @@ func (p *plan) matches(found [][]uint32, newest int) ([]storage.Match, error) {
 	kept, cut := make([]uint32, 0, min(2*newest, n)), uint64(0)
 	trim := func() {
 		if len(kept) > newest {
-			slices.SortFunc(kept, func(a, b uint32) int { return cmp.Compare(t.Start[b], t.Start[a]) })
+			slices.SortFunc(kept, func(a, b uint32) int { return cmp.Compare(t.start(b), t.start(a)) })
 			kept = kept[:newest]
-			cut = t.Start[kept[newest-1]]
+			cut = t.start(kept[newest-1])
 		}
 	}
 	last := index.NoRow
 	for _, f := range found {
 		for _, i := range f {
-			if i == last || t.Start[i] < cut {
+			if i == last || t.start(i) < cut {
 				continue
 			}
 			if last = i; len(kept) == cap(kept) {
@@ -118,7 +117,7 @@ func (p *plan) matches(found [][]uint32, newest int) ([]storage.Match, error) {
 	trim()
 	out := make([]storage.Match, len(kept))
 	for k, i := range kept {
-		out[k] = storage.Match{ID: t.IDs[i], Ordinal: i, Start: t.Start[i], End: t.End[i]}
+		out[k] = t.match(i)
 	}
 	return out, nil
 }
@@ -181,7 +180,7 @@ func (s *searcher) group(ctx context.Context, b *load.Block, p *plan, g int) ([]
 	if err != nil {
 		return nil, err
 	}
-	return s.tracesOf(t.Table.FirstRow, r.Group), nil
+	return s.tracesOf(t.First, r.Group), nil
 }
 
 // pages sets s.live to the rows of the pages whose zone maps allow a match. It reports whether starts and
