@@ -107,6 +107,54 @@ describe('states', () => {
     assert.deepEqual(failed, ['lost']);
   });
 
+  describe('a slow search', () => {
+    const hour = 3_600_000;
+    const ids = ['d1', 'd2', 'd3', 'd4'].map((id) => id.padStart(32, '0'));
+    const listed = () => page.locator('.trace-list .trace-row').evaluateAll((rows) => rows.map((r) => r.dataset.trace));
+    const heading = (text) => page.locator('.results-head h2', { hasText: text }).waitFor();
+
+    /** Opens a search of 2 days. It returns the routes of its first three requests, which wait for the test. */
+    async function held(query) {
+      const attributes = [{ key: 'user.id', value: { stringValue: 'u-4711' } }];
+      // The last trace is the oldest, but also has a span in the first preview.
+      const spans = [[0, 2], [1, 8], [2, 30], [3, 40], [3, 2]];
+      for (const [n, hours] of spans) await f.clew.push(one(ids[n], 'seldom', { id: String(hours).padStart(16, '0'), name: 'visit', ago: hours * hour, ms: 5, attributes }));
+      await tab();
+      const waiting = [];
+      const routes = [0, 1, 2].map(() => new Promise((ok) => { waiting.push(ok); }));
+      await page.route(/api\/clew\/(search|find)\?/, (r) => (waiting.length > 0 ? waiting.shift()(r) : r.continue()));
+      await open(`?lookback=2d&${query}`);
+      return routes;
+    }
+
+    test('shows the newest traces while it searches on', async () => {
+      const [whole, first, second] = await held(new URLSearchParams({ tags: '{"user.id":"u-4711"}' }));
+      await (await first).continue();
+      await heading('1 trace so far, searching older ones…');
+      assert.deepEqual(await listed(), ids.slice(0, 1));
+      assert.equal(await page.locator('.results.stale').count(), 0);
+      await (await second).continue();
+      await heading('2 traces so far');
+      await (await whole).continue();
+      await heading(/^4 traces$/);
+      assert.deepEqual(await listed(), ids);
+    });
+
+    test('for pasted text keeps them if it fails, and stops its previews', async () => {
+      const [whole, first, second] = await held('find=u-4711');
+      await (await first).continue();
+      const unanswered = (await second).request();
+      const cancelled = page.waitForEvent('requestfailed', (r) => r === unanswered);
+      await (await whole).fulfill({ status: 503, json: { error: 'out of time' } });
+      await page.getByText('The search for older traces failed.').waitFor();
+      await cancelled;
+      assert.deepEqual(await listed(), ids.slice(0, 1));
+      await page.getByRole('button', { name: 'Try again' }).click();
+      await heading(/^4 traces$/);
+      assert.deepEqual(f.complaints.splice(0).filter((c) => !/status of 503/.test(c)), []);
+    });
+  });
+
   // Last, as its trace is in every search from then on.
   test('a clock that runs ahead: its traces are in the last minutes, and the page says why', async () => {
     await f.clew.push(one('ea'.padStart(32, '0'), 'early', { id: '00000000000000ea', name: 'tick', ago: -20 * 60_000, ms: 5 }));

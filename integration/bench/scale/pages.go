@@ -252,15 +252,17 @@ func (b *Billion) search() []visit {
 		params = append(params, b.newParam("match", "trace")...)
 		return b.listOf("/api/clew/search", append(params, "limit", "100")...)
 	}
+	ofUser := b.ofColumn(func(e fortnight.Example) Question {
+		return search("service", fortnight.ServiceName(e.Service), "tags", fmt.Sprintf(`{"user.id":%q}`, fortnight.UserID(e.User))).checked(b.checkTracesOfUser(e))
+	})
 	return []visit{
 		pageOf("Search", plain("/api/v3/services").checked(b.checkNames), timed("/api/clew/operations", "service", failing), timed("/api/clew/deployments"),
 			search("service", failing).checked(b.checkTraces(100, serversOfFailing))),
 		visitOf("… with an error anywhere", search("service", failing, "tags", `{"error":"true"}`).checked(b.checkTraces(100, errorsOfFailing))),
-		visitOf("… for a user, anywhere", b.ofColumn(func(e fortnight.Example) Question {
-			return search("service", fortnight.ServiceName(e.Service), "tags", fmt.Sprintf(`{"user.id":%q}`, fortnight.UserID(e.User))).checked(b.checkTracesOfUser(e))
-		})),
+		visitOf("… for a user, anywhere", ofUser),
 		visitOf("… for traces of over an hour", search("minDuration", "1h").checked(checkDurations(time.Hour))),
 		visitOf("… the slowest of all", search("sort", "slowest").checked(b.checkSlowest(100, anySpan))),
+		firstRows("Search for a user, until the first rows", ofUser),
 		visitOf("The search box", plain("/api/v3/services").checked(b.checkNames), timed("/api/clew/names").checked(b.checkNamedPages)).
 			then(timed("/api/clew/errors", "before", "0s").checkedInPart(b.checkErrors)),
 	}

@@ -28,6 +28,8 @@ type visit struct {
 	times int
 	// isPage requires whole answers. A query may be refused or partial if it says what to narrow.
 	isPage bool
+	// previewed is set by firstRows.
+	previewed *Question
 }
 
 func visitOf(what string, requests ...Question) visit {
@@ -74,6 +76,7 @@ func (d *Day) visit(v *visit, in Interval) (o outcome) {
 	var memory usage
 	began := time.Now()
 	cpu, err := harness.CPUOf(d.server, func() error {
+		stop := d.startPreviews(v, in)
 		for _, stage := range v.stages {
 			var running sync.WaitGroup
 			for _, q := range d.toSend(stage, in) {
@@ -88,7 +91,7 @@ func (d *Day) visit(v *visit, in Interval) (o outcome) {
 				d.keepLatest(s.route(in), s.reply)
 			}
 		}
-		o.took = time.Since(began)
+		o.took = stop().Sub(began)
 		return memory.add(d.server)
 	})
 	o.cpu, o.fault = cpu, err

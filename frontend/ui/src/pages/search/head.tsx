@@ -14,6 +14,8 @@ interface Props {
   found: Found;
   /** How many traces the list has. */
   shown: number;
+  /** What follows the count of a list that lacks its older traces. Otherwise empty. */
+  unfinished: string;
   area: Area | null;
   every: number;
   setEvery: (seconds: number) => void;
@@ -25,7 +27,7 @@ interface Props {
 }
 
 /** The results header, with the trace count and the view controls. */
-export function Head({ address, found, shown, area, every, setEvery, onView, link, onUse, onClear }: Props) {
+export function Head({ address, found, shown, unfinished, area, every, setEvery, onView, link, onUse, onClear }: Props) {
   const { list, pasted } = found;
   const searched = { ...found.form, ...pasted?.covered };
   const limit = Number(found.form.limit);
@@ -39,7 +41,7 @@ export function Head({ address, found, shown, area, every, setEvery, onView, lin
       <div class="results-summary">
         {area
           ? <h2>{groupDigits(shown)} of {plural(list.length, 'trace')} <small>in the selected area</small></h2>
-          : <h2>{full ? `The ${found.sort} ${plural(list.length, 'trace')}` : list.length ? plural(list.length, 'trace') : 'No traces'}</h2>}
+          : <h2>{full ? `The ${found.sort} ${plural(list.length, 'trace')}` : list.length ? plural(list.length, 'trace') : 'No traces'}{unfinished && <> <small>{unfinished}</small></>}</h2>}
         {area
           ? (
             <p class="results-actions">

@@ -16,8 +16,8 @@ export interface LookedBack extends Pasted {
 }
 
 /** Looks for pasted text in a range, and extends the range until there is a match. No interval is searched twice.
- * It calls onStep before each extension. */
-export async function lookBack(text: string, q: ListQuery, now: number, signal: AbortSignal, onStep: (to: Covered) => void): Promise<Answer<LookedBack>> {
+ * first is the answer for the range itself. It calls onStep before each extension. */
+export async function lookBack(text: string, first: Answer<Pasted>, q: ListQuery, now: number, signal: AbortSignal, onStep: (to: Covered) => void): Promise<Answer<LookedBack>> {
   const further: [Covered, Pick<ListQuery, 'startMin' | 'startMax'>][] = [];
   if (q.startMax !== undefined && q.startMax + 1000 < now) {
     further.push([{ lookback: 'custom', start: q.startMin * 1000, end: null }, { startMin: q.startMax + 1, startMax: undefined }]);
@@ -30,7 +30,7 @@ export async function lookBack(text: string, q: ListQuery, now: number, signal: 
     from = startMin;
   }
 
-  let { value, incomplete } = await getPasted(text, q, signal);
+  let { value, incomplete } = first;
   let covered: Covered | null = null;
   let stopped = '';
   for (const [to, time] of further) {

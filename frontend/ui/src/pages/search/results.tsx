@@ -33,7 +33,7 @@ interface Props {
 }
 
 export function Results({ address, search, every, setEvery, onView, onSearch, link }: Props) {
-  const { running, current, error, again } = search;
+  const { running, current, preview, error, again } = search;
   const found = search.found?.value ?? null;
   const [selected, setSelected] = useState<{ of: string; area: Area } | null>(null);
   const [pointed, setPointed] = useState<string | null>(null);
@@ -44,9 +44,9 @@ export function Results({ address, search, every, setEvery, onView, onSearch, li
   const byID = address.traceIDs.length > 0;
   const sort = byID || !found ? address.sort : found.sort;
   const shown = useMemo(() => arrange(list, sort, area), [list, sort, area]);
-  const noSpans = useNoSpans(found, byID);
+  const noSpans = useNoSpans(preview ? null : found, byID);
   // If pasted text identifies a trace and matches nothing else, open that trace.
-  const named = found?.pasted?.traceId && list.length === 1 ? list[0] : null;
+  const named = !preview && found?.pasted?.traceId && list.length === 1 ? list[0] : null;
   useLayoutEffect(() => {
     if (named && current) navigate(traceHref(named), { replace: true });
   }, [named, current]);
@@ -62,9 +62,10 @@ export function Results({ address, search, every, setEvery, onView, onSearch, li
   const announced = useRef(0);
   useEffect(() => {
     if (!found || !current || announced.current === found.at) return;
+    if (preview) return announce(`${plural(found.list.length, 'trace')} so far`);
     announced.current = found.at;
     announce(found.list.length === 0 ? 'No traces found' : `${plural(found.list.length, 'trace')} found`);
-  }, [found, current]);
+  }, [found, current, preview]);
 
   if (!search.valid) {
     const { errors } = checkForm(address.form, Date.now());
@@ -100,11 +101,12 @@ export function Results({ address, search, every, setEvery, onView, onSearch, li
       minDuration: roundDuration(Math.max(0, area.shortest), 'floor'), maxDuration: roundDuration(area.longest, 'ceil'),
     });
   };
-  const stale = !current || (running && every === 0);
+  const stale = !current || (running && every === 0 && !preview);
   return (
     <section class={`results ${stale ? 'stale' : ''}`} aria-label="Results" aria-busy={running}>
       {running && <div class="progress" />}
       <IncompleteBanner of={search.found!.incomplete} onRetry={again} />
+      {preview && error && <Banner onRetry={again}><strong>The search for older traces failed.</strong> {error.message}</Banner>}
       {found.missing.length > 0 && (
         <Banner><strong>{found.missing.length === 1 ? 'One trace is not stored here:' : `${found.missing.length} traces are not stored here:`}</strong> {found.missing.join(', ')}</Banner>
       )}
@@ -115,7 +117,7 @@ export function Results({ address, search, every, setEvery, onView, onSearch, li
         </Banner>
       )}
       <Head address={address} found={found} shown={shown.length} area={area} every={every} setEvery={setEvery} onView={onView} link={link}
-        onUse={use} onClear={() => setArea(null)} />
+        unfinished={preview ? `so far${running ? ', searching older ones…' : ''}` : ''} onUse={use} onClear={() => setArea(null)} />
       <FoundAs found={found} />
       {list.length === 0
         ? <NothingFound found={found} byID={byID} link={link} />

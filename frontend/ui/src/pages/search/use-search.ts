@@ -1,7 +1,7 @@
 import { useRef, useState } from 'preact/hooks';
 import type { Answer, APIError } from '../../api/http';
 import { useOutdated } from '../../api/outdated';
-import { getSummaries, type Listing, type Sort, type TraceSummary } from '../../api/summaries';
+import { getPasted, getSummaries, type Listing, type Pasted, type Sort, type TraceSummary } from '../../api/summaries';
 import { getSummariesByID } from '../../api/summaries-by-id';
 import { currentEnvironment, currentLocation } from '../../app/router';
 import { useStore } from '../../app/store';
@@ -12,6 +12,7 @@ import { writeAddress, type SearchAddress } from '../../model/search-address';
 import { checkForm, type SearchForm } from '../../model/search-form';
 import { searchTraceQL } from '../../model/search-traceql';
 import { lookBack, type Covered, type LookedBack } from './look-back';
+import { newestFirst } from './newest-first';
 
 /** What a search found. */
 export interface Found extends Omit<Listing, 'traces'> {
@@ -40,6 +41,8 @@ export interface Search {
   found: Answer<Found> | null;
   /** Whether found belongs to the current URL. */
   current: boolean;
+  /** Whether found has only the newest traces, because the search still runs or has failed. */
+  preview: boolean;
   error: APIError | null;
   again: () => void;
 }
@@ -55,6 +58,7 @@ export function useSearch(address: SearchAddress, version: string): Search {
   const hidesOwn = useStore(hidesOwnService);
   const last = useRef<Answer<Found> | null>(null);
   const [further, setFurther] = useState<Covered | null>(null);
+  const [newest, setNewest] = useState<Answer<Found> | null>(null);
   // The cached result that is shown on mount without a request. Undefined before the first render.
   const restored = useRef<Answer<Found> | null | undefined>(undefined);
   if (restored.current === undefined) {
@@ -67,22 +71,28 @@ export function useSearch(address: SearchAddress, version: string): Search {
     const have = restored.current;
     restored.current = null;
     setFurther(null);
-    return have ? Promise.resolve(have) : find(address, key, signal, setFurther);
+    setNewest(null);
+    // A refresh keeps its whole list on the page.
+    return have ? Promise.resolve(have) : find(address, key, signal, setFurther, last.current?.value.key === key ? null : setNewest);
   });
   if (answer.state === 'loaded') last.current = kept = answer.answer;
   const running = valid && answer.state === 'loading';
   const current = last.current?.value.key === key;
   const error = answer.state === 'failed' ? answer.error : null;
   useOutdated(last.current?.value.at, current ? error : null, answer.again);
+  const preview = !current && newest?.value.key === key;
   return {
-    valid, running, current, error,
+    valid, running, error, preview,
+    current: current || preview,
     further: running ? further : null,
-    found: last.current,
+    found: preview ? newest : last.current,
     again: answer.again,
   };
 }
 
-async function find(address: SearchAddress, key: string, signal: AbortSignal, onStep: (to: Covered) => void): Promise<Answer<Found>> {
+async function find(
+  address: SearchAddress, key: string, signal: AbortSignal, onStep: (to: Covered) => void, onNewest: ((found: Answer<Found>) => void) | null,
+): Promise<Answer<Found>> {
   const at = Date.now();
   const { form, sort } = address;
   const common = { key, at, form, sort, missing: [], keys: [], more: false, traceQL: '' };
@@ -92,16 +102,19 @@ async function find(address: SearchAddress, key: string, signal: AbortSignal, on
   }
   const query = { ...checkForm(form, at).query!, sort };
   if (address.find) {
-    const { value, incomplete } = await lookBack(address.find, query, at, signal, onStep);
-    return { value: { ...common, list: value.traces, keys: value.keys, more: value.more, traceQL: value.query, pasted: value }, incomplete };
+    const ofPasted = ({ value, incomplete }: Answer<Pasted>): Answer<Found> => ({
+      value: { ...common, list: value.traces, keys: value.keys, more: value.more, traceQL: value.query, pasted: { covered: null, stopped: '', ...value } }, incomplete,
+    });
+    const first = await newestFirst(query, signal, (startMin, s) => getPasted(address.find, { ...query, startMin }, s), onNewest && ((a) => onNewest(ofPasted(a))));
+    return ofPasted(await lookBack(address.find, first, query, at, signal, onStep));
   }
-  if (hidesOwnService.get() && ![form.service, form.operation, form.tags, form.q].some((v) => v.trim())) {
-    const others = { ...query, q: otherSpans };
-    const { value, incomplete } = await getSummaries(others, signal);
-    // The user has asked for no span, so none is shown as the match.
-    const list = value.traces.map((t) => ({ ...t, match: undefined }));
-    return { value: { ...common, list, more: value.more, traceQL: searchTraceQL(others, []) }, incomplete };
-  }
-  const { value, incomplete } = await getSummaries(query, signal);
-  return { value: { ...common, list: value.traces, keys: value.keys, more: value.more, traceQL: searchTraceQL(query, value.keys) }, incomplete };
+  const ofOthers = hidesOwnService.get() && ![form.service, form.operation, form.tags, form.q].some((v) => v.trim());
+  const asked = ofOthers ? { ...query, q: otherSpans } : query;
+  const ofListing = ({ value, incomplete }: Answer<Listing>): Answer<Found> => {
+    // If the user has asked for no span, none is shown as the match.
+    const list = ofOthers ? value.traces.map((t) => ({ ...t, match: undefined })) : value.traces;
+    const keys = ofOthers ? [] : value.keys;
+    return { value: { ...common, list, keys, more: value.more, traceQL: searchTraceQL(asked, keys) }, incomplete };
+  };
+  return ofListing(await newestFirst(query, signal, (startMin, s) => getSummaries({ ...asked, startMin }, s), onNewest && ((a) => onNewest(ofListing(a)))));
 }
