@@ -57,7 +57,7 @@ func TestExcerpts(t *testing.T) {
 }
 
 // TestExcerptReads checks that one trace reads only a small part of its columns. Columns that are
-// requested again go through the cache instead.
+// requested again go through the cache instead: by page for a few traces, and whole for many.
 func TestExcerptReads(t *testing.T) {
 	opts := formattest.TestOptions()
 	opts.RowGroupRows, opts.PageRows = 1<<20, 50
@@ -70,7 +70,22 @@ func TestExcerptReads(t *testing.T) {
 	if must(whole.(storage.Excerpter).Excerpt(load.WithUsage(t.Context(), &few), []uint32{7}, fields)) == nil {
 		t.Fatal("no excerpt is made")
 	}
-	if must(whole.(storage.Excerpter).Excerpt(t.Context(), []uint32{8}, fields)) != nil {
+	var again [2]load.Usage
+	for i := range again {
+		must(whole.(storage.Excerpter).Excerpt(load.WithUsage(t.Context(), &again[i]), []uint32{7}, fields))
+		b.Cache.Wait()
+	}
+	if again[0].Bytes.Load() != few.Bytes.Load() || again[1].Bytes.Load() > 0 {
+		t.Errorf("the repeats read %d and %d bytes, want %d and none", again[0].Bytes.Load(), again[1].Bytes.Load(), few.Bytes.Load())
+	}
+	many := make([]uint32, len(must(b.Index(t.Context())).RowGroups[0].Pages)/2+1)
+	for i := range many {
+		many[i] = uint32(i)
+	}
+	if must(whole.(storage.Excerpter).Excerpt(t.Context(), many, []storage.Field{{Of: storage.OfStart}})) == nil {
+		t.Fatal("no excerpt is made of many traces")
+	}
+	if must(whole.(storage.Excerpter).Excerpt(t.Context(), many, fields)) != nil {
 		t.Error("columns that are asked for again do not get into the cache")
 	}
 	must(whole.Column(load.WithUsage(t.Context(), &all), fields[0]))
