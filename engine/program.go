@@ -167,6 +167,11 @@ func (p *Program) Rows(r *scan.Scan, only storage.Bitmap) (storage.Bitmap, error
 	return rows, p.match.eval(r, in, rows)
 }
 
+// RowsAmong adds to out the rows of in that the pipeline selects, whatever their times.
+func (p *Program) RowsAmong(r *scan.Scan, in, out storage.Bitmap) error {
+	return p.match.eval(r, in, out)
+}
+
 // selectable returns the rows in the query's time range. It reads no start times if nothing can match
 // anyway.
 func (p *Program) selectable(r *scan.Scan, only storage.Bitmap) (storage.Bitmap, error) {

@@ -9,7 +9,6 @@ import (
 	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/engine/errorkind"
 	"github.com/clewtrace/clew/query/traceql"
-	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -20,7 +19,7 @@ type node struct {
 	work      spans.Work
 	namespace string
 	status    float64 // of HTTP, or 0
-	// probe is the span itself if it is a probe, or the probe that it repeats. It needs Request.ProbesApart.
+	// probe is the span itself if it is in Request.Apart, or the probe that it repeats.
 	probe *node
 	// classes has the kinds of its errors, the last one last.
 	classes []*errorkind.Class
@@ -60,7 +59,7 @@ func (t *tracer) nodeOf(id trace.ID, m *traceql.SpanMatch) *node {
 	of := spans.Of(m)
 	n := &node{span: spanOf(id, m), namespace: of.Namespace, status: of.Number(semconv.HTTPStatus), left: of.Left, parentLeft: of.ParentLeft}
 	n.work = spans.Work{Kind: of.Kind, Start: int64(min(m.Start, 2*maxTime)), Duration: min(trace.Duration(m.Start, m.End), maxTime)}
-	if of.AsText("span:class") == string(derived.ClassProbe) {
+	if t.Apart.has(&of) {
 		n.probe = n
 	}
 	n.classes = t.joined[n.key()]
@@ -68,7 +67,7 @@ func (t *tracer) nodeOf(id trace.ID, m *traceql.SpanMatch) *node {
 		n.classes = n.span.classes(t.classifier)
 	}
 	// To Awaits, a failed span has waited for a child of any length. That is true only if it has given up.
-	n.work.Failed = n.failed && n.gaveUp()
+	n.work.Failed = n.failed && t.gaveUp(n)
 	return n
 }
 
@@ -76,10 +75,16 @@ func (t *tracer) nodeOf(id trace.ID, m *traceql.SpanMatch) *node {
 var givingUpStatuses = []float64{http.StatusRequestTimeout, 499, http.StatusServiceUnavailable, http.StatusGatewayTimeout}
 
 // gaveUp reports whether the error of a span says that it has stopped waiting. It must have one.
-func (n *node) gaveUp() bool {
+func (t *tracer) gaveUp(n *node) bool {
 	c := n.class()
-	texts := []string{c.Type, c.Message, c.Cause.Type, c.Cause.Message}
-	return slices.Contains(givingUpStatuses, n.status) || slices.ContainsFunc(texts, spans.SaysGivingUp)
+	says, known := t.givesUp[c]
+	if !known {
+		says = slices.ContainsFunc([]string{c.Type, c.Message, c.Cause.Type, c.Cause.Message}, spans.SaysGivingUp)
+		if len(t.givesUp) < t.groups {
+			t.givesUp[c] = says
+		}
+	}
+	return slices.Contains(givingUpStatuses, n.status) || says
 }
 
 func (n *node) end() int64 { return n.work.Start + n.work.Duration }

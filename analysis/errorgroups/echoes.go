@@ -49,6 +49,7 @@ type tracer struct {
 	known      []string // the sorted IDs of all groups
 	classifier *errorkind.Worker
 	votes      map[string]*votes // by group
+	givesUp    map[*errorkind.Class]bool
 	// oneIn is the number of row groups that each searched one stands for.
 	oneIn float64
 }
@@ -60,7 +61,8 @@ func (f *finder) findEchoes(parent context.Context, known []string) error {
 	defer cancelHalf()
 	ctx, cancel := context.WithTimeout(half, echoTime)
 	defer cancel()
-	t := &tracer{finder: f, known: known, classifier: new(errorkind.Classifier).Worker(), votes: map[string]*votes{}, oneIn: 1}
+	t := &tracer{finder: f, known: known, classifier: new(errorkind.Classifier).Worker(), votes: map[string]*votes{}, oneIn: 1,
+		givesUp: map[*errorkind.Class]bool{}}
 	exhausted := map[string]bool{}
 	for round := range echoRounds {
 		open := map[string]*Group{}
@@ -124,7 +126,7 @@ func (t *tracer) sample(ctx context.Context, open map[string]*Group) (all bool, 
 		stored += storedCount(g)
 	}
 	fields := selected
-	if t.ProbesApart {
+	if t.Apart.needsClasses() { // they take as long as all other fields
 		fields += ", span:class"
 	}
 	share := float64(t.traced) * t.oneIn / float64(stored)

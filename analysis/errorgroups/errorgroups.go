@@ -62,8 +62,9 @@ type Request struct {
 	Stacks bool
 	// Echoes asks for Group.EchoOf.
 	Echoes bool
-	// ProbesApart says that Part leaves out failed probes, and that spans have classes.
-	ProbesApart bool
+	// Apart has the probes whose negated condition is an operand of Part. Queriers prepare for the same request with the
+	// condition in that place.
+	Apart Probes
 	// MaxTraces limits the traces that one search returns. 0 means unlimited.
 	MaxTraces int
 	// Cache, if not nil, keeps the traces that have logged exceptions for later requests.
@@ -156,7 +157,7 @@ func (f *finder) find(ctx context.Context) (*Answer, error) {
 	f.Before = max(min(f.Before, time.Duration(f.Start.UnixNano()-1)), 0) // a querier treats a start of 0 as unbounded
 	f.out = Answer{Start: f.Start.UnixMilli(), End: f.End.UnixMilli(), Step: f.step().Seconds(), BeforeStart: f.Start.Add(-f.Before).UnixMilli()}
 	req := &errorcount.Request{Where: f.narrowed("(" + anyError + ")"), Start: uint64(f.Start.UnixNano()), End: uint64(f.End.UnixNano()),
-		Step: f.step(), Stacks: f.Stacks, Groups: f.groups, Messages: f.messages, Listed: f.listed, Group: f.Group}
+		Step: f.step(), Stacks: f.Stacks, Groups: f.groups, Messages: f.messages, Listed: f.listed, Group: f.Group, Apart: f.Apart.Condition}
 	j, err := f.joinLogged(ctx, req, "")
 	if err != nil {
 		return nil, err

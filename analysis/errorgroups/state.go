@@ -137,7 +137,7 @@ func (f *finder) lookBack(parent context.Context, open map[string]*Group, all *e
 }
 
 // searchBefore goes back through the lookback period in growing windows, until all groups are found. When
-// few are left, it asks for the errors that resemble them in the rest of the period.
+// few are left, it asks for the errors that resemble them, in half of the period at a time.
 func (f *finder) searchBefore(ctx context.Context, open map[string]*Group, all *errorcount.Answer) (whole bool, err error) {
 	within := storage.TimeRange{Start: uint64(f.Start.Add(-f.Before).UnixNano()), End: uint64(f.Start.UnixNano())}
 	whole, anySpans := true, false
@@ -145,7 +145,8 @@ func (f *finder) searchBefore(ctx context.Context, open map[string]*Group, all *
 		req := &errorcount.Request{Where: "(" + anyError + ")", Start: end - min(uint64(window), end-within.Start), End: end, Known: all.Known}
 		if end < within.End && len(open) <= maxNamed {
 			req.Hint = anyOf(open)
-			req.Where, req.Start = req.Hint+" && "+req.Where, within.Start
+			req.Where = req.Hint + " && " + req.Where
+			req.Start = end - min(uint64(f.Before/2+1), end-within.Start)
 		}
 		req.Where = f.narrowed(req.Where)
 		a, cut, err := f.countBefore(ctx, req, open)

@@ -23,21 +23,22 @@ func (c *columns) readCallees(ctx context.Context, whole, narrowed storage.Batch
 		return err
 	}
 	var s errorkind.Span
-	c.detailed = storage.NewBitmap(whole.Rows())
-	for _, row := range c.rows {
-		s.Kind = c.kind(row)
-		if !s.IsCall() {
+	detailed := storage.NewBitmap(whole.Rows())
+	c.detailed = make([]bool, len(c.rows))
+	for i, row := range c.rows {
+		if !isCall(c.numbers[kindField].at(i)) {
 			continue
 		}
-		c.setCallee(&s, row)
+		c.setCallee(&s, i)
 		if s.NeedsDetails() {
-			c.detailed.Set(row)
+			c.detailed[i] = true
+			detailed.Set(int(row))
 		}
 	}
-	if !c.detailed.Any() {
+	if !detailed.Any() {
 		return nil
 	}
-	return c.readCalleeAttributes(ctx, scan.Narrow(whole, c.detailed), errorkind.CalleeDetails)
+	return c.readCalleeAttributes(ctx, scan.Narrow(whole, detailed), errorkind.CalleeDetails)
 }
 
 func (c *columns) readCalleeAttributes(ctx context.Context, b storage.Batch, attributes []naming.Attribute) error {
@@ -47,34 +48,31 @@ func (c *columns) readCalleeAttributes(ctx context.Context, b storage.Batch, att
 			if err != nil {
 				return err
 			}
-			if column != nil {
-				c.callees[a] = append(c.callees[a], column)
+			values := pick(column, c.rows, func(v storage.Value) string { return errorkind.CalleeValue(a, v) })
+			if values.any() {
+				c.callees[a] = append(c.callees[a], values)
 			}
 		}
 	}
 	return nil
 }
 
-func (c *columns) kind(row int) ptrace.SpanKind {
-	return ptrace.SpanKind(storage.ValueAt(c.byField[kindField], row).Num)
-}
+func isCall(kind uint64) bool { return (&errorkind.Span{Kind: ptrace.SpanKind(kind)}).IsCall() }
 
-// setCallee sets the kind and the callee of the span in a row.
-func (c *columns) setCallee(s *errorkind.Span, row int) {
-	s.Kind = c.kind(row)
+// setCallee sets the kind and the callee of the i-th span.
+func (c *columns) setCallee(s *errorkind.Span, i int) {
+	s.Kind = ptrace.SpanKind(c.numbers[kindField].at(i))
 	s.Callee = errorkind.Callee{}
-	c.setCalleeAttributes(s, row, errorkind.CalleeNames)
-	if c.detailed.Has(row) {
-		c.setCalleeAttributes(s, row, errorkind.CalleeDetails)
+	c.setCalleeAttributes(s, i, errorkind.CalleeNames)
+	if c.detailed[i] {
+		c.setCalleeAttributes(s, i, errorkind.CalleeDetails)
 	}
 }
 
-func (c *columns) setCalleeAttributes(s *errorkind.Span, row int, attributes []naming.Attribute) {
+func (c *columns) setCalleeAttributes(s *errorkind.Span, i int, attributes []naming.Attribute) {
 	for _, a := range attributes {
-		for _, column := range c.callees[a] {
-			if n := column.Number(row); n >= 0 && s.Callee[a] == "" {
-				s.Callee[a] = errorkind.CalleeValue(a, column.Value(n))
-			}
+		for k := 0; k < len(c.callees[a]) && s.Callee[a] == ""; k++ {
+			s.Callee[a] = c.callees[a][k].at(i)
 		}
 	}
 }

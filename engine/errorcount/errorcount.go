@@ -42,7 +42,10 @@ type Request struct {
 	// failed by its status or its HTTP status.
 	Where string
 	// Hint, if not empty, has operands of the outer && of Where that only save work. A querier may ignore them.
-	Hint       string `cbor:",omitempty"`
+	Hint string `cbor:",omitempty"`
+	// Apart, if not empty, is a condition whose negation is an operand of the outer && of Where. The caller will next
+	// ask with the condition in that place. A querier that scans spans may cache those errors too.
+	Apart      string `cbor:",omitempty"`
 	Start, End uint64
 	// Step is the interval between the points of a group.
 	Step time.Duration

@@ -41,18 +41,17 @@ func (s SpanSet) Between(first, last uint64) SpanSet {
 	return s[:sort.Search(len(s), func(i int) bool { return s[i].Start > last })]
 }
 
-// leaveOut removes the rows of some spans.
-func (c *columns) leaveOut(ctx context.Context, b storage.Batch, rows storage.Bitmap, except SpanSet) error {
+// leaveOut removes some spans from a list of indexes in c.rows. rows is c.rows as a set.
+func (c *columns) leaveOut(ctx context.Context, b storage.Batch, rows storage.Bitmap, list []int, except SpanSet) ([]int, error) {
 	if len(except) == 0 {
-		return nil
+		return list, nil
 	}
 	idsOf, err := readIDs(ctx, b, rows)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	c.rows = slices.DeleteFunc(c.rows, func(row int) bool {
-		id, span := idsOf(row)
-		return except.Has(SpanKey{storage.ValueAt(c.starts, row).Num, id, span})
-	})
-	return nil
+	return slices.DeleteFunc(list, func(i int) bool {
+		id, span := idsOf(int(c.rows[i]))
+		return except.Has(SpanKey{c.starts.at(i), id, span})
+	}), nil
 }

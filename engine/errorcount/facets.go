@@ -49,11 +49,7 @@ func isURL(key string) bool { return slices.Contains(naming.Attributes[naming.UR
 type facetColumns []storage.Column
 
 func readFacets(ctx context.Context, b storage.Batch, c *columns) (out facetColumns, err error) {
-	var s errorkind.Span
-	hasCalls := slices.ContainsFunc(c.rows, func(row int) bool {
-		c.setCallee(&s, row)
-		return s.IsCall()
-	})
+	hasCalls := slices.ContainsFunc(c.numbers[kindField].values, isCall)
 	out = make(facetColumns, len(facetFields))
 	for n := 0; n < len(out) && (n < firstPeerFacet || hasCalls) && err == nil; n++ {
 		out[n], err = columnIfAny(ctx, b, facetFields[n])
@@ -66,7 +62,7 @@ func readFacets(ctx context.Context, b storage.Batch, c *columns) (out facetColu
 }
 
 // readFactsFacet returns factsFacet for some ascending rows.
-func readFactsFacet(ctx context.Context, b storage.Batch, rows []int) (storage.Column, error) {
+func readFactsFacet(ctx context.Context, b storage.Batch, rows []int32) (storage.Column, error) {
 	facts, err := derived.ReadFacts(storage.WithFields(ctx, derived.FactFields(ctx)), b)
 	if err != nil {
 		return nil, err
@@ -81,10 +77,10 @@ func readFactsFacet(ctx context.Context, b storage.Batch, rows []int) (storage.C
 		if facts != nil {
 			v.Num = uint64(facts[row]) << 1
 		}
-		if parentless.All.Has(row) {
+		if parentless.All.Has(int(row)) {
 			v.Num |= 1
 		}
-		c.Add(row, v)
+		c.Add(int(row), v)
 	}
 	return c, nil
 }
@@ -174,21 +170,21 @@ func summaryProgram(req *Request) *engine.Program {
 	for _, t := range termsOf(req.Hint) {
 		optional[t.String()]++
 	}
-	var rest traceql.FieldExpr = &traceql.Literal{Value: traceql.Value{Type: traceql.Bool, N: 1}}
+	var rest []traceql.FieldExpr
 	onlyErrors := false
 	for _, t := range terms {
 		switch text := t.String(); {
 		case text == anyErrorTerm:
 			onlyErrors = true
 		case testsFacets(t, onlyCalls):
-			rest = &traceql.Binary{Op: traceql.OpAnd, L: rest, R: t}
+			rest = append(rest, t)
 		case optional[text] > 0:
 			optional[text]--
 		default:
 			return nil
 		}
 	}
-	p, err := engine.New(&traceql.Pipeline{Stages: []traceql.Stage{&traceql.Filter{Expr: rest}}}, storage.TimeRange{})
+	p, err := programOf(rest)
 	if err != nil || !onlyErrors {
 		return nil
 	}

@@ -95,6 +95,9 @@ type Span struct {
 
 // Builder makes a List. It is not safe for concurrent use.
 type Builder struct {
+	// Apart, if not nil, gets the errors of Request.Apart. Bytes, Multiply and Merge include it.
+	Apart *Builder
+
 	list           List
 	examplesBefore uint64 // 0: no bound
 	kindByID       map[string]int32
@@ -108,7 +111,12 @@ func NewBuilder(examplesBefore uint64) *Builder {
 }
 
 // Bytes estimates the memory of the Builder.
-func (b *Builder) Bytes() int64 { return b.list.Bytes() }
+func (b *Builder) Bytes() int64 {
+	if b.Apart != nil {
+		return b.list.Bytes() + b.Apart.Bytes()
+	}
+	return b.list.Bytes()
+}
 
 // List returns the errors that were added. The Builder must not be used afterwards.
 func (b *Builder) List() *List {
@@ -152,13 +160,18 @@ func (s *Span) eachError(classifier *errorkind.Worker, yield func(class *errorki
 	if len(s.Exceptions) == 0 {
 		yield(classifier.OfFailure(&s.Span), true, example{start: s.Start, message: s.StatusMessage})
 	}
-	seen := map[string]bool{}
+	var seen map[string]bool
+	if len(s.Exceptions) > 1 {
+		seen = map[string]bool{}
+	}
 	for k := range s.Exceptions {
 		e := &s.Exceptions[k]
 		class := classifier.OfException(&s.Span, e)
 		if !seen[class.ID] {
-			seen[class.ID] = true
 			yield(class, k == 0, example{start: s.Start, message: e.Message, stack: e.Stack})
+		}
+		if seen != nil {
+			seen[class.ID] = true
 		}
 	}
 }
@@ -228,6 +241,9 @@ func (b *Builder) cell(c cell) uint32 {
 
 // Multiply multiplies the weight of every error.
 func (b *Builder) Multiply(n uint32) {
+	if b.Apart != nil {
+		b.Apart.Multiply(n)
+	}
 	clear(b.cellNumbers)
 	for i := range b.list.cells {
 		c := &b.list.cells[i]
@@ -238,6 +254,9 @@ func (b *Builder) Multiply(n uint32) {
 
 // Merge adds the errors of another Builder.
 func (b *Builder) Merge(o *Builder) {
+	if b.Apart != nil {
+		b.Apart.Merge(o.Apart)
+	}
 	kinds, cells := make([]int32, len(o.list.kinds)), make([]uint32, len(o.list.cells))
 	for i, k := range o.list.kinds {
 		kinds[i] = b.number(k.Class)

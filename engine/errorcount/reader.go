@@ -5,13 +5,11 @@ import (
 	"slices"
 
 	"github.com/clewtrace/clew/engine"
-	"github.com/clewtrace/clew/engine/datum"
 	"github.com/clewtrace/clew/engine/errorkind"
 	"github.com/clewtrace/clew/engine/scan"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/derived"
-	"github.com/clewtrace/clew/storage/rollups/naming"
 	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -20,7 +18,11 @@ import (
 type Reader struct {
 	// Derived has the parts of the tenant's rules that Request.Where depends on.
 	Derived derived.Parts
+	// Key stands for Request.Where in the keys of a cache. KeyApart is the Key of the request that Request.Apart
+	// announces, and KeyWithoutHint that of the request without Request.Hint. These two may be empty.
+	Key, KeyApart, KeyWithoutHint string
 
+	division    division
 	filter      *engine.Program
 	ofSummaries *engine.Program // nil if summaries cannot answer
 	except      SpanSet
@@ -30,7 +32,11 @@ type Reader struct {
 // NewReader compiles Request.Where. The Reader finds errors of any time.
 func NewReader(req *Request) (*Reader, error) {
 	filter, parts, err := Compile(req.Where)
-	return &Reader{Derived: parts, filter: filter, ofSummaries: summaryProgram(req), except: req.Except}, err
+	if err != nil {
+		return nil, err
+	}
+	r := &Reader{Derived: parts, filter: filter, ofSummaries: summaryProgram(req), except: req.Except}
+	return r, r.setKeys(req)
 }
 
 // Compile compiles the condition of a request, for spans of any time. It also returns the parts of the tenant's
@@ -66,6 +72,7 @@ const (
 	logStackField
 	logNameField
 	firstCodeField
+	numFields = firstCodeField + len(errorkind.CodeKeys)
 )
 
 // fields are read for the spans that have errors.
@@ -114,9 +121,13 @@ func (r *Reader) Bytes(b storage.Batch) int64 {
 }
 
 // Read adds the errors of a batch. If traces is not nil, only those count. except is nil, or has rows that
-// do not count.
+// do not count. to.Apart must be nil unless the Reader has a KeyApart.
 func (r *Reader) Read(ctx context.Context, b storage.Batch, traces, except storage.Bitmap, to *Builder) error {
-	rows, err := r.filter.SelectRows(ctx, b, traces)
+	filter := r.filter
+	if to.Apart != nil {
+		filter = r.division.both
+	}
+	rows, err := filter.SelectRows(ctx, b, traces)
 	if err != nil {
 		return err
 	}
@@ -128,6 +139,10 @@ func (r *Reader) Read(ctx context.Context, b storage.Batch, traces, except stora
 	}
 	details := detailFields(ctx)
 	ctx = storage.WithFields(ctx, details)
+	own, apart, err := r.divide(ctx, b, rows, to.Apart != nil)
+	if err != nil {
+		return err
+	}
 	if _, remote := b.(storage.Evaluator); remote { // fetch only the traces that have errors
 		if b, rows, err = excerptOf(ctx, b, rows, slices.Concat(details, calleeDetailFields)); err != nil {
 			return err
@@ -137,19 +152,30 @@ func (r *Reader) Read(ctx context.Context, b storage.Batch, traces, except stora
 	if err != nil {
 		return err
 	}
-	if err := c.leaveOut(ctx, b, rows, r.except); err != nil {
+	if own, err = c.leaveOut(ctx, b, rows, own, r.except); err != nil {
 		return err
+	}
+	if err := r.add(ctx, b, c, own, to); err != nil {
+		return err
+	}
+	return r.add(ctx, b, c, apart, to.Apart)
+}
+
+// add adds the spans with some indexes in c.rows.
+func (r *Reader) add(ctx context.Context, b storage.Batch, c *columns, list []int, to *Builder) error {
+	if len(list) == 0 {
+		return nil
 	}
 	slots := storage.ComputeSlotsOf(ctx)
 	if err := slots.Acquire(ctx); err != nil {
 		return err
 	}
-	found := to.add(r.classifier.Worker(), len(c.rows), c.span)
+	found := to.add(r.classifier.Worker(), len(list), func(i int) *Span { return c.span(list[i]) })
 	slots.Release()
 	if len(found.byKind) == 0 {
 		return ctx.Err()
 	}
-	return c.resolve(ctx, b, found)
+	return resolve(ctx, b, found, func(i int) int { return int(c.rows[list[i]]) })
 }
 
 // excerptOf returns a batch with the traces that have some rows, and those rows in it.
@@ -183,163 +209,19 @@ func excerptOf(ctx context.Context, b storage.Batch, rows storage.Bitmap, fields
 	return few, moved, nil
 }
 
-// columns are those of the spans with errors in a batch.
-type columns struct {
-	rows       []int
-	byField    []storage.Column                       // nil if no row has the field
-	callees    [naming.NumAttributes][]storage.Column // of the keys that some row has
-	detailed   storage.Bitmap                         // the rows that need errorkind.CalleeDetails
-	starts     storage.Column
-	operations storage.Column
-	weights    *derived.Weights
-	current    Span
-}
-
-func readColumns(ctx context.Context, whole storage.Batch, rows storage.Bitmap) (c *columns, err error) {
-	b := scan.Narrow(whole, rows)
-	c = &columns{rows: slices.Collect(rows.Each), byField: make([]storage.Column, len(fields))}
-	for n, f := range fields {
-		if n == logNameField && !c.anyHas(logMessageField) { // all events have names, which matter only with a message
-			continue
-		}
-		if c.byField[n], err = columnIfAny(ctx, b, f); err != nil {
-			return nil, err
-		}
-	}
-	if err := c.readCallees(ctx, whole, b); err != nil {
-		return nil, err
-	}
-	c.starts, err = scan.ColumnOnce(ctx, whole, startField, rows)
-	if err != nil {
-		return nil, err
-	}
-	if c.operations, err = derived.OperationsOf(ctx, b, rows); err != nil {
-		return nil, err
-	}
-	c.weights, err = derived.ReadWeights(ctx, b)
-	return c, err
-}
-
-// anyHas reports whether one of the rows has a field.
-func (c *columns) anyHas(field int) bool {
-	return slices.ContainsFunc(c.rows, func(row int) bool { return storage.ValueAt(c.byField[field], row).Type != storage.None })
-}
-
-// columnIfAny returns nil if no row has the field.
-func columnIfAny(ctx context.Context, b storage.Batch, f storage.Field) (storage.Column, error) {
-	if values, _, known := b.Domain(f); known && len(values) == 0 {
-		return nil, nil
-	}
-	c, err := b.Column(ctx, f)
-	if err != nil || c.Values() == 0 {
-		return nil, err
-	}
-	return c, nil
-}
-
-func textOf(v storage.Value) string {
-	if v.Type != storage.Text {
-		return ""
-	}
-	return v.Text
-}
-
-func (c *columns) text(field, row int) string {
-	if c.byField[field] == nil {
-		return ""
-	}
-	return textOf(storage.ValueAt(c.byField[field], row))
-}
-
-// attribute returns the value that a search would select.
-func (c *columns) attribute(field, row int) traceql.Value {
-	if c.byField[field] == nil {
-		return traceql.Value{}
-	}
-	stored := storage.ValueAt(c.byField[field], row)
-	v := datum.FromAttribute(&stored)
-	return datum.Expressible(&v)
-}
-
-// span returns the i-th span. The result is valid until the next call, and its strings as long as the batch.
-func (c *columns) span(i int) *Span {
-	s, row := &c.current, c.rows[i]
-	*s = Span{Start: storage.ValueAt(c.starts, row).Num, Extra: c.weights.Of(row) - 1, Exceptions: c.appendExceptions(s.Exceptions[:0], row)}
-	s.Service, s.Operation = c.text(serviceField, row), textOf(storage.ValueAt(c.operations, row))
-	if version := c.attribute(versionField, row); version.Type != traceql.Nil {
-		s.Version = version.Text()
-	}
-	for n := range s.Code {
-		s.Code[n] = c.text(firstCodeField+n, row)
-	}
-	c.setCallee(&s.Span, row)
-	statusIsError := storage.ValueAt(c.byField[statusField], row).Num == storage.StatusError
-	if len(s.Exceptions) == 0 {
-		s.Exceptions = c.appendErrorLogs(s.Exceptions, row, statusIsError)
-	}
-	if len(s.Exceptions) > 0 {
-		return s
-	}
-	s.StatusMessage, s.ErrorType = c.text(messageField, row), c.attribute(errorTypeField, row)
-	if !statusIsError {
-		for _, field := range [...]int{oldHTTPStatusField, httpStatusField} {
-			if status := c.attribute(field, row); status.Type != traceql.Nil {
-				s.HTTPStatus, s.HTTPKey = status, fields[field].Key
-			}
-		}
-	}
-	return s
-}
-
-// appendExceptions appends the events of a row that have the type or the message of an exception.
-func (c *columns) appendExceptions(list []errorkind.Exception, row int) []errorkind.Exception {
-	types, messages := storage.ValueAt(c.byField[exceptionTypeField], row).List, storage.ValueAt(c.byField[exceptionMessageField], row).List
-	stacks := storage.ValueAt(c.byField[stackField], row).List
-	for event := range max(len(types), len(messages)) {
-		typ := ofEvent(types, event)
-		message := ofEvent(messages, event)
-		if typ.Type != storage.None || message.Type != storage.None {
-			list = append(list, errorkind.Exception{Type: textOf(typ), Message: textOf(message), Stack: textOf(ofEvent(stacks, event))})
-		}
-	}
-	return list
-}
-
-// appendErrorLogs appends the exceptions that a row has in the form of OpenTracing.
-func (c *columns) appendErrorLogs(list []errorkind.Exception, row int, statusIsError bool) []errorkind.Exception {
-	values := func(field int) []storage.Value { return storage.ValueAt(c.byField[field], row).List }
-	for event := range max(len(values(logKindField)), len(values(logObjectField)), len(values(logMessageField))) {
-		text := func(field int) string { return textOf(ofEvent(values(field), event)) }
-		log := errorkind.Log{Name: text(logNameField), Kind: text(logKindField), Object: text(logObjectField), Message: text(logMessageField), Stack: text(logStackField)}
-		e, ok := log.Exception(statusIsError)
-		if ok {
-			list = append(list, e)
-		}
-	}
-	return list
-}
-
-// ofEvent returns the value that an event has of a field, given those of all events.
-func ofEvent(values []storage.Value, event int) (v storage.Value) {
-	if event < len(values) {
-		v = values[event]
-	}
-	return v
-}
-
 // resolve reads the IDs of the spans that may become examples.
-func (c *columns) resolve(ctx context.Context, b storage.Batch, found candidates) error {
+func resolve(ctx context.Context, b storage.Batch, found candidates, rowOf func(index int) int) error {
 	rows := storage.NewBitmap(b.Rows())
 	for _, list := range found.byKind {
 		for i := range list {
-			rows.Set(c.rows[list[i].index])
+			rows.Set(rowOf(list[i].index))
 		}
 	}
 	idsOf, err := readIDs(ctx, b, rows)
 	if err != nil {
 		return err
 	}
-	found.resolve(func(i int) (trace.ID, trace.SpanID) { return idsOf(c.rows[i]) })
+	found.resolve(func(i int) (trace.ID, trace.SpanID) { return idsOf(rowOf(i)) })
 	return nil
 }
 

@@ -9,9 +9,11 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/engine/errorkind"
+	"github.com/clewtrace/clew/engine/scan"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/block/blocktest"
+	"github.com/clewtrace/clew/storage/block/cache"
 	live "github.com/clewtrace/clew/storage/columns"
 )
 
@@ -23,7 +25,7 @@ func must[T any](v T, err error) T {
 }
 
 // oneFailedCall returns a row group of 40 pages, in which only the first call has failed. It has no URL.
-func oneFailedCall(t *testing.T) storage.Batch {
+func oneFailedCall(t *testing.T, kept *cache.Cache) storage.Batch {
 	data := ptrace.NewTraces()
 	spans := data.ResourceSpans().AppendEmpty().ScopeSpans().AppendEmpty().Spans()
 	for i := range uint64(4000) {
@@ -49,14 +51,14 @@ func oneFailedCall(t *testing.T) storage.Batch {
 	objects := blocktest.Memory{}
 	opts := block.WriteOptions{ID: [16]byte{1}, Tenant: "tenant", ClusterID: "cluster", PageRows: 100}
 	meta := must(block.Write(t.Context(), &blocktest.MemoryOutput{Objects: objects}, set, set.Order(), opts))
-	part, _ := must(block.Open(t.Context(), blocktest.LocalMemory{Memory: objects}, meta, nil)).Part(false)
+	part, _ := must(block.Open(t.Context(), blocktest.LocalMemory{Memory: objects}, meta, kept)).Part(false)
 	return must(part.Batches(t.Context()))[0]
 }
 
 // TestFewRowsCostFewPages counts the pages that are decoded on their own. A column that is decoded whole is missing
 // from that count, and an attribute that the row lacks would add to it.
 func TestFewRowsCostFewPages(t *testing.T) {
-	b := oneFailedCall(t)
+	b := oneFailedCall(t, nil)
 	var ofErrors, ofSearch block.Usage
 	found := NewBuilder(0)
 	reader := must(NewReader(&Request{Where: errorkind.AnyError}))
@@ -74,5 +76,25 @@ func TestFewRowsCostFewPages(t *testing.T) {
 	// Status, kind, name and span ID.
 	if got := ofSearch.Pages.Load(); got != 4 {
 		t.Errorf("the search result takes %d pages, want 4", got)
+	}
+}
+
+// TestTransientPages checks that a scan with a Scratch caches a page only when it is asked for again.
+func TestTransientPages(t *testing.T) {
+	kept := must(cache.New(8<<20, nil))
+	defer kept.Close()
+	b := oneFailedCall(t, kept)
+	rows := storage.NewBitmap(b.Rows())
+	rows.Set(150)
+	for i, want := range []int64{1, 1, 0} {
+		var usage block.Usage
+		var scratch storage.Scratch
+		ctx := storage.WithScratch(block.WithUsage(t.Context(), &usage), &scratch)
+		name := storage.ValueAt(must(scan.Narrow(b, rows).Column(ctx, storage.Field{Of: storage.OfName})), 150).Text
+		if got := usage.Pages.Load(); got != want || name != "charge" {
+			t.Errorf("read %d gives %q from %d pages, want %d pages", i, name, got, want)
+		}
+		scratch.Release()
+		kept.Wait()
 	}
 }

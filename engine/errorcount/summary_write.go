@@ -95,7 +95,8 @@ func (s *Summarizer) Add(ctx context.Context, b storage.Batch) error {
 		return err
 	}
 	classifier, at := s.reader.classifier.Worker(), uint32(0)
-	for i, row := range c.rows {
+	for i := range c.rows {
+		row := int(c.rows[i])
 		for traces.First[at+1] <= uint32(row) {
 			at++
 		}

@@ -140,8 +140,24 @@ var (
 	beforePort = []string{`', port=`, `', `, `" port `, `", port `, `), port `, ` port `}
 )
 
+// networkStarts has bit k set at [i][c] if byte i of networkWords[k] is c. It lets one pass look for all of them.
+var networkStarts = func() (masks [3][256]uint32) {
+	for k, word := range networkWords {
+		for i := range masks {
+			masks[i][word[i]] |= 1 << k
+		}
+	}
+	return masks
+}()
+
 func isAboutNetwork(message string) bool {
-	return containsAny(message[:min(len(message), maxScanned)], networkWords)
+	s := message[:min(len(message), maxScanned)]
+	for i := 0; i < len(s)-2; i++ {
+		if networkStarts[0][s[i]]&networkStarts[1][s[i+1]]&networkStarts[2][s[i+2]] != 0 && hasAnyPrefix(s[i:], networkWords) {
+			return true
+		}
+	}
+	return false
 }
 
 // peerInMessage returns the peer that the message of a failed connection names, if its template hides that: the

@@ -17,7 +17,7 @@ const MaxText = 240
 // maxScanned is how many bytes of a message are looked at.
 const maxScanned = 4096
 
-// terms are words that contain digits but are not IDs.
+// terms are words that contain digits but are not IDs. Each begins with a letter.
 var terms = setOf("utf8 utf16 utf8mb4 http2 http3 h2 h2c ipv4 ipv6 tcp4 tcp6 s3 ec2 k8s base64 sha1 sha256 md5 x509 oauth2 " +
 	"int8 int16 int32 int64 uint8 uint16 uint32 uint64 float32 float64 sqlite3 psycopg2 urllib3")
 
@@ -70,7 +70,13 @@ func templateOf(message string) (string, int) {
 			at++
 			continue
 		}
-		n, varies := nextToken(line[at:], gapEnd >= 0 && string(out[gapEnd:]) == "-")
+		suffix := gapEnd >= 0 && string(out[gapEnd:]) == "-"
+		if n := proseLength(line[at:min(len(line), at+MaxText-len(out))]); n > 0 && !suffix {
+			out = append(out, line[at:at+n]...)
+			at += n
+			continue
+		}
+		n, varies := nextToken(line[at:], suffix)
 		if varies && !isStatus(line[:at], line[at:at+n], line[at+n:]) {
 			gap()
 		} else {
@@ -82,6 +88,31 @@ func templateOf(message string) (string, int) {
 		gap()
 	}
 	return string(out), at
+}
+
+// A word without digits is an ID only from these lengths on.
+const (
+	minHexID    = 6
+	minRandomID = 12
+)
+
+// proseLength returns the length of the words at the start of s that evidently do not vary, each with a space after it.
+// Most of a message is such words, and nextToken takes several times as long for them.
+func proseLength(s string) (n int) {
+	var highest byte // of the letters of the current word
+	for i := range len(s) {
+		letter := s[i] | 0x20
+		switch {
+		case letter-'a' <= 'z'-'a':
+			highest = max(highest, letter)
+		case s[i] != ' ', i-n >= minRandomID, highest <= 'f' && i-n >= minHexID:
+			return n
+		default:
+			n = i + 1
+			highest = 0
+		}
+	}
+	return n
 }
 
 // lineEnd returns the index of the first carriage return or line feed, or -1. strings.IndexAny is several times slower.
@@ -112,7 +143,7 @@ func nextToken(s string, suffix bool) (n int, varies bool) {
 		r, size := utf8.DecodeRuneInString(s)
 		return size, r == utf8.RuneError || unicode.IsControl(r) && r != '\t' || unicode.IsDigit(r)
 	}
-	if n < len(s) && s[n] != ' ' { // the word may be the start of something longer
+	if n < len(s) && (strings.IndexByte(".+-:@", s[n]) >= 0 || inWord[s[n]]) { // the word may be the start of something longer
 		if isUUID(s) {
 			return 36, true
 		}
@@ -127,10 +158,18 @@ func nextToken(s string, suffix bool) (n int, varies bool) {
 // maxWord is the length above which a word is treated as variable data.
 const maxWord = 80
 
+// inWord is a table because the CPU cannot predict whether a digit or a letter comes next in an ID.
+var inWord = func() (is [256]bool) {
+	for c := range is {
+		is[c] = isDigit(byte(c)) || c|0x20 >= 'a' && c|0x20 <= 'z' || c == '_'
+	}
+	return is
+}()
+
 // wordLength returns the length of the word at the start of s. It counts only ASCII, so that in a script
 // without spaces a number does not absorb the whole sentence.
 func wordLength(s string) (n int) {
-	for n < len(s) && (isDigit(s[n]) || s[n]|0x20 >= 'a' && s[n]|0x20 <= 'z' || s[n] == '_') {
+	for n < len(s) && inWord[s[n]] {
 		n++
 	}
 	if n > 0 && isDigit(s[n-1]) && strings.HasPrefix(s[n:], "µs") {
@@ -183,9 +222,9 @@ func emailLength(s string) int {
 // string that happens to have none.
 func isID(word string) bool {
 	if hasDigit(word) {
-		return !terms[strings.ToLower(word)]
+		return isDigit(word[0]) || !terms[strings.ToLower(word)]
 	}
-	if len(word) < 6 {
+	if len(word) < minHexID {
 		return false
 	}
 	word = word[strings.LastIndexByte(word, '_')+1:] // cus_…, req_…
@@ -195,7 +234,7 @@ func isID(word string) bool {
 			upper++
 		}
 	}
-	return len(word) >= 6 && isHex(word) || len(word) >= 12 && upper < len(word) && 5*upper >= 2*len(word)
+	return len(word) >= minHexID && isHex(word) || len(word) >= minRandomID && upper < len(word) && 5*upper >= 2*len(word)
 }
 
 // Clip returns a copy of s as valid UTF-8. If s is longer than most bytes, the rest is replaced by a Gap.

@@ -75,6 +75,28 @@ func TestIDsThatLookLikeStatusCodes(t *testing.T) {
 	}
 }
 
+// TestShortcuts compares the fast paths with the rules that they stand for.
+func TestShortcuts(t *testing.T) {
+	rnd := rand.New(rand.NewPCG(testseed.New(t), 0))
+	parts := append([]string{" ", " ", " ", " ", "a", "Fad", "bee", "QxZwKp", "g", "7", "_", "@", "[", "é", "onn"}, networkWords...)
+	for range 5000 {
+		s := ""
+		for range rnd.IntN(8) {
+			s += parts[rnd.IntN(1+rnd.IntN(len(parts)))]
+		}
+		if isAboutNetwork(s) != containsAny(s, networkWords) {
+			t.Fatalf("%q is about the network: %t", s, isAboutNetwork(s))
+		}
+		for at, end := 0, proseLength(s); at < end; {
+			n, varies := nextToken(s[at:], false)
+			at += n
+			if varies || at > end {
+				t.Fatalf("the first %d bytes of %q count as prose", end, s)
+			}
+		}
+	}
+}
+
 // TestTemplateFitsItsMessage holds what a group's query rests on.
 func TestTemplateFitsItsMessage(t *testing.T) {
 	rnd := rand.New(rand.NewPCG(testseed.New(t), 0))

@@ -43,7 +43,7 @@ const (
 // before and after it.
 func isStatus(before, word, after string) bool {
 	if len(word) > 3 {
-		return isDigit(word[len(word)-1]) && !isDigit(word[0]) && !isDigit(word[len(word)-4]) && gluedStatus.MatchString(word)
+		return isDigit(word[len(word)-1]) && !isDigit(word[0]) && strings.IndexByte("psPS_", word[len(word)-4]) >= 0 && gluedStatus.MatchString(word)
 	}
 	n, err := strconv.Atoi(word)
 	if err != nil || len(after) > 1 && strings.IndexByte(".:-/", after[0]) >= 0 && isDigit(after[1]) {

@@ -66,6 +66,7 @@ func (a *api) errorGroups(r *http.Request, t tenant.ID) (answerer, error) {
 	}
 	if ofProbes != "" {
 		req.Part = ofProbes
+		req.Apart = errorgroups.Probes{}
 		req.Before = 0
 		req.Echoes = false
 		probes, err := errorgroups.Find(r.Context(), a.q, t, req)
@@ -121,17 +122,17 @@ func (a *api) errorsRequest(ctx context.Context, t tenant.ID, v url.Values, out 
 	probes, err := failedProbes(ctx, t, s, out)
 	switch {
 	case wantsProbes:
-		req.Part = traffic.And(req.Part, cmp.Or(probes, "false"))
-	case probes != "":
-		req.ProbesApart = a.fe.Derived(t).HasFacts()
-		ofProbes = traffic.And(req.Part, probes)
-		req.Part = traffic.And(req.Part, "!"+probes)
+		req.Part = traffic.And(req.Part, cmp.Or(probes.Condition, "false"))
+	case probes.Condition != "":
+		req.Apart = probes
+		ofProbes = traffic.And(req.Part, probes.Condition)
+		req.Part = traffic.And(req.Part, "!"+probes.Condition)
 	}
 	return req, ofProbes, out.unlessRefused(err, "the errors of probes are among the others")
 }
 
 // failedProbes returns errorgroups.OfFailedProbes for the service of a subject, or for all.
-func failedProbes(ctx context.Context, t tenant.ID, s subject, out *answer) (string, error) {
+func failedProbes(ctx context.Context, t tenant.ID, s subject, out *answer) (errorgroups.Probes, error) {
 	req := rollups.Request{By: rollups.ByService}
 	if s.service != nil {
 		req.Services = []string{s.service.Service.Name}
@@ -144,7 +145,7 @@ func failedProbes(ctx context.Context, t tenant.ID, s subject, out *answer) (str
 		}
 	}
 	if len(req.Services) == 0 {
-		return "", err
+		return errorgroups.Probes{}, err
 	}
 	series, err = readTotals(ctx, s.reader, t, s.window, req, out)
 	return errorgroups.OfFailedProbes(s.reader, series), err

@@ -136,7 +136,16 @@ func (f *errorFork) Fork() *errorFork {
 	if f.isEmpty {
 		return &errorFork{q: f.q}
 	}
-	return &errorFork{q: f.q, builder: errorcount.NewBuilder(f.q.examplesBefore()), forCache: f.forCache}
+	return f.q.collector(f.forCache)
+}
+
+// collector returns a fork with an empty builder.
+func (q *errorQuery) collector(forCache bool) *errorFork {
+	b := errorcount.NewBuilder(q.examplesBefore())
+	if forCache && q.reader.KeyApart != "" {
+		b.Apart = errorcount.NewBuilder(q.examplesBefore())
+	}
+	return &errorFork{q: q, builder: b, forCache: forCache}
 }
 
 func (f *errorFork) Merge(ctx context.Context, o *errorFork) error {
@@ -193,12 +202,17 @@ func observeErrors(ctx context.Context, to *errorFork, b *view.Batch) error {
 // are its newest errors, which serves most requests. Of the spans that are left out, only those in the view's time
 // count, so the key of a block stays the same while the range moves.
 func (q *errorQuery) keyOf(v view.View, examplesBefore uint64) cache.Key {
+	return q.keyFor(v, q.reader.Key, q.req.Hint, q.req.Except, examplesBefore)
+}
+
+// keyFor is keyOf for a request with another condition and other spans left out.
+func (q *errorQuery) keyFor(v view.View, where, hint string, except errorcount.SpanSet, examplesBefore uint64) cache.Key {
 	inputs, _ := v.Digest()
 	bounds := &q.set.Sources[v.Source].Bounds
-	for _, span := range q.req.Except.Between(bounds.MinStart, bounds.MaxStart) {
+	for _, span := range except.Between(bounds.MinStart, bounds.MaxStart) {
 		inputs.Add(cache.DigestOf(span))
 	}
-	return cache.Key{Tenant: q.set.Tenant, Query: cache.With(cache.DigestOf([...]string{q.req.Where, q.req.Hint}), examplesBefore), Inputs: inputs}
+	return cache.Key{Tenant: q.set.Tenant, Query: cache.With(cache.DigestOf([...]string{where, hint}), examplesBefore), Inputs: inputs}
 }
 
 // examplesBefore returns the bound for the examples of the request, or 0 if it needs none.
@@ -212,6 +226,9 @@ func (q *errorQuery) examplesBefore() uint64 {
 // Lookup implements Partials.
 func (q *errorQuery) Lookup(v view.View) *Partial[*errorFork] {
 	l, ok := cachedErrors.Get(q.set.Cache, q.keyOf(v, 0))
+	if !ok && q.reader.KeyWithoutHint != "" {
+		l, ok = cachedErrors.Get(q.set.Cache, q.keyFor(v, q.reader.KeyWithoutHint, "", q.req.Except, 0))
+	}
 	if before := q.examplesBefore(); before > 0 && (!ok || !l.AllBefore(before)) {
 		l, ok = cachedErrors.Get(q.set.Cache, q.keyOf(v, before))
 	}
@@ -247,17 +264,26 @@ func (q *errorQuery) fromSummary(ctx context.Context, v view.View, keep bool) *P
 
 // Begin implements Partials.
 func (q *errorQuery) Begin(view.View) (*errorFork, bool) {
-	return &errorFork{q: q, builder: errorcount.NewBuilder(q.examplesBefore()), forCache: true}, true
+	return q.collector(true), true
 }
 
 // Finish implements Partials.
 func (q *errorQuery) Finish(v view.View, f *errorFork, seen Seen) *Partial[*errorFork] {
-	l, before := f.builder.List(), q.examplesBefore()
+	if apart := f.builder.Apart; apart != nil {
+		q.keep(v, q.reader.KeyApart, nil, apart.List())
+	}
+	l := f.builder.List()
+	q.keep(v, q.reader.Key, q.req.Except, l)
+	return q.adding(l, seen)
+}
+
+// keep caches the list that a scan has made.
+func (q *errorQuery) keep(v view.View, where string, except errorcount.SpanSet, l *errorcount.List) {
+	before := q.examplesBefore()
 	if l.AllBefore(before) {
 		before = 0
 	}
-	cachedErrors.Put(q.set.Cache, q.keyOf(v, before), l)
-	return q.adding(l, seen)
+	cachedErrors.Put(q.set.Cache, q.keyFor(v, where, q.req.Hint, except, before), l)
 }
 
 // GiveUp implements Partials. Only the view that has too many different errors is read without the cache.

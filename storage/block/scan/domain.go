@@ -80,17 +80,12 @@ func (t *table) domain(dst []storage.Value, c *index.Chunk) (values []storage.Va
 		return nil, false, false
 	}
 	// Hundreds of resources share a few environments, regions or namespaces, and callers test each value.
-	var firsts []int32
-	var listed storage.Bitmap
-	if c.Ints == nil {
-		firsts, listed = t.firsts(), storage.NewBitmap(len(t.has))
-	}
+	firsts := t.firsts()
+	listed := storage.NewBitmap(len(t.has))
 	c.Each(len(t.has), func(n int) bool {
 		switch {
 		case !t.has[n]:
 			null = true
-		case firsts == nil:
-			dst = append(dst, t.values[n])
 		case !listed.Has(int(firsts[n])):
 			listed.Set(int(firsts[n]))
 			dst = append(dst, t.values[n])

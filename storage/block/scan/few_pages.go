@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block/cache"
 	"github.com/clewtrace/clew/storage/block/load"
 	"github.com/clewtrace/clew/storage/block/page"
@@ -75,15 +76,30 @@ func (g *rowGroup) pagesOf(rows []int) (pages []pageRows) {
 func pageKey(r *load.RowGroupReader, col, i int) int { return (1+i)*len(r.Index.Columns) + col }
 
 // cachedPage returns page i of a column with the dictionary d. The result is only good for Vector.AppendRows.
+// Like a whole column, a page may be transient: valid only until the query's Scratch is released.
 func cachedPage(ctx context.Context, r *load.RowGroupReader, col, i int, d *vector.Values) (*vector.Vector, error) {
 	key := r.Block.Key(cache.Vector, r.Number, pageKey(r, col, i))
-	return cache.Load(ctx, r.Block.Cache, key, func() (*vector.Vector, int64, error) {
-		v := new(vector.Vector)
+	decode := func(v *vector.Vector) error {
 		v.Reset(r.Index.Columns[col].Physical, d)
-		if err := r.AppendPage(ctx, v, col, i); err != nil {
+		defer v.Seal()
+		return r.AppendPage(ctx, v, col, i)
+	}
+	c := r.Block.Cache
+	bytes := int64(r.Group.Pages[i].Rows)
+	if d == nil {
+		bytes *= 8
+	}
+	hasFixedSize := d != nil || r.Index.Columns[col].Physical != page.ByteArray // others must be charged to the query
+	if s := storage.ScratchOf(ctx); s != nil && c != nil && hasFixedSize && !c.Has(&key) && c.IsTransient(&key, bytes) {
+		v := load.VectorPool.Get().(*vector.Vector)
+		s.OnRelease(func() { load.Recycle(v) })
+		return v, decode(v)
+	}
+	return cache.Load(ctx, c, key, func() (*vector.Vector, int64, error) {
+		v := new(vector.Vector)
+		if err := decode(v); err != nil {
 			return nil, 0, err
 		}
-		v.Seal()
 		v.Shrink()
 		v.Dict = nil // a small page must not keep a large dictionary from being freed
 		return v, v.Cost(), nil

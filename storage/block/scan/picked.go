@@ -149,7 +149,7 @@ func (p *pickedRows) decode(ctx context.Context, r *load.RowGroupReader, col int
 	defer load.Recycle(v)
 	return out, p.pages(r, func(i int, rows []rowRun) error {
 		v.Reset(physical, d)
-		if err := r.AppendPage(ctx, v, col, i); err != nil {
+		if err := r.DecodeWindow(ctx, v, col, i, int(rows[0].from), int(rows[len(rows)-1].to)); err != nil {
 			return err
 		}
 		v.Seal()

@@ -1,0 +1,183 @@
+package errorcount
+
+import (
+	"context"
+
+	"github.com/clewtrace/clew/engine/datum"
+	"github.com/clewtrace/clew/engine/errorkind"
+	"github.com/clewtrace/clew/engine/scan"
+	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/derived"
+	"github.com/clewtrace/clew/storage/rollups/naming"
+)
+
+// columns are those of the spans with errors in a batch.
+type columns struct {
+	rows []int32
+	// Each of fields is in one of these, by its type.
+	numbers    [numFields]picked[uint64]
+	texts      [numFields]picked[string]
+	attributes [numFields]picked[traceql.Value]
+	ofEvents   [numFields]picked[[]storage.Value]
+
+	callees    [naming.NumAttributes][]picked[string] // of the keys that some row has
+	detailed   []bool                                 // which spans need errorkind.CalleeDetails
+	starts     picked[uint64]
+	operations picked[string]
+	weights    *derived.Weights
+	current    Span
+}
+
+func readColumns(ctx context.Context, whole storage.Batch, rows storage.Bitmap) (*columns, error) {
+	b := scan.Narrow(whole, rows)
+	c := &columns{rows: make([]int32, 0, rows.Count())}
+	for row := range rows.Each {
+		c.rows = append(c.rows, int32(row))
+	}
+	for n, f := range fields {
+		if n == logNameField && !c.ofEvents[logMessageField].any() { // all events have names, which matter only with a message
+			continue
+		}
+		column, err := columnIfAny(ctx, b, f)
+		if err != nil {
+			return nil, err
+		}
+		c.set(n, column)
+	}
+	if err := c.readCallees(ctx, whole, b); err != nil {
+		return nil, err
+	}
+	starts, err := scan.ColumnOnce(ctx, whole, startField, rows)
+	if err != nil {
+		return nil, err
+	}
+	c.starts = pick(starts, c.rows, numberOf)
+	operations, err := derived.OperationsOf(ctx, b, rows)
+	if err != nil {
+		return nil, err
+	}
+	c.operations = pick(operations, c.rows, textOf)
+	c.weights, err = derived.ReadWeights(ctx, b)
+	return c, err
+}
+
+func (c *columns) set(field int, column storage.Column) {
+	switch field {
+	case statusField, kindField:
+		c.numbers[field] = pick(column, c.rows, numberOf)
+	case errorTypeField, httpStatusField, oldHTTPStatusField:
+		c.attributes[field] = pick(column, c.rows, attributeOf)
+	case versionField:
+		c.texts[field] = pick(column, c.rows, versionOf)
+	case exceptionTypeField, exceptionMessageField, stackField, logKindField, logObjectField, logMessageField, logStackField, logNameField:
+		c.ofEvents[field] = pick(column, c.rows, func(v storage.Value) []storage.Value { return v.List })
+	default:
+		c.texts[field] = pick(column, c.rows, textOf)
+	}
+}
+
+// columnIfAny returns nil if no row has the field.
+func columnIfAny(ctx context.Context, b storage.Batch, f storage.Field) (storage.Column, error) {
+	if values, _, known := b.Domain(f); known && len(values) == 0 {
+		return nil, nil
+	}
+	c, err := b.Column(ctx, f)
+	if err != nil || c.Values() == 0 {
+		return nil, err
+	}
+	return c, nil
+}
+
+func textOf(v storage.Value) string {
+	if v.Type != storage.Text {
+		return ""
+	}
+	return v.Text
+}
+
+func numberOf(v storage.Value) uint64 { return v.Num }
+
+// attributeOf returns the value that a search would select.
+func attributeOf(stored storage.Value) traceql.Value {
+	v := datum.FromAttribute(&stored)
+	return datum.Expressible(&v)
+}
+
+func versionOf(stored storage.Value) string {
+	v := attributeOf(stored)
+	if v.Type == traceql.Nil {
+		return ""
+	}
+	return v.Text()
+}
+
+// span returns the i-th span. The result is valid until the next call, and its strings as long as the batch.
+func (c *columns) span(i int) *Span {
+	s := &c.current
+	s.Span = errorkind.Span{}
+	s.Start = c.starts.at(i)
+	s.Extra = c.weights.Of(int(c.rows[i])) - 1
+	s.Service = c.texts[serviceField].at(i)
+	s.Operation = c.operations.at(i)
+	s.Version = c.texts[versionField].at(i)
+	for n := range s.Code {
+		s.Code[n] = c.texts[firstCodeField+n].at(i)
+	}
+	c.setCallee(&s.Span, i)
+	statusIsError := c.numbers[statusField].at(i) == storage.StatusError
+	s.Exceptions = c.appendExceptions(s.Exceptions[:0], i)
+	if len(s.Exceptions) == 0 {
+		s.Exceptions = c.appendErrorLogs(s.Exceptions, i, statusIsError)
+	}
+	if len(s.Exceptions) > 0 {
+		return s
+	}
+	s.StatusMessage = c.texts[messageField].at(i)
+	s.ErrorType = c.attributes[errorTypeField].at(i)
+	if !statusIsError {
+		for _, field := range [...]int{oldHTTPStatusField, httpStatusField} {
+			if status := c.attributes[field].at(i); status.Type != traceql.Nil {
+				s.HTTPStatus, s.HTTPKey = status, fields[field].Key
+			}
+		}
+	}
+	return s
+}
+
+// appendExceptions appends the events of the i-th span that have the type or the message of an exception.
+func (c *columns) appendExceptions(list []errorkind.Exception, i int) []errorkind.Exception {
+	types := c.ofEvents[exceptionTypeField].at(i)
+	messages := c.ofEvents[exceptionMessageField].at(i)
+	stacks := c.ofEvents[stackField].at(i)
+	for event := range max(len(types), len(messages)) {
+		typ := ofEvent(types, event)
+		message := ofEvent(messages, event)
+		if typ.Type != storage.None || message.Type != storage.None {
+			list = append(list, errorkind.Exception{Type: textOf(typ), Message: textOf(message), Stack: textOf(ofEvent(stacks, event))})
+		}
+	}
+	return list
+}
+
+// appendErrorLogs appends the exceptions that the i-th span has in the form of OpenTracing.
+func (c *columns) appendErrorLogs(list []errorkind.Exception, i int, statusIsError bool) []errorkind.Exception {
+	values := func(field int) []storage.Value { return c.ofEvents[field].at(i) }
+	for event := range max(len(values(logKindField)), len(values(logObjectField)), len(values(logMessageField))) {
+		text := func(field int) string { return textOf(ofEvent(values(field), event)) }
+		log := errorkind.Log{Name: text(logNameField), Kind: text(logKindField), Object: text(logObjectField), Message: text(logMessageField), Stack: text(logStackField)}
+		e, ok := log.Exception(statusIsError)
+		if ok {
+			list = append(list, e)
+		}
+	}
+	return list
+}
+
+// ofEvent returns the value that an event has of a field, given those of all events.
+func ofEvent(values []storage.Value, event int) (v storage.Value) {
+	if event < len(values) {
+		v = values[event]
+	}
+	return v
+}
