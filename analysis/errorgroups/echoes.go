@@ -24,6 +24,8 @@ import (
 // round samples the groups that have too few so far, which are rarer, at a higher rate.
 const (
 	echoRounds, groupsOfRound = 4, 24
+	// The first round may do the work of joinedRounds, if that covers all errors.
+	joinedRounds = 3
 	// A group needs no further round once enoughTraced of its errors were judged, and has no echoes unless
 	// minTraced were, or all.
 	enoughTraced, minTraced = 30, 5
@@ -129,7 +131,12 @@ func (t *tracer) sample(ctx context.Context, open map[string]*Group) (all bool, 
 	if t.Apart.needsClasses() { // they take as long as all other fields
 		fields += ", span:class"
 	}
-	share := float64(t.traced) * t.oneIn / float64(stored)
+	// Many small groups would take all rounds, which then read the same traces several times.
+	rounds := 1
+	if len(open) > groupsOfRound && stored <= joinedRounds*t.traced {
+		rounds = joinedRounds
+	}
+	share := float64(rounds*t.traced) * t.oneIn / float64(stored)
 	selection := spans.Selection{
 		Query:  fmt.Sprintf("{ %s } && { } | select(%s, resource.service.namespace, nestedSetLeft, nestedSetParent)", t.narrowed(where), fields),
 		Within: storage.TimeRange{Start: uint64(t.Start.UnixNano()), End: uint64(t.End.UnixNano())},
@@ -149,7 +156,7 @@ func (t *tracer) sample(ctx context.Context, open map[string]*Group) (all bool, 
 				t.judge(match, found)
 			}
 		}
-		if read >= tracedSpans {
+		if read >= rounds*tracedSpans {
 			return spans.ErrStop
 		}
 		return nil

@@ -1,12 +1,14 @@
 package errorgroups
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"testing"
 	"time"
 
 	"github.com/clewtrace/clew/analysis/traffic"
+	"github.com/clewtrace/clew/engine/call"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/derived"
@@ -90,5 +92,28 @@ func TestLookbackScansNoBlockTwice(t *testing.T) {
 	g := l.find(t.Context(), nil).Groups[0]
 	if got := fmt.Sprint(q.scanned, l.start.Sub(time.UnixMilli(g.LastBefore))); got != "2 9h0m0s" {
 		t.Errorf("scanned spans, and time since the error before: %s", got)
+	}
+}
+
+func TestManySmallGroupsTakeOneSearch(t *testing.T) {
+	l := newLab(t)
+	for i := range 100 {
+		l.request(uint64(1+i), 0, in("web", server, fmt.Sprintf("%c %c", 'a'+i/10, 'a'+i%10)))
+	}
+	l.Push("a", true)
+	searches := 0
+	l.via = call.Methods{Runner: call.RunnerFunc(func(ctx context.Context, c call.Call) (any, error) {
+		if c.Kind == call.SearchTraceQL {
+			searches++
+		}
+		return call.To(l.Querier).Run(ctx, c)
+	})}
+	a := l.find(t.Context(), func(f *finder) {
+		f.Echoes = true
+		f.Before = 0
+		f.traced = 40
+	})
+	if len(a.Groups) != 100 || a.Untraced != 0 || searches != 1 {
+		t.Errorf("%d searches leave %d of %d groups untraced", searches, a.Untraced, len(a.Groups))
 	}
 }
