@@ -105,9 +105,22 @@ func newSpanWriter(r *scan.Scan, fields []traceql.Field, order order) (*spanWrit
 		if err != nil {
 			return nil, err
 		}
+		if isAbsent(r, &f) {
+			continue
+		}
 		w.names, w.fields, w.perEvent = append(w.names, nameOf(&f)), append(w.fields, read), append(w.perEvent, scan.IsPerEvent(&f))
 	}
 	return w, nil
+}
+
+// isAbsent reports whether no span has an attribute whose columns have been read. Analyses select each fact by all of
+// its names, so this holds for most of their fields.
+func isAbsent(r *scan.Scan, f *traceql.Field) bool {
+	from := scan.ColumnsOf(f)
+	return f.Intrinsic == traceql.NotIntrinsic && from != nil && !slices.ContainsFunc(from.Fields, func(stored storage.Field) bool {
+		c, err := r.Column(stored)
+		return err != nil || c.Values() > 0 || c.Ints() != nil
+	})
 }
 
 func (w *spanWriter) spanset(s *spanset, most int) (traceql.Spanset, error) {

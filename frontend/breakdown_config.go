@@ -2,8 +2,8 @@ package frontend
 
 // BreakdownConfig sets the limits of /api/clew/breakdown.
 type BreakdownConfig struct {
-	// MaxTraces is the maximum number of traces that a breakdown reads for one selection. If more
-	// match, it reads a uniform sample of this size, and says so.
+	// MaxTraces is the maximum number of traces that a breakdown reads for one selection. After a tenth of
+	// the limits, it stops as soon as its sample is accurate enough, and states the margin.
 	MaxTraces int `yaml:"max_traces" min:"1" max:"1000000"`
 	// MaxSpans is the maximum number of spans in those traces. Large traces make the sample smaller.
 	MaxSpans int `yaml:"max_spans" min:"1000" max:"100000000"`

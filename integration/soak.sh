@@ -30,6 +30,8 @@ campaigns() {
     'go test -count 1 -timeout 120m -run "RetentionOracle|ThinningsOracle|MillionsOfSplit" ./compactor ./storage/manifest'
   $1 race 'all quick tests under the race detector' \
     'CGO_ENABLED=1 CLEW_EFFORT=quick go test -race -count 1 -timeout 90m ./...'
+  $1 breakdown 'sampled breakdowns and their margins against the exact shares' \
+    'go test -count 1 -timeout 60m -v -run "Accuracy|MarginOfRowGroups" ./analysis/breakdown'
   $1 promql 'PromQL against a real Prometheus' \
     'go test -count 5 -timeout 60m -v -run PromQLAgainstPrometheus ./integration'
   $1 findings 'findings in a day of healthy traffic' \

@@ -8,7 +8,7 @@ type Answer struct {
 	Baseline  *Side `json:"baseline,omitempty"`
 	// Threshold is the duration that divides the slowest requests from the others, if those were compared.
 	Threshold *float64 `json:"threshold,omitempty"`
-	// MaxTraces and MaxSpans are the limits beyond which a side is a sample.
+	// MaxTraces and MaxSpans limit what is read for a side.
 	MaxTraces int `json:"maxTraces"`
 	MaxSpans  int `json:"maxSpans"`
 	// Patterns are sorted by the time that they take.
@@ -27,8 +27,12 @@ type Side struct {
 	// Traces and Requests count what was read.
 	Traces   int `json:"traces"`
 	Requests int `json:"requests"`
-	// Sampled is set if those traces are a uniform sample of the matching ones.
+	// Sampled is set if those traces are a sample of the matching ones. Slow and failed requests are more often in
+	// it, and count less to make up for that.
 	Sampled bool `json:"sampled"`
+	// Margin is present for a sample. With 95 % confidence, the share of every node is at most this far from its share
+	// among all stored requests: 0.02 means 2 percentage points.
+	Margin float64 `json:"margin,omitempty"`
 	// SearchedInPart is set if they come from a random part of the stored spans, so that rare requests may be missing.
 	SearchedInPart bool `json:"searchedInPart,omitempty"`
 	// Weighted is set if a sampler in front of Clew has dropped requests, so that others count for them.

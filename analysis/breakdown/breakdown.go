@@ -3,12 +3,17 @@
 // A request is a selected span with all spans below it. Compute takes these steps:
 //
 //	sample.go    lists the requests, or a uniform sample of their traces
-//	read.go      reads the spans of those traces, a page at a time
+//	outliers.go  adds the very long requests that such a sample may miss
+//	strata.go    draws from that list by duration, failure and period, in few pages of the blocks
+//	rounds.go    draws more, until the margin is small enough
+//	cache.go     has the traces that were read before
+//	read.go      reads the spans of the other traces, a page at a time
 //	stages.go    finds the spans among them that only prepare a call
 //	critical.go  computes the critical path and the own times of a request
 //	tree.go      adds each span to the node of its call path
 //	patterns.go  finds loops, retries, sequential calls and gaps
 //	observed.go  describes single requests, if the caller asks for them
+//	margin.go    estimates the error of the shares
 //	report.go    keeps the most important nodes, and turns sums into means
 //	proxies.go   marks the time in proxies, if the caller asks for it
 package breakdown
@@ -24,6 +29,7 @@ import (
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/cache"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -50,6 +56,10 @@ type Request struct {
 	// Paths, if above 0, lowers the number of call paths in the answer.
 	Paths int
 	Limits
+	// Margin is the Side.Margin at which reading stops. With 0, as much is read as the limits allow.
+	Margin float64
+	// Cache keeps the traces that were read for later rounds and later calls. It may be nil.
+	Cache *cache.Cache
 	// Rules tells whether spans have stages.
 	Rules *derived.Rules
 	// AllEnvironments returns a context whose searches see the spans of every environment. It may be nil if all do.
@@ -57,9 +67,13 @@ type Request struct {
 	// MaxRange and MaxResults are the tenant's limits on one search. 0 means no limit.
 	MaxRange   time.Duration
 	MaxResults int
-	// OnRequest, if not nil, gets each request that is read, for what means cannot tell. WholeTraces must be false.
+	// OnRequest, if not nil, gets each request that is read, for what means cannot tell. They are a uniform
+	// sample. WholeTraces must be false, and Margin 0.
 	OnRequest func(*Observed)
 }
+
+// DefaultMargin is the usual Request.Margin. An error of 3 points then occurs at most about once in 100 times.
+const DefaultMargin = 0.027
 
 // The two sides of a comparison.
 const (
@@ -77,6 +91,7 @@ type job struct {
 	reader       spans.Reader
 	tree         *tree
 	completeness storage.Completeness
+	cachedBytes  int64
 }
 
 // Compute returns the merged call tree of the selected requests.
@@ -95,7 +110,13 @@ func Compute(ctx context.Context, s spans.Searcher, id tenant.ID, req Request) (
 		return nil, err
 	}
 	for side, s := range samples {
-		if err := j.read(ctx, side, s, 1/float64(len(samples)-side)); err != nil {
+		// The requests that are not among the slowest have no outliers.
+		if req.OnRequest == nil && (req.Slowest == 0 || side == selection) {
+			if err := j.addOutliers(ctx, s); err != nil {
+				return nil, err
+			}
+		}
+		if err := j.readEnough(ctx, side, s, 1/float64(len(samples)-side)); err != nil {
 			return nil, err
 		}
 	}
@@ -139,7 +160,7 @@ func (j *job) samples(ctx context.Context) (_ []*sample, threshold int64, err er
 		if j.WholeTraces {
 			field = "trace:duration"
 		}
-		slow, err = j.list(ctx, j.Selection, fmt.Sprintf(" | { %s > %dns }", field, threshold), j.shareToFill(slow))
+		slow, err = j.list(ctx, j.Selection, fmt.Sprintf(" | { %s > %dns }", field, threshold), slow.shareToFill())
 	}
 	return []*sample{slow, rest}, threshold, err
 }

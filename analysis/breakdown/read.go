@@ -27,18 +27,19 @@ const (
 	pageMargin = 3
 )
 
-// read adds the requests of a sample to one side of the tree. A sample of row groups may take only a share of the
-// time that is left. If that is too little, read leaves out some of its pages, which makes the sample smaller.
-func (j *job) read(ctx context.Context, side int, s *sample, timeShare float64) error {
-	pages, began := j.pagesOf(ctx, side, s), time.Now()
+// read adds some traces of a sample to one side of the tree. If a sample of row groups cannot be read before until,
+// read leaves out some of its pages, which makes the sample smaller. A zero until means no limit.
+func (j *job) read(ctx context.Context, side int, s *sample, traces []listedTrace, until time.Time) error {
+	pages := j.pagesOf(ctx, s, traces)
 	if s.ofSomeRowGroups {
 		pages = spread(pages)
 	}
 	var longest time.Duration
 	for n, page := range pages {
-		if deadline, ok := ctx.Deadline(); ok && s.ofSomeRowGroups && n > 0 &&
-			(time.Since(began)+pageMargin*longest).Seconds() > timeShare*deadline.Sub(began).Seconds() {
-			s.unread = weightOfPages(pages[n:]) / weightOfPages(pages)
+		if !until.IsZero() && s.ofSomeRowGroups && n > 0 && pageMargin*longest > time.Until(until) {
+			unread, _ := totalsOf(slices.Concat(pages[n:]...))
+			all, _ := totalsOf(traces)
+			s.unread = unread / all
 			break
 		}
 		pageBegan := time.Now()
@@ -61,34 +62,18 @@ func spread[T any](list []T) (out []T) {
 	return out
 }
 
-// weightOfPages returns the number of requests that some pages stand for.
-func weightOfPages(pages [][]listedTrace) (weight float64) {
-	for _, page := range pages {
-		for i := range page {
-			for _, r := range page[i].requests {
-				weight += r.weight * page[i].oneIn
-			}
-		}
-	}
-	return weight
-}
-
-// pagesOf divides a sample into lists of traces that one search reads, each sorted by ID. It counts the traces
-// that are too large to read.
-func (j *job) pagesOf(ctx context.Context, side int, s *sample) (pages [][]listedTrace) {
+// pagesOf divides some traces of a sample into lists that one search reads, each sorted by ID.
+func (j *job) pagesOf(ctx context.Context, s *sample, traces []listedTrace) (pages [][]listedTrace) {
 	from, to := uint64(s.Start.UnixNano()), uint64(s.End.UnixNano())
 	var near, far []listedTrace
-	for _, t := range s.traces {
-		switch {
-		case t.spans == 0:
-			j.tree.sides[side].tooLarge++
-		case t.start+outlying < from || t.end > to+outlying || s.ofSomeRowGroups && t.end > t.start+outlying:
+	for _, t := range traces {
+		if t.start+outlying < from || t.end > to+outlying || s.ofSomeRowGroups && t.end > t.start+outlying {
 			far = append(far, t)
-		default:
+		} else {
 			near = append(near, t)
 		}
 	}
-	for _, list := range slices.Concat(j.withinMaxRange(near), j.withinMaxRange(far)) {
+	for _, list := range slices.Concat(j.withinMaxRange(near, from), j.withinMaxRange(far, from)) {
 		// Blocks are sorted by trace ID, so pages in that order read different row groups. A sample of row groups
 		// has only a few of each block, so pages in the order of time read different blocks.
 		if s.ofSomeRowGroups {
@@ -123,15 +108,15 @@ func extent(list []listedTrace) (start, end uint64) {
 }
 
 // withinMaxRange divides traces into groups that one search each may cover. A trace that is too long by
-// itself is cut to the time from its first request.
-func (j *job) withinMaxRange(list []listedTrace) (groups [][]listedTrace) {
+// itself is cut to the time from its first request, which is not before from.
+func (j *job) withinMaxRange(list []listedTrace, from uint64) (groups [][]listedTrace) {
 	most := uint64(j.MaxRange)
 	if most == 0 {
 		return [][]listedTrace{list}
 	}
 	for i := range list {
 		if t := &list[i]; t.end-t.start >= most || t.start == 0 {
-			t.start = t.requests[0].start
+			t.start = max(t.start, t.requests[0].start, from)
 			t.end = min(t.end, t.start+most-1)
 		}
 	}
@@ -146,31 +131,54 @@ func (j *job) withinMaxRange(list []listedTrace) (groups [][]listedTrace) {
 	return groups
 }
 
-// readPage reads some traces, which are sorted by ID.
+// readPage adds some traces, which are sorted by ID. It adds them in that order, so that the answer does not depend on
+// which of them were cached.
 func (j *job) readPage(ctx context.Context, side int, page []listedTrace) error {
-	ids := make([]trace.ID, len(page))
-	for i := range page {
-		ids[i] = page[i].id
-	}
-	whole := spans.Selection{Query: allSpans, Sample: spans.ByID(ids), Page: len(page)}
-	whole.Within.Start, whole.Within.End = extent(page)
+	before := j.tree.bytes
+	step, done := memory.Step(ctx)
+	found, err := j.spansOf(step, page)
 	var loaded spanTree
-	left := len(page)
-	return j.each(ctx, &whole, func(step context.Context, found *traceql.SearchAnswer) error {
-		staged, err := j.findStages(step, found.Traces, whole.Within)
-		if err != nil {
-			return err
+	for i := 0; i < len(page) && err == nil; i++ {
+		if found[i] != nil {
+			loaded.load(found[i])
+			j.addTrace(side, &page[i], &loaded)
+			j.tree.endTrace(&page[i])
 		}
-		before := j.tree.bytes
-		for i := range found.Traces {
+	}
+	done()
+	return cmp.Or(err, ctx.Err(), memory.Of(ctx).Grown(j.tree.bytes-before))
+}
+
+// spansOf returns the spans of each trace of a page, or nil for a trace that is gone.
+func (j *job) spansOf(ctx context.Context, page []listedTrace) ([][]spanFields, error) {
+	out := make([][]spanFields, len(page))
+	var ids []trace.ID
+	for i := range page {
+		cached, ok := cachedTraces.Get(j.Cache, j.keyOf(&page[i]))
+		out[i] = cached.spans
+		if !ok {
+			ids = append(ids, page[i].id)
+		}
+	}
+	left := len(ids)
+	if left == 0 {
+		return out, nil
+	}
+	whole := spans.Selection{Query: allSpans, Sample: spans.ByID(ids), Page: len(ids)}
+	whole.Sample.Once = j.Cache != nil
+	whole.Within.Start, whole.Within.End = extent(page)
+	return out, j.each(ctx, &whole, func(step context.Context, found *traceql.SearchAnswer) error {
+		staged, err := j.findStages(step, found.Traces, whole.Within)
+		for i := 0; i < len(found.Traces) && err == nil; i++ {
 			at, wanted := slices.BinarySearchFunc(page, found.Traces[i].ID, compareIDs)
-			if wanted {
+			if wanted && out[at] == nil {
 				left--
-				loaded.load(&found.Traces[i], staged)
-				j.addTrace(side, &page[at], &loaded)
+				read := newReadTrace(&found.Traces[i], staged)
+				out[at] = read.spans
+				j.keep(&page[at], read, found.Version)
+				err = memory.Of(ctx).Grown(read.bytes)
 			}
 		}
-		err = cmp.Or(ctx.Err(), memory.Of(ctx).Grown(j.tree.bytes-before))
 		if err == nil && left == 0 {
 			return spans.ErrStop
 		}
@@ -195,7 +203,7 @@ func (j *job) addTrace(side int, t *listedTrace, spans *spanTree) {
 	}
 	// Zipkin's client and server spans share an ID, so the times must match too.
 	order := func(a, b request) int {
-		return cmp.Or(cmp.Compare(a.start, b.start), cmp.Compare(a.duration, b.duration), bytes.Compare(a.span[:], b.span[:]))
+		return cmp.Or(cmp.Compare(a.left, b.left), cmp.Compare(a.start, b.start), cmp.Compare(a.duration, b.duration), bytes.Compare(a.span[:], b.span[:]))
 	}
 	slices.SortFunc(t.requests, order)
 	var visit []int32
@@ -203,7 +211,11 @@ func (j *job) addTrace(side int, t *listedTrace, spans *spanTree) {
 		i := visit[len(visit)-1]
 		visit = visit[:len(visit)-1]
 		s := &spans.list[i]
-		if at, ok := slices.BinarySearchFunc(t.requests, request{span: s.id, start: s.start, duration: s.duration}, order); ok {
+		sought := request{span: s.id, start: s.start, duration: s.duration}
+		if t.requests[0].left > 0 {
+			sought = request{left: int32(s.left), duration: s.duration}
+		}
+		if at, ok := slices.BinarySearchFunc(t.requests, sought, order); ok {
 			add([]int32{i}, &t.requests[at])
 			if j.OnRequest != nil {
 				j.OnRequest(spans.observe(side, t.id, i))

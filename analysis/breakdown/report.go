@@ -7,8 +7,6 @@ import (
 	"strings"
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
-
-	"github.com/clewtrace/clew/analysis/spans"
 )
 
 const second = 1e9
@@ -77,8 +75,8 @@ func (n *node) name() string {
 func (s *sideSums) report(of *sample) *Side {
 	return &Side{Query: of.Spans.String(), Start: of.Start.UnixMilli(), End: of.End.UnixMilli(),
 		Traces: s.traces, Requests: s.requests, Sampled: of.isSampled(), SearchedInPart: of.ofSomeRowGroups, Weighted: s.weighted,
-		AllRequests: math.Round(s.weight / spans.ShareOf(of.maxHash) / (1 - of.unread)), Duration: seconds(ratio(s.duration, s.weight)),
-		Skewed: s.skewed, TooLarge: s.tooLarge, Partial: s.cut}
+		AllRequests: math.Round(s.weight / (1 - of.unread)), Duration: seconds(ratio(s.duration, s.weight)),
+		Margin: math.Ceil(of.margin*1e4) / 1e4, Skewed: s.skewed, TooLarge: s.tooLarge, Partial: s.cut}
 }
 
 func ratio(a, b float64) float64 {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unsafe"
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
@@ -28,8 +29,8 @@ type label struct {
 	isStage                       bool // the span is no call, whatever its kind
 }
 
-// span is a span of the trace that is being added.
-type span struct {
+// spanFields is what a breakdown reads of a span.
+type spanFields struct {
 	label
 	id        trace.SpanID
 	start     uint64
@@ -40,6 +41,30 @@ type span struct {
 	resent    bool // an HTTP client has marked it as a repeated attempt
 	// left and parentLeft are nested set numbers, which identify the span and its parent.
 	left, parentLeft int
+}
+
+// readTrace holds the spans of a trace. It is immutable.
+type readTrace struct {
+	spans []spanFields
+	bytes int64
+}
+
+func newReadTrace(m *traceql.TraceMatch, staged map[spanKey]bool) (t readTrace) {
+	for _, set := range m.Spansets {
+		t.spans = slices.Grow(t.spans, len(set.Spans))
+		for i := range set.Spans {
+			s := fieldsOf(&set.Spans[i])
+			s.isStage = staged[spanKey{m.ID, s.id, s.start}]
+			t.spans = append(t.spans, s)
+			t.bytes += int64(int(unsafe.Sizeof(s)) + len(s.service) + len(s.namespace) + len(s.operation) + len(s.statement) + len(s.peer))
+		}
+	}
+	return t
+}
+
+// span is a span of the trace that is being added.
+type span struct {
+	spanFields
 	// children are sorted by start time.
 	children []int32
 	// begin and end are nanoseconds since the start of the request. critical is the time that the span
@@ -61,19 +86,14 @@ type spanTree struct {
 	byEnd  []int32 // the children of those frames
 }
 
-// load replaces the spans with those of a search result.
-func (t *spanTree) load(m *traceql.TraceMatch, staged map[spanKey]bool) {
-	t.list, t.roots = t.list[:0], t.roots[:0]
+// load replaces the spans.
+func (t *spanTree) load(spans []spanFields) {
+	t.list = slices.Grow(t.list[:0], len(spans))[:len(spans)]
+	t.roots = t.roots[:0]
 	last := 0
-	for _, set := range m.Spansets {
-		t.list = slices.Grow(t.list, len(set.Spans))
-		for i := range set.Spans {
-			t.list = t.list[:len(t.list)+1]
-			s := &t.list[len(t.list)-1]
-			s.read(&set.Spans[i])
-			s.isStage = staged[spanKey{m.ID, s.id, s.start}]
-			last = max(last, s.left, s.parentLeft)
-		}
+	for i := range spans {
+		t.list[i] = span{spanFields: spans[i], children: t.list[i].children[:0]}
+		last = max(last, spans[i].left, spans[i].parentLeft)
 	}
 	t.byLeft = append(t.byLeft[:0], make([]int32, last+1)...)
 	for i := range t.list {
@@ -101,13 +121,13 @@ func (t *spanTree) compareStarts(a, b int32) int {
 	return cmp.Or(cmp.Compare(y.duration, x.duration), bytes.Compare(x.id[:], y.id[:]))
 }
 
-func (s *span) read(m *traceql.SpanMatch) {
+func fieldsOf(m *traceql.SpanMatch) spanFields {
 	of := spans.Of(m)
-	*s = span{
+	return spanFields{
 		label: label{service: cmp.Or(of.Service, trace.UnknownService), namespace: of.Namespace, operation: of.Operation, kind: of.Kind},
 		id:    m.ID, start: m.Start, duration: trace.Duration(m.Start, m.End),
 		statement: of.Text(semconv.DBQuery), failed: of.Failed(), resent: of.Number(semconv.ResendCount) > 0,
-		left: int(of.Left), parentLeft: int(of.ParentLeft), children: s.children[:0], peer: peerOf(&of),
+		left: int(of.Left), parentLeft: int(of.ParentLeft), peer: peerOf(&of),
 	}
 }
 

@@ -53,6 +53,8 @@ type node struct {
 	isOther bool
 	sums    [sides]sums
 	peers   []string // sorted; one more than maxPeers shows that there are others
+	// alone and withCalls are about its critical time on the side that is being read.
+	alone, withCalls moments
 }
 
 type path struct {
@@ -77,10 +79,24 @@ type tree struct {
 	patterns patternFinder
 	bytes    int64 // estimates the memory of the nodes and the patterns
 	order    []int32
+	touched  []*node // have critical time in the current trace
 }
 
 func newTree(maxPaths int) *tree {
 	return &tree{nodes: []*node{{}}, byPath: map[path]int32{}, maxNodes: trackedPerPath * maxPaths}
+}
+
+// reset empties one side, and prepares for reading it.
+func (t *tree) reset(side int) {
+	t.sides[side] = sideSums{}
+	for _, n := range t.nodes {
+		n.sums[side] = sums{}
+		n.alone = moments{}
+		n.withCalls = moments{}
+	}
+	for _, p := range t.patterns.found {
+		p.sums[side] = patternSums{}
+	}
 }
 
 func shorten(text string) string {
@@ -143,6 +159,7 @@ func (t *tree) add(side int, id trace.ID, spans *spanTree, roots []int32, weight
 		}
 		sum := &n.sums[side]
 		sum.critical += weight * float64(s.critical)
+		t.addCritical(s.node, weight*float64(s.critical))
 		switch {
 		case s.folded:
 		case n.isOther:

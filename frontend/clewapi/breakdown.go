@@ -40,6 +40,7 @@ func (a *api) breakdown(r *http.Request, t tenant.ID) (answerer, error) {
 	req.MaxRange, req.MaxResults = a.fe.SearchLimits(t)
 	req.Rules = a.fe.Derived(t)
 	req.AllEnvironments = frontend.AllEnvironments
+	req.Cache = a.joined
 	found, err := breakdown.Compute(r.Context(), a.q, t, req)
 	if err != nil {
 		return nil, err
@@ -91,13 +92,21 @@ func (a *api) breakdownRequest(v url.Values, s subject) (req breakdown.Request, 
 		return req, err
 	}
 	if text := v.Get("slowest"); text != "" {
-		percent, err := strconv.ParseFloat(strings.TrimSpace(strings.TrimSuffix(strings.TrimSpace(text), "%")), 64)
+		percent, err := parsePercent(text)
 		if err != nil || !(percent > 0 && percent < 100) {
 			return req, frontend.BadParam("slowest", "%.40q: want a percentage between 0 and 100, such as 5", text)
 		}
 		if req.Slowest = percent / 100; req.Baseline != nil {
 			return req, frontend.BadParam("slowest", "compares with the other requests, so leave out baseline, baselineStart and baselineEnd")
 		}
+	}
+	req.Margin = breakdown.DefaultMargin
+	if text := v.Get("margin"); text != "" {
+		points, err := parsePercent(text)
+		if err != nil || !(points >= 0 && points <= 100) {
+			return req, frontend.BadParam("margin", "%.40q: want percentage points from 0 to 100, such as 1", text)
+		}
+		req.Margin = points / 100
 	}
 	if text := v.Get("paths"); text != "" {
 		paths, err := strconv.Atoi(strings.TrimSpace(text))
@@ -107,6 +116,10 @@ func (a *api) breakdownRequest(v url.Values, s subject) (req breakdown.Request, 
 		req.Paths = paths
 	}
 	return req, nil
+}
+
+func parsePercent(text string) (float64, error) {
+	return strconv.ParseFloat(strings.TrimSpace(strings.TrimSuffix(strings.TrimSpace(text), "%")), 64)
 }
 
 // breakdownSelection returns the spans that q and the subject select together.

@@ -51,6 +51,9 @@ func TestParametersOfBreakdown(t *testing.T) {
 		`q={}&slowest=NaN`:                              `400 parameter slowest`,
 		`q={}&slowest=5&baseline={}`:                    `400 parameter slowest`,
 		`service=a&kind=server }`:                       `400 parameter kind`,
+		`q={}&margin=0`:                                 `200 "sampled":false`,
+		`q={}&margin=-1`:                                `400 parameter margin`,
+		`q={}&margin=NaN`:                               `400 parameter margin`,
 		`q={}&paths=0`:                                  `400 parameter paths`,
 		`q={}&wholeTraces=all`:                          `400 parameter wholeTraces`,
 	} {

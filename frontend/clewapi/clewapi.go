@@ -39,7 +39,7 @@ type api struct {
 	q      frontend.FullQuerier
 	now    func() time.Time
 	record Record // may be nil
-	// joined is errorgroups.Request.Cache. It also has the directories of namespaces.
+	// joined is errorgroups.Request.Cache and breakdown.Request.Cache. It also has the directories of namespaces.
 	joined *cache.Cache
 }
 

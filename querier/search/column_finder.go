@@ -25,6 +25,7 @@ type columnFinder struct {
 	program *engine.Program
 	only    *traceql.TraceFilter
 	floor   *durationFloor // nil if traces of any duration matter
+	briefs  *briefs        // may be nil
 	width   int            // batches of a source that are read at a time
 
 	mu      sync.Mutex
@@ -93,12 +94,19 @@ func (f *columnFinder) match(ctx context.Context, v view.View) ([]matches, error
 	err = f.set.Step(ctx, "match", v.Name(), func(ctx context.Context, step *traceql.PlanStep) error {
 		snapshot.ExpectTraces(ctx, f.set.Sources[v.Source].Handle)
 		prefetch := snapshot.NewPrefetch(view.SpansOf(batches), func(ctx context.Context, n int) []storage.Field {
+			if f.briefs.cover(v) {
+				return f.briefs.reads(ctx, v, batches[n].Spans)
+			}
 			return f.program.Reads(ctx, batches[n].Spans)
 		}).Start(ctx)
 		g, ctx := errgroup.WithContext(ctx)
 		g.SetLimit(f.width)
 		for n, b := range batches {
 			spans, found[n].Batch = spans+int64(b.Spans.Rows()), b
+			if f.briefs.cover(v) {
+				g.Go(func() error { return f.matchBriefly(ctx, v, prefetch, n, &found[n]) })
+				continue
+			}
 			g.Go(func() error {
 				if some, err := f.narrow(ctx, &found[n].Batch); err != nil || !some {
 					return err

@@ -31,6 +31,11 @@ type traceSearch struct {
 func TraceQL(ctx context.Context, set *view.Set, req *traceql.SearchRequest, program *engine.Program) (*traceql.SearchAnswer, error) {
 	columns := newColumnFinder(set, program)
 	columns.only = req.Only
+	briefs, err := newBriefs(set, req)
+	if err != nil {
+		return nil, err
+	}
+	columns.briefs = briefs
 	if plan.Build(plan.Needs{}, nil, set.Rules).SkipShortTraces {
 		columns.floor = &durationFloor{set: set, least: program.MinTraceDuration()}
 	}
@@ -178,7 +183,14 @@ func (s *traceSearch) spansets(ctx context.Context, found []split.Trace) (map[tr
 		}
 	}
 	err := s.set.Read(ctx, whole.Sources, func(ctx context.Context, n int, _ storage.Source) error {
-		return s.set.View(whole.Sources[n]).EachTrace(ctx, whole.Ordinals[n], s.program.Shows(), s.columns.byPages(whole.Sources[n], r.read))
+		v := s.set.View(whole.Sources[n])
+		if s.columns.briefs.cover(v) {
+			return r.readBriefly(ctx, v, whole.Ordinals[n])
+		}
+		if s.only != nil && s.only.Once && s.set.InManifest(v.Source) {
+			return v.EachExcerpt(ctx, whole.Ordinals[n], s.program.Shows(), r.read)
+		}
+		return v.EachTrace(ctx, whole.Ordinals[n], s.program.Shows(), s.columns.byPages(v.Source, r.read))
 	})
 	if err != nil {
 		return nil, err
@@ -221,6 +233,11 @@ func (r *spansetReader) read(ctx context.Context, b storage.Batch, places []uint
 	if err != nil {
 		return err
 	}
+	return r.add(ctx, b, places, sets)
+}
+
+// add keeps the spansets of the traces at the given positions of a batch.
+func (r *spansetReader) add(ctx context.Context, b storage.Batch, places []uint32, sets [][]traceql.Spanset) error {
 	bytes := int64(0)
 	for _, list := range sets {
 		if err := r.memory.Take(list); err != nil {

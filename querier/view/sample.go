@@ -63,7 +63,8 @@ func inSample[T any](v View, first int, byBatch []T) (kept []T) {
 //
 // The blocks are lined up by time and cut into sampledBlocks parts with equal numbers of spans. Each part draws
 // one span, and with it that span's block. The sample therefore covers the whole time range, cannot fall in step
-// with a daily pattern, and does not depend on how trace IDs are made. The same blocks give the same sample.
+// with a daily pattern, and does not depend on how trace IDs are made. Its random numbers belong to the blocks, so most
+// of the sample stays when blocks enter or leave the time range, and a repeat finds it cached.
 func sampleBlocks(all []snapshot.Source, sources []int32, most int64) map[int32]blockSample {
 	blocks, total := make([]int32, 0, len(sources)), 0.0
 	for _, i := range sources {
@@ -78,25 +79,58 @@ func sampleBlocks(all []snapshot.Source, sources []int32, most int64) map[int32]
 		x, y := &all[a].Bounds, &all[b].Bounds
 		return cmp.Or(cmp.Compare(x.MaxStart, y.MaxStart), cmp.Compare(x.MinStart, y.MinStart), cmp.Compare(x.Spans, y.Spans))
 	})
-	out, share, seed := make(map[int32]blockSample, len(blocks)), float64(most)/total, all[blocks[0]].Bounds.MaxStart
+	share := float64(most) / total
+	chanceOf := func(i int32) float64 { return min(1, max(share, float64(all[i].Bounds.Spans)*sampledBlocks/total)) }
+	draws := map[int32]float64{}
+	seeds := make([]uint64, len(all))
+	var parts []race
 	at := 0.0 // on the line, in parts
 	for k, i := range blocks {
-		chance, draws := min(1, max(share, float64(all[i].Bounds.Spans)*sampledBlocks/total)), 1.0
-		if chance < 1 {
-			draws = 0
-			for part := math.Floor(at); part < at+chance; part++ {
-				if drawn := part + random(seed, 2*uint64(part)); at <= drawn && drawn < at+chance {
-					draws++
-				}
-			}
-			at += chance
+		seeds[i] = all[i].Bounds.MaxStart
+		if k > 0 && all[blocks[k-1]].Bounds.MaxStart == seeds[i] {
+			seeds[i] = seeds[blocks[k-1]] + 1<<32
 		}
-		if out[i] = (blockSample{}); draws > 0 {
-			stride := math.Round(chance / share)
-			out[i] = blockSample{int(stride), int(stride * random(seed, 2*uint64(k)+1)), draws * stride / chance}
+		if chanceOf(i) == 1 {
+			draws[i] = 1
+			continue
+		}
+		for end := at + chanceOf(i); at < end; {
+			if int(at) == len(parts) {
+				parts = append(parts, race{best: math.Inf(1)})
+			}
+			next := min(end, float64(len(parts)))
+			parts[len(parts)-1].enter(i, next-at, random(seeds[i], 0))
+			at = next
+		}
+	}
+	if rest := float64(len(parts)) - at; rest > 0 { // the last part is short, so it may draw nothing
+		parts[len(parts)-1].enter(-1, rest, random(seeds[blocks[0]], 2))
+	}
+	for _, p := range parts {
+		draws[p.winner]++
+	}
+	out := make(map[int32]blockSample, len(blocks))
+	for _, i := range blocks {
+		out[i] = blockSample{}
+		if draws[i] > 0 {
+			stride := math.Round(chanceOf(i) / share)
+			out[i] = blockSample{int(stride), int(stride * random(seeds[i], 1)), draws[i] * stride / chanceOf(i)}
 		}
 	}
 	return out
+}
+
+// race draws one of several sources, each with a probability in proportion to its length. Each gets an exponentially
+// distributed time with that rate, and the shortest wins.
+type race struct {
+	winner int32
+	best   float64
+}
+
+func (r *race) enter(source int32, length, random float64) {
+	if time := -math.Log1p(-random) / length; time < r.best {
+		*r = race{source, time}
+	}
 }
 
 // random returns the n-th number in [0, 1) of a seed.

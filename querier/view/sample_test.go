@@ -63,3 +63,23 @@ func TestSampleBlocks(t *testing.T) {
 		}
 	}
 }
+
+func TestSampleStaysWhenTheRangeMoves(t *testing.T) {
+	const blocks = 168
+	var all []snapshot.Source
+	var list []int32
+	for i := range int32(blocks + 1) {
+		all = append(all, snapshot.Source{Entry: &manifest.Entry{}, Bounds: storage.Bounds{Spans: 6_000_000, MaxStart: uint64(i)}})
+		list = append(list, i)
+	}
+	before := sampleBlocks(all, list[:blocks], 8_000_000)
+	same := 0
+	for i, s := range sampleBlocks(all, list[1:], 8_000_000) {
+		if s.oneIn > 0 && s.stride == before[i].stride && s.phase == before[i].phase {
+			same++
+		}
+	}
+	if same < sampledBlocks*2/3 {
+		t.Errorf("one block later, only %d blocks have the same row groups in the sample", same)
+	}
+}

@@ -21,6 +21,12 @@ type TraceFilter struct {
 	// MaxSpans, if above 0, lets the search look at only about so many spans of blocks, if they hold at least twice
 	// as many. It then reads a random sample of their row groups, and sets TraceMatch.OneIn and Completeness.Sampled.
 	MaxSpans int64 `json:",omitempty"`
+	// Once says that the caller keeps the spans. The search then decodes only their pages, and caches no columns for them.
+	Once bool `json:",omitempty"`
+	// Brief lets the search return the spans of a trace as one spanset in any order, without IDs, names and starts. End
+	// is then the duration, and the attributes are nestedSetLeft, span:weight and status. This reads only small
+	// columns, and a repeat reads only the row groups that are new or that an end of its time range cuts.
+	Brief bool `json:",omitempty"`
 }
 
 // SampleHash orders traces for uniform sampling. It mixes all 128 bits, because samplers in front of Clew

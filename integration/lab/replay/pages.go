@@ -68,6 +68,7 @@ func (p *process) breakdownRequest(in *Incident) breakdown.Request {
 		Baseline:        &before,
 		WholeTraces:     f.Dependency != "" || f.Peer != "" && f.Origin == findings.Own,
 		Limits:          breakdown.Limits(frontend.DefaultConfig().Breakdown),
+		Margin:          breakdown.DefaultMargin,
 		Rules:           p.rules,
 		AllEnvironments: frontend.AllEnvironments,
 	}

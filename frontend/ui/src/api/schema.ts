@@ -1015,12 +1015,12 @@ export interface components {
             lacks?: components["schemas"]["FindingsLack"][];
             /**
              * Format: int64
-             * @description `maxTraces` and `maxSpans` are the limits beyond which a side is a sample.
+             * @description `maxTraces` and `maxSpans` limit what is read for a side.
              */
             maxSpans: number;
             /**
              * Format: int64
-             * @description `maxTraces` and `maxSpans` are the limits beyond which a side is a sample.
+             * @description `maxTraces` and `maxSpans` limit what is read for a side.
              */
             maxTraces: number;
             /** @description `nodes` are in preorder. Siblings are sorted by their time on the critical path. */
@@ -1049,6 +1049,11 @@ export interface components {
             /** Format: int64 */
             end: number;
             /**
+             * Format: double
+             * @description `margin` is present for a sample. With 95 % confidence, the share of every node is at most this far from its share among all stored requests: 0.02 means 2 percentage points.
+             */
+            margin?: number;
+            /**
              * Format: int64
              * @description `partial` counts the traces of which only some spans could be read.
              */
@@ -1064,7 +1069,7 @@ export interface components {
              * @description `traces` and `requests` count what was read.
              */
             requests: number;
-            /** @description `sampled` is set if those traces are a uniform sample of the matching ones. */
+            /** @description `sampled` is set if those traces are a sample of the matching ones. Slow and failed requests are more often in it, and count less to make up for that. */
             sampled: boolean;
             /** @description `searchedInPart` is set if they come from a random part of the stored spans, so that rare requests may be missing. */
             searchedInPart?: boolean;
@@ -4448,6 +4453,8 @@ export interface operations {
                 baselineStart?: components["schemas"]["Time"];
                 /** @description The end of that range. */
                 baselineEnd?: components["schemas"]["Time"];
+                /** @description Stops reading when the shares are accurate to so many percentage points. The default is 2.7, and 0 reads as much as the limits allow. */
+                margin?: number;
                 /** @description The most call paths to return. The MCP tool asks for 30. */
                 paths?: number;
                 /** @description The start of the time range, by default an hour before `end`. */

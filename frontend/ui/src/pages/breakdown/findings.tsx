@@ -22,6 +22,7 @@ function placeOfChange({ client, change }: Path): string {
 export function Differences({ scene, onSelect = select }: { scene: Scene; onSelect?: (path: Path) => void }) {
   const { selection, baseline } = scene.breakdown;
   const list = changesOf(scene);
+  const chance = Math.hypot(...[selection, baseline!].map((side) => (side.margin ?? 0) * side.duration));
   return (
     <section class="panel" aria-label="What is different?">
       <div class="panel-head">
@@ -29,6 +30,7 @@ export function Differences({ scene, onSelect = select }: { scene: Scene; onSele
         <p class="headline">
           <bdi>{scene.titles.selection}</bdi>: <Change seconds={selection.duration - baseline!.duration} /> per request
           ({formatSeconds(baseline!.duration)} → {formatSeconds(selection.duration)})
+          {chance > 0 && `. In this sample, a path may differ by about ${formatSeconds(chance)} by chance`}
         </p>
       </div>
       {list.length === 0 && <p class="nothing">No call path differs by more than 1 % of a request.</p>}
