@@ -293,12 +293,28 @@ func (f *Finding) After(earlier *Finding) *Finding {
 	if f.Summary == "" { // it has lost its details
 		return c
 	}
-	c.Details = slices.DeleteFunc(slices.Clone(f.Details), harmSentence.MatchString)
-	at := max(slices.IndexFunc(f.Details, harmSentence.MatchString), 0)
-	c.Details = slices.Insert(c.Details, at, c.harmSentences()...)
-	opening := strings.TrimSuffix(c.Summary, strings.Join(f.Details, " ")+sufferingSentence(f))
-	c.Summary = strings.Join(append([]string{strings.TrimSpace(opening)}, c.Details...), " ") + sufferingSentence(f)
+	c.restateHarm()
 	return c.WithSuffering(earlier.Suffering)
+}
+
+// WithCounts returns a finding that has some counts, also in its sentences, unless they are empty. It does not modify f.
+func (f *Finding) WithCounts(counts *Counts) *Finding {
+	if counts.Lost == nil && counts.Delayed == nil {
+		return f
+	}
+	c := f.Copy()
+	c.Counted = counts
+	c.restateHarm()
+	return c
+}
+
+// restateHarm replaces the sentences about the harm in the details and the summary of a copy.
+func (f *Finding) restateHarm() {
+	opening := strings.TrimSuffix(f.Summary, strings.Join(f.Details, " ")+sufferingSentence(f))
+	at := max(slices.IndexFunc(f.Details, harmSentence.MatchString), 0)
+	others := slices.DeleteFunc(slices.Clone(f.Details), harmSentence.MatchString)
+	f.Details = slices.Insert(others, at, f.harmSentences()...)
+	f.Summary = strings.Join(append([]string{strings.TrimSpace(opening)}, f.Details...), " ") + sufferingSentence(f)
 }
 
 // after returns a series that begins with an earlier one, and keeps its own step.

@@ -340,8 +340,9 @@ func (f *Finding) harmSentences() []string {
 	}
 	counted := cmp.Or(f.Counted, &Counts{})
 	background := "messages or runs of jobs"
-	if f.group != nil && f.group.lead().apart == derived.RoleWait {
-		background = "attempts to fetch work"
+	const ofWaits = "attempts to fetch work"
+	if f.group != nil && f.group.lead().apart == derived.RoleWait || strings.Contains(f.Summary, ofWaits) { // a copy has no group
+		background = ofWaits
 	}
 	return slices.Concat(f.Harm.sentences(counted, "requests"), f.Harm.Background.sentences(cmp.Or(counted.Background, &Counts{}), background))
 }

@@ -64,7 +64,7 @@ func (c *spanCount) countedIncident(ctx context.Context) (*incidents.Incident, e
 	if keeper == nil {
 		return nil, errNotCounted
 	}
-	h, err := keeper.List(ctx, c.q, c.tenant, &incidents.Query{ID: id, Count: true, Limit: 1})
+	h, err := keeper.List(ctx, c.q, c.tenant, &incidents.Query{ID: id, Count: true, CountedSpans: true, Limit: 1})
 	if err != nil {
 		return nil, err
 	}

@@ -13,6 +13,9 @@ import (
 // Both can take seconds.
 const countedFor = 5 * time.Minute
 
+// countWithin is how long after its final form an incident may be counted in the background.
+const countWithin = time.Hour
+
 // incidentKey identifies a detection of one incident. Each deletion makes it due at once.
 type incidentKey struct {
 	id          tenant.ID
@@ -64,10 +67,17 @@ func (k *Keeper) lookUp(ctx context.Context, d *detector, s *state, id string, r
 	})
 }
 
-// count measures an incident again, with its exact counts. r may be nil.
-func (k *Keeper) count(ctx context.Context, d *detector, s *state, r *record) error {
+// count gives an incident its exact counts. Unless the record has them, it measures the incident again. r may be nil.
+func (k *Keeper) count(ctx context.Context, d *detector, s *state, r *record, withSpans bool) error {
 	if r == nil || r.Finding.Harm == nil || !r.concerns(ctx, "") {
 		return nil
+	}
+	if r.Counts != nil && !withSpans {
+		late, err := s.Examined.gapsIn(ctx, d, r.period(time.Now()))
+		if err == nil && len(late) == 0 {
+			r.Finding = r.Finding.WithCounts(r.Counts)
+			return nil
+		}
 	}
 	key := incidentKey{id: d.id, incident: r.ID, since: r.Finding.Since, until: r.Finding.Until}
 	o, err := k.once(ctx, s, key, func() (*observed, time.Duration, error) {
@@ -81,6 +91,35 @@ func (k *Keeper) count(ctx context.Context, d *detector, s *state, r *record) er
 		s.follow(map[*record]*findings.Finding{r: f}, &observation{at: o.at})
 	}
 	return nil
+}
+
+// countEnded stores the counts of one incident that has got its final form, so that its page needs no detection. It
+// follows the round's alerts, which must not wait for it. An incident that was found long after its end is left out,
+// because a backlog may have many.
+func (w *worker) countEnded(ctx context.Context, s *state) error {
+	r := s.find(func(r *record) bool {
+		final := r.Until + overlap.Milliseconds()
+		isDue := !r.isOpen() && r.Opened < final && final < s.Examined.Until && elapsed(final, s.Examined.Until) < countWithin
+		hasPage := r.PartOf == "" && r.Reduced == "" && !r.Retracted
+		return isDue && hasPage && r.Finding.Harm != nil && r.Counts == nil && !r.CountFailed
+	})
+	if r == nil {
+		return nil
+	}
+	limited, cancel := context.WithTimeout(ctx, w.cfg.Timeout/2)
+	defer cancel()
+	d := w.detector(w.o.Querier, w.id)
+	d.ages = &w.ages
+	o, err := w.measure(limited, d, s, r)
+	switch {
+	case err != nil || limited.Err() != nil || len(failuresOf(&o.Answer)) > 0:
+		r.CountFailed = true
+	case len(o.Findings) > 0 && o.Findings[0].Until == r.Finding.Until:
+		r.Counts = o.Findings[0].Counted
+	default:
+		r.Counts = &findings.Counts{}
+	}
+	return w.save(ctx, s, nil)
 }
 
 // measure returns the finding of an incident with its counts, or none if its spans do not allow them.
@@ -98,6 +137,7 @@ func (k *Keeper) measure(ctx context.Context, d *detector, s *state, r *record) 
 	current, _ := s.match(o.Findings, now.UnixMilli())
 	f, counted := current[r], &observed{at: now}
 	counted.Completeness = o.Completeness
+	counted.Lacks = o.Lacks
 	// Fewer calls mean that some have expired, and the record then knows better.
 	if f != nil && f.Counted != nil && f.Calls >= r.Finding.Calls {
 		counted.Findings = []*findings.Finding{f}

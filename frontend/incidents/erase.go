@@ -166,6 +166,7 @@ func (r *record) mayQuote(p findings.Period) bool {
 // reduce leaves only the place, the kind and the numbers of an incident's finding. It lists the fields that stay, so
 // that a new field of findings is removed by default.
 func (r *record) reduce(why Reason) {
+	r.Counts = nil
 	f := r.Finding
 	r.Finding = &findings.Finding{
 		ID: f.ID, Incident: f.Incident, Severity: f.Severity, Kind: f.Kind, Since: f.Since, Until: f.Until,

@@ -27,6 +27,8 @@ type Query struct {
 	Examine bool
 	// Count adds exact counts to the incident that ID selects, where its spans allow that.
 	Count bool
+	// CountedSpans has the counts come with their spans, which the record does not keep.
+	CountedSpans bool
 	// Service, if set, selects the incidents of this service and those that affected it.
 	Service string
 	// Team, if not nil, does the same for several services.
@@ -167,7 +169,7 @@ func (k *Keeper) list(ctx context.Context, d *detector, q *Query) (found []*reco
 		s.rename(q.ID)
 	}
 	if q.Count && q.ID != "" && user == nil { // a restricted user's querier would show only parts of the traces
-		if err := k.count(ctx, d, s, s.find(q.selects)); err != nil {
+		if err := k.count(ctx, d, s, s.find(q.selects), q.CountedSpans); err != nil {
 			return nil, nil, err
 		}
 	}

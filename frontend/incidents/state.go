@@ -73,6 +73,10 @@ type record struct {
 	PartOf string `json:"partOf,omitempty"`
 	// Recompute is set from a deletion until the remaining spans of its time have been examined.
 	Recompute bool `json:"recompute,omitempty"`
+	// Counts are those of the final form of Finding. They are empty if its spans allow none. CountFailed is set instead
+	// if the spans could not be read.
+	Counts      *findings.Counts `json:"counts,omitempty"`
+	CountFailed bool             `json:"countFailed,omitempty"`
 
 	// worst is the highest severity of all spells. Only Keeper.list sets it.
 	worst findings.Severity

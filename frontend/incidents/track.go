@@ -258,6 +258,7 @@ func (r *record) replace(f *findings.Finding, o *observation) {
 	r.Standing, r.Hourly, r.OngoingTitle = &r.Finding.Standing, f.Hourly, f.OngoingTitle
 	r.Seen, r.Lasted = o.at.UnixMilli(), cmp.Or(f.Until, o.at.UnixMilli())
 	r.Reduced, r.Recompute = "", false
+	r.Counts = nil
 	if !r.isOpen() && f.Until != 0 {
 		r.Until = f.Until
 		if r.isDisplaced() { // its end is known after all

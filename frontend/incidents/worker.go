@@ -189,7 +189,10 @@ func (w *worker) round(ctx context.Context, l limits.Findings) error {
 	w.expiry = s.nextExpiry(l.Retention)
 	w.recomputing = wanted && slices.ContainsFunc(s.Incidents, func(r *record) bool { return r.Recompute })
 	w.publish(s)
-	return findErr
+	if !wanted || findErr != nil {
+		return findErr
+	}
+	return w.countEnded(ctx, s)
 }
 
 // follow brings the incidents of a state up to date, and returns the limits that it has reached.
