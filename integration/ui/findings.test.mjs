@@ -1,4 +1,4 @@
-// The cards of findings that are not about latency or errors.
+// The cards of findings that are not about latency or errors, and pages without an incident history.
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { axe } from './lib/axe.mjs';
@@ -7,10 +7,14 @@ import { startClew } from './lib/clew.mjs';
 
 let clew;
 let browser;
+let end;
 
 before(async () => {
-  clew = await startClew();
+  clew = await startClew({ 'limits.findings.retention': '0s' });
   browser = await startBrowser();
+  clew.load(100_000, '--window', '30m', '--fleet', 'mesh', '--fault', 'down service=audit-worker from=-8m',
+    '--fault', 'delay service=renderer delay=400ms from=-8m', '--fault', 'lag service=index-worker delay=3m from=-9m');
+  end = Date.now();
 });
 after(async () => {
   await browser?.close();
@@ -18,9 +22,6 @@ after(async () => {
 });
 
 test('a dead worker is the worst news on the start page and on its own', async (t) => {
-  clew.load(100_000, '--window', '30m', '--fleet', 'mesh', '--fault', 'down service=audit-worker from=-8m',
-    '--fault', 'delay service=renderer delay=400ms from=-8m', '--fault', 'lag service=index-worker delay=3m from=-9m');
-  const end = Date.now();
   const { page, complaints, close } = await newPage(browser, clew.ui);
   t.after(close);
   // A fixed range, so that the traffic does not seem to stop while the test runs.
@@ -50,3 +51,29 @@ test('a dead worker is the worst news on the start page and on its own', async (
   await page.getByRole('region', { name: 'Operations' }).waitFor();
   assert.deepEqual(complaints, []);
 });
+
+for (const [path, route, content] of [['services', 'services', '[aria-label=Services] tbody tr'], ['map', 'graph', '.map-box'], ['errors', 'errors', 'a[href*="group="]']]) {
+  test(`/${path} shows its content before it has incidents detected, and those when they are found`, async (t) => {
+    const { page, complaints, close } = await newPage(browser, clew.ui);
+    t.after(close);
+    const order = [];
+    let finish;
+    const found = new Promise((resolve) => { finish = resolve; });
+    await page.route(`**/api/clew/${route}?*`, async (request) => {
+      const response = await request.fetch();
+      order.push('content answered');
+      await request.fulfill({ response });
+    }, { times: 1 });
+    await page.route('**/api/clew/findings?*', async (request) => {
+      order.push('incidents asked');
+      await found;
+      await request.continue();
+    }, { times: 1 });
+    await page.goto(`${clew.ui}/${path}?start=${(end - 1800e3) * 1000}&end=${end * 1000}`);
+    await page.locator(content).first().waitFor();
+    finish();
+    await page.getByRole('region', { name: 'Incidents', exact: true }).getByText(/audit-worker is silent/).first().waitFor();
+    assert.deepEqual(order, ['content answered', 'incidents asked']);
+    assert.deepEqual(complaints, []);
+  });
+}

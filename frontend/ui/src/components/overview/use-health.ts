@@ -14,8 +14,11 @@ export type Found = ReturnType<typeof useHealth>;
  * of an incident, so every page has them read, once it is ready with its own figures. If there are too many alerts for
  * one answer, it loads those of the service. With namespaces, it keeps what their services cause or suffer from. */
 export function useHealth(range: ShownRange, ready: boolean, service?: string, namespaces = '') {
-  const quick = useCached(`findings ${range.name} ${namespaces}`, range.version, (signal) => getFindings(range, false, signal, namespaces));
-  // The slower request waits, so that it does not compete for CPU with the page's first requests and rendering.
+  // Without an incident history both requests take seconds of CPU, for which the page's own must not compete.
+  const quick = useCached(`findings ${range.name} ${namespaces}`, ready ? range.version : 'waits', async (signal) => {
+    if (!ready) await new Promise(() => {});
+    return getFindings(range, false, signal, namespaces);
+  });
   const waits = !ready || quick.state === 'loading' || quick.stale;
   const whole = useCached(`causes ${range.name} ${namespaces}`, waits ? 'waits' : range.version, async (signal) => {
     await new Promise((resolve) => waits || setTimeout(resolve, 100));
