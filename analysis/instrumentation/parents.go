@@ -84,6 +84,10 @@ func (c *checker) checkParents(ctx context.Context) error {
 			o.traces++
 		}
 	})
+	if err != nil || max(found[MissingParent].traces, found[UntracedCaller].traces) < minOrphanTraces {
+		return err
+	}
+	err = c.readSummed(ctx, rollups.OfNanos(in.Start))
 	if err != nil || c.mayLackSpans() {
 		return err
 	}

@@ -38,6 +38,8 @@ type recent struct {
 	hasEarlier bool
 	// minutes has the service's visible spans. It is empty if there are none.
 	minutes map[rollups.Minute]*minute
+	// summedTo, unless it is 0, is the end of a time whose spans all count in the minute from. See readSummed.
+	summedTo rollups.Minute
 	// estimated is set if retention rules have removed some of them.
 	estimated bool
 	// hasRevision is set if a mesh names the service's versions.
@@ -103,7 +105,49 @@ func (c *checker) readRecent(ctx context.Context) error {
 	if err := c.chooseRecent(ctx); err != nil || c.from >= c.to {
 		return err
 	}
-	r := rollups.Request{From: c.from, To: c.to, Step: 1, By: traffic.ByReason, Attributes: []storage.Field{servicemap.VersionField}}
+	c.fleet = map[[2]rollups.Minute][]rollups.Point{}
+	c.minutes = map[rollups.Minute]*minute{}
+	if c.to-c.from <= 3*firstMinutes {
+		return c.readSteps(ctx, c.from, c.to, 1)
+	}
+	// The minutes of a day are costly to read in a large fleet, and the checks seldom need any but the last.
+	c.summedTo = (c.to - 2*firstMinutes) / 60 * 60
+	if err := c.readSteps(ctx, c.from, c.summedTo, uint32(c.summedTo-c.from)); err != nil {
+		return err
+	}
+	return c.readSteps(ctx, c.summedTo, c.to, 1)
+}
+
+// readSummed reads the time before c.summedTo by the minute, if it includes a minute.
+func (c *checker) readSummed(ctx context.Context, needed rollups.Minute) error {
+	to := c.summedTo
+	if needed >= to {
+		return nil
+	}
+	c.summedTo = 0
+	delete(c.minutes, c.from)
+	return c.readSteps(ctx, c.from, to, 1)
+}
+
+// endOfLast returns the end of the last minute that passes a test, or 0. A sum must pass it if one of its minutes does.
+func (c *checker) endOfLast(ctx context.Context, passes func(rollups.Minute, *minute) bool) (end rollups.Minute, _ error) {
+	for at, m := range c.minutes {
+		if passes(at, m) {
+			end = max(end, at+1)
+		}
+	}
+	if end == 0 || end > c.summedTo {
+		return end, nil
+	}
+	if err := c.readSummed(ctx, end-1); err != nil {
+		return 0, err
+	}
+	return c.endOfLast(ctx, passes)
+}
+
+// readSteps adds to c.minutes.
+func (c *checker) readSteps(ctx context.Context, from, to rollups.Minute, step uint32) error {
+	r := rollups.Request{From: from, To: to, Step: step, By: traffic.ByReason, Attributes: []storage.Field{servicemap.VersionField}}
 	restricted := isRestricted(ctx)
 	if restricted {
 		r.Attributes = append(r.Attributes, storage.Field{Of: storage.OfResource, Key: semconv.K8sNamespace})
@@ -112,8 +156,7 @@ func (c *checker) readRecent(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	c.fleet = map[[2]rollups.Minute][]rollups.Point{}
-	c.minutes, c.estimated = map[rollups.Minute]*minute{}, got.Completeness.Estimated
+	c.estimated = c.estimated || got.Completeness.Estimated
 	for i := range got.Series {
 		s := &got.Series[i]
 		values := append(s.AttributeValues(), "", "")
@@ -147,14 +190,9 @@ func (c *checker) whole() period {
 // searchable returns the newest period before a minute that a search can afford. ok is false if the service has no
 // spans before that minute.
 func (c *checker) searchable(ctx context.Context, before rollups.Minute) (p period, ok bool, err error) {
-	var after rollups.Minute // the service's last minute
-	for at := range c.minutes {
-		if at < before {
-			after = max(after, at+1)
-		}
-	}
+	after, err := c.endOfLast(ctx, func(at rollups.Minute, _ *minute) bool { return at < before })
 	if after == 0 {
-		return p, false, nil
+		return p, false, err
 	}
 	left := cmp.Or(c.maxSpans, searchedSpans)
 	// The minutes of a large fleet are costly to read, and few of them have enough spans.
@@ -204,7 +242,7 @@ func (c *checker) startOfLast(spans float64, of *rollups.Point) uint64 {
 	return end - uint64(float64(end-start)*spans/of.Calls)
 }
 
-// callsIn returns about how many requests the service had in a period.
+// callsIn returns about how many requests the service had in a period. It needs readSummed for its start.
 func (c *checker) callsIn(p period) float64 {
 	var requests float64
 	for at, m := range c.minutes {

@@ -39,21 +39,18 @@ func (c *checker) checkVersion(ctx context.Context) error {
 
 // reportResource reports the spans that satisfy a condition, if there are any. affected counts them.
 func (c *checker) reportResource(ctx context.Context, kind Kind, condition string, affected func(*minute) float64) error {
-	var count, all float64
-	var last rollups.Minute
-	for at, m := range c.minutes {
-		all += m.spans
-		if affected(m) > 0 {
-			count += affected(m)
-			last = max(last, at)
-		}
+	end, err := c.endOfLast(ctx, func(_ rollups.Minute, m *minute) bool { return affected(m) > 0 })
+	if end == 0 {
+		return err
 	}
-	if count == 0 {
-		return nil
+	var count, all float64
+	for _, m := range c.minutes {
+		all += m.spans
+		count += affected(m)
 	}
 	found, err := c.reader().First(ctx, spans.Selection{
 		Query:  fmt.Sprintf("{ %s && %s }", c.own, condition),
-		Within: storage.TimeRange{Start: nanos(last.Time()), End: nanos((last + 1).Time())},
+		Within: storage.TimeRange{Start: nanos((end - 1).Time()), End: nanos(end.Time())},
 		Page:   1, SpansOfTrace: 1,
 	})
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -24,6 +25,8 @@ const (
 // Call is the longest selected span of a trace.
 type Call struct {
 	Trace trace.ID
+	// Within has the starts of all spans of the trace.
+	Within storage.TimeRange
 	traceql.SpanMatch
 }
 
@@ -49,13 +52,8 @@ func Longest(ctx context.Context, r spans.Reader, s spans.Selection, limit int) 
 	if err != nil || settled {
 		return best.calls, read, err
 	}
-	s.Query = query + best.filter()
-	s.Page = page
-	read, err = r.Each(ctx, &s, func(_ context.Context, found *traceql.SearchAnswer) error {
-		best.add(found.Traces)
-		s.Query = query + best.filter()
-		return nil
-	})
+	s.Query = query
+	read, err = best.search(ctx, r, s)
 	return best.calls, read, err
 }
 
@@ -63,6 +61,19 @@ func Longest(ctx context.Context, r spans.Reader, s spans.Selection, limit int) 
 type ranking struct {
 	limit int
 	calls []Call
+}
+
+// search adds the traces of a selection.
+func (r *ranking) search(ctx context.Context, reader spans.Reader, s spans.Selection) (spans.Coverage, error) {
+	query := s.Query
+	s.Query = query + r.filter()
+	s.SpansOfTrace = comparedOfTrace
+	s.Page = page
+	return reader.Each(ctx, &s, func(_ context.Context, found *traceql.SearchAnswer) error {
+		r.add(found.Traces)
+		s.Query = query + r.filter()
+		return nil
+	})
 }
 
 func (r *ranking) add(traces []traceql.TraceMatch) {
@@ -92,7 +103,7 @@ func (r *ranking) filter() string {
 }
 
 func longestOf(t *traceql.TraceMatch) Call {
-	longest := Call{t.ID, t.Spansets[0].Spans[0]}
+	longest := Call{t.ID, storage.TimeRange{Start: t.Start, End: max(t.End, t.End+1)}, t.Spansets[0].Spans[0]}
 	for _, set := range t.Spansets {
 		for _, s := range set.Spans {
 			if trace.Duration(s.Start, s.End) > longest.duration() {

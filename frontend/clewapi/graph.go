@@ -55,7 +55,11 @@ func (a *api) graph(r *http.Request, t tenant.ID) (answerer, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := a.readGraph(r.Context(), t, in, &out.answer); err != nil {
+	centre := ""
+	if around.Depth == 1 {
+		centre = around.Service
+	}
+	if err := a.readGraph(r.Context(), t, in, centre, &out.answer); err != nil {
 		return nil, err
 	}
 	out.Map = servicemap.New(in)
@@ -93,32 +97,40 @@ func (a *api) graphWindows(v url.Values, t tenant.ID, out *periods) (*servicemap
 	return &servicemap.Rollups{Now: w, Before: w.Before()}, nil
 }
 
-// readGraph reads the rollups for the windows of in, and sets the reader of out.
-func (a *api) readGraph(ctx context.Context, t tenant.ID, in *servicemap.Rollups, out *answer) error {
+// readGraph reads the rollups for the windows of in, and sets the reader of out. If centre is the name of a service, it
+// may leave out the edges that neither that service nor its neighbours have.
+func (a *api) readGraph(ctx context.Context, t tenant.ID, in *servicemap.Rollups, centre string, out *answer) error {
 	reader := a.readRoles(t, in.Now, out)
-	read := func(to *[]rollups.Series, r rollups.Request) error {
-		got, err := reader.Rollups(ctx, t, traffic.Request(r))
-		if err == nil {
-			out.addCompleteness(&got.Completeness)
-			*to = append(*to, got.Series...)
-		}
-		return err
-	}
-	byService := traffic.ByService | traffic.StageFields(a.fe.Derived(t))
 	in.First = in.Before.From
 	middle := in.First + rollups.Minute(uint32(in.Before.Points()/2)*in.Before.Step)
-	for _, period := range [][2]rollups.Minute{{in.Now.From, in.Now.To}, {in.First, middle}, {middle, in.Now.From}} {
-		r := rollups.Request{From: period[0], To: period[1], Step: uint32(period[1] - period[0]), By: byService, Percentiles: true}
-		if r.Step == 0 {
-			continue
+	read := func(to *[]rollups.Series, r rollups.Request) error {
+		*to = nil
+		r.Percentiles = true
+		for _, w := range []servicemap.Window{in.Now, {From: in.First, To: middle}, {From: middle, To: in.Now.From}} {
+			if w.From == w.To {
+				continue
+			}
+			series, err := readTotals(ctx, reader, t, w, r, out)
+			if err != nil {
+				return err
+			}
+			*to = append(*to, series...)
 		}
-		if err := read(&in.Services, r); err != nil {
+		return nil
+	}
+	if err := read(&in.Services, rollups.Request{By: traffic.ByService | traffic.StageFields(a.fe.Derived(t))}); err != nil {
+		return err
+	}
+	edges := rollups.Request{Subject: rollups.Edges, By: rollups.ByClient | rollups.ByServer | rollups.ByConnection | rollups.ByNamespace}
+	if in.IsSmallPart(centre) {
+		edges.Services = []string{centre}
+		if err := read(&in.Edges, edges); err != nil {
 			return err
 		}
-		r.Subject, r.By = rollups.Edges, rollups.ByClient|rollups.ByServer|rollups.ByConnection|rollups.ByNamespace
-		if err := read(&in.Edges, r); err != nil {
-			return err
-		}
+		edges.Services = in.NamesAround(centre)
+	}
+	if err := read(&in.Edges, edges); err != nil {
+		return err
 	}
 	in.Edges = slices.DeleteFunc(in.Edges, isProbe)
 	var opening servicemap.Presence

@@ -53,6 +53,7 @@ func (a *api) search(r *http.Request, t tenant.ID) (answerer, error) {
 	if err != nil {
 		return nil, err
 	}
+	list.counts = s.counts(r.Context(), t, v, spans, operationConditions(v), &out.answer)
 	if err := a.listSelected(r.Context(), t, list, spans, out); err != nil {
 		return nil, err
 	}

@@ -110,6 +110,7 @@ func (a *api) spansOfCount(r *http.Request, t tenant.ID) (answerer, error) {
 	case exact == "" && out.StoredSpans > 0:
 		err = c.listByID(ctx)
 	case exact != "" && (out.StoredSpans > 0 || out.MoreStored):
+		c.list.counts = c.subject.counts(ctx, t, v, exact, c.subject.operation, &out.answer)
 		err = a.listSelected(ctx, t, c.list, exact, &out.traceList)
 	}
 	if err == nil && c.ofSample {

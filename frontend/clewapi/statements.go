@@ -66,7 +66,7 @@ func (a *api) statements(r *http.Request, t tenant.ID) (answerer, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := a.readGraph(ctx, t, in, &out.answer); err != nil {
+	if err := a.readGraph(ctx, t, in, "", &out.answer); err != nil {
 		return nil, err
 	}
 	m := servicemap.New(in)

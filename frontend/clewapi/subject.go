@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/clewtrace/clew/analysis/listing"
 	"github.com/clewtrace/clew/analysis/servicemap"
 	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/analysis/traffic"
@@ -31,6 +32,8 @@ type subject struct {
 	role derived.Role
 	// operation has TraceQL conditions. It is empty if the request names none.
 	operation []string
+	// kind is the span kind among those conditions, or empty.
+	kind string
 	// dependency has no name if the request names none.
 	dependency rollups.Node
 	// byVersion is set if the route also selects a version, for which the service's proxies must be known.
@@ -114,10 +117,35 @@ func profileOf(ctx context.Context, reader *traffic.Reader, t tenant.ID, service
 // readSeries returns the totals of the service's operations that a request names, in all roles.
 func (s subject) readSeries(ctx context.Context, t tenant.ID, v url.Values, w servicemap.Window, out *answer) ([]rollups.Series, error) {
 	series, err := readTotals(ctx, s.reader, t, w, rollups.Request{By: traffic.ByOperation, Services: []string{s.service.Service.Name}}, out)
-	kind := wordParam(v, "kind")
+	return s.named(v, series), err
+}
+
+// named keeps the series of the service's operations that a request names.
+func (s subject) named(v url.Values, series []rollups.Series) []rollups.Series {
 	return slices.DeleteFunc(ofOneService(s.service.Service, series), func(o rollups.Series) bool {
-		return v.Has("operation") && o.Operation != v.Get("operation") || kind != "" && traffic.KindName(o.Kind) != kind
-	}), err
+		return v.Has("operation") && o.Operation != v.Get("operation") || s.kind != "" && traffic.KindName(o.Kind) != s.kind
+	})
+}
+
+// counts returns the rollups of the subject's stored spans. It returns nil without a service, or if a query is not that
+// for all those spans. operation has the conditions by which the query selects an operation.
+func (s subject) counts(ctx context.Context, t tenant.ID, v url.Values, query string, operation []string, out *answer) listing.Counts {
+	if s.service == nil || query != s.query(operation...) {
+		return nil
+	}
+	return func(r rollups.Request) ([]rollups.Series, error) {
+		r.By = traffic.ByService
+		if v.Has("operation") {
+			r.By = traffic.ByOperation
+		}
+		r.Services = []string{s.service.Service.Name}
+		got, err := s.reader.Rollups(ctx, t, &r)
+		if err != nil {
+			return nil, err
+		}
+		out.addCompleteness(&got.Completeness)
+		return slices.DeleteFunc(s.named(v, got.Series), func(o rollups.Series) bool { return o.Role != cmp.Or(s.role, o.Role) }), nil
+	}
 }
 
 func (s *subject) readOperation(v url.Values) error {
@@ -129,6 +157,7 @@ func (s *subject) readOperation(v url.Values) error {
 		if !slices.Contains([]string{"server", "client", "producer", "consumer", "internal", "unspecified"}, kind) {
 			return frontend.BadParam("kind", "%.40q: want server, client, producer, consumer, internal or unspecified", kind)
 		}
+		s.kind = kind
 		s.operation = append(s.operation, "kind = "+kind)
 	}
 	return nil

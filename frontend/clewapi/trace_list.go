@@ -3,6 +3,7 @@ package clewapi
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"net/url"
@@ -16,6 +17,7 @@ import (
 	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -98,6 +100,8 @@ type listRequest struct {
 	bySpan   bool // slowest is about the matching spans
 	outcomes bool
 	only     *traceql.TraceFilter // may be nil
+	// counts, if not nil, has the rollups of the matching spans.
+	counts listing.Counts
 }
 
 // listRequest parses start, end, limit, sort and outcomes. Without an end, the range includes spans with future
@@ -171,7 +175,11 @@ func (a *api) listSelected(ctx context.Context, t tenant.ID, l listRequest, pipe
 // listLongest is listSelected in the order of each trace's longest selected span.
 func (a *api) listLongest(ctx context.Context, t tenant.ID, l listRequest, pipeline string, out *traceList) error {
 	selection := spans.Selection{Query: pipeline + withService, Within: l.within, Sample: l.only}
-	calls, read, err := listing.Longest(ctx, a.listReader(t, out), selection, l.limit+1)
+	hours, err := a.slowestHours(ctx, t, l)
+	if err != nil {
+		return err
+	}
+	calls, read, err := listing.LongestIn(ctx, a.listReader(t, out), selection, l.limit+1, hours)
 	more := len(calls) > l.limit
 	calls = calls[:min(len(calls), l.limit)]
 	out.addTruncation(read.Truncated)
@@ -181,11 +189,14 @@ func (a *api) listLongest(ctx context.Context, t tenant.ID, l listRequest, pipel
 		return err
 	}
 	places := map[trace.ID]int{}
+	within := storage.TimeRange{Start: l.within.End, End: l.within.Start}
 	for i, c := range calls {
 		places[c.Trace] = i
+		within.Start = max(min(within.Start, c.Within.Start), l.within.Start)
+		within.End = min(max(within.End, c.Within.End, c.Start+1), l.within.End)
 	}
 	// The ranking has not seen the short spans, which Of and Keys count too.
-	chosen := listRequest{within: l.within, limit: l.limit, only: spans.ByID(slices.Collect(maps.Keys(places)))}
+	chosen := listRequest{within: within, limit: l.limit, only: spans.ByID(slices.Collect(maps.Keys(places)))}
 	err = a.listSelected(ctx, t, chosen, pipeline, out)
 	for i, listed := range out.Traces {
 		if at, ok := places[listed.id]; ok {
@@ -195,6 +206,24 @@ func (a *api) listLongest(ctx context.Context, t tenant.ID, l listRequest, pipel
 	listsort.Sort(out.Traces, func(a, b listedTrace) int { return cmp.Compare(places[a.id], places[b.id]) })
 	out.More = more
 	return err
+}
+
+// slowestHours returns the hours to which listLongest keeps, if any.
+func (a *api) slowestHours(ctx context.Context, t tenant.ID, l listRequest) ([]listing.Hour, error) {
+	if l.counts == nil {
+		return nil, nil
+	}
+	hours, err := listing.SlowestHours(l.within, l.limit+1, func(r rollups.Request) ([]rollups.Series, error) {
+		got, err := a.q.Rollups(ctx, t, &r)
+		if err != nil {
+			return nil, err
+		}
+		return got.Series, nil
+	}, l.counts)
+	if errors.As(err, new(*traceql.RequestError)) { // a search has other limits
+		return nil, nil
+	}
+	return hours, err
 }
 
 // addOutcomes completes a list, if the request asks for outcomes.

@@ -94,11 +94,15 @@ func (a *api) readVersions(ctx context.Context, reader *traffic.Reader, t tenant
 		out.addCompleteness(&got.Completeness)
 		return traffic.WithoutRoles(got.Series, req.By), nil
 	}
-	if len(req.Services) > 0 {
-		return read(reader, req)
-	}
 	whole := req
 	whole.Step = max(uint32(req.To-req.From), 1)
+	if len(req.Services) > 0 {
+		own, err := read(reader, whole)
+		if err != nil || len(own) < 2 {
+			return nil, err
+		}
+		return read(reader, req)
+	}
 	all, err := read(a.q, whole)
 	for _, part := range servicemap.ByDeployment(all) {
 		if len(part) > 1 {

@@ -184,6 +184,16 @@ describe('services', () => {
     assert.deepEqual([query(page).start, query(page).end], [start, end]);
   });
 
+  test('the slowest traces say if they are those of some hours', async (t) => {
+    const page = await open(t, '/services?lookback=30m');
+    const lacks = [{ kind: 'truncated', text: 'Only one hour' }];
+    await page.route(/sort=slowest-span/, async (route) => route.fulfill({ json: { ...await (await route.fetch()).json(), lacks } }));
+    await panel(page, 'Services').getByRole('link', { name: 'checkout', exact: true }).click();
+    await panel(page, 'Slowest traces').getByText('Only one hour.').waitFor();
+    await panel(page, 'Slowest traces').getByRole('link', { name: 'More' }).click();
+    await panel(page, 'Traces').getByText('Only one hour.').waitFor();
+  });
+
   test('objectives show their budget', async (t) => {
     await until('the objective has a budget', async () => {
       const { data } = await (await fetch(`${clew.ui}/prometheus/api/v1/objectives`)).json();

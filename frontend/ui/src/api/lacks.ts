@@ -16,3 +16,6 @@ export const lacksText = (lacks: readonly Lack[]): string => [...new Set(lacks.m
 
 /** Says that older data may count other spans as requests. It is no warning, because asking again does not help. */
 export const rolesNote = ({ lacks = [] }: { lacks?: Lack[] }): string => lacksText(lacks.filter((l) => l.kind === 'roles'));
+
+/** Says which part of the spans a list was chosen from, if not from all. */
+export const truncationNote = ({ lacks = [] }: { lacks?: Lack[] }): string => lacksText(lacks.filter((l) => l.kind === 'truncated'));

@@ -18,9 +18,9 @@ export const getDeployments = (range: { from: number; to: number }, signal: Abor
 
 const none: Deployment[] = [];
 
-/** Returns the deployments in the range, oldest first, or none until they are loaded. All pages share one response. */
+/** Returns the deployments in the range, oldest first, or none until they are loaded. */
 export function useDeployments(range: ShownRange, service?: string): Deployment[] {
-  const got = useCached(`deployments ${range.name}`, range.version, (signal) => getDeployments(range, signal));
+  const got = useCached(`deployments ${range.name} of ${service ?? ''}`, range.version, (signal) => getDeployments(range, signal, service ? { service } : {}));
   const all = got.state === 'loaded' ? got.answer.value.deployments : none;
   const several = useStore(severalEnvironments);
   return useMemo(() => {

@@ -1,3 +1,4 @@
+import { truncationNote } from '../../api/lacks';
 import { getSlowest } from '../../api/slowest';
 import { useCached } from '../../api/use-cached';
 import type { ShownRange } from '../../app/range';
@@ -14,6 +15,7 @@ import { traceHref } from '../search/trace-href';
 export function Slowest({ subject, range }: { subject: ServiceSubject; range: ShownRange }) {
   const selection = callsSelection(subject);
   const got = useCached(`slowest ${range.name} ${JSON.stringify(selection)}`, range.version, (signal) => getSlowest(selection, range, 5, signal));
+  const note = got.state === 'loaded' && truncationNote(got.answer.value);
   return (
     <section class="panel" aria-label="Slowest traces">
       <div class="panel-head">
@@ -21,7 +23,7 @@ export function Slowest({ subject, range }: { subject: ServiceSubject; range: Sh
         {got.state === 'loaded' && <a class="next" href={subjectHref(subject, 'traces', { sort: 'slowest' })}>More</a>}
       </div>
       <Answered of={got} what="traces">
-        {(traces) => traces.length === 0 ? <p class="nothing">None in this time range.</p> : (
+        {({ traces }) => traces.length === 0 ? <p class="nothing">None in this time range.</p> : (
           <div class="figures-frame">
             <table class="figures">
               <thead><tr><th scope="col">Call</th><th scope="col" class="number">Duration</th><th scope="col" class="number">Start</th><td /></tr></thead>
@@ -44,6 +46,7 @@ export function Slowest({ subject, range }: { subject: ServiceSubject; range: Sh
           </div>
         )}
       </Answered>
+      {note && <p class="nothing">{note}.</p>}
     </section>
   );
 }

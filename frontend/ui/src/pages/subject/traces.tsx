@@ -1,4 +1,5 @@
 import { useMemo, useState } from 'preact/hooks';
+import { truncationNote } from '../../api/lacks';
 import { getSpans, type SpansOfCount } from '../../api/spans';
 import { useCached } from '../../api/use-cached';
 import { useRange } from '../../app/range';
@@ -63,6 +64,7 @@ function Total({ of, claim, sort }: { of: SpansOfCount; claim?: Claim; sort: str
         <strong data-counted={of.spans}>{of.atLeast && 'At least '}{plural(of.spans, 'span')}</strong>
         {of.storedSpans === of.spans && !of.moreStored && ` in ${plural(of.storedTraces, 'trace')}`} from {clockRange(of.start, of.end)}.
         {of.more && ` ${listedWords(of, of.traces.length, sort)}`}
+        {truncationNote(of) && ` ${truncationNote(of)}.`}
       </p>
       {difference && <p class="spans-difference">{difference}</p>}
     </div>
