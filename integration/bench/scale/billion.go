@@ -37,8 +37,10 @@ const (
 )
 
 // billionSettings come before those of -set. The retention lets -data be reused for months. It is below 300
-// days, because the compactor would otherwise merge the small blocks of a month.
-var billionSettings = []string{fmt.Sprintf("memory_limit_bytes=%d", billionMemory), "compactor.retention=7000h"}
+// days, because the compactor would otherwise merge the small blocks of a month. No server that is measured runs until
+// its first round of detection, which would change the incident history.
+var billionSettings = []string{fmt.Sprintf("memory_limit_bytes=%d", billionMemory), "compactor.retention=7000h",
+	"limits.findings.retention=7000h", "findings.history_interval=30m"}
 
 // Billion is a server with 14 days of spans in blocks.
 type Billion struct {
@@ -109,6 +111,9 @@ func newBillion(l *harness.Rig, out io.Writer) (*Billion, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := b.writeHistory(); err != nil {
+		return nil, err
+	}
 	return b, b.describe(out)
 }
 
@@ -121,16 +126,20 @@ func (b *Billion) table(title string) *queryTable {
 // pageAims are the times in which a page should answer for the last hour, and for 14 days.
 var pageAims = []time.Duration{time.Second, 3 * time.Second}
 
-// measurePages prints a table of pages. A page that has no aims of its own gets pageAims.
+// measurePages prints a table of pages.
 func (b *Billion) measurePages(out io.Writer, visits ...[]visit) error {
-	all := slices.Concat(visits...)
+	return b.table("page").run(out, asPages(slices.Concat(visits...)))
+}
+
+// asPages marks visits as pages. One that has no aims of its own gets pageAims.
+func asPages(all []visit) []visit {
 	for i := range all {
 		all[i].isPage = true
 		if all[i].aim == nil {
 			all[i].aim = pageAims
 		}
 	}
-	return b.table("page").run(out, all)
+	return all
 }
 
 // newestHours is like Newest, with steps that begin on whole hours.

@@ -35,7 +35,7 @@ func TestBillion(t *testing.T) {
 		l.Log = os.Stderr
 	}
 	keepServer := func(b *Billion, _ io.Writer) error { b.keepsServer = true; return nil }
-	if err := OnFortnight(keepServer, (*Billion).Aims, (*Billion).Pages, (*Billion).Queries, countsErrorsInQuerier)(l, out); err != nil {
+	if err := OnFortnight(keepServer, (*Billion).NoHistory, (*Billion).History, (*Billion).Aims, (*Billion).Pages, (*Billion).Queries, countsErrorsInQuerier)(l, out); err != nil {
 		t.Errorf("%v\n%s", err, out)
 	}
 	if n := strings.Count(out.String(), "| right"); n < 50 {

@@ -19,16 +19,11 @@ import (
 var (
 	failing          = fortnight.ServiceName(fortnight.Failing)
 	failingOperation = fortnight.Operation(fortnight.Failing)
-	failingCalls     = fmt.Sprintf("{ resource.service.name = %q && span:operation = %q && kind = server }", failing, failingOperation)
+	failingCalls     = fortnight.Calls(fortnight.Failing)
 )
 
 // Aims measures the pages that are opened most.
 func (b *Billion) Aims(out io.Writer) error {
-	start := b.withHealth("Services, the start page", namespacePicker(),
-		timed("/api/clew/services").checked(b.checkServices),
-		timed("/api/clew/deployments").checked(checkEmpty("deployments")),
-		plain("/prometheus/api/v1/objectives"))
-	causes := visitOf("… the causes of its findings", timed("/api/clew/findings", "causes", "true").checked(b.checkCauses))
 	trace := visitOf("A trace by ID, of the last hour or the first day", b.ofColumn(func(e fortnight.Example) Question {
 		return plain("/api/v3/traces/" + e.ID).checked(checkSpans(e))
 	}))
@@ -44,11 +39,28 @@ func (b *Billion) Aims(out io.Writer) error {
 	pasted.aim = []time.Duration{time.Second, 2 * time.Second}
 	absent := visitOf("A pasted value that no trace has", b.listOf("/api/clew/find", "text", "ord-00000000000x", "limit", "100").checked(checkEmpty("traces")))
 	absent.aim = pasted.aim
-	return b.measurePages(out, []visit{start, causes, b.incident(), trace, details, visitOf("… the traces that link to it", b.ofColumn(linking)), pasted, absent})
+	return b.measurePages(out, []visit{b.startPage(), b.storedIncident(), trace, details, visitOf("… the traces that link to it", b.ofColumn(linking)), pasted, absent})
 }
 
-// incident returns the page of the first finding. It is the same for both time ranges.
-func (b *Billion) incident() visit {
+func (b *Billion) startPage() visit {
+	return b.withHealth("Services, the start page", namespacePicker(),
+		timed("/api/clew/services").checked(b.checkServices),
+		timed("/api/clew/deployments").checked(checkEmpty("deployments"))).
+		afterContent(plain("/prometheus/api/v1/objectives"))
+}
+
+// storedIncident returns the page of the newest incident of the history, as a link in a notification opens it.
+func (b *Billion) storedIncident() visit {
+	id := b.data.Incidents()[0].ID
+	return pageOf("An incident", incidentByID(id)).then(b.incidentPanels(incidentByID(id, "count", "true").checked(b.checkCounted))...)
+}
+
+func incidentByID(id string, params ...string) Question {
+	return plain("/api/clew/incidents", append(params, "id", id, "limit", "500")...).checked(checkListed("incidents", 1))
+}
+
+// detectedIncident returns the page of the first finding.
+func (b *Billion) detectedIncident() visit {
 	type findings struct{ Findings []struct{ IncidentID string } }
 	byID := func(params ...string) Question {
 		return following("/api/clew/findings", func(f *findings) (Question, bool) {
@@ -56,15 +68,20 @@ func (b *Billion) incident() visit {
 				return Question{}, false
 			}
 			id := f.Findings[0].IncidentID
-			return plain("/api/clew/incidents", append(params, "id", id, "limit", "500")...).checked(checkListed("incidents", 1)), id != ""
+			return incidentByID(id, params...), id != ""
 		})
 	}
+	return visitOf("… the page of an incident", byID()).then(b.incidentPanels(byID("count", "true"))...)
+}
+
+// incidentPanels returns what the page of an incident asks once it has that. It is the same for both time ranges.
+func (b *Billion) incidentPanels(count Question) []Question {
 	lasting := func(length time.Duration) func(Interval) Interval {
 		return func(in Interval) Interval { return Interval{To: in.To, Length: length} }
 	}
-	return visitOf("… the page of an incident", byID()).then(byID("count", "true"), plain("/api/clew/rules"),
-		timed("/api/clew/deployments").over(lasting(fortnight.Incident+time.Hour)),
-		withBaselineBefore(timed("/api/clew/breakdown", "q", failingCalls).checked(b.checkRequests)).over(lasting(fortnight.Incident)))
+	return []Question{count, plain("/api/clew/rules"),
+		timed("/api/clew/deployments").over(lasting(fortnight.Incident + time.Hour)),
+		withBaselineBefore(timed("/api/clew/breakdown", "q", failingCalls, "wholeTraces", "false").checked(b.checkRequests)).over(lasting(fortnight.Incident))}
 }
 
 // withBaselineBefore has a breakdown compared with an equally long time before.
@@ -98,16 +115,25 @@ func (b *Billion) Pages(out io.Writer) error {
 
 // pastIncidents returns the page Incidents. Release 0.3.0 has no detection in the gaps of the record.
 func (b *Billion) pastIncidents() visit {
-	requests := []Question{timed("/api/clew/incidents", "limit", "500"), namespacePicker()}
+	requests := []Question{timed("/api/clew/incidents", "limit", "500").checkedInPart(b.checkHistory(500)), namespacePicker()}
 	if !b.besideOldest() {
-		requests = append(requests, timed("/api/clew/incidents", "limit", "500", "examine", "true"))
+		requests = append(requests, timed("/api/clew/incidents", "limit", "500", "examine", "true").checkedInPart(b.checkHistory(500)))
 	}
 	return pageOf("Incidents", requests...)
 }
 
 // withHealth returns the visit of a page that also shows open incidents and firing alerts.
 func (b *Billion) withHealth(what string, requests ...Question) visit {
-	return pageOf(what, append(requests, timed("/api/clew/findings", "causes", "false").checked(b.checkFindings), plain("/api/clew/alerts"))...)
+	findings := func(causes string) Question {
+		return timed("/api/clew/findings", "causes", causes).checkedInPart(b.checkHistory(listedFindings))
+	}
+	return pageOf(what, append(requests, plain("/api/clew/alerts"))...).then(findings("false")).then(findings("true"))
+}
+
+// afterContent adds requests to a visit of withHealth, which are sent together with the first one for incidents.
+func (v visit) afterContent(requests ...Question) visit {
+	v.stages[1] = append(v.stages[1], requests...)
+	return v
 }
 
 // namespacePicker is the request of the picker of namespaces before anybody uses it.
@@ -153,12 +179,11 @@ func (b *Billion) service() []visit {
 	const byCaller = " by (parent.resource.service.name)"
 	page := b.withHealth("A service",
 		timed("/api/clew/services", "service", failing).checked(b.checkServices),
-		timed("/api/clew/deployments"),
+		timed("/api/clew/deployments", "service", failing),
 		timed("/api/clew/versions", "service", failing).checked(b.checkVersions),
-		timed("/api/clew/graph", "service", failing).checked(b.checkCallers),
-		b.slowestCalls("/api/clew/search", 5))
+		timed("/api/clew/graph", "service", failing).checked(b.checkCallers))
 	return []visit{
-		page.then(timed("/api/clew/instrumentation", "service", failing), plain("/prometheus/api/v1/objectives")),
+		page.afterContent(b.slowestCalls("/api/clew/search", 5), timed("/api/clew/instrumentation", "service", failing), plain("/prometheus/api/v1/objectives")),
 		visitOf("… one of its operations",
 			instant(failingCalls+" | count_over_time()"+byCaller).checked(b.checkSum(serversOfFailing)).over(atMostADay),
 			instant(failingCalls+" | { status = error } | count_over_time()"+byCaller).checked(b.checkSum(errorsOfFailing)).over(atMostADay),
@@ -256,7 +281,7 @@ func (b *Billion) search() []visit {
 		return search("service", fortnight.ServiceName(e.Service), "tags", fmt.Sprintf(`{"user.id":%q}`, fortnight.UserID(e.User))).checked(b.checkTracesOfUser(e))
 	})
 	return []visit{
-		pageOf("Search", plain("/api/v3/services").checked(b.checkNames), timed("/api/clew/operations", "service", failing), timed("/api/clew/deployments"),
+		pageOf("Search", plain("/api/v3/services").checked(b.checkNames), timed("/api/clew/operations", "service", failing), timed("/api/clew/deployments", "service", failing),
 			search("service", failing).checked(b.checkTraces(100, serversOfFailing))),
 		visitOf("… with an error anywhere", search("service", failing, "tags", `{"error":"true"}`).checked(b.checkTraces(100, errorsOfFailing))),
 		visitOf("… for a user, anywhere", ofUser),

@@ -25,8 +25,10 @@ type queryTable struct {
 	settings []string
 	cold     bool // restart the server for each cell, except in a row that continues the previous one
 	narrows  bool // repeat a visit over the range narrowed if the last column is not answered completely
+	rounds   int  // without -against, if more than one
 
-	spans []float64 // in each column
+	spans []float64  // in each column
+	rows  []queryRow // that run has measured
 }
 
 // queryRow holds the measurements of a visit: a cell for each column, and one for the range narrowed.
@@ -43,7 +45,8 @@ type cell struct {
 
 // run prints each row as soon as its last round is complete.
 func (t *queryTable) run(out io.Writer, visits []visit) error {
-	days, rounds := []*Day{t.day}, 1
+	days := []*Day{t.day}
+	rounds := max(t.rounds, 1)
 	if other := t.day.other; other != nil {
 		defer other.Close()
 		days, rounds = append(days, other), t.day.l.Rounds
@@ -73,8 +76,9 @@ func (t *queryTable) run(out io.Writer, visits []visit) error {
 		}
 		slices.Reverse(days) // so that neither binary always goes first
 	}
+	t.rows = slices.Concat(groups...)
 	if t.day.other != nil {
-		printComparison(out, slices.Concat(groups...), t.ranges())
+		printComparison(out, t.rows, t.ranges())
 	}
 	return nil
 }

@@ -148,7 +148,7 @@ func (d *Day) keepLatest(route string, r *harness.Reply) {
 // steps, or that a list has reached its greatest length. The list of stored incidents names a gap, which the
 // page fills with its other request.
 var statesSampleOrLimit = regexp.MustCompile(`\bsample\b|estimated from a part|screened in steps|not screened in all of the time|` +
-	`one answer (has|tells)|\b(are|is) listed\b|^there are \d+ series|^truncated: |add examine=true`)
+	`one answer (has|tells)|\b(are|is) listed\b|^there are \d+ series|^truncated: |^there are more than these|add examine=true`)
 
 // requireWhole returns an error if the answer to a request of a page is refused, or lacks anything but what a sample or
 // the length of a list leaves out.
