@@ -61,7 +61,7 @@ func (c *checker) checkCallees(ctx context.Context) error {
 // new trace on purpose, and links it to the caller's.
 func (c *checker) readRoots(ctx context.Context, of string, in *period) ([]*side, error) {
 	query := fmt.Sprintf("{ %s && kind = server && nestedSetParent = -1 && !(link:spanID != nil) }", of)
-	return c.readSides(ctx, query, semconv.ServedHost, semconv.ServedPort, in)
+	return c.readSides(ctx, of, query, semconv.ServedHost, semconv.ServedPort, in)
 }
 
 // readCalls returns the CLIENT spans that no span has answered, except those to databases and queues.
@@ -72,13 +72,17 @@ func (c *checker) readCalls(ctx context.Context, of string, in *period) ([]*side
 	}
 	// A call that no span answers may still have children, such as a DNS lookup.
 	query := fmt.Sprintf("{ %s } !<< { %s }", traffic.AnyIncoming, strings.Join(conditions, " && "))
-	return c.readSides(ctx, query, semconv.CalledHost, semconv.CalledPort, in)
+	return c.readSides(ctx, of, query, semconv.CalledHost, semconv.CalledPort, in)
 }
 
-func (c *checker) readSides(ctx context.Context, query string, host, port semconv.Fact, in *period) ([]*side, error) {
+func (c *checker) readSides(ctx context.Context, of, query string, host, port semconv.Fact, in *period) ([]*side, error) {
 	query += " | select(resource.service.name, " + requestFields(host, port) + ")"
 	var list []*side
-	err := c.each(ctx, query, in, func(t *traceql.TraceMatch, s spans.Span) {
+	each := c.each
+	if of == c.noProbes {
+		each = c.eachOwn
+	}
+	err := each(ctx, query, in, func(t *traceql.TraceMatch, s spans.Span) {
 		list = append(list, &side{
 			trace: t.ID, span: s.ID, service: cmp.Or(s.Service, trace.UnknownService), name: s.Name,
 			start: int64(s.Start), end: int64(max(s.Start, s.End)), request: requestOf(&s, host, port),

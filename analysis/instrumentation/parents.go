@@ -70,7 +70,7 @@ func (c *checker) checkParents(ctx context.Context) error {
 	}
 	found := map[Kind]*orphans{MissingParent: {}, UntracedCaller: {}}
 	query := fmt.Sprintf("{ %s && nestedSetParent = 0 } | select(kind)", c.noProbes)
-	err = c.each(ctx, query, &in, func(t *traceql.TraceMatch, s spans.Span) {
+	err = c.eachOwn(ctx, query, &in, func(t *traceql.TraceMatch, s spans.Span) {
 		if t.End >= nanos(settled) {
 			return
 		}

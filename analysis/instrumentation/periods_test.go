@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/analysis/servicemap"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -43,5 +44,34 @@ func TestMinutesOfADayAreReadOnlyIfNeeded(t *testing.T) {
 		if summary(got) != want || want != "" && len(got[0].Examples) == 0 || want == "" && q.minutes > 180 {
 			t.Errorf("%s: %+v from %d minutes", service, got, q.minutes)
 		}
+	}
+}
+
+// searchCounter counts the searches that read all row groups.
+type searchCounter struct {
+	Querier
+	whole int
+}
+
+func (q *searchCounter) SearchTraceQL(ctx context.Context, id tenant.ID, r *traceql.SearchRequest) (*traceql.SearchAnswer, error) {
+	if r.Only == nil {
+		q.whole++
+	}
+	return q.Querier.SearchTraceQL(ctx, id, r)
+}
+
+func TestBusyServiceIsScreened(t *testing.T) {
+	s := newSite(t)
+	s.req.maxSpans = 7500
+	s.times(4000, 10*time.Minute, func(at time.Duration) { s.span(s.span(nil, "web", client, at, ms), "pay", server, 0, ms) })
+	for range 10 {
+		s.span(s.unsent(nil, 19*time.Minute), "pay", internal, 0, ms)
+	}
+	s.Push(tenant.Single, true)
+	q := &searchCounter{Querier: s.Querier}
+	s.q = q
+	// Only the orphans and the calls of models need such a search.
+	if got := summary(s.check("pay")); got != "missing-parent 10 sample" || q.whole != 2 {
+		t.Errorf("%q from %d searches", got, q.whole)
 	}
 }

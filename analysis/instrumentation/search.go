@@ -7,6 +7,7 @@ import (
 
 	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/tenant/redact"
 )
@@ -16,6 +17,13 @@ const (
 	pageTraces, maxPages = 2500, 4
 	maxReadSpans         = 20_000
 	maxSpansOfTrace      = 1000
+)
+
+// A search reads whole blocks, which may have several times the spans of its period. A service with busyRequests in that
+// period is therefore looked at in screenedSpans of them first, which still have hundreds of its requests.
+const (
+	busyRequests  = 3000
+	screenedSpans = 1_000_000
 )
 
 // isRestricted reports whether the user is restricted to some Kubernetes namespaces.
@@ -41,6 +49,18 @@ func visibleSpans(ctx context.Context) string {
 
 func (c *checker) reader() spans.Reader {
 	return spans.Reader{Source: c.q, Tenant: c.tenant, MaxTraces: c.MaxTraces, OnRead: c.onRead}
+}
+
+// eachOwn is each for the faulty spans of the service itself. If the period is only a sample anyway and the service is
+// busy, it visits none unless a sample of the row groups has one.
+func (c *checker) eachOwn(ctx context.Context, query string, in *period, visit func(*traceql.TraceMatch, spans.Span)) error {
+	if in.shortened && rollups.OfNanos(in.Start) >= c.summedTo && c.callsIn(*in) >= busyRequests {
+		found, err := c.reader().First(ctx, spans.Selection{Query: query, Within: in.TimeRange, Sample: spans.ByHash(1, screenedSpans), Page: 1, SpansOfTrace: 1})
+		if err != nil || len(found.Traces) == 0 {
+			return err
+		}
+	}
+	return c.each(ctx, query, in, visit)
 }
 
 // each visits the spans of a search, those of the newest traces first. If it reaches a limit, it shortens the period
