@@ -47,7 +47,8 @@ func (d *Data) History() ([]byte, error) {
 	for i, r := range all {
 		records[len(all)-1-i] = r.record()
 	}
-	return json.Marshal(object{"incidents": records, "examined": object{"until": d.To.UnixMilli(), "spans": examined}})
+	until := d.To.Add(2 * time.Minute) // a round does not count the spans of its last two minutes
+	return json.Marshal(object{"incidents": records, "examined": object{"until": until.UnixMilli(), "spans": examined}})
 }
 
 func (r Recorded) record() object {
