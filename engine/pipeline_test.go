@@ -208,3 +208,30 @@ func TestTracesOfMatches(t *testing.T) {
 		}
 	}
 }
+
+// watchedStarts is a batch that knows whether its start times were read.
+type watchedStarts struct {
+	storage.Batch
+	read bool
+}
+
+func (w *watchedStarts) Column(ctx context.Context, f storage.Field) (storage.Column, error) {
+	w.read = w.read || f.Of == storage.OfStart
+	return w.Batch.Column(ctx, f)
+}
+
+func TestStartsAreReadOnlyForMatches(t *testing.T) {
+	batch := enginetest.BatchOf(t,
+		[]enginetest.Span{{ID: 1, Name: "a", Takes: time.Second}},
+		[]enginetest.Span{{ID: 1, Name: "b", Takes: time.Minute, At: time.Hour}})
+	secondHalf := storage.TimeRange{Start: batch.Times().MinStart + uint64(time.Hour/2)}
+	for query, want := range map[string]string{
+		`{ name = "a" && duration > 2s }`: "[] false", `{ name = "a" }`: "[] true", `{ duration > 0s }`: "[1] true",
+	} {
+		b := &watchedStarts{Batch: batch}
+		found, err := compile(t, query, secondHalf).Match(t.Context(), b, nil)
+		if got := fmt.Sprint(found, b.read); err != nil || got != want {
+			t.Errorf("%s: %s, %v, want %s", query, got, err, want)
+		}
+	}
+}

@@ -99,11 +99,44 @@ func (p *Program) Match(ctx context.Context, b storage.Batch, only storage.Bitma
 		return nil, err
 	}
 	defer r.End()
-	rows, err := p.Rows(r, only)
+	evaluate := p.Rows
+	if p.perSpan && only == nil && p.cutsLittleTime(b) {
+		evaluate = p.rowsBeforeTime
+	}
+	rows, err := evaluate(r, only)
 	if err != nil {
 		return nil, err
 	}
 	return r.TracesOf(rows)
+}
+
+// cutsLittleTime reports whether the query's time range lacks some of a batch's, but has at least a third.
+func (p *Program) cutsLittleTime(b storage.Batch) bool {
+	t := b.Times()
+	first := max(t.MinStart, p.within.Start)
+	last := min(t.MaxStart, p.within.End-1)
+	return p.cutsTime(b) && first <= last && last-first >= (t.MaxStart-t.MinStart)/3
+}
+
+// rowsBeforeTime is Rows for a program that is PerSpan. It reads start times only if a span meets the conditions,
+// because they cost more than most other columns.
+func (p *Program) rowsBeforeTime(r *scan.Scan, only storage.Bitmap) (storage.Bitmap, error) {
+	rows := r.Bitmap()
+	if no, err := p.rulesOut(r); err != nil || no {
+		return rows, err
+	}
+	all, err := r.InTime(only, storage.TimeRange{})
+	if err != nil {
+		return nil, err
+	}
+	if err := p.match.eval(r, all, rows); err != nil || !rows.Any() {
+		return rows, err
+	}
+	inTime, err := r.InTime(only, p.within)
+	for i := range inTime {
+		rows[i] &= inTime[i]
+	}
+	return rows, err
 }
 
 // MayMatch is like Match, but returns the traces that could match together with their spans in other
