@@ -58,6 +58,8 @@ type Request struct {
 	Limits
 	// Margin is the Side.Margin at which reading stops. With 0, as much is read as the limits allow.
 	Margin float64
+	// Quick searches fewer of very many spans, as long as that finds some hundred traces.
+	Quick bool
 	// Cache keeps the traces that were read for later rounds and later calls. It may be nil.
 	Cache *cache.Cache
 	// Rules tells whether spans have stages.

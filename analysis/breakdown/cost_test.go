@@ -144,3 +144,25 @@ func TestCacheFollowsChanges(t *testing.T) {
 	l.delete(manifest.AddTombstone{Traces: []trace.ID{trace.ID(id)}})
 	check(t.Context(), "without one trace", 1, 2, 0)
 }
+
+func TestQuickSearchStopsAtSomeHundredTraces(t *testing.T) {
+	const traces = 3000
+	s := newShop(t, 1, 0)
+	s.fill(traces, 1, 60, randomIDs)
+	req := s.usual()
+	req.MaxTraces = 10_000
+	req.Quick = true
+	for found, want := range map[int64]bool{800: false, 100: true} {
+		widened := false
+		s.searcher = searchFunc(func(ctx context.Context, r *traceql.SearchRequest) (*traceql.SearchAnswer, error) {
+			widened = widened || r.Only.MaxSpans > quickSpans
+			scaled := *r
+			scaled.Only = new(*r.Only)
+			scaled.Only.MaxSpans = r.Only.MaxSpans * 2 * found / quickSpans // a trace has two spans
+			return s.Querier.SearchTraceQL(ctx, "a", &scaled)
+		})
+		if a := s.compute(req); !a.Selection.SearchedInPart || widened != want {
+			t.Errorf("with about %d traces in the first search, widened is %v: %+v", found, widened, *a.Selection)
+		}
+	}
+}

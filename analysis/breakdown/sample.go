@@ -32,6 +32,9 @@ const (
 	// searchedSpans is how many spans of a long time range the first search looks at. A selection that is rare
 	// among them gets up to maxWidening times as many in each further search.
 	searchedSpans, maxWidening = 8_000_000, 16
+	// For Request.Quick, the first search looks at quickSpans, and a further one aims at quickTraces.
+	quickSpans  = 1_500_000
+	quickTraces = 1200
 	// listingShare is the share of the remaining time that a wider search may take. Reading its traces takes longer.
 	listingShare = 0.2
 )
@@ -123,7 +126,11 @@ func (s *sample) scale(by float64) {
 // looks at more, as long as there is time. A sample of some row groups changes when blocks are merged, and slightly
 // favours traces that lie in several blocks.
 func (j *job) list(ctx context.Context, of Selection, more string, share float64) (*sample, error) {
-	for spans := int64(searchedSpans); ; share = 1 {
+	spans := int64(searchedSpans)
+	if j.Quick {
+		spans = quickSpans
+	}
+	for ; ; share = 1 {
 		began := time.Now()
 		s := &sample{Selection: of, more: more, among: spans, limits: j.Limits}
 		err := j.fill(ctx, s, share)
@@ -131,6 +138,9 @@ func (j *job) list(ctx context.Context, of Selection, more string, share float64
 			return s, err
 		}
 		wider := min(s.shareToFill(), maxWidening)
+		if j.Quick {
+			wider = min(wider, quickTraces/float64(len(s.traces)))
+		}
 		if deadline, ok := ctx.Deadline(); ok {
 			wider = min(wider, listingShare*time.Until(deadline).Seconds()/time.Since(began).Seconds())
 		}

@@ -100,6 +100,10 @@ func (a *api) breakdownRequest(v url.Values, s subject) (req breakdown.Request, 
 			return req, frontend.BadParam("slowest", "compares with the other requests, so leave out baseline, baselineStart and baselineEnd")
 		}
 	}
+	req.Quick, err = frontend.BoolParam(v, "quick")
+	if err != nil {
+		return req, err
+	}
 	req.Margin = breakdown.DefaultMargin
 	if text := v.Get("margin"); text != "" {
 		points, err := parsePercent(text)

@@ -74,6 +74,7 @@ var routes = map[string]struct {
 			apispec.Time("baselineStart", "Compares with another time range. With only one of its ends, it is as long as the selection's."),
 			apispec.Time("baselineEnd", "The end of that range."),
 			apispec.Text("margin", "Stops reading when the shares are accurate to so many percentage points. The default is 2.7, and 0 reads as much as the limits allow.").With("type", "number"),
+			apispec.Flag("quick", "Among millions of spans, stops searching at some hundred traces. The margin may then be larger."),
 			apispec.Count("paths", "The most call paths to return. The MCP tool asks for 30.")),
 	}},
 	"GET /api/clew/check": {(*api).check, apispec.Operation{

@@ -81,7 +81,7 @@ func (b *Billion) incidentPanels(count Question) []Question {
 	}
 	return []Question{count, plain("/api/clew/rules"),
 		timed("/api/clew/deployments").over(lasting(fortnight.Incident + time.Hour)),
-		withBaselineBefore(timed("/api/clew/breakdown", "q", failingCalls, "wholeTraces", "false").checked(b.checkRequests)).over(lasting(fortnight.Incident))}
+		withBaselineBefore(timed("/api/clew/breakdown", "q", failingCalls, "wholeTraces", "false", "quick", "true").checked(b.checkRequests)).over(lasting(fortnight.Incident))}
 }
 
 // withBaselineBefore has a breakdown compared with an equally long time before.

@@ -4455,6 +4455,8 @@ export interface operations {
                 baselineEnd?: components["schemas"]["Time"];
                 /** @description Stops reading when the shares are accurate to so many percentage points. The default is 2.7, and 0 reads as much as the limits allow. */
                 margin?: number;
+                /** @description Among millions of spans, stops searching at some hundred traces. The margin may then be larger. */
+                quick?: boolean;
                 /** @description The most call paths to return. The MCP tool asks for 30. */
                 paths?: number;
                 /** @description The start of the time range, by default an hour before `end`. */

@@ -28,7 +28,7 @@ export function useDifference(i: Incident) {
   const request = ['silent', 'status', 'traffic'].includes(f.kind) ? null : requestOf(view, range);
   const loaded = useCached(`difference ${id} ${i.tenant} ${f.query}`, versionOf(i), async (signal) => {
     if (!request) return { value: null, incomplete: null };
-    const { value, incomplete } = await getBreakdown({ ...request, ...scopeOf(i) }, signal);
+    const { value, incomplete } = await getBreakdown({ ...request, ...scopeOf(i), quick: 'true' }, signal);
     return { value: { ...sceneOf(view, value, buildPaths(value.nodes)), titles: { selection: 'During the incident', baseline: 'Before' } }, incomplete };
   });
   const scene = loaded.state === 'loaded' ? loaded.answer.value : null;
