@@ -3,10 +3,12 @@ package usage
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"strings"
 
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/semconv"
 )
@@ -30,8 +32,7 @@ type census struct {
 	first    int64 // the number of the slot of stratum.normal[0]
 	slots    int
 	storedAt int64
-	// The weights are how many spans of a part each counted one stands for.
-	normalWeight, wildWeight float64
+	classes  [pageClasses]coverage
 
 	numbers [len(stratumFields) + 1][]int32 // scratch
 }
@@ -39,32 +40,42 @@ type census struct {
 // stratum is the spans of one operation of a service in a namespace.
 type stratum struct {
 	origin
-	normal []uint32 // by slot
-	wild   uint32
+	normal  []float32 // the estimated spans by slot
+	wild    float32
+	counted [pageClasses]uint32
+	sampled bool
+	// page and row locate the first counted span.
+	page *page
+	row  int
+	// pageEnds is how many pages end with one of its spans. The larger a span, the more likely it fills its page.
+	pageEnds int
 }
 
 // stratumFields decide the stratum of a span, together with its operation.
 var stratumFields = [...]storage.Field{{Of: storage.OfService}, {Of: storage.OfResource, Key: semconv.K8sNamespace}, {Of: storage.OfResource, Key: semconv.ServiceNamespace}}
 
-// takeCensus counts evenly spaced row groups of each part of a block. It has a stratum for each origin of the sample.
-func takeCensus(ctx context.Context, s *sampler, sample *counter) (_ *census, err error) {
+// takeCensus counts the row groups of a sample, and adds to the sample what it should not lack. The census has a
+// stratum for each origin of the sample.
+func takeCensus(ctx context.Context, s *sampler, x *block.Index, sample *counter) (*census, error) {
 	c := &census{stratumOf: map[origin]*stratum{}, grid: grid{times: extentOf(s.entry)}, storedAt: storedAt(s.entry)}
 	for starts := startsOf(s.entry); c.slots == 0 || c.slots > censusSlots; {
 		c.slotWidth = stepAfter(c.slotWidth)
 		c.first = starts.from / c.slotWidth
 		c.slots = int((starts.to-1)/c.slotWidth-c.first) + 1
 	}
-	for i := range sample.origins {
-		c.add(sample.origins[i].stratum())
-	}
+	c.addSampled(sample)
 	c.maxStrata = len(c.strata) + min(int(sample.spans)/spansPerNewName, maxOrigins*3/4-len(sample.origins))
-	if c.normalWeight, err = c.countPart(ctx, s, false); err != nil {
+	if err := c.count(ctx, s, x); err != nil {
 		return nil, err
 	}
-	if c.wildWeight, err = c.countPart(ctx, s, true); err != nil {
-		return nil, err
+	return c, c.fillGaps(ctx, s, x, sample)
+}
+
+// addSampled marks the strata that a sample has.
+func (c *census) addSampled(sample *counter) {
+	for i := range sample.origins {
+		c.add(sample.origins[i].stratum()).sampled = true
 	}
-	return c, nil
 }
 
 // add returns the stratum of an origin, whatever the limits.
@@ -74,7 +85,7 @@ func (c *census) add(o origin) *stratum {
 		for _, l := range []*label{&o.service, &o.namespace, &o.operation} {
 			l.name = strings.Clone(l.name) // it would keep its column in memory
 		}
-		s = &stratum{origin: o, normal: make([]uint32, c.slots)}
+		s = &stratum{origin: o, normal: make([]float32, c.slots)}
 		c.strata = append(c.strata, s)
 		c.stratumOf[o] = s
 	}
@@ -92,29 +103,45 @@ func (c *census) find(o origin) *stratum {
 	return c.add(o)
 }
 
-func (c *census) countPart(ctx context.Context, s *sampler, wild bool) (weight float64, err error) {
-	part, ok := s.block.Part(wild)
-	if !ok {
-		return 0, nil
-	}
-	batches, err := part.Batches(ctx)
-	if err != nil {
-		return 0, err
-	}
-	var all, counted int
-	for _, b := range batches {
-		all += b.Rows()
-	}
-	for _, n := range spread(len(batches), s.rowGroups) {
-		if err := c.countBatch(ctx, batches[n], wild); err != nil {
-			return 0, err
+func (c *census) count(ctx context.Context, s *sampler, x *block.Index) error {
+	var batches []storage.Batch
+	rows := 0
+	for _, wild := range []bool{false, true} {
+		if part, ok := s.block.Part(wild); ok {
+			own, err := part.Batches(ctx)
+			if err != nil {
+				return err
+			}
+			batches = append(batches, own...)
 		}
-		counted += batches[n].Rows()
 	}
-	return ratio(float64(all), float64(counted)), nil
+	for _, b := range batches {
+		rows += b.Rows()
+	}
+	if rows != int(x.Rows) {
+		return s.block.IndexError(fmt.Errorf("%d rows, but the block's parts have %d", x.Rows, rows))
+	}
+	pages := listPages(x, batches)
+	for class := range pageClasses {
+		c.classes[class] = c.cover(filter(pages, func(p *page) bool { return p.class == class }), choosePages(x, s.pages))
+	}
+	pages = filter(pages, func(p *page) bool { return p.counted })
+	for len(pages) > 0 {
+		own := filter(pages, func(p *page) bool { return p.batch == pages[0].batch })
+		if err := c.countBatch(ctx, batches[own[0].batch], own); err != nil {
+			return err
+		}
+		pages = pages[len(own):]
+	}
+	for _, s := range c.strata {
+		for class, counted := range s.counted {
+			c.classes[class].addElsewhere(s, counted)
+		}
+	}
+	return nil
 }
 
-func (c *census) countBatch(ctx context.Context, b storage.Batch, wild bool) (err error) {
+func (c *census) countBatch(ctx context.Context, b storage.Batch, pages []*page) (err error) {
 	ctx, done := memory.Step(ctx)
 	defer done()
 	var columns [len(c.numbers)]storage.Column
@@ -135,7 +162,7 @@ func (c *census) countBatch(ctx context.Context, b storage.Batch, wild bool) (er
 		return err
 	}
 	known := map[[len(columns)]int32]*stratum{}
-	for row, start := range starts.Ints() {
+	stratumAt := func(row int) *stratum {
 		var key [len(columns)]int32
 		for i := range key {
 			key[i] = c.numbers[i][row]
@@ -146,13 +173,30 @@ func (c *census) countBatch(ctx context.Context, b storage.Batch, wild bool) (er
 			s = c.find(origin{service: nameLabel(text(0)), namespace: nameLabel(cmp.Or(text(1), text(2))), operation: nameLabel(text(3))})
 			known[key] = s
 		}
-		if wild {
-			s.wild++
-		} else {
-			s.normal[c.indexOf(millis(uint64(start)))]++
-		}
+		return s
+	}
+	for _, p := range pages {
+		c.countPage(p, starts.Ints(), stratumAt)
 	}
 	return ctx.Err()
+}
+
+func (c *census) countPage(p *page, starts []int64, stratumAt func(row int) *stratum) {
+	weight := c.classes[p.class].weight
+	for row, start := range starts[p.first:][:p.rows] {
+		s := stratumAt(p.first + row)
+		if s.page == nil {
+			s.page = p
+			s.row = row
+		}
+		s.counted[p.class]++
+		if p.class == wildPage {
+			s.wild += weight
+		} else {
+			s.normal[c.indexOf(millis(uint64(start)))] += weight
+		}
+	}
+	stratumAt(p.first+p.rows-1).pageEnds++
 }
 
 // indexOf returns the place of a time in stratum.normal.
@@ -175,16 +219,16 @@ func textOf(c storage.Column, number int32) string {
 // that of the census.
 func (c *census) eachSlot(s *stratum, width int64, fn func(number int64, spans float64)) {
 	merged := width / c.slotWidth
-	var sum uint32
+	var sum float32
 	for i, n := range s.normal {
 		sum += n
 		if at := c.first + int64(i); sum > 0 && ((at+1)%merged == 0 || i == c.slots-1) {
-			fn(at/merged, float64(sum)*c.normalWeight)
+			fn(at/merged, float64(sum))
 			sum = 0
 		}
 	}
 	if s.wild > 0 {
-		fn(c.storedAt/width, float64(s.wild)*c.wildWeight)
+		fn(c.storedAt/width, float64(s.wild))
 	}
 }
 

@@ -148,7 +148,7 @@ func (s *Service) effortFor(state *manifest.State, e *manifest.Entry, pages int)
 	}
 	// However few its pages are, a report samples as many spans as one of them has.
 	spans := max(pages*spansPerPage, pages*pageRows/s.cfg.SamplePages, leastSpans)
-	return effort{spans: uint64(spans), pages: pages, rowGroups: (pages + 1) / 2}
+	return effort{spans: uint64(spans), pages: pages, census: true}
 }
 
 var cachedProfile = cache.Kind[*profile]{Name: "usage", Size: func(p *profile) int64 { return p.memory }}

@@ -2,8 +2,11 @@ package usage
 
 import (
 	"cmp"
+	"context"
+	"slices"
 
 	"github.com/clewtrace/clew/internal/listsort"
+	"github.com/clewtrace/clew/storage/block"
 )
 
 const (
@@ -43,6 +46,30 @@ func (c *counter) models() []model {
 	return out
 }
 
+// fillGaps samples one trace each of a few strata whose size impute could miss by far: first those that end pages,
+// then those of services that the sample lacks.
+func (c *census) fillGaps(ctx context.Context, s *sampler, x *block.Index, sample *counter) error {
+	gaps := filter(c.strata, func(g *stratum) bool { return !g.sampled })
+	listsort.Stable(gaps, func(a, b *stratum) int {
+		return cmp.Or(b.pageEnds-a.pageEnds, cmp.Compare(b.counted[usualPage], a.counted[usualPage]))
+	})
+	reads := 0
+	for _, g := range gaps {
+		if reads > s.pages/2 || reads > s.pages/4 && g.pageEnds == 0 {
+			break
+		}
+		if g.sampled || g.pageEnds == 0 && slices.ContainsFunc(sample.origins, func(o origin) bool { return o.owner() == g.owner() }) {
+			continue
+		}
+		reads++
+		if err := s.countTraceAt(ctx, x, sample, g.page, g.row); err != nil {
+			return err
+		}
+		c.addSampled(sample)
+	}
+	return nil
+}
+
 // extrapolate scales the cells of a sample to the spans that the census has counted, and to the block's resources.
 func (c *census) extrapolate(sample *counter, resources int) {
 	models := sample.models()
@@ -58,7 +85,7 @@ func (c *census) extrapolate(sample *counter, resources int) {
 	for k, t := range sample.cells {
 		switch {
 		case int(k.origin) >= len(factors):
-		case factors[k.origin] == 0: // it is only in row groups that the census has skipped
+		case factors[k.origin] == 0: // beyond the limits, only one of the two may count it as "other"
 			delete(sample.cells, k)
 		case sample.isOfResource(k):
 			t.add(*t, ratio(float64(resources), float64(sample.resourceCount))-1)

@@ -1,6 +1,7 @@
 package usage
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"sort"
@@ -23,13 +24,15 @@ const (
 	samplerBytes = 18 << 20
 	// minSample is the number of spans from which a sample is used although the time has run out.
 	minSample = 1000
+	// leastTraces is how many traces it takes to fill the share of a row group, however large they are.
+	leastTraces = 4
 )
 
 // effort limits what is read of a block.
 type effort struct {
-	spans     uint64 // of the sample
-	pages     int    // from which those are taken
-	rowGroups int    // of the census; 0 for none
+	spans  uint64 // of the sample
+	pages  int    // from which those are taken
+	census bool   // of their row groups
 }
 
 // sampler computes the profile of a block.
@@ -84,8 +87,8 @@ func (s *sampler) profile(ctx context.Context) (*profile, error) {
 	c := newCounter(derived.FromContext(ctx), storedAt(s.entry))
 	var counts *census
 	err = s.countPages(ctx, x, c)
-	if err == nil && s.rowGroups > 0 && c.spans < s.entry.Rows() {
-		counts, err = takeCensus(ctx, s, c)
+	if err == nil && s.census && c.spans < s.entry.Rows() {
+		counts, err = takeCensus(ctx, s, x, c)
 	}
 	switch {
 	case err != nil && (!errors.Is(ctx.Err(), context.DeadlineExceeded) || c.spans < minSample):
@@ -111,7 +114,7 @@ var errEnough = errors.New("the row group has given its share of the sample")
 // countPages takes the same share of the chosen pages of each row group.
 func (s *sampler) countPages(ctx context.Context, x *block.Index, c *counter) error {
 	groups := choosePages(x, s.pages)
-	var offered, passed, clearedAt uint64
+	var offered, passed, taken, clearedAt uint64
 	for _, g := range groups {
 		offered += g.rows(x)
 	}
@@ -123,17 +126,37 @@ func (s *sampler) countPages(ctx context.Context, x *block.Index, c *counter) er
 			clearedAt = c.spans
 		}
 		passed += g.rows(x)
+		perTrace := 1 + s.spans*g.rows(x)/offered/leastTraces
 		err := s.block.SamplePages(ctx, x, g.group, g.pages, func(id trace.ID, otlp []byte) error {
-			if c.spans*offered >= s.spans*passed {
+			if taken*offered >= s.spans*passed {
 				return errEnough
 			}
-			return s.countTrace(ctx, c, id, otlp)
+			before := c.spans
+			err := s.countTrace(ctx, c, id, otlp)
+			taken += min(c.spans-before, perTrace)
+			return err
 		})
 		if err != nil && !errors.Is(err, errEnough) {
 			return err
 		}
 	}
 	return nil
+}
+
+// countTraceAt counts what a page has of the trace in one of its rows.
+func (s *sampler) countTraceAt(ctx context.Context, x *block.Index, c *counter, p *page, row int) error {
+	c.wild = p.class == wildPage
+	err := s.block.SamplePages(ctx, x, p.group, []int{p.number}, func(id trace.ID, otlp []byte) error {
+		eachSpan(otlp, func([]byte) { row-- })
+		if row >= 0 {
+			return nil
+		}
+		return cmp.Or(s.countTrace(ctx, c, id, otlp), errEnough)
+	})
+	if errors.Is(err, errEnough) {
+		return nil
+	}
+	return err
 }
 
 func (s *sampler) countTrace(ctx context.Context, c *counter, id trace.ID, otlp []byte) error {

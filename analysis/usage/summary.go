@@ -36,7 +36,8 @@ const (
 func summaryEffort(e *manifest.Entry) effort {
 	rows := min(e.Rows(), maxSummarized)
 	spans := max(rows/sampledShare, leastSpans)
-	return effort{spans: spans, pages: int(spans / spansPerPage), rowGroups: 1 + int(rows/countedShare/storage.RowGroupRows)}
+	rowGroups := max(1, int(rounded(float64(rows)/countedShare/storage.RowGroupRows)))
+	return effort{spans: spans, pages: 2 * rowGroups, census: true}
 }
 
 // Summarize returns the summary of a block, by the tenant's rules in ctx. It ignores tombstones.

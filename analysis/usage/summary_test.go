@@ -75,6 +75,10 @@ func TestCensusCorrectsTheSample(t *testing.T) {
 		spans = append(spans, s)
 	}
 	e := f.AddBlock(noon.Add(2*time.Hour), at.OTLP(spans...))
+	// A sample also has a few of the services that only the census has found.
+	hasSampled := func(r *Report, spans uint64) bool {
+		return r.Sample.Spans >= spans && r.Sample.Spans <= spans+1+spans/spansPerPage/2
+	}
 	check := func(report func(Request) *Report, sampled uint64) {
 		for _, req := range []Request{{}, {Start: noon.Add(5 * time.Minute), End: noon.Add(15 * time.Minute)}, {Start: noon.Add(30 * time.Minute), End: noon.Add(time.Hour)}} {
 			within := without(spans, func(s *at.Span) bool {
@@ -89,7 +93,7 @@ func TestCensusCorrectsTheSample(t *testing.T) {
 			for _, row := range r.By[ByOperation].Rows {
 				got[row.Service+" "+row.Name] = row.Spans
 			}
-			if fmt.Sprint(got) != fmt.Sprint(want) || r.Sample.Spans != sampled {
+			if fmt.Sprint(got) != fmt.Sprint(want) || !hasSampled(r, sampled) {
 				t.Errorf("from %v, by %d sampled spans: got %v, want %v", req.Start, r.Sample.Spans, got, want)
 			}
 			if sent := len(at.OTLP(within...)); !isAccurate(r.Total.ReceivedBytes, int64(sent), report(Request{}).Total.ReceivedBytes) {
@@ -102,7 +106,7 @@ func TestCensusCorrectsTheSample(t *testing.T) {
 	check(f.reportFromSummaries, leastSpans)
 
 	f.s.cfg.SamplePages = 32
-	if r := f.report(Request{}); r.Sample.Spans != 8*spansPerPage {
+	if r := f.report(Request{}); !hasSampled(r, 8*spansPerPage) {
 		t.Errorf("a report with many pages for one block has sampled %d spans", r.Sample.Spans)
 	}
 

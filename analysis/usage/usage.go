@@ -15,6 +15,7 @@
 //	sample.go    reads a block's sample
 //	spans.go     counts the bytes of sampled spans
 //	census.go    counts a block's spans; extrapolate.go scales the sample to them
+//	coverage.go  selects and weighs the pages of a census
 //	columns.go   divides the block's columns among what was counted
 //	sum.go       adds up profiles
 //	report.go    turns the sums into rows and points
