@@ -19,6 +19,9 @@ const (
 	// searchedPerTrace is how many spans of all services may be searched for each trace of a list. If the range has more,
 	// the chosen hours get half as many, because their blocks hold other hours too.
 	searchedPerTrace = 1_500_000
+	// clearlySlower is by what factor a call must exceed the last one of the list for its hour to be searched beyond that
+	// budget. In calm traffic, almost every hour has one that is slightly longer.
+	clearlySlower = 1.25
 	// callsPerTrace is how many of the slowest calls are read for each trace of a list. Some may share a trace.
 	callsPerTrace = 2
 	hour          = 60
@@ -31,10 +34,20 @@ type Counts func(rollups.Request) ([]rollups.Series, error)
 type Hour struct {
 	within storage.TimeRange
 	// durations are those of the selected spans. It is not empty.
-	durations rollups.Histogram
+	durations  rollups.Histogram
+	overBudget bool
 }
 
 func (h *Hour) top() rollups.BucketCount { return h.durations.Counts[len(h.durations.Counts)-1] }
+
+// improves reports whether the hour is worth a search for a list that ends with a call.
+func (h *Hour) improves(last *Call) bool {
+	if h.overBudget {
+		_, longest := h.top().Bucket.Range()
+		return float64(longest) > clearlySlower*float64(last.duration())
+	}
+	return h.top().Bucket >= rollups.BucketOf(last.duration())
+}
 
 // SlowestHours returns the hours in which to look for the limit traces with the longest selected spans, or none if the
 // whole range can be searched. all counts the spans of all services.
@@ -54,15 +67,12 @@ func SlowestHours(within storage.TimeRange, limit int, all, selected Counts) ([]
 		return nil, err
 	}
 	hours, err := slowestFirst(within, selected)
-	var searched, calls float64
+	var searched float64
 	for i, h := range hours {
 		searched += totals[rollups.OfNanos(h.within.Start)/hour].Calls
-		if calls >= float64(callsPerTrace*limit) && (searched > budget/2 || i >= limit) {
-			return hours[:i], nil
-		}
-		calls += h.durations.Count()
+		hours[i].overBudget = searched > budget/2
 	}
-	return nil, err
+	return hours[:min(len(hours), limit)], err
 }
 
 // slowestFirst returns the hours that have selected spans, in the order of their longest ones.
@@ -81,7 +91,7 @@ func slowestFirst(within storage.TimeRange, selected Counts) (hours []Hour, _ er
 		durations := points[number].Durations
 		durations.Counts = slices.DeleteFunc(durations.Counts, func(c rollups.BucketCount) bool { return c.Count <= 0 })
 		if len(durations.Counts) > 0 {
-			hours = append(hours, Hour{part, durations})
+			hours = append(hours, Hour{within: part, durations: durations})
 		}
 	}
 	slices.SortStableFunc(hours, func(a, b Hour) int {
@@ -128,22 +138,26 @@ func floorOf(hours []Hour, calls float64) uint64 {
 	return 0
 }
 
-// LongestIn is Longest for the result of SlowestHours, and says so in the coverage. It searches the whole range if those
-// hours have too few traces, as when retention rules have removed them.
+// LongestIn is Longest for the result of SlowestHours, and says so in the coverage. limit is at least 2, and the last of
+// so many calls only shows that there are more. It searches the whole range if the hours have too few traces, as when
+// retention rules have removed them.
 func LongestIn(ctx context.Context, r spans.Reader, s spans.Selection, limit int, hours []Hour) ([]Call, spans.Coverage, error) {
 	best := ranking{limit: limit}
-	for _, floor := range []uint64{floorOf(hours, float64(callsPerTrace*limit)), 0} {
-		part := s
-		part.Query += fmt.Sprintf(" | { duration >= %dns }", floor)
-		for _, h := range hours {
+	for i, h := range hours {
+		for _, floor := range []uint64{floorOf(hours[:i+1], float64(callsPerTrace*limit)), 0} {
+			part := s
+			part.Query += fmt.Sprintf(" | { duration >= %dns }", floor)
 			part.Within = h.within
 			read, err := best.search(ctx, r, part)
 			if err != nil || read.Truncated != "" {
 				return best.calls, read, err
 			}
+			if floor == 0 || len(best.calls) == limit && uint64(best.calls[limit-1].duration()) >= floor {
+				break
+			}
 		}
-		if len(best.calls) == limit {
-			return best.calls, spans.Coverage{Truncated: onlyHours(len(hours))}, nil
+		if len(best.calls) == limit && (i+1 == len(hours) || !hours[i+1].improves(&best.calls[limit-2])) {
+			return best.calls, spans.Coverage{Truncated: onlyHours(i + 1)}, nil
 		}
 	}
 	return Longest(ctx, r, s, limit)
@@ -154,5 +168,5 @@ func onlyHours(n int) string {
 	if n > 1 {
 		which = fmt.Sprintf("the %d hours", n)
 	}
-	return "Only traces of " + which + " with the slowest calls are listed, because the time range has so many spans"
+	return "Only traces of " + which + " with the slowest calls are listed, because the time range has so many spans. Other hours may have slightly slower calls than the last one"
 }

@@ -73,6 +73,10 @@ func TestSlowestCallsOfManySpans(t *testing.T) {
 	call(255, 500, "/", 1)
 	call(310, 300, "/loop", 8)
 	call(370, 200, "/loop", 1)
+	for i, ms := range []int{130, 120, 110} {
+		call(430+i, ms, "/calm", 1)
+	}
+	call(490, 125, "/calm", 1)
 	l.Push("shop", true)
 	l.params = []string{"service", "web", "role", "request", "sort", "slowest-span", "limit", "2", "exact", "true",
 		"start", fmt.Sprint(start.Unix() + 1800), "end", fmt.Sprint(start.Unix() + 36000)}
@@ -84,7 +88,12 @@ func TestSlowestCallsOfManySpans(t *testing.T) {
 	}{
 		{spansOfHour: 1e5, want: "[0.9 0.7]"},
 		{spansOfHour: 1e6, want: "[0.9 0.7]", lacks: "of the 2 hours with", hours: 2},
-		{spansOfHour: 1e7, want: "[0.9 0.5]", lacks: "of the hour with", hours: 1},
+		{spansOfHour: 1e7, want: "[0.9 0.7]", lacks: "of the 2 hours with", hours: 2},
+		{spansOfHour: 1e7, params: []string{"limit", "1"}, want: "[0.9]", lacks: "of the hour with", hours: 1},
+		{spansOfHour: 3e6, params: []string{"limit", "5"}, want: "[0.9 0.7 0.5 0.3 0.2]", lacks: "of the 4 hours with"},
+		{spansOfHour: 1e6, params: []string{"operation", "GET /calm"}, want: "[0.13 0.125]", lacks: "of the 2 hours with", hours: 2},
+		{spansOfHour: 1e7, params: []string{"operation", "GET /calm"}, want: "[0.13 0.12]", lacks: "of the hour with", hours: 1}, // not clearly slower
+		{spansOfHour: 1e7, params: []string{"sort", "slowest"}, want: "[0.9 0.7]"},
 		{spansOfHour: 1e7, params: []string{"q", "{ duration < 800ms }"}, want: "[0.7 0.5]"}, // rollups cannot tell
 		{spansOfHour: 1e7, params: []string{"operation", "GET /loop"}, want: "[0.3 0.2]"},    // its slowest hour has one trace
 	} {
