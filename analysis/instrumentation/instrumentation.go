@@ -49,7 +49,10 @@ type Request struct {
 
 // Answer has the notices. Those of one kind are together.
 type Answer struct {
-	Notices      []Notice             `json:"notices"`
+	Notices []Notice `json:"notices"`
+	// Screened is set if the service is so busy that a check has ended with a sample of its spans. A fault in under 1 % of
+	// the requests may then have no notice.
+	Screened     bool                 `json:"screened,omitempty"`
 	Completeness storage.Completeness `json:"-"`
 }
 

@@ -74,4 +74,11 @@ func TestBusyServiceIsScreened(t *testing.T) {
 	if got := summary(s.check("pay")); got != "missing-parent 10 sample" || q.whole != 2 {
 		t.Errorf("%q from %d searches", got, q.whole)
 	}
+	for most, want := range map[float64]bool{7500: true, 1e6: false} {
+		s.req.maxSpans = most
+		got, err := Check(s.ctx, q, tenant.Single, s.req)
+		if err != nil || got.Screened != want {
+			t.Errorf("with up to %v spans: %+v, %v", most, got, err)
+		}
+	}
 }

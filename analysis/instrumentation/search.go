@@ -57,6 +57,7 @@ func (c *checker) eachOwn(ctx context.Context, query string, in *period, visit f
 	if in.shortened && rollups.OfNanos(in.Start) >= c.summedTo && c.callsIn(*in) >= busyRequests {
 		found, err := c.reader().First(ctx, spans.Selection{Query: query, Within: in.TimeRange, Sample: spans.ByHash(1, screenedSpans), Page: 1, SpansOfTrace: 1})
 		if err != nil || len(found.Traces) == 0 {
+			c.out.Screened = true
 			return err
 		}
 	}

@@ -47,3 +47,10 @@ test('the page does not wait for the check, and shows nothing for a healthy serv
   await f.page.waitForLoadState('networkidle');
   assert.equal(await panel().count(), 0);
 });
+
+test('the page says if only a sample was free of faults', async () => {
+  await f.open('/upload');
+  await f.page.route('**/api/clew/instrumentation?*', (route) => route.fulfill({ json: { notices: [], screened: true } }));
+  await f.page.goto(`${f.clew.ui}/service?name=edge`);
+  await panel().getByText('A sample of the spans shows no faults.').waitFor();
+});

@@ -9,15 +9,18 @@ import type { ServiceID } from '../../model/services';
 /** The check reads spans and its result changes slowly, so it is repeated less often than the page refreshes. */
 const freshMillis = 5 * 60_000;
 
-/** What is wrong with a service's instrumentation. It renders nothing unless there are notices. */
+/** What is wrong with a service's instrumentation. It renders nothing unless there are notices, or some may be missing. */
 export function Instrumentation({ service, range }: { service: ServiceID; range: ShownRange }) {
   const version = String(Math.floor(Number(range.version) / freshMillis));
   const got = useCached(`instrumentation ${range.name} ${JSON.stringify(service)}`, version, (signal) => getNotices(range, service, signal));
-  if (got.state !== 'loaded' || got.answer.value.notices.length === 0) return null;
+  if (got.state !== 'loaded') return null;
+  const { notices, screened } = got.answer.value;
+  if (notices.length === 0 && !screened) return null;
   return (
     <section class="panel notices" aria-label="Instrumentation">
       <div class="panel-head"><h2>Instrumentation</h2></div>
-      {got.answer.value.notices.map((n) => <Item key={JSON.stringify([n.kind, n.caller, n.callee])} notice={n} />)}
+      {notices.map((n) => <Item key={JSON.stringify([n.kind, n.caller, n.callee])} notice={n} />)}
+      {screened && <p class="nothing">A sample of the spans shows no {notices.length > 0 && 'other '}faults. It can miss those in under 1 % of the requests.</p>}
     </section>
   );
 }
