@@ -6,6 +6,7 @@ import (
 
 	"github.com/clewtrace/clew/analysis/findings"
 	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -15,6 +16,16 @@ const countedFor = 5 * time.Minute
 
 // countWithin is how long after its final form an incident may be counted in the background.
 const countWithin = time.Hour
+
+// manySpans is the number of spans in an hour from which a count takes seconds. With fewer, each page counts for itself.
+const manySpans = 2_000_000
+
+// isCostlyToCount reports whether an incident has something to count among manySpans. Its first hour may have just
+// begun, so the one before decides too.
+func (s *state) isCostlyToCount(r *record) bool {
+	first := hourOf(rollups.Of(time.UnixMilli(r.Finding.Since)))
+	return r.Finding.Harm != nil && max(s.Examined.Spans[first-60], s.Examined.Spans[first]) >= manySpans
+}
 
 // incidentKey identifies a detection of one incident. Each deletion makes it due at once.
 type incidentKey struct {
@@ -93,17 +104,23 @@ func (k *Keeper) count(ctx context.Context, d *detector, s *state, r *record, wi
 	return nil
 }
 
-// countEnded stores the counts of one incident that has got its final form, so that its page needs no detection. It
-// follows the round's alerts, which must not wait for it. An incident that was found long after its end is left out,
-// because a backlog may have many.
+// countEnded stores the counts of one incident that has got its final form, so that its page needs no detection. No
+// tenant's alerts may wait for it, so it needs a free turn of those without notifications. An incident that was found
+// long after its end is left out, because a backlog may have many.
 func (w *worker) countEnded(ctx context.Context, s *state) error {
 	r := s.find(func(r *record) bool {
 		final := r.Until + overlap.Milliseconds()
 		isDue := !r.isOpen() && r.Opened < final && final < s.Examined.Until && elapsed(final, s.Examined.Until) < countWithin
 		hasPage := r.PartOf == "" && r.Reduced == "" && !r.Retracted
-		return isDue && hasPage && r.Finding.Harm != nil && r.Counts == nil && !r.CountFailed
+		return isDue && hasPage && s.isCostlyToCount(r) && r.Counts == nil && !r.CountFailed
 	})
 	if r == nil {
+		return nil
+	}
+	select {
+	case w.otherTurns <- struct{}{}:
+		defer func() { <-w.otherTurns }()
+	default:
 		return nil
 	}
 	limited, cancel := context.WithTimeout(ctx, w.cfg.Timeout/2)

@@ -11,8 +11,18 @@ import (
 
 	"github.com/clewtrace/clew/analysis/findings"
 	"github.com/clewtrace/clew/analysis/spans"
+	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 )
+
+// enlarge stores that the hour before the opening had manySpans.
+func (s *shop) enlarge() {
+	examined := coverage{Spans: map[rollups.Minute]int64{hourOf(rollups.Of(opening)) - 60: manySpans}}
+	_, err := s.worker.load(s.t.Context())
+	if err := errors.Join(err, s.worker.save(s.t.Context(), &state{Examined: examined}, nil)); err != nil {
+		s.t.Fatal(err)
+	}
+}
 
 // followToTheEnd runs rounds until a fault that ends by minute 30 has long had its final form. It returns how many
 // of them have tried to count it, which fails with an error unless that is nil.
@@ -23,6 +33,9 @@ func (s *shop) followToTheEnd(of fault, failure error) (counts int) {
 	s.find = func(ctx context.Context, source spans.Counter, id tenant.ID, r findings.Request) (*findings.Answer, error) {
 		if r.Count != nil {
 			counts++
+			if len(s.urgentTurns) > 0 || len(s.otherTurns) == 0 {
+				s.t.Error("the count has the wrong turn")
+			}
 			if failure != nil {
 				return nil, failure
 			}
@@ -38,6 +51,7 @@ func (s *shop) followToTheEnd(of fault, failure error) (counts int) {
 func TestEndedIncidentIsCountedOnceInTheBackground(t *testing.T) {
 	withSeed(t, func(t *testing.T, s *shop, rng *rand.Rand) {
 		of := randomFaults(rng, 1, 18, 2, 6, 8)[0]
+		s.enlarge()
 		counts := s.followToTheEnd(of, nil)
 		s.detections = 0
 		q := Query{ID: s.cardOf(s.page(), of).IncidentID, Count: true}
@@ -70,10 +84,55 @@ func TestEndedIncidentIsCountedOnceInTheBackground(t *testing.T) {
 func TestFailedCountIsLeftToThePage(t *testing.T) {
 	inShop(t, 1, func(t *testing.T, s *shop) {
 		of := fault{place: "s1", from: 20, to: 26, failing: 1, message: "refused"}
+		s.enlarge()
 		counts := s.followToTheEnd(of, errors.New("no querier"))
 		f := s.history(Query{ID: s.cardOf(s.page(), of).IncidentID, Count: true})[0].Finding
 		if counts != 1 || f.Counted == nil {
 			t.Errorf("%d attempts in the background, and the page has %+v", counts, f)
 		}
 	})
+}
+
+func TestSmallTenantIsNotCountedInTheBackground(t *testing.T) {
+	inShop(t, 1, func(t *testing.T, s *shop) {
+		if counts := s.followToTheEnd(fault{place: "s1", from: 20, to: 26, failing: 1, message: "refused"}, nil); counts != 0 || len(s.page()) != 1 {
+			t.Errorf("%d counts for %+v", counts, s.page())
+		}
+	})
+}
+
+func TestCountIsPutOffWithoutAFreeTurn(t *testing.T) {
+	inShop(t, 1, func(t *testing.T, s *shop) {
+		of := fault{place: "s1", from: 20, to: 26, failing: 1, message: "refused"}
+		s.enlarge()
+		s.otherTurns <- struct{}{}
+		early := s.followToTheEnd(of, nil)
+		<-s.otherTurns
+		s.roundAt(56)
+		s.detections = 0
+		i := s.history(Query{ID: s.cardOf(s.page(), of).IncidentID, Count: true})[0]
+		if early != 0 || s.detections != 0 || i.Finding.Counted == nil || i.CostlyCount {
+			t.Errorf("%d counts without a turn, and %d detections for %+v", early, s.detections, i)
+		}
+	})
+}
+
+func TestOngoingIncidentSaysIfItsCountIsCostly(t *testing.T) {
+	for _, isLarge := range []bool{false, true} {
+		inShop(t, 1, func(t *testing.T, s *shop) {
+			if isLarge {
+				s.enlarge()
+			}
+			s.send(visits{to: 25, faults: []fault{{place: "s1", from: 20, to: 30, failing: 1, message: "refused"}}})
+			s.roundAt(25)
+			s.detections = 0
+			id := s.page()[0].IncidentID
+			if i := s.history(Query{ID: id})[0]; i.CostlyCount != isLarge || s.detections != 0 {
+				t.Errorf("large: %v, and %d detections for %+v", isLarge, s.detections, i)
+			}
+			if s.history(Query{ID: id, Count: true})[0].Finding.Counted == nil {
+				t.Error("it is not counted on request")
+			}
+		})
+	}
 }

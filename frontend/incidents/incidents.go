@@ -138,6 +138,8 @@ type Incident struct {
 	Retracted bool `json:"retracted,omitempty"`
 	// OnDemand is set if the incident is not stored, and was detected for this answer.
 	OnDemand bool `json:"onDemand,omitempty"`
+	// CostlyCount is set if the incident was selected by its ID, and goes on among so many spans that a count takes seconds.
+	CostlyCount bool `json:"costlyCount,omitempty"`
 }
 
 // Reason says why an incident lacks its details.

@@ -153,7 +153,8 @@ func (w *worker) round(ctx context.Context, l limits.Findings) error {
 	if err := take(ctx, turns); err != nil {
 		return err
 	}
-	defer func() { <-turns }()
+	release := sync.OnceFunc(func() { <-turns })
+	defer release()
 	w.idle = w.idleTime(ctx)
 	s, err := w.load(ctx)
 	if err != nil {
@@ -192,6 +193,7 @@ func (w *worker) round(ctx context.Context, l limits.Findings) error {
 	if !wanted || findErr != nil {
 		return findErr
 	}
+	release()
 	return w.countEnded(ctx, s)
 }
 

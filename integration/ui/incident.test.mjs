@@ -130,6 +130,17 @@ test('the address alone gives the numbers and the exception, also as Markdown', 
   if (process.env.PICTURES) writeFileSync(`${process.env.PICTURES}/incident.md`, markdown);
 });
 
+test('a costly count waits for a click', async () => {
+  await page.route('**/api/clew/incidents?*', async (route) => {
+    const answer = await (await route.fetch()).json();
+    answer.incidents[0].costlyCount = true;
+    await route.fulfill({ json: answer });
+  }, { times: 1 });
+  await page.reload({ waitUntil: 'networkidle' });
+  await button('Count requests').click();
+  await panel('Numbers').getByText('Requests that failed with these calls', { exact: true }).waitFor();
+});
+
 test('the page quotes a statement', async () => {
   await page.route('**/api/clew/incidents?*', async (route) => {
     const answer = await (await route.fetch()).json();

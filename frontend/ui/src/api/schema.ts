@@ -2048,6 +2048,8 @@ export interface components {
              * @description `notified` is when its alert was opened, if it has one, and `alertEnd` when that was resolved. A successor of a higher severity counts as the same alert.
              */
             alertEnd?: number;
+            /** @description `costlyCount` is set if the incident was selected by its `id`, and goes on among so many spans that a count takes seconds. */
+            costlyCount?: boolean;
             /** @description `finding` is the latest form of the incident, unless that was less severe than an earlier form. */
             finding: components["schemas"]["FindingsFinding"];
             /** @description `id` is new for a problem that returns after it was resolved. */
@@ -2181,6 +2183,8 @@ export interface components {
             /** @description `lacks` has the same as `incomplete`, with a kind for each entry. */
             lacks?: components["schemas"]["FindingsLack"][];
             notices: components["schemas"]["InstrumentationNotice"][];
+            /** @description `screened` is set if the service is so busy that a check has ended with a sample of its spans. A fault in under 1 % of the requests may then have no notice. */
+            screened?: boolean;
         };
         /** @description `LinkpatternPart` is literal text or a placeholder. */
         LinkpatternPart: {

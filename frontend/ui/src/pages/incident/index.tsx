@@ -1,3 +1,4 @@
+import { useState } from 'preact/hooks';
 import { getRules } from '../../api/alerts';
 import { getIncidents, type Incident } from '../../api/incidents';
 import { lacksText, warningsOf } from '../../api/lacks';
@@ -72,12 +73,17 @@ function useTimeline(i: Incident, now: number) {
   return { marks, moments: momentsOf(i, marks, alerts, now), missing };
 }
 
-/** Returns an incident with exact counts once they have loaded, if its spans allow them. */
-function useCounted(i: Incident): Incident {
-  const got = useCached(`counts of ${i.id}`, versionOf(i), async (signal) =>
-    (i.finding.harm ? getIncidents({ id: i.id, environment: '', count: 'true' }, signal) : { value: null, incomplete: null }));
+/** Returns an incident with exact counts once they have loaded, if its spans allow them. A costly count waits
+ * for a click on the control. */
+function useCounted(i: Incident) {
+  const [asked, setAsked] = useState(false);
+  const wanted = asked || !i.costlyCount;
+  const got = useCached(`counts of ${i.id} ${wanted}`, versionOf(i), async (signal) =>
+    (wanted && i.finding.harm ? getIncidents({ id: i.id, environment: '', count: 'true' }, signal) : { value: null, incomplete: null }));
   const counted = got.state === 'loaded' ? got.answer.value?.incidents.find((o) => o.tenant === i.tenant) : undefined;
-  return counted?.finding.counted && counted.finding.until === i.finding.until ? { ...i, finding: counted.finding, seen: counted.seen } : i;
+  if (counted?.finding.counted && counted.finding.until === i.finding.until) return { counted: { ...i, finding: counted.finding, seen: counted.seen } };
+  if (!wanted) return { counted: i, control: <button type="button" class="button" onClick={() => setAsked(true)}>Count requests</button> };
+  return { counted: i, control: asked && <p class="quiet" role="status">{counted || got.state === 'failed' ? 'The requests could not be counted.' : 'Counting…'}</p> };
 }
 
 function Details({ incident: i, readOnly }: { incident: Incident; readOnly?: string }) {
@@ -85,7 +91,7 @@ function Details({ incident: i, readOnly }: { incident: Incident; readOnly?: str
   const now = Number(useRange().version);
   const { marks, moments, missing } = useTimeline(i, now);
   const difference = useDifference(i);
-  const counted = useCounted(i);
+  const { counted, control } = useCounted(i);
   const { word } = wordsOf(f);
   const end = endOf(i);
   const around = rangeAround(f, now);
@@ -139,7 +145,7 @@ function Details({ incident: i, readOnly }: { incident: Incident; readOnly?: str
           </ol>
         </section>
         <section class="panel" aria-label="Numbers">
-          <div class="panel-head"><h2>Numbers</h2>{!end && <p class="quiet">As of {clockTime(counted.seen)}</p>}</div>
+          <div class="panel-head"><h2>Numbers</h2>{!end && <p class="quiet">As of {clockTime(counted.seen)}</p>}{control}</div>
           <dl class="incident-facts">
             {factsOf(counted).map((fact) => <div key={fact.name}><dt class="quiet">{fact.name}</dt><dd>{door(fact)}</dd></div>)}
           </dl>
