@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Recorded is an incident of the history. It has ended.
+// Recorded is an incident of the history.
 type Recorded struct {
 	ID           string
 	Service      int
@@ -34,8 +34,9 @@ func Calls(service int) string {
 
 type object = map[string]any
 
-// History returns version 1 of the state "findings" of a server that has examined all stored spans.
-func (d *Data) History() ([]byte, error) {
+// History returns version 1 of the state "findings" of a server that has examined all stored spans. If ongoing is set,
+// the newest incident goes on, and the history stays as fresh for a day as the rounds for notifications would keep it.
+func (d *Data) History(ongoing bool) ([]byte, error) {
 	examined := map[int64]int64{}
 	for h, services := range d.Hours {
 		for s := range services {
@@ -48,6 +49,13 @@ func (d *Data) History() ([]byte, error) {
 		records[len(all)-1-i] = r.record()
 	}
 	until := d.To.Add(2 * time.Minute) // a round does not count the spans of its last two minutes
+	if ongoing {
+		newest := records[len(all)-1]
+		delete(newest, "until")
+		delete(newest, "counts")
+		delete(newest["finding"].(object), "until")
+		until = time.Now().Add(24 * time.Hour)
+	}
 	return json.Marshal(object{"incidents": records, "examined": object{"until": until.UnixMilli(), "spans": examined}})
 }
 

@@ -111,7 +111,7 @@ func newBillion(l *harness.Rig, out io.Writer) (*Billion, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := b.writeHistory(); err != nil {
+	if err := b.writeHistory(false); err != nil {
 		return nil, err
 	}
 	return b, b.describe(out)

@@ -28,14 +28,25 @@ const (
 
 // History measures the pages that show stored incidents, and prints their CPU time as a multiple of the map's.
 func (b *Billion) History(out io.Writer) error {
-	t := b.table("page")
-	t.rounds = b.l.Rounds
-	graph := pageOf(bareMap, namespacePicker(), timed("/api/clew/graph").checked(b.checkGraph))
-	err := t.run(out, asPages([]visit{graph, b.startPage(), b.service()[0], b.pastIncidents(), b.storedIncident()}))
-	if err == nil {
-		printRatios(out, t.rows)
+	var rows []queryRow
+	measure := func(visits ...visit) error {
+		t := b.table("page")
+		t.rounds = b.l.Rounds
+		err := t.run(out, asPages(visits))
+		rows = append(rows, t.rows...)
+		return err
 	}
-	return err
+	graph := pageOf(bareMap, namespacePicker(), timed("/api/clew/graph").checked(b.checkGraph))
+	if err := measure(graph, b.startPage(), b.service()[0], b.pastIncidents(), b.storedIncident()); err != nil {
+		return err
+	}
+	if b.other == nil { // another binary may count from the end of the data until now
+		if err := errors.Join(b.writeHistory(true), measure(b.ongoingIncident()), b.writeHistory(false)); err != nil {
+			return err
+		}
+	}
+	printRatios(out, rows)
+	return nil
 }
 
 // printRatios compares the last column of some rows with that of bareMap, unless -rows has left that out.
@@ -61,13 +72,13 @@ func (b *Billion) NoHistory(out io.Writer) error {
 		visitOf("… their causes", timed("/api/clew/findings", "causes", "true").checked(b.checkCauses)),
 		b.detectedIncident(),
 	})
-	return errors.Join(err, b.writeHistory())
+	return errors.Join(err, b.writeHistory(false))
 }
 
 // writeHistory gives the data its incident history. Every run does, because the data may have grown, and a server
 // that runs long enough takes the end of the data for an outage.
-func (b *Billion) writeHistory() error {
-	history, err := b.data.History()
+func (b *Billion) writeHistory(ongoing bool) error {
+	history, err := b.data.History(ongoing)
 	if err != nil {
 		return err
 	}

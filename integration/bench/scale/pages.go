@@ -49,10 +49,19 @@ func (b *Billion) startPage() visit {
 		afterContent(plain("/prometheus/api/v1/objectives"))
 }
 
-// storedIncident returns the page of the newest incident of the history, as a link in a notification opens it.
+// storedIncident returns the page of the newest incident of the history, once it has ended.
 func (b *Billion) storedIncident() visit {
 	id := b.data.Incidents()[0].ID
 	return pageOf("An incident", incidentByID(id)).then(b.incidentPanels(incidentByID(id, "count", "true").checked(b.checkCounted))...)
+}
+
+// ongoingIncident returns the same page as a link in a notification opens it. Nobody asks for a costly count.
+func (b *Billion) ongoingIncident() visit {
+	id := b.data.Incidents()[0].ID
+	count := following("/api/clew/incidents", func(h *struct{ Incidents []struct{ CostlyCount bool } }) (Question, bool) {
+		return incidentByID(id, "count", "true"), len(h.Incidents) > 0 && !h.Incidents[0].CostlyCount
+	})
+	return pageOf("An ongoing incident", incidentByID(id)).then(append(b.incidentPanels(count), plain("/api/clew/notifications"))...)
 }
 
 func incidentByID(id string, params ...string) Question {
