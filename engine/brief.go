@@ -7,6 +7,8 @@ import (
 	"sort"
 	"unsafe"
 
+	"go.opentelemetry.io/collector/pdata/ptrace"
+
 	"github.com/clewtrace/clew/engine/scan"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
@@ -20,7 +22,10 @@ type briefSpan struct {
 	trace, left uint32
 	duration    int64
 	weight      float64
-	status      uint8
+	// The first span of a trace has the total duration of its selected spans, and the number of all that have failed.
+	total  float64
+	errors uint32
+	status uint8
 }
 
 var briefFields = [...]traceql.Field{{Intrinsic: traceql.NestedSetLeft}, {Intrinsic: traceql.SpanDuration}, {Intrinsic: traceql.SpanStatus}}
@@ -33,7 +38,7 @@ func BriefReads() (fields []storage.Field) {
 	return append(fields, scan.Reads(&traceql.Field{Intrinsic: traceql.SpanWeight})...)
 }
 
-// Brief lists up to most selected spans of each trace of a batch, or all if most is 0. The longest is among them.
+// Brief lists up to most selected spans of each trace of a batch, or all if most is 0.
 // candidates is the result of MayMatch. The tree and the durations of the other traces take no memory.
 func (p *Program) Brief(ctx context.Context, b storage.Batch, candidates []uint32, most int) (Brief, error) {
 	if len(candidates) == 0 {
@@ -62,26 +67,46 @@ func (p *Program) Brief(ctx context.Context, b storage.Batch, candidates []uint3
 	if err != nil {
 		return nil, err
 	}
+	failed, err := rowsWithErrorStatus(r, b.Rows())
+	if err != nil {
+		return nil, err
+	}
 	var out Brief
 	err = r.EachTrace(rows, func(trace, from, to int) error {
 		k, _ := slices.BinarySearch(places, uint32(trace))
 		first := len(out)
 		for row := scan.NextRow(rows, from); row >= 0 && row < to; row = scan.NextRow(rows, row+1) {
 			duration := read[1](row).N
-			if most > 0 && len(out)-first == most {
-				if duration <= out[len(out)-1].duration {
-					continue
-				}
-				out = out[:len(out)-1]
+			if most == 0 || len(out)-first < most {
+				out = append(out, briefSpan{trace: candidates[k], left: uint32(read[0](row).N), duration: duration, weight: weights.Of(row), status: uint8(read[2](row).N)})
 			}
-			out = append(out, briefSpan{candidates[k], uint32(read[0](row).N), duration, weights.Of(row), uint8(read[2](row).N)})
+			out[first].total += float64(duration)
 		}
+		out[first].errors = uint32(failed.CountRange(from, to))
 		return nil
 	})
 	return slices.Clone(out), err
 }
 
-// ForBrief removes the last stages of a pipeline if they are select() or `max(duration) > longerThan`, which
+func rowsWithErrorStatus(r *scan.Scan, rows int) (storage.Bitmap, error) {
+	statuses, err := r.Column(storage.Field{Of: storage.OfStatus})
+	if err != nil {
+		return nil, err
+	}
+	wanted := make([]uint8, statuses.Values())
+	for i := range wanted {
+		if ptrace.StatusCode(statuses.Value(i).Num) == ptrace.StatusCodeError {
+			wanted[i] = 1
+		}
+	}
+	all := storage.NewBitmap(rows)
+	all.SetRange(0, rows)
+	failed := storage.NewBitmap(rows)
+	statuses.Select(wanted, all, failed)
+	return failed, nil
+}
+
+// ForBrief removes the last stages of a pipeline if they are select() or `sum(duration) > longerThan`, which
 // Brief.Traces applies. Searches that differ only in those can then share their Briefs.
 func ForBrief(p *traceql.Pipeline) (_ *traceql.Pipeline, longerThan int64) {
 	longerThan = math.MinInt64
@@ -103,10 +128,10 @@ func ForBrief(p *traceql.Pipeline) (_ *traceql.Pipeline, longerThan int64) {
 	return &traceql.Pipeline{Stages: p.Stages[:rest]}, longerThan
 }
 
-// durationBound recognizes the stage `max(duration) > bound`.
+// durationBound recognizes the stage `sum(duration) > bound`.
 func durationBound(stage traceql.Stage) (bound int64, ok bool) {
 	f, ok := stage.(*traceql.ScalarFilter)
-	if !ok || f.Op.String() != ">" || f.L.String() != "max(duration)" {
+	if !ok || f.Op.String() != ">" || f.L.String() != "sum(duration)" {
 		return 0, false
 	}
 	constant, ok := f.R.(*traceql.Literal)
@@ -119,15 +144,27 @@ func durationBound(stage traceql.Stage) (bound int64, ok bool) {
 // Bytes returns the memory of the list.
 func (b Brief) Bytes() int64 { return int64(cap(b)) * int64(unsafe.Sizeof(briefSpan{})) }
 
-// Traces returns those of the traces of Program.Match in which a selected span is longer than a duration.
+// Traces returns those of the traces of Program.Match whose selected spans together are longer than a duration.
 func (b Brief) Traces(only storage.Bitmap, longerThan int64) (traces []uint32) {
-	for _, s := range b {
-		isListed := len(traces) > 0 && traces[len(traces)-1] == s.trace
-		if !isListed && s.duration > longerThan && (only == nil || only.Has(int(s.trace))) {
+	for i, s := range b {
+		isFirst := i == 0 || b[i-1].trace != s.trace
+		if isFirst && s.total > float64(longerThan) && (only == nil || only.Has(int(s.trace))) {
 			traces = append(traces, s.trace)
 		}
 	}
 	return traces
+}
+
+func (b Brief) firstOf(trace uint32) int {
+	return sort.Search(len(b), func(i int) bool { return b[i].trace >= trace })
+}
+
+// Errors returns storage.Summary.Errors of a matching trace.
+func (b Brief) Errors(trace uint32) int {
+	if i := b.firstOf(trace); i < len(b) {
+		return int(b[i].errors)
+	}
+	return 0
 }
 
 // Spansets returns one spanset for each of some matching traces.
@@ -135,7 +172,7 @@ func (b Brief) Spansets(traces []uint32) [][]traceql.Spanset {
 	out := make([][]traceql.Spanset, len(traces))
 	for k, trace := range traces {
 		var spans []traceql.SpanMatch
-		for i := sort.Search(len(b), func(i int) bool { return b[i].trace >= trace }); i < len(b) && b[i].trace == trace; i++ {
+		for i := b.firstOf(trace); i < len(b) && b[i].trace == trace; i++ {
 			spans = append(spans, traceql.SpanMatch{End: uint64(b[i].duration), Attributes: []traceql.Attribute{
 				{Name: traceql.NestedSetLeft.String(), Value: traceql.Value{Type: traceql.Int, N: int64(b[i].left)}},
 				{Name: traceql.SpanWeight.String(), Value: traceql.Value{Type: traceql.Float, F: b[i].weight}},

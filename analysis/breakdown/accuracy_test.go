@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"math"
 	"math/rand/v2"
+	"strconv"
 	"testing"
 	"time"
 
@@ -207,5 +208,54 @@ func TestSizeOfSample(t *testing.T) {
 				t.Errorf("%+v: %+v, want about 500 traces, with the one that is stuck", req.Limits, *got)
 			}
 		}
+	}
+}
+
+func TestMixedGeneratorsOfIDs(t *testing.T) {
+	const traces = 8000
+	for name, c := range map[string]struct{ oneIn, bits, otherBits int }{
+		"half with 63 bits": {2, 63, 128}, "few with 63 bits": {25, 63, 64}, "few with 62 bits": {25, 62, 128}, "half with 127 bits": {2, 127, 128},
+	} {
+		rng := rand.New(rand.NewPCG(testseed.New(t), 0))
+		list := make([]listedTrace, traces)
+		for i := range list {
+			bits := c.otherBits
+			if i%c.oneIn == 0 {
+				bits = c.bits
+			}
+			list[i] = listedTrace{start: uint64(i), hash: rng.Uint64(), spans: 2, oneIn: 1, requests: []request{{duration: 50, weight: 1}}}
+			binary.BigEndian.PutUint64(list[i].id[:], rng.Uint64()>>(128-bits))
+			binary.BigEndian.PutUint64(list[i].id[8:], rng.Uint64()>>max(64-bits, 0))
+		}
+		got := 0.0
+		for _, drawn := range draw(stratify(list, 2000), 2000) {
+			if int(drawn.start)%c.oneIn == 0 {
+				got += drawn.oneIn
+			}
+		}
+		if want := float64(traces / c.oneIn); math.Abs(got-want) > 9*math.Sqrt(want) { // 5 standard deviations
+			t.Errorf("%s: the draw stands for %.0f of them, want %.0f", name, got, want)
+		}
+	}
+}
+
+func TestTracesWithManyRequestsAreOutliers(t *testing.T) {
+	l := newLab(t)
+	for i := range 3000 {
+		l.trace(time.Duration(i)*time.Second, at("single", "", 0, 50))
+	}
+	var batch []row
+	for i := range 250 {
+		batch = append(batch, at("batch#"+strconv.Itoa(i), "", 0, 50))
+	}
+	for _, inBlock := range []bool{true, false} {
+		l.trace(time.Minute, batch...)
+		l.Push("a", inBlock)
+	}
+	req := l.request("{ }")
+	req.MaxTraces = 100
+	a := l.compute(req)
+	if got := cmp.Or(byPath(a)["batch"].Selection, &Figures{}).Calls * a.Selection.AllRequests; math.Abs(got-500) > 1 {
+		t.Errorf("%.0f requests of batches, want 500: %+v", got, *a.Selection)
 	}
 }

@@ -31,7 +31,8 @@ type Side struct {
 	// it, and count less to make up for that.
 	Sampled bool `json:"sampled"`
 	// Margin is present for a sample. With 95 % confidence, the share of every node is at most this far from its share
-	// among all stored requests: 0.02 means 2 percentage points.
+	// among all stored requests: 0.02 means 2 percentage points. It does not cover rare requests with a very large
+	// weight from a sampler, nor, if SearchedInPart is set, short bursts and rare, very long requests.
 	Margin float64 `json:"margin,omitempty"`
 	// SearchedInPart is set if they come from a random part of the stored spans, so that rare requests may be missing.
 	SearchedInPart bool `json:"searchedInPart,omitempty"`

@@ -3,7 +3,7 @@
 // A request is a selected span with all spans below it. Compute takes these steps:
 //
 //	sample.go    lists the requests, or a uniform sample of their traces
-//	outliers.go  adds the very long requests that such a sample may miss
+//	outliers.go  adds the traces with much time that such a sample may miss
 //	strata.go    draws from that list by duration, failure and period, in few pages of the blocks
 //	rounds.go    draws more, until the margin is small enough
 //	cache.go     has the traces that were read before
@@ -39,6 +39,10 @@ type Selection struct {
 	// Spans must not have an `order by` stage.
 	Spans      *traceql.Pipeline
 	Start, End time.Time
+}
+
+func (s Selection) within() storage.TimeRange {
+	return storage.TimeRange{Start: uint64(s.Start.UnixNano()), End: uint64(s.End.UnixNano())}
 }
 
 // Limits bound the traces that are read for one selection, the spans in them, and the call paths of the answer.
@@ -112,7 +116,7 @@ func Compute(ctx context.Context, s spans.Searcher, id tenant.ID, req Request) (
 		return nil, err
 	}
 	for side, s := range samples {
-		// The requests that are not among the slowest have no outliers.
+		// The requests that are not among the slowest are short, and no search lists only them.
 		if req.OnRequest == nil && (req.Slowest == 0 || side == selection) {
 			if err := j.addOutliers(ctx, s); err != nil {
 				return nil, err

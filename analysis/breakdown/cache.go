@@ -17,7 +17,8 @@ func (j *job) keyOf(t *listedTrace) cache.Key {
 // keep caches the spans of a trace, if they are what was listed. version is that of the search that read them. One
 // breakdown fills at most half of the cache.
 func (j *job) keep(t *listedTrace, read readTrace, version uint64) {
-	if j.Cache == nil || version == 0 || version != t.version || len(read.spans) != t.spans || len(j.completeness.Failed) > 0 {
+	isAsListed := version == t.version && len(read.spans) == t.spans && read.stored == t.spans
+	if j.Cache == nil || version == 0 || !isAsListed || len(j.completeness.Failed) > 0 {
 		return
 	}
 	j.cachedBytes += read.bytes

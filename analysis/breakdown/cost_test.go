@@ -5,6 +5,7 @@ import (
 	"math"
 	"reflect"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -30,15 +31,16 @@ func (l *fixture) computeAndList(req Request) (a *Answer, read []trace.ID) {
 	return a, read
 }
 
-// countEvaluated starts a new querier. The result returns how often that has missed a row group in its cache.
-func (l *fixture) countEvaluated() func() float64 {
+// countEvaluated starts a new querier. The result returns how often that has missed one kind of entry in its cache.
+func (l *fixture) countEvaluated(kind string) func() float64 {
 	registry := prometheus.NewRegistry()
 	l.Querier = l.NewQuerier(querier.DefaultConfig(), querier.Options{Registerer: registry})
+	l.searcher = l.Querier
 	return func() (misses float64) {
 		families, _ := registry.Gather()
 		for _, f := range families {
 			for _, m := range f.GetMetric() {
-				if strings.Contains(m.String(), `"selected_spans"`) && strings.Contains(m.String(), `"miss"`) {
+				if strings.Contains(m.String(), `"`+kind+`"`) && strings.Contains(m.String(), `"miss"`) {
 					misses += m.GetCounter().GetValue()
 				}
 			}
@@ -84,7 +86,7 @@ func TestRepeatReadsWhatIsNew(t *testing.T) {
 	const rowGroups = 4 // of a block
 	s := newShop(t, testseed.New(t), 0)
 	s.fill(4000, 4, 2000/rowGroups, randomIDs)
-	evaluated := s.countEvaluated()
+	evaluated := s.countEvaluated("selected_spans")
 	req := s.usual()
 	req.Margin = 0.1
 	first, cold := s.computeAndList(req)
@@ -164,5 +166,72 @@ func TestQuickSearchStopsAtSomeHundredTraces(t *testing.T) {
 		if a := s.compute(req); !a.Selection.SearchedInPart || widened != want {
 			t.Errorf("with about %d traces in the first search, widened is %v: %+v", found, widened, *a.Selection)
 		}
+	}
+}
+
+func TestLateSpanBetweenListingAndReading(t *testing.T) {
+	l := newLab(t)
+	id := l.trace(time.Minute, at("proxy", "page", 10, 50), at("root", "proxy", 10, 50))
+	l.Push("a", true)
+	arrive := sync.OnceFunc(func() {
+		l.spans(id, time.Minute, at("page", "", 0, 99), at("root#late", "page", 1, 5))
+		l.Push("a", false)
+	})
+	l.searcher = searchFunc(func(ctx context.Context, r *traceql.SearchRequest) (*traceql.SearchAnswer, error) {
+		if len(r.Only.IDs) > 0 {
+			arrive()
+		}
+		return l.Querier.SearchTraceQL(ctx, "a", r)
+	})
+	if a := l.compute(l.usual()); a.Selection.Requests != 1 || !near(a.Selection.Duration, 0.04) || a.Nodes[0].Operation != "root" {
+		t.Errorf("%+v with %+v, want the request that was listed", *a.Selection, a.Nodes)
+	}
+}
+
+func TestListingJoinsASplitTraceOnce(t *testing.T) {
+	l := newLab(t)
+	id := l.trace(time.Minute, at("root", "page", 10, 50))
+	l.AddBlock("a", 100)
+	l.spans(id, time.Minute, at("page", "", 0, 99), at("root#2", "page", 60, 70))
+	l.AddBlock("a", 100)
+	joins := l.countEvaluated("joined_spans")
+	req := l.usual()
+	check := func(requests int, joined float64) {
+		t.Helper()
+		if got := l.compute(req).Selection.Requests; got != requests || joins() != joined {
+			t.Errorf("%d requests after %v joins, want %d after %v", got, joins(), requests, joined)
+		}
+	}
+	check(2, 1)
+	req.Selection.Start = l.start.Add(time.Second)
+	check(2, 1)
+	req.Selection.Start = l.start.Add(time.Minute + 20*time.Millisecond)
+	check(1, 2)
+	l.spans(id, time.Minute, at("root#3", "page", 80, 90))
+	l.AddBlock("a", 100)
+	check(2, 3)
+	l.delete(manifest.AddTombstone{Traces: []trace.ID{trace.ID(id)}})
+	check(0, 3)
+}
+
+// Roots and services would need the whole trace table of each block.
+func TestSearchesNeedNoFullSummaries(t *testing.T) {
+	l := newLab(t)
+	l.trace(time.Minute, at("page", "", 0, 99, failed), at("root", "page", 10, 50), at("db", "root", 20, 30, failed))
+	l.Push("a", true)
+	seen := 0
+	l.searcher = searchFunc(func(ctx context.Context, r *traceql.SearchRequest) (*traceql.SearchAnswer, error) {
+		a, err := l.Querier.SearchTraceQL(ctx, "a", r)
+		if err == nil && len(a.Traces) > 0 {
+			seen++
+			if m := a.Traces[0]; m.HasRoot || m.Spans != 3 || m.End-m.Start != 99e6 || r.Only.Brief && m.Errors != 2 {
+				t.Errorf("%+v gets %+v", *r.Only, m.Summary)
+			}
+		}
+		return a, err
+	})
+	l.compute(l.usual())
+	if seen < 2 {
+		t.Errorf("%d searches found the trace", seen)
 	}
 }

@@ -11,14 +11,14 @@ import (
 )
 
 const (
-	// A request is an outlier if it takes maxOutlier times the mean, or minOutlier times if there is room for all those.
+	// A trace is an outlier if its requests take maxOutlier times the mean, or minOutlier times if there is room for all those.
 	minOutlier = 4
 	maxOutlier = 16
 	// outlierPart is by how much the limits are divided for the outliers.
 	outlierPart = 4
 )
 
-// addOutliers gives the traces with a very long request a search of their own, and makes room for them in a uniform
+// addOutliers gives the traces with very long or very many requests a search of their own, and makes room for them in a uniform
 // sample. A few of them can have much of all time, and no margin could tell that the sample has missed them. If they
 // are too many, the same is done for their own outliers.
 func (j *job) addOutliers(ctx context.Context, s *sample) error {
@@ -27,7 +27,7 @@ func (j *job) addOutliers(ctx context.Context, s *sample) error {
 	if s.maxHash == math.MaxUint64 || limits.MaxTraces == 0 || bound >= maxTime {
 		return nil
 	}
-	condition := " | max(duration) > %dns"
+	condition := " | sum(duration) > %dns"
 	if j.WholeTraces {
 		condition = " | { trace:duration > %dns }"
 	}
@@ -47,7 +47,7 @@ func (j *job) addOutliers(ctx context.Context, s *sample) error {
 		s.limits.MaxTraces--
 		s.limits.MaxSpans -= long.traces[i].spans
 	}
-	s.traces = slices.DeleteFunc(s.traces, func(t listedTrace) bool { return t.exceeds(bound) || listed[t.id] })
+	s.traces = slices.DeleteFunc(s.traces, func(t listedTrace) bool { return t.duration() > bound || listed[t.id] })
 	before := spans.ShareOf(s.maxHash)
 	s.trim()
 	s.scale(before / spans.ShareOf(s.maxHash))
@@ -62,10 +62,11 @@ func (s *sample) outlierBound(limits Limits) float64 {
 	for range 3 { // an outlier in the sample must not raise the mean, and so hide the others
 		var weight, time float64
 		for i := range s.traces {
-			for _, r := range s.traces[i].requests {
-				weight += r.weight * s.traces[i].oneIn
-				time += r.weight * s.traces[i].oneIn * min(float64(r.duration), bound)
-			}
+			t := &s.traces[i]
+			requests, _ := t.totals()
+			own := ratio(requests, float64(len(t.requests)))
+			weight += own
+			time += own * min(t.duration(), bound)
 		}
 		bound = maxOutlier * max(ratio(time, weight), 1)
 	}
@@ -79,10 +80,14 @@ func (s *sample) outlierBound(limits Limits) float64 {
 
 // shareOfOutliers estimates the share of the traces beyond a bound that fits into some limits. It may exceed 1.
 func (s *sample) shareOfOutliers(bound float64, limits Limits) float64 {
-	seen := slices.DeleteFunc(slices.Clone(s.traces), func(t listedTrace) bool { return !t.exceeds(bound) })
+	seen := slices.DeleteFunc(slices.Clone(s.traces), func(t listedTrace) bool { return t.duration() <= bound })
 	return spans.ShareOf(s.maxHash) / limits.filledBy(seen)
 }
 
-func (t *listedTrace) exceeds(bound float64) bool {
-	return slices.ContainsFunc(t.requests, func(r request) bool { return float64(r.duration) > bound })
+// duration returns the sum over the requests. It has no weights, because a search cannot test those of retention rules.
+func (t *listedTrace) duration() (sum float64) {
+	for _, r := range t.requests {
+		sum += float64(r.duration)
+	}
+	return sum
 }

@@ -17,7 +17,7 @@ import (
 
 const (
 	// pageSpans is the maximum number of spans that one search reads, unless a single trace has more.
-	pageSpans = 1 << 15
+	pageSpans = 1 << 16
 	// spanBytes estimates the memory of a span in the answer to a search.
 	spanBytes = 1 << 10
 	// outlying is how far a trace may extend beyond the selected time range and still share pages with
@@ -43,7 +43,7 @@ func (j *job) read(ctx context.Context, side int, s *sample, traces []listedTrac
 			break
 		}
 		pageBegan := time.Now()
-		if err := j.readPage(ctx, side, page); err != nil {
+		if err := j.readPage(ctx, side, s, page); err != nil {
 			return err
 		}
 		longest = max(longest, time.Since(pageBegan))
@@ -133,14 +133,17 @@ func (j *job) withinMaxRange(list []listedTrace, from uint64) (groups [][]listed
 
 // readPage adds some traces, which are sorted by ID. It adds them in that order, so that the answer does not depend on
 // which of them were cached.
-func (j *job) readPage(ctx context.Context, side int, page []listedTrace) error {
+func (j *job) readPage(ctx context.Context, side int, s *sample, page []listedTrace) error {
 	before := j.tree.bytes
 	step, done := memory.Step(ctx)
 	found, err := j.spansOf(step, page)
+	if err == nil && !j.WholeTraces {
+		err = j.identifyRequests(step, s, page, found)
+	}
 	var loaded spanTree
 	for i := 0; i < len(page) && err == nil; i++ {
-		if found[i] != nil {
-			loaded.load(found[i])
+		if found[i].spans != nil {
+			loaded.load(found[i].spans)
 			j.addTrace(side, &page[i], &loaded)
 			j.tree.endTrace(&page[i])
 		}
@@ -149,13 +152,13 @@ func (j *job) readPage(ctx context.Context, side int, page []listedTrace) error 
 	return cmp.Or(err, ctx.Err(), memory.Of(ctx).Grown(j.tree.bytes-before))
 }
 
-// spansOf returns the spans of each trace of a page, or nil for a trace that is gone.
-func (j *job) spansOf(ctx context.Context, page []listedTrace) ([][]spanFields, error) {
-	out := make([][]spanFields, len(page))
+// spansOf returns the spans of each trace of a page, or none for a trace that is gone.
+func (j *job) spansOf(ctx context.Context, page []listedTrace) ([]readTrace, error) {
+	out := make([]readTrace, len(page))
 	var ids []trace.ID
 	for i := range page {
 		cached, ok := cachedTraces.Get(j.Cache, j.keyOf(&page[i]))
-		out[i] = cached.spans
+		out[i] = cached
 		if !ok {
 			ids = append(ids, page[i].id)
 		}
@@ -171,10 +174,10 @@ func (j *job) spansOf(ctx context.Context, page []listedTrace) ([][]spanFields, 
 		staged, err := j.findStages(step, found.Traces, whole.Within)
 		for i := 0; i < len(found.Traces) && err == nil; i++ {
 			at, wanted := slices.BinarySearchFunc(page, found.Traces[i].ID, compareIDs)
-			if wanted && out[at] == nil {
+			if wanted && out[at].spans == nil {
 				left--
 				read := newReadTrace(&found.Traces[i], staged)
-				out[at] = read.spans
+				out[at] = read
 				j.keep(&page[at], read, found.Version)
 				err = memory.Of(ctx).Grown(read.bytes)
 			}
@@ -184,6 +187,42 @@ func (j *job) spansOf(ctx context.Context, page []listedTrace) ([][]spanFields, 
 		}
 		return err
 	})
+}
+
+// identifyRequests finds the span IDs of the requests in the traces that have changed since a brief search listed them,
+// because a late span shifts nested set numbers. found has the spans of each trace of the page.
+func (j *job) identifyRequests(ctx context.Context, s *sample, page []listedTrace, found []readTrace) error {
+	var ids []trace.ID
+	for i := range page {
+		if t := &page[i]; found[i].spans != nil && found[i].stored != t.spans && t.requests[0].left > 0 {
+			ids = append(ids, t.id)
+		}
+	}
+	if len(ids) == 0 {
+		return nil
+	}
+	changed := spans.Selection{Query: s.Spans.String() + requestFields, Within: s.within(), Sample: spans.ByID(ids), Page: len(ids), SpansOfTrace: maxTraceSpans}
+	return j.each(ctx, &changed, func(_ context.Context, selected *traceql.SearchAnswer) error {
+		for _, m := range selected.Traces {
+			if at, ok := slices.BinarySearchFunc(page, m.ID, compareIDs); ok {
+				page[at].findRequestsIn(m.Spansets)
+			}
+		}
+		return nil
+	})
+}
+
+// findRequestsIn replaces the requests by the selected spans of the same durations. Others are late, or belong to the
+// other side of a comparison.
+func (t *listedTrace) findRequestsIn(selected []traceql.Spanset) {
+	listed := map[int64]bool{}
+	for _, r := range t.requests {
+		listed[r.duration] = true
+	}
+	same := slices.DeleteFunc(requestsOf(selected), func(r request) bool { return !listed[r.duration] })
+	if len(same) > 0 {
+		t.requests = same
+	}
 }
 
 // addTrace adds the requests of one trace to the tree.

@@ -65,12 +65,13 @@ func (j *job) readEnough(ctx context.Context, side int, s *sample, timeShare flo
 // readable returns the traces that are not too large, and sets their periods.
 func (s *sample) readable() []listedTrace {
 	list := slices.DeleteFunc(slices.Clone(s.traces), func(t listedTrace) bool { return t.spans == 0 })
-	slices.SortFunc(list, func(a, b listedTrace) int { return cmp.Or(cmp.Compare(a.start, b.start), byID(a, b)) })
+	byStart := pointersTo(list)
+	slices.SortFunc(byStart, func(a, b *listedTrace) int { return cmp.Or(cmp.Compare(a.start, b.start), cmp.Compare(a.hash, b.hash)) })
 	all, _ := totalsOf(list)
 	before := 0.0
-	for i := range list {
-		list[i].period = min(uint8(periods*before/all), periods-1)
-		weight, _ := list[i].totals()
+	for _, t := range byStart {
+		t.period = min(uint8(periods*before/all), periods-1)
+		weight, _ := t.totals()
 		before += weight
 	}
 	return list

@@ -14,7 +14,6 @@ import (
 	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/query/traceql"
-	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -89,6 +88,15 @@ func totalsOf(traces []listedTrace) (weight, time float64) {
 	return weight, time
 }
 
+// pointersTo returns a list that is cheaper to sort than the traces.
+func pointersTo(traces []listedTrace) []*listedTrace {
+	out := make([]*listedTrace, len(traces))
+	for i := range traces {
+		out[i] = &traces[i]
+	}
+	return out
+}
+
 // sample holds all matching traces whose hash is at most maxHash; see spans.ByHash. Of a long time range it
 // holds only those in a random sample of the row groups. addOutliers adds others.
 type sample struct {
@@ -158,16 +166,17 @@ func (j *job) fill(ctx context.Context, s *sample, share float64) error {
 	of := s.Selection
 	listing := spans.Selection{
 		Query:  fmt.Sprintf("(%[1]s) !>> (%[1]s)", of.Spans),
-		Within: storage.TimeRange{Start: uint64(of.Start.UnixNano()), End: uint64(of.End.UnixNano())},
+		Within: of.within(),
 		Page:   min(2*j.MaxTraces, listedAtOnce), SpansOfTrace: maxTraceSpans,
 	}
 	if j.WholeTraces {
 		listing.Query, listing.SpansOfTrace = of.Spans.String(), 1
 	}
-	listing.Query += s.more + " | select(span:weight, status)"
+	listing.Query += s.more + requestFields
 	charged, isFull := int64(0), false
 	add := func(_ context.Context, page *traceql.SearchAnswer) error {
 		s.ofSomeRowGroups = s.ofSomeRowGroups || page.Sampled
+		s.traces = slices.Grow(s.traces, len(page.Traces))
 		for i := range page.Traces {
 			j.addTo(s, &page.Traces[i], page.Version)
 		}
@@ -204,17 +213,25 @@ func (j *job) addTo(s *sample, m *traceql.TraceMatch, version uint64) {
 	}
 	if m.Spans <= min(maxTraceSpans, j.MaxSpans) {
 		t.spans = m.Spans
-		for _, set := range m.Spansets {
-			for i := range set.Spans {
-				t.requests = append(t.requests, requestOf(&set.Spans[i]))
-			}
-		}
+		t.requests = requestsOf(m.Spansets)
 		if j.WholeTraces && len(t.requests) > 0 {
 			t.requests = t.requests[:1]
 			t.requests[0].duration = trace.Duration(m.Start, m.End)
 		}
 	}
 	s.traces = append(s.traces, t)
+}
+
+// requestFields selects what requestOf reads.
+const requestFields = " | select(span:weight, status)"
+
+func requestsOf(selected []traceql.Spanset) (out []request) {
+	for _, set := range selected {
+		for i := range set.Spans {
+			out = append(out, requestOf(&set.Spans[i]))
+		}
+	}
+	return out
 }
 
 func requestOf(m *traceql.SpanMatch) request {

@@ -47,9 +47,12 @@ type spanFields struct {
 type readTrace struct {
 	spans []spanFields
 	bytes int64
+	// stored also counts the spans outside the time range that was read.
+	stored int
 }
 
 func newReadTrace(m *traceql.TraceMatch, staged map[spanKey]bool) (t readTrace) {
+	t.stored = m.Spans
 	for _, set := range m.Spansets {
 		t.spans = slices.Grow(t.spans, len(set.Spans))
 		for i := range set.Spans {

@@ -24,6 +24,8 @@ type traceKind struct {
 	time, weight, spans int
 	// failure is 2 if a request has failed, and 1 if only another span has.
 	failure int
+	// idBits tells apart the usual generators of IDs.
+	idBits int
 }
 
 // stratum is a set of similar traces. Each is in every draw, with the weight of all of its requests.
@@ -37,6 +39,7 @@ type stratum struct {
 func (t *listedTrace) kind() traceKind {
 	weight, time := t.totals()
 	k := traceKind{time: math.Ilogb(time), weight: math.Ilogb(weight) / 2, spans: math.Ilogb(float64(t.spans))}
+	_, k.idBits = t.leadingBits()
 	if slices.ContainsFunc(t.requests, func(r request) bool { return r.failed }) {
 		k.failure = 2
 	} else if t.hasErrors {
@@ -45,19 +48,20 @@ func (t *listedTrace) kind() traceKind {
 	return k
 }
 
-// stratify divides traces by duration, weight, size, failure and period, for draws of at least so many.
+// stratify divides traces by duration, weight, size, failure, width of ID and period, for draws of at least so many.
 func stratify(traces []listedTrace, least float64) (strata []stratum) {
-	rank(traces)
 	kinds := map[traceKind][]*listedTrace{}
-	for i := range traces {
-		k := traces[i].kind()
-		kinds[k] = append(kinds[k], &traces[i])
+	for _, t := range rank(traces) {
+		k := t.kind()
+		kinds[k] = append(kinds[k], t)
 	}
 	allWeight, allTime := totalsOf(traces)
 	for _, k := range slices.SortedFunc(maps.Keys(kinds), func(a, b traceKind) int {
-		return cmp.Or(cmp.Compare(a.time, b.time), cmp.Compare(a.weight, b.weight), cmp.Compare(a.spans, b.spans), cmp.Compare(a.failure, b.failure))
+		return cmp.Or(cmp.Compare(a.time, b.time), cmp.Compare(a.weight, b.weight), cmp.Compare(a.spans, b.spans),
+			cmp.Compare(a.failure, b.failure), cmp.Compare(a.idBits, b.idBits))
 	}) {
 		list := kinds[k]
+		makeUniform(list)
 		share := 0.0
 		for _, t := range list {
 			weight, time := t.totals()
@@ -109,19 +113,19 @@ const (
 	crowdDensity = 20
 )
 
-// rank sets the order in which traces are drawn, and reorders the list.
+// rank sets the order in which traces are drawn, and returns pointers to them.
 //
 // Blocks are sorted by trace ID. The traces in a range of random IDs are therefore a random sample that lies in a few
 // adjacent pages of each block, and that stays the same when blocks are merged or the time range moves. IDs that begin
 // with a time, a host or a counter lie close together. A range of those would be biased, so a hash orders them.
-func rank(traces []listedTrace) {
-	for i := range traces {
-		id := traces[i].id[:]
-		leading := cmp.Or(binary.BigEndian.Uint64(id), binary.BigEndian.Uint64(id[8:])) // an ID of 64 bits begins with zeros
+func rank(listed []listedTrace) []*listedTrace {
+	traces := pointersTo(listed)
+	for _, t := range traces {
+		leading, _ := t.leadingBits()
 		// The range begins in the middle, far from counters and Unix times, in case too few of them make a crowd.
-		traces[i].rank = leading + 1<<63
+		t.rank = leading + 1<<63
 	}
-	slices.SortFunc(traces, func(a, b listedTrace) int { return cmp.Compare(a.rank, b.rank) })
+	slices.SortFunc(traces, func(a, b *listedTrace) int { return cmp.Compare(a.rank, b.rank) })
 	narrow := math.MaxUint64 / crowdDensity / uint64(max(len(traces), 1)) * crowd
 	crowdEnd := 0
 	for i := range traces {
@@ -129,7 +133,44 @@ func rank(traces []listedTrace) {
 			crowdEnd = i + crowd
 		}
 		if i < crowdEnd {
-			traces[i].rank = traces[i].hash << 32 // the leading bits have decided whether it is listed
+			traces[i].rankByHash()
+		}
+	}
+	makeUniform(traces)
+	return traces
+}
+
+// leadingBits returns the first bits of the ID that may be random, and its width. Many generators of 64 bits leave
+// the sign bit clear.
+func (t *listedTrace) leadingBits() (leading uint64, width int) {
+	if high := binary.BigEndian.Uint64(t.id[:]); high != 0 {
+		return high, 128
+	}
+	return binary.BigEndian.Uint64(t.id[8:]) << 1, 64
+}
+
+// rankByHash skips the leading bits of the hash, which have decided whether the trace is listed.
+func (t *listedTrace) rankByHash() { t.rank = t.hash << 32 }
+
+// maxDeviation is the critical value of the Kolmogorov-Smirnov test that random IDs exceed once in 100,000 times.
+const maxDeviation = 2.45
+
+// makeUniform ranks traces by hash if their ranks are not uniform. Some generator then uses only a part of all IDs, and
+// a range would have too many or too few of its traces.
+func makeUniform(traces []*listedTrace) {
+	var counts [256]float64
+	for _, t := range traces {
+		counts[t.rank>>56]++
+	}
+	all := float64(len(traces))
+	var excess, worst float64
+	for _, n := range counts {
+		excess += n - all/float64(len(counts))
+		worst = max(worst, math.Abs(excess))
+	}
+	if worst > maxDeviation*math.Sqrt(all) {
+		for _, t := range traces {
+			t.rankByHash()
 		}
 	}
 }

@@ -6,7 +6,7 @@ var breakdownTool = tool{
 	name: "get-breakdown",
 	description: "Says where the time of an operation goes: one call tree merged from its traces, and patterns such as a query in a loop, retries, sequential calls and gaps. " +
 		"All figures are means for one request, in seconds. critical is a node's self time on the critical path; those times add up to the request's duration. proxyTime is the part in proxies. " +
-		"If a side is sampled, margin is how far any node's share may be off, with 95 % confidence: 0.02 is 2 points. " +
+		"If a side is sampled, margin is how far any node's share may be off, with 95 % confidence: 0.02 is 2 points. With searchedInPart it does not cover bursts and rare requests. " +
 		"To learn what differs for the slowest requests, set slowest to 5 and compare selection with baseline in each node. Give service and operation, or q.",
 	arguments: []argument{
 		{name: "service", description: "The service whose requests to break down."},

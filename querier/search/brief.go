@@ -57,9 +57,20 @@ func (b *briefs) cover(v view.View) bool { return b != nil && b.set.InManifest(v
 // keyOf is the same for all time ranges that contain the batch.
 func (b *briefs) keyOf(v view.View, spans storage.Batch) cache.Key {
 	times := spans.Times()
-	within := [...]uint64{max(b.req.Start, times.MinStart), min(b.req.End-1, times.MaxStart)}
+	within := b.within(times.MinStart, times.MaxStart)
 	block, _ := v.Digest()
 	return cache.Key{Tenant: b.set.Tenant, Query: cache.With(b.query, within), Inputs: cache.With(block, v.NumberOf(spans))}
+}
+
+// within cuts the first and the last start of some spans to the time range.
+func (b *briefs) within(first, last uint64) [2]uint64 {
+	return [...]uint64{max(b.req.Start, first), min(b.req.End-1, last)}
+}
+
+// knownCandidates returns the traces of a batch that may match, if its result is cached.
+func (b *briefs) knownCandidates(v view.View, spans storage.Batch) ([]uint32, bool) {
+	e, ok := cachedBriefs.Get(b.cache, b.keyOf(v, spans))
+	return e.mayMatch, ok
 }
 
 // reads returns the fields to prefetch for a batch.
@@ -100,7 +111,7 @@ func (f *columnFinder) matchBriefly(ctx context.Context, v view.View, prefetch *
 		if err != nil || len(e.mayMatch) == 0 {
 			return err
 		}
-		rows, err := storage.TraceIDsOf(ctx, m.Spans)
+		rows, err := m.Spans.Traces(ctx) // the batch keeps these for newestOf
 		if err != nil {
 			return err
 		}
@@ -122,6 +133,6 @@ func (r *spansetReader) readBriefly(ctx context.Context, v view.View, ordinals [
 		if err != nil {
 			return err
 		}
-		return r.add(ctx, b, places, e.spans.Spansets(places))
+		return r.add(ctx, b, places, e.spans.Spansets(places), e.spans)
 	})
 }

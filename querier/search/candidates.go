@@ -21,12 +21,18 @@ func (f *columnFinder) candidates(ctx context.Context, v view.View) (batches []v
 			return nil, 0, err
 		}
 	}
-	batches, err = v.BatchesWhere(ctx, func(n int, b storage.Batch) bool {
-		lacks := named != nil && len(named[n]) == 0 || f.program.Lacks(ctx, b)
+	batches, err = v.BatchesWhere(ctx, func(n int, b storage.Batch) (among []uint32, ok bool) {
+		isListed := named != nil
+		if isListed {
+			among = named[n]
+		} else if f.briefs.cover(v) {
+			among, isListed = f.briefs.knownCandidates(v, b)
+		}
+		lacks := isListed && len(among) == 0 || f.program.Lacks(ctx, b)
 		if lacks {
 			ruledOut += int64(b.Rows())
 		}
-		return !lacks
+		return among, !lacks
 	})
 	if err != nil {
 		return nil, 0, err

@@ -146,7 +146,8 @@ func (f *columnFinder) narrow(ctx context.Context, b *view.Batch) (some bool, er
 	}
 	passed := storage.NewBitmap(len(rows.IDs))
 	for at := range rows.IDs {
-		if f.only.Has(&rows.IDs[at]) {
+		counts := b.Traces == nil || b.Traces.Has(at) || b.Split != nil && b.Split.Has(at)
+		if counts && f.only.Has(&rows.IDs[at]) {
 			passed.Set(at)
 		}
 	}
@@ -217,6 +218,13 @@ func (f *columnFinder) verify(ctx context.Context, list []split.Trace) ([]split.
 	var mu sync.Mutex
 	matches := map[trace.ID]bool{}
 	err := f.set.Step(ctx, "match traces of several sources", "", func(ctx context.Context, step *traceql.PlanStep) error {
+		if f.briefs != nil {
+			joined, err := f.briefs.ofSplit(ctx, unsure)
+			for id, spans := range joined {
+				matches[id] = len(spans.Traces(nil, f.briefs.longerThan)) > 0
+			}
+			return err
+		}
 		return f.set.Join(ctx, unsure, view.Joining{Whole: func(ctx context.Context, b storage.Batch) error {
 			snapshot.Expect(ctx, func() int64 { return f.program.Bytes(b) })
 			found, err := f.program.Match(ctx, b, nil)

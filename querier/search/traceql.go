@@ -123,15 +123,15 @@ func (s *traceSearch) completeness() (c traceql.Completeness) {
 func (s *traceSearch) describe(ctx context.Context, found []split.Trace) ([]traceql.TraceMatch, error) {
 	var sums []storage.Summary
 	err := s.set.Step(ctx, "sum up traces", "", func(ctx context.Context, _ *traceql.PlanStep) (err error) {
-		sums, err = s.set.Summarize(ctx, found)
+		sums, err = s.summarize(ctx, found)
 		return err
 	})
 	if err != nil {
 		return nil, err
 	}
-	var sets map[trace.ID][]traceql.Spanset
+	var read map[trace.ID]selected
 	err = s.set.Step(ctx, "read selected spans", "", func(ctx context.Context, _ *traceql.PlanStep) (err error) {
-		sets, err = s.spansets(ctx, found)
+		read, err = s.spansets(ctx, found)
 		return err
 	})
 	if err != nil {
@@ -140,16 +140,36 @@ func (s *traceSearch) describe(ctx context.Context, found []split.Trace) ([]trac
 		}
 		return nil, err
 	}
-	oneIn := make(map[trace.ID]float64, len(found))
-	for k := range found {
+	out := make([]traceql.TraceMatch, 0, len(found))
+	for k, sum := range sums {
 		t := &found[k]
-		weigh(sets[t.ID], s.set.WeightOf(t))
-		oneIn[t.ID] = s.set.OneIn(t.Found.Source)
+		own := read[t.ID]
+		if sum.Spans > 0 && len(own.spansets) > 0 { // otherwise its source failed meanwhile, which the answer reports
+			weigh(own.spansets, s.set.WeightOf(t))
+			sum.Errors += own.errors
+			out = append(out, traceql.TraceMatch{Summary: sum, Spansets: own.spansets, OneIn: s.set.OneIn(t.Found.Source)})
+		}
 	}
-	out := make([]traceql.TraceMatch, 0, len(sums))
-	for _, sum := range sums {
-		if spansets := sets[sum.ID]; len(spansets) > 0 { // otherwise its source failed meanwhile, which the answer reports
-			out = append(out, traceql.TraceMatch{Summary: sum, Spansets: spansets, OneIn: oneIn[sum.ID]})
+	return out, nil
+}
+
+// summarize returns a summary for each trace, which is empty if its source fails. Roots and services need the whole
+// trace table of a block, so it leaves them out where the request allows that.
+func (s *traceSearch) summarize(ctx context.Context, found []split.Trace) ([]storage.Summary, error) {
+	isKnown := func(t split.Trace) bool {
+		return s.only != nil && (s.only.Brief || s.only.Once) && !t.IsSplit() && s.set.InManifest(t.Found.Source)
+	}
+	read, err := s.set.Summarize(ctx, slices.DeleteFunc(slices.Clone(found), isKnown))
+	if err != nil || len(read) == len(found) {
+		return read, err
+	}
+	out := make([]storage.Summary, len(found))
+	for k, t := range found {
+		if isKnown(t) {
+			out[k] = storage.Summary{ID: t.ID, Start: t.Start, End: t.End, Spans: int(t.Spans)}
+		} else if len(read) > 0 && read[0].ID == t.ID {
+			out[k] = read[0]
+			read = read[1:]
 		}
 	}
 	return out, nil
@@ -170,9 +190,9 @@ func weigh(sets []traceql.Spanset, weight uint32) {
 }
 
 // spansets returns the spans that the query selects in each trace.
-func (s *traceSearch) spansets(ctx context.Context, found []split.Trace) (map[trace.ID][]traceql.Spanset, error) {
+func (s *traceSearch) spansets(ctx context.Context, found []split.Trace) (map[trace.ID]selected, error) {
 	r := &spansetReader{search: s, memory: traceql.NewMemory(s.set.MaxMemoryBytes), readBefore: s.set.BytesRead(),
-		held: memory.Of(ctx), found: make(map[trace.ID][]traceql.Spanset, len(found))}
+		held: memory.Of(ctx), found: make(map[trace.ID]selected, len(found))}
 	var whole split.BySource
 	var toJoin []split.Trace
 	for k := range found {
@@ -195,17 +215,30 @@ func (s *traceSearch) spansets(ctx context.Context, found []split.Trace) (map[tr
 	if err != nil {
 		return nil, err
 	}
+	if s.columns.briefs != nil {
+		return r.found, r.readSplitBriefly(ctx, toJoin)
+	}
 	return r.found, s.set.Join(ctx, toJoin, view.Joining{Whole: func(ctx context.Context, b storage.Batch) error {
 		t, err := b.Traces(ctx)
 		if err != nil {
 			return err
 		}
-		places := make([]uint32, len(t.IDs))
-		for i := range places {
-			places[i] = uint32(i)
-		}
-		return r.read(ctx, b, places)
+		return r.read(ctx, b, allPlaces(t))
 	}})
+}
+
+func allPlaces(t *storage.TraceRows) []uint32 {
+	places := make([]uint32, len(t.IDs))
+	for i := range places {
+		places[i] = uint32(i)
+	}
+	return places
+}
+
+// selected is what was read of a trace.
+type selected struct {
+	spansets []traceql.Spanset
+	errors   int // those that its summary lacks
 }
 
 // spansetReader collects the spansets of a result, within the query's memory and read limits.
@@ -216,7 +249,7 @@ type spansetReader struct {
 	readBefore int64 // bytes that were read to find the traces
 
 	mu    sync.Mutex
-	found map[trace.ID][]traceql.Spanset
+	found map[trace.ID]selected
 }
 
 // read adds the spansets of the traces at the given positions of a batch.
@@ -233,19 +266,12 @@ func (r *spansetReader) read(ctx context.Context, b storage.Batch, places []uint
 	if err != nil {
 		return err
 	}
-	return r.add(ctx, b, places, sets)
+	return r.add(ctx, b, places, sets, nil)
 }
 
-// add keeps the spansets of the traces at the given positions of a batch.
-func (r *spansetReader) add(ctx context.Context, b storage.Batch, places []uint32, sets [][]traceql.Spanset) error {
-	bytes := int64(0)
-	for _, list := range sets {
-		if err := r.memory.Take(list); err != nil {
-			return err
-		}
-		bytes += traceql.SpansetBytes(list)
-	}
-	if err := r.held.Charge(bytes); err != nil {
+// add keeps the spansets of the traces at the given positions of a batch. from is nil unless they are brief.
+func (r *spansetReader) add(ctx context.Context, b storage.Batch, places []uint32, sets [][]traceql.Spanset, from engine.Brief) error {
+	if err := r.charge(sets...); err != nil {
 		return err
 	}
 	t, err := b.Traces(ctx)
@@ -255,7 +281,19 @@ func (r *spansetReader) add(ctx context.Context, b storage.Batch, places []uint3
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for k, at := range places {
-		r.found[t.IDs[at]] = sets[k]
+		r.found[t.IDs[at]] = selected{sets[k], from.Errors(at)}
 	}
 	return nil
+}
+
+// charge counts the spansets of some traces against the limits on memory.
+func (r *spansetReader) charge(sets ...[]traceql.Spanset) error {
+	bytes := int64(0)
+	for _, list := range sets {
+		if err := r.memory.Take(list); err != nil {
+			return err
+		}
+		bytes += traceql.SpansetBytes(list)
+	}
+	return r.held.Charge(bytes)
 }

@@ -1,6 +1,7 @@
 package view
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -83,8 +84,9 @@ func (v View) Batches(ctx context.Context) ([]Batch, error) {
 }
 
 // BatchesWhere returns those batches of the view that keep accepts, or all if it is nil. n is as for NumberOf.
-// Deciding which traces count takes a pass over their IDs, which this saves for the others.
-func (v View) BatchesWhere(ctx context.Context, keep func(n int, spans storage.Batch) bool) ([]Batch, error) {
+// Deciding which traces count takes a pass over their IDs, which this saves for the others. If keep lists some
+// traces, the caller ignores the rest, which may then not count.
+func (v View) BatchesWhere(ctx context.Context, keep func(n int, spans storage.Batch) (among []uint32, ok bool)) ([]Batch, error) {
 	s := v.set
 	o, err := s.OpenAsStep(ctx, v.Source)
 	if err != nil {
@@ -110,12 +112,17 @@ func (v View) BatchesWhere(ctx context.Context, keep func(n int, spans storage.B
 		if out[n].Spans, err = v.redacted(ctx, b); err != nil {
 			return nil, err
 		}
-		if keep != nil && !keep(slices.Index(o.Batches, b), out[n].Spans) {
+		var among []uint32
+		isKept := true
+		if keep != nil {
+			among, isKept = keep(slices.Index(o.Batches, b), out[n].Spans)
+		}
+		if !isKept {
 			out[n].Spans = nil
 		} else if byTrace || duplicates[n] != nil {
 			t, err := storage.TraceIDsOf(ctx, b)
 			if err == nil {
-				err = v.mark(ctx, &out[n], t, deleted[n], duplicates[n])
+				err = v.mark(ctx, &out[n], t, among, deleted[n], duplicates[n])
 			}
 			if err != nil {
 				return nil, err
@@ -126,13 +133,16 @@ func (v View) BatchesWhere(ctx context.Context, keep func(n int, spans storage.B
 }
 
 // mark decides for each trace of a batch whether it counts, given the traces that are deleted and the rows
-// that are duplicates.
-func (v View) mark(ctx context.Context, b *Batch, t *storage.TraceRows, deleted, duplicates storage.Bitmap) error {
-	s, shard, counted, all := v.set, v.Shard(), storage.NewBitmap(len(t.IDs)), true
+// that are duplicates. If among is not empty, no other traces count.
+func (v View) mark(ctx context.Context, b *Batch, t *storage.TraceRows, among []uint32, deleted, duplicates storage.Bitmap) error {
+	s, shard, counted, all := v.set, v.Shard(), storage.NewBitmap(len(t.IDs)), len(among) == 0
 	taken := s.leftOutOf(v.Source).traces
-	for at := range t.IDs {
+	for at := range cmp.Or(len(among), len(t.IDs)) {
 		if at%storage.StepsPerCheck == 0 && ctx.Err() != nil {
 			return ctx.Err()
+		}
+		if len(among) > 0 {
+			at = int(among[at])
 		}
 		here := !s.hides(t.IDs, at, deleted) && shard.Has(&t.IDs[at]) && !taken[t.IDs[at]]
 		if here && s.unit == Traces {

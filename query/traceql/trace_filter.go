@@ -22,10 +22,12 @@ type TraceFilter struct {
 	// as many. It then reads a random sample of their row groups, and sets TraceMatch.OneIn and Completeness.Sampled.
 	MaxSpans int64 `json:",omitempty"`
 	// Once says that the caller keeps the spans. The search then decodes only their pages, and caches no columns for them.
+	// A summary may have only the ID, the times and Spans.
 	Once bool `json:",omitempty"`
 	// Brief lets the search return the spans of a trace as one spanset in any order, without IDs, names and starts. End
 	// is then the duration, and the attributes are nestedSetLeft, span:weight and status. This reads only small
-	// columns, and a repeat reads only the row groups that are new or that an end of its time range cuts.
+	// columns, and a repeat reads only the row groups that are new or that an end of its time range cuts. A summary
+	// may have only the ID, the times, Spans and Errors.
 	Brief bool `json:",omitempty"`
 }
 
