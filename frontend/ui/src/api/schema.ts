@@ -1050,7 +1050,7 @@ export interface components {
             end: number;
             /**
              * Format: double
-             * @description `margin` is present for a sample. With 95 % confidence, the share of every node is at most this far from its share among all stored requests: 0.02 means 2 percentage points.
+             * @description `margin` is present for a sample. With 95 % confidence, the share of every node is at most this far from its share among all stored requests: 0.02 means 2 percentage points. It does not cover rare requests with a very large weight from a sampler, nor, if `searchedInPart` is set, short bursts and rare, very long requests.
              */
             margin?: number;
             /**
