@@ -40,13 +40,11 @@ type Hour struct {
 
 func (h *Hour) top() rollups.BucketCount { return h.durations.Counts[len(h.durations.Counts)-1] }
 
-// improves reports whether the hour is worth a search for a list that ends with a call.
-func (h *Hour) improves(last *Call) bool {
-	if h.overBudget {
-		_, longest := h.top().Bucket.Range()
-		return float64(longest) > clearlySlower*float64(last.duration())
-	}
-	return h.top().Bucket >= rollups.BucketOf(last.duration())
+func (h *Hour) mayExceed(c *Call) bool { return h.top().Bucket >= rollups.BucketOf(c.duration()) }
+
+func (h *Hour) mayClearlyExceed(c *Call) bool {
+	_, longest := h.top().Bucket.Range()
+	return float64(longest) > clearlySlower*float64(c.duration())
 }
 
 // SlowestHours returns the hours in which to look for the limit traces with the longest selected spans, or none if the
@@ -72,7 +70,7 @@ func SlowestHours(within storage.TimeRange, limit int, all, selected Counts) ([]
 		searched += totals[rollups.OfNanos(h.within.Start)/hour].Calls
 		hours[i].overBudget = searched > budget/2
 	}
-	return hours[:min(len(hours), limit)], err
+	return hours, err
 }
 
 // slowestFirst returns the hours that have selected spans, in the order of their longest ones.
@@ -138,12 +136,12 @@ func floorOf(hours []Hour, calls float64) uint64 {
 	return 0
 }
 
-// LongestIn is Longest for the result of SlowestHours, and says so in the coverage. limit is at least 2, and the last of
-// so many calls only shows that there are more. It searches the whole range if the hours have too few traces, as when
-// retention rules have removed them.
+// LongestIn is Longest for the result of SlowestHours. The coverage says if it may have missed a slower call. limit is at
+// least 2, and the last of so many calls only shows that there are more. It searches the whole range if limit hours are
+// not enough, as when retention rules have removed their traces.
 func LongestIn(ctx context.Context, r spans.Reader, s spans.Selection, limit int, hours []Hour) ([]Call, spans.Coverage, error) {
 	best := ranking{limit: limit}
-	for i, h := range hours {
+	for i, h := range hours[:min(len(hours), limit)] {
 		for _, floor := range []uint64{floorOf(hours[:i+1], float64(callsPerTrace*limit)), 0} {
 			part := s
 			part.Query += fmt.Sprintf(" | { duration >= %dns }", floor)
@@ -156,7 +154,15 @@ func LongestIn(ctx context.Context, r spans.Reader, s spans.Selection, limit int
 				break
 			}
 		}
-		if len(best.calls) == limit && (i+1 == len(hours) || !hours[i+1].improves(&best.calls[limit-2])) {
+		if len(best.calls) < limit {
+			continue
+		}
+		last := &best.calls[limit-2]
+		if i+1 == len(hours) || !hours[i+1].mayExceed(last) {
+			return best.calls, spans.Coverage{}, nil
+		}
+		mayStop := hours[i+1].overBudget || i+1 == limit
+		if mayStop && !hours[i+1].mayClearlyExceed(last) {
 			return best.calls, spans.Coverage{Truncated: onlyHours(i + 1)}, nil
 		}
 	}

@@ -21,6 +21,7 @@ type inflated struct {
 	spansOfHour float64
 	edges       int
 	searched    time.Duration // without the searches for some traces
+	kept        string        // a stage that hides spans from searches, as retention rules do
 }
 
 func inLargeFleet(l *rolesLab) *inflated {
@@ -47,7 +48,13 @@ func (q *inflated) SearchTraceQL(ctx context.Context, id tenant.ID, r *traceql.S
 	if r.Only == nil {
 		q.searched += time.Duration(r.End - r.Start)
 	}
-	return q.Querier.SearchTraceQL(ctx, id, r)
+	query, err := traceql.Parse(q.kept + r.Query.String())
+	if err != nil {
+		return nil, err
+	}
+	narrowed := *r
+	narrowed.Query = query
+	return q.Querier.SearchTraceQL(ctx, id, &narrowed)
 }
 
 func TestSlowestCallsOfManySpans(t *testing.T) {
@@ -87,11 +94,11 @@ func TestSlowestCallsOfManySpans(t *testing.T) {
 		hours       time.Duration
 	}{
 		{spansOfHour: 1e5, want: "[0.9 0.7]"},
-		{spansOfHour: 1e6, want: "[0.9 0.7]", lacks: "of the 2 hours with", hours: 2},
-		{spansOfHour: 1e7, want: "[0.9 0.7]", lacks: "of the 2 hours with", hours: 2},
-		{spansOfHour: 1e7, params: []string{"limit", "1"}, want: "[0.9]", lacks: "of the hour with", hours: 1},
-		{spansOfHour: 3e6, params: []string{"limit", "5"}, want: "[0.9 0.7 0.5 0.3 0.2]", lacks: "of the 4 hours with"},
-		{spansOfHour: 1e6, params: []string{"operation", "GET /calm"}, want: "[0.13 0.125]", lacks: "of the 2 hours with", hours: 2},
+		{spansOfHour: 1e6, want: "[0.9 0.7]", hours: 2},
+		{spansOfHour: 1e7, want: "[0.9 0.7]", hours: 2},
+		{spansOfHour: 1e7, params: []string{"limit", "1"}, want: "[0.9]", hours: 1},
+		{spansOfHour: 3e6, params: []string{"limit", "5"}, want: "[0.9 0.7 0.5 0.3 0.2]"},
+		{spansOfHour: 1e6, params: []string{"operation", "GET /calm"}, want: "[0.13 0.125]", hours: 2},
 		{spansOfHour: 1e7, params: []string{"operation", "GET /calm"}, want: "[0.13 0.12]", lacks: "of the hour with", hours: 1}, // not clearly slower
 		{spansOfHour: 1e7, params: []string{"sort", "slowest"}, want: "[0.9 0.7]"},
 		{spansOfHour: 1e7, params: []string{"q", "{ duration < 800ms }"}, want: "[0.7 0.5]"}, // rollups cannot tell
@@ -109,6 +116,27 @@ func TestSlowestCallsOfManySpans(t *testing.T) {
 				t.Errorf("%s, %+v: %v from %v", route, c, got, q.searched)
 			}
 		}
+	}
+}
+
+func TestSlowestCallsThatOnlyRollupsKeep(t *testing.T) {
+	l := newRolesLab(t)
+	q := inLargeFleet(l)
+	q.spansOfHour = 1e7
+	q.kept = "{ duration < 9s } | "
+	start := comparedStart.Truncate(time.Hour).Add(-10 * time.Hour)
+	for hour, slowest := range []time.Duration{10, 10, 10, 8} {
+		for _, duration := range []time.Duration{slowest * time.Second, 50 * time.Millisecond} {
+			s := served("web", "/")
+			s.Duration = duration
+			l.chain(int(start.Sub(comparedStart).Seconds())+3600*hour+60, false, s)
+		}
+	}
+	l.Push("shop", true)
+	l.params = []string{"service", "web", "role", "request", "sort", "slowest-span", "limit", "2", "exact", "true",
+		"start", fmt.Sprint(start.Unix()), "end", fmt.Sprint(start.Unix() + 36000)}
+	if got := askRoles[traceList](l, "search").Traces; len(got) != 2 || got[0].Match.Duration != 8 {
+		t.Errorf("%+v, want the call of 8 s first", got)
 	}
 }
 
