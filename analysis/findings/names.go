@@ -85,7 +85,7 @@ func (g *group) hidingOperations() (names []string) {
 		if e.what() != Errors {
 			continue
 		}
-		for _, resolver := range those(e.sampled, func(s *span) bool { return s.decides }) {
+		for _, resolver := range those(g.sampleOf(e), func(s *span) bool { return s.decides }) {
 			above := resolver
 			for above != nil && !above.isGraphQL {
 				above = above.parent

@@ -105,8 +105,8 @@ func (k *Keeper) count(ctx context.Context, d *detector, s *state, r *record, wi
 }
 
 // countEnded stores the counts of one incident that has got its final form, so that its page needs no detection. No
-// tenant's alerts may wait for it, so it needs a free turn of those without notifications. An incident that was found
-// long after its end is left out, because a backlog may have many.
+// other tenant's alerts may wait for it, so it needs a free turn of those without notifications. An incident that was
+// found long after its end is left out, because a backlog may have many.
 func (w *worker) countEnded(ctx context.Context, s *state) error {
 	r := s.find(func(r *record) bool {
 		final := r.Until + overlap.Milliseconds()

@@ -46,6 +46,20 @@ func TestTwinsLoseNothing(t *testing.T) {
 	}
 }
 
+func TestTwinsWithAMinuteBetweenThemStayApart(t *testing.T) {
+	for _, second := range []time.Duration{10, 35, 55} {
+		var mishaps []mishap
+		for route := range 2 {
+			from := marketOpens.Add(time.Duration(8+route)*time.Minute + second*time.Second)
+			mishaps = append(mishaps, mishap{route: route, depth: 1, share: 0.8, delay: time.Second, from: from, until: from.Add(4 * time.Minute)})
+		}
+		r := Run(t, recordMarket(1, mishaps...), Options{})
+		if r.Faults[0].Verdict != Right || r.Faults[1].Verdict != Right {
+			t.Errorf("from second %d:\n%v", second, r)
+		}
+	}
+}
+
 // checkApart compares the incident of each fault with the one that it gets alone.
 func checkApart(t *testing.T, seed uint64, mishaps []mishap) {
 	together := Run(t, recordMarket(seed, mishaps...), Options{})
