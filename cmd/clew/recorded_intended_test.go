@@ -45,6 +45,11 @@ var intendedDifferences = []intendedDifference{
 		reason: "A call that is only named POST has the hosts that it went to.",
 	},
 	{
+		releases: "1f598f6c 5d311dea", request: `^GET /api/clew/breakdown |^MCP get-breakdown`,
+		what:   `changed \S*\.examples\[0\]\.(duration|spanId|traceId)|added \S*\.examples\[1\]|changed \S*\.example\.(spanId|traceId)`,
+		reason: "Traces are read in the order of their IDs, which decides the typical example, and ties between the slowest.",
+	},
+	{
 		releases: "1f598f6c", request: `^GET /api/clew/usage`, what: `added \.body\.savings\[\d\]\.(negligible|neededFor)|changed \.body\.savings\[2\]\.effect`,
 		reason: "Advice says whether it saves anything, and what Clew's pages would lose.",
 	},

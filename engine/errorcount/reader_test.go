@@ -13,7 +13,6 @@ import (
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/block/blocktest"
-	"github.com/clewtrace/clew/storage/block/cache"
 	live "github.com/clewtrace/clew/storage/columns"
 )
 
@@ -25,7 +24,7 @@ func must[T any](v T, err error) T {
 }
 
 // oneFailedCall returns a row group of 40 pages, in which only the first call has failed. It has no URL.
-func oneFailedCall(t *testing.T, kept *cache.Cache) storage.Batch {
+func oneFailedCall(t *testing.T, kept *block.Cache) storage.Batch {
 	data := ptrace.NewTraces()
 	spans := data.ResourceSpans().AppendEmpty().ScopeSpans().AppendEmpty().Spans()
 	for i := range uint64(4000) {
@@ -81,7 +80,7 @@ func TestFewRowsCostFewPages(t *testing.T) {
 
 // TestTransientPages checks that a scan with a Scratch caches a page only when it is asked for again.
 func TestTransientPages(t *testing.T) {
-	kept := must(cache.New(8<<20, nil))
+	kept := must(block.NewCache(8<<20, nil))
 	defer kept.Close()
 	b := oneFailedCall(t, kept)
 	rows := storage.NewBitmap(b.Rows())
