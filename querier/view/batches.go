@@ -135,7 +135,10 @@ func (v View) BatchesWhere(ctx context.Context, keep func(n int, spans storage.B
 // mark decides for each trace of a batch whether it counts, given the traces that are deleted and the rows
 // that are duplicates. If among is not empty, no other traces count.
 func (v View) mark(ctx context.Context, b *Batch, t *storage.TraceRows, among []uint32, deleted, duplicates storage.Bitmap) error {
-	s, shard, counted, all := v.set, v.Shard(), storage.NewBitmap(len(t.IDs)), len(among) == 0
+	s := v.set
+	shard := v.Shard()
+	counted := storage.NewBitmap(len(t.IDs))
+	all := len(among) == 0
 	taken := s.leftOutOf(v.Source).traces
 	for at := range cmp.Or(len(among), len(t.IDs)) {
 		if at%storage.StepsPerCheck == 0 && ctx.Err() != nil {
