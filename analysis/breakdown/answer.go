@@ -6,7 +6,8 @@ import "github.com/clewtrace/clew/storage"
 type Answer struct {
 	Selection *Side `json:"selection"`
 	Baseline  *Side `json:"baseline,omitempty"`
-	// Threshold is the duration that divides the slowest requests from the others, if those were compared.
+	// Threshold is the duration that divides the slowest requests from the others, if those were compared. It may be
+	// estimated from a sample. The margins refer to the requests on each side of it.
 	Threshold *float64 `json:"threshold,omitempty"`
 	// MaxTraces and MaxSpans limit what is read for a side.
 	MaxTraces int `json:"maxTraces"`

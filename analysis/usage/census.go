@@ -121,9 +121,9 @@ func (c *census) count(ctx context.Context, s *sampler, x *block.Index) error {
 	if rows != int(x.Rows) {
 		return s.block.IndexError(fmt.Errorf("%d rows, but the block's parts have %d", x.Rows, rows))
 	}
-	pages := listPages(x, batches)
+	pages := listPages(x, batches, s.classes)
 	for class := range pageClasses {
-		c.classes[class] = c.cover(filter(pages, func(p *page) bool { return p.class == class }), choosePages(x, s.pages))
+		c.classes[class] = c.cover(filter(pages, func(p *page) bool { return p.class == class }), s.chosen)
 	}
 	pages = filter(pages, func(p *page) bool { return p.counted })
 	for len(pages) > 0 {

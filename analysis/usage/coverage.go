@@ -8,13 +8,17 @@ import (
 )
 
 // pageClass separates pages that cannot stand for each other.
-type pageClass int
+type pageClass uint8
 
 const (
 	usualPage pageClass = iota
 	// A heavyPage has reached the writer's limit of bytes with few rows. So the index shows where large spans are.
 	heavyPage
 	wildPage // out of window
+	// The other classes exist only in a block with several kinds of trace IDs; see classifyByIDs.
+	shortIDPage
+	crowdedIDPage
+	mixedIDPage
 	pageClasses
 )
 
@@ -43,13 +47,14 @@ func (p *page) size() float64 {
 	return float64(p.rows)
 }
 
-// listPages returns the pages of a block, given all of its batches.
-func listPages(x *block.Index, batches []storage.Batch) (pages []*page) {
+// listPages returns the pages of a block, given all of its batches and the result of classifyByIDs.
+func listPages(x *block.Index, batches []storage.Batch, classes map[pagePlace]pageClass) (pages []*page) {
 	var batch, first int
 	var usualRows float64
 	for g := range x.RowGroups {
 		for n, zone := range x.RowGroups[g].Pages {
 			p := &page{group: g, number: n, batch: batch, first: first, rows: int(zone.Rows), starts: interval{millis(zone.MinStart), millis(zone.MaxStart) + 1}}
+			p.class = classes[pagePlace{g, n}]
 			if x.RowGroups[g].Wild {
 				p.class = wildPage
 			}
@@ -63,7 +68,7 @@ func listPages(x *block.Index, batches []storage.Batch) (pages []*page) {
 		}
 	}
 	heavy := filter(pages, func(p *page) bool {
-		return p.class == usualPage && p.size()*heavyFactor < usualRows && p.number < len(x.RowGroups[p.group].Pages)-1
+		return p.class != wildPage && p.size()*heavyFactor < usualRows && p.number < len(x.RowGroups[p.group].Pages)-1
 	})
 	if len(heavy)*heavyShare >= len(pages) {
 		for _, p := range heavy {

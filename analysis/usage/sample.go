@@ -43,6 +43,10 @@ type sampler struct {
 	// What tombstones hide. deleted may be nil.
 	deleted    *deletion.Set
 	redactions redaction.List
+
+	// classes is the result of classifyByIDs, and chosen has the pages of the sample.
+	classes map[pagePlace]pageClass
+	chosen  []groupPages
 }
 
 // mayHoldDeleted reports whether a block has yet to be checked for some tombstones.
@@ -61,7 +65,7 @@ func (s *Service) sample(ctx context.Context, t tenant.ID, state *manifest.State
 		return nil, err
 	}
 	deleted := deletion.Deleted(s.o.Store, s.profiles, t, state.Tombstones, e.AppliedTombstones)
-	return (&sampler{limits, b, e, deleted, redactions}).profile(ctx)
+	return (&sampler{effort: limits, block: b, entry: e, deleted: deleted, redactions: redactions}).profile(ctx)
 }
 
 // profile takes the tenant's rules from ctx. If the time runs out, it may return a profile of less than its effort:
@@ -83,6 +87,9 @@ func (s *sampler) profile(ctx context.Context) (*profile, error) {
 	sizes, err := columnSizes(x, header, s.entry)
 	if err != nil {
 		return nil, s.block.IndexError(err)
+	}
+	if err := s.choose(ctx, x); err != nil {
+		return nil, err
 	}
 	c := newCounter(derived.FromContext(ctx), storedAt(s.entry))
 	var counts *census
@@ -109,27 +116,53 @@ func (s *sampler) profile(ctx context.Context) (*profile, error) {
 	return p, nil
 }
 
+// choose sets the pages of the sample.
+func (s *sampler) choose(ctx context.Context, x *block.Index) (err error) {
+	s.classes, err = s.classifyByIDs(ctx, x)
+	if s.classes != nil {
+		// As in choosePages, the sample comes from half as many row groups as it has pages.
+		s.chosen = choosePagesByClass(x, s.pages/2, s.classes)
+		return nil
+	}
+	s.chosen = choosePages(x, s.pages)
+	for i, g := range s.chosen {
+		s.chosen[i].standsFor = g.rows(x)
+	}
+	return err
+}
+
 var errEnough = errors.New("the row group has given its share of the sample")
 
-// countPages takes the same share of the chosen pages of each row group.
+// countPages takes spans from the chosen pages, in proportion to what those stand for.
 func (s *sampler) countPages(ctx context.Context, x *block.Index, c *counter) error {
-	groups := choosePages(x, s.pages)
 	var offered, passed, taken, clearedAt uint64
-	for _, g := range groups {
-		offered += g.rows(x)
+	for _, g := range s.chosen {
+		offered += g.standsFor
 	}
-	for _, g := range groups {
+	spans := s.spans
+	for _, g := range s.chosen { // no part may have fewer rows than its share
+		spans = min(spans, offered*g.rows(x)/g.standsFor)
+	}
+	for _, g := range s.chosen {
 		c.wild = x.RowGroups[g.group].Wild
 		// Values must have as many chances to repeat as in a row group.
 		if s.spans >= s.entry.Rows() || c.spans-clearedAt >= storage.RowGroupRows {
 			clear(c.values[:])
 			clearedAt = c.spans
 		}
-		passed += g.rows(x)
-		perTrace := 1 + s.spans*g.rows(x)/offered/leastTraces
+		passed += g.standsFor
+		perTrace := 1 + s.spans*g.standsFor/offered/leastTraces
+		left := g.rows(x)
 		err := s.block.SamplePages(ctx, x, g.group, g.pages, func(id trace.ID, otlp []byte) error {
-			if taken*offered >= s.spans*passed {
+			if taken*offered >= spans*passed {
 				return errEnough
+			}
+			if g.evenly {
+				reached := passed - g.standsFor*left/g.rows(x)
+				eachSpan(otlp, func([]byte) { left-- })
+				if taken*offered > spans*reached {
+					return nil
+				}
 			}
 			before := c.spans
 			err := s.countTrace(ctx, c, id, otlp)
@@ -183,6 +216,10 @@ func (s *sampler) countTrace(ctx context.Context, c *counter, id trace.ID, otlp 
 type groupPages struct {
 	group int
 	pages []int
+	// standsFor is their weight in the sample, in rows.
+	standsFor uint64
+	// evenly takes traces from all of their rows, and not from the first ones.
+	evenly bool
 }
 
 func (g groupPages) rows(x *block.Index) (n uint64) {
@@ -201,7 +238,7 @@ func choosePages(x *block.Index, n int) (out []groupPages) {
 	}
 	if all <= n {
 		for g := range x.RowGroups {
-			out = append(out, groupPages{g, spread(len(x.RowGroups[g].Pages), all)})
+			out = append(out, groupPages{group: g, pages: spread(len(x.RowGroups[g].Pages), all)})
 		}
 		return out
 	}
@@ -212,7 +249,7 @@ func choosePages(x *block.Index, n int) (out []groupPages) {
 		wanted[sort.Search(len(x.RowGroups), func(g int) bool { return x.RowGroups[g].FirstRow > row })-1] += each
 	}
 	for g, pages := range wanted {
-		out = append(out, groupPages{g, spread(len(x.RowGroups[g].Pages), pages)})
+		out = append(out, groupPages{group: g, pages: spread(len(x.RowGroups[g].Pages), pages)})
 	}
 	listsort.Sort(out, func(a, b groupPages) int { return a.group - b.group })
 	return out

@@ -125,3 +125,23 @@ func TestLargeTraceIsNotTheWholeSample(t *testing.T) {
 	}
 	compareSummary(t, append(spans, children(spans[0], "batch", leastSpans, 10)...), block.WriteOptions{}, Request{})
 }
+
+// The traces of one program lie together in a block if it has IDs of 64 bits, or those of X-Ray.
+func TestSeveralKindsOfTraceIDs(t *testing.T) {
+	for name, prefix := range map[string]string{"64 bits": strings.Repeat("\x00", 8), "X-Ray": "\x6b\x38\x00"} {
+		for _, o := range []block.WriteOptions{{}, {RowGroupRows: 4000, PageRows: 1000}} {
+			t.Run(fmt.Sprint(name, " ", o.PageRows), func(t *testing.T) {
+				spans := inRowOrder(12_000)
+				for n := 0; n < len(spans); n += 4 {
+					spans[n].IDPrefix = prefix
+					spans[n].Attributes = map[string]any{"legacy": strings.Repeat("x", 400)}
+					if n%8 == 0 {
+						spans[n].Service = "legacy"
+						spans[n].Name = "list"
+					}
+				}
+				compareSummary(t, spans, o, Request{})
+			})
+		}
+	}
+}

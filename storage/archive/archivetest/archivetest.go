@@ -88,6 +88,8 @@ type Span struct {
 	Start                    time.Time
 	Attributes               map[string]any
 	Failed                   bool
+	// IDPrefix replaces the first bytes of the trace ID.
+	IDPrefix string
 }
 
 // OTLP encodes spans as TracesData.
@@ -96,6 +98,7 @@ func OTLP(list ...Span) []byte {
 	for _, s := range list {
 		out := spans.Span{Trace: ID(s.Trace), ID: s.spanID(s.N), Service: s.Service, Namespace: s.Namespace, Name: s.Name,
 			Start: s.Start, Duration: time.Second, Status: spans.ErrorIf(s.Failed), Attributes: s.Attributes}
+		copy(out.Trace[:], s.IDPrefix)
 		if s.Service == "" {
 			out.Resource = spans.Attributes{"service.name": ""}
 		}
