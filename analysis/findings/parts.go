@@ -204,7 +204,7 @@ func (p *parts) episodes(ctx context.Context, fl *fleet, whole []*episode, least
 			partSteps = fl.line.tallies(partSteps, one.points)
 			known := func(e *episode) bool {
 				for _, w := range ofWhole[s] {
-					if w.what() == e.what() && w.overlaps(e) && (w.ongoing || !e.ongoing) {
+					if w.what() == e.what() && w.overlaps(e) && !e.outlasts(w, steps) {
 						if e.evidence >= least.evidence {
 							w.partFactor = max(w.partFactor, e.factor())
 						}
@@ -224,6 +224,12 @@ func (p *parts) episodes(ctx context.Context, fl *fleet, whole []*episode, least
 		}
 	}
 	return strongestOfEach(append(sure, corroborated(hints, least)...)), nil
+}
+
+// outlasts reports whether the episode of a part goes on after that of its whole operation, whose steps are given. A
+// rare part that was no worse than the rest has recovered with it, even if it has had no call since.
+func (e *episode) outlasts(whole *episode, steps []tally.Calls) bool {
+	return e.ongoing && !whole.ongoing && (e.to > whole.to+1 || e.standsOut(steps))
 }
 
 // standsOut reports whether the part of an episode explains it: the rest of its operation has calls at the same

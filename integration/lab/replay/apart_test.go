@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clewtrace/clew/loadgen"
 	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
@@ -97,6 +98,25 @@ func TestReturnKeepsTheFirstOutage(t *testing.T) {
 	f := both.Finding
 	if f.Since != alone.Since || math.Abs(harmed(both)/harmed(alone)-2) > 0.4 || strings.Count(f.Summary, "failed because of it") != 1 {
 		t.Errorf("twice: %s\nonce: %s", f.Summary, alone.Finding.Summary)
+	}
+}
+
+// Some customers make no call for minutes after the fault, so their last calls have all failed.
+func TestThinTrafficResolvesInTime(t *testing.T) {
+	traffic := NewTraffic(3, 42*time.Minute)
+	traffic.SpansPerSecond = 15
+	fault, err := loadgen.ParseFault("errors service=cart share=0.9 from=30m5s until=33m", traffic.Origin)
+	if err != nil {
+		t.Fatal(err)
+	}
+	recording, err := traffic.Record(fault)
+	if err != nil {
+		t.Fatal(err)
+	}
+	r := Run(t, recording, Options{})
+	isOpen := func(a *Alert) bool { return a.Messages[len(a.Messages)-1].fires() }
+	if r.Faults[0].Verdict != Right || slices.ContainsFunc(r.Faults[0].Alerts, isOpen) {
+		t.Errorf("nine minutes after the fault:\n%v", r)
 	}
 }
 
