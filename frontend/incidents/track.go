@@ -34,6 +34,7 @@ type observation struct {
 	partial, cut bool
 	// hasSpans is set if the tenant has any in the last hours.
 	hasSpans bool
+	downtime downtime
 	// failed has the environments whose detection has not finished, and why.
 	failed map[string]error
 	// limits names the limits that have left findings out.
@@ -89,7 +90,12 @@ func (s *state) admit(f *findings.Finding, o *observation, resolveAfter time.Dur
 	if o.partial && missesCalls(f) || f.Until != 0 && f.Until <= s.Dropped {
 		return nil
 	}
-	if f.Until != 0 && f.Until < o.at.Add(-resolveAfter).UnixMilli() { // too late for a notification
+	isOwnGap := o.downtime.explains(f, o.at)
+	if isOwnGap && f.Until == 0 {
+		return nil
+	}
+	isTooLate := f.Until != 0 && f.Until < o.at.Add(-resolveAfter).UnixMilli()
+	if isOwnGap || isTooLate { // nobody is notified
 		r := s.add(f, o)
 		r.Until = f.Until
 		return r

@@ -66,6 +66,7 @@ type worker struct {
 	namespaces   map[string][]string
 	namespacesAt time.Time
 	ages         ages
+	downtime     downtime
 	alerts       []Alert
 	opened       int // its part of the gauge
 	// idle is the result of idleTime in the last round, and expiry that of nextExpiry for the last state.
@@ -99,6 +100,7 @@ func (k *Keeper) work(ctx context.Context, id tenant.ID, object *duty.State) err
 	stall := &watchdog{worker: w}
 	defer stall.stop()
 	finished := k.lastFinished(ctx, id)
+	w.downtime = k.downtimeSince(finished)
 	for {
 		began := time.Now()
 		l := k.o.Limits(id).Findings
@@ -259,7 +261,7 @@ func (w *worker) observe(ctx context.Context, s *state) (*observation, error) {
 	if err != nil {
 		return nil, err
 	}
-	o := &observation{at: now, hasSpans: len(examined.Spans) > 0}
+	o := &observation{at: now, hasSpans: len(examined.Spans) > 0, downtime: w.downtime}
 	if o.late, err = s.Examined.gapsIn(ctx, d, recent); err != nil {
 		return nil, err
 	}
