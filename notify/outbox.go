@@ -190,3 +190,18 @@ func Unfinished(ctx context.Context, store backend.Store, id tenant.ID, source s
 	}
 	return alerts, err
 }
+
+// MutedPatterns returns the conditions of a tenant's active mutes that have a wildcard.
+func MutedPatterns(ctx context.Context, store backend.Store, id tenant.ID) ([]string, error) {
+	o, err := read(ctx, store, id)
+	if errors.Is(err, duty.ErrDamaged) {
+		return nil, nil // it will be replaced
+	}
+	var conditions []string
+	for _, m := range o.Mutes {
+		if m.isActive(time.Now()) {
+			conditions = append(conditions, m.Name, m.Service, m.Environment, m.Severity)
+		}
+	}
+	return receivers.PatternsAmong(conditions), err
+}

@@ -16,6 +16,11 @@ func Meets(value, condition string) bool {
 	return matchesPattern(strings.ToLower(condition), strings.ToLower(value))
 }
 
+// PatternsAmong returns the conditions that have a wildcard.
+func PatternsAmong(conditions []string) []string {
+	return slices.DeleteFunc(slices.Clone(conditions), func(c string) bool { return !strings.Contains(c, "*") })
+}
+
 // foreignSyntax has what other programs understand in a condition. A real name may look the same, so these
 // conditions are valid.
 var foreignSyntax = []struct {

@@ -57,6 +57,16 @@ func (f *File) Warnings() (warnings []string) {
 	return warnings
 }
 
+// Patterns returns the conditions of all routes that have a wildcard, apart from the one for all tenants.
+func (f *File) Patterns() (patterns []string) {
+	for _, r := range f.Routes {
+		tenants := slices.DeleteFunc(slices.Clone(r.Tenants), func(s string) bool { return s == "*" })
+		conditions := slices.Concat(tenants, r.Severities, r.Services, r.Environments, slices.Sorted(maps.Values(r.Labels)))
+		patterns = append(patterns, PatternsAmong(conditions)...)
+	}
+	return patterns
+}
+
 // Route sends the alerts that meet all its conditions to some receivers. An absent condition is always met.
 // Meets says how the others are compared.
 type Route struct {

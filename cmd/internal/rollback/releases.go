@@ -38,7 +38,8 @@ const (
 	receivers
 	incidentReviews
 	spanClasses
-	slipGuards // the release does not obey the settings that Settings describes
+	wildcards  // in routes and mutes
+	slipGuards // the release does not obey the slips and the disk limit in Settings
 )
 
 var (
@@ -124,6 +125,8 @@ func (r *Release) blockFormat() int { return max(r.reads.Block, 3) }
 func (r *Release) String() string { return r.Number + " (" + r.Commit + ")" }
 
 func (r *Release) has(f feature) bool { return r.features&f != 0 }
+
+func (r *Release) takesWildcardsLiterally() bool { return r.has(receivers) && !r.has(wildcards) }
 
 // HasFlushJournal reports whether the release knows which portions in the WAL were flushed, when the manifest
 // does not say so.

@@ -45,7 +45,7 @@ const (
 type Finding struct {
 	Kind   Kind      `json:"kind"`
 	Tenant tenant.ID `json:"tenant,omitempty"`
-	// Prevents is true if the release would lose data, fail to read it, or leave a deletion undone. Other
+	// Prevents is true if the release would lose data or alerts, fail to read data, or leave a deletion undone. Other
 	// findings are warnings.
 	Prevents bool   `json:"prevents"`
 	Problem  string `json:"problem"`
@@ -108,7 +108,7 @@ func (c *Checker) Check(ctx context.Context) ([]Finding, error) {
 	if err != nil {
 		return nil, err
 	}
-	return slices.Concat(found, c.checkSlips(settings), ofDisk, slices.Concat(byTenant...)), nil
+	return slices.Concat(found, c.checkSlips(settings), c.checkRoutes(settings), ofDisk, slices.Concat(byTenant...)), nil
 }
 
 func (c *Checker) checkStore(ctx context.Context) (found []Finding, err error) {

@@ -17,6 +17,7 @@ import (
 	"github.com/oklog/ulid/v2"
 
 	"github.com/clewtrace/clew/cluster/duty"
+	routing "github.com/clewtrace/clew/notify/receivers"
 	"github.com/clewtrace/clew/ruler/stored"
 	"github.com/clewtrace/clew/storage/archive"
 	at "github.com/clewtrace/clew/storage/archive/archivetest"
@@ -120,6 +121,11 @@ func TestFindings(t *testing.T) {
 			l.settings.DiskExcess = func() (int64, error) { return bytes, nil }
 		}
 	}
+	routes := func(all ...routing.Route) func(*lab) {
+		return func(l *lab) {
+			l.settings.RoutePatterns = func() ([]string, error) { return (&routing.File{Routes: all}).Patterns(), nil }
+		}
+	}
 	before030 := func(kinds string) [4]string { return [4]string{kinds, kinds, "", ""} }
 	for name, c := range map[string]struct {
 		change func(*lab)
@@ -192,6 +198,11 @@ func TestFindings(t *testing.T) {
 		"open notification": {func(l *lab) {
 			l.must(duty.NewState(l.Store, "a", "notifications").Save(t.Context(), 1, []byte(`{"entries":[{"key":"k","to":{"pager":{"opened":true}}}]}`)))
 		}, [4]string{"(notifications)", "(notifications)", "(notifications)", ""}},
+		"mute with a wildcard": {func(l *lab) {
+			l.must(duty.NewState(l.Store, "a", "notifications").Save(t.Context(), 1, []byte(`{"mutes":[{"name":"noisy*","until":9000000000000}]}`)))
+		}, [4]string{"", "", "", "(notifications)"}},
+		"route with a wildcard": {routes(routing.Route{Environments: []string{"prod*"}}), [4]string{"", "", "", "notifications"}},
+		"route for all tenants": {routes(routing.Route{Tenants: []string{"*"}, Services: []string{"cart"}}), before030("")},
 		"stored rule with an environment": {func(l *lab) {
 			rule := &stored.Rule{Name: "shop", Environment: "prod", Objective: &stored.Objective{Service: "shop", Target: 0.9}}
 			at.Must(stored.Change(t.Context(), l.Store, "a", func([]*stored.Rule) ([]*stored.Rule, error) { return []*stored.Rule{rule}, nil }))

@@ -10,14 +10,33 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// Settings describes the configuration that this version does not obey, because that would destroy data.
+// Settings describes the configuration that a release would take differently.
 type Settings struct {
-	// Slips, RuleSlips and SizeSlips describe the values that are ignored or replaced: in general, in the
-	// retention rules, and in the byte limits.
+	// Slips, RuleSlips and SizeSlips describe the values that are ignored or replaced because they would destroy data:
+	// in general, in the retention rules, and in the byte limits.
 	Slips, RuleSlips, SizeSlips []error
 	// DiskExcess returns by how many bytes the disk exceeds compactor.retention_disk_percent. It is nil if there
 	// is no such limit.
 	DiskExcess func() (int64, error)
+	// RoutePatterns returns the conditions in ruler.receivers_file that have a wildcard. It is nil without that file.
+	RoutePatterns func() ([]string, error)
+}
+
+func (c *Checker) checkRoutes(settings Settings) []Finding {
+	if settings.RoutePatterns == nil || !c.Release.takesWildcardsLiterally() {
+		return nil
+	}
+	const remedy = "Replace each pattern with the exact names, in the case that the alerts have."
+	patterns, err := settings.RoutePatterns()
+	if err != nil { // in a cluster, only the frontends may have the file
+		return []Finding{{Kind: Notifications, Remedy: remedy,
+			Problem: fmt.Sprintf("The release takes * in a route literally, and ruler.receivers_file could not be checked for that: %v.", err)}}
+	}
+	if len(patterns) == 0 {
+		return nil
+	}
+	return []Finding{{Kind: Notifications, Prevents: true, Remedy: remedy,
+		Problem: fmt.Sprintf("The release takes * literally, so these conditions in ruler.receivers_file would match no alert: %q.", patterns)}}
 }
 
 func (c *Checker) checkSlips(settings Settings) (found []Finding) {

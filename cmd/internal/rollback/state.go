@@ -127,7 +127,7 @@ func (t *tenantCheck) checkStoredRules(ctx context.Context) error {
 			unknown = "an environment, " + unknown
 		}
 		t.add(Finding{Kind: StoredRules, Prevents: true,
-			Problem: fmt.Sprintf("The release evaluates none of the alerts and SLOs that were created in the UI (%d), because these name %s: %.1000s.", len(list.Rules), unknown, strings.Join(names, ", ")),
+			Problem: fmt.Sprintf("The release evaluates none of the alerts and SLOs that were created in the UI (%d), because the following ones use %s: %.1000s.", len(list.Rules), unknown, strings.Join(names, ", ")),
 			Remedy:  "Delete those rules, or save them through the API without " + unknown + "."})
 	}
 	return err
@@ -142,6 +142,19 @@ func (t *tenantCheck) checkNotifications(ctx context.Context) error {
 		t.add(Finding{Kind: Notifications,
 			Problem: fmt.Sprintf("The release notifies only through Alertmanager. It does not send resolved notifications for %s to the receivers of ruler.receivers_file, and its deletions do not reach their stored text.", plural.Of(alerts, "alert")),
 			Remedy:  "Wait until they are resolved, or close them in PagerDuty and delete " + path.Join(string(t.id), duty.Folder, notify.Object) + "."})
+	}
+	return err
+}
+
+func (t *tenantCheck) checkMutes(ctx context.Context) error {
+	if !t.Release.takesWildcardsLiterally() {
+		return nil
+	}
+	patterns, err := notify.MutedPatterns(ctx, t.Store, t.id)
+	if len(patterns) > 0 {
+		t.add(Finding{Kind: Notifications,
+			Problem: fmt.Sprintf("The release takes * literally, so it sends the alerts that these conditions mute: %q.", patterns),
+			Remedy:  "Mute those alerts by their exact names."})
 	}
 	return err
 }

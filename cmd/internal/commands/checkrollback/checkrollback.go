@@ -16,6 +16,7 @@ import (
 	"github.com/clewtrace/clew/cmd/internal/config"
 	"github.com/clewtrace/clew/cmd/internal/rollback"
 	"github.com/clewtrace/clew/cmd/internal/status"
+	"github.com/clewtrace/clew/notify/receivers"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/stores"
 	"github.com/clewtrace/clew/storage/manifest"
@@ -123,6 +124,15 @@ func readSettings(c *config.Config, store backend.Store) rollback.Settings {
 	settings := rollback.Settings{Slips: append(c.Doubtful(), c.DoubtfulLimits()...), RuleSlips: c.DoubtfulRules()}
 	if err := c.CheckSizeLimits(); err != nil {
 		settings.SizeSlips = []error{err}
+	}
+	if c.Ruler.ReceiversFile != "" {
+		settings.RoutePatterns = func() ([]string, error) {
+			f, err := receivers.Read(c.Ruler.ReceiversFile, c.Multitenancy)
+			if err != nil {
+				return nil, err
+			}
+			return f.Patterns(), nil
+		}
 	}
 	disk, percent := c.StoreDisk(store), c.Compactor.RetentionDiskPercent
 	if disk != nil && percent > 0 {
