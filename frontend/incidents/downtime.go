@@ -17,7 +17,10 @@ const (
 
 // downtime is the time in which calls may seem missing because Clew was down, or was restored from a backup. It is in
 // Unix milliseconds. The zero value explains nothing.
-type downtime struct{ from, until int64 }
+type downtime struct {
+	From  int64 `json:"from"`
+	Until int64 `json:"until"`
+}
 
 // downtimeSince returns that of a worker which starts now, given the end of the last round of any process.
 func (k *Keeper) downtimeSince(finished time.Time) downtime {
@@ -29,5 +32,6 @@ func (k *Keeper) downtimeSince(finished time.Time) downtime {
 
 // explains reports whether a finding is about missing calls, and has so far stayed within the downtime.
 func (d downtime) explains(f *findings.Finding, now time.Time) bool {
-	return missesCalls(f) && f.Since >= d.from && cmp.Or(f.Until, now.UnixMilli()) < d.until
+	isSurge := f.Kind == findings.Traffic && f.Now > f.Before
+	return missesCalls(f) && !isSurge && f.Since >= d.From && cmp.Or(f.Until, now.UnixMilli()) < d.Until
 }

@@ -25,8 +25,10 @@ func TestOwnDowntimePagesNobody(t *testing.T) {
 		l.after(20*time.Minute, "resolved both")
 
 		l.finds(returns, staysSilent, earlier)
-		l.start()
+		stop = l.start()
 		l.after(time.Minute, "fired both")
+		stop()
+		l.start()
 		l.finds(ended(returns), staysSilent, earlier, outage("pay"))
 		l.after(time.Minute, "fired pay")
 		l.after(2*time.Minute, "fired cart")

@@ -35,6 +35,8 @@ type state struct {
 	// Finished is when a round last examined every environment, or when the first round has failed. It is 0 while
 	// no round is expected soon, because the tenant has no spans.
 	Finished int64 `json:"finished,omitempty"`
+	// Downtime is the last one. It is stored because frontends that start in turn pass the tenant on.
+	Downtime downtime `json:"downtime,omitzero"`
 
 	// unsettled is set in a reader's copy that has newer deletions than the stored state. Queriers may not obey them yet.
 	unsettled bool

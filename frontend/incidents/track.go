@@ -34,7 +34,6 @@ type observation struct {
 	partial, cut bool
 	// hasSpans is set if the tenant has any in the last hours.
 	hasSpans bool
-	downtime downtime
 	// failed has the environments whose detection has not finished, and why.
 	failed map[string]error
 	// limits names the limits that have left findings out.
@@ -90,7 +89,7 @@ func (s *state) admit(f *findings.Finding, o *observation, resolveAfter time.Dur
 	if o.partial && missesCalls(f) || f.Until != 0 && f.Until <= s.Dropped {
 		return nil
 	}
-	isOwnGap := o.downtime.explains(f, o.at)
+	isOwnGap := s.Downtime.explains(f, o.at)
 	if isOwnGap && f.Until == 0 {
 		return nil
 	}

@@ -202,6 +202,7 @@ func (w *worker) round(ctx context.Context, l limits.Findings) error {
 // follow brings the incidents of a state up to date, and returns the limits that it has reached.
 func (w *worker) follow(ctx context.Context, s *state, l limits.Findings) (reached []string, err error) {
 	s.Finished = cmp.Or(s.Finished, time.Now().UnixMilli())
+	s.Downtime = cmp.Or(w.downtime, s.Downtime)
 	o, err := w.observe(ctx, s)
 	if err != nil {
 		return nil, err
@@ -261,7 +262,7 @@ func (w *worker) observe(ctx context.Context, s *state) (*observation, error) {
 	if err != nil {
 		return nil, err
 	}
-	o := &observation{at: now, hasSpans: len(examined.Spans) > 0, downtime: w.downtime}
+	o := &observation{at: now, hasSpans: len(examined.Spans) > 0}
 	if o.late, err = s.Examined.gapsIn(ctx, d, recent); err != nil {
 		return nil, err
 	}
