@@ -89,15 +89,22 @@ func choosePagesByClass(x *block.Index, n int, classes map[pagePlace]pageClass) 
 	all := slices.SortedFunc(maps.Keys(classes), func(a, b pagePlace) int { return cmp.Or(a.group-b.group, a.number-b.number) })
 	for class := range pageClasses {
 		own := filter(all, func(p pagePlace) bool { return classes[p] == class })
-		wanted := max(1, n*len(own)/len(all))
+		rows := rowsOf(x, own...)
+		draws := max(1, uint64(n)*rows/uint64(x.Rows))
 		if class == mixedIDPage {
-			wanted = max(wanted, 2) // a crowd has two ends
+			draws = max(draws, 2) // a crowd has two ends
 		}
-		chosen := make([]pagePlace, min(wanted, len(own)))
-		for i := range chosen {
-			chosen[i] = own[(2*i+1)*len(own)/(2*len(chosen))]
+		// The draws are evenly spaced rows, because a short page could not fill the share of its class.
+		var chosen []pagePlace
+		var passed, drawn uint64
+		for _, p := range own {
+			passed += rowsOf(x, p)
+			if due := (2*draws*passed + rows) / (2 * rows); due > drawn {
+				chosen = append(chosen, p)
+				drawn = due
+			}
 		}
-		weight := ratio(float64(rowsOf(x, own...)), float64(rowsOf(x, chosen...)))
+		weight := ratio(float64(rows), float64(rowsOf(x, chosen...)))
 		for _, p := range chosen {
 			standsFor := uint64(weight * float64(rowsOf(x, p)))
 			out = append(out, groupPages{group: p.group, pages: []int{p.number}, standsFor: standsFor, evenly: class == mixedIDPage})
