@@ -128,7 +128,7 @@ func readSettings(c *config.Config, store backend.Store) rollback.Settings {
 	if c.Ruler.ReceiversFile != "" {
 		settings.RoutePatterns = func() ([]string, error) {
 			f, err := receivers.Read(c.Ruler.ReceiversFile, c.Multitenancy)
-			if err != nil {
+			if f == nil { // an unreadable secret still leaves the routes
 				return nil, err
 			}
 			return f.Patterns(), nil
