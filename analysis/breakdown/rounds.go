@@ -3,7 +3,6 @@ package breakdown
 import (
 	"cmp"
 	"context"
-	"math"
 	"slices"
 	"time"
 )
@@ -46,7 +45,8 @@ func (j *job) readEnough(ctx context.Context, side int, s *sample, timeShare flo
 		if s.margin <= j.Margin || len(drawn) == len(listed) || s.unread > 0 {
 			break
 		}
-		size *= max(minGrowth, min(surplus*math.Pow(s.margin/j.Margin, 2), float64(len(listed))))
+		excess := s.margin / j.Margin
+		size *= max(minGrowth, min(surplus*excess*excess, float64(len(listed))))
 		next := draw(strata, size)
 		needed := time.Since(began).Seconds() * float64(len(next)) / float64(len(drawn))
 		if !until.IsZero() && pageMargin*needed > time.Until(until).Seconds() {
