@@ -1030,7 +1030,7 @@ export interface components {
             selection: components["schemas"]["BreakdownSide"];
             /**
              * Format: double
-             * @description `threshold` is the duration that divides the slowest requests from the others, if those were compared.
+             * @description `threshold` is the duration that divides the slowest requests from the others, if those were compared. It may be estimated from a sample. The margins refer to the requests on each side of it.
              */
             threshold?: number;
         };
