@@ -80,7 +80,13 @@ func (e *episode) harmIn(during *tally.Calls) *Harm {
 func (e *episode) mayHideDelays(during *tally.Calls, delay float64) bool {
 	added := func(t tally.Test) float64 { return during.Share(t) - e.usual.Share(t) }
 	isApart := e.usual.Share(e.test) < minSlowShare && delay > float64(e.test.Bound())/1e9
-	return !isApart || e.test > 0 && added(e.test-1) > (1+minSlowShare)*added(e.test)
+	if !isApart || e.test == 0 {
+		return !isApart
+	}
+	// An operation that serves several routes has more such calls by chance, when their mix varies.
+	justBelow := func(c *tally.Calls) float64 { return (c.Share(e.test-1) - c.Share(e.test)) * c.StoredCalls }
+	evidence := significance.Evidence(justBelow(during), during.StoredCalls, justBelow(&e.usual), e.usual.StoredCalls)
+	return evidence >= minHiddenEvidence && added(e.test-1) > (1+minSlowShare)*added(e.test)
 }
 
 // delayedShare estimates the share of some calls that an episode has delayed, of which the slow ones have lost the

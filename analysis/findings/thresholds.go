@@ -450,6 +450,8 @@ const (
 	// how many those are if they used to be minFastShare of all.
 	minDelayShare = 0.2
 	minFastShare  = 0.25
+	// minHiddenEvidence shows that a large delay comes with smaller ones. Chance reaches it once in 400 times.
+	minHiddenEvidence = 6
 	// sampleError is the share by which an estimate from sampledTraces traces may be off.
 	sampleError = 0.3
 )

@@ -39,12 +39,21 @@ func TestCustomersStayApart(t *testing.T) {
 func TestTwinsLoseNothing(t *testing.T) {
 	rng := rand.New(rand.NewPCG(testseed.New(t), 0))
 	for range effort.Rounds(t, 1, 1, 40) {
-		var mishaps []mishap
-		for len(mishaps) != 2 || !mishaps[0].isTwinOf(mishaps[1]) {
-			mishaps = randomMishaps(rng)
-		}
-		checkApart(t, rng.Uint64(), mishaps)
+		checkTwins(t, rng)
 	}
+}
+
+// With this seed, the proxy gets more requests for the slowest healthy route during the faults.
+func TestMixOfRoutesIsNoDelay(t *testing.T) {
+	checkTwins(t, rand.New(rand.NewPCG(115, 0)))
+}
+
+func checkTwins(t *testing.T, rng *rand.Rand) {
+	var mishaps []mishap
+	for len(mishaps) != 2 || !mishaps[0].isTwinOf(mishaps[1]) {
+		mishaps = randomMishaps(rng)
+	}
+	checkApart(t, rng.Uint64(), mishaps)
 }
 
 func TestTwinsWithAMinuteBetweenThemStayApart(t *testing.T) {
