@@ -29,7 +29,7 @@ type pagePlace struct{ group, number int }
 
 // classifyByIDs returns the class of each page, or nil if the block has one kind of trace IDs or is read whole.
 func (s *sampler) classifyByIDs(ctx context.Context, x *block.Index) (map[pagePlace]pageClass, error) {
-	normal := uint64(s.block.Meta().Normal.Traces)
+	normal := s.block.Meta().Normal.Traces
 	if normal == 0 || normal > idsPerSpan*s.spans || s.spans >= s.entry.Rows() {
 		return nil, nil
 	}
