@@ -3,6 +3,7 @@ package findings
 import (
 	"math"
 	"math/rand/v2"
+	"slices"
 	"testing"
 	"time"
 
@@ -140,5 +141,17 @@ func TestLagIsNoPartOfAnEnd(t *testing.T) {
 	a, err := Find(t.Context(), w.querier, tenant.Single, r)
 	if err != nil || len(a.Findings) != 2 {
 		t.Errorf("%+v, %v", a, err)
+	}
+}
+
+// Rare calls can alternate with empty minutes by chance. Eight busy minutes in a row show that they are no job.
+func TestBrokenPatternIsNoJob(t *testing.T) {
+	const least = 10
+	for lastRun, isJob := range map[int]bool{1: true, 8: false} {
+		c := counts{calls: slices.Concat(slices.Repeat([]float64{1, 0}, 8), slices.Repeat([]float64{1}, lastRun), make([]float64, 5))}
+		gaps := c.gaps()
+		if _, missed := c.missedRun(gaps[:8], gaps[8], 5, least, new(rateShift)); missed != isJob {
+			t.Errorf("after a run of %d minutes: missed is %t", lastRun, missed)
+		}
 	}
 }

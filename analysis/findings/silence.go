@@ -138,7 +138,9 @@ func (c counts) missedRun(earlier []gap, g gap, quiet, least float64, shift *rat
 	shift.before = tally.Total(c.calls[shift.baselineSteps[0]:last]) / float64(last-shift.baselineSteps[0])
 	// Random calls have an interval in a given range with a probability below its width over e times its middle. Only
 	// the pauses count: a busy subject has an empty step now and then, and its calls between those are no runs.
-	shift.evidence = float64(runs-1) * (1 + math.Log(float64(shortestPause+1)/float64(longest-shortest+1)))
+	// A last run that lasts for whole periods has broken the pattern, once for each.
+	broken := (g.from - last) / longest
+	shift.evidence = float64(runs-1-broken) * (1 + math.Log(float64(shortestPause+1)/float64(longest-shortest+1)))
 	shift.from = min(max(last+shortest, g.from), g.to-1)
 	overdue := float64(min(g.from-last, longestRun)) + quiet - float64(longest) // a long run does not make the next one late
 	return (shortest + longest) / 2, shift.evidence >= least && overdue >= 2+float64(longest)/10
