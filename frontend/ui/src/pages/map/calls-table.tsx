@@ -13,7 +13,7 @@ const atOnce = 30;
 /** The edges of the map as a table, in their order. */
 export function CallsTable({ edges, links }: { edges: GraphEdge[]; links: Links }) {
   const [most, setMost] = useState(atOnce);
-  const rows = useMemo(() => edges.slice(0, most).map((e) => <Row edge={e} links={links} />), [edges, links, most]);
+  const rows = useMemo(() => edges.slice(0, most).map((e) => <Row key={JSON.stringify([e.from, e.to])} edge={e} links={links} />), [edges, links, most]);
   return (
     <section class="panel" aria-labelledby="map-calls">
       <div class="panel-head">
