@@ -86,6 +86,8 @@ type spans struct {
 	traceQLs int
 	rules    string // Answer.Rules
 	folds    bool   // calls in odd minutes are among the other operations, unless span names are asked for
+	// delay is how long a query of rollups takes.
+	delay time.Duration
 }
 
 func (s *spans) do(fn func()) {
@@ -122,6 +124,7 @@ func (s *spans) Rollups(ctx context.Context, id tenant.ID, req *rollups.Request)
 	if req.To <= req.From || uint32(req.To-req.From)%req.Step != 0 {
 		return nil, fmt.Errorf("no whole number of steps: %+v", req)
 	}
+	time.Sleep(s.delay)
 	list, c := s.read(id)
 	points := map[rollups.Key]map[rollups.Minute]*rollups.Point{}
 	for _, sp := range list {

@@ -64,12 +64,16 @@ func (w *worker) runObjectives(ctx context.Context, list []*rulefile.Objective, 
 			next.ReviewNow()
 		}
 		kept := w.keptWindow(ctx, ledger, at, window)
+		if w.objectiveTurns.Acquire(ctx, 1) != nil {
+			return true
+		}
 		var unread error
 		took, ok := w.withSlot(ctx, func(ctx context.Context) {
 			next.Update(ctx, src, indicator, kept, rollups.Of(at), w.o.Limits.Of(w.id).Metrics.Weighted, backlog)
 			began := time.Now()
 			unread = next.Decide(ctx, src, indicator, func() bool { return time.Since(began) < backlog })
 		})
+		w.objectiveTurns.Release(1)
 		if !ok {
 			return true
 		}

@@ -230,3 +230,22 @@ func TestFewCallsWakeNobody(t *testing.T) {
 		l.wantFiring(3, "ErrorBudgetBurningFast")
 	})
 }
+
+// One round of the objectives takes at least a minute, so the rules cannot each wait for a whole round.
+func TestBusyObjectivesDoNotHoldUpRules(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLab(t)
+		l.spans.delay = 2 * time.Second
+		text := "groups:\n- name: g\n  rules:\n"
+		for _, name := range strings.Fields("A B C D") {
+			text += "  - {alert: " + name + ", expr: 'absent(rate(traces_spanmetrics_calls_total[5m]))'}\n"
+		}
+		text += "objectives:\n"
+		for n := range 120 {
+			text += fmt.Sprintf("- {service: s%d, target: 99%%}\n", n)
+		}
+		l.write("rules.yaml", text)
+		l.start(nil)
+		l.wantFiring(0, "A B C D")
+	})
+}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"golang.org/x/sync/semaphore"
 
 	"github.com/clewtrace/clew/cluster/duty"
 	"github.com/clewtrace/clew/internal/loglimit"
@@ -43,6 +44,9 @@ type worker struct {
 	feed            *notify.Feed
 	idle            atomic.Bool // see watchIdle
 	sampled         atomic.Bool // the tenant has had sampled spans in the last minutes
+	// objectiveTurns admits at most ruler.concurrency objectives to Ruler.turns. Each rule of a group queues there anew,
+	// and would otherwise wait behind all objectives every time.
+	objectiveTurns *semaphore.Weighted
 
 	stateMu    sync.Mutex
 	state      *state
@@ -54,6 +58,7 @@ type worker struct {
 // work is duty.Duty.Work.
 func (r *Ruler) work(ctx context.Context, id tenant.ID, saved *duty.State) error {
 	w := &worker{Ruler: r, id: id, log: r.o.Logger.With("tenant", id), began: time.Now(), changed: make(chan struct{}, 1), urgent: make(chan struct{}, 1)}
+	w.objectiveTurns = semaphore.NewWeighted(int64(r.cfg.Concurrency))
 	// A worker that did not know the stored rules yet would resolve their alerts.
 	err := r.refreshStored(ctx, id)
 	if errors.Is(err, stored.ErrUnreadable) {
