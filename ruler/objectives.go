@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql"
+	"golang.org/x/sync/semaphore"
 
 	"github.com/clewtrace/clew/ruler/objective"
 	"github.com/clewtrace/clew/ruler/rulefile"
@@ -44,8 +45,9 @@ func (w *worker) keptWindow(ctx context.Context, l *objective.Ledger, at time.Ti
 	return min(whole, window+w.o.Clock.Lag(ctx))
 }
 
-// runObjectives updates a ledger and the alerts of the objectives that share it, until ctx ends.
-func (w *worker) runObjectives(ctx context.Context, list []*rulefile.Objective, backlog time.Duration) {
+// runObjectives updates a ledger and the alerts of the objectives that share it, until ctx ends. It holds one of
+// places while it waits for a slot or has one.
+func (w *worker) runObjectives(ctx context.Context, list []*rulefile.Objective, places *semaphore.Weighted, backlog time.Duration) {
 	indicator, window := &list[0].Indicator, time.Duration(0)
 	for _, o := range list {
 		window = max(window, o.Window)
@@ -64,7 +66,7 @@ func (w *worker) runObjectives(ctx context.Context, list []*rulefile.Objective, 
 			next.ReviewNow()
 		}
 		kept := w.keptWindow(ctx, ledger, at, window)
-		if w.objectiveTurns.Acquire(ctx, 1) != nil {
+		if places.Acquire(ctx, 1) != nil {
 			return true
 		}
 		var unread error
@@ -73,7 +75,7 @@ func (w *worker) runObjectives(ctx context.Context, list []*rulefile.Objective, 
 			began := time.Now()
 			unread = next.Decide(ctx, src, indicator, func() bool { return time.Since(began) < backlog })
 		})
-		w.objectiveTurns.Release(1)
+		places.Release(1)
 		if !ok {
 			return true
 		}

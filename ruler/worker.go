@@ -44,9 +44,6 @@ type worker struct {
 	feed            *notify.Feed
 	idle            atomic.Bool // see watchIdle
 	sampled         atomic.Bool // the tenant has had sampled spans in the last minutes
-	// objectiveTurns admits at most ruler.concurrency objectives to Ruler.turns. Each rule of a group queues there anew,
-	// and would otherwise wait behind all objectives every time.
-	objectiveTurns *semaphore.Weighted
 
 	stateMu    sync.Mutex
 	state      *state
@@ -58,7 +55,6 @@ type worker struct {
 // work is duty.Duty.Work.
 func (r *Ruler) work(ctx context.Context, id tenant.ID, saved *duty.State) error {
 	w := &worker{Ruler: r, id: id, log: r.o.Logger.With("tenant", id), began: time.Now(), changed: make(chan struct{}, 1), urgent: make(chan struct{}, 1)}
-	w.objectiveTurns = semaphore.NewWeighted(int64(r.cfg.Concurrency))
 	// A worker that did not know the stored rules yet would resolve their alerts.
 	err := r.refreshStored(ctx, id)
 	if errors.Is(err, stored.ErrUnreadable) {
@@ -124,8 +120,11 @@ func (w *worker) evaluateAll(ctx context.Context, rules *tenantRules) {
 	}
 	wg.Go(func() { w.watchNames(ctx, rules) })
 	shared := byIndicator(rules.Objectives)
+	// Each rule of a group queues anew for its slot, and must not wait behind all objectives every time. So the objectives
+	// get as many places in the queue as the groups have, or enough to use all slots.
+	places := semaphore.NewWeighted(int64(max(len(rules.Groups), w.cfg.Concurrency)))
 	for _, objectives := range shared {
-		wg.Go(func() { w.runObjectives(ctx, objectives, backlogTime/time.Duration(len(shared))) })
+		wg.Go(func() { w.runObjectives(ctx, objectives, places, backlogTime/time.Duration(len(shared))) })
 	}
 	if rules == noRules { // which are never replaced
 		for w.rulesOf(w.id) == noRules && wait.Sleep(ctx, time.Second) {
