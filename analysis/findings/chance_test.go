@@ -144,9 +144,9 @@ func TestLagIsNoPartOfAnEnd(t *testing.T) {
 	}
 }
 
-// Rare calls can alternate with empty minutes by chance. Eight busy minutes in a row show that they are no job.
+// Rare calls can alternate with empty minutes by chance. Eight busy minutes in a row outweigh eight such runs.
 func TestBrokenPatternIsNoJob(t *testing.T) {
-	const least = 10
+	least := thresholdFor(1).evidence - periodDiscount
 	for lastRun, isJob := range map[int]bool{1: true, 8: false} {
 		c := counts{calls: slices.Concat(slices.Repeat([]float64{1, 0}, 8), slices.Repeat([]float64{1}, lastRun), make([]float64, 5))}
 		gaps := c.gaps()

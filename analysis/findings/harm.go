@@ -84,8 +84,9 @@ func (e *episode) mayHideDelays(during *tally.Calls, delay float64) bool {
 		return !isApart
 	}
 	// An operation that serves several routes has more such calls by chance, when their mix varies.
-	justBelow := func(c *tally.Calls) float64 { return (c.Share(e.test-1) - c.Share(e.test)) * c.StoredCalls }
-	evidence := significance.Evidence(justBelow(during), during.StoredCalls, justBelow(&e.usual), e.usual.StoredCalls)
+	weight := traffic.CallScale(&e.usual.Sample, &during.Sample).Bad
+	justBelow := func(c *tally.Calls) float64 { return (c.Share(e.test-1) - c.Share(e.test)) * c.Calls / weight }
+	evidence := significance.Evidence(justBelow(during), during.Calls/weight, justBelow(&e.usual), e.usual.Calls/weight)
 	return evidence >= minHiddenEvidence && added(e.test-1) > (1+minSlowShare)*added(e.test)
 }
 
