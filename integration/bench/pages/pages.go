@@ -157,7 +157,7 @@ func (s *scene) report(out io.Writer, page string, rounds [][2][]float64) {
 			other = append(other, round[1][n])
 			ratios = append(ratios, round[0][n]/round[1][n])
 		}
-		fmt.Fprintf(out, "| %d of the %s, %s | %s | %s | %.1f | %.1f | %.2f | %.2f to %.2f |\n", s.traffic.Spans, s.traffic.System, s.name, page, v.name,
+		fmt.Fprintf(out, "| %d of the %s, %s | %s | %s | %.1f | %.1f | %.3f | %.2f to %.2f |\n", s.traffic.Spans, s.traffic.System, s.name, page, v.name,
 			harness.Median(own), harness.Median(other), harness.Median(ratios), slices.Min(ratios), slices.Max(ratios))
 	}
 }
