@@ -46,7 +46,6 @@ func (r *columnReader) listField(ctx context.Context, g *rowGroup, col int, f st
 		return nil, err
 	}
 	defer slots.Release()
-	out := column.NewSparse(g.rows())
 	wanted := storage.NewBitmap(g.rows())
 	wanted.SetRange(0, g.rows())
 	for _, set := range []storage.Bitmap{v.Present, rows} {
@@ -55,18 +54,51 @@ func (r *columnReader) listField(ctx context.Context, g *rowGroup, col int, f st
 		}
 	}
 	check := storage.NewCancelCheck(ctx)
-	out.Grow(wanted.Count())
+	out := sparseLists{numberOf: map[string]int32{}}
 	var lists columns.Lists
 	for row := range wanted.Each {
 		if err := check.Step(1); err != nil {
 			return nil, err
 		}
 		if val, ok := lists.Of(f, v.BytesOf(row), start(row)); ok {
-			out.Add(row, val)
+			out.add(row, val)
 		}
 	}
-	return out, nil
+	return column.NewSparseOf(g.rows(), out.rows, out.numbers, len(out.values), out.value), nil
 }
+
+// maxSharedTexts keeps the map of sparseLists small if nearly every text is different.
+const maxSharedTexts = 256
+
+// sparseLists collects the lists of some ascending rows. Most have one text, which many rows repeat, such as the type
+// of an exception. Those rows share a value, so that a condition tests it once.
+type sparseLists struct {
+	rows, numbers []int32
+	values        []storage.Value
+	numberOf      map[string]int32
+}
+
+func (l *sparseLists) add(row int, v storage.Value) {
+	l.rows = append(l.rows, int32(row))
+	l.numbers = append(l.numbers, l.number(v))
+}
+
+func (l *sparseLists) number(v storage.Value) int32 {
+	next := int32(len(l.values))
+	if len(v.List) == 1 && v.List[0].Type == storage.Text {
+		text := v.List[0].Text
+		if n, known := l.numberOf[text]; known {
+			return n
+		}
+		if len(l.numberOf) < maxSharedTexts {
+			l.numberOf[text] = next
+		}
+	}
+	l.values = append(l.values, v)
+	return next
+}
+
+func (l *sparseLists) value(i int) storage.Value { return l.values[i] }
 
 // lists returns the events or links column. It keeps a weak reference, because a query requests several of
 // their fields in a row, before the asynchronous cache insertion completes.
