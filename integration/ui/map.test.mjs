@@ -49,6 +49,17 @@ async function looksRight(name) {
   }
 }
 
+test('a calm fleet is called healthy, but only once its incidents are known', async (t) => {
+  let answer;
+  const held = new Promise((resolve) => { answer = resolve; });
+  await page.route('**/api/clew/findings?*', (route) => held.then(() => route.continue()));
+  t.after(() => page.unrouteAll({ behavior: 'wait' }));
+  await page.goto(`${base}/map?${between(then - 300e3, then)}`);
+  await page.getByText('200 services.', { exact: true }).waitFor();
+  answer();
+  await page.getByText('200 services, all healthy.').waitFor();
+});
+
 test('who calls payment, whom does it call, and how does it do: one step', async () => {
   await page.goto(`${base}/map?${shopTime}`);
   const troubled = page.getByRole('list', { name: 'Unhealthy' }).getByRole('link', { name: /^payment errors .+ → \d\d %/ });

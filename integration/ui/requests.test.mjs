@@ -22,8 +22,9 @@ const field = (name) => page.getByLabel(name, { exact: true });
 const click = (role, name) => page.getByRole(role, { name, exact: true }).click();
 const listed = () => page.locator('a.trace-row').evaluateAll((rows) => rows.map((r) => r.dataset.trace).sort());
 
-/** Checks the page with axe and on a phone. */
+/** Checks the page with axe, for its word for incidents, and on a phone. */
 async function inspect(name) {
+  assert.doesNotMatch(await page.locator('body').innerText(), /\sfindings?\b(?!\.\w)/i);
   assert.deepEqual(await axe(page), []);
   for (const [colorScheme, width] of [['dark', 390], ['light', 1280]]) {
     await page.emulateMedia({ colorScheme });
