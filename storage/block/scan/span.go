@@ -54,7 +54,7 @@ func (r *columnReader) listField(ctx context.Context, g *rowGroup, col int, f st
 		}
 	}
 	check := storage.NewCancelCheck(ctx)
-	out := sparseLists{numberOf: map[string]int32{}}
+	out := newSparseLists(wanted.Count(), rows == nil) // only a whole column is kept for further conditions
 	var lists columns.Lists
 	for row := range wanted.Each {
 		if err := check.Step(1); err != nil {
@@ -71,11 +71,21 @@ func (r *columnReader) listField(ctx context.Context, g *rowGroup, col int, f st
 const maxSharedTexts = 256
 
 // sparseLists collects the lists of some ascending rows. Most have one text, which many rows repeat, such as the type
-// of an exception. Those rows share a value, so that a condition tests it once.
+// of an exception. Those rows can share a value, so that a condition tests it once.
 type sparseLists struct {
 	rows, numbers []int32
 	values        []storage.Value
-	numberOf      map[string]int32
+	numberOf      map[string]int32 // nil if no values are shared
+}
+
+func newSparseLists(rows int, share bool) *sparseLists {
+	l := &sparseLists{rows: make([]int32, 0, rows), numbers: make([]int32, 0, rows)}
+	if share {
+		l.numberOf = map[string]int32{}
+	} else {
+		l.values = make([]storage.Value, 0, rows)
+	}
+	return l
 }
 
 func (l *sparseLists) add(row int, v storage.Value) {
@@ -85,7 +95,7 @@ func (l *sparseLists) add(row int, v storage.Value) {
 
 func (l *sparseLists) number(v storage.Value) int32 {
 	next := int32(len(l.values))
-	if len(v.List) == 1 && v.List[0].Type == storage.Text {
+	if l.numberOf != nil && len(v.List) == 1 && v.List[0].Type == storage.Text {
 		text := v.List[0].Text
 		if n, known := l.numberOf[text]; known {
 			return n

@@ -18,7 +18,7 @@ func TestRepeatedTextsShareAValue(t *testing.T) {
 			want = append(want, storage.Value{Type: storage.List, List: list})
 		}
 	}
-	lists := sparseLists{numberOf: map[string]int32{}}
+	lists := newSparseLists(len(want), true)
 	for row, v := range want {
 		lists.add(row, v)
 	}
