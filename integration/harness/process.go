@@ -125,7 +125,7 @@ func (p *Process) Run(t *testing.T, log io.Writer) error {
 		p.Cmd.Process.Kill()
 		// A cluster hides the loss of one process, so the test itself may not notice a panic.
 		if line := crash.Load(); line != nil {
-			t.Errorf("clew has panicked: %s", *line)
+			t.Errorf("clew has panicked: %.2000s", *line) // the cause is at the top of the stack
 		}
 	})
 	up := make(chan struct{})

@@ -190,7 +190,8 @@ func (e *Env) Run(ctx context.Context, req Request, answer func(context.Context,
 			*report = s.report()
 		}
 		c := s.Completeness
-		c.Gets, c.Bytes, c.Ahead = u.Gets.Load()-u.Cached.Load(), u.Bytes.Load()-u.CachedBytes.Load(), s.ahead(time.Now())
+		c.Gets, c.Bytes = u.Uncached()
+		c.Ahead = s.ahead(time.Now())
 		e.Report.queryDone(req.Tenant, req.Kind, &c, c.Failed[s.logged:])
 		return reader.Completeness(c), err
 	}

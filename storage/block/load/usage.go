@@ -54,8 +54,19 @@ func (u *Usage) read(bytes int) {
 	}
 }
 
+// Uncached returns the reads and the bytes that the disk cache did not serve. The cache counts its part before the read
+// itself is counted, so a read that is in flight or has failed halfway makes them too low. They are never negative.
+func (u *Usage) Uncached() (gets, bytes int64) {
+	gets = max(0, u.Gets.Load()-u.Cached.Load())
+	bytes = max(0, u.Bytes.Load()-u.CachedBytes.Load())
+	return gets, bytes
+}
+
 // Requests returns the number of requests that went to the remote store.
-func (u *Usage) Requests() int64 { return u.Gets.Load() - u.Cached.Load() - u.local.Load() }
+func (u *Usage) Requests() int64 {
+	gets, _ := u.Uncached()
+	return max(0, gets-u.local.Load())
+}
 
 func (u *Usage) localRead() {
 	for ; u != nil; u = u.outer {
