@@ -106,7 +106,7 @@ lint: export GOFLAGS := $(GOFLAGS) $(call unoptimized,$(ONLY_IN_TESTS))
 test test-full test-system test-suites test-released test-seeds test-race-build test-race test-race-slow test-ui steady: export GOFLAGS := $(GOFLAGS) $(call unoptimized,$(ONLY_IN_TESTS)) -ldflags=-s '-toolexec=$(TOOLS)'
 
 # Tests collect garbage less often, which saves a fifth of the CPU time and costs memory.
-test test-full test-system test-suites test-seeds steady: export GOGC ?= 400
+test test-full test-system test-suites test-released test-seeds test-ui steady: export GOGC ?= 400
 
 # go list -export compiles every package without linking any binary. Tests that build clew start
 # from a copy of build/clew, so they need not link it again.

@@ -6,9 +6,11 @@ set -eu
 missing=
 command -v node >/dev/null || missing="$missing nodejs"
 command -v npm >/dev/null || missing="$missing npm"
-if [ -z "${CHROMIUM:-}" ] && ! command -v chromium >/dev/null && ! command -v chromium-browser >/dev/null && ! command -v google-chrome >/dev/null; then
-  missing="$missing chromium"
-fi
+browser=${CHROMIUM:-}
+for name in chromium-headless-shell chromium chromium-browser google-chrome; do
+  ! command -v $name >/dev/null || browser=$name
+done
+[ -n "$browser" ] || missing="$missing chromium-headless-shell"
 if [ "${1:-}" = fonts ]; then
   for font in inter jetbrains-mono; do
     [ -e "/usr/share/doc/fonts-$font" ] || missing="$missing fonts-$font"
