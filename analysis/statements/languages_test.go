@@ -104,7 +104,8 @@ var fieldStatements = []spellings{
 	as("postgresql", `PREPARE ? AS SELECT a1 FROM t WHERE b = ?`, `PREPARE s7 AS SELECT a1 FROM t WHERE b = $1`),
 	as("postgresql", `EXECUTE stmt_{id}(?)`, `EXECUTE stmt_7(1)`, `EXECUTE stmt_4711('x')`),
 	as("postgresql", `SELECT temp_1, address_2 FROM tmp_orders_{id}`, `SELECT temp_1, address_2 FROM tmp_orders_7`, `SELECT temp_1, address_2 FROM tmp_orders_k3j9x`, `SELECT temp_1, address_2 FROM tmp_orders_1767225600`),
-	as("postgresql", `SELECT a FROM p_{id}`, `SELECT a FROM p_y2026m01`, `SELECT a FROM p_y2026m02d28`, `SELECT a FROM p_2026q1`, `SELECT a FROM p_2026_01`),
+	as("postgresql", `SELECT a FROM p_{id}`, `SELECT a FROM p_y2026m01`, `SELECT a FROM p_y2026m02d28`, `SELECT a FROM p_2026q1`, `SELECT a FROM p_2026_01`,
+		`SELECT a FROM p_1918d5adc821f4747be2d08e0da7bd42`),
 	as("mssql", `DROP TABLE #ids{id}`, `DROP TABLE #ids1`, `DROP TABLE #ids52`),
 	as("postgresql", `SELECT pg_advisory_lock(?) AS t{id}`, `SELECT pg_advisory_lock(7) AS t0f3a9bc1d2e4f5a6b7c8`),
 

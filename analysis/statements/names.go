@@ -43,9 +43,10 @@ func withoutGeneratedParts(name string, isTable, isTemporary bool) string {
 	}
 	isTemporary = isTemporary || isTable && temporary.MatchString(name)
 	if mayHaveID.MatchString(name) {
+		name = longHash.ReplaceAllString(name, "{id}") // first, because a hash can begin like a period
 		name = period.ReplaceAllString(name, "_{id}")
 		var builtIn *derived.Rules
-		name = builtIn.WithoutIDs(longHash.ReplaceAllString(name, "{id}"))
+		name = builtIn.WithoutIDs(name)
 	}
 	if isTemporary {
 		name = counter.ReplaceAllString(name, "${1}{id}")
