@@ -55,12 +55,16 @@ func Read(text string) Readings {
 			add(id)
 		}
 		add(bare)
+		add(unquote(written))
 		add(written)
 		add(decimalSpan(bare))
 		return r
 	}
 	key, value := m[1]+m[2], unwrap(m[3])
 	r.Conditions = append(r.Conditions, traceql.Has{Key: &key, Value: value})
+	if exact := unquote(m[3]); exact != value && exact != "" {
+		r.Conditions = append(r.Conditions, traceql.Has{Key: &key, Value: exact})
+	}
 	add(id)
 	add(bare)
 	add(value) // logs and tickets may name a key differently than spans do
@@ -83,6 +87,16 @@ func isInvisible(r rune) bool { return unicode.IsSpace(r) || unicode.Is(unicode.
 
 // wrappers are the pairs of strings that may surround an ID in a sentence.
 var wrappers = [][2]string{{`"`, `"`}, {"'", "'"}, {"`", "`"}, {"“", "”"}, {"„", "“"}, {"‘", "’"}, {"«", "»"}, {"<", ">"}, {"(", ")"}, {"[", "]"}, {"**", "**"}, {"#", ""}, {"", ","}, {"", ";"}, {"", "."}}
+
+// unquote returns the text between double quotes, or nothing. Brackets and punctuation there may belong to the value.
+func unquote(text string) string {
+	inner, opens := strings.CutPrefix(text, `"`)
+	inner, closes := strings.CutSuffix(strings.TrimRight(inner, ",;."), `"`)
+	if !opens || !closes {
+		return ""
+	}
+	return inner
+}
 
 // unwrap strips white space, quotes, brackets and trailing punctuation.
 func unwrap(text string) string {

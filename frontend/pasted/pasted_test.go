@@ -20,6 +20,8 @@ func TestValues(t *testing.T) {
 		"“ ord-4711 ”,":                  `has("ord-4711") has("“ ord-4711 ”,")`,
 		`["req-77"]`:                     `has("req-77") has("[\"req-77\"]")`,
 		`""`:                             `has("\"\"")`,
+		`"<none>"`:                       `has("none") has("<none>") has("\"<none>\"")`,
+		`"m": "Lost.",`:                  `tag("m", "Lost") tag("m", "Lost.") has("m\": \"Lost") has("Lost")`,
 		"YWJjZA==":                       `has("YWJjZA==")`,
 		"cart:u7:items":                  `has("cart:u7:items")`,
 		"https://shop.example/?a=b":      `has("https://shop.example/?a=b")`,
