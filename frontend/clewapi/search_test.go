@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"math"
 	"math/rand/v2"
 	"net/url"
 	"slices"
@@ -249,14 +250,31 @@ func TestSlowestInLittleMemory(t *testing.T) {
 	cfg := querier.DefaultConfig()
 	cfg.MaxMemoryBytes = 16 << 10
 	small := newSearchLab(t, set, func() bool { return false }).with(cfg)
-	for text, refused := range map[string]bool{"{ }": true, "{ duration > 950ms }": false} {
-		q, err := traceql.Parse(text + " | order by duration")
+	for _, c := range []struct {
+		query                 string
+		longerThan            time.Duration
+		mayRefuse, mustRefuse bool
+	}{
+		{query: "{ } | order by duration asc", mayRefuse: true, mustRefuse: true},
+		{query: "{ } | order by duration", longerThan: -1, mayRefuse: true}, // one plan keeps only the slowest so far
+		{query: "{ duration > 950ms } | order by duration", longerThan: 950 * time.Millisecond},
+	} {
+		q, err := traceql.Parse(c.query)
 		if err != nil {
 			t.Fatal(err)
 		}
-		_, err = small.SearchTraceQL(t.Context(), tenant.Single, &traceql.SearchRequest{Query: q, Limit: 1, SpansPerSpanset: 1})
-		if (err != nil) != refused || refused && !strings.Contains(err.Error(), "querier.max_memory_bytes") {
-			t.Errorf("%s: %v, want it refused: %t", text, err, refused)
+		got, err := small.SearchTraceQL(t.Context(), tenant.Single, &traceql.SearchRequest{Query: q, Limit: 1, SpansPerSpanset: 1})
+		if c.mayRefuse && err != nil && strings.Contains(err.Error(), "querier.max_memory_bytes") {
+			continue
+		}
+		if err != nil || c.mustRefuse {
+			t.Fatalf("%s: %v, want it refused: %t", c.query, err, c.mustRefuse)
+		}
+		want := tracesByForce(set, storage.TimeRange{End: math.MaxUint64}, true, func(s *traceqltest.Span) bool {
+			return time.Duration(max(s.Start, s.End)-s.Start) > c.longerThan
+		})
+		if len(got.Traces) != 1 || got.Traces[0].ID.String() != want[0].id {
+			t.Errorf("%s: got %+v, want trace %s", c.query, got.Traces, want[0].id)
 		}
 	}
 }
