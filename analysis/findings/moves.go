@@ -135,11 +135,13 @@ func (m *moves) haveOwnTraffic(ctx context.Context, c comparison, names []string
 			}
 		}
 	}
+	// A service that has only just arrived here is a part of the move, and its other calls may have gone to the others.
+	arrival := max(c.from-moveMinutes/int(m.fleet.line.step), firstPositive(c.own.calls)+minBaselineSteps)
 	for _, sv := range m.fleet.ownServices() {
 		c.own = sv.requests
 		usual, _ := c.usual(func(step int) float64 { return c.own.calls[step] })
 		loss := -c.change(c.own.calls)
-		if usual == 0 || loss >= usual*float64(c.steps())/2 {
+		if usual == 0 || firstPositive(c.own.calls) >= arrival || loss >= usual*float64(c.steps())/2 {
 			continue
 		}
 		isNamed := func(k *rollups.Key) bool { return slices.Contains(names, k.Environment) && m.isElsewhere(k) }
@@ -403,7 +405,9 @@ func TakeoverOf(heir, old []float64, minutes, pause int) Takeover {
 	rate, swings := c.usual(func(step int) float64 { return old[step] })
 	// The missing calls tell the length of a pause even if it is shorter than a step.
 	resumed := min(began+1, len(old))
-	missing := rate*float64(resumed-last) - tally.Total(old[last:resumed]) - tally.Total(heir[last:resumed])
+	arrived := tally.Total(old[last:resumed]) + tally.Total(heir[last:resumed])
+	// Only the two steps at its ends have calls. If those are busier than usual, the pause between them is no shorter.
+	missing := rate*float64(resumed-last) - min(arrived, 2*max(rate, 1))
 	if missing > rate*float64(pause)/float64(minutes)+2*math.Sqrt(2*(rate+swings)) {
 		return NotTaken
 	}

@@ -273,7 +273,7 @@ func (e *episode) isBad(s *span) bool {
 func (d *detector) suspects(s *subject, steps []tally.Calls, ended []*episode) []*episode {
 	after := max(len(steps)-suspectSteps, 0)
 	for _, e := range ended {
-		after = max(after, e.to)
+		after = max(after, e.to+1) // the step after an episode may have its last seconds
 	}
 	return slices.DeleteFunc(d.part(s, steps, after, suspicion), func(e *episode) bool {
 		before, now := slowCalls(e.test, &e.usual, &e.during)

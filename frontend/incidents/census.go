@@ -140,7 +140,9 @@ func (c *census) drains(from, to deployment) bool {
 	before := c.calls[from][end-2*half : end-half].total()
 	after := c.calls[from][end-half : end].total()
 	loss := before - after
-	gain := c.calls[to][end-half:end].total() - c.calls[to][began:began+half].total()
+	// The gain is complete only after the last call. Before that, a lull in the traffic can hide it.
+	settled := max(end, min(end+half, c.calls[to].last()))
+	gain := c.calls[to][settled-half:settled].total() - c.calls[to][began:began+half].total()
 	return loss > max(minDrainShare*before, drainSigmas*math.Sqrt(before+after)) && gain > loss/2
 }
 

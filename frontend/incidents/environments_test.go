@@ -198,6 +198,25 @@ func TestNothingHidesADeadProduction(t *testing.T) {
 	})
 }
 
+// Each seed gives the traffic that the name of its case describes, which few seeds do.
+func TestMovesInUnevenTraffic(t *testing.T) {
+	for name, c := range map[string]struct {
+		seed uint64
+		story
+	}{
+		"busy minutes around a pause": {2994104385, story{
+			towns: []town{in(always("try")).between(28, storyEnd), in(production.then(25, gone))},
+			want:  "All services of production are silent", pages: "production",
+		}},
+		"lull late in a slow move": {2985104358, story{towns: []town{in(prod.gradually(22, 38, "production"))}}},
+		"busy first minute in one half": {2987104364, story{
+			towns: []town{in(prod.then(25, "prod-eu")).at(20), in(prod.then(25, "prod-us")).at(20)},
+		}},
+	} {
+		t.Run(name, func(t *testing.T) { inShop(t, c.seed, c.check) })
+	}
+}
+
 func TestNothingHidesADeadService(t *testing.T) {
 	dead := in(production.then(25, gone, "admin"))
 	tell(t, map[string]story{

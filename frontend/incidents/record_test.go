@@ -112,6 +112,17 @@ func TestEndedIncidentIsTheSameInEveryRange(t *testing.T) {
 	})
 }
 
+// The last minute has too few slow calls to extend the episode, but enough for a suspect.
+func TestLastSecondsOfAFaultAreNoNewIncident(t *testing.T) {
+	inShop(t, 2994104385, func(t *testing.T, s *shop) {
+		s.send(visits{to: 35, faults: []fault{{place: "s1", from: 25.808, to: 31.364, ms: 681}}})
+		for m := 31.0; m <= 35; m++ {
+			s.roundAt(m)
+		}
+		s.expect(s.page(), "s1 26..31")
+	})
+}
+
 func TestRangeThatEndsInsideAnIncident(t *testing.T) {
 	withSeed(t, func(t *testing.T, s *shop, rng *rand.Rand) {
 		of := randomFaults(rng, 1, 25, 10, 8, 15)[0]
