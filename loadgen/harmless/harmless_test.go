@@ -100,7 +100,7 @@ func (s *span) String() string {
 
 // TestRequestsStayAsTheyWere applies each change alone, and random pairs. The soak tier tries every pair.
 func TestRequestsStayAsTheyWere(t *testing.T) {
-	original := generate(t, 3*time.Minute, 3)
+	original := generate(t, 5*time.Minute, 3)
 	pairShare := effort.Rounds(t, 0.25, 0.25, 1)
 	d := newDice(original.seed, "pairs")
 	for i, first := range Changes {
@@ -181,7 +181,7 @@ func checkAdded(t *testing.T, original, changed *sample) {
 }
 
 func TestSeedDecides(t *testing.T) {
-	original := generate(t, 3*time.Minute, 3)
+	original := generate(t, 5*time.Minute, 3)
 	encoded := func(seed uint64, changes ...Change) []Push {
 		result, err := Apply(original.source, Options{Seed: seed, Changes: changes})
 		must(t, err)

@@ -211,7 +211,7 @@ func TestNestedServers(t *testing.T) {
 }
 
 func TestIdlePolls(t *testing.T) {
-	original := generate(t, 10*time.Minute, 2)
+	original := generate(t, 30*time.Minute, 2)
 	changed := original.with(IdlePolls)
 	added := changed.addedTo(original)
 	for _, w := range workers("", 0) {
