@@ -115,9 +115,9 @@ func (p *pkg) take(e event) {
 		}
 	case "pass", "skip":
 		t.passed[e.Test] = true
+		t.seconds = max(t.seconds, e.Elapsed) // the time of a test does not include its parallel subtests
 		if e.Test == root {
 			t.outcome = e.Action
-			t.seconds = e.Elapsed
 			t.lines = nil
 		}
 	case "fail":
