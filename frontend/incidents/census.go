@@ -140,9 +140,10 @@ func (c *census) drains(from, to deployment) bool {
 	before := c.calls[from][end-2*half : end-half].total()
 	after := c.calls[from][end-half : end].total()
 	loss := before - after
-	// The gain is complete only after the last call. Before that, a lull in the traffic can hide it.
+	// The gain is complete only after the last call. A lull before that can hide it, and so can a fault afterwards.
 	settled := max(end, min(end+half, c.calls[to].last()))
-	gain := c.calls[to][settled-half:settled].total() - c.calls[to][began:began+half].total()
+	reached := max(c.calls[to][end-half:end].total(), c.calls[to][settled-half:settled].total())
+	gain := reached - c.calls[to][began:began+half].total()
 	return loss > max(minDrainShare*before, drainSigmas*math.Sqrt(before+after)) && gain > loss/2
 }
 

@@ -217,6 +217,22 @@ func TestMovesInUnevenTraffic(t *testing.T) {
 	}
 }
 
+func TestLossOfCallsAfterAMoveDoesNotUndoIt(t *testing.T) {
+	from := deployment{"prod", "api"}
+	to := deployment{"production", "api"}
+	c := &census{step: 1, steps: 35, calls: map[deployment]bySteps{from: make(bySteps, 35), to: make(bySteps, 35)}}
+	for step := range c.steps {
+		c.calls[to][step] = 20
+		if step < 20 {
+			c.calls[to][step] = float64(5 * step)
+			c.calls[from][step] = float64(100 - 5*step)
+		}
+	}
+	if !c.drains(from, to) {
+		t.Errorf("these calls have not moved: %v", c.calls)
+	}
+}
+
 func TestNothingHidesADeadService(t *testing.T) {
 	dead := in(production.then(25, gone, "admin"))
 	tell(t, map[string]story{
