@@ -62,12 +62,14 @@ func Read(text string) Readings {
 	}
 	key, value := m[1]+m[2], unwrap(m[3])
 	r.Conditions = append(r.Conditions, traceql.Has{Key: &key, Value: value})
-	if exact := unquote(m[3]); exact != value && exact != "" {
+	exact := unquote(m[3])
+	if exact != value && exact != "" {
 		r.Conditions = append(r.Conditions, traceql.Has{Key: &key, Value: exact})
 	}
 	add(id)
 	add(bare)
 	add(value) // logs and tickets may name a key differently than spans do
+	add(exact)
 	add(decimalSpan(value))
 	return r
 }

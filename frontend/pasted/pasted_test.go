@@ -21,7 +21,7 @@ func TestValues(t *testing.T) {
 		`["req-77"]`:                     `has("req-77") has("[\"req-77\"]")`,
 		`""`:                             `has("\"\"")`,
 		`"<none>"`:                       `has("none") has("<none>") has("\"<none>\"")`,
-		`"m": "Lost.",`:                  `tag("m", "Lost") tag("m", "Lost.") has("m\": \"Lost") has("Lost")`,
+		`"m": "Lost.",`:                  `tag("m", "Lost") tag("m", "Lost.") has("m\": \"Lost") has("Lost") has("Lost.")`,
 		"YWJjZA==":                       `has("YWJjZA==")`,
 		"cart:u7:items":                  `has("cart:u7:items")`,
 		"https://shop.example/?a=b":      `has("https://shop.example/?a=b")`,
