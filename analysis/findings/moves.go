@@ -113,7 +113,7 @@ func (m *moves) explain(ctx context.Context, e *episode) bool {
 		isNew := len(c.between(onset.from, end).againstLast(length+moveMinutes).counterparts(others)) > 0
 		return isPrompt && lasts && isNew && !m.haveOwnTraffic(ctx, onset, names) && !m.isDaily(ctx, e, onset, names)
 	}
-	return false
+	return e.what() == Traffic && c.isSmallMove(others)
 }
 
 // haveOwnTraffic reports whether some environments also gain calls in a service that goes on here. A preview or a load
@@ -310,6 +310,36 @@ func (c comparison) chance(mean float64) float64 {
 	return c.own.weight * mean * n * (1 + n/float64(len(c.baseline)))
 }
 
+// clearOffset returns how many calls of the own change another count offsets, or 0 if chance explains that. mean is the
+// usual value of the other count.
+func (c comparison) clearOffset(calls []float64) (offset, mean float64) {
+	mean, swings := c.usual(func(step int) float64 { return calls[step] })
+	// A move that began within the baseline makes both sides swing, but not their sum.
+	_, ofSum := c.usual(func(step int) float64 { return calls[step] + c.own.calls[step] })
+	least := max(movedSigmas*math.Sqrt(c.chance(mean)), swingSigmas*math.Sqrt(min(swings, ofSum))*float64(c.steps()))
+	offset = -math.Copysign(1, c.change(c.own.calls)) * c.change(calls)
+	if math.Abs(offset) <= least {
+		return 0, mean
+	}
+	return offset, mean
+}
+
+// isSmallMove reports whether other environments offset the smaller part of the own change, and chance explains the rest.
+// A real change outgrows chance as it lasts.
+func (c comparison) isSmallMove(others map[string][]float64) bool {
+	if c.steps() <= 0 {
+		return false
+	}
+	var moved float64
+	for _, calls := range others {
+		offset, _ := c.clearOffset(calls)
+		moved += offset
+	}
+	rest := math.Abs(c.change(c.own.calls)) - moved
+	usual, _ := c.usual(func(step int) float64 { return c.own.calls[step] })
+	return moved > 0 && moved < rest && rest < takenSigmas*math.Sqrt(c.chance(usual))
+}
+
 // counterparts returns the environments whose clear changes together offset that of the own count, or nil.
 func (c comparison) counterparts(others map[string][]float64) (names []string) {
 	if c.steps() <= 0 {
@@ -319,14 +349,7 @@ func (c comparison) counterparts(others map[string][]float64) (names []string) {
 	var opposite, net float64
 	variance := c.own.weight * math.Abs(change)
 	for name, calls := range others {
-		mean, swings := c.usual(func(step int) float64 { return calls[step] })
-		// A move that began within the baseline makes both sides swing, but not their sum.
-		_, ofSum := c.usual(func(step int) float64 { return calls[step] + c.own.calls[step] })
-		least := max(movedSigmas*math.Sqrt(c.chance(mean)), swingSigmas*math.Sqrt(min(swings, ofSum))*float64(c.steps()))
-		offset := -math.Copysign(1, change) * c.change(calls)
-		if math.Abs(offset) <= least {
-			continue
-		}
+		offset, mean := c.clearOffset(calls)
 		net += offset
 		if offset > 0 {
 			names = append(names, name)

@@ -102,11 +102,20 @@ func (d *detector) addEarly(ctx context.Context, l *layout, r findings.Request, 
 	a.Findings = slices.DeleteFunc(a.Findings, func(f *findings.Finding) bool { return f.Kind == findings.Traffic && l.isEarly(f) })
 	early := slices.DeleteFunc(sums.Findings, func(f *findings.Finding) bool { return f.Kind == findings.Silent || !l.isEarly(f) })
 	for _, f := range early {
-		a.Findings = slices.DeleteFunc(a.Findings, func(part *findings.Finding) bool {
-			return part.Incident == f.Incident && isIn(f, part.Environment) && coincide(f, part) && (f.Until == 0 || part.Until != 0)
-		})
+		a.Findings = slices.DeleteFunc(a.Findings, func(part *findings.Finding) bool { return replaces(f, part) })
 	}
 	a.Findings = append(a.Findings, early...)
+}
+
+// replaces reports whether a finding in the sum of a split stands for one in a part. A part blames the caller if only
+// the caller has a baseline there.
+func replaces(sum, part *findings.Finding) bool {
+	if !isIn(sum, part.Environment) || !coincide(sum, part) || sum.Until != 0 && part.Until == 0 {
+		return false
+	}
+	apart := time.UnixMilli(sum.Since).Sub(time.UnixMilli(part.Since)).Abs()
+	isSymptom := part.Kind == sum.Kind && slices.Contains(sum.Suffering, part.Service) && apart <= settlesAfter
+	return part.Incident == sum.Incident || isSymptom && rankOf(part.Severity) <= rankOf(sum.Severity)
 }
 
 // detectAndLearn repeats a detection if its findings show more of a layout.

@@ -144,13 +144,20 @@ var (
 	prod       = always("prod")
 )
 
-func TestCallsThatMove(t *testing.T) {
-	canary := func(_ string, at, dice float64) string {
-		if at >= 25 && dice < 0.2 {
-			return "production"
-		}
-		return ""
+// canary gives a fifth of the replicas an environment.
+func canary(_ string, at, dice float64) string {
+	if at >= 25 && dice < 0.2 {
+		return "production"
 	}
+	return ""
+}
+
+var failingCanary = story{
+	towns: []town{in(canary).fails("api", 0).onlyIn("production").at(30)},
+	want:  "api", pages: "production",
+}
+
+func TestCallsThatMove(t *testing.T) {
 	tell(t, map[string]story{
 		"renamed":             {towns: []town{in(prod.then(25, "production")), in(staging)}, selected: map[string]string{"prod": ""}},
 		"named":               {towns: []town{in(always("").then(25.5, "production"))}},
@@ -164,10 +171,7 @@ func TestCallsThatMove(t *testing.T) {
 			towns: []town{in(prod.then(25, "production")).fails("store", 25)},
 			want:  "store", pages: "production", selected: map[string]string{"production": "store"},
 		},
-		"fault of the moved replicas": {
-			towns: []town{in(canary).fails("api", 0).onlyIn("production").at(30)},
-			want:  "api", pages: "production",
-		},
+		"fault of the moved replicas": failingCanary,
 		"fault after a move back": {
 			towns: []town{in(prod.then(22, "production").then(25, "prod")).fails("store", 26)},
 			want:  "store", pages: "prod",
@@ -208,7 +212,9 @@ func TestMovesInUnevenTraffic(t *testing.T) {
 			towns: []town{in(always("try")).between(28, storyEnd), in(production.then(25, gone))},
 			want:  "All services of production are silent", pages: "production",
 		}},
-		"lull late in a slow move": {2985104358, story{towns: []town{in(prod.gradually(22, 38, "production"))}}},
+		"lull as a canary begins":   {2986104361, failingCanary},
+		"lull in a canary's caller": {3016104451, failingCanary},
+		"lull late in a slow move":  {2985104358, story{towns: []town{in(prod.gradually(22, 38, "production"))}}},
 		"busy first minute in one half": {2987104364, story{
 			towns: []town{in(prod.then(25, "prod-eu")).at(20), in(prod.then(25, "prod-us")).at(20)},
 		}},
