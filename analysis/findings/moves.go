@@ -310,8 +310,8 @@ func (c comparison) chance(mean float64) float64 {
 	return c.own.weight * mean * n * (1 + n/float64(len(c.baseline)))
 }
 
-// clearOffset returns how many calls of the own change another count offsets, or 0 if chance explains that. mean is the
-// usual value of the other count.
+// clearOffset returns how many calls of the own change another count offsets, or 0 if chance explains that. It is
+// negative if both change the same way. mean is the usual value of the other count.
 func (c comparison) clearOffset(calls []float64) (offset, mean float64) {
 	mean, swings := c.usual(func(step int) float64 { return calls[step] })
 	// A move that began within the baseline makes both sides swing, but not their sum.
@@ -325,9 +325,9 @@ func (c comparison) clearOffset(calls []float64) (offset, mean float64) {
 }
 
 // isSmallMove reports whether other environments offset the smaller part of the own change, and chance explains the rest.
-// A real change outgrows chance as it lasts.
+// Only a short change can be such a lull, so a real one is delayed by moveMinutes at most.
 func (c comparison) isSmallMove(others map[string][]float64) bool {
-	if c.steps() <= 0 {
+	if c.steps() <= 0 || c.steps() >= moveMinutes {
 		return false
 	}
 	var moved float64
@@ -337,7 +337,7 @@ func (c comparison) isSmallMove(others map[string][]float64) bool {
 	}
 	rest := math.Abs(c.change(c.own.calls)) - moved
 	usual, _ := c.usual(func(step int) float64 { return c.own.calls[step] })
-	return moved > 0 && moved < rest && rest < takenSigmas*math.Sqrt(c.chance(usual))
+	return moved > 0 && moved < rest && rest < lullSigmas*math.Sqrt(c.chance(usual))
 }
 
 // counterparts returns the environments whose clear changes together offset that of the own count, or nil.

@@ -15,6 +15,7 @@ func TestSmallMoveHidesNoRealFall(t *testing.T) {
 	}{
 		"a lull and a canary":      {left: 11, gained: 6, minutes: 2, want: true},
 		"the fall lasts":           {left: 11, gained: 6, minutes: 4},
+		"a shallow fall lasts":     {left: 15, gained: 6, minutes: 5},
 		"the fall is deep":         {left: 3, gained: 6, minutes: 2},
 		"nothing has moved":        {left: 15, minutes: 2},
 		"a large load test begins": {left: 11, gained: 300, minutes: 2},

@@ -248,6 +248,8 @@ const (
 	// Its change must be movedSigmas standard deviations of independent calls, and swingSigmas of its usual swings.
 	movedSigmas = 2.5
 	swingSigmas = 3
+	// lullSigmas is the part of a short change that a move may leave unexplained, in standard deviations.
+	lullSigmas = 4
 	// moveMinutes is how far apart the loss and the gain may begin. The gain must follow within
 	// productionMinutes if the calls leave production. A rollout takes minutes, but a gap in production is an outage.
 	moveMinutes       = 5

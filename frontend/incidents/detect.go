@@ -102,20 +102,28 @@ func (d *detector) addEarly(ctx context.Context, l *layout, r findings.Request, 
 	a.Findings = slices.DeleteFunc(a.Findings, func(f *findings.Finding) bool { return f.Kind == findings.Traffic && l.isEarly(f) })
 	early := slices.DeleteFunc(sums.Findings, func(f *findings.Finding) bool { return f.Kind == findings.Silent || !l.isEarly(f) })
 	for _, f := range early {
-		a.Findings = slices.DeleteFunc(a.Findings, func(part *findings.Finding) bool { return replaces(f, part) })
+		a.Findings = slices.DeleteFunc(a.Findings, func(part *findings.Finding) bool { return l.replaces(f, part) })
 	}
 	a.Findings = append(a.Findings, early...)
 }
 
-// replaces reports whether a finding in the sum of a split stands for one in a part. A part blames the caller if only
-// the caller has a baseline there.
-func replaces(sum, part *findings.Finding) bool {
+// replaces reports whether an early finding in the sum of a split stands for one in a part.
+func (l *layout) replaces(sum, part *findings.Finding) bool {
 	if !isIn(sum, part.Environment) || !coincide(sum, part) || sum.Until != 0 && part.Until == 0 {
 		return false
 	}
-	apart := time.UnixMilli(sum.Since).Sub(time.UnixMilli(part.Since)).Abs()
-	isSymptom := part.Kind == sum.Kind && slices.Contains(sum.Suffering, part.Service) && apart <= settlesAfter
-	return part.Incident == sum.Incident || isSymptom && rankOf(part.Severity) <= rankOf(sum.Severity)
+	// Where a failing callee has no baseline yet, a part blames its caller.
+	return part.Incident == sum.Incident || l.lacksBaseline(sum, part.Since) && isSymptomOf(part, sum)
+}
+
+// isSymptomOf reports whether a finding only repeats that its service suffers from another.
+func isSymptomOf(f, cause *findings.Finding) bool {
+	if f.Dependency != "" && !slices.Contains(cause.Services(), f.Dependency) {
+		return false
+	}
+	apart := time.UnixMilli(cause.Since).Sub(time.UnixMilli(f.Since)).Abs()
+	isAlike := f.Kind == cause.Kind && apart <= settlesAfter && rankOf(f.Severity) <= rankOf(cause.Severity)
+	return isAlike && slices.Contains(cause.Suffering, f.Service)
 }
 
 // detectAndLearn repeats a detection if its findings show more of a layout.

@@ -223,6 +223,27 @@ func TestMovesInUnevenTraffic(t *testing.T) {
 	}
 }
 
+func TestOwnFaultOfACallerIsNoSymptom(t *testing.T) {
+	cause := &findings.Finding{Service: "api", Kind: findings.Errors, Severity: findings.Major, Suffering: []string{"web"}}
+	symptom := findings.Finding{Service: "web", Dependency: "api", Kind: findings.Errors, Severity: findings.Major}
+	if !isSymptomOf(&symptom, cause) {
+		t.Error("the symptom counts as a fault")
+	}
+	for name, change := range map[string]func(*findings.Finding){
+		"service":    func(f *findings.Finding) { f.Service = "admin" },
+		"dependency": func(f *findings.Finding) { f.Dependency = "db" },
+		"kind":       func(f *findings.Finding) { f.Kind = findings.Lag },
+		"severity":   func(f *findings.Finding) { f.Severity = findings.Critical },
+		"start":      func(f *findings.Finding) { f.Since = (4 * time.Minute).Milliseconds() },
+	} {
+		own := symptom
+		change(&own)
+		if isSymptomOf(&own, cause) {
+			t.Errorf("a fault with another %s counts as a symptom", name)
+		}
+	}
+}
+
 func TestLossOfCallsAfterAMoveDoesNotUndoIt(t *testing.T) {
 	from := deployment{"prod", "api"}
 	to := deployment{"production", "api"}

@@ -159,11 +159,14 @@ func (l *layout) split() {
 }
 
 // isEarly reports whether a finding began before the heir of a split in its environments had a baseline of its own.
-func (l *layout) isEarly(f *findings.Finding) bool {
+func (l *layout) isEarly(f *findings.Finding) bool { return l.lacksBaseline(f, f.Since) }
+
+// lacksBaseline reports whether a finding names an heir that had no baseline of its own at a time in Unix milliseconds.
+func (l *layout) lacksBaseline(f *findings.Finding, at int64) bool {
 	for heir, predecessors := range l.splits {
 		began := l.recent.time(l.recent.calls[heir].first())
 		isPart := isIn(f, heir.environment) || slices.Contains(predecessors, f.Environment)
-		if isPart && slices.Contains(f.Services(), heir.service) && f.Since < began.Add(splitsAfter).UnixMilli() {
+		if isPart && slices.Contains(f.Services(), heir.service) && at < began.Add(splitsAfter).UnixMilli() {
 			return true
 		}
 	}
