@@ -92,6 +92,7 @@ func (m *moves) explain(ctx context.Context, e *episode) bool {
 			return len(names) > 0 && !m.haveOwnTraffic(ctx, c, names)
 		})
 	}
+	c.mayBeLull = e.what() == Traffic && c.steps() < moveMinutes
 	length := max(onsetMinutes, int(onsetCalls*c.own.weight/max(60*e.before, 0.1)))
 	for delay := range moveMinutes + 1 {
 		onset := c.between(c.from+delay, c.from+delay+length)
@@ -113,7 +114,7 @@ func (m *moves) explain(ctx context.Context, e *episode) bool {
 		isNew := len(c.between(onset.from, end).againstLast(length+moveMinutes).counterparts(others)) > 0
 		return isPrompt && lasts && isNew && !m.haveOwnTraffic(ctx, onset, names) && !m.isDaily(ctx, e, onset, names)
 	}
-	return e.what() == Traffic && c.isSmallMove(others)
+	return false
 }
 
 // haveOwnTraffic reports whether some environments also gain calls in a service that goes on here. A preview or a load
@@ -264,6 +265,8 @@ type comparison struct {
 	own      counts
 	baseline []int
 	from, to int
+	// mayBeLull is set for a change so short that a small move and chance together may have caused it.
+	mayBeLull bool
 }
 
 func (c comparison) steps() int { return c.to - c.from }
@@ -324,22 +327,6 @@ func (c comparison) clearOffset(calls []float64) (offset, mean float64) {
 	return offset, mean
 }
 
-// isSmallMove reports whether other environments offset the smaller part of the own change, and chance explains the rest.
-// Only a short change can be such a lull, so a real one is delayed by moveMinutes at most.
-func (c comparison) isSmallMove(others map[string][]float64) bool {
-	if c.steps() <= 0 || c.steps() >= moveMinutes {
-		return false
-	}
-	var moved float64
-	for _, calls := range others {
-		offset, _ := c.clearOffset(calls)
-		moved += offset
-	}
-	rest := math.Abs(c.change(c.own.calls)) - moved
-	usual, _ := c.usual(func(step int) float64 { return c.own.calls[step] })
-	return moved > 0 && moved < rest && rest < lullSigmas*math.Sqrt(c.chance(usual))
-}
-
 // counterparts returns the environments whose clear changes together offset that of the own count, or nil.
 func (c comparison) counterparts(others map[string][]float64) (names []string) {
 	if c.steps() <= 0 {
@@ -359,10 +346,14 @@ func (c comparison) counterparts(others map[string][]float64) (names []string) {
 	}
 	amount := math.Abs(change)
 	noise := 2 * math.Sqrt(variance)
-	// Several environments may move into one, so the net change may be the one that fits.
-	fits := func(offset float64) bool {
-		return offset >= max(minMovedShare*amount-noise, amount/2) && offset <= maxMovedShare*amount+noise
+	least := max(minMovedShare*amount-noise, amount/2)
+	if c.mayBeLull {
+		usual, _ := c.usual(func(step int) float64 { return c.own.calls[step] })
+		lull := lullSigmas * math.Sqrt(c.chance(usual))
+		least = min(least, max(amount-lull, minLullShare*amount))
 	}
+	// Several environments may move into one, so the net change may be the one that fits.
+	fits := func(offset float64) bool { return offset >= least && offset <= maxMovedShare*amount+noise }
 	if !fits(opposite) && !fits(net) {
 		return nil
 	}

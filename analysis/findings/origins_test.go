@@ -162,8 +162,12 @@ func TestBlameForFailures(t *testing.T) {
 			w := newWorld(t).run(16, 15, func(m, i int) *step {
 				return server("front", 2, client(1, server("web", 5, c.call(m >= -4, i)).passing())).passing()
 			})
-			if f := w.expect(true, c.want)[0]; c.title != "" && f.Title != c.title || !slices.Contains(f.Suffering, "front") {
+			f := w.expect(true, c.want)[0]
+			if c.title != "" && f.Title != c.title || !slices.Contains(f.Suffering, "front") {
 				t.Errorf("%s; suffering: %v", f.Title, f.Suffering)
+			}
+			if !slices.Contains(f.AffectedOperations["front"], "serve front") {
+				t.Errorf("the affected operations are %v", f.AffectedOperations)
 			}
 		})
 	}

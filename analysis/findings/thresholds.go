@@ -248,8 +248,10 @@ const (
 	// Its change must be movedSigmas standard deviations of independent calls, and swingSigmas of its usual swings.
 	movedSigmas = 2.5
 	swingSigmas = 3
-	// lullSigmas is the part of a short change that a move may leave unexplained, in standard deviations.
-	lullSigmas = 4
+	// A small move can begin in minutes that are quiet by chance. So if a change of traffic is shorter than moveMinutes,
+	// minLullShare of its calls is enough, as long as the rest is within lullSigmas standard deviations.
+	minLullShare = 0.25
+	lullSigmas   = 4
 	// moveMinutes is how far apart the loss and the gain may begin. The gain must follow within
 	// productionMinutes if the calls leave production. A rollout takes minutes, but a gap in production is an outage.
 	moveMinutes       = 5

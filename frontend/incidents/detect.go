@@ -107,18 +107,23 @@ func (d *detector) addEarly(ctx context.Context, l *layout, r findings.Request, 
 	a.Findings = append(a.Findings, early...)
 }
 
-// replaces reports whether an early finding in the sum of a split stands for one in a part.
+// replaces reports whether two findings are the same fault, so that only the first is kept. sum was found in the spans
+// of all environments of a split together, and part in those of one environment.
 func (l *layout) replaces(sum, part *findings.Finding) bool {
 	if !isIn(sum, part.Environment) || !coincide(sum, part) || sum.Until != 0 && part.Until == 0 {
 		return false
 	}
-	// Where a failing callee has no baseline yet, a part blames its caller.
+	// A callee that is new in its environment has no baseline there, so part may blame the caller instead.
 	return part.Incident == sum.Incident || l.lacksBaseline(sum, part.Since) && isSymptomOf(part, sum)
 }
 
 // isSymptomOf reports whether a finding only repeats that its service suffers from another.
 func isSymptomOf(f, cause *findings.Finding) bool {
-	if f.Dependency != "" && !slices.Contains(cause.Services(), f.Dependency) {
+	if f.Origin == findings.Own || f.Dependency != "" && !slices.Contains(cause.Services(), f.Dependency) {
+		return false
+	}
+	affected := cause.AffectedOperations[f.Service]
+	if f.Operation != "" && len(affected) > 0 && !slices.Contains(affected, f.Operation) {
 		return false
 	}
 	apart := time.UnixMilli(cause.Since).Sub(time.UnixMilli(f.Since)).Abs()

@@ -224,22 +224,29 @@ func TestMovesInUnevenTraffic(t *testing.T) {
 }
 
 func TestOwnFaultOfACallerIsNoSymptom(t *testing.T) {
-	cause := &findings.Finding{Service: "api", Kind: findings.Errors, Severity: findings.Major, Suffering: []string{"web"}}
-	symptom := findings.Finding{Service: "web", Dependency: "api", Kind: findings.Errors, Severity: findings.Major}
-	if !isSymptomOf(&symptom, cause) {
-		t.Error("the symptom counts as a fault")
+	cause := &findings.Finding{
+		Service: "api", Kind: findings.Errors, Severity: findings.Major,
+		Suffering: []string{"web"}, AffectedOperations: map[string][]string{"web": {"GET /cart"}},
 	}
-	for name, change := range map[string]func(*findings.Finding){
-		"service":    func(f *findings.Finding) { f.Service = "admin" },
-		"dependency": func(f *findings.Finding) { f.Dependency = "db" },
-		"kind":       func(f *findings.Finding) { f.Kind = findings.Lag },
-		"severity":   func(f *findings.Finding) { f.Severity = findings.Critical },
-		"start":      func(f *findings.Finding) { f.Since = (4 * time.Minute).Milliseconds() },
+	for name, c := range map[string]struct {
+		change    func(*findings.Finding)
+		isSymptom bool
+	}{
+		"the affected operation": {func(*findings.Finding) {}, true},
+		"several operations":     {func(f *findings.Finding) { f.Operation = "" }, true},
+		"calls to the cause":     {func(f *findings.Finding) { f.Dependency = "api" }, true},
+		"another service":        {func(f *findings.Finding) { f.Service = "admin" }, false},
+		"another operation":      {func(f *findings.Finding) { f.Operation = "GET /help" }, false},
+		"another dependency":     {func(f *findings.Finding) { f.Dependency = "db" }, false},
+		"its own origin":         {func(f *findings.Finding) { f.Origin = findings.Own }, false},
+		"another kind":           {func(f *findings.Finding) { f.Kind = findings.Lag }, false},
+		"a higher severity":      {func(f *findings.Finding) { f.Severity = findings.Critical }, false},
+		"a later start":          {func(f *findings.Finding) { f.Since = (4 * time.Minute).Milliseconds() }, false},
 	} {
-		own := symptom
-		change(&own)
-		if isSymptomOf(&own, cause) {
-			t.Errorf("a fault with another %s counts as a symptom", name)
+		f := &findings.Finding{Service: "web", Operation: "GET /cart", Kind: findings.Errors, Severity: findings.Major}
+		c.change(f)
+		if got := isSymptomOf(f, cause); got != c.isSymptom {
+			t.Errorf("%s: got %t", name, got)
 		}
 	}
 }
