@@ -204,7 +204,7 @@ chaos: ## inject random faults into a cluster of real processes for the duration
 	integration/netns.sh
 	$(NEW_SEED) CLEW_EFFORT=soak CLEW_CHAOS_TIME=$(CHAOS) CLEW_CLOCKS=1h $(GO) test -count 1 -timeout 0 -v -run Chaos ./integration/system
 
-bench: ## measure a real process with a million spans per run (about 15 minutes, longer the first time; BENCH="--help")
+bench: ## measure a real process with a million spans per run (15 to 20 minutes, longer the first time; BENCH="--help")
 	$(GO) run ./integration/bench $(BENCH)
 
 # Running this many tests in parallel overloads the machine, which exposes tests that depend on
