@@ -211,6 +211,20 @@ func (d *duties) check(phase string, took, ruleLimit, sampleLimit time.Duration)
 	}
 }
 
+// awaitBudgets lets time pass until every objective knows its budget, and fails the test if that takes longer than a
+// limit.
+func (d *duties) awaitBudgets(began time.Time, limit time.Duration) {
+	d.w.t.Helper()
+	for time.Since(began) < limit {
+		if _, budgets := d.status(began); budgets == d.objectives {
+			d.w.report("objectives with a latency threshold", "counted after %s", time.Since(began).Round(time.Minute))
+			return
+		}
+		d.pass(10 * time.Minute)
+	}
+	d.w.t.Errorf("some objectives have not counted their whole window after %s", limit)
+}
+
 // Limits for the delay of rules and of remote write. Samples wait while remote write checks three days for late
 // spans. They keep their times, so they are only late.
 const (
@@ -229,6 +243,7 @@ func TestRulesAndRemoteWriteKeepUp(t *testing.T) {
 	const objectives = 20
 	simulate(t, s, func(w *world) {
 		w.startHourlyBlocks()
+		began := time.Now()
 		d := w.startDuties(int(s.spansPerSecond/125_000), objectives)
 		d.check("new objectives and empty caches", lasting(6*time.Minute, 70*time.Minute), coldRules, coldSamples)
 		if !full {
@@ -240,6 +255,7 @@ func TestRulesAndRemoteWriteKeepUp(t *testing.T) {
 		d.check("steady", 2*time.Hour, warmRules, warmSamples)
 		d.queriers.restart()
 		d.check("after a restart of all queriers", 30*time.Minute, coldRules, coldSamples)
+		d.awaitBudgets(began, 12*time.Hour)
 	})
 }
 
