@@ -426,7 +426,10 @@ func TakeoverOf(heir, old []float64, minutes, pause int) Takeover {
 		return NotTaken
 	}
 	var hasTaken, hasReplaced, hasEnded bool
+	lifetime := lastPositive(heir) + 1 - began
 	for n := 1; n <= maxTakenSteps; n *= 2 {
+		// Among many windows with few calls, one fits by chance. They count only until the heir has longer ones.
+		isTooShort := rate*float64(n) < minTakenCalls && 4*n <= min(lifetime, maxTakenSteps)
 		for c.from = began; c.from+n <= len(old); c.from++ {
 			c.to = c.from + n
 			usual := rate * float64(n)
@@ -437,7 +440,7 @@ func TakeoverOf(heir, old []float64, minutes, pause int) Takeover {
 			if isSettled && loss < usual/2 && gain-loss > max(gain/2, least) {
 				return OwnTraffic
 			}
-			if loss < least {
+			if isTooShort || loss < least {
 				continue
 			}
 			hasTaken = hasTaken || gain >= minHeirShare*loss && gain <= maxHeirShare*loss

@@ -46,3 +46,28 @@ func TestLargerPartOfAFallExplainsItToo(t *testing.T) {
 		}
 	}
 }
+
+func TestChanceDecidesNoTakeover(t *testing.T) {
+	calm := []float64{13, 14, 17, 18, 19, 12, 16, 16, 23, 20, 11, 14, 19, 21, 19, 18, 24, 12, 13, 16, 17, 15}
+	for name, c := range map[string]struct {
+		old, heir []float64
+		want      Takeover
+	}{
+		"a busy minute in a small preview": {
+			old:  make([]float64, 12),
+			heir: []float64{2, 3, 6, 4, 5, 4, 2, 4, 6, 5, 5, 13},
+			want: NotTaken,
+		},
+		"a quiet minute in a slow move": {
+			old:  []float64{16, 15, 12, 15, 13, 8, 10, 9, 4, 5, 6, 3, 5, 1, 0},
+			heir: []float64{1, 3, 4, 6, 9, 3, 6, 4, 10, 9, 6, 10, 12, 6, 11},
+			want: Taken,
+		},
+		"the first minutes after a rename": {old: []float64{0, 0}, heir: []float64{9, 15}, want: Taken},
+	} {
+		heir := slices.Concat(make([]float64, len(calm)), c.heir)
+		if got := TakeoverOf(heir, slices.Concat(calm, c.old), 1, productionMinutes); got != c.want {
+			t.Errorf("%s: got %d, want %d", name, got, c.want)
+		}
+	}
+}

@@ -270,7 +270,8 @@ const (
 	// The new side must then have between minHeirShare and maxHeirShare of those. That leaves room for only one heir.
 	minHeirShare = 0.65
 	maxHeirShare = 1.5
-	// maxTakenSteps is the longest time that is compared.
+	// The time that is compared should have minTakenCalls. maxTakenSteps is the longest one.
+	minTakenCalls = 50
 	maxTakenSteps = 32
 )
 
