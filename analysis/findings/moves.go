@@ -92,7 +92,7 @@ func (m *moves) explain(ctx context.Context, e *episode) bool {
 			return len(names) > 0 && !m.haveOwnTraffic(ctx, c, names)
 		})
 	}
-	c.mayBeLull = e.what() == Traffic && c.steps() < moveMinutes
+	c = c.allowingLull(e.what())
 	length := max(onsetMinutes, int(onsetCalls*c.own.weight/max(60*e.before, 0.1)))
 	for delay := range moveMinutes + 1 {
 		onset := c.between(c.from+delay, c.from+delay+length)
@@ -265,7 +265,7 @@ type comparison struct {
 	own      counts
 	baseline []int
 	from, to int
-	// mayBeLull is set for a change so short that a small move and chance together may have caused it.
+	// mayBeLull is set if a small move and chance together may have caused the change.
 	mayBeLull bool
 }
 
@@ -275,6 +275,12 @@ func (c comparison) steps() int { return c.to - c.from }
 func (c comparison) between(from, to int) comparison {
 	c.from = min(max(from, c.from), c.to)
 	c.to = min(to, c.to)
+	return c
+}
+
+// allowingLull returns the comparison by minutes for a kind of episode. Chance explains no silence, and nothing that lasts.
+func (c comparison) allowingLull(what Kind) comparison {
+	c.mayBeLull = what == Traffic && c.steps() < moveMinutes
 	return c
 }
 
