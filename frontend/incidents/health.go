@@ -151,6 +151,9 @@ func (d *watchdog) expect(finished time.Time, notifies bool) {
 	if d.raised != nil && !by.After(time.Now()) {
 		return
 	}
+	if d.raised != nil {
+		d.log.Info("detection has resumed")
+	}
 	d.clear()
 	var timer *time.Timer
 	timer = time.AfterFunc(time.Until(by), func() {

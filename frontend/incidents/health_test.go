@@ -247,8 +247,10 @@ func TestStalledDetectionIsReported(t *testing.T) {
 				l.after(5 * time.Minute)
 				check(true)
 				l.wantLogged("detection has stalled", 1)
+				l.wantLogged("detection has resumed", 0)
 				l.after(3 * time.Minute)
 				check(false)
+				l.wantLogged("detection has resumed", 1)
 			})
 		})
 	}
