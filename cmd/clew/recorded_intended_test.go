@@ -17,7 +17,7 @@ type intendedDifference struct {
 }
 
 // unreleasedRoutes are the read routes that no recorded release has.
-var unreleasedRoutes = []string{"GET /api/clew/namespaces"}
+var unreleasedRoutes = []string{}
 
 const (
 	dependencyRoutes = `/dependencies |/GetDependencies`

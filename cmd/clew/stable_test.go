@@ -36,7 +36,7 @@ import (
 
 // releases are the commits that were released. For each, testdata/COMMIT.txt lists what it gave its users:
 // on each line a name, a tab, and its definition.
-var releases = []string{"f494173", "bf2859b0", "1f598f6c", "5d311dea"}
+var releases = []string{"f494173", "bf2859b0", "1f598f6c", "5d311dea", "03fa2427"}
 
 var recordStable = flag.String("record-stable", "", "write what this program gives its users to testdata/COMMIT.txt, for the given commit")
 

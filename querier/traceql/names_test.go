@@ -165,3 +165,6 @@ func _(x *traceql.TagNamesRequest)  { use(&x.MaxSpans) }
 func _(x *traceql.TagValuesRequest) { use(&x.Everywhere, &x.MaxSpans) }
 func _(x *traceql.TraceFilter)      { use(&x.IDs, &x.MaxHash, &x.MaxSpans) }
 func _(x *traceql.TraceMatch)       { use(&x.OneIn) }
+
+// Release 0.5.0 has added these.
+var _ = []any{traceql.SpanClass, (*traceql.Query).Within}

@@ -210,3 +210,6 @@ func _(x *block.Verified)   { use(&x.Removed) }
 func _(x *block.WriteOptions) {
 	use(&x.BloomBytes, &x.Origin, &x.Removed, &x.Rules, &x.ShardTraces, &x.Thinning)
 }
+
+// Release 0.5.0 has added these.
+var _ = []any{(*block.Block).ChoosePages, (*block.Usage).Uncached}
