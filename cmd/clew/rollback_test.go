@@ -28,6 +28,10 @@ func TestCheckRollback(t *testing.T) {
 		strings.Count(text, "Obstacle") != strings.Count(text, "of a later format") || strings.Contains(text, "Warning") {
 		t.Error(err, text)
 	}
+	text, err = clew(t, "check-rollback", "0.5.0", "--data-dir", dir)
+	if err != nil || !strings.Contains(text, "can be rolled back to 0.5.0 (03fa2427)") || strings.Contains(text, "Warning") {
+		t.Error(err, text)
+	}
 	c := testConfig(t)
 	c.Storage.BlockFormat, c.SelfTracing.Enabled = 4, false
 	runFor(t, c, func(addr map[string]string) { furnish(t, addr) })

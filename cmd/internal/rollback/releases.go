@@ -57,6 +57,9 @@ var (
 	limitsOf040 = slices.Concat(limitsOf030, []string{
 		"logs.min_severity", "logs.mode", "logs.rate_bytes", "metrics.environment_attribute", "metrics.sampling_ratios",
 	})
+	limitsOf050 = slices.Concat(limitsOf040, []string{
+		"findings.temporary_environments", "logs.errors_only", "logs.keep_events", "metrics.roles",
+	})
 )
 
 // releases lists the releases, oldest first.
@@ -79,6 +82,12 @@ var releases = []*Release{
 		features: deletions | retentionRules | archivedTraces | segmentedIndex | flushJournal | sizeLimits |
 			environments | logRecords | receivers | incidentReviews | slipGuards,
 		backends: []string{"local", "s3", "azure", "gcs"}, limits: limitsOf040,
+	},
+	{
+		Number: "0.5.0", Commit: "03fa2427", reads: versions.Set{RPC: 1, Log: 1, Block: 6}, manifest: 2, remoteWrite: 3, storedRules: 3,
+		features: deletions | retentionRules | archivedTraces | segmentedIndex | flushJournal | sizeLimits |
+			environments | logRecords | receivers | incidentReviews | slipGuards | spanClasses | wildcards,
+		backends: []string{"local", "s3", "azure", "gcs"}, limits: limitsOf050,
 	},
 }
 

@@ -126,18 +126,18 @@ func TestFindings(t *testing.T) {
 			l.settings.RoutePatterns = func() ([]string, error) { return (&routing.File{Routes: all}).Patterns(), nil }
 		}
 	}
-	before030 := func(kinds string) [4]string { return [4]string{kinds, kinds, "", ""} }
+	before030 := func(kinds string) [5]string { return [5]string{kinds, kinds, "", "", ""} }
 	for name, c := range map[string]struct {
 		change func(*lab)
-		want   [4]string // by release
+		want   [5]string // by release
 	}{
 		"nothing":  {func(*lab) {}, before030("")},
 		"format 4": {func(l *lab) { l.addBlock(manifest.Entry{MinReader: 4}) }, before030("block_format")},
-		"format 5": {func(l *lab) { l.addBlock(manifest.Entry{MinReader: 5}) }, [4]string{"block_format", "block_format", "block_format", ""}},
-		"format 6": {func(l *lab) { l.addBlock(manifest.Entry{MinReader: 6}) }, [4]string{"block_format", "block_format", "block_format", "block_format"}},
+		"format 5": {func(l *lab) { l.addBlock(manifest.Entry{MinReader: 5}) }, [5]string{"block_format", "block_format", "block_format", "", ""}},
+		"format 6": {func(l *lab) { l.addBlock(manifest.Entry{MinReader: 6}) }, [5]string{"block_format", "block_format", "block_format", "block_format", ""}},
 		"rollups of format 5": {func(l *lab) {
 			l.addBlock(manifest.Entry{MinReader: 5, Normal: manifest.Part{MaxEnd: 1}})
-		}, [4]string{"thinned_blocks", "thinned_blocks", "block_format", ""}},
+		}, [5]string{"thinned_blocks", "thinned_blocks", "block_format", "", ""}},
 		"sampled": {func(l *lab) {
 			l.addBlock(manifest.Entry{MinReader: 4, Thinning: &block.Thinning{Share: 1000, Weight: 1000}})
 		}, before030("thinned_blocks")},
@@ -158,16 +158,17 @@ func TestFindings(t *testing.T) {
 		"longer rollups":       {func(l *lab) { l.setRules(retention.Rules{Rollups: 99 * day}) }, before030("retention_rules")},
 		"removed rules":        {func(l *lab) { l.setRules(retention.Rules{}) }, before030("")},
 		"old overrides":        {func(l *lab) { l.put("a/overrides.json", `{"ingest":{"rate_bytes":1},"query":{}} `+"\n") }, before030("")},
-		"overrides of 0.2.0":   {func(l *lab) { l.put("a/overrides.json", `{"links":{"span":[]}}`) }, [4]string{"overrides", "", "", ""}},
+		"overrides of 0.2.0":   {func(l *lab) { l.put("a/overrides.json", `{"links":{"span":[]}}`) }, [5]string{"overrides", "", "", "", ""}},
 		"overrides of 0.3.0":   {func(l *lab) { l.put("a/overrides.json", `{"metrics":{"weighted":true}}`) }, before030("overrides")},
-		"overrides of 0.4.0":   {func(l *lab) { l.put("a/overrides.json", `{"logs":{"mode":"enabled"}}`) }, [4]string{"overrides", "overrides", "overrides", ""}},
-		"later overrides":      {func(l *lab) { l.put("a/overrides.json", `{"logs":{"later":1}}`) }, [4]string{"overrides", "overrides", "overrides", "overrides"}},
-		"doubtful overrides":   {func(l *lab) { l.put("a/overrides.json", `{"ingest":{"max_attribute_bytes":4}}`+" \t\n") }, [4]string{"slip", "slip", "slip", ""}},
-		"doubtful setting":     {func(l *lab) { l.settings.Slips = slips }, [4]string{"slip", "slip", "slip", ""}},
-		"doubtful rule":        {func(l *lab) { l.settings.RuleSlips = slips }, [4]string{"", "", "slip", ""}},
-		"limit without unit":   {func(l *lab) { l.settings.SizeSlips = slips }, [4]string{"", "", "slip", ""}},
+		"overrides of 0.4.0":   {func(l *lab) { l.put("a/overrides.json", `{"logs":{"mode":"enabled"}}`) }, [5]string{"overrides", "overrides", "overrides", "", ""}},
+		"overrides of 0.5.0":   {func(l *lab) { l.put("a/overrides.json", `{"metrics":{"roles":[]}}`) }, [5]string{"overrides", "overrides", "overrides", "overrides", ""}},
+		"later overrides":      {func(l *lab) { l.put("a/overrides.json", `{"logs":{"later":1}}`) }, [5]string{"overrides", "overrides", "overrides", "overrides", "overrides"}},
+		"doubtful overrides":   {func(l *lab) { l.put("a/overrides.json", `{"ingest":{"max_attribute_bytes":4}}`+" \t\n") }, [5]string{"slip", "slip", "slip", "", ""}},
+		"doubtful setting":     {func(l *lab) { l.settings.Slips = slips }, [5]string{"slip", "slip", "slip", "", ""}},
+		"doubtful rule":        {func(l *lab) { l.settings.RuleSlips = slips }, [5]string{"", "", "slip", "", ""}},
+		"limit without unit":   {func(l *lab) { l.settings.SizeSlips = slips }, [5]string{"", "", "slip", "", ""}},
 		"blocks fill the disk": {diskExceededBy(1000), before030("")},
-		"others fill the disk": {diskExceededBy(1001), [4]string{"", "", "disk_limit", ""}},
+		"others fill the disk": {diskExceededBy(1001), [5]string{"", "", "disk_limit", "", ""}},
 		"removed blocks fill the disk": {func(l *lab) {
 			diskExceededBy(1004)(l)
 			l.removeBlock("four")
@@ -176,9 +177,9 @@ func TestFindings(t *testing.T) {
 			diskExceededBy(1004)(l)
 			at.Must(l.Manifests.Commit(l.t.Context(), "a", manifest.AddPin{Name: "backup"}))
 			l.removeBlock("four")
-		}, [4]string{"", "", "disk_limit", ""}},
-		"old counters": {func(l *lab) { l.saveCounters(1) }, [4]string{"(remote_write)", "", "", ""}},
-		"new counters": {func(l *lab) { l.saveCounters(2) }, [4]string{"(remote_write)", "remote_write", "", ""}},
+		}, [5]string{"", "", "disk_limit", "", ""}},
+		"old counters": {func(l *lab) { l.saveCounters(1) }, [5]string{"(remote_write)", "", "", "", ""}},
+		"new counters": {func(l *lab) { l.saveCounters(2) }, [5]string{"(remote_write)", "remote_write", "", "", ""}},
 		"azure":        {func(l *lab) { l.Backend = "azure" }, before030("backend")},
 		"segments":     {func(l *lab) { l.put(segments.RootKey("a"), "") }, before030("(trace_index)")},
 		"archive": {func(l *lab) {
@@ -194,47 +195,47 @@ func TestFindings(t *testing.T) {
 		}, before030("(stored_rules)")},
 		"review of an incident": {func(l *lab) {
 			l.must(duty.NewState(l.Store, "a", "reviews").Save(t.Context(), 1, []byte(`{"reviews":[{"id":"1","status":"dismissed"}]}`)))
-		}, [4]string{"(reviews)", "(reviews)", "(reviews)", ""}},
+		}, [5]string{"(reviews)", "(reviews)", "(reviews)", "", ""}},
 		"open notification": {func(l *lab) {
 			l.must(duty.NewState(l.Store, "a", "notifications").Save(t.Context(), 1, []byte(`{"entries":[{"key":"k","to":{"pager":{"opened":true}}}]}`)))
-		}, [4]string{"(notifications)", "(notifications)", "(notifications)", ""}},
+		}, [5]string{"(notifications)", "(notifications)", "(notifications)", "", ""}},
 		"mute with a wildcard": {func(l *lab) {
 			l.must(duty.NewState(l.Store, "a", "notifications").Save(t.Context(), 1, []byte(`{"mutes":[{"name":"noisy*","until":9000000000000}]}`)))
-		}, [4]string{"", "", "", "(notifications)"}},
-		"route with a wildcard": {routes(routing.Route{Environments: []string{"prod*"}}), [4]string{"", "", "", "notifications"}},
+		}, [5]string{"", "", "", "(notifications)", ""}},
+		"route with a wildcard": {routes(routing.Route{Environments: []string{"prod*"}}), [5]string{"", "", "", "notifications", ""}},
 		"route for all tenants": {routes(routing.Route{Tenants: []string{"*"}, Services: []string{"cart"}}), before030("")},
 		"stored rule with an environment": {func(l *lab) {
 			rule := &stored.Rule{Name: "shop", Environment: "prod", Objective: &stored.Objective{Service: "shop", Target: 0.9}}
 			at.Must(stored.Change(t.Context(), l.Store, "a", func([]*stored.Rule) ([]*stored.Rule, error) { return []*stored.Rule{rule}, nil }))
-		}, [4]string{"(stored_rules)", "(stored_rules)", "stored_rules", ""}},
+		}, [5]string{"(stored_rules)", "(stored_rules)", "stored_rules", "", ""}},
 		"stored query with an environment": {func(l *lab) {
 			rule := &stored.Rule{Name: "shop", ReadsEnvironments: true, Alert: &stored.Alert{Query: `{ span:environment = "prod" } | rate()`, Op: ">", Threshold: new(1.0)}}
 			at.Must(stored.Change(t.Context(), l.Store, "a", func([]*stored.Rule) ([]*stored.Rule, error) { return []*stored.Rule{rule}, nil }))
-		}, [4]string{"(stored_rules)", "(stored_rules)", "stored_rules", ""}},
+		}, [5]string{"(stored_rules)", "(stored_rules)", "stored_rules", "", ""}},
 		"stored rule that counts requests": {func(l *lab) {
 			rule := &stored.Rule{Name: "shop", Requests: true, Objective: &stored.Objective{Service: "shop", Target: 0.9}}
 			at.Must(stored.Change(t.Context(), l.Store, "a", func([]*stored.Rule) ([]*stored.Rule, error) { return []*stored.Rule{rule}, nil }))
-		}, [4]string{"(stored_rules)", "(stored_rules)", "stored_rules", "stored_rules"}},
+		}, [5]string{"(stored_rules)", "(stored_rules)", "stored_rules", "stored_rules", ""}},
 		"retention of an environment": {func(l *lab) {
 			l.setRules(retention.Rules{List: []retention.Rule{{Query: `{ span:environment = "test" }`, Retention: day, Share: retention.All}}})
-		}, [4]string{"(retention_rules)", "(retention_rules)", "retention_rules", ""}},
+		}, [5]string{"(retention_rules)", "(retention_rules)", "retention_rules", "", ""}},
 		"retention of a class": {func(l *lab) {
 			l.setRules(retention.Rules{List: []retention.Rule{{Query: `{ span:class = "probe" }`, Retention: day, Share: retention.All}}})
-		}, [4]string{"(retention_rules)", "(retention_rules)", "retention_rules", "retention_rules"}},
-		"counters by environment": {func(l *lab) { l.saveCounters(3) }, [4]string{"(remote_write)", "remote_write", "remote_write", ""}},
-		"later counters":          {func(l *lab) { l.saveCounters(4) }, [4]string{"(remote_write)", "remote_write", "remote_write", "remote_write"}},
+		}, [5]string{"(retention_rules)", "(retention_rules)", "retention_rules", "retention_rules", ""}},
+		"counters by environment": {func(l *lab) { l.saveCounters(3) }, [5]string{"(remote_write)", "remote_write", "remote_write", "", ""}},
+		"later counters":          {func(l *lab) { l.saveCounters(4) }, [5]string{"(remote_write)", "remote_write", "remote_write", "remote_write", "remote_write"}},
 		"log records": {func(l *lab) {
 			companion := tenant.ID("a").Logs()
 			e := manifest.Entry{ID: ulid.Make(), MinReader: 5}
 			at.Must(l.Manifests.Commit(t.Context(), companion, manifest.Add{Block: &e}))
 			l.put(backend.BlockPrefix(companion, e.ID)+block.DataObject, "records")
-		}, [4]string{"(log_records)", "(log_records)", "(log_records)", ""}},
+		}, [5]string{"(log_records)", "(log_records)", "(log_records)", "", ""}},
 		"unfinished copy": {func(l *lab) {
 			id, tag, err := backend.ReadIdentity(t.Context(), l.Store)
 			l.must(err)
 			id.SetCopying(true)
 			l.must(backend.WriteIdentity(t.Context(), l.Store, id, tag))
-		}, [4]string{"unfinished_copy", "unfinished_copy", "unfinished_copy", "unfinished_copy"}},
+		}, [5]string{"unfinished_copy", "unfinished_copy", "unfinished_copy", "unfinished_copy", "unfinished_copy"}},
 	} {
 		l := newLab(t)
 		c.change(l)
@@ -358,7 +359,7 @@ func TestWarnChecksOnceADay(t *testing.T) {
 func TestFind(t *testing.T) {
 	for name, want := range map[string]string{
 		"0.1.0": "f494173", "v0.2.0": "bf2859b0", " V0.3 ": "1f598f6c", "f494173": "f494173", "BF2859B": "bf2859b0", "1f598f6c0123456789": "1f598f6c",
-		"0.4.0": "5d311dea", "5d311de": "5d311dea",
+		"0.4.0": "5d311dea", "5d311de": "5d311dea", "0.5.0": "03fa2427", "03fa242": "03fa2427",
 		"": "", "0": "", "0.2.1": "", "bf": "", "3": "",
 	} {
 		r, err := Find(name)
