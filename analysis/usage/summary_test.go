@@ -170,7 +170,7 @@ func TestUnusableSummariesAreSampled(t *testing.T) {
 	}
 }
 
-// keptSummary returns that of shop(0, 2500, noon), and its block.
+// keptSummary returns the summary that release 03fa2427 has written of shop(0, 2500, noon), and its block.
 func keptSummary() ([]byte, *manifest.Entry) {
 	starts := manifest.Part{Rows: 4500, MinStart: uint64(noon.UnixNano()), MaxStart: uint64(noon.Add(time.Hour).UnixNano())}
 	return at.Must(os.ReadFile("testdata/" + string(SummaryKind))), &manifest.Entry{ID: ulid.ULID{1}, Normal: starts, DataBytes: 1e6}

@@ -7,6 +7,7 @@ import (
 	"io"
 	"maps"
 	"net/http"
+	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
@@ -42,14 +43,14 @@ func TestOlderData(t *testing.T) {
 		runFor(t, c, func(addr map[string]string) {
 			api := "http://" + addr["ports.tempo"]
 			awaitReady(t, api)
-			compareOlder(t, api, filepath.Join(dir, "pushed"))
+			compareOlder(t, api, filepath.Join(dir, "pushed"), "a", "b")
 			if code, body := asked(t, api+"/api/overrides", "a", ""); code != 200 || strings.TrimSpace(body) != `{"query":{"max_results":123},"ingest":{"drop_attributes":["span.secret.*"]}}` {
 				t.Errorf("limits of a: %d %s", code, body)
 			}
 			if code, body := send(t, "POST", api+"/flush", ""); code != 200 {
 				t.Fatalf("flush: %d %s", code, body)
 			}
-			compareOlder(t, api, filepath.Join(dir, "pushed"))
+			compareOlder(t, api, filepath.Join(dir, "pushed"), "a", "b")
 		})
 	}
 }
@@ -89,6 +90,62 @@ func TestDataWithLogRecords(t *testing.T) {
 	}
 }
 
+// TestDataWithRequests opens the data that release 03fa2427 left after being killed: 39 minutes in a block of format 6,
+// one more in the WAL, overrides with a role, and stored rules of version 3. The file also has every pushed request,
+// and is never regenerated. Its mute and its incident expire, so packages notify and incidents test copies of them.
+func TestDataWithRequests(t *testing.T) {
+	dir := t.TempDir()
+	unpack(t, "testdata/03fa2427.tar.zst", dir)
+	c := testConfig(t)
+	c.DataDir = filepath.Join(dir, "data")
+	c.Multitenancy = true
+	c.SelfTracing.Enabled = false
+	c.Compactor.Retention = 0 // the spans grow old
+
+	for range 2 { // from the block and the WAL, and after this version has flushed and stopped
+		report, err := clew(t, "check-rollback", "0.5.0", "--data-dir", c.DataDir)
+		if err != nil || strings.Contains(report, "Warning") {
+			t.Errorf("a rollback to the release that wrote the data: %v\n%s", err, report)
+		}
+		runFor(t, c, func(addr map[string]string) {
+			api := "http://" + addr["ports.tempo"]
+			awaitReady(t, api)
+			compareOlder(t, api, filepath.Join(dir, "pushed"), "shop")
+			shop := logsClient{T: t, addr: addr}
+			checkPushedRequests(shop)
+			shop.expect("shop", "", "ports.jaeger", "/api/clew/rules/export", http.StatusOK, map[string]int{`requests: true`: 1, `span:class = \"probe\"`: 1})
+			shop.expect("shop", "", "ports.tempo", "/api/overrides", http.StatusOK, map[string]int{`"pr-*"`: 1, `"order.placed"`: 1})
+			code, body := send(t, "POST", api+"/flush", "")
+			if code != http.StatusOK {
+				t.Fatalf("flush: %d %s", code, body)
+			}
+		})
+	}
+}
+
+// checkPushedRequests compares counts with what was pushed for TestDataWithRequests. The service checkout got 600 calls
+// to GET /cart, of which 100 failed. Each other operation has 40 spans, and the overrides make GET /status a probe.
+func checkPushedRequests(shop logsClient) {
+	shop.Helper()
+	const pushed = "start=1799028960&end=1799031360"
+	for class, operation := range map[string]string{
+		"probe":   "GET /healthz",
+		"wait":    "BRPOP",
+		"graphql": "query Cart",
+		"proxy":   "ratings.shop.svc.cluster.local:9080/*",
+	} {
+		q := url.QueryEscape(fmt.Sprintf("{ span:class = %q } | count_over_time() by (span:operation)", class))
+		shop.expect("shop", "", "ports.tempo", "/api/metrics/query?"+pushed+"&q="+q, http.StatusOK, map[string]int{`"labels"`: 1, operation: 1, `"value":40}`: 1})
+	}
+	shop.expect("shop", "", "ports.jaeger", "/api/clew/services?"+pushed, http.StatusOK, map[string]int{
+		`"now":{"calls":600,"errors":100,`: 1,
+		`"probes":{"calls":80,`:            1,
+		`"waits":{"calls":40,`:             1,
+		`"sidecars":["ratings.shop"]`:      1,
+		`"incomplete"`:                     0,
+	})
+}
+
 // compareWithAnswer compares the spans of a trace of the tenant shop, including their log records, with those in a
 // folder of answers.
 func compareWithAnswer(t *testing.T, api, answers string, id trace.ID) {
@@ -112,13 +169,17 @@ func compareWithAnswer(t *testing.T, api, answers string, id trace.ID) {
 	}
 }
 
-// compareOlder asks for every trace, and compares each span with what was pushed.
-func compareOlder(t *testing.T, api, pushed string) {
+// compareOlder asks for every trace of some tenants, and compares each span with what was pushed.
+func compareOlder(t *testing.T, api, pushed string, tenants ...string) {
 	t.Helper()
-	for _, id := range []string{"a", "b"} {
+	for _, id := range tenants {
 		want, got, traces := map[[32]byte]int{}, map[[32]byte]int{}, map[trace.ID]bool{}
-		for n := range 6 {
-			req, err := os.ReadFile(filepath.Join(pushed, fmt.Sprintf("%s-%d.otlp", id, n)))
+		files, err := filepath.Glob(filepath.Join(pushed, id+"-*.otlp"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, file := range files {
+			req, err := os.ReadFile(file)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -129,14 +129,16 @@ func TestConcurrentChangesAreAllKept(t *testing.T) {
 	}
 }
 
-// TestKeptRules reads versions 1 and 2, and refuses to overwrite what it cannot read.
+// TestKeptRules reads versions 1 to 3, and refuses to overwrite what it cannot read.
 func TestKeptRules(t *testing.T) {
 	const kept = `{"stamp":"s1","rules":[{"id":"i1","revision":2,"by":"ann","at":1,"name":"a","labels":{"severity":"critical"},"alert":{"query":"{ } | rate()","op":"\u003c","threshold":2,"unit":"rate","window":"5m","for":"10m"}},` +
 		`{"id":"i2","revision":1,"at":2,"name":"b","annotations":{"x":"y"},"objective":{"service":"s","normalizedOperation":"o","kinds":["server"],"target":0.99,"fasterThan":"1s","ignoreErrors":true,"window":"7d","minCalls":3}}]}`
 	// Release 5d311dea has stored this as version 2.
 	const withEnvironments = `{"stamp":"23fqxan4cca4mm77","rules":[{"id":"el5k7fx67pqxxa4k","revision":1,"at":1798818894195,"readsEnvironments":true,"name":"calls in staging","alert":{"query":"{ span:environment = \"staging\" } | rate()","op":"\u003e","threshold":9}},` +
 		`{"id":"3ghb7j6rgry73ndb","revision":1,"at":1798818894185,"name":"orders in production","environment":"production","objective":{"service":"orders","target":0.99}}]}`
-	const withRequests = `{"stamp":"s3","rules":[{"id":"i1","revision":1,"at":1,"name":"a","requests":true,"objective":{"service":"s","target":0.99}}]}`
+	// Release 03fa2427 has stored this as version 3.
+	const withRequests = `{"stamp":"yiic6y3h7ukevcxb","rules":[{"id":"qjyzlks3o6u3qplh","revision":1,"at":1799031404388,"name":"checkout works","requests":true,"objective":{"service":"checkout","target":0.99}},` +
+		`{"id":"cuvocak6p2aap6mr","revision":1,"at":1799031404397,"name":"many probes","alert":{"query":"{ span:class = \"probe\" } | rate()","op":"\u003e","threshold":9}}]}`
 	for _, c := range []struct {
 		version  uint32
 		data     string

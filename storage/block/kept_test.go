@@ -41,7 +41,7 @@ const (
 )
 
 // newestReleased is the newest format version that a release has written.
-const newestReleased = 5
+const newestReleased = 6
 
 // The golden block of a format version may be regenerated until that version is released.
 var update = flag.Bool("update", false, "write the newest testdata again")

@@ -58,6 +58,15 @@ func TestGenerationOfFormat5IsFrozen(t *testing.T) {
 	})
 }
 
+// TestGenerationOfFormat6IsFrozen does the same for release 03fa2427, which writes format 6.
+func TestGenerationOfFormat6IsFrozen(t *testing.T) {
+	checkFrozen(t, 6, []frozen{
+		{Config{}, `c502c02c2e6a289d 3/1/1 `},
+		{Config{OperationPatterns: mixedPatterns}, `c1ebc4185915f0a6 3-9c00146a0a64c88c/1/1 {"operation_patterns":["/users/{name}","(import|export) \\S+$ =\u003e \\1 {file}","^GET /Home.* =\u003e $0"]}`},
+		{Config{WeightAttribute: "SampleRate"}, `c502c02c2e6a289d 3/1-650d9a0dd93bc4be/1 {"weight_attribute":".SampleRate","weight_attribute_is":"one_in_n"}`},
+	})
+}
+
 // frozen has what a release gives for a configuration: a digest of the operations of mixedSpans, the ID of the
 // rules, and their text.
 type frozen struct {
