@@ -33,10 +33,12 @@ func (c *cluster) testUpgrades(t *testing.T) {
 		"writes":             c.testWrites,
 		"manifests 1f598f6c": func(t *testing.T) { c.testManifests(t, "1f598f6c") },
 		"manifests 5d311dea": func(t *testing.T) { c.testManifests(t, "5d311dea") },
+		"manifests 03fa2427": func(t *testing.T) { c.testManifests(t, "03fa2427") },
 		"from f494173":       func(t *testing.T) { c.testFromRelease(t, "f494173", "dev", clientSide) },
 		"from bf2859b0":      func(t *testing.T) { c.testFromRelease(t, "bf2859b0", "dev", nil) },
 		"from 1f598f6c":      func(t *testing.T) { c.testFromRelease(t, "1f598f6c", "dev", nil) },
 		"from 5d311dea":      func(t *testing.T) { c.testFromRelease(t, "5d311dea", "0.4.0-dev", nil) },
+		"from 03fa2427":      func(t *testing.T) { c.testFromRelease(t, "03fa2427", "0.5.0-dev", nil) },
 		"permissions":        c.testPermissions,
 		"volumes":            c.testVolumes,
 		"autoscaling":        func(t *testing.T) { c.testAutoscaling(t, "scale", nil) },
@@ -106,7 +108,7 @@ func (c *cluster) testWrites(t *testing.T) {
 }
 
 // testManifests upgrades rendered manifests of a release, with two pods in each zone. The chart of 0.3.0 has no
-// rollout controller, and that of 0.4.0 has one.
+// rollout controller, and later ones have one.
 func (c *cluster) testManifests(t *testing.T, commit string) {
 	r := c.newRelease(t, "manifests-"+commit, 2)
 	r.apply(releasedChart(t, commit), r.values())

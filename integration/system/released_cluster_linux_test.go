@@ -29,7 +29,7 @@ import (
 // must equal those of a single process of the queriers' release. The first upgrade keeps the release's block
 // format, so that the rollback works. After the second, the compactors must upgrade all blocks. Log records
 // are sent throughout, and must be kept. If the release has none, they must be refused as retryable until the
-// second upgrade ends.
+// second upgrade ends. A release that reads the newest formats must never hold them back.
 func TestReleasedCluster(t *testing.T) {
 	effort.Require(t, effort.Full)
 	old, present := bothReleases(t)
@@ -108,6 +108,9 @@ func (r *rollingUpdate) roll(bin string, members ...*member) {
 func (r *rollingUpdate) compare(bin string) {
 	t := r.t
 	t.Helper()
+	if releasedFormat == 0 {
+		r.awaitWrites(versions.Newest())
+	}
 	args := []string{"--set", "self_tracing.enabled=false"}
 	if bin == r.present { // the format selects the rules by which it counts
 		args = append(args, "--set", fmt.Sprint("storage.block_format=", r.blockFormat))
@@ -182,6 +185,9 @@ func shopQuestions(from, to time.Time, weights bool) (paths []string) {
 	}
 	if weights {
 		ask("/api/metrics/query_range", `{ } | rate() by (span:operation) with (extrapolate=true)`, "step=60", "exemplars=0")
+	}
+	if !releasedBefore(release050) {
+		ask("/api/metrics/query_range", `{ } | rate() by (span:class)`, "step=60", "exemplars=0")
 	}
 	ask("/api/metrics/query", `{ kind = server } | compare({ status = error })`)
 	ask("/api/search", `{ status = error } | select(resource.k8s.pod.name)`, "limit=50")

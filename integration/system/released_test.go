@@ -34,16 +34,17 @@ const (
 	release020 = "bf2859b0"
 	release030 = "1f598f6c"
 	release040 = "5d311dea"
+	release050 = "03fa2427"
 )
 
 // releasedCommit is the release to upgrade from and roll back to: the commit in CLEW_RELEASED, or else the
 // newest release.
-var releasedCommit = cmp.Or(os.Getenv("CLEW_RELEASED"), release040)
+var releasedCommit = cmp.Or(os.Getenv("CLEW_RELEASED"), release050)
 
 // releasedBefore reports whether releasedCommit is older than a release. A commit that is no release counts as
 // newer than all of them.
 func releasedBefore(release string) bool {
-	inOrder := []string{release010, release020, release030, release040}
+	inOrder := []string{release010, release020, release030, release040, release050}
 	return slices.Contains(inOrder[:slices.Index(inOrder, release)], releasedCommit)
 }
 

@@ -1,8 +1,11 @@
 package system
 
 import (
+	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
+	"net/http"
 	"os/exec"
 	"strings"
 	"syscall"
@@ -12,10 +15,12 @@ import (
 	"github.com/clewtrace/clew/integration/harness"
 	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
+	"github.com/clewtrace/clew/storage/versions"
 )
 
 // TestReleasedAgreesWithCheckRollback compares the verdict of clew check-rollback with what the released program
-// finds in the data directory.
+// finds in the data directory. For a release that reads the newest format, every rollback must be possible, also
+// after a conversion to the format before it.
 func TestReleasedAgreesWithCheckRollback(t *testing.T) {
 	effort.Require(t, effort.Full)
 	old, present := bothReleases(t)
@@ -29,8 +34,8 @@ func TestReleasedAgreesWithCheckRollback(t *testing.T) {
 	}{
 		{"not converted", nil, false},
 		{"converted", nil, true},
-		{"small deletion", map[string]any{"traceIds": []string{tr.ID(0).String()}, "now": true}, true},
-		{"redaction", map[string]any{"all": true, "attribute": "span.token", "now": true}, true},
+		{"small deletion", map[string]any{"traceIds": []string{tr.ID(0).String()}, "now": true}, releasedFormat != 0},
+		{"redaction", map[string]any{"all": true, "attribute": "span.token", "now": true}, releasedFormat != 0},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
@@ -57,18 +62,18 @@ func TestReleasedAgreesWithCheckRollback(t *testing.T) {
 				api.AwaitFinished(t, receipt.ID)
 			}
 			p.Stop(t, syscall.SIGTERM)
-			if c.convert && releasedFormat != 0 {
-				p = start(present, "--set", fmt.Sprint("storage.block_format=", releasedFormat))
+			if c.convert {
+				format := cmp.Or(releasedFormat, versions.Newest().Block-1)
+				p = start(present, "--set", fmt.Sprint("storage.block_format=", format))
 				testwait.Until(t, "the blocks are converted", func() bool {
 					return p.Metric(t, "clew_compactor_upgraded_blocks_total") > 0 && p.Metric(t, "clew_compactor_outdated_blocks") == 0
 				})
 				p.Stop(t, syscall.SIGTERM)
 			}
 
-			report, err := exec.CommandContext(t.Context(), present, "check-rollback", releasedCommit, "--data-dir", dir).CombinedOutput()
-			possible := err == nil
-			if exit := new(exec.ExitError); err != nil && (!errors.As(err, &exit) || exit.ExitCode() != 2) {
-				t.Fatalf("%v\n%s", err, report)
+			possible, report := checkRollback(t, present, dir)
+			if releasedFormat == 0 && !possible {
+				t.Errorf("the release reads every format, but the verdict is\n%s", report)
 			}
 			p = start(old)
 			spans, said, err := p.Ask(t.Context(), kept)
@@ -77,6 +82,53 @@ func TestReleasedAgreesWithCheckRollback(t *testing.T) {
 				t.Errorf("the release finds %d of %d spans (%q, %v), and the verdict is\n%s", len(spans), want, said, err, report)
 			}
 		})
+	}
+}
+
+// checkRollback returns the verdict and the output of clew check-rollback for the release.
+func checkRollback(t *testing.T, present, dir string) (possible bool, report []byte) {
+	t.Helper()
+	report, err := exec.CommandContext(t.Context(), present, "check-rollback", releasedCommit, "--data-dir", dir).CombinedOutput()
+	if exit := new(exec.ExitError); err != nil && (!errors.As(err, &exit) || exit.ExitCode() != 2) {
+		t.Fatalf("%v\n%s", err, report)
+	}
+	return err == nil, report
+}
+
+// TestReleasedAfterStoredRules rolls back with an SLO that counts requests. Releases from 0.5.0 on must have it, and
+// clew check-rollback must refuse the others.
+func TestReleasedAfterStoredRules(t *testing.T) {
+	effort.Require(t, effort.Full)
+	if releasedBefore(release030) {
+		return // they have no stored rules
+	}
+	old, present := bothReleases(t)
+	dir := t.TempDir()
+	start := func(bin string) *harness.Process {
+		p, err := harness.Launch(t, bin, nil, dir, "--set", "self_tracing.enabled=false")
+		if err != nil {
+			t.Fatal(err)
+		}
+		p.AwaitReady(t)
+		return p
+	}
+	const name = "orders work"
+	p := start(present)
+	rule := map[string]any{"name": name, "requests": true, "objective": map[string]any{"service": "orders", "target": 0.99}}
+	err := harness.API{Address: p.Jaeger}.Call(http.MethodPost, "/api/clew/rules", rule, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	p.Stop(t, syscall.SIGTERM)
+
+	want := !releasedBefore(release050)
+	possible, report := checkRollback(t, present, dir)
+	if possible != want {
+		t.Errorf("the verdict is\n%s", report)
+	}
+	status, exported := harness.Get(t, "http://"+start(old).Jaeger+"/api/clew/rules/export")
+	if bytes.Contains(exported, []byte(name)) != want {
+		t.Errorf("the release exports %d %s", status, exported)
 	}
 }
 
