@@ -5,9 +5,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.5.0-dev"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.5.0-dev
+    helm.sh/chart: clew-0.6.0-dev
 ---
 # A stopping ingester asks the Kubernetes API whether it will be restarted.
 apiVersion: rbac.authorization.k8s.io/v1
@@ -17,9 +17,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.5.0-dev"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.5.0-dev
+    helm.sh/chart: clew-0.6.0-dev
 rules:
   - apiGroups: [apps]
     resources: [statefulsets]
@@ -36,9 +36,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.5.0-dev"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.5.0-dev
+    helm.sh/chart: clew-0.6.0-dev
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: traces-clew-ingester}
 subjects:
   - {kind: ServiceAccount, name: traces-clew, namespace: "observability"}
@@ -50,9 +50,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.5.0-dev"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.5.0-dev
+    helm.sh/chart: clew-0.6.0-dev
 spec:
   secretName: "traces-clew-gateway-tls"
   issuerRef:
@@ -70,9 +70,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.5.0-dev"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.5.0-dev
+    helm.sh/chart: clew-0.6.0-dev
 spec:
   secretName: "traces-clew-tls"
   issuerRef:
@@ -94,9 +94,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.5.0-dev"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.5.0-dev
+    helm.sh/chart: clew-0.6.0-dev
 data:
   distributor.yaml: |
     compactor:
@@ -318,9 +318,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.5.0-dev"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.5.0-dev
+    helm.sh/chart: clew-0.6.0-dev
 stringData:
   tenants.yaml: |
     tenants:
@@ -354,9 +354,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.5.0-dev"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.5.0-dev
+    helm.sh/chart: clew-0.6.0-dev
 data:
   shop.yaml: |-
     objectives:
@@ -371,9 +371,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.5.0-dev"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.5.0-dev
+    helm.sh/chart: clew-0.6.0-dev
     app.kubernetes.io/component: distributor
 spec:
   replicas: 2
@@ -424,7 +424,7 @@ spec:
               app.kubernetes.io/component: distributor
       containers:
         - name: clew
-          image: clewtrace/clew:0.5.0-dev
+          image: clewtrace/clew:0.6.0-dev
           imagePullPolicy: IfNotPresent
           command: [clew]
           args:
@@ -494,9 +494,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.5.0-dev"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.5.0-dev
+    helm.sh/chart: clew-0.6.0-dev
     app.kubernetes.io/component: frontend
 spec:
   replicas: 2
@@ -547,7 +547,7 @@ spec:
               app.kubernetes.io/component: frontend
       containers:
         - name: clew
-          image: clewtrace/clew:0.5.0-dev
+          image: clewtrace/clew:0.6.0-dev
           imagePullPolicy: IfNotPresent
           command: [clew]
           args:
@@ -630,9 +630,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.5.0-dev"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.5.0-dev
+    helm.sh/chart: clew-0.6.0-dev
     app.kubernetes.io/component: querier
 spec:
   replicas: 2
@@ -683,7 +683,7 @@ spec:
               app.kubernetes.io/component: querier
       containers:
         - name: clew
-          image: clewtrace/clew:0.5.0-dev
+          image: clewtrace/clew:0.6.0-dev
           imagePullPolicy: IfNotPresent
           command: [clew]
           args:
@@ -756,9 +756,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.5.0-dev"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.5.0-dev
+    helm.sh/chart: clew-0.6.0-dev
     app.kubernetes.io/component: compactor
 spec:
   replicas: 2
@@ -809,7 +809,7 @@ spec:
               app.kubernetes.io/component: compactor
       containers:
         - name: clew
-          image: clewtrace/clew:0.5.0-dev
+          image: clewtrace/clew:0.6.0-dev
           imagePullPolicy: IfNotPresent
           command: [clew]
           args:
@@ -882,9 +882,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.5.0-dev"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.5.0-dev
+    helm.sh/chart: clew-0.6.0-dev
     app.kubernetes.io/component: gateway
 spec:
   replicas: 2
@@ -935,7 +935,7 @@ spec:
               app.kubernetes.io/component: gateway
       containers:
         - name: clew
-          image: clewtrace/clew:0.5.0-dev
+          image: clewtrace/clew:0.6.0-dev
           imagePullPolicy: IfNotPresent
           command: [clew]
           args:
@@ -1001,9 +1001,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.5.0-dev"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.5.0-dev
+    helm.sh/chart: clew-0.6.0-dev
     app.kubernetes.io/component: distributor
 spec:
   maxUnavailable: 1
@@ -1020,9 +1020,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.5.0-dev"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.5.0-dev
+    helm.sh/chart: clew-0.6.0-dev
     app.kubernetes.io/component: ingester
 spec:
   maxUnavailable: 1
@@ -1039,9 +1039,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.5.0-dev"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.5.0-dev
+    helm.sh/chart: clew-0.6.0-dev
     app.kubernetes.io/component: frontend
 spec:
   maxUnavailable: 1
@@ -1058,9 +1058,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.5.0-dev"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.5.0-dev
+    helm.sh/chart: clew-0.6.0-dev
     app.kubernetes.io/component: querier
 spec:
   maxUnavailable: 1
@@ -1077,9 +1077,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.5.0-dev"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.5.0-dev
+    helm.sh/chart: clew-0.6.0-dev
     app.kubernetes.io/component: compactor
 spec:
   maxUnavailable: 1
@@ -1096,9 +1096,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.5.0-dev"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.5.0-dev
+    helm.sh/chart: clew-0.6.0-dev
     app.kubernetes.io/component: gateway
 spec:
   maxUnavailable: 1
@@ -1115,9 +1115,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.5.0-dev"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.5.0-dev
+    helm.sh/chart: clew-0.6.0-dev
   annotations:
     nginx.ingress.kubernetes.io/backend-protocol: HTTPS
 spec:
@@ -1139,9 +1139,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.5.0-dev"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.5.0-dev
+    helm.sh/chart: clew-0.6.0-dev
   annotations:
     example.com/team: observability
 spec:
@@ -1161,9 +1161,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.5.0-dev"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.5.0-dev
+    helm.sh/chart: clew-0.6.0-dev
 spec:
   targetRefs:
     - {group: "", kind: Service, name: traces-clew-gateway, sectionName: gateway}
@@ -1179,9 +1179,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.5.0-dev"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.5.0-dev
+    helm.sh/chart: clew-0.6.0-dev
     release: prometheus
 spec:
   selector:
@@ -1204,9 +1204,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.5.0-dev"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.5.0-dev
+    helm.sh/chart: clew-0.6.0-dev
 spec:
   podSelector:
     matchLabels:
@@ -1232,9 +1232,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.5.0-dev"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.5.0-dev
+    helm.sh/chart: clew-0.6.0-dev
     app.kubernetes.io/component: gateway
 spec:
   podSelector:
@@ -1257,9 +1257,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.5.0-dev"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.5.0-dev
+    helm.sh/chart: clew-0.6.0-dev
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
@@ -1268,9 +1268,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.5.0-dev"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.5.0-dev
+    helm.sh/chart: clew-0.6.0-dev
 rules:
   - {apiGroups: [apps], resources: [statefulsets], verbs: [get], resourceNames: ["traces-clew-ingester-a","traces-clew-ingester-b","traces-clew-ingester-c"]}
   - {apiGroups: [apps], resources: [statefulsets/status], verbs: [patch], resourceNames: ["traces-clew-ingester-a","traces-clew-ingester-b","traces-clew-ingester-c"]}
@@ -1284,9 +1284,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.5.0-dev"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.5.0-dev
+    helm.sh/chart: clew-0.6.0-dev
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: traces-clew-rollout}
 subjects:
   - {kind: ServiceAccount, name: traces-clew-rollout, namespace: "observability"}
@@ -1298,9 +1298,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.5.0-dev"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.5.0-dev
+    helm.sh/chart: clew-0.6.0-dev
     app.kubernetes.io/component: rollout
 spec:
   replicas: 1
@@ -1331,13 +1331,13 @@ spec:
           type: RuntimeDefault
       containers:
         - name: rollout
-          image: clewtrace/clew:0.5.0-dev
+          image: clewtrace/clew:0.6.0-dev
           imagePullPolicy: IfNotPresent
           command: [clew, rollout]
           args:
             - --namespace=observability
             - --selector=app.kubernetes.io/name=clew,app.kubernetes.io/instance=traces,app.kubernetes.io/component=ingester
-            - --checksum=f68c319b38c5d12a
+            - --checksum=f7b75e59c01549ae
             - --listen=:8081
             - traces-clew-ingester-a
             - traces-clew-ingester-b
@@ -1367,9 +1367,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.5.0-dev"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.5.0-dev
+    helm.sh/chart: clew-0.6.0-dev
     app.kubernetes.io/component: distributor
 spec:
   type: ClusterIP
@@ -1393,9 +1393,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.5.0-dev"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.5.0-dev
+    helm.sh/chart: clew-0.6.0-dev
     app.kubernetes.io/component: frontend
 spec:
   type: ClusterIP
@@ -1417,9 +1417,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.5.0-dev"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.5.0-dev
+    helm.sh/chart: clew-0.6.0-dev
     app.kubernetes.io/component: gateway
   annotations:
     example.com/name: clew
@@ -1444,9 +1444,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.5.0-dev"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.5.0-dev
+    helm.sh/chart: clew-0.6.0-dev
     app.kubernetes.io/component: members
 spec:
   clusterIP: None
@@ -1465,9 +1465,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.5.0-dev"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.5.0-dev
+    helm.sh/chart: clew-0.6.0-dev
     app.kubernetes.io/component: gateway
 spec:
   clusterIP: None
@@ -1486,9 +1486,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.5.0-dev"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.5.0-dev
+    helm.sh/chart: clew-0.6.0-dev
     app.kubernetes.io/component: ingester
 spec:
   clusterIP: None
@@ -1508,12 +1508,12 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.5.0-dev"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.5.0-dev
+    helm.sh/chart: clew-0.6.0-dev
     app.kubernetes.io/component: ingester
   annotations:
-    clew.rollout/checksum: "f68c319b38c5d12a"
+    clew.rollout/checksum: "f7b75e59c01549ae"
 spec:
   replicas: 1
   serviceName: traces-clew-ingester
@@ -1569,7 +1569,7 @@ spec:
               app.kubernetes.io/component: ingester
       containers:
         - name: clew
-          image: clewtrace/clew:0.5.0-dev
+          image: clewtrace/clew:0.6.0-dev
           imagePullPolicy: IfNotPresent
           command: [clew]
           args:
@@ -1651,12 +1651,12 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.5.0-dev"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.5.0-dev
+    helm.sh/chart: clew-0.6.0-dev
     app.kubernetes.io/component: ingester
   annotations:
-    clew.rollout/checksum: "f68c319b38c5d12a"
+    clew.rollout/checksum: "f7b75e59c01549ae"
 spec:
   replicas: 1
   serviceName: traces-clew-ingester
@@ -1712,7 +1712,7 @@ spec:
               app.kubernetes.io/component: ingester
       containers:
         - name: clew
-          image: clewtrace/clew:0.5.0-dev
+          image: clewtrace/clew:0.6.0-dev
           imagePullPolicy: IfNotPresent
           command: [clew]
           args:
@@ -1794,12 +1794,12 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.5.0-dev"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.5.0-dev
+    helm.sh/chart: clew-0.6.0-dev
     app.kubernetes.io/component: ingester
   annotations:
-    clew.rollout/checksum: "f68c319b38c5d12a"
+    clew.rollout/checksum: "f7b75e59c01549ae"
 spec:
   replicas: 1
   serviceName: traces-clew-ingester
@@ -1855,7 +1855,7 @@ spec:
               app.kubernetes.io/component: ingester
       containers:
         - name: clew
-          image: clewtrace/clew:0.5.0-dev
+          image: clewtrace/clew:0.6.0-dev
           imagePullPolicy: IfNotPresent
           command: [clew]
           args:
@@ -1937,9 +1937,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.5.0-dev"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.5.0-dev
+    helm.sh/chart: clew-0.6.0-dev
   annotations:
     helm.sh/hook: test
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
@@ -1956,7 +1956,7 @@ spec:
       type: RuntimeDefault
   containers:
     - name: verify
-      image: clewtrace/clew:0.5.0-dev
+      image: clewtrace/clew:0.6.0-dev
       imagePullPolicy: IfNotPresent
       command: [clew, verify]
       args:
