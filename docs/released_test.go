@@ -9,23 +9,24 @@ import (
 )
 
 // releasedLinks are the places that the errors, help texts, OpenAPI documents and deployment files of releases 0.1.0
-// to 0.4.0 name. Installed copies cannot be changed, so never remove an entry.
+// to 0.5.0 name. Installed copies cannot be changed, so never remove an entry.
 var releasedLinks = []string{
 	"alerts.md", "analyses.md", "analyses.md#from-a-count-to-its-traces", "archive.md", "breakdown.md", "chart.md",
 	"cluster.md", "configuration.md", "connect.md", "delete.md", "dependencies.md", "environments.md", "findings.md",
 	"gateway.md", "http-api.md", "import.md", "incidents.md", "install.md", "instrumentation.md", "kubernetes.md",
 	"language-models.md", "limits.md", "logs.md", "notifications.md", "operate.md#a-damaged-segment-of-the-log",
 	"prometheus.md", "query.md#search-by-value", "release-check.md", "release-check.md#flagger", "remote-write.md",
-	"retention.md", "rules.md", "runbooks.md", "scaling.md", "sql.md", "storage.md", "traceql.md", "traces.md",
-	"traces.md#link-to-logs-metrics-and-code", "usage.md",
+	"requests.md", "retention.md", "rules.md", "runbooks.md", "scaling.md", "sql.md", "storage.md", "traceql.md",
+	"traces.md", "traces.md#link-to-logs-metrics-and-code", "usage.md",
 }
 
 // releasedRunbooks are the anchors in runbooks.md that the alerts of those releases link to.
 var releasedRunbooks = []string{
 	"clewabsent", "clewalertsnotsent", "clewanswersincomplete", "clewblocksdamaged", "clewblocksnotbuilt",
 	"clewblocksnotstored", "clewbug", "clewclockjumped", "clewclockoff", "clewcompactionbehind", "clewcopiesdropped",
-	"clewdeletionoverdue", "clewdiskfullwithinaday", "clewdisklimitunreachable", "clewdisknearlyfull",
-	"clewgatewayfilesstale", "clewingesterdead", "clewlogdamaged", "clewlognearlyfull", "clewmemorynearlyfull",
+	"clewdeletionoverdue", "clewdetectionstalled", "clewdiskfullwithinaday", "clewdisklimitunreachable",
+	"clewdisknearlyfull", "clewgatewayfilesstale", "clewincidentsnotstored", "clewingesterdead",
+	"clewlogdamaged", "clewlognearlyfull", "clewmemorynearlyfull",
 	"clewnotificationsnotdelivered", "clewnowrites", "clewqueriesfailing", "clewqueriesslow", "clewremotewritebehind",
 	"clewremotewriterefused", "clewrestarts", "clewretentionrulesnotapplied", "clewretentionrulespending",
 	"clewretentionshortened", "clewrolemissing", "clewrulesfailing", "clewsettingdoubtful", "clewsizelimitignored",
@@ -91,7 +92,7 @@ func TestLinksInSource(t *testing.T) {
 }
 
 // releaseCommits are abbreviated to the shortest form that git prints.
-var releaseCommits = []string{"f494173", "bf2859b", "1f598f6", "5d311de"}
+var releaseCommits = []string{"f494173", "bf2859b", "1f598f6", "5d311de", "03fa242"}
 
 // TestReleasesHaveNumbers checks that users meet the commits of the releases only on the page on upgrading.
 func TestReleasesHaveNumbers(t *testing.T) {
@@ -118,7 +119,7 @@ func TestReleasesHaveNumbers(t *testing.T) {
 }
 
 // olderRelease matches the releases before the previous one.
-var olderRelease = regexp.MustCompile(`\b0\.[1-3]\.0\b`)
+var olderRelease = regexp.MustCompile(`\b0\.[1-4]\.0\b`)
 
 // TestOlderReleasesHaveOnePage checks that users read about these releases only when they upgrade from one.
 func TestOlderReleasesHaveOnePage(t *testing.T) {
