@@ -54,6 +54,10 @@ const maxOverrides = 256 << 10
 // overrides reads and changes the overrides of one tenant. ETags prevent concurrent writers from
 // overwriting each other.
 func (o *ops) overrides(w http.ResponseWriter, r *http.Request) {
+	if len(r.Header.Values(tenant.NamespacesHeader)) > 0 {
+		http.Error(w, "namespace-restricted users cannot see the overrides, which name the services and routes of all namespaces", http.StatusForbidden)
+		return
+	}
 	id, code, err := o.tenantOf(r)
 	if err != nil {
 		http.Error(w, err.Error(), code)

@@ -210,6 +210,7 @@ func testMarker(t *testing.T, newConfig func(*testing.T) *config.Config) {
 			}
 			pushWithRecords(t, "http://"+addr["ports.gateway"]+"/api/traces/v1/"+tenant, "writer-"+tenant, body)
 		}
+		setOverrides(t, addr, marker+inner)
 		push("a", "Okapi3a")
 		push("b", marker)
 		if code, answer := send(t, "POST", "http://"+addr["ports.tempo"]+"/flush", ""); code != 200 {
@@ -226,6 +227,32 @@ func testMarker(t *testing.T, newConfig func(*testing.T) *config.Config) {
 	if strings.Contains(out, "panic") {
 		t.Errorf("a panic:\n%s", out[strings.Index(out, "panic"):])
 	}
+}
+
+// setOverrides gives tenant b settings that name a route and a service.
+func setOverrides(t *testing.T, addr map[string]string, name string) {
+	t.Helper()
+	body := fmt.Sprintf(`{"metrics": {"operation_patterns": ["/%[1]s/{id}"], "roles": ["GET /%[1]s => probe"], "sampling_ratios": {%[1]q: "5%%"}}}`, name)
+	if code, answer, _ := ask(t, "PATCH", "http://"+addr["ports.tempo"]+"/api/overrides", "id-of-b", "", body); code != 200 {
+		t.Fatalf("overrides: %d %s", code, answer)
+	}
+}
+
+func TestRestrictedUserCannotReadOverrides(t *testing.T) {
+	inBothModes(t, func(t *testing.T, newConfig func(*testing.T) *config.Config) {
+		runFor(t, newConfig(t), func(addr map[string]string) {
+			setOverrides(t, addr, "payroll")
+			address := "http://" + addr["ports.gateway"] + "/api/traces/v1/b/tempo/api/overrides"
+			for _, query := range []string{"", "?scope=api", "?scope=merged"} {
+				for user, want := range map[string]int{"reader-b": 200, "guest-b": 403} {
+					code, answer := odd(t, "GET", address+query, user, nil)
+					if code != want || strings.Contains(answer, "payroll") != (want == 200) {
+						t.Errorf("%s asks %q: %d %s", user, query, code, answer)
+					}
+				}
+			}
+		})
+	})
 }
 
 // odd sends a request as it is, and returns its status, and all headers and the body as one
@@ -313,7 +340,7 @@ func (g *oddRequests) request() (method, path string, header http.Header) {
 		"/api/traces?service=service-Okapi3a", "/api/traces/"+id, "/api/services", "/api/services/service-Okapi3a/operations", "/api/operations", "/api/dependencies", "/api/metrics/calls",
 		"/api/v3/services", "/api/v3/operations", "/api/v3/traces", "/api/v3/traces/"+id, "/api/archive/"+id, "/api/transform",
 		"/tempo/api/search", "/tempo/api/search", "/tempo/api/search", "/tempo/api/traces/"+id, "/tempo/api/v2/traces/"+id, "/tempo/api/search/tags", "/tempo/api/v2/search/tags", "/tempo/api/search/tag/text/values", "/tempo/api/search/tag/service.name/values",
-		"/tempo/api/v2/search/tag/span.text/values", "/tempo/api/v2/search/tag/name/values", "/tempo/api/v2/search/tag/resource.service.name/values", "/tempo/api/metrics/query_range", "/tempo/api/metrics/query", "/tempo/api/echo", "/tempo/api/overrides",
+		"/tempo/api/v2/search/tag/span.text/values", "/tempo/api/v2/search/tag/name/values", "/tempo/api/v2/search/tag/resource.service.name/values", "/tempo/api/metrics/query_range", "/tempo/api/metrics/query", "/tempo/api/echo", "/tempo/api/overrides", "/tempo/api/overrides?scope=merged", "/api/clew/instrumentation",
 		"/tempo/api/status/buildinfo", "/tempo/status/services", "/tempo/status", "/tempo/status/config", "/tempo/status/tenants", "/tempo/status/queries", "/tempo/metrics", "/tempo/debug/pprof/", "/tempo/flush", "/tempo/log_level", "/metrics", "/status/tenants",
 		"/zipkin/api/v2/services", "/zipkin/api/v2/spans?serviceName=service-Okapi3a", "/zipkin/api/v2/remoteServices?serviceName=service-Okapi3a", "/zipkin/api/v2/traces", "/zipkin/api/v2/traces", "/zipkin/api/v2/trace/"+id,
 		"/zipkin/api/v2/dependencies?endTs="+fmt.Sprint(now.UnixMilli()), "/zipkin/api/v2/autocompleteKeys", "/zipkin/api/v2/autocompleteValues?key=text", "/zipkin/", "/zipkin/api/v2/spans",
