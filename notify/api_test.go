@@ -126,6 +126,7 @@ func TestInvalidMutes(t *testing.T) {
 	inLab(t, func(l *lab) {
 		f := l.start()
 		for _, body := range []string{``, `{}`, `{"for": 5}`, `{"for": "-1h"}`, `{"for": "31d"}`, `{"for": "1h", "services": "a"}`, `{"for": "1h", "service": null}`,
+			`{"for": "1h", "serviceNamespace": "a\nb"}`,
 			`{"for": "1h", "comment": "` + strings.Repeat("x", 501) + `"}`} {
 			if got := statusOf(f.Mute(l.Context(), acme, "", []byte(body))); got != http.StatusBadRequest {
 				l.Errorf("%.50s: %d", body, got)

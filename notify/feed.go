@@ -34,6 +34,8 @@ type Alert struct {
 	URLs []string
 	// Service and Environment are for routes, if the labels do not have them.
 	Service, Environment string
+	// ServiceNamespace and DependencyNamespace are those of receivers.Details.
+	ServiceNamespace, DependencyNamespace string
 	// Lapsed is set if the source does not know whether the alert still fires. It is neither opened nor resolved.
 	Lapsed bool
 	// Successor is the ID of the alert that takes the place of a resolved one. Its opening is sent first.
@@ -43,7 +45,8 @@ type Alert struct {
 func (a *Alert) resolved() bool { return !a.EndsAt.IsZero() }
 
 func (a *Alert) details() *receivers.Details {
-	return &receivers.Details{Labels: a.Labels, Annotations: a.Annotations, Link: a.GeneratorURL, URLs: a.URLs, Service: a.Service, Environment: a.Environment}
+	return &receivers.Details{Labels: a.Labels, Annotations: a.Annotations, Link: a.GeneratorURL, URLs: a.URLs,
+		Service: a.Service, Environment: a.Environment, ServiceNamespace: a.ServiceNamespace, DependencyNamespace: a.DependencyNamespace}
 }
 
 // Source describes what produces alerts.

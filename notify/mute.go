@@ -12,6 +12,7 @@ import (
 	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/internal/strict"
 	"github.com/clewtrace/clew/notify/receivers"
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -25,8 +26,11 @@ const (
 type Mute struct {
 	ID string `json:"id"`
 	// Name is the name of a rule or an SLO, or ClewFinding.
-	Name        string `json:"name,omitempty"`
-	Service     string `json:"service,omitempty"`
+	Name    string `json:"name,omitempty"`
+	Service string `json:"service,omitempty"`
+	// ServiceNamespace is the service.namespace of the service. It is empty for a service without one, and absent for any.
+	ServiceNamespace *string `json:"serviceNamespace,omitempty"`
+	// Environment is <none> for the spans without one.
 	Environment string `json:"environment,omitempty"`
 	Severity    string `json:"severity,omitempty"`
 
@@ -36,7 +40,17 @@ type Mute struct {
 	Until   int64  `json:"until"`
 	// Warning says why the mute may not select what was meant.
 	Warning string `json:"warning,omitempty"`
+
+	// noneIsLiteral is set if an earlier release has stored the environment <none>, which selected no incident there.
+	noneIsLiteral bool
 }
+
+func (m *Mute) selectsNoEnvironment() bool {
+	return m.Environment == derived.NoEnvironment && !m.noneIsLiteral
+}
+
+// IsNarrowed reports whether a mute has a condition that releases up to 0.5.0 do not know.
+func (m *Mute) IsNarrowed() bool { return m.ServiceNamespace != nil || m.selectsNoEnvironment() }
 
 func (m *Mute) isActive(now time.Time) bool { return now.UnixMilli() < m.Until }
 
@@ -52,17 +66,23 @@ func (m *Mute) Matches(d *receivers.Details) bool {
 		return []string{value}
 	}
 	route := receivers.Route{Environments: listOf(m.Environment), Severities: listOf(m.Severity)}
-	return route.Matches(d) && (m.Service == "" || d.IsSurelyAbout(m.Service))
+	if m.selectsNoEnvironment() && d.HasSurelyNoEnvironment() {
+		route.Environments = nil
+	}
+	return route.Matches(d) && d.IsSurelyAbout(m.Service, m.ServiceNamespace)
 }
 
-// muteRequest is a new mute. An absent or empty condition selects every alert. Conditions ignore case, and a * in them
-// stands for any text.
+// muteRequest is a new mute. An absent condition selects every alert, and so does an empty one other than
+// serviceNamespace. Conditions ignore case, and a * in them stands for any text.
 type muteRequest struct {
 	// For is a duration of up to 30d, such as 2h.
 	For string `json:"for"`
 	// Name is the name of a rule or an SLO, or ClewFinding.
-	Name        string `json:"name,omitempty"`
-	Service     string `json:"service,omitempty"`
+	Name    string `json:"name,omitempty"`
+	Service string `json:"service,omitempty"`
+	// ServiceNamespace is the service.namespace of the service. It is empty or <none> for a service without one.
+	ServiceNamespace *string `json:"serviceNamespace,omitempty"`
+	// Environment is <none> for the spans without one.
 	Environment string `json:"environment,omitempty"`
 	Severity    string `json:"severity,omitempty"`
 	Comment     string `json:"comment,omitempty"`
@@ -92,8 +112,26 @@ func parseMute(body []byte, user string) (Mute, error) {
 			*condition = ""
 		}
 	}
+	m.ServiceNamespace, err = parseNamespace(req.ServiceNamespace)
 	m.Warning = m.warning()
-	return m, nil
+	return m, err
+}
+
+// parseNamespace returns the condition on the service namespace, or nil for any.
+func parseNamespace(given *string) (*string, error) {
+	if given == nil {
+		return nil, nil
+	}
+	switch name := strings.TrimSpace(*given); {
+	case len(name) > maxMuteBytes || strings.Contains(name, conditionMark):
+		return nil, errorf(http.StatusBadRequest, "serviceNamespace: want one line of at most %d bytes", maxMuteBytes)
+	case name == "*":
+		return nil, nil
+	case name == derived.NoEnvironment: // a form cannot tell an empty field from an absent one
+		return new(""), nil
+	default:
+		return &name, nil
+	}
 }
 
 func (m *Mute) warning() string {
@@ -101,8 +139,16 @@ func (m *Mute) warning() string {
 	if strings.Contains(name, " ") { // a phrase, which may have any punctuation
 		name = ""
 	}
+	environment, namespace := m.Environment, ""
+	if m.selectsNoEnvironment() {
+		environment = ""
+	}
+	if m.ServiceNamespace != nil {
+		namespace = *m.ServiceNamespace
+	}
 	return cmp.Or(receivers.ConditionWarning("name", name), receivers.ConditionWarning("service", m.Service),
-		receivers.ConditionWarning("environment", m.Environment), receivers.ConditionWarning(receivers.SeverityLabel, m.Severity))
+		receivers.ConditionWarning("service namespace", namespace), receivers.ConditionWarning("environment", environment),
+		receivers.ConditionWarning(receivers.SeverityLabel, m.Severity))
 }
 
 // Mute adds the mute in body, and returns it.
@@ -115,7 +161,7 @@ func (n *Notifier) Mute(ctx context.Context, id tenant.ID, user string, body []b
 		return nil, err
 	}
 	err = n.changeMutes(ctx, id, func(o *outbox) error {
-		if slices.Contains(o.Mutes, m) { // only the response of the store was lost
+		if slices.ContainsFunc(o.Mutes, func(stored Mute) bool { return stored.ID == m.ID }) { // only the response of the store was lost
 			return nil
 		}
 		if len(o.Mutes) >= maxMutes {

@@ -5,11 +5,13 @@ import (
 	"encoding/json"
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/clewtrace/clew/cluster/duty"
 	"github.com/clewtrace/clew/notify/receivers"
 	"github.com/clewtrace/clew/storage/backend"
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/document"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -106,7 +108,8 @@ func shortened(d *receivers.Details) *receivers.Details {
 		return out
 	}
 	short := &receivers.Details{Labels: cut(d.Labels), Annotations: cut(d.Annotations), URLs: d.URLs,
-		Service: receivers.Cut(d.Service, maxValueBytes), Environment: receivers.Cut(d.Environment, maxValueBytes)}
+		Service: receivers.Cut(d.Service, maxValueBytes), Environment: receivers.Cut(d.Environment, maxValueBytes),
+		ServiceNamespace: receivers.Cut(d.ServiceNamespace, maxValueBytes), DependencyNamespace: receivers.Cut(d.DependencyNamespace, maxValueBytes)}
 	if len(d.Link) <= maxValueBytes {
 		short.Link = d.Link
 	}
@@ -128,6 +131,10 @@ func (o *outbox) removeExpiredMutes(now time.Time) {
 
 func documentOf(id tenant.ID) document.Doc[outbox] {
 	marshal := func(o outbox) ([]byte, uint32, error) {
+		o.Mutes = slices.Clone(o.Mutes)
+		for i := range o.Mutes {
+			o.Mutes[i].encode()
+		}
 		data, err := json.Marshal(o)
 		return data, version, err
 	}
@@ -146,7 +153,37 @@ func unmarshal(data []byte) (o outbox, _ error) {
 			}
 		}
 	}
+	for i := range o.Mutes {
+		o.Mutes[i].decode()
+	}
 	return o, nil
+}
+
+// conditionMark ends a stored condition that releases up to 0.5.0 do not know. They trim what users write, so none of
+// their mutes has it. They keep such a mute, and it selects nothing there. With a new field they would mute every
+// namespace, and with a new version of the outbox they would notify nobody.
+const conditionMark = "\n"
+
+// encode gives a mute its stored form.
+func (m *Mute) encode() {
+	if m.ServiceNamespace != nil {
+		m.Service += conditionMark + *m.ServiceNamespace + conditionMark
+		m.ServiceNamespace = nil
+	}
+	if m.selectsNoEnvironment() {
+		m.Environment += conditionMark
+	}
+}
+
+// decode undoes encode.
+func (m *Mute) decode() {
+	both, isMarked := strings.CutSuffix(m.Service, conditionMark)
+	if at := strings.LastIndex(both, conditionMark); isMarked && at >= 0 {
+		m.Service = both[:at]
+		m.ServiceNamespace = new(both[at+len(conditionMark):])
+	}
+	m.noneIsLiteral = m.Environment == derived.NoEnvironment
+	m.Environment = strings.TrimSuffix(m.Environment, conditionMark)
 }
 
 func read(ctx context.Context, store backend.Store, id tenant.ID) (outbox, error) {
@@ -191,17 +228,22 @@ func Unfinished(ctx context.Context, store backend.Store, id tenant.ID, source s
 	return alerts, err
 }
 
-// MutedPatterns returns the conditions of a tenant's active mutes that have a wildcard.
-func MutedPatterns(ctx context.Context, store backend.Store, id tenant.ID) ([]string, error) {
+// ActiveMutes returns the mutes of a tenant that have not ended.
+func ActiveMutes(ctx context.Context, store backend.Store, id tenant.ID) ([]Mute, error) {
 	o, err := read(ctx, store, id)
 	if errors.Is(err, duty.ErrDamaged) {
 		return nil, nil // it will be replaced
 	}
+	o.removeExpiredMutes(time.Now())
+	return o.Mutes, err
+}
+
+// MutedPatterns returns the conditions of a tenant's active mutes that have a wildcard.
+func MutedPatterns(ctx context.Context, store backend.Store, id tenant.ID) ([]string, error) {
+	mutes, err := ActiveMutes(ctx, store, id)
 	var conditions []string
-	for _, m := range o.Mutes {
-		if m.isActive(time.Now()) {
-			conditions = append(conditions, m.Name, m.Service, m.Environment, m.Severity)
-		}
+	for _, m := range mutes {
+		conditions = append(conditions, m.Name, m.Service, m.Environment, m.Severity)
 	}
 	return receivers.PatternsAmong(conditions), err
 }

@@ -72,11 +72,13 @@ type episodeJSON struct {
 	Services    []string `json:"services,omitempty"`
 	Operation   string   `json:"operation,omitempty"`
 	Environment string   `json:"environment,omitempty"`
-	Summary     string   `json:"summary,omitempty"`
-	Description string   `json:"description,omitempty"`
-	Since       int64    `json:"since"`
-	ResolvedAt  int64    `json:"resolvedAt,omitempty"`
-	Search      string   `json:"search,omitempty"` // the parameters of the search page
+	// ServiceNamespace is the service.namespace that its query selects, if that is only one.
+	ServiceNamespace string `json:"serviceNamespace,omitempty"`
+	Summary          string `json:"summary,omitempty"`
+	Description      string `json:"description,omitempty"`
+	Since            int64  `json:"since"`
+	ResolvedAt       int64  `json:"resolvedAt,omitempty"`
+	Search           string `json:"search,omitempty"` // the parameters of the search page
 	// Erased is set if a deletion has removed its labels.
 	Erased bool `json:"erased,omitempty"`
 	// Measured is set for an active alert of a stored rule that has no description of its own.
@@ -102,6 +104,7 @@ func measuredBy(rule *stored.Rule, value float64) *measuredJSON {
 func episodeOf(rule, state string, labels map[string]string, search string) episodeJSON {
 	link, _ := url.ParseQuery(search) // the ruler has encoded it
 	e := episodeJSON{Rule: rule, State: state, Labels: labels, Search: search, Operation: link.Get("operation"), Environment: link.Get(environmentParam)}
+	e.ServiceNamespace = serviceNamespaceOf(link)
 	if own := cmp.Or(link.Get("service"), labels["service"]); own != "" {
 		e.Services = []string{own}
 	}

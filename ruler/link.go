@@ -20,6 +20,7 @@ import (
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/rollups/spanfilter"
+	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 )
@@ -78,6 +79,13 @@ func (s *search) link(ui string, at time.Time) string {
 	put("start", strconv.FormatInt(at.Add(-s.window).UnixMicro(), 10))
 	put("end", strconv.FormatInt(at.UnixMicro(), 10))
 	return ui + "/search?" + v.Encode()
+}
+
+// serviceNamespaceOf returns the service.namespace that the parameters of a link select, or "".
+func serviceNamespaceOf(link url.Values) string {
+	var tags map[string]string
+	_ = json.Unmarshal([]byte(link.Get("tags")), &tags) // a link need not have tags
+	return tags[semconv.ServiceNamespace]
 }
 
 // conditions maps a label to the value that a query requires. It is empty if the query has several.
@@ -329,6 +337,9 @@ func (c *spanHints) search(series labels.Labels) search {
 	edge := spanfilter.EdgeFilter{Client: value("client"), Server: value("server"), Connection: value(connectionLabel)}
 	if edge != (spanfilter.EdgeFilter{}) && (c.edges || s.service == "" && c.tagOf["client"]+c.tagOf["server"] == "") {
 		c.selectEdge(&s, edge)
+	}
+	if namespace := value(rollups.LabelNamespace); namespace != "" && s.service != "" {
+		s.tags[semconv.ServiceNamespace] = namespace
 	}
 	s.requests = c.requests && s.service != "" && !c.jaegerUI
 	if status := value("status_code", "status"); c.failed || status == "STATUS_CODE_ERROR" || status == "error" {

@@ -35,6 +35,7 @@ func TestLinks(t *testing.T) {
 		{`histogram_quantile(.9, sum by (le, service_name) (rate(traces_span_metrics_duration_milliseconds_bucket[5m]))) > 500`, []string{"service_name", "a"}, `minDuration=268ms&service=a&sort=slowest`, 5},
 		{`sum by (service, operation) (rate(` + calls + `[5m])) > 1`, []string{"service", "a", "operation", "GET /{id}"}, `operation=GET /{id}&service=a`, 5},
 		{`sum by (service, operation) (rate(` + calls + `[5m])) > 1`, []string{"service", "a", "operation", "<other>"}, `service=a`, 5},
+		{`sum(rate(` + calls + `{service="api",service_namespace="shop"}[5m])) > 1`, nil, `service=api&tags={"service.namespace":"shop"}`, 5},
 		{`sum by (environment) (rate(` + calls + `[5m])) > 1`, []string{"environment", "prod"}, `environment=prod`, 5},
 		{`sum by (environment) (rate(` + calls + `[5m])) > 1`, []string{"environment", "<other>"}, ``, 5},
 		{`sum(rate(` + failures + `{environment="prod"}[5m])) > 1`, nil, `environment=prod&tags={"error":"true"}`, 5},

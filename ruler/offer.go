@@ -74,5 +74,6 @@ func (w *worker) offered(a *alert) notify.Alert {
 	return notify.Alert{
 		ID: fmt.Sprint(a.id(), a.FiredAt.UnixNano(), " ", a.Nonce), Labels: labels, Annotations: a.Annotations, URLs: a.URLs,
 		StartsAt: a.firedAt(), EndsAt: a.ResolvedAt, GeneratorURL: a.Link, Service: search.Get("service"), Environment: search.Get(environmentParam),
+		ServiceNamespace: serviceNamespaceOf(search),
 	}
 }

@@ -113,6 +113,14 @@ func TestLastRuleIsRemovedWhileClewAndTheReceiverAreDown(t *testing.T) {
 	})
 }
 
+func TestAlertHasTheServiceNamespaceOfItsQuery(t *testing.T) {
+	s := search{service: "api", tags: map[string]string{"service.namespace": "shop"}}
+	w := &worker{Ruler: &Ruler{}}
+	if got := w.offered(&alert{Link: s.link("https://clew.test", time.Now())}); got.Service != "api" || got.ServiceNamespace != "shop" {
+		t.Errorf("the alert is %+v", got)
+	}
+}
+
 func TestRoutesKnowTheServiceOfRulesAndObjectives(t *testing.T) {
 	withWebhook(t, "services: [shop], severities: [critical]", func(l *lab) {
 		l.write("a.yaml", `

@@ -46,6 +46,10 @@ func (g *group) finding() *Finding {
 		blamed, dependency = g.fleet.serviceOf(lead.node()), ""
 		f.Service, f.ServiceNamespace, f.Dependency = blamed.Name, blamed.Qualifier(), ""
 	}
+	f.OwnNamespace = g.fleet.namespaces.Of(blamed)
+	if f.Dependency != "" && lead.blamed().Kind == rollups.Service {
+		f.DependencyNamespace = g.fleet.namespaces.Of(g.fleet.serviceOf(lead.blamed()))
+	}
 	f.ID = hashOf(string(f.Kind), blamed.String(), f.Operation, dependency)
 	switch {
 	case lead.everything:

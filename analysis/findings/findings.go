@@ -61,6 +61,9 @@ type Finding struct {
 	// OtherEnvironments are those that the incident affects too, or from which its calls have moved. The spans without
 	// an environment have the empty name.
 	OtherEnvironments []string `json:"otherEnvironments,omitempty"`
+	// AlertEnvironment is the environment by which its alert is routed and muted, if that is not Environment. It is only
+	// set in answers.
+	AlertEnvironment string `json:"alertEnvironment,omitempty"`
 
 	Severity Severity `json:"severity"`
 	Kind     Kind     `json:"kind"`
@@ -69,6 +72,10 @@ type Finding struct {
 	Service string `json:"service"`
 	// ServiceNamespace is set if there are services of this name in several service.namespaces.
 	ServiceNamespace *string `json:"serviceNamespace,omitempty"`
+	// OwnNamespace is the service.namespace of Service, also if no other service has its name. DependencyNamespace is
+	// that of Dependency, if it is a service.
+	OwnNamespace        string `json:"ownNamespace,omitempty"`
+	DependencyNamespace string `json:"dependencyNamespace,omitempty"`
 	// Operation is empty if several operations are affected, or if the incident is about the service's calls to
 	// Dependency. It is <other> for the rare operations of a service that has too many.
 	Operation  string `json:"operation"`

@@ -79,6 +79,14 @@ func (n Namespaces) Service(name, namespace string) Service {
 	return Service{name, namespace, true}
 }
 
+// Of returns the namespace of a service, which its identity has only if its name is ambiguous.
+func (n Namespaces) Of(s Service) string {
+	if all := n[s.Name]; len(all) == 1 {
+		return all[0]
+	}
+	return s.Namespace
+}
+
 // Callee returns the service that a caller in some namespace means by a name: the only one with that name,
 // or else the one in the caller's namespace. The name may be a host of Kubernetes, such as reviews.shop.svc.cluster.local.
 func (n Namespaces) Callee(name, callerNamespace string) (s Service, ok bool) {

@@ -193,6 +193,16 @@ func alertEnvironment(f *findings.Finding) string {
 	return slices.MinFunc(append([]string{f.Environment}, f.OtherEnvironments...), byImportance)
 }
 
+// withAlertEnvironment returns a finding for an answer, which names the environment of its alert.
+func withAlertEnvironment(f *findings.Finding, environment string) *findings.Finding {
+	if environment == f.Environment {
+		return f
+	}
+	f = f.Copy()
+	f.AlertEnvironment = environment
+	return f
+}
+
 // hasReachedProduction reports whether an incident has spread to production since its alert was opened.
 func (r *record) hasReachedProduction() bool {
 	f := r.Finding

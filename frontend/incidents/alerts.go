@@ -183,12 +183,25 @@ func (r *record) labels() map[string]string {
 // EndOfMutes returns when the last of the mutes ends that select an incident by its own names, or 0.
 func (i *Incident) EndOfMutes(mutes []notify.Mute) (until int64) {
 	alert := &receivers.Details{Labels: (&record{Incident: *i}).labels()}
+	alert.ServiceNamespace, alert.DependencyNamespace = serviceNamespaces(i.Finding, alert.Labels)
 	for _, m := range mutes {
 		if m.Matches(alert) {
 			until = max(until, m.Until)
 		}
 	}
 	return until
+}
+
+// serviceNamespaces returns the service.namespace of the service and of the dependency that the labels of an alert
+// name. The blame may have moved since it was opened, and the finding then knows nothing about them.
+func serviceNamespaces(f *findings.Finding, labels map[string]string) (service, dependency string) {
+	if labels["service"] == shortName(f.Service) {
+		service = f.OwnNamespace
+	}
+	if labels["dependency"] == shortName(f.Dependency) {
+		dependency = f.DependencyNamespace
+	}
+	return service, dependency
 }
 
 // namespace returns that of an incident's service, or "" if it may have several.

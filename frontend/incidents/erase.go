@@ -98,7 +98,7 @@ func (k *Keeper) erase(ctx context.Context, id tenant.ID, s *state, stones []Tom
 		r.Recompute = true
 		r.reduce(Deleted)
 		f := r.Finding
-		for _, name := range []*string{&f.Service, &f.Operation, &f.Dependency, f.ServiceNamespace, &f.Environment} {
+		for _, name := range []*string{&f.Service, &f.Operation, &f.Dependency, f.ServiceNamespace, &f.OwnNamespace, &f.DependencyNamespace, &f.Environment} {
 			if name != nil && !known(*name) {
 				*name = ""
 			}
@@ -178,6 +178,8 @@ func (r *record) reduce(why Reason) {
 	if why != Restricted { // the harmed requests may be those of other namespaces
 		r.Finding.Harm = f.Harm
 		r.Finding.OtherEnvironments = f.OtherEnvironments
+		r.Finding.OwnNamespace = shortName(f.OwnNamespace)
+		r.Finding.DependencyNamespace = shortName(f.DependencyNamespace)
 	}
 	if f.ServiceNamespace != nil {
 		r.Finding.ServiceNamespace = new(shortName(*f.ServiceNamespace))

@@ -53,6 +53,14 @@ func affectOtherCalls(a, b *findings.Finding) bool {
 		slices.Contains(compareCauses(a, b), different)
 }
 
+// areOfNamesakes reports whether the services of two findings have one name, but are in different namespaces.
+func areOfNamesakes(a, b *findings.Finding) bool {
+	if a.ServiceNamespace == nil || b.ServiceNamespace == nil {
+		return false
+	}
+	return a.Service == b.Service && *a.ServiceNamespace != *b.ServiceNamespace
+}
+
 // nameEachOther reports whether one of two findings names the service of the other.
 func nameEachOther(a, b *findings.Finding) bool {
 	return slices.Contains(a.Services(), b.Service) || slices.Contains(b.Services(), a.Service)

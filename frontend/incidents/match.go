@@ -189,7 +189,8 @@ func (r *record) continuesAs(f *findings.Finding, at int64) bool {
 		return r.hasPlaceOf(f) && likenessOf(old, f) != different && (apart < settlesAfter || !r.isOutdoneBy(f))
 	case !r.hasPlaceOf(f): // with more calls, the blame can move between a caller and its callee
 		_, names := r.Namespaces[f.Service]
-		return apart <= settlesAfter && (names || slices.Contains(f.Services(), old.Service))
+		isRelated := names || slices.Contains(f.Services(), old.Service)
+		return apart <= settlesAfter && isRelated && !areOfNamesakes(old, f)
 	default:
 		return apart <= sameStart || haveSameKind(old, f)
 	}

@@ -30,6 +30,8 @@ func sketch(text string) *findings.Finding {
 		switch key, value, _ := strings.Cut(word, "="); key {
 		case "op":
 			f.Operation = value
+		case "namespace":
+			f.ServiceNamespace, f.Incident = &value, value+"/"+f.Service
 		case "message":
 			f.Message = value
 		case "origin":
@@ -101,6 +103,7 @@ func TestWhichFindingsAreOneIncident(t *testing.T) {
 		"a late return":            {"5: pay 0..3 | 9: pay 9..", "0: pay 0..3 | 9: pay 9.."},
 		"one pod, and then all":    {"4: pay 0..3 pod=a | 6: pay 5.. | 8: pay 5..", "0: pay 0..3 pod=a | 5: pay 5.."},
 		"the callee is next":       {"3: web 0..3 | 4: pay 2.. caller=web", "0: web 0..3 | 2: pay 2.. caller=web"},
+		"a namesake is next":       {"1: api 0.. namespace=shop | 2: api 1.. namespace=bank", "0: api 0.. namespace=shop | 1: api 1.. namespace=bank"},
 		"the first has vanished":   {"1: pay 0.. op=a | 4: pay 3.. op=b", "0: pay 0.. op=a | 3: pay 3.. op=b"},
 		"a lesser one is next":     {"1: pay 0.. severity=critical | 5: pay 4.. kind=slow", "0: pay 0.. severity=critical | 4: pay 4.. kind=slow"},
 		"a new one reaches back":   {"4: pay 0..3 message=a | 5: pay 0.. message=b | 6: pay 0.. | 12: pay 0..9", "0: pay 0..3 message=a | 3: pay 0..9"},

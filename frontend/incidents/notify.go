@@ -49,6 +49,7 @@ func (w *worker) alertOf(s *state, r *record, stored storedAlert) Alert {
 	if w.o.Multitenancy {
 		a.Labels["tenant"] = string(w.id) // for an Alertmanager without multitenancy
 	}
+	a.ServiceNamespace, a.DependencyNamespace = serviceNamespaces(r.Finding, stored.Labels)
 	f := s.withSpells(r)
 	a.Annotations = map[string]string{"summary": f.Title, "description": cmp.Or(f.Summary, f.Title), "link": a.GeneratorURL, "severity": string(f.Severity)}
 	if stored.End == 0 {

@@ -84,10 +84,11 @@ func (k *Keeper) findings(ctx context.Context, source frontend.Counter, id tenan
 		if selected {
 			f.Query = queryIn(f.Query, f.Environment)
 		}
+		routedBy := alertEnvironment(f)
 		if selected && f.Environment == environment {
 			f.Environment = ""
 		}
-		out.Findings = append(out.Findings, f)
+		out.Findings = append(out.Findings, withAlertEnvironment(f, routedBy))
 		if f.Until == 0 && len(stored.Sidecars) > 0 {
 			out.Sidecars[f.IncidentID] = stored.Sidecars
 		}

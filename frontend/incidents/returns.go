@@ -100,6 +100,7 @@ func (r *record) listed() Incident {
 		i.Finding = r.Finding.Copy()
 		i.Finding.Severity = r.worst
 	}
+	i.Finding = withAlertEnvironment(i.Finding, alertEnvironment(i.Finding))
 	return i
 }
 

@@ -106,6 +106,8 @@ type visits struct {
 	bare string
 	// namespaces puts each service in a Kubernetes namespace of its own name, and in no environment.
 	namespaces bool
+	// team, if set, is the service.namespace of all services, which are then in no environment.
+	team string
 	// without, if set, leaves out the traces with this error message.
 	without string
 }
@@ -113,7 +115,7 @@ type visits struct {
 func (s *shop) send(tr visits) {
 	batch := testspans.New()
 	for n := tr.from * 2 * perMinute; n < tr.to*2*perMinute; n++ {
-		number := uint64(1+n) + uint64(len(tr.environment))<<32
+		number := uint64(1+n) + uint64(len(tr.environment+tr.team))<<32
 		for _, span := range tr.request(rand.New(rand.NewPCG(s.seed, number)), n) {
 			span.Trace = testspans.TraceID(number)
 			if tr.environment != "" && span.Service != tr.bare {
@@ -121,6 +123,9 @@ func (s *shop) send(tr visits) {
 			}
 			if tr.namespaces {
 				span.Resource = testspans.Attributes{"k8s.namespace.name": span.Service}
+			}
+			if tr.team != "" {
+				span.Resource = testspans.Attributes{"service.namespace": tr.team}
 			}
 			batch.Join(span.Span).SetEndTimestamp(pcommon.NewTimestampFromTime(span.end))
 		}

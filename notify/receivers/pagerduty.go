@@ -64,7 +64,7 @@ func (p *PagerDuty) request(_ string, m *Message) (setting.Secret, http.Header, 
 	short := func(text string) string { return strings.TrimSpace(Cut(inert(text), maxLabelBytes)) }
 	payload := object{
 		"summary":        summary,
-		"source":         cmp.Or(short(cmp.Or(m.services()...)), "Clew"),
+		"source":         cmp.Or(short(m.mainService()), "Clew"),
 		"severity":       cmp.Or(pagerDutySeverities[strings.ToLower(m.Labels[SeverityLabel])], "error"),
 		"timestamp":      m.StartsAt.UTC().Format(time.RFC3339),
 		"custom_details": details,
@@ -91,8 +91,7 @@ func pagerDutyLinks(m *Message, shown []string) []object {
 	if runbook := m.runbook(); runbook != "" {
 		links = append(links, object{"href": runbook, "text": "Runbook"})
 	}
-	for _, word := range urlWord.FindAllString(strings.Join(shown, " "), -1) {
-		href := FirstURL(word)
+	for _, href := range urlsIn(shown) {
 		if !slices.ContainsFunc(links, func(link object) bool { return link["href"] == href }) {
 			links = append(links, object{"href": href, "text": href})
 		}

@@ -93,7 +93,7 @@ func wantJSON(t *testing.T, got []byte, want string) {
 
 func TestSlackMessage(t *testing.T) {
 	send, m := recorder(t, "slack"), example()
-	wantJSON(t, send(m), `{"text": "Firing (major): [prod] 22 % of the calls to cart fail", "mrkdwn": false, "unfurl_links": false, "unfurl_media": false, "blocks": [
+	wantJSON(t, send(m), `{"text": "Firing (major): [prod] 22 % of the calls to cart fail", "mrkdwn": false, "parse": "none", "unfurl_links": false, "unfurl_media": false, "blocks": [
 		{"type": "header", "text": {"type": "plain_text", "emoji": false, "text": "Firing (major): [prod] 22 % of the calls to cart fail"}},
 		{"type": "section", "text": {"type": "plain_text", "emoji": false, "text": "p95 &gt; 1 s"}},
 		{"type": "context", "elements": [{"type": "plain_text", "emoji": false, "text": "alertname: ClewFinding · environment: prod · service: cart · severity: major"}]},
@@ -152,7 +152,7 @@ func FuzzSpanText(f *testing.F) {
 	} {
 		f.Add(text)
 	}
-	active := regexp.MustCompile(`(?i)://|\bwww\.|\w\.test(:\d+)?/|[@#][a-z]`)
+	active := regexp.MustCompile(`(?i)://|\bwww\.|(^|[\s(]|//)[\w.]*\w\.test(:\d+)?/(?-i:[^A-Z])|(^|[\s;<])[@#][a-z]|@evil\.test\b`)
 	footer := regexp.MustCompile(`^<https://clew\.test/[^<>|]*\|Open in Clew> · Since <!date[^<>]*>$`)
 	f.Fuzz(func(t *testing.T, text string) {
 		slack, pagerDuty := recorder(t, "slack"), recorder(t, "pagerduty")
@@ -173,7 +173,7 @@ func FuzzSpanText(f *testing.F) {
 				if !footer.MatchString(got) {
 					t.Errorf("Slack parses %.200q", got)
 				}
-			case strings.ContainsAny(got, "<>") || active.MatchString(got) || in["type"] == nil && strings.Contains(got, "evil.test"):
+			case strings.ContainsAny(got, "<>") || active.MatchString(got):
 				t.Errorf("Slack gets %.200q", got)
 			}
 		})

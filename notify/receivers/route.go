@@ -16,6 +16,7 @@ const (
 	NameLabel        = "alertname"
 	SeverityLabel    = "severity"
 	serviceLabel     = "service"
+	namespaceLabel   = "service_namespace"
 	environmentLabel = "environment"
 )
 
@@ -90,6 +91,10 @@ type Details struct {
 	// Service and Environment are those that the alert's query selects. Its labels need not have them.
 	Service     string `json:"service,omitempty"`
 	Environment string `json:"environment,omitempty"`
+	// ServiceNamespace and DependencyNamespace are the service.namespace of the service and of the dependency, if
+	// known. An incident has the label service_namespace only while its service has a namesake.
+	ServiceNamespace    string `json:"serviceNamespace,omitempty"`
+	DependencyNamespace string `json:"dependencyNamespace,omitempty"`
 }
 
 // SidecarSuffix ends a label that has the names of a service in its mesh, such as reviews.shop. SidecarSeparator
@@ -99,9 +104,12 @@ const (
 	SidecarSeparator = ","
 )
 
-// services returns the services that an alert is about, the main one first. It may include empty names.
-func (d *Details) services() []string {
-	return []string{d.Labels[serviceLabel], d.Service, d.Labels["server"], d.Labels["dependency"], d.Labels["client"]}
+// mainService returns the name of the service that an alert is mainly about, or "".
+func (d *Details) mainService() string {
+	if all := d.subjects(); len(all) > 0 {
+		return all[0].name
+	}
+	return ""
 }
 
 // sidecars returns those of the service in a label.
@@ -112,13 +120,61 @@ func (d *Details) sidecars(label string) []string {
 	return nil
 }
 
-// IsSurelyAbout reports whether a service of an alert meets a condition, or all sidecars of one do. A route needs only
-// one sidecar, but a mute of one must not silence the fault of another.
-func (d *Details) IsSurelyAbout(condition string) bool {
-	allMeet := func(names []string) bool {
-		return len(names) > 0 && !slices.ContainsFunc(names, func(name string) bool { return !Meets(name, condition) })
+// furtherValues returns what a route accepts for a label, beside its value.
+func (d *Details) furtherValues(label string) []string {
+	if label == namespaceLabel && d.ServiceNamespace != "" {
+		return []string{d.ServiceNamespace}
 	}
-	return anyMeets(d.services(), condition) || allMeet(d.sidecars(serviceLabel)) || allMeet(d.sidecars("dependency"))
+	return d.sidecars(strings.TrimSuffix(label, SidecarSuffix))
+}
+
+// subject is one of the services that an alert is about.
+type subject struct {
+	name, namespace string
+	sidecars        []string
+}
+
+// subjects returns the services that an alert is about, the main one first.
+func (d *Details) subjects() []subject {
+	all := []subject{
+		{d.Labels[serviceLabel], d.namespace(), d.sidecars(serviceLabel)},
+		{d.Service, d.namespace(), nil},
+		{d.Labels["server"], d.Labels["server_"+namespaceLabel], nil},
+		{d.Labels["dependency"], d.DependencyNamespace, d.sidecars("dependency")},
+		{d.Labels["client"], d.Labels["client_"+namespaceLabel], nil},
+	}
+	return slices.DeleteFunc(all, func(s subject) bool { return s.name == "" && s.sidecars == nil })
+}
+
+// isSurely reports whether the name of a service meets a condition, or all its sidecars do. A route needs only one
+// sidecar, but a mute of one must not silence the fault of another.
+func (s subject) isSurely(condition string) bool {
+	differs := func(name string) bool { return !Meets(name, condition) }
+	return Meets(s.name, condition) || len(s.sidecars) > 0 && !slices.ContainsFunc(s.sidecars, differs)
+}
+
+// IsSurelyAbout reports whether one service of an alert meets both conditions of a mute. An empty service and a nil
+// namespace are always met. A namespace alone is compared with that of the main service.
+func (d *Details) IsSurelyAbout(service string, namespace *string) bool {
+	isInNamespace := func(s subject) bool { return namespace == nil || d.isSurelyIn(s.namespace, *namespace) }
+	all := d.subjects()
+	switch {
+	case service != "":
+		return slices.ContainsFunc(all, func(s subject) bool { return s.isSurely(service) && isInNamespace(s) })
+	case len(all) > 0:
+		return isInNamespace(all[0])
+	}
+	return isInNamespace(subject{namespace: d.namespace()})
+}
+
+// HasSurelyNoEnvironment reports whether an alert is only about spans without an environment.
+func (d *Details) HasSurelyNoEnvironment() bool { return d.isSurelyIn(d.environment(), "") }
+
+// isSurelyIn is Meets for the namespace or the environment of an alert. An incident without one has none, but a rule
+// without one may count all of them together.
+func (d *Details) isSurelyIn(value, condition string) bool {
+	isKnown := value != "" || d.Labels[NameLabel] == IncidentAlert
+	return isKnown && Meets(value, condition)
 }
 
 func anyMeets(values []string, condition string) bool {
@@ -134,6 +190,8 @@ func (d *Details) Outcome() string {
 }
 
 func (d *Details) environment() string { return cmp.Or(d.Labels[environmentLabel], d.Environment) }
+
+func (d *Details) namespace() string { return cmp.Or(d.Labels[namespaceLabel], d.ServiceNamespace) }
 
 func (f *File) checkRoute(r *Route, multitenancy bool) error {
 	switch {
@@ -180,13 +238,13 @@ func lacksValue(condition any) bool {
 // Matches reports whether an alert meets the conditions, apart from Tenants.
 func (r *Route) Matches(d *Details) bool {
 	for name, value := range r.Labels {
-		if !Meets(d.Labels[name], value) && !anyMeets(d.sidecars(strings.TrimSuffix(name, SidecarSuffix)), value) {
+		if !Meets(d.Labels[name], value) && !anyMeets(d.furtherValues(name), value) {
 			return false
 		}
 	}
 	isSeverity := func(s string) bool { return Meets(d.Labels[SeverityLabel], s) }
-	isService := func(s string) bool {
-		return anyMeets(slices.Concat(d.services(), d.sidecars(serviceLabel), d.sidecars("dependency")), s)
+	isService := func(condition string) bool {
+		return slices.ContainsFunc(d.subjects(), func(s subject) bool { return Meets(s.name, condition) || anyMeets(s.sidecars, condition) })
 	}
 	isEnvironment := func(s string) bool { return Meets(d.environment(), s) }
 	return allows(r.Severities, isSeverity) && allows(r.Services, isService) && allows(r.Environments, isEnvironment)

@@ -19,9 +19,6 @@ type Slack struct {
 // These are Slack's limits for the text of a header, and for any other text in a block.
 const slackHeaderLimit, slackTextLimit = 150, 3000
 
-// slackLinkedLimit leaves room for the two brackets around each URL, which has at least eight bytes.
-const slackLinkedLimit = slackTextLimit * 8 / 10
-
 func (s *Slack) traits() traits { return traits{"slack", time.Second} }
 
 func (s *Slack) load(from string) error { return loadURL(&s.URL, s.URLFile, from) }
@@ -52,27 +49,31 @@ func (s *Slack) request(_ string, m *Message) (setting.Secret, http.Header, any)
 	}
 	heading += ": " + m.title()
 	blocks := []object{{"type": "header", "text": plainText(heading, slackHeaderLimit)}}
-	if len(slackEscapes.Replace(heading)) > slackHeaderLimit || urlWord.MatchString(heading) { // a header has no links
-		blocks = append(blocks, object{"type": "section", "text": linkedText(m.title())})
+	if len(slackEscapes.Replace(heading)) > slackHeaderLimit {
+		blocks = append(blocks, object{"type": "section", "text": plainText(m.title(), slackTextLimit)})
 	}
-	if description := m.description(); description != "" {
-		blocks = append(blocks, object{"type": "section", "text": linkedText(description)})
+	description := m.description()
+	if description != "" {
+		blocks = append(blocks, object{"type": "section", "text": plainText(description, slackTextLimit)})
 	}
 	names, values := m.labelTexts()
 	for i := range names {
 		names[i] += ": " + values[i]
 	}
 	if len(names) > 0 {
-		blocks = append(blocks, object{"type": "context", "elements": []object{linkedText(strings.Join(names, " · "))}})
+		blocks = append(blocks, object{"type": "context", "elements": []object{plainText(strings.Join(names, " · "), slackTextLimit)}})
+	}
+	if links := slackLinks(urlsIn(append([]string{m.title(), description}, values...))); links != "" {
+		blocks = append(blocks, object{"type": "section", "text": markup(links)})
 	}
 	if runbook := m.runbook(); runbook != "" {
 		blocks = append(blocks, object{"type": "section", "text": markup("<" + slackEscapes.Replace(runbook) + "|Runbook>")})
 	}
 	footer := fmt.Sprintf("<%s|Open in Clew> · %s", slackLinkEscapes.Replace(m.link()), when)
 	blocks = append(blocks, object{"type": "section", "text": markup(footer)})
-	// This is the text of push notifications. Slack would also link a bare host name in it.
-	preview := slackText(strings.ReplaceAll(heading, ".", "."+wordJoiner), slackTextLimit)
-	return s.URL, nil, object{"text": preview, "blocks": blocks, "mrkdwn": false, "unfurl_links": false, "unfurl_media": false}
+	// text is for push notifications. Unless parse is none, Slack links the URLs and the bare host names in it.
+	return s.URL, nil, object{"text": slackText(heading, slackTextLimit), "blocks": blocks,
+		"mrkdwn": false, "parse": "none", "unfurl_links": false, "unfurl_media": false}
 }
 
 var (
@@ -95,15 +96,16 @@ func plainText(text string, limit int) object {
 // or mentions.
 func markup(text string) object { return object{"type": "mrkdwn", "text": text, "verbatim": true} }
 
-// linkedText makes links of the URLs in a result of Message.show. A text without one stays plain.
-func linkedText(text string) object {
-	if !urlWord.MatchString(text) {
-		return plainText(text, slackTextLimit)
+// slackLinks returns markup with as many links as fit into one text. The texts that have their URLs stay plain, because
+// Slack's markup has no escape for the *, _, ~ and ` of a name.
+func slackLinks(urls []string) (text string) {
+	for _, url := range urls {
+		link := "<" + slackEscapes.Replace(url) + ">\n"
+		if len(text)+len(link) <= slackTextLimit {
+			text += link
+		}
 	}
-	return markup(urlWord.ReplaceAllStringFunc(slackText(text, slackLinkedLimit), func(word string) string {
-		link := FirstURL(word)
-		return "<" + link + ">" + word[len(link):]
-	}))
+	return strings.TrimSpace(text)
 }
 
 // slackTime returns a time that Slack shows in the reader's zone.

@@ -3,16 +3,12 @@ package receivers
 import (
 	"cmp"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
-	"unicode"
 	"unicode/utf8"
 )
 
 const (
-	// wordJoiner is invisible, but ends a name for the programs that look for mentions and host names.
-	wordJoiner = "\u2060"
 	// maxLabels is how many labels a person is shown, and maxLabelBytes limits each name and each value.
 	maxLabels, maxLabelBytes = 50, 255
 	// maxEnvironmentBytes leaves most of a heading for the summary.
@@ -22,29 +18,6 @@ const (
 	// maxTextBytes is more than any receiver shows of one text.
 	maxTextBytes = 10 << 10
 )
-
-var (
-	// These match what apps turn into links and mentions even in plain text.
-	wwwHost      = regexp.MustCompile(`(?i)\b(www)\.`)
-	hostWithPath = regexp.MustCompile(`([\pL\pN_-])\.([\pL\pN-]{2,}(:\d+)?/)`)
-	mention      = regexp.MustCompile(`[@#]\pL`)
-)
-
-// inert returns a text in which an app finds no URL and no mention. It also drops the characters that change the
-// direction of a text or that cannot be printed, and the end of a very long text, on which the patterns are slow.
-func inert(text string) string {
-	text = strings.Map(func(r rune) rune {
-		if r != '\n' && r != '\t' && unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r) {
-			return -1
-		}
-		return r
-	}, text)
-	text = Cut(text, maxTextBytes)
-	text = strings.ReplaceAll(text, "://", "[:]//")
-	text = wwwHost.ReplaceAllString(text, "$1[.]")
-	text = hostWithPath.ReplaceAllString(text, "$1[.]$2")
-	return mention.ReplaceAllStringFunc(text, func(m string) string { return m[:1] + wordJoiner + m[1:] })
-}
 
 // Cut shortens a text to at most limit bytes, which is within a limit of as many characters however they are
 // counted.
@@ -64,7 +37,7 @@ func Cut(text string, limit int) string {
 func (m *Message) title() string {
 	line := func(text string) string { return strings.Join(strings.Fields(text), " ") }
 	name := cmp.Or(line(inert(m.Labels[NameLabel])), "Alert")
-	if service := line(inert(cmp.Or(m.services()...))); service != "" {
+	if service := line(inert(m.mainService())); service != "" {
 		name += " in " + service
 	}
 	title := cmp.Or(line(m.show(m.Annotations["summary"])), name)

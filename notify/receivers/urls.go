@@ -3,6 +3,7 @@ package receivers
 import (
 	"net/url"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -92,6 +93,16 @@ func (m *Message) show(text string) string {
 			shown.WriteString(" ")
 		}
 	}
+}
+
+// urlsIn returns the URLs in some results of show, each once.
+func urlsIn(shown []string) (urls []string) {
+	for _, word := range urlWord.FindAllString(strings.Join(shown, " "), -1) {
+		if link := FirstURL(word); !slices.Contains(urls, link) {
+			urls = append(urls, link)
+		}
+	}
+	return urls
 }
 
 // cutShown is Cut for a result of show. It leaves no part of a URL, which could name another host.

@@ -33,8 +33,9 @@ func TestLinksOfTheOperator(t *testing.T) {
 
 	m.URLs = []string{"https://a.test/?x=1&y=2", "https://wiki.test/cart"}
 	blocks := bodyOf(t, &Slack{}, m)["blocks"].([]any)
-	wantAsJSON(t, []any{blocks[1], blocks[3]}, `[
-		{"type": "section", "text": {"type": "mrkdwn", "verbatim": true, "text": "&lt;b&gt; at <https://a.test/?x=1&amp;y=2>, not https[:]//evil[.]test/"}},
+	wantAsJSON(t, []any{blocks[1], blocks[3], blocks[4]}, `[
+		{"type": "section", "text": {"type": "plain_text", "emoji": false, "text": "&lt;b&gt; at https://a.test/?x=1&amp;y=2, not https[:]//evil[.]test/"}},
+		{"type": "section", "text": {"type": "mrkdwn", "verbatim": true, "text": "<https://a.test/?x=1&amp;y=2>"}},
 		{"type": "section", "text": {"type": "mrkdwn", "verbatim": true, "text": "<https://wiki.test/cart|Runbook>"}}]`)
 	wantAsJSON(t, bodyOf(t, &PagerDuty{}, m)["links"], `[{"href": "https://clew.test/findings?id=1&a=b", "text": "Open in Clew"},
 		{"href": "https://wiki.test/cart", "text": "Runbook"}, {"href": "https://a.test/?x=1&y=2", "text": "https://a.test/?x=1&y=2"}]`)
@@ -47,29 +48,30 @@ func TestLinksOfTheOperator(t *testing.T) {
 func FuzzSpanTextBesideALink(f *testing.F) {
 	const link = "https://wiki.example.test"
 	for _, text := range []string{
-		".evil.test/", "\r.evil.test", "\u200b@evil.test", " @evil.test", `\@evil.test`, ":1@evil.test", "|Open>", "><https://evil.test|a", "://evil.test", "/ <!channel>",
+		".evil.test/", "\r.evil.test", "\u200b@evil.test", " @evil.test", `\@evil.test`, ":1@evil.test", "|Open>", "><https://evil.test|a", "://evil.test", "/ <!channel>", " *bold* `code` ",
 		strings.Repeat(link+" ", 500),
 	} {
 		f.Add(text)
 	}
-	for _, limit := range []int{slackHeaderLimit - len("Firing (major): [prod] "), maxLabelBytes, pagerDutySummaryLimit - len("[prod] "), slackLinkedLimit} {
+	for _, limit := range []int{slackHeaderLimit - len("Firing (major): [prod] "), maxLabelBytes, pagerDutySummaryLimit - len("[prod] "), slackTextLimit} {
 		f.Add(strings.Repeat("x", limit-len(link)) + " ") // the limit falls into the host
 	}
 	anyHost := regexp.MustCompile(`://([^ \n\t/?#|>]*)`)
-	tag := regexp.MustCompile(`<(https://(wiki\.example|clew)\.test|!date)[^<>]*>`)
+	tag := regexp.MustCompile(`<(https://(wiki\.example|clew)\.test|!date)[^<>]*>| · Since |\n`)
 	f.Fuzz(func(t *testing.T, text string) {
 		m := example()
 		m.URLs = []string{link}
 		m.Labels["graphs"] = text + link + text
 		m.Annotations = map[string]string{"summary": text + link + text, "description": text + link + text + ".", "runbook_url": link + text}
 		for _, s := range []service{&Slack{}, &PagerDuty{}} {
-			textsOf(bodyOf(t, s, m), func(in object, _, got string) {
-				for _, found := range anyHost.FindAllStringSubmatch(strings.ReplaceAll(got, wordJoiner, ""), -1) {
+			textsOf(bodyOf(t, s, m), func(in object, key, got string) {
+				for _, found := range anyHost.FindAllStringSubmatch(got, -1) {
 					if host := strings.TrimRight(found[1], `.,;:!)]'"`); host != "wiki.example.test" && host != "clew.test" {
 						t.Errorf("%s gets the host %q", s.traits().name, host)
 					}
 				}
-				if in["type"] == "mrkdwn" && (utf8.RuneCountInString(got) > 3000 || strings.ContainsAny(tag.ReplaceAllString(got, ""), "<>")) {
+				isMarkup := in["type"] == "mrkdwn" && key == "text"
+				if isMarkup && (utf8.RuneCountInString(got) > 3000 || tag.ReplaceAllString(got, "") != "") {
 					t.Errorf("Slack parses %d bytes: %.200q", len(got), got)
 				}
 			})

@@ -1701,6 +1701,8 @@ export interface components {
         };
         /** @description `FindingsFinding` is one incident. Times are milliseconds since the Unix epoch, and durations are seconds. */
         FindingsFinding: {
+            /** @description `alertEnvironment` is the environment by which its alert is routed and muted, if that is not `environment`. It is only set in answers. */
+            alertEnvironment?: string;
             /** @description `attributesCompared` is set if the attributes of the affected calls were compared with those of other calls. It is false if spans were unreadable, hidden from the user, or too few. An empty `causes` then says nothing. */
             attributesCompared: boolean;
             /** @description `baseline` is a time to compare with: before the incident, and without earlier incidents of its services. Incidents that release 0.4.0 or older has stored lack it. */
@@ -1720,6 +1722,8 @@ export interface components {
             counted?: components["schemas"]["FindingsCounts"];
             /** @description `operation` is empty if several operations are affected, or if the incident is about the service's calls to `dependency`. It is `<other>` for the rare operations of a service that has too many. */
             dependency: string;
+            /** @description `ownNamespace` is the service.namespace of `service`, also if no other service has its name. `dependencyNamespace` is that of `dependency`, if it is a service. */
+            dependencyNamespace?: string;
             /** @description `details` are the sentences of `summary` about the origin, the impact, and the other effects of the incident. */
             details?: string[];
             /** @description `down` is set if the blamed service sends no spans, or only answers probes. */
@@ -1760,6 +1764,8 @@ export interface components {
             origin?: components["schemas"]["FindingsOrigin"];
             /** @description `otherEnvironments` are those that the incident affects too, or from which its calls have moved. The spans without an environment have the empty name. */
             otherEnvironments?: string[];
+            /** @description `ownNamespace` is the service.namespace of `service`, also if no other service has its name. `dependencyNamespace` is that of `dependency`, if it is a service. */
+            ownNamespace?: string;
             /** @description `peer` is the queue of a `lag`, what a service calls more often, the database of a pool that it waits for, or what one of its versions fails to call. */
             peer?: string;
             /** @description `query` is the TraceQL for all calls that the incident covers. `selection` is the TraceQL for the affected calls among them. If no attribute has the name of a dependency as its value, they find its calls only in an incident that has causes and examples. */
@@ -2581,26 +2587,32 @@ export interface components {
             at: number;
             by?: string;
             comment?: string;
+            /** @description `environment` is `<none>` for the spans without one. */
             environment?: string;
             id: string;
             /** @description `name` is the name of a rule or an SLO, or ClewFinding. */
             name?: string;
             service?: string;
+            /** @description `serviceNamespace` is the service.namespace of the service. It is empty for a service without one, and absent for any. */
+            serviceNamespace?: string;
             severity?: string;
             /** Format: int64 */
             until: number;
             /** @description `warning` says why the mute may not select what was meant. */
             warning?: string;
         };
-        /** @description `NotifyMuteRequest` is a new mute. An absent or empty condition selects every alert. Conditions ignore case, and a * in them stands for any text. */
+        /** @description `NotifyMuteRequest` is a new mute. An absent condition selects every alert, and so does an empty one other than serviceNamespace. Conditions ignore case, and a * in them stands for any text. */
         NotifyMuteRequest: {
             comment?: string;
+            /** @description `environment` is `<none>` for the spans without one. */
             environment?: string;
             /** @description `for` is a duration of up to 30d, such as 2h. */
             for: string;
             /** @description `name` is the name of a rule or an SLO, or ClewFinding. */
             name?: string;
             service?: string;
+            /** @description `serviceNamespace` is the service.namespace of the service. It is empty or `<none>` for a service without one. */
+            serviceNamespace?: string;
             severity?: string;
         };
         NotifyReceiver: {
@@ -2798,6 +2810,8 @@ export interface components {
             rule: string;
             /** @description the parameters of the search page */
             search?: string;
+            /** @description `serviceNamespace` is the service.namespace that its query selects, if that is only one. */
+            serviceNamespace?: string;
             /** @description `services` are the services that it is about, and `operation` their operation or span name, if known. `environment` is set if it is about only one. */
             services?: string[];
             /** Format: int64 */
