@@ -18,10 +18,11 @@ TOOLS = env GOGC=off GOMEMLIMIT=2GiB
 # Runs tests and records the results in build/tests. -sum judges them. -again first retries browser tests and
 # tests that declared themselves too slow.
 RERUN = $(GO) run ./cmd/internal/rerun
-# TIMES=1 measures the CPU time of each package, for make test-times.
-RECORD = $(RERUN) $(if $(TIMES),-cpu) -to
 
-.PHONY: help demo run up build docs api proto image release test test-full test-build test-integration test-packages test-fuzzed test-fuzzers test-system test-clusters test-chart test-suites test-left-suites test-clients test-race-slow test-race-build test-race test-released test-seeds test-summary test-times lint fuzz soak chaos bench steady microbench ui test-ui screenshots
+# The packages that make test and make lint cover, as in make test PACKAGES="./querier ./storage/...".
+PACKAGES = ./...
+
+.PHONY: help demo run up build docs api proto image release check flags print-flags test test-build test-integration test-slowest test-others test-fuzzers test-system test-clusters test-chart test-suites test-left-suites test-clients test-race-slow test-race-build test-race test-released test-seeds test-summary test-times lint fuzz soak chaos bench steady microbench ui test-ui screenshots
 
 help: ## list the targets
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 15
@@ -57,17 +58,24 @@ api: ## generate the OpenAPI document, and from it the types of the web UI (need
 proto: ## generate the Go code for the .proto files
 	$(GO) run ./cmd/internal/protogen
 
-# Everything is compiled first. Otherwise the parallel go commands would each compile the shared packages.
-test: ## run the quick tests of all packages (needs only Go)
-	@$(MAKE) --no-print-directory test-build
-	@rm -f build/tests/test.json
-	@$(MAKE) --no-print-directory -j 3 test-integration test-packages test-fuzzed
-	@$(RERUN) -sum build/tests/test.json
+BASE = main
+check: ## lint and test the packages that have changed since the branch BASE, and their direct importers
+	@packages=$$($(RERUN) -changed '$(BASE)') || exit; \
+	if [ -z "$$packages" ]; then echo 'No package has changed since $(BASE).'; exit; fi; \
+	$(MAKE) --no-print-directory test ALSO=lint PACKAGES="$$packages" RESULTS=build/tests/check.json
 
-test-full: ## after make test, run the tests that have more rounds or need other programs, and the fuzzers
-	@rm -f build/tests/full.json
-	@$(MAKE) --no-print-directory -j 3 test-integration test-packages test-fuzzers RESULTS=build/tests/full.json ONLY_LEFT='-left full -after build/tests/test.json' CLUSTERS=
-	@$(RERUN) -again build/tests/full.json
+# Everything is compiled first. Otherwise the parallel go commands would each compile the shared packages.
+test: ## run the quick tests of all packages, or of PACKAGES (needs only Go)
+	@$(MAKE) --no-print-directory test-build
+	@rm -f $(RESULTS)
+	@$(MAKE) --no-print-directory -j 4 $(TEST_PARTS) $(ALSO)
+	@$(RERUN) $(if $(ABOVE_QUICK),-again,-sum) $(RESULTS)
+
+# The tests run in a second make, which reorders the flags.
+flags: ## print the environment in which go test shares the build cache of make test: eval "$(make flags)"
+	@$(MAKE) --no-print-directory print-flags
+print-flags:
+	@echo "export CGO_ENABLED=$$CGO_ENABLED GOFLAGS=\"$$GOFLAGS\""
 
 test-system: ## test clusters of processes, and the Helm chart
 	@$(MAKE) --no-print-directory test-build
@@ -90,8 +98,9 @@ test-suites: ## after make test, install and run the suites whose inputs seldom 
 	@$(RERUN) -again build/tests/suites.json
 
 # The tier of each target (storage/storagetest/effort). make test takes it from the environment.
-test-full test-system test-suites test-released microbench: export CLEW_EFFORT = full
-test-race test-race-slow: export CLEW_EFFORT = quick
+test-system test-suites test-released microbench: export CLEW_EFFORT = full
+check test-race test-race-slow: export CLEW_EFFORT = quick
+ABOVE_QUICK = $(filter-out quick,$(CLEW_EFFORT))
 
 # Test-only libraries take longer to compile than to run. They are built without inlining and
 # DWARF, which halves the compile time. Benchmarks build them normally. Each entry slows down every
@@ -100,94 +109,95 @@ ONLY_IN_TESTS = github.com/bufbuild github.com/versity github.com/gofiber
 ONLY_IN_MODULES = k8s.io sigs.k8s.io helm.sh github.com/cert-manager github.com/openshift github.com/prometheus-operator \
 	go.opentelemetry.io/collector/exporter github.com/uber github.com/google/go-tpm github.com/stretchr
 unoptimized = $(foreach p,$(1),'-gcflags=$(p)/...=-l -dwarf=false')
-lint: export GOFLAGS := $(GOFLAGS) $(call unoptimized,$(ONLY_IN_TESTS))
 
 # Test binaries are linked without symbols, which halves the link time.
-test test-full test-system test-suites test-released test-seeds test-race-build test-race test-race-slow test-ui steady: export GOFLAGS := $(GOFLAGS) $(call unoptimized,$(ONLY_IN_TESTS)) -ldflags=-s '-toolexec=$(TOOLS)'
+check flags lint test test-fuzzers test-system test-suites test-released test-seeds test-race-build test-race test-race-slow test-ui steady: export GOFLAGS := $(GOFLAGS) $(call unoptimized,$(ONLY_IN_TESTS)) -ldflags=-s '-toolexec=$(TOOLS)'
 
 # Tests collect garbage less often, which saves a fifth of the CPU time and costs memory.
-test test-full test-system test-suites test-released test-seeds test-ui steady: export GOGC ?= 400
+test test-fuzzers test-system test-suites test-released test-seeds test-ui steady: export GOGC ?= 400
 
 # go list -export compiles every package without linking any binary. Tests that build clew start
 # from a copy of build/clew, so they need not link it again.
 test-build:
-	$(GO) list -export ./... >/dev/null
-	$(GO) build -o build/clew ./cmd/clew
+	$(GO) list -export $(PACKAGES) >/dev/null
+	$(if $(filter ./... ./integration $(CLUSTERS),$(PACKAGES)),$(GO) build -o build/clew ./cmd/clew)
 
 # go vet is left to make lint, because it reads all libraries a second time.
 RESULTS = build/tests/test.json
-TEST = $(RECORD) $(RESULTS) $(ONLY_LEFT)
-TEST_SYSTEM = $(RECORD) build/tests/system.json
-TESTFLAGS = -vet=off -timeout=20m
+TEST = $(RERUN) -to $(RESULTS)
+TEST_SYSTEM = $(RERUN) -to build/tests/system.json
+TESTFLAGS = -vet=off -timeout=40m
 # The process tests take longest, and mostly wait for timers, disks and processes. The other tests
 # are compiled at a lower priority, so that they use the idle CPU time.
 BESIDE = $(TESTFLAGS) '-toolexec=nice $(TOOLS)'
-# The test binaries of packages with fuzzers are kept, so that fuzzing need not link them again.
-KEEP = -o=build/fuzzers/
-FUZZED = $(shell integration/fuzz.sh)
-PACKAGES = $(patsubst github.com/clewtrace/clew/%,./%,$(shell $(GO) list -e ./...))
-# Of this package, make test runs TestClusterOracle, make test-released the upgrades, and make
-# test-system the rest.
+LISTED = $(patsubst github.com/clewtrace/clew/%,./%,$(shell $(GO) list -e $(PACKAGES)))
+# The quick tier of this package is TestClusterOracle. Above that tier, make test leaves the package to
+# make test-system and make test-released.
 CLUSTERS = ./integration/system
-ELSEWHERE = ^Test(ClusterOracle$$|Released)
+SLOWEST = ./cmd/clew ./compactor ./frontend/incidents ./querier ./storage/backend/s3
+TEST_PARTS = test-integration test-slowest test-others
 
 test-integration:
-	@$(TEST) -- $(TESTFLAGS) $(KEEP) ./integration $(CLUSTERS)
+	@$(TEST) -- $(TESTFLAGS) -count=1 $(filter ./integration $(if $(ABOVE_QUICK),,$(CLUSTERS)),$(LISTED))
+
+test-slowest:
+	@$(TEST) -- $(BESIDE) $(filter $(SLOWEST),$(LISTED))
+
+test-others:
+	@$(TEST) -- $(BESIDE) $(filter-out ./integration $(CLUSTERS) $(SLOWEST),$(LISTED))
+
+test-fuzzers: ## run each fuzzer on a few new inputs, which are the same on every machine
+	@mkdir -p build/tests
+	@rm -f build/tests/fuzzers.json
+	@$(MAKE) --no-print-directory fuzz FUZZSHORT=1 FUZZNOTES=build/tests/fuzzers.json
+	@$(RERUN) -sum build/tests/fuzzers.json
 
 test-clusters:
-	@$(TEST_SYSTEM) -- $(TESTFLAGS) '-skip=$(ELSEWHERE)' $(CLUSTERS)
-
-# The slowest packages start first.
-SLOWEST = ./querier ./cmd/clew ./compactor ./storage/backend/s3
-OTHERS = $(filter-out ./integration ./integration/system $(FUZZED),$(SLOWEST) $(filter-out $(SLOWEST),$(PACKAGES)))
-test-packages:
-	@$(TEST) -- $(BESIDE) $(KEEP_OTHERS) $(OTHERS)
-
-test-fuzzed:
-	@$(TEST) -- $(BESIDE) $(KEEP) $(filter-out ./integration,$(FUZZED))
-
-test-fuzzers: test-fuzzed
-	@$(MAKE) --no-print-directory fuzz FUZZSHORT=1 FUZZNOTES=$(RESULTS) FUZZTIME=$(FUZZTIME)
+	@$(TEST_SYSTEM) -- $(TESTFLAGS) -count=1 '-skip=^TestReleased' $(CLUSTERS)
 
 # The modules ringdskit and mesh run only in make soak: they take 60 and 30 CPU-seconds to build.
-MODULE = $(BESIDE) $(call unoptimized,$(ONLY_IN_MODULES)) ./...
+# Go's test cache does not see the files that a module's tests read outside that module.
+MODULE = $(BESIDE) -count=1 $(call unoptimized,$(ONLY_IN_MODULES)) ./...
 test-chart:
 	@$(TEST_SYSTEM) -C integration/chart -- $(MODULE)
 
 test-clients:
-	@$(RECORD) build/tests/suites.json -C integration/otlpclients -- $(MODULE)
+	@$(RERUN) -to build/tests/suites.json -C integration/otlpclients -- $(MODULE)
 
-# Some tests reach their suite only in the full tier, so its results count too.
+# Above the quick tier, the tests of clusters are in the results of make test-system.
 test-left-suites:
-	@$(RECORD) build/tests/suites.json -left '$(LEFT_SUITES)' -after 'build/tests/test.json $(wildcard build/tests/full.json build/tests/system.json)' -- $(TESTFLAGS) $(PACKAGES)
+	@$(RERUN) -to build/tests/suites.json -left '$(LEFT_SUITES)' -after 'build/tests/test.json $(wildcard build/tests/system.json)' -- $(TESTFLAGS) -count=1 $(LISTED)
 
-# The race detector makes tests ten times slower, so it runs only those in two lists.
+# The race detector makes tests ten times slower, so it runs only those in two lists. Their
+# packages are compiled first, because each has its own go command.
+RACE_LIST = integration/race.txt
 test-race-build:
-	@CGO_ENABLED=1 $(GO) list -race -export -deps -test -f '{{/* only compiles */}}' $(sort $(shell awk '/^\./ { print $$1 }' integration/race.txt))
+	@CGO_ENABLED=1 $(GO) list -race -export -deps -test -f '{{/* only compiles */}}' $(sort $(shell awk '/^\./ { print $$1 }' $(RACE_LIST)))
 test-race: ## run the concurrent tests under the race detector
 test-race-slow: ## run the slowest concurrent tests under the race detector
-test-race test-race-slow: test-%:
+test-race-slow: RACE_LIST = integration/race-slow.txt
+test-race test-race-slow: test-%: test-race-build
 	@rm -f build/tests/$*.json
-	@CGO_ENABLED=1 $(RECORD) build/tests/$*.json -list integration/$*.txt -- -race $(TESTFLAGS)
+	@CGO_ENABLED=1 $(RERUN) -to build/tests/$*.json -list $(RACE_LIST) -- -race $(TESTFLAGS)
 	@CGO_ENABLED=1 $(RERUN) -again build/tests/$*.json
 
 test-released: ## upgrade from the newest release, or from CLEW_RELEASED, and roll back (needs the git history)
 	@rm -f build/tests/released.json
-	@$(RECORD) build/tests/released.json -- $(TESTFLAGS) -count=1 '-run=^TestReleased' $(CLUSTERS)
+	@$(RERUN) -to build/tests/released.json -- $(TESTFLAGS) -count=1 '-run=^TestReleased' $(CLUSTERS)
 	@$(RERUN) -again build/tests/released.json
 
 # The first run uses the fixed seed. It shows which tests take a seed, and how long each takes.
 test-seeds: export CLEW_EFFORT = full
 test-seeds:
-	@CLEW_SEED= $(MAKE) --no-print-directory test CLUSTERS=
-	@CLEW_SEED= $(MAKE) --no-print-directory test-system ELSEWHERE=^TestReleased
+	@CLEW_SEED= $(MAKE) --no-print-directory test
+	@CLEW_SEED= $(MAKE) --no-print-directory test-system
 	@CLEW_SEED= $(MAKE) --no-print-directory test-suites
 	@CLEW_SUITES='$(LEFT_SUITES)' $(RERUN) -seeds build/tests/test.json build/tests/system.json build/tests/suites.json
 
 test-summary:
 	@$(RERUN) -sum build/tests/*.json
 
-test-times: ## after a test target with TIMES=1, print the 30 slowest packages and tests
+test-times: ## after a test target, print the 30 slowest packages and tests
 	@$(RERUN) -times build/tests/*.json
 
 fuzz: ## run each fuzzer for FUZZTIME (a count such as 1000x, or a duration)
@@ -208,14 +218,14 @@ bench: ## measure a real process with a million spans per run (15 to 20 minutes,
 	$(GO) run ./integration/bench $(BENCH)
 
 # Running this many tests in parallel overloads the machine, which exposes tests that depend on
-# timing. The test binaries are kept, so that only the first run links them.
+# timing.
 STEADY ?= 20
-STEADY_FLAGS = TESTFLAGS='$(TESTFLAGS) -count=1 -p=3 -parallel=8' KEEP_OTHERS=-o=build/steady/
+STEADY_FLAGS = TESTFLAGS='$(TESTFLAGS) -count=1 -p=3 -parallel=8'
 steady: ## run the tests of make test STEADY times under load, and stop at the first failure (CONTRIBUTING.md)
 	@$(MAKE) --no-print-directory test-build
 	@mkdir -p build/tests
 	@for n in $$(seq $(STEADY)); do echo "run $$n of $(STEADY)"; rm -f build/tests/test.json; \
-		$(NEW_SEED) $(MAKE) --no-print-directory -j 3 test-integration test-packages test-fuzzers $(STEADY_FLAGS) >build/tests/steady.txt 2>&1 && \
+		$(NEW_SEED) $(MAKE) --no-print-directory -j 3 $(TEST_PARTS) $(STEADY_FLAGS) >build/tests/steady.txt 2>&1 && \
 		$(RERUN) -sum build/tests/test.json || { grep -av '^ok\|^fuzz\|no test files' build/tests/steady.txt; exit 1; }; \
 		uptime; done
 
@@ -224,16 +234,17 @@ microbench: ## run the Go benchmarks and report allocations
 
 lint: ## run golangci-lint, and check that new lines have one step each
 	$(GO) run ./cmd/internal/readable
-	$(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(LINT_VERSION) run ./...
+	$(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(LINT_VERSION) run $(PACKAGES)
 
 ui: ## rebuild the web UI into frontend/ui/dist, which is committed (needs Node 18.17 or newer)
 	cd frontend/ui && npm ci --no-audit --no-fund --ignore-scripts && npm run -s types -- --check && npm run -s check && npm run -s lint && npm run -s test && npm run -s build
 
-test-ui: ## test the web UI in headless Chromium against a real process (as root on Debian, installs what is missing)
+UI_TESTS =
+test-ui: ## test the web UI in headless Chromium against a real process (UI_TESTS="search trace"; as root on Debian, installs what is missing)
 	integration/ui/setup.sh
 	cd integration/ui && npm ci --no-audit --no-fund --ignore-scripts
 	@rm -f build/tests/ui.json
-	@$(RERUN) -to build/tests/ui.json -C integration/ui -browser 'node events.mjs'
+	@$(RERUN) -to build/tests/ui.json -C integration/ui -browser 'node events.mjs' -- $(UI_TESTS:=.test.mjs)
 	@$(RERUN) -again build/tests/ui.json
 
 screenshots: ## retake the screenshots of the web UI in docs/images

@@ -102,7 +102,8 @@ func TestIndex(t *testing.T) {
 
 // TestLength keeps the pages that are read, rather than looked up, short.
 func TestLength(t *testing.T) {
-	const maxPage, maxTotal = 1500, 46000
+	const maxPage = 1500
+	const maxTotal = 46000
 	total := 0
 	for _, p := range append(pagesOf(t, taskParts...), pageNamed(t, index)) {
 		words := p.words()

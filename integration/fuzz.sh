@@ -1,6 +1,6 @@
 #!/bin/sh
 # Runs each fuzzer for $1, which is a count such as 1000x or a duration. Two packages run in
-# parallel. Without an argument, it lists the packages that have fuzzers.
+# parallel.
 #
 # FUZZSHORT turns off coverage guidance, which needs every package recompiled and does not help a
 # short run. It also ignores the inputs that earlier runs cached: replaying them could use up all
@@ -10,7 +10,7 @@
 # FUZZNOTES names a results file of cmd/internal/rerun. If it is set, each result is appended there
 # and a failed fuzzer does not stop the run.
 set -eu
-kept=$PWD/build/fuzzers # make test leaves test binaries here; up-to-date ones are not linked again
+kept=$PWD/build/fuzzers # test binaries that are up to date are not linked again
 fuzz() { # PACKAGE FUZZER FUZZTIME
   if [ -n "${FUZZSHORT:-}" ]; then
     cd "$1" && GODEBUG=fuzzseed=1 "$kept/${1##*/}.test" -test.parallel 1 -test.timeout 10m -test.run '^$' -test.fuzz "^$2\$" -test.fuzztime "$3" -test.fuzzminimizetime 1s -test.fuzzcachedir "$tmp/found"
@@ -41,7 +41,7 @@ packages() {
   grep -rlE '^func Fuzz' --exclude-dir=testdata --include='*_test.go' . | sed 's,/[^/]*$,,' | sort -u
 }
 case $# in
-0) packages ;;
+0) echo "Usage: integration/fuzz.sh FUZZTIME" >&2; exit 2 ;;
 1)
   # shellcheck disable=SC2046 # a list of words
   [ -z "${FUZZSHORT:-}" ] || "${GO:-go}" test -vet=off -c -o "$kept/" $(packages)

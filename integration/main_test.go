@@ -1,5 +1,5 @@
 // Package integration tests Clew as its users run it: as a process, through its ports. The slow
-// tests are left to make test-full. The tests of clusters are in integration/system.
+// tests are left to the full tier. The tests of clusters are in integration/system.
 package integration
 
 import (

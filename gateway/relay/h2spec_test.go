@@ -31,6 +31,7 @@ const (
 // TestH2Spec has h2spec, which CLEW_H2SPEC names, speak to a relay.
 func TestH2Spec(t *testing.T) {
 	effort.Require(t, effort.Soak)
+	effort.NoCache()
 	program := os.Getenv("CLEW_H2SPEC")
 	if program == "" {
 		t.Fatal("set CLEW_H2SPEC=path/of/h2spec")

@@ -20,7 +20,7 @@ const fewDays = 1.0 / 24
 // time of a commit on the virtual clock does not depend on their number.
 func million() setup {
 	s := setup{spansPerSecond: 1e6, ingesters: 100, days: fewDays}
-	if full {
+	if full() {
 		s.days = 14
 	}
 	return s
@@ -28,7 +28,7 @@ func million() setup {
 
 // lasting returns the duration of a short or a full simulation.
 func lasting(short, long time.Duration) time.Duration {
-	if full {
+	if full() {
 		return long
 	}
 	return short

@@ -288,7 +288,7 @@ func (c *compaction) behind(bounds map[string]time.Duration) (late []string) {
 // traces for a segmented index.
 func compactionSetup() setup {
 	s := million()
-	if !full {
+	if !full() {
 		s = setup{spansPerSecond: 1e5, ingesters: 10, days: 2.5}
 	}
 	s.aged, s.links = asMerged(s.spansPerSecond), true
@@ -321,14 +321,14 @@ func (c *compaction) checkKeepsUp(bounds map[string]time.Duration) {
 func TestCompaction(t *testing.T) {
 	effort.Require(t, effort.Full)
 	s := compactionSetup()
-	if full {
+	if full() {
 		s.before = ageRemoteWrite
 	}
 	simulate(t, s, func(w *world) {
 		c := w.startCompactors(byName)
 		w.startIngesters()
 		phase, stopDuties := func(_ string, took, _, _ time.Duration) { c.watch(took) }, func() {}
-		if full {
+		if full() {
 			d := w.startDuties(8, 20)
 			d.pass, phase, stopDuties = c.watch, d.check, w.process("frontend").stop
 		}
@@ -368,7 +368,7 @@ func TestDeletionFromEveryBlock(t *testing.T) {
 			t.Logf("%d blocks are rewritten", done)
 		}
 		bounds := maps.Clone(compactionBounds)
-		if !full { // the rounds of the trace index vary too much for half of their bound
+		if !full() { // the rounds of the trace index vary too much for half of their bound
 			delete(bounds, traceIndex)
 		}
 		c.checkKeepsUp(bounds)

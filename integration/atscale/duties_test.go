@@ -237,7 +237,7 @@ const (
 func TestRulesAndRemoteWriteKeepUp(t *testing.T) {
 	effort.Require(t, effort.Full)
 	s := setup{spansPerSecond: 250_000, days: 14, before: ageRemoteWrite}
-	if full {
+	if full() {
 		s.spansPerSecond = 1e6
 	}
 	const objectives = 20
@@ -246,7 +246,7 @@ func TestRulesAndRemoteWriteKeepUp(t *testing.T) {
 		began := time.Now()
 		d := w.startDuties(int(s.spansPerSecond/125_000), objectives)
 		d.check("new objectives and empty caches", lasting(6*time.Minute, 70*time.Minute), coldRules, coldSamples)
-		if !full {
+		if !full() {
 			return
 		}
 		if _, budgets := d.status(time.Now()); budgets < objectives/2 { // deciding the calls near a threshold takes longer

@@ -187,14 +187,14 @@ func planningCost(t *testing.T, s setup) map[string]cost {
 
 func TestPlanningDoesNotGrowWithDays(t *testing.T) {
 	rate, days := 100_000.0, []float64{14}
-	if full {
+	if full() {
 		rate, days = 1e6, []float64{14, 90}
 	}
 	day := planningCost(t, setup{spansPerSecond: rate, days: 1})
 	for _, d := range days {
 		for what, c := range planningCost(t, setup{spansPerSecond: rate, days: d}) {
 			// CPU time is too noisy for the short test. TestOverlappingSkipsOtherBlocks counts the entries instead.
-			if one := day[what]; c.bytes > one.bytes*5/4 || full && c.cpu > 3*one.cpu {
+			if one := day[what]; c.bytes > one.bytes*5/4 || full() && c.cpu > 3*one.cpu {
 				t.Errorf("planning %s takes %s with %.0f days, and %s with one", what, c, d, one)
 			}
 		}

@@ -68,7 +68,7 @@ func (m *rosterMember) reportPositions(ctx context.Context, took *durations) {
 func TestRosterKeepsUp(t *testing.T) {
 	effort.Require(t, effort.Full)
 	ingesters := 20
-	if full {
+	if full() {
 		ingesters = 100
 	}
 	simulate(t, setup{}, func(w *world) {

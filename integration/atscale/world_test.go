@@ -25,8 +25,8 @@ import (
 // big is the simulated tenant.
 const big tenant.ID = "big"
 
-// full is set for the long versions of the tests, which the soak tier runs.
-var full = os.Getenv(effort.Env) == effort.Soak.String()
+// full reports whether to run the long versions of the tests, as the soak tier does.
+func full() bool { return os.Getenv(effort.Env) == effort.Soak.String() }
 
 // setup describes a simulated cluster.
 type setup struct {
@@ -101,7 +101,7 @@ func (w *world) report(what, format string, args ...any) {
 func report(t *testing.T, what, format string, args ...any) {
 	t.Helper()
 	row := fmt.Sprintf("| %s | %s | %s |", t.Name(), what, fmt.Sprintf(format, args...))
-	if full {
+	if full() {
 		fmt.Println(row)
 	} else {
 		t.Log(row)

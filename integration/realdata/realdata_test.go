@@ -31,6 +31,7 @@ import (
 func realData(t testing.TB) []string {
 	t.Helper()
 	effort.Require(t, effort.Full)
+	effort.NoCache()
 	dir := os.Getenv("CLEW_REAL_DATA")
 	if wd, err := os.Getwd(); dir == "" && err == nil {
 		for d := wd; d != filepath.Dir(d) && dir == ""; d = filepath.Dir(d) {

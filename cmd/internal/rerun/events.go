@@ -52,6 +52,7 @@ func read(events io.Reader, out io.Writer, done func(name string, p *pkg)) error
 		if e.Test == "" && (e.Action == "pass" || e.Action == "skip" || e.Action == "fail") {
 			delete(running, e.Package)
 			p.failed = e.Action == "fail"
+			p.seconds = e.Elapsed
 			_, _ = io.WriteString(out, p.summary())
 			done(e.Package, p)
 		}
@@ -67,9 +68,9 @@ type pkg struct {
 	tests    map[string]*test // by name, without subtests
 	order    []*test
 	began    map[string]bool     // the tests and subtests that have started
-	left     map[string][]string // the tests and subtests that left work, by the tier or suite that does it
+	left     map[string][]string // the skipped tests and subtests, by the tier or suite that runs them
 	own      []string            // output that belongs to no test
-	cpu      float64             // seconds, if the test binary was measured
+	seconds  float64
 	failed   bool
 	aborted  string // why the package ended before all its tests had finished
 	panicked bool   // the test binary has panicked, or a program that it started
@@ -127,8 +128,8 @@ func (p *pkg) take(e event) {
 	}
 }
 
-// classify looks in a line of output for a seed, work that is left, a missed deadline, the CPU time, a data race,
-// a panic, a timeout or a build failure.
+// classify looks in a line of output for a seed, work that is left, a missed deadline, a data race, a panic,
+// a timeout or a build failure.
 func (p *pkg) classify(t *test, e event) {
 	text := e.Output
 	if m := seeds.FindStringSubmatch(text); m != nil && t.seed == "" {
@@ -146,8 +147,6 @@ func (p *pkg) classify(t *test, e event) {
 	switch {
 	case e.Test == t.name && strings.Contains(text, testseed.TooSlowLine):
 		t.onlyTooSlow = true
-	case strings.HasPrefix(text, cpuPrefix):
-		_, _ = fmt.Sscan(strings.TrimPrefix(text, cpuPrefix), &p.cpu) // without a number, the package is not listed
 	case strings.HasPrefix(text, "WARNING: DATA RACE"):
 		t.race = true
 	case strings.HasPrefix(text, "panic: test timed out"):
@@ -157,12 +156,6 @@ func (p *pkg) classify(t *test, e event) {
 	case strings.HasPrefix(text, "panic: "), strings.HasPrefix(text, "fatal error: "):
 		p.aborted = cmp.Or(p.aborted, strings.TrimSpace(text))
 	}
-}
-
-// hasPassed reports whether a test has passed, and was not skipped. A subtest counts as its test.
-func (p *pkg) hasPassed(name string) bool {
-	root, _, _ := strings.Cut(name, "/")
-	return p.tests[root].outcome == "pass"
 }
 
 // summary returns what go test prints without -v: the output of the failed tests, or one line if none failed.
@@ -183,7 +176,7 @@ func (p *pkg) summary() string {
 
 // addTo adds the outcome of a package that has ended to r, and decides which failures may be retried.
 func (p *pkg) addTo(r *result) {
-	r.CPU = p.cpu
+	r.Seconds = p.seconds
 	r.Left = p.left
 	whole := p.aborted // why the package as a whole failed
 	for _, t := range p.order {

@@ -5,6 +5,7 @@
 //	rerun -again FILE                           retries what may be retried, up to twice, and then does as -sum
 //	rerun -seeds FILE...                        runs the seeded tests of the files with further seeds
 //	rerun -times FILE...                        prints the slowest packages and tests
+//	rerun -changed COMMIT                       prints the packages that make check covers
 //
 // The first form succeeds even if tests fail, so that several runs can proceed in parallel before -sum or
 // -again judges them all.
@@ -13,9 +14,11 @@
 // in a package, or in a program that its tests started, prevents every retry there. A retry uses the seed that
 // failed. A test that passes on a retry counts as passed, and the summary names it as flaky.
 //
-// With -left NAMES, the first form runs only those tests and subtests of the packages that left work to the named
-// tiers or suites (see storage/storagetest/effort) in the results of -after. With -list FILE, it runs the tests
-// that the file lists. With -cpu, it measures the CPU time for -times. With any of these, go test caches no results.
+// With -left NAMES, the first form runs only those tests and subtests of the packages that were left to the named
+// suites (see storage/storagetest/effort) in the results of -after. With -list FILE, it runs the tests that the
+// file lists.
+//
+// A result may come from Go's test cache, unless the package's tests have started a program (see uniquePath).
 //
 // -browser names a program that runs browser tests. That program must accept the arguments of go test and print
 // the events of go test -json (see go doc test2json).
@@ -27,8 +30,11 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"runtime"
 	"slices"
 	"strings"
+
+	"golang.org/x/sync/errgroup"
 )
 
 func main() {
@@ -44,7 +50,6 @@ func main() {
 type options struct {
 	to, dir, browser  string
 	left, after, list string
-	cpu               bool
 }
 
 func run(args []string) error {
@@ -53,15 +58,14 @@ func run(args []string) error {
 	flags.StringVar(&o.to, "to", "", "run go test with the remaining arguments and append the results to this `file`")
 	flags.StringVar(&o.dir, "C", ".", "the `directory` to run the tests in")
 	flags.StringVar(&o.browser, "browser", "", "with -to, run browser tests with this `program`")
-	flags.StringVar(&o.left, "left", "", "with -to, run only the tests that left work to the tiers or suites of these `names`")
+	flags.StringVar(&o.left, "left", "", "with -to, run only the tests that were left to the suites of these `names`")
 	flags.StringVar(&o.after, "after", "", "with -left, the `files` of the earlier results")
 	flags.StringVar(&o.list, "list", "", "with -to, run the tests that this `file` lists")
-	flags.BoolVar(&o.cpu, "cpu", false, "with -to, measure the CPU time of each package")
 	again := flags.String("again", "", "retry the failures in this `file` that allow it")
 	sum := flags.Bool("sum", false, "print a summary of the results in the given files")
 	reseed := flags.Bool("seeds", false, "run the seeded tests that passed in the given files with further seeds")
 	times := flags.Bool("times", false, "print the slowest packages and tests in the given files")
-	patterns := flags.String("execute", "", "run the given test binary with the patterns of this `file` (for go test -exec)")
+	since := flags.String("changed", "", "print the packages that have changed since this `commit`, and their direct importers")
 	if err := flags.Parse(args); err != nil {
 		return err
 	}
@@ -76,10 +80,12 @@ func run(args []string) error {
 		return furtherSeeds(flags.Args())
 	case *times:
 		return printTimes(os.Stdout, flags.Args())
-	case *patterns != "" && flags.NArg() > 0:
-		return execute(*patterns, flags.Args())
+	case *since != "":
+		packages, err := affected(".", *since)
+		fmt.Println(strings.Join(packages, " "))
+		return err
 	}
-	return errors.New("nothing to do: give -to, -again, -sum, -seeds or -times")
+	return errors.New("nothing to do: give -to, -again, -sum, -seeds, -times or -changed")
 }
 
 // start runs the first form. args are the flags and the packages for go test.
@@ -97,19 +103,27 @@ func start(o options, args []string) error {
 	if err != nil {
 		return err
 	}
-	if selected != nil && len(packages) == 0 {
-		return nil
+	if r.Browser { // without names, all files run
+		return runTests(o.to, r, slices.Concat(r.Flags, packages), nil, nil)
 	}
-	args = slices.Concat(r.Flags, packages)
-	if selected != nil || o.cpu {
-		execFlag, cleanUp, err := executeFlag(selected)
-		if err != nil {
-			return err
+
+	// One go command has one -run, so each package with selected tests needs its own.
+	var whole []string
+	var runs errgroup.Group
+	runs.SetLimit(runtime.GOMAXPROCS(0))
+	for _, path := range packages {
+		if len(selected[path]) == 0 {
+			whole = append(whole, path)
+			continue
 		}
-		defer cleanUp()
-		args = slices.Insert(args, 0, execFlag)
+		own := slices.Concat(r.Flags, []string{"-run=" + pattern(selected[path]), path})
+		runs.Go(func() error { return runTests(o.to, r, own, nil, selected) })
 	}
-	return runTests(o.to, r, args, nil, selected)
+	err = runs.Wait()
+	if len(whole) == 0 {
+		return err
+	}
+	return errors.Join(err, runTests(o.to, r, slices.Concat(r.Flags, whole), nil, nil))
 }
 
 // selection applies -left or -list to the packages. Without these flags, the selection is nil.
@@ -122,7 +136,9 @@ func (o options) selection(packages []string) (selection, []string, error) {
 		if err != nil {
 			return nil, nil, fmt.Errorf("%w: run make test first", err)
 		}
-		warnOfUnfinished(earlier, packages)
+		if err := checkCoverage(earlier, packages); err != nil {
+			return nil, nil, err
+		}
 		selected := leftTo(strings.Fields(o.left), earlier)
 		done := func(path string) bool { return len(selected[path]) == 0 }
 		return selected, slices.DeleteFunc(packages, done), nil

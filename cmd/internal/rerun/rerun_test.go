@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 )
 
 const (
@@ -34,6 +36,7 @@ func call(t *testing.T, ok bool, args ...string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
+	effort.NoCache()
 	cmd := exec.Command(self, args...)
 	cmd.Dir = "../../.."
 	cmd.Env = append(cmd.Environ(), "RERUN_MAIN=1")
@@ -105,9 +108,9 @@ func TestTimeoutIsNotRetried(t *testing.T) {
 	if said := call(t, false, "-again", results); said != "\nFAILED (sample): "+sampleAt+"hangs (timed out)\n0 passed, 1 failed, 0 skipped\n" {
 		t.Errorf("of what hangs is said %q", said)
 	}
-	said := call(t, true, "-to", results+"2", "-left", "full", "-after", results, "--", samples+"hangs")
+	said := call(t, true, "-to", results+"2", "-left", "stores", "-after", results, "--", samples+"hangs")
 	if !strings.Contains(said, "hangs did not finish") {
-		t.Errorf("the next tier says %q", said)
+		t.Errorf("the suite says %q", said)
 	}
 }
 

@@ -21,9 +21,9 @@ type result struct {
 	Failed          []failure `json:",omitempty"`
 	Seeded          []timed   `json:",omitempty"` // the tests that took a seed and passed
 	Slow            []timed   `json:",omitempty"` // the tests that took at least slowSeconds and passed
-	CPU             float64   `json:",omitempty"` // seconds, if the run had -cpu
+	Seconds         float64   `json:",omitempty"` // elapsed; hardly any if the result came from the cache
 
-	// Left has the tests and subtests that left work, by the tier or suite that does it.
+	// Left has the skipped tests and subtests, by the tier or suite that runs them.
 	Left map[string][]string `json:",omitempty"`
 }
 

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"os"
@@ -24,7 +25,7 @@ func runTests(file string, r result, args, env []string, selected selection) err
 	args = append(strings.Fields(r.With), args...)
 	cmd := exec.Command(args[0], args[1:]...)
 	cmd.Dir = r.Dir
-	cmd.Env = append(os.Environ(), env...)
+	cmd.Env = slices.Concat(os.Environ(), env, []string{uniquePath()})
 	cmd.Stderr = os.Stderr
 	events, err := cmd.StdoutPipe()
 	if err != nil {
@@ -55,6 +56,14 @@ func runTests(file string, r result, args, env []string, selected selection) err
 		err = errors.Join(err, fmt.Errorf("%s in %s: %w, and no failed test explains that", r.With, r.Dir, ended))
 	}
 	return errors.Join(err, written)
+}
+
+// uniquePath returns a setting of PATH that finds the same programs, but that no earlier run had. Go's test cache
+// does not see what a child process reads. But os/exec reads PATH to find a program, and the cache does see that.
+// So a package whose tests have started a program always runs again. TestCacheSeesEveryInput finds the code that
+// would escape this rule.
+func uniquePath() string {
+	return "PATH=" + os.Getenv("PATH") + string(os.PathListSeparator) + "/nonexistent/" + rand.Text()
 }
 
 // repeat retries the failures in the file that allow it, one at a time, and prints the summary.

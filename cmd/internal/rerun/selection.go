@@ -19,7 +19,7 @@ type selection map[string][]string
 
 func pathOf(importPath string) string { return "." + strings.TrimPrefix(importPath, module) }
 
-// leftTo selects the tests that left work to one of the named tiers or suites in earlier results.
+// leftTo selects the tests that were left to one of the named suites in earlier results.
 func leftTo(names []string, earlier []result) selection {
 	selected := selection{}
 	for _, r := range earlier {
@@ -36,14 +36,20 @@ func leftTo(names []string, earlier []result) selection {
 	return selected
 }
 
-// warnOfUnfinished names the packages whose earlier run ended early, so that it did not find all tests that are left.
-func warnOfUnfinished(earlier []result, packages []string) {
+// checkCoverage fails if a package has no earlier result. It warns of a package whose earlier run ended early, so
+// that it did not find all tests that are left.
+func checkCoverage(earlier []result, packages []string) error {
 	ofPackage := func(f failure) bool { return f.Test == "" }
-	for _, r := range earlier {
-		if slices.ContainsFunc(r.Failed, ofPackage) && slices.Contains(packages, pathOf(r.Package)) {
-			fmt.Printf("%s did not finish in the earlier run, so tests of it may be left out: run make test again\n", r.Package)
+	for _, path := range packages {
+		i := slices.IndexFunc(earlier, func(r result) bool { return pathOf(r.Package) == path })
+		if i < 0 {
+			return fmt.Errorf("%s has no earlier result: run make test for all packages first, and above the quick tier make test-system", path)
+		}
+		if slices.ContainsFunc(earlier[i].Failed, ofPackage) {
+			fmt.Printf("%s did not finish in the earlier run, so tests of it may be left out: run make test again\n", path)
 		}
 	}
+	return nil
 }
 
 // outermost sorts the tests, and drops the subtests of those that run whole.
@@ -105,7 +111,7 @@ func (s selection) missing(importPath string, p *pkg) []failure {
 		switch {
 		case !p.began[test]:
 			failures = append(failures, failure{Test: test, Why: "it was selected, but there is no such test now: run make test again, or correct the list"})
-		case slices.Contains(p.left[effort.Full.String()], test) && !p.hasPassed(test):
+		case slices.Contains(p.left[effort.Full.String()], test):
 			failures = append(failures, failure{Test: test, Why: "it was selected, but needs the full tier"})
 		}
 	}

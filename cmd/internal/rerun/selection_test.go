@@ -17,39 +17,34 @@ func runs(t *testing.T) string {
 	return string(text)
 }
 
-// TestTiers runs the quick tier and then what it has left, as make test, make test-full and make test-suites
-// do. Nothing may be dropped, and nothing may run twice with the same size.
+// TestTiers runs the full tier and then what it has left to the suites, as .ci/run --all does. Nothing may be
+// dropped, and nothing may run twice.
 func TestTiers(t *testing.T) {
 	dir := filepath.Dir(fresh(t))
-	quick := filepath.Join(dir, "quick.json")
 	full := filepath.Join(dir, "full.json")
 	suites := filepath.Join(dir, "suites.json")
 	packages := []string{"--", "-vet=off", samples + "namesake", samples + "tiers"}
 
-	call(t, true, append([]string{"-to", quick, "-cpu"}, packages...)...)
-	if said := call(t, true, "-sum", quick); said != "\n4 passed, 0 failed, 0 skipped\n" {
-		t.Errorf("the quick tier says\n%s", said)
-	}
-
 	t.Setenv("CLEW_EFFORT", "full")
-	if said := call(t, true, "-to", full, "-left", "full", "-after", quick, "--", samples+"sample"); said != "" {
-		t.Errorf("a package that has left nothing says\n%s", said)
-	}
-	call(t, true, append([]string{"-to", full, "-left", "full", "-after", quick}, packages...)...)
-	if said := call(t, false, "-again", full); !strings.HasSuffix(said, "tiers TestMissingProgram\n3 passed, 1 failed, 0 skipped\n") {
+	call(t, true, append([]string{"-to", full}, packages...)...)
+	if said := call(t, false, "-again", full); !strings.HasSuffix(said, "tiers TestMissingProgram\n5 passed, 1 failed, 0 skipped\n") {
 		t.Errorf("the full tier says\n%s", said)
 	}
 
 	t.Setenv("CLEW_SUITES", "clouds stores")
-	call(t, true, append([]string{"-to", suites, "-left", "clouds stores", "-after", quick + " " + full}, packages...)...)
+	call(t, true, append([]string{"-to", suites, "-left", "clouds stores", "-after", full}, packages...)...)
 	call(t, true, "-again", suites)
+	err := run([]string{"-to", suites, "-left", "stores", "-after", full, "--", samples + "sample"})
+	if err == nil || !strings.Contains(err.Error(), "sample has no earlier result") {
+		t.Errorf("for a package that the earlier run left out, the error is %v", err)
+	}
 
-	want := "TestBusy:1 TestRounds:1 TestProgram/own:1 TestRounds:2 TestProgram/other_(a/b):1 TestProgram/vendor:1 "
+	want := "TestBusy:1 TestRounds:2 TestProgram/own:1 TestProgram/vendor_(a/b):1 "
 	if got := runs(t); got != want {
 		t.Errorf("these have run: %q; want %q", got, want)
 	}
-	times := regexp.MustCompile(`(?s)slowest packages.*\d \(quick\) \S+/tiers\n.*slowest tests.*\d \(quick\) \S+/tiers TestBusy\n`)
-	if said := call(t, true, "-times", quick, full); !times.MatchString(said) {
+	times := regexp.MustCompile(`(?s)slowest packages.*\d \(full\) \S+/tiers\n.*slowest tests.*\d \(full\) \S+/tiers TestBusy\n`)
+	if said := call(t, true, "-times", full); !times.MatchString(said) {
 		t.Errorf("the times are\n%s", said)
 	}
 }

@@ -21,6 +21,7 @@ import (
 // realData returns the directory of the recorded spans, or "" if there is none. It uses CLEW_REAL_DATA, or
 // looks for ../shared/data/real relative to the working directory and each of its parents.
 func realData() string {
+	effort.NoCache()
 	if d := os.Getenv("CLEW_REAL_DATA"); d != "" {
 		return d
 	}

@@ -1,8 +1,8 @@
 // Package effort tells a test how much work to do. CLEW_EFFORT selects one of three tiers, which
 // CONTRIBUTING.md describes, and CLEW_SUITES adds suites to a tier.
 //
-// A test that would do more at the next tier, or in a suite, says so in its log. That is how cmd/internal/rerun
-// finds the tests that make test-full and make test-suites must run after make test.
+// A test that is left to a tier or a suite says so in its log. That is how cmd/internal/rerun finds the tests that
+// make test-suites must run after make test.
 package effort
 
 import (
@@ -29,14 +29,14 @@ var names = []string{"quick", "full", "soak"}
 
 func (tier Tier) String() string { return names[tier] }
 
-// leftLine is the log line of a test that does more if the variable has the value.
+// leftLine is the log line of a test that runs only if the variable has the value.
 func leftLine(variable, value string) string {
-	return variable + "=" + value + " runs more of this test"
+	return variable + "=" + value + " runs this test"
 }
 
 var left = regexp.MustCompile(leftLine(`CLEW_\w+`, `(\w+)`))
 
-// LeftTo reports whether a line of a test's log leaves work to a tier or a suite, and returns its name.
+// LeftTo reports whether a line of a test's log leaves the test to a tier or a suite, and returns its name.
 func LeftTo(line string) (name string, ok bool) {
 	m := left.FindStringSubmatch(line)
 	if m == nil {
@@ -46,17 +46,13 @@ func LeftTo(line string) (name string, ok bool) {
 }
 
 // Rounds returns the value for the current tier.
-func Rounds[T comparable](t testing.TB, quick, full, soak T) T {
+func Rounds[T any](t testing.TB, quick, full, soak T) T {
 	t.Helper()
-	tier := current(t)
-	if tier == Quick && quick != full {
-		logOnce(t, leftLine(Env, Full.String()))
-	}
-	return []T{quick, full, soak}[tier]
+	return []T{quick, full, soak}[current(t)]
 }
 
 // Size is Rounds for a value that does not grow beyond the tier Full.
-func Size[T comparable](t testing.TB, quick, full T) T {
+func Size[T any](t testing.TB, quick, full T) T {
 	t.Helper()
 	return Rounds(t, quick, full, full)
 }
@@ -64,7 +60,7 @@ func Size[T comparable](t testing.TB, quick, full T) T {
 // AtLeast reports whether the current tier includes the given one.
 func AtLeast(t testing.TB, tier Tier) bool {
 	t.Helper()
-	return Rounds(t, Quick >= tier, Full >= tier, true)
+	return current(t) >= tier
 }
 
 // Require leaves the test to a tier: below it, the test ends here. A test that needs another program calls
@@ -74,6 +70,12 @@ func Require(t testing.TB, tier Tier) {
 	if current(t) < tier {
 		t.Skip(leftLine(Env, tier.String()))
 	}
+}
+
+// NoCache makes the package's tests run again in every make test. A test calls it if it has an input that Go's
+// test cache does not see: a file outside the module, or a program that it starts by its path.
+func NoCache() {
+	_ = os.Getenv("PATH") // cmd/internal/rerun gives each run another one
 }
 
 // current returns the tier that CLEW_EFFORT names.
@@ -87,15 +89,10 @@ func current(t testing.TB) Tier {
 	if tier < 0 {
 		t.Fatalf("%s=%s: give one of %v", Env, name, names)
 	}
-	logOnce(t, Env+"="+name+" is set")
+	if _, again := logged.LoadOrStore(t.Name(), true); !again {
+		t.Log(Env + "=" + name + " is set")
+	}
 	return Tier(tier)
 }
 
-var logged sync.Map // the keys are a test's name and a line
-
-func logOnce(t testing.TB, line string) {
-	t.Helper()
-	if _, again := logged.LoadOrStore([2]string{t.Name(), line}, true); !again {
-		t.Log(line)
-	}
-}
+var logged sync.Map // the names of the tests that have logged the tier

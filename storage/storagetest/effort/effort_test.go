@@ -17,7 +17,9 @@ func (r *recorder) Log(args ...any)  { r.said = append(r.said, fmt.Sprint(args..
 func (r *recorder) Skip(args ...any) { r.said = append(r.said, "skip: "+fmt.Sprint(args...)) }
 
 func TestTiers(t *testing.T) {
-	const more, isFull, isSoak = "CLEW_EFFORT=full runs more of this test", "CLEW_EFFORT=full is set", "CLEW_EFFORT=soak is set"
+	const more = "CLEW_EFFORT=full runs this test"
+	const isFull = "CLEW_EFFORT=full is set"
+	const isSoak = "CLEW_EFFORT=soak is set"
 	rounds := func(t testing.TB) any { return Rounds(t, 1, 2, 3) + Rounds(t, 10, 20, 30) }
 	atLeast := func(tier Tier) func(testing.TB) any {
 		return func(t testing.TB) any { return AtLeast(t, tier) }
@@ -34,18 +36,17 @@ func TestTiers(t *testing.T) {
 		want   any
 		said   []string
 	}{
-		{"", rounds, 11, []string{more}},
+		{"", rounds, 11, nil},
 		{"full", rounds, 22, []string{isFull}},
 		{"soak", rounds, 33, []string{isSoak}},
-		{"", func(t testing.TB) any { return Rounds(t, 5, 5, 9) }, 5, nil},
 		{"soak", func(t testing.TB) any { return Size(t, 1, 2) }, 2, []string{isSoak}},
-		{"", atLeast(Full), false, []string{more}},
+		{"", atLeast(Full), false, nil},
 		{"", atLeast(Soak), false, nil},
 		{"full", atLeast(Full), true, []string{isFull}},
 		{"full", atLeast(Soak), false, []string{isFull}},
 		{"", require(Full), nil, []string{"skip: " + more}},
 		{"full", require(Full), nil, []string{isFull}},
-		{"full", require(Soak), nil, []string{isFull, "skip: CLEW_EFFORT=soak runs more of this test"}},
+		{"full", require(Soak), nil, []string{isFull, "skip: CLEW_EFFORT=soak runs this test"}},
 		{"soak", require(Soak), nil, []string{isSoak}},
 	} {
 		logged.Clear()

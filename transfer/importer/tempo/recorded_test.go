@@ -28,6 +28,7 @@ import (
 // sent. It is CLEW_TEMPO_DATA, or shared/data/tempo in a folder above this one.
 func recordedFolder(t testing.TB) string {
 	effort.Require(t, effort.Full)
+	effort.NoCache()
 	if dir := os.Getenv("CLEW_TEMPO_DATA"); dir != "" {
 		return dir
 	}

@@ -1,4 +1,4 @@
-// Package namesake has a test with the name of one that the package tiers leaves to the full tier.
+// Package namesake has a test with the name of one that the package tiers leaves to a suite.
 package namesake
 
 import (
@@ -9,8 +9,8 @@ import (
 	"github.com/clewtrace/clew/storage/storagetest/effort"
 )
 
-// TestRounds fails if it runs twice.
-func TestRounds(t *testing.T) {
+// TestProgram fails if it runs twice.
+func TestProgram(t *testing.T) {
 	if err := os.Mkdir(filepath.Join(os.Getenv("RERUN_DIR"), "namesake"), 0o700); err != nil {
 		t.Fatal(err)
 	}

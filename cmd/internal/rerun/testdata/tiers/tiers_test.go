@@ -30,11 +30,7 @@ func TestRounds(t *testing.T) { ran(t, effort.Rounds(t, 1, 2, 9)) }
 
 func TestProgram(t *testing.T) {
 	t.Run("own", func(t *testing.T) { ran(t, 1) })
-	t.Run("other (a/b)", func(t *testing.T) {
-		effort.Require(t, effort.Full)
-		ran(t, 1)
-	})
-	t.Run("vendor", func(t *testing.T) {
+	t.Run("vendor (a/b)", func(t *testing.T) {
 		effort.RequireSuite(t, effort.Stores)
 		ran(t, 1)
 	})
