@@ -1,5 +1,6 @@
 // Receivers and mutes on the Alerts page behind the gateway, with a stand-in for Slack.
 import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
@@ -33,6 +34,8 @@ before(async () => {
   const users = Object.keys(roles);
   clew = await startClew({
     multitenancy: true,
+    'findings.interval': '5s',
+    'findings.history_interval': '5s',
     'ruler.receivers_file': file('receivers', {
       receivers: ['team', 'old', 'foreign'].map((name) => ({ name, slack: { url: `http://127.0.0.1:${slack.address().port}/${name}/hush` } })),
       routes: [{ receivers: ['team', 'old'], tenants: ['shop'] }, { receivers: ['foreign'], tenants: ['other'] }],
@@ -131,4 +134,51 @@ test('the alert is sent when the mute is ended', async () => {
   await row(muted).waitFor({ state: 'detached' });
   await until('the alert arrives', () => messages.length > 0);
   assert.deepEqual(messages, ['Firing: Held in &lt;b&gt;cart']);
+});
+
+/** Sends 40 minutes of calls of a service without an environment. Those of the last 7 minutes fail. */
+async function sendOutage(namespace) {
+  const spans = Array.from({ length: 1200 }, (_, i) => {
+    const start = BigInt(Date.now() - i * 2000) * 1_000_000n;
+    const id = randomBytes(16).toString('hex');
+    return { traceId: id, spanId: id.slice(16), name: 'GET /', kind: 2, status: { code: i < 210 ? 2 : 0 },
+      startTimeUnixNano: String(start), endTimeUnixNano: String(start + 10_000_000n) };
+  });
+  const attributes = Object.entries({ 'service.name': 'api', 'service.namespace': namespace }).map(([key, stringValue]) => ({ key, value: { stringValue } }));
+  const body = JSON.stringify({ resourceSpans: [{ resource: { attributes }, scopeSpans: [{ spans }] }] });
+  const res = await fetch(`${clew.otlp}/v1/traces`, { method: 'POST', headers: { 'Content-Type': 'application/json', 'X-Scope-OrgID': 'shop' }, body });
+  assert.equal(res.status, 200);
+}
+
+async function openIncidentOf(namespace) {
+  let incident;
+  await until(`${namespace}/api has an incident`, async () => {
+    const { incidents } = await (await fetch(`${clew.ui}/api/clew/incidents`, { headers: { 'X-Scope-OrgID': 'shop' } })).json();
+    incident = incidents.find((i) => i.finding.ownNamespace === namespace);
+    return incident;
+  });
+  await page.goto(`${clew.gateway}/api/traces/v1/shop/incident/${incident.id}`);
+}
+
+test('the mute of an incident keeps to its service namespace and its environment', async () => {
+  await sendOutage('store');
+  await sendOutage('bank');
+  await openIncidentOf('store');
+  await button('Mute').click();
+  const dialog = page.getByRole('dialog');
+  assert.equal(await dialog.getByLabel('Service namespace').inputValue(), 'store');
+  await dialog.getByText('All incidents of api without an environment (service namespace store)').waitFor();
+  await button('Mute', dialog).click();
+  await page.getByText('Muted until').first().waitFor();
+  await button('Unmute').waitFor();
+  await openIncidentOf('bank');
+  await button('Mute').waitFor();
+  assert.equal(await page.getByText('Muted until').count(), 0);
+
+  const body = JSON.stringify({ findings: { notify: true } });
+  assert.equal((await fetch(`${clew.tempo}/api/overrides`, { method: 'PATCH', headers: { 'X-Scope-OrgID': 'shop' }, body })).status, 200);
+  await until('the page for bank/api arrives', () => messages.some((text) => text.includes('bank/api')));
+  await page.goto(`${clew.gateway}/api/traces/v1/shop/alerts`);
+  await row('team').getByText(/1 alert muted/).waitFor();
+  assert.ok(!messages.some((text) => text.includes('store/api')), String(messages));
 });

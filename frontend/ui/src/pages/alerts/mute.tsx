@@ -58,6 +58,15 @@ export function MuteRow({ mute, mayEdit }: { mute: Mute; mayEdit: boolean }) {
 
 const lengths = { '30m': '30 minutes', '1h': '1 hour', '4h': '4 hours', '12h': '12 hours', '1d': '1 day', '7d': '7 days' };
 
+/** Stands for no service namespace in the form, where an empty field means all. */
+const noNamespace = '<none>';
+
+/** Returns the mute that the fields of the form describe. */
+function muteOf(fields: NewMute): NewMute {
+  const namespace = fields.serviceNamespace?.trim() || undefined;
+  return { ...fields, serviceNamespace: namespace === noNamespace ? '' : namespace };
+}
+
 type KnownNames = Partial<Record<keyof NewMute, string[]>>;
 
 /** The names that a mute can have without a question. Until they are loaded, those are the given ones. */
@@ -80,9 +89,10 @@ function doubtOf(mute: NewMute, known: KnownNames): string {
 }
 
 function MuteDialog({ given, names, close }: { given: Conditions; names: string[]; close: () => void }) {
-  const [mute, setMute] = useState<NewMute>({ ...given, for: '1h' });
+  const [fields, setFields] = useState<NewMute>({ ...given, serviceNamespace: given.serviceNamespace === '' ? noNamespace : given.serviceNamespace, for: '1h' });
+  const mute = muteOf(fields);
   const known = useKnownNames(given);
-  const doubt = doubtOf(mute, known);
+  const doubt = doubtOf(fields, known);
   const [saving, setSaving] = useState(false);
   const [error, setError] = useState('');
   const save = (e: Event): void => {
@@ -98,12 +108,12 @@ function MuteDialog({ given, names, close }: { given: Conditions; names: string[
       setSaving(false);
     }).finally(refresh);
   };
-  const set = (key: keyof NewMute, value: string): void => setMute((old) => ({ ...old, [key]: value }));
+  const set = (key: keyof NewMute, value: string): void => setFields((old) => ({ ...old, [key]: value }));
   const text = (key: keyof NewMute, label: string, placeholder: string) => (
     <Field id={`mute-${key}`} label={label}>
       {(control) => (
         <>
-          <input {...control} class="select" list={known[key] && `known-${key}`} placeholder={placeholder} value={mute[key] ?? ''} onInput={(e) => set(key, e.currentTarget.value)} />
+          <input {...control} class="select" list={known[key] && `known-${key}`} placeholder={placeholder} value={fields[key] ?? ''} onInput={(e) => set(key, e.currentTarget.value)} />
           <datalist id={`known-${key}`}>{[...new Set(known[key])].map((name) => <option key={name} value={name} />)}</datalist>
         </>
       )}
@@ -112,7 +122,7 @@ function MuteDialog({ given, names, close }: { given: Conditions; names: string[
   const choice = (key: keyof NewMute, label: string, options: string[][]) => (
     <Field id={`mute-${key}`} label={label}>
       {(control) => (
-        <select {...control} class="select" value={mute[key] ?? ''} onChange={(e) => set(key, e.currentTarget.value)}>
+        <select {...control} class="select" value={fields[key] ?? ''} onChange={(e) => set(key, e.currentTarget.value)}>
           {options.map(([value, words]) => <option key={value} value={value}>{words}</option>)}
         </select>
       )}
@@ -124,6 +134,7 @@ function MuteDialog({ given, names, close }: { given: Conditions; names: string[
         {choice('for', 'Duration', Object.entries(lengths))}
         {choice('name', 'Alert', [['', 'All'], [incidentAlert, 'Incidents'], ...[...new Set(names)].map((name) => [name, name])])}
         {text('service', 'Service', 'All')}
+        {text('serviceNamespace', 'Service namespace', 'All')}
         {text('environment', 'Environment', 'All')}
         {text('severity', 'Severity', 'All')}
         {text('comment', 'Reason', 'Optional')}
