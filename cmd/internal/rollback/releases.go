@@ -38,8 +38,9 @@ const (
 	receivers
 	incidentReviews
 	spanClasses
-	wildcards  // in routes and mutes
-	slipGuards // the release does not obey the slips and the disk limit in Settings
+	wildcards   // in routes and mutes
+	narrowMutes // of one service namespace, or of the spans without an environment
+	slipGuards  // the release does not obey the slips and the disk limit in Settings
 )
 
 var (

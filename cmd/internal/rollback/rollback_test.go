@@ -202,6 +202,9 @@ func TestFindings(t *testing.T) {
 		"mute with a wildcard": {func(l *lab) {
 			l.must(duty.NewState(l.Store, "a", "notifications").Save(t.Context(), 1, []byte(`{"mutes":[{"name":"noisy*","until":9000000000000}]}`)))
 		}, [5]string{"", "", "", "(notifications)", ""}},
+		"mute of a service namespace": {func(l *lab) {
+			l.must(duty.NewState(l.Store, "a", "notifications").Save(t.Context(), 1, []byte(`{"mutes":[{"service":"api\nshop\n","until":9000000000000}]}`)))
+		}, [5]string{"", "", "", "(notifications)", "(notifications)"}},
 		"route with a wildcard": {routes(routing.Route{Environments: []string{"prod*"}}), [5]string{"", "", "", "notifications", ""}},
 		"route for all tenants": {routes(routing.Route{Tenants: []string{"*"}, Services: []string{"cart"}}), before030("")},
 		"stored rule with an environment": {func(l *lab) {

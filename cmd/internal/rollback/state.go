@@ -159,6 +159,20 @@ func (t *tenantCheck) checkMutes(ctx context.Context) error {
 	return err
 }
 
+func (t *tenantCheck) checkNarrowMutes(ctx context.Context) error {
+	if !t.Release.has(receivers) || t.Release.has(narrowMutes) {
+		return nil
+	}
+	mutes, err := notify.ActiveMutes(ctx, t.Store, t.id)
+	mutes = slices.DeleteFunc(mutes, func(m notify.Mute) bool { return !m.IsNarrowed() })
+	if len(mutes) > 0 {
+		t.add(Finding{Kind: Notifications,
+			Problem: fmt.Sprintf("The release does not obey the mutes that name a service namespace or the environment <none> (%d), so it sends their alerts.", len(mutes)),
+			Remedy:  "Mute those alerts again after the rollback. Such a mute covers the services of that name in all namespaces."})
+	}
+	return err
+}
+
 func (t *tenantCheck) checkReviews(ctx context.Context) error {
 	if t.Release.has(incidentReviews) {
 		return nil
