@@ -152,7 +152,7 @@ func FuzzSpanText(f *testing.F) {
 	} {
 		f.Add(text)
 	}
-	active := regexp.MustCompile(`(?i)://|\bwww\.|(^|[\s(]|//)[\w.]*\w\.test(:\d+)?/(?-i:[^A-Z])|(^|[\s;<])[@#][a-z]|@evil\.test\b`)
+	active := regexp.MustCompile(`(?i)://|\bwww\.|(^|[\s(]|//)[\w.]*\w\.test(:\d+)?/(?-i:[^A-Z])|(^|[\s;<])[@#][a-z]|@evil\.test([\s&>]|$)`)
 	footer := regexp.MustCompile(`^<https://clew\.test/[^<>|]*\|Open in Clew> · Since <!date[^<>]*>$`)
 	f.Fuzz(func(t *testing.T, text string) {
 		slack, pagerDuty := recorder(t, "slack"), recorder(t, "pagerduty")
