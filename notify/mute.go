@@ -139,10 +139,11 @@ func (m *Mute) warning() string {
 	if strings.Contains(name, " ") { // a phrase, which may have any punctuation
 		name = ""
 	}
-	environment, namespace := m.Environment, ""
+	environment := m.Environment
 	if m.selectsNoEnvironment() {
 		environment = ""
 	}
+	namespace := ""
 	if m.ServiceNamespace != nil {
 		namespace = *m.ServiceNamespace
 	}

@@ -25,10 +25,14 @@ func TestMuteMustMatchAllSidecars(t *testing.T) {
 func incident(more ...string) Alert { return firing(receivers.IncidentAlert, more...) }
 
 func TestMuteOfAServiceNamespace(t *testing.T) {
-	unique, call, selected := incident("service", "api"), incident("service", "web", "dependency", "api"), firing("Slow")
+	unique := incident("service", "api")
 	unique.ServiceNamespace = "shop"
-	call.ServiceNamespace, call.DependencyNamespace = "shop", "bank"
-	selected.Service, selected.ServiceNamespace = "api", "shop"
+	call := incident("service", "web", "dependency", "api")
+	call.ServiceNamespace = "shop"
+	call.DependencyNamespace = "bank"
+	selected := firing("Slow")
+	selected.Service = "api"
+	selected.ServiceNamespace = "shop"
 	alerts := map[string]Alert{
 		"shop":     incident("service", "api", "service_namespace", "shop"),
 		"bank":     incident("service", "api", "service_namespace", "bank"),

@@ -31,7 +31,8 @@ func sketch(text string) *findings.Finding {
 		case "op":
 			f.Operation = value
 		case "namespace":
-			f.ServiceNamespace, f.Incident = &value, value+"/"+f.Service
+			f.ServiceNamespace = &value
+			f.Incident = value + "/" + f.Service
 		case "message":
 			f.Message = value
 		case "origin":

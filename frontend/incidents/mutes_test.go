@@ -42,7 +42,8 @@ func TestMuteOfACalleeHasItsOwnNamespace(t *testing.T) {
 	inShop(t, 1, func(t *testing.T, s *shop) {
 		batch := testspans.New()
 		for n := range uint64(35 * 30) {
-			start, wait := minute(float64(n)/30), time.Millisecond
+			start := minute(float64(n) / 30)
+			wait := time.Millisecond
 			if n >= 25*30 {
 				wait = time.Second
 			}
@@ -88,7 +89,8 @@ func TestDeletionRemovesServiceNamespaces(t *testing.T) {
 		if err := s.erase(t.Context(), tenant.Single, stored, []Tombstone{{Seq: 1}}); err != nil {
 			t.Fatal(err)
 		}
-		if f = stored.Incidents[0].Finding; f.OwnNamespace+f.DependencyNamespace != "" {
+		f = stored.Incidents[0].Finding
+		if f.OwnNamespace+f.DependencyNamespace != "" {
 			t.Errorf("a deletion has left %+v", f)
 		}
 	})

@@ -58,9 +58,10 @@ func breakHosts(text string) string {
 	var out strings.Builder
 	written := 0
 	for _, at := range hostWithPath.FindAllStringSubmatchIndex(text, -1) {
-		start, dot, end := at[0], at[3], at[5]
-		label := text[dot+1 : end]
-		isPublic := isTopLevelDomain(label) || ipv4.MatchString(text[start:end])
+		start := at[0]
+		dot := at[3]
+		label := text[at[4]:at[5]]
+		isPublic := isTopLevelDomain(label) || ipv4.MatchString(text[start:at[5]])
 		isMethod := rpcMethod.MatchString(text[dot+1:]) && !commonDomain.MatchString(label)
 		if isPublic && !isMethod && !endsInPath(text[:start]) {
 			out.WriteString(text[written:dot] + "[.]")
