@@ -183,9 +183,9 @@ func (c *Claim) take(ctx context.Context, old record) error {
 }
 
 func (c *Claim) inUse(r *record) error {
-	remedy := "Stop that process, or give this one another storage.prefix. To run several processes on one bucket, set ring.enabled and ring.join in all of them"
+	remedy := "Stop that process, or give this one another storage.prefix, where it starts without the stored data. To run several processes on one bucket, set ring.enabled and ring.join in all of them"
 	if c.o.InRing {
-		remedy = "It has no ring: stop it and restart it as a member, or give the cluster another storage.prefix"
+		remedy = "It has no ring: stop it and restart it as a member, or give the cluster another storage.prefix, where it starts without the stored data"
 	}
 	return fmt.Errorf("%w: another Clew process is running on %s (%s), and neither could query or delete the other's live spans. %s", ErrInUse, c.store, r.Process, remedy)
 }
@@ -307,6 +307,6 @@ func RefuseCluster(ctx context.Context, store backend.Store, log *slog.Logger) e
 	if len(there) == 0 {
 		return nil
 	}
-	return fmt.Errorf("ring.enabled: %w: the bucket belongs to a cluster with the ingesters %s, but this process has no ring, so neither could query the other's live spans. Set ring.enabled=true and ring.join, or another storage.prefix. If that cluster no longer exists, delete %s from the bucket",
+	return fmt.Errorf("ring.enabled: %w: the bucket belongs to a cluster with the ingesters %s, but this process has no ring, so neither could query the other's live spans. Set ring.enabled=true and ring.join, or another storage.prefix, where it starts without the stored data. If that cluster no longer exists, delete %s from the bucket",
 		ErrInUse, strings.Join(there, ", "), roster.Key)
 }

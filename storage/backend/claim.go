@@ -109,7 +109,7 @@ func (id *Identity) Allows(s Store, cluster string) error {
 	if s.Local() {
 		other = "a data directory"
 	}
-	return fmt.Errorf("%w: %s belongs to cluster %q, not to %q. If this process is part of that cluster, set storage.cluster_id to %q; otherwise give it %s of its own", ErrClaimed, s, id.Cluster, cluster, id.Cluster, other)
+	return fmt.Errorf("%w: %s belongs to cluster %q, not to %q. If this process is part of that cluster, set storage.cluster_id to %q; otherwise give it %s of its own, where it starts without this data", ErrClaimed, s, id.Cluster, cluster, id.Cluster, other)
 }
 
 // Claim gives a store without an identity the one that is proposed, and returns the identity that

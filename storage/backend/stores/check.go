@@ -89,7 +89,7 @@ func (k *check) sameCluster(cluster string) error {
 	if p.Store == "" || p.Cluster == "" || p.Cluster == cluster || k.abandoned() || !p.Used {
 		return nil
 	}
-	return fmt.Errorf("%w: the data directory %s belongs to cluster %q, not to %q. Set storage.cluster_id to %q, or use another data directory", backend.ErrClaimed, k.dataDir, p.Cluster, cluster, p.Cluster)
+	return fmt.Errorf("%w: the data directory %s belongs to cluster %q, not to %q. Set storage.cluster_id to %q, or use another data directory, which starts without the data of this one", backend.ErrClaimed, k.dataDir, p.Cluster, cluster, p.Cluster)
 }
 
 // isSame reports whether s is the previous store, at any address.

@@ -63,7 +63,7 @@ func lockDataDir(name string) (*dataDir, error) {
 		d.parents = append(d.parents, at)
 	}
 	if err := os.MkdirAll(name, 0o755); err != nil {
-		return nil, fmt.Errorf("data directory: %w (choose another with --data-dir)", err)
+		return nil, fmt.Errorf("data directory: %w (make it writable, or choose another with --data-dir, which starts without the data of this one)", err)
 	}
 	var err error
 	if d.lock, err = vfs.LockDir(name); err != nil {
