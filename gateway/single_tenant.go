@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/clewtrace/clew/gateway/authz"
+	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/grpctenant"
 )
 
@@ -16,7 +17,7 @@ import (
 // whether the components keep tenants apart, so those that do not must refuse. Their status makes senders retry.
 const severalTenantsHeader = "clew-several-tenants"
 
-const severalTenantsProblem = "the gateway has several tenants, which would share all spans: set multitenancy=true on all processes, or keep one tenant"
+const severalTenantsProblem = "the gateway has several tenants, which would share all spans: keep one tenant, or on all processes " + tenant.AdviseMultitenancy
 
 // RefuseSeveralTenants guards an HTTP port of a component without multitenancy.
 func RefuseSeveralTenants(h http.Handler) http.Handler {

@@ -160,7 +160,7 @@ func (t *Target) check() error {
 func (t *Target) checkTenants(multitenancy bool) error {
 	switch {
 	case !multitenancy && len(t.Tenants) > 0:
-		return errors.New("has tenants, but multitenancy is off: leave them out, or set multitenancy=true")
+		return errors.New("has tenants, but multitenancy is off: leave them out, or " + tenant.AdviseMultitenancy)
 	case !multitenancy:
 		t.Tenants = []tenant.ID{tenant.Single}
 	case len(t.Tenants) == 0:

@@ -37,7 +37,8 @@ type Config struct {
 	// https://gateway/api/traces/v1/{tenant}. Empty: the address of this machine.
 	ExternalURL string `yaml:"external_url"`
 	// TenantNames maps tenant IDs to their names in the gateway. A name replaces {tenant}, and may be used for
-	// the tenant's folder. A process that runs the gateway does not need it.
+	// the tenant's folder. The name of single-tenant also stands for that ID in limits and retention, so all components
+	// need it. A process that runs the gateway does not need it.
 	TenantNames map[string]string `yaml:"tenant_names"`
 	// ExternalLabels are added to every alert that is sent, unless the alert has a label of that name.
 	ExternalLabels map[string]string `yaml:"external_labels"`

@@ -48,6 +48,12 @@ func (p *process) openLimits(context.Context) error {
 	return nil
 }
 
+// watchRoles warns of the roles of operations that match nothing.
+func (p *process) watchRoles(context.Context) error {
+	p.background(func(ctx context.Context) error { p.warnings.WatchRoles(ctx, p.limits, p.duties.querier); return nil })
+	return nil
+}
+
 // maxOverrides limits the body of a request to /api/overrides.
 const maxOverrides = 256 << 10
 

@@ -17,6 +17,7 @@ import (
 	"github.com/clewtrace/clew/cmd/internal/loglevel"
 	"github.com/clewtrace/clew/cmd/internal/pages"
 	"github.com/clewtrace/clew/cmd/internal/status"
+	"github.com/clewtrace/clew/cmd/internal/warnings"
 	"github.com/clewtrace/clew/frontend/deletions"
 	"github.com/clewtrace/clew/frontend/tempoapi"
 )
@@ -52,6 +53,7 @@ func (o *ops) endpoints() []endpoint {
 		{config.AllRoles, "GET", "/ready", "Readiness. A standalone process is ready once its ports are open. In a ring it may report not ready, so that clients use another process. The text names any problem, and says whether the WAL is being replayed.", http.HandlerFunc(o.ready)},
 		{config.AllRoles, "GET", "/metrics", "Metrics for Prometheus.", promhttp.HandlerFor(o.reg, promhttp.HandlerOpts{Registry: o.reg.Registry, EnableOpenMetrics: true})},
 		{ring.Distributor, "GET", "/usage_metrics", "Received bytes by the attributes in limits.ingest.usage_dimensions, for Prometheus.", http.HandlerFunc(o.usageMetrics)},
+		{ring.Frontend, "GET", warnings.StoredTenantsPath, "The IDs that logins need to reach all stored data, as JSON. A separate gateway asks for them.", warnings.StoredTenants(o.storedTenants)},
 		{ring.Ingester, "POST", "/flush", "Writes all live spans to blocks, and responds when that is done, or with what it could not do.", sameOrigin.Handler(http.HandlerFunc(o.flush))},
 		{config.BlockRoles, "PUT", "/pins/{name}", "Keeps the objects of all blocks that are merged or expire from now on, so that the store can be copied.", sameOrigin.Handler(o.pins(addPin))},
 		{config.BlockRoles, "DELETE", "/pins/{name}", "Removes the pin, so that those objects can be deleted.", sameOrigin.Handler(o.pins(dropPin))},
@@ -96,7 +98,7 @@ func newOpsHandler(o *ops) http.Handler {
 // pages returns the pages of /status. The components that they show must have been built.
 func (o *ops) pages(started time.Time) []status.Page {
 	shown := &pages.Process{
-		Config: o.c, Roles: o.roles, Build: buildinfo.Read(version), Memory: o.memory, Level: o.level, Registry: o.reg, Ports: o.openPorts, Readiness: o.readiness,
+		Config: o.c, Roles: o.roles, Build: buildinfo.Read(version), Memory: o.memory, Level: o.level, Registry: o.reg, Ports: o.openPorts, Readiness: o.readiness, Warnings: o.warnings.All,
 		Writes: o.writes, Limits: o.limits, Cache: o.cache, Blocks: o.blocks, Ingester: o.ingester, Compactor: o.compactor, Queries: o.queries,
 	}
 	if o.cluster != nil {

@@ -26,6 +26,7 @@ import (
 	"github.com/clewtrace/clew/cmd/internal/heap"
 	"github.com/clewtrace/clew/cmd/internal/loglevel"
 	"github.com/clewtrace/clew/cmd/internal/registry"
+	"github.com/clewtrace/clew/cmd/internal/warnings"
 	"github.com/clewtrace/clew/compactor"
 	"github.com/clewtrace/clew/distributor"
 	"github.com/clewtrace/clew/frontend"
@@ -60,6 +61,7 @@ type process struct {
 	memory config.MemoryLimit // the limit in effect
 	reg    *registry.Registry
 
+	warnings  *warnings.List
 	certs     *certs.Reloader // for TLS between components; nil without TLS
 	limits    *limits.Source
 	stores    *stores.Stores
@@ -126,6 +128,8 @@ func newProcess(c *config.Config, out io.Writer) (*process, error) {
 	}
 	p.memory.Use()
 	p.warnOfDoubts()
+	p.warnings = warnings.New(c, p.log)
+	p.background(func(ctx context.Context) error { p.warnings.WatchSettings(ctx); return nil })
 	return p, nil
 }
 
@@ -208,9 +212,6 @@ func (p *process) warnOfDoubts() {
 	doubts := p.c.Doubtful()
 	for _, doubt := range doubts {
 		p.log.Warn("a setting is a likely mistake, and is not used as it is written", "err", doubt)
-	}
-	for _, warning := range p.c.CheckRollupRetention() {
-		p.log.Warn(warning)
 	}
 	promauto.With(p.reg).NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "clew_storage_doubtful_settings",

@@ -114,6 +114,7 @@ func (p *process) build(ctx context.Context) error {
 		{ring.Frontend, p.buildNotifier},
 		{ring.Frontend, p.buildRuler},
 		{ring.Frontend, p.buildIncidents},
+		{ring.Frontend, p.watchRoles},
 		{ring.Frontend, p.addOutboxToPlaces},
 		{ring.Frontend, p.buildFrontend},
 		{ring.Gateway, p.buildGateway},

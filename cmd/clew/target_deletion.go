@@ -94,7 +94,7 @@ func (p *process) retentionPolicy(ctx context.Context, id tenant.ID) (*retention
 	if errors.Is(err, fs.ErrNotExist) { // only compactors need the file
 		err = nil
 	}
-	policy.Lists = append(policy.Lists, retention.Rules{List: file.Of(id)})
+	policy.Lists = append(policy.Lists, retention.Rules{List: p.c.Compactor.RulesOf(file, id)})
 	return policy, err
 }
 

@@ -18,7 +18,7 @@ func (p *process) buildIngester(context.Context) error {
 	if p.c.Ring.Enabled {
 		o.Roster = roster.New(p.stores.Store, p.component("roster"))
 	}
-	if p.ingester, err = ingester.Open(vfs.OS{}, p.c.IngesterDir(), p.c.Ingester, p.blocks, o); err != nil {
+	if p.ingester, err = ingester.Open(vfs.OS{}, p.c.IngesterDir(), p.c.IngesterConfig(), p.blocks, o); err != nil {
 		return err
 	}
 	p.atEnd(p.ingester.Close)

@@ -21,7 +21,7 @@ func (p *process) buildRemoteWrite(context.Context) error {
 		Source: p.duties.querier, Duties: p.duties.Runner, Limits: p.limits.Of, Multitenancy: p.c.Multitenancy, Version: version,
 		Retention: func(id tenant.ID) time.Duration {
 			// Series with attributes are recounted from spans, so lateness must end before any are removed.
-			policy := retention.Policy{Default: retention.OrForever(p.c.Compactor.RetentionOf(id)), Lists: []retention.Rules{{List: rules.Of(id)}}}
+			policy := retention.Policy{Default: retention.OrForever(p.c.Compactor.RetentionOf(id)), Lists: []retention.Rules{{List: p.c.Compactor.RulesOf(rules.File(), id)}}}
 			return policy.Shortest()
 		},
 		Logger: p.component("remote_write"), Registerer: p.reg,

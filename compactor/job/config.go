@@ -57,6 +57,8 @@ type Config struct {
 	// Grace is how long the objects of a merged or expired block are kept for queries that are still
 	// running. It must be at least frontend.query_timeout plus 10 minutes.
 	Grace time.Duration `yaml:"grace"`
+
+	aliases tenant.Aliases
 }
 
 // DefaultConfig keeps spans for 14 days, in blocks of 512 MiB.
@@ -119,10 +121,8 @@ func (c *Config) Thins() bool {
 
 // RollupRetentionOf returns how long the rollups of a tenant are kept at least.
 func (c *Config) RollupRetentionOf(id tenant.ID) time.Duration {
-	if r, ok := c.TenantRollupRetention[string(id)]; ok {
-		return r
-	}
-	return c.RollupRetention
+	r, _ := c.rollupRetention().of(id, c.aliases)
+	return r
 }
 
 // LongestRetention returns the longest retention of any tenant. 0 means forever.
@@ -139,10 +139,8 @@ func (c *Config) LongestRetention() time.Duration {
 
 // RetentionOf returns the retention of a tenant's traces that match no rule. 0 means forever.
 func (c *Config) RetentionOf(id tenant.ID) time.Duration {
-	if r, ok := c.TenantRetention[string(id.Owner())]; ok {
-		return r
-	}
-	return c.Retention
+	r, _ := c.spanRetention().of(id.Owner(), c.aliases)
+	return r
 }
 
 // RetentionBytesOf returns the byte limit of a tenant. 0 means unlimited. A companion gets a share of its tenant's
@@ -151,8 +149,6 @@ func (c *Config) RetentionBytesOf(id tenant.ID) int64 {
 	if id.IsLogs() {
 		return c.RetentionBytesOf(id.Owner()) / record.Share
 	}
-	if n, ok := c.TenantRetentionBytes[string(id)]; ok {
-		return n.Bytes()
-	}
-	return c.RetentionBytes.Bytes()
+	limit, _ := c.byteLimit().of(id, c.aliases)
+	return limit.Bytes()
 }

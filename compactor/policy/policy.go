@@ -33,10 +33,11 @@ func New(t *job.Tenant) *Keeper { return &Keeper{Tenant: t, updating: make(job.L
 
 // configured returns the rules as they are in the configuration.
 func (k *Keeper) configured() retention.Rules {
+	rules := k.Config.RulesOf(k.RulesFile.File(), k.ID.Owner())
 	if k.ID.IsLogs() { // log records are judged whenever spans are, and leave no rollups
-		return retention.Rules{List: k.RulesFile.Of(k.ID.Owner())}
+		return retention.Rules{List: rules}
 	}
-	return retention.Rules{List: k.RulesFile.Of(k.ID), Rollups: k.Config.RollupRetentionOf(k.ID)}
+	return retention.Rules{List: rules, Rollups: k.Config.RollupRetentionOf(k.ID)}
 }
 
 // byDefault returns the retention of the traces that match no rule.

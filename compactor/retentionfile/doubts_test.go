@@ -39,7 +39,7 @@ func TestDoubtfulRules(t *testing.T) {
 				t.Fatalf("%s: %v", text, err)
 			}
 			check := func(when string, keeps time.Duration, invalid bool) {
-				if rules := r.Of("a"); len(rules) != 1 || rules[0].Retention != keeps || (r.Err() != nil) != invalid {
+				if rules := r.File().Of("a"); len(rules) != 1 || rules[0].Retention != keeps || (r.Err() != nil) != invalid {
 					t.Errorf("%s, %s: %v, %v", text, when, rules, r.Err())
 				}
 			}

@@ -41,7 +41,7 @@ type File struct {
 	doubts []error
 }
 
-// Of returns the rules of a tenant. The caller must not modify them.
+// Of returns the rules under an ID, without regard to aliases. The caller must not modify them.
 func (f *File) Of(id tenant.ID) []retention.Rule {
 	if f == nil {
 		return nil
@@ -53,7 +53,18 @@ func (f *File) Of(id tenant.ID) []retention.Rule {
 }
 
 // Tenants returns the tenants that have a list of their own, sorted.
-func (f *File) Tenants() []tenant.ID { return slices.Sorted(maps.Keys(f.tenants)) }
+func (f *File) Tenants() []tenant.ID {
+	if f == nil {
+		return nil
+	}
+	return slices.Sorted(maps.Keys(f.tenants))
+}
+
+// Lists reports whether a tenant has a list of its own.
+func (f *File) Lists(id tenant.ID) bool {
+	_, listed := f.tenants[id]
+	return listed
+}
 
 // written is a rule as it is in the file.
 type written struct {

@@ -1,12 +1,11 @@
 package retentionfile
 
 import (
+	"cmp"
 	"log/slog"
 	"time"
 
 	"github.com/clewtrace/clew/internal/reload"
-	"github.com/clewtrace/clew/storage/retention"
-	"github.com/clewtrace/clew/storage/tenant"
 )
 
 // maxAge is how long rules are used before the file is checked for changes.
@@ -22,7 +21,7 @@ type Reloader struct {
 }
 
 // Open reads a file, which must be valid except for doubtful rules. Those keep their traces forever, and Err
-// names them. Open returns nil if the path is empty.
+// names them. Open returns nil if the path is empty. log may be nil.
 func Open(path string, log *slog.Logger) (*Reloader, error) {
 	if path == "" {
 		return nil, nil
@@ -31,16 +30,16 @@ func Open(path string, log *slog.Logger) (*Reloader, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &Reloader{path: path, log: log}
+	r := &Reloader{path: path, log: cmp.Or(log, slog.New(slog.DiscardHandler))}
 	r.watcher = reload.Watcher{Interval: maxAge, Load: r.reload, Failed: r.logInvalid}
 	r.file.Store(f)
 	return r, nil
 }
 
-// Of returns the rules of a tenant. The caller must not modify them.
-func (r *Reloader) Of(id tenant.ID) []retention.Rule {
+// File returns the version that is in use.
+func (r *Reloader) File() *File {
 	f, _ := r.current()
-	return f.Of(id)
+	return f
 }
 
 // Err returns why the file is not in use, or nil.

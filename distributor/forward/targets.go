@@ -71,7 +71,7 @@ func Read(file string, multitenancy bool) ([]Target, error) {
 		err := error(nil)
 		if !multitenancy {
 			if len(t.Tenants) > 0 {
-				err = errors.New("has tenants, but multitenancy is off: leave them out, or set multitenancy=true")
+				err = errors.New("has tenants, but multitenancy is off: leave them out, or " + tenant.AdviseMultitenancy)
 			}
 			t.Tenants = []tenant.ID{tenant.Single}
 		}

@@ -7,8 +7,8 @@ import (
 	"github.com/clewtrace/clew/gateway/tenants"
 )
 
-// resource is the only role resource that Clew uses. The others are logs and metrics.
-const resource = "traces"
+// resource is what Clew asks about in every authorizer.
+const resource = tenants.Resource
 
 // rule is what a subject may do in a tenant.
 type rule struct {

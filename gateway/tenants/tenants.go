@@ -173,13 +173,13 @@ func Parse(doc []byte, single bool) (*File, error) {
 }
 
 func (f *File) makeSingle() error {
-	const otherwise = "or set multitenancy=true on all processes, without gateway.single_tenant"
+	const otherwise = "or, on all processes and without gateway.single_tenant, " + tenant.AdviseMultitenancy
 	if n := len(f.Tenants); n > 1 {
-		return fmt.Errorf("tenants: without multitenancy, these %d tenants would share all spans: keep one, %s", n, otherwise)
+		return fmt.Errorf("tenants: without multitenancy, these %d tenants would share all spans: keep one if Clew has never run with multitenancy, %s", n, otherwise)
 	}
 	t := &f.Tenants[0]
 	if t.ID != "" && t.ID != tenant.Single {
-		return fmt.Errorf("tenant %q: id: without multitenancy, all spans belong to %s: leave out the id, %s", t.Name, tenant.Single, otherwise)
+		return fmt.Errorf("tenant %q: id: without multitenancy, all spans belong to %s: leave out the id if no data was stored under it, %s", t.Name, tenant.Single, otherwise)
 	}
 	t.ID = tenant.Single
 	return nil

@@ -94,3 +94,16 @@ func TestZoneNames(t *testing.T) {
 		}
 	}
 }
+
+// Without the name, a component would ignore the limits and the retention under it.
+func TestComponentsKnowTheNameOfASingleTenant(t *testing.T) {
+	t.Parallel()
+	objects, _, err := render(load(t), map[string]any{
+		"storage": map[string]any{"s3": map[string]any{"secretName": "bucket"}},
+		"gateway": map[string]any{"enabled": true, "tenants": []any{map[string]any{"name": "shop"}}},
+	})
+	const components = 5 // all but the gateway
+	if n := strings.Count(strings.Join(objects, ""), "single-tenant: shop"); err != nil || n != components {
+		t.Errorf("%d components have the name: %v", n, err)
+	}
+}

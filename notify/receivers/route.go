@@ -198,7 +198,7 @@ func (f *File) checkRoute(r *Route, multitenancy bool) error {
 	case len(r.Receivers) == 0:
 		return errors.New("it has no receivers")
 	case !multitenancy && len(r.Tenants) > 0:
-		return errors.New("it has tenants, but multitenancy is off: leave them out, or set multitenancy=true")
+		return errors.New("it has tenants, but multitenancy is off: leave them out, or " + tenant.AdviseMultitenancy)
 	case multitenancy && len(r.Tenants) == 0:
 		return errors.New(`it has no tenants: list those whose alerts it gets, or ["*"] for all`)
 	case slices.Contains(slices.Concat(r.Tenants, r.Severities, r.Services, r.Environments), ""):

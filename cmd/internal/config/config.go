@@ -93,6 +93,7 @@ type Config struct {
 
 	origins conf.Origins        // the sources of the values that are not defaults
 	doubts  map[string][]string // by key: why its value was replaced by a safe one
+	aliases tenant.Aliases
 }
 
 // Ports are the ports that a process opens.

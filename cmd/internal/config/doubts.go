@@ -69,8 +69,8 @@ func (c *Config) DoubtfulLimits() []error {
 	return source.Doubts()
 }
 
-// CheckRollupRetention returns a warning for each rollup retention that changes nothing.
-func (c *Config) CheckRollupRetention() (warnings []string) {
+// checkRollupRetention returns a warning for each rollup retention that changes nothing.
+func (c *Config) checkRollupRetention() (warnings []string) {
 	k := &c.Compactor
 	check := func(name string, rollups, spans time.Duration) {
 		if rollups > 0 && (spans == 0 || rollups < spans) {

@@ -78,6 +78,7 @@ func (o *Flags) Load(f *pflag.FlagSet) (*Config, error) {
 	if err := c.Validate(); err != nil {
 		return nil, err
 	}
+	c.useAliases()
 	return &c, nil
 }
 
@@ -144,7 +145,7 @@ func (c *Config) Report(w io.Writer, m MemoryLimit) error {
 	for _, line := range rules {
 		fmt.Fprintln(w, line)
 	}
-	for _, warning := range append(c.CheckRollupRetention(), m.check(c), c.CheckReplicas()) {
+	for _, warning := range slices.Concat(c.Warnings(), c.unreachedInFolder(), []string{m.check(c), c.CheckReplicas()}) {
 		if warning != "" {
 			fmt.Fprintf(w, "warning: %s\n", warning)
 		}

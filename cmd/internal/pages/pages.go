@@ -32,6 +32,8 @@ type Process struct {
 	Ports     func() []Port
 	// Readiness returns the text of /ready and whether the process is ready.
 	Readiness func() (text string, ok bool)
+	// Warnings returns what is wrong with the settings now.
+	Warnings func() []string
 
 	Ring      *ring.Ring
 	Writes    *upgrade.Choice

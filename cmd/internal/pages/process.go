@@ -51,14 +51,17 @@ func (p *Process) indexPage(started time.Time, pages []status.Page) (*status.Vie
 		also.Rows = append(also.Rows, []status.Cell{status.Code(e.Method), path, status.Text(e.About)})
 	}
 	data["pages"] = names
-	return &status.View{
-		Data: data,
-		Sections: []status.Section{
-			{Facts: facts},
-			{Title: "Pages", Table: all},
-			{Title: "Other endpoints", Table: also},
-		},
-	}, nil
+	sections := []status.Section{{Facts: facts}}
+	if warnings := p.Warnings(); len(warnings) > 0 {
+		data["warnings"] = warnings
+		table := &status.Table{Columns: []string{"Problem and remedy"}}
+		for _, w := range warnings {
+			table.Rows = append(table.Rows, []status.Cell{status.Text(w).BadIf(true)})
+		}
+		sections = append(sections, status.Section{Title: "Warnings", Table: table})
+	}
+	sections = append(sections, status.Section{Title: "Pages", Table: all}, status.Section{Title: "Other endpoints", Table: also})
+	return &status.View{Data: data, Sections: sections}, nil
 }
 
 // damage summarizes whether the WAL is damaged.

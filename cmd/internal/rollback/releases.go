@@ -41,6 +41,7 @@ const (
 	wildcards   // in routes and mutes
 	narrowMutes // of one service namespace, or of the spans without an environment
 	slipGuards  // the release does not obey the slips and the disk limit in Settings
+	tenantAliases
 )
 
 var (

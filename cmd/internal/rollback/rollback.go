@@ -39,6 +39,7 @@ const (
 	Slip           Kind = "slip"
 	DiskLimit      Kind = "disk_limit"
 	LogRecords     Kind = "log_records"
+	TenantName     Kind = "tenant_name"
 )
 
 // Finding is something that the release would not handle as this version does.
@@ -108,7 +109,7 @@ func (c *Checker) Check(ctx context.Context) ([]Finding, error) {
 	if err != nil {
 		return nil, err
 	}
-	return slices.Concat(found, c.checkSlips(settings), c.checkRoutes(settings), ofDisk, slices.Concat(byTenant...)), nil
+	return slices.Concat(found, c.checkSlips(settings), c.checkRoutes(settings), c.checkAliases(settings), ofDisk, slices.Concat(byTenant...)), nil
 }
 
 func (c *Checker) checkStore(ctx context.Context) (found []Finding, err error) {

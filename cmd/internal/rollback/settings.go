@@ -3,6 +3,7 @@ package rollback
 import (
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/clewtrace/clew/internal/setting"
@@ -20,6 +21,17 @@ type Settings struct {
 	DiskExcess func() (int64, error)
 	// RoutePatterns returns the conditions in ruler.receivers_file that have a wildcard. It is nil without that file.
 	RoutePatterns func() ([]string, error)
+	// KeysWithAliases have settings under the name that tenant.Single has in the gateway.
+	KeysWithAliases []string
+}
+
+func (c *Checker) checkAliases(settings Settings) []Finding {
+	if len(settings.KeysWithAliases) == 0 || c.Release.has(tenantAliases) {
+		return nil
+	}
+	return []Finding{{Kind: TenantName, Tenant: tenant.Single, Prevents: true,
+		Problem: fmt.Sprintf("The release ignores what %s has under the tenant's name. It may delete spans sooner, and store attributes that are dropped now.", strings.Join(settings.KeysWithAliases, ", ")),
+		Remedy:  "Move these settings to single-tenant. Remove those of which --verify-config warns, because they may delete stored data there."}}
 }
 
 func (c *Checker) checkRoutes(settings Settings) []Finding {

@@ -9,7 +9,7 @@ gateway:
   tls: {certManager: {issuerRef: {name: letsencrypt, kind: ClusterIssuer}, dnsNames: [clew.example.com]}}
   tenants:
     - name: shop
-      id: 1610b0c3-c509-4592-a256-a1871353dbfa
+      id: single-tenant
       tokens: [{subject: collector, sha256: 5e884898da28047151d0e56f8dc6292773603d0d6aabbdd62a11ef721d1542d8}]
   rbac:
     roles: [{name: shop, resources: [traces], tenants: [shop], permissions: [read, write]}]

@@ -114,6 +114,9 @@ data:
       keys:
       - ${RING_KEY}
       name: ${POD_NAME}
+    ruler:
+      tenant_names:
+        single-tenant: shop
     self_tracing:
       endpoint: traces-clew-distributor:4317
     storage:
@@ -142,6 +145,9 @@ data:
       keys:
       - ${RING_KEY}
       name: ${POD_NAME}
+    ruler:
+      tenant_names:
+        single-tenant: shop
     self_tracing:
       endpoint: traces-clew-distributor:4317
     storage:
@@ -179,7 +185,7 @@ data:
       external_url: https://clew.example.com/api/traces/v1/{tenant}
       path: /etc/clew/rules
       tenant_names:
-        1610b0c3-c509-4592-a256-a1871353dbfa: shop
+        single-tenant: shop
     self_tracing:
       endpoint: traces-clew-distributor:4317
     storage:
@@ -213,6 +219,9 @@ data:
       keys:
       - ${RING_KEY}
       name: ${POD_NAME}
+    ruler:
+      tenant_names:
+        single-tenant: shop
     self_tracing:
       endpoint: traces-clew-distributor:4317
     storage:
@@ -246,6 +255,9 @@ data:
       keys:
       - ${RING_KEY}
       name: ${POD_NAME}
+    ruler:
+      tenant_names:
+        single-tenant: shop
     self_tracing:
       endpoint: traces-clew-distributor:4317
     storage:
@@ -324,7 +336,7 @@ metadata:
 stringData:
   tenants.yaml: |
     tenants:
-    - id: 1610b0c3-c509-4592-a256-a1871353dbfa
+    - id: single-tenant
       name: shop
       tokens:
       - sha256: 5e884898da28047151d0e56f8dc6292773603d0d6aabbdd62a11ef721d1542d8
@@ -387,7 +399,7 @@ spec:
   template:
     metadata:
       annotations:
-        checksum/config: 81f3de7294753b2567987e4b6a624e78cd12d651f903f8ff5eaf30744063f9f2
+        checksum/config: 4be17da3a0933e3d4a567ab381c69640fd6a244744d4ccca8aed06f7d6c0d649
       labels:
         app.kubernetes.io/name: "clew"
         app.kubernetes.io/instance: "traces"
@@ -510,7 +522,7 @@ spec:
   template:
     metadata:
       annotations:
-        checksum/config: cdce7fde0d7059601bc11529c40d28027931f65d81946f8b624441da72108b32
+        checksum/config: 505bea922e5b3a3f5b67dcad757eb4044dccbd2ea7f9cf0668a3b6a3769e6de1
       labels:
         app.kubernetes.io/name: "clew"
         app.kubernetes.io/instance: "traces"
@@ -646,7 +658,7 @@ spec:
   template:
     metadata:
       annotations:
-        checksum/config: 0587c55f83d5c5b9e48453a63fba460ac79f1c61347c6105cec3ba0234a2c866
+        checksum/config: 5b082b49a393ccea1f39be105f9a99c04e30b4110687d61c474179378ccfef43
       labels:
         app.kubernetes.io/name: "clew"
         app.kubernetes.io/instance: "traces"
@@ -772,7 +784,7 @@ spec:
   template:
     metadata:
       annotations:
-        checksum/config: 991a602723f50d0838fc59ffbb82c828f378da6011d9a9f377f2bb1f92705e05
+        checksum/config: 4a46fb3738d9e83c25e3a843916554590cbf030a415bb001c50e266d3341c146
       labels:
         app.kubernetes.io/name: "clew"
         app.kubernetes.io/instance: "traces"
@@ -1337,7 +1349,7 @@ spec:
           args:
             - --namespace=observability
             - --selector=app.kubernetes.io/name=clew,app.kubernetes.io/instance=traces,app.kubernetes.io/component=ingester
-            - --checksum=f7b75e59c01549ae
+            - --checksum=41b4d7bebc99bc64
             - --listen=:8081
             - traces-clew-ingester-a
             - traces-clew-ingester-b
@@ -1513,7 +1525,7 @@ metadata:
     helm.sh/chart: clew-0.6.0-dev
     app.kubernetes.io/component: ingester
   annotations:
-    clew.rollout/checksum: "f7b75e59c01549ae"
+    clew.rollout/checksum: "41b4d7bebc99bc64"
 spec:
   replicas: 1
   serviceName: traces-clew-ingester
@@ -1531,7 +1543,7 @@ spec:
   template:
     metadata:
       annotations:
-        checksum/config: b472bcad7b671eb969ccf8458c8f95a3c7c5a6bf584e6e255bbf6c9b6cfe1694
+        checksum/config: 5ad3fb052342ce8d60bcce64d0aa127c4330e3649c1d6afafa81430b49099b08
       labels:
         app.kubernetes.io/name: "clew"
         app.kubernetes.io/instance: "traces"
@@ -1656,7 +1668,7 @@ metadata:
     helm.sh/chart: clew-0.6.0-dev
     app.kubernetes.io/component: ingester
   annotations:
-    clew.rollout/checksum: "f7b75e59c01549ae"
+    clew.rollout/checksum: "41b4d7bebc99bc64"
 spec:
   replicas: 1
   serviceName: traces-clew-ingester
@@ -1674,7 +1686,7 @@ spec:
   template:
     metadata:
       annotations:
-        checksum/config: b472bcad7b671eb969ccf8458c8f95a3c7c5a6bf584e6e255bbf6c9b6cfe1694
+        checksum/config: 5ad3fb052342ce8d60bcce64d0aa127c4330e3649c1d6afafa81430b49099b08
       labels:
         app.kubernetes.io/name: "clew"
         app.kubernetes.io/instance: "traces"
@@ -1799,7 +1811,7 @@ metadata:
     helm.sh/chart: clew-0.6.0-dev
     app.kubernetes.io/component: ingester
   annotations:
-    clew.rollout/checksum: "f7b75e59c01549ae"
+    clew.rollout/checksum: "41b4d7bebc99bc64"
 spec:
   replicas: 1
   serviceName: traces-clew-ingester
@@ -1817,7 +1829,7 @@ spec:
   template:
     metadata:
       annotations:
-        checksum/config: b472bcad7b671eb969ccf8458c8f95a3c7c5a6bf584e6e255bbf6c9b6cfe1694
+        checksum/config: 5ad3fb052342ce8d60bcce64d0aa127c4330e3649c1d6afafa81430b49099b08
       labels:
         app.kubernetes.io/name: "clew"
         app.kubernetes.io/instance: "traces"

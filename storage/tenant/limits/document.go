@@ -52,7 +52,7 @@ func apply(l *Limits, n layer) error {
 	if n == nil {
 		return nil
 	}
-	a := applying{fields: setting.Fields(l), seen: map[string]bool{}}
+	a := newApplying(l)
 	a.section("", n)
 	l.doubts = append(l.doubts, a.doubts...)
 	for _, v := range setting.CheckAll(l) {
@@ -66,8 +66,13 @@ func apply(l *Limits, n layer) error {
 type applying struct {
 	fields []setting.Field
 	seen   map[string]bool
+	values map[string]*yaml.Node
 	errs   []error
 	doubts []error
+}
+
+func newApplying(l *Limits) *applying {
+	return &applying{fields: setting.Fields(l), seen: map[string]bool{}, values: map[string]*yaml.Node{}}
 }
 
 func (a *applying) fail(key string, n *yaml.Node, format string, args ...any) {
@@ -111,6 +116,7 @@ func (a *applying) value(f *setting.Field, n *yaml.Node) {
 	if n.Kind == yaml.AliasNode {
 		n = n.Alias
 	}
+	a.values[f.Key] = n
 	if err := set(f.Value, n); err != nil {
 		a.fail(f.Key, n, "%v", err)
 	} else if doubt := f.Doubt(f.Value, n.Value); doubt != "" {

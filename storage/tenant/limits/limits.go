@@ -11,6 +11,7 @@ import (
 
 	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/storage/derived"
+	"github.com/clewtrace/clew/storage/tenant"
 )
 
 // Limits are those of one tenant. Do not write to what a Source returns.
@@ -122,6 +123,8 @@ type Config struct {
 	Findings Findings `yaml:"findings"`
 	// Logs says which log records are kept.
 	Logs Logs `yaml:"logs"`
+
+	aliases tenant.Aliases
 }
 
 // DefaultConfig limits nothing, and looks for changes every 10 s.

@@ -4,7 +4,10 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"iter"
 	"log/slog"
+	"maps"
+	"os"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -62,7 +65,10 @@ func entriesOf(s *Source) *sync.Map { return s.tenants.(*sync.Map) }
 // overridesFile is the content of limits.file.
 type overridesFile struct {
 	tenants map[tenant.ID]layer
-	doubts  []error // about the values that were replaced by safe ones
+	listed  []tenant.ID // the keys of the file
+	doubts  []error     // about the values that were replaced by safe ones
+
+	aliasWarnings []string
 }
 
 // entry is a tenant that is in use.
@@ -152,6 +158,16 @@ func (s *Source) Known(id tenant.ID) *Limits {
 	return s.entry(id).limits.Load()
 }
 
+// InUse yields the tenants whose limits were used in the last minutes, and does not count as a use.
+func (s *Source) InUse() iter.Seq2[tenant.ID, *Limits] {
+	return func(yield func(tenant.ID, *Limits) bool) {
+		entriesOf(s).Range(func(_, v any) bool {
+			e := v.(*entry)
+			return yield(e.id, e.limits.Load())
+		})
+	}
+}
+
 func (s *Source) entry(id tenant.ID) *entry {
 	v, ok := entriesOf(s).Load(id)
 	if !ok {
@@ -225,9 +241,15 @@ func (s *Source) readFile() (changed bool, err error) {
 	if s.cfg.File == "" {
 		return false, nil
 	}
-	changed, err = s.file.ReadFile(s.cfg.File, s.parseOverridesFile)
+	text, err := os.ReadFile(s.cfg.File)
 	if err != nil {
 		return false, fmt.Errorf("limits.file: %w", err)
+	}
+	aliases := s.cfg.aliases.Of(tenant.Single)
+	parse := func() (*overridesFile, error) { return s.parseOverridesFile(text, aliases) }
+	changed, err = s.file.Update(parse, text, fmt.Append(nil, aliases))
+	if err != nil {
+		return false, fmt.Errorf("limits.file: %s: %w", s.cfg.File, err)
 	}
 	if !changed {
 		return false, nil
@@ -239,11 +261,11 @@ func (s *Source) readFile() (changed bool, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	entriesOf(s).Range(func(_, e any) bool { s.compute(e.(*entry)); return true })
-	s.opts.Logger.Info("limits read", "file", s.cfg.File, "tenants", len(file.tenants))
+	s.opts.Logger.Info("limits read", "file", s.cfg.File, "tenants", len(file.listed))
 	return true, nil
 }
 
-func (s *Source) parseOverridesFile(text []byte) (*overridesFile, error) {
+func (s *Source) parseOverridesFile(text []byte, aliases []tenant.ID) (*overridesFile, error) {
 	if len(s.file.Load().tenants) > 0 && len(bytes.TrimSpace(text)) == 0 { // as while it is being written
 		return nil, errors.New("the file is empty: to remove the overrides of all tenants, write {}")
 	}
@@ -251,7 +273,7 @@ func (s *Source) parseOverridesFile(text []byte) (*overridesFile, error) {
 	if err != nil {
 		return nil, err
 	}
-	file := &overridesFile{tenants: tenants}
+	file := &overridesFile{tenants: tenants, listed: slices.Sorted(maps.Keys(tenants))}
 	for id, d := range tenants {
 		l, err := s.merged(d)
 		if err != nil {
@@ -263,6 +285,9 @@ func (s *Source) parseOverridesFile(text []byte) (*overridesFile, error) {
 		for _, doubt := range l.doubts {
 			file.doubts = append(file.doubts, fmt.Errorf("limits.file: %s: tenant %s: %w", s.cfg.File, id, doubt))
 		}
+	}
+	for _, alias := range aliases {
+		s.joinAlias(file, alias)
 	}
 	return file, nil
 }

@@ -59,7 +59,7 @@ func (r *Runner) chooseTenants(ctx context.Context, blocks backend.Store, only [
 		names = slices.DeleteFunc(names, func(name string) bool { return !slices.Contains(only, name) })
 	}
 	if len(names) > 1 && (!r.Multitenancy || r.Tenant != "") {
-		return nil, fmt.Errorf("the tenants %.500q would become one tenant: choose one with --from-tenant, or turn on multitenancy and omit --tenant", strings.Join(names, ", "))
+		return nil, fmt.Errorf("the tenants %.500q would become one tenant: choose one with --from-tenant, or omit --tenant and %s", strings.Join(names, ", "), tenant.AdviseMultitenancy)
 	}
 	return names, nil
 }

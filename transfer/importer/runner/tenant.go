@@ -76,7 +76,7 @@ func (r *Runner) policy(ctx context.Context, id tenant.ID) (*retention.Policy, e
 		return nil, fmt.Errorf("compactor.retention_rules_file: %w", err)
 	}
 	p := history.Policy(retention.OrForever(r.Compactor.RetentionOf(id)))
-	p.Lists = append(p.Lists, retention.Rules{List: file.Of(id), Rollups: r.Compactor.RollupRetentionOf(id)})
+	p.Lists = append(p.Lists, retention.Rules{List: r.Compactor.RulesOf(file.File(), id), Rollups: r.Compactor.RollupRetentionOf(id)})
 	return p, nil
 }
 

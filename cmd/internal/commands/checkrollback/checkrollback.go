@@ -121,7 +121,7 @@ func NewChecker(c *config.Config, release *rollback.Release, store backend.Store
 
 // readSettings reads the files that c names, as they are now.
 func readSettings(c *config.Config, store backend.Store) rollback.Settings {
-	settings := rollback.Settings{Slips: append(c.Doubtful(), c.DoubtfulLimits()...), RuleSlips: c.DoubtfulRules()}
+	settings := rollback.Settings{Slips: append(c.Doubtful(), c.DoubtfulLimits()...), RuleSlips: c.DoubtfulRules(), KeysWithAliases: c.KeysWithAliases()}
 	if err := c.CheckSizeLimits(); err != nil {
 		settings.SizeSlips = []error{err}
 	}

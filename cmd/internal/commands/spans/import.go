@@ -14,6 +14,7 @@ import (
 	"github.com/clewtrace/clew/cmd/internal/commands/sharedflags"
 	"github.com/clewtrace/clew/cmd/internal/config"
 	"github.com/clewtrace/clew/internal/setting"
+	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/transfer/importer"
 	"github.com/clewtrace/clew/transfer/importer/runner"
 )
@@ -73,6 +74,9 @@ func (o *importFlags) prepare(cmd *cobra.Command) (r *runner.Runner, c *config.C
 	c, err = o.config.Load(cmd.Flags())
 	if err != nil {
 		return nil, nil, err
+	}
+	if !c.Multitenancy && c.IsAlias(tenant.ID(r.Tenant)) {
+		r.Tenant = string(tenant.Single)
 	}
 	r.Deployment = runner.Deployment{
 		Storage: c.Storage, DataDir: c.DataDir, Multitenancy: c.Multitenancy, InRing: c.Ring.Enabled, Limits: c.Limits, Compactor: c.Compactor,

@@ -112,9 +112,12 @@ func (o *flags) run(cmd *cobra.Command, path string) error {
 		return err
 	}
 	for _, id := range file.Tenants() {
-		if !slices.Contains(ids, id) {
+		if !slices.Contains(ids, id) && !c.IsAlias(id) {
 			fmt.Fprintf(cmd.ErrOrStderr(), "warning: %s has rules for tenant %s, which has no blocks\n", path, id)
 		}
+	}
+	for _, warning := range c.Compactor.AliasWarnings(file) {
+		fmt.Fprintln(cmd.ErrOrStderr(), "warning:", warning)
 	}
 	if o.tenant != "" {
 		ids = slices.DeleteFunc(ids, func(id tenant.ID) bool { return string(id) != o.tenant })
@@ -133,7 +136,7 @@ func (o *flags) run(cmd *cobra.Command, path string) error {
 	defer cache.Close()
 	blocks, v, all := blocklist.New(store, manifests, blocklist.Options{Cache: cache}), &status.View{}, []*Tenant{}
 	for _, id := range slices.Sorted(slices.Values(ids)) {
-		policy := &retention.Policy{Default: retention.OrForever(c.Compactor.RetentionOf(id)), Lists: []retention.Rules{{List: file.Of(id)}}}
+		policy := &retention.Policy{Default: retention.OrForever(c.Compactor.RetentionOf(id)), Lists: []retention.Rules{{List: c.Compactor.RulesOf(file, id)}}}
 		t, err := try(derived.NewContext(ctx, tenantLimits.Of(id).Derived()), blocks, id, policy, stored)
 		if err != nil {
 			return fmt.Errorf("tenant %s: %w", id, err)

@@ -18,7 +18,7 @@
 {{- if and $v.gateway.enabled (not $v.multitenancy) -}}
 {{- range $i, $tenant := $v.gateway.tenants -}}
 {{- if or $i (ne (toString ($tenant.id | default "single-tenant")) "single-tenant") -}}
-{{- fail "multitenancy: without it, the gateway serves one tenant, whose id is single-tenant: list one tenant without an id, or set multitenancy=true" -}}
+{{- fail "multitenancy: without it, the gateway serves one tenant, whose id is single-tenant: list one tenant without an id, or set multitenancy=true. Data that was stored without it stays in the tenant single-tenant: to keep reaching it, give its tenant id: single-tenant. Data that was stored with it needs multitenancy, and the same ids" -}}
 {{- end -}}
 {{- end -}}
 {{- end -}}

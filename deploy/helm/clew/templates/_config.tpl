@@ -43,6 +43,14 @@
 {{- end -}}
 {{- $_ := set $c "ruler" $ruler -}}
 {{- end -}}
+{{- /* Components read no tenants file. With this name, they apply the settings under it. */ -}}
+{{- if and $v.gateway.enabled (not (has .name (list "single" "gateway"))) -}}
+{{- range $tenant := $v.gateway.tenants -}}
+{{- if or (not $v.multitenancy) (eq (toString $tenant.id) "single-tenant") -}}
+{{- $c = merge $c (dict "ruler" (dict "tenant_names" (dict "single-tenant" $tenant.name))) -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
 {{- if include "clew.remoteWrite" . -}}{{- $_ := set $c "remote_write" (dict "file" "/etc/clew/remote-write/remote-write.yaml") -}}{{- end -}}
 {{- $storage := dict "cluster_id" ($v.storage.clusterID | default (printf "%s-%s" $root.Release.Namespace $root.Release.Name)) -}}
 {{- $backend := and (include "clew.needsBucket" .) (include "clew.hasBucket" $root) -}}
