@@ -20,6 +20,7 @@ import (
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/ruler/rulefile"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -29,16 +30,18 @@ type evaluator struct {
 	ruler   *Ruler
 	querier Querier
 	engine  *promeval.Engine
+	// oldestFormat is the oldest block format by whose names its rules may have been written.
+	oldestFormat int
 	// requests is for the rules that count requests. It has none itself.
 	requests *evaluator
 }
 
 func (r *Ruler) newEvaluator(q Querier) *evaluator {
-	e := &evaluator{ruler: r, querier: q}
-	e.requests = &evaluator{ruler: r, querier: onlyRequests{e.withRoles()}}
+	e := &evaluator{ruler: r, querier: q, oldestFormat: derived.OldestFormatOfRules}
+	e.requests = &evaluator{ruler: r, querier: onlyRequests{e.withRoles()}, oldestFormat: derived.OldestFormatOfRoles}
 	for _, each := range []*evaluator{e, e.requests} {
 		each.engine = promeval.New(r.o.PromQL, promeval.Options{Source: each.querier, Limits: r.o.Limits, MaxMetricsRange: r.o.MaxMetricsRange,
-			Models: genai.Series(q, r.o.Limits), Extra: each.series, SkipCheck: true, Logger: r.o.Logger})
+			Models: genai.Series(q, r.o.Limits), Extra: each.series, Follow: each.follow, SkipCheck: true, Logger: r.o.Logger})
 	}
 	return e
 }
@@ -215,7 +218,7 @@ func (e *evaluator) traceQL(ctx context.Context, id tenant.ID, req *traceql.Metr
 	if req.MaxSeries = e.ruler.cfg.MaxSeries; e.ruler.o.Limits.Of(id).Metrics.Weighted {
 		req.Query = withWeights(req.Query)
 	}
-	series, lacks, err := spansOf{e.querier, id}.TraceQL(ctx, req)
+	series, lacks, err := spansOf{following{evaluator: e, source: e.querier}, id}.TraceQL(ctx, req)
 	recordGap(ctx, lacks)
 	for _, s := range series {
 		if len(s.Points) == 0 {

@@ -46,7 +46,7 @@ func (w *worker) evaluate(ctx context.Context, rules *tenantRules, rule *rulefil
 		if out.err != nil {
 			return
 		}
-		ctx, missing := withGaps(ctx)
+		ctx, missing := withGaps(withRenameReport(ctx))
 		v, out.err = w.own.of(rule).at(ctx, w.id, rule, at)
 		out.unweighted = missing.unweighted.Load() || rule.TraceQL != nil && w.countsSampledOnce(rule.TraceQL)
 		switch {
@@ -59,6 +59,9 @@ func (w *worker) evaluate(ctx context.Context, rules *tenantRules, rule *rulefil
 			out.err = fmt.Errorf("it has %d series, and at most %d are allowed (ruler.max_series): aggregate them with sum by (…)", len(v), w.cfg.MaxSeries)
 		case rule.Alerting:
 			out.found, out.err = w.alertsOf(ctx, rules, rule, v, at)
+			if out.err == nil {
+				out.silences, out.err = w.silencesOfRule(ctx, rules, rule, out.found, at)
+			}
 		default:
 			out.err = rename(rule, len(v), func(i int) *labels.Labels { return &v[i].Metric })
 		}
@@ -146,10 +149,13 @@ func (w *worker) alertsOf(ctx context.Context, rules *tenantRules, rule *rulefil
 		}
 		return v, err
 	}}
-	searchFor := searchOf(rules.Set, rule, &w.o.Limits.Of(w.id).Metrics, w.o.JaegerUI)
+	hints := hintsOf(rules.Set, rule, &w.o.Limits.Of(w.id).Metrics, w.o.JaegerUI)
 	found, seen, size := make([]alert, 0, len(v)), map[string]bool{}, int64(0)
 	for _, s := range v {
-		search := searchFor(s.Metric)
+		search := hints.search(s.Metric)
+		if isRenamed(ctx, search.operation) {
+			search.operation = ""
+		}
 		a := alert{Labels: s.Metric.Map(), Value: s.F, Link: search.link(ui, at)}
 		a.Annotations = map[string]string{tracesAnnotation: a.Link}
 		delete(a.Labels, model.MetricNameLabel)

@@ -55,6 +55,7 @@ type span struct {
 	took                 time.Duration
 	environment          string
 	peer                 string // that it calls
+	query                string // the name of its GraphQL operation
 	threshold            string // of the sampler, as in the trace state
 	// TraceQL sees only the fact Proxy, and no HTTP status.
 	facts      derived.Facts
@@ -71,6 +72,9 @@ func (s *span) weight() float64 {
 func (s *span) operation() string {
 	if strings.HasPrefix(s.name, "load user ") {
 		return userOperation
+	}
+	if s.query != "" {
+		return "query " + s.query
 	}
 	return s.name
 }
@@ -216,6 +220,10 @@ func (s *spans) QueryMetrics(ctx context.Context, id tenant.ID, req *traceql.Met
 		}
 		if sp.facts.Has(derived.Proxy) {
 			out.Attributes().PutStr("component", "proxy")
+		}
+		if sp.query != "" {
+			out.Attributes().PutStr("graphql.operation.type", "query")
+			out.Attributes().PutStr("graphql.operation.name", sp.query)
 		}
 		if sp.route != "" {
 			out.Attributes().PutStr("http.route", sp.route)

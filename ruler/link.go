@@ -29,6 +29,7 @@ import (
 // conditions of a rule are left out, so the page shows the traces behind an alert and may show more.
 type search struct {
 	service, operation string
+	isSpanName         bool // of operation
 	environment        string
 	requests           bool // of the service
 	tags               map[string]string
@@ -98,17 +99,16 @@ func (c conditions) add(name, value string) {
 	c[name] = value
 }
 
-// searchOf returns a function that builds the search for a series of a rule's result. attributes lists
-// the attributes that are labels of the tenant's span metrics.
-func searchOf(set *rulefile.Set, rule *rulefile.Rule, attributes *limits.Metrics, jaegerUI bool) func(labels.Labels) search {
-	c := spanHints{set: set, metrics: attributes, environment: rule.Environment, jaegerUI: jaegerUI, equal: conditions{}, tagOf: map[string]string{}, seen: map[*rulefile.Rule]bool{}}
+// hintsOf returns the hints of a rule. attributes lists the attributes that are labels of the tenant's span metrics.
+func hintsOf(set *rulefile.Set, rule *rulefile.Rule, attributes *limits.Metrics, jaegerUI bool) *spanHints {
+	c := &spanHints{set: set, metrics: attributes, environment: rule.Environment, jaegerUI: jaegerUI, equal: conditions{}, tagOf: map[string]string{}, seen: map[*rulefile.Rule]bool{}}
 	fields, names := attributes.Dimensions()
 	for i, name := range names {
 		c.tagOf[name] = fields[i].Key
 	}
 	c.requests = rule.Requests
 	c.gather(rule)
-	return c.search
+	return c
 }
 
 // spanHints is what a rule, and the rules that it uses, imply about the spans behind its result.
@@ -315,6 +315,7 @@ func (c *spanHints) labelOf(f *traceql.Field) string {
 	return name
 }
 
+// search returns the search for a series of the rule's result.
 func (c *spanHints) search(series labels.Labels) search {
 	value := func(names ...string) string {
 		for _, name := range names {
@@ -326,6 +327,7 @@ func (c *spanHints) search(series labels.Labels) search {
 	}
 	s := search{service: value("service", "resource_service_name", "service_name"), operation: value("span_name", "name"), tags: map[string]string{},
 		minDuration: c.minDuration, slowest: c.latency, window: max(c.window, 5*time.Minute)}
+	s.isSpanName = s.operation != ""
 	if s.operation == "" && !c.jaegerUI && c.tagOf[rollups.LabelOperation]+c.tagOf["span_operation"] == "" {
 		if operation := value(rollups.LabelOperation, "span_operation"); operation != rollups.OtherOperations {
 			s.operation = operation

@@ -56,7 +56,7 @@ func TestLinks(t *testing.T) {
 		set, err := rulefile.Parse([]rulefile.File{{Text: `groups: [{name: g, rules: [{alert: A, expr: ` + strconv.Quote(c.expr) + `},
   {record: "errors:1h", expr: 'increase(` + calls + `{status_code="STATUS_CODE_ERROR"}[1h])'}]}]`}}, rulefile.Defaults{Interval: time.Minute})
 		must(t, err)
-		s := searchOf(set, set.Groups[0].Rules[0], &limits.Metrics{Attributes: []string{"span.http.route"}}, false)(labels.FromStrings(c.series...))
+		s := hintsOf(set, set.Groups[0].Rules[0], &limits.Metrics{Attributes: []string{"span.http.route"}}, false).search(labels.FromStrings(c.series...))
 		u, err := url.Parse(s.link("http://ui", time.Unix(1e6, 0)))
 		must(t, err)
 		v := u.Query()
@@ -76,7 +76,7 @@ func TestEdgeLinksForJaegerUI(t *testing.T) {
 	set, err := rulefile.Parse([]rulefile.File{{Text: `groups: [{name: g, rules: [{alert: A, expr: 'sum by (client, server) (rate(traces_service_graph_request_total[5m])) > 9'}]}]`}}, rulefile.Defaults{Interval: time.Minute})
 	must(t, err)
 	for _, ends := range [][2]string{{"shop", "ledger"}, {"user", "shop"}} {
-		s := searchOf(set, set.Groups[0].Rules[0], &limits.Metrics{}, true)(labels.FromStrings("client", ends[0], "server", ends[1]))
+		s := hintsOf(set, set.Groups[0].Rules[0], &limits.Metrics{}, true).search(labels.FromStrings("client", ends[0], "server", ends[1]))
 		if s.service != "shop" || len(s.tags) > 0 {
 			t.Errorf("%v: %+v", ends, s)
 		}

@@ -71,7 +71,9 @@ func (w *worker) runObjectives(ctx context.Context, list []*rulefile.Objective, 
 		}
 		var unread error
 		took, ok := w.withSlot(ctx, func(ctx context.Context) {
+			ctx = withRenameReport(ctx)
 			next.Update(ctx, src, indicator, kept, rollups.Of(at), w.o.Limits.Of(w.id).Metrics.Weighted, backlog)
+			next.Renamed = next.Renamed || isRenamed(ctx, indicator.Operation)
 			began := time.Now()
 			unread = next.Decide(ctx, src, indicator, func() bool { return time.Since(began) < backlog })
 		})
@@ -98,6 +100,7 @@ func (w *worker) runObjectives(ctx context.Context, list []*rulefile.Objective, 
 			for _, b := range burnRules(o) {
 				out := outcome{key: b.key(), group: b.group(), name: b.name(), timing: timing{interval: time.Minute}, at: at, offset: w.cfg.QueryOffset, took: took}
 				out.found, out.err = b.evaluate(ledger, w.searchPageOf(w.id))
+				out.silences = w.silencesOfObjective(b, ledger, out.found)
 				out.unweighted = ledger.Unweighted(b.longestWindow())
 				good = w.enter(out) && good
 			}
@@ -244,6 +247,9 @@ func badCalls(o *rulefile.Objective, l *objective.Ledger, c objective.Count, ui 
 	if !ui.jaeger {
 		s.operation, s.environment = cmp.Or(o.SpanName, o.Operation), o.Environment
 		s.requests = o.Requests
+	}
+	if l.Renamed {
+		s.operation = ""
 	}
 	if kinds := l.Kinds.Names(); len(kinds) == 1 && kinds[0] != "unspecified" {
 		s.tags["span.kind"] = kinds[0]

@@ -27,10 +27,12 @@ var (
 type outcome struct {
 	key, group, name string
 	timing
-	at         time.Time // the evaluation time
-	offset     time.Duration
-	took       time.Duration
-	found      []alert
+	at     time.Time // the evaluation time
+	offset time.Duration
+	took   time.Duration
+	found  []alert
+	// silences has the reasons why alerts that were not found have not recovered, by alert.id. See activity.silence.
+	silences   map[string]string
 	err        error
 	unweighted bool // it counted sampled spans without their weights
 }
@@ -51,6 +53,11 @@ func (w *worker) enter(o outcome) (good bool) {
 			distinguish(active, old.Alerts)
 			rs.Alerts, rs.Good, rs.Lapsed = active, o.at, false
 			w.alertBytes += grown
+			for i := range resolved {
+				if silence := o.silences[resolved[i].id()]; silence != "" {
+					resolved[i].markVanished(silence)
+				}
+			}
 			w.resolve(o.key, resolved)
 		}
 	}

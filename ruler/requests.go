@@ -34,9 +34,9 @@ func (e *evaluator) of(rule *rulefile.Rule) *evaluator {
 func (e *evaluator) callsOf(id tenant.ID, i *objective.Indicator) objective.Source {
 	if i.Requests {
 		roles := e.withRoles()
-		return requestsOf{spansOf{roles, id}, roles}
+		return requestsOf{spansOf{following{e.requests, roles, i.Operation}, id}, roles}
 	}
-	return spansOf{e.querier, id}
+	return spansOf{following{e, e.querier, i.Operation}, id}
 }
 
 // withRoles is a Querier whose series of rollups have roles, and whose errors are those that the pages count. Several

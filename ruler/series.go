@@ -82,7 +82,7 @@ func (q *seriesQuerier) Select(outer context.Context, _ bool, hints *promstorage
 	ctx, missing := withGaps(outer)
 	var all promql.Matrix
 	for _, rule := range q.rules.Recording(matchers) {
-		m, err := q.recorded(ctx, rule, from, to, onlyLast)
+		m, err := q.recorded(readBy(ctx, rule, matchers), rule, from, to, onlyLast)
 		if err != nil {
 			return promstorage.ErrSeriesSet(fmt.Errorf("recording rule %s, with a value every %s: %w", rule.Name, model.Duration(rule.Group.Interval), err))
 		}

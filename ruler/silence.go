@@ -108,15 +108,19 @@ func (w *worker) updateWatches(ctx context.Context, all watches) (done bool, fir
 }
 
 func (w *worker) updateWatch(ctx context.Context, watch *vanished.Watch, requests bool) (done bool, err error) {
+	e := w.own
+	if requests {
+		e = w.own.requests
+	}
 	ask := func(ctx context.Context, req *rollups.Request) (*rollups.Answer, error) {
-		source := w.o.Querier
-		switch {
-		case requests && req.By&rollups.ByStage != 0: // what prepares a call is no request
+		source := e.querier
+		if requests && req.By&rollups.ByStage != 0 { // what prepares a call is no request
 			source = w.own.withRoles()
-		case requests:
-			source = w.own.requests.querier
 		}
 		a, err := source.Rollups(ctx, w.id, req)
+		if err == nil {
+			err = e.addFormerOperations(ctx, w.id, watch.Names(), req, a)
+		}
 		if err != nil {
 			return nil, reasonOf(ctx, err)
 		}

@@ -10,21 +10,21 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// TestSilentRules changes the operation of all stored spans, as a new pattern does, and changes it back.
+// TestSilentRules changes the operation of all stored spans, as the removal of a pattern does, and changes it back.
 func TestSilentRules(t *testing.T) {
 	testwait.Bubble(t, func(t *testing.T) {
 		l := newLab(t)
 		l.write("a.yaml", `
 groups: [{name: g, interval: 10m, rules: [
-  {alert: Operation, expr: 'rate(traces_spanmetrics_calls_total{service="shop", operation="GET /errors/{id}"}[5m]) > 9'},
+  {alert: Operation, expr: 'rate(traces_spanmetrics_calls_total{service="shop", operation="GET /errors/{code}"}[5m]) > 9'},
   {alert: Peer, expr: 'rate(traces_service_graph_request_total{server="db"}[5m]) > 9'},
-  {alert: TraceQL, expr: '{ span:operation = "GET /errors/{id}" } | rate() > 9'}]}]
+  {alert: TraceQL, expr: '{ span:operation = "GET /errors/{code}" } | rate() > 9'}]}]
 objectives:
-- {name: Objective, service: shop, normalized_operation: "GET /errors/{id}", target: 99%, window: 1h}
+- {name: Objective, service: shop, normalized_operation: "GET /errors/{code}", target: 99%, window: 1h}
 - {name: Typo, service: shpo, target: 99%, window: 1d}
 - {name: Young, service: bank, target: 99%, window: 1h}`)
 		s := good
-		s.name, s.peer = "GET /errors/{id}", "db"
+		s.name, s.peer = "GET /errors/{code}", "db"
 		for hour := -30; hour < 2; hour++ {
 			l.calls(tenant.Single, 60*hour, 60*hour+1, 1, s)
 		}

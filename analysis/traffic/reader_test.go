@@ -273,3 +273,26 @@ func TestConditionForALargeMeshParses(t *testing.T) {
 		t.Errorf("%.200s: %v", text, err)
 	}
 }
+
+// TestRolesFollowRenamedOperations has entries that were written while the cluster wrote block format 5.
+func TestRolesFollowRenamedOperations(t *testing.T) {
+	for _, c := range []struct {
+		entries   []string
+		operation string
+		want      derived.Role
+	}{
+		{[]string{"a | a.shop.svc:{id}/* => probe"}, "a.shop.svc:9080/*", derived.RoleProbe},
+		{[]string{"b | a.shop.svc:{id}/* => probe"}, "a.shop.svc:9080/*", derived.RoleRequest},
+		{[]string{"*:{id}/* => probe", "*:9080/* => wait"}, "a.shop.svc:9080/*", derived.RoleWait},
+		{[]string{"graphql.execute => probe"}, "query Cart", derived.RoleProbe},
+		{[]string{"graphql.execute => probe"}, "GET /cart", derived.RoleRequest},
+		{[]string{"graphql.* => none"}, "query Cart", derived.RoleRequest},
+		{[]string{"GET /errors/{id} => probe"}, "GET /errors/404", derived.RoleRequest}, // roles came after that change
+	} {
+		r := readerOf([]row{spansOf(10, "a", c.operation, server, 0)}, c.entries...)
+		got := readSlices(t, r, rollups.Request{By: ByOperation})
+		if len(got) != 1 || got[0].Role != c.want {
+			t.Errorf("%q: got %s, want the role %s", c.entries, describe(got), c.want)
+		}
+	}
+}

@@ -300,10 +300,27 @@ func (r *Reader) mayOverrule(name string) bool {
 	return slices.ContainsFunc(r.rules.Roles, func(rule limits.RoleRule) bool { return rule.Service.Matches(name) || rule.Service.Matches(base) })
 }
 
-// overruled returns the role that the tenant gives an operation, or "". A rule may name its owner or its sender.
+// overruled returns the role that the tenant gives an operation, or "". A rule may name its owner or its sender. A rule
+// for its present name comes before any for a former one.
 func (r *Reader) overruled(owner, sender, operation string) derived.Role {
+	var ofService []limits.RoleRule
 	for _, rule := range r.rules.Roles {
-		if (rule.Service.Matches(owner) || rule.Service.Matches(sender)) && rule.Operation.Matches(operation) {
+		if !rule.Service.Matches(owner) && !rule.Service.Matches(sender) {
+			continue
+		}
+		if rule.Operation.Matches(operation) {
+			return rule.Role
+		}
+		ofService = append(ofService, rule)
+	}
+	if len(ofService) == 0 {
+		return ""
+	}
+	renames := r.rules.Derived.Renames(derived.OldestFormatOfRoles)
+	former := renames.OfAll(operation)
+	for _, rule := range ofService {
+		// A wildcard does not reach the parts of a split name: graphql.* may be meant for the steps of a query.
+		if slices.ContainsFunc(former, rule.Operation.Matches) || renames.Split(string(rule.Operation), operation) {
 			return rule.Role
 		}
 	}

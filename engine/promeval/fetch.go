@@ -50,6 +50,12 @@ func (q *query) fill(ctx context.Context) error {
 	var groups [][]*part
 	for _, s := range q.selections {
 		for _, p := range s.parts {
+			if q.opts.Follow != nil && p.by&rollups.ByOperation != 0 {
+				p.follower = q.opts.Follow(ctx, q.id, s.matchers)
+			}
+			if p.follower != nil {
+				p.by |= rollups.ByService
+			}
 			i := slices.IndexFunc(groups, func(g []*part) bool { return g[0].sharesRequests(p) })
 			if i < 0 {
 				i, groups = len(groups), append(groups, nil)
@@ -120,6 +126,9 @@ func (q *query) fillRun(ctx context.Context, parts []*part, rest run, steps *pac
 			req.To = r.to
 		}
 		a, err := q.ask(ctx, req)
+		if err == nil {
+			err = addSpanNames(ctx, parts, req, a)
+		}
 		if req.Percentiles && n > 1 && isTooLarge(err) {
 			*steps = pace{next: max(1, n/4), most: n / 2}
 			continue
@@ -145,6 +154,18 @@ func (q *query) fillRun(ctx context.Context, parts []*part, rest run, steps *pac
 			}
 		}
 		rest.from = r.to
+	}
+	return nil
+}
+
+func addSpanNames(ctx context.Context, parts []*part, req *rollups.Request, a *rollups.Answer) error {
+	for _, p := range parts {
+		if p.follower == nil {
+			continue
+		}
+		if err := p.follower.AddSpanNames(ctx, req, a); err != nil {
+			return err
+		}
 	}
 	return nil
 }

@@ -62,6 +62,7 @@ type part struct {
 	scans      bool // the Source must read spans
 	// environment is the only one that can match, or nil.
 	environment *string
+	follower    Follower // may be nil
 
 	tables      map[string]*table // by labels
 	heldSamples int               // the most that the sweeps of the tables have held
@@ -201,6 +202,11 @@ func (s *selection) readsSpans() bool {
 // labelsOf returns the kept labels of a key, without __name__ and le. ok is false if the key does not
 // match the selector.
 func (p *part) labelsOf(k *rollups.Key, attributeNames []string, b *labels.ScratchBuilder) (_ labels.Labels, ok bool) {
+	if p.follower != nil {
+		followed := *k
+		followed.Operation = p.follower.Operation(k)
+		k = &followed
+	}
 	b.Reset()
 	add := func(name, value string) bool {
 		if value = labelValue(value); value != "" && p.keep(name) {

@@ -82,3 +82,37 @@ func TestForeignSyntaxGetsAWarning(t *testing.T) {
 		}
 	}
 }
+
+// TestRoutesFollowRenamedOperations has conditions that were written for the operations of 0.4.0.
+func TestRoutesFollowRenamedOperations(t *testing.T) {
+	for _, c := range []struct {
+		condition, operation string
+		want                 bool
+	}{
+		{"graphql.execute", "query Cart", true},
+		{"GraphQL*", "mutation Pay", true},
+		{"graphql.execute", "graphql.execute", true},
+		{"graphql.execute", "SELECT carts", false},
+		{"graphql.execute", "connect", false},
+		{"graphql.execute", "", false},
+		{"ratings.shop.svc:{id}/*", "ratings.shop.svc:9080/*", true},
+		{"ratings.shop.svc:{id}/*", "reviews.shop.svc:9080/*", false},
+		{"GET /errors/{id}", "GET /errors/404", false}, // routes came after that change
+	} {
+		for _, label := range []string{"operation", "span_operation"} {
+			route := Route{Labels: map[string]string{label: c.condition}}
+			if route.Matches(&Details{Labels: map[string]string{label: c.operation}}) != c.want {
+				t.Errorf("%s %q meets %q: want %t", label, c.operation, c.condition, c.want)
+			}
+		}
+	}
+}
+
+func TestOutcomeOfRule(t *testing.T) {
+	for annotation, want := range map[string]string{Vanished: "May not be over", "anything": "Resolved", "": "Resolved"} {
+		d := Details{Labels: map[string]string{NameLabel: "ManyErrors"}, Annotations: map[string]string{OutcomeAnnotation: annotation}}
+		if got := slackResolution(d.Outcome()); got != want {
+			t.Errorf("with the annotation %q, Slack shows %q, want %q", annotation, got, want)
+		}
+	}
+}

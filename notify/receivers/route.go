@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -29,6 +30,9 @@ const (
 // OutcomeAnnotation says why an alert is resolved although its problem may go on. A source may have more outcomes
 // than Worsened and Dismissed.
 const OutcomeAnnotation, Worsened, Dismissed = "outcome", "worsened", "dismissed"
+
+// Vanished is the outcome of a rule's alert whose operation has no more calls.
+const Vanished = "vanished"
 
 // Warnings describes what is valid, but may be a slip.
 func (f *File) Warnings() (warnings []string) {
@@ -120,8 +124,26 @@ func (d *Details) sidecars(label string) []string {
 	return nil
 }
 
-// furtherValues returns what a route accepts for a label, beside its value.
-func (d *Details) furtherValues(label string) []string {
+// operationLabels have the operation in the alerts of rules in PromQL and in TraceQL.
+var operationLabels = []string{"operation", "span_operation"}
+
+// formerOperations returns the names that earlier releases may have given an operation.
+func formerOperations(operation, condition string) []string {
+	renames := (*derived.Rules)(nil).Renames(derived.OldestFormatOfRoutes)
+	names := renames.OfAll(operation)
+	for _, name := range append([]string{condition}, derived.SplitNames...) {
+		if renames.Split(name, operation) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// furtherValues returns what a route with a condition accepts for a label, beside its value.
+func (d *Details) furtherValues(label, condition string) []string {
+	if slices.Contains(operationLabels, label) {
+		return formerOperations(d.Labels[label], condition)
+	}
 	if label == namespaceLabel && d.ServiceNamespace != "" {
 		return []string{d.ServiceNamespace}
 	}
@@ -181,12 +203,14 @@ func anyMeets(values []string, condition string) bool {
 	return slices.ContainsFunc(values, func(value string) bool { return Meets(value, condition) })
 }
 
-// Outcome returns that of an incident's alert. A rule may have an annotation of the same name that means anything.
+// Outcome returns that of a resolved alert. A rule may have an annotation of the same name that means anything.
 func (d *Details) Outcome() string {
-	if name := d.Labels[NameLabel]; name != IncidentAlert && name != DeletedAlert {
-		return ""
+	outcome := d.Annotations[OutcomeAnnotation]
+	name := d.Labels[NameLabel]
+	if name == IncidentAlert || name == DeletedAlert || outcome == Vanished {
+		return outcome
 	}
-	return d.Annotations[OutcomeAnnotation]
+	return ""
 }
 
 func (d *Details) environment() string { return cmp.Or(d.Labels[environmentLabel], d.Environment) }
@@ -238,7 +262,7 @@ func lacksValue(condition any) bool {
 // Matches reports whether an alert meets the conditions, apart from Tenants.
 func (r *Route) Matches(d *Details) bool {
 	for name, value := range r.Labels {
-		if !Meets(d.Labels[name], value) && !anyMeets(d.furtherValues(name), value) {
+		if !Meets(d.Labels[name], value) && !anyMeets(d.furtherValues(name, value), value) {
 			return false
 		}
 	}

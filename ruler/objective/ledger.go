@@ -47,6 +47,8 @@ type Ledger struct {
 	// Spans is for Indicator.Requests, and counts the spans of all roles. It tells requests that have got another role
 	// from those that have expired.
 	Spans *Ledger `cbor:",omitempty"`
+	// Renamed is set if calls have had another operation than the indicator's, so that a search for that misses them.
+	Renamed bool `cbor:",omitempty"`
 }
 
 // Slot holds the calls of a minute or an hour. Errors, Slow and Near are disjoint.

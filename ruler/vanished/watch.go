@@ -73,6 +73,9 @@ func NewWatch(names []Name) *Watch {
 	return w
 }
 
+// Names returns the names that it follows.
+func (w *Watch) Names() []Name { return slices.Collect(maps.Keys(w.names)) }
+
 // restart forgets what was read.
 func (w *Watch) restart(at rollups.Minute) {
 	for _, h := range w.names {
@@ -96,10 +99,10 @@ func (w *Watch) Update(ctx context.Context, src Source, rules *derived.Rules, no
 		w.restart(current - hour)
 	}
 	r := reading{w, src, rules}
-	err = r.read(ctx, slices.Collect(maps.Keys(w.names)), current-hour, current+hour)
+	err = r.read(ctx, w.Names(), current-hour, current+hour)
 	if errors.Is(err, errOtherRules) { // they apply to the past too
 		w.restart(current - hour)
-		err = r.read(ctx, slices.Collect(maps.Keys(w.names)), current-hour, current+hour)
+		err = r.read(ctx, w.Names(), current-hour, current+hour)
 	}
 	if err != nil {
 		return false, err

@@ -19,8 +19,8 @@ import (
 // SpanOperation returns the operation of a span. It is not a method of Rules, because a method that names a type
 // of pdata makes every package that uses Rules compile the generic types inside pdata again.
 func SpanOperation(r *Rules, s ptrace.Span) string {
-	w, text := r.rewriter(), s.Name()
-	get := func(a attribute) string {
+	w := r.rewriter()
+	return string(w.operation(s.Name(), func(a attribute) string {
 		v, ok := s.Attributes().Get(attributeKeys[a])
 		switch {
 		case !ok:
@@ -29,7 +29,11 @@ func SpanOperation(r *Rules, s ptrace.Span) string {
 			return a.flag(v.Bool())
 		}
 		return v.Str()
-	}
+	}))
+}
+
+// operation returns the operation of a span with a name. The result is valid until the next call.
+func (w *rewriter) operation(text string, get getter) []byte {
 	better := w.improve(text, w.classify(text), get)
 	if better != nil && !w.overrules(text, new(matchKind), better) {
 		text = string(better)
@@ -40,7 +44,7 @@ func SpanOperation(r *Rules, s ptrace.Span) string {
 			rewritten = w.rewriteAround(text, declared)
 		}
 	}
-	return string(rewritten)
+	return rewritten
 }
 
 var nameField = storage.Field{Of: storage.OfName}

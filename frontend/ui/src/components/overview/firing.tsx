@@ -40,6 +40,7 @@ export function EpisodeWords({ of }: { of: Episode }) {
     <>
       <bdi>{measured ? [measured, of.summary].filter(Boolean).join(' · ') : of.summary ?? of.description}</bdi>{' '}
       {labelWords(of.labels).filter((l) => !measured?.startsWith(`${l} `)).map((l) => <bdi key={l} class="alert-label">{l}</bdi>)}
+      {of.outcome === 'vanished' && <span class="quiet">It ended because its calls did, and may not have recovered. </span>}
       {of.erased && <span class="quiet">A deletion has removed its labels.</span>}
     </>
   );

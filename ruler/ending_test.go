@@ -1,0 +1,113 @@
+package ruler
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"go.opentelemetry.io/collector/pdata/ptrace"
+
+	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/storagetest/testwait"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+const endingRules = `
+groups: [{name: g, rules: [
+  {record: errors, expr: 'sum(rate(traces_spanmetrics_calls_total{operation="POST /pay", status_code="STATUS_CODE_ERROR"}[5m]))'},
+  {alert: Recorded, expr: 'errors > 0'},
+  {alert: Grouped, expr: 'sum by (service, operation) (rate(traces_spanmetrics_calls_total{status_code="STATUS_CODE_ERROR"}[5m])) > 0', labels: {service: team}},
+  {alert: Count, expr: 'sum(increase(traces_spanmetrics_calls_total{operation="POST /pay", status_code="STATUS_CODE_ERROR"}[10m])) > 55'},
+  {alert: Pattern, expr: 'sum(rate(traces_spanmetrics_calls_total{operation=~"POST .*", status_code="STATUS_CODE_ERROR"}[5m])) > 0', keep_firing_for: 3m},
+  {alert: SpanName, expr: 'sum(rate(traces_spanmetrics_calls_total{span_name="POST /pay", status_code="STATUS_CODE_ERROR"}[5m])) > 0'},
+  {alert: Peer, expr: 'sum(rate(traces_service_graph_request_failed_total{client="shop", server="bank"}[5m])) > 0'},
+  {alert: TraceQL, expr: '{ span:operation = "POST /pay" && status = error } | rate() > 0', annotations: {summary: Payments fail.}}]}]
+objectives: [{service: shop, normalized_operation: POST /pay, target: 99%, window: 1h}]`
+
+func TestAlertOfVanishedOperationIsNoRecovery(t *testing.T) {
+	pay := good
+	pay.name = "POST /pay"
+	pay.peer = "bank"
+	failing := pay
+	failing.status = ptrace.StatusCodeError
+	const firing = "Count ErrorBudgetBurningFast Grouped Pattern Peer Recorded SpanName TraceQL"
+	for name, c := range map[string]struct {
+		change  func(*lab)
+		outcome string
+	}{
+		"recovery":  {func(l *lab) { l.calls(tenant.Single, 1, 30, 10, pay) }, ""},
+		"calls end": {func(*lab) {}, "vanished"},
+		"renamed in the past too": {func(l *lab) {
+			l.calls(tenant.Single, 1, 30, 10, failing)
+			l.spans.do(func() {
+				l.spans.of[tenant.Single] = slices.DeleteFunc(slices.Clone(l.spans.of[tenant.Single]), func(s span) bool { return s.name == pay.name })
+			})
+		}, "vanished"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			testwait.Bubble(t, func(t *testing.T) {
+				l := newLab(t)
+				l.write("a.yaml", endingRules)
+				other := good
+				other.peer = "cart"
+				l.calls(tenant.Single, -20, 30, 1, other)
+				l.calls(tenant.Single, -20, 1, 10, failing)
+				r, _ := l.start(nil)
+				l.wantFiring(1, firing)
+				c.change(l)
+				l.wantFiring(14, "")
+				for _, a := range l.receiver.alerts {
+					isExplained := strings.HasSuffix(a.Annotations["summary"], "cannot tell whether it has recovered.")
+					if a.Annotations["outcome"] != c.outcome || isExplained != (c.outcome != "") {
+						t.Errorf("%v has ended with %q, want the outcome %q", a.Labels, a.Annotations, c.outcome)
+					}
+				}
+				for _, e := range l.overview(t.Context(), r, tenant.Single).Rules {
+					if len(e.History) != 1 || e.History[0].Outcome != c.outcome {
+						t.Errorf("%s has the history %+v, want the outcome %q", e.Name, e.History, c.outcome)
+					}
+				}
+			})
+		})
+	}
+}
+
+// After an upgrade, the alert of a rule that groups by operation goes on under another label.
+func TestAlertOfRenamedGroupIsNoRecovery(t *testing.T) {
+	testwait.Bubble(t, func(t *testing.T) {
+		l := newLab(t)
+		l.write("a.yaml", `groups: [{name: g, rules: [{alert: A, expr: 'sum by (operation) (rate(traces_spanmetrics_calls_total[5m])) > 0'}]}]`)
+		l.calls(tenant.Single, -9, 9, 1, span{service: "shop", name: "graphql.execute"})
+		l.start(nil)
+		l.wantFiring(1, "A")
+		l.spans.do(func() { l.spans.of[tenant.Single] = nil })
+		l.calls(tenant.Single, -9, 9, 1, span{service: "shop", name: "graphql.execute", query: "Cart"})
+		l.wantFiring(2, "A")
+		ended := l.receiver.alerts[`{alertname="A", operation="graphql.execute"}`]
+		if ended.Annotations["outcome"] != "vanished" {
+			t.Errorf("the alert has ended with %q", ended.Annotations)
+		}
+	})
+}
+
+func TestSilence(t *testing.T) {
+	for _, c := range []struct {
+		starts   []rollups.Minute
+		now      rollups.Minute
+		vanished bool
+	}{
+		{[]rollups.Minute{1, 2, 3}, 4, false},
+		{[]rollups.Minute{1, 2, 3}, 3, false},
+		{[]rollups.Minute{1, 2, 3}, 5, true},
+		{[]rollups.Minute{1, 4, 7}, 12, false}, // pauses are usual
+		{[]rollups.Minute{1, 4, 7}, 13, true},
+		{[]rollups.Minute{1, 30}, 40, false},
+		{[]rollups.Minute{1, 30}, 41, true}, // the window has no calls
+		{nil, 5, true},
+	} {
+		if got := (activity{c.starts, 1}).silence(c.now, 10*time.Minute); (got != "") != c.vanished {
+			t.Errorf("calls in the minutes %v, at %d: %q", c.starts, c.now, got)
+		}
+	}
+}

@@ -1,0 +1,136 @@
+package ruler
+
+import (
+	"fmt"
+	"maps"
+	"net/url"
+	"strings"
+	"testing"
+	"time"
+
+	"go.opentelemetry.io/collector/pdata/ptrace"
+
+	"github.com/clewtrace/clew/storage/storagetest/testwait"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+const (
+	presentHost = "ratings.shop.svc.cluster.local:9080/*"
+	formerHost  = "ratings.shop.svc.cluster.local:{id}/*"
+)
+
+// addRenamedCalls gives each kind of span another power of two, so that a sum shows which of them were counted.
+func (l *lab) addRenamedCalls(status ptrace.StatusCode) {
+	for n, s := range []span{
+		{name: "graphql.execute", query: "Cart"},
+		{name: "graphql.execute", query: "Stock"},
+		{name: "graphql.execute"},
+		{name: "query Cart", query: "Cart"}, // was never renamed
+		{name: presentHost},
+		{name: "GET /"},
+	} {
+		s.service = "shop"
+		s.kind = ptrace.SpanKindServer
+		s.took = 335 * time.Millisecond
+		s.status = status
+		l.calls(tenant.Single, -9, 9, 1<<n, s)
+	}
+}
+
+func TestRulesFollowRenamedOperations(t *testing.T) {
+	promQL := func(selector string) string {
+		return `sum(increase(traces_spanmetrics_calls_total{` + selector + `}[1m]))`
+	}
+	traceQL := func(condition string) string { return `{ ` + condition + ` } | count_over_time()` }
+	want := map[string]float64{
+		promQL(`operation="graphql.execute"`):                                            7,
+		promQL(`service="shop", operation="` + formerHost + `"`):                         16,
+		promQL(`operation="query Cart"`):                                                 9,
+		promQL(`operation="` + presentHost + `"`):                                        16,
+		promQL(`operation!="graphql.execute"`):                                           56,
+		promQL(`operation=~"graphql.execute|GET /"`):                                     39,
+		promQL(`operation=~"graphql.+"`):                                                 7,
+		promQL(`operation!~".*:.id./.*"`):                                                47,
+		promQL(`operation="graphql.execute"`) + " + " + promQL(`operation="query Cart"`): 16,
+		`sum(by_operation{operation="graphql.execute"})`:                                 7,
+		`executions`: 7,
+		traceQL(`span:operation = "graphql.execute"`):                                      7,
+		traceQL(`resource.service.name = "shop" && "` + formerHost + `" = span:operation`): 16,
+		traceQL(`span:operation != "graphql.execute"`):                                     56,
+		traceQL(`!(span:operation =~ "graphql.+")`):                                        56,
+		traceQL(`span:operation = "query Cart"`):                                           9,
+	}
+	testwait.Bubble(t, func(t *testing.T) {
+		l := newLab(t)
+		l.addRenamedCalls(ptrace.StatusCodeUnset)
+		rules := []string{
+			`{record: by_operation, expr: 'sum by (operation) (increase(traces_spanmetrics_calls_total[1m]))'}`,
+			`{record: executions, expr: '` + promQL(`operation="graphql.execute"`) + `'}`,
+		}
+		for query := range want {
+			rules = append(rules, fmt.Sprintf(`{alert: %q, expr: %q}`, query, query+" > 0"))
+		}
+		l.write("a.yaml", "groups: [{name: g, rules: ["+strings.Join(rules, ",")+"]}]")
+		r, _ := l.start(nil)
+		l.until(2)
+		s, err := r.stateOf(t.Context(), tenant.Single)
+		must(t, err)
+		got := map[string]float64{}
+		for _, rs := range s.Rules {
+			for _, a := range rs.Alerts {
+				got[a.Labels["alertname"]] = a.Value
+			}
+		}
+		for query, calls := range want {
+			if got[query] != calls {
+				t.Errorf("%s counts %v calls, want %v", query, got[query], calls)
+			}
+		}
+		if len(s.Vanished) > 0 {
+			t.Errorf("the rules have warnings: %v", s.Vanished)
+		}
+	})
+}
+
+// The threshold is so near to the durations that the SLOs must read the spans.
+func TestObjectivesFollowRenamedOperations(t *testing.T) {
+	testwait.Bubble(t, func(t *testing.T) {
+		l := newLab(t)
+		l.addRenamedCalls(ptrace.StatusCodeUnset)
+		l.write("a.yaml", `objectives:
+- {name: split, service: shop, normalized_operation: graphql.execute, target: 99%, faster_than: 333ms, window: 1h}
+- {name: requests, service: shop, normalized_operation: graphql.execute, requests: true, target: 99%, faster_than: 333ms, window: 1h}
+- {name: whole, service: shop, normalized_operation: "`+formerHost+`", target: 99%, faster_than: 333ms, window: 1h}`)
+		r, _ := l.start(nil)
+		l.until(1)
+		for name, perMinute := range map[string]float64{"split": 7, "requests": 7, "whole": 16} {
+			e := l.entry(r, name)
+			total := e.Objective.Total
+			if calls := 10 * perMinute; float64(total.Calls) != calls || float64(total.Slow) != calls || len(e.Warnings) > 0 {
+				t.Errorf("%s: %+v with the warnings %q, want %v slow calls", name, total, e.Warnings, calls)
+			}
+		}
+	})
+}
+
+// The search page finds span names and present operations.
+func TestLinksOfRenamedOperations(t *testing.T) {
+	testwait.Bubble(t, func(t *testing.T) {
+		l := newLab(t)
+		l.addRenamedCalls(ptrace.StatusCodeError)
+		l.write("a.yaml", `
+groups: [{name: g, rules: [
+  {alert: A, expr: 'sum(rate(traces_spanmetrics_calls_total{service="shop", operation="graphql.execute"}[5m])) > 0'},
+  {alert: B, expr: 'sum(rate(traces_spanmetrics_calls_total{service="shop", operation="`+formerHost+`"}[5m])) > 0'}]}]
+objectives: [{service: shop, normalized_operation: "`+formerHost+`", target: 99%, window: 1h}]`)
+		l.start(nil)
+		got := map[string]string{}
+		for _, a := range l.wantFiring(1, "A B ErrorBudgetBurningFast") {
+			search, _ := url.ParseQuery(searchOfLink(a.GeneratorURL))
+			got[a.Labels["alertname"]] = search.Get("service") + " " + search.Get("operation")
+		}
+		if want := map[string]string{"A": "shop graphql.execute", "B": "shop ", "ErrorBudgetBurningFast": "shop "}; !maps.Equal(got, want) {
+			t.Errorf("the links search for %q, want %q", got, want)
+		}
+	})
+}

@@ -1,0 +1,191 @@
+package derived
+
+import (
+	"cmp"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// Rules, routes and roles name operations, and do not say by which generation. Rollups have a span's name and its
+// present operation, but not its attributes. So Renames makes up spans that have that name and that operation, and
+// has the other generations name them:
+//
+//	span name, operation ─► attributes that explain the operation ─► each generation, with and without patterns ─► names
+//
+// A new generation needs code here only if it drops an attribute other than the route, or reads a new kind of name.
+// TestRenamesOfRandomSpans shows whether it does, once it has such spans.
+
+// The oldest block formats by whose names something may have been written. Roles, and rules that count requests, came
+// with format 6, but in a release whose upgrade holds the format at 5.
+const (
+	OldestFormatOfRules  = 4
+	OldestFormatOfRoutes = 5
+	OldestFormatOfRoles  = 5
+)
+
+// Renames finds the other names of operations: those of other generations, and those without the tenant's patterns.
+type Renames struct {
+	present *Rules
+	others  []*Rules
+}
+
+// Renames returns the renames between r and all generations from that of a block format on.
+func (r *Rules) Renames(sinceFormat int) Renames {
+	families := []*Rules{r}
+	if len(r.orDefaults().patterns) > 0 {
+		families = append(families, nil)
+	}
+	n := Renames{present: r}
+	for _, family := range families {
+		for g := r.ForFormat(sinceFormat).orDefaults().generation; g < generations; g++ {
+			if other := family.in(g); other.OperationsID() != r.OperationsID() {
+				n.others = append(n.others, other)
+			}
+		}
+	}
+	return n
+}
+
+// OfAll returns the other names that all spans of an operation have, such as HOST:{id}/* for HOST:9080/*.
+func (n Renames) OfAll(operation string) []string { return n.OfSpans(operation, operation, nil) }
+
+// OfSpans returns the other names of the spans that have a span name and an operation. A name that was made of a route
+// which the operation no longer shows is found only if it is among spelled. It is found for all spans that fit the route.
+func (n Renames) OfSpans(name, operation string, spelled []string) (names []string) {
+	w := n.present.rewriter()
+	method, _ := cutMethod(operation)
+	spans := []madeUpSpan{{httpMethod: method}}
+	for _, former := range spelled {
+		formerMethod, route := cutMethod(former)
+		if w.mayHaveRoute(name, route) {
+			spans = append(spans, madeUpSpan{httpMethod: cmp.Or(method, formerMethod), httpRoute: route})
+		}
+	}
+	for i := range spans {
+		if !w.explain(&spans[i], name, operation) {
+			continue
+		}
+		for _, rules := range n.others {
+			other := rules.rewriter()
+			renamed := other.operation(name, spans[i].get)
+			if string(renamed) != operation && !slices.Contains(names, string(renamed)) {
+				names = append(names, string(renamed))
+			}
+		}
+	}
+	return names
+}
+
+// Split reports whether an operation looks like one of those into which a poor span name was divided, such as
+// "query Cart" for graphql.execute. It is for callers that do not know the names of the spans.
+func (n Renames) Split(name, operation string) bool {
+	w := n.present.rewriter()
+	isPoor := w.classify(name) != good && string(w.rewrite(name)) == name
+	isTelling := strings.Contains(operation, " ") // a single word may come from anywhere
+	return isPoor && isTelling && slices.Contains(n.OfSpans(name, operation, nil), name)
+}
+
+// SplitNames lists the usual span names for which Split can hold. Do not modify.
+var SplitNames = []string{"graphql.execute", "graphql.execute_query", "graphql query", "graphql mutation", "graphql subscription"}
+
+// OfSome returns what OfSpans may return for the spans of an operation. It spares callers the span names of an operation
+// that cannot have had a name that they look for.
+func (n Renames) OfSome(operation string, spelled []string) (names []string) {
+	for _, name := range SplitNames {
+		names = append(names, n.OfSpans(name, operation, nil)...)
+	}
+	names = append(names, n.OfSpans(withSampleIDs(operation), operation, spelled)...)
+	for i, former := range spelled {
+		method, _ := cutMethod(former)
+		for _, name := range slices.Compact([]string{withSampleIDs(former), former, method}) {
+			names = append(names, n.OfSpans(name, operation, spelled[i:i+1])...)
+		}
+	}
+	return names
+}
+
+var placeholderInPath = regexp.MustCompile(`\{\w+\}|\B:\w+`)
+
+// withSampleIDs returns a span name that an operation with placeholders may have been made of.
+func withSampleIDs(operation string) string {
+	if !strings.ContainsAny(operation, "{:") {
+		return operation
+	}
+	return placeholderInPath.ReplaceAllLiteralString(operation, "47110")
+}
+
+// madeUpSpan has the attributes of a span.
+type madeUpSpan [attributes]string
+
+func (s *madeUpSpan) get(a attribute) string { return s[a] }
+
+// mayHaveRoute reports whether a route may have replaced a span name.
+func (w *rewriter) mayHaveRoute(name, route string) bool {
+	broad := w.broadRoute(route)
+	switch w.classify(name) {
+	case meaningless, bareMethod:
+		return broad != nil
+	case rawPath:
+		_, path := cutMethod(name)
+		if broad != nil {
+			_, _, fits := w.align(broad, path)
+			return fits
+		}
+		return isTemplate(route) && w.isWholePathOf(route, path)
+	}
+	return false
+}
+
+func (w *rewriter) isWholePathOf(route, path string) bool {
+	segments := appendSegments(nil, route, false)
+	if len(segments) == 0 {
+		return false
+	}
+	_, first, fits := w.align(segments, path)
+	return fits && first == 0
+}
+
+// explain adds at most one attribute to a span, so that it has an operation. It reports whether that is possible.
+func (w *rewriter) explain(s *madeUpSpan, name, operation string) bool {
+	var missed [attributes]bool
+	recording := func(a attribute) string {
+		missed[a] = s[a] == ""
+		return s[a]
+	}
+	if string(w.operation(name, recording)) == operation {
+		return true
+	}
+	for a := range attributes {
+		if !missed[a] {
+			continue
+		}
+		for _, value := range a.valuesIn(operation) {
+			s[a] = value
+			if string(w.operation(name, s.get)) == operation {
+				return true
+			}
+		}
+		s[a] = ""
+	}
+	return false
+}
+
+var graphQLOperation = regexp.MustCompile(`^(?i:(?:query|mutation|subscription) )?\w+$`)
+
+// valuesIn returns the values of the attribute that an operation may have been made of.
+func (a attribute) valuesIn(operation string) []string {
+	method, path := cutMethod(operation)
+	isHTTP := method != "" || isPath(path)
+	isOfHTTP := slices.Contains([]attribute{httpRoute, urlTemplate, urlPath, oldURLPath}, a)
+	switch {
+	case isHTTP != isOfHTTP:
+		return nil
+	case isHTTP:
+		return []string{path}
+	case a == graphqlName && !graphQLOperation.MatchString(operation):
+		return nil
+	}
+	_, object, _ := strings.Cut(operation, " ")
+	return []string{operation, object}
+}

@@ -1,0 +1,148 @@
+package derived
+
+import (
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/clewtrace/clew/storage/storagetest/testseed"
+)
+
+func TestRenames(t *testing.T) {
+	graphQL := attrs{"graphql.operation.type": "query", "graphql.operation.name": "Cart"}
+	for _, c := range []struct {
+		name       string
+		attributes attrs
+		patterns   []string
+		former     string
+		operation  string
+		ofAll      bool
+	}{
+		// 0.4.0
+		{"graphql.execute", graphQL, nil, "graphql.execute", "query Cart", false},
+		{"GraphQL Query", graphQL, nil, "GraphQL Query", "query Cart", false},
+		{"graphql.execute", attrs{"graphql.operation.name": "Cart"}, nil, "graphql.execute", "Cart", false},
+		{"ratings.shop.svc.cluster.local:9080/*", nil, nil, "ratings.shop.svc.cluster.local:{id}/*", "ratings.shop.svc.cluster.local:9080/*", true},
+		{"GET http://api:8080/users/7", nil, nil, "GET http://api:{id}/users/{id}", "GET http://api:8080/users/{id}", true},
+		{"outbound|9080||ratings", nil, nil, "outbound|{id}||ratings", "outbound|9080||ratings", true},
+		// 0.3.0
+		{"GET", attrs{"http.route": "/errors/404"}, nil, "GET /errors/{id}", "GET /errors/404", true},
+		{"chat kimi-k2-0905", attrs{"gen_ai.request.model": "kimi-k2-0905"}, nil, "chat kimi-k2-{id}", "chat kimi-k2-0905", true},
+		{"GET /api/users/7", attrs{"http.route": "/api/**"}, nil, "GET /api/**", "GET /api/users/{id}", false},
+		{"GET /t/acme/cart", attrs{"http.route": "/t/{team}/**"}, nil, "GET /t/{team}/**", "GET /t/{team}/cart", false},
+		{"POST", attrs{"http.route": "/{*path}", "rpc.method": "shop.Cart/Add"}, nil, "POST /{*path}", "shop.Cart/Add", false},
+		{"GET {controller}/{action}", attrs{"url.path": "/Basket/Show"}, nil, "GET {controller}/{action}", "GET /basket/show", false},
+		// A new pattern
+		{"GET /users/alice", nil, []string{"/users/{name}"}, "GET /users/alice", "GET /users/{name}", false},
+		{"step 1", nil, []string{`^step \d$ => $0`}, "step {id}", "step 1", true},
+		{"GET /pages/home", attrs{"http.route": "/pages/:slug"}, []string{`^GET /pages/\w+$ => $0`}, "GET /pages/:slug", "GET /pages/home", false},
+	} {
+		rules, err := Compile(Config{OperationPatterns: c.patterns})
+		if err != nil {
+			t.Fatal(err)
+		}
+		check(t, rules, []example{{c.name, c.attributes, c.operation}})
+		renames := rules.Renames(OldestFormatOfRules)
+		spelled := []string{c.former}
+		if got := renames.OfSpans(c.name, c.operation, spelled); !slices.Contains(got, c.former) {
+			t.Errorf("the spans %q of %q were named %q, want %q", c.name, c.operation, got, c.former)
+		}
+		if got := renames.OfSome(c.operation, spelled); !slices.Contains(got, c.former) {
+			t.Errorf("some spans of %q were named %q, want %q", c.operation, got, c.former)
+		}
+		if got := renames.OfAll(c.operation); slices.Contains(got, c.former) != c.ofAll {
+			t.Errorf("all spans of %q were named %q, want %q among them: %t", c.operation, got, c.former, c.ofAll)
+		}
+	}
+}
+
+func TestWhatWasNotRenamed(t *testing.T) {
+	renames := (*Rules)(nil).Renames(OldestFormatOfRules)
+	spelled := []string{"graphql.execute", "GET", "GET /*", "GET /api/**", "GET /users/{id}", "GET /{id}"}
+	for name, operation := range map[string]string{
+		"query Cart":          "query Cart",
+		"GET":                 "GET /users/me",
+		"GET /api/users/{id}": "GET /api/users/{id}",
+		"GET /shop/7":         "GET /shop/{id}",
+		"GET /users/me":       "GET /users/me",
+		"SELECT":              "SELECT users",
+		"graphql.parse":       "graphql.parse",
+	} {
+		if got := renames.OfSpans(name, operation, spelled); len(got) > 0 {
+			t.Errorf("the spans %q of %q were named %q", name, operation, got)
+		}
+	}
+	for operation, want := range map[string]bool{"query Cart": true, "mutation Pay": true, "SELECT users": false, "connect": false, "GET /a": false} {
+		if renames.Split("graphql.execute", operation) != want {
+			t.Errorf("%q is a part of graphql.execute: want %t", operation, want)
+		}
+	}
+	if got := (*Rules)(nil).Renames(OldestFormatOfRoles).OfAll("GET /errors/404"); len(got) > 0 {
+		t.Errorf("since format 5, GET /errors/404 was named %q", got)
+	}
+}
+
+// routedSpan returns a span whose name and attributes agree, as those of a real program do.
+func routedSpan(rng *rand.Rand) example {
+	pick := func(list string) string {
+		all := strings.Split(list, "|")
+		return all[rng.IntN(len(all))]
+	}
+	// A route has numbers or is broad. With both, the operation of 0.3.0 no longer fits the path, and is not found.
+	isBroad := rng.IntN(2) == 0
+	special := "404|2024-01"
+	if isBroad {
+		special = "{controller}=Home|{action}=Show"
+	}
+	var route, path string
+	for range 1 + rng.IntN(3) {
+		segment, value, isVariable := strings.Cut(pick("api|users|errors|v1.2|{id}=7|:name=alice|"+special), "=")
+		if !isVariable {
+			value = segment
+		}
+		route += "/" + segment
+		path += "/" + value
+	}
+	if isBroad && rng.IntN(3) > 0 {
+		route += pick("/**|/{*rest}|/(.*)|/[...slug]")
+		path += pick("/cart|/orders/12345|/a.png")
+	}
+	method := pick("GET|POST")
+	http := attrs{"http.request.method": method, pick("http.route|url.template"): route, "url.path": path}
+	model := pick("acme-7b-2024-05|gpt-4o-2024-08-06")
+	all := []example{
+		{name: pick(method + " " + path + "|" + path + "|" + method + " " + route + "|" + method + "|HTTP"), attributes: http},
+		{name: pick("GET http://api:8080|db.internal:5432|egress pay:443") + pick("|/*|"+path)},
+		{name: pick("graphql.execute|GraphQL query"), attributes: attrs{"graphql.operation.type": "query", "graphql.operation.name": pick("Cart|Report2024|top10")}},
+		{name: method, attributes: attrs{"http.route": route, "rpc.service": "shop.v1.Cart", "rpc.method": "Add"}},
+		{name: "chat " + model, attributes: attrs{"gen_ai.request.model": model}},
+		{name: pick("SELECT * FROM t WHERE a = 5|SELECT|send inbox.7"), attributes: attrs{"db.sql.table": "t2024", "messaging.destination.template": "inbox.{user}"}},
+	}
+	return all[max(0, rng.IntN(2*len(all))-len(all))]
+}
+
+// TestRenamesOfRandomSpans compares with what the frozen generations make of the spans themselves.
+func TestRenamesOfRandomSpans(t *testing.T) {
+	rng := rand.New(rand.NewPCG(testseed.New(t), 0))
+	renames := (*Rules)(nil).Renames(OldestFormatOfRules)
+	for g := range newestGeneration {
+		for renamed := 0; renamed < 1000; {
+			e := routedSpan(rng)
+			span := newSpans().add(t, e.name, e.attributes, nil)
+			former := SpanOperation((*Rules)(nil).in(g), span)
+			operation := SpanOperation(nil, span)
+			if former != operation {
+				renamed++
+			}
+			if former == operation || slices.Contains(renames.OfAll(operation), former) {
+				continue
+			}
+			ofSpans := renames.OfSpans(e.name, operation, []string{former})
+			ofSome := renames.OfSome(operation, []string{former})
+			if !slices.Contains(ofSpans, former) || !slices.Contains(ofSome, former) {
+				t.Errorf("%q %v: %q was %q, but is taken for %q, and without its name for %q", e.name, e.attributes, operation, former, ofSpans, ofSome)
+			}
+		}
+	}
+}
