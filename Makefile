@@ -10,7 +10,8 @@ export CGO_ENABLED = 0
 # arrow-go's Parquet package links its compute kernels, which Clew never runs. Without inlining they
 # are 5 MB smaller. cmd/internal/release/build.go has the same flags.
 PLAIN = -trimpath -gcflags=all=-dwarf=false '-gcflags=github.com/apache/arrow-go/v18/arrow/compute/...=-l -dwarf=false'
-export GOFLAGS := $(strip $(subst $(PLAIN),,$(GOFLAGS)) $(PLAIN))
+# They stay in front when make calls itself, because the last -gcflags that matches a package wins.
+export GOFLAGS := $(strip $(PLAIN) $(subst $(PLAIN),,$(GOFLAGS)))
 
 # The compiler and the linker are short-lived, so they skip garbage collection below 2 GiB.
 TOOLS = env GOGC=off GOMEMLIMIT=2GiB
@@ -22,7 +23,7 @@ RERUN = $(GO) run ./cmd/internal/rerun
 # The packages that make test and make lint cover, as in make test PACKAGES="./querier ./storage/...".
 PACKAGES = ./...
 
-.PHONY: help demo run up build docs api proto image release check flags print-flags test test-build test-integration test-slowest test-others test-fuzzers test-system test-clusters test-chart test-suites test-left-suites test-clients test-race-slow test-race-build test-race test-released test-seeds test-summary test-times lint fuzz soak chaos bench steady microbench ui test-ui screenshots
+.PHONY: help demo run up build docs api proto image release check flags test test-build test-integration test-slowest test-others test-fuzzers test-system test-clusters test-chart test-suites test-left-suites test-clients test-race-slow test-race-build test-race test-released test-seeds test-summary test-times lint fuzz soak chaos bench steady microbench ui test-ui screenshots
 
 help: ## list the targets
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 15
@@ -71,10 +72,7 @@ test: ## run the quick tests of all packages, or of PACKAGES (needs only Go)
 	@$(MAKE) --no-print-directory -j 4 $(TEST_PARTS) $(ALSO)
 	@$(RERUN) $(if $(ABOVE_QUICK),-again,-sum) $(RESULTS)
 
-# The tests run in a second make, which reorders the flags.
 flags: ## print the environment in which go test shares the build cache of make test: eval "$(make flags)"
-	@$(MAKE) --no-print-directory print-flags
-print-flags:
 	@echo "export CGO_ENABLED=$$CGO_ENABLED GOFLAGS=\"$$GOFLAGS\""
 
 test-system: ## test clusters of processes, and the Helm chart
