@@ -24,7 +24,8 @@ objectives:
 - {name: Typo, service: shpo, target: 99%, window: 1d}
 - {name: Young, service: bank, target: 99%, window: 1h}`)
 		s := good
-		s.name, s.peer = "GET /errors/{code}", "db"
+		s.name = "GET /errors/{code}"
+		s.peer = "db"
 		for hour := -30; hour < 2; hour++ {
 			l.calls(tenant.Single, 60*hour, 60*hour+1, 1, s)
 		}

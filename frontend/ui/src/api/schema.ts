@@ -2804,6 +2804,11 @@ export interface components {
             measured?: components["schemas"]["RulerMeasured"];
             /** @description `services` are the services that it is about, and `operation` their operation or span name, if known. `environment` is set if it is about only one. */
             operation?: string;
+            /**
+             * @description `outcome` is set if it has ended without a recovery, because its operation or its peer had no more calls.
+             * @enum {string}
+             */
+            outcome?: "vanished";
             /** Format: int64 */
             resolvedAt?: number;
             /** @description `rule` is the name of its rule or SLO. */
