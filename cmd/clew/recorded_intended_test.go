@@ -17,7 +17,7 @@ type intendedDifference struct {
 }
 
 // unreleasedRoutes are the read routes that no recorded release has.
-var unreleasedRoutes = []string{}
+var unreleasedRoutes = []string{"GET /stored_tenants"}
 
 const (
 	dependencyRoutes = `/dependencies |/GetDependencies`

@@ -191,6 +191,7 @@ func recordedRequests() []recordedRequest {
 	jaeger("/api/clew/search", "$HOUR&limit=2&service=payment&sort=slowest", "$HOUR&limit=2&service=web&tags={\"http.status_code\":\"500\"}")
 	jaeger("/api/clew/usage", "")
 	tempo("/usage_metrics", "")
+	tempo("/stored_tenants", "")
 	jaeger("/api/clew/archive", "")
 	jaeger("/api/clew/archive/{id}", "/api/clew/archive/$FAILED")
 	jaeger("/api/clew/links", "")
