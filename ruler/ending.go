@@ -193,8 +193,8 @@ func readActivity(ctx context.Context, f *follower, req *rollups.Request, subjec
 	}
 	all := make([]activity, len(subjects))
 	for _, series := range a.Series {
-		name := nameIn(&series.Key, req.By, f)
-		isSelected := func(t operationTest) bool { return t.matches(name) }
+		names := namesIn(&series.Key, req.By, f)
+		isSelected := func(t operationTest) bool { return slices.ContainsFunc(names, t.matches) }
 		for i, s := range subjects {
 			if !slices.ContainsFunc(s.tests, isSelected) {
 				continue
@@ -211,13 +211,14 @@ func readActivity(ctx context.Context, f *follower, req *rollups.Request, subjec
 	return all, nil
 }
 
-// nameIn returns the name under which a rule sees a series.
-func nameIn(k *rollups.Key, by rollups.Fields, f *follower) string {
+// namesIn returns the names that a series can have in the alerts of a rule. TraceQL groups by the present operation,
+// also if it selects by a former one.
+func namesIn(k *rollups.Key, by rollups.Fields, f *follower) []string {
 	switch {
 	case by&rollups.ByServer != 0:
-		return k.Server.Name
+		return []string{k.Server.Name}
 	case by&rollups.ByName != 0:
-		return k.Name
+		return []string{k.Name}
 	}
-	return f.Operation(k)
+	return []string{k.Operation, f.Operation(k)}
 }

@@ -91,6 +91,27 @@ func TestAlertOfRenamedGroupIsNoRecovery(t *testing.T) {
 	})
 }
 
+func TestRecoveryOfRenamedOperation(t *testing.T) {
+	testwait.Bubble(t, func(t *testing.T) {
+		l := newLab(t)
+		l.write("a.yaml", `groups: [{name: g, rules: [
+  {alert: A, expr: 'sum(rate(traces_spanmetrics_calls_total{operation="graphql.execute", status_code="STATUS_CODE_ERROR"}[1m])) > 0'},
+  {alert: B, expr: '{ span:operation = "graphql.execute" && status = error } | rate() by (span:operation) > 0'}]}]`)
+		query := span{service: "shop", name: "graphql.execute", query: "Cart"}
+		l.calls(tenant.Single, -9, 9, 1, query)
+		query.status = ptrace.StatusCodeError
+		l.calls(tenant.Single, -9, 1, 1, query)
+		l.start(nil)
+		l.wantFiring(1, "A B")
+		l.wantFiring(3, "")
+		for _, a := range l.receiver.alerts {
+			if a.Annotations["outcome"] != "" {
+				t.Errorf("%v has ended with %q", a.Labels, a.Annotations)
+			}
+		}
+	})
+}
+
 func TestSilence(t *testing.T) {
 	for _, c := range []struct {
 		starts   []rollups.Minute

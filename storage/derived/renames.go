@@ -66,15 +66,26 @@ func (n Renames) OfSpans(name, operation string, spelled []string) (names []stri
 		if !w.explain(&spans[i], name, operation) {
 			continue
 		}
+		overrulesRoute := spans[i][httpRoute] != "" && len(w.match(name)) > 0
 		for _, rules := range n.others {
 			other := rules.rewriter()
-			renamed := other.operation(name, spans[i].get)
-			if string(renamed) != operation && !slices.Contains(names, string(renamed)) {
-				names = append(names, string(renamed))
+			renamed := string(other.operation(name, spans[i].get))
+			if renamed == operation || slices.Contains(names, renamed) {
+				continue
+			}
+			isByPattern := overrulesRoute || len(other.patterns) < len(w.patterns)
+			if !isByPattern || w.replacesAll(renamed) {
+				names = append(names, renamed)
 			}
 		}
 	}
 	return names
+}
+
+// replacesAll reports whether the patterns leave an operation no spans. Otherwise they are how the tenant takes some
+// spans out of it, and what is stored for the operation must not count those.
+func (w *rewriter) replacesAll(operation string) bool {
+	return len(w.match(withSampleIDs(operation))) > 0
 }
 
 // Split reports whether an operation looks like one of those into which a poor span name was divided, such as

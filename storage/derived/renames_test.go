@@ -35,7 +35,7 @@ func TestRenames(t *testing.T) {
 		{"GET {controller}/{action}", attrs{"url.path": "/Basket/Show"}, nil, "GET {controller}/{action}", "GET /basket/show", false},
 		// A new pattern
 		{"GET /users/alice", nil, []string{"/users/{name}"}, "GET /users/alice", "GET /users/{name}", false},
-		{"step 1", nil, []string{`^step \d$ => $0`}, "step {id}", "step 1", true},
+		{"step 1", nil, []string{`^step \d+$ => $0`}, "step {id}", "step 1", true},
 		{"GET /pages/home", attrs{"http.route": "/pages/:slug"}, []string{`^GET /pages/\w+$ => $0`}, "GET /pages/:slug", "GET /pages/home", false},
 	} {
 		rules, err := Compile(Config{OperationPatterns: c.patterns})
@@ -80,6 +80,28 @@ func TestWhatWasNotRenamed(t *testing.T) {
 	}
 	if got := (*Rules)(nil).Renames(OldestFormatOfRoles).OfAll("GET /errors/404"); len(got) > 0 {
 		t.Errorf("since format 5, GET /errors/404 was named %q", got)
+	}
+}
+
+func TestPatternTakesSpansOutOfAnOperation(t *testing.T) {
+	rules, err := Compile(Config{OperationPatterns: []string{`^GET /users/0$ => $0`, `^GET /pages/home$ => $0`}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range []string{"GET /users/0", "GET /pages/home"} {
+		got := rules.Renames(OldestFormatOfRules).OfSpans(name, name, []string{"GET /users/{id}", "GET /pages/:slug"})
+		if len(got) > 0 {
+			t.Errorf("%q still counts as %q", name, got)
+		}
+	}
+}
+
+// BenchmarkRenames measures what a rule with one name spends on each other operation of its services.
+func BenchmarkRenames(b *testing.B) {
+	renames := (*Rules)(nil).Renames(OldestFormatOfRules)
+	for b.Loop() {
+		renames.OfAll("GET /api/orders/{id}/items")
+		renames.OfSome("GET /api/orders/{id}/items", []string{"GET /api/users/{id}"})
 	}
 }
 
