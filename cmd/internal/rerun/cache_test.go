@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 )
 
 // TestCache runs tests twice, each as a selection. Only one whose inputs the cache sees may come from the cache.
@@ -52,6 +54,7 @@ var (
 
 // TestCacheSeesEveryInput finds calls that give a test an input that neither Go's cache nor uniquePath covers.
 func TestCacheSeesEveryInput(t *testing.T) {
+	effort.Require(t, effort.Full)
 	const root = "../../.."
 	files, err := outputLines(root, "git", "ls-files", "--cached", "--others", "--exclude-standard", "*.go", ":!*/testdata/*")
 	if err != nil || len(files) < 1000 {

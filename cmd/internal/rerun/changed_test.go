@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 )
 
 // writeFiles writes files below a directory. An empty text removes the file.
@@ -26,7 +28,15 @@ func writeFiles(t *testing.T, dir string, files map[string]string) {
 }
 
 func TestAffected(t *testing.T) {
+	effort.Require(t, effort.Full)
 	dir := t.TempDir()
+	// A git hook sets variables that would direct the commands to the caller's repository.
+	for _, variable := range os.Environ() {
+		if name, _, _ := strings.Cut(variable, "="); strings.HasPrefix(name, "GIT_") {
+			t.Setenv(name, "")
+			os.Unsetenv(name)
+		}
+	}
 	t.Setenv("GIT_CONFIG_GLOBAL", os.DevNull)
 	git := func(args string) {
 		t.Helper()
