@@ -18,14 +18,16 @@ var (
 	// the port with the slash.
 	hostWithPath = regexp.MustCompile(`([\pL\pN_.-]*[\pL\pN_-])\.([\pL\pN_-]+)((?::\d+)?/)`)
 	ipv4         = regexp.MustCompile(`\d+\.\d+\.\d+\.\d+$`)
-	// rpcMethod matches the end of a name such as shop.v1.Cart/AddItem, from the service on.
-	rpcMethod = regexp.MustCompile(`^[A-Z][a-z]{2,}/[A-Z]\w*[.,:;)'"”]*(\s|$)`)
-	// commonDomain matches the top-level domains that rpcMethod would take for services.
-	commonDomain = regexp.MustCompile(`^(Com|Net|Org)$`)
+	// nameEnd matches the end of a name such as shop.v1.Cart/AddItem or reviews.shop:9080/*, from its last label on.
+	nameEnd = regexp.MustCompile(`^([A-Z]\w+/[A-Za-z]\w*|[\w-]+:\d+/\*)[.,:;)\]}'"”\x60]*(\s|$)`)
+	// commonDomain matches the top-level domains that nameEnd would take for services.
+	commonDomain = regexp.MustCompile(`(?i)^(com|net|org)$`)
 	// mailDomain matches the domain of a mail address, and has its last label in a group.
 	mailDomain = regexp.MustCompile(`@(?:[\pL\pN_-]+\.)+([\pL\pN-]+)`)
 	// mention matches an @ or a # that begins a word, unlike those of Cart#show and /users/@me.
 	mention = regexp.MustCompile(`(^|[^\pL\pN/])([@#])(\pL)`)
+	// broadcast matches the mentions of many people that mention leaves in a path.
+	broadcast = regexp.MustCompile(`(?i)/@(channel|here|everyone)\b`)
 	// unlistedDomain matches the top-level domains that apps know, but publicsuffix may not: those of countries, the
 	// reserved ones, and those outside ASCII.
 	unlistedDomain = regexp.MustCompile(`^([a-z]{2}|test|example|invalid)$|[^[:ascii:]]`)
@@ -50,6 +52,7 @@ func inert(text string) string {
 		}
 		return domain
 	})
+	text = broadcast.ReplaceAllString(text, "/[@]$1")
 	return mention.ReplaceAllString(text, "$1[$2]$3")
 }
 
@@ -62,8 +65,8 @@ func breakHosts(text string) string {
 		dot := at[3]
 		label := text[at[4]:at[5]]
 		isPublic := isTopLevelDomain(label) || ipv4.MatchString(text[start:at[5]])
-		isMethod := rpcMethod.MatchString(text[dot+1:]) && !commonDomain.MatchString(label)
-		if isPublic && !isMethod && !endsInPath(text[:start]) {
+		isName := nameEnd.MatchString(text[dot+1:]) && !commonDomain.MatchString(label)
+		if isPublic && !isName && !endsInPath(text[:start]) {
 			out.WriteString(text[written:dot] + "[.]")
 			written = dot + 1
 		}

@@ -11,6 +11,7 @@ func TestNamesArriveUnchanged(t *testing.T) {
 		"shop.v1.Cart/AddItem", "grpc.health.v1.Health/Check", "/grpc.health.v1.Health/Check", "shop.Pay/Charge", "com.shop.CartService/addItem",
 		"com.shop.Cart.add", "db.orders", "SELECT shop.orders", "GET /api/v1.2/items", "GET /api/v1.10/items", "GET /apis/networking.k8s.io/v1/*",
 		"ratings.shop.svc.cluster.local:9080/*", "ratings.default:9080/*", "cart_v2.cart_service/add_item", "CartController#show",
+		"etcdserverpb.KV/Range", "shop.v1.Store/getItem", "reviews.shop:9080/*", "[grpc.health.v1.Health/Check]", "GET /socket.io/",
 		"GET /users/@me", "cart@1.2.3", "__init__", "GET /*/items/*", "~a~ `b` :smile:", "List<Item>.add", "R&D &lt;", "注文.作成",
 	} {
 		m := example()
@@ -48,6 +49,9 @@ func TestLinksAndMentionsAreBroken(t *testing.T) {
 		"evil.Shop/Login?next=1":      "evil[.]Shop/Login?next=1",
 		"зло.рф/x":                    "зло[.]рф/x",
 		"203.0.113.7/x":               "203.0.113[.]7/x",
+		"EVIL.COM/Login":              "EVIL[.]COM/Login",
+		"evil.shop:80/*x":             "evil[.]shop:80/*x",
+		"a/@channel":                  "a/[@]channel",
 		"help@evil.com":               "help[@]evil.com",
 		"@channel (@ann) in #general": "[@]channel ([@]ann) in [#]general",
 	} {
