@@ -107,14 +107,14 @@ func TestRollbackWithSettingsUnderTheName(t *testing.T) {
 }
 
 func TestWarningOfRoleThatMatchesNoOperation(t *testing.T) {
-	c := loginConfig(t, "limits.file="+file(t, "b: {metrics: {roles: ['shop | work => probe', 'shop | wrok => probe']}}"))
+	c := loginConfig(t, "limits.file="+file(t, "b: {metrics: {roles: ['shop | work => probe', 'shop | task => probe']}}"))
 	log := runFor(t, c, func(addr map[string]string) {
 		pushWork(t, addr, 1)
-		awaitWarnings(t, addr["ports.tempo"], "'shop | wrok => probe' matches no operation")
+		awaitWarnings(t, addr["ports.tempo"], "'shop | task => probe' matches no operation")
 		os.WriteFile(c.Limits.File, []byte("{}"), 0o600)
 		awaitWarnings(t, addr["ports.tempo"])
 	})
-	if !strings.Contains(log, "wrok") {
+	if !strings.Contains(log, "task") {
 		t.Errorf("the log has no warning:\n%s", log)
 	}
 }
