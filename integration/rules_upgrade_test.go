@@ -23,7 +23,7 @@ func textAttribute(key, value string) []*commonpb.KeyValue {
 }
 
 // TestRulesOfTheEarlierGeneration stores rules while Clew counts as 0.3.0 does. With the new block format, the same
-// spans have another operation, and a DNS lookup no longer makes a peer.
+// spans have another operation, which the rules follow, and a DNS lookup no longer makes a peer.
 func TestRulesOfTheEarlierGeneration(t *testing.T) {
 	t.Parallel()
 	at := uint64(time.Now().Add(-3 * time.Hour).UnixNano())
@@ -48,6 +48,7 @@ func TestRulesOfTheEarlierGeneration(t *testing.T) {
 	for _, body := range []string{
 		fmt.Sprintf(calls, "resolver.example"),
 		fmt.Sprintf(calls, "bank.example"),
+		`{"name": "pages", "alert": {"query": "sum(increase(traces_spanmetrics_calls_total{operation=\"GET /errors/{id}\"}[1d]))", "op": ">", "threshold": 0}}`,
 		`{"name": "errors", "objective": {"service": "shop", "normalizedOperation": "GET /errors/{id}", "target": 0.9}}`,
 		`{"name": "fetch", "objective": {"service": "shop", "normalizedOperation": "fetch", "target": 0.9}}`,
 	} {
@@ -77,16 +78,16 @@ func TestRulesOfTheEarlierGeneration(t *testing.T) {
 			return true
 		})
 	}
-	await("{resolver.example firing []}", "{bank.example firing []}", "{errors ok []}", "{fetch ok []}")
+	await("{resolver.example firing []}", "{bank.example firing []}", "{pages firing []}", "{errors ok []}", "{fetch ok []}")
 	p.Stop(t, syscall.SIGTERM)
 
 	p = harness.Start(t, dir, flags...)
-	await(`{errors ok [the operation "GET /errors/{id}" has had no calls`, `probably named "GET /errors/404"`, "{fetch ok []}", "{bank.example firing []}",
+	await("{pages firing []}", "{errors ok []}", "{fetch ok []}", "{bank.example firing []}",
 		`[the peer "resolver.example" has had no calls`, "only spans that prepare a call")
-	testwait.Until(t, "the metric counts both rules", func() bool { return p.Metric(t, "clew_ruler_rules_without_calls") == 2 })
-	testwait.Until(t, "the log has both warnings", func() bool {
+	testwait.Until(t, "the metric counts the rule", func() bool { return p.Metric(t, "clew_ruler_rules_without_calls") == 1 })
+	testwait.Until(t, "the log has the warning", func() bool {
 		p.Mu.Lock()
 		defer p.Mu.Unlock()
-		return strings.Count(p.Log.String(), "names something that has no calls") == 2
+		return strings.Count(p.Log.String(), "names something that has no calls") == 1
 	})
 }

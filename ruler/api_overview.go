@@ -13,7 +13,6 @@ import (
 
 	"github.com/clewtrace/clew/engine/promeval"
 	"github.com/clewtrace/clew/internal/listsort"
-	"github.com/clewtrace/clew/notify/receivers"
 	"github.com/clewtrace/clew/ruler/rulefile"
 	"github.com/clewtrace/clew/ruler/stored"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -82,8 +81,8 @@ type episodeJSON struct {
 	Search           string `json:"search,omitempty"` // the parameters of the search page
 	// Erased is set if a deletion has removed its labels.
 	Erased bool `json:"erased,omitempty"`
-	// Outcome is set if it has ended without a recovery, because its operation or its peer had no more calls.
-	Outcome string `json:"outcome,omitempty" enum:"vanished"`
+	// Outcome is set if it may not have recovered: its operation or its peer had no more calls, or these could not be read.
+	Outcome string `json:"outcome,omitempty" enum:"vanished,unchecked"`
 	// Measured is set for an active alert of a stored rule that has no description of its own.
 	Measured *measuredJSON `json:"measured,omitempty"`
 }
@@ -234,9 +233,7 @@ func (v *view) addHistory(entries []*entryJSON, limits *HistoryConfig) []episode
 		}
 		e := episodeOf(cmp.Or(p.Labels["objective"], name), "resolved", p.Labels, p.Search)
 		e.Since, e.ResolvedAt, e.Erased = p.FiredAt.UnixMilli(), p.ResolvedAt.UnixMilli(), p.Erased
-		if p.Vanished {
-			e.Outcome = receivers.Vanished
-		}
+		e.Outcome = p.Outcome
 		if owner == nil {
 			removed = append(removed, e)
 			continue

@@ -1,6 +1,7 @@
 package ruler
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -21,6 +22,7 @@ groups: [{name: g, rules: [
   {alert: Count, expr: 'sum(increase(traces_spanmetrics_calls_total{operation="POST /pay", status_code="STATUS_CODE_ERROR"}[10m])) > 55'},
   {alert: Pattern, expr: 'sum(rate(traces_spanmetrics_calls_total{operation=~"POST .*", status_code="STATUS_CODE_ERROR"}[5m])) > 0', keep_firing_for: 3m},
   {alert: SpanName, expr: 'sum(rate(traces_spanmetrics_calls_total{span_name="POST /pay", status_code="STATUS_CODE_ERROR"}[5m])) > 0'},
+  {alert: Two, expr: 'errors > 0 and on () rate(traces_spanmetrics_calls_total{operation="GET /"}[5m]) > 0'},
   {alert: Peer, expr: 'sum(rate(traces_service_graph_request_failed_total{client="shop", server="bank"}[5m])) > 0'},
   {alert: TraceQL, expr: '{ span:operation = "POST /pay" && status = error } | rate() > 0', annotations: {summary: Payments fail.}}]}]
 objectives: [{service: shop, normalized_operation: POST /pay, target: 99%, window: 1h}]`
@@ -31,7 +33,7 @@ func TestAlertOfVanishedOperationIsNoRecovery(t *testing.T) {
 	pay.peer = "bank"
 	failing := pay
 	failing.status = ptrace.StatusCodeError
-	const firing = "Count ErrorBudgetBurningFast Grouped Pattern Peer Recorded SpanName TraceQL"
+	const firing = "Count ErrorBudgetBurningFast Grouped Pattern Peer Recorded SpanName TraceQL Two"
 	for name, c := range map[string]struct {
 		change  func(*lab)
 		outcome string
@@ -112,7 +114,38 @@ func TestRecoveryOfRenamedOperation(t *testing.T) {
 	})
 }
 
-func TestSilence(t *testing.T) {
+// The check for calls reads further back than the rule, and must not hold up its other alerts.
+func TestAlertsEndAndFireIfTheirCallsCannotBeRead(t *testing.T) {
+	testwait.Bubble(t, func(t *testing.T) {
+		l := newLab(t)
+		l.write("a.yaml", `groups: [{name: g, rules: [{alert: A, expr: '{ status = error } | rate() by (resource.service.name, span:operation) > 0'}]}]`)
+		l.calls(tenant.Single, -1, 1, 1, failed)
+		l.calls(tenant.Single, 1, 9, 1, span{service: "bank", name: "pay", status: ptrace.StatusCodeError})
+		l.start(nil)
+		l.wantFiring(1, "A")
+		l.spans.do(func() { l.spans.noRollups = true })
+		if a := l.wantFiring(2, "A")[0]; a.Labels["resource_service_name"] != "bank" {
+			t.Errorf("%v fires", a.Labels)
+		}
+		ended := l.receiver.alerts[`{alertname="A", resource_service_name="shop", span_operation="GET /"}`]
+		if ended.Annotations["outcome"] != "unchecked" {
+			t.Errorf("the alert has ended with %q", ended.Annotations)
+		}
+	})
+}
+
+func TestSubjectsShareRequests(t *testing.T) {
+	var subjects []subject
+	for i := range 1000 {
+		subjects = append(subjects, subject{service: fmt.Sprint("service ", i%150)})
+	}
+	batches := batchesOf(subjects)
+	if len(batches) > 7 || len(slices.Concat(batches...)) != len(subjects) {
+		t.Errorf("150 services take %d requests, which have %d subjects", len(batches), len(slices.Concat(batches...)))
+	}
+}
+
+func TestDoubt(t *testing.T) {
 	for _, c := range []struct {
 		starts   []rollups.Minute
 		now      rollups.Minute
@@ -127,7 +160,7 @@ func TestSilence(t *testing.T) {
 		{[]rollups.Minute{1, 30}, 41, true}, // the window has no calls
 		{nil, 5, true},
 	} {
-		if got := (activity{c.starts, 1}).silence(c.now, 10*time.Minute); (got != "") != c.vanished {
+		if got := (activity{c.starts, 1}).doubt(c.now, 10*time.Minute); (got.outcome != "") != c.vanished {
 			t.Errorf("calls in the minutes %v, at %d: %q", c.starts, c.now, got)
 		}
 	}

@@ -203,7 +203,7 @@ func (e *evaluator) instant(ctx context.Context, id tenant.ID, text string, at t
 // at evaluates a rule's query at the given time.
 func (e *evaluator) at(ctx context.Context, id tenant.ID, rule *rulefile.Rule, at time.Time) (promql.Vector, error) {
 	if rule.PromQL != nil {
-		return e.instant(ctx, id, rule.Expr, at)
+		return e.instant(withinRule(ctx, rule), id, rule.Expr, at)
 	}
 	m, err := e.traceQL(ctx, id, &traceql.MetricsRequest{Query: rule.TraceQL, Instant: true, Start: uint64(max(0, at.Add(-rule.Range).UnixNano())), End: uint64(at.UnixNano())})
 	var v promql.Vector

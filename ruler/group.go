@@ -60,7 +60,7 @@ func (w *worker) evaluate(ctx context.Context, rules *tenantRules, rule *rulefil
 		case rule.Alerting:
 			out.found, out.err = w.alertsOf(ctx, rules, rule, v, at)
 			if out.err == nil {
-				out.silences, out.err = w.silencesOfRule(ctx, rules, rule, out.found, at)
+				out.doubts = w.doubtsOfRule(ctx, rules, rule, out.found, at)
 			}
 		default:
 			out.err = rename(rule, len(v), func(i int) *labels.Labels { return &v[i].Metric })

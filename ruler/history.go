@@ -26,8 +26,8 @@ type pastAlert struct {
 	FiredAt, ResolvedAt time.Time
 	// Erased is set if a deletion has removed the labels and the link.
 	Erased bool `cbor:",omitempty"`
-	// Vanished is set if it has ended because its calls have. Earlier releases drop it.
-	Vanished bool `cbor:",omitempty"`
+	// Outcome is set if it may not have recovered. Earlier releases drop it.
+	Outcome string `cbor:",omitempty"`
 }
 
 func (p *pastAlert) bytes() int {
@@ -71,7 +71,7 @@ func (w *worker) addToHistory(key string, resolved []alert) {
 	var current owners
 	for _, a := range resolved {
 		p := pastAlert{Owner: ownerOf(key), Labels: a.Labels, Search: searchOfLink(a.Link), FiredAt: a.firedAt(), ResolvedAt: time.Now()}
-		p.Vanished = a.Annotations[receivers.OutcomeAnnotation] == receivers.Vanished
+		p.Outcome = (&receivers.Details{Annotations: a.Annotations}).Outcome()
 		keep := true
 		if a.Unconfirmed {
 			if current == nil {

@@ -83,13 +83,14 @@ const userOperation = "load user {id}"
 
 // spans is a Querier that counts minutes by brute force, and has the engine answer TraceQL.
 type spans struct {
-	mu       sync.Mutex
-	of       map[tenant.ID][]span
-	lacking  bool // answers have no spans, and say so
-	noSpans  bool // TraceQL fails
-	traceQLs int
-	rules    string // Answer.Rules
-	folds    bool   // calls in odd minutes are among the other operations, unless span names are asked for
+	mu        sync.Mutex
+	of        map[tenant.ID][]span
+	lacking   bool // answers have no spans, and say so
+	noSpans   bool // TraceQL fails
+	noRollups bool // rollups fail
+	traceQLs  int
+	rules     string // Answer.Rules
+	folds     bool   // calls in odd minutes are among the other operations, unless span names are asked for
 	// delay is how long a query of rollups takes.
 	delay time.Duration
 }
@@ -129,6 +130,11 @@ func (s *spans) Rollups(ctx context.Context, id tenant.ID, req *rollups.Request)
 		return nil, fmt.Errorf("no whole number of steps: %+v", req)
 	}
 	time.Sleep(s.delay)
+	var fails bool
+	s.do(func() { fails = s.noRollups })
+	if fails {
+		return nil, errors.New("the store is down")
+	}
 	list, c := s.read(id)
 	points := map[rollups.Key]map[rollups.Minute]*rollups.Point{}
 	for _, sp := range list {

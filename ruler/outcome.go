@@ -31,8 +31,8 @@ type outcome struct {
 	offset time.Duration
 	took   time.Duration
 	found  []alert
-	// silences has the reasons why alerts that were not found have not recovered, by alert.id. See activity.silence.
-	silences   map[string]string
+	// doubts says which of the alerts that were not found may not have recovered, by alert.id.
+	doubts     map[string]doubt
 	err        error
 	unweighted bool // it counted sampled spans without their weights
 }
@@ -54,9 +54,7 @@ func (w *worker) enter(o outcome) (good bool) {
 			rs.Alerts, rs.Good, rs.Lapsed = active, o.at, false
 			w.alertBytes += grown
 			for i := range resolved {
-				if silence := o.silences[resolved[i].id()]; silence != "" {
-					resolved[i].markVanished(silence)
-				}
+				resolved[i].endWith(o.doubts[resolved[i].id()])
 			}
 			w.resolve(o.key, resolved)
 		}

@@ -72,7 +72,7 @@ func (e *evaluator) stepByStep(ctx context.Context, id tenant.ID, rule *rulefile
 }
 
 func (e *evaluator) promQLRange(ctx context.Context, id tenant.ID, rule *rulefile.Rule, first, last time.Time) (promql.Matrix, error) {
-	res, err := e.engine.Range(ctx, id, rule.Expr, first, last, rule.Group.Interval)
+	res, err := e.engine.Range(withinRule(ctx, rule), id, rule.Expr, first, last, rule.Group.Interval)
 	if err != nil {
 		return nil, err
 	}

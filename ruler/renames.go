@@ -4,14 +4,12 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"sync"
 
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql/parser"
 
 	"github.com/clewtrace/clew/engine/promeval"
 	"github.com/clewtrace/clew/ruler/rulefile"
-	"github.com/clewtrace/clew/ruler/vanished"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -27,6 +25,11 @@ type operationTest struct {
 	spelled []string
 	// excludes is set if the rule negates the test.
 	excludes bool
+}
+
+// gains reports whether spans pass the test only by a former name.
+func (t operationTest) gains(former, operation string) bool {
+	return t.matches(former) && !t.matches(operation)
 }
 
 func equalTo(name string) operationTest {
@@ -52,18 +55,20 @@ func testOf(m *labels.Matcher) operationTest {
 	return operationTest{func(operation string) bool { return m.Matches(operation) != excludes }, spelled, excludes}
 }
 
-// operationTests returns the tests of a rule, and of the rules that it reads.
-func (c *spanHints) operationTests() (tests []operationTest) {
-	for rule := range c.seen {
-		if rule.PromQL != nil {
-			tests = append(tests, testsOf(slices.Concat(parser.ExtractSelectors(rule.PromQL)...))...)
-			continue
-		}
-		for _, comparison := range comparisonsOf(rule.TraceQL) {
-			tests = append(tests, comparison.operationTest)
-		}
+// testsOfRule returns the tests that a rule has itself.
+func testsOfRule(rule *rulefile.Rule) (tests []operationTest) {
+	if rule.PromQL != nil {
+		return testsOf(slices.Concat(parser.ExtractSelectors(rule.PromQL)...))
+	}
+	for _, c := range comparisonsOf(rule.TraceQL) {
+		tests = append(tests, c.operationTest)
 	}
 	return tests
+}
+
+// selecting returns the tests that do not exclude.
+func selecting(tests []operationTest) []operationTest {
+	return slices.DeleteFunc(slices.Clone(tests), func(t operationTest) bool { return t.excludes })
 }
 
 // follower is a promeval.Follower for some tests. It serves one query.
@@ -71,23 +76,38 @@ type follower struct {
 	source  rollups.Source
 	id      tenant.ID
 	renames derived.Renames
-	tests   []operationTest
-	spelled []string
+	// tests all apply to the spans. joined are those of the rule's other selectors, whose series may be matched by label.
+	tests, joined []operationTest
+	// asked are tests that only keep the present names that they ask for.
+	asked    []operationTest
+	spelled  []string
+	suspects *derived.Suspects
 	// service, if set, is the only one whose operations it follows.
 	service string
 	report  *renameReport // may be nil
-	// known has the former names that matter, by span name and operation.
+	// known has the former names that matter, by span name and operation, and needs the results of needsSpanNames.
 	known map[[2]string][]string
+	needs map[string]bool
 }
 
-func (e *evaluator) newFollower(ctx context.Context, id tenant.ID, tests ...operationTest) *follower {
-	f := &follower{source: e.querier, id: id, tests: tests, known: map[[2]string][]string{}}
+func (e *evaluator) newFollower(ctx context.Context, id tenant.ID, tests, joined []operationTest) *follower {
+	f := &follower{source: e.querier, id: id, tests: tests, joined: joined, known: map[[2]string][]string{}, needs: map[string]bool{}}
 	f.renames = e.ruler.o.Limits.Derived(id).Renames(e.oldestFormat)
 	f.report, _ = ctx.Value(renameReportKey{}).(*renameReport)
-	for _, test := range tests {
+	for _, test := range slices.Concat(tests, joined) {
 		f.spelled = append(f.spelled, test.spelled...)
 	}
+	f.suspects = f.renames.Suspects(f.spelled)
 	return f
+}
+
+// joinedTestsKey holds the value for follower.joined.
+type joinedTestsKey struct{}
+
+// withinRule returns the context for the query of a rule in PromQL.
+func withinRule(ctx context.Context, rule *rulefile.Rule) context.Context {
+	outer, _ := ctx.Value(joinedTestsKey{}).([]operationTest)
+	return context.WithValue(ctx, joinedTestsKey{}, slices.Concat(outer, selecting(testsOfRule(rule))))
 }
 
 // outerTestsKey holds the tests of the selectors that read the recording rule which is being evaluated.
@@ -110,17 +130,35 @@ func testsWithin(ctx context.Context, selector []*labels.Matcher) []operationTes
 // follow is promeval.Options.Follow.
 func (e *evaluator) follow(ctx context.Context, id tenant.ID, selector []*labels.Matcher) promeval.Follower {
 	tests := testsWithin(ctx, selector)
-	if len(tests) == 0 {
+	joined, _ := ctx.Value(joinedTestsKey{}).([]operationTest)
+	if len(tests)+len(joined) == 0 {
 		return nil
 	}
-	return e.newFollower(ctx, id, tests...)
+	return e.newFollower(ctx, id, tests, joined)
 }
 
-// thatMatter keeps the former names that pass a test which the operation fails.
-func (f *follower) thatMatter(operation string, former []string) []string {
-	return slices.DeleteFunc(former, func(name string) bool {
-		return !slices.ContainsFunc(f.tests, func(t operationTest) bool { return t.matches(name) && !t.matches(operation) })
-	})
+// matters reports whether the rule must see some spans under a former name. isWhole says that all spans of their
+// operation had it.
+func (f *follower) matters(former, operation string, isWhole bool) bool {
+	needsPresent := func(t operationTest) bool { return t.gains(operation, former) }
+	if slices.ContainsFunc(f.tests, needsPresent) || slices.ContainsFunc(f.asked, needsPresent) {
+		return false
+	}
+	var gains bool
+	for _, t := range f.tests {
+		switch {
+		case !t.gains(former, operation):
+		case t.excludes && !isWhole && !slices.Contains(t.spelled, former): // graphql.* may be meant for the steps of a query
+			return false
+		default:
+			gains = true
+		}
+	}
+	return gains || slices.ContainsFunc(f.joined, func(t operationTest) bool { return t.gains(former, operation) })
+}
+
+func (f *follower) thatMatter(former []string, operation string, isWhole bool) []string {
+	return slices.DeleteFunc(former, func(name string) bool { return !f.matters(name, operation, isWhole) })
 }
 
 func (f *follower) follows(k *rollups.Key) bool {
@@ -137,11 +175,10 @@ func (f *follower) formerNames(k *rollups.Key) []string {
 	if known {
 		return former
 	}
-	former = f.renames.OfAll(k.Operation)
+	former = f.thatMatter(f.renames.OfAll(k.Operation), k.Operation, true)
 	if k.Name != "" {
-		former = append(former, f.renames.OfSpans(k.Name, k.Operation, f.spelled)...)
+		former = append(former, f.thatMatter(f.renames.OfSpans(k.Name, k.Operation, f.spelled), k.Operation, false)...)
 	}
-	former = f.thatMatter(k.Operation, former)
 	slices.Sort(former)
 	f.known[key] = slices.Compact(former)
 	return f.known[key]
@@ -149,9 +186,13 @@ func (f *follower) formerNames(k *rollups.Key) []string {
 
 // needsSpanNames reports whether only some spans of an operation may have had a name that matters.
 func (f *follower) needsSpanNames(k *rollups.Key) bool {
-	ofAll := f.formerNames(k)
-	ofSome := f.thatMatter(k.Operation, f.renames.OfSome(k.Operation, f.spelled))
-	return slices.ContainsFunc(ofSome, func(name string) bool { return !slices.Contains(ofAll, name) })
+	needs, known := f.needs[k.Operation]
+	if !known {
+		ofSome := f.thatMatter(f.suspects.Of(k.Operation), k.Operation, false)
+		needs = slices.ContainsFunc(ofSome, func(name string) bool { return !slices.Contains(f.formerNames(k), name) })
+		f.needs[k.Operation] = needs
+	}
+	return needs
 }
 
 // AddSpanNames implements promeval.Follower. Span names with IDs are many and slow to read, so it asks only for those
@@ -160,17 +201,10 @@ func (f *follower) AddSpanNames(ctx context.Context, req *rollups.Request, a *ro
 	if req.By&(rollups.ByOperation|rollups.ByName) != rollups.ByOperation {
 		return nil
 	}
-	needs := map[string]bool{} // by operation
 	services := map[string]bool{}
 	for i := range a.Series {
 		k := &a.Series[i].Key
-		if k.Name != "" || !f.follows(k) {
-			continue
-		}
-		if _, known := needs[k.Operation]; !known {
-			needs[k.Operation] = f.needsSpanNames(k)
-		}
-		if needs[k.Operation] {
+		if k.Name == "" && f.follows(k) && f.needsSpanNames(k) {
 			services[k.Service] = true
 		}
 	}
@@ -208,24 +242,21 @@ func (f *follower) Operation(k *rollups.Key) string {
 	return former[0]
 }
 
-// addFormer adds to an answer a copy of each series under each former name. Several series may then have one key.
-func (f *follower) addFormer(ctx context.Context, req *rollups.Request, a *rollups.Answer) error {
-	if err := f.AddSpanNames(ctx, req, a); err != nil {
-		return err
-	}
-	for _, s := range a.Series {
+// copiesOf returns a copy of each series under each former name.
+func (f *follower) copiesOf(series []rollups.Series) (copies []rollups.Series) {
+	for _, s := range series {
 		for _, name := range f.formerNames(&s.Key) {
 			f.report.add(&s.Key, name)
 			renamed := s
 			renamed.Operation = name
-			a.Series = append(a.Series, renamed)
+			copies = append(copies, renamed)
 		}
 	}
-	return nil
+	return copies
 }
 
 // following is a Querier whose TraceQL selects renamed operations by any former name. Its rollups also have them under
-// the name of one operation, if that is set.
+// the name of one operation, if that is set. Several series may then have one key.
 type following struct {
 	evaluator *evaluator
 	source    Querier
@@ -238,67 +269,11 @@ func (q following) Rollups(ctx context.Context, id tenant.ID, req *rollups.Reque
 	if err != nil || q.operation == "" {
 		return a, err
 	}
-	f := q.evaluator.newFollower(ctx, id, equalTo(q.operation))
+	f := q.evaluator.newFollower(ctx, id, []operationTest{equalTo(q.operation)}, nil)
 	f.source = q.source
-	return a, f.addFormer(ctx, req, a)
-}
-
-// addFormerOperations adds to an answer the calls of those operations among some names that have none in it.
-func (e *evaluator) addFormerOperations(ctx context.Context, id tenant.ID, names []vanished.Name, req *rollups.Request, a *rollups.Answer) error {
-	if req.By != rollups.ByService|rollups.ByOperation {
-		return nil
+	if err := f.AddSpanNames(ctx, req, a); err != nil {
+		return nil, err
 	}
-	present := map[vanished.Name]bool{}
-	for i := range a.Series {
-		k := &a.Series[i].Key
-		present[vanished.Name{Kind: vanished.Operation, Service: k.Service, Value: k.Operation}] = true
-		present[vanished.Name{Kind: vanished.Operation, Value: k.Operation}] = true
-	}
-	missing := map[string][]operationTest{} // by service
-	for _, n := range names {
-		if n.Kind == vanished.Operation && !present[n] {
-			missing[n.Service] = append(missing[n.Service], equalTo(n.Value))
-		}
-	}
-	for service, tests := range missing {
-		f := e.newFollower(ctx, id, tests...)
-		f.service = service
-		if err := f.addFormer(ctx, req, a); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// renameReport collects the former names by which the search page would not find the spans, because it knows only
-// span names and present operations. It is carried in the context.
-type renameReport struct {
-	mu    sync.Mutex
-	names map[string]bool
-}
-
-type renameReportKey struct{}
-
-func withRenameReport(ctx context.Context) context.Context {
-	return context.WithValue(ctx, renameReportKey{}, &renameReport{names: map[string]bool{}})
-}
-
-func (r *renameReport) add(k *rollups.Key, former string) {
-	if r == nil || k.Name == former {
-		return
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.names[former] = true
-}
-
-// isRenamed reports whether the report of a context has a name.
-func isRenamed(ctx context.Context, name string) bool {
-	r, ok := ctx.Value(renameReportKey{}).(*renameReport)
-	if !ok {
-		return false
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.names[name]
+	a.Series = append(a.Series, f.copiesOf(a.Series)...)
+	return a, nil
 }

@@ -37,38 +37,65 @@ func (l *lab) addRenamedCalls(status ptrace.StatusCode) {
 	}
 }
 
+// asAlert compares the result of a query in either language.
+func asAlert(query string) string {
+	if strings.HasPrefix(query, "{") {
+		return query + " > 0"
+	}
+	return "(" + query + ") > 0"
+}
+
 func TestRulesFollowRenamedOperations(t *testing.T) {
 	promQL := func(selector string) string {
 		return `sum(increase(traces_spanmetrics_calls_total{` + selector + `}[1m]))`
 	}
 	traceQL := func(condition string) string { return `{ ` + condition + ` } | count_over_time()` }
+	byOperation := func(selector string) string {
+		return strings.Replace(promQL(selector), "sum", "sum by (operation) ", 1)
+	}
+	const (
+		execute = `operation="graphql.execute"`
+		cart    = `operation="query Cart"`
+		host    = `operation="` + formerHost + `"`
+	)
 	want := map[string]float64{
-		promQL(`operation="graphql.execute"`):                                            7,
-		promQL(`service="shop", operation="` + formerHost + `"`):                         16,
-		promQL(`operation="query Cart"`):                                                 9,
-		promQL(`operation="` + presentHost + `"`):                                        16,
-		promQL(`operation!="graphql.execute"`):                                           56,
-		promQL(`operation=~"graphql.execute|GET /"`):                                     39,
-		promQL(`operation=~"graphql.+"`):                                                 7,
-		promQL(`operation!~".*:.id./.*"`):                                                47,
-		promQL(`operation="graphql.execute"`) + " + " + promQL(`operation="query Cart"`): 16,
-		`sum(by_operation{operation="graphql.execute"})`:                                 7,
+		promQL(execute):                              7,
+		promQL(cart):                                 9,
+		promQL(`service="shop", ` + host):            16,
+		promQL(`operation="` + presentHost + `"`):    16,
+		promQL(`operation=~"graphql.execute|GET /"`): 39,
+		promQL(`operation=~"graphql.+"`):             7,
+
+		promQL(`operation!="graphql.execute"`):                        56,
+		promQL(`operation!~".*:.id./.*"`):                             47,
+		promQL(`operation!~"graphql.+"`):                              59,
+		promQL(`operation=~"query .*", operation!="graphql.execute"`): 11,
+
+		promQL(execute) + " + " + promQL(cart):                                     16,
+		byOperation(execute) + " / " + byOperation(`service="shop"`):               1,
+		byOperation(host) + " and on (operation) " + byOperation(`service="shop"`): 16,
+		byOperation(host) + " and on (operation) by_operation":                     16,
+		`sum(by_operation{` + execute + `})`:                                       7,
+		`sum(by_operation{` + execute + `}) + sum(by_operation{` + cart + `})`:     16,
 		`executions`: 7,
+
 		traceQL(`span:operation = "graphql.execute"`):                                      7,
+		traceQL(`span:operation = "query Cart"`):                                           9,
 		traceQL(`resource.service.name = "shop" && "` + formerHost + `" = span:operation`): 16,
 		traceQL(`span:operation != "graphql.execute"`):                                     56,
-		traceQL(`!(span:operation =~ "graphql.+")`):                                        56,
-		traceQL(`span:operation = "query Cart"`):                                           9,
+		traceQL(`!(span:operation = "graphql.execute")`):                                   56,
+		traceQL(`!(span:operation =~ "graphql.+")`):                                        59,
+		traceQL(`span:operation =~ "query .*" && span:operation != "graphql.execute"`):     11,
 	}
 	testwait.Bubble(t, func(t *testing.T) {
 		l := newLab(t)
 		l.addRenamedCalls(ptrace.StatusCodeUnset)
 		rules := []string{
 			`{record: by_operation, expr: 'sum by (operation) (increase(traces_spanmetrics_calls_total[1m]))'}`,
-			`{record: executions, expr: '` + promQL(`operation="graphql.execute"`) + `'}`,
+			`{record: executions, expr: '` + promQL(execute) + `'}`,
 		}
 		for query := range want {
-			rules = append(rules, fmt.Sprintf(`{alert: %q, expr: %q}`, query, query+" > 0"))
+			rules = append(rules, fmt.Sprintf(`{alert: %q, expr: %q}`, query, asAlert(query)))
 		}
 		l.write("a.yaml", "groups: [{name: g, rules: ["+strings.Join(rules, ",")+"]}]")
 		r, _ := l.start(nil)

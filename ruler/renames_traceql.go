@@ -22,7 +22,8 @@ var (
 	spanNameField  = traceql.Field{Intrinsic: traceql.SpanName}
 )
 
-// comparison is a comparison of span:operation with a text, and its place in a query.
+// comparison is a comparison of span:operation with a text, and its place in a query. Its test also excludes if it
+// stands within a negation.
 type comparison struct {
 	*traceql.Binary
 	operationTest
@@ -53,7 +54,10 @@ func appendComparisons(all []comparison, node traceql.Node) []comparison {
 	case *traceql.Filter:
 		return appendComparisons(all, n.Expr)
 	case *traceql.Unary:
-		return appendComparisons(all, n.X)
+		for _, c := range appendComparisons(nil, n.X) {
+			c.excludes = c.excludes != (n.Op == traceql.OpNot)
+			all = append(all, c)
+		}
 	case *traceql.Binary:
 		if test, ok := testOfComparison(n); ok {
 			return append(all, comparison{n, test})
@@ -85,7 +89,7 @@ func testOfComparison(b *traceql.Binary) (_ operationTest, ok bool) {
 // QueryMetrics implements Querier. It looks up the operations of the query's time range, and adds the renamed ones to
 // the comparisons.
 func (q following) QueryMetrics(ctx context.Context, id tenant.ID, req *traceql.MetricsRequest) (*traceql.MetricsAnswer, error) {
-	if !traceql.Uses(req.Query, traceql.SpanOperation) {
+	if len(comparisonsOf(req.Query)) == 0 {
 		return q.source.QueryMetrics(ctx, id, req)
 	}
 	query, err := traceql.ParseSent(req.Query.String()) // a copy, since the query of a rule is shared
@@ -103,7 +107,10 @@ func (q following) QueryMetrics(ctx context.Context, id tenant.ID, req *traceql.
 	}
 	recordGap(ctx, describeGap(&a.Completeness))
 	for _, c := range comparisons {
-		f := q.evaluator.newFollower(ctx, id, c.operationTest)
+		f := q.evaluator.newFollower(ctx, id, []operationTest{c.operationTest}, nil)
+		if c.excludes {
+			f.asked = selecting(testsOfRule(&rulefile.Rule{TraceQL: req.Query}))
+		}
 		if err := f.AddSpanNames(ctx, &lookup, a); err != nil {
 			return nil, err
 		}
@@ -148,7 +155,7 @@ func (c comparison) addRenamed(f *follower, series []rollups.Series) error {
 	case len(renamed) > maxRenamedConditions:
 		return fmt.Errorf("%.200s stands for more than %d operations and span names since they were renamed: write their present names", &written, maxRenamedConditions)
 	case len(renamed) == 0:
-	case c.excludes:
+	case c.Op == traceql.OpNotEqual, c.Op == traceql.OpNotRegex:
 		*c.Binary = traceql.Binary{Op: traceql.OpAnd, L: &written, R: &traceql.Unary{Op: traceql.OpNot, X: anyOf(renamed)}}
 	default:
 		*c.Binary = traceql.Binary{Op: traceql.OpOr, L: &written, R: anyOf(renamed)}

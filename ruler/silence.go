@@ -12,6 +12,7 @@ import (
 	"github.com/clewtrace/clew/ruler/rulefile"
 	"github.com/clewtrace/clew/ruler/vanished"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 )
 
@@ -134,6 +135,36 @@ func (w *worker) updateWatch(ctx context.Context, watch *vanished.Watch, request
 		done, err = watch.Update(ctx, ask, w.o.Limits.Derived(w.id), rollups.Of(began), func() bool { return time.Since(began) < backlogTime })
 	})
 	return done, err
+}
+
+// addFormerOperations adds to an answer the calls of those operations among some names that have none in it.
+func (e *evaluator) addFormerOperations(ctx context.Context, id tenant.ID, names []vanished.Name, req *rollups.Request, a *rollups.Answer) error {
+	if req.By != rollups.ByService|rollups.ByOperation {
+		return nil
+	}
+	present := map[vanished.Name]bool{}
+	for i := range a.Series {
+		k := &a.Series[i].Key
+		present[vanished.Name{Kind: vanished.Operation, Service: k.Service, Value: k.Operation}] = true
+		present[vanished.Name{Kind: vanished.Operation, Value: k.Operation}] = true
+	}
+	missing := map[string][]operationTest{} // by service
+	for _, n := range names {
+		if n.Kind == vanished.Operation && !present[n] {
+			missing[n.Service] = append(missing[n.Service], equalTo(n.Value))
+		}
+	}
+	var copies []rollups.Series
+	for service, tests := range missing {
+		f := e.newFollower(ctx, id, nil, tests)
+		f.service = service
+		if err := f.AddSpanNames(ctx, req, a); err != nil {
+			return err
+		}
+		copies = append(copies, f.copiesOf(a.Series)...)
+	}
+	a.Series = append(a.Series, copies...)
+	return nil
 }
 
 // enterVanished replaces state.Vanished, and logs what has changed. A warning stays until the watch knows better.

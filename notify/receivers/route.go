@@ -31,8 +31,11 @@ const (
 // than Worsened and Dismissed.
 const OutcomeAnnotation, Worsened, Dismissed = "outcome", "worsened", "dismissed"
 
-// Vanished is the outcome of a rule's alert whose operation has no more calls.
-const Vanished = "vanished"
+// The outcomes of a rule's alert: its operation has no more calls, or these could not be read.
+const (
+	Vanished  = "vanished"
+	Unchecked = "unchecked"
+)
 
 // Warnings describes what is valid, but may be a slip.
 func (f *File) Warnings() (warnings []string) {
@@ -206,8 +209,8 @@ func anyMeets(values []string, condition string) bool {
 // Outcome returns that of a resolved alert. A rule may have an annotation of the same name that means anything.
 func (d *Details) Outcome() string {
 	outcome := d.Annotations[OutcomeAnnotation]
-	name := d.Labels[NameLabel]
-	if name == IncidentAlert || name == DeletedAlert || outcome == Vanished {
+	isOfIncident := d.Labels[NameLabel] == IncidentAlert || d.Labels[NameLabel] == DeletedAlert
+	if isOfIncident || outcome == Vanished || outcome == Unchecked {
 		return outcome
 	}
 	return ""

@@ -82,10 +82,10 @@ func (n Renames) OfSpans(name, operation string, spelled []string) (names []stri
 	return names
 }
 
-// replacesAll reports whether the patterns leave an operation no spans. Otherwise they are how the tenant takes some
-// spans out of it, and what is stored for the operation must not count those.
+// replacesAll reports whether the patterns replace the placeholders of an operation, or an operation without any.
+// Otherwise they are how the tenant takes some spans out of it, and what is stored for it must not count those.
 func (w *rewriter) replacesAll(operation string) bool {
-	return len(w.match(withSampleIDs(operation))) > 0
+	return slices.ContainsFunc(sampleIDs, func(id string) bool { return len(w.match(withID(operation, id))) > 0 })
 }
 
 // Split reports whether an operation looks like one of those into which a poor span name was divided, such as
@@ -100,30 +100,61 @@ func (n Renames) Split(name, operation string) bool {
 // SplitNames lists the usual span names for which Split can hold. Do not modify.
 var SplitNames = []string{"graphql.execute", "graphql.execute_query", "graphql query", "graphql mutation", "graphql subscription"}
 
-// OfSome returns what OfSpans may return for the spans of an operation. It spares callers the span names of an operation
-// that cannot have had a name that they look for.
-func (n Renames) OfSome(operation string, spelled []string) (names []string) {
-	for _, name := range SplitNames {
-		names = append(names, n.OfSpans(name, operation, nil)...)
-	}
-	names = append(names, n.OfSpans(withSampleIDs(operation), operation, spelled)...)
-	for i, former := range spelled {
-		method, _ := cutMethod(former)
-		for _, name := range slices.Compact([]string{withSampleIDs(former), former, method}) {
-			names = append(names, n.OfSpans(name, operation, spelled[i:i+1])...)
+// Suspects tells which operations may have had one of some names. It spares callers the span names of all others.
+type Suspects struct {
+	renames Renames
+	// merged has the names by the operation that spans of such a name have now.
+	merged map[string][]string
+	// poor has the names that generations improve in different ways, and routes those that may have been made of a route.
+	poor, routes []string
+}
+
+// Suspects returns the suspects for some names, and for SplitNames.
+func (n Renames) Suspects(spelled []string) *Suspects {
+	s := &Suspects{renames: n, merged: map[string][]string{}, poor: slices.Clone(SplitNames)}
+	w := n.present.rewriter()
+	for _, former := range spelled {
+		_, route := cutMethod(former)
+		if w.broadRoute(route) != nil || isTemplate(route) && w.replacesAll(former) {
+			s.routes = append(s.routes, former)
 		}
+		if class := w.classify(former); class == execution || class == conventional {
+			s.poor = append(s.poor, former)
+		}
+		for _, id := range sampleIDs {
+			name := withID(former, id)
+			operation := string(w.rewrite(name))
+			s.merged[operation] = append(s.merged[operation], n.OfSpans(name, operation, nil)...)
+		}
+	}
+	return s
+}
+
+// Of returns what Renames.OfSpans may return for the spans of an operation.
+func (s *Suspects) Of(operation string) []string {
+	names := slices.Clone(s.merged[operation])
+	for _, name := range s.poor {
+		names = append(names, s.renames.OfSpans(name, operation, nil)...)
+	}
+	if len(s.routes) == 0 {
+		return names
+	}
+	names = append(names, s.renames.OfSpans(withID(operation, sampleIDs[0]), operation, s.routes)...)
+	for i, route := range s.routes {
+		method, _ := cutMethod(route)
+		names = append(names, s.renames.OfSpans(method, operation, s.routes[i:i+1])...)
 	}
 	return names
 }
 
-var placeholderInPath = regexp.MustCompile(`\{\w+\}|\B:\w+`)
+var (
+	sampleIDs         = []string{"47110", "550e8400-e29b-41d4-a716-446655440000", "507f1f77bcf86cd799439011"}
+	placeholderInPath = regexp.MustCompile(`\{\w+\}|\B:\w+`)
+)
 
-// withSampleIDs returns a span name that an operation with placeholders may have been made of.
-func withSampleIDs(operation string) string {
-	if !strings.ContainsAny(operation, "{:") {
-		return operation
-	}
-	return placeholderInPath.ReplaceAllLiteralString(operation, "47110")
+// withID returns a span name that an operation with placeholders may have been made of.
+func withID(operation, id string) string {
+	return placeholderInPath.ReplaceAllLiteralString(operation, id)
 }
 
 // madeUpSpan has the attributes of a span.

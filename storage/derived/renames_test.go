@@ -1,6 +1,7 @@
 package derived
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -35,6 +36,7 @@ func TestRenames(t *testing.T) {
 		{"GET {controller}/{action}", attrs{"url.path": "/Basket/Show"}, nil, "GET {controller}/{action}", "GET /basket/show", false},
 		// A new pattern
 		{"GET /users/alice", nil, []string{"/users/{name}"}, "GET /users/alice", "GET /users/{name}", false},
+		{"GET /users/550e8400-e29b-41d4-a716-446655440000", nil, []string{`/users/[0-9a-f-]{36}$ => /user`}, "GET /users/{id}", "GET /user", false},
 		{"step 1", nil, []string{`^step \d+$ => $0`}, "step {id}", "step 1", true},
 		{"GET /pages/home", attrs{"http.route": "/pages/:slug"}, []string{`^GET /pages/\w+$ => $0`}, "GET /pages/:slug", "GET /pages/home", false},
 	} {
@@ -48,7 +50,7 @@ func TestRenames(t *testing.T) {
 		if got := renames.OfSpans(c.name, c.operation, spelled); !slices.Contains(got, c.former) {
 			t.Errorf("the spans %q of %q were named %q, want %q", c.name, c.operation, got, c.former)
 		}
-		if got := renames.OfSome(c.operation, spelled); !slices.Contains(got, c.former) {
+		if got := renames.Suspects(spelled).Of(c.operation); !slices.Contains(got, c.former) && !c.ofAll {
 			t.Errorf("some spans of %q were named %q, want %q", c.operation, got, c.former)
 		}
 		if got := renames.OfAll(c.operation); slices.Contains(got, c.former) != c.ofAll {
@@ -96,12 +98,18 @@ func TestPatternTakesSpansOutOfAnOperation(t *testing.T) {
 	}
 }
 
-// BenchmarkRenames measures what a rule with one name spends on each other operation of its services.
-func BenchmarkRenames(b *testing.B) {
-	renames := (*Rules)(nil).Renames(OldestFormatOfRules)
-	for b.Loop() {
-		renames.OfAll("GET /api/orders/{id}/items")
-		renames.OfSome("GET /api/orders/{id}/items", []string{"GET /api/users/{id}"})
+// A rule may spell out many names, and looks at every operation of its services.
+func TestSuspectsCostNothingForOrdinaryNames(t *testing.T) {
+	allocations := func(names int) float64 {
+		var spelled []string
+		for i := range names {
+			spelled = append(spelled, fmt.Sprintf("GET /api/v%d/users/{id}", i))
+		}
+		suspects := (*Rules)(nil).Renames(OldestFormatOfRules).Suspects(spelled)
+		return testing.AllocsPerRun(10, func() { suspects.Of("GET /api/orders/{id}/items") })
+	}
+	if many := allocations(100); many > allocations(1) {
+		t.Errorf("100 names take %v allocations, and one takes %v", many, allocations(1))
 	}
 }
 
@@ -161,7 +169,7 @@ func TestRenamesOfRandomSpans(t *testing.T) {
 				continue
 			}
 			ofSpans := renames.OfSpans(e.name, operation, []string{former})
-			ofSome := renames.OfSome(operation, []string{former})
+			ofSome := renames.Suspects([]string{former}).Of(operation)
 			if !slices.Contains(ofSpans, former) || !slices.Contains(ofSome, former) {
 				t.Errorf("%q %v: %q was %q, but is taken for %q, and without its name for %q", e.name, e.attributes, operation, former, ofSpans, ofSome)
 			}

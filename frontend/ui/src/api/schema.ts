@@ -2805,10 +2805,10 @@ export interface components {
             /** @description `services` are the services that it is about, and `operation` their operation or span name, if known. `environment` is set if it is about only one. */
             operation?: string;
             /**
-             * @description `outcome` is set if it has ended without a recovery, because its operation or its peer had no more calls.
+             * @description `outcome` is set if it may not have recovered: its operation or its peer had no more calls, or these could not be read.
              * @enum {string}
              */
-            outcome?: "vanished";
+            outcome?: "vanished" | "unchecked";
             /** Format: int64 */
             resolvedAt?: number;
             /** @description `rule` is the name of its rule or SLO. */

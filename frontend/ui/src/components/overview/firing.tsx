@@ -33,6 +33,8 @@ export function Firing({ list, omitted = 0 }: { list: Episode[]; omitted?: numbe
   );
 }
 
+const outcomeWords = { vanished: 'It had no more calls', unchecked: 'Its calls could not be read' };
+
 /** The summary and labels of an alert. */
 export function EpisodeWords({ of }: { of: Episode }) {
   const measured = measuredWords(of);
@@ -40,7 +42,7 @@ export function EpisodeWords({ of }: { of: Episode }) {
     <>
       <bdi>{measured ? [measured, of.summary].filter(Boolean).join(' · ') : of.summary ?? of.description}</bdi>{' '}
       {labelWords(of.labels).filter((l) => !measured?.startsWith(`${l} `)).map((l) => <bdi key={l} class="alert-label">{l}</bdi>)}
-      {of.outcome === 'vanished' && <span class="quiet">It ended because its calls did, and may not have recovered. </span>}
+      {of.outcome && <span class="quiet">{outcomeWords[of.outcome]}, so it may not have recovered. </span>}
       {of.erased && <span class="quiet">A deletion has removed its labels.</span>}
     </>
   );

@@ -149,7 +149,7 @@ export function momentsOf(i: Incident, deployments: Deployment[], alerts: Episod
     const overlaps = a.state !== 'pending' && a.since < around.to && (a.resolvedAt ?? now) >= i.since;
     if (!overlaps || !(a.services ?? [f.service]).some((service) => involves(f, service, a.environment))) continue;
     add(a.since, 'Alert fired:', titleOf(a));
-    add(a.resolvedAt, a.outcome ? 'Alert ended without calls:' : 'Alert resolved:', titleOf(a));
+    add(a.resolvedAt, a.outcome ? 'Alert ended without a recovery:' : 'Alert resolved:', titleOf(a));
   }
   return moments.sort((a, b) => a.at - b.at);
 }
