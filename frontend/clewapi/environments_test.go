@@ -245,8 +245,8 @@ func (a shopAPI) compareWithTenant(s *shop) {
 	}
 }
 
-// asIfSelected makes the two intended changes in an answer: its queries select the environment, and its versions
-// do not repeat it.
+// asIfSelected makes the intended changes in an answer: its queries select the environment, its versions do not repeat
+// it, and its incidents name it only as that of their alerts.
 func (a shopAPI) asIfSelected(answer any, name string) {
 	switch v := answer.(type) {
 	case []any:
@@ -256,6 +256,9 @@ func (a shopAPI) asIfSelected(answer any, name string) {
 	case map[string]any:
 		if v["environment"] == name {
 			delete(v, "environment")
+			if _, isIncident := v["attributesCompared"]; isIncident {
+				v["alertEnvironment"] = name
+			}
 		}
 		if text, ok := v["query"].(string); ok {
 			q, err := traceql.Parse(text)
