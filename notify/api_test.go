@@ -114,6 +114,7 @@ func TestMuteWarnsOfAnUnusualCondition(t *testing.T) {
 	for body, want := range map[string]bool{
 		`"severity": ""`: false, `"severity": "Critical"`: false, `"severity": "Critcal"`: true, `"environment": "prod*"`: false,
 		`"environment": "prod, test"`: true, `"service": "cart.*"`: true, `"name": "Slow|Down"`: true, `"name": "Slow, or down?"`: false,
+		`"service": "shop/api"`: true, `"service": "api", "serviceNamespace": "shop"`: false,
 	} {
 		m, err := parseMute([]byte(`{"for": "1h", `+body+`}`), "")
 		if must(t, err); (m.Warning != "") != want {

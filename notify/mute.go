@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -146,6 +147,9 @@ func (m *Mute) warning() string {
 	namespace := ""
 	if m.ServiceNamespace != nil {
 		namespace = *m.ServiceNamespace
+	}
+	if first, rest, ok := strings.Cut(m.Service, "/"); ok && m.ServiceNamespace == nil {
+		return fmt.Sprintf("the service %.40q is taken as one name: for the service %.40q of a namespace, set serviceNamespace to %.40q", m.Service, rest, first)
 	}
 	return cmp.Or(receivers.ConditionWarning("name", name), receivers.ConditionWarning("service", m.Service),
 		receivers.ConditionWarning("service namespace", namespace), receivers.ConditionWarning("environment", environment),

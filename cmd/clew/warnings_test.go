@@ -124,7 +124,7 @@ func TestWarningOfTenantThatNoLoginReaches(t *testing.T) {
 	runFor(t, first, func(addr map[string]string) {
 		pushWork(t, addr, 1)
 	})
-	const remedy = "no login reaches the stored data of tenant single-tenant: add a tenant with id: single-tenant"
+	const remedy = "no login reaches the stored data of tenant single-tenant: give id: single-tenant to"
 	c := loginConfig(t, "multitenancy=true")
 	c.DataDir = first.DataDir
 	runFor(t, c, func(addr map[string]string) {

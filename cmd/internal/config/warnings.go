@@ -93,11 +93,12 @@ func (k *knownTenants) problemWithoutMultitenancy(name tenant.ID) string {
 	if name == tenant.Single {
 		return ""
 	}
-	problem := fmt.Sprintf("cannot exist without multitenancy, so the setting does not apply: if it is meant for all spans, also the stored ones, write %s", tenant.Single)
-	if k.names[tenant.Single] == "" {
-		problem += fmt.Sprintf(". If %s is the name in a separate gateway, you can instead set ruler.tenant_names: {%s: %[1]s} in every process", name, tenant.Single)
+	const problem = "cannot exist without multitenancy, so the setting does not apply: "
+	if own := k.names[tenant.Single]; own != "" {
+		return fmt.Sprintf("%sthe only tenant is named %s", problem, own)
 	}
-	return problem
+	return fmt.Sprintf("%sif it is meant for all spans, also the stored ones, write %s. If %s is the name in a separate gateway, "+
+		"you can instead set ruler.tenant_names: {%[2]s: %[3]s} in every process", problem, tenant.Single, name)
 }
 
 // StoredTenants returns the tenants of a store to which a login needs an ID. live has further tenants, whose spans
@@ -135,10 +136,11 @@ func (c *Config) WarnOfUnreached(stored []tenant.ID) (warnings []string) {
 		if reached[id] {
 			continue
 		}
-		warning := fmt.Sprintf("gateway.tenants_file: no login reaches the stored data of tenant %s: add a tenant with id: %[1]s, or give that id to a tenant that has no data yet", id)
+		warning := fmt.Sprintf("gateway.tenants_file: no login reaches the stored data of tenant %s: give id: %[1]s to the tenant that owns this data, if that has no other", id)
 		if !known.multitenancy {
 			warning += ", and " + tenant.AdviseMultitenancy
 		}
+		warning += ". If nobody needs the data, delete that tenant"
 		warnings = append(warnings, warning)
 	}
 	return warnings

@@ -281,8 +281,8 @@ func TestStoredTenantsThatNoLoginReaches(t *testing.T) {
 	for _, folder := range []string{"single-tenant", "single-tenant~logs", "clew", "b1", "gone~logs", "~rules"} {
 		stored = append(stored, "data/store/"+folder+"/object", "")
 	}
-	wantWarnings(t, loaded(t, twoTenants, "", stored...), "tenant gone: add a tenant with id: gone")
-	wantWarnings(t, loaded(t, login, "", stored...), "id: b1, or give that id to a tenant that has no data yet, and set multitenancy=true", "tenant gone")
+	wantWarnings(t, loaded(t, twoTenants, "", stored...), "tenant gone: give id: gone to the tenant that owns this data")
+	wantWarnings(t, loaded(t, login, "", stored...), "id: b1 to the tenant that owns this data, if that has no other, and set multitenancy=true", "tenant gone")
 	wantWarnings(t, loaded(t, login, "multitenancy: true", stored...), "tenant b1", "tenant gone", "id: single-tenant")
 }
 
