@@ -42,6 +42,7 @@ const (
 	narrowMutes // of one service namespace, or of the spans without an environment
 	slipGuards  // the release does not obey the slips and the disk limit in Settings
 	tenantAliases
+	formerNames // of operations, in rules
 )
 
 var (

@@ -215,6 +215,10 @@ func TestFindings(t *testing.T) {
 			rule := &stored.Rule{Name: "shop", ReadsEnvironments: true, Alert: &stored.Alert{Query: `{ span:environment = "prod" } | rate()`, Op: ">", Threshold: new(1.0)}}
 			at.Must(stored.Change(t.Context(), l.Store, "a", func([]*stored.Rule) ([]*stored.Rule, error) { return []*stored.Rule{rule}, nil }))
 		}, [5]string{"(stored_rules)", "(stored_rules)", "stored_rules", "", ""}},
+		"stored rule with a former name": {func(l *lab) {
+			rule := &stored.Rule{Name: "shop", Objective: &stored.Objective{Service: "shop", NormalizedOperation: "graphql.execute", Target: 0.9}}
+			at.Must(stored.Change(t.Context(), l.Store, "a", func([]*stored.Rule) ([]*stored.Rule, error) { return []*stored.Rule{rule}, nil }))
+		}, [5]string{"(stored_rules)", "(stored_rules)", "", "", "(stored_rules)"}},
 		"stored rule that counts requests": {func(l *lab) {
 			rule := &stored.Rule{Name: "shop", Requests: true, Objective: &stored.Objective{Service: "shop", Target: 0.9}}
 			at.Must(stored.Change(t.Context(), l.Store, "a", func([]*stored.Rule) ([]*stored.Rule, error) { return []*stored.Rule{rule}, nil }))

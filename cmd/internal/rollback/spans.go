@@ -45,7 +45,7 @@ func (c *Checker) checkTenant(ctx context.Context, id tenant.ID) (_ []Finding, e
 	t.checkBlocks()
 	t.checkRetention()
 	t.checkRetentionQueries()
-	for _, check := range []func(context.Context) error{t.checkDeletions, t.checkOverrides, t.checkRemoteWrite, t.checkArchive, t.checkStoredRules, t.checkReviews, t.checkNotifications, t.checkMutes, t.checkNarrowMutes, t.checkTraceIndex} {
+	for _, check := range []func(context.Context) error{t.checkDeletions, t.checkOverrides, t.checkRemoteWrite, t.checkArchive, t.checkStoredRules, t.checkFormerNames, t.checkReviews, t.checkNotifications, t.checkMutes, t.checkNarrowMutes, t.checkTraceIndex} {
 		if err := check(ctx); err != nil {
 			return nil, err
 		}

@@ -11,15 +11,19 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/clewtrace/clew/cluster/duty"
 	"github.com/clewtrace/clew/frontend/incidents"
 	"github.com/clewtrace/clew/internal/plural"
 	"github.com/clewtrace/clew/notify"
+	"github.com/clewtrace/clew/ruler/rulefile"
 	"github.com/clewtrace/clew/ruler/stored"
+	"github.com/clewtrace/clew/ruler/vanished"
 	"github.com/clewtrace/clew/storage/archive"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/crossblock/segments"
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
@@ -131,6 +135,43 @@ func (t *tenantCheck) checkStoredRules(ctx context.Context) error {
 			Remedy:  "Delete those rules, or save them through the API without " + unknown + "."})
 	}
 	return err
+}
+
+// checkFormerNames is for the release that has renamed operations, but does not follow their former names.
+func (t *tenantCheck) checkFormerNames(ctx context.Context) error {
+	if !t.Release.has(spanClasses) || t.Release.has(formerNames) {
+		return nil
+	}
+	list, err := stored.Load(ctx, t.Store, t.id)
+	var names []string
+	for _, r := range list.Rules {
+		if mayHaveFormerName(r) {
+			names = append(names, strconv.Quote(r.Name))
+		}
+	}
+	if len(names) > 0 {
+		t.add(Finding{Kind: StoredRules,
+			Problem: fmt.Sprintf("The release does not follow renamed operations, so these rules may watch nothing: %.1000s.", strings.Join(names, ", ")),
+			Remedy:  "Give them the operations that the service's page shows now."})
+	}
+	return err
+}
+
+func mayHaveFormerName(r *stored.Rule) bool {
+	set, err := r.Parse(rulefile.Defaults{Interval: time.Minute})
+	if err != nil {
+		return false // no release evaluates it
+	}
+	var names []vanished.Name
+	for rule := range set.Rules {
+		names = vanished.OfRule(rule, &limits.Metrics{})
+	}
+	for _, o := range set.Objectives {
+		names = vanished.OfObjective(o)
+	}
+	return slices.ContainsFunc(names, func(n vanished.Name) bool {
+		return n.Kind == vanished.Operation && !(*derived.Rules)(nil).KeepsOperationOfFormat5("", n.Value)
+	})
 }
 
 func (t *tenantCheck) checkNotifications(ctx context.Context) error {
