@@ -81,7 +81,7 @@ type episodeJSON struct {
 	Search           string `json:"search,omitempty"` // the parameters of the search page
 	// Erased is set if a deletion has removed its labels.
 	Erased bool `json:"erased,omitempty"`
-	// Outcome is set if it may not have recovered: its operation or its peer had no more calls, or these could not be read.
+	// Outcome is set if it may not have recovered: its service, operation or peer had no more calls, or these could not be read.
 	Outcome string `json:"outcome,omitempty" enum:"vanished,unchecked"`
 	// Measured is set for an active alert of a stored rule that has no description of its own.
 	Measured *measuredJSON `json:"measured,omitempty"`

@@ -2,7 +2,6 @@ package ruler
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -14,7 +13,7 @@ import (
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
-// An alert ends when its query no longer finds it. That is a recovery only if its operation or its peer still has calls.
+// An alert ends when its query no longer finds it. That is a recovery only if its service, operation or peer still has calls.
 
 // usualPausesRange is the time before a rule's window in which the usual pauses of its calls are measured.
 const usualPausesRange = time.Hour
@@ -22,9 +21,17 @@ const usualPausesRange = time.Hour
 const mayNotBeOver = "so Clew cannot tell whether it has recovered."
 
 // doubt says why the end of an alert may be no recovery. The zero value is for a recovery.
-type doubt struct{ outcome, reason string }
+type doubt struct {
+	outcome, reason string
+	// isEarly is set if the next minute will tell. The alert fires until then.
+	isEarly bool
+}
 
-var unchecked = doubt{receivers.Unchecked, "Its recent calls could not be read, " + mayNotBeOver}
+func vanishedBecause(reason string) doubt {
+	return doubt{outcome: receivers.Vanished, reason: reason + ", " + mayNotBeOver}
+}
+
+var unchecked = doubt{outcome: receivers.Unchecked, reason: "Its recent calls could not be read, " + mayNotBeOver}
 
 // activity says when the subject of an alert has had calls.
 type activity struct {
@@ -32,22 +39,52 @@ type activity struct {
 	step   rollups.Minute
 }
 
-// doubt returns one if the calls have vanished by the start of a minute. They have if a whole window lacks them,
-// or if their present pause is over twice as long as any before.
-func (a activity) doubt(now rollups.Minute, window time.Duration) doubt {
+// doubt returns one if the calls have vanished by the start of a minute. They have if a whole window lacks them, or if
+// their present pause is over twice as long as any before. Calls without pauses must also reach the minute proof, because
+// they may have ended within the one before.
+func (a activity) doubt(now, proof rollups.Minute, window time.Duration) doubt {
 	if len(a.starts) == 0 {
-		return doubt{receivers.Vanished, "It no longer has calls under this name, " + mayNotBeOver}
+		return vanishedBecause("It no longer has calls under this name")
 	}
 	var longest rollups.Minute
 	for i := 1; i < len(a.starts); i++ {
 		longest = max(longest, a.starts[i]-a.starts[i-1]-a.step)
 	}
-	since := a.starts[len(a.starts)-1] + a.step
-	pause := now - min(now, since)
-	if pause <= 2*longest && pause < rollups.Minute(max(window/time.Minute, 1)) {
-		return doubt{}
+	last := a.starts[len(a.starts)-1]
+	pause := now - min(now, last+a.step)
+	if pause > 2*longest || pause >= rollups.Minute(max(window/time.Minute, 1)) {
+		return vanishedBecause("Its last call was at about " + last.Time().UTC().Format("2006-01-02 15:04 UTC"))
 	}
-	return doubt{receivers.Vanished, fmt.Sprintf("It has had no calls since %s, %s", since.Time().UTC().Format("2006-01-02 15:04 UTC"), mayNotBeOver)}
+	return doubt{isEarly: longest == 0 && last+a.step <= proof}
+}
+
+// proofFor returns the first minute whose calls show that an alert has not ended for lack of them. It is 0 for an alert
+// that cannot wait for that minute.
+func proofFor(a *alert, g *rulefile.Group, at time.Time) rollups.Minute {
+	if g.Interval > time.Minute || a.Unconfirmed {
+		return 0
+	}
+	if !a.KeepFiringSince.IsZero() {
+		at = a.KeepFiringSince.Add(-g.Offset)
+	}
+	return rollups.Of(at.Add(time.Minute - time.Nanosecond))
+}
+
+// applyDoubts changes the results of timing.advance.
+func applyDoubts(doubts map[string]doubt, active, resolved []alert) (_, ended []alert) {
+	for _, a := range resolved {
+		d := doubts[a.id()]
+		if d.isEarly {
+			active = append(active, a)
+			continue
+		}
+		a.endWith(d)
+		ended = append(ended, a)
+	}
+	if len(ended) < len(resolved) {
+		slices.SortFunc(active, func(a, b alert) int { return strings.Compare(a.id(), b.id()) })
+	}
+	return active, ended
 }
 
 // endWith gives a resolved alert the outcome of a doubt, if there is one.
@@ -79,9 +116,6 @@ func (w *worker) ending(key string, found []alert) []alert {
 
 // doubtsOfObjective returns the value for outcome.doubts.
 func (w *worker) doubtsOfObjective(b burnRule, l *objective.Ledger, found []alert) map[string]doubt {
-	if b.Operation == "" && b.SpanName == "" {
-		return nil
-	}
 	calls := activity{step: 1}
 	for _, s := range l.Slots {
 		if s.Start >= l.Fine {
@@ -90,7 +124,7 @@ func (w *worker) doubtsOfObjective(b burnRule, l *objective.Ledger, found []aler
 	}
 	doubts := map[string]doubt{}
 	for _, a := range w.ending(b.key(), found) {
-		doubts[a.id()] = calls.doubt(l.To, b.Burns(b.fast)[0].Short)
+		doubts[a.id()] = calls.doubt(l.To, 0, b.Burns(b.fast)[0].Short)
 	}
 	return doubts
 }
@@ -110,6 +144,7 @@ func (w *worker) doubtsOfRule(ctx context.Context, rules *tenantRules, rule *rul
 	var subjects []subject
 	for _, a := range ending {
 		if s := subjectOf(&a, rule, hints, tests); len(s.tests) > 0 {
+			s.proof = proofFor(&a, rule.Group, at)
 			subjects = append(subjects, s)
 		}
 	}

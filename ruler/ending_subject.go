@@ -27,15 +27,17 @@ type subject struct {
 	service, environment string
 	by                   rollups.Fields
 	tests                []operationTest
+	proof                rollups.Minute // see proofFor
 }
 
-// subjectOf returns a subject without tests for an alert that is about no operation and no peer. ofRule are the tests
-// for one that has no label for these.
+// subjectOf returns a subject without tests for an alert that is about no service, operation or peer. ofRule are the
+// tests for one that has no label for its operation.
 func subjectOf(a *alert, rule *rulefile.Rule, hints *spanHints, ofRule []operationTest) subject {
 	ofSeries := labels.NewBuilder(labels.FromMap(a.Labels))
 	rule.Labels.Range(func(l labels.Label) { ofSeries.Del(l.Name) })
 	search := hints.search(ofSeries.Labels())
-	s := subject{a.id(), search.service, search.environment, rollups.ByService | rollups.ByOperation, []operationTest{equalTo(search.operation)}}
+	s := subject{alertID: a.id(), service: search.service, environment: search.environment, by: rollups.ByService | rollups.ByOperation}
+	s.tests = []operationTest{equalTo(search.operation)}
 	switch peer := search.tags[spanfilter.TagServer]; {
 	case peer != "":
 		s.service = search.tags[spanfilter.TagClient]
@@ -43,8 +45,11 @@ func subjectOf(a *alert, rule *rulefile.Rule, hints *spanHints, ofRule []operati
 		s.tests = []operationTest{equalTo(peer)}
 	case search.isSpanName:
 		s.by = rollups.ByService | rollups.ByName
-	case search.operation == "":
+	case search.operation != "":
+	case len(ofRule) > 0 || s.service == "":
 		s.tests = ofRule
+	default:
+		s.by = rollups.ByService // all its series have the empty operation
 	}
 	return s
 }
@@ -128,14 +133,15 @@ func (s *subject) doubt(series []rollups.Series, f *follower, req *rollups.Reque
 	if !hasService {
 		return doubt{}
 	}
+	var worst doubt
 	for _, starts := range byTest {
 		slices.Sort(starts)
 		calls := activity{slices.Compact(starts), rollups.Minute(req.Step)}
-		if d := calls.doubt(req.To-1, window); d.outcome != "" {
-			return d
+		if d := calls.doubt(req.To-1, s.proof, window); d != (doubt{}) && worst.outcome == "" {
+			worst = d
 		}
 	}
-	return doubt{}
+	return worst
 }
 
 func appendMinutes(minutes []rollups.Minute, points []rollups.Point) []rollups.Minute {

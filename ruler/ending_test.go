@@ -75,6 +75,45 @@ func TestAlertOfVanishedOperationIsNoRecovery(t *testing.T) {
 	}
 }
 
+// The calls end five seconds into a minute, and the counts fall below their thresholds before any minute is empty.
+func TestCallsThatEndWithinAMinute(t *testing.T) {
+	const rules = `
+groups:
+- {name: minute, rules: [
+  {alert: Service, expr: 'sum(increase(traces_spanmetrics_calls_total{service="shop", status_code="STATUS_CODE_ERROR"}[5m])) > 140'},
+  {alert: Count, expr: 'sum(increase(traces_spanmetrics_calls_total{operation="GET /", status_code="STATUS_CODE_ERROR"}[1m])) > 20'}]}
+- {name: often, interval: 20s, rules: [{alert: Often, expr: '{ span:operation = "GET /" && status = error } | count_over_time() > 0'}]}
+objectives: [{service: shop, target: 99%, window: 1h}]`
+	for outcome, afterwards := range map[string][]span{"vanished": nil, "": {good}} {
+		testwait.Bubble(t, func(t *testing.T) {
+			l := newLab(t)
+			l.write("a.yaml", rules)
+			for second := -600; second < 900; second += 2 {
+				calls := []span{failed}
+				if second > 125 {
+					calls = slices.Clone(afterwards)
+				}
+				for _, s := range calls {
+					s.start = l.began.Add(time.Duration(second) * time.Second)
+					l.spans.of[tenant.Single] = append(l.spans.of[tenant.Single], s)
+				}
+			}
+			l.start(nil)
+			l.wantFiring(1, "Count ErrorBudgetBurningFast Often Service")
+			if outcome == "" {
+				l.wantFiring(3, "ErrorBudgetBurningFast") // a recovery is not delayed
+			}
+			l.wantFiring(4, "ErrorBudgetBurningFast")
+			l.wantFiring(10, "")
+			for _, a := range l.receiver.alerts {
+				if a.Annotations["outcome"] != outcome {
+					t.Errorf("%v has ended with %q, want the outcome %q", a.Labels, a.Annotations, outcome)
+				}
+			}
+		})
+	}
+}
+
 // After an upgrade, the alert of a rule that groups by operation goes on under another label.
 func TestAlertOfRenamedGroupIsNoRecovery(t *testing.T) {
 	testwait.Bubble(t, func(t *testing.T) {
@@ -160,7 +199,7 @@ func TestDoubt(t *testing.T) {
 		{[]rollups.Minute{1, 30}, 41, true}, // the window has no calls
 		{nil, 5, true},
 	} {
-		if got := (activity{c.starts, 1}).doubt(c.now, 10*time.Minute); (got.outcome != "") != c.vanished {
+		if got := (activity{c.starts, 1}).doubt(c.now, 0, 10*time.Minute); (got.outcome != "") != c.vanished {
 			t.Errorf("calls in the minutes %v, at %d: %q", c.starts, c.now, got)
 		}
 	}

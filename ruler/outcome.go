@@ -47,15 +47,13 @@ func (w *worker) enter(o outcome) (good bool) {
 	rs.Evaluated, rs.Took, rs.Error, rs.Unweighted = time.Now(), o.took, "", o.unweighted
 	if o.err == nil {
 		active, resolved := o.advance(old.Alerts, o.found, now, o.at.Sub(old.Good))
+		active, resolved = applyDoubts(o.doubts, active, resolved)
 		if grown := bytesOf(active) - bytesOf(old.Alerts); grown > 0 && w.alertBytes+grown > int64(w.cfg.MaxAlertBytes) {
 			o.err = w.tooManyAlerts()
 		} else {
 			distinguish(active, old.Alerts)
 			rs.Alerts, rs.Good, rs.Lapsed = active, o.at, false
 			w.alertBytes += grown
-			for i := range resolved {
-				resolved[i].endWith(o.doubts[resolved[i].id()])
-			}
 			w.resolve(o.key, resolved)
 		}
 	}

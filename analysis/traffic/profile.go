@@ -110,5 +110,7 @@ func (p *Profile) RoleOf(n rollups.Node, operation string, kind int32, class der
 			return p.usualRole(c)
 		}
 	}
+	p.reader.mu.Lock()
+	defer p.reader.mu.Unlock()
 	return cmp.Or(p.reader.overruled(p.Service.Name, n.Name, operation), roleOfClass(class))
 }

@@ -50,6 +50,8 @@ type Reader struct {
 	habits  map[rollups.Node]*habits
 	// hasServed says of the services that look like jobs whether they served calls within Rules.Recall.
 	hasServed map[rollups.Node]bool
+	// splits has the span names that were the operation of some spans. It has an entry once findSplits has looked.
+	splits map[serviceOperation][]string
 	// guessedUntil is the end of the last step that had guessed facts.
 	guessedUntil rollups.Minute
 }
@@ -60,6 +62,7 @@ func NewReader(source rollups.Source, rules Rules, from, to rollups.Minute) *Rea
 		source: source, rules: rules, from: from, to: max(to, from+1),
 		surveyed: map[string]bool{}, totals: map[rollups.Node][]rollups.Series{}, owners: map[rollups.Node]rollups.Node{},
 		members: map[string][]rollups.Node{}, habits: map[rollups.Node]*habits{}, hasServed: map[rollups.Node]bool{},
+		splits: map[serviceOperation][]string{},
 	}
 }
 
@@ -131,8 +134,11 @@ func (q *reading) storedOperations(req rollups.Request) (*rollups.Answer, error)
 	}
 	req.IncomingSuffice = req.IncomingSuffice && req.By&rollups.ByOperation == 0
 	a, err := q.read(&req)
-	if err != nil || req.By&rollups.ByOperation != 0 {
-		return a, err
+	if err != nil {
+		return nil, err
+	}
+	if req.By&rollups.ByOperation != 0 {
+		return a, q.findSplits(&req, a.Series)
 	}
 	req.Services = q.needOperations(a.Series)
 	if len(req.Services) == 0 {
@@ -149,7 +155,7 @@ func (q *reading) storedOperations(req rollups.Request) (*rollups.Answer, error)
 		return replaced
 	})
 	a.Series = append(a.Series, detailed.Series...)
-	return a, nil
+	return a, q.findSplits(&req, detailed.Series)
 }
 
 // needOperations returns the sorted names of the services whose roles depend on operations.

@@ -276,23 +276,27 @@ func TestConditionForALargeMeshParses(t *testing.T) {
 
 // TestRolesFollowRenamedOperations has entries that were written while the cluster wrote block format 5.
 func TestRolesFollowRenamedOperations(t *testing.T) {
+	const host = "a.shop.svc:9080/*"
 	for _, c := range []struct {
-		entries   []string
-		operation string
-		want      derived.Role
+		entries         []string
+		name, operation string
+		want            derived.Role
 	}{
-		{[]string{"a | a.shop.svc:{id}/* => probe"}, "a.shop.svc:9080/*", derived.RoleProbe},
-		{[]string{"b | a.shop.svc:{id}/* => probe"}, "a.shop.svc:9080/*", derived.RoleRequest},
-		{[]string{"*:{id}/* => probe", "*:9080/* => wait"}, "a.shop.svc:9080/*", derived.RoleWait},
-		{[]string{"graphql.execute => probe"}, "query Cart", derived.RoleProbe},
-		{[]string{"graphql.execute => probe"}, "GET /cart", derived.RoleRequest},
-		{[]string{"graphql.* => none"}, "query Cart", derived.RoleRequest},
-		{[]string{"GET /errors/{id} => probe"}, "GET /errors/404", derived.RoleRequest}, // roles came after that change
+		{[]string{"a | a.shop.svc:{id}/* => probe"}, host, host, derived.RoleProbe},
+		{[]string{"b | a.shop.svc:{id}/* => probe"}, host, host, derived.RoleRequest},
+		{[]string{"*:{id}/* => probe", "*:9080/* => wait"}, host, host, derived.RoleWait},
+		{[]string{"graphql.execute => probe"}, "graphql.execute", "query Cart", derived.RoleProbe},
+		{[]string{"graphql.execute => probe"}, "query Cart", "query Cart", derived.RoleRequest},
+		{[]string{"graphql.* => none"}, "graphql.execute", "query Cart", derived.RoleRequest},
+		{[]string{"GET /errors/{id} => probe"}, "GET", "GET /errors/404", derived.RoleRequest}, // roles came after that change
 	} {
-		r := readerOf([]row{spansOf(10, "a", c.operation, server, 0)}, c.entries...)
-		got := readSlices(t, r, rollups.Request{By: ByOperation})
-		if len(got) != 1 || got[0].Role != c.want {
-			t.Errorf("%q: got %s, want the role %s", c.entries, describe(got), c.want)
+		calls := spansOf(10, "a", c.operation, server, 0)
+		calls.Name = c.name
+		for _, by := range []rollups.Fields{ByService, ByOperation} {
+			got := readSlices(t, readerOf([]row{calls}, c.entries...), rollups.Request{By: by})
+			if len(got) != 1 || got[0].Role != c.want {
+				t.Errorf("%q, spans named %q: got %s, want the role %s", c.entries, c.name, describe(got), c.want)
+			}
 		}
 	}
 }

@@ -316,11 +316,11 @@ func (r *Reader) overruled(owner, sender, operation string) derived.Role {
 	if len(ofService) == 0 {
 		return ""
 	}
-	renames := r.rules.Derived.Renames(derived.OldestFormatOfRoles)
-	former := renames.OfAll(operation)
+	former := r.renames().OfAll(operation)
+	splits := r.splits[serviceOperation{sender, operation}]
 	for _, rule := range ofService {
 		// A wildcard does not reach the parts of a split name: graphql.* may be meant for the steps of a query.
-		if slices.ContainsFunc(former, rule.Operation.Matches) || renames.Split(string(rule.Operation), operation) {
+		if slices.ContainsFunc(former, rule.Operation.Matches) || slices.Contains(splits, string(rule.Operation)) {
 			return rule.Role
 		}
 	}

@@ -31,7 +31,7 @@ const (
 // than Worsened and Dismissed.
 const OutcomeAnnotation, Worsened, Dismissed = "outcome", "worsened", "dismissed"
 
-// The outcomes of a rule's alert: its operation has no more calls, or these could not be read.
+// The outcomes of a rule's alert: its service or operation has no more calls, or these could not be read.
 const (
 	Vanished  = "vanished"
 	Unchecked = "unchecked"
@@ -134,6 +134,9 @@ var operationLabels = []string{"operation", "span_operation"}
 func formerOperations(operation, condition string) []string {
 	renames := (*derived.Rules)(nil).Renames(derived.OldestFormatOfRoutes)
 	names := renames.OfAll(operation)
+	if !strings.Contains(operation, " ") { // a single word may come from anywhere
+		return names
+	}
 	for _, name := range append([]string{condition}, derived.SplitNames...) {
 		if renames.Split(name, operation) {
 			names = append(names, name)

@@ -88,13 +88,17 @@ func (w *rewriter) replacesAll(operation string) bool {
 	return slices.ContainsFunc(sampleIDs, func(id string) bool { return len(w.match(withID(operation, id))) > 0 })
 }
 
-// Split reports whether an operation looks like one of those into which a poor span name was divided, such as
-// "query Cart" for graphql.execute. It is for callers that do not know the names of the spans.
-func (n Renames) Split(name, operation string) bool {
+// MaySplit reports whether a span name is so poor that only some generations leave it as the operation.
+func (n Renames) MaySplit(name string) bool {
 	w := n.present.rewriter()
-	isPoor := w.classify(name) != good && string(w.rewrite(name)) == name
-	isTelling := strings.Contains(operation, " ") // a single word may come from anywhere
-	return isPoor && isTelling && slices.Contains(n.OfSpans(name, operation, nil), name)
+	class := w.classify(name)
+	return class == execution || class == conventional
+}
+
+// Split reports whether an operation looks like one of those into which a poor span name was divided, such as
+// "query Cart" for graphql.execute. Other spans may always have had that operation.
+func (n Renames) Split(name, operation string) bool {
+	return n.MaySplit(name) && slices.Contains(n.OfSpans(name, operation, nil), name)
 }
 
 // SplitNames lists the usual span names for which Split can hold. Do not modify.
@@ -118,7 +122,7 @@ func (n Renames) Suspects(spelled []string) *Suspects {
 		if w.broadRoute(route) != nil || isTemplate(route) && w.replacesAll(former) {
 			s.routes = append(s.routes, former)
 		}
-		if class := w.classify(former); class == execution || class == conventional {
+		if n.MaySplit(former) {
 			s.poor = append(s.poor, former)
 		}
 		for _, id := range sampleIDs {

@@ -75,7 +75,7 @@ func TestWhatWasNotRenamed(t *testing.T) {
 			t.Errorf("the spans %q of %q were named %q", name, operation, got)
 		}
 	}
-	for operation, want := range map[string]bool{"query Cart": true, "mutation Pay": true, "SELECT users": false, "connect": false, "GET /a": false} {
+	for operation, want := range map[string]bool{"query Cart": true, "mutation Pay": true, "SELECT users": false, "Cart": true, "GET /a": false} {
 		if renames.Split("graphql.execute", operation) != want {
 			t.Errorf("%q is a part of graphql.execute: want %t", operation, want)
 		}

@@ -2805,7 +2805,7 @@ export interface components {
             /** @description `services` are the services that it is about, and `operation` their operation or span name, if known. `environment` is set if it is about only one. */
             operation?: string;
             /**
-             * @description `outcome` is set if it may not have recovered: its operation or its peer had no more calls, or these could not be read.
+             * @description `outcome` is set if it may not have recovered: its service, operation or peer had no more calls, or these could not be read.
              * @enum {string}
              */
             outcome?: "vanished" | "unchecked";
