@@ -1,6 +1,7 @@
 package ruler
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -58,16 +59,15 @@ func (a activity) doubt(now, proof rollups.Minute, window time.Duration) doubt {
 	return doubt{isEarly: longest == 0 && last+a.step <= proof}
 }
 
-// proofFor returns the first minute whose calls show that an alert has not ended for lack of them. It is 0 for an alert
-// that cannot wait for that minute.
-func proofFor(a *alert, g *rulefile.Group, at time.Time) rollups.Minute {
-	if g.Interval > time.Minute || a.Unconfirmed {
-		return 0
-	}
+// setTimes sets those of the subject of an alert that an evaluation has not found.
+func (s *subject) setTimes(a *alert, g *rulefile.Group, at time.Time, window time.Duration) {
 	if !a.KeepFiringSince.IsZero() {
 		at = a.KeepFiringSince.Add(-g.Offset)
 	}
-	return rollups.Of(at.Add(time.Minute - time.Nanosecond))
+	s.counted = rollups.Of(at.Add(-g.Interval - window))
+	if g.Interval <= time.Minute && !a.Unconfirmed {
+		s.proof = rollups.Of(at.Add(time.Minute - time.Nanosecond))
+	}
 }
 
 // applyDoubts changes the results of timing.advance.
@@ -137,6 +137,7 @@ func (w *worker) doubtsOfRule(ctx context.Context, rules *tenantRules, rule *rul
 		return nil
 	}
 	hints := hintsOf(rules.Set, rule, &w.o.Limits.Of(w.id).Metrics, false)
+	window := cmp.Or(hints.window, usualPausesRange) // a rule on the series of an SLO has none
 	var tests []operationTest
 	for used := range hints.seen {
 		tests = append(tests, selecting(testsOfRule(used))...)
@@ -144,12 +145,12 @@ func (w *worker) doubtsOfRule(ctx context.Context, rules *tenantRules, rule *rul
 	var subjects []subject
 	for _, a := range ending {
 		if s := subjectOf(&a, rule, hints, tests); len(s.tests) > 0 {
-			s.proof = proofFor(&a, rule.Group, at)
+			s.setTimes(&a, rule.Group, at, window)
 			subjects = append(subjects, s)
 		}
 	}
 	f := w.own.of(rule).newFollower(ctx, w.id, nil, tests)
-	length := max(hints.window, min(hints.window+rule.KeepFiringFor+usualPausesRange, w.own.longestRead(w.id)))
+	length := max(window, min(window+rule.KeepFiringFor+usualPausesRange, w.own.longestRead(w.id)))
 	doubts := map[string]doubt{}
 	for _, batch := range batchesOf(subjects) {
 		req := requestFor(batch, at, length)
@@ -160,7 +161,7 @@ func (w *worker) doubtsOfRule(ctx context.Context, rules *tenantRules, rule *rul
 		for _, s := range batch {
 			doubts[s.alertID] = unchecked
 			if err == nil {
-				doubts[s.alertID] = s.doubt(series, f, req, hints.window)
+				doubts[s.alertID] = s.doubt(series, f, req, window)
 			}
 		}
 	}

@@ -27,7 +27,9 @@ type subject struct {
 	service, environment string
 	by                   rollups.Fields
 	tests                []operationTest
-	proof                rollups.Minute // see proofFor
+	// counted is the first minute that the rule counted when it last found the alert. proof is the first minute whose
+	// calls show that the alert has not ended for lack of them, or 0 if the alert cannot wait for that.
+	counted, proof rollups.Minute
 }
 
 // subjectOf returns a subject without tests for an alert that is about no service, operation or peer. ofRule are the
@@ -112,8 +114,8 @@ func readCalls(ctx context.Context, f *follower, req *rollups.Request) ([]rollup
 	return a.Series, nil
 }
 
-// doubt returns one if the calls of any test have vanished. It returns none if the service has had no calls at all,
-// because the rule may have made up that label.
+// doubt returns one if the calls of any test that the alert rested on have vanished. It returns none if the service has
+// had no calls at all, because the rule may have made up that label.
 func (s *subject) doubt(series []rollups.Series, f *follower, req *rollups.Request, window time.Duration) doubt {
 	var hasService bool
 	byTest := make([][]rollups.Minute, len(s.tests))
@@ -132,6 +134,12 @@ func (s *subject) doubt(series []rollups.Series, f *follower, req *rollups.Reque
 	}
 	if !hasService {
 		return doubt{}
+	}
+	isCounted := func(start rollups.Minute) bool { return start+rollups.Minute(req.Step) > s.counted }
+	all := slices.Concat(byTest...)
+	byTest = slices.DeleteFunc(byTest, func(starts []rollups.Minute) bool { return !slices.ContainsFunc(starts, isCounted) })
+	if len(byTest) == 0 {
+		byTest = append(byTest, all)
 	}
 	var worst doubt
 	for _, starts := range byTest {

@@ -22,7 +22,7 @@ groups: [{name: g, rules: [
   {alert: Count, expr: 'sum(increase(traces_spanmetrics_calls_total{operation="POST /pay", status_code="STATUS_CODE_ERROR"}[10m])) > 55'},
   {alert: Pattern, expr: 'sum(rate(traces_spanmetrics_calls_total{operation=~"POST .*", status_code="STATUS_CODE_ERROR"}[5m])) > 0', keep_firing_for: 3m},
   {alert: SpanName, expr: 'sum(rate(traces_spanmetrics_calls_total{span_name="POST /pay", status_code="STATUS_CODE_ERROR"}[5m])) > 0'},
-  {alert: Two, expr: 'errors > 0 and on () rate(traces_spanmetrics_calls_total{operation="GET /"}[5m]) > 0'},
+  {alert: Two, expr: 'errors > 0 unless on () rate(traces_spanmetrics_calls_total{operation="maintenance"}[5m]) > 0'},
   {alert: Peer, expr: 'sum(rate(traces_service_graph_request_failed_total{client="shop", server="bank"}[5m])) > 0'},
   {alert: TraceQL, expr: '{ span:operation = "POST /pay" && status = error } | rate() > 0', annotations: {summary: Payments fail.}}]}]
 objectives: [{service: shop, normalized_operation: POST /pay, target: 99%, window: 1h}]`
@@ -82,12 +82,15 @@ groups:
 - {name: minute, rules: [
   {alert: Service, expr: 'sum(increase(traces_spanmetrics_calls_total{service="shop", status_code="STATUS_CODE_ERROR"}[5m])) > 140'},
   {alert: Count, expr: 'sum(increase(traces_spanmetrics_calls_total{operation="GET /", status_code="STATUS_CODE_ERROR"}[1m])) > 20'}]}
+- {name: two, rules: [{alert: Two, expr: 'sum(increase(traces_spanmetrics_calls_total{operation="GET /", status_code="STATUS_CODE_ERROR"}[1m])) > 20
+    and on () rate(traces_spanmetrics_calls_total{operation="tick"}[5m]) > 0'}]}
 - {name: often, interval: 20s, rules: [{alert: Often, expr: '{ span:operation = "GET /" && status = error } | count_over_time() > 0'}]}
 objectives: [{service: shop, target: 99%, window: 1h}]`
 	for outcome, afterwards := range map[string][]span{"vanished": nil, "": {good}} {
 		testwait.Bubble(t, func(t *testing.T) {
 			l := newLab(t)
 			l.write("a.yaml", rules)
+			l.calls(tenant.Single, -10, 15, 1, span{service: "clock", name: "tick"})
 			for second := -600; second < 900; second += 2 {
 				calls := []span{failed}
 				if second > 125 {
@@ -99,7 +102,7 @@ objectives: [{service: shop, target: 99%, window: 1h}]`
 				}
 			}
 			l.start(nil)
-			l.wantFiring(1, "Count ErrorBudgetBurningFast Often Service")
+			l.wantFiring(1, "Count ErrorBudgetBurningFast Often Service Two")
 			if outcome == "" {
 				l.wantFiring(3, "ErrorBudgetBurningFast") // a recovery is not delayed
 			}
@@ -169,6 +172,28 @@ func TestAlertsEndAndFireIfTheirCallsCannotBeRead(t *testing.T) {
 		ended := l.receiver.alerts[`{alertname="A", resource_service_name="shop", span_operation="GET /"}`]
 		if ended.Annotations["outcome"] != "unchecked" {
 			t.Errorf("the alert has ended with %q", ended.Annotations)
+		}
+	})
+}
+
+// A rule on the series of an SLO has no window in which a pause could be too long.
+func TestRecoveryOfQuietService(t *testing.T) {
+	testwait.Bubble(t, func(t *testing.T) {
+		l := newLab(t)
+		l.write("a.yaml", `
+groups: [{name: g, rules: [{alert: A, expr: 'traces_objective_burn_rate{window="5m"} > 1'}]}]
+objectives: [{service: shop, target: 99%, window: 1h, alerts: false}]`)
+		for minute := -30; minute < 15; minute += 3 {
+			l.calls(tenant.Single, minute, minute+1, 1, good)
+		}
+		l.calls(tenant.Single, 0, 1, 1, failed)
+		l.start(nil)
+		l.wantFiring(3, "A")
+		l.wantFiring(9, "")
+		for _, a := range l.receiver.alerts {
+			if a.Annotations["outcome"] != "" {
+				t.Errorf("%v has ended with %q", a.Labels, a.Annotations)
+			}
 		}
 	})
 }

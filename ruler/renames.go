@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql/parser"
@@ -25,6 +26,12 @@ type operationTest struct {
 	spelled []string
 	// excludes is set if the rule negates the test.
 	excludes bool
+	text     string // of the name or the regular expression
+}
+
+// spells reports whether a name is written out in the test. People seldom escape its dots.
+func (t operationTest) spells(name string) bool {
+	return strings.Contains(strings.ReplaceAll(t.text, `\`, ""), name)
 }
 
 // gains reports whether spans pass the test only by a former name.
@@ -52,7 +59,7 @@ func testOf(m *labels.Matcher) operationTest {
 	if m.Type == labels.MatchEqual || m.Type == labels.MatchNotEqual {
 		spelled = []string{m.Value}
 	}
-	return operationTest{func(operation string) bool { return m.Matches(operation) != excludes }, spelled, excludes}
+	return operationTest{func(operation string) bool { return m.Matches(operation) != excludes }, spelled, excludes, m.Value}
 }
 
 // testsOfRule returns the tests that a rule has itself.
@@ -148,7 +155,7 @@ func (f *follower) matters(former, operation string, isWhole bool) bool {
 	for _, t := range f.tests {
 		switch {
 		case !t.gains(former, operation):
-		case t.excludes && !isWhole && !slices.Contains(t.spelled, former): // graphql.* may be meant for the steps of a query
+		case t.excludes && !isWhole && !t.spells(former): // graphql.* may be meant for the steps of a query
 			return false
 		default:
 			gains = true

@@ -68,6 +68,7 @@ func TestRulesFollowRenamedOperations(t *testing.T) {
 
 		promQL(`operation!="graphql.execute"`):                        56,
 		promQL(`operation!~".*:.id./.*"`):                             47,
+		promQL(`operation!~"graphql.execute|GET /"`):                  24,
 		promQL(`operation!~"graphql.+"`):                              59,
 		promQL(`operation=~"query .*", operation!="graphql.execute"`): 11,
 
