@@ -225,7 +225,7 @@ func TestDoubt(t *testing.T) {
 		{nil, 5, true},
 	} {
 		if got := (activity{c.starts, 1}).doubt(c.now, 0, 10*time.Minute); (got.outcome != "") != c.vanished {
-			t.Errorf("calls in the minutes %v, at %d: %q", c.starts, c.now, got)
+			t.Errorf("calls in the minutes %v, at %d: %+v", c.starts, c.now, got)
 		}
 	}
 }
