@@ -103,7 +103,7 @@ describe('states', () => {
     await page.getByLabel('Operation', { exact: true }).fill('GET /needle');
     await page.keyboard.press('Enter');
     await page.waitForFunction(() => document.querySelectorAll('.trace-row').length === 1);
-    assert.match(await page.locator('.trace-row').innerText(), /GET \/needle/);
+    assert.match(await page.locator('.trace-row').textContent(), /GET \/needle/); // a row has no innerText until it is painted
     assert.deepEqual(failed, ['lost']);
   });
 
