@@ -72,6 +72,7 @@ func inRollups(f *traceql.Field) rollups.Fields {
 var rollupIntrinsics = map[traceql.Intrinsic]rollups.Fields{
 	traceql.SpanName: rollups.ByName, traceql.SpanOperation: rollups.ByOperation, traceql.SpanKind: rollups.ByKind, traceql.SpanStatus: rollups.ByStatus,
 	traceql.SpanEnvironment: rollups.ByEnvironment, traceql.SpanClass: rollups.ByFacts | rollups.ByKind | rollups.ByNoParent,
+	traceql.SpanOutcome: rollups.ByFacts, traceql.SpanCode: rollups.ByFacts,
 }
 
 // RollupView returns the view of the rollup that ObserveRollup needs.
@@ -108,11 +109,29 @@ func (q *metricsQuery) hourly() bool {
 	return q.steps.First%uint64(time.Hour) == 0 && q.steps.Step%uint64(time.Hour) == 0
 }
 
+// hasFactsIn reports whether the rollups of some rules have the facts that the query needs.
+func (m *Aggregator) hasFactsIn(rules *derived.Rules) bool {
+	if rules.HasOutcomes() {
+		return true
+	}
+	needsOutcomes := false
+	note := func(f *traceql.Field) {
+		needsOutcomes = needsOutcomes || f.Intrinsic == traceql.SpanOutcome || f.Intrinsic == traceql.SpanCode
+	}
+	for _, p := range m.query.pipelines {
+		for _, f := range p.By {
+			note(f)
+		}
+		p.program.EachField(note)
+	}
+	return !needsOutcomes && (rules.HasFacts() || !m.RollupView().ExactFacts)
+}
+
 // ObserveRollup counts a source from its rollup instead of its spans. If ok is false, it has counted
 // nothing, and the spans must be scanned.
 func (m *Aggregator) ObserveRollup(ctx context.Context, stored rollups.Stored) (ok bool, err error) {
 	// A block may have facts while the cluster writes an earlier format, under which spans have none.
-	if stored.Folded || !derived.FromContext(ctx).HasFacts() && m.RollupView().ExactFacts {
+	if stored.Folded || !m.hasFactsIn(derived.FromContext(ctx)) {
 		return false, nil
 	}
 	if len(stored.Hidden) > 0 {

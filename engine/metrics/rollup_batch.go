@@ -100,6 +100,15 @@ func (b *rollupBatch) Classes() storage.Column {
 	return out
 }
 
+// Facts implements scan.FactLister.
+func (b *rollupBatch) Facts() []derived.Facts {
+	out := make([]derived.Facts, len(b.list))
+	for i := range b.list {
+		out[i] = b.list[i].Facts
+	}
+	return out
+}
+
 // valueByRow is a column with one value per row. A row without a value has type None.
 type valueByRow []storage.Value
 

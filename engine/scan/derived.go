@@ -11,9 +11,11 @@ import (
 	"github.com/clewtrace/clew/storage/derived"
 )
 
-// The pseudo-fields of span:operation, span:weight, span:environment and span:class. No batch has them: Scan.Column
-// computes them, and Reads returns the fields that they are computed from.
+// The pseudo-fields of span:operation, span:weight, span:environment, span:class, span:outcome and span:code. No batch
+// has them: Scan.Column computes them, and Reads returns the fields that they are computed from.
 var (
+	codeField        = storage.Field{Of: 250}
+	outcomeField     = storage.Field{Of: 251}
 	classField       = storage.Field{Of: 252}
 	environmentField = storage.Field{Of: 253}
 	operationField   = storage.Field{Of: 254}
@@ -21,8 +23,10 @@ var (
 )
 
 // IsDerived reports whether a field of Columns is computed. It must not be passed to a storage.Batch.
-func IsDerived(f storage.Field) bool {
-	return f == operationField || f == weightField || f == environmentField || f == classField
+func IsDerived(f storage.Field) bool { return f.Of >= codeField.Of }
+
+func isFromFacts(i traceql.Intrinsic) bool {
+	return i == traceql.SpanClass || i == traceql.SpanOutcome || i == traceql.SpanCode
 }
 
 // IsByRow reports whether a field is computed only for the rows that Scan.ColumnOf is given.
@@ -34,7 +38,7 @@ func DerivedIn(nodes ...traceql.Node) (used derived.Parts) {
 		used.Operations = used.Operations || f.Intrinsic == traceql.SpanOperation
 		used.Weights = used.Weights || f.Intrinsic == traceql.SpanWeight
 		used.Environments = used.Environments || f.Intrinsic == traceql.SpanEnvironment
-		used.Facts = used.Facts || f.Intrinsic == traceql.SpanClass
+		used.Facts = used.Facts || isFromFacts(f.Intrinsic)
 	}
 	return used
 }
@@ -47,6 +51,9 @@ type EnvironmentLister interface{ Environments() storage.Column }
 
 // ClassLister is a Batch whose classes need not be computed.
 type ClassLister interface{ Classes() storage.Column }
+
+// FactLister is a Batch whose facts need not be computed.
+type FactLister interface{ Facts() []derived.Facts }
 
 // ColumnOf is like Column, but rows outside a set may have no value. That saves time if the values are
 // computed row by row.
@@ -96,6 +103,10 @@ func readColumn(ctx context.Context, b storage.Batch, f storage.Field, rows stor
 			return known.Classes(), nil
 		}
 		return classColumn(ctx, b)
+	case outcomeField:
+		return endColumn(ctx, b, derived.OutcomeFacts, outcomeValue)
+	case codeField:
+		return endColumn(ctx, b, derived.CodeFacts, codeValue)
 	}
 	return b.Column(ctx, f)
 }
@@ -146,6 +157,57 @@ func classColumn(ctx context.Context, b storage.Batch) (storage.Column, error) {
 	}
 	value := func(i int) storage.Value { return storage.Value{Type: storage.Text, Text: string(classes[i])} }
 	return column.NewColumnOf(byRow, len(classes), value), nil
+}
+
+// endColumn returns a value for each distinct combination of some facts that say how a span has ended. While the cluster
+// writes a format without them, spans have those that they will get.
+func endColumn(ctx context.Context, b storage.Batch, some derived.Facts, valueOf func(derived.Facts) storage.Value) (storage.Column, error) {
+	facts, err := factsWithOutcomes(ctx, b)
+	if err != nil {
+		return nil, err
+	}
+	var values []storage.Value
+	numbers := map[derived.Facts]int32{}
+	byRow := make([]int32, len(facts))
+	for row := range facts {
+		has := facts[row] & some
+		if row > 0 && has == facts[row-1]&some {
+			byRow[row] = byRow[row-1]
+			continue
+		}
+		n, known := numbers[has]
+		if !known {
+			n = -1
+			if v := valueOf(has); v.Type != storage.None {
+				n = int32(len(values))
+				values = append(values, v)
+			}
+			numbers[has] = n
+		}
+		byRow[row] = n
+	}
+	return column.NewColumn(byRow, values), nil
+}
+
+func factsWithOutcomes(ctx context.Context, b storage.Batch) ([]derived.Facts, error) {
+	if known, ok := b.(FactLister); ok {
+		return known.Facts(), nil
+	}
+	if rules := derived.FromContext(ctx); !rules.HasOutcomes() {
+		ctx = derived.NewContext(ctx, rules.ForFormat(derived.FirstFormatWithOutcomes).WithDialects(1))
+	}
+	return derived.ReadFacts(ctx, b)
+}
+
+func outcomeValue(f derived.Facts) storage.Value {
+	return storage.Value{Type: storage.Text, Text: string(f.Outcome())}
+}
+
+func codeValue(f derived.Facts) storage.Value {
+	if f.Code() == 0 {
+		return storage.Value{}
+	}
+	return storage.Value{Type: storage.Int, Num: uint64(f.Code())}
 }
 
 func weightColumn(ctx context.Context, b storage.Batch) (storage.Column, error) {

@@ -24,6 +24,8 @@ var intrinsics = map[traceql.Intrinsic]Columns{
 	traceql.SpanWeight:             {[]storage.Field{weightField}, datum.FromAttribute},
 	traceql.SpanEnvironment:        {[]storage.Field{environmentField}, datum.FromAttribute},
 	traceql.SpanClass:              {[]storage.Field{classField}, datum.FromAttribute},
+	traceql.SpanOutcome:            {[]storage.Field{outcomeField}, datum.FromAttribute},
+	traceql.SpanCode:               {[]storage.Field{codeField}, datum.FromAttribute},
 	traceql.SpanStatus:             {columnOf(storage.OfStatus), datum.FromNumber(traceql.Status)},
 	traceql.SpanStatusMessage:      {columnOf(storage.OfStatusMessage), datum.FromAttribute},
 	traceql.SpanKind:               {columnOf(storage.OfKind), datum.FromNumber(traceql.Kind)},

@@ -32,7 +32,7 @@ var intrinsicNames = []string{
 func hasUsefulValues(f *traceql.Field) bool {
 	switch f.Intrinsic {
 	case traceql.NotIntrinsic, traceql.SpanName, traceql.SpanOperation, traceql.SpanEnvironment, traceql.SpanStatus, traceql.SpanStatusMessage, traceql.SpanKind, traceql.TraceRootName,
-		traceql.SpanClass, traceql.TraceRootService, traceql.EventName, traceql.InstrumentationName, traceql.InstrumentationVersion:
+		traceql.SpanClass, traceql.SpanOutcome, traceql.TraceRootService, traceql.EventName, traceql.InstrumentationName, traceql.InstrumentationVersion:
 		return true
 	}
 	return false

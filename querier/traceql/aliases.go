@@ -165,6 +165,8 @@ const (
 	ScopeSpan              = traceql.ScopeSpan
 	SpanChildCount         = traceql.SpanChildCount
 	SpanClass              = traceql.SpanClass
+	SpanCode               = traceql.SpanCode
+	SpanOutcome            = traceql.SpanOutcome
 	SpanDuration           = traceql.SpanDuration
 	SpanEnvironment        = traceql.SpanEnvironment
 	SpanID                 = traceql.SpanID

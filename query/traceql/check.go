@@ -70,7 +70,7 @@ func (i Intrinsic) valueType() Type {
 		return Kind
 	case SpanWeight:
 		return Float
-	case SpanChildCount, SpanStart, NestedSetLeft, NestedSetRight, NestedSetParent:
+	case SpanChildCount, SpanCode, SpanStart, NestedSetLeft, NestedSetRight, NestedSetParent:
 		return Int
 	}
 	return String
@@ -79,7 +79,7 @@ func (i Intrinsic) valueType() Type {
 // always reports whether every span has the field.
 func (i Intrinsic) always() bool {
 	switch i {
-	case SpanDuration, SpanName, SpanOperation, SpanWeight, SpanEnvironment, SpanClass, SpanStatus, SpanKind, SpanID, SpanChildCount,
+	case SpanDuration, SpanName, SpanOperation, SpanWeight, SpanEnvironment, SpanClass, SpanOutcome, SpanStatus, SpanKind, SpanID, SpanChildCount,
 		TraceDuration, TraceID, NestedSetLeft, NestedSetRight, NestedSetParent:
 		return true
 	}

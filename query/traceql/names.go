@@ -17,6 +17,8 @@ var intrinsicNames = [...]struct {
 	{SpanWeight, []string{"span:weight"}},
 	{SpanEnvironment, []string{"span:environment"}},
 	{SpanClass, []string{"span:class"}},
+	{SpanOutcome, []string{"span:outcome"}},
+	{SpanCode, []string{"span:code"}},
 	{SpanStatus, []string{"status", "span:status"}},
 	{SpanStatusMessage, []string{"statusMessage", "span:statusMessage"}},
 	{SpanKind, []string{"kind", "span:kind"}},

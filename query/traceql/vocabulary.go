@@ -93,6 +93,8 @@ const (
 	SpanWeight             Intrinsic = 24 // a Clew extension: how many spans a sampled span stands for
 	SpanEnvironment        Intrinsic = 25 // a Clew extension: the environment that the span's resource names, or ""
 	SpanClass              Intrinsic = 26 // a Clew extension: what the span says that it is, such as "probe"
+	SpanOutcome            Intrinsic = 27 // a Clew extension: how the span has ended, such as "refused"
+	SpanCode               Intrinsic = 28 // a Clew extension: the span's code of HTTP or gRPC, unless that is one for success
 )
 
 // AggregateFunc is a function over the spans of a spanset.

@@ -106,7 +106,7 @@ func fieldText(rng *rand.Rand) string {
 	if oneIn(rng, 2) {
 		return attributeText(rng)
 	}
-	return pick(rng, "name", "span:operation", "span:environment", "span:class", "span:weight", "status", "kind", "duration", "statusMessage", "span:id", "span:parentID", "span:childCount",
+	return pick(rng, "name", "span:operation", "span:environment", "span:class", "span:outcome", "span:code", "span:weight", "status", "kind", "duration", "statusMessage", "span:id", "span:parentID", "span:childCount",
 		"traceDuration", "rootName", "rootServiceName", "trace:id", "event:name", "event:timeSinceStart", "link:spanID", "link:traceID",
 		"instrumentation:name", "instrumentation:version", "nestedSetLeft", "nestedSetRight", "nestedSetParent",
 		"resource.service.name", ".service.name", "resource.k8s.namespace.name", "parent.span:name", "parent.span:duration")

@@ -278,6 +278,7 @@ func (s *span) deriveAsRedacted() {
 	shown := ptrace.NewSpan()
 	shown.SetName(s.name)
 	shown.SetKind(ptrace.SpanKind(s.kind))
+	shown.Status().SetCode(ptrace.StatusCode(s.status))
 	shown.SetParentSpanID(pcommon.SpanID(s.names))
 	resource := pcommon.NewResource()
 	resource.Attributes().PutStr("service.name", s.attributes[traceql.ScopeResource]["service.name"].S)

@@ -56,6 +56,13 @@ func (s *span) field(f *traceql.Field) traceql.Value {
 		return text(s.environment())
 	case traceql.SpanClass:
 		return text(string(derived.ClassOf(s.facts, int32(s.kind), !s.names.IsZero())))
+	case traceql.SpanOutcome:
+		return text(string(s.facts.Outcome()))
+	case traceql.SpanCode:
+		if s.facts.Code() == 0 {
+			return traceql.Value{}
+		}
+		return traceql.Value{Type: traceql.Int, N: int64(s.facts.Code())}
 	case traceql.SpanWeight:
 		return traceql.Value{Type: traceql.Float, F: weightOf(s.traceState)}
 	case traceql.SpanStatus:

@@ -163,14 +163,19 @@ func (b *batch) KeptColumn(id string) storage.Column {
 // derived keeps the operations, which are expensive if every span has its own name.
 func (b *batch) KeepColumn(id string, c storage.Column) { b.r.kept.Store(&keptColumn{id, c}) }
 
-// KeepFacts keeps the facts of the rows for package derived, in at most 4 bytes for each.
+// KeepFacts keeps the facts of the rows for package derived, in 8 bytes for each. It keeps only the last slot.
 func (b *batch) KeepFacts(_ context.Context, slot int, compute func() (facts any, bytes int64, err error)) (any, error) {
-	if facts := b.r.facts.Load(); facts != nil {
-		return facts, nil
+	if kept := b.r.facts.Load(); kept != nil && kept.slot == slot {
+		return kept.facts, nil
 	}
 	facts, _, err := compute()
-	if err == nil && slot == 0 { // those of all spans serve any slot
-		b.r.facts.Store(facts)
+	if err == nil {
+		b.r.facts.Store(&keptFacts{slot, facts})
 	}
 	return facts, err
+}
+
+type keptFacts struct {
+	slot  int
+	facts any
 }

@@ -39,7 +39,7 @@ type run struct {
 	times  storage.Times
 
 	kept  atomic.Pointer[keptColumn]
-	facts atomic.Value // see KeepFacts
+	facts atomic.Pointer[keptFacts] // see KeepFacts
 }
 
 // end returns 1 + the number of the run's last trace.

@@ -14,8 +14,9 @@ const (
 	ClassJob     Class = "job"     // a run that a scheduler has started
 	ClassRoot    Class = "root"    // other work that has no parent in its process
 
-	ClassProbe Class = "probe" // a health check, at its client or its server
-	ClassWait  Class = "wait"  // a wait for work
+	ClassProbe  Class = "probe"  // a health check, at its client or its server
+	ClassWait   Class = "wait"   // a wait for work
+	ClassStream Class = "stream" // an open connection, at its client or its server
 
 	ClassNested    Class = "nested"    // a SERVER span whose parent is in the same process
 	ClassFramework Class = "framework" // a framework's SERVER span, whose parent may be in the same process
@@ -38,8 +39,10 @@ func ClassOf(f Facts, kind int32, hasParent bool) Class {
 		return ClassGraphQL
 	case f.Has(GraphQLResolver):
 		return ClassResolver
+	case f.Has(Stream):
+		return ClassStream
 	}
-	switch ptrace.SpanKind(kind) {
+	switch ptrace.SpanKind(KindOf(f, kind)) {
 	case ptrace.SpanKindServer:
 		return classOfServer(f, hasParent)
 	case ptrace.SpanKindConsumer:
@@ -50,9 +53,22 @@ func ClassOf(f Facts, kind int32, hasParent bool) Class {
 	return classOfWork(f, !hasParent || f.Has(RemoteParent))
 }
 
-func classOfServer(f Facts, hasParent bool) Class {
+// KindOf returns the kind that a span stands for. Both kinds are as in OTLP.
+func KindOf(f Facts, kind int32) int32 {
 	switch {
-	case f.Has(LocalParent) && !f.Has(Proxy):
+	case f.Has(Serves):
+		return int32(ptrace.SpanKindServer)
+	case f.Has(Consumes):
+		return int32(ptrace.SpanKindConsumer)
+	}
+	return kind
+}
+
+func classOfServer(f Facts, hasParent bool) Class {
+	// A span of another kind is so often within a SERVER span that it needs no flags to say so.
+	isInner := f.Has(Serves) && hasParent && !f.Has(RemoteParent)
+	switch {
+	case isInner, f.Has(LocalParent) && !f.Has(Proxy):
 		return ClassNested
 	case f.Has(ProbeFacts):
 		return ClassProbe
@@ -91,7 +107,7 @@ func classOfWork(f Facts, begins bool) Class {
 		return ClassProbe
 	case f.Has(Blocking | Receive):
 		return ClassWait
-	case !begins || f.Has(Settle|Staged):
+	case !begins || f.Has(Settle|Staged|Step):
 		return ClassOther
 	case f.Has(Scheduled):
 		return ClassJob
@@ -106,7 +122,7 @@ type Role string
 const (
 	RoleRequest Role = "request" // a call, a message or the run of a job
 	RoleProbe   Role = "probe"   // a health check
-	RoleWait    Role = "wait"    // a wait for work
+	RoleWait    Role = "wait"    // a wait for work, or an open stream
 	RoleRepeat  Role = "repeat"  // a request that another span stands for
 	RoleNone    Role = "none"    // any other span
 )

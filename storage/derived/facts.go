@@ -2,7 +2,7 @@ package derived
 
 // Facts is a set of things that a span says about itself. Rollups store them, and do not interpret them: package
 // traffic decides what counts when they are read. storage/FORMAT.md defines each fact exactly.
-type Facts uint32
+type Facts uint64
 
 // The facts. The numbers are part of the block format.
 const (
@@ -40,9 +40,47 @@ const (
 	// ProxyProduct holds a number for the product of a Proxy, so that proxies in a row can be counted apart. Envoy has 0.
 	ProxyProduct Facts = 7 << 20
 
+	// The following facts exist from block format 7 on. A span has at most one of the first four: see Facts.Outcome.
+	Failed    Facts = 1 << 23
+	Refused   Facts = 1 << 24
+	Cancelled Facts = 1 << 25
+	NoCode    Facts = 1 << 26
+
+	Routed Facts = 1 << 27 // a server's span names its endpoint, by a route that is no catch-all, or by an RPC
+	RPC    Facts = 1 << 28 // a server's span is that of an RPC
+
+	Serves   Facts = 1 << 29 // the span stands for a SERVER span, although it has another kind
+	Consumes Facts = 1 << 30 // the same for a CONSUMER span
+	Stream   Facts = 1 << 31 // the span lasts as long as a connection, such as a WebSocket
+	Step     Facts = 1 << 32 // a framework's span that has no parent, and is no run of a job
+
+	Mount        Facts = 1 << 33 // a server's route is only the prefix of another application
+	CarriesRPC   Facts = 1 << 34 // an HTTP server's span is for a call of gRPC
+	CallsOwnHost Facts = 1 << 35 // a client sends an RPC to its own host
+
+	// Dropped marks an edge whose server's span has NoCode, while its caller's span has a code from 500 on.
+	Dropped Facts = 1 << 36
+	// Outdated marks counts that were stored under another version of the facts or of the dialects.
+	Outdated Facts = 1 << 37
+
+	// CodeFacts holds the number that Facts.Code returns.
+	CodeFacts Facts = 1023 << codeShift
+	codeShift       = 38
+
+	// OutcomeFacts are the facts that Facts.Outcome depends on.
+	OutcomeFacts = Failed | Refused | Cancelled | NoCode
+
 	// ProbeFacts are the facts of which any makes a span a probe.
 	ProbeFacts = ProberAgent | HealthPath | HealthRPC
 )
 
 // Has reports whether the set has any of some facts.
 func (f Facts) Has(some Facts) bool { return f&some != 0 }
+
+// when returns f if a condition holds, and otherwise no facts.
+func (f Facts) when(condition bool) Facts {
+	if condition {
+		return f
+	}
+	return 0
+}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/column"
+	"github.com/clewtrace/clew/storage/dialect"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -22,28 +23,29 @@ func SpanFacts(r *Rules, s ptrace.Span, scope pcommon.InstrumentationScope, res 
 		return 0
 	}
 	service := trace.ServiceName(res.Attributes())
-	get := func(f storage.Field) storage.Value {
-		switch f.Of {
-		case storage.OfService:
-			return storage.Value{Type: storage.Text, Text: service}
-		case storage.OfResource:
-			return attributeOf(res.Attributes(), f.Key)
-		}
-		return fieldOf(s, scope, f)
-	}
-	has := signOfKind(int32(s.Kind())) | isParentless.when(s.ParentSpanID().IsEmpty())
-	for _, t := range signTests {
-		for _, f := range t.fields {
-			if t.appliesTo(has) {
-				has |= t.signsOf(get(f))
-			}
-		}
-	}
+	get := ConventionalSpan(r, s, scope, res)
+	first := signOfKind(int32(get(kindField).Num)) | isParentless.when(s.ParentSpanID().IsEmpty())
+	has := first.tested(signTests, get)
 	for _, f := range namespaceFields {
 		has |= signs(MeshName).when(has.has(signs(Proxy)) && isMeshName(service, f, get(f)))
 	}
 	has |= signs(Staged).when(has.has(isParentless) && SpanStage(r, s, scope) != NoStage)
-	return has.facts()
+	if !r.HasOutcomes() {
+		return has.facts()
+	}
+	return first.tested(meaningTests, get).meaning(has.facts())
+}
+
+// tested adds the signs that some tests find in a span.
+func (s signs) tested(tests []signTest, get dialect.Getter) signs {
+	for _, t := range tests {
+		for _, f := range t.fields {
+			if t.appliesTo(s) {
+				s |= t.signsOf(get(f))
+			}
+		}
+	}
+	return s
 }
 
 // GuessFacts returns the facts that the names of a span show, for counts that were stored without facts. name may be
@@ -91,30 +93,41 @@ func Revisions(ctx context.Context, b storage.Batch) (storage.Column, error) {
 
 var kindField = storage.Field{Of: storage.OfKind}
 
-var factFields = func() []storage.Field {
-	fields := []storage.Field{kindField, revisionField, namespaceFields[0]}
-	for _, t := range signTests {
-		if !t.onDemand {
-			fields = append(fields, t.fields...)
+var (
+	factFields    = withTested([]storage.Field{kindField, revisionField, namespaceFields[0]}, signTests)
+	meaningFields = withTested(factFields, meaningTests)
+)
+
+// withTested adds the fields that some tests need for most batches.
+func withTested(fields []storage.Field, tests []signTest) []storage.Field {
+	for _, t := range tests {
+		for _, f := range t.fields {
+			if !t.onDemand && !slices.Contains(fields, f) {
+				fields = append(fields, f)
+			}
 		}
 	}
 	return slices.Clip(fields)
-}()
+}
 
-// FactFields returns the fields that are worth fetching ahead for ReadFacts and Revisions. URLs and statements are read
-// on demand. The caller must not modify the result.
+// FactFields returns the fields that are worth fetching ahead for ReadFacts and Revisions. URLs, statements and the
+// attributes of dialects are read on demand. The caller must not modify the result.
 func FactFields(ctx context.Context) []storage.Field {
-	if !FromContext(ctx).HasFacts() {
-		return nil
+	switch rules := FromContext(ctx); {
+	case rules.HasOutcomes():
+		return meaningFields
+	case rules.HasFacts():
+		return factFields
 	}
-	return factFields
+	return nil
 }
 
 // IsFactKey reports whether facts or revisions may depend on an attribute of spans or resources.
 func IsFactKey(key string) bool {
 	hasKey := func(f storage.Field) bool { return f.Key == key && key != "" }
 	reads := func(t signTest) bool { return slices.ContainsFunc(t.fields, hasKey) }
-	return IsRevisionKey(key) || slices.ContainsFunc(namespaceFields, hasKey) || slices.ContainsFunc(signTests, reads)
+	others := slices.Concat([]storage.Field{revisionField}, namespaceFields, dialect.Version(dialect.Newest).Fields())
+	return slices.ContainsFunc(others, hasKey) || slices.ContainsFunc(slices.Concat(signTests, meaningTests), reads)
 }
 
 // IsRevisionKey reports whether revisions are the values of a span attribute.
@@ -135,15 +148,15 @@ func keptFacts(ctx context.Context, b storage.Batch, slot int, kinds signs) ([]F
 	if !keeps {
 		return computeFacts(ctx, b, kinds)
 	}
-	kept, err := k.KeepFacts(ctx, slot, func() (any, int64, error) {
+	kept, err := k.KeepFacts(ctx, int(FromContext(ctx).orDefaults().generation)*factSlots+slot, func() (any, int64, error) {
 		facts, err := computeFacts(ctx, b, kinds)
-		return facts, 24 + 4*int64(len(facts)), err
+		return facts, 24 + 8*int64(len(facts)), err
 	})
 	facts, _ := kept.([]Facts)
 	return facts, err
 }
 
-// ReadFactsOfKind is like ReadFacts, but the spans of other kinds may lack their facts. Producers and consumers need few
+// ReadFactsOfKind is like ReadFacts, but the spans that stand for other kinds may lack their facts. Producers and consumers need few
 // columns. kind is as in OTLP.
 func ReadFactsOfKind(ctx context.Context, b storage.Batch, kind int32) ([]Facts, error) {
 	_, isLive := b.(keeper) // it is counted from its spans, so all its facts are needed anyway
@@ -151,18 +164,23 @@ func ReadFactsOfKind(ctx context.Context, b storage.Batch, kind int32) ([]Facts,
 		return ReadFacts(ctx, b)
 	}
 	sign := signOfKind(kind)
-	return keptFacts(ctx, b, 1+bits.TrailingZeros64(uint64(sign)), sign)
+	return keptFacts(ctx, b, 1+bits.TrailingZeros64(uint64(sign/isServer)), sign)
 }
 
 // factKeeper is a batch that keeps its facts for later queries. They depend on no setting of the tenant. A view that
-// hides fields must not pass this method on. Slot 0 has the facts of all spans, and each other slot those of one kind.
+// hides fields must not pass this method on. Each generation has one slot for all spans, and one for each kind.
 type factKeeper interface {
 	KeepFacts(ctx context.Context, slot int, compute func() (facts any, bytes int64, err error)) (any, error)
 }
 
+// factSlots is the number of slots of a generation.
+const factSlots = 6
+
 func computeFacts(ctx context.Context, b storage.Batch, kinds signs) ([]Facts, error) {
 	r := signReaders.Get().(*signReader)
-	r.batch = b
+	r.sent = b
+	r.batch = Conventional(ctx, b)
+	r.tests = signTests
 	r.kinds = kinds
 	defer r.release()
 	ctx = storage.WithRowByRow(ctx) // live spans then copy no values
@@ -171,12 +189,52 @@ func computeFacts(ctx context.Context, b storage.Batch, kinds signs) ([]Facts, e
 			return nil, err
 		}
 	}
-	return r.facts(), nil
+	facts := r.facts()
+	if !FromContext(ctx).HasOutcomes() {
+		return facts, nil
+	}
+	return r.addMeaning(ctx, facts)
+}
+
+// addMeaning is the second pass. facts may be nil.
+func (r *signReader) addMeaning(ctx context.Context, facts []Facts) ([]Facts, error) {
+	for row := range r.byRow {
+		r.byRow[row] &= anyKind | isParentless
+	}
+	r.seen &= anyKind
+	r.tests = meaningTests
+	if err := r.applyTests(ctx); err != nil {
+		return nil, err
+	}
+	if r.seen.has(hasRemoteParent | isWholeProbe | isStep) {
+		if _, err := r.markParentless(ctx); err != nil {
+			return nil, err
+		}
+	}
+	if facts == nil {
+		facts = make([]Facts, len(r.byRow))
+	}
+	var recent [256]struct {
+		signs         signs
+		before, after Facts
+	}
+	for row, s := range r.byRow {
+		e := &recent[(s^signs(facts[row]))*0x9e3779b97f4a7c15>>56]
+		if e.signs != s || e.before != facts[row] {
+			e.signs = s
+			e.before = facts[row]
+			e.after = s.meaning(e.before)
+		}
+		facts[row] = e.after
+	}
+	return facts, nil
 }
 
 // signReader collects the signs of the rows of a batch.
 type signReader struct {
-	batch storage.Batch
+	sent  storage.Batch
+	batch storage.Batch // what the spans stand for
+	tests []signTest
 	kinds signs // no test applies to the spans of other kinds
 	byRow []signs
 	seen  signs // the union of byRow
@@ -189,6 +247,7 @@ type signReader struct {
 var signReaders = sync.Pool{New: func() any { return new(signReader) }}
 
 func (r *signReader) release() {
+	r.sent = nil
 	r.batch = nil
 	signReaders.Put(r)
 }
@@ -218,8 +277,8 @@ func (r *signReader) readKinds(ctx context.Context) error {
 }
 
 func (r *signReader) applyTests(ctx context.Context) error {
-	for i := range signTests {
-		t := &signTests[i]
+	for i := range r.tests {
+		t := &r.tests[i]
 		for _, f := range t.fields {
 			if !r.seen.has(t.on) || r.isRuledOut(t, f) {
 				continue
@@ -345,23 +404,29 @@ func (r *signReader) readParents(ctx context.Context) error {
 	if !r.seen.has(needsParent) {
 		return nil
 	}
-	parentless, err := storage.ParentlessRows(ctx, r.batch)
-	if err != nil {
+	ofRoots, err := r.markParentless(ctx)
+	if err != nil || !ofRoots.has(namedStage) {
 		return err
 	}
-	var ofRoots signs
+	stages, err := Stages(ctx, r.sent)
+	for row, stage := range stages {
+		has := r.byRow[row]
+		r.byRow[row] |= signs(Staged).when(stage != NoStage && has.has(isParentless) && has.has(r.kinds))
+	}
+	return err
+}
+
+// markParentless returns the union of the signs of the spans that it marks.
+func (r *signReader) markParentless(ctx context.Context) (ofRoots signs, err error) {
+	parentless, err := storage.ParentlessRows(ctx, r.sent)
+	if err != nil {
+		return 0, err
+	}
 	for row := range parentless.Each {
 		r.byRow[row] |= isParentless
 		ofRoots |= r.byRow[row]
 	}
-	if !ofRoots.has(namedStage) {
-		return nil
-	}
-	stages, err := Stages(ctx, r.batch)
-	for row, stage := range stages {
-		r.byRow[row] |= signs(Staged).when(stage != NoStage && parentless.Has(row) && r.byRow[row].has(r.kinds))
-	}
-	return err
+	return ofRoots, nil
 }
 
 func (r *signReader) readMeshNames(ctx context.Context) error {

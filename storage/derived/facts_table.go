@@ -150,7 +150,7 @@ func (s signs) facts() Facts {
 		s &^= signs(NoMessage)
 	}
 	product := Facts(bits.Len64(uint64(s & anyProduct / byLinkerd)))
-	return Facts(s&(1<<factBits-1)) | product<<bits.TrailingZeros32(uint32(ProxyProduct))
+	return Facts(s&(1<<factBits-1)) | product<<bits.TrailingZeros64(uint64(ProxyProduct))
 }
 
 // implied returns the facts that take several signs.

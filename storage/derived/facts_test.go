@@ -189,14 +189,14 @@ func (s *spans) facts(t *testing.T, rules *Rules) []Facts {
 		scope := rs.ScopeSpans().At(0)
 		span := scope.Spans().At(0)
 		all[place] = SpanFacts(rules, span, scope.Scope(), rs.Resource())
-		if some := byKind[span.Kind()]; some == nil && all[place] != 0 || some != nil && some[row] != all[place] {
+		if some := byKind[ptrace.SpanKind(KindOf(all[place], int32(span.Kind())))]; some == nil && all[place] != 0 || some != nil && some[row] != all[place] {
 			t.Fatalf("%v %q with %v differs among its kind", span.Kind(), span.Name(), span.Attributes().AsRaw())
 		}
 		if byRow != nil && byRow[row] != all[place] || storage.ValueAt(revisions, row).Text != SpanRevision(span) {
 			t.Fatalf("%v %q with %v differs in a batch", span.Kind(), span.Name(), span.Attributes().AsRaw())
 		}
 	}
-	if (byRow == nil) != (slices.Max(all) == 0) {
+	if byRow == nil && slices.Max(all) != 0 {
 		t.Fatalf("a batch has the facts %x, and its spans %x", byRow, all)
 	}
 	return all
@@ -213,7 +213,7 @@ func allFactExamples() (lines []string) {
 func TestFactsOfInstrumentations(t *testing.T) {
 	for want, lines := range factExamples {
 		for line := range strings.SplitSeq(lines, "\n") {
-			if got := spansOfLines(t, line).facts(t, nil)[0]; got != want {
+			if got := spansOfLines(t, line).facts(t, defaults.ForFormat(6))[0]; got != want {
 				t.Errorf("%s: got %#x, want %#x", line, got, want)
 			}
 		}
@@ -240,12 +240,13 @@ func TestFactsOfBatchesAreThoseOfSpans(t *testing.T) {
 				span.SetKind(ptrace.SpanKind(rng.IntN(8) - 1))
 				span.SetFlags(rng.Uint32())
 			}
-			key := factFields[rng.IntN(len(factFields))].Key
+			key := meaningFields[rng.IntN(len(meaningFields))].Key
 			if err := span.Attributes().PutEmpty(key).FromRaw(odd[rng.IntN(len(odd))]); err != nil {
 				t.Fatal(err)
 			}
 		}
 		all.facts(t, nil)
+		all.facts(t, defaults.ForFormat(6))
 	}
 }
 

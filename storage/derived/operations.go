@@ -20,17 +20,18 @@ import (
 // of pdata makes every package that uses Rules compile the generic types inside pdata again.
 func SpanOperation(r *Rules, s ptrace.Span) string {
 	w := r.rewriter()
+	meant := withoutResource(r, s, noScope)
 	return string(w.operation(s.Name(), func(a attribute) string {
-		v, ok := s.Attributes().Get(attributeKeys[a])
-		switch {
-		case !ok:
-			return ""
-		case v.Type() == pcommon.ValueTypeBool:
-			return a.flag(v.Bool())
+		v := meant(storage.Field{Of: storage.OfSpan, Key: attributeKeys[a]})
+		if v.Type == storage.Bool {
+			return a.flag(v.Num != 0)
 		}
-		return v.Str()
+		return textIn(v)
 	}))
 }
+
+// noScope serves operations, whose dialects never test the scope.
+var noScope = pcommon.NewInstrumentationScope()
 
 // operation returns the operation of a span with a name. The result is valid until the next call.
 func (w *rewriter) operation(text string, get getter) []byte {
@@ -114,7 +115,7 @@ func computeOperations(ctx context.Context, b storage.Batch, rows storage.Bitmap
 		return nil, err
 	}
 	n := numbering{rewriter: FromContext(ctx).rewriter(), byImproved: map[string]*knownText{}}
-	attributes := attributeColumns{ctx: ctx, batch: b}
+	attributes := attributeColumns{ctx: ctx, batch: Conventional(ctx, b)}
 	get, check := attributes.get, storage.NewCancelCheck(ctx)
 	byName := make([]knownName, 1+names.Values())
 	listed, numbers := numbersIn(names, rows, b.Rows())

@@ -12,11 +12,20 @@ func (r *Rules) OperationOfName(name string) string {
 }
 
 // IsOperationKey reports whether operations may depend on a span attribute, in any generation.
-func IsOperationKey(key string) bool { return slices.Contains(attributeKeys[:], key) }
+func IsOperationKey(key string) bool {
+	standsIn := func(d namingDialect) bool { return d.Key == key && key != "" }
+	return slices.Contains(attributeKeys[:], key) || slices.ContainsFunc(namingDialects, standsIn)
+}
 
 // MayShow reports whether the operation of a span with this name can contain a part of the value of a span
 // attribute that the name lacks, in any generation. An empty name stands for any.
 func MayShow(name, key string) bool {
+	for _, d := range namingDialects {
+		applies := name == "" || d.MayApplyTo(name)
+		if d.Key == key && applies && MayShow(name, d.Field.Key) {
+			return true
+		}
+	}
 	if slices.Contains(attributeKeys[urlPath:], key) {
 		return name == "" || isConventional(name)
 	}

@@ -135,7 +135,7 @@ func routedSpan(rng *rand.Rand) example {
 		path += "/" + value
 	}
 	if isBroad && rng.IntN(3) > 0 {
-		route += pick("/**|/{*rest}|/(.*)|/[...slug]")
+		route += pick("/**|/{*rest}|/(.*)|/[...slug]|/{proxy+}|/<rest..>")
 		path += pick("/cart|/orders/12345|/a.png")
 	}
 	method := pick("GET|POST")
@@ -146,6 +146,7 @@ func routedSpan(rng *rand.Rand) example {
 		{name: pick("GET http://api:8080|db.internal:5432|egress pay:443") + pick("|/*|"+path)},
 		{name: pick("graphql.execute|GraphQL query"), attributes: attrs{"graphql.operation.type": "query", "graphql.operation.name": pick("Cart|Report2024|top10")}},
 		{name: method, attributes: attrs{"http.route": route, "rpc.service": "shop.v1.Cart", "rpc.method": "Add"}},
+		{name: "request", attributes: attrs{"target": "tower_http::trace::make_span", "method": method, "uri": path}},
 		{name: "chat " + model, attributes: attrs{"gen_ai.request.model": model}},
 		{name: pick("SELECT * FROM t WHERE a = 5|SELECT|send inbox.7"), attributes: attrs{"db.sql.table": "t2024", "messaging.destination.template": "inbox.{user}"}},
 	}
@@ -156,7 +157,7 @@ func routedSpan(rng *rand.Rand) example {
 func TestRenamesOfRandomSpans(t *testing.T) {
 	rng := rand.New(rand.NewPCG(testseed.New(t), 0))
 	renames := (*Rules)(nil).Renames(OldestFormatOfRules)
-	for g := range newestGeneration {
+	for g := range ofFormat7 {
 		for renamed := 0; renamed < 1000; {
 			e := routedSpan(rng)
 			span := newSpans().add(t, e.name, e.attributes, nil)

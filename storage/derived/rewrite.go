@@ -20,6 +20,7 @@ type rewriter struct {
 	patterns      []pattern
 	earlier       bool // version 1
 	third         bool // version 3
+	fourth        bool // version 4
 	out, improved []byte
 	matches       []match
 	segments      []segment
@@ -29,7 +30,7 @@ type rewriter struct {
 }
 
 func (r *Rules) rewriter() rewriter {
-	return rewriter{patterns: r.orDefaults().patterns, earlier: r.Earlier(), third: r.HasFacts()}
+	return rewriter{patterns: r.orDefaults().patterns, earlier: r.Earlier(), third: r.HasFacts(), fourth: r.HasOutcomes()}
 }
 
 // match is the part [at[0], at[1]) of a text that a pattern replaces. The rest of at has the groups.

@@ -34,7 +34,7 @@ func (w *rewriter) broadRoute(route string) []segment {
 	if route == w.lastRoute { // an application has few of them
 		return w.lastBroad
 	}
-	if !mayBeBroad(route) {
+	if !mayBeBroad(route) && !strings.Contains(route, "(:any)") {
 		return nil
 	}
 	w.lastRoute, w.lastBroad = route, w.parseBroadRoute(route)
@@ -54,7 +54,7 @@ func (w *rewriter) parseBroadRoute(route string) []segment {
 		return nil
 	}
 	last := &all[len(all)-1]
-	if isCatchAll(last.text) {
+	if isCatchAll(last.text) || w.fourth && isAnyCatchAll(last.text) {
 		last.kind, last.optional = catchAll, true
 	}
 	if !markSelectors(all) && last.kind != catchAll {
@@ -125,6 +125,17 @@ func isCatchAll(s string) bool {
 		return strings.HasSuffix(s, "*}") && !strings.Contains(s, ":")
 	}
 	return strings.HasSuffix(s, "*") || strings.HasPrefix(s, ":") && strings.HasSuffix(s, "+") // /api*, Koa's :path+
+}
+
+// moreCatchAlls are the ends of the catch-alls that version 4 adds: those of API Gateway and Lambda ({proxy+}), Rocket
+// (<rest..>), Sanic and Bottle (<rest:path>), Play ($rest<.+>) and CodeIgniter.
+var moreCatchAlls = []string{"+}", "..>", ":path>", "<.+>", "(:any)"}
+
+// isAnyCatchAll is isCatchAll from version 4 on.
+func isAnyCatchAll(s string) bool {
+	isExpression := strings.HasPrefix(s, "{") && strings.Contains(s, ":") // such as {id:[0-9]+}
+	hasEnd := slices.ContainsFunc(moreCatchAlls, func(end string) bool { return strings.HasSuffix(s, end) })
+	return isCatchAll(s) || hasEnd && !isExpression
 }
 
 // markSelectors finds the placeholders that select code, and reports whether there are any.

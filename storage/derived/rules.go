@@ -1,12 +1,13 @@
-// Package derived computes the fields of a span that nobody sends: its operation, its weight and its
-// environment.
+// Package derived says what a span means: its operation, class, outcome, code and stage, its weight and its
+// environment. It reads OpenTelemetry's conventions, and package dialect says how libraries depart from them.
 //
 // All are pure functions of the span and of the tenant's Rules, so they do not depend on where the span
 // is stored. A block records the rules by which its rollups were counted. A query with other rules scans
 // the block instead.
 //
-// Rules come in three generations, and the block format that a cluster writes selects one. All but the
-// newest are frozen, because processes of earlier releases compute the same results and IDs.
+// Rules come in generations. The block format that a cluster writes selects one, and from format 7 on so does
+// the version of the dialects that all its processes know. All but the newest are frozen,
+// because processes of earlier releases compute the same results and IDs.
 package derived
 
 import (
@@ -16,8 +17,10 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/dialect"
 )
 
 // The versions of the built-in functions. A change of any result needs a new version, because blocks and
@@ -27,7 +30,13 @@ const (
 	environmentsVersion = "1"
 )
 
-var operationsVersions = [generations]string{"1", "2", "3"}
+// operationsVersion returns the version of the function for operations. That of format 7 ends with that of the dialects.
+func (g generation) operationsVersion() string {
+	if g < ofFormat7 {
+		return strconv.Itoa(int(g) + 1)
+	}
+	return "4." + strconv.Itoa(int(g-ofFormat7)+1)
+}
 
 // generation is a set of versions of the built-in functions.
 type generation int
@@ -36,8 +45,9 @@ const (
 	upToFormat4 generation = iota // the "earlier" generation
 	ofFormat5
 	ofFormat6
+	ofFormat7 // with version 1 of the dialects; each later version is one more generation
 
-	generations
+	generations      = ofFormat7 + dialect.Newest
 	newestGeneration = generations - 1
 )
 
@@ -46,6 +56,9 @@ const lastEarlierFormat = 4
 
 // FirstFormatWithFacts is the first block format whose rules have Facts.
 const FirstFormatWithFacts = 6
+
+// FirstFormatWithOutcomes is the first block format whose rules have outcomes and dialects.
+const FirstFormatWithOutcomes = 7
 
 // Config is the part of a tenant's settings that Rules are compiled from. See limits.Metrics. Blocks store
 // it as JSON, so the tags must not change.
@@ -129,7 +142,7 @@ func (r *Rules) identify() {
 		r.text = string(text)
 	}
 	r.weightsID = idOf(weightsVersion, c.weightTexts()...)
-	r.operationsID = idOf(operationsVersions[r.generation], c.OperationPatterns...)
+	r.operationsID = idOf(r.generation.operationsVersion(), c.OperationPatterns...)
 	if r.Earlier() {
 		return
 	}
@@ -168,9 +181,15 @@ func (r *Rules) orDefaults() *Rules {
 }
 
 // ForFormat returns the rules as a cluster that writes a block format applies them. r may be of any
-// generation. It does not allocate.
+// generation, and keeps its version of the dialects if it has one. It does not allocate.
 func (r *Rules) ForFormat(blockFormat int) *Rules {
-	return r.in(min(generation(max(blockFormat-lastEarlierFormat, 0)), newestGeneration))
+	if blockFormat >= FirstFormatWithOutcomes {
+		if r.HasOutcomes() {
+			return r
+		}
+		return r.in(newestGeneration)
+	}
+	return r.in(generation(max(blockFormat-lastEarlierFormat, 0)))
 }
 
 func (r *Rules) in(g generation) *Rules {
@@ -186,6 +205,10 @@ func (r *Rules) Earlier() bool { return r != nil && r.generation == upToFormat4 
 
 // HasFacts reports whether spans have Facts under the rules, which they do from block format 6 on.
 func (r *Rules) HasFacts() bool { return r == nil || r.generation >= ofFormat6 }
+
+// HasOutcomes reports whether the facts include outcomes, which they do from block format 7 on. Only then may queries
+// for other processes name span:outcome and span:code.
+func (r *Rules) HasOutcomes() bool { return r == nil || r.generation >= ofFormat7 }
 
 // Config returns the configuration that this generation applies. In it, the weight attribute begins with
 // "span.", "resource." or ".", and the environment attribute is a bare key. The caller must not modify it.

@@ -2,6 +2,7 @@ package derived
 
 import (
 	"context"
+	"math"
 	"slices"
 	"strings"
 
@@ -9,6 +10,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/dialect"
 )
 
 // Stage says how a span prepares a call, or that it is a part of one. A span with a stage is no call itself. Blocks store these numbers.
@@ -35,10 +37,15 @@ func (s Stage) String() string {
 }
 
 // MayHaveStage returns false if no span of this name has a stage.
-func MayHaveStage(spanName string) bool { return rulesNamed(spanName) != 0 }
+func MayHaveStage(spanName string) bool {
+	return rulesNamed(spanName) != 0 || slices.ContainsFunc(stagingDialects, func(d stagingDialect) bool { return d.MayApplyTo(spanName) })
+}
 
 // SpanStage returns the stage of a span.
 func SpanStage(r *Rules, s ptrace.Span, scope pcommon.InstrumentationScope) Stage {
+	if stage := stageIn(withoutResource(r, s, scope)(dialect.Stage)); stage != NoStage {
+		return stage
+	}
 	rules := rulesNamed(s.Name())
 	if rules == 0 || r.Earlier() {
 		return NoStage
@@ -62,6 +69,16 @@ func fieldOf(s ptrace.Span, scope pcommon.InstrumentationScope, f storage.Field)
 		return storage.Value{Type: storage.Text, Text: s.Name()}
 	case storage.OfScopeName:
 		return storage.Value{Type: storage.Text, Text: scope.Name()}
+	case storage.OfStatus:
+		return storage.Value{Type: storage.Int, Num: uint64(s.Status().Code())}
+	case storage.OfStatusMessage:
+		return storage.Value{Type: storage.Text, Text: s.Status().Message()}
+	case storage.OfEventName:
+		names := storage.Value{Type: storage.List}
+		for _, e := range s.Events().All() {
+			names.List = append(names.List, storage.Value{Type: storage.Text, Text: e.Name()})
+		}
+		return names
 	}
 	return attributeOf(s.Attributes(), f.Key)
 }
@@ -83,6 +100,8 @@ func testedValue(v pcommon.Value) storage.Value {
 		return storage.Value{Type: storage.Text, Text: v.Str()}
 	case pcommon.ValueTypeInt:
 		return storage.Value{Type: storage.Int, Num: uint64(v.Int())}
+	case pcommon.ValueTypeDouble:
+		return storage.Value{Type: storage.Double, Num: math.Float64bits(v.Double())}
 	case pcommon.ValueTypeBool:
 		if v.Bool() {
 			return storage.Value{Type: storage.Bool, Num: 1}
@@ -122,6 +141,14 @@ func Stages(ctx context.Context, b storage.Batch) ([]Stage, error) {
 	if FromContext(ctx).Earlier() {
 		return nil, nil
 	}
+	stages, err := stagesByRules(ctx, b)
+	if err != nil {
+		return nil, err
+	}
+	return withDialectStages(ctx, b, stages)
+}
+
+func stagesByRules(ctx context.Context, b storage.Batch) ([]Stage, error) {
 	candidates, err := stageCandidates(ctx, b)
 	if err != nil || len(candidates) == 0 {
 		return nil, err

@@ -37,13 +37,20 @@ func StageCondition(stages ...Stage) string {
 	if len(plainNames) > 0 {
 		alternatives = slices.Insert(alternatives, 0, nameTerm(plainNames))
 	}
-	if slices.Contains(stages, NoStage) {
-		if len(alternatives) == 0 {
-			return NoStageCondition()
-		}
-		return joined([]string{NoStageCondition(), staged(alternatives)}, "||")
+	terms := dialectStageTerms(wanted)
+	if len(alternatives) > 0 {
+		terms = slices.Insert(terms, 0, staged(alternatives))
 	}
-	return staged(alternatives)
+	if slices.Contains(stages, NoStage) {
+		terms = slices.Insert(terms, 0, NoStageCondition())
+	}
+	switch len(terms) {
+	case 0:
+		return "(false)"
+	case 1:
+		return terms[0]
+	}
+	return joined(terms, "||")
 }
 
 // NoStageCondition returns the complement of StageCondition(). It negates the whole, because a missing
@@ -54,14 +61,11 @@ func NoStageCondition() string { return "(!" + StageCondition() + ")" }
 func NoParentStageCondition() string { return toParent.Replace(NoStageCondition()) }
 
 // toParent has every field that the terms of this file use.
-var toParent = strings.NewReplacer("name =~ ", "parent.span:name =~ ", "kind = ", "parent.span:kind = ",
+var toParent = strings.NewReplacer("name =~ ", "parent.span:name =~ ", "kind = ", "parent.span:kind = ", "status = ", "parent.span:status = ",
 	"instrumentation:name = ", "parent.instrumentation:name = ", "(span.", "(parent.span.", " span.", " parent.span.")
 
 // staged returns the condition for the spans that fit one of some rules.
 func staged(alternatives []string) string {
-	if len(alternatives) == 0 {
-		return "(false)"
-	}
 	return joined([]string{joined(alternatives, "||"), "!" + neverStaged.term()}, "&&")
 }
 

@@ -3,7 +3,10 @@ package derived
 import (
 	"bytes"
 	"cmp"
+	"slices"
 	"strings"
+
+	"github.com/clewtrace/clew/storage/dialect"
 )
 
 // KeepsOperation reports whether every span that has a name, and an operation under the earlier generation, is known
@@ -44,4 +47,24 @@ func (r *Rules) KeepsOperationOfFormat5(name, operation string) bool {
 func hasSameLiterals(s string) bool {
 	earlier, newest := rewriter{earlier: true}, rewriter{}
 	return bytes.Equal(earlier.appendSQL(nil, s), newest.appendSQL(nil, s))
+}
+
+// KeepsOperationOf is like KeepsOperation, for an operation of version 3 or later, and rules with outcomes.
+// dialects is the version of the table by which it was made, or 0 for version 3.
+func (r *Rules) KeepsOperationOf(dialects int, name, operation string) bool {
+	hasCatchAll := slices.ContainsFunc(moreCatchAlls, func(end string) bool { return strings.Contains(operation, end) })
+	switch {
+	case operation == Other:
+		return true
+	case dialects > dialect.Newest:
+		return false
+	case dialects == 0 && hasCatchAll && name != operation: // the route has replaced a name
+		return false
+	}
+	name = cmp.Or(name, operation)
+	if !dialectMayRename(name, dialects, r.Dialects()) {
+		return true
+	}
+	w := r.rewriter()
+	return w.classify(name) == good && !w.hasReplacedIDs(name, w.rewrite(name))
 }

@@ -7,9 +7,11 @@ import (
 
 // call is one span, or one call along an edge.
 type call struct {
-	start              uint64
-	weight             float64
-	failed, httpFailed bool
+	start  uint64
+	weight float64
+	// failed says that the status is error. httpFailed says that the outcome is a failure, at least if the status is not,
+	// and excused that the outcome is none although the status is error.
+	failed, httpFailed, excused bool
 	// The durations of the span and of its caller. client is noDuration if there is none.
 	duration, client int64
 	// more is the number of further calls that the span stands for in a batch of messages.
@@ -62,6 +64,9 @@ func (p *Point) addCalls(c *call, calls float64) {
 		p.Errors += calls
 	} else if c.httpFailed {
 		p.httpErrors += calls
+	}
+	if c.excused {
+		p.httpErrors -= calls
 	}
 }
 

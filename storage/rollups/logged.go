@@ -13,9 +13,9 @@ import (
 
 // loggedCall is a call that is not yet in a point.
 type loggedCall struct {
-	duration, client            int64
-	minute                      Minute
-	failed, httpFailed, sampled bool
+	duration, client                     int64
+	minute                               Minute
+	failed, httpFailed, excused, sampled bool
 }
 
 const (
@@ -45,7 +45,7 @@ func (r *row) log(c *call) {
 		recent.rows = append(recent.rows, r)
 		r.slot = uint32(len(recent.rows))
 	}
-	recent.calls = append(grow.Doubling(recent.calls, 1), loggedCall{c.duration, c.client, OfNanos(c.start), c.failed, c.httpFailed, c.weight > 1})
+	recent.calls = append(grow.Doubling(recent.calls, 1), loggedCall{c.duration, c.client, OfNanos(c.start), c.failed, c.httpFailed, c.excused, c.weight > 1})
 	recent.slots = append(grow.Doubling(recent.slots, 1), r.slot)
 	if len(recent.calls) == maxRecent {
 		r.table.flushLog()
@@ -96,7 +96,7 @@ func (r *row) withLogged(s *scratchPoints) *row {
 }
 
 func (c *loggedCall) addTo(p *Point) {
-	p.addCalls(&call{failed: c.failed, httpFailed: c.httpFailed}, 1)
+	p.addCalls(&call{failed: c.failed, httpFailed: c.httpFailed, excused: c.excused}, 1)
 	if c.sampled {
 		p.Sampled++
 	}

@@ -37,13 +37,18 @@ func OperationFields(ctx context.Context, v View, attributes []storage.Field) []
 	if v.Needs()&ByEnvironment != 0 {
 		fields = append(fields, derived.EnvironmentFields(ctx)...)
 	}
-	if v.By&ByFacts != 0 {
+	if v.By&ByFacts != 0 || countsOutcomes(ctx, &v) {
 		fields = withFields(fields, derived.FactFields(ctx))
 	}
 	if v.HTTPErrors {
-		fields = append(fields, httpStatusFields[:]...)
+		fields = withFields(fields, httpStatusFields[:])
 	}
 	return fields
+}
+
+// countsOutcomes reports whether the errors of a view depend on the facts.
+func countsOutcomes(ctx context.Context, v *View) bool {
+	return v.HTTPErrors && derived.FromContext(ctx).HasOutcomes()
 }
 
 var (
@@ -69,7 +74,7 @@ type stageAndPeer struct {
 }
 
 func (s *series) hash() uint64 {
-	return numbering.Mix(numbering.Mix(uint64(s.facts)<<40^uint64(s.revision)<<12, s.service^s.kind<<16^s.namespace<<20, s.name^s.status<<24^s.state<<28), s.others^s.environment<<16, s.operation^s.staged<<16)
+	return numbering.Mix(numbering.Mix(uint64(s.facts)<<14^uint64(s.revision), s.service^s.kind<<16^s.namespace<<20, s.name^s.status<<24^s.state<<28), s.others^s.environment<<16, s.operation^s.staged<<16)
 }
 
 // operations numbers the series of one batch.
@@ -77,16 +82,16 @@ type operations struct {
 	*columns
 	bySeries numbering.Memo[series, int32] // numbers from 0, in order of appearance
 	// These columns are nil if the view does not group by them.
-	names, operations           storage.Column
-	services, namespaces, state numbering.Column
-	kinds, statuses             numbering.Column
-	parentless                  storage.Bitmap
-	others                      attributeSets
-	admitted                    numbering.Memo[[2]int32, admission] // by service and operation; empty if nothing is folded
-	staged                      numbering.Memo[stageAndPeer, int32] // the values are those of series.staged
-	revisions                   *numbering.Column                   // nil until revision reads them
-	dropsNames, withPeers       bool
-	folds                       bool // some operation or name of the batch is folded
+	names, operations              storage.Column
+	services, namespaces, state    numbering.Column
+	kinds, statuses                numbering.Column
+	parentless                     storage.Bitmap
+	others                         attributeSets
+	admitted                       numbering.Memo[[2]int32, admission] // by service and operation; empty if nothing is folded
+	staged                         numbering.Memo[stageAndPeer, int32] // the values are those of series.staged
+	revisions                      *numbering.Column                   // nil until revision reads them
+	dropsNames, withPeers, byFacts bool
+	folds                          bool // some operation or name of the batch is folded
 }
 
 // admission says whether an operation of a service is counted by itself.
@@ -124,7 +129,8 @@ func readOperations(ctx context.Context, b storage.Batch, v View, attributes []s
 		c.readStages()
 		o.withPeers = v.By&ByServer != 0
 	}
-	if v.By&ByFacts != 0 {
+	o.byFacts = v.By&ByFacts != 0
+	if o.byFacts || countsOutcomes(ctx, &v) {
 		c.readFacts()
 	}
 	for _, f := range attributes {
@@ -219,7 +225,7 @@ func (o *operations) each(set storage.Bitmap, first func(Key), yield func(rows, 
 		environments = o.environments.Pick(rows, environments)
 		for i, row := range rows {
 			s := series{services[i], namespaces[i], names[i], operations[i], kinds[i], statuses[i], states[i], 0, environments[i], 0, 0, 0}
-			if o.facts != nil {
+			if o.byFacts && o.facts != nil {
 				s.facts = o.facts[row]
 			}
 			if s.facts.Has(derived.Proxy) {
@@ -333,14 +339,21 @@ func CountOperations(ctx context.Context, b storage.Batch, rows storage.Bitmap, 
 	if err != nil {
 		return err
 	}
+	byOutcome := countsOutcomes(ctx, &into.view)
 	var all []countedSeries // by number
 	err = o.each(rows, func(k Key) {
 		all = append(all, countedSeries{into.row(k), k.Status == storage.StatusError, into.view.HTTPErrors && k.Kind == kindServer && k.Status == 0})
 	}, func(rows, numbers []int32) {
 		for i, row := range rows {
 			s := &all[numbers[i]]
-			s.row.count(call{start: uint64(o.starts[row]), weight: o.weight(int(row)), failed: s.failed, httpFailed: s.mayFail && o.httpFailed(int(row)),
-				duration: o.durations[row], client: noDuration})
+			c := call{start: uint64(o.starts[row]), weight: o.weight(int(row)), failed: s.failed, duration: o.durations[row], client: noDuration}
+			if byOutcome {
+				c.httpFailed = o.facts[row].Has(derived.Failed)
+				c.excused = c.failed && !c.httpFailed
+			} else {
+				c.httpFailed = s.mayFail && o.httpFailed(int(row))
+			}
+			s.row.count(c)
 		}
 	})
 	if o.stages != nil && into.hasGrown() {

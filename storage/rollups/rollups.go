@@ -82,8 +82,9 @@ type Request struct {
 	// Weighted has each span count for as many spans as it stands for; see package derived. A call has the
 	// larger weight of its two ends.
 	Weighted bool
-	// HTTPErrors has a SERVER span with an HTTP status of 500 to 599 and no span status count in
-	// Point.Errors. Its Key.Status stays unset.
+	// HTTPErrors has Point.Errors count the spans and calls whose outcome is a failure, instead of those with the error
+	// status. Key.Status stays as it was sent. Under rules without outcomes, failures are the spans with that status, and
+	// the SERVER spans with an HTTP status of 500 to 599 and no span status.
 	HTTPErrors bool
 	// Exemplars, if not 0, asks for exemplars instead of series: one span for the whole range from each of
 	// at most this many operations. It requires reading spans.
@@ -158,7 +159,7 @@ type Point struct {
 	// It may then lack those of blocks that were written before format 4, or under other rules for weights.
 	// It is 0 for a namespace-restricted user if the request needs no attributes of operations.
 	Sampled float64
-	// httpErrors counts the calls that are errors only by Request.HTTPErrors. A total moves them to Errors.
+	// httpErrors is what Request.HTTPErrors adds to Errors, and may be negative. A total moves it there.
 	httpErrors float64
 	// Durations has the durations of the spans. For an edge, these are the server's spans.
 	Durations Histogram

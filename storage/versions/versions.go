@@ -30,7 +30,7 @@ var Oldest = Set{RPC: 1, Log: 1, Block: 1}
 
 // newest is a variable so that tests can link a program that knows other versions, as one
 // of another release does: with -ldflags "-X …/storage/versions.newest=1 1 1".
-var newest = "1 1 6"
+var newest = "1 1 7"
 
 var own = parse(newest)
 

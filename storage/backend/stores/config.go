@@ -56,7 +56,7 @@ type Config struct {
 	// BlockFormat is the newest block format to write. 0 means the newest that all processes can read. Set
 	// it on all processes while a rollback must stay possible: to 5 for 0.4.0, to 4 for 0.3.0, and to 3 for
 	// 0.1.0 or 0.2.0. The compactor then also rewrites blocks of later formats.
-	BlockFormat int `yaml:"block_format" min:"0" max:"6"`
+	BlockFormat int `yaml:"block_format" min:"0" max:"7"`
 }
 
 // DefaultConfig keeps blocks in a folder.

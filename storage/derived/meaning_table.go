@@ -1,0 +1,212 @@
+package derived
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/dialect"
+	"github.com/clewtrace/clew/storage/rollups/naming"
+)
+
+// Version 2 of the facts is found in two passes over what package dialect makes of a span: signTests as in version 1, and
+// then meaningTests. This file is part of block format 7: see "Facts" in storage/FORMAT.md. It knows only the conventions.
+
+// The signs of meaningTests. They share only the kinds and isParentless with those of signTests.
+const (
+	httpCodeSigns signs = 1<<grpcCodeShift - 1
+	grpcCodeShift       = 10
+	grpcCodeSigns signs = 31 << grpcCodeShift
+)
+
+const (
+	hasGRPCCode signs = isParentless << (1 + iota)
+	hasErrorStatus
+	hasMethod
+	isGet
+	hasLeft
+	isClosed
+	mayBeGivenUp // the code is one for a client that has left
+	timedOut
+
+	actsAsServer
+	actsAsConsumer
+	hasRemoteParent
+	isMount
+	isWholeProbe
+	isStep
+
+	hasRoute
+	hasOwnRoute // it is no catch-all
+	namedByRoute
+	hasRPC
+	byBrowser
+	byGRPCClient
+	toOwnHost
+	isSocket
+	sendsEvents
+)
+
+var meaningTests = []signTest{
+	// How the span has ended.
+	{fields: builtIn(storage.OfStatus), on: anyKind, read: signsOfStatus},
+	{fields: ofSpan("http.response.status_code", "http.status_code"), on: anyKind, unless: httpCodeSigns, read: signsOfHTTPCode},
+	{fields: ofSpan("rpc.response.status_code", "rpc.grpc.status_code", "rpc.connect_rpc.error_code"), on: anyKind, unless: hasGRPCCode, read: signsOfGRPCCode},
+	traitTest(dialect.Left, hasLeft),
+	traitTest(dialect.Closed, isClosed),
+	{
+		fields: slices.Concat(ofSpan("error.type"), builtIn(storage.OfStatusMessage)),
+		on:     hasLeft | isClosed | mayBeGivenUp, unless: isServer, read: inText(signsOfError), onDemand: true,
+	},
+
+	// What it stands for.
+	traitTest(dialect.Serves, actsAsServer),
+	traitTest(dialect.Consumes, actsAsConsumer),
+	traitTest(dialect.Mount, isMount),
+	traitTest(dialect.Probe, isWholeProbe),
+	traitTest(dialect.Step, isStep),
+	{fields: builtIn(storage.OfFlags), on: actsAsServer, read: signsOfRemoteParent},
+
+	// How well it names a request.
+	{fields: ofSpan("http.route"), on: isServer, read: inText(signsOfOwnRoute)},
+	{fields: builtIn(storage.OfName), on: isServer, unless: hasRoute, read: inText(signsOfRouteInName)},
+	{fields: ofSpan("rpc.system.name", "rpc.system"), on: eitherEnd, unless: hasRPC, read: present(hasRPC)},
+	{fields: ofSpan("server.address", "net.peer.name"), on: hasRPC, unless: isServer, read: inText(signsOfAddress)},
+	{fields: ofSpan("user_agent.original", "http.user_agent", "user_agent", "http.request.header.user-agent"), on: eitherEnd, read: inText(signsOfClient)},
+
+	// Streams.
+	{fields: ofSpan("url.scheme", "http.scheme"), on: eitherEnd, read: oneOf(isSocket, "ws wss")},
+	{fields: ofSpan("http.response.header.content-type", "http.response.header.content_type"), on: isServer, read: inText(signsOfContentType), onDemand: true},
+	{fields: ofSpan("http.request.method", "http.method"), on: isServer, unless: hasMethod, read: inText(signsOfAnyMethod)},
+}
+
+func traitTest(trait storage.Field, s signs) signTest {
+	return signTest{fields: []storage.Field{trait}, on: anyKind, read: present(s), onDemand: true}
+}
+
+// meaning adds what the signs of meaningTests show to the facts of version 1.
+func (s signs) meaning(f Facts) Facts {
+	if s.has(byBrowser) && !f.Has(ProberAgent) {
+		f &^= HealthPath
+	}
+	isRoot := s.has(isParentless)
+	isRPCServer := s.has(isServer) && s.has(hasRPC)
+	isRouted := s.has(hasOwnRoute|namedByRoute) && !s.has(isMount)
+	f |= Serves.when(s.has(actsAsServer)) |
+		Consumes.when(s.has(actsAsConsumer)) |
+		RemoteParent.when(s.has(hasRemoteParent) && !isRoot) |
+		HealthPath.when(s.has(isWholeProbe) && isRoot) |
+		Step.when(s.has(isStep) && isRoot) |
+		Routed.when(isRouted || isRPCServer) |
+		Mount.when(s.has(isMount) && s.has(isServer)) |
+		RPC.when(isRPCServer) |
+		CarriesRPC.when(s.has(byGRPCClient) && s.isPlainHTTP()) |
+		CallsOwnHost.when(s.has(toOwnHost) && s.has(isClient)) |
+		Stream.when(s.isStream()) |
+		Facts(s.code())<<codeShift
+	return f.WithOutcome(s.outcome())
+}
+
+func (s signs) isPlainHTTP() bool { return s.has(isServer) && !s.has(hasRPC) }
+
+func (s signs) httpCode() Code { return Code(s & httpCodeSigns) }
+
+func (s signs) code() Code {
+	if grpc := Code(s & grpcCodeSigns >> grpcCodeShift); grpc != 0 {
+		return grpc
+	}
+	if s.httpCode().IsValid() {
+		return s.httpCode()
+	}
+	return 0
+}
+
+// isStream holds only if the stream was opened. An answer to POST that is sent as events, such as a model's, ends by itself.
+func (s signs) isStream() bool {
+	isOpened := s.has(isSocket) || s.has(sendsEvents) && s.has(isGet)
+	return s.httpCode() == switchesProtocol || isOpened && s.httpCode() < firstRedirect
+}
+
+// outcome follows the table in docs/requests.md.
+func (s signs) outcome() Outcome {
+	byCode := s.code().Outcome()
+	isCancelled := s.has(hasLeft) || byCode == OutcomeCancelled
+	if s.has(isClosed) && byCode == OutcomeOK {
+		isCancelled = true
+	}
+	switch {
+	case isCancelled && s.has(timedOut):
+		return OutcomeFailed
+	case isCancelled:
+		return OutcomeCancelled
+	case byCode != OutcomeOK:
+		return byCode
+	case s.has(hasErrorStatus):
+		return OutcomeFailed
+	case s.has(hasMethod) && !s.has(httpCodeSigns|hasGRPCCode):
+		return OutcomeUnknown
+	}
+	return OutcomeOK
+}
+
+func signsOfStatus(v storage.Value) signs { return hasErrorStatus.when(v.Num == storage.StatusError) }
+
+// signsOfHTTPCode takes 0, which proxies send for a request without an answer, for no code.
+func signsOfHTTPCode(v storage.Value) signs {
+	const firstHTTPCode = 100
+	n, ok := numberIn(v)
+	if !ok || n < firstHTTPCode || n > int64(httpCodeSigns) {
+		return 0
+	}
+	return signs(n) | mayBeGivenUp.when(Code(n) == clientHasLeft)
+}
+
+func signsOfGRPCCode(v storage.Value) signs {
+	n, ok := numberIn(v)
+	if !ok {
+		var named Code
+		named, ok = GRPCCodeNamed(textIn(v))
+		n = int64(named)
+	}
+	if !ok || n < 0 || n > int64(lastGRPCCode) {
+		return 0
+	}
+	return hasGRPCCode | signs(n)<<grpcCodeShift | mayBeGivenUp.when(Code(n) == grpcCancelled)
+}
+
+func signsOfError(text string) signs {
+	text = strings.ToLower(text)
+	isPart := func(word string) bool { return strings.Contains(text, word) }
+	return timedOut.when(slices.ContainsFunc([]string{"timeout", "timed out", "deadline"}, isPart))
+}
+
+func signsOfRemoteParent(v storage.Value) signs {
+	return hasRemoteParent.when(signsOfFlags(v).has(signs(RemoteParent)))
+}
+
+func signsOfOwnRoute(route string) signs {
+	_, last := cutLast(strings.TrimSuffix(route, "/"), '/')
+	return hasRoute | hasOwnRoute.when(!isAnyCatchAll(last))
+}
+
+// signsOfRouteInName takes a path for a route only if it has a placeholder.
+func signsOfRouteInName(name string) signs {
+	return namedByRoute.when(isTemplate(name) && signsOfOwnRoute(name).has(hasOwnRoute))
+}
+
+func signsOfAddress(address string) signs {
+	host, _ := naming.SplitPort(address)
+	return toOwnHost.when(host == "" || naming.IsLocal(host))
+}
+
+func signsOfClient(agent string) signs {
+	return byBrowser.when(strings.HasPrefix(agent, "Mozilla/")) | byGRPCClient.when(strings.Contains(agent, "grpc-"))
+}
+
+func signsOfContentType(name string) signs {
+	return sendsEvents.when(beginsWith(name, "text/event-stream"))
+}
+
+func signsOfAnyMethod(method string) signs {
+	return hasMethod | isGet.when(strings.EqualFold(method, "GET"))
+}

@@ -1,0 +1,50 @@
+package dialect
+
+import "go.opentelemetry.io/collector/pdata/ptrace"
+
+const (
+	messagingConventions = "https://opentelemetry.io/docs/specs/semconv/messaging/messaging-spans/"
+	rpcConventions       = "https://opentelemetry.io/docs/specs/semconv/rpc/rpc-spans/"
+)
+
+var isNoConsumer = kind(ptrace.SpanKindUnspecified, ptrace.SpanKindInternal, ptrace.SpanKindClient)
+
+// These rows are for spans whose attributes follow the conventions, and whose kind does not.
+var anyLanguage = []Dialect{
+	{
+		Library: "A router records its request as an INTERNAL span", Shown: "fastapi-python-m", Since: 1,
+		When:  []Test{has(httpRoute), isInternal, has(httpMethod)},
+		Means: asServer,
+	},
+	{
+		Library: "A router records its request as an INTERNAL span, by the earlier conventions", Shown: "fastapi-python-m", Since: 1,
+		When:  []Test{has("http.method"), isInternal, has(httpRoute)},
+		Means: asServer,
+	},
+	{
+		Library: "A server of MCP records a method as an INTERNAL span", Since: 1,
+		Shown: "https://opentelemetry.io/docs/specs/semconv/gen-ai/mcp/",
+		When:  []Test{has("mcp.method.name"), isInternal},
+		Means: append([]Meaning{sets("rpc.system.name", "jsonrpc")}, asServer...),
+	},
+	{
+		Library: "A server of JSON-RPC or tRPC records a procedure as an INTERNAL span", Shown: rpcConventions, Since: 1,
+		When:  []Test{has("rpc.system", "jsonrpc", "trpc"), isInternal},
+		Means: asServer,
+	},
+	{
+		Library: "A server of JSON-RPC or tRPC records a procedure as an INTERNAL span, by the newer conventions", Shown: rpcConventions, Since: 1,
+		When:  []Test{has("rpc.system.name", "jsonrpc", "trpc"), isInternal},
+		Means: asServer,
+	},
+	{
+		Library: "A library delivers a message in a span of another kind than CONSUMER", Shown: messagingConventions, Since: 1,
+		When:  []Test{has("messaging.operation.type", "process", "deliver"), isNoConsumer},
+		Means: asConsumer,
+	},
+	{
+		Library: "A library delivers a message in a span of another kind, by the earlier conventions", Shown: messagingConventions, Since: 1,
+		When:  []Test{has("messaging.operation", "process", "deliver"), isNoConsumer},
+		Means: asConsumer,
+	},
+}

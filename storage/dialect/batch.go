@@ -1,0 +1,229 @@
+package dialect
+
+import (
+	"context"
+	"slices"
+
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/column"
+)
+
+// Batch is Span for the rows of a batch: Column and Domain of the result give what the spans stand for. Most batches
+// rule out most rows by their domains, so no column is read for those. The result is not safe for concurrent use, and
+// has none of the optional methods of the batch.
+func (t *Table) Batch(sent storage.Batch) storage.Batch {
+	if t == nil {
+		return sent
+	}
+	return &batch{Batch: sent, table: t}
+}
+
+type batch struct {
+	storage.Batch
+	table *Table
+	// rows has the rows that a dialect applies to, once they are known. It has nil for none.
+	rows map[*Dialect]storage.Bitmap
+}
+
+func (b *batch) Domain(f storage.Field) (values []storage.Value, null, ok bool) {
+	if slices.ContainsFunc(b.table.giving[f], b.mayGive) {
+		return nil, false, false
+	}
+	if IsTrait(f) {
+		return nil, true, true
+	}
+	return b.Batch.Domain(f)
+}
+
+func (b *batch) Bytes(f storage.Field) int64 {
+	if IsTrait(f) {
+		return 0
+	}
+	return b.Batch.Bytes(f)
+}
+
+func (b *batch) mayGive(g given) bool {
+	if rows, known := b.rows[g.by]; known {
+		return rows != nil
+	}
+	if g.isAlias() && b.rulesOut(Test{Field: spanField(g.Key)}) {
+		return false
+	}
+	return !slices.ContainsFunc(g.by.When, b.rulesOut)
+}
+
+// rulesOut reports whether the batch knows that no row passes a test.
+func (b *batch) rulesOut(t Test) bool {
+	if t.Not {
+		return false
+	}
+	values, _, known := b.Batch.Domain(t.Field)
+	return known && !slices.ContainsFunc(values, t.finds)
+}
+
+func (b *batch) Column(ctx context.Context, f storage.Field) (storage.Column, error) {
+	own, err := b.sentColumn(ctx, f)
+	if err != nil {
+		return nil, err
+	}
+	o := overlay{own: own}
+	for _, g := range b.table.giving[f] {
+		if !b.mayGive(g) {
+			continue
+		}
+		if err := b.apply(ctx, g, &o); err != nil {
+			return nil, err
+		}
+	}
+	return o.column(), nil
+}
+
+func (b *batch) sentColumn(ctx context.Context, f storage.Field) (storage.Column, error) {
+	if IsTrait(f) {
+		return column.NewSparse(b.Rows()), nil
+	}
+	return b.Batch.Column(ctx, f)
+}
+
+func (b *batch) apply(ctx context.Context, g given, o *overlay) error {
+	rows, err := b.rowsOf(ctx, g.by)
+	if err != nil || rows == nil {
+		return err
+	}
+	if !g.isAlias() {
+		o.replace(rows, b.Rows(), g.Value)
+		return nil
+	}
+	from, err := b.Batch.Column(ctx, spanField(g.Key))
+	if err != nil {
+		return err
+	}
+	o.fill(rows, b.Rows(), from)
+	return nil
+}
+
+func (b *batch) rowsOf(ctx context.Context, d *Dialect) (rows storage.Bitmap, err error) {
+	rows, known := b.rows[d]
+	if known {
+		return rows, nil
+	}
+	rows = storage.NewBitmap(b.Rows())
+	rows.SetRange(0, b.Rows())
+	for i := range d.When {
+		if rows, err = b.passing(ctx, &d.When[i], rows); err != nil {
+			return nil, err
+		}
+		if !rows.Any() {
+			rows = nil
+			break
+		}
+	}
+	if b.rows == nil {
+		b.rows = map[*Dialect]storage.Bitmap{}
+	}
+	b.rows[d] = rows
+	return rows, nil
+}
+
+// passing returns those of some rows that pass a test.
+func (b *batch) passing(ctx context.Context, t *Test, rows storage.Bitmap) (storage.Bitmap, error) {
+	c, err := b.Batch.Column(ctx, t.Field)
+	if err != nil {
+		return nil, err
+	}
+	if t.Above != "" {
+		paths, err := b.Batch.Column(ctx, spanField(t.Above))
+		if err != nil {
+			return nil, err
+		}
+		return b.where(rows, func(row int) bool { return isAbove(storage.ValueAt(c, row), storage.ValueAt(paths, row)) }), nil
+	}
+	if c.Values() > rows.Count() {
+		return b.where(rows, func(row int) bool { return t.passes(storage.ValueAt(c, row)) }), nil
+	}
+	wanted := make([]uint8, c.Values())
+	for i := range wanted {
+		if t.finds(c.Value(i)) {
+			wanted[i] = 1
+		}
+	}
+	found := storage.NewBitmap(b.Rows())
+	c.Select(wanted, rows, found)
+	if t.Not {
+		for w := range found {
+			found[w] ^= rows[w]
+		}
+	}
+	return found, nil
+}
+
+func (b *batch) where(rows storage.Bitmap, holds func(row int) bool) storage.Bitmap {
+	found := storage.NewBitmap(b.Rows())
+	for row := range rows.Each {
+		if holds(row) {
+			found.Set(row)
+		}
+	}
+	return found
+}
+
+// overlay is a column in which some rows have other values. Those are numbered after the column's own.
+type overlay struct {
+	own   storage.Column
+	byRow []int32 // nil until a row changes
+	more  []storage.Value
+}
+
+// isOpen reports whether a row still has its own value.
+func (o *overlay) isOpen(row, rows int) bool {
+	if o.byRow == nil {
+		o.byRow = make([]int32, rows)
+		o.own.Numbers(o.byRow)
+	}
+	return int(o.byRow[row]) < o.own.Values()
+}
+
+func (o *overlay) add(v storage.Value) int32 {
+	o.more = append(o.more, v)
+	return int32(o.own.Values() + len(o.more) - 1)
+}
+
+func (o *overlay) replace(some storage.Bitmap, rows int, v storage.Value) {
+	n := o.add(v)
+	for row := range some.Each {
+		if o.isOpen(row, rows) {
+			o.byRow[row] = n
+		}
+	}
+}
+
+// fill gives those of some rows that have no value that of another column.
+func (o *overlay) fill(some storage.Bitmap, rows int, from storage.Column) {
+	added := map[int]int32{}
+	for row := range some.Each {
+		v := storage.ValueAt(from, row)
+		isMissing := o.isOpen(row, rows) && storage.ValueAt(o.own, row).Type == storage.None
+		if v.Type == storage.None || !isMissing {
+			continue
+		}
+		n, known := added[from.Number(row)]
+		if !known {
+			n = o.add(v)
+			added[from.Number(row)] = n
+		}
+		o.byRow[row] = n
+	}
+}
+
+func (o *overlay) column() storage.Column {
+	if o.byRow == nil {
+		return o.own
+	}
+	first := o.own.Values()
+	return column.NewColumnOf(o.byRow, first+len(o.more), func(i int) storage.Value {
+		if i < first {
+			return o.own.Value(i)
+		}
+		return o.more[i-first]
+	})
+}

@@ -1,0 +1,199 @@
+// Package dialect is the table of the ways in which libraries depart from OpenTelemetry's conventions. A row says how
+// to recognize some spans, and what they would have sent by the conventions. Package derived reads spans through the
+// table, and so needs to know only the conventions. Stored spans are never changed.
+//
+//	span ─► Table.Span, Table.Batch ─► package derived ─► operation, stage, facts, outcome
+//
+// The rows are in one file for each ecosystem. A released row never changes, because the processes of two releases
+// must agree during an upgrade. To add one, raise Newest if the present version has been released, and give the row
+// that version. It needs no new block format.
+package dialect
+
+import (
+	"slices"
+
+	"github.com/clewtrace/clew/storage"
+)
+
+// Newest is the newest version of the table.
+const Newest = 2
+
+// A Dialect is a row of the table.
+type Dialect struct {
+	// Library names the library, and what it does differently.
+	Library string
+	// Shown is a folder of integration/programs/testdata, or the public source that shows the difference.
+	Shown string
+	// Since is the first version of the table that has the row.
+	Since int
+	// When has the tests that a span passes as it was sent. The one that fewest spans pass should be first.
+	When []Test
+	// Means has what such a span stands for. For each field, the first row that gives a value counts.
+	Means []Meaning
+}
+
+// A Meaning gives a field a value.
+type Meaning struct {
+	Field storage.Field
+	// Value replaces what the span has, unless its type is None.
+	Value storage.Value
+	// Key is otherwise the span attribute that is read if the span lacks the field.
+	Key string
+}
+
+func (m *Meaning) isAlias() bool { return m.Value.Type == storage.None }
+
+// ofTrait marks the fields that only a Table has.
+const ofTrait storage.FieldOf = 240
+
+// The traits are fields for what the conventions have no attribute for. All but Stage are true or missing.
+var (
+	// Serves and Consumes accompany a kind that was changed to SERVER or CONSUMER.
+	Serves   = trait("serves")
+	Consumes = trait("consumes")
+	// Left says that the client has left, whatever the span's code is.
+	Left = trait("left")
+	// Closed says that the span's only error is that the other end has closed the connection or given up.
+	Closed = trait("closed")
+	// Mount says that the span's route is only where another application begins.
+	Mount = trait("mount")
+	// Probe says that the span is all that a health check leaves.
+	Probe = trait("probe")
+	// Step says that the span is no run of a job, even without a parent.
+	Step = trait("step")
+	// Stage has the name of a stage, such as "part".
+	Stage = trait("stage")
+)
+
+func trait(name string) storage.Field { return storage.Field{Of: ofTrait, Key: name} }
+
+// IsTrait reports whether a field exists only in the results of a Table.
+func IsTrait(f storage.Field) bool { return f.Of == ofTrait }
+
+// All has the rows of all versions. Do not modify it.
+var All = slices.Concat(java, python, rust, golang, javaScript, proxies, anyLanguage)
+
+// Table is one version of the table. nil has no rows.
+type Table struct {
+	giving map[storage.Field][]given
+	// fields has the fields of spans that the rows read.
+	fields []storage.Field
+}
+
+// given is a Meaning with its row.
+type given struct {
+	Meaning
+	by *Dialect
+}
+
+var tables = func() (tables [1 + Newest]*Table) {
+	for version := 1; version <= Newest; version++ {
+		tables[version] = newTable(version)
+	}
+	return tables
+}()
+
+// Version returns a version of the table, up to Newest. Version 0 is nil.
+func Version(version int) *Table { return tables[version] }
+
+func newTable(version int) *Table {
+	t := &Table{giving: map[storage.Field][]given{}}
+	for i := range All {
+		d := &All[i]
+		if d.Since > version {
+			continue
+		}
+		for _, m := range d.Means {
+			t.giving[m.Field] = append(t.giving[m.Field], given{m, d})
+		}
+		for _, f := range d.fields() {
+			if !slices.Contains(t.fields, f) {
+				t.fields = append(t.fields, f)
+			}
+		}
+	}
+	return t
+}
+
+// fields returns the fields of spans that a row reads.
+func (d *Dialect) fields() (fields []storage.Field) {
+	for _, test := range d.When {
+		fields = append(fields, test.Field)
+		if test.Above != "" {
+			fields = append(fields, spanField(test.Above))
+		}
+	}
+	for _, m := range d.Means {
+		if m.isAlias() {
+			fields = append(fields, spanField(m.Key))
+		}
+	}
+	return fields
+}
+
+// Fields returns the fields of spans that the table may read. The caller must not modify them.
+func (t *Table) Fields() []storage.Field {
+	if t == nil {
+		return nil
+	}
+	return slices.Clip(t.fields)
+}
+
+func (t *Table) rowsGiving(f storage.Field) []given {
+	if t == nil {
+		return nil
+	}
+	return t.giving[f]
+}
+
+// Giving yields the rows that give a field, each with its meaning for it.
+func (t *Table) Giving(f storage.Field) func(yield func(*Dialect, Meaning) bool) {
+	return func(yield func(*Dialect, Meaning) bool) {
+		for _, g := range t.rowsGiving(f) {
+			if !yield(g.by, g.Meaning) {
+				return
+			}
+		}
+	}
+}
+
+// MayApplyTo returns false if the row applies to no span of a name.
+func (d *Dialect) MayApplyTo(name string) bool {
+	refutes := func(t Test) bool { return t.Field.Of == storage.OfName && !t.passes(text(name)) }
+	return !slices.ContainsFunc(d.When, refutes)
+}
+
+// A Getter returns a field of one span.
+type Getter func(storage.Field) storage.Value
+
+// Span returns what the fields of a span stand for.
+func (t *Table) Span(sent Getter) Getter {
+	return func(f storage.Field) storage.Value {
+		var own storage.Value
+		if !IsTrait(f) {
+			own = sent(f)
+		}
+		for _, g := range t.rowsGiving(f) {
+			meant := g.valueOf(own, sent)
+			if meant.Type != storage.None && g.by.appliesTo(sent) {
+				return meant
+			}
+		}
+		return own
+	}
+}
+
+// valueOf returns what the meaning makes of a span's own value. It has the type None if that stays.
+func (m *Meaning) valueOf(own storage.Value, sent Getter) storage.Value {
+	switch {
+	case !m.isAlias():
+		return m.Value
+	case own.Type != storage.None:
+		return storage.Value{}
+	}
+	return sent(spanField(m.Key))
+}
+
+func (d *Dialect) appliesTo(sent Getter) bool {
+	return !slices.ContainsFunc(d.When, func(t Test) bool { return !t.holdsFor(sent) })
+}

@@ -1,0 +1,86 @@
+package dialect
+
+import (
+	"strconv"
+
+	"go.opentelemetry.io/collector/pdata/ptrace"
+
+	"github.com/clewtrace/clew/storage"
+)
+
+// The rows of the table are written with these functions.
+
+// The attributes of the conventions that several rows name.
+const (
+	httpCode   = "http.response.status_code"
+	httpMethod = "http.request.method"
+	httpRoute  = "http.route"
+	grpcCode   = "rpc.grpc.status_code"
+	errorType  = "error.type"
+)
+
+var (
+	kindField   = storage.Field{Of: storage.OfKind}
+	statusField = storage.Field{Of: storage.OfStatus}
+
+	isInternal = kind(ptrace.SpanKindUnspecified, ptrace.SpanKindInternal)
+	isServer   = kind(ptrace.SpanKindServer)
+	isClient   = kind(ptrace.SpanKindClient)
+	isError    = Test{Field: statusField, Values: []string{strconv.Itoa(storage.StatusError)}}
+
+	asServer   = []Meaning{{Field: kindField, Value: integer(int(ptrace.SpanKindServer))}, is(Serves)}
+	asConsumer = []Meaning{{Field: kindField, Value: integer(int(ptrace.SpanKindConsumer))}, is(Consumes)}
+	noError    = Meaning{Field: statusField, Value: integer(int(ptrace.StatusCodeUnset))}
+)
+
+func spanField(key string) storage.Field { return storage.Field{Of: storage.OfSpan, Key: key} }
+
+func text(s string) storage.Value { return storage.Value{Type: storage.Text, Text: s} }
+
+func integer(n int) storage.Value { return storage.Value{Type: storage.Int, Num: uint64(n)} }
+
+func kind(kinds ...ptrace.SpanKind) Test {
+	t := Test{Field: kindField}
+	for _, k := range kinds {
+		t.Values = append(t.Values, strconv.Itoa(int(k)))
+	}
+	return t
+}
+
+func has(key string, values ...string) Test { return Test{Field: spanField(key), Values: values} }
+
+func named(names ...string) Test {
+	return Test{Field: storage.Field{Of: storage.OfName}, Values: names}
+}
+
+func scope(names ...string) Test {
+	return Test{Field: storage.Field{Of: storage.OfScopeName}, Values: names}
+}
+
+func message(texts ...string) Test {
+	return Test{Field: storage.Field{Of: storage.OfStatusMessage}, Values: texts}
+}
+
+func event(name string) Test {
+	return Test{Field: storage.Field{Of: storage.OfEventName}, Values: []string{name}}
+}
+
+func language(name string) Test {
+	return Test{Field: storage.Field{Of: storage.OfResource, Key: "telemetry.sdk.language"}, Values: []string{name}}
+}
+
+func not(t Test) Test {
+	t.Not = true
+	return t
+}
+
+// reads says that an attribute of the conventions is in another one.
+func reads(key, from string) Meaning { return Meaning{Field: spanField(key), Key: from} }
+
+func sets(key, value string) Meaning { return Meaning{Field: spanField(key), Value: text(value)} }
+
+func is(trait storage.Field) Meaning {
+	return Meaning{Field: trait, Value: storage.Value{Type: storage.Bool, Num: 1}}
+}
+
+func stage(name string) Meaning { return Meaning{Field: Stage, Value: text(name)} }
