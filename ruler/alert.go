@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
+
+	"github.com/clewtrace/clew/storage/rollups"
 )
 
 const (
@@ -35,6 +37,8 @@ type alert struct {
 	Nonce uint64 `cbor:",omitempty"`
 	// Unconfirmed is set from a deletion until an evaluation finds the alert again.
 	Unconfirmed bool `cbor:",omitempty"`
+	// LastCalls says which operations of the rule had calls when the alert was last found; see subject.lastCalls.
+	LastCalls map[string]rollups.Minute `cbor:",omitempty"`
 }
 
 func (a *alert) firing() bool { return !a.FiredAt.IsZero() }
@@ -57,6 +61,9 @@ func (a *alert) bytes() int64 {
 	n := 256 + len(a.Link)
 	for _, link := range a.URLs {
 		n += 16 + len(link)
+	}
+	for name := range a.LastCalls {
+		n += 32 + len(name)
 	}
 	for _, m := range []map[string]string{a.Labels, a.Annotations} {
 		for name, value := range m {
@@ -97,6 +104,7 @@ func (t timing) advance(old, found []alert, now time.Time, gap time.Duration) (a
 		case still:
 			a.Value, a.Annotations, a.Link = fresh.Value, fresh.Annotations, fresh.Link
 			a.URLs = fresh.URLs
+			a.LastCalls = fresh.LastCalls
 			a.KeepFiringSince, a.Absent, a.Unconfirmed = time.Time{}, 0, false
 		case a.KeepFiringSince.IsZero():
 			a.KeepFiringSince = now

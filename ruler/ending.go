@@ -60,7 +60,8 @@ func (a activity) doubt(now, proof rollups.Minute, window time.Duration) doubt {
 }
 
 // setTimes sets those of the subject of an alert that an evaluation has not found.
-func (s *subject) setTimes(a *alert, g *rulefile.Group, at time.Time, window time.Duration) {
+func (s *subject) setTimes(g *rulefile.Group, at time.Time, window time.Duration) {
+	a := s.alert
 	if !a.KeepFiringSince.IsZero() {
 		at = a.KeepFiringSince.Add(-g.Offset)
 	}
@@ -102,16 +103,19 @@ func (a *alert) endWith(d doubt) {
 	a.Annotations = annotations
 }
 
+func (w *worker) alertsOfKey(key string) []alert {
+	w.stateMu.Lock()
+	defer w.stateMu.Unlock()
+	return slices.Clone(w.state.rule(key).Alerts)
+}
+
 // ending returns the firing alerts of a rule that an evaluation has not found.
 func (w *worker) ending(key string, found []alert) []alert {
-	w.stateMu.Lock()
-	old := slices.Clone(w.state.rule(key).Alerts)
-	w.stateMu.Unlock()
 	still := map[string]bool{}
 	for i := range found {
 		still[found[i].id()] = true
 	}
-	return slices.DeleteFunc(old, func(a alert) bool { return !a.firing() || still[a.id()] })
+	return slices.DeleteFunc(w.alertsOfKey(key), func(a alert) bool { return !a.firing() || still[a.id()] })
 }
 
 // doubtsOfObjective returns the value for outcome.doubts.
@@ -129,41 +133,85 @@ func (w *worker) doubtsOfObjective(b burnRule, l *objective.Ledger, found []aler
 	return doubts
 }
 
-// doubtsOfRule returns the value for outcome.doubts. ctx is that of the rule's queries. It cannot fail, because the rule
-// would then fire no new alerts.
-func (w *worker) doubtsOfRule(ctx context.Context, rules *tenantRules, rule *rulefile.Rule, found []alert, at time.Time) map[string]doubt {
+// checkCalls sets LastCalls of the alerts that were found, and returns the value for outcome.doubts. ctx is that of the
+// rule's queries. It cannot fail, because the rule would then fire no new alerts.
+func (w *worker) checkCalls(ctx context.Context, rules *tenantRules, rule *rulefile.Rule, found []alert, at time.Time) map[string]doubt {
 	ending := w.ending(rule.Key, found)
-	if len(ending) == 0 {
+	if len(ending)+len(found) == 0 {
 		return nil
 	}
-	hints := hintsOf(rules.Set, rule, &w.o.Limits.Of(w.id).Metrics, false)
-	window := cmp.Or(hints.window, usualPausesRange) // a rule on the series of an SLO has none
-	var tests []operationTest
-	for used := range hints.seen {
-		tests = append(tests, selecting(testsOfRule(used))...)
+	c := &callCheck{worker: w, rule: rule, at: at, hints: hintsOf(rules.Set, rule, &w.o.Limits.Of(w.id).Metrics, false)}
+	c.window = cmp.Or(c.hints.window, usualPausesRange) // a rule on the series of an SLO has none
+	for used := range c.hints.seen {
+		c.tests = append(c.tests, onLabel(rollups.LabelOperation, selecting(testsOfRule(used)))...)
+	}
+	c.operations = operationsOf(c.tests)
+	if len(c.operations) > 1 {
+		c.setLastCalls(ctx, found)
+	}
+	return c.doubts(ctx, ending)
+}
+
+// callCheck reads the calls behind the alerts of one evaluation.
+type callCheck struct {
+	worker *worker
+	rule   *rulefile.Rule
+	hints  *spanHints
+	at     time.Time
+	window time.Duration
+	// tests select the operations of the rule, and operations is their operationsOf.
+	tests, operations []nameTest
+}
+
+// read calls use for each subject, with the calls of some time. These are nil if they could not be read.
+func (c *callCheck) read(ctx context.Context, subjects []subject, length time.Duration, use func(*subject, *subjectCalls)) {
+	w := c.worker
+	for _, batch := range batchesOf(subjects) {
+		f := w.own.of(c.rule).newFollower(ctx, w.id, nil, slices.Concat(c.tests, c.operations))
+		calls, err := readCalls(ctx, f, requestFor(batch, c.at, length))
+		if err != nil && w.logLimit.Allow(string(w.id)+c.rule.Key) {
+			w.log.Warn("cannot check whether the alerts of a rule still have calls", "rule", c.rule.Name, "err", err)
+		}
+		for i := range batch {
+			use(&batch[i], calls)
+		}
+	}
+}
+
+func (c *callCheck) setLastCalls(ctx context.Context, found []alert) {
+	before := map[string]map[string]rollups.Minute{}
+	for _, a := range c.worker.alertsOfKey(c.rule.Key) {
+		before[a.id()] = a.LastCalls
 	}
 	var subjects []subject
-	for _, a := range ending {
-		if s := subjectOf(&a, rule, hints, tests); len(s.tests) > 0 {
-			s.setTimes(&a, rule.Group, at, window)
+	for i := range found {
+		found[i].LastCalls = before[found[i].id()]
+		if s := c.subjectOf(&found[i]); len(s.operations) > 0 {
 			subjects = append(subjects, s)
 		}
 	}
-	f := w.own.of(rule).newFollower(ctx, w.id, nil, tests)
-	length := max(window, min(window+rule.KeepFiringFor+usualPausesRange, w.own.longestRead(w.id)))
-	doubts := map[string]doubt{}
-	for _, batch := range batchesOf(subjects) {
-		req := requestFor(batch, at, length)
-		series, err := readCalls(ctx, f, req)
-		if err != nil && w.logLimit.Allow(string(w.id)+rule.Key) {
-			w.log.Warn("cannot check whether the alerts that end still have calls", "rule", rule.Name, "err", err)
+	c.read(ctx, subjects, c.window, func(s *subject, calls *subjectCalls) {
+		if calls != nil {
+			s.alert.LastCalls = s.lastCalls(calls)
 		}
-		for _, s := range batch {
-			doubts[s.alertID] = unchecked
-			if err == nil {
-				doubts[s.alertID] = s.doubt(series, f, req, window)
-			}
+	})
+}
+
+func (c *callCheck) doubts(ctx context.Context, ending []alert) map[string]doubt {
+	var subjects []subject
+	for i := range ending {
+		if s := c.subjectOf(&ending[i]); len(s.tests) > 0 {
+			s.setTimes(c.rule.Group, c.at, c.window)
+			subjects = append(subjects, s)
 		}
 	}
+	length := max(c.window, min(c.window+c.rule.KeepFiringFor+usualPausesRange, c.worker.own.longestRead(c.worker.id)))
+	doubts := map[string]doubt{}
+	c.read(ctx, subjects, length, func(s *subject, calls *subjectCalls) {
+		doubts[s.alert.id()] = unchecked
+		if calls != nil {
+			doubts[s.alert.id()] = s.doubt(calls, c.window)
+		}
+	})
 	return doubts
 }

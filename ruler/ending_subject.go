@@ -3,12 +3,12 @@ package ruler
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
 
-	"github.com/clewtrace/clew/ruler/rulefile"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/rollups/spanfilter"
@@ -22,38 +22,58 @@ const (
 
 // subject is the calls that an alert is about: those whose span name, operation or peer passes a test.
 type subject struct {
-	alertID string
+	alert *alert
 	// An empty service or environment stands for all. The service of a peer is its caller.
 	service, environment string
 	by                   rollups.Fields
-	tests                []operationTest
+	tests                []nameTest
+	// operations are those of the rule, unless the alert has a label for its own.
+	operations []nameTest
 	// counted is the first minute that the rule counted when it last found the alert. proof is the first minute whose
 	// calls show that the alert has not ended for lack of them, or 0 if the alert cannot wait for that.
 	counted, proof rollups.Minute
 }
 
-// subjectOf returns a subject without tests for an alert that is about no service, operation or peer. ofRule are the
-// tests for one that has no label for its operation.
-func subjectOf(a *alert, rule *rulefile.Rule, hints *spanHints, ofRule []operationTest) subject {
-	ofSeries := labels.NewBuilder(labels.FromMap(a.Labels))
-	rule.Labels.Range(func(l labels.Label) { ofSeries.Del(l.Name) })
-	search := hints.search(ofSeries.Labels())
-	s := subject{alertID: a.id(), service: search.service, environment: search.environment, by: rollups.ByService | rollups.ByOperation}
-	s.tests = []operationTest{equalTo(search.operation)}
+// subjectOf returns a subject without tests for an alert that is about no service, operation or peer.
+func (c *callCheck) subjectOf(a *alert) subject {
+	builder := labels.NewBuilder(labels.FromMap(a.Labels))
+	c.rule.Labels.Range(func(l labels.Label) { builder.Del(l.Name) })
+	ofSeries := builder.Labels()
+	search := c.hints.search(ofSeries)
+	s := subject{alert: a, service: search.service, environment: search.environment, by: rollups.ByService | rollups.ByOperation}
+	s.tests = []nameTest{equalTo(rollups.LabelOperation, search.operation)}
 	switch peer := search.tags[spanfilter.TagServer]; {
 	case peer != "":
 		s.service = search.tags[spanfilter.TagClient]
 		s.by = rollups.ByClient | rollups.ByServer
-		s.tests = []operationTest{equalTo(peer)}
+		s.tests = []nameTest{equalTo(serverLabel, peer)}
 	case search.isSpanName:
 		s.by = rollups.ByService | rollups.ByName
 	case search.operation != "":
-	case len(ofRule) > 0 || s.service == "":
-		s.tests = ofRule
+	case len(c.tests) > 0 || s.service == "":
+		s.tests = c.tests
 	default:
 		s.by = rollups.ByService // all its series have the empty operation
 	}
+	hasOwn := ofSeries.Has(rollups.LabelOperation) || ofSeries.Has(labelName(operationField.String()))
+	if s.by&rollups.ByOperation != 0 && !hasOwn {
+		s.operations = c.operations
+	}
 	return s
+}
+
+// operationsOf returns a test for each operation that some tests spell out, and the tests that spell out none.
+func operationsOf(tests []nameTest) []nameTest {
+	byText := map[string]nameTest{}
+	for _, t := range tests {
+		if len(t.spelled) == 0 {
+			byText[t.text] = t
+		}
+		for _, name := range t.spelled {
+			byText[name] = equalTo(t.label, name)
+		}
+	}
+	return slices.Collect(maps.Values(byText))
 }
 
 // batchesOf groups the subjects that one request can read.
@@ -99,8 +119,18 @@ func requestFor(batch []subject, at time.Time, length time.Duration) *rollups.Re
 	return req
 }
 
+// subjectCalls is the answer to the request for a batch.
+type subjectCalls struct {
+	series   []rollups.Series
+	req      *rollups.Request
+	follower *follower
+}
+
 // readCalls fails instead of giving an incomplete answer.
-func readCalls(ctx context.Context, f *follower, req *rollups.Request) ([]rollups.Series, error) {
+func readCalls(ctx context.Context, f *follower, req *rollups.Request) (*subjectCalls, error) {
+	if req.Subject == rollups.Edges && slices.ContainsFunc(req.Services, f.IsFormerPeer) {
+		req.Services = nil
+	}
 	a, err := f.source.Rollups(ctx, f.id, req)
 	if err == nil {
 		err = f.AddSpanNames(ctx, req, a)
@@ -111,41 +141,95 @@ func readCalls(ctx context.Context, f *follower, req *rollups.Request) ([]rollup
 	if lacks := describeGap(&a.Completeness); lacks != "" {
 		return nil, fmt.Errorf("%w: %s", errIncomplete, lacks)
 	}
-	return a.Series, nil
+	return &subjectCalls{a.Series, req, f}, nil
+}
+
+// reach reports whether one of some steps ends after the start of a minute.
+func (c *subjectCalls) reach(starts []rollups.Minute, minute rollups.Minute) bool {
+	return slices.ContainsFunc(starts, func(start rollups.Minute) bool { return start+rollups.Minute(c.req.Step) > minute })
+}
+
+// startsOf returns the steps in which the subject's service has calls that pass each test, and whether it has any calls.
+func (s *subject) startsOf(tests []nameTest, calls *subjectCalls) (byTest [][]rollups.Minute, hasService bool) {
+	byTest = make([][]rollups.Minute, len(tests))
+	for i := range calls.series {
+		k := &calls.series[i].Key
+		if !s.isOfService(k, calls.follower) {
+			continue
+		}
+		hasService = true
+		names := s.namesIn(k, calls.follower)
+		for n, test := range tests {
+			if slices.ContainsFunc(names, test.matches) {
+				byTest[n] = appendMinutes(byTest[n], calls.series[i].Points)
+			}
+		}
+	}
+	return byTest, hasService
+}
+
+func (s *subject) isOfService(k *rollups.Key, f *follower) bool {
+	if slices.Contains([]string{"", k.Service, k.Client.Name}, s.service) {
+		return true
+	}
+	if k.Client.Kind == rollups.Service {
+		return false
+	}
+	client := labelTests{tests: []nameTest{equalTo(clientLabel, s.service)}}
+	return len(client.formerPeers(f.renames, k.Client)) > 0
+}
+
+// lastCalls returns the next value for alert.LastCalls: the last step with calls, by the text of an operation's test.
+// An operation drops out when its calls become too old. If they are gone before that, it has lost its name in the past
+// too, and stays with the minute 0.
+func (s *subject) lastCalls(calls *subjectCalls) map[string]rollups.Minute {
+	next := map[string]rollups.Minute{}
+	byTest, _ := s.startsOf(s.operations, calls)
+	for n, starts := range byTest {
+		name := s.operations[n].text
+		last, hadCalls := s.alert.LastCalls[name]
+		switch {
+		case len(starts) > 0:
+			next[name] = slices.Max(starts)
+		case hadCalls && (last == 0 || last >= calls.req.From):
+			next[name] = 0
+		}
+	}
+	return next
+}
+
+// lostOperation returns an operation whose calls were there while the alert fired, and are gone.
+func (s *subject) lostOperation(calls *subjectCalls) (lost string) {
+	byTest, _ := s.startsOf(s.operations, calls)
+	for n, starts := range byTest {
+		name := s.operations[n].text
+		if last, hadCalls := s.alert.LastCalls[name]; hadCalls && !calls.reach(starts, last) {
+			lost = max(lost, name)
+		}
+	}
+	return lost
 }
 
 // doubt returns one if the calls of any test that the alert rested on have vanished. It returns none if the service has
 // had no calls at all, because the rule may have made up that label.
-func (s *subject) doubt(series []rollups.Series, f *follower, req *rollups.Request, window time.Duration) doubt {
-	var hasService bool
-	byTest := make([][]rollups.Minute, len(s.tests))
-	for i := range series {
-		k := &series[i].Key
-		if !slices.Contains([]string{"", k.Service, k.Client.Name}, s.service) {
-			continue
-		}
-		hasService = true
-		names := s.namesIn(k, f)
-		for n, test := range s.tests {
-			if slices.ContainsFunc(names, test.matches) {
-				byTest[n] = appendMinutes(byTest[n], series[i].Points)
-			}
-		}
+func (s *subject) doubt(calls *subjectCalls, window time.Duration) doubt {
+	if lost := s.lostOperation(calls); lost != "" {
+		return vanishedBecause(fmt.Sprintf("The operation %.200q no longer has calls under this name", lost))
 	}
+	byTest, hasService := s.startsOf(s.tests, calls)
 	if !hasService {
 		return doubt{}
 	}
-	isCounted := func(start rollups.Minute) bool { return start+rollups.Minute(req.Step) > s.counted }
 	all := slices.Concat(byTest...)
-	byTest = slices.DeleteFunc(byTest, func(starts []rollups.Minute) bool { return !slices.ContainsFunc(starts, isCounted) })
+	byTest = slices.DeleteFunc(byTest, func(starts []rollups.Minute) bool { return !calls.reach(starts, s.counted) })
 	if len(byTest) == 0 {
 		byTest = append(byTest, all)
 	}
 	var worst doubt
 	for _, starts := range byTest {
 		slices.Sort(starts)
-		calls := activity{slices.Compact(starts), rollups.Minute(req.Step)}
-		if d := calls.doubt(req.To-1, s.proof, window); d != (doubt{}) && worst.outcome == "" {
+		steps := activity{slices.Compact(starts), rollups.Minute(calls.req.Step)}
+		if d := steps.doubt(calls.req.To-1, s.proof, window); d != (doubt{}) && worst.outcome == "" {
 			worst = d
 		}
 	}
@@ -164,7 +248,8 @@ func appendMinutes(minutes []rollups.Minute, points []rollups.Point) []rollups.M
 func (s *subject) namesIn(k *rollups.Key, f *follower) []string {
 	switch {
 	case s.by&rollups.ByServer != 0:
-		return []string{k.Server.Name}
+		server := labelTests{tests: s.tests}
+		return append(server.formerPeers(f.renames, k.Server), k.Server.Name)
 	case s.by&rollups.ByName != 0:
 		return []string{k.Name}
 	}

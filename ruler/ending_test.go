@@ -117,6 +117,50 @@ objectives: [{service: shop, target: 99%, window: 1h}]`
 	}
 }
 
+// One of two operations loses its name in the past too, as when a pattern is removed, while the other one goes on.
+func TestAlertOfOneVanishedOperationIsNoRecovery(t *testing.T) {
+	const rules = `groups: [{name: g, rules: [
+  {alert: List, expr: 'sum(rate(traces_spanmetrics_calls_total{operation=~"GET /|pay|idle|rare", status_code="STATUS_CODE_ERROR"}[2m])) > 0'},
+  {alert: Selectors, expr: 'sum(rate(traces_spanmetrics_calls_total{operation="GET /", status_code="STATUS_CODE_ERROR"}[2m])
+    or rate(traces_spanmetrics_calls_total{operation=~"pa.+", status_code="STATUS_CODE_ERROR"}[2m])) > 0'},
+  {alert: TraceQL, expr: '{ (span:operation = "GET /" || span:operation = "pay") && status = error } | rate() > 0'}]}]`
+	for name, c := range map[string]struct {
+		otherFailsUntil int
+		renames         bool
+		outcome         string
+	}{
+		"the alert ends at once":     {-9, true, "vanished"},
+		"the alert ends much later":  {70, true, "vanished"},
+		"recovery":                   {-9, false, ""},
+		"recovery after a long time": {70, false, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			testwait.Bubble(t, func(t *testing.T) {
+				l := newLab(t)
+				l.write("a.yaml", rules)
+				l.calls(tenant.Single, -9, 80, 1, good)
+				l.calls(tenant.Single, -9, c.otherFailsUntil, 1, failed)
+				l.calls(tenant.Single, 0, 1, 1, span{service: "shop", name: "rare"})
+				l.calls(tenant.Single, -9, 80, 1, span{service: "shop", name: "pay"})
+				l.calls(tenant.Single, -9, 2, 1, span{service: "shop", name: "pay", status: ptrace.StatusCodeError})
+				_, stop := l.start(nil)
+				l.wantFiring(1, "List Selectors TraceQL")
+				stop()
+				if c.renames {
+					l.spans.of[tenant.Single] = slices.DeleteFunc(l.spans.of[tenant.Single], func(s span) bool { return s.name == "pay" })
+				}
+				l.start(nil)
+				l.wantFiring(max(c.otherFailsUntil, 0)+7, "")
+				for _, a := range l.receiver.alerts {
+					if a.Annotations["outcome"] != c.outcome {
+						t.Errorf("%v has ended with %q, want the outcome %q", a.Labels, a.Annotations, c.outcome)
+					}
+				}
+			})
+		})
+	}
+}
+
 // After an upgrade, the alert of a rule that groups by operation goes on under another label.
 func TestAlertOfRenamedGroupIsNoRecovery(t *testing.T) {
 	testwait.Bubble(t, func(t *testing.T) {

@@ -60,7 +60,7 @@ func (w *worker) evaluate(ctx context.Context, rules *tenantRules, rule *rulefil
 		case rule.Alerting:
 			out.found, out.err = w.alertsOf(ctx, rules, rule, v, at)
 			if out.err == nil {
-				out.doubts = w.doubtsOfRule(ctx, rules, rule, out.found, at)
+				out.doubts = w.checkCalls(ctx, rules, rule, out.found, at)
 			}
 		default:
 			out.err = rename(rule, len(v), func(i int) *labels.Labels { return &v[i].Metric })
@@ -153,9 +153,7 @@ func (w *worker) alertsOf(ctx context.Context, rules *tenantRules, rule *rulefil
 	found, seen, size := make([]alert, 0, len(v)), map[string]bool{}, int64(0)
 	for _, s := range v {
 		search := hints.search(s.Metric)
-		if isRenamed(ctx, search.operation) {
-			search.operation = ""
-		}
+		search.dropRenamed(ctx)
 		a := alert{Labels: s.Metric.Map(), Value: s.F, Link: search.link(ui, at)}
 		a.Annotations = map[string]string{tracesAnnotation: a.Link}
 		delete(a.Labels, model.MetricNameLabel)

@@ -55,6 +55,7 @@ type span struct {
 	took                 time.Duration
 	environment          string
 	peer                 string // that it calls
+	peerKind             rollups.NodeKind
 	query                string // the name of its GraphQL operation
 	threshold            string // of the sampler, as in the trace state
 	// TraceQL sees only the fact Proxy, and no HTTP status.
@@ -147,7 +148,7 @@ func (s *spans) Rollups(ctx context.Context, id tenant.ID, req *rollups.Request)
 		m -= (m - req.From) % rollups.Minute(req.Step)
 		key := rollups.Key{Service: sp.service, Name: sp.name, Operation: sp.operation(), Kind: int32(sp.kind), Status: int32(sp.status)}
 		if isEdge {
-			key = rollups.Key{Client: rollups.Node{Name: sp.service}, Server: rollups.Node{Name: sp.peer}}
+			key = rollups.Key{Client: rollups.Node{Name: sp.service}, Server: rollups.Node{Name: sp.peer, Kind: sp.peerKind}}
 		}
 		key.Environment = sp.environment
 		key.Facts = sp.facts

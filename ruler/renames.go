@@ -16,13 +16,22 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// A rule does not say by which release it names its operations. So a name selects the spans that have it now, and
+// A rule does not say by which release it names its operations and peers. So a name selects the spans that have it now, and
 // those that had it before a release or a pattern renamed them. The rule sees these under the name that it uses.
 
-// operationTest is a condition of a rule on the operation, without its negation.
-type operationTest struct {
-	matches func(operation string) bool
-	// spelled has the operations that match, unless they cannot be listed.
+const (
+	clientLabel = "client"
+	serverLabel = "server"
+)
+
+// followedLabels have the names that Clew derives.
+var followedLabels = []string{rollups.LabelOperation, clientLabel, serverLabel}
+
+// nameTest is a condition of a rule on one of followedLabels, without its negation.
+type nameTest struct {
+	label   string
+	matches func(name string) bool
+	// spelled has the names that match, unless they cannot be listed.
 	spelled []string
 	// excludes is set if the rule negates the test.
 	excludes bool
@@ -30,52 +39,65 @@ type operationTest struct {
 }
 
 // spells reports whether a name is written out in the test. People seldom escape its dots.
-func (t operationTest) spells(name string) bool {
+func (t nameTest) spells(name string) bool {
 	return strings.Contains(strings.ReplaceAll(t.text, `\`, ""), name)
 }
 
 // gains reports whether spans pass the test only by a former name.
-func (t operationTest) gains(former, operation string) bool {
-	return t.matches(former) && !t.matches(operation)
+func (t nameTest) gains(former, present string) bool {
+	return t.matches(former) && !t.matches(present)
 }
 
-func equalTo(name string) operationTest {
-	return operationTest{matches: func(operation string) bool { return operation == name }, spelled: []string{name}}
+func equalTo(label, name string) nameTest {
+	return nameTest{label: label, matches: func(other string) bool { return other == name }, spelled: []string{name}, text: name}
 }
 
 // testsOf returns the tests among the matchers of a selector.
-func testsOf(selector []*labels.Matcher) (tests []operationTest) {
+func testsOf(selector []*labels.Matcher) (tests []nameTest) {
 	for _, m := range selector {
-		if m.Name == rollups.LabelOperation {
+		if slices.Contains(followedLabels, m.Name) {
 			tests = append(tests, testOf(m))
 		}
 	}
 	return tests
 }
 
-func testOf(m *labels.Matcher) operationTest {
+func testOf(m *labels.Matcher) nameTest {
 	excludes := m.Type == labels.MatchNotEqual || m.Type == labels.MatchNotRegexp
 	spelled := m.SetMatches()
 	if m.Type == labels.MatchEqual || m.Type == labels.MatchNotEqual {
 		spelled = []string{m.Value}
 	}
-	return operationTest{func(operation string) bool { return m.Matches(operation) != excludes }, spelled, excludes, m.Value}
+	return nameTest{m.Name, func(name string) bool { return m.Matches(name) != excludes }, spelled, excludes, m.Value}
 }
 
 // testsOfRule returns the tests that a rule has itself.
-func testsOfRule(rule *rulefile.Rule) (tests []operationTest) {
+func testsOfRule(rule *rulefile.Rule) (tests []nameTest) {
 	if rule.PromQL != nil {
 		return testsOf(slices.Concat(parser.ExtractSelectors(rule.PromQL)...))
 	}
 	for _, c := range comparisonsOf(rule.TraceQL) {
-		tests = append(tests, c.operationTest)
+		tests = append(tests, c.nameTest)
 	}
 	return tests
 }
 
 // selecting returns the tests that do not exclude.
-func selecting(tests []operationTest) []operationTest {
-	return slices.DeleteFunc(slices.Clone(tests), func(t operationTest) bool { return t.excludes })
+func selecting(tests []nameTest) []nameTest {
+	return slices.DeleteFunc(slices.Clone(tests), func(t nameTest) bool { return t.excludes })
+}
+
+// onLabel returns the tests of one label.
+func onLabel(label string, tests []nameTest) []nameTest {
+	return slices.DeleteFunc(slices.Clone(tests), func(t nameTest) bool { return t.label != label })
+}
+
+// labelTests has the tests of one label.
+type labelTests struct {
+	// tests all apply to the spans. joined are those of the rule's other selectors, whose series may be matched by label.
+	tests, joined []nameTest
+	// asked are tests that only keep the present names that they ask for.
+	asked []nameTest
 }
 
 // follower is a promeval.Follower for some tests. It serves one query.
@@ -83,12 +105,11 @@ type follower struct {
 	source  rollups.Source
 	id      tenant.ID
 	renames derived.Renames
-	// tests all apply to the spans. joined are those of the rule's other selectors, whose series may be matched by label.
-	tests, joined []operationTest
-	// asked are tests that only keep the present names that they ask for.
-	asked    []operationTest
-	spelled  []string
-	suspects *derived.Suspects
+	// The embedded tests are those of the operation, and so are spelled and suspects.
+	labelTests
+	client, server labelTests
+	spelled        []string
+	suspects       *derived.Suspects
 	// service, if set, is the only one whose operations it follows.
 	service string
 	report  *renameReport // may be nil
@@ -97,11 +118,17 @@ type follower struct {
 	needs map[string]bool
 }
 
-func (e *evaluator) newFollower(ctx context.Context, id tenant.ID, tests, joined []operationTest) *follower {
-	f := &follower{source: e.querier, id: id, tests: tests, joined: joined, known: map[[2]string][]string{}, needs: map[string]bool{}}
+func (e *evaluator) newFollower(ctx context.Context, id tenant.ID, tests, joined []nameTest) *follower {
+	f := &follower{source: e.querier, id: id, known: map[[2]string][]string{}, needs: map[string]bool{}}
+	of := func(label string) labelTests {
+		return labelTests{tests: onLabel(label, tests), joined: onLabel(label, joined)}
+	}
+	f.labelTests = of(rollups.LabelOperation)
+	f.client = of(clientLabel)
+	f.server = of(serverLabel)
 	f.renames = e.ruler.o.Limits.Derived(id).Renames(e.oldestFormat)
 	f.report, _ = ctx.Value(renameReportKey{}).(*renameReport)
-	for _, test := range slices.Concat(tests, joined) {
+	for _, test := range slices.Concat(f.tests, f.joined) {
 		f.spelled = append(f.spelled, test.spelled...)
 	}
 	f.suspects = f.renames.Suspects(f.spelled)
@@ -113,7 +140,7 @@ type joinedTestsKey struct{}
 
 // withinRule returns the context for the query of a rule in PromQL.
 func withinRule(ctx context.Context, rule *rulefile.Rule) context.Context {
-	outer, _ := ctx.Value(joinedTestsKey{}).([]operationTest)
+	outer, _ := ctx.Value(joinedTestsKey{}).([]nameTest)
 	return context.WithValue(ctx, joinedTestsKey{}, slices.Concat(outer, selecting(testsOfRule(rule))))
 }
 
@@ -122,22 +149,19 @@ type outerTestsKey struct{}
 
 // readBy returns the context in which a recording rule is evaluated for a selector.
 func readBy(ctx context.Context, rule *rulefile.Rule, selector []*labels.Matcher) context.Context {
-	var tests []operationTest
-	if !rule.Labels.Has(rollups.LabelOperation) {
-		tests = testsWithin(ctx, selector)
-	}
+	tests := slices.DeleteFunc(testsWithin(ctx, selector), func(t nameTest) bool { return rule.Labels.Has(t.label) })
 	return context.WithValue(ctx, outerTestsKey{}, tests)
 }
 
-func testsWithin(ctx context.Context, selector []*labels.Matcher) []operationTest {
-	outer, _ := ctx.Value(outerTestsKey{}).([]operationTest)
+func testsWithin(ctx context.Context, selector []*labels.Matcher) []nameTest {
+	outer, _ := ctx.Value(outerTestsKey{}).([]nameTest)
 	return slices.Concat(testsOf(selector), outer)
 }
 
 // follow is promeval.Options.Follow.
 func (e *evaluator) follow(ctx context.Context, id tenant.ID, selector []*labels.Matcher) promeval.Follower {
 	tests := testsWithin(ctx, selector)
-	joined, _ := ctx.Value(joinedTestsKey{}).([]operationTest)
+	joined, _ := ctx.Value(joinedTestsKey{}).([]nameTest)
 	if len(tests)+len(joined) == 0 {
 		return nil
 	}
@@ -145,23 +169,37 @@ func (e *evaluator) follow(ctx context.Context, id tenant.ID, selector []*labels
 }
 
 // matters reports whether the rule must see some spans under a former name. isWhole says that all spans of their
-// operation had it.
-func (f *follower) matters(former, operation string, isWhole bool) bool {
-	needsPresent := func(t operationTest) bool { return t.gains(operation, former) }
-	if slices.ContainsFunc(f.tests, needsPresent) || slices.ContainsFunc(f.asked, needsPresent) {
+// present name had it.
+func (l *labelTests) matters(former, present string, isWhole bool) bool {
+	needsPresent := func(t nameTest) bool { return t.gains(present, former) }
+	if slices.ContainsFunc(l.tests, needsPresent) || slices.ContainsFunc(l.asked, needsPresent) {
 		return false
 	}
 	var gains bool
-	for _, t := range f.tests {
+	for _, t := range l.tests {
 		switch {
-		case !t.gains(former, operation):
+		case !t.gains(former, present):
 		case t.excludes && !isWhole && !t.spells(former): // graphql.* may be meant for the steps of a query
 			return false
 		default:
 			gains = true
 		}
 	}
-	return gains || slices.ContainsFunc(f.joined, func(t operationTest) bool { return t.gains(former, operation) })
+	return gains || slices.ContainsFunc(l.joined, func(t nameTest) bool { return t.gains(former, present) })
+}
+
+// formerPeers returns the former names of a node that matter. Only a sure one can exclude it.
+func (l *labelTests) formerPeers(renames derived.Renames, node rollups.Node) (names []string) {
+	peer := derived.Peer{Name: node.Name, Kind: node.Kind.String()}
+	for _, t := range slices.Concat(l.tests, l.joined) {
+		for _, former := range renames.OfPeer(peer, t.text, t.spelled) {
+			isFollowed := former.Certainty == derived.Sure || former.Certainty == derived.Likely && !t.excludes
+			if isFollowed && t.gains(former.Name, node.Name) && l.matters(former.Name, node.Name, true) {
+				names = append(names, former.Name)
+			}
+		}
+	}
+	return names
 }
 
 func (f *follower) thatMatter(former []string, operation string, isWhole bool) []string {
@@ -169,7 +207,9 @@ func (f *follower) thatMatter(former []string, operation string, isWhole bool) [
 }
 
 func (f *follower) follows(k *rollups.Key) bool {
-	return k.Operation != rollups.OtherOperations && (f.service == "" || k.Service == f.service)
+	hasTests := len(f.tests)+len(f.joined) > 0
+	isOfService := f.service == "" || k.Service == f.service
+	return hasTests && isOfService && k.Operation != rollups.OtherOperations
 }
 
 // formerNames returns those of a series that matter. Without a span name, it has only those of the whole operation.
@@ -239,15 +279,22 @@ func (f *follower) AddSpanNames(ctx context.Context, req *rollups.Request, a *ro
 	return nil
 }
 
-// Operation implements promeval.Follower.
-func (f *follower) Operation(k *rollups.Key) string {
-	former := f.formerNames(k)
-	if len(former) == 0 {
-		return k.Operation
+// Rename implements promeval.Follower.
+func (f *follower) Rename(k rollups.Key) rollups.Key {
+	rename := func(name *string, former []string) {
+		if len(former) > 0 {
+			f.report.add(&k, former[0])
+			*name = former[0]
+		}
 	}
-	f.report.add(k, former[0])
-	return former[0]
+	rename(&k.Operation, f.formerNames(&k))
+	rename(&k.Client.Name, f.client.formerPeers(f.renames, k.Client))
+	rename(&k.Server.Name, f.server.formerPeers(f.renames, k.Server))
+	return k
 }
+
+// IsFormerPeer implements promeval.Follower.
+func (f *follower) IsFormerPeer(name string) bool { return f.renames.IsFormerPeer(name) }
 
 // copiesOf returns a copy of each series under each former name.
 func (f *follower) copiesOf(series []rollups.Series) (copies []rollups.Series) {
@@ -276,7 +323,7 @@ func (q following) Rollups(ctx context.Context, id tenant.ID, req *rollups.Reque
 	if err != nil || q.operation == "" {
 		return a, err
 	}
-	f := q.evaluator.newFollower(ctx, id, []operationTest{equalTo(q.operation)}, nil)
+	f := q.evaluator.newFollower(ctx, id, []nameTest{equalTo(rollups.LabelOperation, q.operation)}, nil)
 	f.source = q.source
 	if err := f.AddSpanNames(ctx, req, a); err != nil {
 		return nil, err

@@ -5,10 +5,11 @@ import (
 	"sync"
 
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/rollups/spanfilter"
 )
 
 // renameReport collects the former names by which the search page would not find the spans, because it knows only
-// span names and present operations. It is carried in the context.
+// span names, present operations and present peers. It is carried in the context.
 type renameReport struct {
 	mu    sync.Mutex
 	names map[string]bool
@@ -27,6 +28,18 @@ func (r *renameReport) add(k *rollups.Key, former string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.names[former] = true
+}
+
+// dropRenamed removes the former names from a search, which then shows more.
+func (s *search) dropRenamed(ctx context.Context) {
+	if isRenamed(ctx, s.operation) {
+		s.operation = ""
+	}
+	for _, tag := range []string{spanfilter.TagClient, spanfilter.TagServer} {
+		if isRenamed(ctx, s.tags[tag]) {
+			delete(s.tags, tag)
+		}
+	}
 }
 
 // isRenamed reports whether the report of a context has a name.

@@ -10,6 +10,7 @@ import (
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
+	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -161,4 +162,68 @@ objectives: [{service: shop, normalized_operation: "`+formerHost+`", target: 99%
 			t.Errorf("the links search for %q, want %q", got, want)
 		}
 	})
+}
+
+func TestRulesFollowRenamedPeers(t *testing.T) {
+	calls := func(selector string) string {
+		return `sum by (server) (increase(traces_service_graph_request_total{` + selector + `}[1m]))`
+	}
+	want := map[string]float64{
+		calls(`server="localhost"`):                                  7,
+		calls(`server="localhost", server!="redis"`):                 5,
+		calls(`server="localhost:8081"`):                             4,
+		calls(`server="postgresql/orders"`):                          1,
+		calls(`server!="localhost"`):                                 10, // redis may be a host
+		calls(`server!~".*[.].*"`):                                   15,
+		calls(`server="localhost"`) + " / " + calls(`client="shop"`): 1,
+	}
+	testwait.Bubble(t, func(t *testing.T) {
+		l := newLab(t)
+		for n, peer := range []rollups.Node{{Name: "postgresql/orders", Kind: rollups.Database}, {Name: "redis", Kind: rollups.Cache},
+			{Name: "localhost:8081", Kind: rollups.External}, {Name: "mysql/admin", Kind: rollups.Service}} {
+			l.calls(tenant.Single, -9, 9, 1<<n, span{service: "shop", peer: peer.Name, peerKind: peer.Kind})
+		}
+		var rules []string
+		for query := range want {
+			rules = append(rules, fmt.Sprintf(`{alert: %q, expr: %q}`, query, asAlert("sum("+query+")")))
+		}
+		l.write("a.yaml", "groups: [{name: g, rules: ["+strings.Join(rules, ",")+"]}]")
+		r, _ := l.start(nil)
+		l.until(2)
+		s, err := r.stateOf(t.Context(), tenant.Single)
+		must(t, err)
+		got := map[string]float64{}
+		for _, rs := range s.Rules {
+			for _, a := range rs.Alerts {
+				got[a.Labels["alertname"]] = a.Value
+			}
+		}
+		if !maps.Equal(got, want) {
+			t.Errorf("the rules count %v, want %v", got, want)
+		}
+	})
+}
+
+func TestAlertOfRenamedPeer(t *testing.T) {
+	for outcome, until := range map[string]int{"": 9, "vanished": 1} {
+		testwait.Bubble(t, func(t *testing.T) {
+			l := newLab(t)
+			l.write("a.yaml", `groups: [{name: g, rules: [
+  {alert: A, expr: 'sum(rate(traces_service_graph_request_failed_total{client="shop", server="localhost"}[2m])) > 0'}]}]`)
+			call := span{service: "shop", peer: "postgresql/orders", peerKind: rollups.Database}
+			l.calls(tenant.Single, -9, until, 1, call)
+			call.status = ptrace.StatusCodeError
+			l.calls(tenant.Single, -9, 1, 1, call)
+			l.start(nil)
+			if link := l.wantFiring(1, "A")[0].GeneratorURL; strings.Contains(link, "localhost") || !strings.Contains(link, "shop") {
+				t.Errorf("the link is %s, want a search for all calls of shop", link)
+			}
+			l.wantFiring(6, "")
+			for _, a := range l.receiver.alerts {
+				if a.Annotations["outcome"] != outcome {
+					t.Errorf("the alert has ended with %q, want the outcome %q", a.Annotations, outcome)
+				}
+			}
+		})
+	}
 }

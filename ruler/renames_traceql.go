@@ -26,7 +26,7 @@ var (
 // stands within a negation.
 type comparison struct {
 	*traceql.Binary
-	operationTest
+	nameTest
 }
 
 // matchTypes has the operators of such comparisons. Both languages anchor a regular expression.
@@ -67,7 +67,7 @@ func appendComparisons(all []comparison, node traceql.Node) []comparison {
 	return all
 }
 
-func testOfComparison(b *traceql.Binary) (_ operationTest, ok bool) {
+func testOfComparison(b *traceql.Binary) (_ nameTest, ok bool) {
 	left := b.L
 	right := b.R
 	if _, isLiteral := left.(*traceql.Literal); isLiteral {
@@ -76,12 +76,12 @@ func testOfComparison(b *traceql.Binary) (_ operationTest, ok bool) {
 	field, isField := left.(*traceql.Field)
 	text, isLiteral := right.(*traceql.Literal)
 	if !isField || !isLiteral || *field != operationField {
-		return operationTest{}, false
+		return nameTest{}, false
 	}
 	matchType, compares := matchTypes[b.Op]
 	m, err := labels.NewMatcher(matchType, rollups.LabelOperation, text.Value.S)
 	if !compares || err != nil {
-		return operationTest{}, false
+		return nameTest{}, false
 	}
 	return testOf(m), true
 }
@@ -107,7 +107,7 @@ func (q following) QueryMetrics(ctx context.Context, id tenant.ID, req *traceql.
 	}
 	recordGap(ctx, describeGap(&a.Completeness))
 	for _, c := range comparisons {
-		f := q.evaluator.newFollower(ctx, id, []operationTest{c.operationTest}, nil)
+		f := q.evaluator.newFollower(ctx, id, []nameTest{c.nameTest}, nil)
 		if c.excludes {
 			f.asked = selecting(testsOfRule(&rulefile.Rule{TraceQL: req.Query}))
 		}
@@ -141,7 +141,7 @@ func (c comparison) addRenamed(f *follower, series []rollups.Series) error {
 	var renamed []traceql.FieldExpr
 	for i := range series {
 		k := &series[i].Key
-		if f.Operation(k) == k.Operation {
+		if f.Rename(*k).Operation == k.Operation {
 			continue
 		}
 		var spans traceql.FieldExpr = equals(operationField, k.Operation)

@@ -113,6 +113,7 @@ func (w *worker) updateWatch(ctx context.Context, watch *vanished.Watch, request
 	if requests {
 		e = w.own.requests
 	}
+	watch.Renames = w.o.Limits.Derived(w.id).Renames(e.oldestFormat)
 	ask := func(ctx context.Context, req *rollups.Request) (*rollups.Answer, error) {
 		source := e.querier
 		if requests && req.By&rollups.ByStage != 0 { // what prepares a call is no request
@@ -148,10 +149,10 @@ func (e *evaluator) addFormerOperations(ctx context.Context, id tenant.ID, names
 		present[vanished.Name{Kind: vanished.Operation, Service: k.Service, Value: k.Operation}] = true
 		present[vanished.Name{Kind: vanished.Operation, Value: k.Operation}] = true
 	}
-	missing := map[string][]operationTest{} // by service
+	missing := map[string][]nameTest{} // by service
 	for _, n := range names {
 		if n.Kind == vanished.Operation && !present[n] {
-			missing[n.Service] = append(missing[n.Service], equalTo(n.Value))
+			missing[n.Service] = append(missing[n.Service], equalTo(rollups.LabelOperation, n.Value))
 		}
 	}
 	var copies []rollups.Series

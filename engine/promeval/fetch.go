@@ -50,12 +50,7 @@ func (q *query) fill(ctx context.Context) error {
 	var groups [][]*part
 	for _, s := range q.selections {
 		for _, p := range s.parts {
-			if q.opts.Follow != nil && p.by&rollups.ByOperation != 0 {
-				p.follower = q.opts.Follow(ctx, q.id, s.matchers)
-			}
-			if p.follower != nil {
-				p.by |= rollups.ByService
-			}
+			q.follow(ctx, p)
 			i := slices.IndexFunc(groups, func(g []*part) bool { return g[0].sharesRequests(p) })
 			if i < 0 {
 				i, groups = len(groups), append(groups, nil)
@@ -69,6 +64,20 @@ func (q *query) fill(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// follow gives a part its Follower, if it has one, and asks for the series that this may rename.
+func (q *query) follow(ctx context.Context, p *part) {
+	if q.opts.Follow != nil && p.by&(rollups.ByOperation|rollups.ByClient|rollups.ByServer) != 0 {
+		p.follower = q.opts.Follow(ctx, q.id, p.matchers)
+	}
+	switch {
+	case p.follower == nil:
+	case p.by&rollups.ByOperation != 0:
+		p.by |= rollups.ByService
+	case slices.ContainsFunc(p.services, p.follower.IsFormerPeer):
+		p.services = nil
+	}
 }
 
 func (p *part) sharesRequests(o *part) bool {

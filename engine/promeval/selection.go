@@ -203,8 +203,7 @@ func (s *selection) readsSpans() bool {
 // match the selector.
 func (p *part) labelsOf(k *rollups.Key, attributeNames []string, b *labels.ScratchBuilder) (_ labels.Labels, ok bool) {
 	if p.follower != nil {
-		followed := *k
-		followed.Operation = p.follower.Operation(k)
+		followed := p.follower.Rename(*k)
 		k = &followed
 	}
 	b.Reset()

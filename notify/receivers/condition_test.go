@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -103,6 +104,39 @@ func TestRoutesFollowRenamedOperations(t *testing.T) {
 			route := Route{Labels: map[string]string{label: c.condition}}
 			if route.Matches(&Details{Labels: map[string]string{label: c.operation}}) != c.want {
 				t.Errorf("%s %q meets %q: want %t", label, c.operation, c.condition, c.want)
+			}
+		}
+	}
+}
+
+// Peers were last renamed before there were routes and mutes, so the test also tries them as if they were older.
+func TestRoutesAndMutesOfRenamedPeers(t *testing.T) {
+	present := renames
+	t.Cleanup(func() { renames = present })
+	for _, c := range []struct {
+		label, peer, condition string
+		routed, muted          bool
+	}{
+		{"dependency", "postgresql/orders", "localhost", true, true},
+		{"server", "localhost:8081", "LocalHost", true, true},
+		{"client", "rabbitmq (temporary)", "amq.gen-*", true, true},
+		{"dependency", "redis", "localhost", true, false}, // may be a host
+		{"dependency", "postgresql/orders", "orders", false, false},
+		{"service", "postgresql/orders", "localhost", false, false},
+	} {
+		d := &Details{Labels: map[string]string{c.label: c.peer}}
+		for _, isOlder := range []bool{false, true} {
+			renames = present
+			if isOlder {
+				renames = (*derived.Rules)(nil).Renames(derived.OldestFormatOfRules)
+			}
+			for _, route := range []Route{{Services: []string{c.condition}}, {Labels: map[string]string{c.label: c.condition}}} {
+				if got := route.Matches(d); got != (c.routed && isOlder) {
+					t.Errorf("the route %+v gets %v: %t, if it is older: %t", route, d.Labels, got, isOlder)
+				}
+			}
+			if got := d.IsSurelyAbout(c.condition, nil); got != (c.muted && isOlder) {
+				t.Errorf("a mute of %q silences %v: %t, if it is older: %t", c.condition, d.Labels, got, isOlder)
 			}
 		}
 	}

@@ -130,9 +130,24 @@ func (d *Details) sidecars(label string) []string {
 // operationLabels have the operation in the alerts of rules in PromQL and in TraceQL.
 var operationLabels = []string{"operation", "span_operation"}
 
+// peerLabels have the nodes of the service graph in the alerts of rules and of incidents.
+var peerLabels = []string{"server", "dependency", "client"}
+
+// renames are those since the first release with routes and mutes.
+var renames = (*derived.Rules)(nil).Renames(derived.OldestFormatOfRoutes)
+
+// formerPeers returns the names that earlier releases gave a node, with at least some certainty.
+func formerPeers(name, condition string, least derived.Certainty) (names []string) {
+	for _, former := range renames.OfPeer(derived.Peer{Name: name}, condition, []string{condition}) {
+		if former.Certainty >= least {
+			names = append(names, former.Name)
+		}
+	}
+	return names
+}
+
 // formerOperations returns the names that earlier releases may have given an operation.
 func formerOperations(operation, condition string) []string {
-	renames := (*derived.Rules)(nil).Renames(derived.OldestFormatOfRoutes)
 	names := renames.OfAll(operation)
 	if !strings.Contains(operation, " ") { // a single word may come from anywhere
 		return names
@@ -153,23 +168,33 @@ func (d *Details) furtherValues(label, condition string) []string {
 	if label == namespaceLabel && d.ServiceNamespace != "" {
 		return []string{d.ServiceNamespace}
 	}
-	return d.sidecars(strings.TrimSuffix(label, SidecarSuffix))
+	sidecars := d.sidecars(strings.TrimSuffix(label, SidecarSuffix))
+	if slices.Contains(peerLabels, label) {
+		return append(sidecars, formerPeers(d.Labels[label], condition, derived.Likely)...)
+	}
+	return sidecars
 }
 
 // subject is one of the services that an alert is about.
 type subject struct {
 	name, namespace string
 	sidecars        []string
+	mayBePeer       bool
+}
+
+// isNamed reports whether the name meets a condition, or a former name of at least some certainty does.
+func (s subject) isNamed(condition string, least derived.Certainty) bool {
+	return Meets(s.name, condition) || s.mayBePeer && anyMeets(formerPeers(s.name, condition, least), condition)
 }
 
 // subjects returns the services that an alert is about, the main one first.
 func (d *Details) subjects() []subject {
 	all := []subject{
-		{d.Labels[serviceLabel], d.namespace(), d.sidecars(serviceLabel)},
-		{d.Service, d.namespace(), nil},
-		{d.Labels["server"], d.Labels["server_"+namespaceLabel], nil},
-		{d.Labels["dependency"], d.DependencyNamespace, d.sidecars("dependency")},
-		{d.Labels["client"], d.Labels["client_"+namespaceLabel], nil},
+		{d.Labels[serviceLabel], d.namespace(), d.sidecars(serviceLabel), false},
+		{d.Service, d.namespace(), nil, false},
+		{d.Labels["server"], d.Labels["server_"+namespaceLabel], nil, true},
+		{d.Labels["dependency"], d.DependencyNamespace, d.sidecars("dependency"), true},
+		{d.Labels["client"], d.Labels["client_"+namespaceLabel], nil, true},
 	}
 	return slices.DeleteFunc(all, func(s subject) bool { return s.name == "" && s.sidecars == nil })
 }
@@ -178,7 +203,7 @@ func (d *Details) subjects() []subject {
 // sidecar, but a mute of one must not silence the fault of another.
 func (s subject) isSurely(condition string) bool {
 	differs := func(name string) bool { return !Meets(name, condition) }
-	return Meets(s.name, condition) || len(s.sidecars) > 0 && !slices.ContainsFunc(s.sidecars, differs)
+	return s.isNamed(condition, derived.Sure) || len(s.sidecars) > 0 && !slices.ContainsFunc(s.sidecars, differs)
 }
 
 // IsSurelyAbout reports whether one service of an alert meets both conditions of a mute. An empty service and a nil
@@ -274,7 +299,7 @@ func (r *Route) Matches(d *Details) bool {
 	}
 	isSeverity := func(s string) bool { return Meets(d.Labels[SeverityLabel], s) }
 	isService := func(condition string) bool {
-		return slices.ContainsFunc(d.subjects(), func(s subject) bool { return Meets(s.name, condition) || anyMeets(s.sidecars, condition) })
+		return slices.ContainsFunc(d.subjects(), func(s subject) bool { return s.isNamed(condition, derived.Likely) || anyMeets(s.sidecars, condition) })
 	}
 	isEnvironment := func(s string) bool { return Meets(d.environment(), s) }
 	return allows(r.Severities, isSeverity) && allows(r.Services, isService) && allows(r.Environments, isEnvironment)

@@ -25,8 +25,12 @@ type Kind string
 // The kinds. Clew derives all of them from spans, so they can change although the spans do not.
 const (
 	Operation   Kind = "operation"
-	Peer        Kind = "peer" // the server of an edge
+	Peer        Kind = "peer"   // the server of an edge
+	Caller      Kind = "caller" // the client of an edge
 	Environment Kind = "environment"
+	// The Value of these is a regular expression.
+	PeerPattern   Kind = "peer pattern"
+	CallerPattern Kind = "caller pattern"
 	// FailedCalls is a peer whose failed calls a rule counts. Its Value is empty if the rule is about all peers.
 	FailedCalls Kind = "failed calls"
 )
@@ -34,7 +38,7 @@ const (
 // Name is something that a rule requires of its calls.
 type Name struct {
 	Kind Kind
-	// Service has the operation or the environment, or calls the peer. It is empty if any service will do.
+	// Service has the operation or the environment, or is the other end of the edge. It is empty if any service will do.
 	Service string
 	Value   string
 }
@@ -73,7 +77,7 @@ func standsForOthers(kind Kind, value string) bool {
 	switch kind {
 	case Operation:
 		return value == rollups.OtherOperations
-	case Peer, FailedCalls:
+	case Peer, Caller, PeerPattern, CallerPattern, FailedCalls:
 		return value == rollups.OtherPeers
 	}
 	return !rollups.IsOneEnvironment(value)
@@ -98,7 +102,7 @@ func OfRule(rule *rulefile.Rule, metrics *limits.Metrics) []Name {
 	for _, selector := range parser.ExtractSelectors(rule.PromQL) {
 		required := promeval.RequiredValues(selector, metrics)
 		list.add(Operation, required["service"], required[rollups.LabelOperation]...)
-		list.add(Peer, required["client"], required["server"]...)
+		list.addNodes(selector, required)
 		list.add(Environment, required["service"], required[rollups.LabelEnvironment]...)
 		list.addFailedCalls(selector, required)
 	}

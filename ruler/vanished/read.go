@@ -18,16 +18,19 @@ type reading struct {
 // fieldsOf has the fields of operations by which each kind is read. For peers, they show the spans that only
 // prepare a call.
 var fieldsOf = map[Kind]rollups.Fields{
-	Operation:   rollups.ByService | rollups.ByOperation,
-	Peer:        rollups.ByService | rollups.ByStage | rollups.ByServer,
-	Environment: rollups.ByService | rollups.ByEnvironment,
-	FailedCalls: rollups.ByService | rollups.ByOperation | rollups.ByStage | rollups.ByServer,
+	Operation:     rollups.ByService | rollups.ByOperation,
+	Peer:          rollups.ByService | rollups.ByStage | rollups.ByServer,
+	Caller:        rollups.ByService,
+	PeerPattern:   rollups.ByService,
+	CallerPattern: rollups.ByService,
+	Environment:   rollups.ByService | rollups.ByEnvironment,
+	FailedCalls:   rollups.ByService | rollups.ByOperation | rollups.ByStage | rollups.ByServer,
 }
 
-// read adds some hours to the histories of some names. It sends one request for each kind, and two for peers
+// read adds some hours to the histories of some names. It sends one request for each kind, and two for nodes
 // and for failed calls. Reading an hour twice does no harm.
 func (r reading) read(ctx context.Context, list []Name, from, to rollups.Minute) error {
-	for _, kind := range []Kind{Operation, Peer, Environment, FailedCalls} {
+	for _, kind := range slices.Concat([]Kind{Operation, Environment, FailedCalls}, nodeKinds) {
 		ofKind := slices.DeleteFunc(slices.Clone(list), func(n Name) bool { return n.Kind != kind })
 		if len(ofKind) == 0 {
 			continue
@@ -68,10 +71,6 @@ func servicesOf(list []Name) (services []string) {
 
 // find returns the calls that matter for some names of one kind.
 func (r reading) find(ctx context.Context, list []Name, from, to rollups.Minute) (*sightings, error) {
-	peers := []string{rollups.OtherPeers}
-	for _, n := range list {
-		peers = append(peers, n.Value)
-	}
 	kind, found := list[0].Kind, newSightings()
 	operations, err := r.ask(ctx, &rollups.Request{Subject: rollups.Operations, From: from, To: to, By: fieldsOf[kind], Services: servicesOf(list)})
 	if err != nil {
@@ -80,14 +79,10 @@ func (r reading) find(ctx context.Context, list []Name, from, to rollups.Minute)
 	for i := range operations {
 		found.addOperations(kind, &operations[i])
 	}
-	if kind != Peer {
+	if !slices.Contains(nodeKinds, kind) {
 		return found, nil
 	}
-	edges, err := r.ask(ctx, &rollups.Request{Subject: rollups.Edges, From: from, To: to, By: rollups.ByClient | rollups.ByServer, Services: peers})
-	for i := range edges {
-		found.addCalls(Name{Peer, edges[i].Client.Name, edges[i].Server.Name}, &edges[i])
-	}
-	return found, err
+	return found, r.findNodes(ctx, found, list, from, to)
 }
 
 func (r reading) ask(ctx context.Context, req *rollups.Request) ([]rollups.Series, error) {

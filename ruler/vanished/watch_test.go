@@ -155,3 +155,21 @@ func TestVanishedEnvironment(t *testing.T) {
 		}
 	}
 }
+
+func TestVanishedNodes(t *testing.T) {
+	queue := rollups.Node{Name: "tasks", Kind: rollups.Queue}
+	src := steady([]rollups.Key{{Service: "shop"}}, []rollups.Key{{Client: queue, Server: rollups.Node{Name: "shop"}}})
+	for selector, want := range map[string]string{
+		`client="jobs", server="shop"`: `the caller "jobs" has had no calls`,
+		`client=~"reply-.*"`:           `the caller pattern "reply-.*" has had no calls`,
+		`server=~"reply-.*"`:           `the peer pattern "reply-.*" has had no calls`,
+		`client="tasks"`:               "",
+		`client=~"ta.*", server=~".+"`: "",
+		`server!~"reply-.*"`:           "",
+	} {
+		got := warningsOf(t, src, "traces_service_graph_request_total{"+selector+"}")
+		if !strings.Contains(got, want) || (got == "") != (want == "") {
+			t.Errorf("%s: got %q, want %q", selector, got, want)
+		}
+	}
+}

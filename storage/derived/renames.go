@@ -19,15 +19,17 @@ import (
 // The oldest block formats by whose names something may have been written. Roles, and rules that count requests, came
 // with format 6, but in a release whose upgrade holds the format at 5.
 const (
-	OldestFormatOfRules  = 4
+	OldestFormatOfRules  = 3
 	OldestFormatOfRoutes = 5
 	OldestFormatOfRoles  = 5
 )
 
 // Renames finds the other names of operations: those of other generations, and those without the tenant's patterns.
+// It also finds the former names of peers; the zero value finds none.
 type Renames struct {
 	present *Rules
 	others  []*Rules
+	peers   []peerRename
 }
 
 // Renames returns the renames between r and all generations from that of a block format on.
@@ -37,6 +39,7 @@ func (r *Rules) Renames(sinceFormat int) Renames {
 		families = append(families, nil)
 	}
 	n := Renames{present: r}
+	n.peers = slices.DeleteFunc(slices.Clone(peerRenames), func(p peerRename) bool { return p.format <= sinceFormat })
 	for _, family := range families {
 		for g := r.ForFormat(sinceFormat).orDefaults().generation; g < generations; g++ {
 			if other := family.in(g); other.OperationsID() != r.OperationsID() {

@@ -176,3 +176,46 @@ func TestRenamesOfRandomSpans(t *testing.T) {
 		}
 	}
 }
+
+// The former names are those that bf2859b0 makes of the attributes: the address, the destination, or else the database
+// or the system.
+func TestFormerPeers(t *testing.T) {
+	const never Certainty = -1
+	for _, c := range []struct {
+		Peer
+		former string
+		want   Certainty
+	}{
+		{Peer{"localhost:8081", "external"}, "localhost", Sure},
+		{Peer{"[::1]:8081", "external"}, "::1", Sure},
+		{Peer{"localhost:8081", "external"}, "127.0.0.1", never},
+		{Peer{"localhost:8081", "service"}, "localhost", never},
+		{Peer{"bank.example:8081", "external"}, "bank.example", never},
+		{Peer{"postgresql/orders", "database"}, "127.0.0.1", Sure},
+		{Peer{"postgresql/orders", "database"}, "localhost:5432", Sure},
+		{Peer{"postgresql/orders", "database"}, "localhost:8081", never},
+		{Peer{"postgresql/orders", "database"}, "orders", Possible},
+		{Peer{"mysql:3307/users", "database"}, "localhost", Sure},
+		{Peer{"clickhouse:8123", "database"}, "localhost", Likely},
+		{Peer{"redis", "cache"}, "localhost", Likely},
+		{Peer{"orders", "database"}, "localhost", never},
+		{Peer{"db.example:5432", "database"}, "localhost", never},
+		{Peer{"rabbitmq (temporary)", "queue"}, "(temporary)", Sure},
+		{Peer{"rabbitmq (temporary)", "queue"}, "amq.rabbitmq.reply-to", Likely},
+		{Peer{"orders.{id}", "queue"}, "orders.42", Possible},
+		{Peer{"orders.{id}", "queue"}, "invoices.42", never},
+		{Peer{"tasks", "queue"}, "<default>", Possible},
+	} {
+		for format, want := range map[int]Certainty{OldestFormatOfRules: c.want, 4: never} {
+			renames := (*Rules)(nil).Renames(format)
+			names := renames.OfPeer(c.Peer, c.former, []string{c.former})
+			got := never
+			if i := slices.IndexFunc(names, func(f FormerPeer) bool { return f.Name == c.former }); i >= 0 {
+				got = names[i].Certainty
+			}
+			if got != want || got >= Likely && !renames.IsFormerPeer(c.former) {
+				t.Errorf("since format %d, %v was %q with the certainty %d, want %d and a former peer", format, c.Peer, c.former, got, want)
+			}
+		}
+	}
+}
