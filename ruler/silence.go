@@ -74,8 +74,8 @@ func (t *tenantRules) namers(metrics *limits.Metrics) (all []namer) {
 func (w *worker) watchNames(ctx context.Context, rules *tenantRules) {
 	namers := rules.namers(&w.o.Limits.Of(w.id).Metrics)
 	all := newWatches(namers)
-	backoff := wait.Backoff{First: time.Minute, Max: namesInterval}
-	w.enterVanished(all, namers) // drops the warnings about earlier rules
+	backoff := wait.Backoff{First: firstRetry, Max: namesInterval} // the first check often meets the replay of the WAL
+	w.enterVanished(all, namers)                                   // drops the warnings about earlier rules
 	for len(all) > 0 {
 		done, err := w.updateWatches(ctx, all)
 		if ctx.Err() != nil {
