@@ -30,8 +30,8 @@ var elsewhere = map[string]string{
 	"git":     "the repository on GitHub",
 	"make":    "minutes: TestMakeRunOnS3, TestUp and TestImage run the same",
 	"claude":  "a language model",
-	"java":    "a program in Java",
-	"pip":     "a program in Python",
+	"java":    "a program in Java: TestJava has some",
+	"pip":     "a program in Python: TestPython has some",
 	"npm":     "a program for Node",
 
 	"docs/archive.md":         "a trace with that ID: TestArchive has one",

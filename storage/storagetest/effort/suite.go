@@ -20,9 +20,10 @@ const (
 	Stores                  // S3 servers of other vendors
 	Clouds                  // emulators of Azure Blob Storage and Google Cloud Storage
 	DuckDB
+	Recipes // the manual's recipes for Java, Python and Rust
 )
 
-var suiteNames = []string{"kubernetes", "packages", "stores", "clouds", "duckdb"}
+var suiteNames = []string{"kubernetes", "packages", "stores", "clouds", "duckdb", "recipes"}
 
 func (suite Suite) String() string { return suiteNames[suite] }
 

@@ -1,0 +1,8 @@
+"""Names the settings as Django's own projects do, which is too late for tracing."""
+
+import os
+
+from django.core.wsgi import get_wsgi_application
+
+os.environ.setdefault("DJANGO_SETTINGS_MODULE", "shop.settings")
+application = get_wsgi_application()
