@@ -32,7 +32,14 @@ func (q *reading) edges(req rollups.Request) (*rollups.Answer, error) {
 		e.Server = q.owner(e.Server)
 		e.Role = roleOfEdge(e.Facts)
 	}
-	req.Services = slices.DeleteFunc(slices.Sorted(maps.Keys(services)), func(name string) bool { return !q.mayOverrule(name) })
+	names := slices.Sorted(maps.Keys(services))
+	req.Services = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !q.mayChangeOutcomes(name) })
+	if len(req.Services) > 0 {
+		if a.Series, err = q.changeEdgeOutcomes(req, a.Series); err != nil {
+			return nil, err
+		}
+	}
+	req.Services = slices.DeleteFunc(names, func(name string) bool { return !q.mayOverrule(name) })
 	if len(req.Services) > 0 {
 		a.Series, err = q.overruleEdges(req, a.Series)
 	}

@@ -14,7 +14,10 @@ import (
 // Edges do not have operations. The calls therefore move only if they are all calls of their edges, or if exactly one edge
 // can have them.
 func (q *reading) overruleEdges(req rollups.Request, edges []rollups.Series) ([]rollups.Series, error) {
-	edges = regroup(edges, req.By&^rollups.ByFacts)
+	for i := range edges {
+		edges[i].Facts &= derived.Refused | derived.Cancelled
+	}
+	edges = regroup(edges, req.By)
 	req.Subject = rollups.Operations
 	req.By = ByOperation | req.By&rollups.ByEnvironment
 	a, err := q.storedOperations(req)
@@ -110,9 +113,11 @@ func isEndOf(e *rollups.Key, p *part) bool {
 	switch {
 	case e.Role != p.Role || e.Environment != p.Environment:
 		return false
-	case isOutgoing(p.Kind):
+	case e.Facts.Has(derived.Refused) != p.Facts.Has(derived.Refused):
+		return false
+	case isOutgoing(p.kind):
 		return e.Client == CallerOf(&p.Key)
-	case !IsIncoming(p.Kind) || e.Server != CallerOf(&p.Key) || isServer(p.Kind) == (e.Client.Kind == rollups.Queue):
+	case !IsIncoming(p.kind) || e.Server != CallerOf(&p.Key) || isServer(p.kind) == (e.Client.Kind == rollups.Queue):
 		return false
 	}
 	return e.Client.Kind != rollups.Service || p.State&rollups.NoParent == 0

@@ -102,7 +102,7 @@ func (q *reading) placesOfApplications(proxies []rollups.Series) (Spreads, error
 			down = append(down, proxy[0])
 		}
 	}
-	return found, q.addPlaces(found, down, q.earlierRange(by))
+	return found, q.addPlaces(found, down, q.earlierRange(by, q.rules.Recall))
 }
 
 func (q *reading) addPlaces(to Spreads, proxies []rollups.Series, req *rollups.Request) error {

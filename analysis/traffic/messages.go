@@ -68,7 +68,8 @@ func besideOuterMessages(series []rollups.Series, wanted func(*rollups.Key) bool
 func isDelivery(k *rollups.Key) bool { return ClassOf(k) == derived.ClassDelivery }
 
 func isNestedMessage(k *rollups.Key) bool {
-	return k.Facts.Has(derived.LocalParent) && ClassOf(k) == derived.ClassMessage
+	isInner := k.Facts.Has(derived.Consumes) && !isOuterMessage(k) // such a span needs no flags, as in derived.ClassOf
+	return (isInner || k.Facts.Has(derived.LocalParent)) && ClassOf(k) == derived.ClassMessage
 }
 
 func isOuterMessage(k *rollups.Key) bool {
@@ -77,13 +78,13 @@ func isOuterMessage(k *rollups.Key) bool {
 
 // wrapsMessages reports whether the totals of a service show that its nested messages lie within its outer ones, as a
 // framework's span does in that of its client library. Most outer ones must have one, and must outlast it.
-func wrapsMessages(parts []part) bool {
-	if slices.ContainsFunc(parts, func(p part) bool { return p.Facts.Has(derived.Receive) }) { // those may be the parents
+func wrapsMessages(parts []*part) bool {
+	if slices.ContainsFunc(parts, func(p *part) bool { return p.Facts.Has(derived.Receive) }) { // those may be the parents
 		return false
 	}
 	var outer, nested rollups.Point
-	for i := range parts {
-		switch p := &parts[i]; {
+	for _, p := range parts {
+		switch {
 		case p.ruled != "":
 		case isNestedMessage(&p.Key):
 			nested.Add(&p.Points[0])

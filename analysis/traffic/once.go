@@ -22,8 +22,8 @@ import (
 const maxFailedResolvers = 20
 
 // countOnce turns the requests of one service into repeats where other spans stand for them.
-func countOnce(service []*part, attributes []storage.Field) []*part {
-	const layered = derived.Proxy | derived.Framework | derived.Receive | derived.GraphQLOperation
+func (h *habits) countOnce(service []*part, attributes []storage.Field) []*part {
+	const layered = layerFacts | derived.Proxy | derived.Receive | derived.GraphQLOperation
 	if !slices.ContainsFunc(service, func(p *part) bool { return p.Facts.Has(layered) || p.class == derived.ClassDelivery }) {
 		return service
 	}
@@ -32,13 +32,14 @@ func countOnce(service []*part, attributes []storage.Field) []*part {
 	placeOf, atProxy := useRevisions(service, attributes)
 	resourceOf := func(p *part) string { return resourceValues(p, attributes) }
 	return eachGroup(service, placeOf, func(place []*part) []*part {
-		place = eachGroup(place, resourceOf, countServersOnce)
+		place = eachGroup(place, resourceOf, h.countServersOnce)
 		if atProxy {
 			for _, p := range selectParts(place, isApplicationCall) {
 				p.Role = derived.RoleRepeat
 			}
 		}
 		received := amountsOf(selectParts(place, func(p *part) bool { return isApplicationCall(p) && !isCarried(p) }))
+		received.addAll(unmarkedStreams(place), 1)
 		return countProxiesOnce(eachGroup(place, resourceOf, countWorkOnce), received)
 	})
 }
@@ -50,13 +51,12 @@ func eachGroup(parts []*part, key func(*part) string, count func([]*part) []*par
 	return out
 }
 
-// countServersOnce lets an HTTP server stand for its framework. Only the server records the prober's user agent.
-func countServersOnce(parts []*part) []*part {
-	servers := selectParts(parts, func(p *part) bool {
-		const apart = derived.Proxy | derived.Framework | derived.LocalParent | derived.HealthPath | derived.HealthRPC
-		return isServer(p.Kind) && !p.Facts.Has(apart) && p.Role != derived.RoleRepeat
-	})
-	return append(parts, repeat(requestsOf(parts, derived.ClassFramework), amountsOf(servers), nil)...)
+// unmarkedStreams returns the streams of an application that its proxies take for requests.
+func unmarkedStreams(parts []*part) amounts {
+	streams := selectParts(parts, func(p *part) bool { return p.class == derived.ClassStream && isServer(p.kind) })
+	isProxy := func(p *part) bool { return p.Facts.Has(derived.Proxy) }
+	own := selectParts(streams, func(p *part) bool { return !isProxy(p) && p.stored.class != derived.ClassNested })
+	return excess(amountsOf(own), amountsOf(selectParts(streams, isProxy)))
 }
 
 // countProxiesOnce lets the calls that an application has received stand for its proxies, and a proxy for those of other
@@ -103,17 +103,17 @@ func countFailedResolvers(resolvers, operations []*part) []*part {
 	failed := amounts{}
 	replaced := amounts{}
 	for step, a := range amountsOf(resolvers) {
-		if a.bad > maxFailedResolvers*all[step].bad {
-			n := min(a.bad-all[step].bad, all[step].good)
-			failed[step] = amount{bad: n}
-			replaced[step] = amount{good: n}
+		if a[failedSlot] > maxFailedResolvers*all[step][failedSlot] {
+			n := min(a[failedSlot]-all[step][failedSlot], all[step][okSlot])
+			failed[step] = only(failedSlot, n)
+			replaced[step] = only(okSlot, n)
 		}
 	}
 	return append(take(resolvers, failed, derived.RoleRequest), replace(operations, replaced)...)
 }
 
 func isApplicationCall(p *part) bool {
-	return p.Role == derived.RoleRequest && !p.Facts.Has(derived.Proxy) && (isServer(p.Kind) || p.class == derived.ClassGraphQL)
+	return p.Role == derived.RoleRequest && !p.Facts.Has(derived.Proxy) && (isServer(p.kind) || p.class == derived.ClassGraphQL)
 }
 
 // isInner reports whether the parents of some spans may be in their own process.
@@ -212,5 +212,5 @@ func useRevisions(service []*part, attributes []storage.Field) (placeOf func(*pa
 	if !proxied[""] && !slices.ContainsFunc(service, func(p *part) bool { return isApplicationCall(p) && !proxied[versionOf(p)] }) {
 		placeOf = func(p *part) string { return rollups.JoinAttributes(p.Environment, versionOf(p)) }
 	}
-	return placeOf, len(versions) == 0 && slices.ContainsFunc(revised, func(p *part) bool { return isServer(p.Kind) })
+	return placeOf, len(versions) == 0 && slices.ContainsFunc(revised, func(p *part) bool { return isServer(p.kind) })
 }

@@ -30,6 +30,9 @@ type Profile struct {
 	spans  map[cell]map[derived.Role]float64
 	// replaced has the cells of which some spans are Replaced.
 	replaced []cell
+	// standIns has those of which some spans have StandsIn.
+	standIns []cell
+	changes  []change
 }
 
 // Profile returns the profile of a service, which may be named like its sidecar. See Survey.
@@ -48,6 +51,12 @@ func (r *Reader) Profile(s Service) *Profile {
 		p.spans[c][part.Role] += part.Total().Calls
 		if part.Facts.Has(Replaced) {
 			p.replaced = append(p.replaced, c)
+		}
+		if part.Facts.Has(StandsIn) {
+			p.standIns = append(p.standIns, c)
+		}
+		if part.change != nil && !slices.Contains(p.changes, *part.change) {
+			p.changes = append(p.changes, *part.change)
 		}
 	}
 	slices.SortFunc(p.nodes, rollups.Node.Compare)
@@ -80,6 +89,32 @@ func (r *Reader) isInNamespaceOf(s Service, member rollups.Node) bool {
 // Has reports whether the service has spans with a name and a service.namespace.
 func (p *Profile) Has(n rollups.Node) bool { return slices.Contains(p.nodes, n) }
 
+// Doubt is a reason why the requests of a service may be wrong.
+type Doubt string
+
+// The doubts.
+const (
+	// EverySpanCounts says that no span shows where the work of the service begins.
+	EverySpanCounts Doubt = "every-span"
+	// NestedAreCalls says that its requests lie within a span that is none, so they may all be in one trace.
+	NestedAreCalls Doubt = "nested-requests"
+)
+
+// Doubt returns what the totals of the service leave open, or "".
+func (p *Profile) Doubt() Doubt {
+	p.reader.mu.Lock()
+	defer p.reader.mu.Unlock()
+	for _, n := range p.nodes {
+		switch h := p.reader.habitsOf(p.reader.owner(n)); {
+		case h.nestedAreCalls:
+			return NestedAreCalls
+		case h.everySpan && h.hasApplication:
+			return EverySpanCounts
+		}
+	}
+	return ""
+}
+
 // usualRole returns the role of a cell, apart from the spans that stand in for others.
 func (p *Profile) usualRole(c cell) (usual derived.Role) {
 	spans := p.spans[c]
@@ -88,6 +123,8 @@ func (p *Profile) usualRole(c cell) (usual derived.Role) {
 		return roleOfClass(c.class)
 	case c.class == derived.ClassResolver && spans[derived.RoleRequest] > 0:
 		return derived.RoleNone
+	case slices.Contains(p.standIns, c):
+		return derived.RoleRepeat
 	case slices.Contains(p.replaced, c):
 		return derived.RoleRequest
 	}

@@ -3,7 +3,6 @@ package traffic
 import (
 	"slices"
 
-	"github.com/clewtrace/clew/engine/errorkind"
 	"github.com/clewtrace/clew/storage/derived"
 )
 
@@ -56,19 +55,23 @@ func (p *Profile) filter(conditions ...string) string {
 // the layer of a cell.
 func (p *Profile) divide(c cell, own string) (requests, others []string) {
 	all := p.filter(own)
-	failed := p.filter(own, errorkind.Failed)
-	succeeded := p.filter(own, "!("+errorkind.Failed+")")
+	hasFailed := p.Failed()
+	failed := p.filter(own, hasFailed)
+	succeeded := p.filter(own, "!("+hasFailed+")")
 	switch {
+	case slices.Contains(p.standIns, c):
+		above := p.filter("kind = server", "!("+p.Outcome(derived.OutcomeOK)+")")
+		return []string{related(above, "!>>", failed)}, []string{related(above, ">>", failed), succeeded}
 	case c.class == derived.ClassResolver:
 		return []string{failed}, []string{succeeded}
 	case c.class == derived.ClassMessage || c.class == derived.ClassDelivery:
 		return p.divideMessages(c.class, all, failed, succeeded)
 	case slices.Contains(p.replaced, c):
-		above := p.filter(AnyIncoming, errorkind.Failed)
+		above := p.filter(AnyIncoming, hasFailed)
 		standing := related(above, "!>>", all)
 		others = []string{related(above, ">>", succeeded)}
-		if c.class == derived.ClassGraphQL {
-			below := p.filter(OfClasses(derived.ClassResolver), "status = error")
+		if c.class == derived.ClassGraphQL || len(p.standIns) > 0 {
+			below := p.filter(OfClasses(derived.ClassResolver, derived.ClassNested, derived.ClassFramework), hasFailed)
 			standing = related(below, "!<<", standing)
 			others = append(others, related(below, "<<", succeeded))
 		}
@@ -81,7 +84,7 @@ func (p *Profile) divide(c cell, own string) (requests, others []string) {
 	if len(p.replaced) == 0 {
 		return []string{related(inner, "!<<", all)}, []string{related(inner, "<<", all)}
 	}
-	failedInner := p.filter(p.within(c), errorkind.Failed)
+	failedInner := p.filter(p.within(c), hasFailed)
 	requests = []string{related(inner, "!<<", all), related(failedInner, "!<<", failed)}
 	return requests, []string{related(inner, "<<", succeeded), related(failedInner, "<<", all)}
 }
@@ -89,8 +92,8 @@ func (p *Profile) divide(c cell, own string) (requests, others []string) {
 // divideMessages is divide for consumers. The two spans of a message may be siblings, or may have the same class.
 func (p *Profile) divideMessages(class derived.Class, all, failed, succeeded string) (requests, others []string) {
 	processed := p.filter(OfClasses(derived.ClassMessage))
-	badlyProcessed := p.filter(OfClasses(derived.ClassMessage), "status = error")
-	above := p.filter("kind = consumer", "status = error")
+	badlyProcessed := p.filter(OfClasses(derived.ClassMessage), p.Failed())
+	above := p.filter("kind = consumer", p.Failed())
 	good := related(above, "!>>", related(processed, "!<<", succeeded))
 	bad := related(badlyProcessed, "!<<", failed)
 	others = []string{related(above, ">>", succeeded), related(processed, "<<", succeeded), related(badlyProcessed, "<<", all)}
@@ -98,7 +101,7 @@ func (p *Profile) divideMessages(class derived.Class, all, failed, succeeded str
 		requests = []string{related(processed, "!~", good), related(badlyProcessed, "!~", bad)}
 		return requests, append(others, related(processed, "~", succeeded), related(badlyProcessed, "~", all))
 	}
-	beside := p.filter(OfClasses(derived.ClassDelivery), "status = error")
+	beside := p.filter(OfClasses(derived.ClassDelivery), p.Failed())
 	return []string{related(beside, "!~", good), bad}, append(others, related(beside, "~", succeeded))
 }
 
@@ -106,6 +109,9 @@ func (p *Profile) divideMessages(class derived.Class, all, failed, succeeded str
 func (p *Profile) within(outer cell) string {
 	if outer.class == derived.ClassProxy || outer.node.Name != p.Service.Name {
 		return "kind = server"
+	}
+	if outer.class == derived.ClassCall && !slices.ContainsFunc(p.cells, func(c cell) bool { return c.class == derived.ClassGraphQL }) {
+		return OfClasses(derived.ClassNested, derived.ClassFramework)
 	}
 	return OfClasses(derived.ClassGraphQL, derived.ClassResolver)
 }

@@ -1,6 +1,7 @@
 package traffic
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -13,19 +14,26 @@ import (
 	"github.com/clewtrace/clew/storage/tenant/limits"
 )
 
-// Rules are a tenant's settings for roles. The zero value has the defaults.
+// Rules are a tenant's settings for roles and outcomes. The zero value has the defaults.
 type Rules struct {
-	Derived *derived.Rules
-	Roles   []limits.RoleRule
+	Derived  *derived.Rules
+	Roles    []limits.RoleRule
+	Outcomes []limits.OutcomeRule
 	// Exact has older blocks scanned for their facts, so that an upgrade makes no step in the counts.
 	Exact bool
 	// Recall is how far a Reader looks back before its time range, for a service that may be down. With 0 it does not.
 	Recall time.Duration
+	// History is the same for an operation that looks like a stream, or has no codes.
+	History time.Duration
 }
+
+const maxHistory = 24 * time.Hour
 
 // RulesOf returns the current rules of a tenant.
 func RulesOf(l *limits.Source, id tenant.ID) Rules {
-	return Rules{Derived: l.Derived(id), Roles: l.Of(id).Metrics.RoleRules()}
+	own := l.Of(id)
+	history := min(maxHistory, cmp.Or(own.Query.MaxMetricsRange, maxHistory))
+	return Rules{Derived: l.Derived(id), Roles: own.Metrics.RoleRules(), Outcomes: own.Metrics.OutcomeRules(), History: history}
 }
 
 // Reader is a rollups.Source whose series have a Role, and name a sidecar like its application.
@@ -50,10 +58,12 @@ type Reader struct {
 	habits  map[rollups.Node]*habits
 	// hasServed says of the services that look like jobs whether they served calls within Rules.Recall.
 	hasServed map[rollups.Node]bool
+	// earlier has the totals within Rules.History, for the owners that need them.
+	earlier map[rollups.Node][]rollups.Series
 	// splits has the span names that were the operation of some spans. It has an entry once findSplits has looked.
 	splits map[serviceOperation][]string
-	// guessedUntil is the end of the last step that had guessed facts.
-	guessedUntil rollups.Minute
+	// guessedUntil is the end of the last step that had guessed facts, and outdatedUntil the same for outdated ones.
+	guessedUntil, outdatedUntil rollups.Minute
 }
 
 // NewReader returns a reader for the minutes [from, to). It can also read other minutes.
@@ -62,7 +72,7 @@ func NewReader(source rollups.Source, rules Rules, from, to rollups.Minute) *Rea
 		source: source, rules: rules, from: from, to: max(to, from+1),
 		surveyed: map[string]bool{}, totals: map[rollups.Node][]rollups.Series{}, owners: map[rollups.Node]rollups.Node{},
 		members: map[string][]rollups.Node{}, habits: map[rollups.Node]*habits{}, hasServed: map[rollups.Node]bool{},
-		splits: map[serviceOperation][]string{},
+		splits: map[serviceOperation][]string{}, earlier: map[rollups.Node][]rollups.Series{},
 	}
 }
 
@@ -102,11 +112,18 @@ func (r *Reader) Caveat() string {
 	if !r.rules.Derived.HasFacts() {
 		return "probes, waits and repeats may count as requests until the cluster writes block format 6"
 	}
-	if r.guessedUntil == 0 {
-		return ""
+	const layout = "2006-01-02 15:04 UTC"
+	switch {
+	case r.guessedUntil != 0:
+		until := max(r.guessedUntil, r.outdatedUntil).Time().UTC().Format(layout)
+		return fmt.Sprintf("some spans before %s were counted by an earlier release, so their probes, waits and repeats may count as requests", until)
+	case !r.rules.Derived.HasOutcomes():
+		return "failures go by the status of spans, and some requests may count twice, until the cluster writes block format 7"
+	case r.outdatedUntil != 0:
+		until := r.outdatedUntil.Time().UTC().Format(layout)
+		return fmt.Sprintf("some spans before %s were counted by another release, which may have read their requests and outcomes differently", until)
 	}
-	until := r.guessedUntil.Time().UTC().Format("2006-01-02 15:04 UTC")
-	return fmt.Sprintf("some spans before %s were counted by an earlier release, so their probes, waits and repeats may count as requests", until)
+	return ""
 }
 
 // operations returns series that have their roles, and at least the fields of a request.
@@ -118,7 +135,10 @@ func (q *reading) operations(req rollups.Request) (*rollups.Answer, error) {
 	if err := q.learnFrom(&req, a.Series); err != nil {
 		return nil, err
 	}
-	parts := q.resolve(a.Series, req.Attributes)
+	parts, err := q.failDropped(req, q.resolve(a.Series, req.Attributes))
+	if err != nil {
+		return nil, err
+	}
 	a.Series = make([]rollups.Series, len(parts))
 	for i, p := range parts {
 		a.Series[i] = p.Series
@@ -160,14 +180,26 @@ func (q *reading) storedOperations(req rollups.Request) (*rollups.Answer, error)
 
 // needOperations returns the sorted names of the services whose roles depend on operations.
 func (r *Reader) needOperations(series []rollups.Series) []string {
-	names := besideOuterMessages(series, isDelivery)
+	names := slices.Concat(besideOuterMessages(series, isDelivery), hasLayers(series))
+	if r.rules.Derived.HasOutcomes() {
+		names = append(names, withConduct(series)...)
+	}
 	for name, facts := range factsByName(series) {
-		if r.mayOverrule(name) || facts.Has(derived.GraphQLOperation) && !facts.Has(derived.GraphQLPath) {
+		hasRules := r.mayOverrule(name) || r.mayChangeOutcomes(name) || r.hasOperationHabits(name)
+		if hasRules || facts.Has(derived.GraphQLOperation) && !facts.Has(derived.GraphQLPath) {
 			names = append(names, name)
 		}
 	}
 	slices.Sort(names)
 	return slices.Compact(names)
+}
+
+// hasOperationHabits reports whether a service is known to have operations whose spans may not show their role.
+func (r *Reader) hasOperationHabits(name string) bool {
+	return slices.ContainsFunc(r.members[name], func(n rollups.Node) bool {
+		h := r.habits[r.owner(n)]
+		return h != nil && (len(h.ownCalls) > 0 || len(h.streams) > 0)
+	})
 }
 
 func factsByName(series []rollups.Series) map[string]derived.Facts {

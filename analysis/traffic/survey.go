@@ -43,10 +43,10 @@ func (r *Reader) wholeRange(by rollups.Fields) *rollups.Request {
 	return Request(rollups.Request{From: r.from, To: r.to, Step: uint32(r.to - r.from), By: by, Durations: true})
 }
 
-// earlierRange is wholeRange for Rules.Recall. It prefers whole hours, which are cheap to read and stay in the caches.
-func (r *Reader) earlierRange(by rollups.Fields) *rollups.Request {
+// earlierRange is wholeRange for some time before it. It prefers whole hours, which are cheap to read and stay in the caches.
+func (r *Reader) earlierRange(by rollups.Fields, before time.Duration) *rollups.Request {
 	const hour = 60
-	length := rollups.Minute(max(r.rules.Recall/time.Minute, 1))
+	length := rollups.Minute(max(before/time.Minute, 1))
 	to := max(r.from, 1)
 	if length >= 2*hour {
 		length -= length % hour
@@ -118,7 +118,7 @@ func (q *reading) learnFrom(req *rollups.Request, series []rollups.Series) error
 	}
 	like := q.wholeRange(req.By)
 	like.Percentiles = req.Percentiles && req.By&rollups.ByOperation != 0 // counts by service serve both resolutions
-	unclear := unclearNames(series, present)
+	unclear := q.unclearNames(series, present)
 	if err := q.survey(unclear, like); err != nil {
 		return err
 	}
@@ -132,7 +132,7 @@ func (r *Reader) isSurvey(req *rollups.Request) bool {
 }
 
 // unclearNames returns the sorted service names whose series do not show their roles or their owners.
-func unclearNames(series []rollups.Series, present map[string]bool) []string {
+func (r *Reader) unclearNames(series []rollups.Series, present map[string]bool) []string {
 	margins := map[rollups.Node]float64{} // by which its requests show that a service is no job
 	unclear := map[string]bool{}
 	for i := range series {
@@ -148,7 +148,11 @@ func unclearNames(series []rollups.Series, present map[string]bool) []string {
 			unclear[base] = true
 		}
 	}
-	for _, name := range besideOuterMessages(series, isNestedMessage) {
+	others := slices.Concat(besideOuterMessages(series, isNestedMessage), hasLayers(series))
+	if r.rules.Derived.HasOutcomes() {
+		others = append(others, withConduct(series)...)
+	}
+	for _, name := range others {
 		unclear[name] = true
 	}
 	for n, margin := range margins {
@@ -196,6 +200,9 @@ func (q *reading) learn(names []string, series []rollups.Series) error {
 		q.members[owner.Name] = append(q.members[owner.Name], n)
 		delete(q.habits, owner)
 	}
+	if err := q.lookBack(nodes); err != nil {
+		return err
+	}
 	return q.recall(nodes)
 }
 
@@ -204,7 +211,7 @@ func (q *reading) recall(nodes []rollups.Node) error {
 	if q.rules.Recall == 0 {
 		return nil
 	}
-	req := q.earlierRange(ByService)
+	req := q.earlierRange(ByService, q.rules.Recall)
 	for _, n := range nodes {
 		if q.habitsOf(q.owner(n)).isJob() {
 			req.Services = append(req.Services, n.Name)
@@ -222,25 +229,29 @@ func (q *reading) recall(nodes []rollups.Node) error {
 		return err
 	}
 	q.failed = append(q.failed, past.failed...)
-	byOwner := map[rollups.Node][]part{}
-	for _, s := range a.Series {
-		p := q.partOf(s)
+	byOwner := map[rollups.Node][]*part{}
+	for _, p := range q.partsOf(a.Series) {
 		byOwner[CallerOf(&p.Key)] = append(byOwner[CallerOf(&p.Key)], p)
 	}
 	for owner, parts := range byOwner {
 		// The probes of a job may pass for calls where facts are guessed.
-		isServed := func(p part) bool { return p.roleAlone() == derived.RoleRequest && !p.Facts.Has(derived.Guessed) }
+		isServed := func(p *part) bool { return p.roleAlone() == derived.RoleRequest && !p.Facts.Has(derived.Guessed) }
 		q.hasServed[owner] = slices.ContainsFunc(parts, isServed) && !findHabits(parts).isJob()
 		delete(q.habits, owner)
 	}
 	return nil
 }
 
-// totalOf returns a series with one point, which has the sum of the durations and no buckets.
+// totalOf returns a series with one point, which has the sum of the durations, and only the buckets above quickExponent.
 func totalOf(s *rollups.Series) rollups.Series {
 	var total rollups.Point
 	for _, p := range s.Points {
-		p.Durations.Counts = nil
+		counts := p.Durations.Counts
+		quick := len(counts)
+		for quick > 0 && counts[quick-1].Bucket.Exponent() > quickExponent {
+			quick--
+		}
+		p.Durations.Counts = counts[quick:]
 		total.Add(&p)
 	}
 	k := s.Only(ByOperation | ByReason)
@@ -250,8 +261,14 @@ func totalOf(s *rollups.Series) rollups.Series {
 
 func (r *Reader) noteGuesses(series []rollups.Series, step uint32) {
 	for i := range series {
-		if s := &series[i]; s.Facts.Has(derived.Guessed) {
-			r.guessedUntil = max(r.guessedUntil, s.Points[len(s.Points)-1].Minute+rollups.Minute(step))
+		s := &series[i]
+		if !s.Facts.Has(derived.Guessed | derived.Outdated) {
+			continue
 		}
+		until := &r.outdatedUntil
+		if s.Facts.Has(derived.Guessed) {
+			until = &r.guessedUntil
+		}
+		*until = max(*until, s.Points[len(s.Points)-1].Minute+rollups.Minute(step))
 	}
 }

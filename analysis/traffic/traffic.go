@@ -1,9 +1,9 @@
 // Package traffic defines how Clew's pages and findings count, so that they agree with each other:
 //
 //   - Each span has one derived.Role, and the calls of a service are its requests. A Reader decides the roles from the
-//     facts in the rollups: by class (roles.go), then by count (once.go), and last by the tenant's rules.
+//     facts in the rollups: by class (roles.go, habits.go), then by count (once.go, layers.go), and last by the tenant's rules.
 //   - A sidecar is a part of its application's service.
-//   - A call has failed by the rule of package spans.
+//   - A call has the outcome of its span, unless it has no code or the tenant says otherwise (outcomes.go).
 //   - A sampled span counts by its weight. Tests of significance use stored spans; see Scale.
 //   - Spans are grouped by operation, and not by span name.
 //   - A span with a stage is no call, but its time and its failures belong to the peer of the calls that it prepares.
@@ -35,7 +35,7 @@ func Request(r rollups.Request) *rollups.Request {
 // IsIncoming reports whether spans of a kind are calls that a service receives.
 func IsIncoming(kind int32) bool { return rollups.IsIncoming(kind) }
 
-// HTTPErrors returns how many calls of a point have failed only by their HTTP status. Its series must be of
+// HTTPErrors returns how many calls of a point have failed without the error status. Its series must be of
 // operations, and grouped by status.
 func HTTPErrors(k *rollups.Key, p *rollups.Point) float64 {
 	if k.Status == int32(ptrace.StatusCodeError) {

@@ -20,10 +20,16 @@ func (r *Reader) Why(k *rollups.Key) string {
 		return "It is a call of the gRPC health service."
 	case k.Role == derived.RoleProbe:
 		return "Its path is a usual one for health checks."
+	case k.Role == derived.RoleWait && class == derived.ClassStream:
+		return "It lasts as long as its connection, so its duration is no latency."
 	case k.Role == derived.RoleWait:
 		return "It returns when there is work, so its duration is idle time."
 	case k.Role == derived.RoleRepeat:
 		return whyRepeat(k, class)
+	case k.Facts.Has(StandsIn):
+		return "It has failed, and the server span above it records no failure."
+	case k.Role == derived.RoleRequest && isOutgoing(derived.KindOf(k.Facts, k.Kind)):
+		return "The service only makes calls, so each one counts."
 	case k.Role == derived.RoleRequest:
 		return whyRequest(class)
 	case class == derived.ClassRoot:
@@ -53,8 +59,12 @@ func whyRepeat(k *rollups.Key, class derived.Class) string {
 		return "It is a proxy's span for a call that another span of the service counts."
 	case class == derived.ClassNested || class == derived.ClassFramework:
 		return "It lies within another server span of the same request."
-	case class == derived.ClassDelivery:
+	case class == derived.ClassDelivery || class == derived.ClassMessage:
 		return "The span that processes the message counts it."
+	case k.Facts.Has(derived.RPC):
+		return "The service calls it while it serves another request, which counts."
+	case class == derived.ClassCall:
+		return "Another server span names the request more exactly, and counts it."
 	}
 	return "The GraphQL operation that it carries counts the request."
 }

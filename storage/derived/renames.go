@@ -57,8 +57,11 @@ func (n Renames) OfAll(operation string) []string { return n.OfSpans(operation, 
 // which the operation no longer shows is found only if it is among spelled. It is found for all spans that fit the route.
 func (n Renames) OfSpans(name, operation string, spelled []string) (names []string) {
 	w := n.present.rewriter()
-	method, _ := cutMethod(operation)
+	method, path := cutMethod(operation)
 	spans := []madeUpSpan{{httpMethod: method}}
+	if n.isNamedByDialect(name) && isPath(path) {
+		names = append(names, string(w.rewrite(name))) // without the dialect, the span has no attribute that names it
+	}
 	for _, former := range spelled {
 		formerMethod, route := cutMethod(former)
 		if w.mayHaveRoute(name, route) {
@@ -95,7 +98,13 @@ func (w *rewriter) replacesAll(operation string) bool {
 func (n Renames) MaySplit(name string) bool {
 	w := n.present.rewriter()
 	class := w.classify(name)
-	return class == execution || class == conventional
+	return class == execution || class == conventional || n.isNamedByDialect(name)
+}
+
+// isNamedByDialect reports whether a span name says nothing, and a dialect may find a route for it.
+func (n Renames) isNamedByDialect(name string) bool {
+	w := n.present.rewriter()
+	return w.classify(name) == meaningless && dialectMayRename(name, 0, n.present.Dialects())
 }
 
 // Split reports whether an operation looks like one of those into which a poor span name was divided, such as

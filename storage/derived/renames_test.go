@@ -135,7 +135,11 @@ func routedSpan(rng *rand.Rand) example {
 		path += "/" + value
 	}
 	if isBroad && rng.IntN(3) > 0 {
-		route += pick("/**|/{*rest}|/(.*)|/[...slug]|/{proxy+}|/<rest..>")
+		route += pick("/**|/{*rest}|/(.*)|/[...slug]")
+		path += pick("/cart|/orders/12345|/a.png")
+	}
+	if !isBroad && rng.IntN(4) == 0 && !strings.ContainsAny(route, "0") {
+		route += pick("/{proxy+}|/<rest..>")
 		path += pick("/cart|/orders/12345|/a.png")
 	}
 	method := pick("GET|POST")

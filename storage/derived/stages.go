@@ -129,11 +129,26 @@ var stageFields = func() []storage.Field {
 
 // StageFields returns the fields that Stages may read. The caller must not modify them.
 func StageFields(ctx context.Context) []storage.Field {
-	if FromContext(ctx).Earlier() {
+	switch rules := FromContext(ctx); {
+	case rules.Earlier():
 		return nil
+	case rules.HasOutcomes():
+		return withDialectStageFields
 	}
 	return stageFields
 }
+
+var withDialectStageFields = func() []storage.Field {
+	fields := stageFields
+	for _, d := range stagingDialects {
+		for _, t := range d.When {
+			if !slices.Contains(fields, t.Field) {
+				fields = append(fields, t.Field)
+			}
+		}
+	}
+	return slices.Clip(fields)
+}()
 
 // Stages returns the stage of each row of a batch, or nil if no span has one. It looks at each distinct name
 // once, and reads only the other fields that the rules for these names need.

@@ -30,6 +30,10 @@ type Metrics struct {
 	// roles are request, probe, wait, repeat and none. A service and a vertical bar may precede the operation.
 	// "*" stands for any text, and the first entry that matches wins. A change applies at once to stored spans too.
 	Roles []string `yaml:"roles"`
+	// Outcomes lists up to 100 outcomes that Clew would get wrong, such as "POST /pay | 429 => failed". The
+	// outcomes are ok, failed, refused and cancelled. Before the arrow is a code of HTTP or gRPC, a class
+	// such as 4xx, or an outcome. Services and operations are named as in Roles.
+	Outcomes []string `yaml:"outcomes"`
 	// WeightAttribute is the attribute that says how a span was sampled, such as SampleRate. It is looked
 	// up in the span and then in its resource, unless it begins with "span." or "resource.". A threshold
 	// (th) in the span's trace state takes precedence. Empty means that only thresholds are used.
@@ -62,7 +66,10 @@ func (m *Metrics) compile() (*derived.Rules, *setting.Violation) {
 	if _, _, bad := m.dimensions(); bad != nil {
 		return nil, bad
 	}
-	if _, bad := parseRoles(m.Roles); bad != nil {
+	if _, bad := parseEntries("metrics.roles", m.Roles, parseRole); bad != nil {
+		return nil, bad
+	}
+	if _, bad := parseEntries("metrics.outcomes", m.Outcomes, parseOutcome); bad != nil {
 		return nil, bad
 	}
 	ratios := map[string]float64{}
@@ -155,4 +162,5 @@ func (m *Metrics) shared(o *Metrics) {
 	m.CollectorNames, m.Weighted = m.CollectorNames && o.CollectorNames, m.Weighted && o.Weighted
 	m.Attributes = slices.DeleteFunc(slices.Clone(m.Attributes), func(a string) bool { return !slices.Contains(o.Attributes, a) })
 	m.Roles = slices.DeleteFunc(slices.Clone(m.Roles), func(r string) bool { return !slices.Contains(o.Roles, r) })
+	m.Outcomes = slices.DeleteFunc(slices.Clone(m.Outcomes), func(r string) bool { return !slices.Contains(o.Outcomes, r) })
 }

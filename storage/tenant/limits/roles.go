@@ -10,7 +10,7 @@ import (
 	"github.com/clewtrace/clew/storage/derived"
 )
 
-// The limits of Metrics.Roles.
+// The limits of Metrics.Roles and Metrics.Outcomes.
 const (
 	maxRoles     = 100
 	maxRoleBytes = 1000
@@ -44,17 +44,20 @@ func (g Glob) Matches(name string) bool {
 
 // RoleRules returns the entries of Roles, in their order.
 func (m *Metrics) RoleRules() []RoleRule {
-	rules, _ := parseRoles(m.Roles) // a Source returns only valid limits
+	rules, _ := parseEntries("", m.Roles, parseRole) // a Source returns only valid limits
 	return rules
 }
 
-func parseRoles(list []string) (rules []RoleRule, _ *setting.Violation) {
-	const key = "metrics.roles"
+// parseEntries parses the list of a key.
+func parseEntries[Rule any](key string, list []string, parse func(string) (Rule, error)) (rules []Rule, _ *setting.Violation) {
 	if len(list) > maxRoles {
 		return nil, &setting.Violation{Key: key, Problem: fmt.Sprintf("has %d entries, but at most %d are allowed", len(list), maxRoles)}
 	}
 	for _, text := range list {
-		rule, err := parseRole(text)
+		if len(text) > maxRoleBytes {
+			return nil, &setting.Violation{Key: key, Problem: fmt.Sprintf("%.80q: is longer than %d bytes", text, maxRoleBytes)}
+		}
+		rule, err := parse(text)
 		if err != nil {
 			return nil, &setting.Violation{Key: key, Problem: fmt.Sprintf("%.80q: %v", text, err)}
 		}
@@ -66,28 +69,31 @@ func parseRoles(list []string) (rules []RoleRule, _ *setting.Violation) {
 var errRoleForm = errors.New(`want "SERVICE | OPERATION => ROLE", such as "checkout | GET /status => probe"`)
 
 func parseRole(text string) (RoleRule, error) {
-	if len(text) > maxRoleBytes {
-		return RoleRule{}, fmt.Errorf("is longer than %d bytes", maxRoleBytes)
-	}
-	arrow := strings.LastIndex(text, "=>")
-	if arrow < 0 {
-		return RoleRule{}, errRoleForm
-	}
-	service, operation, named := strings.Cut(text[:arrow], "|")
-	if !named {
-		operation = service
-		service = "*"
-	}
-	rule := RoleRule{
-		Service:   Glob(strings.TrimSpace(service)),
-		Operation: Glob(strings.TrimSpace(operation)),
-		Role:      derived.Role(strings.ToLower(strings.TrimSpace(text[arrow+len("=>"):]))),
-	}
+	operation, role, found := cutLast(text, "=>")
+	rule := RoleRule{Role: derived.Role(strings.ToLower(strings.TrimSpace(role)))}
+	rule.Service, rule.Operation = parseOperation(operation)
 	switch {
-	case rule.Service == "" || rule.Operation == "":
+	case !found || rule.Service == "" || rule.Operation == "":
 		return RoleRule{}, errRoleForm
 	case !slices.Contains(derived.Roles, rule.Role):
 		return RoleRule{}, fmt.Errorf("there is no role %.40q: want request, probe, wait, repeat or none", rule.Role)
 	}
 	return rule, nil
+}
+
+// parseOperation takes "SERVICE | OPERATION", or an operation of all services.
+func parseOperation(text string) (service, operation Glob) {
+	before, after, named := strings.Cut(text, "|")
+	if !named {
+		return "*", Glob(strings.TrimSpace(text))
+	}
+	return Glob(strings.TrimSpace(before)), Glob(strings.TrimSpace(after))
+}
+
+func cutLast(text, separator string) (before, after string, found bool) {
+	at := strings.LastIndex(text, separator)
+	if at < 0 {
+		return text, "", false
+	}
+	return text[:at], text[at+len(separator):], true
 }
