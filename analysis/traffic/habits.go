@@ -32,6 +32,9 @@ type habits struct {
 	// rootCalls is set if the service only sends or calls, and so has no other roots. Its calls without a parent are then
 	// its requests, unless it mostly sends: those calls only keep up its connection.
 	rootCalls derived.Role
+	// hasTimers is set if the roots that the program makes itself are the runs of jobs beside its requests. More of them than
+	// of those, or ones that mostly wait, are the rounds of a loop.
+	hasTimers bool
 	// everySpan is set if no span shows where its work begins.
 	everySpan bool
 	// nestedAreCalls is set if too few spans are above the nested ones.
@@ -116,6 +119,8 @@ func findHabits(parts []*part) *habits {
 	h.nestedAreCalls = spans[derived.ClassNested] > maxNesting*outer && spans[derived.ClassGraphQL] == 0
 	running := seconds[derived.ClassRoot]
 	isJob := spans[derived.ClassRoot] > minRunsPerCall*served.Calls && running >= minRunsPerCall*served.Durations.Seconds()
+	_, runs := callsByOperation(parts, isOwnRoot)
+	h.hasTimers = runs <= served.Calls && waited <= running/2
 	switch {
 	case h.nestedAreCalls:
 	case isJob && waited > running/2:
@@ -138,6 +143,8 @@ func findHabits(parts []*part) *habits {
 	}
 	return h
 }
+
+func isOwnRoot(p *part) bool { return p.class == derived.ClassRoot && p.Facts.Has(derived.OwnRoot) }
 
 func isRootCall(p *part) bool {
 	return p.State&rollups.NoParent != 0 && p.kind == int32(ptrace.SpanKindClient) && !p.Facts.Has(derived.Staged)
@@ -181,6 +188,8 @@ func (h *habits) apply(p *part) {
 		p.Role = derived.RoleRepeat
 	case h.roots != "" && p.class == derived.ClassRoot:
 		p.Role = h.roots
+	case h.hasTimers && isOwnRoot(p):
+		p.Role = derived.RoleRequest
 	case h.rootCalls != "" && isRootCall(p):
 		p.Role = h.rootCalls
 	case h.everySpan:

@@ -141,7 +141,8 @@ func (r *Reader) unclearNames(series []rollups.Series, present map[string]bool) 
 		margins[CallerOf(k)] += marginOf(&series[i], class)
 		base, _, dotted := splitMeshName(k.Service)
 		mayBeSidecar := k.Facts.Has(derived.Proxy) || dotted && present[base]
-		if mayBeSidecar || class == derived.ClassNested || class == derived.ClassGraphQL {
+		mayBeWithin := class == derived.ClassNested || class == derived.ClassGraphQL
+		if mayBeSidecar || mayBeWithin || k.Facts.Has(derived.OwnRoot) {
 			unclear[k.Service] = true
 		}
 		if mayBeSidecar && dotted {

@@ -67,6 +67,9 @@ const (
 	CodeFacts Facts = 1023 << codeShift
 	codeShift       = 38
 
+	// OwnRoot marks an internal span without a parent ID that the program has made itself, and no library.
+	OwnRoot Facts = 1 << 48
+
 	// OutcomeFacts are the facts that Facts.Outcome depends on.
 	OutcomeFacts = Failed | Refused | Cancelled | NoCode
 

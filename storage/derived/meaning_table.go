@@ -35,6 +35,7 @@ const (
 	isMount
 	isWholeProbe
 	isStep
+	isOwn
 
 	hasRoute
 	hasOwnRoute // it is no catch-all
@@ -65,6 +66,7 @@ var meaningTests = []signTest{
 	traitTest(dialect.Mount, isMount),
 	traitTest(dialect.Probe, isWholeProbe),
 	traitTest(dialect.Step, isStep),
+	traitTest(dialect.Own, isOwn),
 	{fields: builtIn(storage.OfFlags), on: actsAsServer, read: signsOfRemoteParent},
 
 	// How well it names a request.
@@ -97,6 +99,7 @@ func (s signs) meaning(f Facts) Facts {
 		RemoteParent.when(s.has(hasRemoteParent) && !isRoot) |
 		HealthPath.when(s.has(isWholeProbe) && isRoot) |
 		Step.when(s.has(isStep) && isRoot) |
+		OwnRoot.when(s.has(isOwn) && s.has(isInternal) && isRoot) |
 		Routed.when(isRouted || isRPCServer) |
 		Mount.when(s.has(isMount) && s.has(isServer)) |
 		RPC.when(isRPCServer) |

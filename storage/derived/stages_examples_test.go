@@ -87,6 +87,8 @@ var stageExamples = map[derived.Stage][]stageExample{
 		{"http.tls", client, nil, ""},
 	},
 	derived.Part: {
+		// The span of datasource-micrometer lasts until the connection is closed, so it is no wait for the pool.
+		{"connection", client, attrs{"jdbc.datasource.name": "shop"}, ""},
 		{"sql.conn.prepare", client, attrs{"db.system.name": "mysql", "db.query.text": "SELECT ?"}, ""},
 		{"sql.rows", client, oldMySQL, ""},
 		{"db.Prepare", client, attrs{"db.statement": "SELECT ?"}, ""},
@@ -118,8 +120,6 @@ var stageExamples = map[derived.Stage][]stageExample{
 		{"connect", client, attrs{"db.system": "sqlite", "db.statement": "SELECT 1"}, "opentelemetry.instrumentation.sqlalchemy"},
 		{"CONNECT shop", client, attrs{"db.system.name": "ibm.db2", "db.query.text": "CONNECT TO shop"}, ""},
 		{"Execute", client, oldMySQL, "MySqlConnector"},
-		// The span of datasource-micrometer lasts until the connection is closed.
-		{"connection", client, attrs{"jdbc.datasource.name": "shop"}, ""},
 		// A program's own spans.
 		{"connect", internal, nil, ""},
 		{"connect", client, host, ""},

@@ -9,8 +9,18 @@ const (
 
 var isNoConsumer = kind(ptrace.SpanKindUnspecified, ptrace.SpanKindInternal, ptrace.SpanKindClient)
 
-// These rows are for spans whose attributes follow the conventions, and whose kind does not.
+// libraryScopes are the scopes of instrumentations. In Rust, all libraries use the program's.
+var libraryScopes = scope(
+	"*instrumentation*", "*Instrumentation*", "*opentelemetry*", "*OpenTelemetry*", "otel*", "*/otel*", "org.springframework.*", "next.js", "prisma",
+)
+
+// Most of these rows are for spans whose attributes follow the conventions, and whose kind does not.
 var anyLanguage = []Dialect{
+	{
+		Library: "Timers of Go and Node have no instrumentation, so programs make the span of a run", Shown: "echo-chi", Since: 2,
+		When:  []Test{isInternal, scope("*"), not(libraryScopes), not(language("rust"))},
+		Means: []Meaning{is(Own)},
+	},
 	{
 		Library: "A router records its request as an INTERNAL span", Shown: "fastapi-python-m", Since: 1,
 		When:  []Test{has(httpRoute), isInternal, has(httpMethod)},

@@ -22,7 +22,7 @@ const Newest = 2
 type Dialect struct {
 	// Library names the library, and what it does differently.
 	Library string
-	// Shown is a folder of integration/programs/testdata, or the public source that shows the difference.
+	// Shown is a folder of integration/testdata/programs, or the public source that shows the difference.
 	Shown string
 	// Since is the first version of the table that has the row.
 	Since int
@@ -61,6 +61,8 @@ var (
 	Probe = trait("probe")
 	// Step says that the span is no run of a job, even without a parent.
 	Step = trait("step")
+	// Own says that the program has made the span itself, and no library.
+	Own = trait("own")
 	// Stage has the name of a stage, such as "part".
 	Stage = trait("stage")
 )

@@ -1,9 +1,16 @@
 package dialect
 
+import "github.com/clewtrace/clew/storage"
+
 var golang = []Dialect{
 	{
 		Library: "Go's libraries record the error of a cancelled context", Shown: "https://pkg.go.dev/context#Canceled", Since: 2,
 		When:  []Test{language("go"), isError, message("*context canceled")},
 		Means: []Meaning{is(Closed)},
+	},
+	{
+		Library: "Go's SDK records a panic as an exception without a status, and the server's span then lacks its code", Shown: "gin-grpc", Since: 2,
+		When:  []Test{language("go"), isServer, has(httpMethod), not(has(httpCode)), event("exception")},
+		Means: []Meaning{{Field: statusField, Value: integer(storage.StatusError)}},
 	},
 }

@@ -38,7 +38,7 @@ func (t *Test) finds(v storage.Value) bool {
 	}
 	switch v.Type {
 	case storage.Text:
-		return t.findsText(v.Text)
+		return v.Text != "" && t.findsText(v.Text)
 	case storage.Int:
 		return t.findsText(strconv.FormatInt(int64(v.Num), 10))
 	case storage.Bool:
