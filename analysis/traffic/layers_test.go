@@ -1,6 +1,7 @@
 package traffic
 
 import (
+	"math/bits"
 	"slices"
 	"testing"
 	"time"
@@ -20,7 +21,7 @@ const (
 
 // ending gives some spans a code, or none with 0, and an outcome.
 func (r row) ending(o derived.Outcome, code derived.Code) row {
-	r.Facts = r.Facts.WithOutcome(o) | derived.Facts(code)*(derived.CodeFacts&-derived.CodeFacts)
+	r.Facts = r.Facts.WithOutcome(o) | derived.Facts(code)<<bits.TrailingZeros64(uint64(derived.CodeFacts))
 	if o == derived.OutcomeFailed {
 		return r.failed()
 	}
