@@ -48,6 +48,17 @@ func ConventionalSpan(r *Rules, s ptrace.Span, scope pcommon.InstrumentationScop
 	})
 }
 
+// KeysFor returns the key of a span attribute of the conventions, and then those from which dialects read it.
+func KeysFor(r *Rules, key string) []string {
+	keys := []string{key}
+	for _, m := range r.table().Giving(storage.Field{Of: storage.OfSpan, Key: key}) {
+		if m.Key != "" && !slices.Contains(keys, m.Key) {
+			keys = append(keys, m.Key)
+		}
+	}
+	return keys
+}
+
 // withoutResource is ConventionalSpan for operations and stages, whose dialects never test the resource.
 func withoutResource(r *Rules, s ptrace.Span, scope pcommon.InstrumentationScope) dialect.Getter {
 	return r.table().Span(func(f storage.Field) storage.Value { return fieldOf(s, scope, f) })

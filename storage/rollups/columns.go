@@ -30,13 +30,17 @@ type columns struct {
 	batch storage.Batch
 	err   error
 
+	hasOutcomes bool          // the rules are those of version 4 of the graph
+	meant       storage.Batch // see derived.Conventional
+	meantKinds  storage.Column
+
 	service, kind, status storage.Column
 	starts, durations     []int64
 	parentIDs             storage.Column
 	httpStatus            []numbering.Column // nil until httpFailed reads the columns
 	others                map[storage.Field]storage.Column
 	environments          numbering.Column                   // see readEnvironments
-	factsByKind           [kindConsumer + 1]*[]derived.Facts // see factsOfLinkEnd
+	factsByKind           [kindConsumer + 1]*[]derived.Facts // see factsOfFew
 	*computed
 
 	// For peers.
@@ -45,6 +49,8 @@ type columns struct {
 	composed   numbering.Memo[composed, numbering.Name]
 	// remote is a direct-mapped cache of the addresses that are not local.
 	remote [64]numbering.Name
+
+	repeats repeatFinder
 }
 
 // computed has what package derived has computed for the spans of a batch.
@@ -73,6 +79,8 @@ func readColumns(ctx context.Context, b storage.Batch, more ...storage.Field) (*
 		c.batch = shared.Batch
 		c.computed = &shared.computed
 	}
+	c.hasOutcomes = derived.FromContext(ctx).HasOutcomes()
+	c.meant = derived.Conventional(ctx, c.batch)
 	c.service, c.kind, c.status = c.column(storage.Field{Of: storage.OfService}), c.column(storage.Field{Of: storage.OfKind}), c.column(storage.Field{Of: storage.OfStatus})
 	starts, durations := c.column(storage.Field{Of: storage.OfStart}), c.column(storage.Field{Of: storage.OfDuration})
 	if c.err != nil {
@@ -90,6 +98,19 @@ func (c *columns) column(f storage.Field) storage.Column {
 			return nil
 		}
 		c.others[f] = col
+	}
+	return col
+}
+
+// meantColumn is like column, for what the spans would have sent by the conventions. It does not keep the result.
+func (c *columns) meantColumn(f storage.Field) storage.Column {
+	if c.err != nil {
+		return nil
+	}
+	col, err := c.meant.Column(c.ctx, f)
+	if err != nil {
+		c.err = err
+		return nil
 	}
 	return col
 }
@@ -136,48 +157,42 @@ func (c *columns) readFacts() {
 	}
 }
 
-// edgeFacts are the facts that its ends can give an edge.
-const edgeFacts = derived.ProbeFacts | derived.Blocking | derived.Proxy
-
-// factsOfEnd returns the edgeFacts of a span. The facts are read on first use.
-func (c *columns) factsOfEnd(row int, kind int32) derived.Facts {
-	c.readFacts()
-	return c.edgeFactsIn(c.facts, row, kind)
-}
-
-// factsOfLinkEnd is factsOfEnd for the few spans that links join. It reads only what the facts of their kinds depend on.
-func (c *columns) factsOfLinkEnd(row int, kind int32) derived.Facts {
-	stored := int32(storage.ValueAt(c.kind, row).Num)
-	if stored < kindServer || stored > kindConsumer {
-		stored = kindInternal
+// factsOfFew returns the facts of a row, for a caller that needs those of few spans. It reads only what the facts of the
+// row's kind depend on.
+func (c *columns) factsOfFew(row int) derived.Facts {
+	kind := c.meantKind(row)
+	if kind < kindServer || kind > kindConsumer {
+		kind = kindInternal
 	}
-	if c.factsByKind[stored] == nil {
-		facts, err := derived.ReadFactsOfKind(c.ctx, c.batch, stored)
+	if c.factsByKind[kind] == nil {
+		facts, err := derived.ReadFactsOfKind(c.ctx, c.batch, kind)
 		c.err = cmp.Or(c.err, err)
-		c.factsByKind[stored] = &facts
+		c.factsByKind[kind] = &facts
 	}
-	return c.edgeFactsIn(*c.factsByKind[stored], row, kind)
+	return factsAt(*c.factsByKind[kind], row)
 }
 
-func (c *columns) edgeFactsIn(byRow []derived.Facts, row int, kind int32) derived.Facts {
-	if byRow == nil || byRow[row] == 0 {
+// factsAt accepts nil for a batch without facts.
+func factsAt(byRow []derived.Facts, row int) derived.Facts {
+	if byRow == nil {
 		return 0
 	}
-	facts := byRow[row] & (derived.ProbeFacts | derived.Proxy)
-	if derived.ClassOf(byRow[row], kind, c.namesParent(row)) == derived.ClassWait {
-		facts |= derived.Blocking
-	}
-	return facts
+	return byRow[row]
 }
 
-// factsOfCall returns the facts of a call from one span to another. They are the same if only one end has a span.
-// toItself says that the edge goes from a service to the same.
-func factsOfCall(caller, called *span, toItself bool) derived.Facts {
-	facts := (caller.facts | called.facts) &^ derived.Proxy
-	if toItself {
-		facts |= caller.facts & derived.Proxy
+func (c *columns) sentKind(row int) int32 { return int32(storage.ValueAt(c.kind, row).Num) }
+
+// meantKind is derived.KindOf without the facts. No dialect changes the kind of a SERVER, PRODUCER or CONSUMER span.
+func (c *columns) meantKind(row int) int32 {
+	kind := c.sentKind(row)
+	isSure := IsIncoming(kind) || kind == kindProducer
+	if isSure || !c.hasOutcomes {
+		return kind
 	}
-	return facts
+	if c.meantKinds == nil {
+		c.meantKinds = c.meantColumn(storage.Field{Of: storage.OfKind})
+	}
+	return int32(storage.ValueAt(c.meantKinds, row).Num)
 }
 
 func (c *columns) hasStage(row int) bool { return c.stages != nil && c.stages[row] != derived.NoStage }
@@ -198,7 +213,19 @@ func (c *columns) kindInGraph(row int) int32 {
 	if c.hasStage(row) {
 		return kindInternal
 	}
-	return int32(storage.ValueAt(c.kind, row).Num)
+	kind := c.sentKind(row)
+	if c.meantKind(row) == kind {
+		return kind
+	}
+	return c.kindWith(c.factsOfFew(row), row, kind)
+}
+
+// kindWith is derived.KindOf, except that a span which serves within its own process keeps its kind: nobody calls it.
+func (c *columns) kindWith(facts derived.Facts, row int, kind int32) int32 {
+	if facts.Has(derived.Serves) && !facts.Has(derived.RemoteParent) && c.namesParent(row) {
+		return kind
+	}
+	return derived.KindOf(facts, kind)
 }
 
 // span has the fields of a span that edges need.
@@ -206,12 +233,11 @@ type span struct {
 	service     Node
 	environment string
 	kind        int32
-	failed      bool
+	failed      bool // the status is error
 	start       uint64
 	duration    int64
 	weight      float64
-	httpFailed  bool          // see columns.httpFailed; only for a SERVER span
-	facts       derived.Facts // only edgeFacts
+	facts       derived.Facts // see factsOfEnd
 }
 
 func (c *columns) span(row int) span {
@@ -220,8 +246,7 @@ func (c *columns) span(row int) span {
 		environment: c.environment(row), kind: c.kindInGraph(row), failed: storage.ValueAt(c.status, row).Num == storage.StatusError,
 		start: uint64(c.starts[row]), duration: c.durations[row], weight: c.weight(row),
 	}
-	s.httpFailed = s.kind == kindServer && c.httpFailed(row)
-	s.facts = c.factsOfLinkEnd(row, s.kind)
+	s.facts = c.factsOfEnd(c.factsOfFew(row), row, &s)
 	return s
 }
 
@@ -262,7 +287,7 @@ func (c *columns) first(row int, list ...naming.Attribute) numbering.Name {
 // readNext reads the next column of an attribute that has values, and reports whether there was one.
 func (c *columns) readNext(a naming.Attribute) bool {
 	for known, keys := &c.attributes[a], naming.Attributes[a].Keys; known.read < len(keys); {
-		next := c.names.Numbered(c.column(storage.Field{Of: storage.OfSpan, Key: keys[known.read]}), naming.Attributes[a].Parse)
+		next := c.names.Numbered(c.meantColumn(storage.Field{Of: storage.OfSpan, Key: keys[known.read]}), naming.Attributes[a].Parse)
 		if known.read++; next.Source != nil {
 			known.list = append(known.list, next)
 			return true

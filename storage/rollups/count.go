@@ -3,6 +3,8 @@ package rollups
 import (
 	"math"
 	"math/bits"
+
+	"github.com/clewtrace/clew/storage/derived"
 )
 
 // call is one span, or one call along an edge.
@@ -16,6 +18,12 @@ type call struct {
 	duration, client int64
 	// more is the number of further calls that the span stands for in a batch of messages.
 	more int64
+}
+
+// setOutcome sets httpFailed and excused, once failed is set.
+func (c *call) setOutcome(facts derived.Facts) {
+	c.httpFailed = facts.Has(derived.Failed)
+	c.excused = c.failed && !c.httpFailed
 }
 
 const noDuration = math.MinInt64

@@ -18,7 +18,9 @@ import (
 //
 //	peers.go           the node that a span names, and what it does with messages
 //	edges.go           calls within a trace
-//	edges_nested.go    CLIENT spans within CLIENT spans
+//	edges_nested.go    CLIENT spans within CLIENT spans, and retries
+//	store_calls.go     siblings for one call to a database or a model
+//	outcomes.go        how a call has ended
 //	edges_messages.go  messages that one trace can count
 //	links*.go          whatever depends on other traces
 
@@ -37,10 +39,14 @@ func EdgeFields(ctx context.Context) []storage.Field {
 	return withFields(CallFields(ctx), derived.FactFields(ctx))
 }
 
-// CallFields returns those of EdgeFields that are not only for facts. EachStoreCall reads them.
+// CallFields returns the fields that EachStoreCall usually reads. It needs facts only for outcomes.
 func CallFields(ctx context.Context) []storage.Field {
-	return slices.Concat(SpanFields, []storage.Field{{Of: storage.OfParentID}, namespaceField}, usualPeerFields, httpStatusFields[:], derived.WeightFields(ctx),
+	fields := slices.Concat(SpanFields, []storage.Field{{Of: storage.OfParentID}, namespaceField}, usualPeerFields, httpStatusFields[:], derived.WeightFields(ctx),
 		derived.EnvironmentFields(ctx), usualStageFields(ctx))
+	if !derived.FromContext(ctx).HasOutcomes() {
+		return fields
+	}
+	return withFields(fields, slices.Concat(derived.FactFields(ctx), providerFields, []storage.Field{scopeField}))
 }
 
 // usualStageFields returns what is read for the stages of any batch. Few names need more.
@@ -126,6 +132,7 @@ type edgeCounter struct {
 	ends        []int32 // indexes into nodes
 	picked      [4][]int32
 	nested      nestedCalls
+	requests    []request
 }
 
 // waitingTraces is a run of consecutive traces for one table that has not been counted yet.
@@ -138,7 +145,8 @@ type waitingTraces struct {
 type node struct {
 	service service
 	kind    int32
-	failed  bool
+	failed  bool  // the status is error
+	imposed uint8 // the outcome that other spans have given it, if any; see impose
 	sides   uint8
 	paired  uint8 // the sides on which the span makes no edge to its peer
 	inner   uint8 // 1 for a span within a CLIENT or PRODUCER span of its service
@@ -150,6 +158,9 @@ type service struct{ name, namespace numbering.Name }
 // The sides of a call that a span can be. CLIENT and PRODUCER spans call. SERVER and CONSUMER spans are
 // called. CLIENT and INTERNAL spans can be a part of the call of a span above them.
 const asCaller, asCalled, asPart = 1, 2, 4
+
+// callsAgain is set in node.paired if the span calls more than one child.
+const callsAgain = 8
 
 var sidesOfKind = [...]uint8{0: asPart, 1: asPart, kindServer: asCalled, kindClient: asCaller | asPart, kindProducer: asCaller, kindConsumer: asCalled}
 
@@ -177,6 +188,12 @@ func (e *edgeCounter) countWaiting() {
 	if e.waitingRows == 0 {
 		return
 	}
+	if e.hasOutcomes {
+		e.readFacts()
+	}
+	if e.err != nil {
+		return
+	}
 	nodes := e.readNodes()
 	for _, w := range e.waiting {
 		e.table = w.table
@@ -200,20 +217,26 @@ func (e *edgeCounter) countTraces(from int, nodes []node) {
 		}
 		inner := (parent.sides | parent.inner) & (child.sides >> 2) &^ call & uint8(min(up, 1))
 		child.inner, anyInner = inner, anyInner|inner
-		parent.paired |= call * asCaller
+		parent.paired |= call*asCaller | parent.paired&call*callsAgain
 		child.paired |= call * asCalled
 		ends[n] = int32(i)
 		n += int(call)
 	}
+	if e.hasOutcomes {
+		e.markRepeats(from, nodes)
+	}
+	if e.hasOutcomes && e.dependOnRequests(from, nodes) {
+		e.judgeRequests(from, nodes)
+	}
+	e.nested.calls, e.nested.attempts = e.nested.calls[:0], e.nested.attempts[:0]
 	if anyInner != 0 {
 		e.findNested(from, nodes)
 	}
 	for _, i := range ends[:n] {
 		e.countCall(from, nodes, int(i)-int(parents[i]), int(i))
 	}
-	if anyInner != 0 {
-		e.countNested(from, nodes)
-	}
+	e.countAdopted(from, nodes)
+	e.countAttempts(from, nodes)
 	n = 0
 	for i := range nodes {
 		alone := nodes[i].sides &^ nodes[i].paired
@@ -240,11 +263,13 @@ func (e *edgeCounter) countCall(from int, nodes []node, up, at int) {
 	if parent.inner != 0 {
 		outer = e.nested.answer(up, nodes)
 	}
+	mayRetry := e.hasOutcomes && parent.kind == kindClient && parent.paired&callsAgain != 0
 	switch to := e.queueOf(from+at, child.kind); {
 	case child.kind == kindConsumer || to.role.Consumes():
 		child.paired |= asCaller
 		e.countDelivery(from+outer, from+at, &nodes[outer], child, to)
-	case outer != up:
+	case e.isOwnCall(from+up, parent, child):
+	case outer != up || mayRetry:
 		a := attempt{outer, up, parent.service, child.service, e.end(from+up, parent), e.end(from+at, child)}
 		a.caller.environment, a.called.environment = e.environment(from+up), e.environment(from+at) // they break ties
 		e.nested.attempts = append(e.nested.attempts, a)
@@ -275,14 +300,13 @@ func (e *edgeCounter) countPeer(at int, n *node) {
 // countBothEnds counts a call in the minute in which the called span starts.
 func (r *row) countBothEnds(caller, called *span) {
 	// Samplers decide by the same randomness, so a call is kept if the end that is sampled less often is.
-	c := call{start: called.start, weight: max(caller.weight, called.weight), failed: called.failed, httpFailed: called.httpFailed, duration: called.duration, client: noDuration}
+	c := call{start: called.start, weight: max(caller.weight, called.weight), failed: called.failed, duration: called.duration, client: noDuration}
 	if isCaller(caller.kind) {
 		c.failed, c.client = c.failed || caller.failed, caller.duration
 	}
+	c.setOutcome(outcomeOfCall(caller, called))
 	r.count(c)
 }
 
 // countOneEnd counts a call for which only one end has a span.
-func (r *row) countOneEnd(s *span) {
-	r.count(call{start: s.start, weight: s.weight, failed: s.failed, httpFailed: s.httpFailed, duration: s.duration, client: s.duration})
-}
+func (r *row) countOneEnd(s *span) { r.countBatch(s, 1) }

@@ -106,7 +106,10 @@ func (e *edgeCounter) isCreated(row int, n *node, queue peer) bool {
 
 // countBatch is countOneEnd for each of the n messages of a span.
 func (r *row) countBatch(s *span, n int64) {
-	if n != 0 {
-		r.count(call{start: s.start, weight: s.weight, failed: s.failed, duration: s.duration, client: s.duration, more: n - 1})
+	if n == 0 {
+		return
 	}
+	c := call{start: s.start, weight: s.weight, failed: s.failed, duration: s.duration, client: s.duration, more: n - 1}
+	c.setOutcome(s.facts)
+	r.count(c)
 }

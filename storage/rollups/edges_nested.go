@@ -4,12 +4,13 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups/naming"
 )
 
 // The client of a database, a queue or an RPC often has a span for the logical call, and below it a CLIENT
 // span for each request that it takes. Together they are one call: to the service that answers a request,
-// or else to the peer of the outer span.
+// or else to the peer of the outer span. A proxy retries within one CLIENT span, which is then both outer and inner.
 
 // nestedCalls has the calls with inner spans among some nodes. All positions are indexes into those nodes.
 type nestedCalls struct {
@@ -28,9 +29,9 @@ type nestedCall struct {
 	// within is 1 + the index of a call whose outer span names no peer, if this is its call to a peer that an
 	// inner span names.
 	within int32
-	// succeeded reports whether one of the inner spans that name this peer has not failed. An outer span that
+	// best has the best status and the best outcome among the inner spans that name this peer. An outer span that
 	// names no peer often sets no status either.
-	succeeded bool
+	best span
 }
 
 type adoption struct {
@@ -48,7 +49,6 @@ type attempt struct {
 // findNested assigns each inner node to a call. Parents come before their children.
 func (e *edgeCounter) findNested(from int, nodes []node) {
 	c := &e.nested
-	c.calls, c.attempts = c.calls[:0], c.attempts[:0]
 	c.callOf = slices.Grow(c.callOf[:0], len(nodes))[:len(nodes)]
 	clear(c.callOf)
 	clear(c.adopted)
@@ -61,7 +61,7 @@ func (e *edgeCounter) findNested(from int, nodes []node) {
 			c.begin(up, &nodes[up], e.peerOf(from+up, nodes[up].kind))
 		}
 		if c.callOf[i] = c.callOf[up]; nodes[i].kind == kindClient {
-			c.addClient(i, nodes, e.peerOf(from+i, kindClient))
+			c.addClient(i, nodes, e.peerOf(from+i, kindClient), func() span { return e.end(from+i, &nodes[i]) })
 		}
 	}
 }
@@ -74,8 +74,8 @@ func (c *nestedCalls) begin(i int, n *node, p peer) {
 	c.callOf[i] = int32(len(c.calls))
 }
 
-// addClient decides whether an inner CLIENT span belongs to the call above it.
-func (c *nestedCalls) addClient(i int, nodes []node, p peer) {
+// addClient decides whether an inner CLIENT span belongs to the call above it. end returns that span.
+func (c *nestedCalls) addClient(i int, nodes []node, p peer, end func() span) {
 	above := c.callOf[i]
 	switch call := &c.calls[above-1]; {
 	case !call.encloses, p.kind == Queue && (p.role != naming.Sends || !call.peer.role.Produces()):
@@ -94,14 +94,22 @@ func (c *nestedCalls) addClient(i int, nodes []node, p peer) {
 			if c.adopted == nil {
 				c.adopted = map[adoption]int32{}
 			}
-			c.calls = append(c.calls, nestedCall{outer: call.outer, peer: p, encloses: true, within: above})
+			c.calls = append(c.calls, nestedCall{outer: call.outer, peer: p, encloses: true, within: above, best: span{failed: true, facts: derived.Failed}})
 			c.adopted[key] = int32(len(c.calls))
 		}
-		if c.callOf[i] = c.adopted[key]; !nodes[i].failed {
-			c.calls[c.callOf[i]-1].succeeded = true
-		}
+		c.callOf[i] = c.adopted[key]
+		c.calls[c.callOf[i]-1].addRequest(end())
 	}
 	nodes[i].paired |= asCaller
+}
+
+// addRequest updates best. Among the outcomes, ok is best and failed is worst.
+func (c *nestedCall) addRequest(s span) {
+	c.best.failed = c.best.failed && s.failed
+	outcome := s.facts & callOutcomes
+	if outcome == 0 || c.best.facts != 0 && outcome > c.best.facts {
+		c.best.facts = outcome
+	}
 }
 
 // answer records that an inner node has called a span. It returns the node that stands for the caller.
@@ -115,42 +123,75 @@ func (c *nestedCalls) answer(i int, nodes []node) (outer int) {
 	return call.outer
 }
 
-// countNested counts the attempts, and the calls to peers that only inner spans name.
-func (e *edgeCounter) countNested(from int, nodes []node) {
+// countAdopted counts the calls to peers that only inner spans name.
+func (e *edgeCounter) countAdopted(from int, nodes []node) {
 	c := &e.nested
 	for i := range c.calls {
 		if call := &c.calls[i]; call.within != 0 && !call.answered && !c.calls[call.within-1].answered {
 			s := e.end(from+call.outer, &nodes[call.outer])
-			s.failed = s.failed || !call.succeeded
+			s.absorb(&call.best)
 			e.edge(from+call.outer, nodes[call.outer].service.vertex(), call.peer.vertex(), call.peer.connection(), &s, &s).countOneEnd(&s)
 		}
 	}
-	slices.SortFunc(c.attempts, func(a, b attempt) int { return cmp.Or(cmp.Compare(a.outer, b.outer), e.compareAttempts(&b, &a)) })
-	type target struct {
-		outer  int
-		server service
-	}
-	later := map[target]bool{}
-	for i := range c.attempts { // the last attempt of each call comes first
-		a := &c.attempts[i]
+}
+
+// calledService is a service that a span has called, once or more.
+type calledService struct {
+	caller int
+	server service
+}
+
+// countAttempts counts the last attempt of each call, and the earlier ones that were not retried.
+func (e *edgeCounter) countAttempts(from int, nodes []node) {
+	attempts := e.nested.attempts
+	slices.SortFunc(attempts, func(a, b attempt) int { return cmp.Or(cmp.Compare(a.outer, b.outer), e.compareAttempts(&b, &a)) })
+	attempts = withoutCarriers(attempts)
+	later := map[calledService]bool{}
+	for i := range attempts { // the last attempt of each call comes first
+		a := &attempts[i]
 		caller, row := a.caller, from+a.inner
-		if i == 0 || c.attempts[i-1].outer != a.outer {
+		if i == 0 || attempts[i-1].outer != a.outer {
 			row = from + a.outer
 			caller = e.end(row, &nodes[a.outer])
-			caller.failed = caller.failed || a.caller.failed && isCaller(a.caller.kind)
-		} else if a.failed() && later[target{a.outer, a.server}] {
+			if isCaller(a.caller.kind) {
+				caller.absorb(&a.caller)
+			}
+		} else if a.failed() && later[calledService{a.outer, a.server}] {
 			continue // it was retried
 		}
-		if i+1 < len(c.attempts) && c.attempts[i+1].outer == a.outer {
-			later[target{a.outer, a.server}] = true
+		if i+1 < len(attempts) && attempts[i+1].outer == a.outer {
+			later[calledService{a.outer, a.server}] = true
 		}
 		e.edge(row, a.client.vertex(), a.server.vertex(), Direct, &caller, &a.called).countBothEnds(&caller, &a.called)
 	}
 }
 
-func (a *attempt) failed() bool {
-	return a.called.failed || a.called.httpFailed || a.caller.failed && isCaller(a.caller.kind)
+// withoutCarriers removes the spans of an HTTP server that only carry an RPC, if a sibling is the span of that RPC. The
+// first span of an RPC in the list absorbs the first of its carriers.
+func withoutCarriers(attempts []attempt) []attempt {
+	isCarrier := func(a attempt) bool { return a.called.facts.Has(derived.CarriesRPC) }
+	if !slices.ContainsFunc(attempts, isCarrier) {
+		return attempts
+	}
+	rpcs := map[calledService]*span{}
+	for i := range slices.Backward(attempts) {
+		if a := &attempts[i]; a.called.facts.Has(derived.RPC) {
+			rpcs[calledService{a.inner, a.server}] = &a.called
+		}
+	}
+	absorbed := map[calledService]bool{}
+	for _, a := range attempts {
+		key := calledService{a.inner, a.server}
+		if isCarrier(a) && rpcs[key] != nil && !absorbed[key] {
+			rpcs[key].absorb(&a.called)
+			absorbed[key] = true
+		}
+	}
+	return slices.DeleteFunc(attempts, func(a attempt) bool { return isCarrier(a) && absorbed[calledService{a.inner, a.server}] })
 }
+
+// failed reports whether the outcome is any but ok.
+func (a *attempt) failed() bool { return outcomeOfCall(&a.caller, &a.called) != 0 }
 
 // compareAttempts orders attempts by time. It breaks ties by everything that is counted, so that the order
 // of rows does not matter.
@@ -166,7 +207,7 @@ func (e *edgeCounter) compareAttempts(a, b *attempt) int {
 // ties, so that the generations of rules choose the same spans.
 func (s *span) compare(o *span) int {
 	return cmp.Or(cmp.Compare(s.start, o.start), s.service.Compare(o.service), cmp.Compare(s.kind, o.kind), cmp.Compare(s.duration, o.duration),
-		failedFirst(s.failed, o.failed), failedFirst(s.httpFailed, o.httpFailed), cmp.Compare(s.weight, o.weight), cmp.Compare(s.environment, o.environment))
+		failedFirst(s.failed, o.failed), failedFirst(s.facts.Has(derived.Failed), o.facts.Has(derived.Failed)), cmp.Compare(s.weight, o.weight), cmp.Compare(s.environment, o.environment))
 }
 
 func failedFirst(a, b bool) int {

@@ -48,6 +48,8 @@ func (e *edgeCounter) appendPickedNodes() {
 	for i, row := range e.rows {
 		if e.hasStage(int(row)) {
 			p[1][i] = kindInternal
+		} else if facts := factsAt(e.facts, int(row)); facts.Has(derived.Serves | derived.Consumes) {
+			p[1][i] = e.kindWith(facts, int(row), p[1][i])
 		}
 		n := newNode(service{numbering.Name(p[0][i]), numbering.Name(p[3][i])}, p[1][i])
 		n.failed = p[2][i] != 0
@@ -58,8 +60,10 @@ func (e *edgeCounter) appendPickedNodes() {
 
 // end returns the span in a row, without its service and its environment.
 func (e *edgeCounter) end(row int, n *node) span {
-	return span{kind: n.kind, failed: n.failed, start: uint64(e.starts[row]), duration: e.durations[row],
-		weight: e.weight(row), httpFailed: n.kind == kindServer && e.httpFailed(row), facts: e.factsOfEnd(row, n.kind)}
+	e.readFacts()
+	s := span{kind: n.kind, failed: n.failed, start: uint64(e.starts[row]), duration: e.durations[row], weight: e.weight(row)}
+	s.facts = e.factsOfEnd(n.judged(factsAt(e.facts, row)), row, &s)
+	return s
 }
 
 // vertex is a Node by the names of its batch.
@@ -92,7 +96,7 @@ type edgeOf struct {
 func (e *edgeCounter) edge(owner int, client, server vertex, by Connection, caller, called *span) *row {
 	facts := factsOfCall(caller, called, client == server)
 	environment := numbering.Name(e.environments.At(owner))
-	hash := numbering.Mix(e.table.hash+uint64(environment)<<24+uint64(facts)<<40, int32(client.name^client.namespace<<16), int32(server.name^server.namespace<<16))
+	hash := numbering.Mix(e.table.hash+uint64(environment)<<24+uint64(facts)<<26, int32(client.name^client.namespace<<16), int32(server.name^server.namespace<<16))
 	r, known := e.edges.Of(edgeOf{e.table, client, server, environment, facts, by == Direct}, hash)
 	if !known {
 		*r = e.table.row(Key{Client: e.node(client), Server: e.node(server), Connection: by, Environment: e.names.Text(environment), Facts: facts})

@@ -3,6 +3,8 @@ package rollups
 import (
 	"slices"
 
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups/naming"
 )
 
@@ -128,8 +130,9 @@ var namingAttributes = func() map[NodeKind][]naming.Attribute {
 
 // PeerKindsNamedBy returns the kinds of nodes whose names can contain the value of a span attribute.
 func PeerKindsNamedBy(key string) (kinds []NodeKind) {
+	readsKey := func(f storage.Field) bool { return slices.Contains(derived.KeysFor(nil, f.Key), key) }
 	for kind, list := range namingAttributes {
-		if slices.ContainsFunc(list, func(a naming.Attribute) bool { return slices.Contains(naming.Attributes[a].Keys, key) }) {
+		if slices.ContainsFunc(naming.FieldsOf(list...), readsKey) {
 			kinds = append(kinds, kind)
 		}
 	}

@@ -1,6 +1,7 @@
 package rollups
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/clewtrace/clew/storage/derived"
@@ -50,11 +51,7 @@ func (i *Info) guessFactsOf(subject Subject, k *Key) {
 // a block and the others. Only the total shows it: a point is impossible. Such a point joins the guessed one, and so do
 // further points of its edge and step until the sum is possible.
 func (t *Table) settleGuesses() {
-	for k, guessed := range t.rows {
-		if k.Facts != derived.Guessed {
-			continue
-		}
-		exact := t.rowsWithExactFacts(k)
+	for guessed, exact := range t.rowsWithExactFacts() {
 		for _, r := range exact {
 			r.movePoints(guessed, (*Point).isImpossible)
 		}
@@ -70,17 +67,20 @@ func (t *Table) settleGuesses() {
 	}
 }
 
-// rowsWithExactFacts returns the rows of an edge that are not guessed. The one without facts is first, because it has
-// none to lose.
-func (t *Table) rowsWithExactFacts(k weightedKey) (rows []*row) {
-	for k.Facts = 0; ; k.Facts = (k.Facts - edgeFacts) & edgeFacts { // the subsets of edgeFacts, in ascending order
-		if r := t.rows[k]; r != nil {
-			rows = append(rows, r)
-		}
-		if k.Facts == edgeFacts {
-			return rows
+// rowsWithExactFacts returns, for the guessed row of each edge, the rows of that edge that are not guessed. They are
+// sorted by their facts. The one without facts is first, because it has none to lose.
+func (t *Table) rowsWithExactFacts() map[*row][]*row {
+	exact := map[*row][]*row{}
+	for k, r := range t.rows {
+		k.Facts = derived.Guessed
+		if guessed := t.rows[k]; guessed != nil && guessed != r {
+			exact[guessed] = append(exact[guessed], r)
 		}
 	}
+	for _, rows := range exact {
+		slices.SortFunc(rows, func(a, b *row) int { return cmp.Compare(a.key.Facts, b.key.Facts) })
+	}
+	return exact
 }
 
 // movePoints adds some points to another row, and leaves them empty.

@@ -29,7 +29,8 @@ type Key struct {
 	// Stage says how an operation prepares a call. No span has one under the earlier generation of rules.
 	Stage derived.Stage `cbor:",omitempty"`
 	// Facts are those of an operation's spans. An edge has only derived.ProbeFacts, if either end is a probe,
-	// derived.Blocking, if either end waits for work, derived.Proxy, if a proxy calls its own service, and derived.Guessed.
+	// derived.Blocking, if either end waits for work or is a stream, derived.Proxy, if a proxy calls its own service,
+	// derived.Refused or derived.Cancelled, if that is the outcome of its calls, derived.Dropped, and derived.Guessed.
 	Facts derived.Facts `cbor:",omitempty"`
 	// Revision is the version that a mesh gives the workload of a proxy. Only operations have it.
 	Revision string `cbor:",omitempty"`

@@ -104,7 +104,7 @@ func BlockTargetFields(ctx context.Context) []storage.Field {
 }
 
 func endFields(ctx context.Context) []storage.Field {
-	return slices.Concat(SpanFields, []storage.Field{namespaceField, nameField, {Of: storage.OfScopeName}},
+	return slices.Concat(SpanFields, []storage.Field{namespaceField, nameField, scopeField},
 		naming.FieldsOf(naming.Template, naming.Destination, naming.Operation), derived.EnvironmentFields(ctx))
 }
 
@@ -168,6 +168,7 @@ func linkingRows(ctx context.Context, b storage.Batch, rows storage.Bitmap) (sto
 		return nil, err
 	}
 	ctx = storage.WithFields(ctx, fields)
+	b = derived.Conventional(ctx, b)
 	out := storage.NewBitmap(b.Rows())
 	for _, f := range fields {
 		selects := func(v storage.Value) bool {

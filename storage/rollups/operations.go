@@ -348,8 +348,7 @@ func CountOperations(ctx context.Context, b storage.Batch, rows storage.Bitmap, 
 			s := &all[numbers[i]]
 			c := call{start: uint64(o.starts[row]), weight: o.weight(int(row)), failed: s.failed, duration: o.durations[row], client: noDuration}
 			if byOutcome {
-				c.httpFailed = o.facts[row].Has(derived.Failed)
-				c.excused = c.failed && !c.httpFailed
+				c.setOutcome(o.facts[row])
 			} else {
 				c.httpFailed = s.mayFail && o.httpFailed(int(row))
 			}

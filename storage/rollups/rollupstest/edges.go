@@ -17,7 +17,8 @@ import (
 //   - If the outer span names no peer, it makes one call to each peer that the inner spans name. That call has also
 //     failed if all of those inner spans have.
 //   - A failed request is not counted if a later request below the same outer span reached the same service. A
-//     request has failed if either of its spans has the status error, or if the server answered with HTTP 5xx.
+//     request has failed here if its outcome is any but ok. From version 4 on, the same holds for the children of one
+//     CLIENT span.
 //   - An inner span is a call of its own if it names a database, a cache or a queue, and the outer span names another
 //     kind of peer.
 //
@@ -43,14 +44,17 @@ func (s *span) kind() ptrace.SpanKind {
 	if s.stage != derived.NoStage {
 		return ptrace.SpanKindInternal
 	}
-	return s.Kind()
+	if s.facts.Has(derived.Serves) && !s.ParentSpanID().IsEmpty() && !s.facts.Has(derived.RemoteParent) {
+		return s.Kind()
+	}
+	return ptrace.SpanKind(derived.KindOf(s.facts, int32(s.Kind())))
 }
 
 func (s *span) is(kinds ...ptrace.SpanKind) bool { return slices.Contains(kinds, s.kind()) }
 
 // asClient returns the call that a span with a stage prepares.
 func (s *span) asClient() *span {
-	call := &span{Span: ptrace.NewSpan(), hidden: s.hidden}
+	call := &span{Span: ptrace.NewSpan(), hidden: s.hidden, meant: s.meant}
 	s.CopyTo(call.Span)
 	call.SetKind(client)
 	return call
@@ -71,17 +75,17 @@ func (t *sum) alone(from, to rollups.Node, s *span, n int) {
 		k.Connection = rollups.ToDatabase
 	}
 	for i := 0; i < n && from.Name != "" && to.Name != ""; i++ {
-		t.count(k, s, s, nil, s.failed())
+		t.count(k, s, s, nil, s.result())
 	}
 }
 
 // between counts an edge of which two spans tell.
-func (t *sum) between(from, to *span, by rollups.Connection, failed bool) {
+func (t *sum) between(from, to *span, by rollups.Connection) {
 	k := rollups.Key{Client: from.node(), Server: to.node(), Connection: by}
 	if from.is(client, producer) {
-		t.count(k, to, from, nil, failed || from.failed() || to.failed())
+		t.count(k, to, from, nil, resultOfCall(from, to))
 	} else {
-		t.count(k, to, nil, from, failed || to.failed())
+		t.count(k, to, nil, from, resultOfCall(from, to))
 	}
 }
 
@@ -119,6 +123,13 @@ func (t *sum) edges(spans []*span) {
 		}
 	}
 	for _, s := range spans {
+		g.followLinks(s) // a link sees each span as it is by itself
+	}
+	for _, s := range spans {
+		g.markRepeats(s)
+	}
+	g.judgeRequests(spans)
+	for _, s := range spans {
 		if s.isCalled() {
 			g.call(s)
 		}
@@ -131,7 +142,6 @@ func (t *sum) edges(spans []*span) {
 	}
 	for _, s := range spans {
 		g.peer(s)
-		g.followLinks(s)
 	}
 }
 
@@ -172,10 +182,11 @@ func (g *graph) call(s *span) {
 	switch from := c.outer; {
 	case s.is(consumer) || s.consumes():
 		g.deliver(from, s)
-	case from != s.parent:
+	case s.isOwnCall():
+	case from != s.parent || g.mayRetry(from):
 		g.attempts[from] = append(g.attempts[from], s)
 	default:
-		g.between(from, s, rollups.Direct, false)
+		g.between(from, s, rollups.Direct)
 	}
 }
 
@@ -195,7 +206,7 @@ func (g *graph) deliver(from, s *span) {
 		}
 	case s.does("settle"), from.consumes() && from.node() == s.node():
 	case through == "":
-		g.between(from, s, rollups.MessagingSystem, false)
+		g.between(from, s, rollups.MessagingSystem)
 	case g.once(from, queue(through)):
 		g.alone(from.node(), queue(through), from, 1)
 	}
@@ -221,18 +232,20 @@ func (g *graph) process(s *span, through string) {
 
 // retries counts the requests of one outer span.
 func (g *graph) retries(outer *span, called []*span) {
-	clientFailed := func(s *span) bool { return s.parent.is(client) && s.parent.failed() }
-	failed := func(s *span) bool { return s.failed() || s.httpFailed() || clientFailed(s) }
+	failed := func(s *span) bool { return resultOfCall(s.parent, s).outcome != derived.OutcomeOK }
 	slices.SortFunc(called, func(a, b *span) int {
 		return cmp.Or(cmp.Compare(a.StartTimestamp(), b.StartTimestamp()), trueFirst(failed(a), failed(b)), compare(a, b), compare(a.parent, b.parent),
 			cmp.Compare(a.factsAsEnd(), b.factsAsEnd()), cmp.Compare(a.parent.factsAsEnd(), b.parent.factsAsEnd()))
 	})
+	called = withoutCarriers(called)
 	for i, s := range called {
 		switch {
+		case i == len(called)-1 && s.parent.is(client):
+			g.between(outer.with(s.parent), s, rollups.Direct)
 		case i == len(called)-1:
-			g.between(outer, s, rollups.Direct, clientFailed(s))
+			g.between(outer, s, rollups.Direct)
 		case !failed(s) || !slices.ContainsFunc(called[i+1:], func(o *span) bool { return o.node() == s.node() }):
-			g.between(s.parent, s, rollups.Direct, false)
+			g.between(s.parent, s, rollups.Direct)
 		}
 	}
 }
@@ -245,7 +258,7 @@ func trueFirst(a, b bool) int {
 // compare breaks ties between spans.
 func compare(a, b *span) int {
 	return cmp.Or(cmp.Compare(a.StartTimestamp(), b.StartTimestamp()), a.node().Compare(b.node()), cmp.Compare(a.kind(), b.kind()),
-		cmp.Compare(max(a.duration(), 0), max(b.duration(), 0)), trueFirst(a.failed(), b.failed()), trueFirst(a.httpFailed(), b.httpFailed()), cmp.Compare(a.weight(), b.weight()),
+		cmp.Compare(max(a.duration(), 0), max(b.duration(), 0)), trueFirst(a.isError, b.isError), trueFirst(a.failed(), b.failed()), cmp.Compare(a.weight(), b.weight()),
 		cmp.Compare(a.environment(), b.environment()))
 }
 
@@ -257,6 +270,7 @@ func (g *graph) peer(s *span) {
 		g.alone(rollups.Node{Name: "user", Kind: rollups.User}, s.node(), s, 1)
 	case s.is(server) && s.ParentSpanID().IsEmpty() && !s.isCalled():
 		g.alone(rollups.Node{Name: s.peerService(), Kind: rollups.External}, s.node(), s, 1)
+	case s.isWithinProcessing():
 	case s.is(consumer) && !s.isCalled() && (s.parent != nil || s.ParentSpanID().IsEmpty()):
 		g.process(s, s.queue())
 	case !s.is(client, producer) || g.answered[c] || g.answered[logicalCall{outer: c.outer}]:
@@ -266,11 +280,7 @@ func (g *graph) peer(s *span) {
 		}
 	case !g.once(c.outer, c.peer):
 	case c.peer != c.outer.callee():
-		succeeded := slices.ContainsFunc(g.byTrace[s.TraceID()], func(o *span) bool {
-			above, _ := o.enclosing()
-			return above == logicalCall{outer: c.outer} && o.logicalCall() == c && !o.failed()
-		})
-		g.count(rollups.Key{Client: s.node(), Server: c.peer, Connection: rollups.VirtualNode}, c.outer, c.outer, nil, c.outer.failed() || !succeeded)
+		g.count(rollups.Key{Client: s.node(), Server: c.peer, Connection: rollups.VirtualNode}, c.outer, c.outer, nil, c.outer.result().and(g.bestOf(c)))
 	case c.peer.Kind != rollups.Queue:
 		g.alone(s.node(), c.peer, c.outer, 1)
 	default:

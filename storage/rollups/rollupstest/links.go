@@ -76,9 +76,9 @@ func (g *graph) link(from, s *span) {
 	case from.produces():
 		g.alone(queue(from.queue()), s.node(), s, 1)
 	case from.is(producer) || s.is(consumer):
-		g.between(from, s, rollups.MessagingSystem, false)
+		g.between(from, s, rollups.MessagingSystem)
 	default:
-		g.between(from, s, rollups.Direct, false)
+		g.between(from, s, rollups.Direct)
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/derived"
+	"github.com/clewtrace/clew/storage/dialect"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/redact"
@@ -37,6 +38,9 @@ type span struct {
 	hidden   bool
 	rules    *derived.Rules
 	parent   *span
+	meant    dialect.Getter
+	// isError begins as the status, and facts as the span's own. Other spans of the trace may change both.
+	isError bool
 }
 
 // Rollups implements rollups.Source. It uses the derived.Rules of the context.
@@ -51,7 +55,7 @@ func (all Traces) Rollups(ctx context.Context, _ tenant.ID, req *rollups.Request
 	for _, s := range spans {
 		s.rules = derived.FromContext(ctx)
 		s.stage = s.findStage()
-		s.facts = s.findFacts()
+		s.findMeaning()
 	}
 	sum := &sum{req, map[rollups.Key]map[rollups.Minute]*rollups.Point{}, nil}
 	if req.Subject == rollups.Edges {
@@ -93,7 +97,33 @@ func text(m pcommon.Map, keys ...string) string {
 	return ""
 }
 
-func (s *span) failed() bool { return s.Status().Code() == ptrace.StatusCodeError }
+// outcome is never derived.OutcomeUnknown.
+func (s *span) outcome() derived.Outcome {
+	if !s.rules.HasOutcomes() && (s.isError || s.httpFailed()) {
+		return derived.OutcomeFailed
+	}
+	return (s.facts &^ derived.NoCode).Outcome()
+}
+
+func (s *span) failed() bool { return s.outcome() == derived.OutcomeFailed }
+
+// result is how a span or a call has ended.
+type result struct {
+	isError bool // by the status
+	outcome derived.Outcome
+	dropped bool
+}
+
+func (s *span) result() result { return result{isError: s.isError, outcome: s.outcome()} }
+
+// and combines two results. A failure counts before the outcome of r, and that before the outcome of o.
+func (r result) and(o result) result {
+	r.isError = r.isError || o.isError
+	if r.outcome == derived.OutcomeOK || o.outcome == derived.OutcomeFailed {
+		r.outcome = o.outcome
+	}
+	return r
+}
 
 func (s *span) duration() int64 { return int64(s.EndTimestamp() - s.StartTimestamp()) }
 
@@ -161,6 +191,7 @@ func (s *span) shown() ptrace.Span {
 	shown.SetName(s.Name())
 	shown.SetKind(s.Kind())
 	shown.SetParentSpanID(s.ParentSpanID())
+	shown.Status().SetCode(s.Status().Code())
 	return shown
 }
 
@@ -173,20 +204,23 @@ func (s *span) findStage() derived.Stage {
 	return derived.SpanStage(s.rules, s.Span, s.scope)
 }
 
-func (s *span) findFacts() derived.Facts {
-	resource := pcommon.NewResource()
+func (s *span) findMeaning() {
+	resource, scope := pcommon.NewResource(), s.scope
 	s.resource.CopyTo(resource.Attributes())
-	if !s.hidden {
-		return derived.SpanFacts(s.rules, s.Span, s.scope, resource)
+	if s.hidden {
+		resource.Attributes().RemoveIf(func(key string, _ pcommon.Value) bool { return key != "service.name" && key != "k8s.namespace.name" })
+		scope = pcommon.NewInstrumentationScope()
 	}
-	resource.Attributes().RemoveIf(func(key string, _ pcommon.Value) bool { return key != "service.name" && key != "k8s.namespace.name" })
-	return derived.SpanFacts(s.rules, s.shown(), pcommon.NewInstrumentationScope(), resource)
+	s.facts = derived.SpanFacts(s.rules, s.shown(), scope, resource)
+	s.meant = derived.ConventionalSpan(s.rules, s.shown(), scope, resource)
+	s.isError = s.Status().Code() == ptrace.StatusCodeError
 }
 
-// factsAsEnd returns the facts that a span can give an edge.
+// factsAsEnd returns the facts of a span that edges depend on.
 func (s *span) factsAsEnd() derived.Facts {
-	facts := s.facts & (derived.ProbeFacts | derived.Proxy)
-	if derived.ClassOf(s.facts, int32(s.Kind()), !s.ParentSpanID().IsEmpty()) == derived.ClassWait {
+	facts := s.facts & (derived.ProbeFacts | derived.Proxy | derived.OutcomeFacts | derived.CodeFacts | derived.RPC | derived.CarriesRPC)
+	class := derived.ClassOf(s.facts, int32(s.Kind()), !s.ParentSpanID().IsEmpty())
+	if class == derived.ClassWait || class == derived.ClassStream {
 		facts |= derived.Blocking
 	}
 	return facts
@@ -226,7 +260,7 @@ type sum struct {
 
 // count counts a call in the minute of a span, with the durations of a caller unless that is nil. The call
 // has the largest weight of s, caller and other, which may be nil too.
-func (t *sum) count(k rollups.Key, s, caller, other *span, failed bool) {
+func (t *sum) count(k rollups.Key, s, caller, other *span, ended result) {
 	r, at := t.req, rollups.OfNanos(uint64(s.StartTimestamp()))
 	wanted := len(r.Services) == 0 || slices.ContainsFunc(r.Services, func(name string) bool {
 		return name != "" && (name == k.Service || r.Subject == rollups.Edges && (name == k.Client.Name || name == k.Server.Name))
@@ -236,10 +270,7 @@ func (t *sum) count(k rollups.Key, s, caller, other *span, failed bool) {
 		k.Environment = cmp.Or(caller, other).environment()
 	}
 	if r.Subject == rollups.Edges {
-		k.Facts = cmp.Or(caller, other).factsAsEnd() | s.factsAsEnd()&^derived.Proxy
-		if k.Client != k.Server {
-			k.Facts &^= derived.Proxy
-		}
+		k.Facts = factsOfEdge(cmp.Or(caller, other), s, k.Client == k.Server, ended)
 	}
 	if !wanted || r.Environment != nil && k.Environment != *r.Environment || at < r.From || at >= r.To {
 		return
@@ -261,7 +292,7 @@ func (t *sum) count(k rollups.Key, s, caller, other *span, failed bool) {
 	if !r.Weighted {
 		w = 1
 	}
-	if one.Calls, one.Extrapolated = w, w-1; failed || r.HTTPErrors && s.httpFailed() {
+	if one.Calls, one.Extrapolated = w, w-1; !r.HTTPErrors && ended.isError || r.HTTPErrors && ended.outcome == derived.OutcomeFailed {
 		one.Errors, one.ExtrapolatedErrors = w, w-1
 	}
 	if r.Durations || r.Percentiles {
@@ -270,6 +301,17 @@ func (t *sum) count(k rollups.Key, s, caller, other *span, failed bool) {
 		}
 	}
 	t.point(k, at).Add(&one)
+}
+
+func factsOfEdge(from, to *span, toItself bool, ended result) derived.Facts {
+	facts := (from.factsAsEnd() | to.factsAsEnd()) & (derived.ProbeFacts | derived.Blocking)
+	if toItself {
+		facts |= from.facts & derived.Proxy
+	}
+	if ended.dropped {
+		facts |= derived.Dropped
+	}
+	return facts.WithOutcome(ended.outcome) &^ derived.Failed
 }
 
 func (t *sum) point(k rollups.Key, at rollups.Minute) *rollups.Point {
@@ -400,7 +442,7 @@ func (t *sum) operations(spans []*span) {
 		if s.facts.Has(derived.Proxy) {
 			k.Revision = derived.SpanRevision(s.shown())
 		}
-		t.count(k, s, nil, nil, s.failed())
+		t.count(k, s, nil, nil, s.result())
 	}
 }
 

@@ -8,16 +8,19 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
 // This file names the peers of spans. It knows the attributes and the systems that tests use.
 
 func (s *span) text(keys ...string) string {
-	if s.hidden {
-		return ""
+	for _, key := range keys {
+		if v := s.meant(storage.Field{Of: storage.OfSpan, Key: key}); v.Text != "" {
+			return v.Text
+		}
 	}
-	return text(s.Attributes(), keys...)
+	return ""
 }
 
 // any returns an attribute of any type as a string.

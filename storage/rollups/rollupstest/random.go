@@ -3,7 +3,9 @@ package rollupstest
 import (
 	"bytes"
 	"fmt"
+	"maps"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"go.opentelemetry.io/collector/pdata/pcommon"
@@ -28,7 +30,7 @@ func RandomSpans(rng *rand.Rand, at time.Time, traces int) (out [][]byte) {
 		if rng.IntN(25) == 0 {
 			start = pick(rng, time.Unix(0, 0), at.Add(-30*24*time.Hour)) // clocks that are far off
 		}
-		st := pick(rng, anyStyle, anyStyle, nestedClients, messages)
+		st := pick(rng, anyStyle, anyStyle, nestedClients, nestedClients, messages, siblings)
 		environment := environments.ofTrace()
 		for i := range n {
 			td := ptrace.NewTraces()
@@ -39,6 +41,7 @@ func RandomSpans(rng *rand.Rand, at time.Time, traces int) (out [][]byte) {
 				prepareCall(rng, td.ResourceSpans().At(0).ScopeSpans().At(0).Scope(), s)
 			}
 			giveFacts(rng, s)
+			giveMeaning(rng, td.ResourceSpans().At(0).ScopeSpans().At(0).Scope(), s, st)
 			s.SetTraceID(id)
 			s.SetSpanID(pcommon.SpanID{7: byte(1 + pick(rng, i, i, i, i, i, i, i, rng.IntN(n)))})
 			switch {
@@ -144,6 +147,37 @@ func giveFacts(rng *rand.Rand, s ptrace.Span) {
 	}
 }
 
+// meanings are attributes on which outcomes depend, or that make a span stand for another kind or for a part of a call.
+var meanings = []map[string]any{
+	{"http.request.method": "GET"},
+	{"http.request.method": "GET", "http.route": "/items/{id}"},
+	{"http.response.status_code": 404},
+	{"http.response.status_code": 499},
+	{"http.response.status_code": 502},
+	{"http.response.status_code": 101},
+	{"rpc.system": "grpc", "rpc.grpc.status_code": 1},
+	{"rpc.system": "grpc", "server.address": "127.0.0.1"},
+	{"user_agent.original": "grpc-go/1.70"},
+	{"messaging.operation.type": "process", "messaging.destination.name": "jobs"},
+	{"db.system": "postgresql"},
+	{"gen_ai.system": "Anthropic"},
+	{"jdbc.datasource.name": "orders", "jdbc.datasource.driver": "org.postgresql.Driver"},
+}
+
+func giveMeaning(rng *rand.Rand, scope pcommon.InstrumentationScope, s ptrace.Span, st style) {
+	meaning := pick(rng, meanings...)
+	if st == siblings {
+		meaning = pick(rng, meanings[len(meanings)-3:]...)
+		s.SetName("query")
+		scope.SetName(pick(rng, "mapper", "driver"))
+	} else if rng.IntN(3) > 0 {
+		return
+	}
+	for _, key := range slices.Sorted(maps.Keys(meaning)) {
+		_ = s.Attributes().PutEmpty(key).FromRaw(meaning[key]) // of types that it knows
+	}
+}
+
 // A style makes the spans of a trace alike, so that the rules for several spans apply often.
 type style int
 
@@ -151,6 +185,7 @@ const (
 	anyStyle style = iota
 	nestedClients
 	messages
+	siblings // calls to databases and models
 )
 
 func (st style) apply(rng *rand.Rand, td ptrace.Traces, s ptrace.Span) {
@@ -158,7 +193,7 @@ func (st style) apply(rng *rand.Rand, td ptrace.Traces, s ptrace.Span) {
 		return
 	}
 	resource, a := td.ResourceSpans().At(0).Resource().Attributes(), s.Attributes()
-	if st == nestedClients {
+	if st != messages {
 		if s.SetKind(pick(rng, client, client, client, ptrace.SpanKindInternal, server, server)); rng.IntN(2) == 0 {
 			a.Clear()
 		}
@@ -169,7 +204,7 @@ func (st style) apply(rng *rand.Rand, td ptrace.Traces, s ptrace.Span) {
 	resource.Remove("service.namespace")
 	resource.PutStr("service.name", "a")
 	resource.PutStr("service.version", "1")
-	if st == nestedClients {
+	if st != messages {
 		return
 	}
 	s.SetKind(pick(rng, client, client, producer, consumer))

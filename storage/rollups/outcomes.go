@@ -1,0 +1,235 @@
+package rollups
+
+import (
+	"math"
+	"strconv"
+	"strings"
+
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/derived"
+	"github.com/clewtrace/clew/storage/rollups/naming"
+	"github.com/clewtrace/clew/storage/rollups/numbering"
+)
+
+// This file decides how a call has ended. Before version 4 of the graph, a span has only the outcome failed: by its
+// status, or as a SERVER span by its HTTP status.
+
+const (
+	// callOutcomes are the outcomes that a call can have, apart from ok.
+	callOutcomes = derived.Failed | derived.Refused | derived.Cancelled
+	// edgeFacts are the facts that its calls can give an edge. Failed is not among them, because points count it.
+	edgeFacts = derived.ProbeFacts | derived.Blocking | derived.Proxy | derived.Refused | derived.Cancelled | derived.Dropped
+	// endFacts are those of its own facts that matter in an end of a call.
+	endFacts = derived.ProbeFacts | derived.Proxy | derived.OutcomeFacts | derived.CodeFacts | derived.RPC | derived.CarriesRPC
+)
+
+// factsOfEnd returns the endFacts among those of a row, with Blocking for a wait or a stream. s needs its kind and status.
+func (c *columns) factsOfEnd(all derived.Facts, row int, s *span) derived.Facts {
+	facts := all & endFacts
+	if !c.hasOutcomes && (s.failed || s.kind == kindServer && c.httpFailed(row)) {
+		facts |= derived.Failed
+	}
+	const mayWait = derived.Blocking | derived.Receive | derived.NoMessage | derived.Stream
+	if !all.Has(mayWait) {
+		return facts
+	}
+	class := derived.ClassOf(all, s.kind, c.namesParent(row))
+	if class == derived.ClassWait || class == derived.ClassStream {
+		facts |= derived.Blocking
+	}
+	return facts
+}
+
+// eitherOutcome returns Failed if either of two sets has it, and otherwise the first outcome that is not ok.
+func eitherOutcome(first, second derived.Facts) derived.Facts {
+	switch {
+	case (first | second).Has(derived.Failed):
+		return derived.Failed
+	case first.Has(callOutcomes):
+		return first & callOutcomes
+	}
+	return second & callOutcomes
+}
+
+// outcomeOfCall returns one of callOutcomes or none, and Dropped. The spans are the same if only one end has a span.
+func outcomeOfCall(caller, called *span) derived.Facts {
+	switch {
+	case called.facts.Has(derived.NoCode) && caller.facts.Code().IsServerError():
+		return derived.Failed | derived.Dropped
+	case isCaller(caller.kind):
+		return eitherOutcome(caller.facts, called.facts)
+	}
+	return called.facts & callOutcomes
+}
+
+// factsOfCall returns the edgeFacts of a call. toItself says that the edge goes from a service to the same.
+func factsOfCall(caller, called *span, toItself bool) derived.Facts {
+	facts := (caller.facts | called.facts) & (derived.ProbeFacts | derived.Blocking)
+	if toItself {
+		facts |= caller.facts & derived.Proxy
+	}
+	return facts | outcomeOfCall(caller, called)&edgeFacts
+}
+
+// withOutcome replaces the outcome among some facts by one of callOutcomes. They stay as they are for none.
+func withOutcome(facts, outcome derived.Facts) derived.Facts {
+	if outcome == 0 {
+		return facts
+	}
+	return facts&^derived.OutcomeFacts | outcome
+}
+
+// absorb adds the result of another span for the same end of the same call.
+func (s *span) absorb(o *span) {
+	s.failed = s.failed || o.failed
+	s.facts = withOutcome(s.facts, eitherOutcome(s.facts, o.facts))
+	if s.facts.Code() == 0 {
+		s.facts |= o.facts & derived.CodeFacts
+	}
+}
+
+// request is a span with which its service begins some work, together with the spans below it up to the next call.
+type request struct {
+	first         int32 // for each node: the node with which its request begins
+	hasFailedCall bool  // for that node
+}
+
+// dependOnRequests reports whether judgeRequests may change any of some nodes.
+func (e *edgeCounter) dependOnRequests(from int, nodes []node) bool {
+	for i, facts := range e.facts[from:][:len(nodes)] {
+		if !facts.Has(derived.Failed|derived.Cancelled|derived.Consumes) || e.parents[from+i] == 0 {
+			continue
+		}
+		n := &nodes[i]
+		mayBeLayer := n.serves(facts) && n.service == nodes[i-int(e.parents[from+i])].service
+		mayBeTimeout := n.kind == kindClient && facts.Has(derived.Cancelled)
+		if mayBeLayer || mayBeTimeout || facts.Has(derived.Consumes) {
+			return true
+		}
+	}
+	return false
+}
+
+func (n *node) serves(facts derived.Facts) bool {
+	return n.kind == kindServer || facts.Has(derived.Serves)
+}
+
+// judgeRequests applies the rules that depend on the request of a span:
+//   - A failure in any of its layers fails a request.
+//   - A cancelled CLIENT span has timed out if its request has failed, and no other call of that request has.
+//   - A span that only stands for a consumer counts nothing within a request that processes a message.
+func (e *edgeCounter) judgeRequests(from int, nodes []node) {
+	requests := e.findRequests(from, nodes)
+	for i := range nodes {
+		n, first := &nodes[i], requests[i].first
+		isCancelled := n.kind == kindClient && n.outcome(e.facts[from+i]) == derived.Cancelled
+		hasFailed := nodes[first].outcome(e.facts[from+int(first)]) == derived.Failed
+		if isCancelled && hasFailed && !requests[first].hasFailedCall {
+			n.impose(derived.Failed)
+		}
+	}
+}
+
+// findRequests also applies the first and the last rule of judgeRequests. Parents come before their children.
+func (e *edgeCounter) findRequests(from int, nodes []node) []request {
+	e.requests = e.requests[:0]
+	for i := range nodes {
+		e.requests = append(e.requests, request{first: int32(i)})
+		up := i - int(e.parents[from+i])
+		n, facts, above := &nodes[i], e.facts[from+i], e.requests[up].first
+		failed := n.outcome(facts) == derived.Failed
+		isCalled := n.paired&asCalled != 0 && !e.isOwnCall(from+up, &nodes[up], n)
+		switch {
+		case up == i:
+		case isCalled:
+			e.requests[above].hasFailedCall = e.requests[above].hasFailedCall || failed
+		case n.kind == kindConsumer:
+			if facts.Has(derived.Consumes) && e.processes(from+int(above), &nodes[above]) {
+				n.paired |= asCalled
+			}
+		case !n.serves(facts):
+			e.requests[i].first = above
+		case nodes[above].serves(e.facts[from+int(above)]):
+			e.requests[i].first = above
+			if failed {
+				nodes[above].impose(derived.Failed)
+			}
+		}
+		if failed && isCaller(n.kind) {
+			e.requests[e.requests[i].first].hasFailedCall = true
+		}
+	}
+	return e.requests
+}
+
+func (e *edgeCounter) processes(row int, n *node) bool {
+	return n.kind == kindConsumer && e.queueOf(row, n.kind).role == naming.Processes
+}
+
+// isOwnCall reports whether a span calls its own process, as a gateway from HTTP to gRPC does. The child is then a layer
+// of the same request.
+func (e *edgeCounter) isOwnCall(parentRow int, parent, child *node) bool {
+	return parent.service == child.service && child.kind == kindServer && factsAt(e.facts, parentRow).Has(derived.CallsOwnHost)
+}
+
+// outcomeShift makes callOutcomes fit into node.imposed.
+const outcomeShift = 23
+
+// impose gives a node one of callOutcomes, in place of its own.
+func (n *node) impose(outcome derived.Facts) { n.imposed = uint8(outcome >> outcomeShift) }
+
+// judged returns the facts of a node's row with the outcome that was imposed.
+func (n *node) judged(facts derived.Facts) derived.Facts {
+	return withOutcome(facts, derived.Facts(n.imposed)<<outcomeShift)
+}
+
+func (n *node) outcome(facts derived.Facts) derived.Facts { return n.judged(facts) & callOutcomes }
+
+// httpStatusFields are the current and the earlier name of the HTTP status. The first that is a number
+// counts.
+var httpStatusFields = [...]storage.Field{{Of: storage.OfSpan, Key: "http.response.status_code"}, {Of: storage.OfSpan, Key: "http.status_code"}}
+
+// The classes of HTTP statuses.
+const noHTTPStatus, httpNoServerError, httpServerError = 0, 1, 2
+
+// httpStatusClass accepts a status as a number or, as Envoy and Zipkin's clients send it, as a string.
+func httpStatusClass(v storage.Value, _ bool) int32 {
+	var status float64
+	switch v.Type {
+	case storage.Int:
+		status = float64(int64(v.Num))
+	case storage.Double:
+		status = math.Float64frombits(v.Num)
+	case storage.Text:
+		n, err := strconv.Atoi(strings.TrimSpace(v.Text))
+		if err != nil {
+			return noHTTPStatus
+		}
+		status = float64(n)
+	default:
+		return noHTTPStatus
+	}
+	if status >= 500 && status < 600 {
+		return httpServerError
+	}
+	return httpNoServerError
+}
+
+// httpFailed reports whether a span has an HTTP status of 500 to 599 and no span status. The columns are
+// read on first use.
+func (c *columns) httpFailed(row int) bool {
+	if c.httpStatus == nil {
+		c.httpStatus = []numbering.Column{}
+		for _, f := range httpStatusFields {
+			if col := c.column(f); col != nil && col.Values() > 0 {
+				c.httpStatus = append(c.httpStatus, numbering.NewColumn(col, httpStatusClass))
+			}
+		}
+	}
+	for i := range c.httpStatus {
+		if class := c.httpStatus[i].At(row); class != noHTTPStatus {
+			return class == httpServerError && storage.ValueAt(c.status, row).Num == 0
+		}
+	}
+	return false
+}
