@@ -62,6 +62,10 @@ type Kind string
 // The kinds of notices.
 const (
 	NoServiceName  Kind = "no-service-name"
+	OneTrace       Kind = "one-trace"
+	NoRequests     Kind = "no-requests"
+	OneOperation   Kind = "one-operation"
+	CountedTwice   Kind = "counted-twice"
 	BrokenContext  Kind = "broken-context"
 	MissingParent  Kind = "missing-parent"
 	NoUsage        Kind = "no-usage"

@@ -64,7 +64,7 @@ func LinesOf(series []rollups.Series, node rollups.Node, w Window, first rollups
 		}
 		for j := range s.Points {
 			p := &s.Points[j]
-			entry(steps, p.Minute).add(p, latencyOf(&s.Key, &p.Durations))
+			entry(steps, p.Minute).add(&s.Key, p, latencyOf(&s.Key, &p.Durations))
 		}
 	}
 	var points []linePoint

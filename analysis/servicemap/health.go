@@ -20,10 +20,10 @@ type Health struct {
 	New bool `json:"new,omitempty"`
 	// FailedStage is set if more stages than calls have failed in the current period.
 	FailedStage *FailedStage `json:"failedStage,omitempty"`
-	// Probes counts the health checks of a service. They are in no other figure.
+	// Probes counts the health checks that a service receives. They are in no other figure.
 	Probes *Apart `json:"probes,omitempty"`
-	// Waits counts the waits for work, which are in no duration. They are among the calls of an edge or a dependency, but
-	// not among those of a service.
+	// Waits counts the waits for work and the open streams, which are in no duration. They are among the calls of an edge
+	// or a dependency, but not among those of a service.
 	Waits *Apart `json:"waits,omitempty"`
 }
 
@@ -43,13 +43,17 @@ const (
 // Figures are statistics of calls, in which sampled spans count by their weights. Durations are in seconds.
 // The mean is exact, and percentiles are within 1.1 %.
 type Figures struct {
-	Calls  uint64  `json:"calls"`
-	Errors uint64  `json:"errors"`
-	Rate   float64 `json:"rate"` // calls per second
-	Mean   float64 `json:"mean"`
-	P50    float64 `json:"p50"`
-	P95    float64 `json:"p95"`
-	// HTTPErrors is the part of Errors that has an HTTP status of 5xx and no span status. Edges lack it.
+	Calls uint64 `json:"calls"`
+	// Errors counts the calls with the outcome failed.
+	Errors uint64 `json:"errors"`
+	// Refused counts the calls whose answer blames the client, and Cancelled those whose client has left. Neither are errors.
+	Refused   uint64  `json:"refused,omitempty"`
+	Cancelled uint64  `json:"cancelled,omitempty"`
+	Rate      float64 `json:"rate"` // calls per second
+	Mean      float64 `json:"mean"`
+	P50       float64 `json:"p50"`
+	P95       float64 `json:"p95"`
+	// HTTPErrors is the part of Errors that lacks the error status, such as a 5xx without one. Edges lack it.
 	HTTPErrors uint64 `json:"httpErrors,omitempty"`
 	// Stored is set if the figures are estimates from sampled spans.
 	Stored *Stored `json:"stored,omitempty"`
@@ -81,19 +85,28 @@ func EstimatedFrom[T any](list []T, of func(*T) *Figures) (stored uint64) {
 // total sums calls.
 type total struct {
 	traffic.Sample
-	httpErrors float64
-	durations  rollups.Histogram
+	refused, cancelled float64
+	httpErrors         float64
+	durations          rollups.Histogram
 }
 
 // addSpans adds a point of an operation's series.
 func (t *total) addSpans(k *rollups.Key, p *rollups.Point) {
-	t.add(p, &p.Durations)
+	t.add(k, p, &p.Durations)
 	t.httpErrors += traffic.HTTPErrors(k, p)
 }
 
-func (t *total) add(p *rollups.Point, durations *rollups.Histogram) {
-	t.AddPoint(p)
+func (t *total) add(k *rollups.Key, p *rollups.Point, durations *rollups.Histogram) {
+	t.count(k, p)
 	t.durations.Add(durations)
+}
+
+// count adds a point without its durations. Its series must be grouped by traffic.ByReason.
+func (t *total) count(k *rollups.Key, p *rollups.Point) {
+	t.AddPoint(p)
+	refused, cancelled := traffic.Outcomes(k, p)
+	t.refused += refused
+	t.cancelled += cancelled
 }
 
 // counts holds the calls of the current period and of the previous period.
@@ -148,6 +161,8 @@ func healthOf(c *counts, periods [2]extent) Health {
 
 func figuresOf(p *total, length time.Duration) Figures {
 	f := Figures{Calls: whole(p.Calls), Errors: whole(p.Errors), HTTPErrors: whole(p.httpErrors)}
+	f.Refused = whole(p.refused)
+	f.Cancelled = whole(p.cancelled)
 	if p.Estimated() {
 		f.Stored = &Stored{whole(p.StoredCalls), whole(p.StoredErrors)}
 	}

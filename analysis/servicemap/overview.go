@@ -212,7 +212,7 @@ func (o *Overview) addCalls(t *track, series []*rollups.Series) {
 		for _, s := range series {
 			for i := range s.Points {
 				if p := &s.Points[i]; t.counts.at(p.Minute, o.window.From) == total {
-					total.AddPoint(p)
+					total.count(&s.Key, p)
 					total.httpErrors += traffic.HTTPErrors(&s.Key, p)
 					o.sum.Add(&p.Durations)
 				}

@@ -16,14 +16,23 @@ type Apart struct {
 }
 
 // aside holds the probes and the waits of a service, or the waits among the calls of an edge. It has no durations.
-type aside struct{ probes, waits counts }
+type aside struct {
+	probes, waits counts
+	// hasProbes is set if the current period has any, or has calls that probes make.
+	hasProbes bool
+}
 
 // add adds a series if it has one of those roles. The current period begins at minute now.
 func (a *aside) add(s *rollups.Series, now rollups.Minute) {
-	to := &a.probes
-	if s.Role == derived.RoleWait {
+	var to *counts
+	isProbe := s.Role == derived.RoleProbe
+	a.hasProbes = a.hasProbes || isProbe && s.Points[len(s.Points)-1].Minute >= now
+	switch {
+	case s.Role == derived.RoleWait:
 		to = &a.waits
-	} else if s.Role != derived.RoleProbe {
+	case isProbe && !traffic.IsOutgoing(&s.Key):
+		to = &a.probes
+	default:
 		return
 	}
 	for i := range s.Points {

@@ -49,6 +49,8 @@ type Node struct {
 
 	service  traffic.Service // zero for the other kinds
 	hasProxy bool
+	// hasProbes is set if it receives or sends any in the current period.
+	hasProbes bool
 	// namespaces has Namespace, and those with fewer spans.
 	namespaces []string
 }
@@ -66,7 +68,7 @@ type Edge struct {
 // of the previous period.
 type Rollups struct {
 	// Edges are grouped by client, server, connection and namespace, and have no probes. Services are grouped by
-	// traffic.ByService and traffic.StageFields. Both are from a traffic.Reader.
+	// traffic.ByService and traffic.StageFields. Both are from a traffic.Reader, and grouped by traffic.ByReason.
 	Edges, Services []rollups.Series
 	Now, Before     Window
 	// First is the Beginning of the traffic in the two periods. Rates are over the time since then.
@@ -135,9 +137,9 @@ func New(r *Rollups) *Map {
 			if s.Connection != rollups.MessagingSystem && math.Abs(p.ClientDurations.Count()-p.Calls) < 0.5 {
 				waited = &p.ClientDurations
 			}
-			r.period(edge, p).add(p, latencyOf(&s.Key, waited))
+			r.period(edge, p).add(&s.Key, p, latencyOf(&s.Key, waited))
 			if !to.isService() {
-				r.period(entry(toNode, to), p).add(p, latencyOf(&s.Key, &p.Durations))
+				r.period(entry(toNode, to), p).add(&s.Key, p, latencyOf(&s.Key, &p.Durations))
 			}
 		}
 	}
@@ -154,6 +156,7 @@ func New(r *Rollups) *Map {
 			calls = own
 		}
 		n.Health = r.health(calls)
+		n.hasProbes = calls.aside.hasProbes
 		m.Nodes = append(m.Nodes, *n)
 	}
 	listsort.Sort(m.Nodes, func(a, b Node) int { return cmp.Compare(a.Name, b.Name) })
@@ -174,7 +177,7 @@ func (m *Map) Describe(reader *traffic.Reader, rules *derived.Rules) {
 		p := reader.Profile(n.service)
 		n.Sidecars = p.Sidecars
 		n.hasProxy = p.HasProxy
-		if n.Probes != nil { // the profile is empty if the reader has needed no survey
+		if n.hasProbes { // the profile is empty if the reader has needed no survey
 			n.ExceptProbes = cmp.Or(traffic.And(p.Except(derived.RoleProbe)), traffic.ExceptProbes(rules))
 		}
 	}

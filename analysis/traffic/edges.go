@@ -50,7 +50,7 @@ func roleOfEdge(f derived.Facts) derived.Role {
 	switch {
 	case f.Has(derived.ProbeFacts):
 		return derived.RoleProbe
-	case f.Has(derived.Blocking):
+	case f.Has(derived.Blocking | derived.Stream):
 		return derived.RoleWait
 	}
 	return derived.RoleRequest

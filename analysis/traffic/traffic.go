@@ -15,6 +15,7 @@ import (
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
@@ -34,6 +35,9 @@ func Request(r rollups.Request) *rollups.Request {
 
 // IsIncoming reports whether spans of a kind are calls that a service receives.
 func IsIncoming(kind int32) bool { return rollups.IsIncoming(kind) }
+
+// IsOutgoing reports whether the spans of a series stand for calls or messages that their service sends.
+func IsOutgoing(k *rollups.Key) bool { return isOutgoing(derived.KindOf(k.Facts, k.Kind)) }
 
 // HTTPErrors returns how many calls of a point have failed without the error status. Its series must be of
 // operations, and grouped by status.

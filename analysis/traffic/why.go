@@ -5,8 +5,11 @@ import (
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
-// RoleTag is the tag of a search that selects the spans of its service by their role.
-const RoleTag = "span.role"
+// The tags of a search that select the spans of its service by their role, and by the outcome that they count with.
+const (
+	RoleTag    = "span.role"
+	OutcomeTag = "span.outcome"
+)
 
 // Why says in a sentence why a series of the reader has its role. The series must be grouped by ByOperation and ByReason.
 func (r *Reader) Why(k *rollups.Key) string {
@@ -28,7 +31,7 @@ func (r *Reader) Why(k *rollups.Key) string {
 		return whyRepeat(k, class)
 	case k.Facts.Has(StandsIn):
 		return "It has failed, and the server span above it records no failure."
-	case k.Role == derived.RoleRequest && isOutgoing(derived.KindOf(k.Facts, k.Kind)):
+	case k.Role == derived.RoleRequest && IsOutgoing(k):
 		return "The service only makes calls, so each one counts."
 	case k.Role == derived.RoleRequest:
 		return whyRequest(class)

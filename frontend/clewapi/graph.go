@@ -106,6 +106,7 @@ func (a *api) readGraph(ctx context.Context, t tenant.ID, in *servicemap.Rollups
 	read := func(to *[]rollups.Series, r rollups.Request) error {
 		*to = nil
 		r.Percentiles = true
+		r.By |= traffic.ByReason
 		for _, w := range []servicemap.Window{in.Now, {From: in.First, To: middle}, {From: middle, To: in.Now.From}} {
 			if w.From == w.To {
 				continue

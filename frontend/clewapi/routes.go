@@ -16,6 +16,7 @@ var (
 	docTenant      = apispec.Text("tenant", "Selects one of the tenants of a query over several.")
 	docService     = apispec.Text("service", "Selects one service, with its sidecars. The name of a sidecar selects its service.")
 	docRole        = apispec.Choice("role", "Selects the spans of `service` that have this role.", "request", "probe", "wait", "repeat", "none")
+	docOutcome     = apispec.Choice("outcome", "Selects the spans that count with this outcome.", "ok", "failed", "refused", "cancelled")
 	docNamespace   = apispec.Text(namespaceParam, "Selects one of several services of the same name, by its `service.namespace`. "+
 		"An empty value selects the one without a namespace. Without the parameter, all count together.")
 	docTeam   = apispec.Text(teamParam, "Selects the services that run in these namespaces, which are separated by commas. It is no access control.")
@@ -203,7 +204,8 @@ var routes = map[string]struct {
 		Details: "The spans are those of error groups with `group`, calls of language models with `llm`, affected requests with `incident`, and otherwise the calls that the other parameters select together.",
 		Params: ofSubject(docListed, docSort, docOutcomes, docErrorVersion, docTenant,
 			apispec.Flag("exact", "Does not round the time range as the other routes do."),
-			apispec.Flag("failed", "Selects the calls that have failed."),
+			docOutcome,
+			apispec.Flag("failed", "Is short for `outcome=failed`."),
 			apispec.Text("q", "Selects spans with TraceQL."),
 			apispec.Text("below", "Selects the descendants of the spans of this TraceQL query."),
 			apispec.Choice("requests", "Selects the requests of a breakdown with the same parameters: the outermost selected spans, or the roots of their traces.", "spans", "traces"),

@@ -11,10 +11,8 @@ import (
 	"strings"
 
 	"github.com/clewtrace/clew/analysis/traffic"
-	"github.com/clewtrace/clew/engine/errorkind"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/query/traceql"
-	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -38,18 +36,18 @@ func (a *api) search(r *http.Request, t tenant.ID) (answerer, error) {
 	if err != nil {
 		return nil, err
 	}
-	if role := tags[traffic.RoleTag]; role != "" { // the search page passes only tags on
-		v.Set("role", role)
-		delete(tags, traffic.RoleTag)
-	}
+	tagsToParams(tags, v)
 	var s subject
 	if s.role, err = roleParam(v); err != nil {
+		return nil, err
+	}
+	if s.outcome, err = outcomeParam(v); err != nil {
 		return nil, err
 	}
 	if err := a.findService(r.Context(), t, v, &s, &out.answer); err != nil {
 		return nil, err
 	}
-	spans, err := searchPipeline(v, s, tags, a.fe.Derived(t))
+	spans, err := searchPipeline(v, s, tags)
 	if err != nil {
 		return nil, err
 	}
@@ -60,8 +58,22 @@ func (a *api) search(r *http.Request, t tenant.ID) (answerer, error) {
 	return out, a.addOutcomes(r.Context(), t, list, out)
 }
 
+// tagsToParams moves the role and the outcome into the parameters, because the search page passes only tags on.
+func tagsToParams(tags map[string]string, v url.Values) {
+	for tag, param := range map[string]string{traffic.RoleTag: "role", traffic.OutcomeTag: "outcome"} {
+		if tags[tag] != "" {
+			v.Set(param, tags[tag])
+			delete(tags, tag)
+		}
+	}
+	if v.Get("role") != "" && tags["error"] == "true" { // as the pages count errors
+		v.Set("failed", "true")
+		delete(tags, "error")
+	}
+}
+
 // searchPipeline returns a search as a TraceQL pipeline. It is empty if the search has no conditions.
-func searchPipeline(v url.Values, s subject, tags map[string]string, rules *derived.Rules) (string, error) {
+func searchPipeline(v url.Values, s subject, tags map[string]string) (string, error) {
 	match := v.Get("match")
 	if match != "" && match != "span" && match != "trace" {
 		return "", frontend.BadParam("match", "%.40q: want span or trace", match)
@@ -71,7 +83,7 @@ func searchPipeline(v url.Values, s subject, tags map[string]string, rules *deri
 	if err != nil {
 		return "", err
 	}
-	attributes, err := attributeConditions(v, tags, rules)
+	attributes, err := attributeConditions(v, s, tags)
 	if err != nil {
 		return "", err
 	}
@@ -181,15 +193,15 @@ func tagsParam(v url.Values) (tags map[string]string, _ error) {
 	return tags, nil
 }
 
-// attributeConditions returns one condition for each tag and each value. The tags of an edge make one together.
-func attributeConditions(v url.Values, tags map[string]string, rules *derived.Rules) ([]string, error) {
-	all, err := edgeConditions(tags, rules)
+// attributeConditions returns one condition for the outcome, for each tag and for each value. The tags of an edge make
+// one together with the outcome.
+func attributeConditions(v url.Values, s subject, tags map[string]string) ([]string, error) {
+	all, err := edgeConditions(tags, s)
 	if err != nil {
 		return nil, err
 	}
-	if v.Get("role") != "" && tags["error"] == "true" { // as the pages count errors
-		all = append(all, errorkind.Failed)
-		delete(tags, "error")
+	if len(all) == 0 {
+		all = s.withOutcome()
 	}
 	for _, key := range slices.Sorted(maps.Keys(tags)) {
 		all = append(all, (&traceql.Has{Key: &key, Value: tags[key]}).String())

@@ -40,6 +40,13 @@ func ofOneService(service traffic.Service, series []rollups.Series) []rollups.Se
 	return series
 }
 
+// outcomeConditions has the TraceQL conditions for those spans of a service that its figures count with an outcome.
+type outcomeConditions struct {
+	Failed    string `json:"failed"`
+	Refused   string `json:"refused"`
+	Cancelled string `json:"cancelled"`
+}
+
 type servicesAnswer struct {
 	answer
 	counted
@@ -50,6 +57,8 @@ type servicesAnswer struct {
 	Operations []servicemap.Row `json:"operations,omitempty"`
 	// Spans is set with Operations. It is the TraceQL condition for all spans of the service and its sidecars.
 	Spans string `json:"spans,omitempty"`
+	// Outcomes is set with Operations.
+	Outcomes *outcomeConditions `json:"outcomes,omitempty"`
 	// Omitted counts the rows beyond these limits.
 	Omitted int `json:"omitted,omitempty"`
 	// ServiceNamespaces is set if the request names a service, and several namespaces have one of that name.
@@ -118,6 +127,7 @@ func (a *api) services(r *http.Request, t tenant.ID) (answerer, error) {
 	if one {
 		out.Operations, out.Omitted = o.Operations(profile, maxOperations)
 		out.Spans = profile.Spans()
+		out.Outcomes = &outcomeConditions{profile.Failed(), profile.Outcome(derived.OutcomeRefused), profile.Outcome(derived.OutcomeCancelled)}
 		for i := range rows {
 			rows[i].Sidecars = profile.Sidecars
 			rows[i].Condition = traffic.And(out.Spans, profile.Condition(derived.RoleRequest))

@@ -24,6 +24,7 @@ import (
 	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
@@ -76,10 +77,10 @@ type spanCount struct {
 	params  url.Values
 	subject subject // set by countCalls
 	list    listRequest
-	failed  bool
-	most    int // the number of spans that may be counted one by one
-	newest  int // the number of traces that may be counted, if the range is too long for more
-	known   int // the number of all spans, if the selection has come with it
+	outcome derived.Outcome // empty for all
+	most    int             // the number of spans that may be counted one by one
+	newest  int             // the number of traces that may be counted, if the range is too long for more
+	known   int             // the number of all spans, if the selection has come with it
 	account *memory.Account
 	out     spansAnswer
 	byTrace map[trace.ID]countedTrace
@@ -141,7 +142,7 @@ func (c *spanCount) readParams() (err error) {
 	if err != nil {
 		return err
 	}
-	c.failed, err = frontend.BoolParam(c.params, "failed")
+	c.outcome, err = outcomeParam(c.params)
 	if err != nil {
 		return err
 	}
@@ -299,7 +300,7 @@ func (c *spanCount) callsQuery(ctx context.Context, s subject) (string, error) {
 	if c.params.Has("requests") {
 		return c.requestsQuery(s)
 	}
-	calls, err := s.calls(c.params, c.failed, c.fe.Derived(c.tenant))
+	calls, err := s.calls(c.params)
 	if s.dependency.Name == "" && c.params.Get("caller") != "" {
 		calls, err = c.edgeCalls(ctx, s)
 	}
@@ -337,10 +338,7 @@ func (c *spanCount) requestsQuery(s subject) (string, error) {
 	if having != "" {
 		query += " | " + having
 	}
-	if c.failed {
-		query += " | " + filterOf(spans.Failed)
-	}
-	return query, err
+	return pipelineOf(query, filterOf(s.withOutcome()...)), err
 }
 
 // addMatches counts those spans of a trace that pass a test, and returns how many it has tested.
@@ -377,12 +375,13 @@ func (c *spanCount) countAll(ctx context.Context, query string) error {
 	return nil
 }
 
-// countFromRollups counts the calls of a service or an operation, which TraceQL cannot do from rollups if they fail by
-// their HTTP status, or if their role depends on other spans. Any other count stays a lower bound.
+// countFromRollups counts the calls of a service or an operation, which TraceQL cannot do from rollups for an outcome,
+// or if their role depends on other spans. Any other count stays a lower bound.
 func (c *spanCount) countFromRollups(ctx context.Context) error {
 	v, within := c.params, c.list.within
 	narrowed := slices.ContainsFunc([]string{"dependency", "caller", "q", "below", "requests"}, func(name string) bool { return v.Get(name) != "" })
-	if narrowed || v.Get("service") == "" || within.Start%uint64(time.Minute) != 0 || within.End%uint64(time.Minute) != 0 {
+	narrowed = narrowed || v.Get("service") == ""
+	if narrowed || within.Start%uint64(time.Minute) != 0 || within.End%uint64(time.Minute) != 0 {
 		c.out.AtLeast = true
 		return nil
 	}
@@ -397,15 +396,19 @@ func (c *spanCount) countFromRollups(ctx context.Context) error {
 	}
 	var sum rollups.Point
 	for _, s := range series {
-		if s.Role == cmp.Or(c.subject.role, s.Role) {
+		hasOutcome := c.outcome == "" || c.outcome == derived.OutcomeFailed || c.outcome == s.Facts.Outcome()
+		if hasOutcome && s.Role == cmp.Or(c.subject.role, s.Role) {
 			sum.Add(new(s.Total()))
 		}
 	}
 	counted := sum.Calls
 	stored, storedErrors := sum.Stored()
-	if c.failed {
+	if c.outcome == derived.OutcomeFailed {
 		counted = sum.Errors
 		stored = storedErrors
+	} else if c.outcome != "" { // the facts of earlier formats do not show failures
+		counted -= sum.Errors
+		stored -= storedErrors
 	}
 	c.out.Spans = max(c.out.Spans, counted)
 	c.out.Sampled = c.out.Sampled || math.Round(counted) > stored
@@ -486,6 +489,9 @@ func (c *spanCount) countErrors(ctx context.Context) error {
 }
 
 func (c *spanCount) countModelCalls(ctx context.Context) error {
+	if c.outcome != "" && c.outcome != derived.OutcomeFailed {
+		return frontend.BadParam("outcome", "%s: with llm, want failed", c.outcome)
+	}
 	_, maxTraces := c.fe.SearchLimits(c.tenant)
 	reader := genai.Reader{Querier: c.q, Tenant: c.tenant, MaxTraces: maxTraces, MaxSpans: c.cfg.LLM.MaxSpans, OnRead: c.out.addCompleteness}
 	read, err := reader.Scan(ctx, c.list.within, true, func(s *genai.Span) error {
@@ -495,7 +501,7 @@ func (c *spanCount) countModelCalls(ctx context.Context) error {
 				return nil
 			}
 		}
-		if s.Call && (s.Failed || !c.failed) {
+		if s.Call && (s.Failed || c.outcome == "") {
 			c.add(spans.Counted{Trace: s.Trace, ID: s.ID, Start: s.Start, End: s.End, Weight: s.Weight})
 		}
 		return nil

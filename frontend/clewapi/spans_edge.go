@@ -8,15 +8,11 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/rollups/spanfilter"
 )
-
-// failedAtEitherEnd is the condition for the called span of a failed call.
-var failedAtEitherEnd = "(" + spans.Failed + " || (parent.span:status = error && (parent.span:kind = client || parent.span:kind = producer)))"
 
 // edge is an edge of the service graph that leads to a service.
 type edge struct {
@@ -43,14 +39,14 @@ func (c *spanCount) edgeCalls(ctx context.Context, s subject) (query string, err
 	}
 	if v.Has("operation") {
 		// The edge ends at the outermost span of a request, which may be that of a proxy.
-		own, err := s.calls(v, c.failed, e.rules)
+		own, err := s.calls(v)
 		return fmt.Sprintf("((%[1]s | %[2]s) || (%[1]s >> %[2]s))", filterOf(called), own), err
 	}
 	called = traffic.And(called, e.callee.Except(derived.RoleProbe))
 	calling := traffic.And(e.caller.Spans(), e.caller.Except(derived.RoleProbe))
-	if c.failed {
-		called = traffic.And(called, failedAtEitherEnd)
-		calling = traffic.And(calling, "status = error")
+	if s.outcome != "" {
+		called = traffic.And(called, e.callee.CallOutcome(s.outcome))
+		calling = traffic.And(calling, e.caller.Outcome(s.outcome))
 	}
 	if e.isVirtual {
 		return filterOf(called), nil

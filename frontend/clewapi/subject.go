@@ -11,7 +11,6 @@ import (
 
 	"github.com/clewtrace/clew/analysis/listing"
 	"github.com/clewtrace/clew/analysis/servicemap"
-	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/query/traceql"
@@ -30,6 +29,9 @@ type subject struct {
 	window  servicemap.Window
 	// role is empty if the request names none, or if the operation has no other.
 	role derived.Role
+	// outcome is empty if the request names none. Only calls and withOutcome select by it.
+	outcome derived.Outcome
+	rules   *derived.Rules
 	// operation has TraceQL conditions. It is empty if the request names none.
 	operation []string
 	// kind is the span kind among those conditions, or empty.
@@ -40,10 +42,13 @@ type subject struct {
 	byVersion bool
 }
 
-// subjectOf reads service, serviceNamespace, role, operation, kind, incoming, dependency and dependencyKind.
+// subjectOf reads service, serviceNamespace, role, outcome, operation, kind, incoming, dependency and dependencyKind.
 func (a *api) subjectOf(ctx context.Context, t tenant.ID, v url.Values, byVersion bool, out *answer) (s subject, err error) {
 	s.byVersion = byVersion
 	if s.role, err = roleParam(v); err != nil {
+		return s, err
+	}
+	if s.outcome, err = outcomeParam(v); err != nil {
 		return s, err
 	}
 	incoming, err := frontend.BoolParam(v, "incoming")
@@ -82,21 +87,50 @@ func roleParam(v url.Values) (derived.Role, error) {
 	return role, nil
 }
 
+// outcomeParam reads outcome, and the flag failed, which is short for one.
+func outcomeParam(v url.Values) (derived.Outcome, error) {
+	outcome := derived.Outcome(wordParam(v, "outcome"))
+	failed, err := frontend.BoolParam(v, "failed")
+	switch {
+	case err != nil:
+		return "", err
+	case outcome != "" && !slices.Contains(derived.Outcomes, outcome):
+		return "", frontend.BadParam("outcome", "%.40q: want ok, failed, refused or cancelled", outcome)
+	case failed && cmp.Or(outcome, derived.OutcomeFailed) != derived.OutcomeFailed:
+		return "", frontend.BadParam("failed", "selects failures, so leave it out with the outcome %s", outcome)
+	case failed:
+		return derived.OutcomeFailed, nil
+	}
+	return outcome, nil
+}
+
+// withOutcome returns the condition for the spans that count with the subject's outcome, or none if it has no outcome.
+func (s subject) withOutcome() []string {
+	switch {
+	case s.outcome == "":
+		return nil
+	case s.service == nil:
+		return []string{s.rules.OutcomeCondition(s.outcome)}
+	}
+	return []string{s.service.Outcome(s.outcome)}
+}
+
 func wordParam(v url.Values, name string) string {
 	return strings.ToLower(strings.TrimSpace(v.Get(name)))
 }
 
-// findService sets the service, the reader and the window of a subject that has its role.
+// findService sets the service, the reader, the rules and the window of a subject that has its role and its outcome.
 func (a *api) findService(ctx context.Context, t tenant.ID, v url.Values, s *subject, out *answer) (err error) {
 	if s.window, _, err = a.window(v, t, 0); err != nil {
 		return err
 	}
 	s.reader = a.newReader(t, s.window)
+	s.rules = a.fe.Derived(t)
 	if s.role != "" {
 		out.reader = s.reader
 	}
 	if v.Get("service") != "" {
-		s.service, err = profileOf(ctx, s.reader, t, serviceOf(v), s.role != "" || s.byVersion)
+		s.service, err = profileOf(ctx, s.reader, t, serviceOf(v), s.role != "" || s.outcome != "" || s.byVersion)
 		err = out.unlessRefused(err, "the service's sidecars and roles are not known")
 	} else if s.role != "" {
 		err = frontend.BadParam("role", "depends on the other spans of a service: give service too")
@@ -116,7 +150,7 @@ func profileOf(ctx context.Context, reader *traffic.Reader, t tenant.ID, service
 
 // readSeries returns the totals of the service's operations that a request names, in all roles.
 func (s subject) readSeries(ctx context.Context, t tenant.ID, v url.Values, w servicemap.Window, out *answer) ([]rollups.Series, error) {
-	series, err := readTotals(ctx, s.reader, t, w, rollups.Request{By: traffic.ByOperation, Services: []string{s.service.Service.Name}}, out)
+	series, err := readTotals(ctx, s.reader, t, w, rollups.Request{By: traffic.ByOperation | traffic.ByReason, Services: []string{s.service.Service.Name}}, out)
 	return s.named(v, series), err
 }
 
@@ -205,12 +239,9 @@ func (s subject) query(conditions ...string) string {
 
 // calls returns the TraceQL for the spans that the pages count as the subject's calls. It is empty if the request names
 // nothing.
-func (s subject) calls(v url.Values, failed bool, rules *derived.Rules) (string, error) {
-	var ifFailed []string
-	if failed {
-		ifFailed = []string{spans.Failed}
-	}
-	own := func(more ...string) string { return s.query(slices.Concat(s.operation, ifFailed, more)...) }
+func (s subject) calls(v url.Values) (string, error) {
+	rules := s.rules
+	own := func(more ...string) string { return s.query(slices.Concat(s.operation, s.withOutcome(), more)...) }
 	switch side := v.Get("side"); {
 	case s.dependency.Name == "":
 		return own(), nil
