@@ -23,6 +23,7 @@ import (
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/cache"
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -40,6 +41,8 @@ type Group = errorcount.Group
 // Request asks for the errors of spans that start in [Start, End).
 type Request struct {
 	Start, End time.Time
+	// Rules say how a span has ended.
+	Rules *derived.Rules
 	// Now is the current time, or zero. End may be later.
 	Now time.Time
 	// Before is the length of the lookback period before Start. A group that does not occur in it is New.
@@ -171,7 +174,7 @@ func (f *finder) find(ctx context.Context) (*Answer, error) {
 	groups := append([]*Group{}, counted.Groups...)
 	for _, g := range groups {
 		if len(f.out.LoggedIn[g.ID]) > 0 {
-			g.Logged, g.Where = true, alternatives([]string{g.Where, errorkind.And(spans.Failed, atSitesOf(g))})
+			g.Logged, g.Where = true, alternatives([]string{g.Where, errorkind.And(spans.Failed(f.Rules), atSitesOf(g))})
 		}
 	}
 	f.reportHandled(j.counted.handled.Answer())

@@ -14,6 +14,7 @@ import (
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups/naming"
 	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/trace"
@@ -111,7 +112,8 @@ func spanOf(id trace.ID, m *traceql.SpanMatch) span {
 	of := spans.Of(m)
 	s := span{trace: id, id: m.ID, end: m.End}
 	s.Start, s.Service, s.Operation, s.Extra = m.Start, of.Service, of.Operation, of.Weight-1
-	s.failed, s.HTTPKey = of.Failure()
+	s.failed = of.Failed()
+	s.HTTPKey = derived.FailedByHTTPStatus(of.Kind, of.Status, of.AsText)
 	s.HTTPStatus = of.Value(s.HTTPKey)
 	s.Kind, s.Callee = of.Kind, calleeOf(&of)
 	var events, types, messages, stacks int

@@ -231,7 +231,7 @@ func (s *subject) failedCalls() string {
 		return s.thrown
 	}
 	if s.httpErrors {
-		return spans.Failed
+		return spans.Failed(nil)
 	}
 	return "status = error"
 }

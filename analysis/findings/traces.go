@@ -287,7 +287,7 @@ func (f *finder) readWhole(ctx context.Context, into *sample, listed []traceql.T
 		return err
 	}
 	within.from = max(within.from, p.from-min(p.from, traceMargin))
-	query := allSpans
+	query := allSpans + " | select(" + spans.OutcomeFields(f.request.Rules.Derived) + ")"
 	if f.request.Environment.Others != nil { // a querier that knows no environments would refuse it
 		query += " | select(" + environmentField + ")"
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -23,9 +24,12 @@ const (
 	maxText = 200
 )
 
-var outcomeQuery = fmt.Sprintf("{ nestedSetParent < 0 || %s } | select(kind, status, statusMessage, resource.service.name, "+
-	"span:parentID, nestedSetLeft, nestedSetRight, event.%s, event.%s, %s)",
-	spans.Failed, semconv.ExceptionMessage, semconv.ExceptionType, semconv.Fields(semconv.HTTPStatus, semconv.RPCStatus, semconv.Fact{semconv.ErrorType}))
+func outcomeQuery(rules *derived.Rules) string {
+	return fmt.Sprintf("{ nestedSetParent < 0 || %s } | select(%s, statusMessage, resource.service.name, "+
+		"span:parentID, nestedSetLeft, nestedSetRight, event.%s, event.%s, %s)",
+		spans.Failed(rules), spans.OutcomeFields(rules), semconv.ExceptionMessage, semconv.ExceptionType,
+		semconv.Fields(semconv.HTTPStatus, semconv.RPCStatus, semconv.Fact{semconv.ErrorType}))
+}
 
 // Outcome says how the request of a trace has ended.
 type Outcome struct {
@@ -52,9 +56,9 @@ type FailureOrigin struct {
 
 // Outcomes reads the outcomes of one or more traces, whose spans start within a time. matches has the ID of each trace's
 // matching span, or "". With an error, it returns those that it has read.
-func Outcomes(ctx context.Context, r spans.Reader, matches map[trace.ID]string, within storage.TimeRange) (map[trace.ID]*Outcome, spans.Coverage, error) {
+func Outcomes(ctx context.Context, r spans.Reader, rules *derived.Rules, matches map[trace.ID]string, within storage.TimeRange) (map[trace.ID]*Outcome, spans.Coverage, error) {
 	out := map[trace.ID]*Outcome{}
-	s := spans.Selection{Query: outcomeQuery, Within: within, Sample: spans.ByID(slices.Collect(maps.Keys(matches))), SpansOfTrace: failuresOfTrace, Page: page}
+	s := spans.Selection{Query: outcomeQuery(rules), Within: within, Sample: spans.ByID(slices.Collect(maps.Keys(matches))), SpansOfTrace: failuresOfTrace, Page: page}
 	read, err := r.Each(ctx, &s, func(_ context.Context, found *traceql.SearchAnswer) error {
 		for i := range found.Traces {
 			t := &found.Traces[i]

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clewtrace/clew/analysis/spans"
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -78,12 +78,13 @@ func New(t *trace.Trace) *Tree {
 	parents := linker.Parents(links, t.Less)
 	order, sizes := linker.Preorder(links, parents, t.Less)
 	nodes := make([]Node, len(t.Spans))
+	endings := derived.EndingsOf(nil, t)
 	var all, roots, orphans []*Node
 	for i, decoded := range trace.DecodeSpans(t, order) {
 		s := &t.Spans[i]
 		n := &nodes[i]
 		*n = Node{Span: s, Index: int32(i), Service: t.Service(s), Resource: t.Scopes[s.Scope].Resource, Spans: int(sizes[len(all)])}
-		n.Failed = spans.HasFailed(decoded)
+		n.Failed = endings.Of(i, decoded).Has(derived.Failed)
 		n.shape = n.ownShape(decoded)
 		for _, e := range decoded.Events().All() {
 			if _, ok := e.Attributes().Get(semconv.LogKind); ok {

@@ -132,7 +132,7 @@ func (all *comparison) judgeFailures() []Reason {
 		test:  func(parts []part, _ bool) outcome { return test.run(parts) },
 		say:   func(o outcome) string { return percent(o.now) + " of the calls fail, against " + percent(o.before) },
 		limit: "+5 points of errors",
-		where: func(*operation) string { return spans.Failed },
+		where: func(*operation) string { return spans.Failed(nil) },
 	}.judge(all.shared, added)
 }
 

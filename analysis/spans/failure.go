@@ -3,54 +3,41 @@ package spans
 import (
 	"regexp"
 
-	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
-	"github.com/clewtrace/clew/engine/errorkind"
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/semconv"
 )
 
-// failure is the rule for a failed call: its status is error, or it is a SERVER span with an HTTP status of 500
-// to 599 and no span status. by is the attribute with that HTTP status. Rollups count the same calls for
-// rollups.Request.HTTPErrors.
-func failure(kind ptrace.SpanKind, status ptrace.StatusCode, asText func(name string) string) (failed bool, by string) {
-	if status != ptrace.StatusCodeUnset || kind != ptrace.SpanKindServer {
-		return status == ptrace.StatusCodeError, ""
+// Failed returns the TraceQL condition for the spans whose own outcome is a failure. For requests, see traffic.Profile.Failed,
+// which also knows the tenant's rules.
+func Failed(r *derived.Rules) string { return r.OutcomeCondition(derived.OutcomeFailed) }
+
+// OutcomeFields returns the fields that a query must select for Span.Outcome, Span.Failed and Span.Code. Under rules without
+// outcomes they are stored fields, because a querier may be of a release that knows no others.
+func OutcomeFields(r *derived.Rules) string {
+	if r.HasOutcomes() {
+		return "span:outcome, span:code"
 	}
-	code, name := firstNumber(semconv.HTTPStatus, asText)
-	if code >= 500 && code < 600 {
-		return true, name
+	return "kind, status, " + semconv.Fields(semconv.HTTPStatus)
+}
+
+// Outcome returns the span's own outcome. The query must select OutcomeFields.
+func (s *Span) Outcome() derived.Outcome {
+	if v := s.Value("span:outcome"); v.S != "" {
+		return derived.Outcome(v.S)
 	}
-	return false, ""
+	if s.Status == ptrace.StatusCodeError || derived.FailedByHTTPStatus(s.Kind, s.Status, s.AsText) != "" {
+		return derived.OutcomeFailed
+	}
+	return derived.OutcomeOK
 }
 
-// Failure reports whether a call has failed. If only its HTTP status says so, by is that attribute. The query
-// must select kind, status and semconv.HTTPStatus.
-func (s *Span) Failure() (failed bool, by string) { return failure(s.Kind, s.Status, s.AsText) }
+// Failed reports whether Outcome is a failure.
+func (s *Span) Failed() bool { return s.Outcome() == derived.OutcomeFailed }
 
-// Failed is the first result of Failure.
-func (s *Span) Failed() bool {
-	failed, _ := s.Failure()
-	return failed
-}
-
-// HasFailed is Span.Failed for a decoded span.
-func HasFailed(s ptrace.Span) bool {
-	failed, _ := failure(s.Kind(), s.Status().Code(), func(name string) string {
-		v, ok := s.Attributes().Get(name)
-		if !ok || v.Type() == pcommon.ValueTypeBytes {
-			return ""
-		}
-		return v.AsString()
-	})
-	return failed
-}
-
-// The same rule as TraceQL conditions. The web app has a copy of HTTPFailed in model/traceql.ts.
-var (
-	HTTPFailed = errorkind.HTTPFailed
-	Failed     = errorkind.Failed
-)
+// Code returns span:code, or 0. The query must select OutcomeFields.
+func (s *Span) Code() derived.Code { return derived.Code(s.Value("span:code").N) }
 
 // "Aborted" and "interrupted" count only for the call itself: transactions and connections end so for other reasons.
 var givingUp = regexp.MustCompile(`(?i)time[ d_-]*out|deadline|cancel|abort_?e(rr|xception)|interrupted(io)?exception|` +

@@ -4,7 +4,7 @@
 //	reader   searches a page at a time, within the tenant's limit and the query's memory
 //	sample   chooses traces by hash, by row group or by ID, and spans by ID
 //	span     reads the fields and the weight of one span
-//	failure  decides whether a call has failed
+//	failure  asks package derived how a span has ended
 //
 // Each analysis decides how large its sample is.
 package spans

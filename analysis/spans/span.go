@@ -89,21 +89,16 @@ func (s *Span) Text(f semconv.Fact) string {
 
 // Number returns the first attribute of a fact that is a number, or a string with one. It returns 0 if none is.
 func (s *Span) Number(f semconv.Fact) float64 {
-	n, _ := firstNumber(f, s.AsText)
-	return n
-}
-
-func firstNumber(f semconv.Fact, asText func(name string) string) (n float64, name string) {
 	for _, name := range f {
-		text := strings.TrimSpace(asText(name))
+		text := strings.TrimSpace(s.AsText(name))
 		if text == "" {
 			continue
 		}
 		if n, err := strconv.ParseFloat(text, 64); err == nil {
-			return n, name
+			return n
 		}
 	}
-	return 0, ""
+	return 0
 }
 
 // Decode returns the i-th span of a whole trace, for what a search result does not show.

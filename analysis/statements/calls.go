@@ -74,7 +74,7 @@ func (f *finder) callQuery(where string, s sample, withEntries bool) string {
 	if f.Node.Kind == rollups.External {
 		selected = traffic.Unanswered("{ " + traffic.And(s.narrow(where), traffic.ExceptProbes(f.Rules)) + " }")
 	}
-	list := "kind, status, span:weight, span:operation, " + textFields(f.Node.Kind)
+	list := "kind, status, span:weight, span:operation, " + spans.OutcomeFields(f.Rules) + ", " + textFields(f.Node.Kind)
 	if f.Rules.HasFacts() && f.waits.needClass() {
 		list += ", span:class"
 	}

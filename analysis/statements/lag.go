@@ -149,8 +149,8 @@ func (f *finder) readMessages(ctx context.Context, d *deliveries, period Period,
 	d.list = nil
 	for i, where := range conditions {
 		why, err := f.run(ctx, search{within: period, query: func() string {
-			return fmt.Sprintf(`{ %s && (((parent.span:kind = producer || parent.span:kind = client) && %s) || %s) } | by(%s) | select(link:traceID, status, span:weight, %s)`,
-				where, d.Condition("span:parentID"), d.Condition("link:spanID"), spanfilter.Receives(), serviceFields)
+			return fmt.Sprintf(`{ %s && (((parent.span:kind = producer || parent.span:kind = client) && %s) || %s) } | by(%s) | select(link:traceID, span:weight, %s, %s)`,
+				where, d.Condition("span:parentID"), d.Condition("link:spanID"), spanfilter.Receives(), spans.OutcomeFields(f.Rules), serviceFields)
 		}, visit: func(page []traceql.TraceMatch) bool {
 			for k := range page {
 				f.addDeliveries(d, &page[k], i == 0)

@@ -6,7 +6,6 @@ import (
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
-	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -31,9 +30,10 @@ func NewTree(t *trace.Trace, rules *derived.Rules) *Tree {
 	nodes := t.Nodes(nil)
 	order, size := l.Preorder(nodes, l.Parents(nodes, t.Less), t.Less)
 	tr := &Tree{t: t, rules: rules, operations: make([]string, len(t.Spans)), failures: make([]bool, len(t.Spans)), order: order, size: size}
+	endings := derived.EndingsOf(rules, t)
 	for i, s := range trace.DecodeSpans(t, order) {
 		tr.operations[i] = derived.SpanOperation(rules, s)
-		tr.failures[i] = spans.HasFailed(s)
+		tr.failures[i] = endings.Of(i, s).Has(derived.Failed)
 	}
 	tr.waits = make([]int64, len(order))
 	for i := range order {

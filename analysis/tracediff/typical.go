@@ -108,7 +108,7 @@ func (f *Finder) FindTypical(ctx context.Context, a *Tree, ago time.Duration) (*
 		conditions += " && kind = " + traceql.Value{Type: traceql.Kind, N: int64(root.Kind)}.String()
 	}
 	if root.Kind == int32(ptrace.SpanKindServer) {
-		conditions = traffic.And(conditions, "!"+spans.Failed, a.probeCondition(resource))
+		conditions = traffic.And(conditions, "!("+spans.Failed(a.rules)+")", a.probeCondition(resource))
 	} else {
 		conditions += " && status != error"
 	}

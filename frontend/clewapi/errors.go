@@ -99,7 +99,7 @@ func (a *api) errorsRequest(ctx context.Context, t tenant.ID, v url.Values, out 
 		return req, "", err
 	}
 	out.reader = s.reader
-	req = errorgroups.Request{Service: v.Get("service"), Group: wordParam(v, "group"), Cache: a.joined}
+	req = errorgroups.Request{Rules: a.fe.Derived(t), Service: v.Get("service"), Group: wordParam(v, "group"), Cache: a.joined}
 	_, req.MaxTraces = a.fe.SearchLimits(t)
 	if v.Has(namespaceParam) {
 		req.Namespace = new(v.Get(namespaceParam))

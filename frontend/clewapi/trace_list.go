@@ -238,7 +238,7 @@ func (a *api) addOutcomes(ctx context.Context, t tenant.ID, l listRequest, out *
 		within.Start = min(within.Start, listed.within.Start)
 		within.End = max(within.End, listed.within.End)
 	}
-	outcomes, read, err := listing.Outcomes(ctx, a.listReader(t, out), matches, within)
+	outcomes, read, err := listing.Outcomes(ctx, a.listReader(t, out), a.fe.Derived(t), matches, within)
 	out.addTruncation(read.Truncated)
 	for i := range out.Traces {
 		out.Traces[i].Outcome = outcomes[out.Traces[i].id]

@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 
+	"go.opentelemetry.io/collector/pdata/ptrace"
+
 	"github.com/clewtrace/clew/storage"
 )
 
@@ -172,4 +174,23 @@ var failedBeforeOutcomes = "(status = error || (kind = server && status = unset 
 
 func isServerError(key string) string {
 	return fmt.Sprintf(`(span.%[1]s >= 500 && span.%[1]s < 600) || span.%[1]s =~ "5[0-9][0-9]"`, key)
+}
+
+// FailedByHTTPStatus is the second half of failedBeforeOutcomes. It returns the attribute by which a span without a status
+// has failed, or "". asText returns an attribute of the span, or "".
+func FailedByHTTPStatus(kind ptrace.SpanKind, status ptrace.StatusCode, asText func(key string) string) string {
+	if kind != ptrace.SpanKindServer || status != ptrace.StatusCodeUnset {
+		return ""
+	}
+	for _, key := range []string{"http.response.status_code", "http.status_code"} {
+		code, err := strconv.ParseFloat(strings.TrimSpace(asText(key)), 64)
+		switch {
+		case err != nil:
+		case code >= 500 && code < 600:
+			return key
+		default:
+			return ""
+		}
+	}
+	return ""
 }

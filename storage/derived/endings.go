@@ -1,0 +1,51 @@
+package derived
+
+import (
+	"go.opentelemetry.io/collector/pdata/pcommon"
+	"go.opentelemetry.io/collector/pdata/ptrace"
+
+	"github.com/clewtrace/clew/storage/trace"
+)
+
+// Endings says how the spans of one whole trace have ended. It is not safe for concurrent use.
+type Endings struct {
+	rules  *Rules
+	trace  *trace.Trace
+	scopes map[int32]decodedScope
+}
+
+type decodedScope struct {
+	scope    pcommon.InstrumentationScope
+	resource pcommon.Resource
+}
+
+// maxDecodedScopes bounds the memory of Endings.
+const maxDecodedScopes = 256
+
+// EndingsOf returns the Endings of a trace. Under rules without outcomes, spans have those that they will get, as in TraceQL.
+func EndingsOf(r *Rules, t *trace.Trace) *Endings {
+	if !r.HasOutcomes() {
+		r = r.ForFormat(FirstFormatWithOutcomes).WithDialects(1)
+	}
+	return &Endings{rules: r, trace: t, scopes: map[int32]decodedScope{}}
+}
+
+// Of returns facts that have only the outcome and the code of the i-th span. s is its decoded form.
+func (e *Endings) Of(i int, s ptrace.Span) Facts {
+	of := e.scope(e.trace.Spans[i].Scope)
+	return SpanFacts(e.rules, s, of.scope, of.resource) & (OutcomeFacts | CodeFacts)
+}
+
+func (e *Endings) scope(i int32) decodedScope {
+	if known, ok := e.scopes[i]; ok {
+		return known
+	}
+	if len(e.scopes) == maxDecodedScopes {
+		clear(e.scopes)
+	}
+	e.scopes[i] = decodedScope{
+		scope:    trace.DecodeScope(e.trace, int(i)).Scope(),
+		resource: trace.DecodeResource(e.trace, int(e.trace.Scopes[i].Resource)).Resource(),
+	}
+	return e.scopes[i]
+}
