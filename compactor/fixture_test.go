@@ -16,6 +16,7 @@ import (
 	"github.com/clewtrace/clew/storage/backend/local"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/columns"
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
@@ -33,7 +34,8 @@ type lab struct {
 	reg       prometheus.Registerer
 	boot      uuid.UUID
 	seq       uint64
-	format    int // of the blocks that are added; 0 is the newest
+	format    int            // of the blocks that are added; 0 is the newest
+	counted   *derived.Rules // by which they are counted
 	// stored says of the identity of each span when it was stored last.
 	stored map[tenant.ID]map[[32]byte]time.Time
 }
@@ -94,7 +96,7 @@ func (l *lab) buildOf(id tenant.ID, requests [][]byte) (manifest.Add, map[[32]by
 	}
 	set.Seal()
 	l.seq++
-	o := block.WriteOptions{ID: ulid.Make(), Tenant: id, ClusterID: "lab", Created: l.now, Format: l.format,
+	o := block.WriteOptions{ID: ulid.Make(), Tenant: id, ClusterID: "lab", Created: l.now, Format: l.format, Rules: l.counted,
 		Coverage: []block.Coverage{{Boot: l.boot, Builder: "lab", Intervals: block.Intervals{{From: l.seq, To: l.seq}}}}}
 	s, err := l.manifests.Commit(ctx, id)
 	if err != nil {

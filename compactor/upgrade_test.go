@@ -3,6 +3,7 @@ package compactor
 import (
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"testing"
 	"time"
@@ -10,12 +11,16 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/internal/setting"
+	"github.com/clewtrace/clew/querier"
+	"github.com/clewtrace/clew/storage/backend/backendtest"
+	"github.com/clewtrace/clew/storage/blocklist"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/storagetest/spans"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/limits"
 	"github.com/clewtrace/clew/storage/versions"
 )
 
@@ -67,24 +72,27 @@ func TestUpgrade(t *testing.T) {
 
 	cfg.UpgradeRateBytes = setting.Bytes(before[3].Bytes() / 100) // the newest block takes 100 s
 	slow := l.compactor(cfg)
-	pass(slow, 1, 2, 2, 2, 6)
+	pass(slow, 1, 2, 2, 2, 7)
 	l.now = l.now.Add(99*time.Second - cfg.Interval)
-	pass(slow, 0, 2, 2, 2, 6)
+	pass(slow, 0, 2, 2, 2, 7)
 	l.now = l.now.Add(3 * time.Second)
-	pass(slow, 1, 2, 2, 6, 6)
+	pass(slow, 1, 2, 2, 7, 7)
 
 	c := l.compactor(DefaultConfig())
-	pass(c, 2, 6, 6, 6, 6)
-	pass(c, 0, 6, 6, 6, 6)
+	pass(c, 2, 7, 7, 7, 7)
+	pass(c, 0, 7, 7, 7, 7)
 	rules, err := derived.Compile(derived.Config{WeightAttribute: "SampleRate"})
 	if err != nil {
 		t.Fatal(err)
 	}
 	c.env.Rules = func(tenant.ID) *derived.Rules { return rules }
-	pass(c, 4, 6, 6, 6, 6)
-	pass(c, 0, 6, 6, 6, 6)
+	pass(c, 4, 7, 7, 7, 7)
+	pass(c, 0, 7, 7, 7, 7)
 
-	pass(writing(c, 3), 0, 6, 6, 6, 6) // a process of an earlier release has joined
+	pass(writing(c, 3), 0, 7, 7, 7, 7) // a process of an earlier release has joined
+	pass(writing(c, 6), 0, 7, 7, 7, 7)
+	c.env.PinnedFormat = 6
+	pass(c, 4, 6, 6, 6, 6)
 	pass(writing(c, 5), 0, 6, 6, 6, 6)
 	c.env.PinnedFormat = 5
 	pass(c, 4, 5, 5, 5, 5)
@@ -184,14 +192,14 @@ func TestFactsOfRemovedSpans(t *testing.T) {
 				}
 				got := calls{}
 				for _, s := range a.Series {
-					got[s.Facts] += s.Total().Calls
+					got[s.Facts&^derived.Routed] += s.Total().Calls
 				}
 				if !maps.Equal(got, want) || a.Completeness.Estimated || !slices.Equal(l.formats(), formats) || l.rows() > 0 {
 					t.Errorf("%s: %v, %+v in formats %v, want %v in %v", when, got, a.Completeness, l.formats(), want, formats)
 				}
 			}
 		}
-		for n, format := range []int{4, 5, 6} {
+		for n, format := range []int{4, 5, 6, 7} {
 			l.writes(format, 0)
 			probe := spans.New()
 			probe.Add(spans.Span{Trace: spans.TraceID(uint64(format)), ID: spans.ID(1), Name: "GET /healthz", Kind: ptrace.SpanKindServer, Start: time.Now(),
@@ -202,14 +210,143 @@ func TestFactsOfRemovedSpans(t *testing.T) {
 		}
 		const exact = derived.HealthPath | derived.ProberAgent
 		const guessed = derived.HealthPath | derived.Guessed
-		expect("upgraded", calls{guessed: 2, exact: 1}, calls{derived.Guessed: 2, exact: 1}, 4, 5, 6)
+		const outdated = exact | derived.Outdated
+		operations := calls{guessed: 2, outdated: 1, exact: 1}
+		edges := calls{derived.Guessed: 2, outdated: 1, exact: 1}
+		expect("upgraded", operations, edges, 4, 5, 6, 7)
 		l.writes(5, 0)
 		l.at(3 * day)
-		expect("merged while an older process is there", calls{guessed: 2, exact: 1}, calls{derived.Guessed: 2, exact: 1}, 6)
-		l.writes(5, 5)
+		expect("merged while an older process is there", operations, edges, 7)
+		l.writes(6, 6)
 		l.at(4 * day)
-		expect("converted", calls{guessed: 3}, calls{derived.Guessed: 3}, 5)
+		expect("converted to 6", calls{guessed: 2, outdated: 2}, calls{derived.Guessed: 2, outdated: 2}, 6)
+		l.writes(5, 5)
+		l.at(5 * day)
+		expect("converted to 5", calls{guessed: 4}, calls{derived.Guessed: 4}, 5)
 	})
+}
+
+// TestNewDialect follows one row of the table: from version 2 on, a request in Go that ends with "context canceled" is no
+// failure. One such span of each push is kept, and retention rules remove the other.
+func TestNewDialect(t *testing.T) {
+	testwait.Bubble(t, func(t *testing.T) {
+		l := newDialectLab(t)
+		const failed, cancelled, outdated = derived.Failed, derived.Cancelled, derived.Outdated
+		l.knows(1, 1)
+		l.pushCancelled(1)
+		l.at(4 * time.Hour)
+		l.at(5 * time.Hour)
+		l.expect("version 1", false, byOutcome{failed: 2})
+		l.expectErrors("version 1", 2, false)
+
+		l.knows(2, 2)
+		l.expect("before the new count", false, byOutcome{failed | outdated: 2})
+		l.expect("before the new count", true, byOutcome{cancelled: 1, failed | outdated: 1})
+		l.expectErrors("before the new count", 1, true)
+		l.at(6 * time.Hour)
+		l.expect("counted again", false, byOutcome{cancelled: 1, failed | outdated: 1})
+
+		l.pushCancelled(2)
+		l.at(10 * time.Hour)
+		l.at(11 * time.Hour)
+		l.knows(1, 2)
+		before := l.blocks(thinned)
+		l.at(12 * time.Hour)
+		if !slices.EqualFunc(l.blocks(thinned), before, func(a, b *manifest.Entry) bool { return a.ID == b.ID }) {
+			t.Error("blocks were counted again while a process knows their version")
+		}
+		l.expect("an older process has joined", false, byOutcome{cancelled | outdated: 3, failed: 1})
+		l.knows(1, 1)
+		l.at(13 * time.Hour)
+		l.expect("rolled back", false, byOutcome{cancelled | outdated: 1, failed: 3})
+
+		l.at(3 * day) // the rollups of the removed spans are added up under version 1
+		l.knows(2, 2)
+		l.at(3*day + time.Hour)
+		l.expect("upgraded again", false, byOutcome{cancelled: 3, failed | outdated: 1})
+		l.expectErrors("upgraded again", 1, true)
+		if got := l.formats(); !slices.Equal(got, []int{7, 7}) {
+			t.Errorf("blocks of the formats %v, want one with spans and one without, in format 7", got)
+		}
+
+		l.cluster.Block = 6 // as for 0.5.0, to which all four are errors
+		l.expect("0.5.0 has joined", false, byOutcome{0: 4})
+		l.expectErrors("0.5.0 has joined", 4, true)
+		l.c.env.PinnedFormat = 6
+		l.at(4 * day)
+		l.expect("converted", false, byOutcome{0: 4})
+		l.expectErrors("converted", 4, false)
+	})
+}
+
+// dialectLab is a cluster whose compactor, querier and writers count by the same versions.
+type dialectLab struct {
+	*rulesLab
+	cluster versions.Set
+}
+
+type byOutcome map[derived.Facts]float64
+
+func newDialectLab(t *testing.T) *dialectLab {
+	const rules = `rules: [{query: '{ name = "kept" }', retention: 9d}, {query: '{}', retention: 1h}]`
+	l := &dialectLab{rulesLab: newRulesLab(t, 1, rules, func(c *Config) { c.RollupRetention = 400 * day }), cluster: versions.Newest()}
+	l.c.env.Writes = func() versions.Set { return l.cluster }
+	source, err := limits.New(limits.DefaultConfig(), limits.Options{Store: new(backendtest.Memory), Counts: l.c.env.Writes})
+	if err != nil {
+		t.Fatal(err)
+	}
+	l.c.env.Rules = source.Derived
+	cfg := querier.DefaultConfig()
+	cfg.MaxMetricsRange = math.MaxInt64
+	l.q = querier.New(cfg, noLiveSpans{}, blocklist.New(l.store, l.manifests, blocklist.Options{}), querier.Options{Limits: source})
+	return l
+}
+
+// knows sets the newest version of the table that all processes know, and that any does.
+func (l *dialectLab) knows(all, some int) {
+	l.cluster.Dialects = all
+	l.counted = l.c.env.Rules(thinned)
+	l.c.env.NewestDialects = func() int { return some }
+}
+
+func (l *dialectLab) pushCancelled(n uint64) {
+	batch := spans.New()
+	for i, name := range []string{"kept", "removed"} {
+		s := batch.Add(spans.Span{Trace: spans.TraceID(2*n + uint64(i)), ID: spans.ID(1), Name: name, Kind: ptrace.SpanKindServer, Start: time.Now(),
+			Service: "shop", Resource: spans.Attributes{"telemetry.sdk.language": "go"}})
+		s.Status().SetCode(ptrace.StatusCodeError)
+		s.Status().SetMessage("context canceled")
+	}
+	l.push(batch.OTLP())
+}
+
+func (l *dialectLab) ask(req rollups.Request) *rollups.Answer {
+	req.To, req.Step, req.HTTPErrors = 1<<25, 1<<25, true
+	a, err := l.q.Rollups(l.t.Context(), thinned, &req)
+	if err != nil {
+		l.t.Fatal(err)
+	}
+	return a
+}
+
+func (l *dialectLab) expect(when string, exact bool, want byOutcome) {
+	l.t.Helper()
+	got := byOutcome{}
+	for _, s := range l.ask(rollups.Request{By: rollups.ByFacts, ExactFacts: exact}).Series {
+		got[s.Facts] += s.Total().Calls
+	}
+	if !maps.Equal(got, want) {
+		l.t.Errorf("%s, exact %t: calls by facts are %x, want %x", when, exact, got, want)
+	}
+}
+
+// expectErrors checks an answer that has no facts, and so cannot mark any.
+func (l *dialectLab) expectErrors(when string, want float64, estimated bool) {
+	l.t.Helper()
+	a := l.ask(rollups.Request{})
+	if len(a.Series) != 1 || a.Series[0].Total().Errors != want || a.Completeness.Estimated != estimated {
+		l.t.Errorf("%s: %+v, want %v errors, estimated %t", when, a, want, estimated)
+	}
 }
 
 // writes sets the format that the cluster writes, and storage.block_format.

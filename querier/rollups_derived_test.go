@@ -29,11 +29,12 @@ import (
 	"github.com/clewtrace/clew/storage/tenant/limits"
 	"github.com/clewtrace/clew/storage/tenant/redact"
 	"github.com/clewtrace/clew/storage/trace"
+	"github.com/clewtrace/clew/storage/versions"
 )
 
 // withLimits gives the fleet a querier whose tenants' limits can be changed.
 func (f *fleet) withLimits(cfg querier.Config) *limits.Source {
-	source, err := limits.New(limits.DefaultConfig(), limits.Options{Store: new(backendtest.Memory), RulesFormat: func() int { return f.format }})
+	source, err := limits.New(limits.DefaultConfig(), limits.Options{Store: new(backendtest.Memory), Counts: func() versions.Set { return versions.Set{Block: f.format, Dialects: f.dialects} }})
 	if err != nil {
 		f.t.Fatal(err)
 	}
@@ -89,7 +90,8 @@ func TestRollupsWhileRulesChange(t *testing.T) {
 		}
 		for change := range 25 {
 			if change%6 == 0 {
-				f.format = pick(rng, 4, 5, 6, 6)
+				f.format = pick(rng, 4, 5, 6, 7, 7)
+				f.dialects = pick(rng, 1, 2)
 				setRules(t, source, tenant.Single, pick(rng,
 					`"environment_attribute": `+pick(rng, `null`, `"k8s.namespace.name"`, `"service.version"`),
 					`"operation_patterns": `+pick(rng, `null`, `["/users/{name}"]`, `["^(get|put)$ => access", "job {n}"]`),

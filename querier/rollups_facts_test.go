@@ -49,25 +49,70 @@ func (f *fleet) askFacts(subject rollups.Subject, exact bool) (series []rollups.
 	return got.Series, slices.ContainsFunc(got.Plan, func(s traceql.PlanStep) bool { return s.Step == "count" })
 }
 
-// A block of format 5 answers with guessed facts, and is scanned only for exact ones. A probe that is in two blocks
-// counts once, and neither kind of answer comes from the cache for the other.
+// A block of format 5 answers with guessed facts, and one of format 6 with outdated ones. Both are scanned only for exact
+// facts. A probe that is in two blocks counts once, and no exact answer comes from the cache for an inexact one.
 func TestFactsOfOlderBlocks(t *testing.T) {
 	const exact = derived.HealthPath | derived.ProberAgent
-	guessed := [rollups.Subjects]derived.Facts{derived.HealthPath | derived.Guessed, derived.Guessed}
-	for _, formats := range [][]int{{6}, {5}, {5, 5}, {5, 6}, {6, 5}} {
+	stored := map[int][rollups.Subjects]derived.Facts{
+		5: {derived.HealthPath | derived.Guessed, derived.Guessed},
+		6: {exact | derived.Outdated, exact | derived.Outdated},
+		7: {exact, exact},
+	}
+	for _, formats := range [][]int{{7}, {6}, {5}, {5, 5}, {6, 6}, {5, 7}, {6, 7}, {7, 5}, {7, 6}} {
 		f := factsFleet(t, formats, "GET /healthz", spans.Attributes{"user_agent.original": "kube-probe/1.30"})
-		isOld := slices.Contains(formats, 5)
+		oldest := slices.Min(formats)
 		for subject := range rollups.Subject(rollups.Subjects) {
-			for _, wantsExact := range []bool{false, true, false} {
-				want := exact
-				if !wantsExact && (formats[0] == 5 || isOld && subject == rollups.Edges) {
-					want = guessed[subject]
-				}
-				got, scans := f.askFacts(subject, wantsExact)
-				if len(got) != 1 || got[0].Facts != want || got[0].Total().Calls != 1 || scans != (wantsExact && isOld) {
-					t.Errorf("formats %v, subject %d, exact %t: scans %t, %+v", formats, subject, wantsExact, scans, got)
-				}
+			want := stored[oldest][subject]
+			mustScan := false
+			if subject == rollups.Operations { // the later block has the duplicate, which only a scan can leave out of old counts
+				want = stored[formats[0]][subject]
+				mustScan = len(formats) == 2 && formats[1] < 7
 			}
+			got, scans := f.askFacts(subject, false)
+			if len(got) != 1 || got[0].Facts != want || got[0].Total().Calls != 1 || scans != mustScan {
+				t.Errorf("formats %v, subject %d: scans %t, %+v", formats, subject, scans, got)
+			}
+			got, _ = f.askFacts(subject, true)
+			if len(got) != 1 || got[0].Facts != exact || got[0].Total().Calls != 1 {
+				t.Errorf("formats %v, subject %d, exact: %+v", formats, subject, got)
+			}
+		}
+	}
+}
+
+// Django gives a 404 the error status, which format 6 stores as a failure. Only an answer with facts can say that it is
+// outdated, so no other may have it: not from the block, the summary of its day or the cache.
+func TestOutdatedErrors(t *testing.T) {
+	f := factsFleet(t, nil, "")
+	batch := spans.New()
+	batch.Add(spans.Span{Trace: spans.TraceID(1), ID: spans.ID(1), Name: "GET /a", Kind: ptrace.SpanKindServer, Start: minutesBegin, Service: "shop",
+		Attributes: spans.Attributes{"http.response.status_code": 404}}).Status().SetCode(ptrace.StatusCodeError)
+	f.format = 6
+	f.live.sets[0] = setOf(t, batch.OTLP())
+	f.inLive[0] = [][]byte{batch.OTLP()}
+	f.cutWith(0, nil, 0)
+	f.note()
+	f.askFacts(rollups.Edges, false)
+	from := rollups.Of(minutesBegin) / days.Minutes * days.Minutes
+	for _, c := range []struct {
+		req     rollups.Request
+		errors  float64
+		fromDay bool
+	}{
+		{rollups.Request{By: rollups.ByFacts, HTTPErrors: true}, 1, true},
+		{rollups.Request{By: rollups.ByName}, 1, true}, // as span metrics ask
+		{rollups.Request{HTTPErrors: true}, 0, false},
+		{rollups.Request{By: rollups.ByFacts, HTTPErrors: true, ExactFacts: true}, 0, false},
+		{rollups.Request{Subject: rollups.Edges, By: rollups.ByFacts, HTTPErrors: true}, 1, true},
+		{rollups.Request{Subject: rollups.Edges, HTTPErrors: true}, 0, false},
+	} {
+		c.req.From, c.req.To, c.req.Step, c.req.Explain = from, from+days.Minutes, 60, true
+		got, err := f.querier.Rollups(t.Context(), tenant.Single, &c.req)
+		if err != nil || len(got.Series) != 1 {
+			t.Fatalf("%+v: %+v, %v", c.req, got, err)
+		}
+		if fromDay := countSteps(got.Plan, view.DayStep) > 0; got.Series[0].Total().Errors != c.errors || fromDay != c.fromDay {
+			t.Errorf("%+v: %+v", c, got)
 		}
 	}
 }
@@ -78,7 +123,7 @@ func TestRevisionsAreBounded(t *testing.T) {
 	for n := range revisions + 1 { // the last is the busiest
 		list = append(list, spans.Attributes{"component": "proxy", "istio.canonical_revision": fmt.Sprintf("v%03d", min(n, revisions-1))})
 	}
-	f := factsFleet(t, []int{6}, "ingress", list...)
+	f := factsFleet(t, []int{7}, "ingress", list...)
 	got, scans := f.askFacts(rollups.Operations, false)
 	if scans || len(got) != 1+rollups.MaxRevisions || got[0].Revision != "" || got[0].Total().Calls != 3 || got[len(got)-1].Total().Calls != 2 {
 		t.Errorf("scans %t, %d series from %+v to %+v", scans, len(got), got[0], got[len(got)-1])

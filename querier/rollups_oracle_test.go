@@ -28,6 +28,7 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/redact"
 	"github.com/clewtrace/clew/storage/trace"
+	"github.com/clewtrace/clew/storage/versions"
 )
 
 var minutesBegin = time.Unix(0, int64(base)).Truncate(time.Minute)
@@ -42,8 +43,8 @@ type fleet struct {
 	querier *querier.Querier
 	spans   [][]byte // not pushed yet
 
-	format  int   // that the cluster writes, for withLimits
-	formats []int // from which cut picks; 0 is the newest
+	format, dialects int   // that the cluster writes, for withLimits
+	formats          []int // from which cut picks; 0 is the newest
 
 	pushed  [][]byte
 	inLive  [2][][]byte
@@ -52,7 +53,7 @@ type fleet struct {
 }
 
 func newFleet(t *testing.T, rng *rand.Rand) *fleet {
-	f := &fleet{t: t, rng: rng, format: block.FormatVersion(), formats: []int{0, 0, 0, 0, 0, 1, 2, 3, 4, 4, 5, 5, 5},
+	f := &fleet{t: t, rng: rng, format: block.FormatVersion(), dialects: versions.Newest().Dialects, formats: []int{0, 0, 0, 0, 0, 1, 2, 3, 4, 4, 5, 5, 6, 6},
 		live: new(changingSets), blocks: newMemoryBlocks(newCache(t, rng)), inBlock: map[*manifest.Entry][][]byte{},
 		spans: rollupstest.RandomSpans(rng, minutesBegin, 3+rng.IntN(25))}
 	for i := range f.spans { // most come with their neighbours

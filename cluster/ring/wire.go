@@ -50,6 +50,7 @@ const (
 	fieldTokens, fieldIncarnation, fieldMember, fieldVersion, fieldEnd = 6, 7, 8, 9, 10
 	fieldHeartbeats, fieldRoles                                        = 11, 12
 	fieldReadsRPC, fieldReadsLog, fieldReadsBlock, fieldTopics         = 13, 14, 15, 16
+	fieldReadsDialects                                                 = 17
 )
 
 // appendContent appends a record without its heartbeat count. Equal records encode to equal bytes, even
@@ -76,6 +77,7 @@ func appendContent(b []byte, i *Instance) []byte {
 	b = protofield.AppendNumber(b, fieldReadsLog, uint64(i.Reads.Log))
 	b = protofield.AppendNumber(b, fieldReadsBlock, uint64(i.Reads.Block))
 	b = protofield.AppendNumber(b, fieldTopics, uint64(i.Topics))
+	b = protofield.AppendNumber(b, fieldReadsDialects, uint64(i.Reads.Dialects))
 	return append(b, i.unknown...)
 }
 
@@ -176,6 +178,7 @@ var recordTypes = map[protowire.Number]protowire.Type{
 	fieldRegistered: protowire.VarintType, fieldTokens: protowire.BytesType, fieldIncarnation: protowire.BytesType, fieldMember: protowire.BytesType,
 	fieldVersion: protowire.VarintType, fieldEnd: protowire.VarintType, fieldHeartbeats: protowire.VarintType, fieldRoles: protowire.VarintType,
 	fieldReadsRPC: protowire.VarintType, fieldReadsLog: protowire.VarintType, fieldReadsBlock: protowire.VarintType, fieldTopics: protowire.VarintType,
+	fieldReadsDialects: protowire.VarintType,
 }
 
 // latest is the latest time that a record can hold, in the year 9999.
@@ -187,7 +190,7 @@ func decodeInstance(b []byte) (*Instance, error) {
 		if t, known := recordTypes[f.Num]; known && t != f.Type {
 			return fmt.Errorf("field %d has the wrong type", f.Num)
 		}
-		if (f.Num == fieldRegistered || f.Num == fieldEnd) && f.Value > latest || f.Num == fieldState && f.Value > 255 || f.Num >= fieldRoles && f.Num <= fieldTopics && f.Value > math.MaxUint32 {
+		if (f.Num == fieldRegistered || f.Num == fieldEnd) && f.Value > latest || f.Num == fieldState && f.Value > 255 || f.Num >= fieldRoles && f.Num <= fieldReadsDialects && f.Value > math.MaxUint32 {
 			return fmt.Errorf("field %d: %d is too high", f.Num, f.Value)
 		}
 		switch f.Num {
@@ -225,6 +228,8 @@ func decodeInstance(b []byte) (*Instance, error) {
 			i.Reads.Log = int(f.Value)
 		case fieldReadsBlock:
 			i.Reads.Block = int(f.Value)
+		case fieldReadsDialects:
+			i.Reads.Dialects = int(f.Value)
 		case fieldTopics:
 			i.Topics = Topic(f.Value)
 		case fieldHeartbeats:

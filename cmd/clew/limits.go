@@ -35,7 +35,7 @@ func (p *process) openLimits(context.Context) error {
 		p.clock = storeclock.New(p.store, storeclock.Options{DoubtJumps: p.store.Local(), Logger: p.component("store")})
 	}
 	var err error
-	p.limits, err = limits.New(p.c.Limits, limits.Options{Store: p.store, RulesFormat: p.writes.RulesFormat, AllPeersNotify: p.allPeersNotify(ring.LimitsChanged), Notify: p.notifier(ring.LimitsChanged), Logger: p.component("limits"), Registerer: p.reg})
+	p.limits, err = limits.New(p.c.Limits, limits.Options{Store: p.store, Counts: p.writes.Counts, AllPeersNotify: p.allPeersNotify(ring.LimitsChanged), Notify: p.notifier(ring.LimitsChanged), Logger: p.component("limits"), Registerer: p.reg})
 	if err != nil && !p.hasRole(config.LimitedRoles) { // compactors of earlier releases ran without the file
 		p.log.Warn("cannot load the tenants' limits, so merged blocks get the default operations and weights, and queries may have to scan them", "err", err)
 		p.limits = nil

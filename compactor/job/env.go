@@ -85,6 +85,9 @@ func NewEnv(manifests *manifest.Manifests, store backend.Store, cfg Config, o Op
 	if o.Writes == nil {
 		o.Writes = versions.Newest
 	}
+	if o.NewestDialects == nil {
+		o.NewestDialects = func() int { return versions.Newest().Dialects }
+	}
 	if o.Rules == nil {
 		o.Rules = func(tenant.ID) *derived.Rules { return nil }
 	}

@@ -51,6 +51,9 @@ type Options struct {
 	// Writes returns the format versions to write. If it is nil, no other process reads the store, and the
 	// compactor writes the newest versions.
 	Writes func() versions.Set
+	// NewestDialects returns the newest version of the table of dialects that any process knows. Blocks that were counted
+	// by it are not counted again by an earlier one. If it is nil, no process knows more than this one.
+	NewestDialects func() int
 	// PinnedFormat is the block format that the operator has chosen, or 0. Blocks of later formats are then
 	// outdated.
 	PinnedFormat int

@@ -25,17 +25,23 @@ type UpgradeRate struct {
 // outdatedBlocks returns a tenant's blocks that need a rewrite.
 func (mg *Merger) outdatedBlocks(blocks *inventory.Inventory) []*manifest.Entry {
 	format := mg.Writes().Block
-	reader, rules := block.MinReaderOf(format), manifest.RulesChecksum(mg.Rules(mg.ID).ForFormat(format).ID())
+	rules := mg.Rules(mg.ID).ForFormat(format)
+	reader, checksum := block.MinReaderOf(format), manifest.RulesChecksum(rules.ID())
+	newestDialects := mg.NewestDialects()
 	return blocks.Select(func(e *manifest.Entry) bool {
-		switch has := int(e.MinReader); {
+		switch has, dialects := int(e.MinReader), int(e.Dialects); {
 		case has > block.FormatVersion():
 			return false
 		case has > reader: // a process of an earlier release may also hold the format back, but only for a while
 			return mg.PinnedFormat == format && (!e.NeedsThinningFormat() || has > job.FirstFormatWithThinning)
 		case e.RollupsOnly(): // its spans cannot be counted again
 			return false
+		case dialects > rules.Dialects(): // the cluster returns to that version, unless all processes that know it have gone
+			return dialects > newestDialects
+		case dialects < rules.Dialects():
+			return true
 		default:
-			return format >= firstFormatWithRules && (has < reader || e.Rules != rules)
+			return format >= firstFormatWithRules && (has < reader || e.Rules != checksum)
 		}
 	})
 }

@@ -191,13 +191,14 @@ func (m *Aggregator) ObserveRemoved(ctx context.Context, series rollups.Packed) 
 	byStatus := v.By&rollups.ByStatus != 0
 	inexact := slices.ContainsFunc(b.list, func(r rollupRow) bool {
 		mayBeWanted := r.Environment == derived.UnknownEnvironment || r.Environment == derived.OtherEnvironments && !v.OneEnvironment
-		if mayBeWanted && v.By&rollups.ByEnvironment != 0 || v.ExactFacts && r.Facts.Has(derived.Guessed) {
+		if mayBeWanted && v.By&rollups.ByEnvironment != 0 || v.ExactFacts && r.Facts.Has(derived.InexactFacts) {
 			return true
 		}
 		return r.State&rollups.Unusual != 0 && (byStatus || r.Service == trace.UnknownService && r.State&rollups.NoServiceName == 0)
 	})
 	divided, err := m.observeRollup(ctx, b)
-	return !inexact && !divided, err
+	lacksFacts := len(b.list) > 0 && !m.hasFactsIn(derived.FromContext(ctx))
+	return !inexact && !divided && !lacksFacts, err
 }
 
 // rollupRows returns the entries that have spans in the query's range.

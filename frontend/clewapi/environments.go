@@ -12,7 +12,6 @@ import (
 
 	"github.com/clewtrace/clew/analysis/findings"
 	"github.com/clewtrace/clew/analysis/servicemap"
-	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/query/traceql"
@@ -137,7 +136,7 @@ func (a *api) countEnvironments(ctx context.Context, t tenant.ID, w servicemap.W
 	w = w.Divided(sincePoints)
 	byName, byPoint := map[string]float64{}, map[rollups.Minute]float64{}
 	count := func(services []string, sign float64) (sum float64, err error) {
-		requests := w.Requests(traffic.Request(rollups.Request{By: rollups.ByEnvironment, Services: services}))
+		requests := w.Requests(&rollups.Request{By: rollups.ByEnvironment, Services: services, Weighted: true})
 		for _, r := range requests {
 			got, err := a.q.Rollups(ctx, t, r)
 			if err != nil {

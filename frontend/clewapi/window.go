@@ -99,7 +99,7 @@ func (a *api) firstTraffic(ctx context.Context, t tenant.ID, w servicemap.Window
 	early.To = likelyBy
 	var points []rollups.Point
 	var seen, earlier servicemap.Presence
-	err := readPoints(ctx, a.q, t, early.Requests(traffic.Request(rollups.Request{})), 1, out, func(all []rollups.Series) {
+	err := readPoints(ctx, a.q, t, early.Requests(&rollups.Request{Weighted: true}), 1, out, func(all []rollups.Series) {
 		for i := range all {
 			points = append(points, all[i].Points...)
 			seen.Add(new(all[i].Total()))

@@ -44,8 +44,9 @@ func (s *Spans) build(ctx context.Context, of *sealedHead) error {
 			return err
 		}
 	}
-	m, err := s.blocks.Build(ctx, s.stage, h.set, block.WriteOptions{Tenant: t.id, ClusterID: s.opts.ClusterID, Format: s.opts.Writes().Block,
-		Rules: s.opts.Limits.Known(t.id).Derived(), Coverage: h.coverage()})
+	writes := s.opts.Writes()
+	m, err := s.blocks.Build(ctx, s.stage, h.set, block.WriteOptions{Tenant: t.id, ClusterID: s.opts.ClusterID, Format: writes.Block,
+		Rules: s.opts.Limits.Known(t.id).Derived().For(writes), Coverage: h.coverage()})
 	switch {
 	case errors.Is(err, block.ErrEmpty):
 		// Every span of every portion was rejected, so there is nothing to store.

@@ -31,13 +31,14 @@ const (
 
 // Choice holds the versions that a process writes. It is safe for concurrent use.
 type Choice struct {
-	log         *slog.Logger
-	now         atomic.Pointer[Status]
-	maxBlock    int // 0 if the operator has not limited the block format
-	metric      *prometheus.GaugeVec
-	rulesFormat atomic.Int64
-	commonBlock atomic.Int64 // the newest block format that all known processes read
-	accepts     atomic.Int64 // the newest block format whose data is accepted; 0 until every process is known
+	log            *slog.Logger
+	now            atomic.Pointer[Status]
+	maxBlock       int // 0 if the operator has not limited the block format
+	metric         *prometheus.GaugeVec
+	counts         atomic.Pointer[versions.Set]
+	commonBlock    atomic.Int64 // the newest block format that all known processes read
+	accepts        atomic.Int64 // the newest block format whose data is accepted; 0 until every process is known
+	newestDialects atomic.Int64 // the newest version of the dialects that any process knows
 
 	// Only Follow uses these fields.
 	seen  versions.Set
@@ -57,7 +58,7 @@ type Status struct {
 // the newest block format to write.
 func New(alone bool, maxBlock int, log *slog.Logger, reg prometheus.Registerer) *Choice {
 	c := &Choice{log: log, maxBlock: maxBlock, metric: promauto.With(reg).NewGaugeVec(prometheus.GaugeOpts{Name: "clew_ingester_upgrade_written_version",
-		Help: "Format version that this process writes for RPC messages (rpc), the WAL (log) and blocks (block). It is the newest version that all processes in the cluster can read."}, []string{"of"})}
+		Help: "Format version that this process writes for RPC messages (rpc), the WAL (log), blocks (block) and the table of dialects (dialects). It is the newest version that all processes in the cluster can read."}, []string{"of"})}
 	s := &Status{Writes: versions.Oldest, Reads: versions.Newest(), Older: []string{}}
 	if alone {
 		s.Writes = c.allowed(s.Reads)
@@ -67,7 +68,8 @@ func New(alone bool, maxBlock int, log *slog.Logger, reg prometheus.Registerer) 
 	if alone {
 		c.accepts.Store(int64(s.Reads.Block))
 	}
-	c.rulesFormat.Store(int64(c.allowed(s.Reads).Block))
+	c.counts.Store(new(c.allowed(s.Reads)))
+	c.newestDialects.Store(int64(s.Reads.Dialects))
 	return c
 }
 
@@ -84,6 +86,7 @@ func (c *Choice) set(s *Status) {
 	c.metric.WithLabelValues("rpc").Set(float64(s.Writes.RPC))
 	c.metric.WithLabelValues("log").Set(float64(s.Writes.Log))
 	c.metric.WithLabelValues("block").Set(float64(s.Writes.Block))
+	c.metric.WithLabelValues("dialects").Set(float64(s.Writes.Dialects))
 }
 
 // Status returns the current choice.
@@ -92,10 +95,13 @@ func (c *Choice) Status() Status { return *c.now.Load() }
 // Writes returns the versions to write now.
 func (c *Choice) Writes() versions.Set { return c.now.Load().Writes }
 
-// RulesFormat returns the block format that selects the generation of derived.Rules. It is that of Writes, except
-// after a start, when it is the newest until an older process is seen. Otherwise every restart of a querier would
+// Counts returns the versions that select the generation of derived.Rules. They are those of Writes, except
+// after a start, when they are the newest until an older process is seen. Otherwise every restart of a querier would
 // change its answers twice, and have it scan all blocks in between.
-func (c *Choice) RulesFormat() int { return int(c.rulesFormat.Load()) }
+func (c *Choice) Counts() versions.Set { return *c.counts.Load() }
+
+// NewestDialects returns the newest version of the table of dialects that any member of the ring knows.
+func (c *Choice) NewestDialects() int { return int(c.newestDialects.Load()) }
 
 // NoneOlderThan reports whether no process is known that cannot read a block format.
 func (c *Choice) NoneOlderThan(format int) bool { return int(c.commonBlock.Load()) >= format }
@@ -117,9 +123,19 @@ func (c *Choice) Follow(ctx context.Context, r *ring.Ring, ingesters *roster.Ros
 			list, err = ingesters.Read(ctx, maxRosterAge)
 			all = all && err == nil
 		}
-		reads, older := common(r.View(), list)
+		view := r.View()
+		c.newestDialects.Store(int64(newestDialects(view)))
+		reads, older := common(view, list)
 		c.step(time.Now(), reads, older, all)
 	}
+}
+
+func newestDialects(v *ring.View) int {
+	newest := versions.Newest().Dialects
+	for _, m := range v.All() {
+		newest = max(newest, m.Reads.Dialects)
+	}
+	return newest
 }
 
 // common returns the versions that every process can read, including processes that may come back. It also
@@ -163,12 +179,12 @@ func (c *Choice) step(now time.Time, reads versions.Set, older []string, all boo
 	c.accepts.Store(accepts)
 	old := c.now.Load()
 	next := Status{Writes: old.Writes.Common(reads), Reads: old.Reads, Older: older}
-	rulesFormat := min(c.RulesFormat(), reads.Block)
+	counts := c.Counts().Common(reads)
 	if now.Sub(c.since) >= stableFor {
 		next.Writes = c.allowed(reads)
-		rulesFormat = next.Writes.Block
+		counts = next.Writes
 	}
-	c.rulesFormat.Store(int64(rulesFormat))
+	c.counts.Store(&counts)
 	if next.Writes != old.Writes {
 		c.log.Info("changed the format versions that this process writes", "writes", next.Writes, "before", old.Writes, "reads", next.Reads, "older", older)
 	}

@@ -30,7 +30,7 @@ func TestCommon(t *testing.T) {
 		older  []string
 	}{
 		"all new":                   {[]*ring.Instance{member("a", newest), member("b", newest)}, []roster.Entry{entry("c", roster.Serving, newest)}, newest, []string{}},
-		"a newer one":               {[]*ring.Instance{member("a", versions.Set{RPC: 99, Log: 99, Block: 99})}, nil, newest, []string{}},
+		"a newer one":               {[]*ring.Instance{member("a", versions.Set{RPC: 99, Log: 99, Block: 99, Dialects: 99})}, nil, newest, []string{}},
 		"one that says nothing":     {[]*ring.Instance{member("b", versions.Set{}), member("a", newest)}, nil, versions.Oldest, []string{"b"}},
 		"one that is dead":          {[]*ring.Instance{member("dead", versions.Oldest), member("a", newest)}, nil, versions.Oldest, []string{"dead"}},
 		"one that has left":         {[]*ring.Instance{{Name: "b", State: ring.Left}, member("a", newest)}, nil, newest, []string{}},
@@ -86,35 +86,35 @@ func TestChoice(t *testing.T) {
 			c.step(now, newest, []string{}, true)
 			c.step(now.Add(stableFor), newest, []string{}, true)
 		}
-		if want := (versions.Set{RPC: newest.RPC, Log: newest.Log, Block: 3}); c.Writes() != want {
+		if want := (versions.Set{RPC: newest.RPC, Log: newest.Log, Block: 3, Dialects: newest.Dialects}); c.Writes() != want {
 			t.Errorf("with storage.block_format 3, a process writes %v", c.Writes())
 		}
 	}
 }
 
-// TestRulesFormat checks that a restart does not change the rules, but an older process does.
-func TestRulesFormat(t *testing.T) {
+// TestCounts checks that a restart does not change the rules, but a process with an older format or table does.
+func TestCounts(t *testing.T) {
 	newest, now := versions.Newest(), time.Unix(1000, 0)
-	older := versions.Set{RPC: 1, Log: 1, Block: 4}
-	c := New(false, 0, slog.New(slog.DiscardHandler), nil)
-	for n, s := range []struct {
-		after time.Duration
-		reads versions.Set
-		want  int
-	}{
-		{0, newest, newest.Block},
-		{chooseEvery, older, 4},
-		{chooseEvery, newest, 4},
-		{stableFor, newest, newest.Block},
-		{chooseEvery, older, 4},
-	} {
-		now = now.Add(s.after)
-		if c.step(now, s.reads, []string{}, true); c.RulesFormat() != s.want {
-			t.Errorf("step %d: the rules of format %d, want %d", n, c.RulesFormat(), s.want)
+	for _, older := range []versions.Set{{RPC: 1, Log: 1, Block: 4}, {RPC: 1, Log: 1, Block: 7, Dialects: 1}} {
+		c := New(false, 0, slog.New(slog.DiscardHandler), nil)
+		for n, s := range []struct {
+			after       time.Duration
+			reads, want versions.Set
+		}{
+			{0, newest, newest},
+			{chooseEvery, older, older},
+			{chooseEvery, newest, older},
+			{stableFor, newest, newest},
+			{chooseEvery, older, older},
+		} {
+			now = now.Add(s.after)
+			if c.step(now, s.reads, []string{}, true); c.Counts() != s.want {
+				t.Errorf("step %d: the rules of %v, want %v", n, c.Counts(), s.want)
+			}
 		}
 	}
-	if c := New(false, 4, slog.New(slog.DiscardHandler), nil); c.RulesFormat() != 4 {
-		t.Errorf("with storage.block_format 4, the rules are those of format %d", c.RulesFormat())
+	if c := New(false, 4, slog.New(slog.DiscardHandler), nil); c.Counts().Block != 4 {
+		t.Errorf("with storage.block_format 4, the rules are those of %v", c.Counts())
 	}
 }
 

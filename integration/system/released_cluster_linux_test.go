@@ -55,7 +55,7 @@ func TestReleasedCluster(t *testing.T) {
 			r.awaitRecords()
 		}
 		if bin == present {
-			c.awaitWrites(versions.Set{RPC: 1, Log: 1, Block: cmp.Or(releasedFormat, versions.Newest().Block)})
+			c.awaitWrites(versions.Set{RPC: 1, Log: 1, Block: cmp.Or(releasedFormat, versions.Newest().Block), Dialects: versions.Newest().Dialects})
 		}
 	}
 	c.blockFormat = 0

@@ -170,7 +170,8 @@ func (q *query) reduceOperations(ctx context.Context, from rollups.Block, stored
 		return stored.In(in), nil, true, nil
 	}
 	usual, err := rollups.ReadUsualAttributes(ctx, from, attributes, q.req.Services)
-	if err != nil || usual.Others && (stored.Folded || stored.Guessed) { // the remainder would be subtracted from other keys
+	hasOtherKeys := stored.Folded || stored.Guessed || stored.Outdated
+	if err != nil || usual.Others && hasOtherKeys { // the remainder could not be subtracted
 		return nil, nil, false, err
 	}
 	// No pod is usual among several, and moving most spans costs more than counting all.

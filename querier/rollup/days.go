@@ -149,7 +149,7 @@ func (sum *daySum) reduce() {
 }
 
 // optionalFields are those that a block may lack or have folded.
-var optionalFields = [...]rollups.Fields{rollups.ByName, rollups.ByOperation, rollups.ByEnvironment, rollups.ByStage, rollups.ByNoParent, rollups.ByFacts}
+var optionalFields = [...]rollups.Fields{rollups.ByFacts, rollups.ByName, rollups.ByOperation, rollups.ByEnvironment, rollups.ByStage, rollups.ByNoParent}
 
 // add adds the rollup of a block, as a query would. It gives up the fields that the block has not counted exactly.
 func (sum *daySum) add(ctx context.Context, v view.View) error {
@@ -161,6 +161,7 @@ func (sum *daySum) add(ctx context.Context, v view.View) error {
 		if !has {
 			sum.by &^= optionalFields[k]
 		}
+		required |= sum.by & rollups.ByFacts // an outdated block serves nothing without them
 	}
 	if err != nil {
 		return err

@@ -68,7 +68,7 @@ func newPartials(s *view.Set, req *rollups.Request, store bool) partials {
 		}
 	}
 	fine.By |= whole.Needs() & rollups.ByEnvironment
-	fine.ExactFacts = whole.ExactFacts // a request at the fine resolution caches guessed facts there too
+	fine.ExactFacts = false // counted spans serve both kinds of request
 	whole.Step, whole.Phase = 0, 0
 	p := partials{nil, s.Tenant, s.MaxPartialBytes, named(fine), named(steppedView(req)), named(whole), nil}
 	for _, v := range finerViews(req, fine) {
@@ -77,6 +77,10 @@ func newPartials(s *view.Set, req *rollups.Request, store bool) partials {
 	if req.By&rollups.ByEnvironment != 0 && req.Environment == nil {
 		// These counts may have other or unknown environments, so they must not pass for the fine ones of a request for one.
 		p.stepped.digest = cache.With(p.stepped.digest, "all environments")
+	}
+	if req.By&rollups.ByFacts != 0 {
+		// These counts may have derived.InexactFacts, so they must not pass for the fine ones either.
+		p.stepped.digest = cache.With(p.stepped.digest, "facts")
 	}
 	if store {
 		p.cache = s.Cache
@@ -93,6 +97,7 @@ func finerViews(req *rollups.Request, fine rollups.View) []rollups.View {
 	ofList := fine
 	ofList.By |= rollups.ByNamespace | rollups.ByFacts | rollups.ByNoParent
 	ofList.Percentiles = true
+	ofList.HTTPErrors = true
 	ofMap := ofList
 	ofMap.By |= rollups.ByStage | rollups.ByServer
 	return []rollups.View{ofList, ofMap}

@@ -40,10 +40,13 @@ func (q *query) correctionOf(kind corrections.Kind, p *snapshot.Part, digest uin
 func rulesDigest(rules *derived.Rules) uint64 {
 	id := rules.WeightsID()
 	if !rules.Earlier() {
-		id = fmt.Sprintf("%s/%s/%d", id, rules.EnvironmentsID(), rollups.CurrentGraph)
+		id = fmt.Sprintf("%s/%s/%d", id, rules.EnvironmentsID(), rollups.GraphUnder(rules))
 	}
 	if rules.HasFacts() {
-		id = fmt.Sprintf("%s/%d", id, rollups.FactsVersion)
+		id = fmt.Sprintf("%s/%d", id, rollups.FactsUnder(rules))
+	}
+	if rules.HasOutcomes() {
+		id = fmt.Sprintf("%s/%d", id, rules.Dialects())
 	}
 	h := fnv.New64a()
 	h.Write([]byte(id))

@@ -165,7 +165,7 @@ func (s *Set) StoredDays(ctx context.Context, sources []int32, q DayQuery) ([]*D
 		return nil, nil
 	}
 	list, err := s.DaysOf(ctx, sources, q.Subject, func(d *Day) bool {
-		if q.View.ExactFacts && d.mayHaveGuesses() {
+		if !d.hasFactsFor(&q.View) {
 			return false
 		}
 		return store.MayHaveCorrections(s.Sources[d.Anchor].Entry) && q.Steps.Allow(d.Starts.From, d.Starts.To)
@@ -187,9 +187,12 @@ func (s *Set) StoredDays(ctx context.Context, sources []int32, q DayQuery) ([]*D
 	return list, nil
 }
 
-// mayHaveGuesses reports whether the rollups of some block lack facts.
-func (d *Day) mayHaveGuesses() bool {
-	return slices.ContainsFunc(d.Blocks, func(i int32) bool { return d.set.Sources[i].Entry.MinReader < derived.FirstFormatWithFacts })
+// hasFactsFor reports whether the rollups of every block were counted by rules that a view accepts.
+func (d *Day) hasFactsFor(v *rollups.View) bool {
+	return !slices.ContainsFunc(d.Blocks, func(i int32) bool {
+		e := d.set.Sources[i].Entry
+		return v.ExactFacts && e.MinReader < derived.FirstFormatWithFacts || !v.Accepts(d.set.Derived, d.Subject, int(e.Dialects))
+	})
 }
 
 // offers reports whether the query may use the rollups of every block.

@@ -59,7 +59,9 @@ func (r rollup) Rollup(ctx context.Context, subject rollups.Subject, want rollup
 		hidden, err = v.hiddenRows(ctx, want)
 	}
 	// A span may have been counted in other rows than those from which it would be subtracted.
-	if len(hidden) == 0 || !ok || stored.Folded || want.Weighted && (stored.Series.HasExtra() || hidden.HasExtra()) || err != nil {
+	differs := !ok || stored.Folded || stored.Outdated && !stored.Guessed
+	differs = differs || want.Weighted && (stored.Series.HasExtra() || hidden.HasExtra())
+	if len(hidden) == 0 || differs || err != nil {
 		return stored, len(hidden) == 0 && err == nil, err
 	}
 	stored.Hidden = hidden
@@ -67,7 +69,7 @@ func (r rollup) Rollup(ctx context.Context, subject rollups.Subject, want rollup
 }
 
 // hiddenWithGuesses is hiddenRows for a block whose facts are guessed. Guesses depend on operations, so ok is false if
-// the block's rollup may have other operations than its spans have now.
+// the block's rollup may have other operations, stages or errors than its spans have now.
 func (r rollup) hiddenWithGuesses(ctx context.Context, want rollups.View) (hidden rollups.Packed, ok bool, err error) {
 	want.By = want.By&^rollups.ByFacts | rollups.ByOperation
 	stored, ok, err := r.Block.Rollup(ctx, rollups.Operations, want)

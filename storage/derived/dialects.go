@@ -2,6 +2,7 @@ package derived
 
 import (
 	"context"
+	"fmt"
 	"regexp"
 	"slices"
 	"strconv"
@@ -13,6 +14,7 @@ import (
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/dialect"
 	"github.com/clewtrace/clew/storage/trace"
+	"github.com/clewtrace/clew/storage/versions"
 )
 
 // Dialects returns the version of the table of dialects that the rules apply. It is 0 before block format 7.
@@ -25,6 +27,17 @@ func (r *Rules) WithDialects(version int) *Rules {
 		return r
 	}
 	return r.in(min(ofFormat7+generation(max(version-1, 0)), newestGeneration))
+}
+
+// For returns the rules as a cluster applies them that writes some versions. r may be of any generation.
+func (r *Rules) For(written versions.Set) *Rules {
+	return r.ForFormat(written.Block).WithDialects(written.Dialects)
+}
+
+// DialectsIn returns the version of the table that an ID or an OperationsID names, or 0. It may be unknown to this release.
+func DialectsIn(id string) (version int) {
+	_, _ = fmt.Sscanf(id, "4.%d", &version) // IDs before block format 7 do not match
+	return version
 }
 
 func (r *Rules) table() *dialect.Table { return dialect.Version(r.Dialects()) }

@@ -70,6 +70,11 @@ const (
 	// OwnRoot marks an internal span without a parent ID that the program has made itself, and no library.
 	OwnRoot Facts = 1 << 48
 
+	// FactsOfFormat6 are the facts of version 1.
+	FactsOfFormat6 = Failed - 1
+	// InexactFacts are the marks of counts whose spans may have other facts under the rules of the query.
+	InexactFacts = Guessed | Outdated
+
 	// OutcomeFacts are the facts that Facts.Outcome depends on.
 	OutcomeFacts = Failed | Refused | Cancelled | NoCode
 

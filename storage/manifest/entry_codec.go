@@ -26,7 +26,8 @@ func (e *Entry) encode() []byte {
 		cuts = append(binary.AppendUvarint(cuts, uint64(c.Bloom)), c.ID[:]...)
 	}
 	b = protofield.AppendNumber(protofield.AppendBytes(b, 11, cuts), 12, uint64(e.Rules))
-	return protofield.AppendBytes(protofield.AppendNumber(b, 13, e.Removed), 14, encodeThinning(e.Thinning))
+	b = protofield.AppendBytes(protofield.AppendNumber(b, 13, e.Removed), 14, encodeThinning(e.Thinning))
+	return protofield.AppendNumber(b, 15, uint64(e.Dialects))
 }
 
 func encodeThinning(t *block.Thinning) []byte {
@@ -117,6 +118,8 @@ func decodeEntry(b []byte) (*Entry, error) {
 			e.Removed = f.Value
 		case 14:
 			e.Thinning, err = decodeThinning(f.Bytes)
+		case 15:
+			e.Dialects = uint16(min(f.Value, math.MaxUint16))
 		}
 		return err
 	})

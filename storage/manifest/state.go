@@ -19,6 +19,7 @@ import (
 	"github.com/oklog/ulid/v2"
 
 	"github.com/clewtrace/clew/storage/block"
+	"github.com/clewtrace/clew/storage/versions"
 )
 
 // State is one version of a tenant's manifest. It is immutable: callers must not modify it.
@@ -55,20 +56,24 @@ type State struct {
 // Chunks returns the chunks that this version references. Callers must not modify them.
 func (s *State) Chunks() []Chunk { return s.chunks }
 
-// WrittenFormat guesses from the blocks which block format the cluster writes, for a command that does not join
-// the ring. It is the newest format if no block has spans.
-func (s *State) WrittenFormat() int {
-	reader := 0
+// Written guesses from the blocks which block format and which dialects the cluster writes, for a command that does not
+// join the ring. They are the newest if no block has spans.
+func (s *State) Written() versions.Set {
+	written := versions.Newest()
+	reader, dialects := 0, 0
 	for _, e := range s.Blocks {
 		if !e.RollupsOnly() {
 			reader = max(reader, int(e.MinReader))
+			dialects = max(dialects, int(e.Dialects))
 		}
 	}
 	if reader == 0 {
-		return block.FormatVersion()
+		return written
 	}
 	const readByAllReleases = 3
-	return min(max(reader, readByAllReleases), block.FormatVersion())
+	written.Block = min(written.Block, max(reader, readByAllReleases))
+	written.Dialects = min(written.Dialects, dialects)
+	return written
 }
 
 // MinReader returns the oldest manifest format whose readers can read this version as it is stored.

@@ -7,12 +7,33 @@ import (
 	"github.com/clewtrace/clew/storage/derived"
 )
 
-// Rollups before format 6 have no facts. They answer with those that their names show, marked derived.Guessed.
+// Rollups before format 6 have no facts. They answer with those that their names show, marked derived.Guessed. Rollups of
+// format 6, or of another version of the dialects, answer with the facts and errors that they have, marked derived.Outdated.
 
-// WithFacts gives a rollup the facts that a view needs.
-func (s Stored) WithFacts(subject Subject, v *View) Stored {
+// dependsOnDialects reports whether the counts of a view may differ between versions of the dialects, apart from their
+// operations.
+func (v *View) dependsOnDialects(subject Subject) bool {
+	return subject == Edges || v.HTTPErrors || v.By&(ByFacts|ByStage) != 0
+}
+
+// Accepts reports whether counts by a version of the dialects may answer a view under some rules. Those of another version
+// may only if their keys can say so. Processes that count without outcomes do not know that mark.
+func (v *View) Accepts(rules *derived.Rules, subject Subject, dialects int) bool {
+	if dialects == rules.Dialects() || !v.dependsOnDialects(subject) {
+		return true
+	}
+	return v.By&ByFacts != 0 && !v.ExactFacts && rules.HasOutcomes()
+}
+
+// WithFacts gives a rollup the facts that a view needs under some rules.
+func (s Stored) WithFacts(rules *derived.Rules, subject Subject, v *View) Stored {
+	if len(s.Series) == 0 || !v.dependsOnDialects(subject) {
+		return s
+	}
+	s.Outdated = s.Info.Dialects != rules.Dialects()
+	s.Series = s.Info.amongDialects(rules.Dialects(), s.Series)
 	switch {
-	case v.By&ByFacts == 0 || len(s.Series) == 0:
+	case v.By&ByFacts == 0:
 	case s.Info.Facts == 0:
 		s.Series = s.Info.GuessFacts(subject, s.Series)
 		s.Guessed = true
@@ -22,9 +43,57 @@ func (s Stored) WithFacts(subject Subject, v *View) Stored {
 	return s
 }
 
-// HasExactFacts reports whether the rollups have all facts and revisions of a view.
+// amongDialects returns some counts of these rollups as they must be among those of a version of the dialects.
+func (i *Info) amongDialects(dialects int, counts Packed) Packed {
+	switch {
+	case i.Dialects == dialects || i.Facts == 0:
+		return counts
+	case dialects == 0:
+		return counts.withoutOutcomes()
+	}
+	return counts.rekeyed(func(k *Key) {
+		if !k.Facts.Has(derived.Guessed) {
+			k.Facts |= derived.Outdated
+		}
+	})
+}
+
+// withoutOutcomes returns counts as releases up to 0.5.0 expect them. There, every span with the error status has failed.
+func (p Packed) withoutOutcomes() Packed {
+	t := NewTable(Finest)
+	t.Add(p)
+	t.flush()
+	for _, r := range t.rows {
+		for point := range r.each {
+			if point.httpErrors*point.Calls < 0 { // the edges of removed spans may be negative
+				point.httpErrors = 0
+			}
+		}
+	}
+	return t.Pack().rekeyed(func(k *Key) { k.Facts &= derived.FactsOfFormat6 })
+}
+
+// HidesOtherDialects reports whether the answer for a view would have some counts by other dialects than some rules
+// have, without keys that say so. A sum of removed spans may have such counts beside others.
+func (i *Info) HidesOtherDialects(rules *derived.Rules, subject Subject, v View, counts Packed) bool {
+	v.ExactFacts = false
+	if !v.Accepts(rules, subject, i.Dialects) {
+		return true
+	}
+	if v.Accepts(rules, subject, 0) {
+		return false
+	}
+	for e := range counts.Entries {
+		if e.Key().Facts.Has(derived.InexactFacts) {
+			return true
+		}
+	}
+	return false
+}
+
+// HasExactFacts reports whether the rollups have facts, and all revisions of a view. See also View.Accepts.
 func (i *Info) HasExactFacts(subject Subject, v *View) bool {
-	return i.Facts == FactsVersion && (subject == Edges || !v.hasAny(i.FoldedRevisions))
+	return i.Facts != 0 && (subject == Edges || !v.hasAny(i.FoldedRevisions))
 }
 
 // GuessFacts replaces the facts of some counts by those that are guessed for the same spans in these rollups.
@@ -46,41 +115,78 @@ func (i *Info) guessFactsOf(subject Subject, k *Key) {
 	k.Facts |= derived.GuessFacts(name, k.Operation, k.Kind)
 }
 
-// settleGuesses lets the calls of an edge cancel that were added with guessed facts and subtracted with exact ones, or
-// the reverse. That happens between a block before format 6 and its corrections, and between the removed spans of such
-// a block and the others. Only the total shows it: a point is impossible. Such a point joins the guessed one, and so do
+// settleGuesses lets the calls of an edge cancel that were added with derived.InexactFacts and subtracted with exact ones,
+// or the reverse. That happens between an older block and its corrections, and between the removed spans of such
+// a block and the others. Only the total shows it: a point is impossible. Such a point joins an inexact one, and so do
 // further points of its edge and step until the sum is possible.
 func (t *Table) settleGuesses() {
-	for guessed, exact := range t.rowsWithExactFacts() {
-		for _, r := range exact {
-			r.movePoints(guessed, (*Point).isImpossible)
+	inexact, exact := map[weightedKey][]*row{}, map[weightedKey][]*row{}
+	for k, r := range t.rows {
+		if k.Facts.Has(derived.InexactFacts) {
+			k.Facts = 0
+			inexact[k] = append(inexact[k], r)
 		}
-		for _, r := range exact {
-			lacking := map[Minute]bool{}
-			for p := range guessed.each {
-				if p.isImpossible() {
-					lacking[p.Minute] = true
-				}
+	}
+	if len(inexact) == 0 {
+		return
+	}
+	for k, r := range t.rows {
+		if !k.Facts.Has(derived.InexactFacts) {
+			k.Facts = 0
+			exact[k] = append(exact[k], r)
+		}
+	}
+	for edge, rows := range inexact {
+		settleEdge(rows, exact[edge])
+	}
+}
+
+func settleEdge(inexact, exact []*row) {
+	byFacts := func(a, b *row) int { return cmp.Compare(a.key.Facts, b.key.Facts) } // the first has the fewest to lose
+	slices.SortFunc(inexact, byFacts)
+	slices.SortFunc(exact, byFacts)
+	for _, r := range exact {
+		isAlike := func(o *row) bool { return (o.key.Facts^r.key.Facts)&derived.FactsOfFormat6 == 0 }
+		r.movePoints(inexact[max(slices.IndexFunc(inexact, isAlike), 0)], (*Point).isImpossible)
+	}
+	all := slices.Concat(inexact, exact)
+	for _, r := range inexact {
+		r.fillFrom(all)
+	}
+}
+
+// fillFrom takes the points of other rows wherever those of r are impossible.
+func (r *row) fillFrom(rows []*row) {
+	for _, other := range rows {
+		if other == r {
+			continue
+		}
+		lacking := map[Minute]bool{}
+		for p := range r.each {
+			if p.isImpossible() {
+				lacking[p.Minute] = true
 			}
-			r.movePoints(guessed, func(p *Point) bool { return lacking[p.Minute] })
+		}
+		other.movePoints(r, func(p *Point) bool { return lacking[p.Minute] })
+	}
+	for p := range r.each {
+		if p.isImpossible() {
+			p.clamp()
 		}
 	}
 }
 
-// rowsWithExactFacts returns, for the guessed row of each edge, the rows of that edge that are not guessed. They are
-// sorted by their facts. The one without facts is first, because it has none to lose.
-func (t *Table) rowsWithExactFacts() map[*row][]*row {
-	exact := map[*row][]*row{}
-	for k, r := range t.rows {
-		k.Facts = derived.Guessed
-		if guessed := t.rows[k]; guessed != nil && guessed != r {
-			exact[guessed] = append(exact[guessed], r)
+// clamp removes what is left of a call that was subtracted with another outcome or other ends than it was added with.
+func (p *Point) clamp() {
+	calls, errors := p.Stored()
+	p.Errors = max(min(p.Errors, p.Calls), 0)
+	p.ExtrapolatedErrors = max(p.Errors-max(min(errors, calls), 0), 0)
+	for _, h := range []*Histogram{&p.Durations, &p.ClientDurations} {
+		h.Counts = slices.DeleteFunc(h.Counts, func(c BucketCount) bool { return c.Count < 0 })
+		if h.isImpossible() {
+			h.SumHigh, h.SumLow = 0, 0
 		}
 	}
-	for _, rows := range exact {
-		slices.SortFunc(rows, func(a, b *row) int { return cmp.Compare(a.key.Facts, b.key.Facts) })
-	}
-	return exact
 }
 
 // movePoints adds some points to another row, and leaves them empty.

@@ -19,8 +19,9 @@ func Sum(rules *derived.Rules, list ...*Built) *Built {
 		return nil
 	}
 	b, environmentsID := NewBuilder(rules), environmentsOfSum(rules, list)
+	dialects := dialectsOfSum(rules, list)
 	for _, one := range list {
-		b.addBuilt(one.asPartOfSum(environmentsID, rules.HasFacts()))
+		b.addBuilt(one.asPartOfSum(environmentsID, rules.HasFacts(), dialects))
 	}
 	slices.SortFunc(b.uncounted, func(x, y trace.ID) int { return bytes.Compare(x[:], y[:]) })
 	b.uncounted = slices.Compact(b.uncounted)
@@ -33,6 +34,7 @@ func Sum(rules *derived.Rules, list ...*Built) *Built {
 		}
 	}
 	out.EnvironmentsID = environmentsID
+	out.Dialects = dialects
 	if !out.IsFormat4() {
 		for _, one := range list {
 			out.inheritGaps(one)
@@ -56,6 +58,16 @@ func operationsOfSum(rules *derived.Rules, list []*Built) string {
 	return ""
 }
 
+// dialectsOfSum returns the Dialects of a sum. It is the newest version of any part, because an older process holds the
+// cluster back only for a while, and derived.Outdated stays for good.
+func dialectsOfSum(rules *derived.Rules, list []*Built) int {
+	if !rules.HasOutcomes() {
+		return 0
+	}
+	newest := slices.MaxFunc(list, func(a, b *Built) int { return cmp.Compare(a.Dialects, b.Dialects) })
+	return cmp.Or(newest.Dialects, rules.Dialects())
+}
+
 // environmentsOfSum returns the EnvironmentsID of a sum. A tenant that has changed its attribute may change it
 // back, so the stored environments are given up only for those of the current rules.
 func environmentsOfSum(rules *derived.Rules, list []*Built) string {
@@ -67,7 +79,7 @@ func environmentsOfSum(rules *derived.Rules, list []*Built) string {
 }
 
 // asPartOfSum returns the rollups with the keys that a sum has. Only their FineMinutes are valid.
-func (b *Built) asPartOfSum(environmentsID string, hasFacts bool) *Built {
+func (b *Built) asPartOfSum(environmentsID string, hasFacts bool, dialects int) *Built {
 	kept := byEverything // whatever the format of b is, because WithEdges may have added keys of a later one
 	if environmentsID == "" {
 		kept &^= ByFormat5
@@ -76,13 +88,14 @@ func (b *Built) asPartOfSum(environmentsID string, hasFacts bool) *Built {
 		kept &^= ByFacts
 	}
 	sameEnvironments := b.EnvironmentsID == environmentsID
-	if kept == byEverything && sameEnvironments && b.Facts != 0 {
+	sameFacts := b.Facts != 0 && b.Dialects == dialects
+	if kept == byEverything && sameEnvironments && sameFacts {
 		return b
 	}
 	out := &Built{Info: b.Info}
 	for subject := range Subject(Subjects) {
 		for part, series := range b.Series[subject][FineMinutes] {
-			out.Series[subject][FineMinutes][part] = series.rekeyed(func(k *Key) {
+			out.Series[subject][FineMinutes][part] = b.amongDialects(dialects, series).rekeyed(func(k *Key) {
 				if !sameEnvironments {
 					forgetEnvironment(k)
 				}
@@ -102,7 +115,7 @@ func (i *Info) inheritGaps(part *Built) {
 	if i.Facts != 0 {
 		i.FoldedRevisions = sortedSet(append(i.FoldedRevisions, part.FoldedRevisions...))
 	}
-	if part.graph() != CurrentGraph && part.MayHaveStages(part.Series[Operations][FineMinutes]) {
+	if part.graph() <= EarlierGraph && part.MayHaveStages(part.Series[Operations][FineMinutes]) {
 		i.Graph = 0
 	}
 	if !part.FoldedEnvironments || part.EnvironmentsID != i.EnvironmentsID {

@@ -101,8 +101,8 @@ type Request struct {
 	// NoOutgoing says that the caller ignores the operations of kind CLIENT and PRODUCER, so the answer may lack some or
 	// all of their spans. It has an effect only for operations by kind.
 	NoOutgoing bool `cbor:",omitempty"`
-	// ExactFacts has the blocks whose rollups lack facts or some revisions scanned for ByFacts. Only removed spans are
-	// then derived.Guessed.
+	// ExactFacts has the blocks scanned for ByFacts whose rollups lack facts or some revisions, or are derived.Outdated.
+	// Only removed spans then have derived.InexactFacts. A request without ByFacts is always exact for stored spans.
 	ExactFacts bool `cbor:",omitempty"`
 	Explain    bool
 }

@@ -31,6 +31,9 @@ type Stored struct {
 	Folded bool
 	// Guessed reports whether the facts in Series are those of Info.GuessFacts.
 	Guessed bool
+	// Outdated reports whether Series has facts or errors by another version of the dialects than the rules have. The
+	// counts of single spans cannot be subtracted from it then either.
+	Outdated bool
 	// Uncounted lists the traces whose edges are missing, because they are larger than a row group.
 	Uncounted []trace.ID
 }
@@ -88,14 +91,31 @@ type Info struct {
 	FoldedEnvironments bool
 	Environments       []string
 
-	// Facts is FactsVersion, or 0 before format 6.
+	// Facts is the version of the functions that give spans and edges their facts. See FactsUnder.
 	Facts int
 	// FoldedRevisions has the sorted services that had more than MaxRevisions.
 	FoldedRevisions []string
+
+	// Dialects is that of the derived.Rules, or 0 before format 7.
+	Dialects int
 }
 
-// FactsVersion is the version of the functions that give spans and edges their facts. It is stored.
-const FactsVersion = 1
+// The versions of the facts. They are stored.
+const (
+	FirstFacts   = 1
+	OutcomeFacts = 2 // they also depend on the version of the dialects
+)
+
+// FactsUnder returns the version of the facts that goes with some derived.Rules, or 0 if they have none.
+func FactsUnder(rules *derived.Rules) int {
+	switch {
+	case rules.HasOutcomes():
+		return OutcomeFacts
+	case rules.HasFacts():
+		return FirstFacts
+	}
+	return 0
+}
 
 // The versions of the rules by which the edges of the service graph are found. They are stored.
 const (
@@ -115,11 +135,10 @@ func GraphUnder(rules *derived.Rules) int {
 func infoOf(rules *derived.Rules) Info {
 	i := Info{OperationsID: rules.OperationsID(), WeightsID: rules.WeightsID(), EnvironmentsID: rules.EnvironmentsID()}
 	if !rules.Earlier() {
-		i.Graph = CurrentGraph
+		i.Graph = GraphUnder(rules)
 	}
-	if rules.HasFacts() {
-		i.Facts = FactsVersion
-	}
+	i.Facts = FactsUnder(rules)
+	i.Dialects = rules.Dialects()
 	return i
 }
 
@@ -133,10 +152,11 @@ func (i *Info) graph() int {
 	return i.Graph
 }
 
-// DiffersInStages reports whether a view depends on stages, and the rollups have treated them otherwise than some
-// rules do. The rollups then serve the view only if none of their spans can have a stage.
+// DiffersInStages reports whether a view depends on stages, and the rollups or some rules know none, but not
+// both. The rollups then serve the view only if none of their spans can have a stage.
 func (i *Info) DiffersInStages(rules *derived.Rules, subject Subject, v *View) bool {
-	return (subject == Edges || v.By&ByStage != 0) && i.graph() != GraphUnder(rules)
+	differs := i.graph() == 0 || (i.graph() == EarlierGraph) != rules.Earlier()
+	return differs && (subject == Edges || v.By&ByStage != 0)
 }
 
 // MayHaveStages reports whether any span in the rollups can have a stage. operations are those of all parts.
@@ -152,7 +172,7 @@ func (i *Info) MayHaveStages(operations [Parts]Packed) bool {
 }
 
 // Serves reports whether a view can be derived from some series of the rollups, and returns them as a Stored. It
-// does not look at stages, environments and facts: see DiffersInStages, Stored.WithEnvironments and Stored.WithFacts.
+// does not look at stages, environments and facts: see DiffersInStages, View.Accepts, Stored.WithEnvironments and Stored.WithFacts.
 func (i *Info) Serves(rules *derived.Rules, subject Subject, v *View, series Packed) (r Stored, ok bool) {
 	r.Info, r.Series = i, series
 	if v.Weighted && i.WeightsID != rules.WeightsID() {
@@ -180,20 +200,41 @@ func (i *Info) hasOperationsOf(rules *derived.Rules, v *View, series Packed) boo
 	if i.OperationsID == rules.OperationsID() {
 		return true
 	}
-	ofFormat5 := rules.ForFormat(firstFormatWithEnvironments)
-	isFirst := i.OperationsID == rules.ForFormat(firstFormatWithEnvironments-1).OperationsID()
-	if !isFirst && (!rules.HasFacts() || i.OperationsID != ofFormat5.OperationsID()) {
+	keeps := keptOperations(i.OperationsID, rules)
+	if keeps == nil {
 		return false
 	}
 	wanted := serviceSet(v.Services)
 	for e := range series.Entries {
-		switch k := e.Key(); {
-		case wanted != nil && !wanted[k.Service]:
-		case isFirst && !ofFormat5.KeepsOperation(k.Name, k.Operation):
-			return false
-		case rules.HasFacts() && !rules.KeepsOperationOfFormat5(k.Name, k.Operation):
+		if k := e.Key(); (wanted == nil || wanted[k.Service]) && !keeps(k.Name, k.Operation) {
 			return false
 		}
 	}
 	return true
+}
+
+// keptOperations returns the test whether spans keep an operation that they got from the function of an ID. It returns
+// nil unless that function has the same patterns as some rules, and an earlier format or another version of the dialects.
+func keptOperations(id string, rules *derived.Rules) func(name, operation string) bool {
+	ofFormat5 := rules.ForFormat(firstFormatWithEnvironments)
+	dialects := derived.DialectsIn(id)
+	fromFormat6 := func(name, operation string) bool {
+		return !rules.HasOutcomes() || rules.KeepsOperationOf(dialects, name, operation)
+	}
+	fromFormat5 := func(name, operation string) bool {
+		return !rules.HasFacts() || rules.KeepsOperationOfFormat5(name, operation) && fromFormat6(name, operation)
+	}
+	switch {
+	case id == rules.ForFormat(firstFormatWithEnvironments-1).OperationsID():
+		return func(name, operation string) bool {
+			return ofFormat5.KeepsOperation(name, operation) && fromFormat5(name, operation)
+		}
+	case rules.HasFacts() && id == ofFormat5.OperationsID():
+		return fromFormat5
+	case !rules.HasOutcomes():
+		return nil
+	case id == rules.ForFormat(derived.FirstFormatWithFacts).OperationsID(), id == rules.WithDialects(dialects).OperationsID():
+		return fromFormat6
+	}
+	return nil
 }

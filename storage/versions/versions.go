@@ -1,4 +1,4 @@
-// Package versions defines which versions of RPC messages, the WAL and blocks this process supports.
+// Package versions defines which versions of RPC messages, the WAL, blocks and the table of dialects this process supports.
 // During an upgrade, the processes of a cluster support different versions, and they write the newest that
 // all can read. See rule R19 in docs/components/replication.md.
 package versions
@@ -6,6 +6,8 @@ package versions
 import (
 	"fmt"
 	"log/slog"
+
+	"github.com/clewtrace/clew/storage/dialect"
 )
 
 // TraceIndex is the newest version of the trace index. It is not negotiated, because a process that cannot
@@ -23,20 +25,30 @@ type Set struct {
 	RPC   int `json:"rpc"`   // messages between processes
 	Log   int `json:"log"`   // segments of the write-ahead log
 	Block int `json:"block"` // blocks
+	// Dialects is the version of the table of dialects. It is 0 in releases that have none. A process reads blocks that
+	// were counted by any version, but can count only by its own and the earlier ones.
+	Dialects int `json:"dialects,omitempty"`
 }
 
 // Oldest is assumed for a process that does not announce its versions.
 var Oldest = Set{RPC: 1, Log: 1, Block: 1}
 
 // newest is a variable so that tests can link a program that knows other versions, as one
-// of another release does: with -ldflags "-X …/storage/versions.newest=1 1 1".
+// of another release does: with -ldflags "-X …/storage/versions.newest=1 1 1". A fourth number is the version of the dialects.
 var newest = "1 1 7"
 
 var own = parse(newest)
 
+// firstFormatWithDialects is the first block format whose rollups depend on the table of dialects.
+const firstFormatWithDialects = 7
+
 func parse(s string) (v Set) {
-	if _, err := fmt.Sscan(s, &v.RPC, &v.Log, &v.Block); err != nil || v != v.known() {
+	n, _ := fmt.Sscan(s, &v.RPC, &v.Log, &v.Block, &v.Dialects) // a missing number stays 0
+	if v != v.known() {
 		panic(fmt.Sprintf("versions %q: want those of messages, log and blocks, from 1", s))
+	}
+	if n == 3 && v.Block >= firstFormatWithDialects {
+		v.Dialects = dialect.Newest
 	}
 	return v
 }
@@ -45,20 +57,26 @@ func parse(s string) (v Set) {
 func Newest() Set { return own }
 
 // known replaces unset versions with the oldest version.
-func (s Set) known() Set { return Set{max(s.RPC, 1), max(s.Log, 1), max(s.Block, 1)} }
+func (s Set) known() Set {
+	return Set{max(s.RPC, 1), max(s.Log, 1), max(s.Block, 1), max(s.Dialects, 0)}
+}
 
 // Common returns the newest versions that both sets support. An unset version counts as the oldest.
 func (s Set) Common(o Set) Set {
 	s, o = s.known(), o.known()
-	return Set{min(s.RPC, o.RPC), min(s.Log, o.Log), min(s.Block, o.Block)}
+	return Set{min(s.RPC, o.RPC), min(s.Log, o.Log), min(s.Block, o.Block), min(s.Dialects, o.Dialects)}
 }
 
 // LogValue implements slog.LogValuer.
 func (s Set) LogValue() slog.Value {
-	return slog.GroupValue(slog.Int("rpc", s.RPC), slog.Int("log", s.Log), slog.Int("block", s.Block))
+	return slog.GroupValue(slog.Int("rpc", s.RPC), slog.Int("log", s.Log), slog.Int("block", s.Block), slog.Int("dialects", s.Dialects))
 }
 
 // String returns a human-readable form of the set.
 func (s Set) String() string {
-	return fmt.Sprintf("messages %d, log %d, blocks %d", s.RPC, s.Log, s.Block)
+	text := fmt.Sprintf("messages %d, log %d, blocks %d", s.RPC, s.Log, s.Block)
+	if s.Dialects > 0 {
+		text += fmt.Sprintf(", dialects %d", s.Dialects)
+	}
+	return text
 }

@@ -24,6 +24,7 @@ import (
 	"github.com/clewtrace/clew/storage/retention"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
+	"github.com/clewtrace/clew/storage/versions"
 )
 
 // Unit is a piece of a source, such as a file or a block.
@@ -68,7 +69,7 @@ type Options struct {
 	Tenant    tenant.ID
 	Limits    *limits.Limits
 	Policy    *retention.Policy
-	Format    int // of the blocks; 0 means the newest
+	Writes    versions.Set // the block format and the dialects; unset means the newest
 
 	Now   time.Time
 	Range Range // the start times that the user has asked for

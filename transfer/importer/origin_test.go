@@ -11,7 +11,7 @@ import (
 func TestEveryFormatRecordsTheAge(t *testing.T) {
 	for format := 1; format <= block.FormatVersion(); format++ {
 		f := newFixture(t)
-		f.Format = format
+		f.Writes.Block = format
 		f.run(f.unit("old", ago(1, 10*day)))
 		raw, _, err := f.Store.Read(t.Context(), backend.BlockPrefix(acme, f.state().Blocks[0].ID)+block.MetaObject, "")
 		if err != nil {

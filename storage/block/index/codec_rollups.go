@@ -62,6 +62,9 @@ func AppendRollupInfo(e *Encoder, i *rollups.Info) {
 		e.Uvarint(uint64(i.Facts))
 		appendTexts(e, i.FoldedRevisions)
 	}
+	if i.Facts >= rollups.OutcomeFacts {
+		e.Uvarint(uint64(i.Dialects))
+	}
 }
 
 func appendTexts(e *Encoder, list []string) {
@@ -96,7 +99,10 @@ func parseRollupInfo(p *Parser) *rollups.Info {
 	}
 	i.Facts = int(p.Uint32v())
 	i.FoldedRevisions = parseTexts(p)
-	if i.Facts == 0 {
+	if i.Facts >= rollups.OutcomeFacts {
+		i.Dialects = int(p.Uint32v())
+	}
+	if i.Facts == 0 || i.Facts >= rollups.OutcomeFacts && i.Dialects == 0 {
 		p.Fail()
 	}
 	return i

@@ -142,6 +142,7 @@ func (r *rebuilder) open(ctx context.Context, f *parquet.Footer) error {
 	if err != nil {
 		return err
 	}
+	rules = rules.WithDialects(derived.DialectsIn(r.b.Meta().Rules))
 	r.index = indexer.New(indexer.LayoutOf(x), r.format, rules)
 	return nil
 }

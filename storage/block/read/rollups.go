@@ -74,6 +74,9 @@ func (p *Part) Rollup(ctx context.Context, subject rollups.Subject, v rollups.Vi
 		return r, false, nil
 	}
 	rules := derived.FromContext(ctx)
+	if !v.Accepts(rules, subject, s.info.Dialects) {
+		return r, false, nil
+	}
 	r, ok = s.info.Serves(rules, subject, &v, s.parts[index.PartNumber(p.outOfWindow)])
 	if !ok {
 		return r, false, nil
@@ -83,7 +86,7 @@ func (p *Part) Rollup(ctx context.Context, subject rollups.Subject, v rollups.Vi
 			return r, false, err
 		}
 	}
-	return r.WithFacts(subject, &v).WithEnvironments(ctx, p, subject, &v)
+	return r.WithFacts(rules, subject, &v).WithEnvironments(ctx, p, subject, &v)
 }
 
 // mayHaveStages reports whether the names of the block's spans allow that one has a stage.

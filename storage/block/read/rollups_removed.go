@@ -66,6 +66,7 @@ func (p *Part) RemovedRollup(ctx context.Context, subject rollups.Subject, v rol
 		v.By &^= rollups.ByNoParent
 	}
 	r, exact = removed.Serves(rules, subject, &v, series)
+	exact = exact && !removed.HidesOtherDialects(rules, subject, v, series)
 	if exact && removed.DiffersInStages(rules, subject, &v) {
 		named, err := p.b.removedSection(ctx, rollups.Operations, rollups.FineHours)
 		if err != nil {

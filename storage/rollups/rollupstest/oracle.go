@@ -383,7 +383,7 @@ func foldsEnvironments(req *rollups.Request, list, want []rollups.Series) bool {
 // guessesFacts reports whether some series have guessed facts, and differ from want only by calls that have moved
 // there.
 func guessesFacts(req *rollups.Request, list, want []rollups.Series) bool {
-	isGuessed := func(s rollups.Series) bool { return s.Facts.Has(derived.Guessed) }
+	isGuessed := func(s rollups.Series) bool { return s.Facts.Has(derived.InexactFacts) }
 	if !slices.ContainsFunc(list, isGuessed) {
 		return false
 	}

@@ -21,6 +21,7 @@ import (
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/prices"
+	"github.com/clewtrace/clew/storage/versions"
 )
 
 // Options are the dependencies of a Source.
@@ -34,10 +35,10 @@ type Options struct {
 	// Notify tells the other processes that the limits of a tenant were changed; it may be
 	// nil, and does not block.
 	Notify func(tenant.ID)
-	// RulesFormat returns the block format that selects the generation of Source.Derived. Nil means the newest.
-	RulesFormat func() int
-	Logger      *slog.Logger          // may be nil
-	Registerer  prometheus.Registerer // may be nil
+	// Counts returns the versions that select the generation of Source.Derived. Nil means the newest.
+	Counts     func() versions.Set
+	Logger     *slog.Logger          // may be nil
+	Registerer prometheus.Registerer // may be nil
 }
 
 // Source knows the limits of every tenant. It is safe for concurrent use. A nil Source
@@ -119,10 +120,10 @@ var none = &Limits{Ingest: Ingest{RateStrategy: "local"}}
 // Derived returns Limits.Derived in the generation by which the cluster counts.
 func (s *Source) Derived(id tenant.ID) *derived.Rules {
 	rules := s.Of(id).Derived()
-	if s == nil || s.opts.RulesFormat == nil {
+	if s == nil || s.opts.Counts == nil {
 		return rules
 	}
-	return rules.ForFormat(s.opts.RulesFormat())
+	return rules.For(s.opts.Counts())
 }
 
 // Of returns a tenant's limits. For a multi-tenant ID it returns the strictest value of each limit. If the

@@ -1,6 +1,7 @@
 package runner
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"github.com/clewtrace/clew/storage/retention"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
+	"github.com/clewtrace/clew/storage/versions"
 	"github.com/clewtrace/clew/transfer/importer"
 )
 
@@ -51,7 +53,7 @@ func (r *Runner) options(ctx context.Context, id tenant.ID, p *importer.Printer)
 	if err != nil {
 		return o, err
 	}
-	o.Format, err = r.blockFormat(ctx, id)
+	o.Writes, err = r.written(ctx, id)
 	if err != nil || r.IncludeRecent {
 		return o, err
 	}
@@ -80,15 +82,17 @@ func (r *Runner) policy(ctx context.Context, id tenant.ID) (*retention.Policy, e
 	return p, nil
 }
 
-// blockFormat returns the format to write. An import does not join the ring, so it judges by the tenant's
+// written returns the versions to write. An import does not join the ring, so it judges by the tenant's
 // blocks whether the cluster may still have an earlier release. The compactor upgrades the blocks later.
-func (r *Runner) blockFormat(ctx context.Context, id tenant.ID) (int, error) {
-	if r.Storage.BlockFormat != 0 || !r.Storage.Shared() {
-		return r.Storage.BlockFormat, nil
+func (r *Runner) written(ctx context.Context, id tenant.ID) (versions.Set, error) {
+	written := versions.Newest()
+	if r.Storage.Shared() {
+		s, err := r.manifests.Read(ctx, id, 0)
+		if err != nil {
+			return written, err
+		}
+		written = s.Written()
 	}
-	s, err := r.manifests.Read(ctx, id, 0)
-	if err != nil {
-		return 0, err
-	}
-	return s.WrittenFormat(), nil
+	written.Block = cmp.Or(r.Storage.BlockFormat, written.Block)
+	return written, nil
 }
