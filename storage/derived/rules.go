@@ -26,8 +26,9 @@ import (
 // The versions of the built-in functions. A change of any result needs a new version, because blocks and
 // other processes would otherwise mix old and new results.
 const (
-	weightsVersion      = "1"
-	environmentsVersion = "1"
+	weightsVersion        = "1"
+	sidecarWeightsVersion = "2" // only rules that give sidecars a ratio have it, so that others keep their ID
+	environmentsVersion   = "1"
 )
 
 // operationsVersion returns the version of the function for operations. That of format 7 ends with that of the dialects.
@@ -142,6 +143,9 @@ func (r *Rules) identify() {
 		r.text = string(text)
 	}
 	r.weightsID = idOf(weightsVersion, c.weightTexts()...)
+	if r.weighsSidecars() {
+		r.weightsID = idOf(sidecarWeightsVersion, c.weightTexts()...)
+	}
 	r.operationsID = idOf(r.generation.operationsVersion(), c.OperationPatterns...)
 	if r.Earlier() {
 		return
@@ -266,8 +270,9 @@ func (r *Rules) ID() string {
 	return r.OperationsID() + "/" + r.WeightsID() + "/" + r.EnvironmentsID()
 }
 
-// Parts is a set of the parts of Rules. Facts depend only on the generation, so tenants never differ in them.
-type Parts struct{ Operations, Weights, Environments, Facts bool }
+// Parts is a set of the parts of Rules. Facts depend only on the generation, so tenants never differ in them. Outcomes are
+// those of the facts that came with block format 7.
+type Parts struct{ Operations, Weights, Environments, Facts, Outcomes bool }
 
 // Shared returns the rules for a query over two tenants, in the generation of r: the patterns and the
 // ratios that both have, and each attribute if they name the same.

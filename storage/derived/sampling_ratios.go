@@ -68,6 +68,42 @@ func (r *Rules) WeightOfService(service string) float64 {
 	return weight.Rounded(1 / ratioOf(r.orDefaults().config.SamplingRatios, service))
 }
 
+// SidecarMark is the span attribute by which weights recognize a sidecar, and SidecarMarkValue its value. Weights do not
+// use the fact Proxy, because their ID does not change with the dialects.
+const (
+	SidecarMark      = "component"
+	SidecarMarkValue = "proxy"
+)
+
+// weighsSidecars reports whether the rules have a ratio that a sidecar can take from its application. r is not nil.
+func (r *Rules) weighsSidecars() bool {
+	ratios := r.config.SamplingRatios
+	_, hasAll := ratios[AllServices]
+	return r.HasOutcomes() && (len(ratios) > 1 || len(ratios) == 1 && !hasAll)
+}
+
+// weightOfSidecar is WeightOfService for the spans of a sidecar. One that is named APPLICATION.NAMESPACE and has no ratio of
+// its own has that of its application.
+func (r *Rules) weightOfSidecar(service string) float64 {
+	_, hasOwn := r.Config().SamplingRatios[service]
+	dot := strings.LastIndexByte(service, '.')
+	if hasOwn || dot <= 0 || dot == len(service)-1 || !r.orDefaults().weighsSidecars() {
+		return r.WeightOfService(service)
+	}
+	return r.WeightOfService(service[:dot])
+}
+
+// KeepsWeights returns the test whether the spans of a service keep the weights that they got from the function of an ID. It
+// returns nil unless that function has the same settings as the rules, and differs at most in how it treats sidecars.
+func (r *Rules) KeepsWeights(id string) func(service string) bool {
+	without := r.ForFormat(FirstFormatWithFacts)
+	with := r.ForFormat(FirstFormatWithOutcomes)
+	if r.Earlier() || id != without.WeightsID() && id != with.WeightsID() {
+		return nil
+	}
+	return func(service string) bool { return with.weightOfSidecar(service) == with.WeightOfService(service) }
+}
+
 func ratioOf(ratios map[string]float64, service string) float64 {
 	if ratio, ok := ratios[service]; ok {
 		return ratio

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/column"
 	"github.com/clewtrace/clew/storage/trace/weight"
 )
 
@@ -106,7 +107,8 @@ type weightSource struct {
 // ReadWeights returns the weights of the spans of a batch. It returns nil if all are 1.
 //
 // A span's weight comes from the threshold `th` in its trace state. Without a threshold it comes from the
-// tenant's weight attribute, and without that from the sampling ratio of its service.
+// tenant's weight attribute, and without that from the sampling ratio of its service, or of its application
+// if it is a sidecar's.
 func ReadWeights(ctx context.Context, b storage.Batch) (*Weights, error) {
 	var w Weights
 	rules, sampled := FromContext(ctx), false
@@ -130,6 +132,16 @@ func ReadWeights(ctx context.Context, b storage.Batch) (*Weights, error) {
 			}
 			sampled = sampled || s.byNumber[i] != 1
 		}
+		if f == serviceField {
+			sidecars, err := readSidecarWeights(ctx, b, s)
+			if err != nil {
+				return nil, err
+			}
+			if sidecars != nil {
+				w.sources = append(w.sources, *sidecars)
+				sampled = true
+			}
+		}
 		if len(s.byNumber) > 0 {
 			w.sources = append(w.sources, s)
 		}
@@ -138,6 +150,38 @@ func ReadWeights(ctx context.Context, b storage.Batch) (*Weights, error) {
 		return nil, nil
 	}
 	return &w, nil
+}
+
+var sidecarField = storage.Field{Of: storage.OfSpan, Key: SidecarMark}
+
+// readSidecarWeights returns the weights of the spans of sidecars, or nil if all have those of their services. It reads a
+// column only if the name of some service could make a difference.
+func readSidecarWeights(ctx context.Context, b storage.Batch, services weightSource) (*weightSource, error) {
+	rules := FromContext(ctx)
+	byNumber := make([]float64, len(services.byNumber))
+	for i := range byNumber {
+		byNumber[i] = rules.weightOfSidecar(services.column.Value(i).Text)
+	}
+	if slices.Equal(byNumber, services.byNumber) || lacks(b, sidecarField) {
+		return nil, nil
+	}
+	marks, err := b.Column(ctx, sidecarField)
+	if err != nil {
+		return nil, err
+	}
+	_, byRow := numbersIn(services.column, nil, b.Rows())
+	differs := false
+	for row, n := range byRow {
+		if n >= 0 && byNumber[n] != services.byNumber[n] && textIn(storage.ValueAt(marks, row)) == SidecarMarkValue {
+			differs = true
+		} else {
+			byRow[row] = -1
+		}
+	}
+	if !differs {
+		return nil, nil
+	}
+	return &weightSource{column.NewColumnOf(byRow, len(byNumber), services.column.Value), byNumber}, nil
 }
 
 // lacks reports whether a batch knows, without reading a column, that no span has a field.

@@ -104,3 +104,46 @@ func TestSamplingRatios(t *testing.T) {
 		}
 	}
 }
+
+func TestRatiosCoverSidecars(t *testing.T) {
+	rules := mustCompile(t, Config{SamplingRatios: map[string]float64{"shop": 0.1, "shop.canary": 0.25, "pay": 1, AllServices: 0.5}})
+	proxy := attrs{"component": "proxy"}
+	examples := []struct {
+		service         string
+		attributes      attrs
+		want, inFormat6 float64
+	}{
+		{"shop.prod", proxy, 10, 2},
+		{"pay.prod", proxy, 1, 2},
+		{"shop", proxy, 10, 10},
+		{"shop.canary", proxy, 4, 4},
+		{"mail.prod", proxy, 2, 2},
+		{"shop.prod", nil, 2, 2},
+		{"shop.worker", attrs{"component": "queue"}, 2, 2},
+	}
+	all := newSpans()
+	for _, e := range examples {
+		all.add(t, "a", e.attributes, attrs{"service.name": e.service})
+	}
+	b, places := all.batch(t)
+	newest, err := ReadWeights(NewContext(t.Context(), rules), b)
+	if err != nil {
+		t.Fatal(err)
+	}
+	older, err := ReadWeights(NewContext(t.Context(), rules.ForFormat(6)), b)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for row, place := range places {
+		if e := examples[place]; newest.Of(row) != e.want || older.Of(row) != e.inFormat6 {
+			t.Errorf("%+v weighs %v, and %v in format 6", e, newest.Of(row), older.Of(row))
+		}
+	}
+	if rules.WeightsID() == rules.ForFormat(6).WeightsID() {
+		t.Error("both functions have the same ID")
+	}
+	ofAll := mustCompile(t, Config{SamplingRatios: map[string]float64{AllServices: 0.5}})
+	if ofAll.WeightsID() != ofAll.ForFormat(6).WeightsID() {
+		t.Error("a ratio for all services has got another ID")
+	}
+}

@@ -27,12 +27,7 @@ func Sum(rules *derived.Rules, list ...*Built) *Built {
 	b.uncounted = slices.Compact(b.uncounted)
 	out := b.Finish()
 	out.OperationsID = operationsOfSum(rules, list)
-	out.WeightsID = list[0].WeightsID
-	for _, one := range list {
-		if one.WeightsID != out.WeightsID {
-			out.WeightsID = ""
-		}
-	}
+	out.WeightsID = weightsOfSum(rules, list)
 	out.EnvironmentsID = environmentsID
 	out.Dialects = dialects
 	if !out.IsFormat4() {
@@ -56,6 +51,20 @@ func operationsOfSum(rules *derived.Rules, list []*Built) string {
 		return rules.OperationsID()
 	}
 	return ""
+}
+
+// weightsOfSum is like operationsOfSum, for the WeightsID.
+func weightsOfSum(rules *derived.Rules, list []*Built) string {
+	outdated := func(b *Built) bool {
+		return slices.ContainsFunc(b.Series[Operations][FineMinutes][:], func(p Packed) bool { return !b.hasWeightsOf(rules, p) })
+	}
+	switch {
+	case !slices.ContainsFunc(list, outdated):
+		return rules.WeightsID()
+	case slices.ContainsFunc(list, func(b *Built) bool { return b.WeightsID != list[0].WeightsID }):
+		return ""
+	}
+	return list[0].WeightsID
 }
 
 // dialectsOfSum returns the Dialects of a sum. It is the newest version of any part, because an older process holds the

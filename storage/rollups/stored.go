@@ -175,7 +175,7 @@ func (i *Info) MayHaveStages(operations [Parts]Packed) bool {
 // does not look at stages, environments and facts: see DiffersInStages, View.Accepts, Stored.WithEnvironments and Stored.WithFacts.
 func (i *Info) Serves(rules *derived.Rules, subject Subject, v *View, series Packed) (r Stored, ok bool) {
 	r.Info, r.Series = i, series
-	if v.Weighted && i.WeightsID != rules.WeightsID() {
+	if v.Weighted && !i.hasWeightsOf(rules, series) {
 		return r, false
 	}
 	if subject == Edges {
@@ -208,6 +208,26 @@ func (i *Info) hasOperationsOf(rules *derived.Rules, v *View, series Packed) boo
 	for e := range series.Entries {
 		if k := e.Key(); (wanted == nil || wanted[k.Service]) && !keeps(k.Name, k.Operation) {
 			return false
+		}
+	}
+	return true
+}
+
+// hasWeightsOf reports whether some series of the rollups have the weights that some rules would give their spans.
+func (i *Info) hasWeightsOf(rules *derived.Rules, series Packed) bool {
+	if i.WeightsID == rules.WeightsID() {
+		return true
+	}
+	keeps := rules.KeepsWeights(i.WeightsID)
+	if keeps == nil {
+		return false
+	}
+	for e := range series.Entries {
+		k := e.Key()
+		for _, n := range []Node{{Name: k.Service}, k.Client, k.Server} {
+			if n.Kind == Service && !keeps(n.Name) {
+				return false
+			}
 		}
 	}
 	return true

@@ -164,12 +164,17 @@ func serviceWeight(rules *derived.Rules) string {
 		return fmt.Sprintf("'%v'::DOUBLE", rules.WeightOfService(service)) // a bare number would be a DECIMAL
 	}
 	var b strings.Builder
-	b.WriteString("CASE service")
 	for _, service := range slices.Sorted(maps.Keys(ratios)) {
 		fmt.Fprintf(&b, " WHEN %s THEN %s", literal(service), weight(service))
 	}
-	fmt.Fprintf(&b, " ELSE %s END", weight(derived.AllServices))
-	return b.String()
+	cases := b.String()
+	otherwise := weight(derived.AllServices)
+	if rules.HasOutcomes() {
+		isSidecar := fmt.Sprintf("json_extract_string(attributes, '/%s') = %s", derived.SidecarMark, literal(derived.SidecarMarkValue))
+		application := `CASE WHEN ` + isSidecar + ` THEN regexp_extract(service, '(?s)^(.+)\.[^.]+$', 1) END`
+		otherwise = fmt.Sprintf("CASE %s%s ELSE %s END", application, cases, otherwise)
+	}
+	return fmt.Sprintf("CASE service%s ELSE %s END", cases, otherwise)
 }
 
 // literal returns a string literal.

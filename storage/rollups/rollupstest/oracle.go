@@ -172,7 +172,11 @@ func (s *span) weight() float64 {
 // statedWeight returns the weight by the tenant's sampling ratios.
 func (s *span) statedWeight() float64 {
 	ratios := s.rules.Config().SamplingRatios
-	return math.Round(1/cmp.Or(ratios[s.service], ratios[derived.AllServices], 1)*(1<<32)) / (1 << 32)
+	var ofApplication float64
+	if dot := strings.LastIndex(s.service, "."); dot > 0 && s.rules.HasOutcomes() && text(s.shown().Attributes(), "component") == "proxy" {
+		ofApplication = ratios[s.service[:dot]]
+	}
+	return math.Round(1/cmp.Or(ratios[s.service], ofApplication, ratios[derived.AllServices], 1)*(1<<32)) / (1 << 32)
 }
 
 func (s *span) namespace() string {

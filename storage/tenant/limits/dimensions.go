@@ -43,7 +43,8 @@ type Metrics struct {
 	WeightAttributeIs string `yaml:"weight_attribute_is"`
 	// SamplingRatios maps up to 200 service names to the share of their traces that is kept, such as 0.05, 5%
 	// or 1/20. It is for samplers that record no weight, as the SDKs' ratio sampler. "*" stands for all
-	// other services. A threshold and WeightAttribute take precedence. A change also applies to stored spans.
+	// other services. An entry also covers the service's sidecar.
+	// A threshold and WeightAttribute take precedence. A change also applies to stored spans.
 	SamplingRatios map[string]string `yaml:"sampling_ratios"`
 	// Weighted makes PromQL series, SLOs, recording rules and remote write count each sampled span
 	// for the number of spans that it stands for. Otherwise they count stored spans.
