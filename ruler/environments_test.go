@@ -117,7 +117,7 @@ func TestDeletedEnvironmentLeavesAlertsAndRules(t *testing.T) {
 	})
 }
 
-func TestQueryWithAnEnvironmentNeedsVersion2(t *testing.T) {
+func TestQueryDecidesTheVersion(t *testing.T) {
 	testwait.Bubble(t, func(t *testing.T) {
 		l := newLab(t)
 		r, _ := l.start(nil)
@@ -132,6 +132,10 @@ func TestQueryWithAnEnvironmentNeedsVersion2(t *testing.T) {
 			{`{ span.environment = "prod" } | rate()`, 1},
 			{`{ } | rate() by (span:environment)`, 2},
 			{`ALERTS{environment="prod"}`, 1},
+			{`{ span:class = "call" && name = "stream" } | rate()`, 3},
+			{`{ span:class =~ "wait|stream" } | rate()`, 4},
+			{`{ span:outcome = "refused" } | rate()`, 4},
+			{`{ } | rate() by (span:code)`, 4},
 		} {
 			l.save(r, tenant.Single, id, fmt.Sprintf(`{"name": "a", "readsEnvironments": true, "alert": {"query": %q, "op": ">", "threshold": 0}}`, c.query))
 			list, err := stored.Load(t.Context(), r.o.Store, tenant.Single)

@@ -54,7 +54,12 @@ func (p *process) eraseStoredRules(ctx context.Context, r *deletion.Record) erro
 var storedRulesReaders = map[uint32]struct {
 	blockFormat int
 	what        string
-}{1: {4, "stored rules"}, 2: {5, "stored rules with an environment"}, 3: {6, "stored rules with requests or span:class"}}
+}{
+	1: {4, "stored rules"},
+	2: {5, "stored rules with an environment"},
+	3: {6, "stored rules with requests or span:class"},
+	4: {7, "stored rules with span:outcome, span:code or the class stream"},
+}
 
 // olderFrontend returns an error if the ring has a frontend that would ignore the stored rules of its tenants.
 func (p *process) olderFrontend() error { return p.frontendWithoutRules(1) }

@@ -1,6 +1,7 @@
 package pushdown
 
 import (
+	"cmp"
 	"context"
 	"reflect"
 	"slices"
@@ -116,6 +117,7 @@ func TestRulesReachOtherProcesses(t *testing.T) {
 		}, []traceql.Value{{Type: traceql.String, S: "GET /users/{name}"}, {Type: traceql.String, S: "job {id}"}}},
 		"by":      {count(`{ } | count_over_time() by (span:operation)`), []float64{20, 10}},
 		"class":   {count(`{ span:class = "wait" } | count_over_time()`), []float64{30}},
+		"outcome": {count(`{ span:outcome = "ok" && span:code = nil } | count_over_time()`), []float64{30}},
 		"weights": {count(`{ } | count_over_time() with (extrapolate=true)`), []float64{150}},
 		"weight":  {count(`{ span:weight > 1 } | sum_over_time(span:weight)`), []float64{150}},
 		"edges": {func(b storage.Batch) (any, error) {
@@ -140,10 +142,7 @@ func TestRulesReachOtherProcesses(t *testing.T) {
 				t.Errorf("%s on %T: %+v, %v; want %+v", name, b, got, err, c.want)
 			}
 		}
-		prefix := "with rules: "
-		if name == "class" {
-			prefix = "with classes: "
-		}
+		prefix := cmp.Or(map[string]string{"class": "with classes: ", "outcome": "with outcomes: "}[name], "with rules: ")
 		if len(same.whats) != 1 || !strings.HasPrefix(same.whats[0], prefix) {
 			t.Errorf("%s was sent as %q, which an earlier release would evaluate", name, same.whats)
 		}

@@ -39,6 +39,7 @@ func DerivedIn(nodes ...traceql.Node) (used derived.Parts) {
 		used.Weights = used.Weights || f.Intrinsic == traceql.SpanWeight
 		used.Environments = used.Environments || f.Intrinsic == traceql.SpanEnvironment
 		used.Facts = used.Facts || isFromFacts(f.Intrinsic)
+		used.Outcomes = used.Outcomes || f.Intrinsic == traceql.SpanOutcome || f.Intrinsic == traceql.SpanCode
 	}
 	return used
 }

@@ -20,6 +20,9 @@ const withEnvironments = "with environments: "
 // withClasses takes the place of both if the request has span:class, which 0.4.0 cannot parse.
 const withClasses = "with classes: "
 
+// withOutcomes takes the place of all three if the request has span:outcome or span:code, which 0.5.0 cannot parse.
+const withOutcomes = "with outcomes: "
+
 // formatWithoutRules selects the generation for a request without rules, as 0.3.0 sends and understands it.
 const formatWithoutRules = 4
 
@@ -42,6 +45,9 @@ func (r *Request) withRulesOf(ctx context.Context) *Request {
 	if used.Facts {
 		out.What = withClasses + r.What
 	}
+	if used.Outcomes {
+		out.What = withOutcomes + r.What
+	}
 	return &out
 }
 
@@ -49,11 +55,10 @@ func (r *Request) withRulesOf(ctx context.Context) *Request {
 // returns storage.ErrNotEvaluated if this release would compute other operations or weights from them.
 func (r *Request) OpenRules(ctx context.Context) (context.Context, error) {
 	what, has := strings.CutPrefix(r.What, withRules)
-	if !has {
-		what, has = strings.CutPrefix(r.What, withEnvironments)
-	}
-	if !has {
-		what, has = strings.CutPrefix(r.What, withClasses)
+	for _, prefix := range []string{withEnvironments, withClasses, withOutcomes} {
+		if !has {
+			what, has = strings.CutPrefix(r.What, prefix)
+		}
 	}
 	if !has {
 		return derived.NewContext(ctx, (*derived.Rules)(nil).ForFormat(formatWithoutRules)), nil

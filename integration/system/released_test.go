@@ -50,7 +50,7 @@ func releasedBefore(release string) bool {
 
 // releasedFormat is the storage.block_format that keeps the way back to that release open. It is 0 if the
 // release reads the newest format.
-var releasedFormat = map[string]int{release010: 3, release020: 3, release030: 4, release040: 5}[releasedCommit]
+var releasedFormat = map[string]int{release010: 3, release020: 3, release030: 4, release040: 5, release050: 6}[releasedCommit]
 
 // errNoHistory means that the released program cannot be built, because the git history is missing.
 var errNoHistory = fmt.Errorf("git does not have %s here", releasedCommit)

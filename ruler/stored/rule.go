@@ -64,6 +64,8 @@ type Rule struct {
 // ignore one of its fields, or could not evaluate its query.
 func (r *Rule) Version() uint32 {
 	switch {
+	case r.Alert != nil && NeedsOutcomes(r.Alert.Query):
+		return 4
 	case r.Requests, r.Alert != nil && strings.Contains(r.Alert.Query, "span:class"):
 		return 3
 	case r.Environment != "", r.ReadsEnvironments:
@@ -71,6 +73,11 @@ func (r *Rule) Version() uint32 {
 	}
 	return 1
 }
+
+var outcomeWords = regexp.MustCompile(`span:outcome|span:code|span:class[^&}]*stream`)
+
+// NeedsOutcomes reports whether a query may name a field or a class that came with block format 7.
+func NeedsOutcomes(query string) bool { return outcomeWords.MatchString(query) }
 
 // Alert fires for each series of a query that stays above or below a threshold.
 type Alert struct {

@@ -19,7 +19,7 @@ import (
 const (
 	// object is the name of the tenant's state object, and newestVersion is the newest version of its format.
 	object        = "stored_rules"
-	newestVersion = 3
+	newestVersion = 4
 
 	// MaxBytes limits the JSON of all stored rules of a tenant.
 	MaxBytes = 1 << 20

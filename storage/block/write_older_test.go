@@ -115,6 +115,16 @@ func TestWriteVersion5(t *testing.T) {
 	}
 }
 
+// TestWriteVersion6 checks that format 6 gets the bytes that 03fa2427 wrote.
+func TestWriteVersion6(t *testing.T) {
+	kept, written := writeAgain(t, 6)
+	for name, want := range kept {
+		if name != keptRequests && name != keptAnswers && !bytes.Equal(written[name], want) {
+			t.Errorf("%s has %d bytes, want %d, or they differ", name, len(written[name]), len(want))
+		}
+	}
+}
+
 // writeAgain returns the golden block of a format, and a block that is written now from the same requests.
 func writeAgain(t *testing.T, format int) (kept, objects blocktest.Memory) {
 	t.Helper()

@@ -43,6 +43,7 @@ const (
 	slipGuards  // the release does not obey the slips and the disk limit in Settings
 	tenantAliases
 	formerNames // of operations, in rules
+	spanOutcomes
 )
 
 var (

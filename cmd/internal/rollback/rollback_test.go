@@ -135,6 +135,7 @@ func TestFindings(t *testing.T) {
 		"format 4": {func(l *lab) { l.addBlock(manifest.Entry{MinReader: 4}) }, before030("block_format")},
 		"format 5": {func(l *lab) { l.addBlock(manifest.Entry{MinReader: 5}) }, [5]string{"block_format", "block_format", "block_format", "", ""}},
 		"format 6": {func(l *lab) { l.addBlock(manifest.Entry{MinReader: 6}) }, [5]string{"block_format", "block_format", "block_format", "block_format", ""}},
+		"format 7": {func(l *lab) { l.addBlock(manifest.Entry{MinReader: 7}) }, [5]string{"block_format", "block_format", "block_format", "block_format", "block_format"}},
 		"rollups of format 5": {func(l *lab) {
 			l.addBlock(manifest.Entry{MinReader: 5, Normal: manifest.Part{MaxEnd: 1}})
 		}, [5]string{"thinned_blocks", "thinned_blocks", "block_format", "", ""}},
@@ -162,6 +163,7 @@ func TestFindings(t *testing.T) {
 		"overrides of 0.3.0":   {func(l *lab) { l.put("a/overrides.json", `{"metrics":{"weighted":true}}`) }, before030("overrides")},
 		"overrides of 0.4.0":   {func(l *lab) { l.put("a/overrides.json", `{"logs":{"mode":"enabled"}}`) }, [5]string{"overrides", "overrides", "overrides", "", ""}},
 		"overrides of 0.5.0":   {func(l *lab) { l.put("a/overrides.json", `{"metrics":{"roles":[]}}`) }, [5]string{"overrides", "overrides", "overrides", "overrides", ""}},
+		"overruled outcomes":   {func(l *lab) { l.put("a/overrides.json", `{"metrics":{"outcomes":[]}}`) }, [5]string{"overrides", "overrides", "overrides", "overrides", "overrides"}},
 		"later overrides":      {func(l *lab) { l.put("a/overrides.json", `{"logs":{"later":1}}`) }, [5]string{"overrides", "overrides", "overrides", "overrides", "overrides"}},
 		"doubtful overrides":   {func(l *lab) { l.put("a/overrides.json", `{"ingest":{"max_attribute_bytes":4}}`+" \t\n") }, [5]string{"slip", "slip", "slip", "", ""}},
 		"doubtful setting":     {func(l *lab) { l.settings.Slips = slips }, [5]string{"slip", "slip", "slip", "", ""}},
@@ -223,6 +225,13 @@ func TestFindings(t *testing.T) {
 			rule := &stored.Rule{Name: "shop", Requests: true, Objective: &stored.Objective{Service: "shop", Target: 0.9}}
 			at.Must(stored.Change(t.Context(), l.Store, "a", func([]*stored.Rule) ([]*stored.Rule, error) { return []*stored.Rule{rule}, nil }))
 		}, [5]string{"(stored_rules)", "(stored_rules)", "stored_rules", "stored_rules", ""}},
+		"stored query with an outcome": {func(l *lab) {
+			rule := &stored.Rule{Name: "shop", Alert: &stored.Alert{Query: `{ span:outcome = "refused" } | rate()`, Op: ">", Threshold: new(1.0)}}
+			at.Must(stored.Change(t.Context(), l.Store, "a", func([]*stored.Rule) ([]*stored.Rule, error) { return []*stored.Rule{rule}, nil }))
+		}, [5]string{"(stored_rules)", "(stored_rules)", "stored_rules", "stored_rules", "stored_rules"}},
+		"retention of a code": {func(l *lab) {
+			l.setRules(retention.Rules{List: []retention.Rule{{Query: `{ span:code = 404 }`, Retention: day, Share: retention.All}}})
+		}, [5]string{"(retention_rules)", "(retention_rules)", "retention_rules", "retention_rules", "retention_rules"}},
 		"retention of an environment": {func(l *lab) {
 			l.setRules(retention.Rules{List: []retention.Rule{{Query: `{ span:environment = "test" }`, Retention: day, Share: retention.All}}})
 		}, [5]string{"(retention_rules)", "(retention_rules)", "retention_rules", "", ""}},
@@ -374,7 +383,7 @@ func TestFind(t *testing.T) {
 			t.Errorf("%q: %v, %v, want %q", name, r, err, want)
 		}
 	}
-	for format, want := range []*Release{nil, releases[0], releases[0], releases[1], releases[2], releases[3], nil} {
+	for format, want := range []*Release{nil, releases[0], releases[0], releases[1], releases[2], releases[3], releases[4], nil} {
 		if got := ForBlockFormat(format); got != want {
 			t.Errorf("format %d leads to %v, want %v", format, got, want)
 		}

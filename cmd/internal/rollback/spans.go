@@ -12,6 +12,7 @@ import (
 	"github.com/clewtrace/clew/compactor/sweep"
 	"github.com/clewtrace/clew/internal/plural"
 	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/ruler/stored"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/deletion"
 	"github.com/clewtrace/clew/storage/manifest"
@@ -117,7 +118,10 @@ func (t *tenantCheck) checkBlocks() {
 	if convertible > 0 {
 		remedy := fmt.Sprintf("Run this version with storage.block_format=%d on all processes, until the compactor has converted them.", t.Release.blockFormat())
 		if removed > 0 {
-			lost := "what tells requests from probes, waits and repeats"
+			lost := "their outcomes and codes"
+			if !t.Release.has(spanClasses) {
+				lost = "what tells requests from probes, waits and repeats"
+			}
 			if !t.Release.has(environments) {
 				lost = "their environments, and " + lost
 			}
@@ -175,6 +179,8 @@ func (r *Release) unknownFieldIn(query string) string {
 		return traceql.SpanEnvironment.String()
 	case !r.has(spanClasses) && traceql.Uses(q, traceql.SpanClass):
 		return traceql.SpanClass.String()
+	case !r.has(spanOutcomes) && stored.NeedsOutcomes(query):
+		return newInStoredRules[4]
 	}
 	return ""
 }

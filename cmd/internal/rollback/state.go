@@ -111,6 +111,9 @@ func (t *tenantCheck) checkArchive(ctx context.Context) error {
 	return err
 }
 
+// newInStoredRules says what each version of stored rules has added.
+var newInStoredRules = []string{2: "an environment", 3: "requests, span:class", 4: "span:outcome, span:code or the class stream"}
+
 func (t *tenantCheck) checkStoredRules(ctx context.Context) error {
 	list, err := stored.Load(ctx, t.Store, t.id)
 	switch {
@@ -126,10 +129,7 @@ func (t *tenantCheck) checkStoredRules(ctx context.Context) error {
 				names = append(names, strconv.Quote(r.Name))
 			}
 		}
-		unknown := "requests or span:class"
-		if t.Release.storedRules < 2 {
-			unknown = "an environment, " + unknown
-		}
+		unknown := strings.Join(newInStoredRules[t.Release.storedRules+1:], ", ")
 		t.add(Finding{Kind: StoredRules, Prevents: true,
 			Problem: fmt.Sprintf("The release evaluates none of the alerts and SLOs that were created in the UI (%d), because the following ones use %s: %.1000s.", len(list.Rules), unknown, strings.Join(names, ", ")),
 			Remedy:  "Delete those rules, or save them through the API without " + unknown + "."})
