@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/storage/backend"
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -28,7 +29,7 @@ const (
 type watermark struct {
 	Target string `json:"target"` // that wrote it
 	Time   int64  `json:"time"`   // a state with this sample time, in milliseconds, was saved
-	// Graph is the version of the service graph's rules that the state's edges were counted by.
+	// Graph is rollups.GraphOf the rules that the state's edges were counted by.
 	Graph int `json:"graph"`
 }
 
@@ -81,7 +82,7 @@ func (f *feed) writeWatermark(ctx context.Context, always bool) error {
 	if !always && (len(f.entries) == 0 || key == f.markedKey && f.savedAt-f.markedAt < watermarkInterval.Milliseconds()) {
 		return nil
 	}
-	mark := watermark{f.to.name, f.savedAt, cmp.Or(f.graph, rollups.CurrentGraph)}
+	mark := watermark{f.to.name, f.savedAt, cmp.Or(f.graph, rollups.GraphOf((*derived.Rules)(nil).ID()))}
 	if f.otherGraph != 0 { // the next owner must see a change too
 		mark.Graph = rollups.FirstGraph
 		if f.graph == rollups.FirstGraph {

@@ -9,8 +9,9 @@ import (
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
-// SummaryRules identifies the rules by which summaries are made.
-var SummaryRules = fmt.Sprint(rollups.CurrentGraph, Facts)
+// SummaryRules identifies the rules by which summaries are made. Their names also have the ID of the derived.Rules,
+// which tells the later versions of the graph apart.
+var SummaryRules = fmt.Sprint(rollups.StagedGraph, Facts)
 
 // minCallBytes is the smallest size of a stored call.
 const minCallBytes = 47

@@ -17,6 +17,7 @@ import (
 	"unsafe"
 
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -130,15 +131,22 @@ func (a *Answer) Bytes() (n int64) {
 	return n
 }
 
-// Graph returns the version of the rules by which the querier has found edges.
-func (a *Answer) Graph() int {
-	switch strings.Count(a.Rules, "/") {
+// Graph returns GraphOf the rules by which the querier has found edges.
+func (a *Answer) Graph() int { return GraphOf(a.Rules) }
+
+// GraphOf identifies the edges under the ID of some derived.Rules. It is the version of the graph's rules, plus 100 times
+// that of the dialects.
+func GraphOf(rulesID string) int {
+	if dialects := derived.DialectsIn(rulesID); dialects > 0 {
+		return OutcomeGraph + 100*dialects
+	}
+	switch strings.Count(rulesID, "/") {
 	case 0:
 		return FirstGraph
 	case 1: // no ID for environments
 		return EarlierGraph
 	}
-	return CurrentGraph
+	return StagedGraph
 }
 
 // Series has the points that have calls, in time order.

@@ -121,15 +121,19 @@ func FactsUnder(rules *derived.Rules) int {
 const (
 	FirstGraph   = 1 // of 0.2.0
 	EarlierGraph = 2 // of the earlier generation of derived.Rules
-	CurrentGraph = 3 // a span with a stage is no call
+	StagedGraph  = 3 // a span with a stage is no call
+	OutcomeGraph = 4 // a call has an outcome, and counts once; it also depends on the version of the dialects
 )
 
 // GraphUnder returns the version of the service graph's rules that goes with some derived.Rules.
 func GraphUnder(rules *derived.Rules) int {
-	if rules.Earlier() {
+	switch {
+	case rules.Earlier():
 		return EarlierGraph
+	case rules.HasOutcomes():
+		return OutcomeGraph
 	}
-	return CurrentGraph
+	return StagedGraph
 }
 
 func infoOf(rules *derived.Rules) Info {
