@@ -43,6 +43,10 @@ func (b *batch) Column(ctx context.Context, f storage.Field) (storage.Column, er
 			func(flags uint32) (storage.Value, bool) { return intValue(uint64(int32(flags))), true }), nil
 	case storage.OfWeight:
 		return b.weights(ctx)
+	case storage.OfStatusMessage, storage.OfEventName:
+		if storage.RowByRow(ctx) {
+			return &lazyListed{batch: b, field: f}, nil
+		}
 	}
 	return b.listed(f), nil
 }
@@ -253,23 +257,24 @@ func (b *batch) listed(f storage.Field) storage.Column {
 		if flags&needs == 0 {
 			continue
 		}
-		row := b.s.Row(b.r.rows[i])
-		var v storage.Value
-		ok := false
-		events, links, _, message := SplitExtra(b.s.ExtraOf(row))
-		switch f.Of {
-		case storage.OfStatusMessage:
-			v, ok = storage.Value{Type: storage.Text, Text: aliasOf(message)}, len(message) > 0
-		case storage.OfEvent, storage.OfEventName, storage.OfEventTime:
-			v, ok = lists.Of(f, events, row.Start)
-		default:
-			v, ok = lists.Of(f, links, row.Start)
-		}
-		if ok {
+		if v, ok := b.listedAt(i, f, &lists); ok {
 			c.Add(i, v)
 		}
 	}
 	return c
+}
+
+// listedAt is listed for one row that has extra bytes.
+func (b *batch) listedAt(i int, f storage.Field, lists *Lists) (v storage.Value, ok bool) {
+	row := b.s.Row(b.r.rows[i])
+	events, links, _, message := SplitExtra(b.s.ExtraOf(row))
+	switch f.Of {
+	case storage.OfStatusMessage:
+		return storage.Value{Type: storage.Text, Text: aliasOf(message)}, len(message) > 0
+	case storage.OfEvent, storage.OfEventName, storage.OfEventTime:
+		return lists.Of(f, events, row.Start)
+	}
+	return lists.Of(f, links, row.Start)
 }
 
 // memo assigns value numbers to keys, with a direct-mapped cache of recent keys. Equal keys usually get

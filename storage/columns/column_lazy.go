@@ -1,6 +1,10 @@
 package columns
 
-import "github.com/clewtrace/clew/storage"
+import (
+	"runtime"
+
+	"github.com/clewtrace/clew/storage"
+)
 
 // lazyAttribute returns a column that reads each row on demand (see storage.WithRowByRow). Rows are stored
 // in arrival order, so every row that is read costs a CPU cache miss.
@@ -69,9 +73,14 @@ func (c *lazy) Number(row int) int {
 // misses of many rows.
 func (c *lazy) Pick(rows, dst []int32) {
 	if c.coded == nil {
+		var sum uint32
 		for i, row := range rows {
 			dst[i] = int32(c.Number(int(row)))
+			if dst[i] >= 0 { // the caller reads these values next
+				sum += c.s.slots.peek(c.r.slots[row], c.places[c.r.shapes[row]].slot-1)
+			}
 		}
+		runtime.KeepAlive(sum)
 		return
 	}
 	const atOnce = 256
@@ -106,6 +115,48 @@ func (c *lazy) Numbers(dst []int32) {
 func (c *lazy) Select(set []uint8, in, out storage.Bitmap) {
 	for row := range in.Each {
 		if n := c.Number(row); n >= 0 && set[n] != 0 {
+			out.Set(row)
+		}
+	}
+}
+
+// lazyListed is a storage.Column like batch.listed that decodes each row on demand. Its values are numbered by row.
+// It is not safe for concurrent use.
+type lazyListed struct {
+	*batch
+	field storage.Field
+	lists Lists
+}
+
+func (c *lazyListed) Ints() []int64 { return nil }
+func (c *lazyListed) Values() int   { return len(c.r.rows) }
+
+func (c *lazyListed) Value(row int) storage.Value {
+	if c.r.flags[row]&hasExtra == 0 {
+		return storage.Value{}
+	}
+	if v, ok := c.listedAt(row, c.field, &c.lists); ok {
+		return v
+	}
+	return storage.Value{}
+}
+
+func (c *lazyListed) Number(row int) int {
+	if c.Value(row).Type == storage.None {
+		return -1
+	}
+	return row
+}
+
+func (c *lazyListed) Numbers(dst []int32) {
+	for row := range dst {
+		dst[row] = int32(c.Number(row))
+	}
+}
+
+func (c *lazyListed) Select(set []uint8, in, out storage.Bitmap) {
+	for row := range in.Each {
+		if set[row] != 0 && c.Number(row) >= 0 {
 			out.Set(row)
 		}
 	}

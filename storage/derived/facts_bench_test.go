@@ -1,6 +1,8 @@
 package derived_test
 
 import (
+	"context"
+	"fmt"
 	"testing"
 
 	"github.com/clewtrace/clew/loadgen"
@@ -10,7 +12,12 @@ import (
 )
 
 // forgetfulBatch does not keep its facts.
-type forgetfulBatch struct{ storage.Batch }
+type forgetfulBatch struct{ liveBatch }
+
+type liveBatch interface {
+	storage.Batch
+	Parentless(context.Context) (*storage.Parentless, error)
+}
 
 // BenchmarkFacts reads the facts of more live spans than the CPU's cache holds.
 func BenchmarkFacts(b *testing.B) {
@@ -30,12 +37,17 @@ func BenchmarkFacts(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	for b.Loop() {
-		for _, batch := range batches {
-			if _, err := derived.ReadFacts(b.Context(), forgetfulBatch{batch}); err != nil {
-				b.Fatal(err)
+	for _, format := range []int{derived.FirstFormatWithFacts, derived.FirstFormatWithOutcomes} {
+		b.Run(fmt.Sprint("format ", format), func(b *testing.B) {
+			ctx := derived.NewContext(b.Context(), (*derived.Rules)(nil).ForFormat(format))
+			for b.Loop() {
+				for _, batch := range batches {
+					if _, err := derived.ReadFacts(ctx, forgetfulBatch{batch.(liveBatch)}); err != nil {
+						b.Fatal(err)
+					}
+				}
 			}
-		}
+			b.ReportMetric(float64(b.Elapsed())/float64(b.N)/float64(cfg.Spans), "ns/span")
+		})
 	}
-	b.ReportMetric(float64(b.Elapsed())/float64(b.N)/float64(cfg.Spans), "ns/span")
 }

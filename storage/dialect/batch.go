@@ -3,6 +3,7 @@ package dialect
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/column"
@@ -15,7 +16,7 @@ func (t *Table) Batch(sent storage.Batch) storage.Batch {
 	if t == nil {
 		return sent
 	}
-	return &batch{Batch: sent, table: t}
+	return &batch{Batch: sent, table: t, rows: map[*Dialect]storage.Bitmap{}, found: map[testKey]storage.Bitmap{}}
 }
 
 type batch struct {
@@ -23,6 +24,13 @@ type batch struct {
 	table *Table
 	// rows has the rows that a dialect applies to, once they are known. It has nil for none.
 	rows map[*Dialect]storage.Bitmap
+	// found has the rows that a cheap test finds, because many dialects begin with the same ones.
+	found map[testKey]storage.Bitmap
+}
+
+type testKey struct {
+	field  storage.Field
+	values string
 }
 
 func (b *batch) Domain(f storage.Field) (values []storage.Value, null, ok bool) {
@@ -49,7 +57,11 @@ func (b *batch) mayGive(g given) bool {
 	if g.isAlias() && b.rulesOut(Test{Field: spanField(g.Key)}) {
 		return false
 	}
-	return !slices.ContainsFunc(g.by.When, b.rulesOut)
+	if slices.ContainsFunc(g.by.When, b.rulesOut) {
+		b.rows[g.by] = nil
+		return false
+	}
+	return true
 }
 
 // rulesOut reports whether the batch knows that no row passes a test.
@@ -86,7 +98,7 @@ func (b *batch) sentColumn(ctx context.Context, f storage.Field) (storage.Column
 }
 
 func (b *batch) apply(ctx context.Context, g given, o *overlay) error {
-	rows, err := b.rowsOf(ctx, g.by)
+	rows, err := b.rowsOf(ctx, g)
 	if err != nil || rows == nil {
 		return err
 	}
@@ -102,15 +114,20 @@ func (b *batch) apply(ctx context.Context, g given, o *overlay) error {
 	return nil
 }
 
-func (b *batch) rowsOf(ctx context.Context, d *Dialect) (rows storage.Bitmap, err error) {
-	rows, known := b.rows[d]
+func (b *batch) all() storage.Bitmap {
+	rows := storage.NewBitmap(b.Rows())
+	rows.SetRange(0, b.Rows())
+	return rows
+}
+
+func (b *batch) rowsOf(ctx context.Context, g given) (rows storage.Bitmap, err error) {
+	rows, known := b.rows[g.by]
 	if known {
 		return rows, nil
 	}
-	rows = storage.NewBitmap(b.Rows())
-	rows.SetRange(0, b.Rows())
-	for i := range d.When {
-		if rows, err = b.passing(ctx, &d.When[i], rows); err != nil {
+	rows = b.all()
+	for i := range g.cheapFirst {
+		if rows, err = b.passing(ctx, &g.cheapFirst[i], rows); err != nil {
 			return nil, err
 		}
 		if !rows.Any() {
@@ -118,15 +135,41 @@ func (b *batch) rowsOf(ctx context.Context, d *Dialect) (rows storage.Bitmap, er
 			break
 		}
 	}
-	if b.rows == nil {
-		b.rows = map[*Dialect]storage.Bitmap{}
-	}
-	b.rows[d] = rows
+	b.rows[g.by] = rows
 	return rows, nil
 }
 
-// passing returns those of some rows that pass a test.
-func (b *batch) passing(ctx context.Context, t *Test, rows storage.Bitmap) (storage.Bitmap, error) {
+// passing removes the rows that do not pass a test, and returns the rest.
+func (b *batch) passing(ctx context.Context, t *Test, rows storage.Bitmap) (_ storage.Bitmap, err error) {
+	var found storage.Bitmap
+	if t.cost() == cheap {
+		found, err = b.foundInAll(ctx, t)
+	} else {
+		found, err = b.foundIn(ctx, t, rows)
+	}
+	if err != nil {
+		return nil, err
+	}
+	for w := range rows {
+		if t.Not {
+			rows[w] &^= found[w]
+		} else {
+			rows[w] &= found[w]
+		}
+	}
+	return rows, nil
+}
+
+func (b *batch) foundInAll(ctx context.Context, t *Test) (_ storage.Bitmap, err error) {
+	key := testKey{t.Field, strings.Join(t.Values, "\x00")}
+	if b.found[key] == nil {
+		b.found[key], err = b.foundIn(ctx, t, b.all())
+	}
+	return b.found[key], err
+}
+
+// foundIn returns those of some rows that pass a test, if it is not inverted.
+func (b *batch) foundIn(ctx context.Context, t *Test, rows storage.Bitmap) (storage.Bitmap, error) {
 	c, err := b.Batch.Column(ctx, t.Field)
 	if err != nil {
 		return nil, err
@@ -139,7 +182,7 @@ func (b *batch) passing(ctx context.Context, t *Test, rows storage.Bitmap) (stor
 		return b.where(rows, func(row int) bool { return isAbove(storage.ValueAt(c, row), storage.ValueAt(paths, row)) }), nil
 	}
 	if c.Values() > rows.Count() {
-		return b.where(rows, func(row int) bool { return t.passes(storage.ValueAt(c, row)) }), nil
+		return b.where(rows, func(row int) bool { return t.finds(storage.ValueAt(c, row)) }), nil
 	}
 	wanted := make([]uint8, c.Values())
 	for i := range wanted {
@@ -149,11 +192,6 @@ func (b *batch) passing(ctx context.Context, t *Test, rows storage.Bitmap) (stor
 	}
 	found := storage.NewBitmap(b.Rows())
 	c.Select(wanted, rows, found)
-	if t.Not {
-		for w := range found {
-			found[w] ^= rows[w]
-		}
-	}
 	return found, nil
 }
 

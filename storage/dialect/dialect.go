@@ -26,7 +26,7 @@ type Dialect struct {
 	Shown string
 	// Since is the first version of the table that has the row.
 	Since int
-	// When has the tests that a span passes as it was sent. The one that fewest spans pass should be first.
+	// When has the tests that a span passes as it was sent. The attribute that fewest spans have should be first.
 	When []Test
 	// Means has what such a span stands for. For each field, the first row that gives a value counts.
 	Means []Meaning
@@ -86,6 +86,8 @@ type Table struct {
 type given struct {
 	Meaning
 	by *Dialect
+	// cheapFirst has the tests of the row, in the order in which a batch applies them.
+	cheapFirst []Test
 }
 
 var tables = func() (tables [1 + Newest]*Table) {
@@ -105,8 +107,10 @@ func newTable(version int) *Table {
 		if d.Since > version {
 			continue
 		}
+		cheapFirst := slices.Clone(d.When)
+		slices.SortStableFunc(cheapFirst, func(a, b Test) int { return a.cost() - b.cost() })
 		for _, m := range d.Means {
-			t.giving[m.Field] = append(t.giving[m.Field], given{m, d})
+			t.giving[m.Field] = append(t.giving[m.Field], given{m, d, cheapFirst})
 		}
 		for _, f := range d.fields() {
 			if !slices.Contains(t.fields, f) {

@@ -21,10 +21,27 @@ type Test struct {
 	Not bool
 }
 
+// The costs of reading a field for the rows of a batch.
+const (
+	cheap = iota // it has few values, and is stored apart from the spans' attributes
+	costly
+	mostCostly // it must be decoded
+)
+
+func (t *Test) cost() int {
+	switch t.Field.Of {
+	case storage.OfSpan:
+		return costly
+	case storage.OfStatusMessage, storage.OfEventName:
+		return mostCostly
+	}
+	return cheap
+}
+
 func (t *Test) holdsFor(sent Getter) bool {
 	v := sent(t.Field)
 	if t.Above != "" {
-		return isAbove(v, sent(spanField(t.Above)))
+		return isAbove(v, sent(spanField(t.Above))) != t.Not
 	}
 	return t.passes(v)
 }
