@@ -39,8 +39,6 @@ type serviceTruth struct{ Requests, Failed, Refused tolerated }
 
 // beyondSpans has what Clew cannot tell from the spans of a service. The manual lists these limits.
 var beyondSpans = map[string]struct{ requests, failed int }{
-	// Work after the response has a span that was made by hand, and that looks like any step.
-	"fastify-koa/cart": {requests: -7, failed: -2},
 	// The handler answers 500 to a client that has left.
 	"gin-grpc/trips": {failed: 2},
 }

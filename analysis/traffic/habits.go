@@ -22,6 +22,9 @@ const (
 	// carrierTolerance is the share by which the number of GraphQL operations may differ from that of the calls that are
 	// taken to carry them.
 	carrierTolerance = 0.25
+	// minLateShare is the share of an operation's spans that must begin after their request. Some steps of a quick request
+	// seem to, because Node rounds starts to milliseconds. Some late spans do not, because their request is in another block.
+	minLateShare = 2.0 / 3
 )
 
 // habits is what the totals of a service say about the roles of its spans. The zero value is for an ordinary service.
@@ -35,6 +38,8 @@ type habits struct {
 	// hasTimers is set if the roots that the program makes itself are the runs of jobs beside its requests. More of them than
 	// of those, or ones that mostly wait, are the rounds of a loop.
 	hasTimers bool
+	// late has the operations whose spans begin after their request has ended.
+	late []string
 	// everySpan is set if no span shows where its work begins.
 	everySpan bool
 	// nestedAreCalls is set if too few spans are above the nested ones.
@@ -83,7 +88,7 @@ func (r *Reader) totalsOf(s Service) (series []rollups.Series) {
 }
 
 func findHabits(parts []*part) *habits {
-	h := &habits{wrapsMessages: wrapsMessages(parts)}
+	h := &habits{wrapsMessages: wrapsMessages(parts), late: findLate(parts)}
 	spans := map[derived.Class]float64{}
 	seconds := map[derived.Class]float64{}
 	var served rollups.Point
@@ -144,7 +149,23 @@ func findHabits(parts []*part) *habits {
 	return h
 }
 
-func isOwnRoot(p *part) bool { return p.class == derived.ClassRoot && p.Facts.Has(derived.OwnRoot) }
+func isOwnRoot(p *part) bool { return p.class == derived.ClassRoot && p.Facts.Has(derived.Own) }
+
+func isOwnStep(p *part) bool { return p.class == derived.ClassOther && p.Facts.Has(derived.Own) }
+
+func findLate(parts []*part) (operations []string) {
+	late, _ := callsByOperation(parts, func(p *part) bool { return isOwnStep(p) && p.Facts.Has(derived.Late) })
+	if len(late) == 0 {
+		return nil
+	}
+	all, _ := callsByOperation(parts, isOwnStep)
+	for operation, calls := range late {
+		if calls >= minLateShare*all[operation] && operation != "" && operation != rollups.OtherOperations {
+			operations = append(operations, operation)
+		}
+	}
+	return operations
+}
 
 func isRootCall(p *part) bool {
 	return p.State&rollups.NoParent != 0 && p.kind == int32(ptrace.SpanKindClient) && !p.Facts.Has(derived.Staged)
@@ -188,7 +209,7 @@ func (h *habits) apply(p *part) {
 		p.Role = derived.RoleRepeat
 	case h.roots != "" && p.class == derived.ClassRoot:
 		p.Role = h.roots
-	case h.hasTimers && isOwnRoot(p):
+	case h.hasTimers && isOwnRoot(p), isOwnStep(p) && slices.Contains(h.late, p.Operation):
 		p.Role = derived.RoleRequest
 	case h.rootCalls != "" && isRootCall(p):
 		p.Role = h.rootCalls

@@ -61,8 +61,16 @@ func TestRequestsCountOnce(t *testing.T) {
 		rows []row
 		want string
 	}{
-		"the inner span has the route":     {[]row{handler, inner.ending(derived.OutcomeFailed, 500)}, "GET /b 10/10"},
-		"the router has missed some":       {[]row{handler, some(7, inner)}, "GET /b 7, handler 3"},
+		"the inner span has the route": {[]row{handler, inner.ending(derived.OutcomeFailed, 500)}, "GET /b 10/10"},
+		"the router has missed some":   {[]row{handler, some(7, inner)}, "GET /b 7, handler 3"},
+		"work after the request": {
+			[]row{route, spansOf(7, "a", "mail", internal, derived.Own|derived.Late), spansOf(1, "a", "mail", internal, derived.Own).ending(derived.OutcomeFailed, 0)},
+			"GET /a 10, mail 8/1",
+		},
+		"a step that seems late at times": {
+			[]row{route, spansOf(4, "a", "render", internal, derived.Own|derived.Late), spansOf(6, "a", "render", internal, derived.Own)},
+			"GET /a 10",
+		},
 		"only the outer span fails":        {[]row{some(6, handler), some(4, handler).ending(derived.OutcomeFailed, 0), inner}, "GET /b 6, handler 4/4"},
 		"only the inner span shows probes": {[]row{handler, some(6, inner), spansOf(4, "a", "GET /healthz", server, innerRoute|derived.HealthPath)}, "GET /b 6"},
 		"only the outer span shows probes": {[]row{some(6, handler), spansOf(4, "a", "handler", server, derived.ProberAgent).root(), inner}, "GET /b 6"},
@@ -85,9 +93,9 @@ func TestRequestsCountOnce(t *testing.T) {
 		"only calls":        {[]row{spansOf(5, "a", "chat", client, 0).root(), spansOf(15, "a", "POST", client, 0)}, "chat 5"},
 		"only sends":        {[]row{spansOf(5, "a", "send", producer, 0).root(), spansOf(1, "a", "PING", client, 0).root()}, ""},
 		"a timer of its own": {
-			[]row{route, spansOf(2, "a", "purge", internal, derived.OwnRoot).root(), spansOf(2, "a", "start", internal, 0).root()}, "GET /a 10, purge 2",
+			[]row{route, spansOf(2, "a", "purge", internal, derived.Own).root(), spansOf(2, "a", "start", internal, 0).root()}, "GET /a 10, purge 2",
 		},
-		"a busy loop of its own": {[]row{route, spansOf(50, "a", "tick", internal, derived.OwnRoot).root()}, "GET /a 10"},
+		"a busy loop of its own": {[]row{route, spansOf(50, "a", "tick", internal, derived.Own).root()}, "GET /a 10"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if got := requestsIn(t, readerOf(c.rows)); got != c.want {

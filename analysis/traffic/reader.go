@@ -186,7 +186,8 @@ func (r *Reader) needOperations(series []rollups.Series) []string {
 	}
 	for name, facts := range factsByName(series) {
 		hasRules := r.mayOverrule(name) || r.mayChangeOutcomes(name) || r.hasOperationHabits(name)
-		if hasRules || facts.Has(derived.GraphQLOperation) && !facts.Has(derived.GraphQLPath) {
+		hidesGraphQL := facts.Has(derived.GraphQLOperation) && !facts.Has(derived.GraphQLPath)
+		if hasRules || hidesGraphQL || facts.Has(derived.Late) {
 			names = append(names, name)
 		}
 	}
@@ -198,7 +199,7 @@ func (r *Reader) needOperations(series []rollups.Series) []string {
 func (r *Reader) hasOperationHabits(name string) bool {
 	return slices.ContainsFunc(r.members[name], func(n rollups.Node) bool {
 		h := r.habits[r.owner(n)]
-		return h != nil && (len(h.ownCalls) > 0 || len(h.streams) > 0)
+		return h != nil && (len(h.ownCalls) > 0 || len(h.streams) > 0 || len(h.late) > 0)
 	})
 }
 

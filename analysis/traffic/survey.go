@@ -142,7 +142,8 @@ func (r *Reader) unclearNames(series []rollups.Series, present map[string]bool) 
 		base, _, dotted := splitMeshName(k.Service)
 		mayBeSidecar := k.Facts.Has(derived.Proxy) || dotted && present[base]
 		mayBeWithin := class == derived.ClassNested || class == derived.ClassGraphQL
-		if mayBeSidecar || mayBeWithin || k.Facts.Has(derived.OwnRoot) {
+		mayBeRun := k.Facts.Has(derived.Late) || class == derived.ClassRoot && k.Facts.Has(derived.Own)
+		if mayBeSidecar || mayBeWithin || mayBeRun {
 			unclear[k.Service] = true
 		}
 		if mayBeSidecar && dotted {

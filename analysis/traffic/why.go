@@ -1,6 +1,8 @@
 package traffic
 
 import (
+	"slices"
+
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 )
@@ -33,6 +35,8 @@ func (r *Reader) Why(k *rollups.Key) string {
 		return "It has failed, and the server span above it records no failure."
 	case k.Role == derived.RoleRequest && IsOutgoing(k):
 		return "The service only makes calls, so each one counts."
+	case k.Role == derived.RoleRequest && class == derived.ClassOther && r.beginsLate(k):
+		return "It begins after the request that has started it has ended."
 	case k.Role == derived.RoleRequest:
 		return whyRequest(class)
 	case class == derived.ClassRoot:
@@ -52,6 +56,12 @@ func (r *Reader) isOverruled(k *rollups.Key) bool {
 		}
 	}
 	return false
+}
+
+func (r *Reader) beginsLate(k *rollups.Key) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.Contains(r.habitsOf(r.owner(CallerOf(k))).late, k.Operation)
 }
 
 func whyRepeat(k *rollups.Key, class derived.Class) string {

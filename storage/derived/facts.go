@@ -67,8 +67,11 @@ const (
 	CodeFacts Facts = 1023 << codeShift
 	codeShift       = 38
 
-	// OwnRoot marks an internal span without a parent ID that the program has made itself, and no library.
-	OwnRoot Facts = 1 << 48
+	// Own marks an internal span that the program has made itself, and no library.
+	Own Facts = 1 << 48
+	// Late marks such a span in rollups of operations if it begins after its request has ended. Only this fact depends on
+	// other spans, so SpanFacts and ReadFacts never give it.
+	Late Facts = 1 << 49
 
 	// FactsOfFormat6 are the facts of version 1.
 	FactsOfFormat6 = Failed - 1

@@ -206,7 +206,7 @@ func (r *signReader) addMeaning(ctx context.Context, facts []Facts) ([]Facts, er
 	if err := r.applyTests(ctx); err != nil {
 		return nil, err
 	}
-	if r.seen.has(hasRemoteParent | isWholeProbe | isStep | isOwn) {
+	if r.seen.has(hasRemoteParent | isWholeProbe | isStep) {
 		if _, err := r.markParentless(ctx); err != nil {
 			return nil, err
 		}

@@ -99,7 +99,7 @@ func (s signs) meaning(f Facts) Facts {
 		RemoteParent.when(s.has(hasRemoteParent) && !isRoot) |
 		HealthPath.when(s.has(isWholeProbe) && isRoot) |
 		Step.when(s.has(isStep) && isRoot) |
-		OwnRoot.when(s.has(isOwn) && s.has(isInternal) && isRoot) |
+		Own.when(s.has(isOwn) && s.has(isInternal)) |
 		Routed.when(isRouted || isRPCServer) |
 		Mount.when(s.has(isMount) && s.has(isServer)) |
 		RPC.when(isRPCServer) |

@@ -85,7 +85,7 @@ type operations struct {
 	names, operations              storage.Column
 	services, namespaces, state    numbering.Column
 	kinds, statuses                numbering.Column
-	parentless                     storage.Bitmap
+	parentless, late               storage.Bitmap
 	others                         attributeSets
 	admitted                       numbering.Memo[[2]int32, admission] // by service and operation; empty if nothing is folded
 	staged                         numbering.Memo[stageAndPeer, int32] // the values are those of series.staged
@@ -132,6 +132,9 @@ func readOperations(ctx context.Context, b storage.Batch, v View, attributes []s
 	o.byFacts = v.By&ByFacts != 0
 	if o.byFacts || countsOutcomes(ctx, &v) {
 		c.readFacts()
+	}
+	if o.byFacts {
+		o.late = c.lateRows()
 	}
 	for _, f := range attributes {
 		o.others.columns = append(o.others.columns, c.column(f))
@@ -227,6 +230,9 @@ func (o *operations) each(set storage.Bitmap, first func(Key), yield func(rows, 
 			s := series{services[i], namespaces[i], names[i], operations[i], kinds[i], statuses[i], states[i], 0, environments[i], 0, 0, 0}
 			if o.byFacts && o.facts != nil {
 				s.facts = o.facts[row]
+			}
+			if o.late != nil && o.late.Has(int(row)) {
+				s.facts |= derived.Late
 			}
 			if s.facts.Has(derived.Proxy) {
 				s.revision = o.revision(int(row))

@@ -143,7 +143,7 @@ func (k *Key) precedence(by Fields) (suffices, yields bool) {
 		return IsIncoming(k.Kind), !IsIncoming(k.Kind)
 	}
 	class := derived.ClassOf(k.Facts, k.Kind, k.State&NoParent == 0)
-	return class == derived.ClassCall || class == derived.ClassMessage, class == derived.ClassOther && !k.Facts.Has(derived.CallsOwnHost)
+	return class == derived.ClassCall || class == derived.ClassMessage, class == derived.ClassOther && !k.Facts.Has(derived.CallsOwnHost|derived.Late)
 }
 
 // entryGroup is the entries that have the same key in a view, as a list of linkedEntry.
