@@ -56,6 +56,7 @@ type span struct {
 	environment          string
 	peer                 string // that it calls
 	peerKind             rollups.NodeKind
+	consumes             bool   // the peer is the client of the edge
 	query                string // the name of its GraphQL operation
 	threshold            string // of the sampler, as in the trace state
 	// TraceQL sees only the fact Proxy, and no HTTP status.
@@ -149,6 +150,9 @@ func (s *spans) Rollups(ctx context.Context, id tenant.ID, req *rollups.Request)
 		key := rollups.Key{Service: sp.service, Name: sp.name, Operation: sp.operation(), Kind: int32(sp.kind), Status: int32(sp.status)}
 		if isEdge {
 			key = rollups.Key{Client: rollups.Node{Name: sp.service}, Server: rollups.Node{Name: sp.peer, Kind: sp.peerKind}}
+		}
+		if sp.consumes {
+			key.Client, key.Server = key.Server, key.Client
 		}
 		key.Environment = sp.environment
 		key.Facts = sp.facts

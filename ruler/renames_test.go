@@ -205,25 +205,33 @@ func TestRulesFollowRenamedPeers(t *testing.T) {
 }
 
 func TestAlertOfRenamedPeer(t *testing.T) {
-	for outcome, until := range map[string]int{"": 9, "vanished": 1} {
-		testwait.Bubble(t, func(t *testing.T) {
-			l := newLab(t)
-			l.write("a.yaml", `groups: [{name: g, rules: [
-  {alert: A, expr: 'sum(rate(traces_service_graph_request_failed_total{client="shop", server="localhost"}[2m])) > 0'}]}]`)
-			call := span{service: "shop", peer: "postgresql/orders", peerKind: rollups.Database}
-			l.calls(tenant.Single, -9, until, 1, call)
-			call.status = ptrace.StatusCodeError
-			l.calls(tenant.Single, -9, 1, 1, call)
-			l.start(nil)
-			if link := l.wantFiring(1, "A")[0].GeneratorURL; strings.Contains(link, "localhost") || !strings.Contains(link, "shop") {
-				t.Errorf("the link is %s, want a search for all calls of shop", link)
-			}
-			l.wantFiring(6, "")
-			for _, a := range l.receiver.alerts {
-				if a.Annotations["outcome"] != outcome {
-					t.Errorf("the alert has ended with %q, want the outcome %q", a.Annotations, outcome)
+	const failures = "rate(traces_service_graph_request_failed_total"
+	database := span{service: "shop", peer: "postgresql/orders", peerKind: rollups.Database}
+	queue := span{service: "shop", peer: "orders.{id}", peerKind: rollups.Queue, consumes: true}
+	for query, call := range map[string]span{
+		`sum(` + failures + `{client="shop", server="localhost"}[2m]))`:              database,
+		`sum by (client, server) (` + failures + `{client=~"orders[.][0-9]+"}[2m]))`: queue,
+	} {
+		for outcome, until := range map[string]int{"": 9, "vanished": 1} {
+			testwait.Bubble(t, func(t *testing.T) {
+				l := newLab(t)
+				l.write("a.yaml", `groups: [{name: g, rules: [{alert: A, expr: '`+query+` > 0'}]}]`)
+				failing := call
+				failing.status = ptrace.StatusCodeError
+				l.calls(tenant.Single, -9, until, 1, call)
+				l.calls(tenant.Single, -9, 1, 1, failing)
+				l.start(nil)
+				link := l.wantFiring(1, "A")[0].GeneratorURL
+				if strings.Contains(link, "localhost") || strings.Contains(link, "orders") || !strings.Contains(link, "shop") {
+					t.Errorf("the link of %s is %s, want a search for all calls of shop", query, link)
 				}
-			}
-		})
+				l.wantFiring(6, "")
+				for _, a := range l.receiver.alerts {
+					if a.Annotations["outcome"] != outcome {
+						t.Errorf("%s has ended with %q, want the outcome %q", query, a.Annotations, outcome)
+					}
+				}
+			})
+		}
 	}
 }

@@ -18,7 +18,7 @@ type peerRename struct {
 	format int
 	// of returns the former names of a peer, the surest first. It takes them from spelled, and makes up samples for patterns.
 	of func(p Peer, spelled []string) []FormerPeer
-	// replaced reports whether of can return a name as Sure or Likely. It is nil if that holds only for samples.
+	// replaced reports whether of can return a name as Sure or Likely. It is nil if of never does.
 	replaced func(former string) bool
 }
 
@@ -28,7 +28,7 @@ var peerRenames = []peerRename{
 	{4, formerLocalServer, naming.IsLocal},
 	{4, formerLocalDatabase, isLocalAddress},
 	{4, formerTemporaryQueue, generatedQueue.MatchString},
-	{4, formerTemplateQueue, nil},
+	{4, formerTemplateQueue, hasSampleID},
 	{4, formerExchangeQueue, nil},
 }
 
@@ -155,6 +155,10 @@ func formerTemporaryQueue(p Peer, spelled []string) []FormerPeer {
 }
 
 var placeholderInQueue = regexp.MustCompile(`\{[^{}]*\}`)
+
+func hasSampleID(name string) bool {
+	return slices.ContainsFunc(sampleIDs, func(id string) bool { return strings.Contains(name, id) })
+}
 
 // formerTemplateQueue is for orders.{id}, which was a node for each destination. A single one cannot be told from the others.
 func formerTemplateQueue(p Peer, spelled []string) (names []FormerPeer) {
