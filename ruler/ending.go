@@ -145,7 +145,7 @@ func (w *worker) checkCalls(ctx context.Context, rules *tenantRules, rule *rulef
 	for used := range c.hints.seen {
 		c.tests = append(c.tests, onLabel(rollups.LabelOperation, selecting(testsOfRule(used)))...)
 	}
-	c.operations = operationsOf(c.tests)
+	c.operations = eachName(c.tests)
 	if len(c.operations) > 1 {
 		c.setLastCalls(ctx, found)
 	}
@@ -159,7 +159,7 @@ type callCheck struct {
 	hints  *spanHints
 	at     time.Time
 	window time.Duration
-	// tests select the operations of the rule, and operations is their operationsOf.
+	// tests select the operations of the rule, and operations is their eachName.
 	tests, operations []nameTest
 }
 

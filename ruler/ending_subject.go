@@ -4,7 +4,9 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
@@ -18,6 +20,13 @@ import (
 const (
 	maxSubjectSteps    = 120
 	maxSubjectServices = 25
+)
+
+const (
+	// minUsualSteps is how many steps with calls show the usual pauses of a name.
+	minUsualSteps = 3
+	// noWindow is longer than any pause.
+	noWindow time.Duration = math.MaxInt64
 )
 
 // subject is the calls that an alert is about: those whose span name, operation or peer passes a test.
@@ -62,8 +71,8 @@ func (c *callCheck) subjectOf(a *alert) subject {
 	return s
 }
 
-// operationsOf returns a test for each operation that some tests spell out, and the tests that spell out none.
-func operationsOf(tests []nameTest) []nameTest {
+// eachName returns a test for each name that some tests spell out, and the tests that spell out none.
+func eachName(tests []nameTest) []nameTest {
 	byText := map[string]nameTest{}
 	for _, t := range tests {
 		if len(t.spelled) == 0 {
@@ -73,7 +82,7 @@ func operationsOf(tests []nameTest) []nameTest {
 			byText[name] = equalTo(t.label, name)
 		}
 	}
-	return slices.Collect(maps.Values(byText))
+	return slices.SortedFunc(maps.Values(byText), func(a, b nameTest) int { return strings.Compare(a.text, b.text) })
 }
 
 // batchesOf groups the subjects that one request can read.
@@ -147,6 +156,12 @@ func readCalls(ctx context.Context, f *follower, req *rollups.Request) (*subject
 // reach reports whether one of some steps ends after the start of a minute.
 func (c *subjectCalls) reach(starts []rollups.Minute, minute rollups.Minute) bool {
 	return slices.ContainsFunc(starts, func(start rollups.Minute) bool { return start+rollups.Minute(c.req.Step) > minute })
+}
+
+// activityOf reorders starts.
+func (c *subjectCalls) activityOf(starts []rollups.Minute) activity {
+	slices.Sort(starts)
+	return activity{slices.Compact(starts), rollups.Minute(c.req.Step)}
 }
 
 // startsOf returns the steps in which the subject's service has calls that pass each test, and whether it has any calls.
@@ -225,15 +240,42 @@ func (s *subject) doubt(calls *subjectCalls, window time.Duration) doubt {
 	if len(byTest) == 0 {
 		byTest = append(byTest, all)
 	}
-	var worst doubt
+	var doubts []doubt
 	for _, starts := range byTest {
-		slices.Sort(starts)
-		steps := activity{slices.Compact(starts), rollups.Minute(calls.req.Step)}
-		if d := steps.doubt(calls.req.To-1, s.proof, window); d != (doubt{}) && worst.outcome == "" {
+		doubts = append(doubts, calls.activityOf(starts).doubt(calls.req.To-1, s.proof, window))
+	}
+	var worst doubt
+	for _, d := range append(doubts, s.doubtsOfListed(calls)...) {
+		if d != (doubt{}) && worst.outcome == "" {
 			worst = d
 		}
 	}
 	return worst
+}
+
+// doubtsOfListed returns one for each name in a list such as a|b. Some names of a long list have no calls in any given
+// window, so only an unusual pause counts.
+func (s *subject) doubtsOfListed(calls *subjectCalls) (doubts []doubt) {
+	var listed []nameTest
+	for _, t := range s.tests {
+		if len(t.spelled) > 1 {
+			listed = append(listed, t)
+		}
+	}
+	listed = eachName(listed)
+	byName, _ := s.startsOf(listed, calls)
+	for n, starts := range byName {
+		steps := calls.activityOf(starts)
+		if len(steps.starts) < minUsualSteps || !calls.reach(steps.starts, s.counted) {
+			continue
+		}
+		d := steps.doubt(calls.req.To-1, s.proof, noWindow)
+		if d.outcome != "" {
+			d = vanishedBecause(fmt.Sprintf("The calls of %.200q have stopped", listed[n].text))
+		}
+		doubts = append(doubts, d)
+	}
+	return doubts
 }
 
 func appendMinutes(minutes []rollups.Minute, points []rollups.Point) []rollups.Minute {

@@ -161,6 +161,44 @@ func TestAlertOfOneVanishedOperationIsNoRecovery(t *testing.T) {
 	}
 }
 
+// The failing calls of one name in a list end, while those of another go on. A third name has a call now and then.
+func TestCallsOfOneListedNameEnd(t *testing.T) {
+	const rules = `groups: [{name: g, rules: [
+  {alert: Operations, expr: 'sum(rate(traces_spanmetrics_calls_total{operation=~"list|pay|rare", status_code="STATUS_CODE_ERROR"}[5m])) > 0'},
+  {alert: OperationsAtOnce, expr: 'sum(increase(traces_spanmetrics_calls_total{operation=~"list|pay|rare", status_code="STATUS_CODE_ERROR"}[5m])) > 4'}]}]`
+	for name, c := range map[string]struct {
+		payUntil int
+		rare     []int
+		outcome  string
+	}{
+		"calls end":                        {2, nil, "vanished"},
+		"recovery":                         {20, nil, ""},
+		"recovery beside a single call":    {20, []int{1}, ""},
+		"recovery beside a usual interval": {20, []int{-19, -9, 1}, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			testwait.Bubble(t, func(t *testing.T) {
+				l := newLab(t)
+				l.write("a.yaml", rules)
+				l.calls(tenant.Single, -20, 20, 1, span{service: "shop", name: "list", peer: "cart"})
+				l.calls(tenant.Single, -20, c.payUntil, 1, span{service: "shop", name: "pay", peer: "bank"})
+				l.calls(tenant.Single, -20, 2, 1, span{service: "shop", name: "pay", peer: "bank", status: ptrace.StatusCodeError})
+				for _, minute := range c.rare {
+					l.calls(tenant.Single, minute, minute+1, 1, span{service: "shop", name: "rare", peer: "mail"})
+				}
+				l.start(nil)
+				l.wantFiring(1, "Operations OperationsAtOnce")
+				l.wantFiring(12, "")
+				for _, a := range l.receiver.alerts {
+					if a.Annotations["outcome"] != c.outcome {
+						t.Errorf("%v has ended with %q, want the outcome %q", a.Labels, a.Annotations["summary"], c.outcome)
+					}
+				}
+			})
+		})
+	}
+}
+
 // After an upgrade, the alert of a rule that groups by operation goes on under another label.
 func TestAlertOfRenamedGroupIsNoRecovery(t *testing.T) {
 	testwait.Bubble(t, func(t *testing.T) {
