@@ -143,7 +143,9 @@ func (w *worker) checkCalls(ctx context.Context, rules *tenantRules, rule *rulef
 	c := &callCheck{worker: w, rule: rule, at: at, hints: hintsOf(rules.Set, rule, &w.o.Limits.Of(w.id).Metrics, false)}
 	c.window = cmp.Or(c.hints.window, usualPausesRange) // a rule on the series of an SLO has none
 	for used := range c.hints.seen {
-		c.tests = append(c.tests, onLabel(rollups.LabelOperation, selecting(testsOfRule(used)))...)
+		tests := selecting(testsOfRule(used))
+		c.tests = append(c.tests, onLabel(rollups.LabelOperation, tests)...)
+		c.peers = append(c.peers, onLabel(serverLabel, tests)...)
 	}
 	c.operations = eachName(c.tests)
 	if len(c.operations) > 1 {
@@ -161,6 +163,8 @@ type callCheck struct {
 	window time.Duration
 	// tests select the operations of the rule, and operations is their eachName.
 	tests, operations []nameTest
+	// peers select the servers of its edges.
+	peers []nameTest
 }
 
 // read calls use for each subject, with the calls of some time. These are nil if they could not be read.

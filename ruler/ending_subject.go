@@ -51,11 +51,15 @@ func (c *callCheck) subjectOf(a *alert) subject {
 	search := c.hints.search(ofSeries)
 	s := subject{alert: a, service: search.service, environment: search.environment, by: rollups.ByService | rollups.ByOperation}
 	s.tests = []nameTest{equalTo(rollups.LabelOperation, search.operation)}
+	isOnlyOfPeers := c.hints.edges && len(c.peers) > 0 && len(c.tests) == 0 && s.service == ""
 	switch peer := search.tags[spanfilter.TagServer]; {
-	case peer != "":
+	case peer != "" || isOnlyOfPeers:
 		s.service = search.tags[spanfilter.TagClient]
 		s.by = rollups.ByClient | rollups.ByServer
-		s.tests = []nameTest{equalTo(serverLabel, peer)}
+		s.tests = c.peers
+		if peer != "" {
+			s.tests = []nameTest{equalTo(serverLabel, peer)}
+		}
 	case search.isSpanName:
 		s.by = rollups.ByService | rollups.ByName
 	case search.operation != "":
@@ -290,7 +294,7 @@ func appendMinutes(minutes []rollups.Minute, points []rollups.Point) []rollups.M
 func (s *subject) namesIn(k *rollups.Key, f *follower) []string {
 	switch {
 	case s.by&rollups.ByServer != 0:
-		server := labelTests{tests: s.tests}
+		server := labelTests{joined: s.tests}
 		return append(server.formerPeers(f.renames, k.Server), k.Server.Name)
 	case s.by&rollups.ByName != 0:
 		return []string{k.Name}

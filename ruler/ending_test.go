@@ -165,7 +165,8 @@ func TestAlertOfOneVanishedOperationIsNoRecovery(t *testing.T) {
 func TestCallsOfOneListedNameEnd(t *testing.T) {
 	const rules = `groups: [{name: g, rules: [
   {alert: Operations, expr: 'sum(rate(traces_spanmetrics_calls_total{operation=~"list|pay|rare", status_code="STATUS_CODE_ERROR"}[5m])) > 0'},
-  {alert: OperationsAtOnce, expr: 'sum(increase(traces_spanmetrics_calls_total{operation=~"list|pay|rare", status_code="STATUS_CODE_ERROR"}[5m])) > 4'}]}]`
+  {alert: OperationsAtOnce, expr: 'sum(increase(traces_spanmetrics_calls_total{operation=~"list|pay|rare", status_code="STATUS_CODE_ERROR"}[5m])) > 4'},
+  {alert: Peers, expr: 'sum(rate(traces_service_graph_request_failed_total{client="shop", server=~"cart|bank|mail"}[5m])) > 0'}]}]`
 	for name, c := range map[string]struct {
 		payUntil int
 		rare     []int
@@ -187,7 +188,7 @@ func TestCallsOfOneListedNameEnd(t *testing.T) {
 					l.calls(tenant.Single, minute, minute+1, 1, span{service: "shop", name: "rare", peer: "mail"})
 				}
 				l.start(nil)
-				l.wantFiring(1, "Operations OperationsAtOnce")
+				l.wantFiring(1, "Operations OperationsAtOnce Peers")
 				l.wantFiring(12, "")
 				for _, a := range l.receiver.alerts {
 					if a.Annotations["outcome"] != c.outcome {

@@ -210,6 +210,7 @@ func TestAlertOfRenamedPeer(t *testing.T) {
 	queue := span{service: "shop", peer: "orders.{id}", peerKind: rollups.Queue, consumes: true}
 	for query, call := range map[string]span{
 		`sum(` + failures + `{client="shop", server="localhost"}[2m]))`:              database,
+		`sum(` + failures + `{client="shop", server=~"localhost|127.0.0.1"}[2m]))`:   database,
 		`sum by (client, server) (` + failures + `{client=~"orders[.][0-9]+"}[2m]))`: queue,
 	} {
 		for outcome, until := range map[string]int{"": 9, "vanished": 1} {
