@@ -38,7 +38,9 @@ func (n *tolerated) UnmarshalJSON(text []byte) error {
 type serviceTruth struct{ Requests, Failed, Refused tolerated }
 
 // beyondSpans has what Clew cannot tell from the spans of a service. The manual lists these limits.
-var beyondSpans = map[string]struct{ requests, failed int }{
+var beyondSpans = map[string]struct{ failed, refused int }{
+	// Koa records its default of 404 for a request whose client has left.
+	"fastify-koa/pricing": {refused: 3},
 	// The handler answers 500 to a client that has left.
 	"gin-grpc/trips": {failed: 2},
 }
@@ -55,7 +57,7 @@ func TestRealPrograms(t *testing.T) {
 	for _, file := range truths {
 		folder := filepath.Dir(file)
 		sendRecording(t, filepath.Join(folder, "spans.jsonl.xz"), "http://"+p.OTLPHTTP+"/v1/traces", end)
-		sendRecording(t, filepath.Join(folder, "zipkin.jsonl.xz"), "http://"+p.Address(t, "zipkin")+"/api/v2/spans", end)
+		sendRecording(t, filepath.Join(folder, "zipkin.jsonl.xz"), "http://"+p.Address(t, "Zipkin spans, query API")+"/api/v2/spans", end)
 	}
 	for _, place := range []string{"live", "blocks"} {
 		for _, file := range truths {
@@ -98,10 +100,10 @@ func checkProgram(t *testing.T, p *harness.Process, truthFile string, end time.T
 	for name, want := range truth.Services {
 		got := counted[name]
 		miss := beyondSpans[program+"/"+name]
-		if !slices.Contains(want.Requests, got.Calls-miss.requests) || !slices.Contains(want.Failed, got.Errors-miss.failed) {
+		if !slices.Contains(want.Requests, got.Calls) || !slices.Contains(want.Failed, got.Errors-miss.failed) {
 			t.Errorf("%s has %d requests and %d failures, want %v and %v", name, got.Calls, got.Errors, want.Requests, want.Failed)
 		}
-		if want.Refused != nil && !slices.Contains(want.Refused, got.Refused) {
+		if want.Refused != nil && !slices.Contains(want.Refused, got.Refused-miss.refused) {
 			t.Errorf("%s has %d refusals, want %v", name, got.Refused, want.Refused)
 		}
 	}

@@ -9,6 +9,11 @@ var golang = []Dialect{
 		Means: []Meaning{is(Closed)},
 	},
 	{
+		Library: "otelgrpc has the name of gRPC's code in rpc.status_code", Shown: "gin-grpc", Since: 2,
+		When:  []Test{has("rpc.status_code")},
+		Means: []Meaning{reads(grpcCode, "rpc.status_code")},
+	},
+	{
 		Library: "Go's SDK records a panic as an exception without a status, and the server's span then lacks its code", Shown: "gin-grpc", Since: 2,
 		When:  []Test{language("go"), isServer, has(httpMethod), not(has(httpCode)), event("exception")},
 		Means: []Meaning{{Field: statusField, Value: integer(storage.StatusError)}},

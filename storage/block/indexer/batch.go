@@ -189,6 +189,14 @@ func (b *batch) column(ctx context.Context, f storage.Field) (storage.Column, er
 		return b.scopeField(f), nil
 	case storage.OfSpan:
 		return b.spanAttribute(f.Key)
+	case storage.OfStatusMessage:
+		return b.ofBlobs(&b.g.Messages, func(message []byte) storage.Value { return text(index.UnsafeString(message)) }), nil
+	case storage.OfEventName:
+		var lists columns.Lists
+		return b.ofBlobs(&b.g.Events, func(events []byte) storage.Value {
+			names, _ := lists.Of(f, events, 0) // every event has a name
+			return names
+		}), nil
 	case storage.OfLinkTrace:
 		return b.links(f), nil
 	case storage.OfWeight:
@@ -268,6 +276,15 @@ func (b *batch) noNumbers() []int32 {
 		copy(byRow[n:], byRow[:n]) // many times as fast as a loop of stores
 	}
 	return byRow
+}
+
+// ofBlobs returns a column that decodes its values on demand, because dialects need those of few rows.
+func (b *batch) ofBlobs(blobs *Blobs, decode func([]byte) storage.Value) storage.Column {
+	byRow := b.noNumbers()
+	for i, row := range blobs.Rows {
+		byRow[row] = int32(i)
+	}
+	return column.NewColumnOf(byRow, len(blobs.Rows), func(i int) storage.Value { return decode(blobs.Vals[i]) })
 }
 
 // links returns a field of the links.

@@ -66,7 +66,8 @@ func outcomeNamed(name string) derived.Outcome {
 
 // parseEnding takes an outcome, a code by its number or its name, or a class of HTTP's codes.
 func (r *OutcomeRule) parseEnding(text string) error {
-	if r.Was = outcomeNamed(text); r.Was != "" {
+	r.Was = outcomeNamed(text)
+	if r.Was != "" {
 		return nil
 	}
 	if code, ok := derived.GRPCCodeNamed(text); ok {
