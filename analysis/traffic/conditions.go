@@ -71,6 +71,14 @@ func (p *Profile) Except(role derived.Role) string {
 	return "true"
 }
 
+// ReceivedProbes selects those of the service's probes that it does not send itself. It can be "true".
+func (p *Profile) ReceivedProbes() string {
+	if p.sendsProbes {
+		return "kind != client && kind != producer"
+	}
+	return "true"
+}
+
 // Unanswered returns the spansets of those calls that no service has answered, and that no sidecar has passed on. The
 // others are edges between services, or the sidecar's calls.
 func Unanswered(calls string) string {

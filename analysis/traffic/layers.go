@@ -125,7 +125,13 @@ func (l *layers) chooseLayer(parts []*part) {
 	}
 	l.outer = findCarriers(parts, isCarrier, requests)
 	isTunnel := len(l.outer) == 1 && procedures == inner
-	l.innerStands = isTunnel || len(l.outer) > 0 && len(l.outer) < len(operations)
+	l.innerStands = isTunnel || len(l.outer) > 0 && len(l.outer) < len(operations) && namesMore(parts)
+}
+
+// namesMore reports whether the inner spans have an operation that no outer span has.
+func namesMore(parts []*part) bool {
+	outer, _ := callsByOperation(parts, func(p *part) bool { return isOuterCall(p) || isOuterProbe(p) })
+	return slices.ContainsFunc(parts, func(p *part) bool { return isInnerRoute(p) && outer[p.Operation] == 0 })
 }
 
 // mayCarry reports whether some spans may be those of the HTTP requests below a protocol such as GraphQL.
@@ -250,9 +256,10 @@ func lacksCode(p *part) bool { return p.Facts.Code() == 0 }
 
 // hasLayers returns the names of the services whose operations say which of their server spans stand for the requests.
 func hasLayers(series []rollups.Series) (names []string) {
-	sends := map[string]bool{}
+	sends := map[string]bool{} // RPCs to itself, or on from an HTTP server
 	for i := range series {
-		if series[i].Facts.Has(derived.CallsOwnHost) {
+		facts := series[i].Facts
+		if facts.Has(derived.CallsOwnHost) || facts.Has(derived.CarriesRPC) && !facts.Has(derived.RPC|derived.Proxy) {
 			sends[series[i].Service] = true
 		}
 	}

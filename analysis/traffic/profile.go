@@ -33,6 +33,8 @@ type Profile struct {
 	// standIns has those of which some spans have StandsIn.
 	standIns []cell
 	changes  []change
+	// hasUnserved is set if some requests are refused or cancelled, and sendsProbes if the service makes health checks.
+	hasUnserved, sendsProbes bool
 }
 
 // Profile returns the profile of a service, which may be named like its sidecar. See Survey.
@@ -42,6 +44,8 @@ func (r *Reader) Profile(s Service) *Profile {
 	p := &Profile{Service: r.name(s), reader: r, spans: map[cell]map[derived.Role]float64{}}
 	for _, part := range r.resolve(r.totalsOf(p.Service), nil) {
 		p.HasProxy = p.HasProxy || part.Facts.Has(derived.Proxy)
+		p.hasUnserved = p.hasUnserved || part.Role == derived.RoleRequest && part.Facts.Has(derived.Refused|derived.Cancelled)
+		p.sendsProbes = p.sendsProbes || part.Role == derived.RoleProbe && isOutgoing(part.kind)
 		c := part.stored
 		if p.spans[c] == nil {
 			p.spans[c] = map[derived.Role]float64{}

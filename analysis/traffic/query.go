@@ -67,26 +67,60 @@ func (p *Profile) divide(c cell, own string) (requests, others []string) {
 	case c.class == derived.ClassMessage || c.class == derived.ClassDelivery:
 		return p.divideMessages(c.class, all, failed, succeeded)
 	case slices.Contains(p.replaced, c):
-		above := p.filter(AnyIncoming, hasFailed)
-		standing := related(above, "!>>", all)
-		others = []string{related(above, ">>", succeeded)}
-		if c.class == derived.ClassGraphQL || len(p.standIns) > 0 {
-			below := p.filter(OfClasses(derived.ClassResolver, derived.ClassNested, derived.ClassFramework), hasFailed)
-			standing = related(below, "!<<", standing)
-			others = append(others, related(below, "<<", succeeded))
-		}
-		return []string{standing, failed}, others
+		return p.divideReplaced(c, own)
 	case c.class == derived.ClassFramework:
 		server := p.filter("kind = server")
 		return []string{related(server, "!>>", all)}, []string{related(server, ">>", all)}
 	}
-	inner := p.filter(p.within(c))
-	if len(p.replaced) == 0 {
-		return []string{related(inner, "!<<", all)}, []string{related(inner, "<<", all)}
+	return p.divideOuter(c, own)
+}
+
+// unserved returns the condition for the spans that are refused or cancelled, and that for those which such an outer
+// span replaces. See yielding.
+func (p *Profile) unserved() (unserved, yields string) {
+	unserved = Or(p.Outcome(derived.OutcomeRefused), p.Outcome(derived.OutcomeCancelled))
+	return unserved, Or(p.Outcome(derived.OutcomeOK), And(p.Failed(), not("span:code > 0")))
+}
+
+// divideReplaced is divide for a layer that stands for the requests, unless another shows better how they have ended.
+func (p *Profile) divideReplaced(c cell, own string) (requests, others []string) {
+	succeeded := p.filter(own, not(p.Failed()))
+	above := p.filter(AnyIncoming, p.Failed())
+	standing := related(above, "!>>", p.filter(own))
+	others = []string{related(above, ">>", succeeded)}
+	if c.class == derived.ClassGraphQL || len(p.standIns) > 0 {
+		below := p.filter(OfClasses(derived.ClassResolver, derived.ClassNested, derived.ClassFramework), p.Failed())
+		standing = related(below, "!<<", standing)
+		others = append(others, related(below, "<<", succeeded))
 	}
-	failedInner := p.filter(p.within(c), hasFailed)
-	requests = []string{related(inner, "!<<", all), related(failedInner, "!<<", failed)}
-	return requests, []string{related(inner, "<<", succeeded), related(failedInner, "<<", all)}
+	requests = []string{standing, p.filter(own, p.Failed())}
+	if !p.hasUnserved {
+		return requests, others
+	}
+	unserved, yields := p.unserved()
+	above = p.filter(AnyIncoming, unserved)
+	others = append(others, related(above, ">>", p.filter(own, yields)))
+	return []string{related(above, "!>>", anyOf(requests)), related(anyOf(requests), "|", p.filter(not(yields)))}, others
+}
+
+// divideOuter is divide for a layer that counts only what the spans within it do not show.
+func (p *Profile) divideOuter(c cell, own string) (requests, others []string) {
+	all := p.filter(own)
+	inner := p.filter(p.within(c))
+	requests = []string{related(inner, "!<<", all)}
+	if len(p.replaced) == 0 {
+		return requests, []string{related(inner, "<<", all)}
+	}
+	failedInner := p.filter(p.within(c), p.Failed())
+	failed := p.filter(own, p.Failed())
+	requests = append(requests, related(failedInner, "!<<", failed))
+	if !p.hasUnserved {
+		return requests, []string{related(inner, "<<", p.filter(own, not(p.Failed()))), related(failedInner, "<<", all)}
+	}
+	unserved, yields := p.unserved()
+	firmInner := p.filter(p.within(c), not(yields))
+	others = []string{related(inner, "<<", p.filter(own, p.Outcome(derived.OutcomeOK))), related(failedInner, "<<", failed)}
+	return append(requests, related(firmInner, "!<<", p.filter(own, unserved))), append(others, related(firmInner, "<<", p.filter(own, unserved)))
 }
 
 // divideMessages is divide for consumers. The two spans of a message may be siblings, or may have the same class.

@@ -50,9 +50,12 @@ func newRolesLab(t *testing.T) *rolesLab {
 	return l
 }
 
-func (l *rolesLab) overrule(roles ...string) {
+func (l *rolesLab) overrule(roles ...string) { l.configure(roles, nil) }
+
+func (l *rolesLab) configure(roles, outcomes []string) {
 	cfg := limits.DefaultConfig()
 	cfg.Metrics.Roles = roles
+	cfg.Metrics.Outcomes = outcomes
 	source, err := limits.New(cfg, limits.Options{})
 	if err != nil {
 		l.Fatal(err)
@@ -74,8 +77,8 @@ func (l *rolesLab) chain(second int, failed bool, list ...spans.Span) {
 		s.Duration = cmp.Or(s.Duration, time.Duration(100-10*i)*time.Millisecond)
 		s.Status = cmp.Or(s.Status, spans.ErrorIf(failed))
 		added := l.Next.Add(s)
-		if failed && s.Attributes["http.request.method"] != nil {
-			added.Attributes().PutInt("http.response.status_code", 500)
+		if s.Attributes["http.request.method"] != nil && s.Attributes["http.response.status_code"] == nil {
+			added.Attributes().PutInt("http.response.status_code", map[bool]int64{false: 200, true: 500}[failed])
 		}
 	}
 }

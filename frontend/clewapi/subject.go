@@ -243,6 +243,8 @@ func (s subject) calls(v url.Values) (string, error) {
 	rules := s.rules
 	own := func(more ...string) string { return s.query(slices.Concat(s.operation, s.withOutcome(), more)...) }
 	switch side := v.Get("side"); {
+	case s.dependency.Name == "" && s.role == derived.RoleProbe && len(s.operation) == 0:
+		return own(s.service.ReceivedProbes()), nil
 	case s.dependency.Name == "":
 		return own(), nil
 	case side == "consumers":

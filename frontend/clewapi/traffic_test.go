@@ -168,11 +168,11 @@ func TestPagesAgreeOnErrors(t *testing.T) {
 		{attributes: map[string]any{newer: "500"}},
 		{attributes: map[string]any{older: 599}},
 		{attributes: map[string]any{older: "502"}},
-		{attributes: map[string]any{newer: 504.0}},
+		{status: ptrace.StatusCodeOk, attributes: map[string]any{newer: 504.0}},
 	}
 	successes := []siteCall{
 		{clientStatus: ptrace.StatusCodeError, attributes: map[string]any{newer: 404}},
-		{status: ptrace.StatusCodeOk, attributes: map[string]any{newer: 500}},
+		{status: ptrace.StatusCodeError, attributes: map[string]any{newer: 409}},
 		{attributes: map[string]any{newer: 200, older: 500}},
 		{attributes: map[string]any{newer: 600}},
 		{attributes: map[string]any{older: "5000"}},
@@ -188,11 +188,11 @@ func TestPagesAgreeOnErrors(t *testing.T) {
 	}
 	s := newSite(t, calls)
 	for page, f := range s.pay() {
-		if f.Calls != siteSeconds || f.Errors != 300 || f.HTTPErrors != 250 || f.Rate != 1 || f.Stored != nil {
+		if f.Calls != siteSeconds || f.Errors != 300 || f.Refused != 600 || f.HTTPErrors != 250 || f.Rate != 1 || f.Stored != nil {
 			t.Errorf("%s: %+v, want 300 errors in 1800 calls", page, f)
 		}
 	}
-	if edge := askSite[graphAnswer](s, "graph").Edges[0]; edge.Now.Errors != 600 {
+	if edge := askSite[graphAnswer](s, "graph").Edges[0]; edge.Now.Errors != 600 || edge.Now.Refused != 300 {
 		t.Errorf("the edge lacks the errors of one end: %+v", edge)
 	}
 	if got := askSite[totalsAnswer](s, "totals", "service", "pay"); got.Errors != 300 || got.HTTPErrors != 250 || got.SampledSpans != 0 {
