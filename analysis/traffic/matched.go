@@ -9,11 +9,12 @@ import (
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/limits"
 )
 
-// MatchedRoles reports for each entry of rules.Roles whether it is the first match of an operation in the minutes
-// [from, to). The result is nil if they have no spans.
-func MatchedRoles(ctx context.Context, source rollups.Source, id tenant.ID, rules Rules, from, to rollups.Minute) ([]bool, error) {
+// MatchedEntries reports for each entry of rules.Roles, and then for each of rules.Outcomes, whether it is the first match
+// of some spans in the minutes [from, to). The result is nil if they have no spans.
+func MatchedEntries(ctx context.Context, source rollups.Source, id tenant.ID, rules Rules, from, to rollups.Minute) ([]bool, error) {
 	q := &reading{Reader: NewReader(source, rules, from, to), ctx: ctx, tenant: id}
 	req := q.wholeRange(ByOperation)
 	a, err := q.storedOperations(*req)
@@ -31,11 +32,17 @@ func MatchedRoles(ctx context.Context, source rollups.Source, id tenant.ID, rule
 	for i := range q.rules.Roles {
 		q.rules.Roles[i].Role = derived.Role(strconv.Itoa(i))
 	}
-	matched := make([]bool, len(rules.Roles))
+	matched := make([]bool, len(rules.Roles)+len(rules.Outcomes))
+	applied := map[*limits.OutcomeRule]bool{}
 	for _, s := range a.Series {
-		if i, err := strconv.Atoi(string(q.partOf(s).ruled)); err == nil {
+		p := q.partOf(s)
+		applied[q.decideOutcome(&p, q.habitsOf(CallerOf(&p.Key)))] = true
+		if i, err := strconv.Atoi(string(p.ruled)); err == nil {
 			matched[i] = true
 		}
+	}
+	for i := range rules.Outcomes {
+		matched[len(rules.Roles)+i] = applied[&rules.Outcomes[i]]
 	}
 	return matched, nil
 }

@@ -28,8 +28,8 @@ type change struct {
 	isByCode bool
 }
 
-// decideOutcome gives a part the outcome that it counts with.
-func (r *Reader) decideOutcome(p *part, h *habits) {
+// decideOutcome gives a part the outcome that it counts with, and returns the tenant's rule for it, if any.
+func (r *Reader) decideOutcome(p *part, h *habits) *limits.OutcomeRule {
 	own := p.Facts.Outcome()
 	outcome := own
 	if own == derived.OutcomeUnknown {
@@ -45,7 +45,7 @@ func (r *Reader) decideOutcome(p *part, h *habits) {
 		p.isUnanswered = false
 	}
 	if outcome == own {
-		return
+		return rule
 	}
 	p.change = &change{node: p.stored.node, operation: p.Operation, from: own, to: outcome}
 	if rule != nil && rule.Was == "" {
@@ -53,6 +53,7 @@ func (r *Reader) decideOutcome(p *part, h *habits) {
 		p.change.isByCode = true
 	}
 	p.setOutcome(outcome)
+	return rule
 }
 
 func (r *Reader) outcomeRule(p *part, outcome derived.Outcome) *limits.OutcomeRule {
@@ -195,6 +196,9 @@ func (p *Profile) OutcomeOf(n rollups.Node, operation string, own derived.Outcom
 	return own
 }
 
+// OfCode returns the condition for the spans with a code. It needs rules that have outcomes.
+func OfCode(code derived.Code) string { return "span:code = " + strconv.Itoa(int(code)) }
+
 const droppedCondition = "parent.span:code >= 500"
 
 func (c *change) isUnanswered() bool {
@@ -211,7 +215,7 @@ func (c *change) condition(withService bool) string {
 	}
 	terms = append(terms, "span:outcome = "+strconv.Quote(string(c.from)))
 	if c.isByCode {
-		terms = append(terms, "span:code = "+strconv.Itoa(int(c.code)))
+		terms = append(terms, OfCode(c.code))
 	}
 	return And(terms...)
 }

@@ -119,6 +119,14 @@ func TestWarningOfRoleThatMatchesNoOperation(t *testing.T) {
 	}
 }
 
+func TestWarningOfOutcomeThatMatchesNoSpan(t *testing.T) {
+	c := loginConfig(t, "limits.file="+file(t, "b: {metrics: {outcomes: ['shop | work | ok => refused', 'shop | task | ok => failed']}}"))
+	runFor(t, c, func(addr map[string]string) {
+		pushWork(t, addr, 1)
+		awaitWarnings(t, addr["ports.tempo"], "metrics.outcomes of tenant b: the entry 'shop | task | ok => failed' matches no span")
+	})
+}
+
 func TestWarningOfTenantThatNoLoginReaches(t *testing.T) {
 	first := loginConfig(t)
 	runFor(t, first, func(addr map[string]string) {

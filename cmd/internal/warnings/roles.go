@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	// rolesRange is the time in which an entry of limits.metrics.roles must match an operation. It has a nightly job.
+	// rolesRange is the time in which an entry of limits.metrics.roles or outcomes must match. It has a nightly job.
 	rolesRange = 25 * time.Hour
 	// maxRolesPause is the longest time between two checks of a tenant's roles. The pauses double up to it, so that an
 	// operator soon sees the effect of a change, and a steady state costs little.
@@ -24,12 +24,12 @@ const (
 	maxRolesChecks = 4
 )
 
-// rolesCheck is the latest comparison of a tenant's limits.metrics.roles with its operations.
+// rolesCheck is the latest comparison of a tenant's limits.metrics.roles and outcomes with its spans.
 type rolesCheck struct {
-	entries []string
-	matched []bool // by entry; nil if nothing is known
-	pause   time.Duration
-	due     time.Time
+	roles, outcomes []string
+	matched         []bool // by entry, the roles first; nil if nothing is known
+	pause           time.Duration
+	due             time.Time
 }
 
 // rolesWatch is the state of WatchRoles.
@@ -40,8 +40,8 @@ type rolesWatch struct {
 	checks map[tenant.ID]*rolesCheck
 }
 
-// WatchRoles warns of the entries of limits.metrics.roles that match nothing. It follows only the tenants that
-// are in use, so that idle ones cost no requests.
+// WatchRoles warns of the entries of limits.metrics.roles and outcomes that match nothing. It follows only the tenants
+// that are in use, so that idle ones cost no requests.
 func (w *List) WatchRoles(ctx context.Context, l *limits.Source, source rollups.Source) {
 	roles := &rolesWatch{List: w, limits: l, source: source, checks: map[tenant.ID]*rolesCheck{}}
 	for now := range wait.Every(ctx, w.c.Limits.Reload) {
@@ -53,13 +53,13 @@ func (w *List) WatchRoles(ctx context.Context, l *limits.Source, source rollups.
 func (w *rolesWatch) checkDue(ctx context.Context, now time.Time) {
 	var due []tenant.ID
 	for id, l := range w.limits.InUse() {
-		entries := l.Metrics.Roles
-		if len(entries) == 0 {
+		m := &l.Metrics
+		if len(m.Roles)+len(m.Outcomes) == 0 {
 			delete(w.checks, id)
 			continue
 		}
-		if w.checks[id] == nil || !slices.Equal(w.checks[id].entries, entries) {
-			w.checks[id] = &rolesCheck{entries: entries, pause: w.c.Limits.Reload, due: now}
+		if c := w.checks[id]; c == nil || !slices.Equal(c.roles, m.Roles) || !slices.Equal(c.outcomes, m.Outcomes) {
+			w.checks[id] = &rolesCheck{roles: m.Roles, outcomes: m.Outcomes, pause: w.c.Limits.Reload, due: now}
 		}
 		if !w.checks[id].due.After(now) {
 			due = append(due, id)
@@ -78,36 +78,37 @@ func (w *rolesWatch) check(ctx context.Context, id tenant.ID, c *rolesCheck, now
 	c.due = now.Add(c.pause)
 	c.pause = min(2*c.pause, maxRolesPause)
 	rules := traffic.RulesOf(w.limits, id)
-	if len(rules.Roles) != len(c.entries) { // they have just changed
+	if len(rules.Roles) != len(c.roles) || len(rules.Outcomes) != len(c.outcomes) { // they have just changed
 		return
 	}
 	to := rollups.Minute(now.Unix()/60) + 1
-	matched, err := traffic.MatchedRoles(ctx, w.source, id, rules, to-rollups.Minute(rolesRange/time.Minute), to)
+	matched, err := traffic.MatchedEntries(ctx, w.source, id, rules, to-rollups.Minute(rolesRange/time.Minute), to)
 	if err != nil {
-		w.log.Debug("cannot compare limits.metrics.roles with the operations", "tenant", id, "err", err)
+		w.log.Debug("cannot compare limits.metrics.roles and outcomes with the operations", "tenant", id, "err", err)
 		return
 	}
 	c.matched = matched
 }
 
 // unmatched returns the warnings. An entry for all tenants needs a match in only one of them.
-func (w *rolesWatch) unmatched() (warnings []string) {
-	matched := map[string]bool{} // by the words for an entry
+func (w *rolesWatch) unmatched() []string {
+	matched := map[string]bool{} // by the warning for an entry
+	note := func(id tenant.ID, key, thing string, entries, ofAll []string, found []bool) {
+		where := "limits.metrics." + key
+		if !slices.Equal(entries, ofAll) {
+			where = fmt.Sprintf("metrics.%s of tenant %s", key, id)
+		}
+		for i, entry := range entries {
+			warning := fmt.Sprintf("%s: the entry '%s' matches no %s of the last %.0f hours, or an earlier entry matches first: "+
+				"write the service and the operation as the service's page names them", where, entry, thing, rolesRange.Hours())
+			matched[warning] = matched[warning] || found[i]
+		}
+	}
 	for id, c := range w.checks {
-		where := "limits.metrics.roles"
-		if !slices.Equal(c.entries, w.c.Limits.Metrics.Roles) {
-			where = fmt.Sprintf("metrics.roles of tenant %s", id)
-		}
-		for i, found := range c.matched {
-			entry := fmt.Sprintf("%s: the entry '%s'", where, c.entries[i])
-			matched[entry] = matched[entry] || found
+		if c.matched != nil {
+			note(id, "roles", "operation", c.roles, w.c.Limits.Metrics.Roles, c.matched)
+			note(id, "outcomes", "span", c.outcomes, w.c.Limits.Metrics.Outcomes, c.matched[len(c.roles):])
 		}
 	}
-	for _, entry := range slices.Sorted(maps.Keys(matched)) {
-		if !matched[entry] {
-			warnings = append(warnings, fmt.Sprintf("%s matches no operation of the last %.0f hours, or an earlier entry matches first: "+
-				"write the service and the operation as the service's page names them", entry, rolesRange.Hours()))
-		}
-	}
-	return warnings
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(matched)), func(warning string) bool { return matched[warning] })
 }
