@@ -221,7 +221,7 @@ func TestCheck(t *testing.T) {
 		"every call gets 404": {fill: replace(answering(1, httpStatus, 200), answering(1, httpStatus, 404)),
 			want: "fail of errors against 1", says: "100 % of the calls are refused, against 0 %. The status that has risen most is “404”"},
 		"more calls get 401":      {fill: replace(answering(19, "http.status_code", "401"), answering(3, "http.status_code", "401")), want: "fail of errors against 1", says: "“401”"},
-		"gRPC refuses calls":      {fill: replace(healthy, answering(3, "rpc.grpc.status_code", 16)), want: "fail of errors against 1", says: "“16”"},
+		"gRPC refuses calls":      {fill: replace(healthy, answering(3, "rpc.grpc.status_code", 16)), want: "fail of errors against 1", says: "“UNAUTHENTICATED”"},
 		"as many calls get 404":   {fill: replace(answering(3, httpStatus, 404), answering(3, httpStatus, 404)), want: "pass against 1"},
 		"400 instead of an error": {fill: replace(throwing(5, "Invalid"), answering(5, httpStatus, 400)), want: "pass against 1"},
 		"all go to the login":     {fill: replace(healthy, answering(1, httpStatus, 302)), want: "fail of errors against 1", says: "redirected"},

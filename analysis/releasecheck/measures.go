@@ -7,11 +7,11 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/engine/errorkind"
 	"github.com/clewtrace/clew/internal/figure"
 	"github.com/clewtrace/clew/internal/listsort"
+	"github.com/clewtrace/clew/storage/derived"
 )
 
 // The limits. The reasons and docs/release-check.md state them too.
@@ -43,6 +43,8 @@ type measure struct {
 	limit string
 	// where returns the TraceQL condition for the calls of an operation that show the worsening. It may be nil.
 	where func(*operation) string
+	// outcomes has those of which such calls have one. It is empty for any.
+	outcomes []derived.Outcome
 }
 
 // verdictAt returns the verdict on some evidence, before limits are looked at.
@@ -102,7 +104,7 @@ func (m measure) judge(operations, apart []*operation) (reasons []Reason) {
 
 // worse returns the reason for a worsening. clearest is the operation that shows it best.
 func (m measure) worse(verdict Verdict, place string, o outcome, clearest *operation) Reason {
-	r := Reason{Verdict: verdict, Of: m.of, Text: place + ", " + m.say(o) + ".", clearest: clearest}
+	r := Reason{Verdict: verdict, Of: m.of, Text: place + ", " + m.say(o) + ".", clearest: clearest, outcomes: m.outcomes}
 	if verdict == Unknown {
 		r.Text += " That may still be chance."
 	}
@@ -112,35 +114,36 @@ func (m measure) worse(verdict Verdict, place string, o outcome, clearest *opera
 	return r
 }
 
-// judgeFailures compares the error ratios. It returns at least one reason.
-func (all *comparison) judgeFailures() []Reason {
-	// A new operation has no counterpart, so it is held to the baseline's error ratio over all calls.
-	var added []*operation
+// addedAgainst returns the new operations with only their calls and failures. They have no counterpart, so they are
+// held to the error ratio of some calls of the baseline.
+func (all *comparison) addedAgainst(before *traffic.Sample) (added []*operation) {
 	for _, o := range all.added {
-		s := stratum{now: o.total.now, before: sample{Sample: all.total.before}}
+		s := stratum{now: sample{Sample: o.total.now.Sample}, before: sample{Sample: *before}}
 		if s.hasBoth() {
 			added = append(added, &operation{o.subject, o.label, o.condition, s, []*stratum{&s}})
 		}
 	}
+	return added
+}
+
+// judgeFailures compares the error ratios. It returns at least one reason.
+func (all *comparison) judgeFailures() []Reason {
 	test := shareTest{
 		bad:   func(_ *operation, s *sample) float64 { return s.Errors },
 		scale: traffic.ErrorScale,
 		least: func(before float64) float64 { return min(max(before/2, leastRise), maxRise/2) },
 	}
 	return measure{
-		of:    "errors",
-		test:  func(parts []part, _ bool) outcome { return test.run(parts) },
-		say:   func(o outcome) string { return percent(o.now) + " of the calls fail, against " + percent(o.before) },
-		limit: "+5 points of errors",
-		where: func(*operation) string { return spans.Failed(nil) },
-	}.judge(all.shared, added)
+		of:       "errors",
+		test:     func(parts []part, _ bool) outcome { return test.run(parts) },
+		say:      func(o outcome) string { return percent(o.now) + " of the calls fail, against " + percent(o.before) },
+		limit:    "+5 points of errors",
+		outcomes: []derived.Outcome{derived.OutcomeFailed},
+	}.judge(all.shared, all.addedAgainst(&all.total.before))
 }
 
 // judgeLatency compares the typical durations, and then the shares of slow calls.
 func (all *comparison) judgeLatency() []Reason {
-	longer := func(limit func(*operation) float64) func(*operation) string {
-		return func(o *operation) string { return fmt.Sprintf("duration > %.0fus", limit(o)/1e3) }
-	}
 	typical := measure{
 		of: "latency",
 		test: func(parts []part, isOperation bool) outcome {
@@ -153,7 +156,7 @@ func (all *comparison) judgeLatency() []Reason {
 			return "a typical call takes " + figure.Duration(o.now) + ", against " + figure.Duration(o.before)
 		},
 		limit: "twice the duration",
-		where: longer(func(o *operation) float64 { return leastFactor * o.total.before.quantile(.5) }),
+		where: slowerThanTypical,
 	}.judge(all.shared, nil)
 	if verdictOf(typical) == Fail {
 		return typical
@@ -165,8 +168,14 @@ func (all *comparison) judgeLatency() []Reason {
 			return percent(o.now) + " of the calls take over twice the baseline's p95, against " + percent(o.before)
 		},
 		limit: "+5 points of slow calls",
-		where: longer(func(o *operation) float64 { return o.tail(operationSlack) }),
+		where: func(o *operation) string { return longerThan(o.tail(operationSlack)) },
 	}.judge(all.shared, nil)...)
+}
+
+func longerThan(nanoseconds float64) string { return fmt.Sprintf("duration > %.0fus", nanoseconds/1e3) }
+
+func slowerThanTypical(o *operation) string {
+	return longerThan(leastFactor * o.total.before.quantile(.5))
 }
 
 // tail returns the value above which a call is far out.
@@ -227,6 +236,16 @@ func (all *comparison) judgeCoverage() (reasons []Reason) {
 		reasons = append(reasons, lacking("%s of the version's calls fail in operations that the baseline has not served.", percent(now)))
 	}
 	return reasons
+}
+
+// judgeSuccesses keeps a version from passing just because the baseline does no work either.
+func (all *calls) judgeSuccesses() []Reason {
+	for _, o := range all.pooled.shared {
+		if now := &o.total.now; now.Calls-now.Errors-now.ended(refused, unanswered) < .5 {
+			return []Reason{lacking("None of the version's calls has succeeded, so nothing shows that it works.")}
+		}
+	}
+	return nil
 }
 
 // quoted sets off a text that comes from spans or from the request.

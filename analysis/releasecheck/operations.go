@@ -7,7 +7,6 @@ import (
 
 	"github.com/clewtrace/clew/analysis/servicemap"
 	"github.com/clewtrace/clew/analysis/traffic"
-	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
@@ -22,7 +21,7 @@ const (
 type sample struct {
 	traffic.Sample
 	values rollups.Histogram
-	// statuses counts the calls that have not failed, but have a status code that means no success.
+	// statuses counts the calls that have not failed, but have not done their work either.
 	statuses map[status]float64
 }
 
@@ -97,12 +96,16 @@ func (c *check) readCalls(ctx context.Context, now, before period) (*calls, erro
 
 func (c *check) readPeriod(ctx context.Context, p period) (all []rollups.Series, err error) {
 	w := servicemap.Window{From: p.from, To: p.to, Step: 1}.Divided(steps)
-	for _, req := range w.Requests(c.rollupRequest(rollups.Request{By: traffic.ByOperation, Percentiles: true}, traffic.StatusKeys...)) {
+	var keys []string
+	if !c.Rules.Derived.HasOutcomes() {
+		keys = traffic.StatusKeys
+	}
+	for _, req := range w.Requests(c.rollupRequest(rollups.Request{By: traffic.ByOperation, Percentiles: true}, keys...)) {
 		series, err := c.read(ctx, req)
 		if err != nil {
 			return nil, err
 		}
-		all = append(all, slices.DeleteFunc(series, func(s rollups.Series) bool { return s.Role == derived.RoleNone })...)
+		all = append(all, series...)
 	}
 	return all, nil
 }

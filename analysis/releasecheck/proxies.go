@@ -16,7 +16,9 @@ import (
 
 var serviceVersion = storage.Field{Of: storage.OfResource, Key: semconv.ServiceVersion}
 
-func isServer(s rollups.Series) bool { return s.Kind == int32(ptrace.SpanKindServer) }
+func isServer(s rollups.Series) bool {
+	return derived.KindOf(s.Facts, s.Kind) == int32(ptrace.SpanKindServer)
+}
 
 // versionsOfRevisions returns the version whose service.version equals each revision, or "" if several have it. The
 // last attribute of the series is service.version.

@@ -1,6 +1,7 @@
 package releasecheck
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"strconv"
@@ -119,26 +120,46 @@ func not(condition string) string {
 	return "!(" + condition + ")"
 }
 
+// isServed returns the condition for the calls that proxies receive. Those of some gateways have another kind.
+func (c *check) isServed() string {
+	if !c.Rules.Derived.HasOutcomes() {
+		return "kind = server"
+	}
+	return traffic.OfClasses(derived.ClassProxy, derived.ClassProxyReply)
+}
+
 // usualRequests returns the filter for those requests of a side that stand in for no other span, and meet a condition.
 func (c *check) usualRequests(s *Side, condition string) string {
 	isRequest := c.profile.Condition(derived.RoleRequest)
 	if c.place.atProxy {
-		isRequest = errorkind.And("kind = server", not(c.isProbe()))
+		isRequest = errorkind.And(c.isServed(), not(c.isProbe()))
 	}
 	return "{ " + errorkind.And(c.spansOf(s), isRequest, condition) + " }"
 }
 
+// ofOutcomes returns the condition for the spans that count with any of some outcomes, or "" for none.
+func (c *check) ofOutcomes(outcomes []derived.Outcome) string {
+	if len(outcomes) == 0 {
+		return ""
+	}
+	var conditions []string
+	for _, o := range outcomes {
+		conditions = append(conditions, c.profile.Outcome(o))
+	}
+	return traffic.Or(conditions...)
+}
+
 // queryOf returns the search for the calls of the version that a reason is about.
 func (c *check) queryOf(r *Reason) string {
-	condition := r.where
+	condition := errorkind.And(c.ofOutcomes(r.outcomes), r.where)
 	if r.Operation != "" || r.Of != "errors" || r.clearest.sort == standIns { // the failures of the whole service need no more
 		condition = errorkind.And(r.clearest.condition, condition)
 	}
-	role := derived.RoleRequest
-	hasStandIns := c.profile.DividedQuery(role) != ""
+	role := cmp.Or(r.role, derived.RoleRequest)
 	if r.clearest.sort == waits {
 		role = derived.RoleWait
-	} else if c.place.atProxy || !hasStandIns {
+	}
+	if role == derived.RoleRequest && (c.place.atProxy || c.profile.DividedQuery(role) == "") {
 		return c.usualRequests(c.now, condition)
 	}
 	return c.profile.Query(role, c.ofVersion(c.now.Name), c.place.ofNamespace(), condition)

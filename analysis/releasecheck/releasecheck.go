@@ -8,7 +8,8 @@
 //	sorts.go       sets cold starts, waits and stand-ins apart
 //	statistics.go  tests a share or a typical value
 //	measures.go    states the limits, and turns tests into reasons
-//	statuses.go    compares the calls that are refused or redirected
+//	statuses.go    compares the calls that are refused, unanswered or redirected
+//	leftout.go     doubts a pass if the spans that are no requests are much worse
 //	exceptions.go  finds the errors that only the version has
 //	calls.go       compares the calls for each request
 //	queries.go     selects the spans that were counted
@@ -28,6 +29,7 @@ import (
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -99,8 +101,11 @@ type Reason struct {
 	Query    string   `json:"query,omitempty"`
 	Examples []string `json:"examples,omitempty"`
 
-	// where narrows the spans of the version to those of Query. clearest is the operation that shows a worsening best.
+	// where and outcomes narrow the spans of the version to those of Query, and so does role unless they are requests.
 	where    string
+	outcomes []derived.Outcome
+	role     derived.Role
+	// clearest is the operation that shows a worsening best.
 	clearest *operation
 }
 
@@ -156,6 +161,10 @@ func verdictOf(reasons []Reason) Verdict {
 	return reasons[0].Verdict
 }
 
+func hasFailure(reasons []Reason) bool {
+	return slices.ContainsFunc(reasons, func(r Reason) bool { return r.Verdict == Fail })
+}
+
 func (c *check) add(reasons ...Reason) { c.out.Reasons = append(c.out.Reasons, reasons...) }
 
 func (c *check) compare(ctx context.Context) error {
@@ -176,7 +185,11 @@ func (c *check) compare(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := c.addWithExamples(ctx, slices.Concat(failures, all.judgeStatuses(), all.judgeLatency(), all.judgeCoverage())); err != nil {
+	reasons := slices.Concat(failures, all.judgeAllStatuses(), all.judgeLatency(), all.judgeCoverage())
+	if !hasFailure(reasons) {
+		reasons = slices.Concat(reasons, all.judgeSuccesses(), all.judgeLeftOut())
+	}
+	if err := c.addWithExamples(ctx, reasons); err != nil {
 		return err
 	}
 	c.doubtUnplaced(all)
@@ -194,7 +207,7 @@ func (c *check) compare(ctx context.Context) error {
 func (c *check) compareWarmUp(ctx context.Context, all *calls) error {
 	c.out.Tentative = true
 	c.add(lacking("One of the versions has no calls after its warm-up. For a short run, set warmup to 0."))
-	failures := slices.DeleteFunc(append(all.judgeAllFailures(), all.judgeStatuses()...), func(r Reason) bool { return r.Verdict != Fail })
+	failures := slices.DeleteFunc(append(all.judgeAllFailures(), all.judgeAllStatuses()...), func(r Reason) bool { return r.Verdict != Fail })
 	for i := range failures {
 		failures[i].Verdict = Unknown
 		failures[i].Text += " That includes the warm-up, which cannot fail a version."
@@ -209,7 +222,7 @@ func (c *check) compareWarmUp(ctx context.Context, all *calls) error {
 
 func (c *check) addWithExamples(ctx context.Context, reasons []Reason) error {
 	for _, r := range reasons {
-		if r.where != "" {
+		if r.where != "" || len(r.outcomes) > 0 {
 			r.Query = c.place.inEnvironment(c.queryOf(&r))
 			if _, err := c.findExamples(ctx, &r); err != nil {
 				return err
@@ -242,7 +255,7 @@ func (c *check) judgeFailures(ctx context.Context, all *calls) ([]Reason, error)
 const maxExamples, tracesCounted = 3, 100
 
 // findExamples sets the examples of a reason from its query. It returns the number of traces that have such spans,
-// or 0 if there are more than it counts.
+// or 0 if there are more than it counts, or if the requests of the service share their traces.
 func (c *check) findExamples(ctx context.Context, r *Reason) (traces int, err error) {
 	reader := spans.Reader{Source: c.q, Tenant: c.tenant, MaxTraces: c.MaxResults, OnRead: c.addCompleteness}
 	found, err := reader.First(ctx, spans.Selection{Query: r.Query, Within: c.now.measured.within(), Page: tracesCounted, SpansOfTrace: 1})
@@ -252,7 +265,7 @@ func (c *check) findExamples(ctx context.Context, r *Reason) (traces int, err er
 	for i := range min(len(found.Traces), maxExamples) {
 		r.Examples = append(r.Examples, found.Traces[i].ID.String())
 	}
-	if found.Next != nil {
+	if found.Next != nil || c.profile.Doubt() == traffic.NestedAreCalls {
 		return 0, nil
 	}
 	if r.Verdict == Fail && len(found.Traces) < minBad { // the calls of one trace are not independent

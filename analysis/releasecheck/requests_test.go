@@ -127,7 +127,7 @@ func TestLikeWithLike(t *testing.T) {
 		counted int
 	}{
 		"probes alone":   {want: "unknown of data", flows: []flow{of("1", 5, get), of("1", 50, probe), of("2", 50, probe)}},
-		"failing probes": {want: "pass", flows: []flow{of("1", 30, get), of("2", 30, get), of("2", 30, probe.saying("not ready"), ping.saying("no pool"))}},
+		"failing probes": {want: "unknown of errors", says: "100 % of the probes do not succeed", flows: []flow{of("1", 30, get), of("2", 30, get), of("2", 30, probe.saying("not ready"), ping.saying("no pool"))}},
 		"a new error beside probes": {want: "fail of exceptions", counted: 5,
 			flows: []flow{of("1", 30, get), of("2", 30, get), of("2", 5, get, ping.saying("no pool")), of("2", 9, probe, ping.saying("no pool"))}},
 		"probes hide no failures": {want: "fail of errors", counted: 5, flows: []flow{of("1", 30, get), of("1", 5, probe.failing()), of("2", 5, get.failing()), of("2", 1, probe.failing())}},

@@ -53,8 +53,11 @@ func isEvidence(s rollups.Series) bool { return isRequest(s) || isWait(s) && s.T
 // calls has all that the rollups say about both sides.
 type calls struct {
 	*comparison // of the usual requests
-	// standIns has all requests as one operation, in which only the stand-ins fail.
-	waits, standIns *comparison
+	// pooled has all requests as one operation. So has standIns, but only the stand-ins have their outcomes there.
+	pooled, standIns *comparison
+	waits            *comparison
+	leftOut          []leftOut
+	sameTime         bool
 	// unversioned has the requests that only proxies without a version have seen while the version ran.
 	unversioned traffic.Sample
 }
@@ -62,11 +65,32 @@ type calls struct {
 func newCalls(now, before []rollups.Series, sameTime bool) *calls {
 	isStandIn := findStandIns(now, before)
 	isUsual := func(s rollups.Series) bool { return isRequest(s) && !isStandIn(s) }
-	return &calls{
+	all := &calls{
 		comparison: newComparison(where(now, isUsual), where(before, isUsual), sameTime),
-		waits:      newComparison(where(now, isWait), where(before, isWait), sameTime),
+		pooled:     newComparison(asOne(where(now, isRequest)), asOne(where(before, isRequest)), sameTime),
+		sameTime:   sameTime,
 		standIns:   compareStandIns(where(now, isRequest), where(before, isRequest), sameTime, isStandIn),
 	}
+	for _, role := range derived.Roles {
+		if role == derived.RoleRequest {
+			continue
+		}
+		hasRole := func(s rollups.Series) bool { return s.Role == role }
+		spans := newComparison(where(now, hasRole), where(before, hasRole), sameTime)
+		all.leftOut = append(all.leftOut, leftOut{spans, role})
+		if role == derived.RoleWait {
+			all.waits = spans
+		}
+	}
+	return all
+}
+
+// asOne makes one operation of some series. It changes the list, but not its points.
+func asOne(series []rollups.Series) []rollups.Series {
+	for i, s := range series {
+		series[i].Key = rollups.Key{Attributes: s.Attributes, Facts: s.Facts & (derived.OutcomeFacts | derived.CodeFacts)}
+	}
+	return series
 }
 
 // findStandIns returns a function that reports whether a series of requests is of that sort.
@@ -91,7 +115,10 @@ func findStandIns(now, before []rollups.Series) func(rollups.Series) bool {
 			return hasApplication
 		}
 		class := traffic.ClassOf(&s.Key)
-		return class == derived.ClassResolver || class != derived.ClassGraphQL && moreRepeats[layer{s.Operation, class}] > 0
+		if class == derived.ClassResolver || s.Facts.Has(traffic.StandsIn) {
+			return true
+		}
+		return class != derived.ClassGraphQL && moreRepeats[layer{s.Operation, class}] > 0
 	}
 }
 
@@ -104,12 +131,11 @@ func compareStandIns(now, before []rollups.Series, sameTime bool, isStandIn func
 	for _, side := range [][]rollups.Series{now, before} {
 		for i, s := range side {
 			if !isStandIn(s) {
-				s = withoutFailures(s)
+				side[i] = withoutFailures(s)
 			}
-			side[i] = rollups.Series{Key: rollups.Key{Attributes: s.Attributes}, Points: s.Points}
 		}
 	}
-	all := newComparison(now, before, sameTime)
+	all := newComparison(asOne(now), asOne(before), sameTime)
 	if len(failures) == 0 {
 		all.shared = nil
 	}
@@ -158,8 +184,8 @@ func (all *calls) judgeAllFailures() []Reason {
 		if r.clearest != nil && r.clearest.sort == standIns {
 			r.Text += " These are shares of all calls of the service."
 		}
-		if r.Verdict != Pass && !slices.ContainsFunc(reasons, func(o Reason) bool { return o.Text == r.Text }) {
-			reasons = append(reasons, r)
+		if r.Verdict != Pass {
+			reasons = appendNew(reasons, r)
 		}
 	}
 	if u := all.unversioned; u.StoredErrors >= minBad && u.Errors >= maxRise*all.standIns.total.now.Calls {
@@ -169,6 +195,13 @@ func (all *calls) judgeAllFailures() []Reason {
 		reasons = slices.DeleteFunc(reasons, func(r Reason) bool { return r.Verdict == Pass })
 	}
 	return reasons
+}
+
+func appendNew(reasons []Reason, r Reason) []Reason {
+	if slices.ContainsFunc(reasons, func(o Reason) bool { return o.Text == r.Text }) {
+		return reasons
+	}
+	return append(reasons, r)
 }
 
 // withoutColdStarts returns the condition that leaves them out. It is empty if there are none, or few other calls.

@@ -6,32 +6,77 @@ import (
 	"slices"
 
 	"github.com/clewtrace/clew/analysis/traffic"
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
-// A server that answers 401 or 404 has not failed, by OpenTelemetry's conventions, but it has not done its work.
+// A call that is refused, redirected or left without an answer has not failed, but its work is not done either.
 
 const (
-	// Clients cause refusals too, so their share must rise by half, within these bounds.
-	leastRefused, alwaysRefused = 0.05, 0.2
+	// Clients cause these too, so their share must rise by half, within these bounds.
+	leastUnserved, alwaysUnserved = 0.05, 0.2
 	// leastRedirected is the rise over all operations, because a release may well move one page.
 	leastRedirected = 0.5
 )
 
-// status is a status code that means no success, and the attribute that has it.
-type status struct{ key, code string }
+// ending is such an end of a call. Its value completes the words "of the calls".
+type ending string
 
-func (s status) isRedirect() bool { return traffic.IsRedirect(s.code) }
-func (s status) isRefusal() bool  { return !s.isRedirect() }
+const (
+	refused    ending = "are refused"
+	unanswered ending = "get no answer"
+	redirected ending = "are redirected"
+)
 
-// statusOf returns the status of a series whose attributes are the version and traffic.StatusKeys.
+func (e ending) leastRise(before float64) float64 {
+	if e == redirected {
+		return leastRedirected
+	}
+	return min(max(before/2, leastUnserved), alwaysUnserved)
+}
+
+// status is an ending with its code, which may be empty.
+type status struct {
+	ending ending
+	code   string
+	// The calls count with an outcome, if that is not empty, and meet a TraceQL condition.
+	outcome   derived.Outcome
+	condition string
+}
+
+// statusOf returns the status of a series, unless its calls are plain successes or failures. Under rules without
+// outcomes, its attributes must be the version and traffic.StatusKeys.
 func statusOf(s *rollups.Series) (_ status, ok bool) {
 	for i, code := range s.AttributeValues() {
 		if i > 0 && code != "" {
-			return status{traffic.StatusKeys[i-1], code}, traffic.IsNotableStatus(code)
+			return statusOfAttribute(traffic.StatusKeys[i-1], code), traffic.IsNotableStatus(code)
 		}
 	}
-	return status{}, false
+	found := status{outcome: s.Facts.Outcome()}
+	code := s.Facts.Code()
+	switch {
+	case found.outcome == derived.OutcomeRefused:
+		found.ending = refused
+	case found.outcome == derived.OutcomeCancelled:
+		found.ending = unanswered
+	case found.outcome == derived.OutcomeOK && code.IsRedirect():
+		found.ending = redirected
+	default:
+		return found, false
+	}
+	if code != 0 {
+		found.code = code.String()
+		found.condition = traffic.OfCode(code)
+	}
+	return found, true
+}
+
+func statusOfAttribute(key, code string) status {
+	found := status{ending: refused, code: code, condition: traffic.HasStatus(key, code)}
+	if traffic.IsRedirect(code) {
+		found.ending = redirected
+	}
+	return found
 }
 
 func (s *sample) addStatus(of status, calls float64) {
@@ -41,36 +86,52 @@ func (s *sample) addStatus(of status, calls float64) {
 	s.statuses[of] += calls
 }
 
-// answered returns the weighted number of calls with some statuses.
-func (s *sample) answered(with func(status) bool) (calls float64) {
+// ended returns the weighted number of calls with some endings.
+func (s *sample) ended(endings ...ending) (calls float64) {
 	for of, n := range s.statuses {
-		if with(of) {
+		if slices.Contains(endings, of.ending) {
 			calls += n
 		}
 	}
 	return calls
 }
 
-// mostGrown returns the one of some statuses whose share has risen most. The version must have one.
-func (o *operation) mostGrown(among func(status) bool) status {
+// mostGrown returns the status of an ending whose share has risen most. The version must have one.
+func (o *operation) mostGrown(e ending) status {
 	now, before := &o.total.now, &o.total.before
 	rise := func(s status) float64 { return now.statuses[s]/now.Calls - before.statuses[s]/before.Calls }
-	all := slices.DeleteFunc(slices.Collect(maps.Keys(now.statuses)), func(s status) bool { return !among(s) })
+	all := slices.DeleteFunc(slices.Collect(maps.Keys(now.statuses)), func(s status) bool { return s.ending != e })
 	return slices.MaxFunc(all, func(a, b status) int {
-		return cmp.Or(cmp.Compare(rise(a), rise(b)), cmp.Compare(a.code, b.code), cmp.Compare(a.key, b.key))
+		return cmp.Or(cmp.Compare(rise(a), rise(b)), cmp.Compare(a.code, b.code), cmp.Compare(a.condition, b.condition))
 	})
 }
 
-// judgeStatuses compares the shares of the calls that are refused or redirected without counting as failed.
-func (all *comparison) judgeStatuses() []Reason {
-	refused := all.judgeStatus("refused", status.isRefusal, true, func(before float64) float64 { return min(max(before/2, leastRefused), alwaysRefused) })
-	return append(refused, all.judgeStatus("redirected", status.isRedirect, false, func(float64) float64 { return leastRedirected })...)
+// judgeAllStatuses also compares the shares among all requests. Those show what no operation does: the requests for a
+// route that is gone are refused under another name.
+func (all *calls) judgeAllStatuses() []Reason {
+	reasons := all.judgeStatuses()
+	if hasFailure(reasons) {
+		return reasons
+	}
+	for _, r := range slices.Concat(all.pooled.judgeStatus(refused, false), all.pooled.judgeStatus(unanswered, false)) {
+		if r.Verdict == Fail && !all.sameTime {
+			r.Verdict = Unknown
+			r.Text += " The versions ran at different times, so their clients may differ."
+		}
+		reasons = appendNew(reasons, r)
+	}
+	return reasons
 }
 
-func (all *comparison) judgeStatus(word string, is func(status) bool, byOperation bool, least func(before float64) float64) []Reason {
-	alone := shareTest{bad: func(_ *operation, s *sample) float64 { return s.answered(is) }, scale: traffic.CallScale, least: least}
+// judgeStatuses compares the shares of the calls with each ending.
+func (all *comparison) judgeStatuses() []Reason {
+	return slices.Concat(all.judgeStatus(refused, true), all.judgeStatus(unanswered, true), all.judgeStatus(redirected, false))
+}
+
+func (all *comparison) judgeStatus(e ending, byOperation bool) []Reason {
+	alone := shareTest{bad: func(_ *operation, s *sample) float64 { return s.ended(e) }, scale: traffic.CallScale, least: e.leastRise}
 	withFailures := alone
-	withFailures.bad = func(_ *operation, s *sample) float64 { return s.answered(is) + s.Errors }
+	withFailures.bad = func(_ *operation, s *sample) float64 { return s.ended(e) + s.Errors }
 	reasons := measure{
 		of: "errors",
 		test: func(parts []part, isOperation bool) outcome {
@@ -82,16 +143,23 @@ func (all *comparison) judgeStatus(word string, is func(status) bool, byOperatio
 			return o
 		},
 		say: func(o outcome) string {
-			return percent(o.now) + " of the calls are " + word + ", against " + percent(o.before)
+			return percent(o.now) + " of the calls " + string(e) + ", against " + percent(o.before)
 		},
 	}.judge(all.shared, nil)
 	for i := range reasons {
-		r := &reasons[i]
-		if r.clearest.total.now.answered(is) > 0 {
-			grown := r.clearest.mostGrown(is)
-			r.Text += " The status that has risen most is " + quoted(grown.code) + "."
-			r.where = traffic.HasStatus(grown.key, grown.code)
+		if r := &reasons[i]; r.clearest.total.now.ended(e) > 0 {
+			r.selectStatus(r.clearest.mostGrown(e))
 		}
 	}
 	return reasons
+}
+
+func (r *Reason) selectStatus(grown status) {
+	if grown.code != "" {
+		r.Text += " The status that has risen most is " + quoted(grown.code) + "."
+	}
+	r.where = grown.condition
+	if grown.outcome != "" {
+		r.outcomes = []derived.Outcome{grown.outcome}
+	}
 }

@@ -1,0 +1,88 @@
+package releasecheck
+
+import (
+	"github.com/clewtrace/clew/analysis/traffic"
+	"github.com/clewtrace/clew/internal/figure"
+	"github.com/clewtrace/clew/storage/derived"
+)
+
+// A span that is no request cannot fail a version. Clew may have given it the wrong role, though, so the version does
+// not pass while such spans are much worse.
+
+const (
+	// muchRise is that of the share of the spans that do not succeed. It is above what the probes of starting pods add.
+	muchRise = 0.25
+	// Typical spans are much slower if they take muchFactor times as long, and muchSlack nanoseconds more.
+	muchFactor, muchSlack = 4, 50e6
+)
+
+// leftOut has the spans of one role other than that of requests.
+type leftOut struct {
+	*comparison
+	role derived.Role
+}
+
+// nouns has the words for the spans of each such role.
+var nouns = map[derived.Role]string{
+	derived.RoleProbe: "probes", derived.RoleWait: "waits and streams", derived.RoleRepeat: "repeats", derived.RoleNone: "spans without a role",
+}
+
+// judgeLeftOut returns up to two reasons for each role. None of them passes or fails.
+func (all *calls) judgeLeftOut() (reasons []Reason) {
+	for _, l := range all.leftOut {
+		for _, found := range [][]Reason{l.judgeOutcomes(&all.total.before), l.judgeDurations()} {
+			if len(found) == 0 {
+				continue
+			}
+			r := found[0]
+			r.Verdict = Unknown
+			r.role = l.role
+			r.Text += " They are no requests, so they cannot fail the version. To correct that, set metrics.roles or metrics.outcomes."
+			reasons = append(reasons, r)
+		}
+	}
+	return reasons
+}
+
+// judgeOutcomes holds the failures of a new operation to those of the baseline's requests.
+func (l leftOut) judgeOutcomes(requests *traffic.Sample) []Reason {
+	endings := []ending{refused}
+	outcomes := []derived.Outcome{derived.OutcomeFailed, derived.OutcomeRefused}
+	if l.role != derived.RoleWait { // a stream ends when its client leaves
+		endings = append(endings, unanswered)
+		outcomes = append(outcomes, derived.OutcomeCancelled)
+	}
+	test := shareTest{
+		bad:   func(_ *operation, s *sample) float64 { return s.Errors + s.ended(endings...) },
+		scale: traffic.ErrorScale,
+		least: func(float64) float64 { return muchRise },
+	}
+	return measure{
+		of:   "errors",
+		test: func(parts []part, _ bool) outcome { return test.run(parts) },
+		say: func(o outcome) string {
+			return percent(o.now) + " of the " + nouns[l.role] + " do not succeed, against " + percent(o.before)
+		},
+		outcomes: outcomes,
+	}.judge(l.shared, l.addedAgainst(requests))
+}
+
+func (l leftOut) judgeDurations() []Reason {
+	if l.role == derived.RoleWait {
+		return nil
+	}
+	return measure{
+		of: "latency",
+		test: func(parts []part, _ bool) outcome {
+			o := typicalTest(parts, muchSlack)
+			if o.now < muchFactor*o.before {
+				o.evidence = 0
+			}
+			return o
+		},
+		say: func(o outcome) string {
+			return "the " + nouns[l.role] + " typically take " + figure.Duration(o.now) + ", against " + figure.Duration(o.before)
+		},
+		where: slowerThanTypical,
+	}.judge(l.shared, nil)
+}
