@@ -144,7 +144,10 @@ func (s spansOf) Rollups(ctx context.Context, req *rollups.Request) ([]rollups.S
 }
 
 // Select implements objective.Source.
-func (spansOf) Select(_ context.Context, service string, environment *string, _, _ rollups.Minute, condition string) (string, error) {
+func (spansOf) Select(_ context.Context, service string, environment *string, _, _ rollups.Minute, condition string, exceptFailed bool) (string, error) {
+	if exceptFailed {
+		condition += " && status != error"
+	}
 	if environment != nil {
 		condition += fmt.Sprintf(" && span:environment = %s", traceql.Value{Type: traceql.String, S: *environment})
 	}

@@ -59,7 +59,8 @@ type span struct {
 	consumes             bool   // the peer is the client of the edge
 	query                string // the name of its GraphQL operation
 	threshold            string // of the sampler, as in the trace state
-	// TraceQL sees only the fact Proxy, and no HTTP status.
+	code                 int    // of HTTP
+	// TraceQL sees only the fact Proxy, and what the code says.
 	facts      derived.Facts
 	httpFailed bool
 }
@@ -68,6 +69,13 @@ type span struct {
 func (s *span) weight() float64 {
 	t, _ := strconv.ParseUint((s.threshold + "00000000000000")[:14], 16, 64)
 	return math.Round(1<<56/float64(1<<56-t)*(1<<32)) / (1 << 32)
+}
+
+func (s *span) isError(req *rollups.Request) bool {
+	if req.HTTPErrors && s.facts.Has(derived.OutcomeFacts) {
+		return s.facts.Has(derived.Failed)
+	}
+	return s.status == ptrace.StatusCodeError || s.httpFailed && req.HTTPErrors
 }
 
 // operation is what Clew makes of the names in these tests.
@@ -172,7 +180,7 @@ func (s *spans) Rollups(ctx context.Context, id tenant.ID, req *rollups.Request)
 				p.Calls, p.Extrapolated = sp.weight(), sp.weight()-1
 			}
 		}
-		if sp.status == ptrace.StatusCodeError || sp.httpFailed && req.HTTPErrors {
+		if sp.isError(req) {
 			p.Errors, p.ExtrapolatedErrors = p.Calls, p.Extrapolated
 		}
 		if req.Durations || req.Percentiles {
@@ -235,6 +243,9 @@ func (s *spans) QueryMetrics(ctx context.Context, id tenant.ID, req *traceql.Met
 		if sp.query != "" {
 			out.Attributes().PutStr("graphql.operation.type", "query")
 			out.Attributes().PutStr("graphql.operation.name", sp.query)
+		}
+		if sp.code != 0 {
+			out.Attributes().PutInt("http.response.status_code", int64(sp.code))
 		}
 		if sp.route != "" {
 			out.Attributes().PutStr("http.route", sp.route)

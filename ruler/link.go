@@ -344,7 +344,11 @@ func (c *spanHints) search(series labels.Labels) search {
 		s.tags[semconv.ServiceNamespace] = namespace
 	}
 	s.requests = c.requests && s.service != "" && !c.jaegerUI
-	if status := value("status_code", "status"); c.failed || status == "STATUS_CODE_ERROR" || status == "error" {
+	switch status := value("status_code", "status"); {
+	case !c.failed && status != "STATUS_CODE_ERROR" && status != "error":
+	case c.requests && !c.jaegerUI:
+		s.tags[traffic.OutcomeTag] = string(derived.OutcomeFailed)
+	default:
 		s.tags["error"] = "true"
 	}
 	if kind := strings.TrimPrefix(strings.ToLower(value("span_kind", "kind")), "span_kind_"); kind != "" && kind != "unspecified" {

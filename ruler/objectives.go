@@ -58,11 +58,12 @@ func (w *worker) runObjectives(ctx context.Context, list []*rulefile.Objective, 
 	}
 	loggedNoCalls := false
 	src := w.own.callsOf(w.id, indicator)
-	var countedRoles []string
+	var countedBy []string
 	w.every(ctx, time.Minute, w.cfg.QueryOffset, func(at time.Time, _ bool) (good bool) {
 		next := ledger.Clone()
-		if roles := w.o.Limits.Of(w.id).Metrics.Roles; indicator.Requests && !slices.Equal(roles, countedRoles) {
-			countedRoles = roles
+		metrics := &w.o.Limits.Of(w.id).Metrics
+		if entries := slices.Concat(metrics.Roles, metrics.Outcomes); indicator.Requests && !slices.Equal(entries, countedBy) {
+			countedBy = entries
 			next.ReviewNow()
 		}
 		kept := w.keptWindow(ctx, ledger, at, window)

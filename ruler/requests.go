@@ -80,6 +80,11 @@ func (q withRoles) Rollups(ctx context.Context, id tenant.ID, req *rollups.Reque
 	if sent.By&(rollups.ByService|rollups.ByClient|rollups.ByServer) != 0 {
 		sent.By |= rollups.ByNamespace
 	}
+	by := sent.By
+	hasStatus := req.Subject == rollups.Operations && by&rollups.ByStatus != 0
+	if hasStatus { // the facts keep the durations of failures apart
+		sent.By |= traffic.ByReason
+	}
 	ctx, err := q.liftEnvironment(ctx, &sent)
 	if err != nil {
 		return nil, err
@@ -97,8 +102,8 @@ func (q withRoles) Rollups(ctx context.Context, id tenant.ID, req *rollups.Reque
 			renameService(a.Series, owner, name)
 		}
 	}
-	if req.Subject == rollups.Operations && req.By&rollups.ByStatus != 0 {
-		a.Series = separateHTTPErrors(a.Series)
+	if hasStatus {
+		a.Series = statusByOutcome(a.Series, by)
 	}
 	return a, nil
 }
@@ -117,24 +122,31 @@ func renameService(series []rollups.Series, service traffic.Service, to string) 
 	}
 }
 
-// separateHTTPErrors moves the calls that have failed only by their HTTP status into series with the error status.
-// Rollups do not have their durations apart, so they get a share of each.
-func separateHTTPErrors(series []rollups.Series) (out []rollups.Series) {
+// statusByOutcome gives the error status to the calls that have failed, and to no others. It leaves only some fields in
+// the keys. Where a series has both sorts of calls, as those of earlier formats do, each gets a share of its durations.
+func statusByOutcome(series []rollups.Series, by rollups.Fields) (out []rollups.Series) {
+	const errorStatus = int32(ptrace.StatusCodeError)
 	for _, s := range series {
-		failed := rollups.Series{Key: s.Key}
-		failed.Status = int32(ptrace.StatusCodeError)
-		for i, p := range s.Points {
-			if traffic.HTTPErrors(&s.Key, &p) > 0 {
-				s.Points[i] = partOf(&p, p.Calls-p.Errors, 0)
+		failed := rollups.Series{Key: s.Only(by)}
+		others := failed
+		failed.Status = errorStatus
+		if others.Status == errorStatus {
+			others.Status = int32(ptrace.StatusCodeUnset)
+		}
+		for _, p := range s.Points {
+			switch {
+			case p.Errors <= 0:
+				others.Points = append(others.Points, p)
+			case p.Errors >= p.Calls:
+				failed.Points = append(failed.Points, p)
+			default:
+				others.Points = append(others.Points, partOf(&p, p.Calls-p.Errors, 0))
 				failed.Points = append(failed.Points, partOf(&p, p.Errors, p.Errors))
 			}
 		}
-		out = append(out, s)
-		if len(failed.Points) > 0 {
-			out = append(out, failed)
-		}
+		out = append(out, others, failed)
 	}
-	return out
+	return slices.DeleteFunc(out, func(s rollups.Series) bool { return len(s.Points) == 0 })
 }
 
 func partOf(p *rollups.Point, calls, errors float64) rollups.Point {
@@ -168,7 +180,7 @@ type requestsOf struct {
 }
 
 // Select implements objective.Source.
-func (s requestsOf) Select(ctx context.Context, service string, environment *string, from, to rollups.Minute, condition string) (string, error) {
+func (s requestsOf) Select(ctx context.Context, service string, environment *string, from, to rollups.Minute, condition string, exceptFailed bool) (string, error) {
 	reader, e, err := s.roles.reader(ctx, s.id, environment, from, to)
 	if err != nil {
 		return "", reasonOf(ctx, err)
@@ -179,5 +191,9 @@ func (s requestsOf) Select(ctx context.Context, service string, environment *str
 	if err := reader.Survey(ctx, s.id, service); err != nil {
 		return "", reasonOf(ctx, err)
 	}
-	return reader.Profile(traffic.Service{Name: service}).Query(derived.RoleRequest, condition), nil
+	profile := reader.Profile(traffic.Service{Name: service})
+	if exceptFailed {
+		condition += " && !(" + profile.Failed() + ")"
+	}
+	return profile.Query(derived.RoleRequest, condition), nil
 }

@@ -171,3 +171,55 @@ func TestHeartbeatsAreNoRequestsInALongOutage(t *testing.T) {
 		l.wantFiring(2, "JobWorks")
 	})
 }
+
+// Of every ten calls, one fails without the error status, three are refused with it, and two are throttled.
+func TestOnlyRulesThatCountRequestsUseOutcomes(t *testing.T) {
+	testwait.Bubble(t, func(t *testing.T) {
+		l := newLab(t)
+		l.write("a.yaml", `objectives:
+- {name: requests, service: shop, requests: true, target: 99%, faster_than: 1001us, window: 1d}
+- {name: spans, service: shop, target: 99%, faster_than: 1001us, window: 1d}
+groups: [{name: g, rules: [
+  {alert: Requests, requests: true, expr: &errors 'sum(rate(traces_spanmetrics_calls_total{service="shop",status_code="STATUS_CODE_ERROR"}[2m])) * 60 > 0'},
+  {alert: Spans, expr: *errors}]}]`)
+		answering := func(code int, outcome derived.Facts, status ptrace.StatusCode) span {
+			s := good
+			s.code = code
+			s.facts = outcome
+			s.status = status
+			s.took = 1002 * time.Microsecond // only its span tells that it is slow
+			return s
+		}
+		throttled := answering(429, derived.Refused, ptrace.StatusCodeUnset)
+		throttled.name = "POST /pay"
+		for s, n := range map[span]int{
+			good: 4, throttled: 2,
+			answering(500, derived.Failed, ptrace.StatusCodeUnset):  1,
+			answering(404, derived.Refused, ptrace.StatusCodeError): 3,
+		} {
+			l.calls(tenant.Single, -300, -299, n, s)
+			l.calls(tenant.Single, -9, 9, n, s)
+		}
+		r, _ := l.start(nil)
+		want := func(minute int, outcomes string, ofTen map[string]string) {
+			t.Helper()
+			_, _, err := r.o.Limits.Patch(t.Context(), tenant.Single, []byte(`{"metrics": {"outcomes": [`+outcomes+`]}}`))
+			must(t, err)
+			l.until(minute)
+			for name, want := range ofTen {
+				var got string
+				if o := l.entry(r, name).Objective; o != nil {
+					got = fmt.Sprint(10*o.Total.Failed/o.Total.Calls, 10*o.Total.Slow/o.Total.Calls)
+				} else {
+					got = fmt.Sprintf("%.3g", *l.chart(r, name, "", 0).Series[0].Values[0])
+				}
+				if got != want {
+					t.Errorf("with the outcomes [%s], %s has %s, want %s", outcomes, name, got, want)
+				}
+			}
+		}
+		want(2, "", map[string]string{"requests": "1 5", "spans": "3 3", "Requests": "1", "Spans": "3"})
+		want(3, `"POST /pay | refused => failed"`, map[string]string{"requests": "3 3", "spans": "3 3", "Requests": "3", "Spans": "3"})
+		want(4, `"* | failed => ok"`, map[string]string{"requests": "0 6", "spans": "3 3", "Spans": "3"})
+	})
+}

@@ -89,14 +89,11 @@ func (q query) slowSpans(ctx context.Context, from, to rollups.Minute, longest u
 	if q.Kinds != 0 {
 		conditions = append(conditions, "(kind = "+strings.Join(q.Kinds.Names(), " || kind = ")+")")
 	}
-	if !q.IgnoreErrors {
-		conditions = append(conditions, "status != error")
-	}
 	hint := ""
 	if q.weighted {
 		hint = " with (extrapolate=true)"
 	}
-	selected, err := q.src.Select(ctx, q.Service, q.environment(), from, to, strings.Join(conditions, " && "))
+	selected, err := q.src.Select(ctx, q.Service, q.environment(), from, to, strings.Join(conditions, " && "), !q.IgnoreErrors)
 	if err != nil {
 		return 0, err
 	}

@@ -26,8 +26,8 @@ type Source interface {
 	Rollups(context.Context, *rollups.Request) (series []rollups.Series, lacks string, err error)
 	TraceQL(context.Context, *traceql.MetricsRequest) (series []traceql.Series, lacks string, err error)
 	// Select returns TraceQL for those spans of a service that can be calls in a time range, and meet a condition.
-	// A nil environment stands for all.
-	Select(ctx context.Context, service string, environment *string, from, to rollups.Minute, condition string) (string, error)
+	// A nil environment stands for all. exceptFailed leaves out those that Rollups counts as errors.
+	Select(ctx context.Context, service string, environment *string, from, to rollups.Minute, condition string, exceptFailed bool) (string, error)
 }
 
 // query asks a source for the calls of an indicator.
