@@ -3,6 +3,7 @@
 //	periods   chooses the time that is checked, so that the cost does not grow with the range
 //	search    reads a limited number of spans
 //	resource  finds spans without a service name or a version
+//	requests  finds the reasons why the requests may not be the true ones
 //	parents   finds spans whose parent has not arrived
 //	context   finds calls whose callee began a new trace
 //	pairing   matches those calls with those traces, and tests the result against chance
@@ -141,7 +142,7 @@ func Check(ctx context.Context, q Querier, id tenant.ID, r Request) (*Answer, er
 	if len(c.minutes) == 0 {
 		return &c.out, nil
 	}
-	for _, check := range []func(context.Context) error{c.checkName, c.checkCallers, c.checkCallees, c.checkParents, c.checkModels, c.checkVersion} {
+	for _, check := range []func(context.Context) error{c.checkName, c.checkRequests, c.checkCallers, c.checkCallees, c.checkParents, c.checkModels, c.checkVersion} {
 		if err := check(ctx); err != nil {
 			return nil, err
 		}

@@ -165,6 +165,24 @@ var lostParents = repeat(7, func(s *site, at time.Duration) {
 	s.span(parent, "pay", client, ms, ms)
 })
 
+// belowOneSpan has requests of a kind whose parent is still running.
+func belowOneSpan(kind ptrace.SpanKind) func(*site) {
+	return func(s *site) {
+		launcher := s.unsent(nil, 0)
+		s.times(30, 48*time.Minute, func(at time.Duration) {
+			s.span(launcher, "pay", kind, at, ms, "http.request.method=GET", "http.route=/cart", "http.response.status_code=200")
+		})
+	}
+}
+
+func paths(list ...string) func(*site) {
+	return func(s *site) {
+		for _, path := range list {
+			s.times(5, time.Minute, func(at time.Duration) { s.span(nil, "pay", server, at, ms, "url.path="+path) })
+		}
+	}
+}
+
 // scenes are planted faults, each followed by what looks like it and is healthy. want is about the service pay.
 var scenes = []struct {
 	name  string
@@ -248,16 +266,16 @@ var scenes = []struct {
 	{"a second root has no missing parent", repeat(6, func(s *site, at time.Duration) {
 		s.span(s.span(nil, "web", client, at, 9*ms, toPay...), "pay", server, ms, 7*ms, atPay...).SetParentSpanID([8]byte{})
 	}), ""},
-	{"parents are on their way", repeat(20, func(s *site, _ time.Duration) { s.span(s.unsent(nil, 56*time.Minute), "pay", internal, 0, ms) }), ""},
+	{"parents are on their way", repeat(20, func(s *site, _ time.Duration) { s.span(s.unsent(nil, 56*time.Minute), "pay", internal, 0, ms) }), "no-requests 20"},
 	{"jobs are still at work", repeat(20, func(s *site, at time.Duration) {
 		job := s.unsent(nil, 0)
 		s.span(job, "pay", internal, at, ms)
 		s.span(job, "pay", internal, 58*time.Minute, ms)
-	}), ""},
+	}), "no-requests 40"},
 	{"connections are still open, as long as earlier ones", repeat(20, func(s *site, at time.Duration) {
 		s.span(nil, "pay", server, -3*time.Hour, time.Hour)
 		s.span(s.unsent(nil, at), "pay", internal, 0, ms)
-	}), ""},
+	}), "no-requests 20"},
 	{"parents began before the range, and are in another block", func(s *site) {
 		var parents []*ptrace.Span
 		for range 20 {
@@ -278,6 +296,32 @@ var scenes = []struct {
 		brokenBy(30, toPay, atPay)(s)
 		s.q = failing{s.q}
 	}, ""},
+
+	{"requests lie below the span of a launcher", belowOneSpan(internal), "one-trace 30"},
+	{"a context has leaked into the server", belowOneSpan(server), "one-trace 30"},
+	{"a job calls many times in one trace", func(s *site) {
+		job := s.span(nil, "web", internal, 0, time.Hour)
+		s.times(30, time.Minute, func(at time.Duration) { s.span(s.span(job, "web", client, at, 9*ms), "pay", server, ms, ms) })
+	}, ""},
+	{"no span begins the work", repeat(15, func(s *site, at time.Duration) {
+		s.span(s.span(s.span(nil, "web", client, at, 9*ms), "pay", internal, ms, 5*ms), "pay", internal, ms, ms)
+	}), "no-requests 30"},
+	{"paths have no routes", paths("/cart", "/orders/7", "/orders/8", "/users"), "one-operation 20/20"},
+	{"they differ only by IDs", paths("/orders/7", "/orders/8", "/orders/9"), ""},
+	{"one route has many paths", repeat(20, func(s *site, at time.Duration) {
+		s.span(nil, "pay", server, at, ms, "http.route=/wiki/{page}", "url.path=/wiki/"+string(rune('a'+at%26)))
+	}), ""},
+	{"two server spans without flags", repeat(12, func(s *site, at time.Duration) {
+		s.span(s.span(s.span(nil, "pay", server, at, 9*ms), "pay", internal, ms, 7*ms), "pay", server, ms, 5*ms)
+	}), "counted-twice 12/24"},
+	{"a service calls itself", repeat(12, func(s *site, at time.Duration) {
+		s.span(s.span(s.span(nil, "pay", server, at, 9*ms), "pay", client, ms, 7*ms), "pay", server, ms, 5*ms)
+	}), ""},
+	{"a proxy tries twice", repeat(12, func(s *site, at time.Duration) {
+		call := s.span(nil, "web", client, at, 9*ms)
+		s.span(call, "pay", server, ms, 7*ms)
+		s.span(call, "pay", server, 3*ms, ms)
+	}), ""},
 
 	{"some spans have no version", repeat(6, func(s *site, at time.Duration) {
 		s.span(nil, "pay", server, at, ms, "service.version")
@@ -319,11 +363,11 @@ var scenes = []struct {
 			s.span(s.unsent(nil, i*time.Second+ms), "pay", internal, 0, ms)
 		}
 		s.req.maxSpans = 90
-	}, "missing-parent 90 sample"},
+	}, "no-requests 600; missing-parent 90 sample"},
 	{"the tenant allows few results", func(s *site) {
 		repeat(100, func(s *site, at time.Duration) { s.span(s.unsent(nil, at), "pay", internal, 0, ms) })(s)
 		s.req.MaxTraces = 10
-	}, "missing-parent 40 sample"},
+	}, "no-requests 100; missing-parent 40 sample"},
 	{"the service stopped days before the end of a long range", func(s *site) {
 		lostParents(s)
 		later := s.start.Add(5 * 24 * time.Hour)

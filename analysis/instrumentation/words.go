@@ -14,6 +14,30 @@ var wordsOf = map[Kind]words{
 		harm:   "All programs that have this default name count as one service, on every page and in alerts.",
 		remedy: "Set `OTEL_SERVICE_NAME` for each program, or `service.name` in the resource of its tracer provider.",
 	},
+	OneTrace: {
+		many: "requests lie below a span that is no request",
+		harm: "They share a trace that never ends, so each example opens all of them. The map does not show who calls, and a sampler keeps all or none.",
+		remedy: "Start the server outside any span, and let each request begin with an empty context. " +
+			"If a Python server is started through click, as with `python -m uvicorn`, set `OTEL_PYTHON_DISABLED_INSTRUMENTATIONS=click`.",
+	},
+	NoRequests: {
+		many: "spans all count as requests, because none shows where the work begins",
+		harm: "One piece of work may count several times. Rates, errors and durations are those of all spans, also in SLOs and release checks.",
+		remedy: "Add the instrumentation for the server or the consumer, or start a span without a parent for each run. " +
+			"Or give the operation that begins the work the role `request` in `metrics.roles`.",
+	},
+	OneOperation: {
+		many: "requests have no route, so different paths are one operation",
+		harm: "A rare endpoint that fails or becomes slow is hidden among the others, also in incidents and release checks.",
+		remedy: "Add the instrumentation for the web framework, or set `http.route` on the server's span. " +
+			"If only a proxy sends spans, give its routes names, or instrument the application.",
+	},
+	CountedTwice: {
+		many: "requests seem to repeat another span of the same request",
+		harm: "Rates and counts are too high. A failure that only one of the two spans records counts for half.",
+		remedy: "Turn off one of the two instrumentations, or give one of the two operations the role `repeat` in `metrics.roles`. " +
+			"If two proxies have one service name, rename one.",
+	},
 	BrokenContext: {
 		harm: "Each of these requests is two traces. The map shows the callee as called by a user, and incident detection and the breakdown cannot follow a fault into it.",
 		remedy: "Give both services the same `OTEL_PROPAGATORS`, such as `tracecontext,baggage`. " +
