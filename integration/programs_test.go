@@ -52,7 +52,7 @@ func TestRealPrograms(t *testing.T) {
 	if err != nil || len(truths) == 0 {
 		t.Fatalf("no recordings: %v", err)
 	}
-	p := harness.Start(t, t.TempDir(), "--set", "multitenancy=true")
+	p := harness.Start(t, t.TempDir(), "--set", "multitenancy=true", "--set", "frontend.mcp=true")
 	end := time.Now().Truncate(time.Minute)
 	for _, file := range truths {
 		folder := filepath.Dir(file)
@@ -62,7 +62,10 @@ func TestRealPrograms(t *testing.T) {
 	for _, place := range []string{"live", "blocks"} {
 		for _, file := range truths {
 			program := filepath.Base(filepath.Dir(file))
-			t.Run(place+"/"+program, func(t *testing.T) { checkProgram(t, p, file, end) })
+			t.Run(place+"/"+program, func(t *testing.T) {
+				checkProgram(t, p, file, end)
+				programPages{t, p, program, end}.check()
+			})
 		}
 		p.Flush(t)
 	}

@@ -20,10 +20,12 @@ func above(inClass bool) float64 {
 	return 0
 }
 
-// byHealth ranks a node or an edge of the service graph: by trouble, then errors, then calls.
+// byHealth ranks a node or an edge of the service graph: by trouble, then errors, then calls. A refused or
+// cancelled call counts for a tenth of an error.
 func byHealth(v *value) float64 {
 	now := v.get("now")
-	return above(len(v.get("trouble").items) > 0) + 1e6*now.get("errors").number() + math.Sqrt(now.get("calls").number())
+	bad := now.get("errors").number() + (now.get("refused").number()+now.get("cancelled").number())/10
+	return above(len(v.get("trouble").items) > 0) + 1e6*bad + math.Sqrt(now.get("calls").number())
 }
 
 // byOwnErrors ranks a group of errors. One that only repeats another failure counts for a tenth.

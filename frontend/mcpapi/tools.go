@@ -44,7 +44,7 @@ var tools = slices.Concat(tempoTools, onCall, []tool{breakdownTool}, languageMod
 var tempoTools = []tool{{
 	name:        "traceql-search",
 	description: "Finds traces with a TraceQL query, the newest first, at most 20. Each comes with its duration, its services and the first spans that match. The field next of the answer, given back, gets those behind the last one.",
-	arguments:   []argument{{"query", "What to select, as in { resource.service.name = \"checkout\" && status = error }", true}, startArgument, endArgument, environmentArgument, {name: "next", description: "The field next of the last answer to the same query."}},
+	arguments:   []argument{{"query", "What to select, as in { resource.service.name = \"checkout\" && span:outcome = \"failed\" }. The other outcomes are ok, refused and cancelled.", true}, startArgument, endArgument, environmentArgument, {name: "next", description: "The field next of the last answer to the same query."}},
 	request: func(a map[string]string) (string, url.Values) {
 		v := queryParams(a)
 		v.Set("limit", "20")
@@ -55,7 +55,7 @@ var tempoTools = []tool{{
 }, {
 	name:        "traceql-metrics-instant",
 	description: "Counts and calculates with a TraceQL metrics query: one value for the whole time, for each series. It counts stored spans; end the query in with (extrapolate=true) to weigh sampled ones, and group by span:operation instead of name if names contain IDs.",
-	arguments:   []argument{{"query", "As in { status = error } | count_over_time() by (resource.service.name)", true}, startArgument, endArgument, environmentArgument},
+	arguments:   []argument{{"query", "As in { span:outcome = \"failed\" } | count_over_time() by (resource.service.name)", true}, startArgument, endArgument, environmentArgument},
 	request:     func(a map[string]string) (string, url.Values) { return "/api/metrics/query", queryParams(a) },
 	shorten:     shortening{advice: "select the smaller series with a condition or with bottomk()", whole: []string{"labels"}, rank: ranks{"series": byPeak}},
 }, {
