@@ -49,7 +49,7 @@ func isID(attribute string) bool {
 
 // describesOutcome reports whether an attribute describes whether or how a call failed.
 func describesOutcome(attribute string) bool {
-	if attribute == "status" || attribute == "statusMessage" {
+	if slices.Contains([]string{"status", "statusMessage", "span:outcome", "span:code"}, attribute) {
 		return true
 	}
 	key := KeyOf(attribute)

@@ -139,7 +139,7 @@ func (fl *fleet) anchorOf(e *episode, all []*episode) *episode {
 		if found == nil {
 			found = fl.episodeLike(e, fl.operation(calling))
 		}
-		if found == nil { // a client span that fails only by its HTTP status counts as no error
+		if found == nil { // a call that is refused counts as no error
 			found = first(func(o *episode) bool { return o.dependency.Name == "" && agrees(o) })
 		}
 		return found
@@ -187,6 +187,9 @@ func (fl *fleet) worstPeer(e *episode, all []*episode) (worst *episode) {
 		if s.role == answered || isNamed && !hasAddress(s) {
 			continue
 		}
+		if v.what == Errors && v.at.outcome == derived.OutcomeRefused {
+			s = cmp.Or(s.refusals, s)
+		}
 		i := slices.IndexFunc(all, func(o *episode) bool { return o.subject == s && o.what() == v.what && o.overlaps(e) })
 		var o *episode
 		if i >= 0 {
@@ -221,6 +224,9 @@ func (fl *fleet) episodeLike(e *episode, s *subject) *episode {
 	like.evidence = like.usual.ExceededBy(like.test, &like.during.Sample, like.during.Bad[like.test])
 	if like.evidence < minLikeEvidence {
 		return nil
+	}
+	if s.isStatus() {
+		like.as = Status
 	}
 	return like
 }

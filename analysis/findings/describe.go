@@ -9,10 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/clewtrace/clew/analysis/findings/tally"
-	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/analysis/traffic"
-	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -25,7 +22,7 @@ const maxOperations = 20
 func (g *group) finding() *Finding {
 	lead := g.lead()
 	f := &Finding{Kind: lead.reported(), Severity: g.severity, Service: lead.service.Name, ServiceNamespace: lead.service.Qualifier(), Dependency: lead.blamed().Name,
-		Since: g.line.time(g.since()).UnixMilli(), Origin: g.origin(), StatusCode: lead.code.value, Harm: g.reportedHarm(), Causes: []Cause{}, Suffering: []string{}, group: g}
+		Since: g.line.time(g.since()).UnixMilli(), Origin: g.origin(), StatusCode: lead.statusCode(), Harm: g.reportedHarm(), Causes: []Cause{}, Suffering: []string{}, group: g}
 	if !g.ongoing {
 		f.Until = g.line.time(g.to).UnixMilli()
 	}
@@ -71,7 +68,7 @@ func (g *group) finding() *Finding {
 	senders := lead.senders()
 	for _, e := range own {
 		senders = cmp.Or(e.withProxies, senders)
-		all, affected = append(all, e.calls()), append(affected, e.calls()+" && "+e.badCalls())
+		all, affected = append(all, e.calls()), append(affected, e.calls()+" && "+g.fleet.badCalls(e))
 	}
 	f.Query = spansOf(senders, all...)
 	f.Selection = spansOf(senders, affected...)
@@ -214,28 +211,6 @@ func bracketed(condition string, needed bool) string {
 	return condition
 }
 
-// badCalls returns the TraceQL condition for the calls that fail the episode's test.
-func (e *episode) badCalls() string {
-	if e.test == tally.Failed {
-		return e.failedCalls()
-	}
-	return "duration > " + durationText(float64(e.test.Bound())/1e9)
-}
-
-// failedCalls returns the shortest TraceQL condition for the subject's failed calls.
-func (s *subject) failedCalls() string {
-	if s.code.value != "" {
-		return traffic.HasStatus(s.code.key, s.code.value)
-	}
-	if s.thrown != "" {
-		return s.thrown
-	}
-	if s.httpErrors {
-		return spans.Failed(nil)
-	}
-	return "status = error"
-}
-
 // calls returns the TraceQL condition that selects the subject's calls among the spans of its service. It
 // ignores s.part.
 func (s *subject) calls() string { return s.narrowed(s.callsOfAnyRole()) }
@@ -245,19 +220,24 @@ func (s *subject) callsOfAnyRole() string {
 	case s.role == whole:
 		return "true"
 	case s.role == consuming:
-		return "kind = consumer"
+		return cmp.Or(s.peerFilter, "kind = consumer")
 	case s.thrown != "" && s.operation == "":
-		return ofKind(s.kind)
+		return s.ofKinds()
 	case s.dependency.Name == "":
-		return traffic.OfOperation(s.operation) + " && " + ofKind(s.kind)
+		return traffic.OfOperation(s.operation) + " && " + s.ofKinds()
 	case s.peerFilter != "":
 		return s.peerFilter
 	}
 	return s.callsByKeys(s.peerKeys()...)
 }
 
-func ofKind(kind int32) string {
-	return "kind = " + traceql.Value{Type: traceql.Kind, N: int64(kind)}.String()
+// ofKinds returns the TraceQL condition for the kinds that the spans of a subject have themselves.
+func (s *subject) ofKinds() string {
+	var terms []string
+	for _, kind := range slices.Sorted(slices.Values(s.sentKinds)) {
+		terms = append(terms, "kind = "+traffic.KindName(kind))
+	}
+	return traffic.Or(terms...)
 }
 
 // clients returns the TraceQL condition for the CLIENT spans of the subject's service that are calls.
@@ -298,7 +278,7 @@ func (s *span) filter(clients string) string {
 	if s.address.value != "" {
 		return clients + " && span." + s.address.key + " = " + strconv.Quote(s.address.value)
 	}
-	return (&subject{identity: s.identity}).calls()
+	return (&subject{identity: s.identity, sentKinds: []int32{s.sentKind}}).calls()
 }
 
 // spansOfCalls returns the TraceQL for the calls of an episode that meet a condition, if there is one.
@@ -313,7 +293,7 @@ func (fl *fleet) spansOfCalls(e *episode, conditions ...string) string {
 // badSpans returns the TraceQL for the failed or slow calls of an episode.
 func (fl *fleet) badSpans(e *episode) string {
 	if e.part != (part{}) && e.role != answered {
-		return fl.spansOfCalls(e, e.part.condition(), e.badCalls())
+		return fl.spansOfCalls(e, e.part.condition(), fl.badCalls(e))
 	}
-	return fl.spansOfCalls(e, e.badCalls())
+	return fl.spansOfCalls(e, fl.badCalls(e))
 }

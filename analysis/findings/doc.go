@@ -6,9 +6,9 @@
 // stages.go lists the steps from read to fold, and thresholds.go has their numbers. [Find] then describes the groups.
 //
 //	read      makes subjects of rollups         subjects.go roles.go connections.go screen.go
-//	detect    finds their episodes              detector.go counts.go silence.go parts.go status.go
+//	detect    finds their episodes              detector.go counts.go silence.go parts.go status.go streams.go
 //	sift      drops those that are no fault     moves.go ordinary.go calm.go
-//	trace     splits them, and gives verdicts   sampling.go traces.go split.go victims.go origins.go failures.go
+//	trace     splits them, and gives verdicts   sampling.go traces.go outcomes.go split.go victims.go origins.go failures.go
 //	link      gives each symptom its cause      anchors.go links.go connections.go versions.go
 //	fold      makes groups, and ranks them      fold.go harm.go severity.go environment.go
 //	describe  makes a finding of each group     describe.go measure.go explain.go quotes.go requests.go words.go
@@ -25,6 +25,7 @@
 //   - A part is the calls of an operation in one version, region or pod.
 //   - A call stage is a span that prepares a call, such as the wait for a pool.
 //   - An edge is the calls between two nodes of the service graph.
+//   - An answer is an outcome that is no failure, such as a refusal, with or without its code.
 //   - A test says which calls are bad: the failed ones, or those above a duration. Package tally counts them.
 //   - Evidence is a logarithm of how unlikely a change is by chance.
 //

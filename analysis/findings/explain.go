@@ -92,7 +92,7 @@ func (f *finder) explain(ctx context.Context, found *Finding) error {
 		}
 		return f.countExamples(ctx, found, during)
 	}
-	bad := lead.badCalls()
+	bad := g.fleet.badCalls(lead)
 	d, err := f.causeQuery(g, during).Compare(ctx)
 	if err != nil {
 		return err
@@ -170,7 +170,7 @@ func (f *finder) causeQuery(g *group, during period) *differences.Query {
 	lead := g.lead()
 	q := &differences.Query{
 		Source: f.source, Tenant: f.tenant, OnRead: f.addCompleteness,
-		Calls: lead.senders() + " && " + lead.calls(), Bad: lead.badCalls(),
+		Calls: lead.senders() + " && " + lead.calls(), Bad: g.fleet.badCalls(lead),
 		Since: g.line.time(g.since()), During: storage.TimeRange{Start: during.from, End: during.to},
 		Usual: lead.usual.Share(lead.test), Weighted: lead.during.Estimated() || lead.usual.Estimated(),
 	}
@@ -180,7 +180,6 @@ func (f *finder) causeQuery(g *group, during period) *differences.Query {
 		q.PartAttribute, q.PartValue = lead.part.attribute(), lead.part.value
 	}
 	if lead.as == Status && lead.role == whole { // the calls match no route, and are named for that
-		q.Calls += " && kind != internal && kind != client"
 		q.Effects = []string{"name", "span." + semconv.HTTPRoute}
 		if g.isOfRequests(lead) {
 			q.Effects = append(q.Effects, "rootName")
@@ -224,7 +223,7 @@ func shortened(text string) string {
 // conditions calls and failure, which may be empty, so that it shows what the finding says.
 func (f *finder) examples(ctx context.Context, found *Finding, calls, failure string, during period) (err error) {
 	lead := found.group.lead()
-	affected := calls + " && " + lead.badCalls()
+	affected := calls + " && " + found.group.fleet.badCalls(lead)
 	var choices []string
 	switch v := lead.verdict; {
 	case failure != "":
@@ -243,7 +242,7 @@ func (f *finder) examples(ctx context.Context, found *Finding, calls, failure st
 			break
 		}
 	}
-	normal := " && !(" + lead.failedCalls() + ") && duration >= " + durationText(lead.usual.Quantile(0.25)/1.5) + " && duration <= " + durationText(lead.usual.Quantile(0.75)*1.2)
+	normal := " && !(" + found.group.fleet.failedCalls(lead.subject) + ") && duration >= " + durationText(lead.usual.Quantile(0.25)/1.5) + " && duration <= " + durationText(lead.usual.Quantile(0.75)*1.2)
 	found.Normal, err = f.example(ctx, spansOf(lead.senders(), lead.calls()+normal), found.group.beforehand())
 	return err
 }

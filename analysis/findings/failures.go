@@ -31,9 +31,14 @@ func (j *judge) failureIn(call *span) (v verdict, ok bool) {
 	if j.wasCutShort(deepest) {
 		deepest = cmp.Or(j.failureBeside(deepest), deepest)
 	}
+	isBeside := deepest != first
+	// A span whose client has left is not at fault, unless it was slow.
+	for deepest != call && deepest.outcome == derived.OutcomeCancelled && j.wasCutShort(deepest) && deepest.awaited && deepest.parent.wentWrong() {
+		deepest = deepest.parent
+	}
 	at := deepest.failedCall()
 	v = j.withMissingCallee(verdict{place: at.place, what: Errors, at: at, call: call})
-	v.beside = deepest != first && v.place != first.place
+	v.beside = isBeside && v.place != first.place
 	v.thrown = j.exceptionBelow(at)
 	timeout := j.timeoutOf(cmp.Or(v.thrown, at))
 	unreachable := v.unanswered || deepest.isCallStage || at.neverConnected()
@@ -146,14 +151,8 @@ func (j *judge) exceptionBelow(failure *span) *span {
 	return nil
 }
 
-var (
-	// timeoutCodes are the statuses of HTTP and gRPC for a call that was cancelled or ran out of time.
-	timeoutCodes = []string{"408", "499", "504", "1", "4", "CANCELLED", "DEADLINE_EXCEEDED"}
-	// unavailableCodes are the status of gRPC for a server that cannot be reached.
-	unavailableCodes = []string{"14", "UNAVAILABLE"}
-	// connecting matches the errors of attempts to connect. Outside gRPC, no convention tells them from other timeouts.
-	connecting = regexp.MustCompile(`(?i)\bdial|connect(ion)?[ _]?e?time|(^| )connect(ing)?($|[ :])|connection (to|attempt)\b.* failed`)
-)
+// connecting matches the errors of attempts to connect. Outside gRPC, no convention tells them from other timeouts.
+var connecting = regexp.MustCompile(`(?i)\bdial|connect(ion)?[ _]?e?time|(^| )connect(ing)?($|[ :])|connection (to|attempt)\b.* failed`)
 
 // errorFields are those that readError needs.
 const errorFields = "statusMessage, span." + semconv.ErrorType + ", event." + semconv.ExceptionType + ", event." + semconv.ExceptionMessage
@@ -181,7 +180,7 @@ func (s *span) neverConnected() bool {
 	if !s.saysGivingUp || s.callee() != nil {
 		return false
 	}
-	if s.kind == kindClient && slices.Contains(unavailableCodes, s.code) {
+	if s.kind == kindClient && s.code.IsUnreachable() {
 		return true
 	}
 	return slices.ContainsFunc([]string{s.errorType, s.exception.class, s.errorText, s.exception.message}, connecting.MatchString)
@@ -193,14 +192,14 @@ func (s *span) gaveUp() bool {
 		return false
 	}
 	callee := s.callee()
-	leftEarly := callee != nil && s.code == "" && float64(callee.duration) > (1+callSlack)*float64(s.duration)
-	return leftEarly || slices.Contains(timeoutCodes, s.code) || s.saysGivingUp
+	leftEarly := callee != nil && s.code == 0 && float64(callee.duration) > (1+callSlack)*float64(s.duration)
+	return leftEarly || s.outcome == derived.OutcomeCancelled || s.code.IsGivingUp() || s.saysGivingUp
 }
 
 // timeoutOf returns the span whose timeout explains a failure, or nil. That is the nearest one, from the failure
 // upwards, that gave up after an unusually long time.
 func (j *judge) timeoutOf(failure *span) *span {
-	gotAnswer := failure.kind == kindClient && failure.code != ""
+	gotAnswer := failure.kind == kindClient && failure.code != 0
 	if !failure.gaveUp() && (gotAnswer || !j.isOverdue(failure)) {
 		return nil
 	}

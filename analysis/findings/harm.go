@@ -69,7 +69,7 @@ func (e *episode) harmIn(during *tally.Calls) *Harm {
 		bad = here * max(bad, added)
 		h = &Harm{Delayed: min(added, bad), Waited: max(min(during.Excess(&e.usual, tally.Time), bad*(now-before)), 0)}
 	}
-	if e.kind == kindConsumer || e.apart == derived.RoleWait {
+	if e.kind == kindConsumer || e.apart == derived.RoleWait && !e.isStream() {
 		h.background = 1
 	}
 	return h
@@ -195,7 +195,7 @@ func requestsOf(calls []*span) []*span {
 func (fl *fleet) backgroundShare(entries []*span) float64 {
 	n := tally.Count(entries, func(s *span) bool {
 		if s.role == derived.RoleWait {
-			return true
+			return !s.isStream
 		}
 		if s.kind != kindInternal || s.decides {
 			return s.kind == kindConsumer
@@ -230,7 +230,7 @@ func (g *group) lossesAtEntries(h *Harm, e *episode, calls []*span) *Harm {
 	requests := requestsOf(calls)
 	lost := h.Lost * float64(len(entries)) / float64(len(calls))
 	failures := those(entries, func(s *span) bool { return s.failed })
-	// Rollups do not count a status such as 404, and a few of those are normal.
+	// A refusal is no error in the rollups, and a few are normal.
 	if refused := len(entries) - len(failures); float64(refused) < largeErrorShare*float64(len(requests)) {
 		lost = min(lost, g.excessFailures(e, failures, calls, h.Lost/float64(len(calls))))
 	}

@@ -134,7 +134,7 @@ func (g *graph) causeOf(e *episode, all []*episode) (cause *episode) {
 		explained := lost[p]
 		// Skip this check for a part: edges are not broken down by part, so the other calls would mask it.
 		// Nor do they have status codes.
-		if e.part == (part{}) && e.dependency.Name == "" && e.as != Status {
+		if e.part == (part{}) && e.dependency.Name == "" && e.as != Status && clearest[p].as != Status {
 			explained = min(explained, g.waitedFor(e, waited, p.Node))
 		}
 		if explained > most {

@@ -171,7 +171,7 @@ func (m *moves) callsOf(e *episode) func(*rollups.Key) bool {
 		case sv == nil || !m.isElsewhere(k):
 			return false
 		case e.role != whole:
-			return k.Operation == e.operation && k.Kind == e.kind && apartOf(k) == e.apart
+			return k.Operation == e.operation && kindOf(k) == e.kind && apartOf(k) == e.apart
 		case e.subject == sv.withWaits && k.Role == derived.RoleWait:
 			return true
 		}
@@ -207,7 +207,7 @@ func (m *moves) explainsLag(e *episode) bool {
 	line := m.fleet.line
 	producers := m.fleet.producers[e.dependency]
 	taken := line.byEnvironment(m.today, func(k *rollups.Key) bool {
-		return k.Service == e.service.Name && k.Kind == kindConsumer && k.Role == derived.RoleRequest && m.isElsewhere(k)
+		return k.Service == e.service.Name && kindOf(k) == kindConsumer && k.Role == derived.RoleRequest && m.isElsewhere(k)
 	})
 	sent := line.byEnvironment(m.today, func(k *rollups.Key) bool {
 		sends := func(p *subject) bool { return p.service.Name == k.Service }

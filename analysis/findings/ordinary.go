@@ -68,7 +68,7 @@ func (fl *fleet) had(e *episode, slack int) (happened, known bool) {
 	id := e.identity
 	id.part = part{}
 	s := fl.find(id, e.role)
-	if s == nil || e.code.value != "" {
+	if s == nil || e.isStatus() {
 		return false, false
 	}
 	if e.what() == Lag {

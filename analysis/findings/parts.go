@@ -9,6 +9,7 @@ import (
 	"github.com/clewtrace/clew/analysis/findings/tally"
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/semconv"
 )
@@ -22,7 +23,7 @@ import (
 type part struct{ key, value string }
 
 // revisionKey is the span attribute that has the version in a mesh.
-const revisionKey = "istio.canonical_revision"
+var revisionKey = derived.RevisionKey()
 
 func (p part) attribute() string {
 	if p.key == revisionKey {
@@ -84,7 +85,11 @@ func (f *finder) partEpisodes(ctx context.Context, fl *fleet, whole []*episode) 
 // leaves a baseline before the first step that is screened.
 func (fl *fleet) firstExamined() int {
 	last := fl.line.steps
-	return last - fl.stepsWith(last, max(examinedSteps, last-fl.line.screened+maxOnsetSteps), examinedSpans)
+	return last - fl.stepsWith(last, fl.stepsToExamine(), examinedSpans)
+}
+
+func (fl *fleet) stepsToExamine() int {
+	return max(examinedSteps, fl.line.steps-fl.line.screened+maxOnsetSteps)
 }
 
 // stepsWith returns how many steps before end hold no more than the given number of spans in total, up to
@@ -125,9 +130,14 @@ func partOf(k *rollups.Key, values []string, place int) (p part, ok bool) {
 	return part{partKeys[place], values[place]}, true
 }
 
+// isSentAsCall reports whether a subject is an operation with client spans.
+func (s *subject) isSentAsCall() bool {
+	return s.dependency.Name == "" && slices.Contains(s.sentKinds, kindClient)
+}
+
 func (f *finder) readParts(ctx context.Context, fl *fleet, from int, services []string) (*parts, error) {
 	r := fl.line.partsRequest(from)
-	r.NoOutgoing = true // see isAnalyzed
+	r.NoOutgoing = !slices.ContainsFunc(fl.subjects, (*subject).isSentAsCall)
 	if services != nil {
 		r.Services = services
 	}
@@ -145,11 +155,11 @@ func (f *finder) readParts(ctx context.Context, fl *fleet, from int, services []
 		for i := range series {
 			s := &series[i]
 			p, ok := partOf(&s.Key, values[i], place)
-			if !ok || !isAnalyzed(s.Kind) {
+			if !ok {
 				continue
 			}
 			operation := fl.operationOf(&s.Key)
-			whole := fl.operation(operation)
+			whole := fl.find(operation, plain)
 			if whole == nil || whole.apart != "" || whole.wrapper && p.key != revisionKey {
 				continue
 			}

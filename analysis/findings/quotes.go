@@ -74,7 +74,7 @@ func (f *finder) addedStatements(ctx context.Context, g *group, during period) (
 	// usual is the share of the selected calls that there would be anyway.
 	selection, usual, stored := "true", lead.before/lead.now, lead.during.StoredCalls/max(lead.now, 1)
 	if !lead.isCount() {
-		selection = lead.badCalls()
+		selection = g.fleet.badCalls(lead)
 		usual = lead.usual.Share(lead.test) / lead.during.Share(lead.test)
 		stored = lead.during.StoredBad(lead.test)
 	}

@@ -35,16 +35,39 @@ func (f *finder) reportGuesses(fl *fleet) {
 	}
 }
 
+func isInnerLayer(c derived.Class) bool {
+	return c == derived.ClassNested || c == derived.ClassFramework
+}
+
 // apartAs returns identity.apart for some spans.
 func apartAs(r derived.Role, class derived.Class, kind int32) derived.Role {
-	isInner := class == derived.ClassNested || class == derived.ClassFramework || !isAnalyzed(kind)
+	isInner := isInnerLayer(class) || !isAnalyzed(kind)
 	if r == derived.RoleProbe || r == derived.RoleWait || r == derived.RoleRepeat && isInner {
 		return r
 	}
 	return ""
 }
 
-func apartOf(k *rollups.Key) derived.Role { return apartAs(k.Role, traffic.ClassOf(k), k.Kind) }
+// apartOf keeps the spans of a layer together where only their outcomes give some of them another role.
+func apartOf(k *rollups.Key) derived.Role {
+	switch {
+	case k.Facts.Has(traffic.StandsIn):
+		return derived.RoleRepeat
+	case k.Facts.Has(traffic.Replaced):
+		return ""
+	}
+	return apartAs(k.Role, traffic.ClassOf(k), kindOf(k))
+}
+
+// sentOperation identifies spans by what a trace shows of them.
+type sentOperation struct {
+	service   traffic.Service
+	operation string
+	kind      int32
+}
+
+// traitFacts are those that sampled spans take from the rollups of their operations.
+const traitFacts = derived.Proxy | derived.Serves | derived.Consumes | derived.Stream | traffic.StandsIn
 
 // addOperations adds the subjects of operations, and counts the requests of each service.
 func (fl *fleet) addOperations(operations []rollups.Series) {
@@ -61,7 +84,7 @@ func (fl *fleet) addOperations(operations []rollups.Series) {
 
 func (fl *fleet) addService(sv *service, operations []rollups.Series) {
 	sv.hasIncoming = slices.ContainsFunc(operations, func(s rollups.Series) bool {
-		return s.Role == derived.RoleRequest && (rollups.IsIncoming(s.Kind) || s.Facts.Has(derived.GraphQLOperation))
+		return s.Role == derived.RoleRequest && (rollups.IsIncoming(kindOf(&s.Key)) || s.Facts.Has(derived.GraphQLOperation))
 	})
 	for i := range operations {
 		fl.addSeries(sv, &operations[i])
@@ -73,37 +96,41 @@ func (fl *fleet) addService(sv *service, operations []rollups.Series) {
 		}
 	}
 	sv.requests = fl.line.countsOf(requests...)
-	if len(sv.waits) > 0 {
-		fl.addWithWaits(sv, requests)
-	}
-	routes := fl.nestedRoutes(sv)
+	fl.addWithWaits(sv, requests)
+	routes := fl.testedRepeats(sv)
 	fl.subjects = append(fl.subjects, routes...)
 	for _, s := range slices.Concat(sv.operations, sv.waits, routes) {
-		if fl.sharesOperation(s) && fl.hasFacts {
+		if fl.sharesOperation(s) && fl.rules.HasFacts() {
 			s.only = traffic.OfClasses(s.classes...)
 		}
 	}
 }
 
+// addWithWaits leaves out the streams: one that is open has no span yet, so their lack says nothing.
 func (fl *fleet) addWithWaits(sv *service, requests []*subject) {
+	waits := slices.DeleteFunc(slices.Clone(sv.waits), (*subject).isStream)
+	if len(waits) == 0 {
+		return
+	}
 	all := *sv.whole
 	all.apart = derived.RoleWait
-	for _, s := range slices.Concat(requests, sv.waits) {
+	for _, s := range slices.Concat(requests, waits) {
 		all.points = append(all.points, s.points...)
 	}
 	sv.withWaits = &all
 	fl.byRole[subjectKey{all.identity, whole}] = &all
 }
 
-// nestedRoutes returns the repeats that name a route which the span around them lacks, as "GET /cart" within "GET" in
-// Next.js. A rare route hardly shows among all others.
-func (fl *fleet) nestedRoutes(sv *service) (routes []*subject) {
+// testedRepeats returns the repeats that show what the span around them lacks: a failure, or a route, as "GET /cart" does
+// within "GET". A rare route hardly shows among all others.
+func (fl *fleet) testedRepeats(sv *service) (routes []*subject) {
 	for _, s := range sv.repeats {
 		isRequest := func(operation string) bool {
 			o := fl.operation(identity{service: s.service, operation: operation, kind: kindServer})
 			return o != nil && o.hasRequests
 		}
-		if s.kind == kindServer && !isRequest(s.operation) && slices.ContainsFunc(strings.Fields(s.operation), isRequest) {
+		namesRoute := s.kind == kindServer && !isRequest(s.operation) && slices.ContainsFunc(strings.Fields(s.operation), isRequest)
+		if namesRoute || s.standsIn {
 			routes = append(routes, s)
 		}
 	}
@@ -127,7 +154,7 @@ func (sv *service) counts(k *rollups.Key) bool {
 	case sv.hasIncoming:
 		return !isRun(traffic.ClassOf(k))
 	}
-	return isAnalyzed(k.Kind) || !sv.hasOwnWork()
+	return isAnalyzed(kindOf(k)) || !sv.hasOwnWork()
 }
 
 func isRun(c derived.Class) bool { return c == derived.ClassJob || c == derived.ClassRoot }
@@ -142,14 +169,20 @@ func (fl *fleet) addSeries(sv *service, series *rollups.Series) {
 	if s == nil {
 		s = fl.newOperation(sv, id)
 	}
+	if s.role == calling && isRootRequest(&series.Key) {
+		s.role = plain
+		fl.byRole[subjectKey{id, plain}] = s
+		fl.subjects = append(fl.subjects, s)
+	}
 	s.addSpans(series)
+	fl.noteFacts(s, series)
 	s.hasRequests = s.hasRequests || series.Role == derived.RoleRequest
 	class := traffic.ClassOf(&series.Key)
 	if !slices.Contains(s.classes, class) {
 		s.classes = append(s.classes, class)
 	}
 	if series.Facts.Has(derived.Proxy) {
-		sv.whole.withProxies = fl.profile(id.service).Spans()
+		sv.whole.withProxies = fl.sendersOf(id.service)
 		s.withProxies = sv.whole.withProxies
 	}
 	if class == derived.ClassProxy && series.Role == derived.RoleRequest {
@@ -167,6 +200,30 @@ func (fl *fleet) addSeries(sv *service, series *rollups.Series) {
 	if series.Facts.Has(derived.ColdStart) && id.apart == "" {
 		sv.coldStarts = append(sv.coldStarts, series.Points...)
 	}
+}
+
+func isRootRequest(k *rollups.Key) bool {
+	return k.Role == derived.RoleRequest && k.Kind == kindClient && k.State&rollups.NoParent != 0
+}
+
+// noteFacts keeps what later stages need of the facts of a series, which belongs to a subject.
+func (fl *fleet) noteFacts(s *subject, series *rollups.Series) {
+	if traits := series.Facts & traitFacts; traits != 0 {
+		fl.traits[sentOperation{s.service, s.operation, series.Kind}] |= traits
+	}
+	if code := series.Facts.Code(); code != 0 {
+		fl.coded = append(fl.coded, codedSeries{series, code})
+	}
+	if series.Facts.Has(derived.Guessed | derived.Outdated) {
+		fl.codesFrom = max(fl.codesFrom, fl.line.stepOf(series.Points[len(series.Points)-1].Minute)+1)
+	}
+	if series.Facts.Has(derived.Stream) && series.Facts.Has(derived.Failed) {
+		s.failedStreams = append(s.failedStreams, series.Points...)
+	}
+	if s.kind == kindClient && series.Facts.Has(derived.Cancelled) {
+		fl.services[s.service].cancelsCalls = true
+	}
+	s.standsIn = s.standsIn || series.Facts.Has(traffic.StandsIn)
 }
 
 func (fl *fleet) newOperation(sv *service, id identity) *subject {
@@ -230,7 +287,7 @@ func (s *subject) narrowed(condition string) string {
 	if s.only == "" {
 		return condition
 	}
-	return condition + " && " + s.only
+	return traffic.And(condition, s.only)
 }
 
 func (fl *fleet) profile(s traffic.Service) *traffic.Profile {
@@ -244,7 +301,16 @@ func (fl *fleet) profile(s traffic.Service) *traffic.Profile {
 func (s *subject) senders() string { return cmp.Or(s.withProxies, s.service.Condition()) }
 
 // sendersOf returns the TraceQL condition for the spans of a service and of its sidecars.
-func (fl *fleet) sendersOf(s traffic.Service) string { return fl.profile(s).Spans() }
+func (fl *fleet) sendersOf(s traffic.Service) string {
+	sv := fl.services[s]
+	if sv == nil {
+		return fl.profile(s).Spans()
+	}
+	if sv.senders == "" {
+		sv.senders = fl.profile(s).Spans()
+	}
+	return sv.senders
+}
 
 // calledBy returns the TraceQL condition for the spans whose parents are in a service or in its sidecars.
 func (fl *fleet) calledBy(s traffic.Service) string {
@@ -292,7 +358,7 @@ func (fl *fleet) withoutRepeats(all []*episode) []*episode {
 			return false
 		}
 		isWithin := func(s *subject) bool {
-			isCall := s.entry || slices.Contains(s.classes, derived.ClassCall) // a wrapper also has the calls that are overruled
+			isCall := s.entry || slices.Contains(s.classes, derived.ClassCall) || s.isStream() // a wrapper also has the calls that are overruled
 			return s.service == e.service && isCall && !s.wrapper && (s.kind == kindConsumer) == (e.kind == kindConsumer)
 		}
 		if !e.wrapper || e.as == Status || e.part != (part{}) { // the rollups of the other spans have no route, status or part

@@ -256,8 +256,8 @@ func (e *episode) isBad(s *span) bool {
 	switch {
 	case !e.isDuring(s):
 		return false
-	case e.code.value != "":
-		return s.code == e.code.value
+	case e.code != 0:
+		return s.code == e.code && !s.failed
 	case e.test == tally.Failed:
 		return s.failed
 	}

@@ -7,7 +7,6 @@ import (
 
 	"github.com/clewtrace/clew/analysis/findings/tally"
 	"github.com/clewtrace/clew/analysis/significance"
-	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 )
@@ -127,24 +126,16 @@ func (c counts) changed(exposure []float64) bool {
 
 // screenStatuses marks the services in which a notable status code has become more frequent.
 func (f *finder) screenStatuses(ctx context.Context, fl *fleet, marked map[string]bool) error {
-	from := fl.line.steps - fl.stepsWith(fl.line.steps, examinedSteps/screeningMinutes, examinedSpans)
-	if fl.line.steps-from < 2 {
-		f.Lacks.Add(NewLack(LackCoarse, "status codes were not checked in all services").Because(tooManySpans(2 * screeningMinutes)))
-		return nil
-	}
-	series, err := f.minutes(ctx, fl.reader, fl.line.statusRequest(rollups.ByService|rollups.ByNamespace, from))
-	for i := range series {
-		s := &series[i]
+	series, from, err := f.codedFrom(ctx, fl, examinedSteps/screeningMinutes, 2, rollups.ByService|rollups.ByNamespace)
+	for _, s := range series {
 		sv := fl.services[fl.namespaces.Service(s.Service, s.Namespace)]
-		if sv == nil || s.Role == derived.RoleProbe || !slices.ContainsFunc(s.AttributeValues(), traffic.IsNotableStatus) {
+		if sv == nil || s.Role == derived.RoleProbe {
 			continue
 		}
+		coded := fl.line.countsOf(&subject{points: s.Points}).calls
 		var before, with float64
-		for step, at := from, 0; step < fl.line.steps; step++ {
-			var now float64
-			if at < len(s.Points) && fl.line.stepOf(s.Points[at].Minute) == step {
-				now, at = s.Points[at].Calls, at+1
-			}
+		for step := from; step < fl.line.steps; step++ {
+			now := coded[step]
 			calls, w := max(sv.requests.calls[step], now), sv.requests.weight
 			marked[s.Service] = marked[s.Service] || significance.Evidence(now/w, calls/w, with/w, before/w) >= screeningEvidence
 			before, with = before+calls, with+now
@@ -162,7 +153,7 @@ func (f *finder) readScreened(ctx context.Context, line *timeline, withAttribute
 	if coarse == nil {
 		return f.readFleet(ctx, line, nil)
 	}
-	fl := &fleet{line: line, reader: coarse.reader}
+	fl := &fleet{line: line, reader: coarse.reader, rules: coarse.rules}
 	if line.services = services; len(services) > 0 {
 		if fl, err = f.readFleet(ctx, line, coarse); err != nil {
 			return nil, err

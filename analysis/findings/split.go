@@ -50,7 +50,7 @@ func (j *judge) clueIn(call *span) clue {
 	return clue{call: call, at: v.at, values: [traits]string{
 		culprit:  v.culprit(),
 		site:     string(v.Origin) + " " + v.at.operation,
-		wording:  Wording(v.Origin, v.at.code, v.at.errorText),
+		wording:  Wording(v.Origin, codeText(v.at.code), v.at.errorText),
 		instance: v.at.instance,
 	}}
 }

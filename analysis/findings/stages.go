@@ -19,9 +19,10 @@ func (f *finder) detect(ctx context.Context, line *timeline, withAttributes bool
 		episodes = f.withParts(ctx, fl, episodes)    // reads spans; adds episodes, sets partFactor
 		episodes = f.withStatuses(ctx, fl, episodes) // reads spans; adds episodes, sets stray
 	}
-	f.reportGuesses(fl)                    // reads roles; adds a lack
-	fl.noteUnrest(episodes)                // sets fl.unrest
-	episodes = fl.withoutRepeats(episodes) // reads roles
+	f.reportGuesses(fl)                       // reads roles; adds a lack
+	fl.noteUnrest(episodes)                   // sets fl.unrest
+	episodes = fl.withoutRepeats(episodes)    // reads roles
+	episodes = fl.withoutCutStreams(episodes) // reads failed streams
 	return fl, episodes, nil
 }
 

@@ -1,10 +1,12 @@
 package findings
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -12,12 +14,63 @@ import (
 	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/semconv"
 )
 
-// A server that answers 401 or 404 has not failed, by OpenTelemetry's conventions, but its users have. Rollups do
-// not have status codes, so they are read from spans, within the limits for parts.
+// A server that refuses a call has not failed, but its user has. Rollups of operations have the codes. Under rules without
+// outcomes they do not, so the codes are read from spans, within the limits for parts.
+
+// answer is how some calls end that have not failed. The code is 0 for a dependency, because edges have none.
+type answer struct {
+	outcome derived.Outcome
+	code    derived.Code
+}
+
+func (a answer) isStatus() bool { return a.outcome != "" }
+
+// codeText returns the number of a code, or "" for none.
+func codeText(c derived.Code) string {
+	if c == 0 {
+		return ""
+	}
+	return strconv.Itoa(int(c))
+}
+
+// codedSeries is a series of operations whose spans have one code.
+type codedSeries struct {
+	*rollups.Series
+	code derived.Code
+}
+
+// isNotable reports whether calls are refused or redirected. A client that leaves misses nothing but time.
+func (fl *fleet) isNotable(s codedSeries) bool {
+	outcome := s.Facts.Outcome()
+	return !fl.rules.HasOutcomes() || outcome == derived.OutcomeRefused || outcome == derived.OutcomeOK && s.code.IsRedirect()
+}
+
+// codedFrom returns the series with notable codes, and the first step in which to examine them. That is among the last most
+// steps. If spans have to be read, they are grouped by some fields.
+func (f *finder) codedFrom(ctx context.Context, fl *fleet, most, least int, by rollups.Fields) (coded []codedSeries, from int, err error) {
+	last := fl.line.steps
+	if fl.rules.HasOutcomes() {
+		coded = slices.DeleteFunc(slices.Clone(fl.coded), func(s codedSeries) bool { return !fl.isNotable(s) })
+		return coded, max(last-most, fl.codesFrom), nil
+	}
+	from = last - fl.stepsWith(last, most, examinedSpans)
+	if last-from < least {
+		f.Lacks.Add(NewLack(LackCoarse, "status codes were not checked in all services").Because(tooManySpans(least * int(fl.line.step))))
+		return nil, from, nil
+	}
+	series, err := f.minutes(ctx, fl.reader, fl.line.statusRequest(by, from))
+	for i := range series {
+		if code := traffic.SentCode(series[i].AttributeValues()); code != 0 {
+			coded = append(coded, codedSeries{&series[i], code})
+		}
+	}
+	return coded, from, err
+}
 
 // successes are the commonest of the codes that are not notable. Nearly all spans have one of them, or none.
 var successes = []string{"200", "201", "202", "204", "304", "0", "OK"}
@@ -45,12 +98,7 @@ func (f *finder) withStatuses(ctx context.Context, fl *fleet, episodes []*episod
 // statusEpisodes returns the episodes in which an operation answers with a status code more often than before,
 // in calls that do not count as failed.
 func (f *finder) statusEpisodes(ctx context.Context, fl *fleet) (found []*episode, err error) {
-	from := fl.firstExamined()
-	if fl.line.steps-from <= minBaselineSteps {
-		f.Lacks.Add(NewLack(LackCoarse, "status codes were not checked").Because(tooManySpans(minBaselineSteps + 1)))
-		return nil, nil
-	}
-	series, err := f.minutes(ctx, fl.reader, fl.line.statusRequest(byOperation, from))
+	series, from, err := f.codedFrom(ctx, fl, fl.stepsToExamine(), minBaselineSteps+1, byOperation)
 	if err != nil {
 		return nil, err
 	}
@@ -59,9 +107,9 @@ func (f *finder) statusEpisodes(ctx context.Context, fl *fleet) (found []*episod
 	var steps []tally.Calls
 	for _, s := range subjects {
 		steps = fl.line.tallies(steps, s.points)
-		for _, e := range d.whole(s, Errors, steps, thresholdFor(fl.size)) {
+		for _, e := range asStatus(d.whole(s, Errors, steps, thresholdFor(fl.size))) {
 			rise := e.during.Share(tally.Failed) - e.usual.Share(tally.Failed)
-			if e.as = Status; rise >= largeErrorShare || rise >= minStatusShare && !traffic.IsRedirect(s.code.value) {
+			if rise >= largeErrorShare || rise >= minStatusShare && !s.code.IsRedirect() {
 				found = append(found, e)
 			}
 		}
@@ -70,38 +118,84 @@ func (f *finder) statusEpisodes(ctx context.Context, fl *fleet) (found []*episod
 	return found, ctx.Err()
 }
 
-// statusSubjects returns a subject for each operation and notable code. Its errors are the calls with that code.
-func (fl *fleet) statusSubjects(series []rollups.Series, from int) (subjects []*subject) {
-	type key struct {
-		identity
-		code part
+func asStatus(episodes []*episode) []*episode {
+	for _, e := range episodes {
+		e.as = Status
 	}
-	known := map[key]*subject{}
-	for i := range series {
-		s := &series[i]
-		values := s.AttributeValues()
-		at := slices.IndexFunc(values, func(v string) bool { return v != "" })
-		if at < 0 || !traffic.IsNotableStatus(values[at]) || !isAnalyzed(s.Kind) || apartOf(&s.Key) != "" {
+	return episodes
+}
+
+// refusedCalls returns the refused calls of some edges, which are grouped by facts, as errors without durations.
+func (fl *fleet) refusedCalls(edges []rollups.Series) map[identity][]rollups.Point {
+	refused := map[identity][]rollups.Point{}
+	for i := range edges {
+		e := &edges[i]
+		if !e.Facts.Has(derived.Refused) || e.Role != derived.RoleRequest || e.Server.Kind == rollups.Service {
 			continue
 		}
-		k := key{fl.operationOf(&s.Key), part{traffic.StatusKeys[at], values[at]}}
+		id := fl.edgeOf(&e.Key)
+		for _, p := range e.Points {
+			refused[id] = append(refused[id], rollups.Point{Minute: p.Minute, Errors: p.Calls - p.Errors, ExtrapolatedErrors: p.Extrapolated - p.ExtrapolatedErrors})
+		}
+	}
+	return refused
+}
+
+// addRefusals adds a subject for each dependency that refuses calls. A service shows its refusals in its own operations.
+func (fl *fleet) addRefusals(refused map[identity][]rollups.Point) {
+	for _, peer := range slices.Clone(fl.subjects) {
+		if refused[peer.identity] == nil {
+			continue
+		}
+		s := *peer
+		s.outcome = derived.OutcomeRefused
+		s.points = fl.withoutErrors(peer.points, 0)
+		for _, p := range refused[peer.identity] {
+			at, _ := slices.BinarySearchFunc(s.points, p.Minute, func(o rollups.Point, m rollups.Minute) int { return cmp.Compare(o.Minute, m) })
+			s.points[at].Add(&p)
+		}
+		peer.refusals = &s
+		fl.subjects = append(fl.subjects, &s)
+	}
+}
+
+// statusCode returns Finding.StatusCode. For a dependency it is the one that most sampled calls have, if any.
+func (e *episode) statusCode() string {
+	if e.code != 0 || !e.isStatus() {
+		return codeText(e.code)
+	}
+	return ofMost(slices.Concat(e.sampled, e.origins), func(s *span) string { return codeText(s.code) })
+}
+
+// statusSubjects returns a subject for each operation and notable code. Its errors are the calls with that code.
+func (fl *fleet) statusSubjects(series []codedSeries, from int) (subjects []*subject) {
+	type key struct {
+		identity
+		answer
+	}
+	known := map[key]*subject{}
+	for _, s := range series {
+		k := key{fl.operationOf(&s.Key), answer{s.Facts.Outcome(), s.code}}
 		if fl.operation(k.identity) == nil { // those with a notable code may be too few to be folded
 			k.operation = rollups.OtherOperations
 		}
-		operation := fl.operation(k.identity)
-		if operation != nil && slices.Contains(unknownCodes, k.code.value) && fl.isCatchAll(operation, s, from) {
+		operation := fl.find(k.identity, plain)
+		if operation == nil || k.apart != "" {
+			continue
+		}
+		if s.code.IsNotFound() && fl.isCatchAll(operation, s.Series, from) {
 			operation.catchAll = true
 			operation = fl.allEntries(k.service)
 			k.identity = operation.identity
 		}
 		for _, p := range s.Points {
-			if p.Errors >= p.Calls || operation == nil {
+			if p.Errors >= p.Calls || fl.line.stepOf(p.Minute) < from {
 				continue
 			}
 			if known[k] == nil {
 				known[k] = operation.alike(from)
 				known[k].role = operation.role
-				known[k].code = k.code
+				known[k].answer = k.answer
 				known[k].points = fl.withoutErrors(operation.points, from)
 				subjects = append(subjects, known[k])
 			}
@@ -117,8 +211,9 @@ func (fl *fleet) statusSubjects(series []rollups.Series, from int) (subjects []*
 // isCatchAll reports whether an operation has hardly any calls but the refused ones, from a step on. Frameworks give
 // one name to the calls that match no route. Their share only shows among all calls of the service.
 func (fl *fleet) isCatchAll(operation *subject, refused *rollups.Series, from int) bool {
-	all := fl.sumOf(operation.points, func(step int) bool { return step >= from })
-	unknown := refused.Total().Calls
+	isExamined := func(step int) bool { return step >= from }
+	all := fl.sumOf(operation.points, isExamined)
+	unknown := fl.sumOf(refused.Points, isExamined).Calls
 	return operation.entry && !operation.wrapper && all.Calls-unknown < min(unknown, minBaselineCalls)
 }
 
@@ -127,6 +222,7 @@ func (fl *fleet) allEntries(name traffic.Service) *subject {
 	all := *fl.services[name].whole
 	all.entry = true
 	all.points = nil
+	all.only = fl.profile(name).Condition(derived.RoleRequest)
 	for _, s := range fl.services[name].operations {
 		if s.entry && !s.wrapper {
 			all.points = append(all.points, s.points...)
@@ -151,18 +247,11 @@ func (fl *fleet) withoutErrors(points []rollups.Point, from int) []rollups.Point
 // Strays are calls that come on top of the usual ones and are rightly refused, as those of a crawler or a scanner. They
 // harm nobody. A broken route gives the same status codes, but takes successful calls away.
 
-// The codes of HTTP and gRPC which say that a call asks for something unknown, or is otherwise its sender's mistake.
-// Those of a rate limit or a timeout are not among them: in a surge, they turn additional users away.
-var (
-	unknownCodes = []string{"404", "405", "410", "5", "NOT_FOUND", "12", "UNIMPLEMENTED"}
-	mistakeCodes = slices.Concat(unknownCodes, []string{"400", "401", "403", "422", "3", "INVALID_ARGUMENT", "7", "PERMISSION_DENIED", "16", "UNAUTHENTICATED"})
-)
-
 // markStrays sets episode.stray in episodes of status codes. In doubt, refused calls are harm.
 func (f *finder) markStrays(ctx context.Context, fl *fleet, episodes []*episode) {
 	checks := 0
 	for _, e := range episodes {
-		if fl.isBefore(e) || !slices.Contains(mistakeCodes, e.code.value) {
+		if fl.isBefore(e) || !e.code.IsMistake() {
 			continue
 		}
 		e.stray = fl.areStrays(e, func() float64 {
@@ -193,7 +282,7 @@ func (fl *fleet) areStrays(e *episode, knownShare func() float64) bool {
 		return false
 	case onTop && !ofOperation.lacksCalls() && !ofService.lacksCalls():
 		return true
-	case !onTop && !slices.Contains(unknownCodes, e.code.value):
+	case !onTop && !e.code.IsNotFound():
 		return false
 	}
 	share := knownShare()
@@ -284,8 +373,7 @@ func (f *finder) knownShare(ctx context.Context, fl *fleet, e *episode) (float64
 	}
 	steps := e.cleanBaseline()
 	before := periodOf(fl.readable(steps[0], steps[len(steps)-1]+1, true))
-	key := "span." + e.code.key
-	known, err := f.readRoutes(ctx, fl.spansOfCalls(e, "kind = server", "("+key+" < 300 || "+key+` =~ "2..")`), before)
+	known, err := f.readRoutes(ctx, fl.spansOfCalls(e, fl.succeededCalls(e)), before)
 	if err != nil || len(known) == 0 {
 		return 1, err
 	}
@@ -328,7 +416,7 @@ func guessRoute(target string) string {
 // isStray reports whether an entry point is a stray. A client span that passes it on counts as failed, but loses nothing.
 func (fl *fleet) isStray(entry *span) bool {
 	return !entry.failed && slices.ContainsFunc(fl.strays, func(e *episode) bool {
-		return e.service == entry.service && (e.role == whole || e.operation == entry.operation) && e.code.value == entry.code && e.isDuring(entry)
+		return e.service == entry.service && (e.role == whole || e.operation == entry.operation) && e.code == entry.code && e.isDuring(entry)
 	})
 }
 
@@ -341,7 +429,7 @@ func (fl *fleet) unmarkNeededCalls(episodes []*episode) {
 		}
 		fatal := tally.Count(e.sampled, func(s *span) bool { return !s.failed && s.entry().failed && s.failsEntry() })
 		passesOn := func(o *episode) bool {
-			return !o.stray && o.code.value == e.code.value && o.service != e.service && o.sharesTracesWith(e)
+			return !o.stray && o.answer == e.answer && o.service != e.service && o.sharesTracesWith(e)
 		}
 		e.stray = fatal < minWitnesses && !slices.ContainsFunc(episodes, passesOn)
 	}

@@ -103,7 +103,7 @@ const (
 type identity struct {
 	service   traffic.Service
 	operation string
-	kind      int32
+	kind      int32 // the one that the spans stand for
 	// dependency is a database, cache, queue or external service. It can also be an instrumented service.
 	// Then only calls that fail without a server span count as failed.
 	dependency rollups.Node
@@ -115,8 +115,10 @@ type identity struct {
 // subject holds the calls of an identity.
 type subject struct {
 	identity
-	role role
-	code part // if set, the calls with this status code count as the errors
+	role   role
+	answer // if set, the calls that get it count as the errors
+	// sentKinds are the kinds that the spans of an operation have themselves.
+	sentKinds []int32
 	// thrown, if set, is the TraceQL condition for the exceptions that count as the errors. The subject then has all
 	// operations of its kind, unless it names one.
 	thrown string
@@ -125,7 +127,6 @@ type subject struct {
 	served     []float64
 	address    string // the name that callers use for the dependency
 	peerFilter string // the TraceQL condition for the calls to the dependency, once spans have been read
-	httpErrors bool   // some calls have failed only by their HTTP status
 	// clientCalls is the TraceQL condition for the CLIENT spans of the service that are calls, if it has stages.
 	clientCalls string
 	callStage   derived.Stage // set for a stage of the calls to a dependency
@@ -135,7 +136,13 @@ type subject struct {
 	catchAll bool
 	// hasRequests is also set for the runs of a job, which are no entry.
 	hasRequests bool
-	classes     []derived.Class
+	// standsIn is set for inner spans whose failures count in place of the spans around them.
+	standsIn bool
+	classes  []derived.Class
+	// failedStreams has those of the points whose spans are streams, and have all failed.
+	failedStreams []rollups.Point
+	// refusals is the subject for the refused calls to a dependency, if there are any.
+	refusals *subject
 	// withProxies is the TraceQL condition for the service and its sidecars, if proxies may have sent the spans. only
 	// is the one that tells them from spans with other roles, if that is needed.
 	withProxies, only string
@@ -149,19 +156,23 @@ type subject struct {
 // alike returns a subject without points for some spans of an operation, which are read from a step on.
 func (s *subject) alike(from int) *subject {
 	return &subject{identity: s.identity, entry: s.entry, wrapper: s.wrapper, hasRequests: s.hasRequests,
-		withProxies: s.withProxies, only: s.only, firstRead: from}
+		sentKinds: s.sentKinds, withProxies: s.withProxies, only: s.only, firstRead: from}
 }
 
 // addSpans adds a series of the subject's operation.
 func (s *subject) addSpans(series *rollups.Series) {
-	for i := range series.Points {
-		s.httpErrors = s.httpErrors || traffic.HTTPErrors(&series.Key, &series.Points[i]) > 0
+	if !slices.Contains(s.sentKinds, series.Kind) {
+		s.sentKinds = append(slices.Clip(s.sentKinds), series.Kind)
 	}
 	if s.points == nil {
 		s.points = slices.Clip(series.Points)
 	} else {
 		s.points = append(s.points, series.Points...)
 	}
+}
+
+func (s *subject) onlyStandsForConsumer() bool {
+	return s.kind == kindConsumer && slices.ContainsFunc(s.sentKinds, func(kind int32) bool { return kind != kindConsumer })
 }
 
 // hasErrors reports whether any call has failed. Most subjects need no test for errors.
@@ -192,10 +203,13 @@ type service struct {
 	// loops is set if its root spans enclose its waits, and so are as frequent as those.
 	loops bool
 	// requests counts its calls and messages if it hasIncoming ones, and otherwise its runs.
-	requests    counts
-	hasIncoming bool
-	called      []float64 // the calls from other services, by step
-	byUsers     bool      // it has server spans without a parent
+	requests     counts
+	hasIncoming  bool
+	called       []float64 // the calls from other services, by step
+	byUsers      bool      // it has server spans without a parent
+	cancelsCalls bool      // some of its client spans are cancelled
+	// senders caches fleet.sendersOf.
+	senders string
 }
 
 // isEntryPoint reports whether requests or messages enter the fleet at the service.
@@ -205,14 +219,14 @@ func (sv *service) isEntryPoint() bool {
 
 // received returns the number of requests by step, or nil if the spans do not tell which of them are requests.
 func (sv *service) received() []float64 {
-	if sv.hasIncoming || sv.called == nil && slices.ContainsFunc(sv.operations, func(s *subject) bool { return s.role == calling }) {
+	if sv.hasIncoming || sv.called == nil && slices.ContainsFunc(sv.operations, func(s *subject) bool { return !isAnalyzed(s.kind) }) {
 		return sv.requests.calls
 	}
 	return sv.called
 }
 
 func (sv *service) hasOwnWork() bool {
-	return slices.ContainsFunc(sv.operations, func(s *subject) bool { return s.role == plain })
+	return slices.ContainsFunc(sv.operations, func(s *subject) bool { return isAnalyzed(s.kind) })
 }
 
 // call is an edge of the service graph on which the caller waits. Durations are measured at the caller.
@@ -230,17 +244,22 @@ type fleet struct {
 	namespaces traffic.Namespaces
 	reader     *traffic.Reader
 	profiles   map[traffic.Service]*traffic.Profile
-	hasFacts   bool
-	subjects   []*subject // those that are tested for latency or errors
-	size       int        // the number of those, including any that were screened out
-	screened   bool       // most services were screened out
-	consumers  []*subject
-	producers  map[rollups.Node][]*subject // by queue
-	services   map[traffic.Service]*service
-	ordered    []*service
-	byRole     map[subjectKey]*subject
-	calls      map[rollups.Node][]call // by caller
-	spans      []float64               // stored spans by step
+	rules      *derived.Rules
+	// traits has what the rollups say of the spans of an operation, unless that is nothing.
+	traits map[sentOperation]derived.Facts
+	// coded has the series of operations with a code. From the step codesFrom on, no code is missing in the rollups.
+	coded     []codedSeries
+	codesFrom int
+	subjects  []*subject // those that are tested for latency or errors
+	size      int        // the number of those, including any that were screened out
+	screened  bool       // most services were screened out
+	consumers []*subject
+	producers map[rollups.Node][]*subject // by queue
+	services  map[traffic.Service]*service
+	ordered   []*service
+	byRole    map[subjectKey]*subject
+	calls     map[rollups.Node][]call // by caller
+	spans     []float64               // stored spans by step
 	// covered is 1 for the steps in which spans arrived at all, so that the lack of a call means something.
 	covered []float64
 	// stageFields is what the operations are grouped by for their stages.
@@ -294,7 +313,7 @@ func nodeOf(s traffic.Service) rollups.Node {
 
 // operationOf returns the identity of a series of operations.
 func (fl *fleet) operationOf(k *rollups.Key) identity {
-	return identity{service: fl.namespaces.Service(k.Service, k.Namespace), operation: k.Operation, kind: k.Kind, apart: apartOf(k)}
+	return identity{service: fl.namespaces.Service(k.Service, k.Namespace), operation: k.Operation, kind: kindOf(k), apart: apartOf(k)}
 }
 
 // edgeOf returns the identity of a series of edges whose client is a service.
@@ -315,8 +334,11 @@ func atCaller(p *rollups.Point) *rollups.Histogram {
 }
 
 // isAnalyzed reports whether spans of a kind are analyzed as operations. Client and producer spans are
-// analyzed as edges instead.
+// analyzed as edges instead, unless they are requests.
 func isAnalyzed(kind int32) bool { return kind != kindClient && kind != kindProducer }
+
+// kindOf returns the kind that the spans of a series stand for. The series must be grouped by facts.
+func kindOf(k *rollups.Key) int32 { return derived.KindOf(k.Facts, k.Kind) }
 
 func (f *finder) minutes(ctx context.Context, source rollups.Source, r *rollups.Request) ([]rollups.Series, error) {
 	a, err := source.Rollups(ctx, f.tenant, r)
@@ -360,7 +382,7 @@ func (f *finder) readFleet(ctx context.Context, line *timeline, like *fleet) (*f
 	}
 	var edges []rollups.Series
 	if len(operations) > 0 {
-		if edges, err = f.minutes(ctx, reader, line.request(rollups.Edges, byEdge, 0)); err != nil {
+		if edges, err = f.minutes(ctx, reader, line.request(rollups.Edges, byEdge|rollups.ByFacts, 0)); err != nil {
 			return nil, err
 		}
 	}
@@ -371,8 +393,10 @@ func (f *finder) readFleet(ctx context.Context, line *timeline, like *fleet) (*f
 	fl.reader = reader
 	fl.partial = f.partialReads > partialBefore
 	fl.profiles = map[traffic.Service]*traffic.Profile{}
-	fl.hasFacts = f.request.Rules.Derived.HasFacts()
+	fl.rules = f.request.Rules.Derived
+	fl.traits = map[sentOperation]derived.Facts{}
 	if like != nil {
+		fl.traits = like.traits
 		fl.namespaces = like.namespaces
 	} else {
 		fl.namespaces = traffic.Namespaces{}
@@ -382,9 +406,12 @@ func (f *finder) readFleet(ctx context.Context, line *timeline, like *fleet) (*f
 	}
 	fl.guests = f.request.Environment.Guests
 	fl.addOperations(operations)
+	refused := fl.refusedCalls(edges)
+	edges = traffic.Regroup(edges, byEdge)
 	fl.addEdges(edges)
 	fl.narrowPeers(edges)
 	fl.addCallStages(operations, edges)
+	fl.addRefusals(refused)
 	fl.size = max(len(fl.subjects), line.size)
 	// A few very long spans may have begun before Clew got any data.
 	busy := tally.Mean(fl.spans[firstPositive(fl.spans):]) / 20
@@ -415,6 +442,9 @@ func (fl *fleet) addIncoming(e *rollups.Series) {
 		}
 	case rollups.Queue:
 		s := &subject{identity: identity{service: sv.whole.service, dependency: e.Client}, role: consuming, address: e.Client.Name, points: e.Points}
+		if slices.ContainsFunc(sv.operations, (*subject).onlyStandsForConsumer) {
+			s.peerFilter = traffic.OfClasses(derived.ClassMessage, derived.ClassDelivery)
+		}
 		sv.callers, fl.consumers, fl.byRole[subjectKey{s.identity, consuming}] = append(sv.callers, e.Client), append(fl.consumers, s), s
 	default:
 		sv.byUsers = true
@@ -526,6 +556,10 @@ func (fl *fleet) episodes(ctx context.Context) (all []*episode, err error) {
 			continue
 		}
 		steps = fl.line.tallies(steps, s.points)
+		if s.isStatus() {
+			all = append(all, asStatus(d.whole(s, Errors, steps, least))...)
+			continue
+		}
 		var failures []*episode
 		if s.role == plain && s.hasErrors() {
 			failures = withFailedRuns(s, steps, d.whole(s, Errors, steps, least))
@@ -569,7 +603,8 @@ func (fl *fleet) countEpisodes(sv *service, least float64) []*episode {
 		found = slices.Concat(found, fl.trafficEpisodes(sv.whole, sv.requests, found, least), fl.repeatEpisodes(sv, least))
 	}
 	for _, s := range sv.operations {
-		if s.role != plain || s.wrapper || s.operation == rollups.OtherOperations {
+		// Where a call is the request, it is for its callee to miss it.
+		if !isAnalyzed(s.kind) || s.wrapper || s.operation == rollups.OtherOperations {
 			continue
 		}
 		// An inner operation runs or not as the requests need it, unless it is a job.

@@ -189,6 +189,16 @@ const (
 	stalledSeconds = 30
 )
 
+// Stage detect: streams.
+
+const (
+	// Streams were cut if minCutShare of the added failures may have ended within cutSeconds, and half of them had been
+	// open for minOpenSeconds.
+	minCutShare    = 0.9
+	cutSeconds     = 60
+	minOpenSeconds = 10
+)
+
 // Stage detect: parts, status codes and strays.
 
 const (

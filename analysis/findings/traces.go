@@ -5,7 +5,6 @@ import (
 	"context"
 	"math"
 	"slices"
-	"strconv"
 	"unsafe"
 
 	"github.com/clewtrace/clew/analysis/spans"
@@ -30,8 +29,8 @@ const (
 // allSpans selects the fields that are read of each span.
 var allSpans = "{ } | select(nestedSetLeft, nestedSetParent, resource.service.name, resource.service.namespace, " +
 	"resource." + semconv.K8sPod + ", resource." + semconv.HostName + ", resource." + semconv.ServiceVersion + ", " +
-	"span:operation, kind, status, span." + coldStartKey + ", " + errorFields + ", " +
-	semconv.Fields(semconv.Component, semconv.Callee, semconv.DBSystem, semconv.MessagingSystem, semconv.RPCSystem, traffic.StatusKeys) + ")"
+	"span:operation, kind, span." + coldStartKey + ", " + errorFields + ", " +
+	semconv.Fields(semconv.Callee, semconv.DBSystem, semconv.MessagingSystem, semconv.RPCSystem) + ")"
 
 const (
 	coldStartKey = "faas.coldstart"
@@ -42,28 +41,33 @@ var environmentField = traceql.SpanEnvironment.String()
 
 // span is a span of a sampled trace. Times are nanoseconds.
 type span struct {
-	identity    // that of its operation
-	role        derived.Role
-	trace       trace.ID
-	id          trace.SpanID
-	step        int
-	start       int64
-	duration    int64
-	address     part   // the first attribute of semconv.Callee that it has
-	code        string // its HTTP or gRPC status, unless that means success
-	failed      bool   // as the pages count it
-	proxy       bool
-	isCallStage bool // it only prepares a call
-	coldStart   bool
-	isLoop      bool // see fleet.isLoop
-	callsStore  bool // a database, cache or queue
-	isRPC       bool
-	isGraphQL   bool // an operation, and no resolver
-	exception   exception
-	errorType   string
+	identity     // that of its operation
+	role         derived.Role
+	trace        trace.ID
+	id           trace.SpanID
+	step         int
+	start        int64
+	duration     int64
+	address      part // the first attribute of semconv.Callee that it has
+	sentKind     int32
+	code         derived.Code
+	outcome      derived.Outcome // see readOutcome
+	failed       bool
+	isUnanswered bool // it lacks the code that its operation usually has
+	isStream     bool
+	isLayer      bool // it may be within another span for the same request
+	proxy        bool
+	isCallStage  bool // it only prepares a call
+	coldStart    bool
+	isLoop       bool // see fleet.isLoop
+	callsStore   bool // a database, cache or queue
+	isRPC        bool
+	isGraphQL    bool // an operation, and no resolver
+	exception    exception
+	errorType    string
 	// saysGivingUp is set if its error is a timeout or a cancellation.
 	saysGivingUp bool
-	// decides is set if its failure is that of its request, whatever the spans above it say, as in GraphQL.
+	// decides is set if its failure is that of its request, whatever the spans above it say, as in GraphQL or an RPC within HTTP.
 	decides bool
 	// errorText is the first that it has of errorFields, and instance its pod or host.
 	errorText, instance, version string
@@ -81,14 +85,13 @@ type span struct {
 
 func (s *span) end() int64 { return s.start + s.duration }
 
-// wentWrong also includes the statuses that do not count as errors, such as a 401, and a 503 in the client
-// span of a proxy.
-func (s *span) wentWrong() bool { return s.failed || s.code != "" && !traffic.IsRedirect(s.code) }
-
 // isOuter reports whether a span is the first of a request in its service.
 func (s *span) isOuter() bool {
 	return s.parent == nil || s.parent.service != s.service || rollups.IsIncoming(s.kind)
 }
+
+// isWithinLayer reports whether another span of its service stands around a span for the same request.
+func (s *span) isWithinLayer() bool { return s.isLayer && s.awaited && s.parent.service == s.service }
 
 // entry returns the span whose caller, a user or a queue, feels what happens to s.
 func (s *span) entry() *span {
@@ -142,7 +145,8 @@ func (s *span) failsEntry() bool {
 	for s.awaited && (!s.decides || !s.failed) {
 		uncaught = (uncaught || s.threw()) && !s.isOuter()
 		s = s.parent
-		if s.isOuter() && !s.proxy && !s.wentWrong() && !s.threw() && !uncaught {
+		isLast := s.isOuter() && !s.proxy && !s.isWithinLayer()
+		if isLast && !s.wentWrong() && !s.threw() && !uncaught {
 			return false
 		}
 	}
@@ -287,11 +291,11 @@ func (f *finder) readWhole(ctx context.Context, into *sample, listed []traceql.T
 		return err
 	}
 	within.from = max(within.from, p.from-min(p.from, traceMargin))
-	query := allSpans + " | select(" + spans.OutcomeFields(f.request.Rules.Derived) + ")"
+	query := allSpans + " | select(" + into.fleet.outcomeFields() + ")"
 	if f.request.Environment.Others != nil { // a querier that knows no environments would refuse it
 		query += " | select(" + environmentField + ")"
 	}
-	if into.fleet.hasFacts {
+	if into.fleet.rules.HasFacts() {
 		query += " | select(" + classField + ")"
 	}
 	found, err := f.search(ctx, within, spans.Selection{Query: query, Sample: spans.ByID(ids), Page: len(ids)})
@@ -322,6 +326,9 @@ func (sm *sample) add(t *traceql.TraceMatch) {
 		}
 	}
 	sm.fleet.bridgeProxies(spans)
+	for i := range spans {
+		spans[i].failIfDropped()
+	}
 	for i := range spans {
 		spans[i].awaited = spans[i].isAwaited()
 	}
@@ -373,14 +380,6 @@ func (fl *fleet) spanOf(m *traceql.SpanMatch) (s span, left, parent int64) {
 	for i := range m.Attributes {
 		name, v := m.Attributes[i].Name, &m.Attributes[i].Value
 		switch {
-		case slices.Contains(traffic.StatusKeys, name):
-			text := v.S
-			if v.Type == traceql.Int {
-				text = strconv.FormatInt(v.N, 10)
-			}
-			if traffic.IsNotableStatus(text) {
-				s.code = text
-			}
 		case name == "statusMessage", name == semconv.ErrorType, name == semconv.ExceptionType, name == semconv.ExceptionMessage:
 			s.readError(name, v.S)
 		case name == classField:
@@ -394,22 +393,27 @@ func (fl *fleet) spanOf(m *traceql.SpanMatch) (s span, left, parent int64) {
 		}
 	}
 	of := spans.Of(m)
-	s.operation, s.kind, s.failed = of.Operation, int32(of.Kind), of.Failed()
+	s.operation = of.Operation
+	s.sentKind = int32(of.Kind)
 	sender := rollups.Node{Name: cmp.Or(of.Service, trace.UnknownService), Namespace: of.Namespace}
 	s.service = fl.serviceOf(fl.reader.Owner(sender))
-	s.role = fl.profile(s.service).RoleOf(sender, s.operation, s.kind, class)
+	traits := fl.traits[sentOperation{s.service, s.operation, s.sentKind}]
+	s.kind = derived.KindOf(traits, s.sentKind)
+	s.role = fl.profile(s.service).RoleOf(sender, s.operation, s.sentKind, class)
 	s.apart = apartAs(s.role, class, s.kind)
+	s.isStream = traits.Has(derived.Stream) && s.role == derived.RoleWait
+	s.isLayer = isInnerLayer(class)
+	fl.readOutcome(&s, &of, sender)
 	s.isLoop = fl.isLoop(s.identity, class)
 	s.callsStore = s.kind == kindClient && cmp.Or(of.Text(semconv.DBSystem), of.Text(semconv.MessagingSystem)) != ""
 	s.isRPC = of.Text(semconv.RPCSystem) != ""
 	s.version = of.AsText(semconv.ServiceVersion)
 	s.instance = cmp.Or(of.AsText(semconv.K8sPod), of.AsText(semconv.HostName))
 	s.isCallStage = fl.onlyCallStages[s.identity]
-	s.proxy = of.Text(semconv.Component) == "proxy" || s.service.Name != sender.Name
+	s.proxy = traits.Has(derived.Proxy) || class == derived.ClassProxy || s.service.Name != sender.Name
 	s.isGraphQL = class == derived.ClassGraphQL
-	s.decides = class == derived.ClassResolver || s.isGraphQL && s.role == derived.RoleRequest
+	s.decides = class == derived.ClassResolver || (s.isGraphQL || s.isLayer) && s.role == derived.RoleRequest || s.isLayer && traits.Has(traffic.StandsIn)
 	if operation := fl.operation(s.identity); operation != nil {
-		s.proxy = s.proxy || operation.withProxies != ""
 		s.decides = s.decides || operation.entry && !operation.wrapper && !rollups.IsIncoming(s.kind)
 	}
 	return s, of.Left, of.ParentLeft
@@ -421,7 +425,7 @@ func (s *span) isAwaited() bool {
 }
 
 func (s *span) work() spans.Work {
-	return spans.Work{Kind: ptrace.SpanKind(s.kind), Start: s.start, Duration: s.duration, Failed: s.failed}
+	return spans.Work{Kind: ptrace.SpanKind(s.kind), Start: s.start, Duration: s.duration, Failed: s.wentWrong()}
 }
 
 // ownTime returns the time of a span in which it waited for no other span.

@@ -74,10 +74,13 @@ func (f *finder) failingVersion(ctx context.Context, fl *fleet, e *episode) (str
 			usual.Merge(&before, 1)
 		}
 	}
+	if e.isStatus() {
+		usual = e.usual
+	}
 	from, to := fl.readableOf(e)
 	start, _ := e.cuts.narrow(fl.line.time(e.from), to)
 	read := periodOf(start.Add(-maxGapSteps*time.Minute), start.Add(min(to.Sub(from), comparedMinutes*time.Minute)))
-	counts, err := f.countByVersion(ctx, spansOf(e.senders(), conditions...), read)
+	counts, err := f.countByVersion(ctx, spansOf(e.senders(), conditions...), fl.failedCalls(e.subject), read)
 	if err != nil {
 		return "", err
 	}
@@ -103,41 +106,40 @@ type outcomes struct{ calls, failures [versionTicks]float64 }
 // versionCounts has the outcomes of each version.
 type versionCounts map[string]*outcomes
 
-func (f *finder) countByVersion(ctx context.Context, calls string, p period) (versionCounts, error) {
-	const attribute = "resource." + semconv.ServiceVersion
-	query, err := traceql.Parse(calls + " | count_over_time() by (" + attribute + ", status)")
+// countByVersion takes the TraceQL for some calls, and the condition for the failed ones.
+func (f *finder) countByVersion(ctx context.Context, calls, failed string, p period) (versionCounts, error) {
+	counts := versionCounts{}
+	err := f.addByVersion(ctx, calls, p, counts, func(o *outcomes) []float64 { return o.calls[:] })
 	if err != nil {
 		return nil, err
+	}
+	return counts, f.addByVersion(ctx, calls+" | { "+failed+" }", p, counts, func(o *outcomes) []float64 { return o.failures[:] })
+}
+
+// addByVersion adds the spans of a query to some ticks of each version.
+func (f *finder) addByVersion(ctx context.Context, spans string, p period, counts versionCounts, ticks func(*outcomes) []float64) error {
+	query, err := traceql.Parse(spans + " | count_over_time() by (resource." + semconv.ServiceVersion + ")")
+	if err != nil {
+		return err
 	}
 	a, err := f.source.QueryMetrics(ctx, f.tenant, &traceql.MetricsRequest{Query: query, Start: p.from, End: p.to, Step: uint64(p.tick())})
 	if err != nil {
-		return nil, err
+		return err
 	}
 	f.addCompleteness(&a.Completeness.Completeness)
-	counts := versionCounts{}
 	for _, series := range a.Series {
 		var version string
-		var hasFailed bool
 		for _, label := range series.Labels {
-			switch label.Name {
-			case attribute:
-				version = label.Value.S
-			case "status":
-				hasFailed = label.Value.String() == "error"
-			}
+			version = label.Value.S
 		}
 		if counts[version] == nil {
 			counts[version] = new(outcomes)
 		}
 		for _, point := range series.Points {
-			at := p.tickAt(time.UnixMilli(point.Time))
-			counts[version].calls[at] += point.Value
-			if hasFailed {
-				counts[version].failures[at] += point.Value
-			}
+			ticks(counts[version])[p.tickAt(time.UnixMilli(point.Time))] += point.Value
 		}
 	}
-	return counts, nil
+	return nil
 }
 
 // failsAlone reports whether a version has the failures beyond the usual share, and others succeeded meanwhile.

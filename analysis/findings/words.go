@@ -86,7 +86,7 @@ func headline(f *Finding, n naming) string {
 	case f.Kind == Errors:
 		return n.share(f.Now, who, fail) + where
 	case f.Kind == Status:
-		return n.share(f.Now, who, f.tense("get", "got")+" status "+f.StatusCode)
+		return n.share(f.Now, who, lead.statusWords(f.tense("get", "got"), f.tense("are", "were")))
 	case lead.everything:
 		return "All services " + f.tense("are", "were") + " silent"
 	case f.Kind == Silent && lead.period > 1:
@@ -209,6 +209,17 @@ func causeSentences(f *Finding, adjective string) string {
 		fmt.Fprintf(&b, " %s of %s have %s, and %s of %s%s.", strings.ToUpper(share[:1])+share[1:], calls, c.Condition, percent(c.Others), others, sample)
 	}
 	return b.String()
+}
+
+// statusWords says what happens to the calls of an episode of the kind Status, with one of two verbs.
+func (e *episode) statusWords(get, are string) string {
+	switch code := e.statusCode(); {
+	case e.code != 0:
+		return get + " status " + code
+	case code != "":
+		return are + " refused (status " + code + ")"
+	}
+	return are + " refused"
 }
 
 // adjectiveOf returns the word for the affected calls of a kind of finding.
@@ -341,7 +352,7 @@ func (f *Finding) harmSentences() []string {
 	counted := cmp.Or(f.Counted, &Counts{})
 	background := "messages or runs of jobs"
 	const ofWaits = "attempts to fetch work"
-	if f.group != nil && f.group.lead().apart == derived.RoleWait || strings.Contains(f.Summary, ofWaits) { // a copy has no group
+	if f.group != nil && f.group.lead().apart == derived.RoleWait && !f.group.lead().isStream() || strings.Contains(f.Summary, ofWaits) { // a copy has no group
 		background = ofWaits
 	}
 	return slices.Concat(f.Harm.sentences(counted, "requests"), f.Harm.Background.sentences(cmp.Or(counted.Background, &Counts{}), background))
@@ -391,7 +402,7 @@ func (g *group) effects() (clauses []string) {
 		case e.connects():
 			clauses = append(clauses, fmt.Sprintf("%s took longer to get a connection to %s", e.service, e.dependency.Name))
 		case e.as == Status:
-			clauses = append(clauses, n.share(failing(), who, "got status "+e.code.value))
+			clauses = append(clauses, n.share(failing(), who, e.statusWords("got", "were")))
 		case e.what() == Errors:
 			clauses = append(clauses, n.share(failing(), who, "failed"))
 		case e.what() == Slow:

@@ -17,7 +17,7 @@ func (q *reading) overruleEdges(req rollups.Request, edges []rollups.Series) ([]
 	for i := range edges {
 		edges[i].Facts &= derived.Refused | derived.Cancelled
 	}
-	edges = regroup(edges, req.By)
+	edges = Regroup(edges, req.By)
 	req.Subject = rollups.Operations
 	req.By = ByOperation | req.By&rollups.ByEnvironment
 	a, err := q.storedOperations(req)
@@ -25,7 +25,7 @@ func (q *reading) overruleEdges(req rollups.Request, edges []rollups.Series) ([]
 		return nil, err
 	}
 	var overruled []*part
-	for _, s := range regroup(a.Series, (req.By|ByReason)&^rollups.ByStatus) {
+	for _, s := range Regroup(a.Series, (req.By|ByReason)&^rollups.ByStatus) {
 		p := q.partOf(s)
 		p.Role = asEdge(roleOfClass(p.stored.class))
 		if asEdge(p.roleAlone()) != p.Role && p.class != derived.ClassNested {

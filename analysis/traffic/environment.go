@@ -201,7 +201,7 @@ func (e environmentSource) Rollups(ctx context.Context, id tenant.ID, req *rollu
 			a.Series = append(a.Series, s)
 		}
 	}
-	a.Series = regroup(a.Series, req.By)
+	a.Series = Regroup(a.Series, req.By)
 	a.Completeness = storage.MergeCompleteness(&a.Completeness, &more.Completeness)
 	return a, nil
 }

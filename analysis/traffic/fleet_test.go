@@ -112,7 +112,7 @@ func (f *fleet) Rollups(_ context.Context, _ tenant.ID, req *rollups.Request) (*
 		}
 		all = append(all, rollups.Series{Key: r.Key, Points: []rollups.Point{p.Times(float64(r.n))}})
 	}
-	return &rollups.Answer{Series: regroup(all, req.By)}, req.Check()
+	return &rollups.Answer{Series: Regroup(all, req.By)}, req.Check()
 }
 
 func readerOf(rows []row, roles ...string) *Reader {
@@ -132,7 +132,7 @@ func readSlices(t *testing.T, r *Reader, req rollups.Request) (series []rollups.
 		}
 		series = append(series, a.Series...)
 	}
-	return regroup(series, req.By)
+	return Regroup(series, req.By)
 }
 
 // describe prints the calls of each series, and its errors after a slash.

@@ -43,7 +43,7 @@ func describeRequests(series []rollups.Series) string {
 			s.Operation += " " + string(s.Facts.Outcome())
 		}
 	}
-	return describe(regroup(series, rollups.ByOperation))
+	return describe(Regroup(series, rollups.ByOperation))
 }
 
 func TestRequestsCountOnce(t *testing.T) {

@@ -100,7 +100,7 @@ func (r *Reader) Rollups(ctx context.Context, id tenant.ID, req *rollups.Request
 	if err != nil {
 		return nil, err
 	}
-	a.Series = regroup(a.Series, req.By)
+	a.Series = Regroup(a.Series, req.By)
 	a.Completeness.AddFailed(q.failed)
 	return a, nil
 }
@@ -216,11 +216,11 @@ func WithoutRoles(series []rollups.Series, by rollups.Fields) []rollups.Series {
 	for i := range series {
 		series[i].Role = ""
 	}
-	return regroup(series, by)
+	return Regroup(series, by)
 }
 
-// regroup adds up the series that agree in their role and in some fields, and sorts them. It reuses their memory.
-func regroup(series []rollups.Series, by rollups.Fields) []rollups.Series {
+// Regroup adds up the series that agree in their role and in some fields, and sorts them. It reuses their memory.
+func Regroup(series []rollups.Series, by rollups.Fields) []rollups.Series {
 	order := make([]*rollups.Series, 0, len(series))
 	for i := range series {
 		s := &series[i]

@@ -130,6 +130,9 @@ func IsFactKey(key string) bool {
 	return slices.ContainsFunc(others, hasKey) || slices.ContainsFunc(slices.Concat(signTests, meaningTests), reads)
 }
 
+// RevisionKey returns the span attribute that has the revisions.
+func RevisionKey() string { return revisionField.Key }
+
 // IsRevisionKey reports whether revisions are the values of a span attribute.
 func IsRevisionKey(key string) bool { return key == revisionField.Key }
 
