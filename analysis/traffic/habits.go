@@ -76,10 +76,8 @@ func (r *Reader) habitsOf(owner rollups.Node) *habits {
 
 // totalsOf returns a copy of the surveyed series of a service and its sidecars.
 func (r *Reader) totalsOf(s Service) (series []rollups.Series) {
-	for _, n := range r.members[s.Name] {
-		if r.isInNamespaceOf(s, n) {
-			series = append(series, r.totals[n]...)
-		}
+	for _, n := range r.membersOf(s) {
+		series = append(series, r.totals[n]...)
 	}
 	for i := range series {
 		series[i].Points = slices.Clone(series[i].Points)

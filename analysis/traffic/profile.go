@@ -77,17 +77,13 @@ func (r *Reader) Sidecars(s Service) []string {
 }
 
 func (r *Reader) sidecars(s Service) (names []string) {
-	for _, n := range r.members[s.Name] {
-		if n.Name != s.Name && r.isInNamespaceOf(s, n) {
+	for _, n := range r.membersOf(s) {
+		if n.Name != s.Name {
 			names = append(names, n.Name)
 		}
 	}
 	slices.Sort(names)
 	return slices.Compact(names)
-}
-
-func (r *Reader) isInNamespaceOf(s Service, member rollups.Node) bool {
-	return !s.Ambiguous || r.owner(member).Namespace == s.Namespace
 }
 
 // Has reports whether the service has spans with a name and a service.namespace.

@@ -55,7 +55,10 @@ type Reader struct {
 	// owners has the service of each sidecar, and members the keys of totals by the names of their services.
 	owners  map[rollups.Node]rollups.Node
 	members map[string][]rollups.Node
-	habits  map[rollups.Node]*habits
+	// owned has the same keys by their owners, and meshNamed the first sidecar with each name other than its owner's.
+	owned     map[rollups.Node][]rollups.Node
+	meshNamed map[string]rollups.Node
+	habits    map[rollups.Node]*habits
 	// hasServed says of the services that look like jobs whether they served calls within Rules.Recall.
 	hasServed map[rollups.Node]bool
 	// earlier has the totals within Rules.History, for the owners that need them.
@@ -72,6 +75,7 @@ func NewReader(source rollups.Source, rules Rules, from, to rollups.Minute) *Rea
 		source: source, rules: rules, from: from, to: max(to, from+1),
 		surveyed: map[string]bool{}, totals: map[rollups.Node][]rollups.Series{}, owners: map[rollups.Node]rollups.Node{},
 		members: map[string][]rollups.Node{}, habits: map[rollups.Node]*habits{}, hasServed: map[rollups.Node]bool{},
+		owned: map[rollups.Node][]rollups.Node{}, meshNamed: map[string]rollups.Node{},
 		splits: map[serviceOperation][]string{}, earlier: map[rollups.Node][]rollups.Series{},
 	}
 }

@@ -42,16 +42,34 @@ func (r *Reader) Name(s Service) Service {
 }
 
 func (r *Reader) name(s Service) Service {
-	base, _, dotted := splitMeshName(s.Name)
-	at := slices.IndexFunc(r.members[base], func(n rollups.Node) bool { return n.Name == s.Name })
-	if !dotted || at < 0 || len(r.members[s.Name]) > 0 {
+	sidecar, ok := r.meshNamed[s.Name]
+	if !ok || len(r.members[s.Name]) > 0 {
 		return s
 	}
-	namespaces := Namespaces{}
-	for _, n := range r.members[base] {
-		namespaces.Add(base, r.owner(n).Namespace)
+	owner := r.owner(sidecar)
+	if len(r.owned[owner]) == len(r.members[owner.Name]) {
+		return Service{Name: owner.Name}
 	}
-	return namespaces.Service(base, r.owner(r.members[base][at]).Namespace)
+	return Service{owner.Name, owner.Namespace, true}
+}
+
+// addMember adds a key of Reader.totals to the service of its owner.
+func (r *Reader) addMember(n rollups.Node) {
+	owner := r.owner(n)
+	r.members[owner.Name] = append(r.members[owner.Name], n)
+	r.owned[owner] = append(r.owned[owner], n)
+	if _, known := r.meshNamed[n.Name]; !known && n.Name != owner.Name {
+		r.meshNamed[n.Name] = n
+	}
+	delete(r.habits, owner)
+}
+
+// membersOf returns the keys of Reader.totals that belong to a service. The caller must not modify the result.
+func (r *Reader) membersOf(s Service) []rollups.Node {
+	if s.Ambiguous {
+		return r.owned[rollups.Node{Name: s.Name, Namespace: s.Namespace}]
+	}
+	return r.members[s.Name]
 }
 
 // relatives returns some names, and those among all that could be their sidecars, their applications, or the other
@@ -108,9 +126,11 @@ func (r *Reader) setApart(name string) {
 	sidecar := members[at]
 	isElsewhere := func(n rollups.Node) bool { return n.Name != name && n.Name != base && r.owner(n) == r.owner(sidecar) }
 	if slices.ContainsFunc(members, isElsewhere) {
+		owner := r.owner(sidecar)
+		r.owned[owner] = slices.DeleteFunc(r.owned[owner], func(n rollups.Node) bool { return n == sidecar })
 		delete(r.owners, sidecar)
 		r.members[base] = slices.Delete(members, at, at+1)
-		r.members[name] = append(r.members[name], sidecar)
+		r.addMember(sidecar)
 	}
 }
 

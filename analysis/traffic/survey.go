@@ -198,9 +198,7 @@ func (q *reading) learn(names []string, series []rollups.Series) error {
 	maps.Copy(q.totals, added)
 	maps.Copy(q.surveyed, wanted)
 	for _, n := range nodes {
-		owner := q.owner(n)
-		q.members[owner.Name] = append(q.members[owner.Name], n)
-		delete(q.habits, owner)
+		q.addMember(n)
 	}
 	if err := q.lookBack(nodes); err != nil {
 		return err
