@@ -25,7 +25,7 @@
 //   - A part is the calls of an operation in one version, region or pod.
 //   - A call stage is a span that prepares a call, such as the wait for a pool.
 //   - An edge is the calls between two nodes of the service graph.
-//   - An answer is an outcome that is no failure, such as a refusal, with or without its code.
+//   - A reply is an outcome that is no failure, such as a refusal, with or without its code.
 //   - A test says which calls are bad: the failed ones, or those above a duration. Package tally counts them.
 //   - Evidence is a logarithm of how unlikely a change is by chance.
 //

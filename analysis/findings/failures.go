@@ -205,12 +205,20 @@ func (j *judge) timeoutOf(failure *span) *span {
 	}
 	for s := failure; ; s = s.parent {
 		if s.gaveUp() && j.isOverdue(s) {
-			return s
+			return s.canceller()
 		}
 		if !s.awaited {
 			return nil
 		}
 	}
+}
+
+// canceller returns the span that has given up on a cancelled one, or else the span itself.
+func (s *span) canceller() *span {
+	for s.outcome == derived.OutcomeCancelled && s.awaited && s.parent.gaveUp() {
+		s = s.parent
+	}
+	return s
 }
 
 // target identifies the spans of one operation, address and callee.

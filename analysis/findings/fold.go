@@ -54,7 +54,7 @@ func (g *group) since() int { return min(g.from, g.lead().start()) }
 // isOfSame reports whether two episodes would be members of one group if they happened at the same time.
 func (e *episode) isOfSame(o *episode) bool {
 	switch {
-	case e.what() != o.what() || e.answer != o.answer || e.isSurge() != o.isSurge() || e.stray != o.stray:
+	case e.what() != o.what() || e.reply != o.reply || e.isSurge() != o.isSurge() || e.stray != o.stray:
 		return false
 	case e.what() == Lag && e.dependency == o.dependency: // several consumers wait for one queue
 		return true

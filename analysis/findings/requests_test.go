@@ -18,7 +18,7 @@ func asJSON(v any) string {
 // counts returns the Counts of the first finding.
 func (w *world) counts(f *Finding) *Counts {
 	w.t.Helper()
-	a, err := Find(w.t.Context(), w.querier, tenant.Single, Request{Start: now.Add(-time.Hour), End: now, Causes: true, Count: f})
+	a, err := Find(w.t.Context(), w.querier, tenant.Single, Request{Start: now.Add(-time.Hour), End: now, Causes: true, Count: f, Rules: w.rules})
 	if err != nil {
 		w.t.Fatal(err)
 	}

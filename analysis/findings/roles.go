@@ -104,6 +104,7 @@ func (fl *fleet) addService(sv *service, operations []rollups.Series) {
 			s.only = traffic.OfClasses(s.classes...)
 		}
 	}
+	fl.addOpenedStreams(sv)
 }
 
 // addWithWaits leaves out the streams: one that is open has no span yet, so their lack says nothing.
@@ -211,8 +212,9 @@ func (fl *fleet) noteFacts(s *subject, series *rollups.Series) {
 	if traits := series.Facts & traitFacts; traits != 0 {
 		fl.traits[sentOperation{s.service, s.operation, series.Kind}] |= traits
 	}
-	if code := series.Facts.Code(); code != 0 {
-		fl.coded = append(fl.coded, codedSeries{series, code})
+	r := reply{series.Facts.Outcome(), series.Facts.Code()}
+	if r.code != 0 && r.isNotable() {
+		fl.coded = append(fl.coded, codedSeries{series, r})
 	}
 	if series.Facts.Has(derived.Guessed | derived.Outdated) {
 		fl.codesFrom = max(fl.codesFrom, fl.line.stepOf(series.Points[len(series.Points)-1].Minute)+1)
@@ -223,6 +225,7 @@ func (fl *fleet) noteFacts(s *subject, series *rollups.Series) {
 	if s.kind == kindClient && series.Facts.Has(derived.Cancelled) {
 		fl.services[s.service].cancelsCalls = true
 	}
+	s.succeeds = s.succeeds || series.Facts.Outcome() == derived.OutcomeOK
 	s.standsIn = s.standsIn || series.Facts.Has(traffic.StandsIn)
 }
 

@@ -22,13 +22,13 @@ import (
 // A server that refuses a call has not failed, but its user has. Rollups of operations have the codes. Under rules without
 // outcomes they do not, so the codes are read from spans, within the limits for parts.
 
-// answer is how some calls end that have not failed. The code is 0 for a dependency, because edges have none.
-type answer struct {
+// reply is how some calls end that have not failed. The code is 0 for a dependency, because edges have none.
+type reply struct {
 	outcome derived.Outcome
 	code    derived.Code
 }
 
-func (a answer) isStatus() bool { return a.outcome != "" }
+func (r reply) isStatus() bool { return r.outcome != "" }
 
 // codeText returns the number of a code, or "" for none.
 func codeText(c derived.Code) string {
@@ -41,13 +41,12 @@ func codeText(c derived.Code) string {
 // codedSeries is a series of operations whose spans have one code.
 type codedSeries struct {
 	*rollups.Series
-	code derived.Code
+	reply
 }
 
 // isNotable reports whether calls are refused or redirected. A client that leaves misses nothing but time.
-func (fl *fleet) isNotable(s codedSeries) bool {
-	outcome := s.Facts.Outcome()
-	return !fl.rules.HasOutcomes() || outcome == derived.OutcomeRefused || outcome == derived.OutcomeOK && s.code.IsRedirect()
+func (r reply) isNotable() bool {
+	return r.outcome == derived.OutcomeRefused || r.outcome == derived.OutcomeOK && r.code.IsRedirect()
 }
 
 // codedFrom returns the series with notable codes, and the first step in which to examine them. That is among the last most
@@ -55,8 +54,7 @@ func (fl *fleet) isNotable(s codedSeries) bool {
 func (f *finder) codedFrom(ctx context.Context, fl *fleet, most, least int, by rollups.Fields) (coded []codedSeries, from int, err error) {
 	last := fl.line.steps
 	if fl.rules.HasOutcomes() {
-		coded = slices.DeleteFunc(slices.Clone(fl.coded), func(s codedSeries) bool { return !fl.isNotable(s) })
-		return coded, max(last-most, fl.codesFrom), nil
+		return fl.coded, max(last-most, fl.codesFrom), nil
 	}
 	from = last - fl.stepsWith(last, most, examinedSpans)
 	if last-from < least {
@@ -66,7 +64,7 @@ func (f *finder) codedFrom(ctx context.Context, fl *fleet, most, least int, by r
 	series, err := f.minutes(ctx, fl.reader, fl.line.statusRequest(by, from))
 	for i := range series {
 		if code := traffic.SentCode(series[i].AttributeValues()); code != 0 {
-			coded = append(coded, codedSeries{&series[i], code})
+			coded = append(coded, codedSeries{&series[i], reply{derived.OutcomeOK, code}})
 		}
 	}
 	return coded, from, err
@@ -171,11 +169,11 @@ func (e *episode) statusCode() string {
 func (fl *fleet) statusSubjects(series []codedSeries, from int) (subjects []*subject) {
 	type key struct {
 		identity
-		answer
+		reply
 	}
 	known := map[key]*subject{}
 	for _, s := range series {
-		k := key{fl.operationOf(&s.Key), answer{s.Facts.Outcome(), s.code}}
+		k := key{fl.operationOf(&s.Key), s.reply}
 		if fl.operation(k.identity) == nil { // those with a notable code may be too few to be folded
 			k.operation = rollups.OtherOperations
 		}
@@ -195,7 +193,7 @@ func (fl *fleet) statusSubjects(series []codedSeries, from int) (subjects []*sub
 			if known[k] == nil {
 				known[k] = operation.alike(from)
 				known[k].role = operation.role
-				known[k].answer = k.answer
+				known[k].reply = k.reply
 				known[k].points = fl.withoutErrors(operation.points, from)
 				subjects = append(subjects, known[k])
 			}
@@ -429,7 +427,7 @@ func (fl *fleet) unmarkNeededCalls(episodes []*episode) {
 		}
 		fatal := tally.Count(e.sampled, func(s *span) bool { return !s.failed && s.entry().failed && s.failsEntry() })
 		passesOn := func(o *episode) bool {
-			return !o.stray && o.answer == e.answer && o.service != e.service && o.sharesTracesWith(e)
+			return !o.stray && o.reply == e.reply && o.service != e.service && o.sharesTracesWith(e)
 		}
 		e.stray = fatal < minWitnesses && !slices.ContainsFunc(episodes, passesOn)
 	}
@@ -442,7 +440,7 @@ func linkStrays(episodes []*episode) (linked, others []*episode) {
 	strays := slices.DeleteFunc(slices.Clone(episodes), func(e *episode) bool { return !e.stray })
 	for _, e := range episodes {
 		first := slices.IndexFunc(strays, func(o *episode) bool {
-			return e == o || e.beginsWith(o) && (e.stray && e.code.value == o.code.value || e.isSurge() && e.service == o.service)
+			return e == o || e.beginsWith(o) && (e.stray && e.code == o.code || e.isSurge() && e.service == o.service)
 		})
 		if first < 0 {
 			others = append(others, e)

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/clewtrace/clew/analysis/findings/tally"
+	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 )
@@ -13,6 +14,23 @@ import (
 // oldest was opened, and seems to go on until the new ones have spans. If they cannot be opened again, those attempts fail.
 
 func (s *subject) isStream() bool { return slices.Contains(s.classes, derived.ClassStream) }
+
+// addOpenedStreams gives the attempts that open no stream their baseline. Those are requests, of which none succeeds.
+func (fl *fleet) addOpenedStreams(sv *service) {
+	for _, streams := range sv.waits {
+		id := streams.identity
+		id.apart = ""
+		s := fl.find(id, plain)
+		if s == nil || s.succeeds || !streams.isStream() {
+			continue
+		}
+		for _, p := range streams.points {
+			s.points = append(s.points, rollups.Point{Minute: p.Minute, Calls: p.Calls, Extrapolated: p.Extrapolated, Sampled: p.Sampled})
+		}
+		s.unopened = s.only
+		s.only = traffic.OfClasses(slices.Concat(s.classes, streams.classes)...)
+	}
+}
 
 // withoutCutStreams drops the episodes whose failures are streams that had been open, and have ended at one moment.
 func (fl *fleet) withoutCutStreams(episodes []*episode) []*episode {
@@ -23,7 +41,7 @@ func (fl *fleet) withoutCutStreams(episodes []*episode) []*episode {
 		streams := fl.failedStreamsOf(e)
 		added := e.addedShare() * e.during.Bad[tally.Failed]
 		isCut := func(p rollups.Point) bool { return fl.endingAround(fl.meanEnd(&p), streams) >= minCutShare*added }
-		during := fl.sumOf(streams, e.includes)
+		during := tally.Sum(fl.line.tallies(nil, streams))
 		return during.Quantile(0.5) >= minOpenSeconds && slices.ContainsFunc(streams, isCut)
 	})
 }

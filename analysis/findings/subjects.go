@@ -115,8 +115,8 @@ type identity struct {
 // subject holds the calls of an identity.
 type subject struct {
 	identity
-	role   role
-	answer // if set, the calls that get it count as the errors
+	role  role
+	reply // if set, the calls that get it count as the errors
 	// sentKinds are the kinds that the spans of an operation have themselves.
 	sentKinds []int32
 	// thrown, if set, is the TraceQL condition for the exceptions that count as the errors. The subject then has all
@@ -141,6 +141,9 @@ type subject struct {
 	classes  []derived.Class
 	// failedStreams has those of the points whose spans are streams, and have all failed.
 	failedStreams []rollups.Point
+	// succeeds is set if some spans are ok. unopened is set by addOpenedStreams, to the condition for the subject's own spans.
+	succeeds bool
+	unopened string
 	// refusals is the subject for the refused calls to a dependency, if there are any.
 	refusals *subject
 	// withProxies is the TraceQL condition for the service and its sidecars, if proxies may have sent the spans. only
@@ -247,7 +250,7 @@ type fleet struct {
 	rules      *derived.Rules
 	// traits has what the rollups say of the spans of an operation, unless that is nothing.
 	traits map[sentOperation]derived.Facts
-	// coded has the series of operations with a code. From the step codesFrom on, no code is missing in the rollups.
+	// coded has the series of operations with a notable code. From the step codesFrom on, no code is missing in the rollups.
 	coded     []codedSeries
 	codesFrom int
 	subjects  []*subject // those that are tested for latency or errors
@@ -565,7 +568,7 @@ func (fl *fleet) episodes(ctx context.Context) (all []*episode, err error) {
 			failures = withFailedRuns(s, steps, d.whole(s, Errors, steps, least))
 			all = append(all, failures...)
 		}
-		if s.apart != derived.RoleWait && (s.role == answered || s.dependency.Name == "" || s.dependency.Kind != rollups.Service) {
+		if s.apart != derived.RoleWait && s.unopened == "" && (s.role == answered || s.dependency.Name == "" || s.dependency.Kind != rollups.Service) {
 			slow := withCreep(d.whole(s, Slow, steps, least), fl.creep(s, steps, least))
 			if s.dependency.Name == "" && !s.wrapper && s.apart == "" && fl.line.step == 1 && (len(slow) == 0 || !slow[len(slow)-1].ongoing) {
 				slow = append(slow, withoutFailing(d.suspects(s, steps, slow), failures)...)
@@ -604,7 +607,7 @@ func (fl *fleet) countEpisodes(sv *service, least float64) []*episode {
 	}
 	for _, s := range sv.operations {
 		// Where a call is the request, it is for its callee to miss it.
-		if !isAnalyzed(s.kind) || s.wrapper || s.operation == rollups.OtherOperations {
+		if !isAnalyzed(s.kind) || s.wrapper || s.unopened != "" || s.operation == rollups.OtherOperations {
 			continue
 		}
 		// An inner operation runs or not as the requests need it, unless it is a job.

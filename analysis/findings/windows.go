@@ -341,7 +341,7 @@ func (g *group) among(episodes []*episode, o *group) bool {
 	lead := o.lead()
 	return slices.ContainsFunc(episodes, func(e *episode) bool {
 		together := g.line.windowOf(e).coincidesWith(o.line.windowOf(lead))
-		return together && e.what() == lead.what() && e.answer == lead.answer && e.service == lead.service && e.operation == lead.operation &&
+		return together && e.what() == lead.what() && e.reply == lead.reply && e.service == lead.service && e.operation == lead.operation &&
 			e.kind == lead.kind && e.dependency == lead.dependency
 	})
 }
