@@ -68,7 +68,8 @@ func (g *group) finding() *Finding {
 	senders := lead.senders()
 	for _, e := range own {
 		senders = cmp.Or(e.withProxies, senders)
-		all, affected = append(all, e.calls()), append(affected, e.calls()+" && "+g.fleet.badCalls(e))
+		all = append(all, e.calls())
+		affected = append(affected, e.calls()+" && "+g.fleet.badCalls(e))
 	}
 	f.Query = spansOf(senders, all...)
 	f.Selection = spansOf(senders, affected...)
