@@ -24,7 +24,7 @@ func (fl *fleet) failedCalls(s *subject) string {
 	profile := fl.profile(s.service)
 	switch {
 	case s.code != 0:
-		return traffic.And(traffic.OfCode(fl.rules, s.code), profile.Outcome(s.outcome))
+		return traffic.And(traffic.OfCodeUnder(fl.rules, s.code), profile.Outcome(s.outcome))
 	case s.isStatus():
 		return profile.Outcome(s.outcome)
 	case s.thrown != "":
@@ -37,7 +37,7 @@ func (fl *fleet) failedCalls(s *subject) string {
 
 // succeededCalls returns the TraceQL condition for the calls of an episode of a code that are ok.
 func (fl *fleet) succeededCalls(e *episode) string {
-	coded := traffic.OfCode(fl.rules, e.code)
+	coded := traffic.OfCodeUnder(fl.rules, e.code)
 	if fl.rules.HasOutcomes() {
 		coded = "span:code > 0"
 	}

@@ -22,11 +22,10 @@ func SentCode(values []string) derived.Code {
 	return 0
 }
 
-// OfCode returns the TraceQL condition for the spans with a code.
-func OfCode(rules *derived.Rules, code derived.Code) string {
-	number := strconv.Itoa(int(code))
+// OfCodeUnder is OfCode for any rules.
+func OfCodeUnder(rules *derived.Rules, code derived.Code) string {
 	if rules.HasOutcomes() {
-		return "span:code = " + number
+		return OfCode(code)
 	}
 	var terms []string
 	keys := semconv.HTTPStatus
@@ -35,7 +34,7 @@ func OfCode(rules *derived.Rules, code derived.Code) string {
 		terms = append(terms, HasStatus(keys[0], code.String()))
 	}
 	for _, key := range keys {
-		terms = append(terms, HasStatus(key, number))
+		terms = append(terms, HasStatus(key, strconv.Itoa(int(code))))
 	}
 	return anyOf(terms)
 }
