@@ -31,6 +31,7 @@ import (
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/storagetest/rowstest"
+	"github.com/clewtrace/clew/storage/storagetest/spans"
 	"github.com/clewtrace/clew/storage/trace"
 	"github.com/clewtrace/clew/storage/trace/tracetest"
 )
@@ -236,6 +237,9 @@ func keptRollups(name string, b *rollups.Built, line func(string, ...any)) {
 	if b.Facts != 0 {
 		line("facts %d, folded revisions %q", b.Facts, b.FoldedRevisions)
 	}
+	if b.Dialects != 0 {
+		line("dialects %d", b.Dialects)
+	}
 	histogram := func(h *rollups.Histogram) (text string) {
 		for _, c := range h.Counts {
 			_, longest := c.Bucket.Range()
@@ -327,16 +331,32 @@ func inEnvironments(t *testing.T) []byte {
 	return request
 }
 
+// withOutcomes returns a call for each of some HTTP codes. All have the error status.
+func withOutcomes() []byte {
+	batch := spans.New()
+	for _, code := range []int{0, 404, 499, 503} {
+		call := spans.Span{Trace: spans.TraceID(uint64(0xf000 + code)), ID: spans.ID(1), Name: "GET /stock", Kind: ptrace.SpanKindClient, Service: "shop",
+			Start: time.Unix(0, blocktest.TestEpoch), Attributes: spans.Attributes{"http.request.method": "GET", "http.response.status_code": code}}
+		batch.Add(call).Status().SetCode(ptrace.StatusCodeError)
+		call.Parent = call.ID
+		call.ID = spans.ID(2)
+		call.Kind = ptrace.SpanKindServer
+		call.Service = "stock"
+		batch.Add(call).Status().SetCode(ptrace.StatusCodeError)
+	}
+	return batch.OTLP()
+}
+
 // writeKept writes a golden block. It uses every OTLP feature and has several row groups, pages and bloom
-// objects, out-of-window traces, duplicates, sampled spans, stages, facts, folded environments, a tenant's rules and
-// rollups of removed rows that include some of format 4.
+// objects, out-of-window traces, duplicates, sampled spans, stages, facts, outcomes, folded environments, a tenant's rules and
+// rollups of removed rows that include some of formats 4 and 6.
 func writeKept(t *testing.T, dir string) {
 	t.Helper()
 	rng := rand.New(rand.NewPCG(2026, 1))
 	gen := tracetest.New(rng, tracetest.Config{Traces: 30, Now: blocktest.TestEpoch})
 	var requests []byte
 	s := columns.New("kept", columns.DefaultOptions())
-	sampled := append(blocktest.RandomRequests(t, 3, 3), inEnvironments(t))
+	sampled := append(blocktest.RandomRequests(t, 3, 3), inEnvironments(t), withOutcomes())
 	for i := range 8 + len(sampled) {
 		var b []byte
 		if i < 8 {
@@ -352,7 +372,7 @@ func writeKept(t *testing.T, dir string) {
 		}
 	}
 	meta := formattest.TestMeta()
-	opts := write.Options{ID: ulid.MustParse("01KE5B3PT000000000000000V6"), Tenant: "tenant", ClusterID: "cluster", Level: 1,
+	opts := write.Options{ID: ulid.MustParse("01KE5B3PT000000000000000V7"), Tenant: "tenant", ClusterID: "cluster", Level: 1,
 		Created: time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC), Lineage: meta.Lineage, Coverage: meta.Coverage, Quarantined: meta.Coverage,
 		Promotion: write.Promotion{MaxColumns: 6, MinShare: 0.03, OperationShare: 2, ConventionShare: 2}, RowGroupRows: 40, PageRows: 11, ShardTraces: 6}
 	opts.Rules = formattest.TestRules(t)
@@ -360,7 +380,9 @@ func writeKept(t *testing.T, dir string) {
 	earlier := opts
 	earlier.Format = 4
 	removedEarlier, _ := formattest.WriteSet(t, blocktest.RandomSet(t, 5, 1), earlier)
-	opts.Removed = rollups.Sum(opts.Rules, builtOf(t, openStored(t, removed)), builtOf(t, openStored(t, removedEarlier)))
+	earlier.Format = 6
+	outdated, _ := formattest.WriteSet(t, blocktest.RandomSet(t, 6, 1), earlier)
+	opts.Removed = rollups.Sum(opts.Rules, builtOf(t, openStored(t, removed)), builtOf(t, openStored(t, removedEarlier)), builtOf(t, openStored(t, outdated)))
 	objects, _ := formattest.WriteSet(t, s, opts)
 	compressed, err := zstd.NewWriter(nil)
 	if err != nil {

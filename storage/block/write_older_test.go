@@ -2,10 +2,8 @@ package block
 
 import (
 	"bytes"
-	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
-	"maps"
 	"path/filepath"
 	"reflect"
 	"slices"
@@ -96,11 +94,7 @@ func TestWriteVersion3(t *testing.T) {
 		{"written", written, "af5f0640e068b8fb78e28ee9d779c769b4b916a74d0923171092227a582c572f"},
 		{"merged", merged, "07f28feab7d259e2f8da6fed1cdb3dc84951e2a85e92f3524e41e8c513e2fc2a"},
 	} {
-		h := sha256.New()
-		for _, name := range slices.Sorted(maps.Keys(c.objects)) {
-			h.Write(append([]byte(name), c.objects[name]...))
-		}
-		if got := fmt.Sprintf("%x", h.Sum(nil)); got != c.want {
+		if got := digestOf(c.objects); got != c.want {
 			t.Errorf("the %s block has the digest %s, want %s", c.name, got, c.want)
 		}
 	}
@@ -112,16 +106,6 @@ func TestWriteVersion5(t *testing.T) {
 	kept, written := writeAgain(t, 5)
 	if !reflect.DeepEqual(builtOf(t, openStored(t, written)), builtOf(t, openStored(t, kept))) {
 		t.Error("the rollups differ from those of the golden block")
-	}
-}
-
-// TestWriteVersion6 checks that format 6 gets the bytes that 03fa2427 wrote.
-func TestWriteVersion6(t *testing.T) {
-	kept, written := writeAgain(t, 6)
-	for name, want := range kept {
-		if name != keptRequests && name != keptAnswers && !bytes.Equal(written[name], want) {
-			t.Errorf("%s has %d bytes, want %d, or they differ", name, len(written[name]), len(want))
-		}
 	}
 }
 

@@ -24,7 +24,7 @@ func KeptFolders() []string {
 	if _, err := os.Stat(dir); err != nil {
 		dir = filepath.Join("..", dir)
 	}
-	folders := []string{"v1", "v2", "v3", "v4", "v5", "v6"}
+	folders := []string{"v1", "v2", "v3", "v4", "v5", "v6", "v7"}
 	for i, name := range folders {
 		folders[i] = filepath.Join(dir, name)
 	}
