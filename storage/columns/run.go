@@ -46,7 +46,8 @@ type run struct {
 func (r *run) end() uint32 { return r.traces.Ordinal + uint32(len(r.traces.IDs)) }
 
 func (r *run) bytes() int64 {
-	return int64(53*cap(r.rows) + 40*cap(r.traces.IDs) + 4*(cap(r.opsIn)+cap(r.shapesIn)+cap(r.resourcesIn)))
+	const factBytes = 8 // for each row; see KeepFacts
+	return int64((53+factBytes)*cap(r.rows) + 40*cap(r.traces.IDs) + 4*(cap(r.opsIn)+cap(r.shapesIn)+cap(r.resourcesIn)))
 }
 
 // trace returns the row range [from, to) of the run's trace i.
