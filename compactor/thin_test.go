@@ -507,7 +507,7 @@ func (l *rulesLab) Rollups(ctx context.Context, req *rollups.Request) ([]rollups
 }
 
 // Select implements objective.Source.
-func (l *rulesLab) Select(_ context.Context, service string, _ *string, _, _ rollups.Minute, condition string) (string, error) {
+func (l *rulesLab) Select(_ context.Context, service string, _ *string, _, _ rollups.Minute, condition string, _ bool) (string, error) {
 	return fmt.Sprintf("{ resource.service.name = %q && %s }", service, condition), nil
 }
 

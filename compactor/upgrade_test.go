@@ -231,7 +231,9 @@ func TestFactsOfRemovedSpans(t *testing.T) {
 func TestNewDialect(t *testing.T) {
 	testwait.Bubble(t, func(t *testing.T) {
 		l := newDialectLab(t)
-		const failed, cancelled, outdated = derived.Failed, derived.Cancelled, derived.Outdated
+		const failed = derived.Failed
+		const cancelled = derived.Cancelled
+		const outdated = derived.Outdated
 		l.knows(1, 1)
 		l.pushCancelled(1)
 		l.at(4 * time.Hour)
@@ -321,7 +323,9 @@ func (l *dialectLab) pushCancelled(n uint64) {
 }
 
 func (l *dialectLab) ask(req rollups.Request) *rollups.Answer {
-	req.To, req.Step, req.HTTPErrors = 1<<25, 1<<25, true
+	req.To = 1 << 25
+	req.Step = 1 << 25
+	req.HTTPErrors = true
 	a, err := l.q.Rollups(l.t.Context(), thinned, &req)
 	if err != nil {
 		l.t.Fatal(err)

@@ -218,7 +218,13 @@ func (f *fleet) blockReads() (n int64) {
 // steadyDays has a block for each six hours of some days before minutesBegin. Each service has a call in each hour.
 // The last spans of a block are in the next one too.
 func steadyDays(t *testing.T, count, services int) (f *fleet, from rollups.Minute) {
+	return steadyDaysIn(t, 0, count, services)
+}
+
+// steadyDaysIn is steadyDays with blocks of a format.
+func steadyDaysIn(t *testing.T, format, count, services int) (f *fleet, from rollups.Minute) {
 	f = newFleet(t, rand.New(rand.NewPCG(1, 0)))
+	f.blocks.format = format
 	begin := minutesBegin.Truncate(24*time.Hour).AddDate(0, 0, -count)
 	var inBlock [][]byte
 	for hour := range 24 * count {
@@ -339,7 +345,7 @@ func TestKeptDays(t *testing.T) {
 }
 
 func checkKeptDays(t *testing.T, format int) {
-	f, from := steadyDays(t, 2, 3)
+	f, from := steadyDaysIn(t, format, 2, 3)
 	dir, w := filepath.Join("testdata", "days1"), truthOf(f, nil)
 	w.ctx = derived.NewContext(w.ctx, (*derived.Rules)(nil).ForFormat(format))
 	clear(f.blocks.notes)

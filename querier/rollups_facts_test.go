@@ -80,8 +80,8 @@ func TestFactsOfOlderBlocks(t *testing.T) {
 	}
 }
 
-// Django gives a 404 the error status, which format 6 stores as a failure. Only an answer with facts can say that it is
-// outdated, so no other may have it: not from the block, the summary of its day or the cache.
+// Django gives a 404 the error status, which format 6 stores as a failure. Only an answer with facts or OutdatedEdges
+// can say that it is outdated, so no other may have it: not from the block, the summary of its day or the cache.
 func TestOutdatedErrors(t *testing.T) {
 	f := factsFleet(t, nil, "")
 	batch := spans.New()
@@ -105,13 +105,18 @@ func TestOutdatedErrors(t *testing.T) {
 		{rollups.Request{By: rollups.ByFacts, HTTPErrors: true, ExactFacts: true}, 0, false},
 		{rollups.Request{Subject: rollups.Edges, By: rollups.ByFacts, HTTPErrors: true}, 1, true},
 		{rollups.Request{Subject: rollups.Edges, HTTPErrors: true}, 0, false},
+		{rollups.Request{Subject: rollups.Edges, HTTPErrors: true, OutdatedEdges: true}, 1, true},
+		{rollups.Request{Subject: rollups.Edges, HTTPErrors: true}, 0, false},
 	} {
-		c.req.From, c.req.To, c.req.Step, c.req.Explain = from, from+days.Minutes, 60, true
+		c.req.From = from
+		c.req.To = from + days.Minutes
+		c.req.Step = 60
+		c.req.Explain = true
 		got, err := f.querier.Rollups(t.Context(), tenant.Single, &c.req)
 		if err != nil || len(got.Series) != 1 {
 			t.Fatalf("%+v: %+v, %v", c.req, got, err)
 		}
-		if fromDay := countSteps(got.Plan, view.DayStep) > 0; got.Series[0].Total().Errors != c.errors || fromDay != c.fromDay {
+		if fromDay := countSteps(got.Plan, view.DayStep) > 0; got.Series[0].Total().Errors != c.errors || fromDay != c.fromDay || got.Completeness.Complete() == c.req.OutdatedEdges {
 			t.Errorf("%+v: %+v", c, got)
 		}
 	}

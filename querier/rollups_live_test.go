@@ -118,6 +118,7 @@ func TestRollupsByServiceAreCountedOnceForAPage(t *testing.T) {
 		req := allMinutes(rollups.Operations)
 		req.By = asked.By
 		req.Percentiles = asked.Percentiles
+		req.HTTPErrors = asked.By != 0 // as pages ask
 		got, err := q.Rollups(t.Context(), tenant.Single, req)
 		if err != nil {
 			t.Fatal(err)

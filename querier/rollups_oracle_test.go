@@ -191,9 +191,9 @@ func (f *fleet) differs(ctx context.Context, req *rollups.Request, got *rollups.
 	return fmt.Sprintf("%+v, reader %v: has\n%s\nand lacks\n%s", req, redact.FromContext(ctx), only(a, b), only(b, a))
 }
 
-// anyGeneration returns a context with the default rules of a cluster that writes format 6, or sometimes 5 or 4.
+// anyGeneration returns a context with the default rules of a cluster that writes format 7, or sometimes 6, 5 or 4.
 func (f *fleet) anyGeneration() context.Context {
-	return derived.NewContext(f.t.Context(), (*derived.Rules)(nil).ForFormat(pick(f.rng, 6, 6, 6, 5, 4)))
+	return derived.NewContext(f.t.Context(), (*derived.Rules)(nil).ForFormat(pick(f.rng, 7, 7, 7, 6, 5, 4)))
 }
 
 func sampledCalls(list []rollups.Series) (n float64) {
@@ -302,7 +302,7 @@ func TestEnvironmentsFromTheIndex(t *testing.T) {
 		{"edges of many", 5, 40, "query", rollups.Request{Subject: rollups.Edges, By: rollups.ByEnvironment}, true},
 		{"one in format 4", 4, 1, "query", rollups.Request{Subject: rollups.Edges, By: rollups.ByEnvironment}, false},
 		{"two in format 4", 4, 2, "query", rollups.Request{By: rollups.ByEnvironment}, true},
-		{"no stage in format 4", 4, 2, "query", rollups.Request{By: rollups.ByStage}, false},
+		{"no stage in format 4", 4, 2, "query", rollups.Request{By: rollups.ByStage | rollups.ByFacts}, false},
 		{"a stage in format 4", 4, 1, "pg.connect", rollups.Request{Subject: rollups.Edges}, true},
 	} {
 		f, batch := newFleet(t, rand.New(rand.NewPCG(1, 1))), spans.New()
@@ -316,6 +316,7 @@ func TestEnvironmentsFromTheIndex(t *testing.T) {
 		f.inLive[0], f.format = [][]byte{batch.OTLP()}, c.format
 		f.cutWith(0, nil, 0)
 		req := &c.req
+		req.OutdatedEdges = true
 		req.From, req.To, req.Step, req.Explain = rollups.Of(minutesBegin), rollups.Of(minutesBegin)+1, 1, true
 		got, err := f.querier.Rollups(t.Context(), tenant.Single, req)
 		if err != nil {

@@ -26,10 +26,13 @@ type UpgradeRate struct {
 func (mg *Merger) outdatedBlocks(blocks *inventory.Inventory) []*manifest.Entry {
 	format := mg.Writes().Block
 	rules := mg.Rules(mg.ID).ForFormat(format)
-	reader, checksum := block.MinReaderOf(format), manifest.RulesChecksum(rules.ID())
+	reader := block.MinReaderOf(format)
+	checksum := manifest.RulesChecksum(rules.ID())
 	newestDialects := mg.NewestDialects()
 	return blocks.Select(func(e *manifest.Entry) bool {
-		switch has, dialects := int(e.MinReader), int(e.Dialects); {
+		has := int(e.MinReader)
+		dialects := int(e.Dialects)
+		switch {
 		case has > block.FormatVersion():
 			return false
 		case has > reader: // a process of an earlier release may also hold the format back, but only for a while

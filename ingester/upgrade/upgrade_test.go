@@ -108,7 +108,8 @@ func TestCounts(t *testing.T) {
 			{chooseEvery, older, older},
 		} {
 			now = now.Add(s.after)
-			if c.step(now, s.reads, []string{}, true); c.Counts() != s.want {
+			c.step(now, s.reads, []string{}, true)
+			if c.Counts() != s.want {
 				t.Errorf("step %d: the rules of %v, want %v", n, c.Counts(), s.want)
 			}
 		}

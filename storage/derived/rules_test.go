@@ -7,6 +7,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/pcommon"
 
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/dialect"
 )
 
 func mustCompile(t *testing.T, c Config) *Rules {
@@ -25,24 +26,32 @@ func TestGenerations(t *testing.T) {
 		newKeys: "3/1-" + digest("", "", "shop", "0.25") + "/1-" + digest("k8s.cluster.name"),
 	} {
 		earlier := rules.ForFormat(4)
-		if rules.ID() != want || earlier.ID() != "1/1" || earlier.ForFormat(6) != rules || rules.Earlier() || !earlier.Earlier() {
-			t.Errorf("the IDs are %s and %s, want %s and 1/1", rules.ID(), earlier.ID(), want)
+		withFacts := rules.ForFormat(6)
+		if withFacts.ID() != want || earlier.ID() != "1/1" || earlier.ForFormat(7) != rules || rules.Earlier() || !earlier.Earlier() {
+			t.Errorf("the IDs are %s and %s, want %s and 1/1", withFacts.ID(), earlier.ID(), want)
+		}
+		first := rules.WithDialects(1)
+		if first.ID() != "4.1"+strings.Replace(want[1:], "/1-", "/2-", 1) || withFacts.HasOutcomes() || !first.HasOutcomes() {
+			t.Errorf("format 7 has the ID %s, and outcomes: %v", first.ID(), first.HasOutcomes())
+		}
+		if DialectsIn(rules.ID()) != dialect.Newest || DialectsIn(first.ID()) != 1 || DialectsIn(want) != 0 {
+			t.Errorf("the dialects are not found in %s, %s and %s", rules.ID(), first.ID(), want)
 		}
 		released := rules.ForFormat(5)
 		if released.ID() != "2"+want[1:] || released.Earlier() || released.HasFacts() || earlier.HasFacts() || !rules.HasFacts() {
 			t.Errorf("format 5 has the ID %s, and facts: %v", released.ID(), released.HasFacts())
 		}
-		for _, r := range []*Rules{rules, released, earlier} {
+		for _, r := range []*Rules{rules, first, withFacts, released, earlier} {
 			back, err := ParseID(r.String(), r.ID())
 			if err != nil || back.ID() != r.ID() || back.EnvironmentKeys()[0] != rules.EnvironmentKeys()[0] {
 				t.Errorf("%s %s is parsed as %s: %v", r.ID(), r, back, err)
 			}
 		}
-		if _, err := ParseID(rules.String(), "4/1/1"); err == nil {
+		if _, err := ParseID(rules.String(), "4.99/1/1"); err == nil {
 			t.Error("a later version is accepted")
 		}
 	}
-	if shared := newKeys.Shared(nil); shared.ID() != "3/1/1" || shared.Mixed() != (Parts{Weights: true, Environments: true}) {
+	if shared := newKeys.Shared(nil); shared.ID() != (*Rules)(nil).ID() || shared.Mixed() != (Parts{Weights: true, Environments: true}) {
 		t.Errorf("shared: %s %+v", shared.ID(), shared.Mixed())
 	}
 	if shared := newKeys.ForFormat(4).Shared(nil); shared.ID() != "1/1" || shared.Mixed() != (Parts{Environments: true}) {

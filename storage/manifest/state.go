@@ -60,7 +60,7 @@ func (s *State) Chunks() []Chunk { return s.chunks }
 // join the ring. They are the newest if no block has spans.
 func (s *State) Written() versions.Set {
 	written := versions.Newest()
-	reader, dialects := 0, 0
+	var reader, dialects int
 	for _, e := range s.Blocks {
 		if !e.RollupsOnly() {
 			reader = max(reader, int(e.MinReader))

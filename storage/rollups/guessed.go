@@ -17,12 +17,12 @@ func (v *View) dependsOnDialects(subject Subject) bool {
 }
 
 // Accepts reports whether counts by a version of the dialects may answer a view under some rules. Those of another version
-// may only if their keys can say so. Processes that count without outcomes do not know that mark.
+// may only if their keys or the answer can say so. Processes that count without outcomes do not know that mark.
 func (v *View) Accepts(rules *derived.Rules, subject Subject, dialects int) bool {
 	if dialects == rules.Dialects() || !v.dependsOnDialects(subject) {
 		return true
 	}
-	return v.By&ByFacts != 0 && !v.ExactFacts && rules.HasOutcomes()
+	return (v.By&ByFacts != 0 && !v.ExactFacts || v.OutdatedEdges) && rules.HasOutcomes()
 }
 
 // WithFacts gives a rollup the facts that a view needs under some rules.
@@ -77,6 +77,7 @@ func (p Packed) withoutOutcomes() Packed {
 // have, without keys that say so. A sum of removed spans may have such counts beside others.
 func (i *Info) HidesOtherDialects(rules *derived.Rules, subject Subject, v View, counts Packed) bool {
 	v.ExactFacts = false
+	v.OutdatedEdges = false
 	if !v.Accepts(rules, subject, i.Dialects) {
 		return true
 	}
@@ -120,7 +121,7 @@ func (i *Info) guessFactsOf(subject Subject, k *Key) {
 // a block and the others. Only the total shows it: a point is impossible. Such a point joins an inexact one, and so do
 // further points of its edge and step until the sum is possible.
 func (t *Table) settleGuesses() {
-	inexact, exact := map[weightedKey][]*row{}, map[weightedKey][]*row{}
+	inexact := map[weightedKey][]*row{}
 	for k, r := range t.rows {
 		if k.Facts.Has(derived.InexactFacts) {
 			k.Facts = 0
@@ -130,6 +131,7 @@ func (t *Table) settleGuesses() {
 	if len(inexact) == 0 {
 		return
 	}
+	exact := map[weightedKey][]*row{}
 	for k, r := range t.rows {
 		if !k.Facts.Has(derived.InexactFacts) {
 			k.Facts = 0
@@ -184,7 +186,8 @@ func (p *Point) clamp() {
 	for _, h := range []*Histogram{&p.Durations, &p.ClientDurations} {
 		h.Counts = slices.DeleteFunc(h.Counts, func(c BucketCount) bool { return c.Count < 0 })
 		if h.isImpossible() {
-			h.SumHigh, h.SumLow = 0, 0
+			h.SumHigh = 0
+			h.SumLow = 0
 		}
 	}
 }

@@ -11,7 +11,8 @@ import (
 func TestGuessedEdgesCancel(t *testing.T) {
 	const guessed = derived.Guessed
 	const probe = derived.HealthPath
-	const outdated, refused = derived.Outdated, derived.Refused
+	const outdated = derived.Outdated
+	const refused = derived.Refused
 	type calls map[derived.Facts][]int64 // their durations; a negative one is subtracted
 	type sums map[derived.Facts]uint64
 	for name, c := range map[string]struct {
@@ -47,7 +48,8 @@ func TestGuessedEdgesCancel(t *testing.T) {
 // A refused call that an older block has counted as an error is subtracted as none.
 func TestOutdatedErrorsStayPossible(t *testing.T) {
 	total := NewTotal(&Request{Subject: Edges, Step: 1, By: ByFacts, HTTPErrors: true})
-	stored, correction := NewTable(Finest), NewTable(Finest)
+	stored := NewTable(Finest)
+	correction := NewTable(Finest)
 	stored.row(Key{Facts: derived.Outdated}).count(call{failed: true, more: 2, client: noDuration})
 	correction.row(Key{Facts: derived.Refused}).count(call{failed: true, excused: true, client: noDuration})
 	total.Add(stored.Pack())

@@ -105,7 +105,9 @@ type Request struct {
 	// ExactFacts has the blocks scanned for ByFacts whose rollups lack facts or some revisions, or are derived.Outdated.
 	// Only removed spans then have derived.InexactFacts. A request without ByFacts is always exact for stored spans.
 	ExactFacts bool `cbor:",omitempty"`
-	Explain    bool
+	// OutdatedEdges makes an exception from that for edges: those of other dialects answer, and Completeness says so.
+	OutdatedEdges bool `cbor:",omitempty"`
+	Explain       bool
 }
 
 // Answer has the series that have calls in the requested range, sorted by key.

@@ -20,6 +20,7 @@ type View struct {
 	HTTPErrors             bool
 	Weighted               bool // spans of different weights are counted apart
 	ExactFacts             bool
+	OutdatedEdges          bool // only without ByFacts
 	// Only Reduce makes use of these.
 	IncomingSuffice, NoOutgoing bool
 	// If To is not 0, Reduce may leave out the steps outside [From, To). Both must be where steps begin.
@@ -49,6 +50,8 @@ func (r *Request) View() View {
 	if r.By&ByFacts != 0 {
 		needed |= ByNoParent // the class of a span depends on it
 		v.ExactFacts = r.ExactFacts
+	} else {
+		v.OutdatedEdges = r.OutdatedEdges && r.Subject == Edges
 	}
 	v.IncomingSuffice = r.IncomingSuffice && r.Subject == Operations && r.By&needed == needed && len(r.Attributes) == 0
 	v.NoOutgoing = r.NoOutgoing && r.Subject == Operations && r.By&ByKind != 0

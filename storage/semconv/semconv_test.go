@@ -74,7 +74,7 @@ func TestStoredNamesAreFrozen(t *testing.T) {
 		{"storage/rollups.go", "PeerAttributes"},
 		{"storage/block/indexer/peer_names.go", "peerAttributes"},
 		{"storage/rollups/naming/naming.go", "Attributes"},
-		{"storage/rollups/http_status.go", "httpStatusFields"},
+		{"storage/rollups/outcomes.go", "httpStatusFields"},
 		{"storage/derived/poor_names.go", "attributeKeys"},
 		{"storage/derived/environments.go", "environmentKeys"},
 	} {
@@ -83,7 +83,7 @@ func TestStoredNamesAreFrozen(t *testing.T) {
 	if got.String() != read(t, "storage/semconv/testdata/stored.txt") {
 		t.Errorf("stored data was computed with the names in testdata/stored.txt, so other names need a new version of the format:\n%s", &got)
 	}
-	stored := declared(t, "storage/rollups/http_status.go", "httpStatusFields")
+	stored := declared(t, "storage/rollups/outcomes.go", "httpStatusFields")
 	if !slices.Equal(stored, HTTPStatus) {
 		t.Errorf("rollups find failed calls by %q, and analyses by %q", stored, HTTPStatus)
 	}
