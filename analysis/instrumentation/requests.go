@@ -18,7 +18,8 @@ import (
 
 const (
 	// The sample has so many of the newest traces with requests, and so many requests of each.
-	sampledTraces, sampledOfTrace = 200, 20
+	sampledTraces  = 200
+	sampledOfTrace = 20
 	// minRequests is the least number of requests for a notice.
 	minRequests = 10
 	// minPaths is the number of paths from which an operation stands for several routes.

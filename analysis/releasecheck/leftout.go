@@ -13,7 +13,8 @@ const (
 	// muchRise is that of the share of the spans that do not succeed. It is above what the probes of starting pods add.
 	muchRise = 0.25
 	// Typical spans are much slower if they take muchFactor times as long, and muchSlack nanoseconds more.
-	muchFactor, muchSlack = 4, 50e6
+	muchFactor = 4
+	muchSlack  = 50e6
 )
 
 // leftOut has the spans of one role other than that of requests.

@@ -14,7 +14,8 @@ import (
 
 const (
 	// Clients cause these too, so their share must rise by half, within these bounds.
-	leastUnserved, alwaysUnserved = 0.05, 0.2
+	leastUnserved  = 0.05
+	alwaysUnserved = 0.2
 	// leastRedirected is the rise over all operations, because a release may well move one page.
 	leastRedirected = 0.5
 )
