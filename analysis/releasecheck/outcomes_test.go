@@ -71,8 +71,10 @@ func TestOutcomesAndSpansThatAreLeftOut(t *testing.T) {
 			earlier: []flow{of("1", 40, good)}, flows: []flow{of("2", 40, good), of("2", 8, answered("", 404))}},
 		"neither version serves anything": {want: "unknown", says: "None of the version's calls", flows: []flow{of("1", 40, cart(401)), of("2", 40, cart(401))}},
 
-		"the tenant's failures":  {want: "fail", says: "of the calls fail", counted: 2, outcomes: []string{"GET /cart | 429 => failed"}, flows: both(of("2", 2, cart(429)))},
-		"the tenant's successes": {want: "pass", outcomes: []string{"GET /cart | 404 => ok"}, flows: both(of("2", 20, cart(404)))},
+		"the tenant's failures":           {want: "fail", says: "of the calls fail", counted: 2, outcomes: []string{"GET /cart | 429 => failed"}, flows: both(of("2", 2, cart(429)))},
+		"the tenant's successes":          {want: "pass", outcomes: []string{"GET /cart | 404 => ok"}, flows: both(of("2", 20, cart(404)))},
+		"the tenant excuses an exception": {want: "pass", outcomes: []string{"GET /cart | 501 => refused"}, flows: both(of("2", 1, cart(501).saying("not offered")))},
+		"a few refusals have a message":   {want: "pass", flows: both(of("2", 1, cart(404).saying("no such cart")))},
 
 		"probes fail":         {want: "unknown", says: "of the probes do not succeed", counted: 6, flows: both(of("1", 6, probe(200)), of("2", 6, probe(503)))},
 		"a few fail":          {want: "pass", flows: both(of("1", 9, probe(200)), of("2", 9, probe(200)), of("2", 1, probe(503)))},
@@ -105,6 +107,18 @@ func TestOutcomesAndSpansThatAreLeftOut(t *testing.T) {
 				t.Errorf("%d spans, want %d: %+v", n, 8*c.counted, a.Reasons[0])
 			}
 		})
+	}
+}
+
+// A cluster writes the earlier format until all its processes are upgraded.
+func TestRefusalsFailWithoutOutcomes(t *testing.T) {
+	s := newSite(t)
+	s.add(10, 20, of("1", 30, answered("/cart", 200)))
+	s.add(10, 20, of("2", 9, answered("/cart", 401)))
+	q := s.querier()
+	a := s.ask(q, 20, func(r *Request) { r.Rules.Derived = r.Rules.Derived.ForFormat(6) })
+	if r := a.Reasons[0]; a.Verdict != Fail || strings.Contains(r.Query, "span:outcome") || s.found(q, a, r) != 8*9 {
+		t.Errorf("%s: %+v", a.Verdict, a.Reasons)
 	}
 }
 

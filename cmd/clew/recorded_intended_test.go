@@ -28,6 +28,7 @@ const (
 
 	findingsRoutes  = `^GET /api/clew/findings |^MCP get-findings`
 	httpErrorsCount = "A server span with HTTP 5xx and no status counts as failed."
+	byOutcome       = "Failures are selected by their outcome."
 )
 
 // intendedDifferences lists how answers have changed. docs/compatibility.md has the same for users.
@@ -96,6 +97,21 @@ var intendedDifferences = []intendedDifference{
 		releases: "1f598f6c 5d311dea", request: `^POST /api/mcp|^MCP get-breakdown`,
 		what:   `added \S*\[get-breakdown\]\.inputSchema\.properties\.role|changed \S*\.selection\.query`,
 		reason: "The tool breaks down the requests of a service, unless it is given another role.",
+	},
+
+	// Outcomes.
+	{
+		releases: "bf2859b0 1f598f6c 5d311dea 03fa2427", request: `^GET /api/clew/services .*service=`, what: `added \.body\.outcomes`,
+		reason: "A service has the TraceQL for its outcomes.",
+	},
+	{
+		releases: "5d311dea 03fa2427", request: `^GET /api/clew/check |^MCP check-release`, what: `changed \S*\.reasons\[\w+\]\.query`,
+		values: `status = error.* to .*span:outcome = `, reason: byOutcome,
+	},
+	{
+		releases: "5d311dea 03fa2427", request: `^GET /api/clew/spans .*failed=true`,
+		what:   `removed \S*\.(keys|found)\[(kind|status)\]|added \S*\.(keys|found)\[span:outcome\]`,
+		reason: byOutcome,
 	},
 
 	// New routes.
@@ -186,7 +202,7 @@ var intendedDifferences = []intendedDifference{
 		reason: "A link between two services has the counts of f494173: child spans and their errors, without span links and clients that have no server span.",
 	},
 	{
-		releases: "1f598f6c 5d311dea", request: `^GET /api/clew/usage`, what: `changed \.body\.(blocks\.bytes|.*\.(storedBytes|serviceShare)|savings\[\d\]\.share)`,
+		releases: "1f598f6c 5d311dea 03fa2427", request: `^GET /api/clew/usage`, what: `changed \.body\.(blocks\.bytes|.*\.(storedBytes|serviceShare)|savings\[\d\]\.share)`,
 		reason: "Blocks of newer formats are a few bytes larger.",
 	},
 	{

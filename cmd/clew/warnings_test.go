@@ -123,7 +123,7 @@ func TestWarningOfOutcomeThatMatchesNoSpan(t *testing.T) {
 	c := loginConfig(t, "limits.file="+file(t, "b: {metrics: {outcomes: ['shop | work | ok => refused', 'shop | task | ok => failed']}}"))
 	runFor(t, c, func(addr map[string]string) {
 		pushWork(t, addr, 1)
-		awaitWarnings(t, addr["ports.tempo"], "metrics.outcomes of tenant b: the entry 'shop | task | ok => failed' matches no span")
+		awaitWarnings(t, addr["ports.tempo"], "'shop | task | ok => failed' matches no span")
 	})
 }
 
