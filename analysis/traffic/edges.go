@@ -22,7 +22,7 @@ func (q *reading) edges(req rollups.Request) (*rollups.Answer, error) {
 	}
 	q.noteGuesses(a.Series, req.Step)
 	services := servicesAt(a.Series)
-	if err := q.survey(mayBeSidecars(services), q.wholeRange(ByService)); err != nil {
+	if err := q.survey(q.unclearEnds(services, a.Series), q.wholeRange(ByService)); err != nil {
 		return nil, err
 	}
 	a.Series = slices.DeleteFunc(a.Series, func(e rollups.Series) bool { return q.isWithinService(&e.Key) })
@@ -39,7 +39,7 @@ func (q *reading) edges(req rollups.Request) (*rollups.Answer, error) {
 			return nil, err
 		}
 	}
-	req.Services = slices.DeleteFunc(names, func(name string) bool { return !q.mayOverrule(name) })
+	req.Services = slices.DeleteFunc(names, func(name string) bool { return !q.mayOverrule(name) && !q.hasUnmarkedStreams(name) })
 	if len(req.Services) > 0 {
 		a.Series, err = q.overruleEdges(req, a.Series)
 	}
@@ -68,8 +68,16 @@ func servicesAt(edges []rollups.Series) Namespaces {
 	return services
 }
 
-// mayBeSidecars returns the sorted names that sidecars or their applications could have.
-func mayBeSidecars(services Namespaces) (names []string) {
+// unclearEnds returns the sorted names that sidecars or their applications could have, and those of the services that
+// may answer with streams.
+func (r *Reader) unclearEnds(services Namespaces, edges []rollups.Series) (names []string) {
+	for i := range edges {
+		e := &edges[i]
+		isCall := e.Server.Kind == rollups.Service && roleOfEdge(e.Facts) == derived.RoleRequest && e.Connection != rollups.MessagingSystem
+		if isCall && r.rules.Derived.HasOutcomes() && lastsLikeStream(e) {
+			names = append(names, e.Server.Name)
+		}
+	}
 	for name, namespaces := range services {
 		if base, _, dotted := splitMeshName(name); dotted || len(namespaces) > 1 {
 			names = append(names, name, base)
@@ -77,6 +85,11 @@ func mayBeSidecars(services Namespaces) (names []string) {
 	}
 	slices.Sort(names)
 	return slices.Compact(names)
+}
+
+// hasUnmarkedStreams reports whether a service is known to have streams that its edges take for requests.
+func (r *Reader) hasUnmarkedStreams(name string) bool {
+	return slices.ContainsFunc(r.members[name], func(n rollups.Node) bool { return len(r.habitsOf(r.owner(n)).streams) > 0 })
 }
 
 // isWithinService reports whether an edge joins a service and its own proxy.

@@ -8,8 +8,8 @@ import (
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
-// overruleEdges gives the calls of overruled operations their roles on the edges too. req is the request for the edges,
-// but names the services that have rules.
+// overruleEdges gives the calls of overruled operations and of unmarked streams their roles on the edges too. req is the
+// request for the edges, but names the services that have either.
 //
 // Edges do not have operations. The calls therefore move only if they are all calls of their edges, or if exactly one edge
 // can have them.
@@ -27,6 +27,9 @@ func (q *reading) overruleEdges(req rollups.Request, edges []rollups.Series) ([]
 	var overruled []*part
 	for _, s := range Regroup(a.Series, (req.By|ByReason)&^rollups.ByStatus) {
 		p := q.partOf(s)
+		if p.ruled == "" && isServer(p.kind) && q.habitsOf(CallerOf(&p.Key)).streams[p.Operation] {
+			p.ruled = derived.RoleWait
+		}
 		p.Role = asEdge(roleOfClass(p.stored.class))
 		if asEdge(p.roleAlone()) != p.Role && p.class != derived.ClassNested {
 			overruled = append(overruled, &p)

@@ -114,6 +114,11 @@ func dependsOnConduct(s *rollups.Series) bool {
 	if !isServer(derived.KindOf(s.Facts, s.Kind)) || s.Facts.Has(derived.Stream|derived.ProbeFacts|derived.Guessed) {
 		return false
 	}
+	return s.Facts.Has(derived.NoCode) || lastsLikeStream(s)
+}
+
+// lastsLikeStream reports whether some calls of an operation or an edge last as long as streams do.
+func lastsLikeStream(s *rollups.Series) bool {
 	exponent := uint8(minuteExponent)
 	if s.Facts.Has(derived.Cancelled) {
 		exponent = longExponent
@@ -122,7 +127,7 @@ func dependsOnConduct(s *rollups.Series) bool {
 		counts := p.Durations.Counts
 		return len(counts) > 0 && counts[len(counts)-1].Bucket.Exponent() > exponent
 	}
-	return s.Facts.Has(derived.NoCode) || slices.ContainsFunc(s.Points, isLong)
+	return slices.ContainsFunc(s.Points, isLong)
 }
 
 // withConduct returns the names of the services that have a series which dependsOnConduct.

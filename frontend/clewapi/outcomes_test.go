@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/clewtrace/clew/analysis/servicemap"
 	ft "github.com/clewtrace/clew/frontend/frontendtest"
@@ -91,4 +92,28 @@ func TestCallsOfAProbeAreNoProbesOfTheService(t *testing.T) {
 	l.Push("shop", false)
 	l.want("services", l.services(), "[web 10/0]")
 	l.want("probes", *l.page("web").Services[0].Probes, "{10 0}")
+}
+
+// Only their behaviour shows that the requests for /events are streams.
+func TestStreamsHaveNoLatency(t *testing.T) {
+	l := newRolesLab(t)
+	for i := range 10 {
+		for route, code := range map[string]int{"/ws": 101, "/events": 200} {
+			call := answering(calling("web", "reviews"), code)
+			stream := answering(served("reviews", route), code)
+			call.Duration = 3 * time.Minute
+			stream.Duration = call.Duration
+			l.chain(i, false, call, stream)
+		}
+		l.chain(i, false, calling("web", "reviews"), served("reviews", "/list"))
+	}
+	l.Push("shop", true)
+	graph := askRoles[graphAnswer](l, "graph")
+	version := askRoles[versionsAnswer](l, "versions", "service", "reviews").Versions[0]
+	for page, f := range map[string]servicemap.Figures{"service": l.page("reviews").Services[0].Now, "version": version.Figures, "edge": graph.Edges[0].Now} {
+		if f.P95 == 0 || f.P95 > .2 {
+			t.Errorf("%s: %+v", page, f)
+		}
+	}
+	l.want("the streams of the edge", graph.Edges[0].Waits, "&{20 0}")
 }
