@@ -44,6 +44,8 @@ func pass(rng *rand.Rand, s *spans.Span, events *[]string, t dialect.Test) {
 		s.Message = text
 	case storage.OfEventName:
 		*events = append(*events, text)
+	default:
+		panic("a row tests a new kind of field: the batch of storage/block/indexer must have it, or no block can be written")
 	}
 	if t.Above != "" {
 		s.Attributes[t.Above] = text + "/below"
