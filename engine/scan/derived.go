@@ -197,7 +197,7 @@ func factsWithOutcomes(ctx context.Context, b storage.Batch) ([]derived.Facts, e
 	if rules := derived.FromContext(ctx); !rules.HasOutcomes() {
 		ctx = derived.NewContext(ctx, rules.ForFormat(derived.FirstFormatWithOutcomes).WithDialects(1))
 	}
-	return derived.ReadFacts(ctx, b)
+	return derived.ReadOutcomes(ctx, b)
 }
 
 func outcomeValue(f derived.Facts) storage.Value {

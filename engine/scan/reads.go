@@ -18,8 +18,10 @@ func Reads(f *traceql.Field) []storage.Field {
 		return derived.WeightFields(context.Background())
 	case traceql.SpanEnvironment: // so is its environment attribute
 		return derived.EnvironmentFields(context.Background())
-	case traceql.SpanClass, traceql.SpanOutcome, traceql.SpanCode:
+	case traceql.SpanClass:
 		return classReads
+	case traceql.SpanOutcome, traceql.SpanCode:
+		return derived.OutcomeFields()
 	}
 	if from := ColumnsOf(f); from != nil {
 		return from.Fields
@@ -35,7 +37,7 @@ var classReads = slices.Clip(slices.DeleteFunc(slices.Clone(derived.FactFields(c
 // Hints returns what must be prefetched beside Reads, as for a field that depends on other spans. b may be nil.
 func Hints(f *traceql.Field, b storage.Batch) []storage.Field {
 	switch _, listed := b.(storage.Counted); {
-	case isFromFacts(f.Intrinsic):
+	case f.Intrinsic == traceql.SpanClass:
 		return append(Hints(&traceql.Field{Parent: f.Parent}, b), storage.Field{Of: storage.OfParentless}, storage.Field{Of: storage.OfFlags})
 	case !DependsOnTrace(*f), f.Intrinsic == traceql.TraceDuration, IsTraceField(f.Intrinsic) && listed:
 		return nil

@@ -3,6 +3,7 @@
 package column
 
 import (
+	"math"
 	"math/bits"
 	"sync"
 	"unsafe"
@@ -88,6 +89,10 @@ func (r byRow) Select(set []uint8, in, out storage.Bitmap) {
 		return
 	}
 	for i, w := range in {
+		if w == math.MaxUint64 {
+			out[i] |= selectAll((*[64]int32)(r[i<<6:]), set)
+			continue
+		}
 		for ; w != 0; w &= w - 1 {
 			k := bits.TrailingZeros64(w)
 			if n := r[i<<6|k]; n >= 0 && set[n] != 0 {
@@ -95,6 +100,16 @@ func (r byRow) Select(set []uint8, in, out storage.Bitmap) {
 			}
 		}
 	}
+}
+
+// selectAll is Select for all rows of a word. It has no branch, which the CPU could not predict.
+func selectAll(numbers *[64]int32, set []uint8) (word uint64) {
+	for k, n := range numbers {
+		hasValue := uint64(uint32(^n) >> 31)
+		isWanted := (uint64(set[max(n, 0)]) + math.MaxUint8) >> 8
+		word |= (hasValue & isWanted) << k
+	}
+	return word
 }
 
 // spanIDs is a storage.Column of span IDs. Its values are numbered by row.

@@ -96,7 +96,11 @@ var kindField = storage.Field{Of: storage.OfKind}
 var (
 	factFields    = withTested([]storage.Field{kindField, revisionField, namespaceFields[0]}, signTests)
 	meaningFields = withTested(factFields, meaningTests)
+	outcomeFields = withTested([]storage.Field{kindField}, outcomeTests)
 )
+
+// OutcomeFields is FactFields for ReadOutcomes.
+func OutcomeFields() []storage.Field { return outcomeFields }
 
 // withTested adds the fields that some tests need for most batches.
 func withTested(fields []storage.Field, tests []signTest) []storage.Field {
@@ -139,20 +143,32 @@ func IsRevisionKey(key string) bool { return key == revisionField.Key }
 // ReadFacts returns the facts of each row of a batch, or nil if no span has any. It reads a column only if some row
 // needs it. The caller must not modify the result.
 func ReadFacts(ctx context.Context, b storage.Batch) ([]Facts, error) {
-	return keptFacts(ctx, b, 0, anyKind)
+	return keptFacts(ctx, b, 0, anyKind, (*signReader).readFacts)
 }
 
+// ReadOutcomes is like ReadFacts, but only OutcomeFacts and CodeFacts are sure to be right. They need few columns. The rules
+// must have outcomes.
+func ReadOutcomes(ctx context.Context, b storage.Batch) ([]Facts, error) {
+	if _, isLive := b.(keeper); isLive {
+		return ReadFacts(ctx, b)
+	}
+	return keptFacts(ctx, b, factSlots-1, anyKind, (*signReader).readOutcomes)
+}
+
+// A factReader finds the facts of a batch whose kinds have been read.
+type factReader func(*signReader, context.Context) ([]Facts, error)
+
 // keptFacts returns the facts of the spans of some kinds, which the batch may keep in a slot.
-func keptFacts(ctx context.Context, b storage.Batch, slot int, kinds signs) ([]Facts, error) {
+func keptFacts(ctx context.Context, b storage.Batch, slot int, kinds signs, read factReader) ([]Facts, error) {
 	if !FromContext(ctx).HasFacts() {
 		return nil, nil
 	}
 	k, keeps := b.(factKeeper)
 	if !keeps {
-		return computeFacts(ctx, b, kinds)
+		return computeFacts(ctx, b, kinds, read)
 	}
 	kept, err := k.KeepFacts(ctx, int(FromContext(ctx).orDefaults().generation)*factSlots+slot, func() (any, int64, error) {
-		facts, err := computeFacts(ctx, b, kinds)
+		facts, err := computeFacts(ctx, b, kinds, read)
 		return facts, 24 + 8*int64(len(facts)), err
 	})
 	facts, _ := kept.([]Facts)
@@ -167,27 +183,38 @@ func ReadFactsOfKind(ctx context.Context, b storage.Batch, kind int32) ([]Facts,
 		return ReadFacts(ctx, b)
 	}
 	sign := signOfKind(kind)
-	return keptFacts(ctx, b, 1+bits.TrailingZeros64(uint64(sign/isServer)), sign)
+	return keptFacts(ctx, b, 1+bits.TrailingZeros64(uint64(sign/isServer)), sign, (*signReader).readFacts)
 }
 
 // factKeeper is a batch that keeps its facts for later queries. They depend on no setting of the tenant. A view that
-// hides fields must not pass this method on. Each generation has one slot for all spans, and one for each kind.
+// hides fields must not pass this method on. Each generation has one slot for all spans, one for each kind, and one for outcomes.
 type factKeeper interface {
 	KeepFacts(ctx context.Context, slot int, compute func() (facts any, bytes int64, err error)) (any, error)
 }
 
 // factSlots is the number of slots of a generation.
-const factSlots = 6
+const factSlots = 7
 
-func computeFacts(ctx context.Context, b storage.Batch, kinds signs) ([]Facts, error) {
+func computeFacts(ctx context.Context, b storage.Batch, kinds signs, read factReader) ([]Facts, error) {
 	r := signReaders.Get().(*signReader)
 	r.sent = b
 	r.batch = Conventional(ctx, b)
-	r.tests = signTests
 	r.kinds = kinds
 	defer r.release()
 	ctx = storage.WithRowByRow(ctx) // live spans then copy no values
-	for _, step := range []func(context.Context) error{r.readKinds, r.applyTests, r.readParents, r.readMeshNames} {
+	if err := r.readKinds(ctx); err != nil {
+		return nil, err
+	}
+	return read(r, ctx)
+}
+
+func (r *signReader) readOutcomes(ctx context.Context) ([]Facts, error) {
+	return r.addMeaning(ctx, outcomeTests, nil)
+}
+
+func (r *signReader) readFacts(ctx context.Context) ([]Facts, error) {
+	r.tests = signTests
+	for _, step := range []func(context.Context) error{r.applyTests, r.readParents, r.readMeshNames} {
 		if err := step(ctx); err != nil {
 			return nil, err
 		}
@@ -196,16 +223,16 @@ func computeFacts(ctx context.Context, b storage.Batch, kinds signs) ([]Facts, e
 	if !FromContext(ctx).HasOutcomes() {
 		return facts, nil
 	}
-	return r.addMeaning(ctx, facts)
+	return r.addMeaning(ctx, meaningTests, facts)
 }
 
 // addMeaning is the second pass. facts may be nil.
-func (r *signReader) addMeaning(ctx context.Context, facts []Facts) ([]Facts, error) {
+func (r *signReader) addMeaning(ctx context.Context, tests []signTest, facts []Facts) ([]Facts, error) {
 	for row := range r.byRow {
 		r.byRow[row] &= anyKind | isParentless
 	}
 	r.seen &= anyKind
-	r.tests = meaningTests
+	r.tests = tests
 	if err := r.applyTests(ctx); err != nil {
 		return nil, err
 	}

@@ -183,6 +183,10 @@ func (s *spans) facts(t *testing.T, rules *Rules) []Facts {
 			t.Fatal(err)
 		}
 	}
+	outcomes, err := ReadOutcomes(t.Context(), plainBatch{b})
+	if err != nil {
+		t.Fatal(err)
+	}
 	all := make([]Facts, len(places))
 	for row, place := range places {
 		rs := s.td.ResourceSpans().At(place)
@@ -191,6 +195,9 @@ func (s *spans) facts(t *testing.T, rules *Rules) []Facts {
 		all[place] = SpanFacts(rules, span, scope.Scope(), rs.Resource())
 		if some := byKind[ptrace.SpanKind(KindOf(all[place], int32(span.Kind())))]; some == nil && all[place] != 0 || some != nil && some[row] != all[place] {
 			t.Fatalf("%v %q with %v differs among its kind", span.Kind(), span.Name(), span.Attributes().AsRaw())
+		}
+		if differs := outcomes[row] ^ all[place]; rules == nil && differs.Has(OutcomeFacts|CodeFacts) {
+			t.Fatalf("%v %q with %v differs among the outcomes", span.Kind(), span.Name(), span.Attributes().AsRaw())
 		}
 		if byRow != nil && byRow[row] != all[place] || storage.ValueAt(revisions, row).Text != SpanRevision(span) {
 			t.Fatalf("%v %q with %v differs in a batch", span.Kind(), span.Name(), span.Attributes().AsRaw())

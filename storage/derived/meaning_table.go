@@ -48,8 +48,17 @@ const (
 	sendsEvents
 )
 
-var meaningTests = []signTest{
-	// How the span has ended.
+var meaningTests = slices.Concat(endTests, roleTests)
+
+// outcomeTests are enough for the outcome and the code. Most servers have a code, so their method is seldom read.
+var outcomeTests = append(slices.Clip(endTests), signTest{
+	fields: methodFields, on: isServer, unless: hasMethod | httpCodeSigns | hasGRPCCode, read: inText(signsOfAnyMethod), onDemand: true,
+})
+
+var methodFields = ofSpan("http.request.method", "http.method")
+
+// endTests find how a span has ended.
+var endTests = []signTest{
 	{fields: builtIn(storage.OfStatus), on: anyKind, read: signsOfStatus},
 	{fields: ofSpan("http.response.status_code", "http.status_code"), on: anyKind, unless: httpCodeSigns, read: signsOfHTTPCode},
 	{fields: ofSpan("rpc.response.status_code", "rpc.grpc.status_code", "rpc.connect_rpc.error_code"), on: anyKind, unless: hasGRPCCode, read: signsOfGRPCCode},
@@ -59,7 +68,9 @@ var meaningTests = []signTest{
 		fields: slices.Concat(ofSpan("error.type"), builtIn(storage.OfStatusMessage)),
 		on:     hasLeft | isClosed | mayBeGivenUp, unless: isServer, read: inText(signsOfError), onDemand: true,
 	},
+}
 
+var roleTests = []signTest{
 	// What it stands for.
 	traitTest(dialect.Serves, actsAsServer),
 	traitTest(dialect.Consumes, actsAsConsumer),
@@ -79,7 +90,7 @@ var meaningTests = []signTest{
 	// Streams.
 	{fields: ofSpan("url.scheme", "http.scheme"), on: eitherEnd, read: oneOf(isSocket, "ws wss")},
 	{fields: ofSpan("http.response.header.content-type", "http.response.header.content_type"), on: isServer, read: inText(signsOfContentType), onDemand: true},
-	{fields: ofSpan("http.request.method", "http.method"), on: isServer, unless: hasMethod, read: inText(signsOfAnyMethod)},
+	{fields: methodFields, on: isServer, unless: hasMethod, read: inText(signsOfAnyMethod)},
 }
 
 func traitTest(trait storage.Field, s signs) signTest {

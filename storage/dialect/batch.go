@@ -191,7 +191,9 @@ func (b *batch) foundIn(ctx context.Context, t *Test, rows storage.Bitmap) (stor
 		}
 	}
 	found := storage.NewBitmap(b.Rows())
-	c.Select(wanted, rows, found)
+	if slices.Contains(wanted, 1) {
+		c.Select(wanted, rows, found)
+	}
 	return found, nil
 }
 
