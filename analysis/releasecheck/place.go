@@ -23,7 +23,7 @@ const (
 )
 
 // namespaceFields name the Kubernetes namespace of a span.
-var namespaceFields = []storage.Field{{Of: storage.OfResource, Key: semconv.K8sNamespace}, {Of: storage.OfSpan, Key: "istio.namespace"}}
+var namespaceFields = []storage.Field{{Of: storage.OfResource, Key: semconv.K8sNamespace}, {Of: storage.OfSpan, Key: derived.MeshNamespaceKey()}}
 
 // place is a rollups.Source of the spans that a check is about. It lies below the traffic.Reader, so that the spans of
 // another place never stand for those of this one.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -18,7 +19,7 @@ import (
 var namespaceFields = []storage.Field{{Of: storage.OfResource, Key: semconv.K8sNamespace}, {Of: storage.OfResource, Key: semconv.ServiceNamespace}}
 
 // meshNamespaceField stands in for them. It is in the spans of sidecars, and costs more to read.
-var meshNamespaceField = storage.Field{Of: storage.OfSpan, Key: "istio.namespace"}
+var meshNamespaceField = storage.Field{Of: storage.OfSpan, Key: derived.MeshNamespaceKey()}
 
 // FindNamespaces sets the namespace of each service that has calls in the minutes [from, to). A service
 // with several namespaces gets the one with the most spans. Rollups do not record Kubernetes namespaces, so it reads

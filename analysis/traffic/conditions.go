@@ -93,7 +93,7 @@ func And(conditions ...string) string { return allOf(slices.Clone(conditions)) }
 
 // OfRevision returns the condition for the spans of proxies whose workload has a revision.
 func OfRevision(revision string) string {
-	return "span.istio.canonical_revision = " + strconv.Quote(revision)
+	return "span." + derived.RevisionKey() + " = " + strconv.Quote(revision)
 }
 
 // selecting returns the condition that selects the wanted cells, and none of the others.

@@ -137,6 +137,9 @@ func IsFactKey(key string) bool {
 // RevisionKey returns the span attribute that has the revisions.
 func RevisionKey() string { return revisionField.Key }
 
+// MeshNamespaceKey returns the span attribute in which a mesh names the Kubernetes namespace of a sidecar.
+func MeshNamespaceKey() string { return namespaceFields[0].Key }
+
 // IsRevisionKey reports whether revisions are the values of a span attribute.
 func IsRevisionKey(key string) bool { return key == revisionField.Key }
 

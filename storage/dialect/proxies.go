@@ -2,6 +2,13 @@ package dialect
 
 const envoy = "envoy-sidecars-only"
 
+// The attributes in which Envoy names what it has called, and says why a call has ended. The conventions have nothing like
+// them, so analyses quote them as they are.
+const (
+	ProxyCallee = "upstream_cluster"
+	ProxyFlags  = "response_flags"
+)
+
 var proxies = []Dialect{
 	{
 		Library: "Envoy and ASP.NET Core have the result of gRPC under another name, beside HTTP's 200", Shown: envoy, Since: 1,
@@ -10,7 +17,7 @@ var proxies = []Dialect{
 	},
 	{
 		Library: "Envoy has the flag DC if its client has closed the connection", Shown: envoy, Since: 1,
-		When:  []Test{has("response_flags", "DC", "DC,*", "*,DC", "*,DC,*")},
+		When:  []Test{has(ProxyFlags, "DC", "DC,*", "*,DC", "*,DC,*")},
 		Means: []Meaning{is(Left)},
 	},
 	{

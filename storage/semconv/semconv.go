@@ -15,6 +15,8 @@ package semconv
 import (
 	"slices"
 	"strings"
+
+	"github.com/clewtrace/clew/storage/dialect"
 )
 
 // A Fact lists the attributes that may hold one fact, in order of preference. Callers must not modify it.
@@ -74,7 +76,7 @@ var (
 	HTTPStatus = Fact{"http.response.status_code", "http.status_code"}
 	RPCStatus  = Fact{"rpc.response.status_code", "rpc.grpc.status_code"}
 	// Outcome has the other attributes that say how a call has ended.
-	Outcome = Fact{"otel.status_description", "http.status_text", "grpc.status", "response_flags"}
+	Outcome = Fact{"otel.status_description", "http.status_text", "grpc.status", dialect.ProxyFlags}
 
 	HTTPMethod = Fact{"http.request.method", "http.method"}
 	// URL is what a client has requested, and Path is the same at the server.
@@ -85,8 +87,8 @@ var (
 	ResendCount = Fact{"http.request.resend_count"}
 	// Procedure tells calls apart that all have the same URL.
 	Procedure = Fact{"rpc.method", "graphql.operation.name"}
-	// Callee tells the callees of one client operation apart. The last attribute is Envoy's.
-	Callee = Fact{"peer.service", "server.address", "net.peer.name", "upstream_cluster"}
+	// Callee tells the callees of one client operation apart.
+	Callee = Fact{"peer.service", "server.address", "net.peer.name", dialect.ProxyCallee}
 	// Target has the path of one request, at either end.
 	Target          = Fact{"url.full", "http.url", "url.path", "http.target"}
 	RPCSystem       = Fact{"rpc.system.name", "rpc.system"}
