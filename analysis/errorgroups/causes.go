@@ -9,6 +9,7 @@ import (
 	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/engine/errorkind"
 	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -21,6 +22,8 @@ type node struct {
 	status    float64 // of HTTP, or 0
 	// probe is the span itself if it is in Request.Apart, or the probe that it repeats.
 	probe *node
+	// isRefusal is set if it was refused, and has recorded that as an error. It does not count, but can be an origin.
+	isRefusal bool
 	// classes has the kinds of its errors, the last one last.
 	classes []*errorkind.Class
 
@@ -57,7 +60,7 @@ func (t *tracer) nodesOf(id trace.ID, matches []traceql.SpanMatch) []*node {
 func (t *tracer) nodeOf(id trace.ID, m *traceql.SpanMatch) *node {
 	const maxTime = 1 << 61 // so that sums of absurd timestamps do not overflow
 	of := spans.Of(m)
-	n := &node{span: spanOf(id, m), namespace: of.Namespace, status: of.Number(semconv.HTTPStatus), left: of.Left, parentLeft: of.ParentLeft}
+	n := &node{span: t.judged(id, m), namespace: of.Namespace, status: httpStatusOf(&of), left: of.Left, parentLeft: of.ParentLeft}
 	n.work = spans.Work{Kind: of.Kind, Start: int64(min(m.Start, 2*maxTime)), Duration: min(trace.Duration(m.Start, m.End), maxTime)}
 	if t.Apart.has(&of) {
 		n.probe = n
@@ -66,9 +69,23 @@ func (t *tracer) nodeOf(id trace.ID, m *traceql.SpanMatch) *node {
 	if n.classes == nil {
 		n.classes = n.span.classes(t.classifier)
 	}
+	if !n.hasError() && t.wantsErrors() && t.outcomeOf(&of) == derived.OutcomeRefused {
+		sent := spanOf(id, m)
+		sent.failed = !sent.Unmarked
+		n.isRefusal = sent.hasError()
+		n.classes = sent.classes(t.classifier)
+	}
 	// To Awaits, a failed span has waited for a child of any length. That is true only if it has given up.
 	n.work.Failed = n.failed && t.gaveUp(n)
 	return n
+}
+
+// httpStatusOf prefers span:code, which also finds the code in a library's own attribute.
+func httpStatusOf(s *spans.Span) float64 {
+	if code := s.Code(); code != 0 && !code.IsGRPC() {
+		return float64(code)
+	}
+	return s.Number(semconv.HTTPStatus)
 }
 
 // givingUpStatuses are what servers and proxies answer after a timeout. 499 says that the client has left.
@@ -96,7 +113,7 @@ func (n *node) class() *errorkind.Class { return n.classes[len(n.classes)-1] }
 func (n *node) setOrigin() {
 	if cause := n.cause(); cause != nil && n.passesOn(cause.origin) {
 		n.origin = cause.origin
-	} else if n.hasError() {
+	} else if n.hasError() || n.isRefusal {
 		n.origin = n
 	}
 }
@@ -127,7 +144,7 @@ func (n *node) wrapsOrigin() bool {
 // status. A status such as 402 is no error in a server's span, but may repeat the answer of its own callee.
 func (n *node) passesOn(origin *node) bool {
 	isInner := n.Kind == ptrace.SpanKindInternal || n.Kind == ptrace.SpanKindUnspecified
-	return n.hasError() || isInner || n.status >= 500 || n.status >= 400 && n.status == origin.status
+	return n.hasError() || n.isRefusal || isInner || n.status >= 500 || n.status >= 400 && n.status == origin.status
 }
 
 // attempt is what the attempts of one call have in common.

@@ -28,7 +28,7 @@ func (f *finder) countBySearching(ctx context.Context, req *errorcount.Request) 
 	began := time.Now()
 	deadline, hasDeadline := ctx.Deadline()
 	selection := spans.Selection{
-		Query: fmt.Sprintf("{ %s } | select(%s)", req.Where, selected), Within: req.Within(), BySpan: true,
+		Query: fmt.Sprintf("{ %s } | select(%s)", req.Where, f.selected()), Within: req.Within(), BySpan: true,
 		SpansOfTrace: f.spansOfTrace, Page: f.firstPage, MaxPage: f.largestPage,
 	}
 	read, err := f.reader().Each(ctx, &selection, func(ctx context.Context, page *traceql.SearchAnswer) error {
@@ -56,7 +56,7 @@ func (f *finder) countBySearching(ctx context.Context, req *errorcount.Request) 
 
 // add counts the errors of one page.
 func (c *counter) add(ctx context.Context, page []traceql.TraceMatch) error {
-	list, skipped := spansOfPage(page)
+	list, skipped := c.spansOfPage(page)
 	c.skipped += skipped
 	if err := c.pair(ctx, list); err != nil {
 		return err

@@ -52,6 +52,8 @@ type tracer struct {
 	classifier *errorkind.Worker
 	votes      map[string]*votes // by group
 	givesUp    map[*errorkind.Class]bool
+	// refusals has the IDs of the origins that are groups of refused spans.
+	refusals map[string]bool
 	// oneIn is the number of row groups that each searched one stands for.
 	oneIn float64
 }
@@ -64,7 +66,7 @@ func (f *finder) findEchoes(parent context.Context, known []string) error {
 	ctx, cancel := context.WithTimeout(half, echoTime)
 	defer cancel()
 	t := &tracer{finder: f, known: known, classifier: new(errorkind.Classifier).Worker(), votes: map[string]*votes{}, oneIn: 1,
-		givesUp: map[*errorkind.Class]bool{}}
+		givesUp: map[*errorkind.Class]bool{}, refusals: map[string]bool{}}
 	exhausted := map[string]bool{}
 	for round := range echoRounds {
 		open := map[string]*Group{}
@@ -88,6 +90,7 @@ func (f *finder) findEchoes(parent context.Context, known []string) error {
 	for _, g := range f.out.Groups {
 		if t.hasVotes(g, minTraced) {
 			t.votes[g.ID].apply(g, complete)
+			t.markRefusals(g)
 		} else {
 			f.out.Untraced++
 		}
@@ -98,7 +101,7 @@ func (f *finder) findEchoes(parent context.Context, known []string) error {
 // complete returns the votes of the groups whose traces were all read. A narrowed request has none, because an
 // origin may have further errors outside it.
 func (t *tracer) complete() map[string]*votes {
-	if t.inRequests(anyError) != anyError {
+	if t.inRequests(everySpan) != everySpan {
 		return nil
 	}
 	all := map[string]*votes{}
@@ -120,14 +123,15 @@ func (t *tracer) hasVotes(g *Group, least int) bool {
 // sample judges a uniform sample of the errors of some groups. The errors of other groups in those traces are no
 // uniform sample, and do not count. all is true if no larger sample can be had.
 func (t *tracer) sample(ctx context.Context, open map[string]*Group) (all bool, err error) {
-	where, stored := "("+anyError+")", 0
+	where := t.anyError()
+	stored := 0
 	if len(open) <= groupsOfRound {
 		where += " && " + anyOf(open)
 	}
 	for _, g := range open {
 		stored += storedCount(g)
 	}
-	fields := selected
+	fields := t.selected()
 	if t.Apart.needsClasses() { // they take as long as all other fields
 		fields += ", span:class"
 	}
@@ -179,6 +183,9 @@ func (t *tracer) judge(match *traceql.TraceMatch, found map[string]*votes) {
 			continue
 		}
 		origin, voted := t.groupOf(n.origin.class()), map[string]bool{}
+		if n.origin.isRefusal && !t.isKnown(origin) {
+			t.refusals[origin] = true
+		}
 		for _, class := range n.classes {
 			id := t.groupOf(class)
 			if voted[id] {
@@ -204,12 +211,21 @@ func (t *tracer) isCounted(n *node) bool {
 
 // groupOf returns the ID of the group that has the errors of a kind.
 func (t *tracer) groupOf(c *errorkind.Class) string {
-	_, own := slices.BinarySearch(t.known, c.ID)
-	_, mixed := slices.BinarySearch(t.known, c.FamilyID)
-	if mixed && !own {
+	if t.isKnown(c.FamilyID) && !t.isKnown(c.ID) {
 		return c.FamilyID
 	}
 	return c.ID
+}
+
+func (t *tracer) isKnown(id string) bool {
+	_, known := slices.BinarySearch(t.known, id)
+	return known
+}
+
+func (t *tracer) markRefusals(g *Group) {
+	for i := range g.EchoOf {
+		g.EchoOf[i].Refused = t.refusals[g.EchoOf[i].Group]
+	}
 }
 
 func (v *votes) add(n *node, origin string, isEcho bool) {

@@ -77,6 +77,9 @@ func echoes(a *Answer) string {
 	for _, g := range a.Groups {
 		for _, o := range g.EchoOf {
 			origin := "unlisted"
+			if o.Refused {
+				origin = "refusal"
+			}
 			if i := slices.IndexFunc(a.Groups, func(g *Group) bool { return g.ID == o.Group }); i >= 0 {
 				origin = a.Groups[i].Message
 			}
@@ -99,7 +102,7 @@ func TestEchoes(t *testing.T) {
 		{"through callers and a span without status", in("web", server, "a", in("web", internal, "", in("web", client, "b", in("pay", server, "c", down)))),
 			"a<down@pay 1, b<down@pay 1, c<down@pay 1"},
 		{"the callee has coped", in("web", server, "a", in("web", client, "", in("pay", server, "", down))), ""},
-		{"the callee repeats a refusal", in("web", client, "a", in("pay", server, "", down.with(status, 402)).with(status, 402)), "a<down@pay 1"},
+		{"the callee repeats a refusal", in("web", client, "a", in("pay", server, "", down.with(status, 402)).with(status, 402)), "a<refusal@pay 1"},
 		{"the callee has coped, and refuses", in("web", client, "a", in("pay", server, "", down).with(status, 404)), ""},
 		{"a retry has succeeded", in("pay", server, "a", down, in("pay", client, "").to("bank")), ""},
 		{"a rollback has succeeded", in("pay", server, "a", down, in("pay", client, "").to("db")), "a<down@pay 1"},

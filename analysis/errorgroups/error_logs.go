@@ -44,7 +44,7 @@ func (s *span) setErrorLogs(attributes []traceql.Attribute) {
 		}
 	}
 	s.addErrorLogs(logs)
-	s.unpaired = unsure && (len(s.Exceptions) > 0 || len(named) > 0 && s.statusIsError())
+	s.unpaired = unsure && (len(s.Exceptions) > 0 || len(named) > 0 && !s.Unmarked)
 }
 
 // logFields are the attributes of an error log.
@@ -58,11 +58,9 @@ var logFields = []struct {
 	{errorkind.LogStackKey, func(l *errorkind.Log) *string { return &l.Stack }},
 }
 
-func (s *span) statusIsError() bool { return s.failed && s.HTTPKey == "" }
-
 func (s *span) addErrorLogs(logs []errorkind.Log) {
 	for i := range logs {
-		e, ok := logs[i].Exception(s.statusIsError())
+		e, ok := logs[i].Exception(!s.Unmarked)
 		if ok {
 			s.Exceptions = append(s.Exceptions, e)
 		}

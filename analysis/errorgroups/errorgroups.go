@@ -41,8 +41,11 @@ type Group = errorcount.Group
 // Request asks for the errors of spans that start in [Start, End).
 type Request struct {
 	Start, End time.Time
-	// Rules say how a span has ended.
-	Rules *derived.Rules
+	// Rules and Overrules say how a span has ended.
+	Rules     *derived.Rules
+	Overrules traffic.Overrules
+	// Outcome may be refused or cancelled, to group the spans with that outcome instead of the errors.
+	Outcome derived.Outcome
 	// Now is the current time, or zero. End may be later.
 	Now time.Time
 	// Before is the length of the lookback period before Start. A group that does not occur in it is New.
@@ -78,7 +81,7 @@ type Request struct {
 // Times are Unix milliseconds.
 type Answer struct {
 	Groups []*Group `json:"groups"`
-	// Handled has the exceptions that were logged in successful requests, the most frequent first. They are in no other
+	// Handled has the exceptions that were logged in requests that have not failed, the most frequent first. They are in no other
 	// count, and their state is Unknown. One may have the ID of one of Groups.
 	Handled []*Group `json:"handled,omitempty"`
 	// Spans is the number of spans with errors that were read.
@@ -128,9 +131,6 @@ type bounds struct {
 var defaultBounds = bounds{groups: errorcount.MaxGroups, messages: 200, listed: 300, traced: 500, firstPage: 5000, largestPage: 20_000, spansOfTrace: 2000, wholeTraces: 200,
 	joinedTraces: 50_000, joinedSpans: 500_000, joinedOfTrace: 20_000}
 
-// anyError is the TraceQL condition for the spans to group.
-var anyError = errorkind.AnyError
-
 // finder is the state of a running request.
 type finder struct {
 	Request
@@ -159,7 +159,7 @@ func Find(ctx context.Context, q Querier, t tenant.ID, r Request) (*Answer, erro
 func (f *finder) find(ctx context.Context) (*Answer, error) {
 	f.Before = max(min(f.Before, time.Duration(f.Start.UnixNano()-1)), 0) // a querier treats a start of 0 as unbounded
 	f.out = Answer{Start: f.Start.UnixMilli(), End: f.End.UnixMilli(), Step: f.step().Seconds(), BeforeStart: f.Start.Add(-f.Before).UnixMilli()}
-	req := &errorcount.Request{Where: f.narrowed("(" + anyError + ")"), Start: uint64(f.Start.UnixNano()), End: uint64(f.End.UnixNano()),
+	req := &errorcount.Request{Where: f.narrowed(f.anyError()), Start: uint64(f.Start.UnixNano()), End: uint64(f.End.UnixNano()),
 		Step: f.step(), Stacks: f.Stacks, Groups: f.groups, Messages: f.messages, Listed: f.listed, Group: f.Group, Apart: f.Apart.Condition}
 	j, err := f.joinLogged(ctx, req, "")
 	if err != nil {
@@ -174,15 +174,17 @@ func (f *finder) find(ctx context.Context) (*Answer, error) {
 	groups := append([]*Group{}, counted.Groups...)
 	for _, g := range groups {
 		if len(f.out.LoggedIn[g.ID]) > 0 {
-			g.Logged, g.Where = true, alternatives([]string{g.Where, errorkind.And(spans.Failed(f.Rules), atSitesOf(g))})
+			g.Logged, g.Where = true, alternatives([]string{g.Where, errorkind.And(f.withOutcome(), atSitesOf(g))})
 		}
 	}
-	f.reportHandled(j.counted.handled.Answer())
+	if f.wantsErrors() {
+		f.reportHandled(j.counted.handled.Answer())
+	}
 	if err := f.classify(ctx, groups, counted); err != nil {
 		return nil, err
 	}
 	for _, g := range groups {
-		g.Query = "{ " + f.narrowed(g.Where) + " }"
+		g.Query = f.queryOf(g)
 		g.Finish()
 	}
 	slices.SortStableFunc(groups, func(a, b *Group) int { return rank(a.State) - rank(b.State) })

@@ -71,7 +71,7 @@ func (j *joiner) joinSpans(ctx context.Context, records map[trace.ID]*traceql.Sp
 	if err != nil || len(records) == 0 {
 		return err
 	}
-	selection := j.spansOf(records, fmt.Sprintf("{ %s } | select(%s, span:parentID)", j.inRequests(everySpan), selected))
+	selection := j.spansOf(records, fmt.Sprintf("{ %s } | select(%s, span:parentID)", j.inRequests(everySpan), j.selected()))
 	return j.each(ctx, j.tenant, selection, func(ctx context.Context, found *traceql.SearchAnswer) error {
 		for i := range found.Traces {
 			match := &found.Traces[i]
@@ -105,7 +105,7 @@ func (j *joiner) keepPart(ctx context.Context, records map[trace.ID]*traceql.Spa
 	inside := map[errorcount.SpanKey]bool{}
 	traces := map[trace.ID]bool{}
 	err = j.each(ctx, j.tenant, j.spansOf(records, "{ "+j.narrowed(everySpan)+" }"), func(_ context.Context, found *traceql.SearchAnswer) error {
-		list, _ := spansOfPage(found.Traces) // joinTrace reports a trace with more
+		list, _ := j.spansOfPage(found.Traces) // joinTrace reports a trace with more
 		for i := range list {
 			inside[list[i].key()] = true
 			traces[list[i].trace] = true
@@ -124,7 +124,7 @@ func (j *joiner) joinTrace(ctx context.Context, match *traceql.TraceMatch, recor
 	}
 	list := make([]span, len(set.Spans))
 	for i := range list {
-		list[i] = spanOf(match.ID, &set.Spans[i])
+		list[i] = j.judged(match.ID, &set.Spans[i])
 	}
 	isUnpaired := func(s span) bool { return s.unpaired }
 	lookedUp = slices.ContainsFunc(list, isUnpaired)

@@ -38,9 +38,9 @@ func Members(ctx context.Context, q Querier, t tenant.ID, r Request, handled boo
 	}
 	query := found.Groups[0].Query
 	if r.Group == "" {
-		query = "{ " + f.narrowed("("+anyError+")") + " }"
+		query = "{ " + f.narrowed(f.anyError()) + " }"
 	}
-	selection := spans.Selection{Query: fmt.Sprintf("%s | select(%s)", query, selected), BySpan: true, SpansOfTrace: f.joinedOfTrace, Page: f.firstPage}
+	selection := spans.Selection{Query: fmt.Sprintf("%s | select(%s)", query, f.selected()), BySpan: true, SpansOfTrace: f.joinedOfTrace, Page: f.firstPage}
 	selection.Within.Start, selection.Within.End = uint64(r.Start.UnixNano()), uint64(r.End.UnixNano())
 	if newest > 0 {
 		selection.OnlyNewest(newest)
@@ -52,7 +52,7 @@ func Members(ctx context.Context, q Querier, t tenant.ID, r Request, handled boo
 		total = g.Count
 	}
 	read, err := f.reader().Each(ctx, &selection, func(ctx context.Context, page *traceql.SearchAnswer) error {
-		list, skipped := spansOfPage(page.Traces)
+		list, skipped := f.spansOfPage(page.Traces)
 		found.Cut = appendLimit(found.Cut, skipped, "%d spans were not read: of one trace the first %d are.", f.joinedOfTrace)
 		err := f.pair(ctx, list)
 		for i := range list {

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"go.opentelemetry.io/collector/pdata/pcommon"
+	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/engine/errorcount"
@@ -20,8 +21,8 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// selected lists the span fields to select. Search results name them without their scope.
-var selected = strings.Join([]string{
+// errorFields lists the fields that spanOf reads. Search results name them without their scope.
+var errorFields = strings.Join([]string{
 	"status, statusMessage, kind, span:operation, span:weight, event:name, resource.service.name",
 	"resource." + semconv.ServiceVersion,
 	"event." + semconv.ExceptionType, "event." + semconv.ExceptionMessage, "event." + semconv.ExceptionStack,
@@ -63,7 +64,7 @@ type span struct {
 	id     trace.SpanID
 	parent trace.SpanID // if the search has selected it
 	end    uint64
-	failed bool
+	failed bool // it has the outcome that the request groups
 	// unpaired is set if some exceptions lack a field that others have. A search result does not show
 	// which exception each value belongs to.
 	unpaired bool
@@ -96,12 +97,12 @@ func listOf(list []*span, examplesBefore uint64) *errorcount.List {
 }
 
 // spansOfPage returns the spans of some traces, and the number of those that the search has left out.
-func spansOfPage(page []traceql.TraceMatch) (list []span, skipped int) {
+func (r *Request) spansOfPage(page []traceql.TraceMatch) (list []span, skipped int) {
 	for i := range page {
 		for _, set := range page[i].Spansets {
 			skipped += set.Matched - len(set.Spans)
 			for k := range set.Spans {
-				list = append(list, spanOf(page[i].ID, &set.Spans[k]))
+				list = append(list, r.judged(page[i].ID, &set.Spans[k]))
 			}
 		}
 	}
@@ -112,7 +113,8 @@ func spanOf(id trace.ID, m *traceql.SpanMatch) span {
 	of := spans.Of(m)
 	s := span{trace: id, id: m.ID, end: m.End}
 	s.Start, s.Service, s.Operation, s.Extra = m.Start, of.Service, of.Operation, of.Weight-1
-	s.failed = of.Failed()
+	s.Unmarked = of.Status != ptrace.StatusCodeError
+	s.Answer = of.Code()
 	s.HTTPKey = derived.FailedByHTTPStatus(of.Kind, of.Status, of.AsText)
 	s.HTTPStatus = of.Value(s.HTTPKey)
 	s.Kind, s.Callee = of.Kind, calleeOf(&of)

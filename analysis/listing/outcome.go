@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/clewtrace/clew/analysis/spans"
+	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/derived"
@@ -24,21 +25,38 @@ const (
 	maxText = 200
 )
 
-func outcomeQuery(rules *derived.Rules) string {
-	return fmt.Sprintf("{ nestedSetParent < 0 || %s } | select(%s, statusMessage, resource.service.name, "+
-		"span:parentID, nestedSetLeft, nestedSetRight, event.%s, event.%s, %s)",
-		spans.Failed(rules), spans.OutcomeFields(rules), semconv.ExceptionMessage, semconv.ExceptionType,
-		semconv.Fields(semconv.HTTPStatus, semconv.RPCStatus, semconv.Fact{semconv.ErrorType}))
+// Rules say how a span has ended.
+type Rules struct {
+	Derived   *derived.Rules
+	Overrules traffic.Overrules
 }
+
+// query selects the roots, and the spans that may have failed.
+func (r Rules) query() string {
+	return fmt.Sprintf("{ nestedSetParent < 0 || %s || (%s) } | select(%s, statusMessage, resource.service.name, span:operation, "+
+		"span:parentID, nestedSetLeft, nestedSetRight, event.%s, event.%s, %s)",
+		spans.Failed(r.Derived), cmp.Or(r.Overrules.To(derived.OutcomeFailed), "false"), spans.OutcomeFields(r.Derived),
+		semconv.ExceptionMessage, semconv.ExceptionType, semconv.Fields(semconv.HTTPStatus, semconv.RPCStatus, semconv.Fact{semconv.ErrorType}))
+}
+
+func (r Rules) outcomeOf(s *spans.Span) derived.Outcome {
+	return r.Overrules.Of(serviceOf(s), s.Operation, s.Outcome(), s.Code())
+}
+
+func serviceOf(s *spans.Span) string { return cmp.Or(s.Service, trace.UnknownService) }
 
 // Outcome says how the request of a trace has ended.
 type Outcome struct {
 	// Failed is set if the root span has failed. A request can succeed although other spans have failed.
 	Failed bool `json:"failed"`
+	// Outcome is that of the root span. It is omitted if the trace has none.
+	Outcome derived.Outcome `json:"outcome,omitempty"`
 	// Status is the HTTP or RPC status of the root span, such as "503" or "gRPC 14".
 	Status string `json:"status,omitempty"`
 	// Origin is omitted if no span has failed.
 	Origin *FailureOrigin `json:"origin,omitempty"`
+	// Failures counts the failed spans by service. It is nil if not all were read.
+	Failures map[string]int `json:"-"`
 }
 
 // FailureOrigin is the span in which a failure began: that of the matching span, or else of the root span, or else the
@@ -56,9 +74,9 @@ type FailureOrigin struct {
 
 // Outcomes reads the outcomes of one or more traces, whose spans start within a time. matches has the ID of each trace's
 // matching span, or "". With an error, it returns those that it has read.
-func Outcomes(ctx context.Context, r spans.Reader, rules *derived.Rules, matches map[trace.ID]string, within storage.TimeRange) (map[trace.ID]*Outcome, spans.Coverage, error) {
+func Outcomes(ctx context.Context, r spans.Reader, rules Rules, matches map[trace.ID]string, within storage.TimeRange) (map[trace.ID]*Outcome, spans.Coverage, error) {
 	out := map[trace.ID]*Outcome{}
-	s := spans.Selection{Query: outcomeQuery(rules), Within: within, Sample: spans.ByID(slices.Collect(maps.Keys(matches))), SpansOfTrace: failuresOfTrace, Page: page}
+	s := spans.Selection{Query: rules.query(), Within: within, Sample: spans.ByID(slices.Collect(maps.Keys(matches))), SpansOfTrace: failuresOfTrace, Page: page}
 	read, err := r.Each(ctx, &s, func(_ context.Context, found *traceql.SearchAnswer) error {
 		for i := range found.Traces {
 			t := &found.Traces[i]
@@ -66,15 +84,16 @@ func Outcomes(ctx context.Context, r spans.Reader, rules *derived.Rules, matches
 			if !listed { // a querier of an earlier release would return all traces
 				return spans.ErrStop
 			}
-			out[t.ID] = outcomeOf(t.Spansets[0].Spans, match)
+			out[t.ID] = rules.ofTrace(&t.Spansets[0], match)
 		}
 		return nil
 	})
 	return out, read, err
 }
 
-// outcomeOf takes the roots and the failed spans of a trace, the earliest first.
-func outcomeOf(list []traceql.SpanMatch, match string) *Outcome {
+// ofTrace takes the roots and the failed spans of a trace, the earliest first.
+func (r Rules) ofTrace(set *traceql.Spanset, match string) *Outcome {
+	list := set.Spans
 	var root, from *spans.Span
 	var failed []*spans.Span
 	for i := range list {
@@ -82,7 +101,7 @@ func outcomeOf(list []traceql.SpanMatch, match string) *Outcome {
 		if root == nil && strings.Trim(parentOf(s), "0") == "" {
 			root = s
 		}
-		if !s.Failed() {
+		if r.outcomeOf(s) != derived.OutcomeFailed {
 			continue
 		}
 		failed = append(failed, s)
@@ -92,8 +111,15 @@ func outcomeOf(list []traceql.SpanMatch, match string) *Outcome {
 	}
 	out := &Outcome{}
 	if root != nil {
-		out.Failed = root.Failed()
+		out.Outcome = r.outcomeOf(root)
+		out.Failed = out.Outcome == derived.OutcomeFailed
 		out.Status = statusOf(root)
+	}
+	if set.Matched <= len(list) {
+		out.Failures = map[string]int{}
+		for _, s := range failed {
+			out.Failures[serviceOf(s)]++
+		}
 	}
 	message := ""
 	var unexplained []string
@@ -107,7 +133,7 @@ func outcomeOf(list []traceql.SpanMatch, match string) *Outcome {
 		default:
 			unexplained = append(unexplained, s.ID.String())
 		}
-		out.Origin = &FailureOrigin{s.ID.String(), cmp.Or(s.Service, trace.UnknownService), s.Name, shortened(message), unexplained}
+		out.Origin = &FailureOrigin{s.ID.String(), serviceOf(s), s.Name, shortened(message), unexplained}
 	}
 	return out
 }
@@ -136,7 +162,13 @@ func rankOf(s *spans.Span) uint64 {
 func parentOf(s *spans.Span) string { return s.AsText("span:parentID") }
 
 func statusOf(s *spans.Span) string {
-	// A failed RPC can have the HTTP status 200.
+	switch code := s.Code(); {
+	case code.IsGRPC():
+		return fmt.Sprintf("gRPC %d", code)
+	case code != 0:
+		return code.String()
+	}
+	// span:code leaves out the codes of success.
 	for _, name := range slices.Concat(semconv.RPCStatus, semconv.HTTPStatus) {
 		code := s.AsText(name)
 		if _, err := strconv.Atoi(code); err == nil && strings.Contains(name, "grpc") {

@@ -8,6 +8,7 @@ import (
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -81,7 +82,7 @@ func (n *Node) fit() shifts {
 	parentKind := ptrace.SpanKind(n.Above.Kind)
 	least := float64(parent.Begin().Sub(n.Begin()))
 	isCall := parentKind == ptrace.SpanKindClient && kind != ptrace.SpanKindConsumer || kind == ptrace.SpanKindServer && parentKind != ptrace.SpanKindProducer
-	if isCall && !parent.Failed && parent.Duration() > 0 && n.Duration() <= parent.Duration() {
+	if isCall && !parent.Failed && parent.Outcome != derived.OutcomeCancelled && parent.Duration() > 0 && n.Duration() <= parent.Duration() {
 		return shifts{least, least + float64(parent.Duration()-n.Duration())}
 	}
 	return shifts{least, math.Inf(1)}

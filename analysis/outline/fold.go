@@ -32,7 +32,8 @@ func (n *Node) ownShape(s ptrace.Span) uint64 {
 	h.WriteString(n.Service)
 	maphash.WriteComparable(&h, s.Kind())
 	h.WriteString(withoutIDs(n.Name()))
-	maphash.WriteComparable(&h, n.Failed)
+	h.WriteString(string(n.Outcome))
+	maphash.WriteComparable(&h, n.Code)
 	h.WriteString(withoutIDs(s.Status().Message()))
 	for _, key := range semconv.HTTPStatus {
 		if code, ok := s.Attributes().Get(key); ok {

@@ -30,6 +30,9 @@ type Node struct {
 	Above    *Node // its parent, or nil
 	Children []*Node
 
+	// Outcome and Code are span:outcome and span:code. Failed is short for one outcome.
+	Outcome derived.Outcome
+	Code    derived.Code
 	Failed  bool
 	Records int           // the number of its log records
 	Shift   time.Duration // corrects its clock
@@ -84,7 +87,10 @@ func New(t *trace.Trace) *Tree {
 		s := &t.Spans[i]
 		n := &nodes[i]
 		*n = Node{Span: s, Index: int32(i), Service: t.Service(s), Resource: t.Scopes[s.Scope].Resource, Spans: int(sizes[len(all)])}
-		n.Failed = endings.Of(i, decoded).Has(derived.Failed)
+		ending := endings.Of(i, decoded)
+		n.Outcome = ending.Outcome()
+		n.Code = ending.Code()
+		n.Failed = n.Outcome == derived.OutcomeFailed
 		n.shape = n.ownShape(decoded)
 		for _, e := range decoded.Events().All() {
 			if _, ok := e.Attributes().Get(semconv.LogKind); ok {

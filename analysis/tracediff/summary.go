@@ -163,13 +163,7 @@ func (m *merged) reason(at, side int) string {
 	rs := trace.Decode(tr.t.Only(keep)).ResourceSpans().At(0)
 	f := decoded{rs.Resource(), rs.ScopeSpans().At(0).Spans().At(0)}.fields()
 	text := cmp.Or(f[field{"", "statusMessage"}], f[field{"event", semconv.ExceptionMessage}], f[field{"event", semconv.ExceptionType}], f[field{"span", semconv.ErrorType}])
-	status := ""
-	for _, name := range semconv.HTTPStatus {
-		status = cmp.Or(status, f[field{"span", name}])
-	}
-	if text == "" && strings.HasPrefix(status, "5") {
-		text = "HTTP " + status
-	}
+	text = cmp.Or(text, tr.endings[tr.order[m.paths[at].calls[side].span]].Code().Label())
 	if text, _, _ = strings.Cut(text, "\n"); text == "" {
 		return ""
 	}

@@ -15,9 +15,9 @@ import (
 type Tree struct {
 	t     *trace.Trace
 	rules *derived.Rules
-	// operations and failures have an entry for each of t.Spans.
+	// operations and endings have an entry for each of t.Spans.
 	operations []string
-	failures   []bool
+	endings    []derived.Facts
 	order      []int32  // indexes into t.Spans
 	size       []uint32 // size of the subtree at each position
 	waits      []int64  // how long the span at each position waited in a queue; see waitOf
@@ -29,11 +29,11 @@ func NewTree(t *trace.Trace, rules *derived.Rules) *Tree {
 	var l trace.Linker
 	nodes := t.Nodes(nil)
 	order, size := l.Preorder(nodes, l.Parents(nodes, t.Less), t.Less)
-	tr := &Tree{t: t, rules: rules, operations: make([]string, len(t.Spans)), failures: make([]bool, len(t.Spans)), order: order, size: size}
+	tr := &Tree{t: t, rules: rules, operations: make([]string, len(t.Spans)), endings: make([]derived.Facts, len(t.Spans)), order: order, size: size}
 	endings := derived.EndingsOf(rules, t)
 	for i, s := range trace.DecodeSpans(t, order) {
 		tr.operations[i] = derived.SpanOperation(rules, s)
-		tr.failures[i] = endings.Of(i, s).Has(derived.Failed)
+		tr.endings[i] = endings.Of(i, s)
 	}
 	tr.waits = make([]int64, len(order))
 	for i := range order {
@@ -52,7 +52,7 @@ func NewTree(t *trace.Trace, rules *derived.Rules) *Tree {
 
 func (tr *Tree) span(i int) *trace.Span { return &tr.t.Spans[tr.order[i]] }
 func (tr *Tree) service(i int) string   { return tr.t.Service(tr.span(i)) }
-func (tr *Tree) failed(i int) bool      { return tr.failures[tr.order[i]] }
+func (tr *Tree) failed(i int) bool      { return tr.endings[tr.order[i]].Has(derived.Failed) }
 func (tr *Tree) duration(i int) int64   { return trace.Duration(tr.span(i).Start, tr.span(i).End) }
 func (tr *Tree) end(i int) uint64       { return trace.EndOf(tr.span(i).Start, tr.span(i).End) }
 

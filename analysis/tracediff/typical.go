@@ -90,6 +90,12 @@ func (tr *Tree) probeCondition(resource pcommon.Resource) string {
 	return traffic.ExceptProbes(tr.rules)
 }
 
+// successCondition also admits the spans without a code, because some operations never have one.
+func (tr *Tree) successCondition() string {
+	is := tr.rules.OutcomeCondition
+	return "!(" + is(derived.OutcomeFailed) + " || " + is(derived.OutcomeRefused) + " || " + is(derived.OutcomeCancelled) + ")"
+}
+
 // FindTypical returns a successful call of about median duration that has the same operation as a's root
 // and is in another trace. It returns nil if there is none.
 //
@@ -107,10 +113,9 @@ func (f *Finder) FindTypical(ctx context.Context, a *Tree, ago time.Duration) (*
 	if root.Kind >= 0 && root.Kind <= trace.KindConsumer {
 		conditions += " && kind = " + traceql.Value{Type: traceql.Kind, N: int64(root.Kind)}.String()
 	}
+	conditions = traffic.And(conditions, a.successCondition())
 	if root.Kind == int32(ptrace.SpanKindServer) {
-		conditions = traffic.And(conditions, "!("+spans.Failed(a.rules)+")", a.probeCondition(resource))
-	} else {
-		conditions += " && status != error"
+		conditions = traffic.And(conditions, a.probeCondition(resource))
 	}
 
 	var best window

@@ -185,8 +185,7 @@ func (p *Profile) Failed() string { return p.Outcome(derived.OutcomeFailed) }
 // span's own service name and namespace, and own and code are its span:outcome and span:code.
 func (p *Profile) OutcomeOf(n rollups.Node, operation string, own derived.Outcome, code derived.Code) derived.Outcome {
 	for _, c := range p.changes {
-		isOfOperation := c.node == n && (c.operation == operation || c.operation == "")
-		if isOfOperation && c.from == own && (!c.isByCode || c.code == code) {
+		if c.node == n && c.covers(operation, own, code) {
 			return c.to
 		}
 	}
@@ -200,6 +199,12 @@ func (p *Profile) OutcomeOf(n rollups.Node, operation string, own derived.Outcom
 func OfCode(code derived.Code) string { return "span:code = " + strconv.Itoa(int(code)) }
 
 const droppedCondition = "parent.span:code >= 500"
+
+// covers reports whether the change applies to a span of its service.
+func (c *change) covers(operation string, own derived.Outcome, code derived.Code) bool {
+	isOfOperation := c.operation == operation || c.operation == ""
+	return isOfOperation && c.from == own && (!c.isByCode || c.code == code)
+}
 
 func (c *change) isUnanswered() bool {
 	return c.from == derived.OutcomeUnknown && c.to == derived.OutcomeCancelled

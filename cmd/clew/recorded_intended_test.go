@@ -17,7 +17,7 @@ type intendedDifference struct {
 }
 
 // unreleasedRoutes are the read routes that no recorded release has.
-var unreleasedRoutes = []string{"GET /stored_tenants"}
+var unreleasedRoutes = []string{"GET /stored_tenants", "GET /api/clew/outcomes"}
 
 const (
 	dependencyRoutes = `/dependencies |/GetDependencies`

@@ -3,6 +3,8 @@ package errorcount
 import (
 	"context"
 
+	"go.opentelemetry.io/collector/pdata/ptrace"
+
 	"github.com/clewtrace/clew/engine/datum"
 	"github.com/clewtrace/clew/engine/errorkind"
 	"github.com/clewtrace/clew/engine/scan"
@@ -25,6 +27,7 @@ type columns struct {
 	detailed   []bool                                 // which spans need errorkind.CalleeDetails
 	starts     picked[uint64]
 	operations picked[string]
+	facts      []derived.Facts // by the rows of the batch; see readCodes
 	weights    *derived.Weights
 	current    Span
 }
@@ -46,6 +49,9 @@ func readColumns(ctx context.Context, whole storage.Batch, rows storage.Bitmap) 
 		c.set(n, column)
 	}
 	if err := c.readCallees(ctx, whole, b); err != nil {
+		return nil, err
+	}
+	if err := c.readCodes(ctx, whole); err != nil {
 		return nil, err
 	}
 	starts, err := scan.ColumnOnce(ctx, whole, startField, rows)
@@ -136,13 +142,43 @@ func (c *columns) span(i int) *Span {
 	s.StatusMessage = c.texts[messageField].at(i)
 	s.ErrorType = c.attributes[errorTypeField].at(i)
 	if !statusIsError {
-		for _, field := range [...]int{oldHTTPStatusField, httpStatusField} {
-			if status := c.attributes[field].at(i); status.Type != traceql.Nil {
-				s.HTTPStatus, s.HTTPKey = status, fields[field].Key
-			}
-		}
+		c.setAnswer(&s.Span, i)
 	}
 	return s
+}
+
+// setAnswer sets how the i-th span has ended without the error status.
+func (c *columns) setAnswer(s *errorkind.Span, i int) {
+	s.Unmarked = true
+	if c.facts != nil {
+		s.Answer = c.facts[c.rows[i]].Code()
+	}
+	valueOf := func(key string) traceql.Value {
+		if key == fields[oldHTTPStatusField].Key {
+			return c.attributes[oldHTTPStatusField].at(i)
+		}
+		return c.attributes[httpStatusField].at(i)
+	}
+	kind := ptrace.SpanKind(c.numbers[kindField].at(i))
+	status := ptrace.StatusCode(c.numbers[statusField].at(i))
+	s.HTTPKey = derived.FailedByHTTPStatus(kind, status, func(key string) string { return valueOf(key).Text() })
+	if s.HTTPKey != "" {
+		s.HTTPStatus = valueOf(s.HTTPKey)
+	}
+}
+
+// readCodes sets the facts, if a span needs its code because it lacks the error status.
+func (c *columns) readCodes(ctx context.Context, whole storage.Batch) (err error) {
+	if !derived.FromContext(ctx).HasOutcomes() {
+		return nil
+	}
+	for i := range c.rows {
+		if c.numbers[statusField].at(i) != storage.StatusError {
+			c.facts, err = derived.ReadFacts(storage.WithFields(ctx, derived.FactFields(ctx)), whole)
+			return err
+		}
+	}
+	return nil
 }
 
 // appendExceptions appends the events of the i-th span that have the type or the message of an exception.

@@ -38,8 +38,8 @@ func Ask(ctx context.Context, q any, id tenant.ID, r *Request) (*Answer, error) 
 // Request asks for the errors of the spans that start in [Start, End), in Unix nanoseconds. Processes exchange
 // it and the Answer by the names of their fields.
 type Request struct {
-	// Where is a TraceQL condition on single spans. A span that it selects must have an exception, or have
-	// failed by its status or its HTTP status.
+	// Where is a TraceQL condition on single spans. Each span that it selects counts with its exceptions, or
+	// else as one failure.
 	Where string
 	// Hint, if not empty, has operands of the outer && of Where that only save work. A querier may ignore them.
 	Hint string `cbor:",omitempty"`

@@ -158,12 +158,18 @@ func columnOf(rows int, valueOf func(row int) (_ storage.Value, ok bool)) storag
 	return column.NewColumn(numbers, values)
 }
 
-// anyErrorTerm is errorkind.AnyError as the parser prints it.
-var anyErrorTerm = termsOf(errorkind.AnyError)[0].String()
+// anyErrorTerm returns errorkind.AnyError as the parser prints it.
+func anyErrorTerm(r *derived.Rules) string { return termsOf(errorkind.AnyError(r))[0].String() }
+
+// The two forms of that condition. A summary has the errors by the form of its rules.
+var (
+	anyErrorByOutcome = anyErrorTerm(nil)
+	anyErrorByStatus  = anyErrorTerm((*derived.Rules)(nil).ForFormat(derived.FirstFormatWithFacts))
+)
 
 // summaryProgram returns the program that selects the cells of a request, or nil if its condition tests more than
-// summaries have.
-func summaryProgram(req *Request) *engine.Program {
+// summaries have. byOutcome says which summaries can answer.
+func summaryProgram(req *Request) (_ *engine.Program, byOutcome bool) {
 	terms := termsOf(req.Where)
 	onlyCalls := slices.ContainsFunc(terms, selectsOnlyCalls)
 	optional := map[string]int{}
@@ -174,21 +180,22 @@ func summaryProgram(req *Request) *engine.Program {
 	onlyErrors := false
 	for _, t := range terms {
 		switch text := t.String(); {
-		case text == anyErrorTerm:
+		case !onlyErrors && (text == anyErrorByOutcome || text == anyErrorByStatus):
 			onlyErrors = true
+			byOutcome = text == anyErrorByOutcome
 		case testsFacets(t, onlyCalls):
 			rest = append(rest, t)
 		case optional[text] > 0:
 			optional[text]--
 		default:
-			return nil
+			return nil, false
 		}
 	}
 	p, err := programOf(rest)
 	if err != nil || !onlyErrors {
-		return nil
+		return nil, false
 	}
-	return p
+	return p, byOutcome
 }
 
 // termsOf returns the operands of the outer && of a condition. It returns none if that is invalid.
@@ -241,10 +248,14 @@ func testsFacets(e traceql.FieldExpr, onlyCalls bool) bool {
 	return false
 }
 
+var facetIntrinsics = []traceql.Intrinsic{
+	traceql.SpanKind, traceql.SpanOperation, traceql.SpanEnvironment, traceql.SpanClass, traceql.SpanOutcome, traceql.SpanCode,
+}
+
 func isFacet(f *traceql.Field, onlyCalls bool) bool {
 	switch {
 	case f.Intrinsic != traceql.NotIntrinsic:
-		return slices.Contains([]traceql.Intrinsic{traceql.SpanKind, traceql.SpanOperation, traceql.SpanEnvironment, traceql.SpanClass}, f.Intrinsic)
+		return slices.Contains(facetIntrinsics, f.Intrinsic)
 	case f.Scope == traceql.ScopeResource:
 		return slices.Contains(facetFields, storage.Field{Of: storage.OfResource, Key: f.Name})
 	}

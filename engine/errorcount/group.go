@@ -74,6 +74,8 @@ type Origin struct {
 	Group   string `json:"group"`
 	Service string `json:"service"`
 	Count   int    `json:"count"`
+	// Refused is set if the origin is no error, but among the groups of refused spans.
+	Refused bool `json:"refused,omitempty"`
 }
 
 // Example is one error of a group.

@@ -25,6 +25,7 @@ type Reader struct {
 	division    division
 	filter      *engine.Program
 	ofSummaries *engine.Program // nil if summaries cannot answer
+	byOutcome   bool            // only summaries under rules with outcomes can, and otherwise only the others
 	except      SpanSet
 	classifier  errorkind.Classifier
 }
@@ -35,7 +36,8 @@ func NewReader(req *Request) (*Reader, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &Reader{Derived: parts, filter: filter, ofSummaries: summaryProgram(req), except: req.Except}
+	r := &Reader{Derived: parts, filter: filter, except: req.Except}
+	r.ofSummaries, r.byOutcome = summaryProgram(req)
 	return r, r.setKeys(req)
 }
 

@@ -60,7 +60,7 @@ func TestFewRowsCostFewPages(t *testing.T) {
 	b := oneFailedCall(t, nil)
 	var ofErrors, ofSearch block.Usage
 	found := NewBuilder(0)
-	reader := must(NewReader(&Request{Where: errorkind.AnyError}))
+	reader := must(NewReader(&Request{Where: errorkind.AnyError(nil)}))
 	if err := reader.Read(block.WithUsage(t.Context(), &ofErrors), b, nil, nil, found); err != nil {
 		t.Fatal(err)
 	}
@@ -72,9 +72,9 @@ func TestFewRowsCostFewPages(t *testing.T) {
 		t.Errorf("the error takes %d pages, want 7", got)
 	}
 	must(reader.filter.Spansets(block.WithUsage(t.Context(), &ofSearch), b, []uint32{0}, 0))
-	// Status, kind, name and span ID.
-	if got := ofSearch.Pages.Load(); got != 4 {
-		t.Errorf("the search result takes %d pages, want 4", got)
+	// Name and span ID. The condition names no stored field.
+	if got := ofSearch.Pages.Load(); got != 2 {
+		t.Errorf("the search result takes %d pages, want 2", got)
 	}
 }
 

@@ -38,6 +38,9 @@ func (r *Reader) FromSummary(ctx context.Context, summary []byte, hidden func(tr
 	if r.Derived.Facts && !derived.FromContext(ctx).HasFacts() { // the summary lacks factsFacet
 		return nil, false
 	}
+	if r.byOutcome != derived.FromContext(ctx).HasOutcomes() { // the frontend has other rules, as during an upgrade
+		return nil, false
+	}
 	in := packing.NewReader(summary, memory.Of(ctx))
 	classes := make([]errorkind.Class, in.List(minClassBytes, kindBytes))
 	for i := range classes {
@@ -151,4 +154,14 @@ func (b cellBatch) Environments() storage.Column {
 // Classes implements scan.ClassLister.
 func (b cellBatch) Classes() storage.Column {
 	return columnOf(len(b), func(row int) (storage.Value, bool) { return textValue(string(classIn(b[row].facets))), true })
+}
+
+// Facts implements scan.FactLister.
+func (b cellBatch) Facts() []derived.Facts {
+	facts := make([]derived.Facts, len(b))
+	for row := range b {
+		v, _ := facetIn(b[row].facets, factsFacet)
+		facts[row] = derived.Facts(v.Num >> 1)
+	}
+	return facts
 }

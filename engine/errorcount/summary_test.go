@@ -13,7 +13,7 @@ import (
 
 // A summary has each text once, and the errors that are read from it have their own copies.
 func TestSummaryIsCharged(t *testing.T) {
-	s, err := NewSummarizer(0)
+	s, err := NewSummarizer(nil, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -22,7 +22,7 @@ func TestSummaryIsCharged(t *testing.T) {
 		s.add(summaryCell{cell: cell{kind: kind}}, &example{stack: strings.Repeat("at shop.Cart.add\n", 200)}, n, 0)
 	}
 	summary := s.Summary()
-	r, err := NewReader(&Request{Where: errorkind.AnyError})
+	r, err := NewReader(&Request{Where: errorkind.AnyError(nil)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -45,7 +45,7 @@ func FuzzSummary(f *testing.F) {
 	for n := len(kept); n >= 0; n -= 13 {
 		f.Add(kept[:n])
 	}
-	r, err := NewReader(&Request{Where: "(" + errorkind.AnyError + `) && kind = client && span.server.port = 5432`})
+	r, err := NewReader(&Request{Where: "(" + errorkind.AnyError(nil) + `) && kind = client && span.server.port = 5432`})
 	if err != nil {
 		f.Fatal(err)
 	}

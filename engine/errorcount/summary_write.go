@@ -20,7 +20,8 @@ import (
 // page can filter by share a summaryCell. Each also has its own start, because the steps of a request may begin at any
 // time, and its row and a hash of its IDs, because a request may have to leave it out.
 
-// SummaryRules identifies the rules by which summaries are made.
+// SummaryRules identifies the rules by which summaries are made. The name of a summary also has the ID of the tenant's
+// rules, which changes with the meaning of outcomes.
 var SummaryRules = fmt.Sprint(errorkind.Grouping, facetFields)
 
 // summaryCell is a cell, with what conditions may test of its spans. Its site is not clipped.
@@ -50,8 +51,8 @@ type Summarizer struct {
 }
 
 // NewSummarizer returns a Summarizer for a block whose spans start at base or later.
-func NewSummarizer(base uint64) (*Summarizer, error) {
-	r, err := NewReader(&Request{Where: errorkind.AnyError})
+func NewSummarizer(rules *derived.Rules, base uint64) (*Summarizer, error) {
+	r, err := NewReader(&Request{Where: errorkind.AnyError(rules)})
 	return &Summarizer{reader: r, base: base, kindByID: map[string]int32{}, cellAt: map[summaryCell]int{}}, err
 }
 

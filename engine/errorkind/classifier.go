@@ -62,6 +62,11 @@ func (w *Worker) OfException(s *Span, e *Exception) *Class {
 func (w *Worker) OfFailure(s *Span) *Class {
 	message, templated := essence(s.StatusMessage)
 	w.begin(s, 'f', templated, message, s.Service, s.Operation, s.HTTPKey)
+	answer := ""
+	if s.Unmarked {
+		answer = s.Answer.String()
+	}
+	w.add(answer)
 	w.addPeer(s.peerOf(s.StatusMessage))
 	for _, v := range [...]*traceql.Value{&s.ErrorType, &s.HTTPStatus} {
 		if w.key = append(w.key, byte(v.Type)); v.Type != traceql.Nil {

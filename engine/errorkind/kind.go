@@ -19,7 +19,7 @@ type Kind struct {
 	// Exception is false for spans that failed without an exception.
 	Exception bool `json:"exception"`
 	// Type is exception.type or error.type, or for example "HTTP 503" for a span that has failed only by its
-	// HTTP status. Message is exception.message or the status message.
+	// code. Message is exception.message or the status message.
 	Type    string `json:"type,omitempty"`
 	Message string `json:"message,omitempty"`
 	// Place is the code location of the error, or of its root cause if it has one.
@@ -35,7 +35,7 @@ type Kind struct {
 	Mixed bool `json:"mixed,omitempty"`
 
 	typeIs         string // the TraceQL condition for Type
-	byHTTPStatus   bool   // the spans have no span status
+	unmarked       bool   // the spans have no exception, and lack the error status
 	peerBy, peerIs string // see peer
 }
 
@@ -127,7 +127,10 @@ func (k Kind) Where() string {
 		operation = matches("span:operation", k.Operation)
 	}
 	failed := "status = error"
-	if k.byHTTPStatus {
+	switch {
+	case strings.HasPrefix(k.typeIs, lacksErrorStatus):
+		failed = ""
+	case k.unmarked:
 		failed = "kind = server && status = unset"
 	}
 	return And(failed, ofService(k.Service), operation, k.typeIs, message, k.Cause.is, k.Place.where, k.peerIs, typeField+" = nil && "+messageField+" = nil")

@@ -2,11 +2,13 @@ package errorkind
 
 import (
 	"cmp"
+	"strconv"
 	"strings"
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/semconv"
 )
 
@@ -15,7 +17,10 @@ type Span struct {
 	Service, Operation, StatusMessage string
 	Code                              [len(CodeKeys)]string
 	ErrorType                         traceql.Value // the attribute error.type
-	// HTTPStatus is the HTTP status of a span that has failed only by that. HTTPKey is its attribute.
+	// Unmarked is set if the span lacks the error status. Answer is then its span:code.
+	Unmarked bool
+	Answer   derived.Code
+	// HTTPKey is the result of derived.FailedByHTTPStatus, and HTTPStatus is that attribute. The IDs of such errors are released.
 	HTTPStatus traceql.Value
 	HTTPKey    string
 	Kind       ptrace.SpanKind
@@ -89,12 +94,21 @@ func OfFailure(s *Span) Kind {
 	if k.Type == "" && k.Message == "" {
 		k.Service, k.Operation = Clip(s.Service, MaxText), Clip(s.Operation, MaxText)
 	}
-	if s.HTTPKey != "" {
-		k.byHTTPStatus, k.Type = true, cmp.Or(k.Type, "HTTP "+s.HTTPStatus.Text())
+	k.unmarked = s.Unmarked
+	switch {
+	case s.HTTPKey != "":
+		k.Type = cmp.Or(k.Type, "HTTP "+s.HTTPStatus.Text())
 		k.typeIs = And("span."+s.HTTPKey+" = "+s.HTTPStatus.String(), k.typeIs)
+	case s.Unmarked && s.Answer != 0:
+		k.Type = cmp.Or(k.Type, s.Answer.Label())
+		k.typeIs = And(lacksErrorStatus, "span:code = "+strconv.Itoa(int(s.Answer)), k.typeIs)
+	case s.Unmarked:
+		k.typeIs = And(lacksErrorStatus, "span:code = nil", k.typeIs)
 	}
 	return k
 }
+
+const lacksErrorStatus = "status != error"
 
 // place returns the location given by the code.* attributes, under their current or their older names.
 func (s *Span) place() (p Place) {

@@ -20,7 +20,7 @@ func (c *Class) Pack(w *packing.Writer) {
 		w.Text(*text)
 	}
 	w.Bool(c.Exception)
-	w.Bool(c.byHTTPStatus)
+	w.Bool(c.unmarked)
 	w.Uint(uint64(c.Cause.More))
 }
 
@@ -29,7 +29,7 @@ func (c *Class) Unpack(r *packing.Reader) {
 	texts := c.texts()
 	r.Text(&c.ID, &c.FamilyID)
 	r.Text(texts[:]...)
-	c.Exception, c.byHTTPStatus, c.Cause.More = r.Bool(), r.Bool(), int(r.Uint())
+	c.Exception, c.unmarked, c.Cause.More = r.Bool(), r.Bool(), int(r.Uint())
 }
 
 // Clone returns a copy that shares no memory with the class.

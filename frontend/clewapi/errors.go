@@ -101,6 +101,18 @@ func (a *api) errorsRequest(ctx context.Context, t tenant.ID, v url.Values, out 
 	out.reader = s.reader
 	req = errorgroups.Request{Rules: a.fe.Derived(t), Service: v.Get("service"), Group: wordParam(v, "group"), Cache: a.joined}
 	_, req.MaxTraces = a.fe.SearchLimits(t)
+	req.Outcome = s.outcome
+	if req.Outcome == derived.OutcomeOK {
+		return req, "", frontend.BadParam("outcome", "ok has no groups: want failed, refused or cancelled")
+	}
+	var names []string
+	if s.service != nil {
+		names = append([]string{s.service.Service.Name}, s.service.Sidecars...)
+	}
+	req.Overrules, err = s.reader.Overrules(ctx, t, names...)
+	if err := out.unlessRefused(err, lacksOverrules); err != nil {
+		return req, "", err
+	}
 	if v.Has(namespaceParam) {
 		req.Namespace = new(v.Get(namespaceParam))
 	}

@@ -120,6 +120,7 @@ var routes = map[string]struct {
 		ID: "listErrors", Summary: "Exceptions and failed spans, in groups", Manual: "docs/analyses.md", Returns: "errorsAnswer",
 		Details: "`role=probe` returns the `probes` as `groups`, and needs no `service`.",
 		Params: ofSubject(docErrorVersion, docTeam,
+			apispec.Choice("outcome", "Which spans to group.", "failed", "refused", "cancelled").With("default", "failed"),
 			apispec.Text("group", "Selects one group, by its `id` or `formerId`."),
 			apispec.Flag("stacks", "Adds the stack traces of the examples."),
 			apispec.Flag("echoes", "Adds `echoOf` to the groups."),
@@ -193,6 +194,11 @@ var routes = map[string]struct {
 	"GET /api/clew/services": {(*api).services, apispec.Operation{
 		ID: "listServices", Summary: "Statistics and time series of all services, or of one and its operations", Returns: "servicesAnswer",
 		Params: inRange(docService, docNamespace, docTeam),
+	}},
+	"GET /api/clew/outcomes": {(*api).outcomes, apispec.Operation{
+		ID: "getOutcomes", Summary: "How the spans of a trace have ended", Manual: "docs/requests.md#outcomes", Returns: "outcomesAnswer",
+		Params: []apispec.Param{apispec.Required(apispec.Text("trace", "The trace ID."))},
+		Errors: map[int]string{http.StatusNotFound: "No spans of the trace are stored."},
 	}},
 	"GET /api/clew/span": {(*api).span, apispec.Operation{
 		ID: "getNamesOfSpan", Summary: "The operation, dependency and error groups of a span", Returns: "spanAnswer",

@@ -120,8 +120,11 @@ func (a *api) span(r *http.Request, t tenant.ID) (answerer, error) {
 			return nil, err
 		}
 	}
-	req := errorgroups.Request{Start: start, End: start.Add(time.Millisecond), Service: s.Service, Part: stored.is, Traces: stored.selection.Sample}
+	req := errorgroups.Request{Rules: a.fe.Derived(t), Start: start, End: start.Add(time.Millisecond), Service: s.Service, Part: stored.is, Traces: stored.selection.Sample}
 	_, req.MaxTraces = a.fe.SearchLimits(t)
+	if req.Overrules, err = reader.Overrules(ctx, t, sender.Name); err != nil {
+		return nil, err
+	}
 	errors, err := errorgroups.Find(ctx, a.q, t, req)
 	if err != nil {
 		return nil, err

@@ -11,6 +11,7 @@ import (
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/internal/listsort"
+	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -46,10 +47,12 @@ type totalsAnswer struct {
 	StoredErrors float64 `json:"storedErrors"`
 	// SampledSpans is the number of stored spans whose weight is above 1.
 	SampledSpans float64 `json:"sampledSpans"`
+	// ByOutcome is set if a query must test span:outcome to find the errors, because the status of some spans says otherwise.
+	ByOutcome bool `json:"byOutcome,omitempty"`
 }
 
 // totals counts the spans of a time range from rollups. Pages use it to learn whether their TraceQL queries
-// need weights, or a condition for HTTP errors.
+// need weights, or the outcome instead of the status.
 func (a *api) totals(r *http.Request, t tenant.ID) (answerer, error) {
 	return a.totalsOf(r.Context(), t, r.URL.Query())
 }
@@ -62,9 +65,12 @@ func (a *api) totalsOf(ctx context.Context, t tenant.ID, v url.Values) (*totalsA
 		p := series[i].Total()
 		sum.Add(&p)
 		out.HTTPErrors += math.Round(traffic.HTTPErrors(&series[i].Key, &p))
+		hasMisleadingStatus := series[i].Status == storage.StatusError && p.Calls-p.Errors >= 0.5
+		out.ByOutcome = out.ByOutcome || hasMisleadingStatus
 	}
 	out.Spans, out.Errors, out.SampledSpans = math.Round(sum.Calls), math.Round(sum.Errors), sum.Sampled
 	out.StoredSpans, out.StoredErrors = sum.Stored()
+	out.ByOutcome = (out.ByOutcome || out.HTTPErrors > 0) && a.fe.Derived(t).HasOutcomes()
 	return out, err
 }
 

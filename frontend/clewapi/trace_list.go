@@ -50,7 +50,8 @@ type listedTrace struct {
 	Start         float64 `json:"start"`
 	Duration      float64 `json:"duration"`
 	Spans         int     `json:"spans"`
-	Errors        int     `json:"errors"`
+	// Errors counts the spans with the error status, or with the parameter outcomes those that have failed.
+	Errors int `json:"errors"`
 	// Orphans counts the spans whose parent is missing.
 	Orphans  int             `json:"orphans"`
 	Services []listedService `json:"services"`
@@ -233,15 +234,24 @@ func (a *api) addOutcomes(ctx context.Context, t tenant.ID, l listRequest, out *
 	}
 	matches := map[trace.ID]string{}
 	within := out.Traces[0].within
+	var services []string
 	for _, listed := range out.Traces {
 		matches[listed.id] = cmp.Or(listed.Match, &listedSpan{}).SpanID
 		within.Start = min(within.Start, listed.within.Start)
 		within.End = max(within.End, listed.within.End)
+		for _, s := range listed.Services {
+			services = append(services, s.Name)
+		}
 	}
-	outcomes, read, err := listing.Outcomes(ctx, a.listReader(t, out), a.fe.Derived(t), matches, within)
+	slices.Sort(services)
+	overrules, err := a.overrules(ctx, t, within, slices.Compact(services), &out.answer)
+	if err != nil {
+		return err
+	}
+	outcomes, read, err := listing.Outcomes(ctx, a.listReader(t, out), listing.Rules{Derived: a.fe.Derived(t), Overrules: overrules}, matches, within)
 	out.addTruncation(read.Truncated)
 	for i := range out.Traces {
-		out.Traces[i].Outcome = outcomes[out.Traces[i].id]
+		out.Traces[i].setOutcome(outcomes[out.Traces[i].id])
 	}
 	if err != nil {
 		return out.unlessRefused(err, "The list does not say which requests have failed")
@@ -252,6 +262,21 @@ func (a *api) addOutcomes(ctx context.Context, t tenant.ID, l listRequest, out *
 		return nil
 	}
 	return err
+}
+
+// setOutcome also has the errors counted by their outcomes, if all are known. o may be nil.
+func (t *listedTrace) setOutcome(o *listing.Outcome) {
+	t.Outcome = o
+	if o == nil || o.Failures == nil {
+		return
+	}
+	t.Errors = 0
+	for i := range t.Services {
+		t.Services[i].Errors = o.Failures[t.Services[i].Name]
+	}
+	for _, n := range o.Failures {
+		t.Errors += n
+	}
 }
 
 func (a *api) listReader(t tenant.ID, out *traceList) spans.Reader {

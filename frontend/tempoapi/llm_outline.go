@@ -11,6 +11,7 @@ import (
 
 	"github.com/clewtrace/clew/analysis/outline"
 	"github.com/clewtrace/clew/internal/memory"
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -22,6 +23,9 @@ type traceSummary struct {
 	DurationMs float64 `json:"durationMs"`
 	SpanCount  int     `json:"spanCount"`
 	ErrorCount int     `json:"errorCount"`
+	// These spans are no errors, whatever their status is.
+	RefusedCount   int `json:"refusedCount,omitempty"`
+	CancelledCount int `json:"cancelledCount,omitempty"`
 	// FailureOrigin is the first span in which a failure began.
 	FailureOrigin string         `json:"failureOriginSpanId,omitempty"`
 	Services      []criticalPart `json:"criticalPathByService,omitempty"`
@@ -91,6 +95,12 @@ func summarize(tree *outline.Tree) *traceSummary {
 	for _, root := range tree.Roots {
 		s.ErrorCount += root.Failures
 	}
+	outcomes := map[derived.Outcome]int{}
+	for _, n := range tree.All {
+		outcomes[n.Outcome]++
+	}
+	s.RefusedCount = outcomes[derived.OutcomeRefused]
+	s.CancelledCount = outcomes[derived.OutcomeCancelled]
 	if i := slices.IndexFunc(tree.All, (*outline.Node).IsOrigin); i >= 0 {
 		s.FailureOrigin = tree.All[i].ID.String()
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/clewtrace/clew/querier/view"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/cache"
+	"github.com/clewtrace/clew/storage/derived"
 )
 
 // ErrorPartials is the kind of the cache's entries for the errors of blocks and live batches.
@@ -22,7 +23,7 @@ var cachedErrors = cache.Kind[*errorcount.List]{Name: ErrorPartials, Size: (*err
 
 // ErrorsSummary has all errors of a block.
 var ErrorsSummary = view.Summary{Kind: "own-errors1", Rules: errorcount.SummaryRules, Compute: func(ctx context.Context, v view.View) ([]byte, error) {
-	s, err := errorcount.NewSummarizer(v.Bounds().MinStart)
+	s, err := errorcount.NewSummarizer(derived.FromContext(ctx), v.Bounds().MinStart)
 	if err != nil {
 		return nil, err
 	}

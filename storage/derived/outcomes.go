@@ -112,6 +112,17 @@ func (c Code) String() string {
 	return strconv.Itoa(int(c))
 }
 
+// Label returns the code with its protocol, as in "HTTP 503" and "gRPC UNAVAILABLE", or "" for none.
+func (c Code) Label() string {
+	switch {
+	case c == 0:
+		return ""
+	case c.IsGRPC():
+		return "gRPC " + c.String()
+	}
+	return "HTTP " + c.String()
+}
+
 // Outcome returns what the code says by itself.
 func (c Code) Outcome() Outcome {
 	switch {

@@ -82,14 +82,18 @@ func (p *picture) describe(n *outline.Node) {
 			p.attributes("  ", trace.DecodeResource(p.trace, int(n.Resource)).Resource().Attributes())
 			p.attributes("  ", s.Attributes())
 		} else if n.Failed {
-			p.statusCodes(s)
+			p.code(n, s)
 		}
 		p.events(n, s)
 	}
 }
 
-// statusCodes prints the HTTP status, which for many failed spans is all that they say.
-func (p *picture) statusCodes(s ptrace.Span) {
+// code prints the code of HTTP or gRPC, which for many failed spans is all that they say.
+func (p *picture) code(n *outline.Node, s ptrace.Span) {
+	if n.Code != 0 {
+		p.paragraph("  " + n.Code.Label())
+		return
+	}
 	for _, key := range semconv.HTTPStatus {
 		code := textOf(s.Attributes(), key)
 		if code != "" {

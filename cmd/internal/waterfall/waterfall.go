@@ -16,6 +16,7 @@ import (
 	"github.com/clewtrace/clew/cmd/internal/status"
 	"github.com/clewtrace/clew/internal/plural"
 	"github.com/clewtrace/clew/internal/terminal"
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -243,7 +244,18 @@ func (p *picture) row(n *outline.Node, guides string) {
 		service = ""
 	}
 	p.line(piece{terminal.Plain, fmt.Sprintf("%*s ", durationColumns, duration)}, piece{barStyle, bar}, piece{terminal.Faint, " " + guides + remarkOn(n)},
-		piece{nameStyle, marks}, piece{p.styles[n.Service], service}, piece{nameStyle, n.Name()}, piece{terminal.Faint, below})
+		piece{nameStyle, marks}, piece{p.styles[n.Service], service}, piece{nameStyle, n.Name()}, piece{terminal.Faint, endingOf(n) + below})
+}
+
+// endingOf says that a span was refused or cancelled, which is no error.
+func endingOf(n *outline.Node) string {
+	switch {
+	case n.Outcome != derived.OutcomeRefused && n.Outcome != derived.OutcomeCancelled:
+		return ""
+	case n.Code == 0:
+		return " (" + string(n.Outcome) + ")"
+	}
+	return " (" + string(n.Outcome) + ": " + n.Code.Label() + ")"
 }
 
 // remarkOn says why a span may not be where one expects it. A moved span stands for its descendants.
