@@ -31,7 +31,11 @@ export interface OTLPLink {
   droppedAttributesCount?: number;
 }
 
+/** The key under which a span has what the server says about its end. No file can have it. */
+export const ending = Symbol('ending');
+
 export interface OTLPSpan {
+  [ending]?: { outcome: string; code?: string };
   traceId: string;
   spanId: string;
   parentSpanId?: string;

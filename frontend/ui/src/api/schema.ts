@@ -563,6 +563,23 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/outcomes": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** How the spans of a trace have ended */
+        get: operations["getOutcomes"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/queries": {
         parameters: {
             query?: never;
@@ -1349,6 +1366,11 @@ export interface components {
             step: number;
         };
         /**
+         * @description `DerivedOutcome` says how a span has ended. TraceQL has it as span:outcome.
+         * @enum {string}
+         */
+        DerivedOutcome: "cancelled" | "failed" | "ok" | "refused" | "unknown";
+        /**
          * @description `DerivedRole` says what a span counts as. Package traffic decides it when it reads rollups.
          * @enum {string}
          */
@@ -1436,6 +1458,13 @@ export interface components {
         };
         /** @description Such as `1.5s`, `100ms`, `1h` or `2d`. */
         Duration: string;
+        EndedSpan: {
+            /** @description `code` is span:code in words, such as "HTTP 404" or "gRPC UNAVAILABLE". */
+            code?: string;
+            /** @description `outcome` is span:outcome, or what the tenant's rules make of it. */
+            outcome: components["schemas"]["DerivedOutcome"];
+            spanId: string;
+        };
         EnvironmentsResponse: {
             /** @description `environments` has the busiest first. */
             environments: components["schemas"]["ListedEnvironment"][];
@@ -1522,7 +1551,7 @@ export interface components {
             lastBefore?: number;
             /** @description `logged` is set if some of the group's spans have exceptions from log records. */
             logged?: boolean;
-            /** @description `type` is exception.type or error.type, or for example "HTTP 503" for a span that has failed only by its HTTP status. `message` is exception.message or the status message. */
+            /** @description `type` is exception.type or error.type, or for example "HTTP 503" for a span that has failed only by its code. `message` is exception.message or the status message. */
             message?: string;
             /** @description `mixed` is set if the errors have too many distinct messages or peers to give each its own group. */
             mixed?: boolean;
@@ -1557,7 +1586,7 @@ export interface components {
              * @description `storedCount` is the number of stored spans. It is set only if some were sampled.
              */
             storedCount?: number;
-            /** @description `type` is exception.type or error.type, or for example "HTTP 503" for a span that has failed only by its HTTP status. `message` is exception.message or the status message. */
+            /** @description `type` is exception.type or error.type, or for example "HTTP 503" for a span that has failed only by its code. `message` is exception.message or the status message. */
             type?: string;
             /** @description `services`, `operations` and `versions` have the largest shares, by descending count. They add up to less than `count` if there are more than 50, or if spans have no version. */
             versions: components["schemas"]["ErrorcountShare"][];
@@ -1568,6 +1597,8 @@ export interface components {
             count: number;
             /** @description `group` is the ID of that failure's group, and `service` is where most of it arose. */
             group: string;
+            /** @description `refused` is set if the origin is no error, but among the groups of refused spans. */
+            refused?: boolean;
             /** @description `group` is the ID of that failure's group, and `service` is where most of it arose. */
             service: string;
         };
@@ -1619,7 +1650,7 @@ export interface components {
              */
             estimatedSpans?: number;
             groups: components["schemas"]["ErrorcountGroup"][];
-            /** @description `handled` has the exceptions that were logged in successful requests, the most frequent first. They are in no other count, and their state is `unknown`. One may have the ID of one of `groups`. */
+            /** @description `handled` has the exceptions that were logged in requests that have not failed, the most frequent first. They are in no other count, and their state is `unknown`. One may have the ID of one of `groups`. */
             handled?: components["schemas"]["ErrorcountGroup"][];
             /** @description `incomplete` says what is missing from the response, or that it is an estimate, in clauses that are separated by semicolons. */
             incomplete?: string;
@@ -2144,7 +2175,7 @@ export interface components {
          * @description `InstrumentationKind` is what a notice is about.
          * @enum {string}
          */
-        InstrumentationKind: "broken-context" | "missing-parent" | "no-service-name" | "no-usage" | "no-version" | "untraced-caller";
+        InstrumentationKind: "broken-context" | "counted-twice" | "missing-parent" | "no-requests" | "no-service-name" | "no-usage" | "no-version" | "one-operation" | "one-trace" | "untraced-caller";
         /** @description `InstrumentationNotice` is one fault of the instrumentation. */
         InstrumentationNotice: {
             /** @description `caller` and `callee` are set for `broken-context`. */
@@ -2267,7 +2298,10 @@ export interface components {
         ListedTrace: {
             /** Format: double */
             duration: number;
-            /** Format: int64 */
+            /**
+             * Format: int64
+             * @description `errors` counts the spans with the error status, or with the parameter outcomes those that have failed.
+             */
             errors: number;
             /** @description `match` is the first matching span, or with sort=slowest-span the longest. It is omitted if the search has no span conditions. */
             match?: components["schemas"]["ListedSpan"];
@@ -2301,6 +2335,8 @@ export interface components {
             failed: boolean;
             /** @description `origin` is omitted if no span has failed. */
             origin?: components["schemas"]["ListingFailureOrigin"];
+            /** @description `outcome` is that of the root span. It is omitted if the trace has none. */
+            outcome?: components["schemas"]["DerivedOutcome"];
             /** @description `status` is the HTTP or RPC status of the root span, such as "503" or "gRPC 14". */
             status?: string;
         };
@@ -2650,6 +2686,21 @@ export interface components {
             /** @description `more` is set if the service has so many operations that only the busiest are listed. */
             more?: boolean;
             operations: components["schemas"]["ListedOperation"][];
+        };
+        /** @description `OutcomeConditions` has the TraceQL conditions for those spans of a service that its figures count with an outcome. */
+        OutcomeConditions: {
+            cancelled: string;
+            failed: string;
+            refused: string;
+        };
+        /** @description `OutcomesResponse` says how the spans of a trace have ended. */
+        OutcomesResponse: {
+            /** @description `incomplete` says what is missing from the response, or that it is an estimate, in clauses that are separated by semicolons. */
+            incomplete?: string;
+            /** @description `lacks` has the same as `incomplete`, with a kind for each entry. */
+            lacks?: components["schemas"]["FindingsLack"][];
+            /** @description `spans` leaves out those that are ok, unless their status is error. */
+            spans: components["schemas"]["EndedSpan"][];
         };
         /** @description `QueriesResponse` is the team's queries, and whether the caller may change them. */
         QueriesResponse: {
@@ -3040,12 +3091,12 @@ export interface components {
             /** @description `new` is set if the previous period had traffic, but none of these calls. */
             new?: boolean;
             now: components["schemas"]["ServicemapFigures"];
-            /** @description `probes` counts the health checks of a service. They are in no other figure. */
+            /** @description `probes` counts the health checks that a service receives. They are in no other figure. */
             probes?: components["schemas"]["ServicemapApart"];
             to: string;
             /** @description `trouble` lists any of `failing`, `slower` and `gone`. It is empty if the calls are healthy. */
             trouble?: ("failing" | "slower" | "gone")[];
-            /** @description `waits` counts the waits for work, which are in no duration. They are among the calls of an edge or a dependency, but not among those of a service. */
+            /** @description `waits` counts the waits for work and the open streams, which are in no duration. They are among the calls of an edge or a dependency, but not among those of a service. */
             waits?: components["schemas"]["ServicemapApart"];
         };
         /** @description `ServicemapFailedStage` describes the failures that the calls of a node or an edge do not show. */
@@ -3065,11 +3116,19 @@ export interface components {
         ServicemapFigures: {
             /** Format: int64 */
             calls: number;
-            /** Format: int64 */
+            /**
+             * Format: int64
+             * @description `refused` counts the calls whose answer blames the client, and `cancelled` those whose client has left. Neither are errors.
+             */
+            cancelled?: number;
+            /**
+             * Format: int64
+             * @description `errors` counts the calls with the outcome failed.
+             */
             errors: number;
             /**
              * Format: int64
-             * @description `httpErrors` is the part of `errors` that has an HTTP status of 5xx and no span status. Edges lack it.
+             * @description `httpErrors` is the part of `errors` that lacks the error status, such as a 5xx without one. Edges lack it.
              */
             httpErrors?: number;
             /** Format: double */
@@ -3083,6 +3142,11 @@ export interface components {
              * @description calls per second
              */
             rate: number;
+            /**
+             * Format: int64
+             * @description `refused` counts the calls whose answer blames the client, and `cancelled` those whose client has left. Neither are errors.
+             */
+            refused?: number;
             /** @description `stored` is set if the figures are estimates from sampled spans. */
             stored?: components["schemas"]["ServicemapStored"];
         };
@@ -3114,13 +3178,13 @@ export interface components {
             /** @description `new` is set if the previous period had traffic, but none of these calls. */
             new?: boolean;
             now: components["schemas"]["ServicemapFigures"];
-            /** @description `probes` counts the health checks of a service. They are in no other figure. */
+            /** @description `probes` counts the health checks that a service receives. They are in no other figure. */
             probes?: components["schemas"]["ServicemapApart"];
             /** @description `serviceNamespace` is set if there are services of this name in several service.namespaces. */
             serviceNamespace?: string;
             /** @description `trouble` lists any of `failing`, `slower` and `gone`. It is empty if the calls are healthy. */
             trouble?: ("failing" | "slower" | "gone")[];
-            /** @description `waits` counts the waits for work, which are in no duration. They are among the calls of an edge or a dependency, but not among those of a service. */
+            /** @description `waits` counts the waits for work and the open streams, which are in no duration. They are among the calls of an edge or a dependency, but not among those of a service. */
             waits?: components["schemas"]["ServicemapApart"];
         };
         /** @description `ServicemapNode` is a service, or an uninstrumented system that services talk to. The figures of a service are those of its requests, as in its row of the overview. Any other node has the sum of the edges that lead to it. */
@@ -3144,7 +3208,7 @@ export interface components {
             now: components["schemas"]["ServicemapFigures"];
             /** @description `peer` is the node's name in spans. It is set only if `name` needed the kind or the service.namespace to be unique. */
             peer?: string;
-            /** @description `probes` counts the health checks of a service. They are in no other figure. */
+            /** @description `probes` counts the health checks that a service receives. They are in no other figure. */
             probes?: components["schemas"]["ServicemapApart"];
             /** @description `serviceNamespace` is set if there are services of this name in several service.namespaces. */
             serviceNamespace?: string;
@@ -3152,7 +3216,7 @@ export interface components {
             sidecars?: string[];
             /** @description `trouble` lists any of `failing`, `slower` and `gone`. It is empty if the calls are healthy. */
             trouble?: ("failing" | "slower" | "gone")[];
-            /** @description `waits` counts the waits for work, which are in no duration. They are among the calls of an edge or a dependency, but not among those of a service. */
+            /** @description `waits` counts the waits for work and the open streams, which are in no duration. They are among the calls of an edge or a dependency, but not among those of a service. */
             waits?: components["schemas"]["ServicemapApart"];
         };
         /** @description `ServicemapRow` describes the health of a service or of one of its operations. The calls of a service are its requests. */
@@ -3176,7 +3240,7 @@ export interface components {
             /** @description `new` is set if the previous period had traffic, but none of these calls. */
             new?: boolean;
             now: components["schemas"]["ServicemapFigures"];
-            /** @description `probes` counts the health checks of a service. They are in no other figure. */
+            /** @description `probes` counts the health checks that a service receives. They are in no other figure. */
             probes?: components["schemas"]["ServicemapApart"];
             /**
              * Format: double
@@ -3193,7 +3257,7 @@ export interface components {
             sidecars?: string[];
             /** @description `trouble` lists any of `failing`, `slower` and `gone`. It is empty if the calls are healthy. */
             trouble?: ("failing" | "slower" | "gone")[];
-            /** @description `waits` counts the waits for work, which are in no duration. They are among the calls of an edge or a dependency, but not among those of a service. */
+            /** @description `waits` counts the waits for work and the open streams, which are in no duration. They are among the calls of an edge or a dependency, but not among those of a service. */
             waits?: components["schemas"]["ServicemapApart"];
             /** @description `role` is what the spans of an operation count as, and `why` gives the reason. An operation has a row for each of its roles. */
             why?: string;
@@ -3211,12 +3275,20 @@ export interface components {
             against?: string;
             /** Format: int64 */
             calls: number;
+            /**
+             * Format: int64
+             * @description `refused` counts the calls whose answer blames the client, and `cancelled` those whose client has left. Neither are errors.
+             */
+            cancelled?: number;
             /** @description `condition` is the TraceQL condition that a span has the version, or has it as its revision. */
             condition: string;
             /** @description `against` names the baseline: the version that this one has replaced in its environment. A version that ran from the start has the busiest older one as its baseline, and the oldest has none. `differences` lists the operations in which this version differs from its baseline. */
             differences: components["schemas"]["ServicemapDifference"][];
             environment?: string;
-            /** Format: int64 */
+            /**
+             * Format: int64
+             * @description `errors` counts the calls with the outcome failed.
+             */
             errors: number;
             /**
              * Format: int64
@@ -3225,7 +3297,7 @@ export interface components {
             first: number;
             /**
              * Format: int64
-             * @description `httpErrors` is the part of `errors` that has an HTTP status of 5xx and no span status. Edges lack it.
+             * @description `httpErrors` is the part of `errors` that lacks the error status, such as a 5xx without one. Edges lack it.
              */
             httpErrors?: number;
             /**
@@ -3248,6 +3320,11 @@ export interface components {
              * @description calls per second
              */
             rate: number;
+            /**
+             * Format: int64
+             * @description `refused` counts the calls whose answer blames the client, and `cancelled` those whose client has left. Neither are errors.
+             */
+            refused?: number;
             /** @description `stored` is set if the figures are estimates from sampled spans. */
             stored?: components["schemas"]["ServicemapStored"];
         };
@@ -3273,6 +3350,8 @@ export interface components {
             omitted?: number;
             /** @description `operations` is set if the request names one service. It has up to 200, the requests first. */
             operations?: components["schemas"]["ServicemapRow"][];
+            /** @description `outcomes` is set with `operations`. */
+            outcomes?: components["schemas"]["OutcomeConditions"];
             /** @description `serviceNamespaces` is set if the request names a service, and several namespaces have one of that name. */
             serviceNamespaces?: string[];
             /** @description `services` has up to 1000, those with the largest change first. */
@@ -3640,6 +3719,8 @@ export interface components {
         Time: string;
         /** @description `TotalsResponse` counts spans of all kinds and roles. `spans`, `errors` and `httpErrors` are weighted. */
         TotalsResponse: {
+            /** @description `byOutcome` is set if a query must test span:outcome to find the errors, because the status of some spans says otherwise. */
+            byOutcome?: boolean;
             /** Format: double */
             errors: number;
             /** Format: double */
@@ -4086,6 +4167,7 @@ export type DeletionsRemoved = components['schemas']['DeletionsRemoved'];
 export type DeletionsRequest = components['schemas']['DeletionsRequest'];
 export type DependenciesResponse = components['schemas']['DependenciesResponse'];
 export type DeploymentsResponse = components['schemas']['DeploymentsResponse'];
+export type DerivedOutcome = components['schemas']['DerivedOutcome'];
 export type DerivedRole = components['schemas']['DerivedRole'];
 export type DifferencesCause = components['schemas']['DifferencesCause'];
 export type DifferencesDifference = components['schemas']['DifferencesDifference'];
@@ -4093,6 +4175,7 @@ export type DifferencesResponse = components['schemas']['DifferencesResponse'];
 export type DifferencesStoredSides = components['schemas']['DifferencesStoredSides'];
 export type DifferencesValue = components['schemas']['DifferencesValue'];
 export type Duration = components['schemas']['Duration'];
+export type EndedSpan = components['schemas']['EndedSpan'];
 export type EnvironmentsResponse = components['schemas']['EnvironmentsResponse'];
 export type Error = components['schemas']['Error'];
 export type ErrorcountExample = components['schemas']['ErrorcountExample'];
@@ -4165,6 +4248,8 @@ export type NotifyReceiver = components['schemas']['NotifyReceiver'];
 export type NotifyStatus = components['schemas']['NotifyStatus'];
 export type NotifyTestRequest = components['schemas']['NotifyTestRequest'];
 export type OperationsResponse = components['schemas']['OperationsResponse'];
+export type OutcomeConditions = components['schemas']['OutcomeConditions'];
+export type OutcomesResponse = components['schemas']['OutcomesResponse'];
 export type QueriesResponse = components['schemas']['QueriesResponse'];
 export type QueryRequest = components['schemas']['QueryRequest'];
 export type ReleasecheckReason = components['schemas']['ReleasecheckReason'];
@@ -5061,6 +5146,8 @@ export interface operations {
                 version?: string;
                 /** @description Selects the services that run in these namespaces, which are separated by commas. It is no access control. */
                 namespaces?: string;
+                /** @description Which spans to group. */
+                outcome?: "failed" | "refused" | "cancelled";
                 /** @description Selects one group, by its `id` or `formerId`. */
                 group?: string;
                 /** @description Adds the stack traces of the examples. */
@@ -5782,6 +5869,48 @@ export interface operations {
             default: components["responses"]["Error"];
         };
     };
+    getOutcomes: {
+        parameters: {
+            query: {
+                /** @description The trace ID. */
+                trace: string;
+                /** @description Selects one environment. `<none>` selects the spans that have none. */
+                environment?: string;
+            };
+            header?: {
+                /** @description The tenant, if multitenancy is on. Behind the gateway, the path names it. */
+                "X-Scope-OrgID"?: components["parameters"]["Tenant"];
+            };
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    "Clew-Ahead": components["headers"]["Clew-Ahead"];
+                    "Clew-Completeness": components["headers"]["Clew-Completeness"];
+                    "Clew-Reads": components["headers"]["Clew-Reads"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["OutcomesResponse"];
+                };
+            };
+            /** @description No spans of the trace are stored. */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                    "text/plain": string;
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
     listQueries: {
         parameters: {
             query?: never;
@@ -6273,7 +6402,9 @@ export interface operations {
                 tenant?: string;
                 /** @description Does not round the time range as the other routes do. */
                 exact?: boolean;
-                /** @description Selects the calls that have failed. */
+                /** @description Selects the spans that count with this outcome. */
+                outcome?: "ok" | "failed" | "refused" | "cancelled";
+                /** @description Is short for `outcome=failed`. */
                 failed?: boolean;
                 /** @description Selects spans with TraceQL. */
                 q?: string;

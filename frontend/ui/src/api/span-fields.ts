@@ -11,7 +11,8 @@ type Time = { from: number; to: number };
 const first = ['resource.service.name', 'name', 'span:operation', 'status', 'duration', 'kind'];
 const last = [
   'statusMessage', 'rootServiceName', 'rootName', 'traceDuration', 'event:name', 'event:timeSinceStart', 'instrumentation:name', 'instrumentation:version',
-  'trace:id', 'span:id', 'span:parentID', 'span:childCount', 'span:environment', 'span:class', 'link:traceID', 'link:spanID',
+  'trace:id', 'span:id', 'span:parentID', 'span:childCount', 'span:environment', 'span:class', 'span:outcome', 'span:code',
+  'link:traceID', 'link:spanID',
 ];
 
 /** The fields that every span has. */

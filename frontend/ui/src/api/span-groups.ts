@@ -1,8 +1,8 @@
 import type { Answer } from './http';
-import { getSeries, getTotals, labelText, lacksOf, noSeries, valueText, type Series, type WireValue } from './span-metrics';
-import { weighted, type Counting } from './totals';
+import { getSeries, getTotals, labelText, lacksOf, valueText, type Series, type WireValue } from './span-metrics';
+import { failureLabel, weighted, type Counting } from './totals';
 import { sum, type Columns } from '../model/heatmap';
-import { httpFailed, quote, spanset } from '../model/traceql';
+import { quote, spanset } from '../model/traceql';
 import { isDuration, isKeyword, narrow } from '../model/traceql-query';
 
 /** The spans that have one value of a field. */
@@ -51,15 +51,14 @@ export async function getGroups(spans: string, field: string, c: Columns, counti
   const values = [...found.filter((v) => !same(v, nil)), ...(found.some((v) => same(v, nil)) ? [nil, undefined] : [])];
   const more = found.length > mostGroups;
   const theirs = more ? narrow(spans, spanset(values.map((v) => `(${conditionOf(field, v)})`).join(' || '))) : spans;
-  const byStatus = /^(span:)?status$/.test(field);
-  const count = (of: string): string => weighted(`${of} | count_over_time() by (${field}${byStatus ? '' : ', status'})`, counting);
-  const [counts, quantiles, http] = await Promise.all([
-    getSeries(count(theirs), c, signal),
+  const failure = failureLabel(counting);
+  const isByFailure = field === failure.key || field === `span:${failure.key}`;
+  const [counts, quantiles] = await Promise.all([
+    getSeries(weighted(`${theirs} | count_over_time() by (${field}${isByFailure ? '' : `, ${failure.key}`})`, counting), c, signal),
     getTotals(weighted(`${theirs} | quantile_over_time(duration, .5, .95) by (${field})`, counting), c, signal),
-    counting.httpErrors ? getTotals(count(narrow(theirs, spanset(httpFailed))), c, signal) : noSeries,
   ]);
   const groups = values.map((v): Group => {
-    const isOwn = (s: Series): boolean => same(byStatus || s.labels.length > 1 ? s.labels[0].value : undefined, v);
+    const isOwn = (s: Series): boolean => same(isByFailure || s.labels.length > 1 ? s.labels[0].value : undefined, v);
     const own = counts.value.series.filter(isOwn);
     const quantile = (p: string): number | null => {
       const fitting = quantiles.value.series.filter((s) => same(s.labels[0].value, v ?? nil) && labelText(s.labels.slice(1), 'p') === p);
@@ -67,10 +66,10 @@ export async function getGroups(spans: string, field: string, c: Columns, counti
     };
     return {
       value: v ? valueText(v) : null, condition: conditionOf(field, v), p50: quantile('0.5'), p95: quantile('0.95'),
-      spans: total(own), failed: total([...own.filter((s) => labelText(s.labels, 'status') === 'error'), ...http.value.series.filter(isOwn)]),
+      spans: total(own), failed: total(own.filter((s) => labelText(s.labels, failure.key) === failure.value)),
       line: Array.from({ length: c.count }, (_, i) => sum(own.map((s) => s.values[i] ?? 0))),
     };
   }).filter((g) => g.spans > 0).sort((a, b) => b.spans - a.spans).slice(0, mostGroups);
-  const { cut, incomplete } = lacksOf([top, counts, quantiles, http]);
+  const { cut, incomplete } = lacksOf([top, counts, quantiles]);
   return { value: { groups, more, cut }, incomplete };
 }

@@ -1,10 +1,8 @@
 // TraceQL metrics queries through the Tempo API.
 import { getJSON, type Answer } from './http';
-import { weighted, type Counting } from './totals';
+import { failureLabel, weighted, type Counting } from './totals';
 import { heatOf, sum, type Bucket, type Columns, type Heat } from '../model/heatmap';
 import { rangeParams } from '../model/time-range';
-import { httpFailed, spanset } from '../model/traceql';
-import { narrow } from '../model/traceql-query';
 
 export interface WireValue {
   stringValue?: string;
@@ -72,29 +70,25 @@ export async function getTotals(q: string, c: { from: number; to: number }, sign
 export const lacksOf = (all: Answer<Metrics>[]): { cut: string; incomplete: Answer<Metrics>['incomplete'] } =>
   ({ cut: all.find((a) => a.value.cut)?.value.cut ?? '', incomplete: all.find((a) => a.incomplete)?.incomplete ?? null });
 
-export const noSeries: Answer<Metrics> = { value: { series: [], cut: '' }, incomplete: null };
-
 export interface HeatAnswer {
   heat: Heat;
   cut: string;
   /** The number of stored spans, if weights have changed the counts. */
   estimatedFrom?: number;
-  /** True if some of the spans have failed only by their HTTP status. */
-  httpErrors: boolean;
+  /** See Counting. */
+  byOutcome: boolean;
 }
 
 export async function getHeat(spans: string, c: Columns, counting: Promise<Counting>, signal: AbortSignal): Promise<Answer<HeatAnswer>> {
-  const query = (of: string): string => `${of} | histogram_over_time(duration) by (status)`;
-  const [stored, estimate, http] = await Promise.all([
-    getSeries(query(spans), c, signal),
-    counting.then((how) => (how.sampled ? getSeries(weighted(query(spans), how), c, signal) : null)),
-    counting.then((how) => (how.httpErrors ? getSeries(weighted(query(narrow(spans, spanset(httpFailed))), how), c, signal) : noSeries)),
-  ]);
+  const how = await counting;
+  const { key, value } = failureLabel(how);
+  const query = `${spans} | histogram_over_time(duration) by (${key})`;
+  const [stored, estimate] = await Promise.all([getSeries(query, c, signal), how.sampled ? getSeries(weighted(query, how), c, signal) : null]);
   const bucketsOf = (a: Answer<Metrics>): Bucket[] => a.value.series.map((s) => ({
-    upTo: Number(labelText(s.labels, '__bucket')), failed: labelText(s.labels, 'status') === 'error', counts: s.values.map((n) => n ?? 0),
+    upTo: Number(labelText(s.labels, '__bucket')), failed: labelText(s.labels, key) === value, counts: s.values.map((n) => n ?? 0),
   }));
-  const heat = heatOf(c, [...bucketsOf(estimate ?? stored), ...bucketsOf(http).map((b) => ({ ...b, failed: true, repeated: true }))]);
+  const heat = heatOf(c, bucketsOf(estimate ?? stored));
   const storedSpans = sum(bucketsOf(stored).map((b) => sum(b.counts)));
-  const { cut, incomplete } = lacksOf([stored, estimate ?? noSeries, http]);
-  return { value: { heat, cut, estimatedFrom: heat.total > storedSpans ? storedSpans : undefined, httpErrors: http.value.series.length > 0 }, incomplete };
+  const { cut, incomplete } = lacksOf([stored, estimate ?? stored]);
+  return { value: { heat, cut, estimatedFrom: heat.total > storedSpans ? storedSpans : undefined, byOutcome: how.byOutcome }, incomplete };
 }

@@ -6,8 +6,8 @@ import type * as api from './schema';
 export interface Counting {
   /** Some spans are sampled, so counts need weights. */
   sampled: boolean;
-  /** Some spans have failed only by their HTTP status. */
-  httpErrors: boolean;
+  /** The status of some spans does not say whether they have failed. */
+  byOutcome: boolean;
 }
 
 /** Asks the rollups, which costs far less than always running the additional queries. If that fails, queries count
@@ -15,11 +15,15 @@ export interface Counting {
 export async function getCounting(range: { from: number; to: number }): Promise<Counting> {
   try {
     const { value } = await getJSON<api.TotalsResponse>('api/clew/totals', rangeParams(range));
-    return { sampled: value.sampledSpans > 0, httpErrors: value.httpErrors > 0 };
+    return { sampled: value.sampledSpans > 0, byOutcome: Boolean(value.byOutcome) };
   } catch {
-    return { sampled: false, httpErrors: false };
+    return { sampled: false, byOutcome: false };
   }
 }
 
 /** Adds the hint that weighs sampled spans to a metrics query, if there are such spans. */
-export const weighted = (query: string, c: Counting): string => (c.sampled ? `${query} with (extrapolate=true)` : query);
+export const weighted = (query: string, c: Pick<Counting, 'sampled'>): string => (c.sampled ? `${query} with (extrapolate=true)` : query);
+
+/** Returns the field to group by in order to tell failed spans from others, and the value that those have. */
+export const failureLabel = (c: Pick<Counting, 'byOutcome'>): { key: string; value: string } =>
+  (c.byOutcome ? { key: 'span:outcome', value: 'failed' } : { key: 'status', value: 'error' });

@@ -1,5 +1,6 @@
-import { getText, parseJSON, type Answer } from './http';
-import type { OTLPTraces } from './otlp';
+import { getJSON, getText, parseJSON, type Answer } from './http';
+import { ending, type OTLPTraces } from './otlp';
+import type * as api from './schema';
 
 export interface TraceAnswer {
   traces: OTLPTraces;
@@ -7,11 +8,26 @@ export interface TraceAnswer {
   text: string;
 }
 
-/** One trace as OTLP. An unknown one is an APIError with status 404. */
+/** One trace as OTLP, with the outcomes of its spans. An unknown one is an APIError with status 404. */
 export async function getTrace(id: string, signal?: AbortSignal): Promise<Answer<TraceAnswer>> {
-  const { value: text, incomplete } = await getText(`api/v3/traces/${encodeURIComponent(id)}`, {}, signal);
-  return { value: { traces: parseJSON<{ result?: OTLPTraces }>(text).result ?? {}, text }, incomplete };
+  const [{ value: text, incomplete }, outcomes] = await Promise.all([
+    getText(`api/v3/traces/${encodeURIComponent(id)}`, {}, signal),
+    // The trace is worth showing without them.
+    getJSON<api.OutcomesResponse>('api/clew/outcomes', { trace: id }, signal).catch(() => undefined),
+  ]);
+  const traces = parseJSON<{ result?: OTLPTraces }>(text).result ?? {};
+  if (outcomes) addOutcomes(traces, outcomes.value.spans);
+  return { value: { traces, text }, incomplete };
 }
+
+/** A span that has the error status and is not listed has arrived between the two requests. */
+function addOutcomes(traces: OTLPTraces, listed: api.EndedSpan[]): void {
+  const byID = new Map(listed.map((s) => [s.spanId, s]));
+  const spans = traces.resourceSpans?.flatMap((r) => r.scopeSpans ?? []).flatMap((s) => s.spans ?? []) ?? [];
+  for (const s of spans) s[ending] = byID.get(s.spanId) ?? (s.status?.code === 2 ? undefined : succeeded);
+}
+
+const succeeded = { outcome: 'ok' };
 
 /** The same trace in Jaeger's JSON, as text. */
 export const getJaegerTrace = (id: string, signal?: AbortSignal): Promise<Answer<string>> =>

@@ -4,6 +4,7 @@ import { rangeHref } from '../app/range';
 import { countedParams, type CountedSpans } from '../model/counted';
 import { formatPercent } from '../model/figures';
 import { groupDigits, plural } from '../model/format';
+import { otherOutcomes, outcomeWords, type OtherOutcome } from '../model/outcomes';
 import { isFolded, subjectAddress, type Subject, type Tab } from '../model/subject';
 import type { TimeRange } from '../model/time-range';
 
@@ -30,7 +31,7 @@ export function Count({ n, of, params, range, class: tone, children = groupDigit
   if (count === 0 || isFolded(of.subject)) return <span class={tone}>{children}</span>;
   return (
     <a class={`count ${tone ?? ''}`} data-count={count} href={subjectHref(of.subject, 'traces', { ...countedParams(count, of), ...params }, range)}
-      title={`Show the traces of ${plural(count, of.failed ? 'error' : 'span')}`}>{children}</a>
+      title={`Show the traces of ${plural(count, of.failed ? 'error' : [of.outcome, 'span'].join(' ').trim())}`}>{children}</a>
   );
 }
 
@@ -42,4 +43,24 @@ interface FigureProps extends Pick<CountProps, 'params' | 'class'> {
 /** The share of some calls that have failed, linked to those. */
 export function ErrorShare({ of: { calls, errors }, spans, ...rest }: FigureProps) {
   return <Count n={errors} of={{ ...spans, failed: true }} {...rest}>{calls > 0 ? formatPercent(errors / calls) : '–'}</Count>;
+}
+
+interface OutcomesProps extends Pick<CountProps, 'params'> {
+  of: Partial<Record<OtherOutcome, number>>;
+  spans: CountedSpans;
+}
+
+/** The numbers of refused and of cancelled calls, linked to those. It renders nothing if there are none. */
+export function OtherOutcomes({ of, spans, params }: OutcomesProps) {
+  const present = otherOutcomes.filter((outcome) => of[outcome]);
+  if (present.length === 0) return null;
+  return (
+    <span class="other-outcomes">
+      {present.map((outcome) => (
+        <span key={outcome} title={outcomeWords[outcome].meaning}>
+          {' '}<Count n={of[outcome] ?? 0} of={{ ...spans, outcome }} params={params} class="quiet">{groupDigits(of[outcome] ?? 0)} {outcome}</Count>
+        </span>
+      ))}
+    </span>
+  );
 }

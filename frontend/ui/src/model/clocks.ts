@@ -1,4 +1,4 @@
-import type { OTLPTraces } from '../api/otlp';
+import { ending, type OTLPTraces } from '../api/otlp';
 import { durationOf, kindOf, type Resource, type Trace } from './trace';
 import { textOf } from './values';
 
@@ -27,7 +27,7 @@ const placesOf = (r: Resource): string[] => places.map((key) => textOf(r.attribu
 function waited(t: Trace, i: number): boolean {
   const p = t.parent[i];
   const call = kindOf(t, p) === 'client' ? kindOf(t, i) !== 'consumer' : kindOf(t, i) === 'server' && kindOf(t, p) !== 'producer';
-  return call && !t.error[p] && durationOf(t, p) > 0 && durationOf(t, i) <= durationOf(t, p);
+  return call && !t.error[p] && t.spans[p][ending]?.outcome !== 'cancelled' && durationOf(t, p) > 0 && durationOf(t, i) <= durationOf(t, p);
 }
 
 /** Finds skewed clocks, with the first root span's clock as the reference. Each process has one clock. A process is

@@ -1,5 +1,6 @@
 // What a count stands for. Its link carries all of that, so that the Traces tab can show the same spans.
 import { groupDigits, plural } from './format';
+import { otherOutcome, type OtherOutcome } from './outcomes';
 import { serviceLabel, serviceParams } from './services';
 import { callsSelection, nodeSubject, selectionOf, type Subject, type TabProps } from './subject';
 import { countedParam, type Counted } from './time-range';
@@ -16,6 +17,8 @@ export interface CountedSpans {
   what?: string;
   /** Only those that have failed. */
   failed?: boolean;
+  /** Only those with another outcome. */
+  outcome?: OtherOutcome;
   /** The count is an estimate even if all spans are stored. */
   about?: boolean;
   /** What was counted, if TraceQL can only come close to it. */
@@ -45,8 +48,8 @@ export interface Claim extends Counted {
 }
 
 /** Returns the parameters of the Traces tab for a count. */
-export function countedParams(count: number, { q, only, what, failed, about, unit, time }: CountedSpans): Record<string, string> {
-  const given = Object.entries({ ...only, q, unit, what: what?.slice(0, longestWhat), failed: failed ? 'true' : undefined, about: about ? 'true' : undefined });
+export function countedParams(count: number, { q, only, what, failed, outcome, about, unit, time }: CountedSpans): Record<string, string> {
+  const given = Object.entries({ ...only, q, unit, outcome, what: what?.slice(0, longestWhat), failed: failed ? 'true' : undefined, about: about ? 'true' : undefined });
   return {
     ...Object.fromEntries(given.filter((e): e is [string, string] => e[1] !== undefined)),
     [countedParam]: [count, time.start, time.end].map(Math.round).join('-'),
@@ -78,7 +81,8 @@ export function spansRequest({ subject }: TabProps, query: URLSearchParams): Rec
   if ('operation' in only && !query.has('kind')) delete own.kind;
   // An incident's page counts its requests in all environments that they pass through.
   if (only.incident) own.environment = '';
-  return { ...own, ...only, failed: String(query.get('failed') === 'true'), exact: String(readClaim(query) !== undefined) };
+  const outcome = otherOutcome(query.get('outcome'));
+  return { ...own, ...only, ...(outcome && { outcome }), failed: String(query.get('failed') === 'true'), exact: String(readClaim(query) !== undefined) };
 }
 
 type Node = Parameters<typeof nodeSubject>[0];

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { ending } from '../api/otlp';
 import { failureOrigin } from './failure';
 import { testTraces, type Row } from './testing';
 import { buildTrace, nameOf } from './trace';
@@ -7,7 +8,7 @@ import { buildTrace, nameOf } from './trace';
 const failed = (message = '') => ({ status: { code: 2, message } });
 
 function origin(...below: Row[]): string {
-  const t = buildTrace(testTraces([['root', '', 0, 99, { kind: 2, attributes: [{ key: 'http.status_code', value: { intValue: '502' } }] }], ...below]));
+  const t = buildTrace(testTraces([['root', '', 0, 99, { kind: 2, [ending]: { outcome: 'failed' } }], ...below]));
   return nameOf(t, failureOrigin(t));
 }
 

@@ -40,8 +40,6 @@ export interface Bucket {
   /** The upper bound in seconds: a power of two in nanoseconds, or 0. */
   upTo: number;
   failed: boolean;
-  /** True if another bucket has these spans too, but not as failed. */
-  repeated?: boolean;
   counts: number[];
 }
 
@@ -61,7 +59,7 @@ export function heatOf(columns: Columns, buckets: Bucket[]): Heat {
   const failed = rows();
   for (const b of filled) {
     b.counts.forEach((n, column) => {
-      if (!b.repeated) spans[b.power - low][column] += n;
+      spans[b.power - low][column] += n;
       if (b.failed) failed[b.power - low][column] += n;
     });
   }

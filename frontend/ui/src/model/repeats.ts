@@ -1,4 +1,5 @@
 // Finds repeated siblings by the rule of analysis/outline, so that the page and the terminal fold alike.
+import { ending } from '../api/otlp';
 import { withAncestors } from './rows';
 import { childrenOf, durationOf, httpStatus, nameOf, type Trace } from './trace';
 
@@ -35,7 +36,7 @@ function withoutIDs(text: string): string {
 function ownShape(t: Trace, i: number): string {
   const s = t.spans[i];
   const thrown = s.events?.map((e) => e.attributes?.find((a) => a.key === 'exception.type')?.value?.stringValue).join('');
-  return [t.service[i], s.kind, withoutIDs(nameOf(t, i)), t.error[i], withoutIDs(s.status?.message ?? ''), httpStatus(s), thrown].join('\n');
+  return [t.service[i], s.kind, withoutIDs(nameOf(t, i)), t.error[i], s[ending]?.code, withoutIDs(s.status?.message ?? ''), httpStatus(s), thrown].join('\n');
 }
 
 export function findRepeats(t: Trace): Repeats {

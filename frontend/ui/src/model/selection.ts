@@ -13,7 +13,7 @@ export interface Selection {
   to: number | null;
 }
 
-export const failedSpans = (httpErrors: boolean): Selection => ({ spanset: spanset(failedCondition(httpErrors)), from: null, to: null });
+export const failedSpans = (byOutcome: boolean): Selection => ({ spanset: spanset(failedCondition(byOutcome)), from: null, to: null });
 
 export const slowerThan = (ns: number): Selection => ({ spanset: spanset(`duration > ${ns}ns`), from: null, to: null });
 

@@ -1,4 +1,4 @@
-import type { OTLPKeyValue, OTLPScopeSpans, OTLPSpan, OTLPTraces } from '../api/otlp';
+import { ending, type OTLPKeyValue, type OTLPScopeSpans, type OTLPSpan, type OTLPTraces } from '../api/otlp';
 import { order, type Problem } from './tree';
 import { textOf } from './values';
 
@@ -129,8 +129,8 @@ export function httpStatus(s: OTLPSpan): string {
   return status ? textOf(status.value) : '';
 }
 
-/** As on the server, a server span without a status has also failed if its HTTP status is 5xx. */
-const hasFailed = (s: OTLPSpan): boolean => (s.status?.code ? s.status.code === 2 : s.kind === 2 && /^5\d\d$/.test(httpStatus(s)));
+/** Only the server knows outcomes. A span from a file goes by its status. */
+const hasFailed = (s: OTLPSpan): boolean => (s[ending] ? s[ending].outcome === 'failed' : s.status?.code === 2);
 
 interface Flat {
   spans: OTLPSpan[];

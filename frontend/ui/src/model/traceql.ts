@@ -17,12 +17,8 @@ export const otherOperations = '<other>';
 /** Returns the condition for an operation. It is empty for otherOperations, which no condition selects. */
 export const ofOperation = (name: string): string => (name === otherOperations ? '' : `span:operation = ${quote(name)}`);
 
-/** The condition for a server span that has an HTTP status of 5xx and no span status. It is a copy of HTTPFailed in
- * analysis/spans, and a test there compares the two. */
-export const httpFailed = 'kind = server && status = unset && ((span.http.response.status_code >= 500 && span.http.response.status_code < 600) || span.http.response.status_code =~ "5[0-9][0-9]" || (span.http.response.status_code = nil && ((span.http.status_code >= 500 && span.http.status_code < 600) || span.http.status_code =~ "5[0-9][0-9]")))';
-
-/** Returns the condition for failed spans. It is short unless some have failed only by their HTTP status. */
-export const failedCondition = (httpErrors: boolean): string => (httpErrors ? `(status = error || (${httpFailed}))` : 'status = error');
+/** Returns the condition for failed spans. The status is cheaper to test, and is enough unless the server says otherwise. */
+export const failedCondition = (byOutcome: boolean): string => (byOutcome ? 'span:outcome = "failed"' : 'status = error');
 
 /** Joins alternatives. `&&` and `||` have equal precedence, so only the first may contain `&&`. */
 export const anyOf = (conditions: string[]): string => (conditions.length > 1 ? `(${conditions.join(' || ')})` : conditions.join(''));

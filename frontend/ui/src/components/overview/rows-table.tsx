@@ -8,7 +8,7 @@ import type { Problem } from '../../model/health';
 import { roleOrder, roles, type Role } from '../../model/roles';
 import { failedWaitsText, isFailing, readOrder, sortRows, type Order } from '../../model/row-order';
 import type { Subject } from '../../model/subject';
-import { Count } from '../doors';
+import { Count, OtherOutcomes } from '../doors';
 import { Sparkline } from '../sparkline';
 import { useVisibleRows } from '../use-visible-rows';
 
@@ -85,6 +85,7 @@ function Line({ row, table }: { row: Row; table: Props }) {
   const cell = (of: keyof Row['lines'], figure: string, count = 0) => (
     <td class={`number of-${of}`}>
       <Count n={subject ? count : 0} of={{ subject, failed: of === 'errors', time: { start, end } }} class={isBad(of) ? 'bad' : ''}>{now.calls > 0 || of === 'rate' ? figure : '–'}</Count>
+      {of === 'errors' && subject && <OtherOutcomes of={now} spans={{ subject, time: { start, end } }} />}
     </td>
   );
   return (

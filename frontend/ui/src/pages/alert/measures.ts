@@ -51,7 +51,7 @@ const fromRollups = (all: (w: string) => string, failed: (w: string) => string, 
   quantile: (q, w) => `histogram_quantile(${q}, sum by (le) (rate(${buckets}{${matchers.join(', ')}}[${w}])))`,
 });
 
-const errorRatio = (spans: string): string => measureQuery({ spans, measure: 'errors', httpErrors: true });
+const errorRatio = (spans: string): string => measureQuery({ spans, measure: 'errors', byOutcome: true });
 
 export const spanKinds = ['server', 'consumer', 'client', 'producer', 'internal', 'unspecified'];
 
@@ -67,14 +67,14 @@ export function kindsOf(s: Subject & { of: 'service' }, row?: Row): string[] | u
   return spanKinds.includes(kind) ? [kind] : undefined;
 }
 
-/** Returns the measures of the calls of some kinds. httpErrors says that some have failed only by their HTTP status. */
-export function ofService(s: Subject & { of: 'service' }, kinds: string[] | undefined, httpErrors: boolean, row?: Row): Measure[] {
+/** Returns the measures of the calls of some kinds. byOutcome says that some have failed without the error status. */
+export function ofService(s: Subject & { of: 'service' }, kinds: string[] | undefined, byOutcome: boolean, row?: Row): Measure[] {
   const matchers = equal({ service: s.service.name, service_namespace: s.service.serviceNamespace, operation: s.operation });
   if (kinds) matchers.push(`span_kind${kinds.length > 1 ? '=~' : '='}"${kinds.map((k) => `SPAN_KIND_${k.toUpperCase()}`).join('|')}"`);
   const calls = 'traces_spanmetrics_calls_total';
   const q = fromRollups((w) => rate(calls, matchers, w), (w) => rate(calls, [...matchers, 'status_code="STATUS_CODE_ERROR"'], w), 'traces_spanmetrics_latency_bucket', matchers);
-  // The charts also count an HTTP status of 5xx as an error. PromQL knows only the span status.
-  if (httpErrors) {
+  // The charts go by the outcome. PromQL knows only the span status.
+  if (byOutcome) {
     const spans = spanset(inService(s.service), s.operation === undefined ? '' : ofOperation(s.operation), kinds ? `(${kinds.map((k) => `kind = ${k}`).join(' || ')})` : '');
     q.errors = () => errorRatio(spans);
   }

@@ -62,6 +62,6 @@ function candidates({ query }: StoredAlert): [Subject, Measure[]][] {
     { of: 'spans', q: readMeasure(query)?.spans ?? '' },
   ];
   // The service's spans of that day decided about these.
-  const ofAnyDay = [kindsOf(service), undefined].flatMap((kinds) => [false, true].flatMap((httpErrors) => ofService(service, kinds, httpErrors)));
+  const ofAnyDay = [kindsOf(service), undefined].flatMap((kinds) => [false, true].flatMap((byOutcome) => ofService(service, kinds, byOutcome)));
   return [[service, ofAnyDay], ...others.map((s): [Subject, Measure[]] => [s, measuresOf(s)])];
 }

@@ -74,7 +74,7 @@ function Details({ group: g, all }: { group: ErrorGroup; all: ErrorGroups }) {
       </div>
       <div>
         <Related title="Where it arose" rows={origins.map((o) => [
-          o.listed ? <GroupLink group={o.listed} /> : <a href={rangeHref('/errors', { group: o.group })}>An error of <bdi>{o.service}</bdi></a>, <PartCount count={o.count} of={g} all={all} />,
+          o.listed ? <GroupLink group={o.listed} /> : <a href={rangeHref('/errors', { group: o.group, ...(o.refused && { outcome: 'refused' }) })}>{o.refused ? 'A refusal in' : 'An error of'} <bdi>{o.service}</bdi></a>, <PartCount count={o.count} of={g} all={all} />,
         ])} />
         <Related title="Propagated errors" rows={echoes.map((e) => [<GroupLink group={e.group} />, <PartCount count={e.count} of={e.group} all={all} />])} />
         <Shares title="Versions" shares={g.versions} of={g} all={all} rest="in other versions or without one" by="version" />

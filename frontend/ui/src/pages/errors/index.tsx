@@ -21,11 +21,12 @@ import { rangeWords } from '../../model/time-range';
 import '../../styles/subject.css';
 import { GroupView } from './group';
 import { ApartList, GroupList, ListHead } from './list';
-import { apartLists, ErrorsOf, groupHref, GroupLink, useHeading, type Apart } from './parts';
+import { apartLists, ErrorsOf, groupHref, GroupLink, useHeading, useOutcome, type Apart } from './parts';
 
 function useErrors(range: ShownRange, group: string) {
   const { subject, namespaces } = useContext(ErrorsOf);
-  const selection = subject ? selectionOf(subject) : { ...(namespaces && { namespaces }) };
+  const outcome = useOutcome();
+  const selection = { ...(subject ? selectionOf(subject) : namespaces && { namespaces }), ...(outcome && { outcome }) };
   const isOpened = useLocation().query.has('group');
   const hidesOwn = useStore(hidesOwnService) && !subject;
   const got = useCached(`errors ${JSON.stringify([range.name, selection, group])}`, range.version, (signal) => getErrors(range, selection, group, signal));

@@ -9,12 +9,14 @@ import { navigate, setQuery, useLocation } from '../../app/router';
 import { Estimated } from '../../components/estimated';
 import { useGradual } from '../../components/use-gradual';
 import { useTitle } from '../../components/use-title';
+import { Segmented } from '../../components/segmented';
+import { outcomeChoices } from '../../model/outcomes';
 import { foldEchoes, isEstimate } from '../../model/error-echoes';
 import { fits } from '../../model/error-groups';
 import { clockRange, clockTime } from '../../model/figures';
 import { plural } from '../../model/format';
 import { rangeWords } from '../../model/time-range';
-import { ErrorsOf, GroupCount, type Apart } from './parts';
+import { ErrorsOf, GroupCount, useOutcome, type Apart } from './parts';
 import { FailureRows, OriginRow } from './row';
 
 /** The number of rows shown initially, and added by each "Show more". */
@@ -25,12 +27,13 @@ export function ListHead({ all, label: service }: { all?: ErrorGroups; label: st
   const { isTab } = useContext(ErrorsOf);
   useTitle(service ? `Errors of ${service}` : 'Errors');
   const filter = useLocation().query.get('filter') ?? '';
+  const outcome = useOutcome();
   const box = useRef<HTMLInputElement>(null);
   useShortcuts('Errors', [{ keys: ['f'], what: 'Filter the errors', run: () => box.current?.focus() }]);
   const groups = all?.groups ?? [];
   const spans = all?.estimatedSpans ?? all?.spans ?? 0;
   const services = [...new Set([service, ...[...groups, ...(all?.handled ?? []), ...(all?.probes ?? [])].flatMap((g) => g.services.map((s) => s.service))])].filter(Boolean).sort();
-  const choose = (name: string): void => navigate(rangeHref('/errors', { ...(name && { service: name }), ...(filter && { filter }) }), { replace: true });
+  const choose = (name: string): void => navigate(rangeHref('/errors', { ...(name && { service: name }), ...(filter && { filter }), ...(outcome && { outcome }) }), { replace: true });
   const [fresh, back] = ['new', 'returned'].map((state) => groups.filter((g) => g.state === state).length);
   return (
     <div class="page-head">
@@ -41,6 +44,7 @@ export function ListHead({ all, label: service }: { all?: ErrorGroups; label: st
         {back > 0 && <span class="errors-returned">{back} returned</span>}
         <Estimated from={all?.estimatedSpans && all.spans} />
       </p>
+      <Segmented<string> label="Outcome" value={outcome ?? ''} onChange={(to) => setQuery({ outcome: to })} choices={[{ value: '', label: 'Failed' }, ...outcomeChoices]} />
       {!isTab && (
         <select class="select" aria-label="Service" value={service} onChange={(e) => choose(e.currentTarget.value)}>
           <option value="">All services</option>
@@ -57,6 +61,7 @@ export function GroupList({ all, open, label, range }: { all: ErrorGroups; open:
   const filter = useLocation().query.get('filter') ?? '';
   const marks = useDeployments(range);
   const { namespaces } = useContext(ErrorsOf);
+  const outcome = useOutcome();
   const [shown, setShown] = useEntryState('groups', batch);
   const failures = useMemo(() => foldEchoes(all.groups, open).filter((f) => [f, ...f.echoes].some((part) => fits(part.group, filter))), [all, open, filter]);
   const rows = useMemo(() => failures.slice(0, shown).map((f) => <FailureRows key={f.group.id} failure={f} all={all} marks={marks} />), [failures, shown, marks]);
@@ -66,7 +71,7 @@ export function GroupList({ all, open, label, range }: { all: ErrorGroups; open:
       <section class="panel errors-none" role="status">
         {all.groups.length > 0
           ? <><h2>No group matches the filter</h2><button type="button" class="button" onClick={() => setQuery({ filter: '' })}>Show all {all.groups.length}</button></>
-          : <><h2>No errors</h2><p class="quiet">No span{label && <> of <bdi>{label}</bdi></>}{namespaces && <> in <bdi>{namespaces}</bdi></>} failed or recorded an exception{all.probes && ', apart from probes'} ({rangeWords(range)}).</p></>}
+          : <><h2>No {outcome ? `${outcome} spans` : 'errors'}</h2><p class="quiet">No span{label && <> of <bdi>{label}</bdi></>}{namespaces && <> in <bdi>{namespaces}</bdi></>} {outcome ? `was ${outcome}` : 'failed or recorded an exception'}{all.probes && ', apart from probes'} ({rangeWords(range)}).</p></>}
       </section>
     );
   }

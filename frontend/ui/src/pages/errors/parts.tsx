@@ -1,12 +1,13 @@
 import { createContext, type ComponentChildren } from 'preact';
 import { useContext } from 'preact/hooks';
 import type { ErrorGroup, ErrorGroups } from '../../api/errors';
-import { currentLocation, href } from '../../app/router';
+import { currentLocation, href, useLocation } from '../../app/router';
 import { Count } from '../../components/doors';
 import type { CountedSpans } from '../../model/counted';
 import { isEstimate } from '../../model/error-echoes';
 import { gap, titleOf } from '../../model/error-groups';
 import { groupDigits, plural } from '../../model/format';
+import { otherOutcome, type OtherOutcome } from '../../model/outcomes';
 import type { Subject } from '../../model/subject';
 
 /** The lists of groups that are in no total. Each is a field of the answer, and a parameter in the URL of its groups. */
@@ -15,6 +16,9 @@ export type Apart = (typeof apartLists)[number];
 
 /** Whose errors are shown, and whether they are a tab of its page. */
 export const ErrorsOf = createContext<{ subject?: Subject; namespaces?: string; isTab: boolean }>({ isTab: false });
+
+/** Returns the outcome whose spans are grouped instead of the errors, if there is one. */
+export const useOutcome = (): OtherOutcome | undefined => otherOutcome(useLocation().query.get('outcome'));
 
 /** Returns the element for the main heading. The page around a tab has the first one. */
 export const useHeading = (): 'h1' | 'h2' => (useContext(ErrorsOf).isTab ? 'h2' : 'h1');
@@ -38,11 +42,12 @@ interface GroupCountProps {
 /** A number of spans of a group, linked to these spans. */
 export function GroupCount({ n, group, all, only, children }: GroupCountProps) {
   const { subject, namespaces } = useContext(ErrorsOf);
+  const outcome = useOutcome();
   // The Traces tab would count Clew's own errors too.
   if (!group && 'withoutOwn' in all) return <>{children}</>;
   const apart = group && apartLists.find((name) => all[name]?.includes(group));
-  const what = group ? [titleOf(group), group.message?.replaceAll(gap, '*')].filter(Boolean).join(': ') : 'spans with errors';
-  return <Count n={n} of={{ subject, only: { ...only, within: namespaces || undefined, group: group?.id ?? '', ...(apart && { [apart]: 'true' }) }, what, about: Boolean(all.cut), time: all }}>{children}</Count>;
+  const what = group ? [titleOf(group), group.message?.replaceAll(gap, '*')].filter(Boolean).join(': ') : outcome ? 'spans' : 'spans with errors';
+  return <Count n={n} of={{ subject, only: { ...only, within: namespaces || undefined, group: group?.id ?? '', ...(apart && { [apart]: 'true' }) }, what, outcome, about: Boolean(all.cut), time: all }}>{children}</Count>;
 }
 
 /** Renders text with a * for each variable part. */

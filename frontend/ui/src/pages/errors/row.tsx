@@ -55,7 +55,7 @@ export function OriginRow({ failure, all, marks, apart }: { failure: Failure; al
           {g.place ? <code><Gapped text={placeOf(g)} /></code> : <bdi>{g.operations[0]?.name}{more(g.operations, 1)}</bdi>}
           {g.logged && apart !== 'handled' && ' · logged'}
           {failure.count < g.count && <> · <GroupCount n={g.count} group={g} all={all}>{plural(g.count, 'span')}</GroupCount> in all</>}
-          {elsewhere && <> · <a href={rangeHref('/errors', { group: elsewhere.group })}>{groupDigits(elsewhere.count)} arose in <bdi>{elsewhere.service}</bdi></a></>}
+          {elsewhere && <> · <a href={rangeHref('/errors', { group: elsewhere.group, ...(elsewhere.refused && { outcome: 'refused' }) })}>{groupDigits(elsewhere.count)} arose {elsewhere.refused && 'from a refusal '}in <bdi>{elsewhere.service}</bdi></a></>}
         </div>
       </th>
       <td class="wide" title={g.services.map((s) => s.service).join(', ')}>

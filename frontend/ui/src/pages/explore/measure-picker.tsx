@@ -12,8 +12,8 @@ import { fieldOf, fieldsOf } from '../../model/traceql-query';
 export function MeasurePicker({ scene, measured }: { scene: Scene; measured?: Measured }) {
   const { parts: { spans, metrics }, range } = scene;
   const show = async (m: Measured): Promise<void> => {
-    const httpErrors = m.measure === 'errors' && (await scene.counting).httpErrors;
-    change({ q: measureQuery({ ...m, httpErrors }), by: '', rows: '' });
+    const byOutcome = m.measure === 'errors' && (await scene.counting).byOutcome;
+    change({ q: measureQuery({ ...m, byOutcome }), by: '', rows: '' });
   };
   const pick = (key: string): void => {
     const measure = measureKeys.find((k) => k === key);

@@ -72,6 +72,6 @@ export function callsQuery(from: GraphNode, to: GraphNode, inUse?: ReadonlySet<s
 
 /** Returns TraceQL for an edge's failed or slow calls, as the selection in Explore. Returns '' if there are none. */
 export function unhealthyCallsQuery(e: GraphEdge, to: GraphNode): string {
-  if (e.trouble?.includes('failing')) return spanset(failedCondition(Boolean(to.now.httpErrors)));
+  if (e.trouble?.includes('failing')) return spanset(failedCondition(Boolean(to.now.httpErrors || e.now.refused || e.now.cancelled)));
   return e.trouble?.includes('slower') && e.before ? `{ duration > ${Number((e.before.p95 * 1000).toPrecision(2))}ms }` : '';
 }

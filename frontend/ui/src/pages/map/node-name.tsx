@@ -1,6 +1,6 @@
 import type { GraphNode, Health, NodeKind } from '../../api/graph';
 import { serviceColor } from '../../app/service-colors';
-import { Count } from '../../components/doors';
+import { Count, OtherOutcomes } from '../../components/doors';
 import type { CountedSpans } from '../../model/counted';
 import { groupDigits } from '../../model/format';
 import { failedStageText, failsInStages, type figures, kindWords, mainFigures, toneOf, toneOfFigure } from './words';
@@ -45,7 +45,12 @@ export function MainFigures({ of, brief }: { of: Health; brief?: boolean }) {
 export function Figure({ figure, of: { now }, spans }: { figure: (typeof figures)[number]; of: Health; spans?: CountedSpans }) {
   const failed = figure.name === 'Errors';
   if (!spans || !(failed || figure.name === 'Calls')) return <>{figure.of(now)}</>;
-  return <Count n={failed ? now.errors : now.calls} of={{ ...spans, failed }}>{figure.of(now)}</Count>;
+  return (
+    <>
+      <Count n={failed ? now.errors : now.calls} of={{ ...spans, failed }}>{figure.of(now)}</Count>
+      {failed && <OtherOutcomes of={now} spans={spans} />}
+    </>
+  );
 }
 
 /** Shows the failures that the figures of calls leave out. */

@@ -24,11 +24,11 @@ export function Windows({ of: o }: { of: Objective }) {
   const failed = failedCondition(Boolean(o.requests));
   const only = o.requests ? { service: o.service, incoming: 'true' } : undefined;
   const columns: [title: string, of: 'calls' | 'failed' | 'slow', what: string, q: string][] = [['Calls', 'calls', 'calls', callsOf(o)]];
-  if (!o.ignoreErrors) columns.push(['Errors', 'failed', o.requests ? 'failed calls' : 'calls with an error status', callsOf(o, failed)]);
+  if (!o.ignoreErrors) columns.push(['Errors', 'failed', o.requests ? 'calls' : 'calls with an error status', o.requests ? callsOf(o) : callsOf(o, failed)]);
   if (o.fasterThanSeconds) columns.push(['Slow', 'slow', 'slow calls', callsOf(o, `duration >= ${Math.round(o.fasterThanSeconds * 1e9)}ns`, o.ignoreErrors ? '' : `!(${failed})`)]);
-  const count = (w: ObjectiveWindow, n: number, what: string, q: string) => {
+  const count = (w: ObjectiveWindow, of: 'calls' | 'failed' | 'slow', what: string, q: string) => {
     const time = { start: Date.parse(w.from), end: Date.parse(o.until ?? '') };
-    return <Count n={n} of={{ subject: subjectOf(o), q, only, what, time }} params={{ environment: o.environment ?? '' }} range={fixedRange(time.start, time.end)} />;
+    return <Count n={w[of]} of={{ subject: subjectOf(o), q, only, what, time, failed: o.requests && of === 'failed' }} params={{ environment: o.environment ?? '' }} range={fixedRange(time.start, time.end)} />;
   };
   return (
     <section class="panel" aria-label="Burn rate">
@@ -42,7 +42,7 @@ export function Windows({ of: o }: { of: Objective }) {
             {windows.map((w) => (
               <tr key={w.window}>
                 <th scope="row">{w.window}{w.incomplete && <span class="quiet" title={w.incomplete}> (incomplete)</span>}</th>
-                {columns.map(([title, of, what, q]) => <td key={title} class="number">{count(w, w[of], what, q)}</td>)}
+                {columns.map(([title, of, what, q]) => <td key={title} class="number">{count(w, of, what, q)}</td>)}
                 <td class={`number ${w.burnRate > 1 ? 'bad' : ''}`}>{formatNumber(w.burnRate)}</td>
               </tr>
             ))}

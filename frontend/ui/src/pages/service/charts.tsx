@@ -1,9 +1,9 @@
 import type { ComponentChildren } from 'preact';
-import type { Lines, Points, Row } from '../../api/services';
+import type { Lines, Overview, Row } from '../../api/services';
 import type { Deployment } from '../../api/versions';
 import { countedHref } from '../../app/range';
 import { alertHref } from '../../components/alert-link';
-import { Count, ErrorShare, subjectHref } from '../../components/doors';
+import { Count, ErrorShare, OtherOutcomes, subjectHref } from '../../components/doors';
 import { TimeChart, type ChartLine } from '../../components/time-chart';
 import { roundDuration } from '../../model/durations';
 import { formatNumber, formatPercent, formatSeconds } from '../../model/figures';
@@ -14,12 +14,15 @@ import { failedCondition, otherOperations, spanset } from '../../model/traceql';
 /** The spans that a row counts, in TraceQL. */
 export const callsOf = (service: ServiceID, row?: Row): string => row?.query ?? spanset(row?.condition ?? inService(service));
 
+/** The spans of a service that count as failed, in TraceQL. */
+export const failuresOf = (overview?: Overview): string => spanset(overview?.outcomes?.failed ?? failedCondition(true));
+
 /** Returns the URL of the editor for an alert on a row. No query selects the folded operations, so they have none. */
 const alertOn = (service: ServiceID, row: Row, measure?: string): string | undefined =>
   (row.kind && row.name === otherOperations ? undefined : alertHref(rowSubject(service, row), measure));
 
 /** Charts of rate, errors and duration, each compared with the previous period. */
-export function Charts({ service, row, points, marks }: { service: ServiceID; row: Row; points: Points; marks: Deployment[] }) {
+export function Charts({ service, row, points, marks }: { service: ServiceID; row: Row; points: Overview; marks: Deployment[] }) {
   const { now } = row;
   const calls = { subject: rowSubject(service, row), time: points };
   const lines = (of: keyof Lines, name: string, color: string): ChartLine[] => [
@@ -42,8 +45,8 @@ export function Charts({ service, row, points, marks }: { service: ServiceID; ro
   return (
     <div class="charts">
       {chart('rate', 'Calls', <Count n={now.calls} of={calls}>{formatNumber(now.rate)} per second</Count>, lines('rate', 'calls per second', 'var(--accent)'), formatNumber)}
-      {chart('errors', 'Errors', now.calls > 0 && <ErrorShare of={now} spans={calls} />, lines('errors', 'errors', 'var(--error)'), formatPercent,
-        now.errors > 0 && different(attributesOf(spanset(failedCondition(Boolean(now.httpErrors))))))}
+      {chart('errors', 'Errors', now.calls > 0 && <><ErrorShare of={now} spans={calls} /><OtherOutcomes of={now} spans={calls} /></>, lines('errors', 'errors', 'var(--error)'), formatPercent,
+        now.errors > 0 && different(attributesOf(failuresOf(points))))}
       {chart('p95', 'Duration', now.calls > 0 && <a href={slowCalls} title="Explore the slow calls">p95 {formatSeconds(now.p95)}</a>, [...lines('p95', 'p95', 'var(--warn)'), { name: 'p50', values: row.lines.p50, color: 'var(--accent)' }], formatSeconds,
         now.calls > 0 && different(whereTimeGoes))}
     </div>

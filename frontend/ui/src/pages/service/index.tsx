@@ -48,7 +48,7 @@ export default function ServicePage() {
   const row = operation === undefined ? loaded?.services[0] : findOperation(loaded?.operations, subject);
   useOwnerOfSidecar(service, loaded?.services[0]);
   useOperationOfSpanName(loaded, loaded && !row ? operation : undefined, range);
-  const known = useAffected(found.known, service, operation !== undefined || readTab(query) === 'overview' ? loaded?.services[0] : undefined, range);
+  const known = useAffected(found.known, service, operation !== undefined || readTab(query) === 'overview' ? loaded : undefined, range);
   const problem = problemOf(known, service, operation === undefined ? undefined : row);
   const head = (
     <>

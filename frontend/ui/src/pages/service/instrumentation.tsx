@@ -25,10 +25,13 @@ export function Instrumentation({ service, range }: { service: ServiceID; range:
   );
 }
 
+/** These put all numbers of the page in doubt, so their remedies are shown at once. */
+const aboutRequests: Notice['kind'][] = ['one-trace', 'no-requests', 'one-operation', 'counted-twice'];
+
 function Item({ notice: n }: { notice: Notice }) {
   const remarks = [n.of && `of ${groupDigits(n.of)}`, n.sample && `in a sample from ${clockRange(n.start, n.end, true)}`].filter(Boolean);
   return (
-    <details>
+    <details open={aboutRequests.includes(n.kind)}>
       <summary>{n.title} {remarks.length > 0 && <span class="quiet">({remarks.join(', ')})</span>}</summary>
       <dl>
         <dt>Effect</dt>

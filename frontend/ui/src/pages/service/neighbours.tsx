@@ -3,7 +3,7 @@ import { getGraph, type Graph, type GraphEdge, type GraphNode } from '../../api/
 import { useCached } from '../../api/use-cached';
 import { rangeHref, type ShownRange } from '../../app/range';
 import { Answered } from '../../components/answered';
-import { Count, ErrorShare, subjectHref } from '../../components/doors';
+import { Count, ErrorShare, OtherOutcomes, subjectHref } from '../../components/doors';
 import { ProblemTag } from '../../components/overview/rows-table';
 import { ServiceName } from '../../components/service-name';
 import { useVisibleRows } from '../../components/use-visible-rows';
@@ -52,7 +52,9 @@ function Edges({ graph, edges, other }: { graph: Graph; edges: GraphEdge[]; othe
               <tr key={`${from}\n${to}`}>
                 <th scope="row"><NodeLink node={nodes.get(name)!} /><ProblemTag of={problem} /><FailedStage of={{ now, trouble, failedStage }} /></th>
                 <Figure now={<Count n={now.calls} of={spans}>{formatNumber(now.rate)}</Count>} was={trouble?.includes('gone') && before && formatNumber(before.rate)} />
-                <Figure now={<ErrorShare of={now} spans={spans} />} was={now.calls > 0 && isFailing({ now, before, trouble }) && (before ? formatPercent(before.errors / before.calls) : '')} />
+                <Figure now={<ErrorShare of={now} spans={spans} />} was={now.calls > 0 && isFailing({ now, before, trouble }) && (before ? formatPercent(before.errors / before.calls) : '')}>
+                  <OtherOutcomes of={now} spans={spans} />
+                </Figure>
                 <Figure now={now.p95 > 0 ? formatSeconds(now.p95) : '–'} was={trouble?.includes('slower') && before && formatSeconds(before.p95)} />
               </tr>
             );
@@ -72,6 +74,6 @@ function NodeLink({ node }: { node: GraphNode }) {
 }
 
 /** was is a string only if the metric is unhealthy. It holds the previous period's value, if there is one. */
-function Figure({ now, was }: { now: ComponentChildren; was?: string | false }) {
-  return <td class="number">{was && <span class="quiet">{was} → </span>}<span class={typeof was === 'string' ? 'bad' : ''}>{now}</span></td>;
+function Figure({ now, was, children }: { now: ComponentChildren; was?: string | false; children?: ComponentChildren }) {
+  return <td class="number">{was && <span class="quiet">{was} → </span>}<span class={typeof was === 'string' ? 'bad' : ''}>{now}</span>{children}</td>;
 }

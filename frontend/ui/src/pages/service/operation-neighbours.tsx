@@ -15,9 +15,9 @@ import { plural } from '../../model/format';
 import { inService, serviceOfNode, type ServiceID } from '../../model/services';
 import { rowSubject, serviceSubject } from '../../model/subject';
 import { rangeParams, type Counted } from '../../model/time-range';
-import { failedCondition, spanset } from '../../model/traceql';
+import { spanset } from '../../model/traceql';
 import { narrow } from '../../model/traceql-query';
-import { callsOf } from './charts';
+import { callsOf, failuresOf } from './charts';
 import { calleesOf } from './operation-calls';
 
 // The service graph knows only services, so these panels read spans. That is why they cover at most a day, and are
@@ -36,12 +36,12 @@ interface Caller {
   p95?: number;
 }
 
-async function getCallers(spans: string, row: Row, range: { from: number; to: number }, signal: AbortSignal): Promise<Answer<{ list: Caller[]; time: Counted }>> {
+async function getCallers(spans: string, failures: string, row: Row, range: { from: number; to: number }, signal: AbortSignal): Promise<Answer<{ list: Caller[]; time: Counted }>> {
   const by = 'parent.resource.service.name';
-  const counting = { sampled: row.now.stored !== undefined, httpErrors: Boolean(row.now.httpErrors) };
+  const counting = { sampled: row.now.stored !== undefined };
   const ask = (of: string, fn: string) => getTotals(weighted(`${of} | ${fn} by (${by})`, counting), range, signal);
   const all = await Promise.all([
-    ask(spans, 'count_over_time()'), ask(narrow(spans, spanset(failedCondition(counting.httpErrors))), 'count_over_time()'), ask(spans, 'quantile_over_time(duration, .95)'),
+    ask(spans, 'count_over_time()'), ask(narrow(spans, failures), 'count_over_time()'), ask(spans, 'quantile_over_time(duration, .95)'),
   ]);
   // A missing value is the string "nil".
   const byName = (a: Answer<Metrics>) => new Map(a.value.series.map((s) => [labelText(s.labels, by).replace(/^nil$/, ''), s.values[0] ?? undefined]));
@@ -79,7 +79,7 @@ export function OperationNeighbours({ service, overview, row, range }: { service
   const q = callsOf(service, row);
   const tree = useCached(`call tree ${range.name} ${q}`, versionOf(range), (signal) => getBreakdown({ q, ...rangeParams(lastDayOf(range)) }, signal));
   const spans = overview.services[0]?.proxyTime && overview.spans && row.kind === 'server' ? atProxy(q, overview.spans) : q;
-  const callers = useCached(`callers ${range.name} ${spans}`, versionOf(range), (signal) => getCallers(spans, row, lastDayOf(range), signal));
+  const callers = useCached(`callers ${range.name} ${spans}`, versionOf(range), (signal) => getCallers(spans, failuresOf(overview), row, lastDayOf(range), signal));
   const ownerOf = useOwners(service, [
     ...(callers.state === 'loaded' ? callers.answer.value.list.map((c) => c.name) : []),
     ...(tree.state === 'loaded' ? tree.answer.value.nodes.map((n) => n.service) : []),

@@ -2,7 +2,7 @@ import { useCached } from '../../api/use-cached';
 import { getVersions, type Version, type Versions } from '../../api/versions';
 import { countedHref, type ShownRange } from '../../app/range';
 import { Answered } from '../../components/answered';
-import { Count, ErrorShare, subjectHref } from '../../components/doors';
+import { Count, ErrorShare, OtherOutcomes, subjectHref } from '../../components/doors';
 import { Estimated } from '../../components/estimated';
 import { Changed } from '../../components/overview/rows-table';
 import type { CountedSpans } from '../../model/counted';
@@ -59,7 +59,7 @@ function List({ service, spans = inService(service), operation, all }: Props & {
                 </div>
               </th>
               <td class="number"><Count n={v.calls} of={callsIn(v)} params={placeOf(v)}>{formatNumber(v.rate)}</Count></td>
-              <td class="number"><ErrorShare of={v} spans={callsIn(v)} params={placeOf(v)} /></td>
+              <td class="number"><ErrorShare of={v} spans={callsIn(v)} params={placeOf(v)} /><OtherOutcomes of={v} spans={callsIn(v)} params={placeOf(v)} /></td>
               {[formatSeconds(v.p50), formatSeconds(v.p95)].map((f, i) => <td key={i} class="number">{f}</td>)}
             </tr>
             {v.against !== undefined && (

@@ -11,6 +11,7 @@ import { useTitle } from '../../components/use-title';
 import { differenceWords, listedWords, readClaim, readNarrowing, spansRequest, type Claim } from '../../model/counted';
 import { clockRange } from '../../model/figures';
 import { groupDigits, plural } from '../../model/format';
+import { otherOutcome, outcomeChoices, outcomeWords } from '../../model/outcomes';
 import { emptyForm, higherLimit } from '../../model/search-form';
 import type { TabProps } from '../../model/subject';
 import { countedParam } from '../../model/time-range';
@@ -30,6 +31,7 @@ export function TracesTab(of: TabProps) {
   const claim = readClaim(query);
   const isNarrowed = Object.keys(readNarrowing(query)).length > 0;
   const failed = query.get('failed') === 'true';
+  const outcome = otherOutcome(query.get('outcome'));
   const sort = query.get('sort') === 'slowest' ? 'slowest' : 'newest';
   const limit = Math.max(0, Math.floor(Number(query.get('limit')))) || Number(emptyForm.limit);
   const request = spansRequest(of, query);
@@ -37,15 +39,16 @@ export function TracesTab(of: TabProps) {
   const got = useCached(`spans ${JSON.stringify([request, claim ?? range.name, sort, limit])}`, range.version,
     (signal) => getSpans(request, { startMin: start, startMax: end - 1, sort: sort === 'slowest' ? 'slowest-span' : sort, limit, ofErrors: failed }, signal));
   const higher = got.state === 'loaded' && got.answer.value.more ? higherLimit(limit) : null;
-  const what = `${failed ? 'Failed: ' : ''}${query.get('what') || (isNarrowed || !of.subject ? 'spans' : 'calls')}`;
+  const what = `${failed ? 'Failed: ' : ''}${outcome ? `${outcomeWords[outcome].title}: ` : ''}${query.get('what') || (isNarrowed || !of.subject ? 'spans' : 'calls')}`;
   return (
     <section class="panel listed-traces" aria-label="Traces" aria-busy={got.state === 'loading'}>
       <div class="panel-head">
         <h2><bdi>{what[0].toUpperCase() + what.slice(1)}</bdi></h2>
         {of.subject && isNarrowed && <a href={subjectHref(of.subject, 'traces')}>All calls</a>}
         {!query.has('group') && !query.has('incident') && (
-          <Segmented label="Status" value={failed ? 'true' : ''} onChange={(to) => setQuery({ failed: to, [countedParam]: '' })}
-            choices={[{ value: '', label: 'All' }, { value: 'true', label: 'Errors' }]} />
+          <Segmented<string> label="Status" value={failed ? 'failed' : outcome ?? ''}
+            onChange={(to) => setQuery({ failed: to === 'failed' ? 'true' : '', outcome: otherOutcome(to) ?? '', [countedParam]: '' })}
+            choices={[{ value: '', label: 'All' }, { value: 'failed', label: 'Errors' }, ...(query.has('llm') ? [] : outcomeChoices)]} />
         )}
         <Segmented label="Order" value={sort} onChange={(to) => setQuery({ sort: to === 'slowest' ? to : '' })}
           choices={[{ value: 'newest', label: 'Newest' }, { value: 'slowest', label: 'Slowest' }]} />

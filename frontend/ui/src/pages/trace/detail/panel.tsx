@@ -1,6 +1,6 @@
 import type { ComponentChildren } from 'preact';
 import { useMemo } from 'preact/hooks';
-import type { OTLPKeyValue } from '../../../api/otlp';
+import { ending, type OTLPKeyValue } from '../../../api/otlp';
 import { href } from '../../../app/router';
 import { CopyButton } from '../../../components/copy-button';
 import { Icon } from '../../../components/icon';
@@ -9,6 +9,7 @@ import { ServiceName } from '../../../components/service-name';
 import type { Clock } from '../../../model/clocks';
 import { patternLinks, type LinkPattern } from '../../../model/link-patterns';
 import { formatDuration, formatExact, formatShare, formatTimeExact, groupDigits, plural } from '../../../model/format';
+import { otherOutcome, outcomeWords } from '../../../model/outcomes';
 import { failureOf, isRecord, recordsOfSpan, searchedText } from '../../../model/records';
 import { durationOf, kindOf, nameOf, serviceOf } from '../../../model/trace';
 import { namespaces } from '../../../app/login';
@@ -61,7 +62,8 @@ export function DetailPanel({ source, analysis, span: i, width, patterns, clock,
   const events = filteredWithin(ownEvents, filter);
   const allRecords = useMemo(() => recordsOfSpan(t, i), [t, i]);
   const records = filter.trim() ? allRecords.filter((r) => fits(searchedText(t, r), filter)) : allRecords;
-  const failure = useMemo(() => failureOf(t, i), [t, i]);
+  const failure = useMemo(() => failureOf(t, i), [t, i]) || s[ending]?.code;
+  const other = otherOutcome(s[ending]?.outcome);
   const spanLinks = filteredWithin(s.links, filter);
   return (
     <aside class="detail" style={{ width: `${width}px` }} aria-label="Span details">
@@ -82,6 +84,9 @@ export function DetailPanel({ source, analysis, span: i, width, patterns, clock,
         {t.error[i] === 1 && (
           <p class="callout error"><Icon name="error" /><span><strong>Error</strong>{failure && `: ${failure}`}</span></p>
         )}
+        {other && (
+          <p class="callout"><Icon name="info" /><span><strong>{outcomeWords[other].title}</strong>{failure && `: ${failure}`}. {outcomeWords[other].meaning}.</span></p>
+        )}
         {(warnings.bySpan.get(i) ?? []).map((w) => (
           <p key={w.text} class={`callout ${w.tone}`}><Icon name={w.tone === 'warning' ? 'warning' : 'info'} /><span>{w.text}</span></p>
         ))}
@@ -99,6 +104,7 @@ export function DetailPanel({ source, analysis, span: i, width, patterns, clock,
           <Fact name="Starts at" title={formatTimeExact(start)}>+{formatDuration(t.begin[i])}</Fact>
           <Fact name="Kind">{kind || 'unspecified'}</Fact>
           <Fact name="Status">{['unset', 'ok', 'error'][s.status?.code ?? 0] ?? String(s.status?.code)}</Fact>
+          {s[ending] && <Fact name="Outcome">{s[ending].outcome}{s[ending].code && `, ${s[ending].code}`}</Fact>}
           <Fact name="Parent">
             {parent >= 0
               ? <button type="button" class="text-link" title={`${serviceOf(t, parent)}: ${nameOf(t, parent)}`} onClick={() => onSpan(parent)}>{nameOf(t, parent)}</button>

@@ -1,3 +1,5 @@
+import { ending } from '../../../api/otlp';
+import { otherOutcome, outcomeWords } from '../../../model/outcomes';
 import { formatDuration, groupDigits } from '../../../model/format';
 import type { Group } from '../../../model/repeats';
 import { nameOf, serviceOf } from '../../../model/trace';
@@ -34,6 +36,7 @@ export function Row({ analysis, span: i, row, window: w, pixels, indent, folded,
   const service = serviceOf(t, i);
   const parent = t.parent[i];
   const error = t.error[i] === 1;
+  const other = otherOutcome(t.spans[i][ending]?.outcome);
   const color = serviceColor(service);
   const hidden = folded ? t.size[i] - 1 : 0;
   const note = analysis.notes?.get(t.spans[i].spanId);
@@ -55,6 +58,7 @@ export function Row({ analysis, span: i, row, window: w, pixels, indent, folded,
           </span>
         )}
         {usual !== undefined && <span class="hidden-count outlier" title="Much slower than similar spans">▲<span> usually {formatDuration(usual)}</span></span>}
+        {other && <span class="hidden-count" title={outcomeWords[other].meaning}>{other}</span>}
         {error && <span class="mark error" role="img" aria-label="error" title="Error" />}
         {hasWarning(warnings, i) && <span class="mark warn" role="img" aria-label="warning" title="Warning" />}
       </div>

@@ -1,0 +1,82 @@
+// Refused and cancelled requests, and the notices about requests, in a real browser.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { axe } from './lib/axe.mjs';
+import { fixture } from './lib/fixture.mjs';
+import { spans, traceID } from './lib/fleet.mjs';
+
+// As in the recordings: Django gives a 404 the error status, and Micrometer has a 500 only in an attribute of its own.
+const django = (code) => ({ 'http.method': 'GET', 'http.route': '/books/{id}', 'http.status_code': code });
+const micrometer = { method: 'GET', uri: '/orders/{id}', status: '500', outcome: 'SERVER_ERROR', exception: 'none' };
+
+const f = fixture(async (clew) => {
+  const all = spans();
+  const began = Date.now() - 20 * 60e3;
+  const codes = [...Array(8).fill(200), ...Array(5).fill(404), ...Array(3).fill(499), 500, 500];
+  for (const [i, code] of codes.entries()) {
+    const error = code === 404 || code === 500 ? `answered ${code}` : undefined;
+    const page = all.add({ service: 'web', trace: traceID(`a${code}`, i), name: 'GET /', at: began + i * 7e3, took: 40, tags: { 'http.method': 'GET', 'http.status_code': 200 } });
+    const call = all.add({ service: 'web', parent: page, name: 'GET', kind: 3, took: 35, tags: { 'http.method': 'GET', 'http.status_code': code }, error });
+    all.add({ service: 'library', resource: { 'service.version': '7' }, parent: call, name: 'GET /books/{id}', took: 30, tags: django(code), error });
+    all.add({ service: 'orders', trace: traceID('b', i), name: 'http get /orders/{id}', at: began + i * 7e3, took: 30, tags: micrometer });
+  }
+  // The span of the command that has started the server never ends.
+  const command = { id: 'c'.repeat(16), trace: traceID('c', 1) };
+  for (let i = 0; i < 120; i++) {
+    all.add({ service: 'rooms', parent: command, name: 'GET /books/{id}', kind: 1, at: began + i * 5e3, took: 30, tags: django(200) });
+  }
+  await clew.push(all.otlp());
+});
+
+const region = (name) => f.page.getByRole('region', { name, exact: true });
+
+async function follow(link, spansBehind) {
+  await link.click();
+  assert.equal(await f.page.locator('[data-counted]').getAttribute('data-counted'), String(spansBehind));
+}
+
+test('each count of refused and cancelled requests leads to those spans', async () => {
+  const places = [
+    ['/services', 'Services'], ['/service?name=library', 'Errors'], ['/service?name=library', 'Operations'], ['/service?name=library', 'Callers'],
+    ['/service?name=library', 'Versions'], ['/service?name=web', 'Callees'], ['/map', 'Calls between services'],
+  ];
+  for (const [path, panel] of places) {
+    await f.open(path);
+    await follow(region(panel).getByRole('link', { name: '5 refused' }).first(), 5);
+    assert.match(await region('Traces').getByRole('heading').first().innerText(), /^Refused: /);
+    await f.page.goBack();
+    await follow(region(panel).getByRole('link', { name: '3 cancelled' }).first(), 3);
+  }
+  await f.open('/service?name=library');
+  await region('Callers').getByRole('link', { name: '5 refused' }).waitFor();
+  assert.deepEqual(await axe(f.page), []);
+});
+
+test('Errors has the failures, and the refusals apart', async () => {
+  await f.open('/errors?service=library');
+  await f.page.locator('.errors-sum').getByRole('link', { name: '2 spans' }).waitFor();
+  await f.page.getByRole('button', { name: 'Refused' }).click();
+  await follow(f.page.locator('.errors-sum').getByRole('link', { name: '5 spans' }), 5);
+  await f.open('/errors?service=orders');
+  await f.page.getByRole('link', { name: /HTTP 500/ }).click();
+  await follow(f.page.getByRole('link', { name: '18 spans' }), 18);
+});
+
+test('the trace page and Explore go by the outcome, not by the status', async () => {
+  const details = () => f.page.getByRole('complementary', { name: 'Span details' });
+  await f.open(`/trace/${traceID('a404', 8)}`);
+  await f.rows().last().click();
+  await details().getByText('refused, HTTP 404').waitFor();
+  assert.equal(await f.page.locator('.mark.error').count(), 0);
+  await f.open(`/trace/${traceID('b', 0)}`);
+  await f.rows().first().click();
+  await details().getByText('failed, HTTP 500').waitFor();
+  assert.equal(await f.page.locator('.mark.error').count(), 1);
+  await f.open('/explore?q={ resource.service.name = "library" }');
+  await f.page.locator('a[data-count="2"]').first().waitFor();
+});
+
+test('a notice about requests shows its remedy at once', async () => {
+  await f.open('/service?name=rooms');
+  await region('Instrumentation').locator('code', { hasText: 'OTEL_PYTHON_DISABLED_INSTRUMENTATIONS' }).waitFor();
+});
