@@ -174,7 +174,8 @@ func (f *finder) find(ctx context.Context) (*Answer, error) {
 	groups := append([]*Group{}, counted.Groups...)
 	for _, g := range groups {
 		if len(f.out.LoggedIn[g.ID]) > 0 {
-			g.Logged, g.Where = true, alternatives([]string{g.Where, errorkind.And(f.withOutcome(), atSitesOf(g))})
+			g.Logged = true
+			g.Where = alternatives([]string{g.Where, errorkind.And(f.withOutcome(), atSitesOf(g))})
 		}
 	}
 	if f.wantsErrors() {

@@ -29,7 +29,9 @@ func (c *Class) Unpack(r *packing.Reader) {
 	texts := c.texts()
 	r.Text(&c.ID, &c.FamilyID)
 	r.Text(texts[:]...)
-	c.Exception, c.unmarked, c.Cause.More = r.Bool(), r.Bool(), int(r.Uint())
+	c.Exception = r.Bool()
+	c.unmarked = r.Bool()
+	c.Cause.More = int(r.Uint())
 }
 
 // Clone returns a copy that shares no memory with the class.
