@@ -13,7 +13,6 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/query/traceql"
-	"github.com/clewtrace/clew/query/traceqltest"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/rollups/rollupstest"
 	"github.com/clewtrace/clew/storage/rollups/spanfilter"
@@ -28,6 +27,8 @@ import (
 //	<2         the parent; without one, the span begins a trace
 //	~2         a link
 //	+30        the start in seconds; by default the span's number
+//	*900       the duration in milliseconds; by default 100
+//	@driver    the name of the scope
 //	th:8       OpenTelemetry's trace state
 //	key=value  an attribute; see graphKeys
 func graphSpans(t *testing.T, text string) (out [][]byte) {
@@ -47,6 +48,7 @@ func graphSpans(t *testing.T, text string) (out [][]byte) {
 			s.Status().SetCode(ptrace.StatusCodeError)
 		}
 		second := i + 1
+		millis := 100
 		traceOf[i+1] = pcommon.TraceID{byte(i + 1)}
 		for _, word := range words[2:] {
 			n, _ := strconv.Atoi(word[1:])
@@ -60,6 +62,10 @@ func graphSpans(t *testing.T, text string) (out [][]byte) {
 				l.SetSpanID(pcommon.SpanID{byte(n)})
 			case word[0] == '+':
 				second = n
+			case word[0] == '*':
+				millis = n
+			case word[0] == '@':
+				rs.ScopeSpans().At(0).Scope().SetName(word[1:])
 			case strings.HasPrefix(word, "th:"):
 				s.TraceState().FromRaw("ot=" + word)
 			default:
@@ -74,14 +80,15 @@ func graphSpans(t *testing.T, text string) (out [][]byte) {
 		s.SetTraceID(traceOf[i+1])
 		s.SetSpanID(pcommon.SpanID{byte(i + 1)})
 		s.SetStartTimestamp(pcommon.Timestamp(base + uint64(second)*1e9))
-		s.SetEndTimestamp(s.StartTimestamp() + 1e8)
+		s.SetEndTimestamp(s.StartTimestamp() + pcommon.Timestamp(millis)*1e6)
 		out = append(out, marshal(t, td))
 	}
 	return out
 }
 
 var graphKeys = strings.NewReplacer("Q=", "messaging.destination.name=", "OP=", "messaging.operation.type=", "N=", "messaging.batch.message_count=",
-	"DB=", "db.system.name=", "AT=", "server.address=", "PORT=", "server.port=", "URL=", "url.full=")
+	"DB=", "db.system.name=", "AT=", "server.address=", "PORT=", "server.port=", "URL=", "url.full=",
+	"HTTP=", "http.response.status_code=", "GRPC=", "rpc.grpc.status_code=")
 
 func marshal(t *testing.T, td ptrace.Traces) []byte {
 	raw, err := (&ptrace.ProtoMarshaler{}).MarshalTraces(td)
@@ -290,11 +297,8 @@ func TestConditionsOfPeers(t *testing.T) {
 		"a producer Q=u/1 messaging.destination.template=u/{id}", "a producer Q=<default> messaging.rabbitmq.destination.routing_key=q",
 		"a client Q=q OP=send", "a client Q=q OP=receive", "a client Q=q OP=settle", "a client Q=q messaging.system=aws_sqs rpc.method=ReceiveMessage",
 	}, ";"))
-	data, err := traceqltest.Read(spans...)
-	if err != nil {
-		t.Fatal(err)
-	}
-	edges, err := newQuerier(sets{setOf(t, slices.Concat(spans...))}, newMemoryBlocks(nil)).Rollups(t.Context(), tenant.Single, allMinutes(rollups.Edges))
+	q := newQuerier(sets{setOf(t, slices.Concat(spans...))}, newMemoryBlocks(nil))
+	edges, err := q.Rollups(t.Context(), tenant.Single, allMinutes(rollups.Edges))
 	if err != nil || len(edges.Series) != 19 {
 		t.Fatal(edges, err)
 	}
@@ -307,7 +311,11 @@ func TestConditionsOfPeers(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		found := data.Metrics(&traceql.MetricsRequest{Query: query, Start: base, End: base + 100e9, Instant: true, MaxSeries: 1}).Series
+		answer, err := q.QueryMetrics(t.Context(), tenant.Single, &traceql.MetricsRequest{Query: query, Start: base, End: base + 100e9, Instant: true, MaxSeries: 1})
+		if err != nil {
+			t.Fatal(err)
+		}
+		found := answer.Series
 		if len(found) != 1 || found[0].Points[0].Value != s.Total().Calls {
 			t.Errorf("%v has %v calls, and its condition matches %+v", s.Key, s.Total().Calls, found)
 		}

@@ -136,6 +136,7 @@ func TestQueryDecidesTheVersion(t *testing.T) {
 			{`{ span:class =~ "wait|stream" } | rate()`, 4},
 			{`{ span:outcome = "refused" } | rate()`, 4},
 			{`{ } | rate() by (span:code)`, 4},
+			{`{ } | rate() by (span:callOutcome)`, 4},
 		} {
 			l.save(r, tenant.Single, id, fmt.Sprintf(`{"name": "a", "readsEnvironments": true, "alert": {"query": %q, "op": ">", "threshold": 0}}`, c.query))
 			list, err := stored.Load(t.Context(), r.o.Store, tenant.Single)

@@ -70,11 +70,14 @@ const (
 
 // callQuery returns the query for the calls in a sample, and optionally for the entry spans above them.
 func (f *finder) callQuery(where string, s sample, withEntries bool) string {
-	selected := "{ " + s.narrow(where) + " }"
+	selected := "{ " + s.narrow(where, f.hasFailed()) + " }"
 	if f.Node.Kind == rollups.External {
-		selected = traffic.Unanswered("{ " + traffic.And(s.narrow(where), traffic.ExceptProbes(f.Rules)) + " }")
+		selected = traffic.Unanswered("{ " + traffic.And(s.narrow(where, f.hasFailed()), traffic.ExceptProbes(f.Rules)) + " }")
 	}
-	list := "kind, status, span:weight, span:operation, " + spans.OutcomeFields(f.Rules) + ", " + textFields(f.Node.Kind)
+	list := "kind, status, span:weight, span:operation, " + textFields(f.Node.Kind)
+	if f.Rules.HasOutcomes() {
+		list += ", " + spanfilter.CallOutcome
+	}
 	if f.Rules.HasFacts() && f.waits.needClass() {
 		list += ", span:class"
 	}
@@ -83,6 +86,20 @@ func (f *finder) callQuery(where string, s sample, withEntries bool) string {
 		list += ", nestedSetLeft, nestedSetRight"
 	}
 	return fmt.Sprintf("%s | select(%s, %s)", selected, list, serviceFields)
+}
+
+// hasFailed returns the condition for the calls that count as failed on their edges.
+func (f *finder) hasFailed() string {
+	if f.Rules.HasOutcomes() {
+		return spanfilter.HasCallOutcome(derived.OutcomeFailed)
+	}
+	return "status = error"
+}
+
+// failed is hasFailed for a span of callQuery.
+func failed(s *spans.Span) bool {
+	outcome := derived.Outcome(s.AsText(spanfilter.CallOutcome))
+	return outcome == derived.OutcomeFailed || outcome == "" && s.Status == ptrace.StatusCodeError
 }
 
 // readCalls reads the current period, and then the previous one.
@@ -174,7 +191,7 @@ func (f *finder) addCalls(c *calls, t *traceql.TraceMatch, matches []traceql.Spa
 			above = append(above, s)
 			continue
 		}
-		o := call{trace: t.ID, span: s.ID, start: s.Start, duration: max(s.End, s.Start) - s.Start, weight: s.Weight * max(t.OneIn, 1), failed: s.Failed()}
+		o := call{trace: t.ID, span: s.ID, start: s.Start, duration: max(s.End, s.Start) - s.Start, weight: s.Weight * max(t.OneIn, 1), failed: failed(s)}
 		if !period.has(o.start) || !c.has(&o) {
 			continue
 		}

@@ -243,7 +243,7 @@ func (f *finder) findSenders(ctx context.Context, d *deliveries, period Period) 
 		if len(wanted) == 0 {
 			break
 		}
-		where = sample{Level: d.Level}.narrow(where)
+		where = sample{Level: d.Level}.narrow(where, f.hasFailed())
 		if len(wanted) <= maxListedIDs {
 			var prefixes []string
 			for m := range wanted {

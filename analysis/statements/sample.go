@@ -87,8 +87,8 @@ func (s sample) weight(c *call) float64 {
 	return c.weight * s.OneIn()
 }
 
-// narrow adds the sample to a condition.
-func (s sample) narrow(where string) string {
+// narrow adds the sample to a condition. hasFailed is the condition for failed calls.
+func (s sample) narrow(where, hasFailed string) string {
 	if s.Level == 0 {
 		return where
 	}
@@ -97,7 +97,7 @@ func (s sample) narrow(where string) string {
 		terms = append(terms, fmt.Sprintf("duration >= %dns", s.slow))
 	}
 	if s.failed {
-		terms = append(terms, "status = error")
+		terms = append(terms, hasFailed)
 	}
 	return where + " && (" + strings.Join(terms, " || ") + ")"
 }

@@ -1,38 +1,22 @@
 package traffic
 
 import (
-	"strconv"
-
 	"github.com/clewtrace/clew/storage/derived"
+	"github.com/clewtrace/clew/storage/rollups/spanfilter"
 )
 
 // CallOutcome returns the condition for the called span of a call with an outcome. A failure at either end fails a call.
 // Otherwise the caller's span decides, unless it is ok.
 func CallOutcome(rules *derived.Rules, o derived.Outcome) string {
-	const parentCalls = "(parent.span:kind = client || parent.span:kind = producer)"
-	atCaller := func(o derived.Outcome) string {
-		return And("parent.span:outcome = "+strconv.Quote(string(o)), parentCalls)
-	}
-	own := rules.OutcomeCondition
-	failed := Or(own(derived.OutcomeFailed), And("parent.span:status = error", parentCalls))
 	if rules.HasOutcomes() {
-		failed = Or(own(derived.OutcomeFailed), atCaller(derived.OutcomeFailed), And(own(derived.OutcomeUnknown), droppedCondition))
+		return spanfilter.HasCallOutcome(o)
 	}
-	switch {
-	case o == derived.OutcomeFailed:
+	const callerFailed = "parent.span:status = error && (parent.span:kind = client || parent.span:kind = producer)"
+	failed := Or(rules.OutcomeCondition(derived.OutcomeFailed), "("+callerFailed+")")
+	if o == derived.OutcomeFailed {
 		return failed
-	case !rules.HasOutcomes():
-		return And(not(failed), own(o))
-	case o == derived.OutcomeOK:
-		refused := derived.OutcomeRefused
-		cancelled := derived.OutcomeCancelled
-		return not(Or(failed, own(refused), own(cancelled), atCaller(refused), atCaller(cancelled)))
 	}
-	other := derived.OutcomeRefused
-	if o == other {
-		other = derived.OutcomeCancelled
-	}
-	return And(not(failed), Or(atCaller(o), And(own(o), not(atCaller(other)))))
+	return And(not(failed), rules.OutcomeCondition(o))
 }
 
 // CallOutcome is the function of that name for the calls to the service, with the tenant's outcomes.

@@ -9,11 +9,13 @@ import (
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/column"
 	"github.com/clewtrace/clew/storage/derived"
+	"github.com/clewtrace/clew/storage/rollups"
 )
 
-// The pseudo-fields of span:operation, span:weight, span:environment, span:class, span:outcome and span:code. No batch
-// has them: Scan.Column computes them, and Reads returns the fields that they are computed from.
+// The pseudo-fields of span:operation, span:weight, span:environment, span:class, span:outcome, span:code and
+// span:callOutcome. No batch has them: Scan.Column computes them, and Reads returns the fields that they need.
 var (
+	callOutcomeField = storage.Field{Of: 249}
 	codeField        = storage.Field{Of: 250}
 	outcomeField     = storage.Field{Of: 251}
 	classField       = storage.Field{Of: 252}
@@ -23,10 +25,10 @@ var (
 )
 
 // IsDerived reports whether a field of Columns is computed. It must not be passed to a storage.Batch.
-func IsDerived(f storage.Field) bool { return f.Of >= codeField.Of }
+func IsDerived(f storage.Field) bool { return f.Of >= callOutcomeField.Of }
 
 func isFromFacts(i traceql.Intrinsic) bool {
-	return i == traceql.SpanClass || i == traceql.SpanOutcome || i == traceql.SpanCode
+	return i == traceql.SpanClass || i == traceql.SpanOutcome || i == traceql.SpanCode || i == traceql.SpanCallOutcome
 }
 
 // IsByRow reports whether a field is computed only for the rows that Scan.ColumnOf is given.
@@ -39,7 +41,7 @@ func DerivedIn(nodes ...traceql.Node) (used derived.Parts) {
 		used.Weights = used.Weights || f.Intrinsic == traceql.SpanWeight
 		used.Environments = used.Environments || f.Intrinsic == traceql.SpanEnvironment
 		used.Facts = used.Facts || isFromFacts(f.Intrinsic)
-		used.Outcomes = used.Outcomes || f.Intrinsic == traceql.SpanOutcome || f.Intrinsic == traceql.SpanCode
+		used.Outcomes = used.Outcomes || isFromFacts(f.Intrinsic) && f.Intrinsic != traceql.SpanClass
 	}
 	return used
 }
@@ -106,6 +108,8 @@ func readColumn(ctx context.Context, b storage.Batch, f storage.Field, rows stor
 		return classColumn(ctx, b)
 	case outcomeField:
 		return endColumn(ctx, b, derived.OutcomeFacts, outcomeValue)
+	case callOutcomeField:
+		return rollups.CallOutcomes(withOutcomes(ctx), b, rows)
 	case codeField:
 		return endColumn(ctx, b, derived.CodeFacts, codeValue)
 	}
@@ -194,10 +198,15 @@ func factsWithOutcomes(ctx context.Context, b storage.Batch) ([]derived.Facts, e
 	if known, ok := b.(FactLister); ok {
 		return known.Facts(), nil
 	}
-	if rules := derived.FromContext(ctx); !rules.HasOutcomes() {
-		ctx = derived.NewContext(ctx, rules.ForFormat(derived.FirstFormatWithOutcomes).WithDialects(1))
+	return derived.ReadOutcomes(withOutcomes(ctx), b)
+}
+
+func withOutcomes(ctx context.Context) context.Context {
+	rules := derived.FromContext(ctx)
+	if rules.HasOutcomes() {
+		return ctx
 	}
-	return derived.ReadOutcomes(ctx, b)
+	return derived.NewContext(ctx, rules.ForFormat(derived.FirstFormatWithOutcomes).WithDialects(1))
 }
 
 func outcomeValue(f derived.Facts) storage.Value {

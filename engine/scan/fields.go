@@ -26,6 +26,7 @@ var intrinsics = map[traceql.Intrinsic]Columns{
 	traceql.SpanClass:              {[]storage.Field{classField}, datum.FromAttribute},
 	traceql.SpanOutcome:            {[]storage.Field{outcomeField}, datum.FromAttribute},
 	traceql.SpanCode:               {[]storage.Field{codeField}, datum.FromAttribute},
+	traceql.SpanCallOutcome:        {[]storage.Field{callOutcomeField}, datum.FromAttribute},
 	traceql.SpanStatus:             {columnOf(storage.OfStatus), datum.FromNumber(traceql.Status)},
 	traceql.SpanStatusMessage:      {columnOf(storage.OfStatusMessage), datum.FromAttribute},
 	traceql.SpanKind:               {columnOf(storage.OfKind), datum.FromNumber(traceql.Kind)},
@@ -97,7 +98,7 @@ func IsTraceField(i traceql.Intrinsic) bool {
 // DependsOnTrace reports whether a span's value of the field depends on other spans.
 func DependsOnTrace(f traceql.Field) bool {
 	switch f.Intrinsic {
-	case traceql.SpanChildCount, traceql.NestedSetLeft, traceql.NestedSetRight, traceql.NestedSetParent:
+	case traceql.SpanChildCount, traceql.SpanCallOutcome, traceql.NestedSetLeft, traceql.NestedSetRight, traceql.NestedSetParent:
 		return true
 	}
 	return f.Parent || IsTraceField(f.Intrinsic) && f.Intrinsic != traceql.TraceID

@@ -7,6 +7,7 @@ import (
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/derived"
+	"github.com/clewtrace/clew/storage/rollups"
 )
 
 // Reads returns the columns that hold the values of a field. Fields that depend on other spans have none.
@@ -18,7 +19,7 @@ func Reads(f *traceql.Field) []storage.Field {
 		return derived.WeightFields(context.Background())
 	case traceql.SpanEnvironment: // so is its environment attribute
 		return derived.EnvironmentFields(context.Background())
-	case traceql.SpanClass:
+	case traceql.SpanClass, traceql.SpanCallOutcome:
 		return classReads
 	case traceql.SpanOutcome, traceql.SpanCode:
 		return derived.OutcomeFields()
@@ -37,6 +38,8 @@ var classReads = slices.Clip(slices.DeleteFunc(slices.Clone(derived.FactFields(c
 // Hints returns what must be prefetched beside Reads, as for a field that depends on other spans. b may be nil.
 func Hints(f *traceql.Field, b storage.Batch) []storage.Field {
 	switch _, listed := b.(storage.Counted); {
+	case f.Intrinsic == traceql.SpanCallOutcome:
+		return slices.Concat(rollups.CallFields(context.Background()), Hints(&traceql.Field{Intrinsic: traceql.SpanClass, Parent: true}, b))
 	case f.Intrinsic == traceql.SpanClass:
 		return append(Hints(&traceql.Field{Parent: f.Parent}, b), storage.Field{Of: storage.OfParentless}, storage.Field{Of: storage.OfFlags})
 	case !DependsOnTrace(*f), f.Intrinsic == traceql.TraceDuration, IsTraceField(f.Intrinsic) && listed:

@@ -46,7 +46,7 @@ func (c *spanCount) edgeCalls(ctx context.Context, s subject) (query string, err
 	calling := traffic.And(e.caller.Spans(), e.caller.Except(derived.RoleProbe))
 	if s.outcome != "" {
 		called = traffic.And(called, e.callee.CallOutcome(s.outcome))
-		calling = traffic.And(calling, e.caller.Outcome(s.outcome))
+		calling = traffic.And(calling, s.callOutcomeAt(e.caller))
 	}
 	if e.isVirtual {
 		return filterOf(called), nil
@@ -64,7 +64,7 @@ func (e edge) called() (string, error) {
 	caller := e.caller.Service
 	if e.isVirtual {
 		condition, err := spanfilter.EdgeFilter{Client: caller.Name, Connection: string(rollups.VirtualNode)}.Condition(e.rules)
-		return traffic.And(e.callee.Spans(), "kind = server", condition), err
+		return traffic.And(e.callee.Spans(), "kind != client", condition), err
 	}
 	condition, err := spanfilter.EdgeFilter{Client: caller.Name, Server: e.callee.Service.Name}.Condition(e.rules)
 	below := func(name string) string { return "parent.resource.service.name = " + strconv.Quote(name) }
@@ -80,7 +80,7 @@ func (e edge) called() (string, error) {
 			terms = append(terms, below(sidecar))
 		}
 	}
-	return traffic.And(e.callee.Spans(), traffic.Or(terms...)), err
+	return traffic.And(e.callee.Spans(), traffic.Or(terms...), spanfilter.NoRepeat(e.rules)), err
 }
 
 // maxHosts limits the names by which one service calls another, because each makes the query longer.

@@ -119,6 +119,17 @@ func wordParam(v url.Values, name string) string {
 	return strings.ToLower(strings.TrimSpace(v.Get(name)))
 }
 
+// callOutcomeAt returns the condition that edges count the call that a span makes with the subject's outcome. caller may be nil.
+func (s subject) callOutcomeAt(caller *traffic.Profile) string {
+	switch {
+	case !s.rules.HasOutcomes():
+		return s.rules.OutcomeCondition(s.outcome)
+	case caller == nil:
+		return traffic.CallOutcome(s.rules, s.outcome)
+	}
+	return caller.CallOutcome(s.outcome)
+}
+
 // findService sets the service, the reader, the rules and the window of a subject that has its role and its outcome.
 func (a *api) findService(ctx context.Context, t tenant.ID, v url.Values, s *subject, out *answer) (err error) {
 	if s.window, _, err = a.window(v, t, 0); err != nil {
@@ -241,7 +252,11 @@ func (s subject) query(conditions ...string) string {
 // nothing.
 func (s subject) calls(v url.Values) (string, error) {
 	rules := s.rules
-	own := func(more ...string) string { return s.query(slices.Concat(s.operation, s.withOutcome(), more)...) }
+	outcome := s.withOutcome()
+	if s.dependency.Name != "" && s.outcome != "" {
+		outcome = []string{s.callOutcomeAt(s.service)}
+	}
+	own := func(more ...string) string { return s.query(slices.Concat(s.operation, outcome, more)...) }
 	switch side := v.Get("side"); {
 	case s.dependency.Name == "" && s.role == derived.RoleProbe && len(s.operation) == 0:
 		return own(s.service.ReceivedProbes()), nil

@@ -165,6 +165,7 @@ const (
 	ScopeSpan              = traceql.ScopeSpan
 	SpanChildCount         = traceql.SpanChildCount
 	SpanClass              = traceql.SpanClass
+	SpanCallOutcome        = traceql.SpanCallOutcome
 	SpanCode               = traceql.SpanCode
 	SpanOutcome            = traceql.SpanOutcome
 	SpanDuration           = traceql.SpanDuration

@@ -79,7 +79,7 @@ func (i Intrinsic) valueType() Type {
 // always reports whether every span has the field.
 func (i Intrinsic) always() bool {
 	switch i {
-	case SpanDuration, SpanName, SpanOperation, SpanWeight, SpanEnvironment, SpanClass, SpanOutcome, SpanStatus, SpanKind, SpanID, SpanChildCount,
+	case SpanDuration, SpanName, SpanOperation, SpanWeight, SpanEnvironment, SpanClass, SpanOutcome, SpanCallOutcome, SpanStatus, SpanKind, SpanID, SpanChildCount,
 		TraceDuration, TraceID, NestedSetLeft, NestedSetRight, NestedSetParent:
 		return true
 	}

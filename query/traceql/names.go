@@ -19,6 +19,7 @@ var intrinsicNames = [...]struct {
 	{SpanClass, []string{"span:class"}},
 	{SpanOutcome, []string{"span:outcome"}},
 	{SpanCode, []string{"span:code"}},
+	{SpanCallOutcome, []string{"span:callOutcome"}},
 	{SpanStatus, []string{"status", "span:status"}},
 	{SpanStatusMessage, []string{"statusMessage", "span:statusMessage"}},
 	{SpanKind, []string{"kind", "span:kind"}},

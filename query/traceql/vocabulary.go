@@ -95,6 +95,7 @@ const (
 	SpanClass              Intrinsic = 26 // a Clew extension: what the span says that it is, such as "probe"
 	SpanOutcome            Intrinsic = 27 // a Clew extension: how the span has ended, such as "refused"
 	SpanCode               Intrinsic = 28 // a Clew extension: the span's code of HTTP or gRPC, unless that is one for success
+	SpanCallOutcome        Intrinsic = 29 // a Clew extension: the outcome that edges give the span's call, or "repeat"
 )
 
 // AggregateFunc is a function over the spans of a spanset.

@@ -74,7 +74,7 @@ func (r *Rule) Version() uint32 {
 	return 1
 }
 
-var outcomeWords = regexp.MustCompile(`span:outcome|span:code|span:class[^&}]*stream`)
+var outcomeWords = regexp.MustCompile(`span:outcome|span:callOutcome|span:code|span:class[^&}]*stream`)
 
 // NeedsOutcomes reports whether a query may name a field or a class that came with block format 7.
 func NeedsOutcomes(query string) bool { return outcomeWords.MatchString(query) }

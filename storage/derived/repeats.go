@@ -3,6 +3,7 @@ package derived
 import (
 	"bytes"
 	"cmp"
+	"encoding/binary"
 	"iter"
 	"slices"
 	"strings"
@@ -10,13 +11,19 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// ClientSpan is a CLIENT span without a stage that calls a database or a model.
+// ClientSpan is a span without a stage that calls a database or a model.
 type ClientSpan struct {
 	Trace  trace.ID
 	Parent trace.SpanID
 	// System is that of the database, or the provider of the model. Scope is the name of the instrumentation scope.
 	Service, System, Scope string
 	Start, End             uint64
+}
+
+// ParentNumbered returns a ClientSpan.Parent for a number that siblings share, such as TraceQL's nestedSetParent.
+func ParentNumbered(n int64) (id trace.SpanID) {
+	binary.BigEndian.PutUint64(id[:], uint64(n))
+	return id
 }
 
 // maxOverlapping limits the earlier siblings that are compared with a span, and so the cost of many concurrent calls.
@@ -40,6 +47,24 @@ func Repeats(spans []ClientSpan) iter.Seq2[int, int] {
 			if call < 0 {
 				calls = append(calls, i)
 			} else if !yield(i, call) {
+				return
+			}
+		}
+	}
+}
+
+// NestedRepeats is Repeats for a reader that shows both spans. It yields each repeat with the span that should be its child:
+// the call, or the repeat of that call that was yielded before.
+func NestedRepeats(spans []ClientSpan) iter.Seq2[int, int] {
+	return func(yield func(repeat, child int) bool) {
+		outermost := map[int]int{}
+		for repeat, call := range Repeats(spans) {
+			child, isNested := outermost[call]
+			if !isNested {
+				child = call
+			}
+			outermost[call] = repeat
+			if !yield(repeat, child) {
 				return
 			}
 		}

@@ -22,6 +22,11 @@ var anyLanguage = []Dialect{
 		Means: []Meaning{is(Own)},
 	},
 	{
+		Library: "OpenInference records the call of a model as an INTERNAL span", Shown: "models-openinference", Since: 2,
+		When:  []Test{has("openinference.span.kind", "LLM", "EMBEDDING"), isInternal},
+		Means: []Meaning{is(Calls)},
+	},
+	{
 		Library: "A router records its request as an INTERNAL span", Shown: "fastapi-python-m", Since: 1,
 		When:  []Test{has(httpRoute), isInternal, has(httpMethod)},
 		Means: asServer,

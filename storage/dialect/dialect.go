@@ -51,6 +51,8 @@ var (
 	// Serves and Consumes accompany a kind that was changed to SERVER or CONSUMER.
 	Serves   = trait("serves")
 	Consumes = trait("consumes")
+	// Calls says that an INTERNAL span stands for a call, of which the CLIENT spans below it are attempts.
+	Calls = trait("calls")
 	// Left says that the client has left, whatever the span's code is.
 	Left = trait("left")
 	// Closed says that the span's only error is that the other end has closed the connection or given up.

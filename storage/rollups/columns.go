@@ -7,6 +7,7 @@ import (
 
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/derived"
+	"github.com/clewtrace/clew/storage/dialect"
 	"github.com/clewtrace/clew/storage/rollups/naming"
 	"github.com/clewtrace/clew/storage/rollups/numbering"
 )
@@ -33,6 +34,7 @@ type columns struct {
 	hasOutcomes bool          // the rules are those of version 4 of the graph
 	meant       storage.Batch // see derived.Conventional
 	meantKinds  storage.Column
+	callers     storage.Column // dialect.Calls, or nil if no span has it
 
 	service, kind, status storage.Column
 	starts, durations     []int64
@@ -150,6 +152,24 @@ func (c *columns) readStages() {
 	}
 }
 
+func (c *columns) readCallers() {
+	if !c.hasOutcomes {
+		return
+	}
+	if _, _, isRuledOut := c.meant.Domain(dialect.Calls); isRuledOut {
+		return
+	}
+	if col := c.meantColumn(dialect.Calls); col != nil && col.Values() > 0 {
+		c.callers = col
+	}
+}
+
+// standsForClient reports whether an INTERNAL span counts as a CLIENT span. It names no peer, because searches find
+// calls by their CLIENT spans.
+func (c *columns) standsForClient(row int) bool {
+	return c.callers != nil && c.callers.Number(row) >= 0
+}
+
 func (c *columns) readFacts() {
 	if !c.hasFacts && c.err == nil {
 		c.facts, c.err = derived.ReadFacts(c.ctx, c.batch)
@@ -205,6 +225,7 @@ func readEnds(ctx context.Context, b storage.Batch, more ...storage.Field) (*col
 	}
 	c.readEnvironments()
 	c.readStages()
+	c.readCallers()
 	return c, c.err
 }
 
@@ -212,6 +233,9 @@ func readEnds(ctx context.Context, b storage.Batch, more ...storage.Field) (*col
 func (c *columns) kindInGraph(row int) int32 {
 	if c.hasStage(row) {
 		return kindInternal
+	}
+	if c.standsForClient(row) {
+		return kindClient
 	}
 	kind := c.sentKind(row)
 	if c.meantKind(row) == kind {

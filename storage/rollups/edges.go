@@ -19,8 +19,9 @@ import (
 //	peers.go           the node that a span names, and what it does with messages
 //	edges.go           calls within a trace
 //	edges_nested.go    CLIENT spans within CLIENT spans, and retries
-//	store_calls.go     siblings for one call to a database or a model
+//	edges_repeats.go   siblings for one call to a database or a model
 //	outcomes.go        how a call has ended
+//	call_outcomes.go   the same for searches
 //	edges_messages.go  messages that one trace can count
 //	links*.go          whatever depends on other traces
 
@@ -64,23 +65,36 @@ var usualPeerFields = naming.FieldsOf(naming.PeerService, naming.Database, namin
 // CountEdges counts the calls in the traces of a batch. into returns the table for the trace at an index,
 // or nil to skip the trace. After an error, the tables hold incomplete counts.
 func CountEdges(ctx context.Context, b storage.Batch, into func(trace int) *Table) error {
-	traces, err := storage.TraceIDsOf(ctx, b)
-	if err != nil {
-		return err
-	}
-	tree, err := b.Tree(ctx)
-	if err != nil {
-		return err
-	}
 	read, err := readEnds(ctx, b, EdgeFields(ctx)[len(SpanFields):]...)
 	if err != nil {
 		return err
 	}
-	e := edgeCounter{columns: read, traces: traces, parents: tree.Parent, sent: map[sentMessage]bool{}}
+	e, err := read.newEdgeCounter()
+	if err != nil {
+		return err
+	}
+	return e.count(into)
+}
+
+func (c *columns) newEdgeCounter() (*edgeCounter, error) {
+	traces, err := storage.TraceIDsOf(c.ctx, c.batch)
+	if err != nil {
+		return nil, err
+	}
+	tree, err := c.batch.Tree(c.ctx)
+	if err != nil {
+		return nil, err
+	}
+	e := &edgeCounter{columns: c, traces: traces, parents: tree.Parent, sent: map[sentMessage]bool{}}
 	e.numberValues()
-	check := storage.NewCancelCheck(ctx)
-	for at := range traces.IDs {
-		from, to := int(traces.First[at]), int(traces.First[at+1])
+	return e, nil
+}
+
+func (e *edgeCounter) count(into func(trace int) *Table) error {
+	check := storage.NewCancelCheck(e.ctx)
+	for at := range e.traces.IDs {
+		from := int(e.traces.First[at])
+		to := int(e.traces.First[at+1])
 		if e.table = into(at); e.table == nil {
 			continue
 		}
@@ -93,7 +107,7 @@ func CountEdges(ctx context.Context, b storage.Batch, into func(trace int) *Tabl
 	for i := range e.edges.Entries { // only now, because folding removes rows
 		e.edges.Entries[i].Key.table.foldIfGrown()
 	}
-	return read.err
+	return e.err
 }
 
 // CountEdgesOf is CountEdges for the traces with the given IDs. It reads no columns of a batch that has
@@ -119,6 +133,7 @@ type edgeCounter struct {
 	table   *Table
 	sent    map[sentMessage]bool
 	created createdMessages
+	judged  judgements
 
 	// These map a column's value numbers to names, to a kind, and to 1 for an error.
 	services, namespaces, kinds, errors numbering.Column
@@ -228,7 +243,11 @@ func (e *edgeCounter) countTraces(from int, nodes []node) {
 	if e.hasOutcomes && e.dependOnRequests(from, nodes) {
 		e.judgeRequests(from, nodes)
 	}
-	e.nested.calls, e.nested.attempts = e.nested.calls[:0], e.nested.attempts[:0]
+	if e.judged != nil {
+		e.judgeNodes(from, nodes)
+	}
+	e.nested.calls = e.nested.calls[:0]
+	e.nested.attempts = e.nested.attempts[:0]
 	if anyInner != 0 {
 		e.findNested(from, nodes)
 	}
@@ -237,6 +256,9 @@ func (e *edgeCounter) countTraces(from int, nodes []node) {
 	}
 	e.countAdopted(from, nodes)
 	e.countAttempts(from, nodes)
+	if e.judged != nil {
+		return
+	}
 	n = 0
 	for i := range nodes {
 		alone := nodes[i].sides &^ nodes[i].paired
@@ -269,13 +291,15 @@ func (e *edgeCounter) countCall(from int, nodes []node, up, at int) {
 		child.paired |= asCaller
 		e.countDelivery(from+outer, from+at, &nodes[outer], child, to)
 	case e.isOwnCall(from+up, parent, child):
+		e.judged.setRepeat(from + at)
 	case outer != up || mayRetry:
-		a := attempt{outer, up, parent.service, child.service, e.end(from+up, parent), e.end(from+at, child)}
+		e.judged.setRepeat(from + at) // unless countAttempts counts it
+		a := attempt{outer, up, at, parent.service, child.service, e.end(from+up, parent), e.end(from+at, child)}
 		a.caller.environment, a.called.environment = e.environment(from+up), e.environment(from+at) // they break ties
 		e.nested.attempts = append(e.nested.attempts, a)
 	default:
 		caller, called := e.end(from+up, parent), e.end(from+at, child)
-		e.edge(from+up, parent.service.vertex(), child.service.vertex(), Direct, &caller, &called).countBothEnds(&caller, &called)
+		e.countBetween(from+at, e.edge(from+up, parent.service.vertex(), child.service.vertex(), Direct, &caller, &called), &caller, &called)
 	}
 }
 
@@ -295,6 +319,14 @@ func (e *edgeCounter) countPeer(at int, n *node) {
 		r = e.edge(at, n.service.vertex(), p.vertex(), p.connection(), &s, &s)
 	}
 	r.countOneEnd(&s)
+}
+
+// countBetween is countBothEnds for the called span in a row.
+func (e *edgeCounter) countBetween(at int, r *row, caller, called *span) {
+	if e.judged != nil {
+		e.judged.set(at, outcomeOfCall(caller, called))
+	}
+	r.countBothEnds(caller, called)
 }
 
 // countBothEnds counts a call in the minute in which the called span starts.

@@ -47,7 +47,7 @@ func (e *edgeCounter) countDelivery(sender, consumer int, parent, child *node, o
 	case own.role == naming.Settles || from.role.Consumes() && parent.service == child.service: // the parent has sent nothing
 	case own.name == 0:
 		caller, called := e.end(sender, parent), e.end(consumer, child)
-		e.edge(sender, parent.service.vertex(), child.service.vertex(), MessagingSystem, &caller, &called).countBothEnds(&caller, &called)
+		e.countBetween(consumer, e.edge(sender, parent.service.vertex(), child.service.vertex(), MessagingSystem, &caller, &called), &caller, &called)
 	case e.isFirst(sentMessage{sender, own.name}):
 		s := e.end(sender, parent)
 		e.edge(sender, parent.service.vertex(), own.vertex(), MessagingSystem, &s, &s).countOneEnd(&s)

@@ -32,6 +32,8 @@ type nestedCall struct {
 	// best has the best status and the best outcome among the inner spans that name this peer. An outer span that
 	// names no peer often sets no status either.
 	best span
+	// last is the one of these spans that starts last. A search finds the call by it.
+	last int
 }
 
 type adoption struct {
@@ -41,9 +43,9 @@ type adoption struct {
 
 // attempt is a request of an inner span that a service has answered.
 type attempt struct {
-	outer, inner   int
-	client, server service
-	caller, called span
+	outer, inner, answer int
+	client, server       service
+	caller, called       span
 }
 
 // findNested assigns each inner node to a call. Parents come before their children.
@@ -60,8 +62,13 @@ func (e *edgeCounter) findNested(from int, nodes []node) {
 		if c.callOf[up] == 0 {
 			c.begin(up, &nodes[up], e.peerOf(from+up, nodes[up].kind))
 		}
-		if c.callOf[i] = c.callOf[up]; nodes[i].kind == kindClient {
-			c.addClient(i, nodes, e.peerOf(from+i, kindClient), func() span { return e.end(from+i, &nodes[i]) })
+		c.callOf[i] = c.callOf[up]
+		if nodes[i].kind != kindClient {
+			continue
+		}
+		c.addClient(i, nodes, e.peerOf(from+i, kindClient), func() span { return e.end(from+i, &nodes[i]) })
+		if c.calls[c.callOf[i]-1].outer != i {
+			e.judged.setRepeat(from + i) // unless countAdopted lets it stand for the call
 		}
 	}
 }
@@ -98,13 +105,17 @@ func (c *nestedCalls) addClient(i int, nodes []node, p peer, end func() span) {
 			c.adopted[key] = int32(len(c.calls))
 		}
 		c.callOf[i] = c.adopted[key]
-		c.calls[c.callOf[i]-1].addRequest(end())
+		c.calls[c.callOf[i]-1].addRequest(i, end())
 	}
 	nodes[i].paired |= asCaller
 }
 
-// addRequest updates best. Among the outcomes, ok is best and failed is worst.
-func (c *nestedCall) addRequest(s span) {
+// addRequest updates best and last. Among the outcomes, ok is best and failed is worst.
+func (c *nestedCall) addRequest(i int, s span) {
+	if s.start >= c.best.start {
+		c.best.start = s.start
+		c.last = i
+	}
 	c.best.failed = c.best.failed && s.failed
 	outcome := s.facts & callOutcomes
 	if outcome == 0 || c.best.facts != 0 && outcome > c.best.facts {
@@ -130,6 +141,7 @@ func (e *edgeCounter) countAdopted(from int, nodes []node) {
 		if call := &c.calls[i]; call.within != 0 && !call.answered && !c.calls[call.within-1].answered {
 			s := e.end(from+call.outer, &nodes[call.outer])
 			s.absorb(&call.best)
+			e.judged.set(from+call.last, s.facts)
 			e.edge(from+call.outer, nodes[call.outer].service.vertex(), call.peer.vertex(), call.peer.connection(), &s, &s).countOneEnd(&s)
 		}
 	}
@@ -162,7 +174,7 @@ func (e *edgeCounter) countAttempts(from int, nodes []node) {
 		if i+1 < len(attempts) && attempts[i+1].outer == a.outer {
 			later[calledService{a.outer, a.server}] = true
 		}
-		e.edge(row, a.client.vertex(), a.server.vertex(), Direct, &caller, &a.called).countBothEnds(&caller, &a.called)
+		e.countBetween(from+a.answer, e.edge(row, a.client.vertex(), a.server.vertex(), Direct, &caller, &a.called), &caller, &a.called)
 	}
 }
 

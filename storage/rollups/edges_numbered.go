@@ -48,6 +48,8 @@ func (e *edgeCounter) appendPickedNodes() {
 	for i, row := range e.rows {
 		if e.hasStage(int(row)) {
 			p[1][i] = kindInternal
+		} else if e.standsForClient(int(row)) {
+			p[1][i] = kindClient
 		} else if facts := factsAt(e.facts, int(row)); facts.Has(derived.Serves | derived.Consumes) {
 			p[1][i] = e.kindWith(facts, int(row), p[1][i])
 		}
@@ -94,6 +96,9 @@ type edgeOf struct {
 // edge returns the row of an edge in the current table, or nil if its view excludes the edge. The edge
 // has the environment of the span in row owner.
 func (e *edgeCounter) edge(owner int, client, server vertex, by Connection, caller, called *span) *row {
+	if e.judged != nil {
+		return nil
+	}
 	facts := factsOfCall(caller, called, client == server)
 	environment := numbering.Name(e.environments.At(owner))
 	hash := numbering.Mix(e.table.hash+uint64(environment)<<24+uint64(facts)<<26, int32(client.name^client.namespace<<16), int32(server.name^server.namespace<<16))

@@ -102,8 +102,8 @@ func (e *edgeCounter) dependOnRequests(from int, nodes []node) bool {
 		}
 		n := &nodes[i]
 		mayBeLayer := n.serves(facts) && n.service == nodes[i-int(e.parents[from+i])].service
-		mayBeTimeout := n.kind == kindClient && facts.Has(derived.Cancelled)
-		if mayBeLayer || mayBeTimeout || facts.Has(derived.Consumes) {
+		isCancelled := n.kind == kindClient && facts.Has(derived.Cancelled)
+		if mayBeLayer || isCancelled || facts.Has(derived.Consumes) {
 			return true
 		}
 	}
@@ -116,18 +116,32 @@ func (n *node) serves(facts derived.Facts) bool {
 
 // judgeRequests applies the rules that depend on the request of a span:
 //   - A failure in any of its layers fails a request.
-//   - A cancelled CLIENT span has timed out if its request has failed, and no other call of that request has.
+//   - A cancelled CLIENT span has timed out if its request has failed, and no other call of that request has. See mayBeTimeout.
 //   - A span that only stands for a consumer counts nothing within a request that processes a message.
 func (e *edgeCounter) judgeRequests(from int, nodes []node) {
 	requests := e.findRequests(from, nodes)
 	for i := range nodes {
-		n, first := &nodes[i], requests[i].first
+		n := &nodes[i]
+		first := requests[i].first
 		isCancelled := n.kind == kindClient && n.outcome(e.facts[from+i]) == derived.Cancelled
-		hasFailed := nodes[first].outcome(e.facts[from+int(first)]) == derived.Failed
-		if isCancelled && hasFailed && !requests[first].hasFailedCall {
+		if !isCancelled || requests[first].hasFailedCall {
+			continue
+		}
+		ofRequest := e.facts[from+int(first)]
+		if nodes[first].outcome(ofRequest) == derived.Failed && mayBeTimeout(e.facts[from+i].Code(), ofRequest.Code()) {
 			n.impose(derived.Failed)
 		}
 	}
+}
+
+// mayBeTimeout takes the codes of a cancelled call and of its failed request. gRPC has its own code for a deadline, and
+// many handlers answer 500 to a client that has left, so a cancelled RPC needs a request that says so.
+func mayBeTimeout(call, request derived.Code) bool {
+	const (
+		deadlineExceeded = 4
+		gatewayTimeout   = 504
+	)
+	return !call.IsGRPC() || request == deadlineExceeded || request == gatewayTimeout
 }
 
 // findRequests also applies the first and the last rule of judgeRequests. Parents come before their children.
@@ -136,7 +150,9 @@ func (e *edgeCounter) findRequests(from int, nodes []node) []request {
 	for i := range nodes {
 		e.requests = append(e.requests, request{first: int32(i)})
 		up := i - int(e.parents[from+i])
-		n, facts, above := &nodes[i], e.facts[from+i], e.requests[up].first
+		n := &nodes[i]
+		facts := e.facts[from+i]
+		above := e.requests[up].first
 		failed := n.outcome(facts) == derived.Failed
 		isCalled := n.paired&asCalled != 0 && !e.isOwnCall(from+up, &nodes[up], n)
 		switch {
@@ -146,6 +162,7 @@ func (e *edgeCounter) findRequests(from int, nodes []node) []request {
 		case n.kind == kindConsumer:
 			if facts.Has(derived.Consumes) && e.processes(from+int(above), &nodes[above]) {
 				n.paired |= asCalled
+				e.judged.setRepeat(from + i)
 			}
 		case !n.serves(facts):
 			e.requests[i].first = above

@@ -23,7 +23,7 @@ var userNode = Node{Name: naming.UserName, Kind: User}
 // peerOf returns the peer of a CLIENT, PRODUCER or CONSUMER span.
 func (c *columns) peerOf(row int, kind int32) peer {
 	p := c.queueOf(row, kind)
-	if p.kind == Queue || kind != kindClient {
+	if p.kind == Queue || kind != kindClient || c.standsForClient(row) {
 		return p
 	}
 	system := c.first(row, naming.DatabaseSystem)
@@ -153,6 +153,9 @@ func (c *columns) queueOf(row int, kind int32) peer {
 
 // isMessaging reports whether a CLIENT span calls a queue.
 func (c *columns) isMessaging(row int) bool {
+	if c.standsForClient(row) {
+		return false
+	}
 	return c.first(row, naming.Template, naming.Destination) != 0 || c.first(row, naming.MessagingSystem) != 0 && c.first(row, naming.DatabaseSystem) == 0
 }
 

@@ -14,8 +14,10 @@ package semconv
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/dialect"
 )
 
@@ -24,7 +26,27 @@ type Fact []string
 
 // Fields returns the attributes of some facts as a list of span fields, for TraceQL's select.
 func Fields(facts ...Fact) string {
-	return "span." + strings.Join(slices.Concat(facts...), ", span.")
+	fields := slices.Concat(facts...)
+	for i, key := range fields {
+		fields[i] = "span." + Quoted(key)
+	}
+	return strings.Join(fields, ", ")
+}
+
+// Quoted returns the key of an attribute as TraceQL needs it after a scope.
+func Quoted(key string) string {
+	if strings.ContainsAny(key, "[]() ,") {
+		return strconv.Quote(key)
+	}
+	return key
+}
+
+// withDialects adds the attributes from which the dialects read those of a fact.
+func withDialects(f Fact) (all Fact) {
+	for _, key := range f {
+		all = append(all, derived.KeysFor(nil, key)...)
+	}
+	return all
 }
 
 // Attributes of resources.
@@ -106,7 +128,7 @@ var (
 
 // Facts of calls to databases.
 var (
-	DBQuery      = Fact{"db.query.text", "db.statement"}
+	DBQuery      = withDialects(Fact{"db.query.text", "db.statement"})
 	DBSummary    = Fact{"db.query.summary"}
 	DBSystem     = Fact{"db.system.name", "db.system", "db.type"}
 	DBOperation  = Fact{"db.operation.name", "db.operation"}

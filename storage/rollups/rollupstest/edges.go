@@ -7,7 +7,9 @@ import (
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
+	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/derived"
+	"github.com/clewtrace/clew/storage/dialect"
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
@@ -44,10 +46,17 @@ func (s *span) kind() ptrace.SpanKind {
 	if s.stage != derived.NoStage {
 		return ptrace.SpanKindInternal
 	}
+	if s.standsForClient() {
+		return client
+	}
 	if s.facts.Has(derived.Serves) && !s.ParentSpanID().IsEmpty() && !s.facts.Has(derived.RemoteParent) {
 		return s.Kind()
 	}
 	return ptrace.SpanKind(derived.KindOf(s.facts, int32(s.Kind())))
+}
+
+func (s *span) standsForClient() bool {
+	return s.Kind() != client && s.rules.HasOutcomes() && s.meant(dialect.Calls).Type != storage.None
 }
 
 func (s *span) is(kinds ...ptrace.SpanKind) bool { return slices.Contains(kinds, s.kind()) }

@@ -209,7 +209,8 @@ func (s *span) findStage() derived.Stage {
 }
 
 func (s *span) findMeaning() {
-	resource, scope := pcommon.NewResource(), s.scope
+	resource := pcommon.NewResource()
+	scope := s.scope
 	s.resource.CopyTo(resource.Attributes())
 	if s.hidden {
 		resource.Attributes().RemoveIf(func(key string, _ pcommon.Value) bool { return key != "service.name" && key != "k8s.namespace.name" })
@@ -296,7 +297,9 @@ func (t *sum) count(k rollups.Key, s, caller, other *span, ended result) {
 	if !r.Weighted {
 		w = 1
 	}
-	if one.Calls, one.Extrapolated = w, w-1; !r.HTTPErrors && ended.isError || r.HTTPErrors && ended.outcome == derived.OutcomeFailed {
+	one.Calls = w
+	one.Extrapolated = w - 1
+	if !r.HTTPErrors && ended.isError || r.HTTPErrors && ended.outcome == derived.OutcomeFailed {
 		one.Errors, one.ExtrapolatedErrors = w, w-1
 	}
 	if r.Durations || r.Percentiles {

@@ -71,7 +71,8 @@ func withoutCarriers(called []*span) (rest []*span) {
 		return nil
 	}
 	for _, s := range called {
-		rpc, carrier := lastBeside(s, derived.RPC), lastBeside(s, derived.CarriesRPC)
+		rpc := lastBeside(s, derived.RPC)
+		carrier := lastBeside(s, derived.CarriesRPC)
 		switch {
 		case s == rpc && carrier != nil:
 			rest = append(rest, s.with(carrier))
@@ -178,6 +179,8 @@ func (g *graph) judgeRequests(spans []*span) {
 	}
 	for _, s := range spans {
 		isCancelled := s.is(client) && s.outcome() == derived.OutcomeCancelled
+		saysTimeout := slices.Contains([]string{"504", "DEADLINE_EXCEEDED"}, s.request().facts.Code().String())
+		isCancelled = isCancelled && (saysTimeout || s.facts.Code().String() != "CANCELLED")
 		if isCancelled && s.request().failed() && !hasFailedCall[s.request()] {
 			s.fail()
 		}

@@ -59,7 +59,7 @@ func (s *span) routingKey() string {
 func (s *span) queue() string {
 	system, name := s.text("messaging.system"), cmp.Or(s.destination(), s.routingKey())
 	switch {
-	case !s.is(client, producer, consumer), s.is(client) && s.template()+s.destination() == "" && (system == "" || s.databaseSystem() != ""):
+	case !s.is(client, producer, consumer), s.standsForClient(), s.is(client) && s.template()+s.destination() == "" && (system == "" || s.databaseSystem() != ""):
 		return ""
 	case s.template() != "":
 		return s.template()
@@ -113,6 +113,8 @@ func (s *span) callee() rollups.Node {
 		n.Kind, database = rollups.Cache, ""
 	}
 	switch {
+	case s.standsForClient():
+		n = rollups.Node{Kind: rollups.External}
 	case s.queue() != "" || !s.is(client):
 		n = queue(s.queue())
 	case system+database == "":

@@ -40,60 +40,95 @@ type EdgeFilter struct {
 // directly below it, which no instrumentation is known to make.
 func (f EdgeFilter) Condition(rules *derived.Rules) (string, error) {
 	g := graphOf(rules)
+	var calls string
 	switch f.Connection {
 	case "":
 		g.parentIsClient = parentIsClient // the test for its stage would make the condition half as long again
-		return anyOf(f.direct(g), allOf(anyOf(f.database(), f.messaging(g), f.virtual()), g.noStage)), nil
+		calls = anyOf(f.direct(g), allOf(anyOf(f.database(g), f.messaging(g), f.virtual(g)), g.noStage))
 	case DirectTagValue:
-		return f.direct(g), nil
+		calls = f.direct(g)
 	case string(rollups.ToDatabase):
-		return allOf(f.database(), g.noStage), nil
+		calls = allOf(f.database(g), g.noStage)
 	case string(rollups.MessagingSystem):
-		return allOf(f.messaging(g), g.noStage), nil
+		calls = allOf(f.messaging(g), g.noStage)
 	case string(rollups.VirtualNode):
-		return allOf(f.virtual(), g.noStage), nil
+		calls = allOf(f.virtual(g), g.noStage)
+	default:
+		return "", fmt.Errorf("%s is %.40q: want none, %s, %s or %s", TagConnection, f.Connection, rollups.ToDatabase, rollups.MessagingSystem, rollups.VirtualNode)
 	}
-	return "", fmt.Errorf("%s is %.40q: want none, %s, %s or %s", TagConnection, f.Connection, rollups.ToDatabase, rollups.MessagingSystem, rollups.VirtualNode)
+	return allOf(calls, NoRepeat(rules)), nil
 }
 
 const isRoot, parentIsClient = "nestedSetParent < 0", "parent.span:kind = client"
 
 // graph has the conditions that depend on the generation of rules.
 type graph struct {
+	own, parent    spanNames
 	noStage        string // the span does not prepare a call
 	parentIsClient string // the parent is a CLIENT span without a stage
+	hasOutcomes    bool
 }
 
-var withoutStages = graph{"true", parentIsClient}
+var withoutStages = graph{own: ownSpan, parent: parentSpan, noStage: "true", parentIsClient: parentIsClient}
 
 func graphOf(rules *derived.Rules) graph {
-	if rules.Earlier() {
-		return withoutStages
+	g := withoutStages
+	g.own.rules = rules
+	g.parent.rules = rules
+	g.hasOutcomes = rules.HasOutcomes()
+	if !rules.Earlier() {
+		g.noStage = derived.NoStageCondition()
+		g.parentIsClient = allOf(parentIsClient, derived.NoParentStageCondition())
 	}
-	return graph{derived.NoStageCondition(), allOf(parentIsClient, derived.NoParentStageCondition())}
+	return g
 }
+
+// NoRepeat returns the condition that no other span stands for the call of a span. It may be "true".
+func NoRepeat(rules *derived.Rules) string {
+	if !rules.HasOutcomes() {
+		return "true"
+	}
+	return CallOutcome + " != " + strconv.Quote(string(derived.RoleRepeat))
+}
+
+// CallOutcome is the TraceQL field of rollups.CallOutcomes. Only rules with outcomes may use it.
+const CallOutcome = "span:callOutcome"
+
+// HasCallOutcome returns the condition that edges count the call of a span with an outcome, under rules with outcomes.
+func HasCallOutcome(o derived.Outcome) string { return CallOutcome + " = " + strconv.Quote(string(o)) }
+
+// is returns the condition that a span has a kind, or has the class by which a span of another kind stands for it.
+func (g graph) is(kind string, class derived.Class) string {
+	if !g.hasOutcomes {
+		return "kind = " + kind
+	}
+	return anyOf("kind = "+kind, "span:class = "+strconv.Quote(string(class)))
+}
+
+func (g graph) isServer() string   { return g.is("server", derived.ClassCall) }
+func (g graph) isConsumer() string { return g.is("consumer", derived.ClassMessage) }
 
 func (g graph) parentSends() string { return anyOf(g.parentIsClient, "parent.span:kind = producer") }
 
 // parentCalls holds for a span that its parent calls.
 func (g graph) parentCalls() string {
 	return anyOf("resource.service.name != parent.resource.service.name", "resource.service.namespace != parent.resource.service.namespace",
-		allOf(anyOf("kind = server", "kind = consumer"), g.parentSends()))
+		allOf(anyOf(g.isServer(), g.isConsumer()), g.parentSends()))
 }
 
 func (f EdgeFilter) direct(g graph) string {
-	return allOf(inService("", f.Server), "kind != consumer", not(allOf("kind = client", ownSpan.does(naming.Receives, naming.Processes, naming.Settles))), anyOf(
+	return allOf(inService("", f.Server), not(g.isConsumer()), not(allOf("kind = client", ownSpan.does(naming.Receives, naming.Processes, naming.Settles))), anyOf(
 		allOf(inService("parent.", f.Client), g.parentCalls(), f.failedAtEitherEnd(g)),
 		allOf(isRoot, f.mayBeLinked(), f.failed())))
 }
 
-func (f EdgeFilter) database() string {
-	n := ownSpan
+func (f EdgeFilter) database(g graph) string {
+	n := g.own
 	return allOf(inService("", f.Client), "kind = client", f.failed(), not(n.isMessaging()), n.isDatabase(), n.namesDatabase(f.Server))
 }
 
-func (f EdgeFilter) virtual() string {
-	n := ownSpan
+func (f EdgeFilter) virtual(g graph) string {
+	n := g.own
 	caller := "true"
 	if f.Client == naming.UserName {
 		caller = anyOf(not(n.has(naming.PeerService)), n.named(f.Client, naming.PeerService))
@@ -101,7 +136,7 @@ func (f EdgeFilter) virtual() string {
 		caller = n.named(f.Client, naming.PeerService)
 	}
 	return allOf(f.failed(), anyOf(
-		allOf(inService("", f.Server), "kind = server", isRoot, caller),
+		allOf(inService("", f.Server), g.isServer(), isRoot, caller),
 		allOf(inService("", f.Client), "kind = client", not(n.isMessaging()), not(n.isDatabase()), n.namesExternal(f.Server))))
 }
 
@@ -114,7 +149,7 @@ func (f EdgeFilter) messaging(g graph) string {
 		allOf(f.ifFailed("parent.span:status = error"), n.namesQueue(f.Server)),
 		allOf(inService("", f.Server), f.failedAtEitherEnd(g), not(n.namesQueue("")))))
 	taken := allOf(inService("", f.Server), f.failed())
-	return anyOf(send, allOf(anyOf("kind = consumer", allOf("kind = client", n.does(naming.Receives, naming.Processes))), anyOf(
+	return anyOf(send, allOf(anyOf(g.isConsumer(), allOf("kind = client", n.does(naming.Receives, naming.Processes))), anyOf(
 		allOf(taken, parentNames, parent.namesQueue(f.Client)),
 		allOf(taken, f.mayBeLinked(), n.mayHaveTakenFrom(f.Client)),
 		allOf(not(parentNames), anyOf(allOf(taken, n.namesQueue(f.Client)), fromParent)))))

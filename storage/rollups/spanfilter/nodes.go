@@ -13,11 +13,11 @@ import (
 // naming rules of package rollups, as EdgeFilter does.
 
 // Calls returns the condition for the spans that call a database, a cache or an external service, or that
-// send messages to a queue. It leaves out a client span whose parent stands for the same call, and a span
-// that has a stage under the rules.
+// send messages to a queue. It leaves out a client span whose parent or sibling stands for the same call, and a
+// span that has a stage under the rules.
 func Calls(rules *derived.Rules, n rollups.Node) string {
 	g := graphOf(rules)
-	return allOf(g.namesCalled(n), g.noStage)
+	return allOf(g.namesCalled(n), g.noStage, NoRepeat(rules))
 }
 
 // CallsAndStages is Calls without the tests for stages, so it also selects CLIENT spans that only prepare a call to
@@ -26,10 +26,22 @@ func CallsAndStages(n rollups.Node) string { return withoutStages.namesCalled(n)
 
 // Naming is CallsAndStages without the test of the parent, for readers that see each span by itself. So it also selects
 // the inner one of two spans for one call.
-func Naming(n rollups.Node) string { return graph{}.namesCalled(n) }
+//
+// Summaries of blocks lack the attributes of dialects. So a span that has only the name of a database counts for it too.
+func Naming(n rollups.Node) string {
+	own := ownSpan
+	own.isPlain = true
+	named := graph{own: own, parent: own}.namesCalled(n)
+	if n.Kind != rollups.Database {
+		return named
+	}
+	hasMore := anyOf(own.isDatabase(), own.has(naming.MessagingSystem, naming.Address), own.some(matches(anyURL), naming.URLHost))
+	return allOf("kind = client", anyOf(named, allOf(own.named(n.Name, naming.PeerService), not(hasMore))))
+}
 
 func (g graph) namesCalled(n rollups.Node) string {
-	own, parent := ownSpan, parentSpan
+	own := g.own
+	parent := g.parent
 	nested := func(peer string) string {
 		if g.parentIsClient == "" {
 			return "false"
@@ -69,7 +81,7 @@ func (scope spanNames) isStore(kind rollups.NodeKind) string {
 }
 
 func (scope spanNames) sendsMessages() string {
-	kind := strings.TrimSuffix(string(scope), ".") + ":kind = "
+	kind := strings.TrimSuffix(scope.prefix, ".") + ":kind = "
 	return anyOf(kind+"producer", allOf(kind+"client", scope.isMessaging(), not(scope.does(naming.Receives, naming.Processes, naming.Settles))))
 }
 

@@ -6,20 +6,38 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups/naming"
+	"github.com/clewtrace/clew/storage/semconv"
 )
 
-// spanNames builds the conditions that a span names a peer as package rollups does. It is the scope of the span's
-// TraceQL fields. An empty name stands for any name.
-type spanNames string
+// spanNames builds the conditions that a span names a peer as package rollups does. An empty name stands for any name.
+type spanNames struct {
+	prefix string // of the span's TraceQL fields
+	// rules has the dialects whose attributes count too, unless isPlain is set.
+	rules   *derived.Rules
+	isPlain bool
+}
 
-const ownSpan, parentSpan spanNames = "span.", "parent.span."
+var (
+	ownSpan    = spanNames{prefix: "span."}
+	parentSpan = spanNames{prefix: "parent.span."}
+)
 
 func (scope spanNames) fields(list ...naming.Attribute) (out []string) {
 	for _, f := range naming.FieldsOf(list...) {
-		out = append(out, string(scope)+f.Key)
+		for _, key := range scope.keysFor(f.Key) {
+			out = append(out, scope.prefix+semconv.Quoted(key))
+		}
 	}
 	return out
+}
+
+func (scope spanNames) keysFor(key string) []string {
+	if scope.isPlain {
+		return []string{key}
+	}
+	return derived.KeysFor(scope.rules, key)
 }
 
 // first is the condition that the first of some attributes with a value passes a comparison.
