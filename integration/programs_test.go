@@ -65,6 +65,7 @@ func TestRealPrograms(t *testing.T) {
 			t.Run(place+"/"+program, func(t *testing.T) {
 				checkProgram(t, p, file, end)
 				programPages{t, p, program, end}.check()
+				programPages{t, p, program, end}.checkCalls(file)
 			})
 		}
 		p.Flush(t)

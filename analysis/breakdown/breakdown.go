@@ -9,6 +9,7 @@
 //	cache.go     has the traces that were read before
 //	read.go      reads the spans of the other traces, a page at a time
 //	stages.go    finds the spans among them that only prepare a call
+//	repeats.go   nests the spans that two libraries have made for one call
 //	critical.go  computes the critical path and the own times of a request
 //	tree.go      adds each span to the node of its call path
 //	patterns.go  finds loops, retries, sequential calls and gaps

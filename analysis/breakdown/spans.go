@@ -19,8 +19,10 @@ import (
 )
 
 // allSpans selects the fields that a breakdown reads.
-var allSpans = "{ } | select(nestedSetLeft, nestedSetParent, resource.service.name, resource.service.namespace, span:operation, kind, status, " +
-	semconv.Fields(semconv.DBQuery, semconv.HTTPStatus, semconv.ResendCount, semconv.Callee, semconv.CalledPort) + ")"
+var allSpans = "{ } | select(nestedSetLeft, nestedSetParent, resource.service.name, resource.service.namespace, span:operation, kind, status, " + scopeName + ", " +
+	semconv.Fields(semconv.DBQuery, semconv.HTTPStatus, semconv.ResendCount, semconv.Callee, semconv.CalledPort, semconv.DBSystem, semconv.LLMProvider) + ")"
+
+const scopeName = "instrumentation:name"
 
 // label is what distinguishes the call paths below one node.
 type label struct {
@@ -53,15 +55,19 @@ type readTrace struct {
 
 func newReadTrace(m *traceql.TraceMatch, staged map[spanKey]bool) (t readTrace) {
 	t.stored = m.Spans
+	var calls systemCalls
 	for _, set := range m.Spansets {
 		t.spans = slices.Grow(t.spans, len(set.Spans))
 		for i := range set.Spans {
-			s := fieldsOf(&set.Spans[i])
+			of := spans.Of(&set.Spans[i])
+			s := fieldsOf(&of)
 			s.isStage = staged[spanKey{m.ID, s.id, s.start}]
+			calls.add(&of, &s, len(t.spans))
 			t.spans = append(t.spans, s)
 			t.bytes += int64(int(unsafe.Sizeof(s)) + len(s.service) + len(s.namespace) + len(s.operation) + len(s.statement) + len(s.peer))
 		}
 	}
+	calls.nestRepeats(t.spans)
 	return t
 }
 
@@ -124,13 +130,12 @@ func (t *spanTree) compareStarts(a, b int32) int {
 	return cmp.Or(cmp.Compare(y.duration, x.duration), bytes.Compare(x.id[:], y.id[:]))
 }
 
-func fieldsOf(m *traceql.SpanMatch) spanFields {
-	of := spans.Of(m)
+func fieldsOf(of *spans.Span) spanFields {
 	return spanFields{
 		label: label{service: cmp.Or(of.Service, trace.UnknownService), namespace: of.Namespace, operation: of.Operation, kind: of.Kind},
-		id:    m.ID, start: m.Start, duration: trace.Duration(m.Start, m.End),
+		id:    of.ID, start: of.Start, duration: trace.Duration(of.Start, of.End),
 		statement: of.Text(semconv.DBQuery), failed: of.Failed(), resent: of.Number(semconv.ResendCount) > 0,
-		left: int(of.Left), parentLeft: int(of.ParentLeft), peer: peerOf(&of),
+		left: int(of.Left), parentLeft: int(of.ParentLeft), peer: peerOf(of),
 	}
 }
 

@@ -35,8 +35,9 @@ type descendants struct {
 }
 
 // count decides what each span of one trace adds to the totals, so that every call and token counts once.
-// Before, Tokens is what each span has reported.
+// Before, Tokens is what each span has reported. It may reorder the spans.
 func count(spans []Span) {
+	nestRepeats(spans)
 	for i := range spans {
 		if s := &spans[i]; s.Parent >= 0 {
 			up := &spans[s.Parent]

@@ -13,6 +13,7 @@ import (
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
@@ -48,7 +49,10 @@ func (r *Reader) query(a *attributes, identities bool) string {
 	if identities {
 		selector = fmt.Sprintf("(%s || (%[1]s << %s))", selector, anyOf(a.identities, "!= nil"))
 	}
-	list := []string{"status, resource.service.name, span:weight, nestedSetLeft, nestedSetRight", scopeName, semconv.Fields(a.known)}
+	list := []string{"status, resource.service.name, span:weight, nestedSetLeft, nestedSetRight, nestedSetParent", scopeName, semconv.Fields(a.known)}
+	if r.Rules.HasOutcomes() {
+		list = append(list, "span:outcome")
+	}
 	if r.Environments {
 		list = append(list, environmentField)
 	}
@@ -63,6 +67,7 @@ func (r *Reader) query(a *attributes, identities bool) string {
 type Reader struct {
 	Querier Querier
 	Tenant  tenant.ID
+	Rules   *derived.Rules
 	// MaxTraces is limits.query.max_results. 0 means unlimited.
 	MaxTraces int
 	// MaxSpans is about how many spans all calls of Scan may read together.
@@ -216,6 +221,7 @@ func (s *scan) add(ctx context.Context, page []traceql.TraceMatch) error {
 		for i := range list {
 			if match := found[t.ID][list[i].ID]; match != nil { // these depend on the tenant's rules
 				list[i].Weight, list[i].Environment = match.Weight, match.Environment
+				list[i].Failed = match.Failed
 			}
 		}
 		return cmp.Or(err, s.visitAll(list))
@@ -252,7 +258,7 @@ func (s *scan) ofMatch(t *traceql.TraceMatch) []Span {
 			up = list[up].Parent
 		}
 		list[i] = Span{Trace: t.ID, ID: m.ID, Start: m.Start, End: max(m.Start, m.End), Service: m.AsText(semconv.ServiceName),
-			Environment: m.AsText(environmentField), Failed: m.Failed(), Weight: m.Weight, Parent: up}
+			Environment: m.AsText(environmentField), Failed: hasFailed(m.Outcome()), Weight: m.Weight, Parent: up, parentID: derived.ParentNumbered(m.ParentLeft)}
 		list[i].read(&fields{facts: s.facts, name: m.Name, scope: m.AsText(scopeName), get: m.AsText, unknown: s.unknown})
 	}
 	count(list)

@@ -30,7 +30,7 @@ type series struct {
 }
 
 func (s series) reader(id tenant.ID) *Reader {
-	return &Reader{Querier: s.querier, Tenant: id, MaxTraces: s.limits.Of(id).Query.MaxResults}
+	return &Reader{Querier: s.querier, Tenant: id, Rules: s.limits.Derived(id), MaxTraces: s.limits.Of(id).Query.MaxResults}
 }
 
 func (s series) Exists(ctx context.Context, id tenant.ID, start, end time.Time) (bool, error) {

@@ -9,6 +9,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/analysis/spans"
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/tenant/prices"
 	"github.com/clewtrace/clew/storage/trace"
@@ -20,7 +21,8 @@ type Span struct {
 	ID         trace.SpanID
 	Start, End uint64
 	Service    string
-	Failed     bool
+	// Failed also holds for a refusal, such as a provider's 429, because most libraries record no code that tells the two apart.
+	Failed bool
 	// Environment is set only by a Reader with Environments.
 	Environment string
 	// Weight is how many spans this one stands for.
@@ -45,6 +47,7 @@ type Span struct {
 	// Unknown names the attributes about usage that Clew does not know, and whose values are not 0.
 	Unknown []string
 
+	parentID     trace.SpanID // see derived.ParentNumbered
 	reportedCost float64
 	counts       countsState
 	// unexplained is what the reported total has beyond Tokens.
@@ -61,6 +64,10 @@ func (s *Span) Model() string { return prices.WithoutDate(cmp.Or(s.ResponseModel
 // hasModelOf compares the whole names first, which is faster.
 func (s *Span) hasModelOf(o *Span) bool {
 	return s.ResponseModel == o.ResponseModel && s.RequestModel == o.RequestModel || s.Model() == o.Model()
+}
+
+func hasFailed(o derived.Outcome) bool {
+	return o == derived.OutcomeFailed || o == derived.OutcomeRefused
 }
 
 func (s *Span) isModel() bool { return s.Kind == Chat || s.Kind == Embedding }
@@ -160,7 +167,8 @@ func OfTrace(t *trace.Trace) ([]Span, error) {
 		parent int // in all
 	}
 	var queue []visit
-	for i, parent := range t.Parents() {
+	parents := t.Parents()
+	for i, parent := range parents {
 		if parent == trace.NoParent {
 			queue = append(queue, visit{int32(i), -1})
 		} else {
@@ -169,6 +177,7 @@ func OfTrace(t *trace.Trace) ([]Span, error) {
 	}
 	var all []Span
 	scopes := map[int32]string{}
+	endings := derived.EndingsOf(nil, t)
 	for ; len(queue) > 0; queue = queue[1:] {
 		i, parent := int(queue[0].span), queue[0].parent
 		raw := &t.Spans[i]
@@ -178,7 +187,7 @@ func OfTrace(t *trace.Trace) ([]Span, error) {
 				return nil, err
 			}
 			s := Span{Trace: t.ID, ID: raw.ID, Start: raw.Start, End: max(raw.Start, raw.End), Service: strings.Clone(t.Service(raw)),
-				Failed: raw.Status == int32(ptrace.StatusCodeError), Weight: 1, Parent: parent, Index: i}
+				Failed: hasFailed(endings.Of(i, decoded).Outcome()), Weight: 1, Parent: parent, Index: i, parentID: derived.ParentNumbered(int64(parents[i]))}
 			if _, ok := scopes[raw.Scope]; !ok {
 				scopes[raw.Scope] = trace.DecodeScope(t, int(raw.Scope)).Scope().Name()
 			}

@@ -35,7 +35,7 @@ func (c *checker) checkModels(ctx context.Context) error {
 		return err
 	}
 	reader := genai.Reader{
-		Querier: c.q, Tenant: c.tenant, MaxTraces: c.MaxTraces, MaxSpans: 2 * maxReadSpans, OnRead: c.onRead,
+		Querier: c.q, Tenant: c.tenant, Rules: c.Rules.Derived, MaxTraces: c.MaxTraces, MaxSpans: 2 * maxReadSpans, OnRead: c.onRead,
 		Only: spans.ByID(slices.Collect(maps.Keys(names))),
 	}
 	n := Notice{Kind: NoUsage}

@@ -29,7 +29,7 @@ var wordsOf = map[Kind]words{
 	OneOperation: {
 		many: "requests have no route, so different paths are one operation",
 		harm: "A rare endpoint that fails or becomes slow is hidden among the others, also in incidents and release checks.",
-		remedy: "Add the instrumentation for the web framework, or set `http.route` on the server's span. " +
+		remedy: "Add the instrumentation for the web framework, or set `" + semconv.HTTPRoute + "` on the server's span. " +
 			"If only a proxy sends spans, give its routes names, or instrument the application.",
 	},
 	CountedTwice: {

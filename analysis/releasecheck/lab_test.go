@@ -59,11 +59,25 @@ func (s *site) serve(version string, from, to, perMinute int, next func(n int) c
 			spans.Put(e.Attributes(), spans.Attributes{"exception.type": c.thrown, "exception.message": cmp.Or(c.message, fmt.Sprint("order ", n))})
 		}
 		span.Parent, span.Name, span.Kind, span.Status, span.Duration = span.ID, "SELECT items", ptrace.SpanKindClient, 0, c.took/2
+		if c.hasMapper {
+			span.Attributes = spans.Attributes{"db.system": "postgresql"}
+		}
 		for i := range c.queries { // all at once, as with Promise.all
 			span.ID = spans.ID(s.traces<<8 + 1 + uint64(i))
 			s.batch.Join(span)
+			if c.hasMapper {
+				s.addMapper(span)
+			}
 		}
 	}
+}
+
+// addMapper adds a span around that of a query.
+func (s *site) addMapper(query spans.Span) {
+	query.ID[0]++
+	query.Scope = "mapper"
+	query.Duration += time.Millisecond
+	s.batch.Join(query)
 }
 
 func healthy(n int) call {
@@ -82,6 +96,13 @@ func unhealthy(every int, change func(*call)) func(int) call {
 }
 
 var slow = unhealthy(1, func(c *call) { c.took *= 4 })
+
+func mapping(queries int) func(int) call {
+	return unhealthy(1, func(c *call) {
+		c.queries = queries
+		c.hasMapper = true
+	})
+}
 
 func throwing(every int, thrown string) func(int) call {
 	return unhealthy(every, func(c *call) { c.thrown = thrown })
@@ -243,11 +264,13 @@ func TestCheck(t *testing.T) {
 			s.serve("1", 0, 1, 30, healthy)
 			s.serve("2", 10, 11, 30, unhealthy(2, func(c *call) { c.queries = 12 }))
 		}},
-		"a loop in some requests": {fill: replace(healthy, unhealthy(9, func(c *call) { c.queries = 12 })), want: "fail of calls against 1"},
-		"one more query":          {fill: replace(healthy, unhealthy(1, func(c *call) { c.queries = 2 })), want: "pass against 1"},
-		"a cold start":            {fill: coldStart, want: "pass against 1 at the same time"},
-		"without a warm-up":       {fill: coldStart, request: func(r *Request) { r.WarmUp = 0 }, want: "fail of errors against 1 at the same time"},
-		"during the warm-up":      {fill: replace(healthy, slow), end: 12, want: "unknown of data against 1", says: "warm-up"},
+		"a loop in some requests":      {fill: replace(healthy, unhealthy(9, func(c *call) { c.queries = 12 })), want: "fail of calls against 1"},
+		"two more queries of a mapper": {fill: replace(mapping(1), mapping(3)), want: "pass against 1"},
+		"a loop of a mapper":           {fill: replace(mapping(1), mapping(12)), want: "fail of calls against 1", says: "makes 12 calls, against 1 call"},
+		"one more query":               {fill: replace(healthy, unhealthy(1, func(c *call) { c.queries = 2 })), want: "pass against 1"},
+		"a cold start":                 {fill: coldStart, want: "pass against 1 at the same time"},
+		"without a warm-up":            {fill: coldStart, request: func(r *Request) { r.WarmUp = 0 }, want: "fail of errors against 1 at the same time"},
+		"during the warm-up":           {fill: replace(healthy, slow), end: 12, want: "unknown of data against 1", says: "warm-up"},
 		"the warm-up confirms a suspicion": {end: 14, want: "fail of errors against 1", fill: func(s *site) {
 			s.serve("1", 6, 10, 100, throwing(99, "Timeout"))
 			s.serve("2", 10, 14, 100, throwing(13, "Timeout"))

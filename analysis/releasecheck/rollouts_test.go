@@ -30,6 +30,7 @@ type call struct {
 	message           string // of the exception, if it is not the usual one
 	took              time.Duration
 	queries           int
+	hasMapper         bool // each query has a second span, of another library
 	attributes        map[string]any
 }
 

@@ -51,7 +51,7 @@ func (a *api) languageModels(r *http.Request, t tenant.ID) (answerer, error) {
 		return nil, err
 	}
 	longest, maxTraces := a.fe.SearchLimits(t)
-	source := llm.Source{Prices: a.fe.Prices(), Reader: &genai.Reader{Tenant: t, MaxTraces: maxTraces, MaxSpans: a.cfg.LLM.MaxSpans, OnRead: out.addCompleteness, Querier: a.q}}
+	source := llm.Source{Prices: a.fe.Prices(), Reader: &genai.Reader{Tenant: t, Rules: a.fe.Derived(t), MaxTraces: maxTraces, MaxSpans: a.cfg.LLM.MaxSpans, OnRead: out.addCompleteness, Querier: a.q}}
 
 	switch text, conversation := v.Get("trace"), v.Get("conversation"); {
 	case text != "" && conversation != "":

@@ -493,7 +493,7 @@ func (c *spanCount) countModelCalls(ctx context.Context) error {
 		return frontend.BadParam("outcome", "%s: with llm, want failed", c.outcome)
 	}
 	_, maxTraces := c.fe.SearchLimits(c.tenant)
-	reader := genai.Reader{Querier: c.q, Tenant: c.tenant, MaxTraces: maxTraces, MaxSpans: c.cfg.LLM.MaxSpans, OnRead: c.out.addCompleteness}
+	reader := genai.Reader{Querier: c.q, Tenant: c.tenant, Rules: c.fe.Derived(c.tenant), MaxTraces: maxTraces, MaxSpans: c.cfg.LLM.MaxSpans, OnRead: c.out.addCompleteness}
 	read, err := reader.Scan(ctx, c.list.within, true, func(s *genai.Span) error {
 		names := llm.NamesOf(s)
 		for i, dimension := range llm.Dimensions {
