@@ -10,6 +10,7 @@ import (
 	"github.com/clewtrace/clew/cluster/rpc"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/column"
 )
 
 // fetcher fetches the columns and the tree of a batch or an excerpt. Fetched data is charged to the query
@@ -27,6 +28,10 @@ type fetcher struct {
 
 	reading chan struct{} // holds a token while columns are fetched
 	columns sync.Map      // storage.Field to storage.Column
+
+	// See lacks.
+	fetchedAlone int
+	spanKeys     atomic.Pointer[[]string]
 }
 
 func newFetcher(o *remoteSession, at *remotepb.BatchAt, rows int) *fetcher {
@@ -99,6 +104,15 @@ func (b *fetcher) Column(ctx context.Context, f storage.Field) (storage.Column, 
 		if o != f && b.kept(o) == nil && !asked.Again(o) {
 			fields = append(fields, o)
 		}
+	}
+	if len(fields) > 1 {
+		return b.fetch(ctx, fields)
+	}
+	switch absent, err := b.lacks(ctx, f); {
+	case err != nil:
+		return nil, err
+	case absent:
+		return column.NewSparse(b.rows), nil
 	}
 	return b.fetch(ctx, fields)
 }

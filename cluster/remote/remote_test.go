@@ -4,10 +4,12 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"reflect"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"go.opentelemetry.io/collector/pdata/pcommon"
@@ -284,6 +286,29 @@ func TestExcerpts(t *testing.T) {
 	}
 	if made == 0 {
 		t.Error("no excerpt was made")
+	}
+}
+
+func TestAbsentAttributesShareARequest(t *testing.T) {
+	set, _ := anySet(t, rand.New(rand.NewPCG(testseed.New(t), 0)), 20)
+	ingester := remotetest.New(t, noEvaluation)
+	parts := set.Parts()
+	sources := ingester.Sources(parts[:1])
+	defer release(sources)
+	batches, err := sources[0].(storage.Scanner).Batches(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	var requests atomic.Int64
+	ingester.Refuse.Store(new(func() bool { return requests.Add(1) < 0 }))
+	for n := range 30 {
+		c, err := batches[0].Column(t.Context(), storage.Field{Of: storage.OfSpan, Key: fmt.Sprint("absent.", n)})
+		if err != nil || c.Values() > 0 {
+			t.Fatal(c, err)
+		}
+	}
+	if requests.Load() > 3 {
+		t.Errorf("30 attributes took %d requests", requests.Load())
 	}
 }
 
