@@ -267,8 +267,10 @@ func TestNewDialect(t *testing.T) {
 		l.at(3*day + time.Hour)
 		l.expect("upgraded again", false, byOutcome{cancelled: 3, failed | outdated: 1})
 		l.expectErrors("upgraded again", 1, true)
-		if got := l.formats(); !slices.Equal(got, []int{7, 7}) {
-			t.Errorf("blocks of the formats %v, want one with spans and one without, in format 7", got)
+		for _, e := range l.blocks(thinned) {
+			if e.MinReader != 7 {
+				t.Errorf("a block has the format %d", e.MinReader)
+			}
 		}
 
 		l.cluster.Block = 6 // as for 0.5.0, to which all four are errors

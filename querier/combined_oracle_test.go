@@ -80,6 +80,15 @@ func truthOf(f *fleet, namespaces []string) *truth {
 	return w
 }
 
+// exactEdges has the blocks of other dialects scanned, so that their edges can be compared with the truth.
+type exactEdges struct{ rollups.Source }
+
+func (s exactEdges) Rollups(ctx context.Context, id tenant.ID, req *rollups.Request) (*rollups.Answer, error) {
+	exact := *req
+	exact.OutdatedEdges = false
+	return s.Source.Rollups(ctx, id, &exact)
+}
+
 // probe asks a querier one question, and says how the answer differs from the truth.
 type probe struct {
 	name string
@@ -170,7 +179,7 @@ func randomProbes(f *fleet) []probe {
 				}
 				return r
 			}
-			got := evaluate(q)
+			got := evaluate(exactEdges{q})
 			return w.diffCounts(got.Completeness.Estimated, func(w *truth) string {
 				return differ(got.Value.String(), evaluate(w.traces).Value.String(), got.Completeness, nil)
 			}), nil

@@ -19,7 +19,6 @@ package rollup
 import (
 	"cmp"
 	"context"
-	"slices"
 	"sync"
 
 	"github.com/clewtrace/clew/engine/plan"
@@ -81,8 +80,8 @@ func Answer(ctx context.Context, s *view.Set, req *rollups.Request) (*rollups.An
 	if err != nil {
 		return nil, err
 	}
-	if req.View().OutdatedEdges && s.Derived.HasOutcomes() {
-		nameOutdatedEdges(s, sources)
+	if req.View().OutdatedEdges {
+		s.NameOutdatedEdges(sources)
 	}
 	q, out := newQuery(s, req), &rollups.Answer{Rules: s.Derived.ID()}
 	if err := q.findDays(ctx, sources); err != nil {
@@ -98,18 +97,6 @@ func Answer(ctx context.Context, s *view.Set, req *rollups.Request) (*rollups.An
 	}
 	out.Plan = s.Steps()
 	return out, err
-}
-
-// nameOutdatedEdges makes the answer say so if one of some sources was counted by other dialects.
-func nameOutdatedEdges(s *view.Set, sources []int32) {
-	isOutdated := func(i int32) bool {
-		e := s.Sources[i].Entry
-		return e != nil && !e.RollupsOnly() && int(e.Dialects) != s.Derived.Dialects()
-	}
-	if slices.ContainsFunc(sources, isOutdated) {
-		s.NameMissing(storage.FailedSource{Name: "exact edges", Kind: storage.FailureOther,
-			Reason: "another release has counted some blocks, and may have read their calls differently: the compactor counts them again"})
-	}
 }
 
 // countInto sets the series of an answer, or the total if it is that of a shard.

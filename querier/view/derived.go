@@ -1,6 +1,8 @@
 package view
 
 import (
+	"slices"
+
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/derived"
 )
@@ -20,5 +22,17 @@ func (s *Set) DependsOn(used derived.Parts) {
 	if used.Weights && mixed.Weights {
 		s.NameMissing(storage.FailedSource{Name: "weights from attributes", Kind: storage.FailureOther,
 			Reason: "the tenants differ in limits.metrics.weight_attribute or sampling_ratios, so only thresholds in trace states and what all of them have set were used: query them one by one"})
+	}
+}
+
+// NameOutdatedEdges makes the answer say so if one of some sources was counted by other dialects.
+func (s *Set) NameOutdatedEdges(sources []int32) {
+	isOutdated := func(i int32) bool {
+		e := s.Sources[i].Entry
+		return e != nil && !e.RollupsOnly() && int(e.Dialects) != s.Derived.Dialects()
+	}
+	if s.Derived.HasOutcomes() && slices.ContainsFunc(sources, isOutdated) {
+		s.NameMissing(storage.FailedSource{Name: "exact edges", Kind: storage.FailureOther,
+			Reason: "another release has counted some blocks, and may have read their calls differently: the compactor counts them again"})
 	}
 }

@@ -87,3 +87,28 @@ func TestUnknownDialects(t *testing.T) {
 		}
 	}
 }
+
+// The ratio of an application covers its sidecar only from format 7 on. That must not cost other services their rollups.
+func TestWeightsOfFormat6(t *testing.T) {
+	rules, err := derived.Compile(derived.Config{SamplingRatios: map[string]float64{"reviews": 0.1}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	info := infoOf(rules.ForFormat(6))
+	for _, c := range []struct {
+		key    Key
+		serves bool
+	}{
+		{Key{Service: "reviews"}, true},
+		{Key{Service: "ratings.shop"}, true},
+		{Key{Service: "reviews.shop"}, false},
+		{Key{Client: Node{Name: "gateway"}, Server: Node{Name: "reviews.shop"}}, false},
+		{Key{Client: Node{Name: "gateway"}, Server: Node{Name: "reviews.db", Kind: Database}}, true},
+	} {
+		counts := NewTable(Finest)
+		counts.row(c.key).count(call{client: noDuration})
+		if _, serves := info.Serves(rules, Operations, &View{Weighted: true}, counts.Pack()); serves != c.serves {
+			t.Errorf("%+v: want %t", c.key, c.serves)
+		}
+	}
+}

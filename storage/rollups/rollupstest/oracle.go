@@ -420,6 +420,31 @@ func guessesFacts(req *rollups.Request, list, want []rollups.Series) bool {
 	return agreeWithout(rollups.ByFacts, req, list, want)
 }
 
+// IsOutdatedForm reports whether an answer says that other dialects have counted some of it, and is what those may make of
+// want. They find other edges, but the same spans for each operation.
+func IsOutdatedForm(req *rollups.Request, got *rollups.Answer, want []rollups.Series) bool {
+	isMarked := func(s rollups.Series) bool { return s.Facts.Has(derived.InexactFacts) }
+	isImpossible := func(s rollups.Series) bool { return slices.ContainsFunc(s.Points, hasNegative) }
+	switch {
+	case req.ExactFacts || derived.DialectsIn(got.Rules) == 0 || !slices.ContainsFunc(got.Series, isMarked):
+		return false
+	case slices.ContainsFunc(got.Series, isImpossible):
+		return false
+	case req.Subject == rollups.Edges:
+		return true
+	}
+	const byDialects = rollups.ByFacts | rollups.ByStage | rollups.ByServer
+	list := sumOver(byDialects, req, got.Series)
+	want = sumOver(byDialects, req, want)
+	for _, s := range slices.Concat(list, want) {
+		for i := 0; i < len(s.Points) && req.HTTPErrors; i++ {
+			s.Points[i].Errors = 0
+			s.Points[i].ExtrapolatedErrors = 0
+		}
+	}
+	return agreeWithout(0, req, list, want)
+}
+
 func hasNegative(p rollups.Point) bool {
 	buckets := slices.Concat(p.Durations.Counts, p.ClientDurations.Counts)
 	return p.Errors < 0 || p.Errors > p.Calls || slices.ContainsFunc(buckets, func(c rollups.BucketCount) bool { return c.Count < 0 })
