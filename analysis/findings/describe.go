@@ -169,6 +169,9 @@ func isUnnamed(n rollups.Node) bool {
 
 // own returns the members that belong to the lead's service, one per operation.
 func (g *group) own() (own []*episode) {
+	if g.lead().unnamed != nil { // it has the failures of all operations
+		return g.members[:1:1]
+	}
 	for _, e := range g.members {
 		if e != g.lead() && cmp.Or(e.callStage, g.lead().callStage) != derived.NoStage { // stages repeat each other, and their calls
 			continue

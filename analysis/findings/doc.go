@@ -6,7 +6,7 @@
 // stages.go lists the steps from read to fold, and thresholds.go has their numbers. [Find] then describes the groups.
 //
 //	read      makes subjects of rollups         subjects.go roles.go connections.go screen.go
-//	detect    finds their episodes              detector.go counts.go silence.go parts.go status.go streams.go
+//	detect    finds their episodes              detector.go counts.go silence.go parts.go status.go streams.go unnamed.go
 //	sift      drops those that are no fault     moves.go ordinary.go calm.go
 //	trace     splits them, and gives verdicts   sampling.go traces.go outcomes.go split.go victims.go origins.go failures.go
 //	link      gives each symptom its cause      anchors.go links.go connections.go versions.go

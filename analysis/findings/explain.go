@@ -179,7 +179,7 @@ func (f *finder) causeQuery(g *group, during period) *differences.Query {
 	if lead.part != (part{}) {
 		q.PartAttribute, q.PartValue = lead.part.attribute(), lead.part.value
 	}
-	if lead.as == Status && lead.role == whole { // the calls match no route, and are named for that
+	if lead.role == whole { // the calls have got no route, and are named for that
 		q.Effects = []string{"name", "span." + semconv.HTTPRoute}
 		if g.isOfRequests(lead) {
 			q.Effects = append(q.Effects, "rootName")

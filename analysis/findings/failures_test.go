@@ -83,8 +83,11 @@ func TestBlameForACrashLoop(t *testing.T) {
 func TestBlameForAnException(t *testing.T) {
 	pay := func(broken bool) *step { return server("pay", 20).throwing(broken, "nil map") }
 	for name, call := range map[string]func(broken bool) *step{
-		"no status":            func(broken bool) *step { return client(1, pay(broken)) },
-		"no route":             func(broken bool) *step { return client(1, named(pick(broken, "POST", "POST /pay"), pay(broken))) },
+		"no status": func(broken bool) *step { return client(1, pay(broken)) },
+		"no route":  func(broken bool) *step { return client(1, named(pick(broken, "POST", "POST /pay"), pay(broken))) },
+		"no route and no code": func(broken bool) *step {
+			return client(1, named(pick(broken, "POST", "POST /pay"), pay(broken)).answering(pick(broken, 0, 200)))
+		},
 		"status 200":           func(broken bool) *step { return client(1, pay(broken).with("http.response.status_code", 200)) },
 		"an inner span":        func(broken bool) *step { return client(1, server("pay", 5, inside().throwing(broken, "nil map"))) },
 		"behind a proxy":       func(broken bool) *step { return client(1, envoy("envoy", 1, pay(broken))) },

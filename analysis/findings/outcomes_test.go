@@ -122,6 +122,13 @@ func TestOutcomes(t *testing.T) {
 			call := client(1, server("web", 5).answering(code(hit, 0)).throwing(hit, "nil map")).failing(hit, "EOF")
 			return server("edge", 1, call).answering(code(hit, 502))
 		}},
+		"a handler fails before its span has the route": {want: "errors web own", says: "60 % of the calls to web fail", root: func(hit bool) *step {
+			return named(pick(hit, "GET", "GET /users"), server("web", 5)).answering(code(hit, 500))
+		}},
+		"so does one whose caller fails with it": {want: "errors web own", root: func(hit bool) *step {
+			callee := named(pick(hit, "GET", "GET /users"), server("web", 5)).failing(hit, "nil map")
+			return server("edge", 1, client(1, callee)).passing()
+		}},
 		"only the inner span has the route and the failure": {want: "errors web own", root: func(hit bool) *step {
 			return named("handler", server("web", 1, nested(routed("/users", server("web", 5)).answering(code(hit, 500)))))
 		}},

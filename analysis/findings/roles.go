@@ -105,6 +105,7 @@ func (fl *fleet) addService(sv *service, operations []rollups.Series) {
 		}
 	}
 	fl.addOpenedStreams(sv)
+	fl.addUnnamedFailures(sv)
 }
 
 // addWithWaits leaves out the streams: one that is open has no span yet, so their lack says nothing.

@@ -144,6 +144,8 @@ type subject struct {
 	// succeeds is set if some spans are ok. unopened is set by addOpenedStreams, to the condition for the subject's own spans.
 	succeeds bool
 	unopened string
+	// unnamed is set by addUnnamedFailures.
+	unnamed []rollups.Point
 	// refusals is the subject for the refused calls to a dependency, if there are any.
 	refusals *subject
 	// withProxies is the TraceQL condition for the service and its sidecars, if proxies may have sent the spans. only
@@ -561,6 +563,10 @@ func (fl *fleet) episodes(ctx context.Context) (all []*episode, err error) {
 		steps = fl.line.tallies(steps, s.points)
 		if s.isStatus() {
 			all = append(all, asStatus(d.whole(s, Errors, steps, least))...)
+			continue
+		}
+		if s.unnamed != nil {
+			all = append(all, fl.ofUnnamedFailures(d.whole(s, Errors, steps, least))...)
 			continue
 		}
 		var failures []*episode

@@ -151,7 +151,7 @@ func isInDoubt(totals []rollups.Series) bool {
 	return false
 }
 
-// lookBack reads the earlier spans of those of some nodes that are in doubt.
+// lookBack reads the earlier spans of those of some sorted nodes that are in doubt.
 func (q *reading) lookBack(nodes []rollups.Node) error {
 	if q.rules.History == 0 || !q.rules.Derived.HasOutcomes() {
 		return nil
@@ -173,7 +173,9 @@ func (q *reading) lookBack(nodes []rollups.Node) error {
 	}
 	q.failed = append(q.failed, a.Completeness.Failed...)
 	for _, s := range a.Series {
-		if n := CallerOf(&s.Key); slices.Contains(nodes, n) {
+		n := CallerOf(&s.Key)
+		_, isWanted := slices.BinarySearchFunc(nodes, n, rollups.Node.Compare)
+		if isWanted {
 			q.earlier[q.owner(n)] = append(q.earlier[q.owner(n)], totalOf(&s))
 			delete(q.habits, q.owner(n))
 		}

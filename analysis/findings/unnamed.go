@@ -1,0 +1,36 @@
+package findings
+
+import (
+	"slices"
+
+	"github.com/clewtrace/clew/analysis/findings/tally"
+	"github.com/clewtrace/clew/storage/rollups"
+)
+
+// A handler that crashes may not get to name its span after the route. Such an operation has only failures, and so no
+// baseline. Their share shows among all calls of the service.
+
+// addUnnamedFailures adds a subject for all calls of a service, if one of its operations has only failures.
+func (fl *fleet) addUnnamedFailures(sv *service) {
+	var unnamed []rollups.Point
+	for _, s := range sv.operations {
+		hasOthers := slices.ContainsFunc(s.points, func(p rollups.Point) bool { return p.Errors < p.Calls })
+		if s.entry && !s.wrapper && !hasOthers {
+			unnamed = append(unnamed, s.points...)
+		}
+	}
+	if unnamed == nil {
+		return
+	}
+	all := fl.allEntries(sv.whole.service)
+	all.unnamed = unnamed
+	fl.subjects = append(fl.subjects, all)
+}
+
+// ofUnnamedFailures drops the episodes of such a subject that its other operations account for.
+func (fl *fleet) ofUnnamedFailures(episodes []*episode) []*episode {
+	return slices.DeleteFunc(episodes, func(e *episode) bool {
+		usual := fl.sumOf(e.unnamed, e.inBaseline).Calls * e.during.Calls / e.usual.Calls
+		return fl.sumOf(e.unnamed, e.includes).Calls-usual <= e.during.Excess(&e.usual, tally.Failures)/2
+	})
+}
