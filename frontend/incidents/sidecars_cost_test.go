@@ -9,8 +9,10 @@ import (
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
+	"github.com/clewtrace/clew/analysis/findings"
 	"github.com/clewtrace/clew/storage/block/blocktest"
 	testspans "github.com/clewtrace/clew/storage/storagetest/spans"
+	"github.com/clewtrace/clew/storage/tenant"
 )
 
 // previews returns the spans of one service in some preview environments, each with a sidecar that names none.
@@ -41,7 +43,12 @@ func TestCostOfSidecarsIsLinear(t *testing.T) {
 				if _, err := s.live.Append(previews(n, inNamespaces).OTLP(), uint64(minute(60).UnixNano())); err != nil {
 					t.Fatal(err)
 				}
-				seconds = blocktest.Least(t, 3, func() { s.ask(nil, opening, minute(60)) })
+				seconds = blocktest.Least(t, 3, func() {
+					r := findings.Request{Start: opening, End: minute(60), Now: minute(60), Causes: true}
+					if _, err := (*Keeper)(nil).Findings(t.Context(), s.o.Querier, tenant.Single, r); err != nil {
+						t.Fatal(err)
+					}
+				})
 			})
 			return seconds
 		}
