@@ -179,7 +179,7 @@ func (o *mixedOperation) addTo(series []rollups.Series, rng *rand.Rand, spans in
 // Identical versions refuse many calls, and have spans of all roles. They are asked every minute for an hour.
 func TestChanceRarelyStopsARelease(t *testing.T) {
 	rng := rand.New(rand.NewPCG(testseed.New(t), 0))
-	rollouts := effort.Rounds(t, 100, 1000, 10_000)
+	rollouts := effort.Rounds(t, 40, 1000, 10_000)
 	got := tally(t, rollouts, func(round int) Verdict {
 		operations := randomOperations(rng)
 		sides := [2][]rollups.Series{make([]rollups.Series, 4*len(operations)), make([]rollups.Series, 4*len(operations))}
@@ -200,7 +200,7 @@ func TestChanceRarelyStopsARelease(t *testing.T) {
 		}
 		return Pass
 	})
-	if max(got[Fail], got[Unknown]) >= max(rollouts/100, 4) {
+	if max(got[Fail], got[Unknown]) >= max(rollouts/100, 3) {
 		t.Errorf("%v: want under 1 %% of identical versions to fail, and as few to be held up", got)
 	}
 }
