@@ -158,6 +158,11 @@ func (c *check) readErrors(ctx context.Context, s *Side, p period) (*errorgroups
 		req.Where = c.profile.Spans()
 	}
 	req.Where = errorkind.And(req.Where, c.place.ofEnvironment())
+	overrules, err := c.reader.Overrules(ctx, c.tenant, append([]string{c.Service.Name}, c.profile.Sidecars...)...)
+	if err != nil {
+		return nil, err
+	}
+	req.Overrules = overrules
 	found, err := errorgroups.Find(ctx, c.q, c.tenant, req)
 	if err == nil {
 		c.addCompleteness(&found.Completeness)
