@@ -40,14 +40,14 @@ func EdgeFields(ctx context.Context) []storage.Field {
 	return withFields(CallFields(ctx), derived.FactFields(ctx))
 }
 
-// CallFields returns the fields that EachStoreCall usually reads. It needs facts only for outcomes.
+// CallFields returns the fields that EachStoreCall usually reads.
 func CallFields(ctx context.Context) []storage.Field {
 	fields := slices.Concat(SpanFields, []storage.Field{{Of: storage.OfParentID}, namespaceField}, usualPeerFields, httpStatusFields[:], derived.WeightFields(ctx),
 		derived.EnvironmentFields(ctx), usualStageFields(ctx))
 	if !derived.FromContext(ctx).HasOutcomes() {
 		return fields
 	}
-	return withFields(fields, slices.Concat(derived.FactFields(ctx), providerFields, []storage.Field{scopeField}))
+	return withFields(fields, slices.Concat(derived.OutcomeFields(), providerFields, []storage.Field{scopeField}))
 }
 
 // usualStageFields returns what is read for the stages of any batch. Few names need more.

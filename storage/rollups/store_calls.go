@@ -45,7 +45,7 @@ func EachStoreCall(ctx context.Context, b storage.Batch, yield func(*StoreCall))
 		}
 		return p
 	}
-	judged, err := c.judgeStoreCalls(stores)
+	judged, err := c.judgeStoreCalls(stores, tree.Parent)
 	if err != nil {
 		return err
 	}
@@ -65,18 +65,66 @@ func EachStoreCall(ctx context.Context, b storage.Batch, yield func(*StoreCall))
 	return c.err
 }
 
-// judgeStoreCalls returns the judgements of some rows. Under rules without outcomes, they follow the status.
-func (c *columns) judgeStoreCalls(rows storage.Bitmap) (judgements, error) {
-	if c.hasOutcomes {
+// judgeStoreCalls returns the judgements of some rows. Most batches need only the outcomes of these rows, which cost
+// a fraction of the edges.
+func (c *columns) judgeStoreCalls(rows storage.Bitmap, parents []uint32) (judgements, error) {
+	if !c.hasOutcomes {
+		return c.judgeByStatus(rows), c.err
+	}
+	facts, err := derived.ReadOutcomes(c.ctx, c.batch)
+	if err != nil {
+		return nil, err
+	}
+	if c.dependOnOthers(rows, parents, facts) {
 		return c.judgeCalls(func(int, int) bool { return true })
 	}
+	judged := make(judgements, c.batch.Rows())
+	for row := range rows.Each {
+		judged.set(row, factsAt(facts, row))
+	}
+	return judged, c.err
+}
+
+func (c *columns) judgeByStatus(rows storage.Bitmap) judgements {
 	judged := make(judgements, c.batch.Rows())
 	for row := range rows.Each {
 		if storage.ValueAt(c.status, row).Num == storage.StatusError {
 			judged[row] = failedCall
 		}
 	}
-	return judged, c.err
+	return judged
+}
+
+// dependOnOthers reports whether other spans may change the judgement of any of some rows: if it is cancelled, lies
+// within another call, or has a repeat.
+func (c *columns) dependOnOthers(rows storage.Bitmap, parents []uint32, facts []derived.Facts) bool {
+	depends := false
+	seen := storage.NewBitmap(c.batch.Rows())
+	for row := range rows.Each {
+		if c.kindInGraph(row) == kindClient {
+			c.addClient(row)
+			depends = depends || factsAt(facts, row).Has(derived.Cancelled) || c.isBelowCall(row, parents, seen)
+		}
+	}
+	c.eachRepeat(func(int, int) { depends = true })
+	return depends
+}
+
+// isBelowCall reports whether only INTERNAL spans lie between a row and a CLIENT or PRODUCER span above it. seen collects
+// the rows that were visited, and is valid while the answer has always been false.
+func (c *columns) isBelowCall(row int, parents []uint32, seen storage.Bitmap) bool {
+	for parents[row] != 0 {
+		row -= int(parents[row])
+		if seen.Has(row) {
+			return false
+		}
+		seen.Set(row)
+		kind := c.kindInGraph(row)
+		if kind > kindInternal {
+			return isCaller(kind)
+		}
+	}
+	return false
 }
 
 // rowsWithAny returns the rows that have some of the fields.
