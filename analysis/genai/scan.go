@@ -50,7 +50,7 @@ func (r *Reader) query(a *attributes, identities bool) string {
 		selector = fmt.Sprintf("(%s || (%[1]s << %s))", selector, anyOf(a.identities, "!= nil"))
 	}
 	list := []string{"status, resource.service.name, span:weight, nestedSetLeft, nestedSetRight, nestedSetParent", scopeName, semconv.Fields(a.known)}
-	if r.Rules.HasOutcomes() {
+	if r.Rules.HasOutcomes() && !r.ByStatus {
 		list = append(list, "span:outcome")
 	}
 	if r.Environments {
@@ -68,6 +68,8 @@ type Reader struct {
 	Querier Querier
 	Tenant  tenant.ID
 	Rules   *derived.Rules
+	// ByStatus has only the error status fail a call, whatever its outcome is.
+	ByStatus bool
 	// MaxTraces is limits.query.max_results. 0 means unlimited.
 	MaxTraces int
 	// MaxSpans is about how many spans all calls of Scan may read together.

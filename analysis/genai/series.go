@@ -29,8 +29,9 @@ type series struct {
 	limits  *limits.Source
 }
 
+// reader goes by the status, because a released metric keeps its meaning.
 func (s series) reader(id tenant.ID) *Reader {
-	return &Reader{Querier: s.querier, Tenant: id, Rules: s.limits.Derived(id), MaxTraces: s.limits.Of(id).Query.MaxResults}
+	return &Reader{Querier: s.querier, Tenant: id, ByStatus: true, MaxTraces: s.limits.Of(id).Query.MaxResults}
 }
 
 func (s series) Exists(ctx context.Context, id tenant.ID, start, end time.Time) (bool, error) {

@@ -222,6 +222,23 @@ func TestSampledSpansAndFailures(t *testing.T) {
 	}
 }
 
+func TestMetricOfFailuresGoesByStatus(t *testing.T) {
+	l := newLab(t)
+	for code, status := range map[int]ptrace.StatusCode{429: ptrace.StatusCodeError, 499: ptrace.StatusCodeError, 404: 0, 500: 0, 503: 0} {
+		call := l.root(time.Minute, with(chat(fmt.Sprint(code), 10, 2), "http.response.status_code", code))
+		call.Status().SetCode(status)
+	}
+	l.Push("a", true)
+	for matcher, want := range map[string]float64{`model="429"`: 1, `model="499"`: 1, `model!=""`: 2} {
+		if got, _ := l.promQL("sum(increase(traces_llm_calls_failed_total{" + matcher + "}[1h]))"); got[""] != want {
+			t.Errorf("%s: %v, want %v", matcher, got, want)
+		}
+	}
+	if got := l.overview().Total.Errors; got != 4 {
+		t.Errorf("the page has %v errors, want all but the cancelled call", got)
+	}
+}
+
 func TestTenantsAndNamespaces(t *testing.T) {
 	l := newLab(t)
 	l.start = time.Now().Add(-time.Hour).Truncate(time.Minute)
