@@ -21,6 +21,8 @@ var mayNameLibraries = []string{
 	"storage/derived/facts_table.go", "storage/derived/facts_texts.go", "storage/derived/stages_table.go",
 	// The attributes of language models, and the frames of stack traces, decide nothing about requests.
 	"storage/semconv/models.go", "engine/errorkind/libraries.go", "frontend/ui/src/model/layout/stack.ts",
+	// The demo makes spans.
+	"cmd/internal/commands/demo/",
 	// Only tests use these.
 	"storage/rollups/rollupstest/", "storage/storagetest/",
 }
@@ -49,7 +51,7 @@ func TestNoOtherCodeNamesALibrary(t *testing.T) {
 		}
 		return err
 	}
-	for _, folder := range []string{"analysis", "engine", "frontend", "querier", "ruler", "remotewrite", "storage"} {
+	for _, folder := range []string{"analysis", "cmd", "engine", "frontend", "querier", "ruler", "remotewrite", "storage"} {
 		if err := fs.WalkDir(root, folder, check); err != nil {
 			t.Fatal(err)
 		}
