@@ -222,7 +222,8 @@ func (j *job) addTo(s *sample, m *traceql.TraceMatch, version uint64) {
 	s.traces = append(s.traces, t)
 }
 
-// requestFields selects what requestOf reads.
+// requestFields selects what requestOf reads. The status is cheaper than the outcome, and only decides how often a request
+// is drawn.
 const requestFields = " | select(span:weight, status)"
 
 func requestsOf(selected []traceql.Spanset) (out []request) {

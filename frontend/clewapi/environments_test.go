@@ -54,6 +54,7 @@ var environmentRequests = []string{
 	"/api/clew/names",
 	"/api/clew/namespaces?namespaces=other",
 	"/api/clew/operations?service=pay",
+	"/api/clew/outcomes?trace=TRACE",
 	"/api/clew/search?limit=7",
 	"/api/clew/search?service=web;value=user-2;sort=slowest;limit=7",
 	"/api/clew/instrumentation?service=pay",

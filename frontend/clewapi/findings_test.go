@@ -28,7 +28,7 @@ func TestFindings(t *testing.T) {
 	want := `33 % of the calls to pay (charge) fail since 22:29 UTC, of 300 calls; before it was 0 %. ` +
 		`100 % of the failed calls have resource.service.version = "2 \"b\"", and 0 % of the others. The most common error is "no key". About 100 requests failed because of it.`
 	if f.Summary != want || len(f.Causes) != 1 || f.Causes[0].Value != `2 "b"` || f.Since != comparedStart.UnixMilli()+900e3 ||
-		f.Selection != `{ resource.service.name = "pay" && span:operation = "charge" && kind = server && status = error }` {
+		f.Selection != `{ resource.service.name = "pay" && span:operation = "charge" && kind = server && span:outcome = "failed" }` {
 		t.Errorf("%s\n%s", f.Summary, body)
 	}
 	// The newest calls that failed, and that came before.

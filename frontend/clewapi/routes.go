@@ -17,6 +17,7 @@ var (
 	docService     = apispec.Text("service", "Selects one service, with its sidecars. The name of a sidecar selects its service.")
 	docRole        = apispec.Choice("role", "Selects the spans of `service` that have this role.", "request", "probe", "wait", "repeat", "none")
 	docOutcome     = apispec.Choice("outcome", "Selects the spans that count with this outcome.", "ok", "failed", "refused", "cancelled")
+	docFailed      = apispec.Flag("failed", "Is short for `outcome=failed`.")
 	docNamespace   = apispec.Text(namespaceParam, "Selects one of several services of the same name, by its `service.namespace`. "+
 		"An empty value selects the one without a namespace. Without the parameter, all count together.")
 	docTeam   = apispec.Text(teamParam, "Selects the services that run in these namespaces, which are separated by commas. It is no access control.")
@@ -67,7 +68,7 @@ var routes = map[string]struct {
 	"GET /api/clew/breakdown": {ofOneTenant((*api).breakdown), apispec.Operation{
 		ID: "getBreakdown", Summary: "One call tree, merged from many traces", Manual: "docs/breakdown.md", Returns: "breakdownAnswer",
 		Details: "`q`, `service`, `operation`, `kind` and `dependency` select spans together, and one of them is required. All but `q` apply to both sides of a comparison.",
-		Params: ofSubject(docTenant,
+		Params: ofSubject(docTenant, docOutcome, docFailed,
 			apispec.Text("q", "Selects spans with TraceQL. It cannot have a metrics function or `order by … limit`."),
 			apispec.Flag("wholeTraces", "Makes whole traces the requests."),
 			apispec.Text("slowest", "A percentage. Compares the slowest requests with the others.").With("type", "number"),
@@ -119,7 +120,7 @@ var routes = map[string]struct {
 	"GET /api/clew/errors": {(*api).errorGroups, apispec.Operation{
 		ID: "listErrors", Summary: "Exceptions and failed spans, in groups", Manual: "docs/analyses.md", Returns: "errorsAnswer",
 		Details: "`role=probe` returns the `probes` as `groups`, and needs no `service`.",
-		Params: ofSubject(docErrorVersion, docTeam,
+		Params: ofSubject(docErrorVersion, docTeam, docFailed,
 			apispec.Choice("outcome", "Which spans to group.", "failed", "refused", "cancelled").With("default", "failed"),
 			apispec.Text("group", "Selects one group, by its `id` or `formerId`."),
 			apispec.Flag("stacks", "Adds the stack traces of the examples."),
@@ -180,7 +181,7 @@ var routes = map[string]struct {
 	}},
 	"GET /api/clew/search": {(*api).search, apispec.Operation{
 		ID: "searchTraces", Summary: "The newest or slowest matching traces, each with its matching span", Returns: "traceList",
-		Params: inRange(docService, docNamespace, docRole, docListed, docSort, docOutcomes,
+		Params: inRange(docService, docNamespace, docRole, docOutcome, docFailed, docListed, docSort, docOutcomes,
 			apispec.Text("operation", "An operation, or an exact span name."),
 			apispec.Text("q", "TraceQL that selects spans, as a further condition. It cannot have a metrics function or `order by`."),
 			apispec.Choice("match", "Whether one span must meet all conditions, or each may hold anywhere in the trace. "+
@@ -210,8 +211,7 @@ var routes = map[string]struct {
 		Details: "The spans are those of error groups with `group`, calls of language models with `llm`, affected requests with `incident`, and otherwise the calls that the other parameters select together.",
 		Params: ofSubject(docListed, docSort, docOutcomes, docErrorVersion, docTenant,
 			apispec.Flag("exact", "Does not round the time range as the other routes do."),
-			docOutcome,
-			apispec.Flag("failed", "Is short for `outcome=failed`."),
+			docOutcome, docFailed,
 			apispec.Text("q", "Selects spans with TraceQL."),
 			apispec.Text("below", "Selects the descendants of the spans of this TraceQL query."),
 			apispec.Choice("requests", "Selects the requests of a breakdown with the same parameters: the outermost selected spans, or the roots of their traces.", "spans", "traces"),

@@ -212,7 +212,8 @@ func TestPagesAgreeOnErrors(t *testing.T) {
 		t.Fatalf("finding: %+v", f)
 	}
 	diff := askSite[compareAnswer](s, "compare", "a", siteTraceID(1501).String(), "span", "0200000000000000")
-	if diff.Typical.Calls != 1500 || !strings.HasPrefix(diff.Summary, "Only A fails in “charge” of pay: HTTP 503.") {
+	const neitherFailedNorRefused = 900
+	if diff.Typical.Calls != neitherFailedNorRefused || !strings.HasPrefix(diff.Summary, "Only A fails in “charge” of pay: HTTP 503.") {
 		t.Errorf("compare: %s %+v", diff.Summary, diff.Typical)
 	}
 }

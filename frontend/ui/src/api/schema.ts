@@ -4549,6 +4549,10 @@ export interface operations {
                 dependencyKind?: "database" | "cache" | "queue" | "external";
                 /** @description Selects one of the tenants of a query over several. */
                 tenant?: string;
+                /** @description Selects the spans that count with this outcome. */
+                outcome?: "ok" | "failed" | "refused" | "cancelled";
+                /** @description Is short for `outcome=failed`. */
+                failed?: boolean;
                 /** @description Selects spans with TraceQL. It cannot have a metrics function or `order by … limit`. */
                 q?: string;
                 /** @description Makes whole traces the requests. */
@@ -5146,6 +5150,8 @@ export interface operations {
                 version?: string;
                 /** @description Selects the services that run in these namespaces, which are separated by commas. It is no access control. */
                 namespaces?: string;
+                /** @description Is short for `outcome=failed`. */
+                failed?: boolean;
                 /** @description Which spans to group. */
                 outcome?: "failed" | "refused" | "cancelled";
                 /** @description Selects one group, by its `id` or `formerId`. */
@@ -6232,6 +6238,10 @@ export interface operations {
                 serviceNamespace?: string;
                 /** @description Selects the spans of `service` that have this role. */
                 role?: "request" | "probe" | "wait" | "repeat" | "none";
+                /** @description Selects the spans that count with this outcome. */
+                outcome?: "ok" | "failed" | "refused" | "cancelled";
+                /** @description Is short for `outcome=failed`. */
+                failed?: boolean;
                 /** @description The number of traces. The tenant's limit on results applies. */
                 limit?: number;
                 /** @description Which of all matching traces to return. `slowest` compares whole traces, and `slowest-span` their longest matching spans. */
