@@ -159,7 +159,7 @@ func Find(ctx context.Context, q Querier, t tenant.ID, r Request) (*Answer, erro
 func (f *finder) find(ctx context.Context) (*Answer, error) {
 	f.Before = max(min(f.Before, time.Duration(f.Start.UnixNano()-1)), 0) // a querier treats a start of 0 as unbounded
 	f.out = Answer{Start: f.Start.UnixMilli(), End: f.End.UnixMilli(), Step: f.step().Seconds(), BeforeStart: f.Start.Add(-f.Before).UnixMilli()}
-	req := &errorcount.Request{Where: f.narrowed(f.anyError()), Start: uint64(f.Start.UnixNano()), End: uint64(f.End.UnixNano()),
+	req := &errorcount.Request{Where: f.narrowed(f.ownErrors()), Start: uint64(f.Start.UnixNano()), End: uint64(f.End.UnixNano()),
 		Step: f.step(), Stacks: f.Stacks, Groups: f.groups, Messages: f.messages, Listed: f.listed, Group: f.Group, Apart: f.Apart.Condition}
 	j, err := f.joinLogged(ctx, req, "")
 	if err != nil {
@@ -174,8 +174,7 @@ func (f *finder) find(ctx context.Context) (*Answer, error) {
 	groups := append([]*Group{}, counted.Groups...)
 	for _, g := range groups {
 		if len(f.out.LoggedIn[g.ID]) > 0 {
-			g.Logged = true
-			g.Where = alternatives([]string{g.Where, errorkind.And(f.withOutcome(), atSitesOf(g))})
+			f.addLogged(g)
 		}
 	}
 	if f.wantsErrors() {
@@ -202,10 +201,7 @@ func (f *finder) find(ctx context.Context) (*Answer, error) {
 func (f *finder) countWith(ctx context.Context, j *joiner) (_ *errorcount.Answer, cut []string, err error) {
 	req := *j.req
 	req.Except = j.counted.except()
-	a, cut, err := f.count(ctx, &req)
-	if err == nil && len(req.Except) > 0 {
-		a, err = errorcount.Merge(&req, append(a.Parts(), j.counted.failed.Part()))
-	}
+	a, cut, err := f.count(ctx, req, j.counted.failed.Part())
 	return a, append(cut, j.cut...), err
 }
 
@@ -222,9 +218,29 @@ func (f *finder) reportHandled(a *errorcount.Answer) {
 	}
 }
 
-// count has a querier count errors. If it runs an earlier release, count searches for them, and cut has a
-// sentence for each limit of that.
-func (f *finder) count(ctx context.Context, req *errorcount.Request) (_ *errorcount.Answer, cut []string, err error) {
+// count counts the errors of a request, and the unanswered requests. parts have the spans of req.Except. cut has a sentence
+// for each limit of a search.
+func (f *finder) count(ctx context.Context, req errorcount.Request, parts ...*errorcount.Answer) (_ *errorcount.Answer, cut []string, err error) {
+	if where := f.unanswered(); where != "" {
+		c := newCounter(f, &req)
+		if err := c.search(ctx, f.narrowed(where)); err != nil {
+			return nil, nil, err
+		}
+		cut = c.cut()
+		parts = append(parts, c.noteStop(c.table.Part()))
+		if len(req.Except) == 0 { // any span there leaves the answer unmerged, and req.Where selects none of these
+			req.Except = c.last
+		}
+	}
+	a, searched, err := f.ask(ctx, &req)
+	if err == nil && len(req.Except) > 0 {
+		a, err = errorcount.Merge(&req, append(a.Parts(), parts...))
+	}
+	return a, append(searched, cut...), err
+}
+
+// ask has a querier count errors. If it runs an earlier release, ask searches for them.
+func (f *finder) ask(ctx context.Context, req *errorcount.Request) (_ *errorcount.Answer, cut []string, err error) {
 	a, err := errorcount.Ask(ctx, f.q, f.tenant, req)
 	if errors.Is(err, errorcount.ErrUnsupported) {
 		return f.countBySearching(ctx, req)

@@ -2,9 +2,11 @@ package errorgroups
 
 import (
 	"cmp"
+	"net/http"
 
 	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/analysis/traffic"
+	"github.com/clewtrace/clew/engine/errorcount"
 	"github.com/clewtrace/clew/engine/errorkind"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage/derived"
@@ -18,26 +20,45 @@ func (r *Request) outcome() derived.Outcome { return cmp.Or(r.Outcome, derived.O
 func (r *Request) wantsErrors() bool { return r.outcome() == derived.OutcomeFailed }
 
 // anyError returns the condition for the spans to group.
-func (r *Request) anyError() string {
+func (r *Request) anyError() string { return either(r.ownErrors(), r.unanswered()) }
+
+// ownErrors is anyError for the spans that show by themselves how they have ended. Only those can be counted by a querier.
+func (r *Request) ownErrors() string {
 	if r.wantsErrors() {
 		return r.overruled(errorkind.AnyError(r.Rules))
 	}
 	return r.withOutcome()
 }
 
-// withOutcome returns the condition for the spans that count with the outcome of the request.
+// unanswered is anyError for the other spans, or "".
+func (r *Request) unanswered() string { return r.Overrules.UnansweredTo(r.outcome()) }
+
+// withOutcome returns the condition for the spans that have the outcome of the request by themselves.
 func (r *Request) withOutcome() string { return r.overruled(r.Rules.OutcomeCondition(r.outcome())) }
 
 // overruled corrects a condition by the tenant's rules. It stays an operand of the outer && unless they add spans, so
 // that summaries can answer.
 func (r *Request) overruled(condition string) string {
-	if gained := r.Overrules.To(r.outcome()); gained != "" {
-		condition = "(" + condition + " || (" + gained + "))"
-	}
+	condition = either(condition, r.Overrules.To(r.outcome()))
 	if lost := r.Overrules.NotTo(r.outcome()); lost != "" {
 		condition = traffic.And(condition, "!("+lost+")")
 	}
 	return condition
+}
+
+// either joins two conditions, of which the second may be empty.
+func either(condition, other string) string {
+	if other == "" {
+		return condition
+	}
+	return "(" + condition + " || (" + other + "))"
+}
+
+// addLogged widens the condition of a group to the spans that may have its exceptions from log records.
+func (r *Request) addLogged(g *Group) {
+	own, _ := r.ofGroup(g)
+	g.Logged = true
+	g.Where = alternatives([]string{g.Where, errorkind.And(either(own.withOutcome(), own.Overrules.Unanswered()), atSitesOf(g))})
 }
 
 // queryOf returns the search for the spans of a group.
@@ -45,16 +66,55 @@ func (f *finder) queryOf(g *Group) string {
 	where := g.Where
 	// A refusal may look like a failure in all else, but hardly has the same exception.
 	if f.Rules.HasOutcomes() && !(f.wantsErrors() && g.Exception) {
-		where = errorkind.And(where, f.withOutcome())
+		own, isWhole := f.ofGroup(g)
+		where = errorkind.And(where, either(own.withOutcome(), own.unanswered()))
+		if !isWhole {
+			where = errorkind.And(where, atSitesOf(g))
+		}
 	}
 	return "{ " + f.narrowed(where) + " }"
 }
 
+// ofGroup returns the request with only those overrules that can apply to a group, and whether they are all.
+func (r *Request) ofGroup(g *Group) (_ *Request, isWhole bool) {
+	hasService := sharesOf(g.Services, g.Count)
+	hasOperation := sharesOf(g.Operations, g.Count)
+	own := *r
+	own.Overrules, isWhole = r.Overrules.Only(func(service, operation string) bool {
+		return hasService(service, "") && (operation == "" || hasOperation(service, operation))
+	})
+	return &own, isWhole
+}
+
+// sharesOf returns a test for the shares of a list. If they add up to less than count, it holds for any.
+func sharesOf(shares []errorcount.Share, count int) func(service, name string) bool {
+	listed := map[[2]string]bool{}
+	for _, s := range shares {
+		listed[[2]string{cmp.Or(s.Service, trace.UnknownService), s.Name}] = true
+		count -= s.Count
+	}
+	return func(service, name string) bool { return count > 0 || listed[[2]string{service, name}] }
+}
+
+// callerCode decides how an unanswered request has ended.
+const callerCode = "parent.span:code"
+
 // selected returns the fields that judged needs.
-func (r *Request) selected() string { return errorFields + ", " + spans.OutcomeFields(r.Rules) }
+func (r *Request) selected() string {
+	fields := errorFields + ", " + spans.OutcomeFields(r.Rules)
+	if r.Overrules.Unanswered() != "" {
+		fields += ", " + callerCode
+	}
+	return fields
+}
 
 func (r *Request) outcomeOf(s *spans.Span) derived.Outcome {
-	return r.Overrules.Of(cmp.Or(s.Service, trace.UnknownService), s.Operation, s.Outcome(), s.Code())
+	outcome := r.Overrules.Of(cmp.Or(s.Service, trace.UnknownService), s.Operation, s.Outcome(), s.Code())
+	isUnanswered := s.Outcome() == derived.OutcomeUnknown && outcome == derived.OutcomeCancelled
+	if isUnanswered && s.Value(callerCode).N >= http.StatusInternalServerError {
+		return derived.OutcomeFailed
+	}
+	return outcome
 }
 
 // judged is spanOf, except that a span has errors only if anyError selects it.

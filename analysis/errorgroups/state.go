@@ -142,7 +142,7 @@ func (f *finder) searchBefore(ctx context.Context, open map[string]*Group, all *
 	within := storage.TimeRange{Start: uint64(f.Start.Add(-f.Before).UnixNano()), End: uint64(f.Start.UnixNano())}
 	whole, anySpans := true, false
 	for end, window := within.End, firstWindow; end > within.Start && len(open) > 0 && whole; window = min(window, f.Before/windowGrowth+1) * windowGrowth {
-		req := &errorcount.Request{Where: f.anyError(), Start: end - min(uint64(window), end-within.Start), End: end, Known: all.Known}
+		req := &errorcount.Request{Where: f.ownErrors(), Start: end - min(uint64(window), end-within.Start), End: end, Known: all.Known}
 		if end < within.End && len(open) <= maxNamed {
 			req.Hint = anyOf(open)
 			req.Where = req.Hint + " && " + req.Where
@@ -174,7 +174,7 @@ func (f *finder) searchBefore(ctx context.Context, open map[string]*Group, all *
 func (f *finder) countBefore(ctx context.Context, req *errorcount.Request, open map[string]*Group) (_ *errorcount.Answer, cut []string, err error) {
 	where, mayBeLogged := f.resembling(open)
 	if !mayBeLogged {
-		return f.count(ctx, req)
+		return f.count(ctx, *req)
 	}
 	j, err := f.joinLogged(ctx, req, where)
 	if err != nil {

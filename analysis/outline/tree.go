@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/trace"
@@ -30,7 +31,7 @@ type Node struct {
 	Above    *Node // its parent, or nil
 	Children []*Node
 
-	// Outcome and Code are span:outcome and span:code. Failed is short for one outcome.
+	// Outcome is span:outcome, or what the tenant makes of it, and Code is span:code. Failed is short for one outcome.
 	Outcome derived.Outcome
 	Code    derived.Code
 	Failed  bool
@@ -75,21 +76,19 @@ func (n *Node) IsOrigin() bool {
 func (n *Node) IsOrphan() bool { return n.Above == nil && !n.Parent.IsZero() }
 
 // New returns the tree of a trace, with corrected clocks.
-func New(t *trace.Trace) *Tree {
+func New(t *trace.Trace, overrules traffic.Overrules) *Tree {
 	var linker trace.Linker
 	links := t.Nodes(nil)
 	parents := linker.Parents(links, t.Less)
 	order, sizes := linker.Preorder(links, parents, t.Less)
 	nodes := make([]Node, len(t.Spans))
-	endings := derived.EndingsOf(nil, t)
+	endingOf := overrules.InTrace(t)
 	var all, roots, orphans []*Node
 	for i, decoded := range trace.DecodeSpans(t, order) {
 		s := &t.Spans[i]
 		n := &nodes[i]
 		*n = Node{Span: s, Index: int32(i), Service: t.Service(s), Resource: t.Scopes[s.Scope].Resource, Spans: int(sizes[len(all)])}
-		ending := endings.Of(i, decoded)
-		n.Outcome = ending.Outcome()
-		n.Code = ending.Code()
+		n.Outcome, n.Code = endingOf(i, decoded)
 		n.Failed = n.Outcome == derived.OutcomeFailed
 		n.shape = n.ownShape(decoded)
 		for _, e := range decoded.Events().All() {

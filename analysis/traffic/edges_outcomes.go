@@ -31,11 +31,17 @@ func (q *reading) changeEdgeOutcomes(req rollups.Request, edges []rollups.Series
 		}
 	}
 	calls := make([]*part, len(edges))
+	byEnd := map[rollups.Node][]*part{}
 	for i := range edges {
-		calls[i] = &part{Series: edges[i]}
+		e := &part{Series: edges[i]}
+		calls[i] = e
+		byEnd[e.Client] = append(byEnd[e.Client], e)
+		if e.Server != e.Client {
+			byEnd[e.Server] = append(byEnd[e.Server], e)
+		}
 	}
 	for _, spans := range groupBy(changed, alikeOnEdges) {
-		calls = append(calls, changeCalls(calls, spans)...)
+		calls = append(calls, changeCalls(byEnd[CallerOf(&spans[0].Key)], spans)...)
 	}
 	edges = edges[:0]
 	for _, e := range calls {
@@ -58,8 +64,14 @@ func alikeOnEdges(p *part) edgeChange {
 
 // changeCalls takes the calls of some spans out of their edges, and returns them with their new outcome.
 func changeCalls(edges, spans []*part) []*part {
+	// The operation does not matter to isEndOf, so one part stands for all that differ only in that.
+	alike := groupBy(spans, func(p *part) rollups.Key {
+		k := p.Key
+		k.Operation = ""
+		return k
+	})
 	possible := selectParts(edges, func(e *part) bool {
-		return e.change == nil && slices.ContainsFunc(spans, func(p *part) bool { return isEndOf(&e.Key, p) })
+		return e.change == nil && slices.ContainsFunc(alike, func(parts []*part) bool { return isEndOf(&e.Key, parts[0]) })
 	})
 	slot := slotOf(spans[0].change.from)
 	all := amountsOf(possible)

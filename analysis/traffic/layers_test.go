@@ -155,7 +155,7 @@ func TestTenantOverrulesOutcomes(t *testing.T) {
 		{"POST * | 4XX => ok", "POST /pay 30/10", `span:outcome = "failed"`, "front a request 20"},
 		{
 			"* | unimplemented => refused", "POST /pay refused 30",
-			`span:outcome = "failed" && !(` + isPay + `span:outcome = "failed" && span:code = 12)`, "front a request 20",
+			`span:outcome = "failed" && !(span:outcome = "failed" && span:code = 12)`, "front a request 20",
 		},
 		{
 			"POST /pay|refused=>failed", "POST /pay 30/30",

@@ -195,8 +195,13 @@ func (p *Profile) OutcomeOf(n rollups.Node, operation string, own derived.Outcom
 	return own
 }
 
-// OfCode returns the condition for the spans with a code. It needs rules that have outcomes.
-func OfCode(code derived.Code) string { return "span:code = " + strconv.Itoa(int(code)) }
+// OfCode returns the condition for the spans with a code, or without one for 0. It needs rules that have outcomes.
+func OfCode(code derived.Code) string {
+	if code == 0 {
+		return "span:code = nil"
+	}
+	return "span:code = " + strconv.Itoa(int(code))
+}
 
 const droppedCondition = "parent.span:code >= 500"
 

@@ -42,6 +42,7 @@ func (r *Reader) Profile(s Service) *Profile {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	p := &Profile{Service: r.name(s), reader: r, spans: map[cell]map[derived.Role]float64{}}
+	changes := map[change]bool{}
 	for _, part := range r.resolve(r.totalsOf(p.Service), nil) {
 		p.HasProxy = p.HasProxy || part.Facts.Has(derived.Proxy)
 		p.hasUnserved = p.hasUnserved || part.Role == derived.RoleRequest && part.Facts.Has(derived.Refused|derived.Cancelled)
@@ -59,8 +60,12 @@ func (r *Reader) Profile(s Service) *Profile {
 		if part.Facts.Has(StandsIn) {
 			p.standIns = append(p.standIns, c)
 		}
-		if part.change != nil && !slices.Contains(p.changes, *part.change) {
-			p.changes = append(p.changes, *part.change)
+		if part.change == nil {
+			continue
+		}
+		if general := r.generalChange(part); !changes[general] {
+			changes[general] = true
+			p.changes = append(p.changes, general)
 		}
 	}
 	slices.SortFunc(p.nodes, rollups.Node.Compare)

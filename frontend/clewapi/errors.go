@@ -110,7 +110,7 @@ func (a *api) errorsRequest(ctx context.Context, t tenant.ID, v url.Values, out 
 		names = append([]string{s.service.Service.Name}, s.service.Sidecars...)
 	}
 	req.Overrules, err = s.reader.Overrules(ctx, t, names...)
-	if err := out.unlessRefused(err, lacksOverrules); err != nil {
+	if err := out.unlessRefused(err, traffic.LacksOverrules); err != nil {
 		return req, "", err
 	}
 	if v.Has(namespaceParam) {
@@ -129,9 +129,11 @@ func (a *api) errorsRequest(ctx context.Context, t tenant.ID, v url.Values, out 
 	}
 	if s.role != "" {
 		req.Part = traffic.And(req.Part, s.service.Condition(s.role))
+		s.reader.AddUnanswered(req.Overrules)
 		return req, "", nil
 	}
 	probes, err := failedProbes(ctx, t, s, out)
+	s.reader.AddUnanswered(req.Overrules) // only now has it read all services
 	switch {
 	case wantsProbes:
 		req.Part = traffic.And(req.Part, cmp.Or(probes.Condition, "false"))
@@ -140,7 +142,7 @@ func (a *api) errorsRequest(ctx context.Context, t tenant.ID, v url.Values, out 
 		ofProbes = traffic.And(req.Part, probes.Condition)
 		req.Part = traffic.And(req.Part, "!"+probes.Condition)
 	}
-	return req, ofProbes, out.unlessRefused(err, "the errors of probes are among the others")
+	return req, ofProbes, out.unlessRefused(err, "the errors of probes are among the others, and requests without a code are missing")
 }
 
 // failedProbes returns errorgroups.OfFailedProbes for the service of a subject, or for all.

@@ -1,24 +1,16 @@
 package clewapi
 
 import (
-	"context"
-	"math"
 	"net/http"
-	"slices"
-	"time"
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/frontend"
-	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/derived"
-	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
 )
-
-const lacksOverrules = "the outcomes are not those of limits.metrics.outcomes"
 
 // outcomesAnswer says how the spans of a trace have ended.
 type outcomesAnswer struct {
@@ -51,36 +43,21 @@ func (a *api) outcomes(r *http.Request, t tenant.ID) (answerer, error) {
 	if found == nil {
 		return nil, frontend.NotFoundError(&out.completeness)
 	}
-	var services []string
-	for i := range found.Resources {
-		services = append(services, found.Resources[i].Service)
-	}
-	slices.Sort(services)
-	start, end := found.Bounds()
-	overrules, err := a.overrules(ctx, t, storage.TimeRange{Start: start, End: end}, slices.Compact(services), &out.answer)
-	out.add(found, a.fe.Derived(t), overrules)
-	return out, err
+	overrules, err := traffic.OverrulesOfTrace(ctx, a.q, t, a.fe.Traffic(t), found)
+	out.add(found, overrules)
+	return out, out.unlessRefused(err, traffic.LacksOverrules)
 }
 
-func (out *outcomesAnswer) add(t *trace.Trace, rules *derived.Rules, overrules traffic.Overrules) {
+func (out *outcomesAnswer) add(t *trace.Trace, overrules traffic.Overrules) {
 	all := make([]int32, len(t.Spans))
 	for i := range all {
 		all[i] = int32(i)
 	}
-	endings := derived.EndingsOf(rules, t)
+	endingOf := overrules.InTrace(t)
 	for i, s := range trace.DecodeSpans(t, all) {
-		facts := endings.Of(i, s)
-		outcome := overrules.Of(t.Service(&t.Spans[i]), derived.SpanOperation(rules, s), facts.Outcome(), facts.Code())
+		outcome, code := endingOf(i, s)
 		if outcome != derived.OutcomeOK || s.Status().Code() == ptrace.StatusCodeError {
-			out.Spans = append(out.Spans, endedSpan{t.Spans[i].ID.String(), outcome, facts.Code().Label()})
+			out.Spans = append(out.Spans, endedSpan{t.Spans[i].ID.String(), outcome, code.Label()})
 		}
 	}
-}
-
-// overrules returns what the tenant's rules change in the spans of some services that start within a time.
-func (a *api) overrules(ctx context.Context, t tenant.ID, within storage.TimeRange, services []string, out *answer) (traffic.Overrules, error) {
-	minuteOf := func(nanos uint64) rollups.Minute { return rollups.Of(time.Unix(0, int64(min(nanos, math.MaxInt64)))) }
-	reader := traffic.NewReader(a.q, a.fe.Traffic(t), minuteOf(within.Start), minuteOf(within.End)+1)
-	found, err := reader.Overrules(ctx, t, services...)
-	return found, out.unlessRefused(err, lacksOverrules)
 }

@@ -125,6 +125,7 @@ func (a *api) span(r *http.Request, t tenant.ID) (answerer, error) {
 	if req.Overrules, err = reader.Overrules(ctx, t, sender.Name); err != nil {
 		return nil, err
 	}
+	reader.AddUnanswered(req.Overrules)
 	errors, err := errorgroups.Find(ctx, a.q, t, req)
 	if err != nil {
 		return nil, err

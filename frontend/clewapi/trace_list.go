@@ -13,6 +13,7 @@ import (
 
 	"github.com/clewtrace/clew/analysis/listing"
 	"github.com/clewtrace/clew/analysis/spans"
+	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/query/traceql"
@@ -244,8 +245,8 @@ func (a *api) addOutcomes(ctx context.Context, t tenant.ID, l listRequest, out *
 		}
 	}
 	slices.Sort(services)
-	overrules, err := a.overrules(ctx, t, within, slices.Compact(services), &out.answer)
-	if err != nil {
+	overrules, err := traffic.OverrulesWithin(ctx, a.q, t, a.fe.Traffic(t), within, slices.Compact(services))
+	if err := out.unlessRefused(err, traffic.LacksOverrules); err != nil {
 		return err
 	}
 	outcomes, read, err := listing.Outcomes(ctx, a.listReader(t, out), listing.Rules{Derived: a.fe.Derived(t), Overrules: overrules}, matches, within)

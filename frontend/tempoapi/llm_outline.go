@@ -4,13 +4,18 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"math"
+	"net/http"
 	"slices"
 	"time"
 
 	"github.com/clewtrace/clew/analysis/outline"
+	"github.com/clewtrace/clew/analysis/traffic"
+	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/internal/memory"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -65,17 +70,29 @@ type llmTrace struct {
 	summary   []byte // JSON, or nil
 }
 
+// summarize is llmTrace.shorten with the tenant's outcomes.
+func (a *api) summarize(r *http.Request, answer *llmTrace, whole *trace.Trace, limit int) error {
+	id := frontend.TenantOf(r)
+	overrules, err := traffic.OverrulesOfTrace(r.Context(), a.rollups, id, a.fe.Traffic(id), whole)
+	if errors.As(err, new(*traceql.RequestError)) {
+		answer.partial = joinClauses(answer.partial, traffic.LacksOverrules+": "+err.Error())
+	} else if err != nil {
+		return err
+	}
+	return answer.shorten(r.Context(), whole, overrules, limit)
+}
+
 // shorten keeps at most limit spans, and adds the summary of the whole trace, from which they were selected.
-func (a *llmTrace) shorten(ctx context.Context, whole *trace.Trace, limit int) error {
+func (a *llmTrace) shorten(ctx context.Context, whole *trace.Trace, overrules traffic.Overrules, limit int) error {
 	err := memory.Of(ctx).Keep(int64(len(whole.Spans)) * outline.BytesPerSpan)
 	if err != nil {
 		return err
 	}
-	tree := outline.New(whole)
+	tree := outline.New(whole, overrules)
 	s := summarize(tree)
 	if selected := len(a.trace.Spans); selected > limit {
 		if a.trace != whole {
-			tree = outline.New(a.trace)
+			tree = outline.New(a.trace, overrules)
 		}
 		a.trace = a.trace.Only(s.choose(tree, limit))
 		a.partial = joinClauses(a.partial, fmt.Sprintf("%d of %d spans are left out: repeated siblings, and then the shortest. A TraceQL query selects others",

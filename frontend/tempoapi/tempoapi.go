@@ -19,6 +19,7 @@ import (
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/jsonenc"
 	"github.com/clewtrace/clew/frontend/mcpapi"
+	"github.com/clewtrace/clew/storage/rollups"
 )
 
 type api struct {
@@ -26,7 +27,9 @@ type api struct {
 	fe  *frontend.Frontend
 	q   frontend.Querier
 	ql  frontend.TraceQL
-	now func() time.Time
+	// rollups covers all environments.
+	rollups rollups.Source
+	now     func() time.Time
 }
 
 // API is Tempo's API, for HTTP and for gRPC.
@@ -38,7 +41,8 @@ type API struct {
 // New returns the API over q and ql.
 func New(cfg frontend.Config, q frontend.Querier, ql frontend.TraceQL, o frontend.Options) *API {
 	fe := frontend.New(cfg, o)
-	a := &API{api: api{cfg, fe, fe.LimitNames(frontend.Instrument(q)), frontend.InEnvironment(frontend.Instrument(ql)), time.Now}}
+	counter := frontend.Instrument(ql)
+	a := &API{api: api{cfg, fe, fe.LimitNames(frontend.Instrument(q)), frontend.InEnvironment(counter), counter, time.Now}}
 	mux := http.NewServeMux()
 	for pattern, h := range map[string]frontend.Handler{
 		"GET /api/traces/{id}":            a.traceV1,

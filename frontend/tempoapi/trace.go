@@ -106,7 +106,7 @@ func (a *api) traceV2(w http.ResponseWriter, r *http.Request) error {
 		answer := &llmTrace{trace: t, inspected: c.Bytes, partial: partial}
 		limit, err := countParam(v, "max_spans", 0, math.MaxInt32)
 		if err == nil && limit > 0 && t != nil {
-			err = answer.shorten(r.Context(), whole.Unshare(), limit)
+			err = a.summarize(r, answer, whole.Unshare(), limit)
 		}
 		if err != nil {
 			return err

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/analysis/outline"
+	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/cmd/internal/status"
 	"github.com/clewtrace/clew/internal/plural"
 	"github.com/clewtrace/clew/internal/terminal"
@@ -56,7 +57,7 @@ type picture struct {
 
 // Draw writes a trace, which must have a span: a summary, the waterfall, and the details of the failed spans.
 func Draw(w io.Writer, t *trace.Trace, o Options) error {
-	p := &picture{Options: o, Tree: outline.New(t), out: bufio.NewWriter(w), trace: t, styles: map[string]terminal.Style{}}
+	p := &picture{Options: o, Tree: outline.New(t, traffic.Overrules{}), out: bufio.NewWriter(w), trace: t, styles: map[string]terminal.Style{}}
 	p.measure()
 	p.Choose(p.focus, o.Limit)
 	p.summary()
