@@ -32,6 +32,8 @@ type overviewJSON struct {
 	Reason  string        `json:"reason,omitempty"` // why MayEdit is false
 	// CanCountRequests is set if all frontends can evaluate a rule with `requests`.
 	CanCountRequests bool `json:"canCountRequests,omitempty"`
+	// CanUseOutcomes is set if all frontends can evaluate a query with span:outcome.
+	CanUseOutcomes bool `json:"canUseOutcomes,omitempty"`
 	// Notifies is false if the tenant has neither an Alertmanager nor a receiver.
 	Notifies   bool     `json:"notifies"`
 	Restricted bool     `json:"restricted,omitempty"`
@@ -254,6 +256,7 @@ func (a *WebAPI) Rules(ctx context.Context, id tenant.ID, readOnly string) (any,
 		out.Reason = err.Error()
 	}
 	out.CanCountRequests = a.clusterReads(&stored.Rule{Requests: true}) == nil
+	out.CanUseOutcomes = a.clusterReads(&stored.Rule{Alert: &stored.Alert{Query: "span:outcome"}}) == nil
 	unread := a.refreshStored(ctx, id) // another frontend may have saved a rule just now
 	v, err := a.viewOf(ctx, id)
 	if err != nil {

@@ -20,12 +20,12 @@ func (r *Request) outcome() derived.Outcome { return cmp.Or(r.Outcome, derived.O
 func (r *Request) wantsErrors() bool { return r.outcome() == derived.OutcomeFailed }
 
 // anyError returns the condition for the spans to group.
-func (r *Request) anyError() string { return either(r.ownErrors(), r.unanswered()) }
+func (r *Request) anyError() string { return traffic.Either(r.ownErrors(), r.unanswered()) }
 
 // ownErrors is anyError for the spans that show by themselves how they have ended. Only those can be counted by a querier.
 func (r *Request) ownErrors() string {
 	if r.wantsErrors() {
-		return r.overruled(errorkind.AnyError(r.Rules))
+		return r.Overrules.Correct(errorkind.AnyError(r.Rules), derived.OutcomeFailed)
 	}
 	return r.withOutcome()
 }
@@ -34,31 +34,15 @@ func (r *Request) ownErrors() string {
 func (r *Request) unanswered() string { return r.Overrules.UnansweredTo(r.outcome()) }
 
 // withOutcome returns the condition for the spans that have the outcome of the request by themselves.
-func (r *Request) withOutcome() string { return r.overruled(r.Rules.OutcomeCondition(r.outcome())) }
-
-// overruled corrects a condition by the tenant's rules. It stays an operand of the outer && unless they add spans, so
-// that summaries can answer.
-func (r *Request) overruled(condition string) string {
-	condition = either(condition, r.Overrules.To(r.outcome()))
-	if lost := r.Overrules.NotTo(r.outcome()); lost != "" {
-		condition = traffic.And(condition, "!("+lost+")")
-	}
-	return condition
-}
-
-// either joins two conditions, of which the second may be empty.
-func either(condition, other string) string {
-	if other == "" {
-		return condition
-	}
-	return "(" + condition + " || (" + other + "))"
+func (r *Request) withOutcome() string {
+	return r.Overrules.Correct(r.Rules.OutcomeCondition(r.outcome()), r.outcome())
 }
 
 // addLogged widens the condition of a group to the spans that may have its exceptions from log records.
 func (r *Request) addLogged(g *Group) {
 	own, _ := r.ofGroup(g)
 	g.Logged = true
-	g.Where = alternatives([]string{g.Where, errorkind.And(either(own.withOutcome(), own.Overrules.Unanswered()), atSitesOf(g))})
+	g.Where = alternatives([]string{g.Where, errorkind.And(traffic.Either(own.withOutcome(), own.Overrules.Unanswered()), atSitesOf(g))})
 }
 
 // queryOf returns the search for the spans of a group.
@@ -67,7 +51,7 @@ func (f *finder) queryOf(g *Group) string {
 	// A refusal may look like a failure in all else, but hardly has the same exception.
 	if f.Rules.HasOutcomes() && !(f.wantsErrors() && g.Exception) {
 		own, isWhole := f.ofGroup(g)
-		where = errorkind.And(where, either(own.withOutcome(), own.unanswered()))
+		where = errorkind.And(where, traffic.Either(own.withOutcome(), own.unanswered()))
 		if !isWhole {
 			where = errorkind.And(where, atSitesOf(g))
 		}

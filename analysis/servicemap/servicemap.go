@@ -167,6 +167,24 @@ func New(r *Rollups) *Map {
 	return m
 }
 
+// NamesOfFailing returns the service names whose spans are at the ends of failing edges.
+func (m *Map) NamesOfFailing() (names []string) {
+	isEnd := map[string]bool{}
+	for i := range m.Edges {
+		if e := &m.Edges[i]; slices.Contains(e.Trouble, Failing) {
+			isEnd[e.From] = true
+			isEnd[e.To] = true
+		}
+	}
+	for i := range m.Nodes {
+		if n := &m.Nodes[i]; n.isService() && isEnd[n.Name] {
+			names = append(names, n.service.Name)
+			names = append(names, n.Sidecars...)
+		}
+	}
+	return names
+}
+
 // Describe adds what the reader of the map's series knows about the spans of its services.
 func (m *Map) Describe(reader *traffic.Reader, rules *derived.Rules) {
 	for i := range m.Nodes {

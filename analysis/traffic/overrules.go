@@ -219,7 +219,30 @@ func (o Overrules) NotTo(outcome derived.Outcome) string {
 	return o.spans(func(c *change) bool { return c.to != outcome || c.isUnanswered() })
 }
 
-// Unanswered returns the same for the spans of Reader.AddUnanswered.
+// Correct adds To to the condition for the spans with an outcome, and takes NotTo away. The condition stays an operand of
+// the outer && unless spans are added, so that summaries can answer.
+func (o Overrules) Correct(condition string, outcome derived.Outcome) string {
+	condition = Either(condition, o.To(outcome))
+	if lost := o.NotTo(outcome); lost != "" {
+		condition = And(condition, not(lost))
+	}
+	return condition
+}
+
+// Outcome returns the condition for all spans that count with an outcome.
+func (o Overrules) Outcome(outcome derived.Outcome) string {
+	return Either(o.Correct(o.rules.OutcomeCondition(outcome), outcome), o.UnansweredTo(outcome))
+}
+
+// Either joins two conditions, of which the second may be empty.
+func Either(condition, other string) string {
+	if other == "" {
+		return condition
+	}
+	return "(" + condition + " || (" + other + "))"
+}
+
+// Unanswered returns the condition for the spans of Reader.AddUnanswered, or "".
 func (o Overrules) Unanswered() string { return o.spans((*change).isUnanswered) }
 
 // UnansweredTo returns the same for those of them that count with an outcome. It is no condition on single spans.

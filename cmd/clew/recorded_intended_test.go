@@ -279,6 +279,10 @@ var intendedDifferences = []intendedDifference{
 		reason: "A new field says whether a rule can count requests.",
 	},
 	{
+		releases: "1f598f6c 5d311dea 03fa2427", request: `^GET /api/clew/rules\b`, what: `added \.body\.canUseOutcomes`,
+		reason: "A new field says whether a rule can name outcomes.",
+	},
+	{
 		releases: "bf2859b0", request: `^GET /api/metrics/latencies `, what: `changed \.body\.metrics\[.*\]\.metricPoints\[.*\]\.gaugeValue\.doubleValue`,
 		reason: "A quantile of the Monitor API is within 1.1 % of the true value.",
 	},

@@ -123,6 +123,20 @@ func TestOutcomesOfManyOperationsKeepErrorsSmall(t *testing.T) {
 	l.want("the page", l.page("s0").Outcomes.Failed, `(span:outcome = "failed" || (span:outcome = "refused" && span:code = 404))`)
 }
 
+func TestLinksFollowTheTenantsOutcomes(t *testing.T) {
+	l := newRolesLab(t)
+	for i := range 30 {
+		code := []int{200, 429, 429}[i%3]
+		l.chain(i, false, served("web", "/"), answering(calling("web", "reviews"), code), answering(served("reviews", "/list"), code))
+	}
+	l.Push("shop", true)
+	l.want("the map without rules", askRoles[graphAnswer](l, "graph").Failed, "")
+	l.configure(nil, []string{"reviews | * | 429 => failed"})
+	l.want("the map", askRoles[spansAnswer](l, "spans", "q", filterOf(askRoles[graphAnswer](l, "graph").Failed)).StoredSpans, "20")
+	slow := askRoles[spansAnswer](l, "spans", "service", "reviews", "incoming", "true", "q", "{ duration > 1ms }", "exceptFailed", "true")
+	l.want("the slow calls", slow.StoredSpans, "10")
+}
+
 func TestToolsFollowTheTenantsOutcomes(t *testing.T) {
 	l := newRolesLab(t)
 	l.chain(0, false, answering(served("web", "/"), 499), answering(calling("web", "reviews"), 429), answering(served("reviews", "/list"), 429))

@@ -41,6 +41,9 @@ type graphAnswer struct {
 	periods
 	// NamespacesMissing is set if reading some services' namespaces failed or timed out.
 	NamespacesMissing bool `json:"namespacesMissing,omitempty"`
+	// Failed is the TraceQL condition for the failed spans at the ends of failing edges. It is set only if span:outcome is not
+	// enough.
+	Failed string `json:"failed,omitempty"`
 	*servicemap.Map
 }
 
@@ -78,12 +81,29 @@ func (a *api) graph(r *http.Request, t tenant.ID) (answerer, error) {
 		return nil, err
 	}
 	out.SetClientCalls(operations)
+	if err := out.setFailed(r.Context(), t, a.fe.Derived(t)); err != nil {
+		return nil, err
+	}
 	out.EstimatedFrom = servicemap.EstimatedFrom(out.Edges, func(e *servicemap.Edge) *servicemap.Figures { return &e.Now })
 
 	ctx, cancel := context.WithTimeout(r.Context(), namespacesWait)
 	defer cancel()
 	out.NamespacesMissing = out.FindNamespaces(ctx, a.q, t, in.Now.From, in.Now.To) != nil
 	return out, nil
+}
+
+func (out *graphAnswer) setFailed(ctx context.Context, t tenant.ID, rules *derived.Rules) error {
+	names := out.NamesOfFailing()
+	if len(names) == 0 {
+		return nil
+	}
+	overrules, err := out.reader.Overrules(ctx, t, names...)
+	out.reader.AddUnanswered(overrules)
+	overrules, _ = overrules.Only(func(service, _ string) bool { return slices.Contains(names, service) })
+	if failed := overrules.Outcome(derived.OutcomeFailed); failed != rules.OutcomeCondition(derived.OutcomeFailed) {
+		out.Failed = failed
+	}
+	return out.unlessRefused(err, traffic.LacksOverrules)
 }
 
 // graphWindows returns the two periods that the service graph counts for the time range of a request, and describes

@@ -213,6 +213,7 @@ var routes = map[string]struct {
 			apispec.Flag("exact", "Does not round the time range as the other routes do."),
 			docOutcome, docFailed,
 			apispec.Text("q", "Selects spans with TraceQL."),
+			apispec.Flag("exceptFailed", "With `q`, leaves out the spans that count as failed."),
 			apispec.Text("below", "Selects the descendants of the spans of this TraceQL query."),
 			apispec.Choice("requests", "Selects the requests of a breakdown with the same parameters: the outermost selected spans, or the roots of their traces.", "spans", "traces"),
 			apispec.Text("having", "With `requests`, keeps those that pass this TraceQL filter."),

@@ -20,6 +20,7 @@ import (
 	"github.com/clewtrace/clew/analysis/servicemap"
 	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/analysis/statements"
+	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/internal/memory"
@@ -310,6 +311,14 @@ func (c *spanCount) callsQuery(ctx context.Context, s subject) (string, error) {
 	given, err := givenPipeline(c.params, "q")
 	if err != nil {
 		return "", err
+	}
+	exceptFailed, err := frontend.BoolParam(c.params, "exceptFailed")
+	if err != nil {
+		return "", err
+	}
+	if exceptFailed && given != "" {
+		s.outcome = derived.OutcomeFailed
+		given = pipelineOf(given, filterOf("!("+traffic.And(s.withOutcome()...)+")"))
 	}
 	query := cmp.Or(pipelineOf(given, calls), "{ }")
 	above, err := givenPipeline(c.params, "below")

@@ -76,6 +76,12 @@ test('the trace page and Explore go by the outcome, not by the status', async ()
   await f.page.locator('a[data-count="2"]').first().waitFor();
 });
 
+test('the trace page says so if it lacks the outcomes', async () => {
+  await f.page.route('**/api/clew/outcomes*', (route) => route.fulfill({ contentType: 'application/json', body: 'broken' }), { times: 1 });
+  await f.open(`/trace/${traceID('b', 1)}`);
+  await f.page.getByText('so failures go by their status').waitFor();
+});
+
 test('a notice about requests shows its remedy at once', async () => {
   await f.open('/service?name=rooms');
   await region('Instrumentation').locator('code', { hasText: 'OTEL_PYTHON_DISABLED_INSTRUMENTATIONS' }).waitFor();

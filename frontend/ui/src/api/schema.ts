@@ -2029,6 +2029,8 @@ export interface components {
              * @description `estimatedFrom` is the number of stored calls behind the numbers. It is set only if some were sampled.
              */
             estimatedFrom?: number;
+            /** @description `failed` is the TraceQL condition for the failed spans at the ends of failing edges. It is set only if span:outcome is not enough. */
+            failed?: string;
             /** @description `incomplete` says what is missing from the response, or that it is an estimate, in clauses that are separated by semicolons. */
             incomplete?: string;
             /** @description `lacks` has the same as `incomplete`, with a kind for each entry. */
@@ -2954,6 +2956,8 @@ export interface components {
         RulerOverview: {
             /** @description `canCountRequests` is set if all frontends can evaluate a rule with `requests`. */
             canCountRequests?: boolean;
+            /** @description `canUseOutcomes` is set if all frontends can evaluate a query with span:outcome. */
+            canUseOutcomes?: boolean;
             mayEdit: boolean;
             /** @description `notifies` is false if the tenant has neither an Alertmanager nor a receiver. */
             notifies: boolean;
@@ -6418,6 +6422,8 @@ export interface operations {
                 failed?: boolean;
                 /** @description Selects spans with TraceQL. */
                 q?: string;
+                /** @description With `q`, leaves out the spans that count as failed. */
+                exceptFailed?: boolean;
                 /** @description Selects the descendants of the spans of this TraceQL query. */
                 below?: string;
                 /** @description Selects the requests of a breakdown with the same parameters: the outermost selected spans, or the roots of their traces. */

@@ -17,7 +17,8 @@ export async function getTrace(id: string, signal?: AbortSignal): Promise<Answer
   ]);
   const traces = parseJSON<{ result?: OTLPTraces }>(text).result ?? {};
   if (outcomes) addOutcomes(traces, outcomes.value.spans);
-  return { value: { traces, text }, incomplete };
+  const lacks = outcomes ? outcomes.value.incomplete : 'the outcomes of the spans could not be read, so failures go by their status';
+  return { value: { traces, text }, incomplete: lacks ? { planned: 0, failed: 0, replaying: false, ...incomplete, truncated: lacks } : incomplete };
 }
 
 /** A span that has the error status and is not listed has arrived between the two requests. */

@@ -36,7 +36,7 @@ const units = {
 const narrowing = [
   'q', 'below', 'service', 'serviceNamespace', 'operation', 'caller', 'callerNamespace', 'callerKind', 'side', 'statement',
   'group', 'handled', 'version', 'llm', 'model', 'user', 'conversation', 'requests', 'having', 'kind', 'incoming', 'dependency', 'dependencyKind',
-  'incident', 'harm', 'background', 'tenant', 'role', 'probes', 'within',
+  'incident', 'harm', 'background', 'tenant', 'role', 'probes', 'within', 'exceptFailed',
 ] as const;
 
 /** Limits the description in a link, which may be a statement or a query. */

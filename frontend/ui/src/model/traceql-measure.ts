@@ -1,5 +1,5 @@
 // The metrics queries that a user can pick without typing: a measure of some spans, with an optional grouping.
-import { failedCondition, spanset } from './traceql';
+import { failedBeforeOutcomes, failedCondition, spanset } from './traceql';
 import { narrow, queryParts } from './traceql-query';
 import { spell, splitAt, words } from './traceql-tokens';
 
@@ -29,15 +29,15 @@ export interface Measured {
   field?: string;
   /** The fields to group by, separated by commas. */
   by?: string;
-  /** Whether errors go by the outcome, and not by the status. */
-  byOutcome?: boolean;
+  /** The condition for errors. The default is the status. */
+  failed?: string;
   /** Such as "with (extrapolate=true)". */
   hints?: string;
 }
 
-export function measureQuery({ spans, measure, field, by, byOutcome = false, hints }: Measured): string {
+export function measureQuery({ spans, measure, field, by, failed = failedCondition(false), hints }: Measured): string {
   const tail = measures[measure].call.replace('$', () => field || 'duration') + (by ? ` by (${by})` : '');
-  const query = measure === 'errors' ? `(${narrow(spans, spanset(failedCondition(byOutcome)))} | ${tail}) / (${spans} | ${tail})` : `${spans} | ${tail}`;
+  const query = measure === 'errors' ? `(${narrow(spans, spanset(failed))} | ${tail}) / (${spans} | ${tail})` : `${spans} | ${tail}`;
   return hints ? `${query} ${hints}` : query;
 }
 
@@ -52,6 +52,7 @@ export function readMeasure(query: string): Measured | undefined {
   const { spans, tail } = queryParts(spell(divisor?.slice(1, -1) ?? body));
   const [call, by = []] = splitAt(words(tail), 'by');
   const common = { spans, field: call.find((t) => t.kind === 'field')?.text, by: spell(by.slice(1, by.findIndex((t) => t.text === ')'))), hints: spell(all.slice(body.length)) };
-  const candidates: Measured[] = [...measureKeys.map((measure) => ({ ...common, measure })), { ...common, measure: 'errors', byOutcome: true }];
+  const otherRatios = [failedCondition(true), failedBeforeOutcomes].map((failed): Measured => ({ ...common, measure: 'errors', failed }));
+  const candidates: Measured[] = [...measureKeys.map((measure) => ({ ...common, measure })), ...otherRatios];
   return spans ? candidates.find((m) => normal(measureQuery(m)) === normal(query)) : undefined;
 }

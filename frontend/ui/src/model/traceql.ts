@@ -20,6 +20,11 @@ export const ofOperation = (name: string): string => (name === otherOperations ?
 /** Returns the condition for failed spans. The status is cheaper to test, and is enough unless the server says otherwise. */
 export const failedCondition = (byOutcome: boolean): string => (byOutcome ? 'span:outcome = "failed"' : 'status = error');
 
+const isServerError = (key: string): string => `(span.${key} >= 500 && span.${key} < 600) || span.${key} =~ "5[0-9][0-9]"`;
+
+/** The condition for failed spans in the rules and links of release 0.5.0 and earlier. It is frozen. */
+export const failedBeforeOutcomes = `(status = error || (kind = server && status = unset && (${isServerError('http.response.status_code')} || (span.http.response.status_code = nil && (${isServerError('http.status_code')})))))`;
+
 /** Joins alternatives. `&&` and `||` have equal precedence, so only the first may contain `&&`. */
 export const anyOf = (conditions: string[]): string => (conditions.length > 1 ? `(${conditions.join(' || ')})` : conditions.join(''));
 

@@ -14,7 +14,7 @@ import { inEnvironment } from '../../model/alerts';
 import { findOperation } from '../../model/roles';
 import { steps, useEntered } from './address';
 import { blank, chosen, conditionOf, keepUnchanged, namingOf, type Draft, type Mistakes } from './draft';
-import { hasRequests, kindsOf, measuresOf, spanKinds, subjectName, type Measure } from './measures';
+import { failedInRule, hasRequests, kindsOf, measuresOf, spanKinds, subjectName, type Measure } from './measures';
 import { draftFor, originOf } from './origin';
 import { PreviewPanel } from './preview';
 import { EnvironmentField, Name, ServiceFields, What, When } from './steps';
@@ -68,7 +68,8 @@ function Editor({ rules, old }: { rules: Rules; old?: StoredRule }) {
   // A stored rule keeps its way of counting.
   const requests = Boolean(old ? old.requests : rules.canCountRequests) && (kept !== undefined || hasRequests(subject, row));
 
-  const measures = old?.objective ? [] : measuresOf(subject, row && { ...row, sidecars: known?.services[0]?.sidecars }, requests).map((m) => (m.key === kept?.measure?.key ? kept.measure : m));
+  const failed = failedInRule(Boolean(rules.canUseOutcomes));
+  const measures = old?.objective ? [] : measuresOf(subject, row && { ...row, sidecars: known?.services[0]?.sidecars }, requests, failed).map((m) => (m.key === kept?.measure?.key ? kept.measure : m));
   const choice = edits.choice ?? origin?.draft.choice ?? (subject.of === 'query' ? 'query' : params.get('measure') ?? 'errors');
   const isObjective = choice === 'objective';
   const measure = choice === 'query' || isObjective ? undefined : measures.find((m) => m.key === choice) ?? measures[0];
@@ -131,7 +132,7 @@ function Editor({ rules, old }: { rules: Rules; old?: StoredRule }) {
           <Banner>The error ratio counts only calls, and a service without a connection may make none. To hear of an outage, also create an alert on <b>Failed connections</b>.</Banner>
         )}
         {isObjective && known?.serviceNamespaces && <Banner>An SLO counts the services of this name in all namespaces together.</Banner>}
-        {isObjective && !requests && row?.now.httpErrors ? <Banner>Some of these calls have an HTTP status of 5xx but no error status. The charts count them as errors, and an SLO does not.</Banner> : null}
+        {isObjective && !requests && row?.now.httpErrors ? <Banner>Some of these calls have failed without the error status. The charts count them as errors, and an SLO does not.</Banner> : null}
         {step === 1 && <When form={form} query={text} proposal={proposes ? proposal.why : undefined} />}
         {step === 1 && (valid ? <PreviewPanel of={condition} /> : <p class="alert-preview nothing">{awaitsProposal ? 'Reading the past calls, to propose a target…' : 'Complete the fields to see when this would have fired.'}</p>)}
         {step === 2 && <Name form={form} name={name} />}

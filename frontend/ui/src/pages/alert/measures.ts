@@ -5,7 +5,7 @@ import type { Row } from '../../api/services';
 import type { Subject } from '../../model/alert-subject';
 import { isApart } from '../../model/roles';
 import { inService, serviceLabel } from '../../model/services';
-import { ofOperation, quote, spanset } from '../../model/traceql';
+import { failedBeforeOutcomes, failedCondition, ofOperation, quote, spanset } from '../../model/traceql';
 import { measureQuery } from '../../model/traceql-measure';
 
 export interface Measure {
@@ -51,7 +51,10 @@ const fromRollups = (all: (w: string) => string, failed: (w: string) => string, 
   quantile: (q, w) => `histogram_quantile(${q}, sum by (le) (rate(${buckets}{${matchers.join(', ')}}[${w}])))`,
 });
 
-const errorRatio = (spans: string): string => measureQuery({ spans, measure: 'errors', byOutcome: true });
+/** Returns the condition for failed spans in a rule. A frontend of release 0.5.0 cannot evaluate outcomes. */
+export const failedInRule = (canUseOutcomes: boolean): string => (canUseOutcomes ? failedCondition(true) : failedBeforeOutcomes);
+
+const errorRatio = (spans: string, failed: string): string => measureQuery({ spans, measure: 'errors', failed });
 
 export const spanKinds = ['server', 'consumer', 'client', 'producer', 'internal', 'unspecified'];
 
@@ -67,16 +70,16 @@ export function kindsOf(s: Subject & { of: 'service' }, row?: Row): string[] | u
   return spanKinds.includes(kind) ? [kind] : undefined;
 }
 
-/** Returns the measures of the calls of some kinds. byOutcome says that some have failed without the error status. */
-export function ofService(s: Subject & { of: 'service' }, kinds: string[] | undefined, byOutcome: boolean, row?: Row): Measure[] {
+/** Returns the measures of the calls of some kinds. failed is the condition for errors, if some lack the error status. */
+export function ofService(s: Subject & { of: 'service' }, kinds: string[] | undefined, failed: string | undefined, row?: Row): Measure[] {
   const matchers = equal({ service: s.service.name, service_namespace: s.service.serviceNamespace, operation: s.operation });
   if (kinds) matchers.push(`span_kind${kinds.length > 1 ? '=~' : '='}"${kinds.map((k) => `SPAN_KIND_${k.toUpperCase()}`).join('|')}"`);
   const calls = 'traces_spanmetrics_calls_total';
   const q = fromRollups((w) => rate(calls, matchers, w), (w) => rate(calls, [...matchers, 'status_code="STATUS_CODE_ERROR"'], w), 'traces_spanmetrics_latency_bucket', matchers);
   // The charts go by the outcome. PromQL knows only the span status.
-  if (byOutcome) {
+  if (failed) {
     const spans = spanset(inService(s.service), s.operation === undefined ? '' : ofOperation(s.operation), kinds ? `(${kinds.map((k) => `kind = ${k}`).join(' || ')})` : '');
-    q.errors = () => errorRatio(spans);
+    q.errors = () => errorRatio(spans, failed);
   }
   return ofCalls(q, row);
 }
@@ -111,17 +114,19 @@ function ofModels({ model, service }: Subject & { of: 'models' }): Measure[] {
   ];
 }
 
-const fromSpans = (spans: string): Queries =>
-  ({ calls: () => `${spans} | rate()`, errors: () => errorRatio(spans), quantile: (q) => `${spans} | quantile_over_time(duration, ${q})` });
+const fromSpans = (spans: string, failed: string): Queries =>
+  ({ calls: () => `${spans} | rate()`, errors: () => errorRatio(spans, failed), quantile: (q) => `${spans} | quantile_over_time(duration, ${q})` });
 
 /** Returns the measures of a subject. row is the service or operation as its page shows it, with the service's
- * sidecars. requests says that the rule counts requests. */
-export function measuresOf(s: Subject, row?: Row, requests = false): Measure[] {
+ * sidecars. requests says that the rule counts requests, and failed is the result of failedInRule. */
+export function measuresOf(s: Subject, row?: Row, requests = false, failed = failedInRule(true)): Measure[] {
   switch (s.of) {
-    case 'service':
+    case 'service': {
       // The labels of span metrics know neither roles nor sidecars.
-      if (!requests && row?.condition && (isApart(row.role) || (row.role === 'none' && row.sidecars))) return ofCalls(fromSpans(spanset(row.condition)), row);
-      return s.service.name ? ofService(s, kindsOf(s, row), !requests && Boolean(row?.now.httpErrors || row?.before?.httpErrors), row) : [];
+      if (!requests && row?.condition && (isApart(row.role) || (row.role === 'none' && row.sidecars))) return ofCalls(fromSpans(spanset(row.condition), failed), row);
+      const lacksStatus = !requests && Boolean(row?.now.httpErrors || row?.before?.httpErrors);
+      return s.service.name ? ofService(s, kindsOf(s, row), lacksStatus ? failed : undefined, row) : [];
+    }
     case 'dependency':
       return ofDependency(s);
     case 'models':
@@ -129,7 +134,7 @@ export function measuresOf(s: Subject, row?: Row, requests = false): Measure[] {
     case 'spans':
       return [
         { key: 'count', title: 'Number of spans', unit: '', op: '>', threshold: 10, query: () => `${s.q} | count_over_time()` },
-        ...ofCalls(fromSpans(s.q), undefined, 'Spans per second'),
+        ...ofCalls(fromSpans(s.q, failed), undefined, 'Spans per second'),
       ];
     case 'query':
       return [];

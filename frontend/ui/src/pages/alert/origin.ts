@@ -5,7 +5,7 @@ import type { Subject } from '../../model/alert-subject';
 import { readMeasure } from '../../model/traceql-measure';
 import { plainValue } from '../../model/traceql-query';
 import { draftOf, isTraceQL, type Draft } from './draft';
-import { kindsOf, measuresOf, ofService, type Measure } from './measures';
+import { failedInRule, kindsOf, measuresOf, ofService, type Measure } from './measures';
 
 export interface Origin {
   subject: Subject;
@@ -61,7 +61,8 @@ function candidates({ query }: StoredAlert): [Subject, Measure[]][] {
     { of: 'models', model: value('model'), service: value('service') },
     { of: 'spans', q: readMeasure(query)?.spans ?? '' },
   ];
-  // The service's spans of that day decided about these.
-  const ofAnyDay = [kindsOf(service), undefined].flatMap((kinds) => [false, true].flatMap((byOutcome) => ofService(service, kinds, byOutcome)));
-  return [[service, ofAnyDay], ...others.map((s): [Subject, Measure[]] => [s, measuresOf(s)])];
+  // The release and the service's spans of that day decided about these.
+  const failures = [true, false].map(failedInRule);
+  const ofAnyDay = [kindsOf(service), undefined].flatMap((kinds) => [undefined, ...failures].flatMap((failed) => ofService(service, kinds, failed)));
+  return [[service, ofAnyDay], ...others.map((s): [Subject, Measure[]] => [s, failures.flatMap((failed) => measuresOf(s, undefined, false, failed))])];
 }

@@ -5,6 +5,7 @@ import type { Scene } from './scene';
 import { href } from '../../app/router';
 import { writeAddress } from '../../model/search-address';
 import { formOfTraceQL } from '../../model/search-traceql';
+import { failedCondition } from '../../model/traceql';
 import { measureKeys, measureQuery, measures, takesField, type Measured } from '../../model/traceql-measure';
 import { fieldOf, fieldsOf } from '../../model/traceql-query';
 
@@ -13,7 +14,7 @@ export function MeasurePicker({ scene, measured }: { scene: Scene; measured?: Me
   const { parts: { spans, metrics }, range } = scene;
   const show = async (m: Measured): Promise<void> => {
     const byOutcome = m.measure === 'errors' && (await scene.counting).byOutcome;
-    change({ q: measureQuery({ ...m, byOutcome }), by: '', rows: '' });
+    change({ q: measureQuery({ ...m, failed: failedCondition(byOutcome) }), by: '', rows: '' });
   };
   const pick = (key: string): void => {
     const measure = measureKeys.find((k) => k === key);

@@ -48,6 +48,9 @@ function peerCondition(peer: GraphNode, inUse?: ReadonlySet<string>, ofParent: s
   return terms.length === 0 && inUse ? peerCondition(peer, undefined, ofParent) : joined(terms, '||');
 }
 
+/** Some libraries give the span of a call another kind. */
+const isServer = '(kind = server || span:class = "call")';
+
 /** The node into which the rare peers of a service with very many are folded. */
 export const otherPeers = '<other>';
 
@@ -62,16 +65,18 @@ export function callsQuery(from: GraphNode, to: GraphNode, inUse?: ReadonlySet<s
     return spanset(inNode(from), once, from.exceptProbes ?? '', to.kind === 'queue' ? '(kind = producer || kind = client)' : from.clientCalls ?? 'kind = client', names(to));
   }
   const callee = [inNode(to), to.exceptProbes].filter(Boolean).join(' && ');
+  const entry = `${isServer} && nestedSetParent < 0`;
   switch (from.kind) {
     case 'service': return spanset(callee, inNode(from, 'parent.'), from === to ? '(kind = server || kind = consumer)' : '');
     case 'queue': return spanset(callee, '(kind = consumer || (kind = client && span.messaging.operation.type = "receive"))', names(from, destination));
-    case 'user': return spanset(callee, 'kind = server', 'nestedSetParent < 0');
-    default: return spanset(callee, 'kind = server', 'nestedSetParent < 0', joined(service.map((key) => `span.${key} = ${quote(from.peer ?? from.name)}`), '||'));
+    case 'user': return spanset(callee, entry);
+    default: return spanset(callee, entry, joined(service.map((key) => `span.${key} = ${quote(from.peer ?? from.name)}`), '||'));
   }
 }
 
-/** Returns TraceQL for an edge's failed or slow calls, as the selection in Explore. Returns '' if there are none. */
-export function unhealthyCallsQuery(e: GraphEdge, to: GraphNode): string {
-  if (e.trouble?.includes('failing')) return spanset(failedCondition(Boolean(to.now.httpErrors || e.now.refused || e.now.cancelled)));
+/** Returns TraceQL for an edge's failed or slow calls, as the selection in Explore. Returns '' if there are none.
+ * failed is the graph's condition, if it has one. */
+export function unhealthyCallsQuery(e: GraphEdge, to: GraphNode, failed?: string): string {
+  if (e.trouble?.includes('failing')) return spanset(failed ?? failedCondition(Boolean(to.now.httpErrors || e.now.refused || e.now.cancelled)));
   return e.trouble?.includes('slower') && e.before ? `{ duration > ${Number((e.before.p95 * 1000).toPrecision(2))}ms }` : '';
 }

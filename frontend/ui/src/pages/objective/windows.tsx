@@ -21,12 +21,14 @@ const callsOf = (o: Objective, ...more: string[]): string => spanset(
 export function Windows({ of: o }: { of: Objective }) {
   if (!o.total?.calls) return null;
   const windows = [...(o.windows ?? []).filter((w) => w.window !== o.window), o.total];
-  const failed = failedCondition(Boolean(o.requests));
-  const only = o.requests ? { service: o.service, incoming: 'true' } : undefined;
+  const failed = failedCondition(false);
+  // The server knows which spans are requests, and which of those have failed.
+  const requests = o.requests ? { service: o.service, incoming: 'true' } : undefined;
   const columns: [title: string, of: 'calls' | 'failed' | 'slow', what: string, q: string][] = [['Calls', 'calls', 'calls', callsOf(o)]];
   if (!o.ignoreErrors) columns.push(['Errors', 'failed', o.requests ? 'calls' : 'calls with an error status', o.requests ? callsOf(o) : callsOf(o, failed)]);
-  if (o.fasterThanSeconds) columns.push(['Slow', 'slow', 'slow calls', callsOf(o, `duration >= ${Math.round(o.fasterThanSeconds * 1e9)}ns`, o.ignoreErrors ? '' : `!(${failed})`)]);
+  if (o.fasterThanSeconds) columns.push(['Slow', 'slow', 'slow calls', callsOf(o, `duration >= ${Math.round(o.fasterThanSeconds * 1e9)}ns`, o.ignoreErrors || o.requests ? '' : `!(${failed})`)]);
   const count = (w: ObjectiveWindow, of: 'calls' | 'failed' | 'slow', what: string, q: string) => {
+    const only = requests && of === 'slow' && !o.ignoreErrors ? { ...requests, exceptFailed: 'true' } : requests;
     const time = { start: Date.parse(w.from), end: Date.parse(o.until ?? '') };
     return <Count n={w[of]} of={{ subject: subjectOf(o), q, only, what, time, failed: o.requests && of === 'failed' }} params={{ environment: o.environment ?? '' }} range={fixedRange(time.start, time.end)} />;
   };
