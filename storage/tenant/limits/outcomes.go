@@ -70,6 +70,9 @@ func (r *OutcomeRule) parseEnding(text string) error {
 	if r.Was != "" {
 		return nil
 	}
+	if text == "unknown" { // it is also a value of span:outcome
+		return errors.New(`"unknown" is no outcome of a request: for the code of gRPC, write 2 or UNKNOWN`)
+	}
 	if code, ok := derived.GRPCCodeNamed(text); ok {
 		text = strconv.Itoa(int(code))
 	}

@@ -12,6 +12,7 @@ func TestWrongOutcomesNameTheCause(t *testing.T) {
 		" | 429 => failed":             "SERVICE | OPERATION | CODE",
 		"POST /pay | 429 => error":     `no outcome "error"`,
 		"POST /pay | 200 => failed":    `"200" is neither`,
+		"POST /pay | unknown => ok":    "write 2 or UNKNOWN",
 		"POST /pay | 2xx => failed":    `"2xx" is neither`,
 		"shop | POST /pay => failed":   `"POST /pay" is neither`,
 		"POST /pay | 65965 => refused": `"65965" is neither`,
@@ -19,6 +20,9 @@ func TestWrongOutcomesNameTheCause(t *testing.T) {
 		if _, err := parseOutcome(entry); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: got %v, want %q", entry, err, want)
 		}
+	}
+	if rule, err := parseOutcome("Get | UNKNOWN => ok"); err != nil || rule.FirstCode != 2 {
+		t.Errorf("the code UNKNOWN: %+v, %v", rule, err)
 	}
 	if rule, err := parseOutcome("mesh | outbound|80||pay | NotFound => Canceled"); err != nil || rule.Operation != "outbound|80||pay" {
 		t.Errorf("an operation with bars: %+v, %v", rule, err)
