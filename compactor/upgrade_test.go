@@ -12,9 +12,11 @@ import (
 
 	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/querier"
+	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/backend/backendtest"
 	"github.com/clewtrace/clew/storage/blocklist"
 	"github.com/clewtrace/clew/storage/derived"
+	"github.com/clewtrace/clew/storage/dialect"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/storagetest/spans"
@@ -283,6 +285,68 @@ func TestNewDialect(t *testing.T) {
 	})
 }
 
+// TestNewDialectThatRenames follows a row by which the spans named GET have their route in an attribute of their library,
+// from version 2 on. Retention rules remove one such span of the service shop, and all spans of the service bank.
+func TestNewDialectThatRenames(t *testing.T) {
+	t.Cleanup(derived.AddDialectForTest(dialect.Dialect{
+		Since: 2,
+		When:  []dialect.Test{{Field: storage.Field{Of: storage.OfName}, Values: []string{"GET"}}},
+		Means: []dialect.Meaning{{Field: storage.Field{Of: storage.OfSpan, Key: "http.route"}, Key: "router.path"}},
+	}))
+	testwait.Bubble(t, func(t *testing.T) {
+		l := newDialectLab(t)
+		l.knows(1, 1)
+		batch := spans.New()
+		for i, s := range []spans.Span{
+			{Service: "shop", Name: "GET", Attributes: spans.Attributes{"router.path": "/cart", "kept": true}},
+			{Service: "shop", Name: "GET", Attributes: spans.Attributes{"router.path": "/cart"}},
+			{Service: "bank", Name: "POST", Attributes: spans.Attributes{"router.path": "/pay"}},
+		} {
+			s.Trace = spans.TraceID(uint64(1 + i))
+			s.ID = spans.ID(1)
+			s.Kind = ptrace.SpanKindServer
+			s.Start = time.Now()
+			batch.Add(s)
+		}
+		l.push(batch.OTLP())
+		l.at(4 * time.Hour)
+		l.at(5 * time.Hour)
+		l.expectOperations("version 1", "shop", byOperation{"GET": 2}, false)
+
+		l.knows(2, 2)
+		for _, when := range []string{"before the new count", "counted again"} {
+			l.expectOperations(when, "shop", byOperation{"GET /cart": 1, "GET": 1}, true)
+			l.expectOperations(when, "bank", byOperation{"POST": 1}, false) // the row cannot apply to this name
+			l.at(6 * time.Hour)
+		}
+		for _, e := range l.blocks(thinned) {
+			if e.MinReader != 7 || !e.RollupsOnly() && e.Dialects != 2 {
+				t.Errorf("a block has the format %d and the dialects %d", e.MinReader, e.Dialects)
+			}
+		}
+		l.knows(1, 2)
+		l.expectOperations("an older process has joined", "shop", byOperation{"GET": 2}, false)
+	})
+}
+
+type byOperation map[string]float64
+
+func (l *dialectLab) expectOperations(when, service string, want byOperation, estimated bool) {
+	l.t.Helper()
+	req := &rollups.Request{To: 1 << 25, Step: 1 << 25, By: rollups.ByOperation, Services: []string{service}}
+	a, err := l.q.Rollups(l.t.Context(), thinned, req)
+	if err != nil {
+		l.t.Fatal(err)
+	}
+	got := byOperation{}
+	for _, s := range a.Series {
+		got[s.Operation] += s.Total().Calls
+	}
+	if !maps.Equal(got, want) || !a.Completeness.Complete() || a.Completeness.Estimated != estimated {
+		l.t.Errorf("%s: %s has %v and %+v, want %v, estimated %t", when, service, got, a.Completeness, want, estimated)
+	}
+}
+
 // dialectLab is a cluster whose compactor, querier and writers count by the same versions.
 type dialectLab struct {
 	*rulesLab
@@ -292,7 +356,7 @@ type dialectLab struct {
 type byOutcome map[derived.Facts]float64
 
 func newDialectLab(t *testing.T) *dialectLab {
-	const rules = `rules: [{query: '{ name = "kept" }', retention: 9d}, {query: '{}', retention: 1h}]`
+	const rules = `rules: [{query: '{ name = "kept" || span.kept }', retention: 9d}, {query: '{}', retention: 1h}]`
 	l := &dialectLab{rulesLab: newRulesLab(t, 1, rules, func(c *Config) { c.RollupRetention = 400 * day }), cluster: versions.Newest()}
 	l.c.env.Writes = func() versions.Set { return l.cluster }
 	source, err := limits.New(limits.DefaultConfig(), limits.Options{Store: new(backendtest.Memory), Counts: l.c.env.Writes})

@@ -83,14 +83,27 @@ type namingDialect struct {
 	dialect.Meaning
 }
 
-var namingDialects = func() (rows []namingDialect) {
+var namingDialects = findNamingDialects()
+
+func findNamingDialects() (rows []namingDialect) {
 	for _, key := range attributeKeys {
 		for d, m := range dialect.Version(dialect.Newest).Giving(storage.Field{Of: storage.OfSpan, Key: key}) {
 			rows = append(rows, namingDialect{d, m})
 		}
 	}
 	return rows
-}()
+}
+
+// AddDialectForTest adds a row that names operations, until remove is called. The test must not be parallel.
+func AddDialectForTest(row dialect.Dialect) (remove func()) {
+	use := func(rows []dialect.Dialect) {
+		dialect.ReplaceForTest(rows)
+		namingDialects = findNamingDialects()
+	}
+	before := dialect.All
+	use(append(slices.Clip(before), row))
+	return func() { use(before) }
+}
 
 // dialectMayRename reports whether spans of a name may have other operations under two versions of the table.
 func dialectMayRename(name string, a, b int) bool {

@@ -92,12 +92,20 @@ type given struct {
 	cheapFirst []Test
 }
 
-var tables = func() (tables [1 + Newest]*Table) {
+var tables = newTables()
+
+func newTables() (tables [1 + Newest]*Table) {
 	for version := 1; version <= Newest; version++ {
 		tables[version] = newTable(version)
 	}
 	return tables
-}()
+}
+
+// ReplaceForTest replaces All. Nothing may read spans meanwhile. Call it through derived.AddDialectForTest.
+func ReplaceForTest(rows []Dialect) {
+	All = rows
+	tables = newTables()
+}
 
 // Version returns a version of the table, up to Newest. Version 0 is nil.
 func Version(version int) *Table { return tables[version] }
