@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/clewtrace/clew/cluster/ring"
@@ -101,4 +102,23 @@ func RetentionText(d time.Duration) string {
 		return fmt.Sprintf("%dh", d/time.Hour)
 	}
 	return d.String()
+}
+
+// checkRereadRules returns a warning for each retention rule whose query depends on how a release reads spans. An upgrade
+// changes no rule, so compactor.retention_rules_delay does not hold back what such a rule then deletes.
+func (c *Config) checkRereadRules() (warnings []string) {
+	check := func(where string, rules []retention.Rule) {
+		for i, r := range rules {
+			if strings.Contains(r.Query, "span:class") || strings.Contains(r.Query, "span:operation") {
+				warnings = append(warnings, fmt.Sprintf("compactor.retention_rules_file: %srule %d: some spans have another span:class or span:operation than in 0.5.0, "+
+					"also stored ones: before you upgrade, check that the rules still keep their traces (docs/upgrade.md)", where, i+1))
+			}
+		}
+	}
+	f := c.retentionFile()
+	check("", f.Of(""))
+	for _, id := range f.Tenants() {
+		check(fmt.Sprintf("tenant %s, ", id), f.Of(id))
+	}
+	return warnings
 }

@@ -145,7 +145,7 @@ func (c *Config) Report(w io.Writer, m MemoryLimit) error {
 	for _, line := range rules {
 		fmt.Fprintln(w, line)
 	}
-	for _, warning := range slices.Concat(c.Warnings(), c.unreachedInFolder(), []string{m.check(c), c.CheckReplicas()}) {
+	for _, warning := range slices.Concat(c.Warnings(), c.unreachedInFolder(), c.checkRereadRules(), []string{m.check(c), c.CheckReplicas()}) {
 		if warning != "" {
 			fmt.Fprintf(w, "warning: %s\n", warning)
 		}
