@@ -19,7 +19,7 @@ func (c *Compactor) registerGauges() {
 	gauge("debt_blocks", "Compaction backlog: blocks that are waiting to be merged.", func() float64 { return float64(c.backlog().Debt.Blocks) })
 	gauge("debt_bytes", "Compaction backlog: bytes of the blocks that are waiting to be merged.", func() float64 { return float64(c.backlog().Debt.Bytes) })
 	gauge("debt_seconds", "The longest time for which any tenant has continuously had a compaction backlog.", func() float64 { return c.debtAge().Seconds() })
-	gauge("outdated_blocks", "Blocks that are waiting to be rewritten in the current format, or under their tenant's current operation patterns and weight attribute.", func() float64 { return float64(c.backlog().Outdated) })
+	gauge("outdated_blocks", "Blocks that are waiting to be rewritten in the current format, with the current dialects, or under their tenant's current operation patterns and weight attribute.", func() float64 { return float64(c.backlog().Outdated) })
 	gauge("retention_rules_invalid", "1 if the file of retention rules cannot be read or is invalid. The previous rules then still apply.", func() float64 {
 		if c.env.RulesFile.Err() != nil {
 			return 1

@@ -16,6 +16,9 @@ const CompletenessHeader = "Clew-Completeness"
 // horizon if there is one. See storage.Completeness.
 const ReadsHeader = "Clew-Reads"
 
+// WarningHeader has storage.OutdatedWarning, for responses whose format has no place for a warning.
+const WarningHeader = "Clew-Warning"
+
 // maxSourcesNamed limits the number of failed sources that a message names.
 const maxSourcesNamed = 5
 
@@ -123,6 +126,9 @@ func SetCompleteness(h http.Header, c *storage.Completeness) {
 	h.Set(ReadsHeader, reads)
 	if c.Ahead > 0 {
 		h.Set(AheadHeader, c.Ahead.String())
+	}
+	if c.Outdated {
+		h.Set(WarningHeader, storage.OutdatedWarning)
 	}
 	if c.Complete() {
 		if c.Estimated {

@@ -54,7 +54,7 @@ func (r *GraphRequest) start() uint64 { return r.End - min(r.End, uint64(r.Back)
 // rollups returns the request for the edges of some minutes, in one step.
 func (r *GraphRequest) rollups(from, to rollups.Minute, durations bool) *rollups.Request {
 	out := &rollups.Request{Subject: rollups.Edges, From: from, To: to, Step: uint32(to - from), By: rollups.ByAll,
-		Percentiles: durations, Weighted: r.Weighted, HTTPErrors: r.HTTPErrors, OutdatedEdges: true}
+		Percentiles: durations, Weighted: r.Weighted, HTTPErrors: r.HTTPErrors}
 	if r.ByNamespace {
 		out.By |= rollups.ByNamespace
 	}

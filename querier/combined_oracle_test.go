@@ -85,7 +85,7 @@ type exactEdges struct{ rollups.Source }
 
 func (s exactEdges) Rollups(ctx context.Context, id tenant.ID, req *rollups.Request) (*rollups.Answer, error) {
 	exact := *req
-	exact.OutdatedEdges = false
+	exact.ExactFacts = true
 	return s.Source.Rollups(ctx, id, &exact)
 }
 

@@ -80,7 +80,7 @@ func TestFactsOfOlderBlocks(t *testing.T) {
 	}
 }
 
-// Django gives a 404 the error status, which format 6 stores as a failure. Only an answer with facts or OutdatedEdges
+// Django gives a 404 the error status, which format 6 stores as a failure. Only an answer with facts or edges
 // can say that it is outdated, so no other may have it: not from the block, the summary of its day or the cache.
 func TestOutdatedErrors(t *testing.T) {
 	f := factsFleet(t, nil, "")
@@ -104,9 +104,9 @@ func TestOutdatedErrors(t *testing.T) {
 		{rollups.Request{HTTPErrors: true}, 0, false},
 		{rollups.Request{By: rollups.ByFacts, HTTPErrors: true, ExactFacts: true}, 0, false},
 		{rollups.Request{Subject: rollups.Edges, By: rollups.ByFacts, HTTPErrors: true}, 1, true},
-		{rollups.Request{Subject: rollups.Edges, HTTPErrors: true}, 0, false},
-		{rollups.Request{Subject: rollups.Edges, HTTPErrors: true, OutdatedEdges: true}, 1, true},
-		{rollups.Request{Subject: rollups.Edges, HTTPErrors: true}, 0, false},
+		{rollups.Request{Subject: rollups.Edges, HTTPErrors: true, ExactFacts: true}, 0, false},
+		{rollups.Request{Subject: rollups.Edges, HTTPErrors: true}, 1, true},
+		{rollups.Request{Subject: rollups.Edges, HTTPErrors: true, ExactFacts: true}, 0, false},
 	} {
 		c.req.From = from
 		c.req.To = from + days.Minutes
@@ -116,8 +116,11 @@ func TestOutdatedErrors(t *testing.T) {
 		if err != nil || len(got.Series) != 1 {
 			t.Fatalf("%+v: %+v, %v", c.req, got, err)
 		}
-		if fromDay := countSteps(got.Plan, view.DayStep) > 0; got.Series[0].Total().Errors != c.errors || fromDay != c.fromDay || got.Completeness.Complete() == c.req.OutdatedEdges {
+		if fromDay := countSteps(got.Plan, view.DayStep) > 0; got.Series[0].Total().Errors != c.errors || fromDay != c.fromDay {
 			t.Errorf("%+v: %+v", c, got)
+		}
+		if !got.Completeness.Complete() || got.Completeness.Outdated != c.req.View().OutdatedEdges {
+			t.Errorf("%+v: %+v", c, got.Completeness)
 		}
 	}
 }

@@ -319,7 +319,6 @@ func TestEnvironmentsFromTheIndex(t *testing.T) {
 		f.inLive[0], f.format = [][]byte{batch.OTLP()}, c.format
 		f.cutWith(0, nil, 0)
 		req := &c.req
-		req.OutdatedEdges = true
 		req.From, req.To, req.Step, req.Explain = rollups.Of(minutesBegin), rollups.Of(minutesBegin)+1, 1, true
 		got, err := f.querier.Rollups(t.Context(), tenant.Single, req)
 		if err != nil {

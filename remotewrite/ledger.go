@@ -120,6 +120,7 @@ type table struct {
 	subject  rollups.Subject
 	of       map[*entry]*counters
 	complete bool
+	outdated bool    // see storage.Completeness
 	sampled  float64 // see rollups.Point
 	// serial is ledger.serial when the table was read. The calls of newer entries are under an overflow.
 	serial int
@@ -170,8 +171,17 @@ func (l *ledger) refresh(tier int, t *table, expired bool) (fewer bool) {
 	if moved && t.complete {
 		l.otherGraph &^= 1 << tier
 	}
+	l.noteOutdated(t, tier)
 	markHeirs(heirs, tier)
 	return fewer
+}
+
+// noteOutdated records that a tier has taken the counts of a table. If those are outdated, they change once more when
+// the compactor counts their blocks again.
+func (l *ledger) noteOutdated(t *table, tier int) {
+	if t.outdated {
+		l.otherGraph |= 1 << tier
+	}
 }
 
 // extend adds the new minutes up to to.
@@ -185,6 +195,7 @@ func (l *ledger) extend(to rollups.Minute, tables ...*table) {
 	l.otherGraph = toHours(l.otherGraph)
 	for _, t := range tables {
 		markHeirs(l.prepare(t), lastMinute)
+		l.noteOutdated(t, lastMinute)
 		for e, c := range t.of {
 			e.tier[lastMinute].add(c)
 			e.total.add(c)
@@ -209,6 +220,7 @@ func (l *ledger) age(tier int, to rollups.Minute, tables ...*table) {
 		}
 		if tier+1 < tiers {
 			markHeirs(heirs, tier+1)
+			l.noteOutdated(t, tier+1)
 		}
 	}
 	l.edges[tier+1] = to

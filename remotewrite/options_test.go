@@ -314,3 +314,32 @@ func TestNewRulesOfTheGraph(t *testing.T) {
 		})
 	}
 }
+
+// TestOutdatedEdges lets the compactor count the blocks again long after an upgrade. Half of their calls then move to a new edge.
+func TestOutdatedEdges(t *testing.T) {
+	inBubble(t, "", func(w *world) {
+		w.start(nil)
+		send := func(minutes int, second string) {
+			for range minutes {
+				w.add(edgeOf("web", "shop"), edgeOf("web", second), span("op", time.Now()))
+				time.Sleep(time.Minute)
+			}
+			time.Sleep(2 * time.Minute)
+		}
+		send(130, "shop")
+		w.change(func() {
+			w.rules = "2/1/1"
+			w.outdatedUntil = rollups.Of(time.Now())
+		})
+		send(70, "queue")
+		w.change(func() {
+			w.outdatedUntil = 0
+			for i := 0; i < 3*130; i += 3 {
+				w.calls[i].key.Server.Name = "queue"
+			}
+		})
+		send(70, "queue")
+		w.wantIncrease(260+140, rollups.MetricRequests, `"shop"`)
+		w.wantIncrease(140, rollups.MetricRequests, `"queue"`)
+	})
+}

@@ -72,6 +72,7 @@ func (c *counter) read(ctx context.Context, s rollups.Subject, from, to, step ro
 	}
 	for _, t := range r.tables {
 		t.complete, t.serial, t.unread = r.gap == nil, r.serial, r.unread
+		t.outdated = r.outdated
 	}
 	return r.tables, r.gap, nil
 }
@@ -94,6 +95,7 @@ func (c *counter) readHalves(ctx context.Context, s rollups.Subject, from, to, s
 		both.countersOf(e).add(second)
 	}
 	both.sampled += out[1].sampled
+	both.outdated = both.outdated || out[1].outdated
 	first, second := both.unread, out[1].unread
 	both.complete, both.unread = gap == nil, func(e *entry) bool { return first(e) || second(e) }
 	return out[:1], gap, nil
@@ -106,6 +108,8 @@ type reading struct {
 	tables  []*table
 	gap     error
 	serial  int // of the ledger after the first answer; -1 before it
+	// outdated reports whether any answer was.
+	outdated bool
 	// named has the services that were read with all labels. nil means all.
 	named map[string]bool
 	// folded has the services for which the querier has counted several operations or environments together.
@@ -146,6 +150,7 @@ func (r *reading) ask(ctx context.Context, req rollups.Request) ([]rollups.Serie
 		return nil, err
 	}
 	r.gap = cmp.Or(r.gap, gap)
+	r.outdated = r.outdated || a.Completeness.Outdated
 	return a.Series, nil
 }
 

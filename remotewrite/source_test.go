@@ -52,6 +52,8 @@ type source struct {
 	// rules is Answer.Rules; empty: the defaults. An old querier has none.
 	rules string
 	old   bool
+	// The edges of the minutes before outdatedUntil are outdated.
+	outdatedUntil rollups.Minute
 	// mostOperations is the number of operations of an answer above which the rest is folded; 0: any number.
 	mostOperations int
 	answers        int
@@ -83,6 +85,7 @@ func (s *source) Rollups(ctx context.Context, id tenant.ID, r *rollups.Request) 
 	if s.answers++; !s.old {
 		a.Rules = cmp.Or(s.rules, "1/1")
 	}
+	a.Completeness.Outdated = r.Subject == rollups.Edges && r.From < s.outdatedUntil
 	operations := map[string]bool{}
 	for _, c := range s.calls {
 		m := rollups.Of(c.start)

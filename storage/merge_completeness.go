@@ -12,6 +12,7 @@ func MergeCompleteness(a, b *Completeness) Completeness {
 		Failed:         slices.Clone(a.Failed),
 		Replaying:      a.Replaying || b.Replaying,
 		Estimated:      a.Estimated || b.Estimated,
+		Outdated:       a.Outdated || b.Outdated,
 		Horizon:        max(a.Horizon, b.Horizon),
 		Ahead:          max(a.Ahead, b.Ahead),
 		Gets:           a.Gets + b.Gets,

@@ -178,9 +178,14 @@ type Completeness struct {
 	// Estimated is true if the answer needs spans that retention rules have removed. Its counts are then
 	// estimated from the traces that were kept. Such an answer can still be Complete.
 	Estimated bool `json:",omitempty"`
+	// Outdated is true if some edges are as another version of the dialects has counted them. Nothing is missing for that.
+	Outdated bool `json:"-" cbor:",omitempty"`
 	// NoRecords is true if a lookup has found that the tenant has no log records, which saves looking them up.
 	NoRecords bool `json:"-" cbor:",omitempty"`
 }
+
+// OutdatedWarning describes Completeness.Outdated.
+const OutdatedWarning = "another release has counted some of the calls between services, and may have read them differently: the compactor counts them again"
 
 // Complete reports whether nothing is missing from the answer.
 func (c *Completeness) Complete() bool { return len(c.Failed) == 0 && !c.Replaying }

@@ -229,7 +229,7 @@ func (q *query) split(ctx context.Context, parts []*part, r run, limit uint32) (
 	if to <= from {
 		return nil, nil // no span starts that late
 	}
-	a, err := q.ask(ctx, &rollups.Request{Subject: parts[0].subject, From: from, To: to, Step: limit, Services: q.request(parts, r).Services, OutdatedEdges: parts[0].subject == rollups.Edges})
+	a, err := q.ask(ctx, &rollups.Request{Subject: parts[0].subject, From: from, To: to, Step: limit, Services: q.request(parts, r).Services})
 	if err != nil {
 		return nil, err
 	}
@@ -246,7 +246,6 @@ func (q *query) split(ctx context.Context, parts []*part, r run, limit uint32) (
 func (q *query) request(parts []*part, r run) *rollups.Request {
 	req := &rollups.Request{Subject: parts[0].subject, From: r.from, To: r.to, Step: r.step, Weighted: q.weighted && parts[0].function != present}
 	req.Environment = parts[0].environment
-	req.OutdatedEdges = req.Subject == rollups.Edges // a counter may cover the whole retention
 	for _, i := range parts[0].attributes {
 		req.Attributes = append(req.Attributes, q.attributes[i])
 	}

@@ -176,6 +176,9 @@ func (q *query) addCompleteness(o *storage.Completeness) {
 	c.Horizon, c.Ahead, c.Replaying = max(c.Horizon, o.Horizon), max(c.Ahead, o.Ahead), c.Replaying || o.Replaying
 	c.Estimated = c.Estimated || o.Estimated
 	c.AddFailed(o.Failed)
+	if o.Outdated {
+		addNote(&q.notes.Warnings, storage.OutdatedWarning)
+	}
 }
 
 // Querier makes a query a promstorage.Queryable.

@@ -36,6 +36,7 @@ func (s *splitCall) completenessOf(parts []any, led bool) traceql.Completeness {
 		out.Gets += c.Gets
 		out.Bytes += c.Bytes
 		out.Replaying, out.Estimated = out.Replaying || c.Replaying, out.Estimated || c.Estimated
+		out.Outdated = out.Outdated || c.Outdated
 		out.Spans += c.Spans
 		out.Traces += c.Traces
 		out.Newest, out.Oldest = min(out.Newest, c.Newest), max(out.Oldest, c.Oldest)

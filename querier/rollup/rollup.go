@@ -81,7 +81,7 @@ func Answer(ctx context.Context, s *view.Set, req *rollups.Request) (*rollups.An
 		return nil, err
 	}
 	if req.View().OutdatedEdges {
-		s.NameOutdatedEdges(sources)
+		s.NoteOutdatedEdges(sources)
 	}
 	q, out := newQuery(s, req), &rollups.Answer{Rules: s.Derived.ID()}
 	if err := q.findDays(ctx, sources); err != nil {

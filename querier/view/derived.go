@@ -25,14 +25,13 @@ func (s *Set) DependsOn(used derived.Parts) {
 	}
 }
 
-// NameOutdatedEdges makes the answer say so if one of some sources was counted by other dialects.
-func (s *Set) NameOutdatedEdges(sources []int32) {
+// NoteOutdatedEdges makes the answer say so if one of some sources was counted by other dialects.
+func (s *Set) NoteOutdatedEdges(sources []int32) {
 	isOutdated := func(i int32) bool {
 		e := s.Sources[i].Entry
 		return e != nil && !e.RollupsOnly() && int(e.Dialects) != s.Derived.Dialects()
 	}
 	if s.Derived.HasOutcomes() && slices.ContainsFunc(sources, isOutdated) {
-		s.NameMissing(storage.FailedSource{Name: "exact edges", Kind: storage.FailureOther,
-			Reason: "another release has counted some blocks, and may have read their calls differently: the compactor counts them again"})
+		s.Completeness.Outdated = true
 	}
 }

@@ -30,7 +30,7 @@ type Key struct {
 	Stage derived.Stage `cbor:",omitempty"`
 	// Facts are those of an operation's spans. An edge has only derived.ProbeFacts, if either end is a probe,
 	// derived.Blocking, if either end waits for work or is a stream, derived.Proxy, if a proxy calls its own service,
-	// derived.Refused or derived.Cancelled, if that is the outcome of its calls, derived.Dropped, and derived.Guessed.
+	// derived.Refused or derived.Cancelled, if that is the outcome of its calls, derived.Dropped, and derived.InexactFacts.
 	Facts derived.Facts `cbor:",omitempty"`
 	// Revision is the version that a mesh gives the workload of a proxy. Only operations have it.
 	Revision string `cbor:",omitempty"`

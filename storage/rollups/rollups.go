@@ -103,11 +103,10 @@ type Request struct {
 	// all of their spans. It has an effect only for operations by kind.
 	NoOutgoing bool `cbor:",omitempty"`
 	// ExactFacts has the blocks scanned for ByFacts whose rollups lack facts or some revisions, or are derived.Outdated.
-	// Only removed spans then have derived.InexactFacts. A request without ByFacts is always exact for stored spans.
+	// Only removed spans then have derived.InexactFacts. Without ByFacts, the operations of stored spans are always
+	// exact. Edges then need ExactFacts, or else those of other dialects answer, and Completeness is Outdated.
 	ExactFacts bool `cbor:",omitempty"`
-	// OutdatedEdges makes an exception from that for edges: those of other dialects answer, and Completeness says so.
-	OutdatedEdges bool `cbor:",omitempty"`
-	Explain       bool
+	Explain    bool
 }
 
 // Answer has the series that have calls in the requested range, sorted by key.

@@ -20,7 +20,7 @@ type View struct {
 	HTTPErrors             bool
 	Weighted               bool // spans of different weights are counted apart
 	ExactFacts             bool
-	OutdatedEdges          bool // only without ByFacts
+	OutdatedEdges          bool // edges of other dialects may answer without ByFacts
 	// Only Reduce makes use of these.
 	IncomingSuffice, NoOutgoing bool
 	// If To is not 0, Reduce may leave out the steps outside [From, To). Both must be where steps begin.
@@ -51,7 +51,7 @@ func (r *Request) View() View {
 		needed |= ByNoParent // the class of a span depends on it
 		v.ExactFacts = r.ExactFacts
 	} else {
-		v.OutdatedEdges = r.OutdatedEdges && r.Subject == Edges
+		v.OutdatedEdges = r.Subject == Edges && !r.ExactFacts
 	}
 	v.IncomingSuffice = r.IncomingSuffice && r.Subject == Operations && r.By&needed == needed && len(r.Attributes) == 0
 	v.NoOutgoing = r.NoOutgoing && r.Subject == Operations && r.By&ByKind != 0

@@ -425,8 +425,9 @@ func guessesFacts(req *rollups.Request, list, want []rollups.Series) bool {
 func IsOutdatedForm(req *rollups.Request, got *rollups.Answer, want []rollups.Series) bool {
 	isMarked := func(s rollups.Series) bool { return s.Facts.Has(derived.InexactFacts) }
 	isImpossible := func(s rollups.Series) bool { return slices.ContainsFunc(s.Points, hasNegative) }
+	saysSo := got.Completeness.Outdated || slices.ContainsFunc(got.Series, isMarked)
 	switch {
-	case req.ExactFacts || derived.DialectsIn(got.Rules) == 0 || !slices.ContainsFunc(got.Series, isMarked):
+	case req.ExactFacts || derived.DialectsIn(got.Rules) == 0 || !saysSo:
 		return false
 	case slices.ContainsFunc(got.Series, isImpossible):
 		return false

@@ -279,8 +279,8 @@ func RandomRequest(rng *rand.Rand, at time.Time) *rollups.Request {
 	}
 	if rng.IntN(3) == 0 {
 		r.By |= rollups.ByFacts
-		r.ExactFacts = rng.IntN(2) == 0
 	}
+	r.ExactFacts = rng.IntN(2) == 0
 	if rng.IntN(4) == 0 {
 		r.Environment = new(pick(rng, "production", "staging", "", fmt.Sprint("preview-", rng.IntN(200))))
 	}

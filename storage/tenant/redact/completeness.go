@@ -9,7 +9,7 @@ func (r *Reader) Completeness(c storage.Completeness) storage.Completeness {
 	if r == nil {
 		return c
 	}
-	out := storage.Completeness{Replaying: c.Replaying, Estimated: c.Estimated}
+	out := storage.Completeness{Replaying: c.Replaying, Estimated: c.Estimated, Outdated: c.Outdated}
 	switch { // the reader still learns what to narrow, as it would from a refusal
 	case c.HasFailure(storage.FailureHung):
 		out.Failed = []storage.FailedSource{storage.Failure("some spans of the time range", storage.ErrHung)}
