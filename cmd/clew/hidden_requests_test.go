@@ -179,6 +179,7 @@ func hiddenRequests(at time.Time, spans *told) map[string][]string {
 	}
 	own("errors", "service=service-1&operation=op-1", "dependency=value-1&dependencyKind=external")
 	own("breakdown", "dependency=value-1&dependencyKind=external")
+	own("outcomes", "trace="+spans.ids[0], "trace="+spans.ids[1])
 	own("links", "")
 	own("log-settings", "")
 	own("usage", "", "service=service-1")

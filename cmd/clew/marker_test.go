@@ -352,7 +352,7 @@ func (g *oddRequests) request() (method, path string, header http.Header) {
 		"/api/clew/differences?selection="+url.QueryEscape("{ status = error }"), "/api/clew/compare?a="+id+g.of("", fmt.Sprintf("&b=%032x", 1+g.IntN(20))), "/api/clew/find?text="+g.of("v", "text%3Dv", id),
 		"/api/clew/"+g.of("alerts", "rules", "rules/export", "rules/chart?name=a", "rules/preview", "notifications", "notifications/test", "notifications/mutes"),
 		"/api/clew/"+g.of("names", "spans", "spans?group=", "spans?llm=true", fmt.Sprintf("span?trace=%s&span=%x", id, 1+g.IntN(60))),
-		"/api/clew/"+g.of("usage", "archive", "archive/"+id),
+		"/api/clew/"+g.of("usage", "archive", "archive/"+id, "outcomes?trace="+id),
 		"/api/clew/breakdown?q=%7B%7D"+g.of("", "&slowest=5", "&wholeTraces=true"),
 		"/search", "/trace/"+id, "/", "/v1/traces", "/tempo/api/../metrics", "/tempo/api/%2e%2e/status/queries", "/tempo/api/..%2f..%2fmetrics", "/api/traces/..%2F..%2Fb", "/tempo//metrics", "/./api/services", "/api/services/.")
 	if g.IntN(20) == 0 {

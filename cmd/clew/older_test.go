@@ -16,6 +16,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/clewtrace/clew/cmd/internal/commands/inspect"
+	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/trace"
 	"github.com/clewtrace/clew/storage/trace/tracetest"
 )
@@ -90,6 +91,8 @@ func TestDataWithLogRecords(t *testing.T) {
 	}
 }
 
+const rangeOfRequests = "start=1799028960&end=1799031360"
+
 // TestDataWithRequests opens the data that release 03fa2427 left after being killed: 39 minutes in a block of format 6,
 // one more in the WAL, overrides with a role, and stored rules of version 3. The file also has every pushed request,
 // and is never regenerated. Its mute and its incident expire, so packages notify and incidents test copies of them.
@@ -102,7 +105,9 @@ func TestDataWithRequests(t *testing.T) {
 	c.SelfTracing.Enabled = false
 	c.Compactor.Retention = 0 // the spans grow old
 
-	for range 2 { // from the block and the WAL, and after this version has flushed and stopped
+	// From the block and the WAL, after this version has flushed and stopped, and once it may write its own format.
+	for _, format := range []int{6, 6, 0} {
+		c.Storage.BlockFormat = format
 		report, err := clew(t, "check-rollback", "0.5.0", "--data-dir", c.DataDir)
 		if err != nil || strings.Contains(report, "Warning") {
 			t.Errorf("a rollback to the release that wrote the data: %v\n%s", err, report)
@@ -113,6 +118,10 @@ func TestDataWithRequests(t *testing.T) {
 			compareOlder(t, api, filepath.Join(dir, "pushed"), "shop")
 			shop := logsClient{T: t, addr: addr}
 			checkPushedRequests(shop)
+			if format == 0 {
+				awaitCountedAgain(t, addr)
+				checkPushedRequests(shop)
+			}
 			shop.expect("shop", "", "ports.jaeger", "/api/clew/rules/export", http.StatusOK, map[string]int{`requests: true`: 1, `span:class = \"probe\"`: 1})
 			shop.expect("shop", "", "ports.tempo", "/api/overrides", http.StatusOK, map[string]int{`"pr-*"`: 1, `"order.placed"`: 1})
 			code, body := send(t, "POST", api+"/flush", "")
@@ -127,7 +136,6 @@ func TestDataWithRequests(t *testing.T) {
 // to GET /cart, of which 100 failed. Each other operation has 40 spans, and the overrides make GET /status a probe.
 func checkPushedRequests(shop logsClient) {
 	shop.Helper()
-	const pushed = "start=1799028960&end=1799031360"
 	for class, operation := range map[string]string{
 		"probe":   "GET /healthz",
 		"wait":    "BRPOP",
@@ -135,14 +143,26 @@ func checkPushedRequests(shop logsClient) {
 		"proxy":   "ratings.shop.svc.cluster.local:9080/*",
 	} {
 		q := url.QueryEscape(fmt.Sprintf("{ span:class = %q } | count_over_time() by (span:operation)", class))
-		shop.expect("shop", "", "ports.tempo", "/api/metrics/query?"+pushed+"&q="+q, http.StatusOK, map[string]int{`"labels"`: 1, operation: 1, `"value":40}`: 1})
+		shop.expect("shop", "", "ports.tempo", "/api/metrics/query?"+rangeOfRequests+"&q="+q, http.StatusOK, map[string]int{`"labels"`: 1, operation: 1, `"value":40}`: 1})
 	}
-	shop.expect("shop", "", "ports.jaeger", "/api/clew/services?"+pushed, http.StatusOK, map[string]int{
+	shop.expect("shop", "", "ports.jaeger", "/api/clew/services?"+rangeOfRequests, http.StatusOK, map[string]int{
 		`"now":{"calls":600,"errors":100,`: 1,
 		`"probes":{"calls":80,`:            1,
 		`"waits":{"calls":40,`:             1,
 		`"sidecars":["ratings.shop"]`:      1,
-		`"incomplete"`:                     0,
+		`"kind":"unread"`:                  0,
+	})
+}
+
+// awaitCountedAgain waits until the list of services no longer says that another release has counted the spans.
+func awaitCountedAgain(t *testing.T, addr map[string]string) {
+	t.Helper()
+	testwait.NoError(t, "the blocks are counted again", func() error {
+		code, body := asked(t, "http://"+addr["ports.jaeger"]+"/api/clew/services?"+rangeOfRequests, "shop", "")
+		if code != http.StatusOK || strings.Contains(body, `"incomplete"`) {
+			return fmt.Errorf("%d %s", code, body)
+		}
+		return nil
 	})
 }
 

@@ -113,6 +113,18 @@ var intendedDifferences = []intendedDifference{
 		what:   `removed \S*\.(keys|found)\[(kind|status)\]|added \S*\.(keys|found)\[span:outcome\]`,
 		reason: byOutcome,
 	},
+	{
+		releases: "1f598f6c 5d311dea 03fa2427", request: findingsRoutes, what: `changed \S*findings\[\w+\]\.selection`,
+		values: `&& status = error }" to .*&& span:outcome = \\"failed\\" }"$`, reason: byOutcome,
+	},
+	{
+		releases: "bf2859b0 1f598f6c 5d311dea 03fa2427", request: `^GET /api/clew/errors |^MCP get-errors`, what: `changed \S*groups\[\w+\]\.query`,
+		values: `= nil }" to .*= nil && span:outcome = \\"failed\\" }"$`, reason: byOutcome,
+	},
+	{
+		releases: "1f598f6c 5d311dea 03fa2427", request: `^GET /api/clew/totals `, what: `added \.body\.byOutcome`,
+		reason: "A new field says whether errors are counted by outcome.",
+	},
 
 	// New routes.
 	{

@@ -182,6 +182,7 @@ func recordedRequests() []recordedRequest {
 	jaeger("/api/clew/names", "$HOUR")
 	jaeger("/api/clew/namespaces", "$HOUR", "$HOUR&namespaces=money")
 	jaeger("/api/clew/span", "$HOUR&trace=1&span=1", "$HOUR&trace=$FAILED&span=5e00000000014a01")
+	jaeger("/api/clew/outcomes", "trace=$FAILED")
 	jaeger("/api/clew/spans", "$HOUR&service=payment&failed=true&limit=3")
 	jaeger("/api/clew/graph", "$LATE", "$LATE&service=billing&depth=2")
 	jaeger("/api/clew/llm", "$HOUR")

@@ -164,7 +164,7 @@ func TestRetentionTry(t *testing.T) {
 	}
 	all, errs, half, rest := got[0], got[0].Rules[0], got[0].Rules[1], got[0].Rules[2]
 	if all.Stored.Traces != 60 || errs.Matched.Traces < 30 || half.Matched.Traces == 0 || rest.Matched.Traces == 0 ||
-		errs.Ended.Spans != 0 || all.Ended.Spans != half.Matched.Spans+rest.Matched.Spans || all.LongRun != nil || *half.LongRun != half.BytesPerDay {
+		errs.Ended.Spans != 0 || all.Ended.Spans != half.Matched.Spans+rest.Matched.Spans || all.LongRun != nil || float32(*half.LongRun) != float32(half.BytesPerDay) { // they are rounded differently
 		t.Error(text)
 	}
 	if text, err = clew(t, "retention", "try", file(t, "rules: [{query: '{}', retention: 7d}]"), "--data-dir", dir); err != nil || !strings.Contains(text, "they save 50 %") {

@@ -29,7 +29,8 @@ func TestCheckRollback(t *testing.T) {
 		t.Error(err, text)
 	}
 	text, err = clew(t, "check-rollback", "0.5.0", "--data-dir", dir)
-	if err != nil || !strings.Contains(text, "can be rolled back to 0.5.0 (03fa2427)") || strings.Contains(text, "Warning") {
+	if !errors.Is(err, checkrollback.ErrObstacle) || !strings.Contains(text, "storage.block_format=6") || !strings.Contains(text, "lose their outcomes") ||
+		strings.Count(text, "Obstacle") != strings.Count(text, "of a later format") || strings.Contains(text, "Warning") {
 		t.Error(err, text)
 	}
 	c := testConfig(t)
