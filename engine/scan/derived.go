@@ -202,11 +202,7 @@ func factsWithOutcomes(ctx context.Context, b storage.Batch) ([]derived.Facts, e
 }
 
 func withOutcomes(ctx context.Context) context.Context {
-	rules := derived.FromContext(ctx)
-	if rules.HasOutcomes() {
-		return ctx
-	}
-	return derived.NewContext(ctx, rules.ForFormat(derived.FirstFormatWithOutcomes).WithDialects(1))
+	return derived.NewContext(ctx, derived.FromContext(ctx).WithOutcomes())
 }
 
 func outcomeValue(f derived.Facts) storage.Value {

@@ -29,6 +29,14 @@ func (r *Rules) WithDialects(version int) *Rules {
 	return r.in(min(ofFormat7+generation(max(version-1, 0)), newestGeneration))
 }
 
+// WithOutcomes returns the rules themselves if they have outcomes, and otherwise the first that do.
+func (r *Rules) WithOutcomes() *Rules {
+	if r.HasOutcomes() {
+		return r
+	}
+	return r.ForFormat(FirstFormatWithOutcomes).WithDialects(dialect.FirstReleased)
+}
+
 // For returns the rules as a cluster applies them that writes some versions. r may be of any generation.
 func (r *Rules) For(written versions.Set) *Rules {
 	return r.ForFormat(written.Block).WithDialects(written.Dialects)

@@ -239,7 +239,7 @@ func (r *signReader) addMeaning(ctx context.Context, tests []signTest, facts []F
 	if err := r.applyTests(ctx); err != nil {
 		return nil, err
 	}
-	if r.seen.has(hasRemoteParent | isWholeProbe | isStep) {
+	if r.seen.has(hasRemoteParent | isWholeProbe | isStep | isClosed) {
 		if _, err := r.markParentless(ctx); err != nil {
 			return nil, err
 		}

@@ -145,7 +145,7 @@ func (s signs) isStream() bool {
 func (s signs) outcome() Outcome {
 	byCode := s.code().Outcome()
 	isCancelled := s.has(hasLeft) || byCode == OutcomeCancelled
-	if s.has(isClosed) && byCode == OutcomeOK {
+	if s.has(isClosed) && byCode == OutcomeOK && !s.isUnawaited() {
 		isCancelled = true
 	}
 	switch {
@@ -161,6 +161,11 @@ func (s signs) outcome() Outcome {
 		return OutcomeUnknown
 	}
 	return OutcomeOK
+}
+
+// isUnawaited reports whether a span is a delivery or a run, which has no client that could leave.
+func (s signs) isUnawaited() bool {
+	return s.has(isConsumer) || s.has(isInternal) && s.has(isParentless)
 }
 
 func signsOfStatus(v storage.Value) signs { return hasErrorStatus.when(v.Num == storage.StatusError) }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 
+	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/storage"
@@ -63,11 +64,47 @@ func TestOutcomes(t *testing.T) {
 		"the code 0":                        {server, attrs{"http.method": "GET", "http.status_code": "0"}, nil, OutcomeUnknown, 0},
 		"a client without a code":           {client, attrs{"http.method": "GET"}, nil, OutcomeOK, 0},
 		"a status that is no code of HTTP":  {server, attrs{"status": 500}, nil, OutcomeOK, 0},
-		"a closed connection beside 500":    {server, attrs{"error.type": "java.net.SocketException", http: 500}, nil, OutcomeFailed, 500},
+		"a closed connection beside 500":    {client, attrs{"error.type": "cancelled", http: 500}, nil, OutcomeFailed, 500},
+		"any server's broken socket":        {server, attrs{"error.type": "java.net.SocketException"}, withError(""), OutcomeFailed, 0},
+		"a small code of JSON-RPC":          {server, attrs{"rpc.system.name": "jsonrpc", "rpc.response.status_code": "1"}, withError(""), OutcomeFailed, 0},
 	} {
 		if got := meant(t, c.kind, c.attributes, c.change); got.Outcome() != c.want || got.Code() != c.code {
 			t.Errorf("%s: got %s and %d, want %s and %d", name, got.Outcome(), got.Code(), c.want, c.code)
 		}
+	}
+}
+
+func TestOnlyAwaitedWorkIsCancelled(t *testing.T) {
+	for _, c := range []struct {
+		kind      ptrace.SpanKind
+		hasParent bool
+		want      Outcome
+	}{
+		{ptrace.SpanKindServer, false, OutcomeCancelled},
+		{ptrace.SpanKindInternal, true, OutcomeCancelled},
+		{ptrace.SpanKindInternal, false, OutcomeFailed},
+		{ptrace.SpanKindConsumer, true, OutcomeFailed},
+	} {
+		all := newSpans()
+		span := all.add(t, "a span", nil, attrs{"telemetry.sdk.language": "go"})
+		span.SetKind(c.kind)
+		withError("save order: context canceled")(span)
+		span.SetParentSpanID(pcommon.SpanID{})
+		if c.hasParent {
+			span.SetParentSpanID(pcommon.SpanID{1})
+		}
+		if got := all.facts(t, nil)[0].Outcome(); got != c.want {
+			t.Errorf("%+v: got %s", c, got)
+		}
+	}
+}
+
+func TestOutcomesBeforeTheirFormat(t *testing.T) {
+	span := newSpans().add(t, "a span", attrs{"rpc.status_code": "UNAVAILABLE"}, nil)
+	rules := (*Rules)(nil).ForFormat(FirstFormatWithFacts).WithOutcomes()
+	got := SpanFacts(rules, span, pcommon.NewInstrumentationScope(), pcommon.NewResource())
+	if got.Outcome() != OutcomeFailed {
+		t.Errorf("got %s", got.Outcome())
 	}
 }
 
@@ -97,7 +134,7 @@ func TestClassesByMeaning(t *testing.T) {
 }
 
 func TestCatchAllsKeepNames(t *testing.T) {
-	for _, route := range []string{"/{proxy+}", "/[[...slug]]", "/<rest..>", "/<rest:path>", "/$rest<.+>", "/(:any)", "/{*rest}", "/**", "/$"} {
+	for _, route := range []string{"/{proxy+}", "/[[...slug]]", "/<rest..>", "/<rest:path>", "/$rest<.+>", "/(:any)", "/{*rest}", "/**", "/$", "/{rest:.+}", "/{rest: .+}", "$default", "/$default"} {
 		span := newSpans().add(t, "GET /pricing", attrs{"http.route": route}, nil)
 		if got := SpanOperation(nil, span); got != "GET /pricing" {
 			t.Errorf("the route %s gives %q", route, got)

@@ -2,6 +2,7 @@ package derived
 
 import (
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -34,7 +35,7 @@ func (w *rewriter) broadRoute(route string) []segment {
 	if route == w.lastRoute { // an application has few of them
 		return w.lastBroad
 	}
-	if !mayBeBroad(route) && !strings.Contains(route, "(:any)") {
+	if !mayBeBroad(route) && !strings.Contains(route, "(:any)") && !strings.HasSuffix(route, "$default") {
 		return nil
 	}
 	w.lastRoute, w.lastBroad = route, w.parseBroadRoute(route)
@@ -127,15 +128,18 @@ func isCatchAll(s string) bool {
 	return strings.HasSuffix(s, "*") || strings.HasPrefix(s, ":") && strings.HasSuffix(s, "+") // /api*, Koa's :path+
 }
 
-// moreCatchAlls are the ends of the catch-alls that version 4 adds: those of API Gateway and Lambda ({proxy+}), Rocket
-// (<rest..>), Sanic and Bottle (<rest:path>), Play ($rest<.+>) and CodeIgniter.
-var moreCatchAlls = []string{"+}", "..>", ":path>", "<.+>", "(:any)"}
+// moreCatchAlls are the ends of the catch-alls that version 4 adds, such as {proxy+}, <rest..>, <rest:path> and $rest<.+>.
+// A further spelling needs no version: a dialect can give its spans the route /*.
+var moreCatchAlls = []string{"+}", "..>", ":path>", "<.+>", "(:any)", "$default"}
+
+// namedRest matches a placeholder for any text whose name says that it is more than one segment.
+var namedRest = regexp.MustCompile(`(?i)(path|rest|tail|any|all|proxy|uri|url) *: *\.\+}$`)
 
 // isAnyCatchAll is isCatchAll from version 4 on.
 func isAnyCatchAll(s string) bool {
 	isExpression := strings.HasPrefix(s, "{") && strings.Contains(s, ":") // such as {id:[0-9]+}
 	hasEnd := slices.ContainsFunc(moreCatchAlls, func(end string) bool { return strings.HasSuffix(s, end) })
-	return isCatchAll(s) || hasEnd && !isExpression
+	return isCatchAll(s) || hasEnd && (!isExpression || namedRest.MatchString(s))
 }
 
 // markSelectors finds the placeholders that select code, and reports whether there are any.

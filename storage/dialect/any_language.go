@@ -53,6 +53,11 @@ var anyLanguage = []Dialect{
 		Means: asServer,
 	},
 	{
+		Library: "The codes of JSON-RPC are the application's own, and not those of gRPC", Shown: rpcConventions, Since: 2,
+		When:  []Test{has("rpc.system.name", "jsonrpc"), has(rpcCode)},
+		Means: []Meaning{sets(rpcCode, "")},
+	},
+	{
 		Library: "A library delivers a message in a span of another kind than CONSUMER", Shown: messagingConventions, Since: 1,
 		When:  []Test{has("messaging.operation.type", "process", "deliver"), isNoConsumer},
 		Means: asConsumer,

@@ -18,6 +18,9 @@ import (
 // Newest is the newest version of the table.
 const Newest = 2
 
+// FirstReleased is the version that every process with a table knows.
+const FirstReleased = 2
+
 // A Dialect is a row of the table.
 type Dialect struct {
 	// Library names the library, and what it does differently.

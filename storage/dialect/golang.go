@@ -4,11 +4,6 @@ import "github.com/clewtrace/clew/storage"
 
 var golang = []Dialect{
 	{
-		Library: "otelgrpc has its own name for the code", Shown: "gin-grpc", Since: 2,
-		When:  []Test{has("rpc.status_code")},
-		Means: []Meaning{reads(grpcCode, "rpc.status_code")},
-	},
-	{
 		Library: "Go's libraries record the error of a cancelled context", Shown: "https://pkg.go.dev/context#Canceled", Since: 2,
 		When:  []Test{language("go"), isError, message("*context canceled")},
 		Means: []Meaning{is(Closed)},

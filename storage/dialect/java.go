@@ -10,7 +10,7 @@ const (
 var java = slices.Concat(micrometer, jdbcSystems(), []Dialect{
 	{
 		Library: "Quarkus marks a request whose client has closed the connection as an error", Shown: "quarkus", Since: 1,
-		When:  []Test{has(errorType, "io.vertx.core.http.HttpClosedException", "java.net.SocketException"), isServer},
+		When:  []Test{has(errorType, "io.vertx.core.http.HttpClosedException", "java.net.SocketException"), scope("io.quarkus.opentelemetry"), isServer},
 		Means: []Meaning{is(Closed)},
 	},
 	{

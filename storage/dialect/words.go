@@ -16,6 +16,7 @@ const (
 	httpMethod = "http.request.method"
 	httpRoute  = "http.route"
 	grpcCode   = "rpc.grpc.status_code"
+	rpcCode    = "rpc.response.status_code"
 	errorType  = "error.type"
 )
 
