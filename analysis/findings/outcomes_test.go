@@ -177,6 +177,15 @@ func TestOutcomes(t *testing.T) {
 	}
 }
 
+func TestCrashWithoutRouteJustAfterAnotherFault(t *testing.T) {
+	w := newWorld(t).run(30, 60, func(m, i int) *step {
+		crashes := m >= -3 && i < 20
+		fails := m >= -8 && m < -4 && i < 40
+		return named(pick(crashes, "GET", "GET /users"), server("web", 5)).answering(pick(crashes || fails, 500, 200))
+	})
+	w.expect(true, "errors web own -3..; errors web own -8..-4")
+}
+
 func TestCrawlerGetsAnErrorStatusWithIts404(t *testing.T) {
 	w := newWorld(t).run(20, 90, func(m, i int) *step {
 		isCrawler := i >= 40

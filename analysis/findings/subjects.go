@@ -566,6 +566,7 @@ func (fl *fleet) episodes(ctx context.Context) (all []*episode, err error) {
 			continue
 		}
 		if s.unnamed != nil {
+			fl.clearOtherFaults(s, steps, all)
 			all = append(all, fl.ofUnnamedFailures(d.whole(s, Errors, steps, least))...)
 			continue
 		}

@@ -27,6 +27,22 @@ func (fl *fleet) addUnnamedFailures(sv *service) {
 	fl.subjects = append(fl.subjects, all)
 }
 
+// clearOtherFaults empties the steps of such a subject in which only its other operations have a fault. A fault just
+// before would otherwise swallow this one. The episodes of those operations are the last in the list.
+func (fl *fleet) clearOtherFaults(s *subject, steps []tally.Calls, earlier []*episode) {
+	unnamed := fl.line.countsOf(&subject{points: s.unnamed}).calls
+	for _, e := range slices.Backward(earlier) {
+		if e.service != s.service {
+			return
+		}
+		for step := e.from; step < e.to; step++ {
+			if e.entry && e.reported() == Errors && unnamed[step] == 0 {
+				steps[step] = tally.Calls{}
+			}
+		}
+	}
+}
+
 // ofUnnamedFailures drops the episodes of such a subject that its other operations account for.
 func (fl *fleet) ofUnnamedFailures(episodes []*episode) []*episode {
 	return slices.DeleteFunc(episodes, func(e *episode) bool {
