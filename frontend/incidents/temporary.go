@@ -48,6 +48,10 @@ type lifetimes struct {
 type ages struct {
 	// hours counts the spans of each environment, and minutes those of the first two hours that have any.
 	hours, minutes *census
+	// firstHour and firstMinute are the first steps in which these have any spans.
+	firstHour, firstMinute int
+	// lasting has for some hours the environments that had spans in them, and do not look temporary.
+	lasting map[int][]string
 }
 
 func (d *detector) lifetimes(p findings.Period) *lifetimes {
@@ -62,6 +66,10 @@ func (l *lifetimes) read(ctx context.Context, name string) error {
 	l.isRead = true
 	l.minutes = nil
 	l.hours, l.err = l.count(ctx, findings.Period{Start: l.period.Start.Add(-2 * youngHours * time.Hour), End: l.period.End}, 60)
+	l.lasting = map[int][]string{}
+	if l.err == nil {
+		l.firstHour = l.hours.firstStep()
+	}
 	return l.err
 }
 
@@ -82,12 +90,45 @@ func (l *lifetimes) isTemporary(ctx context.Context, name string) (bool, error) 
 		return false, err
 	}
 	is, err := l.looksTemporary(ctx, name)
-	for other := range l.hours.calls {
-		if is && l.isRenamed(other.environment, name) {
-			is, err = l.looksTemporary(ctx, other.environment)
+	if !is || err != nil {
+		return false, err
+	}
+	older, err := l.lastingIn(ctx, l.hoursOf(name).first()-1)
+	isHeir := slices.ContainsFunc(older, func(other string) bool { return l.isRenamed(other, name) })
+	return err == nil && !isHeir, err
+}
+
+// lastingIn returns an entry of ages.lasting. It keeps many previews from being compared with each other.
+func (l *lifetimes) lastingIn(ctx context.Context, hour int) ([]string, error) {
+	names, isKnown := l.lasting[hour]
+	if isKnown || hour < 0 {
+		return names, nil
+	}
+	for of, calls := range l.hours.calls {
+		if calls[hour] == 0 {
+			continue
+		}
+		isTemporary, err := l.looksTemporary(ctx, of.environment)
+		if err != nil {
+			return nil, err
+		}
+		if !isTemporary {
+			names = append(names, of.environment)
 		}
 	}
-	return is, err
+	l.lasting[hour] = names
+	return names, nil
+}
+
+// firstStep returns the first step in which any environment has spans.
+func (c *census) firstStep() int {
+	first := c.steps
+	for _, calls := range c.calls {
+		if step := calls.first(); step >= 0 {
+			first = min(first, step)
+		}
+	}
+	return first
 }
 
 // count returns the spans of each environment, without those of Clew itself.
@@ -116,28 +157,18 @@ func (l *lifetimes) looksTemporary(ctx context.Context, name string) (bool, erro
 	if name == "" || findings.IsNamedLikeProduction(name) || calls.first() < 0 || calls.last()-calls.first() >= youngHours {
 		return false, nil
 	}
-	oldest := calls.first()
-	for _, other := range l.hours.calls {
-		if other.first() >= 0 {
-			oldest = min(oldest, other.first())
-		}
-	}
-	if calls.first() > oldest+1 {
+	if calls.first() > l.firstHour+1 {
 		return true, nil
 	}
 	if l.minutes == nil {
 		var err error
-		if l.minutes, err = l.count(ctx, findings.Period{Start: l.hours.time(oldest), End: l.hours.time(oldest + 2)}, 1); err != nil {
+		if l.minutes, err = l.count(ctx, findings.Period{Start: l.hours.time(l.firstHour), End: l.hours.time(l.firstHour + 2)}, 1); err != nil {
 			return false, err
 		}
+		l.firstMinute = l.minutes.firstStep()
 	}
 	began := l.minutes.calls[deployment{environment: name}].first()
-	for _, other := range l.minutes.calls {
-		if other.first() >= 0 && time.Duration(began-other.first())*time.Minute >= minHeadStart {
-			return true, nil
-		}
-	}
-	return false, nil
+	return time.Duration(began-l.firstMinute)*time.Minute >= minHeadStart, nil
 }
 
 // isRenamed reports whether an environment began as another lost half of its spans or more, and has about as many.
