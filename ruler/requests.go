@@ -82,7 +82,8 @@ func (q withRoles) Rollups(ctx context.Context, id tenant.ID, req *rollups.Reque
 	}
 	by := sent.By
 	hasStatus := req.Subject == rollups.Operations && by&rollups.ByStatus != 0
-	if hasStatus { // the facts keep the durations of failures apart
+	hasKind := req.Subject == rollups.Operations && by&rollups.ByKind != 0
+	if hasStatus || hasKind { // the facts keep the durations of failures apart, and show the stand-ins
 		sent.By |= traffic.ByReason
 	}
 	ctx, err := q.liftEnvironment(ctx, &sent)
@@ -102,10 +103,24 @@ func (q withRoles) Rollups(ctx context.Context, id tenant.ID, req *rollups.Reque
 			renameService(a.Series, owner, name)
 		}
 	}
+	if hasKind {
+		giveStandInsTheirKind(a.Series)
+	}
 	if hasStatus {
 		a.Series = statusByOutcome(a.Series, by)
+	} else {
+		a.Series = traffic.Regroup(a.Series, by)
 	}
 	return a, nil
+}
+
+// giveStandInsTheirKind keeps the failures that only an inner span records within a rule for the kind of the outer one.
+func giveStandInsTheirKind(series []rollups.Series) {
+	for i := range series {
+		if s := &series[i]; s.Facts.Has(traffic.StandsIn) {
+			s.Kind = derived.KindOf(s.Facts, s.Kind)
+		}
+	}
 }
 
 func renameService(series []rollups.Series, service traffic.Service, to string) {

@@ -223,3 +223,23 @@ groups: [{name: g, rules: [
 		want(4, `"* | failed => ok"`, map[string]string{"requests": "0 6", "spans": "3 3", "Spans": "3"})
 	})
 }
+
+// Of every ten procedures within an HTTP request, two fail. Their spans are INTERNAL.
+func TestRulesForServerSpansCountTheirStandIns(t *testing.T) {
+	testwait.Bubble(t, func(t *testing.T) {
+		l := newLab(t)
+		l.write("a.yaml", "objectives: [{name: requests, service: shop, requests: true, kind: server, target: 99%, window: 1d}]")
+		inner := span{service: "shop", name: "search", kind: ptrace.SpanKindInternal, took: time.Millisecond, facts: derived.Serves}
+		broken := inner
+		broken.facts |= derived.Failed
+		for s, n := range map[span]int{good: 10, inner: 8, broken: 2} {
+			l.calls(tenant.Single, -9, 9, n, s)
+		}
+		r, _ := l.start(nil)
+		l.until(2)
+		total := l.entry(r, "requests").Objective.Total
+		if total.Calls == 0 || 10*total.Failed != 2*total.Calls {
+			t.Errorf("%v of %v calls have failed", total.Failed, total.Calls)
+		}
+	})
+}

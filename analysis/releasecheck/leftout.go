@@ -21,6 +21,8 @@ const (
 type leftOut struct {
 	*comparison
 	role derived.Role
+	// mayLast is set if the spans have no latency, and end when their client leaves.
+	mayLast bool
 }
 
 // nouns has the words for the spans of each such role.
@@ -39,7 +41,7 @@ func (all *calls) judgeLeftOut() (reasons []Reason) {
 			r.Verdict = Unknown
 			r.role = l.role
 			r.Text += " They are no requests, so they cannot fail the version. To correct that, set metrics.roles or metrics.outcomes."
-			reasons = append(reasons, r)
+			reasons = appendNew(reasons, r)
 		}
 	}
 	return reasons
@@ -49,7 +51,7 @@ func (all *calls) judgeLeftOut() (reasons []Reason) {
 func (l leftOut) judgeOutcomes(requests *traffic.Sample) []Reason {
 	endings := []ending{refused}
 	outcomes := []derived.Outcome{derived.OutcomeFailed, derived.OutcomeRefused}
-	if l.role != derived.RoleWait { // a stream ends when its client leaves
+	if !l.mayLast {
 		endings = append(endings, unanswered)
 		outcomes = append(outcomes, derived.OutcomeCancelled)
 	}
@@ -69,7 +71,7 @@ func (l leftOut) judgeOutcomes(requests *traffic.Sample) []Reason {
 }
 
 func (l leftOut) judgeDurations() []Reason {
-	if l.role == derived.RoleWait {
+	if l.mayLast {
 		return nil
 	}
 	return measure{

@@ -114,11 +114,11 @@ func (m measure) worse(verdict Verdict, place string, o outcome, clearest *opera
 	return r
 }
 
-// addedAgainst returns the new operations with only their calls and failures. They have no counterpart, so they are
+// addedAgainst returns the new operations without their durations. They have no counterpart, so they are
 // held to the error ratio of some calls of the baseline.
 func (all *comparison) addedAgainst(before *traffic.Sample) (added []*operation) {
 	for _, o := range all.added {
-		s := stratum{now: sample{Sample: o.total.now.Sample}, before: sample{Sample: *before}}
+		s := stratum{now: sample{Sample: o.total.now.Sample, statuses: o.total.now.statuses}, before: sample{Sample: *before}}
 		if s.hasBoth() {
 			added = append(added, &operation{o.subject, o.label, o.condition, s, []*stratum{&s}})
 		}

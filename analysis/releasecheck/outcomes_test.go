@@ -46,6 +46,8 @@ func TestOutcomesAndSpansThatAreLeftOut(t *testing.T) {
 		return newLayer("receive", ptrace.SpanKindConsumer, spans.Attributes{"messaging.operation.type": "receive", httpStatus: code})
 	}
 	step := newLayer("write audit", ptrace.SpanKindInternal, nil)
+	denied := newLayer("auth.Keys/Get", ptrace.SpanKindClient, spans.Attributes{"rpc.system": "grpc", "rpc.grpc.status_code": 16})
+	report := func(code int) layer { return answered("/report", code) }
 	both := func(more ...flow) []flow { return append(more, of("1", 40, good), of("2", 40, good)) }
 	for name, c := range map[string]struct {
 		flows []flow
@@ -83,9 +85,15 @@ func TestOutcomesAndSpansThatAreLeftOut(t *testing.T) {
 		"streams last longer": {want: "pass", flows: both(of("1", 20, socket.taking(time.Second)), of("2", 20, socket.taking(50*time.Second)))},
 		"repeats are slow": {want: "unknown", says: "repeats typically take", counted: 40,
 			flows: []flow{of("1", 40, good, within(good)), of("2", 40, good, within(good).taking(time.Second))}},
-		"a step fails":         {want: "unknown", says: "spans without a role", counted: 6, flows: both(of("1", 6, good, step), of("2", 6, good, step.failing()))},
-		"a new step fails":     {want: "unknown", says: "write audit", counted: 6, flows: both(of("2", 6, good, step.failing()))},
-		"it has always failed": {want: "pass", flows: both(of("1", 6, good, step.failing()), of("2", 6, good, step.failing()))},
+		"a step fails":          {want: "unknown", says: "spans without a role", counted: 6, flows: both(of("1", 6, good, step), of("2", 6, good, step.failing()))},
+		"a new step fails":      {want: "unknown", says: "write audit", counted: 6, flows: both(of("2", 6, good, step.failing()))},
+		"a new step is refused": {want: "unknown", says: "spans without a role", flows: both(of("2", 6, good, denied))},
+		"a new operation hangs": {want: "unknown", says: "GET /report", flows: both(of("2", 6, report(499).taking(30*time.Second)))},
+		"a slow operation hangs": {want: "unknown", says: "GET /report",
+			flows: both(of("1", 20, report(200).taking(10*time.Second)), of("2", 20, report(200).taking(3*time.Minute)))},
+		"a stream is as before":        {want: "pass", flows: both(of("1", 20, report(499).taking(30*time.Second)), of("2", 20, report(499).taking(30*time.Second)))},
+		"a crash loses route and code": {want: "fail", says: "get no answer", flows: both(of("2", 9, answered("", 0)))},
+		"it has always failed":         {want: "pass", flows: both(of("1", 6, good, step.failing()), of("2", 6, good, step.failing()))},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newSite(t)

@@ -77,11 +77,14 @@ func newCalls(now, before []rollups.Series, sameTime bool) *calls {
 		}
 		hasRole := func(s rollups.Series) bool { return s.Role == role }
 		spans := newComparison(where(now, hasRole), where(before, hasRole), sameTime)
-		all.leftOut = append(all.leftOut, leftOut{spans, role})
+		all.leftOut = append(all.leftOut, leftOut{spans, role, role == derived.RoleWait})
 		if role == derived.RoleWait {
 			all.waits = spans
 		}
 	}
+	mayHang := func(s rollups.Series) bool { return isWait(s) && s.Facts.Has(traffic.Presumed) }
+	presumed := newComparison(where(now, mayHang), where(before, mayHang), sameTime)
+	all.leftOut = append(all.leftOut, leftOut{presumed, derived.RoleWait, false})
 	return all
 }
 

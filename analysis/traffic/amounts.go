@@ -45,6 +45,8 @@ func (a amount) total() (sum float64) {
 	return sum
 }
 
+func (a amount) unserved() float64 { return a[refusedSlot] + a[cancelledSlot] }
+
 func (a amount) plus(other amount, sign float64) amount {
 	for slot := range a {
 		a[slot] += sign * other[slot]

@@ -27,7 +27,7 @@ func (q *reading) overruleEdges(req rollups.Request, edges []rollups.Series) ([]
 	var overruled []*part
 	for _, s := range Regroup(a.Series, (req.By|ByReason)&^rollups.ByStatus) {
 		p := q.partOf(s)
-		if p.ruled == "" && isServer(p.kind) && q.habitsOf(CallerOf(&p.Key)).streams[p.Operation] {
+		if p.ruled == "" && isServer(p.kind) && q.habitsOf(CallerOf(&p.Key)).streams[p.Operation] != 0 {
 			p.ruled = derived.RoleWait
 		}
 		p.Role = asEdge(roleOfClass(p.stored.class))

@@ -49,8 +49,11 @@ type habits struct {
 	// carriers are the operations that carry GraphQL although their paths do not say so.
 	carriers []string
 	layers
-	// streams has the operations that are streams although nothing marks them, and coded those that usually have a code.
-	streams, coded map[string]bool
+	// streams has the facts of the operations that are streams although nothing marks them.
+	streams map[string]derived.Facts
+	// coded has the operations that usually have a code.
+	coded          map[string]bool
+	routesAreCoded bool
 }
 
 // isJob reports whether spans that are no calls or messages count as requests.
@@ -192,9 +195,9 @@ func (h *habits) apply(p *part) {
 	case h.wrapsMessages && p.ruled == "" && isOuterMessage(&p.Key):
 		p.class = derived.ClassDelivery
 	}
-	if h.streams[p.Operation] && isServer(p.kind) && p.ruled == "" {
+	if h.streams[p.Operation] != 0 && isServer(p.kind) && p.ruled == "" {
 		p.class = derived.ClassStream
-		p.Facts |= derived.Stream
+		p.Facts |= h.streams[p.Operation]
 	}
 	p.layer = p.Facts & derived.ProxyProduct
 	if h.hasApplication && p.stored.node.Name != p.Service { // a proxy under the application's name is not this sidecar

@@ -10,6 +10,10 @@ import (
 // Two things about an operation depend on what it has always been like: whether it is a stream that nothing marks, and
 // whether a span without a code is unusual. An operation that has become so is a hang, or has stopped answering.
 
+// Presumed is added to the facts of a stream that nothing marks, if its operation has no earlier calls. It may as well be
+// a new operation that hangs. It is never stored.
+const Presumed derived.Facts = 1 << 61
+
 // The durations are exponents of two in nanoseconds, because coarse histograms are exact for those.
 const (
 	quickExponent  = 30 // 1.1 s
@@ -92,7 +96,8 @@ func conductOf(series []rollups.Series) map[string]*conduct {
 
 // findConduct sets the streams and the operations with codes. earlier has the series before the time range.
 func (h *habits) findConduct(totals, earlier []rollups.Series) {
-	h.streams = map[string]bool{}
+	h.streams = map[string]derived.Facts{}
+	h.routesAreCoded = routesAreCoded(slices.Concat(totals, earlier))
 	h.coded = map[string]bool{}
 	past := conductOf(earlier)
 	for operation, now := range conductOf(totals) {
@@ -102,11 +107,31 @@ func (h *habits) findConduct(totals, earlier []rollups.Series) {
 		}
 		coded := now.coded + before.coded
 		h.coded[operation] = coded > minCodedShare*(coded+now.uncoded+before.uncoded)
-		hasLasted := now.isStream() && before.lasts() || before.isStream() && now.lasts()
-		if hasLasted && operation != "" && operation != rollups.OtherOperations {
-			h.streams[operation] = true
+		switch {
+		case operation == "" || operation == rollups.OtherOperations:
+		case before.isStream() && now.lasts():
+			h.streams[operation] = derived.Stream
+		case now.isStream() && before.calls < minStreams && before.lasts():
+			h.streams[operation] = derived.Stream | Presumed
 		}
 	}
+}
+
+// routesAreCoded reports whether the outer spans of a service that have a route usually have a code.
+func routesAreCoded(series []rollups.Series) bool {
+	var c conduct
+	for i := range series {
+		s := &series[i]
+		if ClassOf(&s.Key) == derived.ClassCall && s.Facts&(derived.Routed|derived.RPC) == derived.Routed {
+			c.add(&s.Key, &s.Points[0])
+		}
+	}
+	return c.coded > c.uncoded
+}
+
+// usuallyHasCode also holds for the calls without a route, if the others have codes. A crash loses both.
+func (h *habits) usuallyHasCode(p *part) bool {
+	return h.coded[p.Operation] || h.routesAreCoded && isOuterCall(p) && !p.Facts.Has(derived.Routed)
 }
 
 // dependsOnConduct reports whether a series may be of a stream, or has spans without a code.
@@ -156,23 +181,20 @@ func (q *reading) lookBack(nodes []rollups.Node) error {
 	if q.rules.History == 0 || !q.rules.Derived.HasOutcomes() {
 		return nil
 	}
-	req := q.earlierRange(ByOperation|ByReason, q.rules.History)
+	var names []string
 	for _, n := range nodes {
 		if isInDoubt(q.totals[n]) {
-			req.Services = append(req.Services, n.Name)
+			names = append(names, n.Name)
 		}
 	}
-	if len(req.Services) == 0 {
+	if len(names) == 0 {
 		return nil
 	}
-	req.Services = slices.Compact(req.Services)
-	req.NoOutgoing = true
-	a, err := q.source.Rollups(q.ctx, q.tenant, req) // the time is too long to be scanned for exact facts
+	series, err := q.readHistory(slices.Compact(names))
 	if err != nil {
 		return err
 	}
-	q.failed = append(q.failed, a.Completeness.Failed...)
-	for _, s := range a.Series {
+	for _, s := range series {
 		n := CallerOf(&s.Key)
 		_, isWanted := slices.BinarySearchFunc(nodes, n, rollups.Node.Compare)
 		if isWanted {
@@ -181,4 +203,30 @@ func (q *reading) lookBack(nodes []rollups.Node) error {
 		}
 	}
 	return nil
+}
+
+// readHistory reads whole hours, and then the minutes up to the time range. A hang must not be its own history.
+func (q *reading) readHistory(names []string) (series []rollups.Series, err error) {
+	hours := q.earlierRange(ByOperation|ByReason, q.rules.History)
+	hours.Services = names
+	hours.NoOutgoing = true
+	minutes := *hours
+	if hours.To > q.from {
+		hours.To -= min(hours.To, minutesOfHour)
+	}
+	minutes.From = hours.To
+	minutes.To = q.from
+	for _, req := range []*rollups.Request{hours, &minutes} {
+		if req.To <= req.From {
+			continue
+		}
+		req.Step = uint32(req.To - req.From)
+		a, err := q.source.Rollups(q.ctx, q.tenant, req) // the time is too long to be scanned for exact facts
+		if err != nil {
+			return nil, err
+		}
+		q.failed = append(q.failed, a.Completeness.Failed...)
+		series = append(series, a.Series...)
+	}
+	return series, nil
 }

@@ -220,7 +220,8 @@ func countOuterOnce(parts []*part) []*part {
 }
 
 // countInnerFailures lets failed inner spans count in place of successes, as far as the outer spans lack their failures.
-// Frameworks mark the exception behind a 404 as an error, so a failure without a code yields to a refusal too.
+// Frameworks mark the exception behind a 404 as an error, so a failure without a code yields to a refusal too, unless
+// that has no inner span, or one that records it.
 func countInnerFailures(inner, outer []*part) []*part {
 	failed := selectParts(inner, func(p *part) bool { return p.Facts.Has(derived.Failed) && p.ruled == "" })
 	if len(failed) == 0 {
@@ -231,10 +232,13 @@ func countInnerFailures(inner, outer []*part) []*part {
 	above := amountsOf(outer)
 	successes := amountsOf(requests)
 	uncoded := amountsOf(selectParts(failed, lacksCode))
+	unrouted := amountsOf(selectParts(outer, func(p *part) bool { return !p.Facts.Has(derived.Routed) }))
 	more := amounts{}
 	for step, a := range amountsOf(failed) {
 		depth := max(1, all[step].total()/max(above[step].total(), 1))
-		excused := min(uncoded[step][failedSlot]/depth, above[step][refusedSlot]+above[step][cancelledSlot])
+		withoutInner := min(max(above[step].total()-all[step].total(), 0), unrouted[step][refusedSlot])
+		excuses := above[step].unserved() - withoutInner - all[step].unserved()/depth
+		excused := min(uncoded[step][failedSlot]/depth, max(excuses, 0))
 		more[step] = only(failedSlot, math.Round(a[failedSlot]/depth-excused))
 	}
 	standing := amounts{}

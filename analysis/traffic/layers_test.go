@@ -77,7 +77,15 @@ func TestRequestsCountOnce(t *testing.T) {
 		"both have a route":                {[]row{route, some(7, inner), some(3, inner).ending(derived.OutcomeFailed, 0)}, "GET /a 7, GET /b 3/3"},
 		"both record the failure":          {[]row{route.ending(derived.OutcomeFailed, 500), inner.ending(derived.OutcomeFailed, 0)}, "GET /a 10/10"},
 		"the exception behind a 404":       {[]row{route.ending(derived.OutcomeRefused, 404), inner.ending(derived.OutcomeFailed, 0)}, "GET /a refused 10"},
-		"two inner layers fail":            {[]row{some(20, route), some(30, inner), inner.ending(derived.OutcomeFailed, 0)}, "GET /a 15, GET /b 5/5"},
+		"a crawler beside inner failures": {
+			[]row{route, spansOf(4, "a", "GET", server, 0).root().ending(derived.OutcomeRefused, 404), some(7, inner), some(3, inner).ending(derived.OutcomeFailed, 0)},
+			"GET /a 7, GET /b 3/3, GET refused 4",
+		},
+		"both layers record other refusals": {
+			[]row{some(6, route), some(4, route).ending(derived.OutcomeRefused, 401), some(3, inner), some(4, inner).ending(derived.OutcomeRefused, 401), some(3, inner).ending(derived.OutcomeFailed, 0)},
+			"GET /a 3, GET /a refused 4, GET /b 3/3",
+		},
+		"two inner layers fail": {[]row{some(20, route), some(30, inner), inner.ending(derived.OutcomeFailed, 0)}, "GET /a 15, GET /b 5/5"},
 		"a procedure within 200": {
 			[]row{route, spansOf(10, "a", "POST /mcp", server, derived.Routed).root(), spansOf(10, "a", "search", internal, anRPC|derived.Serves).ending(derived.OutcomeFailed, 0)},
 			"GET /a 10, search 10/10",
@@ -120,9 +128,13 @@ func TestConduct(t *testing.T) {
 		"it has always lasted minutes": {[]row{events.at(now - 5), events.at(now)}, "GET /a 100"},
 		"its clients leave":            {[]row{left.at(now)}, "GET /a 100"},
 		"it has begun to hang":         {[]row{events.lasting(time.Millisecond).at(now - 5), left.at(now)}, "GET /a 100, GET /events cancelled 10"},
-		"it runs into a timeout":       {[]row{events.ending(derived.OutcomeFailed, 504).at(now)}, "GET /a 100, GET /events 10/10"},
-		"it never has a code":          {[]row{uncoded.at(now - 5), uncoded.at(now)}, "GET /a 100, GET /b 10"},
-		"it has stopped answering":     {[]row{coded.at(now - 5), uncoded.at(now)}, "GET /a 100, GET /b cancelled 10"},
+		"it was slow, and now hangs":   {[]row{events.lasting(20 * time.Second).at(now - 5), events.at(now)}, "GET /a 100, GET /events 10"},
+		"it has lost its route and its code": {
+			[]row{spansOf(10, "a", "GET /c", server, derived.Routed).at(now), uncoded.at(now)}, "GET /a 100, GET /b cancelled 10, GET /c 10",
+		},
+		"it runs into a timeout":   {[]row{events.ending(derived.OutcomeFailed, 504).at(now)}, "GET /a 100, GET /events 10/10"},
+		"it never has a code":      {[]row{uncoded.at(now - 5), uncoded.at(now)}, "GET /a 100, GET /b 10"},
+		"it has stopped answering": {[]row{coded.at(now - 5), uncoded.at(now)}, "GET /a 100, GET /b cancelled 10"},
 		"its caller has got 502": {
 			[]row{coded.at(now), uncoded.at(now), callsOf(4, "front", "a", derived.Dropped).at(now)}, "GET /a 100, GET /b 14/4, GET /b cancelled 6",
 		},

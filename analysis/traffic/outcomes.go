@@ -34,7 +34,7 @@ func (r *Reader) decideOutcome(p *part, h *habits) *limits.OutcomeRule {
 	outcome := own
 	if own == derived.OutcomeUnknown {
 		outcome = derived.OutcomeOK
-		p.isUnanswered = h.coded[p.Operation]
+		p.isUnanswered = h.usuallyHasCode(p)
 	}
 	if p.isUnanswered {
 		outcome = derived.OutcomeCancelled
@@ -106,7 +106,7 @@ func (p *part) setOutcome(o derived.Outcome) {
 // failDropped turns as many unanswered requests into failures as their callers have seen fail with a code from 500 on.
 // req is the request for the parts.
 func (q *reading) failDropped(req rollups.Request, parts []*part) ([]*part, error) {
-	unanswered := selectParts(parts, func(p *part) bool { return p.isUnanswered && p.Role == derived.RoleRequest && isInnerOrRemote(p) })
+	unanswered := selectParts(parts, func(p *part) bool { return p.isUnanswered && p.Role == derived.RoleRequest && hasParent(p) })
 	if len(unanswered) == 0 {
 		return parts, nil
 	}
@@ -132,8 +132,7 @@ func (q *reading) failDropped(req rollups.Request, parts []*part) ([]*part, erro
 	return parts, nil
 }
 
-// isInnerOrRemote reports whether some spans have a parent ID.
-func isInnerOrRemote(p *part) bool { return p.State&rollups.NoParent == 0 }
+func hasParent(p *part) bool { return p.State&rollups.NoParent == 0 }
 
 // droppedCalls returns the calls with derived.Dropped by their servers, as cancelled ones. It leaves out those from a
 // service's own proxy, whose failure counts already.

@@ -19,6 +19,8 @@ import (
 // The querier has those in its caches. For more services, coarse histograms are cheaper.
 const fewServices = 8
 
+const minutesOfHour = 60
+
 // reading is one call of a Reader, which holds its lock.
 type reading struct {
 	*Reader
@@ -45,12 +47,11 @@ func (r *Reader) wholeRange(by rollups.Fields) *rollups.Request {
 
 // earlierRange is wholeRange for some time before it. It prefers whole hours, which are cheap to read and stay in the caches.
 func (r *Reader) earlierRange(by rollups.Fields, before time.Duration) *rollups.Request {
-	const hour = 60
 	length := rollups.Minute(max(before/time.Minute, 1))
 	to := max(r.from, 1)
-	if length >= 2*hour {
-		length -= length % hour
-		to += (hour - to%hour) % hour
+	if length >= 2*minutesOfHour {
+		length -= length % minutesOfHour
+		to += (minutesOfHour - to%minutesOfHour) % minutesOfHour
 	}
 	length = min(length, to)
 	return Request(rollups.Request{From: to - length, To: to, Step: uint32(length), By: by, Durations: true})
