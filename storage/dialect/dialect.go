@@ -178,8 +178,12 @@ func (t *Table) Giving(f storage.Field) func(yield func(*Dialect, Meaning) bool)
 
 // MayApplyTo returns false if the row applies to no span of a name.
 func (d *Dialect) MayApplyTo(name string) bool {
-	refutes := func(t Test) bool { return t.Field.Of == storage.OfName && !t.passes(text(name)) }
-	return !slices.ContainsFunc(d.When, refutes)
+	for i := range d.When {
+		if t := &d.When[i]; t.Field.Of == storage.OfName && !t.passes(text(name)) {
+			return false
+		}
+	}
+	return true
 }
 
 // A Getter returns a field of one span.
@@ -214,5 +218,10 @@ func (m *Meaning) valueOf(own storage.Value, sent Getter) storage.Value {
 }
 
 func (d *Dialect) appliesTo(sent Getter) bool {
-	return !slices.ContainsFunc(d.When, func(t Test) bool { return !t.holdsFor(sent) })
+	for i := range d.When {
+		if !d.When[i].holdsFor(sent) {
+			return false
+		}
+	}
+	return true
 }
