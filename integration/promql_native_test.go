@@ -20,7 +20,7 @@ import (
 	tracepb "go.opentelemetry.io/proto/otlp/trace/v1"
 
 	"github.com/clewtrace/clew/integration/harness"
-	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/rollups/promnames"
 	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
@@ -33,7 +33,7 @@ func TestNativeHistogramsAgainstPrometheus(t *testing.T) {
 	effort.Require(t, effort.Full)
 	t.Parallel()
 	r := rand.New(rand.NewPCG(testseed.New(t), 0))
-	observed := prometheus.NewHistogram(prometheus.HistogramOpts{Name: rollups.MetricLatency, NativeHistogramBucketFactor: 1.03,
+	observed := prometheus.NewHistogram(prometheus.HistogramOpts{Name: promnames.MetricLatency, NativeHistogramBucketFactor: 1.03,
 		NativeHistogramZeroThreshold: prometheus.NativeHistogramZeroThresholdZero})
 	scope, begin := &tracepb.ScopeSpans{}, time.Now().Add(-30*time.Minute)
 	for range 2000 {
@@ -55,7 +55,7 @@ func TestNativeHistogramsAgainstPrometheus(t *testing.T) {
 		Resource: &resourcepb.Resource{Attributes: []*commonpb.KeyValue{service}}, ScopeSpans: []*tracepb.ScopeSpans{scope}}}})
 	ours := &harness.Prometheus{URL: "http://" + p.Tempo + "/prometheus"}
 
-	const counter, increase = "sum(" + rollups.MetricLatency + ")", "sum(increase(" + rollups.MetricLatency + "[1h]))"
+	const counter, increase = "sum(" + promnames.MetricLatency + ")", "sum(increase(" + promnames.MetricLatency + "[1h]))"
 	testwait.Until(t, "prometheus has scraped the histogram", func() bool {
 		has, _ := theirs.Has("histogram_count(" + counter + ")")
 		return has

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/rollups/promnames"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 )
 
@@ -34,11 +35,11 @@ const (
 
 // optionOfLabel has the option that adds each optional label.
 var optionOfLabel = map[string]options{
-	rollups.LabelOperation:       withOperation,
-	rollups.LabelNamespace:       withNamespaces,
-	rollups.LabelClientNamespace: withNamespaces,
-	rollups.LabelServerNamespace: withNamespaces,
-	rollups.LabelEnvironment:     withEnvironment,
+	promnames.LabelOperation:       withOperation,
+	promnames.LabelNamespace:       withNamespaces,
+	promnames.LabelClientNamespace: withNamespaces,
+	promnames.LabelServerNamespace: withNamespaces,
+	promnames.LabelEnvironment:     withEnvironment,
 }
 
 func (o options) has(one options) bool { return o&one != 0 }
@@ -56,9 +57,9 @@ func optionsOf(t *Target, m *limits.Metrics) options {
 }
 
 // labels returns the labels of a subject's series, without attributes.
-func (o options) labels(s rollups.Subject) []rollups.Label {
-	out := slices.DeleteFunc(slices.Clone(s.Labels()), func(l rollups.Label) bool { return l.Field == rollups.ByName && o.has(withoutSpanName) })
-	for _, l := range s.OptionalLabels() {
+func (o options) labels(s rollups.Subject) []promnames.Label {
+	out := slices.DeleteFunc(slices.Clone(promnames.Labels(s)), func(l promnames.Label) bool { return l.Field == rollups.ByName && o.has(withoutSpanName) })
+	for _, l := range promnames.OptionalLabels(s) {
 		if o.has(optionOfLabel[l.Name]) {
 			out = append(out, l)
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/blocklist"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/rollups/promnames"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 )
@@ -39,7 +40,7 @@ type counter struct {
 	tenant tenant.ID
 	fields []storage.Field // of ledger.attributes
 	names  []string        // of their labels
-	labels [rollups.Subjects][]rollups.Label
+	labels [rollups.Subjects][]promnames.Label
 
 	graph    int // the version of the rules that the edges were last counted by; 0 if unknown
 	tooLarge map[owner]backoff
@@ -262,7 +263,7 @@ func (c *counter) configure(t *Target, m *limits.Metrics) (changed bool) {
 	c.useKinds(histogramKinds[t.Histograms])
 	c.fields, c.names = m.Dimensions()
 	for _, s := range subjects {
-		c.labels[s] = slices.DeleteFunc(options.labels(s), func(l rollups.Label) bool {
+		c.labels[s] = slices.DeleteFunc(options.labels(s), func(l promnames.Label) bool {
 			return s == rollups.Operations && slices.Contains(c.names, l.Name) // the attribute had the name first
 		})
 	}

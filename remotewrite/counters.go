@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/rollups/promnames"
 )
 
 // counters are the values of an operation or an edge. Counts without weights are exact up to 2^53, as they are
@@ -19,7 +20,7 @@ type counters struct {
 const (
 	atCalls, atErrors, atHistograms = 0, 1, 2
 
-	buckets        = int(rollups.LastBound-rollups.FirstBound) + 2 // with +Inf
+	buckets        = int(promnames.LastBound-promnames.FirstBound) + 2 // with +Inf
 	histogramWidth = buckets + 1
 )
 
@@ -58,7 +59,7 @@ func isSum(i int) bool { return i >= atHistograms && (i-atHistograms)%histogramW
 func (c cell) isSum() bool { return c.key%keysPerHistogram == keySum }
 
 // bucketOf returns the index of the classic bucket for an exponent of rollups.Histogram.
-func bucketOf(e int) int { return min(max(e-int(rollups.FirstBound), 0), buckets-1) }
+func bucketOf(e int) int { return min(max(e-int(promnames.FirstBound), 0), buckets-1) }
 
 // addPoint adds a point. With native, its histograms must be fine.
 func (c *counters) addPoint(p *rollups.Point, native bool) {

@@ -16,6 +16,7 @@ import (
 	"github.com/prometheus/client_golang/exp/api/remote"
 
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/rollups/promnames"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 )
@@ -248,8 +249,8 @@ func TestEdgeThatFalls(t *testing.T) {
 			w.change(func() { c.key.Server.Kind, c.key.Connection = rollups.Service, rollups.Direct })
 			time.Sleep(6 * time.Minute)
 		}
-		w.wantIncrease(1, rollups.MetricRequests, "virtual_node")
-		w.wantIncrease(1+5, rollups.MetricRequests)
+		w.wantIncrease(1, promnames.MetricRequests, "virtual_node")
+		w.wantIncrease(1+5, promnames.MetricRequests)
 	})
 }
 

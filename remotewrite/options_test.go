@@ -12,11 +12,12 @@ import (
 	"github.com/clewtrace/clew/cluster/duty"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/rollups/promnames"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 )
 
-const latency = `"` + rollups.MetricLatency + `"`
+const latency = `"` + promnames.MetricLatency + `"`
 
 func weighted() *limits.Limits { return &limits.Limits{Metrics: limits.Metrics{Weighted: true}} }
 
@@ -95,9 +96,9 @@ func TestNativeHistograms(t *testing.T) {
 				time.Sleep(time.Minute)
 			}
 			time.Sleep(settlingOfEdges)
-			w.wantNative(rollups.MetricLatency, rollups.Operations, 1)
-			w.wantNative(rollups.MetricServerSeconds, rollups.Edges, 1)
-			w.wantNative(rollups.MetricClientSeconds, rollups.Edges, 2)
+			w.wantNative(promnames.MetricLatency, rollups.Operations, 1)
+			w.wantNative(promnames.MetricServerSeconds, rollups.Edges, 1)
+			w.wantNative(promnames.MetricClientSeconds, rollups.Edges, 2)
 			w.wantAbout(w.spans(), calls)
 			w.wantAbout(w.spans(), latency)
 			if len(w.to.find("_bucket")) > 0 || len(w.to.find(latency, overflowed)) == 0 || p.metric("dropped_samples_total") > 0 {
@@ -156,7 +157,7 @@ func TestWeights(t *testing.T) {
 			}
 			time.Sleep(settling)
 			w.wantAbout(want, calls)
-			w.wantAbout(want, rollups.MetricRequests)
+			w.wantAbout(want, promnames.MetricRequests)
 			w.wantAbout(want, `latency_count`)
 		}
 		traffic(10.0/3, 1)
@@ -202,7 +203,7 @@ func TestOptionalLabels(t *testing.T) {
 			w.add(c, e)
 			time.Sleep(2 * time.Minute)
 			w.wantIncrease(1, calls+", "+want[0])
-			w.wantIncrease(1, rollups.MetricRequests+`", `+want[1]+"}")
+			w.wantIncrease(1, promnames.MetricRequests+`", `+want[1]+"}")
 		})
 	}
 }
@@ -267,7 +268,7 @@ func TestEnvironmentsThatMove(t *testing.T) {
 			want += 10
 			w.wantIncrease(want, calls, `environment="pr-7"`)
 			w.wantIncrease(want+want/10, calls)
-			w.wantIncrease(want, rollups.MetricRequests)
+			w.wantIncrease(want, promnames.MetricRequests)
 		}
 		w.wantVersion(3)
 		w.useKeys("environment_label: false")
@@ -309,8 +310,8 @@ func TestNewRulesOfTheGraph(t *testing.T) {
 				time.Sleep(time.Minute)
 			}
 			time.Sleep(2 * time.Minute)
-			w.wantIncrease(260+70, rollups.MetricRequests, `"shop"`)
-			w.wantIncrease(70, rollups.MetricRequests, `"queue"`)
+			w.wantIncrease(260+70, promnames.MetricRequests, `"shop"`)
+			w.wantIncrease(70, promnames.MetricRequests, `"queue"`)
 		})
 	}
 }
@@ -339,7 +340,7 @@ func TestOutdatedEdges(t *testing.T) {
 			}
 		})
 		send(70, "queue")
-		w.wantIncrease(260+140, rollups.MetricRequests, `"shop"`)
-		w.wantIncrease(140, rollups.MetricRequests, `"queue"`)
+		w.wantIncrease(260+140, promnames.MetricRequests, `"shop"`)
+		w.wantIncrease(140, promnames.MetricRequests, `"queue"`)
 	})
 }

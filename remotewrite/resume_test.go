@@ -10,6 +10,7 @@ import (
 
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/rollups/promnames"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -233,7 +234,7 @@ func TestRestoredIdleState(t *testing.T) {
 		w.restore(stateKey, backup)
 		w.start(nil)
 		time.Sleep(5 * time.Minute)
-		if got := w.to.counted(rollups.MetricRequests); got != 3 {
+		if got := w.to.counted(promnames.MetricRequests); got != 3 {
 			t.Errorf("%v calls, want 3", got)
 		}
 	})

@@ -2,6 +2,7 @@ package remotewrite
 
 import (
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/rollups/promnames"
 )
 
 // shape lists the metrics of a subject.
@@ -12,15 +13,15 @@ type shape struct {
 
 var shapes = [...]shape{
 	rollups.Operations: {
-		calls:      &family{rollups.MetricCalls, kindCounter, "Spans.", ""},
-		histograms: []*family{{rollups.MetricLatency, kindHistogram, "Durations of spans.", "seconds"}},
+		calls:      &family{promnames.MetricCalls, kindCounter, "Spans.", ""},
+		histograms: []*family{{promnames.MetricLatency, kindHistogram, "Durations of spans.", "seconds"}},
 	},
 	rollups.Edges: {
-		calls:  &family{rollups.MetricRequests, kindCounter, "Calls from one node of the service graph to another.", ""},
-		errors: &family{rollups.MetricFailed, kindCounter, "Calls from one node of the service graph to another that failed.", ""},
+		calls:  &family{promnames.MetricRequests, kindCounter, "Calls from one node of the service graph to another.", ""},
+		errors: &family{promnames.MetricFailed, kindCounter, "Calls from one node of the service graph to another that failed.", ""},
 		histograms: []*family{
-			{rollups.MetricServerSeconds, kindHistogram, "Durations of calls as the server saw them.", "seconds"},
-			{rollups.MetricClientSeconds, kindHistogram, "Durations of calls as the client saw them.", "seconds"},
+			{promnames.MetricServerSeconds, kindHistogram, "Durations of calls as the server saw them.", "seconds"},
+			{promnames.MetricClientSeconds, kindHistogram, "Durations of calls as the client saw them.", "seconds"},
 		},
 	},
 }
@@ -55,8 +56,8 @@ func (k seriesKinds) seriesOf(s rollups.Subject) int {
 
 // bounds are the values of the label le.
 var bounds = func() (out []string) {
-	for e := rollups.FirstBound; e <= rollups.LastBound; e++ {
-		out = append(out, rollups.Bound(e))
+	for e := promnames.FirstBound; e <= promnames.LastBound; e++ {
+		out = append(out, promnames.Bound(e))
 	}
 	return append(out, "+Inf")
 }()

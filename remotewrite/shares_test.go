@@ -12,6 +12,7 @@ import (
 
 	"github.com/clewtrace/clew/cluster/duty"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/rollups/promnames"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -140,9 +141,9 @@ func TestQuietServicesKeepTheirSeries(t *testing.T) {
 					w.wantIncrease(1, calls, `"billing"`, `"op0"`, "STATUS_CODE_ERROR")
 					w.wantIncrease(8*12+1, calls, `"billing"`, "span_name")
 					w.wantIncrease(float64(hello), calls, `service="new"`, `"hello"`)
-					w.wantIncrease(1, rollups.MetricRequests, `server="bank"`)
+					w.wantIncrease(1, promnames.MetricRequests, `server="bank"`)
 					for label, want := range test.named {
-						if got := w.to.increase(calls, label) + w.to.increase(rollups.MetricRequests, label); got != want {
+						if got := w.to.increase(calls, label) + w.to.increase(promnames.MetricRequests, label); got != want {
 							w.Errorf("%v calls have %s, want %v", got, label, want)
 						}
 					}
@@ -262,8 +263,8 @@ func TestMoreSeriesThanAnAnswerHolds(t *testing.T) {
 				time.Sleep(settling)
 				w.wantIncrease(31, calls, `"billing"`, `"pay"`)
 				w.wantIncrease(1, calls, `"billing"`, "STATUS_CODE_ERROR")
-				w.wantIncrease(30, rollups.MetricRequests, `client="billing"`)
-				w.wantIncrease(30, rollups.MetricRequests, `server="billing"`)
+				w.wantIncrease(30, promnames.MetricRequests, `client="billing"`)
+				w.wantIncrease(30, promnames.MetricRequests, `server="billing"`)
 				w.wantIncrease(test.named, calls, `"noisy"`, "STATUS_CODE_ERROR")
 				w.wantTotals()
 				// The noisy service has its names back, and the refused requests were not repeated each minute.
@@ -287,7 +288,7 @@ func TestMinuteThatCannotBeCounted(t *testing.T) {
 		}
 		time.Sleep(2 * time.Minute)
 		w.wantIncrease(20, calls)
-		w.wantIncrease(19, rollups.MetricRequests)
+		w.wantIncrease(19, promnames.MetricRequests)
 		w.wantLogged(1, "cannot count all spans")
 	})
 }
@@ -352,7 +353,7 @@ func TestStateOfEarlierRelease(t *testing.T) {
 		began := time.Now()
 		l := newLedger(rollups.Of(began))
 		c, counts := counter{ledger: l}, &table{subject: rollups.Operations, of: map[*entry]*counters{}}
-		c.labels[rollups.Operations] = rollups.Operations.Labels()
+		c.labels[rollups.Operations] = promnames.Labels(rollups.Operations)
 		for i := range 50 {
 			s := spanOf("noisy", fmt.Sprint(i))
 			labels := c.labelsOf(rollups.Operations, &s.key)

@@ -21,6 +21,7 @@ import (
 	"github.com/clewtrace/clew/internal/configfile"
 	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/rollups/promnames"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -186,12 +187,12 @@ func (t *Target) checkLabels() error {
 		names = append(names, *t.TenantLabel)
 	}
 	options := t.labelOptions()
-	own := slices.Concat(options.labels(rollups.Operations), options.labels(rollups.Edges), []rollups.Label{{Name: "le"}, {Name: overflowLabel.name}})
+	own := slices.Concat(options.labels(rollups.Operations), options.labels(rollups.Edges), []promnames.Label{{Name: "le"}, {Name: overflowLabel.name}})
 	for _, name := range names {
 		if !labelName.MatchString(name) || strings.HasPrefix(name, "__") {
 			return fmt.Errorf("label %.80q: want letters, digits and _, and neither a digit nor __ first", name)
 		}
-		if slices.ContainsFunc(own, func(l rollups.Label) bool { return l.Name == name }) {
+		if slices.ContainsFunc(own, func(l promnames.Label) bool { return l.Name == name }) {
 			return fmt.Errorf("label %s is already a label of the series: use another name", name)
 		}
 	}

@@ -22,13 +22,14 @@ import (
 	"github.com/clewtrace/clew/cluster/duty"
 	"github.com/clewtrace/clew/storage/backend/backendtest"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/rollups/promnames"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 )
 
 const (
 	v1, v2 = remote.WriteV1MessageType, remote.WriteV2MessageType
-	calls  = `"` + rollups.MetricCalls + `"`
+	calls  = `"` + promnames.MetricCalls + `"`
 )
 
 func must(t testing.TB, err error) {

@@ -15,7 +15,7 @@ import (
 	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/ruler/rulefile"
 	"github.com/clewtrace/clew/ruler/stored"
-	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/rollups/promnames"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -217,8 +217,8 @@ func (v *view) entries() []*entryJSON {
 // wasNarrower reports whether an objective had an operation or an environment when an alert with some labels fired.
 // The link cannot tell, because Jaeger's UI has neither.
 func wasNarrower(o *objectiveJSON, of map[string]string) bool {
-	environment := of[rollups.LabelEnvironment]
-	return of[rollups.LabelOperation] != "" || environment != "" && environment != o.Labels.Get(rollups.LabelEnvironment)
+	environment := of[promnames.LabelEnvironment]
+	return of[promnames.LabelOperation] != "" || environment != "" && environment != o.Labels.Get(promnames.LabelEnvironment)
 }
 
 // addHistory gives each entry its resolved alerts, and returns those that belong to none.

@@ -15,7 +15,7 @@ import (
 	"github.com/clewtrace/clew/ruler/rulefile"
 	"github.com/clewtrace/clew/ruler/stored"
 	"github.com/clewtrace/clew/storage/deletion"
-	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/rollups/promnames"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -200,7 +200,7 @@ func (all owners) erase(p pastAlert) (_ pastAlert, keep bool) {
 	before := len(p.Labels)
 	p.Labels, p.Search = maps.Clone(p.Labels), ""
 	maps.DeleteFunc(p.Labels, func(name, value string) bool {
-		isEnvironment := name == rollups.LabelEnvironment && value == rule.Environment
+		isEnvironment := name == promnames.LabelEnvironment && value == rule.Environment
 		return name != model.AlertNameLabel && rule.Labels.Get(name) != value && !isEnvironment
 	})
 	p.Erased = p.Erased || len(p.Labels) < before

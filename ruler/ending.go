@@ -12,6 +12,7 @@ import (
 	"github.com/clewtrace/clew/ruler/objective"
 	"github.com/clewtrace/clew/ruler/rulefile"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/rollups/promnames"
 )
 
 // An alert ends when its query no longer finds it. That is a recovery only if its service, operation or peer still has calls.
@@ -144,7 +145,7 @@ func (w *worker) checkCalls(ctx context.Context, rules *tenantRules, rule *rulef
 	c.window = cmp.Or(c.hints.window, usualPausesRange) // a rule on the series of an SLO has none
 	for used := range c.hints.seen {
 		tests := selecting(testsOfRule(used))
-		c.tests = append(c.tests, onLabel(rollups.LabelOperation, tests)...)
+		c.tests = append(c.tests, onLabel(promnames.LabelOperation, tests)...)
 		c.peers = append(c.peers, onLabel(serverLabel, tests)...)
 	}
 	c.operations = eachName(c.tests)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/rollups/promnames"
 	"github.com/clewtrace/clew/storage/rollups/spanfilter"
 )
 
@@ -50,7 +51,7 @@ func (c *callCheck) subjectOf(a *alert) subject {
 	ofSeries := builder.Labels()
 	search := c.hints.search(ofSeries)
 	s := subject{alert: a, service: search.service, environment: search.environment, by: rollups.ByService | rollups.ByOperation}
-	s.tests = []nameTest{equalTo(rollups.LabelOperation, search.operation)}
+	s.tests = []nameTest{equalTo(promnames.LabelOperation, search.operation)}
 	isOnlyOfPeers := c.hints.edges && len(c.peers) > 0 && len(c.tests) == 0 && s.service == ""
 	switch peer := search.tags[spanfilter.TagServer]; {
 	case peer != "" || isOnlyOfPeers:
@@ -68,7 +69,7 @@ func (c *callCheck) subjectOf(a *alert) subject {
 	default:
 		s.by = rollups.ByService // all its series have the empty operation
 	}
-	hasOwn := ofSeries.Has(rollups.LabelOperation) || ofSeries.Has(labelName(operationField.String()))
+	hasOwn := ofSeries.Has(promnames.LabelOperation) || ofSeries.Has(labelName(operationField.String()))
 	if s.by&rollups.ByOperation != 0 && !hasOwn {
 		s.operations = c.operations
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/prometheus/prometheus/promql"
 
 	"github.com/clewtrace/clew/ruler/rulefile"
-	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/rollups/promnames"
 )
 
 // tracesAnnotation repeats the link of an alert. Prometheus's API has no generatorURL, and many receivers show
@@ -158,7 +158,7 @@ func (w *worker) alertsOf(ctx context.Context, rules *tenantRules, rule *rulefil
 		a.Annotations = map[string]string{tracesAnnotation: a.Link}
 		delete(a.Labels, model.MetricNameLabel)
 		if rule.Environment != "" {
-			a.Labels[rollups.LabelEnvironment] = rule.Environment
+			a.Labels[promnames.LabelEnvironment] = rule.Environment
 		}
 		expand := func(template string) string {
 			text, err := templates.Expand(ctx, template, s)

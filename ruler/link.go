@@ -19,6 +19,7 @@ import (
 	"github.com/clewtrace/clew/ruler/rulefile"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/rollups/promnames"
 	"github.com/clewtrace/clew/storage/rollups/spanfilter"
 	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -197,8 +198,8 @@ func (c *spanHints) gather(rule *rulefile.Rule) {
 	if c.edges {
 		subject = rollups.Edges
 	}
-	if slices.ContainsFunc(promeval.LabelsOf(rule.PromQL, c.metrics)[subject], func(l rollups.Label) bool { return l.Field == rollups.ByEnvironment }) {
-		c.environmentLabel = rollups.LabelEnvironment
+	if slices.ContainsFunc(promeval.LabelsOf(rule.PromQL, c.metrics)[subject], func(l promnames.Label) bool { return l.Field == rollups.ByEnvironment }) {
+		c.environmentLabel = promnames.LabelEnvironment
 	}
 	for _, used := range c.set.Uses(rule) {
 		c.gather(used)
@@ -211,7 +212,7 @@ func (c *spanHints) gather(rule *rulefile.Rule) {
 
 // isEnvironmentLabel also accepts the label that a rule in TraceQL gives its series.
 func isEnvironmentLabel(name string) bool {
-	return name == rollups.LabelEnvironment || name == labelName(traceql.SpanEnvironment.String())
+	return name == promnames.LabelEnvironment || name == labelName(traceql.SpanEnvironment.String())
 }
 
 func (c *spanHints) gatherSelector(matchers []*labels.Matcher) {
@@ -242,12 +243,12 @@ func (c *spanHints) environmentOf(series labels.Labels) string {
 }
 
 func (c *spanHints) gatherMetric(name string) {
-	spanDuration := strings.HasPrefix(name, rollups.MetricLatency) || strings.HasPrefix(name, "traces_span_metrics_duration_")
+	spanDuration := strings.HasPrefix(name, promnames.MetricLatency) || strings.HasPrefix(name, "traces_span_metrics_duration_")
 	c.latency = c.latency || spanDuration && !strings.HasSuffix(name, "_count") || strings.HasSuffix(name, "_seconds_bucket")
 	c.milliseconds = c.milliseconds || strings.Contains(name, "_milliseconds_")
-	c.failed = c.failed || name == rollups.MetricFailed
+	c.failed = c.failed || name == promnames.MetricFailed
 	c.edges = c.edges || strings.HasPrefix(name, edgeMetrics)
-	c.clientDuration = c.clientDuration || strings.HasPrefix(name, rollups.MetricClientSeconds)
+	c.clientDuration = c.clientDuration || strings.HasPrefix(name, promnames.MetricClientSeconds)
 }
 
 // above records that a quantile exceeds a threshold. Quantiles are interpolated in power-of-two buckets,
@@ -328,8 +329,8 @@ func (c *spanHints) search(series labels.Labels) search {
 	s := search{service: value("service", "resource_service_name", "service_name"), operation: value("span_name", "name"), tags: map[string]string{},
 		minDuration: c.minDuration, slowest: c.latency, window: max(c.window, 5*time.Minute)}
 	s.isSpanName = s.operation != ""
-	if s.operation == "" && !c.jaegerUI && c.tagOf[rollups.LabelOperation]+c.tagOf["span_operation"] == "" {
-		if operation := value(rollups.LabelOperation, "span_operation"); operation != rollups.OtherOperations {
+	if s.operation == "" && !c.jaegerUI && c.tagOf[promnames.LabelOperation]+c.tagOf["span_operation"] == "" {
+		if operation := value(promnames.LabelOperation, "span_operation"); operation != rollups.OtherOperations {
 			s.operation = operation
 		}
 	}
@@ -340,7 +341,7 @@ func (c *spanHints) search(series labels.Labels) search {
 	if edge != (spanfilter.EdgeFilter{}) && (c.edges || s.service == "" && c.tagOf["client"]+c.tagOf["server"] == "") {
 		c.selectEdge(&s, edge)
 	}
-	if namespace := value(rollups.LabelNamespace); namespace != "" && s.service != "" {
+	if namespace := value(promnames.LabelNamespace); namespace != "" && s.service != "" {
 		s.tags[semconv.ServiceNamespace] = namespace
 	}
 	s.requests = c.requests && s.service != "" && !c.jaegerUI

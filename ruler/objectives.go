@@ -17,6 +17,7 @@ import (
 	"github.com/clewtrace/clew/ruler/objective"
 	"github.com/clewtrace/clew/ruler/rulefile"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/rollups/promnames"
 )
 
 // backlogTime is how long the objectives of a tenant together may spend in one evaluation on recounting older hours,
@@ -164,7 +165,7 @@ func (b burnRule) name() string {
 // labelsOf returns the labels of an objective's series.
 func labelsOf(o *rulefile.Objective) *labels.Builder {
 	b := labels.NewBuilder(labels.FromStrings("service", o.Service, "span_name", o.SpanName))
-	b.Set(rollups.LabelOperation, o.Operation).Set(rollups.LabelEnvironment, o.Environment)
+	b.Set(promnames.LabelOperation, o.Operation).Set(promnames.LabelEnvironment, o.Environment)
 	o.Labels.Range(func(l labels.Label) { b.Set(l.Name, l.Value) })
 	return b.Set("objective", o.Name)
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/clewtrace/clew/ruler/rulefile"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/rollups/promnames"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -25,7 +26,7 @@ const (
 )
 
 // followedLabels have the names that Clew derives.
-var followedLabels = []string{rollups.LabelOperation, clientLabel, serverLabel}
+var followedLabels = []string{promnames.LabelOperation, clientLabel, serverLabel}
 
 // nameTest is a condition of a rule on one of followedLabels, without its negation.
 type nameTest struct {
@@ -123,7 +124,7 @@ func (e *evaluator) newFollower(ctx context.Context, id tenant.ID, tests, joined
 	of := func(label string) labelTests {
 		return labelTests{tests: onLabel(label, tests), joined: onLabel(label, joined)}
 	}
-	f.labelTests = of(rollups.LabelOperation)
+	f.labelTests = of(promnames.LabelOperation)
 	f.client = of(clientLabel)
 	f.server = of(serverLabel)
 	f.renames = e.ruler.o.Limits.Derived(id).Renames(e.oldestFormat)
@@ -323,7 +324,7 @@ func (q following) Rollups(ctx context.Context, id tenant.ID, req *rollups.Reque
 	if err != nil || q.operation == "" {
 		return a, err
 	}
-	f := q.evaluator.newFollower(ctx, id, []nameTest{equalTo(rollups.LabelOperation, q.operation)}, nil)
+	f := q.evaluator.newFollower(ctx, id, []nameTest{equalTo(promnames.LabelOperation, q.operation)}, nil)
 	f.source = q.source
 	if err := f.AddSpanNames(ctx, req, a); err != nil {
 		return nil, err

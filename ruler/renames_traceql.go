@@ -11,6 +11,7 @@ import (
 	"github.com/clewtrace/clew/ruler/rulefile"
 	"github.com/clewtrace/clew/ruler/vanished"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/rollups/promnames"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -79,7 +80,7 @@ func testOfComparison(b *traceql.Binary) (_ nameTest, ok bool) {
 		return nameTest{}, false
 	}
 	matchType, compares := matchTypes[b.Op]
-	m, err := labels.NewMatcher(matchType, rollups.LabelOperation, text.Value.S)
+	m, err := labels.NewMatcher(matchType, promnames.LabelOperation, text.Value.S)
 	if !compares || err != nil {
 		return nameTest{}, false
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/clewtrace/clew/ruler/objective"
 	"github.com/clewtrace/clew/ruler/rulefile"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/rollups/promnames"
 )
 
 // fromState returns the series of objectives and alerts that match a selector. The state reaches back at
@@ -145,5 +146,5 @@ func alertSeries(ctx context.Context, s *state, from, to time.Time) promql.Matri
 // Jaeger's UI has none.
 func (a *alert) environment() string {
 	link, _ := url.ParseQuery(searchOfLink(a.Link)) // the ruler has encoded it
-	return cmp.Or(link.Get(environmentParam), a.Labels[rollups.LabelEnvironment])
+	return cmp.Or(link.Get(environmentParam), a.Labels[promnames.LabelEnvironment])
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/clewtrace/clew/ruler/rulefile"
 	"github.com/clewtrace/clew/ruler/vanished"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/rollups/promnames"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 )
@@ -152,7 +153,7 @@ func (e *evaluator) addFormerOperations(ctx context.Context, id tenant.ID, names
 	missing := map[string][]nameTest{} // by service
 	for _, n := range names {
 		if n.Kind == vanished.Operation && !present[n] {
-			missing[n.Service] = append(missing[n.Service], equalTo(rollups.LabelOperation, n.Value))
+			missing[n.Service] = append(missing[n.Service], equalTo(promnames.LabelOperation, n.Value))
 		}
 	}
 	var copies []rollups.Series

@@ -6,9 +6,9 @@
 // stages.go lists the steps from read to fold, and thresholds.go has their numbers. [Find] then describes the groups.
 //
 //	read      makes subjects of rollups         subjects.go roles.go connections.go screen.go
-//	detect    finds their episodes              detector.go counts.go silence.go parts.go status.go streams.go unnamed.go
+//	detect    finds their episodes              detector.go counts.go silence.go parts.go status.go baselines.go
 //	sift      drops those that are no fault     moves.go ordinary.go calm.go
-//	trace     splits them, and gives verdicts   sampling.go traces.go outcomes.go split.go victims.go origins.go failures.go
+//	trace     splits them, and gives verdicts   sampling.go traces.go split.go victims.go origins.go failures.go
 //	link      gives each symptom its cause      anchors.go links.go connections.go versions.go
 //	fold      makes groups, and ranks them      fold.go harm.go severity.go environment.go
 //	describe  makes a finding of each group     describe.go measure.go explain.go quotes.go requests.go words.go

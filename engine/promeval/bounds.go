@@ -12,6 +12,7 @@ import (
 
 	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/rollups/promnames"
 )
 
 // bound is the upper bound of a classic bucket.
@@ -45,7 +46,7 @@ func (n *Naming) newBound(text string, value float64) bound {
 
 // listedBounds returns the buckets that a classic histogram has without being asked for them.
 func (n *Naming) listedBounds() (all []bound) {
-	for e := rollups.FirstBound; e <= rollups.LastBound; e++ {
+	for e := promnames.FirstBound; e <= promnames.LastBound; e++ {
 		all = append(all, n.newBound(n.Bound(e), n.bound(e)))
 	}
 	return append(all, n.newBound("+Inf", math.Inf(1)))

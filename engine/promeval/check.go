@@ -12,7 +12,7 @@ import (
 	"github.com/prometheus/prometheus/promql/parser"
 
 	"github.com/clewtrace/clew/storage/derived"
-	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/rollups/promnames"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 )
 
@@ -282,7 +282,7 @@ func (c *checker) selector(matchers []*labels.Matcher) Shape {
 
 // spellsNoEnvironment reports whether a matcher has the name that parameters and rules use for no environment.
 func spellsNoEnvironment(m *labels.Matcher) bool {
-	return m.Name == rollups.LabelEnvironment && slices.Contains(strings.Split(m.Value, "|"), derived.NoEnvironment) && m.Matches(derived.NoEnvironment) != m.Matches("")
+	return m.Name == promnames.LabelEnvironment && slices.Contains(strings.Split(m.Value, "|"), derived.NoEnvironment) && m.Matches(derived.NoEnvironment) != m.Matches("")
 }
 
 // narrow returns the Shape of the series that match. If none can, it returns the label that rules them out.

@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/rollups/promnames"
 )
 
 // matchersOf returns the matchers of one label as text.
@@ -38,15 +39,15 @@ func unknownMetric(matchers []*labels.Matcher) string {
 	switch {
 	case slices.ContainsFunc(collectorMetrics, func(m *metric) bool { return accepts(matchers, nameLabel, m.name) || m.name == name+"_bucket" }):
 		return fmt.Sprintf("%s: that is a name of the OpenTelemetry Collector. Set limits.metrics.collector_names to true, or use %s with the label service; durations are in seconds",
-			problem, cmp.Or(ours, rollups.MetricCalls))
+			problem, cmp.Or(ours, promnames.MetricCalls))
 	case strings.Contains(name, ":"):
 		return problem + ": no recording rule that this query can read has that name"
-	case strings.HasPrefix(ours, rollups.MetricLatency):
+	case strings.HasPrefix(ours, promnames.MetricLatency):
 		return fmt.Sprintf("%s: Clew has the durations of spans in %s, in seconds and by the label service", problem, ours)
 	case ours != "":
 		return fmt.Sprintf("%s: Clew's closest metric is %s", problem, ours)
 	}
-	return fmt.Sprintf("%s: Clew has only %s, %s_*, traces_service_graph_request_* and the series of its rules", problem, rollups.MetricCalls, rollups.MetricLatency)
+	return fmt.Sprintf("%s: Clew has only %s, %s_*, traces_service_graph_request_* and the series of its rules", problem, promnames.MetricCalls, promnames.MetricLatency)
 }
 
 // counterpart returns Clew's metric for a name of another product or a misspelled one, or "". Products prefix their
@@ -65,19 +66,19 @@ func counterpart(name string) string {
 	graph, histogram := has("service_graph", "servicegraph"), has("duration", "latency")
 	switch {
 	case graph && has("fail", "error"):
-		return rollups.MetricFailed
+		return promnames.MetricFailed
 	case graph && has("client"):
-		return rollups.MetricClientSeconds + suffix
+		return promnames.MetricClientSeconds + suffix
 	case graph && (histogram || has("server", "seconds")):
-		return rollups.MetricServerSeconds + suffix
+		return promnames.MetricServerSeconds + suffix
 	case graph:
-		return rollups.MetricRequests
+		return promnames.MetricRequests
 	case !has("span", "trace", "call", "request", "http", "rpc") && !strings.HasPrefix(name, "duration") && !strings.HasPrefix(name, "latency"):
 		return ""
 	case histogram || has("_seconds_"):
-		return rollups.MetricLatency + suffix
+		return promnames.MetricLatency + suffix
 	case has("call", "requests", "request_total", "handled"):
-		return rollups.MetricCalls
+		return promnames.MetricCalls
 	}
 	return ""
 }

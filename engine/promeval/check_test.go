@@ -7,13 +7,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/rollups/promnames"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 )
 
-var shorthands = strings.NewReplacer("CALLS", calls, "BUCKET", rollups.MetricLatency+"_bucket", "NATIVE", rollups.MetricLatency, "COUNT", rollups.MetricLatency+"_count", "EDGES", rollups.MetricRequests)
+var shorthands = strings.NewReplacer("CALLS", calls, "BUCKET", promnames.MetricLatency+"_bucket", "NATIVE", promnames.MetricLatency, "COUNT", promnames.MetricLatency+"_count", "EDGES", promnames.MetricRequests)
 
 func warningsOf(t *testing.T, e *Engine, query string) []string {
 	t.Helper()

@@ -20,6 +20,7 @@ import (
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/rollups/promnames"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
@@ -342,7 +343,7 @@ func TestNativesDoNotChangeOtherSelectors(t *testing.T) {
 	if v := instant(t, e, `histogram_quantile(1, sum by (le) (rate({__name__=~".*latency_bucket"}[1m])))`, at).Value.(promql.Vector); len(v) != 1 || !near(v[0].F, 0.001, 0.011) {
 		t.Errorf("beside a rule of another name: %v", v)
 	}
-	if v := instant(t, withRule(rollups.MetricLatency), `NATIVE`, at).Value.(promql.Vector); len(v) != 1 || v[0].F != 7 {
+	if v := instant(t, withRule(promnames.MetricLatency), `NATIVE`, at).Value.(promql.Vector); len(v) != 1 || v[0].F != 7 {
 		t.Errorf("a rule of that name: %v", v)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	promstorage "github.com/prometheus/prometheus/storage"
 
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/rollups/promnames"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -64,7 +65,7 @@ func (e *Engine) LabelNames(ctx context.Context, id tenant.ID, l Listing) ([]str
 				all = append(all, label.Name)
 			}
 			if p.isOfModels() {
-				all = append(all, rollups.LabelEnvironment)
+				all = append(all, promnames.LabelEnvironment)
 				continue
 			}
 			for _, label := range q.optionalLabels(p.subject) {

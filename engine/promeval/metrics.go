@@ -9,6 +9,7 @@ import (
 
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/rollups/promnames"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 )
 
@@ -31,7 +32,7 @@ type Naming struct {
 // namings lists Tempo's names, which are always available, followed by the names of the OpenTelemetry
 // Collector's spanmetrics connector, whose unit is configurable.
 var namings = []Naming{
-	{rollups.MetricCalls, rollups.MetricLatency, "service", "seconds", 1e9},
+	{promnames.MetricCalls, promnames.MetricLatency, "service", "seconds", 1e9},
 	{"traces_span_metrics_calls_total", "traces_span_metrics_duration_milliseconds", "service_name", "milliseconds", 1e6},
 	{"", "traces_span_metrics_duration_seconds", "service_name", "seconds", 1e9},
 }
@@ -57,10 +58,10 @@ type Family struct{ Name, Type, Unit, Help string }
 // Families returns the metrics that Clew derives from a tenant's spans.
 func Families(m *limits.Metrics) []Family {
 	all := []Family{
-		{rollups.MetricClientSeconds, "histogram", "seconds", "How long calls from one node of the service graph to another took for the client."},
-		{rollups.MetricFailed, "counter", "", "Calls from one node of the service graph to another that failed at either end."},
-		{rollups.MetricServerSeconds, "histogram", "seconds", "How long calls from one node of the service graph to another took for the server."},
-		{rollups.MetricRequests, "counter", "", "Calls from one node of the service graph to another."},
+		{promnames.MetricClientSeconds, "histogram", "seconds", "How long calls from one node of the service graph to another took for the client."},
+		{promnames.MetricFailed, "counter", "", "Calls from one node of the service graph to another that failed at either end."},
+		{promnames.MetricServerSeconds, "histogram", "seconds", "How long calls from one node of the service graph to another took for the server."},
+		{promnames.MetricRequests, "counter", "", "Calls from one node of the service graph to another."},
 	}
 	for _, n := range Namings(m) {
 		if n.Calls != "" {
@@ -75,7 +76,7 @@ func Families(m *limits.Metrics) []Family {
 type metric struct {
 	name    string
 	subject rollups.Subject
-	fields  []rollups.Label // its labels, without attributes, le and optional labels
+	fields  []promnames.Label // its labels, without attributes, le and optional labels
 	// Exactly one of value and histogram is set.
 	value     func(*rollups.Point) float64
 	histogram func(*rollups.Point) *rollups.Histogram
@@ -92,11 +93,11 @@ func (m *metric) isNative() bool { return m.histogram != nil && m.bounds == nil 
 // hasAttribute reports whether the metric gets a label from an attribute. A built-in label of the same
 // name takes precedence, as service_name does over resource.service.name in the Collector's metrics.
 func (m *metric) hasAttribute(label string) bool {
-	return m.subject == rollups.Operations && !m.isOfModels() && !slices.ContainsFunc(m.fields, func(l rollups.Label) bool { return l.Name == label })
+	return m.subject == rollups.Operations && !m.isOfModels() && !slices.ContainsFunc(m.fields, func(l promnames.Label) bool { return l.Name == label })
 }
 
 // numBuckets includes +Inf.
-const numBuckets = int(rollups.LastBound-rollups.FirstBound) + 2
+const numBuckets = int(promnames.LastBound-promnames.FirstBound) + 2
 
 func countCalls(p *rollups.Point) float64                 { return p.Calls }
 func serverDurations(p *rollups.Point) *rollups.Histogram { return &p.Durations }
@@ -117,8 +118,8 @@ func (n *Naming) metricsOf(name string, base metric, of func(*rollups.Point) *ro
 }
 
 func (n *Naming) spanMetrics() (all []*metric) {
-	fields := slices.Clone(rollups.Operations.Labels())
-	fields[slices.IndexFunc(fields, func(l rollups.Label) bool { return l.Field == rollups.ByService })].Name = n.Service
+	fields := slices.Clone(promnames.Labels(rollups.Operations))
+	fields[slices.IndexFunc(fields, func(l promnames.Label) bool { return l.Field == rollups.ByService })].Name = n.Service
 	if n.Calls != "" {
 		all = append(all, &metric{name: n.Calls, subject: rollups.Operations, fields: fields, value: countCalls})
 	}
@@ -126,12 +127,12 @@ func (n *Naming) spanMetrics() (all []*metric) {
 }
 
 func edgeMetrics() []*metric {
-	tempo, edge := &namings[0], metric{subject: rollups.Edges, fields: rollups.Edges.Labels()}
+	tempo, edge := &namings[0], metric{subject: rollups.Edges, fields: promnames.Labels(rollups.Edges)}
 	requests, failed := edge, edge
-	requests.name, requests.value = rollups.MetricRequests, countCalls
-	failed.name, failed.value = rollups.MetricFailed, func(p *rollups.Point) float64 { return p.Errors }
+	requests.name, requests.value = promnames.MetricRequests, countCalls
+	failed.name, failed.value = promnames.MetricFailed, func(p *rollups.Point) float64 { return p.Errors }
 	return slices.Concat([]*metric{&requests, &failed},
-		tempo.metricsOf(rollups.MetricServerSeconds, edge, serverDurations), tempo.metricsOf(rollups.MetricClientSeconds, edge, clientDurations))
+		tempo.metricsOf(promnames.MetricServerSeconds, edge, serverDurations), tempo.metricsOf(promnames.MetricClientSeconds, edge, clientDurations))
 }
 
 var (

@@ -12,6 +12,7 @@ import (
 	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/rollups/promnames"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -65,15 +66,15 @@ type measure struct {
 	of   func(*ModelUsage) float64
 }
 
-var modelLabels = []rollups.Label{
+var modelLabels = []promnames.Label{
 	{Name: "service", Value: func(k *rollups.Key) string { return k.Service }},
 	{Name: "model", Value: func(k *rollups.Key) string { return k.Name }},
 	{Name: "provider", Value: func(k *rollups.Key) string { return k.Namespace }},
 }
 
 var tokenLabels = append(slices.Clip(modelLabels),
-	rollups.Label{Name: "type", Value: func(k *rollups.Key) string { typ, _, _ := strings.Cut(k.Operation, "/"); return typ }},
-	rollups.Label{Name: "detail", Value: func(k *rollups.Key) string { _, detail, _ := strings.Cut(k.Operation, "/"); return detail }})
+	promnames.Label{Name: "type", Value: func(k *rollups.Key) string { typ, _, _ := strings.Cut(k.Operation, "/"); return typ }},
+	promnames.Label{Name: "detail", Value: func(k *rollups.Key) string { _, detail, _ := strings.Cut(k.Operation, "/"); return detail }})
 
 const metricModelTokens, metricModelCost = "traces_llm_tokens_total", "traces_llm_cost_total"
 
@@ -84,7 +85,7 @@ var modelFamilies = []Family{
 	{metricModelCost, "counter", "", "The cost of language models, in the currency of limits.prices_file."},
 }
 
-func modelMetric(family int, fields []rollups.Label, measures ...measure) *metric {
+func modelMetric(family int, fields []promnames.Label, measures ...measure) *metric {
 	return &metric{name: modelFamilies[family].Name, subject: rollups.Operations, fields: fields, value: countCalls, measures: measures}
 }
 
@@ -175,7 +176,7 @@ func (q *query) modelSeries(p *part, usage []ModelUsage) (all []rollups.Series) 
 	index := map[rollups.Key]int{}
 	for i := range usage {
 		u := &usage[i]
-		selected := accepts(p.matchers, "service", u.Service) && accepts(p.matchers, "model", u.Model) && accepts(p.matchers, rollups.LabelEnvironment, u.Environment)
+		selected := accepts(p.matchers, "service", u.Service) && accepts(p.matchers, "model", u.Model) && accepts(p.matchers, promnames.LabelEnvironment, u.Environment)
 		if selected && u.SomeUncounted && (p.name == metricModelCost || p.name == metricModelTokens) {
 			q.caveats.add(fmt.Sprintf("the tokens and the cost of the model %.80q may be too low, because some calls have no token counts, or some that Clew does not know: see the Models page", u.Model))
 		}

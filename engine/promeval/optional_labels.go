@@ -7,6 +7,7 @@ import (
 	"github.com/prometheus/prometheus/promql/parser"
 
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/rollups/promnames"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 )
 
@@ -18,7 +19,7 @@ type namedLabels map[string]bool
 
 const spanNameLabel = "span_name"
 
-var dependOnNaming = []string{spanNameLabel, rollups.LabelOperation, rollups.LabelNamespace, rollups.LabelClientNamespace, rollups.LabelServerNamespace, rollups.LabelEnvironment}
+var dependOnNaming = []string{spanNameLabel, promnames.LabelOperation, promnames.LabelNamespace, promnames.LabelClientNamespace, promnames.LabelServerNamespace, promnames.LabelEnvironment}
 
 func (n namedLabels) addMatchers(matchers []*labels.Matcher) {
 	for _, label := range dependOnNaming {
@@ -82,44 +83,44 @@ func labelsUsedBy(node parser.Node) (read []string, written string) {
 }
 
 // optionalLabels returns the optional labels of a subject, except those that are attribute labels.
-func (c *catalog) optionalLabels(s rollups.Subject) []rollups.Label {
-	return slices.DeleteFunc(slices.Clone(s.OptionalLabels()), func(l rollups.Label) bool {
+func (c *catalog) optionalLabels(s rollups.Subject) []promnames.Label {
+	return slices.DeleteFunc(slices.Clone(promnames.OptionalLabels(s)), func(l promnames.Label) bool {
 		return s == rollups.Operations && slices.Contains(c.attributeNames, l.Name)
 	})
 }
 
 // withOptional returns the labels that series have in this query, given those that they have by default.
 // operation replaces span_name unless the query names both, because there may be a span name for each span.
-func (c *catalog) withOptional(s rollups.Subject, usual []rollups.Label) []rollups.Label {
+func (c *catalog) withOptional(s rollups.Subject, usual []promnames.Label) []promnames.Label {
 	all := slices.Clone(usual)
 	for _, l := range c.optionalLabels(s) {
 		if !c.named[l.Name] {
 			continue
 		}
-		if all = append(all, l); l.Name == rollups.LabelOperation && !c.named[spanNameLabel] {
-			all = slices.DeleteFunc(all, func(l rollups.Label) bool { return l.Name == spanNameLabel })
+		if all = append(all, l); l.Name == promnames.LabelOperation && !c.named[spanNameLabel] {
+			all = slices.DeleteFunc(all, func(l promnames.Label) bool { return l.Name == spanNameLabel })
 		}
 	}
 	return all
 }
 
 // labelsOfMetric returns the labels that a metric's series have in this query, without attributes and le.
-func (c *catalog) labelsOfMetric(m *metric) []rollups.Label {
+func (c *catalog) labelsOfMetric(m *metric) []promnames.Label {
 	switch {
 	case !m.isOfModels():
 		return c.withOptional(m.subject, m.fields)
-	case c.named[rollups.LabelEnvironment]:
-		return append(slices.Clip(m.fields), rollups.EnvironmentLabel)
+	case c.named[promnames.LabelEnvironment]:
+		return append(slices.Clip(m.fields), promnames.EnvironmentLabel)
 	}
 	return m.fields
 }
 
 // LabelsOf returns the built-in labels that the series of each subject have in a query, under Tempo's names.
-func LabelsOf(expr parser.Expr, m *limits.Metrics) (all [rollups.Subjects][]rollups.Label) {
+func LabelsOf(expr parser.Expr, m *limits.Metrics) (all [rollups.Subjects][]promnames.Label) {
 	c := catalogOf(m)
 	c.nameLabelsOf(expr)
 	for s := range rollups.Subject(rollups.Subjects) {
-		all[s] = c.withOptional(s, s.Labels())
+		all[s] = c.withOptional(s, promnames.Labels(s))
 	}
 	return all
 }
@@ -161,5 +162,5 @@ func ReadsEnvironments(expr parser.Expr, m *limits.Metrics) bool {
 
 // hasEnvironments reports whether the series of a metric have the environment of their spans in this query.
 func (c *catalog) hasEnvironments(m *metric) bool {
-	return slices.ContainsFunc(c.labelsOfMetric(m), func(l rollups.Label) bool { return l.Field == rollups.ByEnvironment })
+	return slices.ContainsFunc(c.labelsOfMetric(m), func(l promnames.Label) bool { return l.Field == rollups.ByEnvironment })
 }

@@ -19,12 +19,13 @@ import (
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/rollups/promnames"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 	"github.com/clewtrace/clew/storage/tenant/redact"
 )
 
-const calls = rollups.MetricCalls
+const calls = promnames.MetricCalls
 
 // spansAt returns so many spans of a service in each minute from noon on.
 func spansAt(service string, byMinute ...int) (all []call) {
@@ -261,7 +262,7 @@ func TestListings(t *testing.T) {
 			}) {
 				want = append(want, s.Metric)
 				subject := map[bool]rollups.Subject{false: rollups.Operations, true: rollups.Edges}[s.Metric.Has("client")]
-				for _, l := range subject.OptionalLabels() {
+				for _, l := range promnames.OptionalLabels(subject) {
 					byLabel[l.Name] = nil
 				}
 				s.Metric.Range(func(l labels.Label) { byLabel[l.Name] = append(byLabel[l.Name], l.Value) })

@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/rollups/promnames"
 )
 
 // function says what the values of a selection are.
@@ -55,7 +56,7 @@ type part struct {
 	*metric
 	buckets []bound // the matching buckets, for a classic histogram
 	// needed and attributes are what the Source must group by: the labels that are kept or matched.
-	needed     []rollups.Label
+	needed     []promnames.Label
 	by         rollups.Fields
 	attributes []int // indexes into the tenant's attributes
 	services   []string
@@ -153,12 +154,12 @@ func onlyValues(matchers []*labels.Matcher, name string) []string {
 // onlyEnvironment returns the one environment that the matchers accept, or nil. The Source counts one environment
 // exactly, even where it would fold it in an answer for all.
 func onlyEnvironment(matchers []*labels.Matcher) *string {
-	values := onlyValues(matchers, rollups.LabelEnvironment)
+	values := onlyValues(matchers, promnames.LabelEnvironment)
 	if len(values) == 1 && rollups.IsOneEnvironment(values[0]) {
 		return &values[0]
 	}
 	isEmpty := func(m *labels.Matcher) bool {
-		return m.Name == rollups.LabelEnvironment && m.Type == labels.MatchEqual && m.Value == ""
+		return m.Name == promnames.LabelEnvironment && m.Type == labels.MatchEqual && m.Value == ""
 	}
 	if slices.ContainsFunc(matchers, isEmpty) {
 		return new("")

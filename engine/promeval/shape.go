@@ -7,6 +7,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/rollups/promnames"
 )
 
 // Shape describes the series that an expression can return, independently of the stored spans. The zero
@@ -167,7 +168,7 @@ func textsOf(bounds []bound) (texts []string) {
 }
 
 // definedValues returns the values of a label that is an enumeration, and nil for others.
-func definedValues(l rollups.Label) (values []string) {
+func definedValues(l promnames.Label) (values []string) {
 	const kinds, statuses = 6, 3 // the numbers of values that OTLP defines
 	switch l.Field {
 	case rollups.ByKind:

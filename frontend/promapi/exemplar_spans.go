@@ -12,6 +12,7 @@ import (
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/rollups/promnames"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 )
 
@@ -39,7 +40,7 @@ const calledByService = "nestedSetParent > 0 && kind != consumer && (resource.se
 
 // spansOf returns the queries for the metrics with exemplars that a selector matches. builtIn has the labels
 // of each subject in the PromQL query.
-func spansOf(matchers []*labels.Matcher, metrics *limits.Metrics, builtIn [rollups.Subjects][]rollups.Label) (all []*spans) {
+func spansOf(matchers []*labels.Matcher, metrics *limits.Metrics, builtIn [rollups.Subjects][]promnames.Label) (all []*spans) {
 	type metric struct {
 		name, condition string
 		duration        string // empty for a counter
@@ -52,10 +53,10 @@ func spansOf(matchers []*labels.Matcher, metrics *limits.Metrics, builtIn [rollu
 		list = append(list, metric{n.Calls, "", "", &n}, metric{n.Duration, "", "duration", &n})
 	}
 	for _, m := range append(list,
-		metric{rollups.MetricRequests, calledByService, "", tempo},
-		metric{rollups.MetricFailed, calledByService + " && (status = error || parent.span:status = error)", "", tempo},
-		metric{rollups.MetricServerSeconds, calledByService, "duration", tempo},
-		metric{rollups.MetricClientSeconds, calledByService + " && parent.span:kind = client", "parent.span:duration", tempo},
+		metric{promnames.MetricRequests, calledByService, "", tempo},
+		metric{promnames.MetricFailed, calledByService + " && (status = error || parent.span:status = error)", "", tempo},
+		metric{promnames.MetricServerSeconds, calledByService, "duration", tempo},
+		metric{promnames.MetricClientSeconds, calledByService + " && parent.span:kind = client", "parent.span:duration", tempo},
 	) {
 		s := &spans{metric: m.name, naming: m.naming, labels: map[string]string{}, isHistogram: m.duration != ""}
 		if s.isHistogram && !promeval.SelectsNative(metrics, matchers, m.name) {
@@ -93,16 +94,16 @@ func spansOf(matchers []*labels.Matcher, metrics *limits.Metrics, builtIn [rollu
 var environmentFields = [...]string{rollups.Operations: "span:environment", rollups.Edges: "parent.span:environment"}
 
 // addLabels adds the built-in labels that TraceQL has a field for.
-func (s *spans) addLabels(matchers []*labels.Matcher, subject rollups.Subject, builtIn []rollups.Label) {
+func (s *spans) addLabels(matchers []*labels.Matcher, subject rollups.Subject, builtIn []promnames.Label) {
 	for _, l := range builtIn {
 		switch l.Name {
 		case "service":
 			s.text(matchers, s.naming.Service, "resource.service.name")
 		case "span_name":
 			s.text(matchers, l.Name, "name")
-		case rollups.LabelOperation:
+		case promnames.LabelOperation:
 			s.text(matchers, l.Name, "span:operation")
-		case rollups.LabelEnvironment:
+		case promnames.LabelEnvironment:
 			s.text(matchers, l.Name, environmentFields[subject])
 		case "span_kind":
 			s.oneOf(matchers, l.Name, "kind", traceql.Kind, 6)
@@ -112,9 +113,9 @@ func (s *spans) addLabels(matchers []*labels.Matcher, subject rollups.Subject, b
 			s.text(matchers, l.Name, "parent.resource.service.name")
 		case "server":
 			s.text(matchers, l.Name, "resource.service.name")
-		case rollups.LabelNamespace, rollups.LabelServerNamespace:
+		case promnames.LabelNamespace, promnames.LabelServerNamespace:
 			s.attribute(matchers, l.Name, "resource.service.namespace")
-		case rollups.LabelClientNamespace:
+		case promnames.LabelClientNamespace:
 			s.attribute(matchers, l.Name, "parent.resource.service.namespace")
 		}
 	}
@@ -197,6 +198,6 @@ func labelValue(v traceql.Value) string {
 	default:
 		return v.Text()
 	}
-	all := rollups.Operations.Labels()
-	return all[slices.IndexFunc(all, func(l rollups.Label) bool { return l.Field == by })].Value(&k)
+	all := promnames.Labels(rollups.Operations)
+	return all[slices.IndexFunc(all, func(l promnames.Label) bool { return l.Field == by })].Value(&k)
 }

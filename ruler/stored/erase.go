@@ -14,7 +14,7 @@ import (
 	"github.com/clewtrace/clew/storage/deletion"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/redaction"
-	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/rollups/promnames"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 )
@@ -66,7 +66,7 @@ func affectsRules(r *deletion.Record) bool {
 func afterDeletion(all []*Rule, r *deletion.Record, rules *derived.Rules, metrics *limits.Metrics) (kept []*Rule, changed []string) {
 	deleted := withEnvironments(deletedValues(r), rules)
 	_, attributeLabels := metrics.Dimensions()
-	labelIsAttribute := slices.Contains(attributeLabels, rollups.LabelEnvironment)
+	labelIsAttribute := slices.Contains(attributeLabels, promnames.LabelEnvironment)
 	for _, rule := range all {
 		next := rule
 		switch {
@@ -184,7 +184,7 @@ func isEnvironment(field string, labelIsAttribute bool) bool {
 	switch strings.Trim(field, "\"'`") {
 	case environmentField, "parent." + environmentField, asLabel(environmentField):
 		return true
-	case rollups.LabelEnvironment:
+	case promnames.LabelEnvironment:
 		return !labelIsAttribute
 	}
 	return false

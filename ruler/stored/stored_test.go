@@ -143,7 +143,7 @@ func TestKeptRules(t *testing.T) {
 		version  uint32
 		data     string
 		readable bool
-	}{{1, kept, true}, {2, kept, true}, {2, withEnvironments, true}, {3, withRequests, true}, {4, kept, false},
+	}{{1, kept, true}, {2, kept, true}, {2, withEnvironments, true}, {3, withRequests, true}, {4, kept, true}, {5, kept, false},
 		{1, kept[:50], false}, {1, `{"rules":[null]}`, false}, {1, `{"rules":[{"name":"a"}]}`, false}} {
 		store := &backendtest.Memory{}
 		if err := duty.NewState(store, "t", object).Save(t.Context(), c.version, []byte(c.data)); err != nil {

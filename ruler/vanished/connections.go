@@ -14,6 +14,7 @@ import (
 	"github.com/clewtrace/clew/ruler/rulefile"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/rollups/promnames"
 )
 
 // A service that gets no connection sends no query. So no call fails while a database is down, and a rule about its
@@ -21,7 +22,7 @@ import (
 
 // addFailedCalls adds the peers whose failed calls a selector counts. required is its promeval.RequiredValues.
 func (list *names) addFailedCalls(selector []*labels.Matcher, required map[string][]string) {
-	if !rulefile.Named(selector, rollups.MetricFailed) || rulefile.Named(selector, rollups.MetricRequests) {
+	if !rulefile.Named(selector, promnames.MetricFailed) || rulefile.Named(selector, promnames.MetricRequests) {
 		return
 	}
 	list.add(FailedCalls, required["client"], required["server"]...)
@@ -110,5 +111,5 @@ func (w *Watch) connectionsWarning(n Name) string {
 	return fmt.Sprintf("the rule may not fire while %.200q is down, because failed connections are not failed calls: "+
 		`add the alert "Failed connections" from the page of that dependency, or a rule for `+
 		`sum(rate(%s{service=%.200q, operation=%.200q, status_code="STATUS_CODE_ERROR"}[5m])) > 0`,
-		l.peer, rollups.MetricCalls, l.service, c.operation)
+		l.peer, promnames.MetricCalls, l.service, c.operation)
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/clewtrace/clew/ruler/rulefile"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/rollups/promnames"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 )
 
@@ -77,7 +78,7 @@ func TestRuleThatMissesFailedConnections(t *testing.T) {
 		{Service: "job", Operation: "connect", Stage: derived.Connect, Server: db},
 	}, []rollups.Key{{Client: api, Server: db}, {Client: api, Server: cache}, {Client: api, Server: pay}, {Client: job, Server: db}})
 	failed := func(matchers string) string {
-		return "sum(rate(" + rollups.MetricFailed + "{" + matchers + "}[5m])) > 0"
+		return "sum(rate(" + promnames.MetricFailed + "{" + matchers + "}[5m])) > 0"
 	}
 	const (
 		advice   = `sum(rate(traces_spanmetrics_calls_total{service="api", operation="pg-pool.connect", status_code="STATUS_CODE_ERROR"}[5m])) > 0`
@@ -95,7 +96,7 @@ func TestRuleThatMissesFailedConnections(t *testing.T) {
 		{[]string{failed(`server="db"`), fromForm}, ""},
 		{[]string{failed(`server=~"pay|cache"`)}, ""},
 		{[]string{failed(`connection_type=""`)}, ""},
-		{[]string{`rate(` + rollups.MetricRequests + `{server="db"}[5m]) < 1`}, ""},
+		{[]string{`rate(` + promnames.MetricRequests + `{server="db"}[5m]) < 1`}, ""},
 	} {
 		got := warningsOf(t, src, c.rules...)
 		if !strings.Contains(got, c.want) || (got == "") != (c.want == "") {

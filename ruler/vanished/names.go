@@ -16,6 +16,7 @@ import (
 	"github.com/clewtrace/clew/ruler/rulefile"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/rollups/promnames"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 )
 
@@ -101,9 +102,9 @@ func OfRule(rule *rulefile.Rule, metrics *limits.Metrics) []Name {
 	}
 	for _, selector := range parser.ExtractSelectors(rule.PromQL) {
 		required := promeval.RequiredValues(selector, metrics)
-		list.add(Operation, required["service"], required[rollups.LabelOperation]...)
+		list.add(Operation, required["service"], required[promnames.LabelOperation]...)
 		list.addNodes(selector, required)
-		list.add(Environment, required["service"], required[rollups.LabelEnvironment]...)
+		list.add(Environment, required["service"], required[promnames.LabelEnvironment]...)
 		list.addFailedCalls(selector, required)
 	}
 	return list

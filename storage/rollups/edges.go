@@ -21,7 +21,6 @@ import (
 //	edges_nested.go    CLIENT spans within CLIENT spans, and retries
 //	edges_repeats.go   siblings for one call to a database or a model
 //	outcomes.go        how a call has ended
-//	call_outcomes.go   the same for searches
 //	edges_messages.go  messages that one trace can count
 //	links*.go          whatever depends on other traces
 

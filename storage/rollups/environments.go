@@ -142,3 +142,6 @@ func (s Stored) WithKnownEnvironments(rules *derived.Rules, v *View) Packed {
 }
 
 func forgetEnvironment(k *Key) { k.Environment = derived.UnknownEnvironment }
+
+// IsOneEnvironment reports whether a Key.Environment is that of its spans, and does not stand for rare or unknown ones.
+func IsOneEnvironment(name string) bool { return isFoldable(name) }

@@ -10,6 +10,8 @@ import (
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
+// Some operations have only failures, and so need the baseline of other spans: streams that do not open, and crashes.
+
 // A span counts in the minute in which it starts. So a restart that cuts all open streams looks like a fault since the
 // oldest was opened, and seems to go on until the new ones have spans. If they cannot be opened again, those attempts fail.
 
@@ -75,4 +77,48 @@ func (fl *fleet) endingAround(moment float64, points []rollups.Point) (n float64
 		}
 	}
 	return n
+}
+
+// A handler that crashes may not get to name its span after the route. Such an operation has only failures, and so no
+// baseline. Their share shows among all calls of the service.
+
+// addUnnamedFailures adds a subject for all calls of a service, if one of its operations has only failures.
+func (fl *fleet) addUnnamedFailures(sv *service) {
+	var unnamed []rollups.Point
+	for _, s := range sv.operations {
+		hasOthers := slices.ContainsFunc(s.points, func(p rollups.Point) bool { return p.Errors < p.Calls })
+		if s.entry && !s.wrapper && !hasOthers {
+			unnamed = append(unnamed, s.points...)
+		}
+	}
+	if unnamed == nil {
+		return
+	}
+	all := fl.allEntries(sv.whole.service)
+	all.unnamed = unnamed
+	fl.subjects = append(fl.subjects, all)
+}
+
+// clearOtherFaults empties the steps of such a subject in which only its other operations have a fault. A fault just
+// before would otherwise swallow this one. The episodes of those operations are the last in the list.
+func (fl *fleet) clearOtherFaults(s *subject, steps []tally.Calls, earlier []*episode) {
+	unnamed := fl.line.countsOf(&subject{points: s.unnamed}).calls
+	for _, e := range slices.Backward(earlier) {
+		if e.service != s.service {
+			return
+		}
+		for step := e.from; step < e.to; step++ {
+			if e.entry && e.reported() == Errors && unnamed[step] == 0 {
+				steps[step] = tally.Calls{}
+			}
+		}
+	}
+}
+
+// ofUnnamedFailures drops the episodes of such a subject that its other operations account for.
+func (fl *fleet) ofUnnamedFailures(episodes []*episode) []*episode {
+	return slices.DeleteFunc(episodes, func(e *episode) bool {
+		usual := fl.sumOf(e.unnamed, e.inBaseline).Calls * e.during.Calls / e.usual.Calls
+		return fl.sumOf(e.unnamed, e.includes).Calls-usual <= e.during.Excess(&e.usual, tally.Failures)/2
+	})
 }

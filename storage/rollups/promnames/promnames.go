@@ -1,9 +1,12 @@
-package rollups
+// Package promnames has the metric names, labels and buckets that rollups have in the Prometheus query API and in remote
+// write. They are those of Tempo's metrics generator, which Grafana expects.
+package promnames
 
-import "strconv"
+import (
+	"strconv"
 
-// The Prometheus query API and remote write use the same metric names, labels and buckets. They are those
-// of Tempo's metrics generator, which Grafana expects.
+	"github.com/clewtrace/clew/storage/rollups"
+)
 
 // Metric names. Histograms add the suffixes _bucket, _sum and _count.
 const (
@@ -19,13 +22,13 @@ const (
 // different kinds may share a name, and keys with the same labels form one series.
 type Label struct {
 	Name  string
-	Field Fields // what a Request must group by for the label
-	Value func(*Key) string
+	Field rollups.Fields // what a Request must group by for the label
+	Value func(*rollups.Key) string
 }
 
 // Labels returns the labels of a subject's series, without attributes. The result must not be modified.
-func (s Subject) Labels() []Label {
-	if s == Edges {
+func Labels(s rollups.Subject) []Label {
+	if s == rollups.Edges {
 		return edgeLabels
 	}
 	return operationLabels
@@ -33,8 +36,8 @@ func (s Subject) Labels() []Label {
 
 // OptionalLabels returns the labels that a subject's series have only if a query or a remote write target
 // names them. An attribute label of the same name takes precedence. The result must not be modified.
-func (s Subject) OptionalLabels() []Label {
-	if s == Edges {
+func OptionalLabels(s rollups.Subject) []Label {
+	if s == rollups.Edges {
 		return optionalEdgeLabels
 	}
 	return optionalOperationLabels
@@ -50,33 +53,30 @@ const (
 )
 
 // EnvironmentLabel is the optional label that all subjects have.
-var EnvironmentLabel = Label{LabelEnvironment, ByEnvironment, func(k *Key) string { return k.Environment }}
-
-// IsOneEnvironment reports whether a Key.Environment is that of its spans, and does not stand for rare or unknown ones.
-func IsOneEnvironment(name string) bool { return isFoldable(name) }
+var EnvironmentLabel = Label{LabelEnvironment, rollups.ByEnvironment, func(k *rollups.Key) string { return k.Environment }}
 
 var (
 	optionalOperationLabels = []Label{
-		{LabelOperation, ByService | ByOperation, func(k *Key) string { return k.Operation }}, // each service is folded separately
-		{LabelNamespace, ByNamespace, func(k *Key) string { return k.Namespace }},
+		{LabelOperation, rollups.ByService | rollups.ByOperation, func(k *rollups.Key) string { return k.Operation }}, // each service is folded separately
+		{LabelNamespace, rollups.ByNamespace, func(k *rollups.Key) string { return k.Namespace }},
 		EnvironmentLabel,
 	}
 	optionalEdgeLabels = []Label{
-		{LabelClientNamespace, ByClient | ByNamespace, func(k *Key) string { return k.Client.Namespace }},
-		{LabelServerNamespace, ByServer | ByNamespace, func(k *Key) string { return k.Server.Namespace }},
+		{LabelClientNamespace, rollups.ByClient | rollups.ByNamespace, func(k *rollups.Key) string { return k.Client.Namespace }},
+		{LabelServerNamespace, rollups.ByServer | rollups.ByNamespace, func(k *rollups.Key) string { return k.Server.Namespace }},
 		EnvironmentLabel,
 	}
 
 	operationLabels = []Label{
-		{"service", ByService, func(k *Key) string { return k.Service }},
-		{"span_kind", ByKind, func(k *Key) string { return nameOf(k.Kind, spanKinds) }},
-		{"span_name", ByName, func(k *Key) string { return k.Name }},
-		{"status_code", ByStatus, func(k *Key) string { return nameOf(k.Status, statusCodes) }},
+		{"service", rollups.ByService, func(k *rollups.Key) string { return k.Service }},
+		{"span_kind", rollups.ByKind, func(k *rollups.Key) string { return nameOf(k.Kind, spanKinds) }},
+		{"span_name", rollups.ByName, func(k *rollups.Key) string { return k.Name }},
+		{"status_code", rollups.ByStatus, func(k *rollups.Key) string { return nameOf(k.Status, statusCodes) }},
 	}
 	edgeLabels = []Label{
-		{"client", ByClient, func(k *Key) string { return k.Client.Name }},
-		{"connection_type", ByConnection, func(k *Key) string { return string(k.Connection) }},
-		{"server", ByServer, func(k *Key) string { return k.Server.Name }},
+		{"client", rollups.ByClient, func(k *rollups.Key) string { return k.Client.Name }},
+		{"connection_type", rollups.ByConnection, func(k *rollups.Key) string { return string(k.Connection) }},
+		{"server", rollups.ByServer, func(k *rollups.Key) string { return k.Server.Name }},
 	}
 
 	spanKinds   = []string{"SPAN_KIND_UNSPECIFIED", "SPAN_KIND_INTERNAL", "SPAN_KIND_SERVER", "SPAN_KIND_CLIENT", "SPAN_KIND_PRODUCER", "SPAN_KIND_CONSUMER"}
