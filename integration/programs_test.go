@@ -35,7 +35,10 @@ func (n *tolerated) UnmarshalJSON(text []byte) error {
 	return json.Unmarshal(text, (*[]int)(n))
 }
 
-type serviceTruth struct{ Requests, Failed, Refused tolerated }
+type serviceTruth struct {
+	Requests, Failed, Refused tolerated
+	Operations                map[string]operationTruth
+}
 
 // beyondSpans has what Clew cannot tell from the spans of a service. The manual lists these limits.
 var beyondSpans = map[string]struct{ failed, refused int }{
@@ -110,6 +113,7 @@ func checkProgram(t *testing.T, p *harness.Process, truthFile string, end time.T
 		if want.Refused != nil && !slices.Contains(want.Refused, got.Refused-miss.refused) {
 			t.Errorf("%s has %d refusals, want %v", name, got.Refused, want.Refused)
 		}
+		programPages{t, p, program, end}.checkOperations(name, want.Operations)
 	}
 }
 
