@@ -55,7 +55,8 @@ func TestNativeHistogramsAgainstPrometheus(t *testing.T) {
 		Resource: &resourcepb.Resource{Attributes: []*commonpb.KeyValue{service}}, ScopeSpans: []*tracepb.ScopeSpans{scope}}}})
 	ours := &harness.Prometheus{URL: "http://" + p.Tempo + "/prometheus"}
 
-	const counter, increase = "sum(" + promnames.MetricLatency + ")", "sum(increase(" + promnames.MetricLatency + "[1h]))"
+	const counter = "sum(" + promnames.MetricLatency + ")"
+	const increase = "sum(increase(" + promnames.MetricLatency + "[1h]))"
 	testwait.Until(t, "prometheus has scraped the histogram", func() bool {
 		has, _ := theirs.Has("histogram_count(" + counter + ")")
 		return has

@@ -127,10 +127,14 @@ func (n *Naming) spanMetrics() (all []*metric) {
 }
 
 func edgeMetrics() []*metric {
-	tempo, edge := &namings[0], metric{subject: rollups.Edges, fields: promnames.Labels(rollups.Edges)}
-	requests, failed := edge, edge
-	requests.name, requests.value = promnames.MetricRequests, countCalls
-	failed.name, failed.value = promnames.MetricFailed, func(p *rollups.Point) float64 { return p.Errors }
+	tempo := &namings[0]
+	edge := metric{subject: rollups.Edges, fields: promnames.Labels(rollups.Edges)}
+	requests := edge
+	requests.name = promnames.MetricRequests
+	requests.value = countCalls
+	failed := edge
+	failed.name = promnames.MetricFailed
+	failed.value = func(p *rollups.Point) float64 { return p.Errors }
 	return slices.Concat([]*metric{&requests, &failed},
 		tempo.metricsOf(promnames.MetricServerSeconds, edge, serverDurations), tempo.metricsOf(promnames.MetricClientSeconds, edge, clientDurations))
 }

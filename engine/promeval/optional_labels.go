@@ -97,7 +97,8 @@ func (c *catalog) withOptional(s rollups.Subject, usual []promnames.Label) []pro
 		if !c.named[l.Name] {
 			continue
 		}
-		if all = append(all, l); l.Name == promnames.LabelOperation && !c.named[spanNameLabel] {
+		all = append(all, l)
+		if l.Name == promnames.LabelOperation && !c.named[spanNameLabel] {
 			all = slices.DeleteFunc(all, func(l promnames.Label) bool { return l.Name == spanNameLabel })
 		}
 	}
