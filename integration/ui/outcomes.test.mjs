@@ -69,7 +69,6 @@ test('the trace page and Explore go by the outcome, not by the status', async ()
   await details().getByText('refused, HTTP 404').waitFor();
   assert.equal(await f.page.locator('.mark.error').count(), 0);
   await f.open(`/trace/${traceID('b', 0)}`);
-  await f.rows().first().click();
   await details().getByText('failed, HTTP 500').waitFor();
   assert.equal(await f.page.locator('.mark.error').count(), 1);
   await f.open('/explore?q={ resource.service.name = "library" }');
