@@ -295,6 +295,11 @@ var intendedDifferences = []intendedDifference{
 		reason: "A new field says whether a rule can name outcomes.",
 	},
 	{
+		releases: "bf2859b0 1f598f6c 5d311dea 03fa2427", request: `^POST /api/mcp`,
+		what:   `added \.body\.result\.tools\[get-errors\]\.inputSchema\.properties\.outcome`,
+		reason: "A new argument asks for refused or cancelled spans.",
+	},
+	{
 		releases: "bf2859b0", request: `^GET /api/metrics/latencies `, what: `changed \.body\.metrics\[.*\]\.metricPoints\[.*\]\.gaugeValue\.doubleValue`,
 		reason: "A quantile of the Monitor API is within 1.1 % of the true value.",
 	},

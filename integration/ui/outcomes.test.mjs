@@ -76,8 +76,10 @@ test('the trace page and Explore go by the outcome, not by the status', async ()
 });
 
 test('the trace page says so if it lacks the outcomes', async () => {
-  await f.page.route('**/api/clew/outcomes*', (route) => route.fulfill({ contentType: 'application/json', body: 'broken' }), { times: 1 });
   await f.open(`/trace/${traceID('b', 1)}`);
+  await f.rows().first().waitFor();
+  await f.page.route('**/api/clew/outcomes*', (route) => route.fulfill({ contentType: 'application/json', body: 'broken' }), { times: 1 });
+  await f.page.reload();
   await f.page.getByText('so failures go by their status').waitFor();
 });
 
