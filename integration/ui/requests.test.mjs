@@ -241,7 +241,7 @@ test('Explore writes the query for a measure and a grouping', async () => {
   await click('option', 'resource.service.version');
   const by = 'rate() by (resource.service.version)';
   await page.getByRole('rowheader', { name: '1.13.0' }).waitFor();
-  assert.equal(await field('TraceQL query').inputValue(), `({ ${cart} && status = error } | ${by}) / ({ ${cart} } | ${by})`);
+  assert.equal(await field('TraceQL query').inputValue(), `({ ${cart} && span:outcome = "failed" } | ${by}) / ({ ${cart} } | ${by})`);
   assert.match(await page.getByRole('row', { name: '1.13.0' }).innerText(), /\d\d %/);
   await inspect('explore');
 
