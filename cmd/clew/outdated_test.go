@@ -32,6 +32,7 @@ groups:
         requests: true
         expr: 'sum(increase(traces_spanmetrics_calls_total{service="shop", status_code="STATUS_CODE_ERROR"}[1h])) > 0'
       - alert: Outcome
+        range: 1h
         expr: '{ span:outcome = "failed" } | count_over_time() > 0'
 `
 
