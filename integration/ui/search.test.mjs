@@ -252,7 +252,11 @@ describe('plot', () => {
   test('has a point for each trace and says what it shows', async () => {
     await open('?limit=300');
     assert.equal(await plot().locator('svg > .point').count(), 300);
-    const errors = (await f.clew.summaries(300)).filter((s) => s.errorSpanCount).length;
+    // Jaeger's summaries go by the status, and the plot by the outcome.
+    const search = new URLSearchParams({ q: '{ span:outcome = "failed" }', limit: '1000' });
+    const { traces } = await (await fetch(`${f.clew.ui}${basePath}/api/clew/search?${search}`)).json();
+    const failed = new Set(traces.map((t) => t.traceId));
+    const errors = (await f.clew.summaries(300)).filter((s) => failed.has(s.traceId)).length;
     assert.equal(await plot().locator('svg > .point.error').count(), errors);
     assert.match(await page.getByRole('img', { name: /^Duration over time of 300 traces/ }).getAttribute('aria-label'), new RegExp(`, ${errors} with errors\\. The list below`));
     const log = await plot().locator('text').allTextContents();
