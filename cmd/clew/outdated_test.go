@@ -48,10 +48,10 @@ func TestFailuresBesideOutdatedBlocks(t *testing.T) {
 	})
 	c.Storage.BlockFormat = 0
 	c.Compactor.UpgradeRateBytes = 0
+	runFor(t, c, func(addr map[string]string) { pushCallsOfShop(t, addr, upgrade, time.Now(), true) }) // before an SLO counts
 	c.Ruler.Path = file(t, rulesOfFailures)
 	c.Ruler.EvaluationInterval = time.Second
 	runFor(t, c, func(addr map[string]string) {
-		pushCallsOfShop(t, addr, upgrade, time.Now(), true)
 		api := "http://" + addr["ports.jaeger"]
 		testwait.NoError(t, "all rules fire", func() error { return checkAllFire(t, api) })
 
