@@ -51,6 +51,8 @@ var beyondSpansOfOperations = map[string]map[string]operationTruth{
 	"fastapi/api":               {"GET /events": {1, 0}},
 	"fastapi-python-m/api":      {"GET /events": {1, 0}},
 	"gin-grpc/places":           {"routeguide.RouteGuide/ListFeatures": {2, 0}},
+	"hapi-aiohttp/hapi":         {"GET /events": {3, 0}},
+	"nestjs-pg/orders":          {"GET /api/orders/{id}/updates": {2, 0}},
 	"grpcio/stock":              {"/shop.Stock/Watch": {1, 0}},
 	"quarkus/tickets":           {"GET /events": {3, 0}},
 	"quarkus-one-port/tickets":  {"GET /events": {3, 0}},
@@ -69,11 +71,6 @@ var beyondSpansOfOperations = map[string]map[string]operationTruth{
 		"GET (no route)":          {},
 		"GET /*":                  {9, 0},
 	},
-}
-
-// misread has the services whose operations Clew counts wrongly, although their spans show the truth.
-var misread = map[string]string{
-	"nestjs-pg/orders": "the spans of controllers count as a layer with names of its own, so requests are spread over both names",
 }
 
 // parameter matches a variable part of a route, as the frameworks write it.
@@ -110,14 +107,8 @@ func (pages programPages) checkOperations(service string, truth map[string]opera
 		}
 	}
 	got := pages.requestsByOperation(service)
-	isRight := maps.Equal(got, want)
-	switch why := misread[key]; {
-	case why == "" && !isRight:
+	if !maps.Equal(got, want) {
 		pages.Errorf("%s has the operations\n%+v, want\n%+v", service, got, want)
-	case why != "" && isRight:
-		pages.Errorf("the operations of %s are right: remove it from misread", service)
-	case why != "":
-		pages.Logf("%s is misread: %s", service, why)
 	}
 }
 

@@ -306,6 +306,9 @@ var scenes = []struct {
 	{"no span begins the work", repeat(15, func(s *site, at time.Duration) {
 		s.span(s.span(s.span(nil, "web", client, at, 9*ms), "pay", internal, ms, 5*ms), "pay", internal, ms, ms)
 	}), "no-requests 30"},
+	{"only the database is instrumented", repeat(12, func(s *site, at time.Duration) {
+		s.span(nil, "pay", client, at, ms, "db.system=sqlite")
+	}), "no-requests 12"},
 	{"paths have no routes", paths("/cart", "/orders/7", "/orders/8", "/users"), "one-operation 20/20"},
 	{"they differ only by IDs", paths("/orders/7", "/orders/8", "/orders/9"), ""},
 	{"one route has many paths", repeat(20, func(s *site, at time.Duration) {

@@ -49,7 +49,7 @@ func (c *checker) checkRequests(ctx context.Context) error {
 		return err
 	}
 	switch doubt := c.profile.Doubt(); {
-	case doubt == traffic.EverySpanCounts:
+	case doubt == traffic.EverySpanCounts || isMostOf(c.statementsAmong(all), all):
 		c.reportAllRequests(NoRequests, all[0])
 		return nil
 	case doubt == traffic.NestedAreCalls || isMostOf(sample.belowOneSpan(), all):
@@ -69,7 +69,8 @@ func isMostOf(some, all []counted) bool { return float64(len(some)) >= nearlyAll
 
 func (c *checker) readRequests(ctx context.Context, in *period) (sample requestSample, _ error) {
 	const fields = "span:operation, kind, instrumentation:name, span:parentID, parent.span:kind, parent.resource.service.name, resource.service.name, "
-	query := c.profile.Query(derived.RoleRequest, c.visible) + " | select(" + fields + semconv.Fields(c.keysOf(semconv.Target), c.keysOf(routeKey)) + ")"
+	attributes := semconv.Fields(c.keysOf(semconv.Target), c.keysOf(routeKey), c.keysOf(semconv.DBSystem))
+	query := c.profile.Query(derived.RoleRequest, c.visible) + " | select(" + fields + attributes + ")"
 	found, err := c.reader().First(ctx, spans.Selection{
 		Query: query, Within: in.TimeRange, Sample: spans.ByHash(1, screenedSpans), Page: sampledTraces, SpansOfTrace: sampledOfTrace,
 	})
@@ -112,6 +113,12 @@ func (c *checker) keysOf(fact semconv.Fact) (keys semconv.Fact) {
 }
 
 func (r *counted) parent() string { return r.AsText("span:parentID") }
+
+// statementsAmong returns the requests that are calls to a database. They are all that a server without instrumentation sends.
+func (c *checker) statementsAmong(all []counted) []counted {
+	system := c.keysOf(semconv.DBSystem)
+	return slices.DeleteFunc(slices.Clone(all), func(r counted) bool { return r.Kind != ptrace.SpanKindClient || r.Text(system) == "" })
+}
 
 // belowOneSpan returns the calls of those traces in which many have the same parent. A caller has a span for each.
 func (sample requestSample) belowOneSpan() (found []counted) {

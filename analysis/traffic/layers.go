@@ -104,7 +104,7 @@ func (l *layers) nestOwnCalls(parts []*part) []*part {
 
 // chooseLayer sets innerStands and outer.
 func (l *layers) chooseLayer(parts []*part) {
-	operations, inner := callsByOperation(parts, isInnerRoute)
+	_, inner := callsByOperation(parts, isInnerRoute)
 	if inner == 0 {
 		return
 	}
@@ -118,7 +118,7 @@ func (l *layers) chooseLayer(parts []*part) {
 		return
 	}
 	isCarrier := func(p *part) bool { return isOuterCall(p) && !p.Facts.Has(derived.RPC) }
-	_, requests := callsByOperation(parts, func(p *part) bool { return isInnerRoute(p) && !p.Facts.Has(derived.ProbeFacts) })
+	operations, requests := callsByOperation(parts, func(p *part) bool { return isInnerRoute(p) && !p.Facts.Has(derived.ProbeFacts) })
 	_, procedures := callsByOperation(parts, func(p *part) bool { return isInnerRoute(p) && p.Facts.Has(derived.RPC) })
 	if procedures == inner {
 		isCarrier = func(p *part) bool { return mayCarry(p) && !p.Facts.Has(derived.RPC) }

@@ -152,6 +152,22 @@ func TestConduct(t *testing.T) {
 	}
 }
 
+// Of ten requests without a code, four have made their callers fail.
+func TestOnlyUnknownOverrulesRequestsWithoutCode(t *testing.T) {
+	rows := []row{spansOf(10, "a", "GET /b", server, 0), spansOf(10, "a", "GET /b", server, derived.NoCode), callsOf(4, "front", "a", derived.Dropped)}
+	for entry, want := range map[string]string{
+		"GET /b | cancelled => ok":      "GET /b 14/4, GET /b cancelled 6",
+		"GET /b | unknown => ok":        "GET /b 20",
+		"GET /b | unknown => cancelled": "GET /b 10, GET /b cancelled 10",
+		"GET /b | unknown => failed":    "GET /b 20/10",
+	} {
+		rules := Rules{Outcomes: (&limits.Metrics{Outcomes: []string{entry}}).OutcomeRules()}
+		if got := requestsIn(t, NewReader(&fleet{rows: rows}, rules, 0, minutes)); got != want {
+			t.Errorf("%s: got %s, want %s", entry, got, want)
+		}
+	}
+}
+
 func TestTenantOverrulesOutcomes(t *testing.T) {
 	pay := spansOf(10, "a", "POST /pay", server, 0)
 	limited := pay.ending(derived.OutcomeRefused, 429)

@@ -26,6 +26,8 @@ type change struct {
 	// code is that of the spans, if isByCode is set.
 	code     derived.Code
 	isByCode bool
+	// isUnanswered is set if the spans lack their usual code. Those whose callers got a server's error then count as failed.
+	isUnanswered bool
 }
 
 // decideOutcome gives a part the outcome that it counts with, and returns the tenant's rule for it, if any.
@@ -39,7 +41,7 @@ func (r *Reader) decideOutcome(p *part, h *habits) *limits.OutcomeRule {
 	if p.isUnanswered {
 		outcome = derived.OutcomeCancelled
 	}
-	rule := r.outcomeRule(p, outcome)
+	rule := r.outcomeRule(p, own)
 	if rule != nil {
 		outcome = rule.Outcome
 		p.isUnanswered = false
@@ -47,7 +49,7 @@ func (r *Reader) decideOutcome(p *part, h *habits) *limits.OutcomeRule {
 	if outcome == own {
 		return rule
 	}
-	p.change = &change{node: p.stored.node, operation: p.Operation, from: own, to: outcome}
+	p.change = &change{node: p.stored.node, operation: p.Operation, from: own, to: outcome, isUnanswered: p.isUnanswered}
 	if rule != nil && rule.Was == "" {
 		p.change.code = p.Facts.Code()
 		p.change.isByCode = true
@@ -161,11 +163,11 @@ func (p *Profile) Outcome(o derived.Outcome) string {
 	for _, c := range p.changes {
 		spans := c.condition(len(p.nodes) > 1)
 		switch {
-		case c.to == o && c.isUnanswered():
+		case c.to == o && c.isUnanswered:
 			gained = append(gained, And(spans, "!("+droppedCondition+")"))
 		case c.to == o:
 			gained = append(gained, spans)
-		case o == derived.OutcomeFailed && c.isUnanswered():
+		case o == derived.OutcomeFailed && c.isUnanswered:
 			gained = append(gained, And(spans, droppedCondition))
 		case c.from == o:
 			lost = append(lost, spans)
@@ -208,10 +210,6 @@ const droppedCondition = "parent.span:code >= 500"
 func (c *change) covers(operation string, own derived.Outcome, code derived.Code) bool {
 	isOfOperation := c.operation == operation || c.operation == ""
 	return isOfOperation && c.from == own && (!c.isByCode || c.code == code)
-}
-
-func (c *change) isUnanswered() bool {
-	return c.from == derived.OutcomeUnknown && c.to == derived.OutcomeCancelled
 }
 
 func (c *change) condition(withService bool) string {

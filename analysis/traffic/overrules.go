@@ -46,7 +46,7 @@ func (r *Reader) Overrules(ctx context.Context, id tenant.ID, names ...string) (
 	}
 	for _, name := range services {
 		for _, c := range r.Profile(Service{Name: name}).changes {
-			isUsual := c.isUnanswered() || c.from == derived.OutcomeUnknown && c.to == derived.OutcomeOK
+			isUsual := c.isUnanswered || c.from == derived.OutcomeUnknown && c.to == derived.OutcomeOK
 			if r.holdsEverywhere(c) {
 				c.node.Name = ""
 			}
@@ -79,7 +79,7 @@ func OverrulesOfTrace(ctx context.Context, source rollups.Source, id tenant.ID, 
 func (r *Reader) AddUnanswered(to Overrules) {
 	for _, name := range r.withoutCodes() {
 		for _, c := range r.Profile(Service{Name: name}).changes {
-			if c.isUnanswered() {
+			if c.isUnanswered {
 				to.add(c)
 			}
 		}
@@ -94,7 +94,8 @@ func (r *Reader) withoutCodes() []string {
 	for n, totals := range r.totals {
 		owner := r.owner(n)
 		for i := range totals {
-			if s := &totals[i]; s.Facts.Outcome() == derived.OutcomeUnknown && r.habitsOf(owner).coded[s.Operation] {
+			p := r.partOf(totals[i])
+			if p.Facts.Outcome() == derived.OutcomeUnknown && r.habitsOf(owner).usuallyHasCode(&p) {
 				names[owner.Name] = true
 			}
 		}
@@ -211,12 +212,12 @@ func (o Overrules) Only(has func(service, operation string) bool) (_ Overrules, 
 
 // To returns the TraceQL condition for the spans that get an outcome by themselves, or "" if there are none.
 func (o Overrules) To(outcome derived.Outcome) string {
-	return o.spans(func(c *change) bool { return c.to == outcome && !c.isUnanswered() })
+	return o.spans(func(c *change) bool { return c.to == outcome && !c.isUnanswered })
 }
 
 // NotTo returns the same for all other spans that change, including the unanswered ones.
 func (o Overrules) NotTo(outcome derived.Outcome) string {
-	return o.spans(func(c *change) bool { return c.to != outcome || c.isUnanswered() })
+	return o.spans(func(c *change) bool { return c.to != outcome || c.isUnanswered })
 }
 
 // Correct adds To to the condition for the spans with an outcome, and takes NotTo away. The condition stays an operand of
@@ -243,7 +244,9 @@ func Either(condition, other string) string {
 }
 
 // Unanswered returns the condition for the spans of Reader.AddUnanswered, or "".
-func (o Overrules) Unanswered() string { return o.spans((*change).isUnanswered) }
+func (o Overrules) Unanswered() string {
+	return o.spans(func(c *change) bool { return c.isUnanswered })
+}
 
 // UnansweredTo returns the same for those of them that count with an outcome. It is no condition on single spans.
 func (o Overrules) UnansweredTo(outcome derived.Outcome) string {

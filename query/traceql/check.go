@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"regexp"
 	"regexp/syntax"
+	"slices"
 	"strings"
 )
 
@@ -132,6 +133,26 @@ func (p *parser) checkBinary(pos int, o Op, l, r FieldExpr) {
 	if o == OpEqual || o == OpNotEqual {
 		completeID(l, r)
 		completeID(r, l)
+		p.checkOutcome(pos, l, r)
+		p.checkOutcome(pos, r, l)
+	}
+}
+
+var outcomesOf = map[Intrinsic][]string{
+	SpanOutcome:     {"ok", "failed", "refused", "cancelled", "unknown"},
+	SpanCallOutcome: {"ok", "failed", "refused", "cancelled", "repeat"},
+}
+
+// checkOutcome refuses a word that would match no span, such as "error" or "canceled".
+func (p *parser) checkOutcome(pos int, field, word FieldExpr) {
+	f, isField := field.(*Field)
+	l, isLiteral := word.(*Literal)
+	if !isField || !isLiteral || l.Value.Type != String {
+		return
+	}
+	known := outcomesOf[f.Intrinsic]
+	if known != nil && !slices.Contains(known, l.Value.S) {
+		p.fail(pos, "`%s` is never %s: it is one of %s", f, shorten(l.String()), strings.Join(known, ", "))
 	}
 }
 

@@ -123,6 +123,7 @@ func TestErrors(t *testing.T) {
 		{`{ status }`, "column 3: `status` is a status, not a condition: compare it with something"},
 		{`{ name = 1 }`, "column 8: `name` is a string and `1` is a number: `=` needs operands of the same type"},
 		{`{ status > ok }`, "column 10: `>` cannot be used with `status`, which is a status"},
+		{`{ span:outcome = "error" }`, "column 16: `span:outcome` is never \"error\": it is one of ok, failed, refused, cancelled, unknown"},
 		{`{ status = nil }`, "column 10: every span has a `status`: it is never nil"},
 		{`{ name =~ "(" }`, "column 8: regular expression \"(\": error parsing regexp: missing closing ): `(`"},
 		{`{ name =~ "(a{100}){20}" }`, "column 8: regular expression \"(a{100}){20}\": error parsing regexp: invalid repeat count: `{20}`"},

@@ -64,7 +64,7 @@ func TestOutcomes(t *testing.T) {
 		"the code 0":                        {server, attrs{"http.method": "GET", "http.status_code": "0"}, nil, OutcomeUnknown, 0},
 		"a client without a code":           {client, attrs{"http.method": "GET"}, nil, OutcomeOK, 0},
 		"a status that is no code of HTTP":  {server, attrs{"status": 500}, nil, OutcomeOK, 0},
-		"a closed connection beside 500":    {client, attrs{"error.type": "cancelled", http: 500}, nil, OutcomeFailed, 500},
+		"a closed connection beside 500":    {client, attrs{"canceled": "true", "component": "proxy", http: 500}, nil, OutcomeFailed, 500},
 		"any server's broken socket":        {server, attrs{"error.type": "java.net.SocketException"}, withError(""), OutcomeFailed, 0},
 		"a small code of JSON-RPC":          {server, attrs{"rpc.system.name": "jsonrpc", "rpc.response.status_code": "1"}, withError(""), OutcomeFailed, 0},
 	} {

@@ -15,7 +15,7 @@ var golang = []Dialect{
 	},
 	{
 		Library: "Go's SDK records a panic as an exception without a status, and the server's span then lacks its code", Shown: "gin-grpc", Since: 2,
-		When:  []Test{language("go"), isServer, has(httpMethod), not(has(httpCode)), event("exception")},
+		When:  []Test{language("go"), isServer, not(has(httpCode)), has(httpMethod), event("exception")},
 		Means: []Meaning{{Field: statusField, Value: integer(storage.StatusError)}},
 	},
 }

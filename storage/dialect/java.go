@@ -25,7 +25,7 @@ var java = slices.Concat(micrometer, jdbcSystems(), []Dialect{
 	},
 	{
 		Library: "The Java agent marks a call of WebClient whose subscription has ended", Shown: "agent-webflux-grpc", Since: 1,
-		When:  []Test{has(errorType, "cancelled"), isClient},
+		When:  []Test{has(errorType, "cancelled"), scope("io.opentelemetry.spring-webflux-*", "io.opentelemetry.reactor-netty-*"), isClient},
 		Means: []Meaning{is(Closed)},
 	},
 })

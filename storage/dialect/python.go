@@ -16,6 +16,12 @@ var python = []Dialect{
 		Means: []Meaning{is(Closed)},
 	},
 	{
+		Library: "aiohttp raises when a handler writes to a client that has left", Since: 2,
+		Shown: "hapi-aiohttp",
+		When:  []Test{scope("opentelemetry.instrumentation.aiohttp_server"), isError, message("*ConnectionResetError*")},
+		Means: []Meaning{is(Closed)},
+	},
+	{
 		Library: "Starlette's route for a mounted application is only its prefix", Shown: "fastapi", Since: 1,
 		When:  []Test{asgiScopes, has(httpRoute), {Field: spanField(httpRoute), Above: "http.target"}},
 		Means: []Meaning{is(Mount)},

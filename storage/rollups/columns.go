@@ -33,8 +33,9 @@ type columns struct {
 
 	hasOutcomes bool          // the rules are those of version 4 of the graph
 	meant       storage.Batch // see derived.Conventional
-	meantKinds  storage.Column
-	callers     storage.Column // dialect.Calls, or nil if no span has it
+	// sentKinds has the kinds of the spans, and meantKinds those that they stand for, once they are needed.
+	sentKinds, meantKinds numbering.Column
+	callers               storage.Column // dialect.Calls, or nil if no span has it
 
 	service, kind, status storage.Column
 	starts, durations     []int64
@@ -88,6 +89,7 @@ func readColumns(ctx context.Context, b storage.Batch, more ...storage.Field) (*
 	if c.err != nil {
 		return nil, c.err
 	}
+	c.sentKinds = numbering.NewColumn(c.kind, numbering.Integer)
 	c.starts, c.durations = starts.Ints(), durations.Ints()
 	return c, nil
 }
@@ -180,7 +182,7 @@ func (c *columns) readFacts() {
 // factsOfFew returns the facts of a row, for a caller that needs those of few spans. It reads only what the facts of the
 // row's kind depend on.
 func (c *columns) factsOfFew(row int) derived.Facts {
-	kind := c.meantKind(row)
+	kind := c.meantKind(row, c.sentKind(row))
 	if kind < kindServer || kind > kindConsumer {
 		kind = kindInternal
 	}
@@ -200,19 +202,18 @@ func factsAt(byRow []derived.Facts, row int) derived.Facts {
 	return byRow[row]
 }
 
-func (c *columns) sentKind(row int) int32 { return int32(storage.ValueAt(c.kind, row).Num) }
+func (c *columns) sentKind(row int) int32 { return c.sentKinds.At(row) }
 
-// meantKind is derived.KindOf without the facts. No dialect changes the kind of a SERVER, PRODUCER or CONSUMER span.
-func (c *columns) meantKind(row int) int32 {
-	kind := c.sentKind(row)
+// meantKind is derived.KindOf without the facts, for a row of some kind. No dialect changes the kind of a SERVER, PRODUCER or CONSUMER span.
+func (c *columns) meantKind(row int, kind int32) int32 {
 	isSure := IsIncoming(kind) || kind == kindProducer
 	if isSure || !c.hasOutcomes {
 		return kind
 	}
-	if c.meantKinds == nil {
-		c.meantKinds = c.meantColumn(storage.Field{Of: storage.OfKind})
+	if c.meantKinds.Source == nil {
+		c.meantKinds = numbering.NewColumn(c.meantColumn(storage.Field{Of: storage.OfKind}), numbering.Integer)
 	}
-	return int32(storage.ValueAt(c.meantKinds, row).Num)
+	return c.meantKinds.At(row)
 }
 
 func (c *columns) hasStage(row int) bool { return c.stages != nil && c.stages[row] != derived.NoStage }
@@ -238,7 +239,7 @@ func (c *columns) kindInGraph(row int) int32 {
 		return kindClient
 	}
 	kind := c.sentKind(row)
-	if c.meantKind(row) == kind {
+	if c.meantKind(row, kind) == kind {
 		return kind
 	}
 	return c.kindWith(c.factsOfFew(row), row, kind)

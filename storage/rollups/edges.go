@@ -134,9 +134,9 @@ type edgeCounter struct {
 	created createdMessages
 	judged  judgements
 
-	// These map a column's value numbers to names, to a kind, and to 1 for an error.
-	services, namespaces, kinds, errors numbering.Column
-	edges                               numbering.Memo[edgeOf, *row]
+	// These map a column's value numbers to names, and to 1 for an error.
+	services, namespaces, errors numbering.Column
+	edges                        numbering.Memo[edgeOf, *row]
 
 	// Scratch space.
 	waiting     []waitingTraces

@@ -93,7 +93,7 @@ func (e *edgeCounter) isCreated(row int, n *node, queue peer) bool {
 		}
 		c.searched[at] = true
 		for other := int(e.traces.First[at]); other < int(e.traces.First[at+1]); other++ {
-			if e.kinds.At(other) != kindProducer {
+			if e.sentKinds.At(other) != kindProducer {
 				continue
 			}
 			if p := e.queueOf(other, kindProducer); p.role == naming.Creates {

@@ -14,7 +14,6 @@ import (
 
 func (e *edgeCounter) numberValues() {
 	e.services, e.namespaces = e.names.Numbered(e.service, naming.StringOf), e.names.Numbered(e.column(namespaceField), naming.StringOf)
-	e.kinds = numbering.NewColumn(e.kind, numbering.Integer)
 	e.errors = numbering.NewColumn(e.status, func(v storage.Value, _ bool) int32 {
 		if v.Num == storage.StatusError {
 			return 1
@@ -43,7 +42,7 @@ func (e *edgeCounter) appendPickedNodes() {
 		return
 	}
 	p := &e.picked
-	p[0], p[1], p[2] = e.services.Pick(e.rows, p[0]), e.kinds.Pick(e.rows, p[1]), e.errors.Pick(e.rows, p[2])
+	p[0], p[1], p[2] = e.services.Pick(e.rows, p[0]), e.sentKinds.Pick(e.rows, p[1]), e.errors.Pick(e.rows, p[2])
 	p[3] = e.namespaces.Pick(e.rows, p[3])
 	for i, row := range e.rows {
 		if e.hasStage(int(row)) {

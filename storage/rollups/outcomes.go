@@ -118,7 +118,8 @@ func (n *node) serves(facts derived.Facts) bool {
 }
 
 // judgeRequests applies the rules that depend on the request of a span:
-//   - A failure in any of its layers fails a request.
+//   - A failure in any of its layers fails a request. One without a code yields to a refusal or a cancellation: frameworks
+//     mark the exception behind a 404 as an error.
 //   - A cancelled CLIENT span has timed out if its request has failed, and no other call of that request has. See mayBeTimeout.
 //   - A span that only stands for a consumer counts nothing within a request that processes a message.
 func (e *edgeCounter) judgeRequests(from int, nodes []node) {
@@ -171,7 +172,8 @@ func (e *edgeCounter) findRequests(from int, nodes []node) []request {
 			e.requests[i].first = above
 		case nodes[above].serves(e.facts[from+int(above)]):
 			e.requests[i].first = above
-			if failed {
+			isExcused := facts.Code() == 0 && e.facts[from+int(above)].Has(derived.Refused|derived.Cancelled)
+			if failed && !isExcused {
 				nodes[above].impose(derived.Failed)
 			}
 		}

@@ -39,18 +39,24 @@ func EachStoreCall(ctx context.Context, b storage.Batch, yield func(*StoreCall))
 	if err != nil {
 		return err
 	}
+	clients := storage.NewBitmap(b.Rows())
+	for row := range stores.Each {
+		if c.kindInGraph(row) == kindClient {
+			clients.Set(row)
+		}
+	}
 	called := func(row int) (p peer) {
-		if stores.Has(row) && c.kindInGraph(row) == kindClient {
+		if clients.Has(row) {
 			p = c.peerOf(row, kindClient)
 		}
 		return p
 	}
-	judged, err := c.judgeStoreCalls(stores, tree.Parent)
+	judged, err := c.judgeStoreCalls(clients, tree.Parent)
 	if err != nil {
 		return err
 	}
 	var call StoreCall
-	for row := range stores.Each {
+	for row := range clients.Each {
 		p, up := called(row), row-int(tree.Parent[row])
 		isStore := p.kind == Database || p.kind == Cache
 		isInner := up != row && called(up).kind == p.kind && textAt(c.service, up) == textAt(c.service, row)
@@ -65,7 +71,7 @@ func EachStoreCall(ctx context.Context, b storage.Batch, yield func(*StoreCall))
 	return c.err
 }
 
-// judgeStoreCalls returns the judgements of some rows. Most batches need only the outcomes of these rows, which cost
+// judgeStoreCalls returns the judgements of some CLIENT spans. Most batches need only the outcomes of these rows, which cost
 // a fraction of the edges.
 func (c *columns) judgeStoreCalls(rows storage.Bitmap, parents []uint32) (judgements, error) {
 	if !c.hasOutcomes {
@@ -101,10 +107,8 @@ func (c *columns) dependOnOthers(rows storage.Bitmap, parents []uint32, facts []
 	depends := false
 	seen := storage.NewBitmap(c.batch.Rows())
 	for row := range rows.Each {
-		if c.kindInGraph(row) == kindClient {
-			c.addClient(row)
-			depends = depends || factsAt(facts, row).Has(derived.Cancelled) || c.isBelowCall(row, parents, seen)
-		}
+		c.addClient(row)
+		depends = depends || factsAt(facts, row).Has(derived.Cancelled) || c.isBelowCall(row, parents, seen)
 	}
 	c.eachRepeat(func(int, int) { depends = true })
 	return depends

@@ -166,6 +166,7 @@ func (g *graph) judgeRequests(spans []*span) {
 	}
 	hasFailedCall := map[*span]bool{}
 	failed := slices.DeleteFunc(slices.Clone(spans), func(s *span) bool { return !s.failed() })
+	unserved := slices.DeleteFunc(slices.Clone(spans), func(s *span) bool { return !s.facts.Has(derived.Refused | derived.Cancelled) })
 	for _, s := range failed {
 		if s.isCalledFromOutside() {
 			hasFailedCall[s.parent.request()] = true
@@ -173,7 +174,8 @@ func (g *graph) judgeRequests(spans []*span) {
 		if s.is(client, producer) {
 			hasFailedCall[s.request()] = true
 		}
-		if s.serves() {
+		isExcused := s.facts.Code() == 0 && slices.Contains(unserved, s.request())
+		if s.serves() && !isExcused {
 			s.request().fail()
 		}
 	}

@@ -13,7 +13,7 @@ import (
 // OutcomeRule is an entry of Metrics.Outcomes.
 type OutcomeRule struct {
 	Service, Operation Glob
-	// Was is the outcome of the spans that the rule applies to. If it is empty, their codes from FirstCode to LastCode decide.
+	// Was is the span:outcome of the spans that the rule applies to. If it is empty, their codes from FirstCode to LastCode decide.
 	Was                 derived.Outcome
 	FirstCode, LastCode derived.Code
 	Outcome             derived.Outcome
@@ -70,8 +70,9 @@ func (r *OutcomeRule) parseEnding(text string) error {
 	if r.Was != "" {
 		return nil
 	}
-	if text == "unknown" { // it is also a value of span:outcome
-		return errors.New(`"unknown" is no outcome of a request: for the code of gRPC, write 2 or UNKNOWN`)
+	if text == string(derived.OutcomeUnknown) { // the code of gRPC is in upper case
+		r.Was = derived.OutcomeUnknown
+		return nil
 	}
 	if code, ok := derived.GRPCCodeNamed(text); ok {
 		text = strconv.Itoa(int(code))

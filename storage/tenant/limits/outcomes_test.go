@@ -12,7 +12,6 @@ func TestWrongOutcomesNameTheCause(t *testing.T) {
 		" | 429 => failed":             "SERVICE | OPERATION | CODE",
 		"POST /pay | 429 => error":     `no outcome "error"`,
 		"POST /pay | 200 => failed":    `"200" is neither`,
-		"POST /pay | unknown => ok":    "write 2 or UNKNOWN",
 		"POST /pay | 2xx => failed":    `"2xx" is neither`,
 		"shop | POST /pay => failed":   `"POST /pay" is neither`,
 		"POST /pay | 65965 => refused": `"65965" is neither`,

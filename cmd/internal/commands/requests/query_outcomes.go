@@ -48,7 +48,7 @@ func (o *queryFlags) addOutcomes(ctx context.Context, a *queryAnswer) {
 	}
 }
 
-// outcomeText says whether a request has failed, and where its errors began: "failed 502, cart: no such item".
+// outcomeText says how a request has ended, and where its errors began: "failed 502, cart: no such item".
 func outcomeText(o *listing.Outcome) string {
 	if o == nil {
 		return "-"
@@ -57,6 +57,7 @@ func outcomeText(o *listing.Outcome) string {
 	if o.Failed {
 		text = "failed"
 	}
+	text = cmp.Or(string(o.Outcome), text) // a server of 0.5.0 sends none
 	if o.Status != "" {
 		text += " " + o.Status
 	}
