@@ -16,17 +16,15 @@ import (
 )
 
 // CallsSummary has a sample of a block's calls to databases and caches.
-var CallsSummary = view.Summary{Kind: "own-calls1", Rules: callsample.SummaryRules, Compute: func(ctx context.Context, v view.View) ([]byte, error) {
-	s := callsample.NewSummarizer()
-	fits, err := summarize(ctx, v, callsample.Fields(ctx), func(ctx context.Context, b storage.Batch) (int64, error) {
-		err := s.Read(ctx, b, nil)
-		return s.Bytes(), err
-	})
-	if !fits {
-		return nil, err
-	}
-	return s.Summary(), nil
+var CallsSummary = view.Summary{Kind: "own-calls1", Rules: callsample.SummaryRules, Begin: func(context.Context, view.View) (view.Summarizer, error) {
+	return callsSummarizer{callsample.NewSummarizer()}, nil
 }}
+
+type callsSummarizer struct{ *callsample.Sampler }
+
+func (callsSummarizer) Fields(ctx context.Context) []storage.Field { return callsample.Fields(ctx) }
+
+func (s callsSummarizer) Add(ctx context.Context, b storage.Batch) error { return s.Read(ctx, b, nil) }
 
 var errFewSummaries = errors.New("too many blocks lack their summaries")
 

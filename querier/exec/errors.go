@@ -22,19 +22,8 @@ const ErrorPartials = "error_partials"
 var cachedErrors = cache.Kind[*errorcount.List]{Name: ErrorPartials, Size: (*errorcount.List).Bytes}
 
 // ErrorsSummary has all errors of a block.
-var ErrorsSummary = view.Summary{Kind: "own-errors1", Rules: errorcount.SummaryRules, Compute: func(ctx context.Context, v view.View) ([]byte, error) {
-	s, err := errorcount.NewSummarizer(derived.FromContext(ctx), v.Bounds().MinStart)
-	if err != nil {
-		return nil, err
-	}
-	fits, err := summarize(ctx, v, s.Fields(ctx), func(ctx context.Context, b storage.Batch) (int64, error) {
-		err := s.Add(ctx, b)
-		return s.Bytes(), err
-	})
-	if !fits {
-		return nil, err
-	}
-	return s.Summary(), nil
+var ErrorsSummary = view.Summary{Kind: "own-errors1", Rules: errorcount.SummaryRules, Begin: func(ctx context.Context, v view.View) (view.Summarizer, error) {
+	return errorcount.NewSummarizer(derived.FromContext(ctx), v.Bounds().MinStart)
 }}
 
 // errorQuery is a request for errors while it is answered. All goroutines add to one table, because tables

@@ -2,6 +2,8 @@ package view
 
 import (
 	"context"
+	"errors"
+	"slices"
 
 	"github.com/clewtrace/clew/engine/plan"
 	"github.com/clewtrace/clew/internal/memory"
@@ -19,20 +21,30 @@ type Summary struct {
 	Kind corrections.Kind
 	// Rules identifies what the contents depend on, besides the rows and the tenant's derived.Rules.
 	Rules string
-	// Compute returns the summary of a view that hides nothing, or nil if it would exceed corrections.MaxBytes.
-	Compute func(ctx context.Context, v View) ([]byte, error)
+	// Begin returns a Summarizer for a view that hides nothing.
+	Begin func(ctx context.Context, v View) (Summarizer, error)
+	// whole takes the place of Begin in a BlockSummary.
+	whole func(context.Context, *block.Block, *manifest.Entry) ([]byte, error)
 }
+
+// A Summarizer makes a summary of the batches that it gets.
+type Summarizer interface {
+	// Fields returns the fields that Add is likely to read.
+	Fields(ctx context.Context) []storage.Field
+	Add(ctx context.Context, b storage.Batch) error
+	// Bytes returns the memory that it needs so far.
+	Bytes() int64
+	// Summary returns nil if the result would exceed corrections.MaxBytes.
+	Summary() []byte
+}
+
+// maxSummarizerBytes limits the memory in which a summary is made.
+const maxSummarizerBytes = 32 << 20
 
 // BlockSummary returns a Summary of how a whole block is stored, including its out-of-window part. Its reader must
 // not use it while a tombstone may affect either part.
 func BlockSummary(kind corrections.Kind, compute func(context.Context, *block.Block, *manifest.Entry) ([]byte, error)) Summary {
-	return Summary{Kind: kind, Compute: func(ctx context.Context, v View) ([]byte, error) {
-		b, err := v.set.Blocks.Open(v.set.Tenant, v.source().Entry)
-		if err != nil {
-			return nil, err
-		}
-		return compute(ctx, b, v.source().Entry)
-	}}
+	return Summary{Kind: kind, whole: compute}
 }
 
 // summaryStore is implemented by snapshot.Blocks that have the summaries which the compactor has stored.
@@ -104,26 +116,110 @@ func (s *Set) StoreSummaries(ctx context.Context, sources []int32, all []Summary
 		return err
 	}
 	for _, i := range s.Working(sources) {
-		for _, of := range all {
-			if err := s.View(i).storeSummary(ctx, of, notes); err != nil {
-				return err
-			}
+		if err := s.View(i).storeSummaries(ctx, all, notes); err != nil {
+			return err
 		}
 	}
 	return nil
 }
 
-func (v View) storeSummary(ctx context.Context, of Summary, notes corrections.Sink) error {
-	if !v.isAsStored() || !notes.Wants(v.source().Entry, v.nameOf(of)) {
+func (v View) storeSummaries(ctx context.Context, all []Summary, notes corrections.Sink) error {
+	if !v.isAsStored() {
 		return nil
 	}
-	var summary []byte
+	isUnwanted := func(of Summary) bool { return !notes.Wants(v.source().Entry, v.nameOf(of)) }
+	wanted := slices.DeleteFunc(slices.Clone(all), isUnwanted)
+	if len(wanted) == 0 {
+		return nil
+	}
+	var results [][]byte
 	err := v.set.ReadOne(ctx, v.Source, func(ctx context.Context, _ storage.Source) (err error) {
-		summary, err = of.Compute(ctx, v)
+		results, err = v.summarize(ctx, wanted)
 		return err
 	})
-	if err != nil || v.source().Failed {
-		return err
+	for i := 0; i < len(results) && err == nil && !v.source().Failed; i++ {
+		err = notes.Put(ctx, v.nameOf(wanted[i]), corrections.Compress(results[i]))
 	}
-	return notes.Put(ctx, v.nameOf(of), corrections.Compress(summary))
+	return err
+}
+
+// summarize returns nil for each summary that is too large.
+func (v View) summarize(ctx context.Context, all []Summary) (results [][]byte, err error) {
+	results = make([][]byte, len(all))
+	active := make([]Summarizer, len(all))
+	for i, of := range all {
+		if of.whole != nil {
+			results[i], err = v.summarizeBlock(ctx, of)
+		} else {
+			active[i], err = of.Begin(ctx, v)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	if err := v.feed(ctx, active); err != nil {
+		return nil, err
+	}
+	for i, s := range active {
+		if s != nil {
+			results[i] = s.Summary()
+		}
+	}
+	return results, nil
+}
+
+func (v View) summarizeBlock(ctx context.Context, of Summary) ([]byte, error) {
+	b, err := v.set.Blocks.Open(v.set.Tenant, v.source().Entry)
+	if err != nil {
+		return nil, err
+	}
+	return of.whole(ctx, b, v.source().Entry)
+}
+
+var errAllTooLarge = errors.New("the summaries are too large")
+
+// feed passes each batch to all summarizers in turn, so that its columns and outcomes are read once. It skips those that
+// are nil, and sets one to nil when it needs too much memory.
+func (v View) feed(ctx context.Context, active []Summarizer) error {
+	var fields []storage.Field
+	for _, s := range active {
+		if s != nil {
+			fields = append(fields, s.Fields(ctx)...)
+		}
+	}
+	if fields == nil {
+		return nil
+	}
+	held := memory.NewMeter(ctx)
+	defer held.Release()
+	err := v.Each(ctx, "summarize", fields, func(ctx context.Context, _ int, b *Batch) error {
+		bytes, err := addToAll(ctx, active, b.Spans)
+		if err != nil {
+			return err
+		}
+		return held.Reach(int(bytes))
+	})
+	if errors.Is(err, errAllTooLarge) {
+		return nil
+	}
+	return err
+}
+
+func addToAll(ctx context.Context, active []Summarizer, b storage.Batch) (bytes int64, err error) {
+	err = errAllTooLarge
+	for i, s := range active {
+		if s == nil {
+			continue
+		}
+		if err := s.Add(ctx, b); err != nil {
+			return 0, err
+		}
+		if s.Bytes() > maxSummarizerBytes {
+			active[i] = nil
+			continue
+		}
+		bytes += s.Bytes()
+		err = nil
+	}
+	return bytes, err
 }

@@ -334,8 +334,17 @@ func (r *signReader) isRuledOut(t *signTest, f storage.Field) bool {
 	return isWorthIt && !slices.ContainsFunc(values, func(v storage.Value) bool { return t.signsOf(v) != 0 })
 }
 
+func (t *signTest) appliesToAny(byRow []signs) bool {
+	for _, s := range byRow {
+		if t.appliesTo(s) {
+			return true
+		}
+	}
+	return false
+}
+
 func (r *signReader) apply(ctx context.Context, t *signTest, f storage.Field) error {
-	if !slices.ContainsFunc(r.byRow, t.appliesTo) {
+	if !t.appliesToAny(r.byRow) {
 		return nil
 	}
 	c, err := r.batch.Column(ctx, f)
@@ -409,15 +418,18 @@ func (r *signReader) rowsToTest(t *signTest, c storage.Column) (rows, numbers []
 		return rows, storage.Pick(c, rows, r.numbers)
 	}
 	c.Numbers(r.numbers)
-	found := 0
-	for row, n := range r.numbers {
-		if n >= 0 && t.appliesTo(r.byRow[row]) {
-			r.rows[found] = int32(row)
-			r.numbers[found] = n
-			found++
-		}
+	rows = r.rows
+	numbers = r.numbers
+	on := t.on
+	unless := t.unless
+	var found signs
+	for row, has := range r.byRow[:len(numbers)] { // without a branch, as in applyToAll
+		n := numbers[row]
+		rows[found] = int32(row)
+		numbers[found] = n
+		found += signs(uint32(^n) >> 31).when(has.has(on)).when(!has.has(unless))
 	}
-	return r.rows[:found], r.numbers[:found]
+	return rows[:found], numbers[:found]
 }
 
 // examine sets byValue for a column, and reports whether any value gives a sign. The first element is for no value.

@@ -142,7 +142,7 @@ func (b *batch) rowsOf(ctx context.Context, g given) (rows storage.Bitmap, err e
 // passing removes the rows that do not pass a test, and returns the rest.
 func (b *batch) passing(ctx context.Context, t *Test, rows storage.Bitmap) (_ storage.Bitmap, err error) {
 	var found storage.Bitmap
-	if t.cost() == cheap {
+	if t.cost() == cheap && rows.Count() > b.Rows()/4 {
 		found, err = b.foundInAll(ctx, t)
 	} else {
 		found, err = b.foundIn(ctx, t, rows)

@@ -33,7 +33,7 @@ var python = []Dialect{
 	},
 	{
 		Library: "Python's servers make an INTERNAL span for a request if any span is active", Shown: "fastapi-python-m", Since: 1,
-		When:  []Test{language("python"), isInternal, has("http.method"), has("http.target")},
+		When:  []Test{isInternal, language("python"), has("http.method"), has("http.target")},
 		Means: asServer,
 	},
 }

@@ -5,7 +5,7 @@ var towerHTTP = has("target", "tower_http::trace::make_span")
 var rust = []Dialect{
 	{
 		Library: "tracing sets the error status for any logged error, also if the request succeeds", Shown: "axum-conventions", Since: 1,
-		When:  []Test{language("rust"), isError, has(httpCode, "2*", "3*")},
+		When:  []Test{isError, language("rust"), has(httpCode, "2*", "3*")},
 		Means: []Meaning{noError},
 	},
 	{

@@ -3,7 +3,6 @@ package indexer
 import (
 	"context"
 	"errors"
-	"slices"
 
 	"github.com/clewtrace/clew/internal/grow"
 	"github.com/clewtrace/clew/storage"
@@ -23,7 +22,8 @@ type batch struct {
 	lacking map[string]int
 
 	columns map[storage.Field]storage.Column
-	shapes  []uint32 // the distinct shapes of the rows
+	shapes  []uint32        // the distinct shapes of the rows
+	keys    map[string]bool // of these shapes; nil until they are needed
 	// resources has the distinct resources of the rows, and resourceOf each row's index into it.
 	resources         []uint32
 	resourceOf        []int32
@@ -42,6 +42,7 @@ var errNotWhileWriting = errors.New("a row group that is being written does not 
 func (b *batch) reset(g *RowGroup) {
 	b.g, b.columns = g, map[storage.Field]storage.Column{}
 	b.parentless = nil
+	b.keys = nil
 	b.spare, b.used = append(b.spare, b.used...), b.used[:0]
 	_, b.shapes = b.renumber(g.Fields.Shapes)
 	b.resourceOf, b.resources = b.renumber(g.Fields.Resources)
@@ -106,7 +107,20 @@ func (b *batch) Domain(f storage.Field) (values []storage.Value, null, ok bool) 
 		c, err := b.Column(context.Background(), f)
 		return nil, true, err == nil && c.Values() == 0
 	}
-	return nil, true, f.Of == storage.OfSpan && !slices.ContainsFunc(b.shapes, func(s uint32) bool { return b.position(s, f.Key) >= 0 })
+	return nil, true, f.Of == storage.OfSpan && !b.hasKey(f.Key)
+}
+
+// hasKey reports whether any span has an attribute. Facts ask for about a hundred that are mostly absent.
+func (b *batch) hasKey(key string) bool {
+	if b.keys == nil {
+		b.keys = map[string]bool{}
+		for _, shape := range b.shapes {
+			for _, a := range b.attributesOf(shape) {
+				b.keys[a.Key] = true
+			}
+		}
+	}
+	return b.keys[key]
 }
 
 // Traces returns the traces without their times.
