@@ -71,6 +71,24 @@ type made struct {
 func (c *made) Values() int               { return c.n }
 func (c *made) Value(i int) storage.Value { return c.value(i) }
 
+// NewListedOf is NewColumnOf for a caller that knows which rows have a value. The column is a storage.RowLister.
+func NewListedOf(rows []int32, has storage.Bitmap, n int, value func(i int) storage.Value) storage.Column {
+	return &listed{made{rows, n, value}, has}
+}
+
+type listed struct {
+	made
+	has storage.Bitmap
+}
+
+func (c *listed) RowsWithValue(dst []int32) []int32 {
+	dst = dst[:0]
+	for row := range c.has.Each {
+		dst = append(dst, int32(row))
+	}
+	return dst
+}
+
 // byRow holds each row's value number, or -1 if the row has no value.
 type byRow []int32
 

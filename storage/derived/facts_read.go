@@ -351,8 +351,11 @@ func (r *signReader) apply(ctx context.Context, t *signTest, f storage.Field) er
 	if err != nil {
 		return err
 	}
-	_, listsRows := c.(storage.RowLister) // isRuledOut has seen the same values
-	few := r.isFew(c.Values()) && !listsRows
+	_, isExamined := c.(storage.RowLister)
+	if isExamined {
+		_, _, isExamined = r.batch.Domain(f) // by isRuledOut
+	}
+	few := r.isFew(c.Values()) && !isExamined
 	switch {
 	case few && !r.examine(t, c):
 	case few && f.Of != storage.OfSpan:
@@ -418,18 +421,15 @@ func (r *signReader) rowsToTest(t *signTest, c storage.Column) (rows, numbers []
 		return rows, storage.Pick(c, rows, r.numbers)
 	}
 	c.Numbers(r.numbers)
-	rows = r.rows
-	numbers = r.numbers
-	on := t.on
-	unless := t.unless
-	var found signs
-	for row, has := range r.byRow[:len(numbers)] { // without a branch, as in applyToAll
-		n := numbers[row]
-		rows[found] = int32(row)
-		numbers[found] = n
-		found += signs(uint32(^n) >> 31).when(has.has(on)).when(!has.has(unless))
+	found := 0
+	for row, n := range r.numbers {
+		if n >= 0 && t.appliesTo(r.byRow[row]) {
+			r.rows[found] = int32(row)
+			r.numbers[found] = n
+			found++
+		}
 	}
-	return rows[:found], numbers[:found]
+	return r.rows[:found], r.numbers[:found]
 }
 
 // examine sets byValue for a column, and reports whether any value gives a sign. The first element is for no value.

@@ -26,6 +26,7 @@ type batch struct {
 	rows map[*Dialect]storage.Bitmap
 	// found has the rows that a cheap test finds, because many dialects begin with the same ones.
 	found map[testKey]storage.Bitmap
+	left  storage.Bitmap // scratch
 }
 
 type testKey struct {
@@ -120,27 +121,30 @@ func (b *batch) all() storage.Bitmap {
 	return rows
 }
 
-func (b *batch) rowsOf(ctx context.Context, g given) (rows storage.Bitmap, err error) {
+func (b *batch) rowsOf(ctx context.Context, g given) (storage.Bitmap, error) {
 	rows, known := b.rows[g.by]
 	if known {
 		return rows, nil
 	}
-	rows = b.all()
+	if b.left == nil {
+		b.left = storage.NewBitmap(b.Rows())
+	}
+	b.left.SetRange(0, b.Rows())
 	for i := range g.cheapFirst {
-		if rows, err = b.passing(ctx, &g.cheapFirst[i], rows); err != nil {
+		if err := b.keepPassing(ctx, &g.cheapFirst[i], b.left); err != nil {
 			return nil, err
 		}
-		if !rows.Any() {
-			rows = nil
-			break
+		if !b.left.Any() {
+			b.rows[g.by] = nil
+			return nil, nil
 		}
 	}
-	b.rows[g.by] = rows
-	return rows, nil
+	b.rows[g.by] = slices.Clone(b.left)
+	return b.rows[g.by], nil
 }
 
-// passing removes the rows that do not pass a test, and returns the rest.
-func (b *batch) passing(ctx context.Context, t *Test, rows storage.Bitmap) (_ storage.Bitmap, err error) {
+// keepPassing removes the rows that do not pass a test.
+func (b *batch) keepPassing(ctx context.Context, t *Test, rows storage.Bitmap) (err error) {
 	var found storage.Bitmap
 	if t.cost() == cheap && rows.Count() > b.Rows()/4 {
 		found, err = b.foundInAll(ctx, t)
@@ -148,7 +152,7 @@ func (b *batch) passing(ctx context.Context, t *Test, rows storage.Bitmap) (_ st
 		found, err = b.foundIn(ctx, t, rows)
 	}
 	if err != nil {
-		return nil, err
+		return err
 	}
 	for w := range rows {
 		if t.Not {
@@ -157,7 +161,7 @@ func (b *batch) passing(ctx context.Context, t *Test, rows storage.Bitmap) (_ st
 			rows[w] &= found[w]
 		}
 	}
-	return rows, nil
+	return nil
 }
 
 func (b *batch) foundInAll(ctx context.Context, t *Test) (_ storage.Bitmap, err error) {

@@ -28,6 +28,7 @@ type batch struct {
 	resources         []uint32
 	resourceOf        []int32
 	parentless        *storage.Parentless // nil until it is needed
+	tree              *storage.Tree       // the same
 	starts, durations []int64
 	spare             [][]int32
 	used              [][]int32
@@ -43,6 +44,7 @@ func (b *batch) reset(g *RowGroup) {
 	b.g, b.columns = g, map[storage.Field]storage.Column{}
 	b.parentless = nil
 	b.keys = nil
+	b.tree = nil
 	b.spare, b.used = append(b.spare, b.used...), b.used[:0]
 	_, b.shapes = b.renumber(g.Fields.Shapes)
 	b.resourceOf, b.resources = b.renumber(g.Fields.Resources)
@@ -134,7 +136,11 @@ func (b *batch) Traces(context.Context) (*storage.TraceRows, error) {
 
 // Tree treats a span whose parent is in an earlier row group as a root.
 func (b *batch) Tree(context.Context) (*storage.Tree, error) {
+	if b.tree != nil {
+		return b.tree, nil
+	}
 	t, first := &storage.Tree{Parent: make([]uint32, b.Rows()), Subtree: b.g.Subtree}, uint32(b.g.First)
+	b.tree = t
 	for i, p := range b.g.Parents {
 		if p > first {
 			t.Parent[i] = first + uint32(i) - (p - 1)

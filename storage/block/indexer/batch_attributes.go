@@ -81,7 +81,7 @@ func (b *batch) spanAttribute(key string) (storage.Column, error) {
 	if col < 0 && len(inRest) == 0 {
 		return b.nulls(), nil
 	}
-	a := attribute{byRow: b.noNumbers()}
+	a := attribute{byRow: b.noNumbers(), has: storage.NewBitmap(b.Rows())}
 	if col >= 0 {
 		if err := b.addPromoted(&a, col); err != nil {
 			return nil, err
@@ -90,13 +90,14 @@ func (b *batch) spanAttribute(key string) (storage.Column, error) {
 	if len(inRest) > 0 {
 		b.addRest(&a, inRest)
 	}
-	return column.NewColumnOf(a.byRow, len(a.promoted)+len(a.values), a.value), nil
+	return column.NewListedOf(a.byRow, a.has, len(a.promoted)+len(a.values), a.value), nil
 }
 
 // attribute is a column of a span attribute while it is collected.
 // The values of its promoted column have the first numbers.
 type attribute struct {
 	byRow    []int32
+	has      storage.Bitmap
 	typ      columns.ValueType // of the promoted column
 	dict     dictionary
 	promoted []uint64   // codes in dict, or the bits of other types
@@ -138,7 +139,8 @@ func (b *batch) addPromoted(a *attribute, column int) error {
 	}
 	byRow, dense, n := a.byRow, b.dense, 0
 	for w := range uint32(b.Rows()+63) / 64 {
-		for word := v.Present.word(w); word != 0; word, n = word&(word-1), n+1 {
+		a.has[w] = v.Present.word(w)
+		for word := a.has[w]; word != 0; word, n = word&(word-1), n+1 {
 			byRow[int(w)<<6|bits.TrailingZeros64(word)] = dense[n]
 		}
 	}
@@ -196,6 +198,7 @@ func (b *batch) addRest(a *attribute, positions map[uint32]int) {
 		}
 		if ok {
 			a.byRow[row] = int32(len(a.promoted) + len(a.values) - 1)
+			a.has.Set(row)
 		}
 	}
 }

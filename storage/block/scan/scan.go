@@ -102,6 +102,7 @@ type batch struct {
 	first  uint32 // first row, relative to the block
 	rows   int
 	traces atomic.Pointer[storage.TraceRows] // set on first use
+	facts  weak.Pointer[keptFacts]
 }
 
 // Rows implements storage.Batch.
@@ -173,7 +174,28 @@ func (b *batch) Tree(ctx context.Context) (*storage.Tree, error) {
 // KeepFacts caches the facts of the rows for package derived.
 func (b *batch) KeepFacts(ctx context.Context, slot int, compute func() (facts any, bytes int64, err error)) (any, error) {
 	g := b.groups[0]
-	return cache.Load(ctx, g.cache(), g.Block.Key(cache.Facts, g.Number, slot), compute)
+	if last := b.lastFacts(); last != nil && last.slot == slot {
+		return last.facts, nil
+	}
+	facts, err := cache.Load(ctx, g.cache(), g.Block.Key(cache.Facts, g.Number, slot), compute)
+	if err == nil {
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		b.facts = weak.Make(&keptFacts{slot, facts})
+	}
+	return facts, err
+}
+
+// keptFacts serves the readers of a batch that follow each other, even if the cache is full. See whileInMemory.
+type keptFacts struct {
+	slot  int
+	facts any
+}
+
+func (b *batch) lastFacts() *keptFacts {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.facts.Value()
 }
 
 var errNoTree = object.Corruptf("parents or subtrees lie outside the rows")
