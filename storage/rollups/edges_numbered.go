@@ -42,7 +42,9 @@ func (e *edgeCounter) appendPickedNodes() {
 		return
 	}
 	p := &e.picked
-	p[0], p[1], p[2] = e.services.Pick(e.rows, p[0]), e.sentKinds.Pick(e.rows, p[1]), e.errors.Pick(e.rows, p[2])
+	p[0] = e.services.Pick(e.rows, p[0])
+	p[1] = e.sentKinds.Pick(e.rows, p[1])
+	p[2] = e.errors.Pick(e.rows, p[2])
 	p[3] = e.namespaces.Pick(e.rows, p[3])
 	for i, row := range e.rows {
 		if e.hasStage(int(row)) {
