@@ -49,7 +49,7 @@ func (r *Request) addLogged(g *Group) {
 func (f *finder) queryOf(g *Group) string {
 	where := g.Where
 	// A refusal may look like a failure in all else, but hardly has the same exception.
-	if f.Rules.HasOutcomes() && !(f.wantsErrors() && g.Exception) {
+	if f.Rules.HasOutcomes() && (!f.wantsErrors() || !g.Exception) {
 		own, isWhole := f.ofGroup(g)
 		where = errorkind.And(where, traffic.Either(own.withOutcome(), own.unanswered()))
 		if !isWhole {
@@ -93,12 +93,12 @@ func (r *Request) selected() string {
 }
 
 func (r *Request) outcomeOf(s *spans.Span) derived.Outcome {
-	outcome := r.Overrules.Of(cmp.Or(s.Service, trace.UnknownService), s.Operation, s.Outcome(), s.Code())
-	isUnanswered := s.Outcome() == derived.OutcomeUnknown && outcome == derived.OutcomeCancelled
+	service := cmp.Or(s.Service, trace.UnknownService)
+	isUnanswered := s.Outcome() == derived.OutcomeUnknown && r.Overrules.HasUnanswered(service, s.Operation)
 	if isUnanswered && s.Value(callerCode).N >= http.StatusInternalServerError {
 		return derived.OutcomeFailed
 	}
-	return outcome
+	return r.Overrules.Of(service, s.Operation, s.Outcome(), s.Code())
 }
 
 // judged is spanOf, except that a span has errors only if anyError selects it.
@@ -109,7 +109,7 @@ func (r *Request) judged(id trace.ID, m *traceql.SpanMatch) span {
 	outcome := r.outcomeOf(&of)
 	s.failed = outcome == r.outcome()
 	hasEndedWell := own == outcome && (own == derived.OutcomeOK || own == derived.OutcomeUnknown)
-	if !s.failed && !(hasEndedWell && r.wantsErrors()) {
+	if !s.failed && (!hasEndedWell || !r.wantsErrors()) {
 		s.Exceptions = nil
 		s.unpaired = false
 	}

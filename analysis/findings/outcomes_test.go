@@ -49,7 +49,7 @@ func (w *world) matches(text string, since int64) (n int) {
 		w.t.Fatal(err)
 	}
 	for _, found := range a.Traces {
-		n += int(found.Spansets[0].Matched)
+		n += found.Spansets[0].Matched
 	}
 	return n
 }

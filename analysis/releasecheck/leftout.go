@@ -32,8 +32,12 @@ var nouns = map[derived.Role]string{
 
 // judgeLeftOut returns up to two reasons for each role. None of them passes or fails.
 func (all *calls) judgeLeftOut() (reasons []Reason) {
+	requests := sample{Sample: all.total.before}
+	for _, o := range all.pooled.shared { // there is at most one
+		requests = sample{Sample: o.total.before.Sample, statuses: o.total.before.statuses}
+	}
 	for _, l := range all.leftOut {
-		for _, found := range [][]Reason{l.judgeOutcomes(&all.total.before), l.judgeDurations()} {
+		for _, found := range [][]Reason{l.judgeOutcomes(requests), l.judgeDurations()} {
 			if len(found) == 0 {
 				continue
 			}
@@ -47,8 +51,8 @@ func (all *calls) judgeLeftOut() (reasons []Reason) {
 	return reasons
 }
 
-// judgeOutcomes holds the failures of a new operation to those of the baseline's requests.
-func (l leftOut) judgeOutcomes(requests *traffic.Sample) []Reason {
+// judgeOutcomes holds the outcomes of a new operation to those of the baseline's requests.
+func (l leftOut) judgeOutcomes(requests sample) []Reason {
 	endings := []ending{refused}
 	outcomes := []derived.Outcome{derived.OutcomeFailed, derived.OutcomeRefused}
 	if !l.mayLast {

@@ -116,9 +116,9 @@ func (m measure) worse(verdict Verdict, place string, o outcome, clearest *opera
 
 // addedAgainst returns the new operations without their durations. They have no counterpart, so they are
 // held to the error ratio of some calls of the baseline.
-func (all *comparison) addedAgainst(before *traffic.Sample) (added []*operation) {
+func (all *comparison) addedAgainst(before sample) (added []*operation) {
 	for _, o := range all.added {
-		s := stratum{now: sample{Sample: o.total.now.Sample, statuses: o.total.now.statuses}, before: sample{Sample: *before}}
+		s := stratum{now: sample{Sample: o.total.now.Sample, statuses: o.total.now.statuses}, before: before}
 		if s.hasBoth() {
 			added = append(added, &operation{o.subject, o.label, o.condition, s, []*stratum{&s}})
 		}
@@ -139,7 +139,7 @@ func (all *comparison) judgeFailures() []Reason {
 		say:      func(o outcome) string { return percent(o.now) + " of the calls fail, against " + percent(o.before) },
 		limit:    "+5 points of errors",
 		outcomes: []derived.Outcome{derived.OutcomeFailed},
-	}.judge(all.shared, all.addedAgainst(&all.total.before))
+	}.judge(all.shared, all.addedAgainst(sample{Sample: all.total.before}))
 }
 
 // judgeLatency compares the typical durations, and then the shares of slow calls.

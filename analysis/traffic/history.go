@@ -2,6 +2,7 @@ package traffic
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -35,12 +36,15 @@ type conduct struct {
 	seconds                          float64
 	// coded and uncoded have the calls that show whether the operation records codes.
 	coded, uncoded float64
+	// blurred has the calls that another release has counted, which may not show that their clients have left.
+	blurred float64
 }
 
 func (c *conduct) add(k *rollups.Key, p *rollups.Point) {
 	outcome := k.Facts.Outcome()
 	switch {
 	case k.Facts.Has(derived.Guessed | derived.Outdated):
+		c.blurred += p.Calls
 	case outcome == derived.OutcomeUnknown:
 		c.uncoded += p.Calls
 	case outcome == derived.OutcomeOK || k.Facts.Code() != 0:
@@ -109,7 +113,7 @@ func (h *habits) findConduct(totals, earlier []rollups.Series) {
 		h.coded[operation] = coded > minCodedShare*(coded+now.uncoded+before.uncoded)
 		switch {
 		case operation == "" || operation == rollups.OtherOperations:
-		case before.isStream() && now.lasts():
+		case before.isStream() && now.lasts(), before.blurred > before.calls/2 && before.lasts() && now.isStream():
 			h.streams[operation] = derived.Stream
 		case now.isStream() && before.calls < minStreams && before.lasts():
 			h.streams[operation] = derived.Stream | Presumed
@@ -129,9 +133,10 @@ func routesAreCoded(series []rollups.Series) bool {
 	return c.coded > c.uncoded
 }
 
-// usuallyHasCode also holds for the calls without a route, if the others have codes. A crash loses both.
+// usuallyHasCode also holds for the calls whose name has no path, if those with a route have codes. A crash loses both.
 func (h *habits) usuallyHasCode(p *part) bool {
-	return h.coded[p.Operation] || h.routesAreCoded && isOuterCall(p) && !p.Facts.Has(derived.Routed)
+	isUnnamed := isOuterCall(p) && lacksRoute(p) && !strings.Contains(p.Operation, "/")
+	return h.coded[p.Operation] || h.routesAreCoded && isUnnamed
 }
 
 // dependsOnConduct reports whether a series may be of a stream, or has spans without a code.

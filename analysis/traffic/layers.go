@@ -221,7 +221,7 @@ func countOuterOnce(parts []*part) []*part {
 
 // countInnerFailures lets failed inner spans count in place of successes, as far as the outer spans lack their failures.
 // Frameworks mark the exception behind a 404 as an error, so a failure without a code yields to a refusal too, unless
-// that has no inner span, or one that records it.
+// an inner span records that, or the refusal has no route and the failure has one.
 func countInnerFailures(inner, outer []*part) []*part {
 	failed := selectParts(inner, func(p *part) bool { return p.Facts.Has(derived.Failed) && p.ruled == "" })
 	if len(failed) == 0 {
@@ -232,11 +232,12 @@ func countInnerFailures(inner, outer []*part) []*part {
 	above := amountsOf(outer)
 	successes := amountsOf(requests)
 	uncoded := amountsOf(selectParts(failed, lacksCode))
-	unrouted := amountsOf(selectParts(outer, func(p *part) bool { return !p.Facts.Has(derived.Routed) }))
+	unrouted := amountsOf(selectParts(outer, lacksRoute))
+	unroutedInner := amountsOf(selectParts(inner, lacksRoute))
 	more := amounts{}
 	for step, a := range amountsOf(failed) {
-		depth := max(1, all[step].total()/max(above[step].total(), 1))
-		withoutInner := min(max(above[step].total()-all[step].total(), 0), unrouted[step][refusedSlot])
+		withoutInner := max(unrouted[step][refusedSlot]-unroutedInner[step].total(), 0) // such as a crawler's
+		depth := max(1, all[step].total()/max(above[step].total()-withoutInner, 1))
 		excuses := above[step].unserved() - withoutInner - all[step].unserved()/depth
 		excused := min(uncoded[step][failedSlot]/depth, max(excuses, 0))
 		more[step] = only(failedSlot, math.Round(a[failedSlot]/depth-excused))
@@ -255,6 +256,8 @@ func countInnerFailures(inner, outer []*part) []*part {
 	}
 	return append(taken, replace(requests, replaced)...)
 }
+
+func lacksRoute(p *part) bool { return !p.Facts.Has(derived.Routed) }
 
 func lacksCode(p *part) bool { return p.Facts.Code() == 0 }
 

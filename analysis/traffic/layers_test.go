@@ -1,11 +1,14 @@
 package traffic
 
 import (
+	"fmt"
 	"math/bits"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -81,6 +84,17 @@ func TestRequestsCountOnce(t *testing.T) {
 			[]row{route, spansOf(4, "a", "GET", server, 0).root().ending(derived.OutcomeRefused, 404), some(7, inner), some(3, inner).ending(derived.OutcomeFailed, 0)},
 			"GET /a 7, GET /b 3/3, GET refused 4",
 		},
+		"a crawler beside two inner layers": {
+			[]row{route, spansOf(4, "a", "GET", server, 0).root().ending(derived.OutcomeRefused, 404), some(14, inner), some(6, inner).ending(derived.OutcomeFailed, 0)},
+			"GET /a 7, GET /b 3/3, GET refused 4",
+		},
+		"the exception behind a crawler's 404": {
+			[]row{
+				route, some(7, inner), spansOf(4, "a", "GET", server, 0).root().ending(derived.OutcomeRefused, 404),
+				spansOf(4, "a", "not found", server, derived.LocalParent).ending(derived.OutcomeFailed, 0),
+			},
+			"GET /a 10, GET refused 4",
+		},
 		"both layers record other refusals": {
 			[]row{some(6, route), some(4, route).ending(derived.OutcomeRefused, 401), some(3, inner), some(4, inner).ending(derived.OutcomeRefused, 401), some(3, inner).ending(derived.OutcomeFailed, 0)},
 			"GET /a 3, GET /a refused 4, GET /b 3/3",
@@ -130,7 +144,11 @@ func TestConduct(t *testing.T) {
 		"it has begun to hang":         {[]row{events.lasting(time.Millisecond).at(now - 5), left.at(now)}, "GET /a 100, GET /events cancelled 10"},
 		"it was slow, and now hangs":   {[]row{events.lasting(20 * time.Second).at(now - 5), events.at(now)}, "GET /a 100, GET /events 10"},
 		"it has lost its route and its code": {
-			[]row{spansOf(10, "a", "GET /c", server, derived.Routed).at(now), uncoded.at(now)}, "GET /a 100, GET /b cancelled 10, GET /c 10",
+			[]row{spansOf(10, "a", "GET /c", server, derived.Routed).at(now), spansOf(3, "a", "GET", server, derived.NoCode).at(now), uncoded.at(now)},
+			"GET /a 100, GET /b 10, GET /c 10, GET cancelled 3",
+		},
+		"an earlier release has counted its streams": {
+			[]row{spansOf(10, "a", "GET /events", server, derived.Outdated).root().lasting(20 * time.Second).at(now - 5), left.at(now)}, "GET /a 100",
 		},
 		"it runs into a timeout":   {[]row{events.ending(derived.OutcomeFailed, 504).at(now)}, "GET /a 100, GET /events 10/10"},
 		"it never has a code":      {[]row{uncoded.at(now - 5), uncoded.at(now)}, "GET /a 100, GET /b 10"},
@@ -165,6 +183,17 @@ func TestOnlyUnknownOverrulesRequestsWithoutCode(t *testing.T) {
 		if got := requestsIn(t, NewReader(&fleet{rows: rows}, rules, 0, minutes)); got != want {
 			t.Errorf("%s: got %s, want %s", entry, got, want)
 		}
+	}
+}
+
+func TestConditionForManyOperationsIsAccepted(t *testing.T) {
+	names := []string{strings.Repeat(".", 3000), "a|"}
+	for i := range 1000 {
+		names = append(names, fmt.Sprintf("GET /api/v%d/orders/{id}/invoices/{key}", i))
+	}
+	condition := ofOperations(names)
+	if _, err := traceql.Parse("{ " + condition + " }"); err != nil || strings.Count(condition, "invoices") != 1000 {
+		t.Errorf("%d names: %v", strings.Count(condition, "invoices"), err)
 	}
 }
 

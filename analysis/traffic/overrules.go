@@ -12,6 +12,7 @@ import (
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -185,6 +186,11 @@ func (o Overrules) Of(service, operation string, own derived.Outcome, code deriv
 	return own
 }
 
+// HasUnanswered reports whether Reader.AddUnanswered has added the spans of an operation that have no code.
+func (o Overrules) HasUnanswered(service, operation string) bool {
+	return slices.ContainsFunc(o.changes[site{service, operation}], func(c change) bool { return c.isUnanswered })
+}
+
 // InTrace returns a function for the outcome and the code of the i-th span of a trace. s is its decoded form. The function
 // is not safe for concurrent use.
 func (o Overrules) InTrace(t *trace.Trace) func(i int, s ptrace.Span) (derived.Outcome, derived.Code) {
@@ -283,16 +289,33 @@ func (o Overrules) spans(wanted func(*change) bool) string {
 
 // ofOperations returns the condition for some operations, of which "" stands for any.
 func ofOperations(names []string) string {
-	switch {
-	case slices.Contains(names, ""):
+	if slices.Contains(names, "") || slices.Contains(names, rollups.OtherOperations) {
 		return "true"
-	case len(names) == 1:
-		return OfOperation(names[0])
 	}
-	patterns := make([]string, len(names))
-	for i, name := range names {
-		patterns[i] = regexp.QuoteMeta(name)
+	slices.Sort(names)
+	var terms []string
+	for len(names) > 0 {
+		pattern, n := patternOfFirst(names)
+		if n > 1 {
+			terms = append(terms, "span:operation =~ "+strconv.Quote(pattern))
+		} else {
+			terms = append(terms, OfOperation(names[0]))
+		}
+		names = names[n:]
 	}
-	slices.Sort(patterns)
-	return "span:operation =~ " + strconv.Quote(strings.Join(patterns, "|"))
+	return anyOf(terms)
+}
+
+// patternOfFirst returns a regular expression for as many of the first names as TraceQL allows, or for one.
+func patternOfFirst(names []string) (pattern string, n int) {
+	var text strings.Builder
+	for _, name := range names {
+		quoted := regexp.QuoteMeta(name)
+		if n > 0 && text.Len()+len(quoted) > traceql.DefaultLimits.Regex {
+			break
+		}
+		text.WriteString(quoted + "|")
+		n++
+	}
+	return strings.TrimSuffix(text.String(), "|"), n
 }

@@ -140,9 +140,11 @@ func TestCatchAllsKeepNames(t *testing.T) {
 			t.Errorf("the route %s gives %q", route, got)
 		}
 	}
-	span := newSpans().add(t, "GET /users/ann", attrs{"http.route": "/users/{name:[a-z]+}"}, nil)
-	if got := SpanOperation(nil, span); got != "GET /users/{name:[a-z]+}" {
-		t.Errorf("an expression is taken for a catch-all: %q", got)
+	for _, route := range []string{"/users/{name:[a-z]+}", "/users/{company:.+}"} {
+		span := newSpans().add(t, "GET /users/ann", attrs{"http.route": route}, nil)
+		if got := SpanOperation(nil, span); got != "GET "+route {
+			t.Errorf("%s is taken for a catch-all: %q", route, got)
+		}
 	}
 }
 

@@ -26,8 +26,9 @@ const conventions = "The API that Clew's web app and MCP tools use.\n\n" +
 var completenessHeaders = map[string]string{
 	frontend.CompletenessHeader: "Absent if the response is complete and exact. Otherwise `estimated`, or `incomplete` and some of these, separated by semicolons: " +
 		"the numbers of sources `planned=`, `read=`, `pruned=` and `failed=`; `timeout`; `replaying`; `estimated`; and the quoted texts `advice=` and `limit=`.",
-	frontend.ReadsHeader: "The reads from the store, such as `gets=12; bytes=48213`.",
-	frontend.AheadHeader: "How far in the future stored spans may be, because of clock skew, such as `2m0s`. Absent if none are.",
+	frontend.WarningHeader: "Says that another release has counted some spans, and may have read them differently. Absent otherwise.",
+	frontend.ReadsHeader:   "The reads from the store, such as `gets=12; bytes=48213`.",
+	frontend.AheadHeader:   "How far in the future stored spans may be, because of clock skew, such as `2m0s`. Absent if none are.",
 }
 
 // document returns the OpenAPI document of some routes.

@@ -4147,6 +4147,8 @@ export interface components {
         "Clew-Completeness": string;
         /** @description The reads from the store, such as `gets=12; bytes=48213`. */
         "Clew-Reads": string;
+        /** @description Says that another release has counted some spans, and may have read them differently. Absent otherwise. */
+        "Clew-Warning": string;
     };
     pathItems: never;
 }
@@ -4332,6 +4334,7 @@ export type ParameterTenant = components['parameters']['Tenant'];
 export type HeaderClewAhead = components['headers']['Clew-Ahead'];
 export type HeaderClewCompleteness = components['headers']['Clew-Completeness'];
 export type HeaderClewReads = components['headers']['Clew-Reads'];
+export type HeaderClewWarning = components['headers']['Clew-Warning'];
 export type $defs = Record<string, never>;
 export interface operations {
     listAlerts: {
@@ -4381,6 +4384,7 @@ export interface operations {
                     "Clew-Ahead": components["headers"]["Clew-Ahead"];
                     "Clew-Completeness": components["headers"]["Clew-Completeness"];
                     "Clew-Reads": components["headers"]["Clew-Reads"];
+                    "Clew-Warning": components["headers"]["Clew-Warning"];
                     [name: string]: unknown;
                 };
                 content: {
@@ -4411,6 +4415,7 @@ export interface operations {
                     "Clew-Ahead": components["headers"]["Clew-Ahead"];
                     "Clew-Completeness": components["headers"]["Clew-Completeness"];
                     "Clew-Reads": components["headers"]["Clew-Reads"];
+                    "Clew-Warning": components["headers"]["Clew-Warning"];
                     [name: string]: unknown;
                 };
                 content: {
@@ -4450,6 +4455,7 @@ export interface operations {
                     "Clew-Ahead": components["headers"]["Clew-Ahead"];
                     "Clew-Completeness": components["headers"]["Clew-Completeness"];
                     "Clew-Reads": components["headers"]["Clew-Reads"];
+                    "Clew-Warning": components["headers"]["Clew-Warning"];
                     [name: string]: unknown;
                 };
                 content: {
@@ -4513,6 +4519,7 @@ export interface operations {
                     "Clew-Ahead": components["headers"]["Clew-Ahead"];
                     "Clew-Completeness": components["headers"]["Clew-Completeness"];
                     "Clew-Reads": components["headers"]["Clew-Reads"];
+                    "Clew-Warning": components["headers"]["Clew-Warning"];
                     [name: string]: unknown;
                 };
                 content: {
@@ -4597,6 +4604,7 @@ export interface operations {
                     "Clew-Ahead": components["headers"]["Clew-Ahead"];
                     "Clew-Completeness": components["headers"]["Clew-Completeness"];
                     "Clew-Reads": components["headers"]["Clew-Reads"];
+                    "Clew-Warning": components["headers"]["Clew-Warning"];
                     [name: string]: unknown;
                 };
                 content: {
@@ -4647,6 +4655,7 @@ export interface operations {
                     "Clew-Ahead": components["headers"]["Clew-Ahead"];
                     "Clew-Completeness": components["headers"]["Clew-Completeness"];
                     "Clew-Reads": components["headers"]["Clew-Reads"];
+                    "Clew-Warning": components["headers"]["Clew-Warning"];
                     [name: string]: unknown;
                 };
                 content: {
@@ -4703,6 +4712,7 @@ export interface operations {
                     "Clew-Ahead": components["headers"]["Clew-Ahead"];
                     "Clew-Completeness": components["headers"]["Clew-Completeness"];
                     "Clew-Reads": components["headers"]["Clew-Reads"];
+                    "Clew-Warning": components["headers"]["Clew-Warning"];
                     [name: string]: unknown;
                 };
                 content: {
@@ -4715,6 +4725,7 @@ export interface operations {
                     "Clew-Ahead": components["headers"]["Clew-Ahead"];
                     "Clew-Completeness": components["headers"]["Clew-Completeness"];
                     "Clew-Reads": components["headers"]["Clew-Reads"];
+                    "Clew-Warning": components["headers"]["Clew-Warning"];
                     [name: string]: unknown;
                 };
                 content: {
@@ -4727,6 +4738,7 @@ export interface operations {
                     "Clew-Ahead": components["headers"]["Clew-Ahead"];
                     "Clew-Completeness": components["headers"]["Clew-Completeness"];
                     "Clew-Reads": components["headers"]["Clew-Reads"];
+                    "Clew-Warning": components["headers"]["Clew-Warning"];
                     [name: string]: unknown;
                 };
                 content: {
@@ -4769,6 +4781,7 @@ export interface operations {
                     "Clew-Ahead": components["headers"]["Clew-Ahead"];
                     "Clew-Completeness": components["headers"]["Clew-Completeness"];
                     "Clew-Reads": components["headers"]["Clew-Reads"];
+                    "Clew-Warning": components["headers"]["Clew-Warning"];
                     [name: string]: unknown;
                 };
                 content: {
@@ -5038,6 +5051,7 @@ export interface operations {
                     "Clew-Ahead": components["headers"]["Clew-Ahead"];
                     "Clew-Completeness": components["headers"]["Clew-Completeness"];
                     "Clew-Reads": components["headers"]["Clew-Reads"];
+                    "Clew-Warning": components["headers"]["Clew-Warning"];
                     [name: string]: unknown;
                 };
                 content: {
@@ -5082,6 +5096,7 @@ export interface operations {
                     "Clew-Ahead": components["headers"]["Clew-Ahead"];
                     "Clew-Completeness": components["headers"]["Clew-Completeness"];
                     "Clew-Reads": components["headers"]["Clew-Reads"];
+                    "Clew-Warning": components["headers"]["Clew-Warning"];
                     [name: string]: unknown;
                 };
                 content: {
@@ -5122,6 +5137,7 @@ export interface operations {
                     "Clew-Ahead": components["headers"]["Clew-Ahead"];
                     "Clew-Completeness": components["headers"]["Clew-Completeness"];
                     "Clew-Reads": components["headers"]["Clew-Reads"];
+                    "Clew-Warning": components["headers"]["Clew-Warning"];
                     [name: string]: unknown;
                 };
                 content: {
@@ -5188,6 +5204,7 @@ export interface operations {
                     "Clew-Ahead": components["headers"]["Clew-Ahead"];
                     "Clew-Completeness": components["headers"]["Clew-Completeness"];
                     "Clew-Reads": components["headers"]["Clew-Reads"];
+                    "Clew-Warning": components["headers"]["Clew-Warning"];
                     [name: string]: unknown;
                 };
                 content: {
@@ -5230,6 +5247,7 @@ export interface operations {
                     "Clew-Ahead": components["headers"]["Clew-Ahead"];
                     "Clew-Completeness": components["headers"]["Clew-Completeness"];
                     "Clew-Reads": components["headers"]["Clew-Reads"];
+                    "Clew-Warning": components["headers"]["Clew-Warning"];
                     [name: string]: unknown;
                 };
                 content: {
@@ -5270,6 +5288,7 @@ export interface operations {
                     "Clew-Ahead": components["headers"]["Clew-Ahead"];
                     "Clew-Completeness": components["headers"]["Clew-Completeness"];
                     "Clew-Reads": components["headers"]["Clew-Reads"];
+                    "Clew-Warning": components["headers"]["Clew-Warning"];
                     [name: string]: unknown;
                 };
                 content: {
@@ -5310,6 +5329,7 @@ export interface operations {
                     "Clew-Ahead": components["headers"]["Clew-Ahead"];
                     "Clew-Completeness": components["headers"]["Clew-Completeness"];
                     "Clew-Reads": components["headers"]["Clew-Reads"];
+                    "Clew-Warning": components["headers"]["Clew-Warning"];
                     [name: string]: unknown;
                 };
                 content: {
@@ -5449,6 +5469,7 @@ export interface operations {
                     "Clew-Ahead": components["headers"]["Clew-Ahead"];
                     "Clew-Completeness": components["headers"]["Clew-Completeness"];
                     "Clew-Reads": components["headers"]["Clew-Reads"];
+                    "Clew-Warning": components["headers"]["Clew-Warning"];
                     [name: string]: unknown;
                 };
                 content: {
@@ -5479,6 +5500,7 @@ export interface operations {
                     "Clew-Ahead": components["headers"]["Clew-Ahead"];
                     "Clew-Completeness": components["headers"]["Clew-Completeness"];
                     "Clew-Reads": components["headers"]["Clew-Reads"];
+                    "Clew-Warning": components["headers"]["Clew-Warning"];
                     [name: string]: unknown;
                 };
                 content: {
@@ -5529,6 +5551,7 @@ export interface operations {
                     "Clew-Ahead": components["headers"]["Clew-Ahead"];
                     "Clew-Completeness": components["headers"]["Clew-Completeness"];
                     "Clew-Reads": components["headers"]["Clew-Reads"];
+                    "Clew-Warning": components["headers"]["Clew-Warning"];
                     [name: string]: unknown;
                 };
                 content: {
@@ -5569,6 +5592,7 @@ export interface operations {
                     "Clew-Ahead": components["headers"]["Clew-Ahead"];
                     "Clew-Completeness": components["headers"]["Clew-Completeness"];
                     "Clew-Reads": components["headers"]["Clew-Reads"];
+                    "Clew-Warning": components["headers"]["Clew-Warning"];
                     [name: string]: unknown;
                 };
                 content: {
@@ -5603,6 +5627,7 @@ export interface operations {
                     "Clew-Ahead": components["headers"]["Clew-Ahead"];
                     "Clew-Completeness": components["headers"]["Clew-Completeness"];
                     "Clew-Reads": components["headers"]["Clew-Reads"];
+                    "Clew-Warning": components["headers"]["Clew-Warning"];
                     [name: string]: unknown;
                 };
                 content: {
@@ -5641,6 +5666,7 @@ export interface operations {
                     "Clew-Ahead": components["headers"]["Clew-Ahead"];
                     "Clew-Completeness": components["headers"]["Clew-Completeness"];
                     "Clew-Reads": components["headers"]["Clew-Reads"];
+                    "Clew-Warning": components["headers"]["Clew-Warning"];
                     [name: string]: unknown;
                 };
                 content: {
@@ -5870,6 +5896,7 @@ export interface operations {
                     "Clew-Ahead": components["headers"]["Clew-Ahead"];
                     "Clew-Completeness": components["headers"]["Clew-Completeness"];
                     "Clew-Reads": components["headers"]["Clew-Reads"];
+                    "Clew-Warning": components["headers"]["Clew-Warning"];
                     [name: string]: unknown;
                 };
                 content: {
@@ -5902,6 +5929,7 @@ export interface operations {
                     "Clew-Ahead": components["headers"]["Clew-Ahead"];
                     "Clew-Completeness": components["headers"]["Clew-Completeness"];
                     "Clew-Reads": components["headers"]["Clew-Reads"];
+                    "Clew-Warning": components["headers"]["Clew-Warning"];
                     [name: string]: unknown;
                 };
                 content: {
@@ -6288,6 +6316,7 @@ export interface operations {
                     "Clew-Ahead": components["headers"]["Clew-Ahead"];
                     "Clew-Completeness": components["headers"]["Clew-Completeness"];
                     "Clew-Reads": components["headers"]["Clew-Reads"];
+                    "Clew-Warning": components["headers"]["Clew-Warning"];
                     [name: string]: unknown;
                 };
                 content: {
@@ -6328,6 +6357,7 @@ export interface operations {
                     "Clew-Ahead": components["headers"]["Clew-Ahead"];
                     "Clew-Completeness": components["headers"]["Clew-Completeness"];
                     "Clew-Reads": components["headers"]["Clew-Reads"];
+                    "Clew-Warning": components["headers"]["Clew-Warning"];
                     [name: string]: unknown;
                 };
                 content: {
@@ -6366,6 +6396,7 @@ export interface operations {
                     "Clew-Ahead": components["headers"]["Clew-Ahead"];
                     "Clew-Completeness": components["headers"]["Clew-Completeness"];
                     "Clew-Reads": components["headers"]["Clew-Reads"];
+                    "Clew-Warning": components["headers"]["Clew-Warning"];
                     [name: string]: unknown;
                 };
                 content: {
@@ -6482,6 +6513,7 @@ export interface operations {
                     "Clew-Ahead": components["headers"]["Clew-Ahead"];
                     "Clew-Completeness": components["headers"]["Clew-Completeness"];
                     "Clew-Reads": components["headers"]["Clew-Reads"];
+                    "Clew-Warning": components["headers"]["Clew-Warning"];
                     [name: string]: unknown;
                 };
                 content: {
@@ -6524,6 +6556,7 @@ export interface operations {
                     "Clew-Ahead": components["headers"]["Clew-Ahead"];
                     "Clew-Completeness": components["headers"]["Clew-Completeness"];
                     "Clew-Reads": components["headers"]["Clew-Reads"];
+                    "Clew-Warning": components["headers"]["Clew-Warning"];
                     [name: string]: unknown;
                 };
                 content: {
@@ -6562,6 +6595,7 @@ export interface operations {
                     "Clew-Ahead": components["headers"]["Clew-Ahead"];
                     "Clew-Completeness": components["headers"]["Clew-Completeness"];
                     "Clew-Reads": components["headers"]["Clew-Reads"];
+                    "Clew-Warning": components["headers"]["Clew-Warning"];
                     [name: string]: unknown;
                 };
                 content: {
@@ -6602,6 +6636,7 @@ export interface operations {
                     "Clew-Ahead": components["headers"]["Clew-Ahead"];
                     "Clew-Completeness": components["headers"]["Clew-Completeness"];
                     "Clew-Reads": components["headers"]["Clew-Reads"];
+                    "Clew-Warning": components["headers"]["Clew-Warning"];
                     [name: string]: unknown;
                 };
                 content: {
@@ -6650,6 +6685,7 @@ export interface operations {
                     "Clew-Ahead": components["headers"]["Clew-Ahead"];
                     "Clew-Completeness": components["headers"]["Clew-Completeness"];
                     "Clew-Reads": components["headers"]["Clew-Reads"];
+                    "Clew-Warning": components["headers"]["Clew-Warning"];
                     [name: string]: unknown;
                 };
                 content: {
