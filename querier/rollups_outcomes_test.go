@@ -21,12 +21,13 @@ func TestOutcomesOfCalls(t *testing.T) {
 		{"failure without a status", "a client AT=pay HTTP=503", "a>pay=1!1", "failed"},
 		{"deadline", "a client! GRPC=4; b server <1 GRPC=1", "a>b=1!1", "failed failed"},
 		{"server without a code", "a client HTTP=502; b server <1 http.request.method=GET", "a>b=1!1", "failed failed"},
-		{"own timeout", "a server HTTP=500; a client <1 AT=pay error.type=cancelled", "a>pay=1!1 user>a=1!1", "failed failed"},
-		{"cancelled for another failure", "a server HTTP=500; a client <1 AT=pay error.type=cancelled; a client! <1 AT=tax",
+		{"own timeout", "a server HTTP=500; a client <1 AT=pay HTTP=499", "a>pay=1!1 user>a=1!1", "failed failed"},
+		{"cancelled for another failure", "a server HTTP=500; a client <1 AT=pay HTTP=499; a client! <1 AT=tax",
 			"a>pay=1 a>tax=1!1 user>a=1!1", "failed cancelled failed"},
 		{"RPC that is timed out", "a server HTTP=504; a client <1 AT=pay GRPC=1", "a>pay=1!1 user>a=1!1", "failed failed"},
 		{"RPC of a client that has left", "a server HTTP=500; a client <1 AT=pay GRPC=1", "a>pay=1 user>a=1!1", "failed cancelled"},
 		{"failure in a layer", "a client; b server <1 HTTP=200; b internal! <2 rpc.system=trpc", "a>b=1!1", "ok failed failed"},
+		{"exception behind a 404", "a client; b server <1 HTTP=404; b internal! <2 rpc.system=trpc", "a>b=1", "ok refused failed"},
 		{"request of another kind", "a internal http.request.method=GET http.route=/x HTTP=500", "user>a=1!1", "failed"},
 
 		{"retry of a proxy", "a client HTTP=200; b server <1 HTTP=503; b server <1 HTTP=200", "a>b=1", "ok repeat ok"},
@@ -59,7 +60,7 @@ func TestOutcomesOfCalls(t *testing.T) {
 
 func callOutcomesOf(t *testing.T, q *querier.Querier) string {
 	t.Helper()
-	query, err := traceql.Parse(`{ span:callOutcome != "" }`)
+	query, err := traceql.Parse(`{ span:callOutcome =~ ".*" }`)
 	if err != nil {
 		t.Fatal(err)
 	}

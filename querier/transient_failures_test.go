@@ -154,7 +154,8 @@ func TestTransientFailures(t *testing.T) {
 			}
 			for n, q := range usual {
 				fresh := newUncached(f.live, f.blocks)
-				if strings.HasPrefix(q.name, "names") { // only the rollup also lists the part of a block that is out of range
+				// Only the rollup also lists the part of a block that is out of range, or has the edges of other dialects.
+				if strings.HasPrefix(q.name, "names") || q.rollups != nil && q.rollups.Subject == rollups.Edges {
 					fresh = newCaching(f.live, f.blocks, 1<<20)
 				}
 				want, _, err := q.ask(ctx, fresh)

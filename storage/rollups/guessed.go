@@ -119,8 +119,20 @@ func (i *Info) guessFactsOf(subject Subject, k *Key) {
 // settleGuesses lets the calls of an edge cancel that were added with derived.InexactFacts and subtracted with exact ones,
 // or the reverse. That happens between an older block and its corrections, and between the removed spans of such
 // a block and the others. Only the total shows it: a point is impossible. Such a point joins an inexact one, and so do
-// further points of its edge and step until the sum is possible.
+// further points of its edge and step until the sum is possible. What is still impossible then is clamped: other dialects
+// may not have counted the call on this edge at all.
 func (t *Table) settleGuesses() {
+	t.joinGuesses()
+	for _, r := range t.rows {
+		for p := range r.each {
+			if p.isImpossible() {
+				p.clamp()
+			}
+		}
+	}
+}
+
+func (t *Table) joinGuesses() {
 	inexact := map[weightedKey][]*row{}
 	for k, r := range t.rows {
 		if k.Facts.Has(derived.InexactFacts) {
@@ -170,11 +182,6 @@ func (r *row) fillFrom(rows []*row) {
 			}
 		}
 		other.movePoints(r, func(p *Point) bool { return lacking[p.Minute] })
-	}
-	for p := range r.each {
-		if p.isImpossible() {
-			p.clamp()
-		}
 	}
 }
 

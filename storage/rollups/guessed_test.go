@@ -25,6 +25,7 @@ func TestGuessedEdgesCancel(t *testing.T) {
 		"removed spans":         {calls{guessed: {-10}, 0: {10}, probe: {40}}, sums{probe: 40}},
 		"removed spans, probes": {calls{guessed: {-10}, probe: {10}}, sums{}},
 		"outdated":              {calls{outdated: {10, 20}, outdated | probe: {40, 80}, refused: {-10}, probe: {-40}}, sums{outdated: 20, outdated | probe: 80}},
+		"it was never added":    {calls{0: {-1000, 20, 40}}, sums{0: 0}},
 		"outdated and guessed":  {calls{guessed: {10}, outdated: {20}, 0: {-10}, probe: {40}}, sums{outdated: 20, probe: 40}},
 	} {
 		total := NewTotal(&Request{Subject: Edges, Step: 1, By: ByFacts, Percentiles: true})

@@ -105,7 +105,7 @@ func NewTotal(r *Request) *Table {
 	v.Step, v.Phase = 1, 0
 	t := NewTable(v)
 	t.total = true
-	t.settles = r.Subject == Edges && r.By&ByFacts != 0
+	t.settles = r.Subject == Edges
 	return t
 }
 
