@@ -186,6 +186,15 @@ func TestOnlyUnknownOverrulesRequestsWithoutCode(t *testing.T) {
 	}
 }
 
+func TestOutcomesOfAServiceCoverItsSidecar(t *testing.T) {
+	sidecar := spansOf(10, "a.shop", "a:80/*", server, istio).ending(derived.OutcomeRefused, 429)
+	rows := []row{sidecar, spansOf(5, "a.shop", "a:80/*", server, istio), spansOf(5, "a", "GET /a", server, derived.Routed)}
+	rules := Rules{Outcomes: (&limits.Metrics{Outcomes: []string{"a | * | 429 => failed"}}).OutcomeRules()}
+	if got := requestsIn(t, NewReader(&fleet{rows: rows}, rules, 0, minutes)); got != "GET /a 5, a:80/* 10/10" {
+		t.Errorf("got %s", got)
+	}
+}
+
 func TestConditionForManyOperationsIsAccepted(t *testing.T) {
 	names := []string{strings.Repeat(".", 3000), "a|"}
 	for i := range 1000 {
