@@ -29,7 +29,7 @@ const shows = (lookback) => until(`the range is ${lookback}`, async () => (await
 const api = async (route) => (await fetch(`${clew.ui}/api/clew/${route}`)).json();
 
 test('the empty start page names the command of the README and of Get started', async () => {
-  await until('Clew has traced its queries', async () => (await api('services')).services.some((s) => s.name === 'clew' && s.incoming));
+  await until('Clew has traced its queries', async () => (await api('services?service=clew')).operations?.some((o) => o.incoming));
   await open('/');
   await tab.page.locator('pre', { hasText: /^clew demo$/ }).waitFor();
   for (const file of ['README.md', 'docs/get-started.md']) assert.match(readFileSync(new URL(`../../${file}`, import.meta.url), 'utf8'), /clew demo/);
