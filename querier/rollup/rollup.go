@@ -80,7 +80,7 @@ func Answer(ctx context.Context, s *view.Set, req *rollups.Request) (*rollups.An
 	if err != nil {
 		return nil, err
 	}
-	if req.View().OutdatedEdges {
+	if req.Subject == rollups.Edges && !req.ExactFacts { // an edge that other dialects lack has no key to say so
 		s.NoteOutdatedEdges(sources)
 	}
 	q, out := newQuery(s, req), &rollups.Answer{Rules: s.Derived.ID()}

@@ -108,7 +108,8 @@ func (c *columns) dependOnOthers(rows storage.Bitmap, parents []uint32, facts []
 	seen := storage.NewBitmap(c.batch.Rows())
 	for row := range rows.Each {
 		c.addClient(row)
-		depends = depends || factsAt(facts, row).Has(derived.Cancelled) || c.isBelowCall(row, parents, seen)
+		namesModel := c.first(row, naming.DatabaseSystem) == 0 && c.systemOf(row) != 0 // its repeat may call no store
+		depends = depends || namesModel || factsAt(facts, row).Has(derived.Cancelled) || c.isBelowCall(row, parents, seen)
 	}
 	c.eachRepeat(func(int, int) { depends = true })
 	return depends
