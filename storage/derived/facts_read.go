@@ -208,7 +208,20 @@ func computeFacts(ctx context.Context, b storage.Batch, kinds signs, read factRe
 	if err := r.readKinds(ctx); err != nil {
 		return nil, err
 	}
+	if kinds != anyKind {
+		dialect.Narrow(r.batch, r.rowsOfKinds())
+	}
 	return read(r, ctx)
+}
+
+func (r *signReader) rowsOfKinds() storage.Bitmap {
+	rows := storage.NewBitmap(len(r.byRow))
+	for row, s := range r.byRow {
+		if s != 0 {
+			rows.Set(row)
+		}
+	}
+	return rows
 }
 
 func (r *signReader) readOutcomes(ctx context.Context) ([]Facts, error) {

@@ -19,14 +19,23 @@ func (t *Table) Batch(sent storage.Batch) storage.Batch {
 	return &batch{Batch: sent, table: t, rows: map[*Dialect]storage.Bitmap{}, found: map[testKey]storage.Bitmap{}}
 }
 
+// Narrow tells a result of Table.Batch that only some rows matter from now on. It then reads no column for a dialect
+// that applies only to others.
+func Narrow(meant storage.Batch, rows storage.Bitmap) {
+	if b, ok := meant.(*batch); ok {
+		b.wanted = rows
+	}
+}
+
 type batch struct {
 	storage.Batch
 	table *Table
 	// rows has the rows that a dialect applies to, once they are known. It has nil for none.
 	rows map[*Dialect]storage.Bitmap
 	// found has the rows that a cheap test finds, because many dialects begin with the same ones.
-	found map[testKey]storage.Bitmap
-	left  storage.Bitmap // scratch
+	found  map[testKey]storage.Bitmap
+	left   storage.Bitmap // scratch
+	wanted storage.Bitmap // see Narrow; nil has all rows
 }
 
 type testKey struct {
@@ -130,6 +139,7 @@ func (b *batch) rowsOf(ctx context.Context, g given) (storage.Bitmap, error) {
 		b.left = storage.NewBitmap(b.Rows())
 	}
 	b.left.SetRange(0, b.Rows())
+	copy(b.left, b.wanted)
 	for i := range g.cheapFirst {
 		if err := b.keepPassing(ctx, &g.cheapFirst[i], b.left); err != nil {
 			return nil, err
