@@ -119,7 +119,8 @@ func TestOutdatedErrors(t *testing.T) {
 		if fromDay := countSteps(got.Plan, view.DayStep) > 0; got.Series[0].Total().Errors != c.errors || fromDay != c.fromDay {
 			t.Errorf("%+v: %+v", c, got)
 		}
-		if !got.Completeness.Complete() || got.Completeness.Outdated != c.req.View().OutdatedEdges {
+		hasOutdatedEdges := c.req.Subject == rollups.Edges && !c.req.ExactFacts
+		if !got.Completeness.Complete() || got.Completeness.Outdated != hasOutdatedEdges {
 			t.Errorf("%+v: %+v", c, got.Completeness)
 		}
 	}
