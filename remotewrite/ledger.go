@@ -59,6 +59,8 @@ type ledger struct {
 	evicted       []*entry // that still need a stale marker
 	// otherGraph has a bit for each tier whose edges were counted by other rules of the service graph.
 	otherGraph uint8
+	// outdated has a bit for each tier whose edges will change when the compactor counts their blocks again. It is not saved.
+	outdated uint8
 }
 
 func newLedger(begin rollups.Minute) *ledger {
@@ -148,7 +150,7 @@ func (l *ledger) refresh(tier int, t *table, expired bool) (fewer bool) {
 	}
 	l.inherit(tier, t)
 	// Other rules move calls between edges. Those calls are not new, so no total changes.
-	moved := t.subject == rollups.Edges && l.otherGraph&(1<<tier) != 0
+	moved := t.subject == rollups.Edges && (l.otherGraph&(1<<tier) != 0 || l.isRecounted(tier, t))
 	for _, e := range l.entries {
 		if e.subject != t.subject {
 			continue
@@ -171,6 +173,9 @@ func (l *ledger) refresh(tier int, t *table, expired bool) (fewer bool) {
 	if moved && t.complete {
 		l.otherGraph &^= 1 << tier
 	}
+	if t.subject == rollups.Edges && t.complete {
+		l.outdated &^= 1 << tier
+	}
 	l.noteOutdated(t, tier)
 	markHeirs(heirs, tier)
 	return fewer
@@ -180,8 +185,23 @@ func (l *ledger) refresh(tier int, t *table, expired bool) (fewer bool) {
 // the compactor counts their blocks again.
 func (l *ledger) noteOutdated(t *table, tier int) {
 	if t.outdated {
-		l.otherGraph |= 1 << tier
+		l.outdated |= 1 << tier
 	}
+}
+
+// isRecounted reports whether only a new count of outdated blocks has changed the edges of a tier. If they have more calls,
+// some may be late ones, which must not be lost.
+func (l *ledger) isRecounted(tier int, t *table) bool {
+	if l.outdated&(1<<tier) == 0 {
+		return false
+	}
+	var growth float64
+	for _, e := range l.entries {
+		if e.subject == rollups.Edges {
+			growth += t.countersOf(e).calls() - e.tier[tier].calls()
+		}
+	}
+	return growth <= 0
 }
 
 // extend adds the new minutes up to to.
@@ -193,6 +213,7 @@ func (l *ledger) extend(to rollups.Minute, tables ...*table) {
 		e.inherits = toHours(e.inherits)
 	}
 	l.otherGraph = toHours(l.otherGraph)
+	l.outdated = toHours(l.outdated)
 	for _, t := range tables {
 		markHeirs(l.prepare(t), lastMinute)
 		l.noteOutdated(t, lastMinute)

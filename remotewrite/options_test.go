@@ -344,3 +344,21 @@ func TestOutdatedEdges(t *testing.T) {
 		w.wantIncrease(140, promnames.MetricRequests, `"queue"`)
 	})
 }
+
+// An ingester that has just started writes the oldest format, so blocks can be outdated at any time.
+func TestLateCallsBesideOutdatedEdges(t *testing.T) {
+	inBubble(t, "", func(w *world) {
+		w.start(nil)
+		w.change(func() { w.outdatedUntil = rollups.Of(time.Now().Add(time.Hour)) })
+		for range 20 {
+			call := edgeOf("web", "shop")
+			w.add(call, span("op", time.Now()))
+			time.Sleep(time.Minute)
+		}
+		late := edgeOf("web", "shop")
+		late.start = time.Now().Add(-10 * time.Minute)
+		w.add(late, span("op", late.start))
+		time.Sleep(20 * time.Minute)
+		w.wantIncrease(21, promnames.MetricRequests, `"shop"`)
+	})
+}
