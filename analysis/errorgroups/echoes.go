@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clewtrace/clew/analysis/origin"
 	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/engine/errorcount"
 	"github.com/clewtrace/clew/engine/errorkind"
@@ -51,7 +52,6 @@ type tracer struct {
 	known      []string // the sorted IDs of all groups
 	classifier *errorkind.Worker
 	votes      map[string]*votes // by group
-	givesUp    map[*errorkind.Class]bool
 	// refusals has the IDs of the origins that are groups of refused spans.
 	refusals map[string]bool
 	// oneIn is the number of row groups that each searched one stands for.
@@ -66,7 +66,7 @@ func (f *finder) findEchoes(parent context.Context, known []string) error {
 	ctx, cancel := context.WithTimeout(half, echoTime)
 	defer cancel()
 	t := &tracer{finder: f, known: known, classifier: new(errorkind.Classifier).Worker(), votes: map[string]*votes{}, oneIn: 1,
-		givesUp: map[*errorkind.Class]bool{}, refusals: map[string]bool{}}
+		refusals: map[string]bool{}}
 	exhausted := map[string]bool{}
 	for round := range echoRounds {
 		open := map[string]*Group{}
@@ -142,7 +142,7 @@ func (t *tracer) sample(ctx context.Context, open map[string]*Group) (all bool, 
 	}
 	share := float64(rounds*t.traced) * t.oneIn / float64(stored)
 	selection := spans.Selection{
-		Query:  fmt.Sprintf("{ %s } && { } | select(%s, resource.service.namespace, nestedSetLeft, nestedSetParent)", t.narrowed(where), fields),
+		Query:  fmt.Sprintf("{ %s } && { } | select(%s, resource.service.namespace, %s)", t.narrowed(where), fields, origin.LinkFields),
 		Within: storage.TimeRange{Start: uint64(t.Start.UnixNano()), End: uint64(t.End.UnixNano())},
 		Sample: spans.ByHash(share, searchedSpans), SpansOfTrace: t.spansOfTrace, Page: tracedPage,
 	}

@@ -35,7 +35,7 @@ func AddLogged(ctx context.Context, r spans.Reader, outcomes map[trace.ID]*Outco
 	r.Tenant = r.Tenant.Logs()
 	within.Start -= min(within.Start, logMargin)
 	within.End = max(within.End, within.End+logMargin)
-	s := spans.Selection{Query: loggedQuery, Within: within, Sample: spans.ByID(ids), SpansOfTrace: failuresOfTrace, Page: page}
+	s := spans.Selection{Query: loggedQuery, Within: within, Sample: spans.ByID(ids), SpansOfTrace: spansOfTrace, Page: page}
 	_, err := r.Each(ctx, &s, func(_ context.Context, found *traceql.SearchAnswer) error {
 		for i := range found.Traces {
 			t := &found.Traces[i]

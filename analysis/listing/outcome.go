@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/clewtrace/clew/analysis/origin"
 	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/query/traceql"
@@ -19,8 +20,9 @@ import (
 )
 
 const (
-	// failuresOfTrace limits the spans of one trace among which an origin is looked for. They are the earliest.
-	failuresOfTrace = 500
+	// spansOfTrace limits the spans of one trace among which an origin is looked for. Of a larger trace, they are the earliest
+	// that have failed.
+	spansOfTrace = 500
 	// maxText limits the characters of a status or a message.
 	maxText = 200
 )
@@ -31,12 +33,14 @@ type Rules struct {
 	Overrules traffic.Overrules
 }
 
-// query selects the roots, and the spans that may have failed.
-func (r Rules) query() string {
-	return fmt.Sprintf("{ nestedSetParent < 0 || %s || (%s) } | select(%s, statusMessage, resource.service.name, span:operation, "+
-		"span:parentID, nestedSetLeft, nestedSetRight, event.%s, event.%s, %s)",
-		spans.Failed(r.Derived), cmp.Or(r.Overrules.To(derived.OutcomeFailed), "false"), spans.OutcomeFields(r.Derived),
-		semconv.ExceptionMessage, semconv.ExceptionType, semconv.Fields(semconv.HTTPStatus, semconv.RPCStatus, semconv.Fact{semconv.ErrorType}))
+// failures is the condition for the roots, and the spans that may have failed.
+func (r Rules) failures() string {
+	return fmt.Sprintf("nestedSetParent < 0 || %s || (%s)", spans.Failed(r.Derived), cmp.Or(r.Overrules.To(derived.OutcomeFailed), "false"))
+}
+
+func (r Rules) query(condition string) string {
+	return fmt.Sprintf("{ %s } | select(%s, span:operation, %s, %s)", condition, origin.Fields, spans.OutcomeFields(r.Derived),
+		semconv.Fields(semconv.HTTPStatus, semconv.RPCStatus, semconv.Fact{semconv.ErrorType}))
 }
 
 func (r Rules) outcomeOf(s *spans.Span) derived.Outcome {
@@ -60,7 +64,7 @@ type Outcome struct {
 }
 
 // FailureOrigin is the span in which a failure began: that of the matching span, or else of the root span, or else the
-// first.
+// first. After a timeout, it is the work that was late, which need not have failed itself.
 type FailureOrigin struct {
 	SpanID  string `json:"spanId"`
 	Service string `json:"service"`
@@ -76,87 +80,91 @@ type FailureOrigin struct {
 // matching span, or "". With an error, it returns those that it has read.
 func Outcomes(ctx context.Context, r spans.Reader, rules Rules, matches map[trace.ID]string, within storage.TimeRange) (map[trace.ID]*Outcome, spans.Coverage, error) {
 	out := map[trace.ID]*Outcome{}
-	s := spans.Selection{Query: rules.query(), Within: within, Sample: spans.ByID(slices.Collect(maps.Keys(matches))), SpansOfTrace: failuresOfTrace, Page: page}
-	read, err := r.Each(ctx, &s, func(_ context.Context, found *traceql.SearchAnswer) error {
-		for i := range found.Traces {
-			t := &found.Traces[i]
-			match, listed := matches[t.ID]
-			if !listed { // a querier of an earlier release would return all traces
-				return spans.ErrStop
+	var unread []trace.ID // the traces whose other spans may show more about a failure
+	read := func(condition string, ids []trace.ID) (spans.Coverage, error) {
+		s := spans.Selection{Query: rules.query(condition), Within: within, Sample: spans.ByID(ids), SpansOfTrace: spansOfTrace, Page: page}
+		return r.Each(ctx, &s, func(_ context.Context, found *traceql.SearchAnswer) error {
+			for i := range found.Traces {
+				t := &found.Traces[i]
+				match, listed := matches[t.ID]
+				if !listed { // a querier of an earlier release would return all traces
+					return spans.ErrStop
+				}
+				out[t.ID] = rules.ofTrace(&t.Spansets[0], match)
+				if out[t.ID].Origin != nil && t.Spansets[0].Matched < t.Spans && t.Spans <= spansOfTrace {
+					unread = append(unread, t.ID)
+				}
 			}
-			out[t.ID] = rules.ofTrace(&t.Spansets[0], match)
-		}
-		return nil
-	})
-	return out, read, err
+			return nil
+		})
+	}
+	covered, err := read(rules.failures(), slices.Collect(maps.Keys(matches)))
+	if err != nil || len(unread) == 0 {
+		return out, covered, err
+	}
+	_, err = read("true", unread)
+	return out, covered, err
 }
 
-// ofTrace takes the roots and the failed spans of a trace, the earliest first.
+// ofTrace takes the roots, the failed spans and any others of a trace, the earliest first.
 func (r Rules) ofTrace(set *traceql.Spanset, match string) *Outcome {
-	list := set.Spans
-	var root, from *spans.Span
-	var failed []*spans.Span
-	for i := range list {
-		s := new(spans.Of(&list[i]))
-		if root == nil && strings.Trim(parentOf(s), "0") == "" {
-			root = s
+	out := &Outcome{Failures: map[string]int{}}
+	read := make([]spans.Span, len(set.Spans))
+	list := make([]origin.Span, len(set.Spans))
+	from := origin.None
+	for i := range read {
+		read[i] = spans.Of(&set.Spans[i])
+		s := &read[i]
+		outcome := r.outcomeOf(s)
+		list[i] = origin.OfMatch(s, outcome)
+		if out.Outcome == "" && strings.Trim(parentOf(s), "0") == "" {
+			out.Outcome = outcome
+			out.Failed = outcome == derived.OutcomeFailed
+			out.Status = statusOf(s)
 		}
-		if r.outcomeOf(s) != derived.OutcomeFailed {
-			continue
-		}
-		failed = append(failed, s)
-		if from == nil || s.ID.String() == match || s == root && from.ID.String() != match {
-			from = s
-		}
-	}
-	out := &Outcome{}
-	if root != nil {
-		out.Outcome = r.outcomeOf(root)
-		out.Failed = out.Outcome == derived.OutcomeFailed
-		out.Status = statusOf(root)
-	}
-	if set.Matched <= len(list) {
-		out.Failures = map[string]int{}
-		for _, s := range failed {
+		if outcome == derived.OutcomeFailed {
 			out.Failures[serviceOf(s)]++
+			if s.ID.String() == match {
+				from = i
+			}
 		}
 	}
-	message := ""
-	var unexplained []string
-	for s := from; s != nil; s = causeOf(s, failed) {
-		message = cmp.Or(s.Text(semconv.Fact{semconv.ExceptionMessage, "statusMessage", semconv.ExceptionType}), message, s.AsText(semconv.ErrorType))
-		switch {
-		case s.AsText(semconv.ExceptionMessage) != "":
-			unexplained = nil
-		case out.Origin != nil && out.Origin.Service != s.Service && s.AsText("statusMessage") != "":
-			unexplained = []string{s.ID.String()}
-		default:
-			unexplained = append(unexplained, s.ID.String())
-		}
-		out.Origin = &FailureOrigin{s.ID.String(), serviceOf(s), s.Name, shortened(message), unexplained}
+	if len(out.Failures) > 0 {
+		origin.Link(list, read)
+		out.Origin = originOf(origin.New(list), read, from)
+	}
+	if set.Matched > len(read) {
+		out.Failures = nil
 	}
 	return out
 }
 
-// causeOf returns the failed span that has made s fail, or nil. It is a child, or a descendant in the same service,
-// because middleware often has no status. The last to end counts, since s went on after the others, but one that was
-// cancelled counts least. The web app has the same rule in model/failure.ts.
-func causeOf(s *spans.Span, failed []*spans.Span) (cause *spans.Span) {
-	id := s.ID.String()
-	for _, f := range failed {
-		isBelow := f.Left > s.Left && f.Left < s.Right
-		if isBelow && (f.Service == s.Service || parentOf(f) == id) && (cause == nil || rankOf(f) > rankOf(cause)) {
-			cause = f
+// originOf returns the origin of a span's failure, or of the trace's if from is origin.None.
+func originOf(causes *origin.Trace, read []spans.Span, from int) (last *FailureOrigin) {
+	if from == origin.None {
+		from = causes.First()
+	}
+	message := ""
+	var unexplained []string
+	isLate := false // the path has passed the span that gave up, whose words say more than that a call was cancelled
+	for i := range causes.Path(from) {
+		s := &read[i]
+		isLate = isLate || i != from && causes.Spans[i].Outcome == derived.OutcomeCancelled && message != ""
+		if !isLate {
+			message = cmp.Or(causes.Spans[i].Words, message, s.AsText(semconv.ErrorType))
 		}
+		switch {
+		case isLate:
+		case s.AsText(semconv.ExceptionMessage) != "":
+			unexplained = nil
+		case last != nil && last.Service != s.Service && s.AsText("statusMessage") != "":
+			unexplained = []string{s.ID.String()}
+		default:
+			unexplained = append(unexplained, s.ID.String())
+		}
+		last = &FailureOrigin{s.ID.String(), serviceOf(s), s.Name, shortened(message), unexplained}
 	}
-	return cause
-}
-
-func rankOf(s *spans.Span) uint64 {
-	if strings.Contains(strings.ToLower(s.AsText("statusMessage")), "cancel") {
-		return 0
-	}
-	return s.End
+	return last
 }
 
 func parentOf(s *spans.Span) string { return s.AsText("span:parentID") }

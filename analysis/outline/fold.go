@@ -157,7 +157,8 @@ func (t *Tree) Choose(focus *Node, limit int) {
 		fold(n.Children)
 	}
 	longest := longestFirst(t.All)
-	showSome(t.All, (*Node).IsOrigin, limit/2)
+	showSome(t.All, func(n *Node) bool { return n == t.Origin }, limit/2)
+	showSome(t.All, func(n *Node) bool { return n.IsOrigin }, limit/2)
 	showSome(longest, func(n *Node) bool { return n.Outlier }, limit*2/3)
 	showSome(longest, func(n *Node) bool { return n.Repeats != nil }, limit*3/4)
 	for _, n := range longest {

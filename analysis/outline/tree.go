@@ -6,6 +6,9 @@ import (
 	"slices"
 	"time"
 
+	"go.opentelemetry.io/collector/pdata/ptrace"
+
+	"github.com/clewtrace/clew/analysis/origin"
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/semconv"
@@ -13,13 +16,15 @@ import (
 )
 
 // BytesPerSpan is about the most memory that a Tree and its methods take for a span.
-const BytesPerSpan = 600
+const BytesPerSpan = 600 + origin.BytesPerSpan
 
 // Tree has the spans of a trace. Siblings are ordered by their start.
 type Tree struct {
 	All []*Node // in depth-first order
 	// Roots has the true root before the spans whose parent is missing.
 	Roots []*Node
+	// Origin is where the failure of the request arises, or else the first failure. It is nil if no span has failed.
+	Origin *Node
 }
 
 // Node is a span in the tree of its trace.
@@ -35,8 +40,10 @@ type Node struct {
 	Outcome derived.Outcome
 	Code    derived.Code
 	Failed  bool
-	Records int           // the number of its log records
-	Shift   time.Duration // corrects its clock
+	// IsOrigin is set if the failure of some span arises here. After a timeout, the span need not have failed itself.
+	IsOrigin bool
+	Records  int           // the number of its log records
+	Shift    time.Duration // corrects its clock
 	// Spans and Failures count in the subtree, including the node.
 	Spans, Failures int
 
@@ -65,11 +72,6 @@ func (n *Node) Duration() time.Duration {
 		return 0
 	}
 	return time.Duration(trace.Duration(n.Start, n.End))
-}
-
-// IsOrigin reports whether a failure began in the span.
-func (n *Node) IsOrigin() bool {
-	return n.Failed && !slices.ContainsFunc(n.Children, func(c *Node) bool { return c.Failed })
 }
 
 // IsOrphan reports whether the span names a parent that the trace lacks.
@@ -108,10 +110,23 @@ func New(t *trace.Trace, overrules traffic.Overrules) *Tree {
 		}
 	}
 	alignClocks(t, all)
+	tree := &Tree{All: all, Roots: append(roots, orphans...), Origin: markOrigins(t, nodes)}
 	for _, n := range slices.Backward(all) {
 		n.addChildren()
 	}
-	return &Tree{all, append(roots, orphans...)}
+	return tree
+}
+
+// markOrigins sets IsOrigin, and returns Tree.Origin. nodes are in the order of t.Spans.
+func markOrigins(t *trace.Trace, nodes []Node) *Node {
+	if !slices.ContainsFunc(nodes, func(n Node) bool { return n.Failed }) {
+		return nil
+	}
+	causes := origin.OfTrace(t, func(i int, _ ptrace.Span) (derived.Outcome, derived.Code) { return nodes[i].Outcome, nodes[i].Code })
+	for i, is := range causes.Origins() {
+		nodes[i].IsOrigin = is
+	}
+	return &nodes[causes.Origin(causes.First())]
 }
 
 // addChildren completes a node whose children are complete.

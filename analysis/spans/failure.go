@@ -45,3 +45,8 @@ var givingUp = regexp.MustCompile(`(?i)time[ d_-]*out|deadline|cancel|abort_?e(r
 
 // SaysGivingUp reports whether the type or the message of an error is that of a timeout or a cancellation.
 func SaysGivingUp(text string) bool { return givingUp.MatchString(text) }
+
+var timingOut = regexp.MustCompile(`(?i)time[ d_-]*out|deadline`)
+
+// SaysCancelled is SaysGivingUp without timeouts.
+func SaysCancelled(text string) bool { return SaysGivingUp(text) && !timingOut.MatchString(text) }

@@ -23,7 +23,7 @@ type path struct {
 // implausibly long spans could overflow an integer.
 type calls struct {
 	count, errors int32
-	// origins counts the failed spans without a failed child, which is where a failure began.
+	// origins counts the failed spans in which a failure began.
 	origins              int32
 	span                 int32 // the representative span; see Calls.Span
 	total, own, critical float64
@@ -89,18 +89,9 @@ func (c *calls) add(tr *Tree, i, parent int, critical uint64) {
 		return
 	}
 	c.errors++
-	for child := range tr.children(i) {
-		if tr.failed(child) {
-			return
-		}
+	if tr.origins[tr.order[i]] {
+		c.origins++
 	}
-	// An HTTP status says less than an error below it, even if the client span in between lacks a status.
-	for below := i + 1; tr.span(i).Status == 0 && below < i+int(tr.size[i]); below++ {
-		if tr.failed(below) {
-			return
-		}
-	}
-	c.origins++
 }
 
 // side returns the first side that has the path.

@@ -6,6 +6,7 @@ import (
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
+	"github.com/clewtrace/clew/analysis/origin"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -15,9 +16,10 @@ import (
 type Tree struct {
 	t     *trace.Trace
 	rules *derived.Rules
-	// operations and endings have an entry for each of t.Spans.
+	// operations and endings have an entry for each of t.Spans. So has origins, if any span has failed.
 	operations []string
 	endings    []derived.Facts
+	origins    []bool
 	order      []int32  // indexes into t.Spans
 	size       []uint32 // size of the subtree at each position
 	waits      []int64  // how long the span at each position waited in a queue; see waitOf
@@ -35,6 +37,11 @@ func NewTree(t *trace.Trace, rules *derived.Rules) *Tree {
 		tr.operations[i] = derived.SpanOperation(rules, s)
 		tr.endings[i] = endings.Of(i, s)
 	}
+	if slices.ContainsFunc(tr.endings, func(f derived.Facts) bool { return f.Has(derived.Failed) }) {
+		tr.origins = failuresOf(origin.OfTrace(t, func(i int, _ ptrace.Span) (derived.Outcome, derived.Code) {
+			return tr.endings[i].Outcome(), tr.endings[i].Code()
+		}))
+	}
 	tr.waits = make([]int64, len(order))
 	for i := range order {
 		for c := range tr.children(i) {
@@ -48,6 +55,17 @@ func NewTree(t *trace.Trace, rules *derived.Rules) *Tree {
 		}
 	}
 	return tr
+}
+
+// failuresOf marks the last failed span of each chain of causes. A comparison shows the times of the others anyway.
+func failuresOf(causes *origin.Trace) []bool {
+	hasFailed := func(i int) bool { return causes.Spans[i].Outcome == derived.OutcomeFailed }
+	last := causes.LastCauses(hasFailed)
+	marked := make([]bool, len(last))
+	for i := range marked {
+		marked[i] = last[i] == i
+	}
+	return marked
 }
 
 func (tr *Tree) span(i int) *trace.Span { return &tr.t.Spans[tr.order[i]] }

@@ -2,9 +2,11 @@ package clewapi
 
 import (
 	"net/http"
+	"slices"
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
+	"github.com/clewtrace/clew/analysis/origin"
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/storage/derived"
@@ -17,6 +19,11 @@ type outcomesAnswer struct {
 	answer
 	// Spans leaves out those that are ok, unless their status is error.
 	Spans []endedSpan `json:"spans"`
+	// Origin is the ID of the span in which the failure of the request arises, or else the first failure. After a timeout,
+	// that span need not have failed itself. It is omitted if no span has failed.
+	Origin string `json:"origin,omitempty"`
+	// OriginKind is the kind of that span in OTLP. A client's and a server's span from Zipkin can have one ID.
+	OriginKind int32 `json:"originKind,omitempty"`
 }
 
 type endedSpan struct {
@@ -59,5 +66,11 @@ func (out *outcomesAnswer) add(t *trace.Trace, overrules traffic.Overrules) {
 		if outcome != derived.OutcomeOK || s.Status().Code() == ptrace.StatusCodeError {
 			out.Spans = append(out.Spans, endedSpan{t.Spans[i].ID.String(), outcome, code.Label()})
 		}
+	}
+	if slices.ContainsFunc(out.Spans, func(s endedSpan) bool { return s.Outcome == derived.OutcomeFailed }) {
+		causes := origin.OfTrace(t, endingOf)
+		s := &t.Spans[causes.Origin(causes.First())]
+		out.Origin = s.ID.String()
+		out.OriginKind = s.Kind
 	}
 }

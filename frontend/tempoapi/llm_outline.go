@@ -31,7 +31,7 @@ type traceSummary struct {
 	// These spans are no errors, whatever their status is.
 	RefusedCount   int `json:"refusedCount,omitempty"`
 	CancelledCount int `json:"cancelledCount,omitempty"`
-	// FailureOrigin is the first span in which a failure began.
+	// FailureOrigin is the span in which the failure of the request arises, or else the first failure.
 	FailureOrigin string         `json:"failureOriginSpanId,omitempty"`
 	Services      []criticalPart `json:"criticalPathByService,omitempty"`
 	Operations    []criticalPart `json:"criticalPathByName,omitempty"`
@@ -118,8 +118,8 @@ func summarize(tree *outline.Tree) *traceSummary {
 	}
 	s.RefusedCount = outcomes[derived.OutcomeRefused]
 	s.CancelledCount = outcomes[derived.OutcomeCancelled]
-	if i := slices.IndexFunc(tree.All, (*outline.Node).IsOrigin); i >= 0 {
-		s.FailureOrigin = tree.All[i].ID.String()
+	if tree.Origin != nil {
+		s.FailureOrigin = tree.Origin.ID.String()
 	}
 	return s
 }

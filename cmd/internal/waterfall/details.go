@@ -13,6 +13,7 @@ import (
 	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/internal/plural"
 	"github.com/clewtrace/clew/internal/terminal"
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -48,13 +49,14 @@ func textOf(attributes pcommon.Map, key string) string {
 func (p *picture) details() {
 	var listed []*outline.Node
 	for _, n := range p.All {
-		if n != p.focus && (n.Failed || p.Logs && n.Records > 0) {
+		if n != p.focus && (n.Failed || n.IsOrigin || p.Logs && n.Records > 0) {
 			listed = append(listed, n)
 		}
 	}
 	// Of repeated failures only one is shown, so the shown spans have the most different ones.
 	slices.SortStableFunc(listed, func(a, b *outline.Node) int { return cmp.Compare(oneIf(!a.Shown), oneIf(!b.Shown)) })
-	slices.SortStableFunc(listed, func(a, b *outline.Node) int { return cmp.Compare(oneIf(!a.IsOrigin()), oneIf(!b.IsOrigin())) })
+	slices.SortStableFunc(listed, func(a, b *outline.Node) int { return cmp.Compare(oneIf(!a.IsOrigin), oneIf(!b.IsOrigin)) })
+	slices.SortStableFunc(listed, func(a, b *outline.Node) int { return cmp.Compare(oneIf(a != p.Origin), oneIf(b != p.Origin)) })
 	for i, n := range listed {
 		if i == maxFailures && !p.Logs {
 			p.line()
@@ -76,12 +78,15 @@ func (p *picture) describe(n *outline.Node) {
 	p.line()
 	p.line(heading)
 	p.line(piece{terminal.Faint, "  span " + n.ID.String()})
+	if n.IsOrigin && !n.Failed && n.Outcome != derived.OutcomeRefused {
+		p.paragraph("  A failure above arises here.")
+	}
 	for _, s := range trace.DecodeSpans(p.trace, []int32{n.Index}) {
 		p.message(n, "  ", s.Status().Message())
 		if n == p.focus {
 			p.attributes("  ", trace.DecodeResource(p.trace, int(n.Resource)).Resource().Attributes())
 			p.attributes("  ", s.Attributes())
-		} else if n.Failed {
+		} else if n.Failed || n.IsOrigin {
 			p.code(n, s)
 		}
 		p.events(n, s)

@@ -2323,7 +2323,7 @@ export interface components {
             start: number;
             traceId: string;
         };
-        /** @description `ListingFailureOrigin` is the span in which a failure began: that of the matching span, or else of the root span, or else the first. */
+        /** @description `ListingFailureOrigin` is the span in which a failure began: that of the matching span, or else of the root span, or else the first. After a timeout, it is the work that was late, which need not have failed itself. */
         ListingFailureOrigin: {
             /** @description `message` is the beginning of its error message, or else of that of its nearest caller that has one. */
             message?: string;
@@ -2701,6 +2701,13 @@ export interface components {
             incomplete?: string;
             /** @description `lacks` has the same as `incomplete`, with a kind for each entry. */
             lacks?: components["schemas"]["FindingsLack"][];
+            /** @description `origin` is the ID of the span in which the failure of the request arises, or else the first failure. After a timeout, that span need not have failed itself. It is omitted if no span has failed. */
+            origin?: string;
+            /**
+             * Format: int64
+             * @description `originKind` is the kind of that span in OTLP. A client's and a server's span from Zipkin can have one ID.
+             */
+            originKind?: number;
             /** @description `spans` leaves out those that are ok, unless their status is error. */
             spans: components["schemas"]["EndedSpan"][];
         };

@@ -16,16 +16,18 @@ export async function getTrace(id: string, signal?: AbortSignal): Promise<Answer
     getJSON<api.OutcomesResponse>('api/clew/outcomes', { trace: id }, signal).catch(() => undefined),
   ]);
   const traces = parseJSON<{ result?: OTLPTraces }>(text).result ?? {};
-  if (outcomes) addOutcomes(traces, outcomes.value.spans);
+  if (outcomes) addOutcomes(traces, outcomes.value);
   const lacks = outcomes ? outcomes.value.incomplete : 'the outcomes of the spans could not be read, so failures go by their status';
   return { value: { traces, text }, incomplete: lacks ? { planned: 0, failed: 0, replaying: false, ...incomplete, truncated: lacks } : incomplete };
 }
 
 /** A span that has the error status and is not listed has arrived between the two requests. */
-function addOutcomes(traces: OTLPTraces, listed: api.EndedSpan[]): void {
-  const byID = new Map(listed.map((s) => [s.spanId, s]));
+function addOutcomes(traces: OTLPTraces, said: api.OutcomesResponse): void {
+  const byID = new Map(said.spans.map((s) => [s.spanId, s]));
   const spans = traces.resourceSpans?.flatMap((r) => r.scopeSpans ?? []).flatMap((s) => s.spans ?? []) ?? [];
   for (const s of spans) s[ending] = byID.get(s.spanId) ?? (s.status?.code === 2 ? undefined : succeeded);
+  const origin = spans.find((s) => s.spanId === said.origin && (s.kind ?? 0) === (said.originKind ?? 0));
+  if (origin?.[ending]) origin[ending] = { ...origin[ending], isOrigin: true };
 }
 
 const succeeded = { outcome: 'ok' };
