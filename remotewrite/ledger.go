@@ -150,7 +150,8 @@ func (l *ledger) refresh(tier int, t *table, expired bool) (fewer bool) {
 	}
 	l.inherit(tier, t)
 	// Other rules move calls between edges. Those calls are not new, so no total changes.
-	moved := t.subject == rollups.Edges && (l.otherGraph&(1<<tier) != 0 || l.isRecounted(tier, t))
+	moved := t.subject == rollups.Edges && l.otherGraph&(1<<tier) != 0
+	changes := map[*entry]*counters{}
 	for _, e := range l.entries {
 		if e.subject != t.subject {
 			continue
@@ -166,9 +167,16 @@ func (l *ledger) refresh(tier int, t *table, expired bool) (fewer bool) {
 		if fewer = fewer || change.calls() < 0; expired {
 			change.dropNegative()
 		}
-		if e.tier[tier] = now; !moved {
-			e.total.add(change)
+		e.tier[tier] = now
+		if !moved {
+			changes[e] = change
 		}
+	}
+	if t.subject == rollups.Edges && l.outdated&(1<<tier) != 0 {
+		keepGrowth(changes)
+	}
+	for e, change := range changes {
+		e.total.add(change)
 	}
 	if moved && t.complete {
 		l.otherGraph &^= 1 << tier
@@ -189,19 +197,21 @@ func (l *ledger) noteOutdated(t *table, tier int) {
 	}
 }
 
-// isRecounted reports whether only a new count of outdated blocks has changed the edges of a tier. If they have more calls,
-// some may be late ones, which must not be lost.
-func (l *ledger) isRecounted(tier int, t *table) bool {
-	if l.outdated&(1<<tier) == 0 {
-		return false
+// keepGrowth is for changes that may come from a new count of outdated blocks, which moves calls between edges. Late calls
+// look the same, and must not be lost. So the edges that have grown share the growth of all edges together.
+func keepGrowth(changes map[*entry]*counters) {
+	var net, gained float64
+	for _, change := range changes {
+		net += change.calls()
+		gained += max(change.calls(), 0)
 	}
-	var growth float64
-	for _, e := range l.entries {
-		if e.subject == rollups.Edges {
-			growth += t.countersOf(e).calls() - e.tier[tier].calls()
+	for e, change := range changes {
+		if net <= 0 || change.calls() <= 0 {
+			delete(changes, e)
+			continue
 		}
+		change.combine(change, func(own, _ float64, _ bool) float64 { return own * net / gained })
 	}
-	return growth <= 0
 }
 
 // extend adds the new minutes up to to.

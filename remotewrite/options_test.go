@@ -318,6 +318,12 @@ func TestNewRulesOfTheGraph(t *testing.T) {
 
 // TestOutdatedEdges lets the compactor count the blocks again long after an upgrade. Half of their calls then move to a new edge.
 func TestOutdatedEdges(t *testing.T) {
+	t.Run("alone", func(t *testing.T) { recountEdges(t, 0) })
+	t.Run("with late calls", func(t *testing.T) { recountEdges(t, 3) })
+}
+
+func recountEdges(t *testing.T, lateCalls int) {
+	t.Helper()
 	inBubble(t, "", func(w *world) {
 		w.start(nil)
 		send := func(minutes int, second string) {
@@ -338,10 +344,13 @@ func TestOutdatedEdges(t *testing.T) {
 			for i := 0; i < 3*130; i += 3 {
 				w.calls[i].key.Server.Name = "queue"
 			}
+			for range lateCalls {
+				w.calls = append(w.calls, w.calls[3*100])
+			}
 		})
 		send(70, "queue")
 		w.wantIncrease(260+140, promnames.MetricRequests, `"shop"`)
-		w.wantIncrease(140, promnames.MetricRequests, `"queue"`)
+		w.wantIncrease(float64(140+lateCalls), promnames.MetricRequests, `"queue"`)
 	})
 }
 
