@@ -80,6 +80,11 @@ func (c *conduct) isStream() bool {
 	return c.calls >= minStreams && c.lasts() && endsAsStream
 }
 
+// mayHaveBeen reports whether calls that another release has counted may have been like later ones. A hang lasts longer.
+func (c *conduct) mayHaveBeen(later *conduct) bool {
+	return c.blurred > c.calls/2 && c.lasts() && later.seconds*c.calls <= 2*c.seconds*later.calls
+}
+
 // conductOf returns the conduct of each operation with server spans.
 func conductOf(series []rollups.Series) map[string]*conduct {
 	all := map[string]*conduct{}
@@ -113,7 +118,7 @@ func (h *habits) findConduct(totals, earlier []rollups.Series) {
 		h.coded[operation] = coded > minCodedShare*(coded+now.uncoded+before.uncoded)
 		switch {
 		case operation == "" || operation == rollups.OtherOperations:
-		case before.isStream() && now.lasts(), before.blurred > before.calls/2 && before.lasts() && now.isStream():
+		case before.isStream() && now.lasts(), before.mayHaveBeen(now) && now.isStream():
 			h.streams[operation] = derived.Stream
 		case now.isStream() && before.calls < minStreams && before.lasts():
 			h.streams[operation] = derived.Stream | Presumed

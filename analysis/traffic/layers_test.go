@@ -150,6 +150,9 @@ func TestConduct(t *testing.T) {
 		"an earlier release has counted its streams": {
 			[]row{spansOf(10, "a", "GET /events", server, derived.Outdated).root().lasting(20 * time.Second).at(now - 5), left.at(now)}, "GET /a 100",
 		},
+		"an earlier release has counted it, and now it hangs": {
+			[]row{spansOf(10, "a", "GET /events", server, derived.Outdated).root().lasting(20 * time.Second).at(now - 5), events.at(now)}, "GET /a 100, GET /events 10",
+		},
 		"it runs into a timeout":   {[]row{events.ending(derived.OutcomeFailed, 504).at(now)}, "GET /a 100, GET /events 10/10"},
 		"it never has a code":      {[]row{uncoded.at(now - 5), uncoded.at(now)}, "GET /a 100, GET /b 10"},
 		"it has stopped answering": {[]row{coded.at(now - 5), uncoded.at(now)}, "GET /a 100, GET /b cancelled 10"},
