@@ -105,7 +105,10 @@ func (r *Reader) withoutCodes() []string {
 }
 
 func (o Overrules) add(c change) {
-	c.node.Namespace = "" // no rule depends on it
+	c.node.Namespace = ""                       // no rule depends on it
+	if c.operation == rollups.OtherOperations { // no span shows whether it is among those
+		c.operation = ""
+	}
 	at := site{c.node.Name, c.operation}
 	if !slices.Contains(o.changes[at], c) {
 		o.changes[at] = append(o.changes[at], c)
@@ -188,7 +191,8 @@ func (o Overrules) Of(service, operation string, own derived.Outcome, code deriv
 
 // HasUnanswered reports whether Reader.AddUnanswered has added the spans of an operation that have no code.
 func (o Overrules) HasUnanswered(service, operation string) bool {
-	return slices.ContainsFunc(o.changes[site{service, operation}], func(c change) bool { return c.isUnanswered })
+	isUnanswered := func(c change) bool { return c.isUnanswered }
+	return slices.ContainsFunc(o.changes[site{service, operation}], isUnanswered) || slices.ContainsFunc(o.changes[site{service, ""}], isUnanswered)
 }
 
 // InTrace returns a function for the outcome and the code of the i-th span of a trace. s is its decoded form. The function
@@ -289,7 +293,7 @@ func (o Overrules) spans(wanted func(*change) bool) string {
 
 // ofOperations returns the condition for some operations, of which "" stands for any.
 func ofOperations(names []string) string {
-	if slices.Contains(names, "") || slices.Contains(names, rollups.OtherOperations) {
+	if slices.Contains(names, "") {
 		return "true"
 	}
 	slices.Sort(names)
