@@ -134,7 +134,7 @@ func TestClassesByMeaning(t *testing.T) {
 }
 
 func TestCatchAllsKeepNames(t *testing.T) {
-	for _, route := range []string{"/{proxy+}", "/[[...slug]]", "/<rest..>", "/<rest:path>", "/$rest<.+>", "/(:any)", "/{*rest}", "/**", "/$", "/{rest:.+}", "/{rest: .+}", "$default", "/$default"} {
+	for _, route := range []string{"/{proxy+}", "/[[...slug]]", "/<rest..>", "/<rest:path>", "/$rest<.+>", "/(:any)", "/{*rest}", "/**", "/$", "/{rest:.+}", "/{rest: .+}", "/{catchall:.+}", "/{targetUrl:.+}", "$default", "/$default"} {
 		span := newSpans().add(t, "GET /pricing", attrs{"http.route": route}, nil)
 		if got := SpanOperation(nil, span); got != "GET /pricing" {
 			t.Errorf("the route %s gives %q", route, got)

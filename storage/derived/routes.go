@@ -133,7 +133,7 @@ func isCatchAll(s string) bool {
 var moreCatchAlls = []string{"+}", "..>", ":path>", "<.+>", "(:any)", "$default"}
 
 // namedRest matches a placeholder for any text whose name says that it is more than one segment.
-var namedRest = regexp.MustCompile(`(?i)(path|[{_](rest|tail|any|all|proxy|uri|url)) *: *\.\+}$`)
+var namedRest = regexp.MustCompile(`((?i:path|catchall|[{_](rest|tail|any|all|proxy|uri|url))|[a-z](Rest|Tail|Any|All|Ur[il]|UR[IL])) *: *\.\+}$`)
 
 // isAnyCatchAll is isCatchAll from version 4 on.
 func isAnyCatchAll(s string) bool {
