@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/clewtrace/clew/storage/semconv"
+	"github.com/clewtrace/clew/storage/dialect"
 	"github.com/clewtrace/clew/storage/tenant/prices"
 )
 
@@ -102,7 +102,7 @@ func dropForeignTotals(spans []Span) {
 		return
 	}
 	for i := range spans {
-		if s := &spans[i]; !s.isModel() && s.isFrom(semconv.SendForeignTotals) {
+		if s := &spans[i]; !s.isModel() && s.isFrom(dialect.SendForeignTotals) {
 			s.Repeats = s.Tokens.Total() > 0
 			s.Tokens, s.reportedCost, s.unexplained, s.Unknown = Tokens{}, 0, 0, nil
 		}

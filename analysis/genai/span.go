@@ -10,6 +10,7 @@ import (
 
 	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/storage/derived"
+	"github.com/clewtrace/clew/storage/dialect"
 	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/tenant/prices"
 	"github.com/clewtrace/clew/storage/trace"
@@ -53,7 +54,7 @@ type Span struct {
 	// unexplained is what the reported total has beyond Tokens.
 	unexplained float64
 	scope       string
-	// See semconv.OutermostCall and semconv.AccumulatingAdvisors.
+	// See dialect.OutermostCall and dialect.AccumulatingAdvisors.
 	outermost, accumulates bool
 }
 
@@ -102,12 +103,12 @@ func (f *fields) statedKind() Kind {
 			return kind
 		}
 	}
-	return kinds[semconv.OperationOfSpan[f.name]]
+	return kinds[dialect.OperationOfSpan[f.name]]
 }
 
 // isFrom reports whether one of some senders has made the span.
-func (s *Span) isFrom(senders []semconv.Sender) bool {
-	return slices.ContainsFunc(senders, func(o semconv.Sender) bool {
+func (s *Span) isFrom(senders []dialect.Sender) bool {
+	return slices.ContainsFunc(senders, func(o dialect.Sender) bool {
 		return (o.Scope == "" || o.Scope == s.scope) && (o.Provider == "" || o.Provider == s.Provider)
 	})
 }
@@ -115,7 +116,7 @@ func (s *Span) isFrom(senders []semconv.Sender) bool {
 // read sets the fields that come from attributes.
 func (s *Span) read(f *fields) {
 	s.Conversation, s.User = f.text(f.conversation), f.text(f.user)
-	if f.name == semconv.MergedTools {
+	if f.name == dialect.MergedTools {
 		return
 	}
 	s.Kind = f.statedKind()
@@ -124,8 +125,8 @@ func (s *Span) read(f *fields) {
 	}
 	s.Provider, s.RequestModel, s.ResponseModel = strings.ToLower(f.text(f.provider)), f.text(f.requestModel), f.text(f.responseModel)
 	s.scope = f.scope
-	s.outermost = f.name == semconv.OutermostCall
-	s.accumulates = slices.Contains(semconv.AccumulatingAdvisors, f.text(f.advisor))
+	s.outermost = f.name == dialect.OutermostCall
+	s.accumulates = slices.Contains(dialect.AccumulatingAdvisors, f.text(f.advisor))
 	s.readUsage(f)
 	switch {
 	case s.Kind != "":
@@ -181,7 +182,7 @@ func OfTrace(t *trace.Trace) ([]Span, error) {
 	for ; len(queue) > 0; queue = queue[1:] {
 		i, parent := int(queue[0].span), queue[0].parent
 		raw := &t.Spans[i]
-		if mentions(raw.Raw, markers) || mentions(raw.Raw, identities) || semconv.OperationOfSpan[raw.Name()] != "" {
+		if mentions(raw.Raw, markers) || mentions(raw.Raw, identities) || dialect.OperationOfSpan[raw.Name()] != "" {
 			decoded, err := spans.Decode(t, i)
 			if err != nil {
 				return nil, err

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/clewtrace/clew/storage/dialect"
 	"github.com/clewtrace/clew/storage/semconv"
 )
 
@@ -99,7 +100,7 @@ func (s *Span) readUsage(f *fields) {
 	var beside Tokens
 	cached := t.CacheRead + t.CacheWrite
 	uncached, hasUncached := f.number(f.uncached)
-	if cached > t.Input || hasUncached && uncached == t.Input || s.isFrom(semconv.SendCacheBeside) {
+	if cached > t.Input || hasUncached && uncached == t.Input || s.isFrom(dialect.SendCacheBeside) {
 		beside.Input = cached
 	}
 	if t.Reasoning > t.Output || !hasTotal && f.text(f.reasoningBeside) != "" {
@@ -133,7 +134,7 @@ func (s *Span) stateOfReported() countsState {
 	switch {
 	case s.Tokens.Total() > 0:
 		return countsKnown
-	case s.isFrom(semconv.SendZeroForUnknown):
+	case s.isFrom(dialect.SendZeroForUnknown):
 		return countsMissing
 	}
 	return countsZero

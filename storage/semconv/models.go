@@ -102,37 +102,8 @@ var (
 	LLMAnswerToolCalls = Fact{"ai.response.toolCalls"}
 )
 
-// OperationOfSpan maps the names of spans that have no LLMOperation to one.
-var OperationOfSpan = map[string]string{"claude_code.interaction": "invoke_agent", "claude_code.tool": "execute_tool"}
-
-// OutermostCall names the spans of Google's ADK that stay open while another agent takes over. One of them inside
-// another is a call of its own.
-const OutermostCall = "call_llm"
-
-// MergedTools names the span of Google's ADK that repeats the results of parallel tool calls. It has run no tool.
-const MergedTools = "execute_tool (merged)"
-
-// In Spring AI 1, each call directly below one of AccumulatingAdvisors adds the counts of the call before to its own.
-var (
-	Advisor              = Fact{"spring.ai.advisor.name"}
-	AccumulatingAdvisors = []string{"call", "stream"}
-)
-
-// A Sender is an instrumentation, by the name of its scope and its LLMProvider. An empty field matches any.
-type Sender struct{ Scope, Provider string }
-
-const springScope = "org.springframework.boot"
-
-// Senders whose counts do not mean what the conventions say.
-var (
-	// SendCacheBeside leave the cached tokens out of both the input and the total.
-	SendCacheBeside = []Sender{{springScope, "anthropic"}, {Scope: "openinference.instrumentation.claude_agent_sdk"}}
-	// SendZeroForUnknown report 0 tokens if the model has reported nothing.
-	SendZeroForUnknown = []Sender{{Scope: springScope}, {Provider: "strands-agents"}}
-	// SendForeignTotals have agents or chains that also report calls outside them: Strands those of earlier
-	// traces, Pydantic AI those of the agent that has delegated, and LangSmith those whose answer is passed on.
-	SendForeignTotals = []Sender{{Provider: "strands-agents"}, {Scope: "pydantic-ai"}, {Provider: "langchain"}}
-)
+// Advisor names a step around the call of a model. See dialect.AccumulatingAdvisors.
+var Advisor = Fact{"spring.ai.advisor.name"}
 
 // MessageEvents maps the span events that are one message each, in the earlier conventions, to the role of
 // that message. OutputEvent is the model's answer, and the others are its input.
