@@ -45,7 +45,8 @@ func (t *Trace) passesOn(i, child int) bool {
 	case t.wentWrong(i):
 		return true
 	case s.Kind == ptrace.SpanKindClient: // some get no status, whatever the answer is
-		return t.Spans[child].Service != s.Service && t.Spans[child].Outcome == derived.OutcomeFailed
+		answer := &t.Spans[child]
+		return answer.Service != s.Service && (answer.Outcome == derived.OutcomeFailed || answer.Outcome == derived.OutcomeRefused)
 	}
 	// Many spans inside a service never get a status.
 	return s.Parent != None && t.Spans[s.Parent].Service == s.Service

@@ -92,6 +92,10 @@ func TestOrigins(t *testing.T) {
 			a/root server 0-99 500
 			 a/call client 1-90
 			  b/get server 2-80 500`},
+		{"also that of a refusal", "get", `
+			a/root server 0-99 500
+			 a/call client 1-90
+			  b/get server 2-80 404`},
 		{"the span that sends the answer is no origin", "call", `
 			a/root server 0-20 500 threw | Server error
 			 a/call client 1-10 503
