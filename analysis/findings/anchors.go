@@ -153,10 +153,18 @@ func (fl *fleet) anchorOf(e *episode, all []*episode) *episode {
 		return found
 	}
 	at := v.at.measured()
-	for at.parent != nil && at.kind == kindClient && !at.isOuter() {
+	isNew := func(s *span) bool {
+		operation := fl.operation(s.identity)
+		return operation != nil && fl.sumOf(operation.points, e.inBaseline).Calls == 0
+	}
+	for at.parent != nil && (at.kind == kindClient || isNew(at)) && !at.isOuter() {
 		at = at.parent.measured()
 	}
-	return cmp.Or(fl.episodeLike(e, fl.operation(at.identity)), first(inService))
+	measure := fl.operation(at.identity)
+	if isNew(at) && measure.entry { // only all calls of its service have a baseline
+		measure = fl.allEntries(at.service)
+	}
+	return cmp.Or(fl.episodeLike(e, measure), first(inService))
 }
 
 // linkTimeouts makes the failed calls to a dependency a symptom of its slowness, if no traces were read for them, and

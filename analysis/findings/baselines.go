@@ -10,7 +10,7 @@ import (
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
-// Some operations have only failures, and so need the baseline of other spans: streams that do not open, and crashes.
+// Some operations need the baseline of other spans: streams that do not open, crashes, and new operations.
 
 // A span counts in the minute in which it starts. So a restart that cuts all open streams looks like a fault since the
 // oldest was opened, and seems to go on until the new ones have spans. If they cannot be opened again, those attempts fail.
@@ -80,14 +80,14 @@ func (fl *fleet) endingAround(moment float64, points []rollups.Point) (n float64
 }
 
 // A handler that crashes may not get to name its span after the route. Such an operation has only failures, and so no
-// baseline. Their share shows among all calls of the service.
+// baseline. Nor has one that a faulty release has added or renamed. Their share shows among all calls of the service.
 
-// addUnnamedFailures adds a subject for all calls of a service, if one of its operations has only failures.
+// addUnnamedFailures adds a subject for all calls of a service, if one of its operations has never been healthy.
 func (fl *fleet) addUnnamedFailures(sv *service) {
 	var unnamed []rollups.Point
 	for _, s := range sv.operations {
 		hasOthers := slices.ContainsFunc(s.points, func(p rollups.Point) bool { return p.Errors < p.Calls })
-		if s.entry && !s.wrapper && !hasOthers {
+		if s.entry && !s.wrapper && (!hasOthers || fl.failsFromTheStart(sv, s)) {
 			unnamed = append(unnamed, s.points...)
 		}
 	}
@@ -97,6 +97,26 @@ func (fl *fleet) addUnnamedFailures(sv *service) {
 	all := fl.allEntries(sv.whole.service)
 	all.unnamed = unnamed
 	fl.subjects = append(fl.subjects, all)
+}
+
+// failsFromTheStart reports whether an operation is new, and has had its failures before it could get a baseline.
+func (fl *fleet) failsFromTheStart(sv *service, s *subject) bool {
+	if !s.hasErrors() {
+		return false
+	}
+	calls := fl.line.countsOf(s).calls
+	first := firstPositive(calls)
+	missed := tally.Mean(calls[first:]) * float64(first-firstPositive(sv.requests.calls))
+	if missed < minBaselineCalls { // it may only be rare
+		return false
+	}
+	to := min(first+minBaselineSteps, len(calls))
+	for to < len(calls) && tally.Total(calls[:to]) < minBaselineCalls {
+		to++
+	}
+	early := fl.sumOf(s.points, func(step int) bool { return step < to })
+	all := fl.sumOf(s.points, func(int) bool { return true })
+	return errorFactor*early.Share(tally.Failed) >= all.Share(tally.Failed)
 }
 
 // clearOtherFaults empties the steps of such a subject in which only its other operations have a fault. A fault just
@@ -118,7 +138,7 @@ func (fl *fleet) clearOtherFaults(s *subject, steps []tally.Calls, earlier []*ep
 // ofUnnamedFailures drops the episodes of such a subject that its other operations account for.
 func (fl *fleet) ofUnnamedFailures(episodes []*episode) []*episode {
 	return slices.DeleteFunc(episodes, func(e *episode) bool {
-		usual := fl.sumOf(e.unnamed, e.inBaseline).Calls * e.during.Calls / e.usual.Calls
-		return fl.sumOf(e.unnamed, e.includes).Calls-usual <= e.during.Excess(&e.usual, tally.Failures)/2
+		usual := fl.sumOf(e.unnamed, e.inBaseline).Bad[tally.Failed] * e.during.Calls / e.usual.Calls
+		return fl.sumOf(e.unnamed, e.includes).Bad[tally.Failed]-usual <= e.during.Excess(&e.usual, tally.Failures)/2
 	})
 }

@@ -42,7 +42,7 @@ type episode struct {
 
 	// Set by sift, and overruled by trace.
 
-	ordinary bool // probes, waits or cold starts account for it
+	ordinary bool // probes, waits, cold starts or spans that only report a failure account for it
 
 	// Set by trace. Link also passes a verdict and its origins on to their anchor.
 

@@ -136,8 +136,8 @@ func (f *finder) explain(ctx context.Context, found *Finding) error {
 		}
 		found.Message, failure = d.Message()
 		found.Message = shortened(found.Message)
-		if v := lead.verdict; v != nil && v.thrown != nil && !d.HaveMessages() { // only a span inside the calls says why
-			found.Message = cmp.Or(v.thrown.exception.message, v.thrown.exception.class)
+		if v := lead.verdict; v != nil && cmp.Or(v.thrown, v.at).words != "" && !d.HaveMessages() { // only a span inside the calls says why
+			found.Message = shortened(cmp.Or(v.thrown, v.at).words)
 			failure = ""
 		}
 	} else if g.timeout() != nil && d.HaveMessages() {

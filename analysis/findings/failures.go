@@ -3,13 +3,16 @@ package findings
 import (
 	"cmp"
 	"maps"
+	"math"
 	"net"
+	"net/http"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/clewtrace/clew/analysis/findings/tally"
+	"github.com/clewtrace/clew/analysis/origin"
 	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/storage/derived"
@@ -17,19 +20,24 @@ import (
 	"github.com/clewtrace/clew/storage/semconv"
 )
 
-// A failure arises in the deepest span that has failed, with three exceptions. A handler that an exception has ended
-// may have no status. A call that was cancelled has only waited for something slow. And a server that is down sends
-// no span at all.
+// Package origin says which span has made a call fail. This file gives it what only a baseline can tell, and turns its
+// answer into a place: a call that was cancelled has only waited for something slow, and a server that is down sends no
+// span at all.
 
 // failureIn returns where the failure of a call arises. ok is false if nothing unusual has failed in it.
 func (j *judge) failureIn(call *span) (v verdict, ok bool) {
-	deepest := j.deepestFailure(call)
-	if deepest == nil {
+	top := j.firstFailure(call)
+	if top == nil {
 		return v, false
 	}
-	first := deepest
-	if j.wasCutShort(deepest) {
-		deepest = cmp.Or(j.failureBeside(deepest), deepest)
+	first, thrown := j.endOfCauses(top)
+	deepest := first
+	// The failure for which a span was cut short is among the causes of an ancestor.
+	for above := top; j.wasCutShort(deepest) && above.awaited; above = above.parent {
+		if beside, exception := j.endOfCauses(above.parent); !first.isBelow(beside) && !j.wasCutShort(beside) && j.isNewFailure(beside) {
+			deepest = beside
+			thrown = exception
+		}
 	}
 	isBeside := deepest != first
 	// A span whose client has left is not at fault, unless it was slow.
@@ -39,7 +47,7 @@ func (j *judge) failureIn(call *span) (v verdict, ok bool) {
 	at := deepest.failedCall()
 	v = j.withMissingCallee(verdict{place: at.place, what: Errors, at: at, call: call})
 	v.beside = isBeside && v.place != first.place
-	v.thrown = j.exceptionBelow(at)
+	v.thrown = thrown
 	timeout := j.timeoutOf(cmp.Or(v.thrown, at))
 	unreachable := v.unanswered || deepest.isCallStage || at.neverConnected()
 	switch callee := at.callee(); {
@@ -63,34 +71,90 @@ func (j *judge) isNewFailure(s *span) bool {
 	return s.wentWrong() && !j.isUsual(trouble{identity: s.identity})
 }
 
-// deepestFailure returns the deepest new failure below a call, or else the call if it has failed, or nil.
-func (j *judge) deepestFailure(call *span) (deepest *span) {
+// firstFailure returns a call if it has failed, or else the outermost new failure below it, or nil.
+func (j *judge) firstFailure(call *span) *span {
 	for s := range call.below {
 		if s == call && s.wentWrong() || j.isNewFailure(s) {
-			deepest = s
+			return s
 		}
 	}
-	return deepest
+	return nil
 }
 
 // wasCutShort reports whether a span was cancelled although it was not slow.
 func (j *judge) wasCutShort(s *span) bool { return s.gaveUp() && !j.isOverdue(s) }
 
-// failureBeside returns the failure for which a span was cut short, or nil. Parallel calls often end with the first
-// error among them, and retries may use up the time of a request.
-func (j *judge) failureBeside(cut *span) *span {
-	for s := cut; s.awaited && len(s.parent.children) <= maxSiblings; s = s.parent {
-		for _, sibling := range s.parent.children {
-			isRelated := sibling.start <= s.end() && (sibling.end() >= s.start || sibling.identity == s.identity) // parallel, or an earlier attempt
-			if sibling == s || !sibling.awaited || !isRelated || !j.isNewFailure(sibling) {
-				continue
-			}
-			if failure := j.deepestFailure(sibling); !j.wasCutShort(failure) {
-				return failure
-			}
+// endOfCauses returns the last failed span among the causes of a span, or else the span itself. thrown is the first cause
+// after that one, if an exception has ended it without a failed status.
+func (j *judge) endOfCauses(top *span) (last, thrown *span) {
+	all := j.traces[top.trace]
+	causes := j.causesIn(all)
+	last = top
+	for i := causes.Cause(top.index); i != origin.None; i = causes.Cause(i) {
+		switch s := &all[i]; {
+		case s.wentWrong() && causes.Spans[i].Outcome != derived.OutcomeOK:
+			last = s
+			thrown = nil
+		case thrown == nil && j.isNewException(s):
+			thrown = s
 		}
 	}
-	return nil
+	return last, thrown
+}
+
+// onlyReports reports whether a span repeats a failure that has arisen beside or around it.
+func (j *judge) onlyReports(s *span) bool {
+	if !s.wentWrong() {
+		return false
+	}
+	all := j.traces[s.trace]
+	cause := j.causesIn(all).Cause(s.index)
+	return cause != origin.None && all[cause].parent != s
+}
+
+// causesIn applies the rule for origins to a sampled trace. A usual failure counts only if it may pass on a new one.
+func (j *judge) causesIn(all []span) *origin.Trace {
+	if known := j.causes[all[0].trace]; known != nil {
+		return known
+	}
+	list := forOrigins(all)
+	for i := range all {
+		s := &all[i]
+		list[i].IsUnusual = j.isNewFailure(s)
+		if !list[i].IsUnusual && !j.isNewException(s) {
+			continue
+		}
+		for at := s; at != nil && list[at.index].Outcome == derived.OutcomeOK; at = at.parent {
+			j.setEnding(&list[at.index], at)
+		}
+		s.markWayOut(list)
+	}
+	causes := origin.New(list)
+	j.causes[all[0].trace] = causes
+	return causes
+}
+
+// setEnding tells the rule how a span has ended. A span that gave up was timed out if it was slow, whatever its words.
+func (j *judge) setEnding(to *origin.Span, s *span) {
+	to.Outcome = s.outcome
+	switch {
+	case !s.wentWrong() || !s.gaveUp():
+	case j.isOverdue(s):
+		to.Outcome = derived.OutcomeFailed
+		to.Words = "timed out"
+	default:
+		to.Outcome = derived.OutcomeCancelled
+	}
+}
+
+// markWayOut marks the spans that an uncaught exception has ended, or the failure of a span that decides its request.
+func (s *span) markWayOut(list []origin.Span) {
+	for at := s; s.threw() && !at.wentWrong(); at = at.parent {
+		list[at.index].Threw = true
+	}
+	for at := s; s.decides && s.failed && at.awaited && at.parent.service == s.service; at = at.parent {
+		list[at.parent.index].Outcome = derived.OutcomeFailed
+	}
 }
 
 // trouble is the failures of an operation, or its exceptions of one class.
@@ -141,14 +205,9 @@ func (s *span) threw() bool {
 	return false
 }
 
-// exceptionBelow returns the outermost span that threw an unusual exception at a failed one, or nil.
-func (j *judge) exceptionBelow(failure *span) *span {
-	for s := range failure.below {
-		if s.threw() && !j.isUsual(trouble{identity: s.identity, isException: true, class: s.exception.class}) {
-			return s
-		}
-	}
-	return nil
+// isNewException reports whether a span threw, and does not usually.
+func (j *judge) isNewException(s *span) bool {
+	return s.threw() && !j.isUsual(trouble{identity: s.identity, isException: true, class: s.exception.class})
 }
 
 // connecting matches the errors of attempts to connect. Outside gRPC, no convention tells them from other timeouts.
@@ -183,7 +242,12 @@ func (s *span) neverConnected() bool {
 	if s.kind == kindClient && s.code.IsUnreachable() {
 		return true
 	}
-	return slices.ContainsFunc([]string{s.errorType, s.exception.class, s.errorText, s.exception.message}, connecting.MatchString)
+	return s.says(connecting)
+}
+
+// says reports whether the type or the message of a span's error matches.
+func (s *span) says(words *regexp.Regexp) bool {
+	return slices.ContainsFunc([]string{s.errorType, s.exception.class, s.errorText, s.exception.message, s.words}, words.MatchString)
 }
 
 // gaveUp reports whether a span has stopped waiting: its error says so, or it has failed while its callee went on.
@@ -304,6 +368,9 @@ func (j *judge) withMissingCallee(v verdict) verdict {
 		return v
 	}
 	alike, sameAddress := j.earlierCallsLike(v.at)
+	if v.at.isAnsweredByProxy() {
+		alike = attemptsOf(alike)
+	}
 	answered := those(alike, func(s *span) bool { return s.place.Origin == Wait && s.place.callee != s.service })
 	if 2*len(answered) <= len(alike) {
 		return v
@@ -316,13 +383,101 @@ func (j *judge) withMissingCallee(v verdict) verdict {
 	}
 	gone := slices.MinFunc(answered, func(a, b *span) int { return cmp.Compare(left[a.place.callee], left[b.place.callee]) })
 	isOnlyPeer := len(left) == 1 && (sameAddress || v.at.isRPC || len(answered) == len(alike))
-	if isOnlyPeer || left[gone.place.callee] < maxTrafficLeft {
-		v.place, v.unanswered = gone.place, true
-		for v.at.awaited && (v.at.service != v.service || v.at.apart == derived.RoleRepeat) {
-			v.at = v.at.parent
+	if !isOnlyPeer && left[gone.place.callee] >= maxTrafficLeft {
+		return v
+	}
+	if !j.hasCalled(v.at) && !j.findsNoInstance(v.at, gone.place.callee) {
+		isDown, known := j.lostCallers[gone.place]
+		if !known {
+			isDown = j.hasLostOtherCallers(gone.place.callee, answered)
+			j.lostCallers[gone.place] = isDown
+		}
+		if !isDown {
+			return v
 		}
 	}
+	v.place = gone.place
+	v.unanswered = true
+	for v.at.awaited && (v.at.service != v.service || v.at.apart == derived.RoleRepeat) {
+		v.at = v.at.parent
+	}
 	return v
+}
+
+// isAnsweredByProxy reports whether a span is a request that a proxy has failed without an attempt to pass it on.
+func (s *span) isAnsweredByProxy() bool {
+	return s.proxy && s.kind == kindServer && s.failed && len(s.children) == 0
+}
+
+// attemptsOf replaces the requests to a proxy by its attempts to pass them on, which have the same address.
+func attemptsOf(requests []*span) []*span {
+	attempts := slices.Clone(requests)
+	for i, s := range requests {
+		if n := len(s.children); n > 0 && s.children[n-1].proxy && s.address.value != "" && s.hasAddressOf(s.children[n-1]) {
+			attempts[i] = s.children[n-1]
+		}
+	}
+	return attempts
+}
+
+// unreached matches the errors of calls that have got no answer.
+var unreached = regexp.MustCompile(connecting.String() + "|" + socketError.String() + `|connect(ion)?_?(error|exception|fail)|` +
+	`(cannot|not|to) connect|connection (closed|aborted|lost)|hang up|fetch failed|unreachable|no route to host|` +
+	`no such host|unknown ?host|ENOTFOUND|getaddrinfo|name resolution|bad gateway`)
+
+// hasCalled reports whether a span without children shows that it has tried to call. In a service that records no
+// client spans, a request that fails early lacks its callee's span too.
+func (j *judge) hasCalled(s *span) bool {
+	isCall := s.kind == kindClient || !s.isOuter() && (s.kind != kindInternal || s.address.value != "")
+	switch {
+	case isCall, !s.wentWrong() && !s.hasException():
+		return true
+	case s.proxy && s.failed && (s.proxyReason != "" || s.code == http.StatusServiceUnavailable):
+		return true
+	}
+	return s.code == http.StatusBadGateway || s.says(unreached) || s.gaveUp() && j.isOverdue(s)
+}
+
+// findsNoInstance reports whether a span answers as gateways do for a callee without ready instances. A service that sheds
+// load has the same code, but goes on calling.
+func (j *judge) findsNoInstance(s *span, callee traffic.Service) bool {
+	sv := j.fleet.services[callee]
+	if s.code != http.StatusServiceUnavailable || s.hasException() || sv == nil {
+		return false
+	}
+	return j.to == j.from+1 || sv.requests.calls[j.from+1] == 0
+}
+
+// hasLostOtherCallers reports whether a callee also lacks requests or probes that have nothing to do with some earlier
+// calls. The services that called it in their traces do not count, because an early failure ends their calls too.
+func (j *judge) hasLostOtherCallers(callee traffic.Service, earlier []*span) bool {
+	fl := j.fleet
+	sv := fl.services[callee]
+	if sv == nil {
+		return false
+	}
+	related := map[traffic.Service]bool{}
+	for _, s := range earlier {
+		for below := range s.entry().below {
+			if below.service == callee && below.parent != nil {
+				related[below.parent.service] = true
+			}
+		}
+	}
+	edges := slices.DeleteFunc(fl.callsTo(nodeOf(callee), derived.NoStage), func(s *subject) bool { return s.role != answered || !related[s.service] })
+	ofRelated := fl.line.countsOf(edges...).calls
+	probes := fl.line.countsOf(sv.probes...).calls
+	var before, during float64
+	for step, requests := range sv.requests.calls {
+		others := (max(requests-ofRelated[step], 0) + probes[step]) / sv.requests.weight
+		if j.inBaseline(step) {
+			before += others
+		} else if j.includes(step) {
+			during += others
+		}
+	}
+	expected := before / float64(len(j.baselineSteps)) * tally.Total(fl.settled(0)[j.from:j.to])
+	return during < min(maxTrafficLeft*expected, expected-levelSigmas*math.Sqrt(expected))
 }
 
 // thrownSubject returns the calls among which are the exceptions of e's verdict, or nil. Rollups count those as

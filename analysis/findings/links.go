@@ -29,7 +29,9 @@ func (fl *fleet) withoutCallersWaits(all []*episode) []*episode {
 
 // link sets the causes that traces have not shown, from the service graph.
 func (g *graph) link(episodes []*episode) {
-	unexplained := func(e *episode) bool { return e.cause == nil && e.verdict == nil && !e.isCount() && e.wait == nil }
+	unexplained := func(e *episode) bool {
+		return e.cause == nil && !e.isCount() && e.wait == nil && (e.verdict == nil || g.mayWaitUntraced(e))
+	}
 	for _, e := range slices.Backward(episodes) { // weakest first, so that in a call cycle the strongest remains the root
 		if unexplained(e) && !g.waitsForRepeats(e, episodes) {
 			e.cause = g.causeOf(e, episodes)
@@ -48,6 +50,18 @@ func (g *graph) link(episodes []*episode) {
 			e.cause = cmp.Or(g.countAsCause(e, episodes), innerCause(e, episodes))
 		}
 	}
+}
+
+// mayWaitUntraced reports whether the trouble of an episode may be that of calls which are not in its traces. Those then
+// end in its service, wherever the trouble arises.
+func (fl *fleet) mayWaitUntraced(e *episode) bool {
+	if e.dependency.Name != "" || e.verdict != nil && e.verdict.Origin != Own {
+		return false
+	}
+	calls := fl.services[e.service].untracedCalls
+	usual := fl.sumOf(calls, e.inBaseline)
+	during := fl.sumOf(calls, e.includes)
+	return usual.Calls > 0 && during.Excess(&usual, e.what().cost()) >= minExplained*e.during.Excess(&e.usual, e.what().cost())
 }
 
 // waitsForRepeats reports whether traces show that an episode is slow only by the added calls of another.
@@ -110,8 +124,9 @@ func (g *graph) causeOf(e *episode, all []*episode) (cause *episode) {
 	}
 	lost, clearest := map[site]float64{}, map[site]*episode{}
 	var places []site
+	mayTimeOut := g.mayWaitUntraced(e) // or else traces would show it
 	for _, c := range all {
-		if c.isCount() || c == e || !g.mayFollow(e, c) || c.root() == e || e.what() == Errors && c.what() == Slow {
+		if c.isCount() || c == e || !g.mayFollow(e, c) || c.root() == e || e.what() == Errors && c.what() == Slow && !mayTimeOut {
 			continue
 		}
 		p := site{c.node(), c.what()}
@@ -120,7 +135,11 @@ func (g *graph) causeOf(e *episode, all []*episode) (cause *episode) {
 		}
 		during := g.sumOf(c.points, e.includes)
 		excess := during.Excess(&c.usual, c.what().cost())
-		if c.what() != e.what() { // failed calls are retried, which takes time
+		switch {
+		case c.what() == e.what():
+		case c.what() == Slow:
+			excess = c.ownHarm().Delayed
+		default: // failed calls are retried, which takes time
 			excess *= during.Seconds / max(during.Calls, 1)
 		}
 		lost[p] += max(excess, 0)

@@ -187,14 +187,15 @@ func (f *finder) readLatencies(ctx context.Context) (map[*Finding]*latency, erro
 		l := &latency{steps: make([]rollups.Histogram, g.line.steps)}
 		latencies[found] = l
 		for _, e := range g.measured() {
-			want(g.fleet, e.identity, max(g.firstShown(), e.firstRead), func(step int, h *rollups.Histogram) { l.steps[step].Add(h) })
-			whole := e.identity
-			whole.part = part{}
-			want(g.fleet, whole, e.baselineSteps[0], func(step int, h *rollups.Histogram) {
-				if _, usual := slices.BinarySearch(e.baselineSteps, step); usual {
-					l.usual.Add(h)
-				}
-			})
+			for _, id := range g.fleet.identitiesIn(e.subject) {
+				want(g.fleet, id, max(g.firstShown(), e.firstRead), func(step int, h *rollups.Histogram) { l.steps[step].Add(h) })
+				id.part = part{}
+				want(g.fleet, id, e.baselineSteps[0], func(step int, h *rollups.Histogram) {
+					if e.inBaseline(step) {
+						l.usual.Add(h)
+					}
+				})
+			}
 		}
 	}
 	for source, r := range requests {
@@ -203,6 +204,19 @@ func (f *finder) readLatencies(ctx context.Context) (map[*Finding]*latency, erro
 		}
 	}
 	return latencies, nil
+}
+
+// identitiesIn returns the identity of a subject, or those of its operations if it has all calls of a service.
+func (fl *fleet) identitiesIn(s *subject) (all []identity) {
+	if s.role != whole {
+		return []identity{s.identity}
+	}
+	for _, o := range fl.services[s.service].operations {
+		if o.entry && !o.wrapper {
+			all = append(all, o.identity)
+		}
+	}
+	return all
 }
 
 // seriesPerService is a guess at the number of series that one service has in a request.

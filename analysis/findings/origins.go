@@ -5,6 +5,9 @@ import (
 	"slices"
 
 	"github.com/clewtrace/clew/analysis/findings/tally"
+	"github.com/clewtrace/clew/analysis/origin"
+	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/trace"
 )
 
 // Rollups show which operations changed, but a caller changes with its callee. A sample of the traces of an
@@ -39,18 +42,20 @@ type judge struct {
 	usualTroubles map[trouble]bool
 	usualLimits   map[target]float64
 	shifts        map[place]shift
+	causes        map[trace.ID]*origin.Trace
+	lostCallers   map[place]bool
 }
 
 func newJudge(sm *sample, e *episode) *judge {
 	return &judge{sample: sm, episode: e, usualTimes: map[visit]float64{}, usualTroubles: map[trouble]bool{},
-		usualLimits: map[target]float64{}, shifts: map[place]shift{}}
+		usualLimits: map[target]float64{}, shifts: map[place]shift{}, causes: map[trace.ID]*origin.Trace{}, lostCallers: map[place]bool{}}
 }
 
 // decide records in the episode what some of its bad calls show.
 func (j *judge) decide(calls []*span) {
 	e := j.episode
 	fl := j.fleet
-	felt := those(calls, func(s *span) bool { return !fl.isOrdinary(s, e) })
+	felt := those(calls, func(s *span) bool { return !fl.isOrdinary(s, e) && (e.what() == Slow || !j.onlyReports(s)) })
 	e.ordinary = len(felt) < len(calls) && float64(len(calls)-len(felt)) >= minOrdinaryShare*e.addedShare()*float64(len(calls))
 	if e.ordinary {
 		return
@@ -162,7 +167,7 @@ func (b *ballot) winner(calls int) *verdict {
 }
 
 // verdictOn returns where the trouble of some affected calls arises, or nil. The calls to a dependency get a verdict
-// only if they were cancelled, because they are otherwise the origin themselves.
+// only if they were cancelled or a service has answered them, because they are otherwise the origin themselves.
 func (j *judge) verdictOn(calls []*span) *verdict {
 	var failures ballot
 	for _, call := range calls {
@@ -171,7 +176,8 @@ func (j *judge) verdictOn(calls []*span) *verdict {
 		}
 	}
 	v := failures.winner(len(calls))
-	toDependency := j.dependency.Name != "" && j.role != answered
+	isService := j.dependency.Kind == rollups.External && 2*tally.Count(calls, func(s *span) bool { return s.callee() != nil }) > len(calls)
+	toDependency := j.dependency.Name != "" && j.role != answered && !isService
 	switch {
 	case toDependency && (j.what() == Slow || v == nil || !v.timesOut() && !v.beside):
 		return nil

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/clewtrace/clew/analysis/differences"
@@ -23,7 +24,7 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// This file finds the texts that a finding quotes: a statement, and a logged exception.
+// This file finds the texts that a finding quotes: a statement, the reason of a proxy, and a logged exception.
 
 // A sample of statements has up to statementTraces traces, and statementsOfTrace calls of each.
 const statementTraces, statementsOfTrace = 100, 100
@@ -172,6 +173,36 @@ func statementSentence(f *Finding) string {
 // namesStatement reports whether a cause is the text of a statement.
 func namesStatement(c Cause) bool {
 	return slices.Contains(semconv.DBQuery, differences.KeyOf(c.Attribute))
+}
+
+// proxyReason returns what proxies say about the sampled calls of a group: the reasons that many have, commonest first.
+func (g *group) proxyReason() string {
+	counts := map[string]int{}
+	all := 0
+	for _, e := range g.episodes() {
+		for _, s := range e.origins {
+			counts[s.nearestProxyReason()]++
+			all++
+		}
+	}
+	reasons := slices.DeleteFunc(slices.Sorted(maps.Keys(counts)), func(reason string) bool {
+		return reason == "" || float64(counts[reason]) < comparable*float64(all)
+	})
+	slices.SortStableFunc(reasons, func(a, b string) int { return counts[b] - counts[a] })
+	return strings.Join(reasons, ", or that ")
+}
+
+// nearestProxyReason returns the reason of a span, of a proxy that passes its call on, or of the nearest one above it. A
+// cancelled span only says that its caller has left.
+func (s *span) nearestProxyReason() string {
+	at := s
+	for len(at.children) > 0 && at.children[len(at.children)-1].proxy && at.kind == kindClient {
+		at = at.children[len(at.children)-1]
+	}
+	for at.awaited && (at.proxyReason == "" || at.outcome == derived.OutcomeCancelled) {
+		at = at.parent
+	}
+	return at.proxyReason
 }
 
 // loggedExceptions selects the records of exceptions. The parent of a record is its span.

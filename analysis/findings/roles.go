@@ -190,6 +190,9 @@ func (fl *fleet) addSeries(sv *service, series *rollups.Series) {
 	if class == derived.ClassProxy && series.Role == derived.RoleRequest {
 		sv.onlyAtProxy = append(sv.onlyAtProxy, series.Points...)
 	}
+	if s.role == calling && id.kind == kindClient && id.apart == "" && series.State&rollups.NoParent != 0 {
+		sv.untracedCalls = append(sv.untracedCalls, series.Points...)
+	}
 	switch {
 	case id.apart != "":
 		sv.loops = sv.loops || id.apart == derived.RoleWait && !sv.hasIncoming && series.State&rollups.NoParent == 0

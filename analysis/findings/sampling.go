@@ -212,6 +212,11 @@ func (s *sampler) readBadCalls(ctx context.Context, e *episode) ([]*span, error)
 	line := s.fleet.line
 	from, to := s.fleet.readableOf(e)
 	stored := e.during.StoredBad(e.test) * to.Sub(from).Minutes() / line.time(e.to).Sub(line.time(e.from)).Minutes()
+	calls, err := s.finder.read(ctx, s.sample, s.fleet.badSpans(e), periodOf(from, to), stored, wholePeriod)
+	if err != nil || len(calls) > 0 || e.dependency.Name == "" || e.role != plain || e.peerFilter != "" {
+		return calls, err
+	}
+	e.peerFilter = e.callsByRules() // the name of the dependency is derived, for example from a URL
 	return s.finder.read(ctx, s.sample, s.fleet.badSpans(e), periodOf(from, to), stored, wholePeriod)
 }
 

@@ -144,7 +144,7 @@ type subject struct {
 	// succeeds is set if some spans are ok. unopened is set by addOpenedStreams, to the condition for the subject's own spans.
 	succeeds bool
 	unopened string
-	// unnamed is set by addUnnamedFailures.
+	// unnamed is set by addUnnamedFailures, to the calls that have no baseline of their own.
 	unnamed []rollups.Point
 	// refusals is the subject for the refused calls to a dependency, if there are any.
 	refusals *subject
@@ -203,6 +203,8 @@ type service struct {
 	innerCallStages []*subject
 	// onlyAtProxy has the requests that a proxy has passed on, and for which no other span stands.
 	onlyAtProxy []rollups.Point
+	// untracedCalls has the calls that begin a trace and are no requests, as if trace headers are not forwarded.
+	untracedCalls []rollups.Point
 	// withWaits has the requests and the waits, which show that an idle worker runs. It is nil without waits.
 	withWaits *subject
 	// loops is set if its root spans enclose its waits, and so are as frequent as those.

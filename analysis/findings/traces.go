@@ -5,13 +5,16 @@ import (
 	"context"
 	"math"
 	"slices"
+	"strings"
 	"unsafe"
 
+	"github.com/clewtrace/clew/analysis/origin"
 	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage/derived"
+	"github.com/clewtrace/clew/storage/dialect"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/trace"
@@ -27,9 +30,9 @@ const (
 )
 
 // allSpans selects the fields that are read of each span.
-var allSpans = "{ } | select(nestedSetLeft, nestedSetParent, resource.service.name, resource.service.namespace, " +
+var allSpans = "{ } | select(nestedSetLeft, nestedSetParent, span:parentID, resource.service.name, resource.service.namespace, " +
 	"resource." + semconv.K8sPod + ", resource." + semconv.HostName + ", resource." + semconv.ServiceVersion + ", " +
-	"span:operation, kind, span." + coldStartKey + ", " + errorFields + ", " +
+	"span:operation, kind, span." + coldStartKey + ", span." + dialect.ProxyFlags + ", " + errorFields + ", " +
 	semconv.Fields(semconv.Callee, semconv.DBSystem, semconv.MessagingSystem, semconv.RPCSystem) + ")"
 
 const (
@@ -45,6 +48,7 @@ type span struct {
 	role         derived.Role
 	trace        trace.ID
 	id           trace.SpanID
+	index        int // among the spans of its trace
 	step         int
 	start        int64
 	duration     int64
@@ -71,11 +75,15 @@ type span struct {
 	decides bool
 	// errorText is the first that it has of errorFields, and instance its pod or host.
 	errorText, instance, version string
+	// words is its error as package origin compares it, and proxyReason what a proxy says about its end.
+	words, proxyReason string
 	// environment is only read if the tenant has several.
 	environment string
 
 	parent   *span
 	children []*span
+	// isOrphan is set until its trace is linked, if it names a parent that the trace lacks.
+	isOrphan bool
 	// awaited is set if the parent waited for this span.
 	awaited bool
 	// own is the time that no child accounts for, and place is where that time was spent.
@@ -319,13 +327,16 @@ func (sm *sample) add(t *traceql.TraceMatch) {
 		var left int64
 		spans[i], left, parents[i] = sm.fleet.spanOf(&matches[i])
 		spans[i].trace, byLeft[left] = t.ID, &spans[i]
+		spans[i].index = i
 	}
 	for i := range spans { // in the order of their starts
 		if parent := byLeft[parents[i]]; parents[i] > 0 && parent != nil {
 			spans[i].parent, parent.children = parent, append(parent.children, &spans[i])
 		}
 	}
-	sm.fleet.bridgeProxies(spans)
+	if slices.ContainsFunc(spans, func(s span) bool { return s.isOrphan }) {
+		adoptOrphans(spans)
+	}
 	for i := range spans {
 		spans[i].failIfDropped()
 	}
@@ -344,25 +355,37 @@ func (sm *sample) add(t *traceql.TraceMatch) {
 	sm.traces[t.ID] = spans
 }
 
-// bridgeProxies joins the parts of a trace whose sidecars have not sent their spans yet, or its calls would seem
-// unanswered. The caller of a request is the last call without an answer that encloses it.
-func (fl *fleet) bridgeProxies(spans []span) {
-	isAnswer := func(s *span) bool { return !s.isCallStage }
-	for i := range spans {
-		s := &spans[i]
-		if sv := fl.services[s.service]; s.parent != nil || s.kind != kindServer || sv == nil || sv.whole.withProxies == "" {
-			continue
+// adoptOrphans joins the parts of a trace between which a proxy has sent no span, or the calls would seem unanswered.
+func adoptOrphans(all []span) {
+	list := forOrigins(all)
+	origin.Adopt(list)
+	for i := range all {
+		if s := &all[i]; s.isOrphan && list[i].Parent != origin.None {
+			s.parent = &all[list[i].Parent]
+			s.parent.children = append(s.parent.children, s)
 		}
-		for j := i - 1; j >= max(i-maxSiblings, 0) && s.parent == nil; j-- {
-			call := &spans[j]
-			encloses := call.end() >= s.end()-s.duration/10
-			mayCall := call.kind == kindClient && call.service != s.service && !call.callsStore && call.role != derived.RoleWait
-			if encloses && mayCall && !slices.ContainsFunc(call.children, isAnswer) && !call.isBelow(s) {
-				s.parent = call
-				call.children = append(call.children, s)
-			}
+		all[i].isOrphan = false
+	}
+}
+
+// forOrigins returns the spans of a trace for package origin, as if all had ended well.
+func forOrigins(all []span) []origin.Span {
+	list := make([]origin.Span, len(all))
+	for i := range all {
+		s := &all[i]
+		list[i] = origin.Span{
+			Parent: origin.None, IsOrphan: s.isOrphan, Service: s.service.String(), Operation: s.operation, Peer: s.address.value,
+			CallsStore: s.callsStore || s.kind == kindClient && s.role == derived.RoleWait, Kind: ptrace.SpanKind(s.kind),
+			Start: s.start, Duration: s.duration, Outcome: derived.OutcomeOK, Code: s.code, Words: s.words,
+		}
+		if s.proxy { // it is another process than its application
+			list[i].Service += "/proxy"
+		}
+		if s.parent != nil {
+			list[i].Parent = s.parent.index
 		}
 	}
+	return list
 }
 
 func (s *span) isBelow(o *span) bool {
@@ -382,6 +405,8 @@ func (fl *fleet) spanOf(m *traceql.SpanMatch) (s span, left, parent int64) {
 		switch {
 		case name == "statusMessage", name == semconv.ErrorType, name == semconv.ExceptionType, name == semconv.ExceptionMessage:
 			s.readError(name, v.S)
+		case name == dialect.ProxyFlags:
+			s.proxyReason = dialect.ProxyReason(v.S)
 		case name == classField:
 			class = derived.Class(v.S)
 		case name == coldStartKey:
@@ -395,6 +420,10 @@ func (fl *fleet) spanOf(m *traceql.SpanMatch) (s span, left, parent int64) {
 	of := spans.Of(m)
 	s.operation = of.Operation
 	s.sentKind = int32(of.Kind)
+	s.isOrphan = of.ParentLeft <= 0 && strings.Trim(of.AsText("span:parentID"), "0") != ""
+	if s.errorText != "" {
+		s.words = strings.Clone(origin.OfMatch(&of, derived.OutcomeOK).Words)
+	}
 	sender := rollups.Node{Name: cmp.Or(of.Service, trace.UnknownService), Namespace: of.Namespace}
 	s.service = fl.serviceOf(fl.reader.Owner(sender))
 	traits := fl.traits[sentOperation{s.service, s.operation, s.sentKind}]

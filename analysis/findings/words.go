@@ -314,6 +314,9 @@ func details(f *Finding) (sentences []string) {
 	case lead.period > 1:
 		add("It usually runs every %s.", roughDuration(float64(lead.period)*g.line.seconds()))
 	}
+	if reason := g.proxyReason(); reason != "" {
+		add("The proxy says that %s.", reason)
+	}
 	if slices.ContainsFunc(g.episodes(), func(e *episode) bool { return e.probesFail && e.node() == lead.node() }) {
 		add("The probes of %s %s failing.", dependencyLabel(lead.node()), f.tense("keep", "kept"))
 	}

@@ -29,6 +29,7 @@ type step struct {
 	message       string // if set, the span fails
 	attributes    map[string]any
 	version       string
+	scope         string
 	exception     string        // the message of one that it records
 	timeout       time.Duration // it ends after this time at the latest, while its children go on
 	resource      map[string]any
@@ -161,7 +162,7 @@ func (w *world) add(s *step, service string, parent pcommon.SpanID, spans *uint6
 	if s.unsent {
 		batch = testspans.New()
 	}
-	out := batch.Join(testspans.Span{Trace: testspans.TraceID(w.traces), ID: testspans.ID(*spans), Parent: parent, Service: service, Version: s.version, Resource: s.resource,
+	out := batch.Join(testspans.Span{Trace: testspans.TraceID(w.traces), ID: testspans.ID(*spans), Parent: parent, Service: service, Version: s.version, Scope: s.scope, Resource: s.resource,
 		Name: s.name, Kind: pick(w.noKinds, ptrace.SpanKindUnspecified, s.kind), Start: start,
 		Status: testspans.ErrorIf(s.message != ""), Message: s.message, Attributes: s.attributes})
 	out.SetFlags(pick[uint32](s.localParent, 0x100, 0))
