@@ -45,14 +45,24 @@ func (c *tabled[T]) Pick(rows, dst []int32) {
 	}
 }
 
+// Select has no branch that depends on a row's value, which the CPU could not predict.
 func (c *tabled[T]) Select(set []uint8, in, out storage.Bitmap) {
+	if len(set) == 0 {
+		return
+	}
+	wanted := make([]uint8, len(c.numbers))
+	for entry, n := range c.numbers {
+		if n >= 0 && set[n] != 0 {
+			wanted[entry] = 1
+		}
+	}
 	for i, w := range in {
+		var found uint64
 		for ; w != 0; w &= w - 1 {
 			k := bits.TrailingZeros64(w)
-			if n := c.numbers[c.rows[i<<6|k]]; n >= 0 && set[n] != 0 {
-				out[i] |= 1 << k
-			}
+			found |= uint64(wanted[c.rows[i<<6|k]]) << k
 		}
+		out[i] |= found
 	}
 }
 

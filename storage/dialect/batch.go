@@ -196,7 +196,7 @@ func (b *batch) foundIn(ctx context.Context, t *Test, rows storage.Bitmap) (stor
 		return b.where(rows, func(row int) bool { return isAbove(storage.ValueAt(c, row), storage.ValueAt(paths, row)) }), nil
 	}
 	if c.Values() > rows.Count() {
-		return b.where(rows, func(row int) bool { return t.finds(storage.ValueAt(c, row)) }), nil
+		return b.foundByRow(t, c, rows), nil
 	}
 	wanted := make([]uint8, c.Values())
 	for i := range wanted {
@@ -209,6 +209,21 @@ func (b *batch) foundIn(ctx context.Context, t *Test, rows storage.Bitmap) (stor
 		c.Select(wanted, rows, found)
 	}
 	return found, nil
+}
+
+// foundByRow is for a column with more values than there are rows to test. It looks up all rows at once, which is faster.
+func (b *batch) foundByRow(t *Test, c storage.Column, rows storage.Bitmap) storage.Bitmap {
+	listed := make([]int32, 0, rows.Count())
+	for row := range rows.Each {
+		listed = append(listed, int32(row))
+	}
+	found := storage.NewBitmap(b.Rows())
+	for i, n := range storage.Pick(c, listed, nil) {
+		if n >= 0 && t.finds(c.Value(int(n))) {
+			found.Set(int(listed[i]))
+		}
+	}
+	return found
 }
 
 func (b *batch) where(rows storage.Bitmap, holds func(row int) bool) storage.Bitmap {
