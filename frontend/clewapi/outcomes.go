@@ -9,6 +9,7 @@ import (
 	"github.com/clewtrace/clew/analysis/origin"
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
@@ -49,6 +50,9 @@ func (a *api) outcomes(r *http.Request, t tenant.ID) (answerer, error) {
 	}
 	if found == nil {
 		return nil, frontend.NotFoundError(&out.completeness)
+	}
+	if err := memory.Of(ctx).Keep(int64(len(found.Spans)) * origin.BytesPerSpan); err != nil {
+		return nil, err
 	}
 	overrules, err := traffic.OverrulesOfTrace(ctx, a.q, t, a.fe.Traffic(t), found)
 	out.add(found, overrules)

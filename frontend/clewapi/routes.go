@@ -24,7 +24,7 @@ var (
 	docListed = apispec.Count("limit", "The number of traces. The tenant's limit on results applies.").With("default", defaultListed)
 	docSort   = apispec.Choice("sort", "Which of all matching traces to return. `slowest` compares whole traces, and `slowest-span` their longest matching spans.",
 		"newest", "slowest", "slowest-span").With("default", "newest")
-	docOutcomes = apispec.Flag("outcomes", "Adds whether each request has failed, and where. That takes one more search.")
+	docOutcomes = apispec.Flag("outcomes", "Adds whether each request has failed, and where. That takes up to two more searches.")
 
 	// docSubject has the parameters of subjectOf.
 	docSubject = []apispec.Param{
@@ -197,7 +197,7 @@ var routes = map[string]struct {
 		Params: inRange(docService, docNamespace, docTeam),
 	}},
 	"GET /api/clew/outcomes": {(*api).outcomes, apispec.Operation{
-		ID: "getOutcomes", Summary: "How the spans of a trace have ended", Manual: "docs/requests.md#outcomes", Returns: "outcomesAnswer",
+		ID: "getOutcomes", Summary: "How the spans of a trace have ended, and where its failure arises", Manual: "docs/requests.md#outcomes", Returns: "outcomesAnswer",
 		Params: []apispec.Param{apispec.Required(apispec.Text("trace", "The trace ID."))},
 		Errors: map[int]string{http.StatusNotFound: "No spans of the trace are stored."},
 	}},

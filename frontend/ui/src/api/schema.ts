@@ -570,7 +570,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** How the spans of a trace have ended */
+        /** How the spans of a trace have ended, and where its failure arises */
         get: operations["getOutcomes"];
         put?: never;
         post?: never;
@@ -5230,7 +5230,7 @@ export interface operations {
                 limit?: number;
                 /** @description Which of all matching traces to return. `slowest` compares whole traces, and `slowest-span` their longest matching spans. */
                 sort?: "newest" | "slowest" | "slowest-span";
-                /** @description Adds whether each request has failed, and where. That takes one more search. */
+                /** @description Adds whether each request has failed, and where. That takes up to two more searches. */
                 outcomes?: boolean;
                 /** @description The start of the time range, by default an hour before `end`. */
                 start?: components["schemas"]["Time"];
@@ -6285,7 +6285,7 @@ export interface operations {
                 limit?: number;
                 /** @description Which of all matching traces to return. `slowest` compares whole traces, and `slowest-span` their longest matching spans. */
                 sort?: "newest" | "slowest" | "slowest-span";
-                /** @description Adds whether each request has failed, and where. That takes one more search. */
+                /** @description Adds whether each request has failed, and where. That takes up to two more searches. */
                 outcomes?: boolean;
                 /** @description An operation, or an exact span name. */
                 operation?: string;
@@ -6446,7 +6446,7 @@ export interface operations {
                 limit?: number;
                 /** @description Which of all matching traces to return. `slowest` compares whole traces, and `slowest-span` their longest matching spans. */
                 sort?: "newest" | "slowest" | "slowest-span";
-                /** @description Adds whether each request has failed, and where. That takes one more search. */
+                /** @description Adds whether each request has failed, and where. That takes up to two more searches. */
                 outcomes?: boolean;
                 /** @description Selects the errors of one `service.version`, or of the sidecars that have it as their revision. */
                 version?: string;
