@@ -44,12 +44,10 @@ var edgesBeyondSpans = map[string]edgeMiss{
 	// A batch has no span, or one without its size.
 	"spring-boot3-micrometer-otlp/audit>mailer":  {calls: -25},
 	"spring-boot4-otel-conventions/audit>mailer": {calls: -21},
-	// A gateway makes no client span if it has no upstream to try.
-	"envoy-sidecars-and-sdk/istio-ingressgateway>productpage": {calls: -10, failed: -10},
-	"envoy-sidecars-only/istio-ingressgateway>productpage":    {calls: -8, failed: -8},
-	// This gateway has only a client span. If no sidecar answers, that names the host of the site.
-	"envoy-gateway-with-client-spans/istio-ingressgateway>productpage": {calls: -40, failed: -40},
-	"envoy-gateway-with-client-spans/user>istio-ingressgateway":        {calls: -284, failed: -46},
+	// This gateway has a client span for each attempt, and has retried one request twice.
+	"envoy-sidecars-only/istio-ingressgateway>productpage": {calls: 2, failed: 2},
+	// This gateway has only a client span, which has no caller.
+	"envoy-gateway-with-client-spans/user>istio-ingressgateway": {calls: -284, failed: -46},
 }
 
 // trueStatements has the calls and the failures of the statements that begin with a text, by the programs' sources.

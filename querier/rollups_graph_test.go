@@ -29,6 +29,7 @@ import (
 //	+30        the start in seconds; by default the span's number
 //	*900       the duration in milliseconds; by default 100
 //	@driver    the name of the scope
+//	LOST       the span is never sent
 //	th:8       OpenTelemetry's trace state
 //	key=value  an attribute; see graphKeys
 func graphSpans(t *testing.T, text string) (out [][]byte) {
@@ -66,6 +67,7 @@ func graphSpans(t *testing.T, text string) (out [][]byte) {
 				millis = n
 			case word[0] == '@':
 				rs.ScopeSpans().At(0).Scope().SetName(word[1:])
+			case word == "LOST":
 			case strings.HasPrefix(word, "th:"):
 				s.TraceState().FromRaw("ot=" + word)
 			default:
@@ -81,12 +83,15 @@ func graphSpans(t *testing.T, text string) (out [][]byte) {
 		s.SetSpanID(pcommon.SpanID{byte(i + 1)})
 		s.SetStartTimestamp(pcommon.Timestamp(base + uint64(second)*1e9))
 		s.SetEndTimestamp(s.StartTimestamp() + pcommon.Timestamp(millis)*1e6)
-		out = append(out, marshal(t, td))
+		if !slices.Contains(words, "LOST") {
+			out = append(out, marshal(t, td))
+		}
 	}
 	return out
 }
 
-var graphKeys = strings.NewReplacer("Q=", "messaging.destination.name=", "OP=", "messaging.operation.type=", "N=", "messaging.batch.message_count=",
+var graphKeys = strings.NewReplacer("TO=", "upstream_cluster=", "FLAGS=", "response_flags=", "SOURCE=", "db.connection_string=",
+	"Q=", "messaging.destination.name=", "OP=", "messaging.operation.type=", "N=", "messaging.batch.message_count=",
 	"DB=", "db.system.name=", "AT=", "server.address=", "PORT=", "server.port=", "URL=", "url.full=",
 	"HTTP=", "http.response.status_code=", "GRPC=", "rpc.grpc.status_code=")
 
@@ -189,6 +194,20 @@ func TestGraphRules(t *testing.T) {
 		{"local sockets", "a client DB=postgresql net.peer.ip=127.0.0.1 db.name=x; a client DB=mysql net.peer.ip=127.0.0.1 db.name=x; a client DB=mysql AT=0:0:0:0:0:0:0:1 db.name=x;" +
 			"a client DB=redis network.peer.address=::1 PORT=6380; a client DB=redis network.peer.address=10.0.0.1 PORT=6380; a client DB=redis AT=proxy network.peer.address=127.0.0.1;" +
 			"a client network.peer.address=0:0:0:0:0:0:0:1 PORT=81", "a>[0:0:0:0:0:0:0:1]:81=1 a>mysql/x=2 a>postgresql/x=1 a>proxy=1 a>redis:6380=1 a>redis=1"},
+		{"a parent that never arrives", "a client +1 AT=b-x1.run.app; x internal <1 LOST; b server! <2 +1 *90", "a>b=1!1"},
+		{"a chain of them", "a client +1 AT=gw; x internal <1 LOST; b server <2 +1 *90; b client <3 +1 *80 AT=gw; c server <2 +1 *70", "a>b=1 b>c=1"},
+		{"a gateway that sends only its server span", "kong server +1 @kong-internal; x internal <1 LOST; b server <2 +1 *90", "kong>b=1 user>kong=1"},
+		{"orphans of other calls", "a client +1 AT=gw URL=http://gw/b/1; a client <1 +1 DB=redis; x internal <1 LOST; b server <3 +2 *90; c server <3 +1 *90 url.path=/c/1",
+			"a>gw=1 a>redis=1"},
+		{"a callee without pods", "gw server HTTP=503 @envoy TO=outbound|80||b.shop.svc FLAGS=UH; gw server HTTP=503 @envoy TO=inbound|80|| FLAGS=UF", "gw>b.shop.svc=1!1 user>gw=2!2"},
+		{"a callee that has answered", "gw server HTTP=503 @envoy TO=b FLAGS=-; b server <1 HTTP=503; gw server HTTP=503 @envoy TO=b FLAGS=UF; gw client <3 HTTP=503 @envoy TO=b",
+			"gw>b=1!1 gw>b=1!1 user>gw=2!2"},
+		{"a proxy's own replies", "gw server HTTP=500 @envoy TO=b FLAGS=RLSE; gw server HTTP=403 @envoy TO=b FLAGS=-; gw client HTTP=503 @envoy TO=b FLAGS=UAEX;" +
+			"gw client HTTP=404 @envoy URL=http://shop.example FLAGS=NR", "user>gw=2!1"},
+		{"the callees of proxies", "gw client HTTP=503 @envoy TO=outbound|80|v1|b.shop.svc URL=http://shop.example FLAGS=UO; a client @envoy TO=outbound|80||b.shop.svc URL=http://b:80;" +
+			"a client @envoy TO=PassthroughCluster URL=http://pay.example", "a>b=1 a>pay.example=1 gw>b.shop.svc=1!1"},
+		{"data sources", "a client DB=postgresql SOURCE=jdbc:postgresql://me:pw@db1:5432/x; a client DB=mysql SOURCE=mysql://localhost/x; a client DB=elasticsearch URL=http://es:9200/x;" +
+			"a client DB=postgresql db.name=x SOURCE=postgresql://db1/x", "a>db1=1 a>es=1 a>mysql=1 a>x=1"},
 		{"namespaces", "eu/a internal; us/a internal <1; us/a internal <2; eu/a consumer Q=q; us/a client Q=q OP=receive ~4", "eu/a>us/a=1 q>eu/a=1 q>us/a=1"},
 	} {
 		t.Run(c.name, func(t *testing.T) { checkGraph(t, graphSpans(t, c.spans), c.want) })
@@ -295,11 +314,15 @@ func TestConditionsOfPeers(t *testing.T) {
 		"a client rpc.system=aws-api rpc.service=S3 URL=https://pay.example.com", "a client rpc.system.name=aws-api rpc.method=S3/GetObject",
 		"a producer messaging.system=rabbitmq Q=amq.gen-1", "a producer messaging.system=rabbitmq Q=r1 messaging.destination.temporary=true",
 		"a producer Q=u/1 messaging.destination.template=u/{id}", "a producer Q=<default> messaging.rabbitmq.destination.routing_key=q",
+		"g client @envoy TO=outbound|80||b.shop.svc URL=http://shop.example", "g server HTTP=503 @envoy TO=outbound|80||b.shop.svc FLAGS=UH",
+		"g client HTTP=503 @envoy TO=outbound|80||b.shop.svc FLAGS=UAEX", "g client @envoy TO=outbound|80||b.shop.svc URL=http://b:80",
+		"g client @envoy TO=PassthroughCluster URL=http://shop.example",
+		"g client DB=mysql SOURCE=mysql://me:pw@db1/x", "g client DB=mysql SOURCE=mysql://localhost/x", "g client DB=mysql URL=http://db2:80/x",
 		"a client Q=q OP=send", "a client Q=q OP=receive", "a client Q=q OP=settle", "a client Q=q messaging.system=aws_sqs rpc.method=ReceiveMessage",
 	}, ";"))
 	q := newQuerier(sets{setOf(t, slices.Concat(spans...))}, newMemoryBlocks(nil))
 	edges, err := q.Rollups(t.Context(), tenant.Single, allMinutes(rollups.Edges))
-	if err != nil || len(edges.Series) != 19 {
+	if err != nil || len(edges.Series) != 26 {
 		t.Fatal(edges, err)
 	}
 	for _, s := range edges.Series {

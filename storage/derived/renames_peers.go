@@ -30,6 +30,8 @@ var peerRenames = []peerRename{
 	{4, formerTemporaryQueue, generatedQueue.MatchString},
 	{4, formerTemplateQueue, hasSampleID},
 	{4, formerExchangeQueue, nil},
+	{7, formerSite, nil},
+	{7, formerSystem, nil},
 }
 
 // Peer is a node of the service graph. Kind is the text of a rollups.NodeKind, or empty if that is unknown.
@@ -181,4 +183,27 @@ func formerExchangeQueue(p Peer, _ []string) []FormerPeer {
 		return nil
 	}
 	return formerPeers(Possible, naming.DefaultExchange, "rabbitmq")
+}
+
+// formerSite is for the callee of a gateway, which was named by the host of the URL. The site's name has no shape, and one site
+// has become several peers.
+func formerSite(p Peer, spelled []string) []FormerPeer {
+	if !p.mayBe("external") || !strings.Contains(p.Name, ".svc.") {
+		return nil
+	}
+	isSite := func(name string) bool {
+		return strings.Contains(name, ".") && !strings.Contains(name, ".svc.") && !isLocalAddress(name)
+	}
+	return formerPeers(Possible, those(spelled, isSite)...)
+}
+
+// formerSystem is for the host in a connection string. All such databases of one system were one node.
+func formerSystem(p Peer, spelled []string) []FormerPeer {
+	isSystem := func(name string) bool {
+		return naming.DefaultPorts[name] != "" || slices.Contains(naming.CacheSystems, name)
+	}
+	if !p.mayBe("database", "cache") || strings.ContainsAny(p.Name, ":/") || isSystem(p.Name) {
+		return nil
+	}
+	return formerPeers(Possible, those(spelled, isSystem)...)
 }

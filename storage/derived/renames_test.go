@@ -210,8 +210,12 @@ func TestFormerPeers(t *testing.T) {
 		{Peer{"orders.{id}", "queue"}, "orders.42", Possible},
 		{Peer{"orders.{id}", "queue"}, "invoices.42", never},
 		{Peer{"tasks", "queue"}, "<default>", Possible},
+		{Peer{"cart.shop.svc.cluster.local", "external"}, "shop.example", Possible},
+		{Peer{"cart.shop.svc.cluster.local", "external"}, "stock.shop.svc.cluster.local", never},
+		{Peer{"db.example", "database"}, "postgresql", Possible},
+		{Peer{"mysql", "database"}, "postgresql", never},
 	} {
-		for format, want := range map[int]Certainty{OldestFormatOfRules: c.want, 4: never} {
+		for format, want := range map[int]Certainty{OldestFormatOfRules: c.want, 7: never} {
 			renames := (*Rules)(nil).Renames(format)
 			names := renames.OfPeer(c.Peer, c.former, []string{c.former})
 			got := never

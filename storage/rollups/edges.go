@@ -20,6 +20,7 @@ import (
 //	edges.go           calls within a trace
 //	edges_nested.go    CLIENT spans within CLIENT spans, and retries
 //	edges_repeats.go   siblings for one call to a database or a model
+//	edges_hops.go      parents that never arrive, and callees that a proxy has not reached
 //	outcomes.go        how a call has ended
 //	edges_messages.go  messages that one trace can count
 //	links*.go          whatever depends on other traces
@@ -84,7 +85,7 @@ func (c *columns) newEdgeCounter() (*edgeCounter, error) {
 	if err != nil {
 		return nil, err
 	}
-	e := &edgeCounter{columns: c, traces: traces, parents: tree.Parent, sent: map[sentMessage]bool{}}
+	e := &edgeCounter{columns: c, traces: traces, parents: tree.Parent, subtrees: tree.Subtree, sent: map[sentMessage]bool{}}
 	e.numberValues()
 	return e, nil
 }
@@ -127,12 +128,13 @@ func CountEdgesOf(ctx context.Context, b storage.Batch, ids []trace.ID, into *Ta
 // edgeCounter counts the edges of one batch.
 type edgeCounter struct {
 	*columns
-	traces  *storage.TraceRows
-	parents []uint32
-	table   *Table
-	sent    map[sentMessage]bool
-	created createdMessages
-	judged  judgements
+	traces   *storage.TraceRows
+	parents  []uint32
+	subtrees []uint32
+	table    *Table
+	sent     map[sentMessage]bool
+	created  createdMessages
+	judged   judgements
 
 	// These map a column's value numbers to names, and to 1 for an error.
 	services, namespaces, errors numbering.Column
@@ -141,6 +143,7 @@ type edgeCounter struct {
 	// Scratch space.
 	waiting     []waitingTraces
 	waitingRows int
+	broken      []rowRange // those of the waiting traces that have several roots
 	rows        []int32
 	nodes       []node
 	ends        []int32 // indexes into nodes
@@ -188,6 +191,9 @@ func newNode(s service, kind int32) node {
 
 // addTrace queues the rows of a trace to be counted in e.table. countWaiting flushes the queue.
 func (e *edgeCounter) addTrace(from, to int) {
+	if e.hasOutcomes && from < to && int(e.subtrees[from]) < to-from {
+		e.broken = append(e.broken, rowRange{from, to})
+	}
 	if last := len(e.waiting) - 1; last >= 0 && e.waiting[last].table == e.table && e.waiting[last].to == from {
 		e.waiting[last].to = to
 	} else {
@@ -245,6 +251,9 @@ func (e *edgeCounter) countTraces(from int, nodes []node) {
 	if e.judged != nil {
 		e.judgeNodes(from, nodes)
 	}
+	for _, h := range e.findHops(from, nodes) {
+		e.countHop(from, nodes, h)
+	}
 	e.nested.calls = e.nested.calls[:0]
 	e.nested.attempts = e.nested.attempts[:0]
 	if anyInner != 0 {
@@ -257,6 +266,9 @@ func (e *edgeCounter) countTraces(from int, nodes []node) {
 	e.countAttempts(from, nodes)
 	if e.judged != nil {
 		return
+	}
+	if e.hasOutcomes {
+		e.countUnreached(from, nodes)
 	}
 	n = 0
 	for i := range nodes {
@@ -314,7 +326,7 @@ func (e *edgeCounter) countPeer(at int, n *node) {
 		r = e.edge(at, caller, n.service.vertex(), VirtualNode, &s, &s)
 	} else if p := e.peerOf(at, n.kind); p.kind == Queue {
 		e.countMessages(at, n, p)
-	} else if p.name != 0 {
+	} else if p.name != 0 && !e.callsNobody(at, s.facts) {
 		r = e.edge(at, n.service.vertex(), p.vertex(), p.connection(), &s, &s)
 	}
 	r.countOneEnd(&s)

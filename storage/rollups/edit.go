@@ -121,9 +121,9 @@ func (b *Built) Edited(edit Edit) *Built {
 var namingAttributes = func() map[NodeKind][]naming.Attribute {
 	address := []naming.Attribute{naming.PeerService, naming.Address, naming.NetworkAddress, naming.Port}
 	return map[NodeKind][]naming.Attribute{
-		Database: slices.Concat(address, []naming.Attribute{naming.DatabaseSystem, naming.Database}),
-		Cache:    slices.Concat(address, []naming.Attribute{naming.DatabaseSystem}),
-		External: slices.Concat(address, []naming.Attribute{naming.RPCService, naming.RPCMethod, naming.URLHost}),
+		Database: slices.Concat(address, []naming.Attribute{naming.DatabaseSystem, naming.Database, naming.DataSource, naming.URLHost}),
+		Cache:    slices.Concat(address, []naming.Attribute{naming.DatabaseSystem, naming.DataSource, naming.URLHost}),
+		External: slices.Concat(address, []naming.Attribute{naming.RPCService, naming.RPCMethod, naming.URLHost, naming.Upstream}),
 		Queue:    slices.Concat(naming.QueueFallbacks, []naming.Attribute{naming.Template, naming.Destination, naming.RoutingKey}),
 	}
 }()

@@ -57,7 +57,7 @@ func (c *columns) externalName(row int) numbering.Name {
 		if service := c.awsService(row); service != 0 {
 			return service
 		}
-		if host := c.first(row, naming.URLHost); host != 0 {
+		if host := c.requestedHost(row); host != 0 {
 			return host
 		}
 		address = c.first(row, naming.NetworkAddress)
@@ -76,6 +76,30 @@ func (c *columns) externalName(row int) numbering.Name {
 		}
 		return host + ":" + c.names.Text(port)
 	})
+}
+
+// requestedHost returns the host of a span's URL, or the callee that a proxy has chosen for it.
+func (c *columns) requestedHost(row int) numbering.Name {
+	host := c.first(row, naming.URLHost)
+	if !c.hasOutcomes {
+		return host
+	}
+	if upstream := c.first(row, naming.Upstream); naming.PrefersUpstream(c.names.Text(upstream), c.names.Text(host)) {
+		return upstream
+	}
+	return host
+}
+
+// dataSource returns the host in the connection string or the URL of a call to a database, unless it is local.
+func (c *columns) dataSource(row int) numbering.Name {
+	if !c.hasOutcomes {
+		return 0
+	}
+	name := c.first(row, naming.DataSource, naming.URLHost)
+	if host, _ := naming.SplitPort(c.names.Text(name)); naming.IsLocal(host) {
+		return 0
+	}
+	return name
 }
 
 // awsService returns the service that a span of an AWS SDK calls. Newer conventions put it before the
@@ -114,8 +138,11 @@ func (c *columns) databaseName(row int, system numbering.Name, kind NodeKind) nu
 	if kind != Cache { // whose databases are only numbers
 		database = c.first(row, naming.Database)
 	}
+	if address == 0 && database != 0 {
+		return database
+	}
 	if address == 0 {
-		return cmp.Or(database, system)
+		return cmp.Or(c.dataSource(row), system)
 	}
 	parts := composed{kind, address, c.first(row, naming.Port), system, database}
 	return c.compose(parts, func() string {

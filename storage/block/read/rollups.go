@@ -11,6 +11,7 @@ import (
 	"github.com/clewtrace/clew/storage/columns"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/rollups/format3"
 )
 
 var _ rollups.Block = (*Part)(nil)
@@ -55,7 +56,7 @@ func (p *Part) Rollup(ctx context.Context, subject rollups.Subject, v rollups.Vi
 	if ok, err = p.b.hasSection(ctx, section); err != nil {
 		return r, false, err
 	} else if !ok {
-		if subject == rollups.Operations && v.FitsFormat3() {
+		if subject == rollups.Operations && format3.Fits(&v) {
 			r.Series, ok, err = p.format3Rollup(ctx)
 		}
 		return r, ok, err
@@ -101,7 +102,7 @@ func (b *Block) mayHaveStages(ctx context.Context) (bool, error) {
 func (p *Part) Minutes(ctx context.Context) (list []storage.SpanMinutes, ok bool, err error) {
 	r, ok, err := p.Rollup(ctx, rollups.Operations, rollups.View{By: rollups.ByName, Step: 1})
 	if ok {
-		list, ok = rollups.ToMinutes(r.Series)
+		list, ok = format3.ToMinutes(r.Series)
 	}
 	return list, ok, err
 }

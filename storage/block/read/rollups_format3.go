@@ -10,6 +10,7 @@ import (
 	"github.com/clewtrace/clew/storage/block/load"
 	"github.com/clewtrace/clew/storage/block/object"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/rollups/format3"
 )
 
 // hasFormat3Section reports whether a rollup section of format 3 is usable for the part. These rollups
@@ -41,7 +42,7 @@ func (p *Part) format3Rollup(ctx context.Context) (series rollups.Packed, ok boo
 			var s spanRollups
 			err := s.fill(x)
 			if out.complete = s.complete; s.complete {
-				out.series = rollups.FromMinutes(s.list)
+				out.series = format3.FromMinutes(s.list)
 			}
 			return err
 		})

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/dialect"
 )
 
 // Attribute is something that a span may say about its peer, under any of several keys.
@@ -33,6 +34,9 @@ const (
 	URLHost
 	NetworkAddress
 	Port
+	DataSource
+	Upstream
+	Reply
 
 	NumAttributes
 )
@@ -60,6 +64,9 @@ var Attributes = [NumAttributes]struct {
 	URLHost:         {[]string{"url.full", "http.url"}, hostOf},
 	NetworkAddress:  {[]string{"network.peer.address", "net.sock.peer.addr", "net.peer.ip", "peer.ipv4"}, StringOf},
 	Port:            {[]string{"server.port", "net.peer.port", "network.peer.port", "net.sock.peer.port", "peer.port"}, countOf},
+	DataSource:      {[]string{"db.connection_string"}, dataSourceOf},
+	Upstream:        {[]string{dialect.ProxyCallee}, upstreamOf},
+	Reply:           {[]string{dialect.ProxyFlags}, replyOf},
 }
 
 // FieldsOf returns the fields of all keys of some attributes.
@@ -167,7 +174,7 @@ func SplitPort(address string) (host, port string) {
 }
 
 // LocalPattern matches the hosts for which IsLocal is true.
-const LocalPattern = `(?i:localhost|127\.[0-9.]+|0\.0\.0\.0|(?:0:0:0:0:0:0:0|:):1|\[(?:0:0:0:0:0:0:0|:):1\])`
+const LocalPattern = `(?i:localhost|127\.[0-9.]+|0\.0\.0\.0|\[?(?:(?:0:){7}|::)1\]?)`
 
 // IsLocal reports whether a host is the machine of the caller, so that its name identifies nothing.
 func IsLocal(host string) bool {

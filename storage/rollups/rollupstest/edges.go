@@ -63,7 +63,7 @@ func (s *span) is(kinds ...ptrace.SpanKind) bool { return slices.Contains(kinds,
 
 // asClient returns the call that a span with a stage prepares.
 func (s *span) asClient() *span {
-	call := &span{Span: ptrace.NewSpan(), hidden: s.hidden, meant: s.meant}
+	call := &span{Span: ptrace.NewSpan(), hidden: s.hidden, meant: s.meant, rules: s.rules}
 	s.CopyTo(call.Span)
 	call.SetKind(client)
 	return call
@@ -138,6 +138,9 @@ func (t *sum) edges(spans []*span) {
 		g.markRepeats(s)
 	}
 	g.judgeRequests(spans)
+	for _, trace := range g.byTrace {
+		g.hops(trace)
+	}
 	for _, s := range spans {
 		if s.isCalled() {
 			g.call(s)
@@ -151,6 +154,7 @@ func (t *sum) edges(spans []*span) {
 	}
 	for _, s := range spans {
 		g.peer(s)
+		g.unreached(s)
 	}
 }
 
@@ -290,6 +294,7 @@ func (g *graph) peer(s *span) {
 	case !g.once(c.outer, c.peer):
 	case c.peer != c.outer.callee():
 		g.count(rollups.Key{Client: s.node(), Server: c.peer, Connection: rollups.VirtualNode}, c.outer, c.outer, nil, c.outer.result().and(g.bestOf(c)))
+	case c.peer.Kind != rollups.Queue && c.outer.callsNobody():
 	case c.peer.Kind != rollups.Queue:
 		g.alone(s.node(), c.peer, c.outer, 1)
 	default:

@@ -35,6 +35,7 @@ type span struct {
 	scope    pcommon.InstrumentationScope
 	stage    derived.Stage
 	facts    derived.Facts
+	ownFacts derived.Facts
 	hidden   bool
 	rules    *derived.Rules
 	parent   *span
@@ -217,6 +218,7 @@ func (s *span) findMeaning() {
 		scope = pcommon.NewInstrumentationScope()
 	}
 	s.facts = derived.SpanFacts(s.rules, s.shown(), scope, resource)
+	s.ownFacts = s.facts
 	s.meant = derived.ConventionalSpan(s.rules, s.shown(), scope, resource)
 	s.isError = s.Status().Code() == ptrace.StatusCodeError
 }

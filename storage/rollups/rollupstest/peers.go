@@ -126,7 +126,7 @@ func (s *span) callee() rollups.Node {
 		}
 		n.Name = strings.TrimSuffix(n.Name+"/"+database, "/")
 	default:
-		n.Name = cmp.Or(n.Name, s.address(), database, system)
+		n.Name = cmp.Or(n.Name, s.address(), database, s.dataSource(), system)
 	}
 	if n.Name == "" {
 		return rollups.Node{}
@@ -140,12 +140,11 @@ func (s *span) host() string {
 		if s.text("rpc.system.name", "rpc.system") == "aws-api" && s.text("rpc.service") != "" {
 			return s.text("rpc.service")
 		}
-		for _, key := range []string{"url.full", "http.url"} {
-			if u, err := url.Parse(s.text(key)); err == nil && isLocal(u.Hostname()) && u.Port() != "" {
-				return u.Host
-			} else if err == nil && u.Host != "" {
-				return strings.ToLower(u.Hostname())
-			}
+		if host := s.urlHost(); host != "" && (s.upstream() == "" || strings.HasPrefix(s.upstream(), host+".")) {
+			return host
+		}
+		if s.upstream() != "" {
+			return s.upstream()
 		}
 	}
 	host := s.addressOrSocket()
@@ -153,4 +152,39 @@ func (s *span) host() string {
 		return net.JoinHostPort(host, s.port())
 	}
 	return host
+}
+
+func (s *span) urlHost() string {
+	for _, key := range []string{"url.full", "http.url"} {
+		if u, err := url.Parse(s.text(key)); err == nil && isLocal(u.Hostname()) && u.Port() != "" {
+			return u.Host
+		} else if err == nil && u.Host != "" {
+			return strings.ToLower(u.Hostname())
+		}
+	}
+	return ""
+}
+
+// upstream returns the callee that a proxy has chosen.
+func (s *span) upstream() string {
+	parts := strings.Split(s.text("upstream_cluster"), "|")
+	if !s.rules.HasOutcomes() || parts[0] == "inbound" || parts[0] == "PassthroughCluster" {
+		return ""
+	}
+	return parts[len(parts)-1]
+}
+
+// dataSource returns the remote host in the connection string or the URL of a database.
+func (s *span) dataSource() string {
+	if !s.rules.HasOutcomes() {
+		return ""
+	}
+	u, err := url.Parse(strings.TrimPrefix(s.text("db.connection_string"), "jdbc:"))
+	if err == nil && u.Host != "" && !isLocal(u.Hostname()) {
+		return u.Hostname()
+	}
+	if host, _, _ := strings.Cut(s.urlHost(), ":"); !isLocal(host) {
+		return s.urlHost()
+	}
+	return ""
 }

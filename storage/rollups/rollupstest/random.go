@@ -30,7 +30,7 @@ func RandomSpans(rng *rand.Rand, at time.Time, traces int) (out [][]byte) {
 		if rng.IntN(25) == 0 {
 			start = pick(rng, time.Unix(0, 0), at.Add(-30*24*time.Hour)) // clocks that are far off
 		}
-		st := pick(rng, anyStyle, anyStyle, nestedClients, nestedClients, messages, siblings)
+		st := pick(rng, anyStyle, anyStyle, nestedClients, nestedClients, messages, siblings, missingHops)
 		environment := environments.ofTrace()
 		for i := range n {
 			td := ptrace.NewTraces()
@@ -40,11 +40,16 @@ func RandomSpans(rng *rand.Rand, at time.Time, traces int) (out [][]byte) {
 			if rng.IntN(6) == 0 {
 				prepareCall(rng, td.ResourceSpans().At(0).ScopeSpans().At(0).Scope(), s)
 			}
+			if st == missingHops {
+				overlap(rng, s, start)
+			}
 			giveFacts(rng, s)
 			giveMeaning(rng, td.ResourceSpans().At(0).ScopeSpans().At(0).Scope(), s, st)
 			s.SetTraceID(id)
 			s.SetSpanID(pcommon.SpanID{7: byte(1 + pick(rng, i, i, i, i, i, i, i, rng.IntN(n)))})
 			switch {
+			case st == missingHops && s.Kind() == server && rng.IntN(4) > 0:
+				s.SetParentSpanID(pcommon.SpanID{7: 98})
 			case i > 0 && rng.IntN(8) > 0:
 				s.SetParentSpanID(pcommon.SpanID{7: byte(1 + rng.IntN(i))})
 			case rng.IntN(4) == 0:
@@ -81,6 +86,7 @@ var randomAttributes = []struct {
 	{"messaging.destination.name", []any{"jobs", "mails"}}, {"server.address", []any{"example.com", "localhost", "::1"}},
 	{"server.port", []any{int64(5432), "8080"}}, {"network.peer.address", []any{"10.0.0.1", "127.0.0.1"}},
 	{"url.full", []any{"https://me:secret@Example.com:8443/a@b", "http://localhost:81", "/path"}},
+	{"db.connection_string", []any{"jdbc:postgresql://me:secret@db.example:5432/orders", "redis://localhost"}},
 	{"rpc.service", []any{"S3"}}, {"rpc.method", []any{"ReceiveMessage", "SendMessage", "DeleteMessage"}},
 	{"http.response.status_code", []any{int64(200), int64(503), "500", "soon"}}, {"http.status_code", []any{int64(404), 502.0}},
 	{"http.route", []any{"/users/:id", "/", int64(1)}}, {"SampleRate", []any{int64(10), "4", 0.25, 2.5, int64(0), "often"}},
@@ -128,6 +134,13 @@ func prepareCall(rng *rand.Rand, scope pcommon.InstrumentationScope, s ptrace.Sp
 	scope.SetName(pick(rng, "", "opentelemetry.instrumentation.sqlalchemy"))
 }
 
+// overlap lets the spans of a trace often enclose each other.
+func overlap(rng *rand.Rand, s ptrace.Span, start time.Time) {
+	start = start.Add(time.Duration(rng.IntN(20)) * time.Millisecond)
+	s.SetStartTimestamp(pcommon.NewTimestampFromTime(start))
+	s.SetEndTimestamp(pcommon.NewTimestampFromTime(start.Add(time.Duration(rng.Int64N(1e8)))))
+}
+
 // giveFacts makes some spans probes, waits or those of a proxy. Their names show only a part of that.
 func giveFacts(rng *rand.Rand, s ptrace.Span) {
 	s.SetFlags(pick[uint32](rng, 0, 0x101, 0x301))
@@ -141,6 +154,8 @@ func giveFacts(rng *rand.Rand, s ptrace.Span) {
 		a.PutStr(pick(rng, "url.path", "http.route"), "/healthz")
 	case 3, 4:
 		a.PutStr("component", "proxy")
+		a.PutStr("response_flags", pick(rng, "-", "-", "UH", "UT", "NR", "RL"))
+		a.PutStr("upstream_cluster", pick(rng, "", "b", "outbound|80|v1|example.com.svc", "inbound|80||", "PassthroughCluster"))
 		fallthrough
 	case 5:
 		a.PutStr("istio.canonical_revision", pick(rng, "v1", "v2", "latest"))
@@ -187,7 +202,8 @@ const (
 	anyStyle style = iota
 	nestedClients
 	messages
-	siblings // calls to databases and models
+	siblings    // calls to databases and models
+	missingHops // servers whose parents never arrive
 )
 
 func (st style) apply(rng *rand.Rand, td ptrace.Traces, s ptrace.Span) {
@@ -199,7 +215,7 @@ func (st style) apply(rng *rand.Rand, td ptrace.Traces, s ptrace.Span) {
 		if s.SetKind(pick(rng, client, client, client, ptrace.SpanKindInternal, server, server)); rng.IntN(2) == 0 {
 			a.Clear()
 		}
-		if s.Kind() == server {
+		if s.Kind() == server || st == missingHops {
 			return
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/clewtrace/clew/storage/derived"
+	"github.com/clewtrace/clew/storage/dialect"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/rollups/naming"
 	"github.com/clewtrace/clew/storage/trace"
@@ -36,7 +37,7 @@ type EdgeFilter struct {
 // One span cannot tell everything. A client span also matches the peer that it names if the peer's server
 // span has arrived, or if it is within another client span. A create or receive span also matches if
 // another span counts its message. A call that is known only from a span link matches by the linking span
-// alone. Without a Connection, a CLIENT span with a stage counts as a client for the SERVER and CONSUMER spans
+// alone, and one whose parent never arrives by the called span. Without a Connection, a CLIENT span with a stage counts as a client for the SERVER and CONSUMER spans
 // directly below it, which no instrumentation is known to make.
 func (f EdgeFilter) Condition(rules *derived.Rules) (string, error) {
 	g := graphOf(rules)
@@ -119,7 +120,7 @@ func (g graph) parentCalls() string {
 func (f EdgeFilter) direct(g graph) string {
 	return allOf(inService("", f.Server), not(g.isConsumer()), not(allOf("kind = client", ownSpan.does(naming.Receives, naming.Processes, naming.Settles))), anyOf(
 		allOf(inService("parent.", f.Client), g.parentCalls(), f.failedAtEitherEnd(g)),
-		allOf(isRoot, f.mayBeLinked(), f.failed())))
+		allOf(isRoot, anyOf(f.mayBeLinked(), f.mayBeOrphan(g)), f.failed())))
 }
 
 func (f EdgeFilter) database(g graph) string {
@@ -137,7 +138,7 @@ func (f EdgeFilter) virtual(g graph) string {
 	}
 	return allOf(f.failed(), anyOf(
 		allOf(inService("", f.Server), g.isServer(), isRoot, caller),
-		allOf(inService("", f.Client), "kind = client", not(n.isMessaging()), not(n.isDatabase()), n.namesExternal(f.Server))))
+		allOf(inService("", f.Client), g.orUnreached(f.Server, allOf("kind = client", not(n.isMessaging()), not(n.isDatabase()), n.namesExternal(f.Server))))))
 }
 
 func (f EdgeFilter) messaging(g graph) string {
@@ -162,6 +163,25 @@ func (f EdgeFilter) mayBeLinked() string {
 		return "false"
 	}
 	return `link:spanID != ""`
+}
+
+// mayBeOrphan matches the roots whose parent has not arrived. It has the same limits as mayBeLinked.
+func (f EdgeFilter) mayBeOrphan(g graph) string {
+	if !g.hasOutcomes || f.mayBeLinked() == "false" {
+		return "false"
+	}
+	return allOf(g.isServer(), `span:parentID != ""`)
+}
+
+// orUnreached adds the SERVER spans of proxies that have failed to reach a peer to the calls to it, and removes the failures
+// that are a proxy's own.
+func (g graph) orUnreached(name, calls string) string {
+	if !g.hasOutcomes {
+		return calls
+	}
+	failed := g.own.rules.OutcomeCondition(derived.OutcomeFailed)
+	unreached := allOf("kind = server", g.own.namesUpstream(name), failed, "span:childCount = 0")
+	return allOf(anyOf(calls, unreached), not(allOf(g.own.some(matches(dialect.OwnReplyPattern), naming.Reply), failed)))
 }
 
 func (f EdgeFilter) failed() string { return f.ifFailed("status = error") }
@@ -198,6 +218,10 @@ func allOf(terms ...string) string {
 }
 
 func anyOf(terms ...string) string {
+	terms = slices.DeleteFunc(terms, func(t string) bool { return t == "false" })
+	if len(terms) == 0 {
+		return "false"
+	}
 	if len(terms) == 1 {
 		return terms[0]
 	}

@@ -54,8 +54,8 @@ func (g graph) namesCalled(n rollups.Node) string {
 	case rollups.Database, rollups.Cache:
 		return allOf("kind = client", own.isStore(n.Kind), not(own.isMessaging()), own.namesDatabase(n.Name), not(nested(parent.isStore(n.Kind))))
 	}
-	return allOf("kind = client", not(own.isMessaging()), not(own.isDatabase()), own.namesExternal(n.Name),
-		not(nested(anyOf(parent.isDatabase(), parent.isMessaging(), parent.namesExternal("")))))
+	return g.orUnreached(n.Name, allOf("kind = client", not(own.isMessaging()), not(own.isDatabase()), own.namesExternal(n.Name),
+		not(nested(anyOf(parent.isDatabase(), parent.isMessaging(), parent.namesExternal(""))))))
 }
 
 // StageNames returns the condition that a span with a stage has a node as its rollups.Key.Server. The zero node

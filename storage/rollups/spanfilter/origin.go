@@ -1,6 +1,10 @@
 package spanfilter
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/clewtrace/clew/storage/rollups/naming"
+)
 
 // The parts of the patterns with which this package tests URLs.
 const (
@@ -29,6 +33,10 @@ func MatchesOrigin(pattern string) bool {
 	host, begins := strings.CutPrefix(pattern, beforeHost+`\[?`)
 	host, ends := strings.CutSuffix(host, afterHost)
 	host = strings.TrimSuffix(strings.TrimSuffix(host, `(:[0-9]+)?`), `\]?`)
+	if several, ok := strings.CutPrefix(host, "("); ok && strings.HasSuffix(several, ")") {
+		host = strings.ReplaceAll(strings.TrimSuffix(several, ")"), "|", "")
+	}
 	isPlain := !strings.ContainsAny(strings.NewReplacer(`\.`, "", `\[`, "", `\]`, "").Replace(host), `/?#\.+*()|[]{}^$`)
-	return begins && ends && isPlain || pattern == anyHost || pattern == anyURL
+	isLocal := pattern == beforeHost+`\[?`+naming.LocalPattern+`\]?(:[0-9]+)?`+afterHost
+	return begins && ends && isPlain || isLocal || pattern == anyHost || pattern == anyURL
 }

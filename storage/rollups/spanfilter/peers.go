@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/clewtrace/clew/storage/derived"
+	"github.com/clewtrace/clew/storage/dialect"
 	"github.com/clewtrace/clew/storage/rollups/naming"
 	"github.com/clewtrace/clew/storage/semconv"
 )
@@ -96,7 +97,7 @@ func (scope spanNames) hasPort(port string) string {
 func (scope spanNames) namesExternal(name string) string {
 	isAWS := scope.named(naming.AWSSystem, naming.RPCSystem)
 	if name == "" {
-		return anyOf(scope.has(naming.PeerService, naming.Address, naming.NetworkAddress), scope.some(matches(anyHost), naming.URLHost),
+		return anyOf(scope.has(naming.PeerService, naming.Address, naming.NetworkAddress), scope.some(matches(anyHost), naming.URLHost), scope.namesUpstream(""),
 			allOf(isAWS, anyOf(scope.has(naming.RPCService), scope.some(matches(".+/.*"), naming.RPCMethod))))
 	}
 	host, port := naming.SplitPort(name)
@@ -114,9 +115,60 @@ func (scope spanNames) namesExternal(name string) string {
 	hasService := allOf(isAWS, anyOf(scope.has(naming.RPCService), scope.some(matches(".+/.*"), naming.RPCMethod)))
 	return scope.orElse(name, naming.PeerService, anyOf(address(naming.Address), allOf(not(scope.has(naming.Address)), anyOf(
 		allOf(isAWS, scope.orElse(name, naming.RPCService, scope.some(matches(regexp.QuoteMeta(name)+"/.*"), naming.RPCMethod))),
-		allOf(not(hasService), anyOf(
+		allOf(not(hasService), scope.orUpstream(name, anyOf(
 			scope.some(matches(beforeHost+inURL+afterHost), naming.URLHost),
-			allOf(not(scope.some(matches(anyURL), naming.URLHost)), address(naming.NetworkAddress))))))))
+			allOf(not(scope.some(matches(anyURL), naming.URLHost)), address(naming.NetworkAddress)))))))))
+}
+
+// orUpstream adds naming.PrefersUpstream to the condition that the URL or the socket of a span has a name.
+func (scope spanNames) orUpstream(name, byURL string) string {
+	if !scope.rules.HasOutcomes() {
+		return byURL
+	}
+	forms := naming.ShortForms(name)
+	for i := range forms {
+		forms[i] = regexp.QuoteMeta(forms[i])
+	}
+	byUpstream := scope.namesUpstream(name)
+	if shorter := forms[:len(forms)-1]; len(shorter) > 0 {
+		byUpstream = allOf(byUpstream, not(scope.hasURLHost("("+strings.Join(shorter, "|")+")")))
+	}
+	extendsName := scope.some(matches(dialect.CalleePattern(regexp.QuoteMeta(name)+"[._-].*")), naming.Upstream)
+	return anyOf(allOf(byURL, anyOf(not(scope.namesUpstream("")), extendsName)), byUpstream)
+}
+
+// hasURLHost takes a pattern for the host, and allows any port.
+func (scope spanNames) hasURLHost(host string) string {
+	return scope.some(matches(beforeHost+`\[?`+host+`\]?(:[0-9]+)?`+afterHost), naming.URLHost)
+}
+
+func isLocalAddress(name string) bool {
+	host, _ := naming.SplitPort(name)
+	return naming.IsLocal(host)
+}
+
+// namesUpstream is the condition that a proxy has chosen a callee.
+func (scope spanNames) namesUpstream(name string) string {
+	switch {
+	case !scope.rules.HasOutcomes():
+		return "false"
+	case name == "":
+		return allOf(scope.has(naming.Upstream), not(scope.some(matches(dialect.NoCalleePattern), naming.Upstream)))
+	}
+	return scope.some(matches(dialect.CalleePattern(regexp.QuoteMeta(name))), naming.Upstream)
+}
+
+// orDataSource is the condition that the connection string or the URL of a span has a name or, if neither has any, that the
+// span passes another test.
+func (scope spanNames) orDataSource(name, otherwise string) string {
+	if !scope.rules.HasOutcomes() || strings.ContainsAny(name, "/ ") || isLocalAddress(name) {
+		return otherwise
+	}
+	hasHost := func(host string) string {
+		return anyOf(scope.some(matches(naming.DataSourcePattern(host)), naming.DataSource), scope.hasURLHost(host))
+	}
+	hasAny := anyOf(scope.some(matches(naming.DataSourcePattern(naming.AnyHostPattern)), naming.DataSource), scope.some(matches(anyHost), naming.URLHost))
+	return anyOf(hasHost(regexp.QuoteMeta(name)), allOf(otherwise, anyOf(not(hasAny), hasHost(naming.LocalPattern))))
 }
 
 // isDatabase also holds for caches.
@@ -131,8 +183,8 @@ func (scope spanNames) namesDatabase(name string) string {
 		allOf(not(scope.has(naming.Address)), scope.some(matches(naming.LocalPattern), naming.NetworkAddress)))
 	return scope.orElse(name, naming.PeerService, anyOf(
 		allOf(not(local), scope.orElse(name, naming.Address, anyOf(
-			allOf(isCache, scope.some(" = "+strconv.Quote(name), naming.DatabaseSystem)),
-			allOf(not(isCache), scope.named(name, naming.Database, naming.DatabaseSystem))))),
+			allOf(not(isCache), scope.named(name, naming.Database)),
+			allOf(anyOf(isCache, not(scope.has(naming.Database))), scope.orDataSource(name, scope.named(name, naming.DatabaseSystem)))))),
 		allOf(local, scope.namesLocalDatabase(name, isCache))))
 }
 
@@ -152,6 +204,9 @@ func (scope spanNames) namesLocalDatabase(name, isCache string) string {
 	}
 	inAddress := scope.some(matches(naming.LocalPattern+":[0-9]+"), naming.Address)
 	at := func(port string) string {
+		if port == "" {
+			return allOf(not(inAddress), scope.hasPort(""))
+		}
 		return anyOf(scope.some(matches(naming.LocalPattern+":"+port), naming.Address), allOf(not(inAddress), scope.hasPort(port)))
 	}
 	if port != "" {
