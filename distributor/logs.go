@@ -62,7 +62,8 @@ func logsResponse(all *Outcome) proto.Message {
 
 // recordsAsSpans converts a request with log records, and adds the result to mem. The result points into s.
 func (d *Distributor) recordsAsSpans(ctx context.Context, s *scratch, id tenant.ID, of *limits.Limits, in otlpjson.Request, mem *reservation) (otlpjson.Request, error) {
-	keep := record.Selection{Off: !of.KeepsLogs(), ErrorsOnly: of.Logs.ErrorsOnly, MinSeverity: of.Logs.Severity(), Listed: of.Logs.KeepsEvent}
+	keep := record.Selection{Off: !of.KeepsLogs(), ErrorsOnly: of.Logs.ErrorsOnly, MinSeverity: of.Logs.Severity(), Listed: of.Logs.KeepsEvent,
+		Hides: of.Rules().HidesInRecords}
 	spans, dropped, err := s.records.Convert(in.OTLP, keep, uint64(time.Now().UnixNano()))
 	if err != nil {
 		return in, fmt.Errorf("%w: %w", otlpwire.ErrMalformed, err)
@@ -155,9 +156,15 @@ func (d *Distributor) countRecords(id tenant.ID, bytes int, out *Outcome) {
 	}
 }
 
-// reportNotes counts the records of an accepted request that had no level, and warns of wrong times.
+// reportNotes counts the records of an accepted request that had no level, and warns of wrong times and of trace IDs
+// that could not be read.
 func (d *Distributor) reportNotes(id tenant.ID, notes record.Notes, out *Outcome) {
 	d.m.recordsWithoutLevel.WithLabelValues(string(id.Owner())).Add(float64(notes.WithoutLevel))
+	if notes.UnreadIDs > 0 {
+		d.logLimited(string(id)+reasons.NoTrace, "log records are not kept, because they seem to have their trace ID in a form that Clew cannot read",
+			"tenant", id.Owner(), "records", notes.UnreadIDs,
+			"advice", "log trace_id and span_id in hexadecimal, or extract them with the operator regex_parser or trace_parser of the Collector's file_log receiver")
+	}
 	var report lenient.Report
 	for _, t := range notes.WrongTimes {
 		report.Add(reasons.InvalidTime, "a record's time is %d: want nanoseconds since 1970", t)

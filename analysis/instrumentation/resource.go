@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"math"
-	"strings"
 
 	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/analysis/traffic"
@@ -15,15 +14,8 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// isUnnamed reports whether a name is Clew's for a service without one, or the default of OpenTelemetry's SDKs, which
-// may append the name of the executable.
-func isUnnamed(service string) bool {
-	name, _, _ := strings.Cut(service, ":")
-	return name == "unknown_service" || service == trace.UnknownService
-}
-
 func (c *checker) checkName(ctx context.Context) error {
-	if !isUnnamed(c.Service.Name) {
+	if !trace.IsUnnamed(c.Service.Name) {
 		return nil
 	}
 	return c.reportResource(ctx, NoServiceName, "true", func(m *minute) float64 { return m.spans })

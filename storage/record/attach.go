@@ -1,6 +1,7 @@
 package record
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -48,8 +49,8 @@ func (r *Record) rank() uint64 {
 }
 
 // Attach returns a trace whose spans have records as events, after their own. A record whose span is missing
-// goes to the earliest root, and is marked with semconv.LogSpanID. t is not modified. The new spans are charged to
-// the memory account of ctx.
+// goes to the earliest root, and is marked with semconv.LogSpanID. One that names no service takes that of its span,
+// or else that of its pod. t is not modified. The new spans are charged to the memory account of ctx.
 //
 // The result is only for showing and analyzing. A span with more events has another identity, so it must never be
 // stored or merged with stored spans.
@@ -58,12 +59,19 @@ func Attach(ctx context.Context, t *trace.Trace, list []Record) (*trace.Trace, e
 		return t, nil
 	}
 	places := placesOf(t)
+	services := servicesOfPods(t, list, places)
 	events := map[int][]byte{} // by index in t.Spans
 	for i := range list {
 		r := &list[i]
 		at, own := places.of(r)
 		before := len(events[at])
-		events[at] = r.appendTo(events[at], own, t.Service(&t.Spans[at]))
+		ofSpan := t.Service(&t.Spans[at])
+		service := r.Service
+		if service == "" && own {
+			service = ofSpan
+		}
+		service = cmp.Or(service, services[r.source.pod], trace.UnknownService)
+		events[at] = r.appendTo(events[at], own, service, ofSpan)
 		if err := memory.Of(ctx).Charge(int64(len(events[at]) - before)); err != nil {
 			return nil, err
 		}
@@ -80,8 +88,33 @@ func Attach(ctx context.Context, t *trace.Trace, list []Record) (*trace.Trace, e
 	return &out, nil
 }
 
-// appendTo appends a record as an event of a span of some service. own says whether that is the record's span.
-func (r *Record) appendTo(b []byte, own bool, service string) []byte {
+// servicesOfPods returns the service of each pod that has written records without a service, as the spans of those
+// records or the pod's own spans show it. That of a pod with several services is empty.
+func servicesOfPods(t *trace.Trace, list []Record, places *places) map[pod]string {
+	services := map[pod]string{}
+	add := func(p pod, service string) {
+		if other, ok := services[p]; ok && other != service || p.name == "" {
+			service = ""
+		}
+		services[p] = service
+	}
+	if !slices.ContainsFunc(list, func(r Record) bool { return r.source.pod.name != "" }) {
+		return nil
+	}
+	for i := range t.Resources {
+		add(podOf(&t.Resources[i]), t.Resources[i].Service)
+	}
+	for i := range list {
+		if at, own := places.of(&list[i]); own {
+			add(list[i].source.pod, t.Service(&t.Spans[at]))
+		}
+	}
+	return services
+}
+
+// appendTo appends a record of a service as an event of a span of the service ofSpan. own says whether that is the
+// record's span.
+func (r *Record) appendTo(b []byte, own bool, service, ofSpan string) []byte {
 	b, start := open(b, spanEvents)
 	b = r.appendShown(b)
 	b = appendText(b, semconv.LogKind, string(r.Kind))
@@ -94,10 +127,10 @@ func (r *Record) appendTo(b []byte, own bool, service string) []byte {
 	case !own:
 		b = appendText(b, semconv.LogSpanID, r.Span.String())
 	}
-	if r.Service != service {
-		b = appendText(b, semconv.LogService, r.Service)
+	if service != ofSpan {
+		b = appendText(b, semconv.LogService, service)
 	}
-	if !own || r.Service != service {
+	if !own || r.Service != ofSpan {
 		b = append(b, r.source.origin...)
 	}
 	return trace.CloseField(b, start)
@@ -106,7 +139,7 @@ func (r *Record) appendTo(b []byte, own bool, service string) []byte {
 // places finds the span that shows a record.
 type places struct {
 	byID      map[trace.SpanID]int
-	byService map[spanOfService]int // only spans whose ID an earlier span has, as Zipkin's servers do
+	byService map[spanOfService]int // only spans that share an ID, as Zipkin's clients and servers do
 	root      int
 }
 
@@ -121,6 +154,9 @@ func placesOf(t *trace.Trace) *places {
 		s := &t.Spans[i]
 		if _, shared := p.byID[s.ID]; shared {
 			p.byService[spanOfService{s.ID, t.Service(s)}] = i
+			if s.Kind == kindServer { // a client hardly logs within its call
+				p.byService[spanOfService{id: s.ID}] = i
+			}
 		} else {
 			p.byID[s.ID] = i
 		}

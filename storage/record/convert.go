@@ -21,9 +21,11 @@ type Converter struct {
 	out     []byte
 	dropped map[string]int
 	record  sent
-	levels  scale             // of the current resource
 	counts  map[uint64]uint32 // of the request's records, by the hash of their span and time
 	notes   Notes
+	// These describe the current resource and scope.
+	language  []byte
+	hasLogger bool
 }
 
 // Notes describe the records of a request.
@@ -31,6 +33,8 @@ type Notes struct {
 	Kept int
 	// WithoutLevel counts the records of the kinds Log and Event that have a trace ID, but no level that can be read.
 	WithoutLevel int
+	// UnreadIDs counts the records that were dropped for lack of a trace ID, although their line seems to have one.
+	UnreadIDs int
 	// WrongTimes has the times of kept records that were in a wrong unit, or gave way to the observed time.
 	WrongTimes []uint64
 }
@@ -84,7 +88,9 @@ func (c *Converter) envelope(b []byte, depth int) (kept bool, err error) {
 // child writes a child of the envelope at a depth, unless nothing in it is kept.
 func (c *Converter) child(b []byte, depth int) (kept bool, err error) {
 	if depth == 0 {
-		c.levels = scaleIn(languageOf(b))
+		c.language = languageOf(b)
+	} else if depth == 1 {
+		c.hasLogger = namesLogger(string(field(field(b, 1), 1)))
 	}
 	before := len(c.out)
 	var start int
@@ -105,25 +111,32 @@ func (c *Converter) child(b []byte, depth int) (kept bool, err error) {
 // convertRecord writes the fields of a record's span, or counts why the record is not kept.
 func (c *Converter) convertRecord(b []byte) (kept bool) {
 	r := &c.record
-	wellFormed := r.read(b)
-	id, hasTrace := trace.IDFromBytes(r.traceID)
 	switch {
 	case c.keep.Off:
 		c.drop(reasons.LogsDisabled)
-	case !wellFormed, !r.hasWellFormedIDs():
+		return false
+	case !r.read(b), !r.hasWellFormedIDs():
 		c.drop(reasons.MalformedRecord)
-	case !hasTrace:
-		c.drop(reasons.NoTrace)
-	default:
+		return false
+	}
+	r.setSender(c.language, c.hasLogger)
+	isUnread := r.findIDs()
+	id, hasTrace := trace.IDFromBytes(r.traceID)
+	if hasTrace {
 		return c.selectRecord(r, id)
 	}
+	if isUnread {
+		c.notes.UnreadIDs++
+	}
+	c.drop(reasons.NoTrace)
 	return false
 }
 
 // selectRecord is convertRecord for a record of a trace.
 func (c *Converter) selectRecord(r *sent, id trace.ID) (kept bool) {
+	r.findSeverity()
+	r.copyException(c.keep.Hides)
 	kind := r.kind()
-	r.findSeverity(c.levels)
 	if r.severity == 0 && (kind == Log || kind == Event) {
 		c.notes.WithoutLevel++
 	}
@@ -145,6 +158,8 @@ func (c *Converter) drop(reason string) {
 
 // The kind of every record's span is internal, which keeps it out of the service graph.
 const kindInternal = 1
+
+const kindServer = 2
 
 // statusError is a Status with the code for errors.
 var statusError = []byte{3<<3 | wireVarint, 2}

@@ -21,17 +21,24 @@ const (
 // templateKey holds the body as it was sent, if the event shows it with values.
 const templateKey = semconv.LogKind + ".template"
 
+// lineKey holds the body as it was sent, if the event shows only its message.
+const lineKey = semconv.LogKind + ".line"
+
 // originKeys are the attributes of a resource that say where a record was written.
 var originKeys = []string{semconv.HostName, semconv.K8sPod, "service.instance.id"}
 
 // appendShown appends the fields of the record's event, with a readable body, and with sentPrefix where it is needed.
 func (r *Record) appendShown(b []byte) []byte {
 	var s sent
-	kind := s.readStored(r.Event, r.stored, r.source)
+	kind := s.readStored(r)
 	sentText := textOf(s.body)
 	text := sentText
+	var sentLine []byte
 	var isTemplate bool
-	if kind != Message && !slices.Contains(formattingLanguages, string(r.source.language)) {
+	if message := s.message(); len(message) > 0 {
+		text = message
+		sentLine = s.body
+	} else if kind != Message && !slices.Contains(formattingLanguages, string(r.source.language)) {
 		text, isTemplate = s.filled(sentText)
 	}
 	if len(text) > 0 {
@@ -48,6 +55,9 @@ func (r *Record) appendShown(b []byte) []byte {
 	if isTemplate {
 		b = appendText(b, templateKey, sentText)
 	}
+	if len(sentLine) > 0 {
+		b = appendAttribute(b, lineKey, sentLine)
+	}
 	return protofield.AppendNumber(b, eventDropped, s.dropped)
 }
 
@@ -60,6 +70,8 @@ func (r *Record) reserves(key []byte) bool {
 		return true
 	case semconv.LogScope:
 		return r.Scope != ""
+	case semconv.LogCopiedFrom:
+		return false
 	}
 	return bytes.HasPrefix(key, []byte(semconv.LogKind+"."))
 }
@@ -68,6 +80,15 @@ func (r *Record) reserves(key []byte) bool {
 type source struct {
 	origin   []byte // the originKeys, as attributes of an event
 	language []byte
+	service  string // empty if the resource names none
+	pod      pod
+}
+
+// pod identifies a pod of Kubernetes. Its name may be empty.
+type pod struct{ namespace, name string }
+
+func podOf(of *trace.Resource) pod {
+	return pod{trace.ResourceText(of.Raw, semconv.K8sNamespace), trace.ResourceText(of.Raw, semconv.K8sPod)}
 }
 
 func sourceOf(of *trace.Resource) (s source) {
@@ -77,6 +98,11 @@ func sourceOf(of *trace.Resource) (s source) {
 		}
 	}
 	s.language = languageOf(of.Raw)
+	if trace.IsUnnamed(of.Service) {
+		s.pod = podOf(of)
+	} else {
+		s.service = of.Service
+	}
 	return s
 }
 

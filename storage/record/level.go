@@ -1,13 +1,13 @@
 package record
 
 import (
-	"bytes"
-	"encoding/json"
 	"maps"
 	"math"
 	"regexp"
 	"strconv"
 	"strings"
+
+	"github.com/clewtrace/clew/storage/dialect"
 )
 
 // OTLP's severity numbers. Each level has four.
@@ -122,11 +122,8 @@ func scaleIn(language []byte) scale {
 // scaleOf returns the scale of the numbers under a key, or nil if the key holds no level. It ignores case and
 // punctuation, as in log.level, LogLevel and @level.
 func (r *sent) scaleOf(key []byte) scale {
-	switch string(key) { // spelt otherwise, these are an application's own
-	case "PRIORITY": // of journald
+	if string(key) == "PRIORITY" { // of journald; spelt otherwise, it is an application's own
 		return syslogScale
-	case "@l": // of Serilog
-		return commonScale
 	}
 	var letters [24]byte
 	if len(key) > len(letters) {
@@ -162,38 +159,35 @@ func (s scale) of(level string) uint64 {
 
 // findSeverity sets the severity of a record that has no valid number, from its text or else from the places where
 // loggers put their level. A shipper that is not told of those leaves them there.
-func (r *sent) findSeverity(usual scale) {
-	r.usual = usual
+func (r *sent) findSeverity() {
 	if r.severity >= 1 && r.severity <= maxSeverity {
 		return
 	}
 	number := int64(r.severity)
-	r.severity = max(usual.of(string(r.severityText)), usual[number])
-	if r.severity > 0 || r.kind() == Message { // the body of a message is large, and has what a user wrote
+	r.severity = max(r.usual.of(string(r.severityText)), r.usual[number])
+	if r.severity > 0 || r.kind() == Message {
 		return
 	}
-	for _, kv := range r.attributes {
-		r.raiseByField(field(kv, 1), field(kv, 2))
+	l := r.fieldsOfLine()
+	r.severity = l.level
+	if r.severity == 0 && l.found[dialect.InfoByDefault].known != nil {
+		r.severity = levelInfo
 	}
-	for key, value := range pairs(field(r.body, valueMap), 1) {
-		r.raiseByField(key, value)
-	}
-	r.raiseByJSON(textOf(r.body), true)
 }
 
-// raise considers one field. Of several levels the highest counts, so that a doubt never drops an error.
-func (r *sent) raise(key []byte, level func() string) {
+// raise considers a field of the record's line for its level. value is an AnyValue.
+func (r *sent) raise(key, value []byte) {
 	var severity uint64
 	switch numbers := r.scaleOf(key); {
 	case string(key) == "status":
-		severity = severityOfStatus(level())
+		severity = severityOfStatus(scalarOf(value))
 	case numbers == nil:
 	case len(r.name) > 0: // a number in an event such as battery.low is one of its facts
-		severity = SeverityOf(level())
+		severity = SeverityOf(scalarOf(value))
 	default:
-		severity = numbers.of(level())
+		severity = numbers.of(scalarOf(value))
 	}
-	r.severity = max(r.severity, severity)
+	r.line.level = max(r.line.level, severity)
 }
 
 // severityOfStatus reads Datadog's level. Applications have a status of their own, such as "success" or a letter, so
@@ -204,47 +198,6 @@ func severityOfStatus(status string) uint64 {
 		return 0
 	}
 	return severity
-}
-
-// wrapsLine reports whether a key may hold the line that a program has written, or an object with its level. Docker and
-// Elastic's schema have log, and journald has MESSAGE, with a PRIORITY that is the same for all lines.
-func wrapsLine(key string) bool { return key == "log" || key == "MESSAGE" }
-
-// raiseByField is raise for an attribute or a field of a structured body. value is an AnyValue.
-func (r *sent) raiseByField(key, value []byte) {
-	if !wrapsLine(string(key)) {
-		r.raise(key, func() string { return scalarOf(value) })
-		return
-	}
-	for key, value := range pairs(field(value, valueMap), 1) {
-		r.raise(key, func() string { return scalarOf(value) })
-	}
-	r.raiseByJSON(textOf(value), false)
-}
-
-// raiseByJSON is raise for the fields of a text that is a JSON object, which nobody has parsed on its way. mayWrap has
-// it look one level deeper.
-func (r *sent) raiseByJSON(text []byte, mayWrap bool) {
-	var object map[string]json.RawMessage
-	if !bytes.HasPrefix(text, []byte("{")) || json.Unmarshal(text, &object) != nil {
-		return
-	}
-	for key, value := range object {
-		if mayWrap && wrapsLine(key) {
-			r.raiseByJSON([]byte(unquoted(value)), false)
-		} else {
-			r.raise([]byte(key), func() string { return unquoted(value) })
-		}
-	}
-}
-
-// unquoted returns the text of a JSON string, and any other value as it is written.
-func unquoted(value json.RawMessage) string {
-	var text string
-	if json.Unmarshal(value, &text) != nil {
-		return string(value)
-	}
-	return text
 }
 
 // scalarOf returns a string or a number in an AnyValue as text, or else "". Parsers of JSON make doubles of integers.

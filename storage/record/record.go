@@ -65,7 +65,7 @@ type Record struct {
 	Kind Kind
 	Span trace.SpanID // zero if the record names no span
 	Time uint64       // nanoseconds since the Unix epoch
-	// Service and Scope name the service and its logger.
+	// Service and Scope name the service and its logger. Service is empty if the resource names none.
 	Service, Scope string
 	// Event is the wire form of a Span.Event with the record's name, severity, body and attributes.
 	Event []byte
@@ -96,9 +96,9 @@ func List(stored *trace.Trace) []Record {
 			if event == nil {
 				continue
 			}
-			r := Record{Span: s.Parent, Time: s.Start, Service: stored.Service(s), Scope: logger, Event: event,
+			r := Record{Span: s.Parent, Time: s.Start, Service: sources[scope.Resource].service, Scope: logger, Event: event,
 				id: s.ID, stored: Kind(s.Name()), source: &sources[scope.Resource]}
-			r.Kind = read.readStored(event, r.stored, r.source)
+			r.Kind = read.readStored(&r)
 			r.severity = read.severity
 			list = append(list, r)
 		}

@@ -12,6 +12,9 @@ type Selection struct {
 	MinSeverity int
 	// Listed reports whether the tenant keeps the events of a name at any severity. It may be nil.
 	Listed func(name []byte) bool
+	// Hides reports whether the tenant drops or hashes an attribute of records. Nothing is copied out of such an
+	// attribute. It may be nil.
+	Hides func(key []byte) bool
 }
 
 // conventionalEvents are the events of OpenTelemetry's semantic conventions, other than exceptions and messages.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/clewtrace/clew/storage/semconv"
@@ -21,6 +22,25 @@ type sent struct {
 	hasException       bool
 	attributes         [][]byte // KeyValue messages
 	usual              scale    // of the numbers in a field such as "level"
+	// fromFile is set if an attribute says that a shipper has read the record from a file or a stream.
+	fromFile bool
+	fromSDK  bool
+	// line is valid if hasLine is set. It is reused for the next record.
+	line    *line
+	hasLine bool
+}
+
+// collectorScopes is how the scopes of the Collector's receivers begin.
+const collectorScopes = "github.com/open-telemetry/opentelemetry-collector"
+
+// namesLogger reports whether the name of a scope is that of a program's logger.
+func namesLogger(scope string) bool { return scope != "" && !strings.HasPrefix(scope, collectorScopes) }
+
+// setSender tells a record the telemetry.sdk.language of its resource, and whether its scope names a logger. Many
+// programs in Go send no language, but their appenders name the logger and set a severity.
+func (r *sent) setSender(language []byte, hasLogger bool) {
+	r.usual = scaleIn(language)
+	r.fromSDK = !r.fromFile && (len(language) > 0 || hasLogger && r.severity != 0)
 }
 
 // Tags of LogRecord: the field's number and its wire type.
@@ -40,7 +60,7 @@ const (
 // read replaces r with a LogRecord, and reports whether that is well formed. The flags are ignored, because 0
 // means both "not sampled" and "not set".
 func (r *sent) read(b []byte) bool {
-	*r = sent{attributes: r.attributes[:0]}
+	*r = sent{attributes: r.attributes[:0], line: r.line}
 	for i := 0; i < len(b); {
 		f, next := trace.NextField(b, i)
 		if next < 0 {
@@ -81,13 +101,14 @@ var fieldKeys = []string{semconv.EventName, semconv.LogSeverity, semconv.LogSeve
 
 // readStored replaces r with the record in a stored event, and returns its kind. It applies today's rules, because
 // 0.4.0 has stored a named exception as an Event, and has found fewer levels.
-func (r *sent) readStored(event []byte, stored Kind, of *source) Kind {
-	*r = sent{attributes: r.attributes[:0]}
+func (r *sent) readStored(of *Record) Kind {
+	stored := of.stored
+	*r = sent{attributes: r.attributes[:0], line: r.line}
 	toCome := fieldKeys
 	if stored != Exception {
 		toCome = fieldKeys[1:]
 	}
-	for f := range fields(event) {
+	for f := range fields(of.Event) {
 		switch f.Num {
 		case eventName:
 			if stored == Event || stored == Message {
@@ -106,7 +127,8 @@ func (r *sent) readStored(event []byte, stored Kind, of *source) Kind {
 			toCome = toCome[at+1:]
 		}
 	}
-	r.findSeverity(scaleIn(of.language))
+	r.setSender(of.source.language, namesLogger(of.Scope))
+	r.findSeverity()
 	if stored == Event && r.hasException {
 		return Exception
 	}
@@ -133,6 +155,8 @@ func (r *sent) addAttribute(kv []byte) {
 		r.nameInAttribute = field(field(kv, 2), 1)
 	case semconv.ExceptionType, semconv.ExceptionMessage, semconv.ExceptionStack:
 		r.hasException = true
+	case "log.iostream", "log.file.path", "log.file.name":
+		r.fromFile = true
 	}
 }
 

@@ -52,7 +52,7 @@ type reading struct {
 // shown returns the event that a lookup makes of a record.
 func shown(t *testing.T, r Record) *tracepb.Span_Event {
 	var span tracepb.Span
-	if err := proto.Unmarshal(r.appendTo(nil, true, r.Service), &span); err != nil {
+	if err := proto.Unmarshal(r.appendTo(nil, true, r.Service, r.Service), &span); err != nil {
 		t.Fatal(err)
 	}
 	return span.Events[0]
@@ -152,7 +152,7 @@ var shapes = map[string]struct {
 	"Collector, no text":   {shape{body: []byte{0, 1, 2}}, reading{Log, 0, ""}},
 
 	// Fluent Bit sends the whole record as the body, unless logs_body_key selects a field.
-	"Fluent Bit, a record":       {shape{body: object{"LogLevel": "Error", "log": "x"}}, reading{Log, 17, ""}},
+	"Fluent Bit, a record":       {shape{body: object{"LogLevel": "Error", "log": "x"}}, reading{Log, 17, "x"}},
 	"Fluent Bit, Monolog":        {shape{body: object{"level": 400}}, reading{Log, 17, ""}},
 	"Fluent Bit, an info record": {shape: shape{body: object{"severity": "INFO"}}},
 	"Fluent Bit, unparsed JSON":  {shape{body: `{"level":"warn"}`}, reading{Log, 13, `{"level":"warn"}`}},

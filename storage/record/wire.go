@@ -21,8 +21,10 @@ const (
 // Field numbers of AnyValue.
 const (
 	valueString = 1
+	valueBool   = 2
 	valueInt    = 3
 	valueDouble = 4
+	valueList   = 5
 	valueMap    = 6
 	valueBytes  = 7
 )

@@ -35,8 +35,20 @@ func (a Attribute) FromScope(b []byte) []byte { return a.from(b, scopeSpans) }
 // its links.
 func (a Attribute) FromSpan(b []byte) []byte { return a.from(b, span) }
 
-// from copies whatever follows a malformed field, which no reader takes for an attribute.
+// from removes the attribute, and what was copied out of it. It keeps whatever follows a malformed field, which no
+// reader takes for an attribute.
 func (a Attribute) from(b []byte, m *message) []byte {
+	rest := a.onlyFrom(b, m)
+	if m.of == storage.OfEvent && len(rest) < len(b) && a.isSourceIn(copiedFrom(b, m)) {
+		for _, key := range copiedKeys {
+			rest = Attribute{storage.OfEvent, key}.onlyFrom(rest, m)
+		}
+	}
+	return rest
+}
+
+// onlyFrom is from without the copies that m itself has.
+func (a Attribute) onlyFrom(b []byte, m *message) []byte {
 	var out []byte
 	copied := 0 // b[:copied] is dealt with
 	for i := 0; i < len(b); {

@@ -5,6 +5,8 @@ const (
 	LogBody         = "log.body"
 	LogSeverity     = "log.severity_number"
 	LogSeverityText = "log.severity_text"
+	// LogCopiedFrom lists, with spaces between them, the attributes from which Clew has copied the record's exception.
+	LogCopiedFrom = "clew.log.copied_from"
 	// EventName is where older SDKs put the name of an event.
 	EventName = "event.name"
 )

@@ -32,7 +32,7 @@ var needed = []struct {
 		ServiceName, ServiceNamespace, ServiceVersion, Environment, OldEnvironment, ImageName, ImageTag, CloudRegion, CloudZone,
 		K8sCluster, K8sNamespace, K8sDeployment, K8sReplicaSet, K8sPod, K8sNode, HostName, HostID, ServiceInstance,
 	}}},
-	{ForLogs, []Fact{{LogBody, LogSeverity, LogSeverityText, EventName, LogKind, LogScope, LogSpanID, LogService}}},
+	{ForLogs, []Fact{{LogBody, LogSeverity, LogSeverityText, LogCopiedFrom, EventName, LogKind, LogScope, LogSpanID, LogService}}},
 	{ForModels, []Fact{
 		LLMOperation, LLMRequestModel, LLMResponseModel, LLMProvider, LLMReportedCost, AgentName, Conversation, User, Advisor,
 		LLMInputTokens, LLMOutputTokens, LLMTotalTokens, LLMCacheReadTokens, LLMCacheWriteTokens, LLMReasoningTokens,

@@ -1,9 +1,20 @@
 package trace
 
-import "go.opentelemetry.io/collector/pdata/pcommon"
+import (
+	"strings"
+
+	"go.opentelemetry.io/collector/pdata/pcommon"
+)
 
 // UnknownService is the service name used when service.name is missing, empty or not a string.
 const UnknownService = "unknown-service"
+
+// IsUnnamed reports whether a name is UnknownService, or the default of OpenTelemetry's SDKs, which may append the name
+// of the executable.
+func IsUnnamed(service string) bool {
+	name, _, _ := strings.Cut(service, ":")
+	return name == "unknown_service" || service == UnknownService
+}
 
 const serviceNameKey = "service.name"
 

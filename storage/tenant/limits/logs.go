@@ -90,6 +90,19 @@ func (r *Rules) hideBodies() bool {
 	return r.drop[Event].match(body) || r.drop[Span].match(body) || r.hash[Event].match(body) || r.hash[Span].match(body)
 }
 
+// longestCopiedFrom is more bytes than the value of semconv.LogCopiedFrom has for any logger.
+const longestCopiedFrom = 64
+
+// HidesInRecords reports whether a companion's rules drop or hash an attribute of records, or may cut the one that
+// redactions rely on. r may be nil.
+func (r *Rules) HidesInRecords(key []byte) bool {
+	if r == nil {
+		return false
+	}
+	mayBeCut := r.MaxBytes > 0 && r.MaxBytes < longestCopiedFrom && string(key) == semconv.LogCopiedFrom
+	return mayBeCut || r.Of(Event, key) != Keep
+}
+
 // forCompanion derives the limits of a tenant's companion. The companion has no settings of its own. Equal
 // numbers are still separate budgets, because every component counts by tenant ID.
 func (l *Limits) forCompanion() *Limits {
@@ -114,16 +127,16 @@ func (r *Rules) forRecords() *Rules {
 	out.hash[Event] = slices.Concat(r.hash[Event], r.hash[Span])
 	switch {
 	case len(r.keep[Event]) > 0:
-		out.keep[Event] = slices.Concat(r.keep[Event], severity)
+		out.keep[Event] = slices.Concat(r.keep[Event], structure)
 	case len(r.keep[Span]) > 0:
-		out.keep[Event] = slices.Concat(r.keep[Span], severity, content)
+		out.keep[Event] = slices.Concat(r.keep[Span], structure, content)
 	}
 	return &out
 }
 
 var (
-	// severity passes every allowlist.
-	severity = patterns{{text: semconv.LogSeverity}, {text: semconv.LogSeverityText}}
+	// structure passes every allowlist.
+	structure = patterns{{text: semconv.LogSeverity}, {text: semconv.LogSeverityText}, {text: semconv.LogCopiedFrom}}
 	// content passes an allowlist for spans, which has no reason to name what only records and events have.
 	content = patterns{{text: semconv.LogBody}, {text: semconv.EventName}, {text: "exception.", prefix: true}}
 )

@@ -80,7 +80,7 @@ func (b *withoutAttributes) Excerpt(ctx context.Context, places []uint32, fields
 
 // Domain implements storage.Batch. The domain of a redacted attribute is unknown, unless no row has it.
 func (b *withoutAttributes) Domain(f storage.Field) (values []storage.Value, null, ok bool) {
-	if values, null, ok = b.all.Domain(f); len(values) > 0 && b.rules.Covers(f) {
+	if values, null, ok = b.all.Domain(f); len(values) > 0 && b.rules.Changes(f) {
 		return nil, false, false
 	}
 	return values, null, ok
@@ -89,7 +89,7 @@ func (b *withoutAttributes) Domain(f storage.Field) (values []storage.Value, nul
 // keeping removes from rows those that lose a field.
 func (b *withoutAttributes) keeping(ctx context.Context, f storage.Field, rows storage.Bitmap) error {
 	for n := range b.rules {
-		if !b.rules[n].Is(f) {
+		if !b.rules[n].Is(f) && !b.rules[n].MayBeCopiedTo(f) {
 			continue
 		}
 		selected := b.selected[n].Load()
@@ -101,7 +101,14 @@ func (b *withoutAttributes) keeping(ctx context.Context, f storage.Field, rows s
 			selected = &found
 			b.selected[n].Store(selected)
 		}
-		for w, word := range *selected {
+		losing := *selected
+		if !b.rules[n].Is(f) {
+			var err error
+			if losing, err = b.rules[n].WithCopies(ctx, b.all, losing); err != nil {
+				return err
+			}
+		}
+		for w, word := range losing {
 			rows[w] &^= word
 		}
 	}
@@ -110,7 +117,7 @@ func (b *withoutAttributes) keeping(ctx context.Context, f storage.Field, rows s
 
 // Column implements storage.Batch.
 func (b *withoutAttributes) Column(ctx context.Context, f storage.Field) (storage.Column, error) {
-	if !b.rules.Covers(f) {
+	if !b.rules.Changes(f) {
 		return b.all.Column(ctx, f)
 	}
 	rows := every(b.Rows())
@@ -147,7 +154,7 @@ func (b *withoutAttributes) KeysOf(ctx context.Context, of storage.FieldOf, rows
 func (b *withoutAttributes) keptKeys(ctx context.Context, of storage.FieldOf, keys []string, rows storage.Bitmap) ([]string, error) {
 	kept := make([]string, 0, len(keys))
 	for _, key := range keys {
-		if f := (storage.Field{Of: of, Key: key}); b.rules.Covers(f) {
+		if f := (storage.Field{Of: of, Key: key}); b.rules.Changes(f) {
 			others := slices.Clone(rows)
 			if err := b.keeping(ctx, f, others); err != nil {
 				return nil, err

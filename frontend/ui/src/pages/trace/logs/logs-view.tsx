@@ -3,6 +3,7 @@ import { getLogSettings, type LogSettings } from '../../../api/log-settings';
 import { useCached } from '../../../api/use-cached';
 import { Icon } from '../../../components/icon';
 import { groupDigits, plural } from '../../../model/format';
+import { manual } from '../../../model/manual';
 import { recordsOf, searchedText, severities, severityOf, type Severity } from '../../../model/records';
 import type { Trace } from '../../../model/trace';
 import type { Show } from '../address';
@@ -44,7 +45,7 @@ export function LogsView({ source, t, filter, severity, show, onSpan }: Props) {
       )}
       <div class="logs-body" tabIndex={0} role="group" aria-label="Log records">
         <RecordList t={t} list={list} since={t.start} onSpan={onSpan} />
-        {all.length === 0 && <p class="logs-none"><strong>This trace has no log records.</strong> Clew keeps those that have a trace ID, if your SDK exports logs to it.</p>}
+        {all.length === 0 && <NoRecords />}
         {all.length > 0 && list.length === 0 && (
           <p class="logs-none">No record matches. <button type="button" class="text-link" onClick={() => show({ logFilter: '', severity: 'all' })}>Show all</button></p>
         )}
@@ -52,6 +53,16 @@ export function LogsView({ source, t, filter, severity, show, onSpan }: Props) {
         {!source.file && <LeftOut traceID={source.id} />}
       </div>
     </div>
+  );
+}
+
+function NoRecords() {
+  return (
+    <p class="logs-none">
+      <strong>This trace has no log records.</strong> Clew keeps those that have a trace ID, if your SDK exports logs to it.
+      A line from a <a href={`${manual}/logs.md#container-files`} target="_blank" rel="noreferrer">container's file</a> needs a field such
+      as <code>trace_id</code>, or else the Collector's <code>regex_parser</code> or <code>trace_parser</code>.
+    </p>
   );
 }
 

@@ -1,0 +1,169 @@
+package record
+
+import (
+	"bytes"
+	"encoding/binary"
+	"encoding/hex"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/clewtrace/clew/storage/dialect"
+)
+
+// The lengths of IDs in bytes.
+const traceIDBytes, spanIDBytes = 16, 8
+
+// ids are the IDs in a line. Each may be nil.
+type ids struct {
+	trace, span []byte
+	// unread is set if the line seems to have a trace ID in a form that cannot be used.
+	unread bool
+}
+
+// findIDs gives a record the IDs in its line that it lacks. unread is that of ids.
+func (r *sent) findIDs() (unread bool) {
+	lacksTrace := isZero(r.traceID)
+	if !lacksTrace && (r.fromSDK || !isZero(r.spanID)) {
+		return false
+	}
+	l := r.fieldsOfLine()
+	in := l.ids()
+	if in.trace == nil && !r.fromSDK {
+		text := textOf(r.body)
+		if l.isObject || len(text) == 0 {
+			text = l.found[dialect.Message].text()
+		}
+		unread = in.unread
+		in = idsInText(text)
+		if in.trace != nil && lacksTrace && l.level == 0 { // or else all lines would be kept, as possible errors
+			l.level = levelInText(text)
+		}
+	}
+	switch {
+	case lacksTrace && in.trace != nil:
+		r.traceID = in.trace
+		if isZero(r.spanID) {
+			r.spanID = in.span
+		}
+	case bytes.Equal(in.trace, r.traceID):
+		r.spanID = in.span
+	}
+	return unread || in.unread
+}
+
+func isZero(id []byte) bool { return !slices.ContainsFunc(id, func(b byte) bool { return b != 0 }) }
+
+// ids returns the first pair of IDs that can be read. A traceparent comes late, because it may be that of the caller.
+func (l *line) ids() (in ids) {
+	text := func(role dialect.LogRole) []byte { return l.found[role].text() }
+	in.trace = traceIDIn(text(dialect.TraceID))
+	if in.trace != nil {
+		in.span = hexID(text(dialect.SpanID), spanIDBytes)
+		return in
+	}
+	in.trace = hexID(text(dialect.WideTraceID), traceIDBytes)
+	if in.trace != nil {
+		in.span = decimalID(l.found[dialect.DecimalSpanID].value)
+		return in
+	}
+	in = idsInText(text(dialect.TraceParent))
+	in.unread = in.unread || l.found[dialect.WideTraceID].known != nil || len(text(dialect.TraceID)) >= 2*spanIDBytes
+	return in
+}
+
+// traceIDIn reads a trace ID of 128 or 64 bits, after any path.
+func traceIDIn(text []byte) []byte {
+	text = text[bytes.LastIndexByte(text, '/')+1:]
+	if len(text) == traceIDBytes {
+		return hexID(text, traceIDBytes/2)
+	}
+	return hexID(text, traceIDBytes)
+}
+
+// hexID returns the ID of n bytes that a text is, or nil.
+func hexID(text []byte, n int) []byte {
+	if len(text) != 2*n {
+		return nil
+	}
+	id, err := hex.AppendDecode(nil, text)
+	if err != nil || isZero(id) {
+		return nil
+	}
+	return id
+}
+
+// decimalID reads an AnyValue. It refuses a double, which has lost digits.
+func decimalID(value []byte) []byte {
+	n, err := strconv.ParseUint(scalarOf(value), 10, 64)
+	if err != nil || memberOf(value).Num == valueDouble {
+		return nil
+	}
+	return binary.BigEndian.AppendUint64(nil, n)
+}
+
+// isSeparator reports whether a character ends a word. Those of paths and queries do not, because an ID in a URL is
+// what a client has asked for.
+func isSeparator(c rune) bool { return c <= ' ' || strings.ContainsRune(`"'()[]{},;|=:-`, c) }
+
+// idsInText finds the IDs in a line of plain text: each after its key, or a trace ID right before a span ID.
+func idsInText(text []byte) (in ids) {
+	if len(text) > MaxLine {
+		return ids{unread: true}
+	}
+	var previous []byte
+	var pair ids
+	for word := range bytes.FieldsFuncSeq(text, isSeparator) {
+		if len(word) >= 2*spanIDBytes && len(word) <= 2*traceIDBytes {
+			in.unread = in.unread || hexID(word, traceIDBytes) != nil
+			span := hexID(word, spanIDBytes)
+			switch role := roleOfKey(previous); {
+			case role == dialect.TraceID && in.trace == nil:
+				in.trace = traceIDIn(word)
+			case role == dialect.WideTraceID:
+				in.unread = true
+			case role == dialect.SpanID && in.span == nil:
+				in.span = span
+			case span != nil && pair.trace == nil:
+				pair = ids{trace: hexID(previous, traceIDBytes), span: span}
+			}
+		}
+		previous = word
+	}
+	if in.trace == nil && pair.trace != nil {
+		return pair
+	}
+	return in
+}
+
+// roleOfKey returns the first role of a key, or 0.
+func roleOfKey(key []byte) dialect.LogRole {
+	if len(key) > maxKey {
+		return 0
+	}
+	for _, k := range paths[string(appendPlain(nil, key))].fields {
+		return k.Role
+	}
+	return 0
+}
+
+// leadingWords is the number of words among which a line of plain text has its level. A timestamp has up to eight.
+const leadingWords = 16
+
+// levelInText returns the severity of the first level in capitals or after the key "level", or 0.
+func levelInText(text []byte) uint64 {
+	var previous []byte
+	n := 0
+	for word := range bytes.FieldsFuncSeq(text, isSeparator) {
+		n++
+		if n > leadingWords {
+			break
+		}
+		isCapitals := len(word) > 2 && bytes.Equal(word, bytes.ToUpper(word)) && string(word) != "HTTP"
+		if severity := SeverityOf(string(word)); severity > 0 && (isCapitals || string(previous) == "level") {
+			return severity
+		}
+		previous = word
+	}
+	return 0
+}
