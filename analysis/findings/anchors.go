@@ -153,18 +153,20 @@ func (fl *fleet) anchorOf(e *episode, all []*episode) *episode {
 		return found
 	}
 	at := v.at.measured()
-	isNew := func(s *span) bool {
-		operation := fl.operation(s.identity)
-		return operation != nil && fl.sumOf(operation.points, e.inBaseline).Calls == 0
-	}
-	for at.parent != nil && (at.kind == kindClient || isNew(at)) && !at.isOuter() {
+	for at.parent != nil && (at.kind == kindClient || fl.isNew(at, e)) && !at.isOuter() {
 		at = at.parent.measured()
 	}
 	measure := fl.operation(at.identity)
-	if isNew(at) && measure.entry { // only all calls of its service have a baseline
+	if fl.isNew(at, e) && measure.entry { // only all calls of its service have a baseline
 		measure = fl.allEntries(at.service)
 	}
 	return cmp.Or(fl.episodeLike(e, measure), first(inService))
+}
+
+// isNew reports whether the operation of a span had no calls in the baseline of an episode.
+func (fl *fleet) isNew(s *span, e *episode) bool {
+	operation := fl.operation(s.identity)
+	return operation != nil && fl.sumOf(operation.points, e.inBaseline).Calls == 0
 }
 
 // linkTimeouts makes the failed calls to a dependency a symptom of its slowness, if no traces were read for them, and

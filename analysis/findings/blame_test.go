@@ -29,7 +29,7 @@ func checkBlames(t *testing.T, cases map[string]blameCase) {
 			if f.Severity == Minor || f.Harm == nil || math.Abs(f.Harm.Lost-48) > 4 || !strings.Contains(f.Summary, c.says) {
 				t.Errorf("%s with harm %+v, want 48 lost and %q", f.Severity, f.Harm, c.says)
 			}
-			if strings.Contains(f.Summary, "The proxy says") != strings.Contains(c.says, "The proxy says") {
+			if strings.Contains(f.Summary, "The response flags say") != strings.Contains(c.says, "The response flags say") {
 				t.Error(f.Summary)
 			}
 			if len(w.search(f.Selection)) == 0 {
@@ -52,7 +52,8 @@ func TestCallThatWasNeverMade(t *testing.T) {
 	checkout := func(hit bool, message string) *step {
 		return server("checkout", 5, unless(hit, server("pay", 20))...).failing(hit, message)
 	}
-	const own, down = "errors checkout own", "errors checkout pay wait"
+	const own = "errors checkout own"
+	const down = "errors checkout pay wait"
 	checkBlames(t, map[string]blameCase{
 		"a server throws first": {want: own, roots: alone(func(hit bool) *step { return checkout(hit, "500").throwing(hit, bug) })},
 		"it only answers 500":   {want: own, roots: alone(func(hit bool) *step { return checkout(hit, "").answering(pick(hit, 500, 200)) })},
@@ -65,6 +66,10 @@ func TestCallThatWasNeverMade(t *testing.T) {
 		}},
 		"the request also lacks a later call of another service": {want: own, roots: alone(func(hit bool) *step {
 			return server("front", 2, append([]*step{client(1, checkout(hit, bug))}, unless(hit, client(1, server("pay", 20)))...)...).passing()
+		})},
+		"it panics": {want: own, roots: alone(func(hit bool) *step { return checkout(hit, "dialog: entered unreachable code") })},
+		"it refuses a broken body": {want: "status checkout 400 own", roots: alone(func(hit bool) *step {
+			return checkout(hit, "unexpected EOF").answering(pick(hit, 400, 200))
 		})},
 		"the connection is refused": {want: down, roots: alone(func(hit bool) *step { return checkout(hit, "connect ECONNREFUSED 10.0.0.7:80") })},
 		"the name is unknown":       {want: down, roots: alone(func(hit bool) *step { return checkout(hit, "java.net.UnknownHostException: pay") })},
@@ -82,6 +87,9 @@ func TestServiceWithoutPodsBehindAnyGateway(t *testing.T) {
 		},
 		"Envoy": func(down bool) *step {
 			return pick(down, proxied("gateway", ptrace.SpanKindServer, "page", 503, "UH"), ingress(200, inbound("page", 20, 200)))
+		},
+		"Envoy with a new route": func(down bool) *step {
+			return pick(down, named("page:9080/v2/*", proxied("gateway", ptrace.SpanKindServer, "page", 503, "UH")), ingress(200, inbound("page", 20, 200)))
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -104,6 +112,17 @@ func TestSpansThatOnlyReportAFailure(t *testing.T) {
 			return fastAPI(pick(hit, 500, 200), peer("rates", 5).answering(pick(hit, 503, 200))).throwing(hit, "Server error '503'")
 		})},
 		"FastAPI refuses": {want: "status api 422 own", says: "api (GET /rates)", roots: alone(func(hit bool) *step { return fastAPI(pick(hit, 422, 200)) })},
+		"the database gives Spring no connection": {want: "errors orders postgres dependency", says: `available". About`, roots: alone(func(hit bool) *step {
+			jdbc := func(name string) *step {
+				s := &step{name: name, kind: ptrace.SpanKindClient, ms: 2, scope: "org.springframework.boot"}
+				return s.with("jdbc.datasource.driver", "org.postgresql.Driver").with("jdbc.datasource.name", "postgres")
+			}
+			calls := unless(hit, jdbc("query").with("jdbc.query[0]", "select 1").with("peer.service", "postgres"))
+			connection := jdbc("connection").failing(hit, "Connection is not available")
+			const wrapped = "Request processing failed: Could not open JPA EntityManager"
+			secured := internal("secured request", 1, append(calls, connection)...).failing(hit, wrapped)
+			return server("orders", 1, secured, internal("security filterchain after", 0.2).failing(hit, wrapped)).answering(pick(hit, 500, 200))
+		})},
 		"a database fails behind Spring Security": {want: "errors orders pg dependency", roots: alone(func(hit bool) *step {
 			const wrapped = "Request processing failed: read only"
 			secured := internal("secured request", 1, query(3).failing(hit, "read only")).failing(hit, wrapped)
@@ -117,6 +136,12 @@ func TestFailuresThatAreHandledOrPassedOn(t *testing.T) {
 		"a resolver fails within HTTP 200": {want: "errors graph own", roots: alone(func(hit bool) *step {
 			resolver := internal("graphql.resolve cart", 5).with("graphql.field.path", "cart").failing(hit, "no cart")
 			return server("web", 5, client(1, graphQL(internal("query Cart", 1, resolver)))).failing(hit, "no data")
+		})},
+		"a later call to another URL succeeds": {want: "errors web rates.example dependency", roots: alone(func(hit bool) *step {
+			get := func(url string) *step {
+				return (&step{name: "GET", kind: ptrace.SpanKindClient, ms: 5}).with("http.url", url)
+			}
+			return server("web", 5, get("http://rates.example/now").failing(hit, "reset"), get("http://audit.example/")).answering(pick(hit, 500, 200))
 		})},
 		// The spans are those of WebFlux with the Java agent.
 		"a call is timed out without a status": {want: "slow quotes partner dependency", roots: alone(func(hit bool) *step {
@@ -134,13 +159,13 @@ func TestOriginInANewOperation(t *testing.T) {
 	renamed := func(late bool, s *step) *step { return named(pick(late, "POST /v2/pay", "POST /pay"), s) }
 	web := func(call *step) *step { return server("web", 5, call).passing() }
 	checkBlames(t, map[string]blameCase{
-		"it is renamed": {want: "errors pay own", roots: func(hit, late bool) []*step {
+		"it is renamed": {want: "errors pay own", says: "have the operation POST /v2/pay, which had no calls", roots: func(hit, late bool) []*step {
 			return []*step{web(client(1, renamed(late, server("pay", 5)).failing(hit, "no key")))}
 		}},
 		"it is renamed at the entry point": {want: "errors pay own", roots: func(hit, late bool) []*step {
 			return []*step{renamed(late, server("pay", 5)).failing(hit, "no key")}
 		}},
-		"it is renamed, and timed out": {want: "slow pay own", roots: func(hit, late bool) []*step {
+		"it is renamed, and timed out": {want: "slow pay own", says: "the operation POST /v2/pay", roots: func(hit, late bool) []*step {
 			return []*step{web(client(1, renamed(late, server("pay", pick(hit, 1000.0, 20)))).failing(hit, "deadline exceeded"))}
 		}},
 		"it is a new step": {want: "errors pay own", says: `"no key"`, roots: func(hit, late bool) []*step {
@@ -175,6 +200,10 @@ func TestParentThatNeverArrives(t *testing.T) {
 		})},
 		"its database fails": {want: "errors cart pg dependency", roots: alone(func(hit bool) *step {
 			return server("web", 5, call(server("cart", 20, query(3).failing(hit, "read only")).passing())).passing()
+		})},
+		"the callee is gone": {want: "errors web cart wait", roots: alone(func(hit bool) *step {
+			gone := peer("cart-abc123-uc.a.run.app", 1).failing(true, "503")
+			return server("web", 5, pick(hit, gone, call(server("cart", 20)))).passing()
 		})},
 		"a gateway sends only its server span": {want: "errors cart own", roots: alone(func(hit bool) *step {
 			return server("kong", 1, platform(server("cart", 20).failing(hit, "no cart"))).failing(hit, "500")
@@ -216,12 +245,18 @@ func TestBlameInAMesh(t *testing.T) {
 			return pick(hit, proxied("gateway", kind, "page", status, flags), passed)
 		})
 	}
-	const noPods = "The proxy says that no healthy instance was ready for the call (UH)."
-	const breaker = "The proxy says that the circuit breaker refused the call (UO)."
+	const noPods = "The response flags say that no healthy instance was ready for the call (UH)."
+	const breaker = "The response flags say that the circuit breaker refused the call (UO)."
 	checkBlames(t, map[string]blameCase{
 		"no ready pod behind a gateway":     {want: "errors gateway page wait", says: noPods, roots: atGateway(ptrace.SpanKindServer, 503, "UH")},
 		"the breaker of an earlier gateway": {want: "errors gateway page wait", says: breaker, roots: atGateway(ptrace.SpanKindClient, 503, "UO")},
-		"a gateway's rate limit is its own": {want: "status gateway 429 own", says: "The proxy says that the rate limit", roots: atGateway(ptrace.SpanKindServer, 429, "RL")},
+		"a gateway's rate limit is its own": {want: "status gateway 429 own", says: "The response flags say that the rate limit", roots: atGateway(ptrace.SpanKindServer, 429, "RL")},
+		"so is its overload":                {want: "errors gateway own", says: "The response flags say that the overloaded", roots: atGateway(ptrace.SpanKindServer, 503, "OM")},
+		"also in an earlier gateway":        {want: "errors gateway own", says: "The response flags say that the overloaded", roots: atGateway(ptrace.SpanKindClient, 503, "OM")},
+		"no pods of a callee without spans": {want: "errors gateway page.shop.svc.cluster.local dependency", says: noPods, roots: alone(func(hit bool) *step {
+			passed := proxied("gateway", ptrace.SpanKindServer, "page", 200, "-", outbound("gateway", "page", 200, "-"))
+			return pick(hit, proxied("gateway", ptrace.SpanKindServer, "page", 503, "UH"), passed)
+		})},
 		"the breaker of a sidecar": {want: "errors page details wait", says: breaker, roots: alone(func(hit bool) *step {
 			call := outbound("page", "details", code(hit, 503), pick(hit, "UO", "-"), unless(hit, inbound("details", 20, 200))...)
 			return ingress(code(hit, 500), inbound("page", 5, code(hit, 500), call))
@@ -231,14 +266,14 @@ func TestBlameInAMesh(t *testing.T) {
 			application := server("page", 5, client(0.2, call).answering(code(hit, 503))).answering(code(hit, 500))
 			return ingress(code(hit, 500), inbound("page", 0.2, code(hit, 500), application))
 		})},
-		"a sidecar times a call out": {want: "slow details own", says: "The proxy says that the call timed out (UT).", roots: alone(func(hit bool) *step {
+		"a sidecar times a call out": {want: "slow details own", says: "The response flags say that the call timed out (UT).", roots: alone(func(hit bool) *step {
 			callee := inbound("details", pick(hit, 1000.0, 20), code(hit, 0)).with("response_flags", pick(hit, "DC", "-"))
 			return ingress(code(hit, 500), inbound("page", 5, code(hit, 500), outbound("page", "details", code(hit, 504), pick(hit, "UT", "-"), callee)))
 		})},
 		"an application fails before it calls": {want: "errors page own", roots: alone(func(hit bool) *step {
 			return ingress(code(hit, 500), inbound("page", 5, code(hit, 500), unless(hit, outbound("page", "details", 200, "-", inbound("details", 20, 200)))...))
 		})},
-		"an application is dead behind its sidecar": {want: "errors page own", says: "The proxy says that the proxy could not connect", roots: alone(func(hit bool) *step {
+		"an application is dead behind its sidecar": {want: "errors page own", says: "The response flags say that the proxy could not connect", roots: alone(func(hit bool) *step {
 			page := inbound("page", 5, code(hit, 503), unless(hit, outbound("page", "details", 200, "-", inbound("details", 20, 200)))...)
 			return ingress(code(hit, 503), page.with("response_flags", pick(hit, "UF", "-")))
 		})},
@@ -253,13 +288,30 @@ func TestHeadersThatAreNotForwarded(t *testing.T) {
 		"the callee fails": {want: "errors details own", says: "suffer from it: ", roots: func(hit, _ bool) []*step {
 			return []*step{request(hit, 40), call("page", "details", code(hit, 500)), call("page", "reviews", 200)}
 		}},
+		"each request makes several calls": {want: "errors details own", roots: func(hit, _ bool) []*step {
+			return []*step{request(hit, 60), call("page", "details", code(hit, 500)), call("page", "details", code(hit, 500))}
+		}},
+		"behind an earlier gateway": {want: "errors details own", roots: func(hit, _ bool) []*step {
+			return []*step{outbound("gateway", "page", code(hit, 500), "-", inbound("page", 40, code(hit, 500))), call("page", "details", code(hit, 500))}
+		}},
+		"the application has spans": {want: "errors details pg dependency", roots: func(hit, _ bool) []*step {
+			page := inbound("page", 0.2, code(hit, 500), server("page", 40).answering(code(hit, 500)))
+			details := inbound("details", 0.2, code(hit, 500), server("details", 5, query(3).failing(hit, "read only")).answering(code(hit, 500)))
+			return []*step{ingress(code(hit, 500), page), outbound("page", "details", code(hit, 500), "-", details), call("page", "reviews", 200)}
+		}},
+		"the callee refuses": {want: "status details 403 own", roots: func(hit, _ bool) []*step {
+			return []*step{request(hit, 40), call("page", "details", code(hit, 403))}
+		}},
+		"the refusal is passed on": {want: "status details 403 own", roots: func(hit, _ bool) []*step {
+			return []*step{ingress(code(hit, 403), inbound("page", 40, code(hit, 403))), call("page", "details", code(hit, 403))}
+		}},
 		"two applications forward none": {want: "errors ratings own", roots: func(hit, _ bool) []*step {
 			return []*step{request(hit, 40), call("page", "reviews", code(hit, 500)), call("reviews", "ratings", code(hit, 500))}
 		}},
-		"the callee has no pods": {want: "errors page details wait", says: "The proxy says that no healthy", roots: func(hit, _ bool) []*step {
+		"the callee has no pods": {want: "errors page details wait", says: "The response flags say that no healthy", roots: func(hit, _ bool) []*step {
 			return []*step{request(hit, 40), pick(hit, outbound("page", "details", 503, "UH"), call("page", "details", 200))}
 		}},
-		"the callee is timed out": {want: "slow details own", says: "The proxy says that the call timed out", roots: func(hit, _ bool) []*step {
+		"the callee is timed out": {want: "slow details own", says: "The response flags say that the call timed out", roots: func(hit, _ bool) []*step {
 			late := outbound("page", "details", 504, "UT", inbound("details", 1000, 0).with("response_flags", "DC"))
 			late.timeout = time.Second
 			return []*step{request(hit, pick(hit, 1000.0, 40)), pick(hit, late, call("page", "details", 200))}
@@ -268,4 +320,15 @@ func TestHeadersThatAreNotForwarded(t *testing.T) {
 			return []*step{request(hit, 40), call("page", "details", 200)}
 		}},
 	})
+}
+
+func TestSlowCalleeBehindHeadersThatAreNotForwarded(t *testing.T) {
+	w := newWorld(t)
+	w.run(14, 20, func(m, _ int) *step { return ingress(200, inbound("page", pick(m >= -4, 820.0, 40), 200)) })
+	w.run(14, 20, func(m, _ int) *step {
+		return outbound("page", "details", 200, "-", inbound("details", pick(m >= -4, 800.0, 20), 200))
+	})
+	if f := w.expect(true, "slow details own -4..")[0]; math.Abs(f.Harm.Delayed-80) > 4 {
+		t.Errorf("80 requests were delayed: %+v", f.Harm)
+	}
 }

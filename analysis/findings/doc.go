@@ -40,6 +40,7 @@
 //
 //   - A place is the own work of a service, its calls to dependencies, or the way from it to a callee.
 //   - A verdict names the place in which the sampled bad calls of an episode fail or lose their time.
+//   - The causes of a span are the chain that package origin gives it.
 //   - A clue is what one such call says. A phase is a run of clues that agree.
 //   - A spell is a run of clues without a pause. A handover is a pause after which the bad calls share another value.
 //   - A piece is the episode that is made of a phase. Its cuts are the times at which it was parted from the others.

@@ -229,7 +229,7 @@ func (fl *fleet) areTwoFaults(a, b *episode) bool {
 	case a.wording != "" && a.wording == b.wording, a.release != "" && a.release == b.release: // one fault has spread
 		return false
 	case !isOwnWork(a) || !isOwnWork(b): // the callers of a dependency may feel one fault at different times
-		return a.service != b.service && a.wording != "" && b.wording != "" && !a.isUnanswered() && fl.beganApart(a, b)
+		return a.service != b.service && a.wording != "" && b.wording != "" && !a.isUnanswered() && !b.isUnanswered() && fl.beganApart(a, b)
 	case a.what() != b.what() && a.verdict != nil && b.verdict != nil && fl.onsetOf(a).isAbrupt && fl.onsetOf(b).isAbrupt:
 		return true
 	}

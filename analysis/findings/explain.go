@@ -101,7 +101,7 @@ func (f *finder) explain(ctx context.Context, found *Finding) error {
 		if key := d.KeyWith(lead.peerKeys(), lead.address); key != "" {
 			lead.peerFilter = lead.callsByKeys(key)
 		} else if d.Selected+d.Rest == 0 { // the name of the dependency is derived, for example from a URL
-			lead.peerFilter = lead.callsByRules()
+			lead.peerFilter = g.fleet.callsByRules(lead.subject)
 			if d, err = f.causeQuery(g, during).Compare(ctx); err != nil {
 				return err
 			}
@@ -154,11 +154,11 @@ func (f *finder) explain(ctx context.Context, found *Finding) error {
 }
 
 // callsByRules returns the TraceQL condition for the calls to a dependency whose name is in no attribute.
-func (s *subject) callsByRules() string {
+func (fl *fleet) callsByRules(s *subject) string {
 	if s.role == answered {
 		return s.clients()
 	}
-	named := spanfilter.CallsAndStages(rollups.Node{Name: s.address, Kind: s.dependency.Kind})
+	named := spanfilter.CallsAndStages(fl.rules, rollups.Node{Name: s.address, Kind: s.dependency.Kind})
 	if s.dependency.Kind == rollups.Queue || s.clients() == traffic.AnyClient {
 		return named
 	}

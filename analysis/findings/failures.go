@@ -211,7 +211,7 @@ func (j *judge) isNewException(s *span) bool {
 }
 
 // connecting matches the errors of attempts to connect. Outside gRPC, no convention tells them from other timeouts.
-var connecting = regexp.MustCompile(`(?i)\bdial|connect(ion)?[ _]?e?time|(^| )connect(ing)?($|[ :])|connection (to|attempt)\b.* failed`)
+var connecting = regexp.MustCompile(`(?i)\bdial(ing)?\b|connect(ion)?[ _]?e?time|(^| )connect(ing)?($|[ :])|connection (to|attempt)\b.* failed`)
 
 // errorFields are those that readError needs.
 const errorFields = "statusMessage, span." + semconv.ErrorType + ", event." + semconv.ExceptionType + ", event." + semconv.ExceptionMessage
@@ -364,11 +364,11 @@ func (j *judge) earlierCallsLike(call *span) (alike []*span, sameAddress bool) {
 // withMissingCallee turns a verdict on a call without an answer into one on the service that used to answer
 // such calls. If several did, it is the one whose calls have decreased most. A sidecar answers for its own service.
 func (j *judge) withMissingCallee(v verdict) verdict {
-	if slices.ContainsFunc(v.at.children, func(s *span) bool { return !s.isCallStage }) {
+	if v.at.isOwnReply || slices.ContainsFunc(v.at.children, func(s *span) bool { return !s.isCallStage }) {
 		return v
 	}
 	alike, sameAddress := j.earlierCallsLike(v.at)
-	if v.at.isAnsweredByProxy() {
+	if v.at.missedCallee() {
 		alike = attemptsOf(alike)
 	}
 	answered := those(alike, func(s *span) bool { return s.place.Origin == Wait && s.place.callee != s.service })
@@ -404,16 +404,11 @@ func (j *judge) withMissingCallee(v verdict) verdict {
 	return v
 }
 
-// isAnsweredByProxy reports whether a span is a request that a proxy has failed without an attempt to pass it on.
-func (s *span) isAnsweredByProxy() bool {
-	return s.proxy && s.kind == kindServer && s.failed && len(s.children) == 0
-}
-
 // attemptsOf replaces the requests to a proxy by its attempts to pass them on, which have the same address.
 func attemptsOf(requests []*span) []*span {
 	attempts := slices.Clone(requests)
 	for i, s := range requests {
-		if n := len(s.children); n > 0 && s.children[n-1].proxy && s.address.value != "" && s.hasAddressOf(s.children[n-1]) {
+		if n := len(s.children); n > 0 && s.children[n-1].proxy && s.hasAddressOf(s.children[n-1]) {
 			attempts[i] = s.children[n-1]
 		}
 	}
@@ -422,20 +417,17 @@ func attemptsOf(requests []*span) []*span {
 
 // unreached matches the errors of calls that have got no answer.
 var unreached = regexp.MustCompile(connecting.String() + "|" + socketError.String() + `|connect(ion)?_?(error|exception|fail)|` +
-	`(cannot|not|to) connect|connection (closed|aborted|lost)|hang up|fetch failed|unreachable|no route to host|` +
+	`(cannot|not|to) connect|connection (closed|aborted|lost)|hang up|fetch failed|(host|net(work)?)( is)? ?unreach|no route to host|` +
 	`no such host|unknown ?host|ENOTFOUND|getaddrinfo|name resolution|bad gateway`)
 
 // hasCalled reports whether a span without children shows that it has tried to call. In a service that records no
 // client spans, a request that fails early lacks its callee's span too.
 func (j *judge) hasCalled(s *span) bool {
 	isCall := s.kind == kindClient || !s.isOuter() && (s.kind != kindInternal || s.address.value != "")
-	switch {
-	case isCall, !s.wentWrong() && !s.hasException():
-		return true
-	case s.proxy && s.failed && (s.proxyReason != "" || s.code == http.StatusServiceUnavailable):
+	if isCall || s.missedCallee() || !s.wentWrong() && !s.hasException() {
 		return true
 	}
-	return s.code == http.StatusBadGateway || s.says(unreached) || s.gaveUp() && j.isOverdue(s)
+	return s.code == http.StatusBadGateway || s.failed && s.says(unreached) || s.gaveUp() && j.isOverdue(s)
 }
 
 // findsNoInstance reports whether a span answers as gateways do for a callee without ready instances. A service that sheds

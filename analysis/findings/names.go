@@ -78,6 +78,23 @@ func (g *group) route() (route *episode) {
 	return route
 }
 
+// newOperation returns the operation without a baseline that has most of the trouble in all calls of a service, or "".
+func (g *group) newOperation() string {
+	lead := g.lead()
+	if lead.role != whole || lead.isStatus() {
+		return ""
+	}
+	return ofMost(lead.origins, func(s *span) string {
+		for !s.isOuter() {
+			s = s.parent
+		}
+		if s.service != lead.service || s.operation == rollups.OtherOperations || !g.fleet.isNew(s, lead) {
+			return ""
+		}
+		return s.operation
+	})
+}
+
 // hidingOperations returns the sorted names of the GraphQL operations that fail in a group although their spans do not
 // say so. Rollups have such a failure under the name of its resolver, so only traces can tell.
 func (g *group) hidingOperations() (names []string) {

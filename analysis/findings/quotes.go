@@ -59,6 +59,9 @@ func (f *finder) findStatement(ctx context.Context, found *Finding, during perio
 	}
 	texts := slices.Sorted(maps.Keys(added))
 	first := slices.MaxFunc(texts, func(a, b string) int { return cmp.Compare(added[a], added[b]) })
+	if first == lead.operation { // a stage that has only its name
+		return nil
+	}
 	if !lead.isCount() && !slices.ContainsFunc(found.Causes, namesStatement) {
 		found.statementsAlike, err = f.areAlike(ctx, g, during, added, first)
 		if err != nil || found.statementsAlike {
@@ -129,7 +132,7 @@ func (f *finder) areAlike(ctx context.Context, g *group, during period, added ma
 // time of the group.
 func (f *finder) sampleStatements(ctx context.Context, g *group, selection string, p period, stored float64) (*statementSample, error) {
 	lead := g.lead()
-	query := spansOf(lead.senders(), lead.narrowed(cmp.Or(lead.peerFilter, lead.callsByRules()))+" && "+selection) + " | select(" + statements.Fields + ")"
+	query := spansOf(lead.senders(), lead.narrowed(cmp.Or(lead.peerFilter, g.fleet.callsByRules(lead.subject)))+" && "+selection) + " | select(" + statements.Fields + ")"
 	expected := stored * time.Duration(p.to-p.from).Minutes() / g.minutes()
 	traces, err := f.searchSample(ctx, p, spans.Selection{Query: query, Page: statementTraces, SpansOfTrace: statementsOfTrace}, expected, newerHalf)
 	calls, durations := map[string]float64{}, map[string][]float64{}

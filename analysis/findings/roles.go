@@ -190,8 +190,8 @@ func (fl *fleet) addSeries(sv *service, series *rollups.Series) {
 	if class == derived.ClassProxy && series.Role == derived.RoleRequest {
 		sv.onlyAtProxy = append(sv.onlyAtProxy, series.Points...)
 	}
-	if s.role == calling && id.kind == kindClient && id.apart == "" && series.State&rollups.NoParent != 0 {
-		sv.untracedCalls = append(sv.untracedCalls, series.Points...)
+	if s.role == calling && id.kind == kindClient && series.State&rollups.NoParent != 0 {
+		sv.addUntracedCalls(series)
 	}
 	switch {
 	case id.apart != "":
@@ -204,6 +204,20 @@ func (fl *fleet) addSeries(sv *service, series *rollups.Series) {
 	}
 	if series.Facts.Has(derived.ColdStart) && id.apart == "" {
 		sv.coldStarts = append(sv.coldStarts, series.Points...)
+	}
+}
+
+// addUntracedCalls counts a refusal as an error, because it can fail a request too.
+func (sv *service) addUntracedCalls(series *rollups.Series) {
+	if series.Role == derived.RoleProbe || series.Role == derived.RoleWait {
+		return
+	}
+	for _, p := range series.Points {
+		if series.Facts.Outcome() == derived.OutcomeRefused {
+			p.Errors = p.Calls
+			p.ExtrapolatedErrors = p.Extrapolated
+		}
+		sv.untracedCalls = append(sv.untracedCalls, p)
 	}
 }
 

@@ -216,7 +216,7 @@ func (s *sampler) readBadCalls(ctx context.Context, e *episode) ([]*span, error)
 	if err != nil || len(calls) > 0 || e.dependency.Name == "" || e.role != plain || e.peerFilter != "" {
 		return calls, err
 	}
-	e.peerFilter = e.callsByRules() // the name of the dependency is derived, for example from a URL
+	e.peerFilter = s.fleet.callsByRules(e.subject) // the name of the dependency is derived, for example from a URL
 	return s.finder.read(ctx, s.sample, s.fleet.badSpans(e), periodOf(from, to), stored, wholePeriod)
 }
 

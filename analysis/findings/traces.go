@@ -33,7 +33,7 @@ const (
 var allSpans = "{ } | select(nestedSetLeft, nestedSetParent, span:parentID, resource.service.name, resource.service.namespace, " +
 	"resource." + semconv.K8sPod + ", resource." + semconv.HostName + ", resource." + semconv.ServiceVersion + ", " +
 	"span:operation, kind, span." + coldStartKey + ", span." + dialect.ProxyFlags + ", " + errorFields + ", " +
-	semconv.Fields(semconv.Callee, semconv.DBSystem, semconv.MessagingSystem, semconv.RPCSystem) + ")"
+	semconv.Fields(semconv.Callee, semconv.URL, semconv.DBSystem, semconv.MessagingSystem, semconv.RPCSystem) + ")"
 
 const (
 	coldStartKey = "faas.coldstart"
@@ -61,6 +61,7 @@ type span struct {
 	isStream     bool
 	isLayer      bool // it may be within another span for the same request
 	proxy        bool
+	isOwnReply   bool // a proxy has failed it for a reason that is not its callee's
 	isCallStage  bool // it only prepares a call
 	coldStart    bool
 	isLoop       bool // see fleet.isLoop
@@ -75,8 +76,9 @@ type span struct {
 	decides bool
 	// errorText is the first that it has of errorFields, and instance its pod or host.
 	errorText, instance, version string
-	// words is its error as package origin compares it, and proxyReason what a proxy says about its end.
-	words, proxyReason string
+	// name, peer and words are as in origin.Span.
+	name, peer, words string
+	proxyReason       string // its response flags in words
 	// environment is only read if the tenant has several.
 	environment string
 
@@ -358,6 +360,9 @@ func (sm *sample) add(t *traceql.TraceMatch) {
 // adoptOrphans joins the parts of a trace between which a proxy has sent no span, or the calls would seem unanswered.
 func adoptOrphans(all []span) {
 	list := forOrigins(all)
+	for i := range all {
+		list[i].Outcome = all[i].outcome
+	}
 	origin.Adopt(list)
 	for i := range all {
 		if s := &all[i]; s.isOrphan && list[i].Parent != origin.None {
@@ -374,7 +379,7 @@ func forOrigins(all []span) []origin.Span {
 	for i := range all {
 		s := &all[i]
 		list[i] = origin.Span{
-			Parent: origin.None, IsOrphan: s.isOrphan, Service: s.service.String(), Operation: s.operation, Peer: s.address.value,
+			Parent: origin.None, IsOrphan: s.isOrphan, Service: s.service.String(), Operation: s.name, Peer: s.peer,
 			CallsStore: s.callsStore || s.kind == kindClient && s.role == derived.RoleWait, Kind: ptrace.SpanKind(s.kind),
 			Start: s.start, Duration: s.duration, Outcome: derived.OutcomeOK, Code: s.code, Words: s.words,
 		}
@@ -407,6 +412,7 @@ func (fl *fleet) spanOf(m *traceql.SpanMatch) (s span, left, parent int64) {
 			s.readError(name, v.S)
 		case name == dialect.ProxyFlags:
 			s.proxyReason = dialect.ProxyReason(v.S)
+			s.isOwnReply = s.proxyReason != "" && dialect.IsOwnReply(v.S)
 		case name == classField:
 			class = derived.Class(v.S)
 		case name == coldStartKey:
@@ -421,9 +427,10 @@ func (fl *fleet) spanOf(m *traceql.SpanMatch) (s span, left, parent int64) {
 	s.operation = of.Operation
 	s.sentKind = int32(of.Kind)
 	s.isOrphan = of.ParentLeft <= 0 && strings.Trim(of.AsText("span:parentID"), "0") != ""
-	if s.errorText != "" {
-		s.words = strings.Clone(origin.OfMatch(&of, derived.OutcomeOK).Words)
-	}
+	compared := origin.OfMatch(&of, derived.OutcomeOK)
+	s.name = compared.Operation
+	s.peer = compared.Peer
+	s.words = strings.Clone(compared.Words)
 	sender := rollups.Node{Name: cmp.Or(of.Service, trace.UnknownService), Namespace: of.Namespace}
 	s.service = fl.serviceOf(fl.reader.Owner(sender))
 	traits := fl.traits[sentOperation{s.service, s.operation, s.sentKind}]
@@ -440,6 +447,7 @@ func (fl *fleet) spanOf(m *traceql.SpanMatch) (s span, left, parent int64) {
 	s.instance = cmp.Or(of.AsText(semconv.K8sPod), of.AsText(semconv.HostName))
 	s.isCallStage = fl.onlyCallStages[s.identity]
 	s.proxy = traits.Has(derived.Proxy) || class == derived.ClassProxy || s.service.Name != sender.Name
+	s.isOwnReply = s.isOwnReply && s.failed
 	s.isGraphQL = class == derived.ClassGraphQL
 	s.decides = class == derived.ClassResolver || (s.isGraphQL || s.isLayer) && s.role == derived.RoleRequest || s.isLayer && traits.Has(traffic.StandsIn)
 	if operation := fl.operation(s.identity); operation != nil {
@@ -491,10 +499,16 @@ func (s *span) placeOfOwnTime() place {
 			return place{Wait, caller.service, callee.service}
 		}
 	}
-	if s.kind == kindClient || s.kind == kindProducer || s.isCallStage {
+	if s.kind == kindClient && !s.isOwnReply || s.kind == kindProducer || s.isCallStage || s.missedCallee() {
 		return place{Origin: Dependency, service: s.service}
 	}
 	return place{Origin: Own, service: s.service}
+}
+
+// missedCallee reports whether a span is a request that a proxy has failed, with no other span for the call that it names.
+func (s *span) missedCallee() bool {
+	isAlone := s.proxy && s.kind == kindServer && s.failed && len(s.children) == 0
+	return isAlone && !s.isOwnReply && s.address.key == dialect.ProxyCallee && dialect.CalleeIn(s.address.value) != ""
 }
 
 // forwards reports whether a span is that of a proxy which only passes a call on. The server span of a sidecar

@@ -69,7 +69,7 @@ func (f *finder) failingVersion(ctx context.Context, fl *fleet, e *episode) (str
 	var usual tally.Calls
 	for _, s := range fl.service(e.service).peers {
 		if s.dependency == e.dependency { // with its stages: a version that cannot connect sends no query
-			conditions = append(conditions, s.narrowed(cmp.Or(s.peerFilter, s.callsByRules())))
+			conditions = append(conditions, s.narrowed(cmp.Or(s.peerFilter, fl.callsByRules(s))))
 			before := fl.sumOf(s.points, e.inBaseline)
 			usual.Merge(&before, 1)
 		}

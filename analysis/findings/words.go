@@ -314,8 +314,11 @@ func details(f *Finding) (sentences []string) {
 	case lead.period > 1:
 		add("It usually runs every %s.", roughDuration(float64(lead.period)*g.line.seconds()))
 	}
+	if name := g.newOperation(); name != "" {
+		add("Most of the %s calls %s the operation %s, which had no calls before.", adjectiveOf(f.Kind), f.tense("have", "had"), name)
+	}
 	if reason := g.proxyReason(); reason != "" {
-		add("The proxy says that %s.", reason)
+		add("The response flags say that %s.", reason)
 	}
 	if slices.ContainsFunc(g.episodes(), func(e *episode) bool { return e.probesFail && e.node() == lead.node() }) {
 		add("The probes of %s %s failing.", dependencyLabel(lead.node()), f.tense("keep", "kept"))

@@ -70,10 +70,8 @@ type graph struct {
 	hasOutcomes    bool
 }
 
-var withoutStages = graph{own: ownSpan, parent: parentSpan, noStage: "true", parentIsClient: parentIsClient}
-
 func graphOf(rules *derived.Rules) graph {
-	g := withoutStages
+	g := graph{own: ownSpan, parent: parentSpan, noStage: "true", parentIsClient: parentIsClient}
 	g.own.rules = rules
 	g.parent.rules = rules
 	g.hasOutcomes = rules.HasOutcomes()

@@ -22,7 +22,11 @@ func Calls(rules *derived.Rules, n rollups.Node) string {
 
 // CallsAndStages is Calls without the tests for stages, so it also selects CLIENT spans that only prepare a call to
 // the node. It is less than half as long, which a condition in a link must be.
-func CallsAndStages(n rollups.Node) string { return withoutStages.namesCalled(n) }
+func CallsAndStages(rules *derived.Rules, n rollups.Node) string {
+	g := graphOf(rules)
+	g.parentIsClient = parentIsClient
+	return g.namesCalled(n)
+}
 
 // Naming is CallsAndStages without the test of the parent, for readers that see each span by itself. So it also selects
 // the inner one of two spans for one call.
