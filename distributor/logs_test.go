@@ -103,6 +103,24 @@ func TestOperatorLearnsThatNoRecordsAreKept(t *testing.T) {
 	}
 }
 
+func TestOperatorLearnsOfUnreadTraceIDs(t *testing.T) {
+	for line, wantWarning := range map[string]bool{"failed in 4bf92f3577b34da6a3ce929d0e0e4736": true, "started": false} {
+		logs := plog.NewLogs()
+		logs.ResourceLogs().AppendEmpty().ScopeLogs().AppendEmpty().LogRecords().AppendEmpty().Body().SetStr(line)
+		body, err := plogotlp.NewExportRequestFromLogs(logs).MarshalProto()
+		if err != nil {
+			t.Fatal(err)
+		}
+		var logged strings.Builder
+		d := newDistributor(t, &recorder{}, false)
+		d.opts.Logger = slog.New(slog.NewTextHandler(&logged, nil))
+		_, err = d.Push(t.Context(), tenant.Single.Logs(), body)
+		if err != nil || strings.Contains(logged.String(), "regex_parser") != wantWarning {
+			t.Errorf("%s: %v, and the log has %q", line, err, logged.String())
+		}
+	}
+}
+
 // TestFloodOfRecords checks that requests with log records hold at most their share of memory, and that spans have
 // their whole budget meanwhile.
 func TestFloodOfRecords(t *testing.T) {

@@ -56,10 +56,19 @@ func (c logsClient) hasErrors(id, namespaces string, want map[string]bool) {
 }
 
 func TestLineOfAContainerFile(t *testing.T) {
-	runFor(t, recordsConfig(t), func(addr map[string]string) {
+	cfg := recordsConfig(t)
+	cfg.Frontend.MCP = true
+	runFor(t, cfg, func(addr map[string]string) {
 		c := logsClient{t, addr, time.Now().Add(-2 * time.Minute).UnixNano()}
 		for id, attributes := range map[string]string{"text": "", "parsed": parsedError} {
 			c.failWithLine(id, attributes)
+			if got := c.mcpTrace(id); !strings.Contains(got, `"log.body":"charge failed"`) || strings.Contains(got, "unknown-service") {
+				t.Errorf("MCP has %s", got)
+			}
+			printed, err := clew(t, "trace", "--url", "http://"+addr["ports.jaeger"], "--tenant", id, loggedTrace)
+			if err != nil || !strings.Contains(printed, "ERROR charge failed · TypeError: card-7 is undefined") {
+				t.Errorf("the terminal has %s: %v", printed, err)
+			}
 			for namespaces, n := range map[string]int{"": 1, "front": 1, "bank": 0} {
 				c.expect(id, namespaces, "ports.tempo", loggedPath, http.StatusOK,
 					map[string]int{`{"stringValue":"charge failed"}`: n, "clew.log.line": n, "clew.log.service": 0, "unknown-service": 0})

@@ -191,7 +191,9 @@ func (r *sent) note(k *known, value []byte, at position) {
 	}
 	best := &r.line.found[k.Role]
 	isBetter := best.known == nil || at.nested < best.nested || at.nested == best.nested && k.rank < best.rank
-	if isBetter && fits(k.Role, value) {
+	// Loggers repeat a key that a child logger has bound, and parsers of JSON take the last.
+	isRepeated := best.known == k && len(at.object) > 0 && len(best.object) > 0 && &at.object[0] == &best.object[0]
+	if (isBetter || isRepeated) && fits(k.Role, value) {
 		*best = found{k, value, at.object, at.stored, at.nested}
 	}
 }

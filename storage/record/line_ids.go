@@ -12,7 +12,10 @@ import (
 )
 
 // The lengths of IDs in bytes.
-const traceIDBytes, spanIDBytes = 16, 8
+const (
+	traceIDBytes = 16
+	spanIDBytes  = 8
+)
 
 // ids are the IDs in a line. Each may be nil.
 type ids struct {
@@ -25,6 +28,9 @@ type ids struct {
 func (r *sent) findIDs() (unread bool) {
 	lacksTrace := isZero(r.traceID)
 	if !lacksTrace && (r.fromSDK || !isZero(r.spanID)) {
+		return false
+	}
+	if r.fromSDK && !r.mayBeLine() && !slices.ContainsFunc(r.attributes, mayNameTrace) {
 		return false
 	}
 	l := r.fieldsOfLine()
@@ -50,6 +56,13 @@ func (r *sent) findIDs() (unread bool) {
 		r.spanID = in.span
 	}
 	return unread || in.unread
+}
+
+// mayNameTrace is a cheap test of a KeyValue for a key such as trace_id or otelTraceID. Many records of an SDK belong to
+// no trace.
+func mayNameTrace(kv []byte) bool {
+	start := kv[:min(len(kv), maxKey)]
+	return bytes.Contains(start, []byte("race")) || bytes.Contains(start, []byte("RACE"))
 }
 
 func isZero(id []byte) bool { return !slices.ContainsFunc(id, func(b byte) bool { return b != 0 }) }

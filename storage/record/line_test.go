@@ -15,12 +15,14 @@ import (
 	commonpb "go.opentelemetry.io/proto/otlp/common/v1"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-const lineTrace, lineSpan = "4bf92f3577b34da6a3ce929d0e0e4736", "00f067aa0ba902b7"
+const (
+	lineTrace = "4bf92f3577b34da6a3ce929d0e0e4736"
+	lineSpan  = "00f067aa0ba902b7"
+)
 
 // shipped returns a request with a record that has no IDs, no severity and no scope.
 func shipped(t testing.TB, body any, attributes object) []byte {
@@ -104,7 +106,10 @@ type logged struct {
 	noException  bool
 }
 
-const javaType, javaFrame = "java.lang.IllegalStateException", "\tat com.shop.Pay.charge(Pay.java:7)"
+const (
+	javaType  = "java.lang.IllegalStateException"
+	javaFrame = "\tat com.shop.Pay.charge(Pay.java:7)"
+)
 
 var (
 	ofNode   = logged{typ: "TypeError", frame: "    at charge (/app/a.js:3:26)"}
@@ -177,11 +182,13 @@ func TestLinesOfRealLoggers(t *testing.T) {
 
 func TestTraceIDsInLines(t *testing.T) {
 	const both = lineTrace + " " + lineSpan
-	const unread, none = "unread", " "
+	const unread = "unread"
+	const none = " "
 	expand := strings.NewReplacer("$T", lineTrace, "$S", lineSpan, "$UPPER", strings.ToUpper(lineTrace)).Replace
 	for line, want := range map[string]string{
 		`{"traceId":"$T","spanId":"$S"}`:                                                                  both,
 		`{"TraceID":"$UPPER","span-id":"00F067AA0BA902B7"}`:                                               both,
+		`{"trace_id":"$T","span_id":"1111111111111111","span_id":"$S"}`:                                   both,
 		`{"trace.id":"$T","span.id":"$S"}`:                                                                both,
 		`{"trace":{"id":"$T"},"span":{"id":"$S"}}`:                                                        both,
 		`{"traceparent":"00-$T-$S-01"}`:                                                                   both,
@@ -282,12 +289,12 @@ func TestAttributesOfAnSDKStayAttributes(t *testing.T) {
 		scope.Scope().SetName(c.scope)
 		r := scope.LogRecords().AppendEmpty()
 		warning("failed")(r)
-		r.SetTraceID(pcommon.TraceID{1})
+		r.Attributes().PutStr("otelTraceID", lineTrace)
 		for _, key := range []string{c.key, "error", "msg"} {
 			r.Attributes().PutStr(key, "some")
 		}
 		got := see(t, must(t)(new(plog.ProtoMarshaler).MarshalLogs(logs)), Selection{})
-		if got.text(semconv.LogKind) != string(c.want) || got.text(semconv.LogBody) != "failed" {
+		if got.text(semconv.LogKind) != string(c.want) || got.trace != lineTrace || got.text(semconv.LogBody) != "failed" {
 			t.Errorf("%+v: %v", c, got.attributes)
 		}
 	}
@@ -320,6 +327,33 @@ func depthOf(value any) (depth int) {
 	return depth + 1
 }
 
+// decoded returns a value as encoding/json would.
+func decoded(value *commonpb.AnyValue) any {
+	switch v := value.GetValue().(type) {
+	case *commonpb.AnyValue_KvlistValue:
+		all := object{}
+		for _, kv := range v.KvlistValue.Values {
+			all[kv.Key] = decoded(kv.Value)
+		}
+		return all
+	case *commonpb.AnyValue_ArrayValue:
+		all := []any{}
+		for _, element := range v.ArrayValue.Values {
+			all = append(all, decoded(element))
+		}
+		return all
+	case *commonpb.AnyValue_StringValue:
+		return v.StringValue
+	case *commonpb.AnyValue_BoolValue:
+		return v.BoolValue
+	case *commonpb.AnyValue_IntValue:
+		return float64(v.IntValue)
+	case *commonpb.AnyValue_DoubleValue:
+		return v.DoubleValue
+	}
+	return nil
+}
+
 // FuzzLine compares the parser with that of the standard library, and stores and shows the line.
 func FuzzLine(f *testing.F) {
 	for _, line := range recordedLines(f) {
@@ -337,17 +371,17 @@ func FuzzLine(f *testing.F) {
 		if !ok {
 			return
 		}
-		if err := proto.Unmarshal(value, new(commonpb.AnyValue)); err != nil {
+		var got commonpb.AnyValue
+		if err := proto.Unmarshal(value, &got); err != nil {
 			t.Fatal(err)
 		}
-		var got, want any
+		var want any
 		hasLongNumber := slices.ContainsFunc(strings.FieldsFunc(line, func(c rune) bool { return c < '0' || c > '9' }), func(digits string) bool { return len(digits) > 18 })
 		if json.Unmarshal([]byte(line), &want) != nil || depthOf(want) > maxJSONDepth || hasLongNumber {
 			return
 		}
-		printed := block.AppendJSONValue(nil, value)
-		if err := json.Unmarshal(printed, &got); err != nil || !reflect.DeepEqual(got, want) {
-			t.Fatalf("parsed as %s: %v", printed, err)
+		if !reflect.DeepEqual(decoded(&got), want) {
+			t.Fatalf("parsed as %v", &got)
 		}
 	})
 }

@@ -83,10 +83,14 @@ func valueIn(b []byte, num uint32, key string) []byte {
 
 // memberOf returns the field that an AnyValue has set, or the zero Field.
 func memberOf(value []byte) trace.Field {
-	for f := range fields(value) {
-		return f
+	if len(value) == 0 {
+		return trace.Field{}
 	}
-	return trace.Field{}
+	f, next := trace.NextField(value, 0)
+	if next < 0 {
+		return trace.Field{}
+	}
+	return f
 }
 
 // intOf returns the number in an AnyValue, or 0.

@@ -6,10 +6,14 @@ import (
 	"errors"
 	"maps"
 	"math/rand/v2"
+	"strings"
 	"testing"
 
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
+	commonpb "go.opentelemetry.io/proto/otlp/common/v1"
+	tracepb "go.opentelemetry.io/proto/otlp/trace/v1"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/redaction"
@@ -93,5 +97,36 @@ func TestStripFailsClosed(t *testing.T) {
 	rules[0].Traces = nil
 	if out, err := rules.Strip(t.Context(), request[:len(request)-1]); err == nil || out != nil {
 		t.Errorf("malformed OTLP: %d bytes, %v", len(out), err)
+	}
+}
+
+// TestCopiesGoWithTheirSource removes attributes from an event whose exception was copied out of err and stack.
+func TestCopiesGoWithTheirSource(t *testing.T) {
+	event := &tracepb.Span_Event{}
+	for _, key := range []string{"err", "stack", "log.body", "exception.message", "clew.log.copied_from"} {
+		value := &commonpb.AnyValue{Value: &commonpb.AnyValue_StringValue{StringValue: "err stack"}}
+		event.Attributes = append(event.Attributes, &commonpb.KeyValue{Key: key, Value: value})
+	}
+	span, err := proto.Marshal(&tracepb.Span{Events: []*tracepb.Span_Event{event}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for key, want := range map[string]string{
+		"stack":                "err log.body",
+		"clew.log.copied_from": "err stack log.body",
+		"log.body":             "err stack exception.message clew.log.copied_from",
+		"exception.message":    "err stack log.body clew.log.copied_from",
+	} {
+		var left tracepb.Span
+		if err := proto.Unmarshal(redaction.Attribute{Key: key}.FromSpan(span), &left); err != nil {
+			t.Fatal(err)
+		}
+		var got []string
+		for _, a := range left.Events[0].Attributes {
+			got = append(got, a.Key)
+		}
+		if strings.Join(got, " ") != want {
+			t.Errorf("without %s: %q, want %s", key, got, want)
+		}
 	}
 }

@@ -80,7 +80,8 @@ func (b *withoutAttributes) Excerpt(ctx context.Context, places []uint32, fields
 
 // Domain implements storage.Batch. The domain of a redacted attribute is unknown, unless no row has it.
 func (b *withoutAttributes) Domain(f storage.Field) (values []storage.Value, null, ok bool) {
-	if values, null, ok = b.all.Domain(f); len(values) > 0 && b.rules.Changes(f) {
+	values, null, ok = b.all.Domain(f)
+	if len(values) > 0 && b.rules.Changes(f) {
 		return nil, false, false
 	}
 	return values, null, ok
