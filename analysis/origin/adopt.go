@@ -1,76 +1,68 @@
 package origin
 
 import (
+	"net/http"
 	"slices"
+	"strings"
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
+
+	"github.com/clewtrace/clew/storage/derived"
 )
 
-// maxCandidates limits the spans that are tried as the caller of an orphan, so that the time stays linear.
-const maxCandidates = 64
-
-// Adopt gives a parent to each SERVER span whose own never arrives, as that of a platform's proxy. It is the shortest call
-// of another service that encloses the span and has no answer. If there is none, it is a SERVER span without children, which
-// is all that some gateways send.
+// Adopt gives a parent to each SERVER span whose own never arrives, as that of a platform's proxy. It is the call without an
+// answer that derived.PairHops chooses, as for the edges of the service graph. If there is none, it is a SERVER span without
+// children, which is all that some gateways send.
 func Adopt(spans []Span) {
+	adoptBy(spans, func(s *Span) bool { return s.Kind == ptrace.SpanKindClient && !s.CallsStore })
+	adoptBy(spans, func(s *Span) bool { return s.Kind == ptrace.SpanKindServer })
+}
+
+func adoptBy(spans []Span, mayCall func(*Span) bool) {
 	if !slices.ContainsFunc(spans, func(s Span) bool { return s.needsCaller() }) {
 		return
 	}
 	isAnswered := make([]bool, len(spans))
+	orphanAt := slices.Repeat([]int{None}, len(spans))
+	var orphans, callers []int
+	var called, calling []derived.HopEnd
 	for i := range spans {
 		s := &spans[i]
 		if s.Parent != None && (!s.isInner() || s.Service != spans[s.Parent].Service || spans[s.Parent].Kind == ptrace.SpanKindServer) {
 			isAnswered[s.Parent] = true
 		}
+		if s.needsCaller() {
+			orphanAt[i] = len(orphans)
+			orphans = append(orphans, i)
+			called = append(called, s.hopEnd(None))
+		}
 	}
-	order := byStart(spans)
-	tops := topsOf(spans)
-	var open []int // the spans that may have called an orphan, by start
-	next := 0
-	for _, i := range order {
-		s := &spans[i]
-		if !s.needsCaller() {
-			continue
+	for i, top := range topsOf(spans) {
+		if !isAnswered[i] && mayCall(&spans[i]) {
+			callers = append(callers, i)
+			calling = append(calling, spans[i].hopEnd(orphanAt[top]))
 		}
-		for ; next < len(order) && spans[order[next]].Start <= s.Start+s.slack(); next++ {
-			if c := order[next]; !isAnswered[c] && spans[c].mayCall() {
-				open = append(open, c)
-			}
-		}
-		best := None
-		for _, c := range open[max(len(open)-maxCandidates, 0):] {
-			// A caller in a part of the trace that begins earlier cannot close a cycle.
-			isEarlier := spans[tops[c]].Start < s.Start
-			if !isAnswered[c] && isEarlier && spans[c].encloses(s) && (best == None || spans[c].isLikelier(&spans[best])) {
-				best = c
-			}
-		}
-		if best != None {
-			s.Parent = best
-			s.IsOrphan = false
-			isAnswered[best] = true
+	}
+	for n, caller := range derived.PairHops(called, calling) {
+		if caller != None {
+			spans[orphans[n]].Parent = callers[caller]
+			spans[orphans[n]].IsOrphan = false
 		}
 	}
 }
 
 func (s *Span) needsCaller() bool { return s.IsOrphan && s.Kind == ptrace.SpanKindServer }
 
-func (s *Span) mayCall() bool {
-	return s.Kind == ptrace.SpanKindClient && !s.CallsStore || s.Kind == ptrace.SpanKindServer
-}
-
-// slack is by how much two clocks may differ.
-func (s *Span) slack() int64 { return s.Duration / 10 }
-
-func (s *Span) encloses(o *Span) bool {
-	return s.Service != o.Service && s.Start <= o.Start+o.slack() && s.end() >= o.end()-o.slack()
-}
-
-func (s *Span) isLikelier(o *Span) bool {
-	if s.Kind != o.Kind {
-		return s.Kind == ptrace.SpanKindClient
+func (s *Span) hopEnd(below int) derived.HopEnd {
+	callee, url, _ := strings.Cut(s.Peer, " ")              // see peerOf
+	if strings.Contains(url, "{") || len(url) >= maxWords { // a template, or only the beginning
+		url = ""
 	}
-	return s.Duration < o.Duration
+	end := derived.HopEnd{Service: s.Service, Start: s.Start, Duration: s.Duration, Target: url, Peer: callee, Below: below}
+	end.IsServerError = s.Code.IsServerError()
+	hasEndedBadly := end.IsServerError || s.Outcome == derived.OutcomeFailed || s.Outcome == derived.OutcomeCancelled
+	end.MayHaveLeft = hasEndedBadly && (s.Kind == ptrace.SpanKindClient || s.Code == http.StatusGatewayTimeout) // any server may be no gateway
+	return end
 }
 
 // topsOf returns for each span its ancestor without a parent, or itself.

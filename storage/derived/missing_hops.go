@@ -13,10 +13,11 @@ import (
 
 // HopEnd is an orphan, or a span that may have called one. Times are nanoseconds.
 type HopEnd struct {
+	// Service may have qualifiers, such as a namespace, between slashes.
 	Service         string
 	Start, Duration int64
-	// Facts needs only the outcome and the code.
-	Facts Facts
+	// IsServerError is set for an HTTP code from 500 on, and MayHaveLeft for a span that has failed or was cancelled.
+	IsServerError, MayHaveLeft bool
 	// Target is the URL, the path or the method of an RPC. It may be empty.
 	Target string
 
@@ -145,15 +146,12 @@ func (p *hopPairing) isBelow(caller, orphan int) bool {
 	return false
 }
 
-// mayHaveLeft reports whether a caller may have ended without waiting for its answer.
-func (c *HopEnd) mayHaveLeft() bool { return c.Facts.Has(Failed | Cancelled) }
-
 // mayHaveCalled tests what does not depend on clocks. An error beside a successful call is an attempt that the hop has repeated.
 func (c *HopEnd) mayHaveCalled(s *HopEnd) bool {
 	if c.Service == s.Service {
 		return false
 	}
-	return c.mayHaveLeft() || s.Duration-lateEnd <= c.Duration && !s.Facts.Code().IsServerError()
+	return c.MayHaveLeft || s.Duration-lateEnd <= c.Duration && (c.IsServerError || !s.IsServerError)
 }
 
 func (c *HopEnd) encloses(s *HopEnd) bool {
@@ -165,7 +163,7 @@ func (c *HopEnd) encloses(s *HopEnd) bool {
 	if offset < -skew || offset > room {
 		return false
 	}
-	return offset+took <= room+skew || c.mayHaveLeft() && offset <= room/2
+	return offset+took <= room+skew || c.MayHaveLeft && offset <= room/2
 }
 
 // pathOfTarget returns a path without the slashes at its ends.
@@ -184,6 +182,11 @@ func pathsAgree(a, b string) bool { return strings.HasSuffix(a, b) || strings.Ha
 
 // namesService reports whether a host begins with the name of a service, as cart-abc123.example.com does.
 func namesService(host, service string) bool {
-	rest, found := strings.CutPrefix(host, service)
-	return found && (rest == "" || strings.ContainsAny(rest[:1], ".-:"))
+	for name := range strings.SplitSeq(service, "/") {
+		rest, found := strings.CutPrefix(host, name)
+		if found && name != "" && (rest == "" || strings.ContainsAny(rest[:1], ".-:")) {
+			return true
+		}
+	}
+	return false
 }

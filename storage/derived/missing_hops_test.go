@@ -20,7 +20,10 @@ func (c HopEnd) with(change func(*HopEnd)) HopEnd {
 }
 
 func TestPairHops(t *testing.T) {
-	failed := func(c *HopEnd) { c.Facts = Failed | 500<<codeShift }
+	failed := func(c *HopEnd) {
+		c.IsServerError = true
+		c.MayHaveLeft = true
+	}
 	belowFirst := func(c *HopEnd) { c.Below = 0 }
 	toCart := func(c *HopEnd) { c.Peer = "cart-x1.run.app" }
 	type ends = []HopEnd

@@ -135,7 +135,9 @@ func (e *edgeCounter) compareEnds(a, b int, nodeA, nodeB *node) int {
 }
 
 func (e *edgeCounter) hopEnd(row int, n *node) derived.HopEnd {
-	end := derived.HopEnd{Service: e.names.Text(n.service.name), Start: e.starts[row], Duration: max(e.durations[row], 0), Facts: e.facts[row]}
+	end := derived.HopEnd{Service: e.names.Text(n.service.name), Start: e.starts[row], Duration: max(e.durations[row], 0)}
+	end.IsServerError = e.facts[row].Code().IsServerError()
+	end.MayHaveLeft = e.facts[row].Has(derived.Failed | derived.Cancelled)
 	for i := 0; i < len(targetFields) && end.Target == ""; i++ {
 		if col := e.column(targetFields[i]); col != nil {
 			end.Target = textAt(col, row)

@@ -38,8 +38,8 @@ func (g *graph) mayCallOrphan(s *span) bool {
 }
 
 func (s *span) hopEnd() derived.HopEnd {
-	return derived.HopEnd{Service: s.service, Start: int64(s.StartTimestamp()), Duration: max(s.duration(), 0), Facts: s.ownFacts,
-		Target: s.text(derived.HopTargetKeys...)}
+	return derived.HopEnd{Service: s.service, Start: int64(s.StartTimestamp()), Duration: max(s.duration(), 0),
+		IsServerError: s.ownFacts.Code() >= 500, MayHaveLeft: s.ownFacts.Has(derived.Failed | derived.Cancelled), Target: s.text(derived.HopTargetKeys...)}
 }
 
 // hops counts the calls to the orphans of a trace.
