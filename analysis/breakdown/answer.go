@@ -63,10 +63,14 @@ type Node struct {
 	ServiceNamespace *string `json:"serviceNamespace,omitempty"`
 	Operation        string  `json:"operation"`
 	Kind             string  `json:"kind,omitempty"`
-	// Peers are the hosts that were called, if the operation is only a word such as POST. They are the first few
-	// in alphabetical order, and MorePeers is set if there are others.
-	Peers     []string `json:"peers,omitempty"`
-	MorePeers bool     `json:"morePeers,omitempty"`
+	// Peers has the one peer that was called, if the operation is only a word such as POST, or if HasTwin is set.
+	Peers []string `json:"peers,omitempty"`
+	// MorePeers is set only by releases up to 0.5.0, which merged the calls to several peers.
+	MorePeers bool `json:"morePeers,omitempty"`
+	// HasTwin is set if the parent calls the same operation of another peer or system.
+	HasTwin bool `json:"hasTwin,omitempty"`
+	// System is that of the database or the queue, if HasTwin is set.
+	System string `json:"system,omitempty"`
 	// IsStage marks spans that only prepare a call, or are a part of one.
 	IsStage bool `json:"isStage,omitempty"`
 	// InProxy marks the spans of a proxy that pass a call on to another span. Their own time includes the network.

@@ -198,21 +198,40 @@ func TestStagesAreNoCalls(t *testing.T) {
 	}
 }
 
-func TestCallsWithABareNameHaveTheirPeers(t *testing.T) {
+func TestCallsToDifferentPeersAreDifferentPaths(t *testing.T) {
 	l := newLab(t)
-	for i, host := range []string{"e", "b", "d", "b", "a", "c"} {
+	for i, host := range []string{"b", "a", "b"} {
 		l.trace(time.Duration(i)*time.Second, at("root", "", 0, 40),
 			at("POST", "root", 0, 10, client, attr("server.address", host)),
 			at("HTTP GET", "root", 10, 20, client, attr("net.peer.name", "localhost"), attr("net.peer.port", 9001)),
-			at("SELECT items", "root", 20, 30, client, attr("server.address", "db")))
+			at("SELECT items", "root", 20, 30, client, attr("server.address", "db")),
+			at("PUT", "root", 30, 40, client, attr("server.address", fmt.Sprint("10.0.0.", i))),
+			at("stock/put", "PUT", 31, 39))
+	}
+	for i, call := range []row{
+		at("GET", "root", 0, 1, client, attr("db.system", "redis"), attr("net.peer.name", "cache")),
+		at("GET", "root", 0, 1, client, attr("db.system", "memcached"), attr("net.peer.name", "cache")),
+		at("GET", "root", 0, 60, client, attr("http.url", "http://me:secret@maps.example:9100/v2?to=1")),
+		at("GET", "root", 0, 60, client, attr("http.url", "http://shop.example/"), attr("upstream_cluster", "outbound|80||cart.shop.svc")),
+		at("SELECT users", "root", 0, 1, client, attr("jdbc.datasource.name", "users")),
+		at("SELECT users", "root", 0, 1, client, attr("db.connection_string", "mysql://me:secret@db2/users")),
+	} {
+		l.trace(time.Duration(10+i)*time.Second, at("root", "", 0, 70), call)
 	}
 	l.Push("a", false)
 	a := l.compute(l.request(`{ name = "root" }`))
-	for path, want := range map[string]string{"POST": "[a b c] true", "HTTP GET": "[localhost:9001] false", "SELECT items": "[] false"} {
-		n := byPath(a)["root > "+path]
-		got := fmt.Sprint(n.Peers, n.MorePeers)
-		if got != want {
-			t.Errorf("%s: got %s, want %s", path, got, want)
+	var got []string
+	for _, n := range a.Nodes {
+		if n.Kind == "client" {
+			got = append(got, fmt.Sprintf("%s %v%s %.0f", n.Operation, n.Peers, n.System, n.Selection.Calls*a.Selection.AllRequests))
 		}
+	}
+	slices.Sort(got)
+	want := []string{
+		"GET [cache]memcached 1", "GET [cache]redis 1", "GET [cart.shop.svc] 1", "GET [maps.example] 1", "HTTP GET [localhost:9001] 3",
+		"POST [a] 1", "POST [b] 2", "PUT [stock] 3", "SELECT items [] 3", "SELECT users [db2] 1", "SELECT users [users] 1",
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -17,6 +17,7 @@ func (t *tree) report(maxPaths int, samples []*sample) *Answer {
 	if len(samples) > baseline {
 		out.Baseline = t.sides[baseline].report(samples[baseline])
 	}
+	t.markTwins()
 	patterns := t.mainPatterns()
 	shownAs := t.fold(t.mainNodes(maxPaths, patterns))
 	critical := t.criticalTotals(shownAs)
@@ -39,14 +40,17 @@ func (t *tree) report(maxPaths int, samples []*sample) *Answer {
 		slices.SortFunc(children[parent], func(a, b int32) int {
 			x, y := t.nodes[a], t.nodes[b]
 			return cmp.Or(slices.Compare(critical[b][:], critical[a][:]), cmp.Compare(y.sums[selection].total, x.sums[selection].total),
-				cmp.Compare(x.service, y.service), cmp.Compare(x.operation, y.operation), cmp.Compare(a, b))
+				cmp.Compare(x.service, y.service), cmp.Compare(x.operation, y.operation), cmp.Compare(x.peer, y.peer), cmp.Compare(a, b))
 		})
 		for _, i := range children[parent] {
 			n := t.nodes[i]
 			ids[i] = len(out.Nodes)
 			shown := Node{ID: ids[i], Parent: ids[parent], Service: n.service, Operation: n.name(), Other: n.isOther, IsStage: n.isStage,
-				Peers: n.peers[:min(len(n.peers), maxPeers)], MorePeers: len(n.peers) > maxPeers,
+				Peers: n.shownPeers(), HasTwin: n.hasTwin,
 				Selection: t.figures(n, selection, critical[i]), Baseline: t.figures(n, baseline, critical[i])}
+			if n.hasTwin {
+				shown.System = n.system
+			}
 			if ambiguous[n.service] {
 				shown.ServiceNamespace = &n.namespace
 			}
@@ -166,8 +170,8 @@ func (t *tree) occurrence(p *pattern, side int) *Occurrence {
 func (t *tree) describe(p *pattern) string {
 	name := func(i int32) string {
 		n := t.nodes[i]
-		if len(n.peers) == 1 {
-			return "“" + n.name() + " → " + n.peers[0] + "”"
+		if n.shownPeers() != nil {
+			return "“" + n.name() + " → " + n.peer + "”"
 		}
 		return "“" + n.name() + "”"
 	}

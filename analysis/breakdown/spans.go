@@ -3,30 +3,28 @@ package breakdown
 import (
 	"bytes"
 	"cmp"
-	"net"
 	"slices"
-	"strconv"
-	"strings"
 	"unsafe"
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/query/traceql"
-	"github.com/clewtrace/clew/storage/rollups/naming"
 	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
 // allSpans selects the fields that a breakdown reads.
 var allSpans = "{ } | select(nestedSetLeft, nestedSetParent, resource.service.name, resource.service.namespace, span:operation, kind, status, " + scopeName + ", " +
-	semconv.Fields(semconv.DBQuery, semconv.HTTPStatus, semconv.ResendCount, semconv.Callee, semconv.CalledPort, semconv.DBSystem, semconv.LLMProvider) + ")"
+	semconv.Fields(semconv.DBQuery, semconv.HTTPStatus, semconv.ResendCount, semconv.CalledPort, semconv.DBSystem, semconv.LLMProvider) + ", " +
+	semconv.Fields(peerKeys[:]...) + ")"
 
 const scopeName = "instrumentation:name"
 
 // label is what distinguishes the call paths below one node.
 type label struct {
 	service, namespace, operation string
+	peer, system                  string // see calleeOf
 	kind                          ptrace.SpanKind
 	isStage                       bool // the span is no call, whatever its kind
 }
@@ -38,7 +36,6 @@ type spanFields struct {
 	start     uint64
 	duration  int64
 	statement string
-	peer      string
 	failed    bool
 	resent    bool // an HTTP client has marked it as a repeated attempt
 	// left and parentLeft are nested set numbers, which identify the span and its parent.
@@ -64,7 +61,7 @@ func newReadTrace(m *traceql.TraceMatch, staged map[spanKey]bool) (t readTrace) 
 			s.isStage = staged[spanKey{m.ID, s.id, s.start}]
 			calls.add(&of, &s, len(t.spans))
 			t.spans = append(t.spans, s)
-			t.bytes += int64(int(unsafe.Sizeof(s)) + len(s.service) + len(s.namespace) + len(s.operation) + len(s.statement) + len(s.peer))
+			t.bytes += int64(int(unsafe.Sizeof(s)) + len(s.service) + len(s.namespace) + len(s.operation) + len(s.statement) + len(s.peer) + len(s.system))
 		}
 	}
 	calls.nestRepeats(t.spans)
@@ -119,6 +116,7 @@ func (t *spanTree) load(spans []spanFields) {
 	for i := range t.list {
 		slices.SortFunc(t.list[i].children, t.compareStarts)
 	}
+	t.nameInstances()
 }
 
 // compareStarts orders siblings as the trace page does.
@@ -131,24 +129,13 @@ func (t *spanTree) compareStarts(a, b int32) int {
 }
 
 func fieldsOf(of *spans.Span) spanFields {
+	peer, system := calleeOf(of)
 	return spanFields{
-		label: label{service: cmp.Or(of.Service, trace.UnknownService), namespace: of.Namespace, operation: of.Operation, kind: of.Kind},
+		label: label{service: cmp.Or(of.Service, trace.UnknownService), namespace: of.Namespace, operation: of.Operation, peer: peer, system: system, kind: of.Kind},
 		id:    of.ID, start: of.Start, duration: trace.Duration(of.Start, of.End),
 		statement: of.Text(semconv.DBQuery), failed: of.Failed(), resent: of.Number(semconv.ResendCount) > 0,
-		left: int(of.Left), parentLeft: int(of.ParentLeft), peer: peerOf(of),
+		left: int(of.Left), parentLeft: int(of.ParentLeft),
 	}
-}
-
-// peerOf returns whom a client span calls, if its operation does not tell.
-func peerOf(s *spans.Span) string {
-	if s.Kind != ptrace.SpanKindClient || strings.ContainsAny(strings.TrimPrefix(s.Operation, "HTTP "), " /.") {
-		return ""
-	}
-	host, port := s.Text(semconv.Callee), s.Number(semconv.CalledPort)
-	if port > 0 && naming.IsLocal(host) {
-		return net.JoinHostPort(host, strconv.Itoa(int(port)))
-	}
-	return host
 }
 
 // maxTime limits times within a request to 36 years, so that absurd timestamps cannot overflow.

@@ -2,7 +2,6 @@ package breakdown
 
 import (
 	"math"
-	"slices"
 	"strings"
 	"unsafe"
 
@@ -21,8 +20,6 @@ const (
 	maxDepth = 100
 	// maxText limits names and statements, in bytes.
 	maxText = 300
-	// maxPeers limits the peers that a call path names.
-	maxPeers = 3
 )
 
 // top is the node above the roots of all requests.
@@ -52,7 +49,7 @@ type node struct {
 	other   int32
 	isOther bool
 	sums    [sides]sums
-	peers   []string // sorted; one more than maxPeers shows that there are others
+	hasTwin bool // see markTwins
 	// alone and withCalls are about its critical time on the side that is being read.
 	alone, withCalls moments
 }
@@ -109,6 +106,8 @@ func shorten(text string) string {
 // child returns the node of a call path, and creates it if the limits allow.
 func (t *tree) child(parent int32, l label) int32 {
 	l.service, l.namespace, l.operation = shorten(l.service), shorten(l.namespace), shorten(l.operation)
+	l.peer = shorten(l.peer)
+	l.system = shorten(l.system)
 	if n, ok := t.byPath[path{parent, l}]; ok {
 		return n
 	}
@@ -132,7 +131,7 @@ func (t *tree) otherOf(parent int32) int32 {
 
 func (t *tree) addNode(n *node) int32 {
 	t.nodes = append(t.nodes, n)
-	t.bytes += int64(unsafe.Sizeof(*n)+2*unsafe.Sizeof(path{})) + int64(len(n.service)+len(n.namespace)+len(n.operation))
+	t.bytes += int64(unsafe.Sizeof(*n)+2*unsafe.Sizeof(path{})) + int64(len(n.service)+len(n.namespace)+len(n.operation)+len(n.peer)+len(n.system))
 	return int32(len(t.nodes) - 1)
 }
 
@@ -166,7 +165,6 @@ func (t *tree) add(side int, id trace.ID, spans *spanTree, roots []int32, weight
 			sum.addCall(id, s, s.end-s.begin, weight)
 		default:
 			sum.addCall(id, s, spans.ownTime(s), weight)
-			t.addPeer(n, shorten(s.peer))
 		}
 	}
 	for k := len(t.order) - 1; k >= 0; k-- {
@@ -186,17 +184,6 @@ func (t *tree) add(side int, id trace.ID, spans *spanTree, roots []int32, weight
 		all.skewed++
 	}
 	t.patterns.find(t, &inspected{side, all.requests, id, spans, duration, weight})
-}
-
-func (t *tree) addPeer(n *node, peer string) {
-	at, known := slices.BinarySearch(n.peers, peer)
-	if peer == "" || known || at > maxPeers {
-		return
-	}
-	if len(n.peers) <= maxPeers {
-		t.bytes += maxText
-	}
-	n.peers = slices.Insert(n.peers[:min(len(n.peers), maxPeers)], at, strings.Clone(peer))
 }
 
 func (m *sums) addCall(id trace.ID, s *span, own int64, weight float64) {

@@ -92,7 +92,7 @@ function Details({ scene, path }: { scene: Scene; path: Path }) {
       <div class="breakdown-details-head">
         <h3><PathName path={path} /></h3>
         {path.children.length > 0 && path.key !== scene.view.zoom && <button type="button" class="button" onClick={() => setQuery({ zoom: path.key })}>Zoom in</button>}
-        {!path.other && <a class="button" href={rangeHref('/service', { ...serviceParams({ name: path.service, serviceNamespace: path.serviceNamespace }, 'name'), operation: path.operation })}>Open the operation</a>}
+        {!path.other && !path.hasTwin && <a class="button" href={rangeHref('/service', { ...serviceParams({ name: path.service, serviceNamespace: path.serviceNamespace }, 'name'), operation: path.operation })}>Open the operation</a>}
       </div>
       {callers.length > 0 && <p class="quiet">Called by <bdi>{callers.join(' › ')}</bdi></p>}
       {path.other && <p class="quiet">There are too many call paths to show each. This entry has the smaller ones, with all calls below them.</p>}

@@ -29,7 +29,9 @@ export function sceneOf(view: View, breakdown: Breakdown, paths: Path[]): Scene 
 
 export function operationName(p: Path): string {
   if (p.other) return 'Other calls';
-  return (p.operation || '(no name)') + (p.peers ? ` → ${p.peers.join(', ')}${p.morePeers ? ' and others' : ''}` : '');
+  const peer = p.peers?.[0] ?? p.system;
+  const system = p.system && p.system !== peer ? ` (${p.system})` : '';
+  return (p.operation || '(no name)') + (peer ? ` → ${peer}${system}` : '');
 }
 
 /** alone is for a list that does not show the callers. */

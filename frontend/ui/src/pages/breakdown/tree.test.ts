@@ -31,6 +31,11 @@ test('changes are ranked, and keys do not depend on the order of nodes', () => {
   assert.equal(new Set(paths.map((p) => p.key)).size, 3);
 });
 
+test('calls that differ only in their peer have their own keys', () => {
+  const twins = ['redis', 'maps'].map((peer, i) => ({ ...nodes[1], id: 1 + i, peers: [peer], hasTwin: true }));
+  assert.equal(new Set(buildPaths([nodes[0], ...twins]).map((p) => p.key)).size, 3);
+});
+
 /** Builds paths from rows of a parent, "service operation kind", self time and calls. */
 const pathsOf = (...rows: [number, string, number, number?][]) => buildPaths(rows.map(([parent, name, own, calls = 1], id) => {
   const [service, operation, kind] = name.split(' ');

@@ -55,7 +55,7 @@ export function buildPaths(nodes: PathNode[]): Path[] {
   const keys: string[] = [];
   for (const n of nodes) {
     children.set(n.id, []).get(n.parent)?.push(n);
-    keys[n.id] = hash(JSON.stringify([keys[n.parent], n.service, n.serviceNamespace, n.operation, n.kind]));
+    keys[n.id] = hash(JSON.stringify([keys[n.parent], n.service, n.serviceNamespace, n.operation, n.kind, ...(n.hasTwin ? [n.peers, n.system] : [])]));
   }
   const below = (n: PathNode): PathNode[] => children.get(n.id) ?? [];
   const paths: Path[] = [];
@@ -82,7 +82,7 @@ export const callersOf = (p: Path): Path[] => (p.caller ? [...callersOf(p.caller
 
 /** Sets `within` of the paths that share a name, to the nearest caller that the fewest of them have. */
 function tellApart(paths: Path[]): void {
-  const nameOf = (p: Path): string => JSON.stringify([p.service, p.operation, p.peers]);
+  const nameOf = (p: Path): string => JSON.stringify([p.service, p.operation, p.peers, p.system]);
   const counts = new Map<string, number>();
   const count = (name: string): number => counts.get(name) ?? 0;
   for (const p of paths) {
