@@ -66,13 +66,25 @@ func (c *checker) readRoots(ctx context.Context, of string, in *period) ([]*side
 
 // readCalls returns the CLIENT spans that no span has answered, except those to databases and queues.
 func (c *checker) readCalls(ctx context.Context, of string, in *period) ([]*side, error) {
+	// A call that no span answers may still have children, such as a DNS lookup.
+	query := fmt.Sprintf("{ %s } !<< { %s }", traffic.AnyIncoming, callsToServices(of))
+	return c.readSides(ctx, of, query, semconv.CalledHost, semconv.CalledPort, in)
+}
+
+// callsToServices narrows a condition to the CLIENT spans that call no database and no queue.
+func callsToServices(of string) string {
 	conditions := []string{of, "kind = client"}
 	for _, name := range slices.Concat(semconv.DBSystem, semconv.MessagingSystem) {
 		conditions = append(conditions, "span."+name+" = nil")
 	}
-	// A call that no span answers may still have children, such as a DNS lookup.
-	query := fmt.Sprintf("{ %s } !<< { %s }", traffic.AnyIncoming, strings.Join(conditions, " && "))
-	return c.readSides(ctx, of, query, semconv.CalledHost, semconv.CalledPort, in)
+	return strings.Join(conditions, " && ")
+}
+
+func sideOf(t *traceql.TraceMatch, s *spans.Span) *side {
+	return &side{
+		trace: t.ID, span: s.ID, service: cmp.Or(s.Service, trace.UnknownService), name: s.Name, instance: s.Text(instanceKeys),
+		start: int64(s.Start), end: int64(max(s.Start, s.End)),
+	}
 }
 
 func (c *checker) readSides(ctx context.Context, of, query string, host, port semconv.Fact, in *period) ([]*side, error) {
@@ -83,10 +95,9 @@ func (c *checker) readSides(ctx context.Context, of, query string, host, port se
 		each = c.eachOwn
 	}
 	err := each(ctx, query, in, func(t *traceql.TraceMatch, s spans.Span) {
-		list = append(list, &side{
-			trace: t.ID, span: s.ID, service: cmp.Or(s.Service, trace.UnknownService), name: s.Name,
-			start: int64(s.Start), end: int64(max(s.Start, s.End)), request: requestOf(&s, host, port),
-		})
+		found := sideOf(t, &s)
+		found.request = requestOf(&s, host, port)
+		list = append(list, found)
 	})
 	return list, err
 }

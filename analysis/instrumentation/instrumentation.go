@@ -1,15 +1,16 @@
 // Package instrumentation finds what is wrong with the spans of a service, as far as it harms Clew's own answers.
 //
-//	periods   chooses the time that is checked, so that the cost does not grow with the range
-//	search    reads a limited number of spans
-//	resource  finds spans without a service name or a version
-//	requests  finds the reasons why the requests may not be the true ones
-//	parents   finds spans whose parent has not arrived
-//	context   finds calls whose callee began a new trace
-//	pairing   matches those calls with those traces, and tests the result against chance
-//	request   compares what a client and a server say about a request
-//	models    finds calls of language models without token counts
-//	words     says what each notice means
+//	periods     chooses the time that is checked, so that the cost does not grow with the range
+//	search      reads a limited number of spans
+//	resource    finds spans without a service name or a version
+//	requests    finds the reasons why the requests may not be the true ones
+//	parents     finds spans whose parent has not arrived
+//	context     finds calls whose callee began a new trace
+//	pairing     matches those calls with those traces, and tests the result against chance
+//	request     compares what a client and a server say about a request
+//	forwarding  finds calls that began a new trace within a request
+//	models      finds calls of language models without token counts
+//	words       says what each notice means
 //
 // A wrong notice is worse than none, so each check stays silent when in doubt. Counts are of stored spans, without
 // weights. A probe needs no whole trace, so it is neither an orphan nor a broken call.
@@ -62,16 +63,17 @@ type Kind string
 
 // The kinds of notices.
 const (
-	NoServiceName  Kind = "no-service-name"
-	OneTrace       Kind = "one-trace"
-	NoRequests     Kind = "no-requests"
-	OneOperation   Kind = "one-operation"
-	CountedTwice   Kind = "counted-twice"
-	BrokenContext  Kind = "broken-context"
-	MissingParent  Kind = "missing-parent"
-	NoUsage        Kind = "no-usage"
-	UntracedCaller Kind = "untraced-caller"
-	NoVersion      Kind = "no-version"
+	NoServiceName      Kind = "no-service-name"
+	OneTrace           Kind = "one-trace"
+	NoRequests         Kind = "no-requests"
+	OneOperation       Kind = "one-operation"
+	CountedTwice       Kind = "counted-twice"
+	BrokenContext      Kind = "broken-context"
+	UnforwardedHeaders Kind = "unforwarded-headers"
+	MissingParent      Kind = "missing-parent"
+	NoUsage            Kind = "no-usage"
+	UntracedCaller     Kind = "untraced-caller"
+	NoVersion          Kind = "no-version"
 )
 
 // Notice is one fault of the instrumentation.
@@ -92,8 +94,8 @@ type Notice struct {
 	// Caller and Callee are set for BrokenContext.
 	Caller string `json:"caller,omitempty"`
 	Callee string `json:"callee,omitempty"`
-	// Examples has one span, or for BrokenContext that of the caller and that of the callee. It is empty if retention
-	// rules have removed the spans.
+	// Examples has one span, or for BrokenContext that of the caller and that of the callee. For UnforwardedHeaders
+	// it has a request and a call. It is empty if retention rules have removed the spans.
 	Examples []Example `json:"examples"`
 }
 
@@ -142,7 +144,9 @@ func Check(ctx context.Context, q Querier, id tenant.ID, r Request) (*Answer, er
 	if len(c.minutes) == 0 {
 		return &c.out, nil
 	}
-	for _, check := range []func(context.Context) error{c.checkName, c.checkRequests, c.checkCallers, c.checkCallees, c.checkParents, c.checkModels, c.checkVersion} {
+	for _, check := range []func(context.Context) error{
+		c.checkName, c.checkRequests, c.checkCallers, c.checkCallees, c.checkForwarding, c.checkParents, c.checkModels, c.checkVersion,
+	} {
 		if err := check(ctx); err != nil {
 			return nil, err
 		}

@@ -23,16 +23,19 @@ const (
 	nearlyAll = 0.9
 )
 
-// side is a CLIENT span without an answer, or a SERVER span without a parent.
+// side is a CLIENT or SERVER span whose other side may be in another trace.
 type side struct {
 	trace         trace.ID
 	span          trace.SpanID
 	service, name string
+	instance      string // if its fields were selected
 	start, end    int64
 	request
 	// paired is set for a root that has a call, and rival for a call that gets no notice.
 	paired, rival bool
 }
+
+func (s *side) duration() int64 { return s.end - s.start }
 
 func (s *side) example() Example { return exampleOf(s.trace, s.span, s.service, s.name) }
 
@@ -103,7 +106,7 @@ func brokenCalls(calls, roots []*side) (broken []pair) {
 // match gives each root to at most one call. Short calls choose first, because they have the least choice. Of nested
 // CLIENT spans, the inner one therefore gets the root.
 func (p *pairing) match(calls []*side) (pairs []pair) {
-	listsort.Stable(calls, func(a, b *side) int { return cmp.Compare(a.end-a.start, b.end-b.start) })
+	listsort.Stable(calls, func(a, b *side) int { return cmp.Compare(a.duration(), b.duration()) })
 	for _, call := range calls {
 		found := p.closest(call, 0, func(root *side) bool { return !root.paired })
 		if found.root != nil {

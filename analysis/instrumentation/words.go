@@ -44,6 +44,12 @@ var wordsOf = map[Kind]words{
 			"In Go, call `otel.SetTextMapPropagator(propagation.TraceContext{})` in both, because the default passes nothing. " +
 			"Check that no proxy between them removes the header `traceparent`.",
 	},
+	UnforwardedHeaders: {
+		many: "calls began a new trace, because the application does not forward the trace headers",
+		harm: "Each request is several traces. A failed request does not show the call that failed it, and the breakdown counts calls as the service's own time.",
+		remedy: "Copy the headers `traceparent`, `tracestate` and `x-request-id`, and `b3` or `x-b3-*` if the mesh uses them, from each incoming request to its outgoing calls. " +
+			"A sidecar cannot do that. If the application has an SDK, pass the request's context to the code that makes the call, also across threads.",
+	},
 	MissingParent: {
 		one: "span has a parent that has not arrived", many: "spans have a parent that has not arrived",
 		harm: "Their traces are in pieces. The map lacks the calls across the gap, and incident detection and the breakdown cannot follow them.",

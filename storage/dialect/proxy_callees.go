@@ -6,6 +6,9 @@ import (
 	"strings"
 )
 
+// ProxyInstance is the attribute in which Envoy names its own process.
+const ProxyInstance = "node_id"
+
 // The patterns in this file are for TraceQL too, so they match whole values.
 
 // meshPrefix comes before the host in Istio's outbound|PORT|SUBSET|HOST.
