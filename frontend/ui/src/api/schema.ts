@@ -957,6 +957,8 @@ export interface components {
         BreakdownNode: {
             /** @description `selection` and `baseline` are absent if that side does not have the call path. */
             baseline?: components["schemas"]["BreakdownFigures"];
+            /** @description `hasTwin` is set if the parent calls the same operation of another peer or system. */
+            hasTwin?: boolean;
             /**
              * Format: int64
              * @description `id` is the node's index in the list of nodes. `parent` is -1 for a root.
@@ -967,7 +969,7 @@ export interface components {
             /** @description `isStage` marks spans that only prepare a call, or are a part of one. */
             isStage?: boolean;
             kind?: string;
-            /** @description `peers` are the hosts that were called, if the operation is only a word such as POST. They are the first few in alphabetical order, and `morePeers` is set if there are others. */
+            /** @description `morePeers` is set only by releases up to 0.5.0, which merged the calls to several peers. */
             morePeers?: boolean;
             operation: string;
             /** @description `other` marks the entry for the call paths that exceed the limit. All of its time is own time. */
@@ -977,13 +979,15 @@ export interface components {
              * @description `id` is the node's index in the list of nodes. `parent` is -1 for a root.
              */
             parent: number;
-            /** @description `peers` are the hosts that were called, if the operation is only a word such as POST. They are the first few in alphabetical order, and `morePeers` is set if there are others. */
+            /** @description `peers` has the one peer that was called, if the operation is only a word such as POST, or if `hasTwin` is set. */
             peers?: string[];
             /** @description `selection` and `baseline` are absent if that side does not have the call path. */
             selection?: components["schemas"]["BreakdownFigures"];
             service: string;
             /** @description `serviceNamespace` is present if the tree has services of this name in several namespaces. */
             serviceNamespace?: string;
+            /** @description `system` is that of the database or the queue, if `hasTwin` is set. */
+            system?: string;
         };
         /** @description `BreakdownOccurrence` says how much one side has of a pattern. */
         BreakdownOccurrence: {
@@ -2177,7 +2181,7 @@ export interface components {
          * @description `InstrumentationKind` is what a notice is about.
          * @enum {string}
          */
-        InstrumentationKind: "broken-context" | "counted-twice" | "missing-parent" | "no-requests" | "no-service-name" | "no-usage" | "no-version" | "one-operation" | "one-trace" | "untraced-caller";
+        InstrumentationKind: "broken-context" | "counted-twice" | "missing-parent" | "no-requests" | "no-service-name" | "no-usage" | "no-version" | "one-operation" | "one-trace" | "unforwarded-headers" | "untraced-caller";
         /** @description `InstrumentationNotice` is one fault of the instrumentation. */
         InstrumentationNotice: {
             /** @description `caller` and `callee` are set for `broken-context`. */
@@ -2194,7 +2198,7 @@ export interface components {
              * @description `count` is the number of affected spans or calls that start in [`start`, `end`), in Unix milliseconds. `of` is the number of all that could have been affected, where that is known.
              */
             end: number;
-            /** @description `examples` has one span, or for `broken-context` that of the caller and that of the callee. It is empty if retention rules have removed the spans. */
+            /** @description `examples` has one span, or for `broken-context` that of the caller and that of the callee. For `unforwarded-headers` it has a request and a call. It is empty if retention rules have removed the spans. */
             examples: components["schemas"]["InstrumentationExample"][];
             /** @description `title` may contain the names of services. `harm` and `remedy` depend only on `kind`, and have code between backticks. */
             harm: string;
