@@ -205,6 +205,11 @@ func TestParentThatNeverArrives(t *testing.T) {
 			gone := peer("cart-abc123-uc.a.run.app", 1).failing(true, "503")
 			return server("web", 5, pick(hit, gone, call(server("cart", 20)))).passing()
 		})},
+		"the callee is timed out": {want: "slow cart own", roots: alone(func(hit bool) *step {
+			late := call(server("cart", pick(hit, 1000.0, 20))).failing(hit, "deadline exceeded")
+			late.timeout = 300 * time.Millisecond
+			return server("web", 5, late).passing()
+		})},
 		"a gateway sends only its server span": {want: "errors cart own", roots: alone(func(hit bool) *step {
 			return server("kong", 1, platform(server("cart", 20).failing(hit, "no cart"))).failing(hit, "500")
 		})},

@@ -57,6 +57,17 @@ type attempt struct{ operation, peer string }
 
 func (s *Span) attempt() attempt { return attempt{s.Operation, s.Peer} }
 
+// answeredAttempt tells the calls that name no peer apart by the span that has answered them.
+func (t *Trace) answeredAttempt(i int) attempt {
+	s := &t.Spans[i]
+	children := t.children[i]
+	if s.Kind != ptrace.SpanKindClient || strings.TrimSpace(s.Peer) != "" || len(children) == 0 {
+		return s.attempt()
+	}
+	answer := &t.Spans[children[len(children)-1]]
+	return attempt{s.Operation, answer.Service + " " + answer.Operation}
+}
+
 // failedChildren returns the children whose failures may have made a span fail, by start. It gives the reports among the
 // other children their cause.
 func (t *Trace) failedChildren(i int) (failed []int) {
@@ -68,7 +79,7 @@ func (t *Trace) failedChildren(i int) (failed []int) {
 	lastSuccess := int64(0)
 	for _, c := range t.children[i] {
 		if s := &t.Spans[c]; t.failure[c] == None && !s.isInner() {
-			succeeded[s.attempt()] = s.Start
+			succeeded[t.answeredAttempt(c)] = s.Start
 			lastSuccess = s.Start
 		}
 	}
@@ -77,7 +88,8 @@ func (t *Trace) failedChildren(i int) (failed []int) {
 		if t.failure[c] == None {
 			continue
 		}
-		wasRetried := !s.isInner() && succeeded[s.attempt()] >= max(s.end(), 1)
+		mayBeOther := s.isInner() || s.CallsStore && s.IsUnusual // many statements have one name
+		wasRetried := !mayBeOther && succeeded[t.answeredAttempt(c)] >= max(s.end(), 1)
 		wentOn := lastSuccess >= max(s.end(), 1)
 		switch {
 		case t.writesAnswer(c):

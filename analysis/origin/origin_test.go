@@ -126,6 +126,16 @@ func TestOrigins(t *testing.T) {
 			 a/call client 1-30
 			  b/get#1 server 2-9 503
 			  b/get#2 server 10-20`},
+		{"a call to another service is no attempt", "get", `
+			a/root server 0-99 500
+			 a/call#1 client 1-9 500
+			  b/get server 2-8 500
+			 a/call#2 client 10-20
+			  c/list server 11-19`},
+		{"a later statement of the same name does not excuse a new failure", "query#1", `
+			a/root server 0-99 500
+			 a/query#1 client 1-9 failed store unusual
+			 a/query#2 client 10-20 store`},
 		{"a rollback does not excuse a failed statement", "insert", `
 			a/root server 0-99 500
 			 a/insert client 1-9 failed
