@@ -155,6 +155,7 @@ func (c *check) selection(s *Side, condition string) (breakdown.Selection, error
 	if s.Calls < manyCalls {
 		p = s.whole
 	}
+	p = s.longestCalm(p)
 	q, err := traceql.Parse(c.place.inEnvironment(c.usualRequests(s, condition)))
 	if err != nil {
 		return breakdown.Selection{}, fmt.Errorf("select the calls of version %s: %w", quoted(s.Name), err)

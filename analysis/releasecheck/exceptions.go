@@ -97,7 +97,7 @@ func (c *check) compareExceptions(ctx context.Context, all *comparison) error {
 	if all.total.now.Calls == 0 || all.total.before.Calls == 0 {
 		return nil // the other reasons say so
 	}
-	now, err := c.readErrors(ctx, c.now, c.now.measured)
+	now, err := c.readErrors(ctx, c.now, c.now.longestCalm(c.now.measured))
 	if err != nil {
 		return err
 	}
@@ -126,7 +126,7 @@ func (c *check) addExceptions(ctx context.Context, all *comparison, found []*new
 	for i := 0; i < min(len(found), maxSearched) && named < maxNamed; i++ {
 		e := found[i]
 		r := Reason{Of: "exceptions", Query: c.place.inEnvironment(c.outsideProbes(e.condition()))}
-		traces, err := c.findExamples(ctx, &r)
+		traces, err := c.findExamples(ctx, &r, c.now.longestCalm(c.now.measured))
 		if err != nil {
 			return err
 		}
@@ -162,6 +162,7 @@ func (c *check) readErrors(ctx context.Context, s *Side, p period) (*errorgroups
 	if err != nil {
 		return nil, err
 	}
+	c.reader.AddUnanswered(overrules)
 	req.Overrules = overrules
 	found, err := errorgroups.Find(ctx, c.q, c.tenant, req)
 	if err == nil {

@@ -1,9 +1,12 @@
 package releasecheck
 
 import (
+	"math"
+
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/internal/figure"
 	"github.com/clewtrace/clew/storage/derived"
+	"github.com/clewtrace/clew/storage/rollups"
 )
 
 // A span that is no request cannot fail a version. Clew may have given it the wrong role, though, so the version does
@@ -92,4 +95,26 @@ func (l leftOut) judgeDurations() []Reason {
 		},
 		where: slowerThanTypical,
 	}.judge(l.shared, nil)
+}
+
+// judgeUnseenRequests is for a service that has spans only for its own calls, such as its statements. Nothing else shows
+// that its requests make a new slow call, or many more.
+func (c *check) judgeUnseenRequests(all *calls) (reasons []Reason) {
+	if all.outgoing == nil || len(all.outgoing.shared) == 0 {
+		return nil
+	}
+	const why = " It has no spans for its requests, so these may be much worse."
+	if o := tailTest(muchSlack)(partsOf(versionsMix, all.outgoing.shared...), false); o.evidence >= convincing {
+		reasons = append(reasons, lacking("%s of the calls that the version makes are far slower than most of the baseline's, against %s."+why, percent(o.now), percent(o.before)))
+	}
+	made := timelineBy(where(c.series, isOutgoing), func(*rollups.Series) string { return "" })[""]
+	earlier := period{hourBefore(c.now.began), c.now.began}
+	if first := made.Minutes()[0] + 1; first < earlier.to { // its first minute is not whole
+		now := c.now.measured.meanOf(made)
+		before := earlier.since(first).meanOf(made)
+		if before > 0 && now > maxFactor*before+ruledOutAt*math.Sqrt(before) {
+			reasons = append(reasons, lacking("The service makes %s calls a minute, against %s before the version."+why, rounded(now), rounded(before)))
+		}
+	}
+	return reasons
 }

@@ -126,16 +126,17 @@ func (all *comparison) addedAgainst(before sample) (added []*operation) {
 	return added
 }
 
+var failureTest = shareTest{
+	bad:   func(_ *operation, s *sample) float64 { return s.Errors },
+	scale: traffic.ErrorScale,
+	least: func(before float64) float64 { return min(max(before/2, leastRise), maxRise/2) },
+}
+
 // judgeFailures compares the error ratios. It returns at least one reason.
 func (all *comparison) judgeFailures() []Reason {
-	test := shareTest{
-		bad:   func(_ *operation, s *sample) float64 { return s.Errors },
-		scale: traffic.ErrorScale,
-		least: func(before float64) float64 { return min(max(before/2, leastRise), maxRise/2) },
-	}
 	return measure{
 		of:       "errors",
-		test:     func(parts []part, _ bool) outcome { return test.run(parts) },
+		test:     func(parts []part, _ bool) outcome { return failureTest.run(parts) },
 		say:      func(o outcome) string { return percent(o.now) + " of the calls fail, against " + percent(o.before) },
 		limit:    "+5 points of errors",
 		outcomes: []derived.Outcome{derived.OutcomeFailed},

@@ -71,21 +71,18 @@ type comparison struct {
 
 // readCalls compares the calls of the version in one period with those of the baseline in another.
 func (c *check) readCalls(ctx context.Context, now, before period) (*calls, error) {
-	series, err := c.readPeriod(ctx, now)
+	series, err := c.readPeriod(ctx, now, c.now.skipped)
 	if err != nil {
 		return nil, err
 	}
 	earlier := series
-	if before != now {
-		earlier, err = c.readPeriod(ctx, before)
+	if before != now || !maps.Equal(c.now.skipped, c.before.skipped) {
+		earlier, err = c.readPeriod(ctx, before, c.before.skipped)
 		if err != nil {
 			return nil, err
 		}
 	}
-	of := func(s *Side, all []rollups.Series) []rollups.Series {
-		return slices.DeleteFunc(slices.Clone(all), func(one rollups.Series) bool { return versionOf(&one) != s.Name })
-	}
-	all := newCalls(of(c.now, series), of(c.before, earlier), c.out.SameTime)
+	all := newCalls(c.now.own(series), c.before.own(earlier), c.out.SameTime)
 	for _, s := range series {
 		if isRequest(s) && !isOfApplication(s) && !hasVersion(s) {
 			all.unversioned.AddPoint(new(s.Total()))
@@ -94,13 +91,18 @@ func (c *check) readCalls(ctx context.Context, now, before period) (*calls, erro
 	return all, nil
 }
 
-func (c *check) readPeriod(ctx context.Context, p period) (all []rollups.Series, err error) {
-	w := servicemap.Window{From: p.from, To: p.to, Step: 1}.Divided(steps)
+func (c *check) readPeriod(ctx context.Context, p period, skipped minutes) (all []rollups.Series, err error) {
+	step := servicemap.Window{From: p.from, To: p.to, Step: 1}.Divided(steps).Step
 	var keys []string
 	if !c.Rules.Derived.HasOutcomes() {
 		keys = traffic.StatusKeys
 	}
-	for _, req := range w.Requests(c.rollupRequest(rollups.Request{By: traffic.ByOperation, Percentiles: true}, keys...)) {
+	var requests []*rollups.Request
+	for _, calm := range skipped.partsOutside(p) {
+		w := servicemap.Window{From: calm.from, To: calm.to, Step: step}
+		requests = append(requests, w.Requests(c.rollupRequest(rollups.Request{By: traffic.ByOperation, Percentiles: true}, keys...))...)
+	}
+	for _, req := range requests {
 		series, err := c.read(ctx, req)
 		if err != nil {
 			return nil, err

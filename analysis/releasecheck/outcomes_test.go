@@ -48,6 +48,11 @@ func TestOutcomesAndSpansThatAreLeftOut(t *testing.T) {
 	step := newLayer("write audit", ptrace.SpanKindInternal, nil)
 	denied := newLayer("auth.Keys/Get", ptrace.SpanKindClient, spans.Attributes{"rpc.system": "grpc", "rpc.grpc.status_code": 16})
 	report := func(code int) layer { return answered("/report", code) }
+	statement := func(name string) layer {
+		return newLayer(name, ptrace.SpanKindClient, spans.Attributes{"db.system": "postgresql", "db.statement": name})
+	}
+	read := statement("SELECT carts")
+	onlyReads := []flow{of("1", 60, read)}
 	both := func(more ...flow) []flow { return append(more, of("1", 40, good), of("2", 40, good)) }
 	for name, c := range map[string]struct {
 		flows []flow
@@ -76,7 +81,9 @@ func TestOutcomesAndSpansThatAreLeftOut(t *testing.T) {
 		"the tenant's failures":           {want: "fail", says: "of the calls fail", counted: 2, outcomes: []string{"GET /cart | 429 => failed"}, flows: both(of("2", 2, cart(429)))},
 		"the tenant's successes":          {want: "pass", outcomes: []string{"GET /cart | 404 => ok"}, flows: both(of("2", 20, cart(404)))},
 		"the tenant excuses an exception": {want: "pass", outcomes: []string{"GET /cart | 501 => refused"}, flows: both(of("2", 1, cart(501).saying("not offered")))},
-		"a few refusals have a message":   {want: "pass", flows: both(of("2", 1, cart(404).saying("no such cart")))},
+		"it throws beside a success": {want: "fail", says: "too many requests",
+			flows: both(of("1", 20, good, step), of("2", 20, good, step), of("2", 2, good, step.saying("too many requests")))},
+		"a few refusals have a message": {want: "pass", flows: both(of("2", 1, cart(404).saying("no such cart")))},
 
 		"probes fail":         {want: "unknown", says: "of the probes do not succeed", counted: 6, flows: both(of("1", 6, probe(200)), of("2", 6, probe(503)))},
 		"a few fail":          {want: "pass", flows: both(of("1", 9, probe(200)), of("2", 9, probe(200)), of("2", 1, probe(503)))},
@@ -94,7 +101,12 @@ func TestOutcomesAndSpansThatAreLeftOut(t *testing.T) {
 			flows: both(of("1", 20, report(200).taking(10*time.Second)), of("2", 20, report(200).taking(3*time.Minute)))},
 		"a stream is as before":        {want: "pass", flows: both(of("1", 20, report(499).taking(30*time.Second)), of("2", 20, report(499).taking(30*time.Second)))},
 		"a crash loses route and code": {want: "fail", says: "get no answer", flows: both(of("2", 9, answered("", 0)))},
-		"it has always failed":         {want: "pass", flows: both(of("1", 6, good, step.failing()), of("2", 6, good, step.failing()))},
+		"only statements, as before":   {want: "pass", earlier: onlyReads, flows: []flow{of("2", 80, read)}},
+		"only statements, and slower":  {want: "fail", says: "SELECT carts", earlier: onlyReads, flows: []flow{of("2", 60, read.taking(time.Second))}},
+		"only statements, and a slow new one": {want: "unknown", says: "far slower", earlier: onlyReads,
+			flows: []flow{of("2", 60, read), of("2", 10, statement("SELECT items").taking(time.Second))}},
+		"only statements, and many more": {want: "unknown", says: "260 calls a minute, against 60", earlier: onlyReads, flows: []flow{of("1", 60, read), of("2", 200, read)}},
+		"it has always failed":           {want: "pass", flows: both(of("1", 6, good, step.failing()), of("2", 6, good, step.failing()))},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newSite(t)
@@ -116,6 +128,34 @@ func TestOutcomesAndSpansThatAreLeftOut(t *testing.T) {
 				t.Errorf("%d spans, want %d: %+v", n, 8*c.counted, a.Reasons[0])
 			}
 		})
+	}
+}
+
+// A span without its usual code has failed if its caller says so. Otherwise its client has left.
+func TestExceptionsOfUnansweredRequests(t *testing.T) {
+	for callersCode, want := range map[int]Verdict{499: Pass, 502: Fail} {
+		s := newSite(t)
+		s.add(10, 20, of("1", 80, answered("/cart", 200)))
+		s.add(10, 20, of("2", 80, answered("/cart", 200)))
+		s.add(10, 20, of("1", 2, answered("/cart", 500)))
+		for n := range uint64(14) {
+			caller := spans.Span(calling(spans.Attributes{httpStatus: callersCode}))
+			request := spans.Span(answered("/cart", 0))
+			request.Version = "2"
+			request.Parent = spans.ID(1)
+			for i, span := range []*spans.Span{&caller, &request} {
+				span.Trace = spans.TraceID(1<<40 + n)
+				span.ID = spans.ID(uint64(i + 1))
+				span.Start = minute(13 + int(n)/2)
+			}
+			s.batch.Join(caller)
+			thrown := s.batch.Join(request).Events().AppendEmpty()
+			thrown.SetName("exception")
+			spans.Put(thrown.Attributes(), spans.Attributes{"exception.type": "Aborted"})
+		}
+		if a := s.ask(s.querier(), 20, nil); a.Verdict != want || says(a, "Aborted") != (want == Fail) {
+			t.Errorf("the caller got %d: %s, want %s: %+v", callersCode, a.Verdict, want, a.Reasons)
+		}
 	}
 }
 

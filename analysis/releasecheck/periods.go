@@ -41,6 +41,8 @@ func (p period) callsOf(a servicemap.Activity) (calls float64) {
 	return calls
 }
 
+func (p period) meanOf(a servicemap.Activity) float64 { return p.callsOf(a) / float64(p.to-p.from) }
+
 func hourBefore(m rollups.Minute) rollups.Minute { return m - min(m, longest) }
 
 // choose sets c.now, and c.before if the timeline has a baseline.
@@ -64,7 +66,8 @@ func (c *check) choose(t servicemap.Timeline) {
 	}
 	c.out.SameTime = runsBeside(t[version], t[baseline], c.now.whole)
 	if c.out.SameTime {
-		c.before = newSide(baseline, c.now.measured, c.now.whole)
+		c.before = &Side{Name: baseline}
+		c.before.setPeriods(c.now.measured, c.now.whole)
 		return
 	}
 	around := period{other.from, min(other.to, max(run.from, other.from)+longest)}
@@ -73,15 +76,17 @@ func (c *check) choose(t servicemap.Timeline) {
 
 // side returns the side for a part of a run.
 func (c *check) side(name string, run, part period) *Side {
-	warm := run.from
-	if c.WarmUp > 0 { // the first call may be at the very end of its minute
-		warm += 1 + rollups.Minute((c.WarmUp+time.Minute-1)/time.Minute)
-	}
-	return newSide(name, part.since(warm), part)
+	s := &Side{Name: name, began: run.from, warm: run.from + c.warmUp()}
+	s.setPeriods(part.since(s.warm), part)
+	return s
 }
 
-func newSide(name string, measured, whole period) *Side {
-	return &Side{Name: name, Start: measured.from.Time().UnixMilli(), End: measured.to.Time().UnixMilli(), measured: measured, whole: whole}
+// warmUp returns the minutes that are left out. The first call may be at the very end of its minute.
+func (c *check) warmUp() rollups.Minute {
+	if c.WarmUp <= 0 {
+		return 0
+	}
+	return 1 + rollups.Minute((c.WarmUp+time.Minute-1)/time.Minute)
 }
 
 // baselineOf returns the baseline for a run of the version, or "".

@@ -82,11 +82,11 @@ func (p period) sampleOf(series []rollups.Series) (sum traffic.Sample) {
 	return sum
 }
 
-// doubtSurplus keeps the version from passing if one layer has more failures than another, beyond their share before
-// the version started, and they would break its limit. format takes their number.
-func (c *check) doubtSurplus(all *calls, layer, other []rollups.Series, format string) {
-	now := c.now.measured.sampleOf(layer)
-	surplus := now.Errors - c.now.measured.sampleOf(other).Errors
+// doubtSurplus keeps the version from passing if one layer has more failures than another in a period, beyond their
+// share before the version started, and they would break its limit. format takes their number.
+func (c *check) doubtSurplus(all *calls, during period, layer, other []rollups.Series, format string) {
+	now := during.sampleOf(layer)
+	surplus := now.Errors - during.sampleOf(other).Errors
 	earlier := period{hourBefore(c.now.whole.from), c.now.whole.from}
 	before := earlier.sampleOf(layer)
 	if before.Calls > 0 && c.now.whole.to-c.now.whole.from < longest { // a longer run reaches into the earlier period
@@ -107,7 +107,7 @@ func (c *check) doubtUnplaced(all *calls) {
 	if slices.ContainsFunc(proxies, hasVersion) {
 		application = where(application, func(s rollups.Series) bool { return versionOf(&s) == c.now.Name })
 	}
-	c.doubtSurplus(all, proxies, application, "%.0f calls have failed in proxies whose spans name no environment, so they may be this version's.")
+	c.doubtSurplus(all, c.now.measured, proxies, application, "%.0f calls have failed in proxies whose spans name no environment, so they may be this version's.")
 }
 
 // doubtApplication looks at the failures that no proxy shows, if only proxies name versions.
@@ -124,7 +124,7 @@ func (c *check) doubtApplication(ctx context.Context, all *calls) error {
 		return err
 	}
 	proxies := where(series, func(s rollups.Series) bool { return !isOfApplication(s) && s.Role == derived.RoleRepeat })
-	c.doubtSurplus(all, where(where(series, isOfApplication), isEvidence), proxies,
+	c.doubtSurplus(all, c.now.measured, where(where(series, isOfApplication), isEvidence), proxies,
 		"%.0f requests have failed in the application, more than its proxies show. Its spans name no version, so they may be this one's.")
 	return nil
 }

@@ -4,12 +4,16 @@
 //	place.go       keeps other namespaces and environments out
 //	proxies.go     matches proxies with their application, and doubts a pass where it cannot
 //	periods.go     chooses the baseline, and the minutes that are compared
+//	incidents.go   leaves out the minutes of incidents
 //	operations.go  reads their calls, and divides them by operation and time
 //	sorts.go       sets cold starts, waits and stand-ins apart
 //	statistics.go  tests a share or a typical value
 //	measures.go    states the limits, and turns tests into reasons
 //	statuses.go    compares the calls that are refused, unanswered or redirected
 //	leftout.go     doubts a pass if the spans that are no requests are much worse
+//	targets.go     finds the callers, and the versions that their clusters and addresses lead to
+//	unreached.go   compares the calls that fail before they reach a version
+//	jobs.go        finds the scheduled jobs that have stopped
 //	exceptions.go  finds the errors that only the version has
 //	calls.go       compares the calls for each request
 //	queries.go     selects the spans that were counted
@@ -25,6 +29,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/analysis/errorgroups"
+	"github.com/clewtrace/clew/analysis/findings"
 	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/internal/listsort"
@@ -37,7 +42,7 @@ import (
 // Querier is the source of the spans.
 type Querier interface {
 	errorgroups.Querier
-	rollups.Source
+	spans.Counter
 }
 
 // Request asks whether Version is worse than Baseline.
@@ -57,6 +62,8 @@ type Request struct {
 	// MaxRange and MaxResults are the tenant's limits on one search. 0 means no limit.
 	MaxRange   time.Duration
 	MaxResults int
+	// Incidents finds those of all environments. If it is nil, none are left out.
+	Incidents func(context.Context, findings.Request) (*findings.Answer, error)
 }
 
 // Verdict is the result of a check, or of a part of it.
@@ -130,6 +137,13 @@ type check struct {
 	reader       *traffic.Reader
 	profile      *traffic.Profile
 	hasRevisions bool
+	// series has the spans of all versions in the place, by minute since from.
+	series []rollups.Series
+	from   rollups.Minute
+	// inherited is an incident elsewhere that began before the version, and goes on. isUnsettled is set if the baseline
+	// includes incidents, because it has little else.
+	inherited   *findings.Finding
+	isUnsettled bool
 	// unplaced has the calls of all environments by minute, if the place leaves out the proxies that name none.
 	unplaced []rollups.Series
 	// now and before are the version and its baseline. They are nil until they are found.
@@ -144,6 +158,9 @@ func Check(ctx context.Context, q Querier, t tenant.ID, r Request) (*Answer, err
 	err := c.findSides(ctx)
 	if err == nil && c.before != nil {
 		err = c.compare(ctx)
+	}
+	if err == nil {
+		err = c.judgeJobs(ctx)
 	}
 	if err != nil {
 		return nil, err
@@ -170,24 +187,39 @@ func (c *check) add(reasons ...Reason) { c.out.Reasons = append(c.out.Reasons, r
 func (c *check) compare(ctx context.Context) error {
 	isCold := c.now.measured.isEmpty() || c.before.measured.isEmpty()
 	if isCold {
-		c.now, c.before = newSide(c.now.Name, c.now.whole, c.now.whole), newSide(c.before.Name, c.before.whole, c.before.whole)
+		c.now.setPeriods(c.now.whole, c.now.whole)
+		c.before.setPeriods(c.before.whole, c.before.whole)
 	}
+	c.leaveOutIncidents(ctx)
 	all, err := c.readCalls(ctx, c.now.measured, c.before.measured)
 	if err != nil {
 		return err
 	}
 	c.now.Calls = int(all.standIns.total.now.StoredCalls + .5)
 	c.before.Calls = int(all.standIns.total.before.StoredCalls + .5)
+	judge := c.compareWarm
 	if isCold {
-		return c.compareWarmUp(ctx, all)
+		judge = c.compareWarmUp
 	}
+	if err := judge(ctx, all); err != nil {
+		return err
+	}
+	if err := c.compareUnreached(ctx, all); err != nil {
+		return err
+	}
+	c.tellOfIncidents(all)
+	return nil
+}
+
+// compareWarm compares the calls after the warm-up.
+func (c *check) compareWarm(ctx context.Context, all *calls) error {
 	failures, err := c.judgeFailures(ctx, all)
 	if err != nil {
 		return err
 	}
 	reasons := slices.Concat(failures, all.judgeAllStatuses(), all.judgeLatency(), all.judgeCoverage())
 	if !hasFailure(reasons) {
-		reasons = slices.Concat(reasons, all.judgeSuccesses(), all.judgeLeftOut())
+		reasons = slices.Concat(reasons, all.judgeSuccesses(), all.judgeLeftOut(), c.judgeUnseenRequests(all))
 	}
 	if err := c.addWithExamples(ctx, reasons); err != nil {
 		return err
@@ -224,7 +256,7 @@ func (c *check) addWithExamples(ctx context.Context, reasons []Reason) error {
 	for _, r := range reasons {
 		if r.where != "" || len(r.outcomes) > 0 {
 			r.Query = c.place.inEnvironment(c.queryOf(&r))
-			if _, err := c.findExamples(ctx, &r); err != nil {
+			if _, err := c.findExamples(ctx, &r, c.now.measured); err != nil {
 				return err
 			}
 		}
@@ -254,11 +286,11 @@ func (c *check) judgeFailures(ctx context.Context, all *calls) ([]Reason, error)
 // maxExamples is the number of traces that a reason names, and tracesCounted the number that a search counts.
 const maxExamples, tracesCounted = 3, 100
 
-// findExamples sets the examples of a reason from its query. It returns the number of traces that have such spans,
-// or 0 if there are more than it counts, or if the requests of the service share their traces.
-func (c *check) findExamples(ctx context.Context, r *Reason) (traces int, err error) {
+// findExamples sets the examples of a reason from its query in a period. It returns the number of traces that have such
+// spans, or 0 if there are more than it counts, or if the requests of the service share their traces.
+func (c *check) findExamples(ctx context.Context, r *Reason, p period) (traces int, err error) {
 	reader := spans.Reader{Source: c.q, Tenant: c.tenant, MaxTraces: c.MaxResults, OnRead: c.addCompleteness}
-	found, err := reader.First(ctx, spans.Selection{Query: r.Query, Within: c.now.measured.within(), Page: tracesCounted, SpansOfTrace: 1})
+	found, err := reader.First(ctx, spans.Selection{Query: r.Query, Within: p.within(), Page: tracesCounted, SpansOfTrace: 1})
 	if err != nil {
 		return 0, err
 	}

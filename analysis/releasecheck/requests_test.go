@@ -68,7 +68,7 @@ func (s *site) add(from, to int, f flow) {
 			l.Trace = spans.TraceID(s.traces)
 			l.Parent = spans.ID(uint64(depth))
 			l.ID = spans.ID(uint64(depth + 1))
-			l.Start = minute(from).Add(time.Minute * time.Duration(n) / time.Duration(f.perMinute))
+			l.Start = minute(from).Add(time.Minute * time.Duration(n) / time.Duration(f.perMinute)).Add(time.Millisecond)
 			if l.Service == "shop" {
 				l.Version = f.version
 			}

@@ -1,6 +1,7 @@
 package releasecheck
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -21,9 +22,47 @@ type Side struct {
 	Calls int   `json:"calls"`
 	Start int64 `json:"start"`
 	End   int64 `json:"end"`
+	// IncidentMinutes counts the minutes from Start to End that are left out because of incidents.
+	IncidentMinutes int `json:"incidentMinutes,omitempty"`
 
 	// whole is measured together with the warm-up.
 	measured, whole period
+	// began is the minute of its first call since it was deployed, and warm the first one after its warm-up.
+	began, warm rollups.Minute
+	// skipped has the minutes of incidents that do not count.
+	skipped minutes
+}
+
+func (s *Side) setPeriods(measured, whole period) {
+	s.measured = measured
+	s.whole = whole
+	s.Start = measured.from.Time().UnixMilli()
+	s.End = measured.to.Time().UnixMilli()
+}
+
+// own returns those of some series that have the side's version.
+func (s *Side) own(series []rollups.Series) []rollups.Series {
+	return where(series, func(one rollups.Series) bool { return versionOf(&one) == s.Name })
+}
+
+// calm returns copies of some series by minute, with the points of a period that the side does not skip.
+func (s *Side) calm(p period, series []rollups.Series) []rollups.Series {
+	series = slices.Clone(series)
+	for i := range series {
+		series[i].Points = slices.DeleteFunc(slices.Clone(series[i].Points), func(one rollups.Point) bool {
+			return one.Minute < p.from || one.Minute >= p.to || s.skipped[one.Minute]
+		})
+	}
+	return series
+}
+
+// longestCalm returns the longest part of a period that the side does not skip, for what can read only one.
+func (s *Side) longestCalm(p period) period {
+	parts := s.skipped.partsOutside(p)
+	if len(parts) == 0 {
+		return p
+	}
+	return slices.MaxFunc(parts, func(a, b period) int { return cmp.Compare(a.to-a.from, b.to-b.from) })
 }
 
 // findSides sets c.now and c.before, or adds the reason why it cannot.
@@ -47,7 +86,7 @@ func (c *check) findSides(ctx context.Context) error {
 		c.add(lacking("No earlier version has calls. Give an earlier start. If every release has the same %s, set by to an attribute that changes, such as %s.", c.by.Key, semconv.K8sReplicaSet))
 	case hasEnded(timeline, c.now.Name, c.end()):
 		c.out.Tentative = true
-		c.add(lacking("The version has had no calls since %s. To check an earlier rollout, set end.", c.now.whole.to.Time().UTC().Format("2006-01-02 15:04 UTC")))
+		c.add(lacking("The version has had no calls since %s. To check an earlier rollout, set end.", clockOf(c.now.whole.to)))
 	}
 	return nil
 }
@@ -58,6 +97,8 @@ func (c *check) end() rollups.Minute { return rollups.Of(c.End.Add(-1)) + 1 }
 // place, it adds a reason and returns nil.
 func (c *check) readTimeline(ctx context.Context, from rollups.Minute) (servicemap.Timeline, error) {
 	c.place = &place{source: c.q, k8sNamespace: c.K8sNamespace, selected: c.Environment, revisions: map[string][]string{}}
+	c.series = nil
+	c.from = from
 	c.reader = traffic.NewReader(c.place, c.Rules, from, c.end())
 	if err := c.reader.Survey(ctx, c.tenant, c.Service.Name); err != nil {
 		return nil, err
@@ -86,6 +127,7 @@ func (c *check) readTimeline(ctx context.Context, from rollups.Minute) (servicem
 			return nil, err
 		}
 	}
+	c.series = series
 	c.profile = c.reader.Profile(c.Service)
 	c.hasRevisions = slices.ContainsFunc(series, func(s rollups.Series) bool { return s.Revision != "" })
 	// Spans without a version are no baseline. They may be those that the user is not allowed to see.

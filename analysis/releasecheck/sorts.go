@@ -47,6 +47,17 @@ func subjectOf(s *rollups.Series) subject {
 func isRequest(s rollups.Series) bool { return s.Role == derived.RoleRequest }
 func isWait(s rollups.Series) bool    { return s.Role == derived.RoleWait }
 
+func isOutgoing(s rollups.Series) bool {
+	return isOfApplication(s) && traffic.IsOutgoing(&s.Key) && (isRequest(s) || s.Role == derived.RoleNone)
+}
+
+func totalOf(series []rollups.Series) (calls float64) {
+	for _, s := range series {
+		calls += s.Total().Calls
+	}
+	return calls
+}
+
 // isEvidence reports whether a series can say anything about a version.
 func isEvidence(s rollups.Series) bool { return isRequest(s) || isWait(s) && s.Total().Errors > 0 }
 
@@ -57,7 +68,9 @@ type calls struct {
 	pooled, standIns *comparison
 	waits            *comparison
 	leftOut          []leftOut
-	sameTime         bool
+	// outgoing has the calls that the service makes as one operation, if they are most of what counts as its requests.
+	outgoing *comparison
+	sameTime bool
 	// unversioned has the requests that only proxies without a version have seen while the version ran.
 	unversioned traffic.Sample
 }
@@ -81,6 +94,9 @@ func newCalls(now, before []rollups.Series, sameTime bool) *calls {
 		if role == derived.RoleWait {
 			all.waits = spans
 		}
+	}
+	if made := where(where(now, isRequest), isOutgoing); 2*totalOf(made) > all.pooled.total.now.Calls {
+		all.outgoing = newComparison(asOne(where(now, isOutgoing)), asOne(where(before, isOutgoing)), sameTime)
 	}
 	mayHang := func(s rollups.Series) bool { return isWait(s) && s.Facts.Has(traffic.Presumed) }
 	presumed := newComparison(where(now, mayHang), where(before, mayHang), sameTime)
@@ -142,11 +158,15 @@ func compareStandIns(now, before []rollups.Series, sameTime bool, isStandIn func
 	if len(failures) == 0 {
 		all.shared = nil
 	}
-	names := slices.SortedFunc(maps.Keys(failures), func(a, b string) int { return cmp.Or(cmp.Compare(failures[b], failures[a]), cmp.Compare(a, b)) })
 	for _, o := range all.shared {
-		o.describeStandIns(names)
+		o.describeStandIns(mostFirst(failures))
 	}
 	return all
+}
+
+// mostFirst returns the keys of some counts.
+func mostFirst[K cmp.Ordered](counts map[K]float64) []K {
+	return slices.SortedFunc(maps.Keys(counts), func(a, b K) int { return cmp.Or(cmp.Compare(counts[b], counts[a]), cmp.Compare(a, b)) })
 }
 
 func withoutFailures(s rollups.Series) rollups.Series {

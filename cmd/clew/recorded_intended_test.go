@@ -58,6 +58,10 @@ var intendedDifferences = []intendedDifference{
 		releases: "5d311dea", request: `^GET /api/clew/check |^MCP check-release`, what: `changed \S*\.reasons\[\w+\]\.text`,
 		values: `rules? out .* to .*ithin the limit`, reason: "A reason names its limit in plainer words.",
 	},
+	{
+		releases: "5d311dea 03fa2427", request: `^GET /api/clew/check |^MCP check-release`, what: `(changed|added) \S*\.reasons\[[34]\](\.\w+)?`,
+		reason: "The check counts the calls that never reach payment. Their reason comes before the one that passes.",
+	},
 
 	// Terms.
 	{

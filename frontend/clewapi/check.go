@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clewtrace/clew/analysis/findings"
 	"github.com/clewtrace/clew/analysis/releasecheck"
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/frontend"
@@ -100,6 +101,10 @@ func (a *api) checkRequest(v url.Values, t tenant.ID) (req releasecheck.Request,
 		Service: traffic.Service{Name: get("service"), Namespace: v.Get(namespaceParam), Ambiguous: v.Has(namespaceParam)},
 		By:      cmp.Or(get("by"), semconv.ServiceVersion), K8sNamespace: get(k8sNamespaceParam),
 		Version: get("version"), Baseline: get("baseline"), Rules: a.fe.Traffic(t),
+	}
+	req.Incidents = func(ctx context.Context, r findings.Request) (*findings.Answer, error) {
+		r.Now = a.now()
+		return a.record.keeper().Findings(ctx, a.q, t, r)
 	}
 	req.MaxRange, req.MaxResults = a.fe.SearchLimits(t)
 	switch {

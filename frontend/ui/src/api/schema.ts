@@ -2757,6 +2757,11 @@ export interface components {
              * @description `calls` counts the stored calls from `start` to `end`, which are Unix milliseconds. They leave out the warm-up, unless one side has no other calls.
              */
             end: number;
+            /**
+             * Format: int64
+             * @description `incidentMinutes` counts the minutes from `start` to `end` that are left out because of incidents.
+             */
+            incidentMinutes?: number;
             name: string;
             /**
              * Format: int64

@@ -1,0 +1,147 @@
+package releasecheck
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/clewtrace/clew/analysis/findings"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
+	"github.com/clewtrace/clew/storage/storagetest/testseed"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+func says(a *Answer, text string) bool {
+	return slices.ContainsFunc(a.Reasons, func(r Reason) bool { return strings.Contains(r.Text, text) })
+}
+
+// askWithIncidents is ask with the real detection.
+func (s *site) askWithIncidents(end int) *Answer {
+	q := s.querier()
+	return s.ask(q, end, func(r *Request) {
+		r.Incidents = func(ctx context.Context, r findings.Request) (*findings.Answer, error) {
+			r.Now = r.End
+			return findings.Find(ctx, q, tenant.Single, r)
+		}
+	})
+}
+
+func TestIncidentsAreNoBaseline(t *testing.T) {
+	usual := throwing(499, "Timeout")
+	down := throwing(1, "Timeout")
+	bad := throwing(11, "Timeout")
+	// The old version has an incident for some minutes, and is replaced in the minute 50.
+	after := func(from, to int, incident, next func(int) call) func(*site) {
+		return func(s *site) {
+			s.serve("1", 0, from, 60, usual)
+			s.serve("1", from, to, 60, incident)
+			s.serve("1", to, 50, 60, usual)
+			s.serve("2", 50, 60, 60, next)
+		}
+	}
+	// The old version has an outage beside the canary.
+	beside := func(canary func(int) call) func(*site) {
+		return func(s *site) {
+			s.serve("1", 0, 44, 60, usual)
+			s.serve("1", 44, 47, 60, down)
+			s.serve("1", 47, 60, 60, usual)
+			s.serve("2", 30, 60, 30, canary)
+		}
+	}
+	for name, c := range map[string]struct {
+		fill       func(*site)
+		want, says string
+	}{
+		"a bad version after an outage":    {fill: after(14, 20, down, bad), want: "fail of errors", says: "The baseline leaves out 8 minutes of incidents between 2024-05-06 10:13 UTC and"},
+		"a good version after an outage":   {fill: after(14, 20, down, usual), want: "pass", says: "The baseline leaves out"},
+		"a slow version after a slow time": {fill: after(18, 48, slow, slow), want: "fail of latency", says: "The baseline leaves out"},
+		"a fix that only helps a little":   {fill: after(40, 50, down, bad), want: "fail of errors", says: "The baseline leaves out"},
+		"the version's own incident":       {fill: after(0, 0, usual, down), want: "fail of errors"},
+		"a bad canary beside an outage":    {fill: beside(bad), want: "fail of errors", says: "The baseline leaves out 3 minutes"},
+		"a good canary beside an outage":   {fill: beside(usual), want: "pass", says: "The baseline leaves out 3 minutes"},
+		"an outage that outlasts the rollout": {want: "pass", says: "The version leaves out", fill: func(s *site) {
+			s.serve("1", 0, 35, 60, usual)
+			s.serve("1", 35, 40, 60, down)
+			s.serve("2", 40, 44, 60, down)
+			s.serve("2", 44, 60, 60, usual)
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSite(t)
+			c.fill(s)
+			a := s.askWithIncidents(60)
+			if !strings.HasPrefix(describe(a), c.want) || !says(a, c.says) || (a.Baseline.IncidentMinutes > 0) != (c.says != "") {
+				t.Errorf("%s, want %s and %q: %+v, %+v", describe(a), c.want, c.says, a.Baseline, a.Reasons)
+			}
+		})
+	}
+}
+
+func TestWhichIncidentsCount(t *testing.T) {
+	down := throwing(2, "Timeout")
+	incident := func(from int, change func(*findings.Finding)) []*findings.Finding {
+		f := &findings.Finding{Kind: findings.Errors, Service: "shop", Title: "It fails", Since: minute(from).UnixMilli(), Until: minute(10).UnixMilli()}
+		change(f)
+		return []*findings.Finding{f}
+	}
+	same := func(*findings.Finding) {}
+	for name, c := range map[string]struct {
+		incidents  []*findings.Finding
+		err        error
+		next       func(int) call
+		want, says string
+	}{
+		"it covers the baseline":       {incidents: incident(-20, same), next: throwing(8, "Timeout"), want: "unknown", says: "Set baseline"},
+		"the version mends it":         {incidents: incident(-20, same), next: healthy, want: "pass", says: "so it includes them"},
+		"it changes only the traffic":  {incidents: incident(0, func(f *findings.Finding) { f.Kind = findings.Traffic }), next: throwing(8, "Timeout"), want: "pass"},
+		"the incidents are unreadable": {err: errors.New("no store"), next: healthy, want: "unknown", says: "could not be read"},
+		"a database is still down": {next: down, want: "unknown", says: "began before the version: “It fails”", incidents: incident(0, func(f *findings.Finding) {
+			f.Dependency = "db"
+			f.Until = 0
+		})},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSite(t)
+			s.serve("1", -20, 0, 50, healthy)
+			s.serve("1", 0, 10, 50, down)
+			s.serve("2", 10, 20, 50, c.next)
+			a := s.ask(s.querier(), 20, func(r *Request) {
+				r.Incidents = func(context.Context, findings.Request) (*findings.Answer, error) {
+					return &findings.Answer{Findings: c.incidents}, c.err
+				}
+			})
+			if string(a.Verdict) != c.want || !says(a, c.says) {
+				t.Errorf("%s, want %s and %q: %+v", a.Verdict, c.want, c.says, a.Reasons)
+			}
+		})
+	}
+}
+
+// Half of the baselines have had an outage. The detection must not make the others look better than they are.
+func TestRolloutsAfterIncidents(t *testing.T) {
+	rng := rand.New(rand.NewPCG(testseed.New(t), 0))
+	rollouts := effort.Rounds(t, 4, 40, 1000)
+	for name, change := range sorts {
+		got := tally(t, rollouts, func(round int) Verdict {
+			before := randomService(rng, .02*rng.Float64())
+			during := changed(before, func(e *endpoint) { e.errors += .5 * float64(round%2) })
+			now := changed(before, change)
+			s := newSite(t)
+			s.serve("1", 0, 20, 60, func(int) call { return randomCall(rng, before) })
+			s.serve("1", 20, 25, 60, func(int) call { return randomCall(rng, during) })
+			s.serve("1", 25, 30, 60, func(int) call { return randomCall(rng, before) })
+			s.serve("2", 30, 42, 100, func(int) call { return randomCall(rng, now) })
+			return s.askWithIncidents(42).Verdict
+		})
+		want := Fail
+		if name == "identical" {
+			want = Pass
+		}
+		if got[want] < rollouts-1-rollouts/20 {
+			t.Errorf("%s: %v", name, got)
+		}
+	}
+}
