@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -141,5 +142,257 @@ func TestErrorsFollowTheTenantsOutcomes(t *testing.T) {
 		if grouped := r.grouped("library", outcome); grouped != want || listed[outcome] != want {
 			t.Errorf("%d requests are %s in Errors, and %d in the list, want %d", grouped, outcome, listed[outcome], want)
 		}
+	}
+}
+
+// provoked is a failure that a program's source or its driver causes.
+type provoked struct {
+	// service is where it arises.
+	service string
+	// words has parts of its code, type, message and root cause, separated by "|". The last one is also in the list of traces.
+	words string
+	// place ends the function or the file that throws, if the spans have a stack trace.
+	place string
+}
+
+var (
+	ofShop = []provoked{
+		{"orders", "NumberFormatException|cannot total order", "Ledger.read"},
+		{"orders", "NoSuchElementException|No value present", "Ledger.address"},
+		{"orders", "NoSuchElementException|No value present", "Ledger.read"},
+		{"orders", "PSQLException|duplicate key", "Ledger.place"},
+		{"orders", "IllegalStateException|expiry is locked", "Orders.expire"},
+		{"mailer", "IllegalStateException|cannot render the receipt", "Mailer.receipt"},
+		{"orders", "HTTP 503|", ""},
+		{"orders", "HTTP 404|", ""},
+		{"stock", "HTTP 500|", ""},
+	}
+	ofTickets = []provoked{
+		{"tickets", "PSQLException|division by zero", "Tickets.ticket"},
+		{"tickets", "IllegalStateException|has no show", "Tickets.ticket"},
+		{"tickets", "UnsupportedOperationException|printer is off", "Tickets.ticket"},
+		{"tickets", "IllegalStateException|sweep is locked", "Jobs.sweep"},
+		{"seats", "IllegalStateException|no plan", "SeatsService.hold"},
+		{"seats", "gRPC INTERNAL|", ""},
+	}
+	ofAxum = []provoked{
+		{"stock", "pool timed out while loading item", "main.rs"},
+		{"stock", "has an invalid price", "main.rs"},
+		{"kiosk", "index out of bounds", ""},
+		{"kiosk", "HTTP 404|", ""},
+	}
+	ofFastAPI = []provoked{
+		{"api", "ZeroDivisionError|division by zero", "user"},
+		{"api", "KeyError|'price'|TaskGroup", "load_price"},
+		{"api", "TimeoutError|the stock service is slow|TaskGroup", "load_stock"},
+		{"api", "ConnectionError|the mail server is down", "send_receipt"},
+		{"api", "HTTP 503|", ""},
+	}
+	meshTimeout = provoked{"productpage", "HTTP 504|timed out (UT)", ""}
+	ofMesh      = []provoked{
+		{"productpage", "HTTP 503|circuit breaker", ""},
+		{"productpage", "HTTP 503|no healthy instance", ""},
+		meshTimeout,
+		{"details", "HTTP 503|could not connect", ""},
+		{"details", "HTTP 500|", ""},
+		{"ratings", "gRPC UNAVAILABLE|could not connect", ""},
+		{"ratings", "gRPC INTERNAL|", ""},
+	}
+)
+
+// provokedIn follows the sources. For the programs without any, it follows what their exceptions and drivers say.
+var provokedIn = map[string][]provoked{
+	"agent-hibernate-kafka": append(slices.Clip(ofShop),
+		provoked{"orders", "LedgerException|NumberFormatException|cannot read order", "Ledger.read"},
+		provoked{"stock", "LedgerException|no shelf", "Stock.level"}),
+	"spring-boot3-micrometer-otlp":  ofShop,
+	"spring-boot4-otel-conventions": ofShop,
+	"quarkus":                       ofTickets,
+	"quarkus-one-port":              ofTickets,
+	"agent-webflux-grpc": {
+		{"pricer", "gRPC UNKNOWN|IllegalStateException|no book", "Pricer.get"},
+		{"pricer", "gRPC INTERNAL|", ""},
+		{"quotes", "gRPC DEADLINE_EXCEEDED|", ""},
+		{"quotes", "gRPC NOT_FOUND|", ""},
+		{"quotes", "HTTP 503|", ""},
+	},
+	"agent-javalin-vertx": {
+		{"seats", "IllegalStateException|no plan", "Seats.java"},
+		{"tickets", "PSQLException|old_holds", "Tickets.java"},
+		{"seats", "HTTP 503|", ""},
+	},
+	"axum-conventions": ofAxum,
+	"axum-plain":       ofAxum,
+	"celery":           {{"worker", "ValueError|has no address", "mail"}, {"worker", "ConnectionError|the bank is unreachable", "charge"}},
+	"django-wsgi":      {{"library", "ZeroDivisionError|division by zero", "price"}, {"library", "HTTP 503|", ""}},
+	"fastapi":          ofFastAPI,
+	"fastapi-python-m": ofFastAPI,
+	"flask": {
+		{"store", "CheckoutError|KeyError|the checkout failed", "checkout"},
+		{"store", "CheckoutError|ValueError|the checkout failed", "checkout"},
+		{"store", "KeyError|'bob'", "user"},
+		{"store", "UniqueViolation|duplicate key", ""},
+		{"store", "ConnectionRefusedError|Max retries exceeded", ""},
+		{"store", "HTTP 503|", ""},
+		{"store", "HTTP 404|", ""},
+	},
+	"grpcio":                          {{"stock", "RuntimeError|the index is damaged", "get"}, {"stock", "gRPC INTERNAL|no such item", "get"}},
+	"models-openinference":            {{"assistant", "HTTP 503|", ""}},
+	"models-openllmetry":              {{"assistant", "HTTP 503|", ""}},
+	"models-otel":                     {{"assistant", "HTTP 503|", ""}},
+	"envoy-sidecars-only":             append(slices.Clip(ofMesh), provoked{"productpage", "HTTP 404|no route", ""}, provoked{"productpage", "HTTP 403|", ""}),
+	"envoy-sidecars-and-sdk":          append(slices.Clip(ofMesh[:4]), provoked{"productpage", "HTTP 503|injected a fault", ""}),
+	"envoy-zipkin":                    append(slices.Clip(ofMesh), provoked{"ratings", "gRPC DATA_LOSS|no ratings", ""}),
+	"envoy-gateway-with-client-spans": {{"istio-ingressgateway", "HTTP 503|circuit breaker", ""}, {"details", "HTTP 500|", ""}},
+	"echo-chi":                        {{"library", "pq.Error|invalid input syntax", ""}, {"ratings", "HTTP 503|", ""}, {"ratings", "HTTP 500|", ""}},
+	"fastify-koa":                     {{"cart", "TypeError|reading 'items'", "fastify.js"}, {"pricing", "RangeError|No currency", "koa.js"}},
+	"gin-grpc":                        {{"trips", "entry in nil map", ""}, {"places", "gRPC UNAVAILABLE|index is loading", ""}},
+	"hapi-aiohttp":                    {{"hapi", "Error|boom", "hapi.js"}, {"aio", "ValueError|boom", "boom"}},
+	"nestjs-pg":                       {{"orders", "TypeError|reading 'name'", "OrdersController.invoice"}, {"orders", "Payments are paused", "OrdersController.pay"}},
+	"tornado-falcon":                  {{"chat", "KeyError|'room'", "get"}, {"profiles", "HTTP 503|", ""}},
+}
+
+// refusedIn has the exceptions by which the inner spans of some programs refuse a request.
+var refusedIn = map[string][]string{
+	"hapi-aiohttp":                 {"Too Many Requests", "Unauthorized", "Not Found"},
+	"nestjs-pg":                    {"NotFoundException", "ThrottlerException", "UnauthorizedException", "BadRequestException"},
+	"fastify-koa":                  {"No such cart", "No such product", "ForbiddenError"},
+	"spring-boot3-micrometer-otlp": {"BadCredentialsException", "AccessDeniedException"},
+}
+
+// repeatedIn has the types of the exceptions that loggers repeat in another form.
+var repeatedIn = map[string]string{"agent-hibernate-kafka": "java.lang.NumberFormatException", "flask": "IntegrityError"}
+
+type shownGroup struct {
+	Code, Type, Message string
+	Count               int
+	Cause               struct{ Type, Message string }
+	Place               struct{ Function, File string }
+	Services            []struct{ Service string }
+	EchoOf              []struct{ Count int }
+}
+
+func (g *shownGroup) says(words string) bool {
+	text := strings.Join([]string{g.Code, g.Type, g.Message, g.Cause.Type, g.Cause.Message}, "\n")
+	return !slices.ContainsFunc(strings.Split(words, "|"), func(word string) bool { return !strings.Contains(text, word) })
+}
+
+func (g *shownGroup) isOriginOf(want provoked) bool {
+	arisen := g.Count
+	for _, echo := range g.EchoOf {
+		arisen -= echo.Count
+	}
+	isInService := slices.ContainsFunc(g.Services, func(s struct{ Service string }) bool { return s.Service == want.service })
+	isAtPlace := strings.HasSuffix(g.Place.Function, want.place) || strings.HasSuffix(g.Place.File, want.place)
+	return arisen > 0 && isInService && isAtPlace && g.says(want.words)
+}
+
+func (r recordedProgram) groups(params string) []*shownGroup {
+	r.Helper()
+	var found struct{ Groups, Probes []*shownGroup }
+	r.get("errors?before=0s&"+params, &found)
+	return append(found.Groups, found.Probes...)
+}
+
+// checkProvoked compares Errors and the list of traces with provokedIn.
+func (r recordedProgram) checkProvoked() {
+	groups := r.groups("echoes=true")
+	type listed struct {
+		Outcome struct {
+			Origin struct{ Service, Message string }
+		}
+	}
+	var list struct{ Traces []listed }
+	r.get("search?outcomes=true&limit=1000&q="+url.QueryEscape(`{ span:outcome = "failed" }`), &list)
+	for _, want := range provokedIn[r.name] {
+		if !slices.ContainsFunc(groups, func(g *shownGroup) bool { return g.isOriginOf(want) }) {
+			r.Errorf("%s: no group is the origin of %+v", r.name, want)
+		}
+		message := want.words[strings.LastIndexByte(want.words, '|')+1:]
+		service := want.service
+		if want == meshTimeout {
+			service = "details" // a list names the callee that was too slow
+		}
+		tellsIt := func(l listed) bool {
+			return strings.HasPrefix(l.Outcome.Origin.Service, service) && strings.Contains(l.Outcome.Origin.Message, message)
+		}
+		isOneTrace := r.name == "fastapi-python-m"
+		if message != "" && !isOneTrace && !slices.ContainsFunc(list.Traces, tellsIt) {
+			r.Errorf("%s: no listed trace has the origin %+v", r.name, want)
+		}
+	}
+	if typ := repeatedIn[r.name]; typ != "" && slices.ContainsFunc(groups, func(g *shownGroup) bool { return g.Type == typ }) {
+		r.Errorf("%s: the logged %s is a second error", r.name, typ)
+	}
+	refusals := r.groups("outcome=refused")
+	for _, words := range refusedIn[r.name] {
+		says := func(g *shownGroup) bool { return g.says(words) }
+		if slices.ContainsFunc(groups, says) || !slices.ContainsFunc(refusals, says) {
+			r.Errorf("%s: %s is not only among the refusals", r.name, words)
+		}
+	}
+}
+
+// succeededSince has the number of spans in a group of release 0.5.0 that have only logged an error, and are no failure.
+var succeededSince = map[string]int{"axum-conventions bc666b9bd8cda6bd": 4, "axum-plain 352248f5d0dacffb": 4}
+
+// checkReleasedLinks asks for each group that release 0.5.0 has made of a program.
+func (r recordedProgram) checkReleasedLinks(released string) {
+	for line := range strings.Lines(released) {
+		var program, id string
+		var count int
+		if _, err := fmt.Sscan(line, &program, &id, &count); err != nil {
+			r.Fatal(err)
+		}
+		want := count - succeededSince[program+" "+id]
+		if program != r.name || want == 0 {
+			continue
+		}
+		got := 0
+		for _, outcome := range []string{"", "&outcome=refused", "&outcome=cancelled"} {
+			if got >= want {
+				break
+			}
+			for _, g := range r.groups("group=" + id + outcome) {
+				got += g.Count
+			}
+			if got == 0 {
+				break // the link itself must lead somewhere
+			}
+		}
+		if got < want {
+			r.Errorf("%s: the released group %s leads to %d of %d errors", r.name, id, got, want)
+		}
+	}
+}
+
+func TestProvokedFailuresOfRealPrograms(t *testing.T) {
+	t.Parallel()
+	released, err := os.ReadFile(filepath.Join(programsFolder, "groups-03fa2427.txt"))
+	truths, _ := filepath.Glob(filepath.Join(programsFolder, "*", "truth.json"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	p := harness.Start(t, t.TempDir(), "--set", "multitenancy=true")
+	var programs []recordedProgram
+	for _, file := range truths {
+		folder := filepath.Dir(file)
+		r := sendProgram(t, p, filepath.Base(folder))
+		sendRecording(t, filepath.Join(folder, "zipkin.jsonl.xz"), "http://"+p.Address(t, "Zipkin spans, query API")+"/api/v2/spans", r.end)
+		sendRecording(t, filepath.Join(folder, "logs.jsonl.xz"), "http://"+p.OTLPHTTP+"/v1/logs", r.end)
+		if provokedIn[r.name] == nil {
+			t.Errorf("add the failures of %s to provokedIn", r.name)
+		}
+		programs = append(programs, r)
+	}
+	for _, place := range []string{"live", "blocks"} {
+		t.Run(place, func(t *testing.T) {
+			for _, r := range programs {
+				r.T = t
+				r.checkProvoked()
+				r.checkReleasedLinks(string(released))
+			}
+		})
+		p.Flush(t)
 	}
 }

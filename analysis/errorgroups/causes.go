@@ -36,9 +36,14 @@ func (t *tracer) nodesOf(id trace.ID, matches []traceql.SpanMatch) []*node {
 	nodes := make([]*node, len(matches))
 	read := make([]spans.Span, len(matches))
 	list := make([]origin.Span, len(matches))
+	judged := make([]span, len(matches))
+	for i := range matches {
+		judged[i] = t.judged(id, &matches[i])
+	}
+	t.settleTrace(judged)
 	for i := range matches {
 		read[i] = spans.Of(&matches[i])
-		nodes[i] = t.nodeOf(id, &read[i])
+		nodes[i] = t.nodeOf(&judged[i], &read[i])
 		list[i] = origin.OfMatch(&read[i], t.outcomeOf(&read[i]))
 		list[i].Peer = strings.Join(nodes[i].Callee[:], " ")
 	}
@@ -61,8 +66,8 @@ func (t *tracer) nodesOf(id trace.ID, matches []traceql.SpanMatch) []*node {
 	return nodes
 }
 
-func (t *tracer) nodeOf(id trace.ID, of *spans.Span) *node {
-	n := &node{span: t.judged(id, of.SpanMatch), namespace: of.Namespace}
+func (t *tracer) nodeOf(s *span, of *spans.Span) *node {
+	n := &node{span: *s, namespace: of.Namespace}
 	if t.Apart.has(of) {
 		n.probe = n
 	}
@@ -71,7 +76,7 @@ func (t *tracer) nodeOf(id trace.ID, of *spans.Span) *node {
 		n.classes = n.span.classes(t.classifier)
 	}
 	if !n.hasError() && t.wantsErrors() && t.outcomeOf(of) == derived.OutcomeRefused {
-		sent := spanOf(id, of.SpanMatch)
+		sent := spanOf(s.trace, of.SpanMatch)
 		sent.failed = !sent.Unmarked
 		n.isRefusal = sent.hasError()
 		n.classes = sent.classes(t.classifier)

@@ -46,12 +46,14 @@ type Request struct {
 	Overrules traffic.Overrules
 	// Outcome may be refused or cancelled, to group the spans with that outcome instead of the errors.
 	Outcome derived.Outcome
+	// RefusedCalls also lists the refused calls that their callers have marked as errors.
+	RefusedCalls bool
 	// Now is the current time, or zero. End may be later.
 	Now time.Time
 	// Before is the length of the lookback period before Start. A group that does not occur in it is New.
 	// 0 disables the lookback.
 	Before time.Duration
-	// Service and Group (a group ID) filter the result if they are not empty.
+	// Service and Group (a group ID, also of an earlier release) filter the result if they are not empty.
 	Service, Group string
 	// Namespace, if not nil, filters by service.namespace.
 	Namespace *string
@@ -140,6 +142,8 @@ type finder struct {
 	out    Answer
 	// regrouped is set if the IDs of the lookback period cannot be compared with those of the range.
 	regrouped bool
+	// isRedirected is set once Request.Group was replaced by the result of joiner.foldedInto.
+	isRedirected bool
 	// joined has the kinds of the errors of those spans in the range that have exceptions from log records.
 	joined map[errorcount.SpanKey][]*errorkind.Class
 	// unlike has the IDs of the groups whose type and message do not find all their records.
@@ -169,6 +173,11 @@ func (f *finder) find(ctx context.Context) (*Answer, error) {
 	counted, cut, err := f.countWith(ctx, j)
 	if err != nil {
 		return nil, err
+	}
+	if to := j.foldedInto(f.Group); to != "" && to != f.Group && len(counted.Groups) == 0 && !f.isRedirected {
+		f.Group = to
+		f.isRedirected = true
+		return f.find(ctx)
 	}
 	f.report(counted, cut)
 	groups := append([]*Group{}, counted.Groups...)
@@ -241,6 +250,8 @@ func (f *finder) count(ctx context.Context, req errorcount.Request, parts ...*er
 
 // ask has a querier count errors. If it runs an earlier release, ask searches for them.
 func (f *finder) ask(ctx context.Context, req *errorcount.Request) (_ *errorcount.Answer, cut []string, err error) {
+	req.Refusals = f.refusals()
+	req.OfRefusals = f.wantsRefusals()
 	a, err := errorcount.Ask(ctx, f.q, f.tenant, req)
 	if errors.Is(err, errorcount.ErrUnsupported) {
 		return f.countBySearching(ctx, req)

@@ -46,6 +46,7 @@ func testOracle(t *testing.T, l *fixture) {
 			s.Attributes().PutStr("code.function.name", own)
 		}
 		labels := map[string]bool{}
+		var thrown []string
 		for range rnd.IntN(2) * (1 + rnd.IntN(3)) {
 			typ, message, function, stack := pick("A", "B.c", ""), pick(`no "item" (<*>)`, `a\b`, ""), pick("", "x.Y.f", "x.Y.g"), ""
 			if typ+message == "" {
@@ -57,7 +58,7 @@ func testOracle(t *testing.T, l *fixture) {
 				function = own
 			}
 			throw(s, typ, strings.Replace(message, errorkind.Gap, fmt.Sprint(rnd.Int()), 1), stack)
-			labels[typ+"|"+message+"|"+function+"||"] = true
+			thrown = append(thrown, typ+"|"+message+"|"+function+"||")
 		}
 		if rnd.IntN(2) == 0 {
 			typ, message, where := pick("", "503"), pick("", "took <*>"), "|"
@@ -67,9 +68,15 @@ func testOracle(t *testing.T, l *fixture) {
 			} else if message == "" {
 				where = m.service + "|" + m.name
 			}
-			if len(labels) == 0 {
+			if len(thrown) == 0 {
 				labels[typ+"|"+message+"|"+own+"|"+where] = true
+			} else if parts := strings.Split(thrown[0], "|"); len(thrown) == 1 && parts[1] == "" { // the status has its message
+				parts[1] = message
+				thrown[0] = strings.Join(parts, "|")
 			}
+		}
+		for _, kind := range thrown {
+			labels[kind] = true
 		}
 		if m.at >= 0 && m.at < time.Hour && len(labels) > 0 {
 			spans++

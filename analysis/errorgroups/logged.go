@@ -161,6 +161,7 @@ func (c *joinedCount) except() (set errorcount.SpanSet) {
 func (f *finder) noteJoined(list []*joinedSpan) {
 	f.joined = make(map[errorcount.SpanKey][]*errorkind.Class, len(list))
 	f.unlike = map[string]bool{}
+	f.handled = nil
 	f.out.LoggedIn = map[string][]trace.ID{}
 	for _, s := range list {
 		if s.handled {

@@ -18,6 +18,8 @@ import (
 // joinedTrace is what the logged exceptions of a trace change, at any time. It is immutable once it is cached.
 type joinedTrace struct {
 	spans []joinedSpan
+	// folded has the IDs of its repeats, each once.
+	folded []foldedID
 	// hasTexts is set if the spans keep their messages and stack traces, because one is the example of a group.
 	hasTexts bool
 	// tooLarge is set if the trace could not be joined exactly. It then has no spans.
@@ -44,7 +46,7 @@ type joinedSpan struct {
 
 // The memory of a joinedTrace, and of a joinedSpan in addition to its errors.
 const (
-	joinedTraceBytes = 48
+	joinedTraceBytes = 72
 	joinedSpanBytes  = 64
 )
 
@@ -126,6 +128,7 @@ func (j *joiner) joinTrace(ctx context.Context, match *traceql.TraceMatch, recor
 	for i := range list {
 		list[i] = j.judged(match.ID, &set.Spans[i])
 	}
+	j.settleTrace(list)
 	isUnpaired := func(s span) bool { return s.unpaired }
 	lookedUp = slices.ContainsFunc(list, isUnpaired)
 	if err := j.pair(ctx, list); err != nil {
@@ -157,6 +160,11 @@ func (j *joiner) changesOf(members []member, inPart func(*span) bool) *joinedTra
 			end: s.end, handled: handled, unlikeRecord: s.unlikeRecord})
 	}
 	for _, m := range members {
+		for _, ids := range j.foldedIDs(&m) {
+			if len(t.folded) < maxChained && !slices.Contains(t.folded, ids) {
+				t.folded = append(t.folded, ids)
+			}
+		}
 		if m.changed && inPart(m.span) {
 			add(m.span, false)
 		}
@@ -187,7 +195,7 @@ func (j *joiner) detach(page map[trace.ID]*joinedTrace) (bytes int64) {
 
 // measure sets t.bytes. That includes the classes that are not in counted, and it adds them to it.
 func (t *joinedTrace) measure(counted map[*errorkind.Class]bool) {
-	t.bytes = joinedTraceBytes
+	t.bytes = joinedTraceBytes + int64(len(t.folded))*foldedBytes
 	for i := range t.spans {
 		t.bytes += joinedSpanBytes + t.spans[i].Bytes(counted)
 	}

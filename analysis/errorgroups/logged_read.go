@@ -120,7 +120,7 @@ func (j *joiner) stampTraces(ctx context.Context) (list []stamped, more bool, er
 	for i := range found.Stamps {
 		spansOf[found.Stamps[i].Trace] = &found.Stamps[i]
 	}
-	query := cache.With(cache.DigestOf([...]string{j.recordsWhere, j.inRequests("true"), j.Part, j.anyError()}), [...]uint64{records.Version, found.Version})
+	query := cache.With(cache.DigestOf([...]string{j.recordsWhere, j.inRequests("true"), j.Part, j.anyError(), j.refusals()}), [...]uint64{records.Version, found.Version})
 	allSpans := 0
 	for _, r := range records.Stamps {
 		s := spansOf[r.Trace]

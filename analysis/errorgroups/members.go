@@ -2,6 +2,7 @@ package errorgroups
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -21,23 +22,37 @@ func Members(ctx context.Context, q Querier, t tenant.ID, r Request, handled boo
 	f := &finder{Request: r, bounds: defaultBounds, q: q, tenant: t}
 	classifier := new(errorkind.Classifier).Worker()
 	wanted := true
+	var former errorkind.Succession // above 0 if only an earlier release has had a group with the ID
 	offer := func(classes []*errorkind.Class, s spans.Counted) {
-		isMember := r.Group == "" && len(classes) > 0 || slices.Contains(groupIDs(classes), r.Group)
+		isMember := r.Group == "" && len(classes) > 0 || slices.Contains(groupIDs(classes), f.Group)
+		if former > 0 {
+			isMember = slices.ContainsFunc(classes, func(c *errorkind.Class) bool { return c.Succession(r.Group) == former })
+		}
 		if wanted && isMember {
 			wanted = count(s)
 		}
 	}
 	found, err = f.find(ctx)
+	if err != nil {
+		return nil, 0, err
+	}
+	listed := found.Groups
+	if handled {
+		listed = found.Handled
+	}
+	if len(listed) > 0 && listed[0].ID != f.Group {
+		former = listed[0].Succession
+	}
 	if handled {
 		for _, s := range f.handled {
 			offer(s.classes, spans.Counted{Trace: s.Trace, ID: s.Span, Start: s.Start, End: s.end, Weight: s.Site.Weight()})
 		}
 	}
-	if err != nil || handled || len(found.Groups) == 0 {
-		return found, 0, err
+	if handled || len(found.Groups) == 0 {
+		return found, 0, nil
 	}
 	query := found.Groups[0].Query
-	if r.Group == "" {
+	if r.Group == "" || former > 0 {
 		query = "{ " + f.narrowed(f.anyError()) + " }"
 	}
 	selection := spans.Selection{Query: fmt.Sprintf("%s | select(%s)", query, f.selected()), BySpan: true, SpansOfTrace: f.joinedOfTrace, Page: f.firstPage}
@@ -45,7 +60,7 @@ func Members(ctx context.Context, q Querier, t tenant.ID, r Request, handled boo
 	if newest > 0 {
 		selection.OnlyNewest(newest)
 	}
-	if r.Group != "" && len(found.Cut) == 0 { // a rare group may fill only a little of the range
+	if r.Group != "" && former == 0 && len(found.Cut) == 0 { // a rare group may fill only a little of the range
 		g, within := found.Groups[0], &selection.Within
 		within.Start = max(within.Start, uint64(time.UnixMilli(g.First).UnixNano()))
 		within.End = min(within.End, uint64(time.UnixMilli(g.Last+1).UnixNano()))
@@ -54,7 +69,7 @@ func Members(ctx context.Context, q Querier, t tenant.ID, r Request, handled boo
 	read, err := f.reader().Each(ctx, &selection, func(ctx context.Context, page *traceql.SearchAnswer) error {
 		list, skipped := f.spansOfPage(page.Traces)
 		found.Cut = appendLimit(found.Cut, skipped, "%d spans were not read: of one trace the first %d are.", f.joinedOfTrace)
-		err := f.pair(ctx, list)
+		err := errors.Join(f.settle(ctx, list), f.pair(ctx, list))
 		for i := range list {
 			s := &list[i]
 			classes, joined := f.joined[s.key()]

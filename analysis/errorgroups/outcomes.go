@@ -24,10 +24,16 @@ func (r *Request) anyError() string { return traffic.Either(r.ownErrors(), r.una
 
 // ownErrors is anyError for the spans that show by themselves how they have ended. Only those can be counted by a querier.
 func (r *Request) ownErrors() string {
-	if r.wantsErrors() {
-		return r.Overrules.Correct(errorkind.AnyError(r.Rules), derived.OutcomeFailed)
+	errors := errorkind.AnyError(r.Rules)
+	switch {
+	case r.wantsRefusals():
+		return r.Overrules.Correct(traffic.Either(errorkind.Refused, errorkind.And(errorkind.Inner, errors)), derived.OutcomeRefused)
+	case !r.wantsErrors():
+		return r.withOutcome()
+	case r.Rules.HasOutcomes() && !r.RefusedCalls:
+		errors = errorkind.And(errors, "!("+errorkind.Refused+")")
 	}
-	return r.withOutcome()
+	return r.Overrules.Correct(errors, derived.OutcomeFailed)
 }
 
 // unanswered is anyError for the other spans, or "".
@@ -38,11 +44,22 @@ func (r *Request) withOutcome() string {
 	return r.Overrules.Correct(r.Rules.OutcomeCondition(r.outcome()), r.outcome())
 }
 
+// endedLike is withOutcome, and also selects the spans of a group that count with that outcome without having it.
+func (r *Request) endedLike(g *Group) string {
+	switch {
+	case r.wantsErrors() && r.RefusedCalls && g.Refused:
+		return traffic.Either(r.withOutcome(), errorkind.RefusedCall)
+	case r.wantsRefusals() && g.Code == "":
+		return traffic.Either(r.withOutcome(), errorkind.Inner)
+	}
+	return r.withOutcome()
+}
+
 // addLogged widens the condition of a group to the spans that may have its exceptions from log records.
 func (r *Request) addLogged(g *Group) {
 	own, _ := r.ofGroup(g)
 	g.Logged = true
-	g.Where = alternatives([]string{g.Where, errorkind.And(traffic.Either(own.withOutcome(), own.Overrules.Unanswered()), atSitesOf(g))})
+	g.Where = alternatives([]string{g.Where, errorkind.And(traffic.Either(own.endedLike(g), own.Overrules.Unanswered()), atSitesOf(g))})
 }
 
 // queryOf returns the search for the spans of a group.
@@ -51,7 +68,7 @@ func (f *finder) queryOf(g *Group) string {
 	// A refusal may look like a failure in all else, but hardly has the same exception.
 	if f.Rules.HasOutcomes() && (!f.wantsErrors() || !g.Exception) {
 		own, isWhole := f.ofGroup(g)
-		where = errorkind.And(where, traffic.Either(own.withOutcome(), own.unanswered()))
+		where = errorkind.And(where, traffic.Either(own.endedLike(g), own.unanswered()))
 		if !isWhole {
 			where = errorkind.And(where, atSitesOf(g))
 		}
@@ -107,11 +124,19 @@ func (r *Request) judged(id trace.ID, m *traceql.SpanMatch) span {
 	of := spans.Of(m)
 	own := of.Outcome()
 	outcome := r.outcomeOf(&of)
-	s.failed = outcome == r.outcome()
-	hasEndedWell := own == outcome && (own == derived.OutcomeOK || own == derived.OutcomeUnknown)
-	if !s.failed && (!hasEndedWell || !r.wantsErrors()) {
-		s.Exceptions = nil
-		s.unpaired = false
+	s.isRefused = outcome == derived.OutcomeRefused
+	s.isInner = r.Rules.HasOutcomes() && errorkind.IsInner(of.Kind, own, of.Code())
+	switch {
+	case outcome == r.outcome():
+		s.failed = true
+	case own != outcome:
+		s.clearErrors()
+	case r.wantsErrors() && r.RefusedCalls && s.isRefused && s.IsCall() && !s.Unmarked:
+		s.failed = true
+	case r.wantsRefusals() && s.isInner:
+		s.failed = own == derived.OutcomeFailed
+	case !r.wantsErrors() || own != derived.OutcomeOK && own != derived.OutcomeUnknown:
+		s.clearErrors()
 	}
 	return s
 }

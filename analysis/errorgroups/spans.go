@@ -23,7 +23,7 @@ import (
 
 // errorFields lists the fields that spanOf reads. Search results name them without their scope.
 var errorFields = strings.Join([]string{
-	"status, statusMessage, kind, span:operation, span:weight, event:name, resource.service.name",
+	"status, statusMessage, kind, span:operation, span:weight, resource.service.name", spans.SaidFields,
 	"resource." + semconv.ServiceVersion,
 	"event." + semconv.ExceptionType, "event." + semconv.ExceptionMessage, "event." + semconv.ExceptionStack,
 	"event." + errorkind.LogKindKey, "event." + errorkind.LogObjectKey, "event." + errorkind.LogMessageKey, "event." + errorkind.LogStackKey,
@@ -65,6 +65,8 @@ type span struct {
 	parent trace.SpanID // if the search has selected it
 	end    uint64
 	failed bool // it has the outcome that the request groups
+	// isInner is errorkind.IsInner. isRefused follows the tenant's rules.
+	isInner, isRefused bool
 	// unpaired is set if some exceptions lack a field that others have. A search result does not show
 	// which exception each value belongs to.
 	unpaired bool
@@ -73,6 +75,12 @@ type span struct {
 }
 
 func (s *span) hasError() bool { return s.failed || len(s.Exceptions) > 0 }
+
+func (s *span) clearErrors() {
+	s.failed = false
+	s.Exceptions = nil
+	s.unpaired = false
+}
 
 func (s *span) key() errorcount.SpanKey {
 	return errorcount.SpanKey{Start: s.Start, Trace: s.trace, Span: s.id}
@@ -84,7 +92,7 @@ func (s *span) classes(classifier *errorkind.Worker) (classes []*errorkind.Class
 		classes = append(classes, classifier.OfFailure(&s.Span.Span))
 	}
 	for i := range s.Exceptions {
-		classes = append(classes, classifier.OfException(&s.Span.Span, &s.Exceptions[i]))
+		classes = append(classes, s.ClassOf(classifier, &s.Exceptions[i]))
 	}
 	return classes
 }
@@ -115,6 +123,8 @@ func spanOf(id trace.ID, m *traceql.SpanMatch) span {
 	s.Start, s.Service, s.Operation, s.Extra = m.Start, of.Service, of.Operation, of.Weight-1
 	s.Unmarked = of.Status != ptrace.StatusCodeError
 	s.Answer = of.Code()
+	s.Name = m.Name
+	s.Said = of.Said()
 	s.HTTPKey = derived.FailedByHTTPStatus(of.Kind, of.Status, of.AsText)
 	s.HTTPStatus = of.Value(s.HTTPKey)
 	s.Kind, s.Callee = of.Kind, calleeOf(&of)

@@ -20,6 +20,9 @@ type tree struct {
 	byID    map[trace.SpanID]*member
 	// ofSpans and ofRequests have the exceptions that spans have recorded themselves.
 	ofSpans, ofRequests events
+	// recorded lists them. inChains has them by their causes too, once that is needed.
+	recorded []event
+	inChains map[chained]event
 }
 
 // member is a span of a tree.
@@ -31,6 +34,8 @@ type member struct {
 	changed bool
 	// handled has the exceptions that it has logged without an owner.
 	handled []errorkind.Exception
+	// repeats has the logged exceptions that would count for it, if findInChains had not found them.
+	repeats []repeat
 }
 
 // events finds exceptions by how a record may mention them.
@@ -70,6 +75,7 @@ func newTree(list []span) *tree {
 		for k := range m.Exceptions {
 			t.ofSpans.add(m, event{m, k})
 			t.ofRequests.add(m.request, event{m, k})
+			t.recorded = append(t.recorded, event{m, k})
 		}
 	}
 	return t
@@ -103,6 +109,9 @@ func (t *tree) place(id trace.SpanID, e errorkind.Exception, onlyStack bool) {
 	if !isRecorded {
 		same, isRecorded = t.ofRequests.find(m.request, e)
 	}
+	if !isRecorded && t.foldIntoChain(m, e) {
+		return
+	}
 	switch {
 	case isRecorded:
 		own := &same.of.Exceptions[same.index]
@@ -117,6 +126,15 @@ func (t *tree) place(id trace.SpanID, e errorkind.Exception, onlyStack bool) {
 	default:
 		m.handled = append(m.handled, e)
 	}
+}
+
+// foldIntoChain reports whether a span has recorded a logged exception in another form.
+func (t *tree) foldIntoChain(m *member, e errorkind.Exception) bool {
+	same, ok := t.findInChains(m, e)
+	if ok && m.owner != nil {
+		m.owner.repeats = append(m.owner.repeats, repeat{e, same})
+	}
+	return ok
 }
 
 func (all events) add(within *member, ev event) {

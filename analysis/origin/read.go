@@ -10,6 +10,7 @@ import (
 
 	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/storage/derived"
+	"github.com/clewtrace/clew/storage/dialect/errortext"
 	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -25,7 +26,8 @@ const LinkFields = "nestedSetLeft, nestedSetRight, nestedSetParent, span:parentI
 
 // Fields lists what a search must select for OfMatch and Link, apart from spans.OutcomeFields.
 var Fields = LinkFields + ", kind, resource.service.name, resource.service.namespace, statusMessage, " +
-	"event." + semconv.ExceptionMessage + ", event." + semconv.ExceptionType + ", " + semconv.Fields(semconv.Callee, semconv.URL, storeKeys)
+	"event." + semconv.ExceptionMessage + ", event." + semconv.ExceptionType + ", " + spans.SaidFields + ", " +
+	semconv.Fields(semconv.Callee, semconv.URL, storeKeys)
 
 // OfMatch returns a span of a search result, without its parent.
 func OfMatch(s *spans.Span, outcome derived.Outcome) Span {
@@ -34,6 +36,9 @@ func OfMatch(s *spans.Span, outcome derived.Outcome) Span {
 		Parent: None, Service: s.Namespace + "/" + s.Service, Operation: s.Name, Peer: peerOf(s.Text(semconv.Callee), s.Text(semconv.URL)),
 		CallsStore: s.Text(storeKeys) != "", Kind: s.Kind, Outcome: outcome, Code: s.Code(), Threw: thrown != "",
 		Words: wordsOf(s.Text(semconv.Fact{semconv.ExceptionMessage}), s.Text(semconv.Fact{"statusMessage"}), thrown),
+	}
+	if out.Words == "" && (outcome != derived.OutcomeOK || s.Outcome() != derived.OutcomeOK) {
+		out.Words = wordsIn(s.Said())
 	}
 	out.setTimes(s.Start, s.End)
 	return out
@@ -48,6 +53,8 @@ func peerOf(callee, url string) string {
 func clipped(text string) string { return text[:min(len(text), maxWords)] }
 
 func wordsOf(message, status, class string) string { return clipped(cmp.Or(message, status, class)) }
+
+func wordsIn(said errortext.Span) string { return wordsOf(said.Message("").Text, "", said.Type().Text) }
 
 func (s *Span) setTimes(start, end uint64) {
 	const maxTime = 1 << 61 // so that sums of absurd timestamps do not overflow
@@ -127,7 +134,11 @@ func (s *Span) readError(decoded ptrace.Span) {
 		}
 	}
 	s.Threw = cmp.Or(message, class) != ""
-	s.Words = strings.Clone(wordsOf(message, decoded.Status().Message(), class))
+	words := wordsOf(message, decoded.Status().Message(), class)
+	if words == "" && s.Outcome != derived.OutcomeOK {
+		words = wordsIn(spans.SaidBy(decoded))
+	}
+	s.Words = strings.Clone(words)
 }
 
 func textIn(attributes pcommon.Map, keys ...string) string {

@@ -35,6 +35,10 @@ func (n *Node) ownShape(s ptrace.Span) uint64 {
 	h.WriteString(string(n.Outcome))
 	maphash.WriteComparable(&h, n.Code)
 	h.WriteString(withoutIDs(s.Status().Message()))
+	if n.Failed {
+		said := spans.SaidBy(s)
+		h.WriteString(withoutIDs(said.Sentence()))
+	}
 	for _, key := range semconv.HTTPStatus {
 		if code, ok := s.Attributes().Get(key); ok {
 			h.WriteString(spans.AsString(code))

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/internal/figure"
 	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/semconv"
@@ -161,9 +162,11 @@ func (m *merged) reason(at, side int) string {
 	keep := make([]bool, len(tr.t.Spans))
 	keep[tr.order[m.paths[at].calls[side].span]] = true
 	rs := trace.Decode(tr.t.Only(keep)).ResourceSpans().At(0)
-	f := decoded{rs.Resource(), rs.ScopeSpans().At(0).Spans().At(0)}.fields()
-	text := cmp.Or(f[field{"", "statusMessage"}], f[field{"event", semconv.ExceptionMessage}], f[field{"event", semconv.ExceptionType}], f[field{"span", semconv.ErrorType}])
-	text = cmp.Or(text, tr.endings[tr.order[m.paths[at].calls[side].span]].Code().Label())
+	failed := rs.ScopeSpans().At(0).Spans().At(0)
+	f := decoded{rs.Resource(), failed}.fields()
+	said := spans.SaidBy(failed)
+	text := cmp.Or(f[field{"", "statusMessage"}], f[field{"event", semconv.ExceptionMessage}], f[field{"event", semconv.ExceptionType}], said.Sentence())
+	text = cmp.Or(text, f[field{"span", semconv.ErrorType}], tr.endings[tr.order[m.paths[at].calls[side].span]].Code().Label())
 	if text, _, _ = strings.Cut(text, "\n"); text == "" {
 		return ""
 	}

@@ -2,6 +2,7 @@ package errorcount
 
 import (
 	"context"
+	"slices"
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
@@ -11,6 +12,7 @@ import (
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/derived"
+	"github.com/clewtrace/clew/storage/dialect/errortext"
 	"github.com/clewtrace/clew/storage/rollups/naming"
 )
 
@@ -39,7 +41,7 @@ func readColumns(ctx context.Context, whole storage.Batch, rows storage.Bitmap) 
 		c.rows = append(c.rows, int32(row))
 	}
 	for n, f := range fields {
-		if n == logNameField && !c.ofEvents[logMessageField].any() { // all events have names, which matter only with a message
+		if !c.needs(n) {
 			continue
 		}
 		column, err := columnIfAny(ctx, b, f)
@@ -68,6 +70,17 @@ func readColumns(ctx context.Context, whole storage.Batch, rows storage.Bitmap) 
 	return c, err
 }
 
+// needs reports whether a field matters, given those before it. All spans and events have names, but few need them.
+func (c *columns) needs(field int) bool {
+	switch field {
+	case eventNameField:
+		return c.ofEvents[logMessageField].any() || c.ofEvents[levelField].any()
+	case nameField:
+		return slices.Contains(c.numbers[kindField].values, uint64(ptrace.SpanKindInternal))
+	}
+	return true
+}
+
 func (c *columns) set(field int, column storage.Column) {
 	switch field {
 	case statusField, kindField:
@@ -76,7 +89,8 @@ func (c *columns) set(field int, column storage.Column) {
 		c.attributes[field] = pick(column, c.rows, attributeOf)
 	case versionField:
 		c.texts[field] = pick(column, c.rows, versionOf)
-	case exceptionTypeField, exceptionMessageField, stackField, logKindField, logObjectField, logMessageField, logStackField, logNameField:
+	case exceptionTypeField, exceptionMessageField, stackField, logKindField, logObjectField, logMessageField, logStackField,
+		levelField, summaryField, eventNameField:
 		c.ofEvents[field] = pick(column, c.rows, func(v storage.Value) []storage.Value { return v.List })
 	default:
 		c.texts[field] = pick(column, c.rows, textOf)
@@ -126,11 +140,17 @@ func (c *columns) span(i int) *Span {
 	s.Extra = c.weights.Of(int(c.rows[i])) - 1
 	s.Service = c.texts[serviceField].at(i)
 	s.Operation = c.operations.at(i)
+	s.Name = c.texts[nameField].at(i)
 	s.Version = c.texts[versionField].at(i)
 	for n := range s.Code {
 		s.Code[n] = c.texts[firstCodeField+n].at(i)
 	}
 	c.setCallee(&s.Span, i)
+	s.StatusMessage = c.texts[messageField].at(i)
+	c.setSaid(&s.Said, i)
+	if c.facts != nil {
+		s.Answer = c.facts[c.rows[i]].Code()
+	}
 	statusIsError := c.numbers[statusField].at(i) == storage.StatusError
 	s.Exceptions = c.appendExceptions(s.Exceptions[:0], i)
 	if len(s.Exceptions) == 0 {
@@ -139,7 +159,6 @@ func (c *columns) span(i int) *Span {
 	if len(s.Exceptions) > 0 {
 		return s
 	}
-	s.StatusMessage = c.texts[messageField].at(i)
 	s.ErrorType = c.attributes[errorTypeField].at(i)
 	if !statusIsError {
 		c.setAnswer(&s.Span, i)
@@ -150,9 +169,6 @@ func (c *columns) span(i int) *Span {
 // setAnswer sets how the i-th span has ended without the error status.
 func (c *columns) setAnswer(s *errorkind.Span, i int) {
 	s.Unmarked = true
-	if c.facts != nil {
-		s.Answer = c.facts[c.rows[i]].Code()
-	}
 	valueOf := func(key string) traceql.Value {
 		if key == fields[oldHTTPStatusField].Key {
 			return c.attributes[oldHTTPStatusField].at(i)
@@ -167,18 +183,34 @@ func (c *columns) setAnswer(s *errorkind.Span, i int) {
 	}
 }
 
-// readCodes sets the facts, if a span needs its code because it lacks the error status.
+// readCodes sets the facts, if the rules have outcomes.
 func (c *columns) readCodes(ctx context.Context, whole storage.Batch) (err error) {
 	if !derived.FromContext(ctx).HasOutcomes() {
 		return nil
 	}
-	for i := range c.rows {
-		if c.numbers[statusField].at(i) != storage.StatusError {
-			c.facts, err = derived.ReadFacts(storage.WithFields(ctx, derived.FactFields(ctx)), whole)
-			return err
-		}
+	c.facts, err = derived.ReadOutcomes(ctx, whole)
+	if c.facts == nil {
+		c.facts = make([]derived.Facts, whole.Rows())
 	}
-	return nil
+	return err
+}
+
+// setSaid sets what the i-th span says outside of exceptions and its status.
+func (c *columns) setSaid(said *errortext.Span, i int) {
+	for n := range said.Tags {
+		said.Tags[n] = c.texts[firstTagField+n].at(i)
+	}
+	texts := func(field int) (list []string) {
+		for _, v := range c.ofEvents[field].at(i) {
+			if v.Type == storage.Text {
+				list = append(list, v.Text)
+			}
+		}
+		return list
+	}
+	if levels := texts(levelField); levels != nil {
+		said.SetEvents(texts(eventNameField), levels, texts(summaryField))
+	}
 }
 
 // appendExceptions appends the events of the i-th span that have the type or the message of an exception.
@@ -201,7 +233,7 @@ func (c *columns) appendErrorLogs(list []errorkind.Exception, i int, statusIsErr
 	values := func(field int) []storage.Value { return c.ofEvents[field].at(i) }
 	for event := range max(len(values(logKindField)), len(values(logObjectField)), len(values(logMessageField))) {
 		text := func(field int) string { return textOf(ofEvent(values(field), event)) }
-		log := errorkind.Log{Name: text(logNameField), Kind: text(logKindField), Object: text(logObjectField), Message: text(logMessageField), Stack: text(logStackField)}
+		log := errorkind.Log{Name: text(eventNameField), Kind: text(logKindField), Object: text(logObjectField), Message: text(logMessageField), Stack: text(logStackField)}
 		e, ok := log.Exception(statusIsError)
 		if ok {
 			list = append(list, e)

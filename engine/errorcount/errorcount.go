@@ -47,14 +47,18 @@ type Request struct {
 	// ask with the condition in that place. A querier that scans spans may cache those errors too.
 	Apart      string `cbor:",omitempty"`
 	Start, End uint64
+	// Refusals selects the refused spans. Without it, errorkind.Refused does. The errors of the inner spans below them count
+	// only with OfRefusals, which leaves out all spans that are neither. See errorkind.IsInner.
+	Refusals   string `cbor:",omitempty"`
+	OfRefusals bool   `cbor:",omitempty"`
 	// Step is the interval between the points of a group.
 	Step time.Duration
 	// Stacks asks for the stack traces of examples.
 	Stacks bool
 	// Groups limits the groups, and Messages those that differ only in their messages and peers.
 	Groups, Messages int
-	// Listed limits the groups of the answer. If Group is not empty, only the group with that ID is listed, or
-	// else those that have it as their FormerID.
+	// Listed limits the groups of the answer. If Group is not empty, only the group with that ID is listed, and
+	// then those whose errors had that ID in an earlier release.
 	Listed int
 	Group  string
 	// If Known is not empty, the answer has Last instead of groups. Known has the IDs of an earlier answer.

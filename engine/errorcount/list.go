@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/clewtrace/clew/engine/errorkind"
+	"github.com/clewtrace/clew/storage/dialect/errortext"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -73,7 +74,10 @@ func (e *example) bytes() int64 {
 }
 
 // The memory of a kind and of a cell without their texts, with their entries in the maps of a Builder.
-const kindBytes, cellBytes = 500, 160
+const (
+	kindBytes = 650
+	cellBytes = 160
+)
 
 // Bytes estimates the memory of the list.
 func (l *List) Bytes() int64 { return l.bytes + int64(8*cap(l.starts)+4*cap(l.cellOf)) }
@@ -100,14 +104,14 @@ type Builder struct {
 
 	list           List
 	examplesBefore uint64 // 0: no bound
-	kindByID       map[string]int32
+	kindAt         map[errorkind.Variant]int32
 	cellNumbers    map[cell]uint32
 }
 
 // NewBuilder returns an empty Builder. Its examples start before examplesBefore, unless that is 0. A Table needs
 // the newest examples before the end of its request.
 func NewBuilder(examplesBefore uint64) *Builder {
-	return &Builder{examplesBefore: examplesBefore, kindByID: map[string]int32{}, cellNumbers: map[cell]uint32{}}
+	return &Builder{examplesBefore: examplesBefore, kindAt: map[errorkind.Variant]int32{}, cellNumbers: map[cell]uint32{}}
 }
 
 // Bytes estimates the memory of the Builder.
@@ -155,10 +159,21 @@ func (b *Builder) add(classifier *errorkind.Worker, n int, span func(i int) *Spa
 	return found
 }
 
+// ClassOf returns the class of an exception in the span. The span's own message cannot stand for that of one of several.
+func (s *Span) ClassOf(classifier *errorkind.Worker, e *errorkind.Exception) *errorkind.Class {
+	if len(s.Exceptions) < 2 || e.Message != "" {
+		return classifier.OfException(&s.Span, e)
+	}
+	silent := s.Span
+	silent.StatusMessage = ""
+	silent.Said = errortext.Span{}
+	return classifier.OfException(&silent, e)
+}
+
 // eachError yields the errors of a span, with examples that lack their IDs. The same exception twice counts once.
 func (s *Span) eachError(classifier *errorkind.Worker, yield func(class *errorkind.Class, first bool, e example)) {
 	if len(s.Exceptions) == 0 {
-		yield(classifier.OfFailure(&s.Span), true, example{start: s.Start, message: s.StatusMessage})
+		yield(classifier.OfFailure(&s.Span), true, example{start: s.Start, message: s.Message().Text})
 	}
 	var seen map[string]bool
 	if len(s.Exceptions) > 1 {
@@ -166,7 +181,7 @@ func (s *Span) eachError(classifier *errorkind.Worker, yield func(class *errorki
 	}
 	for k := range s.Exceptions {
 		e := &s.Exceptions[k]
-		class := classifier.OfException(&s.Span, e)
+		class := s.ClassOf(classifier, e)
 		if !seen[class.ID] {
 			yield(class, k == 0, example{start: s.Start, message: e.Message, stack: e.Stack})
 		}
@@ -213,10 +228,11 @@ func (b *Builder) offer(kind int32, e *example) {
 
 // number returns the index of a kind in the list.
 func (b *Builder) number(c *errorkind.Class) int32 {
-	n, ok := b.kindByID[c.ID]
+	n, ok := b.kindAt[c.Variant()]
 	if !ok {
 		n, b.list.bytes = int32(len(b.list.kinds)), b.list.bytes+kindBytes+int64(c.TextBytes())
-		b.kindByID[c.ID], b.list.kinds = n, append(b.list.kinds, listedKind{Class: c})
+		b.kindAt[c.Variant()] = n
+		b.list.kinds = append(b.list.kinds, listedKind{Class: c})
 	}
 	return n
 }

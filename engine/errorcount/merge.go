@@ -59,6 +59,11 @@ type merged struct {
 // add adds the errors of another group, which has no span in common with this one.
 func (m *merged) add(o *PartGroup) {
 	g, more := m.Group, o.Group
+	formerID := ""
+	if g.ID == more.ID {
+		formerID = more.FormerID
+	}
+	g.addVariant(more.Code, formerID, more.Succession)
 	// Hexadecimal IDs are ordered like the bytes that example.isNewerThan compares.
 	if g.Count == 0 || cmp.Or(cmp.Compare(o.Start, m.Start), strings.Compare(g.Example.Trace, more.Example.Trace), strings.Compare(g.Example.Span, more.Example.Span)) > 0 {
 		g.Example, m.Start = more.Example, o.Start

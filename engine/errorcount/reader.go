@@ -10,6 +10,7 @@ import (
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/derived"
+	"github.com/clewtrace/clew/storage/dialect/errortext"
 	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -27,6 +28,7 @@ type Reader struct {
 	ofSummaries *engine.Program // nil if summaries cannot answer
 	byOutcome   bool            // only summaries under rules with outcomes can, and otherwise only the others
 	except      SpanSet
+	refusals    refusals
 	classifier  errorkind.Classifier
 }
 
@@ -38,7 +40,10 @@ func NewReader(req *Request) (*Reader, error) {
 	}
 	r := &Reader{Derived: parts, filter: filter, except: req.Except}
 	r.ofSummaries, r.byOutcome = summaryProgram(req)
-	return r, r.setKeys(req)
+	if err := r.setKeys(req); err != nil {
+		return nil, err
+	}
+	return r, r.setRefusals(req)
 }
 
 // Compile compiles the condition of a request, for spans of any time. It also returns the parts of the tenant's
@@ -59,6 +64,7 @@ func Compile(where string) (*engine.Program, derived.Parts, error) {
 const (
 	statusField = iota
 	kindField
+	nameField
 	messageField
 	errorTypeField
 	httpStatusField
@@ -72,9 +78,12 @@ const (
 	logObjectField
 	logMessageField
 	logStackField
-	logNameField
+	levelField
+	summaryField
+	eventNameField
 	firstCodeField
-	numFields = firstCodeField + len(errorkind.CodeKeys)
+	firstTagField = firstCodeField + len(errorkind.CodeKeys)
+	numFields     = firstTagField + len(errortext.Tags)
 )
 
 // fields are read for the spans that have errors.
@@ -82,6 +91,7 @@ var fields = func() []storage.Field {
 	list := []storage.Field{
 		statusField:           {Of: storage.OfStatus},
 		kindField:             {Of: storage.OfKind},
+		nameField:             {Of: storage.OfName},
 		messageField:          {Of: storage.OfStatusMessage},
 		errorTypeField:        {Of: storage.OfSpan, Key: semconv.ErrorType},
 		httpStatusField:       {Of: storage.OfSpan, Key: semconv.HTTPStatus[0]},
@@ -95,9 +105,14 @@ var fields = func() []storage.Field {
 		logObjectField:        {Of: storage.OfEvent, Key: errorkind.LogObjectKey},
 		logMessageField:       {Of: storage.OfEvent, Key: errorkind.LogMessageKey},
 		logStackField:         {Of: storage.OfEvent, Key: errorkind.LogStackKey},
-		logNameField:          {Of: storage.OfEventName},
+		levelField:            {Of: storage.OfEvent, Key: errortext.LevelKey},
+		summaryField:          {Of: storage.OfEvent, Key: errortext.SummaryKey},
+		eventNameField:        {Of: storage.OfEventName},
 	}
 	for _, key := range errorkind.CodeKeys {
+		list = append(list, storage.Field{Of: storage.OfSpan, Key: key})
+	}
+	for _, key := range semconv.ErrorTags {
 		list = append(list, storage.Field{Of: storage.OfSpan, Key: key})
 	}
 	return list
@@ -106,7 +121,11 @@ var fields = func() []storage.Field {
 var startField, spanIDField = storage.Field{Of: storage.OfStart}, storage.Field{Of: storage.OfSpanID}
 
 func detailFields(ctx context.Context) []storage.Field {
-	return slices.Concat(fields, calleeNameFields, []storage.Field{startField, spanIDField}, derived.OperationFields(ctx), derived.WeightFields(ctx))
+	all := slices.Concat(fields, calleeNameFields, []storage.Field{startField, spanIDField}, derived.OperationFields(ctx), derived.WeightFields(ctx))
+	if derived.FromContext(ctx).HasOutcomes() {
+		return append(all, derived.OutcomeFields()...)
+	}
+	return all
 }
 
 // Reads returns the fields that Read is likely to read of a batch.
@@ -157,10 +176,14 @@ func (r *Reader) Read(ctx context.Context, b storage.Batch, traces, except stora
 	if own, err = c.leaveOut(ctx, b, rows, own, r.except); err != nil {
 		return err
 	}
-	if err := r.add(ctx, b, c, own, to); err != nil {
+	misplaced, err := r.refusals.misplaced(ctx, b, c)
+	if err != nil {
 		return err
 	}
-	return r.add(ctx, b, c, apart, to.Apart)
+	if err := r.add(ctx, b, c, withoutMisplaced(own, misplaced), to); err != nil {
+		return err
+	}
+	return r.add(ctx, b, c, withoutMisplaced(apart, misplaced), to.Apart)
 }
 
 // add adds the spans with some indexes in c.rows.

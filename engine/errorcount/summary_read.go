@@ -13,7 +13,11 @@ import (
 )
 
 // The smallest sizes of a stored class, cell and error.
-const minClassBytes, minCellBytes, minErrorBytes = 22, 35, 8
+const (
+	minClassBytes = 30
+	minCellBytes  = 35
+	minErrorBytes = 8
+)
 
 // The memory that reading takes for a cell with its values in the columns of a condition, and for an error while
 // the Builder grows and is copied into a List.
@@ -101,7 +105,7 @@ func (r *Reader) excepts(start uint64, hash uint32) bool {
 func (b *Builder) addStored(c *storedCell, class *errorkind.Class, start uint64) {
 	if c.number == 0 {
 		own := c.cell
-		kind, known := b.kindByID[class.ID]
+		kind, known := b.kindAt[class.Variant()]
 		if !known {
 			kind = b.number(class.Clone())
 		}

@@ -38,7 +38,7 @@ func TestSummaryIsCharged(t *testing.T) {
 
 // FuzzSummary reads any bytes as a summary, with a condition that decodes the facets.
 func FuzzSummary(f *testing.F) {
-	kept, err := os.ReadFile("../../querier/testdata/own-errors1")
+	kept, err := os.ReadFile("../../querier/testdata/own-errors2")
 	if err != nil {
 		f.Fatal(err)
 	}

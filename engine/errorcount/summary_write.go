@@ -38,7 +38,7 @@ const summaryErrorBytes, summaryCellBytes = 16, 300
 type Summarizer struct {
 	reader   *Reader
 	classes  []*errorkind.Class
-	kindByID map[string]int32
+	kindAt   map[errorkind.Variant]int32
 	cells    []summaryCell
 	cellAt   map[summaryCell]int
 	examples []example // by cell
@@ -53,7 +53,7 @@ type Summarizer struct {
 // NewSummarizer returns a Summarizer for a block whose spans start at base or later.
 func NewSummarizer(rules *derived.Rules, base uint64) (*Summarizer, error) {
 	r, err := NewReader(&Request{Where: errorkind.AnyError(rules)})
-	return &Summarizer{reader: r, base: base, kindByID: map[string]int32{}, cellAt: map[summaryCell]int{}}, err
+	return &Summarizer{reader: r, base: base, kindAt: map[errorkind.Variant]int32{}, cellAt: map[summaryCell]int{}}, err
 }
 
 // Fields returns the fields that Add is likely to read.
@@ -95,8 +95,15 @@ func (s *Summarizer) Add(ctx context.Context, b storage.Batch) error {
 	if err != nil {
 		return err
 	}
+	misplaced, err := s.reader.refusals.misplaced(ctx, b, c)
+	if err != nil {
+		return err
+	}
 	classifier, at := s.reader.classifier.Worker(), uint32(0)
 	for i := range c.rows {
+		if misplaced != nil && misplaced[i] {
+			continue
+		}
 		row := int(c.rows[i])
 		for traces.First[at+1] <= uint32(row) {
 			at++
@@ -114,10 +121,11 @@ func (s *Summarizer) Add(ctx context.Context, b storage.Batch) error {
 }
 
 func (s *Summarizer) number(c *errorkind.Class) int32 {
-	n, known := s.kindByID[c.ID]
+	n, known := s.kindAt[c.Variant()]
 	if !known {
 		n = int32(len(s.classes))
-		s.kindByID[c.ID], s.classes = n, append(s.classes, c)
+		s.kindAt[c.Variant()] = n
+		s.classes = append(s.classes, c)
 		s.bytes += kindBytes + int64(c.TextBytes())
 	}
 	return n

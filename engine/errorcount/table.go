@@ -75,11 +75,19 @@ func (t *Table) Add(l *List) {
 	}
 	groupOf := make([]*Group, len(l.kinds))
 	for _, n := range mostFrequentFirst(byKind) {
-		if groupOf[n] = t.groupOf(&l.kinds[n]); groupOf[n] == nil {
+		k := &l.kinds[n]
+		g := t.groupOf(k)
+		if g == nil {
 			t.out.Ungrouped += byKind[n].Count
-		} else {
-			groupOf[n].offer(l.kinds[n].newest)
+			continue
 		}
+		groupOf[n] = g
+		g.offer(k.newest)
+		formerID := ""
+		if g.ID == k.ID {
+			formerID = k.FormerID()
+		}
+		g.addVariant(k.Code, formerID, k.Succession(t.req.Group))
 	}
 	for _, n := range mostFrequentFirst(byCell) {
 		if g := groupOf[l.cells[n].kind]; g != nil {
@@ -173,9 +181,15 @@ func (t *Table) Answer() *Answer {
 // list sets the fields that name the groups.
 func (a *Answer) list(req *Request, groups map[string]*Group) {
 	a.Known, a.Oldest = slices.Sorted(maps.Keys(groups)), int64(req.End/1e6)
+	least := errorkind.SincePeers
+	for _, g := range groups {
+		if g.ID == req.Group || g.Succession == errorkind.SinceCodes {
+			least = errorkind.SinceCodes
+		}
+	}
 	for _, g := range groups {
 		a.Oldest = min(a.Oldest, g.First)
-		succeeds := g.FormerID == req.Group && groups[req.Group] == nil
+		succeeds := g.Succession >= least || least == errorkind.SincePeers && g.FormerID == req.Group // as from an older querier
 		if req.Group == "" || g.ID == req.Group || succeeds {
 			g.keepLargestShares()
 			a.Groups = append(a.Groups, g)
@@ -184,6 +198,9 @@ func (a *Answer) list(req *Request, groups map[string]*Group) {
 	slices.SortFunc(a.Groups, func(a, b *Group) int {
 		return cmp.Or(Weighted(b.Count, b.Extra)-Weighted(a.Count, a.Extra), cmp.Compare(b.Last, a.Last), strings.Compare(a.ID, b.ID))
 	})
+	if at := slices.Index(a.Groups, groups[req.Group]); at > 0 {
+		a.Groups = slices.Insert(slices.Delete(a.Groups, at, at+1), 0, groups[req.Group])
+	}
 	a.Unlisted = max(len(a.Groups)-req.Listed, 0)
 	a.Groups = a.Groups[:len(a.Groups)-a.Unlisted]
 }

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/clewtrace/clew/storage/dialect/errortext"
 	"github.com/clewtrace/clew/storage/rollups/naming"
 )
 
@@ -153,7 +154,7 @@ var networkStarts = func() (masks [3][256]uint32) {
 func isAboutNetwork(message string) bool {
 	s := message[:min(len(message), maxScanned)]
 	for i := 0; i < len(s)-2; i++ {
-		if networkStarts[0][s[i]]&networkStarts[1][s[i+1]]&networkStarts[2][s[i+2]] != 0 && hasAnyPrefix(s[i:], networkWords) {
+		if networkStarts[0][s[i]]&networkStarts[1][s[i+1]]&networkStarts[2][s[i+2]] != 0 && errortext.HasAnyPrefix(s[i:], networkWords) {
 			return true
 		}
 	}

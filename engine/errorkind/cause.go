@@ -33,8 +33,7 @@ type root struct {
 // origin returns where the error of a stack trace arose, and its root cause if it wraps one.
 // The place is the root cause's innermost frame of the application. If it has none, the place
 // is that of the nearest wrapper with one.
-func origin(stack, field string) (Place, Cause) {
-	c := readChain(stack)
+func (c chain) origin(field string) (Place, Cause) {
 	var roots []root
 	for _, l := range c {
 		if !l.wraps && l.wrapper != nil {
@@ -45,7 +44,7 @@ func origin(stack, field string) (Place, Cause) {
 		if len(c) == 0 {
 			return Place{}, Cause{}
 		}
-		return c[len(c)-1].frame.place(field), Cause{}
+		return c[len(c)-1].nearestFrame().place(field), Cause{}
 	}
 	roots = distinct(roots)
 	at := roots[0].link
@@ -55,13 +54,6 @@ func origin(stack, field string) (Place, Cause) {
 		}
 	}
 	return at.nearestFrame().place(field), causeOf(roots, field)
-}
-
-func (l *link) nearestFrame() frame {
-	for l.frame == (frame{}) && l.wrapper != nil {
-		l = l.wrapper
-	}
-	return l.frame
 }
 
 // distinct sorts root causes and removes duplicates, because the order and the number of
@@ -113,7 +105,9 @@ func causeInMessage(typ, message, field string) Cause {
 	first, rest, _ := strings.Cut(strings.TrimSpace(message), "\n")
 	first = strings.TrimSpace(first)
 	if strings.Contains(rest, "Caused by") || strings.Contains(rest, "[cause]") || strings.Contains(rest, "---> ") {
-		if _, c := origin(message, field); c != (Cause{}) {
+		quoted := readChain(message)
+		quoted.useFormerFrames() // they are not shown, and so need not change any ID
+		if _, c := quoted.origin(field); c != (Cause{}) {
 			return c
 		}
 	}

@@ -3,14 +3,16 @@ package errorkind
 import (
 	"regexp"
 	"strings"
+
+	"github.com/clewtrace/clew/storage/dialect/errortext"
 )
 
 // link is one of the exceptions that a stack trace prints.
 type link struct {
 	typ, message string
-	frame        frame // the innermost application frame
-	wrapper      *link // nil for the outermost
-	wraps        bool  // it has a cause, so it is not a root cause
+	frames
+	wrapper *link // nil for the outermost
+	wraps   bool  // it has a cause, so it is not a root cause
 	// handled is set if the wrapper was raised while this exception was being handled, and does not name
 	// it as its cause.
 	handled bool
@@ -89,8 +91,8 @@ func (r *chainReader) read(line string, indent int) {
 	if !ok {
 		f, ok = r.phpFrame(line)
 	}
-	if ok && !f.library && r.current.frame == (frame{}) {
-		r.current.frame = f
+	if ok {
+		r.current.offer(f)
 	}
 	if messageNext && !ok && indent == 0 && line != phpFrames {
 		r.current.message = line[:min(len(line), maxScanned)]
@@ -232,7 +234,7 @@ func (r *chainReader) phpFrame(line string) (frame, bool) {
 		return frame{}, false
 	}
 	f := frame{function: m[2], path: r.phpPath, pathFirst: true}
-	f.library = !strings.HasSuffix(f.path, ".php") || containsAny(f.path, phpLibraries)
+	f.library = !strings.HasSuffix(f.path, ".php") || errortext.ContainsAny(f.path, errortext.PHPPaths)
 	if r.phpPath = m[1]; m[1] == "" {
 		r.phpPath = "[none]"
 	}

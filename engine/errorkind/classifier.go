@@ -2,6 +2,7 @@ package errorkind
 
 import (
 	"encoding/binary"
+	"strconv"
 	"strings"
 	"sync"
 
@@ -55,19 +56,21 @@ func (w *Worker) OfException(s *Span, e *Exception) *Class {
 	w.begin(s, 'e', templated, e.Type, message, before, after)
 	w.key = append(w.key, byte(e.source))
 	w.addPeer(s.peerOf(e.Message))
+	if said := s.messageFor(e); said.Text != "" {
+		w.add(said.Field, template(said.Text), template(said.Sent))
+	}
 	return w.classify(func() Kind { return OfException(s, e) })
 }
 
 // OfFailure returns the class of the kind that the function OfFailure returns.
 func (w *Worker) OfFailure(s *Span) *Class {
-	message, templated := essence(s.StatusMessage)
-	w.begin(s, 'f', templated, message, s.Service, s.Operation, s.HTTPKey)
-	answer := ""
-	if s.Unmarked {
-		answer = s.Answer.String()
+	said := s.Message()
+	message, templated := essence(said.Text)
+	w.begin(s, 'f', templated, message, said.Field, s.Said.Type().Text, s.Service, s.Operation, s.formerName(), s.HTTPKey, strconv.FormatBool(s.Unmarked))
+	if said.Sent != said.Text {
+		w.add(said.Sent)
 	}
-	w.add(answer)
-	w.addPeer(s.peerOf(s.StatusMessage))
+	w.addPeer(s.peerOf(said.Sent))
 	for _, v := range [...]*traceql.Value{&s.ErrorType, &s.HTTPStatus} {
 		if w.key = append(w.key, byte(v.Type)); v.Type != traceql.Nil {
 			w.add(v.Text())
@@ -107,6 +110,7 @@ func (w *Worker) begin(s *Span, form byte, templated bool, texts ...string) {
 	if w.key = append(w.key[:0], form, 0); templated {
 		w.key[1] = 1
 	}
+	w.key = binary.AppendUvarint(w.key, uint64(s.Answer))
 	w.add(texts...)
 	w.add(s.Code[:]...)
 }

@@ -1,14 +1,35 @@
 package errorkind
 
-import "github.com/clewtrace/clew/storage/derived"
+import (
+	"go.opentelemetry.io/collector/pdata/ptrace"
+
+	"github.com/clewtrace/clew/storage/derived"
+)
+
+// These TraceQL conditions need rules with outcomes.
+const (
+	// Refused selects the refused spans, without the tenant's rules.
+	Refused = `span:outcome = "refused"`
+	// RefusedCall selects the refused calls that their caller has marked as errors.
+	RefusedCall = "status = error && (kind = client || kind = producer) && " + Refused
+	// Inner selects the spans for which IsInner is true.
+	Inner = `(kind = internal || kind = unspecified) && span:code = nil && span:outcome != "cancelled"`
+)
+
+// IsInner reports whether a span is a step of a request, which does not show how that was answered. If the nearest other span
+// above it was refused, its errors belong to that refusal: frameworks refuse a request by throwing an exception.
+func IsInner(kind ptrace.SpanKind, outcome derived.Outcome, code derived.Code) bool {
+	isInternal := kind == ptrace.SpanKindInternal || kind == ptrace.SpanKindUnspecified
+	return isInternal && code == 0 && outcome != derived.OutcomeCancelled
+}
 
 // AnyError returns the TraceQL condition for all spans that have errors: those that have failed, and those with an exception,
-// unless that belongs to a refusal or to a client that has left. It can be an operand of &&.
+// unless that belongs to a refusal or to a client that has left. It also has RefusedCall. It can be an operand of &&.
 func AnyError(r *derived.Rules) string {
 	thrown := HasException + " || " + hasErrorLog
 	if r.HasOutcomes() {
 		isNoFault := r.OutcomeCondition(derived.OutcomeRefused) + " || " + r.OutcomeCondition(derived.OutcomeCancelled)
-		thrown = "((" + thrown + ") && !(" + isNoFault + "))"
+		thrown = "((" + thrown + ") && !(" + isNoFault + ")) || (" + RefusedCall + ")"
 	}
 	return "(" + r.OutcomeCondition(derived.OutcomeFailed) + " || " + thrown + ")"
 }

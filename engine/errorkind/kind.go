@@ -1,5 +1,5 @@
 // Package errorkind decides which errors belong together: by their type, their message without numbers and
-// IDs, their root cause, their code location and the peer that was called.
+// IDs, their status code, their root cause, their code location and the peer that was called.
 package errorkind
 
 import (
@@ -8,8 +8,10 @@ import (
 	"encoding/hex"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups/naming"
 	"github.com/clewtrace/clew/storage/semconv"
 )
@@ -19,13 +21,18 @@ type Kind struct {
 	// Exception is false for spans that failed without an exception.
 	Exception bool `json:"exception"`
 	// Type is exception.type or error.type, or for example "HTTP 503" for a span that has failed only by its
-	// code. Message is exception.message or the status message.
+	// code. Message is exception.message, the status message, or what a library or a proxy says instead.
 	Type    string `json:"type,omitempty"`
 	Message string `json:"message,omitempty"`
+	// Code is the status code of the spans, such as "HTTP 503" or "gRPC UNAVAILABLE". A group of exceptions with "HTTP 500"
+	// may also have spans without a code.
+	Code string `json:"code,omitempty"`
+	// Refused is set if Code is that of a refusal.
+	Refused bool `json:"refused,omitempty"`
 	// Place is the code location of the error, or of its root cause if it has one.
 	Place Place `json:"place,omitzero"`
 	Cause Cause `json:"cause,omitzero"`
-	// Service and Operation distinguish failed spans that have neither type nor message.
+	// Service and Operation distinguish failed spans that have neither a type nor a message of their own.
 	Service   string `json:"service,omitempty"`
 	Operation string `json:"operation,omitempty"`
 	// Peer is the other end of a failed call: its name or address. If only the message has an IP address, it is
@@ -37,11 +44,14 @@ type Kind struct {
 	typeIs         string // the TraceQL condition for Type
 	unmarked       bool   // the spans have no exception, and lack the error status
 	peerBy, peerIs string // see peer
+	codeIs         string // the condition for Code, unless that is implied or not required
+	messageIs      string // the condition for Message, if that is not in the usual field
+	former         formerIDs
 }
 
-// Grouping is the version of the rules by which errors get their IDs. Version 0 knew no peers, and version 1 no
-// error logs of OpenTracing. Stored summaries are named by it, so a new version has them made again.
-const Grouping = 2
+// Grouping is the version of the rules by which errors get their IDs. Version 0 knew no peers, version 1 no error logs
+// of OpenTracing, and version 2 neither codes nor package errortext. Stored summaries are named by it, so a new version has them made again.
+const Grouping = 3
 
 // ID returns the group ID, which does not depend on the process or the time range.
 func (k Kind) ID() string {
@@ -50,19 +60,20 @@ func (k Kind) ID() string {
 	if k.Peer != "" { // the other groups keep their released IDs
 		text = fmt.Appendf(text, " peer %q %q", k.Peer, k.peerBy)
 	}
+	if k.codeIs != "" || k.messageIs != "" {
+		text = fmt.Appendf(text, " with %q %q", k.codeIs, k.messageIs)
+	}
 	sum := sha256.Sum256(text)
 	return hex.EncodeToString(sum[:8])
 }
 
-// FormerID returns the ID that the errors of a peer had in Grouping 0, together with those of other peers. It is
-// empty for errors without a peer.
-func (k Kind) FormerID() string {
-	if k.Peer == "" {
-		return ""
+// setCode shows a code. If it divides, errors with other codes are of other kinds.
+func (k *Kind) setCode(code derived.Code, divides bool) {
+	k.Code = code.Label()
+	k.Refused = code.Outcome() == derived.OutcomeRefused
+	if code != 0 && divides {
+		k.codeIs = "span:code = " + strconv.Itoa(int(code))
 	}
-	k.Mixed = false // a family that has a peer mixes no messages
-	k.setPeer(peer{})
-	return k.ID()
 }
 
 func (k *Kind) setPeer(p peer) {
@@ -94,6 +105,10 @@ func (k Kind) Family() Kind {
 	}
 	k.setPeer(peers)
 	k.Message, k.Mixed = "", true
+	if field, _, ok := strings.Cut(k.messageIs, " "); ok {
+		k.messageIs = field + " != nil"
+	}
+	k.former = formerIDs{id: k.former.family}
 	// Which of several root causes comes first depends on their types, not on their messages.
 	k.Cause = Cause{Type: k.Cause.Type, kinds: k.Cause.kinds, typeIs: k.Cause.typeIs, is: k.Cause.typeIs}
 	return k
@@ -107,14 +122,15 @@ func (k Kind) hasFamily() bool { return k.hasMessage() || k.Peer != "" }
 // Where returns a TraceQL condition that matches all errors of this Kind. It may match others too, because
 // a Gap matches anything and a frame may be anywhere in the stack.
 func (k Kind) Where() string {
-	message := ""
+	message := k.messageIs
 	if k.Exception {
-		if k.Message != "" {
+		if k.Message != "" && message == "" {
 			message = matches(k.exceptionMessageField(), k.Message)
 		}
-		return And(cmp.Or(And(k.typeIs, message, k.Cause.is, k.Place.where), "("+HasException+")"), k.peerIs)
+		return And(cmp.Or(And(k.typeIs, message, k.Cause.is, k.Place.where), "("+HasException+")"), k.peerIs, k.codeIs)
 	}
 	switch {
+	case message != "":
 	case k.Message != "":
 		message = matches("statusMessage", k.Message)
 	case k.Mixed && k.Peer == "":
@@ -133,7 +149,7 @@ func (k Kind) Where() string {
 	case k.unmarked:
 		failed = "kind = server && status = unset"
 	}
-	return And(failed, ofService(k.Service), operation, k.typeIs, message, k.Cause.is, k.Place.where, k.peerIs, typeField+" = nil && "+messageField+" = nil")
+	return And(failed, ofService(k.Service), operation, k.typeIs, message, k.Cause.is, k.Place.where, k.peerIs, k.codeIs, typeField+" = nil && "+messageField+" = nil")
 }
 
 // WhereLogged returns a condition for the log records that may have an exception of this Kind. It needs only the

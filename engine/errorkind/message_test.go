@@ -8,6 +8,7 @@ import (
 	"testing"
 	"unicode/utf8"
 
+	"github.com/clewtrace/clew/storage/dialect/errortext"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
@@ -84,7 +85,7 @@ func TestShortcuts(t *testing.T) {
 		for range rnd.IntN(8) {
 			s += parts[rnd.IntN(1+rnd.IntN(len(parts)))]
 		}
-		if isAboutNetwork(s) != containsAny(s, networkWords) {
+		if isAboutNetwork(s) != errortext.ContainsAny(s, networkWords) {
 			t.Fatalf("%q is about the network: %t", s, isAboutNetwork(s))
 		}
 		for at, end := 0, proseLength(s); at < end; {

@@ -2,7 +2,10 @@ package errorkind
 
 import (
 	"regexp"
+	"slices"
 	"strings"
+
+	"github.com/clewtrace/clew/storage/dialect/errortext"
 )
 
 // Place is the code location of an error. It omits the line number, which changes between versions.
@@ -103,7 +106,7 @@ func pythonFrame(line string) (frame, bool) {
 	}
 	path, rest, ok := strings.Cut(rest, `", line `)
 	_, function, _ := strings.Cut(rest, ", in ")
-	return frame{function, path, strings.HasPrefix(path, "<") || containsAny(path, pythonLibraries), true}, ok
+	return frame{function, path, strings.HasPrefix(path, "<") || errortext.ContainsAny(path, errortext.PythonPaths), true}, ok
 }
 
 // methodFrame reads what follows "at" in Java and .NET:
@@ -123,7 +126,7 @@ func methodFrame(call string) (frame, bool) {
 	} else if path, ok := withoutLine(inside); ok {
 		f.path = path
 	}
-	f.library = proxy || hasAnyPrefix(f.function, libraryNamespaces)
+	f.library = proxy || errortext.HasAnyPrefix(f.function, errortext.Namespaces)
 	return f, true
 }
 
@@ -153,7 +156,7 @@ func rustFrame(source, previous string) (frame, bool) {
 	if !ok || !strings.HasSuffix(path, ".rs") {
 		return frame{}, false
 	}
-	f := frame{path: path, library: containsAny(path, rustLibraries)}
+	f := frame{path: path, library: errortext.ContainsAny(path, errortext.RustPaths)}
 	if m := rustFunction.FindStringSubmatch(previous); m != nil {
 		f.function = m[1]
 	}
@@ -168,7 +171,7 @@ func nodeFrame(call string) (frame, bool) {
 		function, source = "", call
 	}
 	path, ok := withoutLine(strings.TrimSuffix(source, ")"))
-	library := strings.Contains(path, "node_modules") || hasAnyPrefix(path, []string{"node:", "internal/", "<anonymous>"})
+	library := errortext.ContainsAny(path, errortext.NodePaths) || errortext.HasAnyPrefix(path, []string{"node:", "internal/", "<anonymous>"})
 	return frame{function: function, path: path, library: library}, ok
 }
 
@@ -176,11 +179,11 @@ func nodeFrame(call string) (frame, bool) {
 func rubyFrame(line string) (frame, bool) {
 	source, rest, ok := strings.Cut(strings.TrimPrefix(line, "from "), ":in ")
 	path, numbered := withoutLine(source)
-	if !ok || !numbered || !hasAnyPrefix(rest, []string{"'", "`"}) {
+	if !ok || !numbered || !errortext.HasAnyPrefix(rest, []string{"'", "`"}) {
 		return frame{}, false
 	}
 	function, _, _ := strings.Cut(rest[1:], "'")
-	return frame{function, path, containsAny(path, rubyLibraries), true}, true
+	return frame{function, path, errortext.ContainsAny(path, errortext.RubyPaths), true}, true
 }
 
 // goFrame reads "/src/cart.go:12 +0x1d" below "shop/cart.(*Cart).Add(0xc0001, {0x1, 0x2})".
@@ -197,6 +200,6 @@ func goFrame(line, function string) (frame, bool) {
 	if end < 0 || strings.Contains(function, " ") { // "created by", or no frame
 		return frame{}, false
 	}
-	standard := goStandard[function[:end]] && (function[end] == '/' || !strings.Contains(function, "/")) // go.example.com/… is not
-	return frame{function: function, path: path, library: standard || containsAny(path, goLibraries)}, true
+	standard := slices.Contains(errortext.GoStandard, function[:end]) && (function[end] == '/' || !strings.Contains(function, "/")) // go.example.com/… is not
+	return frame{function: function, path: path, library: standard || errortext.ContainsAny(path, errortext.GoPaths)}, true
 }

@@ -8,7 +8,7 @@ import (
 )
 
 func placeIn(stack string) Place {
-	p, _ := origin(stack, stackField)
+	p, _ := readChain(stack).origin(stackField)
 	return p
 }
 

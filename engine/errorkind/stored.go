@@ -7,10 +7,11 @@ import (
 )
 
 // texts lists the strings of a kind, in the order in which summaries store them.
-func (k *Kind) texts() [17]*string {
+func (k *Kind) texts() [24]*string {
 	c := &k.Cause
 	return [...]*string{&k.Type, &k.Message, &k.Service, &k.Operation, &k.typeIs, &k.Place.Function, &k.Place.File, &k.Place.where,
-		&k.Peer, &k.peerBy, &k.peerIs, &c.Type, &c.Message, &c.kinds, &c.messages, &c.typeIs, &c.is}
+		&k.Peer, &k.peerBy, &k.peerIs, &c.Type, &c.Message, &c.kinds, &c.messages, &c.typeIs, &c.is,
+		&k.Code, &k.codeIs, &k.messageIs, &k.former.id, &k.former.family, &k.former.peerless, &k.former.named}
 }
 
 // Pack writes a class.
@@ -21,6 +22,7 @@ func (c *Class) Pack(w *packing.Writer) {
 	}
 	w.Bool(c.Exception)
 	w.Bool(c.unmarked)
+	w.Bool(c.Refused)
 	w.Uint(uint64(c.Cause.More))
 }
 
@@ -31,6 +33,7 @@ func (c *Class) Unpack(r *packing.Reader) {
 	r.Text(texts[:]...)
 	c.Exception = r.Bool()
 	c.unmarked = r.Bool()
+	c.Refused = r.Bool()
 	c.Cause.More = int(r.Uint())
 }
 

@@ -27,6 +27,9 @@ type errorsAnswer struct {
 	// Probes has the errors of health checks. They are in no other count, and their state is unknown. One may have the ID
 	// of another group.
 	Probes []*errorgroups.Group `json:"probes,omitempty"`
+	// Outcome is set if the parameter group names errors of an earlier release, which now have this outcome. The answer is
+	// then that for the outcome.
+	Outcome derived.Outcome `json:"outcome,omitempty"`
 	// Sidecars has the other names under which the services of the groups have spans.
 	Sidecars map[string][]string `json:"sidecars,omitempty"`
 }
@@ -65,6 +68,7 @@ func (a *api) errorGroups(r *http.Request, t tenant.ID) (answerer, error) {
 		return nil, err
 	}
 	if ofProbes != "" {
+		req := req
 		req.Part = ofProbes
 		req.Apart = errorgroups.Probes{}
 		req.Before = 0
@@ -75,6 +79,20 @@ func (a *api) errorGroups(r *http.Request, t tenant.ID) (answerer, error) {
 		}
 		out.Probes = probes.Groups
 		out.addCompleteness(&probes.Completeness)
+	}
+	for _, outcome := range []derived.Outcome{derived.OutcomeRefused, derived.OutcomeCancelled} {
+		if req.Group == "" || v.Has("outcome") || len(found.Groups)+len(found.Handled)+len(out.Probes) > 0 {
+			break
+		}
+		req.Outcome = outcome
+		other, err := errorgroups.Find(r.Context(), a.q, t, req)
+		if err != nil {
+			return nil, err
+		}
+		if len(other.Groups) > 0 {
+			found = other
+			out.Outcome = outcome
+		}
 	}
 	all := slices.Concat(found.Groups, found.Handled, out.Probes)
 	for _, g := range all {
@@ -132,6 +150,7 @@ func (a *api) errorsRequest(ctx context.Context, t tenant.ID, v url.Values, out 
 		s.reader.AddUnanswered(req.Overrules)
 		return req, "", nil
 	}
+	req.RefusedCalls = true // with a role, the counts are those of failed requests
 	probes, err := failedProbes(ctx, t, s, out)
 	s.reader.AddUnanswered(req.Overrules) // only now has it read all services
 	switch {

@@ -1,16 +1,20 @@
 package clewapi
 
 import (
+	"fmt"
 	"net/http"
 	"slices"
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/analysis/origin"
+	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/analysis/traffic"
+	"github.com/clewtrace/clew/engine/errorkind"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/storage/derived"
+	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -33,6 +37,11 @@ type endedSpan struct {
 	Outcome derived.Outcome `json:"outcome"`
 	// Code is span:code in words, such as "HTTP 404" or "gRPC UNAVAILABLE".
 	Code string `json:"code,omitempty"`
+	// Words is what a library or a proxy says about the outcome outside of the status and of exceptions, such as "the circuit
+	// breaker refused the call (UO)".
+	Words string `json:"words,omitempty"`
+	// Cause is the type and the message of the root cause that the span's last exception wraps.
+	Cause string `json:"cause,omitempty"`
 }
 
 // outcomes lets a client that has the spans of a trace show their outcomes, without knowing any library.
@@ -68,7 +77,8 @@ func (out *outcomesAnswer) add(t *trace.Trace, overrules traffic.Overrules) {
 	for i, s := range trace.DecodeSpans(t, all) {
 		outcome, code := endingOf(i, s)
 		if outcome != derived.OutcomeOK || s.Status().Code() == ptrace.StatusCodeError {
-			out.Spans = append(out.Spans, endedSpan{t.Spans[i].ID.String(), outcome, code.Label()})
+			said := spans.SaidBy(s)
+			out.Spans = append(out.Spans, endedSpan{t.Spans[i].ID.String(), outcome, code.Label(), shortWords(said.Sentence()), shortWords(rootCauseOf(s))})
 		}
 	}
 	if slices.ContainsFunc(out.Spans, func(s endedSpan) bool { return s.Outcome == derived.OutcomeFailed }) {
@@ -77,4 +87,17 @@ func (out *outcomesAnswer) add(t *trace.Trace, overrules traffic.Overrules) {
 		out.Origin = s.ID.String()
 		out.OriginKind = s.Kind
 	}
+}
+
+// shortWords copies the beginning of a text. The span's details have all of it.
+func shortWords(text string) string { return fmt.Sprintf("%.300s", text) }
+
+func rootCauseOf(s ptrace.Span) string {
+	stack := ""
+	for _, e := range s.Events().All() {
+		if v, ok := e.Attributes().Get(semconv.ExceptionStack); ok {
+			stack = v.Str()
+		}
+	}
+	return errorkind.RootCause(stack)
 }

@@ -146,7 +146,7 @@ test('each peer is a row with its echoes, and an echo keeps a row for its own er
 
   const { groups } = await (await fetch(`${app}/api/clew/errors?service=till`)).json();
   await page.goto(`${app}/errors?group=${groups.find((g) => g.peer).formerId}`);
-  await heading('This group is now one for each peer');
+  await heading('This group is now several groups');
   assert.equal(await page.locator('.errors-none a').count(), 2);
 });
 

@@ -22,7 +22,7 @@ const ErrorPartials = "error_partials"
 var cachedErrors = cache.Kind[*errorcount.List]{Name: ErrorPartials, Size: (*errorcount.List).Bytes}
 
 // ErrorsSummary has all errors of a block.
-var ErrorsSummary = view.Summary{Kind: "own-errors1", Rules: errorcount.SummaryRules, Begin: func(ctx context.Context, v view.View) (view.Summarizer, error) {
+var ErrorsSummary = view.Summary{Kind: "own-errors2", Rules: errorcount.SummaryRules, Begin: func(ctx context.Context, v view.View) (view.Summarizer, error) {
 	return errorcount.NewSummarizer(derived.FromContext(ctx), v.Bounds().MinStart)
 }}
 

@@ -20,7 +20,7 @@ var mayNameLibraries = []string{
 	// The frozen rules of released formats.
 	"storage/derived/facts_table.go", "storage/derived/facts_texts.go", "storage/derived/stages_table.go",
 	// The attributes of language models, and the frames of stack traces, decide nothing about requests.
-	"storage/semconv/models.go", "engine/errorkind/libraries.go", "frontend/ui/src/model/layout/stack.ts",
+	"storage/semconv/models.go", "frontend/ui/src/model/layout/stack.ts",
 	// The demo makes spans.
 	"cmd/internal/commands/demo/",
 	// Only tests use these.

@@ -22,7 +22,7 @@ var needed = []struct {
 	facts   []Fact
 }{
 	{ForStatements, []Fact{DBQuery, DBSummary, DBOperation, DBCollection}},
-	{ForErrors, []Fact{HTTPStatus, RPCStatus, Outcome, {
+	{ForErrors, []Fact{HTTPStatus, RPCStatus, Outcome, ErrorTags, {
 		ErrorType, ExceptionType, ExceptionMessage, ExceptionStack, CodeFunction, CodeFile, OldCodeNamespace, OldCodeFunction, OldCodeFile,
 		OpenTracingErrorKind, OpenTracingErrorObject,
 	}}},

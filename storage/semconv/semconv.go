@@ -19,6 +19,7 @@ import (
 
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/dialect"
+	"github.com/clewtrace/clew/storage/dialect/errortext"
 )
 
 // A Fact lists the attributes that may hold one fact, in order of preference. Callers must not modify it.
@@ -99,6 +100,8 @@ var (
 	RPCStatus  = Fact{"rpc.response.status_code", "rpc.grpc.status_code"}
 	// Outcome has the other attributes that say how a call has ended.
 	Outcome = Fact{"otel.status_description", "http.status_text", "grpc.status", dialect.ProxyFlags}
+	// ErrorTags has the attributes in which libraries have the words of an error. Package errortext reads them.
+	ErrorTags = Fact(errortext.Keys())
 
 	HTTPMethod = Fact{"http.request.method", "http.method"}
 	// URL is what a client has requested, and Path is the same at the server.

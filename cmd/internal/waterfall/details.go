@@ -11,6 +11,7 @@ import (
 
 	"github.com/clewtrace/clew/analysis/outline"
 	"github.com/clewtrace/clew/analysis/spans"
+	"github.com/clewtrace/clew/engine/errorkind"
 	"github.com/clewtrace/clew/internal/plural"
 	"github.com/clewtrace/clew/internal/terminal"
 	"github.com/clewtrace/clew/storage/derived"
@@ -83,6 +84,10 @@ func (p *picture) describe(n *outline.Node) {
 	}
 	for _, s := range trace.DecodeSpans(p.trace, []int32{n.Index}) {
 		p.message(n, "  ", s.Status().Message())
+		if n.Failed || n == p.focus {
+			said := spans.SaidBy(s)
+			p.message(n, "  ", said.Sentence())
+		}
 		if n == p.focus {
 			p.attributes("  ", trace.DecodeResource(p.trace, int(n.Resource)).Resource().Attributes())
 			p.attributes("  ", s.Attributes())
@@ -128,6 +133,7 @@ func (p *picture) events(n *outline.Node, s ptrace.Span) {
 			when = short(n.At(uint64(e.Timestamp())).Sub(p.begin))
 		}
 		p.message(n, fmt.Sprintf("  at %s %s ", when, labelOf(e)), summaryOf(e))
+		p.message(n, "    caused by ", errorkind.RootCause(textOf(e.Attributes(), semconv.ExceptionStack)))
 		if n == p.focus {
 			p.attributes("      ", e.Attributes())
 		}

@@ -264,3 +264,17 @@ func TestAnyTrace(t *testing.T) {
 		}
 	}
 }
+
+func TestWordsAndRootCauses(t *testing.T) {
+	b := spans.New()
+	root := add(b, 1, 0, "edge", "GET", server, 0, 100)
+	root.Status().SetCode(ptrace.StatusCodeError)
+	addEvent(root, "exception", spans.Attributes{semconv.ExceptionType: "a.Wrapper", semconv.ExceptionStack: "a.Wrapper\nCaused by: a.Root: no number"})
+	for i, tags := range []spans.Attributes{{"response_flags": "UO"}, {"response_flags": "UH"}, {"error": "No value", "exception": "NoSuchElement"}} {
+		call := add(b, uint64(2+i), 1, "edge", "call", client, time.Duration(10*i), 5)
+		call.Status().SetCode(ptrace.StatusCodeError)
+		spans.Put(call.Attributes(), tags)
+	}
+	expect(t, draw(t, b, Options{Screen: terminal.Screen{Columns: 100}}),
+		"caused by a.Root: no number", "the circuit breaker refused the call (UO)", "ready for the call (UH)", "NoSuchElement: No value")
+}

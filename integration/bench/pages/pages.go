@@ -50,9 +50,9 @@ type stored struct {
 	dataDir string
 }
 
-// Run measures the list of services and the map, on live spans and on a block.
+// Run measures the list of services, the map and Errors, on live spans and on a block.
 func Run(r *harness.Rig, out io.Writer) error {
-	pages := []page{{"services", "services", ""}, {"graph", "graph", ""}}
+	pages := []page{{"services", "services", ""}, {"graph", "graph", ""}, {"Errors", "errors", "stacks=true&echoes=true"}}
 	tours := [][]visit{{{"first", time.Hour, 1}, {"again", time.Hour, 30}, {"then 6 hours", 6 * time.Hour, 1}}}
 	var scenes []scene
 	for _, system := range loadgen.Fleets {

@@ -35,7 +35,7 @@ export interface OTLPLink {
 export const ending = Symbol('ending');
 
 export interface OTLPSpan {
-  [ending]?: { outcome: string; code?: string; isOrigin?: boolean };
+  [ending]?: { outcome: string; code?: string; words?: string; cause?: string; isOrigin?: boolean };
   traceId: string;
   spanId: string;
   parentSpanId?: string;

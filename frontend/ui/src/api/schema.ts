@@ -1463,11 +1463,15 @@ export interface components {
         /** @description Such as `1.5s`, `100ms`, `1h` or `2d`. */
         Duration: string;
         EndedSpan: {
+            /** @description `cause` is the type and the message of the root cause that the span's last exception wraps. */
+            cause?: string;
             /** @description `code` is span:code in words, such as "HTTP 404" or "gRPC UNAVAILABLE". */
             code?: string;
             /** @description `outcome` is span:outcome, or what the tenant's rules make of it. */
             outcome: components["schemas"]["DerivedOutcome"];
             spanId: string;
+            /** @description `words` is what a library or a proxy says about the outcome outside of the status and of exceptions, such as "the circuit breaker refused the call (UO)". */
+            words?: string;
         };
         EnvironmentsResponse: {
             /** @description `environments` has the busiest first. */
@@ -1525,6 +1529,8 @@ export interface components {
         /** @description `ErrorcountGroup` holds the errors of one kind. Times are span start times in Unix milliseconds. */
         ErrorcountGroup: {
             cause?: components["schemas"]["ErrorkindCause"];
+            /** @description `code` is the status code of the spans, such as "HTTP 503" or "gRPC UNAVAILABLE". A group of exceptions with "HTTP 500" may also have spans without a code. */
+            code?: string;
             /**
              * Format: int64
              * @description `count` is the number of spans, each by its weight. A span with the same exception twice counts once. `points` breaks `count` down by step.
@@ -1543,7 +1549,7 @@ export interface components {
             exception: boolean;
             /** Format: int64 */
             first: number;
-            /** @description `formerId` is set if the group has a peer. It is the `id` that earlier releases gave to these errors. */
+            /** @description `formerId` is set if an earlier release gave these errors another `id`. */
             formerId?: string;
             id: string;
             /** Format: int64 */
@@ -1555,11 +1561,11 @@ export interface components {
             lastBefore?: number;
             /** @description `logged` is set if some of the group's spans have exceptions from log records. */
             logged?: boolean;
-            /** @description `type` is exception.type or error.type, or for example "HTTP 503" for a span that has failed only by its code. `message` is exception.message or the status message. */
+            /** @description `type` is exception.type or error.type, or for example "HTTP 503" for a span that has failed only by its code. `message` is exception.message, the status message, or what a library or a proxy says instead. */
             message?: string;
             /** @description `mixed` is set if the errors have too many distinct messages or peers to give each its own group. */
             mixed?: boolean;
-            /** @description `service` and `operation` distinguish failed spans that have neither type nor message. */
+            /** @description `service` and `operation` distinguish failed spans that have neither a type nor a message of their own. */
             operation?: string;
             /** @description `services`, `operations` and `versions` have the largest shares, by descending count. They add up to less than `count` if there are more than 50, or if spans have no version. */
             operations: components["schemas"]["ErrorcountShare"][];
@@ -1571,7 +1577,9 @@ export interface components {
             points: number[];
             /** @description `query` is a TraceQL spanset that finds all errors of the group. It may also find similar errors. */
             query: string;
-            /** @description `service` and `operation` distinguish failed spans that have neither type nor message. */
+            /** @description `refused` is set if `code` is that of a refusal. */
+            refused?: boolean;
+            /** @description `service` and `operation` distinguish failed spans that have neither a type nor a message of their own. */
             service?: string;
             /** @description `services`, `operations` and `versions` have the largest shares, by descending count. They add up to less than `count` if there are more than 50, or if spans have no version. */
             services: components["schemas"]["ErrorcountShare"][];
@@ -1590,7 +1598,7 @@ export interface components {
              * @description `storedCount` is the number of stored spans. It is set only if some were sampled.
              */
             storedCount?: number;
-            /** @description `type` is exception.type or error.type, or for example "HTTP 503" for a span that has failed only by its code. `message` is exception.message or the status message. */
+            /** @description `type` is exception.type or error.type, or for example "HTTP 503" for a span that has failed only by its code. `message` is exception.message, the status message, or what a library or a proxy says instead. */
             type?: string;
             /** @description `services`, `operations` and `versions` have the largest shares, by descending count. They add up to less than `count` if there are more than 50, or if spans have no version. */
             versions: components["schemas"]["ErrorcountShare"][];
@@ -1662,6 +1670,8 @@ export interface components {
             lacks?: components["schemas"]["FindingsLack"][];
             /** @description `nothingBefore` is set if the lookback period has no spans at all. */
             nothingBefore?: boolean;
+            /** @description `outcome` is set if the parameter group names errors of an earlier release, which now have this outcome. The answer is then that for the outcome. */
+            outcome?: components["schemas"]["DerivedOutcome"];
             /** @description `probes` has the errors of health checks. They are in no other count, and their state is unknown. One may have the ID of another group. */
             probes?: components["schemas"]["ErrorcountGroup"][];
             /** @description `sidecars` has the other names under which the services of the groups have spans. */
@@ -5190,7 +5200,7 @@ export interface operations {
                 failed?: boolean;
                 /** @description Which spans to group. */
                 outcome?: "failed" | "refused" | "cancelled";
-                /** @description Selects one group, by its `id` or `formerId`. */
+                /** @description Selects one group by its `id`. The groups whose errors had that ID in an earlier release follow it. */
                 group?: string;
                 /** @description Adds the stack traces of the examples. */
                 stacks?: boolean;

@@ -6,8 +6,13 @@ import { anyOf, ofOperation, ofService, spanset } from './traceql';
 /** The placeholder for a variable or truncated part of a text. */
 export const gap = '<*>';
 
+const typeIsCode = ({ type, code }: ErrorGroup): boolean => type === code || code?.split(' ')[1] === type;
+
+/** Returns a group's status code, unless that is its title. */
+export const codeOf = (g: ErrorGroup): string => (typeIsCode(g) ? '' : g.code ?? '');
+
 /** Returns a group's title, which is shown beside its message. */
-export const titleOf = (g: ErrorGroup): string => g.type || (g.exception ? 'Exception' : g.message || (g.mixed && !g.peer) ? 'Failed' : `${g.operation || 'A span'} failed`);
+export const titleOf = (g: ErrorGroup): string => (typeIsCode(g) && g.code) || g.type || (g.exception ? 'Exception' : g.message || (g.mixed && !g.peer) ? 'Failed' : `${g.operation || 'A span'} failed`);
 
 export const placeOf = ({ place }: ErrorGroup): string => [place?.function, place?.file].filter(Boolean).join(' in ');
 
@@ -20,7 +25,7 @@ export function causeOf({ cause }: ErrorGroup): string {
 /** Reports whether every word of the filter occurs somewhere in the group. */
 export function fits(g: ErrorGroup, filter: string): boolean {
   const shares = [...g.operations, ...g.versions].map((s) => `${s.service} ${s.name ?? ''}`);
-  const text = [titleOf(g), g.peer, g.message, g.example.message, causeOf(g), placeOf(g), ...shares].join(' ').toLowerCase();
+  const text = [titleOf(g), g.code, g.peer, g.message, g.example.message, causeOf(g), placeOf(g), ...shares].join(' ').toLowerCase();
   return filter.toLowerCase().split(/[\s"“”]+/).every((word) => text.includes(word));
 }
 

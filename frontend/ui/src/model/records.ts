@@ -1,5 +1,5 @@
 // The server attaches log records to their spans as events. See docs/logs.md for the attributes.
-import type { OTLPEvent, OTLPKeyValue, OTLPValue } from '../api/otlp';
+import { ending, type OTLPEvent, type OTLPKeyValue, type OTLPValue } from '../api/otlp';
 import { nameOf, serviceOf, type Trace } from './trace';
 import { textOf } from './values';
 
@@ -107,11 +107,11 @@ export const searchedText = (t: Trace, r: LogRecord): string =>
 /** An exception without a severity counts as an error. */
 export const severityOf = (r: LogRecord): number => r.severity || (r.isException ? severities.error : 0);
 
-/** Says why a span has failed: its status message, or else its last exception or its last record of an error. */
+/** Says why a span has failed: its status message, or else its last exception, a library's words, or its last record of an error. */
 export function failureOf(t: Trace, span: number): string {
   const { status, events = [] } = t.spans[span];
   if (status?.message) return status.message;
   const thrown = events.findLast((e) => e.name === 'exception' && !isRecord(e));
   if (thrown) return recordOf(t, span, thrown).summary;
-  return recordsOfSpan(t, span).findLast((r) => !r.stray && severityOf(r) >= severities.error)?.summary ?? '';
+  return t.spans[span][ending]?.words ?? recordsOfSpan(t, span).findLast((r) => !r.stray && severityOf(r) >= severities.error)?.summary ?? '';
 }

@@ -5,7 +5,7 @@ import type { Finding } from '../../api/findings';
 import { useCached } from '../../api/use-cached';
 import { useNamespaces } from '../../app/namespaces';
 import { useRange, type ShownRange } from '../../app/range';
-import { useLocation } from '../../app/router';
+import { setQuery, useLocation } from '../../app/router';
 import { useStore } from '../../app/store';
 import { hidesOwnService } from '../../app/tenant';
 import { Answered } from '../../components/answered';
@@ -58,7 +58,7 @@ export function ErrorsTab({ subject, open }: TabProps) {
 function Errors({ open = [], incidents, onLoaded }: { open?: Finding[]; incidents?: ComponentChildren; onLoaded?: (loaded: boolean) => void }) {
   const { query } = useLocation();
   const range = useRange();
-  const { subject, namespaces, isTab } = useContext(ErrorsOf);
+  const { subject, isTab } = useContext(ErrorsOf);
   const label = subject ? subjectLabel(subject) : '';
   const id = query.get('group')?.trim().toLowerCase() ?? '';
   const apart = apartLists.find((name) => query.get(name) === 'true');
@@ -73,7 +73,7 @@ function Errors({ open = [], incidents, onLoaded }: { open?: Finding[]; incident
       <Answered of={got} what="errors">
         {(all) => {
           if (!id) return <><Cuts of={all} /><GroupList all={all} open={open} label={label} range={range} />{apartLists.map((of) => <ApartList key={of} of={of} all={all} range={range} />)}</>;
-          const unlisted = (all.cut || namespaces) && !groupsOf(all, apart).some((g) => g.id === id);
+          const unlisted = !groupsOf(all, apart).some((g) => g.id === id);
           return unlisted ? <ErrorsOf.Provider value={{ subject, isTab }}><Unlisted id={id} apart={apart} range={range} /></ErrorsOf.Provider> : <Opened all={all} id={id} apart={apart} range={range} />;
         }}
       </Answered>
@@ -81,24 +81,23 @@ function Errors({ open = [], incidents, onLoaded }: { open?: Finding[]; incident
   );
 }
 
-/** Fetches a group separately, because a truncated list may have omitted it, or because it is in other namespaces. */
+/** Fetches a group separately, because a truncated list may have omitted it, it may be in other namespaces, or its ID may
+ * be that of an earlier release. */
 function Unlisted({ id, apart, range }: { id: string; apart?: Apart; range: ShownRange }) {
-  return <Answered of={useErrors(range, id)} what="the group">{(all) => <Opened all={all} id={id} apart={apart} range={range} />}</Answered>;
+  const got = useErrors(range, id);
+  const outcome = got.state === 'loaded' ? got.answer.value.outcome : undefined;
+  useEffect(() => outcome && setQuery({ outcome }), [outcome]);
+  return <Answered of={got} what="the group">{(all) => <Opened all={all} id={id} apart={apart} range={range} isSelected />}</Answered>;
 }
 
-function Opened({ all, id, apart, range }: { all: ErrorGroups; id: string; apart?: Apart; range: ShownRange }) {
+/** isSelected says that the answer has only the groups for the ID. */
+function Opened({ all, id, apart, range, isSelected }: { all: ErrorGroups; id: string; apart?: Apart; range: ShownRange; isSelected?: boolean }) {
   const Heading = useHeading();
   const group = groupsOf(all, apart).find((g) => g.id === id);
-  const successors = groupsOf(all, apart).filter((g) => g.formerId === id);
+  const successors = groupsOf(all, apart).filter((g) => g !== group && (isSelected || (g.formerId === id && g.peer === group?.peer)));
   const opened = group ?? (successors.length === 1 ? successors[0] : undefined);
-  if (!opened && successors.length > 0) {
-    return (
-      <section class="panel errors-none">
-        <Heading>This group is now one for each peer</Heading>
-        {successors.map((g) => <GroupLink key={g.id} group={g} apart={apart} />)}
-      </section>
-    );
-  }
+  const links = successors.map((g) => <GroupLink key={g.id} group={g} apart={apart} />);
+  if (!opened && successors.length > 0) return <section class="panel errors-none"><Heading>This group is now several groups</Heading>{links}</section>;
   return (
     <>
       <Cuts of={all} />
@@ -108,6 +107,7 @@ function Opened({ all, id, apart, range }: { all: ErrorGroups; id: string; apart
           <p class="quiet">None occurred in this time range ({rangeWords(range)}). They may have stopped earlier: choose a longer range.</p>
         </section>
       )}
+      {group && successors.length > 0 && <section class="panel errors-none"><h2>An earlier release had these in the same group</h2>{links}</section>}
     </>
   );
 }

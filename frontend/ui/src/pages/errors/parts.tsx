@@ -5,7 +5,7 @@ import { currentLocation, href, useLocation } from '../../app/router';
 import { Count } from '../../components/doors';
 import type { CountedSpans } from '../../model/counted';
 import { isEstimate } from '../../model/error-echoes';
-import { gap, titleOf } from '../../model/error-groups';
+import { codeOf, gap, titleOf } from '../../model/error-groups';
 import { groupDigits, plural } from '../../model/format';
 import { otherOutcome, type OtherOutcome } from '../../model/outcomes';
 import type { Subject } from '../../model/subject';
@@ -55,8 +55,14 @@ export function Gapped({ text }: { text: string }) {
   return <bdi>{text.split(gap).map((part, i) => <>{i > 0 && <span class="error-gap" title="This part varies between errors">*</span>}{part}</>)}</bdi>;
 }
 
-/** Renders the message of a group and its peer. */
+/** Renders the code of a group, its peer and its message. */
 export function GroupMessage({ group: g }: { group: ErrorGroup }) {
+  const isAmongErrors = !useOutcome() && g.refused;
+  const code = [codeOf(g), isAmongErrors && 'refused'].filter(Boolean).join(', ');
+  return <>{code && <><span class="error-code">{code}</span> </>}<Words group={g} /></>;
+}
+
+function Words({ group: g }: { group: ErrorGroup }) {
   if (g.mixed) return <span class="quiet">{g.peer ? 'calling many different peers' : 'many different messages or peers'}</span>;
   if (!g.peer) return g.message ? <Gapped text={g.message} /> : <span class="quiet">no message</span>;
   return <><span class="error-peer"><span class="quiet">calling</span> <Gapped text={g.peer} /></span> {g.message && <Gapped text={g.message} />}</>;

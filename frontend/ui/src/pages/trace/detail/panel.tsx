@@ -82,7 +82,7 @@ export function DetailPanel({ source, analysis, span: i, width, patterns, clock,
       </header>
       <div class="detail-body" tabIndex={0} role="group" aria-label="Details">
         {t.error[i] === 1 && (
-          <p class="callout error"><Icon name="error" /><span><strong>Error</strong>{failure && `: ${failure}`}</span></p>
+          <p class="callout error"><Icon name="error" /><span><strong>Error</strong>{failure && `: ${failure}`}{s[ending]?.cause && <><br />Caused by {s[ending].cause}</>}</span></p>
         )}
         {other && (
           <p class="callout"><Icon name="info" /><span><strong>{outcomeWords[other].title}</strong>{failure && `: ${failure}`}. {outcomeWords[other].meaning}.</span></p>

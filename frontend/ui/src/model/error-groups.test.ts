@@ -1,0 +1,13 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { ErrorGroup } from '../api/errors';
+import { codeOf, titleOf } from './error-groups';
+
+test('a group shows its code once', () => {
+  const shown = (g: Partial<ErrorGroup>): string => `${titleOf(g as ErrorGroup)}|${codeOf(g as ErrorGroup)}`;
+  assert.equal(shown({ type: '503', code: 'HTTP 503' }), 'HTTP 503|');
+  assert.equal(shown({ type: 'gRPC INTERNAL', code: 'gRPC INTERNAL' }), 'gRPC INTERNAL|');
+  assert.equal(shown({ type: 'RpcError', code: 'gRPC INTERNAL' }), 'RpcError|gRPC INTERNAL');
+  assert.equal(shown({ exception: true, code: 'HTTP 502' }), 'Exception|HTTP 502');
+  assert.equal(shown({ operation: 'GET' }), 'GET failed|');
+});
