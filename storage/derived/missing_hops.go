@@ -6,6 +6,9 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/clewtrace/clew/storage/dialect"
+	"github.com/clewtrace/clew/storage/rollups/naming"
 )
 
 // A platform or a gateway may put a span between a caller and its callee, and never send it. The callee's SERVER span is
@@ -44,7 +47,7 @@ const (
 // PairHops returns for each orphan of a trace the index of its caller, or -1. A caller gets at most one orphan, and the
 // pairs form no cycle. Among equal spans, the earlier in its list comes first.
 //
-// The caller is the tightest span of another service that encloses the orphan, and that agrees with its target and its
+// The caller is the tightest span of another service that encloses the orphan, and that agrees with its name, target and
 // code. One that names the orphan's service or path is preferred. An orphan stays alone if two services may have called it.
 func PairHops(orphans, callers []HopEnd) []int {
 	p := hopPairing{orphans: orphans, callers: callers, callerOf: slices.Repeat([]int{-1}, len(orphans))}
@@ -54,6 +57,7 @@ func PairHops(orphans, callers []HopEnd) []int {
 	p.isTaken = make([]bool, len(callers))
 	for i := range callers {
 		p.callerPaths = append(p.callerPaths, pathOfTarget(callers[i].Target))
+		p.callerServices = append(p.callerServices, serviceInHost(callers[i].Peer))
 	}
 	order := make([]int, len(orphans))
 	for i := range orphans {
@@ -75,6 +79,7 @@ func PairHops(orphans, callers []HopEnd) []int {
 type hopPairing struct {
 	orphans, callers         []HopEnd
 	orphanPaths, callerPaths []string
+	callerServices           []string // see serviceInHost
 	callerOf                 []int
 	isTaken                  []bool
 	options                  []hopOption // scratch
@@ -123,11 +128,14 @@ func (p *hopPairing) findOptions(orphan int) {
 		if p.isTaken[i] || !c.mayHaveCalled(s) || !pathsAgree(p.callerPaths[i], p.orphanPaths[orphan]) || p.isBelow(i, orphan) {
 			continue
 		}
+		if name := p.callerServices[i]; name != "" && !resembles(name, s.Service) {
+			continue
+		}
 		o := hopOption{caller: i, isInTime: c.encloses(s), slack: max(c.Duration-s.Duration, s.Duration-c.Duration)}
 		if namesService(c.Peer, s.Service) {
 			o.evidence++
 		}
-		if p.callerPaths[i] != "" && p.orphanPaths[orphan] != "" {
+		if len(p.callerPaths[i]) > len(rootPath) && len(p.orphanPaths[orphan]) > len(rootPath) {
 			o.evidence++
 		}
 		p.options = append(p.options, o)
@@ -160,25 +168,51 @@ func (c *HopEnd) encloses(s *HopEnd) bool {
 	took := min(s.Duration, longest)
 	room := min(c.Duration, longest)
 	skew := max(min(took, room)/10, minSkew)
-	if offset < -skew || offset > room {
+	if offset < -skew || offset > room+skew {
 		return false
 	}
 	return offset+took <= room+skew || c.MayHaveLeft && offset <= room/2
 }
 
-// pathOfTarget returns a path without the slashes at its ends.
+// rootPath is the result of pathOfTarget for a path without segments.
+const rootPath = "/"
+
+// pathOfTarget returns a path without the slashes at its ends, or "" if it is unknown.
 func pathOfTarget(target string) string {
+	if target == "" {
+		return ""
+	}
 	if end := strings.IndexAny(target, "?#"); end >= 0 {
 		target = target[:end]
 	}
 	if _, rest, isURL := strings.Cut(target, "://"); isURL {
 		_, target, _ = strings.Cut(rest, "/")
 	}
-	return strings.Trim(target, "/")
+	return cmp.Or(strings.Trim(target, "/"), rootPath)
 }
 
 // pathsAgree allows for a prefix that a gateway adds or removes.
-func pathsAgree(a, b string) bool { return strings.HasSuffix(a, b) || strings.HasSuffix(b, a) }
+func pathsAgree(called, served string) bool {
+	return served == rootPath || strings.HasSuffix(called, served) || strings.HasSuffix(served, called)
+}
+
+// serviceInHost returns the service in a name within a cluster, such as cart or cart.shop.svc, unless that is a gateway. Such a
+// call ends at that service, whose spans may only be late.
+func serviceInHost(peer string) string {
+	host, _ := naming.SplitPort(strings.ToLower(dialect.CalleeIn(peer)))
+	name, domain, _ := strings.Cut(host, ".")
+	isInternal := domain == "" && !naming.IsLocal(host) && !strings.Contains(host, ":") || strings.Contains(domain+".", ".svc.")
+	if !isInternal || dialect.NamesGateway(name) {
+		return ""
+	}
+	return name
+}
+
+// resembles allows for names such as cart-http and cartservice.
+func resembles(host, service string) bool {
+	service = strings.ToLower(service)
+	return strings.Contains(service, host) || namesService(host, service)
+}
 
 // namesService reports whether a host begins with the name of a service, as cart-abc123.example.com does.
 func namesService(host, service string) bool {

@@ -25,7 +25,8 @@ func TestPairHops(t *testing.T) {
 		c.MayHaveLeft = true
 	}
 	belowFirst := func(c *HopEnd) { c.Below = 0 }
-	toCart := func(c *HopEnd) { c.Peer = "cart-x1.run.app" }
+	to := func(peer string) func(*HopEnd) { return func(c *HopEnd) { c.Peer = peer } }
+	toCart := to("cart-x1.run.app")
 	type ends = []HopEnd
 	for name, c := range map[string]struct {
 		orphans, callers ends
@@ -34,6 +35,8 @@ func TestPairHops(t *testing.T) {
 		"the tightest":     {ends{hopAt("cart", 10, 40)}, ends{hopAt("web", 0, 90), hopAt("web", 8, 42)}, []int{1}},
 		"one orphan each":  {ends{hopAt("cart", 10, 40), hopAt("stock", 10, 39)}, ends{hopAt("web", 0, 90), hopAt("web", 8, 42)}, []int{1, 0}},
 		"by its name":      {ends{hopAt("cart", 10, 40)}, ends{hopAt("web", 0, 90).with(toCart), hopAt("web", 8, 42)}, []int{0}},
+		"behind a gateway": {ends{hopAt("cart", 10, 40)}, ends{hopAt("web", 8, 42).with(to("kong-proxy.kong.svc:80"))}, []int{0}},
+		"a late service":   {ends{hopAt("cart", 10, 40)}, ends{hopAt("web", 8, 42).with(to("stock"))}, []int{-1}},
 		"a little skew":    {ends{hopAt("cart", 7, 37)}, ends{hopAt("web", 10, 42)}, []int{0}},
 		"much skew":        {ends{hopAt("cart", 100, 130)}, ends{hopAt("web", 10, 42), hopAt("stock", 50, 300)}, []int{-1}},
 		"much skew, named": {ends{hopAt("cart", 100, 130)}, ends{hopAt("web", 10, 42).with(toCart), hopAt("web", 50, 300)}, []int{-1}},

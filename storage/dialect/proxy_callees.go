@@ -45,3 +45,8 @@ var OwnReplyPattern = "(.*,)?(" + strings.Join(ownReplyFlags, "|") + ")(,.*)?"
 func IsOwnReply(flags string) bool {
 	return slices.ContainsFunc(strings.Split(flags, ","), func(flag string) bool { return slices.Contains(ownReplyFlags, flag) })
 }
+
+var gatewayName = regexp.MustCompile(`gateway|proxy|ingress|balancer|kong|nginx|envoy|traefik|apisix|(^|[-_])(gw|lb|tyk|edge|router)($|[-_])|^api(gw)?$`)
+
+// NamesGateway reports whether the first label of a host, in lower case, is a usual name for what passes calls on.
+func NamesGateway(label string) bool { return gatewayName.MatchString(label) }
