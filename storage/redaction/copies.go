@@ -6,25 +6,27 @@ import (
 	"strings"
 
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
 // Package record copies the exception in a logger's line into attributes of its own. Those go with any attribute that
-// semconv.LogCopiedFrom names. The span of a record has only one event.
+// copiedFromKey names. The span of a record has only one event.
 
-var copiedKeys = []string{semconv.ExceptionType, semconv.ExceptionMessage, semconv.ExceptionStack, semconv.LogCopiedFrom}
+// copiedFromKey is semconv.LogCopiedFrom. That package imports derived, whose tests import this one.
+const copiedFromKey = "clew.log.copied_from"
 
-// isSourceIn reports whether removing the attribute removes the copies of an event with some semconv.LogCopiedFrom.
+var copiedKeys = []string{"exception.type", "exception.message", "exception.stacktrace", copiedFromKey}
+
+// isSourceIn reports whether removing the attribute removes the copies of an event with some copiedFromKey.
 // Without that attribute itself, no later redaction could find them.
 func (a Attribute) isSourceIn(from string) bool {
-	return from != "" && (a.Key == semconv.LogCopiedFrom || slices.Contains(strings.Fields(from), a.Key))
+	return from != "" && (a.Key == copiedFromKey || slices.Contains(strings.Fields(from), a.Key))
 }
 
-// copiedFrom returns the semconv.LogCopiedFrom of an event.
+// copiedFrom returns the copiedFromKey of an event.
 func copiedFrom(event []byte, m *message) (from string) {
 	trace.EachOccurrence(event, m.attributes, func(kv []byte) {
-		if string(lastBytes(kv, 1)) == semconv.LogCopiedFrom {
+		if string(lastBytes(kv, 1)) == copiedFromKey {
 			from = string(lastBytes(lastBytes(kv, 2), 1))
 		}
 	})
@@ -43,7 +45,7 @@ func (l List) Changes(f storage.Field) bool {
 
 // WithCopies returns those of some rows that have copies out of the attribute.
 func (a Attribute) WithCopies(ctx context.Context, b storage.Batch, rows storage.Bitmap) (storage.Bitmap, error) {
-	f := storage.Field{Of: storage.OfEvent, Key: semconv.LogCopiedFrom}
+	f := storage.Field{Of: storage.OfEvent, Key: copiedFromKey}
 	c, err := b.Column(storage.WithFields(ctx, append(slices.Clip(storage.FieldsOf(ctx)), f)), f)
 	if err != nil {
 		return nil, err
