@@ -81,6 +81,8 @@ func TestOutcomesAndSpansThatAreLeftOut(t *testing.T) {
 		"the tenant's failures":           {want: "fail", says: "of the calls fail", counted: 2, outcomes: []string{"GET /cart | 429 => failed"}, flows: both(of("2", 2, cart(429)))},
 		"the tenant's successes":          {want: "pass", outcomes: []string{"GET /cart | 404 => ok"}, flows: both(of("2", 20, cart(404)))},
 		"the tenant excuses an exception": {want: "pass", outcomes: []string{"GET /cart | 501 => refused"}, flows: both(of("2", 1, cart(501).saying("not offered")))},
+		"a framework throws to refuse": {want: "pass",
+			flows: both(of("1", 20, good, step), of("2", 20, good, step), of("2", 2, cart(429), step.saying("too many requests")))},
 		"it throws beside a success": {want: "fail", says: "too many requests",
 			flows: both(of("1", 20, good, step), of("2", 20, good, step), of("2", 2, good, step.saying("too many requests")))},
 		"a few refusals have a message": {want: "pass", flows: both(of("2", 1, cart(404).saying("no such cart")))},
