@@ -55,7 +55,7 @@ func (w *Worker) OfException(s *Span, e *Exception) *Class {
 	}
 	w.begin(s, 'e', templated, e.Type, message, before, after)
 	w.key = append(w.key, byte(e.source))
-	w.addPeer(s.peerOf(e.Message))
+	w.addPeers(s, e.Message)
 	if said := s.messageFor(e); said.Text != "" {
 		w.add(said.Field, template(said.Text), template(said.Sent))
 	}
@@ -70,7 +70,7 @@ func (w *Worker) OfFailure(s *Span) *Class {
 	if said.Sent != said.Text {
 		w.add(said.Sent)
 	}
-	w.addPeer(s.peerOf(said.Sent))
+	w.addPeers(s, said.Sent)
 	for _, v := range [...]*traceql.Value{&s.ErrorType, &s.HTTPStatus} {
 		if w.key = append(w.key, byte(v.Type)); v.Type != traceql.Nil {
 			w.add(v.Text())
@@ -147,4 +147,12 @@ func (w *Worker) classify(parse func() Kind) *Class {
 	}
 	c.byText[string(w.key)], c.byKind[class.Kind] = class, class
 	return class
+}
+
+// addPeers adds the peer of an error, and the one that its former ID depends on.
+func (w *Worker) addPeers(s *Span, message string) {
+	w.addPeer(s.peerOf(message))
+	if earlier := s.withFormerCallee(); earlier != s {
+		w.addPeer(earlier.peerOf(message))
+	}
 }

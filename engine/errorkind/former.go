@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
+
+	"github.com/clewtrace/clew/storage/rollups/naming"
 )
 
 // formerIDs keep the links of earlier releases alive. They are set only if errors had another ID in Grouping 2.
@@ -25,6 +27,19 @@ func (k *Kind) setFormer(former Kind) {
 	if former.hasFamily() {
 		k.former.family = former.Family().ID()
 	}
+}
+
+// withFormerCallee returns the span without the attributes of its peer that Grouping 2 did not read. That is s itself if it
+// has none.
+func (s *Span) withFormerCallee() *Span {
+	if s.Callee[naming.Upstream]+s.Callee[naming.DataSource]+s.Callee[naming.DialectDatabase] == "" {
+		return s
+	}
+	former := *s
+	former.Callee[naming.Upstream] = ""
+	former.Callee[naming.DataSource] = ""
+	former.Callee[naming.DialectDatabase] = ""
+	return &former
 }
 
 // formerName returns the name of an INTERNAL span if a dialect may have given it another operation, and otherwise "".

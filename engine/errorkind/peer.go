@@ -10,6 +10,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/dialect"
 	"github.com/clewtrace/clew/storage/rollups/naming"
 )
 
@@ -20,10 +21,10 @@ var (
 	// CalleeNames are the attributes that name most peers. They are those of the service graph.
 	CalleeNames = []naming.Attribute{naming.PeerService, naming.Address}
 	// CalleeDetails matter only to a span for which NeedsDetails is true.
-	CalleeDetails = slices.Concat(logicalNames, []naming.Attribute{naming.URLHost, naming.NetworkAddress, naming.Port})
+	CalleeDetails = slices.Concat(logicalNames, []naming.Attribute{naming.URLHost, naming.NetworkAddress, naming.Port, naming.Upstream, naming.DataSource})
 
 	// logicalNames stand for a peer that has no address but a local one, in order of preference.
-	logicalNames = []naming.Attribute{naming.RPCService, naming.Database, naming.DatabaseSystem, naming.MessagingSystem}
+	logicalNames = []naming.Attribute{naming.RPCService, naming.Database, naming.DialectDatabase, naming.DatabaseSystem, naming.MessagingSystem}
 )
 
 // CalleeValue returns the text of an attribute for a Callee, or "" if the next of its keys must be tried.
@@ -107,6 +108,8 @@ const (
 	byMessage     = "message"
 	byAddress     = "address"
 	byURL         = "URL"
+	byUpstream    = "upstream"
+	byDataSource  = "data source"
 	bySocket      = "socket"
 	byPort        = "port"
 	byAddressPort = "port in address"
@@ -130,6 +133,9 @@ func (s *Span) calledPeer(message string) peer {
 		return s.namedPeer()
 	}
 	address, by, byItsPort := s.Callee[naming.Address], byAddress, byAddressPort
+	if p := s.indirectPeer(); address == "" && p.name != "" {
+		return p
+	}
 	if address == "" {
 		address, by, byItsPort = s.Callee[naming.URLHost], byURL, byURLPort
 	}
@@ -152,6 +158,17 @@ func (s *Span) calledPeer(message string) peer {
 		port, byItsPort = s.Callee[naming.Port], byPort
 	}
 	return peer{name: nameByPort(host, port), by: byItsPort}
+}
+
+// indirectPeer returns the callee that a proxy has chosen, or the host in a connection string.
+func (s *Span) indirectPeer() peer {
+	switch c := &s.Callee; {
+	case naming.PrefersUpstream(c[naming.Upstream], c[naming.URLHost]):
+		return peer{name: c[naming.Upstream], by: byUpstream}
+	case c[naming.Database] == "":
+		return peer{name: c[naming.DataSource], by: byDataSource}
+	}
+	return peer{}
 }
 
 // nameOfIP adds the port to an IP address, because one machine may run many servers.
@@ -186,6 +203,10 @@ func (p peer) withCondition(field string) peer {
 		p.is = anyKey(naming.NetworkAddress, fits(pattern))
 	case byURL:
 		p.is = anyKey(naming.URLHost, fits("(?i:.*[/@]"+pattern+"([:/?#].*)?)"))
+	case byUpstream:
+		p.is = anyKey(naming.Upstream, fits(dialect.CalleePattern(regexp.QuoteMeta(p.name))))
+	case byDataSource:
+		p.is = anyKey(naming.DataSource, fits(naming.DataSourcePattern(pattern)))
 	case byPort:
 		p.is = anyKey(naming.Port, " = "+port)
 	case byAddressPort:

@@ -2,11 +2,14 @@ package errorkind
 
 import (
 	"fmt"
+	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
+	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups/naming"
 )
 
@@ -88,6 +91,29 @@ func TestPeersInAttributes(t *testing.T) {
 			}
 			if k := OfFailure(&Span{Kind: ptrace.SpanKindServer, StatusMessage: "cannot connect", Callee: c}); k.Peer != "" {
 				t.Errorf("a server has the peer %q", k.Peer)
+			}
+		}
+	}
+}
+
+func TestPeersThatOnlyAProxyOrADataSourceNames(t *testing.T) {
+	for _, c := range []struct {
+		want, sent string
+		by         naming.Attribute
+		others     Callee
+	}{
+		{"cart.shop.svc", "outbound|80|v1|cart.shop.svc", naming.Upstream, Callee{naming.URLHost: "shop.example"}},
+		{"db1", "jdbc:mysql://me:secret@db1:3306/shop", naming.DataSource, Callee{naming.DatabaseSystem: "mysql"}},
+		{"orders", "orders", naming.DialectDatabase, Callee{}},
+	} {
+		s := &Span{Kind: ptrace.SpanKindClient, StatusMessage: "timed out", Callee: c.others}
+		thrown := &Exception{Type: "Timeout", Message: "too late"}
+		released := []Kind{OfFailure(s), OfException(s, thrown)}
+		s.Callee[c.by] = CalleeValue(c.by, storage.Value{Type: storage.Text, Text: c.sent})
+		for i, k := range []Kind{OfFailure(s), OfException(s, thrown)} {
+			operand, _ := strconv.Unquote(k.peerIs[strings.IndexByte(k.peerIs, '"') : len(k.peerIs)-1])
+			if k.Peer != c.want || !regexp.MustCompile("^(?:"+operand+")$").MatchString(c.sent) || k.FormerID() != released[i].ID() {
+				t.Errorf("%s: the peer is %q by %s, and the former ID %s, want %s", c.sent, k.Peer, k.peerIs, k.FormerID(), released[i].ID())
 			}
 		}
 	}

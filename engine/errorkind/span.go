@@ -85,8 +85,9 @@ func OfException(s *Span, e *Exception) Kind {
 	c := readChain(e.Stack)
 	k := e.kindIn(s, c, s.ownPlace())
 	former := k
-	if c.useFormerFrames() || k.Place == (Place{}) && s.place() != k.Place {
-		former = e.kindIn(s, c, s.place())
+	earlier := s.withFormerCallee()
+	if c.useFormerFrames() || k.Place == (Place{}) && s.place() != k.Place || earlier != s {
+		former = e.kindIn(earlier, c, s.place())
 	}
 	if said := s.messageFor(e); said.Text != "" {
 		k.Message = template(said.Text)
@@ -147,7 +148,7 @@ func OfFailure(s *Span) Kind {
 	s.complete(&k, k.Type == "" && k.Message == "" || said.IsGeneric)
 	k.setCode(s.Answer, !isNamed)
 	k.Type = cmp.Or(k.Type, k.Code)
-	former := s.formerFailure()
+	former := s.withFormerCallee().formerFailure()
 	k.setFormer(former)
 	if name := s.formerName(); name != "" && former.Operation != "" {
 		former.Operation = Clip(name, MaxText)

@@ -60,6 +60,17 @@ func PrefersUpstream(upstream, urlHost string) bool {
 	return urlHost == "" || !isShortForm || rest != "" && strings.IndexByte("._-", rest[0]) < 0
 }
 
+// dialectKeys returns the attributes from which dialects read one of the conventions. They are for readers of spans as they
+// were sent, because the graph reads through the dialects.
+func dialectKeys(key string) (keys []string) {
+	for _, m := range dialect.Version(dialect.Newest).Giving(storage.Field{Of: storage.OfSpan, Key: key}) {
+		if m.Key != "" {
+			keys = append(keys, m.Key)
+		}
+	}
+	return keys
+}
+
 // AnyHostPattern is for DataSourcePattern.
 const AnyHostPattern = `[a-z0-9_][a-z0-9._-]*`
 

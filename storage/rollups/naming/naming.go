@@ -35,6 +35,7 @@ const (
 	NetworkAddress
 	Port
 	DataSource
+	DialectDatabase
 	Upstream
 	Reply
 
@@ -65,6 +66,7 @@ var Attributes = [NumAttributes]struct {
 	NetworkAddress:  {[]string{"network.peer.address", "net.sock.peer.addr", "net.peer.ip", "peer.ipv4"}, StringOf},
 	Port:            {[]string{"server.port", "net.peer.port", "network.peer.port", "net.sock.peer.port", "peer.port"}, countOf},
 	DataSource:      {[]string{"db.connection_string"}, dataSourceOf},
+	DialectDatabase: {dialectKeys("db.namespace"), StringOf},
 	Upstream:        {[]string{dialect.ProxyCallee}, upstreamOf},
 	Reply:           {[]string{dialect.ProxyFlags}, replyOf},
 }
