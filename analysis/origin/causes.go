@@ -156,7 +156,7 @@ func (t *Trace) causeAmong(i int, failed []int) int {
 	if cause == None {
 		cause = t.lastOf(failed, func(int) bool { return true })
 	}
-	if cause == None || !t.wasCancelled(cause) {
+	if len(failed) < 2 || !t.wasCancelled(cause) { // the test of the words is costly
 		return cause
 	}
 	if beside := t.lastOf(failed, func(c int) bool { return t.cutsShort(c, cause) }); beside != None {
