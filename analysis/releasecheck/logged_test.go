@@ -16,6 +16,21 @@ import (
 
 // The query of a logged error also finds the other failures of its operation. They are no evidence.
 func TestLoggedErrorCountsOnlyItsOwnTraces(t *testing.T) {
+	checkLogged(t, func(s spans.Span) recordtest.Record {
+		return recordtest.Record{Trace: s.Trace, Span: s.ID, Time: s.Start, Attributes: map[string]any{"exception.type": "Fresh"}}
+	})
+}
+
+// The record names neither its service nor its version, and has the IDs only in its line.
+func TestErrorInAContainerFileCounts(t *testing.T) {
+	const line = `{"level":50,"trace_id":"%x","span_id":"%x","msg":"no cart","err":{"type":"Fresh","message":"no stock"}}`
+	checkLogged(t, func(s spans.Span) recordtest.Record {
+		return recordtest.Record{Time: s.Start, Body: fmt.Sprintf(line, s.Trace[:], s.ID[:])}
+	})
+}
+
+// checkLogged checks a version whose new failures have their exception only in a record.
+func checkLogged(t *testing.T, logged func(spans.Span) recordtest.Record) {
 	for traces, want := range map[uint64]Verdict{1: Pass, 40: Fail} {
 		lab.At(t, minute(20), func(t *testing.T) {
 			l, s := lab.New(t), newSite(t)
@@ -28,7 +43,7 @@ func TestLoggedErrorCountsOnlyItsOwnTraces(t *testing.T) {
 				failed := spans.Span{Trace: spans.TraceID(1<<40 + n%traces), ID: spans.ID(n + 1), Service: "shop", Version: "2", Name: "GET /cart",
 					Kind: ptrace.SpanKindInternal, Start: minute(12), Duration: time.Millisecond, Status: ptrace.StatusCodeError}
 				s.batch.Join(failed)
-				records = append(records, recordtest.Record{Trace: failed.Trace, Span: failed.ID, Time: failed.Start, Attributes: map[string]any{"exception.type": "Fresh"}})
+				records = append(records, logged(failed))
 				own = append(own, fmt.Sprintf("%x", failed.Trace))
 			}
 			l.Push(tenant.Single, false)

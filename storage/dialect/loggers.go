@@ -28,7 +28,7 @@ const (
 	// Nested is an object, or a list of them, whose fields count like those of the line.
 	Nested LogRole = iota + 1
 	Message
-	// Template is a message with the names of the line's fields in braces.
+	// Template is a message with names in braces: those of the fields beside it, or in a Nested object.
 	Template
 	// Level is a level under a key that does not say so.
 	Level
@@ -66,6 +66,13 @@ var Loggers = []Logger{
 		Fields: []LogField{
 			holds("trace_id", TraceID), holds("span_id", SpanID), holds("traceparent", TraceParent),
 			holds("exception.type", ErrorType), holds("exception.message", ErrorMessage), holds("exception.stacktrace", ErrorStack),
+		},
+	},
+	{ // early, because the values of its templates are fields with any name
+		Library: "Serilog's compact format", Shown: "https://github.com/serilog/serilog-formatting-compact",
+		Fields: []LogField{
+			holds("@m", Message), holds("@mt", Template), holds("@l", Level), holds("@t", InfoByDefault),
+			holds("@x", ErrorStack), holds("@tr", TraceID), holds("@sp", SpanID),
 		},
 	},
 	{
@@ -125,11 +132,16 @@ var Loggers = []Logger{
 		},
 	},
 	{
-		Library: "Serilog's compact format", Shown: "https://github.com/serilog/serilog-formatting-compact",
-		Fields: []LogField{
-			holds("@m", Message), holds("@mt", Template), holds("@l", Level), holds("@t", InfoByDefault),
-			holds("@x", ErrorStack), holds("@tr", TraceID), holds("@sp", SpanID),
-		},
+		Library: "Serilog's JsonFormatter", Shown: "https://github.com/serilog/serilog/issues/1120",
+		Fields: []LogField{holds("RenderedMessage", Message), holds("MessageTemplate", Template), holds("Properties", Nested)},
+	},
+	{
+		Library: "the JSON console of .NET", Shown: "https://github.com/dotnet/runtime/issues/73328",
+		Fields: []LogField{holds("Scopes", Nested)},
+	},
+	{
+		Library: "Monolog's JsonFormatter", Shown: "https://github.com/Seldaek/monolog/blob/main/doc/message-structure.md",
+		Fields: []LogField{holds("context", Nested), holds("extra", Nested)},
 	},
 	{
 		Library: "structlog", Shown: recordedLines,

@@ -70,7 +70,7 @@ func Attach(ctx context.Context, t *trace.Trace, list []Record) (*trace.Trace, e
 		if service == "" && own {
 			service = ofSpan
 		}
-		service = cmp.Or(service, services[r.source.pod], trace.UnknownService)
+		service = cmp.Or(service, services[r.source.pod], r.source.unnamed)
 		events[at] = r.appendTo(events[at], own, service, ofSpan)
 		if err := memory.Of(ctx).Charge(int64(len(events[at]) - before)); err != nil {
 			return nil, err

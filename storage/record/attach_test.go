@@ -47,6 +47,7 @@ func TestRecordsTakeTheServiceOfTheirSpan(t *testing.T) {
 		{"", "bank-1", 0, "bank"},
 		{"", "other-1", 0, trace.UnknownService},
 		{"", "", 9, trace.UnknownService},
+		{"unknown_service:node", "", 9, "unknown_service:node"},
 	}
 	for i, r := range records {
 		resource := logs.ResourceLogs().AppendEmpty()

@@ -81,7 +81,9 @@ type source struct {
 	origin   []byte // the originKeys, as attributes of an event
 	language []byte
 	service  string // empty if the resource names none
-	pod      pod
+	// These are set if service is empty. unnamed is what stands for the name, such as unknown_service:node.
+	pod     pod
+	unnamed string
 }
 
 // pod identifies a pod of Kubernetes. Its name may be empty.
@@ -100,6 +102,7 @@ func sourceOf(of *trace.Resource) (s source) {
 	s.language = languageOf(of.Raw)
 	if trace.IsUnnamed(of.Service) {
 		s.pod = podOf(of)
+		s.unnamed = of.Service
 	} else {
 		s.service = of.Service
 	}

@@ -2,6 +2,7 @@ package record
 
 import (
 	"bytes"
+	"slices"
 	"strings"
 
 	"github.com/clewtrace/clew/storage/dialect"
@@ -31,6 +32,11 @@ type found struct {
 }
 
 func (f *found) text() []byte { return textOf(f.value) }
+
+// isBetterThan reports whether a field is less nested than another, or else earlier in the table. other may be none.
+func (f *found) isBetterThan(other *found) bool {
+	return other.known == nil || f.nested < other.nested || f.nested == other.nested && f.rank < other.rank
+}
 
 // known is a field of the table.
 type known struct {
@@ -178,6 +184,7 @@ func (r *sent) readField(key, value []byte, at position) {
 func (r *sent) note(k *known, value []byte, at position) {
 	switch k.Role {
 	case dialect.Nested:
+		r.line.found[k.Role] = found{known: k, value: value}
 		r.readObjects(value, position{stored: at.stored, depth: at.depth, nested: at.nested + 1})
 		return
 	case dialect.Level:
@@ -190,11 +197,11 @@ func (r *sent) note(k *known, value []byte, at position) {
 	default:
 	}
 	best := &r.line.found[k.Role]
-	isBetter := best.known == nil || at.nested < best.nested || at.nested == best.nested && k.rank < best.rank
+	this := found{k, value, at.object, at.stored, at.nested}
 	// Loggers repeat a key that a child logger has bound, and parsers of JSON take the last.
 	isRepeated := best.known == k && len(at.object) > 0 && len(best.object) > 0 && &at.object[0] == &best.object[0]
-	if (isBetter || isRepeated) && fits(k.Role, value) {
-		*best = found{k, value, at.object, at.stored, at.nested}
+	if (this.isBetterThan(best) || isRepeated) && fits(k.Role, value) {
+		*best = this
 	}
 }
 
@@ -217,6 +224,12 @@ func fits(role dialect.LogRole, value []byte) bool {
 // firstIn returns the first element of an AnyValue that is a list, or nil.
 func firstIn(value []byte) []byte { return field(field(value, valueList), 1) }
 
+// isPlain reports whether the program has written plain text, also if a shipper has wrapped it.
+func (l *line) isPlain() bool {
+	message := l.found[dialect.Message].known
+	return message == wrappedText || message == nil && !l.isObject
+}
+
 // mayBeLine reports, at almost no cost, whether a record may have a message or an exception in the fields of a line.
 func (r *sent) mayBeLine() bool {
 	if len(r.name) > 0 {
@@ -237,16 +250,41 @@ func (r *sent) message() []byte {
 		return nil
 	}
 	template := &l.found[dialect.Template]
-	if message := &l.found[dialect.Message]; message.known != nil && (template.known == nil || message.rank < template.rank) {
+	if message := &l.found[dialect.Message]; message.known != nil && message.isBetterThan(template) {
 		return bytes.TrimRight(message.text(), "\r\n")
+	}
+	if template.known == nil {
+		return nil
 	}
 	values := r.attributes
 	if template.object != nil {
-		values = nil
-		for kv := range fields(field(template.object, valueMap)) {
-			values = append(values, kv.Data)
-		}
+		values = keyValuesIn(template.object)
 	}
+	values = slices.Concat(values, keyValuesIn(l.found[dialect.Nested].value))
 	text, _ := newFiller(values).fill(template.text())
 	return text
+}
+
+// keyValuesIn returns the KeyValue messages of an AnyValue that is a map.
+func keyValuesIn(value []byte) (all [][]byte) {
+	for kv := range fields(field(value, valueMap)) {
+		all = append(all, kv.Data)
+	}
+	return all
+}
+
+// plainText returns the body if that is plain text, or else the message of the line, without a terminal's colours.
+// stored is the key of the attribute that has it.
+func (r *sent) plainText() (text, stored []byte) {
+	l := r.fieldsOfLine()
+	text = textOf(r.body)
+	stored = bodyKey
+	if l.isObject || len(text) == 0 {
+		text = l.found[dialect.Message].text()
+		stored = l.found[dialect.Message].stored
+	}
+	if len(text) <= MaxLine && bytes.Contains(text, []byte("\x1b")) {
+		text = colourCode.ReplaceAll(text, nil)
+	}
+	return text, stored
 }

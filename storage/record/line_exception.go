@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -18,7 +19,7 @@ import (
 type exception struct{ typ, message, stack string }
 
 // noErrors are what loggers print for an error that is absent.
-var noErrors = []string{"", "<nil>", "nil", "null", "none", "undefined", "false", "NoneType: None"}
+var noErrors = []string{"", "<nil>", "nil", "null", "none", "undefined", "false", "-", "NoneType: None"}
 
 func meansNoError(text []byte) bool {
 	text = bytes.TrimSpace(text)
@@ -33,17 +34,10 @@ func (r *sent) copyException(hides func(key []byte) bool) {
 	if r.hasException || !r.mayBeLine() {
 		return
 	}
-	l := r.fieldsOfLine()
-	e := l.exception()
+	e, sources := r.exception()
 	// Without a stack trace, an error in a line of INFO is a part of what the line reports.
 	if e.typ+e.message == "" || e.stack == "" && (e.message == "" || r.severity > 0 && r.severity < levelWarn) {
 		return
-	}
-	var sources [][]byte
-	for _, role := range errorRoles {
-		if f := &l.found[role]; f.known != nil {
-			sources = append(sources, f.stored)
-		}
 	}
 	if hides != nil && (slices.ContainsFunc(sources, hides) || hides([]byte(semconv.LogCopiedFrom))) {
 		return
@@ -56,6 +50,46 @@ func (r *sent) copyException(hides func(key []byte) bool) {
 			r.addAttribute(field(appendText(nil, a[0], a[1]), eventAttributes))
 		}
 	}
+}
+
+// exception returns the exception in the fields of a record's line, or else in its text, and the keys of the attributes
+// that have it.
+func (r *sent) exception() (e exception, sources [][]byte) {
+	l := r.fieldsOfLine()
+	for _, role := range errorRoles {
+		if f := &l.found[role]; f.known != nil {
+			sources = append(sources, f.stored)
+		}
+	}
+	if len(sources) > 0 || r.fromSDK {
+		return l.exception(), sources
+	}
+	text, stored := r.plainText()
+	if len(text) > MaxLine || !bytes.Contains(text, []byte("\n ")) && !bytes.Contains(text, []byte("\n\t")) { // frames are indented
+		return exception{}, nil
+	}
+	return headOf(stackIn(string(text))), [][]byte{stored}
+}
+
+// thrownType is the type of an exception, as the first line of a stack trace has it.
+const thrownType = `[\w.$]*(?:Exception|Error)(?:\$\w+)?(?::| \[| \(|\r?\n)`
+
+// stackStarts find where a stack trace begins. One that has a line of its own comes first, because the message before
+// it may quote another exception.
+var stackStarts = []*regexp.Regexp{regexp.MustCompile(`\n[ \t]*` + thrownType), regexp.MustCompile(thrownType)}
+
+// stackIn returns the stack trace that follows a logger's prefix and message, or "".
+func stackIn(text string) string {
+	if at := strings.Index(text, pythonHeading); at >= 0 {
+		return text[strings.LastIndexByte(text[:at], '\n')+1:]
+	}
+	beforeFrames := text[:max(firstFrame(text), 0)]
+	for _, start := range stackStarts {
+		if at := start.FindStringIndex(beforeFrames); at != nil {
+			return strings.TrimSpace(text[at[0]:])
+		}
+	}
+	return ""
 }
 
 // exception returns the exception of a line. The type and the message that it lacks are those in its stack trace.

@@ -35,16 +35,15 @@ func (r *sent) findIDs() (unread bool) {
 	}
 	l := r.fieldsOfLine()
 	in := l.ids()
-	if in.trace == nil && !r.fromSDK {
-		text := textOf(r.body)
-		if l.isObject || len(text) == 0 {
-			text = l.found[dialect.Message].text()
-		}
+	isInText := in.trace == nil && !r.fromSDK
+	if isInText {
+		text, _ := r.plainText()
 		unread = in.unread
 		in = idsInText(text)
-		if in.trace != nil && lacksTrace && l.level == 0 { // or else all lines would be kept, as possible errors
-			l.level = levelInText(text)
-		}
+	}
+	if in.trace != nil && lacksTrace && !r.fromSDK && l.level == 0 && (isInText || l.isPlain()) {
+		text, _ := r.plainText()
+		l.level = levelInText(text) // or else all lines would be kept, as possible errors
 	}
 	switch {
 	case lacksTrace && in.trace != nil:
@@ -55,11 +54,38 @@ func (r *sent) findIDs() (unread bool) {
 	case bytes.Equal(in.trace, r.traceID):
 		r.spanID = in.span
 	}
-	return unread || in.unread
+	return unread || in.unread || lacksTrace && isInText && in.trace == nil && r.hasUnknownID()
 }
 
-// mayNameTrace is a cheap test of a KeyValue for a key such as trace_id or otelTraceID. Many records of an SDK belong to
-// no trace.
+// hasUnknownID reports whether a record whose line was read has a trace ID in a field that the table of loggers lacks.
+func (r *sent) hasUnknownID() bool {
+	inAttribute := slices.ContainsFunc(r.attributes, func(kv []byte) bool { return holdsTraceID(kv, 0) })
+	return inAttribute || hasTraceID(r.body, 0) || hasTraceID(r.line.parsed, 0)
+}
+
+// holdsTraceID reports whether a KeyValue is a trace ID under a key that says so, or has one within its value.
+func holdsTraceID(kv []byte, depth int) bool {
+	value := field(kv, 2)
+	return mayNameTrace(field(kv, 1)) && traceIDIn(textOf(value)) != nil || hasTraceID(value, depth+1)
+}
+
+// hasTraceID searches the maps and lists among some AnyValue messages.
+func hasTraceID(values []byte, depth int) bool {
+	for value := range fields(values) {
+		if depth > maxLineDepth || value.Num != valueMap && value.Num != valueList {
+			continue
+		}
+		for member := range fields(value.Data) {
+			if value.Num == valueMap && holdsTraceID(member.Data, depth) || value.Num == valueList && hasTraceID(member.Data, depth+1) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// mayNameTrace is a cheap test of a key, or of a KeyValue, for a name such as trace_id or otelTraceID. Many records of an
+// SDK belong to no trace.
 func mayNameTrace(kv []byte) bool {
 	start := kv[:min(len(kv), maxKey)]
 	return bytes.Contains(start, []byte("race")) || bytes.Contains(start, []byte("RACE"))

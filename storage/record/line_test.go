@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"os"
 	"reflect"
 	"slices"
@@ -115,6 +116,7 @@ var (
 	ofNode   = logged{typ: "TypeError", frame: "    at charge (/app/a.js:3:26)"}
 	ofPython = logged{typ: "TypeError", frame: `  File "/app/a.py", line 6, in charge`}
 	ofJava   = logged{typ: javaType, frame: javaFrame}
+	ofDotNet = logged{typ: "System.InvalidOperationException", frame: "   at Shop.Pay.Charge()"}
 )
 
 // realLines has the truth of testdata/lines.tsv.
@@ -141,18 +143,34 @@ var realLines = map[string]logged{
 	"Log4j EcsLayout": ofJava, "Log4j LogstashJsonEventLayoutV1": ofJava, "Log4j JsonLayout": ofJava,
 	"Log4j GcpLayout": {message: "charge failed " + javaType + ": card is undefined\n" + javaFrame + " ~[?:?]", typ: javaType, frame: javaFrame},
 
-	"Serilog":          {message: "charge of 7 failed", typ: "System.InvalidOperationException", frame: "   at Shop.Pay.Charge()"},
-	"Serilog rendered": {typ: "System.InvalidOperationException", frame: "   at Shop.Pay.Charge()"},
+	"Serilog":               {message: "charge of 7 failed", typ: ofDotNet.typ, frame: ofDotNet.frame},
+	"Serilog JsonFormatter": {message: "charge of 7 failed", typ: ofDotNet.typ, frame: ofDotNet.frame},
+	"Serilog rendered":      ofDotNet, ".NET console": ofDotNet,
+	"Monolog": {typ: "RuntimeException"},
 }
 
+// describedLines are not recorded. They follow the sources that the table of loggers names.
+var describedLines = map[string]string{
+	"Serilog":               fmt.Sprintf(serilogLine, `"@mt":"charge of {Order} {Message}","Message":"failed"`),
+	"Serilog rendered":      fmt.Sprintf(serilogLine, `"@m":"charge failed","Message":"failed"`),
+	"Serilog JsonFormatter": `{"Level":"Error","MessageTemplate":"charge of {Order} {Message}",` + dotNetIDs + `,"Exception":` + dotNetStack + `,"Properties":{"Order":7,"Message":"failed"}}`,
+	".NET console": `{"EventId":0,"LogLevel":"Error","Message":"charge failed","Exception":` + dotNetStack +
+		`,"Scopes":[{"Message":"a scope",` + dotNetIDs + `},{"Message":"another","ConnectionId":"0H"}]}`,
+	"Monolog": `{"message":"charge failed","context":{"exception":{"class":"RuntimeException","message":"card is undefined","code":0}},` +
+		`"level":400,"level_name":"ERROR","extra":{"trace_id":"` + lineTrace + `","span_id":"` + lineSpan + `"}}`,
+}
+
+const (
+	dotNetIDs   = `"SpanId":"` + lineSpan + `","TraceId":"` + lineTrace + `"`
+	dotNetStack = `"System.InvalidOperationException: card is undefined\n ---> System.Exception: inner\n   at Shop.Pay.Charge() in /src/Pay.cs:line 7"`
+)
+
 // serilogLine follows the documentation of Serilog's compact format.
-const serilogLine = `{"@t":"2027-01-04T12:44:28Z",%s,"@l":"Error","@tr":"` + lineTrace + `","@sp":"` + lineSpan + `","Order":7,` +
-	`"@x":"System.InvalidOperationException: card is undefined\n ---> System.Exception: inner\n   at Shop.Pay.Charge() in /src/Pay.cs:line 7"}`
+const serilogLine = `{"@t":"2027-01-04T12:44:28Z",%s,"@l":"Error","@tr":"` + lineTrace + `","@sp":"` + lineSpan + `","Order":7,"@x":` + dotNetStack + `}`
 
 func TestLinesOfRealLoggers(t *testing.T) {
 	lines := recordedLines(t)
-	lines["Serilog"] = fmt.Sprintf(serilogLine, `"@mt":"charge of {Order} failed"`)
-	lines["Serilog rendered"] = fmt.Sprintf(serilogLine, `"@m":"charge failed"`)
+	maps.Copy(lines, describedLines)
 	if len(lines) != len(realLines) {
 		t.Fatalf("%d lines have %d truths", len(lines), len(realLines))
 	}
@@ -199,12 +217,15 @@ func TestTraceIDsInLines(t *testing.T) {
 		`{"dd.trace_id":"11803532876627986230","dd.span_id":"67667974448284343"}`:                         unread,
 		`{"trace_id":"4bf92f35-77b3-4da6-a3ce-929d0e0e4736"}`:                                             unread,
 		`{"trace_id":"00000000000000000000000000000000","span_id":"0000000000000000"}`:                    none,
-		`{"otelTraceID":"0","request":{"trace_id":"$T"}}`:                                                 none,
+		`{"otelTraceID":"0","order":"$T"}`:                                                                none,
+		`{"labels":[{"trace_id":"$T"}]}`:                                                                  unread,
+		`{"X-B3-TraceId":"$T"}`:                                                                           unread,
 		`{"msg":"paid [trace_id=$T span_id=$S]"}`:                                                         both,
 
 		`2027-01-04 12:00:00,123 ERROR [pay] [a.py:3] [trace_id=$T span_id=$S] - failed`: both,
 		`2027-01-04T12:00:00.123Z  WARN 1 --- [pay] [exec-1] [$T-$S] c.s.Pay : slow`:     both,
 		`time=2027-01-04T12:00:00Z level=error msg="no card" span_id=$S traceID="$T"`:    both,
+		"\x1b[3mtrace_id\x1b[0m=$T \x1b[3mspan_id\x1b[0m=$S":                             both,
 		`ERROR no card dd.trace_id=11803532876627986230`:                                 unread,
 		`ERROR <$T> no card, request $T`:                                                 unread,
 		`GET /api/traces/$T/$S?a=1&trace_id=x`:                                           none,
@@ -231,6 +252,7 @@ func TestLevelsOfLines(t *testing.T) {
 	for line, want := range map[string]int64{
 		`2027-01-04 12:00:00,123 WARNING [pay] an ERROR was ignored` + ids:     levelWarn,
 		`time=2027-01-04T12:00:00Z level=info msg=paid` + ids:                  levelInfo,
+		"\x1b[32m INFO\x1b[0m paid" + ids:                                      levelInfo,
 		`"GET /pay HTTP/1.1" 500 info` + ids:                                   0,
 		`{"@t":"2027-01-04T12:44:28Z","@mt":"paid","@tr":"` + lineTrace + `"}`: levelInfo,
 	} {
@@ -241,11 +263,52 @@ func TestLevelsOfLines(t *testing.T) {
 	}
 }
 
+// The manual's regex_parser leaves the IDs in attributes, and the level in the text.
+func TestLevelOfTextWithExtractedIDs(t *testing.T) {
+	for line, wantKept := range map[string]int{"12:00:00 INFO paid": 0, "12:00:00 ERROR no card": 1} {
+		got := see(t, shipped(t, line, object{"trace_id": lineTrace}), Selection{MinSeverity: levelWarn}).notes
+		if got.Kept != wantKept || got.WithoutLevel != 0 {
+			t.Errorf("%s: %+v", line, got)
+		}
+	}
+}
+
+func TestStackTracesInText(t *testing.T) {
+	const java = javaType + ": no card\n" + javaFrame
+	const node = "TypeError: no card\n    at charge (/app/a.js:3:26)"
+	const python = pythonHeading + "  File \"/app/a.py\", line 6, in charge\nTypeError: no card"
+	for text, want := range map[string]exception{
+		"ERROR c.s.Pay : charge failed\n\n" + java:                     {javaType, "no card", java},
+		"ERROR threw [a.ServletException: x] with root cause\n" + java: {javaType, "no card", java},
+		"charge failed " + node:                                        {"TypeError", "no card", node},
+		"ERROR [pay] charge failed\n" + python:                         {"TypeError", "no card", python},
+		"ERROR TypeError: no card":                                     {},
+		"WARN the shop opens\n  at noon":                               {},
+	} {
+		id := object{"trace_id": lineTrace}
+		for source, req := range map[string][]byte{
+			semconv.LogBody: shipped(t, text, id),
+			"message":       shipped(t, nil, object{"trace_id": lineTrace, "message": text}),
+		} {
+			s := see(t, req, Selection{})
+			got := exception{s.text(semconv.ExceptionType), s.text(semconv.ExceptionMessage), s.text(semconv.ExceptionStack)}
+			if got != want || want.typ != "" && s.text(semconv.LogCopiedFrom) != source {
+				t.Errorf("%q in %s: %v", text, source, s.attributes)
+			}
+			hidden := see(t, req, Selection{Hides: func(key []byte) bool { return string(key) == source }})
+			if hidden.text(semconv.LogKind) != string(Log) {
+				t.Errorf("%q in hidden %s: %v", text, source, hidden.attributes)
+			}
+		}
+	}
+}
+
 func TestWhatIsAnException(t *testing.T) {
 	for fields, want := range map[string]string{
 		`"level":"warn","err":"timeout"`:                           ": timeout",
 		`"level":"info","error":"not found"`:                       "",
 		`"level":"error","error":"<nil>"`:                          "",
+		`"status":200,"error":"-"`:                                 "",
 		`"level":"error","error":true`:                             "",
 		`"level":"error","error.type":"500"`:                       "",
 		`"level":"error","stack":"production"`:                     "",
