@@ -89,9 +89,16 @@ func (c *calls) add(tr *Tree, i, parent int, critical uint64) {
 		return
 	}
 	c.errors++
-	if tr.origins[tr.order[i]] {
-		c.origins++
+	if !tr.origins[tr.order[i]] {
+		return
 	}
+	// An HTTP status says less than an error below it, even if a service in between has recorded none.
+	for below := i + 1; tr.span(i).Status == 0 && below < i+int(tr.size[i]); below++ {
+		if tr.origins[tr.order[below]] {
+			return
+		}
+	}
+	c.origins++
 }
 
 // side returns the first side that has the path.
