@@ -14,7 +14,8 @@ import (
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
-// A job that has stopped has no calls to compare. Any replica of any version may run it, so its runs count together.
+// A job that has stopped has no calls to compare. Any replica of any version may run it, so its runs count together,
+// unless each process has a schedule of its own.
 
 const (
 	// jobMinutes is the number of the newest minutes in which runs are looked for.
@@ -67,16 +68,32 @@ func addActivity(t servicemap.Timeline, name string, points []rollups.Point) {
 	t[name].Add(points)
 }
 
+// gapsOf returns the pauses between some runs, the shortest first.
+func gapsOf(runs []rollups.Minute) (gaps []rollups.Minute) {
+	for i, m := range runs[1:] {
+		gaps = append(gaps, m-runs[i])
+	}
+	slices.Sort(gaps)
+	return gaps
+}
+
+// isSteady reports whether some runs have one period. A rollout may have shifted it once.
+func isSteady(runs []rollups.Minute) bool {
+	if len(runs) < minRuns {
+		return false
+	}
+	gaps := gapsOf(runs)
+	odd := len(gaps) / minRuns / 2
+	return gaps[len(gaps)-1-odd] <= gaps[odd]+1
+}
+
 // judgePause returns the verdict on a job for a version that has run in a period. It fails after two missed runs, and is
 // unknown after one. A schedule may begin anew with the version, and after its warm-up.
 func (j *job) judgePause(p period, warmUp rollups.Minute) Verdict {
 	if len(j.runs) < minRuns {
 		return Pass
 	}
-	var gaps []rollups.Minute
-	for i, m := range j.runs[1:] {
-		gaps = append(gaps, m-j.runs[i])
-	}
+	gaps := gapsOf(j.runs)
 	last := j.runs[len(j.runs)-1]
 	usual := slices.Max(gaps) + 1 // a run near the end of a minute may begin in the next
 	since := max(last, p.from) + j.lasts
@@ -84,14 +101,10 @@ func (j *job) judgePause(p period, warmUp rollups.Minute) Verdict {
 		return Pass
 	}
 	pause := p.to - since - 1
-	// A rollout may have shifted a schedule once.
-	slices.Sort(gaps)
-	steady := gaps[len(gaps)/minRuns/2 : len(gaps)-len(gaps)/minRuns/2]
-	isSteady := steady[len(steady)-1] <= steady[0]+1
 	// This is the chance of such a pause among runs that come at random.
 	evidence := float64(len(gaps)) * math.Log1p(float64(pause)/float64(last-j.runs[0]))
 	switch {
-	case !isSteady && evidence < unlikelyPause:
+	case !isSteady(j.runs) && evidence < unlikelyPause:
 		return Pass
 	case pause > 2*usual+warmUp:
 		return Fail
@@ -130,18 +143,23 @@ func (c *check) judgeJobs(ctx context.Context) error {
 			reasons = append(reasons, c.describePause(jobs, name, version, verdict, isAlone))
 		}
 	}
-	if len(reasons) > 0 {
-		verdictOf(reasons)
-		c.add(reasons[:min(len(reasons), maxNamed)]...)
+	if len(reasons) == 0 && !isAlone {
+		reasons, err = c.judgeOwnRuns(ctx, from, version, run)
 	}
-	return nil
+	c.addWorst(reasons)
+	return err
+}
+
+func (c *check) reasonForJob(name string, verdict Verdict) Reason {
+	query := c.profile.Query(derived.RoleRequest, traffic.OfOperation(name))
+	return Reason{Verdict: verdict, Of: "calls", Operation: name, Query: c.place.inEnvironment(query)}
 }
 
 // describePause returns the reason for a job that is overdue. isAlone says that no other version runs.
 func (c *check) describePause(jobs map[string]*job, name, version string, verdict Verdict, isAlone bool) Reason {
 	j := jobs[name]
 	last := j.runs[len(j.runs)-1]
-	r := Reason{Verdict: verdict, Of: "calls", Operation: name, Query: c.place.inEnvironment(c.profile.Query(derived.RoleRequest, traffic.OfOperation(name)))}
+	r := c.reasonForJob(name, verdict)
 	r.Text = fmt.Sprintf("The job %s has not run since %s. Until then it ran about every %s.",
 		quoted(name), clockOf(last), plural.Of(int(math.Round(float64(last-j.runs[0])/float64(len(j.runs)-1))), "minute"))
 	isSuccessor := func(other *job) bool {

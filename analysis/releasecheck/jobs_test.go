@@ -9,6 +9,7 @@ import (
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
+	"github.com/clewtrace/clew/analysis/servicemap"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
@@ -31,6 +32,12 @@ func TestJobsThatStop(t *testing.T) {
 	rollout := []timed{{0, 40, of("1", 20, get)}, {40, 60, of("2", 20, get)}}
 	canary := []timed{{0, 60, of("1", 20, get)}, {40, 60, of("2", 20, get)}}
 	old := func(every int, run layer) schedule { return schedule{"1", 0, 40, every, run} }
+	inPod := func(version, pod string, from, to, every int) schedule {
+		return schedule{version, from, to, every, spring.with("k8s.pod.name", pod)}
+	}
+	replicas := func(more ...schedule) []schedule {
+		return append(more, inPod("1", "a", 0, 60, 5), inPod("1", "b", 2, 60, 5))
+	}
 	for name, c := range map[string]struct {
 		flows      []timed
 		jobs       []schedule
@@ -52,8 +59,19 @@ func TestJobsThatStop(t *testing.T) {
 		"the lock has gone back":    {want: "pass", flows: canary, jobs: []schedule{old(1, spring), {"2", 40, 45, 1, spring}, {"1", 45, 60, 1, spring}}},
 		"the canary keeps the lock": {want: "fail", flows: canary, jobs: []schedule{old(1, spring), {"2", 40, 45, 1, spring}}},
 		"the baseline's job stops":  {want: "unknown", says: "Another version ran it last", flows: canary, jobs: []schedule{{"1", 0, 45, 1, spring}}},
-		"a worker only has probes":  {want: "fail", says: "has not run", flows: []timed{{40, 60, of("2", 6, answered("/healthz", 200))}}, jobs: []schedule{old(1, spring)}},
-		"a worker falls silent":     {want: "fail", says: "has not run", jobs: []schedule{old(1, spring), {"2", 40, 45, 1, spring}}},
+		"each replica runs it":      {want: "pass", flows: canary, jobs: replicas(inPod("2", "c", 44, 60, 5))},
+		"each but the canary":       {want: "fail", says: "not in the version since 2024-05-06 10:40", flows: canary, jobs: replicas()},
+		"the canary has stopped it": {want: "fail", says: "not in the version since 2024-05-06 10:45", flows: canary,
+			jobs: []schedule{inPod("1", "a", 0, 60, 1), inPod("2", "c", 40, 46, 1)}},
+		"each but the canary has the program's span": {want: "fail", says: "not in the version", flows: canary,
+			jobs: []schedule{{"1", 0, 60, 1, own.with("k8s.pod.name", "a")}, {"1", 0, 60, 1, own.with("k8s.pod.name", "b")}}},
+		"requests cause that span": {want: "pass", flows: canary, jobs: []schedule{{"1", 0, 60, 1, own.with("k8s.pod.name", "a")},
+			{"1", 0, 60, 3, own.with("k8s.pod.name", "a")}, {"1", 0, 60, 1, own.with("k8s.pod.name", "b")}}},
+		"the lock moves between replicas": {want: "pass", flows: canary, jobs: []schedule{inPod("1", "a", 0, 30, 1), inPod("1", "b", 30, 60, 1)}},
+		"the lock goes to and fro": {want: "pass", flows: canary,
+			jobs: []schedule{inPod("1", "a", 0, 20, 1), inPod("1", "b", 20, 30, 1), inPod("1", "a", 30, 60, 1)}},
+		"a worker only has probes": {want: "fail", says: "has not run", flows: []timed{{40, 60, of("2", 6, answered("/healthz", 200))}}, jobs: []schedule{old(1, spring)}},
+		"a worker falls silent":    {want: "fail", says: "has not run", jobs: []schedule{old(1, spring), {"2", 40, 45, 1, spring}}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newSite(t)
@@ -99,5 +117,41 @@ func TestChanceRarelyStopsAJob(t *testing.T) {
 		if got[Fail] >= max(rollouts/300, 6) {
 			t.Errorf("%s: %d of %d identical versions fail", name, got[Fail], rollouts)
 		}
+	}
+}
+
+// Any process may win the lock of a run. The canary starts in the minute 120, and is asked every minute for an hour.
+func TestALockRarelyFailsACanary(t *testing.T) {
+	rng := rand.New(rand.NewPCG(testseed.New(t), 0))
+	rollouts := effort.Rounds(t, 1000, 10_000, 100_000)
+	got := tally(t, rollouts, func(int) Verdict {
+		every := []float64{.1, .25, .5, 1, 2, 5, 10}[rng.IntN(7)]
+		names := []string{"a", "b", "c"}[:1+rng.IntN(3)]
+		processes := servicemap.Timeline{}
+		since := rollups.Minute(120)
+		next := 0.0
+		for m := range rollups.Minute(180) {
+			if m == 120 {
+				names = append(names, "canary")
+			}
+			for ; next < float64(m+1); next += every {
+				winner := names[rng.IntN(len(names))]
+				addActivity(processes, winner, []rollups.Point{{Minute: m, Calls: 1}})
+				if winner == "canary" {
+					since = m
+				}
+			}
+			if m <= since {
+				continue
+			}
+			j := job{runs: endingAt(since, sideBySide(processes))}
+			if j.judgePause(period{120, m + 1}, 2) == Fail {
+				return Fail
+			}
+		}
+		return Pass
+	})
+	if got[Fail] >= max(rollouts/300, 6) {
+		t.Errorf("%d of %d identical versions fail", got[Fail], rollouts)
 	}
 }

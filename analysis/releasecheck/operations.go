@@ -107,7 +107,7 @@ func (c *check) readPeriod(ctx context.Context, p period, skipped minutes) (all 
 		if err != nil {
 			return nil, err
 		}
-		all = append(all, series...)
+		all = append(all, slices.DeleteFunc(series, c.isStray)...)
 	}
 	return all, nil
 }

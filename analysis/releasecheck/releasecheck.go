@@ -10,10 +10,12 @@
 //	statistics.go  tests a share or a typical value
 //	measures.go    states the limits, and turns tests into reasons
 //	statuses.go    compares the calls that are refused, unanswered or redirected
+//	strays.go      leaves out the refused calls of a crawler
 //	leftout.go     doubts a pass if the spans that are no requests are much worse
 //	targets.go     finds the callers, and the versions that their clusters and addresses lead to
 //	unreached.go   compares the calls that fail before they reach a version
 //	jobs.go        finds the scheduled jobs that have stopped
+//	replicas.go    finds those that have stopped only in the version
 //	exceptions.go  finds the errors that only the version has
 //	calls.go       compares the calls for each request
 //	queries.go     selects the spans that were counted
@@ -144,6 +146,8 @@ type check struct {
 	// includes incidents, because it has little else.
 	inherited   *findings.Finding
 	isUnsettled bool
+	// strays has the operations whose calls are left out if they are refused as mistakes.
+	strays []string
 	// unplaced has the calls of all environments by minute, if the place leaves out the proxies that name none.
 	unplaced []rollups.Series
 	// now and before are the version and its baseline. They are nil until they are found.
@@ -184,6 +188,14 @@ func hasFailure(reasons []Reason) bool {
 
 func (c *check) add(reasons ...Reason) { c.out.Reasons = append(c.out.Reasons, reasons...) }
 
+// addWorst adds the worst few of some reasons.
+func (c *check) addWorst(reasons []Reason) {
+	if len(reasons) > 0 {
+		verdictOf(reasons)
+		c.add(reasons[:min(len(reasons), maxNamed)]...)
+	}
+}
+
 func (c *check) compare(ctx context.Context) error {
 	isCold := c.now.measured.isEmpty() || c.before.measured.isEmpty()
 	if isCold {
@@ -197,6 +209,17 @@ func (c *check) compare(ctx context.Context) error {
 	}
 	c.now.Calls = int(all.standIns.total.now.StoredCalls + .5)
 	c.before.Calls = int(all.standIns.total.before.StoredCalls + .5)
+	if !isCold && !c.out.SameTime && len(all.judgeAllStatuses()) > 0 {
+		if err := c.findStrays(ctx); err != nil {
+			return err
+		}
+	}
+	if len(c.strays) > 0 {
+		all, err = c.readCalls(ctx, c.now.measured, c.before.measured)
+		if err != nil {
+			return err
+		}
+	}
 	judge := c.compareWarm
 	if isCold {
 		judge = c.compareWarmUp

@@ -52,6 +52,7 @@ func sidecar(namespace, revision, flags string) layer {
 }
 
 // flow is so many traces a minute, in which each layer is the child of the one before. Sidecars get no version.
+// A layer without a service is not sent.
 type flow struct {
 	version   string
 	perMinute int
@@ -72,7 +73,9 @@ func (s *site) add(from, to int, f flow) {
 			if l.Service == "shop" {
 				l.Version = f.version
 			}
-			s.batch.Join(spans.Span(l))
+			if l.Service != "" {
+				s.batch.Join(spans.Span(l))
+			}
 		}
 	}
 }

@@ -3,6 +3,7 @@ package releasecheck
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/url"
 	"regexp"
@@ -24,6 +25,15 @@ import (
 // Its name says nothing about a version. Only the calls that have arrived show where it leads.
 type target string
 
+// anyTarget returns the condition for the calls to the first few of some targets.
+func anyTarget(targets []target) string {
+	var conditions []string
+	for _, to := range targets[:min(len(targets), maxGroups)] {
+		conditions = append(conditions, string(to))
+	}
+	return traffic.Or(conditions...)
+}
+
 var (
 	clusterField = "span." + dialect.ProxyCallee
 	hostField    = "span." + semconv.CalledHost[0]
@@ -31,7 +41,8 @@ var (
 	portField = "span." + semconv.CalledPort[0]
 	// nameFields name a target. The first that a span has counts.
 	nameFields = []string{clusterField, hostField, "span." + semconv.CalledHost[1]}
-	// A name may lead elsewhere in another namespace. querier.max_by allows no more than these five fields by default.
+	// A name may lead elsewhere in another namespace. With more than these five fields, the default of querier.max_by would
+	// divide each query.
 	originField  = fieldName(namespaceFields[0])
 	targetFields = slices.Concat(nameFields, []string{portField, originField})
 	// otherNames may say where a call without nameFields goes, if it has no URL either.
@@ -125,6 +136,9 @@ func (c *check) countBy(ctx context.Context, spansets string, p period, weighted
 	}
 	within := p.within()
 	a, err := c.q.QueryMetrics(ctx, c.tenant, &traceql.MetricsRequest{Query: query, Start: within.Start, End: within.End, Step: uint64(time.Minute), Partial: true})
+	if refusal := new(traceql.RequestError); len(fields) > 1 && errors.As(err, &refusal) && refusal.Field == "q" {
+		return c.countByEach(ctx, spansets, p, weighted, fields)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -133,6 +147,29 @@ func (c *check) countBy(ctx context.Context, spansets string, p period, weighted
 		c.out.Reasons = appendNew(c.out.Reasons, lacking("The callers call too many addresses to tell which calls have not reached the version."))
 	}
 	return a.Series, nil
+}
+
+// countByEach is countBy for more fields than querier.max_by allows. It asks once more for each value of the first.
+func (c *check) countByEach(ctx context.Context, spansets string, p period, weighted bool, fields []string) (all []traceql.Series, err error) {
+	groups, err := c.countBy(ctx, spansets, p, weighted, fields[0])
+	if err != nil {
+		return nil, err
+	}
+	for _, g := range groups {
+		condition := not(fields[0] + " != nil")
+		if len(g.Labels) > 0 && g.Labels[0].Value.String() != "nil" {
+			condition = fields[0] + " = " + g.Labels[0].Value.String()
+		}
+		series, err := c.countBy(ctx, spansets+" | { "+condition+" }", p, weighted, fields[1:]...)
+		if err != nil {
+			return nil, err
+		}
+		for _, s := range series {
+			s.Labels = slices.Concat(g.Labels, s.Labels)
+			all = append(all, s)
+		}
+	}
+	return all, nil
 }
 
 // count counts the calls that an expression of spansets selects.
@@ -204,7 +241,22 @@ func (c *callers) findRoutes(ctx context.Context) (map[target]servicemap.Timelin
 		}
 		routes[to] = t
 	}
-	return routes, nil
+	return routes, c.addMissingHops(ctx, routes)
+}
+
+// addMissingHops adds the targets that may lead to the service through a hop without a span, as on Cloud Run. Their calls
+// only share a trace with the service's spans, so they may also lead elsewhere.
+func (c *callers) addMissingHops(ctx context.Context, routes map[target]servicemap.Timeline) error {
+	orphans := traffic.And(c.profile.Spans(), c.place.ofNamespace(), c.place.ofEnvironment(), "kind = server && nestedSetParent = 0")
+	calls := "{ " + traffic.And(c.outgoing, c.targeted) + " }"
+	beside, err := c.count(ctx, fmt.Sprintf("({ %s } && %s) | %s", orphans, traffic.Unanswered(calls), calls), false)
+	requests := c.within.sampleOf(where(c.series, isRequest)).StoredCalls
+	for to, byMinute := range beside {
+		if routes[to] == nil && c.within.callsOf(byMinute) >= leastBeside*requests { // a few lost spans are no hop
+			routes[to] = servicemap.Timeline{theVersion: byMinute, others: byMinute}
+		}
+	}
+	return err
 }
 
 // entryOf returns the spansets among which are the first spans of a side's requests. Its proxy may name no version.

@@ -3,6 +3,7 @@ package releasecheck
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -46,6 +47,9 @@ func (c *check) readUnreached(ctx context.Context) (*unreached, error) {
 	stored, err := all.count(ctx, query, false)
 	if err != nil || len(stored) == 0 {
 		return u, err
+	}
+	if len(stored) <= maxGroups { // the other targets do not matter
+		all.targeted = anyTarget(slices.Sorted(maps.Keys(stored)))
 	}
 	routes, err := all.findRoutes(ctx)
 	if err != nil {
@@ -118,7 +122,7 @@ func (c *check) compareUnreached(ctx context.Context, all *calls) error {
 	shared := append(arrivals(c.series), u.shared...)
 	usual := c.before.calm(period{to: c.now.whole.from}, slices.Concat(shared, u.before))
 	c.doubtSurplus(all, during, append(usual, c.now.calm(during, shared)...), nil,
-		"%.0f calls have failed without reaching the service. Their address leads to this version among others, so they may be its calls.")
+		"%.0f calls have failed without reaching the service. Their address may lead to this version among others, so they may be its calls.")
 	return nil
 }
 
@@ -165,11 +169,7 @@ func judgeUnreached(all *comparison) []Reason {
 
 // explainUnreached adds the version's calls in a period to a reason, and what a proxy says about most of them.
 func (c *check) explainUnreached(ctx context.Context, r *Reason, u *unreached, p period) error {
-	var conditions []string
-	for _, to := range mostFirst(u.targets)[:min(len(u.targets), maxGroups)] {
-		conditions = append(conditions, string(to))
-	}
-	r.Query = traffic.Unanswered("{ " + traffic.And(u.failed, traffic.Or(conditions...)) + " }")
+	r.Query = traffic.Unanswered("{ " + traffic.And(u.failed, anyTarget(mostFirst(u.targets))) + " }")
 	series, err := c.countBy(ctx, r.Query, p, false, "span."+dialect.ProxyFlags)
 	if err != nil {
 		return err

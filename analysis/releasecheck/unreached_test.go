@@ -9,6 +9,8 @@ import (
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
+	"github.com/clewtrace/clew/integration/lab"
+	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/spans"
@@ -52,6 +54,8 @@ func TestCallsThatNeverArrive(t *testing.T) {
 	direct := calling(spans.Attributes{"server.address": "shop", "server.port": 80})
 	byURL := calling(spans.Attributes{"http.url": "http://shop:80/cart?id=1"})
 	rpc := newLayer("Cart/Get", ptrace.SpanKindClient, spans.Attributes{"rpc.system": "grpc", "rpc.service": "Cart"}).in("web")
+	query := newLayer("SELECT carts", ptrace.SpanKindClient, spans.Attributes{"db.system": "postgresql"}).in("web")
+	var hop layer
 	const environment = "deployment.environment.name"
 	const namespace = "k8s.namespace.name"
 	canary := func(more ...timed) []timed {
@@ -67,6 +71,10 @@ func TestCallsThatNeverArrive(t *testing.T) {
 	oneAddress := func(more ...timed) []timed {
 		return rollout(direct, append(more, timed{10, 20, of("1", 40, direct, get)})...)
 	}
+	behindHop := func(more ...timed) []timed {
+		return append(more, timed{0, 10, of("1", 40, direct, hop, get)}, timed{10, 20, of("2", 40, direct, hop, get)})
+	}
+	partner := calling(spans.Attributes{"server.address": "partner"})
 	for name, c := range map[string]struct {
 		flows      []timed
 		by         string
@@ -102,6 +110,7 @@ func TestCallsThatNeverArrive(t *testing.T) {
 		"it names only a service of gRPC":  {want: "fail", says: "20 %", found: 80, flows: rollout(rpc, timed{10, 20, of("", 10, rpc.failing())})},
 		"another URL fails": {want: "pass",
 			flows: rollout(byURL, timed{10, 20, of("", 10, calling(spans.Attributes{"http.url": "http://shopify/cart"}).failing())})},
+		"calls without any name fail": {want: "pass", flows: rollout(calling(nil), timed{10, 20, of("", 10, query.failing())})},
 		"another port fails": {want: "pass",
 			flows: rollout(direct, timed{10, 20, of("", 10, calling(spans.Attributes{"server.address": "shop", "server.port": 81}).failing())})},
 		"their spans may be on their way": {want: "unknown", says: "on their way", flows: rollout(direct, timed{19, 20, of("", 30, direct.failing())})},
@@ -117,6 +126,11 @@ func TestCallsThatNeverArrive(t *testing.T) {
 			flows: rollout(direct, timed{0, 20, of("", 20, direct, get.in("search"))}, timed{10, 20, of("", 10, direct.failing())})},
 		"both versions have one address":    {want: "unknown", says: "among others", flows: oneAddress(timed{10, 20, of("", 10, direct.failing())})},
 		"that address has always lost some": {want: "pass", flows: oneAddress(timed{0, 10, of("", 4, direct.failing())}, timed{10, 20, of("", 8, direct.failing())})},
+
+		"a hop without a span refuses calls": {want: "unknown", says: "among others", flows: behindHop(timed{10, 20, of("", 10, direct.failing())})},
+		"it has always refused some":         {want: "pass", flows: behindHop(timed{0, 20, of("", 4, direct.failing())})},
+		"a partner of its caller fails": {want: "pass",
+			flows: behindHop(timed{0, 20, of("", 40, partner)}, timed{10, 20, of("", 10, partner.failing())})},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newSite(t)
@@ -128,6 +142,12 @@ func TestCallsThatNeverArrive(t *testing.T) {
 			r := a.Reasons[0]
 			if string(a.Verdict) != c.want || !strings.Contains(r.Text, c.says) {
 				t.Fatalf("%s, want %s: %+v", a.Verdict, c.want, a.Reasons)
+			}
+			narrow := querier.DefaultConfig()
+			narrow.MaxBy = 1
+			other := s.ask(lab.QuerierOver(t, narrow, lab.SetOf(t, s.batch, minute(24*60))), 20, func(r *Request) { r.By = cmp.Or(c.by, r.By) })
+			if other.Reasons[0].Text != r.Text {
+				t.Errorf("with a querier.max_by of 1: %+v, want %+v", other.Reasons, a.Reasons)
 			}
 			if a.Verdict == Fail && (a.Tentative || len(r.Examples) != maxExamples) {
 				t.Errorf("it is tentative (%t), or lacks examples: %+v", a.Tentative, r)
@@ -196,5 +216,18 @@ func TestPromisedVerdictsOnLostCalls(t *testing.T) {
 	})
 	if worse[Fail] < rollouts*98/100 {
 		t.Errorf("%v: want 98 %% to fail", worse)
+	}
+}
+
+// A cluster writes the earlier format until all its processes are upgraded.
+func TestCallsNeverArriveWithoutOutcomes(t *testing.T) {
+	s := newSite(t)
+	direct := calling(spans.Attributes{"server.address": "shop"})
+	s.add(0, 10, of("1", 40, direct, answered("/cart", 200)))
+	s.add(10, 20, of("2", 40, direct, answered("/cart", 200)))
+	s.add(10, 20, of("", 10, direct.failing()))
+	a := s.ask(s.querier(), 20, func(r *Request) { r.Rules.Derived = r.Rules.Derived.ForFormat(6) })
+	if a.Verdict != Fail || !says(a, "20 % of the calls to the version fail without reaching it") {
+		t.Errorf("%s: %+v", a.Verdict, a.Reasons)
 	}
 }
