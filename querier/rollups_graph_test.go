@@ -305,6 +305,7 @@ func TestGraphOfManyPeers(t *testing.T) {
 // TestConditionsOfPeers wants the condition of each edge to match as many spans as the edge has calls.
 func TestConditionsOfPeers(t *testing.T) {
 	spans := graphSpans(t, strings.Join([]string{
+		"h client +1 AT=i-x1.run.app", "x internal <1 LOST", "i server <2 +1 *90",
 		"a client DB=postgresql AT=localhost PORT=5432 db.name=x", "a client DB=postgresql AT=127.0.0.1 db.name=x", "a client DB=postgresql AT=localhost db.name=y",
 		"a client DB=postgresql AT=localhost:5433 db.name=x", "a client DB=redis AT=::1 PORT=6380 db.name=1", "a client DB=redis AT=localhost", "a client DB=Redis",
 		"a client DB=mysql net.peer.ip=127.0.0.1 db.name=x", "a client DB=mysql AT=0:0:0:0:0:0:0:1 db.name=x", "a client DB=mysql net.peer.ip=10.0.0.2 db.name=x",
@@ -322,7 +323,7 @@ func TestConditionsOfPeers(t *testing.T) {
 	}, ";"))
 	q := newQuerier(sets{setOf(t, slices.Concat(spans...))}, newMemoryBlocks(nil))
 	edges, err := q.Rollups(t.Context(), tenant.Single, allMinutes(rollups.Edges))
-	if err != nil || len(edges.Series) != 26 {
+	if err != nil || len(edges.Series) != 27 {
 		t.Fatal(edges, err)
 	}
 	for _, s := range edges.Series {

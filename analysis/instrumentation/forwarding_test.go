@@ -34,9 +34,9 @@ func TestUnforwardedHeaders(t *testing.T) {
 	}{
 		"a quiet service": {func(s *site) { serve(s, 40, 30*time.Minute, false) }, "unforwarded-headers 40"},
 		"a busy one with a job": {func(s *site) {
-			serve(s, 2000, 20*time.Second, false)
-			job(s, 20*time.Second, 1)
-		}, "unforwarded-headers 2000"},
+			serve(s, 4000, 50*time.Second, false)
+			job(s, 50*time.Second, 1)
+		}, "unforwarded-headers 4000"},
 		"it forwards": {func(s *site) { serve(s, 40, 30*time.Minute, true) }, ""},
 		"only a job":  {func(s *site) { job(s, time.Minute, 1) }, ""},
 		"a job beside many requests": {func(s *site) {

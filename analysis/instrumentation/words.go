@@ -52,14 +52,14 @@ var wordsOf = map[Kind]words{
 	},
 	MissingParent: {
 		one: "span has a parent that has not arrived", many: "spans have a parent that has not arrived",
-		harm: "Their traces are in pieces. The map lacks the calls across the gap, and incident detection and the breakdown cannot follow them.",
+		harm: "Their traces are in pieces. The breakdown cannot follow the calls across the gap. The map and incident detection can only if one call fits.",
 		remedy: "Find the program that made the parent. It must end every span, shut down its tracer provider before it exits, and export to this tenant. " +
 			"If it logs dropped spans, raise `OTEL_BSP_MAX_QUEUE_SIZE`. " +
 			"Check for a filter or a sampler that drops single spans, and for pushes that Clew has refused.",
 	},
 	UntracedCaller: {
 		one: "call came from a caller that sends no spans", many: "calls came from a caller that sends no spans",
-		harm: "The caller passes a trace context, but its span has not arrived. These traces have no root, and the map does not show who calls. " +
+		harm: "The caller passes a trace context, but its span has not arrived. These traces have no root. The map shows who calls only if a call further up fits. " +
 			"The service's own rates, errors and durations are right.",
 		remedy: "If the caller is one of your services, point its `OTEL_EXPORTER_OTLP_ENDPOINT` at this tenant. " +
 			"If it is a load balancer, a browser or another party, you can leave it so, or remove the header `traceparent` where requests enter.",

@@ -42,6 +42,11 @@ var intendedDifferences = []intendedDifference{
 		reason: "A finding has the ID of its incident.",
 	},
 	{
+		releases: "03fa2427 5d311dea", request: `^GET /api/clew/instrumentation `, what: `changed \.body\.notices\[.*\]\.harm`,
+		values: "only if one call fits",
+		reason: "The map now has the calls whose parent never arrives.",
+	},
+	{
 		releases: "1f598f6c", request: `^GET /api/clew/breakdown |^MCP get-breakdown`, what: `added \.body\..*nodes\[\d+\]\.peers`,
 		reason: "A call that is only named POST has the hosts that it went to.",
 	},
@@ -68,10 +73,6 @@ var intendedDifferences = []intendedDifference{
 		releases: "5d311dea", request: `^GET (/prometheus/api/v1/(rules|objectives)|/api/clew/rules)`,
 		what:   `(removed .*\.warnings\[the objective|added .*\.warnings\[the SLO) has no calls so far: .*\]`,
 		reason: "Messages say SLO.",
-	},
-	{
-		releases: "5d311dea", request: `^GET /api/clew/instrumentation|^MCP check-instrumentation`, what: `changed \S*\.harm`,
-		values: `and findings and the breakdown.* to .*and incident detection and the breakdown`, reason: "Messages say incident.",
 	},
 	{
 		releases: "5d311dea", request: findingsRoutes, what: `changed \.body\..*findings\[\w+\]\.summary`, values: `calls is [\d.]+ms, .*calls is [\d.]+ ms, `,

@@ -118,7 +118,7 @@ func (g graph) parentCalls() string {
 func (f EdgeFilter) direct(g graph) string {
 	return allOf(inService("", f.Server), not(g.isConsumer()), not(allOf("kind = client", ownSpan.does(naming.Receives, naming.Processes, naming.Settles))), anyOf(
 		allOf(inService("parent.", f.Client), g.parentCalls(), f.failedAtEitherEnd(g)),
-		allOf(isRoot, anyOf(f.mayBeLinked(), f.mayBeOrphan(g)), f.failed())))
+		allOf(anyOf(allOf(isRoot, f.mayBeLinked()), f.mayBeOrphan(g)), f.failed())))
 }
 
 func (f EdgeFilter) database(g graph) string {
@@ -163,12 +163,12 @@ func (f EdgeFilter) mayBeLinked() string {
 	return `link:spanID != ""`
 }
 
-// mayBeOrphan matches the roots whose parent has not arrived. It has the same limits as mayBeLinked.
+// mayBeOrphan matches the SERVER spans whose parent has not arrived. It has the same limits as mayBeLinked.
 func (f EdgeFilter) mayBeOrphan(g graph) string {
 	if !g.hasOutcomes || f.mayBeLinked() == "false" {
 		return "false"
 	}
-	return allOf(g.isServer(), `span:parentID != ""`)
+	return allOf(g.isServer(), "nestedSetParent = 0")
 }
 
 // orUnreached adds the SERVER spans of proxies that have failed to reach a peer to the calls to it, and removes the failures
