@@ -270,6 +270,8 @@ type shownGroup struct {
 	Place               struct{ Function, File string }
 	Services            []struct{ Service string }
 	EchoOf              []struct{ Count int }
+	Exception, Logged   bool
+	Example             struct{ Trace, Span, Message string }
 }
 
 func (g *shownGroup) says(words string) bool {
@@ -321,6 +323,7 @@ func (r recordedProgram) checkProvoked() {
 			r.Errorf("%s: no listed trace has the origin %+v", r.name, want)
 		}
 	}
+	r.checkSpanDetails(groups)
 	if typ := repeatedIn[r.name]; typ != "" && slices.ContainsFunc(groups, func(g *shownGroup) bool { return g.Type == typ }) {
 		r.Errorf("%s: the logged %s is a second error", r.name, typ)
 	}
@@ -329,6 +332,25 @@ func (r recordedProgram) checkProvoked() {
 		says := func(g *shownGroup) bool { return g.says(words) }
 		if slices.ContainsFunc(groups, says) || !slices.ContainsFunc(refusals, says) {
 			r.Errorf("%s: %s is not only among the refusals", r.name, words)
+		}
+	}
+}
+
+// checkSpanDetails checks that the trace page gets the root causes, and the words of Envoy and of Rust.
+func (r recordedProgram) checkSpanDetails(groups []*shownGroup) {
+	for _, g := range groups {
+		hasWords := !g.Exception && (strings.HasPrefix(r.name, "axum") || strings.HasSuffix(g.Message, "(UO)"))
+		if !hasWords && (g.Cause.Type == "" || g.Logged) {
+			continue
+		}
+		type ended struct{ SpanID, Words, Cause string }
+		var page struct{ Spans []ended }
+		r.get("outcomes?trace="+g.Example.Trace, &page)
+		isTold := func(s ended) bool {
+			return s.SpanID == g.Example.Span && strings.HasPrefix(s.Cause, g.Cause.Type) && (!hasWords || s.Words == g.Example.Message)
+		}
+		if !slices.ContainsFunc(page.Spans, isTold) {
+			r.Errorf("%s: the group is %+v, but the trace has %+v", r.name, g, page.Spans)
 		}
 	}
 }

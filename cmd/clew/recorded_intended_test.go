@@ -311,6 +311,10 @@ var intendedDifferences = []intendedDifference{
 
 	// Clew's API.
 	{
+		releases: "1f598f6c 5d311dea 03fa2427", request: `^GET /api/clew/errors `, what: `added \.body\.groups\[\w+\]\.code`,
+		reason: "A group shows the status code of its spans.",
+	},
+	{
 		releases: "bf2859b0", request: `^GET /api/clew/errors `, what: `(added|removed) \.body\.groups\[\w+\]`, values: `upstream returned HTTP|cannot save order`,
 		reason: "Errors with different status codes, or different causes under one wrapper exception, are separate groups with new IDs.",
 	},

@@ -67,6 +67,9 @@ func (k Kind) ID() string {
 	return hex.EncodeToString(sum[:8])
 }
 
+// IsID reports whether a text has the form of a group ID.
+func IsID(text string) bool { return len(text) == 16 && isHex(text) }
+
 // setCode shows a code. If it divides, errors with other codes are of other kinds.
 func (k *Kind) setCode(code derived.Code, divides bool) {
 	k.Code = code.Label()

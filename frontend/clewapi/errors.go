@@ -12,6 +12,7 @@ import (
 	"github.com/clewtrace/clew/analysis/errorgroups"
 	"github.com/clewtrace/clew/analysis/servicemap"
 	"github.com/clewtrace/clew/analysis/traffic"
+	"github.com/clewtrace/clew/engine/errorkind"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -80,19 +81,13 @@ func (a *api) errorGroups(r *http.Request, t tenant.ID) (answerer, error) {
 		out.Probes = probes.Groups
 		out.addCompleteness(&probes.Completeness)
 	}
-	for _, outcome := range []derived.Outcome{derived.OutcomeRefused, derived.OutcomeCancelled} {
-		if req.Group == "" || v.Has("outcome") || len(found.Groups)+len(found.Handled)+len(out.Probes) > 0 {
-			break
-		}
-		req.Outcome = outcome
-		other, err := errorgroups.Find(r.Context(), a.q, t, req)
+	if errorkind.IsID(req.Group) && !v.Has("outcome") && len(found.Groups)+len(found.Handled)+len(out.Probes) == 0 {
+		other, outcome, err := a.underOtherOutcome(r.Context(), t, req)
 		if err != nil {
 			return nil, err
 		}
-		if len(other.Groups) > 0 {
-			found = other
-			out.Outcome = outcome
-		}
+		found = cmp.Or(other, found)
+		out.Outcome = outcome
 	}
 	all := slices.Concat(found.Groups, found.Handled, out.Probes)
 	for _, g := range all {
@@ -102,6 +97,18 @@ func (a *api) errorGroups(r *http.Request, t tenant.ID) (answerer, error) {
 	out.Answer = found
 	out.addCompleteness(&found.Completeness)
 	return out, nil
+}
+
+// underOtherOutcome finds a group that an earlier release has listed among the errors. It returns nil if there is none.
+func (a *api) underOtherOutcome(ctx context.Context, t tenant.ID, req errorgroups.Request) (*errorgroups.Answer, derived.Outcome, error) {
+	for _, outcome := range []derived.Outcome{derived.OutcomeRefused, derived.OutcomeCancelled} {
+		req.Outcome = outcome
+		found, err := errorgroups.Find(ctx, a.q, t, req)
+		if err != nil || len(found.Groups) > 0 {
+			return found, outcome, err
+		}
+	}
+	return nil, "", nil
 }
 
 // errorsRequest reads the parameters that say whose errors are wanted. If it leaves out failed probes, ofProbes is the

@@ -27,6 +27,7 @@ var parts = []part{
 	{"rollups", "PromQL and the service graph: of an hour with 4 million spans, and of 14 days in 1,000 blocks", onRig(scale.RollupsPart)},
 	{"ingest", "CPU, bytes and memory of ingest until the spans are in merged blocks, beside those of the binary of -against", ingestPart},
 	{"pages", "CPU of the list of services and of the map, beside that of the binary of -against", onRig(pages.Run)},
+	{"errors", "the same for the Errors page", onRig(pages.Errors)},
 	{"week", "CPU of Breakdown, Usage, Errors, Incidents and the map for a week of -spans, beside that of the binary of -against; -data keeps the spans", onRig(pages.Week)},
 	{"peer", "CPU of Jaeger's queries, beside that of the binaries of -peer and -against", onRig(peer.Part)},
 	{"scale", "the five below, half an hour", onRig(scale.WholeDay)},

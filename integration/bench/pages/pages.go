@@ -50,10 +50,20 @@ type stored struct {
 	dataDir string
 }
 
-// Run measures the list of services, the map and Errors, on live spans and on a block.
+// Run measures the list of services and the map, on live spans and on a block.
 func Run(r *harness.Rig, out io.Writer) error {
-	pages := []page{{"services", "services", ""}, {"graph", "graph", ""}, {"Errors", "errors", "stacks=true&echoes=true"}}
+	pages := []page{{"services", "services", ""}, {"graph", "graph", ""}}
 	tours := [][]visit{{{"first", time.Hour, 1}, {"again", time.Hour, 30}, {"then 6 hours", 6 * time.Hour, 1}}}
+	return liveAndInBlock(r, out, pages, tours)
+}
+
+// Errors measures that page on the data of Run.
+func Errors(r *harness.Rig, out io.Writer) error {
+	pages := []page{{"Errors", "errors", "stacks=true"}, {"Errors and their propagation", "errors", "stacks=true&echoes=true"}}
+	return liveAndInBlock(r, out, pages, [][]visit{{{"first", time.Hour, 1}, {"again", time.Hour, 2}}})
+}
+
+func liveAndInBlock(r *harness.Rig, out io.Writer, pages []page, tours [][]visit) error {
 	var scenes []scene
 	for _, system := range loadgen.Fleets {
 		traffic := func(spans int64, window time.Duration) harness.Traffic {

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { OTLPEvent, OTLPValue } from '../api/otlp';
+import { ending } from '../api/otlp';
 import { countRecords, failureOf, recordsOf, severityOf } from './records';
 import { testTraces } from './testing';
 import { buildTrace } from './trace';
@@ -63,6 +64,8 @@ test('a failure without a status message is explained by an exception or a recor
   assert.equal(failureOf(t, 0), '');
   events.unshift(logged('gave up', '17'));
   assert.equal(failureOf(t, 0), 'gave up');
+  t.spans[0][ending] = { outcome: 'failed', words: 'the call timed out (UT)' };
+  assert.equal(failureOf(t, 0), 'the call timed out (UT)');
   events.unshift({ name: 'exception', attributes: [{ key: 'exception.type', value: { stringValue: 'Timeout' } }] });
   assert.equal(failureOf(t, 0), 'Timeout');
   t.spans[0].status = { code: 2, message: 'as sent' };
