@@ -11,6 +11,7 @@ import (
 	"github.com/clewtrace/clew/engine/errorkind"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage/derived"
+	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -31,18 +32,17 @@ type node struct {
 	origin *node
 }
 
-// nodesOf returns the spans of a trace with their origins.
+// nodesOf returns the spans of a trace with their origins. It leaves out most of those that are no part of any failure.
 func (t *tracer) nodesOf(id trace.ID, matches []traceql.SpanMatch) []*node {
-	nodes := make([]*node, len(matches))
-	read := make([]spans.Span, len(matches))
-	list := make([]origin.Span, len(matches))
-	judged := make([]span, len(matches))
-	for i := range matches {
-		judged[i] = t.judged(id, &matches[i])
+	read := t.aroundErrors(matches)
+	nodes := make([]*node, len(read))
+	list := make([]origin.Span, len(read))
+	judged := make([]span, len(read))
+	for i := range read {
+		judged[i] = t.judged(id, read[i].SpanMatch)
 	}
 	t.settleTrace(judged)
-	for i := range matches {
-		read[i] = spans.Of(&matches[i])
+	for i := range read {
 		nodes[i] = t.nodeOf(&judged[i], &read[i])
 		list[i] = origin.OfMatch(&read[i], t.outcomeOf(&read[i]))
 		list[i].Peer = strings.Join(nodes[i].Callee[:], " ")
@@ -64,6 +64,44 @@ func (t *tracer) nodesOf(id trace.ID, matches []traceql.SpanMatch) []*node {
 		}
 	}
 	return nodes
+}
+
+// aroundErrors returns the spans that went wrong, their ancestors, and the children of all these. Others are no cause, and most
+// spans are such. If a trace has several parts it returns all, because origin.Adopt needs to know which calls have answers.
+func (t *tracer) aroundErrors(matches []traceql.SpanMatch) []spans.Span {
+	read := make([]spans.Span, len(matches))
+	var wrong []int64 // their Left
+	tops := 0
+	for i := range matches {
+		s := &read[i]
+		*s = spans.Of(&matches[i])
+		if s.Outcome() != derived.OutcomeOK || t.outcomeOf(s) != derived.OutcomeOK || slices.ContainsFunc(s.Attributes, mayBeException) {
+			wrong = append(wrong, s.Left)
+		}
+		if s.ParentLeft <= 0 {
+			tops++
+		}
+	}
+	if tops > 1 {
+		return read
+	}
+	slices.Sort(wrong)
+	isAbove := map[int64]bool{} // by Left
+	for i := range read {
+		next, _ := slices.BinarySearch(wrong, read[i].Left)
+		if next < len(wrong) && wrong[next] < read[i].Right {
+			isAbove[read[i].Left] = true
+		}
+	}
+	return slices.DeleteFunc(read, func(s spans.Span) bool { return s.ParentLeft > 0 && !isAbove[s.ParentLeft] })
+}
+
+func mayBeException(a traceql.Attribute) bool {
+	switch a.Name {
+	case semconv.ExceptionType, semconv.ExceptionMessage, errorkind.LogKindKey, errorkind.LogObjectKey:
+		return true
+	}
+	return false
 }
 
 func (t *tracer) nodeOf(s *span, of *spans.Span) *node {

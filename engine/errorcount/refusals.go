@@ -1,7 +1,6 @@
 package errorcount
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -11,20 +10,22 @@ import (
 	"github.com/clewtrace/clew/engine"
 	"github.com/clewtrace/clew/engine/errorkind"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/derived"
 )
 
 // refusals applies Request.Refusals and Request.OfRefusals. It sees only the spans that are in the same batch.
 type refusals struct {
-	program *engine.Program
+	program *engine.Program // nil without Request.Refusals
 	wanted  bool
 }
 
 // setRefusals needs the other fields of the Reader.
 func (r *Reader) setRefusals(req *Request) (err error) {
 	r.refusals.wanted = req.OfRefusals
-	r.refusals.program, _, err = Compile(cmp.Or(req.Refusals, errorkind.Refused))
-	if req.Refusals == "" && !req.OfRefusals {
-		return err
+	if req.Refusals != "" {
+		r.refusals.program, _, err = Compile(req.Refusals)
+	} else if !req.OfRefusals {
+		return nil
 	}
 	r.ofSummaries = nil
 	for _, key := range []*string{&r.Key, &r.KeyApart, &r.KeyWithoutHint} {
@@ -40,15 +41,20 @@ func (r refusals) misplaced(ctx context.Context, b storage.Batch, c *columns) ([
 	isInner := func(row int, kind uint64) bool {
 		return errorkind.IsInner(ptrace.SpanKind(kind), c.facts[row].Outcome(), c.facts[row].Code())
 	}
-	hasInner := false
-	for i := 0; i < len(c.rows) && c.facts != nil && !hasInner; i++ {
-		hasInner = isInner(int(c.rows[i]), c.numbers[kindField].at(i))
+	var inner []int32
+	for i, row := range c.rows {
+		if c.facts != nil && isInner(int(row), c.numbers[kindField].at(i)) {
+			inner = append(inner, row)
+		}
 	}
-	if !hasInner {
+	if inner == nil {
 		return nil, nil
 	}
-	refused, err := r.program.SelectRows(ctx, b, nil)
-	if err != nil || !refused.Any() && !r.wanted {
+	refused, err := r.rowsIn(ctx, b, c)
+	if err != nil {
+		return nil, err
+	}
+	if shares, err := sharesTrace(ctx, b, inner, refused); err != nil || !shares && !r.wanted {
 		return nil, err
 	}
 	tree, err := b.Tree(ctx)
@@ -82,4 +88,30 @@ func withoutMisplaced(list []int, misplaced []bool) []int {
 		return list
 	}
 	return slices.DeleteFunc(list, func(i int) bool { return misplaced[i] })
+}
+
+// rowsIn returns the refused spans of a batch.
+func (r refusals) rowsIn(ctx context.Context, b storage.Batch, c *columns) (storage.Bitmap, error) {
+	if r.program != nil {
+		return r.program.SelectRows(ctx, b, nil)
+	}
+	rows := storage.NewBitmap(b.Rows())
+	for row, facts := range c.facts {
+		if facts.Outcome() == derived.OutcomeRefused {
+			rows.Set(row)
+		}
+	}
+	return rows, nil
+}
+
+// sharesTrace reports whether one of some rows follows one of the others in its trace. That is rare, and saves reading the tree.
+func sharesTrace(ctx context.Context, b storage.Batch, rows []int32, others storage.Bitmap) (bool, error) {
+	traces, err := storage.TraceIDsOf(ctx, b)
+	if err != nil {
+		return false, err
+	}
+	return slices.ContainsFunc(rows, func(row int32) bool {
+		next, _ := slices.BinarySearch(traces.First, uint32(row)+1)
+		return others.CountRange(int(traces.First[next-1]), int(row)) > 0
+	}), nil
 }
