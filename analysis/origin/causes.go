@@ -105,10 +105,12 @@ func (t *Trace) failedChildren(i int) (failed []int) {
 	return failed
 }
 
-// writesAnswer reports whether a span only sends the answer of its parent: it has a status code, and nothing else.
+// writesAnswer reports whether a span only sends the answer of its parent: it has that status code, and nothing else.
 func (t *Trace) writesAnswer(i int) bool {
 	s := &t.Spans[i]
-	return t.isOwnFailure(i) && s.Code != 0 && s.Words == "" && !s.Threw && t.wentWrong(s.Parent)
+	answer := t.Spans[s.Parent].Code
+	isSame := s.Code != 0 && (answer == 0 || answer == s.Code)
+	return t.isOwnFailure(i) && isSame && s.Words == "" && !s.Threw && t.wentWrong(s.Parent)
 }
 
 // reports reports whether a span begins after the failure of its sibling and repeats it, as an error handler does.

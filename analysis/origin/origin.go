@@ -188,10 +188,20 @@ func (t *Trace) First() int {
 func (t *Trace) Origins() []bool {
 	isOrigin := make([]bool, len(t.Spans))
 	isFollowed := make([]bool, len(t.Spans))
+	isAwaited := make([]bool, len(t.Spans)) // the way from here to the origin of a timeout is known
 	for i := range t.Spans {
-		if f := t.failure[i]; t.Spans[i].Outcome == derived.OutcomeFailed && !isFollowed[f] {
-			isFollowed[f] = true
-			isOrigin[t.Origin(f)] = true
+		f := t.failure[i]
+		if t.Spans[i].Outcome != derived.OutcomeFailed || isFollowed[f] {
+			continue
+		}
+		isFollowed[f] = true
+		at := t.lateChild(f)
+		isOrigin[f] = isOrigin[f] || at == None
+		for at != None && !isAwaited[at] {
+			isAwaited[at] = true
+			next := t.longestChild(at)
+			isOrigin[at] = isOrigin[at] || next == None
+			at = next
 		}
 	}
 	return isOrigin

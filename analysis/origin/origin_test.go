@@ -104,6 +104,9 @@ func TestOrigins(t *testing.T) {
 			a/root server 0-20 500
 			 a/send inner 12-15 500
 			  a/send#inner inner 13-14 500`},
+		{"a call without a kind has another code than the answer", "call", `
+			a/root server 0-20 500
+			 a/call inner 1-10 503`},
 		{"a later filter only repeats the error", "connection", `
 			a/root server 0-99 500 | Could not open a transaction
 			 a/secured inner 1-90 failed | Request failed: Could not open a transaction
@@ -179,7 +182,13 @@ func TestOrigins(t *testing.T) {
 			a/root server 0-310 500
 			 a/call client 1-300 failed | Read timed out
 			  b/get server 2-9`},
-		{"nor without a timeout", "root", `
+		{"nor if the error only speaks of cancelling something", "root", `
+			a/root server 0-99 500 | The order cannot be cancelled
+			 a/query client 5-90 store`},
+		{"a cancelled call leads to the work that went on", "get", `
+			a/call client 0-99 failed | A task was canceled
+			 b/get server 5-900`},
+		{"a slow callee is no origin without a timeout", "root", `
 			a/root server 0-310 503
 			 a/call client 1-309
 			  b/get server 2-308`},
@@ -243,7 +252,11 @@ func TestChainsEnd(t *testing.T) {
 		causes := New(list)
 		hasFailed := func(i int) bool { return list[i].Outcome == derived.OutcomeFailed }
 		lastFailed := causes.LastCauses(hasFailed)
+		isOrigin := make([]bool, len(list))
 		for i := range list {
+			if hasFailed(i) {
+				isOrigin[causes.Origin(i)] = true
+			}
 			follow(t, list, i, func(at int) int { return list[at].Parent })
 			chain := follow(t, list, i, causes.Cause)
 			if f := causes.Failure(i); f != chain[len(chain)-1] && (f != None || hasFailed(i)) {
@@ -254,6 +267,24 @@ func TestChainsEnd(t *testing.T) {
 				t.Fatalf("last failed cause of %d is %d, want the last of %v: %+v", i, lastFailed[i], want, list)
 			}
 		}
+		if !slices.Equal(causes.Origins(), isOrigin) {
+			t.Fatalf("origins are %v, want %v: %+v", causes.Origins(), isOrigin, list)
+		}
+	}
+}
+
+// Each call of a deep trace times out, and its callee succeeds. To follow each of them to the end would take many minutes.
+func TestOriginsOfADeepTrace(t *testing.T) {
+	list := make([]Span, 200_000)
+	for i := range list {
+		list[i] = Span{Parent: i - 1, Service: strconv.Itoa((i + 1) / 2), Kind: ptrace.SpanKindServer, Duration: 100, Outcome: derived.OutcomeOK}
+		if i%2 == 0 {
+			list[i].Kind = ptrace.SpanKindClient
+			set(&list[i], "504")
+		}
+	}
+	if first := slices.Index(New(list).Origins(), true); first != len(list)-1 {
+		t.Errorf("the first origin is span %d, want the last", first)
 	}
 }
 

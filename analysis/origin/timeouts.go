@@ -32,7 +32,11 @@ func (t *Trace) lateChild(i int) int {
 	if child.Service != s.Service {
 		end = s.Start + child.Duration
 	}
-	if end < s.end()-s.Duration/4 {
+	slack := s.Duration / 4
+	if s.Outcome != derived.OutcomeCancelled && !s.Code.IsGivingUp() && spans.SaysCancelled(s.Words) {
+		slack = 0 // the words may be about an order that cannot be cancelled
+	}
+	if end < s.end()-slack {
 		return None
 	}
 	return late
