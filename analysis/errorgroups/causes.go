@@ -2,7 +2,6 @@ package errorgroups
 
 import (
 	"slices"
-	"strings"
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
@@ -45,7 +44,6 @@ func (t *tracer) nodesOf(id trace.ID, matches []traceql.SpanMatch) []*node {
 	for i := range read {
 		nodes[i] = t.nodeOf(&judged[i], &read[i])
 		list[i] = origin.OfMatch(&read[i], t.outcomeOf(&read[i]))
-		list[i].Peer = strings.Join(nodes[i].Callee[:], " ")
 	}
 	origin.Link(list, read)
 	causes := origin.New(list)
