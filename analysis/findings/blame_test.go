@@ -74,10 +74,51 @@ func TestCallThatWasNeverMade(t *testing.T) {
 		"the connection is refused": {want: down, roots: alone(func(hit bool) *step { return checkout(hit, "connect ECONNREFUSED 10.0.0.7:80") })},
 		"the name is unknown":       {want: down, roots: alone(func(hit bool) *step { return checkout(hit, "java.net.UnknownHostException: pay") })},
 		"it answers 502":            {want: down, roots: alone(func(hit bool) *step { return checkout(hit, "").answering(pick(hit, 502, 200)) })},
+		"a Zipkin tag says that it is timed out": {want: down, roots: alone(func(hit bool) *step {
+			s := server("checkout", pick(hit, 2000.0, 5), unless(hit, server("pay", 20))...)
+			return s.answering(pick(hit, 500, 200)).with("error", pick(hit, "Read timed out", ""))
+		})},
+		"a Zipkin tag says that it is refused": {want: down, roots: alone(func(hit bool) *step {
+			return checkout(hit, "").answering(pick(hit, 500, 200)).with("error", pick(hit, "Connection refused", ""))
+		})},
 		"the callee loses its other callers too": {want: down, roots: func(hit, _ bool) []*step {
 			return []*step{checkout(hit, "500"), server("refunds", 5, unless(hit, server("pay", 20))...)}
 		}},
 	})
+}
+
+func TestConnectionErrorThatNamesItsPeer(t *testing.T) {
+	const own = "errors checkout own"
+	const down = "errors checkout payment wait"
+	cases := map[string]blameCase{}
+	for message, want := range map[string]string{
+		"connect ECONNREFUSED 10.0.0.7:5432":                                      own,
+		`connection to server at "payment-db", port 5432 failed`:                  own,
+		"Failed to obtain JDBC Connection: Connection refused":                    own,
+		"getaddrinfo ENOTFOUND tax.example.com":                                   own,
+		`Get "https://tax.example.com/rate": dial tcp 192.0.2.7:443: i/o error`:   own,
+		"HTTPConnectionPool(host='stock', port=80): Connection refused":           own,
+		`Post "http://payment-svc/database": dial tcp 10.0.0.7:80: no route`:      down,
+		"dial tcp: lookup pay.shop.svc on 10.96.0.10:53: no such host":            down,
+		"Failed to connect to localhost:8081":                                     down,
+		"Failed to connect to api-gateway:80":                                     down,
+		"Connection refused at Checkout.java:120, after a lookup of the customer": down,
+	} {
+		cases[message] = blameCase{want: want, roots: alone(func(hit bool) *step {
+			return server("checkout", 5, unless(hit, server("payment", 20))...).failing(hit, message)
+		})}
+	}
+	checkBlames(t, cases)
+}
+
+func TestFirstMinuteOfUnavailability(t *testing.T) {
+	for refused, want := range map[int]string{100: "errors front own -1..", 200: "errors front page wait -1.."} {
+		w := newWorld(t).run(12, 200, func(m, i int) *step {
+			hit := m == -1 && i < refused
+			return server("front", 1, unless(hit, server("page", 20))...).answering(pick(hit, 503, 200))
+		})
+		w.expect(true, want)
+	}
 }
 
 func TestServiceWithoutPodsBehindAnyGateway(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/clewtrace/clew/analysis/findings/tally"
 	"github.com/clewtrace/clew/analysis/origin"
@@ -408,7 +409,7 @@ func (j *judge) withMissingCallee(v verdict) verdict {
 	if !isOnlyPeer && left[gone.place.callee] >= maxTrafficLeft {
 		return v
 	}
-	if !j.hasCalled(v.at) && !j.findsNoInstance(v.at, gone.place.callee) {
+	if !j.hasCalled(v.at, gone.place.callee) && !j.findsNoInstance(v.at, gone.place.callee) {
 		isDown, known := j.lostCallers[gone.place]
 		if !known {
 			isDown = j.hasLostOtherCallers(gone.place.callee, answered)
@@ -442,12 +443,15 @@ var unreached = regexp.MustCompile(connecting.String() + "|" + socketError.Strin
 	`(cannot|not|to) connect|connection (closed|aborted|lost)|hang up|fetch failed|(host|net(work)?)( is)? ?unreach|no route to host|` +
 	`no such host|unknown ?host|ENOTFOUND|getaddrinfo|name resolution|bad gateway`)
 
-// hasCalled reports whether a span without children shows that it has tried to call. In a service that records no
-// client spans, a request that fails early lacks its callee's span too.
-func (j *judge) hasCalled(s *span) bool {
+// hasCalled reports whether a span without children shows that it has tried to call a service. Where no client spans
+// are recorded, a request that fails early lacks its callee's span too.
+func (j *judge) hasCalled(s *span, callee traffic.Service) bool {
 	isCall := s.kind == kindClient || !s.isOuter() && (s.kind != kindInternal || s.address.value != "")
 	if isCall || s.missedCallee() || !s.wentWrong() && !s.hasException() {
 		return true
+	}
+	if origin.NamesOtherPeer(s.words+" "+s.exception.class, callee.Name) {
+		return false
 	}
 	return s.code == http.StatusBadGateway || s.failed && s.says(unreached) || s.gaveUp() && j.isOverdue(s)
 }
@@ -459,7 +463,21 @@ func (j *judge) findsNoInstance(s *span, callee traffic.Service) bool {
 	if s.code != http.StatusServiceUnavailable || s.hasException() || sv == nil {
 		return false
 	}
-	return j.to == j.from+1 || sv.requests.calls[j.from+1] == 0
+	calls := sv.requests.calls
+	if j.to > j.from+1 {
+		return calls[j.from+1] == 0
+	}
+	// Within the first step, the callee must have no more calls than fit before the first failure.
+	first := s.start
+	for _, o := range j.ofCalls[s.identity] {
+		if o.code == s.code && j.isDuring(o) {
+			first = min(first, o.start)
+		}
+	}
+	line := j.fleet.line
+	before := time.Unix(0, first).Sub(line.time(j.from)).Seconds() / line.seconds()
+	expected := before * calls[j.baselineSteps[len(j.baselineSteps)-1]] / sv.requests.weight
+	return calls[j.from]/sv.requests.weight <= expected+levelSigmas*math.Sqrt(expected+1)
 }
 
 // hasLostOtherCallers reports whether a callee also lacks requests or probes that have nothing to do with some earlier

@@ -32,7 +32,7 @@ const (
 // allSpans selects the fields that are read of each span.
 var allSpans = "{ } | select(nestedSetLeft, nestedSetParent, span:parentID, resource.service.name, resource.service.namespace, " +
 	"resource." + semconv.K8sPod + ", resource." + semconv.HostName + ", resource." + semconv.ServiceVersion + ", " +
-	"span:operation, kind, span." + coldStartKey + ", span." + dialect.ProxyFlags + ", " + errorFields + ", " +
+	"span:operation, kind, span." + coldStartKey + ", " + spans.SaidFields + ", " + errorFields + ", " +
 	semconv.Fields(semconv.Callee, semconv.URL, semconv.DBSystem, semconv.MessagingSystem, semconv.RPCSystem) + ")"
 
 const (
@@ -309,12 +309,22 @@ func (f *finder) readWhole(ctx context.Context, into *sample, listed []traceql.T
 		query += " | select(" + classField + ")"
 	}
 	found, err := f.search(ctx, within, spans.Selection{Query: query, Sample: spans.ByID(ids), Page: len(ids)})
+	texts := 0
 	for i := range found {
 		if slices.Contains(ids, found[i].ID) { // a querier of an earlier release ignores the sample
 			into.add(&found[i])
+			texts += bytesOfTexts(into.traces[found[i].ID])
 		}
 	}
-	return err
+	return cmp.Or(err, memory.Of(ctx).Query().Grown(int64(texts)))
+}
+
+// bytesOfTexts counts the copies that spans have of their peers and words.
+func bytesOfTexts(all []span) (n int) {
+	for i := range all {
+		n += len(all[i].peer) + len(all[i].words)
+	}
+	return n
 }
 
 func (sm *sample) add(t *traceql.TraceMatch) {
@@ -431,6 +441,7 @@ func (fl *fleet) spanOf(m *traceql.SpanMatch) (s span, left, parent int64) {
 	s.name = compared.Operation
 	s.peer = compared.Peer
 	s.words = strings.Clone(compared.Words)
+	s.saysGivingUp = s.saysGivingUp || s.errorText == "" && s.proxyReason == "" && spans.SaysGivingUp(s.words)
 	sender := rollups.Node{Name: cmp.Or(of.Service, trace.UnknownService), Namespace: of.Namespace}
 	s.service = fl.serviceOf(fl.reader.Owner(sender))
 	traits := fl.traits[sentOperation{s.service, s.operation, s.sentKind}]
