@@ -60,15 +60,12 @@ func (a *api) outcomes(r *http.Request, t tenant.ID) (answerer, error) {
 	if found == nil {
 		return nil, frontend.NotFoundError(&out.completeness)
 	}
-	if err := memory.Of(ctx).Keep(int64(len(found.Spans)) * origin.BytesPerSpan); err != nil {
-		return nil, err
-	}
 	overrules, err := traffic.OverrulesOfTrace(ctx, a.q, t, a.fe.Traffic(t), found)
-	out.add(found, overrules)
+	out.add(memory.Of(ctx), found, overrules)
 	return out, out.unlessRefused(err, traffic.LacksOverrules)
 }
 
-func (out *outcomesAnswer) add(t *trace.Trace, overrules traffic.Overrules) {
+func (out *outcomesAnswer) add(account *memory.Account, t *trace.Trace, overrules traffic.Overrules) {
 	all := make([]int32, len(t.Spans))
 	for i := range all {
 		all[i] = int32(i)
@@ -81,12 +78,17 @@ func (out *outcomesAnswer) add(t *trace.Trace, overrules traffic.Overrules) {
 			out.Spans = append(out.Spans, endedSpan{t.Spans[i].ID.String(), outcome, code.Label(), shortWords(said.Sentence()), shortWords(rootCauseOf(s))})
 		}
 	}
-	if slices.ContainsFunc(out.Spans, func(s endedSpan) bool { return s.Outcome == derived.OutcomeFailed }) {
-		causes := origin.OfTrace(t, endingOf)
-		s := &t.Spans[causes.Origin(causes.First())]
-		out.Origin = s.ID.String()
-		out.OriginKind = s.Kind
+	if !slices.ContainsFunc(out.Spans, func(s endedSpan) bool { return s.Outcome == derived.OutcomeFailed }) {
+		return
 	}
+	if account.Keep(int64(len(t.Spans))*origin.BytesPerSpan) != nil {
+		out.addTruncation("there was not enough memory to find the origin of the failure")
+		return
+	}
+	causes := origin.OfTrace(t, endingOf)
+	s := &t.Spans[causes.Origin(causes.First())]
+	out.Origin = s.ID.String()
+	out.OriginKind = s.Kind
 }
 
 // shortWords copies the beginning of a text. The span's details have all of it.

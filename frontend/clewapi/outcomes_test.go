@@ -9,7 +9,9 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/analysis/servicemap"
+	"github.com/clewtrace/clew/analysis/traffic"
 	ft "github.com/clewtrace/clew/frontend/frontendtest"
+	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/storage/storagetest/spans"
 )
 
@@ -116,4 +118,18 @@ func TestStreamsHaveNoLatency(t *testing.T) {
 		}
 	}
 	l.want("the streams of the edge", graph.Edges[0].Waits, "&{20 0}")
+}
+
+func TestOutcomesWithoutMemoryForTheOrigin(t *testing.T) {
+	ctx, leave := memory.New(1, "budget", nil, nil).Account(t.Context())
+	defer leave()
+	var whole, short outcomesAnswer
+	whole.add(nil, ft.Shop(), traffic.Overrules{})
+	short.add(memory.Of(ctx), ft.Shop(), traffic.Overrules{})
+	if whole.Origin == "" || len(whole.Lacks) > 0 {
+		t.Errorf("without a limit: %+v", whole)
+	}
+	if short.Origin != "" || len(short.Lacks) != 1 || !slices.Equal(short.Spans, whole.Spans) {
+		t.Errorf("want the outcomes, no origin and one lack: %+v", short)
+	}
 }
