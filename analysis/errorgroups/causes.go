@@ -31,14 +31,22 @@ type node struct {
 	origin *node
 }
 
+// treeFields is origin.LinkFields without the IDs of parents, which would add a tenth to the cost of a search.
+const treeFields = "nestedSetLeft, nestedSetRight, nestedSetParent"
+
 // nodesOf returns the spans of a trace with their origins. It leaves out most of those that are no part of any failure.
 func (t *tracer) nodesOf(id trace.ID, matches []traceql.SpanMatch) []*node {
 	read := t.aroundErrors(matches)
 	nodes := make([]*node, len(read))
 	list := make([]origin.Span, len(read))
 	judged := make([]span, len(read))
+	idAt := make(map[int64]trace.SpanID, len(read)) // by Left
+	for i := range read {
+		idAt[read[i].Left] = read[i].ID
+	}
 	for i := range read {
 		judged[i] = t.judged(id, read[i].SpanMatch)
+		judged[i].parent = idAt[read[i].ParentLeft]
 	}
 	t.settleTrace(judged)
 	for i := range read {
@@ -46,6 +54,10 @@ func (t *tracer) nodesOf(id trace.ID, matches []traceql.SpanMatch) []*node {
 		list[i] = origin.OfMatch(&read[i], t.outcomeOf(&read[i]))
 	}
 	origin.Link(list, read)
+	for i := range list {
+		// The part that begins first has no caller, so it does not matter that the root counts too.
+		list[i].IsOrphan = read[i].ParentLeft <= 0
+	}
 	causes := origin.New(list)
 	for i, last := range causes.LastCauses(func(i int) bool { return nodes[i].hasError() || nodes[i].isRefusal }) {
 		if last != origin.None {

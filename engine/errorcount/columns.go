@@ -75,6 +75,8 @@ func (c *columns) needs(field int) bool {
 	switch field {
 	case eventNameField:
 		return c.ofEvents[logMessageField].any() || c.ofEvents[levelField].any()
+	case summaryField:
+		return c.ofEvents[levelField].any()
 	case nameField:
 		return slices.Contains(c.numbers[kindField].values, uint64(ptrace.SpanKindInternal))
 	}
