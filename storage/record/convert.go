@@ -87,9 +87,10 @@ func (c *Converter) envelope(b []byte, depth int) (kept bool, err error) {
 
 // child writes a child of the envelope at a depth, unless nothing in it is kept.
 func (c *Converter) child(b []byte, depth int) (kept bool, err error) {
-	if depth == 0 {
+	switch depth {
+	case 0:
 		c.language = languageOf(b)
-	} else if depth == 1 {
+	case 1:
 		c.hasLogger = namesLogger(string(field(field(b, 1), 1)))
 	}
 	before := len(c.out)
