@@ -22,7 +22,6 @@ import { DetailPanel } from './detail/panel';
 import { FindBar } from './find-bar';
 import { FlameGraph } from './flame/flame-graph';
 import { LazyTab } from './lazy-tab';
-import { LogsView } from './logs/logs-view';
 import { ConversationView, useModels } from './models';
 import type { Source } from './source';
 import { Timeline } from './timeline/timeline';
@@ -163,7 +162,9 @@ export function TraceView({ source }: { source: Source }) {
             <LazyTab load={otherViews}>{(code) => <code.RelatedView source={source} t={t} reach={shown.reach} onReach={(reach) => show({ reach })} onSpan={details} />}</LazyTab>
           )}
           {view === 'conversation' && <ConversationView models={models} t={t} onSpan={details} />}
-          {view === 'logs' && <LogsView source={source} t={t} filter={shown.logFilter} severity={shown.severity} show={show} onSpan={details} />}
+          {view === 'logs' && (
+            <LazyTab load={otherViews}>{(code) => <code.LogsView source={source} t={t} filter={shown.logFilter} severity={shown.severity} show={show} onSpan={details} />}</LazyTab>
+          )}
         </div>
         {open && <Splitter label="Width of the details" side="right" value={panelWidth} min={300} max={900} onChange={setPanelWidth} />}
         {panel}
