@@ -54,9 +54,9 @@ func (t *tracer) nodesOf(id trace.ID, matches []traceql.SpanMatch) []*node {
 		list[i] = origin.OfMatch(&read[i], t.outcomeOf(&read[i]))
 	}
 	origin.Link(list, read)
+	root := slices.IndexFunc(read, func(s spans.Span) bool { return s.ParentLeft <= 0 }) // they are sorted by start
 	for i := range list {
-		// The part that begins first has no caller, so it does not matter that the root counts too.
-		list[i].IsOrphan = read[i].ParentLeft <= 0
+		list[i].IsOrphan = read[i].ParentLeft <= 0 && i != root
 	}
 	causes := origin.New(list)
 	for i, last := range causes.LastCauses(func(i int) bool { return nodes[i].hasError() || nodes[i].isRefusal }) {

@@ -203,3 +203,24 @@ func TestLoggedFormsOfOneException(t *testing.T) {
 		}
 	}
 }
+
+func TestPropagationAcrossAMissingParent(t *testing.T) {
+	l := newLab(t)
+	for i, s := range []spans.Span{
+		{ID: spans.ID(1), Service: "web", Kind: server, Message: "outer"},
+		{ID: spans.ID(2), Parent: spans.ID(1), Service: "web", Kind: client, Message: "call"},
+		{ID: spans.ID(3), Parent: spans.ID(99), Service: "cart", Kind: server, Message: "inner"},
+	} {
+		s.Trace = spans.TraceID(1)
+		s.Name = "GET"
+		s.Status = ptrace.StatusCodeError
+		s.Start = l.start.Add(time.Duration(i) * time.Millisecond)
+		s.Duration = time.Second - time.Duration(2*i)*time.Millisecond
+		s.Attributes = spans.Attributes{httpCode: 500, "server.address": "cart", "url.full": "http://cart/items"}
+		l.Next.Add(s)
+	}
+	l.Push("a", true)
+	if got := echoes(l.find(t.Context(), withEchoes)); strings.Count(got, "<inner@cart") != 2 {
+		t.Errorf("the propagated errors are %q", got)
+	}
+}
