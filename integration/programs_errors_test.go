@@ -157,7 +157,7 @@ type provoked struct {
 
 var (
 	ofShop = []provoked{
-		{"orders", "NumberFormatException|cannot total order", "Ledger.read"},
+		{"orders", "IllegalStateException|NumberFormatException|cannot total order", "Ledger.read"},
 		{"orders", "NoSuchElementException|No value present", "Ledger.address"},
 		{"orders", "NoSuchElementException|No value present", "Ledger.read"},
 		{"orders", "PSQLException|duplicate key", "Ledger.place"},
@@ -279,14 +279,19 @@ func (g *shownGroup) says(words string) bool {
 	return !slices.ContainsFunc(strings.Split(words, "|"), func(word string) bool { return !strings.Contains(text, word) })
 }
 
-func (g *shownGroup) isOriginOf(want provoked) bool {
-	arisen := g.Count
+// arisen returns the number of its errors that are not propagated.
+func (g *shownGroup) arisen() int {
+	n := g.Count
 	for _, echo := range g.EchoOf {
-		arisen -= echo.Count
+		n -= echo.Count
 	}
+	return n
+}
+
+func (g *shownGroup) isOriginOf(want provoked) bool {
 	isInService := slices.ContainsFunc(g.Services, func(s struct{ Service string }) bool { return s.Service == want.service })
 	isAtPlace := strings.HasSuffix(g.Place.Function, want.place) || strings.HasSuffix(g.Place.File, want.place)
-	return arisen > 0 && isInService && isAtPlace && g.says(want.words)
+	return g.arisen() > 0 && isInService && isAtPlace && g.says(want.words)
 }
 
 func (r recordedProgram) groups(params string) []*shownGroup {
@@ -321,6 +326,11 @@ func (r recordedProgram) checkProvoked() {
 		isOneTrace := r.name == "fastapi-python-m"
 		if message != "" && !isOneTrace && !slices.ContainsFunc(list.Traces, tellsIt) {
 			r.Errorf("%s: no listed trace has the origin %+v", r.name, want)
+		}
+	}
+	for _, g := range groups {
+		if g.Type == "jakarta.servlet.ServletException" && g.arisen() > 0 {
+			r.Errorf("%s: the servlet's wrapper is an origin: %+v", r.name, g)
 		}
 	}
 	r.checkSpanDetails(groups)

@@ -39,7 +39,7 @@ func TestOneOriginForAllReaders(t *testing.T) {
 			if !listed.Outcome.Failed {
 				continue
 			}
-			if strings.HasSuffix(origin.Name, "http send") || strings.HasPrefix(origin.Name, "security filterchain") {
+			if strings.HasSuffix(origin.Name, "http send") || strings.HasPrefix(origin.Name, "security filterchain") || origin.Name == "secured request" {
 				t.Errorf("%s: %s only reports the failure of trace %s", name, origin.Name, listed.TraceID)
 			}
 			var page struct{ Origin string }

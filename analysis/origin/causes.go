@@ -1,6 +1,7 @@
 package origin
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -92,7 +93,7 @@ func (t *Trace) failedChildren(i int) (failed []int) {
 		wasRetried := !mayBeOther && succeeded[t.answeredAttempt(c)] >= max(s.end(), 1)
 		wentOn := lastSuccess >= max(s.end(), 1)
 		switch {
-		case t.writesAnswer(c):
+		case t.writesAnswer(c), t.wrapsParent(c):
 			t.cause[c] = i
 		case len(failed) > 0 && t.reports(c, failed[len(failed)-1]):
 			t.cause[c] = failed[len(failed)-1]
@@ -111,6 +112,29 @@ func (t *Trace) writesAnswer(i int) bool {
 	answer := t.Spans[s.Parent].Code
 	isSame := s.Code != 0 && (answer == 0 || answer == s.Code)
 	return t.isOwnFailure(i) && isSame && s.Words == "" && !s.Threw && t.wentWrong(s.Parent)
+}
+
+// quotedException matches how a wrapper's message ends: with the class of its cause, and that one's message if it has one.
+var quotedException = regexp.MustCompile(`(?s)(?:^|: )((?:[a-z]\w*\.)+[A-Z][\w$]*)(?:: (.+))?$`)
+
+// wrapsParent reports whether a span only has a wrapper of the exception that its parent has recorded unwrapped. The message
+// alone shows nothing: a step that fails with "query: connection refused" is the origin of "connection refused".
+func (t *Trace) wrapsParent(i int) bool {
+	s := &t.Spans[i]
+	own := t.Spans[s.Parent].Words
+	if !t.isOwnFailure(i) || own == "" || own == s.Words || !t.wentWrong(s.Parent) {
+		return false
+	}
+	quoted := quotedException.FindStringSubmatch(s.Words)
+	if quoted == nil {
+		return false
+	}
+	class := quoted[1]
+	message := quoted[2]
+	if message == "" {
+		return own == class || own == strings.ReplaceAll(class, "$", ".")
+	}
+	return strings.HasPrefix(own, message) // the longer text may be clipped
 }
 
 // reports reports whether a span begins after the failure of its sibling and repeats it, as an error handler does.

@@ -112,6 +112,20 @@ func TestOrigins(t *testing.T) {
 			 a/secured inner 1-90 failed | Request failed: Could not open a transaction
 			  a/connection client 2-89 failed | Connection is not available
 			 a/after inner 91-92 failed | Request failed: Could not open a transaction`},
+		{"a wrapper of the request's own exception is no origin", "root", `
+			a/root server 0-99 500 | No value present
+			 a/secured inner 1-90 failed | Request failed: java.util.NoSuchElementException: No value present
+			  a/query client 2-9
+			 a/after inner 91-92 failed | Request failed: java.util.NoSuchElementException: No value present`},
+		{"nor if that has no message", "root", `
+			a/root server 0-99 500 | shop.Cart.Empty
+			 a/secured inner 1-90 failed | Request failed: shop.Cart$Empty`},
+		{"a wrapper of another exception is", "secured", `
+			a/root server 0-99 500 | Cannot render the error page
+			 a/secured inner 1-90 failed | Request failed: java.util.NoSuchElementException: No value present`},
+		{"and so is a step that says more than its request", "load", `
+			a/root server 0-99 500 | connection refused
+			 a/load inner 1-90 failed | load the user: connection refused`},
 		{"a later span with another error is the origin", "render", `
 			a/root server 0-99 500
 			 a/cache client 1-9 failed | connection refused
