@@ -103,7 +103,8 @@ func (t *tracer) aroundErrors(matches []traceql.SpanMatch) []spans.Span {
 			isAbove[read[i].Left] = true
 		}
 	}
-	return slices.DeleteFunc(read, func(s spans.Span) bool { return s.ParentLeft > 0 && !isAbove[s.ParentLeft] })
+	// A span counts by itself too, because its parent may have begun before the time range.
+	return slices.DeleteFunc(read, func(s spans.Span) bool { return s.ParentLeft > 0 && !isAbove[s.ParentLeft] && !isAbove[s.Left] })
 }
 
 func mayBeException(a traceql.Attribute) bool {

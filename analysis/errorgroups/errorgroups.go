@@ -68,7 +68,7 @@ type Request struct {
 	Traces *traceql.TraceFilter
 	// Stacks asks for the stack traces of examples.
 	Stacks bool
-	// Echoes asks for Group.EchoOf.
+	// Echoes asks for Group.EchoOf, and for the logged lines of examples without words.
 	Echoes bool
 	// Apart has the probes whose negated condition is an operand of Part. Queriers prepare for the same request with the
 	// condition in that place.
@@ -199,6 +199,7 @@ func (f *finder) find(ctx context.Context) (*Answer, error) {
 	slices.SortStableFunc(groups, func(a, b *Group) int { return rank(a.State) - rank(b.State) })
 	f.out.Groups = groups
 	if f.Echoes {
+		f.quoteLoggedLines(ctx)
 		if err := f.findEchoes(ctx, counted.Known); err != nil {
 			return nil, err
 		}

@@ -2,6 +2,7 @@ package errorgroups
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -12,6 +13,7 @@ import (
 	analysisspans "github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/storage/cache"
 	"github.com/clewtrace/clew/storage/derived"
+	"github.com/clewtrace/clew/storage/storagetest/recordtest"
 	"github.com/clewtrace/clew/storage/storagetest/spans"
 )
 
@@ -222,5 +224,44 @@ func TestPropagationAcrossAMissingParent(t *testing.T) {
 	l.Push("a", true)
 	if got := echoes(l.find(t.Context(), withEchoes)); strings.Count(got, "<inner@cart") != 2 {
 		t.Errorf("the propagated errors are %q", got)
+	}
+}
+
+func TestPropagationBelowASpanBeforeTheRange(t *testing.T) {
+	l := newLab(t)
+	call := in("web", client, "call", in("cart", server, "inner"))
+	l.request(1, -100*time.Millisecond, in("web", server, "", in("web", internal, ""), in("web", internal, "outer", call)))
+	l.Push("a", true)
+	a := l.find(t.Context(), withEchoes)
+	if got := echoes(a); strings.Count(got, "<inner@cart") != 2 || a.Untraced > 0 {
+		t.Errorf("the propagated errors are %q, and %d groups are untraced", got, a.Untraced)
+	}
+}
+
+func TestExamplesQuoteLoggedErrors(t *testing.T) {
+	l := newLab(t)
+	line := func(s ptrace.Span, after time.Duration, level, text string) recordtest.Record {
+		at := s.StartTimestamp().AsTime().Add(after)
+		return recordtest.Record{Trace: s.TraceID(), Span: s.SpanID(), Time: at, Body: text, Attributes: map[string]any{"level": level}}
+	}
+	wordless := l.failedCall(spans.Attributes{httpCode: 500})
+	told := l.failedCall(spans.Attributes{httpCode: 502})
+	fail(told, "its own words")
+	l.failedCall(spans.Attributes{httpCode: 503})
+	ofOtherSpan := line(wordless, 4, "error", "of another span")
+	ofOtherSpan.Span = [8]byte{9, 9}
+	records := []recordtest.Record{
+		line(wordless, 2, "error", "no price for item 7"), line(wordless, 1, "error", "the cache is down"), line(wordless, 3, "warn", "slow"),
+		ofOtherSpan, line(told, 1, "error", "a line"),
+	}
+	l.Push("a", true)
+	l.log(true, records...)
+	got := map[string]string{}
+	for _, g := range l.find(t.Context(), withEchoes).Groups {
+		got[g.Code] = g.Example.Message
+	}
+	want := map[string]string{"HTTP 500": "no price for item 7", "HTTP 502": "its own words", "HTTP 503": ""}
+	if !maps.Equal(got, want) {
+		t.Errorf("the examples say %q, want %q", got, want)
 	}
 }
