@@ -12,6 +12,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/clewtrace/clew/storage/rollups/naming"
 )
 
 const root = "../.."
@@ -73,12 +75,15 @@ func TestStoredNamesAreFrozen(t *testing.T) {
 		{"storage/rollups.go", "NewerPeerService"},
 		{"storage/rollups.go", "PeerAttributes"},
 		{"storage/block/indexer/peer_names.go", "peerAttributes"},
-		{"storage/rollups/naming/naming.go", "Attributes"},
 		{"storage/rollups/outcomes.go", "httpStatusFields"},
 		{"storage/derived/poor_names.go", "attributeKeys"},
 		{"storage/derived/environments.go", "environmentKeys"},
 	} {
 		fmt.Fprintf(&got, "%s\n\t%s\n", c.table, strings.Join(declared(t, c.file, c.table), "\n\t"))
+	}
+	got.WriteString("naming.Attributes\n") // some of their keys come from the dialects
+	for _, a := range naming.Attributes {
+		fmt.Fprintf(&got, "\t%s\n", strings.Join(a.Keys, " "))
 	}
 	if got.String() != read(t, "storage/semconv/testdata/stored.txt") {
 		t.Errorf("stored data was computed with the names in testdata/stored.txt, so other names need a new version of the format:\n%s", &got)
