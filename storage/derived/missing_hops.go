@@ -68,9 +68,12 @@ func PairHops(orphans, callers []HopEnd) []int {
 	slices.SortStableFunc(order, func(a, b int) int { return cmp.Compare(orphans[b].Duration, orphans[a].Duration) })
 	for round := range 1 + hopRounds {
 		for _, i := range order {
-			if p.callerOf[i] < 0 {
-				p.pair(i, round == 0)
-			}
+			p.pair(i, round == 0)
+		}
+		tried := len(order)
+		order = slices.DeleteFunc(order, func(i int) bool { return p.callerOf[i] >= 0 })
+		if round > 0 && len(order) == tried { // another round would have the same choices
+			break
 		}
 	}
 	return p.callerOf
