@@ -81,7 +81,7 @@ func DataSourcePattern(host string) string {
 		beforeInURL  = `(?:[a-z0-9:+._-]+://(?:[^/?#;]*@)?|jdbc:oracle:[^?]*@(?://)?)`
 		afterInURL   = `(?:(?::[0-9]+)?(?:[/?;,\\][^@]*)?|:[0-9]+:\w+)`
 		beforeInList = `(?:[^'"{:]*[; ])?(?:server|host|data source) *= *(?:tcp:)?`
-		afterInList  = `(?:[:;,\\ ].*)?`
+		afterInList  = `(?:(?::[0-9]|[;,\\ ]).*)?`
 	)
 	return `(?i)` + beforeInURL + host + afterInURL + `|` + beforeInList + host + afterInList
 }
