@@ -16,7 +16,7 @@ const meshPrefix = `outbound\|[^|]*\|[^|]*\|`
 
 // NoCalleePattern matches the values of ProxyCallee that name no callee: the proxy's own application, and the clusters that
 // pass a call on to any address.
-const NoCalleePattern = `(?is)|-|(inbound|local).*|.*\||[^|]*(passthrough|blackhole|forward_proxy|original_dst)[^|]*`
+const NoCalleePattern = `(?is)|-|(inbound|local|localhost)([^a-z].*)?|local(app|service)|.*\||[^|]*(passthrough|blackhole|forward_proxy|original_dst)[^|]*`
 
 var (
 	noCallee  = regexp.MustCompile(`^(?:` + NoCalleePattern + `)$`)

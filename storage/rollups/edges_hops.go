@@ -11,7 +11,7 @@ import (
 )
 
 // This file counts the calls of which a hop between the caller and the callee leaves no parent and child: the hop's own span
-// never arrives, or the hop is a proxy that could not reach the callee. Both exist from version 4 of the graph on.
+// never arrives, or the hop is a proxy whose callee has no span. Both exist from version 4 of the graph on.
 
 // rowRange has the rows of one trace.
 type rowRange struct{ from, to int }
@@ -154,13 +154,11 @@ func (e *edgeCounter) countHop(from int, nodes []node, h hop) {
 	e.countCall(from, nodes, h.caller, h.called)
 }
 
-// failedProxy are the facts of the spans that countUnreached is for.
-const failedProxy = derived.Proxy | derived.Failed
-
-// countUnreached counts the failed SERVER spans of proxies that name a callee, and have no other span for that call.
+// countUnreached counts the SERVER spans of proxies that name a callee, and have no other span for that call. The successful
+// ones count too, or else every call to a callee without spans would seem to fail. A refusal may be the proxy's own.
 func (e *edgeCounter) countUnreached(from int, nodes []node) {
 	for i, facts := range e.facts[from:][:len(nodes)] {
-		if facts&failedProxy != failedProxy {
+		if facts&(derived.Proxy|derived.Refused|derived.Cancelled) != derived.Proxy {
 			continue
 		}
 		n := &nodes[i]

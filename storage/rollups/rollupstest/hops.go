@@ -84,11 +84,11 @@ func (s *span) isOwnReply() bool {
 	return slices.Contains([]string{"NR", "RL", "UAEX"}, s.text("response_flags"))
 }
 
-// unreached counts the failure of a proxy that has no span for its call.
+// unreached counts the success or the failure of a proxy that has no span for its call.
 func (g *graph) unreached(s *span) {
-	isFailedProxy := s.is(server) && s.ownFacts.Has(derived.Proxy) && s.ownFacts.Has(derived.Failed)
+	mayCall := s.is(server) && s.ownFacts.Has(derived.Proxy) && !s.ownFacts.Has(derived.Refused|derived.Cancelled)
 	hasChild := slices.ContainsFunc(g.byTrace[s.TraceID()], func(o *span) bool { return o.parent == s })
-	if isFailedProxy && !hasChild && !g.answered[logicalCall{s, s.callee()}] && !s.isOwnReply() && s.upstream() != s.service {
+	if mayCall && !hasChild && !g.answered[logicalCall{s, s.callee()}] && !s.isOwnReply() && s.upstream() != s.service {
 		g.alone(s.node(), rollups.Node{Name: s.upstream(), Kind: rollups.External}, s, 1)
 	}
 }

@@ -171,14 +171,15 @@ func (f EdgeFilter) mayBeOrphan(g graph) string {
 	return allOf(g.isServer(), "nestedSetParent = 0")
 }
 
-// orUnreached adds the SERVER spans of proxies that have failed to reach a peer to the calls to it, and removes the failures
+// orUnreached adds the SERVER spans of proxies that have no span below them to the calls to a peer, and removes the failures
 // that are a proxy's own.
 func (g graph) orUnreached(name, calls string) string {
 	if !g.hasOutcomes {
 		return calls
 	}
 	failed := g.own.rules.OutcomeCondition(derived.OutcomeFailed)
-	unreached := allOf("kind = server", g.own.namesUpstream(name), failed, "span:childCount = 0")
+	isCounted := anyOf(failed, g.own.rules.OutcomeCondition(derived.OutcomeOK))
+	unreached := allOf("kind = server", g.own.namesUpstream(name), isCounted, "span:childCount = 0")
 	return allOf(anyOf(calls, unreached), not(allOf(g.own.some(matches(dialect.OwnReplyPattern), naming.Reply), failed)))
 }
 
