@@ -74,6 +74,30 @@ func TestOutcomes(t *testing.T) {
 	}
 }
 
+// The attributes are those of an attempt that Envoy's circuit breaker has refused.
+func TestUnansweredAttemptsOfEnvoy(t *testing.T) {
+	for _, c := range []struct {
+		key, value string
+		want       Outcome
+	}{
+		{"response_flags", "UO", OutcomeFailed},
+		{"response_flags", "UF,URX", OutcomeFailed},
+		{"response_flags", "DC", OutcomeCancelled},
+		{"response_flags", "DR", OutcomeCancelled},
+		{"canceled", "true", OutcomeCancelled},
+		{"http.status_code", "200", OutcomeOK},
+		{"error", "false", OutcomeOK},
+		{"component", "other", OutcomeOK},
+	} {
+		sent := attrs{"error": "true", "component": "proxy", "http.status_code": "0", "response_flags": "UO"}
+		sent[c.key] = c.value
+		name := func(s ptrace.Span) { s.SetName("router outbound|9080|v2|cart.shop.svc.cluster.local egress") }
+		if got := meant(t, ptrace.SpanKindClient, sent, name).Outcome(); got != c.want {
+			t.Errorf("%+v: got %s", c, got)
+		}
+	}
+}
+
 func TestOnlyAwaitedWorkIsCancelled(t *testing.T) {
 	for _, c := range []struct {
 		kind      ptrace.SpanKind

@@ -1,7 +1,5 @@
 package dialect
 
-import "github.com/clewtrace/clew/storage"
-
 var golang = []Dialect{
 	{
 		Library: "Go's libraries record the error of a cancelled context", Shown: "https://pkg.go.dev/context#Canceled", Since: 2,
@@ -16,6 +14,6 @@ var golang = []Dialect{
 	{
 		Library: "Go's SDK records a panic as an exception without a status, and the server's span then lacks its code", Shown: "gin-grpc", Since: 2,
 		When:  []Test{language("go"), isServer, not(has(httpCode)), not(has(grpcCode)), has(httpMethod), event("exception")},
-		Means: []Meaning{{Field: statusField, Value: integer(storage.StatusError)}},
+		Means: []Meaning{asError},
 	},
 }

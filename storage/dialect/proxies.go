@@ -1,8 +1,18 @@
 package dialect
 
-import "go.opentelemetry.io/collector/pdata/ptrace"
+import (
+	"strconv"
 
-const envoy = "envoy-sidecars-only"
+	"go.opentelemetry.io/collector/pdata/ptrace"
+
+	"github.com/clewtrace/clew/storage"
+)
+
+const (
+	envoy         = "envoy-sidecars-only"
+	envoyFlags    = "https://www.envoyproxy.io/docs/envoy/latest/configuration/observability/access_log/usage"
+	envoyAttempts = "https://github.com/envoyproxy/envoy/blob/main/source/common/tracing/http_tracer_impl.cc"
+)
 
 // The attributes in which Envoy names what it has called, and says why a call has ended. The conventions have nothing like
 // them, so analyses quote them as they are.
@@ -14,6 +24,12 @@ const (
 // isProxied has the kinds of a proxy's spans. Those for its attempts may have none.
 var isProxied = not(kind(ptrace.SpanKindProducer, ptrace.SpanKindConsumer))
 
+var (
+	clientHasClosed = has(ProxyFlags, "DC", "DC,*", "*,DC", "*,DC,*")
+	clientHasReset  = has(ProxyFlags, "DR", "DR,*", "*,DR", "*,DR,*")
+	isGivenUp       = has("canceled", "true")
+)
+
 var proxies = []Dialect{
 	{
 		Library: "Envoy and ASP.NET Core have the result of gRPC under another name, beside HTTP's 200", Shown: envoy, Since: 1,
@@ -22,12 +38,35 @@ var proxies = []Dialect{
 	},
 	{
 		Library: "Envoy has the flag DC if its client has closed the connection", Shown: envoy, Since: 1,
-		When:  []Test{has(ProxyFlags, "DC", "DC,*", "*,DC", "*,DC,*"), isProxied},
+		When:  []Test{clientHasClosed, isProxied},
 		Means: []Meaning{is(Left)},
 	},
 	{
 		Library: "Envoy marks an attempt that it has given up", Shown: envoy, Since: 1,
-		When:  []Test{has("canceled", "true"), has("component", "proxy"), isProxied},
+		When:  []Test{isGivenUp, has("component", "proxy"), isProxied},
 		Means: []Meaning{is(Closed)},
 	},
+	{
+		Library: "Envoy has the flag DR if its client has reset the stream", Shown: envoyFlags, Since: 2,
+		When:  []Test{clientHasReset, isProxied},
+		Means: []Meaning{is(Left)},
+	},
+	{
+		Library: "Envoy gives no status to an attempt that has got no answer", Shown: envoyAttempts, Since: 2,
+		When:  unanswered(named("router *", "async *"), has("component", "proxy")),
+		Means: []Meaning{asError},
+	},
+	{
+		Library: "Envoy gives no status to a request that it has ended without an answer", Shown: envoyAttempts, Since: 2,
+		When:  unanswered(scope("envoy"), not(has(ProxyFlags, "-"))),
+		Means: []Meaning{asError},
+	},
+}
+
+// unanswered returns the tests for an error that only Envoy's tag shows, and that is not the client's leaving. The first of
+// the given tests must be cheap, so that other spans' attributes are not read.
+func unanswered(tests ...Test) []Test {
+	hasStatus := Test{Field: statusField, Values: []string{strconv.Itoa(int(ptrace.StatusCodeOk)), strconv.Itoa(storage.StatusError)}}
+	hasCode := has("http.status_code", "1*", "2*", "3*", "4*", "5*")
+	return append(tests, not(hasStatus), has("error", "true"), not(hasCode), not(clientHasClosed), not(clientHasReset), not(isGivenUp))
 }

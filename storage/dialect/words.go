@@ -31,6 +31,7 @@ var (
 
 	asServer   = []Meaning{{Field: kindField, Value: integer(int(ptrace.SpanKindServer))}, is(Serves)}
 	asConsumer = []Meaning{{Field: kindField, Value: integer(int(ptrace.SpanKindConsumer))}, is(Consumes)}
+	asError    = Meaning{Field: statusField, Value: integer(storage.StatusError)}
 	noError    = Meaning{Field: statusField, Value: integer(int(ptrace.StatusCodeUnset))}
 )
 
