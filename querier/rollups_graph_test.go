@@ -201,6 +201,8 @@ func TestGraphRules(t *testing.T) {
 			"a>gw=1 a>redis=1"},
 		{"a callee without pods", "gw server HTTP=503 @envoy TO=outbound|80||b.shop.svc FLAGS=UH; gw server HTTP=503 @envoy TO=inbound|80|| FLAGS=UF", "gw>b.shop.svc=1!1 user>gw=2!2"},
 		{"a callee without spans", "gw server HTTP=200 @envoy TO=b FLAGS=-; gw server HTTP=500 @envoy TO=b FLAGS=-", "gw>b=2!1 user>gw=2!1"},
+		{"its refusals, and clients that leave", "gw server HTTP=404 @envoy TO=b FLAGS=-; gw server HTTP=0 @envoy TO=b FLAGS=DC; gw server HTTP=429 @envoy TO=b FLAGS=RL",
+			"gw>b=2 user>gw=3"},
 		{"a proxy's own application", "a server HTTP=500 @envoy TO=local_app; a server HTTP=500 @envoy TO=localization", "a>localization=1!1 user>a=2!2"},
 		{"a callee that has answered", "gw server HTTP=503 @envoy TO=b FLAGS=-; b server <1 HTTP=503; gw server HTTP=503 @envoy TO=b FLAGS=UF; gw client <3 HTTP=503 @envoy TO=b",
 			"gw>b=1!1 gw>b=1!1 user>gw=2!2"},
@@ -320,6 +322,8 @@ func TestConditionsOfPeers(t *testing.T) {
 		"g client @envoy TO=outbound|80||b.shop.svc URL=http://shop.example", "g server HTTP=503 @envoy TO=outbound|80||b.shop.svc FLAGS=UH",
 		"g client HTTP=503 @envoy TO=outbound|80||b.shop.svc FLAGS=UAEX", "g client @envoy TO=outbound|80||b.shop.svc URL=http://b:80",
 		"g client @envoy TO=PassthroughCluster URL=http://shop.example", "g server HTTP=200 @envoy TO=outbound|80||b.shop.svc FLAGS=-",
+		"g server HTTP=404 @envoy TO=outbound|80||b.shop.svc FLAGS=-", "g server HTTP=403 @envoy TO=outbound|80||b.shop.svc FLAGS=-",
+		"g server HTTP=0 @envoy TO=outbound|80||b.shop.svc FLAGS=DC", "g server HTTP=429 @envoy TO=outbound|80||b.shop.svc FLAGS=RL",
 		"g client DB=mysql SOURCE=mysql://me:pw@db1/x", "g client DB=mysql SOURCE=mysql://localhost/x", "g client DB=mysql URL=http://db2:80/x",
 		"a client Q=q OP=send", "a client Q=q OP=receive", "a client Q=q OP=settle", "a client Q=q messaging.system=aws_sqs rpc.method=ReceiveMessage",
 	}, ";"))

@@ -16,6 +16,7 @@ import (
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/rollups/spanfilter"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -111,6 +112,20 @@ func (a *api) underOtherOutcome(ctx context.Context, t tenant.ID, req errorgroup
 	return nil, "", nil
 }
 
+// errorsWithinService is subject.withinService, with the SERVER spans that stand for the calls of a proxy. They cost a scan, so
+// it first asks whether there is a proxy among some services, or among all.
+func (a *api) errorsWithinService(ctx context.Context, t tenant.ID, s subject, services []string, out *answer) ([]string, error) {
+	if s.dependency.Kind != rollups.External || !s.rules.HasOutcomes() {
+		return s.withinService(), nil
+	}
+	series, err := readTotals(ctx, a.q, t, s.window, rollups.Request{By: rollups.ByFacts, Services: services}, out)
+	hasProxy := slices.ContainsFunc(series, func(o rollups.Series) bool { return o.Facts.Has(derived.Proxy) })
+	if !hasProxy {
+		return s.withinService(), out.unlessRefused(err, "the errors of proxies may be missing")
+	}
+	return append(slices.Clone(s.operation), spanfilter.NamingWithProxies(s.rules, s.dependency)), nil
+}
+
 // errorsRequest reads the parameters that say whose errors are wanted. If it leaves out failed probes, ofProbes is the
 // Part that selects those instead. It sets the reader of out.
 func (a *api) errorsRequest(ctx context.Context, t tenant.ID, v url.Values, out *answer) (req errorgroups.Request, ofProbes string, err error) {
@@ -148,7 +163,11 @@ func (a *api) errorsRequest(ctx context.Context, t tenant.ID, v url.Values, out 
 	if err != nil {
 		return req, "", err
 	}
-	req.Part = traffic.And(append(s.withinService(), team.Condition())...)
+	within, err := a.errorsWithinService(ctx, t, s, names, out)
+	if err != nil {
+		return req, "", err
+	}
+	req.Part = traffic.And(append(within, team.Condition())...)
 	if v.Has("version") {
 		req.Part = traffic.And(req.Part, servicemap.OfVersion(v.Get("version"), req.WithProxies != nil))
 	}

@@ -172,3 +172,18 @@ func TestToolsFollowTheTenantsOutcomes(t *testing.T) {
 		}
 	}
 }
+
+func TestErrorsOfADependencyHaveTheServerSpansOfProxies(t *testing.T) {
+	l := newRolesLab(t)
+	for i, callee := range []string{"bank", "bank", "mail"} {
+		l.chain(i, true, spans.Span{Service: "gateway", Name: "ingress", Kind: serverKind, Attributes: spans.Attributes{
+			"component": "proxy", "upstream_cluster": callee, "response_flags": "UH", "http.status_code": "503"}})
+	}
+	l.Push("shop", true)
+	for _, service := range []string{"", "gateway"} {
+		found := askRoles[errorsAnswer](l, "errors", "service", service, "dependency", "bank", "dependencyKind", "external")
+		if len(found.Groups) != 1 || found.Groups[0].Count != 2 {
+			t.Errorf("service %q: got %+v", service, found.Groups)
+		}
+	}
+}

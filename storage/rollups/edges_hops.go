@@ -154,15 +154,19 @@ func (e *edgeCounter) countHop(from int, nodes []node, h hop) {
 	e.countCall(from, nodes, h.caller, h.called)
 }
 
-// countUnreached counts the SERVER spans of proxies that name a callee, and have no other span for that call. The successful
-// ones count too, or else every call to a callee without spans would seem to fail. A refusal may be the proxy's own.
+// DenialCodes deny access, in HTTP and in gRPC. A proxy that checks tokens or policies answers so without a flag, and the span
+// still names the callee.
+var DenialCodes = []derived.Code{401, 403, 7, 16}
+
+// countUnreached counts the SERVER spans of proxies that name a callee, and have no other span for that call. Those that have
+// not failed count too, or else every call to a callee without spans would seem to fail.
 func (e *edgeCounter) countUnreached(from int, nodes []node) {
 	for i, facts := range e.facts[from:][:len(nodes)] {
-		if facts&(derived.Proxy|derived.Refused|derived.Cancelled) != derived.Proxy {
+		if !facts.Has(derived.Proxy) {
 			continue
 		}
 		n := &nodes[i]
-		if n.kind != kindServer || n.paired&asCaller != 0 || e.subtrees[from+i] > 1 {
+		if n.kind != kindServer || n.paired&asCaller != 0 || e.subtrees[from+i] > 1 || slices.Contains(DenialCodes, facts.Code()) {
 			continue
 		}
 		upstream := e.first(from+i, naming.Upstream)

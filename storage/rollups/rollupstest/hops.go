@@ -84,9 +84,10 @@ func (s *span) isOwnReply() bool {
 	return slices.Contains([]string{"NR", "RL", "UAEX"}, s.text("response_flags"))
 }
 
-// unreached counts the success or the failure of a proxy that has no span for its call.
+// unreached counts the call of a proxy that has no span for it.
 func (g *graph) unreached(s *span) {
-	mayCall := s.is(server) && s.ownFacts.Has(derived.Proxy) && !s.ownFacts.Has(derived.Refused|derived.Cancelled)
+	isDenied := slices.Contains([]string{"401", "403", "PERMISSION_DENIED", "UNAUTHENTICATED"}, s.ownFacts.Code().String())
+	mayCall := s.is(server) && s.ownFacts.Has(derived.Proxy) && !isDenied
 	hasChild := slices.ContainsFunc(g.byTrace[s.TraceID()], func(o *span) bool { return o.parent == s })
 	if mayCall && !hasChild && !g.answered[logicalCall{s, s.callee()}] && !s.isOwnReply() && s.upstream() != s.service {
 		g.alone(s.node(), rollups.Node{Name: s.upstream(), Kind: rollups.External}, s, 1)

@@ -178,9 +178,20 @@ func (g graph) orUnreached(name, calls string) string {
 		return calls
 	}
 	failed := g.own.rules.OutcomeCondition(derived.OutcomeFailed)
-	isCounted := anyOf(failed, g.own.rules.OutcomeCondition(derived.OutcomeOK))
-	unreached := allOf("kind = server", g.own.namesUpstream(name), isCounted, "span:childCount = 0")
-	return allOf(anyOf(calls, unreached), not(allOf(g.own.some(matches(dialect.OwnReplyPattern), naming.Reply), failed)))
+	return anyOf(allOf(calls, not(allOf(g.own.isOwnReply(), failed))), allOf(g.own.passesOn(name), "span:childCount = 0"))
+}
+
+// passesOn is the condition for the SERVER spans of proxies whose request is for a peer.
+func (scope spanNames) passesOn(name string) string {
+	var isDenied []string
+	for _, code := range rollups.DenialCodes {
+		isDenied = append(isDenied, fmt.Sprint("span:code = ", int(code)))
+	}
+	return allOf("kind = server", scope.namesUpstream(name), not(anyOf(isDenied...)), not(scope.isOwnReply()))
+}
+
+func (scope spanNames) isOwnReply() string {
+	return scope.some(matches(dialect.OwnReplyPattern), naming.Reply)
 }
 
 func (f EdgeFilter) failed() string { return f.ifFailed("status = error") }

@@ -43,6 +43,12 @@ func Naming(n rollups.Node) string {
 	return allOf("kind = client", anyOf(named, allOf(own.named(n.Name, naming.PeerService), not(hasMore))))
 }
 
+// NamingWithProxies adds to Naming the SERVER spans of proxies that pass their request on to an external node, also those that
+// have a span for that call. Summaries of blocks cannot answer that, so it is only for spans among which are those of a proxy.
+func NamingWithProxies(rules *derived.Rules, n rollups.Node) string {
+	return anyOf(Naming(n), graphOf(rules).own.passesOn(n.Name))
+}
+
 func (g graph) namesCalled(n rollups.Node) string {
 	own := g.own
 	parent := g.parent
