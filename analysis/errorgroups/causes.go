@@ -1,6 +1,7 @@
 package errorgroups
 
 import (
+	"cmp"
 	"slices"
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
@@ -159,8 +160,11 @@ func (n *node) wrapsOrigin() bool {
 // foldPreparations makes a failed DNS lookup or TCP connect part of the failed call to the same peer, if both are
 // children of n. Node's instrumentations record them side by side.
 func (n *node) foldPreparations() {
-	calls := map[string]*node{} // by peer
+	calls := map[string]*node{} // by peer, and by message for a peer whose port is in no name
 	for _, c := range n.children {
+		if c.IsCall() && c.hasError() && errorkind.IsAboutNetwork(c.StatusMessage) {
+			calls[c.StatusMessage] = c
+		}
 		if c.IsCall() && c.hasError() && c.class().Peer != "" {
 			for _, address := range c.class().PeerAddresses() {
 				calls[address] = c
@@ -171,7 +175,7 @@ func (n *node) foldPreparations() {
 		if c.origin != c || c.Kind != ptrace.SpanKindInternal {
 			continue
 		}
-		if call := calls[c.class().Peer]; call != nil {
+		if call := cmp.Or(calls[c.class().Peer], calls[c.StatusMessage]); call != nil {
 			c.origin = call.origin
 		}
 	}

@@ -6,6 +6,7 @@ import (
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
+	"github.com/clewtrace/clew/storage/storagetest/recordtest"
 	"github.com/clewtrace/clew/storage/storagetest/spans"
 )
 
@@ -27,6 +28,63 @@ func TestCallOfAnotherPathIsNoRetry(t *testing.T) {
 	l.Push("a", false)
 	const want = "a<down@web 1"
 	if got := echoes(l.find(t.Context(), withEchoes)); got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestRefusedConnectionIsOneOrigin(t *testing.T) {
+	for _, host := range []string{"127.0.0.1", "10.0.0.7"} {
+		l := newLab(t)
+		message := "connect ECONNREFUSED " + host + ":34030"
+		l.request(1, 0, in("web", server, "a", in("web", internal, message), in("web", client, message).to(host+":34030").lasting(time.Millisecond)))
+		l.Push("a", false)
+		origins := 0
+		for _, g := range l.find(t.Context(), withEchoes).Groups {
+			if g.EchoOf == nil {
+				origins++
+			}
+		}
+		if origins != 1 {
+			t.Errorf("%s: %d origins", host, origins)
+		}
+	}
+}
+
+func TestRootCauseThatOnlyTheLogHas(t *testing.T) {
+	const stack = "CheckoutError: coupon unreadable\n    at parseCoupon (/app/shop.js:6:62)"
+	l := newLab(t)
+	s := l.span(0, time.Minute, "shop", "", "get")
+	fail(s, "")
+	throw(s, "CheckoutError", "coupon unreadable", stack)
+	record := logged(s, "CheckoutError", "coupon unreadable: bad JSON", stack+"\ncaused by: SyntaxError: bad JSON\n    at parseCoupon (/app/shop.js:6:33)")
+	l.Push("a", false)
+	released := l.find(t.Context(), nil).Groups[0].ID
+	l.log(false, record)
+	for _, id := range []string{"", released} {
+		groups := l.find(t.Context(), func(f *finder) { f.Group = id }).Groups
+		if len(groups) != 1 || groups[0].Count != 1 || groups[0].Cause.Type != "SyntaxError" || l.found(groups[0]) != 1 {
+			t.Errorf("the ID %q finds %s", id, summary(groups))
+		}
+	}
+}
+
+func TestReleasedLinkFindsExceptionsInLogLines(t *testing.T) {
+	l := newLab(t)
+	var records []recordtest.Record
+	for range 3 {
+		s := l.span(0, time.Minute, "stock", "", "get")
+		fail(s, "")
+		records = append(records, logged(s, "", "", ""))
+		records[len(records)-1].Body = `{"level":50,"msg":"failed","err":{"type":"Error","message":"gone","stack":"Error: gone\n    at get (/app/a.js:1:2)"}}`
+		if len(records) == 3 { // this one has always been in another group
+			records[2] = logged(s, "E", "late", "")
+		}
+	}
+	l.Push("a", false)
+	released := l.find(t.Context(), nil).Groups[0].ID
+	l.log(false, records[1:]...)
+	const want = "1 |Error|gone\n1 ||"
+	if got := worded(l.find(t.Context(), func(f *finder) { f.Group = released }).Groups); got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -140,11 +140,12 @@ func (j *joiner) joinTrace(ctx context.Context, match *traceql.TraceMatch, recor
 	t := newTree(list)
 	for i := range records.Spans {
 		r := spanOf(match.ID, &records.Spans[i])
+		record := spans.Of(&records.Spans[i])
 		if len(r.Exceptions) > 0 { // those of other namespaces are hidden
+			r.Exceptions[0].FromLine = record.AsText(semconv.LogCopiedFrom) != ""
 			t.place(r.parent, r.Exceptions[0], false)
 			continue
 		}
-		record := spans.Of(&records.Spans[i])
 		if stack := record.AsText(semconv.ExceptionStack); stack != "" {
 			t.place(r.parent, errorkind.InStack(stack), true)
 		}
@@ -166,6 +167,7 @@ func (j *joiner) changesOf(members []member, inPart func(*span) bool) *joinedTra
 			}
 		}
 		if m.changed && inPart(m.span) {
+			j.keepReleasedID(m.span)
 			add(m.span, false)
 		}
 		if len(m.handled) > 0 && inPart(m.span) {
@@ -175,6 +177,17 @@ func (j *joiner) changesOf(members []member, inPart func(*span) bool) *joinedTra
 		}
 	}
 	return t
+}
+
+// keepReleasedID lets a link of release 0.5.0 find a span whose exceptions are all in log lines. That release saw none of them.
+func (j *joiner) keepReleasedID(s *span) {
+	if slices.ContainsFunc(s.Exceptions, func(e errorkind.Exception) bool { return !e.FromLine }) {
+		return
+	}
+	without := j.classifier.OfFailure(&s.Span.Span)
+	for i := range s.Exceptions {
+		s.Exceptions[i].Replaces = without
+	}
 }
 
 // detach makes the traces of a page independent of the search results, and returns their memory. Only the page's

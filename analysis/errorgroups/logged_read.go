@@ -41,7 +41,8 @@ const (
 	everySpan = `span:id != ""`
 )
 
-var recordFields = fmt.Sprintf("span:parentID, event.%s, event.%s, event.%s", semconv.ExceptionType, semconv.ExceptionMessage, semconv.ExceptionStack)
+var recordFields = fmt.Sprintf("span:parentID, event.%s, event.%s, event.%s, event.%s",
+	semconv.ExceptionType, semconv.ExceptionMessage, semconv.ExceptionStack, semconv.LogCopiedFrom)
 
 // errTooMany ends the reading at bounds.joinedTraces or bounds.joinedSpans.
 var errTooMany = errors.New("too many logged exceptions")

@@ -116,8 +116,11 @@ func (t *tree) place(id trace.SpanID, e errorkind.Exception, onlyStack bool) {
 	case isRecorded:
 		own := &same.of.Exceptions[same.index]
 		if own.Stack == "" && e.Stack != "" {
-			own.Stack, same.of.changed = e.Stack, true
-			same.of.unlikeRecord = same.of.unlikeRecord || onlyStack || own.Type != e.Type || own.Message != e.Message
+			same.addStack(e, onlyStack)
+		} else if own.LacksCausesOf(e.Stack) {
+			for _, ev := range t.copiesOf(same) {
+				ev.addStack(e, onlyStack)
+			}
 		}
 	case m.owner != nil:
 		m.owner.Exceptions = append(m.owner.Exceptions, e)
@@ -126,6 +129,26 @@ func (t *tree) place(id trace.SpanID, e errorkind.Exception, onlyStack bool) {
 	default:
 		m.handled = append(m.handled, e)
 	}
+}
+
+// addStack gives a recorded exception the stack trace with which it was logged. See place for onlyStack.
+func (ev event) addStack(logged errorkind.Exception, onlyStack bool) {
+	own := &ev.of.Exceptions[ev.index]
+	own.AddCauses(logged.Stack)
+	ev.of.changed = true
+	ev.of.unlikeRecord = ev.of.unlikeRecord || onlyStack || own.Type != logged.Type || own.Message != logged.Message
+}
+
+// copiesOf returns an event, and those of the spans that its exception has passed through. They must stay one group.
+func (t *tree) copiesOf(ev event) []event {
+	all := []event{ev}
+	for _, other := range t.recorded[:min(len(t.recorded), maxChained)] {
+		overlaps := other.of.request == ev.of.request && other.of.Start < ev.of.end && ev.of.Start < other.of.end
+		if other != ev && overlaps && other.of.Exceptions[other.index] == ev.of.Exceptions[ev.index] {
+			all = append(all, other)
+		}
+	}
+	return all
 }
 
 // foldIntoChain reports whether a span has recorded a logged exception in another form.

@@ -87,7 +87,7 @@ func nameByPort(host, port string) string {
 		return ""
 	}
 	if naming.IsLocal(host) {
-		return "localhost:" + port
+		return localName(port)
 	}
 	return anyAddress + port
 }
@@ -151,7 +151,8 @@ var networkStarts = func() (masks [3][256]uint32) {
 	return masks
 }()
 
-func isAboutNetwork(message string) bool {
+// IsAboutNetwork reports whether a message is that of a failed connection or DNS lookup.
+func IsAboutNetwork(message string) bool {
 	s := message[:min(len(message), maxScanned)]
 	for i := 0; i < len(s)-2; i++ {
 		if networkStarts[0][s[i]]&networkStarts[1][s[i+1]]&networkStarts[2][s[i+2]] != 0 && errortext.HasAnyPrefix(s[i:], networkWords) {
@@ -164,7 +165,7 @@ func isAboutNetwork(message string) bool {
 // peerInMessage returns the peer that the message of a failed connection names, if its template hides that: the
 // port of an address, or a host with digits. Other hosts stay in the template.
 func peerInMessage(message string) string {
-	if !isAboutNetwork(message) {
+	if !IsAboutNetwork(message) {
 		return ""
 	}
 	rest, _, _ := strings.Cut(message[:min(len(message), maxScanned)], "\n")

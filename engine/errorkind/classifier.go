@@ -53,9 +53,12 @@ func (w *Worker) OfException(s *Span, e *Exception) *Class {
 	if templated {
 		before, after = cutMessage(e.Stack, e.Message)
 	}
-	w.begin(s, 'e', templated, e.Type, message, before, after)
+	w.begin(s, 'e', templated, e.Type, message, before, after, e.recordedStack)
 	w.key = append(w.key, byte(e.source))
 	w.addPeers(s, e.Message)
+	if e.Replaces != nil {
+		w.add(e.Replaces.ReleasedID(), e.Replaces.former.named)
+	}
 	if said := s.messageFor(e); said.Text != "" {
 		w.add(said.Field, template(said.Text), template(said.Sent))
 	}
@@ -153,6 +156,6 @@ func (w *Worker) classify(parse func() Kind) *Class {
 func (w *Worker) addPeers(s *Span, message string) {
 	w.addPeer(s.peerOf(message))
 	if earlier := s.withFormerCallee(); earlier != s {
-		w.addPeer(earlier.peerOf(message))
+		w.addPeer(earlier.lastingPeer(message))
 	}
 }

@@ -24,9 +24,10 @@ func TestClassifierChangesNoKind(t *testing.T) {
 		s := &Span{Service: pick("a", "b"), StatusMessage: message}
 		s.Code[rng.IntN(len(s.Code))] = pick("", "", "f")
 		s.ErrorType = []traceql.Value{{}, {Type: traceql.Int, N: 5}, {Type: traceql.String, S: "5"}}[rng.IntN(3)]
-		e := &Exception{pick("E", "F"), message, strings.NewReplacer("why 17", message, "failed", message).Replace(pick(stacks...)), source(rng.IntN(len(fieldsOf)))}
+		e := &Exception{Type: pick("E", "F"), Message: message, source: source(rng.IntN(len(fieldsOf)))}
+		e.Stack = strings.NewReplacer("why 17", message, "failed", message).Replace(pick(stacks...))
 		if got, want := w.OfException(s, e), OfException(s, e); got.Kind != want || got.ID != want.ID() {
-			t.Fatalf("%q: %+v, want %+v", e, got.Kind, want)
+			t.Fatalf("%+v: %+v, want %+v", e, got.Kind, want)
 		}
 		if got, want := w.OfFailure(s), OfFailure(s); got.Kind != want {
 			t.Fatalf("%+v: %+v, want %+v", s, got.Kind, want)

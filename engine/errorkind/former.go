@@ -42,6 +42,9 @@ func (s *Span) withFormerCallee() *Span {
 	return &former
 }
 
+// formerPeer is peerOf in Grouping 2.
+func (s *Span) formerPeer(message string) peer { return s.withFormerCallee().lastingPeer(message) }
+
 // formerName returns the name of an INTERNAL span if a dialect may have given it another operation, and otherwise "".
 func (s *Span) formerName() string {
 	if s.Kind != ptrace.SpanKindInternal || s.Name == s.Operation || strings.ContainsAny(s.Name, " /0123456789") {
@@ -71,6 +74,14 @@ func (k Kind) FormerID() string {
 
 // ReleasedID returns the ID that the errors had in Grouping 2.
 func (c *Class) ReleasedID() string { return cmp.Or(c.former.id, c.ID) }
+
+// releasedIDs returns the former IDs for errors that were in this class.
+func (c *Class) releasedIDs() formerIDs {
+	if c.former.id != "" {
+		return c.former
+	}
+	return formerIDs{id: c.ID, family: c.FamilyID, peerless: c.peerlessID(), named: c.former.named}
+}
 
 // Succession says how errors belong to an ID. Only those with the highest value do, because an ID of Grouping 0 may be that
 // of another group since.

@@ -158,7 +158,11 @@ func (k Kind) Where() string {
 // WhereLogged returns a condition for the log records that may have an exception of this Kind. It needs only the
 // exported fields, and leaves out what depends on the span.
 func (k Kind) WhereLogged() string {
-	return cmp.Or(And(matchesIfAny(typeField, k.Type), matchesIfAny(messageField, k.Message)), HasException)
+	typ := k.Type
+	if strings.HasSuffix(typ, ")") { // see Exception.ShownType
+		typ = ""
+	}
+	return cmp.Or(And(matchesIfAny(typeField, typ), matchesIfAny(messageField, k.Message)), HasException)
 }
 
 // At returns a condition for the spans of a service and an operation. An empty name stands for any.

@@ -85,8 +85,8 @@ func TestShortcuts(t *testing.T) {
 		for range rnd.IntN(8) {
 			s += parts[rnd.IntN(1+rnd.IntN(len(parts)))]
 		}
-		if isAboutNetwork(s) != errortext.ContainsAny(s, networkWords) {
-			t.Fatalf("%q is about the network: %t", s, isAboutNetwork(s))
+		if IsAboutNetwork(s) != errortext.ContainsAny(s, networkWords) {
+			t.Fatalf("%q is about the network: %t", s, IsAboutNetwork(s))
 		}
 		for at, end := 0, proseLength(s); at < end; {
 			n, varies := nextToken(s[at:], false)

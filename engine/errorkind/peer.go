@@ -42,6 +42,8 @@ type peer struct {
 	called string
 	// by says where the name was found, and is is the TraceQL condition for it. The other fields determine is.
 	by, is string
+	// value is the text of the attribute, if that is only a part of name.
+	value string
 }
 
 // IsCall reports whether the span is a call to a peer.
@@ -55,15 +57,27 @@ func (s *Span) NeedsDetails() bool {
 	return s.IsCall() && s.Callee[naming.PeerService] == "" && !isHostName(host)
 }
 
-// peerOf returns the peer of an error, without its condition. Attributes come first, because many messages name
-// no peer, such as those of most timeouts.
+// peerOf returns the peer of an error, without its condition.
 func (s *Span) peerOf(message string) peer {
+	p := s.lastingPeer(message)
+	switch p.by {
+	case "":
+		return s.localPeer(message)
+	case byDatabase, bySystem:
+		return s.withLocalDatabase(p)
+	}
+	return p
+}
+
+// lastingPeer returns a peer whose name is likely to outlast its restart. Attributes come first, because many messages name
+// no peer, such as those of most timeouts.
+func (s *Span) lastingPeer(message string) peer {
 	var p peer
 	switch {
 	case s.IsCall():
 		p = s.calledPeer(message)
 	case s.Kind == ptrace.SpanKindServer || s.Kind == ptrace.SpanKindConsumer: // the address is its own
-	case isAboutNetwork(message): // as in the span of a DNS lookup or a TCP connect
+	case IsAboutNetwork(message): // as in the span of a DNS lookup or a TCP connect
 		p = s.namedPeer()
 	}
 	if p.name == "" {
@@ -216,7 +230,7 @@ func (p peer) withCondition(field string) peer {
 	default:
 		for a := range naming.NumAttributes {
 			if keyOf(a) == p.by {
-				p.is = anyKey(a, matches("", p.name))
+				p.is = anyKey(a, matches("", cmp.Or(p.value, p.name)))
 			}
 		}
 	}

@@ -82,7 +82,7 @@ func TestPeersInAttributes(t *testing.T) {
 		"10.0.0.8":       {{naming.URLHost: "10.0.0.8"}},
 		"10.0.0.9":       {{naming.NetworkAddress: "10.0.0.9"}},
 		"localhost:3000": {{naming.Address: "127.0.0.1", naming.Port: "3000"}, {naming.Address: "::1", naming.Port: "3000"}},
-		"":               {{}, {naming.Address: "localhost", naming.Port: "41000"}},
+		"":               {{}, {naming.Address: "localhost"}},
 	} {
 		first := OfFailure(&Span{Kind: ptrace.SpanKindClient, StatusMessage: "timed out", Callee: callees[0]})
 		for _, c := range callees {

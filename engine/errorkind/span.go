@@ -49,6 +49,36 @@ var CodeKeys = [...]string{functionName: semconv.CodeFunction, filePath: semconv
 type Exception struct {
 	Type, Message, Stack string
 	source               source
+	// recordedStack is the span's own stack trace, if Stack is that of a log record. See AddCauses.
+	recordedStack string
+	// FromLine is set if it was read from the line of a log record, which Grouping 2 did not do.
+	FromLine bool
+	// Replaces, if not nil, is the class that its span has without it. It has the former IDs.
+	Replaces *Class
+}
+
+// LacksCausesOf reports whether another stack trace of the exception has a root cause, and its own has none.
+func (e *Exception) LacksCausesOf(stack string) bool {
+	return len(stack) > len(e.Stack) && RootCause(stack) != "" && RootCause(e.Stack) == ""
+}
+
+// AddCauses replaces the stack trace by one that also has the causes. The former ID stays that of the first.
+func (e *Exception) AddCauses(stack string) {
+	e.recordedStack = e.Stack
+	e.Stack = stack
+}
+
+// ShownType returns the type of the exception. JavaScript's SDK sends an error's code in its place. If that is a mere
+// number, the result also has the name in the stack trace, as in "TimeoutError (23)".
+func (e *Exception) ShownType() string {
+	if e.Type == "" || strings.Trim(e.Type, "-0123456789") != "" {
+		return e.Type
+	}
+	name := InStack(e.Stack).Type
+	if name == "" || name == "Error" {
+		return e.Type
+	}
+	return name + " (" + e.Type + ")"
 }
 
 // Chain returns the types and the first lines of the messages of all exceptions in a stack trace.
@@ -83,12 +113,17 @@ func InStack(stack string) Exception {
 // OfException returns the kind of one exception of a span.
 func OfException(s *Span, e *Exception) Kind {
 	c := readChain(e.Stack)
-	k := e.kindIn(s, c, s.ownPlace())
+	called := s.peerOf(e.Message)
+	k := e.kindIn(c, called, s.ownPlace())
 	former := k
-	earlier := s.withFormerCallee()
-	if c.useFormerFrames() || k.Place == (Place{}) && s.place() != k.Place || earlier != s {
-		former = e.kindIn(earlier, c, s.place())
+	formerPeer := s.formerPeer(e.Message)
+	if e.recordedStack != "" {
+		c = readChain(e.recordedStack)
 	}
+	if c.useFormerFrames() || k.Place == (Place{}) && s.place() != k.Place || formerPeer != called || e.recordedStack != "" {
+		former = e.kindIn(c, formerPeer, s.place())
+	}
+	k.Type = Clip(e.ShownType(), MaxText)
 	if said := s.messageFor(e); said.Text != "" {
 		k.Message = template(said.Text)
 		k.messageIs = matches(said.Field, template(said.Sent))
@@ -96,11 +131,14 @@ func OfException(s *Span, e *Exception) Kind {
 	// An exception that escapes has the code 500 in a server's span, and none in the spans within it.
 	k.setCode(s.Answer, s.Answer != http.StatusInternalServerError)
 	k.setFormer(former)
+	if e.Replaces != nil {
+		k.former = e.Replaces.releasedIDs()
+	}
 	return k
 }
 
 // kindIn returns what the exception itself and its peer say. ofSpan is the place if the chain has none.
-func (e *Exception) kindIn(s *Span, c chain, ofSpan Place) (k Kind) {
+func (e *Exception) kindIn(c chain, called peer, ofSpan Place) (k Kind) {
 	fields := fieldsOf[e.source]
 	k.Place, k.Cause = c.origin(fields.stack)
 	k.Exception, k.Type, k.Message = true, Clip(e.Type, MaxText), template(e.Message)
@@ -111,7 +149,7 @@ func (e *Exception) kindIn(s *Span, c chain, ofSpan Place) (k Kind) {
 		k.Message = before + Gap // the rest lists or counts the causes
 	}
 	k.Place = cmp.Or(k.Place, ofSpan)
-	k.setPeer(s.peerOf(e.Message).withCondition(fields.message))
+	k.setPeer(called.withCondition(fields.message))
 	return k
 }
 
@@ -133,7 +171,7 @@ func ShortType(typ string) string { return typ[strings.LastIndexAny(typ, `.$:\+`
 // OfFailure returns the kind of a span that has failed without an exception.
 func OfFailure(s *Span) Kind {
 	said := s.Message()
-	k := s.failure(said, s.ownPlace())
+	k := s.failure(said, s.peerOf(said.Sent), s.ownPlace())
 	if errortext.IsPlaceholder(k.Type) {
 		k.Type = ""
 	}
@@ -148,7 +186,7 @@ func OfFailure(s *Span) Kind {
 	s.complete(&k, k.Type == "" && k.Message == "" || said.IsGeneric)
 	k.setCode(s.Answer, !isNamed)
 	k.Type = cmp.Or(k.Type, k.Code)
-	former := s.withFormerCallee().formerFailure()
+	former := s.formerFailure()
 	k.setFormer(former)
 	if name := s.formerName(); name != "" && former.Operation != "" {
 		former.Operation = Clip(name, MaxText)
@@ -159,16 +197,16 @@ func OfFailure(s *Span) Kind {
 
 // formerFailure is OfFailure in release 0.5.0.
 func (s *Span) formerFailure() Kind {
-	k := s.failure(new(errortext.Span).Message(s.StatusMessage), s.place())
+	k := s.failure(new(errortext.Span).Message(s.StatusMessage), s.formerPeer(s.StatusMessage), s.place())
 	s.complete(&k, k.Type == "" && k.Message == "")
 	return k
 }
 
 // failure returns what a message, the peer and error.type say.
-func (s *Span) failure(said errortext.Words, at Place) Kind {
+func (s *Span) failure(said errortext.Words, called peer, at Place) Kind {
 	k := Kind{Message: template(said.Text), Place: at, typeIs: errorTypeField + " != nil"}
 	k.Cause = causeInMessage(s.ErrorType.S, said.Sent, said.Field)
-	k.setPeer(s.peerOf(said.Sent).withCondition(said.Field))
+	k.setPeer(called.withCondition(said.Field))
 	switch t := s.ErrorType; t.Type {
 	case traceql.Nil:
 		k.typeIs = errorTypeField + " = nil"

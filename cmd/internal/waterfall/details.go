@@ -84,7 +84,7 @@ func (p *picture) describe(n *outline.Node) {
 	}
 	for _, s := range trace.DecodeSpans(p.trace, []int32{n.Index}) {
 		p.message(n, "  ", s.Status().Message())
-		if n.Failed || n == p.focus {
+		if n.Failed || n.IsOrigin || n == p.focus {
 			said := spans.SaidBy(s)
 			p.message(n, "  ", said.Sentence())
 		}
@@ -106,7 +106,7 @@ func (p *picture) code(n *outline.Node, s ptrace.Span) {
 	}
 	for _, key := range semconv.HTTPStatus {
 		code := textOf(s.Attributes(), key)
-		if code != "" {
+		if code != "" && code != "0" { // a proxy writes 0 if there was no response
 			p.paragraph("  HTTP " + code)
 			return
 		}
@@ -154,7 +154,8 @@ func labelOf(e ptrace.SpanEvent) string {
 
 func summaryOf(e ptrace.SpanEvent) string {
 	text := func(key string) string { return textOf(e.Attributes(), key) }
-	exception := strings.Trim(text(semconv.ExceptionType)+": "+text(semconv.ExceptionMessage), ": ")
+	thrown := errorkind.Exception{Type: text(semconv.ExceptionType), Stack: text(semconv.ExceptionStack)}
+	exception := strings.Trim(thrown.ShownType()+": "+text(semconv.ExceptionMessage), ": ")
 	body := text(semconv.LogBody)
 	if strings.Contains(exception, body) {
 		return cmp.Or(exception, e.Name(), "-")

@@ -278,3 +278,18 @@ func TestWordsAndRootCauses(t *testing.T) {
 	expect(t, draw(t, b, Options{Screen: terminal.Screen{Columns: 100}}),
 		"caused by a.Root: no number", "the circuit breaker refused the call (UO)", "ready for the call (UH)", "NoSuchElement: No value")
 }
+
+func TestCancelledOriginHasItsWords(t *testing.T) {
+	b := spans.New()
+	call := add(b, 1, 0, "cart", "tax", client, 0, 300)
+	call.Status().SetCode(ptrace.StatusCodeError)
+	spans.Put(call.Attributes(), spans.Attributes{"component": "proxy", "http.status_code": "504", "response_flags": "UT"})
+	addEvent(call, "exception", spans.Attributes{semconv.ExceptionType: "23", semconv.ExceptionStack: "TimeoutError: aborted"})
+	callee := add(b, 2, 1, "tax", "tax", server, 1, 299)
+	spans.Put(callee.Attributes(), spans.Attributes{"component": "proxy", "http.status_code": "0", "response_flags": "DC"})
+	out := draw(t, b, Options{Screen: terminal.Screen{Columns: 80}})
+	expect(t, out, "the client closed the connection (DC)", "exception TimeoutError (23)")
+	if strings.Contains(out, "HTTP 0") {
+		t.Error(out)
+	}
+}

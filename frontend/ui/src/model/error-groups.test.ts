@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ErrorGroup } from '../api/errors';
-import { codeOf, titleOf } from './error-groups';
+import { codeOf, titleOf, wordsOf } from './error-groups';
 
 test('a group shows its code once', () => {
   const shown = (g: Partial<ErrorGroup>): string => `${titleOf(g as ErrorGroup)}|${codeOf(g as ErrorGroup)}`;
@@ -10,4 +10,10 @@ test('a group shows its code once', () => {
   assert.equal(shown({ type: 'RpcError', code: 'gRPC INTERNAL' }), 'RpcError|gRPC INTERNAL');
   assert.equal(shown({ exception: true, code: 'HTTP 502' }), 'Exception|HTTP 502');
   assert.equal(shown({ operation: 'GET' }), 'GET failed|');
+});
+
+test('a group without a message shows the logged line of its example', () => {
+  const example = { trace: '1', span: '2', message: 'no stock for item 7' };
+  assert.equal(wordsOf({ example } as ErrorGroup), 'no stock for item 7');
+  assert.equal(wordsOf({ example, message: 'no stock for item <*>' } as ErrorGroup), 'no stock for item <*>');
 });

@@ -14,6 +14,9 @@ export const codeOf = (g: ErrorGroup): string => (typeIsCode(g) ? '' : g.code ??
 /** Returns a group's title, which is shown beside its message. */
 export const titleOf = (g: ErrorGroup): string => (typeIsCode(g) && g.code) || g.type || (g.exception ? 'Exception' : g.message || (g.mixed && !g.peer) ? 'Failed' : `${g.operation || 'A span'} failed`);
 
+/** Returns a group's message, or else what its example has logged. */
+export const wordsOf = (g: ErrorGroup): string | undefined => g.message || g.example.message;
+
 export const placeOf = ({ place }: ErrorGroup): string => [place?.function, place?.file].filter(Boolean).join(' in ');
 
 /** Describes the root cause, or returns '' if there is none. */

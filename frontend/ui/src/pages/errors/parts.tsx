@@ -5,7 +5,7 @@ import { currentLocation, href, useLocation } from '../../app/router';
 import { Count } from '../../components/doors';
 import type { CountedSpans } from '../../model/counted';
 import { isEstimate } from '../../model/error-echoes';
-import { codeOf, gap, titleOf } from '../../model/error-groups';
+import { codeOf, gap, titleOf, wordsOf } from '../../model/error-groups';
 import { groupDigits, plural } from '../../model/format';
 import { otherOutcome, type OtherOutcome } from '../../model/outcomes';
 import type { Subject } from '../../model/subject';
@@ -64,8 +64,9 @@ export function GroupMessage({ group: g }: { group: ErrorGroup }) {
 
 function Words({ group: g }: { group: ErrorGroup }) {
   if (g.mixed) return <span class="quiet">{g.peer ? 'calling many different peers' : 'many different messages or peers'}</span>;
-  if (!g.peer) return g.message ? <Gapped text={g.message} /> : <span class="quiet">no message</span>;
-  return <><span class="error-peer"><span class="quiet">calling</span> <Gapped text={g.peer} /></span> {g.message && <Gapped text={g.message} />}</>;
+  const words = wordsOf(g);
+  if (!g.peer) return words ? <Gapped text={words} /> : <span class="quiet">no message</span>;
+  return <><span class="error-peer"><span class="quiet">calling</span> <Gapped text={g.peer} /></span> {words && <Gapped text={words} />}</>;
 }
 
 export function GroupLink({ group: g, apart }: { group: ErrorGroup; apart?: Apart }) {
