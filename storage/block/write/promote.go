@@ -9,6 +9,7 @@ import (
 
 	"github.com/clewtrace/clew/storage/block/index"
 	"github.com/clewtrace/clew/storage/columns"
+	"github.com/clewtrace/clew/storage/dialect"
 )
 
 // Promotion is the rule that chooses which span attributes get dedicated columns. Other attributes are
@@ -41,10 +42,10 @@ func (p Promotion) String() string {
 }
 
 // searchedKeys lists keys and key prefixes (ending in a dot) that users search for even when few spans
-// have them.
+// have them. The outcome of every span depends on the proxy's flags, so most searches for failures read them.
 var searchedKeys = []string{
 	"http.", "url.", "rpc.", "db.", "messaging.", "error.", "exception.", "user.", "enduser.", "session.", "graphql.", "faas.", "gen_ai.",
-	"error", "peer.service", "server.address", "client.address",
+	"error", "peer.service", "server.address", "client.address", dialect.ProxyFlags,
 }
 
 func searched(key string) bool {
