@@ -24,10 +24,19 @@ type newError struct {
 	stored int
 }
 
+// typeOf returns the type that the program has given to an error. A status code in its place says too little to be new:
+// healthy systems have short bursts of 502 and 503.
+func typeOf(g *errorgroups.Group) string {
+	if g.Type == g.Code {
+		return ""
+	}
+	return g.Type
+}
+
 // signature is what errors must share to be the same in two versions. It has less than the ID of a group, because a
 // release moves code, and its pods may have other peers.
 func signature(g *errorgroups.Group) [4]string {
-	s := [4]string{g.Type, g.Message, g.Cause.Type}
+	s := [4]string{typeOf(g), g.Message, g.Cause.Type}
 	if g.Message == "" {
 		s[3] = g.Place.Function
 	}
@@ -39,18 +48,21 @@ func newErrors(now, before []*errorgroups.Group) (found []*newError, kinds int) 
 	// One type with many messages may be a single group on one side, and several on the other.
 	known, knownTypes, mixedTypes := map[[4]string]bool{}, map[string]bool{}, map[string]bool{}
 	for _, g := range before {
-		known[signature(g)], knownTypes[g.Type] = true, true
-		mixedTypes[g.Type] = mixedTypes[g.Type] || g.Mixed
+		typ := typeOf(g)
+		known[signature(g)] = true
+		knownTypes[typ] = true
+		mixedTypes[typ] = mixedTypes[typ] || g.Mixed
 	}
 	bySignature := map[[4]string]*newError{}
 	for _, g := range now {
 		s := signature(g)
-		saysNothing := g.Type == "" && g.Message == "" // only the error ratio can judge it
-		if known[s] || mixedTypes[g.Type] || g.Mixed && knownTypes[g.Type] || saysNothing {
+		typ := typeOf(g)
+		saysNothing := typ == "" && g.Message == "" // only the error ratio can judge it
+		if known[s] || mixedTypes[typ] || g.Mixed && knownTypes[typ] || saysNothing {
 			continue
 		}
-		if g.Type != "" && !knownTypes[g.Type] { // its messages may all differ, and each be too rare to count
-			s = [4]string{g.Type}
+		if typ != "" && !knownTypes[typ] { // its messages may all differ, and each be too rare to count
+			s = [4]string{typ}
 		}
 		if bySignature[s] == nil {
 			bySignature[s] = &newError{}

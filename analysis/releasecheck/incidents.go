@@ -1,6 +1,7 @@
 package releasecheck
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -18,8 +19,13 @@ import (
 // fewestCalm is the number of stored calls that a baseline needs for a pass.
 const fewestCalm = 200
 
-// worsening has the kinds of incidents that change a figure which the check compares.
-var worsening = []findings.Kind{findings.Errors, findings.Status, findings.Slow, findings.Creep, findings.Calls}
+// isHarmless reports whether an incident is only a change of the load. Its minutes stay, because the version may have
+// the same load. Any other kind may come with bad calls, as a silence does if the callers fail to connect.
+func isHarmless(f *findings.Finding) bool {
+	return f.Kind == findings.Traffic && f.Severity == findings.Minor && !f.Down
+}
+
+func isSlowdown(f *findings.Finding) bool { return f.Kind == findings.Slow || f.Kind == findings.Creep }
 
 // minutes is a set.
 type minutes map[rollups.Minute]bool
@@ -36,57 +42,118 @@ func (c *check) periodOf(f *findings.Finding) period {
 func (c *check) concerns(f *findings.Finding) bool {
 	isHere := func(environment string) bool { return slices.Contains(c.place.environments, environment) }
 	isNamesake := f.Service == c.Service.Name && c.Service.Ambiguous && f.ServiceNamespace != nil && *f.ServiceNamespace != c.Service.Namespace
-	return slices.Contains(worsening, f.Kind) && !isNamesake &&
+	isNamed := f.Dependency == c.Service.Name || slices.Contains(f.Services(), c.Service.Name)
+	return isNamed && !isHarmless(f) && !isNamesake &&
 		(c.place.environments == nil || f.Environment == "" || isHere(f.Environment) || slices.ContainsFunc(f.OtherEnvironments, isHere))
 }
 
-// leaveOutIncidents narrows the sides to their calm minutes.
-func (c *check) leaveOutIncidents(ctx context.Context) {
+// findIncidents returns those that concern the service, from an hour before the baseline.
+func (c *check) findIncidents(ctx context.Context) []*findings.Finding {
 	if c.Incidents == nil {
-		return
+		return nil
 	}
 	start := max(c.from, hourBefore(c.before.whole.from))
-	if c.out.SameTime {
-		start = c.now.whole.from
+	// Only traces show whom a call was meant for if it has never arrived. A request for one service reads none for the
+	// failures of its callers, so it is only the remedy for a list that is cut.
+	req := findings.Request{Start: start.Time(), End: c.End, Causes: true, Rules: c.Rules}
+	found, err := c.Incidents(ctx, req)
+	if err == nil && found.Lacks.Has(findings.LackMoreFindings) {
+		req.Service = c.Service.Name
+		found, err = c.Incidents(ctx, req)
 	}
-	found, err := c.Incidents(ctx, findings.Request{Start: start.Time(), End: c.End, Service: c.Service.Name, Rules: c.Rules})
 	if err != nil || len(found.Failed) > 0 {
 		c.add(lacking("The incidents could not be read, so the baseline may include one."))
-		return
+		return nil
 	}
 	c.addCompleteness(&found.Completeness)
-	incidents := slices.DeleteFunc(slices.Clone(found.Findings), func(f *findings.Finding) bool { return !c.concerns(f) })
-	if c.out.SameTime {
-		c.leaveOutBeside(incidents)
-	} else {
-		c.leaveOutEarlier(incidents)
-	}
+	return slices.DeleteFunc(slices.Clone(found.Findings), func(f *findings.Finding) bool { return !c.concerns(f) })
 }
 
-// leaveOutBeside drops the minutes of incidents in which the baseline has clearly failed more than the version. In the others,
-// an incident has hit both alike, or is the version's own.
-func (c *check) leaveOutBeside(incidents []*findings.Finding) {
-	now := where(c.now.own(c.series), isRequest)
-	before := where(c.before.own(c.series), isRequest)
-	skipped := minutes{}
+// minutesOf returns the minutes of some incidents.
+func (c *check) minutesOf(incidents []*findings.Finding) minutes {
+	set := minutes{}
 	for _, f := range incidents {
-		p := c.periodOf(f).since(c.now.whole.from)
+		p := c.periodOf(f)
 		for m := p.from; m < p.to; m++ {
-			if isWorseIn(period{m, m + 1}, before, now) {
-				skipped[m] = true
-			}
+			set[m] = true
 		}
 	}
-	if c.isEnough(c.before, skipped) {
-		c.now.skipped = skipped
-		c.before.skipped = skipped
+	return set
+}
+
+// leaveOutBeside drops the minutes of incidents that have hit the baseline rather than the version. In the others,
+// an incident has hit both alike, or is the version's own.
+func (c *check) leaveOutBeside(ctx context.Context, incidents []*findings.Finding, u *unreached) error {
+	troubled := c.minutesOf(incidents)
+	skipped, err := c.findSlowBaseline(ctx, incidents, troubled)
+	if err != nil {
+		return err
 	}
+	now := append(where(c.now.own(c.series), isRequest), u.now...)
+	before := append(where(c.before.own(c.series), isRequest), u.before...)
+	for _, m := range troubled.within(c.now.whole) {
+		if isWorseIn(period{m, m + 1}, before, now) {
+			skipped[m] = true
+		}
+	}
+	if !c.isEnough(c.before, skipped) {
+		clear(skipped)
+	}
+	for _, m := range troubled.within(period{to: c.now.whole.from}) { // that time shows how many calls usually get lost
+		skipped[m] = true
+	}
+	c.now.skipped = skipped
+	c.before.skipped = skipped
+	return nil
 }
 
 // isWorseIn reports whether more calls of some series than of others fail in a period, beyond doubt.
 func isWorseIn(p period, some, other []rollups.Series) bool {
 	s := &stratum{now: sample{Sample: p.sampleOf(some)}, before: sample{Sample: p.sampleOf(other)}}
 	return s.hasBoth() && failureTest.run([]part{{stratum: s, weight: 1}}).evidence >= convincing-doubt
+}
+
+// findSlowBaseline returns the minutes of slowdowns in which the baseline is slower than in its calm ones, unless the
+// version has slowed down too. The sides are not compared with each other, because a bad version may always be as slow.
+func (c *check) findSlowBaseline(ctx context.Context, incidents []*findings.Finding, troubled minutes) (minutes, error) {
+	found := minutes{}
+	slowdowns := slices.DeleteFunc(slices.Clone(incidents), func(f *findings.Finding) bool { return !isSlowdown(f) })
+	suspected := c.minutesOf(slowdowns).within(c.now.measured)
+	if len(suspected) == 0 {
+		return found, nil
+	}
+	lately := period{max(c.from, hourBefore(c.now.whole.from)), c.now.whole.to}
+	calm, err := c.readPeriod(ctx, lately, troubled)
+	if err != nil {
+		return nil, err
+	}
+	ofVersion := map[rollups.Minute][]rollups.Series{}
+	for _, m := range suspected {
+		series, err := c.readPeriod(ctx, period{m, m + 1}, nil)
+		if err != nil {
+			return nil, err
+		}
+		if isSlower(c.before.own(series), c.before.own(calm)) {
+			found[m] = true
+			ofVersion[m] = c.now.own(series)
+		}
+	}
+	if len(found) == 0 {
+		return found, nil
+	}
+	otherwise, err := c.readPeriod(ctx, c.now.measured, found)
+	if err != nil {
+		return nil, err
+	}
+	usual := c.now.own(otherwise)
+	maps.DeleteFunc(found, func(m rollups.Minute, _ bool) bool { return len(usual) == 0 || isSlower(ofVersion[m], usual) })
+	return found, nil
+}
+
+// isSlower reports whether the requests of some series take longer than those of others, beyond doubt.
+func isSlower(some, other []rollups.Series) bool {
+	reasons := newComparison(where(some, isRequest), where(other, isRequest), false).judgeLatency()
+	return slices.ContainsFunc(reasons, func(r Reason) bool { return r.clearest != nil })
 }
 
 // leaveOutEarlier drops the incidents that began before the version did. The baseline gets as many earlier minutes instead.
@@ -103,8 +170,8 @@ func (c *check) leaveOutEarlier(incidents []*findings.Finding) {
 			skipped[m] = true
 			ended[m] = ended[m] || isOlder && p.to < c.now.whole.to
 		}
-		if isOlder && p.to >= c.now.whole.to && (f.Dependency != "" || f.Service != c.Service.Name) {
-			c.inherited = f
+		if isOlder && p.to >= c.now.whole.to && cmp.Or(f.Dependency, f.Service) != c.Service.Name {
+			c.inherited = append(c.inherited, f)
 		}
 	}
 	longer := *c.before
@@ -154,14 +221,8 @@ func (set minutes) partsOutside(p period) (parts []period) {
 	return parts
 }
 
-// tellOfIncidents says what was left out, and changes the verdicts that an incident may have caused.
+// tellOfIncidents says what was left out.
 func (c *check) tellOfIncidents(all *calls) {
-	for i := range c.out.Reasons {
-		if r := &c.out.Reasons[i]; c.inherited != nil && r.Verdict == Fail && r.Of != "calls" {
-			r.Verdict = Unknown
-			r.Text += " The cause may be an incident that began before the version: " + quoted(c.inherited.Title) + "."
-		}
-	}
 	for i, s := range []*Side{c.before, c.now} {
 		skipped := s.skipped.within(s.measured)
 		s.IncidentMinutes = len(skipped)

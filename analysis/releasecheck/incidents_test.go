@@ -10,6 +10,7 @@ import (
 
 	"github.com/clewtrace/clew/analysis/findings"
 	"github.com/clewtrace/clew/storage/storagetest/effort"
+	"github.com/clewtrace/clew/storage/storagetest/spans"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -51,6 +52,14 @@ func TestIncidentsAreNoBaseline(t *testing.T) {
 			s.serve("2", 30, 60, 30, canary)
 		}
 	}
+	// It is slow for most of the canary's time.
+	besideSlow := func(canary func(int) call) func(*site) {
+		return func(s *site) {
+			s.serve("1", 0, 44, 60, usual)
+			s.serve("1", 44, 60, 60, slow)
+			s.serve("2", 34, 60, 30, canary)
+		}
+	}
 	for name, c := range map[string]struct {
 		fill       func(*site)
 		want, says string
@@ -62,6 +71,14 @@ func TestIncidentsAreNoBaseline(t *testing.T) {
 		"the version's own incident":       {fill: after(0, 0, usual, down), want: "fail of errors"},
 		"a bad canary beside an outage":    {fill: beside(bad), want: "fail of errors", says: "The baseline leaves out 3 minutes"},
 		"a good canary beside an outage":   {fill: beside(usual), want: "pass", says: "The baseline leaves out 3 minutes"},
+		"a slow canary beside a slow time": {fill: besideSlow(slow), want: "fail of latency", says: "The baseline leaves out 16 minutes"},
+		"a good canary beside a slow time": {fill: besideSlow(usual), want: "pass", says: "The baseline leaves out 16 minutes"},
+		"a slow time for both": {want: "pass", fill: func(s *site) {
+			s.serve("1", 0, 44, 60, usual)
+			s.serve("2", 34, 44, 30, usual)
+			s.serve("1", 44, 60, 60, slow)
+			s.serve("2", 44, 60, 30, slow)
+		}},
 		"an outage that outlasts the rollout": {want: "pass", says: "The version leaves out", fill: func(s *site) {
 			s.serve("1", 0, 35, 60, usual)
 			s.serve("1", 35, 40, 60, down)
@@ -80,6 +97,45 @@ func TestIncidentsAreNoBaseline(t *testing.T) {
 	}
 }
 
+// A service that is down has no spans. Only its callers show the outage.
+func TestOutagesAreNoBaselineForLostCalls(t *testing.T) {
+	// An address does not say which service a failed call was meant for.
+	const stable = "10.0.0.7"
+	const canary = "10.0.0.8"
+	get := answered("/cart", 200)
+	page := answered("/", 200).in("web")
+	broken := answered("/", 500).in("web").failing()
+	serve := func(from, to int, version, host string, arrive, lost int) []timed {
+		call := calling(spans.Attributes{"server.address": host, "server.port": 8080})
+		return []timed{{from, to, of(version, arrive, page, call, get)}, {from, to, of("", lost, broken, call.failing())}}
+	}
+	outage := func(from, to, end int) []timed {
+		return slices.Concat(serve(0, from, "1", stable, 60, 0), serve(from, to, "", stable, 0, 60), serve(to, end, "1", stable, 60, 0))
+	}
+	for name, c := range map[string]struct {
+		old, next  []timed
+		want, says string
+	}{
+		"a bad version": {outage(21, 26, 33), serve(33, 45, "2", stable, 54, 6), "fail", "The baseline leaves out"},
+		"a bad version after a partial outage": {slices.Concat(serve(0, 18, "1", stable, 60, 0), serve(18, 26, "1", stable, 40, 20), serve(26, 33, "1", stable, 60, 0)),
+			serve(33, 45, "2", stable, 54, 6), "fail", "The baseline leaves out"},
+		"a good version":                   {outage(21, 26, 33), serve(33, 45, "2", stable, 60, 0), "pass", "The baseline leaves out"},
+		"a bad canary":                     {outage(36, 38, 45), serve(20, 45, "2", canary, 56, 4), "fail", "The baseline leaves out 2 minutes"},
+		"a good canary":                    {outage(36, 38, 45), serve(20, 45, "2", canary, 60, 0), "pass", "The baseline leaves out 2 minutes"},
+		"a bad canary at the same address": {outage(21, 26, 45), serve(33, 45, "2", stable, 50, 10), "unknown", "among others"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSite(t)
+			for _, f := range slices.Concat(c.old, c.next) {
+				s.add(f.from, f.to, f.flow)
+			}
+			if a := s.askWithIncidents(45); string(a.Verdict) != c.want || !says(a, c.says) {
+				t.Errorf("%s, want %s and %q: %+v", a.Verdict, c.want, c.says, a.Reasons)
+			}
+		})
+	}
+}
+
 func TestWhichIncidentsCount(t *testing.T) {
 	down := throwing(2, "Timeout")
 	incident := func(from int, change func(*findings.Finding)) []*findings.Finding {
@@ -88,16 +144,34 @@ func TestWhichIncidentsCount(t *testing.T) {
 		return []*findings.Finding{f}
 	}
 	same := func(*findings.Finding) {}
+	as := func(kind findings.Kind, severity findings.Severity) func(*findings.Finding) {
+		return func(f *findings.Finding) {
+			f.Kind = kind
+			f.Severity = severity
+		}
+	}
+	ongoing := func(from int, kind findings.Kind, service, dependency string) []*findings.Finding {
+		return []*findings.Finding{{Kind: kind, Severity: findings.Minor, Service: service, Dependency: dependency, Since: minute(from).UnixMilli(), Harm: &findings.Harm{}}}
+	}
 	for name, c := range map[string]struct {
 		incidents  []*findings.Finding
 		err        error
 		next       func(int) call
 		want, says string
 	}{
-		"it covers the baseline":       {incidents: incident(-20, same), next: throwing(8, "Timeout"), want: "unknown", says: "Set baseline"},
-		"the version mends it":         {incidents: incident(-20, same), next: healthy, want: "pass", says: "so it includes them"},
-		"it changes only the traffic":  {incidents: incident(0, func(f *findings.Finding) { f.Kind = findings.Traffic }), next: throwing(8, "Timeout"), want: "pass"},
-		"the incidents are unreadable": {err: errors.New("no store"), next: healthy, want: "unknown", says: "could not be read"},
+		"it covers the baseline":                    {incidents: incident(-20, same), next: throwing(8, "Timeout"), want: "unknown", says: "Set baseline"},
+		"the version mends it":                      {incidents: incident(-20, same), next: healthy, want: "pass", says: "so it includes them"},
+		"it changes only the traffic":               {incidents: incident(0, as(findings.Traffic, findings.Minor)), next: throwing(8, "Timeout"), want: "pass"},
+		"it is another service's":                   {incidents: incident(0, func(f *findings.Finding) { f.Service = "search" }), next: throwing(8, "Timeout"), want: "pass"},
+		"the traffic collapses":                     {incidents: incident(0, as(findings.Traffic, findings.Major)), next: throwing(8, "Timeout"), want: "fail", says: "leaves out"},
+		"the service is silent":                     {incidents: incident(0, as(findings.Silent, findings.Critical)), next: throwing(8, "Timeout"), want: "fail", says: "leaves out"},
+		"it is behind its queue":                    {incidents: incident(0, as(findings.Lag, findings.Major)), next: throwing(8, "Timeout"), want: "fail", says: "leaves out"},
+		"a caller still blames the service":         {incidents: ongoing(0, findings.Errors, "web", "shop"), next: down, want: "fail"},
+		"a database is a little slow":               {incidents: ongoing(0, findings.Slow, "shop", "db"), next: down, want: "fail"},
+		"the version adds failures to a database's": {incidents: ongoing(0, findings.Errors, "shop", "db"), next: throwing(1, "Timeout"), want: "fail"},
+		"it adds a delay to them":                   {incidents: ongoing(0, findings.Errors, "shop", "db"), next: slow, want: "fail"},
+		"a database gets ever slower":               {incidents: ongoing(0, findings.Creep, "shop", "db"), next: slow, want: "unknown", says: "began before"},
+		"the incidents are unreadable":              {err: errors.New("no store"), next: healthy, want: "unknown", says: "could not be read"},
 		"a database is still down": {next: down, want: "unknown", says: "began before the version: “It fails”", incidents: incident(0, func(f *findings.Finding) {
 			f.Dependency = "db"
 			f.Until = 0

@@ -88,9 +88,9 @@ func (c *check) doubtSurplus(all *calls, during period, layer, other []rollups.S
 	now := during.sampleOf(layer)
 	surplus := now.Errors - during.sampleOf(other).Errors
 	earlier := period{hourBefore(c.now.whole.from), c.now.whole.from}
-	before := earlier.sampleOf(layer)
+	before := earlier.sampleOf(c.before.calm(earlier, layer))
 	if before.Calls > 0 && c.now.whole.to-c.now.whole.from < longest { // a longer run reaches into the earlier period
-		usual := max(before.Errors-earlier.sampleOf(other).Errors, 0) / before.Calls * now.Calls
+		usual := max(before.Errors-earlier.sampleOf(c.before.calm(earlier, other)).Errors, 0) / before.Calls * now.Calls
 		surplus -= usual + ruledOutAt*math.Sqrt(usual)
 	}
 	if now.StoredErrors >= minBad && surplus >= max(minBad, maxRise*all.standIns.total.now.Calls) {

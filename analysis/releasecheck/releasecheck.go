@@ -5,6 +5,7 @@
 //	proxies.go     matches proxies with their application, and doubts a pass where it cannot
 //	periods.go     chooses the baseline, and the minutes that are compared
 //	incidents.go   leaves out the minutes of incidents
+//	inherited.go   doubts the failures that an older incident elsewhere may cause
 //	operations.go  reads their calls, and divides them by operation and time
 //	sorts.go       sets cold starts, waits and stand-ins apart
 //	statistics.go  tests a share or a typical value
@@ -142,9 +143,9 @@ type check struct {
 	// series has the spans of all versions in the place, by minute since from.
 	series []rollups.Series
 	from   rollups.Minute
-	// inherited is an incident elsewhere that began before the version, and goes on. isUnsettled is set if the baseline
+	// inherited has the incidents elsewhere that began before the version, and go on. isUnsettled is set if the baseline
 	// includes incidents, because it has little else.
-	inherited   *findings.Finding
+	inherited   []*findings.Finding
 	isUnsettled bool
 	// strays has the operations whose calls are left out if they are refused as mistakes.
 	strays []string
@@ -202,7 +203,17 @@ func (c *check) compare(ctx context.Context) error {
 		c.now.setPeriods(c.now.whole, c.now.whole)
 		c.before.setPeriods(c.before.whole, c.before.whole)
 	}
-	c.leaveOutIncidents(ctx)
+	incidents := c.findIncidents(ctx)
+	if !c.out.SameTime && len(incidents) > 0 {
+		c.leaveOutEarlier(incidents)
+	}
+	lost, err := c.readUnreached(ctx)
+	if err == nil && c.out.SameTime {
+		err = c.leaveOutBeside(ctx, incidents, lost)
+	}
+	if err != nil {
+		return err
+	}
 	all, err := c.readCalls(ctx, c.now.measured, c.before.measured)
 	if err != nil {
 		return err
@@ -227,11 +238,11 @@ func (c *check) compare(ctx context.Context) error {
 	if err := judge(ctx, all); err != nil {
 		return err
 	}
-	if err := c.compareUnreached(ctx, all); err != nil {
+	if err := c.compareUnreached(ctx, all, lost); err != nil {
 		return err
 	}
 	c.tellOfIncidents(all)
-	return nil
+	return c.doubtInherited(ctx)
 }
 
 // compareWarm compares the calls after the warm-up.

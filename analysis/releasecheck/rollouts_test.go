@@ -11,6 +11,8 @@ import (
 
 	"github.com/clewtrace/clew/analysis/breakdown"
 	"github.com/clewtrace/clew/analysis/errorgroups"
+	"github.com/clewtrace/clew/engine/errorkind"
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
@@ -315,13 +317,51 @@ func TestTraps(t *testing.T) {
 	}
 }
 
+// Both sides have rare failures with only a code, in bursts of up to ten, as when a pod of a dependency restarts.
+// The version is asked every minute for an hour.
+func TestCodesWithoutWordsRarelyStopARelease(t *testing.T) {
+	rng := rand.New(rand.NewPCG(testseed.New(t), 0))
+	const rollouts = 1000
+	got := tally(t, rollouts, func(round int) Verdict {
+		r := newRollout(false)
+		addMinute := func(side int) {
+			r.add(side, 0, call{operation: "GET /cart"}, 1)
+			if rng.IntN(20) == 0 {
+				code := []derived.Code{500, 502, 503}[rng.IntN(3)]
+				kind := errorkind.OfFailure(&errorkind.Span{Answer: code})
+				r.groups[side] = append(r.groups[side], &errorgroups.Group{Kind: kind, Count: 1 + rng.IntN(1+round%10)})
+			}
+		}
+		for range 60 {
+			addMinute(1)
+		}
+		for range 60 {
+			addMinute(0)
+			all := newComparison(r.series[0], r.series[1], false)
+			found, kinds := newErrors(r.groups[0], r.groups[1])
+			if slices.ContainsFunc(found, func(e *newError) bool { return all.judgeNew(e, e.stored, kinds) == Fail }) {
+				return Fail
+			}
+		}
+		return Pass
+	})
+	if got[Fail] >= rollouts/200 {
+		t.Errorf("%v: want under 0.5 %% of identical versions to fail", got)
+	}
+}
+
 func TestWhichErrorsAreNew(t *testing.T) {
 	group := func(typ, message, function, peer string, mixed bool) []*errorgroups.Group {
 		g := &errorgroups.Group{Count: 1}
 		g.Type, g.Message, g.Place.Function, g.Peer, g.Mixed = typ, message, function, peer, mixed
 		return []*errorgroups.Group{g}
 	}
-	known := slices.Concat(group("Timeout", "after <*> ms", "get", "a", false), group("NullPointer", "", "get", "", false), group("Invalid", "", "get", "", true))
+	coded := func(code, message string) []*errorgroups.Group {
+		groups := group(code, message, "", "", false)
+		groups[0].Code = code
+		return groups
+	}
+	known := slices.Concat(coded("HTTP 502", "reset"), group("Timeout", "after <*> ms", "get", "a", false), group("NullPointer", "", "get", "", false), group("Invalid", "", "get", "", true))
 	for name, c := range map[string]struct {
 		now   []*errorgroups.Group
 		isNew bool
@@ -331,6 +371,9 @@ func TestWhichErrorsAreNew(t *testing.T) {
 		"no message, and another place":    {group("NullPointer", "", "put", "", false), true},
 		"one of too many earlier messages": {group("Invalid", "name", "get", "", false), false},
 		"too many messages now":            {group("Timeout", "", "get", "", true), false},
+		"only a code":                      {coded("HTTP 503", ""), false},
+		"known words with another code":    {coded("HTTP 503", "reset"), false},
+		"new words with a code":            {coded("HTTP 502", "no such table"), true},
 		"only a status":                    {group("", "", "", "", false), false},
 	} {
 		if found, _ := newErrors(c.now, known); len(found) > 0 != c.isNew {

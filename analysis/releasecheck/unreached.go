@@ -95,11 +95,7 @@ const underWay = 30 * time.Second
 
 // compareUnreached compares the shares of the calls that have not arrived. The version's time goes on while calls to it
 // fail, because one that has crashed has no spans.
-func (c *check) compareUnreached(ctx context.Context, all *calls) error {
-	u, err := c.readUnreached(ctx)
-	if err != nil {
-		return err
-	}
+func (c *check) compareUnreached(ctx context.Context, all *calls, u *unreached) error {
 	during := period{c.now.measured.from, c.now.whole.to}
 	for _, s := range slices.Concat(u.now, u.shared) {
 		during.to = max(during.to, s.Points[0].Minute+1)
