@@ -29,7 +29,7 @@ type columns struct {
 	detailed   []bool                                 // which spans need errorkind.CalleeDetails
 	starts     picked[uint64]
 	operations picked[string]
-	facts      []derived.Facts // by the rows of the batch; see readCodes
+	ends       derived.Ends // see readCodes
 	weights    *derived.Weights
 	current    Span
 }
@@ -150,9 +150,7 @@ func (c *columns) span(i int) *Span {
 	c.setCallee(&s.Span, i)
 	s.StatusMessage = c.texts[messageField].at(i)
 	c.setSaid(&s.Said, i)
-	if c.facts != nil {
-		s.Answer = c.facts[c.rows[i]].Code()
-	}
+	s.Answer = c.ends.At(int(c.rows[i])).Code()
 	statusIsError := c.numbers[statusField].at(i) == storage.StatusError
 	s.Exceptions = c.appendExceptions(s.Exceptions[:0], i)
 	if len(s.Exceptions) == 0 {
@@ -185,15 +183,12 @@ func (c *columns) setAnswer(s *errorkind.Span, i int) {
 	}
 }
 
-// readCodes sets the facts, if the rules have outcomes.
+// readCodes sets ends, if the rules have outcomes.
 func (c *columns) readCodes(ctx context.Context, whole storage.Batch) (err error) {
 	if !derived.FromContext(ctx).HasOutcomes() {
 		return nil
 	}
-	c.facts, err = derived.ReadOutcomes(ctx, whole)
-	if c.facts == nil {
-		c.facts = make([]derived.Facts, whole.Rows())
-	}
+	c.ends, err = derived.ReadOutcomes(ctx, whole)
 	return err
 }
 

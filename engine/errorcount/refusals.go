@@ -39,11 +39,11 @@ func (r *Reader) setRefusals(req *Request) (err error) {
 // misplaced returns which of c.rows do not count, or nil if all do.
 func (r refusals) misplaced(ctx context.Context, b storage.Batch, c *columns) ([]bool, error) {
 	isInner := func(row int, kind uint64) bool {
-		return errorkind.IsInner(ptrace.SpanKind(kind), c.facts[row].Outcome(), c.facts[row].Code())
+		return errorkind.IsInner(ptrace.SpanKind(kind), c.ends.At(row).Outcome(), c.ends.At(row).Code())
 	}
 	var inner []int32
 	for i, row := range c.rows {
-		if c.facts != nil && isInner(int(row), c.numbers[kindField].at(i)) {
+		if c.ends.Facts != nil && isInner(int(row), c.numbers[kindField].at(i)) {
 			inner = append(inner, row)
 		}
 	}
@@ -96,8 +96,8 @@ func (r refusals) rowsIn(ctx context.Context, b storage.Batch, c *columns) (stor
 		return r.program.SelectRows(ctx, b, nil)
 	}
 	rows := storage.NewBitmap(b.Rows())
-	for row, facts := range c.facts {
-		if facts.Outcome() == derived.OutcomeRefused {
+	for row := range b.Rows() {
+		if c.ends.At(row).Outcome() == derived.OutcomeRefused {
 			rows.Set(row)
 		}
 	}

@@ -167,10 +167,11 @@ func classColumn(ctx context.Context, b storage.Batch) (storage.Column, error) {
 // endColumn returns a value for each distinct combination of some facts that say how a span has ended. While the cluster
 // writes a format without them, spans have those that they will get.
 func endColumn(ctx context.Context, b storage.Batch, some derived.Facts, valueOf func(derived.Facts) storage.Value) (storage.Column, error) {
-	facts, err := factsWithOutcomes(ctx, b)
+	ends, err := endsOf(ctx, b)
 	if err != nil {
 		return nil, err
 	}
+	facts := ends.Facts
 	var values []storage.Value
 	numbers := map[derived.Facts]int32{}
 	byRow := make([]int32, len(facts))
@@ -191,12 +192,16 @@ func endColumn(ctx context.Context, b storage.Batch, some derived.Facts, valueOf
 		}
 		byRow[row] = n
 	}
-	return column.NewColumn(byRow, values), nil
+	if ends.Numbers == nil {
+		return column.NewColumn(byRow, values), nil
+	}
+	distinct := column.NewColumn(ends.Numbers, make([]storage.Value, len(facts)))
+	return column.NewRenumbered(distinct, append([]int32{-1}, byRow...), values), nil
 }
 
-func factsWithOutcomes(ctx context.Context, b storage.Batch) ([]derived.Facts, error) {
+func endsOf(ctx context.Context, b storage.Batch) (derived.Ends, error) {
 	if known, ok := b.(FactLister); ok {
-		return known.Facts(), nil
+		return derived.Ends{Facts: known.Facts()}, nil
 	}
 	return derived.ReadOutcomes(withOutcomes(ctx), b)
 }

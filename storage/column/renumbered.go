@@ -10,7 +10,7 @@ type renumbered struct {
 }
 
 // NewRenumbered returns a column that has values[numbers[1+i]] in the rows in which c has its value i. Every row of c
-// must have a value. It does no work for the rows that nobody asks about, and retains its arguments.
+// must have a value. A number of -1 gives none. It does no work for the rows that nobody asks about, and retains its arguments.
 func NewRenumbered(c storage.Column, numbers []int32, values []storage.Value) storage.Column {
 	return &renumbered{c, numbers, values}
 }
@@ -30,7 +30,9 @@ func (c *renumbered) Numbers(dst []int32) {
 func (c *renumbered) Select(set []uint8, in, out storage.Bitmap) {
 	own := make([]uint8, c.of.Values())
 	for i, n := range c.numbers[1:] {
-		own[i] = set[n]
+		if n >= 0 {
+			own[i] = set[n]
+		}
 	}
 	c.of.Select(own, in, out)
 }

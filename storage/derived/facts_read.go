@@ -146,36 +146,35 @@ func IsRevisionKey(key string) bool { return key == revisionField.Key }
 // ReadFacts returns the facts of each row of a batch, or nil if no span has any. It reads a column only if some row
 // needs it. The caller must not modify the result.
 func ReadFacts(ctx context.Context, b storage.Batch) ([]Facts, error) {
-	return keptFacts(ctx, b, 0, anyKind, (*signReader).readFacts)
+	return keptFacts(ctx, b, 0, anyKind)
 }
-
-// ReadOutcomes is like ReadFacts, but only OutcomeFacts and CodeFacts are sure to be right. They need few columns. The rules
-// must have outcomes.
-func ReadOutcomes(ctx context.Context, b storage.Batch) ([]Facts, error) {
-	if _, isLive := b.(keeper); isLive {
-		return ReadFacts(ctx, b)
-	}
-	return keptFacts(ctx, b, factSlots-1, anyKind, (*signReader).readOutcomes)
-}
-
-// A factReader finds the facts of a batch whose kinds have been read.
-type factReader func(*signReader, context.Context) ([]Facts, error)
 
 // keptFacts returns the facts of the spans of some kinds, which the batch may keep in a slot.
-func keptFacts(ctx context.Context, b storage.Batch, slot int, kinds signs, read factReader) ([]Facts, error) {
+func keptFacts(ctx context.Context, b storage.Batch, slot int, kinds signs) ([]Facts, error) {
+	return keptIn(ctx, b, slot, kinds, func(r *signReader, ctx context.Context) ([]Facts, int, error) {
+		facts, err := r.readFacts(ctx)
+		return facts, 8 * len(facts), err
+	})
+}
+
+// A factReader finds something about the spans of a batch whose kinds have been read, and returns its size in bytes.
+type factReader[T any] func(*signReader, context.Context) (_ T, bytes int, _ error)
+
+func keptIn[T any](ctx context.Context, b storage.Batch, slot int, kinds signs, read factReader[T]) (result T, err error) {
 	if !FromContext(ctx).HasFacts() {
-		return nil, nil
+		return result, nil
 	}
 	k, keeps := b.(factKeeper)
 	if !keeps {
-		return computeFacts(ctx, b, kinds, read)
+		result, _, err = computeFacts(ctx, b, kinds, read)
+		return result, err
 	}
 	kept, err := k.KeepFacts(ctx, int(FromContext(ctx).orDefaults().generation)*factSlots+slot, func() (any, int64, error) {
-		facts, err := computeFacts(ctx, b, kinds, read)
-		return facts, 24 + 8*int64(len(facts)), err
+		computed, bytes, err := computeFacts(ctx, b, kinds, read)
+		return computed, 48 + int64(bytes), err
 	})
-	facts, _ := kept.([]Facts)
-	return facts, err
+	result, _ = kept.(T)
+	return result, err
 }
 
 // ReadFactsOfKind is like ReadFacts, but the spans that stand for other kinds may lack their facts. Producers and consumers need few
@@ -186,7 +185,7 @@ func ReadFactsOfKind(ctx context.Context, b storage.Batch, kind int32) ([]Facts,
 		return ReadFacts(ctx, b)
 	}
 	sign := signOfKind(kind)
-	return keptFacts(ctx, b, 1+bits.TrailingZeros64(uint64(sign/isServer)), sign, (*signReader).readFacts)
+	return keptFacts(ctx, b, 1+bits.TrailingZeros64(uint64(sign/isServer)), sign)
 }
 
 // factKeeper is a batch that keeps its facts for later queries. They depend on no setting of the tenant. A view that
@@ -198,7 +197,7 @@ type factKeeper interface {
 // factSlots is the number of slots of a generation.
 const factSlots = 7
 
-func computeFacts(ctx context.Context, b storage.Batch, kinds signs, read factReader) ([]Facts, error) {
+func computeFacts[T any](ctx context.Context, b storage.Batch, kinds signs, read factReader[T]) (none T, bytes int, err error) {
 	r := signReaders.Get().(*signReader)
 	r.sent = b
 	r.batch = Conventional(ctx, b)
@@ -206,7 +205,7 @@ func computeFacts(ctx context.Context, b storage.Batch, kinds signs, read factRe
 	defer r.release()
 	ctx = storage.WithRowByRow(ctx) // live spans then copy no values
 	if err := r.readKinds(ctx); err != nil {
-		return nil, err
+		return none, 0, err
 	}
 	if kinds != anyKind {
 		dialect.Narrow(r.batch, r.rowsOfKinds())
@@ -224,10 +223,6 @@ func (r *signReader) rowsOfKinds() storage.Bitmap {
 	return rows
 }
 
-func (r *signReader) readOutcomes(ctx context.Context) ([]Facts, error) {
-	return r.addMeaning(ctx, outcomeTests, nil)
-}
-
 func (r *signReader) readFacts(ctx context.Context) ([]Facts, error) {
 	r.tests = signTests
 	for _, step := range []func(context.Context) error{r.applyTests, r.readParents, r.readMeshNames} {
@@ -239,23 +234,13 @@ func (r *signReader) readFacts(ctx context.Context) ([]Facts, error) {
 	if !FromContext(ctx).HasOutcomes() {
 		return facts, nil
 	}
-	return r.addMeaning(ctx, meaningTests, facts)
+	return r.addMeaning(ctx, facts)
 }
 
 // addMeaning is the second pass. facts may be nil.
-func (r *signReader) addMeaning(ctx context.Context, tests []signTest, facts []Facts) ([]Facts, error) {
-	for row := range r.byRow {
-		r.byRow[row] &= anyKind | isParentless
-	}
-	r.seen &= anyKind
-	r.tests = tests
-	if err := r.applyTests(ctx); err != nil {
+func (r *signReader) addMeaning(ctx context.Context, facts []Facts) ([]Facts, error) {
+	if err := r.readMeaning(ctx, meaningTests); err != nil {
 		return nil, err
-	}
-	if r.seen.has(hasRemoteParent | isWholeProbe | isStep | isClosed) {
-		if _, err := r.markParentless(ctx); err != nil {
-			return nil, err
-		}
 	}
 	if facts == nil {
 		facts = make([]Facts, len(r.byRow))
@@ -274,6 +259,20 @@ func (r *signReader) addMeaning(ctx context.Context, tests []signTest, facts []F
 		facts[row] = e.after
 	}
 	return facts, nil
+}
+
+// readMeaning replaces the signs of version 1 by those of some of meaningTests.
+func (r *signReader) readMeaning(ctx context.Context, tests []signTest) error {
+	for row := range r.byRow {
+		r.byRow[row] &= anyKind | isParentless
+	}
+	r.seen &= anyKind
+	r.tests = tests
+	if err := r.applyTests(ctx); err != nil || !r.seen.has(hasRemoteParent|isWholeProbe|isStep|isClosed) {
+		return err
+	}
+	_, err := r.markParentless(ctx)
+	return err
 }
 
 // signReader collects the signs of the rows of a batch.

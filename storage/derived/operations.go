@@ -10,6 +10,7 @@ import (
 
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/column"
+	"github.com/clewtrace/clew/storage/dialect"
 )
 
 // An operation is computed in two steps. A poor span name is replaced by a text made of attributes
@@ -116,6 +117,7 @@ func computeOperations(ctx context.Context, b storage.Batch, rows storage.Bitmap
 	}
 	n := numbering{rewriter: FromContext(ctx).rewriter(), byImproved: map[string]*knownText{}}
 	attributes := attributeColumns{ctx: ctx, batch: Conventional(ctx, b)}
+	dialect.Narrow(attributes.batch, rows)
 	get, check := attributes.get, storage.NewCancelCheck(ctx)
 	byName := make([]knownName, 1+names.Values())
 	listed, numbers := numbersIn(names, rows, b.Rows())

@@ -16,7 +16,7 @@ func (t *Table) Batch(sent storage.Batch) storage.Batch {
 	if t == nil {
 		return sent
 	}
-	return &batch{Batch: sent, table: t, rows: map[*Dialect]storage.Bitmap{}, found: map[testKey]storage.Bitmap{}}
+	return &batch{Batch: sent, table: t, rows: map[*Dialect]storage.Bitmap{}, found: map[testKey]storage.Bitmap{}, tested: map[storage.Field]storage.Column{}}
 }
 
 // Narrow tells a result of Table.Batch that only some rows matter from now on. It then reads no column for a dialect
@@ -34,8 +34,9 @@ type batch struct {
 	rows map[*Dialect]storage.Bitmap
 	// found has the rows that a cheap test finds, because many dialects begin with the same ones.
 	found  map[testKey]storage.Bitmap
-	left   storage.Bitmap // scratch
-	wanted storage.Bitmap // see Narrow; nil has all rows
+	tested map[storage.Field]storage.Column // a block checks all rows of some columns each time that it is asked for them
+	left   storage.Bitmap                   // scratch
+	wanted storage.Bitmap                   // see Narrow; nil has all rows
 }
 
 type testKey struct {
@@ -184,7 +185,7 @@ func (b *batch) foundInAll(ctx context.Context, t *Test) (_ storage.Bitmap, err 
 
 // foundIn returns those of some rows that pass a test, if it is not inverted.
 func (b *batch) foundIn(ctx context.Context, t *Test, rows storage.Bitmap) (storage.Bitmap, error) {
-	c, err := b.Batch.Column(ctx, t.Field)
+	c, err := b.testedColumn(ctx, t.Field)
 	if err != nil {
 		return nil, err
 	}
@@ -209,6 +210,17 @@ func (b *batch) foundIn(ctx context.Context, t *Test, rows storage.Bitmap) (stor
 		c.Select(wanted, rows, found)
 	}
 	return found, nil
+}
+
+func (b *batch) testedColumn(ctx context.Context, f storage.Field) (storage.Column, error) {
+	if c := b.tested[f]; c != nil {
+		return c, nil
+	}
+	c, err := b.Batch.Column(ctx, f)
+	if err == nil {
+		b.tested[f] = c
+	}
+	return c, err
 }
 
 // foundByRow is for a column with more values than there are rows to test. It looks up all rows at once, which is faster.

@@ -77,16 +77,16 @@ func (c *columns) judgeStoreCalls(rows storage.Bitmap, parents []uint32) (judgem
 	if !c.hasOutcomes {
 		return c.judgeByStatus(rows), c.err
 	}
-	facts, err := derived.ReadOutcomes(c.ctx, c.batch)
+	ends, err := derived.ReadOutcomes(c.ctx, c.batch)
 	if err != nil {
 		return nil, err
 	}
-	if c.dependOnOthers(rows, parents, facts) {
+	if c.dependOnOthers(rows, parents, &ends) {
 		return c.judgeCalls(func(int, int) bool { return true })
 	}
 	judged := make(judgements, c.batch.Rows())
 	for row := range rows.Each {
-		judged.set(row, factsAt(facts, row))
+		judged.set(row, ends.At(row))
 	}
 	return judged, c.err
 }
@@ -103,13 +103,13 @@ func (c *columns) judgeByStatus(rows storage.Bitmap) judgements {
 
 // dependOnOthers reports whether other spans may change the judgement of any of some rows: if it is cancelled, lies
 // within another call, or has a repeat.
-func (c *columns) dependOnOthers(rows storage.Bitmap, parents []uint32, facts []derived.Facts) bool {
+func (c *columns) dependOnOthers(rows storage.Bitmap, parents []uint32, ends *derived.Ends) bool {
 	depends := false
 	seen := storage.NewBitmap(c.batch.Rows())
 	for row := range rows.Each {
 		c.addClient(row)
 		namesModel := c.first(row, naming.DatabaseSystem) == 0 && c.systemOf(row) != 0 // its repeat may call no store
-		depends = depends || namesModel || factsAt(facts, row).Has(derived.Cancelled) || c.isBelowCall(row, parents, seen)
+		depends = depends || namesModel || ends.At(row).Has(derived.Cancelled) || c.isBelowCall(row, parents, seen)
 	}
 	c.eachRepeat(func(int, int) { depends = true })
 	return depends

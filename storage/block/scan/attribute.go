@@ -208,18 +208,20 @@ func (g *rowGroup) byShape(ctx context.Context, col int) (*shapeRows, error) {
 		for i, sh := range g.Group.Shapes {
 			place[sh] = uint32(i)
 		}
+		var recent [512]struct{ shape, place uint32 } // shape is 1 + the number
 		s := &shapeRows{make([]uint32, len(g.Group.Shapes)+1), make([]uint32, g.rows())}
-		last, at := uint32(0), uint32(0)
 		for row, sh := range shapes {
-			if row == 0 || sh != last {
+			e := &recent[sh%uint32(len(recent))]
+			if e.shape != 1+sh || e.shape == 0 {
 				i, ok := place[sh]
 				if !ok {
 					return nil, 0, g.ColumnError(col, object.Corruptf("row %d: shape %d is not listed for the row group", row, sh))
 				}
-				last, at = sh, i
+				e.shape = 1 + sh
+				e.place = i
 			}
-			shapes[row] = at
-			s.first[at+1]++
+			shapes[row] = e.place
+			s.first[e.place+1]++
 		}
 		for i := range g.Group.Shapes {
 			s.first[i+1] += s.first[i]
