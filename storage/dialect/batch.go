@@ -185,7 +185,7 @@ func (b *batch) foundInAll(ctx context.Context, t *Test) (_ storage.Bitmap, err 
 
 // foundIn returns those of some rows that pass a test, if it is not inverted.
 func (b *batch) foundIn(ctx context.Context, t *Test, rows storage.Bitmap) (storage.Bitmap, error) {
-	c, err := b.testedColumn(ctx, t.Field)
+	c, err := b.testedColumn(ctx, t.Field, rows)
 	if err != nil {
 		return nil, err
 	}
@@ -212,7 +212,16 @@ func (b *batch) foundIn(ctx context.Context, t *Test, rows storage.Bitmap) (stor
 	return found, nil
 }
 
-func (b *batch) testedColumn(ctx context.Context, f storage.Field) (storage.Column, error) {
+// eventReader is a batch that can parse the events of only some rows.
+type eventReader interface {
+	ColumnOnce(ctx context.Context, f storage.Field, rows storage.Bitmap) (storage.Column, error)
+}
+
+// testedColumn returns a column in which other rows may have no value.
+func (b *batch) testedColumn(ctx context.Context, f storage.Field, rows storage.Bitmap) (storage.Column, error) {
+	if events, ok := b.Batch.(eventReader); ok && f.Of == storage.OfEventName {
+		return events.ColumnOnce(ctx, f, rows)
+	}
 	if c := b.tested[f]; c != nil {
 		return c, nil
 	}
