@@ -12,6 +12,7 @@ import (
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/dialect/errortext"
+	"github.com/clewtrace/clew/storage/record"
 	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -58,9 +59,9 @@ func (f *finder) quoteLoggedLines(parent context.Context) {
 func lastLineOf(spanID string, records []traceql.SpanMatch) string {
 	var lines []string
 	for i := range records {
-		record := spans.Of(&records[i])
-		if body := record.Value(semconv.LogBody).S; body != "" && record.AsText("span:parentID") == spanID {
-			lines = append(lines, body)
+		logged := spans.Of(&records[i])
+		if body := logged.Value(semconv.LogBody).S; body != "" && logged.AsText("span:parentID") == spanID {
+			lines = append(lines, record.MessageIn(body))
 		}
 	}
 	var said errortext.Span

@@ -251,7 +251,7 @@ func TestExamplesQuoteLoggedErrors(t *testing.T) {
 	ofOtherSpan := line(wordless, 4, "error", "of another span")
 	ofOtherSpan.Span = [8]byte{9, 9}
 	records := []recordtest.Record{
-		line(wordless, 2, "error", "no price for item 7"), line(wordless, 1, "error", "the cache is down"), line(wordless, 3, "warn", "slow"),
+		line(wordless, 2, "error", `{"level":50,"msg":"no price for item 7"}`), line(wordless, 1, "error", "the cache is down"), line(wordless, 3, "warn", "slow"),
 		ofOtherSpan, line(told, 1, "error", "a line"),
 	}
 	l.Push("a", true)

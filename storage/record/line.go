@@ -184,8 +184,10 @@ func (r *sent) readField(key, value []byte, at position) {
 func (r *sent) note(k *known, value []byte, at position) {
 	switch k.Role {
 	case dialect.Nested:
-		r.line.found[k.Role] = found{known: k, value: value}
 		r.readObjects(value, position{stored: at.stored, depth: at.depth, nested: at.nested + 1})
+		if memberOf(value).Num == valueMap { // the outermost counts
+			r.line.found[k.Role] = found{known: k, value: value}
+		}
 		return
 	case dialect.Level:
 		r.line.level = max(r.line.level, commonScale.of(scalarOf(value)))
@@ -263,6 +265,15 @@ func (r *sent) message() []byte {
 	values = slices.Concat(values, keyValuesIn(l.found[dialect.Nested].value))
 	text, _ := newFiller(values).fill(template.text())
 	return text
+}
+
+// MessageIn returns the message of a body that is a logger's JSON line, or else the body itself.
+func MessageIn(body string) string {
+	r := sent{body: appendField(nil, valueString, []byte(body))}
+	if message := r.message(); len(message) > 0 {
+		return string(message)
+	}
+	return body
 }
 
 // keyValuesIn returns the KeyValue messages of an AnyValue that is a map.

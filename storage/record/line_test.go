@@ -153,7 +153,7 @@ var realLines = map[string]logged{
 var describedLines = map[string]string{
 	"Serilog":               fmt.Sprintf(serilogLine, `"@mt":"charge of {Order} {Message}","Message":"failed"`),
 	"Serilog rendered":      fmt.Sprintf(serilogLine, `"@m":"charge failed","Message":"failed"`),
-	"Serilog JsonFormatter": `{"Level":"Error","MessageTemplate":"charge of {Order} {Message}",` + dotNetIDs + `,"Exception":` + dotNetStack + `,"Properties":{"Order":7,"Message":"failed"}}`,
+	"Serilog JsonFormatter": `{"Level":"Error","MessageTemplate":"charge of {Order} {Message}",` + dotNetIDs + `,"Exception":` + dotNetStack + `,"Properties":{"Order":7,"Message":"failed","Context":{"Id":1}}}`,
 	".NET console": `{"EventId":0,"LogLevel":"Error","Message":"charge failed","Exception":` + dotNetStack +
 		`,"Scopes":[{"Message":"a scope",` + dotNetIDs + `},{"Message":"another","ConnectionId":"0H"}]}`,
 	"Monolog": `{"message":"charge failed","context":{"exception":{"class":"RuntimeException","message":"card is undefined","code":0}},` +
