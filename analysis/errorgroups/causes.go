@@ -32,9 +32,6 @@ type node struct {
 	origin *node
 }
 
-// treeFields is origin.LinkFields without the IDs of parents, which would add a tenth to the cost of a search.
-const treeFields = "nestedSetLeft, nestedSetRight, nestedSetParent"
-
 // nodesOf returns the spans of a trace with their origins. It leaves out most of those that are no part of any failure.
 func (t *tracer) nodesOf(id trace.ID, matches []traceql.SpanMatch) []*node {
 	read := t.aroundErrors(matches)
@@ -55,10 +52,6 @@ func (t *tracer) nodesOf(id trace.ID, matches []traceql.SpanMatch) []*node {
 		list[i] = origin.OfMatch(&read[i], t.outcomeOf(&read[i]))
 	}
 	origin.Link(list, read)
-	root := slices.IndexFunc(read, func(s spans.Span) bool { return s.ParentLeft <= 0 }) // they are sorted by start
-	for i := range list {
-		list[i].IsOrphan = read[i].ParentLeft <= 0 && i != root
-	}
 	causes := origin.New(list)
 	for i, last := range causes.LastCauses(func(i int) bool { return nodes[i].hasError() || nodes[i].isRefusal }) {
 		if last != origin.None {

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clewtrace/clew/analysis/origin"
 	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/engine/errorcount"
 	"github.com/clewtrace/clew/engine/errorkind"
@@ -141,7 +142,7 @@ func (t *tracer) sample(ctx context.Context, open map[string]*Group) (all bool, 
 	}
 	share := float64(rounds*t.traced) * t.oneIn / float64(stored)
 	selection := spans.Selection{
-		Query:  fmt.Sprintf("{ %s } && { } | select(%s, resource.service.namespace, %s)", t.narrowed(where), fields, treeFields),
+		Query:  fmt.Sprintf("{ %s } && { } | select(%s, resource.service.namespace, %s)", t.narrowed(where), fields, origin.LinkFields),
 		Within: storage.TimeRange{Start: uint64(t.Start.UnixNano()), End: uint64(t.End.UnixNano())},
 		Sample: spans.ByHash(share, searchedSpans), SpansOfTrace: t.spansOfTrace, Page: tracedPage,
 	}

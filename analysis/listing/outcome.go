@@ -39,7 +39,7 @@ func (r Rules) failures() string {
 }
 
 func (r Rules) query(condition string) string {
-	return fmt.Sprintf("{ %s } | select(%s, span:operation, %s, %s)", condition, origin.Fields, spans.OutcomeFields(r.Derived),
+	return fmt.Sprintf("{ %s } | select(%s, span:parentID, span:operation, %s, %s)", condition, origin.Fields, spans.OutcomeFields(r.Derived),
 		semconv.Fields(semconv.HTTPStatus, semconv.RPCStatus, semconv.Fact{semconv.ErrorType}))
 }
 

@@ -22,7 +22,7 @@ const maxWords = 400
 var storeKeys = slices.Concat(semconv.DBSystem, semconv.MessagingSystem)
 
 // LinkFields lists what a search must select for Link.
-const LinkFields = "nestedSetLeft, nestedSetRight, nestedSetParent, span:parentID"
+const LinkFields = "nestedSetLeft, nestedSetRight, nestedSetParent"
 
 // Fields lists what a search must select for OfMatch and Link, apart from spans.OutcomeFields.
 var Fields = LinkFields + ", kind, resource.service.name, resource.service.namespace, statusMessage, " +
@@ -76,7 +76,7 @@ func Link(list []Span, matches []spans.Span) {
 		for len(above) > 0 && matches[above[len(above)-1]].Right <= m.Left {
 			above = above[:len(above)-1]
 		}
-		list[i].IsOrphan = m.ParentLeft <= 0 && strings.Trim(m.AsText("span:parentID"), "0") != ""
+		list[i].IsOrphan = m.ParentLeft == 0 // a root has -1
 		if len(above) > 0 {
 			nearest := above[len(above)-1]
 			if matches[nearest].Left == m.ParentLeft || list[nearest].Service == list[i].Service {
