@@ -10,6 +10,7 @@ import (
 
 	"github.com/clewtrace/clew/analysis/findings"
 	"github.com/clewtrace/clew/analysis/servicemap"
+	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/internal/plural"
 	"github.com/clewtrace/clew/storage/rollups"
 )
@@ -52,21 +53,43 @@ func (c *check) findIncidents(ctx context.Context) []*findings.Finding {
 	if c.Incidents == nil {
 		return nil
 	}
+	ctx, cancel := memory.WithHalfTheTime(ctx) // a version can fail without them
+	defer cancel()
 	start := max(c.from, hourBefore(c.before.whole.from))
 	// Only traces show whom a call was meant for if it has never arrived. A request for one service reads none for the
-	// failures of its callers, so it is only the remedy for a list that is cut.
-	req := findings.Request{Start: start.Time(), End: c.End, Causes: true, Rules: c.Rules}
+	// failures of its callers, so it is only the remedy for a list that is cut. Causes and examples get no time.
+	req := findings.Request{Start: start.Time(), End: c.End, Causes: true, CausesBy: time.Now(), Rules: c.Rules}
 	found, err := c.Incidents(ctx, req)
-	if err == nil && found.Lacks.Has(findings.LackMoreFindings) {
-		req.Service = c.Service.Name
-		found, err = c.Incidents(ctx, req)
-	}
-	if err != nil || len(found.Failed) > 0 {
+	if err != nil {
 		c.add(lacking("The incidents could not be read, so the baseline may include one."))
 		return nil
 	}
+	if found.Lacks.Has(findings.LackMoreFindings) {
+		req.Service = c.Service.Name
+		if own, err := c.Incidents(ctx, req); err == nil {
+			found = own
+		}
+	}
+	if c.mayLackIncident(found, ctx.Err() != nil) {
+		c.add(lacking("The search for incidents is incomplete, so the baseline may include one."))
+	}
 	c.addCompleteness(&found.Completeness)
 	return slices.DeleteFunc(slices.Clone(found.Findings), func(f *findings.Finding) bool { return !c.concerns(f) })
+}
+
+// mayLackIncident reports whether a detection may have missed one in the baseline. isLate says that its time ran out.
+func (c *check) mayLackIncident(found *findings.Answer, isLate bool) bool {
+	from := c.before.whole.from.Time().UnixMilli()
+	to := c.before.whole.to.Time().UnixMilli()
+	return slices.ContainsFunc(found.Lacks, func(l findings.Lack) bool {
+		if l.Until != 0 && (l.Until <= from || l.From >= to) {
+			return false
+		}
+		if l.Kind == findings.LackCheckFailed { // a fixed limit may cause this lack, or Unchecked alone, at every poll
+			return found.Unchecked || isLate
+		}
+		return l.Kind == findings.LackNotExamined || l.Kind == findings.LackMoreFindings || l.Kind == findings.LackEnvironmentFailed
+	})
 }
 
 // minutesOf returns the minutes of some incidents.

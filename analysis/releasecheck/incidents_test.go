@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/clewtrace/clew/analysis/findings"
 	"github.com/clewtrace/clew/storage/storagetest/effort"
@@ -191,6 +192,61 @@ func TestWhichIncidentsCount(t *testing.T) {
 				t.Errorf("%s, want %s and %q: %+v", a.Verdict, c.want, c.says, a.Reasons)
 			}
 		})
+	}
+}
+
+func TestUnfinishedDetectionAllowsNoPass(t *testing.T) {
+	s := newSite(t)
+	s.serve("1", 0, 4, 50, throwing(2, "Timeout"))
+	s.serve("1", 4, 20, 50, healthy)
+	s.serve("2", 20, 30, 50, healthy)
+	q := s.querier()
+	outage := []*findings.Finding{{Kind: findings.Errors, Service: "shop", Since: minute(0).UnixMilli(), Until: minute(4).UnixMilli()}}
+	lack := func(kind findings.LackKind) findings.Lacks { return findings.Lacks{{Kind: kind}} }
+	gap := func(from, to int) findings.Lacks {
+		return findings.Lacks{lack(findings.LackNotExamined)[0].During(findings.Period{Start: minute(from), End: minute(to)})}
+	}
+	for name, c := range map[string]struct {
+		found findings.Answer
+		want  Verdict
+	}{
+		"no traces were read":         {findings.Answer{Lacks: lack(findings.LackCheckFailed), Unchecked: true}, Unknown},
+		"faint changes are left":      {findings.Answer{Unchecked: true}, Pass},
+		"another check is refused":    {findings.Answer{Lacks: lack(findings.LackCheckFailed)}, Pass},
+		"causes are missing":          {findings.Answer{Lacks: lack(findings.LackDetails)}, Pass},
+		"changes were not measured":   {findings.Answer{Lacks: lack(findings.LackNotExamined)}, Unknown},
+		"a gap in the baseline":       {findings.Answer{Lacks: gap(-30, 15)}, Unknown},
+		"a gap before it":             {findings.Answer{Lacks: gap(-30, -10)}, Pass},
+		"a gap after it":              {findings.Answer{Lacks: gap(25, 30)}, Pass},
+		"both lists are cut":          {findings.Answer{Lacks: lack(findings.LackMoreFindings)}, Unknown},
+		"an environment is unchecked": {findings.Answer{Lacks: lack(findings.LackEnvironmentFailed)}, Unknown},
+	} {
+		c.found.Findings = outage
+		a := s.ask(q, 30, func(r *Request) {
+			r.Incidents = func(context.Context, findings.Request) (*findings.Answer, error) { return &c.found, nil }
+		})
+		if a.Verdict != c.want || says(a, "is incomplete") != (c.want == Unknown) || !says(a, "The baseline leaves out") {
+			t.Errorf("%s: %s, want %s: %+v", name, a.Verdict, c.want, a.Reasons)
+		}
+	}
+}
+
+func TestDetectionLeavesTimeForTheVerdict(t *testing.T) {
+	s := newSite(t)
+	s.serve("1", 0, 10, 50, healthy)
+	s.serve("2", 10, 20, 50, throwing(2, "Timeout"))
+	ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+	defer cancel()
+	r := Request{By: "service.version", Version: "2", Earliest: minute(-60), Start: minute(-60), End: minute(20)}
+	r.Service.Name = "shop"
+	r.Incidents = func(ctx context.Context, r findings.Request) (*findings.Answer, error) {
+		if deadline, _ := ctx.Deadline(); time.Until(deadline) > 30*time.Minute || r.CausesBy.IsZero() || r.CausesBy.After(time.Now()) {
+			t.Errorf("the detection has until %v, and its causes until %v", deadline, r.CausesBy)
+		}
+		return nil, context.DeadlineExceeded
+	}
+	if a, err := Check(ctx, s.querier(), tenant.Single, r); err != nil || a.Verdict != Fail || !says(a, "could not be read") {
+		t.Errorf("%+v: %v", a, err)
 	}
 }
 

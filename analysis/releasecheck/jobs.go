@@ -143,8 +143,8 @@ func (c *check) judgeJobs(ctx context.Context) error {
 			reasons = append(reasons, c.describePause(jobs, name, version, verdict, isAlone))
 		}
 	}
-	if len(reasons) == 0 && !isAlone {
-		reasons, err = c.judgeOwnRuns(ctx, from, version, run)
+	if len(reasons) == 0 && !isAlone && !hasFailure(c.out.Reasons) {
+		reasons, err = c.judgeOwnRuns(ctx, jobs, from, version, run)
 	}
 	c.addWorst(reasons)
 	return err

@@ -1,6 +1,7 @@
 package releasecheck
 
 import (
+	"context"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -10,9 +11,12 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/analysis/servicemap"
+	"github.com/clewtrace/clew/querier"
+	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
+	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 )
 
@@ -88,6 +92,39 @@ func TestJobsThatStop(t *testing.T) {
 				t.Errorf("%s, want %s and %q: %+v", a.Verdict, c.want, c.says, a.Reasons)
 			}
 		})
+	}
+}
+
+// crowded refuses to count by process.
+type crowded struct {
+	*querier.Querier
+	refused []*rollups.Request
+}
+
+func (c *crowded) Rollups(ctx context.Context, id tenant.ID, r *rollups.Request) (*rollups.Answer, error) {
+	if slices.Contains(r.Attributes, storage.Field{Of: storage.OfResource, Key: "service.instance.id"}) {
+		c.refused = append(c.refused, r)
+		return nil, &storage.RequestError{Field: "query", Reason: "has too many series"}
+	}
+	return c.Querier.Rollups(ctx, id, r)
+}
+
+func TestTooManyProcesses(t *testing.T) {
+	run := newLayer("Reminders.send", ptrace.SpanKindInternal, nil)
+	run.Scope = "io.opentelemetry.spring-scheduling-3.1"
+	for want, canary := range map[Verdict]func(int) call{Unknown: healthy, Fail: throwing(2, "Timeout")} {
+		s := newSite(t)
+		s.serve("1", 0, 20, 50, healthy)
+		s.serve("2", 10, 20, 50, canary)
+		s.add(0, 20, of("1", 1, run))
+		q := &crowded{Querier: s.querier()}
+		a := s.ask(q, 20, nil)
+		if a.Verdict != want || says(a, "too many processes") != (want == Unknown) {
+			t.Errorf("%s, want %s: %+v", a.Verdict, want, a.Reasons)
+		}
+		if len(q.refused) > 0 && (want == Fail || q.refused[0].Durations) {
+			t.Errorf("a needless read for %s: %+v", want, q.refused[0])
+		}
 	}
 }
 

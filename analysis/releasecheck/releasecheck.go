@@ -14,6 +14,7 @@
 //	strays.go      leaves out the refused calls of a crawler
 //	leftout.go     doubts a pass if the spans that are no requests are much worse
 //	targets.go     finds the callers, and the versions that their clusters and addresses lead to
+//	hops.go        finds the addresses that lead to the service through a hop without a span
 //	unreached.go   compares the calls that fail before they reach a version
 //	jobs.go        finds the scheduled jobs that have stopped
 //	replicas.go    finds those that have stopped only in the version

@@ -2,6 +2,7 @@ package releasecheck
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -20,20 +21,25 @@ import (
 var processKeys = []string{semconv.K8sPod, semconv.ServiceInstance}
 
 // judgeOwnRuns returns reasons for the jobs that each process runs, and that are overdue in a version with a period.
-func (c *check) judgeOwnRuns(ctx context.Context, from rollups.Minute, version string, p period) (reasons []Reason, err error) {
-	req := c.rollupRequest(rollups.Request{From: from, To: c.end(), Step: 1, By: traffic.ByOperation, Durations: true})
+// jobs has the runs of all processes together.
+func (c *check) judgeOwnRuns(ctx context.Context, jobs map[string]*job, from rollups.Minute, version string, p period) (reasons []Reason, err error) {
+	req := c.rollupRequest(rollups.Request{From: from, To: c.end(), Step: 1, By: traffic.ByOperation})
 	for _, key := range processKeys {
 		req.Attributes = append(req.Attributes, storage.Field{Of: storage.OfResource, Key: key})
 	}
 	series, err := c.read(ctx, req)
+	if refusal := new(storage.RequestError); errors.As(err, &refusal) {
+		return []Reason{lacking("The service has too many processes and operations to tell whether the version runs its jobs.")}, nil
+	}
 	if err != nil {
 		return nil, err
 	}
 	runs := where(series, isRun)
-	jobs := jobsOf(runs)
-	delete(jobs, rollups.OtherOperations)
 	for _, name := range slices.Sorted(maps.Keys(jobs)) {
 		own := where(runs, func(s rollups.Series) bool { return s.Operation == name })
+		if len(own) == 0 || name == rollups.OtherOperations {
+			continue
+		}
 		processes := timelineBy(own, func(s *rollups.Series) string { return rollups.JoinAttributes(s.AttributeValues()...) })
 		if traffic.ClassOf(&own[0].Key) != derived.ClassJob { // requests may cause it, and a canary gets few
 			maps.DeleteFunc(processes, func(_ string, a servicemap.Activity) bool { return !isEven(a) })

@@ -244,21 +244,6 @@ func (c *callers) findRoutes(ctx context.Context) (map[target]servicemap.Timelin
 	return routes, c.addMissingHops(ctx, routes)
 }
 
-// addMissingHops adds the targets that may lead to the service through a hop without a span, as on Cloud Run. Their calls
-// only share a trace with the service's spans, so they may also lead elsewhere.
-func (c *callers) addMissingHops(ctx context.Context, routes map[target]servicemap.Timeline) error {
-	orphans := traffic.And(c.profile.Spans(), c.place.ofNamespace(), c.place.ofEnvironment(), "kind = server && nestedSetParent = 0")
-	calls := "{ " + traffic.And(c.outgoing, c.targeted) + " }"
-	beside, err := c.count(ctx, fmt.Sprintf("({ %s } && %s) | %s", orphans, traffic.Unanswered(calls), calls), false)
-	requests := c.within.sampleOf(where(c.series, isRequest)).StoredCalls
-	for to, byMinute := range beside {
-		if routes[to] == nil && c.within.callsOf(byMinute) >= leastBeside*requests { // a few lost spans are no hop
-			routes[to] = servicemap.Timeline{theVersion: byMinute, others: byMinute}
-		}
-	}
-	return err
-}
-
 // entryOf returns the spansets among which are the first spans of a side's requests. Its proxy may name no version.
 func (c *check) entryOf(s *Side) string {
 	own := "{ " + traffic.And(c.spansOf(s), c.place.ofEnvironment()) + " }"

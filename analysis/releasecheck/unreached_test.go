@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
+	"time"
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
@@ -156,6 +157,40 @@ func TestCallsThatNeverArrive(t *testing.T) {
 				t.Errorf("%d spans, want %d: %+v", s.found(q, a, r), c.found, r)
 			}
 		})
+	}
+}
+
+// The caller has a dependency of its own in each trace, and a hop without a span before the service.
+func TestDependenciesBesideAMissingHop(t *testing.T) {
+	page := answered("/", 200).in("web").taking(time.Second)
+	direct := calling(spans.Attributes{"server.address": "shop", "server.port": 80})
+	partner := calling(spans.Attributes{"server.address": "pay.example.com"})
+	database := newLayer("SELECT carts", ptrace.SpanKindClient, spans.Attributes{"db.system": "postgresql", "server.address": "db"}).in("web")
+	for name, c := range map[string]struct {
+		before, now layer
+		refused     int
+		want        Verdict
+	}{
+		"its database fails":        {database, database.failing(), 0, Pass},
+		"its partner fails":         {partner, partner.failing(), 0, Pass},
+		"the hop refuses calls too": {partner, partner.failing(), 10, Unknown},
+	} {
+		s := newSite(t)
+		for i, dependency := range []layer{c.before, c.now} {
+			first := s.traces + 1
+			s.add(10*i, 10*i+10, of([]string{"1", "2"}[i], 40, page, direct, layer{}, answered("/cart", 200)))
+			for n := range 400 {
+				dependency.Trace = spans.TraceID(first + uint64(n))
+				dependency.Parent = spans.ID(1)
+				dependency.ID = spans.ID(9)
+				dependency.Start = minute(10 * i).Add(time.Duration(n)*time.Minute/40 + 100*time.Millisecond)
+				s.batch.Join(spans.Span(dependency))
+			}
+		}
+		s.add(10, 20, of("", c.refused, page, direct.failing()))
+		if a := s.ask(s.querier(), 20, nil); a.Verdict != c.want || says(a, "among others") != (c.want == Unknown) {
+			t.Errorf("%s: %s, want %s: %+v", name, a.Verdict, c.want, a.Reasons)
+		}
 	}
 }
 

@@ -48,6 +48,30 @@ func TestRecordNamesWhatItDidNotExamine(t *testing.T) {
 	})
 }
 
+// A reader may do without causes, but not in a result that others share.
+func TestOnlyOwnDetectionsSkipCauses(t *testing.T) {
+	inShop(t, 1, func(t *testing.T, s *shop) {
+		s.send(visits{to: 40})
+		var last findings.Request
+		s.find = func(_ context.Context, _ spans.Counter, _ tenant.ID, r findings.Request) (*findings.Answer, error) {
+			last = r
+			return &findings.Answer{Unchecked: true}, nil
+		}
+		expect := func(to float64, skips bool) {
+			t.Helper()
+			time.Sleep(time.Until(minute(to)))
+			r := findings.Request{Start: minute(0), End: minute(to), Causes: true, CausesBy: time.Now()}
+			a, err := s.Findings(t.Context(), s.o.Querier, tenant.Single, r)
+			if err != nil || !a.Unchecked || last.CausesBy.IsZero() == skips {
+				t.Errorf("until minute %g: causes by %v in %+v: %v", to, last.CausesBy, a, err)
+			}
+		}
+		expect(29, true)
+		s.roundAt(30)
+		expect(35, false)
+	})
+}
+
 func TestListNamesTheFirstGap(t *testing.T) {
 	inShop(t, 1, func(t *testing.T, s *shop) {
 		const none = 0

@@ -53,6 +53,7 @@ func (k *Keeper) findings(ctx context.Context, source frontend.Counter, id tenan
 	var measured map[*record]bool
 	if request := s.request(gaps, r.End); len(request.Gaps) > 0 {
 		request.Now, request.Causes = r.Now, r.Causes
+		request.CausesBy = r.CausesBy
 		if s.Examined.Until == 0 {
 			request.Service = r.Service
 			request.AnyOf = r.AnyOf
@@ -63,6 +64,7 @@ func (k *Keeper) findings(ctx context.Context, source frontend.Counter, id tenan
 		}
 		measured = s.merge(a, late)
 		out.Completeness, out.Lacks = a.Completeness, slices.Clone(a.Lacks)
+		out.Unchecked = a.Unchecked
 	}
 	isAdvised := out.Lacks.Has(findings.LackMoreFindings) // a stored lack has no advice
 	out.Lacks.Add(s.Examined.lacksIn(asked)...)
@@ -213,6 +215,7 @@ func (k *Keeper) examine(ctx context.Context, d *detector, s *state, r findings.
 			return known.(*observed), nil
 		}
 		r.Causes = true // without them its findings could not replace those of the record
+		r.CausesBy = time.Time{}
 	}
 	a, err := d.detect(ctx, r)
 	if err != nil {
