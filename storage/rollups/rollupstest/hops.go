@@ -55,7 +55,7 @@ func (g *graph) hops(trace []*span) {
 	var orphans, callers []*span
 	var called, calling []derived.HopEnd
 	for _, s := range trace {
-		if s.is(server) && s.parent == nil && !s.ParentSpanID().IsEmpty() && s.Links().Len() == 0 {
+		if s.is(server) && s.parent == nil && !s.ParentSpanID().IsEmpty() && (s.hidden || s.Links().Len() == 0) {
 			orphans = append(orphans, s)
 			called = append(called, s.hopEnd())
 		}
