@@ -178,16 +178,22 @@ func (g graph) orUnreached(name, calls string) string {
 		return calls
 	}
 	failed := g.own.rules.OutcomeCondition(derived.OutcomeFailed)
-	return anyOf(allOf(calls, not(allOf(g.own.isOwnReply(), failed))), allOf(g.own.passesOn(name), "span:childCount = 0"))
+	isNoCall := allOf(g.own.isOwnReply(), anyOf(failed, "kind = server"))
+	return allOf(anyOf(calls, allOf(g.own.isRoutedTo(name), "span:childCount = 0")), not(isNoCall))
 }
 
 // passesOn is the condition for the SERVER spans of proxies whose request is for a peer.
 func (scope spanNames) passesOn(name string) string {
+	return allOf(scope.isRoutedTo(name), not(scope.isOwnReply()))
+}
+
+// isRoutedTo is passesOn with the proxy's own replies.
+func (scope spanNames) isRoutedTo(name string) string {
 	var isDenied []string
 	for _, code := range rollups.DenialCodes {
 		isDenied = append(isDenied, fmt.Sprint("span:code = ", int(code)))
 	}
-	return allOf("kind = server", scope.namesUpstream(name), not(anyOf(isDenied...)), not(scope.isOwnReply()))
+	return allOf("kind = server", scope.namesUpstream(name), not(anyOf(isDenied...)))
 }
 
 func (scope spanNames) isOwnReply() string {

@@ -153,7 +153,7 @@ func (scope spanNames) namesUpstream(name string) string {
 	case !scope.rules.HasOutcomes():
 		return "false"
 	case name == "":
-		return allOf(scope.has(naming.Upstream), not(scope.some(matches(dialect.NoCalleePattern), naming.Upstream)))
+		return scope.some(" !~ "+strconv.Quote(dialect.NoCalleePattern), naming.Upstream)
 	}
 	return scope.some(matches(dialect.CalleePattern(regexp.QuoteMeta(name))), naming.Upstream)
 }
