@@ -271,9 +271,14 @@ func TestFindingQuotesTheLoggedException(t *testing.T) {
 		records := logs.ResourceLogs().AppendEmpty().ScopeLogs().AppendEmpty().LogRecords()
 		log := func(span uint64, minute int, kind, text string) {
 			r := records.AppendEmpty()
+			r.SetTimestamp(pcommon.NewTimestampFromTime(now.Add(time.Duration(minute)*time.Minute + time.Second)))
+			if want == "TypeError" { // as a line of a container's file
+				const line = `{"level":50,"trace_id":"%x","span_id":"%x","err":{"type":%q,"message":%q}}`
+				r.Body().SetStr(fmt.Sprintf(line, [16]byte(testspans.TraceID(n)), [8]byte(testspans.ID(span)), kind, text))
+				return
+			}
 			r.SetTraceID(testspans.TraceID(n))
 			r.SetSpanID(testspans.ID(span))
-			r.SetTimestamp(pcommon.NewTimestampFromTime(now.Add(time.Duration(minute)*time.Minute + time.Second)))
 			r.SetSeverityNumber(plog.SeverityNumberError)
 			r.Attributes().PutStr("exception.type", kind)
 			r.Attributes().PutStr("exception.message", text)
