@@ -78,7 +78,7 @@ test('"errors went up": the harmful one is first, and two steps say what the fai
   await page.goto(`${app}/errors`);
   await page.locator('.errors-list tbody[aria-busy=false]').waitFor();
   const first = page.locator('.errors-origin:first-child', { hasText: 'PriceFeedError' });
-  assert.match(await first.innerText(), /^New PriceFeedError feed \* refused the connection\s[^]*catalog/);
+  assert.match(await first.innerText(), /^New PriceFeedError gRPC INTERNAL feed \* refused the connection\s[^]*catalog/);
   assert.equal(await page.locator('.errors-origin:nth-child(-n+10)', { hasText: '<b>Odd' }).count(), 0, 'a new error that occurred once');
   await looksRight('list');
 
