@@ -274,7 +274,9 @@ func TestFindingQuotesTheLoggedException(t *testing.T) {
 			r.SetTimestamp(pcommon.NewTimestampFromTime(now.Add(time.Duration(minute)*time.Minute + time.Second)))
 			if want == "TypeError" { // as a line of a container's file
 				const line = `{"level":50,"trace_id":"%x","span_id":"%x","err":{"type":%q,"message":%q}}`
-				r.Body().SetStr(fmt.Sprintf(line, [16]byte(testspans.TraceID(n)), [8]byte(testspans.ID(span)), kind, text))
+				traceID := testspans.TraceID(n)
+				spanID := testspans.ID(span)
+				r.Body().SetStr(fmt.Sprintf(line, traceID[:], spanID[:], kind, text))
 				return
 			}
 			r.SetTraceID(testspans.TraceID(n))
