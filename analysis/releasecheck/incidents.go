@@ -214,7 +214,7 @@ func (c *check) leaveOutEarlier(incidents []*findings.Finding) {
 	}
 }
 
-// isEnough reports whether a baseline keeps enough calls without some minutes. If not, the check remembers that.
+// isEnough reports whether a baseline has enough calls outside the skipped minutes. It records a shortfall in c.
 func (c *check) isEnough(s *Side, skipped minutes) bool {
 	calls := servicemap.Activity{}
 	for _, one := range where(s.own(c.series), isRequest) {

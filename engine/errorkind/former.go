@@ -105,7 +105,7 @@ func (c *Class) Succession(id string) Succession {
 	return 0
 }
 
-// Variant tells apart the classes of one group. Their errors may have been in several groups, and some may lack the code.
+// Variant is the key of a class within its group. Classes of one group can differ in their former IDs and in their code.
 type Variant struct{ id, former, named, code string }
 
 // Variant returns the key of a class in a list of classes.

@@ -7,7 +7,7 @@ import (
 	"github.com/clewtrace/clew/storage/rollups/naming"
 )
 
-// Only their ports tell apart the peers on the local host, so any port counts there, as in the service graph.
+// A peer on localhost is named by its port, even an ephemeral one, as in the service graph.
 
 // The values of peer.by for a database without a remote address.
 var (
