@@ -23,7 +23,7 @@ RERUN = $(GO) run ./cmd/internal/rerun
 # The packages that make test and make lint cover, as in make test PACKAGES="./querier ./storage/...".
 PACKAGES = ./...
 
-.PHONY: help demo run up build docs api proto image release check flags test test-build test-integration test-slowest test-others test-fuzzers test-system test-clusters test-chart test-suites test-left-suites test-clients test-race-slow test-race-build test-race test-released test-seeds test-summary test-times lint fuzz soak chaos bench steady microbench ui test-ui screenshots
+.PHONY: help demo run up build docs api proto image release check flags test test-build test-integration test-slowest test-others test-fuzzers test-system test-clusters test-chart test-suites test-left-suites test-clients test-race-slow test-race-build test-race test-released test-seeds test-summary test-times lint fuzz soak scores chaos bench steady microbench ui test-ui screenshots
 
 help: ## list the targets
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 15
@@ -203,6 +203,9 @@ fuzz: ## run each fuzzer for FUZZTIME (a count such as 1000x, or a duration)
 
 soak: ## run the long test campaigns (hours; SOAK="--list", or names of campaigns; CONTRIBUTING.md)
 	@GO='$(GO)' integration/soak.sh $(SOAK)
+
+scores: ## score pages and blame on generated events (SCORES="--seeds 20 FOLDER"; CONTRIBUTING.md)
+	$(GO) run ./integration/replay --all $(SCORES)
 
 # Tests use one fixed seed. The targets that search for faults take a new one, unless CLEW_SEED is set.
 NEW_SEED = CLEW_SEED=$${CLEW_SEED:-$$(od -An -N4 -tu4 /dev/urandom | tr -d ' ')}

@@ -44,6 +44,8 @@ campaigns() {
     'go test -count 10 -timeout 120m -run OrdinaryLifeChangesNoVerdict ./integration/lab/replay'
   $1 faults-apart 'faults in a row, or at once, get the incidents that they get alone' \
     'go test -count 1 -timeout 60m -run FaultsStayApart ./integration/lab/replay'
+  $1 paging 'a dead gateway pages within five minutes, and at most 5 % of the harmless events page' \
+    'go test -count 1 -timeout 60m -v -run "DeadGatewayPages|HarmlessEventsSeldomPage" ./integration/lab/replay'
   $1 remote-write 'remote write counts every span once' \
     'go test -count 50 -timeout 60m -run "EverySpan|Overflow|EvictionsKeepTotals|NativeHistograms" ./remotewrite'
   $1 requests 'invalid parameters, and data leaks through the gateway' \

@@ -22,6 +22,8 @@ import (
 
 const usage = `Usage: go run ./integration/replay [flags] FOLDER
        go run ./integration/replay [flags] --seed N
+       go run ./integration/replay [--json] --all [--seeds N] [--kinds KINDS] [FOLDER...]
+       go run ./integration/replay [--json] --kinds KINDS [--seed N] [--times N]
 
 Feeds a recording, or generated traffic, to Clew at the times of its arrival, on a virtual clock. Clew has its default
 configuration, with notifications to two webhooks: "chat" gets every alert, and "pager" the critical ones.
@@ -29,6 +31,9 @@ configuration, with notifications to two webhooks: "chat" gets every alert, and 
 For each fault it prints the messages, their delay and blame, and the incident as finally stored. Then it prints the
 needless alerts, the lost pages, the titles that contradict the breakdown on their page, and the totals. It exits
 with 1 if a page was lost or a title is contradicted, and with 2 after wrong input.
+
+--all prints only a table of scores, for each kind of generated event and for each folder, and exits with 0.
+Without --all, --kinds prints the whole report of each kind.
 
 ` + replay.FolderFormat + `
 
@@ -45,7 +50,7 @@ const (
 )
 
 type command struct {
-	folder  string
+	folders []string
 	asJSON  bool
 	options replay.Options
 
@@ -55,11 +60,18 @@ type command struct {
 	traffic replay.Traffic
 	faults  []loadgen.Fault
 	calm    bool
+
+	// all asks for the scores of the campaign and the folders.
+	all      bool
+	campaign replay.Campaign
 }
 
 func main() {
 	c, err := parse(os.Args[1:])
 	exitAfter(err)
+	if c.all || len(c.campaign.Kinds) > 0 {
+		inTest(c.runCampaign)
+	}
 	recording, err := c.recording()
 	exitAfter(err)
 	recording, err = recording.With(cmp.Or(c.changeSeed, c.traffic.Seed, 1), c.changes...)
@@ -67,6 +79,7 @@ func main() {
 	inTest(func(t *testing.T) {
 		report := replay.Run(t, recording, c.options)
 		exitAfter(c.print(report))
+		printCost(fmt.Sprintf("%.0f minutes of traffic", report.End.Sub(report.Start).Minutes()))
 		os.Exit(min(len(report.LostPages)+len(report.Contradictions), 1))
 	})
 }
@@ -86,7 +99,7 @@ func exitAfter(err error) {
 }
 
 func parse(args []string) (*command, error) {
-	c := &command{traffic: replay.NewTraffic(0, time.Hour)}
+	c := &command{traffic: replay.NewTraffic(0, time.Hour), campaign: replay.Campaign{Seeds: 1}}
 	flags := flag.NewFlagSet("replay", flag.ExitOnError)
 	flags.Usage = func() {
 		fmt.Fprint(flags.Output(), usage)
@@ -103,28 +116,33 @@ func parse(args []string) (*command, error) {
 	flags.BoolVar(&c.traffic.Logs, "logs", false, "with --seed: add log records")
 	flags.BoolVar(&c.calm, "calm", false, "with --seed: no random faults")
 	flags.Func("fault", "with --seed: a `fault` instead of the random ones, timed from the start, as in 'down service=cart from=15m until=18m'; repeatable", c.addFault)
+	c.defineCampaignFlags(flags)
 
-	var folders []string
 	for len(args) > 0 { // flags may also follow the folder
 		if err := flags.Parse(args); err != nil {
 			return nil, err
 		}
 		args = flags.Args()
 		if len(args) > 0 {
-			folders = append(folders, args[0])
+			c.folders = append(c.folders, args[0])
 			args = args[1:]
 		}
 	}
-	generates := false
-	forAnyTraffic := []string{"json", "lead", "change", "change-seed"}
-	flags.Visit(func(f *flag.Flag) { generates = generates || !slices.Contains(forAnyTraffic, f.Name) })
+	var given []string
+	flags.Visit(func(f *flag.Flag) { given = append(given, f.Name) })
+	isAmong := func(names ...string) bool {
+		return !slices.ContainsFunc(given, func(name string) bool { return !slices.Contains(names, name) })
+	}
 	switch {
+	case c.all && isAmong("all", "json", "seed", "seeds", "kinds", "times"):
+	case len(c.campaign.Kinds) > 0 && len(c.folders) == 0 && isAmong("json", "seed", "kinds", "times"):
+	case slices.ContainsFunc(given, isOfCampaign):
+		return nil, errors.New("--all goes only with --seed, --seeds, --kinds, --times and folders, and --kinds only with --seed and --times; see --help")
 	case c.options.Lead < 0 || c.options.Lead > time.Minute:
 		return nil, errors.New("--lead must lie between 0s and 1m")
-	case len(folders) == 1 && !generates:
-		c.folder = folders[0]
-	case len(folders) > 0 || c.traffic.Seed == 0:
-		return nil, errors.New("give either the folder of one recording, or --seed and the flags for generated traffic; see --help")
+	case len(c.folders) == 1 && isAmong("json", "lead", "change", "change-seed"):
+	case len(c.folders) > 0 || c.traffic.Seed == 0:
+		return nil, errors.New("give the folder of one recording, or --seed and the flags for generated traffic, or --all; see --help")
 	}
 	return c, nil
 }
@@ -143,7 +161,7 @@ func (c *command) addChanges(text string) error {
 
 func (c *command) recording() (*replay.Recording, error) {
 	if c.traffic.Seed == 0 {
-		return replay.Read(c.folder)
+		return replay.Read(c.folders[0])
 	}
 	if c.calm || len(c.faults) > 0 {
 		return c.traffic.Record(c.faults...)
@@ -155,17 +173,19 @@ func (c *command) recording() (*replay.Recording, error) {
 	return c.traffic.Record(c.traffic.RandomFaults(n, calmTime, faultLength, faultPause)...)
 }
 
-// print writes the report to stdout, and what differs between two runs to stderr.
-func (c *command) print(report *replay.Report) (err error) {
-	if c.asJSON {
-		out := json.NewEncoder(terminal.JSON(os.Stdout))
-		out.SetIndent("", "  ")
-		err = out.Encode(report)
-	} else {
-		_, err = fmt.Print(report)
+func (c *command) print(result fmt.Stringer) error {
+	if !c.asJSON {
+		_, err := fmt.Print(result)
+		return err
 	}
+	out := json.NewEncoder(terminal.JSON(os.Stdout))
+	out.SetIndent("", "  ")
+	return out.Encode(result)
+}
+
+// printCost writes to stderr, because the cost differs between two runs.
+func printCost(of string) {
 	if cpu, err := host.CPU(os.Getpid()); err == nil {
-		fmt.Fprintf(os.Stderr, "%.0f minutes of traffic took %.0f s of CPU time\n", report.End.Sub(report.Start).Minutes(), cpu.Seconds())
+		fmt.Fprintf(os.Stderr, "%s took %.0f s of CPU time\n", of, cpu.Seconds())
 	}
-	return err
 }

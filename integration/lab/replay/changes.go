@@ -25,6 +25,9 @@ func (r *Recording) With(seed uint64, changes ...harmless.Change) (*Recording, e
 		f.Environment = f.environmentAfter(result.Renaming)
 		f.Start = f.Start.Add(result.Shift)
 		f.End = f.End.Add(result.Shift)
+		if !f.Due.IsZero() {
+			f.Due = f.Due.Add(result.Shift)
+		}
 		changed.Faults = append(changed.Faults, f)
 	}
 	return changed, nil

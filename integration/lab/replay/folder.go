@@ -2,6 +2,7 @@ package replay
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 
 	"github.com/ulikunitz/xz"
 
+	"github.com/clewtrace/clew/analysis/findings"
 	"github.com/clewtrace/clew/distributor/otlpjson"
 )
 
@@ -24,7 +26,9 @@ const FolderFormat = `A recording is a folder with these files. Those that end i
   logs.jsonl   the same for log records; optional
   truth.json   {"faults": [{"name": "lock", "start": 1798813682, "end": 1798813862, "blame": ["db"]}]}
                Times are Unix seconds. "blame" is [] for a harmless event. Optional are "cause", "environment",
-               "client": {"OPERATION": {"failed": 3}}, and "fails": the operations whose failures it caused`
+               "client": {"OPERATION": {"failed": 3}}, and "fails": the operations whose failures it caused.
+               "page" is "must", "never", or by default "may". A fault that must page does so before its end,
+               and reaches its "severity": "critical", or by default "major"`
 
 const (
 	truthFile = "truth.json"
@@ -77,6 +81,8 @@ type recordedFault struct {
 	Name, Cause, Environment string
 	Start, End               float64
 	Blame                    []string
+	Page                     Demand
+	Severity                 findings.Severity
 	Client                   map[string]struct{ Failed int }
 	// Fails is nil if all failures of its time are its own.
 	Fails []string
@@ -100,12 +106,33 @@ func readTruth(path string) ([]Fault, error) {
 		if f.Name == "" || f.Blame == nil || f.Start <= 0 || f.End < f.Start {
 			return nil, fmt.Errorf(`%s: fault %d needs a "name", a "start" and a later "end" in Unix seconds, and "blame", which is [] if it is harmless`, path, i+1)
 		}
+		if err := f.checkPage(); err != nil {
+			return nil, fmt.Errorf("%s: fault %d: %w", path, i+1, err)
+		}
 		faults = append(faults, Fault{
 			Name: f.Name, Cause: f.Cause, Blame: f.Blame, Environment: f.Environment,
 			Start: timeOf(int64(f.Start * 1000)), End: timeOf(int64(f.End * 1000)), Failed: f.failed(),
+			Page: cmp.Or(f.Page, May), Severity: f.leastSeverity(),
 		})
 	}
 	return faults, nil
+}
+
+func (f *recordedFault) checkPage() error {
+	if !slices.Contains([]Demand{"", Must, May, Never}, f.Page) {
+		return fmt.Errorf(`"page" is %q: want "must", "may" or "never"`, f.Page)
+	}
+	if f.Page == Must && rank(f.leastSeverity()) < rank(findings.Major) {
+		return fmt.Errorf(`"severity" is %q: want "major" or "critical" for a fault that must page`, f.Severity)
+	}
+	return nil
+}
+
+func (f *recordedFault) leastSeverity() findings.Severity {
+	if f.Page != Must {
+		return ""
+	}
+	return cmp.Or(f.Severity, findings.Major)
 }
 
 func (f *recordedFault) failed() *int {

@@ -21,7 +21,7 @@ const (
 		`,"timeUnixNano":"1800000000000000000","severityNumber":17,"body":{"stringValue":"no seats"}}]}]}]}`
 	tinyTruth = `{"faults": [
 		{"name": "lock", "start": 1800000001, "end": 1800000002, "blame": ["db"], "client": {"a": {"failed": 2}, "b": {"failed": 5}}},
-		{"name": "quota", "start": 1800000002, "end": 1800000003, "blame": ["api"], "environment": "staging",
+		{"name": "quota", "start": 1800000002, "end": 1800000003, "blame": ["api"], "environment": "staging", "page": "must", "severity": "critical",
 			"fails": ["a"], "client": {"a": {"failed": 2}, "b": {"failed": 5}}}]}`
 )
 
@@ -63,9 +63,9 @@ func TestRead(t *testing.T) {
 		got = append(got, fmt.Sprint(p.Received.Unix()%10, p.Logs))
 	}
 	for _, f := range r.Faults {
-		got = append(got, fmt.Sprintf("%s %v %q %d %v %d", f.Name, f.Blame, f.Environment, f.Start.Unix()%10, f.End.Sub(f.Start), *f.Failed))
+		got = append(got, fmt.Sprintf("%s %v %q %d %v %d %s %q", f.Name, f.Blame, f.Environment, f.Start.Unix()%10, f.End.Sub(f.Start), *f.Failed, f.Page, f.Severity))
 	}
-	want := []string{"1 false", "2 true", "3 false", `lock [db] "" 1 1s 7`, `quota [api] "staging" 2 1s 2`}
+	want := []string{"1 false", "2 true", "3 false", `lock [db] "" 1 1s 7 may ""`, `quota [api] "staging" 2 1s 2 must "critical"`}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
@@ -86,6 +86,8 @@ func TestReadSaysWhatToDo(t *testing.T) {
 		{"truth.json", "{}", `has no "faults"`},
 		{"truth.json", `{"faults": [{"name": "a", "start": 1800000001, "end": 1800000002}]}`, `fault 1 needs`},
 		{"truth.json", `{"faults": [{"name": "a", "start": 1800000001000, "end": 1800000002000, "blame": []}]}`, "correct its times"},
+		{"truth.json", strings.Replace(tinyTruth, `"must"`, `"yes"`, 1), `fault 2: "page" is "yes": want`},
+		{"truth.json", strings.Replace(tinyTruth, `"critical"`, `"none"`, 1), `want "major" or "critical"`},
 		{"spans.jsonl.xz", "", "put one OTLP JSON request a line into spans.jsonl"},
 		{"spans.jsonl", "\n", "has no spans"},
 		{"spans.jsonl.xz", span, "compress it again"},

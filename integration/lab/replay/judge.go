@@ -23,6 +23,7 @@ func (r *Report) judge(faults []Fault, messages []Message, stored []*Incident) {
 	r.Incidents = stored
 	r.Faults = []*Result{}
 	for _, f := range faults {
+		f.Page = cmp.Or(f.Page, May)
 		r.Faults = append(r.Faults, &Result{Fault: f})
 	}
 	alerts := alertsOf(messages)
@@ -47,11 +48,32 @@ func (r *Report) judge(faults []Fault, messages []Message, stored []*Incident) {
 		}
 	}
 	r.Needless = slices.DeleteFunc(slices.Clone(alerts), func(a *Alert) bool { return a.Why == "" })
+	r.assignUnsent(alerts)
 	for _, f := range r.Faults {
 		f.conclude(stored)
 	}
-	r.LostPages = lostPages(stored, messages, r.MinSeverity)
+	r.judgePages(alerts)
 	r.sumUp(alerts)
+}
+
+// assignUnsent gives each incident without an alert to one of the faults without an alert that it blames rightly.
+func (r *Report) assignUnsent(alerts []*Alert) {
+	for _, in := range r.Incidents {
+		if in.Retracted || slices.ContainsFunc(alerts, func(a *Alert) bool { return a.first().Incident == in.ID }) {
+			continue
+		}
+		blamed := slices.DeleteFunc(slices.Clone(r.Faults), func(f *Result) bool { return len(f.Alerts) > 0 || !f.isBlamedBy(in) })
+		if len(blamed) > 0 {
+			slices.MinFunc(blamed, nearerTo(timeOf(in.Finding.Since))).include(in)
+		}
+	}
+}
+
+// isBlamedBy reports whether an incident of the fault's time blames a right place.
+func (f *Fault) isBlamedBy(in *Incident) bool {
+	found := in.Finding
+	overlaps := found.Since < f.End.UnixMilli() && (found.Until == 0 || found.Until > f.Start.UnixMilli())
+	return overlaps && f.isAt(in.Blame(), found.Environment)
 }
 
 // alertsOf groups messages. Labels that fire again after their resolution are a new alert.
@@ -90,8 +112,7 @@ func (f *Fault) isNear(at time.Time) bool {
 // the one that began nearest to the start in its message. It reports whether there was any.
 func (r *Report) assign(a *Alert, faults []*Result, awaits func(*Result) bool) bool {
 	m := a.first()
-	distance := func(f *Result) time.Duration { return f.Start.Sub(m.Since).Abs() }
-	faults = slices.SortedStableFunc(slices.Values(faults), func(f, g *Result) int { return cmp.Compare(distance(f), distance(g)) })
+	faults = slices.SortedStableFunc(slices.Values(faults), nearerTo(m.Since))
 	i := slices.IndexFunc(faults, func(f *Result) bool { return r.raises(m, f.Alerts) })
 	if i < 0 {
 		i = slices.IndexFunc(faults, awaits)
@@ -143,13 +164,16 @@ func (r *Result) isReported(place string) bool {
 	return slices.ContainsFunc(r.Alerts, func(a *Alert) bool { return a.Right && a.first().Blame == place })
 }
 
-// conclude sets the verdict and the incidents of a fault that has its alerts.
+// conclude sets the verdict and the incidents of a fault that has its alerts, or else its unsent incidents.
 func (r *Result) conclude(stored []*Incident) {
-	unreported := slices.DeleteFunc(slices.Clone(r.Blame), r.isReported)
+	isStored := func(place string) bool {
+		return slices.ContainsFunc(r.Incidents, func(in *Incident) bool { return in.Blame() == place })
+	}
+	unreported := slices.DeleteFunc(slices.Clone(r.Blame), func(place string) bool { return r.isReported(place) || isStored(place) })
 	switch {
 	case !r.isHarmful():
 		r.Verdict = Harmless
-	case len(r.Alerts) == 0:
+	case len(r.Alerts)+len(r.Incidents) == 0:
 		r.Verdict = Untold
 	case len(unreported) == 0:
 		r.Verdict = Right
@@ -158,16 +182,19 @@ func (r *Result) conclude(stored []*Incident) {
 	default:
 		r.Verdict = Wrong
 	}
-	if len(r.Alerts) > 0 && r.Alerts[0].Right {
+	switch {
+	case len(r.Alerts) > 0 && r.Alerts[0].Right:
 		r.Delay = r.Alerts[0].Delay
+	case len(r.Incidents) > 0:
+		forms := r.Incidents[0].Forms
+		right := slices.IndexFunc(forms, func(f Form) bool { return slices.Contains(r.Blame, f.Blame) })
+		r.Delay = forms[right].At.Sub(r.Start).Seconds()
 	}
 	for _, a := range r.Alerts {
 		r.include(incidentWithID(stored, a.first().Incident))
 	}
 	for _, in := range stored {
-		f := in.Finding
-		overlaps := f.Since < r.End.UnixMilli() && (f.Until == 0 || f.Until > r.Start.UnixMilli())
-		if overlaps && r.isAt(in.Blame(), f.Environment) {
+		if r.isBlamedBy(in) {
 			r.include(in)
 		}
 	}
@@ -177,24 +204,4 @@ func (r *Result) include(in *Incident) {
 	if in != nil && !slices.Contains(r.Incidents, in) {
 		r.Incidents = append(r.Incidents, in)
 	}
-}
-
-// lostPages checks that each incident that reached the least severity has caused a message, and that each that
-// became critical has reached the route for that.
-func lostPages(stored []*Incident, messages []Message, least findings.Severity) (lost []LostPage) {
-	for _, in := range stored {
-		peak := in.Peak()
-		expect := func(receiver string) {
-			if !slices.ContainsFunc(messages, func(m Message) bool { return m.Incident == in.ID && m.Receiver == receiver && m.fires() }) {
-				lost = append(lost, LostPage{Incident: in.ID, Severity: peak, Receiver: receiver})
-			}
-		}
-		if rank(peak) >= rank(least) {
-			expect(Chat)
-		}
-		if peak == findings.Critical {
-			expect(Pager)
-		}
-	}
-	return lost
 }

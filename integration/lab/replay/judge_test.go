@@ -70,32 +70,80 @@ func TestVerdicts(t *testing.T) {
 	}
 }
 
-// TestLostPages has an incident whose last form is minor, so only its history shows who was due a message.
-func TestLostPages(t *testing.T) {
-	told := firing(1, "a", "db", findings.Major)
-	onlyResolved := told
-	onlyResolved.Status = "resolved"
+// A fault that pages nobody still needs its incident and its blame.
+func TestVerdictsWithoutAlerts(t *testing.T) {
+	var s stored
+	incident := func(id, service string, since int) incidents.Incident {
+		found := &findings.Finding{Service: service, Environment: "production", Severity: findings.Minor, Since: minute(since).UnixMilli()}
+		return incidents.Incident{ID: id, Seen: minute(since + 1).UnixMilli(), Finding: found}
+	}
+	s.update([]incidents.Incident{incident("a", "db", 11), incident("b", "web", 20)})
+	var r Report
+	r.judge([]Fault{faultOf(9, "db"), faultOf(11, "db"), faultOf(20, "api")}, nil, s.incidents)
+	var got []string
+	for _, f := range r.Faults {
+		got = append(got, fmt.Sprint(f.Verdict, " ", f.Delay))
+	}
+	if want := []string{"untold 0", "right 60", "untold 0"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+// The pages are compared with what the faults demand. Clew's own severity plays no part.
+func TestScores(t *testing.T) {
+	must := func(start int, severity findings.Severity) Fault {
+		f := faultOf(start, "db")
+		f.Page = Must
+		f.Severity = severity
+		return f
+	}
+	outage := []Fault{must(10, findings.Critical)}
+	twice := []Fault{must(10, findings.Major), must(20, findings.Major)}
+	blip := faultOf(10)
+	blip.Page = Never
+	sampler := blip
+	sampler.AbsenceMayPage = true
+
+	major := firing(11, "a", "db", findings.Major)
+	critical := firing(12, "a", "db", findings.Critical)
+	paged := critical
+	paged.Receiver = Pager
+	resolved := major
+	resolved.Status = "resolved"
+	resolved.At = minute(21)
+	silence := firing(11, "silence", "db", findings.Major)
+	var s stored
+	s.update([]incidents.Incident{{ID: "silence", Finding: &findings.Finding{Kind: findings.Silent, Since: 1}}})
+
 	for _, c := range []struct {
-		peak     findings.Severity
+		name     string
+		faults   []Fault
 		messages []Message
-		want     []string
+		want     string
 	}{
-		{findings.Minor, nil, nil},
-		{findings.Major, []Message{told}, nil},
-		{findings.Major, []Message{onlyResolved, firing(1, "b", "db", findings.Major)}, []string{Chat}},
-		{findings.Critical, []Message{told}, []string{Pager}},
-		{findings.Critical, nil, []string{Chat, Pager}},
+		{"no page", outage, nil, "0/1|0/1|||||0/1| lost chat pager"},
+		{"only minor", outage, []Message{firing(11, "a", "db", findings.Minor)}, "0/1|0/1|||||1/1| lost chat pager"},
+		{"too mild", outage, []Message{major}, "1/1|0/1|60, 60|||1.0, 1|1/1| lost pager"},
+		{"not to the pager", outage, []Message{critical}, "1/1|0/1|120, 120|||1.0, 1|1/1| lost pager"},
+		{"a rise", outage, []Message{major, critical, paged}, "1/1|1/1|60, 60|||2.0, 2|1/1| lost"},
+		{"too late", twice[:1], []Message{firing(14, "a", "db", findings.Major)}, "0/1|1/1|240, 240|||1.0, 1|1/1| lost chat"},
+		{"the wrong blame", twice[:1], []Message{firing(11, "a", "web", findings.Major)}, "1/1|1/1|60, 60|||1.0, 1|0/1| lost"},
+		{"still firing", twice, []Message{major}, "2/2 (1)|2/2|60, 60|||1.0, 1|1/2| lost"},
+		{"resolved meanwhile", twice, []Message{major, resolved}, "1/2|1/2|60, 60|||1.0, 1|1/2| lost chat"},
+		{"may page", []Fault{faultOf(10, "db")}, nil, "||||||0/1| lost"},
+		{"must not", []Fault{blip}, []Message{silence}, "|||1/1||||1 lost"},
+		{"a limit of absence", []Fault{sampler}, []Message{silence}, "|||0/1 +1||||1 lost"},
+		{"no limit of absence", []Fault{sampler}, []Message{silence, major}, "|||1/1||||2 lost"},
+		{"in calm times", []Fault{blip}, []Message{firing(30, "a", "db", findings.Major)}, "|||0/1|1|||1 lost"},
 	} {
-		var s stored
-		for _, severity := range []findings.Severity{findings.Minor, c.peak, findings.Minor} {
-			s.update([]incidents.Incident{{ID: "a", Finding: &findings.Finding{Severity: severity}}})
+		var r Report
+		r.judge(c.faults, c.messages, s.incidents)
+		got := strings.ReplaceAll(r.Totals.Score.cells(), "\t", "|") + " lost"
+		for _, lost := range r.LostPages {
+			got += " " + lost.Receiver
 		}
-		var got []string
-		for _, lost := range lostPages(s.incidents, c.messages, findings.Major) {
-			got = append(got, lost.Receiver)
-		}
-		if !slices.Equal(got, c.want) {
-			t.Errorf("%s with %v: the pages to %v are lost, want %v", c.peak, c.messages, got, c.want)
+		if got != c.want {
+			t.Errorf("%s: got %q, want %q", c.name, got, c.want)
 		}
 	}
 }

@@ -28,7 +28,7 @@ type operation struct{ service, name string }
 
 // open adds the page of an incident to those whose titles are checked.
 func (p *process) open(in *Incident) {
-	if !isAboutDelay(in.Finding) || in.Retracted {
+	if p.skipTitles || !isAboutDelay(in.Finding) || in.Retracted {
 		return
 	}
 	ctx, err := frontend.SelectEnvironment(p.t.Context(), url.Values{frontend.EnvironmentParam: {in.Finding.Environment}})

@@ -1,9 +1,11 @@
 package replay
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
+	"github.com/clewtrace/clew/analysis/findings"
 	"github.com/clewtrace/clew/loadgen/harmless"
 )
 
@@ -29,7 +31,26 @@ type Fault struct {
 	End         time.Time `json:"end"`
 	// Failed counts the requests that it made fail, as the client saw them. It is nil if that is not known.
 	Failed *int `json:"failed,omitempty"`
+
+	// Page says whether somebody should be woken. Empty means May.
+	Page Demand `json:"page"`
+	// Severity is the least that a fault must reach if it must page.
+	Severity findings.Severity `json:"severity,omitempty"`
+	// Due is when it must have paged. Zero means at its end.
+	Due time.Time `json:"due,omitzero"`
+	// AbsenceMayPage marks a harmless event that spans cannot tell from missing calls. A page about those is excused.
+	AbsenceMayPage bool `json:"absenceMayPage,omitempty"`
 }
+
+// Demand says whether a fault should page.
+type Demand string
+
+// The demands.
+const (
+	Must  Demand = "must"
+	May   Demand = "may"
+	Never Demand = "never"
+)
 
 // Merge returns the traffic of several recordings together, such as that of two environments. It also restores the
 // order of pushes whose times were changed.
@@ -48,6 +69,8 @@ func (r *Recording) start() time.Time { return r.Pushes[0].Received }
 func (r *Recording) end() time.Time { return r.Pushes[len(r.Pushes)-1].Received }
 
 func (f *Fault) isHarmful() bool { return len(f.Blame) > 0 }
+
+func (f *Fault) due() time.Time { return cmp.Or(f.Due, f.End) }
 
 func (f *Fault) isIn(environment string) bool {
 	return f.Environment == "" || f.Environment == environment

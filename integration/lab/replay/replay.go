@@ -10,6 +10,12 @@
 //
 // The page of each delay is opened in each of its forms and at the end (pages.go), and compared with its title (titles.go).
 //
+// Each fault must page, may page or must not. A recording says which, and for generated traffic it follows from the harm
+// at the entries (demand.go). paging.go compares the pages with that, and scores.go sums up many reports.
+//
+// A Campaign replays drills with many seeds: faults and harmless events (drills.go) in a very small system (kiosk.go,
+// scene.go). The calm traffic before them is stored once for each seed (past.go).
+//
 // A test of generated faults compares reports:
 //
 //	traffic := replay.NewTraffic(seed, 40*time.Minute)
@@ -68,6 +74,10 @@ type Options struct {
 	Lead time.Duration
 	// Limits, if not nil, changes the limits of the tenant.
 	Limits func(*limits.Config)
+	// Past, if not nil, is the traffic before the recording.
+	Past *Past
+	// SkipTitles saves the work of comparing titles with their pages.
+	SkipTitles bool
 }
 
 // Run replays a recording, which it does not modify. It ends with the traffic, because what follows would be a
@@ -84,8 +94,11 @@ func Run(t *testing.T, r *Recording, o Options) *Report {
 		o.Limits(&cfg)
 	}
 	report := &Report{Start: r.start(), End: r.end(), MinSeverity: findings.Severity(cfg.Findings.MinSeverity), Dropped: map[string]int{}}
+	files := o.Past.stored(t)
 	lab.At(t, r.start().Add(-o.Lead), func(t *testing.T) {
-		p := start(t, cfg)
+		p := newProcess(t, cfg, files)
+		p.skipTitles = o.SkipTitles
+		p.start()
 		p.feed(r.Pushes, report)
 		p.finish()
 		report.Warnings = strings.FieldsFunc(p.log.String(), func(c rune) bool { return c == '\n' })
@@ -99,6 +112,9 @@ func Run(t *testing.T, r *Recording, o Options) *Report {
 // process is the components between a push and a message, wired as cmd/clew does.
 type process struct {
 	t           *testing.T
+	limits      *limits.Source
+	logger      *slog.Logger
+	ingester    *ingestertest.Instance
 	distributor *distributor.Distributor
 	querier     frontend.Counter
 	keeper      *incidents.Keeper
@@ -106,26 +122,39 @@ type process struct {
 	// stop ends the background work, and waits for it.
 	stop func()
 
-	inbox  inbox
-	stored stored
-	pages  []*page
-	log    strings.Builder // may be read after stop
+	inbox      inbox
+	stored     stored
+	pages      []*page
+	skipTitles bool
+	log        strings.Builder // may be read after stop
 }
 
-func start(t *testing.T, cfg limits.Config) *process {
+// newProcess returns a process that stores spans in files.
+func newProcess(t *testing.T, cfg limits.Config, files vfs.FS) *process {
 	p := &process{t: t}
-	log := slog.New(slog.NewTextHandler(&p.log, &slog.HandlerOptions{Level: slog.LevelWarn}))
-	source, err := limits.New(cfg, limits.Options{Logger: log})
+	p.logger = slog.New(slog.NewTextHandler(&p.log, &slog.HandlerOptions{Level: slog.LevelWarn}))
+	var err error
+	p.limits, err = limits.New(cfg, limits.Options{Logger: p.logger})
 	p.must(err)
-	p.rules = source.Derived(tenant.Single)
+	p.rules = p.limits.Derived(tenant.Single)
 
-	in, err := ingestertest.OpenWith(t, vfs.NewMemory(), "data", ingester.DefaultConfig(), ingestertest.Options{Name: "replay", Limits: source})
+	p.ingester, err = ingestertest.OpenWith(t, files, dataFolder, ingester.DefaultConfig(), ingestertest.Options{Name: "replay", Limits: p.limits})
 	p.must(err)
-	t.Cleanup(in.Stop)
-	store := in.Blocks.Store()
-	p.distributor, err = distributor.New(distributor.DefaultConfig(), replicate.Alone(in.Identity(), in.Ingester), distributor.Options{Limits: source, Logger: log})
+	t.Cleanup(p.ingester.Stop)
+	alone := replicate.Alone(p.ingester.Identity(), p.ingester.Ingester)
+	p.distributor, err = distributor.New(distributor.DefaultConfig(), alone, distributor.Options{Limits: p.limits, Logger: p.logger})
 	p.must(err)
 	t.Cleanup(p.distributor.Close)
+	return p
+}
+
+// start starts the detection and the notifier.
+func (p *process) start() {
+	t := p.t
+	log := p.logger
+	source := p.limits
+	in := p.ingester
+	store := in.Blocks.Store()
 
 	queries := querier.DefaultConfig()
 	q := querier.New(queries, recent.Alone(in.Identity(), in), in.Blocks, querier.Options{Limits: source, Logger: log})
@@ -154,10 +183,9 @@ func start(t *testing.T, cfg limits.Config) *process {
 		wg.Wait()
 	}
 	t.Cleanup(p.stop)
-	return p
 }
 
-// feed sends each push at its time, and counts its spans or records in the report.
+// feed sends each push at its time.
 func (p *process) feed(pushes []Push, report *Report) {
 	nextLook := time.Now()
 	for _, push := range pushes {
@@ -166,20 +194,25 @@ func (p *process) feed(pushes []Push, report *Report) {
 			p.look()
 		}
 		advanceTo(push.Received)
-		id := tenant.Single
-		accepted := &report.Spans
-		if push.Logs {
-			id = id.Logs()
-			accepted = &report.Records
-		}
-		outcome, err := p.distributor.Push(p.t.Context(), id, push.OTLP)
-		if err != nil {
-			p.t.Fatalf("push the request that arrived at %d: %v", push.Received.UnixMilli(), err)
-		}
-		*accepted += outcome.Spans
-		for reason, n := range outcome.Dropped {
-			report.Dropped[reason] += n
-		}
+		p.push(push, report)
+	}
+}
+
+// push counts the spans or records in the report.
+func (p *process) push(push Push, report *Report) {
+	id := tenant.Single
+	accepted := &report.Spans
+	if push.Logs {
+		id = id.Logs()
+		accepted = &report.Records
+	}
+	outcome, err := p.distributor.Push(p.t.Context(), id, push.OTLP)
+	if err != nil {
+		p.t.Fatalf("push the request that arrived at %d: %v", push.Received.UnixMilli(), err)
+	}
+	*accepted += outcome.Spans
+	for reason, n := range outcome.Dropped {
+		report.Dropped[reason] += n
 	}
 }
 

@@ -40,10 +40,14 @@ func TestOutagePages(t *testing.T) {
 		t.Error("the pager did not hear of the recovery")
 	}
 
-	withoutPage := &Report{MinSeverity: report.MinSeverity}
-	withoutPage.judge([]Fault{result.Fault}, slices.DeleteFunc(messages, toPager), []*Incident{in})
-	want := []LostPage{{Incident: in.ID, Severity: findings.Critical, Receiver: Pager}}
-	if !reflect.DeepEqual(withoutPage.LostPages, want) || !strings.Contains(withoutPage.String(), "LOST: "+in.ID) {
+	fault := result.Fault
+	fault.Page = Must
+	fault.Severity = findings.Critical
+	fault.Due = fault.End.Add(aftermath)
+	withoutPage := &Report{}
+	withoutPage.judge([]Fault{fault}, slices.DeleteFunc(messages, toPager), []*Incident{in})
+	want := []LostPage{{Fault: fault.Name, Incident: in.ID, Severity: findings.Critical, Receiver: Pager}}
+	if !reflect.DeepEqual(withoutPage.LostPages, want) || !strings.Contains(withoutPage.String(), "LOST: "+fault.Name) {
 		t.Errorf("without the messages to the pager, want %v:\n%v", want, withoutPage)
 	}
 }

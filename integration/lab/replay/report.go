@@ -1,7 +1,6 @@
 package replay
 
 import (
-	"slices"
 	"time"
 
 	"github.com/clewtrace/clew/analysis/findings"
@@ -31,10 +30,11 @@ type Report struct {
 	Warnings []string `json:"warnings,omitempty"`
 	Totals   Totals   `json:"totals"`
 
-	pages []*page
+	pages     []*page
+	calmPages int
 }
 
-// Verdict judges the alerts of a fault.
+// Verdict judges the blame in the alerts of a fault, or else in its stored incidents.
 type Verdict string
 
 // The verdicts.
@@ -42,7 +42,7 @@ const (
 	Right    Verdict = "right"    // each place to blame was blamed
 	Partly   Verdict = "partly"   // some were
 	Wrong    Verdict = "wrong"    // only another place was
-	Untold   Verdict = "untold"   // there was no alert
+	Untold   Verdict = "untold"   // there was no alert, and no incident with a right blame
 	Harmless Verdict = "harmless" // none is due, and any is needless
 )
 
@@ -50,12 +50,15 @@ const (
 type Result struct {
 	Fault
 	Verdict Verdict `json:"verdict"`
-	// Delay is that of the first message with the right blame, if there is one.
-	Delay float64 `json:"delay,omitempty"`
+	// Delay is that of the first message with the right blame. Without an alert it is that of the incident.
+	Delay  float64 `json:"delay,omitempty"`
+	Paging Paging  `json:"paging"`
 	// Alerts has those with the right blame first.
 	Alerts []*Alert `json:"alerts,omitempty"`
 	// Incidents has those of the alerts, and then the others that blame the right place during the fault.
 	Incidents []*Incident `json:"incidents,omitempty"`
+
+	pages []*Alert
 }
 
 // Incident returns the incident that stands for the fault, or nil if it has none.
@@ -77,8 +80,10 @@ type Alert struct {
 
 func (a *Alert) first() *Message { return &a.Messages[0] }
 
-// LostPage is an incident whose severity was due to a receiver that got no firing message about it.
+// LostPage is a fault that must page, and did not reach the chat in time, or is critical and did not reach the pager.
+// Severity is the fault's, and Incident is empty if it has none.
 type LostPage struct {
+	Fault    string            `json:"fault"`
 	Incident string            `json:"incident"`
 	Severity findings.Severity `json:"severity"`
 	Receiver string            `json:"receiver"`
@@ -95,6 +100,7 @@ type Totals struct {
 	Needless    int     `json:"needless"`
 	Incidents   int     `json:"incidents"`
 	LostPages   int     `json:"lostPages"`
+	Score       Score   `json:"score"`
 }
 
 func (r *Report) sumUp(alerts []*Alert) {
@@ -109,8 +115,6 @@ func (r *Report) sumUp(alerts []*Alert) {
 			delays = append(delays, f.Delay)
 		}
 	}
-	slices.Sort(delays)
-	if n := len(delays); n > 0 {
-		r.Totals.MedianDelay = (delays[(n-1)/2] + delays[n/2]) / 2
-	}
+	r.Totals.MedianDelay = median(delays)
+	r.Totals.Score.Add(r)
 }

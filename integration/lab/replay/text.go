@@ -43,10 +43,8 @@ func (r *Report) String() string {
 	}
 
 	p.heading("Lost pages: %d", len(r.LostPages))
-	p.line("  Each incident that became %s or worse must reach %s, and each that became critical must reach %s.", r.MinSeverity, Chat, Pager)
 	for _, lost := range r.LostPages {
-		title := incidentWithID(r.Incidents, lost.Incident).Finding.Title
-		p.line("  LOST: %s became %s, and did not reach %s: %s", lost.Incident, lost.Severity, lost.Receiver, title)
+		p.line("  LOST: %s is %s, and did not reach %s in time", lost.Fault, lost.Severity, lost.Receiver)
 	}
 	p.heading("Titles that contradict their breakdown: %d, in %s", len(r.Contradictions), plural.Of(len(r.pages), "page"))
 	for _, c := range r.Contradictions {
@@ -80,6 +78,7 @@ func (p *printer) fault(f *Result) {
 		truth += ", " + plural.Of(*f.Failed, "request") + " failed"
 	}
 	p.line("  truth: %s. %s", truth, f.Cause)
+	p.line("  paging: %s; %s", f.demanded(delay), &f.Paging)
 	var messages []Message
 	judgements := map[string]string{}
 	for _, a := range f.Alerts {
@@ -98,6 +97,28 @@ func (p *printer) fault(f *Result) {
 	for _, in := range f.Incidents {
 		p.incident(in, delay)
 	}
+}
+
+func (f *Fault) demanded(when func(time.Time) string) string {
+	switch f.Page {
+	case Must:
+		return fmt.Sprintf("must page by %s, as %s", when(f.due()), f.Severity)
+	case Never:
+		return "must not page"
+	default:
+		return "may page"
+	}
+}
+
+func (p *Paging) String() string {
+	text := plural.Of(p.Pages, "page")
+	if p.Pages > 0 {
+		text += fmt.Sprintf(" from %+.0fs, up to %s", p.Delay, p.Severity)
+	}
+	if p.StillFiring {
+		text += ", and an earlier one was still firing"
+	}
+	return text
 }
 
 func (p *printer) message(m *Message, when, judgement string) {
@@ -137,6 +158,8 @@ func (p *printer) totals(t *Totals, faults int) {
 	if of[Right] > 0 {
 		p.line("  median delay of the right ones: %.0f s", t.MedianDelay)
 	}
+	p.line("  %d must page: %d did in time, %d reached their severity", t.Score.Must, t.Score.InTime, t.Score.Severe)
+	p.line("  %d must not page: %d did; %s in calm times", t.Score.Never, t.Score.Woke+t.Score.Excused, plural.Of(t.Score.CalmPages, "page"))
 	p.line("  %s in %s, %d of the alerts needless", plural.Of(t.Alerts, "alert"), plural.Of(t.Messages, "message"), t.Needless)
 	p.line("  %s, %s", plural.Of(t.Incidents, "stored incident"), plural.Of(t.LostPages, "lost page"))
 }

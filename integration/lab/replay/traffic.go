@@ -105,7 +105,31 @@ func (tr Traffic) Record(faults ...loadgen.Fault) (*Recording, error) {
 	for i, truth := range g.Truth() {
 		r.Faults = append(r.Faults, tr.describe(&tr.Faults[i], &truth))
 	}
+	if err := r.demand(); err != nil {
+		return nil, err
+	}
 	return Merge(r).With(tr.Seed, tr.Changes...)
+}
+
+// demand sets what each fault demands. Harm cannot be told apart while faults overlap, so none of those must page.
+func (r *Recording) demand() error {
+	if len(r.Faults) == 0 {
+		return nil
+	}
+	outcomes, err := outcomesIn(r.Pushes)
+	if err != nil {
+		return err
+	}
+	for i := range r.Faults {
+		f := &r.Faults[i]
+		overlaps := func(o Fault) bool { return o.isHarmful() && o.Start.Before(f.End) && f.Start.Before(o.End) }
+		if slices.ContainsFunc(slices.Concat(r.Faults[:i], r.Faults[i+1:]), overlaps) {
+			f.Page = May
+			continue
+		}
+		f.demand(outcomes)
+	}
+	return nil
 }
 
 func (tr Traffic) end() time.Time { return tr.Origin.Add(tr.Length) }

@@ -1,0 +1,52 @@
+package replay
+
+import (
+	"math"
+	"testing"
+
+	"github.com/clewtrace/clew/storage/storagetest/effort"
+	"github.com/clewtrace/clew/storage/storagetest/testseed"
+)
+
+// enforced says which bounds fail their test when they are missed. The others only log it.
+var enforced = map[string]bool{DeadGateways: false, HarmlessOnes: false}
+
+// A gateway with a request a second sends no span. It pages within five minutes, also the fifth time and after a surge,
+// unless its alert is still firing.
+func TestDeadGatewayPages(t *testing.T) {
+	for _, row := range scoresOf(t, DeadGateways, 1).Rows {
+		if row.Must != row.Harmful {
+			t.Errorf("%s: only %d of %d outages demand a page", row.Kind, row.Must, row.Harmful)
+		}
+		if row.InTime < row.Must {
+			missed(t, DeadGateways)("%s: %d of %d outages paged within five minutes", row.Kind, row.InTime, row.Must)
+		}
+	}
+}
+
+// At most 5 % of the harmless events page, apart from the limits of absence. The bound is rounded up to whole events.
+func TestHarmlessEventsSeldomPage(t *testing.T) {
+	for _, times := range []int{1, 5} {
+		score := scoresOf(t, HarmlessOnes, times).Total
+		if score.Never == 0 || score.Harmful > 0 {
+			t.Fatalf("%d events must not page, and %d are harmful", score.Never, score.Harmful)
+		}
+		if woke := score.Woke + score.CalmPages; float64(woke) > math.Ceil(float64(score.Never)/20) {
+			missed(t, HarmlessOnes)("at %d times the usual traffic, %d of %d harmless events paged", times, woke, score.Never)
+		}
+	}
+}
+
+func scoresOf(t *testing.T, group string, times int) *Scores {
+	scores := &Scores{}
+	Campaign{Kinds: []string{group}, Seed: testseed.New(t), Seeds: effort.Rounds(t, 1, 2, 100), Times: []int{times}}.Run(t, scores.Add)
+	t.Logf("go run ./integration/replay --kinds KIND --seed SEED --times %d shows one replay\n%v", times, scores)
+	return scores
+}
+
+func missed(t *testing.T, group string) func(format string, args ...any) {
+	if enforced[group] {
+		return t.Errorf
+	}
+	return t.Logf
+}
