@@ -7,6 +7,7 @@ import (
 
 	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/storage/derived"
+	"github.com/clewtrace/clew/storage/dialect"
 	"github.com/clewtrace/clew/storage/semconv"
 )
 
@@ -22,7 +23,7 @@ func (c *systemCalls) add(of *spans.Span, s *spanFields, index int) {
 	}
 	system := of.Text(semconv.DBSystem)
 	if system == "" {
-		system = strings.ToLower(of.Text(semconv.LLMProvider))
+		system = strings.ToLower(of.Text(dialect.LLMProvider))
 	}
 	if system == "" {
 		return

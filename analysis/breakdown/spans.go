@@ -10,13 +10,14 @@ import (
 
 	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/storage/dialect"
 	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
 // allSpans selects the fields that a breakdown reads.
 var allSpans = "{ } | select(nestedSetLeft, nestedSetParent, resource.service.name, resource.service.namespace, span:operation, kind, status, " + scopeName + ", " +
-	semconv.Fields(semconv.DBQuery, semconv.HTTPStatus, semconv.ResendCount, semconv.CalledPort, semconv.DBSystem, semconv.LLMProvider) + ", " +
+	semconv.Fields(semconv.DBQuery, semconv.HTTPStatus, semconv.ResendCount, semconv.CalledPort, semconv.DBSystem, dialect.LLMProvider) + ", " +
 	semconv.Fields(peerKeys[:]...) + ")"
 
 const scopeName = "instrumentation:name"

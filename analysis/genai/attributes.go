@@ -8,6 +8,7 @@ import (
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/dialect"
 	"github.com/clewtrace/clew/storage/semconv"
 )
 
@@ -86,22 +87,22 @@ func factsAmong(attributes []string) *facts {
 	}
 	return &facts{
 		markers:         only(markers),
-		operation:       only(semconv.LLMOperation),
-		provider:        only(semconv.LLMProvider),
-		requestModel:    only(semconv.LLMRequestModel),
-		responseModel:   only(semconv.LLMResponseModel),
-		conversation:    only(semconv.Conversation),
-		user:            only(semconv.User),
-		agent:           only(semconv.AgentName),
-		advisor:         only(semconv.Advisor),
-		input:           only(semconv.LLMInputTokens),
-		output:          only(semconv.LLMOutputTokens),
-		total:           only(semconv.LLMTotalTokens),
-		cacheRead:       only(semconv.LLMCacheReadTokens),
-		cacheWrite:      only(semconv.LLMCacheWriteTokens),
-		uncached:        only(semconv.LLMUncachedTokens),
-		reasoning:       only(semconv.LLMReasoningTokens),
-		reasoningBeside: only(semconv.LLMReasoningBeside),
-		cost:            only(semconv.LLMReportedCost),
+		operation:       only(dialect.LLMOperation),
+		provider:        only(dialect.LLMProvider),
+		requestModel:    only(dialect.LLMRequestModel),
+		responseModel:   only(dialect.LLMResponseModel),
+		conversation:    only(dialect.Conversation),
+		user:            only(dialect.User),
+		agent:           only(dialect.AgentName),
+		advisor:         only(dialect.Advisor),
+		input:           only(dialect.LLMInputTokens),
+		output:          only(dialect.LLMOutputTokens),
+		total:           only(dialect.LLMTotalTokens),
+		cacheRead:       only(dialect.LLMCacheReadTokens),
+		cacheWrite:      only(dialect.LLMCacheWriteTokens),
+		uncached:        only(dialect.LLMUncachedTokens),
+		reasoning:       only(dialect.LLMReasoningTokens),
+		reasoningBeside: only(dialect.LLMReasoningBeside),
+		cost:            only(dialect.LLMReportedCost),
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/derived"
+	"github.com/clewtrace/clew/storage/dialect"
 	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
@@ -116,7 +117,7 @@ func (r *Reader) FindConversation(ctx context.Context, id string, within storage
 	if n, err := strconv.ParseInt(id, 10, 64); err == nil && strconv.FormatInt(n, 10) == id {
 		comparisons = append(comparisons, "= "+id)
 	}
-	s := spans.Selection{Query: anyOf(semconv.Conversation, comparisons...) + " && " + ModelSpans, Within: searchable(within), Page: limit + 1, SpansOfTrace: 1}
+	s := spans.Selection{Query: anyOf(dialect.Conversation, comparisons...) + " && " + ModelSpans, Within: searchable(within), Page: limit + 1, SpansOfTrace: 1}
 	read, err := r.reader().Each(ctx, &s, func(_ context.Context, page *traceql.SearchAnswer) error {
 		for i := range page.Traces {
 			ids = append(ids, page.Traces[i].ID)

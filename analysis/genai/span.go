@@ -98,7 +98,7 @@ func (f *fields) text(fact semconv.Fact) string {
 // statedKind returns the kind that the span names, or "".
 func (f *fields) statedKind() Kind {
 	for _, name := range f.operation {
-		kind := kinds[strings.ToLower(strings.TrimSpace(f.get(name)))]
+		kind := kindOf(f.get(name))
 		if kind != "" {
 			return kind
 		}
@@ -182,7 +182,7 @@ func OfTrace(t *trace.Trace) ([]Span, error) {
 	for ; len(queue) > 0; queue = queue[1:] {
 		i, parent := int(queue[0].span), queue[0].parent
 		raw := &t.Spans[i]
-		if mentions(raw.Raw, markers) || mentions(raw.Raw, identities) || dialect.OperationOfSpan[raw.Name()] != "" {
+		if mayBeOfModel(*raw) || mentions(raw.Raw, identities) {
 			decoded, err := spans.Decode(t, i)
 			if err != nil {
 				return nil, err
@@ -201,6 +201,13 @@ func OfTrace(t *trace.Trace) ([]Span, error) {
 	}
 	count(all)
 	return all, nil
+}
+
+// MayBeIn is a cheap test that holds for every trace in which OfTrace finds the span of a model, a tool or an agent.
+func MayBeIn(t *trace.Trace) bool { return slices.ContainsFunc(t.Spans, mayBeOfModel) }
+
+func mayBeOfModel(s trace.Span) bool {
+	return mentions(s.Raw, markers) || dialect.OperationOfSpan[s.Name()] != ""
 }
 
 // mentions reports whether an encoded span may have one of some attributes. It saves decoding the others.

@@ -74,7 +74,7 @@ func member(text, key string) string {
 	if strings.HasPrefix(text, "{'") {
 		quote = "'"
 	}
-	for _, start := range semconv.UsageMembers {
+	for _, start := range dialect.UsageMembers {
 		text = text[max(0, strings.LastIndex(text, start)):]
 	}
 	_, value, _ := strings.Cut(text, quote+key+quote+":")
@@ -151,7 +151,7 @@ const (
 func isUnknownUsage(name string) bool {
 	lower := strings.ToLower(name)
 	has := func(word string) bool { return strings.Contains(lower, word) }
-	if !slices.ContainsFunc(semconv.UsageWords, has) || slices.ContainsFunc(semconv.HarmlessUsageWords, has) {
+	if !slices.ContainsFunc(dialect.UsageWords, has) || slices.ContainsFunc(dialect.HarmlessUsageWords, has) {
 		return false
 	}
 	_, known := slices.BinarySearch(scanned, name)

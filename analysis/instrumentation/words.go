@@ -2,6 +2,7 @@ package instrumentation
 
 import (
 	"github.com/clewtrace/clew/internal/figure"
+	"github.com/clewtrace/clew/storage/dialect"
 	"github.com/clewtrace/clew/storage/semconv"
 )
 
@@ -77,7 +78,7 @@ var wordsOf = map[Kind]words{
 	},
 }
 
-var usageAttributes = "`" + semconv.LLMInputTokens[0] + "` and `" + semconv.LLMOutputTokens[0] + "`"
+var usageAttributes = "`" + dialect.LLMInputTokens[0] + "` and `" + dialect.LLMOutputTokens[0] + "`"
 
 // describe sets the texts of a notice.
 func (n *Notice) describe() {

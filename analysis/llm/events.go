@@ -6,6 +6,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
+	"github.com/clewtrace/clew/storage/dialect"
 	"github.com/clewtrace/clew/storage/record"
 	"github.com/clewtrace/clew/storage/semconv"
 )
@@ -43,7 +44,7 @@ func factsOf(event ptrace.SpanEvent) []pcommon.Map {
 // roleOf returns the role of an event that is one message, or "". Python's instrumentations put whichever role the
 // request has into the name, as in gen_ai.developer.message.
 func roleOf(event ptrace.SpanEvent) string {
-	if role, ok := semconv.MessageEvents[nameOf(event)]; ok {
+	if role, ok := dialect.MessageEvents[nameOf(event)]; ok {
 		return role
 	}
 	rest, isOfModel := strings.CutPrefix(nameOf(event), "gen_ai.")
@@ -57,7 +58,7 @@ func roleOf(event ptrace.SpanEvent) string {
 // bodyOf returns the message in an event. The body of a record is structured, JSON or the text itself.
 func bodyOf(event ptrace.SpanEvent) any {
 	attributes := event.Attributes().AsRaw()
-	if inner, ok := decoded(attributes[semconv.EventContent]).(object); ok {
+	if inner, ok := decoded(attributes[dialect.EventContent]).(object); ok {
 		return inner
 	}
 	body := attributes[semconv.LogBody]
@@ -87,7 +88,7 @@ func eventMessages(s ptrace.Span) (input, output []*Message) {
 		}
 		switch m := readMessage(bodyOf(event), role); {
 		case m == nil:
-		case nameOf(event) == semconv.OutputEvent:
+		case nameOf(event) == dialect.OutputEvent:
 			to.output = append(to.output, m)
 		default:
 			to.input = append(to.input, m)

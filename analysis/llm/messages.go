@@ -15,6 +15,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/analysis/genai"
+	"github.com/clewtrace/clew/storage/dialect"
 	"github.com/clewtrace/clew/storage/semconv"
 )
 
@@ -189,12 +190,13 @@ func messagesOf(s ptrace.Span, kind genai.Kind) (input, output []*Message) {
 	if kind == genai.Chat || kind == genai.Agent {
 		asker, answerer = "user", "assistant"
 	}
-	input, output = readMessages(valueOf(s, semconv.LLMInputMessages), asker), readMessages(valueOf(s, semconv.LLMOutputMessages), answerer)
+	input = readMessages(valueOf(s, dialect.LLMInputMessages), asker)
+	output = readMessages(valueOf(s, dialect.LLMOutputMessages), answerer)
 	if len(output) == 0 {
 		output = readAnswer(s)
 	}
 	if len(input) == 0 {
-		input = readMessages(valueOf(s, semconv.LLMExchange), asker)
+		input = readMessages(valueOf(s, dialect.LLMExchange), asker)
 		answer := len(input)
 		for len(output) == 0 && answer > 0 && input[answer-1].Role == "assistant" {
 			answer--
@@ -205,7 +207,7 @@ func messagesOf(s ptrace.Span, kind genai.Kind) (input, output []*Message) {
 		asked, answered := eventMessages(s)
 		input, output = orElse(input, asked), orElse(output, answered)
 	}
-	system := &Message{Role: "system", Parts: readParts(valueOf(s, semconv.LLMInstructions))}
+	system := &Message{Role: "system", Parts: readParts(valueOf(s, dialect.LLMInstructions))}
 	if len(system.Parts) > 0 && (len(input) == 0 || input[0].Role != "system" || fingerprintOf(input[0]) != fingerprintOf(system)) {
 		input = slices.Insert(input, 0, system)
 	}
@@ -220,9 +222,9 @@ func readAnswer(s ptrace.Span) []*Message {
 			m.Parts = append(m.Parts, &Part{Type: typ, Text: text})
 		}
 	}
-	add(reasoningPart, semconv.LLMAnswerReasoning)
-	add(textPart, semconv.LLMAnswerText)
-	m.Parts = append(m.Parts, readToolCalls(valueOf(s, semconv.LLMAnswerToolCalls))...)
+	add(reasoningPart, dialect.LLMAnswerReasoning)
+	add(textPart, dialect.LLMAnswerText)
+	m.Parts = append(m.Parts, readToolCalls(valueOf(s, dialect.LLMAnswerToolCalls))...)
 	if len(m.Parts) == 0 {
 		return nil
 	}
@@ -319,7 +321,7 @@ func readMessage(v any, role string) *Message {
 // toolOf returns the call that a tool's span has run.
 func toolOf(s ptrace.Span) *Part {
 	text := func(f semconv.Fact) string { return textOf(valueOf(s, f)) }
-	p := &Part{Type: toolCall, ID: text(semconv.ToolCallID), Name: cmp.Or(text(semconv.ToolName), s.Name()), Arguments: text(semconv.ToolArguments), Result: text(semconv.ToolResult)}
+	p := &Part{Type: toolCall, ID: text(dialect.ToolCallID), Name: cmp.Or(text(dialect.ToolName), s.Name()), Arguments: text(dialect.ToolArguments), Result: text(dialect.ToolResult)}
 	// LangChain's result is a whole message.
 	result := decoded(p.Result)
 	if inner := first(result, "output"); inner != nil {

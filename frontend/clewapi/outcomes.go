@@ -7,6 +7,7 @@ import (
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
+	"github.com/clewtrace/clew/analysis/genai"
 	"github.com/clewtrace/clew/analysis/origin"
 	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/analysis/traffic"
@@ -29,6 +30,8 @@ type outcomesAnswer struct {
 	Origin string `json:"origin,omitempty"`
 	// OriginKind is the kind of that span in OTLP. A client's and a server's span from Zipkin can have one ID.
 	OriginKind int32 `json:"originKind,omitempty"`
+	// Models is set if the trace may have spans of language models, so that its transcript is worth asking for.
+	Models bool `json:"models,omitempty"`
 }
 
 type endedSpan struct {
@@ -60,6 +63,7 @@ func (a *api) outcomes(r *http.Request, t tenant.ID) (answerer, error) {
 	if found == nil {
 		return nil, frontend.NotFoundError(&out.completeness)
 	}
+	out.Models = genai.MayBeIn(found)
 	overrules, err := traffic.OverrulesOfTrace(ctx, a.q, t, a.fe.Traffic(t), found)
 	out.add(memory.Of(ctx), found, overrules)
 	return out, out.unlessRefused(err, traffic.LacksOverrules)

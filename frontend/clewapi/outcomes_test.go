@@ -133,3 +133,18 @@ func TestOutcomesWithoutMemoryForTheOrigin(t *testing.T) {
 		t.Errorf("want the outcomes, no origin and one lack: %+v", short)
 	}
 }
+
+func TestOutcomesSayWhetherATraceHasModels(t *testing.T) {
+	l := newRolesLab(t)
+	cases := []struct {
+		name, key string
+		want      bool
+	}{{"chat", "gen_ai.operation.name", true}, {"step", "traceloop.span.kind", true}, {"claude_code.tool", "tool_name", true}, {"GET", "user.id", false}}
+	for i, c := range cases {
+		l.Next.Add(spans.Span{Trace: spans.TraceID(uint64(1 + i)), ID: spans.ID(1), Service: "a", Name: c.name, Start: comparedStart, Attributes: spans.Attributes{c.key: "chat"}})
+	}
+	l.Push("shop", false)
+	for i, c := range cases {
+		l.want(c.name, askRoles[outcomesAnswer](l, "outcomes", "trace", fmt.Sprintf("%x", spans.TraceID(uint64(1+i)))).Models, fmt.Sprint(c.want))
+	}
+}

@@ -9,18 +9,22 @@ import (
 	"testing"
 )
 
-// libraryWord matches a quoted text that begins with the name of a library, or with an attribute that only one has.
-var libraryWord = regexp.MustCompile(`["'` + "`" + `](span\.)?(envoy|istio|linkerd|dapr|traefik|caddy|spring|micrometer|quarkus|django|flask|fastapi|` +
-	`starlette|celery|sqlalchemy|fastify|nestjs|hono|tower_http|sentry|jdbc|upstream_cluster|response_flags|grpc\.status_code|` +
-	`opentelemetry\.instrumentation|io\.opentelemetry|@opentelemetry)[._"'/:-]`)
+// libraries has the names of libraries, and attributes that only one has.
+const libraries = `envoy|istio|linkerd|dapr|traefik|caddy|spring|micrometer|quarkus|django|flask|fastapi|` +
+	`starlette|celery|sqlalchemy|fastify|nestjs|hono|tower_http|sentry|upstream_cluster|response_flags|grpc\.status_code|` +
+	`langsmith|langchain|traceloop|openinference|claude_code|gcp\.vertex|ai\.[a-zA-Z]+|` +
+	`opentelemetry\.instrumentation|io\.opentelemetry|@opentelemetry`
+
+// libraryWord matches a quoted text that begins with one of them, or a pattern that lists one.
+var libraryWord = regexp.MustCompile(`["'` + "`" + `](span\.)?(jdbc|` + libraries + `)[._"'/:-]|\|(` + libraries + `)[|)\\]`)
 
 // mayNameLibraries has the beginnings of the paths that are excepted.
 var mayNameLibraries = []string{
 	"storage/dialect/",
 	// The frozen rules of released formats.
 	"storage/derived/facts_table.go", "storage/derived/facts_texts.go", "storage/derived/stages_table.go",
-	// The attributes of language models, and the frames of stack traces, decide nothing about requests.
-	"storage/semconv/models.go", "frontend/ui/src/model/layout/stack.ts",
+	// It only dims the lines of a text, also in files that no server sees, and so interprets no span.
+	"frontend/ui/src/model/layout/stack.ts",
 	// The demo makes spans.
 	"cmd/internal/commands/demo/",
 	// Only tests use these.

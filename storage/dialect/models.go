@@ -6,6 +6,20 @@ package dialect
 // OperationOfSpan maps the names of spans that have no operation of a model to one.
 var OperationOfSpan = map[string]string{"claude_code.interaction": "invoke_agent", "claude_code.tool": "execute_tool"}
 
+// OtherOperation stands for the steps that are known to be no model's, tool's or agent's.
+const OtherOperation = "other step"
+
+// ModelOperations maps the libraries' values of LLMOperation, in lower case, to those of the conventions.
+var ModelOperations = map[string]string{
+	"llm": "chat", "completion": "chat",
+	"embedding": "embeddings", "ai.embed": "embeddings", "ai.embed.doembed": "embeddings", "ai.embedmany": "embeddings", "ai.embedmany.doembed": "embeddings",
+	"tool": "execute_tool", "tool_call": "execute_tool", "ai.toolcall": "execute_tool",
+	"retriever": "retrieval", "reranker": "retrieval", "rerank": "retrieval", "vector_store": "retrieval", "vector_db_retrieve": "retrieval",
+	"agent": "invoke_agent", "workflow": "invoke_workflow",
+	"ai.generatetext": "invoke_agent", "ai.streamtext": "invoke_agent", "ai.generateobject": "invoke_agent", "ai.streamobject": "invoke_agent",
+	"chain": OtherOperation, "guardrail": OtherOperation, "evaluator": OtherOperation, "prompt": OtherOperation, "parser": OtherOperation,
+}
+
 // OutermostCall names the spans of Google's ADK that stay open while another agent takes over. One of them inside
 // another is a call of its own.
 const OutermostCall = "call_llm"

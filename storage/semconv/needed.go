@@ -3,6 +3,8 @@ package semconv
 import (
 	"slices"
 	"strings"
+
+	"github.com/clewtrace/clew/storage/dialect"
 )
 
 // Purposes say what Clew shows with an attribute. Each completes the sentence "Clew needs it for …".
@@ -16,7 +18,7 @@ const (
 	ForLogs       = "the logs of a trace"
 )
 
-// needed has every attribute of this package. Of several purposes, the first is the main one.
+// needed has every attribute of this package, and those of language models. Of several purposes, the first is the main one.
 var needed = []struct {
 	purpose string
 	facts   []Fact
@@ -33,12 +35,7 @@ var needed = []struct {
 		K8sCluster, K8sNamespace, K8sDeployment, K8sReplicaSet, K8sPod, K8sNode, HostName, HostID, ServiceInstance,
 	}}},
 	{ForLogs, []Fact{{LogBody, LogSeverity, LogSeverityText, LogCopiedFrom, EventName, LogKind, LogScope, LogSpanID, LogService}}},
-	{ForModels, []Fact{
-		LLMOperation, LLMRequestModel, LLMResponseModel, LLMProvider, LLMReportedCost, AgentName, Conversation, User, Advisor,
-		LLMInputTokens, LLMOutputTokens, LLMTotalTokens, LLMCacheReadTokens, LLMCacheWriteTokens, LLMReasoningTokens,
-		ToolName, ToolCallID, ToolArguments, ToolResult, LLMInstructions, LLMInputMessages, LLMOutputMessages, LLMExchange,
-		LLMAnswerReasoning, LLMAnswerText, LLMAnswerToolCalls, {EventContent},
-	}},
+	{ForModels, dialect.ModelFacts},
 }
 
 // NeededFor returns the purpose of an attribute, or "" if this package does not name it.

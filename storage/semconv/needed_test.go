@@ -7,9 +7,10 @@ import (
 )
 
 func TestEveryAttributeHasAPurpose(t *testing.T) {
+	const models = "dialect/model_attributes.go"
 	var keys []string
-	for _, file := range []string{"semconv.go", "logs.go", "models.go"} {
-		ast.Inspect(parse(t, "storage/semconv/"+file), func(n ast.Node) bool {
+	for _, file := range []string{"semconv/semconv.go", "semconv/logs.go", models} {
+		ast.Inspect(parse(t, "storage/"+file), func(n ast.Node) bool {
 			switch n := n.(type) {
 			case *ast.CompositeLit:
 				name, ok := n.Type.(*ast.Ident)
@@ -18,7 +19,7 @@ func TestEveryAttributeHasAPurpose(t *testing.T) {
 				}
 			case *ast.ValueSpec:
 				_, isConstant := n.Values[0].(*ast.BasicLit)
-				if isConstant && file != "models.go" { // its constants name spans and events
+				if isConstant && file != models { // its constants name spans and events
 					keys = append(keys, literals(n)...)
 				}
 			}

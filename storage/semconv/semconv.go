@@ -22,8 +22,9 @@ import (
 	"github.com/clewtrace/clew/storage/dialect/errortext"
 )
 
-// A Fact lists the attributes that may hold one fact, in order of preference. Callers must not modify it.
-type Fact []string
+// A Fact lists the attributes that may hold one fact. Those of language models are mostly libraries' own, so package
+// dialect has them.
+type Fact = dialect.Fact
 
 // Fields returns the attributes of some facts as a list of span fields, for TraceQL's select.
 func Fields(facts ...Fact) string {

@@ -13,6 +13,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/clewtrace/clew/storage/dialect"
+
 	"github.com/clewtrace/clew/storage/rollups/naming"
 )
 
@@ -133,10 +135,11 @@ func TestManualHasTheNamesOfModels(t *testing.T) {
 		}
 	}
 	for _, f := range []Fact{
-		LLMOperation, LLMRequestModel, LLMResponseModel, LLMInputTokens, LLMOutputTokens, LLMCacheReadTokens,
-		LLMCacheWriteTokens, LLMReasoningTokens, LLMReportedCost, LLMProvider, Conversation, User,
-		ToolName, ToolCallID, ToolArguments, ToolResult, LLMInstructions, LLMInputMessages, LLMOutputMessages,
-		LLMTotalTokens, LLMUncachedTokens, AgentName, LLMExchange, LLMAnswerText, LLMAnswerReasoning, LLMAnswerToolCalls,
+		dialect.LLMOperation, dialect.LLMRequestModel, dialect.LLMResponseModel, dialect.LLMInputTokens, dialect.LLMOutputTokens, dialect.LLMCacheReadTokens,
+		dialect.LLMCacheWriteTokens, dialect.LLMReasoningTokens, dialect.LLMReportedCost, dialect.LLMProvider, dialect.Conversation, dialect.User,
+		dialect.ToolName, dialect.ToolCallID, dialect.ToolArguments, dialect.ToolResult, dialect.LLMInstructions, dialect.LLMInputMessages,
+		dialect.LLMOutputMessages, dialect.LLMTotalTokens, dialect.LLMUncachedTokens, dialect.AgentName, dialect.LLMExchange, dialect.LLMAnswerText,
+		dialect.LLMAnswerReasoning, dialect.LLMAnswerToolCalls,
 	} {
 		row := "`" + strings.Join(f, "` `") + "`"
 		if !rows[row] {

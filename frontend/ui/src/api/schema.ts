@@ -2715,6 +2715,8 @@ export interface components {
             incomplete?: string;
             /** @description `lacks` has the same as `incomplete`, with a kind for each entry. */
             lacks?: components["schemas"]["FindingsLack"][];
+            /** @description `models` is set if the trace may have spans of language models, so that its transcript is worth asking for. */
+            models?: boolean;
             /** @description `origin` is the ID of the span in which the failure of the request arises, or else the first failure. After a timeout, that span need not have failed itself. It is omitted if no span has failed. */
             origin?: string;
             /**

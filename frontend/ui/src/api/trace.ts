@@ -6,6 +6,8 @@ export interface TraceAnswer {
   traces: OTLPTraces;
   /** The raw response body, which keeps numbers exact. */
   text: string;
+  /** Whether the trace may have spans of language models. */
+  models: boolean;
 }
 
 /** One trace as OTLP, with the outcomes of its spans. An unknown one is an APIError with status 404. */
@@ -18,7 +20,7 @@ export async function getTrace(id: string, signal?: AbortSignal): Promise<Answer
   const traces = parseJSON<{ result?: OTLPTraces }>(text).result ?? {};
   if (outcomes) addOutcomes(traces, outcomes.value);
   const lacks = outcomes ? outcomes.value.incomplete : 'the outcomes of the spans could not be read, so failures go by their status';
-  return { value: { traces, text }, incomplete: lacks ? { planned: 0, failed: 0, replaying: false, ...incomplete, truncated: lacks } : incomplete };
+  return { value: { traces, text, models: !outcomes || !!outcomes.value.models }, incomplete: lacks ? { planned: 0, failed: 0, replaying: false, ...incomplete, truncated: lacks } : incomplete };
 }
 
 /** A span that has the error status and is not listed has arrived between the two requests. */

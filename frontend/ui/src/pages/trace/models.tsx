@@ -21,11 +21,8 @@ export interface Models {
   notes?: ReadonlyMap<string, string>;
 }
 
-/** Only the server knows the conventions. This test saves asking it about most other traces. */
-const hint = /^(gen_ai|llm|embedding|openinference|ai|langsmith|traceloop|spring\.ai)\./;
-
 export function useModels(source: Source, t: Trace): Models {
-  const likely = useMemo(() => !source.file && t.spans.some((s) => s.attributes?.some((a) => hint.test(a.key))), [source.file, t]);
+  const likely = Boolean(source.models);
   const loaded = useAnswer<Transcript | null>(likely ? `${source.id} ${t.count}` : '', async (signal) => (likely ? getTraceTranscript(source.id, signal) : { value: null, incomplete: null }));
   const transcript = loaded.state === 'loaded' && loaded.answer.value?.steps.length ? loaded.answer.value : undefined;
   const notes = useMemo(() => transcript && new Map(transcript.steps.map(({ span, model, usage }) => {

@@ -8,6 +8,8 @@ export interface Source {
   traces: OTLPTraces;
   /** The same as JSON. */
   text: string;
+  /** Set if the server says that the trace may have spans of language models. */
+  models?: boolean;
   /** The traces of the uploaded files, if this trace came from a file. No server requests are made for them. */
   file?: { traces: RelatedTrace[]; linking: RelatedTrace[] };
 }

@@ -1,4 +1,7 @@
-package semconv
+package dialect
+
+// A Fact lists the attributes that may hold one fact, in order of preference. Callers must not modify it.
+type Fact []string
 
 // Facts of the spans of language models. Each has its names in OpenTelemetry's conventions and in OpenInference's,
 // and then those of frameworks. The manual has the same table.
@@ -102,7 +105,7 @@ var (
 	LLMAnswerToolCalls = Fact{"ai.response.toolCalls"}
 )
 
-// Advisor names a step around the call of a model. See dialect.AccumulatingAdvisors.
+// Advisor names a step around the call of a model. See AccumulatingAdvisors.
 var Advisor = Fact{"spring.ai.advisor.name"}
 
 // MessageEvents maps the span events that are one message each, in the earlier conventions, to the role of
@@ -116,3 +119,11 @@ const OutputEvent = "gen_ai.choice"
 
 // EventContent is the attribute of such an event that may hold its whole body, as JSON.
 const EventContent = "gen_ai.event.content"
+
+// ModelFacts has all attributes of this file.
+var ModelFacts = []Fact{
+	LLMOperation, LLMRequestModel, LLMResponseModel, LLMProvider, LLMReportedCost, AgentName, Conversation, User, Advisor,
+	LLMInputTokens, LLMOutputTokens, LLMTotalTokens, LLMCacheReadTokens, LLMCacheWriteTokens, LLMReasoningTokens,
+	ToolName, ToolCallID, ToolArguments, ToolResult, LLMInstructions, LLMInputMessages, LLMOutputMessages, LLMExchange,
+	LLMAnswerReasoning, LLMAnswerText, LLMAnswerToolCalls, {EventContent},
+}
