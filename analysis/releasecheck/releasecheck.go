@@ -13,6 +13,7 @@
 //	statuses.go    compares the calls that are refused, unanswered or redirected
 //	strays.go      leaves out the refused calls of a crawler
 //	leftout.go     doubts a pass if the spans that are no requests are much worse
+//	sampling.go    doubts the failures that a new sampler may feign
 //	targets.go     finds the callers, and the versions that their clusters and addresses lead to
 //	hops.go        finds the addresses that lead to the service through a hop without a span
 //	unreached.go   compares the calls that fail before they reach a version
@@ -237,6 +238,9 @@ func (c *check) compare(ctx context.Context) error {
 		judge = c.compareWarmUp
 	}
 	if err := judge(ctx, all); err != nil {
+		return err
+	}
+	if err := c.doubtSampling(ctx, all); err != nil {
 		return err
 	}
 	if err := c.compareUnreached(ctx, all, lost); err != nil {
