@@ -25,6 +25,9 @@ const (
 	// minLateShare is the share of an operation's spans that must begin after their request. Some steps of a quick request
 	// seem to, because Node rounds starts to milliseconds. Some late spans do not, because their request is in another block.
 	minLateShare = 2.0 / 3
+	// minTasks is the number of runs from which a library's late work counts. Fewer are too few to be judged, and the
+	// program has not chosen to trace them, so they stay steps of their requests.
+	minTasks = 10
 )
 
 // habits is what the totals of a service say about the roles of its spans. The zero value is for an ordinary service.
@@ -152,16 +155,21 @@ func findHabits(parts []*part) *habits {
 
 func isOwnRoot(p *part) bool { return p.class == derived.ClassRoot && p.Facts.Has(derived.Own) }
 
-func isOwnStep(p *part) bool { return p.class == derived.ClassOther && p.Facts.Has(derived.Own) }
+func mayBeLate(p *part) bool {
+	return p.class == derived.ClassOther && p.Facts.Has(derived.Own|derived.Late)
+}
 
 func findLate(parts []*part) (operations []string) {
-	late, _ := callsByOperation(parts, func(p *part) bool { return isOwnStep(p) && p.Facts.Has(derived.Late) })
+	late, _ := callsByOperation(parts, func(p *part) bool { return mayBeLate(p) && p.Facts.Has(derived.Late) })
 	if len(late) == 0 {
 		return nil
 	}
-	all, _ := callsByOperation(parts, isOwnStep)
+	all, _ := callsByOperation(parts, mayBeLate)
+	own, _ := callsByOperation(parts, func(p *part) bool { return p.Facts.Has(derived.Own) })
 	for operation, calls := range late {
-		if calls >= minLateShare*all[operation] && operation != "" && operation != rollups.OtherOperations {
+		isNamed := operation != "" && operation != rollups.OtherOperations
+		counts := own[operation] > 0 || calls >= minTasks
+		if isNamed && counts && calls >= minLateShare*all[operation] {
 			operations = append(operations, operation)
 		}
 	}
@@ -210,7 +218,7 @@ func (h *habits) apply(p *part) {
 		p.Role = derived.RoleRepeat
 	case h.roots != "" && p.class == derived.ClassRoot:
 		p.Role = h.roots
-	case h.hasTimers && isOwnRoot(p), isOwnStep(p) && slices.Contains(h.late, p.Operation):
+	case h.hasTimers && isOwnRoot(p), mayBeLate(p) && slices.Contains(h.late, p.Operation):
 		p.Role = derived.RoleRequest
 	case h.rootCalls != "" && isRootCall(p):
 		p.Role = h.rootCalls

@@ -27,6 +27,8 @@ type layers struct {
 	// operations in outer, or if that is empty, those without a route.
 	innerStands bool
 	outer       []string
+	// onlyInnerHasCodes lets the inner spans without a route stand too. A function's span does not show their refusals.
+	onlyInnerHasCodes bool
 }
 
 func isInnerServer(p *part) bool {
@@ -102,8 +104,13 @@ func (l *layers) nestOwnCalls(parts []*part) []*part {
 	return parts
 }
 
-// chooseLayer sets innerStands and outer.
+// chooseLayer sets innerStands, and the fields that qualify it.
 func (l *layers) chooseLayer(parts []*part) {
+	if hasCodesOnlyInside(parts) {
+		l.innerStands = true
+		l.onlyInnerHasCodes = true
+		return
+	}
 	_, inner := callsByOperation(parts, isInnerRoute)
 	if inner == 0 {
 		return
@@ -126,6 +133,19 @@ func (l *layers) chooseLayer(parts []*part) {
 	l.outer = findCarriers(parts, isCarrier, requests)
 	isTunnel := len(l.outer) == 1 && procedures == inner
 	l.innerStands = isTunnel || len(l.outer) > 0 && len(l.outer) < len(operations) && namesMore(parts)
+}
+
+// hasCodesOnlyInside reports whether the outer spans have neither routes nor codes, while an inner one without a route has
+// a code, and no request has several inner spans.
+func hasCodesOnlyInside(parts []*part) bool {
+	isCodedInside := func(p *part) bool { return isInnerServer(p) && lacksRoute(p) && !lacksCode(p) }
+	saysMore := func(p *part) bool { return isOuterCall(p) && (!lacksRoute(p) || !lacksCode(p)) }
+	if !slices.ContainsFunc(parts, isCodedInside) || slices.ContainsFunc(parts, saysMore) {
+		return false
+	}
+	_, inner := callsByOperation(parts, isInnerServer)
+	_, outer := callsByOperation(parts, func(p *part) bool { return isOuterCall(p) || isOuterProbe(p) })
+	return inner <= (1+carrierTolerance)*outer
 }
 
 // namesMore reports whether the inner spans have an operation that no outer span has.
@@ -184,7 +204,8 @@ func (l *layers) countServersOnce(parts []*part) []*part {
 // countInnerOnce lets the inner spans stand for the outer ones. Either layer may be the only one that shows a probe.
 func (l *layers) countInnerOnce(parts []*part) []*part {
 	var inner, probes []*part
-	for _, p := range selectParts(parts, isInnerRoute) {
+	stands := func(p *part) bool { return isInnerRoute(p) || l.onlyInnerHasCodes && isInnerServer(p) }
+	for _, p := range selectParts(parts, stands) {
 		if p.Facts.Has(derived.ProbeFacts) {
 			probes = append(probes, p)
 		} else if p.ruled != derived.RoleRepeat {
@@ -274,7 +295,7 @@ func hasLayers(series []rollups.Series) (names []string) {
 		k := &series[i].Key
 		class := ClassOf(k)
 		isInner := class == derived.ClassNested || class == derived.ClassFramework
-		if isInner && k.Facts.Has(derived.Routed) || sends[k.Service] && k.Facts.Has(derived.RPC) {
+		if isInner && k.Facts.Has(derived.Routed|derived.CodeFacts) || sends[k.Service] && k.Facts.Has(derived.RPC) {
 			names = append(names, k.Service)
 		}
 	}

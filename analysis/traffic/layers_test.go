@@ -66,10 +66,22 @@ func TestRequestsCountOnce(t *testing.T) {
 	}{
 		"the inner span has the route": {[]row{handler, inner.ending(derived.OutcomeFailed, 500)}, "GET /b 10/10"},
 		"the router has missed some":   {[]row{handler, some(7, inner)}, "GET /b 7, handler 3"},
+		"only the inner span shows a refusal without a route": {
+			[]row{handler, some(7, inner), spansOf(3, "a", "GET /*", server, derived.LocalParent).ending(derived.OutcomeRefused, 404)},
+			"GET /* refused 3, GET /b 7",
+		},
+		"a middleware refuses all before they are routed": {
+			[]row{handler, spansOf(10, "a", "GET /*", server, derived.LocalParent).ending(derived.OutcomeRefused, 401)}, "GET /* refused 10",
+		},
 		"work after the request": {
 			[]row{route, spansOf(7, "a", "mail", internal, derived.Own|derived.Late), spansOf(1, "a", "mail", internal, derived.Own).ending(derived.OutcomeFailed, 0)},
 			"GET /a 10, mail 8/1",
 		},
+		"a library's tasks": {
+			[]row{route, spansOf(9, "a", "task", internal, derived.Late), spansOf(1, "a", "task", internal, derived.Late).ending(derived.OutcomeFailed, 0)},
+			"GET /a 10, task 10/1",
+		},
+		"a few of a library's tasks": {[]row{route, spansOf(9, "a", "task", internal, derived.Late)}, "GET /a 10"},
 		"a step that seems late at times": {
 			[]row{route, spansOf(4, "a", "render", internal, derived.Own|derived.Late), spansOf(6, "a", "render", internal, derived.Own)},
 			"GET /a 10",

@@ -17,6 +17,15 @@ func ClassOf(k *rollups.Key) derived.Class {
 	return derived.ClassOf(k.Facts, k.Kind, k.State&rollups.NoParent == 0)
 }
 
+// IsUnawaited reports whether no caller waits for a series of requests, so that their failures show nowhere else: they are
+// messages, runs of jobs, or work after a request. The series must be grouped by kind and ByReason. Some spans of such an
+// operation can lack the evidence, so one series speaks for all.
+func IsUnawaited(k *rollups.Key) bool {
+	class := ClassOf(k)
+	isMessage := derived.KindOf(k.Facts, k.Kind) == int32(ptrace.SpanKindConsumer) || k.Facts.Has(derived.Delivered)
+	return isMessage || class == derived.ClassJob || class == derived.ClassRoot || k.Facts.Has(derived.Late)
+}
+
 // requestClasses are requests, unless another span stands for them. See countOnce.
 var requestClasses = []derived.Class{
 	derived.ClassCall, derived.ClassMessage, derived.ClassJob, derived.ClassGraphQL, derived.ClassProxyReply,

@@ -22,7 +22,7 @@ const (
 	ClassFramework Class = "framework" // a framework's SERVER span, whose parent may be in the same process
 	ClassDelivery  Class = "delivery"  // a receive span that continues the trace of its message, and so began after the wait
 
-	ClassProxy      Class = "proxy"       // a proxy passes on a call that it has received
+	ClassProxy      Class = "proxy"       // a proxy passes on a call or a message that it has received
 	ClassProxyReply Class = "proxy-reply" // a proxy answers a call by itself
 
 	ClassGraphQL     Class = "graphql"      // a GraphQL operation
@@ -92,6 +92,8 @@ func classOfConsumer(f Facts, hasParent bool) Class {
 		return ClassOther
 	case f.Has(Blocking | NoMessage):
 		return ClassWait
+	case f.Has(Proxy) && !f.Has(Receive):
+		return ClassProxy
 	case !f.Has(Receive):
 		return ClassMessage
 	case hasParent && !f.Has(LocalParent):

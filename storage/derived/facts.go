@@ -69,9 +69,11 @@ const (
 
 	// Own marks an internal span that the program has made itself, and no library.
 	Own Facts = 1 << 48
-	// Late marks such a span in rollups of operations if it begins after its request has ended. Only this fact depends on
-	// other spans, so SpanFacts and ReadFacts never give it.
+	// Late marks an internal span that begins after its request has ended. A dialect says so of a library's span. For one
+	// with Own it depends on other spans, so only rollups of operations have it.
 	Late Facts = 1 << 49
+	// Delivered marks a SERVER span in which a proxy hands over a message. It too is only in rollups of operations.
+	Delivered Facts = 1 << 50
 
 	// FactsOfFormat6 are the facts of version 1.
 	FactsOfFormat6 = Failed - 1

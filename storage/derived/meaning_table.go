@@ -36,6 +36,7 @@ const (
 	isWholeProbe
 	isStep
 	isOwn
+	isLate
 
 	hasRoute
 	hasOwnRoute // it is no catch-all
@@ -78,6 +79,7 @@ var roleTests = []signTest{
 	traitTest(dialect.Probe, isWholeProbe),
 	traitTest(dialect.Step, isStep),
 	traitTest(dialect.Own, isOwn),
+	traitTest(dialect.Late, isLate),
 	{fields: builtIn(storage.OfFlags), on: actsAsServer, read: signsOfRemoteParent},
 
 	// How well it names a request.
@@ -111,6 +113,7 @@ func (s signs) meaning(f Facts) Facts {
 		HealthPath.when(s.has(isWholeProbe) && isRoot) |
 		Step.when(s.has(isStep) && isRoot) |
 		Own.when(s.has(isOwn) && s.has(isInternal)) |
+		Late.when(s.has(isLate) && s.has(isInternal)) |
 		Routed.when(isRouted || isRPCServer) |
 		Mount.when(s.has(isMount) && s.has(isServer)) |
 		RPC.when(isRPCServer) |

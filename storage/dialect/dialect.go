@@ -68,6 +68,8 @@ var (
 	Step = trait("step")
 	// Own says that the program has made the span itself, and no library.
 	Own = trait("own")
+	// Late says that a library has started the span after the answer to its request.
+	Late = trait("late")
 	// Stage has the name of a stage, such as "part".
 	Stage = trait("stage")
 )

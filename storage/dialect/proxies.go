@@ -61,6 +61,12 @@ var proxies = []Dialect{
 		When:  unanswered(scope("envoy"), not(has(ProxyFlags, "-"))),
 		Means: []Meaning{asError},
 	},
+	{
+		Library: "Dapr hands a message or an event to its application in a CLIENT span", Since: 2,
+		Shown: "https://github.com/dapr/dapr/issues/9032",
+		When:  []Test{scope("dapr-diagnostics"), named("pubsub/*", "bindings/*"), isClient},
+		Means: asConsumer,
+	},
 }
 
 // unanswered returns the tests for an error that only Envoy's tag shows, and that is not the client's leaving. The first of

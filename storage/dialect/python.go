@@ -32,6 +32,11 @@ var python = []Dialect{
 		Means: []Meaning{is(Mount)},
 	},
 	{
+		Library: "FastAPI runs a background task after the answer, in an INTERNAL span below the request's", Shown: "fastapi", Since: 2,
+		When:  []Test{named("BackgroundTask *"), asgiScopes, isInternal},
+		Means: []Meaning{is(Late)},
+	},
+	{
 		Library: "Python's servers make an INTERNAL span for a request if any span is active", Shown: "fastapi-python-m", Since: 1,
 		When:  []Test{isInternal, language("python"), has("http.method"), has("http.target")},
 		Means: asServer,

@@ -85,7 +85,7 @@ type operations struct {
 	names, operations              storage.Column
 	services, namespaces, state    numbering.Column
 	kinds, statuses                numbering.Column
-	parentless, late               storage.Bitmap
+	parentless, unawaited          storage.Bitmap
 	others                         attributeSets
 	admitted                       numbering.Memo[[2]int32, admission] // by service and operation; empty if nothing is folded
 	staged                         numbering.Memo[stageAndPeer, int32] // the values are those of series.staged
@@ -134,7 +134,7 @@ func readOperations(ctx context.Context, b storage.Batch, v View, attributes []s
 		c.readFacts()
 	}
 	if o.byFacts {
-		o.late = c.lateRows()
+		o.unawaited = c.unawaitedRows()
 	}
 	for _, f := range attributes {
 		o.others.columns = append(o.others.columns, c.column(f))
@@ -231,8 +231,8 @@ func (o *operations) each(set storage.Bitmap, first func(Key), yield func(rows, 
 			if o.byFacts && o.facts != nil {
 				s.facts = o.facts[row]
 			}
-			if o.late != nil && o.late.Has(int(row)) {
-				s.facts |= derived.Late
+			if o.unawaited != nil && o.unawaited.Has(int(row)) {
+				s.facts |= unawaitedFact(s.facts)
 			}
 			if s.facts.Has(derived.Proxy) {
 				s.revision = o.revision(int(row))
@@ -439,11 +439,11 @@ func textOf(v storage.Value) string {
 	return ""
 }
 
-// lateRows returns the rows that get derived.Late, or nil. It needs the facts. A span whose request is in another source
-// gets no mark, so package traffic decides for a whole operation.
-func (c *columns) lateRows() storage.Bitmap {
-	isOwn := func(f derived.Facts) bool { return f.Has(derived.Own) }
-	if c.err != nil || !slices.ContainsFunc(c.facts, isOwn) {
+// unawaitedRows returns the rows that get unawaitedFact, or nil. It needs the facts. A span whose ancestors are in another
+// source gets no mark, so package traffic decides for a whole operation.
+func (c *columns) unawaitedRows() storage.Bitmap {
+	needsTree := func(f derived.Facts) bool { return f.Has(derived.Own) || handsOver(f) }
+	if c.err != nil || !slices.ContainsFunc(c.facts, needsTree) {
 		return nil
 	}
 	tree, err := c.batch.Tree(c.ctx)
@@ -451,21 +451,57 @@ func (c *columns) lateRows() storage.Bitmap {
 		c.err = err
 		return nil
 	}
-	late := storage.NewBitmap(len(c.facts))
+	marked := storage.NewBitmap(len(c.facts))
 	for row, f := range c.facts {
-		if isOwn(f) && c.beginsLate(tree, row, late) {
-			late.Set(row)
+		switch {
+		case f.Has(derived.Own) && c.beginsLate(tree, row, marked):
+			marked.Set(row)
+		case handsOver(f):
+			c.markServersBelow(tree, row, marked)
 		}
 	}
-	return late
+	return marked
+}
+
+// unawaitedFact takes the facts of one of unawaitedRows.
+func unawaitedFact(f derived.Facts) derived.Facts {
+	if f.Has(derived.Own) {
+		return derived.Late
+	}
+	return derived.Delivered
+}
+
+// handsOver reports whether a span is a proxy's delivery of a message.
+func handsOver(f derived.Facts) bool {
+	const both = derived.Proxy | derived.Consumes
+	return f&both == both
+}
+
+// markServersBelow marks the SERVER children of a row, and their inner SERVER spans, which may stand for the request.
+func (c *columns) markServersBelow(tree *storage.Tree, top int, marked storage.Bitmap) {
+	end := min(top+int(tree.Subtree[top]), len(c.facts))
+	for row := top + 1; row < end; {
+		parent := row - int(tree.Parent[row])
+		if c.kindAt(row) == kindServer && (parent == top || textAt(c.service, parent) == textAt(c.service, row)) {
+			marked.Set(row)
+			row++
+		} else {
+			row += max(int(tree.Subtree[row]), 1)
+		}
+	}
+}
+
+// kindAt returns the kind that a row stands for.
+func (c *columns) kindAt(row int) int32 {
+	return derived.KindOf(c.facts[row], int32(storage.ValueAt(c.kind, row).Num))
 }
 
 // maxStepsToRequest bounds the search for the request of a span, so that a deep trace takes linear time.
 const maxStepsToRequest = 32
 
-// beginsLate reports whether a span begins after its request has succeeded, and is no step of other such work. late has the
+// beginsLate reports whether a span begins after its request has succeeded, and is no step of other such work. marked has the
 // rows before it. A handler often goes on after its client has left or its time has run out, so those requests do not count.
-func (c *columns) beginsLate(tree *storage.Tree, row int, late storage.Bitmap) bool {
+func (c *columns) beginsLate(tree *storage.Tree, row int, marked storage.Bitmap) bool {
 	at := row
 	for range maxStepsToRequest {
 		distance := int(tree.Parent[at])
@@ -473,10 +509,10 @@ func (c *columns) beginsLate(tree *storage.Tree, row int, late storage.Bitmap) b
 			return false
 		}
 		at -= distance
-		if late.Has(at) {
+		if c.facts[at].Has(derived.Late) || c.facts[at].Has(derived.Own) && marked.Has(at) {
 			return false
 		}
-		if IsIncoming(derived.KindOf(c.facts[at], int32(storage.ValueAt(c.kind, at).Num))) {
+		if IsIncoming(c.kindAt(at)) {
 			hasEnded := c.starts[row]-c.starts[at] >= c.durations[at]
 			return hasEnded && !c.facts[at].Has(derived.OutcomeFacts) && textAt(c.service, at) == textAt(c.service, row)
 		}

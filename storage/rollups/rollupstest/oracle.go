@@ -345,7 +345,7 @@ func histogramOf(s *span, weight float64) (h rollups.Histogram) {
 // layout of blocks: the count of sampled spans if the request is not weighted, and else the last digits of sums.
 // If the series are what blocks may make of want by folding environments or by guessing facts, it returns want.
 func Comparable(req *rollups.Request, list []rollups.Series, want []rollups.Series) []rollups.Series {
-	list = WithoutLate(req, list)
+	list = withoutLayoutFacts(req, list)
 	if req.Subject == rollups.Operations && req.Environment == nil && foldsEnvironments(req, list, want) {
 		return want
 	}
@@ -371,14 +371,15 @@ func Comparable(req *rollups.Request, list []rollups.Series, want []rollups.Seri
 	return list
 }
 
-// WithoutLate removes derived.Late, which depends on the layout of blocks, and which the oracle does not give.
-func WithoutLate(req *rollups.Request, list []rollups.Series) []rollups.Series {
-	if !slices.ContainsFunc(list, func(s rollups.Series) bool { return s.Facts.Has(derived.Late) }) {
+// withoutLayoutFacts removes the facts that depend on the layout of blocks, and that the oracle does not give.
+func withoutLayoutFacts(req *rollups.Request, list []rollups.Series) []rollups.Series {
+	const byLayout = derived.Late | derived.Delivered
+	if !slices.ContainsFunc(list, func(s rollups.Series) bool { return s.Facts.Has(byLayout) }) {
 		return list
 	}
 	list = slices.Clone(list)
 	for i := range list {
-		list[i].Facts &^= derived.Late
+		list[i].Facts &^= byLayout
 	}
 	return sumOver(0, req, list)
 }
