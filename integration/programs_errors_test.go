@@ -246,6 +246,7 @@ var provokedIn = map[string][]provoked{
 	"envoy-gateway-with-client-spans": {{"istio-ingressgateway", "HTTP 503|circuit breaker", ""}, {"details", "HTTP 500|", ""}},
 	"echo-chi":                        {{"library", "pq.Error|invalid input syntax", ""}, {"ratings", "HTTP 503|", ""}, {"ratings", "HTTP 500|", ""}},
 	"fastify-koa":                     {{"cart", "TypeError|reading 'items'", "fastify.js"}, {"pricing", "RangeError|No currency", "koa.js"}},
+	"hono-lambda":                     {{"books", "Error|the stock is inconsistent", "app.js"}},
 	"gin-grpc":                        {{"trips", "entry in nil map", ""}, {"places", "gRPC UNAVAILABLE|index is loading", ""}},
 	"hapi-aiohttp":                    {{"hapi", "Error|boom", "hapi.js"}, {"aio", "ValueError|boom", "boom"}},
 	"nestjs-pg":                       {{"orders", "TypeError|reading 'name'", "OrdersController.invoice"}, {"orders", "Payments are paused", "OrdersController.pay"}},

@@ -42,6 +42,9 @@ var beyondSpansOfOperations = map[string]map[string]operationTruth{
 	// The route of the start page is empty, like that of a request without a route.
 	"django-wsgi/library": {"GET /": {}, "GET (no route)": {8, 0}},
 
+	// Requests without a route have the catch-all route of the middleware.
+	"hono-lambda/books": {"GET (no route)": {}, "GET /*": {3, 0}},
+
 	// Requests that are refused before they are routed have the route UNKNOWN.
 	"spring-boot4-otel-conventions/orders": {"GET /orders/{id}": {52, 16}, "GET UNKNOWN": {6, 0}},
 

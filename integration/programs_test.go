@@ -55,6 +55,10 @@ func TestRealPrograms(t *testing.T) {
 	if err != nil || len(truths) == 0 {
 		t.Fatalf("no recordings: %v", err)
 	}
+	istioPage, err := os.ReadFile("../docs/istio.md")
+	if err != nil {
+		t.Fatal(err)
+	}
 	p := harness.Start(t, t.TempDir(), "--set", "multitenancy=true", "--set", "frontend.mcp=true")
 	end := time.Now().Truncate(time.Minute)
 	for _, file := range truths {
@@ -69,6 +73,7 @@ func TestRealPrograms(t *testing.T) {
 				checkProgram(t, p, file, end)
 				programPages{t, p, program, end}.check()
 				programPages{t, p, program, end}.checkCalls(file)
+				programPages{t, p, program, end}.checkIstioPage(string(istioPage))
 			})
 		}
 		p.Flush(t)
