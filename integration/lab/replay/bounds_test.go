@@ -31,8 +31,9 @@ func TestHarmlessEventsSeldomPage(t *testing.T) {
 		if score.Never == 0 || score.Harmful > 0 {
 			t.Fatalf("%d events must not page, and %d are harmful", score.Never, score.Harmful)
 		}
-		if woke := score.Woke + score.CalmPages; float64(woke) > math.Ceil(float64(score.Never)/20) {
-			missed(t, HarmlessOnes)("at %d times the usual traffic, %d of %d harmless events paged", times, woke, score.Never)
+		events := score.Never - score.Excused
+		if woke := score.Woke + score.CalmPages; float64(woke) > math.Ceil(float64(events)/20) {
+			missed(t, HarmlessOnes)("at %d times the usual traffic, %d of %d harmless events paged", times, woke, events)
 		}
 	}
 }

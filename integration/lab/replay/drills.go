@@ -17,6 +17,8 @@ const (
 	Faults       = "faults"
 	DeadGateways = "dead-gateways"
 	HarmlessOnes = "harmless"
+	// AbsenceLimits has harmless events that no spans tell from a fault. No bound applies to them.
+	AbsenceLimits = "limits-of-absence"
 )
 
 var drills = []drill{
@@ -51,6 +53,9 @@ var drills = []drill{
 	{"retried-messages", HarmlessOnes, retriedMessages},
 	{"countdown", HarmlessOnes, countdown},
 	{"surge", HarmlessOnes, surgeAndItsEnd},
+
+	{"lost-consumer", AbsenceLimits, func(s *scene) { s.lose(s.first(6, 8), mailer).AbsenceMayPage = true }},
+	{"stalled-collector", AbsenceLimits, func(s *scene) { s.holdAll(s.first(5, 8)).AbsenceMayPage = true }},
 }
 
 func (s *scene) fail(p period, share float64) {
@@ -238,18 +243,18 @@ func crawler(s *scene) {
 }
 
 // hold makes the spans of a period arrive at another time, if their service is one of some.
-func (s *scene) hold(p period, arrival time.Time, isHeld func(service string) bool) {
+func (s *scene) hold(p period, arrival time.Time, isHeld func(service string) bool) *Fault {
 	s.arrival = func(service string, end time.Time) time.Time {
 		if isHeld(service) && p.has(end) {
 			return arrival
 		}
 		return end
 	}
-	s.event(p)
+	return s.event(p)
 }
 
-func (s *scene) lose(p period, lost string) {
-	s.hold(p, time.Time{}, func(service string) bool { return service == lost })
+func (s *scene) lose(p period, lost string) *Fault {
+	return s.hold(p, time.Time{}, func(service string) bool { return service == lost })
 }
 
 func lateService(s *scene) {
@@ -258,11 +263,12 @@ func lateService(s *scene) {
 	s.hold(p, p.until, func(service string) bool { return service == late })
 }
 
-// lateCollector holds all spans for less than three minutes. After that, nothing tells it from a dead gateway.
-func lateCollector(s *scene) {
-	p := s.first(1.5, 2.75)
-	s.hold(p, p.until, func(string) bool { return true })
+func (s *scene) holdAll(p period) *Fault {
+	return s.hold(p, p.until, func(string) bool { return true })
 }
+
+// lateCollector holds all spans for less than three minutes. After that, nothing tells it from a dead gateway.
+func lateCollector(s *scene) { s.holdAll(s.first(1.5, 2.75)) }
 
 // tailSampler keeps the traces that fail or are slow, and a tenth of the others. It writes no weights.
 func tailSampler(s *scene) {

@@ -99,7 +99,7 @@ func (r *Report) stillFiring(f *Result) (firing []*Alert) {
 	return firing
 }
 
-// isAboutAbsence reports whether the incident of an alert said, when that fired, that calls are missing.
+// isAboutAbsence reports whether the incident of an alert said, when that fired, that calls or messages are missing.
 func (r *Report) isAboutAbsence(a *Alert) bool {
 	in := incidentWithID(r.Incidents, a.first().Incident)
 	if in == nil {
@@ -111,7 +111,7 @@ func (r *Report) isAboutAbsence(a *Alert) bool {
 			kind = form.Kind
 		}
 	}
-	return kind == findings.Silent || kind == findings.Traffic
+	return kind == findings.Silent || kind == findings.Traffic || kind == findings.Lag
 }
 
 func (a *Alert) firesAt(at time.Time) (fires bool) {

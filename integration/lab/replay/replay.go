@@ -66,6 +66,8 @@ const (
 	lookInterval = 20 * time.Second
 	// deliveryTime is how long the messages of a round take to reach the receivers, at most.
 	deliveryTime = 5 * time.Second
+	// receiversReload is long, because the file never changes, and the default costs a twentieth of a small replay.
+	receiversReload = maxLength
 )
 
 // Options change a replay. The zero value gives the defaults.
@@ -162,7 +164,7 @@ func (p *process) start() {
 
 	rules := ruler.DefaultConfig()
 	notifier, err := notify.New(notify.Options{
-		File: writeReceiversFile(t), Reload: rules.Reload, Transport: &p.inbox, Store: store, UIOf: rules.UIOf, Logger: log,
+		File: writeReceiversFile(t), Reload: receiversReload, Transport: &p.inbox, Store: store, UIOf: rules.UIOf, Logger: log,
 	})
 	p.must(err)
 	p.keeper = incidents.New(incidents.DefaultConfig(), incidents.Options{

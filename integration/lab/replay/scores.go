@@ -24,7 +24,7 @@ type Score struct {
 	Excused int `json:"excused"`
 	// CalmPages counts the pages at times without any event.
 	CalmPages int `json:"calmPages"`
-	// Harmful counts the faults with a blame, and Blamed those with the verdict Right. Paged counts those that
+	// Harmful counts the faults with a blame, and Blamed those whose places were all blamed. Paged counts those that
 	// paged, Pages their pages, and MostPages the most that one of them caused.
 	Harmful   int `json:"harmful"`
 	Blamed    int `json:"blamed"`
@@ -49,7 +49,7 @@ func (s *Score) Add(r *Report) {
 		}
 		if f.isHarmful() {
 			s.Harmful++
-			s.Blamed += oneIf(f.Verdict == Right)
+			s.Blamed += oneIf(f.isBlamed())
 			s.Paged += oneIf(f.Paging.Pages > 0)
 			s.Pages += f.Paging.Pages
 			s.MostPages = max(s.MostPages, f.Paging.Pages)
@@ -76,6 +76,11 @@ func (s *Score) addForbidden(f *Result) {
 	default:
 		s.Woke++
 	}
+}
+
+// isBlamed also accepts the incident of an earlier fault, if its page stands for this one too.
+func (r *Result) isBlamed() bool {
+	return r.Verdict == Right || r.Verdict == Untold && r.Paging.StillFiring && len(r.Incidents) > 0
 }
 
 // isFlawless reports whether exactly those were woken who should have been.
