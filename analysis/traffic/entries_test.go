@@ -39,6 +39,7 @@ func byDapr(service, name string, failed bool) spans.Span {
 func TestCountsAtEntries(t *testing.T) {
 	buy := serving("shop", "/buy", 200)
 	publish := byDapr("shop", "/dapr.proto.runtime.v1.Dapr/PublishEvent", false)
+	send := spans.Span{Service: "shop", Name: "send orders", Kind: ptrace.SpanKindProducer}
 	deliver := func(failed bool) spans.Span { return byDapr("mailer", "pubsub/orders", failed) }
 	task := func(failed bool) spans.Span {
 		return spans.Span{
@@ -71,6 +72,11 @@ func TestCountsAtEntries(t *testing.T) {
 			[]spans.Span{buy, publish, deliver(false)},
 			[]spans.Span{buy, publish, deliver(true)},
 			"mailer pubsub/orders 30/10 unawaited, shop POST /buy 30/0", throughTopic,
+		},
+		"a broker pushes messages": {
+			[]spans.Span{buy, send, serving("mailer", "/orders", 200)},
+			[]spans.Span{buy, send, serving("mailer", "/orders", 500)},
+			"mailer POST /orders 30/10 unawaited, shop POST /buy 30/0", "shop>mailer 30/10, user>shop 30/0",
 		},
 		"a background task fails": {
 			[]spans.Span{buy, task(false)},

@@ -72,7 +72,7 @@ const (
 	// Late marks an internal span that begins after its request has ended. A dialect says so of a library's span. For one
 	// with Own it depends on other spans, so only rollups of operations have it.
 	Late Facts = 1 << 49
-	// Delivered marks a SERVER span in which a proxy hands over a message. It too is only in rollups of operations.
+	// Delivered marks a SERVER span in which a proxy or a broker hands over a message. It too is only in rollups of operations.
 	Delivered Facts = 1 << 50
 
 	// FactsOfFormat6 are the facts of version 1.

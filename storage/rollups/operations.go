@@ -442,8 +442,12 @@ func textOf(v storage.Value) string {
 // unawaitedRows returns the rows that get unawaitedFact, or nil. It needs the facts. A span whose ancestors are in another
 // source gets no mark, so package traffic decides for a whole operation.
 func (c *columns) unawaitedRows() storage.Bitmap {
-	needsTree := func(f derived.Facts) bool { return f.Has(derived.Own) || handsOver(f) }
-	if c.err != nil || !slices.ContainsFunc(c.facts, needsTree) {
+	if c.err != nil || !c.hasOutcomes || c.facts == nil {
+		return nil
+	}
+	producers := c.producerRows()
+	needsTree := slices.ContainsFunc(c.facts, func(f derived.Facts) bool { return f.Has(derived.Own) || handsOver(f) })
+	if !needsTree && producers == nil {
 		return nil
 	}
 	tree, err := c.batch.Tree(c.ctx)
@@ -452,6 +456,12 @@ func (c *columns) unawaitedRows() storage.Bitmap {
 		return nil
 	}
 	marked := storage.NewBitmap(len(c.facts))
+	for row := range producers.Each {
+		c.markServersBelow(tree, row, marked)
+	}
+	if !needsTree {
+		return marked
+	}
 	for row, f := range c.facts {
 		switch {
 		case f.Has(derived.Own) && c.beginsLate(tree, row, marked):
@@ -461,6 +471,24 @@ func (c *columns) unawaitedRows() storage.Bitmap {
 		}
 	}
 	return marked
+}
+
+// producerRows returns the PRODUCER spans, or nil. A broker that pushes their messages makes SERVER spans their children.
+func (c *columns) producerRows() storage.Bitmap {
+	wanted := make([]uint8, c.kind.Values())
+	for i := range wanted {
+		if c.kind.Value(i).Num == kindProducer {
+			wanted[i] = 1
+		}
+	}
+	if !slices.Contains(wanted, 1) {
+		return nil
+	}
+	all := storage.NewBitmap(len(c.facts))
+	all.SetRange(0, len(c.facts))
+	rows := storage.NewBitmap(len(c.facts))
+	c.kind.Select(wanted, all, rows)
+	return rows
 }
 
 // unawaitedFact takes the facts of one of unawaitedRows.
