@@ -72,14 +72,10 @@ func (s *Span) withLocalDatabase(p peer) peer {
 		return p
 	}
 	p.value = p.name
-	p.name = cmp.Or(strings.ToLower(s.Callee[naming.DatabaseSystem]), "localhost")
-	port = cmp.Or(port, s.Callee[naming.Port])
-	if port != "" && port != naming.DefaultPorts[p.name] {
-		p.name += ":" + port
-	}
+	database := ""
 	if p.by == byDatabase {
-		p.name += "/" + p.value
+		database = p.value
 	}
-	p.name = Clip(p.name, MaxText)
+	p.name = Clip(naming.LocalDatabase(s.Callee[naming.DatabaseSystem], cmp.Or(port, s.Callee[naming.Port]), database), MaxText)
 	return p
 }

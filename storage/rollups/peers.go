@@ -146,14 +146,7 @@ func (c *columns) databaseName(row int, system numbering.Name, kind NodeKind) nu
 	}
 	parts := composed{kind, address, c.first(row, naming.Port), system, database}
 	return c.compose(parts, func() string {
-		out := cmp.Or(strings.ToLower(c.names.Text(system)), "localhost")
-		if port := cmp.Or(port, c.names.Text(parts.port)); port != "" && port != naming.DefaultPorts[out] {
-			out += ":" + port
-		}
-		if database != 0 {
-			out += "/" + c.names.Text(database)
-		}
-		return out
+		return naming.LocalDatabase(c.names.Text(system), cmp.Or(port, c.names.Text(parts.port)), c.names.Text(database))
 	})
 }
 

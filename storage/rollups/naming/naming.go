@@ -4,6 +4,7 @@
 package naming
 
 import (
+	"cmp"
 	"math"
 	"regexp"
 	"strconv"
@@ -198,6 +199,18 @@ const AWSSystem = "aws-api"
 var DefaultPorts = map[string]string{
 	"cassandra": "9042", "elasticsearch": "9200", "mariadb": "3306", "memcached": "11211", "microsoft.sql_server": "1433", "mongodb": "27017",
 	"mssql": "1433", "mysql": "3306", "opensearch": "9200", "oracle": "1521", "oracle.db": "1521", "postgresql": "5432", "redis": "6379", "valkey": "6379",
+}
+
+// LocalDatabase returns the name of a database on the local host, such as postgresql:5433/shop. Each part may be empty.
+func LocalDatabase(system, port, database string) string {
+	name := cmp.Or(strings.ToLower(system), "localhost")
+	if port != "" && port != DefaultPorts[name] {
+		name += ":" + port
+	}
+	if database != "" {
+		name += "/" + database
+	}
+	return name
 }
 
 // QueueFallbacks name a queue whose span has no destination.
