@@ -97,3 +97,12 @@ func (b Bitmap) Each(yield func(row int) bool) {
 func (b Bitmap) IsSetOf(n int) bool {
 	return len(b) == (n+63)/64 && (n%64 == 0 || b[len(b)-1]>>(n%64) == 0)
 }
+
+// List returns the rows in ascending order. It is not nil.
+func (b Bitmap) List() []int32 {
+	rows := make([]int32, 0, b.Count())
+	for row := range b.Each {
+		rows = append(rows, int32(row))
+	}
+	return rows
+}

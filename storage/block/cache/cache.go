@@ -85,7 +85,6 @@ const (
 	Dict                     // *vector.Values, by row group and column
 	Vector                   // *Vector, by row group and column
 	Tree                     // *storage.Tree, by row group
-	Shapes                   // *shapeRows, by row group
 	Facts                    // []derived.Facts, by first row group and slot
 	numParts
 )
@@ -102,14 +101,14 @@ const (
 
 var (
 	partitionOf = [numParts]partition{Header: partitionIndex, Index: partitionIndex, TraceIDs: partitionIndex, Traces: partitionIndex, TraceRows: partitionIndex, TraceTimes: partitionIndex, TraceEnds: partitionIndex, Operations: partitionIndex, Minutes: partitionIndex, RollupInfo: partitionIndex, Rollup: partitionIndex, StartMinutes: partitionIndex,
-		Bloom: partitionLookup, Shard: partitionLookup, Values: partitionLookup, RowGroup: partitionColumns, Dict: partitionColumns, Vector: partitionColumns, Tree: partitionColumns, Shapes: partitionColumns, Facts: partitionColumns}
+		Bloom: partitionLookup, Shard: partitionLookup, Values: partitionLookup, RowGroup: partitionColumns, Dict: partitionColumns, Vector: partitionColumns, Tree: partitionColumns, Facts: partitionColumns}
 	// partitionShares are in eighths of the budget. Bloom filters take 2 bytes per trace, search indexes
 	// 70 bytes per trace, and a column up to 8 bytes per span.
 	partitionShares = [numPartitions]int64{partitionLookup: 1, partitionIndex: 3, partitionColumns: 4}
 )
 
 func (p Part) String() string {
-	return [numParts]string{"index_header", "index", "trace_ids", "traces", "trace_rows", "trace_times", "trace_ends", "operations", "minutes", "rollup_info", "rollup", "start_minutes", "bloom", "shard", "value_filter", "row_group", "dictionary", "column", "tree", "shapes", "facts"}[p]
+	return [numParts]string{"index_header", "index", "trace_ids", "traces", "trace_rows", "trace_times", "trace_ends", "operations", "minutes", "rollup_info", "rollup", "start_minutes", "bloom", "shard", "value_filter", "row_group", "dictionary", "column", "tree", "facts"}[p]
 }
 
 type cacheEntry struct {

@@ -2,12 +2,11 @@ package scan
 
 import (
 	"context"
-	"slices"
 
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/block/cache"
 	"github.com/clewtrace/clew/storage/block/index"
 	"github.com/clewtrace/clew/storage/block/object"
+	"github.com/clewtrace/clew/storage/block/vector"
 	"github.com/clewtrace/clew/storage/column"
 	"github.com/clewtrace/clew/storage/columns"
 )
@@ -95,18 +94,9 @@ func (r *columnReader) attribute(ctx context.Context, g *rowGroup, key string) (
 
 // rest reads attrs_rest of the rows whose shapes have the attribute there.
 func (r *columnReader) rest(ctx context.Context, g *rowGroup, where []attrPlace) (storage.Column, error) {
-	by, err := g.byShape(ctx, r.f.Shape)
-	if err != nil {
-		return nil, err
-	}
-	n := 0
-	for i, sh := range g.Group.Shapes {
-		if where[sh].has && where[sh].column < 0 {
-			n += len(by.of(i))
-		}
-	}
-	if n == 0 {
-		return nullColumn{}, nil
+	rows, shapes, err := g.rowsWithRest(ctx, where)
+	if err != nil || len(rows) == 0 {
+		return nullColumn{}, err
 	}
 	vals, err := g.column(ctx, r.f.Rest)
 	if err != nil {
@@ -117,34 +107,29 @@ func (r *columnReader) rest(ctx context.Context, g *rowGroup, where []attrPlace)
 		return nil, err
 	}
 	defer slots.Release()
-	rows, out := make([]int32, g.rows()), make([]restRef, 0, n)
-	for row := range rows {
-		rows[row] = -1
-	}
-	for i, sh := range g.Group.Shapes {
-		s := &where[sh]
-		if !s.has || s.column >= 0 {
-			continue
+	out := make([]restRef, len(rows))
+	before := make([][]columns.ValueType, len(where)) // by shape
+	for i, row := range rows {
+		if i%4096 == 0 && ctx.Err() != nil {
+			return nil, ctx.Err()
 		}
-		before := restTypes(r.x.Tables.Shapes[sh].Attrs, s.rest)
-		for _, row := range by.of(i) {
-			if len(out)%4096 == 0 && ctx.Err() != nil {
-				return nil, ctx.Err()
-			}
-			var raw []byte
-			k, ok := vals.Index(int(row))
-			if ok {
-				raw = vals.Bytes(k)
-			}
-			at, ok := restAt(before, s.typ, raw)
-			if !ok {
-				return nil, g.ColumnError(r.f.Rest, object.Corruptf("row %d: values do not fit the shape", row))
-			}
-			rows[row] = int32(len(out))
-			out = append(out, restRef{uint32(k), uint32(at), s.typ})
+		shape := shapes[i]
+		s := &where[shape]
+		if before[shape] == nil {
+			before[shape] = restTypes(r.x.Tables.Shapes[shape].Attrs, s.rest)
 		}
+		var raw []byte
+		k, ok := vals.Index(int(row))
+		if ok {
+			raw = vals.Bytes(k)
+		}
+		at, ok := restAt(before[shape], s.typ, raw)
+		if !ok {
+			return nil, g.ColumnError(r.f.Rest, object.Corruptf("row %d: values do not fit the shape", row))
+		}
+		out[i] = restRef{uint32(k), uint32(at), s.typ}
 	}
-	return column.NewColumnOf(rows, len(out), func(i int) storage.Value {
+	return columnAtRows(g.rows(), rows, func(i int) storage.Value {
 		p := &out[i]
 		if p.typ == columns.Empty { // there may be no bytes at all
 			return columns.ValueOf(p.typ, 0, nil)
@@ -152,6 +137,48 @@ func (r *columnReader) rest(ctx context.Context, g *rowGroup, where []attrPlace)
 		bits, val, _, _ := index.NextRestValue(vals.Bytes(int(p.value))[p.at:], p.typ)
 		return columns.ValueOf(p.typ, bits, val)
 	}), nil
+}
+
+// rowsWithRest returns the rows whose shapes have an attribute in attrs_rest, and their shapes.
+func (g *rowGroup) rowsWithRest(ctx context.Context, where []attrPlace) (rows, shapes []int32, err error) {
+	v, err := g.references(ctx, g.columns.f.Shape, len(where))
+	if err != nil {
+		return nil, nil, err
+	}
+	numbers := v.Values().I32
+	wanted := make([]uint8, len(numbers))
+	for i, shape := range numbers {
+		if where[shape].has && where[shape].column < 0 {
+			wanted[i] = 1
+		}
+	}
+	all := storage.NewBitmap(g.rows())
+	all.SetRange(0, g.rows())
+	found := storage.NewBitmap(g.rows())
+	v.SelectValues(wanted, all, found)
+	rows = found.List()
+	shapes = make([]int32, len(rows))
+	for i, row := range rows {
+		shapes[i] = numbers[v.Value(int(row))]
+	}
+	return rows, shapes, nil
+}
+
+// columnAtRows returns a column in which the i-th of some ascending rows has the value i.
+func columnAtRows(rows int, listed []int32, value func(i int) storage.Value) storage.Column {
+	if len(listed) > rows/8 { // a number for each row is faster then
+		byRow := make([]int32, rows)
+		vector.Absent(byRow)
+		for i, row := range listed {
+			byRow[row] = int32(i)
+		}
+		return column.NewColumnOf(byRow, len(listed), value)
+	}
+	numbers := make([]int32, len(listed))
+	for i := range numbers {
+		numbers[i] = int32(i)
+	}
+	return column.NewSparseOf(rows, listed, numbers, len(listed), value)
 }
 
 // restTypes returns the types of the first n values of a shape in attrs_rest.
@@ -182,57 +209,6 @@ func restAt(before []columns.ValueType, typ columns.ValueType, raw []byte) (at i
 	}
 	_, _, _, ok = index.NextRestValue(next, typ)
 	return len(raw) - len(next), ok
-}
-
-// shapeRows groups the rows of a row group by shape. With it, reading a rare attribute takes time
-// proportional to the spans that have it.
-type shapeRows struct {
-	first []uint32 // offset in rows for each of RowGroup.Shapes, then the end
-	rows  []uint32
-}
-
-func (s *shapeRows) of(i int) []uint32 { return s.rows[s.first[i]:s.first[i+1]] }
-
-func (g *rowGroup) byShape(ctx context.Context, col int) (*shapeRows, error) {
-	return cache.Load(ctx, g.cache(), g.Block.Key(cache.Shapes, g.Number, 0), func() (*shapeRows, int64, error) {
-		v, err := g.column(ctx, col)
-		if err != nil {
-			return nil, 0, err
-		}
-		if v.Present != nil {
-			return nil, 0, g.ColumnError(col, object.Corruptf("rows without a shape"))
-		}
-		shapes := make([]uint32, g.rows())
-		v.Int32s(shapes)
-		place := map[uint32]uint32{}
-		for i, sh := range g.Group.Shapes {
-			place[sh] = uint32(i)
-		}
-		var recent [512]struct{ shape, place uint32 } // shape is 1 + the number
-		s := &shapeRows{make([]uint32, len(g.Group.Shapes)+1), make([]uint32, g.rows())}
-		for row, sh := range shapes {
-			e := &recent[sh%uint32(len(recent))]
-			if e.shape != 1+sh || e.shape == 0 {
-				i, ok := place[sh]
-				if !ok {
-					return nil, 0, g.ColumnError(col, object.Corruptf("row %d: shape %d is not listed for the row group", row, sh))
-				}
-				e.shape = 1 + sh
-				e.place = i
-			}
-			shapes[row] = e.place
-			s.first[e.place+1]++
-		}
-		for i := range g.Group.Shapes {
-			s.first[i+1] += s.first[i]
-		}
-		next := slices.Clone(s.first)
-		for row, at := range shapes {
-			s.rows[next[at]] = uint32(row)
-			next[at]++
-		}
-		return s, 4 * int64(len(s.first)+len(s.rows)), nil
-	})
 }
 
 // unionColumn combines two columns. Each row has a value in at most one of them.
