@@ -36,10 +36,7 @@ type columns struct {
 
 func readColumns(ctx context.Context, whole storage.Batch, rows storage.Bitmap) (*columns, error) {
 	b := scan.Narrow(whole, rows)
-	c := &columns{rows: make([]int32, 0, rows.Count())}
-	for row := range rows.Each {
-		c.rows = append(c.rows, int32(row))
-	}
+	c := &columns{rows: rows.List()}
 	for n, f := range fields {
 		if !c.needs(n) {
 			continue

@@ -95,13 +95,7 @@ func (r refusals) rowsIn(ctx context.Context, b storage.Batch, c *columns) (stor
 	if r.program != nil {
 		return r.program.SelectRows(ctx, b, nil)
 	}
-	rows := storage.NewBitmap(b.Rows())
-	for row := range b.Rows() {
-		if c.ends.At(row).Outcome() == derived.OutcomeRefused {
-			rows.Set(row)
-		}
-	}
-	return rows, nil
+	return c.ends.Having(derived.Refused, b.Rows()), nil
 }
 
 // sharesTrace reports whether one of some rows follows one of the others in its trace. That is rare, and saves reading the tree.

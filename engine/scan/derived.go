@@ -195,8 +195,7 @@ func endColumn(ctx context.Context, b storage.Batch, some derived.Facts, valueOf
 	if ends.Numbers == nil {
 		return column.NewColumn(byRow, values), nil
 	}
-	distinct := column.NewColumn(ends.Numbers, make([]storage.Value, len(facts)))
-	return column.NewRenumbered(distinct, append([]int32{-1}, byRow...), values), nil
+	return column.NewRenumbered(ends.Numbers, byRow, values), nil
 }
 
 func endsOf(ctx context.Context, b storage.Batch) (derived.Ends, error) {

@@ -9,8 +9,9 @@ type renumbered struct {
 	values  []storage.Value
 }
 
-// NewRenumbered returns a column that has values[numbers[1+i]] in the rows in which c has its value i. Every row of c
-// must have a value. A number of -1 gives none. It does no work for the rows that nobody asks about, and retains its arguments.
+// NewRenumbered returns a column that has values[numbers[1+i]] in the rows in which c has its value i, and
+// values[numbers[0]] in the others. A number of -1 gives none. It does no work for the rows that nobody asks about, and
+// retains its arguments.
 func NewRenumbered(c storage.Column, numbers []int32, values []storage.Value) storage.Column {
 	return &renumbered{c, numbers, values}
 }
@@ -28,11 +29,21 @@ func (c *renumbered) Numbers(dst []int32) {
 }
 
 func (c *renumbered) Select(set []uint8, in, out storage.Bitmap) {
-	own := make([]uint8, c.of.Values())
+	isWanted := func(n int32) bool { return n >= 0 && set[n] != 0 }
+	wantsMissing := isWanted(c.numbers[0])
+	unlike := make([]uint8, c.of.Values()) // the values that are treated otherwise than a missing one
 	for i, n := range c.numbers[1:] {
-		if n >= 0 {
-			own[i] = set[n]
+		if isWanted(n) != wantsMissing {
+			unlike[i] = 1
 		}
 	}
-	c.of.Select(own, in, out)
+	if !wantsMissing {
+		c.of.Select(unlike, in, out)
+		return
+	}
+	unwanted := make(storage.Bitmap, len(in))
+	c.of.Select(unlike, in, unwanted)
+	for w := range in {
+		out[w] |= in[w] &^ unwanted[w]
+	}
 }

@@ -96,7 +96,7 @@ var kindField = storage.Field{Of: storage.OfKind}
 var (
 	factFields    = withTested([]storage.Field{kindField, revisionField, namespaceFields[0]}, signTests)
 	meaningFields = withTested(factFields, meaningTests)
-	outcomeFields = withTested([]storage.Field{kindField}, outcomeTests)
+	outcomeFields = withTested([]storage.Field{kindField}, slices.Concat(endTests, []signTest{methodTest}))
 )
 
 // OutcomeFields is FactFields for ReadOutcomes.
@@ -151,26 +151,23 @@ func ReadFacts(ctx context.Context, b storage.Batch) ([]Facts, error) {
 
 // keptFacts returns the facts of the spans of some kinds, which the batch may keep in a slot.
 func keptFacts(ctx context.Context, b storage.Batch, slot int, kinds signs) ([]Facts, error) {
-	return keptIn(ctx, b, slot, kinds, func(r *signReader, ctx context.Context) ([]Facts, int, error) {
-		facts, err := r.readFacts(ctx)
+	return keptIn(ctx, b, slot, func() ([]Facts, int, error) {
+		facts, err := computeFacts(ctx, b, kinds)
 		return facts, 8 * len(facts), err
 	})
 }
 
-// A factReader finds something about the spans of a batch whose kinds have been read, and returns its size in bytes.
-type factReader[T any] func(*signReader, context.Context) (_ T, bytes int, _ error)
-
-func keptIn[T any](ctx context.Context, b storage.Batch, slot int, kinds signs, read factReader[T]) (result T, err error) {
+func keptIn[T any](ctx context.Context, b storage.Batch, slot int, compute func() (_ T, bytes int, _ error)) (result T, err error) {
 	if !FromContext(ctx).HasFacts() {
 		return result, nil
 	}
 	k, keeps := b.(factKeeper)
 	if !keeps {
-		result, _, err = computeFacts(ctx, b, kinds, read)
+		result, _, err = compute()
 		return result, err
 	}
 	kept, err := k.KeepFacts(ctx, int(FromContext(ctx).orDefaults().generation)*factSlots+slot, func() (any, int64, error) {
-		computed, bytes, err := computeFacts(ctx, b, kinds, read)
+		computed, bytes, err := compute()
 		return computed, 48 + int64(bytes), err
 	})
 	result, _ = kept.(T)
@@ -197,7 +194,7 @@ type factKeeper interface {
 // factSlots is the number of slots of a generation.
 const factSlots = 7
 
-func computeFacts[T any](ctx context.Context, b storage.Batch, kinds signs, read factReader[T]) (none T, bytes int, err error) {
+func computeFacts(ctx context.Context, b storage.Batch, kinds signs) ([]Facts, error) {
 	r := signReaders.Get().(*signReader)
 	r.sent = b
 	r.batch = Conventional(ctx, b)
@@ -205,12 +202,12 @@ func computeFacts[T any](ctx context.Context, b storage.Batch, kinds signs, read
 	defer r.release()
 	ctx = storage.WithRowByRow(ctx) // live spans then copy no values
 	if err := r.readKinds(ctx); err != nil {
-		return none, 0, err
+		return nil, err
 	}
 	if kinds != anyKind {
 		dialect.Narrow(r.batch, r.rowsOfKinds())
 	}
-	return read(r, ctx)
+	return r.readFacts(ctx)
 }
 
 func (r *signReader) rowsOfKinds() storage.Bitmap {
@@ -239,7 +236,7 @@ func (r *signReader) readFacts(ctx context.Context) ([]Facts, error) {
 
 // addMeaning is the second pass. facts may be nil.
 func (r *signReader) addMeaning(ctx context.Context, facts []Facts) ([]Facts, error) {
-	if err := r.readMeaning(ctx, meaningTests); err != nil {
+	if err := r.readMeaning(ctx); err != nil {
 		return nil, err
 	}
 	if facts == nil {
@@ -261,13 +258,13 @@ func (r *signReader) addMeaning(ctx context.Context, facts []Facts) ([]Facts, er
 	return facts, nil
 }
 
-// readMeaning replaces the signs of version 1 by those of some of meaningTests.
-func (r *signReader) readMeaning(ctx context.Context, tests []signTest) error {
+// readMeaning replaces the signs of version 1 by those of meaningTests.
+func (r *signReader) readMeaning(ctx context.Context) error {
 	for row := range r.byRow {
 		r.byRow[row] &= anyKind | isParentless
 	}
 	r.seen &= anyKind
-	r.tests = tests
+	r.tests = meaningTests
 	if err := r.applyTests(ctx); err != nil || !r.seen.has(hasRemoteParent|isWholeProbe|isStep|isClosed) {
 		return err
 	}

@@ -187,6 +187,7 @@ func (s *spans) facts(t *testing.T, rules *Rules) []Facts {
 	if err != nil {
 		t.Fatal(err)
 	}
+	refused := outcomes.Having(Refused, len(places))
 	all := make([]Facts, len(places))
 	for row, place := range places {
 		rs := s.td.ResourceSpans().At(place)
@@ -196,7 +197,8 @@ func (s *spans) facts(t *testing.T, rules *Rules) []Facts {
 		if some := byKind[ptrace.SpanKind(KindOf(all[place], int32(span.Kind())))]; some == nil && all[place] != 0 || some != nil && some[row] != all[place] {
 			t.Fatalf("%v %q with %v differs among its kind", span.Kind(), span.Name(), span.Attributes().AsRaw())
 		}
-		if differs := outcomes.At(row) ^ all[place]; rules == nil && differs.Has(OutcomeFacts|CodeFacts) {
+		differs := (outcomes.At(row) ^ all[place]).Has(OutcomeFacts|CodeFacts) || refused.Has(row) != all[place].Has(Refused)
+		if rules == nil && differs {
 			t.Fatalf("%v %q with %v differs among the outcomes", span.Kind(), span.Name(), span.Attributes().AsRaw())
 		}
 		if byRow != nil && byRow[row] != all[place] || storage.ValueAt(revisions, row).Text != SpanRevision(span) {

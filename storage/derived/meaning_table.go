@@ -49,27 +49,23 @@ const (
 	sendsEvents
 )
 
-var meaningTests = slices.Concat(endTests, roleTests)
+var meaningTests = slices.Concat(endTests, []signTest{timeoutTest}, roleTests, []signTest{methodTest})
 
-// outcomeTests are enough for the outcome and the code. Most servers have a code, so their method is seldom read.
-var outcomeTests = append(slices.Clip(endTests), signTest{
-	fields: methodFields, on: isServer, unless: hasMethod | httpCodeSigns | hasGRPCCode, read: inText(signsOfAnyMethod), onDemand: true,
-})
-
-var methodFields = ofSpan("http.request.method", "http.method")
-
-// endTests find how a span has ended.
+// endTests find how a span of any kind has ended. Of the fields of each, the first that shows a sign counts.
 var endTests = []signTest{
 	{fields: builtIn(storage.OfStatus), on: anyKind, read: signsOfStatus},
 	{fields: ofSpan("http.response.status_code", "http.status_code"), on: anyKind, unless: httpCodeSigns, read: signsOfHTTPCode},
 	{fields: ofSpan("rpc.response.status_code", "rpc.grpc.status_code", "rpc.connect_rpc.error_code"), on: anyKind, unless: hasGRPCCode, read: signsOfGRPCCode},
 	traitTest(dialect.Left, hasLeft),
 	traitTest(dialect.Closed, isClosed),
-	{
-		fields: slices.Concat(ofSpan("error.type"), builtIn(storage.OfStatusMessage)),
-		on:     hasLeft | isClosed | mayBeGivenUp, unless: isServer, read: inText(signsOfError), onDemand: true,
-	},
 }
+
+var timeoutTest = signTest{
+	fields: slices.Concat(ofSpan("error.type"), builtIn(storage.OfStatusMessage)),
+	on:     hasLeft | isClosed | mayBeGivenUp, unless: isServer, read: inText(signsOfError), onDemand: true,
+}
+
+var methodTest = signTest{fields: ofSpan("http.request.method", "http.method"), on: isServer, unless: hasMethod, read: inText(signsOfAnyMethod)}
 
 var roleTests = []signTest{
 	// What it stands for.
@@ -92,7 +88,6 @@ var roleTests = []signTest{
 	// Streams.
 	{fields: ofSpan("url.scheme", "http.scheme"), on: eitherEnd, read: oneOf(isSocket, "ws wss")},
 	{fields: ofSpan("http.response.header.content-type", "http.response.header.content_type"), on: isServer, read: inText(signsOfContentType), onDemand: true},
-	{fields: methodFields, on: isServer, unless: hasMethod, read: inText(signsOfAnyMethod)},
 }
 
 func traitTest(trait storage.Field, s signs) signTest {
@@ -119,10 +114,12 @@ func (s signs) meaning(f Facts) Facts {
 		RPC.when(isRPCServer) |
 		CarriesRPC.when(s.has(byGRPCClient) && s.isPlainHTTP()) |
 		CallsOwnHost.when(s.has(toOwnHost) && s.has(isClient)) |
-		Stream.when(s.isStream()) |
-		Facts(s.code())<<codeShift
-	return f.WithOutcome(s.outcome())
+		Stream.when(s.isStream())
+	return f | s.ending()
 }
+
+// ending returns the outcome and the code.
+func (s signs) ending() Facts { return (Facts(s.code()) << codeShift).WithOutcome(s.outcome()) }
 
 func (s signs) isPlainHTTP() bool { return s.has(isServer) && !s.has(hasRPC) }
 

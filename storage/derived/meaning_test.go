@@ -1,6 +1,7 @@
 package derived
 
 import (
+	"math/rand/v2"
 	"slices"
 	"testing"
 
@@ -9,6 +10,7 @@ import (
 
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/dialect"
+	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
 // meant returns the facts of one span, after a batch has given the same.
@@ -70,6 +72,52 @@ func TestOutcomes(t *testing.T) {
 	} {
 		if got := meant(t, c.kind, c.attributes, c.change); got.Outcome() != c.want || got.Code() != c.code {
 			t.Errorf("%s: got %s and %d, want %s and %d", name, got.Outcome(), got.Code(), c.want, c.code)
+		}
+	}
+}
+
+func TestOutcomesOfBatchesAreThoseOfSpans(t *testing.T) {
+	rng := rand.New(rand.NewPCG(testseed.New(t), 0))
+	choices := []struct {
+		key    string
+		values []any
+	}{
+		{"http.response.status_code", []any{200, 0, 302, 304, 404, 499, 503, 700}},
+		{"http.status_code", []any{"200", "0", "499", 500}},
+		{"rpc.grpc.status_code", []any{0, 1, 5, 14, 99}},
+		{"grpc.status_code", []any{"0", "1", "13"}},
+		{"http.request.method", []any{"GET", ""}},
+		{"http.method", []any{"POST"}},
+		{"http.route", []any{"/cart"}},
+		{"messaging.operation.type", []any{"process"}},
+		{"response_flags", []any{"-", "DC"}},
+		{"error.type", []any{"Timeout"}},
+	}
+	all := newSpans()
+	for range 2000 {
+		attributes := attrs{}
+		for _, c := range choices {
+			if rng.IntN(4) == 0 {
+				attributes[c.key] = c.values[rng.IntN(len(c.values))]
+			}
+		}
+		span := all.add(t, "a span", attributes, attrs{"telemetry.sdk.language": "go"})
+		span.SetKind(ptrace.SpanKind(rng.IntN(6)))
+		span.SetParentSpanID(pcommon.SpanID{byte(rng.IntN(2))})
+		if rng.IntN(3) == 0 {
+			withError([]string{"", "context canceled", "deadline: context canceled"}[rng.IntN(3)])(span)
+		}
+	}
+	all.facts(t, nil)
+}
+
+func TestOutcomesNeedFewKinds(t *testing.T) {
+	const route = "Internal GET | http.route=/cart | http.request.method=GET"
+	for line, reads := range map[string]bool{route + " | http.response.status_code=500": false, route: true} {
+		b, _ := spansOfLines(t, line).batch(t)
+		_, err := ReadOutcomes(t.Context(), refusingBatch{b, []string{"http.route"}})
+		if (err != nil) != reads {
+			t.Errorf("%s: %v", line, err)
 		}
 	}
 }

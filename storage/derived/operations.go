@@ -168,10 +168,7 @@ func numbersIn(c storage.Column, set storage.Bitmap, rows int) (listed, numbers 
 		c.Numbers(numbers)
 		return nil, numbers
 	}
-	listed = make([]int32, 0, set.Count())
-	for row := range set.Each {
-		listed = append(listed, int32(row))
-	}
+	listed = set.List()
 	return listed, storage.Pick(c, listed, nil)
 }
 

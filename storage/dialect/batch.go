@@ -98,7 +98,7 @@ func (b *batch) Column(ctx context.Context, f storage.Field) (storage.Column, er
 			return nil, err
 		}
 	}
-	return o.column(), nil
+	return o.column(b.Rows()), nil
 }
 
 func (b *batch) sentColumn(ctx context.Context, f storage.Field) (storage.Column, error) {
@@ -234,10 +234,7 @@ func (b *batch) testedColumn(ctx context.Context, f storage.Field, rows storage.
 
 // foundByRow is for a column with more values than there are rows to test. It looks up all rows at once, which is faster.
 func (b *batch) foundByRow(t *Test, c storage.Column, rows storage.Bitmap) storage.Bitmap {
-	listed := make([]int32, 0, rows.Count())
-	for row := range rows.Each {
-		listed = append(listed, int32(row))
-	}
+	listed := rows.List()
 	found := storage.NewBitmap(b.Rows())
 	for i, n := range storage.Pick(c, listed, nil) {
 		if n >= 0 && t.finds(c.Value(int(n))) {
@@ -260,8 +257,9 @@ func (b *batch) where(rows storage.Bitmap, holds func(row int) bool) storage.Bit
 // overlay is a column in which some rows have other values. Those are numbered after the column's own.
 type overlay struct {
 	own   storage.Column
-	byRow []int32 // nil until a row changes
+	byRow []int32 // nil until a row changes, apart from those of only
 	more  []storage.Value
+	only  storage.Bitmap // the rows that have the first value of all, as one dialect gives most traits
 }
 
 // isOpen reports whether a row still has its own value.
@@ -269,6 +267,9 @@ func (o *overlay) isOpen(row, rows int) bool {
 	if o.byRow == nil {
 		o.byRow = make([]int32, rows)
 		o.own.Numbers(o.byRow)
+		for row := range o.only.Each {
+			o.byRow[row] = 0
+		}
 	}
 	return int(o.byRow[row]) < o.own.Values()
 }
@@ -280,6 +281,10 @@ func (o *overlay) add(v storage.Value) int32 {
 
 func (o *overlay) replace(some storage.Bitmap, rows int, v storage.Value) {
 	n := o.add(v)
+	if n == 0 && o.byRow == nil {
+		o.only = some
+		return
+	}
 	for row := range some.Each {
 		if o.isOpen(row, rows) {
 			o.byRow[row] = n
@@ -305,9 +310,13 @@ func (o *overlay) fill(some storage.Bitmap, rows int, from storage.Column) {
 	}
 }
 
-func (o *overlay) column() storage.Column {
-	if o.byRow == nil {
+func (o *overlay) column(rows int) storage.Column {
+	if len(o.more) == 0 {
 		return o.own
+	}
+	if o.byRow == nil {
+		listed := o.only.List()
+		return column.NewSparseOf(rows, listed, make([]int32, len(listed)), 1, func(int) storage.Value { return o.more[0] })
 	}
 	first := o.own.Values()
 	return column.NewColumnOf(o.byRow, first+len(o.more), func(i int) storage.Value {
