@@ -7,7 +7,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clewtrace/clew/engine/errorcount"
 	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
@@ -67,6 +69,14 @@ func TestWideBlocks(t *testing.T) {
 		found, err := q.SearchTraceQL(t.Context(), tenant.Single, &traceql.SearchRequest{Query: parse(t, `{ duration > 1ns }`), Start: from, End: to, Limit: 1000})
 		if err != nil || !found.Complete() || len(found.Traces) != spans || found.SourcesRead != needed {
 			t.Fatalf("[%d, %d): found %+v, want %d traces in %d blocks: %v", from, to, found, spans, needed, err)
+		}
+		last := first + 400*minute // a count that has included it has cached the errors of every block
+		for until, pruned := range map[uint64]int{last: count - needed, last + 1: 0} {
+			req := &errorcount.Request{Where: "duration > 1ns", Start: from, End: to, Step: time.Hour, Counted: &storage.TimeRange{Start: to, End: until}}
+			a, err := q.CountErrors(t.Context(), tenant.Single, req)
+			if err != nil || a.Spans != spans || a.Completeness.SourcesPruned != pruned {
+				t.Fatalf("[%d, %d): errors %+v, want %d without %d blocks: %v", from, to, a, spans, pruned, err)
+			}
 		}
 	}
 }

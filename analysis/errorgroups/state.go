@@ -143,6 +143,7 @@ func (f *finder) searchBefore(ctx context.Context, open map[string]*Group, all *
 	whole, anySpans := true, false
 	for end, window := within.End, firstWindow; end > within.Start && len(open) > 0 && whole; window = min(window, f.Before/windowGrowth+1) * windowGrowth {
 		req := &errorcount.Request{Where: f.ownErrors(), Start: end - min(uint64(window), end-within.Start), End: end, Known: all.Known}
+		req.Counted = &storage.TimeRange{Start: within.End, End: uint64(f.End.UnixNano())}
 		if end < within.End && len(open) <= maxNamed {
 			req.Hint = anyOf(open)
 			req.Where = req.Hint + " && " + req.Where

@@ -47,6 +47,8 @@ type Request struct {
 	// ask with the condition in that place. A querier that scans spans may cache those errors too.
 	Apart      string `cbor:",omitempty"`
 	Start, End uint64
+	// Counted, if not nil, is a range whose errors the caller has just counted without a Hint. It only saves work.
+	Counted *storage.TimeRange `cbor:",omitempty"`
 	// Refusals selects the refused spans. Without it, errorkind.Refused does. The errors of the inner spans below them count
 	// only with OfRefusals, which leaves out all spans that are neither. See errorkind.IsInner.
 	Refusals   string `cbor:",omitempty"`

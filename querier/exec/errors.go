@@ -47,7 +47,11 @@ func Errors(ctx context.Context, s *view.Set, req *errorcount.Request, reader *e
 	if err := s.Divide(req.Within(), plan.ErrorsCost); err != nil {
 		return nil, err
 	}
-	sources, err := s.WithSpansIn(ctx, req.Within(), snapshot.Encloses)
+	sources, err := s.WithSpansIn(ctx, req.Within(), func(b *storage.Bounds, t storage.TimeRange) bool {
+		// The cached errors of a block cost less than its index.
+		isCached := req.Counted != nil && b.MaxStart >= req.Counted.Start && b.MaxStart < req.Counted.End
+		return snapshot.Encloses(b, t) && !isCached
+	})
 	if err != nil {
 		return nil, err
 	}
