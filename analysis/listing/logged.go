@@ -58,7 +58,7 @@ func (o *FailureOrigin) explain(records []traceql.SpanMatch) {
 	for i := range records {
 		logged := new(spans.Of(&records[i]))
 		message := logged.AsText(semconv.ExceptionMessage)
-		if at := slices.Index(o.unexplained, parentOf(logged)); at >= 0 && message != "" {
+		if at := slices.Index(o.unexplained, logged.AsText("span:parentID")); at >= 0 && message != "" {
 			o.Message = shortened(message)
 			o.unexplained = o.unexplained[at:]
 		}

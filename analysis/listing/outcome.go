@@ -39,7 +39,7 @@ func (r Rules) failures() string {
 }
 
 func (r Rules) query(condition string) string {
-	return fmt.Sprintf("{ %s } | select(%s, span:parentID, span:operation, %s, %s)", condition, origin.Fields, spans.OutcomeFields(r.Derived),
+	return fmt.Sprintf("{ %s } | select(%s, span:operation, %s, %s)", condition, origin.Fields, spans.OutcomeFields(r.Derived),
 		semconv.Fields(semconv.HTTPStatus, semconv.RPCStatus, semconv.Fact{semconv.ErrorType}))
 }
 
@@ -117,7 +117,7 @@ func (r Rules) ofTrace(set *traceql.Spanset, match string) *Outcome {
 		s := &read[i]
 		outcome := r.outcomeOf(s)
 		list[i] = origin.OfMatch(s, outcome)
-		if out.Outcome == "" && strings.Trim(parentOf(s), "0") == "" {
+		if out.Outcome == "" && s.ParentLeft < 0 {
 			out.Outcome = outcome
 			out.Failed = outcome == derived.OutcomeFailed
 			out.Status = statusOf(s)
@@ -166,8 +166,6 @@ func originOf(causes *origin.Trace, read []spans.Span, from int) (last *FailureO
 	}
 	return last
 }
-
-func parentOf(s *spans.Span) string { return s.AsText("span:parentID") }
 
 func statusOf(s *spans.Span) string {
 	switch code := s.Code(); {

@@ -24,7 +24,8 @@ type Span struct {
 	Status    ptrace.StatusCode
 	// Weight is how many spans this one stands for, if a sampler was in front of Clew. It is at least 1.
 	Weight float64
-	// Left and Right are the span's nested set numbers, and ParentLeft is Left of its parent.
+	// Left and Right are the span's nested set numbers, and ParentLeft is Left of its parent. It is -1 for a root,
+	// and 0 if the parent is missing.
 	Left, Right, ParentLeft int64
 }
 
