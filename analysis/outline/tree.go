@@ -9,7 +9,6 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/analysis/origin"
-	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/trace"
@@ -78,13 +77,12 @@ func (n *Node) Duration() time.Duration {
 func (n *Node) IsOrphan() bool { return n.Above == nil && !n.Parent.IsZero() }
 
 // New returns the tree of a trace, with corrected clocks.
-func New(t *trace.Trace, overrules traffic.Overrules) *Tree {
+func New(t *trace.Trace, endingOf origin.Ending) *Tree {
 	var linker trace.Linker
 	links := t.Nodes(nil)
 	parents := linker.Parents(links, t.Less)
 	order, sizes := linker.Preorder(links, parents, t.Less)
 	nodes := make([]Node, len(t.Spans))
-	endingOf := overrules.InTrace(t)
 	var all, roots, orphans []*Node
 	for i, decoded := range trace.DecodeSpans(t, order) {
 		s := &t.Spans[i]

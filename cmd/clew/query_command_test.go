@@ -103,6 +103,50 @@ func TestQueryAndTraceCommands(t *testing.T) {
 	})
 }
 
+func TestCommandsCountErrorsAlike(t *testing.T) {
+	t.Setenv("COLUMNS", "")
+	c := testConfig(t)
+	c.Limits.File = file(t, "single-tenant: {metrics: {outcomes: ['web | limited | 429 => failed']}}")
+	runFor(t, c, func(addr map[string]string) {
+		answered := func(name string, code int, status ptrace.StatusCode) spans.Span {
+			return spans.Span{Name: name, Status: status, Attributes: spans.Attributes{"http.response.status_code": code}}
+		}
+		failed := answered("pay", 502, ptrace.StatusCodeError)
+		traces := []struct {
+			spans  []spans.Span
+			errors int
+		}{
+			{[]spans.Span{failed, failed, answered("find", 404, ptrace.StatusCodeError)}, 2},
+			{[]spans.Span{answered("unmarked", 500, ptrace.StatusCodeUnset)}, 1},
+			{[]spans.Span{failed, answered("limited", 429, ptrace.StatusCodeUnset)}, 2},
+		}
+		batch := spans.New()
+		for n, trace := range traces {
+			for i, s := range trace.spans {
+				s.Trace = spans.TraceID(uint64(0xa1 + n))
+				s.ID = spans.ID(uint64(1 + i))
+				s.Parent = spans.ID(uint64(i))
+				s.Service = "web"
+				s.Kind = ptrace.SpanKindClient
+				s.Start = time.Now().Add(-time.Minute)
+				batch.Add(s)
+			}
+		}
+		send(t, "POST", "http://"+addr["ports.otlp_http"]+"/v1/traces", string(batch.OTLP()), "Content-Type", "application/x-protobuf")
+		for n, trace := range traces {
+			id := fmt.Sprintf("%032x", 0xa1+n)
+			listed, err := clew(t, "query", fmt.Sprintf("{ trace:id = %q }", id), "--url", addr["ports.jaeger"], "-o", "json")
+			if err != nil || !strings.Contains(listed, fmt.Sprintf(`"errors": %d,`, trace.errors)) {
+				t.Errorf("want %d errors: %v\n%s", trace.errors, err, listed)
+			}
+			drawn, err := clew(t, "trace", id, "--url", addr["ports.jaeger"])
+			if err != nil || !strings.Contains(drawn, fmt.Sprintf("1 service, %d error", trace.errors)) {
+				t.Errorf("want %d errors: %v\n%s", trace.errors, err, drawn)
+			}
+		}
+	})
+}
+
 // TestTraceByAddress pastes the address of a page, on a server with a path prefix.
 func TestTraceByAddress(t *testing.T) {
 	c := testConfig(t)

@@ -88,11 +88,11 @@ func (a *llmTrace) shorten(ctx context.Context, whole *trace.Trace, overrules tr
 	if err != nil {
 		return err
 	}
-	tree := outline.New(whole, overrules)
+	tree := outline.New(whole, overrules.InTrace(whole))
 	s := summarize(tree)
 	if selected := len(a.trace.Spans); selected > limit {
 		if a.trace != whole {
-			tree = outline.New(a.trace, overrules)
+			tree = outline.New(a.trace, overrules.InTrace(a.trace))
 		}
 		a.trace = a.trace.Only(s.choose(tree, limit))
 		a.partial = joinClauses(a.partial, fmt.Sprintf("%d of %d spans are left out: repeated siblings, and then the shortest. A TraceQL query selects others",

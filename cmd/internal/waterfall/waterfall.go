@@ -12,6 +12,9 @@ import (
 	"strings"
 	"time"
 
+	"go.opentelemetry.io/collector/pdata/ptrace"
+
+	"github.com/clewtrace/clew/analysis/origin"
 	"github.com/clewtrace/clew/analysis/outline"
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/cmd/internal/status"
@@ -28,6 +31,8 @@ type Options struct {
 	Limit  int         // the most spans to draw; 0 means all, and folds none
 	Focus  *trace.Span // one of the trace's spans to show in detail, or nil
 	Logs   bool        // show the errors and log records of all spans
+	// Outcomes, if not nil, has by their IDs the spans that are not ok under the tenant's rules.
+	Outcomes map[string]derived.Outcome
 }
 
 const (
@@ -57,7 +62,7 @@ type picture struct {
 
 // Draw writes a trace, which must have a span: a summary, the waterfall, and the details of the failed spans.
 func Draw(w io.Writer, t *trace.Trace, o Options) error {
-	p := &picture{Options: o, Tree: outline.New(t, traffic.Overrules{}), out: bufio.NewWriter(w), trace: t, styles: map[string]terminal.Style{}}
+	p := &picture{Options: o, Tree: outline.New(t, endingsIn(t, o.Outcomes)), out: bufio.NewWriter(w), trace: t, styles: map[string]terminal.Style{}}
 	p.measure()
 	p.Choose(p.focus, o.Limit)
 	p.summary()
@@ -70,6 +75,25 @@ func Draw(w io.Writer, t *trace.Trace, o Options) error {
 	p.notes()
 	p.details()
 	return p.out.Flush()
+}
+
+// endingsIn takes the outcomes that are known, except for the spans that share their ID, as those from Zipkin may.
+func endingsIn(t *trace.Trace, known map[string]derived.Outcome) origin.Ending {
+	own := traffic.Overrules{}.InTrace(t)
+	if known == nil {
+		return own
+	}
+	uses := map[trace.SpanID]int{}
+	for i := range t.Spans {
+		uses[t.Spans[i].ID]++
+	}
+	return func(i int, s ptrace.Span) (derived.Outcome, derived.Code) {
+		outcome, code := own(i, s)
+		if id := t.Spans[i].ID; uses[id] == 1 {
+			outcome = cmp.Or(known[id.String()], derived.OutcomeOK)
+		}
+		return outcome, code
+	}
 }
 
 func (p *picture) measure() {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -13,22 +14,26 @@ import (
 	"github.com/clewtrace/clew/analysis/listing"
 )
 
-// maxOutcomes keeps the address of their request below the 8 KiB that proxies commonly allow.
-const maxOutcomes = 100
+// outcomesAtOnce keeps the address of their request below the 8 KiB that proxies commonly allow.
+const outcomesAtOnce = 100
 
-// addOutcomes adds those of the first traces with errors. Tempo's API has none, so they take another request.
+// addOutcomes counts the failed spans of the traces, and says how those with errors have ended. Tempo's API knows only the
+// status of spans, so this takes more requests. The list is complete without them, and an earlier release may lack the route.
 func (o *queryFlags) addOutcomes(ctx context.Context, a *queryAnswer) {
-	byID := map[string]*foundTrace{}
-	var conditions []string
-	for i, found := range a.Traces {
-		if found.Errors > 0 && len(conditions) < maxOutcomes {
-			id := fmt.Sprintf("%032s", found.TraceID)
-			byID[id] = &a.Traces[i]
-			conditions = append(conditions, "trace:id="+strconv.Quote(id))
+	for some := range slices.Chunk(a.Traces, outcomesAtOnce) {
+		if o.readOutcomes(ctx, a, some) != nil {
+			return
 		}
 	}
-	if len(conditions) == 0 {
-		return
+}
+
+func (o *queryFlags) readOutcomes(ctx context.Context, a *queryAnswer, traces []foundTrace) error {
+	byID := map[string]*foundTrace{}
+	var conditions []string
+	for i, found := range traces {
+		id := fmt.Sprintf("%032s", found.TraceID)
+		byID[id] = &traces[i]
+		conditions = append(conditions, "trace:id="+strconv.Quote(id))
 	}
 	v := url.Values{"q": {"{" + strings.Join(conditions, "||") + "}"}, "outcomes": {"true"}, "limit": {strconv.Itoa(len(conditions))}}
 	v.Set("start", a.Start.Format(time.RFC3339Nano))
@@ -36,16 +41,19 @@ func (o *queryFlags) addOutcomes(ctx context.Context, a *queryAnswer) {
 	var got struct {
 		Traces []struct {
 			TraceID string
+			Errors  int
 			Outcome *listing.Outcome
 		}
 	}
-	// The list is complete without them, and a server of an earlier release may lack the route.
-	_ = o.api.call(ctx, http.MethodGet, "/api/clew/search?"+v.Encode(), nil, &got)
+	err := o.api.call(ctx, http.MethodGet, "/api/clew/search?"+v.Encode(), nil, &got)
 	for _, t := range got.Traces {
-		if found := byID[t.TraceID]; found != nil {
+		found := byID[t.TraceID]
+		if found != nil && t.Outcome != nil && found.Errors+t.Errors > 0 {
+			found.Errors = t.Errors
 			found.Outcome = t.Outcome
 		}
 	}
+	return err
 }
 
 // outcomeText says how a request has ended, and where its errors began: "failed 502, cart: no such item".

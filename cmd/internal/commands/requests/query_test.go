@@ -166,7 +166,7 @@ func TestOutcomes(t *testing.T) {
 		"unreadable": "MATCHING SPAN\n",
 	} {
 		address := serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if r.FormValue("q") == `{trace:id="`+id+`"}` {
+			if strings.HasPrefix(r.FormValue("q"), `{trace:id="`+id+`"||`) {
 				fmt.Fprintf(w, `{"traces":[{"traceId":%q,"outcome":%s}]}`, id, outcome)
 				return
 			}

@@ -31,8 +31,8 @@ type foundTrace struct {
 	RootService   string `json:"rootService"`
 	RootName      string `json:"rootName"`
 	Spans         int    `json:"spans"`
-	Errors        int    `json:"errors"`
-	// Outcome is only set for traces with errors.
+	// Errors counts the failed spans. Outcome is only set if there are any, or spans with the status error.
+	Errors  int              `json:"errors"`
 	Outcome *listing.Outcome `json:"outcome,omitempty"`
 	// Matched counts the matching spans. Matches has the first of them.
 	Matched int         `json:"matched"`
@@ -147,7 +147,7 @@ func (o *queryFlags) search(ctx context.Context, q *parsedQuery, a *queryAnswer)
 	for _, t := range got.Traces {
 		a.Traces = append(a.Traces, t.found())
 	}
-	if !listsSpans(q.traceQL) {
+	if !listsSpans(q.traceQL) || o.output == "json" { // a table of spans has no errors
 		o.addOutcomes(ctx, a)
 	}
 	return nil

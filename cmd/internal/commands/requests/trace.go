@@ -19,6 +19,7 @@ import (
 	"github.com/clewtrace/clew/cmd/internal/waterfall"
 	"github.com/clewtrace/clew/frontend/pasted"
 	"github.com/clewtrace/clew/internal/terminal"
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -107,6 +108,7 @@ func (o *traceFlags) run(cmd *cobra.Command, args []string) error {
 		return cmp.Or(o.printOTLP(out, t, exact), exact.err())
 	}
 	o.draw.Screen = terminal.Of(out)
+	o.draw.Outcomes = o.outcomes(cmd.Context(), t.ID)
 	return cmp.Or(waterfall.Draw(out, t, o.draw), exact.err())
 }
 
@@ -156,6 +158,25 @@ func (o *traceFlags) fetch(ctx context.Context, ids []trace.ID) (*trace.Trace, e
 		}
 	}
 	return nil, exactness{}, fmt.Errorf("trace %s was not found: it may not have arrived yet, or have been sampled out, deleted, expired or sent to another tenant", ids[0])
+}
+
+// outcomes returns waterfall.Options.Outcomes, or nil if the server cannot tell all, as one of an earlier release.
+func (o *traceFlags) outcomes(ctx context.Context, id trace.ID) map[string]derived.Outcome {
+	var got struct {
+		Spans []struct {
+			SpanID  string
+			Outcome derived.Outcome
+		}
+	}
+	r, err := o.api.Send(ctx, http.MethodGet, "/api/clew/outcomes?trace="+id.String(), typeJSON, nil)
+	if err != nil || decode(r, &got) != nil || got.Spans == nil || exactnessOf(r.Header, "").Incomplete != "" {
+		return nil
+	}
+	outcomes := map[string]derived.Outcome{}
+	for _, s := range got.Spans {
+		outcomes[s.SpanID] = s.Outcome
+	}
+	return outcomes
 }
 
 // focus returns the span of --span, which must exist, or else one that was named together with the trace.
