@@ -29,7 +29,7 @@ var needed = []struct {
 		OpenTracingErrorKind, OpenTracingErrorObject,
 	}}},
 	{ForPeers, []Fact{DBSystem, RPCSystem, MessagingSystem, PeerService, Callee, CalledHost, CalledPort, ServedHost, ServedPort, Component}},
-	{ForCalls, []Fact{HTTPMethod, URL, Path, Target, UserAgent, ResendCount, Procedure}},
+	{ForCalls, []Fact{HTTPMethod, URL, Path, Target, UserAgent, ResendCount, Procedure, MessageID}},
 	{ForPlaces, []Fact{{
 		ServiceName, ServiceNamespace, ServiceVersion, Environment, OldEnvironment, ImageName, ImageTag, CloudRegion, CloudZone,
 		K8sCluster, K8sNamespace, K8sDeployment, K8sReplicaSet, K8sPod, K8sNode, HostName, HostID, ServiceInstance,

@@ -120,6 +120,8 @@ var (
 	RPCSystem       = Fact{"rpc.system.name", "rpc.system"}
 	MessagingSystem = Fact{"messaging.system"}
 	PeerService     = Fact{"peer.service", "service.peer.name"}
+	// MessageID tells the attempts at one message from other messages.
+	MessageID = Fact{"messaging.message.id", "messaging.kafka.offset", "messaging.kafka.message.offset"}
 	// A client has called CalledHost and CalledPort, and a server was called as ServedHost and ServedPort. A host
 	// may include the port.
 	CalledHost = Fact{"server.address", "net.peer.name", "http.host"}

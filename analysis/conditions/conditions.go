@@ -1,0 +1,196 @@
+// Package conditions decides whether somebody should be woken. It judges the harm at the entries of a fleet, where
+// requests, messages and runs of jobs begin. Package findings explains that harm, and is only minor without it.
+//
+//	read    finds the entries, and counts their minutes        entries.go counts.go
+//	step    applies the rules to the counts, without any I/O   step.go harm.go baseline.go absence.go lag.go
+//	check   reads other spans, which may excuse a condition    excuses.go refutations.go waits.go samples.go
+//
+// [Judge] in judge.go does all three. It keeps nothing between calls: it replays the last hours each time, and the
+// caller passes in the conditions that it has stored. docs/paging.md quotes the numbers.
+package conditions
+
+import (
+	"cmp"
+
+	"github.com/clewtrace/clew/storage/rollups"
+)
+
+// Type says what an entry is.
+type Type string
+
+// The types. They are stored.
+const (
+	// Operation has requests from outside, or from a proxy that names no routes.
+	Operation Type = "operation"
+	// Service is the sum of a service's entry operations. It shows failures that are spread over thin or renamed routes.
+	Service Type = "service"
+	// Consumer is an operation that processes messages, and Queue is what a service takes from one queue.
+	Consumer Type = "consumer"
+	Queue    Type = "queue"
+	// Job is an operation that begins without a caller.
+	Job Type = "job"
+	// Environment is the sum of all entries.
+	Environment Type = "environment"
+)
+
+// Key names an entry. Name is that of its operation or its queue.
+type Key struct {
+	Type      Type   `json:"type"`
+	Service   string `json:"service,omitempty"`
+	Namespace string `json:"namespace,omitempty"`
+	Name      string `json:"name,omitempty"`
+}
+
+func (k Key) node() rollups.Node { return rollups.Node{Name: k.Service, Namespace: k.Namespace} }
+
+func (k Key) compare(o Key) int {
+	return cmp.Or(k.node().Compare(o.node()), cmp.Compare(k.Type, o.Type), cmp.Compare(k.Name, o.Name))
+}
+
+// Signal is a kind of harm. Each is judged by itself, so that a slowdown cannot hide a later outage.
+type Signal string
+
+// The signals. They are stored.
+const (
+	Failed  Signal = "failed"
+	Refused Signal = "refused" // or cancelled
+	Slow    Signal = "slow"
+	Lag     Signal = "lag"
+	Absent  Signal = "absent"
+)
+
+// IsHarm reports whether spans show the signal. Those of the others may only be missing.
+func (s Signal) IsHarm() bool { return s != Lag && s != Absent }
+
+// Excuse says why something that meets a rule wakes nobody. The API has these values.
+type Excuse string
+
+// The excuses.
+const (
+	OneCustomer Excuse = "one_customer"   // one customer's added requests have the harm
+	MadeGood    Excuse = "made_good"      // a later attempt or a fallback has succeeded
+	OnTop       Excuse = "on_top"         // the refused requests take no successful ones away
+	Sampler     Excuse = "sampling"       // only the share of harmed requests has risen, and not their number
+	SteadyWait  Excuse = "steady_wait"    // messages wait, but no longer and longer
+	LostSpans   Excuse = "lost_spans"     // other spans show that the requests go on
+	Renamed     Excuse = "renamed"        // a new entry has the requests
+	Moved       Excuse = "moved"          // another environment has them
+	Recurring   Excuse = "recurring"      // they stopped at this time on two earlier days
+	Unconfirmed Excuse = "unconfirmed"    // the spans may only be late
+	Temporary   Excuse = "temporary_ends" // a temporary environment ends; package findings decides this
+)
+
+// Baseline is what is normal for an entry. A condition freezes it, so that no fault becomes normal while it lasts.
+type Baseline struct {
+	// Harmed is the share of harmed requests. Loss is the same, except that a slow request counts as a fraction.
+	Harmed float64 `json:"harmed,omitempty"`
+	Loss   float64 `json:"loss,omitempty"`
+	// Stored is the number of stored requests behind these shares.
+	Stored float64 `json:"stored,omitempty"`
+	// A request is slow above SlowAbove. These three are seconds.
+	SlowAbove float64 `json:"slowAbove,omitempty"`
+	Median    float64 `json:"median,omitempty"`
+	P95       float64 `json:"p95,omitempty"`
+	// Rate is the requests that an absence expects in a minute. ByProbes is set if only missing probes show it.
+	Rate     float64 `json:"rate,omitempty"`
+	ByProbes bool    `json:"byProbes,omitempty"`
+}
+
+// Condition is one signal of one entry, from when a rule holds until the all-clear. Its JSON is stored with its incident.
+type Condition struct {
+	Key
+	Signal      Signal `json:"signal"`
+	Environment string `json:"environment,omitempty"`
+	// Critical is set if half of the requests are lost. It is never cleared.
+	Critical bool `json:"critical,omitempty"`
+	// Since and Last are the first and the last harmed minute. Returned is the first after the latest pause, or 0.
+	Since    rollups.Minute `json:"since"`
+	Returned rollups.Minute `json:"returned,omitempty"`
+	Last     rollups.Minute `json:"last"`
+	// Fired is the first minute after those that made the rule hold, and Until the first after the all-clear, or 0.
+	Fired rollups.Minute `json:"fired"`
+	Until rollups.Minute `json:"until,omitempty"`
+	// Recovering is set while the harm has stopped. The condition ends once that has lasted for Hold minutes.
+	Recovering bool     `json:"recovering,omitempty"`
+	Hold       int      `json:"hold"`
+	Usual      Baseline `json:"usual"`
+	// Share is that of the harmed requests in its last hour.
+	Share float64 `json:"share,omitempty"`
+	// Expired is set if it has ended by becoming the baseline, and Withdrawn if the missing spans have arrived after all.
+	Expired   bool `json:"expired,omitempty"`
+	Withdrawn bool `json:"withdrawn,omitempty"`
+
+	// Excuse is set if it wakes nobody. Such a condition is not stored, and nor are the other fields.
+	Excuse Excuse `json:"-"`
+	// MayHaveMovedTo is an environment that has gained some of the missing requests.
+	MayHaveMovedTo string `json:"-"`
+	// Figures are by minute, from First on.
+	First   rollups.Minute `json:"-"`
+	Figures []Figure       `json:"-"`
+	// Query is the TraceQL for the requests of the entry, and Selection that for the harmed ones.
+	Query     string `json:"-"`
+	Selection string `json:"-"`
+
+	isKnown bool // the caller has passed it in
+}
+
+// Figure is what a condition has measured in one minute.
+type Figure struct {
+	Requests, Harmed float64
+	// Added is the lost requests beyond the baseline. A slow request counts as a fraction.
+	Added float64
+	// Seconds is the p95 of a slowdown, or the shortest wait of a lag. It is 0 if that is not known.
+	Seconds float64
+}
+
+// IsSame reports whether two values are forms of one condition.
+func (c *Condition) IsSame(o *Condition) bool {
+	return c.Key == o.Key && c.Signal == o.Signal && c.Environment == o.Environment && c.Since == o.Since
+}
+
+// IsOpen reports whether a condition is firing or recovering.
+func (c *Condition) IsOpen() bool { return c.Until == 0 }
+
+// IsFiring reports whether the harm goes on.
+func (c *Condition) IsFiring() bool { return c.IsOpen() && !c.Recovering }
+
+// Onset returns the first minute of the latest harm without a pause.
+func (c *Condition) Onset() rollups.Minute { return max(c.Since, c.Returned) }
+
+// During adds up the figures of the minutes [from, to). Its Seconds are the last that are known.
+func (c *Condition) During(from, to rollups.Minute) (sum Figure) {
+	for i, f := range c.Figures {
+		if m := c.First + rollups.Minute(i); m >= from && m < to {
+			sum.Requests += f.Requests
+			sum.Harmed += f.Harmed
+			sum.Added += f.Added
+			sum.Seconds = cmp.Or(f.Seconds, sum.Seconds)
+		}
+	}
+	return sum
+}
+
+// Settings are what an operator can change. A zero field has its default.
+type Settings struct {
+	// Hold is for how many minutes the harm must have stopped before the all-clear.
+	Hold int
+	// SlowBurn is the smallest added share of harmed requests that fires.
+	SlowBurn float64
+	// Customers are the span attributes that name a customer.
+	Customers []string
+}
+
+// DefaultSettings returns the defaults.
+func DefaultSettings() Settings {
+	return Settings{Hold: 5, SlowBurn: 0.015, Customers: []string{"customer.id", "tenant.id", "enduser.id", "user.id"}}
+}
+
+func (s Settings) withDefaults() Settings {
+	defaults := DefaultSettings()
+	s.Hold = cmp.Or(s.Hold, defaults.Hold)
+	s.SlowBurn = cmp.Or(s.SlowBurn, defaults.SlowBurn)
+	if s.Customers == nil {
+		s.Customers = defaults.Customers
+	}
+	return s
+}

@@ -1,0 +1,194 @@
+package conditions
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"strings"
+
+	"go.opentelemetry.io/collector/pdata/ptrace"
+
+	"github.com/clewtrace/clew/analysis/spans"
+	"github.com/clewtrace/clew/analysis/traffic"
+	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/semconv"
+)
+
+// Counts cannot tell whose requests are harmed, or whether a failure was the last word. A sample of traces can. Each excuse
+// discounts the counts, and the rules then judge them again.
+
+const (
+	// checkedMinutes are the last harmed minutes of a condition, whose traces are read.
+	checkedMinutes = 10
+	// A customer is discounted if it has customerShare of the harm, and twice its usual share of the requests.
+	customerShare = 0.5
+)
+
+// harmCheck has the minutes [from, to) of a condition whose traces are read, and a sample of its harmed requests in them.
+type harmCheck struct {
+	*judge
+	entry     *Entry
+	condition *Condition
+	from, to  int
+	harmed    []traceql.TraceMatch
+}
+
+// checkHarm returns a condition with its excuse, or what remains of it. One that cannot be checked fires.
+func (j *judge) checkHarm(ctx context.Context, e *Entry, c *Condition) *Condition {
+	if c.isKnown || c.Excuse != "" || c.Type == Job || !j.mayCheck() {
+		return c
+	}
+	h := &harmCheck{judge: j, entry: e, condition: c, to: e.index(c.Last) + 1}
+	h.from = max(e.index(c.Onset()), h.to-checkedMinutes, 0)
+	during := c.During(e.minute(h.from), e.minute(h.to))
+	stored := during.Harmed / during.Requests * e.sum(h.from, h.to, storedRequests)
+	var err error
+	query := j.requestsOf(c.Key, j.harmedBy(c)) + " | select(kind, span:parentID, " + semconv.Fields(semconv.MessageID) + ")"
+	if h.harmed, err = j.sample(ctx, query, h.within(h.from, h.to), sampledTraces, stored); err != nil || len(h.harmed) == 0 {
+		return c
+	}
+	if c = h.judgeAgain(h.withoutMadeGood(ctx), MadeGood); c.Excuse == "" {
+		c = h.judgeAgain(h.withoutCustomer(ctx, during), OneCustomer)
+	}
+	return c
+}
+
+func (h *harmCheck) within(from, to int) storage.TimeRange {
+	return timeRange(h.entry.minute(from), h.entry.minute(to))
+}
+
+// around is within for all spans of the traces.
+func (h *harmCheck) around(from, to int) storage.TimeRange {
+	return h.within(from-checkedMinutes, to+checkedMinutes)
+}
+
+// judgeAgain returns what remains of the condition after a discount, which may be nil.
+func (h *harmCheck) judgeAgain(d *discount, excuse Excuse) *Condition {
+	c := h.condition
+	if d == nil {
+		return c
+	}
+	d.from = h.entry.index(c.Since) - 1
+	d.to = h.to + 1
+	discounted := *h.entry
+	discounted.discount = d
+	for _, rest := range h.step(&discounted, c.Signal) {
+		if rest.Excuse == "" && !rest.isKnown && rest.Since <= c.Last && rest.Last >= c.Since {
+			return rest
+		}
+	}
+	c.Excuse = excuse
+	return c
+}
+
+// withoutMadeGood discounts the failures of messages that succeed on a later attempt, and those of calls in a request
+// that succeeds, as after a proxy's retry. It returns nil if there are none.
+func (h *harmCheck) withoutMadeGood(ctx context.Context) *discount {
+	if h.condition.Signal == Slow {
+		return nil
+	}
+	fields := "kind, resource.service.name, span:operation, span:parentID, " + spans.OutcomeFields(h.Rules.Derived) + ", " + semconv.Fields(semconv.MessageID)
+	traces, err := h.spansIn(ctx, idsOf(h.harmed), h.around(h.from, h.to), "nestedSetParent < 0 || kind = consumer || kind = producer", fields)
+	var failures, lost float64
+	for i := range h.harmed {
+		others := traces[h.harmed[i].ID]
+		for _, failed := range spansOf(&h.harmed[i]) {
+			failures++
+			if !slices.ContainsFunc(others, func(s spans.Span) bool { return makesGood(&s, &failed, others) }) {
+				lost++
+			}
+		}
+	}
+	if err != nil || lost == failures {
+		return nil
+	}
+	return &discount{harm: lost / failures, requests: 1}
+}
+
+// makesGood reports whether a span of a trace shows that a failed one did no harm.
+func makesGood(s, failed *spans.Span, trace []spans.Span) bool {
+	parent := s.AsText("span:parentID")
+	if s.ID == failed.ID || !s.Outcome().IsSuccess() {
+		return false
+	}
+	if failed.Kind != ptrace.SpanKindConsumer {
+		isRoot := strings.Trim(parent, "0") == "" && s.Kind == ptrace.SpanKindServer
+		return isRoot && s.Code() == 0 && s.Start <= failed.Start && s.End >= failed.End
+	}
+	// The messages of a batch share their parent too.
+	message := messageOf(failed)
+	isOneMessage := message != "" || slices.ContainsFunc(trace, func(p spans.Span) bool { return p.Kind == ptrace.SpanKindProducer && p.ID.String() == parent })
+	isAttempt := parent == failed.AsText("span:parentID") && s.Name == failed.Name && messageOf(s) == message
+	return isOneMessage && isAttempt && s.Start >= failed.End && s.Service == failed.Service
+}
+
+func messageOf(s *spans.Span) (id string) {
+	for _, key := range semconv.MessageID {
+		id += s.AsText(key)
+	}
+	return id
+}
+
+// customer is a value of an attribute.
+type customer struct{ attribute, value string }
+
+// withoutCustomer scales the requests of one customer down to its usual share. So a regular customer who fails still
+// fires, even if it retries. It returns nil if no customer stands out.
+func (h *harmCheck) withoutCustomer(ctx context.Context, during Figure) *discount {
+	ofHarm := h.sharesIn(ctx, h.harmed, h.from, h.to)
+	maps.DeleteFunc(ofHarm, func(_ customer, share float64) bool { return share < customerShare })
+	if len(ofHarm) == 0 {
+		return nil
+	}
+	before := h.entry.index(h.condition.Since) - 1
+	usual := h.sharesOfRequests(ctx, before-recentMinutes, before)
+	now := h.sharesOfRequests(ctx, h.from, h.to)
+	if len(usual) == 0 || len(now) == 0 {
+		return nil
+	}
+	var best *discount
+	for _, c := range slices.SortedFunc(maps.Keys(ofHarm), func(a, b customer) int { return cmp.Compare(a.attribute+a.value, b.attribute+b.value) }) {
+		share := max(now[c], ofHarm[c]*during.Harmed/during.Requests)
+		if share < 2*usual[c] || share >= 1 {
+			continue
+		}
+		kept := usual[c] * (1 - share) / (share * (1 - usual[c]))
+		d := &discount{harm: 1 - (1-kept)*ofHarm[c], requests: 1 - (1-kept)*share}
+		if best == nil || d.harm < best.harm {
+			best = d
+		}
+	}
+	return best
+}
+
+func (h *harmCheck) sharesOfRequests(ctx context.Context, from, to int) map[customer]float64 {
+	query := h.requestsOf(h.condition.Key, "")
+	sample, _ := h.sample(ctx, query, h.within(from, to), sampledTraces, h.entry.sum(from, to, storedRequests))
+	return h.sharesIn(ctx, sample, from, to)
+}
+
+// sharesIn returns the share that each customer has of some traces. Any span of a trace may name it. The result is
+// empty if they cannot be read.
+func (h *harmCheck) sharesIn(ctx context.Context, sample []traceql.TraceMatch, from, to int) map[customer]float64 {
+	keys := semconv.Fact(h.Settings.Customers)
+	var named []string
+	for _, key := range keys {
+		named = append(named, "span."+semconv.Quoted(key)+" != nil")
+	}
+	if len(named) == 0 {
+		return nil
+	}
+	traces, _ := h.spansIn(ctx, idsOf(sample), h.around(from, to), traffic.Or(named...), semconv.Fields(keys))
+	shares := map[customer]float64{}
+	for _, all := range traces {
+		for _, key := range keys {
+			if at := slices.IndexFunc(all, func(s spans.Span) bool { return s.AsText(key) != "" }); at >= 0 {
+				// Instrumentations record a header as an array of one.
+				shares[customer{key, strings.Trim(all[at].AsText(key), `[]"`)}] += 1 / float64(len(sample))
+			}
+		}
+	}
+	return shares
+}
