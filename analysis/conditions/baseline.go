@@ -25,6 +25,9 @@ const (
 // floor is the baseline of failures where there is no better one. It is exact, as if it came from very many requests.
 var floor = Baseline{Harmed: maxUsualFailures, Loss: maxUsualFailures, Stored: 1e6}
 
+// IsFloor reports whether a baseline was not measured, or was too bad to be normal.
+func (b Baseline) IsFloor() bool { return b == floor }
+
 // baseline returns nil if a signal has none.
 func (h *harmRule) baseline(now int) *Baseline {
 	age := now - h.born

@@ -13,6 +13,7 @@ import (
 	"cmp"
 
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/tenant/limits"
 )
 
 // Type says what an entry is.
@@ -180,17 +181,14 @@ type Settings struct {
 	Customers []string
 }
 
-// DefaultSettings returns the defaults.
-func DefaultSettings() Settings {
-	return Settings{Hold: 5, SlowBurn: 0.015, Customers: []string{"customer.id", "tenant.id", "enduser.id", "user.id"}}
-}
+const defaultHold = 5
 
 func (s Settings) withDefaults() Settings {
-	defaults := DefaultSettings()
-	s.Hold = cmp.Or(s.Hold, defaults.Hold)
+	defaults := limits.DefaultFindings()
+	s.Hold = cmp.Or(s.Hold, defaultHold)
 	s.SlowBurn = cmp.Or(s.SlowBurn, defaults.SlowBurn)
 	if s.Customers == nil {
-		s.Customers = defaults.Customers
+		s.Customers = defaults.CustomerAttributes
 	}
 	return s
 }

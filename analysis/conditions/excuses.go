@@ -13,6 +13,7 @@ import (
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/semconv"
 )
 
@@ -45,7 +46,7 @@ func (j *judge) checkHarm(ctx context.Context, e *Entry, c *Condition) *Conditio
 	during := c.During(e.minute(h.from), e.minute(h.to))
 	stored := during.Harmed / during.Requests * e.sum(h.from, h.to, storedRequests)
 	var err error
-	query := j.requestsOf(c.Key, j.harmedBy(c)) + " | select(kind, span:parentID, " + semconv.Fields(semconv.MessageID) + ")"
+	query := j.requestsOf(c.Key, j.harmedBy(c)) + " | select(kind, resource.service.name, span:parentID, " + semconv.Fields(semconv.MessageID) + ")"
 	if h.harmed, err = j.sample(ctx, query, h.within(h.from, h.to), sampledTraces, stored); err != nil || len(h.harmed) == 0 {
 		return c
 	}
@@ -89,7 +90,7 @@ func (h *harmCheck) withoutMadeGood(ctx context.Context) *discount {
 	if h.condition.Signal == Slow {
 		return nil
 	}
-	fields := "kind, resource.service.name, span:operation, span:parentID, " + spans.OutcomeFields(h.Rules.Derived) + ", " + semconv.Fields(semconv.MessageID)
+	fields := "kind, resource.service.name, span:parentID, " + spans.OutcomeFields(h.Rules.Derived) + ", " + semconv.Fields(semconv.MessageID)
 	traces, err := h.spansIn(ctx, idsOf(h.harmed), h.around(h.from, h.to), "nestedSetParent < 0 || kind = consumer || kind = producer", fields)
 	var failures, lost float64
 	for i := range h.harmed {
@@ -110,7 +111,7 @@ func (h *harmCheck) withoutMadeGood(ctx context.Context) *discount {
 // makesGood reports whether a span of a trace shows that a failed one did no harm.
 func makesGood(s, failed *spans.Span, trace []spans.Span) bool {
 	parent := s.AsText("span:parentID")
-	if s.ID == failed.ID || !s.Outcome().IsSuccess() {
+	if s.ID == failed.ID || s.Outcome() != derived.OutcomeOK && s.Outcome() != derived.OutcomeUnknown {
 		return false
 	}
 	if failed.Kind != ptrace.SpanKindConsumer {

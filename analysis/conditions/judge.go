@@ -60,6 +60,8 @@ type Answer struct {
 	Unread error
 	// Involved has the services of the conditions, and those that they call.
 	Involved []string
+	// Services has all that have spans.
+	Services traffic.Namespaces
 }
 
 // judge answers one request.
@@ -105,6 +107,7 @@ func Judge(ctx context.Context, source spans.Counter, id tenant.ID, r Request) (
 		}
 		j.addQueries(c)
 	}
+	j.Services = j.survey.namespaces
 	j.Involved = j.survey.calleesOf(names)
 	return &j.Answer, nil
 }

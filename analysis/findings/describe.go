@@ -26,6 +26,7 @@ func (g *group) finding() *Finding {
 	if !g.ongoing {
 		f.Until = g.line.time(g.to).UnixMilli()
 	}
+	f.Conditions = g.storedConditions()
 	f.Down = g.silence() != nil && !lead.everything
 	f.EndsEnvironment = g.ending >= endsAnyway
 	own := g.own()

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/clewtrace/clew/analysis/conditions"
 	"github.com/clewtrace/clew/analysis/findings/tally"
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -24,12 +25,7 @@ type Environment struct {
 
 // Others tells about the other environments of a tenant. It is asked only after something has changed.
 type Others interface {
-	// Source answers for all environments.
-	rollups.Source
-	// Includes reports whether the source of the request has the spans of a service in an environment.
-	Includes(environment, service string) bool
-	// MayTakeCalls reports whether the calls of the request's environment can move to another.
-	MayTakeCalls(environment string) bool
+	conditions.Others
 	// IsTemporary reports whether the request's environment is expected to end.
 	IsTemporary(context.Context) (bool, error)
 }
@@ -198,16 +194,13 @@ func (f *finder) ended(ctx context.Context, fl *fleet, end *episode, parts []*gr
 	isTemporary := f.isTemporary(ctx)
 	isAlone := (isTemporary || end.everything) && f.othersGoOn(ctx, fl, end.from, end.to)
 	if isAlone && isTemporary || end.everything && len(parts) > 1 {
-		all := &group{fleet: fl, line: fl.line, members: []*episode{end}, from: end.from, to: end.to, ongoing: end.ongoing}
+		all := &group{fleet: fl, line: fl.line, members: []*episode{end}, from: end.from, to: end.to, ongoing: end.ongoing, severity: Minor}
 		all.weigh()
 		parts = append([]*group{all}, parts...)
 	}
 	g := joined(parts)
 	g.environment = f.request.Environment.Name
 	g.ending = endsAnyway
-	if g.lead() == end && !isTemporary && IsNamedLikeProduction(g.environment) {
-		g.setSeverity(Critical)
-	}
 	if !isAlone || g.lead() != end {
 		return g
 	}
@@ -217,12 +210,11 @@ func (f *finder) ended(ctx context.Context, fl *fleet, end *episode, parts []*gr
 		g.ending = endsAsPlanned
 		g.to = over
 		g.ongoing = false
-		g.setSeverity(Minor)
-	case isTemporary:
-		if end.ongoing {
-			g.ending = endsAsPlanned
-		}
-		g.setSeverity(Minor)
+	case isTemporary && end.ongoing:
+		g.ending = endsAsPlanned
+	}
+	if isTemporary {
+		g.excuse = conditions.Temporary
 	}
 	return g
 }
@@ -251,34 +243,23 @@ func (f *finder) withPossibleEnd(ctx context.Context, fl *fleet, groups []*group
 		g.ending = mayEnd
 	}
 	if f.isTemporary(ctx) && f.othersGoOn(ctx, fl, g.since(), fl.line.steps) {
-		g.setSeverity(Minor)
+		g.excuse = conditions.Temporary
 	}
 	return append(rest, g)
 }
 
-// joined makes all groups symptoms of the first, which gets the earliest start and the highest severity.
+// joined makes all groups symptoms of the first, which gets the earliest start.
 func joined(groups []*group) *group {
 	g := groups[0]
 	if len(groups) == 1 {
 		return g
 	}
-	severity := g.severity
 	for _, o := range groups[1:] {
 		g.symptoms = append(g.symptoms, slices.DeleteFunc(o.episodes(), func(e *episode) bool { return e == g.lead() })...)
 		g.from = min(g.from, o.since())
-		if o.severity == Critical || severity == Minor {
-			severity = o.severity
-		}
 	}
 	g.weigh()
-	g.setSeverity(severity)
 	return g
-}
-
-func (g *group) setSeverity(s Severity) {
-	g.severity = s
-	g.noticed = s != Minor
-	g.standing = standing{rank: g.rank(), score: g.harm.score()}
 }
 
 // isTemporary reports whether the environment is known to be temporary.

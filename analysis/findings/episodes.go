@@ -35,6 +35,7 @@ type episode struct {
 	wait       *Change // of answered calls
 	suspect    bool    // trace clears it if it confirms the change
 	stray      bool
+	fires      bool // it shows a condition, so no stage may drop it
 
 	// Set by look, which chooses the episodes of a window.
 

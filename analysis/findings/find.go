@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clewtrace/clew/analysis/conditions"
 	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/internal/listsort"
@@ -41,6 +42,10 @@ type Request struct {
 	Environment Environment
 	// Rules decide the roles of spans.
 	Rules traffic.Rules
+	// Paging has the settings for conditions.
+	Paging conditions.Settings
+	// Judged, if not nil, is the result of Judge for this request.
+	Judged *Judgement
 	// Count, if set, is a finding whose new form gets Counted. It needs Causes.
 	Count *Finding
 
@@ -51,11 +56,15 @@ type Request struct {
 	Gaps []Period
 	// Ongoing are findings that may still go on at End, or have just ended. They would otherwise become their own baseline.
 	Ongoing []*Finding
+	// Known are the conditions of earlier answers.
+	Known []conditions.Condition
 	// SkipHourly leaves out the ongoing findings that only steps of an hour show.
 	SkipHourly bool
 	// Followed is the End of the last request, if the caller has kept its findings and will ask again. An incident
 	// in Ongoing that had ended by then is left out until its Aftermath has passed, which gives it its final form.
 	Followed time.Time
+	// IsBackground is set if the caller follows the conditions, and so needs them even if nothing can be explained.
+	IsBackground bool
 	// Checked is set if the answer at Followed was not Unchecked. No traces are then read again for a faint change
 	// that they did not confirm.
 	Checked bool
@@ -71,6 +80,10 @@ type Answer struct {
 	Unchecked bool
 	// Failed has the environments whose detection has not finished, and why. Package incidents sets it.
 	Failed map[string]error
+	// Conditions are those of the newest minutes that wake somebody, and the known ones in their present form.
+	Conditions []conditions.Condition
+	// Unjudged is set if some conditions could not be judged, so that a page may be missing.
+	Unjudged error
 	// Strangers has the services in which traces show trouble, and whose spans the source lacks.
 	Strangers []Stranger
 }
@@ -103,24 +116,38 @@ type finder struct {
 	from, to rollups.Minute // of the request
 	now      time.Time      // Request.Now, or else when Find was called
 	looked   map[window][]*group
+	// judged has the conditions of the newest minutes, and earlier those around the starts of older episodes.
+	judged  *Judgement
+	earlier []*Judgement
+	// newest is the fleet of the newest minutes, or nil.
+	newest *fleet
 	// partialReads counts the answers of rollups that lacked a source.
 	partialReads int
 }
 
-// Find answers a request. It fails only if the newest rollups cannot be read. Other failures are reported in
-// Answer.Lacks.
+// Find answers a request. It fails only if it can neither judge nor explain the newest minutes. Other failures are
+// reported in Answer.Lacks.
 func Find(ctx context.Context, source spans.Counter, id tenant.ID, r Request) (*Answer, error) {
 	all := minutesOf(Period{r.Start, r.End})
 	f := &finder{source: source, tenant: id, Answer: &Answer{Findings: []*Finding{}}, request: r, from: all.from, to: all.to, looked: map[window][]*group{}}
 	f.now = cmp.Or(r.Now, time.Now())
+	if r.Judged == nil {
+		r.Judged = Judge(ctx, source, id, r)
+	}
+	f.useJudgement(ctx, r.Judged)
 	groups, err := f.incidents(ctx)
-	if err != nil {
+	if err != nil && (f.Unjudged != nil || !r.IsBackground && len(f.judged.Conditions) == 0) {
 		return nil, err
+	}
+	if err != nil {
+		f.Unchecked = true
+		f.Lacks.Add(NewLack(LackNotExamined, "minor incidents and causes were not looked for").Because(Reason(ctx, err)))
 	}
 	for _, g := range groups {
 		if f.wants(g) && !f.mayBeUnread(g) {
 			found := g.finding()
 			found.Standing, found.Hourly = Standing{g.standing.rank, g.score, g.above}, g.line.step > 1
+			found.WhyMinor = f.whyMinor(g)
 			f.Findings = append(f.Findings, found)
 		}
 	}
@@ -138,6 +165,9 @@ func Find(ctx context.Context, source spans.Counter, id tenant.ID, r Request) (*
 		found.Details = details(found)
 		found.Summary = summary(found, r.End)
 	}
+	f.Findings = append(f.Findings, f.provisional(ctx, groups)...)
+	listsort.Stable(f.Findings, ByHarm)
+	f.Cut()
 	return f.Answer, nil
 }
 

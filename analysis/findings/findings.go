@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clewtrace/clew/analysis/conditions"
 	"github.com/clewtrace/clew/analysis/differences"
 )
 
@@ -67,6 +68,10 @@ type Finding struct {
 
 	Severity Severity `json:"severity"`
 	Kind     Kind     `json:"kind"`
+	// WhyMinor says why a minor incident wakes nobody.
+	WhyMinor *WhyMinor `json:"whyMinor,omitempty"`
+	// Unexplained is set if requests are harmed, and no cause was found. Service is then the one that they enter.
+	Unexplained bool `json:"unexplained,omitempty"`
 	// Service and Dependency say where the problem is. The blame is on Dependency if there is one, and Service is then
 	// its caller. If several callers wait for one callee, Service is the callee.
 	Service string `json:"service"`
@@ -144,6 +149,9 @@ type Finding struct {
 	// Sidecars has the service for each name under which a sidecar of Services reports.
 	Sidecars map[string]string `json:"-"`
 	Standing Standing          `json:"-"`
+	// Conditions are those that give it its severity. Provisional is set if it has nothing but what they show.
+	Conditions  []conditions.Condition `json:"-"`
+	Provisional bool                   `json:"-"`
 	// Hourly is set if only steps of an hour show the finding.
 	Hourly bool `json:"-"`
 	// OngoingTitle is set once the finding has ended, for SoFar.
@@ -171,6 +179,17 @@ type Standing struct {
 // Ended returns the standing of a finding that has ended without being measured again.
 func (s Standing) Ended() Standing {
 	s.Rank = max(s.Rank, endedRank)
+	return s
+}
+
+// Raised returns the standing of a finding that is no longer Minor.
+func (s Standing) Raised() Standing {
+	switch s.Rank {
+	case noticedRank, minorRank:
+		s.Rank = ongoingRank
+	case endedMinorRank:
+		s.Rank = endedRank
+	}
 	return s
 }
 

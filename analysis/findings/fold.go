@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/clewtrace/clew/analysis/conditions"
 	"github.com/clewtrace/clew/analysis/findings/tally"
 	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/derived"
@@ -27,9 +28,12 @@ type group struct {
 	// harm is the sum of the other two.
 	harm, ofUsers, inBackground Harm
 
-	traced   bool // traces have shown the harm
-	severity Severity
-	noticed  bool // somebody would notice it, even if it is Minor
+	traced  bool // traces have shown the harm
+	noticed bool // somebody would notice it, even if it is Minor
+	// conditions are those that it explains, and excuse says why none of them wakes anybody.
+	conditions []*conditions.Condition
+	excuse     conditions.Excuse
+	severity   Severity
 	standing
 
 	ending      ending
@@ -82,6 +86,9 @@ func (g *group) services() (nodes []rollups.Node) {
 	for _, e := range slices.Concat(g.episodes(), g.sharedCallers) {
 		nodes = append(nodes, nodeOf(e.service), e.callee, e.dependency)
 	}
+	for _, c := range g.conditions {
+		nodes = append(nodes, nodeOf(g.fleet.namespaces.Service(c.Service, c.Namespace)))
+	}
 	return slices.DeleteFunc(nodes, func(n rollups.Node) bool { return n.Kind != rollups.Service || n.Name == "" })
 }
 
@@ -102,7 +109,7 @@ func (fl *fleet) group(episodes []*episode) (groups []*group) {
 			return e.isOfSame(lead) && e.overlaps(lead) && (g.ongoing || !e.ongoing) && !e.escalates(lead) && !lead.escalates(e) && !fl.areTwoFaults(e, lead)
 		})
 		if i < 0 {
-			i, groups = len(groups), append(groups, &group{fleet: fl, line: fl.line, from: e.from, to: e.to, ongoing: e.ongoing})
+			i, groups = len(groups), append(groups, &group{fleet: fl, line: fl.line, from: e.from, to: e.to, ongoing: e.ongoing, severity: Minor})
 		}
 		groupOf[e], groups[i].members = groups[i], append(groups[i].members, e)
 		if g := groups[i]; e.wording != "" && e.from < g.from && g.from-e.from <= maxGapSteps && fl.onsetOf(e).isAbrupt {
@@ -180,7 +187,7 @@ func merged(groups []*group) (incidents []*group) {
 // shareCallers finds the episodes of other groups that each group has a part in, and weighs those groups again.
 func shareCallers(groups []*group) {
 	for _, g := range groups {
-		if g.severity == Minor && !g.noticed {
+		if !g.noticed {
 			continue
 		}
 		reached := g.reachedSpans()

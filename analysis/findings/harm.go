@@ -279,29 +279,18 @@ func (e *episode) sampledLosses(calls []*span, all *tally.Calls) float64 {
 	return 0
 }
 
-// fatality returns the share of the requests with a failed call of an episode that fail themselves.
-func (g *group) fatality(e *episode) float64 {
-	if !g.traced && g.isAtEntryPoint(e) {
-		return 1
-	}
-	calls := g.sampleOf(e)
-	lost, _ := entriesOf(calls, (*span).failsEntry)
-	return float64(len(lost)) / float64(max(len(requestsOf(calls)), 1))
-}
-
 func weighAll(groups []*group) {
 	for _, g := range groups {
 		g.weigh()
 	}
 }
 
-// weigh sets the harm and the severity of a group.
+// weigh sets the harm of a group.
 //
 // The episodes of one service and depth cover different requests, so their harm adds up. Those of different
 // services cover the same requests, so the largest sum counts. The entry points of all services are one depth.
 func (g *group) weigh() {
 	if g.lead().stray {
-		g.severity = Minor
 		return
 	}
 	type level struct {
@@ -350,7 +339,7 @@ func (g *group) weigh() {
 	g.inBackground.background = 1
 	g.harm = g.ofUsers
 	g.harm.add(&g.inBackground)
-	g.judge()
+	g.noticed = g.lead().what() != Silent && (g.harm.Lost >= 1 || g.harm.delay() >= noticeable || g.lead().isSurge())
 }
 
 // sumOfUnrelated adds up the harm of those episodes of a kind whose requests have no calls of each other.

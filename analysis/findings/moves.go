@@ -22,9 +22,9 @@ func MaxPause(from, to string) int {
 	return moveMinutes
 }
 
-// withoutMoved drops the silences, changes of traffic and lags whose calls have moved to or from another environment.
+// withoutMoved drops the silences and the changes of traffic whose calls have moved to or from another environment.
 func (f *finder) withoutMoved(ctx context.Context, fl *fleet, episodes []*episode) []*episode {
-	candidates := slices.DeleteFunc(slices.Clone(episodes), func(e *episode) bool { return !e.isCount() || e.what() == Calls })
+	candidates := slices.DeleteFunc(slices.Clone(episodes), func(e *episode) bool { return e.fires || !e.isFall() && !e.isSurge() })
 	if f.request.Environment.Others == nil || len(candidates) == 0 {
 		return episodes
 	}
@@ -49,9 +49,6 @@ func (fl *fleet) servicesOf(episodes []*episode) (names []string) {
 			return nil
 		}
 		names = append(names, e.service.Name)
-		for _, producer := range fl.producers[e.dependency] {
-			names = append(names, producer.service.Name)
-		}
 	}
 	slices.Sort(names)
 	return slices.Compact(names)
@@ -71,10 +68,7 @@ type moves struct {
 
 // explain reports whether a move explains an episode.
 func (m *moves) explain(ctx context.Context, e *episode) bool {
-	switch {
-	case e.what() == Lag:
-		return m.explainsLag(e)
-	case e.period > 1:
+	if e.period > 1 {
 		return m.explainsMissedRuns(ctx, e)
 	}
 	c := comparison{own: m.fleet.countsOf(e.subject), baseline: e.baselineSteps, from: e.from, to: min(e.to, m.fleet.line.completeSteps())}
@@ -200,36 +194,6 @@ func (m *moves) isDaily(ctx context.Context, e *episode, onset comparison, names
 		copy(calls[onset.from:], calls[onset.from+slackMinutes:])
 	}
 	return onset.isOffset(then, names, 0.5)
-}
-
-// explainsLag reports whether other environments take as many messages more than they send as seem to wait.
-func (m *moves) explainsLag(e *episode) bool {
-	line := m.fleet.line
-	producers := m.fleet.producers[e.dependency]
-	taken := line.byEnvironment(m.today, func(k *rollups.Key) bool {
-		return k.Service == e.service.Name && kindOf(k) == kindConsumer && k.Role == derived.RoleRequest && m.isElsewhere(k)
-	})
-	sent := line.byEnvironment(m.today, func(k *rollups.Key) bool {
-		sends := func(p *subject) bool { return p.service.Name == k.Service }
-		return k.Kind == kindProducer && slices.ContainsFunc(producers, sends) && m.isElsewhere(k)
-	})
-	in := line.countsOf(producers...).calls
-	out := line.countsOf(e.subject).calls
-	peak := comparison{baseline: e.baselineSteps, from: e.from, to: e.from + 1}
-	for c := peak; c.to <= e.to; c.to++ {
-		if c.change(in)-c.change(out) > peak.change(in)-peak.change(out) {
-			peak = c
-		}
-	}
-	var surplus float64
-	for _, calls := range taken {
-		surplus += peak.change(calls)
-	}
-	for _, calls := range sent {
-		surplus -= peak.change(calls)
-	}
-	backlog := peak.change(in) - peak.change(out)
-	return surplus >= backlog/2 && surplus <= maxMovedShare*backlog
 }
 
 // explainsMissedRuns reports whether a periodic job runs in another environment instead.

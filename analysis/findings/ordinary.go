@@ -23,14 +23,12 @@ func forHistory(ctx context.Context) (context.Context, context.CancelFunc) {
 }
 
 // withoutUsual drops the episodes that also happened at the same time yesterday or last week. Failures are
-// dropped only if they happened on each of these days that has data, and an outage never is.
+// dropped only if they happened on each of these days that has data, and an outage never is. Nor is an episode
+// that fires, or one beside it.
 func (f *finder) withoutUsual(ctx context.Context, fl *fleet, episodes []*episode) []*episode {
 	var services []string
 	for _, e := range episodes {
 		services = append(services, e.service.Name)
-		for _, producer := range fl.producers[e.dependency] {
-			services = append(services, producer.service.Name)
-		}
 	}
 	if slices.Sort(services); len(services) == 0 {
 		return episodes
@@ -57,7 +55,11 @@ func (f *finder) withoutUsual(ctx context.Context, fl *fleet, episodes []*episod
 			}
 		}
 	}
+	firing := slices.DeleteFunc(slices.Clone(episodes), func(e *episode) bool { return !e.fires })
 	return slices.DeleteFunc(episodes, func(e *episode) bool {
+		if slices.ContainsFunc(firing, e.overlaps) {
+			return false
+		}
 		return same[e] && (e.what() != Errors || !different[e] && e.during.Share(tally.Failed) < outageShare)
 	})
 }
@@ -68,13 +70,8 @@ func (fl *fleet) had(e *episode, slack int) (happened, known bool) {
 	id := e.identity
 	id.part = part{}
 	s := fl.find(id, e.role)
-	if s == nil || e.isStatus() {
+	if s == nil || e.isStatus() || e.what() == Lag {
 		return false, false
-	}
-	if e.what() == Lag {
-		return slices.ContainsFunc(fl.lagEpisodes(s), func(o *episode) bool {
-			return o.from <= e.from+slack && o.to >= e.to-slack && slices.Max(o.values[o.from:o.to]) >= usualShare*e.now
-		}), true
 	}
 	c := fl.countsOf(s)
 	if e.isCount() && firstPositive(c.calls) >= e.from-slack { // it may not have existed yet
@@ -250,5 +247,5 @@ func (fl *fleet) isOrdinary(call *span, e *episode) bool {
 }
 
 func withoutOrdinary(episodes []*episode) []*episode {
-	return slices.DeleteFunc(episodes, func(e *episode) bool { return e.ordinary })
+	return slices.DeleteFunc(episodes, func(e *episode) bool { return e.ordinary && !e.fires })
 }

@@ -2,11 +2,13 @@ package findings
 
 import (
 	"context"
+	"errors"
 	"math"
 	"slices"
 
 	"github.com/clewtrace/clew/analysis/findings/tally"
 	"github.com/clewtrace/clew/analysis/significance"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 )
@@ -31,6 +33,9 @@ func (f *finder) screen(ctx context.Context, line *timeline, withAttributes bool
 		return nil, nil, err
 	}
 	marked := map[string]bool{}
+	for _, name := range f.judged.Involved {
+		marked[name] = true
+	}
 	if withAttributes {
 		if err := f.screenStatuses(ctx, fl, marked); err != nil {
 			f.Lacks.Add(NewLack(LackCheckFailed, "status codes were not checked").Because(Reason(ctx, err)))
@@ -77,15 +82,6 @@ func (fl *fleet) screen(marked map[string]bool) {
 		name, changed := sv.whole.service.Name, func(s *subject) bool { return fl.countsOf(s).changed(exposure) }
 		marked[name] = marked[name] || changed(sv.whole) || slices.ContainsFunc(sv.operations, changed) || slices.ContainsFunc(sv.peers, changed)
 		marked[name] = marked[name] || sv.withWaits != nil && changed(sv.withWaits)
-	}
-	for _, s := range fl.consumers {
-		in, out := fl.line.countsOf(fl.producers[s.dependency]...), fl.line.countsOf(s)
-		for step := range in.calls {
-			marked[s.service.Name] = marked[s.service.Name] || in.calls[step]-out.calls[step] >= minBacklog/2
-		}
-		for _, producer := range fl.producers[s.dependency] {
-			marked[producer.service.Name] = marked[producer.service.Name] || marked[s.service.Name]
-		}
 	}
 }
 
@@ -145,7 +141,18 @@ func (f *finder) screenStatuses(ctx context.Context, fl *fleet, marked map[strin
 }
 
 // readScreened reads the fleet of a timeline. Of a large fleet it has only the services that may have a finding.
+// If that exceeds a limit, it has only those that may explain a condition.
 func (f *finder) readScreened(ctx context.Context, line *timeline, withAttributes bool) (*fleet, error) {
+	fl, err := f.readStandingOut(ctx, line, withAttributes)
+	if refused := new(traceql.RequestError); len(f.judged.Involved) == 0 || !errors.As(err, &refused) {
+		return fl, err
+	}
+	f.Lacks.Add(NewLack(LackNotExamined, "only the services behind major and critical incidents were examined").Because(Reason(ctx, err)))
+	line.services = f.judged.Involved
+	return f.readFleet(ctx, line, nil)
+}
+
+func (f *finder) readStandingOut(ctx context.Context, line *timeline, withAttributes bool) (*fleet, error) {
 	coarse, services, err := f.screen(ctx, line, withAttributes)
 	if err != nil {
 		return nil, err

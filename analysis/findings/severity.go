@@ -4,18 +4,16 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/clewtrace/clew/analysis/findings/tally"
 	"github.com/clewtrace/clew/internal/listsort"
-	"github.com/clewtrace/clew/storage/rollups"
 )
 
-// Severity says how urgently somebody should look at an incident. It follows from the impact.
+// Severity says how urgently somebody should look at an incident. Only a condition raises it above Minor.
 type Severity string
 
 // The severities.
 const (
-	Critical Severity = "critical" // requests fail because a service is dead, or most of some kind do
-	Major    Severity = "major"    // requests fail or wait long, or work is not done
+	Critical Severity = "critical" // half of the requests to an entry are lost
+	Major    Severity = "major"    // an entry has lasting harm
 	Minor    Severity = "minor"    // nobody needs to be woken
 )
 
@@ -25,113 +23,13 @@ func (s Severity) compare(o Severity) int {
 	return slices.Index(rising, s) - slices.Index(rising, o)
 }
 
-// judge sets the severity of a group whose harm is known.
-func (g *group) judge() {
-	lead := g.lead()
-	switch {
-	case lead.what() == Silent && g.isLull():
-		g.severity = Minor
-	case g.isOutage():
-		g.severity = Critical
-	case lead.what() == Traffic && lead.isFall() && !slices.ContainsFunc(g.episodes(), g.isHarmOfFall):
-		g.severity = Minor
-	case lead.isFall() || g.harm.Lost >= minLost || g.hasCostlyDelay() || slices.ContainsFunc(g.episodes(), (*episode).leavesWorkUndone):
-		g.severity = Major
-	default:
-		g.severity = Minor
-	}
-	g.noticed = g.severity != Minor || lead.what() != Silent && (g.harm.Lost >= 1 || g.harm.delay() >= noticeable || lead.isSurge())
-}
-
-// isOutage reports whether many requests are lost, and a service is dead or they are most of their kind.
-func (g *group) isOutage() bool {
-	lead := g.lead()
-	// The callers of any other service would fail if they needed it.
-	if g.isDead() && g.silence().harm.Lost >= minMissed && g.fleet.services[g.silence().service].isEntryPoint() {
-		return true
-	}
-	if lead.what() != Errors && g.timeout() == nil || lead.part != (part{}) || g.ofUsers.Lost+backgroundWeight*g.inBackground.Lost < minBadCalls {
-		return false
-	}
-	// The lead's figures do not tell how many calls of one operation time out, or end in an exception.
-	showsInCallers := lead.what() == Slow || lead.thrown != ""
-	// A retry or a fallback saves the request of a failed call.
-	return g.isDead() || slices.ContainsFunc(g.episodes(), func(e *episode) bool {
-		isWide := lead.during.Share(tally.Failed) >= outageShare || showsInCallers && e.part == (part{})
-		return isWide && e.what() == Errors && e.during.Share(tally.Failed)*g.fatality(e) >= outageShare
-	})
-}
-
-// isLull reports whether a silence has kept so few calls away that it may be a pause of their senders.
-func (g *group) isLull() bool {
-	lead := g.lead()
-	if lead.probesFail || g.missesRuns(lead) || g.traced && g.harm.Lost >= minLost {
-		return false
-	}
-	// Callers that send spans would have shown failures.
-	isShort := g.minutes() <= 1 || g.minutes() < minSilentMinutes && !lead.everything && !g.fleet.isCalledFromOutside(lead)
-	wasBrief := !g.ongoing && isShort && g.missesFew(lead) && !slices.ContainsFunc(g.episodes(), (*episode).leavesWorkUndone)
-	return wasBrief || lead.harm.Lost < minMissed && g.minutes() < minSilentMinutes
-}
-
-// missesRuns reports whether a silence is that of a job. Calls that come by a timer may only be somebody's polls.
-func (g *group) missesRuns(e *episode) bool {
-	isJob := !g.fleet.services[e.service].hasIncoming || e.hasRequests && !e.entry
-	return e.period > 1 || e.period == 1 && isJob && e.harm.Lost >= minFailedRuns
-}
-
-// leavesWorkUndone reports whether messages are late, or a job fails.
-func (e *episode) leavesWorkUndone() bool { return e.what() == Lag || e.isFailingJob() }
-
-// isHarmOfFall reports whether an episode makes a fall of traffic harmful. Fewer calls are no harm by themselves. Where
-// the callers or the producers send spans, any harm shows as failures or as lag.
-func (g *group) isHarmOfFall(e *episode) bool {
-	switch {
-	case !e.isFall():
-		return e.leavesWorkUndone() || g.traced && g.harm.Lost >= minLost || g.hasCostlyDelay()
-	case e.what() == Silent:
-		return g.missesRuns(e)
-	}
-	return g.fleet.isCalledFromOutside(e) && e.cause == nil && e.left <= collapseShare && !e.endsSurge && !g.isDip(e)
-}
-
-// isCalledFromOutside reports whether the service of an episode has callers or producers that send no spans.
-func (fl *fleet) isCalledFromOutside(e *episode) bool {
-	sv := fl.services[e.service]
-	isUnseen := func(n rollups.Node) bool { return n.Kind == rollups.Queue && len(fl.producers[n]) == 0 }
-	return sv.byUsers || len(sv.callers) == 0 || slices.ContainsFunc(sv.callers, isUnseen)
-}
-
 // isDip reports whether an episode is a fall of traffic that may be chance.
 func (g *group) isDip(e *episode) bool {
-	return e.what() == Traffic && e.isFall() && e.to-e.from < g.line.stepsIn(minSilentMinutes) && g.missesFew(e)
-}
-
-func (g *group) missesFew(e *episode) bool {
-	return e.harm.Lost < minFallen*g.fleet.countsOf(e.subject).weight
+	isSmall := e.what() == Traffic && e.isFall() && e.harm.Lost < minFallen*g.fleet.countsOf(e.subject).weight
+	return isSmall && e.to-e.from < g.line.stepsIn(maxDipMinutes)
 }
 
 func (g *group) minutes() float64 { return float64(g.to-g.from) * float64(g.line.step) }
-
-// hasCostlyDelay reports whether users wait too long, or work in the background takes far longer.
-func (g *group) hasCostlyDelay() bool {
-	return g.isCostly(&g.ofUsers) || g.isCostly(&g.inBackground) && g.inBackground.delay() >= painful
-}
-
-func (g *group) isCostly(h *Harm) bool {
-	delay := h.delay()
-	if lead := g.lead(); lead.what() == Errors && lead.during.Share(tally.Failed) < hopelessShare && delay < retryDelay {
-		return false // a short wait is the intended price of a retry or a fallback
-	}
-	annoys := delay >= annoying || delay >= annoying/2 && slices.ContainsFunc(g.members, (*episode).isStriking)
-	cripples := delay >= annoying && slices.ContainsFunc(g.episodes(), g.cripples)
-	return h.Waited >= patience && (delay >= painful || cripples || annoys && h.Waited >= minWaitedPerMinute*g.minutes())
-}
-
-// cripples reports whether an episode is about requests of which most have become many times slower.
-func (g *group) cripples(e *episode) bool {
-	return e.what() == Slow && e.isEntry() && g.isAtEntryPoint(e) && e.during.Corrected(0.5) >= cripplingFactor*e.usual.Corrected(0.5)
-}
 
 // isStriking reports whether an episode is more than latency that drifts.
 func (e *episode) isStriking() bool {
@@ -144,7 +42,10 @@ func withoutUnfelt(groups []*group) []*group {
 
 // isFelt reports whether a group is worth a finding.
 func (g *group) isFelt() bool {
-	if g.severity == Minor && !g.ongoing && g.isDip(g.lead()) {
+	if slices.ContainsFunc(g.episodes(), func(e *episode) bool { return e.fires }) {
+		return true
+	}
+	if !g.ongoing && g.isDip(g.lead()) {
 		return false
 	}
 	return g.noticed || slices.ContainsFunc(g.members, func(e *episode) bool {

@@ -278,13 +278,13 @@ func (fl *fleet) trafficLeft(s rollups.Node, e *episode) float64 {
 }
 
 // mayBeUnread reports whether a group is about calls that may only be missing because their source was not read. A
-// finding that the caller knows goes on, as long as it seems no worse.
+// finding that the caller knows goes on.
 func (f *finder) mayBeUnread(g *group) bool {
-	if lead := g.lead(); !g.fleet.partial || !lead.isFall() && lead.what() != Lag {
+	if lead := g.lead(); !g.fleet.partial || !lead.isFall() {
 		return false
 	}
 	id := g.finding().ID
 	return !slices.ContainsFunc(f.request.Ongoing, func(known *Finding) bool {
-		return known.ID == id && known.Until == 0 && g.severity.compare(known.Severity) <= 0
+		return known.ID == id && known.Until == 0
 	})
 }

@@ -257,10 +257,9 @@ type fleet struct {
 	// coded has the series of operations with a notable code. From the step codesFrom on, no code is missing in the rollups.
 	coded     []codedSeries
 	codesFrom int
-	subjects  []*subject // those that are tested for latency or errors
-	size      int        // the number of those, including any that were screened out
-	screened  bool       // most services were screened out
-	consumers []*subject
+	subjects  []*subject                  // those that are tested for latency or errors
+	size      int                         // the number of those, including any that were screened out
+	screened  bool                        // most services were screened out
 	producers map[rollups.Node][]*subject // by queue
 	services  map[traffic.Service]*service
 	ordered   []*service
@@ -452,7 +451,8 @@ func (fl *fleet) addIncoming(e *rollups.Series) {
 		if slices.ContainsFunc(sv.operations, (*subject).onlyStandsForConsumer) {
 			s.peerFilter = traffic.OfClasses(derived.ClassMessage, derived.ClassDelivery)
 		}
-		sv.callers, fl.consumers, fl.byRole[subjectKey{s.identity, consuming}] = append(sv.callers, e.Client), append(fl.consumers, s), s
+		sv.callers = append(sv.callers, e.Client)
+		fl.byRole[subjectKey{s.identity, consuming}] = s
 	default:
 		sv.byUsers = true
 	}
@@ -593,9 +593,6 @@ func (fl *fleet) episodes(ctx context.Context) (all []*episode, err error) {
 		if len(sv.operations)+len(sv.waits) > 0 { // or else only some of its edges may have been read
 			all = append(all, fl.countEpisodes(sv, least.evidence)...)
 		}
-	}
-	for _, s := range fl.consumers {
-		all = append(all, fl.lagEpisodes(s)...)
 	}
 	return withoutHastyRepeats(all), nil
 }

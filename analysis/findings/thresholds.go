@@ -145,12 +145,6 @@ const (
 	suddenFactor = 3
 	// A surge of fewer calls than this strains nothing.
 	minSurge = 150
-	// A fall ends a surge if the traffic was as low for calmSteps in a row, within the maxSurgeSteps before it. Further
-	// back, that may have been the night.
-	calmSteps     = 5
-	maxSurgeSteps = 120
-	// It was as low if minReturnShare of it is left. A fall far below the level before a rise is a collapse.
-	minReturnShare = 0.7
 )
 
 const (
@@ -175,14 +169,8 @@ const (
 )
 
 const (
-	// A finding needs a lag of minLag seconds, and a backlog of minBacklog stored messages that is minLagSigmas
-	// standard deviations above what the usual differences add up to. A short baseline may understate those
-	// differences, so the backlog must be as significant by Student's t-test.
-	minLag       = 5
-	minBacklog   = 5
-	minLagSigmas = 6
-	// A lag that has recurred minHabit times is how the consumer works.
-	minHabit = 3
+	// A queue still gets messages if minBacklog are sent to it.
+	minBacklog = 5
 	// A backlog is the aftermath of a fault if it will be gone catchUpSteps after it. Otherwise somebody has to act.
 	catchUpSteps = 30
 	// A consumer that takes stalledSeconds for a message may begin none in a whole minute.
@@ -438,7 +426,7 @@ const (
 	otherFailureSigmas = 3
 )
 
-// Stage fold: groups, harm and severity.
+// Stage fold: groups and harm.
 
 const (
 	// Two operations of a service have a fault each if one stayed healthy for minHeadStart steps of the other's trouble,
@@ -476,33 +464,14 @@ const (
 	// slower, which warns of worse. Once it is over, it must also have added up to patience.
 	noticeable     = 0.025
 	strikingFactor = 2.5
-	// A delay of painful seconds is Major. One of annoying seconds, or half of that if it is striking, is Major if
-	// all requests together lose minWaitedPerMinute seconds a minute. Each must have added up to patience. People notice
-	// a tenth of a second, but a few such requests are no reason to wake anybody.
-	painful            = 0.25
-	annoying           = 0.1
-	minWaitedPerMinute = 2
-	// An annoying delay is also Major, however thin the traffic, if most requests of some kind take cripplingFactor
-	// times as long.
-	cripplingFactor = 10
-	// minLost is the number of failed requests that is Major. An estimate of one may be a usual failure.
-	minLost = 2
-	// outageShare is the share of failed requests that is Critical. A user is then likelier to fail than not.
+	// People notice a delay of annoying seconds.
+	annoying = 0.1
+	// outageShare is the share of failed calls from which a user is likelier to fail than not.
 	outageShare = 0.5
-	// A silence is Minor until minMissed calls are missing, or it has lasted minSilentMinutes. A restart stays below
-	// both.
-	minMissed        = 20
-	minSilentMinutes = 5
 	// Thin traffic comes from a few senders, whose pauses are not independent. So a fall is a dip until minFallen
-	// stored calls are missing, or it has lasted minSilentMinutes. One silent minute needs as many.
-	minFallen = 200
-	// Demand may halve within minutes. If only collapseShare of the requests are left, the others probably fail before
-	// they reach anything that sends spans.
-	collapseShare = 0.25
-	// Making up for a failed call may take retryDelay seconds: a tenth of a second, and the error of its estimate.
-	retryDelay = 0.15
-	// Retries cannot make up for calls of which hopelessShare fail.
-	hopelessShare = 0.9
+	// stored calls are missing, or it has lasted maxDipMinutes.
+	minFallen     = 200
+	maxDipMinutes = 5
 )
 
 const (

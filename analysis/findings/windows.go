@@ -93,6 +93,7 @@ func (f *finder) incidents(ctx context.Context) (found []*group, err error) {
 		if err != nil {
 			return nil, err
 		}
+		f.newest = fl
 		f.reportScreening(fl)
 		found, sightings = f.splitRecent(ctx, fl, episodes, last.to)
 		if f.allGoOn(found) {

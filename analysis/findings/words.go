@@ -136,9 +136,8 @@ func times(factor float64) string {
 	return fmt.Sprintf("%g times", math.Round(10*factor)/10)
 }
 
-// summary describes a finding in full sentences. Times include the date unless they are on the same day as
-// now.
-func summary(f *Finding, now time.Time) string {
+// when returns the time of a finding in words. Times include the date unless they are on the same day as now.
+func (f *Finding) when(now time.Time) string {
 	clock := func(ms int64) string {
 		t := time.UnixMilli(ms).UTC()
 		if t.Format(time.DateOnly) == now.UTC().Format(time.DateOnly) {
@@ -146,22 +145,27 @@ func summary(f *Finding, now time.Time) string {
 		}
 		return t.Format("2006-01-02 15:04")
 	}
+	switch {
+	case f.group != nil && f.group.ending == endsAsPlanned:
+		return "at " + clock(f.Since)
+	case f.Until != 0:
+		return "from " + clock(f.Since) + " to " + clock(f.Until)
+	}
+	return "since " + clock(f.Since)
+}
+
+// summary describes a finding in full sentences.
+func summary(f *Finding, now time.Time) string {
 	lead := f.group.lead()
-	n, when := f.group.naming(), "since "+clock(f.Since)
+	n := f.group.naming()
 	switch {
 	case f.Dependency != "" && n.caller == "":
 		n.who = fmt.Sprintf("%s (%s of %s)", dependencyLabel(lead.blamed()), roleOf(lead.blamed()), lead.service)
 	case f.Operation != "" && !lead.blamesCaller() && (lead.role != whole || f.Kind != Silent):
 		n.who = fmt.Sprintf("%s (%s)", dependencyLabel(lead.node()), operationWords(f.Operation))
 	}
-	if f.Until != 0 {
-		when = "from " + clock(f.Since) + " to " + clock(f.Until)
-	}
-	if f.group.ending == endsAsPlanned {
-		when = "at " + clock(f.Since)
-	}
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s %s UTC%s", headline(f, n), when, figures(f))
+	fmt.Fprintf(&b, "%s %s UTC%s", headline(f, n), f.when(now), figures(f))
 	if f.EstimatedFrom > 0 {
 		fmt.Fprintf(&b, " The traffic is sampled, so these are estimates from %s stored spans.", figure.Count(f.EstimatedFrom))
 	}
@@ -259,7 +263,7 @@ func figures(f *Finding) string {
 	case Traffic:
 		return fmt.Sprintf(": %s, and before there were %s.", rateText(f.Now), rateText(f.Before))
 	case Lag:
-		return fmt.Sprintf(": about %s messages were sent and %s.", figure.Rounded(math.Round(lead.backlog), 3), f.tense("have not been taken", "had to wait"))
+		return fmt.Sprintf(": that %s the shortest wait among its messages.", is)
 	case Calls:
 		return fmt.Sprintf(": %s calls, and before it was %s.", rounded(f.Now, 2), rounded(f.Before, 2))
 	}
@@ -344,6 +348,7 @@ func details(f *Finding) (sentences []string) {
 	if f.statementsAlike {
 		add("Nearly all statements of these calls %s affected alike.", f.tense("are", "were"))
 	}
+	sentences = append(sentences, g.caveats()...)
 	sentences = append(sentences, f.harmSentences()...)
 	if effects := g.effects(); len(effects) > 0 {
 		add("At the same time, %s.", strings.Join(effects, "; "))

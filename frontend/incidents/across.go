@@ -173,8 +173,13 @@ func (s *sighting) absorb(o *sighting) {
 	} else if len(o.view.names()) == 1 {
 		s.affects(o.view.name)
 	}
-	if (!o.isOfGuest || !missesCalls(o.Finding)) && rankOf(o.Severity) > rankOf(s.Severity) {
+	if o.isOfGuest && missesCalls(o.Finding) {
+		return
+	}
+	s.Conditions = slices.Concat(s.Conditions, o.Conditions)
+	if rankOf(o.Severity) > rankOf(s.Severity) {
 		s.Severity = o.Severity
+		s.WhyMinor = nil
 		s.Standing = o.Standing
 	}
 }

@@ -34,7 +34,7 @@ const (
 	Displaced Outcome = "displaced"         // a worse incident took its place at the limit on open incidents
 	Expired   Outcome = "expired"           // the change has become the baseline, its spans could not be read for an hour, or its calls seem to have moved
 	Merged    Outcome = "merged"            // its service still suffers, from another incident
-	Withdrawn Outcome = "withdrawn"         // notifications were turned off, or its spans were deleted
+	Withdrawn Outcome = "withdrawn"         // the missing spans have arrived, notifications were turned off, or its spans were deleted
 )
 
 // explanations has what the summary of a resolved alert adds for each outcome.
@@ -46,6 +46,9 @@ var explanations = map[Outcome]string{
 	Merged:    "It goes on as a part of another incident",
 	Withdrawn: "It may go on: its notifications were turned off, or its spans were deleted",
 }
+
+// falseAlarm is the explanation for a retracted incident.
+const falseAlarm = "It was a false alarm: the missing spans have arrived"
 
 // storedAlert is one period in which an alert of an incident fires.
 type storedAlert struct {
@@ -60,7 +63,7 @@ type storedAlert struct {
 
 // notify gives each incident the alert that it should have: an open incident that is not dismissed, at or above the
 // minimum severity, has a firing alert of at least its severity. While the tenant's alerts reach nobody, none is opened,
-// and those that fire stay as they are.
+// and those that fire stay as they are. The alert of an incident with conditions ends with their all-clear.
 func (s *state) notify(now time.Time, l limits.Findings, reachesSomebody bool) {
 	for _, r := range s.Incidents {
 		r.forgetAlerts(now)
@@ -72,7 +75,9 @@ func (s *state) notify(now time.Time, l limits.Findings, reachesSomebody bool) {
 			r.endAlert(now, r.Outcome)
 		case !l.Notify:
 			r.endAlert(now, Withdrawn)
-		case reachesSomebody && r.needsAlert(findings.Severity(l.MinSeverity)):
+		case r.isAllClear() && l.MinSeverity != string(findings.Minor):
+			r.endAlert(now, r.outcomeOfConditions())
+		case reachesSomebody && r.needsAlert(findings.Severity(l.MinSeverity)) && s.isNews(r):
 			r.openAlert(now)
 		}
 	}

@@ -156,10 +156,13 @@ func (s *state) request(gaps []findings.Period, end time.Time) findings.Request 
 	// The newest gap overlaps the round before, so the detection would take an incident at its start for unknown.
 	lately := findings.Period{Start: end.Add(-overlap - time.Minute), End: end}
 	for _, known := range s.Incidents {
-		if known.overlaps(lately) && !known.Retracted {
-			r.Ongoing = append(r.Ongoing, known.Finding.From(known.earliestSince()))
+		if (known.overlaps(lately) || known.hasOpenCondition()) && !known.Retracted {
+			f := known.Finding.From(known.earliestSince()).Copy()
+			f.Conditions = known.Conditions
+			r.Ongoing = append(r.Ongoing, f)
 		}
 	}
+	r.Known = s.knownConditions(r.Start)
 	r.SkipHourly = r.SkipHourly && !slices.ContainsFunc(r.Ongoing, func(f *findings.Finding) bool { return f.Hourly })
 	return r
 }

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/clewtrace/clew/analysis/conditions"
 	"github.com/clewtrace/clew/analysis/findings"
 	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/analysis/traffic"
@@ -35,12 +36,16 @@ var omittedEnvironments = findings.Lack{
 
 type finder func(context.Context, spans.Counter, tenant.ID, findings.Request) (*findings.Answer, error)
 
+type judge func(context.Context, spans.Counter, tenant.ID, findings.Request) *findings.Judgement
+
 // detector runs the detection for a tenant, in the background or on demand.
 type detector struct {
-	q     frontend.Counter
-	find  finder
-	id    tenant.ID
-	rules traffic.Rules
+	q      frontend.Counter
+	find   finder
+	judge  judge
+	id     tenant.ID
+	rules  traffic.Rules
+	paging conditions.Settings
 	// isListed reports whether the tenant lists an environment as temporary. It may be nil.
 	isListed func(environment string) bool
 	// ages outlives a detection, unless it is nil.
@@ -50,12 +55,12 @@ type detector struct {
 // detector returns the detector for the spans of a source. k may be nil.
 func (k *Keeper) detector(q frontend.Counter, id tenant.ID) *detector {
 	if k == nil {
-		return &detector{q: q, find: findings.Find, id: id}
+		return &detector{q: q, find: findings.Find, judge: findings.Judge, id: id}
 	}
 	isListed := func(environment string) bool {
 		return !slices.ContainsFunc(id.Each(), func(one tenant.ID) bool { return !lists(k.o.Limits(one).Findings.TemporaryEnvironments, environment) })
 	}
-	return &detector{q: q, find: k.find, id: id, rules: k.o.Traffic(id), isListed: isListed}
+	return &detector{q: q, find: k.find, judge: k.judge, id: id, rules: k.o.Traffic(id), paging: k.pagingOf(id), isListed: isListed}
 }
 
 // detect finds what a request asks for in all environments, or in the one that the context selects. It fails only if
@@ -98,6 +103,7 @@ func (d *detector) addEarly(ctx context.Context, l *layout, r findings.Request, 
 	}
 	maps.Copy(a.Failed, sums.Failed)
 	a.Unchecked = a.Unchecked || sums.Unchecked
+	a.Conditions = append(a.Conditions, sums.Conditions...)
 	a.Lacks.Add(sums.Lacks...)
 	a.Findings = slices.DeleteFunc(a.Findings, func(f *findings.Finding) bool { return f.Kind == findings.Traffic && l.isEarly(f) })
 	early := slices.DeleteFunc(sums.Findings, func(f *findings.Finding) bool { return f.Kind == findings.Silent || !l.isEarly(f) })
@@ -212,17 +218,20 @@ func (d *detector) detectIn(ctx context.Context, l *layout, r findings.Request) 
 	var sightings []*sighting
 	var firstErr error
 	answered := false
-	for i, v := range views {
-		one := r
-		one.Rules = d.rules
-		one.Environment = findings.Environment{Name: v.name, Guests: slices.Sorted(maps.Keys(v.guests))}
-		one.Ongoing = slices.DeleteFunc(slices.Clone(r.Ongoing), func(f *findings.Finding) bool { return !v.concerns(f) })
-		within := ctx
+	within := func(v *view) context.Context {
 		if hasOthers {
-			one.Environment.Others = v
-			within = frontend.WithEnvironment(ctx, v.name)
+			return frontend.WithEnvironment(ctx, v.name)
 		}
-		a, err := d.findInTime(within, sourceOf(source, v), one, i == len(views)-1)
+		return ctx
+	}
+	// The conditions of all environments go first, so that explaining one cannot take the time of another's page.
+	requests := make([]findings.Request, len(views))
+	for i, v := range views {
+		requests[i] = d.requestIn(v, r, hasOthers)
+		requests[i].Judged = d.judge(within(v), sourceOf(source, v), d.id, requests[i])
+	}
+	for i, v := range views {
+		a, err := d.findInTime(within(v), sourceOf(source, v), requests[i], i == len(views)-1)
 		if err != nil {
 			for _, name := range v.names() {
 				all.Failed[name] = err
@@ -242,6 +251,7 @@ func (d *detector) detectIn(ctx context.Context, l *layout, r findings.Request) 
 		}
 		all.Completeness = storage.MergeCompleteness(&all.Completeness, &a.Completeness)
 		all.Unchecked = all.Unchecked || a.Unchecked
+		all.Conditions = append(all.Conditions, a.Conditions...)
 		all.Lacks.Add(a.Lacks...)
 	}
 	if !answered && firstErr != nil {
@@ -249,6 +259,19 @@ func (d *detector) detectIn(ctx context.Context, l *layout, r findings.Request) 
 	}
 	all.Findings = slices.DeleteFunc(distinct(sightings), func(f *findings.Finding) bool { return isSelected && !isIn(f, selected) })
 	return all, nil
+}
+
+// requestIn returns the part of a request that concerns a view.
+func (d *detector) requestIn(v *view, r findings.Request, hasOthers bool) findings.Request {
+	r.Rules = d.rules
+	r.Paging = d.paging
+	r.Environment = findings.Environment{Name: v.name, Guests: slices.Sorted(maps.Keys(v.guests))}
+	if hasOthers {
+		r.Environment.Others = v
+	}
+	r.Ongoing = slices.DeleteFunc(slices.Clone(r.Ongoing), func(f *findings.Finding) bool { return !v.concerns(f) })
+	r.Known = slices.DeleteFunc(slices.Clone(r.Known), func(c conditions.Condition) bool { return !v.judges(&c) })
+	return r
 }
 
 // findInTime runs the detection of one environment. Unless that is the last, it leaves time for the others. After a
@@ -263,7 +286,7 @@ func (d *detector) findInTime(ctx context.Context, source spans.Counter, r findi
 	if err != nil {
 		return nil, err
 	}
-	return a, ctx.Err()
+	return a, cmp.Or(ctx.Err(), a.Unjudged)
 }
 
 func environmentFailed(ctx context.Context, name string, err error) findings.Lack {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
+	"github.com/clewtrace/clew/analysis/conditions"
 	"github.com/clewtrace/clew/analysis/findings"
 	"github.com/clewtrace/clew/cluster/duty"
 	"github.com/clewtrace/clew/frontend"
@@ -109,6 +110,9 @@ func (k *Keeper) erase(ctx context.Context, id tenant.ID, s *state, stones []Tom
 			return !known(service) || slices.ContainsFunc(in, func(name string) bool { return !known(name) })
 		})
 		maps.DeleteFunc(r.Sidecars, func(name, _ string) bool { return !known(name) })
+		r.Conditions = slices.DeleteFunc(r.Conditions, func(c conditions.Condition) bool {
+			return !known(c.Service) || !known(c.Namespace) || !known(c.Name) || !known(c.Environment)
+		})
 		r.eraseLabels(known)
 	}
 	return err
@@ -170,7 +174,7 @@ func (r *record) reduce(why Reason) {
 	f := r.Finding
 	r.Finding = &findings.Finding{
 		ID: f.ID, Incident: f.Incident, Severity: f.Severity, Kind: f.Kind, Since: f.Since, Until: f.Until,
-		IncidentID: f.IncidentID, Environment: f.Environment, Standing: f.Standing, Hourly: f.Hourly,
+		IncidentID: f.IncidentID, Environment: f.Environment, Standing: f.Standing, Hourly: f.Hourly, Provisional: f.Provisional, Unexplained: f.Unexplained,
 		Service: shortName(f.Service), Operation: shortName(f.Operation), Dependency: shortName(f.Dependency),
 		Measure: f.Measure, Before: f.Before, Now: f.Now, Calls: f.Calls, EstimatedFrom: f.EstimatedFrom, Series: f.Series,
 		Causes: []findings.Cause{}, Suffering: []string{},

@@ -25,9 +25,14 @@ func (s *state) follow(current map[*record]*findings.Finding, o *observation) (t
 		r.Lasted, r.Retracted = cmp.Or(f.Until, o.at.UnixMilli()), false
 		r.Finding.Environment = f.Environment // see mayBeIn
 		if r.isBetterThan(f) {
+			r.addConditions(f.Conditions)
+			r.Finding = withSeverity(r.Finding, f.Severity)
 			continue
 		}
 		next := f.From(s.startOf(r, f, o.at.UnixMilli()))
+		if len(r.Conditions) > 0 || r.Notified != 0 && len(f.Conditions) == 0 && f.WhyMinor != nil {
+			next = withSeverity(next, r.Finding.Severity)
+		}
 		if next.Since < f.Since && r.Finding.Baseline != nil { // the detection has taken its first minutes for normal
 			next.Baseline = r.Finding.Baseline
 			next.Normal = r.normalFor(f)
@@ -45,12 +50,27 @@ func (s *state) follow(current map[*record]*findings.Finding, o *observation) (t
 	return taken
 }
 
+// withSeverity returns a finding that has at least a severity. That of an incident never falls: its conditions may have
+// left the hours that a detection reads, or an earlier release has judged it.
+func withSeverity(f *findings.Finding, least findings.Severity) *findings.Finding {
+	if rankOf(f.Severity) >= rankOf(least) {
+		return f
+	}
+	f = f.Copy()
+	f.Severity = least
+	f.WhyMinor = nil
+	f.Standing = f.Standing.Raised()
+	return f
+}
+
 // isBetterThan reports whether a new form of its finding would make the card of an incident worse.
 func (r *record) isBetterThan(f *findings.Finding) bool {
 	old := r.Finding
 	switch {
-	case r.Reduced == Deleted, f.EndsEnvironment:
+	case r.Reduced == Deleted, f.EndsEnvironment, r.Provisional:
 		return false
+	case f.Provisional:
+		return true
 	case r.Reduced == "" && old.Until != 0 && f.Until == old.Until && elapsed(f.Since, old.Since) > settlesAfter: // it counts another time too
 		return true
 	case rankOf(f.Severity) > rankOf(old.Severity): // its alert must rise, whatever the card loses

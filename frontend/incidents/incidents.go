@@ -4,7 +4,7 @@
 //	findings.Find ─► worker of the tenant's frontend ─► state ─► store ─► Findings and List, in any frontend
 //	detect.go        worker.go, track.go, match.go      state.go     │      read.go, list.go, count.go, coverage.go, erase.go
 //	together.go      limit.go, alerts.go, health.go                  └────► notify.Feed (notify.go)
-//	ranges.go        likeness.go, follow.go, returns.go
+//	ranges.go        likeness.go, follow.go, returns.go, conditions.go
 //
 // The detection runs once for each view of the environments: census.go counts where services run, layout.go and
 // links.go find what has moved and what calls across, view.go and joined.go give each view its spans, and across.go
@@ -156,8 +156,9 @@ const (
 type Keeper struct {
 	cfg Config
 	o   Options
-	// find is findWithinRange, except in tests.
-	find finder
+	// find is findWithinRange, and judge findings.Judge, except in tests.
+	find  finder
+	judge judge
 	// shared has the recent results of detections on demand, by newestKey and incidentKey.
 	shared sync.Map
 	// Tenants with notifications have their own turns, so that they never wait for the others.
@@ -197,6 +198,7 @@ func New(cfg Config, o Options) *Keeper {
 		started:     time.Now(),
 	}
 	k.find = k.findWithinRange
+	k.judge = findings.Judge
 	for limit := range limitEffects {
 		k.limited.WithLabelValues(limit)
 	}

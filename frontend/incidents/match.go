@@ -100,6 +100,7 @@ type pair struct {
 // compare puts the pair first that is more likely one fault.
 func (p pair) compare(o pair, at int64) int {
 	return cmp.Or(
+		listsort.FalseFirst(!p.awaitsExplanation(p.found), !o.awaitsExplanation(o.found)),
 		listsort.FalseFirst(!p.hasPlaceOf(p.found), !o.hasPlaceOf(o.found)),
 		listsort.FalseFirst(p.changesEnvironment(), o.changesEnvironment()),
 		listsort.FalseFirst(p.endsBefore(p.found, at), o.endsBefore(o.found, at)),
@@ -183,13 +184,15 @@ func (r *record) continuesAs(f *findings.Finding, at int64) bool {
 		return false
 	case f.Until == 0 && !r.isOpen() && r.Until < at: // it needs a new alert
 		return false
+	case (r.Provisional || f.Provisional) && r.sharesCondition(f) && !r.endsBefore(f, at):
+		return true
 	case r.endsBefore(f, at): // the detection may have joined two spells
 		return r.hasPlaceOf(f) && likenessOf(old, f) != different
 	case r.wasSeenBefore(f): // the detection may no longer see how it began
 		return r.hasPlaceOf(f) && likenessOf(old, f) != different && (apart < settlesAfter || !r.isOutdoneBy(f))
 	case !r.hasPlaceOf(f): // with more calls, the blame can move between a caller and its callee
 		_, names := r.Namespaces[f.Service]
-		isRelated := names || slices.Contains(f.Services(), old.Service)
+		isRelated := names || slices.Contains(f.Services(), old.Service) || r.sharesCondition(f)
 		return apart <= settlesAfter && isRelated && !areOfNamesakes(old, f)
 	default:
 		return apart <= sameStart || haveSameKind(old, f)

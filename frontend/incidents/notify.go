@@ -64,6 +64,9 @@ func (w *worker) alertOf(s *state, r *record, stored storedAlert) Alert {
 		explanation = "It became worse, and continues as: " + worse.Finding.Title
 		a.Successor = worse.alertID()
 	}
+	if r.Retracted && outcome == Withdrawn {
+		explanation = falseAlarm
+	}
 	if outcome != "" {
 		a.Annotations[receivers.OutcomeAnnotation] = string(outcome)
 		a.Annotations["summary"] += ". " + explanation

@@ -16,7 +16,13 @@ import (
 // Without a pause, the detection has parted the two because the second is another fault, or sharply worse.
 func (r *record) returnsAs(f *findings.Finding, at int64, within time.Duration) bool {
 	pause := elapsed(r.Finding.Until, f.Since)
-	return r.isOpen() && r.Finding.Until != 0 && pause > 0 && pause <= within && r.mayHaveFaultOf(f, at)
+	if !r.isOpen() || r.Finding.Until == 0 || pause < 0 {
+		return false
+	}
+	if (r.Provisional || f.Provisional) && r.sharesCondition(f) { // neither says enough to tell two faults apart
+		return true
+	}
+	return pause > 0 && (pause <= within || r.hasOpenCondition()) && r.mayHaveFaultOf(f, at)
 }
 
 // mayHaveFaultOf reports whether a finding has the place, kind and cause of an incident, as far as it shows them by a time.
@@ -43,6 +49,7 @@ func (s *state) beginSpell(r *record) {
 	spell.Notified = 0
 	spell.Labels = nil
 	spell.Earlier = nil
+	spell.Conditions = nil
 	s.Incidents = append(s.Incidents, &spell)
 	r.Quiet = 0
 }
@@ -116,7 +123,7 @@ func (s *state) undoReturns(current map[*record]*findings.Finding, at int64) (un
 			continue
 		}
 		isJoined := current[spell] == nil && f.Since <= spell.Since
-		if isJoined || !spell.mayHaveFaultOf(f, at) {
+		if isJoined || !r.Provisional && !spell.Provisional && !spell.mayHaveFaultOf(f, at) {
 			s.restoreSpell(r, spell)
 			undone = true
 		}

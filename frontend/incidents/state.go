@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/clewtrace/clew/analysis/conditions"
 	"github.com/clewtrace/clew/analysis/findings"
 	"github.com/clewtrace/clew/cluster/duty"
 )
@@ -67,7 +68,11 @@ type record struct {
 	Earlier []storedAlert `json:"earlier,omitempty"`
 	// Dismissed is set while a review holds back its alert.
 	Dismissed bool `json:"dismissed,omitempty"`
-	// These three are those of Finding, whose JSON lacks them.
+	// Conditions are those that its findings have explained. Releases up to 0.5.0 drop them, and the detection then
+	// finds them again.
+	Conditions []conditions.Condition `json:"conditions,omitempty"`
+	// These four are those of Finding, whose JSON lacks them.
+	Provisional  bool               `json:"provisional,omitempty"`
 	OngoingTitle string             `json:"ongoingTitle,omitempty"`
 	Standing     *findings.Standing `json:"standing,omitempty"`
 	Hourly       bool               `json:"hourly,omitempty"`
@@ -122,6 +127,7 @@ func load(ctx context.Context, object *duty.State) (*state, error) {
 	for _, r := range s.Incidents {
 		r.Finding.IncidentID, r.Finding.Hourly = cmp.Or(r.PartOf, r.ID), r.Hourly
 		r.Finding.OngoingTitle = r.OngoingTitle
+		r.Finding.Provisional = r.Provisional
 		if r.AlertSince == 0 { // release 0.4.0 stores the first guess as Since, and corrects it in answers
 			r.AlertSince = r.Since
 			if elapsed(r.Since, r.Finding.Since).Abs() <= settlesAfter {

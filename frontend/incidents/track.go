@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/clewtrace/clew/analysis/conditions"
 	"github.com/clewtrace/clew/analysis/findings"
 	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/tenant/limits"
@@ -28,6 +29,8 @@ const (
 type observation struct {
 	at    time.Time
 	found []*findings.Finding // most harmful first
+	// conditions has the present form of all that were judged.
+	conditions []conditions.Condition
 	// namespaces is as in record, for all services that the findings name.
 	namespaces map[string][]string
 	// partial is set if some spans could not be read, and cut if a limit or a failed check may have left findings out.
@@ -52,6 +55,7 @@ type observation struct {
 // track updates, opens and resolves incidents.
 func (s *state) track(o *observation, resolveAfter time.Duration) {
 	now := o.at.UnixMilli()
+	s.updateConditions(o)
 	current, others := s.match(o.found, now)
 	if s.undoReturns(current, now) {
 		current, others = s.match(o.found, now)
@@ -126,7 +130,7 @@ func (s *state) followEnd(r *record, f *findings.Finding, o *observation, wait t
 	}
 	r.Quiet = cmp.Or(r.Quiet, o.at.UnixMilli())
 	switch {
-	case o.at.UnixMilli()-r.Quiet < wait.Milliseconds():
+	case o.at.UnixMilli()-r.Quiet < wait.Milliseconds(), r.hasOpenCondition():
 	case vanished:
 		r.resolve(s.outcomeOfVanished(r, o))
 	default:
@@ -146,7 +150,7 @@ func (s *state) outcomeOfVanished(r *record, o *observation) Outcome {
 	}
 	switch {
 	case r.Retracted:
-		return ""
+		return Withdrawn
 	case r.Reduced == Deleted:
 		return Withdrawn
 	case o.partial || o.cut || r.Lasted-r.Since >= normalAfter.Milliseconds():
@@ -209,6 +213,7 @@ func (r *record) worsensTo(next *record) bool {
 func (r *record) resolve(outcome Outcome) {
 	r.Outcome = cmp.Or(outcome, r.Outcome)
 	r.Until = max(r.Lasted, r.Since+1)
+	r.endConditions()
 	if r.Finding.Until == 0 { // it has vanished rather than ended
 		r.Finding.Until, r.Finding.Standing = r.Until, r.Finding.Standing.Ended()
 		r.Standing = &r.Finding.Standing
@@ -236,7 +241,7 @@ func (s *state) retract(late []findings.Period, found map[*record]*findings.Find
 		began := func(p findings.Period) bool {
 			return r.Finding.Since >= p.Start.UnixMilli() && r.Finding.Since < p.End.UnixMilli()
 		}
-		if found[r] == nil && missesCalls(r.Finding) && !r.Hourly && slices.ContainsFunc(late, began) {
+		if found[r] == nil && missesCalls(r.Finding) && !r.Hourly && !r.hasOpenCondition() && slices.ContainsFunc(late, began) {
 			r.Retracted = true
 		}
 	}
@@ -261,6 +266,8 @@ func (r *record) replace(f *findings.Finding, o *observation) {
 	r.Sidecars = maps.Clone(f.Sidecars)
 	r.Finding.IncidentID = cmp.Or(r.PartOf, r.ID)
 	r.Standing, r.Hourly, r.OngoingTitle = &r.Finding.Standing, f.Hourly, f.OngoingTitle
+	r.Provisional = f.Provisional
+	r.addConditions(f.Conditions)
 	r.Seen, r.Lasted = o.at.UnixMilli(), cmp.Or(f.Until, o.at.UnixMilli())
 	r.Reduced, r.Recompute = "", false
 	r.Counts = nil

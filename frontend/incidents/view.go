@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/clewtrace/clew/analysis/conditions"
 	"github.com/clewtrace/clew/analysis/findings"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/internal/listsort"
@@ -163,6 +164,11 @@ func (v *view) isPlain() bool {
 // concerns reports whether a finding is in the view's environments, or affects them.
 func (v *view) concerns(f *findings.Finding) bool {
 	return slices.ContainsFunc(v.names(), func(name string) bool { return isIn(f, name) })
+}
+
+// judges reports whether a stored condition belongs to the view. Its entry may have moved since it fired.
+func (v *view) judges(c *conditions.Condition) bool {
+	return c.Environment == v.name && !slices.Contains(v.departed, c.Service) || slices.Contains(v.own[c.Service], c.Environment)
 }
 
 func isIn(f *findings.Finding, environment string) bool {

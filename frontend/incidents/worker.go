@@ -130,10 +130,21 @@ func (k *Keeper) work(ctx context.Context, id tenant.ID, object *duty.State) err
 		if k.o.Notifier.Configured() { // the tenant may turn notifications on
 			pause = min(pause, k.cfg.Interval)
 		}
-		if !wait.Sleep(ctx, pause-time.Since(began)) {
+		next := began.Add(pause)
+		if notifies {
+			next = k.nextRound(began, pause)
+		}
+		if !wait.Sleep(ctx, time.Until(next)) {
 			return nil
 		}
 	}
+}
+
+// nextRound returns when the round after one that began at a time is due. Conditions are judged by whole minutes, so a
+// round begins just after the spans of one have had time to arrive. It then also sees the first spans of the next.
+func (k *Keeper) nextRound(began time.Time, interval time.Duration) time.Time {
+	offset := k.o.QueryOffset + time.Microsecond
+	return began.Add(-offset).Truncate(interval).Add(interval + offset)
 }
 
 // checkRoutes sets w.unrouted, and warns when the notifications of the tenant begin to reach nobody.
@@ -274,6 +285,7 @@ func (w *worker) observe(ctx context.Context, s *state) (*observation, error) {
 	}
 	request := s.request(gaps, end)
 	request.Causes = true
+	request.IsBackground = true
 	request.CausesBy = now.Add(time.Duration(causesShare * float64(w.cfg.Timeout)))
 	if len(gaps) == 1 && s.Examined.Until != 0 { // nothing that the record has is in doubt
 		request.Followed = time.UnixMilli(s.Examined.Until)
@@ -285,6 +297,7 @@ func (w *worker) observe(ctx context.Context, s *state) (*observation, error) {
 		return nil, err
 	}
 	o.found = a.Findings
+	o.conditions = a.Conditions
 	o.failed = a.Failed
 	o.partial = !a.Completeness.Complete()
 	o.limits = limitsOf(a)

@@ -130,7 +130,7 @@ type Config struct {
 // DefaultConfig limits nothing, and looks for changes every 10 s.
 func DefaultConfig() Config {
 	return Config{Reload: 10 * time.Second, Ingest: Ingest{RateStrategy: "local"}, Metrics: Metrics{WeightAttributeIs: derived.OneInN},
-		Findings: Findings{Retention: 14 * 24 * time.Hour, MinSeverity: "major"}, Logs: Logs{Mode: "auto", MinSeverity: "warn"}}
+		Findings: DefaultFindings(), Logs: Logs{Mode: "auto", MinSeverity: "warn"}}
 }
 
 // Check reports, by key, the invalid values that struct tags cannot detect.

@@ -1,0 +1,385 @@
+package findings
+
+import (
+	"cmp"
+	"context"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/clewtrace/clew/analysis/conditions"
+	"github.com/clewtrace/clew/analysis/findings/tally"
+	"github.com/clewtrace/clew/analysis/spans"
+	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// Package conditions says whether to wake somebody. This file gets the conditions, and gives their severity to the groups
+// that explain them.
+
+const (
+	// judgedMinutes limits the time that one judgement covers.
+	judgedMinutes = 120
+	// A group explains a condition if it has explainedShare of the harm in their last explainedMinutes. A group that begins
+	// after the condition has fired must last as many steps, or a blip would page.
+	explainedShare   = 1.0 / 3
+	explainedMinutes = 3
+	// A job with seldomMinutes between its runs has too few of them for package conditions.
+	seldomMinutes = 20
+)
+
+// Judgement has the conditions of some minutes.
+type Judgement struct {
+	conditions.Answer
+	window
+}
+
+// Judge returns the conditions for the newest minutes of a request. It has half of the time, so that explaining them
+// cannot take theirs. A failure is in its field Unread.
+func Judge(ctx context.Context, source spans.Counter, id tenant.ID, r Request) *Judgement {
+	to := r.runningMinute()
+	return judgeWindow(ctx, source, id, &r, window{from: min(max(rollups.Of(r.Start), to-min(to, judgedMinutes)), to-1), to: to})
+}
+
+// runningMinute returns the first minute whose spans may not all have arrived.
+func (r *Request) runningMinute() rollups.Minute {
+	if r.IsBackground || r.Now.IsZero() {
+		return rollups.Of(r.End)
+	}
+	return min(rollups.Of(r.End), rollups.Of(r.Now.Add(-lateness*time.Second)))
+}
+
+func judgeWindow(ctx context.Context, source spans.Counter, id tenant.ID, r *Request, w window) *Judgement {
+	ctx, cancel := WithShareOfTime(ctx, 0.5)
+	defer cancel()
+	a, err := conditions.Judge(ctx, source, id, conditions.Request{
+		From: w.from, To: w.to, Rules: r.Rules, Settings: r.Paging, Known: r.Known, Ignored: OwnService,
+		Environment: r.Environment.Name, Others: r.Environment.Others, Guests: r.Environment.Guests,
+	})
+	if err != nil {
+		return &Judgement{conditions.Answer{Unread: err}, w}
+	}
+	return &Judgement{*a, w}
+}
+
+func (f *finder) useJudgement(ctx context.Context, j *Judgement) {
+	f.judged = j
+	f.Unjudged = j.Unread
+	f.noteUnjudged(ctx, j)
+	for _, c := range j.Conditions {
+		if c.Excuse == "" {
+			f.Conditions = append(f.Conditions, *c)
+		}
+	}
+}
+
+func (f *finder) noteUnjudged(ctx context.Context, j *Judgement) {
+	f.addCompleteness(&j.Completeness)
+	if j.Unread != nil {
+		f.Lacks.Add(NewLack(LackCheckFailed, "the harm at some entries was not judged, so incidents may be too minor").Because(Reason(ctx, j.Unread)))
+	}
+}
+
+// judgeStarts judges the time around the starts of the episodes that the newest conditions cannot show. It leaves out
+// those that the caller knows, because a stored incident keeps its severity.
+func (f *finder) judgeStarts(ctx context.Context, fl *fleet, episodes []*episode) {
+	for _, e := range episodes {
+		w := fl.line.windowOf(e)
+		isKnown := func(k *Finding) bool {
+			needsCondition := k.Until == 0 && k.Severity != Minor && len(k.Conditions) == 0 // an earlier release has stored it
+			return !needsCondition && k.Since < w.to.Time().UnixMilli() && (k.Until == 0 || k.Until > w.from.Time().UnixMilli())
+		}
+		w.to = min(w.to+explainedMinutes, w.from+judgedMinutes/2, f.judged.to)
+		isJudged := slices.ContainsFunc(f.earlier, func(j *Judgement) bool { return j.from <= w.from && w.to <= j.to })
+		isRecent := w.from+judgedMinutes >= f.judged.from && (e.ongoing || fl.line.minute(e.to) > f.judged.from)
+		if e.aside || e.suspect || e.as == Creep || isRecent || isJudged || slices.ContainsFunc(f.request.Ongoing, isKnown) {
+			continue
+		}
+		w.from -= min(w.from, rollups.Minute(fl.line.step))
+		w.to = min(w.from+judgedMinutes, f.judged.to)
+		j := judgeWindow(ctx, f.source, f.tenant, &f.request, w)
+		f.noteUnjudged(ctx, j)
+		f.earlier = append(f.earlier, j)
+	}
+}
+
+// allConditions returns those of all judgements so far.
+func (f *finder) allConditions() []*conditions.Condition {
+	all := slices.Clone(f.judged.Conditions)
+	for _, j := range f.earlier {
+		all = append(all, j.Conditions...)
+	}
+	return slices.DeleteFunc(all, func(c *conditions.Condition) bool { return c.Withdrawn })
+}
+
+// isOfEntry reports whether an episode is about the signal and the entry of a condition, at any time.
+func (fl *fleet) isOfEntry(e *episode, c *conditions.Condition) bool {
+	if c.Signal == conditions.Absent && (e.everything || c.Type == conditions.Environment) {
+		return e.isFall()
+	}
+	isOperation := c.Type == conditions.Service || c.Type == conditions.Queue || e.role == whole || e.operation == c.Name
+	if e.service != fl.namespaces.Service(c.Service, c.Namespace) || !isOperation {
+		return false
+	}
+	isOwn := e.dependency.Name == "" && (e.hasRequests || e.entry || e.role == whole)
+	switch c.Signal {
+	case conditions.Failed:
+		return isOwn && e.reported() == Errors
+	case conditions.Refused: // clients leave when requests are slow
+		return isOwn && (e.as == Status || e.what() == Slow)
+	case conditions.Slow:
+		return isOwn && e.what() == Slow
+	case conditions.Lag:
+		return e.what() == Lag && e.dependency.Name == c.Name
+	}
+	return e.isFall() && (e.role == whole || c.Type != conditions.Queue || e.kind == kindConsumer)
+}
+
+// isAfterFiring reports whether the steps [from, to) overlap the harm of a condition from about when it fired. A blip
+// before that has not woken anybody.
+func (l *timeline) isAfterFiring(from, to int, c *conditions.Condition) bool {
+	return l.minute(from) <= c.Last && l.minute(to)+explainedMinutes > c.Fired
+}
+
+func (fl *fleet) shows(e *episode, c *conditions.Condition) bool {
+	to := e.to
+	if e.ongoing {
+		to = fl.line.steps
+	}
+	return fl.line.isAfterFiring(e.start(), to, c) && fl.isOfEntry(e, c)
+}
+
+// markFiring sets episode.fires. Such an episode is neither a suspect nor a stray.
+func (f *finder) markFiring(fl *fleet, episodes []*episode) {
+	for _, c := range f.allConditions() {
+		for _, e := range episodes {
+			if c.Excuse == "" && fl.shows(e, c) {
+				e.fires = true
+				e.suspect = false
+				e.stray = false
+			}
+		}
+	}
+}
+
+// withSeeds adds an episode for each lag, and for the failed or slow requests of a condition that no episode shows. The
+// baseline of a condition is older, and has none of its earlier harm.
+func (f *finder) withSeeds(fl *fleet, episodes []*episode) []*episode {
+	for _, c := range f.judged.Conditions {
+		from := max(int(c.Onset())-int(fl.line.first), 1)
+		to := min(int(c.Last)+1-int(fl.line.first), fl.line.steps)
+		least := 1
+		for _, e := range episodes {
+			if fl.shows(e, c) && (e.ongoing || e.to > from) {
+				from = max(from, e.to)
+				least = explainedMinutes
+			}
+			if e.ongoing && fl.shows(e, c) {
+				from = to
+			}
+		}
+		if fl.line.step > 1 || fl.services == nil || to-from < least {
+			continue
+		}
+		e := &episode{from: from, to: to, noticed: from, ongoing: c.IsFiring() || c.Excuse != "" && c.Last+1 >= f.judged.to, evidence: thresholdFor(fl.size).evidence}
+		if c.Signal == conditions.Lag && fl.seedLag(e, c) || c.Excuse == "" && f.seedHarm(fl, e, c) {
+			episodes = append(episodes, e)
+		}
+	}
+	return episodes
+}
+
+// seedHarm completes a seed, and reports whether the timeline has a baseline for it.
+func (f *finder) seedHarm(fl *fleet, e *episode, c *conditions.Condition) bool {
+	sv := fl.services[fl.namespaces.Service(c.Service, c.Namespace)]
+	if sv == nil || c.Signal != conditions.Failed && c.Signal != conditions.Slow {
+		return false
+	}
+	e.subject = fl.allEntries(sv.whole.service)
+	if c.Type != conditions.Service {
+		at := slices.IndexFunc(sv.operations, func(s *subject) bool { return s.hasRequests && s.operation == c.Name })
+		if at < 0 {
+			return false
+		}
+		e.subject = sv.operations[at]
+	}
+	steps := fl.line.tallies(nil, e.points)
+	for step := range min(e.from, int(c.Since)-int(fl.line.first)) - 1 {
+		isHarmed := func(o conditions.Condition) bool {
+			return o.Key == c.Key && o.Since <= fl.line.minute(step) && fl.line.minute(step) <= o.Last
+		}
+		if steps[step].Calls > 0 && !slices.ContainsFunc(f.request.Known, isHarmed) {
+			e.baselineSteps = append(e.baselineSteps, step)
+		}
+	}
+	e.usual = tally.SumAt(steps, e.baselineSteps)
+	e.during = tally.Sum(steps[e.from:e.to])
+	e.test = tally.Failed
+	if c.Signal == conditions.Slow {
+		e.test = e.clearestBound()
+	}
+	return len(e.baselineSteps) >= minBaselineSteps && e.usual.StoredCalls >= minBaselineCalls && matters(e.test, &e.usual, &e.during)
+}
+
+// seedLag completes the seed for a lag, and reports whether the timeline has its consumer.
+func (fl *fleet) seedLag(e *episode, c *conditions.Condition) bool {
+	queue := rollups.Node{Name: c.Name, Kind: rollups.Queue}
+	if e.subject = fl.find(identity{service: fl.namespaces.Service(c.Service, c.Namespace), dependency: queue}, consuming); e.subject == nil {
+		return false
+	}
+	e.as = Lag
+	e.harm = &Harm{background: 1}
+	e.values = make([]float64, fl.line.steps)
+	var latest float64
+	for step := range e.values {
+		figure := c.During(fl.line.minute(step), fl.line.minute(step+1))
+		e.values[step] = cmp.Or(figure.Seconds, math.NaN())
+		if step < e.from && step >= e.from-countBaselineSteps {
+			e.baselineSteps = append(e.baselineSteps, step)
+		}
+		if e.includes(step) {
+			latest = cmp.Or(figure.Seconds, latest)
+			e.now = max(e.now, latest)
+			e.harm.Delayed += figure.Requests
+			e.harm.Waited += figure.Requests * latest
+		}
+	}
+	e.during.Calls = e.harm.Delayed
+	e.during.StoredCalls = e.harm.Delayed
+	if latest == 0 {
+		return false
+	}
+	e.recovered = 1 - latest/e.now
+	if e.ongoing {
+		e.now = latest
+	}
+	return true
+}
+
+// join gives each condition to the groups that explain it, and raises their severity.
+func (f *finder) join(groups []*group) {
+	for _, c := range f.allConditions() {
+		for _, g := range explaining(groups, c) {
+			g.conditions = append(g.conditions, c)
+			g.raise(g.severityFrom(c))
+		}
+	}
+	for _, g := range groups {
+		if slices.ContainsFunc(g.episodes(), g.isOfSeldomJob) {
+			g.raise(Major)
+		}
+	}
+}
+
+func (g *group) raise(s Severity) {
+	if g.excuse == "" && s.compare(g.severity) > 0 {
+		g.severity = s
+		g.noticed = true
+	}
+}
+
+// isOfSeldomJob reports whether an episode is about a job that runs seldom, and has failed run after run or missed its runs.
+func (g *group) isOfSeldomJob(e *episode) bool {
+	isJob := !g.fleet.services[e.service].hasIncoming || e.hasRequests && !e.entry
+	return isJob && !e.everything && e.period*int(g.line.step) >= seldomMinutes && (e.what() == Silent || e.isFailingJob())
+}
+
+// explaining returns the groups that explain a condition. Of those that have the entry's own episode, the one with the
+// most harm at its time always does.
+func explaining(groups []*group, c *conditions.Condition) (found []*group) {
+	shares := map[*group]float64{}
+	var showing []*group
+	for _, g := range groups {
+		if !g.line.isAfterFiring(g.since(), g.measuredTo(), c) {
+			continue
+		}
+		shows := slices.ContainsFunc(g.episodes(), func(e *episode) bool { return g.fleet.shows(e, c) })
+		if shows {
+			showing = append(showing, g)
+		}
+		if c.Signal.IsHarm() && c.Excuse == "" {
+			shares[g] = g.shareOf(c, shows)
+		}
+	}
+	for _, g := range groups {
+		outweighs := func(o *group) bool {
+			return shares[o] > shares[g] && o.since() < g.measuredTo()-1 && g.since() < o.measuredTo()-1
+		}
+		if shares[g] >= explainedShare || slices.Contains(showing, g) && !slices.ContainsFunc(showing, outweighs) {
+			found = append(found, g)
+		}
+	}
+	return found
+}
+
+// shareOf estimates which share of the latest harm of a condition a group causes. shows is set if it has the entry's episode.
+func (g *group) shareOf(c *conditions.Condition, shows bool) float64 {
+	reaching := 1.0
+	if !shows {
+		reaching = g.shareReaching(c)
+	}
+	lost := g.harm.Lost
+	if c.Signal == conditions.Slow {
+		lost = g.harm.Waited / patience
+	}
+	to := min(g.line.minute(g.measuredTo()), c.Last+1)
+	from := max(to-explainedMinutes, c.Since)
+	perMinute := c.During(from, to).Added / float64(max(to-from, 1))
+	return reaching * lost / g.minutes() / max(perMinute, 1.0/explainedMinutes)
+}
+
+// shareReaching returns the share of a group's sampled trouble that harms the entry of a condition in its way.
+func (g *group) shareReaching(c *conditions.Condition) float64 {
+	var origins, witnesses int
+	for _, e := range g.members {
+		origins += len(those(e.origins, e.isDuring))
+	}
+	for id, reached := range g.reachedSpans() {
+		if id.service != g.fleet.namespaces.Service(c.Service, c.Namespace) || c.Name != "" && id.operation != c.Name {
+			continue
+		}
+		witnesses = max(witnesses, tally.Count(reached, func(s *span) bool {
+			if c.Signal == conditions.Slow {
+				return float64(s.duration)/1e9 > c.Usual.SlowAbove
+			}
+			return s.wentWrong() && s.failed == (c.Signal == conditions.Failed)
+		}))
+	}
+	if witnesses < minWitnesses {
+		return 0
+	}
+	return float64(witnesses) / float64(origins)
+}
+
+// severityFrom returns the severity that a group gets from a condition, which may have had other causes before.
+func (g *group) severityFrom(c *conditions.Condition) Severity {
+	from := g.line.minute(g.since())
+	to := min(g.line.minute(g.measuredTo()), c.Last+1)
+	isLater := from >= c.Fired && c.Signal.IsHarm()
+	switch {
+	case c.Excuse != "", isLater && to < from+explainedMinutes:
+		return Minor
+	case !c.Critical:
+		return Major
+	case !c.Signal.IsHarm() || from < c.First:
+		return Critical
+	}
+	for m := from; m < to; m++ {
+		if minute := c.During(m, m+1); minute.Harmed > 0 && minute.Harmed >= outageShare*minute.Requests {
+			return Critical
+		}
+	}
+	return Major
+}
+
+// storedConditions returns Finding.Conditions.
+func (g *group) storedConditions() (stored []conditions.Condition) {
+	for _, c := range g.conditions {
+		if c.Excuse == "" && g.excuse == "" && !slices.ContainsFunc(stored, func(o conditions.Condition) bool {
+			return o.Key == c.Key && o.Signal == c.Signal && o.Since <= c.Last && c.Since <= o.Last
+		}) {
+			stored = append(stored, *c)
+		}
+	}
+	return stored
+}
