@@ -31,7 +31,7 @@ func (s steps) sum(from, to int) (total float64) {
 
 // service is what the survey shows of a service.
 type service struct {
-	// served counts its calls. Of those, parentless have no parent, and unrouted are a proxy's that name no route.
+	// served counts its calls. Of those, parentless have no caller, and unrouted are a proxy's that name no route.
 	served, parentless, unrouted steps
 	// callers has the calls from each service.
 	callers map[rollups.Node]steps
@@ -108,11 +108,14 @@ func typeOf(k *rollups.Key) Type {
 		return Operation
 	case kind == ptrace.SpanKindUnspecified && class != derived.ClassJob && isRoot: // as older clients send all spans
 		return Operation
-	case isRoot, class == derived.ClassJob, k.Facts.Has(derived.Late | derived.Own):
+	case hasNoCaller(k):
 		return Job
 	}
 	return ""
 }
+
+// hasNoCaller reports whether no span waits for some requests.
+func hasNoCaller(k *rollups.Key) bool { return k.State&rollups.NoParent != 0 || traffic.IsUnawaited(k) }
 
 func (s *survey) addOperations(series *rollups.Series) {
 	s.namespaces.Add(series.Service, series.Namespace)
@@ -124,7 +127,7 @@ func (s *survey) addOperations(series *rollups.Series) {
 		sv.runs = true
 	case Operation:
 		sv.served = s.plus(sv.served, series)
-		if series.State&rollups.NoParent != 0 {
+		if hasNoCaller(&series.Key) {
 			sv.parentless = s.plus(sv.parentless, series)
 		}
 		if series.Facts.Has(derived.Proxy) && !series.Facts.Has(derived.Routed) {
@@ -263,7 +266,7 @@ func (j *judge) entryOperations(n rollups.Node, series []rollups.Series, all boo
 			continue
 		}
 		share := -minOutsideShare
-		if all || s.State&rollups.NoParent != 0 {
+		if all || hasNoCaller(&s.Key) {
 			share++
 		}
 		for _, p := range s.Points {

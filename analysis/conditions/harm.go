@@ -26,8 +26,11 @@ const (
 	// Against chance, a row needs minHarmed more stored requests than usual, and a log-likelihood ratio of minEvidence.
 	minHarmed   = 5
 	minEvidence = 8
-	// minRestEvidence is needed without the two worst minutes in a row, or a blip and one usual failure would fire.
+	// A blip has blipShare of two minutes. A longer window needs minRestEvidence without its worst two.
+	blipShare = 0.25
 	minRestEvidence = 3
+	// clearEvidence is higher than minEvidence, because harm that lasts for days must not end by chance.
+	clearEvidence = 12.0
 	// An entry is critical if it loses outageShare of its requests.
 	outageShare = 0.5
 	// minBusyFailures let an outage fire before it has lasted for two whole minutes.
@@ -204,12 +207,21 @@ func (h *harmRule) firstBadMinute(r row, restart, now int, usual *Baseline) int 
 		return -1
 	}
 	sure, added := h.evidence(&sum, usual)
-	sum.add(&worstPair, -1)
-	rest, _ := h.evidence(&sum, usual)
-	if sure < minEvidence || added < minHarmed || r.bad > 2 && rest < minRestEvidence {
+	if sure < minEvidence || added < minHarmed || h.mayBeBlip(r, sum, &worstPair, usual) {
 		return -1
 	}
 	return first
+}
+
+// mayBeBlip reports whether an outage of half a minute and chance explain the harm in a row's minutes. Such an outage
+// can touch two minutes, and a usual failure makes a third one bad if traffic is thin.
+func (h *harmRule) mayBeBlip(r row, sum harm, worstPair *harm, usual *Baseline) bool {
+	if r.window == 2 {
+		return significance.AtLeast(h.stored(&sum)) < blipShare
+	}
+	sum.add(worstPair, -1)
+	rest, _ := h.evidence(&sum, usual)
+	return rest < minRestEvidence
 }
 
 // firstOfFailedRuns is for an entry that has too few requests for the rows. It returns the minute since which all have
@@ -319,7 +331,7 @@ func (h *harmRule) follow(c *Condition, now int) {
 	// A milder fault may follow. A single request may be one of the usual ones.
 	if isAsBad || x >= 2 && one.isBad(usual, h.rows()[1].share) {
 		c.noteHarm(h.minute(now-1), h.minute(now-1))
-		all := h.harmIn(max(h.index(c.Onset()), now-hour), now, usual)
+		all := h.harmIn(max(h.index(c.Since), now-hour), now, usual)
 		c.Share = max(all.harmed/all.Calls, c.Share/2)
 		c.Critical = c.Critical || h.isClearlyCritical(now, usual)
 	} else if c.Share*h.sum(h.index(c.Last)+1, now, storedRequests) >= minFailedRuns {
@@ -349,8 +361,8 @@ func (h *harmRule) isClear(c *Condition, now int) bool {
 		return false
 	}
 	x, n := h.stored(&sum)
-	share := min(c.Share, 1-math.Exp(-minEvidence/minFailedRuns)) // so that a few good runs of a job are enough
-	return x/n < share && significance.LogLikelihood(x, n, x/n)-significance.LogLikelihood(x, n, share) >= minEvidence-1e-9
+	share := min(c.Share, 1-math.Exp(-clearEvidence/minFailedRuns)) // so that a few good runs of a job are enough
+	return x/n < share && significance.LogLikelihood(x, n, x/n)-significance.LogLikelihood(x, n, share) >= clearEvidence-1e-9
 }
 
 func (h *harmRule) figure(c *Condition, minute int) Figure {
