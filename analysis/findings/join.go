@@ -157,8 +157,16 @@ func (f *finder) markFiring(fl *fleet, episodes []*episode) {
 				e.fires = true
 				e.suspect = false
 				e.stray = false
+				e.silenceIfEmpty(fl)
 			}
 		}
+	}
+}
+
+// silenceIfEmpty turns a fall without any call into a silence. The detector has taken earlier outages for a habit.
+func (e *episode) silenceIfEmpty(fl *fleet) {
+	if e.what() == Traffic && e.isFall() && tally.Total(fl.countsOf(e.subject).calls[e.from+1:max(e.to-1, e.from+1)]) == 0 {
+		e.as = Silent
 	}
 }
 
