@@ -28,7 +28,7 @@ const (
 	minEvidence = 8
 	// A blip has blipShare of two minutes. A longer window needs minRestEvidence without its worst two.
 	blipShare = 0.25
-	minRestEvidence = 4
+	minRestEvidence = 3.5
 	// clearEvidence is higher than minEvidence, because harm that lasts for days must not end by chance.
 	clearEvidence = 12.0
 	// An entry is critical if it loses outageShare of its requests.

@@ -8,9 +8,6 @@ import (
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
-// enforced says which bounds fail their test when they are missed. The others only log it.
-var enforced = map[string]bool{DeadGateways: false, HarmlessOnes: false}
-
 // A gateway with a request a second sends no span. It pages within five minutes, also the fifth time and after a surge,
 // unless its alert is still firing.
 func TestDeadGatewayPages(t *testing.T) {
@@ -19,7 +16,7 @@ func TestDeadGatewayPages(t *testing.T) {
 			t.Errorf("%s: only %d of %d outages demand a page", row.Kind, row.Must, row.Harmful)
 		}
 		if row.InTime < row.Must {
-			missed(t, DeadGateways)("%s: %d of %d outages paged within five minutes", row.Kind, row.InTime, row.Must)
+			t.Errorf("%s: %d of %d outages paged within five minutes", row.Kind, row.InTime, row.Must)
 		}
 	}
 }
@@ -33,7 +30,7 @@ func TestHarmlessEventsSeldomPage(t *testing.T) {
 		}
 		events := score.Never - score.Excused
 		if woke := score.Woke + score.CalmPages; float64(woke) > math.Ceil(float64(events)/20) {
-			missed(t, HarmlessOnes)("at %d times the usual traffic, %d of %d harmless events paged", times, woke, events)
+			t.Errorf("at %d times the usual traffic, %d of %d harmless events paged", times, woke, events)
 		}
 	}
 }
@@ -43,11 +40,4 @@ func scoresOf(t *testing.T, group string, times int) *Scores {
 	Campaign{Kinds: []string{group}, Seed: testseed.New(t), Seeds: effort.Rounds(t, 1, 2, 100), Times: []int{times}}.Run(t, scores.Add)
 	t.Logf("go run ./integration/replay --kinds KIND --seed SEED --times %d shows one replay\n%v", times, scores)
 	return scores
-}
-
-func missed(t *testing.T, group string) func(format string, args ...any) {
-	if enforced[group] {
-		return t.Errorf
-	}
-	return t.Logf
 }
