@@ -3,10 +3,14 @@ package conditions
 // Lag is read from the waits in traces, because a difference of counts never forgets a lost span. The shortest wait of a
 // minute ignores the jobs that are scheduled for later, and its growth ignores a wrong clock.
 
-// A lag fires once the shortest wait exceeds minWait seconds, and then grows by minWaitGrowth.
+import "slices"
+
 const (
+	// A lag fires once the shortest wait exceeds minWait seconds, and then grows by minWaitGrowth.
 	minWait       = 60
 	minWaitGrowth = 10
+	// The waits of a queue that was not prompt before may always vary. They must rise for risingMinutes in a row.
+	risingMinutes = 8
 )
 
 // lag is the rule for the signal Lag.
@@ -17,16 +21,32 @@ func (l lag) fire(restart, now int) *Condition {
 	if wait <= minWait {
 		return nil
 	}
-	first := now - 1
-	for i := first - 1; i >= restart && (l.Minutes[i].Wait == 0 || l.Minutes[i].Wait > minWait); i-- {
-		if l.Minutes[i].Wait > 0 {
+	var first int
+	var waits []float64 // the long ones, newest first
+	wasPrompt := false
+	for i := now - 1; i >= restart && !wasPrompt; i-- {
+		switch earlier := l.Minutes[i].Wait; {
+		case earlier > minWait:
 			first = i
+			waits = append(waits, earlier)
+		case earlier > 0:
+			wasPrompt = true
 		}
 	}
 	// The message that has waited so long was sent some minutes before.
 	c := &Condition{Since: l.minute(max(first-int(l.Minutes[first].Wait/60), restart))}
-	if wait < l.Minutes[first].Wait+minWaitGrowth {
+	latest := waits[:min(len(waits), risingMinutes)]
+	slices.Reverse(latest)
+	// A few messages may all be scheduled ones.
+	hasBegun := wasPrompt && l.sum(first, now, storedRequests) >= minUntaken
+	grows := wait >= l.Minutes[first].Wait+minWaitGrowth
+	switch {
+	case grows && hasBegun && slices.IsSorted(latest[max(len(latest)-busyMinutes, 0):]):
+	case grows && len(latest) == risingMinutes && slices.IsSorted(latest):
+	case hasBegun:
 		c.Excuse = SteadyWait
+	default:
+		return nil
 	}
 	return c
 }

@@ -10,8 +10,10 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/analysis/spans"
+	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/rollups/spanfilter"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -127,7 +129,8 @@ func (j *judge) readWaits(ctx context.Context, e *Entry) error {
 		}
 	}
 	slices.SortFunc(ids, func(a, b trace.ID) int { return slices.Compare(a[:], b[:]) })
-	senders, err := j.spansIn(ctx, slices.Compact(ids), timeRange(j.first, j.To), "kind = producer || kind = client && span.messaging.system != nil", "kind")
+	sending := traffic.Or(spanfilter.CallsAndStages(j.Rules.Derived, rollups.Node{Name: e.Name, Kind: rollups.Queue}), spanfilter.UnnamedProducer())
+	senders, err := j.spansIn(ctx, slices.Compact(ids), timeRange(j.first, j.To), sending, "kind")
 	for i := range taken {
 		for _, s := range spansOf(&taken[i]) {
 			sentAt := sendTime(&s, slices.Concat(senders[taken[i].ID], senders[linkedTrace(&s, taken[i].ID)]))

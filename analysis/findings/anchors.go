@@ -231,7 +231,11 @@ func (fl *fleet) episodeLike(e *episode, s *subject) *episode {
 	if e.verdict.what == Slow {
 		like.test = like.clearestBound()
 	}
-	like.evidence = like.usual.ExceededBy(like.test, &like.during.Sample, like.during.Bad[like.test])
+	usual := &like.usual
+	if usual.Calls == 0 && e.verdict.what == Errors { // a new service or dependency is compared with the calls that need it
+		usual = &e.usual
+	}
+	like.evidence = usual.ExceededBy(like.test, &like.during.Sample, like.during.Bad[like.test])
 	if like.evidence < minLikeEvidence {
 		return nil
 	}

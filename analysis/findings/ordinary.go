@@ -110,6 +110,14 @@ func (fl *fleet) had(e *episode, slack int) (happened, known bool) {
 	return happened, known
 }
 
+// withoutRepairs drops the slowdowns that only show calls which succeed again. Failing was quick.
+func withoutRepairs(episodes []*episode) []*episode {
+	return slices.DeleteFunc(episodes, func(e *episode) bool {
+		repaired := e.usual.Share(tally.Failed) - e.during.Share(tally.Failed)
+		return e.what() == Slow && !e.fires && repaired >= max(largeErrorShare, (e.during.Share(e.test)-e.usual.Share(e.test))/2)
+	})
+}
+
 // One run of a batch job can make more calls than a service otherwise gets in minutes. In rollups that looks like a
 // surge, or like more calls for each request.
 

@@ -102,7 +102,7 @@ func (f *finder) groupsOf(ctx context.Context, fl *fleet, episodes []*episode, w
 // sightingsOf sifts, links and folds episodes by rollups alone.
 func (f *finder) sightingsOf(ctx context.Context, fl *fleet, episodes []*episode) []*group {
 	f.markFiring(fl, episodes)
-	episodes = withoutSuspects(episodes)
+	episodes = withoutRepairs(withoutSuspects(episodes))
 	episodes = f.withoutMoved(ctx, fl, episodes)
 	episodes, _ = f.clearest(episodes)
 	fl.guessOrdinary(episodes)
@@ -115,6 +115,7 @@ func (f *finder) sightingsOf(ctx context.Context, fl *fleet, episodes []*episode
 // sifted returns the episodes that may be faults, strongest evidence first.
 func (f *finder) sifted(ctx context.Context, fl *fleet, episodes []*episode, withTraces bool) []*episode {
 	episodes = fl.withoutRetired(episodes)
+	episodes = withoutRepairs(episodes)
 	episodes = f.withoutMoved(ctx, fl, episodes)             // reads other environments
 	episodes = f.withCheckableSuspects(episodes, withTraces) // sets f.Unchecked
 	episodes, cut := f.clearest(episodes)                    // sorts by evidence
