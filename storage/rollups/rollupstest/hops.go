@@ -60,6 +60,9 @@ func (g *graph) hops(trace []*span) {
 			called = append(called, s.hopEnd())
 		}
 	}
+	if orphans == nil {
+		return
+	}
 	for _, s := range trace {
 		if !g.mayCallOrphan(s) {
 			continue

@@ -99,9 +99,12 @@ func byEnd(a, b *span) int {
 
 // repeated returns the span for the call that a span only repeats, or nil.
 func (g *graph) repeated(s *span) (call *span) {
+	if s.system() == "" {
+		return nil
+	}
 	for _, o := range g.byTrace[s.TraceID()] {
 		isSibling := o.ParentSpanID() == s.ParentSpanID() && o.service == s.service
-		isOtherLibrary := s.system() != "" && o.system() == s.system() && o.scope.Name() != s.scope.Name()
+		isOtherLibrary := o.system() == s.system() && o.scope.Name() != s.scope.Name()
 		isWithin := o.StartTimestamp() >= s.StartTimestamp() && byEnd(o, s) < 0
 		if !isSibling || !isOtherLibrary || !isWithin {
 			continue
