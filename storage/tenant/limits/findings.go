@@ -1,6 +1,12 @@
 package limits
 
-import "time"
+import (
+	"fmt"
+	"regexp"
+	"time"
+
+	"github.com/clewtrace/clew/internal/setting"
+)
 
 // Findings says whether a tenant's incidents are kept and sent.
 type Findings struct {
@@ -14,11 +20,11 @@ type Findings struct {
 	// TemporaryEnvironments lists the environments whose end is only a minor incident, such as pr-*. A * matches any
 	// text, and case is ignored. A pattern that matches "production" lists no name like that.
 	TemporaryEnvironments []string `yaml:"temporary_environments"`
-	// SlowBurn is the smallest rise in the share of failed requests that pages, if it shows in 10 minutes of an hour.
-	// Raise it if error rates wander by more than that.
+	// SlowBurn is the smallest rise in the share of failed or slow requests that pages, if 10 minutes of an hour have
+	// it. 0.015 is 1.5 percentage points. Raise it if error ratios wander by more than that.
 	SlowBurn float64 `yaml:"slow_burn" min:"0.001" max:"0.05"`
-	// CustomerAttributes are the span attributes that name a customer. Harm to the added requests of one customer
-	// pages nobody.
+	// CustomerAttributes lists up to 16 span attributes that name a customer, without a scope. Nobody is paged if only
+	// the added requests of one customer fail or are slow. An empty list turns that off.
 	CustomerAttributes []string `yaml:"customer_attributes"`
 }
 
@@ -28,4 +34,35 @@ func DefaultFindings() Findings {
 		Retention: 14 * 24 * time.Hour, MinSeverity: "major", SlowBurn: 0.015,
 		CustomerAttributes: []string{"customer.id", "tenant.id", "enduser.id", "user.id"},
 	}
+}
+
+// Each of CustomerAttributes adds a column to the queries that precede a page.
+const (
+	maxCustomerAttributes     = 16
+	maxCustomerAttributeBytes = 128
+)
+
+var (
+	scopedKey = regexp.MustCompile(`^(?:span|resource|event|link)?\.`)
+	plainKey  = regexp.MustCompile(`^[\pL\pN_][\pL\pN_.-]*$`)
+)
+
+func (f *Findings) check() *setting.Violation {
+	refuse := func(format string, args ...any) *setting.Violation {
+		return &setting.Violation{Key: "findings.customer_attributes", Problem: fmt.Sprintf(format, args...)}
+	}
+	if len(f.CustomerAttributes) > maxCustomerAttributes {
+		return refuse("has %d attributes, want at most %d", len(f.CustomerAttributes), maxCustomerAttributes)
+	}
+	for _, key := range f.CustomerAttributes {
+		switch {
+		case len(key) > maxCustomerAttributeBytes:
+			return refuse("%.80q: want at most %d bytes", key, maxCustomerAttributeBytes)
+		case scopedKey.MatchString(key):
+			return refuse("%.80q: want the key of a span attribute without a scope, such as customer.id", key)
+		case !plainKey.MatchString(key):
+			return refuse("%.80q: want a key of letters, digits, dots, hyphens and underscores, such as customer.id", key)
+		}
+	}
+	return nil
 }

@@ -147,6 +147,9 @@ func (c *Config) Check() (out []*setting.Violation) {
 	if err := c.Links.check(); err != nil {
 		out = append(out, err)
 	}
+	if err := c.Findings.check(); err != nil {
+		out = append(out, err)
+	}
 	if err := c.Logs.check(); err != nil {
 		out = append(out, err)
 	}

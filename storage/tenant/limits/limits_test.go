@@ -224,7 +224,7 @@ func TestRefused(t *testing.T) {
 
 func TestJSONIsReadBack(t *testing.T) {
 	l := Limits{Ingest: Ingest{RateBytes: 1 << 20, RateStrategy: "global", MaxSpanAge: time.Hour, DropAttributes: []string{"span.a"}}, Query: Query{MaxResults: 7},
-		Logs: Logs{Mode: "enabled", MinSeverity: "info"}, Findings: Findings{Notify: true, MinSeverity: "critical"}}
+		Logs: Logs{Mode: "enabled", MinSeverity: "info"}, Findings: Findings{Notify: true, MinSeverity: "critical", SlowBurn: 0.02, CustomerAttributes: []string{"account.id"}}}
 	d, err := parse(l.JSON())
 	var got Limits
 	if err = errors.Join(err, apply(&got, d)); err != nil || string(got.JSON()) != string(l.JSON()) {

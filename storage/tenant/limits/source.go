@@ -229,6 +229,9 @@ func (s *Source) merged(documents ...layer) (*Limits, error) {
 	if bad := l.Links.check(); bad != nil {
 		return nil, bad
 	}
+	if bad := l.Findings.check(); bad != nil {
+		return nil, bad
+	}
 	if bad := l.Logs.check(); bad != nil {
 		return nil, bad
 	}

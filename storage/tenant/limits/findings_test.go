@@ -1,0 +1,44 @@
+package limits
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+)
+
+func TestCustomerAttributes(t *testing.T) {
+	for _, c := range []struct {
+		keys    []string
+		problem string
+	}{
+		{[]string{"account.id", "http.request.header.x-tenant", "spanner.user"}, ""},
+		{[]string{}, ""},
+		{[]string{"span.customer.id"}, "without a scope"},
+		{[]string{"resource.tenant"}, "without a scope"},
+		{[]string{".customer.id"}, "without a scope"},
+		{[]string{""}, "want a key of letters"},
+		{[]string{"customer.*"}, "want a key of letters"},
+		{[]string{"a } || { b"}, "want a key of letters"},
+		{[]string{strings.Repeat("a", 129)}, "at most 128 bytes"},
+		{slices.Repeat([]string{"a"}, 17), "at most 16"},
+	} {
+		cfg := DefaultConfig()
+		cfg.Findings.CustomerAttributes = c.keys
+		bad := cfg.Check()
+		if (len(bad) == 0) != (c.problem == "") || !strings.Contains(fmt.Sprint(bad), c.problem) {
+			t.Errorf("configuration with %q: %v, want %q", c.keys, bad, c.problem)
+		}
+		s := open(t, DefaultConfig(), newStore(t))
+		list, _ := json.Marshal(c.keys)
+		_, err := s.Replace(t.Context(), "acme", fmt.Appendf(nil, `{"findings":{"customer_attributes":%s}}`, list), "")
+		if (err == nil) != (c.problem == "") || !strings.Contains(fmt.Sprint(err), c.problem) {
+			t.Errorf("override with %q: %v, want %q", c.keys, err, c.problem)
+		}
+		// The detection takes nil for the defaults.
+		if got := s.Of("acme").Findings.CustomerAttributes; err == nil && (got == nil || !slices.Equal(got, c.keys)) {
+			t.Errorf("override with %q gives %#v", c.keys, got)
+		}
+	}
+}
