@@ -47,6 +47,13 @@ func TestModels(t *testing.T) {
 		if got, failed := call("shop", "get-findings", nil); failed || !strings.Contains(got, `"service":"payment"`) {
 			t.Errorf("payment fails, and the findings are %.600s", got)
 		}
+		if _, err := clew(t, "load", "--url", addr["ports.otlp_grpc"], "--tenant", "blip", "--quiet", "--replay", "--seed", "1", "--spans", "40000",
+			"--window", "30m", "--fault", "errors service=catalog share=0.9 from=-10m until=-9m45s"); err != nil {
+			t.Fatal(err)
+		}
+		if got, _ := call("blip", "get-findings", nil); !strings.Contains(got, `"whyMinor":{"kind":"brief","text":"`) {
+			t.Errorf("catalog failed for 15 s, and the findings are %.600s", got)
+		}
 		if got, _ := call("shop", "get-errors", nil); len([]rune(got)) > 40_000 || !strings.HasPrefix(got, `{"leftOut":`) {
 			t.Errorf("the errors have %d bytes: %.600s", len(got), got)
 		}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/clewtrace/clew/notify"
@@ -52,6 +53,9 @@ func (w *worker) alertOf(s *state, r *record, stored storedAlert) Alert {
 	a.ServiceNamespace, a.DependencyNamespace = serviceNamespaces(r.Finding, stored.Labels)
 	f := s.withSpells(r)
 	a.Annotations = map[string]string{"summary": f.Title, "description": cmp.Or(f.Summary, f.Title), "link": a.GeneratorURL, "severity": string(f.Severity)}
+	if why := f.WhyMinor; why != nil && !strings.Contains(f.Summary, why.Text) {
+		a.Annotations["description"] += " Why it is minor: " + why.Text
+	}
 	if stored.End == 0 {
 		return a
 	}

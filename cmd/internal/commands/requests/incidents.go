@@ -28,7 +28,7 @@ func NewIncidentsCommand() *cobra.Command {
 that ended in the time range. The default is the last hour. A stored incident that is
 open is listed however old it is. Others, as in imported spans, are detected only in
 the time range. Times are in UTC. A wide terminal also shows an example for clew trace.
-The JSON has all details.
+Footnotes say why the minor incidents did not page. The JSON has all details.
 
 ` + exactnessHelp,
 		Example: `  clew incidents
@@ -53,7 +53,9 @@ func (o *lister) listIncidents(cmd *cobra.Command, service string) error {
 		listed
 		Incidents []listedIncident `json:"incidents"`
 	}{o.listed, shown}
-	return o.print(cmd, data, incidentTable(shown, terminal.Of(cmd.OutOrStdout()).Columns), "incidents")
+	var reasons whyMinor
+	table := incidentTable(shown, terminal.Of(cmd.OutOrStdout()).Columns, &reasons)
+	return o.print(cmd, data, table, "incidents", reasons.footnotes()...)
 }
 
 // listedIncident is an incident in the JSON of clew incidents.
@@ -108,8 +110,29 @@ func (o *lister) isOpen(i *incidents.Incident) bool {
 // untilOf returns the end of an incident, or 0. The record resolves an incident only some time after that.
 func untilOf(i *incidents.Incident) int64 { return cmp.Or(i.Until, i.Finding.Until) }
 
+// whyMinor has the reasons why the incidents of a table did not page. Many incidents share a few.
+type whyMinor []string
+
+// mark adds the reason of an incident, and returns the number of its footnote, or "" if it has none.
+func (w *whyMinor) mark(f *findings.Finding) string {
+	if f.WhyMinor == nil {
+		return ""
+	}
+	if !slices.Contains(*w, f.WhyMinor.Text) {
+		*w = append(*w, f.WhyMinor.Text)
+	}
+	return fmt.Sprintf("[%d]", slices.Index(*w, f.WhyMinor.Text)+1)
+}
+
+func (w *whyMinor) footnotes() (lines []string) {
+	for at, text := range *w {
+		lines = append(lines, fmt.Sprintf("[%d] Not paged: %s\n", at+1, terminal.Safe(text)))
+	}
+	return lines
+}
+
 // incidentTable leaves the room of a narrow terminal to the titles.
-func incidentTable(list []listedIncident, columns int) *status.Table {
+func incidentTable(list []listedIncident, columns int, reasons *whyMinor) *status.Table {
 	t := &status.Table{Columns: []string{"STATE", "SEVERITY", "SINCE", "INCIDENT", "LASTED", "ENVIRONMENT", "ID", "EXAMPLE TRACE"}}
 	layout := "2006-01-02 15:04"
 	if columns < roomy {
@@ -138,7 +161,7 @@ func incidentTable(list []listedIncident, columns int) *status.Table {
 			example = fmt.Sprint(f.Example.TraceID)
 		}
 		row := []status.Cell{
-			status.Code(state), status.Code(string(f.Severity)), status.Code(since.Format(layout)), status.Text(f.Title),
+			status.Code(state), status.Code(string(f.Severity) + reasons.mark(f)), status.Code(since.Format(layout)), status.Text(f.Title),
 			{Text: strings.TrimSuffix(max(lasted, time.Minute).Round(time.Minute).String(), "0s"), Number: true},
 			status.Text(cmp.Or(f.Environment, "-")), status.Code(i.ID), status.Code(example),
 		}

@@ -109,8 +109,8 @@ func (o *lister) checkNames(ctx context.Context, service string) error {
 	return names.Service(service)
 }
 
-// print writes data as JSON, or the table. Notes go to standard error. things is what the rows are.
-func (o *lister) print(cmd *cobra.Command, data any, table *status.Table, things string) (err error) {
+// print writes data as JSON, or the table and its footnotes. Warnings go to standard error. things is what the rows are.
+func (o *lister) print(cmd *cobra.Command, data any, table *status.Table, things string, footnotes ...string) (err error) {
 	out := cmd.OutOrStdout()
 	switch {
 	case o.output == "json":
@@ -118,7 +118,7 @@ func (o *lister) print(cmd *cobra.Command, data any, table *status.Table, things
 	case len(table.Rows) == 0:
 		fmt.Fprintf(cmd.ErrOrStderr(), "No %s from %s to %s. --start looks further back.\n", things, o.Start.Format(time.DateTime), status.Time(o.End).Text)
 	default:
-		_, err = io.WriteString(out, table.Text(terminal.Of(out).Columns))
+		_, err = io.WriteString(out, table.Text(terminal.Of(out).Columns)+strings.Join(footnotes, ""))
 	}
 	for _, warning := range o.Warnings {
 		fmt.Fprintln(cmd.ErrOrStderr(), terminal.Safe(warning))

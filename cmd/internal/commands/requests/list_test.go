@@ -14,7 +14,7 @@ func TestIncidentsAndServices(t *testing.T) {
 	const incidents = `{"incidents":[
 		{"since":60000,"until":180000,"finding":{"service":"auth","severity":"critical","title":"over"}},
 		{"since":60000,"review":{"status":"dismissed"},"finding":{"service":"auth","severity":"major","title":"harmless"}},
-		{"since":1,"finding":{"service":"cart","dependency":"db","severity":"minor","title":"slow\u001b[2J","suffering":["web"]}},
+		{"since":1,"finding":{"service":"cart","dependency":"db","severity":"minor","whyMinor":{"text":"Too brief.\u001b[2J"},"title":"slow\u001b[2J","suffering":["web"]}},
 		{"since":1,"finding":{"service":"cart","severity":"major","title":"fails"}}]}`
 	address := serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
@@ -37,7 +37,7 @@ func TestIncidentsAndServices(t *testing.T) {
 		}
 	}
 	out, err := execute(t, NewIncidentsCommand(), "--url", address)
-	expect(out, `INCIDENT.*\nopen +major +1970.*\nopen,muted +minor .*\nended .* over +2m .*\ndismissed .*\n$`, err == nil)
+	expect(out, `INCIDENT.*\nopen +major +1970.*\nopen,muted +minor\[1\] .*\nended .* over +2m .*\ndismissed .*\n\[1\] Not paged: Too brief\.[^\x1b]*\n$`, err == nil)
 	out, err = execute(t, NewIncidentsCommand(), "--url", address, "-o", "json")
 	expect(out, `"mutedUntil": 7`, err == nil)
 	_, err = execute(t, NewIncidentsCommand(), "--url", address, "--environment", "gateway")

@@ -140,7 +140,7 @@ func (s *listedService) isServiceOf(f *findings.Finding) bool {
 func serviceTable(services []*listedService, unmarked string) *status.Table {
 	t := &status.Table{Columns: []string{"SERVICE", "REQUESTS", "ERRORS", "P95", "OPEN INCIDENT"}}
 	for _, s := range services {
-		name := s.Name
+		name := cmp.Or(s.Name, "(all services)") // the incident of a silent environment may name none
 		if s.ServiceNamespace != nil && *s.ServiceNamespace != "" {
 			name = *s.ServiceNamespace + "/" + name
 		}

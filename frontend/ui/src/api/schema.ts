@@ -1837,6 +1837,8 @@ export interface components {
             suffering: string[];
             summary: string;
             title: string;
+            /** @description `unexplained` is set if requests are harmed, and no cause was found. `service` is then the one that they enter. */
+            unexplained?: boolean;
             /**
              * Format: int64
              * @description `since` and `until` are its start and end, to the minute. An ongoing incident has no `until`. An incident in one version ends when that version is rolled back.
@@ -1844,6 +1846,8 @@ export interface components {
             until?: number;
             /** @description `origin` is set for slow and failed calls, if it is known. For a wait, `wait` may have the mean time between the two spans of a call. */
             wait?: components["schemas"]["FindingsChange"];
+            /** @description `whyMinor` says why a minor incident wakes nobody. */
+            whyMinor?: components["schemas"]["FindingsWhyMinor"];
         };
         /** @description `FindingsHarm` is what an incident has cost in its time at the entry points, which are the root spans of traces. The numbers are estimates, and count only what exceeds the baseline. */
         FindingsHarm: {
@@ -1942,10 +1946,17 @@ export interface components {
             values: (number | null)[];
         };
         /**
-         * @description `FindingsSeverity` says how urgently somebody should look at an incident. It follows from the impact.
+         * @description `FindingsSeverity` says how urgently somebody should look at an incident. Only a condition raises it above `minor`.
          * @enum {string}
          */
         FindingsSeverity: "critical" | "major" | "minor";
+        /** @description `FindingsWhyMinor` says why an incident wakes nobody. */
+        FindingsWhyMinor: {
+            /** @description `kind` is one of brief, no_harm, not_judged, one_customer, made_good, on_top, sampling, steady_wait, lost_spans, renamed, moved, recurring, unconfirmed and temporary_ends. Later releases may add kinds. */
+            kind: string;
+            /** @description `text` is a sentence for people. */
+            text: string;
+        };
         /** @description `FlaggerWebhook` is what Clew reads of Flagger's payload. */
         FlaggerWebhook: {
             /** @description `metadata` may have any of the route's parameters. */
@@ -4233,6 +4244,7 @@ export type FindingsOrigin = components['schemas']['FindingsOrigin'];
 export type FindingsResponse = components['schemas']['FindingsResponse'];
 export type FindingsSeries = components['schemas']['FindingsSeries'];
 export type FindingsSeverity = components['schemas']['FindingsSeverity'];
+export type FindingsWhyMinor = components['schemas']['FindingsWhyMinor'];
 export type FlaggerWebhook = components['schemas']['FlaggerWebhook'];
 export type FoundKey = components['schemas']['FoundKey'];
 export type FoundValue = components['schemas']['FoundValue'];

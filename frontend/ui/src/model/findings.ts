@@ -15,7 +15,7 @@ const isOf = (f: Finding, s: ServiceID): boolean => isSameService({ name: f.serv
 /** The key of an incident that blames nobody: the server's hash of no names. */
 const blamesNobody = 'e3b0c44298fc1c14';
 
-/** Reports whether a finding says that all services are silent. Its service and its query are those of the busiest. */
+/** Reports whether a finding says that all services are silent. Its service and its query are those of the busiest, or of none. */
 export const isOfAllServices = (f: Finding): boolean => f.incident === blamesNobody;
 
 /** The service that a finding blames. A wait that only one caller has is reported at that caller. */
@@ -54,13 +54,16 @@ export const incidentTone = (f: Finding, end = f.until): string => (end ? 'over'
 export function wordsOf(f: Finding): { measure: string; word?: string } {
   switch (f.kind) {
     case 'errors': return { measure: 'Errors', word: 'failed' };
-    case 'status': return { measure: `Status ${f.statusCode}`, word: 'affected' };
+    case 'status': return { measure: f.statusCode ? `Status ${f.statusCode}` : 'Refusals', word: 'affected' };
     case 'silent': case 'traffic': return { measure: 'Calls' };
     case 'lag': return { measure: 'Lag' };
     case 'calls': return { measure: 'Calls for each request' };
     default: return { measure: f.measure, word: 'slow' };
   }
 }
+
+/** Reports whether before is a measurement. It is 0 for an entry that has failed from its first minute. */
+export const hasBefore = (f: Finding): boolean => Boolean(f.before || f.baseline);
 
 /** How far a range can reach back from a finding without including an earlier incident. Calls have paused before a
  * silence, so its baseline may end earlier without one. */

@@ -11,7 +11,7 @@ import { serviceColor } from '../../app/service-colors';
 import { useStore } from '../../app/store';
 import { inEnvironment } from '../../model/alerts';
 import { changeValues, clockRange, clockTime, formatFigure } from '../../model/figures';
-import { affectedCallers, blamedService, firstCards, incidentTone, nameInText, withNames, wordsOf } from '../../model/findings';
+import { affectedCallers, blamedService, firstCards, hasBefore, incidentTone, nameInText, withNames, wordsOf } from '../../model/findings';
 import { incidentOf } from '../../model/health';
 import { incidentTarget } from '../../model/mutes';
 import { otherOperations } from '../../model/traceql';
@@ -132,13 +132,13 @@ function Card({ finding: f, alerts, tags, marks, pending, range }: { finding: Fi
     <article class={`finding ${incidentTone(f)}`}>
       <div class="finding-words">
         <h2>
-          {subjectOf(f).of === 'service' && <span class="swatch" style={{ background: serviceColor(service.name) }} />}
+          {service.name && subjectOf(f).of === 'service' && <span class="swatch" style={{ background: serviceColor(service.name) }} />}
           <IncidentLink of={f} />
         </h2>
         <p class="finding-tags">{tags}</p>
         <p>
           {measure}{f.origin === 'wait' && slow && ' at the caller'}{f.operation && <> of <b>{f.operation === otherOperations ? 'rare operations' : nameInText(f.operation)}</b></>}{f.dependency && <> {f.origin === 'wait' ? `from ${nameInText(f.service)} to` : 'in'} <b>{nameInText(f.dependency)}</b></>}:{' '}
-          {f.kind === 'lag' ? formatFigure(f.measure, f.now) : changeValues({ ...f, of: f.measure })}.{f.message && <> Most common error: <q><bdi>{f.message}</bdi></q>.</>}
+          {f.kind === 'lag' || !hasBefore(f) ? formatFigure(f.measure, f.now) : changeValues({ ...f, of: f.measure })}.{f.message && <> Most common error: <q><bdi>{f.message}</bdi></q>.</>}
         </p>
         {f.statement && !f.details?.some((sentence) => sentence.includes(f.statement!)) && <p class="finding-statement"><code>{f.statement}</code></p>}
         {f.estimatedFrom ? <p><Estimated from={f.estimatedFrom} /></p> : null}

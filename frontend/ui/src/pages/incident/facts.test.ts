@@ -29,6 +29,18 @@ test('an incident that ended without a recovery does not say that its problem en
   assert.equal(last('dismissed'), 'The problem ended');
 });
 
+test('a minor incident says why it did not page', () => {
+  const finding = { ...incident.finding, whyMinor: { kind: 'brief', text: 'It is too brief.' } };
+  assert.deepEqual(caveatsOf({ ...incident, finding }), ['Not paged: It is too brief.']);
+  assert.deepEqual(caveatsOf(incident), []);
+});
+
+test('an incident without a cause, a code or a baseline claims none', () => {
+  const names = (more: object): string[] => factsOf({ ...incident, finding: { kind: 'status', measure: 'status', before: 0, now: 0.4, ...more } } as Incident).map((fact) => fact.name);
+  assert.deepEqual(names({ service: 'web', unexplained: true }), ['Entry service', 'Duration', 'Refusals during it', 'Calls']);
+  assert.ok(names({ statusCode: '401', baseline: { start: 1, end: 2 } }).includes('Share of the status before'));
+});
+
 test('every number that was not counted is called an estimate', () => {
   const harms = (finding: object): string[] => factsOf({ ...incident, finding: { ...incident.finding, kind: 'errors', measure: 'errors', ...finding } })
     .filter((fact) => /^(Requests|Messages|Total)/.test(fact.name)).map((fact) => `${fact.name} ${fact.value}`.replace(/ [\d.]+\s?s$/, ''));

@@ -6,7 +6,7 @@ import type { Deployment } from '../../api/versions';
 import { lengthWords, titleOf } from '../../model/alerts';
 import type { CountedSpans } from '../../model/counted';
 import { formatFigure, formatSeconds } from '../../model/figures';
-import { affectedCallers, blamedService, isOfAllServices, wordsOf } from '../../model/findings';
+import { affectedCallers, blamedService, hasBefore, isOfAllServices, wordsOf } from '../../model/findings';
 import { groupDigits } from '../../model/format';
 import { endOf, reviewWords } from '../../model/incidents';
 import { serviceSubject, type Subject } from '../../model/subject';
@@ -60,7 +60,7 @@ const includesPause = (i: Incident): boolean => (i.returned ?? 0) > i.finding.si
 
 export function factsOf(i: Incident): Fact[] {
   const f = i.finding;
-  const measure = f.kind === 'status' ? 'Share of the status' : wordsOf(f).measure;
+  const measure = f.statusCode ? 'Share of the status' : wordsOf(f).measure;
   const end = endOf(i);
   const named = (name: string, subject?: string, page?: Subject): Fact[] => (subject ? [{ name, subject, page }] : []);
   const service = { name: f.service, serviceNamespace: f.serviceNamespace };
@@ -72,11 +72,11 @@ export function factsOf(i: Incident): Fact[] {
   const counted = includesPause(i) ? undefined : f.counted;
   const calls = f.query && countsAll ? { n: f.calls, of: { q: f.query, what: 'calls of the incident', about: !f.until, time } } : undefined;
   return [
-    ...named(f.dependency ? 'Caller' : 'Service', isOfAllServices(f) ? '' : f.service, serviceSubject(service)), ...named('Operation', f.operation, serviceSubject(service, f.operation)),
+    ...named(f.dependency ? 'Caller' : f.unexplained ? 'Entry service' : 'Service', isOfAllServices(f) ? '' : f.service, serviceSubject(service)), ...named('Operation', f.operation, serviceSubject(service, f.operation)),
     ...named('Dependency', f.dependency, dependency),
     ...named('Environment', f.environment), ...named('Only', f.only), ...named('Status code', f.statusCode),
     { name: end ? 'Duration' : 'Duration so far', value: lengthWords((end ?? i.seen) - Math.max(i.since, f.since)) },
-    { name: `${measure} before${i.previous ? ' the milder incident' : ''}`, value: formatFigure(f.measure, f.before) },
+    ...(hasBefore(f) ? [{ name: `${measure} before${i.previous ? ' the milder incident' : ''}`, value: formatFigure(f.measure, f.before) }] : []),
     { name: `${measure} during it`, value: formatFigure(f.measure, f.now) },
     { name: f.estimatedFrom ? 'Calls, estimated from a sample' : 'Calls', value: count(f.calls), counted: calls },
     ...harmFacts('Requests', { only, time }, f.harm, counted),
@@ -94,7 +94,9 @@ const reasons = {
 /** What a reader must know about the rest of the page. */
 export function caveatsOf(i: Incident): string[] {
   const numbers = includesPause(i) ? 'The calls and the impact are totals. The measure is that of its return.' : 'The text and the numbers are those of its return.';
+  const why = i.finding.whyMinor?.text;
   return [
+    why ? `Not paged: ${why}` : '',
     i.retracted ? 'This was a false alarm: the spans of the missing calls arrived late.' : '',
     i.reduced ? reasons[i.reduced] : '',
     i.returned ? `The problem paused and returned. ${numbers}` : '',

@@ -121,7 +121,7 @@ function Details({ incident: i, readOnly }: { incident: Incident; readOnly?: str
           </p>
           {caveatsOf(i).map((text) => <p key={text} class="quiet">{text}</p>)}
           {word && <Causes finding={withoutStatement(f)} word={word} pending="" />}
-          {withoutStatement(counted.finding).details?.map((sentence) => <p key={sentence}>{withNames(f, sentence)}</p>)}
+          {withoutStatement(counted.finding).details?.map((sentence) => sentence !== f.whyMinor?.text && <p key={sentence}>{withNames(f, sentence)}</p>)}
           {quotesOf(f).map(([heading, text]) => (
             <div key={heading}>
               <b>{heading}</b>

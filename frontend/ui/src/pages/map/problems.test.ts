@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Finding } from '../../api/findings';
 import type { Graph } from '../../api/graph';
+import { silentServices } from '../../model/health';
 import { markedGraph } from './problems';
 import { toneOf } from './words';
 
@@ -28,4 +29,10 @@ test('the slow calls of users have the colour of the incident that they meet', (
   const graph = { nodes: [{ name: 'user', kind: 'user' }, { name: 'web' }], edges: [{ from: 'user', to: 'web', trouble: ['slower'] }] } as Graph;
   const tone = (severity: string) => toneOf(markedGraph(graph, { open: [{ service: 'web', severity } as Finding], firing: [] }).edges[0]);
   assert.deepEqual(['minor', 'major'].map(tone), ['minor', 'failing']);
+});
+
+test('a silent environment without a service adds no node, and marks none', () => {
+  const graph = { nodes: [{ name: 'web' }], edges: [] as Graph['edges'] } as Graph;
+  const open = [{ kind: 'silent', service: '', incident: 'e3b0c44298fc1c14', severity: 'major' } as Finding];
+  assert.equal(markedGraph(graph, { open, firing: [], silent: silentServices(open) }), graph);
 });
