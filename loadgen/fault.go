@@ -47,7 +47,7 @@ var faultKinds = []faultKind{
 	{Fault{Kind: Down}, "caller" + podKeys, []string{"dead"}},
 	{Fault{Kind: Silent}, "operation region", []string{"silence"}},
 	{Fault{Kind: Traffic, Factor: 5}, "operation factor region", nil},
-	{Fault{Kind: Lag, Delay: time.Minute}, "operation delay" + podKeys, nil},
+	{Fault{Kind: Lag, Delay: 3 * time.Minute}, "operation delay" + podKeys, nil},
 	{Fault{Kind: Status, Code: 401, Share: 0.5}, "operation code share" + podKeys + requestKeys, nil},
 	{Fault{Kind: NPlusOne, Factor: 10}, "operation dependency callee factor" + podKeys + requestKeys, []string{"nplusone", "n-plus-one"}},
 	{Fault{Kind: Retries, Share: 0.7, Attempts: 10}, "operation dependency share attempts" + podKeys, []string{"retry"}},

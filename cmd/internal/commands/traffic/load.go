@@ -95,7 +95,7 @@ defaults of their own options:
                             consumers and jobs stop; caller=NAME cuts one edge
   silent                    calls, messages or cron runs stop without an error
   traffic factor=5          traffic surges, or falls with a factor below 1
-  lag delay=1m              messages wait in their queue
+  lag delay=3m              messages wait in their queue
   n+1 factor=10             each request makes more calls to callee=NAME or to
                             the dependency
   retries share=0.7 attempts=10   calls fail at once, and callers try again
