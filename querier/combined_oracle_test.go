@@ -58,10 +58,13 @@ func (w *truth) diffCounts(estimated bool, diff func(*truth) string) string {
 		return diff(w)
 	}
 	how := diff(w.unthinned)
-	if how != "" && estimated {
-		return diff(w)
+	if how == "" || !estimated {
+		return how
 	}
-	return how
+	if ofKept := diff(w); ofKept != "" {
+		return "against all traces: " + how + "\nagainst the kept ones: " + ofKept
+	}
+	return ""
 }
 
 func truthOf(f *fleet, namespaces []string) *truth {

@@ -25,6 +25,9 @@ func TestRollupExemplars(t *testing.T) {
 			if req.Subject, req.Exemplars = rollups.Operations, pick(rng, 2, 1000, 1000); rng.IntN(5) == 0 {
 				ctx = redact.NewContext(ctx, redact.Parse("n1"))
 			}
+			if req.By&rollups.ByFacts != 0 { // a part of them may lack the longest span, which has another key by its layout
+				req.Exemplars = 1000
+			}
 			got, err := f.querier.Rollups(ctx, tenant.Single, req)
 			if err != nil || !got.Completeness.Complete() {
 				t.Fatalf("round %d, change %d: %v, %+v", round, change, err, got)
@@ -33,6 +36,7 @@ func TestRollupExemplars(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+			got.Exemplars = rollupstest.ExemplarsWithoutLayout(got.Exemplars)
 			wrong := slices.ContainsFunc(got.Exemplars, func(e rollups.Exemplar) bool { return !slices.Contains(want.Exemplars, e) })
 			if wrong || len(got.Exemplars) != min(len(want.Exemplars), req.Exemplars) {
 				t.Fatalf("round %d, change %d, %+v:\ngot  %v\nwant %v", round, change, req, got.Exemplars, want.Exemplars)

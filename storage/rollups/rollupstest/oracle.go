@@ -371,9 +371,22 @@ func Comparable(req *rollups.Request, list []rollups.Series, want []rollups.Seri
 	return list
 }
 
-// withoutLayoutFacts removes the facts that depend on the layout of blocks, and that the oracle does not give.
+// byLayout has the facts that depend on the layout of blocks, and that the oracle does not give.
+const byLayout = derived.Late | derived.Delivered
+
+// ExemplarsWithoutLayout returns what the oracle gives for the exemplars of all operations.
+func ExemplarsWithoutLayout(list []rollups.Exemplar) []rollups.Exemplar {
+	if !slices.ContainsFunc(list, func(e rollups.Exemplar) bool { return e.Facts.Has(byLayout) }) {
+		return list
+	}
+	merged := sum{spans: slices.Clone(list)}
+	for i := range merged.spans {
+		merged.spans[i].Facts &^= byLayout
+	}
+	return merged.longest()
+}
+
 func withoutLayoutFacts(req *rollups.Request, list []rollups.Series) []rollups.Series {
-	const byLayout = derived.Late | derived.Delivered
 	if !slices.ContainsFunc(list, func(s rollups.Series) bool { return s.Facts.Has(byLayout) }) {
 		return list
 	}
