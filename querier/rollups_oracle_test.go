@@ -181,7 +181,7 @@ func (f *fleet) differs(ctx context.Context, req *rollups.Request, got *rollups.
 	if redact.FromContext(ctx) != nil && sampledCalls(got.Series) > sampledCalls(want.Series) {
 		return fmt.Sprintf("%+v tells reader %v that hidden spans are sampled", req, redact.FromContext(ctx))
 	}
-	if rollupstest.IsOutdatedForm(req, got, want.Series) {
+	if rollupstest.IsOutdatedForm(req, got, want.Series) || rollupstest.FoldsRemovedEdges(req, got, want.Series) {
 		return ""
 	}
 	a, b := lines(rollupstest.Comparable(req, got.Series, want.Series)), lines(want.Series)

@@ -397,6 +397,13 @@ func withoutLayoutFacts(req *rollups.Request, list []rollups.Series) []rollups.S
 	return sumOver(0, req, list)
 }
 
+// FoldsRemovedEdges reports whether an answer differs from want only by the rare environments of removed edges. No scan
+// can tell those apart, so the answer must say that it is an estimate.
+func FoldsRemovedEdges(req *rollups.Request, got *rollups.Answer, want []rollups.Series) bool {
+	mayFold := req.Subject == rollups.Edges && req.Environment == nil && got.Completeness.Estimated
+	return mayFold && foldsEnvironments(req, got.Series, want)
+}
+
 // foldsEnvironments reports whether some series have other environments, and differ from want only by calls that
 // have moved there.
 func foldsEnvironments(req *rollups.Request, list, want []rollups.Series) bool {
