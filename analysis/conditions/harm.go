@@ -27,7 +27,7 @@ const (
 	minHarmed   = 5
 	minEvidence = 8
 	// A blip has blipShare of two minutes. A longer window needs minRestEvidence without its worst two.
-	blipShare = 0.25
+	blipShare       = 0.25
 	minRestEvidence = 3.5
 	// clearEvidence is higher than minEvidence, because harm that lasts for days must not end by chance.
 	clearEvidence = 12.0

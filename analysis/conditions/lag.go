@@ -22,33 +22,43 @@ func (l lag) fire(restart, now int) *Condition {
 		return nil
 	}
 	var first int
-	var waits []float64 // the long ones, newest first
-	wasPrompt := false
-	for i := now - 1; i >= restart && !wasPrompt; i-- {
-		switch earlier := l.Minutes[i].Wait; {
-		case earlier > minWait:
+	var waits []float64 // the long ones since the last short one
+	for i := now - 1; i >= restart && (l.Minutes[i].Wait == 0 || l.Minutes[i].Wait > minWait); i-- {
+		if l.Minutes[i].Wait > 0 {
 			first = i
-			waits = append(waits, earlier)
-		case earlier > 0:
-			wasPrompt = true
+			waits = append(waits, l.Minutes[i].Wait)
 		}
 	}
+	slices.Reverse(waits)
+	rises := func(minutes int) bool {
+		return wait >= waits[0]+minWaitGrowth && slices.IsSorted(waits[max(len(waits)-minutes, 0):])
+	}
 	// The message that has waited so long was sent some minutes before.
-	c := &Condition{Since: l.minute(max(first-int(l.Minutes[first].Wait/60), restart))}
-	latest := waits[:min(len(waits), risingMinutes)]
-	slices.Reverse(latest)
+	c := &Condition{Since: l.minute(max(first-int(waits[0]/60), restart))}
 	// A few messages may all be scheduled ones.
-	hasBegun := wasPrompt && l.sum(first, now, storedRequests) >= minUntaken
-	grows := wait >= l.Minutes[first].Wait+minWaitGrowth
+	hasBegun := l.wasPrompt(first) && l.sum(first, now, storedRequests) >= minUntaken
 	switch {
-	case grows && hasBegun && slices.IsSorted(latest[max(len(latest)-busyMinutes, 0):]):
-	case grows && len(latest) == risingMinutes && slices.IsSorted(latest):
+	case hasBegun && rises(busyMinutes), len(waits) >= risingMinutes && rises(risingMinutes):
 	case hasBegun:
 		c.Excuse = SteadyWait
 	default:
 		return nil
 	}
 	return c
+}
+
+// wasPrompt reports whether most waits before a minute were short, outside of earlier conditions.
+func (l lag) wasPrompt(before int) bool {
+	var short, long int
+	for i := range before {
+		switch wait := l.Minutes[i].Wait; {
+		case wait > minWait && l.marks[i] == calm:
+			long++
+		case wait > 0 && wait <= minWait:
+			short++
+		}
+	}
+	return short >= max(thinMinutes, 2*long)
 }
 
 func (l lag) follow(c *Condition, now int) {
