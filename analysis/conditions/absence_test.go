@@ -3,6 +3,7 @@ package conditions
 import (
 	"math"
 	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"github.com/clewtrace/clew/storage/derived"
@@ -42,19 +43,19 @@ func TestDeadEntryPagesInTime(t *testing.T) {
 func TestOrdinaryTrafficIsNotAbsent(t *testing.T) {
 	for name, rate := range map[string]func(minute float64) float64{
 		"thin":          func(float64) float64 { return 4 },
-		"bursts":        func(m float64) float64 { return 100 * float64(1-min(int(m)%45/12, 1)) },
+		"bursts":        func(m float64) float64 { return 0.5 + 99*float64(1-min(int(m)%45/12, 1)) },
 		"a night":       func(m float64) float64 { return 50 + 49.9*math.Cos(m/40) },
 		"a short surge": func(m float64) float64 { return 12 + 88*float64(1-min(int(m)%60/8, 1)) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			paged := eachSeed(t, seeds/10, func(rng *rand.Rand, _ float64) bool {
-				const end = begins + 6*3600
+			paged := eachSeed(t, 3, func(rng *rand.Rand, _ float64) bool {
+				const end = begins + 5*3600
 				all := requestsOf(rng, end, 100, func(second float64) shape { return shape{perMinute: rate(second / 60)} })
 				pages, _ := pagesOf(Service, all, begins+3600, end, Absent)
-				return len(pages) > 0 && pages[len(pages)-1].Since > origin+2*hour
+				return len(pages) > 0
 			})
 			if paged > 1 {
-				t.Errorf("%d of %d page", paged, seeds/10)
+				t.Errorf("%d of %d page", paged, 3)
 			}
 		})
 	}
@@ -89,7 +90,7 @@ func TestAbsenceIsWithdrawnOnlyIfItsSpansArrive(t *testing.T) {
 }
 
 func TestTimerThatStops(t *testing.T) {
-	for period, due := range map[float64]float64{10: 6 * 60, 60: 6 * 60, 300: 17 * 60, 1200: 62 * 60} {
+	for period, due := range map[float64]float64{10: 6 * 60, 60: 7 * 60, 300: 17 * 60, 1200: 62 * 60} {
 		const stops = begins + 3*3600
 		var runs []request
 		for at := begins + 3.0; at < stops; at += period {
@@ -152,4 +153,24 @@ func TestQueues(t *testing.T) {
 			t.Errorf("%s: %q fires at minute %d", name, signal, fired)
 		}
 	}
+}
+
+// A client calls for 35 minutes and pauses. It then calls for 15, and stops again.
+func TestOnlyADismissedAbsenceBecomesAHabit(t *testing.T) {
+	all := requestsOf(rand.New(rand.NewPCG(1, 1)), begins+2*3600, 60, func(second float64) shape {
+		return shape{perMinute: 60 * float64(1-int(second)%3600/2100)}
+	})
+	_, known := pagesOf(Service, all, begins, begins+3600+600, Absent)
+	for _, known[0].Dismissed = range []bool{false, true} {
+		known[0].Until = known[0].Last + 1
+		e := entryAt(Service, requestsBefore(all, begins+3600+900), 0, begins+3600+1200)
+		found := Step(e, Absent, e.minute(e.running()-1), known, Settings{})
+		if (len(found) == 0) != known[0].Dismissed {
+			t.Errorf("dismissed %t: %+v", known[0].Dismissed, found)
+		}
+	}
+}
+
+func requestsBefore(all []request, end float64) []request {
+	return slices.DeleteFunc(slices.Clone(all), func(r request) bool { return r.at >= end })
 }

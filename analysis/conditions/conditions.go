@@ -121,7 +121,11 @@ type Condition struct {
 	Expired   bool `json:"expired,omitempty"`
 	Withdrawn bool `json:"withdrawn,omitempty"`
 
-	// Excuse is set if it wakes nobody. Such a condition is not stored, and nor are the other fields.
+	// The other fields are not stored.
+
+	// Dismissed is set by the caller if somebody has found no problem in it. Its minutes then count as normal.
+	Dismissed bool `json:"-"`
+	// Excuse is set if it wakes nobody.
 	Excuse Excuse `json:"-"`
 	// MayHaveMovedTo is an environment that has gained some of the missing requests.
 	MayHaveMovedTo string `json:"-"`

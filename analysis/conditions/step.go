@@ -169,7 +169,7 @@ func (r *replay) noteExcused(c *Condition) {
 
 func (r *replay) follow(now int) {
 	c := r.open
-	if !c.Expired {
+	if !c.isNormal() {
 		r.mark(now-1, now, harmed)
 	}
 	switch at := r.minute(now); {
@@ -196,6 +196,8 @@ func (r *replay) endIfOver(now int) {
 		r.end(at)
 	}
 }
+
+func (c *Condition) isNormal() bool { return c.Expired || c.Dismissed }
 
 // isAboveFloor reports whether no baseline could excuse a condition.
 func (c *Condition) isAboveFloor() bool {
@@ -238,7 +240,7 @@ func (r *replay) lastMinutes(n, from, to int, most mark, count func(*Minute) flo
 
 // earlierBaseline returns that of the previous condition, for an entry that has had no calm time since. It may be nil.
 func (r *replay) earlierBaseline() *Baseline {
-	if r.previous == nil || r.previous.Expired {
+	if r.previous == nil || r.previous.isNormal() {
 		return nil
 	}
 	return &r.previous.Usual

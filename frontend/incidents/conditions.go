@@ -36,6 +36,9 @@ func (s *state) knownConditions(from time.Time) (known []conditions.Condition) {
 			}
 		}
 	}
+	for i, c := range known {
+		known[i].Dismissed = s.find(func(r *record) bool { return !r.Dismissed && r.holds(c) }) == nil
+	}
 	return known
 }
 
