@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"log/slog"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -125,6 +126,20 @@ func (f *Feed) Offer(o Offer) {
 	}
 	if f.courier != nil {
 		f.courier.inbox.put(o, f.keyOf)
+	}
+}
+
+// Add adds an alert to the last offer, or replaces the one with its ID. It is for a source that cannot tell its state
+// now: if there is no last offer, the other alerts stay as they are. It must not run at the same time as Offer.
+func (f *Feed) Add(a Alert) {
+	o := *f.latest.Load()
+	o.Alerts = append(slices.DeleteFunc(slices.Clone(o.Alerts), func(old Alert) bool { return old.ID == a.ID }), a)
+	f.latest.Store(&o)
+	for _, c := range f.resenders {
+		wait.Wake(c)
+	}
+	if f.courier != nil {
+		f.courier.inbox.add(f.keyOf(a.ID), &a)
 	}
 }
 

@@ -14,6 +14,8 @@ const maxCarried = 2000
 type offered struct {
 	alerts  map[string]*Alert
 	unsaved bool
+	// partial is set if the source has only added some alerts, and has not told of the others.
+	partial bool
 }
 
 // inbox hands the newest offer from a source to its courier. It is safe for concurrent use.
@@ -46,12 +48,27 @@ func (b *inbox) put(o Offer, keyOf func(id string) string) {
 		return a.resolved() == b.resolved() && a.Lapsed == b.Lapsed && maps.Equal(a.Labels, b.Labels)
 	}
 	b.newest = next
-	if old == nil || old.unsaved != next.unsaved || !maps.EqualFunc(old.alerts, next.alerts, sameState) {
+	if old == nil || old.partial || old.unsaved != next.unsaved || !maps.EqualFunc(old.alerts, next.alerts, sameState) {
 		b.recorded = false
 	}
 	if !b.recorded {
 		wait.Wake(b.changed)
 	}
+}
+
+// add adds an alert to the offer.
+func (b *inbox) add(key string, a *Alert) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	next := offered{alerts: map[string]*Alert{}, partial: true}
+	if b.newest != nil {
+		next = *b.newest
+		next.alerts = maps.Clone(next.alerts)
+	}
+	next.alerts[key] = a
+	b.newest = &next
+	b.recorded = false
+	wait.Wake(b.changed)
 }
 
 func (b *inbox) carry(old, next *offered) {

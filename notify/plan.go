@@ -158,7 +158,7 @@ func (p *plan) route(e *entry, d *receivers.Details) bool {
 func (p *plan) follow(e *entry) {
 	a := p.alert(e)
 	switch {
-	case e.ended():
+	case e.ended(), a == nil && p.offer.partial:
 	case a == nil:
 		since := cmp.Or(p.missingSince[e.Key], p.now)
 		p.missing[e.Key] = since

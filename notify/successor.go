@@ -34,7 +34,7 @@ func (p *plan) awaitsSuccessor(e *entry, receiver string) bool {
 // mayAdd reports whether an alert without an entry may yet get one: after the next offer, or when the outbox has room.
 func (p *plan) mayAdd(key string) bool {
 	_, waitsForRoom := p.leftOut[key]
-	return waitsForRoom || p.offer == nil
+	return waitsForRoom || p.offer == nil || p.offer.partial
 }
 
 // inherit gives a new entry without a route the receivers of its predecessors, and reports whether there are any.

@@ -169,7 +169,7 @@ var nameLabels = []string{"service", "dependency", "namespace", "service_namespa
 func (r *record) labels() map[string]string {
 	f := r.Finding
 	labels := map[string]string{
-		receivers.NameLabel: alertName, incidentLabel: r.ID, receivers.SeverityLabel: string(f.Severity), "kind": string(f.Kind),
+		receivers.NameLabel: alertName, incidentLabel: r.ID, receivers.SeverityLabel: string(f.Severity), receivers.KindLabel: string(f.Kind),
 		"service": shortName(f.Service), "dependency": shortName(f.Dependency), "environment": alertEnvironment(f),
 		"namespace": shortName(r.namespace()), "service_sidecar": r.sidecarLabel(f.Service), "dependency_sidecar": r.sidecarLabel(f.Dependency),
 	}

@@ -2,6 +2,7 @@ package incidents
 
 import (
 	"cmp"
+	"encoding/json"
 	"slices"
 	"time"
 
@@ -49,7 +50,7 @@ func withCondition(list []conditions.Condition, c conditions.Condition) []condit
 	switch {
 	case at < 0:
 		return append(list, c)
-	case c.IsOpen() && !list[at].IsOpen(), c.IsOpen() == list[at].IsOpen() && c.Last > list[at].Last:
+	case cmp.Or(listsort.FalseFirst(c.IsOpen(), list[at].IsOpen()), cmp.Compare(c.Last, list[at].Last), cmp.Compare(c.Until, list[at].Until)) > 0:
 		list[at] = c
 	}
 	return list
@@ -83,18 +84,22 @@ func (s *state) updateConditions(o *observation) {
 			switch at := slices.IndexFunc(judged, func(j conditions.Condition) bool { return j.IsSame(c) }); {
 			case at >= 0 && (c.IsOpen() || judged[at].Withdrawn):
 				*c = judged[at]
-			case c.IsOpen() && len(o.failed) == 0:
+			case c.IsOpen() && !o.isUnjudged:
 				c.Until = c.Last + 1
 			}
 		}
-		isReal := func(c conditions.Condition) bool { return !c.Withdrawn }
-		if len(r.Conditions) > 0 && !slices.ContainsFunc(r.Conditions, isReal) && missesCalls(r.Finding) && !r.Retracted {
+		if r.isFalseAlarm() {
 			r.Retracted = true
 			if r.isOpen() {
 				r.resolve(Withdrawn)
 			}
 		}
 	}
+}
+
+func (r *record) isFalseAlarm() bool {
+	isReal := func(c conditions.Condition) bool { return !c.Withdrawn }
+	return len(r.Conditions) > 0 && !slices.ContainsFunc(r.Conditions, isReal) && missesCalls(r.Finding)
 }
 
 // endConditions is for an incident that is resolved. Another incident may go on with the same conditions.
@@ -112,6 +117,22 @@ func (r *record) hasOpenCondition() bool {
 	return slices.ContainsFunc(r.Conditions, func(c conditions.Condition) bool { return c.IsOpen() })
 }
 
+func (r *record) hasFiringCondition() bool {
+	return slices.ContainsFunc(r.Conditions, func(c conditions.Condition) bool { return c.IsFiring() })
+}
+
+// awaitsAllClear reports whether an incident that is no longer found must stay open for a condition. It need not if
+// another fault now has that condition, unless people would be left without an alert.
+func (s *state) awaitsAllClear(r *record) bool {
+	return slices.ContainsFunc(r.Conditions, func(c conditions.Condition) bool {
+		takesOver := func(o *record) bool {
+			keepsAlert := !r.isFiring() || o.isFiring() && r.Finding.Until != 0
+			return o != r && o.end() == 0 && o.Quiet == 0 && o.stores(c) && keepsAlert
+		}
+		return c.IsOpen() && s.find(takesOver) == nil
+	})
+}
+
 // isAllClear reports whether all conditions of an incident have ended. Its finding may go on, as a milder change.
 func (r *record) isAllClear() bool { return len(r.Conditions) > 0 && !r.hasOpenCondition() }
 
@@ -119,11 +140,55 @@ func (r *record) outcomeOfConditions() Outcome {
 	if slices.ContainsFunc(r.Conditions, func(c conditions.Condition) bool { return c.Expired }) {
 		return Expired
 	}
+	if r.Reduced == Deleted && r.Finding.Until == 0 { // its harm may only have been deleted
+		return Withdrawn
+	}
 	return ""
 }
 
-func (r *record) holds(c conditions.Condition) bool {
+func (r *record) stores(c conditions.Condition) bool {
 	return slices.ContainsFunc(r.Conditions, func(o conditions.Condition) bool { return o.IsSame(&c) })
+}
+
+// holds reports whether a condition is part of an incident. One that has too many to store, or that an earlier release
+// has stored, holds those of its services that are about as old as itself, or older than a detection can tell.
+func (r *record) holds(c conditions.Condition) bool {
+	mayLack := len(r.Conditions) == maxConditions || len(r.Conditions) == 0 && r.Finding.Severity != findings.Minor
+	if !mayLack || r.stores(c) {
+		return r.stores(c)
+	}
+	_, names := r.Namespaces[c.Service]
+	newest := max(rollups.Of(time.UnixMilli(r.Opened).Add(settlesAfter)), rollups.Of(time.UnixMilli(r.Seen))-conditions.History)
+	return names && isIn(r.Finding, c.Environment) && c.Since <= newest && r.Since <= c.Last.Time().UnixMilli()
+}
+
+// absorbs gives a provisional finding that continues no incident to one that has a part of its harm, and reports whether
+// there is one. An incident can have the conditions of several services, and each gets a finding while none is explained.
+func (s *state) absorbs(f *findings.Finding, at int64) bool {
+	if !f.Provisional {
+		return false
+	}
+	r := s.find(func(r *record) bool { return r.sharesCondition(f) && r.continuesAs(f, at) })
+	if r != nil {
+		r.takeHarmOf(f)
+	}
+	return r != nil
+}
+
+// servicesOf returns the services that a finding names, and those of its entries.
+func servicesOf(f *findings.Finding) []string {
+	names := f.Services()
+	for _, c := range f.Conditions {
+		if c.Service != "" && !slices.Contains(names, c.Service) {
+			names = append(names, c.Service)
+		}
+	}
+	return names
+}
+
+func (r *record) bytesOfConditions() int {
+	data, _ := json.Marshal(r.Conditions) // that of the state reports errors
+	return len(data)
 }
 
 func (r *record) sharesCondition(f *findings.Finding) bool {
@@ -132,7 +197,18 @@ func (r *record) sharesCondition(f *findings.Finding) bool {
 
 // awaitsExplanation reports whether a finding explains the harm for which an incident has no cause yet.
 func (r *record) awaitsExplanation(f *findings.Finding) bool {
-	return r.Provisional && r.isOpen() && r.sharesCondition(f)
+	return r.Provisional && !f.Provisional && r.isOpen() && r.sharesCondition(f)
+}
+
+// toldSeverity returns that of the alert of an incident, if it fires or somebody has dismissed it, and else nothing.
+func (r *record) toldSeverity() findings.Severity {
+	switch {
+	case r.isFiring():
+		return findings.Severity(r.Labels[receivers.SeverityLabel])
+	case r.isOpen() && r.Dismissed:
+		return r.Finding.Severity
+	}
+	return ""
 }
 
 // isNews reports whether an incident has harm that has woken nobody yet. A better explanation of the same harm has
@@ -143,8 +219,7 @@ func (s *state) isNews(r *record) bool {
 	}
 	return slices.ContainsFunc(r.Conditions, func(c conditions.Condition) bool {
 		hasPaged := func(o *record) bool {
-			isAsSevere := rankOf(findings.Severity(o.Labels[receivers.SeverityLabel])) >= rankOf(r.Finding.Severity)
-			return o != r && o.isFiring() && o.holds(c) && isAsSevere && r.Finding.Since <= o.Notified
+			return o != r && rankOf(o.toldSeverity()) >= rankOf(r.Finding.Severity) && o.holds(c) && r.Finding.Since <= o.Notified
 		}
 		return c.IsOpen() && (c.Signal != conditions.Absent || c.IsFiring()) && s.find(hasPaged) == nil
 	})

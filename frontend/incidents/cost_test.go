@@ -172,7 +172,7 @@ func TestEnvironmentsTogetherAndAlone(t *testing.T) {
 			s.send(visits{from: 0, to: 25, environment: name, faults: randomFaults(rng, 1, 18, 2, 10, 10)})
 		}
 		detect := func(ctx context.Context, q frontend.Counter) map[string][]string {
-			d := &detector{q: q, find: findings.Find, id: tenant.Single}
+			d := &detector{q: q, find: findings.Find, judge: findings.Judge, id: tenant.Single}
 			a, err := d.detect(ctx, findings.Request{Start: minute(0), End: minute(25), Causes: true})
 			if err != nil || len(a.Lacks) > 0 {
 				t.Fatal(err, a)
@@ -189,9 +189,14 @@ func TestEnvironmentsTogetherAndAlone(t *testing.T) {
 		}
 		for what, spoil := range map[string]func(*rollups.Request, *rollups.Answer) error{
 			"answered": func(*rollups.Request, *rollups.Answer) error { return nil },
-			"refused":  func(r *rollups.Request, _ *rollups.Answer) error { return r.CheckSize(maxTogetherBytes + 1) },
+			"refused": func(r *rollups.Request, _ *rollups.Answer) error {
+				if r.By&rollups.ByEnvironment == 0 {
+					return nil
+				}
+				return r.CheckSize(maxTogetherBytes + 1)
+			},
 			"folded": func(r *rollups.Request, a *rollups.Answer) error {
-				for i := 0; r.MaxBytes > 0 && i < len(a.Series); i++ {
+				for i := 0; r.MaxBytes > 0 && r.By&rollups.ByEnvironment != 0 && i < len(a.Series); i++ {
 					a.Series[i].Operation = rollups.OtherOperations
 				}
 				return nil

@@ -103,6 +103,7 @@ func (d *detector) addEarly(ctx context.Context, l *layout, r findings.Request, 
 	}
 	maps.Copy(a.Failed, sums.Failed)
 	a.Unchecked = a.Unchecked || sums.Unchecked
+	a.Unjudged = cmp.Or(a.Unjudged, sums.Unjudged)
 	a.Conditions = append(a.Conditions, sums.Conditions...)
 	a.Lacks.Add(sums.Lacks...)
 	a.Findings = slices.DeleteFunc(a.Findings, func(f *findings.Finding) bool { return f.Kind == findings.Traffic && l.isEarly(f) })
@@ -230,6 +231,9 @@ func (d *detector) detectIn(ctx context.Context, l *layout, r findings.Request) 
 		requests[i] = d.requestIn(v, r, hasOthers)
 		requests[i].Judged = d.judge(within(v), sourceOf(source, v), d.id, requests[i])
 	}
+	if shared, ok := source.(*together); ok {
+		shared.isJudged = true
+	}
 	for i, v := range views {
 		a, err := d.findInTime(within(v), sourceOf(source, v), requests[i], i == len(views)-1)
 		if err != nil {
@@ -239,6 +243,7 @@ func (d *detector) detectIn(ctx context.Context, l *layout, r findings.Request) 
 		}
 		if a == nil {
 			firstErr = cmp.Or(firstErr, err)
+			all.Unjudged = cmp.Or(all.Unjudged, err)
 			all.Lacks.Add(environmentFailed(ctx, v.name, err))
 			continue
 		}
@@ -251,6 +256,7 @@ func (d *detector) detectIn(ctx context.Context, l *layout, r findings.Request) 
 		}
 		all.Completeness = storage.MergeCompleteness(&all.Completeness, &a.Completeness)
 		all.Unchecked = all.Unchecked || a.Unchecked
+		all.Unjudged = cmp.Or(all.Unjudged, a.Unjudged)
 		all.Conditions = append(all.Conditions, a.Conditions...)
 		all.Lacks.Add(a.Lacks...)
 	}

@@ -15,8 +15,8 @@ const (
 	reconnectWithin = 3 * time.Minute
 )
 
-// downtime is the time in which calls may seem missing because Clew was down, or was restored from a backup. It is in
-// Unix milliseconds. The zero value explains nothing.
+// downtime is the time in which calls may seem missing because Clew was down, was restored from a backup, or has
+// deleted spans. It is in Unix milliseconds. The zero value explains nothing.
 type downtime struct {
 	From  int64 `json:"from"`
 	Until int64 `json:"until"`
@@ -28,6 +28,15 @@ func (k *Keeper) downtimeSince(finished time.Time) downtime {
 		return downtime{}
 	}
 	return downtime{finished.Add(-unsentFor).UnixMilli(), time.Now().Add(k.o.QueryOffset + reconnectWithin).UnixMilli()}
+}
+
+// afterDeletion returns the time in which the hole that a deletion leaves may look like an absence that goes on. It
+// leaves a pause after the last one, or frequent deletions would hide a real absence for good.
+func (k *Keeper) afterDeletion(last downtime) downtime {
+	if time.Since(time.UnixMilli(last.Until)) < 2*k.cfg.Interval {
+		return last
+	}
+	return downtime{Until: time.Now().Add(k.o.QueryOffset + reconnectWithin).UnixMilli()}
 }
 
 // explains reports whether a finding is about missing calls, and has so far stayed within the downtime.

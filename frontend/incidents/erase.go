@@ -90,6 +90,7 @@ func (k *Keeper) erase(ctx context.Context, id tenant.ID, s *state, stones []Tom
 		}
 	}
 	s.Applied = s.Applied.with(stones)
+	s.Deleted = k.afterDeletion(s.Deleted)
 	if len(stripped) == 0 {
 		return nil
 	}
@@ -185,6 +186,9 @@ func (r *record) reduce(why Reason) {
 		r.Finding.OwnNamespace = shortName(f.OwnNamespace)
 		r.Finding.DependencyNamespace = shortName(f.DependencyNamespace)
 	}
+	if why == Restricted && f.Provisional {
+		hideEntry(r.Finding)
+	}
 	if f.ServiceNamespace != nil {
 		r.Finding.ServiceNamespace = new(shortName(*f.ServiceNamespace))
 	}
@@ -194,6 +198,15 @@ func (r *record) reduce(why Reason) {
 	if r.Reduced != Deleted {
 		r.Reduced = why
 	}
+}
+
+// hideEntry removes the figures of a provisional finding. They are those of an entry, and not of the service that it blames.
+func hideEntry(f *findings.Finding) {
+	f.ID = ""
+	f.Before = 0
+	f.Now = 0
+	f.Calls = 0
+	f.Series.Values = []*float64{}
 }
 
 func shortName(name string) string {

@@ -22,17 +22,14 @@ func (s *state) follow(current map[*record]*findings.Finding, o *observation) (t
 		if f == nil {
 			continue
 		}
-		r.Lasted, r.Retracted = cmp.Or(f.Until, o.at.UnixMilli()), false
+		r.Lasted = cmp.Or(f.Until, o.at.UnixMilli())
+		r.Retracted = r.Retracted && r.isFalseAlarm()
 		r.Finding.Environment = f.Environment // see mayBeIn
 		if r.isBetterThan(f) {
-			r.addConditions(f.Conditions)
-			r.Finding = withSeverity(r.Finding, f.Severity)
+			r.takeHarmOf(f)
 			continue
 		}
-		next := f.From(s.startOf(r, f, o.at.UnixMilli()))
-		if len(r.Conditions) > 0 || r.Notified != 0 && len(f.Conditions) == 0 && f.WhyMinor != nil {
-			next = withSeverity(next, r.Finding.Severity)
-		}
+		next := withSeverity(f.From(s.startOf(r, f, o.at.UnixMilli())), r.Finding.Severity)
 		if next.Since < f.Since && r.Finding.Baseline != nil { // the detection has taken its first minutes for normal
 			next.Baseline = r.Finding.Baseline
 			next.Normal = r.normalFor(f)
@@ -48,6 +45,13 @@ func (s *state) follow(current map[*record]*findings.Finding, o *observation) (t
 		taken[r] = true
 	}
 	return taken
+}
+
+// takeHarmOf gives an incident the conditions and the severity of a finding, but not its text.
+func (r *record) takeHarmOf(f *findings.Finding) {
+	r.addConditions(f.Conditions)
+	r.Finding = withSeverity(r.Finding, f.Severity)
+	r.Standing = &r.Finding.Standing
 }
 
 // withSeverity returns a finding that has at least a severity. That of an incident never falls: its conditions may have
@@ -67,6 +71,8 @@ func withSeverity(f *findings.Finding, least findings.Severity) *findings.Findin
 func (r *record) isBetterThan(f *findings.Finding) bool {
 	old := r.Finding
 	switch {
+	case f.Provisional && !missesCalls(f) && f.Standing.Score == 0: // its spans are gone, and only the stored condition shows it
+		return true
 	case r.Reduced == Deleted, f.EndsEnvironment, r.Provisional:
 		return false
 	case f.Provisional:

@@ -114,22 +114,19 @@ func (k *Keeper) warningsOf(id tenant.ID, s *state) (warnings findings.Lacks) {
 	return warnings
 }
 
-// lastFinished returns the time from which a new worker's first round is expected. With notifications that is the last
-// round of any process, so that a frontend that crashes in each round is reported too.
-func (k *Keeper) lastFinished(ctx context.Context, id tenant.ID) time.Time {
+// lastRounds returns a state with only the times of the last rounds of any process, so that a frontend that crashes in
+// each round is reported too. It is empty without notifications: a new worker's first round is then not urgent.
+func (k *Keeper) lastRounds(ctx context.Context, id tenant.ID) *state {
 	if !k.notifies(id) || take(ctx, k.listTurns) != nil {
-		return time.Now()
+		return &state{}
 	}
 	defer func() { <-k.listTurns }()
 	s, _ := load(ctx, duty.NewState(k.o.Store, id, dutyName)) // the first round reports an error
-	if s.Finished == 0 {
-		return time.Now()
-	}
-	return time.UnixMilli(s.Finished)
+	return &state{Finished: s.Finished, Judged: s.Judged, Retried: s.Retried}
 }
 
-// watchdog reports a worker whose next finished round is overdue. It has a timer of its own, because the worker may be
-// waiting for a turn or for the store.
+// watchdog tells the operator of a worker whose next finished round is overdue. It has a timer of its own, because
+// the worker may be waiting for a turn or for the store.
 type watchdog struct {
 	*worker
 

@@ -242,13 +242,18 @@ func TestStalledDetectionIsReported(t *testing.T) {
 				l.run(owner)
 				l.after(3*time.Minute, "fired pay")
 				check(false)
-				l.after(90 * time.Second)
+				var fired, resolved []string
+				if name != "timeouts" { // only the explanations take too long
+					fired = []string{"fired stall"}
+					resolved = []string{"resolved stall"}
+				}
+				l.after(90*time.Second, fired...)
 				check(true)
 				l.after(5 * time.Minute)
 				check(true)
 				l.wantLogged("detection has stalled", 1)
 				l.wantLogged("detection has resumed", 0)
-				l.after(3 * time.Minute)
+				l.after(3*time.Minute, resolved...)
 				check(false)
 				l.wantLogged("detection has resumed", 1)
 			})
@@ -267,7 +272,7 @@ func TestOwnerReportsAStallThatItCannotStore(t *testing.T) {
 		l.finds(outage("pay"))
 		k := l.keeper()
 		l.run(k)
-		l.after(4 * time.Minute)
+		l.after(4*time.Minute, "fired stall")
 		l.wantLack(t.Context(), k, findings.LackStalled, true)
 	})
 }

@@ -3,7 +3,7 @@
 //
 //	findings.Find ─► worker of the tenant's frontend ─► state ─► store ─► Findings and List, in any frontend
 //	detect.go        worker.go, track.go, match.go      state.go     │      read.go, list.go, count.go, coverage.go, erase.go
-//	together.go      limit.go, alerts.go, health.go                  └────► notify.Feed (notify.go)
+//	together.go      limit.go, alerts.go, health.go, stall.go        └────► notify.Feed (notify.go)
 //	ranges.go        likeness.go, follow.go, returns.go, conditions.go
 //
 // The detection runs once for each view of the environments: census.go counts where services run, layout.go and

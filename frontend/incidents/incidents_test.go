@@ -183,7 +183,7 @@ func (l *lab) Post(_ context.Context, _ string, id tenant.ID, alerts []alertmana
 		key := fmt.Sprint(a.Labels)
 		if _, was := l.firing[key]; was || a.EndsAt.After(time.Now()) {
 			if l.firing[key] = a; !was {
-				l.events = append(l.events, "fired "+a.Labels["service"])
+				l.events = append(l.events, "fired "+subjectOf(a.Labels))
 			}
 		}
 	}
@@ -191,12 +191,19 @@ func (l *lab) Post(_ context.Context, _ string, id tenant.ID, alerts []alertmana
 	return nil
 }
 
+func subjectOf(labels map[string]string) string {
+	if labels["kind"] == "stalled" {
+		return "stall"
+	}
+	return labels["service"]
+}
+
 func (l *lab) expireAlerts() {
 	for _, key := range slices.Sorted(maps.Keys(l.firing)) {
 		if a := l.firing[key]; !a.EndsAt.After(time.Now()) {
 			delete(l.firing, key)
-			l.events = append(l.events, "resolved "+a.Labels["service"])
-			l.outcomes[a.Labels["service"]] = a.Annotations["outcome"]
+			l.events = append(l.events, "resolved "+subjectOf(a.Labels))
+			l.outcomes[subjectOf(a.Labels)] = a.Annotations["outcome"]
 		}
 	}
 }
@@ -351,13 +358,13 @@ func TestFailuresResolveNothing(t *testing.T) {
 		l.set(func() { l.storeDown = true })
 		pay := outage("pay")
 		l.finds(pay)
-		l.after(5 * time.Minute) // nothing is sent before it is saved
+		l.after(5*time.Minute, "fired stall") // no incident is sent before it is saved
 		l.set(func() { l.storeDown, l.postsFail = false, true })
 		l.after(5 * time.Minute)
 		l.set(func() { l.postsFail = false })
-		l.after(15*time.Second, "fired pay")
+		l.after(15*time.Second, "fired pay", "resolved stall")
 		l.set(func() { l.storeDown = true })
-		l.after(30 * time.Minute)
+		l.after(30*time.Minute, "fired stall")
 		l.set(func() {
 			l.storeDown, l.answer = false, func(*findings.Answer) error { return errors.New("no querier") }
 		})
@@ -372,7 +379,7 @@ func TestFailuresResolveNothing(t *testing.T) {
 				return nil
 			}
 		})
-		l.after(50 * time.Minute)
+		l.after(50*time.Minute, "resolved stall")
 		l.finds()
 		l.set(func() { l.answer = nil })
 		l.after(time.Minute, "resolved pay")

@@ -29,7 +29,10 @@ func (s *state) makeRoom(f *findings.Finding, displaced *record) bool {
 	if s.open() < maxOpen {
 		return true
 	}
-	if over := s.find(func(r *record) bool { return r.isOpen() && r.Finding.Until != 0 && r.Quiet != 0 }); over != nil {
+	isOver := func(r *record) bool {
+		return r.isOpen() && r.Finding.Until != 0 && r.Quiet != 0 && !r.hasFiringCondition()
+	}
+	if over := s.find(isOver); over != nil {
 		over.resolve("") // it only waited for a return of its problem
 		return true
 	}

@@ -101,6 +101,7 @@ type pair struct {
 func (p pair) compare(o pair, at int64) int {
 	return cmp.Or(
 		listsort.FalseFirst(!p.awaitsExplanation(p.found), !o.awaitsExplanation(o.found)),
+		listsort.FalseFirst(p.found.Provisional && !p.Provisional, o.found.Provisional && !o.Provisional),
 		listsort.FalseFirst(!p.hasPlaceOf(p.found), !o.hasPlaceOf(o.found)),
 		listsort.FalseFirst(p.changesEnvironment(), o.changesEnvironment()),
 		listsort.FalseFirst(p.endsBefore(p.found, at), o.endsBefore(o.found, at)),
@@ -184,7 +185,7 @@ func (r *record) continuesAs(f *findings.Finding, at int64) bool {
 		return false
 	case f.Until == 0 && !r.isOpen() && r.Until < at: // it needs a new alert
 		return false
-	case (r.Provisional || f.Provisional) && r.sharesCondition(f) && !r.endsBefore(f, at):
+	case r.sharesCondition(f) && (r.Provisional && r.isOpen() || (r.Provisional || f.Provisional) && !r.endsBefore(f, at)):
 		return true
 	case r.endsBefore(f, at): // the detection may have joined two spells
 		return r.hasPlaceOf(f) && likenessOf(old, f) != different

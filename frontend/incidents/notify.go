@@ -38,18 +38,24 @@ func (w *worker) alertsOf(s *state, now time.Time) (alerts []Alert) {
 	return append(alerts, w.withdrawn(alerts, now)...)
 }
 
-// alertOf returns the present form of one of an incident's alerts.
-func (w *worker) alertOf(s *state, r *record, stored storedAlert) Alert {
-	a := Alert{ID: stored.ID, Labels: map[string]string{}, StartsAt: time.UnixMilli(r.AlertSince), GeneratorURL: w.o.Link(w.id, r.ID)}
-	maps.Copy(a.Labels, w.o.ExternalLabels)
-	for name, value := range stored.Labels {
+// withTenant returns the labels that are sent for some stored ones.
+func (w *worker) withTenant(stored map[string]string) map[string]string {
+	labels := map[string]string{}
+	maps.Copy(labels, w.o.ExternalLabels)
+	for name, value := range stored {
 		if value != erased {
-			a.Labels[name] = value
+			labels[name] = value
 		}
 	}
 	if w.o.Multitenancy {
-		a.Labels["tenant"] = string(w.id) // for an Alertmanager without multitenancy
+		labels["tenant"] = string(w.id) // for an Alertmanager without multitenancy
 	}
+	return labels
+}
+
+// alertOf returns the present form of one of an incident's alerts.
+func (w *worker) alertOf(s *state, r *record, stored storedAlert) Alert {
+	a := Alert{ID: stored.ID, Labels: w.withTenant(stored.Labels), StartsAt: time.UnixMilli(r.AlertSince), GeneratorURL: w.o.Link(w.id, r.ID)}
 	a.ServiceNamespace, a.DependencyNamespace = serviceNamespaces(r.Finding, stored.Labels)
 	f := s.withSpells(r)
 	a.Annotations = map[string]string{"summary": f.Title, "description": cmp.Or(f.Summary, f.Title), "link": a.GeneratorURL, "severity": string(f.Severity)}
@@ -70,6 +76,8 @@ func (w *worker) alertOf(s *state, r *record, stored storedAlert) Alert {
 	}
 	if r.Retracted && outcome == Withdrawn {
 		explanation = falseAlarm
+		a.Annotations[receivers.FalseAlarmAnnotation] = "true"
+		a.Annotations["description"] = falseAlarm + "."
 	}
 	if outcome != "" {
 		a.Annotations[receivers.OutcomeAnnotation] = string(outcome)

@@ -48,10 +48,13 @@ func TestOutageIsCriticalAtAnySecond(t *testing.T) {
 	rises := 0
 	for second := 0.0; second < 60; second += 5 {
 		inShop(t, 1, func(t *testing.T, s *shop) {
+			s.limits.MinSeverity = "minor"
 			s.steady("checkout", nil, 60, 0, 31, 30+second/60)
 			s.roundAt(31)
-			s.steady("checkout", nil, 60, 31, 32, 0)
-			s.roundAt(32)
+			for m := 32.0; m <= 33; m++ {
+				s.steady("checkout", nil, 60, m-1, m, 0)
+				s.roundAt(m)
+			}
 			if labels := s.firing(); labels["severity"] != "critical" {
 				t.Errorf("an outage from second %g has the alert %v", second, labels)
 			}
@@ -141,6 +144,10 @@ func TestFailureOfOneEnvironmentKeepsTheOthers(t *testing.T) {
 			s.find = func(ctx context.Context, q spans.Counter, id tenant.ID, r findings.Request) (*findings.Answer, error) {
 				broken.Counter = q
 				return findings.Find(ctx, broken, id, r)
+			}
+			s.judge = func(ctx context.Context, q spans.Counter, id tenant.ID, r findings.Request) *findings.Judgement {
+				broken.Counter = q
+				return findings.Judge(ctx, broken, id, r)
 			}
 			for _, m := range []float64{42, 50} {
 				time.Sleep(time.Until(minute(m)))

@@ -248,13 +248,17 @@ type observed struct {
 // merge adds findings to a reader's copy of the record, and returns the incidents that now have one of them. late
 // are the gaps in which spans have arrived since the record examined them.
 func (s *state) merge(a *observed, late []findings.Period) (measured map[*record]bool) {
-	o := &observation{at: a.at}
+	o := &observation{at: a.at, conditions: a.Conditions, isUnjudged: true} // a reader asks for only some time and environments
+	s.updateConditions(o)
 	current, others := s.match(a.Findings, a.at.UnixMilli())
 	if a.Completeness.Complete() && len(a.Failed) == 0 && len(a.Findings) < findings.MaxFindings {
 		s.retract(late, current)
 	}
 	measured = s.follow(current, o)
 	for _, f := range others {
+		if s.absorbs(f, a.at.UnixMilli()) {
+			continue
+		}
 		r := s.add(f, o)
 		r.Until = f.Until
 		r.OnDemand = true

@@ -259,6 +259,7 @@ func TestCallerIsNoSymptomOfACalleeThatCostsItLittle(t *testing.T) {
 func TestNoIncidentTakesOverAnother(t *testing.T) {
 	withSeed(t, func(t *testing.T, s *shop, rng *rand.Rand) {
 		faults := randomFaults(rng, 3, 0, 0, 5, 8)
+		s.limits.MinSeverity = "minor"
 		faults[2].place = faults[0].place
 		next := 25 + rng.Float64()
 		for i := range faults {

@@ -16,7 +16,7 @@ import (
 // Without a pause, the detection has parted the two because the second is another fault, or sharply worse.
 func (r *record) returnsAs(f *findings.Finding, at int64, within time.Duration) bool {
 	pause := elapsed(r.Finding.Until, f.Since)
-	if !r.isOpen() || r.Finding.Until == 0 || pause < 0 {
+	if !r.isOpen() || r.Finding.Until == 0 || pause < -precision {
 		return false
 	}
 	if (r.Provisional || f.Provisional) && r.sharesCondition(f) { // neither says enough to tell two faults apart

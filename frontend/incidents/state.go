@@ -20,7 +20,7 @@ const (
 	dutyName = "findings"
 	version  = 1
 
-	// maxRecordBytes limits one incident. Error messages and attribute values can be long.
+	// maxRecordBytes limits one incident, apart from its conditions. Error messages and attribute values can be long.
 	maxRecordBytes = 16 << 10
 )
 
@@ -36,11 +36,19 @@ type state struct {
 	// Finished is when a round last examined every environment, or when the first round has failed. It is 0 while
 	// no round is expected soon, because the tenant has no spans.
 	Finished int64 `json:"finished,omitempty"`
+	// Judged is when a later round has judged all conditions, although it did not finish. Retried is when the first round
+	// began after that was overdue, so that a frontend that crashes in each round is noticed. Both may be 0.
+	Judged  int64 `json:"judged,omitempty"`
+	Retried int64 `json:"retried,omitempty"`
+	// Deleted is the time in which calls may seem missing because of the last deletion.
+	Deleted downtime `json:"deleted,omitzero"`
 	// Downtime is the last one. It is stored because frontends that start in turn pass the tenant on.
 	Downtime downtime `json:"downtime,omitzero"`
 
 	// unsettled is set in a reader's copy that has newer deletions than the stored state. Queriers may not obey them yet.
 	unsettled bool
+	// isUnjudged is set if the present round could not judge all conditions.
+	isUnjudged bool
 	// full is set once encode has removed something to keep to the limit on bytes.
 	full bool
 }
@@ -168,7 +176,7 @@ func (s *state) encode(now time.Time, maxBytes int) ([]byte, error) {
 	for _, r := range s.Incidents {
 		r.Finding.Series = shortened(r.Finding.Series)
 		n := sizeOf(r)
-		if n > maxRecordBytes {
+		if n > maxRecordBytes && n-r.bytesOfConditions() > maxRecordBytes {
 			r.reduce(TooLarge)
 			n = sizeOf(r)
 		}

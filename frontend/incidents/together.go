@@ -27,6 +27,9 @@ type together struct {
 	// answers has the answers that nobody has taken yet, by request and environment.
 	answers map[string]map[string]*rollups.Answer
 	names   []string
+	// isJudged is set once the conditions are. Until then requests for some services are shared too, because
+	// environments tend to have the same entries.
+	isJudged bool
 }
 
 // readTogether returns the source for a request in some views, and the order in which to go through them.
@@ -50,7 +53,7 @@ func (t *together) Rollups(ctx context.Context, id tenant.ID, r *rollups.Request
 		return t.Counter.Rollups(ctx, id, r)
 	}
 	key := fmt.Sprintf("%s %#v", id, *r)
-	if name == t.first && t.answers[key] == nil && t.left > 0 && len(r.Services) == 0 && r.To >= t.end {
+	if name == t.first && t.answers[key] == nil && t.left > 0 && (len(r.Services) == 0 || !t.isJudged) && r.To >= t.end {
 		t.answers[key] = t.read(ctx, id, *r)
 	}
 	a := t.answers[key][name]

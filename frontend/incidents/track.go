@@ -29,8 +29,9 @@ const (
 type observation struct {
 	at    time.Time
 	found []*findings.Finding // most harmful first
-	// conditions has the present form of all that were judged.
+	// conditions has the present form of all that were judged. isUnjudged is set if some were not.
 	conditions []conditions.Condition
+	isUnjudged bool
 	// namespaces is as in record, for all services that the findings name.
 	namespaces map[string][]string
 	// partial is set if some spans could not be read, and cut if a limit or a failed check may have left findings out.
@@ -63,6 +64,9 @@ func (s *state) track(o *observation, resolveAfter time.Duration) {
 	s.follow(current, o)
 	listsort.Stable(others, worstFirst)
 	for _, f := range others {
+		if s.absorbs(f, now) {
+			continue
+		}
 		own := f.From(s.startOfNew(f, current))
 		if r := s.admit(own, o, resolveAfter); r != nil {
 			r.FoundSince = f.Since
@@ -93,7 +97,7 @@ func (s *state) admit(f *findings.Finding, o *observation, resolveAfter time.Dur
 	if o.partial && missesCalls(f) || f.Until != 0 && f.Until <= s.Dropped {
 		return nil
 	}
-	isOwnGap := s.Downtime.explains(f, o.at)
+	isOwnGap := s.Downtime.explains(f, o.at) || s.Deleted.explains(f, o.at)
 	if isOwnGap && f.Until == 0 {
 		return nil
 	}
@@ -130,11 +134,11 @@ func (s *state) followEnd(r *record, f *findings.Finding, o *observation, wait t
 	}
 	r.Quiet = cmp.Or(r.Quiet, o.at.UnixMilli())
 	switch {
-	case o.at.UnixMilli()-r.Quiet < wait.Milliseconds(), r.hasOpenCondition():
+	case o.at.UnixMilli()-r.Quiet < wait.Milliseconds(), s.awaitsAllClear(r):
 	case vanished:
 		r.resolve(s.outcomeOfVanished(r, o))
 	default:
-		r.resolve("")
+		r.resolve(r.outcomeOfConditions())
 	}
 }
 
@@ -178,6 +182,8 @@ func (s *state) abandon(l limits.Findings) {
 	}
 	s.Examined = coverage{}
 	s.Finished = 0
+	s.Judged = 0
+	s.Retried = 0
 }
 
 // linkWorsenings links the incidents that have just been found with those that they are a worse form of.
@@ -259,7 +265,7 @@ func (s *state) add(f *findings.Finding, o *observation) *record {
 func (r *record) replace(f *findings.Finding, o *observation) {
 	earlier := r.Namespaces
 	r.Namespaces = map[string][]string{}
-	for _, name := range f.Services() {
+	for _, name := range servicesOf(f) {
 		r.Namespaces[name] = o.namespacesOf(name, f, earlier[name])
 	}
 	r.Finding, r.Key = f.Copy(), f.Incident
@@ -325,7 +331,7 @@ func rankOf(s findings.Severity) int {
 func services(found []*findings.Finding) []string {
 	all := map[string]bool{}
 	for _, f := range found {
-		for _, name := range slices.AppendSeq(f.Services(), maps.Keys(f.Sidecars)) {
+		for _, name := range slices.AppendSeq(servicesOf(f), maps.Keys(f.Sidecars)) {
 			all[name] = true
 		}
 	}

@@ -49,6 +49,7 @@ type worker struct {
 	object *duty.State
 	log    *slog.Logger
 	feed   *notify.Feed
+	alarm  *alarm
 	// unrouted is set while no Alertmanager or route takes the tenant's alerts.
 	unrouted             bool
 	limitLog, partialLog loglimit.Streak
@@ -77,6 +78,7 @@ type worker struct {
 func (k *Keeper) newWorker(id tenant.ID, object *duty.State) *worker {
 	w := &worker{Keeper: k, id: id, object: object, log: k.o.Logger.With("tenant", id)}
 	w.feed = w.newFeed()
+	w.alarm = &alarm{worker: w}
 	w.limitLog = newLimitLog(w.log)
 	w.partialLog = loglimit.Streak{Log: w.log, Level: slog.LevelWarn, RecoverAfter: lateSpans,
 		Failed: "incident detection is incomplete", Recovered: "incident detection is complete again"}
@@ -99,14 +101,18 @@ func (k *Keeper) work(ctx context.Context, id tenant.ID, object *duty.State) err
 	}
 	stall := &watchdog{worker: w}
 	defer stall.stop()
-	finished := k.lastFinished(ctx, id)
-	w.downtime = k.downtimeSince(finished)
+	defer w.alarm.stop()
+	last := k.lastRounds(ctx, id)
+	finished := time.UnixMilli(cmp.Or(last.Finished, time.Now().UnixMilli()))
+	w.downtime = k.downtimeSince(last.lastJudged())
+	w.alarm.begin(last)
 	for {
 		began := time.Now()
 		l := k.o.Limits(id).Findings
 		w.checkRoutes(l)
 		notifies := l.Notify && !w.unrouted
 		stall.expect(finished, notifies)
+		w.alarm.expect(notifies)
 		if notifies || len(w.alerts) > 0 || !began.Before(due) {
 			due = began.Add(k.cfg.HistoryInterval)
 			err := w.round(ctx, l)
@@ -143,8 +149,8 @@ func (k *Keeper) work(ctx context.Context, id tenant.ID, object *duty.State) err
 // nextRound returns when the round after one that began at a time is due. Conditions are judged by whole minutes, so a
 // round begins just after the spans of one have had time to arrive. It then also sees the first spans of the next.
 func (k *Keeper) nextRound(began time.Time, interval time.Duration) time.Time {
-	offset := k.o.QueryOffset + time.Microsecond
-	return began.Add(-offset).Truncate(interval).Add(interval + offset)
+	offset := k.o.QueryOffset
+	return began.Add(-offset).Truncate(interval).Add(interval + offset + time.Microsecond)
 }
 
 // checkRoutes sets w.unrouted, and warns when the notifications of the tenant begin to reach nobody.
@@ -183,6 +189,13 @@ func (w *worker) round(ctx context.Context, l limits.Findings) error {
 			return err
 		}
 	}
+	if wanted && s.Retried == 0 && w.alarm.isOverdue() {
+		s.Retried = time.Now().UnixMilli()
+		if err := w.save(ctx, s, before); err != nil {
+			return err
+		}
+		before = nil
+	}
 	var reached []string
 	var findErr error
 	if wanted {
@@ -215,8 +228,13 @@ func (w *worker) follow(ctx context.Context, s *state, l limits.Findings) (reach
 	s.Finished = cmp.Or(s.Finished, time.Now().UnixMilli())
 	s.Downtime = cmp.Or(w.downtime, s.Downtime)
 	o, err := w.observe(ctx, s)
+	s.isUnjudged = err != nil || o.isUnjudged
 	if err != nil {
 		return nil, err
+	}
+	if !s.isUnjudged {
+		s.Judged = time.Now().UnixMilli()
+		s.Retried = 0
 	}
 	s.track(o, w.cfg.ResolveAfter)
 	reached = o.limits
@@ -230,6 +248,7 @@ func (w *worker) follow(ctx context.Context, s *state, l limits.Findings) (reach
 		return reached, fmt.Errorf("examine the environment %q: %w", name, o.failed[name])
 	}
 	s.Finished = time.Now().UnixMilli()
+	s.Judged = 0
 	if w.idle > 0 || !o.hasSpans && s.open() == 0 {
 		s.Finished = 0
 	}
@@ -298,6 +317,7 @@ func (w *worker) observe(ctx context.Context, s *state) (*observation, error) {
 	}
 	o.found = a.Findings
 	o.conditions = a.Conditions
+	o.isUnjudged = a.Unjudged != nil
 	o.failed = a.Failed
 	o.partial = !a.Completeness.Complete()
 	o.limits = limitsOf(a)
@@ -383,5 +403,5 @@ func (w *worker) publish(s *state) {
 	open := s.open()
 	w.open.Add(float64(open - w.opened))
 	w.opened, w.alerts = open, w.alertsOf(s, time.Now())
-	w.feed.Offer(notify.Offer{Alerts: w.alerts})
+	w.alarm.offer(s, w.alerts)
 }

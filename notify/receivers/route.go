@@ -16,6 +16,7 @@ import (
 const (
 	NameLabel        = "alertname"
 	SeverityLabel    = "severity"
+	KindLabel        = "kind"
 	serviceLabel     = "service"
 	namespaceLabel   = "service_namespace"
 	environmentLabel = "environment"
@@ -26,6 +27,12 @@ const (
 	IncidentAlert = "ClewFinding"
 	DeletedAlert  = "ClewDetailsDeleted"
 )
+
+// Stalled is the kind of the IncidentAlert which says that none can be detected. It concerns every service.
+const Stalled = "stalled"
+
+// FalseAlarmAnnotation is "true" if the problem of a resolved incident has never existed.
+const FalseAlarmAnnotation = "false_alarm"
 
 // OutcomeAnnotation says why an alert is resolved although its problem may go on. A source may have more outcomes
 // than Worsened and Dismissed.
@@ -302,7 +309,8 @@ func (r *Route) Matches(d *Details) bool {
 		return slices.ContainsFunc(d.subjects(), func(s subject) bool { return s.isNamed(condition, derived.Likely) || anyMeets(s.sidecars, condition) })
 	}
 	isEnvironment := func(s string) bool { return Meets(d.environment(), s) }
-	return allows(r.Severities, isSeverity) && allows(r.Services, isService) && allows(r.Environments, isEnvironment)
+	isAboutAll := d.Labels[NameLabel] == IncidentAlert && d.Labels[KindLabel] == Stalled
+	return allows(r.Severities, isSeverity) && (isAboutAll || allows(r.Services, isService) && allows(r.Environments, isEnvironment))
 }
 
 func allows(list []string, matches func(string) bool) bool {

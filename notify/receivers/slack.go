@@ -23,15 +23,18 @@ func (s *Slack) traits() traits { return traits{"slack", time.Second} }
 
 func (s *Slack) load(from string) error { return loadURL(&s.URL, s.URLFile, from) }
 
-// slackResolution returns the heading of a resolution with an outcome, which is empty after a recovery.
-func slackResolution(outcome string) string {
-	switch outcome {
+// slackResolution returns the heading of a resolution by its outcome, which is empty after a recovery.
+func slackResolution(m *Message) string {
+	switch m.Outcome() {
 	case "":
 		return "Resolved"
 	case Dismissed:
 		return "Dismissed"
 	case Worsened:
 		return "Not over"
+	}
+	if m.Annotations[FalseAlarmAnnotation] == "true" {
+		return "False alarm"
 	}
 	return "May not be over"
 }
@@ -42,7 +45,7 @@ type object = map[string]any
 func (s *Slack) request(_ string, m *Message) (setting.Secret, http.Header, any) {
 	heading, when := "Firing", "Since "+slackTime(m.StartsAt)
 	if m.resolved() {
-		heading = slackResolution(m.Outcome())
+		heading = slackResolution(m)
 		when = "From " + slackTime(m.StartsAt) + " to " + slackTime(m.EndsAt)
 	} else if severity := m.Labels[SeverityLabel]; severity != "" {
 		heading += " (" + Cut(inert(severity), 20) + ")"
