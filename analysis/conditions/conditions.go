@@ -3,7 +3,7 @@
 //
 //	read    finds the entries, and counts their minutes        entries.go counts.go
 //	step    applies the rules to the counts, without any I/O   step.go harm.go baseline.go absence.go lag.go
-//	check   reads other spans, which may excuse a condition    excuses.go refutations.go waits.go samples.go
+//	check   reads other spans, which may excuse a condition    excuses.go refutations.go moves.go waits.go samples.go
 //
 // [Judge] in judge.go does all three. It keeps nothing between calls: it replays the last hours each time, and the
 // caller passes in the conditions that it has stored. docs/paging.md quotes the numbers.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"maps"
-	"math"
 	"slices"
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
@@ -22,8 +21,6 @@ const (
 	comparedMinutes = 10
 	// minOrphanShare is the rise in the share of requests without their parent that shows lost spans.
 	minOrphanShare = 0.1
-	// minMovedShare of the missing requests must have reached other environments.
-	minMovedShare = 0.75
 	// minHanging spans without their parent show that the requests of an operation hang.
 	minHanging = 10
 )
@@ -40,13 +37,14 @@ type refutation struct {
 
 // checkAbsence adds a condition to the answer, with its excuse if it has one. One that cannot be checked waits.
 func (j *judge) checkAbsence(ctx context.Context, e *Entry, c *Condition) {
-	if c.isKnown {
-		j.Conditions = append(j.Conditions, c)
-		return
-	}
 	r := &refutation{judge: j, entry: e, condition: c, onset: e.index(c.Onset())}
 	r.from = max(r.onset-1-comparedMinutes, 0)
 	r.to = min(max(r.onset+thinMinutes, e.index(c.Fired)), e.index(c.Last)+1)
+	if c.isKnown {
+		_, _ = r.move(ctx) // only for its text, since a refutation ends no condition
+		j.Conditions = append(j.Conditions, c)
+		return
+	}
 	r.missing = c.Usual.Rate - r.during(e, requests)
 	var err error
 	for _, test := range []func(context.Context) (Excuse, error){r.byRename, r.byOtherSpans, r.byNeighbours, r.byMove, r.byEarlierDays} {
@@ -229,47 +227,78 @@ func (r *refutation) byOrphans(ctx context.Context, callees []string, calls map[
 
 // byMove holds if the requests have moved to other environments.
 func (r *refutation) byMove(ctx context.Context) (Excuse, error) {
-	c := r.condition
-	if r.Others == nil {
-		return "", nil
+	m, err := r.move(ctx)
+	if err != nil || !m.Holds() {
+		return "", err
 	}
-	request := r.ownRequests(rollups.ByEnvironment)
-	reader := traffic.NewReader(r.Others, r.Rules, r.entry.minute(r.from), r.entry.minute(r.to))
-	others, err := r.readAround(ctx, reader, request, func(k *rollups.Key) []string {
+	// A preview or a load test may begin as one service dies. It then also gains calls in the services that go on.
+	const here = "here "
+	const there = "there "
+	calls, err := r.readEnvironments(ctx, rollups.Request{By: traffic.ByService | traffic.ByReason}, func(k *rollups.Key) []string {
+		switch {
+		case typeOf(k) == "":
+		case r.Others.Includes(k.Environment, k.Service):
+			return []string{here + k.Service}
+		case k.Environment == m.To:
+			return []string{there + k.Service}
+		}
+		return nil
+	})
+	for service := range r.survey.namespaces {
+		if gaining := calls[there+service]; gaining != nil && r.moveOf(calls[here+service], map[string][]float64{m.To: gaining}).IsAdded() {
+			return "", nil
+		}
+	}
+	return Moved, err
+}
+
+// move compares the requests of the entry with those in other environments, and sets MayHaveMovedTo.
+func (r *refutation) move(ctx context.Context) (Move, error) {
+	if r.Others == nil || r.onset <= 0 {
+		return Move{}, nil
+	}
+	others, err := r.readEnvironments(ctx, r.ownRequests(), func(k *rollups.Key) []string {
 		if r.isOwnRequest(k) && !r.Others.Includes(k.Environment, k.Service) && r.Others.MayTakeCalls(k.Environment) {
 			return []string{k.Environment}
 		}
 		return nil
 	})
-	var gained, most float64
-	minutes := float64(max(r.to-r.onset-1, 1))
-	for _, name := range slices.Sorted(maps.Keys(others)) {
-		gain := r.gain(others[name], requests)
-		chance := math.Sqrt(r.before(others[name], requests) * (1/minutes + 1.0/comparedMinutes))
-		if gain <= 2*chance {
-			continue
-		}
-		gained += gain
-		if gain > most {
-			most = gain
-			c.MayHaveMovedTo = name
-		}
-	}
-	if HasMoved(r.missing, gained) {
-		return Moved, err
-	}
-	if gained < r.missing*(1-minMovedShare) {
-		c.MayHaveMovedTo = ""
-	}
-	return "", err
+	m := r.moveOf(r.callsOf(r.entry), others)
+	r.condition.MayHaveMovedTo = m.To
+	return m, err
 }
 
-// HasMoved is the test for calls that move: other environments gain three quarters of those that one loses, at the same time.
-func HasMoved(lost, gained float64) bool { return gained > 0 && gained >= minMovedShare*lost }
+// stepsBefore returns the minutes with which a move is compared. Rare requests need more of them.
+func (r *refutation) stepsBefore() int { return max(comparedMinutes, 2*(r.to-r.onset)) }
+
+func (r *refutation) moveOf(own []float64, others map[string][]float64) Move {
+	return MoveAt(own, others, r.onset, r.stepsBefore())
+}
+
+// readEnvironments is like readAround for the calls in all environments.
+func (r *refutation) readEnvironments(ctx context.Context, request rollups.Request, nameOf func(*rollups.Key) []string) (map[string][]float64, error) {
+	wide := *r
+	wide.from = max(r.onset-2*r.stepsBefore(), 0)
+	request.By |= rollups.ByEnvironment
+	sums, err := wide.readAround(ctx, traffic.NewReader(r.Others, r.Rules, r.entry.minute(wide.from), r.entry.minute(r.to)), request, nameOf)
+	calls := map[string][]float64{}
+	for name, e := range sums {
+		calls[name] = r.callsOf(e)
+	}
+	return calls, err
+}
+
+func (r *refutation) callsOf(e *Entry) []float64 {
+	calls := make([]float64, r.to)
+	for i := range calls {
+		calls[i] = e.Minutes[i].Calls
+	}
+	return calls
+}
 
 // ownRequests returns a request for the series among which isOwnRequest finds those of the entry.
-func (r *refutation) ownRequests(by rollups.Fields) rollups.Request {
-	request := rollups.Request{By: by | traffic.ByService | traffic.ByReason}
+func (r *refutation) ownRequests() rollups.Request {
+	request := rollups.Request{By: traffic.ByService | traffic.ByReason}
 	if r.entry.Type == Job {
 		request.By |= rollups.ByOperation
 	}
@@ -301,7 +330,7 @@ func (r *refutation) byEarlierDays(ctx context.Context) (Excuse, error) {
 			break
 		}
 		then := &Entry{First: rollups.Minute(onset - hour), Minutes: make([]Minute, hour+recentMinutes)}
-		request := r.ownRequests(0)
+		request := r.ownRequests()
 		request.From = then.First
 		request.To = then.minute(len(then.Minutes))
 		request.Step = 1

@@ -238,41 +238,6 @@ const (
 
 // Stage sift: what is no fault.
 
-const (
-	// The other side of a move must change by minMovedShare of the calls, or by half of them if chance may explain the
-	// rest, and by no more than maxMovedShare. Calls that move keep their number.
-	minMovedShare = 0.75
-	maxMovedShare = 2
-	// Its change must be movedSigmas standard deviations of independent calls, and swingSigmas of its usual swings.
-	movedSigmas = 2.5
-	swingSigmas = 3
-	// A small move can begin in minutes that are quiet by chance. So if a change of traffic is shorter than moveMinutes,
-	// minLullShare of its calls is enough, as long as the rest is within lullSigmas standard deviations.
-	minLullShare = 0.25
-	lullSigmas   = 4
-	// moveMinutes is how far apart the loss and the gain may begin. The gain must follow within
-	// productionMinutes if the calls leave production. A rollout takes minutes, but a gap in production is an outage.
-	moveMinutes       = 5
-	productionMinutes = 1
-	// The first onsetMinutes of an episode are compared, or as many as have onsetCalls. The gain must then last for
-	// lastingMinutes, or it was a burst.
-	onsetMinutes   = 10
-	onsetCalls     = 50
-	lastingMinutes = 30
-)
-
-const (
-	// At some time, the old side must have lost minTakenShare of its calls and takenSigmas standard deviations.
-	minTakenShare = 0.25
-	takenSigmas   = 4
-	// The new side must then have between minHeirShare and maxHeirShare of those. That leaves room for only one heir.
-	minHeirShare = 0.65
-	maxHeirShare = 1.5
-	// The time that is compared should have minTakenCalls. maxTakenSteps is the longest one.
-	minTakenCalls = 50
-	maxTakenSteps = 32
-)
-
 // minCalmSteps is how many steps with calls a calm time should have. The pause between two faults has too few calls
 // to compare with, and may have the backlog of the first.
 const minCalmSteps = 5

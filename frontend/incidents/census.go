@@ -4,22 +4,14 @@ import (
 	"cmp"
 	"context"
 	"maps"
-	"math"
 	"slices"
 	"time"
 
+	"github.com/clewtrace/clew/analysis/conditions"
 	"github.com/clewtrace/clew/analysis/findings"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/rollups"
-)
-
-// A deployment drains if it loses minDrainShare of its calls, and drainSigmas standard deviations, from one period of
-// drainMinutes to the next.
-const (
-	drainMinutes  = 10
-	minDrainShare = 0.4
-	drainSigmas   = 2.5
 )
 
 // deployment is a service in one environment.
@@ -128,23 +120,9 @@ func (c *census) together(a, b deployment) time.Duration {
 	return c.time(steps).Sub(c.first.Time())
 }
 
-// drains reports whether the last calls of a deployment were dwindling as those of another grew. Its very last calls are
-// too few for the other's gain to show.
-func (c *census) drains(from, to deployment) bool {
-	began := max(c.calls[from].first(), c.calls[to].first()) + 1
-	end := c.calls[from].last() // that step may be incomplete
-	half := min(max(drainMinutes/int(c.step), 1), max(end-began, 0)/2)
-	if half == 0 {
-		return false
-	}
-	before := c.calls[from][end-2*half : end-half].total()
-	after := c.calls[from][end-half : end].total()
-	loss := before - after
-	// The gain is complete only after the last call. A lull before that can hide it, and so can a fault afterwards.
-	settled := max(end, min(end+half, c.calls[to].last()))
-	reached := max(c.calls[to][end-half:end].total(), c.calls[to][settled-half:settled].total())
-	gain := reached - c.calls[to][began:began+half].total()
-	return loss > max(minDrainShare*before, drainSigmas*math.Sqrt(before+after)) && gain > loss/2
+// move compares the steps [onset, to) of a deployment and another with some steps before them.
+func (c *census) move(old, heir deployment, onset, to, before int) conditions.Move {
+	return conditions.MoveAt(c.calls[old][:max(to, 0)], map[string][]float64{heir.environment: c.calls[heir]}, onset, before)
 }
 
 // byService returns the deployments of each service, the busiest first.

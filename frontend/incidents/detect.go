@@ -84,58 +84,10 @@ func (d *detector) detect(ctx context.Context, r findings.Request) (*findings.An
 	if err != nil {
 		return nil, err
 	}
-	if l.unsplit != nil {
-		d.addEarly(ctx, l, r, a)
-	}
 	if l.surveyErr != nil {
 		a.Lacks.Add(findings.NewLack(findings.LackCheckFailed, "moves and calls between environments were not checked").Because(findings.Reason(ctx, l.surveyErr)))
 	}
 	return a, nil
-}
-
-// addEarly adds the faults that began with a split, which only the baseline of the predecessor shows in the heir.
-// Each replaces what the parts have shown of it. Only the sum tells whether the traffic changed at that time.
-func (d *detector) addEarly(ctx context.Context, l *layout, r findings.Request, a *findings.Answer) {
-	sums, err := d.detectAndLearn(ctx, l.unsplit, r)
-	if err != nil {
-		l.surveyErr = err
-		return
-	}
-	maps.Copy(a.Failed, sums.Failed)
-	a.Unchecked = a.Unchecked || sums.Unchecked
-	a.Unjudged = cmp.Or(a.Unjudged, sums.Unjudged)
-	a.Conditions = append(a.Conditions, sums.Conditions...)
-	a.Lacks.Add(sums.Lacks...)
-	a.Findings = slices.DeleteFunc(a.Findings, func(f *findings.Finding) bool { return f.Kind == findings.Traffic && l.isEarly(f) })
-	early := slices.DeleteFunc(sums.Findings, func(f *findings.Finding) bool { return f.Kind == findings.Silent || !l.isEarly(f) })
-	for _, f := range early {
-		a.Findings = slices.DeleteFunc(a.Findings, func(part *findings.Finding) bool { return l.replaces(f, part) })
-	}
-	a.Findings = append(a.Findings, early...)
-}
-
-// replaces reports whether two findings are the same fault, so that only the first is kept. sum was found in the spans
-// of all environments of a split together, and part in those of one environment.
-func (l *layout) replaces(sum, part *findings.Finding) bool {
-	if !isIn(sum, part.Environment) || !coincide(sum, part) || sum.Until != 0 && part.Until == 0 {
-		return false
-	}
-	// A callee that is new in its environment has no baseline there, so part may blame the caller instead.
-	return part.Incident == sum.Incident || l.lacksBaseline(sum, part.Since) && isSymptomOf(part, sum)
-}
-
-// isSymptomOf reports whether a finding only repeats that its service suffers from another.
-func isSymptomOf(f, cause *findings.Finding) bool {
-	if f.Origin == findings.Own || f.Dependency != "" && !slices.Contains(cause.Services(), f.Dependency) {
-		return false
-	}
-	affected := cause.AffectedOperations[f.Service]
-	if f.Operation != "" && len(affected) > 0 && !slices.Contains(affected, f.Operation) {
-		return false
-	}
-	apart := time.UnixMilli(cause.Since).Sub(time.UnixMilli(f.Since)).Abs()
-	isAlike := f.Kind == cause.Kind && apart <= settlesAfter && rankOf(f.Severity) <= rankOf(cause.Severity)
-	return isAlike && slices.Contains(cause.Suffering, f.Service)
 }
 
 // detectAndLearn repeats a detection if its findings show more of a layout.

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clewtrace/clew/analysis/conditions"
 	"github.com/clewtrace/clew/analysis/findings"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/notify"
@@ -29,6 +30,8 @@ type story struct {
 	pages string
 	// pagedBy is the last minute in which an alert may open, unless it is 0.
 	pagedBy float64
+	// mayHaveMovedTo is the environment that the findings must name as a possible heir, in the record and on demand.
+	mayHaveMovedTo string
 }
 
 const storyEnd = 45
@@ -105,6 +108,9 @@ func (c story) check(t *testing.T, s *shop) {
 		t.Helper()
 		if got := told(found); got != want {
 			t.Errorf("%s: got %q, want %q%s", how, got, want, summaries(found))
+		}
+		if c.mayHaveMovedTo != "" && !strings.Contains(summaries(found), "The calls may have moved to "+c.mayHaveMovedTo+".") {
+			t.Errorf("%s: %s is not named:%s", how, c.mayHaveMovedTo, summaries(found))
 		}
 	}
 	s.limits.TemporaryEnvironments = c.temporary
@@ -202,69 +208,45 @@ func TestNothingHidesADeadProduction(t *testing.T) {
 	})
 }
 
-// Each seed gives the traffic that the name of its case describes, which few seeds do.
-func TestMovesInUnevenTraffic(t *testing.T) {
-	for name, c := range map[string]struct {
-		seed uint64
-		story
-	}{
-		"busy minutes around a pause": {2994104385, story{
-			towns: []town{in(always("try")).between(28, storyEnd), in(production.then(25, gone))},
-			want:  "All services of production are silent", pages: "production",
-		}},
-		"lull as a canary begins":   {2986104361, failingCanary},
-		"lull in a canary's caller": {3016104451, failingCanary},
-		"lull late in a slow move":  {2985104358, story{towns: []town{in(prod.gradually(22, 38, "production"))}}},
-		"busy first minute in one half": {2987104364, story{
-			towns: []town{in(prod.then(25, "prod-eu")).at(20), in(prod.then(25, "prod-us")).at(20)},
-		}},
-	} {
-		t.Run(name, func(t *testing.T) { inShop(t, c.seed, c.check) })
+func TestUnclearMovePagesOnceAndNamesTheOtherEnvironment(t *testing.T) {
+	want := func(other town) story {
+		dead := in(prod.then(25, gone)).at(60)
+		return story{towns: []town{dead, other}, want: "All services of prod are silent", pages: "prod", mayHaveMovedTo: "eu"}
 	}
+	tell(t, map[string]story{
+		"half of the calls":   want(in(always("eu")).between(25, storyEnd).at(25)),
+		"after three minutes": want(in(always("eu")).between(28, storyEnd).at(60)),
+	})
 }
 
-func TestOwnFaultOfACallerIsNoSymptom(t *testing.T) {
-	cause := &findings.Finding{
-		Service: "api", Kind: findings.Errors, Severity: findings.Major,
-		Suffering: []string{"web"}, AffectedOperations: map[string][]string{"web": {"GET /cart"}},
-	}
-	for name, c := range map[string]struct {
-		change    func(*findings.Finding)
-		isSymptom bool
-	}{
-		"the affected operation": {func(*findings.Finding) {}, true},
-		"several operations":     {func(f *findings.Finding) { f.Operation = "" }, true},
-		"calls to the cause":     {func(f *findings.Finding) { f.Dependency = "api" }, true},
-		"another service":        {func(f *findings.Finding) { f.Service = "admin" }, false},
-		"another operation":      {func(f *findings.Finding) { f.Operation = "GET /help" }, false},
-		"another dependency":     {func(f *findings.Finding) { f.Dependency = "db" }, false},
-		"its own origin":         {func(f *findings.Finding) { f.Origin = findings.Own }, false},
-		"another kind":           {func(f *findings.Finding) { f.Kind = findings.Lag }, false},
-		"a higher severity":      {func(f *findings.Finding) { f.Severity = findings.Critical }, false},
-		"a later start":          {func(f *findings.Finding) { f.Since = (4 * time.Minute).Milliseconds() }, false},
-	} {
-		f := &findings.Finding{Service: "web", Operation: "GET /cart", Kind: findings.Errors, Severity: findings.Major}
-		c.change(f)
-		if got := isSymptomOf(f, cause); got != c.isSymptom {
-			t.Errorf("%s: got %t", name, got)
+// The stored condition has the old name, and its baseline.
+func TestConditionGoesOnAfterARename(t *testing.T) {
+	inShop(t, testseed.New(t), func(t *testing.T, s *shop) {
+		renamed := prod.then(32, "prod-eu")
+		s.sendTowns(in(renamed).between(0, 50).fails("store", 25), in(renamed).between(50, 65))
+		var first record
+		for m := 30.0; m <= 50; m++ {
+			s.roundAt(m)
+			all := s.stored().Incidents
+			if len(all) != 1 {
+				t.Fatalf("minute %g has the incidents %+v", m, all)
+			}
+			r := all[0]
+			if m == 30 {
+				first = *r
+			}
+			isFirst := func(c conditions.Condition) bool { return c.IsSame(&first.Conditions[0]) && c.IsFiring() }
+			if !r.isFiring() || r.Notified != first.Notified || r.Labels["environment"] != "prod" || !slices.ContainsFunc(r.Conditions, isFirst) {
+				t.Fatalf("at minute %g the incident is %+v, and was %+v", m, r, first)
+			}
 		}
-	}
-}
-
-func TestLossOfCallsAfterAMoveDoesNotUndoIt(t *testing.T) {
-	from := deployment{"prod", "api"}
-	to := deployment{"production", "api"}
-	c := &census{step: 1, steps: 35, calls: map[deployment]bySteps{from: make(bySteps, 35), to: make(bySteps, 35)}}
-	for step := range c.steps {
-		c.calls[to][step] = 20
-		if step < 20 {
-			c.calls[to][step] = float64(5 * step)
-			c.calls[from][step] = float64(100 - 5*step)
+		for _, m := range []float64{53, 58, 64} {
+			s.roundAt(m)
 		}
-	}
-	if !c.drains(from, to) {
-		t.Errorf("these calls have not moved: %v", c.calls)
-	}
+		if all := s.stored().Incidents; len(all) != 1 || all[0].isOpen() || all[0].Outcome != "" {
+			t.Errorf("the repair leaves %+v", all)
+		}
+	})
 }
 
 func TestNothingHidesADeadService(t *testing.T) {
@@ -473,14 +455,15 @@ func TestMoveDoesNotComeBackAfterHours(t *testing.T) {
 	}
 }
 
+// A job that has ended pages once it has missed three runs.
 func TestJobThatMoves(t *testing.T) {
-	for want, p := range map[string]placement{"": prod.then(70, "production"), "cron": prod.then(70, gone)} {
+	for to, wants := range map[string][]string{"production": {"", "", "", ""}, gone: {"cron (minor)", "cron (minor)", "cron", "cron"}} {
 		inShop(t, 1, func(t *testing.T, s *shop) {
-			s.sendTowns(town{in: p, to: 95, jobEvery: 8}, town{in: staging, from: 3, to: 95, jobEvery: 8})
-			for m := 75.0; m <= 95; m += 5 {
-				time.Sleep(time.Until(minute(m)))
-				if found := s.page(); told(found) != want && (want == "" || m > 80) {
-					t.Errorf("at minute %g: %s", m, summaries(found))
+			s.sendTowns(town{in: prod.then(70, to), to: 95, jobEvery: 8}, town{in: staging, from: 3, to: 95, jobEvery: 8})
+			for i, want := range wants {
+				time.Sleep(time.Until(minute(80 + 5*float64(i))))
+				if found := s.page(); told(found) != want {
+					t.Errorf("after %d minutes in %q: %s", 10+5*i, to, summaries(found))
 				}
 			}
 		})
@@ -492,18 +475,6 @@ func TestPreviewHidesNoDeadJob(t *testing.T) {
 		s.sendTowns(town{in: always("main").then(70, gone, "cron"), to: 90, jobEvery: 8, perMinute: 2}, town{in: always("try"), from: 55, to: 90, jobEvery: 8})
 		time.Sleep(time.Until(minute(90)))
 		if found := s.page(); told(found) != "cron" {
-			t.Error(summaries(found))
-		}
-	})
-}
-
-// Staging starts every day as production dies, with as many calls.
-func TestDailyTrafficIsNoMove(t *testing.T) {
-	const day = 24 * 60
-	inShop(t, 1, func(t *testing.T, s *shop) {
-		s.sendTowns(in(production), in(staging).between(25, 45), in(production).between(day, day+25), in(staging).between(day+25, day+45))
-		time.Sleep(time.Until(minute(day + 40)))
-		if found := s.page(); told(found) != "All services of production are silent" {
 			t.Error(summaries(found))
 		}
 	})

@@ -2,10 +2,10 @@ package incidents
 
 import (
 	"context"
-	"maps"
 	"slices"
 	"time"
 
+	"github.com/clewtrace/clew/analysis/conditions"
 	"github.com/clewtrace/clew/analysis/findings"
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/frontend"
@@ -35,10 +35,8 @@ type layout struct {
 	all, recent *census
 	// heirs has the environment to which the calls of a deployment now belong, if that is another.
 	heirs map[deployment]string
-	// splits has the predecessors that went on beside each heir, and which are therefore not in heirs. unsplit is the
-	// layout in which they are, or nil if there are none.
-	splits  map[deployment][]string
-	unsplit *layout
+	// splits has the predecessors that went on beside each heir, and which are therefore not in heirs.
+	splits map[deployment][]string
 	// links counts the calls and messages between deployments, each replaced by its home.
 	links map[link]float64
 	// received counts the calls that a home has spans for, and sent those that its own environment has made to it.
@@ -117,9 +115,6 @@ func (d *detector) readConnections(ctx context.Context, l *layout) error {
 		}
 	}
 	l.findHeirs()
-	if err := d.dropDailyHeirs(ctx, l); err != nil {
-		return err
-	}
 	from := recent.first
 	to := rollups.Of(recent.time(recent.steps))
 	edges, err := reader.Rollups(frontend.AllEnvironments(ctx), d.id, &rollups.Request{
@@ -128,49 +123,8 @@ func (d *detector) readConnections(ctx context.Context, l *layout) error {
 	if err != nil {
 		return err
 	}
-	edges.Series = l.sidecars.requests(edges.Series, rollups.Edges)
-	l.split()
-	if l.unsplit != nil {
-		l.unsplit.findLinks(slices.Clone(edges.Series))
-	}
-	l.findLinks(edges.Series)
+	l.findLinks(l.sidecars.requests(edges.Series, rollups.Edges))
 	return nil
-}
-
-// split separates the deployments that have gone on beside their heirs, unless the move was only slow.
-func (l *layout) split() {
-	unsplit := *l
-	unsplit.heirs = maps.Clone(l.heirs)
-	unsplit.links = map[link]float64{}
-	l.splits = map[deployment][]string{}
-	c := l.recent
-	for of, environment := range unsplit.heirs {
-		old := of
-		heir := deployment{environment, of.service}
-		if c.calls[heir].first() < c.calls[old].first() { // see inherit
-			old, heir = heir, old
-		}
-		if c.together(old, heir) >= splitsAfter && !c.drains(old, heir) && !c.drains(heir, old) {
-			delete(l.heirs, of)
-			l.splits[heir] = append(l.splits[heir], old.environment)
-			l.unsplit = &unsplit
-		}
-	}
-}
-
-// isEarly reports whether a finding began before the heir of a split in its environments had a baseline of its own.
-func (l *layout) isEarly(f *findings.Finding) bool { return l.lacksBaseline(f, f.Since) }
-
-// lacksBaseline reports whether a finding names an heir that had no baseline of its own at a time in Unix milliseconds.
-func (l *layout) lacksBaseline(f *findings.Finding, at int64) bool {
-	for heir, predecessors := range l.splits {
-		began := l.recent.time(l.recent.calls[heir].first())
-		isPart := isIn(f, heir.environment) || slices.Contains(predecessors, f.Environment)
-		if isPart && slices.Contains(f.Services(), heir.service) && at < began.Add(splitsAfter).UnixMilli() {
-			return true
-		}
-	}
-	return false
 }
 
 // patronsOf returns an environment, and those that call it or have given it some of their calls, directly or not.
@@ -191,71 +145,62 @@ func (l *layout) patronsOf(environment string) []string {
 	return names
 }
 
-// findHeirs finds the new deployments that have taken over the calls of older ones. Once one service has, less is
-// needed to show that others are on the same way. If one has calls of its own, a preview has begun and none has.
+// findHeirs finds the new deployments that have taken over the calls of older ones. Once one service has, the others
+// that begin in the same environment are on the same way. If one has calls of its own, a preview has begun and none has.
 func (l *layout) findHeirs() {
 	type way struct{ from, to string }
-	type move struct{ old, heir deployment }
-	var taken, possible []move
+	type pair struct{ old, heir deployment }
+	var taken, possible []pair
 	isTaken := map[way]bool{}
 	isPreview := map[way]bool{}
 	c := l.recent
-	complete := min(c.stepOf(rollups.Of(l.period.End)), c.steps)
+	steps := max(int(splitsAfter/time.Minute)/int(c.step), 2)
 	for _, all := range c.byService() {
 		for _, old := range all[:min(len(all), maxPredecessors)] {
 			for _, heir := range all {
-				if c.calls[heir].first() <= c.calls[old].first() || !l.temporary.mayMove(old.environment, heir.environment) {
+				began := c.calls[heir].first()
+				isPrompt := began <= c.calls[old].last()+1+conditions.MovePause/int(c.step)
+				if began <= c.calls[old].first() || !isPrompt || !l.temporary.mayMove(old.environment, heir.environment) {
 					continue
 				}
 				w := way{old.environment, heir.environment}
-				switch findings.TakeoverOf(c.calls[heir][:complete], c.calls[old][:complete], int(c.step), findings.MaxPause(w.from, w.to)) {
-				case findings.Taken:
-					taken = append(taken, move{old, heir})
-					isTaken[w] = true
-				case findings.MayBeTaken:
-					possible = append(possible, move{old, heir})
-				case findings.OwnTraffic:
+				switch m := c.move(old, heir, began, min(began+steps, c.calls[heir].last()+1, l.completeSteps()), 2*steps); {
+				case m.IsAdded():
 					isPreview[w] = true
-				case findings.NotTaken:
+				case m.Holds() && m.IsClear():
+					taken = append(taken, pair{old, heir})
+					isTaken[w] = true
+				default:
+					possible = append(possible, pair{old, heir})
 				}
 			}
 		}
 	}
-	for _, m := range slices.Concat(taken, possible) {
-		if w := (way{m.old.environment, m.heir.environment}); isTaken[w] && !isPreview[w] {
-			l.inherit(m.old, m.heir)
+	l.splits = map[deployment][]string{}
+	for _, p := range slices.Concat(taken, possible) {
+		if w := (way{p.old.environment, p.heir.environment}); isTaken[w] && !isPreview[w] {
+			l.inherit(p.old, p.heir)
 		}
 	}
 }
 
-// inherit joins a deployment and its heir under the name of the heir, unless the calls have come back.
-func (l *layout) inherit(old, heir deployment) {
-	c := l.recent
-	if c.time(c.calls[old].last()).Sub(c.time(c.calls[heir].last())) > returnsAfter {
-		l.join(heir, old)
-	} else {
-		l.join(old, heir)
-	}
+func (l *layout) completeSteps() int {
+	return min(l.recent.stepOf(rollups.Of(l.period.End)), l.recent.steps)
 }
 
-// dropDailyHeirs forgets the moves to deployments that had calls a day before. Those only resume their usual traffic.
-func (d *detector) dropDailyHeirs(ctx context.Context, l *layout) error {
-	if len(l.heirs) == 0 {
-		return nil
+// inherit joins a deployment and its heir under the name of the heir, unless the calls have come back or both go on.
+func (l *layout) inherit(old, heir deployment) {
+	c := l.recent
+	// The calls of a slow rollout are still moving in the second half of the time in which both have some.
+	began := c.calls[heir].first()
+	end := min(c.calls[old].last(), c.calls[heir].last(), l.completeSteps())
+	rest := c.move(old, heir, (began+end+1)/2, end, (end-began)/2-1)
+	switch {
+	case c.together(old, heir) >= splitsAfter && (!rest.Holds() || !rest.IsClear()):
+		l.splits[heir] = append(l.splits[heir], old.environment)
+	case c.time(c.calls[old].last()).Sub(c.time(c.calls[heir].last())) > returnsAfter:
+		l.join(heir, old)
+	default:
+		l.join(old, heir)
 	}
-	const day = 24 * time.Hour
-	yesterday := findings.Period{Start: l.period.Start.Add(-day), End: l.period.End.Add(time.Hour - day)}
-	before, err := d.readCensus(ctx, yesterday, rollups.Request{Step: 60, By: rollups.ByService})
-	if err != nil {
-		clear(l.heirs)
-		return err
-	}
-	l.sidecars.fold(before)
-	maps.DeleteFunc(l.heirs, func(old deployment, environment string) bool {
-		heir := deployment{environment, old.service}
-		began := l.recent.time(l.recent.calls[heir].first()).Add(-day)
-		isReturn := l.recent.calls[heir].first() < l.recent.calls[old].first()
-		return !isReturn && before.within(heir, findings.Period{Start: began, End: began.Add(time.Hour)}) > 0
-	})
-	return nil
 }

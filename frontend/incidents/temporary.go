@@ -3,7 +3,6 @@ package incidents
 import (
 	"cmp"
 	"context"
-	"math"
 	"slices"
 	"strings"
 	"time"
@@ -20,7 +19,7 @@ const (
 	// minHeadStart is how much earlier another environment must have begun. The first spans that Clew ever gets do not
 	// arrive from all environments at once.
 	minHeadStart = 5 * time.Minute
-	// renameHours is how long a rename may take.
+	// renameHours are compared on each side of a rename.
 	renameHours = 3
 )
 
@@ -93,8 +92,14 @@ func (l *lifetimes) isTemporary(ctx context.Context, name string) (bool, error) 
 	if !is || err != nil {
 		return false, err
 	}
-	older, err := l.lastingIn(ctx, l.hoursOf(name).first()-1)
-	isHeir := slices.ContainsFunc(older, func(other string) bool { return l.isRenamed(other, name) })
+	// An environment that has taken over most of the spans of an older one is as old as that.
+	began := l.hoursOf(name).first()
+	to := min(began+1+renameHours, l.hoursOf(name).last()) // its first and last hours may be incomplete
+	older, err := l.lastingIn(ctx, began-1)
+	isHeir := slices.ContainsFunc(older, func(other string) bool {
+		m := l.hours.move(deployment{environment: other}, deployment{environment: name}, began+1, to, renameHours)
+		return m.Holds() && m.Lost >= m.Usual/2
+	})
 	return err == nil && !isHeir, err
 }
 
@@ -169,23 +174,4 @@ func (l *lifetimes) looksTemporary(ctx context.Context, name string) (bool, erro
 	}
 	began := l.minutes.calls[deployment{environment: name}].first()
 	return time.Duration(began-l.firstMinute)*time.Minute >= minHeadStart, nil
-}
-
-// isRenamed reports whether an environment began as another lost half of its spans or more, and has about as many.
-// It is then as old as that.
-func (l *lifetimes) isRenamed(from, to string) bool {
-	old := l.hoursOf(from)
-	heir := l.hoursOf(to)
-	began := heir.first()
-	if began < 1 || old[began-1] == 0 {
-		return false
-	}
-	for hour := began; hour <= min(began+renameHours, len(old)-1); hour++ {
-		loss := old[began-1] - old[hour]
-		isKnown := hour < len(old)-1 || old[hour] == 0 // the last hour is incomplete
-		if isKnown && loss >= old[began-1]/2 && math.Abs(math.Log2(heir[hour]/loss)) <= 1 {
-			return true
-		}
-	}
-	return false
 }

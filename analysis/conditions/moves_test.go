@@ -1,0 +1,90 @@
+package conditions
+
+import (
+	"math/rand/v2"
+	"testing"
+)
+
+// rollout is the calls a minute in two environments. The first loses some from a random second on.
+type rollout struct {
+	own, other   float64
+	lost, gained float64
+	// delay is the minutes from the loss to the gain, and spread those over which both grow.
+	delay, spread float64
+	// burst is how many calls come together, as with a sampler that writes weights.
+	burst float64
+}
+
+// move compares five minutes with the ten before, as the refutation of a silence does.
+func (r rollout) move(rng *rand.Rand) Move {
+	const onset = 2 * comparedMinutes
+	start := onset - rng.Float64()
+	burst := max(r.burst, 1)
+	counts := func(usual, change, from float64) []float64 {
+		calls := make([]float64, onset+thinMinutes)
+		most := max(usual, usual+change)
+		for at := 0.0; ; {
+			at += rng.ExpFloat64() * burst / most
+			if at >= float64(len(calls)) {
+				return calls
+			}
+			rate := usual
+			if at >= from+r.spread*rng.Float64() {
+				rate += change
+			}
+			if rng.Float64() < rate/most {
+				calls[int(at)] += burst
+			}
+		}
+	}
+	others := map[string][]float64{"other": counts(r.other, r.gained, start+r.delay)}
+	return MoveAt(counts(r.own, -r.lost, start), others, onset, comparedMinutes)
+}
+
+func TestBoundsForMoves(t *testing.T) {
+	const trials = 10 * seeds
+	holds := Move.Holds
+	names := func(m Move) bool { return m.To == "other" }
+	inherits := func(m Move) bool { return m.Holds() && m.IsClear() && !m.IsAdded() }
+	for name, c := range map[string]struct {
+		rollout
+		test        func(Move) bool
+		least, most float64
+	}{
+		"a rename":                   {rollout{own: 16, lost: 16, gained: 16}, holds, 0.98, 1},
+		"a rename, thin":             {rollout{own: 4, lost: 4, gained: 4}, holds, 0.94, 1},
+		"a rename with a pause":      {rollout{own: 60, lost: 60, gained: 60, delay: 1.5}, holds, 0.99, 1},
+		"a rolling update":           {rollout{own: 60, lost: 60, gained: 60, spread: 4}, inherits, 0.98, 1},
+		"a canary with a third":      {rollout{own: 300, lost: 100, gained: 100}, inherits, 0.97, 1},
+		"into one as large":          {rollout{own: 60, other: 60, lost: 60, gained: 60}, holds, 0.97, 1},
+		"a death beside a peer":      {rollout{own: 16, other: 16, lost: 16}, holds, 0, 0.01},
+		"a death beside a giant":     {rollout{own: 16, other: 500, lost: 16}, holds, 0, 0.01},
+		"a death beside bursts":      {rollout{own: 100, other: 500, lost: 100, burst: 10}, holds, 0, 0.04},
+		"half arrive":                {rollout{own: 100, lost: 100, gained: 50}, holds, 0, 0.01},
+		"half arrive, named":         {rollout{own: 100, lost: 100, gained: 50}, names, 0.99, 1},
+		"a late start":               {rollout{own: 16, lost: 16, gained: 16, delay: 4}, holds, 0, 0.01},
+		"a late load test":           {rollout{own: 16, other: 24, lost: 16, gained: 40, delay: 4}, holds, 0, 0.05},
+		"a peer is seldom named":     {rollout{own: 16, other: 16, lost: 16}, names, 0, 0.05},
+		"a preview inherits nothing": {rollout{own: 16, gained: 4}, inherits, 0, 0.01},
+		"a preview has added calls":  {rollout{own: 16, gained: 16}, Move.IsAdded, 0.97, 1},
+		"a move has no added calls":  {rollout{own: 16, other: 16, lost: 8, gained: 8}, Move.IsAdded, 0, 0.01},
+	} {
+		share := float64(eachSeed(t, trials, func(rng *rand.Rand, _ float64) bool { return c.test(c.move(rng)) })) / trials
+		t.Logf("%s: %.3f", name, share)
+		if share < c.least || share > c.most {
+			t.Errorf("%s: the share is %.3f, want %g to %g", name, share, c.least, c.most)
+		}
+	}
+}
+
+func TestTwoEnvironmentsShareTheCalls(t *testing.T) {
+	own := []float64{100, 100, 100, 100, 100, 0, 0, 0}
+	others := map[string][]float64{"eu": {0, 0, 0, 0, 0, 45, 45, 45}, "us": {0, 0, 0, 0, 0, 35, 35, 35}}
+	if m := MoveAt(own, others, 5, comparedMinutes); !m.Holds() || m.To != "eu" {
+		t.Errorf("got %+v", m)
+	}
+	delete(others, "us")
+	if m := MoveAt(own, others, 5, comparedMinutes); m.Holds() || m.To != "eu" {
+		t.Errorf("one of them gives %+v", m)
+	}
+}
