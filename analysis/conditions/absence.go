@@ -56,8 +56,10 @@ func (a absence) gap(restart, now int) *Condition {
 		return a.stuck(silent, now)
 	case Job:
 		return a.missedRuns(silent, now)
+	case Environment:
+		return a.silence(silent, now)
 	}
-	return a.silence(silent, now)
+	return nil
 }
 
 func (a absence) ofService(restart, silent, now int) *Condition {
@@ -157,16 +159,20 @@ func (a absence) stuck(silent, now int) *Condition {
 		return nil
 	}
 	var sending, prompt int
+	var usual Minute
 	for i := silent - 1; i >= 0 && sending < recentMinutes; i-- {
 		if a.Minutes[i].Sent == 0 || a.marks[i] != calm {
 			continue
 		}
 		sending++
+		usual.Sent += a.Minutes[i].Sent
+		usual.Calls += a.Minutes[i].Calls
 		if a.sum(i, i+2, requests) > 0 {
 			prompt++
 		}
 	}
-	if sending < thinMinutes || 2*prompt < sending {
+	untaken := a.sum(first, now-1, sent) * min(2*usual.Calls/usual.Sent, 1) // it may take only some kinds of messages
+	if sending < thinMinutes || 2*prompt < sending || untaken < minUntaken {
 		return nil
 	}
 	return &Condition{Since: a.minute(first), Usual: Baseline{Rate: mean(a.lastMinutes(recentMinutes, a.Watched, silent, calm, requests))}}

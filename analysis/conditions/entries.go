@@ -1,6 +1,7 @@
 package conditions
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -8,6 +9,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/analysis/traffic"
+	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 )
@@ -39,12 +41,16 @@ type service struct {
 	takes map[string]steps
 	// consumes and runs are set if it has consumers and jobs.
 	consumes, runs bool
+	// fails is set if any of its newest requests have failed.
+	fails bool
 }
 
 // survey has all services in long steps. It tells which of them are worth reading by the minute.
 type survey struct {
-	first    rollups.Minute
-	steps    int
+	first rollups.Minute
+	steps int
+	// begun is the first step that has spans.
+	begun    rollups.Minute
 	services map[rollups.Node]*service
 	// sent has the messages to each queue, and producers their senders.
 	sent       map[string]steps
@@ -120,6 +126,9 @@ func hasNoCaller(k *rollups.Key) bool { return k.State&rollups.NoParent != 0 || 
 func (s *survey) addOperations(series *rollups.Series) {
 	s.namespaces.Add(series.Service, series.Namespace)
 	sv := s.service(traffic.CallerOf(&series.Key))
+	s.begun = min(cmp.Or(s.begun, series.Points[0].Minute), series.Points[0].Minute)
+	last := &series.Points[len(series.Points)-1]
+	sv.fails = sv.fails || last.Errors > 0 && int(last.Minute-s.first)/surveyStep >= s.steps-2
 	switch typeOf(&series.Key) {
 	case Consumer:
 		sv.consumes = true
@@ -188,14 +197,17 @@ func (s *survey) isBehindProxy(sv *service) bool {
 	return false
 }
 
-// withEntries returns the sorted names of the services that may have entries.
+// withEntries returns the names of the services that may have entries. Those with failures are first, in case the time
+// runs out.
 func (s *survey) withEntries() (names []string) {
+	fails := map[string]bool{}
 	for n, sv := range s.services {
 		if sv.consumes || sv.runs || sv.parentless != nil || s.sharesOf(sv).outside >= minOutsideShare || s.isBehindProxy(sv) {
 			names = append(names, n.Name)
+			fails[n.Name] = fails[n.Name] || sv.fails
 		}
 	}
-	slices.Sort(names)
+	slices.SortFunc(names, func(a, b string) int { return cmp.Or(listsort.FalseFirst(!fails[a], !fails[b]), cmp.Compare(a, b)) })
 	return slices.Compact(names)
 }
 
@@ -286,5 +298,5 @@ func (j *judge) entryOperations(n rollups.Node, series []rollups.Series, all boo
 }
 
 func (j *judge) newEntry(key Key) *Entry {
-	return &Entry{Key: key, First: j.first, Minutes: make([]Minute, j.To-j.first+1), Partial: !j.Completeness.Complete()}
+	return &Entry{Key: key, First: j.first, Minutes: make([]Minute, j.To-j.first+1), Partial: j.isPartial}
 }

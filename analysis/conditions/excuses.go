@@ -50,7 +50,8 @@ func (j *judge) checkHarm(ctx context.Context, e *Entry, c *Condition) *Conditio
 	if h.harmed, err = j.sample(ctx, query, h.within(h.from, h.to), sampledTraces, stored); err != nil || len(h.harmed) == 0 {
 		return c
 	}
-	if c = h.judgeAgain(h.withoutMadeGood(ctx), MadeGood); c.Excuse == "" {
+	c = h.judgeAgain(h.withoutMadeGood(ctx), MadeGood)
+	if c.Excuse == "" {
 		c = h.judgeAgain(h.withoutCustomer(ctx, during), OneCustomer)
 	}
 	return c
@@ -144,19 +145,24 @@ func (h *harmCheck) withoutCustomer(ctx context.Context, during Figure) *discoun
 		return nil
 	}
 	before := h.entry.index(h.condition.Since) - 1
-	usual := h.sharesOfRequests(ctx, before-recentMinutes, before)
-	now := h.sharesOfRequests(ctx, h.from, h.to)
+	compared := h.condition.Key
+	if h.entry.sum(before-recentMinutes, before, storedRequests) < minBaseline { // a script may call what is seldom called
+		compared = Key{Type: Service, Service: compared.Service, Namespace: compared.Namespace}
+	}
+	usual := h.sharesOfRequests(ctx, compared, before-recentMinutes, before)
+	now := h.sharesOfRequests(ctx, compared, h.from, h.to)
 	if len(usual) == 0 || len(now) == 0 {
 		return nil
 	}
 	var best *discount
 	for _, c := range slices.SortedFunc(maps.Keys(ofHarm), func(a, b customer) int { return cmp.Compare(a.attribute+a.value, b.attribute+b.value) }) {
-		share := max(now[c], ofHarm[c]*during.Harmed/during.Requests)
-		if share < 2*usual[c] || share >= 1 {
+		share := min(now[c], 1-1.0/sampledTraces) // the others may be too few for the sample
+		if share <= 2*usual[c] {
 			continue
 		}
 		kept := usual[c] * (1 - share) / (share * (1 - usual[c]))
-		d := &discount{harm: 1 - (1-kept)*ofHarm[c], requests: 1 - (1-kept)*share}
+		ofRequests := max(share, ofHarm[c]*during.Harmed/during.Requests)
+		d := &discount{harm: max(1-(1-kept)*ofHarm[c], 0), requests: max(1-(1-kept)*ofRequests, 0)}
 		if best == nil || d.harm < best.harm {
 			best = d
 		}
@@ -164,9 +170,8 @@ func (h *harmCheck) withoutCustomer(ctx context.Context, during Figure) *discoun
 	return best
 }
 
-func (h *harmCheck) sharesOfRequests(ctx context.Context, from, to int) map[customer]float64 {
-	query := h.requestsOf(h.condition.Key, "")
-	sample, _ := h.sample(ctx, query, h.within(from, to), sampledTraces, h.entry.sum(from, to, storedRequests))
+func (h *harmCheck) sharesOfRequests(ctx context.Context, of Key, from, to int) map[customer]float64 {
+	sample, _ := h.sample(ctx, h.requestsOf(of, ""), h.within(from, to), sampledTraces, h.entry.sum(from, to, storedRequests))
 	return h.sharesIn(ctx, sample, from, to)
 }
 

@@ -41,7 +41,8 @@ func TestBoundsForFaults(t *testing.T) {
 				}
 				return false
 			})
-			if t.Logf("%d of %d in time", timely, trials); float64(timely) < c.share*float64(trials) || never > 0 {
+			t.Logf("%d of %d in time", timely, trials)
+			if float64(timely) < c.share*float64(trials) || never > 0 {
 				t.Errorf("%d never page", never)
 			}
 		})
@@ -92,7 +93,8 @@ func TestBoundsForHarmlessEvents(t *testing.T) {
 				pages, _ := pagesOf(Operation, all, start+600, start+660, allHarm...) // a round replays the earlier ones
 				return len(pages) > 0
 			})
-			if t.Logf("%d of %d page", paged, trials); float64(paged) > c.share*float64(trials) {
+			t.Logf("%d of %d page", paged, trials)
+			if float64(paged) > c.share*float64(trials) {
 				t.Fail()
 			}
 		})
@@ -127,7 +129,8 @@ func TestSteadyFailuresSeldomPage(t *testing.T) {
 			pages += len(Step(steady(rng, 10, perMinute, 0.01), Failed, origin+1, nil, Settings{}))
 			return true
 		})
-		if t.Logf("%g a minute: %d pages in %d times 10 days", perMinute, pages, trials); pages > trials {
+		t.Logf("%g a minute: %d pages in %d times 10 days", perMinute, pages, trials)
+		if pages > trials {
 			t.Fail()
 		}
 	}

@@ -23,6 +23,8 @@ const (
 	batchBytes    = 32 << 20
 	// maxChecks limits the conditions for which spans are read. The others fire if they are harm, and else wait.
 	maxChecks = 20
+	// maxKept limits the absent entries, and the new ones. Each takes about 40 KiB.
+	maxKept = 200
 )
 
 // Request asks for the conditions that are open at some time in the minutes [From, To).
@@ -74,10 +76,14 @@ type judge struct {
 	first  rollups.Minute // of the replay
 	survey *survey
 
-	// services and jobs are the entries of those types, and environment is the sum of all. Their absence is judged last.
-	services, jobs []*Entry
-	environment    *Entry
-	checks         int
+	// isPartial is set if some of the newest spans cannot be read.
+	isPartial bool
+
+	// absent are the services and jobs that may be absent, and newcomers those that may have taken their place. They are
+	// judged last, with environment, which is the sum of all entries.
+	absent, newcomers []*Entry
+	environment       *Entry
+	checks            int
 }
 
 // Judge answers a request. It fails only if it cannot tell which entries there are.
@@ -89,6 +95,10 @@ func Judge(ctx context.Context, source spans.Counter, id tenant.ID, r Request) (
 	var err error
 	if j.survey, err = j.readSurvey(ctx); err != nil {
 		return nil, err
+	}
+	if !j.Completeness.Complete() { // a damaged block must not hold back pages for hours
+		a, err := source.Rollups(ctx, id, &rollups.Request{From: r.To + 1 - min(r.To+1, hour), To: r.To + 1, Step: 1})
+		j.isPartial = err != nil || !a.Completeness.Complete()
 	}
 	if len(j.survey.namespaces) == 1 {
 		j.Ignored = ""
@@ -122,6 +132,8 @@ func (j *judge) read(ctx context.Context, r rollups.Request) ([]rollups.Series, 
 }
 
 func (j *judge) addCompleteness(c *storage.Completeness) {
+	isNews := j.survey != nil && j.Completeness.Complete() && !c.Complete()
+	j.isPartial = j.isPartial || isNews
 	j.Completeness = storage.MergeCompleteness(&j.Completeness, c)
 }
 
@@ -228,18 +240,22 @@ func (c *Condition) repeats(part *Condition) bool {
 }
 
 func (j *judge) keepForAbsence(ctx context.Context, e, sum *Entry) {
-	switch e.Type {
-	case Service:
-		j.services = append(j.services, e)
-	case Job:
-		j.jobs = append(j.jobs, e)
-	case Operation: // they are too many to keep
-		e.Watched = sum.firstRequest()
-		for _, c := range j.step(e, Absent) {
+	e.Watched = sum.firstRequest() // later than for the whole environment, so that no candidate is lost
+	found := j.step(e, Absent)
+	isKnown := slices.ContainsFunc(found, func(c *Condition) bool { return c.isKnown })
+	mayBeMissed := e.Type == Job || e.isOutside
+	switch {
+	case e.Type == Operation:
+		for _, c := range found {
 			if c.isKnown || c.Fired > j.From && j.isHanging(ctx, c) {
 				j.Conditions = append(j.Conditions, c)
 			}
 		}
+	case isKnown, mayBeMissed && len(found) > 0 && len(j.absent) < maxKept:
+		j.absent = append(j.absent, e)
+	}
+	if mayBeMissed && e.minute(e.firstRequest()) > j.survey.begun+minWatched && len(j.newcomers) < maxKept {
+		j.newcomers = append(j.newcomers, e)
 	}
 	if e.Type != Service && !slices.Contains(j.Guests, e.Service) {
 		for i := range e.Minutes {
@@ -255,16 +271,16 @@ func (j *judge) judgeAbsence(ctx context.Context) {
 	}
 	var all []candidate
 	watched := j.environment.firstRequest()
-	for _, e := range slices.Concat(j.services, j.jobs, []*Entry{j.environment}) {
+	for _, e := range append(j.absent, j.environment) {
 		e.Watched = watched
-		e.Partial = !j.Completeness.Complete() || j.Unread != nil && e.Type == Environment
+		e.Partial = j.isPartial || j.Unread != nil && e.Type == Environment
 		for _, c := range j.step(e, Absent) {
 			if c.isKnown || e.Type != Service || e.isOutside {
 				all = append(all, candidate{e, c})
 			}
 		}
 	}
-	// The limit on checks must not fall on what is new.
+	// The newest are first, in case the time runs out.
 	slices.SortStableFunc(all, func(a, b candidate) int { return cmp.Compare(b.Onset(), a.Onset()) })
 	for _, c := range all {
 		j.checkAbsence(ctx, c.Entry, c.Condition)

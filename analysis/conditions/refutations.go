@@ -104,8 +104,8 @@ func (r *refutation) gain(e *Entry, count func(*Minute) float64) float64 {
 func (r *refutation) byRename(context.Context) (Excuse, error) {
 	c := r.condition
 	var gained float64
-	for _, e := range slices.Concat(r.services, r.jobs) {
-		isAlike := e.Type == Service && e.isOutside || e.Type == Job && (e.Service == c.Service || e.Name == c.Name)
+	for _, e := range r.newcomers {
+		isAlike := e.Type == Service || e.Service == c.Service || e.Name == c.Name
 		if e.Type == c.Type && isAlike && e.firstRequest() > r.from {
 			gained += r.during(e, requests)
 		}
@@ -142,23 +142,18 @@ func (r *refutation) byOtherSpans(ctx context.Context) (Excuse, error) {
 	switch {
 	case c.Type == Environment && !isSilent, isThin && probesLeft == 0:
 		return Unconfirmed, nil
-	case isSilent && isShort && (probesBefore > 0 || r.hasOtherEntries()):
+	case isSilent && isShort && (probesBefore > 0 || r.hadOtherSources()):
 		return Unconfirmed, nil
-	case probesLeft > 0 && probesLeft <= probesBefore/2 && !r.hasOneProbedNeighbour():
+	case probesLeft > 0 && probesLeft <= probesBefore/2:
 		return LostSpans, nil
 	}
 	return "", nil
 }
 
-// hasOtherEntries reports whether another entry had enough requests to be missed.
-func (r *refutation) hasOtherEntries() bool {
-	return slices.ContainsFunc(slices.Concat(r.services, r.jobs), func(e *Entry) bool {
-		return e != r.entry && (e.isOutside || e.Type == Job) && r.before(e, requests)*(busyMinutes-1) >= minHarmed
-	})
+// hadOtherSources reports whether other services had enough requests from outside to be missed. Those behind the entry stop with it.
+func (r *refutation) hadOtherSources() bool {
+	return slices.ContainsFunc(r.absent, func(e *Entry) bool { return e.Service != r.entry.Service && e.isOutside })
 }
-
-// hasOneProbedNeighbour reports whether there are so few services that the death of one more halves their probes.
-func (r *refutation) hasOneProbedNeighbour() bool { return len(r.survey.namespaces) <= 2 }
 
 // byNeighbours holds if the callees of a service go on without their parents, or its callers still get their answers.
 func (r *refutation) byNeighbours(ctx context.Context) (Excuse, error) {

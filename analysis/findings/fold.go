@@ -109,7 +109,8 @@ func (fl *fleet) group(episodes []*episode) (groups []*group) {
 			return e.isOfSame(lead) && e.overlaps(lead) && (g.ongoing || !e.ongoing) && !e.escalates(lead) && !lead.escalates(e) && !fl.areTwoFaults(e, lead)
 		})
 		if i < 0 {
-			i, groups = len(groups), append(groups, &group{fleet: fl, line: fl.line, from: e.from, to: e.to, ongoing: e.ongoing, severity: Minor})
+			i = len(groups)
+			groups = append(groups, &group{fleet: fl, line: fl.line, from: e.from, to: e.to, ongoing: e.ongoing, severity: Minor})
 		}
 		groupOf[e], groups[i].members = groups[i], append(groups[i].members, e)
 		if g := groups[i]; e.wording != "" && e.from < g.from && g.from-e.from <= maxGapSteps && fl.onsetOf(e).isAbrupt {

@@ -232,7 +232,8 @@ func (f *finder) seedHarm(fl *fleet, e *episode, c *conditions.Condition) bool {
 // seedLag completes the seed for a lag, and reports whether the timeline has its consumer.
 func (fl *fleet) seedLag(e *episode, c *conditions.Condition) bool {
 	queue := rollups.Node{Name: c.Name, Kind: rollups.Queue}
-	if e.subject = fl.find(identity{service: fl.namespaces.Service(c.Service, c.Namespace), dependency: queue}, consuming); e.subject == nil {
+	e.subject = fl.find(identity{service: fl.namespaces.Service(c.Service, c.Namespace), dependency: queue}, consuming)
+	if e.subject == nil {
 		return false
 	}
 	e.as = Lag
