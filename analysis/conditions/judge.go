@@ -40,7 +40,7 @@ type Request struct {
 	Others      Others
 	// Guests are services of other environments that the source has too. They do not keep this one from being silent.
 	Guests []string
-	// Ignored is a service that is not judged, unless it is the only one.
+	// Ignored is a service that is not judged, unless it has a tenant to itself.
 	Ignored string
 }
 
@@ -100,7 +100,7 @@ func Judge(ctx context.Context, source spans.Counter, id tenant.ID, r Request) (
 		a, err := source.Rollups(ctx, id, &rollups.Request{From: r.To + 1 - min(r.To+1, hour), To: r.To + 1, Step: 1})
 		j.isPartial = err != nil || !a.Completeness.Complete()
 	}
-	if len(j.survey.namespaces) == 1 {
+	if len(j.survey.namespaces) == 1 && id != tenant.Single {
 		j.Ignored = ""
 	}
 	j.environment = j.newEntry(Key{Type: Environment})

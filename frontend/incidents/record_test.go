@@ -398,6 +398,7 @@ func TestLateSpansRetractSilence(t *testing.T) {
 		s.roundAt(38)
 		s.expect(s.page(), "web 30..")
 		s.send(visits{from: 30, to: 50})
+		time.Sleep(45 * time.Second) // readers wait for the spans of the last minute
 		s.expect(s.page(), "")
 		if past := s.history(Query{Start: opening, Examine: true}); len(past) != 0 {
 			t.Errorf("before the next round: %+v", past)

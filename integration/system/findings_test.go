@@ -130,6 +130,9 @@ func TestFindingsReachAlertmanagerOnce(t *testing.T) {
 		}
 		return string(body)
 	}
+	testwait.Until(t, "the incident is resolved, soon after its alert", func() bool {
+		return frontends[0].Metric(t, "clew_frontend_findings_open_incidents")+frontends[1].Metric(t, "clew_frontend_findings_open_incidents") == 0
+	})
 	var past struct {
 		Incidents []struct{ Since, Until int64 }
 	}

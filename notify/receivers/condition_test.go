@@ -145,7 +145,7 @@ func TestRoutesAndMutesOfRenamedPeers(t *testing.T) {
 func TestOutcomeOfRule(t *testing.T) {
 	for annotation, want := range map[string]string{Vanished: "May not be over", "anything": "Resolved", "": "Resolved"} {
 		d := Details{Labels: map[string]string{NameLabel: "ManyErrors"}, Annotations: map[string]string{OutcomeAnnotation: annotation}}
-		if got := slackResolution(d.Outcome()); got != want {
+		if got := slackResolution(&d); got != want {
 			t.Errorf("with the annotation %q, Slack shows %q, want %q", annotation, got, want)
 		}
 	}

@@ -24,8 +24,8 @@ func (s *Slack) traits() traits { return traits{"slack", time.Second} }
 func (s *Slack) load(from string) error { return loadURL(&s.URL, s.URLFile, from) }
 
 // slackResolution returns the heading of a resolution by its outcome, which is empty after a recovery.
-func slackResolution(m *Message) string {
-	switch m.Outcome() {
+func slackResolution(d *Details) string {
+	switch d.Outcome() {
 	case "":
 		return "Resolved"
 	case Dismissed:
@@ -33,7 +33,7 @@ func slackResolution(m *Message) string {
 	case Worsened:
 		return "Not over"
 	}
-	if m.Annotations[FalseAlarmAnnotation] == "true" {
+	if d.Annotations[FalseAlarmAnnotation] == "true" {
 		return "False alarm"
 	}
 	return "May not be over"
@@ -45,7 +45,7 @@ type object = map[string]any
 func (s *Slack) request(_ string, m *Message) (setting.Secret, http.Header, any) {
 	heading, when := "Firing", "Since "+slackTime(m.StartsAt)
 	if m.resolved() {
-		heading = slackResolution(m)
+		heading = slackResolution(&m.Details)
 		when = "From " + slackTime(m.StartsAt) + " to " + slackTime(m.EndsAt)
 	} else if severity := m.Labels[SeverityLabel]; severity != "" {
 		heading += " (" + Cut(inert(severity), 20) + ")"
