@@ -38,6 +38,14 @@ var intendedDifferences = []intendedDifference{
 		reason: "A syntax error has its position in a header.",
 	},
 	{
+		releases: "1f598f6c 5d311dea 03fa2427", request: findingsRoutes, what: `changed \S*findings\[795ec60e306c0496\]\.severity`,
+		values: `^"critical" to "major"$`, reason: "A job that has stopped is major.",
+	},
+	{
+		releases: "1f598f6c 5d311dea 03fa2427", request: findingsRoutes, what: `(changed|added) \S*findings\[795ec60e306c0496\]\.(summary|details)`,
+		values: `Either the job does not run, or its spans are lost\."\]?$`, reason: "An absence names both of its readings.",
+	},
+	{
 		releases: "bf2859b0 1f598f6c", request: findingsRoutes, what: `added \.body\..*findings\[\w+\]\.incidentId`,
 		reason: "A finding has the ID of its incident.",
 	},
