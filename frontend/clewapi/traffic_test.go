@@ -207,7 +207,13 @@ func TestPagesAgreeOnErrors(t *testing.T) {
 			t.Errorf("%q counts %d spans, and %s finds %d", g.Type, g.Count, g.Query, n)
 		}
 	}
-	f := s.onlyFinding()
+	// Before pay fails, web has marked a fifth of its calls as failed. No baseline excuses that many.
+	found := askSite[findingsAnswer](s, "findings").Findings
+	if len(found) != 2 || found[1].Now != 0.2 || found[1].Until != found[0].Since {
+		text, _ := json.Marshal(found)
+		t.Fatalf("want the failures of pay, and those of web before them: %.3000s", text)
+	}
+	f := found[0]
 	if f.Service != "pay" || f.Now != 1 || s.count(f.Selection) != 300 || f.Example == nil || f.Normal == nil {
 		t.Fatalf("finding: %+v", f)
 	}
