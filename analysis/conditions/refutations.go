@@ -47,7 +47,7 @@ func (j *judge) checkAbsence(ctx context.Context, e *Entry, c *Condition) {
 	}
 	r.missing = c.Usual.Rate - r.during(e, requests)
 	var err error
-	for _, test := range []func(context.Context) (Excuse, error){r.byRename, r.byOtherSpans, r.byNeighbours, r.byMove, r.byEarlierDays} {
+	for _, test := range []func(context.Context) (Excuse, error){r.byRename, r.byOtherSpans, r.byMove, r.byNeighbours, r.byEarlierDays} {
 		if c.Excuse, err = test(ctx); c.Excuse != "" || err != nil {
 			break
 		}
@@ -227,20 +227,12 @@ func (r *refutation) byMove(ctx context.Context) (Excuse, error) {
 		return "", err
 	}
 	// A preview or a load test may begin as one service dies. It then also gains calls in the services that go on.
-	const here = "here "
-	const there = "there "
-	calls, err := r.readEnvironments(ctx, rollups.Request{By: traffic.ByService | traffic.ByReason}, func(k *rollups.Key) []string {
-		switch {
-		case typeOf(k) == "":
-		case r.Others.Includes(k.Environment, k.Service):
-			return []string{here + k.Service}
-		case k.Environment == m.To:
-			return []string{there + k.Service}
-		}
-		return nil
+	request := rollups.Request{By: traffic.ByService | traffic.ByReason}
+	own, others, err := r.readEnvironments(ctx, request, func(k *rollups.Key) (string, bool) {
+		return k.Service, typeOf(k) != "" && (k.Environment == m.To || r.Others.Includes(k.Environment, k.Service))
 	})
-	for service := range r.survey.namespaces {
-		if gaining := calls[there+service]; gaining != nil && r.moveOf(calls[here+service], map[string][]float64{m.To: gaining}).IsAdded() {
+	for service, calls := range others {
+		if MoveAt(own[service], map[string][]float64{m.To: calls}, r.onset, comparedMinutes).IsAdded() {
 			return "", nil
 		}
 	}
@@ -252,43 +244,48 @@ func (r *refutation) move(ctx context.Context) (Move, error) {
 	if r.Others == nil || r.onset <= 0 {
 		return Move{}, nil
 	}
-	others, err := r.readEnvironments(ctx, r.ownRequests(), func(k *rollups.Key) []string {
-		if r.isOwnRequest(k) && !r.Others.Includes(k.Environment, k.Service) && r.Others.MayTakeCalls(k.Environment) {
-			return []string{k.Environment}
+	own, others, err := r.readEnvironments(ctx, r.ownRequests(), func(k *rollups.Key) (string, bool) {
+		if r.Others.Includes(k.Environment, k.Service) {
+			return "", r.isOwnRequest(k) && (r.entry.Type != Environment || !slices.Contains(r.Guests, k.Service))
 		}
-		return nil
+		return k.Environment, r.isOwnRequest(k) && r.Others.MayTakeCalls(k.Environment)
 	})
-	m := r.moveOf(r.callsOf(r.entry), others)
-	r.condition.MayHaveMovedTo = m.To
+	// Rare requests need more minutes to compare with. The start of a slow rollout shows only in a longer time too.
+	m := MoveAt(own[""], others, r.onset, max(comparedMinutes, 2*(r.to-r.onset)))
+	r.condition.MayHaveMovedTo = cmp.Or(m.To, MoveAt(own[""], others, r.onset, hour).To)
 	return m, err
 }
 
-// stepsBefore returns the minutes with which a move is compared. Rare requests need more of them.
-func (r *refutation) stepsBefore() int { return max(comparedMinutes, 2*(r.to-r.onset)) }
-
-func (r *refutation) moveOf(own []float64, others map[string][]float64) Move {
-	return MoveAt(own, others, r.onset, r.stepsBefore())
-}
-
-// readEnvironments is like readAround for the calls in all environments.
-func (r *refutation) readEnvironments(ctx context.Context, request rollups.Request, nameOf func(*rollups.Key) []string) (map[string][]float64, error) {
-	wide := *r
-	wide.from = max(r.onset-2*r.stepsBefore(), 0)
+// readEnvironments adds up the wanted calls by name, apart for this environment and the others.
+func (r *refutation) readEnvironments(ctx context.Context, request rollups.Request, nameOf func(*rollups.Key) (name string, isWanted bool)) (own, others map[string][]float64, err error) {
+	request.From = r.entry.minute(max(r.onset-2*max(hour/2, r.to-r.onset)-1, 0))
+	request.To = r.entry.minute(r.to)
+	request.Step = 1
 	request.By |= rollups.ByEnvironment
-	sums, err := wide.readAround(ctx, traffic.NewReader(r.Others, r.Rules, r.entry.minute(wide.from), r.entry.minute(r.to)), request, nameOf)
-	calls := map[string][]float64{}
-	for name, e := range sums {
-		calls[name] = r.callsOf(e)
+	a, err := traffic.NewReader(r.Others, r.Rules, request.From, request.To).Rollups(ctx, r.tenant, traffic.Request(request))
+	if err != nil {
+		return nil, nil, err
 	}
-	return calls, err
-}
-
-func (r *refutation) callsOf(e *Entry) []float64 {
-	calls := make([]float64, r.to)
-	for i := range calls {
-		calls[i] = e.Minutes[i].Calls
+	own = map[string][]float64{}
+	others = map[string][]float64{}
+	for i := range a.Series {
+		s := &a.Series[i]
+		name, isWanted := nameOf(&s.Key)
+		if !isWanted {
+			continue
+		}
+		side := others
+		if r.Others.Includes(s.Environment, s.Service) {
+			side = own
+		}
+		if side[name] == nil {
+			side[name] = make([]float64, r.to)
+		}
+		for _, p := range s.Points {
+			side[name][r.entry.index(p.Minute)] += p.Calls
+		}
 	}
-	return calls
+	return own, others, nil
 }
 
 // ownRequests returns a request for the series among which isOwnRequest finds those of the entry.

@@ -168,8 +168,8 @@ func TestCallsThatMove(t *testing.T) {
 		"renamed":             {towns: []town{in(prod.then(25, "production")), in(staging)}, selected: map[string]string{"prod": ""}},
 		"named":               {towns: []town{in(always("").then(25.5, "production"))}},
 		"service by service":  {towns: []town{in(prod.then(25, "eu", "worker").then(29, "eu", "web").then(35, "eu", "api"))}},
-		"replica by replica":  {towns: []town{in(prod.gradually(22, 38, "production"))}},
-		"slowly out of prod":  {towns: []town{in(prod.gradually(18, 36, "eu"))}},
+		"replica by replica":  {towns: []town{in(prod.gradually(22, 38, "production")).at(60)}},
+		"slowly out of prod":  {towns: []town{in(prod.gradually(18, 36, "eu")).at(60)}},
 		"into an older one":   {towns: []town{in(always("eu").then(25, "us")).at(60), in(always("us")).at(20)}},
 		"consumer to another": {towns: []town{in(always("eu").then(25, "us", "worker")).at(40), in(always("us")).at(8)}},
 		"split in two":        {towns: []town{in(prod.then(25, "prod-eu")).at(20), in(prod.then(25, "prod-us")).at(20)}},
@@ -216,6 +216,22 @@ func TestUnclearMovePagesOnceAndNamesTheOtherEnvironment(t *testing.T) {
 	tell(t, map[string]story{
 		"half of the calls":   want(in(always("eu")).between(25, storyEnd).at(25)),
 		"after three minutes": want(in(always("eu")).between(28, storyEnd).at(60)),
+	})
+}
+
+// The last calls of a slow rollout in thin traffic are too few for the other environment's gain to show.
+func TestThinRolloutPagesAtMostOnce(t *testing.T) {
+	inShop(t, testseed.New(t), func(t *testing.T, s *shop) {
+		s.sendTowns(in(prod.gradually(18, 34, "eu")))
+		for _, m := range roundsOf(t) {
+			s.roundAt(m)
+		}
+		paged := slices.DeleteFunc(s.stored().Incidents, func(r *record) bool { return r.Notified == 0 })
+		for i, r := range paged {
+			if i > 0 || !strings.Contains(r.Finding.Summary, "The calls may have moved to eu.") {
+				t.Errorf("page %d: %s", i+1, r.Finding.Summary)
+			}
+		}
 	})
 }
 
@@ -279,8 +295,8 @@ func TestYoungEnvironmentThatMatters(t *testing.T) {
 		"partly renamed": {prod.then(50, "eu").then(290, gone).then(0, "prod", "admin"), "All services of eu are silent"},
 	} {
 		inShop(t, 1, func(t *testing.T, s *shop) {
-			s.sendTowns(in(c.in).between(-20, 305).at(3))
-			time.Sleep(time.Until(minute(305)))
+			s.sendTowns(in(c.in).between(-20, 320).at(3))
+			time.Sleep(time.Until(minute(320)))
 			if found := s.page(); told(found) != c.want {
 				t.Errorf("%s: %s", name, summaries(found))
 			}
