@@ -233,7 +233,7 @@ func (s *survey) calleesOf(names []string) []string {
 func (j *judge) entriesOf(n rollups.Node, series []rollups.Series) []*Entry {
 	sv := j.survey.service(n)
 	of := j.survey.sharesOf(sv)
-	isEntry := j.entryOperations(n, series, of.unplaced >= minOutsideShare || j.survey.isBehindProxy(sv))
+	isEntry := j.entryOperations(n, series, len(sv.callers) == 0 || of.unplaced >= minOutsideShare || j.survey.isBehindProxy(sv))
 	// Nothing but their number shows that messages from an untraced producer are missing.
 	countsMessages := sv.served == nil && !slices.ContainsFunc(slices.Collect(maps.Keys(sv.takes)), func(queue string) bool { return j.survey.sent[queue] != nil })
 	entries := map[Key]*Entry{}

@@ -116,7 +116,7 @@ func makesGood(s, failed *spans.Span, trace []spans.Span) bool {
 		return false
 	}
 	if failed.Kind != ptrace.SpanKindConsumer {
-		isRoot := strings.Trim(parent, "0") == "" && s.Kind == ptrace.SpanKindServer
+		isRoot := strings.Trim(parent, "0") == "" && s.Kind == ptrace.SpanKindServer && s.Service != failed.Service
 		return isRoot && s.Code() == 0 && s.Start <= failed.Start && s.End >= failed.End
 	}
 	// The messages of a batch share their parent too.

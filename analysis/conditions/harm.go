@@ -106,11 +106,14 @@ func (h *harmRule) harmIn(from, to int, usual *Baseline) (all harm) {
 
 // stored returns the harmed requests and all requests as independent observations. Sampled ones are fewer than they count for.
 func (h *harmRule) stored(sum *harm) (harmed, all float64) {
-	scale := traffic.CallScale(&sum.Sample, &sum.Sample)
+	return h.scaleOf(sum).Reduce(sum.harmed, sum.Calls)
+}
+
+func (h *harmRule) scaleOf(sum *harm) traffic.Scale {
 	if h.signal == Failed {
-		scale = traffic.ErrorScale(&sum.Sample, &sum.Sample)
+		return traffic.ErrorScale(&sum.Sample, &sum.Sample)
 	}
-	return scale.Reduce(sum.harmed, sum.Calls)
+	return traffic.CallScale(&sum.Sample, &sum.Sample)
 }
 
 // evidence returns the log-likelihood ratio for more harmed requests than usual, and how many stored ones are added.
@@ -121,10 +124,8 @@ func (h *harmRule) evidence(sum *harm, usual *Baseline) (sure, added float64) {
 		return 0, 0
 	}
 	// The scale makes harmed requests rarer or commoner by some odds, and does the same in the baseline.
-	odds := 1.0
-	if x < n && share < 1 {
-		odds = x / (n - x) * (1 - share) / share
-	}
+	scale := h.scaleOf(sum)
+	odds := scale.Good / scale.Bad
 	expected := usual.Harmed * odds / (usual.Harmed*odds + 1 - usual.Harmed)
 	return significance.Evidence(x, n, expected*usual.Stored, usual.Stored), x - expected*n
 }
@@ -240,7 +241,7 @@ func (h *harmRule) firstOfFailedRuns(restart, now int) int {
 		}
 		if one.Calls > 0 {
 			minutes++
-			failures += one.StoredErrors
+			failures += one.Errors / h.scaleOf(&one).Good // a sampler may have dropped the successes
 		}
 		if minutes >= minFailedRuns && failures >= least {
 			return i

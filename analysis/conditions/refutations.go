@@ -362,7 +362,7 @@ func (j *judge) isHanging(ctx context.Context, c *Condition) bool {
 	if !j.mayCheck() {
 		return false
 	}
-	query := "{ " + traffic.And(j.profile(c.node()).Service.Condition(), "nestedSetParent < 0", `span:parentID != ""`, "kind != server", "kind != consumer") + " }"
+	query := "{ " + traffic.And(j.profile(c.node()).Service.Condition(), "nestedSetParent = 0", "kind != server", "kind != consumer") + " }"
 	// The parents of the newest spans may only be on their way.
 	found, err := j.search(ctx, spans.Selection{Query: query, Within: timeRange(c.Onset(), c.Onset()+thinMinutes-1), Page: minHanging})
 	j.Unread = cmp.Or(j.Unread, err)
