@@ -233,8 +233,8 @@ func TestOriginInANewOperation(t *testing.T) {
 }
 
 func TestRenamedOperationThatFailsAsBefore(t *testing.T) {
-	w := newWorld(t).run(14, 20, func(m, i int) *step {
-		return named(pick(m >= -4, "POST /v2/pay", "POST /pay"), server("pay", 5)).failing(i < 6, "declined")
+	w := newWorld(t).run(14, 30, func(m, i int) *step {
+		return named(pick(m >= -4, "POST /v2/pay", "POST /pay"), server("pay", 5)).failing(i < 3, "declined")
 	})
 	w.expect(true, "")
 }

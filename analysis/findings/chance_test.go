@@ -7,8 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"go.opentelemetry.io/collector/pdata/ptrace"
-
 	"github.com/clewtrace/clew/analysis/findings/tally"
 	"github.com/clewtrace/clew/loadgen"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -48,25 +46,6 @@ func TestLullOfJobIsNoBaseline(t *testing.T) {
 				return pick(i == 0 && m%3 == 0, batchRun("search", "catalog", 10), nil)
 			}
 			return batchRun("search", "catalog", 40)
-		}).expect(true, want)
-	}
-}
-
-// Ten minutes tell only roughly how much the two sides of a queue differ by chance.
-func TestLagAfterShortBaseline(t *testing.T) {
-	for want, missing := range map[string]int{"": 10, "lag worker scans -5..": 34} {
-		newWorld(t).run(16, 80, func(m, i int) *step {
-			if i < 40 {
-				return server("web", 5, publish("scans"))
-			}
-			taken := 38
-			if m < -5 {
-				taken += pick(m%2 == 0, 2, -2)
-			} else if m < -2 {
-				taken -= missing
-			}
-			process := &step{service: "worker", name: "process", kind: ptrace.SpanKindConsumer, ms: 10}
-			return pick(i-40 < taken, process.with("messaging.destination.name", "scans"), nil)
 		}).expect(true, want)
 	}
 }

@@ -49,13 +49,9 @@ func (g *group) finding() *Finding {
 		f.DependencyNamespace = g.fleet.namespaces.Of(g.fleet.serviceOf(lead.blamed()))
 	}
 	f.ID = hashOf(string(f.Kind), blamed.String(), f.Operation, dependency)
-	switch {
-	case lead.everything:
+	f.Incident = incidentOf(lead.node(), blamed)
+	if lead.everything {
 		f.Incident = hashOf()
-	case isLocal(lead.node()):
-		f.Incident = hashOf(dependency, blamed.String())
-	default:
-		f.Incident = hashOf(dependencyLabel(lead.node()))
 	}
 	suffering := slices.DeleteFunc(g.episodes(), func(e *episode) bool { return !g.suffers(e) })
 	for _, e := range append(suffering, g.sharedCallers...) {
@@ -84,6 +80,14 @@ func (g *group) finding() *Finding {
 		f.Only = lead.part.condition()
 	}
 	return f
+}
+
+// incidentOf returns Finding.Incident for a blamed node. An address such as localhost is another thing for each caller.
+func incidentOf(blamed rollups.Node, caller traffic.Service) string {
+	if isLocal(blamed) {
+		return hashOf(dependencyLabel(blamed), caller.String())
+	}
+	return hashOf(dependencyLabel(blamed))
 }
 
 // suffers reports whether an episode is about calls that fail or are slow in the time of a group. Other callers of

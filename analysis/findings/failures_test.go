@@ -69,7 +69,7 @@ func TestBlameForACrashLoop(t *testing.T) {
 			other := client(1, server("ads", 2, query(2).failing(broken, "canceled")).passing())
 			return inside(detached(pick(broken, refused(""), to("pay", "10.0.0.7"))), named("Ads", other))
 		}},
-		"not for another host": {want: "errors web", call: func(broken bool) *step {
+		"not for another host": {want: "errors web new.example.com dependency", call: func(broken bool) *step {
 			return pick(broken, refused("new.example.com"), to("pay", "10.0.0.7"))
 		}},
 		"not if it gets all its calls": {want: "errors web", call: func(broken bool) *step {

@@ -125,8 +125,8 @@ type finder struct {
 	partialReads int
 }
 
-// Find answers a request. It fails only if it can neither judge nor explain the newest minutes. Other failures are
-// reported in Answer.Lacks.
+// Find answers a request. It fails only if it cannot explain the newest minutes, and has no condition to tell of. Other
+// failures are reported in Answer.Lacks.
 func Find(ctx context.Context, source spans.Counter, id tenant.ID, r Request) (*Answer, error) {
 	all := minutesOf(Period{r.Start, r.End})
 	f := &finder{source: source, tenant: id, Answer: &Answer{Findings: []*Finding{}}, request: r, from: all.from, to: all.to, looked: map[window][]*group{}}
@@ -136,7 +136,8 @@ func Find(ctx context.Context, source spans.Counter, id tenant.ID, r Request) (*
 	}
 	f.useJudgement(ctx, r.Judged)
 	groups, err := f.incidents(ctx)
-	if err != nil && (f.Unjudged != nil || !r.IsBackground && len(f.judged.Conditions) == 0) {
+	isWorthAnswering := len(f.Conditions) > 0 || r.IsBackground && f.Unjudged == nil
+	if err != nil && !isWorthAnswering {
 		return nil, err
 	}
 	if err != nil {
@@ -165,7 +166,7 @@ func Find(ctx context.Context, source spans.Counter, id tenant.ID, r Request) (*
 		found.Details = details(found)
 		found.Summary = summary(found, r.End)
 	}
-	f.Findings = append(f.Findings, f.provisional(ctx, groups)...)
+	f.addProvisional(ctx, groups)
 	listsort.Stable(f.Findings, ByHarm)
 	f.Cut()
 	return f.Answer, nil

@@ -114,6 +114,13 @@ func (s flows) Rollups(_ context.Context, _ tenant.ID, r *rollups.Request) (*rol
 	return a, nil
 }
 
+// withoutMatches is for flows whose searches must not fail.
+type withoutMatches struct{ spans.Counter }
+
+func (withoutMatches) SearchTraceQL(context.Context, tenant.ID, *traceql.SearchRequest) (*traceql.SearchAnswer, error) {
+	return &traceql.SearchAnswer{}, nil
+}
+
 // sampled draws the calls of a point, and returns what a sampler with the given weights stores of them.
 func sampled(rng *rand.Rand, all rollups.Point, failing, ms, failed, others float64) rollups.Point {
 	p := rollups.Point{Minute: all.Minute}

@@ -78,7 +78,8 @@ func (g *group) includes(e *episode) bool {
 func (g *group) concerns(service string) bool {
 	service = g.fleet.ownerOf(service)
 	of := func(e *episode) bool { return e.service.Name == service || e.blamed().Name == service }
-	return slices.ContainsFunc(g.episodes(), of) || slices.ContainsFunc(g.sharedCallers, of)
+	isEntry := slices.ContainsFunc(g.conditions, func(c *conditions.Condition) bool { return c.Service == service })
+	return isEntry || slices.ContainsFunc(g.episodes(), of) || slices.ContainsFunc(g.sharedCallers, of)
 }
 
 // services returns the services that the text about a group may name, some of them several times.
@@ -87,7 +88,7 @@ func (g *group) services() (nodes []rollups.Node) {
 		nodes = append(nodes, nodeOf(e.service), e.callee, e.dependency)
 	}
 	for _, c := range g.conditions {
-		nodes = append(nodes, nodeOf(g.fleet.namespaces.Service(c.Service, c.Namespace)))
+		nodes = append(nodes, nodeOf(g.fleet.serviceOfEntry(c)))
 	}
 	return slices.DeleteFunc(nodes, func(n rollups.Node) bool { return n.Kind != rollups.Service || n.Name == "" })
 }

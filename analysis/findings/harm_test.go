@@ -28,7 +28,7 @@ func detached(s *step) *step {
 
 // Each fault lasts for the last four minutes, in which there are 120 requests.
 func TestHarmIsThatOfRequests(t *testing.T) {
-	read := func(broken bool) *step { return cache("get", pick(broken, 300.0, 1)).failing(broken, "timeout") }
+	read := func(broken bool) *step { return cache("get", pick(broken, 500.0, 1)).failing(broken, "timeout") }
 	for name, c := range map[string]struct {
 		root          func(broken bool, m, i int) *step
 		want          string
@@ -74,11 +74,11 @@ func TestHarmIsThatOfRequests(t *testing.T) {
 		"all take three times as long": {slow: 72, want: "slow web own -4..", delayed: 120, severity: Major, root: func(broken bool, _, i int) *step {
 			return server("web", pick(broken, 300.0, 100)*math.Pow(1.05, float64(i)))
 		}},
-		"some were always slow": {slow: 120, want: "slow web own -4..", delayed: 80, severity: Major, root: func(broken bool, _, i int) *step {
+		"some were always slow": {slow: 120, want: "slow web own -4..", delayed: 80, severity: Minor, root: func(broken bool, _, i int) *step {
 			return server("web", pick(broken && i%3 != 0, 600.0, 10), peer("model", pick(i%3 == 0, 3000.0, 1)))
 		}},
 		"a few wait while the others drift": {want: "slow web own -4..", delayed: 20, severity: Major, root: func(broken bool, _, i int) *step {
-			return server("web", pick(broken, pick(i%6 == 0, 900.0, 19), 15))
+			return server("web", pick(broken, pick(i%6 == 0, 2500.0, 19), 15))
 		}},
 		"an earlier fault has delayed the same requests": {want: "slow web pay wait -4..; slow web pg dependency -8..-5", delayed: 120, severity: Major, root: func(broken bool, m, _ int) *step {
 			return server("web", 5, client(pick(broken, 400.0, 1), server("pay", 5)), query(pick(m >= -8 && m < -5, 400.0, 2)))
@@ -102,7 +102,7 @@ func TestHarmIsThatOfRequests(t *testing.T) {
 	}
 }
 
-// A fifth of the requests always fail, and one in fifty needs the bank.
+// A fifth of the requests always fail, which pages by itself, and one in fifty needs the bank.
 func TestFewLossesAmongManyUsualFailures(t *testing.T) {
 	for _, isFatal := range []bool{true, false} {
 		w := newWorld(t).run(20, 200, func(m, i int) *step {
@@ -113,9 +113,9 @@ func TestFewLossesAmongManyUsualFailures(t *testing.T) {
 			broken := m >= -4
 			return server("web", 5, peer("bank", 1).failing(broken, "busy")).failing(failsAnyway || broken && isFatal, "bug")
 		})
-		f := w.expect(true, "errors web bank dependency -4..")[0]
+		f := w.expect(true, "errors web own -20..; errors web bank dependency -4..")[1]
 		want := pick(isFatal, 13.0, 0)
-		if math.Abs(f.Harm.Lost-want) > want/5 || isFatal == (f.Severity == Minor) {
+		if math.Abs(f.Harm.Lost-want) > want/5 || f.Severity != Minor {
 			t.Errorf("fatal %t: %s, %+v", isFatal, f.Severity, *f.Harm)
 		}
 	}
@@ -178,14 +178,18 @@ func TestSeverityFollowsHarm(t *testing.T) {
 	}{
 		"all requests drift by 30 ms":      {slower(10, 40, 1), Minor},
 		"a few requests take 120 ms more":  {slower(10, 130, 10), Minor},
-		"all requests take 120 ms more":    {slower(10, 130, 1), Major},
-		"a few requests take a second":     {slower(10, 1000, 10), Major},
+		"all requests take 120 ms more":    {slower(10, 130, 1), Minor},
+		"all requests take 400 ms more":    {slower(10, 410, 1), Major},
+		"a few requests take four seconds": {slower(10, 4000, 10), Major},
+		"a few requests take a second":     {slower(10, 1000, 10), Minor},
 		"thin traffic takes 50 ms more":    {thin(56), Minor},
 		"thin traffic is 34 times slower":  {thin(204), Major},
 		"a quiet minute, two calls missed": {quiet(2, -4), Minor},
-		"eight quiet minutes":              {quiet(2, -11), Major},
+		"eight quiet minutes":              {quiet(2, -11), Minor},
+		"twelve quiet minutes":             {quiet(2, -15), Critical},
 		"a quiet minute, 40 calls missed":  {quiet(40, -4), Minor},
-		"two quiet minutes, 80 missed":     {quiet(40, -5), Critical},
+		"two quiet minutes, 80 missed":     {quiet(40, -5), Minor},
+		"four quiet minutes, 160 missed":   {quiet(40, -7), Critical},
 		"a surge that harms nobody":        {func(m, i int) *step { return pick(m >= -6 || i < 12, server("web", 5), nil) }, Minor},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -205,7 +209,7 @@ func TestMajorComesBeforeMinor(t *testing.T) {
 }
 
 func TestConsumerThatSendsSpansIsNotDown(t *testing.T) {
-	for want, queue := range map[string]string{"lag worker scans -6..": "scans", "silent worker -6..": ""} {
+	for queue, title := range map[string]string{"scans": `worker takes nothing from the queue "scans"`, "": "worker gets no calls"} {
 		f := newWorld(t).run(30, 21, func(m, i int) *step {
 			switch {
 			case i == 0:
@@ -214,8 +218,8 @@ func TestConsumerThatSendsSpansIsNotDown(t *testing.T) {
 				return pick(m < -6, consumer("worker", 0), nil)
 			}
 			return server("web", 5, publish(queue, pick(m >= -6, nil, []*step{consumer("worker", time.Millisecond)})...))
-		}).expect(true, want)[0]
-		if f.Down || f.Severity != Major || queue == "" && f.Title != "worker gets no calls" {
+		}).expect(true, "silent worker -6..")[0]
+		if f.Down || f.Severity == Minor || f.Title != title {
 			t.Errorf("%s, down %v: %s", f.Severity, f.Down, f.Title)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/clewtrace/clew/analysis/conditions"
 	"github.com/clewtrace/clew/analysis/findings/tally"
 	"github.com/clewtrace/clew/analysis/spans"
+	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -85,14 +86,13 @@ func (f *finder) noteUnjudged(ctx context.Context, j *Judgement) {
 func (f *finder) judgeStarts(ctx context.Context, fl *fleet, episodes []*episode) {
 	for _, e := range episodes {
 		w := fl.line.windowOf(e)
-		isKnown := func(k *Finding) bool {
-			needsCondition := k.Until == 0 && k.Severity != Minor && len(k.Conditions) == 0 // an earlier release has stored it
-			return !needsCondition && k.Since < w.to.Time().UnixMilli() && (k.Until == 0 || k.Until > w.from.Time().UnixMilli())
-		}
+		isKnown := slices.ContainsFunc(f.request.Ongoing, func(k *Finding) bool { return k.isIn(w) && !k.lacksConditions() })
 		w.to = min(w.to+explainedMinutes, w.from+judgedMinutes/2, f.judged.to)
 		isJudged := slices.ContainsFunc(f.earlier, func(j *Judgement) bool { return j.from <= w.from && w.to <= j.to })
 		isRecent := w.from+judgedMinutes >= f.judged.from && (e.ongoing || fl.line.minute(e.to) > f.judged.from)
-		if e.aside || e.suspect || e.as == Creep || isRecent || isJudged || slices.ContainsFunc(f.request.Ongoing, isKnown) {
+		mayFire := !e.aside && !e.suspect && e.as != Creep
+		hasSeverity := isRecent || isJudged || isKnown
+		if !mayFire || hasSeverity {
 			continue
 		}
 		w.from -= min(w.from, rollups.Minute(fl.line.step))
@@ -101,6 +101,21 @@ func (f *finder) judgeStarts(ctx context.Context, fl *fleet, episodes []*episode
 		f.noteUnjudged(ctx, j)
 		f.earlier = append(f.earlier, j)
 	}
+}
+
+// isIn reports whether a finding overlaps some minutes.
+func (f *Finding) isIn(w window) bool {
+	return f.Since < w.to.Time().UnixMilli() && (f.Until == 0 || f.Until > w.from.Time().UnixMilli())
+}
+
+// lacksConditions reports whether an earlier release has stored a finding whose alert still fires.
+func (f *Finding) lacksConditions() bool {
+	return f.Until == 0 && f.Severity != Minor && len(f.Conditions) == 0
+}
+
+// mayBeWorse reports whether a sighting is too old for the newest conditions, and has enough harm for one of its own.
+func (f *finder) mayBeWorse(sighting *group) bool {
+	return sighting.line.minute(sighting.since()) < f.judged.from && sighting.harm.score() >= minBadCalls
 }
 
 // allConditions returns those of all judgements so far.
@@ -112,16 +127,22 @@ func (f *finder) allConditions() []*conditions.Condition {
 	return slices.DeleteFunc(all, func(c *conditions.Condition) bool { return c.Withdrawn })
 }
 
+func (fl *fleet) serviceOfEntry(c *conditions.Condition) traffic.Service {
+	return fl.namespaces.Service(c.Service, c.Namespace)
+}
+
 // isOfEntry reports whether an episode is about the signal and the entry of a condition, at any time.
 func (fl *fleet) isOfEntry(e *episode, c *conditions.Condition) bool {
 	if c.Signal == conditions.Absent && (e.everything || c.Type == conditions.Environment) {
 		return e.isFall()
 	}
-	isOperation := c.Type == conditions.Service || c.Type == conditions.Queue || e.role == whole || e.operation == c.Name
-	if e.service != fl.namespaces.Service(c.Service, c.Namespace) || !isOperation {
+	namesOperation := c.Type != conditions.Service && c.Type != conditions.Queue
+	isOtherOperation := namesOperation && e.role != whole && e.operation != c.Name
+	if e.service != fl.serviceOfEntry(c) || isOtherOperation {
 		return false
 	}
-	isOwn := e.dependency.Name == "" && (e.hasRequests || e.entry || e.role == whole)
+	isOfRequests := e.hasRequests || e.entry || e.role == whole
+	isOwn := isOfRequests && e.dependency.Name == ""
 	switch c.Signal {
 	case conditions.Failed:
 		return isOwn && e.reported() == Errors
@@ -132,15 +153,17 @@ func (fl *fleet) isOfEntry(e *episode, c *conditions.Condition) bool {
 	case conditions.Lag:
 		return e.what() == Lag && e.dependency.Name == c.Name
 	}
-	return e.isFall() && (e.role == whole || c.Type != conditions.Queue || e.kind == kindConsumer)
+	hasMessages := e.role == whole || e.kind == kindConsumer
+	return e.isFall() && (c.Type != conditions.Queue || hasMessages)
 }
 
 // isAfterFiring reports whether the steps [from, to) overlap the harm of a condition from about when it fired. A blip
 // before that has not woken anybody.
 func (l *timeline) isAfterFiring(from, to int, c *conditions.Condition) bool {
-	return l.minute(from) <= c.Last && l.minute(to)+explainedMinutes > c.Fired
+	return l.minute(from) <= c.Last && l.minute(to) > c.Since && l.minute(to)+explainedMinutes > c.Fired
 }
 
+// shows reports whether an episode measures the harm of a condition.
 func (fl *fleet) shows(e *episode, c *conditions.Condition) bool {
 	to := e.to
 	if e.ongoing {
@@ -165,7 +188,14 @@ func (f *finder) markFiring(fl *fleet, episodes []*episode) {
 
 // silenceIfEmpty turns a fall without any call into a silence. The detector has taken earlier outages for a habit.
 func (e *episode) silenceIfEmpty(fl *fleet) {
-	if e.what() == Traffic && e.isFall() && tally.Total(fl.countsOf(e.subject).calls[e.from+1:max(e.to-1, e.from+1)]) == 0 {
+	if e.what() != Traffic || !e.isFall() {
+		return
+	}
+	inner := fl.countsOf(e.subject).calls[e.from+1 : e.to] // the first step may be a mix, and so may the last of an ended one
+	if !e.ongoing && len(inner) > 1 {
+		inner = inner[:len(inner)-1]
+	}
+	if len(inner) > 0 && tally.Total(inner) == 0 {
 		e.as = Silent
 	}
 }
@@ -173,34 +203,57 @@ func (e *episode) silenceIfEmpty(fl *fleet) {
 // withSeeds adds an episode for each lag, and for the failed or slow requests of a condition that no episode shows. The
 // baseline of a condition is older, and has none of its earlier harm.
 func (f *finder) withSeeds(fl *fleet, episodes []*episode) []*episode {
-	for _, c := range f.judged.Conditions {
-		from := max(int(c.Onset())-int(fl.line.first), 1)
-		to := min(int(c.Last)+1-int(fl.line.first), fl.line.steps)
-		least := 1
-		for _, e := range episodes {
-			if fl.shows(e, c) && (e.ongoing || e.to > from) {
-				from = max(from, e.to)
-				least = explainedMinutes
-			}
-			if e.ongoing && fl.shows(e, c) {
-				from = to
-			}
-		}
-		if fl.line.step > 1 || fl.services == nil || to-from < least {
+	if fl.line.step > 1 || fl.services == nil {
+		return episodes
+	}
+	for _, c := range worstFirst(f.judged.Conditions) {
+		from, to, ok := fl.unshownSteps(c, episodes)
+		if !ok {
 			continue
 		}
-		e := &episode{from: from, to: to, noticed: from, ongoing: c.IsFiring() || c.Excuse != "" && c.Last+1 >= f.judged.to, evidence: thresholdFor(fl.size).evidence}
-		if c.Signal == conditions.Lag && fl.seedLag(e, c) || c.Excuse == "" && f.seedHarm(fl, e, c) {
+		// An excused condition has ended at once, however long its rule holds.
+		goesOn := c.IsFiring() || c.Excuse != "" && c.Last+1 >= f.judged.to
+		e := &episode{from: from, to: to, noticed: from, ongoing: goesOn, evidence: thresholdFor(fl.size).evidence}
+		if f.seed(fl, e, c) {
 			episodes = append(episodes, e)
 		}
 	}
 	return episodes
 }
 
+// unshownSteps returns the last steps of a condition that none of some episodes shows. A short rest after one does not count.
+func (fl *fleet) unshownSteps(c *conditions.Condition, episodes []*episode) (from, to int, ok bool) {
+	from = max(int(c.Onset())-int(fl.line.first), 1)
+	to = min(int(c.Last)+1-int(fl.line.first), fl.line.steps)
+	least := 1
+	for _, e := range episodes {
+		switch {
+		case !fl.shows(e, c):
+		case e.ongoing:
+			return 0, 0, false
+		case e.to > from:
+			from = e.to
+			least = explainedMinutes
+		}
+	}
+	return from, to, to-from >= least
+}
+
+// seed completes an episode for a condition, and reports whether that was possible.
+func (f *finder) seed(fl *fleet, e *episode, c *conditions.Condition) bool {
+	switch c.Signal {
+	case conditions.Lag:
+		return fl.seedLag(e, c)
+	case conditions.Failed, conditions.Slow:
+		return c.Excuse == "" && f.seedHarm(fl, e, c)
+	}
+	return false
+}
+
 // seedHarm completes a seed, and reports whether the timeline has a baseline for it.
 func (f *finder) seedHarm(fl *fleet, e *episode, c *conditions.Condition) bool {
-	sv := fl.services[fl.namespaces.Service(c.Service, c.Namespace)]
-	if sv == nil || c.Signal != conditions.Failed && c.Signal != conditions.Slow {
+	sv := fl.services[fl.serviceOfEntry(c)]
+	if sv == nil {
 		return false
 	}
 	e.subject = fl.allEntries(sv.whole.service)
@@ -221,18 +274,21 @@ func (f *finder) seedHarm(fl *fleet, e *episode, c *conditions.Condition) bool {
 		}
 	}
 	e.usual = tally.SumAt(steps, e.baselineSteps)
+	if len(e.baselineSteps) < minBaselineSteps || e.usual.StoredCalls < minBaselineCalls {
+		return false
+	}
 	e.during = tally.Sum(steps[e.from:e.to])
 	e.test = tally.Failed
 	if c.Signal == conditions.Slow {
 		e.test = e.clearestBound()
 	}
-	return len(e.baselineSteps) >= minBaselineSteps && e.usual.StoredCalls >= minBaselineCalls && matters(e.test, &e.usual, &e.during)
+	return matters(e.test, &e.usual, &e.during)
 }
 
 // seedLag completes the seed for a lag, and reports whether the timeline has its consumer.
 func (fl *fleet) seedLag(e *episode, c *conditions.Condition) bool {
 	queue := rollups.Node{Name: c.Name, Kind: rollups.Queue}
-	e.subject = fl.find(identity{service: fl.namespaces.Service(c.Service, c.Namespace), dependency: queue}, consuming)
+	e.subject = fl.find(identity{service: fl.serviceOfEntry(c), dependency: queue}, consuming)
 	if e.subject == nil {
 		return false
 	}
@@ -290,7 +346,9 @@ func (g *group) raise(s Severity) {
 // isOfSeldomJob reports whether an episode is about a job that runs seldom, and has failed run after run or missed its runs.
 func (g *group) isOfSeldomJob(e *episode) bool {
 	isJob := !g.fleet.services[e.service].hasIncoming || e.hasRequests && !e.entry
-	return isJob && !e.everything && e.period*int(g.line.step) >= seldomMinutes && (e.what() == Silent || e.isFailingJob())
+	isSeldom := e.period*int(g.line.step) >= seldomMinutes
+	isBroken := e.what() == Silent && !e.everything || e.isFailingJob()
+	return isJob && isSeldom && isBroken
 }
 
 // explaining returns the groups that explain a condition. Of those that have the entry's own episode, the one with the
@@ -344,7 +402,7 @@ func (g *group) shareReaching(c *conditions.Condition) float64 {
 		origins += len(those(e.origins, e.isDuring))
 	}
 	for id, reached := range g.reachedSpans() {
-		if id.service != g.fleet.namespaces.Service(c.Service, c.Namespace) || c.Name != "" && id.operation != c.Name {
+		if !g.fleet.isAtEntry(id, c) {
 			continue
 		}
 		witnesses = max(witnesses, tally.Count(reached, func(s *span) bool {
@@ -358,6 +416,11 @@ func (g *group) shareReaching(c *conditions.Condition) float64 {
 		return 0
 	}
 	return float64(witnesses) / float64(origins)
+}
+
+// isAtEntry reports whether an operation belongs to the entry of a condition of harm.
+func (fl *fleet) isAtEntry(id identity, c *conditions.Condition) bool {
+	return id.service == fl.serviceOfEntry(c) && (c.Name == "" || id.operation == c.Name)
 }
 
 // severityFrom returns the severity that a group gets from a condition, which may have had other causes before.
@@ -384,9 +447,11 @@ func (g *group) severityFrom(c *conditions.Condition) Severity {
 // storedConditions returns Finding.Conditions.
 func (g *group) storedConditions() (stored []conditions.Condition) {
 	for _, c := range g.conditions {
-		if c.Excuse == "" && g.excuse == "" && !slices.ContainsFunc(stored, func(o conditions.Condition) bool {
-			return o.Key == c.Key && o.Signal == c.Signal && o.Since <= c.Last && c.Since <= o.Last
-		}) {
+		repeats := func(o conditions.Condition) bool { // two judgements may overlap
+			overlaps := o.Since <= c.Last && c.Since <= o.Last
+			return o.Key == c.Key && o.Signal == c.Signal && overlaps
+		}
+		if c.Excuse == "" && g.excuse == "" && !slices.ContainsFunc(stored, repeats) {
 			stored = append(stored, *c)
 		}
 	}

@@ -29,7 +29,7 @@ func TestKinds(t *testing.T) {
 		want, title string
 		severity    Severity
 	}{
-		"a dead consumer": {want: "silent worker -6..", title: "worker is silent", severity: Critical, root: func(m, i int) *step {
+		"a dead consumer": {want: "silent worker -6..", title: "worker is silent", severity: Major, root: func(m, i int) *step {
 			return pick(i < 20, server("web", 5, publish("scans", pick(m >= -6, nil, []*step{consumer("worker", time.Millisecond)})...)), nil)
 		}},
 		"a dead service before a failing one": {want: "silent web -6..; errors pay own -3..", severity: Critical, root: func(m, i int) *step {
@@ -38,10 +38,10 @@ func TestKinds(t *testing.T) {
 			}
 			return server("pay", 5).failing(m >= -3 && i%3 == 0, "no key")
 		}},
-		"a service that nobody calls any more": {want: "silent cart -6..", severity: Major, root: func(m, i int) *step {
+		"a service that nobody calls any more": {want: "silent cart -6..", severity: Minor, root: func(m, i int) *step {
 			return pick(i < 20, server("web", 5, pick(m >= -6, nil, []*step{client(1, server("cart", 5))})...), nil)
 		}},
-		"a service that sends no spans, but answers": {want: "silent cart -6..", severity: Major, root: func(m, i int) *step {
+		"a service that sends no spans, but answers": {want: "silent cart -6..", severity: Minor, root: func(m, i int) *step {
 			return pick(i < 20, server("web", 5, pick(m >= -6, peer("cart", 6), client(1, server("cart", 5)))), nil)
 		}},
 		"a silence that has ended": {want: "silent cart -12..-6", title: "cart was silent", root: func(m, i int) *step {
@@ -50,12 +50,12 @@ func TestKinds(t *testing.T) {
 		"one minute of silence": {want: "silent cart -8..-7", root: func(m, i int) *step {
 			return pick(i < 10, server("web", 5), pick(m != -8, server("cart", 5), nil))
 		}},
-		"a silent operation": {want: "silent web -6..", title: "web (login) is silent", severity: Major, root: func(m, i int) *step {
+		"a silent operation": {want: "silent web -6..", title: "web (login) is silent", severity: Minor, root: func(m, i int) *step {
 			return pick(i >= 12, server("web", 5), pick(m >= -6, nil, named("login", server("web", 5))))
 		}},
 		"a renamed operation": {root: func(m, i int) *step { return pick(i < 20, named(pick(m >= -6, "v2", "v1"), server("web", 5)), nil) }},
-		"a job that has not run": {want: "silent backup -6..", title: "backup has not run", severity: Major, root: func(m, i int) *step {
-			return pick(i == 0 && m%3 == 0 && m < -8, job("backup", query(5)), pick(i > 50, server("web", 5), nil))
+		"a job that has not run": {want: "silent backup -9..", title: "backup has not run", severity: Major, root: func(m, i int) *step {
+			return pick(i == 0 && m%3 == 0 && m < -11, job("backup", query(5)), pick(i > 50, server("web", 5), nil))
 		}},
 		"a job that runs each minute and has stopped": {want: "silent backup -4..", root: func(m, i int) *step {
 			return pick(i == 0 && m < -4, job("backup", query(5)), pick(i > 50, server("web", 5), nil))
@@ -64,7 +64,7 @@ func TestKinds(t *testing.T) {
 			return pick(i == 0 && m%6 == 0, job("backup", repeated(50, func() *step { return query(5) })...), pick(i > 50, server("web", 5), nil))
 		}},
 		"a batch that has finished": {root: func(m, i int) *step {
-			return pick(i > 50, server("web", 5), pick(m >= -22 && m < -8 && i < 30, job("import"), nil))
+			return pick(i > 50, server("web", 5), pick(m >= -22 && m < -8 && i < 27-m%7, job("import"), nil))
 		}},
 		"all services": {want: "silent web -7..", title: "All services are silent", root: func(m, i int) *step {
 			return pick(m < -7 && i < 30, server(pick(i < 20, "web", "cart"), 5), nil)
@@ -81,7 +81,7 @@ func TestKinds(t *testing.T) {
 			return pick(i < 10, server("web", 5, repeated(pick(batch, 200, 1), func() *step { return client(0.01, server("cart", 0.1)) })...), nil)
 		}},
 		"a series of bursts": {root: func(m, i int) *step { return pick(i < 3 || m >= -18 && m%3 == 0, server("web", 5), nil) }},
-		"lag": {want: "lag worker scans -6..", title: `worker is 3 minutes behind the queue "scans"`, root: func(m, i int) *step {
+		"lag": {want: "lag worker scans -6..", title: `worker is 3 minutes behind the queue "scans"`, severity: Minor, root: func(m, i int) *step {
 			return pick(i < 30, server("web", 5, publish("scans", consumer("worker", pick(m >= -6, 3*time.Minute, time.Second)))), nil)
 		}},
 		"a consumer that always takes its time": {root: func(m, i int) *step {
@@ -141,15 +141,16 @@ func TestEarlierDays(t *testing.T) {
 		at   shape
 		want string
 	}{
-		"slow each night":            {at: on(daily, 20, 0, 400)},
-		"slow each week":             {at: on(weekly, 20, 0, 400)},
-		"slow today":                 {on(today, 20, 0, 400), "slow pay -20.."},
+		"slow each night":            {at: on(daily, 20, 0, 90)},
+		"slow each week":             {at: on(weekly, 20, 0, 90)},
+		"slow today":                 {on(today, 20, 0, 90), "slow pay -20.."},
+		"harmfully slow each night":  {on(daily, 20, 0, 400), "slow pay -20.."},
 		"silent each night":          {at: on(daily, 0, 0, 0)},
 		"silent today":               {on(today, 0, 0, 0), "silent pay -20.."},
 		"a batch each night":         {at: on(daily, 200, 0, 40)},
 		"a surge today":              {on(today, 200, 0, 40), "traffic pay -20.."},
 		"quiet each night":           {at: on(daily, 4, 0, 40)},
-		"some errors each night":     {at: on(daily, 20, 0.3, 40)},
+		"some errors each night":     {on(daily, 20, 0.3, 40), "errors pay -20.."},
 		"some errors yesterday too":  {on([]int{0, 1}, 20, 0.3, 40), "errors pay -20.."},
 		"an outage each night":       {on(daily, 20, 1, 40), "errors pay -20.."},
 		"an hourly job":              {at: every(60, 0)},
@@ -168,7 +169,7 @@ func TestEarlierDays(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			source := flows{minutes: 8 * day, list: []flow{{Key: operation("pay", "charge"), at: c.at},
 				{Key: rollups.Key{Service: "web", Operation: "GET /", Kind: kindServer}, at: func(int) (int, float64, float64) { return 1, 0, -10 }}}}
-			a, err := Find(t.Context(), source, tenant.Single, Request{Start: now.Add(-time.Hour), End: now})
+			a, err := Find(t.Context(), withoutMatches{source}, tenant.Single, Request{Start: now.Add(-time.Hour), End: now})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -154,7 +154,7 @@ func (q silentFleet) Rollups(ctx context.Context, id tenant.ID, r *rollups.Reque
 func TestHoursOfLargeFleetWithoutRecentSpans(t *testing.T) {
 	untilSixHoursAgo := func(m int) (int, float64, float64) { return pick(m < -6*60, 5, 0), 0, 10 }
 	source := flows{minutes: minutesPerDay, list: []flow{{Key: operation("pay", "charge"), at: untilSixHoursAgo}}}
-	a, err := Find(t.Context(), silentFleet{source}, tenant.Single, Request{Start: now.Add(-time.Hour), End: now})
+	a, err := Find(t.Context(), withoutMatches{silentFleet{source}}, tenant.Single, Request{Start: now.Add(-time.Hour), End: now})
 	if err != nil || len(a.Lacks) > 0 {
 		t.Errorf("%+v, %v", a, err)
 	}

@@ -60,6 +60,17 @@ func outcomeRules(entries ...string) []limits.OutcomeRule {
 }
 
 // In the last four minutes, 48 of 80 requests are hit.
+// Nothing is slower, so that no origin is known. It is harm all the same once the successes are gone.
+func TestClientsLeaveAtTheUsualSpeed(t *testing.T) {
+	for leaving, want := range map[int]string{3: "", 12: "status web -4.."} {
+		found := newWorld(t).run(12, 20, func(m, i int) *step {
+			hit := m >= -4 && i < leaving
+			return server("web", 5).answering(pick(hit, 499, 200)).failing(hit, "closed")
+		}).expect(true, want)
+		expectPages(t, found, want)
+	}
+}
+
 func TestOutcomes(t *testing.T) {
 	code := func(hit bool, code int) int { return pick(hit, code, 200) }
 	gateway := func(callee *step) *step { return of("gateway", client(1, callee)) }
@@ -111,9 +122,6 @@ func TestOutcomes(t *testing.T) {
 		}},
 		"the tenant takes a failure for a refusal": {want: "status web 503 own", rules: []string{"web | * | 503 => refused"}, root: func(hit bool) *step {
 			return server("web", 5).answering(code(hit, 503))
-		}},
-		"clients leave at the usual speed": {root: func(hit bool) *step {
-			return server("web", 5).answering(code(hit, 499)).failing(hit, "closed")
 		}},
 		"a handler gives no answer to its proxy": {want: "errors web own", root: func(hit bool) *step {
 			return server("edge", 1, client(1, server("web", 5).answering(code(hit, 0))).answering(code(hit, 502))).answering(code(hit, 502))

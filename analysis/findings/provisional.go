@@ -71,13 +71,25 @@ func (f *finder) whyMinor(g *group) *WhyMinor {
 		return why(conditions.OnTop)
 	case lead.stillCalled:
 		return why(conditions.LostSpans)
-	case g.noticed && !lead.isCount(), lead.isFall() && g.isAtEntryPoint(lead):
+	case g.noticed && !lead.isCount():
+		return why(brief)
+	case lead.isFall() && g.isAtEntryPoint(lead):
 		return why(brief)
 	}
 	return why(noHarm)
 }
 
 const samplingNotice = "As many calls a minute fail or are slow as before, and the others have become fewer. A sampler that writes no weights has this effect."
+
+// untakenQueue returns the queue whose messages the service of a group leaves, or "".
+func (g *group) untakenQueue() string {
+	for _, c := range g.conditions {
+		if c.Type == conditions.Queue && c.Signal == conditions.Absent && g.fleet.serviceOfEntry(c) == g.lead().service {
+			return c.Name
+		}
+	}
+	return ""
+}
 
 // caveats returns the sentences that say how else a group can be read.
 func (g *group) caveats() (sentences []string) {
@@ -91,19 +103,20 @@ func (g *group) caveats() (sentences []string) {
 	return sentences
 }
 
+// looksSampled reports whether only the share of an episode's bad calls has risen, because the others have become fewer.
 func (g *group) looksSampled(e *episode) bool {
-	if e.isCount() || e.isStatus() || e.part != (part{}) || e.during.Estimated() {
+	isOfAllCalls := !e.isCount() && !e.isStatus() && e.part == (part{})
+	steps := min(e.to, g.line.completeSteps()) - e.from - 1 // the first step may be a mix
+	if !isOfAllCalls || e.during.Estimated() || steps < 1 {
 		return false
 	}
-	counts := func(calls *tally.Calls, steps int) significance.Counts {
+	counts := func(calls tally.Calls, steps int) significance.Counts {
 		return significance.Counts{Minutes: float64(steps * int(g.line.step)), Requests: calls.Calls, Failed: calls.Bad[e.test]}
 	}
-	whole := min(e.to, g.line.completeSteps()) - e.from - 1 // the first step may be a mix
-	if whole < 1 {
-		return false
-	}
-	during := tally.Sum(g.line.tallies(nil, e.points)[e.from+1:][:whole])
-	return significance.SamplingLooksBiased(significance.Change{Before: counts(&e.usual, len(e.baselineSteps)), Now: counts(&during, whole)})
+	// A baseline leaves out the steps without calls.
+	before := counts(e.usual, e.baselineSteps[len(e.baselineSteps)-1]+1-e.baselineSteps[0])
+	now := counts(tally.Sum(g.line.tallies(nil, e.points)[e.from+1:][:steps]), steps)
+	return before.Failed > 0 && significance.SamplingLooksBiased(significance.Change{Before: before, Now: now})
 }
 
 // absenceSentences names both readings of an absence.
@@ -119,52 +132,124 @@ func absenceSentences(c *conditions.Condition) []string {
 	return sentences
 }
 
-// provisional returns the findings for the newest conditions that no group explains. Those in one place share one.
-func (f *finder) provisional(ctx context.Context, groups []*group) (found []*Finding) {
-	all := slices.Clone(f.judged.Conditions)
-	listsort.Stable(all, func(a, b *conditions.Condition) int {
-		return cmp.Or(listsort.FalseFirst(!a.IsFiring(), !b.IsFiring()), listsort.FalseFirst(a.Excuse != "", b.Excuse != ""),
-			listsort.FalseFirst(a.Type == conditions.Environment, b.Type == conditions.Environment),
-			listsort.FalseFirst(!a.Critical, !b.Critical), cmp.Compare(b.Share, a.Share))
-	})
-	for _, c := range all {
+// draft is a provisional finding, with its first condition and a sample of the harmed requests of that.
+type draft struct {
+	*Finding
+	condition *conditions.Condition
+	calls     []*span
+}
+
+// addProvisional adds findings for the newest conditions that no group explains. Those of one fault share one.
+func (f *finder) addProvisional(ctx context.Context, groups []*group) {
+	var drafts []*draft
+	reads := 0
+	for _, c := range worstFirst(f.judged.Conditions) {
 		from, isUnexplained := f.unexplainedFrom(c, groups)
 		if !isUnexplained || c.Signal == conditions.Absent && f.isTemporary(ctx) {
 			continue
 		}
-		p := f.findingOf(c, from)
-		if c.Signal == conditions.Failed && f.request.Causes && len(found) < maxReads {
-			f.blame(ctx, p, c, from)
+		d := &draft{Finding: f.findingOf(c, from), condition: c}
+		if c.Signal != conditions.Absent && f.request.Causes && reads < maxReads {
+			reads++
+			f.readCalls(ctx, d, from)
 		}
-		isTogether := func(o *Finding) bool {
-			isInPlace := o.Incident == p.Incident || c.Type == conditions.Environment && o.Kind == Silent
-			return isInPlace && o.Since < cmp.Or(p.Until, math.MaxInt64) && p.Since < cmp.Or(o.Until, math.MaxInt64)
+		if at := slices.IndexFunc(f.Findings, d.isBlamedLike); at >= 0 {
+			f.Findings[at].absorb(d.Finding)
+		} else if at := slices.IndexFunc(drafts, func(o *draft) bool { return f.areOneFault(d, o) }); at >= 0 {
+			drafts[at].absorb(d.Finding)
+		} else {
+			drafts = append(drafts, d)
 		}
-		if at := slices.IndexFunc(found, isTogether); at >= 0 {
-			found[at].Conditions = append(found[at].Conditions, p.Conditions...)
-			found[at].named = append(found[at].named, p.named...)
-			continue
-		}
-		p.describe(c, f.request.End)
-		found = append(found, p)
 	}
-	return slices.DeleteFunc(found, func(p *Finding) bool { return !f.wantsProvisional(p) })
+	for _, d := range drafts {
+		d.describe(d.condition, f.request.End)
+		if f.wantsProvisional(d.Finding) {
+			f.Findings = append(f.Findings, d.Finding)
+		}
+	}
+}
+
+// worstFirst sorts a copy of some conditions, so that the first of a fault describes it best.
+func worstFirst(all []*conditions.Condition) []*conditions.Condition {
+	all = slices.Clone(all)
+	listsort.Stable(all, func(a, b *conditions.Condition) int {
+		return cmp.Or(listsort.FalseFirst(a.Excuse != "", b.Excuse != ""), listsort.FalseFirst(!a.IsFiring(), !b.IsFiring()),
+			listsort.FalseFirst(a.Type == conditions.Environment, b.Type == conditions.Environment),
+			listsort.FalseFirst(!a.Critical, !b.Critical), cmp.Compare(b.Share, a.Share))
+	})
+	return all
+}
+
+// isBlamedLike reports whether a finding of failures has the origin of a draft's, at the time of their last ones. So a new
+// route that fails with the others gets no incident of its own.
+func (d *draft) isBlamedLike(o *Finding) bool {
+	isSameOrigin := d.Origin != "" && o.Incident == d.Incident
+	end := d.condition.Last + 1
+	return isSameOrigin && o.Kind == Errors && o.isIn(window{from: end - explainedMinutes, to: end})
+}
+
+// areOneFault reports whether a draft belongs to an earlier one.
+func (f *finder) areOneFault(d, earlier *draft) bool {
+	if d.Since >= cmp.Or(earlier.Until, math.MaxInt64) || earlier.Since >= cmp.Or(d.Until, math.MaxInt64) {
+		return false
+	}
+	c := d.condition
+	isOfService := func(o conditions.Condition) bool { return o.Service == c.Service && o.Namespace == c.Namespace }
+	switch {
+	case d.Incident == earlier.Incident:
+		return true
+	case c.Type == conditions.Environment:
+		return earlier.Kind == Silent
+	case !d.Unexplained:
+		return false
+	case slices.ContainsFunc(earlier.Conditions, isOfService):
+		return true
+	}
+	return c.Signal == earlier.condition.Signal && (f.comeThrough(d.calls, earlier.condition) || f.comeThrough(earlier.calls, c))
+}
+
+// comeThrough reports whether most of some calls are below the entry of a condition, as a route's are below its proxy.
+func (f *finder) comeThrough(calls []*span, c *conditions.Condition) bool {
+	below := tally.Count(calls, func(s *span) bool {
+		for s.awaited && !f.newest.isAtEntry(s.identity, c) {
+			s = s.parent
+		}
+		return f.newest.isAtEntry(s.identity, c)
+	})
+	return 2*below > len(calls)
+}
+
+// absorb gives a finding the conditions of another, and its severity if that is higher.
+func (f *Finding) absorb(o *Finding) {
+	f.Conditions = append(f.Conditions, o.Conditions...)
+	f.named = append(f.named, o.named...)
+	if o.Severity.compare(f.Severity) > 0 {
+		f.Severity = o.Severity
+		f.WhyMinor = nil
+		f.Standing = f.Standing.Raised()
+	}
 }
 
 // unexplainedFrom returns the minute from which neither a group nor a known finding explains a condition. A short rest
 // does not count, because they seldom end in the same minute.
 func (f *finder) unexplainedFrom(c *conditions.Condition, groups []*group) (from rollups.Minute, ok bool) {
-	if c.Withdrawn || c.Figures == nil || c.Excuse != "" && c.Excuse != conditions.LostSpans {
+	isNews := c.Excuse == "" || c.Excuse == conditions.LostSpans // somebody should mend the telemetry
+	if !isNews || c.Withdrawn || c.Figures == nil {
 		return 0, false
 	}
 	var explained rollups.Minute
 	for _, g := range groups {
 		if slices.Contains(g.conditions, c) {
-			explained = max(explained, g.line.minute(g.measuredTo()))
+			explained = max(explained, g.explainsUntil(c))
 		}
 	}
 	for _, k := range f.request.Ongoing {
-		if k.Until != 0 && !k.Provisional && slices.ContainsFunc(k.Conditions, func(o conditions.Condition) bool { return o.IsSame(c) }) {
+		hasIt := slices.ContainsFunc(k.Conditions, func(o conditions.Condition) bool { return o.IsSame(c) })
+		switch {
+		case !hasIt || k.Until == 0 || k.Provisional:
+		case c.Signal == conditions.Lag: // a lag that outlasts its cause for too long gets a group of its own
+			return 0, false
+		default:
 			explained = max(explained, rollups.Of(time.UnixMilli(k.Until)))
 		}
 	}
@@ -172,11 +257,22 @@ func (f *finder) unexplainedFrom(c *conditions.Condition, groups []*group) (from
 	return from, explained == 0 || from+explainedMinutes <= c.Last+1
 }
 
+// explainsUntil returns the first minute of a condition that a group does not explain. A consumer may still catch up
+// after the group has ended.
+func (g *group) explainsUntil(c *conditions.Condition) rollups.Minute {
+	catchesUp := func(e *episode) bool { return e.what() == Lag && g.fleet.shows(e, c) }
+	if slices.ContainsFunc(g.symptoms, catchesUp) {
+		return c.Last + 1
+	}
+	return g.line.minute(g.measuredTo())
+}
+
 func (f *finder) wantsProvisional(p *Finding) bool {
 	concerns := func(service string) bool { return slices.Contains(p.Services(), service) || p.Dependency == service }
-	inRange := p.Since < f.request.End.UnixMilli() && (p.Until == 0 || p.Until > f.request.Start.UnixMilli())
+	inRange := p.isIn(window{from: f.from, to: f.to})
 	isOfAny := len(f.request.AnyOf) == 0 || slices.ContainsFunc(f.request.AnyOf, concerns)
-	return inRange && isOfAny && (f.request.Service == "" || concerns(f.request.Service))
+	isOfService := f.request.Service == "" || concerns(f.request.Service)
+	return inRange && isOfAny && isOfService
 }
 
 var signalKinds = map[conditions.Signal]Kind{
@@ -241,6 +337,12 @@ func (f *Finding) measureCondition(c *conditions.Condition, from rollups.Minute)
 		}
 	default:
 		f.Harm = &Harm{Lost: math.Round(max(sum.Added, 0))}
+		if c.Usual.IsFloor() { // nothing shows that any of them are usual
+			f.Harm.Lost = math.Round(sum.Harmed)
+		}
+		if c.Type == conditions.Consumer || c.Type == conditions.Job {
+			f.Harm = &Harm{Background: f.Harm}
+		}
 	}
 	if c.Usual.IsFloor() {
 		f.Before = 0
@@ -258,38 +360,44 @@ func (f *Finding) measureCondition(c *conditions.Condition, from rollups.Minute)
 	}
 }
 
-// blame moves a finding to the origin of most of its failures. It needs no baseline.
-func (f *finder) blame(ctx context.Context, p *Finding, c *conditions.Condition, from rollups.Minute) {
+// readCalls gives a draft an example, and blames the origin of most of its failures. That needs no baseline.
+func (f *finder) readCalls(ctx context.Context, d *draft, from rollups.Minute) {
 	fl := f.newest
-	if fl == nil || fl.services == nil {
+	c := d.condition
+	to := c.Last + 1
+	if fl == nil || fl.services == nil || to <= fl.line.first {
 		return
 	}
-	from = max(from, c.Last+1-maxOnsetSteps, fl.line.first)
+	from = max(from, to-maxOnsetSteps, fl.line.first)
 	sm := newSample(fl)
-	calls, err := f.read(ctx, sm, c.Selection, periodOf(from.Time(), (c.Last+1).Time()), c.During(from, c.Last+1).Harmed, newerHalf)
-	if err != nil {
+	var err error
+	if d.calls, err = f.read(ctx, sm, c.Selection, periodOf(from.Time(), to.Time()), c.During(from, to).Harmed, newerHalf); err != nil {
 		f.Lacks.Add(NewLack(LackDetails, "causes or examples are missing").Because(Reason(ctx, err)))
 	}
-	entry := fl.service(fl.namespaces.Service(c.Service, c.Namespace)).whole
-	j := newJudge(sm, &episode{subject: entry, from: fl.line.stepOf(from), to: fl.line.steps, test: tally.Failed, baselineSteps: []int{-1}})
+	if len(d.calls) == 0 {
+		return
+	}
+	d.Example = d.calls[0].example()
+	if c.Signal != conditions.Failed {
+		return
+	}
+	entry := fl.service(fl.serviceOfEntry(c)).whole
+	noBaseline := []int{-1}
+	j := newJudge(sm, &episode{subject: entry, from: fl.line.stepOf(from), to: fl.line.steps, test: tally.Failed, baselineSteps: noBaseline})
 	var failures ballot
-	for _, call := range calls {
+	for _, call := range d.calls {
 		if v, ok := j.failureIn(call); ok {
 			failures.vote(v, 1)
 		}
 	}
-	v := failures.winner(len(calls))
-	if v == nil {
-		return
-	}
-	p.blameOn(v, fl)
-	if v.service != entry.service {
-		p.Operation = ""
-		p.Suffering = []string{c.Service}
+	if v := failures.winner(len(d.calls)); v != nil {
+		d.blameOn(v, fl)
 	}
 }
 
+// blameOn moves a finding from its entry to the place of a verdict.
 func (f *Finding) blameOn(v *verdict, fl *fleet) {
+	entry := f.Service
 	f.Unexplained = false
 	f.Origin = v.Origin
 	f.Service = v.service.Name
@@ -303,10 +411,28 @@ func (f *Finding) blameOn(v *verdict, fl *fleet) {
 		f.Dependency = v.callee.Name
 		f.Incident = hashOf(v.callee.String())
 		f.named = append(f.named, v.callee.Name)
-	case v.Origin == Dependency && v.at.peer != "":
-		f.Dependency = v.at.peer
-		f.Incident = hashOf(v.at.peer)
+	case v.Origin == Dependency:
+		dependency := fl.dependencyOf(v.at)
+		f.Dependency = dependency.Name
+		f.Incident = incidentOf(dependency, v.service)
 	}
+	if f.Dependency != "" || f.Service != entry {
+		f.Operation = ""
+	}
+	if f.Service != entry {
+		f.Suffering = []string{entry}
+	}
+	f.ID = hashOf(string(f.Kind), v.service.String(), f.Operation, f.Dependency)
+}
+
+// dependencyOf returns the peer of a call by the name that the rollups give it.
+func (fl *fleet) dependencyOf(call *span) rollups.Node {
+	for _, s := range fl.service(call.service).peers {
+		if s.address == call.address.value {
+			return s.dependency
+		}
+	}
+	return rollups.Node{Name: cmp.Or(call.address.value, strings.TrimSpace(call.peer), call.operation), Kind: rollups.External}
 }
 
 // describe sets the words of a provisional finding.

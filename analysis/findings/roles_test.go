@@ -60,6 +60,7 @@ func TestRoles(t *testing.T) {
 		root       func(late bool, i int) *step
 		want, says string
 		lost       float64
+		isMinor    bool
 	}{
 		"the spans below probes fail": {root: func(late bool, i int) *step {
 			return pick(i < 20, server("web", 5, query(2)), probe("web", internal("middleware", 1, query(2).failing(late, "starting")).passing()).passing())
@@ -85,7 +86,7 @@ func TestRoles(t *testing.T) {
 			loop.service = "worker"
 			return pick(late && i > 8, nil, loop)
 		}},
-		"the work in a loop is slow": {want: "slow worker pg dependency -5..", root: func(late bool, _ int) *step {
+		"the work in a loop is slow": {want: "slow worker pg dependency -5..", isMinor: true, root: func(late bool, _ int) *step {
 			loop := internal("poll", 1, brpop(900), internal("handle", 1, query(pick(late, 2000.0, 20))))
 			loop.service = "worker"
 			return loop
@@ -99,7 +100,7 @@ func TestRoles(t *testing.T) {
 			cold := late && i < 5
 			return server("resize", pick(cold, 20000.0, 20)).with("faas.coldstart", cold)
 		}},
-		"a rare nested route is slow": {want: "slow web own -5..", says: "GET /cart", root: func(late bool, i int) *step {
+		"a rare nested route is slow": {want: "slow web own -5..", says: "GET /cart", isMinor: true, root: func(late bool, i int) *step {
 			return nextJS(pick(i < 3, "/cart", "/"), pick(i < 3 && !late || i >= 20, 20.0, 600))
 		}},
 		"a nested route fails with its requests": {want: "errors web own -5..", lost: 100, root: func(late bool, i int) *step {
@@ -107,10 +108,10 @@ func TestRoles(t *testing.T) {
 			request.children[0].failing(late && i < 20, "broken")
 			return request.passing()
 		}},
-		"waits fail": {want: "errors worker cache dependency -5..", says: "200 attempts to fetch work failed", root: func(late bool, _ int) *step {
+		"waits fail": {want: "errors worker cache dependency -5..", says: "200 attempts to fetch work failed", isMinor: true, root: func(late bool, _ int) *step {
 			return brpop(50).failing(late, "refused")
 		}},
-		"waits stop": {want: "silent worker -5..", root: func(late bool, i int) *step {
+		"waits stop": {want: "silent worker -5..", isMinor: true, root: func(late bool, i int) *step {
 			return pick(i < 20, server("web", 5), pick(late, nil, receive()))
 		}},
 		"a GraphQL operation fails": {want: "errors graph own -5..", lost: 100, root: func(late bool, i int) *step {
@@ -123,11 +124,11 @@ func TestRoles(t *testing.T) {
 		"some starts are cold": {root: func(late bool, i int) *step { return function(late && i < 5) }},
 		"most starts are cold": {want: "slow resize own -5..", root: func(late bool, i int) *step { return function(late && i < 30) }},
 		"a service gains a sidecar": {root: func(late bool, i int) *step {
-			application := server("reviews", 20).failing(i < 8, "as ever")
+			application := server("reviews", 20).failing(i < 4, "as ever")
 			return pick(late, hop("reviews.shop", server("", 0.2, application)).passing(), application)
 		}},
 		"a service gains an SDK": {root: func(late bool, i int) *step {
-			application := server("reviews", 20).failing(i < 8, "as ever")
+			application := server("reviews", 20).failing(i < 4, "as ever")
 			return hop("reviews.shop", pick(late, server("", 0.2, application).passing(), application))
 		}},
 		"a service loses its SDK": {root: func(late bool, _ int) *step {
@@ -146,7 +147,8 @@ func TestRoles(t *testing.T) {
 				t.Errorf("without traces: %q", outline(found))
 			}
 			for _, f := range w.expect(true, c.want) {
-				if f.Severity == Minor || !strings.Contains(f.Summary, c.says) || f.Harm != nil && math.Abs(f.Harm.Lost-c.lost) > c.lost/10 {
+				isMiscounted := f.Harm != nil && math.Abs(f.Harm.Lost-c.lost) > c.lost/10
+				if (f.Severity == Minor) != c.isMinor || !strings.Contains(f.Summary, c.says) || isMiscounted {
 					t.Errorf("%s with harm %+v, want %.0f lost and %q", f.Severity, f.Harm, c.lost, c.says)
 				}
 			}

@@ -42,7 +42,7 @@ func TestLargeFleetIsScreened(t *testing.T) {
 		case 3:
 			return server("denying", 5).with("http.response.status_code", pick(broken && i%2 == 0, 403, 200))
 		case 4:
-			return server("shop", 5, publish("orders", consumer("late", pick(broken, time.Minute, 0))))
+			return server("shop", 5, publish("orders", consumer("late", time.Duration(max(m+10, 0))*time.Minute)))
 		case 6:
 			return pick(m%5 == 0, job("backup").failing(m >= -15, "disk full"), nil)
 		}
@@ -59,7 +59,9 @@ func TestLargeFleetIsScreened(t *testing.T) {
 		t.Errorf("the screening is named as %q", a.Lacks)
 	}
 	source := &pointCounter{Counter: w.querier}
-	if _, err := Find(t.Context(), source, tenant.Single, Request{Start: now.Add(-time.Hour), End: now}); err != nil || source.points > minutes*minScreenedServices/3 {
+	r := Request{Start: now.Add(-time.Hour), End: now}
+	r.Judged = Judge(t.Context(), w.querier, tenant.Single, r) // no entry may be screened out of that
+	if _, err := Find(t.Context(), source, tenant.Single, r); err != nil || source.points > minutes*minScreenedServices/3 {
 		t.Errorf("%d points were read: %v", source.points, err)
 	}
 }

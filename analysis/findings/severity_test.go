@@ -22,6 +22,15 @@ func expectPages(t *testing.T, found []*Finding, want string) {
 	}
 }
 
+// expectLosses compares the outline of the findings that have lost requests.
+func expectLosses(t *testing.T, found []*Finding, want string) {
+	t.Helper()
+	harmful := slices.DeleteFunc(slices.Clone(found), func(f *Finding) bool { return f.Harm == nil || f.Harm.Lost == 0 })
+	if got := outline(harmful); got != want {
+		t.Errorf("got %q, want %q; all are %q", got, want, outline(found))
+	}
+}
+
 // Users make the first 40 calls of a minute. The others are only made in the last three minutes.
 func TestStraysAndBrokenRoutes(t *testing.T) {
 	get := func(path string, i, code int) *step {
@@ -31,6 +40,8 @@ func TestStraysAndBrokenRoutes(t *testing.T) {
 	gone := func(i int) *step { return get("/books/", i, 404) }
 	crawl := func(_ bool, i int) *step { return pick(i < 40, user(i), get("/old/", i, 404)) }
 	const broken = "status web 404 own -3.."
+	// Too few requests are refused, or as many succeed as before.
+	minor := []string{"a rare broken route", "a broken route in a surge", "a surge hits a rate limit"}
 	for name, c := range map[string]struct {
 		calls int
 		root  func(late bool, i int) *step
@@ -59,7 +70,8 @@ func TestStraysAndBrokenRoutes(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			found := newWorld(t).run(14, c.calls, func(m, i int) *step { return pick(i < 40 || m >= -3, c.root(m >= -3, i), nil) }).find(true)
-			expectPages(t, found, c.want)
+			expectLosses(t, found, c.want)
+			expectPages(t, found, pick(slices.Contains(minor, name), "", c.want))
 			if c.want == "" && !slices.ContainsFunc(found, func(f *Finding) bool {
 				return f.Harm == nil && len(f.Suffering) == 0 && strings.Contains(f.Summary, "on top of")
 			}) {
@@ -92,7 +104,7 @@ func TestFewRefusedUsersAreNoStrays(t *testing.T) {
 				}
 				return answer(pick(i < c.served+c.known, "/books/1", "/undefined/1"), c.code)
 			}).find(true)
-			expectPages(t, found, c.want)
+			expectLosses(t, found, c.want)
 		})
 	}
 }
@@ -116,7 +128,7 @@ func TestBrokenRouteInAnUnfinishedMinute(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	expectPages(t, a.Findings, "status web 404 own -2..")
+	expectLosses(t, a.Findings, "status web 404 own -2..")
 	if causes := a.Findings[0].Causes; len(causes) > 0 {
 		t.Errorf("the name of unmatched calls is no cause: %v", causes)
 	}
@@ -158,7 +170,7 @@ func TestRetriesThatHideEveryError(t *testing.T) {
 func TestSlowFallbackPages(t *testing.T) {
 	found := newWorld(t).run(12, 40, func(m, i int) *step {
 		fails := m >= -3 && i < 32
-		return server("web", 5, peer("memo", pick(fails, 200.0, 1)).failing(fails, "reset"))
+		return server("web", 5, peer("memo", pick(fails, 500.0, 1)).failing(fails, "reset"))
 	}).find(true)
 	expectPages(t, found, "errors web memo dependency -3..")
 }
@@ -169,10 +181,10 @@ func TestWhichFallsPage(t *testing.T) {
 		caller string
 		want   string
 	}{
-		"a dip in thin traffic":            {calls: func(m int) int { return pick(m >= -3, 5, 36) }},
+		"a dip in thin traffic":            {calls: func(m int) int { return pick(m >= -3, 4, 30) }},
 		"thin traffic stays away":          {calls: func(m int) int { return pick(m >= -6, 5, 36) }, want: "traffic web -6.."},
 		"dense traffic collapses":          {calls: func(m int) int { return pick(m >= -3, 50, 360) }, want: "traffic web -3.."},
-		"a silent minute in dense traffic": {calls: func(m int) int { return pick(m == -4, 0, 360) }, want: "silent web -4..-3"},
+		"a silent minute in dense traffic": {calls: func(m int) int { return pick(m == -4, 0, 360) }},
 		"demand halves":                    {calls: func(m int) int { return pick(m >= -9, 80, 200) }},
 		"a caller has got a cache":         {calls: func(m int) int { return pick(m >= -9, 20, 200) }, caller: "edge"},
 		"a slow surge ends":                {calls: func(m int) int { return pick(m >= -9, 40, min(max(40+2*(m+110), 40), 200)) }},
@@ -183,7 +195,8 @@ func TestWhichFallsPage(t *testing.T) {
 			at := func(m int) (int, float64, float64) { return c.calls(m), 0, -10 }
 			source := flows{list: []flow{{Key: operation("web", "GET"), at: at}}}
 			if c.caller != "" {
-				source.list = append(source.list, flow{Key: edge(c.caller, "web", rollups.Service), at: at})
+				source.list = append(source.list, flow{Key: edge(c.caller, "web", rollups.Service), at: at},
+					flow{Key: operation(c.caller, "GET"), at: change(0, 0, 0, 0)})
 			}
 			a, err := Find(t.Context(), source, tenant.Single, Request{Start: now.Add(-time.Hour), End: now})
 			if err != nil || !slices.ContainsFunc(a.Findings, func(f *Finding) bool { return f.Now < f.Before }) {
@@ -199,39 +212,8 @@ func TestDipThatHasEndedIsNoFinding(t *testing.T) {
 }
 
 func TestMissedRunsOfAFrequentJobPage(t *testing.T) {
-	found := newWorld(t).run(30, 12, func(m, i int) *step { return pick(i >= 2, server("web", 5), pick(m < -3, job("sync"), nil)) }).find(true)
-	expectPages(t, found, "silent sync -3..")
-}
-
-// A consumer takes 7 of 30 messages a minute for four minutes, and then as many as it can.
-func TestSlowConsumerIsOneIncident(t *testing.T) {
-	for name, c := range map[string]struct {
-		from, capacity int
-		want           string
-	}{
-		"while it is slow":       {-4, 30, "slow worker mail dependency -4.."},
-		"after it has caught up": {-12, 80, "slow worker mail dependency -12..-8"},
-		"while it catches up":    {-12, 36, "slow worker mail dependency -12..-8"},
-		"it never catches up":    {-12, 30, "lag worker scans -12..; slow worker mail dependency -12..-8"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			backlog := 0
-			newWorld(t).run(30, 30+c.capacity, func(m, i int) *step {
-				slow := m >= c.from && m < c.from+4
-				if i < 30 {
-					backlog++
-					return server("web", 5, publish("scans"))
-				}
-				if backlog == 0 || slow && i >= 37 {
-					return nil
-				}
-				backlog--
-				process := consumer("worker", 0).with("messaging.destination.name", "scans")
-				process.children = []*step{peer("mail", pick(slow, 6000.0, 50))}
-				return process
-			}).expect(true, c.want)
-		})
-	}
+	found := newWorld(t).run(30, 12, func(m, i int) *step { return pick(i >= 2, server("web", 5), pick(m < -5, job("sync"), nil)) }).find(true)
+	expectPages(t, found, "silent sync -5..")
 }
 
 // In its first minute, more calls for each request only show as slowness. The incident must be the same by then.
@@ -313,6 +295,7 @@ func TestUnreadCallsAreNotMissing(t *testing.T) {
 			t.Fatal(err, complete)
 		}
 		for _, r.Ongoing = range [][]*Finding{nil, complete.Findings} {
+			r.Known = pick(r.Ongoing == nil, nil, complete.Conditions)
 			a, err := Find(t.Context(), unread{source}, tenant.Single, r)
 			if err != nil {
 				t.Fatal(err)

@@ -15,7 +15,7 @@ func slowServices(t *testing.T, n int) (*finder, *fleet, []*episode) {
 	for service := range n {
 		w.run(14, 12, func(m, _ int) *step { return server(fmt.Sprint("s", service), pick(m >= -4, 900.0, 20)) })
 	}
-	f := &finder{source: w.querier, tenant: tenant.Single, Answer: &Answer{}}
+	f := &finder{source: w.querier, tenant: tenant.Single, Answer: &Answer{}, judged: &Judgement{}}
 	line := timelineOf(minutesOf(Period{now.Add(-time.Hour), now}).from, now, 1, maxBaselineSteps)
 	fl, episodes, err := f.detect(t.Context(), line, false)
 	if err != nil || len(episodes) != n {

@@ -303,7 +303,11 @@ func (f *finder) follow(ctx context.Context, found, sightings []*group) []*group
 		sighting := sightings[0]
 		w := f.windowOf(sightings[0])
 		sightings = sightings[1:]
-		outranks := func(g *group) bool { return f.wants(g) && g.severity.compare(sighting.severity) >= 0 }
+		severity := sighting.severity
+		if severity == Minor && f.mayBeWorse(sighting) {
+			severity = Major
+		}
+		outranks := func(g *group) bool { return f.wants(g) && g.severity.compare(severity) >= 0 }
 		if followed[w] || !f.wants(sighting) || tally.Count(found, outranks) > MaxFindings || isFound(sighting) {
 			continue
 		}

@@ -91,6 +91,8 @@ func headline(f *Finding, n naming) string {
 		return "All services " + f.tense("are", "were") + " silent"
 	case f.Kind == Silent && lead.period > 1:
 		return who + f.tense(" has not run", " did not run")
+	case f.Kind == Silent && !f.Down && g.untakenQueue() != "":
+		return fmt.Sprintf("%s %s nothing from the queue %q", who, f.tense("takes", "took"), g.untakenQueue())
 	case f.Kind == Silent && lead.role == whole && !f.Down:
 		return fmt.Sprintf("%s %s no calls", who, f.tense("gets", "got"))
 	case f.Kind == Silent:

@@ -78,16 +78,25 @@ func TestJobThatFailsRunAfterRun(t *testing.T) {
 		"every minute":      {1, func(run int) bool { return run >= -3 }, "errors backup own -3.."},
 		"it has recovered":  {10, func(run int) bool { return run >= -4 && run < -1 }, "errors backup own -40..-19"},
 		"twice":             {10, func(run int) bool { return run >= -2 }, ""},
-		"it often fails":    {5, func(run int) bool { return run >= -3 || run%2 != 0 }, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			found := newWorld(t).run(110, 3, func(m, i int) *step {
 				return pick(i > 0, server("web", 5), pick(m%c.period == 0, job("backup", query(5)).failing(c.fails(m/c.period), "disk full"), nil))
 			}).expect(true, c.want)
-			if c.want != "" && (!strings.HasSuffix(found[0].Title, "run after run") || found[0].Severity != Major || found[0].Message != "disk full") {
+			if c.want != "" && (!strings.HasSuffix(found[0].Title, "run after run") || found[0].Severity == Minor || found[0].Message != "disk full") {
 				t.Errorf("%s: %s", found[0].Severity, found[0].Summary)
 			}
 		})
+	}
+}
+
+// No baseline excuses so many failures, although the last three are no change.
+func TestJobThatOftenFails(t *testing.T) {
+	f := newWorld(t).run(110, 3, func(m, i int) *step {
+		return pick(i > 0, server("web", 5), pick(m%5 == 0, job("backup", query(5)).failing(m >= -15 || m%2 != 0, "disk full"), nil))
+	}).expect(true, "errors backup own -15..")[0]
+	if f.Severity == Minor || !strings.Contains(f.Summary, "About 3 messages or runs of jobs failed") {
+		t.Errorf("%s: %s", f.Severity, f.Summary)
 	}
 }
 
@@ -109,7 +118,7 @@ func TestRareJobThatFailsRunAfterRun(t *testing.T) {
 				}
 				return pick(m%5 == 1-5, server("web", 5), nil)
 			}).expect(true, c.want)
-			if c.want != "" && (found[0].Title != "backup fails run after run" || found[0].Severity != Major || found[0].Message != "disk full") {
+			if c.want != "" && (found[0].Title != "backup fails run after run" || found[0].Severity == Minor || found[0].Message != "disk full") {
 				t.Errorf("%s: %s", found[0].Severity, found[0].Summary)
 			}
 		})
@@ -120,7 +129,7 @@ func TestJobWhoseQueryFails(t *testing.T) {
 	f := newWorld(t).run(60, 3, func(m, i int) *step {
 		return pick(i > 0, server("web", 5), pick(m%5 == 0, job("backup", query(5).failing(m >= -15, "no table")).passing(), nil))
 	}).expect(true, "errors backup pg dependency -15..")[0]
-	if f.Severity != Major || !strings.Contains(f.Summary, "The job backup fails run after run.") {
+	if f.Severity == Minor || !strings.Contains(f.Summary, "The job backup fails run after run.") || strings.Contains(f.Summary, samplingNotice) {
 		t.Errorf("%s: %s", f.Severity, f.Summary)
 	}
 }

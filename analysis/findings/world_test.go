@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
+	"github.com/clewtrace/clew/analysis/conditions"
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/integration/lab"
 	"github.com/clewtrace/clew/querier"
@@ -38,6 +40,7 @@ type step struct {
 	unsent        bool          // it has not arrived yet
 	detached      bool          // its parent goes on without waiting for it
 	localParent   bool          // its flags say so
+	linked        bool          // it begins a trace, and only links to its parent
 }
 
 func server(service string, ms float64, children ...*step) *step {
@@ -122,7 +125,9 @@ type world struct {
 	querier *querier.Querier
 	rng     *rand.Rand
 	noKinds bool
+	isEven  bool // the traces of a minute start at equal distances
 	rules   traffic.Rules
+	paging  conditions.Settings
 	traces  uint64
 	pending *testspans.Batch
 }
@@ -142,7 +147,8 @@ func (w *world) run(minutes, perMinute int, root func(m, i int) *step) *world {
 			if s := root(m, i); s != nil {
 				w.traces++
 				var spans uint64
-				w.add(s, "", pcommon.SpanID{}, &spans, now.Add(time.Duration(m)*time.Minute+time.Duration(w.rng.Int64N(int64(time.Minute)))))
+				offset := pick(w.isEven, time.Duration(i)*time.Minute/time.Duration(perMinute), time.Duration(w.rng.Int64N(int64(time.Minute))))
+				w.add(s, "", pcommon.SpanID{}, &spans, now.Add(time.Duration(m)*time.Minute+offset))
 			}
 		}
 	}
@@ -165,6 +171,13 @@ func (w *world) add(s *step, service string, parent pcommon.SpanID, spans *uint6
 	out := batch.Join(testspans.Span{Trace: testspans.TraceID(w.traces), ID: testspans.ID(*spans), Parent: parent, Service: service, Version: s.version, Scope: s.scope, Resource: s.resource,
 		Name: s.name, Kind: pick(w.noKinds, ptrace.SpanKindUnspecified, s.kind), Start: start,
 		Status: testspans.ErrorIf(s.message != ""), Message: s.message, Attributes: s.attributes})
+	if s.linked {
+		link := out.Links().AppendEmpty()
+		link.SetTraceID(out.TraceID())
+		link.SetSpanID(parent)
+		out.SetTraceID(testspans.TraceID(w.traces + 1<<32))
+		out.SetParentSpanID(pcommon.SpanID{})
+	}
 	out.SetFlags(pick[uint32](s.localParent, 0x100, 0))
 	end = start.Add(time.Duration(s.ms * 1e6 * math.Exp(w.rng.NormFloat64()/4)))
 	for _, c := range s.children {
@@ -188,12 +201,15 @@ func (w *world) add(s *step, service string, parent pcommon.SpanID, spans *uint6
 // find returns the findings of the last hour.
 func (w *world) find(causes bool) []*Finding {
 	w.t.Helper()
-	a, err := Find(w.t.Context(), w.querier, tenant.Single, Request{Start: now.Add(-time.Hour), End: now, Causes: causes, Rules: w.rules})
+	a, err := Find(w.t.Context(), w.querier, tenant.Single, Request{Start: now.Add(-time.Hour), End: now, Causes: causes, Rules: w.rules, Paging: w.paging})
 	if err != nil || len(a.Lacks) > 0 {
 		w.t.Fatal(err, a)
 	}
 	for _, f := range a.Findings {
-		if w.t.Log(f.Summary); causes && f.Example == nil && f.Kind != Silent && f.Calls > 0 {
+		w.t.Log(f.Severity, f.Summary)
+		checkSeverity(w.t, f)
+		needsExample := causes && f.Kind != Silent && f.Calls > 0
+		if needsExample && f.Example == nil {
 			w.t.Errorf("no example: %s", f.Selection)
 		}
 		if !causes && f.AttributesCompared {
@@ -204,6 +220,20 @@ func (w *world) find(causes bool) []*Finding {
 		}
 	}
 	return a.Findings
+}
+
+// checkSeverity holds for every finding: a condition gives it its severity, or else it says why it has none.
+func checkSeverity(t *testing.T, f *Finding) {
+	t.Helper()
+	isOfSeldomJob := f.group != nil && slices.ContainsFunc(f.group.episodes(), f.group.isOfSeldomJob)
+	switch {
+	case f.Severity == Minor && (f.WhyMinor == nil || f.WhyMinor.Text == ""):
+		t.Errorf("no reason for being minor: %s", f.Summary)
+	case f.Severity != Minor && f.WhyMinor != nil:
+		t.Errorf("%s, although %s: %s", f.Severity, f.WhyMinor.Kind, f.Summary)
+	case f.Severity != Minor && len(f.Conditions) == 0 && !isOfSeldomJob:
+		t.Errorf("%s without a condition: %s", f.Severity, f.Summary)
+	}
 }
 
 func (w *world) search(text string) []traceql.TraceMatch {
