@@ -172,7 +172,7 @@ func (a absence) stuck(silent, now int) *Condition {
 		}
 	}
 	untaken := a.sum(first, now-1, sent) * min(2*usual.Calls/usual.Sent, 1) // it may take only some kinds of messages
-	if sending < thinMinutes || 2*prompt < sending || untaken < minUntaken {
+	if sending < thinMinutes || 4*prompt < 3*sending || untaken < minUntaken {
 		return nil
 	}
 	return &Condition{Since: a.minute(first), Usual: Baseline{Rate: mean(a.lastMinutes(recentMinutes, a.Watched, silent, calm, requests))}}
