@@ -249,6 +249,35 @@ func TestIncidentWithMoreConditionsThanItStores(t *testing.T) {
 	})
 }
 
+// Without an explanation, each service has a finding of its own. The incident stores the conditions of only some.
+func TestIncidentOfManyEntriesOutlastsItsExplanation(t *testing.T) {
+	inPagedShop(t, func(t *testing.T, p *pagedShop) {
+		batch := testspans.New()
+		for n := range uint64(55 * perMinute * (maxConditions + 3)) {
+			at := float64(n) / perMinute / (maxConditions + 3)
+			span := testspans.Span{Trace: testspans.TraceID(1 + n), ID: testspans.ID(1), Service: fmt.Sprint("app", n%(maxConditions+3)), Name: "GET /",
+				Kind: ptrace.SpanKindServer, Start: minute(at), Duration: 10 * time.Millisecond, Status: testspans.ErrorIf(at >= 30 && at < 42)}
+			batch.Join(span)
+			span.Parent = span.ID
+			span.ID = testspans.ID(2)
+			span.Name = "SELECT"
+			span.Kind = ptrace.SpanKindClient
+			span.Attributes = testspans.Attributes{"db.system.name": "postgresql", "server.address": "db"}
+			batch.Join(span)
+		}
+		p.add(batch)
+		p.next = 35
+		p.roundAt(34)
+		if got := p.news(); len(got) != 1 || len(p.only().Conditions) != maxConditions {
+			t.Fatalf("the webhook got %q for %+v", got, p.only())
+		}
+		p.failToExplain()
+		p.until(45)
+		p.until(53, "resolved "+p.only().Labels["service"])
+		p.only()
+	})
+}
+
 // storeAsRelease050 drops what that release does not know, and then changes each incident.
 func (s *shop) storeAsRelease050(change func(*record)) {
 	old := s.stored()
