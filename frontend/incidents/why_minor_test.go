@@ -17,7 +17,8 @@ func TestAlertOfMinorIncidentSaysWhy(t *testing.T) {
 		l.finds(web)
 		l.after(time.Minute, "fired web")
 		for _, a := range l.firing {
-			if got, want := a.Annotations["description"], web.Summary+" Why it is minor: It is brief."; got != want {
+			want := web.Summary + " Why it is minor: It is brief."
+			if got := a.Annotations["description"]; got != want {
 				t.Errorf("the description is %q, want %q", got, want)
 			}
 		}
