@@ -82,6 +82,24 @@ func (g *group) concerns(service string) bool {
 	return isEntry || slices.ContainsFunc(g.episodes(), of) || slices.ContainsFunc(g.sharedCallers, of)
 }
 
+// dependsOn reports whether the services of a group call a service or a dependency, directly or through others.
+func (g *group) dependsOn(name string) bool {
+	name = g.fleet.ownerOf(name)
+	seen := map[*service]bool{}
+	var reaches func(*service) bool
+	reaches = func(caller *service) bool {
+		if caller == nil || seen[caller] {
+			return false
+		}
+		seen[caller] = true
+		return slices.ContainsFunc(caller.peers, func(calls *subject) bool {
+			callee := calls.dependency
+			return callee.Name == name || callee.Kind == rollups.Service && reaches(g.fleet.services[g.fleet.serviceOf(callee)])
+		})
+	}
+	return slices.ContainsFunc(g.episodes(), func(e *episode) bool { return reaches(g.fleet.services[e.service]) })
+}
+
 // services returns the services that the text about a group may name, some of them several times.
 func (g *group) services() (nodes []rollups.Node) {
 	for _, e := range slices.Concat(g.episodes(), g.sharedCallers) {

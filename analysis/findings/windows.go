@@ -68,10 +68,17 @@ func (f *finder) windowOf(g *group) window {
 }
 
 // wants reports whether a group is in the range of the request, and concerns its service.
-func (f *finder) wants(g *group) bool {
+func (f *finder) wants(g *group) bool { return f.selects(g, g.concerns) }
+
+// mayWant is wants for a sighting, whose traces may yet move the blame to a callee.
+func (f *finder) mayWant(sighting *group) bool {
+	return f.selects(sighting, func(service string) bool { return sighting.concerns(service) || sighting.dependsOn(service) })
+}
+
+func (f *finder) selects(g *group, concerns func(service string) bool) bool {
 	inRange := g.line.minute(g.since()) < f.to && (g.ongoing || g.line.minute(g.to) > f.from)
-	isOfAny := len(f.request.AnyOf) == 0 || slices.ContainsFunc(f.request.AnyOf, g.concerns)
-	return inRange && isOfAny && (f.request.Service == "" || g.concerns(f.request.Service))
+	isOfAny := len(f.request.AnyOf) == 0 || slices.ContainsFunc(f.request.AnyOf, concerns)
+	return inRange && isOfAny && (f.request.Service == "" || concerns(f.request.Service))
 }
 
 // incidents returns the groups that become findings.
@@ -308,7 +315,7 @@ func (f *finder) follow(ctx context.Context, found, sightings []*group) []*group
 			severity = Major
 		}
 		outranks := func(g *group) bool { return f.wants(g) && g.severity.compare(severity) >= 0 }
-		if followed[w] || !f.wants(sighting) || tally.Count(found, outranks) > MaxFindings || isFound(sighting) {
+		if followed[w] || !f.mayWant(sighting) || tally.Count(found, outranks) > MaxFindings || isFound(sighting) {
 			continue
 		}
 		if len(followed) == maxWindows {
