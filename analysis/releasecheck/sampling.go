@@ -24,6 +24,8 @@ func (c *check) doubtSampling(ctx context.Context, all *calls) error {
 		tail := o.tail(operationSlack)
 		own.Before.Slow += o.total.before.above(tail)
 		own.Now.Slow += o.total.now.above(tail)
+		own.Before.Unserved += o.total.before.ended(refused, unanswered, redirected)
+		own.Now.Unserved += o.total.now.ended(refused, unanswered, redirected)
 	}
 	if !significance.SamplingLooksBiased(own) {
 		return nil
@@ -91,7 +93,7 @@ func (c *check) readOtherServices(ctx context.Context) (changes []significance.C
 func (c *check) countServices(ctx context.Context, p period) (map[rollups.Node]significance.Counts, error) {
 	rules := c.Rules
 	rules.Exact = false // the spans of all services are too many to be scanned
-	req := traffic.Request(rollups.Request{From: p.from, To: p.to, Step: 1, By: traffic.ByService | rollups.ByEnvironment})
+	req := traffic.Request(rollups.Request{From: p.from, To: p.to, Step: uint32(p.to - p.from), By: traffic.ByService | rollups.ByEnvironment})
 	a, err := traffic.NewReader(c.q, rules, p.from, p.to).Rollups(ctx, c.tenant, req)
 	if err != nil {
 		return nil, err

@@ -66,3 +66,20 @@ func TestACanaryWithFewCallsIsNotTakenForSampling(t *testing.T) {
 		t.Errorf("%+v", a)
 	}
 }
+
+func TestSamplingExplainsNoNewRefusals(t *testing.T) {
+	s := newSite(t)
+	s.serveEvenly("shop", "1", 0, 20, 100, 1)
+	s.serveEvenly("shop", "2", 20, 35, 100, 10)
+	for n := range 15 * 20 {
+		s.traces++
+		s.batch.Join(spans.Span{
+			Trace: spans.TraceID(s.traces), ID: spans.ID(1), Service: "shop", Version: "2", Name: "POST /pay", Kind: ptrace.SpanKindServer,
+			Start: minute(20).Add(time.Duration(n) * time.Minute / 20), Duration: time.Millisecond,
+			Attributes: spans.Attributes{"http.response.status_code": 401},
+		})
+	}
+	if a := s.ask(s.querier(), 35, nil); a.Verdict != Fail {
+		t.Errorf("%s: %+v", a.Verdict, a.Reasons)
+	}
+}

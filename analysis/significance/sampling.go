@@ -5,14 +5,18 @@ const (
 	noticeable = 4
 	// Successes have fallen if at most mostLeft of them are left.
 	mostLeft = 0.8
-	// Failed or slow requests have risen if there are leastRise times as many.
+	// Requests of one sort have risen if there are leastRise times as many.
 	leastRise = 1.5
 	// minWitness is the number of successes that another service must be expected to have for its counts to matter.
 	minWitness = 30
 )
 
-// Counts are the requests of a service in some minutes. Failed and Slow are parts of Requests.
-type Counts struct{ Minutes, Requests, Failed, Slow float64 }
+// Counts are the requests of a service in some minutes. The other fields are parts of Requests.
+type Counts struct {
+	Minutes, Requests, Failed, Slow float64
+	// Unserved are refused, redirected or left without an answer. A sampler may take them for successes.
+	Unserved float64
+}
 
 func (c Counts) harmed() float64 { return min(c.Failed+c.Slow, c.Requests) }
 
@@ -30,7 +34,8 @@ func SamplingLooksBiased(own Change, others ...Change) bool {
 	seemsWorse := Evidence(now.harmed(), now.Requests, before.harmed(), before.Requests) >= noticeable
 	hasMoreFailed := exceeds(now.Failed, now.Minutes, before.Failed, before.Minutes, leastRise)
 	hasMoreSlow := exceeds(now.Slow, now.Minutes, before.Slow, before.Minutes, leastRise)
-	if !seemsWorse || hasMoreFailed || hasMoreSlow || !own.hasLostSuccesses() {
+	hasMoreUnserved := exceeds(now.Unserved, now.Minutes, before.Unserved, before.Minutes, leastRise)
+	if !seemsWorse || hasMoreFailed || hasMoreSlow || hasMoreUnserved || !own.hasLostSuccesses() {
 		return false
 	}
 	var witnesses, agreeing int

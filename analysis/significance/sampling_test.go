@@ -4,7 +4,7 @@ import "testing"
 
 func TestSamplingLooksBiased(t *testing.T) {
 	after := func(requests, failed, slow float64) Change {
-		return Change{Before: Counts{40, 8000, 80, 80}, Now: Counts{10, requests, failed, slow}}
+		return Change{Before: Counts{40, 8000, 80, 80, 0}, Now: Counts{10, requests, failed, slow, 0}}
 	}
 	sampled := after(240, 22, 19)
 	steady := after(2000, 20, 20)

@@ -14,7 +14,6 @@ import (
 	"testing"
 
 	"github.com/clewtrace/clew/storage/dialect"
-
 	"github.com/clewtrace/clew/storage/rollups/naming"
 )
 
