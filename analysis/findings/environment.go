@@ -248,6 +248,24 @@ func (f *finder) withPossibleEnd(ctx context.Context, fl *fleet, groups []*group
 	return append(rest, g)
 }
 
+// mayEndWith is withEndings for a draft: it reports whether an absence joins the silence of another finding.
+func (f *finder) mayEndWith(d *draft, o *Finding) bool {
+	c := d.condition
+	began := time.UnixMilli(min(d.Since, o.Since))
+	isNear := time.UnixMilli(max(d.Since, o.Since)).Sub(began) <= EndingTime
+	areAbsences := c.Signal == conditions.Absent && c.Excuse == "" && o.Kind == Silent && o.Severity != Minor
+	if !areAbsences || d.Until != 0 || o.Until != 0 || !isNear {
+		return false
+	}
+	hasEnded := slices.ContainsFunc(f.judged.Conditions, func(c *conditions.Condition) bool { return c.Type == conditions.Environment && c.IsFiring() })
+	return hasEnded || f.request.Environment.Name != "" && f.request.End.Sub(began) <= EndingTime
+}
+
+// hasNoRequests reports whether the entry of a condition has stopped. Its harm then never clears.
+func (f *finder) hasNoRequests(c *conditions.Condition) bool {
+	return c.Signal == conditions.Absent || c.IsFiring() && c.Last+endingMinutes < f.judged.to
+}
+
 // joined makes all groups symptoms of the first, which gets the earliest start.
 func joined(groups []*group) *group {
 	g := groups[0]

@@ -145,7 +145,7 @@ func (f *finder) addProvisional(ctx context.Context, groups []*group) {
 	reads := 0
 	for _, c := range worstFirst(f.judged.Conditions) {
 		from, isUnexplained := f.unexplainedFrom(c, groups)
-		if !isUnexplained || c.Signal == conditions.Absent && f.isTemporary(ctx) {
+		if !isUnexplained || f.hasNoRequests(c) && f.isTemporary(ctx) {
 			continue
 		}
 		d := &draft{Finding: f.findingOf(c, from), condition: c}
@@ -153,7 +153,7 @@ func (f *finder) addProvisional(ctx context.Context, groups []*group) {
 			reads++
 			f.readCalls(ctx, d, from)
 		}
-		if at := slices.IndexFunc(f.Findings, d.isBlamedLike); at >= 0 {
+		if at := slices.IndexFunc(f.Findings, func(o *Finding) bool { return d.isBlamedLike(o) || f.mayEndWith(d, o) }); at >= 0 {
 			f.Findings[at].absorb(d.Finding)
 		} else if at := slices.IndexFunc(drafts, func(o *draft) bool { return f.areOneFault(d, o) }); at >= 0 {
 			drafts[at].absorb(d.Finding)
@@ -172,9 +172,12 @@ func (f *finder) addProvisional(ctx context.Context, groups []*group) {
 // worstFirst sorts a copy of some conditions, so that the first of a fault describes it best.
 func worstFirst(all []*conditions.Condition) []*conditions.Condition {
 	all = slices.Clone(all)
+	// The silence of an environment describes that of several entries. A single one is better named.
+	areSeveral := tally.Count(all, func(c *conditions.Condition) bool { return c.Signal == conditions.Absent && c.IsFiring() }) > 2
+	isLate := func(c *conditions.Condition) bool { return (c.Type == conditions.Environment) != areSeveral }
 	listsort.Stable(all, func(a, b *conditions.Condition) int {
 		return cmp.Or(listsort.FalseFirst(a.Excuse != "", b.Excuse != ""), listsort.FalseFirst(!a.IsFiring(), !b.IsFiring()),
-			listsort.FalseFirst(a.Type == conditions.Environment, b.Type == conditions.Environment),
+			listsort.FalseFirst(isLate(a), isLate(b)),
 			listsort.FalseFirst(!a.Critical, !b.Critical), cmp.Compare(b.Share, a.Share))
 	})
 	return all
@@ -196,7 +199,7 @@ func (f *finder) areOneFault(d, earlier *draft) bool {
 	c := d.condition
 	isOfService := func(o conditions.Condition) bool { return o.Service == c.Service && o.Namespace == c.Namespace }
 	switch {
-	case d.Incident == earlier.Incident:
+	case d.Incident == earlier.Incident, f.mayEndWith(d, earlier.Finding):
 		return true
 	case c.Type == conditions.Environment:
 		return earlier.Kind == Silent
