@@ -106,7 +106,7 @@ export function IncidentLink({ of: f }: { of: Finding }) {
   const several = useStore(severalEnvironments);
   return (
     <a href={f.incidentId ? incidentHref(f.incidentId) : subjectHref(subjectOf(f))}>
-      {withNames(f)}{several && <bdi>{inEnvironment(f.environment)}</bdi>} {f.until ? `from ${clockRange(f.since, f.until)}` : `since ${clockTime(f.since)}`}
+      {withNames(f)}{several && <bdi>{inEnvironment(f.environment)}</bdi>}{f.unexplained && ' ·'} {f.until ? `from ${clockRange(f.since, f.until)}` : `since ${clockTime(f.since)}`}
     </a>
   );
 }
