@@ -237,7 +237,7 @@ test('by keyboard alone, and with odd names', async () => {
   await page.getByLabel('Hide healthy').focus();
   await page.keyboard.press('Tab');
   const focused = () => page.evaluate(() => document.activeElement.textContent);
-  assert.match(await focused(), /^search-5: slower; incident since [^;]+; Calls 0.4\/s, Errors 0 %, p95 .*; before: /);
+  assert.match(await focused(), /^search-5: slower; incident since [^;]+; Calls 0.8\/s, Errors 0 %, p95 .*; before: /);
   await page.keyboard.press('ArrowLeft');
   await page.keyboard.press('Enter');
   await page.getByRole('heading', { name: 'Map of search-1' }).waitFor();

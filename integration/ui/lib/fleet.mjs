@@ -56,10 +56,12 @@ export function largeFleet(from) {
       const [fails, slow, gone] = [callee.service === 'ledger-3', callee.service === 'search-5', caller.service === oddNames[0] && callee.service === 'mail-0'];
       if (gone && now) continue;
       for (let n = 0; n < (fails || slow || gone ? 120 : 2); n++) {
-        const took = (10 + 5 * rnd()) * (slow && now ? 8 : 1);
+        const took = (10 + 5 * rnd()) * (slow && now ? 80 : 1);
         const tags = callee.service ? {} : { 'db.system.name': 'postgresql', 'server.address': callee };
         const parent = out.add({ ...caller, trace: traceID('f1', ++traces), kind: 3, at: from - (now ? 0 : 300e3) + 290e3 * rnd(), took: took + 1, tags });
         if (callee.service) out.add({ ...callee, parent, took, error: fails && now && n % 2 ? 'books are closed' : undefined });
+        // An untraced client calls it too. That makes it an entry, whose slowdown pages.
+        if (slow) out.add({ ...callee, parent: { trace: traceID('f1', ++traces), id: 'ffffffffffffffff', at: parent.at }, took });
       }
     }
   }
