@@ -22,7 +22,7 @@ const (
 	// and for at most maxWaitMinutes.
 	tracesOfMinute = 6
 	waitsBefore    = 15
-	maxWaitMinutes = 2 * hour
+	maxWaitMinutes = 2*hour + waitsBefore
 )
 
 // judgeQueues judges the consumers that may be behind their queues. Counts only say where to look.

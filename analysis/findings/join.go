@@ -82,8 +82,9 @@ func (f *finder) noteUnjudged(ctx context.Context, j *Judgement) {
 }
 
 // judgeStarts judges the time around the starts of the episodes that the newest conditions cannot show. It leaves out
-// those that the caller knows, because a stored incident keeps its severity.
-func (f *finder) judgeStarts(ctx context.Context, fl *fleet, episodes []*episode) {
+// those that the caller knows, because a stored incident keeps its severity. It returns the episodes with the lags that it finds.
+func (f *finder) judgeStarts(ctx context.Context, fl *fleet, episodes []*episode) []*episode {
+	before := len(f.earlier)
 	for _, e := range episodes {
 		w := fl.line.windowOf(e)
 		isKnown := slices.ContainsFunc(f.request.Ongoing, func(k *Finding) bool { return k.isIn(w) && !k.lacksConditions() })
@@ -101,6 +102,11 @@ func (f *finder) judgeStarts(ctx context.Context, fl *fleet, episodes []*episode
 		f.noteUnjudged(ctx, j)
 		f.earlier = append(f.earlier, j)
 	}
+	if len(f.earlier) == before {
+		return episodes
+	}
+	isElsewhere := func(e *episode) bool { return !slices.ContainsFunc(episodes, e.touches) }
+	return slices.DeleteFunc(f.withSeeds(fl, slices.Clone(episodes)), func(e *episode) bool { return e.what() == Lag && isElsewhere(e) })
 }
 
 // isIn reports whether a finding overlaps some minutes.
@@ -200,19 +206,23 @@ func (e *episode) silenceIfEmpty(fl *fleet) {
 	}
 }
 
-// withSeeds adds an episode for each lag, and for the failed or slow requests of a condition that no episode shows. The
-// baseline of a condition is older, and has none of its earlier harm.
+// withSeeds adds an episode for each lag, and for the failed or slow requests of one of the newest conditions, if no
+// episode shows it. The baseline of a condition is older, and has none of its earlier harm.
 func (f *finder) withSeeds(fl *fleet, episodes []*episode) []*episode {
 	if fl.line.step > 1 || fl.services == nil {
 		return episodes
 	}
-	for _, c := range worstFirst(f.judged.Conditions) {
+	for _, c := range worstFirst(f.allConditions()) {
+		isNewest := slices.Contains(f.judged.Conditions, c)
 		from, to, ok := fl.unshownSteps(c, episodes)
-		if !ok {
+		if !ok || !isNewest && c.Signal != conditions.Lag {
 			continue
 		}
 		// An excused condition has ended at once, however long its rule holds.
 		goesOn := c.IsFiring() || c.Excuse != "" && c.Last+1 >= f.judged.to
+		if !isNewest {
+			goesOn = to == fl.line.steps
+		}
 		e := &episode{from: from, to: to, noticed: from, ongoing: goesOn, evidence: thresholdFor(fl.size).evidence}
 		if f.seed(fl, e, c) {
 			episodes = append(episodes, e)

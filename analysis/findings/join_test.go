@@ -197,10 +197,11 @@ func TestFleetBeyondTheMemoryPages(t *testing.T) {
 
 func TestSlowFaultOfYesterdayIsNoExcuse(t *testing.T) {
 	for ms, want := range map[float64]string{60: "", 2000: "slow web pg dependency -10.."} {
-		newWorld(t).run(minutesPerDay+90, 10, func(m, _ int) *step {
+		found := newWorld(t).run(minutesPerDay+90, 10, func(m, _ int) *step {
 			ofDay := (m - 1) % minutesPerDay
 			return pick(ofDay >= -90, server("web", 5, query(pick(m >= -10 || between(m+minutesPerDay, -10, 0), ms, 5))), nil)
 		}).expect(true, want)
+		expectPages(t, found, want)
 	}
 }
 
@@ -267,7 +268,47 @@ func TestLagIsReadFromWaits(t *testing.T) {
 	})
 }
 
-// A consumer takes 7 of 30 messages a minute for four minutes, and then as many as it can.
+// slowConsumer takes 7 of 30 messages a minute for four minutes, and otherwise as many as it can.
+func slowConsumer(t *testing.T, from, capacity int) *world {
+	t.Helper()
+	w := newWorld(t)
+	w.isEven = true
+	free := -24 * time.Hour // when it can take the next message
+	return w.run(18-from, 30, func(m, i int) *step {
+		sent := time.Duration(m)*time.Minute + time.Duration(i)*2*time.Second
+		taken := max(sent, free)
+		isSlow := taken >= time.Duration(from)*time.Minute && taken < time.Duration(from+4)*time.Minute
+		free = taken + time.Minute/time.Duration(pick(isSlow, 7, capacity))
+		process := consumer("worker", taken-sent)
+		process.children = []*step{peer("mail", pick(isSlow, 6000.0, 50))}
+		return queued(process)
+	})
+}
+
+func TestOldLagKeepsItsSeverity(t *testing.T) {
+	a := findIn(t, slowConsumer(t, -302, 80).querier, 6*time.Hour)
+	expectPages(t, a.Findings, "slow worker mail dependency -302..-298")
+}
+
+// The next round does not look at the ended incident again.
+func TestCatchingUpIsNoNewIncident(t *testing.T) {
+	w := slowConsumer(t, -12, 36)
+	r := Request{Start: now.Add(-time.Hour), End: now.Add(-time.Minute), Causes: true, IsBackground: true}
+	first, err := Find(t.Context(), w.querier, tenant.Single, r)
+	if err != nil {
+		t.Fatal(err)
+	}
+	expectPages(t, first.Findings, "slow worker mail dependency -12..-8")
+	r.Ongoing = first.Findings
+	r.Known = first.Conditions
+	r.Followed = r.End
+	r.End = now
+	second, err := Find(t.Context(), w.querier, tenant.Single, r)
+	if err != nil || slices.ContainsFunc(second.Findings, func(f *Finding) bool { return f.Kind == Lag }) {
+		t.Error(outline(second.Findings), err)
+	}
+}
+
 func TestSlowConsumerIsOneIncident(t *testing.T) {
 	for name, c := range map[string]struct {
 		from, capacity int
@@ -279,18 +320,7 @@ func TestSlowConsumerIsOneIncident(t *testing.T) {
 		"it never catches up":    {-12, 30, "lag worker scans -12..; slow worker mail dependency -12..-8"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := newWorld(t)
-			w.isEven = true
-			free := -time.Hour // when the consumer can take the next message
-			found := w.run(30, 30, func(m, i int) *step {
-				sent := time.Duration(m)*time.Minute + time.Duration(i)*2*time.Second
-				taken := max(sent, free)
-				isSlow := taken >= time.Duration(c.from)*time.Minute && taken < time.Duration(c.from+4)*time.Minute
-				free = taken + time.Minute/time.Duration(pick(isSlow, 7, c.capacity))
-				process := consumer("worker", taken-sent)
-				process.children = []*step{peer("mail", pick(isSlow, 6000.0, 50))}
-				return queued(process)
-			}).expect(true, c.want)
+			found := slowConsumer(t, c.from, c.capacity).expect(true, c.want)
 			if found[0].Severity != Major {
 				t.Errorf("%s: %s", found[0].Severity, found[0].Summary)
 			}

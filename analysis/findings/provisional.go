@@ -409,12 +409,12 @@ func (f *Finding) blameOn(v *verdict, fl *fleet) {
 	f.Message = shortened(cmp.Or(v.thrown, v.at).words)
 	f.Example = v.call.example()
 	f.Incident = hashOf(v.service.String())
-	switch {
-	case v.Origin == Wait:
+	switch v.Origin {
+	case Wait:
 		f.Dependency = v.callee.Name
 		f.Incident = hashOf(v.callee.String())
 		f.named = append(f.named, v.callee.Name)
-	case v.Origin == Dependency:
+	case Dependency:
 		dependency := fl.dependencyOf(v.at)
 		f.Dependency = dependency.Name
 		f.Incident = incidentOf(dependency, v.service)

@@ -91,8 +91,8 @@ func (f *finder) detect(ctx context.Context, line *timeline, withAttributes bool
 
 // groupsOf runs the stages sift, trace, link and fold.
 func (f *finder) groupsOf(ctx context.Context, fl *fleet, episodes []*episode, withTraces bool) []*group {
-	f.judgeStarts(ctx, fl, episodes) // gets the conditions of earlier times
-	f.markFiring(fl, episodes)       // sets fires
+	episodes = f.judgeStarts(ctx, fl, episodes) // gets the conditions of earlier times; adds episodes
+	f.markFiring(fl, episodes)                  // sets fires
 	episodes = f.sifted(ctx, fl, episodes, withTraces)
 	episodes = f.traced(ctx, fl, episodes, withTraces)
 	episodes = f.linked(ctx, fl, episodes, withTraces)
