@@ -124,6 +124,19 @@ func TestSecondFaultAtAnEntryPages(t *testing.T) {
 	})
 }
 
+// Without a cause, the second fault can only be taken for a return of the first.
+func TestSecondFaultPagesOnceItIsExplained(t *testing.T) {
+	inPagedShop(t, func(t *testing.T, p *pagedShop) {
+		p.send(visits{to: 52, faults: []fault{down("s0", 30, 36), down("db1", 39, 60)}})
+		p.until(38, "firing s0")
+		p.failToExplain()
+		p.until(44)
+		p.explainAgain()
+		p.until(51, "firing s1", "resolved s0")
+		p.expect(p.page(), "db1 39..; s0 30..36")
+	})
+}
+
 func TestLateSpansWithdrawAPage(t *testing.T) {
 	inPagedShop(t, func(t *testing.T, p *pagedShop) {
 		p.send(visits{to: 30})

@@ -115,7 +115,7 @@ func (r *record) listed() Incident {
 // reports whether there were any.
 func (s *state) undoReturns(current map[*record]*findings.Finding, at int64) (undone bool) {
 	for r, f := range current {
-		if !r.isOpen() || r.Reduced == Deleted || isSettled(r.Finding, r.Seen) {
+		if !r.isOpen() || r.Reduced == Deleted || !r.mayBeOtherFault() {
 			continue
 		}
 		spell := s.find(func(o *record) bool { return o.PartOf == r.ID })
@@ -123,12 +123,21 @@ func (s *state) undoReturns(current map[*record]*findings.Finding, at int64) (un
 			continue
 		}
 		isJoined := current[spell] == nil && f.Since <= spell.Since
-		if isJoined || !r.Provisional && !spell.Provisional && !spell.mayHaveFaultOf(f, at) {
+		if isJoined || !f.Provisional && !spell.Provisional && !spell.mayHaveFaultOf(f, at) {
 			s.restoreSpell(r, spell)
 			undone = true
 		}
 	}
 	return undone
+}
+
+// mayBeOtherFault reports whether the return of an incident can still be taken back. Without an explanation it can
+// at any time, unless it has woken somebody.
+func (r *record) mayBeOtherFault() bool {
+	if r.Provisional {
+		return r.Notified <= r.Finding.Since
+	}
+	return !isSettled(r.Finding, r.Seen)
 }
 
 // restoreSpell is the reverse of beginSpell.
