@@ -93,7 +93,7 @@ func (a absence) fall(restart, now, minutes int, least float64) *Condition {
 	return &Condition{Since: a.minute(from), Usual: Baseline{Rate: rate}, Critical: a.Type == Operation}
 }
 
-// busiest returns the most requests in a calm minute shortly before another. It spares nearly all calls of expected.
+// busiest returns the most requests in a calm minute shortly before another. It is a cheap upper bound of expected.
 func (a absence) busiest(before int) (most float64) {
 	for i, left := before-1, thinMinutes+1; i >= 0 && left > 0; i-- {
 		if a.marks[i] == calm {
@@ -158,7 +158,7 @@ func (a absence) stuck(silent, now int) *Condition {
 	if now-first < stuckMinutes || a.sum(first, now-1, sent) < minUntaken {
 		return nil
 	}
-	var sending, prompt int
+	var sending, prompt int // the minutes in which messages were sent, and those in which some were taken at once
 	var usual Minute
 	for i := silent - 1; i >= 0 && sending < recentMinutes; i-- {
 		if a.Minutes[i].Sent == 0 || a.marks[i] != calm {
@@ -222,14 +222,13 @@ func (a absence) isLow(c *Condition, minute int) bool {
 }
 
 func (a absence) follow(c *Condition, now int) {
-	last := a.index(c.Last)
 	switch {
 	case a.Partial:
 	case !c.Recovering && a.isLow(c, now-1):
 		c.noteHarm(c.Last, a.minute(now-1))
 		c.Critical = c.Critical || a.Type == Service && a.sum(now-busyMinutes, now, requests) == 0
 	case !c.Recovering:
-		c.Recovering = now-1 > last
+		c.Recovering = a.minute(now-1) > c.Last
 	default:
 		a.followRecovery(c, now)
 	}
@@ -261,7 +260,7 @@ func (a absence) isFilled(c *Condition) bool {
 	if c.Usual.ByProbes {
 		count = probes
 	}
-	// A Collector sends its oldest spans first, so the newest minutes decide.
+	// A Collector sends its oldest spans first, so the newest minutes decide: as many as should have two requests.
 	newest := max(to-int(2/min(max(c.Usual.Rate, 1.0/hour), 1)), from+1)
 	hasEnough := func(from int) bool {
 		arrived := a.sum(from, to, count)

@@ -1,12 +1,26 @@
 // Package conditions decides whether somebody should be woken. It judges the harm at the entries of a fleet, where
 // requests, messages and runs of jobs begin. Package findings explains that harm, and is only minor without it.
 //
-//	read    finds the entries, and counts their minutes        entries.go counts.go
-//	step    applies the rules to the counts, without any I/O   step.go harm.go baseline.go absence.go lag.go
-//	check   reads other spans, which may excuse a condition    excuses.go refutations.go moves.go waits.go samples.go
+// A [Condition] is one [Signal] of one entry. It fires when a rule holds, and freezes its [Baseline]. It is recovering
+// once the harm stops, and ends after a hold. One that has an [Excuse] wakes nobody. docs/paging.md quotes the numbers.
 //
-// [Judge] in judge.go does all three. It keeps nothing between calls: it replays the last hours each time, and the
-// caller passes in the conditions that it has stored. docs/paging.md quotes the numbers.
+// The decision has no I/O. Read it in this order:
+//
+//	step.go      the life of a condition, minute by minute
+//	harm.go      when failed, refused and slow requests fire
+//	baseline.go  what is normal for them
+//	recovery.go  when they become critical, and when they end
+//	absence.go   missing requests, messages and runs
+//	lag.go       messages that wait
+//
+// [Judge] in judge.go reads the counts for it, and then the spans that may excuse a new condition:
+//
+//	entries.go counts.go waits.go  which entries there are, and their minutes
+//	excuses.go samples.go          one customer's harm, and failures that a retry makes good
+//	refutations.go moves.go        spans that refute an absence
+//
+// Nothing is kept between calls. Each replays the last [History] minutes, and the caller passes in the conditions that
+// it has stored. Those are called known. They win over the replay, which may no longer reach back to their start.
 package conditions
 
 import (
@@ -115,7 +129,7 @@ type Condition struct {
 	Recovering bool     `json:"recovering,omitempty"`
 	Hold       int      `json:"hold"`
 	Usual      Baseline `json:"usual"`
-	// Share is that of the harmed requests in its last hour.
+	// Share is that of the harmed requests in the last hour of its harm.
 	Share float64 `json:"share,omitempty"`
 	// Expired is set if it has ended by becoming the baseline, and Withdrawn if the missing spans have arrived after all.
 	Expired   bool `json:"expired,omitempty"`
@@ -141,6 +155,7 @@ type Condition struct {
 
 // Figure is what a condition has measured in one minute.
 type Figure struct {
+	// For the absence of a consumer, Harmed is the messages that were sent.
 	Requests, Harmed float64
 	// Added is the lost requests beyond the baseline. A slow request counts as a fraction.
 	Added float64

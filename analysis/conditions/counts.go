@@ -1,6 +1,7 @@
 package conditions
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/clewtrace/clew/analysis/traffic"
@@ -36,7 +37,11 @@ type Entry struct {
 
 	// isOutside is set for a Service if no traced service would show that its requests are lost.
 	isOutside bool
-	discount  *discount
+	// isPart is set if the sum of its service includes the entry. The sum has the conditions of those in ofParts.
+	isPart  bool
+	ofParts []*Condition
+	// discount is set while an excuse is tried. See excuses.go.
+	discount *discount
 }
 
 // discount keeps only some shares of the harm and of the requests in the minutes [from, to).
@@ -57,6 +62,18 @@ func (e *Entry) firstRequest() int {
 		}
 	}
 	return len(e.Minutes)
+}
+
+// shownByParts reports for each minute whether a part of a sum has a condition. The sum does not fire meanwhile.
+func (e *Entry) shownByParts(signal Signal) []bool {
+	isShown := make([]bool, len(e.Minutes))
+	for _, c := range e.ofParts {
+		last := min(e.index(cmp.Or(c.Until, e.minute(e.running()))), e.running())
+		for i := max(e.index(c.Since), 0); i <= last && c.Signal == signal; i++ {
+			isShown[i] = true
+		}
+	}
+	return isShown
 }
 
 // sum adds up a count of the minutes [from, to), as far as the entry has them.
@@ -88,7 +105,7 @@ func (e *Entry) add(s *rollups.Series, withDurations bool) {
 	}
 }
 
-// prepare is for an entry that has all its counts.
+// prepare completes the weights of sampled requests, once an entry has all its counts.
 func (e *Entry) prepare() {
 	if slices.ContainsFunc(e.Minutes, func(m Minute) bool { return m.Estimated() }) {
 		traffic.Prepare(len(e.Minutes), func(i int) *traffic.Sample { return &e.Minutes[i].Sample })

@@ -52,17 +52,25 @@ type survey struct {
 	// begun is the first step that has spans.
 	begun    rollups.Minute
 	services map[rollups.Node]*service
-	// sent has the messages to each queue, and producers their senders.
+	// sent has the messages to each queue, producers their senders, and consumers the services that take them.
 	sent       map[string]steps
 	producers  map[string][]string
+	consumers  map[string][]rollups.Node
 	namespaces traffic.Namespaces
 }
 
+// newSurvey returns an empty one that covers the minutes from one to another, both included.
+func newSurvey(from, to rollups.Minute) *survey {
+	first := from / surveyStep * surveyStep
+	return &survey{
+		first: first, steps: int(to-first)/surveyStep + 1, services: map[rollups.Node]*service{}, namespaces: traffic.Namespaces{},
+		sent: map[string]steps{}, producers: map[string][]string{}, consumers: map[string][]rollups.Node{},
+	}
+}
+
 func (j *judge) readSurvey(ctx context.Context) (*survey, error) {
-	first := j.first / surveyStep * surveyStep
-	s := &survey{first: first, steps: int(j.To-first)/surveyStep + 1, services: map[rollups.Node]*service{},
-		sent: map[string]steps{}, producers: map[string][]string{}, namespaces: traffic.Namespaces{}}
-	request := rollups.Request{From: first, To: first + rollups.Minute(s.steps*surveyStep), Step: surveyStep, By: traffic.ByService | traffic.ByReason, Durations: true}
+	s := newSurvey(j.first, j.To)
+	request := rollups.Request{From: s.first, To: s.first + rollups.Minute(s.steps*surveyStep), Step: surveyStep, By: traffic.ByService | traffic.ByReason, Durations: true}
 	operations, err := j.read(ctx, request)
 	if err != nil || len(operations) == 0 {
 		return s, err
@@ -150,6 +158,9 @@ func (s *survey) addEdge(e *rollups.Series) {
 	case e.Role != derived.RoleRequest:
 	case e.Client.Kind == rollups.Queue && e.Server.Kind == rollups.Service:
 		sv := s.service(e.Server)
+		if sv.takes[e.Client.Name] == nil {
+			s.consumers[e.Client.Name] = append(s.consumers[e.Client.Name], e.Server)
+		}
 		sv.takes[e.Client.Name] = s.plus(sv.takes[e.Client.Name], e)
 	case e.Client.Kind != rollups.Service:
 	case e.Server.Kind == rollups.Queue:
@@ -249,11 +260,14 @@ func (j *judge) entriesOf(n rollups.Node, series []rollups.Series) []*Entry {
 	for i := range series {
 		s := &series[i]
 		t := typeOf(&s.Key)
-		if t == Operation && isEntry[s.Operation] || t == Consumer && countsMessages {
+		isPart := t == Operation && isEntry[s.Operation] || t == Consumer && countsMessages
+		if isPart {
 			sum.add(s, false)
 		}
-		if t == Operation && isEntry[s.Operation] || t == Consumer || t == Job {
-			entry(t, s.Operation).add(s, t == Operation)
+		if isPart || t == Consumer || t == Job {
+			e := entry(t, s.Operation)
+			e.isPart = isPart
+			e.add(s, t == Operation)
 		}
 		if s.Role == derived.RoleProbe && !traffic.IsOutgoing(&s.Key) {
 			for _, p := range s.Points {

@@ -36,10 +36,10 @@ type harmCheck struct {
 	harmed    []traceql.TraceMatch
 }
 
-// checkHarm returns a condition with its excuse, or what remains of it. One that cannot be checked fires.
-func (j *judge) checkHarm(ctx context.Context, e *Entry, c *Condition) *Condition {
+// excuseOfHarm returns what the traces of a new condition show, or "". One that cannot be checked fires.
+func (j *judge) excuseOfHarm(ctx context.Context, e *Entry, c *Condition) Excuse {
 	if c.isKnown || c.Excuse != "" || c.Type == Job || !j.mayCheck() {
-		return c
+		return ""
 	}
 	h := &harmCheck{judge: j, entry: e, condition: c, to: e.index(c.Last) + 1}
 	h.from = max(e.index(c.Onset()), h.to-checkedMinutes, 0)
@@ -48,13 +48,15 @@ func (j *judge) checkHarm(ctx context.Context, e *Entry, c *Condition) *Conditio
 	var err error
 	query := j.requestsOf(c.Key, j.harmedBy(c)) + " | select(kind, resource.service.name, span:parentID, " + semconv.Fields(semconv.MessageID) + ")"
 	if h.harmed, err = j.sample(ctx, query, h.within(h.from, h.to), sampledTraces, stored); err != nil || len(h.harmed) == 0 {
-		return c
+		return ""
 	}
-	c = h.judgeAgain(h.withoutMadeGood(ctx), MadeGood)
-	if c.Excuse == "" {
-		c = h.judgeAgain(h.withoutCustomer(ctx, during), OneCustomer)
+	switch {
+	case h.isExcusedBy(h.withoutMadeGood(ctx)):
+		return MadeGood
+	case h.isExcusedBy(h.withoutCustomer(ctx, during)):
+		return OneCustomer
 	}
-	return c
+	return ""
 }
 
 func (h *harmCheck) within(from, to int) storage.TimeRange {
@@ -66,23 +68,21 @@ func (h *harmCheck) around(from, to int) storage.TimeRange {
 	return h.within(from-checkedMinutes, to+checkedMinutes)
 }
 
-// judgeAgain returns what remains of the condition after a discount, which may be nil.
-func (h *harmCheck) judgeAgain(d *discount, excuse Excuse) *Condition {
-	c := h.condition
+// isExcusedBy reports whether the rules no longer find the condition after a discount, which may be nil. If they do,
+// it keeps its full counts: later rounds follow those, and a rise in severity would page again.
+func (h *harmCheck) isExcusedBy(d *discount) bool {
 	if d == nil {
-		return c
+		return false
 	}
+	c := h.condition
 	d.from = h.entry.index(c.Since) - 1
 	d.to = h.to + 1
 	discounted := *h.entry
 	discounted.discount = d
-	for _, rest := range h.step(&discounted, c.Signal) {
-		if rest.Excuse == "" && !rest.isKnown && rest.Since <= c.Last && rest.Last >= c.Since {
-			return rest
-		}
-	}
-	c.Excuse = excuse
-	return c
+	return !slices.ContainsFunc(h.step(&discounted, c.Signal), func(rest *Condition) bool {
+		overlaps := rest.Since <= c.Last && rest.Last >= c.Since
+		return rest.Excuse == "" && !rest.isKnown && overlaps && (rest.IsOpen() || !c.IsOpen())
+	})
 }
 
 // withoutMadeGood discounts the failures of messages that succeed on a later attempt, and those of calls in a request

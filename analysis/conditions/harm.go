@@ -19,8 +19,6 @@ type row struct {
 }
 
 const (
-	// lastingShare is that of the middle row.
-	lastingShare = 0.05
 	// minRefusedShare is the least share of each row for refusals, which clients cause all the time.
 	minRefusedShare = 0.2
 	// Against chance, a row needs minHarmed more stored requests than usual, and a log-likelihood ratio of minEvidence.
@@ -29,8 +27,6 @@ const (
 	// A blip has blipShare of two minutes. A longer window needs minRestEvidence without its worst two.
 	blipShare       = 0.25
 	minRestEvidence = 3.5
-	// clearEvidence is higher than minEvidence, because harm that lasts for days must not end by chance.
-	clearEvidence = 12.0
 	// An entry is critical if it loses outageShare of its requests.
 	outageShare = 0.5
 	// minBusyFailures let an outage fire before it has lasted for two whole minutes.
@@ -41,10 +37,23 @@ const (
 	recentMinutes = 30
 	// A count is beyond chance at countSigmas standard deviations.
 	countSigmas = 3.5
+	// rounding lets a number reach a limit that it meets exactly.
+	rounding = 1e-9
+)
+
+// The rows of the table.
+const (
+	outageRow = iota
+	lastingRow
+	slowBurnRow
 )
 
 func (h *harmRule) rows() []row {
-	rows := []row{{2, 2, 0.3}, {10, 3, lastingShare}, {hour, 10, h.SlowBurn}}
+	rows := []row{
+		outageRow:   {window: 2, bad: 2, share: 0.3},
+		lastingRow:  {window: 10, bad: 3, share: 0.05},
+		slowBurnRow: {window: hour, bad: 10, share: h.SlowBurn},
+	}
 	for i := range rows {
 		if h.signal == Refused {
 			rows[i].share = max(rows[i].share, minRefusedShare)
@@ -66,7 +75,6 @@ func (h *harm) add(o *harm, sign float64) {
 }
 
 func (h *harm) isBad(usual *Baseline, share float64) bool {
-	const rounding = 1e-9
 	return h.Calls > 0 && h.loss/h.Calls+rounding >= max(usual.Loss+share, 2*usual.Loss)
 }
 
@@ -139,10 +147,10 @@ func (h *harmRule) fire(restart, now int) *Condition {
 		return nil
 	}
 	rows := h.rows()
-	if !h.isBadLately(restart, now, usual, rows[len(rows)-1].share) {
+	if !h.isBadLately(restart, now, usual, rows[slowBurnRow].share) {
 		return nil
 	}
-	var firsts []int
+	var firsts []int // the first harmed minute for each rule, or -1 if it does not hold
 	for _, r := range rows {
 		firsts = append(firsts, h.firstBadMinute(r, restart, now, usual))
 	}
@@ -285,7 +293,7 @@ func (h *harmRule) conditionFrom(first, now int, usual *Baseline) *Condition {
 	return c
 }
 
-// hasDoubled reports whether twice as many requests are harmed as among the expected ones.
+// hasDoubled reports whether twice as many requests are harmed as usual, by number. expected is the usual number of all requests.
 func (h *harmRule) hasDoubled(sum *harm, usual *Baseline, expected float64) bool {
 	x, _ := h.stored(sum)
 	chance := countSigmas * math.Sqrt(usual.Harmed*expected*sum.harmed/x)
@@ -322,48 +330,6 @@ func (h *harmRule) latest(first, now int, usual *Baseline) harm {
 		from--
 	}
 	return h.harmIn(from, now, usual)
-}
-
-func (h *harmRule) follow(c *Condition, now int) {
-	usual := &c.Usual
-	one := h.harmIn(now-1, now, usual)
-	x, _ := h.stored(&one)
-	isAsBad := one.harmed >= (c.Share+usual.Harmed)/2*one.Calls && one.isBad(usual, h.clearShare())
-	// A milder fault may follow. A single request may be one of the usual ones.
-	if isAsBad || x >= 2 && one.isBad(usual, h.rows()[1].share) {
-		c.noteHarm(h.minute(now-1), h.minute(now-1))
-		all := h.harmIn(max(h.index(c.Since), now-hour), now, usual)
-		c.Share = max(all.harmed/all.Calls, c.Share/2)
-		c.Critical = c.Critical || h.isClearlyCritical(now, usual)
-	} else if c.Share*h.sum(h.index(c.Last)+1, now, storedRequests) >= minFailedRuns {
-		c.Recovering = true
-	}
-}
-
-// isClearlyCritical needs more than a first page does, because a rise pages again.
-func (h *harmRule) isClearlyCritical(now int, usual *Baseline) bool {
-	latest := h.latest(now-hour, now-minPause+1, usual)
-	newest := h.harmIn(now-minPause+1, now, usual)
-	latest.add(&newest, 1)
-	return h.signal != Slow && significance.AtLeast(h.stored(&latest)) > outageShare
-}
-
-// clearShare is half of the lowest share that fires.
-func (h *harmRule) clearShare() float64 { return h.rows()[2].share / 2 }
-
-// isClear needs so many requests that the lack of harm is no chance. An entry without any has been removed, or is absent.
-func (h *harmRule) isClear(c *Condition, now int) bool {
-	last := h.index(c.Last)
-	if h.sum(now-hour, now, requests) == 0 && (h.Type != Job || now-last > 3*hour) {
-		return now-last > hour
-	}
-	sum := h.harmIn(min(now-c.Hold, last+1), now, &c.Usual)
-	if sum.Calls == 0 || sum.loss/sum.Calls >= c.Usual.Loss+max(h.clearShare(), c.Usual.Loss/2) {
-		return false
-	}
-	x, n := h.stored(&sum)
-	share := min(c.Share, 1-math.Exp(-clearEvidence/minFailedRuns)) // so that a few good runs of a job are enough
-	return x/n < share && significance.LogLikelihood(x, n, x/n)-significance.LogLikelihood(x, n, share) >= clearEvidence-1e-9
 }
 
 func (h *harmRule) figure(c *Condition, minute int) Figure {

@@ -21,7 +21,7 @@ const (
 	// One query reads the minutes of batchServices, into at most batchBytes. A batch that exceeds a limit is halved.
 	batchServices = 64
 	batchBytes    = 32 << 20
-	// maxChecks limits the conditions for which spans are read. The others fire if they are harm, and else wait.
+	// maxChecks limits the conditions and the queues for which traces are read. Further harm fires, and the rest waits.
 	maxChecks = 20
 	// maxKept limits the absent entries, and the new ones. Each takes about 40 KiB.
 	maxKept = 200
@@ -88,6 +88,7 @@ type judge struct {
 
 // Judge answers a request. It fails only if it cannot tell which entries there are.
 func Judge(ctx context.Context, source spans.Counter, id tenant.ID, r Request) (*Answer, error) {
+	r.From = min(r.From, r.To)
 	r.Settings = r.Settings.withDefaults()
 	r.Rules.Exact = true // guessed facts would make a step at an upgrade
 	j := &judge{Request: r, source: source, tenant: id, first: r.From - min(r.From, History)}
@@ -131,6 +132,7 @@ func (j *judge) read(ctx context.Context, r rollups.Request) ([]rollups.Series, 
 	return a.Series, nil
 }
 
+// addCompleteness notes what an answer lacks. A loss that the survey did not have may be of the newest spans.
 func (j *judge) addCompleteness(c *storage.Completeness) {
 	isNews := j.survey != nil && j.Completeness.Complete() && !c.Complete()
 	j.isPartial = j.isPartial || isNews
@@ -214,31 +216,28 @@ var signalsOf = map[Type][]Signal{Operation: {Failed, Refused, Slow}, Service: {
 
 // judgeService takes the entries of one service, in the order of their keys. So its sum comes last.
 func (j *judge) judgeService(ctx context.Context, entries []*Entry) {
-	var found []*Condition
 	sum := entries[len(entries)-1]
 	for _, e := range entries {
 		e.prepare()
 		for _, signal := range signalsOf[e.Type] {
-			for _, c := range j.step(e, signal) {
-				if c.Type != Service || c.isKnown || !slices.ContainsFunc(found, c.repeats) {
-					found = append(found, j.checkHarm(ctx, e, c))
-				}
+			r := runReplay(e, signal, j.From, j.Known, j.Settings)
+			if e.isPart {
+				sum.ofParts = append(sum.ofParts, r.found...)
+			}
+			for _, c := range r.answer() {
+				c.Excuse = cmp.Or(c.Excuse, j.excuseOfHarm(ctx, e, c))
+				j.Conditions = append(j.Conditions, c)
 			}
 		}
 		j.keepForAbsence(ctx, e, sum)
 	}
-	j.Conditions = append(j.Conditions, found...)
 }
 
 func (j *judge) step(e *Entry, signal Signal) []*Condition {
 	return Step(e, signal, j.From, j.Known, j.Settings)
 }
 
-// repeats reports whether the condition of a sum has fired while that of one of its parts was open.
-func (c *Condition) repeats(part *Condition) bool {
-	return part.Signal == c.Signal && part.Type != Job && part.Since <= c.Fired && c.Fired <= cmp.Or(part.Until, c.Fired)
-}
-
+// keepForAbsence judges whether an operation hangs. Of other entries it keeps what judgeAbsence needs.
 func (j *judge) keepForAbsence(ctx context.Context, e, sum *Entry) {
 	e.Watched = sum.firstRequest() // later than for the whole environment, so that no candidate is lost
 	found := j.step(e, Absent)
@@ -264,6 +263,7 @@ func (j *judge) keepForAbsence(ctx context.Context, e, sum *Entry) {
 	}
 }
 
+// judgeAbsence judges the services, the jobs and the environment. It comes last, because one can refute another.
 func (j *judge) judgeAbsence(ctx context.Context) {
 	type candidate struct {
 		*Entry
@@ -283,7 +283,7 @@ func (j *judge) judgeAbsence(ctx context.Context) {
 	// The newest are first, in case the time runs out.
 	slices.SortStableFunc(all, func(a, b candidate) int { return cmp.Compare(b.Onset(), a.Onset()) })
 	for _, c := range all {
-		j.checkAbsence(ctx, c.Entry, c.Condition)
+		j.checkAbsence(ctx, c.Entry, c.Condition, j.newcomers)
 	}
 }
 

@@ -32,12 +32,14 @@ type refutation struct {
 	condition *Condition
 	// The minutes [from, onset) are before the absence, and [onset, to) within it.
 	from, onset, to int
-	missing         float64
+	// missing is the requests that a minute lacks, and heirs are the entries that may have them under a new name.
+	missing float64
+	heirs   []*Entry
 }
 
 // checkAbsence adds a condition to the answer, with its excuse if it has one. One that cannot be checked waits.
-func (j *judge) checkAbsence(ctx context.Context, e *Entry, c *Condition) {
-	r := &refutation{judge: j, entry: e, condition: c, onset: e.index(c.Onset())}
+func (j *judge) checkAbsence(ctx context.Context, e *Entry, c *Condition, heirs []*Entry) {
+	r := &refutation{judge: j, entry: e, condition: c, heirs: heirs, onset: e.index(c.Onset())}
 	r.from = max(r.onset-1-comparedMinutes, 0)
 	r.to = min(max(r.onset+thinMinutes, e.index(c.Fired)), e.index(c.Last)+1)
 	if c.isKnown {
@@ -56,7 +58,7 @@ func (j *judge) checkAbsence(ctx context.Context, e *Entry, c *Condition) {
 		j.Unread = cmp.Or(j.Unread, err)
 		c.Excuse = Unconfirmed
 	}
-	if c.Excuse == "" || c.Type != Environment {
+	if c.Excuse == "" || c.Type != Environment { // its services show an excused one
 		j.Conditions = append(j.Conditions, c)
 	}
 }
@@ -104,7 +106,7 @@ func (r *refutation) gain(e *Entry, count func(*Minute) float64) float64 {
 func (r *refutation) byRename(context.Context) (Excuse, error) {
 	c := r.condition
 	var gained float64
-	for _, e := range r.newcomers {
+	for _, e := range r.heirs {
 		isAlike := e.Type == Service || e.Service == c.Service || e.Name == c.Name
 		if e.Type == c.Type && isAlike && e.firstRequest() > r.from {
 			gained += r.during(e, requests)
@@ -199,6 +201,7 @@ func (r *refutation) byNeighbours(ctx context.Context) (Excuse, error) {
 	return r.byOrphans(ctx, callees, calls)
 }
 
+// byOrphans holds if the callees serve more requests than they have callers for. calls is as in byNeighbours.
 func (r *refutation) byOrphans(ctx context.Context, callees []string, calls map[string]*Entry) (Excuse, error) {
 	if len(callees) == 0 {
 		return "", nil

@@ -34,7 +34,7 @@ type mark uint8
 
 const (
 	calm    mark = iota
-	excused      // a rule has held, but had an excuse
+	excused      // a rule has held with an excuse, or for a part of a sum
 	harmed       // a condition was open
 )
 
@@ -44,7 +44,9 @@ type replay struct {
 	Settings
 	signal Signal
 	rule   rule
-	marks  []mark
+	// from is the first minute that the caller asks about. The ones before it are history.
+	from  rollups.Minute
+	marks []mark
 	// known are the caller's conditions that have not begun yet.
 	known []Condition
 	// open is the present condition, and previous the last one that has ended. Both may be nil.
@@ -59,7 +61,11 @@ type replay struct {
 // Step returns the conditions of one signal that are open at some time from a minute on, and the known ones that
 // must be withdrawn. known has the conditions of earlier steps, and holds in their time whatever the counts say now.
 func Step(e *Entry, signal Signal, from rollups.Minute, known []Condition, s Settings) []*Condition {
-	r := &replay{Entry: e, Settings: s.withDefaults(), signal: signal, marks: make([]mark, len(e.Minutes))}
+	return runReplay(e, signal, from, known, s).answer()
+}
+
+func runReplay(e *Entry, signal Signal, from rollups.Minute, known []Condition, s Settings) *replay {
+	r := &replay{Entry: e, Settings: s.withDefaults(), signal: signal, from: from, marks: make([]mark, len(e.Minutes))}
 	switch signal {
 	case Absent:
 		r.rule = absence{r}
@@ -69,6 +75,7 @@ func Step(e *Entry, signal Signal, from rollups.Minute, known []Condition, s Set
 		r.rule = &harmRule{replay: r, born: e.firstRequest()}
 	}
 	r.takeKnown(known)
+	isShown := e.shownByParts(signal)
 	for now := 1; now <= e.running(); now++ {
 		if len(r.known) > 0 && r.known[0].Since < e.minute(now) {
 			r.resume()
@@ -76,27 +83,40 @@ func Step(e *Entry, signal Signal, from rollups.Minute, known []Condition, s Set
 		if e.minute(now) == from {
 			r.doubt()
 		}
-		if r.open == nil {
-			r.fire(now)
-		} else {
+		switch {
+		case r.open != nil:
 			r.follow(now)
+		case isShown[now]:
+			r.mark(now-1, now, excused)
+			r.restart = now
+		default:
+			r.fire(now)
 		}
 	}
 	if r.open != nil {
 		r.found = append(r.found, r.open)
 	}
-	found := slices.DeleteFunc(r.found, func(c *Condition) bool { return !c.IsOpen() && c.Until <= from && !c.Withdrawn })
-	for _, c := range found {
-		r.addFigures(c)
+	return r
+}
+
+// answer returns the conditions that the caller has asked for, with their figures.
+func (r *replay) answer() (asked []*Condition) {
+	for _, c := range r.found {
+		isOver := !c.IsOpen() && c.Until <= r.from && !c.Withdrawn
+		if !isOver && (c.Signal != Absent || !r.lacksHistory(c)) {
+			r.addFigures(c)
+			asked = append(asked, c)
+		}
 	}
-	return found
+	return asked
 }
 
 func (r *replay) takeKnown(known []Condition) {
-	for _, c := range known {
-		if c.Key != r.Key || c.Signal != r.signal || c.Since >= r.minute(r.running()) {
+	for i := range known {
+		if known[i].Key != r.Key || known[i].Signal != r.signal || known[i].Since >= r.minute(r.running()) {
 			continue
 		}
+		c := known[i]
 		c.isKnown = true
 		if c.Signal == Absent && (absence{r}).isFilled(&c) {
 			c.Withdrawn = true
@@ -109,22 +129,45 @@ func (r *replay) takeKnown(known []Condition) {
 	slices.SortFunc(r.known, func(a, b Condition) int { return cmp.Compare(a.Since, b.Since) })
 }
 
-// resume lets the known conditions that have begun take the place of what the replay has found.
+// resume lets the next known condition take the place of what the replay has found.
 func (r *replay) resume() {
-	if r.open != nil && r.open.isKnown {
+	switch {
+	case r.open == nil:
+	case r.open.isKnown:
 		r.end(cmp.Or(r.open.Until, r.known[0].Since))
+	default:
+		r.dropOpen()
 	}
 	r.open = &r.known[0]
 	r.known = r.known[1:]
 }
 
-// doubt makes harm that began before the time in question fire again. The first minutes of a replay have a short
-// baseline, and a condition would freeze it. Each round begins at another minute, so one of them would be unlucky.
+// lacksHistory reports whether a condition began in the first hour of the replay, and the caller does not know it. Its
+// baseline is short, and may be unusual: each round begins at another minute, so every burst is once all that a replay
+// has. The rounds that had the time before it have judged it better. Failures above the floor need no baseline.
+func (r *replay) lacksHistory(c *Condition) bool {
+	start := c.Since
+	if c.Signal == Absent { // one that returns has met the rule again
+		start = c.Onset()
+	}
+	return !c.isKnown && r.index(start) < hour && !c.isAboveFloor()
+}
+
+// doubt makes harm that began before the time in question fire again, unless the caller knows it. It keeps its start if it does.
 func (r *replay) doubt() {
-	if r.open == nil || r.open.isKnown || !r.signal.IsHarm() || r.open.Recovering {
+	c := r.open
+	if c == nil || c.isKnown || !r.signal.IsHarm() || c.Recovering && !r.lacksHistory(c) {
 		return
 	}
-	r.doubted = r.open
+	r.doubted = c
+	r.dropOpen()
+}
+
+// dropOpen forgets the open condition. If it lacks history, its minutes may be the normal ones.
+func (r *replay) dropOpen() {
+	if r.lacksHistory(r.open) {
+		clear(r.marks[r.index(r.open.Since):])
+	}
 	r.open = nil
 }
 
@@ -187,7 +230,7 @@ func (r *replay) endIfOver(now int) {
 	c := r.open
 	at := r.minute(now)
 	switch {
-	case r.Partial:
+	case r.Partial && (c.isKnown || c.Last >= r.from): // older harm must not come back as news
 	case now-r.index(c.Fired) >= c.Hold && r.rule.isClear(c, now):
 		r.end(at)
 	case at >= c.Since+day && !c.isAboveFloor():
@@ -197,9 +240,10 @@ func (r *replay) endIfOver(now int) {
 	}
 }
 
+// isNormal reports whether the minutes of a condition belong to later baselines.
 func (c *Condition) isNormal() bool { return c.Expired || c.Dismissed }
 
-// isAboveFloor reports whether no baseline could excuse a condition.
+// isAboveFloor reports whether no baseline could excuse a condition. The share of a fifth may fall short by chance.
 func (c *Condition) isAboveFloor() bool {
 	return c.Signal == Failed && c.Share >= 1.5*maxUsualFailures
 }
@@ -228,7 +272,7 @@ func (c *Condition) noteHarm(onset, last rollups.Minute) {
 	c.Recovering = false
 }
 
-// lastMinutes returns a count of up to n minutes from a minute up to another that have at most a mark, the newest first.
+// lastMinutes returns a count for each of the last n minutes in [from, to) whose mark is at most some mark, the newest first.
 func (r *replay) lastMinutes(n, from, to int, most mark, count func(*Minute) float64) (counts []float64) {
 	for i := to - 1; i >= from && len(counts) < n; i-- {
 		if r.marks[i] <= most {

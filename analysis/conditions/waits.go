@@ -34,6 +34,9 @@ func (j *judge) judgeQueues(ctx context.Context) {
 	r := rollups.Request{Subject: rollups.Edges, From: j.first, To: j.To + 1, Step: 1, By: byEnds}
 	for _, k := range keys {
 		r.Services = append(append(r.Services, k.Service), j.survey.producers[k.Name]...)
+		for _, n := range j.survey.consumers[k.Name] {
+			r.Services = append(r.Services, n.Name)
+		}
 	}
 	slices.Sort(r.Services)
 	r.Services = slices.Compact(r.Services)
@@ -43,12 +46,8 @@ func (j *judge) judgeQueues(ctx context.Context) {
 		return
 	}
 	for _, k := range keys {
-		e := j.newEntry(k)
-		e.Watched = j.environment.firstRequest()
-		e.addMessages(edges)
-		for _, c := range j.step(e, Absent) {
-			j.checkAbsence(ctx, e, c)
-		}
+		e := j.queueOf(k, edges)
+		j.judgeStuck(ctx, e, edges)
 		if err := j.readWaits(ctx, e); err != nil {
 			j.Unread = cmp.Or(j.Unread, err)
 			e.Partial = true
@@ -62,7 +61,8 @@ func (j *judge) suspectedQueues() []Key {
 	backlogs := map[Key]float64{}
 	for n, sv := range j.survey.services {
 		for queue, taken := range sv.takes {
-			if minutes := backlogOf(j.survey.sent[queue], taken, int(j.From-j.survey.first)/surveyStep); minutes >= minWait/2/60.0 {
+			minutes := backlogOf(j.survey.sent[queue], taken, int(j.From-j.survey.first)/surveyStep)
+			if 60*minutes >= minWait/2 {
 				backlogs[Key{Queue, n.Name, n.Namespace, queue}] = minutes
 			}
 		}
@@ -97,8 +97,27 @@ func backlogOf(sent, taken steps, from int) (most float64) {
 	return most
 }
 
-// addMessages counts what goes into the queue of an entry, and what its service takes.
-func (e *Entry) addMessages(edges []rollups.Series) {
+// judgeStuck judges the absence of a consumer. Another service that begins to take from its queue may be itself, renamed.
+func (j *judge) judgeStuck(ctx context.Context, e *Entry, edges []rollups.Series) {
+	found := j.step(e, Absent)
+	if len(found) == 0 {
+		return
+	}
+	var others []*Entry
+	for _, n := range j.survey.consumers[e.Name] {
+		if n != e.node() && len(others) < maxKept {
+			others = append(others, j.queueOf(Key{Queue, n.Name, n.Namespace, e.Name}, edges))
+		}
+	}
+	for _, c := range found {
+		j.checkAbsence(ctx, e, c, others)
+	}
+}
+
+// queueOf counts what goes into the queue of a key, and what its service takes.
+func (j *judge) queueOf(k Key, edges []rollups.Series) *Entry {
+	e := j.newEntry(k)
+	e.Watched = j.environment.firstRequest()
 	queue := rollups.Node{Name: e.Name, Kind: rollups.Queue}
 	for i := range edges {
 		switch s := &edges[i]; {
@@ -111,6 +130,7 @@ func (e *Entry) addMessages(edges []rollups.Series) {
 			}
 		}
 	}
+	return e
 }
 
 // readWaits sets Minute.Wait from a sample of the messages that a consumer has taken.
