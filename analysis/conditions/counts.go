@@ -50,6 +50,13 @@ type discount struct {
 	harm, requests float64
 }
 
+// with returns the entry with a discount in the minutes [from, to).
+func (e *Entry) with(d *discount, from, to int) *Entry {
+	discounted := *e
+	discounted.discount = &discount{from: from, to: to, harm: d.harm, requests: d.requests}
+	return &discounted
+}
+
 func (e *Entry) running() int                { return len(e.Minutes) - 1 }
 func (e *Entry) index(m rollups.Minute) int  { return int(m) - int(e.First) }
 func (e *Entry) minute(i int) rollups.Minute { return rollups.Minute(int(e.First) + i) }

@@ -25,6 +25,8 @@ const (
 	checkedMinutes = 10
 	// A customer is discounted if it has customerShare of the harm, and twice its usual share of the requests.
 	customerShare = 0.5
+	// maxRechecks limits the known conditions whose traces are read.
+	maxRechecks = 5
 )
 
 // harmCheck has the minutes [from, to) of a condition whose traces are read, and a sample of its harmed requests in them.
@@ -33,30 +35,63 @@ type harmCheck struct {
 	entry     *Entry
 	condition *Condition
 	from, to  int
+	during    Figure
 	harmed    []traceql.TraceMatch
+}
+
+// newHarmCheck samples up to some last minutes of a condition. It returns nil if it finds no trace, or cannot read any.
+func (j *judge) newHarmCheck(ctx context.Context, e *Entry, c *Condition, minutes int) *harmCheck {
+	h := &harmCheck{judge: j, entry: e, condition: c, to: e.index(c.Last) + 1}
+	h.from = max(e.index(c.Onset()), h.to-minutes, 0)
+	h.during = c.During(e.minute(h.from), e.minute(h.to))
+	stored := h.during.Harmed / h.during.Requests * e.sum(h.from, h.to, storedRequests)
+	var err error
+	query := j.requestsOf(c.Key, j.harmedBy(c)) + " | select(kind, resource.service.name, span:parentID, " + semconv.Fields(semconv.MessageID) + ")"
+	if h.harmed, err = j.sample(ctx, query, h.within(h.from, h.to), sampledTraces, stored); err != nil || len(h.harmed) == 0 {
+		return nil
+	}
+	return h
 }
 
 // excuseOfHarm returns what the traces of a new condition show, or "". One that cannot be checked fires.
 func (j *judge) excuseOfHarm(ctx context.Context, e *Entry, c *Condition) Excuse {
-	if c.isKnown || c.Excuse != "" || c.Type == Job || !j.mayCheck() {
+	if c.Type == Job || !j.mayCheck() {
 		return ""
 	}
-	h := &harmCheck{judge: j, entry: e, condition: c, to: e.index(c.Last) + 1}
-	h.from = max(e.index(c.Onset()), h.to-checkedMinutes, 0)
-	during := c.During(e.minute(h.from), e.minute(h.to))
-	stored := during.Harmed / during.Requests * e.sum(h.from, h.to, storedRequests)
-	var err error
-	query := j.requestsOf(c.Key, j.harmedBy(c)) + " | select(kind, resource.service.name, span:parentID, " + semconv.Fields(semconv.MessageID) + ")"
-	if h.harmed, err = j.sample(ctx, query, h.within(h.from, h.to), sampledTraces, stored); err != nil || len(h.harmed) == 0 {
-		return ""
-	}
-	switch {
+	switch h := j.newHarmCheck(ctx, e, c, checkedMinutes); {
+	case h == nil:
 	case h.isExcusedBy(h.withoutMadeGood(ctx)):
 		return MadeGood
-	case h.isExcusedBy(h.withoutCustomer(ctx, during)):
+	case h.isExcusedBy(h.withoutCustomer(ctx)):
 		return OneCustomer
 	}
 	return ""
+}
+
+// endIfMadeGood gives a known condition its all-clear if retries now make its failures good. An entry may always have
+// many such failures, and its counts alone would then never end a page.
+func (j *judge) endIfMadeGood(ctx context.Context, e *Entry, c *Condition) {
+	minutes := max(checkedMinutes, c.Hold)
+	hasLasted := c.Last < j.To && e.index(c.Last) >= max(e.index(c.Onset()), 0)+2*minutes
+	if c.Signal != Failed || c.Type == Job || !c.IsFiring() || !hasLasted || e.Partial || j.rechecks == maxRechecks {
+		return
+	}
+	j.rechecks++
+	h := j.newHarmCheck(ctx, e, c, minutes)
+	if h == nil {
+		return
+	}
+	d := h.withoutMadeGood(ctx)
+	if d == nil {
+		return
+	}
+	rest := *c
+	rest.Last = e.minute(h.from - 1)
+	rule := &harmRule{replay: &replay{Entry: e.with(d, h.from, h.to), Settings: j.Settings, signal: Failed}}
+	if rule.isClear(&rest, h.to) {
+		c.Recovering = true
+		c.Until = j.To
+	}
 }
 
 func (h *harmCheck) within(from, to int) storage.TimeRange {
@@ -75,11 +110,8 @@ func (h *harmCheck) isExcusedBy(d *discount) bool {
 		return false
 	}
 	c := h.condition
-	d.from = h.entry.index(c.Since) - 1
-	d.to = h.to + 1
-	discounted := *h.entry
-	discounted.discount = d
-	return !slices.ContainsFunc(h.step(&discounted, c.Signal), func(rest *Condition) bool {
+	discounted := h.entry.with(d, h.entry.index(c.Since)-1, h.to+1)
+	return !slices.ContainsFunc(h.step(discounted, c.Signal), func(rest *Condition) bool {
 		overlaps := rest.Since <= c.Last && rest.Last >= c.Since
 		return rest.Excuse == "" && !rest.isKnown && overlaps && (rest.IsOpen() || !c.IsOpen())
 	})
@@ -138,7 +170,7 @@ type customer struct{ attribute, value string }
 
 // withoutCustomer scales the requests of one customer down to its usual share. So a regular customer who fails still
 // fires, even if it retries. It returns nil if no customer stands out.
-func (h *harmCheck) withoutCustomer(ctx context.Context, during Figure) *discount {
+func (h *harmCheck) withoutCustomer(ctx context.Context) *discount {
 	ofHarm := h.sharesIn(ctx, h.harmed, h.from, h.to)
 	maps.DeleteFunc(ofHarm, func(_ customer, share float64) bool { return share < customerShare })
 	if len(ofHarm) == 0 {
@@ -161,7 +193,7 @@ func (h *harmCheck) withoutCustomer(ctx context.Context, during Figure) *discoun
 			continue
 		}
 		kept := usual[c] * (1 - share) / (share * (1 - usual[c]))
-		ofRequests := max(share, ofHarm[c]*during.Harmed/during.Requests)
+		ofRequests := max(share, ofHarm[c]*h.during.Harmed/h.during.Requests)
 		d := &discount{harm: max(1-(1-kept)*ofHarm[c], 0), requests: max(1-(1-kept)*ofRequests, 0)}
 		if best == nil || d.harm < best.harm {
 			best = d

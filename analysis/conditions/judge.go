@@ -83,7 +83,7 @@ type judge struct {
 	// judged last, with environment, which is the sum of all entries.
 	absent, newcomers []*Entry
 	environment       *Entry
-	checks            int
+	checks, rechecks  int
 }
 
 // Judge answers a request. It fails only if it cannot tell which entries there are.
@@ -225,7 +225,11 @@ func (j *judge) judgeService(ctx context.Context, entries []*Entry) {
 				sum.ofParts = append(sum.ofParts, r.found...)
 			}
 			for _, c := range r.answer() {
-				c.Excuse = cmp.Or(c.Excuse, j.excuseOfHarm(ctx, e, c))
+				if c.isKnown {
+					j.endIfMadeGood(ctx, e, c)
+				} else if c.Excuse == "" {
+					c.Excuse = j.excuseOfHarm(ctx, e, c)
+				}
 				j.Conditions = append(j.Conditions, c)
 			}
 		}

@@ -32,7 +32,7 @@ func pagesOfService(t *testing.T, minutes int, operations map[string]func(minute
 	}
 	all = append(all, sum)
 	for now := hour; now < minutes; now++ {
-		j := &judge{Request: Request{To: sum.minute(now), Known: known}, first: origin, checks: maxChecks}
+		j := &judge{Request: Request{To: sum.minute(now), Known: known}, first: origin, checks: maxChecks, rechecks: maxRechecks}
 		j.environment = j.newEntry(Key{Type: Environment})
 		entries := slices.Clone(all)
 		for i, e := range all {
