@@ -246,6 +246,9 @@ func (fl *fleet) unshownSteps(c *conditions.Condition, episodes []*episode) (fro
 			least = explainedMinutes
 		}
 	}
+	if least > 1 {
+		from = int(afterPause(c, fl.line.minute(from)) - fl.line.first)
+	}
 	return from, to, to-from >= least
 }
 

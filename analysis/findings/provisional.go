@@ -256,8 +256,24 @@ func (f *finder) unexplainedFrom(c *conditions.Condition, groups []*group) (from
 			explained = max(explained, rollups.Of(time.UnixMilli(k.Until)))
 		}
 	}
-	from = max(c.Onset(), explained)
-	return from, explained == 0 || from+explainedMinutes <= c.Last+1
+	if explained == 0 {
+		return c.Onset(), true
+	}
+	from = afterPause(c, max(c.Onset(), explained))
+	return from, from+explainedMinutes <= c.Last+1
+}
+
+// afterPause returns the first minute from another on that has a fair part of the harm since then. The hold of a condition
+// spans the pause between two faults.
+func afterPause(c *conditions.Condition, from rollups.Minute) rollups.Minute {
+	if from > c.Last || !c.Signal.IsHarm() {
+		return from
+	}
+	perMinute := c.During(from, c.Last+1).Added / float64(c.Last+1-from)
+	for from < c.Last && c.During(from, from+1).Added < explainedShare*perMinute {
+		from++
+	}
+	return from
 }
 
 // explainsUntil returns the first minute of a condition that a group does not explain. A consumer may still catch up
