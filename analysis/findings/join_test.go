@@ -397,9 +397,12 @@ func TestOneCustomersAddedRequests(t *testing.T) {
 		"only the proxy names the customer": {whyMinor: "one_customer", root: added(proxied(func(c string) any { return c }))},
 		"in an array of one":                {whyMinor: "one_customer", root: added(proxied(func(c string) any { return []any{c} }))},
 		"an attribute of the setting":       {whyMinor: "one_customer", customers: []string{"shop.account"}, root: added(failed("shop.account"))},
-		"any other attribute":               {pages: outage, root: added(failed("shop.account"))},
-		"a regular customer fails":          {pages: outage, root: regular(1)},
-		"and tries five times":              {pages: outage, root: regular(5)},
+		"a large customer adds them": {whyMinor: "one_customer", root: func(m, i int) *step {
+			return pick(i < 20 || m >= -6, failed("customer.id")(fmt.Sprint("c", min(i, 15)), i >= 20), nil)
+		}},
+		"any other attribute":      {pages: outage, root: added(failed("shop.account"))},
+		"a regular customer fails": {pages: outage, root: regular(1)},
+		"and tries five times":     {pages: outage, root: regular(5)},
 	})
 }
 

@@ -60,7 +60,11 @@ func TestLargeFleetIsScreened(t *testing.T) {
 	}
 	source := &pointCounter{Counter: w.querier}
 	r := Request{Start: now.Add(-time.Hour), End: now}
-	r.Judged = Judge(t.Context(), w.querier, tenant.Single, r) // no entry may be screened out of that
+	r.Judged = Judge(t.Context(), source, tenant.Single, r)
+	if source.points > 2*minutes*minScreenedServices { // no entry may be screened out, but each is read once
+		t.Errorf("judging has read %d points", source.points)
+	}
+	source.points = 0
 	if _, err := Find(t.Context(), source, tenant.Single, r); err != nil || source.points > minutes*minScreenedServices/3 {
 		t.Errorf("%d points were read: %v", source.points, err)
 	}
