@@ -282,12 +282,13 @@ func (r *replay) lastMinutes(n, from, to int, most mark, count func(*Minute) flo
 	return counts
 }
 
-// earlierBaseline returns that of the previous condition, for an entry that has had no calm time since. It may be nil.
+// earlierBaseline returns that of the latest condition, for an entry that has had no calm time since. It may be nil.
 func (r *replay) earlierBaseline() *Baseline {
-	if r.previous == nil || r.previous.isNormal() {
+	latest := cmp.Or(r.open, r.previous)
+	if latest == nil || latest.isNormal() {
 		return nil
 	}
-	return &r.previous.Usual
+	return &latest.Usual
 }
 
 func (r *replay) addFigures(c *Condition) {

@@ -216,3 +216,16 @@ func TestUnreadMinutesReviveNoOldFault(t *testing.T) {
 		t.Errorf("%+v", found[0])
 	}
 }
+
+func TestLongAbsenceReturnsWithinItsHold(t *testing.T) {
+	const back = hour + History + hour
+	all := countsOf(rand.New(rand.NewPCG(1, 1)), Key{Type: Service}, back+20, 1, func(minute int) shape {
+		if minute < hour || minute == back {
+			return shape{perMinute: 100}
+		}
+		return shape{}
+	})
+	if known := rounds(t, all, Absent, hour); len(known) != 1 || !known[0].IsFiring() {
+		t.Errorf("%+v", known)
+	}
+}
