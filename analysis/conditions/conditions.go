@@ -82,6 +82,7 @@ type Excuse string
 
 // The excuses.
 const (
+	Brief       Excuse = "brief"          // it is too small to wake anybody
 	OneCustomer Excuse = "one_customer"   // one customer's added requests have the harm
 	MadeGood    Excuse = "made_good"      // a later attempt or a fallback has succeeded
 	OnTop       Excuse = "on_top"         // the refused requests take no successful ones away

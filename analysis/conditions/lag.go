@@ -9,6 +9,8 @@ const (
 	// A lag fires once the shortest wait exceeds minWait seconds, and then grows by minWaitGrowth.
 	minWait       = 60
 	minWaitGrowth = 10
+	// Waits above minShownWait seconds are reported, although they wake nobody.
+	minShownWait = 5
 	// The waits of a queue that was not prompt before may always vary. They must rise for risingMinutes in a row.
 	risingMinutes = 8
 )
@@ -17,13 +19,25 @@ const (
 type lag struct{ *replay }
 
 func (l lag) fire(restart, now int) *Condition {
+	if c := l.above(minWait, restart, now); c != nil {
+		return c
+	}
+	c := l.above(minShownWait, restart, now)
+	if c != nil {
+		c.Excuse = Brief
+	}
+	return c
+}
+
+// above returns the condition if the waits have come to exceed some seconds.
+func (l lag) above(long float64, restart, now int) *Condition {
 	wait := l.Minutes[now-1].Wait
-	if wait <= minWait {
+	if wait <= long {
 		return nil
 	}
 	var first int
 	var waits []float64 // the long ones since the last short one
-	for i := now - 1; i >= restart && (l.Minutes[i].Wait == 0 || l.Minutes[i].Wait > minWait); i-- {
+	for i := now - 1; i >= restart && (l.Minutes[i].Wait == 0 || l.Minutes[i].Wait > long); i-- {
 		if l.Minutes[i].Wait > 0 {
 			first = i
 			waits = append(waits, l.Minutes[i].Wait)
@@ -36,7 +50,7 @@ func (l lag) fire(restart, now int) *Condition {
 	// The message that has waited so long was sent some minutes before.
 	c := &Condition{Since: l.minute(max(first-int(waits[0]/60), restart))}
 	// A few messages may all be scheduled ones.
-	hasBegun := l.wasPrompt(first) && l.sum(first, now, storedRequests) >= minUntaken
+	hasBegun := l.wasPrompt(long, first) && l.sum(first, now, storedRequests) >= minUntaken
 	switch {
 	case hasBegun && rises(busyMinutes), len(waits) >= risingMinutes && rises(risingMinutes):
 	case hasBegun:
@@ -47,14 +61,14 @@ func (l lag) fire(restart, now int) *Condition {
 	return c
 }
 
-// wasPrompt reports whether most waits before a minute were short, outside of earlier conditions.
-func (l lag) wasPrompt(before int) bool {
+// wasPrompt reports whether most waits before a minute were within some seconds, outside of earlier conditions.
+func (l lag) wasPrompt(limit float64, before int) bool {
 	var short, long int
 	for i := range before {
 		switch wait := l.Minutes[i].Wait; {
-		case wait > minWait && l.marks[i] == calm:
+		case wait > limit && l.marks[i] == calm:
 			long++
-		case wait > 0 && wait <= minWait:
+		case wait > 0 && wait <= limit:
 			short++
 		}
 	}

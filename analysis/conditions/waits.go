@@ -62,7 +62,7 @@ func (j *judge) suspectedQueues() []Key {
 	for n, sv := range j.survey.services {
 		for queue, taken := range sv.takes {
 			minutes := backlogOf(j.survey.sent[queue], taken, int(j.From-j.survey.first)/surveyStep)
-			if 60*minutes >= minWait/2 {
+			if 60*minutes >= minShownWait {
 				backlogs[Key{Queue, n.Name, n.Namespace, queue}] = minutes
 			}
 		}

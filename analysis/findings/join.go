@@ -77,7 +77,7 @@ func (f *finder) useJudgement(ctx context.Context, j *Judgement) {
 func (f *finder) noteUnjudged(ctx context.Context, j *Judgement) {
 	f.addCompleteness(&j.Completeness)
 	if j.Unread != nil {
-		f.Lacks.Add(NewLack(LackCheckFailed, "the harm at some entries was not judged, so incidents may be too minor").Because(Reason(ctx, j.Unread)))
+		f.Lacks.Add(NewLack(LackCheckFailed, "the impact at some entries was not judged, so incidents may be too minor").Because(Reason(ctx, j.Unread)))
 	}
 }
 

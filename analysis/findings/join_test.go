@@ -259,6 +259,9 @@ func TestLagIsReadFromWaits(t *testing.T) {
 		"more and more jobs are scheduled for later": {root: func(m, i int) *step {
 			return queued(pick(i%4 == 0, consumer("worker", time.Second), consumer("worker", time.Duration(max(m+15, 0))*time.Minute)))
 		}},
+		"waits of 20 seconds": {whyMinor: "brief", root: func(m, _ int) *step {
+			return queued(consumer("worker", pick(m >= -4, 20*time.Second, time.Millisecond)))
+		}},
 		"the consumer's clock goes wrong": {whyMinor: "steady_wait", root: func(m, _ int) *step {
 			return queued(consumer("worker", pick(m >= -10, 2*time.Minute, time.Second)))
 		}},

@@ -31,19 +31,18 @@ type WhyMinor struct {
 
 // The reasons that are no excuse of a condition.
 const (
-	brief     conditions.Excuse = "brief"
 	noHarm    conditions.Excuse = "no_harm"
 	notJudged conditions.Excuse = "not_judged"
 )
 
 var excuseTexts = map[conditions.Excuse]string{
-	brief:                  "The harm to requests, messages and jobs is too brief or too small to wake anybody.",
-	noHarm:                 "No lasting harm shows where requests, messages and jobs enter.",
-	notJudged:              "The harm at the entries could not be read.",
-	conditions.OneCustomer: "The harm is to the added requests of one customer, and the others are served as usual.",
+	conditions.Brief:       "The impact on requests, messages and jobs is too brief or too small to wake anybody.",
+	noHarm:                 "No lasting impact shows where requests, messages and jobs enter.",
+	notJudged:              "The impact at the entries could not be read.",
+	conditions.OneCustomer: "The impact is on the added requests of one customer, and the others are served as usual.",
 	conditions.MadeGood:    "A later attempt or a fallback makes up for the failures.",
 	conditions.OnTop:       "The refused requests come on top of the usual ones, which still succeed.",
-	conditions.Sampler:     "The number of harmed requests has not risen, but only their share.",
+	conditions.Sampler:     "The number of affected requests has not risen, but only their share.",
 	conditions.SteadyWait:  "The wait does not grow, as with scheduled messages or a wrong clock.",
 	conditions.LostSpans:   "Other spans show that the requests go on, so look at the exporter and the Collector.",
 	conditions.Renamed:     "A new service or job has taken over the requests.",
@@ -72,9 +71,9 @@ func (f *finder) whyMinor(g *group) *WhyMinor {
 	case lead.stillCalled:
 		return why(conditions.LostSpans)
 	case g.noticed && !lead.isCount():
-		return why(brief)
+		return why(conditions.Brief)
 	case lead.isFall() && g.isAtEntryPoint(lead):
-		return why(brief)
+		return why(conditions.Brief)
 	}
 	return why(noHarm)
 }

@@ -182,6 +182,7 @@ func (r *record) reduce(why Reason) {
 	}
 	if why != Restricted { // the harmed requests may be those of other namespaces
 		r.Finding.Harm = f.Harm
+		r.Finding.WhyMinor = f.WhyMinor
 		r.Finding.OtherEnvironments = f.OtherEnvironments
 		r.Finding.OwnNamespace = shortName(f.OwnNamespace)
 		r.Finding.DependencyNamespace = shortName(f.DependencyNamespace)
