@@ -101,7 +101,8 @@ func (c comparison) change(calls []float64) (more, variance float64) {
 	usual := calls[c.usualFrom:c.usualTo]
 	var swings float64
 	for i := 1; i < len(usual); i++ {
-		swings += math.Pow(usual[i]-usual[i-1], 2) / float64(2*(len(usual)-1))
+		swing := usual[i] - usual[i-1]
+		swings += swing * swing / float64(2*(len(usual)-1))
 	}
 	n := float64(c.to - c.from)
 	return n * (mean(calls[c.from:c.to]) - mean(usual)), max(mean(usual), swings) * n * (1 + n/float64(len(usual)))
