@@ -3,6 +3,7 @@ package incidents
 import (
 	"cmp"
 	"encoding/json"
+	"maps"
 	"slices"
 	"time"
 
@@ -71,6 +72,19 @@ func (r *record) addConditions(more []conditions.Condition) {
 	r.Conditions = r.Conditions[:min(len(r.Conditions), maxConditions)]
 }
 
+// addEntries adds the services of an incident's conditions to its namespaces, because a review ends the page for all of
+// them. earlier has the namespaces that it had before.
+func (r *record) addEntries(o *observation, earlier map[string][]string) {
+	all := map[string][]string{}
+	for _, c := range r.Conditions {
+		if c.Service != "" {
+			all[c.Service] = o.namespacesOf(c.Service, r.Finding, earlier[c.Service])
+		}
+	}
+	maps.Copy(all, r.Namespaces)
+	r.Namespaces = all
+}
+
 // updateConditions gives the stored conditions their present forms. An incident whose missing spans have arrived is a
 // false alarm. A condition whose environment is no longer examined ends.
 func (s *state) updateConditions(o *observation) {
@@ -110,6 +124,21 @@ func (r *record) endConditions() {
 	}
 	if r.Outcome == Displaced { // its harm goes on, and must be found again
 		r.Conditions = nil
+	}
+}
+
+// eraseConditions removes those with a name that is not known. An incident without conditions would page, so one whose
+// alert does not fire keeps the times of one, as if it had ended.
+func (r *record) eraseConditions(known func(name string) bool) {
+	if len(r.Conditions) == 0 {
+		return
+	}
+	worst := r.Conditions[0]
+	r.Conditions = slices.DeleteFunc(r.Conditions, func(c conditions.Condition) bool {
+		return !known(c.Service) || !known(c.Namespace) || !known(c.Name) || !known(c.Environment)
+	})
+	if len(r.Conditions) == 0 && r.isOpen() && !r.isFiring() {
+		r.Conditions = []conditions.Condition{{Signal: worst.Signal, Since: worst.Since, Last: worst.Last, Fired: worst.Fired, Until: worst.Last + 1}}
 	}
 }
 
@@ -164,13 +193,13 @@ func (r *record) holds(c conditions.Condition) bool {
 
 // absorbs gives a provisional finding that continues no incident to one that has a part of its harm, and reports whether
 // there is one. An incident can have the conditions of several services, and each gets a finding while none is explained.
-func (s *state) absorbs(f *findings.Finding, at int64) bool {
+func (s *state) absorbs(f *findings.Finding, o *observation) bool {
 	if !f.Provisional {
 		return false
 	}
-	r := s.find(func(r *record) bool { return r.sharesCondition(f) && r.continuesAs(f, at) })
+	r := s.find(func(r *record) bool { return r.sharesCondition(f) && r.continuesAs(f, o.at.UnixMilli()) })
 	if r != nil {
-		r.takeHarmOf(f)
+		r.takeHarmOf(f, o)
 	}
 	return r != nil
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/oklog/ulid/v2"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
+	"github.com/clewtrace/clew/analysis/conditions"
 	"github.com/clewtrace/clew/analysis/findings"
 	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/query/traceql"
@@ -64,6 +65,16 @@ func TestAlertEndsAtTheAllClear(t *testing.T) {
 		if r := p.only(); minuteOf(r.Until) != 38 || r.Finding.Severity != findings.Critical || r.hasOpenCondition() {
 			t.Errorf("in the end: %+v", r)
 		}
+	})
+}
+
+// No request can show a recovery.
+func TestAlertOfARemovedRouteEndsAfterAnHour(t *testing.T) {
+	inPagedShop(t, func(t *testing.T, p *pagedShop) {
+		p.routes("pay", []string{"GET /a", "GET /b"}, 0, 100, 0, 0)
+		p.routes("pay", []string{"GET /new"}, 30, 36, 30, 36)
+		p.until(94, "firing pay")
+		p.until(98, "resolved pay")
 	})
 }
 
@@ -199,6 +210,25 @@ func TestDeletionStripsConditionsAndKeepsTheAlert(t *testing.T) {
 			}
 		}
 		p.until(58, "resolved pay")
+	})
+}
+
+func TestDeletionAfterTheAllClearPagesNobodyAgain(t *testing.T) {
+	inPagedShop(t, func(t *testing.T, p *pagedShop) {
+		p.routes("pay", []string{"GET /kept"}, 0, 60, 0, 0)
+		p.routes("pay", []string{"GET /secret"}, 0, 60, 30, 36)
+		p.until(41, "firing pay", "resolved pay")
+		if !p.only().isOpen() {
+			t.Fatal("the incident has ended with its alert")
+		}
+		p.empty()
+		p.routes("pay", []string{"GET /kept"}, 0, 60, 0, 0)
+		p.stones = []Tombstone{{Seq: 1, ID: ulid.Make()}}
+		p.roundAt(41.5)
+		p.until(50)
+		if text, _ := json.Marshal(p.stored()); strings.Contains(string(text), "secret") {
+			t.Errorf("the state is %s", text)
+		}
 	})
 }
 
@@ -470,5 +500,26 @@ func TestRestrictedUserGetsNothingOfAHiddenEntry(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// Whoever dismisses an incident ends the page for all its entries.
+func TestIncidentHasTheNamespacesOfAllItsEntries(t *testing.T) {
+	o := &observation{namespaces: map[string][]string{"s1": {"mine"}, "web": {"theirs"}}}
+	own := new(outage("s1"))
+	atWeb := new(outage("s1"))
+	atWeb.Conditions = []conditions.Condition{{Key: conditions.Key{Type: conditions.Service, Service: "web"}, Signal: conditions.Failed}}
+	for name, steps := range map[string]func(*record){
+		"it takes only the harm of a finding": func(r *record) { r.takeHarmOf(atWeb, o) },
+		"a later finding lacks the entry": func(r *record) {
+			r.replace(atWeb, o)
+			r.replace(own, o)
+		},
+	} {
+		r := new(state).add(own, o)
+		steps(r)
+		if !r.restrict(redact.Parse("mine")) || r.Reduced != Restricted {
+			t.Errorf("%s: the namespaces are %v", name, r.Namespaces)
+		}
 	}
 }

@@ -12,7 +12,6 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
-	"github.com/clewtrace/clew/analysis/conditions"
 	"github.com/clewtrace/clew/analysis/findings"
 	"github.com/clewtrace/clew/cluster/duty"
 	"github.com/clewtrace/clew/frontend"
@@ -111,9 +110,7 @@ func (k *Keeper) erase(ctx context.Context, id tenant.ID, s *state, stones []Tom
 			return !known(service) || slices.ContainsFunc(in, func(name string) bool { return !known(name) })
 		})
 		maps.DeleteFunc(r.Sidecars, func(name, _ string) bool { return !known(name) })
-		r.Conditions = slices.DeleteFunc(r.Conditions, func(c conditions.Condition) bool {
-			return !known(c.Service) || !known(c.Namespace) || !known(c.Name) || !known(c.Environment)
-		})
+		r.eraseConditions(known)
 		r.eraseLabels(known)
 	}
 	return err

@@ -26,7 +26,7 @@ func (s *state) follow(current map[*record]*findings.Finding, o *observation) (t
 		r.Retracted = r.Retracted && r.isFalseAlarm()
 		r.Finding.Environment = f.Environment // see mayBeIn
 		if r.isBetterThan(f) {
-			r.takeHarmOf(f)
+			r.takeHarmOf(f, o)
 			continue
 		}
 		next := withSeverity(f.From(s.startOf(r, f, o.at.UnixMilli())), r.Finding.Severity)
@@ -48,8 +48,9 @@ func (s *state) follow(current map[*record]*findings.Finding, o *observation) (t
 }
 
 // takeHarmOf gives an incident the conditions and the severity of a finding, but not its text.
-func (r *record) takeHarmOf(f *findings.Finding) {
+func (r *record) takeHarmOf(f *findings.Finding, o *observation) {
 	r.addConditions(f.Conditions)
+	r.addEntries(o, r.Namespaces)
 	r.Finding = withSeverity(r.Finding, f.Severity)
 	r.Standing = &r.Finding.Standing
 }

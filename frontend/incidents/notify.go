@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clewtrace/clew/analysis/findings"
 	"github.com/clewtrace/clew/notify"
 	"github.com/clewtrace/clew/notify/receivers"
 )
@@ -59,7 +60,8 @@ func (w *worker) alertOf(s *state, r *record, stored storedAlert) Alert {
 	a.ServiceNamespace, a.DependencyNamespace = serviceNamespaces(r.Finding, stored.Labels)
 	f := s.withSpells(r)
 	a.Annotations = map[string]string{"summary": f.Title, "description": cmp.Or(f.Summary, f.Title), "link": a.GeneratorURL, "severity": string(f.Severity)}
-	if why := f.WhyMinor; why != nil && !strings.Contains(f.Summary, why.Text) {
+	isMinor := stored.Labels[receivers.SeverityLabel] == string(findings.Minor) // a page can go on through a minor return
+	if why := f.WhyMinor; isMinor && why != nil && !strings.Contains(f.Summary, why.Text) {
 		a.Annotations["description"] += " Why it is minor: " + why.Text
 	}
 	if stored.End == 0 {

@@ -256,7 +256,7 @@ func (s *state) merge(a *observed, late []findings.Period) (measured map[*record
 	}
 	measured = s.follow(current, o)
 	for _, f := range others {
-		if s.absorbs(f, a.at.UnixMilli()) {
+		if s.absorbs(f, o) {
 			continue
 		}
 		r := s.add(f, o)

@@ -106,6 +106,9 @@ func (r *record) listed() Incident {
 	if r.worst != "" {
 		i.Finding = r.Finding.Copy()
 		i.Finding.Severity = r.worst
+		if r.worst != findings.Minor {
+			i.Finding.WhyMinor = nil
+		}
 	}
 	i.Finding = withAlertEnvironment(i.Finding, alertEnvironment(i.Finding))
 	return i

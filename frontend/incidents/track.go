@@ -64,7 +64,7 @@ func (s *state) track(o *observation, resolveAfter time.Duration) {
 	s.follow(current, o)
 	listsort.Stable(others, worstFirst)
 	for _, f := range others {
-		if s.absorbs(f, now) {
+		if s.absorbs(f, o) {
 			continue
 		}
 		own := f.From(s.startOfNew(f, current))
@@ -274,6 +274,7 @@ func (r *record) replace(f *findings.Finding, o *observation) {
 	r.Standing, r.Hourly, r.OngoingTitle = &r.Finding.Standing, f.Hourly, f.OngoingTitle
 	r.Provisional = f.Provisional
 	r.addConditions(f.Conditions)
+	r.addEntries(o, earlier)
 	r.Seen, r.Lasted = o.at.UnixMilli(), cmp.Or(f.Until, o.at.UnixMilli())
 	r.Reduced, r.Recompute = "", false
 	r.Counts = nil
