@@ -433,3 +433,58 @@ func TestFailuresThatAreMadeGood(t *testing.T) {
 		}},
 	})
 }
+
+// The stops of earlier days are too far from this time for the detector to ignore it.
+func TestStopOfEarlierDaysIsMinor(t *testing.T) {
+	for days, want := range []string{"", "", "recurring"} {
+		at := func(m int) (int, float64, float64) {
+			hasStopped := m >= -10
+			for day := 1; day <= days; day++ {
+				hasStopped = hasStopped || between(m+day*minutesPerDay, -35, -22)
+			}
+			return pick(hasStopped, 0, 40), 0, -10
+		}
+		source := flows{minutes: 2*minutesPerDay + 120, list: []flow{{Key: operation("pay", "charge"), at: at}, {Key: operation("web", "GET"), at: change(0, 0, 0, 0)}}}
+		expectReason(t, findIn(t, withoutMatches{source}, time.Hour).Findings, want)
+	}
+}
+
+// expectReason wants one finding, with a kind of WhyMinor, or "" for a page.
+func expectReason(t *testing.T, found []*Finding, want string) {
+	t.Helper()
+	if len(found) != 1 {
+		t.Fatalf("the findings are %q, want one", outline(found))
+	}
+	if got := cmp.Or(found[0].WhyMinor, &WhyMinor{}).Kind; got != want {
+		t.Errorf("the reason is %q, want %q", got, want)
+	}
+}
+
+// otherEnvironments has all environments, for a request in old.
+type otherEnvironments struct{ rollups.Source }
+
+func (otherEnvironments) Includes(environment, _ string) bool       { return environment == "old" }
+func (otherEnvironments) MayTakeCalls(string) bool                  { return true }
+func (otherEnvironments) IsTemporary(context.Context) (bool, error) { return false, nil }
+
+// A move is no finding at all, unless only the conditions could read the other environments.
+func TestMoveIsMinorIfOnlyItsConditionShowsIt(t *testing.T) {
+	in := func(environment string, from, to int) flow {
+		key := operation("pay", "charge")
+		key.Environment = environment
+		return flow{Key: key, at: func(m int) (int, float64, float64) { return pick(between(m, from, to), 60, 0), 0, -10 }}
+	}
+	own := flows{list: []flow{in("old", -180, -10), {Key: operation("web", "GET"), at: change(0, 0, 0, 0)}}}
+	all := flows{list: append(slices.Clone(own.list), in("new", -10, 0))}
+	r := Request{Start: now.Add(-time.Hour), End: now, Environment: Environment{Name: "old", Others: otherEnvironments{all}}}
+	r.Judged = Judge(t.Context(), own, tenant.Single, r)
+	a, err := Find(t.Context(), withoutMatches{own}, tenant.Single, r)
+	if err != nil || len(a.Findings) > 0 {
+		t.Fatal(err, a)
+	}
+	r.Environment.Others = nil
+	if a, err = Find(t.Context(), withoutMatches{own}, tenant.Single, r); err != nil {
+		t.Fatal(err)
+	}
+	expectReason(t, a.Findings, "moved")
+}
