@@ -70,9 +70,6 @@ func TestFindingsOfAllKinds(t *testing.T) {
 	right, all, alone := map[loadgen.FaultKind]int{}, 0, 0
 	for n := 0; n < faults; {
 		f := loadgen.RandomFault(cfg.Fleet, kinds[n%len(kinds)], rng)
-		if f.Kind == loadgen.Lag {
-			f.Delay += time.Minute // a shorter wait is no lag
-		}
 		f.From = cfg.Origin.Add(time.Duration(rng.Int64N(int64(time.Minute))))
 		truth, found := w.afterFault(cfg, f)
 		if truth.Affected == 0 {
