@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/clewtrace/clew/analysis/conditions"
 	"github.com/clewtrace/clew/analysis/findings/tally"
 	"github.com/clewtrace/clew/storage/rollups"
 )
@@ -278,9 +279,10 @@ func (fl *fleet) trafficLeft(s rollups.Node, e *episode) float64 {
 }
 
 // mayBeUnread reports whether a group is about calls that may only be missing because their source was not read. A
-// finding that the caller knows goes on.
+// finding that the caller knows goes on. So does one that fires, because no absence does unless the last hour was read.
 func (f *finder) mayBeUnread(g *group) bool {
-	if lead := g.lead(); !g.fleet.partial || !lead.isFall() {
+	fires := slices.ContainsFunc(g.conditions, (*conditions.Condition).IsFiring)
+	if !g.fleet.partial || !g.lead().isFall() || fires {
 		return false
 	}
 	id := g.finding().ID

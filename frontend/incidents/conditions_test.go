@@ -16,7 +16,9 @@ import (
 	"github.com/clewtrace/clew/analysis/conditions"
 	"github.com/clewtrace/clew/analysis/findings"
 	"github.com/clewtrace/clew/analysis/spans"
+	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
 	testspans "github.com/clewtrace/clew/storage/storagetest/spans"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -462,6 +464,31 @@ func TestAbsenceOfAnIdleTenantPagesOnce(t *testing.T) {
 			t.Errorf("%+v", r)
 		}
 	})
+}
+
+// damagedAt is a querier that cannot read a block with the spans of one minute.
+type damagedAt struct {
+	frontend.Counter
+	minute rollups.Minute
+}
+
+func (q damagedAt) Rollups(ctx context.Context, id tenant.ID, r *rollups.Request) (*rollups.Answer, error) {
+	a, err := q.Counter.Rollups(ctx, id, r)
+	if err == nil && r.From <= q.minute && q.minute < r.To {
+		a.Completeness.Failed = []storage.FailedSource{{Name: "a block"}}
+	}
+	return a, err
+}
+
+func TestOnlyARecentDamagedBlockHoldsBackAnAbsence(t *testing.T) {
+	for damaged, want := range map[float64][]string{10: {"firing web"}, 110: {"firing web"}, 185: nil} {
+		inPagedShop(t, func(t *testing.T, p *pagedShop) {
+			p.send(visits{to: 190})
+			p.o.Querier = damagedAt{p.o.Querier, rollups.Of(minute(damaged))}
+			p.next = 188
+			p.until(197, want...)
+		})
+	}
 }
 
 func TestRestrictedUserGetsNothingOfAHiddenEntry(t *testing.T) {

@@ -94,7 +94,9 @@ func (s *state) admit(f *findings.Finding, o *observation, resolveAfter time.Dur
 		r.replace(f, o)
 		return r
 	}
-	if o.partial && missesCalls(f) || f.Until != 0 && f.Until <= s.Dropped {
+	fires := slices.ContainsFunc(f.Conditions, func(c conditions.Condition) bool { return c.IsFiring() })
+	mayBeUnread := o.partial && missesCalls(f) && !fires // package conditions checks which spans were unread
+	if mayBeUnread || f.Until != 0 && f.Until <= s.Dropped {
 		return nil
 	}
 	isOwnGap := s.Downtime.explains(f, o.at) || s.Deleted.explains(f, o.at)
