@@ -9,8 +9,9 @@ const (
 	// A lag fires once the shortest wait exceeds minWait seconds, and then grows by minWaitGrowth.
 	minWait       = 60
 	minWaitGrowth = 10
-	// Waits above minShownWait seconds are reported, although they wake nobody.
+	// Waits above minShownWait seconds wake nobody. They are reported if messages used to be taken within promptWait.
 	minShownWait = 5
+	promptWait   = 1
 	// The waits of a queue that was not prompt before may always vary. They must rise for risingMinutes in a row.
 	risingMinutes = 8
 )
@@ -19,18 +20,18 @@ const (
 type lag struct{ *replay }
 
 func (l lag) fire(restart, now int) *Condition {
-	if c := l.above(minWait, restart, now); c != nil {
+	if c := l.above(minWait, minWait, restart, now); c != nil {
 		return c
 	}
-	c := l.above(minShownWait, restart, now)
+	c := l.above(minShownWait, promptWait, restart, now)
 	if c != nil {
 		c.Excuse = Brief
 	}
 	return c
 }
 
-// above returns the condition if the waits have come to exceed some seconds.
-func (l lag) above(long float64, restart, now int) *Condition {
+// above returns the condition if the waits have become long. Both limits are seconds.
+func (l lag) above(long, usual float64, restart, now int) *Condition {
 	wait := l.Minutes[now-1].Wait
 	if wait <= long {
 		return nil
@@ -50,7 +51,7 @@ func (l lag) above(long float64, restart, now int) *Condition {
 	// The message that has waited so long was sent some minutes before.
 	c := &Condition{Since: l.minute(max(first-int(waits[0]/60), restart))}
 	// A few messages may all be scheduled ones.
-	hasBegun := l.wasPrompt(long, first) && l.sum(first, now, storedRequests) >= minUntaken
+	hasBegun := l.wasPrompt(usual, first) && l.sum(first, now, storedRequests) >= minUntaken
 	switch {
 	case hasBegun && rises(busyMinutes), len(waits) >= risingMinutes && rises(risingMinutes):
 	case hasBegun:
