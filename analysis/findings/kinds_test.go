@@ -69,6 +69,9 @@ func TestKinds(t *testing.T) {
 		"all services": {want: "silent web -7..", title: "All services are silent", root: func(m, i int) *step {
 			return pick(m < -7 && i < 30, server(pick(i < 20, "web", "cart"), 5), nil)
 		}},
+		"an entry, while a job behind it goes on": {want: "silent web -7..", title: "web is silent", root: func(m, i int) *step {
+			return pick(i%20 == 0, job("orders"), pick(m < -7, server("web", 5, client(1, server("orders", 5))), nil))
+		}},
 		"a short gap in all services": {root: func(m, i int) *step { return pick(m < -3 && i < 30, server(pick(i < 20, "web", "cart"), 5), nil) }},
 		"a fall": {want: "traffic web -6..", title: "web gets 80 % fewer calls", root: func(m, i int) *step {
 			return pick(m < -6 || i < 12, server("web", 5, client(1, server("cart", 5))), nil)

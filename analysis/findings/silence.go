@@ -105,6 +105,12 @@ func (fl *fleet) failsProbes(sv *service, e *episode) bool {
 	})
 }
 
+func (fl *fleet) runsJobs(sv *service, e *episode) bool {
+	return slices.ContainsFunc(sv.operations, func(s *subject) bool {
+		return slices.ContainsFunc(s.classes, isRun) && fl.sumOf(s.points, e.isWithin).Calls > 0
+	})
+}
+
 // isProbed reports whether a silent service, or any if all are silent, still answers probes.
 func (fl *fleet) isProbed(e *episode) bool {
 	answers := func(s *subject) bool { return fl.sumOf(s.points, e.isWithin).Calls > 0 }
@@ -203,10 +209,10 @@ func (fl *fleet) allSilent() (found []*episode) {
 	}
 	fl.ownCalls = all
 	fl.ends = fl.silences(busiest.whole, all, false, thresholdFor(1).evidence)
-	// A service that fails its probes is to blame, and shows that spans arrive.
+	// A service that fails its probes is to blame. Like one that runs its jobs, it shows that spans arrive.
 	var explained []int
 	fl.ends = slices.DeleteFunc(fl.ends, func(e *episode) bool {
-		is := slices.ContainsFunc(own, func(sv *service) bool { return fl.failsProbes(sv, e) })
+		is := slices.ContainsFunc(own, func(sv *service) bool { return fl.failsProbes(sv, e) || fl.runsJobs(sv, e) })
 		if is {
 			explained = append(explained, e.to)
 		}
