@@ -168,8 +168,9 @@ func messageOf(s *spans.Span) (id string) {
 // customer is a value of an attribute.
 type customer struct{ attribute, value string }
 
-// withoutCustomer scales the requests of one customer down to its usual share, and its harm down to the good requests
-// that it has lost. So a regular customer who fails still fires, even if it retries. It returns nil if no customer stands out.
+// withoutCustomer scales the requests of one customer down to its usual share. So a regular customer who fails still
+// fires, even if it retries. If it keeps its good requests, all of its harm is to added ones. It returns nil if no customer
+// stands out.
 func (h *harmCheck) withoutCustomer(ctx context.Context) *discount {
 	ofHarm := h.sharesIn(ctx, h.harmed, h.from, h.to)
 	maps.DeleteFunc(ofHarm, func(_ customer, share float64) bool { return share < customerShare })
@@ -181,12 +182,12 @@ func (h *harmCheck) withoutCustomer(ctx context.Context) *discount {
 	if h.entry.sum(before-recentMinutes, before, storedRequests) < minBaseline { // a script may call what is seldom called
 		compared = Key{Type: Service, Service: compared.Service, Namespace: compared.Namespace}
 	}
-	usual := h.sharesOfRequests(ctx, compared, "", before-recentMinutes, before)
-	now := h.sharesOfRequests(ctx, compared, "", h.from, h.to)
+	usual := h.sharesOfRequests(ctx, compared, before-recentMinutes, before)
+	now := h.sharesOfRequests(ctx, compared, h.from, h.to)
 	if len(usual) == 0 || len(now) == 0 {
 		return nil
 	}
-	unharmed := h.sharesOfRequests(ctx, compared, "!("+h.harmedBy(h.condition)+")", h.from, h.to)
+	unharmed := h.sharesOfUnharmed(ctx, compared)
 	var best *discount
 	for _, c := range slices.SortedFunc(maps.Keys(ofHarm), func(a, b customer) int { return cmp.Compare(a.attribute+a.value, b.attribute+b.value) }) {
 		share := min(now[c], 1-1.0/sampledTraces) // the others may be too few for the sample
@@ -194,10 +195,11 @@ func (h *harmCheck) withoutCustomer(ctx context.Context) *discount {
 			continue
 		}
 		kept := odds(usual[c]) / odds(share)
-		harmed := ofHarm[c] * h.during.Harmed / h.during.Requests
-		ofRequests := max(share, harmed)
-		lost := max(odds(usual[c])-odds(unharmed[c]), 0) / odds(share)
-		keptHarm := min(kept, lost*ofRequests/harmed)
+		keptHarm := kept
+		if odds(unharmed[c]) >= odds(usual[c])/2 { // samples cannot show a smaller loss
+			keptHarm = 0
+		}
+		ofRequests := max(share, ofHarm[c]*h.during.Harmed/h.during.Requests)
 		d := &discount{harm: max(1-(1-keptHarm)*ofHarm[c], 0), requests: max(1-(1-kept)*ofRequests, 0)}
 		if best == nil || d.harm < best.harm {
 			best = d
@@ -209,9 +211,15 @@ func (h *harmCheck) withoutCustomer(ctx context.Context) *discount {
 // odds returns the requests of a customer with some share, for each request of the others.
 func odds(share float64) float64 { return share / max(1-share, 1.0/sampledTraces) }
 
-func (h *harmCheck) sharesOfRequests(ctx context.Context, of Key, condition string, from, to int) map[customer]float64 {
-	sample, _ := h.sample(ctx, h.requestsOf(of, condition), h.within(from, to), sampledTraces, h.entry.sum(from, to, storedRequests))
+func (h *harmCheck) sharesOfRequests(ctx context.Context, of Key, from, to int) map[customer]float64 {
+	sample, _ := h.sample(ctx, h.requestsOf(of, ""), h.within(from, to), sampledTraces, h.entry.sum(from, to, storedRequests))
 	return h.sharesIn(ctx, sample, from, to)
+}
+
+func (h *harmCheck) sharesOfUnharmed(ctx context.Context, of Key) map[customer]float64 {
+	stored := (1 - h.during.Harmed/h.during.Requests) * h.entry.sum(h.from, h.to, storedRequests)
+	sample, _ := h.sample(ctx, h.requestsOf(of, "!("+h.harmedBy(h.condition)+")"), h.within(h.from, h.to), sampledTraces, max(stored, 1))
+	return h.sharesIn(ctx, sample, h.from, h.to)
 }
 
 // sharesIn returns the share that each customer has of some traces. Any span of a trace may name it. The result is
