@@ -89,6 +89,16 @@ func (c *listed) RowsWithValue(dst []int32) []int32 {
 	return dst
 }
 
+// Select visits only the rows that have a value. So it needs no branch, which the CPU could not predict.
+func (c *listed) Select(set []uint8, in, out storage.Bitmap) {
+	for i, w := range in {
+		for w &= c.has[i]; w != 0; w &= w - 1 {
+			k := bits.TrailingZeros64(w)
+			out[i] |= uint64(min(set[c.byRow[i<<6|k]], 1)) << k
+		}
+	}
+}
+
 // byRow holds each row's value number, or -1 if the row has no value.
 type byRow []int32
 

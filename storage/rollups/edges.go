@@ -181,12 +181,13 @@ const callsAgain = 8
 
 var sidesOfKind = [...]uint8{0: asPart, 1: asPart, kindServer: asCalled, kindClient: asCaller | asPart, kindProducer: asCaller, kindConsumer: asCalled}
 
-func newNode(s service, kind int32) node {
-	n := node{service: s, kind: kind}
+// set is for a new node.
+func (n *node) set(s service, kind int32) {
+	n.service = s
+	n.kind = kind
 	if uint32(kind) < uint32(len(sidesOfKind)) {
 		n.sides = sidesOfKind[kind]
 	}
-	return n
 }
 
 // addTrace queues the rows of a trace to be counted in e.table. countWaiting flushes the queue.

@@ -10,7 +10,8 @@ import (
 )
 
 // Most spans are not an end of an edge, and most edges have been seen before. This file decides both from
-// the value numbers of columns, without comparing strings.
+// the value numbers of columns, without comparing strings. Its loops fill structs in place: a copy right after their
+// fields were stored stalls the CPU.
 
 func (e *edgeCounter) numberValues() {
 	e.services, e.namespaces = e.names.Numbered(e.service, naming.StringOf), e.names.Numbered(e.column(namespaceField), naming.StringOf)
@@ -54,17 +55,22 @@ func (e *edgeCounter) appendPickedNodes() {
 		} else if facts := factsAt(e.facts, int(row)); facts.Has(derived.Serves | derived.Consumes) {
 			p[1][i] = e.kindWith(facts, int(row), p[1][i])
 		}
-		n := newNode(service{numbering.Name(p[0][i]), numbering.Name(p[3][i])}, p[1][i])
+		e.nodes = append(e.nodes, node{})
+		n := &e.nodes[len(e.nodes)-1]
+		n.set(service{numbering.Name(p[0][i]), numbering.Name(p[3][i])}, p[1][i])
 		n.failed = p[2][i] != 0
-		e.nodes = append(e.nodes, n)
 	}
 	e.rows = e.rows[:0]
 }
 
 // end returns the span in a row, without its service and its environment.
-func (e *edgeCounter) end(row int, n *node) span {
+func (e *edgeCounter) end(row int, n *node) (s span) {
 	e.readFacts()
-	s := span{kind: n.kind, failed: n.failed, start: uint64(e.starts[row]), duration: e.durations[row], weight: e.weight(row)}
+	s.kind = n.kind
+	s.failed = n.failed
+	s.start = uint64(e.starts[row])
+	s.duration = e.durations[row]
+	s.weight = e.weight(row)
 	s.facts = e.factsOfEnd(n.judged(factsAt(e.facts, row)), row, &s)
 	return s
 }
