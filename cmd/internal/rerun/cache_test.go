@@ -39,7 +39,7 @@ var harmless = map[string]string{
 		cmd/internal/up cmd/internal/withs3 integration/bench integration/bench/harness integration/bench/peer
 		integration/bench/scale integration/harness integration/kubernetes integration/logintest integration/sql
 		storage/backend/s3test`,
-	"they start their own test binary":         "integration/simulation/lives_test.go querier/round_trips_test.go",
+	"they start their own test binary":         "integration/replay/main_test.go integration/simulation/lives_test.go querier/round_trips_test.go",
 	"only a flag makes it start a program":     "cmd/clew/recorded_test.go",
 	"it finds a module that the binary links":  "frontend/jaegerapi/grpc_v3_test.go",
 	"only a variant of clew reads its setting": "internal/failpoint/failpoint.go",
