@@ -31,7 +31,8 @@ func TestDeadEntryPagesInTime(t *testing.T) {
 					return shape{perMinute: c.left}
 				})
 				pages, _ := pagesOf(Service, all, start, start+c.within, Absent)
-				return len(pages) == 1 && pages[0].Critical == c.critical && pages[0].at > start+170
+				// The first of three minutes may have a fifth of the requests, so two minutes and a round's delay are the least.
+				return len(pages) == 1 && pages[0].Critical == c.critical && pages[0].at > start+150
 			})
 			if timely < seeds {
 				t.Errorf("%d of %d", timely, seeds)

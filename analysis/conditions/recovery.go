@@ -10,7 +10,7 @@ import (
 
 const (
 	// clearEvidence is higher than minEvidence, because harm that lasts for days must not end by chance.
-	clearEvidence = 12.0
+	clearEvidence = 15.0
 	// Harm has stopped after so many good requests that minSpared of them would have been harmed.
 	minSpared = 3
 )
