@@ -25,6 +25,16 @@ const thrown = (service, minutes, type, message, stack) => ({
   }],
 });
 
+/** An hour of good runs of the postbox. A job that only fails would be the worst incident. */
+function goodRuns() {
+  const runs = thrown('postbox', Array.from({ length: 1200 }, (_, i) => i / 20), '', () => '', '');
+  for (const span of runs.scopeSpans[0].spans) {
+    delete span.status;
+    delete span.events;
+  }
+  return runs;
+}
+
 /** A request of the till that fails: because of its call to a peer, or by itself. */
 function payment(peer) {
   const at = `${Date.now() - 20 * 60e3}000000`;
@@ -40,8 +50,9 @@ before(async () => {
   clew.load(40_000, '--window', '2h', '--fault', 'errors service=catalog region=us-east-1 share=0.8 from=-15m exception=PriceFeedError message="feed 17 refused the connection"');
   await clew.push({
     resourceSpans: [
-      thrown('postbox', [301, 300, 9, 8, 7, 6, 5, 4, 3, 2], 'SMTPServerDisconnected', (i) => `closed after ${i} mails to u${i}@example.com`,
+      thrown('postbox', [301, 300, 5.7, 5.6, 5.5, 5.4, 5.3, 5.2, 5.1, 5], 'SMTPServerDisconnected', (i) => `closed after ${i} mails to u${i}@example.com`,
         'Traceback (most recent call last):\n  File "/app/outbox.py", line 9, in flush\n  File "/usr/lib/python3.12/smtplib.py", line 4, in send'),
+      goodRuns(),
       { resource: { attributes: [text('service.name', 'till')] }, scopeSpans: [{ spans: ['bank', 'bank', 'bank', 'mint', 'mint', ''].flatMap(payment) }] },
       thrown(oddService, [5], `<b>Odd"${'Long'.repeat(100)}`, () => `لا يوجد <img src=x> \\ (a|b) ${'wide'.repeat(19)} `.repeat(9), `at ${'x'.repeat(900)}`),
     ],
