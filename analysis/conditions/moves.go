@@ -47,7 +47,7 @@ func MoveAt(own []float64, others map[string][]float64, onset, before int) Move 
 	if onset >= len(own) {
 		return Move{}
 	}
-	for onset > 0 && own[onset-1] == 0 { // a job may run elsewhere before it is missed
+	for onset > 0 && own[onset-1] == 0 { // the move began when its calls stopped, which a rare job shows late
 		onset--
 	}
 	// The first step with calls and the one before the onset may be incomplete.

@@ -111,7 +111,7 @@ func (tr Traffic) Record(faults ...loadgen.Fault) (*Recording, error) {
 	return Merge(r).With(tr.Seed, tr.Changes...)
 }
 
-// demand sets what each fault demands. Harm cannot be told apart while faults overlap, so none of those must page.
+// demand sets whether each fault must page, and how severely. One that overlaps another need not: their failures mix.
 func (r *Recording) demand() error {
 	if len(r.Faults) == 0 {
 		return nil
