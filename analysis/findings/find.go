@@ -162,13 +162,14 @@ func Find(ctx context.Context, source spans.Counter, id tenant.ID, r Request) (*
 		if r.Count != nil && found.Incident == r.Count.Incident && found.Harm != nil {
 			found.Counted = f.count(ctx, found.group)
 		}
-		found.OngoingTitle = ongoingTitle(found)
-		found.Details = details(found)
-		found.Summary = summary(found, r.End)
+		found.Facts = factsOf(found)
 	}
 	f.addProvisional(ctx, groups)
 	listsort.Stable(f.Findings, ByHarm)
 	f.Cut()
+	for _, found := range f.Findings {
+		found.Describe(r.End)
+	}
 	return f.Answer, nil
 }
 

@@ -2,11 +2,8 @@ package findings
 
 import (
 	"cmp"
-	"fmt"
 	"math"
-	"regexp"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/clewtrace/clew/analysis/conditions"
@@ -154,8 +151,9 @@ type Finding struct {
 	Provisional bool                   `json:"-"`
 	// Hourly is set if only steps of an hour show the finding.
 	Hourly bool `json:"-"`
-	// OngoingTitle is set once the finding has ended, for SoFar.
-	OngoingTitle string `json:"-"`
+	// Facts are what Describe writes the sentences from. They are nil if the finding has lost its details, or if a
+	// release up to 0.5.0 has stored it.
+	Facts *Facts `json:"-"`
 	// EndsEnvironment is set if all services of the environment are silent.
 	EndsEnvironment bool `json:"-"`
 
@@ -241,56 +239,40 @@ type Interval struct {
 	End   int64 `json:"end"`
 }
 
-// ongoingTitle returns the title of a finding that has ended in the present tense, and "" for any other.
-func ongoingTitle(f *Finding) string {
-	if f.Until == 0 {
-		return ""
-	}
-	ongoing := *f
-	ongoing.Until = 0
-	return title(&ongoing)
-}
-
 // SoFar returns a finding as ongoing at an earlier time than that up to which it was measured. It needs no spans:
 // it takes the calls and the harm to be spread evenly over time, and says so.
 func (f *Finding) SoFar(at, measured time.Time) *Finding {
 	since := time.UnixMilli(f.Since)
 	share := min(at.Sub(since).Seconds()/max(measured.Sub(since).Seconds(), 1), 1)
 	c := f.Copy()
-	c.Until, c.Title, c.OngoingTitle = 0, cmp.Or(f.OngoingTitle, f.Title), ""
+	c.Until = 0
 	c.Calls, c.Harm, c.Counted = wholeCalls(share*float64(f.Calls)), f.Harm.part(share), nil
 	if f.EstimatedFrom > 0 {
 		c.EstimatedFrom = int64(math.Ceil(share * float64(f.EstimatedFrom)))
 	}
 	steps := (at.UnixMilli()-f.Series.Start-1)/max(f.Series.Step, 1) + 1
 	c.Series.Values = f.Series.Values[:max(min(steps, int64(len(f.Series.Values))), 0)]
-	c.Details = append(c.harmSentences(), "Its figures up to the end of this time range are estimated from those of its whole time.")
-	c.Summary = fmt.Sprintf("%s since %s UTC. %s", c.Title, since.UTC().Format("2006-01-02 15:04"), strings.Join(c.Details, " "))
+	facts := Facts{Title: clause("asIs", f.Title), Figures: fact("noFigures")}
+	if f.Facts.hasWords() {
+		facts = *f.Facts
+	}
+	facts.IsEvent = false
+	facts.isProrated = true
+	c.Facts = &facts
 	return c
 }
 
-// quotedStart matches the start of a finding in its summary. Its groups are the date, if any, and the time.
-var quotedStart = regexp.MustCompile(` (?:since|from|at) (\d{4}-\d\d-\d\d |)(\d\d:\d\d) (?:UTC|to \d)`)
-
-// From returns a finding with another start, also in its summary. Its figures stay. It does not modify f.
+// From returns a finding with another start. Its figures stay. It does not modify f.
 func (f *Finding) From(since int64) *Finding {
 	if since == f.Since {
 		return f
 	}
 	c := f.Copy()
 	c.Since = since
-	if at := quotedStart.FindStringSubmatchIndex(f.Summary); at != nil {
-		start := time.UnixMilli(since).UTC()
-		text := start.Format("15:04")
-		if at[2] < at[3] || start.YearDay() != time.UnixMilli(f.Since).UTC().YearDay() {
-			text = start.Format("2006-01-02 15:04")
-		}
-		c.Summary = f.Summary[:at[2]] + text + f.Summary[at[5]:]
-	}
 	return c
 }
 
-// WithSuffering returns a copy of a finding from which some more services suffer, also in its summary.
+// WithSuffering returns a copy of a finding from which some more services suffer.
 func (f *Finding) WithSuffering(services []string) *Finding {
 	c := f.Copy()
 	for _, name := range services {
@@ -298,19 +280,14 @@ func (f *Finding) WithSuffering(services []string) *Finding {
 			c.Suffering = append(slices.Clip(c.Suffering), name)
 		}
 	}
-	if len(c.Suffering) > len(f.Suffering) {
-		c.Summary = strings.TrimSuffix(f.Summary, sufferingSentence(f)) + sufferingSentence(c)
-	}
 	return c
 }
-
-// harmSentence matches what Harm.sentences returns.
-var harmSentence = regexp.MustCompile(`^(About )?\d\S* [a-z ]+ (failed because of it|took .+ longer)\.$`)
 
 // After returns a finding that includes an earlier spell of its fault: its start, baseline, series, calls and harm.
 // Counted stays that of f. It modifies neither.
 func (f *Finding) After(earlier *Finding) *Finding {
-	c := f.From(earlier.Since).Copy()
+	c := f.Copy()
+	c.Since = earlier.Since
 	c.Baseline = earlier.Baseline
 	c.Calls += earlier.Calls
 	c.EstimatedFrom += earlier.EstimatedFrom
@@ -321,28 +298,17 @@ func (f *Finding) After(earlier *Finding) *Finding {
 	if f.Summary == "" { // it has lost its details
 		return c
 	}
-	c.restateHarm()
 	return c.WithSuffering(earlier.Suffering)
 }
 
-// WithCounts returns a finding that has some counts, also in its sentences, unless they are empty. It does not modify f.
+// WithCounts returns a finding that has some counts, unless they are empty. It does not modify f.
 func (f *Finding) WithCounts(counts *Counts) *Finding {
 	if counts.Lost == nil && counts.Delayed == nil {
 		return f
 	}
 	c := f.Copy()
 	c.Counted = counts
-	c.restateHarm()
 	return c
-}
-
-// restateHarm replaces the sentences about the harm in the details and the summary of a copy.
-func (f *Finding) restateHarm() {
-	opening := strings.TrimSuffix(f.Summary, strings.Join(f.Details, " ")+sufferingSentence(f))
-	at := max(slices.IndexFunc(f.Details, harmSentence.MatchString), 0)
-	others := slices.DeleteFunc(slices.Clone(f.Details), harmSentence.MatchString)
-	f.Details = slices.Insert(others, at, f.harmSentences()...)
-	f.Summary = strings.Join(append([]string{strings.TrimSpace(opening)}, f.Details...), " ") + sufferingSentence(f)
 }
 
 // after returns a series that begins with an earlier one, and keeps its own step.

@@ -250,7 +250,7 @@ func TestDeadServiceWithAFallbackComesAfterAnOutage(t *testing.T) {
 }
 
 func TestCountReplacesItsEstimate(t *testing.T) {
-	f := &Finding{Harm: &Harm{Lost: 123, Background: &Harm{Lost: 12}}, Counted: &Counts{Background: &Counts{Lost: new(13)}}}
+	f := &Finding{Facts: &Facts{}, Harm: &Harm{Lost: 123, Background: &Harm{Lost: 12}}, Counted: &Counts{Background: &Counts{Lost: new(13)}}}
 	got := strings.Join(f.harmSentences(), " ")
 	if got != "About 120 requests failed because of it. 13 messages or runs of jobs failed because of it." {
 		t.Error(got)

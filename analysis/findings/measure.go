@@ -12,7 +12,7 @@ import (
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
-// measure fills in the statistics and titles of the findings.
+// measure fills in the statistics of the findings.
 //
 // Detection reads coarse histograms, because it reads those of all operations. Fine histograms are read
 // here, and only for the services that are slow.
@@ -24,7 +24,6 @@ func (f *finder) measure(ctx context.Context) {
 	for _, found := range f.Findings {
 		found.group.measure(found, fine[found])
 		found.Baseline = found.group.reportedBaseline()
-		found.Title = title(found)
 	}
 }
 

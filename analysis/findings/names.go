@@ -21,28 +21,12 @@ type naming struct {
 	spans string
 }
 
-// from returns the words that go between "calls" and "to".
-func (n naming) from() string {
-	if n.caller == "" {
-		return ""
-	}
-	return " from " + n.caller
-}
-
-// forCaller returns the words that follow a statement about who.
-func (n naming) forCaller() string {
-	if n.caller == "" {
-		return ""
-	}
-	return " for " + n.caller
-}
-
 // share returns a clause about a share of the calls. to names their callee, and verb says what they do.
-func (n naming) share(share float64, to, verb string) string {
+func (n naming) share(share float64, to string, verb Fact) Clause {
 	if n.spans != "" {
-		return fmt.Sprintf("%s of the %s %s on the way to %s", percent(share), n.spans, verb, to)
+		return Clause{fact("shareOfSpans", percent(share), n.spans), verb, fact("onTheWay", to)}
 	}
-	return fmt.Sprintf("%s of the calls%s to %s %s", percent(share), n.from(), to, verb)
+	return Clause{fact("shareOfCalls", percent(share), n.caller, to), verb}
 }
 
 // naming returns the words for the calls of a finding.

@@ -3,7 +3,6 @@ package findings
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"math"
 	"slices"
 	"strings"
@@ -78,8 +77,6 @@ func (f *finder) whyMinor(g *group) *WhyMinor {
 	return why(noHarm)
 }
 
-const samplingNotice = "As many calls a minute fail or are slow as before, and the others have become fewer. A sampler that writes no weights has this effect."
-
 // untakenQueue returns the queue whose messages the service of a group leaves, or "".
 func (g *group) untakenQueue() string {
 	for _, c := range g.conditions {
@@ -90,16 +87,16 @@ func (g *group) untakenQueue() string {
 	return ""
 }
 
-// caveats returns the sentences that say how else a group can be read.
-func (g *group) caveats() (sentences []string) {
+// caveats says how else a group can be read.
+func (g *group) caveats() (facts []Fact) {
 	if slices.ContainsFunc(g.members, g.looksSampled) {
-		sentences = append(sentences, samplingNotice)
+		facts = append(facts, fact("looksSampled"))
 	}
 	at := slices.IndexFunc(g.conditions, func(c *conditions.Condition) bool { return c.Signal == conditions.Absent && c.Excuse == "" })
 	if at >= 0 && g.severity != Minor && g.lead().isFall() {
-		sentences = append(sentences, absenceSentences(g.conditions[at])...)
+		facts = append(facts, absenceFacts(g.conditions[at])...)
 	}
-	return sentences
+	return facts
 }
 
 // looksSampled reports whether only the share of an episode's bad calls has risen, because the others have become fewer.
@@ -118,17 +115,21 @@ func (g *group) looksSampled(e *episode) bool {
 	return before.Failed > 0 && significance.SamplingLooksBiased(significance.Change{Before: before, Now: now})
 }
 
-// absenceSentences names both readings of an absence.
-func absenceSentences(c *conditions.Condition) []string {
-	sentences := []string{cmp.Or(map[conditions.Type]string{
-		conditions.Operation: "Its requests seem to hang: spans within them arrive, but their own do not.",
-		conditions.Queue:     fmt.Sprintf("Messages were still sent to %q. Either the consumer is stuck, or its spans are lost.", c.Name),
-		conditions.Job:       "Either the job does not run, or its spans are lost.",
-	}[c.Type], "Either the requests do not reach it, or their spans are lost or dropped by a sampler.")}
-	if c.MayHaveMovedTo != "" {
-		sentences = append(sentences, fmt.Sprintf("The calls may have moved to %s.", c.MayHaveMovedTo))
+// absenceFacts names both readings of an absence.
+func absenceFacts(c *conditions.Condition) []Fact {
+	reading := fact("requestsAbsent")
+	switch c.Type {
+	case conditions.Operation:
+		reading = fact("requestsHang")
+	case conditions.Queue:
+		reading = fact("consumerAbsent", c.Name)
+	case conditions.Job:
+		reading = fact("jobAbsent")
 	}
-	return sentences
+	if c.MayHaveMovedTo != "" {
+		return []Fact{reading, fact("mayHaveMoved", c.MayHaveMovedTo)}
+	}
+	return []Fact{reading}
 }
 
 // draft is a provisional finding, with its first condition and a sample of the harmed requests of that.
@@ -161,7 +162,7 @@ func (f *finder) addProvisional(ctx context.Context, groups []*group) {
 		}
 	}
 	for _, d := range drafts {
-		d.describe(d.condition, f.request.End)
+		d.Facts = d.conditionFacts(d.condition)
 		if f.wantsProvisional(d.Finding) {
 			f.Findings = append(f.Findings, d.Finding)
 		}
@@ -453,71 +454,60 @@ func (fl *fleet) dependencyOf(call *span) rollups.Node {
 	return rollups.Node{Name: cmp.Or(call.address.value, strings.TrimSpace(call.peer), call.operation), Kind: rollups.External}
 }
 
-// describe sets the words of a provisional finding.
-func (f *Finding) describe(c *conditions.Condition, now time.Time) {
-	f.Title = f.conditionTitle(c)
-	if f.Until != 0 {
-		ongoing := *f
-		ongoing.Until = 0
-		f.OngoingTitle = ongoing.conditionTitle(c)
+// conditionFacts returns the facts of a provisional finding.
+func (f *Finding) conditionFacts(c *conditions.Condition) *Facts {
+	facts := &Facts{Title: f.conditionTitle(c)}
+	if f.Unexplained {
+		facts.Opening = facts.Title
+		facts.Title = slices.Concat(facts.Title, clause("noCause"))
 	}
-	var figures string
 	switch {
 	case c.Signal == conditions.Absent:
-		figures = fmt.Sprintf("; at least %s were expected.", rateText(f.Before))
-		f.Details = absenceSentences(c)
+		facts.Figures = fact("rateExpected", rateText(f.Before))
+		facts.Cause = absenceFacts(c)
 	case c.Signal == conditions.Lag:
-		figures = "."
+		facts.Figures = fact("noFigures")
 	case c.Usual.IsFloor():
-		figures = figure.Sprintf(", of %d; there is no healthy time to compare with.", f.Calls)
+		facts.Figures = fact("ofNewEntry", figure.Count(f.Calls))
 	default:
-		figures = figure.Sprintf(", of %d; before it was %s.", f.Calls, percent(c.Usual.Harmed))
+		facts.Figures = fact("ofEntry", figure.Count(f.Calls), percent(c.Usual.Harmed))
 	}
-	if f.Message != "" {
-		figures += fmt.Sprintf(" One of the errors is %q.", f.Message)
-	}
-	if f.WhyMinor != nil {
-		f.Details = []string{f.WhyMinor.Text}
-	}
-	f.Details = append(f.Details, f.harmSentences()...)
-	opening := f.Title + " " + f.when(now) + " UTC" + figures
-	f.Summary = strings.Join(append([]string{opening}, f.Details...), " ") + sufferingSentence(f)
-	if f.Unexplained {
-		const noCause = "; no cause found"
-		f.Title += noCause
-		if f.OngoingTitle != "" {
-			f.OngoingTitle += noCause
-		}
-	}
+	return facts
 }
 
-func (f *Finding) conditionTitle(c *conditions.Condition) string {
+func (f *Finding) conditionTitle(c *conditions.Condition) Clause {
 	who := c.Service
 	if c.Name != "" && c.Type != conditions.Queue {
 		who += " (" + operationWords(c.Name) + ")"
 	}
-	things := cmp.Or(map[conditions.Type]string{conditions.Consumer: "messages to", conditions.Job: "runs of"}[c.Type], "requests to")
 	sum := c.During(rollups.Of(time.UnixMilli(f.Since)), c.Last+1)
-	some := fmt.Sprintf("%s of the %s %s", percent(sum.Harmed/max(sum.Requests, 1)), things, who)
+	share := percent(sum.Harmed / max(sum.Requests, 1))
+	some := fact("shareOfRequests", share, who)
+	switch c.Type {
+	case conditions.Consumer:
+		some = fact("shareOfMessages", share, who)
+	case conditions.Job:
+		some = fact("shareOfRuns", share, who)
+	}
 	switch blamed := cmp.Or(f.Dependency, f.Service); {
 	case c.Signal == conditions.Failed && blamed != c.Service:
-		return fmt.Sprintf("%s %s because of %s", some, f.tense("fail", "failed"), blamed)
+		return Clause{some, fact("fail", blamed)}
 	case c.Signal == conditions.Failed:
-		return some + f.tense(" fail", " failed")
+		return Clause{some, fact("fail")}
 	case c.Signal == conditions.Refused:
-		return some + f.tense(" are", " were") + " refused or cancelled"
+		return Clause{some, fact("refusedOrCancelled")}
 	case c.Signal == conditions.Slow:
-		return some + f.tense(" take", " took") + " over " + roughDuration(c.Usual.SlowAbove)
+		return Clause{some, fact("takeOver", roughDuration(c.Usual.SlowAbove))}
 	case c.Signal == conditions.Lag:
-		return fmt.Sprintf("%s %s %s behind the queue %q", who, f.tense("is", "was"), roughDuration(f.Now), c.Name)
+		return clause("lag", who, roughDuration(f.Now), c.Name)
 	case c.Type == conditions.Environment:
-		return "All services " + f.tense("are", "were") + " silent"
+		return clause("allSilent")
 	case c.Type == conditions.Queue:
-		return fmt.Sprintf("%s %s nothing from the queue %q", who, f.tense("takes", "took"), c.Name)
+		return clause("takesNothing", who, c.Name)
 	case c.Type == conditions.Job:
-		return who + f.tense(" has not run", " did not run")
+		return clause("notRun", who)
 	case f.Kind == Traffic:
-		return fmt.Sprintf("%s %s %s fewer calls", who, f.tense("gets", "got"), percent(1-f.Now/f.Before))
+		return clause("fewerCalls", who, percent(1-f.Now/f.Before))
 	}
-	return who + f.tense(" is", " was") + " silent"
+	return clause("silent", who)
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"math"
 	"slices"
@@ -159,18 +158,6 @@ func asShares(counts map[string]float64) map[string]float64 {
 		counts[text] /= all
 	}
 	return counts
-}
-
-// statementSentence says how many of the affected calls run the statement of a finding.
-func statementSentence(f *Finding) string {
-	calls := "additional calls"
-	if f.Kind != Calls {
-		calls = "additional " + adjectiveOf(f.Kind) + " calls"
-	}
-	if f.statementShare >= 0.9 {
-		return fmt.Sprintf("Nearly all of the %s run %q.", calls, f.Statement)
-	}
-	return fmt.Sprintf("About %s of the %s run %q.", percent(f.statementShare), calls, f.Statement)
 }
 
 // namesStatement reports whether a cause is the text of a statement.

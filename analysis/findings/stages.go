@@ -13,7 +13,7 @@
 //	trace     splits them, and gives verdicts   sampling.go traces.go split.go victims.go origins.go failures.go
 //	link      gives each symptom its cause      anchors.go links.go connections.go versions.go
 //	fold      makes groups, and ranks them      fold.go harm.go environment.go join.go severity.go
-//	describe  makes a finding of each group     describe.go measure.go explain.go quotes.go requests.go words.go
+//	describe  makes a finding of each group     describe.go measure.go explain.go quotes.go requests.go facts.go words.go
 //
 // A condition that no group explains gets a provisional finding: see provisional.go.
 //

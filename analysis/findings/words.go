@@ -4,138 +4,210 @@ import (
 	"cmp"
 	"fmt"
 	"math"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
-	"github.com/clewtrace/clew/analysis/findings/tally"
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/internal/figure"
-	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/semconv"
 )
 
-// maxNamed is the maximum number of affected services that a summary names.
-const maxNamed = 5
+// wordings has the English for each kind of fact. A wording has these gaps:
+//
+//	$1          the first value
+//	${q1}       the same in quotes
+//	${ from 1}  the same after some words, or nothing if the value is empty
+//	${is|was}   the first words while the finding goes on, and the second once it is over
+//	$statement  Finding.Statement
+//
+// Facts are stored. So a wording may change, but a kind keeps the meaning and the order of its values.
+var wordings = map[string]string{
+	// Titles, and their parts.
+	"asIs":                "$1",
+	"inOperation":         " in $1",
+	"noCause":             "; no cause found",
+	"drainsPool":          ", so $1 ${waits|waited} for its pool of connections",
+	"environmentEnded":    "The environment $1 ended",
+	"noEnvironmentSilent": "All services without an environment ${are|were} silent",
+	"allSilent":           "All services${ of 1} ${are|were} silent",
+	"versionFails":        "$1 ${fails|failed} in version $2: ",
+	"allCallsFail":        "$1 of all calls from $2 to $3 ${fail|failed}",
+	"allConnectionsFail":  "$1 of all attempts to get a connection from $2 to $3 ${fail|failed}",
+	"poolFails":           "$1 of the attempts of $2 to get a connection to $3 from its pool ${fail|failed}",
+	"poolSlow":            "$1 ${waits|waited} longer for its pool of connections to $2",
+	"connectionsFail":     "$1 of the attempts to get a connection${ from 2} to $3 ${fail|failed}",
+	"connectionsSlow":     "Getting a connection${ from 1} to $2 ${takes|took} longer",
+	"runsFail":            "$1 ${fails|failed} run after run",
+	"down":                "$1 ${is|was} down: ",
+	"shareOfCalls":        "$1 of the calls${ from 2} to $3",
+	"shareOfSpans":        "$1 of the $2",
+	"shareOfRequests":     "$1 of the requests to $2",
+	"shareOfMessages":     "$1 of the messages to $2",
+	"shareOfRuns":         "$1 of the runs of $2",
+	"onTheWay":            " on the way to $1",
+	"fail":                " ${fail|failed}${ because of 1}",
+	"getStatus":           " ${get|got} status $1",
+	"refused":             " ${are|were} refused",
+	"refusedWith":         " ${are|were} refused (status $1)",
+	"refusedOrCancelled":  " ${are|were} refused or cancelled",
+	"takeOver":            " ${take|took} over $1",
+	"notRun":              "$1 ${has|did} not run",
+	"takesNothing":        "$1 ${takes|took} nothing from the queue ${q2}",
+	"noCalls":             "$1 ${gets|got} no calls",
+	"silent":              "$1 ${is|was} silent",
+	"fewerCalls":          "$1 ${gets|got} $2 fewer calls",
+	"moreCalls":           "$1 ${gets|got} $2 as many calls",
+	"lag":                 "$1 ${is|was} $2 behind the queue ${q3}",
+	"peakLag":             "$1 ${is|was up to} $2 behind the queue ${q3}",
+	"callsMore":           "$1 ${calls|called} $2 $3 as often for each request",
+	"waits":               "Calls${ from 1} to $2 ${have|had}${ 3} more network or queue time",
+	"slowerAtTimes":       "$1 ${is|was} slower at times${ for 2}",
+	"slower":              "$1 ${is|was} $2 slower${ at the 3}${ for 4}",
+	"creeps":              "$1 ${has|had} gradually become $2 slower${ at the 3}${ for 4}",
 
-var partWords = map[string]string{semconv.ServiceVersion: " in version ", semconv.CloudRegion: " in ", semconv.K8sPod: " on pod ", semconv.HostName: " on host ", revisionKey: " in version "}
+	// Figures, and other evidence.
+	"noFigures":      ".",
+	"ofRuns":         ": $1 of $2 runs failed; $3 $4.",
+	"ofCalls":        ", of $1 $2; $3 $4.",
+	"ofEntry":        ", of $1; before it was $2.",
+	"ofNewEntry":     ", of $1; there is no healthy time to compare with.",
+	"rateBefore":     "; before there were $1.",
+	"rateExpected":   "; at least $1 were expected.",
+	"rates":          ": $1, and before there were $2.",
+	"shortestWait":   ": that ${is|was} the shortest wait among its messages.",
+	"perRequest":     ": $1 calls, and before it was $2.",
+	"durations":      ": the $1 of $2 $3 ${is|was} $4, and $5 $6.",
+	"sampled":        "The traffic is sampled, so these are estimates from $1 stored spans.",
+	"operations":     "It shows in $1 operations, most clearly in $2.",
+	"manyOperations": "It shows in at least $1 operations, most clearly in $2.",
 
-func (p part) words() string { return partWords[p.key] + p.value }
+	// The cause.
+	"thrown":          "The spans of $1 record an exception but no error status, and their callers ${fail|failed}.",
+	"onTop":           "They ${come|came} on top of the usual calls, as those of a crawler do, so no request counts as lost.",
+	"unanswered":      "There are no spans of $1 for them: they may not have reached it.",
+	"failBetween":     "They fail between $1 and $2, whose own spans do not fail.",
+	"lostBetween":     "The time is lost between the spans of $1 and those of $2: in the network, in a proxy, or before $2 accepts the call.",
+	"otherVersions":   "The calls of other versions to $1 succeeded at the same time.",
+	"notQueries":      "The queries to $1 do not explain it: the pool may be too small, or $2 may hold its connections too long.",
+	"notAnswers":      "The answers of $1 do not explain it: the pool may be too small, or $2 may hold its connections too long.",
+	"fromPool":        "They take a connection from the pool of $1: either all are in use, or it has trouble opening new ones.",
+	"temporary":       "It counts as temporary, and other environments still ${send|sent} spans.",
+	"othersSend":      "Other environments still ${send|sent} spans, so look at this one and at its collector.",
+	"probesAnswered":  "Probes ${are|were} still answered, so look at the way that requests take.",
+	"inProxy":         "It shows in the proxy of $1, and not in the spans of the application.",
+	"noSpans":         "No spans ${arrive|arrived} at all, so look at the collector and at the way to Clew first.",
+	"stillCalled":     "Calls to it still ${succeed|succeeded}, so probably only its spans ${are|were} missing.",
+	"stillSends":      "It still ${sends|sent} other spans.",
+	"period":          "It usually runs every $1.",
+	"newOperation":    "Most of the $1 calls ${have|had} the operation $2, which had no calls before.",
+	"responseFlags":   "The response flags say that $1.",
+	"probesFail":      "The probes of $1 ${keep|kept} failing.",
+	"graphQL":         "The GraphQL operations that ${fail|failed} include $1.",
+	"timeout":         "Calls ${are|were} cancelled after a timeout, for example after $1.",
+	"silentToo":       "Within minutes, $1 fell silent too.",
+	"stoppedInTurn":   "They stopped one after another, within $1.",
+	"jobFails":        "The job $1 ${fails|failed} run after run.",
+	"statement":       "Nearly all of the additional${ 1} calls run $statement.",
+	"statementShare":  "About $1 of the additional${ 2} calls run $statement.",
+	"statementsAlike": "Nearly all statements of these calls ${are|were} affected alike.",
+	"looksSampled":    "As many calls a minute fail or are slow as before, and the others have become fewer. A sampler that writes no weights has this effect.",
+	"requestsHang":    "Its requests seem to hang: spans within them arrive, but their own do not.",
+	"consumerAbsent":  "Messages were still sent to ${q1}. Either the consumer is stuck, or its spans are lost.",
+	"jobAbsent":       "Either the job does not run, or its spans are lost.",
+	"requestsAbsent":  "Either the requests do not reach it, or their spans are lost or dropped by a sampler.",
+	"mayHaveMoved":    "The calls may have moved to $1.",
 
-func dependencyLabel(n rollups.Node) string {
-	return traffic.Service{Name: n.Name, Namespace: n.Namespace}.String()
+	// Effects, which are always told in the past tense.
+	"onlyInVersion":       ", only in version $1",
+	"alsoConnectionsFail": "$1 of the attempts of $2 to get a connection to $3 failed",
+	"alsoConnectionsSlow": "$1 took longer to get a connection to $2",
+	"alsoSlower":          "calls${ from 1} to $2 became slower",
+	"alsoTraffic":         "$1 went from $2 to $3",
+	"alsoLag":             "$1 fell $2 behind the queue ${q3}",
 }
 
-// title names the route that people know. If the figures are those of a span within it, it says so.
-func title(f *Finding) string {
-	g := f.group
-	n := g.naming()
-	route := g.route()
-	if route == nil {
-		return headline(f, n)
-	}
-	lead := g.lead()
-	requests := g.fleet.sumOf(route.points, lead.inBaseline).Calls
-	if f.Kind == Errors && !g.fleet.areAll(g.measured(), requests) { // the share is not one of the route's calls
-		n.who = fmt.Sprintf("%s (%s, in %s)", dependencyLabel(lead.node()), route.operation, operationWords(lead.operation))
-		return headline(f, n)
-	}
-	n.who = fmt.Sprintf("%s (%s)", dependencyLabel(lead.node()), route.operation)
-	return headline(f, n) + " in " + operationWords(lead.operation)
+// voice turns facts into words.
+type voice struct {
+	isPast    bool
+	statement string
 }
 
-// tense returns the first word while a finding is ongoing, and the second once it is over.
-func (f *Finding) tense(ongoing, over string) string {
-	if f.Until != 0 {
-		return over
+func (v voice) say(facts ...Fact) string {
+	var b strings.Builder
+	for _, f := range facts {
+		b.WriteString(os.Expand(wordings[f.Kind], func(gap string) string { return v.fill(gap, f.Values) }))
 	}
-	return ongoing
+	return b.String()
 }
 
-// headline describes a finding in one clause.
-func headline(f *Finding, n naming) string {
-	g := f.group
-	lead := g.lead()
-	who, is, fail, where := n.who, f.tense("is", "was"), f.tense("fail", "failed"), lead.part.words()
-	if g.drainsPool() {
-		where += fmt.Sprintf(", so %s %s for its pool of connections", lead.service, f.tense("waits", "waited"))
+// sentences returns one for each fact.
+func (v voice) sentences(facts []Fact) (sentences []string) {
+	for _, f := range facts {
+		sentences = append(sentences, v.say(f))
 	}
+	return sentences
+}
+
+func (v voice) fill(gap string, values []string) string {
+	present, past, hasTense := strings.Cut(gap, "|")
 	switch {
-	case g.ending == endsAsPlanned:
-		return fmt.Sprintf("The environment %s ended", g.environment)
-	case g.ending == endsAlone && g.environment == "":
-		return fmt.Sprintf("All services without an environment %s silent", f.tense("are", "were"))
-	case g.ending == endsAlone:
-		return fmt.Sprintf("All services of %s %s silent", g.environment, f.tense("are", "were"))
-	case lead.ownVersion != "":
-		return fmt.Sprintf("%s %s in version %s: %s", who, f.tense("fails", "failed"), lead.ownVersion, failuresOfAllVersions(lead, f.Now, fail))
-	case lead.ownPool && f.Kind == Errors:
-		return fmt.Sprintf("%s of the attempts of %s to get a connection to %s from its pool %s", percent(f.Now), who, f.Peer, fail)
-	case lead.ownPool:
-		return fmt.Sprintf("%s %s longer for its pool of connections to %s", who, f.tense("waits", "waited"), f.Peer)
-	case f.Kind == Errors && lead.connects():
-		return fmt.Sprintf("%s of the attempts to get a connection%s to %s %s", percent(f.Now), n.from(), who, fail)
-	case lead.connects():
-		return fmt.Sprintf("Getting a connection%s to %s %s longer", n.from(), who, f.tense("takes", "took"))
-	case lead.isFailingJob() && f.Dependency == "":
-		return fmt.Sprintf("%s %s run after run", who, f.tense("fails", "failed"))
-	case f.Kind == Errors && g.isDead() && f.Dependency != "":
-		return fmt.Sprintf("%s %s down: %s", who, is, n.share(f.Now, "it", fail))
-	case f.Kind == Errors:
-		return n.share(f.Now, who, fail) + where
-	case f.Kind == Status:
-		return n.share(f.Now, who, lead.statusWords(f.tense("get", "got"), f.tense("are", "were")))
-	case lead.everything:
-		return "All services " + f.tense("are", "were") + " silent"
-	case f.Kind == Silent && lead.period > 1:
-		return who + f.tense(" has not run", " did not run")
-	case f.Kind == Silent && !f.Down && g.untakenQueue() != "":
-		return fmt.Sprintf("%s %s nothing from the queue %q", who, f.tense("takes", "took"), g.untakenQueue())
-	case f.Kind == Silent && lead.role == whole && !f.Down:
-		return fmt.Sprintf("%s %s no calls", who, f.tense("gets", "got"))
-	case f.Kind == Silent:
-		return fmt.Sprintf("%s %s silent", who, is)
-	case f.Kind == Traffic && f.Now < f.Before:
-		return fmt.Sprintf("%s %s %s fewer calls", who, f.tense("gets", "got"), percent(1-f.Now/f.Before))
-	case f.Kind == Traffic:
-		return fmt.Sprintf("%s %s %s as many calls", who, f.tense("gets", "got"), times(f.Now/f.Before))
-	case f.Kind == Lag:
-		return fmt.Sprintf("%s %s %s behind the queue %q", who, f.tense("is", "was up to"), roughDuration(f.Now), f.Peer)
-	case f.Kind == Calls:
-		return fmt.Sprintf("%s %s %s %s as often for each request", who, f.tense("calls", "called"), cmp.Or(f.Peer, lead.operation), times(f.Now/f.Before))
-	case f.Wait != nil:
-		return fmt.Sprintf("Calls%s to %s %s %s more network or queue time", n.from(), who, f.tense("have", "had"), roughDuration(f.Wait.Now-f.Wait.Before))
-	case f.Origin == Wait:
-		return fmt.Sprintf("Calls%s to %s %s more network or queue time", n.from(), who, f.tense("have", "had"))
-	case f.Before == 0 || f.Now < 1.15*f.Before:
-		return fmt.Sprintf("%s %s slower at times%s%s", who, is, n.forCaller(), where)
+	case hasTense && v.isPast:
+		return past
+	case hasTense:
+		return present
+	case gap == "statement":
+		return v.statement
 	}
-	slower := times(f.Now/f.Before) + " slower"
-	if f.onlyTail {
-		slower += " at the " + f.Measure
+	last := len(gap) - 1
+	before := gap[:last]
+	at := int(gap[last] - '1')
+	switch {
+	case at < len(values) && before == "q":
+		return strconv.Quote(values[at])
+	case at < len(values) && values[at] != "":
+		return before + values[at]
 	}
-	if f.Kind == Creep {
-		return fmt.Sprintf("%s %s gradually become %s%s%s", who, f.tense("has", "had"), slower, n.forCaller(), where)
-	}
-	return fmt.Sprintf("%s %s %s%s%s", who, is, slower, n.forCaller(), where)
+	return ""
 }
 
-// failuresOfAllVersions returns a clause about the failed share of a service's calls to a dependency.
-func failuresOfAllVersions(e *episode, share float64, fail string) string {
-	calls := "calls"
-	if e.connects() {
-		calls = "attempts to get a connection"
+// hasWords reports whether this release knows all kinds of some facts, which may be nil. A later one may have stored them.
+func (facts *Facts) hasWords() bool {
+	if facts == nil {
+		return false
 	}
-	return fmt.Sprintf("%s of all %s from %s to %s %s", percent(share), calls, e.service, dependencyLabel(e.dependency), fail)
+	all := slices.Concat(facts.Title, facts.Opening, Clause{facts.Figures}, facts.Evidence, facts.Cause, slices.Concat(facts.Effects...))
+	return !slices.ContainsFunc(all, func(f Fact) bool { return wordings[f.Kind] == "" })
 }
 
-func times(factor float64) string {
-	if factor >= 2.95 {
-		return fmt.Sprintf("%.0f times", factor)
+// Describe writes Title, Summary and Details from the facts and the other fields, for a reader at a time. Call it last,
+// before a finding is shown or sent. A finding without facts keeps the sentences that it has.
+func (f *Finding) Describe(now time.Time) {
+	if !f.Facts.hasWords() {
+		return
 	}
-	return fmt.Sprintf("%g times", math.Round(10*factor)/10)
+	v := voice{isPast: f.Until != 0, statement: strconv.Quote(f.Statement)}
+	f.Title = v.say(f.Facts.Title...)
+	if f.Facts.isProrated {
+		f.Details = append(f.harmSentences(), "Its figures up to the end of this time range are estimated from those of its whole time.")
+		f.Summary = fmt.Sprintf("%s %s UTC. %s", f.Title, f.when(time.Time{}), strings.Join(f.Details, " "))
+		return
+	}
+	evidence := f.evidenceSentences(v, now)
+	cause := f.originSentences(v)
+	impact := f.impactSentences()
+	f.Details = slices.Concat(cause, impact)
+	f.Summary = strings.Join(slices.Concat(evidence, f.causeSentences(), f.Details, f.sufferingSentences()), " ")
+}
+
+// evidenceSentences says what has changed, when, and by how much.
+func (f *Finding) evidenceSentences(v voice, now time.Time) []string {
+	opening := cmp.Or(v.say(f.Facts.Opening...), v.say(f.Facts.Title...))
+	first := fmt.Sprintf("%s %s UTC%s", opening, f.when(now), v.say(f.Facts.Figures))
+	return append([]string{first}, v.sentences(f.Facts.Evidence)...)
 }
 
 // when returns the time of a finding in words. Times include the date unless they are on the same day as now.
@@ -148,7 +220,7 @@ func (f *Finding) when(now time.Time) string {
 		return t.Format("2006-01-02 15:04")
 	}
 	switch {
-	case f.group != nil && f.group.ending == endsAsPlanned:
+	case f.Facts.IsEvent:
 		return "at " + clock(f.Since)
 	case f.Until != 0:
 		return "from " + clock(f.Since) + " to " + clock(f.Until)
@@ -156,52 +228,12 @@ func (f *Finding) when(now time.Time) string {
 	return "since " + clock(f.Since)
 }
 
-// summary describes a finding in full sentences.
-func summary(f *Finding, now time.Time) string {
-	lead := f.group.lead()
-	n := f.group.naming()
-	switch {
-	case f.Dependency != "" && n.caller == "":
-		n.who = fmt.Sprintf("%s (%s of %s)", dependencyLabel(lead.blamed()), roleOf(lead.blamed()), lead.service)
-	case f.Operation != "" && !lead.blamesCaller() && (lead.role != whole || f.Kind != Silent):
-		n.who = fmt.Sprintf("%s (%s)", dependencyLabel(lead.node()), operationWords(f.Operation))
-	}
-	var b strings.Builder
-	fmt.Fprintf(&b, "%s %s UTC%s", headline(f, n), f.when(now), figures(f))
-	if f.EstimatedFrom > 0 {
-		fmt.Fprintf(&b, " The traffic is sampled, so these are estimates from %s stored spans.", figure.Count(f.EstimatedFrom))
-	}
-	if own := len(f.group.own()); own > 1 && lead.operation != "" && f.Kind != Calls {
-		count := strconv.Itoa(own)
-		if own == maxOperations {
-			count = "at least " + count
-		}
-		fmt.Fprintf(&b, " It shows in %s operations, most clearly in %s.", count, operationWords(lead.operation))
-	}
-	b.WriteString(causeSentences(f, adjectiveOf(f.Kind)))
-	if f.Message != "" {
-		fmt.Fprintf(&b, " The most common error is %q.", f.Message)
-	}
-	for _, sentence := range f.Details {
-		b.WriteString(" " + sentence)
-	}
-	return b.String() + sufferingSentence(f)
-}
-
-// sufferingSentence returns the end of a summary, with a space before it.
-func sufferingSentence(f *Finding) string {
-	if len(f.Suffering) == 0 {
-		return ""
-	}
-	return fmt.Sprintf(" Callers that suffer from it: %s.", listOf(f.Suffering))
-}
-
-// causeSentences describes the causes of a finding, with a space before each sentence. adjective describes the
-// affected calls, as "slow" does.
-func causeSentences(f *Finding, adjective string) string {
-	var b strings.Builder
+// causeSentences says what the affected calls have in common: their attributes, and their error.
+func (f *Finding) causeSentences() (sentences []string) {
 	for _, c := range f.Causes {
-		calls, others, sample := "the "+adjective+" calls", "the others", ""
+		calls := "the " + adjectiveOf(f.Kind) + " calls"
+		others := "the others"
+		sample := ""
 		if c.Operation != "" {
 			calls += " to " + operationWords(c.Operation)
 		}
@@ -212,150 +244,47 @@ func causeSentences(f *Finding, adjective string) string {
 			sample = fmt.Sprintf(", in a sample of %d minutes", c.Minutes)
 		}
 		share := percent(c.Affected) // may begin with a word
-		fmt.Fprintf(&b, " %s of %s have %s, and %s of %s%s.", strings.ToUpper(share[:1])+share[1:], calls, c.Condition, percent(c.Others), others, sample)
+		share = strings.ToUpper(share[:1]) + share[1:]
+		sentences = append(sentences, fmt.Sprintf("%s of %s have %s, and %s of %s%s.", share, calls, c.Condition, percent(c.Others), others, sample))
 	}
-	return b.String()
-}
-
-// statusWords says what happens to the calls of an episode of the kind Status, with one of two verbs.
-func (e *episode) statusWords(get, are string) string {
-	switch code := e.statusCode(); {
-	case e.code != 0:
-		return get + " status " + code
-	case code != "":
-		return are + " refused (status " + code + ")"
-	}
-	return are + " refused"
-}
-
-// adjectiveOf returns the word for the affected calls of a kind of finding.
-func adjectiveOf(k Kind) string {
-	return cmp.Or(map[Kind]string{Errors: "failed", Slow: "slow", Creep: "slow"}[k], "affected")
-}
-
-func listOf(names []string) string {
-	if len(names) > maxNamed {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:maxNamed], ", "), len(names)-maxNamed)
-	}
-	return strings.Join(names, ", ")
-}
-
-// figures completes the first sentence of a summary.
-func figures(f *Finding) string {
-	lead, is := f.group.lead(), f.tense("is", "was")
-	calls := "calls"
-	if lead.callStage != derived.NoStage {
-		calls = lead.operation + " spans"
-	}
-	before := "before it was"
-	if lead.supersedes { // its baseline is older than the milder episode
-		before = "it was milder just before, and is normally"
-	}
-	if lead.isFailingJob() && f.Dependency == "" {
-		return figure.Sprintf(": %.0f of %d runs failed; %s %s.", f.Now*float64(f.Calls), f.Calls, before, percent(f.Before))
-	}
-	switch f.Kind {
-	case Errors, Status:
-		return figure.Sprintf(", of %d %s; %s %s.", f.Calls, calls, before, percent(f.Before))
-	case Silent:
-		if lead.period > 1 {
-			return "."
-		}
-		return fmt.Sprintf("; before there were %s.", rateText(f.Before))
-	case Traffic:
-		return fmt.Sprintf(": %s, and before there were %s.", rateText(f.Now), rateText(f.Before))
-	case Lag:
-		return fmt.Sprintf(": that %s the shortest wait among its messages.", is)
-	case Calls:
-		return fmt.Sprintf(": %s calls, and before it was %s.", rounded(f.Now, 2), rounded(f.Before, 2))
-	}
-	if f.Origin == Wait && lead.role != answered {
-		calls = fmt.Sprintf("%s spans of %s", lead.operation, lead.service)
-	} else if f.Origin == Wait {
-		calls += " from " + lead.service.String()
-	}
-	return figure.Sprintf(": the %s of %d %s %s %s, and %s %s.", f.Measure, f.Calls, calls, is, figure.Duration(f.Now*1e9), before, figure.Duration(f.Before*1e9))
-}
-
-// details returns the sentences about the origin of a finding, its harm and its other effects.
-func details(f *Finding) (sentences []string) {
-	add := func(format string, args ...any) { sentences = append(sentences, fmt.Sprintf(format, args...)) }
-	g := f.group
-	lead, callee := g.lead(), dependencyLabel(g.lead().blamed())
 	switch {
-	case lead.thrown != "":
-		add("The spans of %s record an exception but no error status, and their callers %s.", lead.service, f.tense("fail", "failed"))
-	case lead.stray:
-		add("They %s on top of the usual calls, as those of a crawler do, so no request counts as lost.", f.tense("come", "came"))
-	case lead.isUnanswered():
-		add("There are no spans of %s for them: they may not have reached it.", callee)
-	case f.Origin == Wait && f.Kind == Errors:
-		add("They fail between %s and %s, whose own spans do not fail.", listOf(g.callers()), callee)
-	case f.Origin == Wait:
-		add("The time is lost between the spans of %s and those of %s: in the network, in a proxy, or before %s accepts the call.", listOf(g.callers()), callee, callee)
-	case lead.ownVersion != "":
-		add("The calls of other versions to %s succeeded at the same time.", f.Peer)
-	case lead.ownPool:
-		calls := "queries to"
-		if !isStore(lead.dependency) {
-			calls = "answers of"
-		}
-		add("The %s %s do not explain it: the pool may be too small, or %s may hold its connections too long.", calls, f.Peer, lead.service)
-	case lead.callStage == derived.PoolWait:
-		add("They take a connection from the pool of %s: either all are in use, or it has trouble opening new ones.", lead.service)
-	case g.ending == endsAsPlanned:
-		add("It counts as temporary, and other environments still %s spans.", f.tense("send", "sent"))
-	case g.ending == endsAlone:
-		add("Other environments still %s spans, so look at this one and at its collector.", f.tense("send", "sent"))
-	case lead.what() == Silent && lead.role == whole && !lead.probesFail && g.fleet.isProbed(lead):
-		add("Probes %s still answered, so look at the way that requests take.", f.tense("are", "were"))
-	case lead.wrapper && lead.withProxies != "":
-		add("It shows in the proxy of %s, and not in the spans of the application.", lead.service)
-	case lead.everything:
-		add("No spans %s at all, so look at the collector and at the way to Clew first.", f.tense("arrive", "arrived"))
-	case lead.stillCalled:
-		add("Calls to it still %s, so probably only its spans %s missing.", f.tense("succeed", "succeeded"), f.tense("are", "were"))
-	case f.Kind == Silent && lead.role == whole && !f.Down:
-		add("It still %s other spans.", f.tense("sends", "sent"))
-	case lead.period > 1:
-		add("It usually runs every %s.", roughDuration(float64(lead.period)*g.line.seconds()))
-	}
-	if name := g.newOperation(); name != "" {
-		add("Most of the %s calls %s the operation %s, which had no calls before.", adjectiveOf(f.Kind), f.tense("have", "had"), name)
-	}
-	if reason := g.proxyReason(); reason != "" {
-		add("The response flags say that %s.", reason)
-	}
-	if slices.ContainsFunc(g.episodes(), func(e *episode) bool { return e.probesFail && e.node() == lead.node() }) {
-		add("The probes of %s %s failing.", dependencyLabel(lead.node()), f.tense("keep", "kept"))
-	}
-	if names := g.hidingOperations(); len(names) > 0 {
-		add("The GraphQL operations that %s include %s.", f.tense("fail", "failed"), listOf(names))
-	}
-	if s := g.timeout(); s != nil {
-		add("Calls %s cancelled after a timeout, for example after %s.", f.tense("are", "were"), roughDuration(float64(s.duration)/1e9))
-	}
-	if names := g.stoppedToo(); g.ending == mayEnd && len(names) > 0 {
-		add("Within minutes, %s fell silent too.", listOf(names))
-	}
-	if steps := lead.from - g.since(); lead.everything && steps > 1 {
-		add("They stopped one after another, within %s.", roughDuration(float64(steps)*g.line.seconds()))
-	}
-	if at := slices.IndexFunc(g.symptoms, (*episode).isFailingJob); at >= 0 && !lead.isFailingJob() {
-		add("The job %s %s run after run.", g.fleet.nameOf(g.symptoms[at]).who, f.tense("fails", "failed"))
-	}
-	if f.Statement != "" && !slices.ContainsFunc(f.Causes, namesStatement) {
-		sentences = append(sentences, statementSentence(f))
-	}
-	if f.statementsAlike {
-		add("Nearly all statements of these calls %s affected alike.", f.tense("are", "were"))
-	}
-	sentences = append(sentences, g.caveats()...)
-	sentences = append(sentences, f.harmSentences()...)
-	if effects := g.effects(); len(effects) > 0 {
-		add("At the same time, %s.", strings.Join(effects, "; "))
+	case f.Message == "":
+	case f.Provisional:
+		sentences = append(sentences, fmt.Sprintf("One of the errors is %q.", f.Message))
+	default:
+		sentences = append(sentences, fmt.Sprintf("The most common error is %q.", f.Message))
 	}
 	return sentences
+}
+
+// originSentences says where and how a finding arises.
+func (f *Finding) originSentences(v voice) []string {
+	if f.SaysWhyMinor() {
+		return []string{f.WhyMinor.Text}
+	}
+	return v.sentences(f.Facts.Cause)
+}
+
+// SaysWhyMinor reports whether the summary of a finding has the text of WhyMinor.
+func (f *Finding) SaysWhyMinor() bool { return f.Provisional && f.WhyMinor != nil && f.Facts != nil }
+
+// impactSentences describes the harm of a finding, and its other effects.
+func (f *Finding) impactSentences() []string {
+	var effects []string
+	for _, effect := range f.Facts.Effects {
+		effects = append(effects, voice{isPast: true}.say(effect...))
+	}
+	if len(effects) == 0 {
+		return f.harmSentences()
+	}
+	return append(f.harmSentences(), fmt.Sprintf("At the same time, %s.", strings.Join(effects, "; ")))
+}
+
+func (f *Finding) sufferingSentences() []string {
+	if len(f.Suffering) == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("Callers that suffer from it: %s.", listOf(f.Suffering))}
 }
 
 func (f *Finding) harmSentences() []string {
@@ -364,9 +293,8 @@ func (f *Finding) harmSentences() []string {
 	}
 	counted := cmp.Or(f.Counted, &Counts{})
 	background := "messages or runs of jobs"
-	const ofWaits = "attempts to fetch work"
-	if f.group != nil && f.group.lead().apart == derived.RoleWait && !f.group.lead().isStream() || strings.Contains(f.Summary, ofWaits) { // a copy has no group
-		background = ofWaits
+	if f.Facts.OfWaits {
+		background = "attempts to fetch work"
 	}
 	return slices.Concat(f.Harm.sentences(counted, "requests"), f.Harm.Background.sentences(cmp.Or(counted.Background, &Counts{}), background))
 }
@@ -389,48 +317,34 @@ func (h *Harm) sentences(counted *Counts, what string) (sentences []string) {
 	return sentences
 }
 
-// maxEffects is the number of other kinds of change that a finding mentions.
-const maxEffects = 3
+// maxNamed is the maximum number of affected services that a summary names.
+const maxNamed = 5
 
-// effects describes the clearest folded episode of each kind other than the finding's own.
-func (g *group) effects() (clauses []string) {
-	seen := []Kind{g.lead().what()}
-	for _, e := range g.symptoms {
-		from, to := g.stepsOf(e)
-		if from == to || slices.Contains(seen, e.what()) || len(clauses) == maxEffects || e.what() == Silent && e.node() == g.lead().node() {
-			continue
-		}
-		seen = append(seen, e.what())
-		n := g.fleet.nameOf(e)
-		who := n.who + e.part.words()
-		failing := func() float64 {
-			during := g.fleet.sumOf(e.points, func(step int) bool { return step >= from && step < to })
-			return during.Share(tally.Failed)
-		}
-		switch {
-		case e.ownVersion != "":
-			clauses = append(clauses, failuresOfAllVersions(e, failing(), "failed")+", only in version "+e.ownVersion)
-		case e.connects() && e.what() == Errors:
-			clauses = append(clauses, fmt.Sprintf("%s of the attempts of %s to get a connection to %s failed", percent(failing()), e.service, e.dependency.Name))
-		case e.connects():
-			clauses = append(clauses, fmt.Sprintf("%s took longer to get a connection to %s", e.service, e.dependency.Name))
-		case e.as == Status:
-			clauses = append(clauses, n.share(failing(), who, e.statusWords("got", "were")))
-		case e.what() == Errors:
-			clauses = append(clauses, n.share(failing(), who, "failed"))
-		case e.what() == Slow:
-			clauses = append(clauses, fmt.Sprintf("calls%s to %s became slower", n.from(), who))
-		case e.what() == Silent:
-			clauses = append(clauses, who+" got no calls")
-		case e.what() == Traffic:
-			clauses = append(clauses, fmt.Sprintf("%s went from %s to %s", who, rateText(e.before), rateText(e.now)))
-		case e.what() == Lag:
-			clauses = append(clauses, fmt.Sprintf("%s fell %s behind the queue %q", who, roughDuration(e.now), e.dependency.Name))
-		case e.what() == Calls:
-			clauses = append(clauses, fmt.Sprintf("%s called %s %s as often for each request", who, cmp.Or(dependencyLabel(e.dependency), e.operation), times(e.now/e.before)))
-		}
+var partWords = map[string]string{semconv.ServiceVersion: " in version ", semconv.CloudRegion: " in ", semconv.K8sPod: " on pod ", semconv.HostName: " on host ", revisionKey: " in version "}
+
+func (p part) words() string { return partWords[p.key] + p.value }
+
+func dependencyLabel(n rollups.Node) string {
+	return traffic.Service{Name: n.Name, Namespace: n.Namespace}.String()
+}
+
+func times(factor float64) string {
+	if factor >= 2.95 {
+		return fmt.Sprintf("%.0f times", factor)
 	}
-	return clauses
+	return fmt.Sprintf("%g times", math.Round(10*factor)/10)
+}
+
+// adjectiveOf returns the word for the affected calls of a kind of finding.
+func adjectiveOf(k Kind) string {
+	return cmp.Or(map[Kind]string{Errors: "failed", Slow: "slow", Creep: "slow"}[k], "affected")
+}
+
+func listOf(names []string) string {
+	if len(names) > maxNamed {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:maxNamed], ", "), len(names)-maxNamed)
+	}
+	return strings.Join(names, ", ")
 }
 
 // rounded formats a number with some significant digits.

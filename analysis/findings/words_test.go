@@ -129,7 +129,7 @@ func TestJobWhoseQueryFails(t *testing.T) {
 	f := newWorld(t).run(60, 3, func(m, i int) *step {
 		return pick(i > 0, server("web", 5), pick(m%5 == 0, job("backup", query(5).failing(m >= -15, "no table")).passing(), nil))
 	}).expect(true, "errors backup pg dependency -15..")[0]
-	if f.Severity == Minor || !strings.Contains(f.Summary, "The job backup fails run after run.") || strings.Contains(f.Summary, samplingNotice) {
+	if f.Severity == Minor || !strings.Contains(f.Summary, "The job backup fails run after run.") || strings.Contains(f.Summary, wordings["looksSampled"]) {
 		t.Errorf("%s: %s", f.Severity, f.Summary)
 	}
 }
@@ -341,13 +341,13 @@ func TestTheOnlyVersionIsNotBlamed(t *testing.T) {
 }
 
 func TestCauseSentencesNameTheirCalls(t *testing.T) {
-	f := &Finding{Causes: []Cause{
+	f := &Finding{Kind: Slow, Causes: []Cause{
 		{Condition: "span.a >= 5", Affected: 0.9, Others: 0.1, Operation: "GET /", Minutes: 30},
 		{Condition: `span.b = "x"`, Affected: 1, Changed: true},
 	}}
-	want := ` 90 % of the slow calls to GET / have span.a >= 5, and 10 % of the others, in a sample of 30 minutes.` +
+	want := `90 % of the slow calls to GET / have span.a >= 5, and 10 % of the others, in a sample of 30 minutes.` +
 		` 100 % of the slow calls have span.b = "x", and 0 % of the calls before.`
-	if got := causeSentences(f, "slow"); got != want {
+	if got := strings.Join(f.causeSentences(), " "); got != want {
 		t.Error(got)
 	}
 }

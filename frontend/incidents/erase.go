@@ -169,6 +169,7 @@ func (r *record) mayQuote(p findings.Period) bool {
 // that a new field of findings is removed by default.
 func (r *record) reduce(why Reason) {
 	r.Counts = nil
+	r.Facts = nil
 	f := r.Finding
 	r.Finding = &findings.Finding{
 		ID: f.ID, Incident: f.Incident, Severity: f.Severity, Kind: f.Kind, Since: f.Since, Until: f.Until,

@@ -25,7 +25,8 @@ func sketch(text string) *findings.Finding {
 		f.Until = minute(to).UnixMilli()
 	}
 	f.Baseline = &findings.Interval{Start: minute(from - 5).UnixMilli(), End: f.Since}
-	f.Summary = "It fails since " + minute(from).Format("15:04") + " UTC."
+	f.Facts = &findings.Facts{Title: findings.Clause{{Kind: "asIs", Values: []string{text}}}, Figures: findings.Fact{Kind: "noFigures"}}
+	f.Facts.Opening = findings.Clause{{Kind: "asIs", Values: []string{"It fails"}}}
 	for _, word := range words[2:] {
 		switch key, value, _ := strings.Cut(word, "="); key {
 		case "op":
@@ -48,6 +49,7 @@ func sketch(text string) *findings.Finding {
 		}
 	}
 	f.ID = fmt.Sprint(f.Kind, f.Service, f.Operation)
+	f.Describe(minute(from))
 	return f
 }
 
@@ -68,7 +70,8 @@ func (s *state) see(t *testing.T, at float64, sketches ...string) {
 		if r.Since != since && at-minuteOf(since) >= 5 {
 			t.Errorf("at minute %g, a start moves from %g to %g", at, minuteOf(since), minuteOf(r.Since))
 		}
-		if !strings.Contains(r.Finding.Summary, time.UnixMilli(r.Finding.Since).UTC().Format("since 15:04 UTC")) {
+		r.Finding.Describe(o.at)
+		if !strings.Contains(r.Finding.Summary, time.UnixMilli(r.Finding.Since).UTC().Format(" 15:04 ")) {
 			t.Errorf("the start is minute %g: %s", minuteOf(r.Finding.Since), r.Finding.Summary)
 		}
 	}
@@ -254,6 +257,7 @@ func TestEachSpellCountsOnce(t *testing.T) {
 		}
 		s.expire(minute(20), 0)
 		f := s.withSpells(s.Incidents[0])
+		f.Describe(minute(20))
 		want := fmt.Sprintf("%s About %g requests failed because of it. Callers", sketch("pay 0..").Summary, lost)
 		if minuteOf(f.Since) != 0 || f.Harm.Lost != lost || !strings.HasPrefix(f.Summary, want) {
 			t.Errorf("%g are lost since minute %g: %s", f.Harm.Lost, minuteOf(f.Since), f.Summary)

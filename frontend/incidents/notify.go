@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/clewtrace/clew/analysis/findings"
@@ -59,9 +58,10 @@ func (w *worker) alertOf(s *state, r *record, stored storedAlert) Alert {
 	a := Alert{ID: stored.ID, Labels: w.withTenant(stored.Labels), StartsAt: time.UnixMilli(r.AlertSince), GeneratorURL: w.o.Link(w.id, r.ID)}
 	a.ServiceNamespace, a.DependencyNamespace = serviceNamespaces(r.Finding, stored.Labels)
 	f := s.withSpells(r)
+	f.Describe(time.Now())
 	a.Annotations = map[string]string{"summary": f.Title, "description": cmp.Or(f.Summary, f.Title), "link": a.GeneratorURL, "severity": string(f.Severity)}
 	isMinor := stored.Labels[receivers.SeverityLabel] == string(findings.Minor) // a page can go on through a minor return
-	if why := f.WhyMinor; isMinor && why != nil && !strings.Contains(f.Summary, why.Text) {
+	if why := f.WhyMinor; isMinor && why != nil && !f.SaysWhyMinor() {
 		a.Annotations["description"] += " Why it is minor: " + why.Text
 	}
 	if stored.End == 0 {
@@ -73,6 +73,7 @@ func (w *worker) alertOf(s *state, r *record, stored storedAlert) Alert {
 	explanation := explanations[outcome]
 	if worse := s.find(func(o *record) bool { return o.ID == r.Next }); worse != nil && outcome == "" {
 		outcome = Worsened
+		worse.Finding.Describe(time.Now())
 		explanation = "It became worse, and continues as: " + worse.Finding.Title
 		a.Successor = worse.alertID()
 	}

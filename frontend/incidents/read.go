@@ -1,7 +1,6 @@
 package incidents
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -45,7 +44,7 @@ func (k *Keeper) findings(ctx context.Context, source frontend.Counter, id tenan
 	outlasting := map[*record]*findings.Finding{}
 	for _, stored := range s.Incidents {
 		if max(s.Examined.Until, stored.end()) > r.End.UnixMilli() && stored.overlaps(findings.Period{Start: r.End, End: r.End}) {
-			outlasting[stored] = stored.Finding.SoFar(r.End, time.UnixMilli(cmp.Or(stored.end(), stored.Lasted)))
+			outlasting[stored] = stored.soFar(r.End)
 			gaps = append(gaps, findings.Period{Start: r.End.Add(-time.Minute), End: r.End})
 		}
 	}
@@ -83,6 +82,7 @@ func (k *Keeper) findings(ctx context.Context, source frontend.Counter, id tenan
 		if outlasting[stored] != nil && (!measured[stored] || f.Until != 0) { // too few calls had shown it by then, or they have expired
 			f = outlasting[stored]
 		}
+		f.Describe(r.End)
 		if selected {
 			f.Query = queryIn(f.Query, f.Environment)
 		}

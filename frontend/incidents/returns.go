@@ -102,6 +102,7 @@ func (s *state) joinSpells() {
 
 // listed returns an incident with its highest severity. The record keeps the present one, which reviews and alerts need.
 func (r *record) listed() Incident {
+	r.Finding.Describe(time.Now())
 	i := r.Incident
 	if r.worst != "" {
 		i.Finding = r.Finding.Copy()

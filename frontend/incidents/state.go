@@ -80,10 +80,12 @@ type record struct {
 	// finds them again.
 	Conditions []conditions.Condition `json:"conditions,omitempty"`
 	// These four are those of Finding, whose JSON lacks them.
-	Provisional  bool               `json:"provisional,omitempty"`
-	OngoingTitle string             `json:"ongoingTitle,omitempty"`
-	Standing     *findings.Standing `json:"standing,omitempty"`
-	Hourly       bool               `json:"hourly,omitempty"`
+	Provisional bool               `json:"provisional,omitempty"`
+	Facts       *findings.Facts    `json:"facts,omitempty"`
+	Standing    *findings.Standing `json:"standing,omitempty"`
+	Hourly      bool               `json:"hourly,omitempty"`
+	// OngoingTitle is the title in the present tense, which releases up to 0.5.0 store instead of Facts.
+	OngoingTitle string `json:"ongoingTitle,omitempty"`
 	// PartOf is set if this is an earlier spell of the incident with that ID, which returned before it was resolved.
 	PartOf string `json:"partOf,omitempty"`
 	// Recompute is set from a deletion until the remaining spans of its time have been examined.
@@ -112,6 +114,13 @@ func (r *record) overlaps(p findings.Period) bool {
 
 func (r *record) isOpen() bool { return r.Until == 0 }
 
+// soFar returns the finding of an incident as it was at an earlier time.
+func (r *record) soFar(at time.Time) *findings.Finding {
+	f := r.Finding.Copy()
+	f.Title = cmp.Or(r.OngoingTitle, f.Title)
+	return f.SoFar(at, time.UnixMilli(cmp.Or(r.end(), r.Lasted)))
+}
+
 // open counts the open incidents.
 func (s *state) open() (n int) {
 	for _, r := range s.Incidents {
@@ -134,7 +143,7 @@ func load(ctx context.Context, object *duty.State) (*state, error) {
 	}
 	for _, r := range s.Incidents {
 		r.Finding.IncidentID, r.Finding.Hourly = cmp.Or(r.PartOf, r.ID), r.Hourly
-		r.Finding.OngoingTitle = r.OngoingTitle
+		r.Finding.Facts = r.Facts
 		r.Finding.Provisional = r.Provisional
 		if r.AlertSince == 0 { // release 0.4.0 stores the first guess as Since, and corrects it in answers
 			r.AlertSince = r.Since
@@ -175,6 +184,8 @@ func (s *state) encode(now time.Time, maxBytes int) ([]byte, error) {
 	size := 200 + len(s.Examined.Spans)*bytesOfHour + len(s.Examined.Lacks)*bytesOfLack
 	for _, r := range s.Incidents {
 		r.Finding.Series = shortened(r.Finding.Series)
+		r.Finding.Describe(now) // releases up to 0.5.0 read only the sentences
+		r.Facts = r.Finding.Facts
 		n := sizeOf(r)
 		if n > maxRecordBytes && n-r.bytesOfConditions() > maxRecordBytes {
 			r.reduce(TooLarge)

@@ -273,7 +273,9 @@ func (r *record) replace(f *findings.Finding, o *observation) {
 	r.Finding, r.Key = f.Copy(), f.Incident
 	r.Sidecars = maps.Clone(f.Sidecars)
 	r.Finding.IncidentID = cmp.Or(r.PartOf, r.ID)
-	r.Standing, r.Hourly, r.OngoingTitle = &r.Finding.Standing, f.Hourly, f.OngoingTitle
+	r.Standing = &r.Finding.Standing
+	r.Hourly = f.Hourly
+	r.OngoingTitle = ""
 	r.Provisional = f.Provisional
 	r.addConditions(f.Conditions)
 	r.addEntries(o, earlier)
