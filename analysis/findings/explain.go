@@ -20,9 +20,8 @@ import (
 )
 
 const (
-	// The search for causes reads at most comparedMinutes of an episode. It reads fewer minutes if they
-	// hold more than comparedSpans spans of all services.
-	comparedMinutes, comparedSpans = 30, 1e6
+	// The search for causes reads at most comparedMinutes of an episode.
+	comparedMinutes = 30
 	// maxTextBytes is the maximum length of Finding.Message and Finding.Statement.
 	maxTextBytes = 300
 )
@@ -34,11 +33,23 @@ func periodOf(from, to time.Time) period {
 	return period{uint64(max(from.UnixNano(), 0)), uint64(max(to.UnixNano(), 0))}
 }
 
-// readable returns the part of some steps whose spans are read: their end if latest is set, or else their middle.
-func (fl *fleet) readable(first, last int, latest bool) (from, to time.Time) {
+// minutesToRead returns how many minutes of some steps are read for an episode. The traffic of other services never
+// leaves it less than sampledPaths of its own bad calls.
+func (fl *fleet) minutesToRead(e *episode, first, last int) float64 {
+	step := float64(fl.line.step)
+	cheap := comparedSpans * step / max(slices.Max(fl.spans[first:last]), 1)
+	var needed float64
+	if !e.isCount() {
+		needed = math.Ceil(sampledPaths * float64(e.to-e.from) * step / max(e.during.StoredBad(e.test), 1))
+	}
+	return min(max(cheap, needed, 2), comparedMinutes)
+}
+
+// readable returns the part of some steps whose spans are read for an episode: their end if latest is set, or else
+// their middle.
+func (fl *fleet) readable(e *episode, first, last int, latest bool) (from, to time.Time) {
 	from, to = fl.line.time(first), fl.line.time(last)
-	perMinute := slices.Max(fl.spans[first:last]) / float64(fl.line.step)
-	length := time.Duration(min(max(comparedSpans/max(perMinute, 1), 2), comparedMinutes)) * time.Minute
+	length := time.Duration(fl.minutesToRead(e, first, last)) * time.Minute
 	switch spare := to.Sub(from) - length; {
 	case spare <= 0:
 		return from, to
@@ -56,7 +67,7 @@ func (fl *fleet) readableOf(e *episode) (from, to time.Time) {
 		steps := min(minJudgedCalls*e.period, minutesPerDay/int(fl.line.step))
 		return fl.line.time(max(e.from, e.to-steps)), fl.line.time(e.to)
 	}
-	return e.cuts.narrow(fl.readable(e.from, e.to, e.ongoing))
+	return e.cuts.narrow(fl.readable(e, e.from, e.to, e.ongoing))
 }
 
 // addCauses explains a finding, as far as the time for causes lasts.

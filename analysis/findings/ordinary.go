@@ -140,7 +140,7 @@ func (f *finder) withoutBursts(ctx context.Context, fl *fleet, episodes []*episo
 }
 
 func (f *finder) isBurst(ctx context.Context, fl *fleet, e *episode) (bool, error) {
-	from, to := fl.readable(e.from, e.to, e.ongoing)
+	from, to := fl.readable(e, e.from, e.to, e.ongoing)
 	added := e.during.StoredCalls * (1 - e.before/e.now) * to.Sub(from).Seconds() / (float64(e.to-e.from) * fl.line.seconds())
 	query := fmt.Sprintf("%s | count() >= %.0f", fl.countedSpans(e), max(added/(4*maxBurstTraces), minBurstCalls))
 	found, err := f.search(ctx, periodOf(from, to), spans.Selection{Query: query, Page: 4 * maxBurstTraces, SpansOfTrace: 1})

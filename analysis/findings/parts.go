@@ -16,7 +16,7 @@ import (
 
 // If one pod in ten is four times slower, that hardly shows in the whole operation but is obvious in the
 // pod's own calls. Versions, regions and pods are therefore analyzed separately too. Rollups do not have
-// these attributes, so the analysis reads spans, up to some limits.
+// these attributes, so the analysis reads spans. uneven.go chooses the services.
 
 // part selects the calls whose attribute key has the given value. The zero value selects all
 // calls.
@@ -38,54 +38,41 @@ func (p part) condition() string { return p.attribute() + " = " + strconv.Quote(
 // pod name.
 var partKeys = []string{semconv.ServiceVersion, semconv.CloudRegion, semconv.K8sPod, semconv.HostName}
 
-// withParts adds the episodes of versions, regions and pods.
+// withParts adds the episodes of the versions, regions and pods of the uneven services.
 func (f *finder) withParts(ctx context.Context, fl *fleet, episodes []*episode) []*episode {
+	if len(fl.uneven) == 0 {
+		return episodes
+	}
 	more, err := f.partEpisodes(ctx, fl, episodes)
 	if err != nil {
-		f.Lacks.Add(NewLack(LackCheckFailed, "versions, regions and pods were not judged one by one").Because(Reason(ctx, err)))
+		f.Lacks.Add(partsFailed(ctx, err))
 	}
 	return append(episodes, more...)
 }
 
+func partsFailed(ctx context.Context, err error) Lack {
+	return NewLack(LackCheckFailed, "versions, regions and pods were not judged one by one").Because(Reason(ctx, err))
+}
+
 // partEpisodes returns the episodes of parts whose whole operation has no matching episode.
 func (f *finder) partEpisodes(ctx context.Context, fl *fleet, whole []*episode) ([]*episode, error) {
-	last := fl.line.steps
-	if fl.stepsWith(last, minPartSteps, examinedSpans) < minPartSteps {
-		f.Lacks.Add(NewLack(LackCoarse, "versions, regions and pods were not judged one by one").Because(tooManySpans(minPartSteps)))
-		return nil, nil
-	}
-	parts, err := f.readParts(ctx, fl, last-max(fl.stepsWith(last, max(screeningSteps, last-fl.line.screened), screeningSpans), minPartSteps), nil)
+	ctx, cancel := WithShareOfTime(ctx, 0.5)
+	defer cancel()
+	line := fl.line
+	wanted := line.minute(max(line.screened-maxOnsetSteps, 0))
+	first := f.firstScanned(fl, wanted)
+	// Where a longer past costs little, it shows better whether a part with few calls was always different.
+	from := min(line.stepOf(first), line.steps-fl.stepsWith(line.steps, examinedSteps, examinedSpans))
+	parts, err := f.readParts(ctx, fl, from, fl.uneven)
 	if err != nil {
 		return nil, err
 	}
-	least := thresholdFor(parts.count)
-	suspects, err := parts.episodes(ctx, fl, whole, least, false)
-	if len(suspects) == 0 || err != nil {
-		return nil, err
-	}
-	var services []string
-	for _, e := range suspects {
-		if slices.Contains(services, e.service.Name) {
-			continue
+	for _, known := range f.request.Ongoing {
+		if known.Only != "" && known.Until == 0 && first > wanted {
+			parts.goOn = append(parts.goOn, known.Only)
 		}
-		if len(services) == maxExamined {
-			f.Lacks.Add(NewLack(LackCoarse, "versions, regions or pods stand out in more than %d services, and only so many were looked at", maxExamined))
-			break
-		}
-		services = append(services, e.service.Name)
 	}
-	slices.Sort(services)
-	if parts, err = f.readParts(ctx, fl, fl.firstExamined(), services); err != nil {
-		return nil, err
-	}
-	return parts.episodes(ctx, fl, whole, least, true)
-}
-
-// firstExamined returns the step from which attributes of spans are read. If the limit on spans allows, that
-// leaves a baseline before the first step that is screened.
-func (fl *fleet) firstExamined() int {
-	last := fl.line.steps
-	return last - fl.stepsWith(last, fl.stepsToExamine(), examinedSpans)
+	return parts.episodes(ctx, fl, whole, thresholdFor(parts.count))
 }
 
 func (fl *fleet) stepsToExamine() int {
@@ -108,6 +95,8 @@ type parts struct {
 	from  int
 	of    map[identity][]*subject // broadest first
 	count int
+	// goOn has the conditions of the parts whose known incidents may have begun before from.
+	goOn []string
 }
 
 // partsRequest returns a request for the parts of all operations, from a step on.
@@ -116,6 +105,14 @@ func (l *timeline) partsRequest(from int) *rollups.Request {
 	for _, key := range partKeys {
 		r.Attributes = append(r.Attributes, storage.Field{Of: storage.OfResource, Key: key})
 	}
+	return r
+}
+
+// narrowPartsRequest is partsRequest for counts that serve no other request, and so take little of the querier's cache.
+func (fl *fleet) narrowPartsRequest(line *timeline, from int) *rollups.Request {
+	r := line.partsRequest(from)
+	r.Narrow = true
+	r.NoOutgoing = !slices.ContainsFunc(fl.subjects, (*subject).isSentAsCall)
 	return r
 }
 
@@ -136,11 +133,8 @@ func (s *subject) isSentAsCall() bool {
 }
 
 func (f *finder) readParts(ctx context.Context, fl *fleet, from int, services []string) (*parts, error) {
-	r := fl.line.partsRequest(from)
-	r.NoOutgoing = !slices.ContainsFunc(fl.subjects, (*subject).isSentAsCall)
-	if services != nil {
-		r.Services = services
-	}
+	r := fl.narrowPartsRequest(fl.line, from)
+	r.Services = services
 	series, err := f.minutes(ctx, fl.reader, r)
 	if err != nil {
 		return nil, err
@@ -179,9 +173,9 @@ func (f *finder) readParts(ctx context.Context, fl *fleet, from int, services []
 	return all, nil
 }
 
-// episodes returns the strongest episode of any part for each operation and kind. If changed is set, the
-// part must have been better before the episode.
-func (p *parts) episodes(ctx context.Context, fl *fleet, whole []*episode, least threshold, changed bool) ([]*episode, error) {
+// episodes returns the strongest episode of any part for each operation and kind. The part must have been better
+// before the episode.
+func (p *parts) episodes(ctx context.Context, fl *fleet, whole []*episode, least threshold) ([]*episode, error) {
 	ofWhole := map[*subject][]*episode{}
 	for _, e := range whole {
 		if !e.suspect {
@@ -221,7 +215,7 @@ func (p *parts) episodes(ctx context.Context, fl *fleet, whole []*episode, least
 						return true
 					}
 				}
-				return changed && !e.isNew(partSteps, p.from)
+				return !e.isNew(partSteps, p.from) && !slices.Contains(p.goOn, one.part.condition())
 			}
 			for _, d := range detectors {
 				if found := d.part(one, partSteps, p.from, least); len(found) > 0 {
@@ -319,6 +313,11 @@ func (e *episode) isNew(steps []tally.Calls, known int) bool {
 		return false
 	}
 	past := tally.Sum(steps[known : e.from-maxGapSteps])
+	return e.exceedsPast(&past)
+}
+
+// exceedsPast reports whether the earlier calls of a part are closer to the baseline than to its episode.
+func (e *episode) exceedsPast(past *tally.Calls) bool {
 	return past.Share(e.test) < (e.usual.Share(e.test)+e.during.Share(e.test))/2
 }
 

@@ -227,7 +227,7 @@ func (s *sampler) readBaseline(ctx context.Context, e *episode) error {
 	}
 	fl := s.fleet
 	first, last := calmRange(e.cleanBaseline(), fl.endedBefore(e))
-	from, to := fl.readable(max(first, e.baselineSteps[0]), last, true)
+	from, to := fl.readable(e, max(first, e.baselineSteps[0]), last, true)
 	stored := e.usual.StoredCalls * to.Sub(from).Minutes() / float64(len(e.baselineSteps)*int(fl.line.step))
 	_, err := s.finder.read(ctx, s.sample, fl.spansOfCalls(e), periodOf(from, to), stored, newerHalf)
 	return err
@@ -381,7 +381,7 @@ func (f *finder) readPlace(ctx context.Context, sm *sample, e *episode) (t place
 	calls, baseline := fl.countsOf(rate), e.cleanBaseline()
 	read := func(first, last int, when func(*span) bool) []float64 {
 		var matching []*span
-		if from, to := fl.readable(first, last, e.ongoing); err == nil {
+		if from, to := fl.readable(e, first, last, e.ongoing); err == nil {
 			expected := tally.Mean(calls.calls[first:last]) / calls.weight * to.Sub(from).Seconds() / fl.line.seconds()
 			matching, err = f.read(ctx, sm, query, periodOf(from, to), expected, newerHalf)
 		}

@@ -16,24 +16,27 @@ import (
 // Reading every minute of every operation is what findings cost. A large fleet is therefore screened in longer
 // steps first, with lenient tests, and only the services that stand out are read minute by minute.
 
-// screen returns a fleet in long steps, and the services of it that may have a finding in a timeline. It returns
-// no fleet if screening saves too little.
-func (f *finder) screen(ctx context.Context, line *timeline, withAttributes bool) (*fleet, []string, error) {
+// allServices returns the names of all services if a timeline is worth screening, and otherwise nil.
+func (f *finder) allServices(ctx context.Context, line *timeline) (names []string, err error) {
 	if line.step > 1 {
-		return nil, nil, nil
+		return nil, nil
 	}
 	r := line.coarser(60).request(rollups.Operations, rollups.ByService, 0)
 	r.Durations = false
 	services, err := f.minutes(ctx, f.source, r)
 	if err != nil || len(services) < minScreenedServices && (line.steps < minScreenedSteps || len(services) < minScreenedServices/10) {
-		return nil, nil, err
+		return nil, err
 	}
-	fl, err := f.readFleet(ctx, line.coarser(screeningMinutes), nil)
-	if err != nil {
-		return nil, nil, err
+	for i := range services {
+		names = append(names, services[i].Service)
 	}
+	return names, nil
+}
+
+// standingOut returns those of some services that may have a finding, or may be needed to explain one. fl has long steps.
+func (f *finder) standingOut(ctx context.Context, fl *fleet, services []string, withAttributes bool) []string {
 	marked := map[string]bool{}
-	for _, name := range f.judged.Involved {
+	for _, name := range slices.Concat(f.judged.Involved, fl.uneven) {
 		marked[name] = true
 	}
 	if withAttributes {
@@ -42,23 +45,14 @@ func (f *finder) screen(ctx context.Context, line *timeline, withAttributes bool
 		}
 	}
 	fl.screen(marked)
-	var names []string
-	for i := range services {
-		if marked[fl.ownerOf(services[i].Service)] {
-			names = append(names, services[i].Service)
-		}
-	}
-	if len(names) > len(services)/2 {
-		return nil, nil, nil
-	}
-	return fl, names, nil
+	return slices.DeleteFunc(slices.Clone(services), func(name string) bool { return !marked[fl.ownerOf(name)] })
 }
 
 // reportScreening says so if a fleet lacks the services that did not stand out. That is no lack in the window of a
 // sighting, which is only read for what has stood out.
 func (f *finder) reportScreening(fl *fleet) {
 	if fl.screened {
-		f.Lacks.Add(NewLack(LackScreened, "services were screened in steps of %d minutes, and only those that stood out were examined by the minute, and by version, region and pod", screeningMinutes))
+		f.Lacks.Add(NewLack(LackScreened, "services were screened in steps of %d minutes, and only those that stood out were examined by the minute", screeningMinutes))
 	}
 }
 
@@ -71,10 +65,21 @@ func (l *timeline) coarser(step uint32) *timeline {
 // screen marks the services in which anything has changed.
 func (fl *fleet) screen(marked map[string]bool) {
 	var steps []tally.Calls
+	troubled := map[rollups.Node]bool{}
 	for _, s := range fl.subjects {
-		if !marked[s.service.Name] {
-			steps = fl.line.tallies(steps, s.points)
-			marked[s.service.Name] = gotWorse(steps) || len(withFailedRuns(s, steps, nil)) > 0
+		steps = fl.line.tallies(steps, s.points)
+		sure := worsening(steps)
+		if sure >= screeningEvidence || len(withFailedRuns(s, steps, nil)) > 0 {
+			marked[s.service.Name] = true
+		}
+		if sure >= thresholdFor(fl.size).evidence && s.dependency.Name != "" && !isLocal(s.dependency) {
+			troubled[s.dependency] = true
+		}
+	}
+	// Whether a dependency is to blame depends on how it serves its other callers.
+	for caller, calls := range fl.calls {
+		if slices.ContainsFunc(calls, func(c call) bool { return troubled[c.to] }) {
+			marked[caller.Name] = true
 		}
 	}
 	exposure := fl.settled(0)
@@ -85,19 +90,19 @@ func (fl *fleet) screen(marked map[string]bool) {
 	}
 }
 
-// gotWorse reports whether any step has more bad calls than the steps before it.
-func gotWorse(steps []tally.Calls) bool {
+// worsening returns the strongest evidence that a step has more bad calls than the steps before it.
+func worsening(steps []tally.Calls) (most float64) {
 	var before tally.Calls
 	for i := range steps {
 		now := &steps[i]
 		for t := range tally.Failed + 1 {
-			if now.Bad[t] >= 2 && now.Bad[t]*before.Calls > usualFactor*before.Bad[t]*now.Calls && before.ExceededBy(t, &now.Sample, now.Bad[t]) >= screeningEvidence {
-				return true
+			if now.Bad[t] >= 2 && now.Bad[t]*before.Calls > usualFactor*before.Bad[t]*now.Calls {
+				most = max(most, before.ExceededBy(t, &now.Sample, now.Bad[t]))
 			}
 		}
 		before.Merge(now, 1)
 	}
-	return false
+	return most
 }
 
 // changed reports whether a count differs from one step to the next by far more than it usually does, or has
@@ -153,15 +158,42 @@ func (f *finder) readScreened(ctx context.Context, line *timeline, withAttribute
 }
 
 func (f *finder) readStandingOut(ctx context.Context, line *timeline, withAttributes bool) (*fleet, error) {
-	coarse, services, err := f.screen(ctx, line, withAttributes)
+	all, err := f.allServices(ctx, line)
 	if err != nil {
 		return nil, err
 	}
-	if coarse == nil {
-		return f.readFleet(ctx, line, nil)
+	first := line
+	if all != nil {
+		first = line.coarser(screeningMinutes)
 	}
-	fl := &fleet{line: line, reader: coarse.reader, rules: coarse.rules}
-	if line.services = services; len(services) > 0 {
+	fl, err := f.readFleet(ctx, first, nil)
+	if err != nil {
+		return nil, err
+	}
+	if withAttributes && len(fl.subjects) > 0 {
+		fl.uneven = f.unevenServices(ctx, fl, line)
+	}
+	if all == nil {
+		return fl, nil
+	}
+	uneven := fl.uneven
+	if services := f.standingOut(ctx, fl, all, withAttributes); len(services) <= len(all)/2 {
+		fl, err = f.readSome(ctx, line, services, fl)
+	} else { // screening saves too little
+		fl, err = f.readFleet(ctx, line, nil)
+	}
+	if err != nil {
+		return nil, err
+	}
+	fl.uneven = uneven
+	return fl, nil
+}
+
+// readSome restricts a timeline to some services of a fleet in long steps, and reads them.
+func (f *finder) readSome(ctx context.Context, line *timeline, services []string, coarse *fleet) (fl *fleet, err error) {
+	fl = &fleet{line: line, reader: coarse.reader, rules: coarse.rules}
+	if len(services) > 0 {
+		line.services = services
 		if fl, err = f.readFleet(ctx, line, coarse); err != nil {
 			return nil, err
 		}
@@ -218,7 +250,7 @@ func (f *finder) screenGap(ctx context.Context, gap window) (sightings []*group)
 			continue
 		}
 		read += spans
-		withAttributes := f.request.Causes && step == 1 && read <= screeningSpans
+		withAttributes := f.request.Causes && step == 1 && read <= examinedSpans
 		if f.request.Causes && !withAttributes {
 			f.Lacks.Add(NewLack(LackCoarse, "status codes and single versions, regions and pods were not screened in all of the time before %s", clockOf(gap.to)))
 		}
@@ -255,7 +287,7 @@ func (f *finder) keepChangedServices(ctx context.Context, line *timeline) (bool,
 	for i := range services {
 		s := &subject{points: services[i].Points}
 		steps = line.tallies(steps, s.points)
-		if gotWorse(steps) || line.countsOf(s).changed(exposure) {
+		if worsening(steps) >= screeningEvidence || line.countsOf(s).changed(exposure) {
 			names = append(names, services[i].Service)
 		}
 	}

@@ -370,7 +370,7 @@ func (f *finder) knownShare(ctx context.Context, fl *fleet, e *episode) (float64
 		return 1, err
 	}
 	steps := e.cleanBaseline()
-	before := periodOf(fl.readable(steps[0], steps[len(steps)-1]+1, true))
+	before := periodOf(fl.readable(e, steps[0], steps[len(steps)-1]+1, true))
 	known, err := f.readRoutes(ctx, fl.spansOfCalls(e, fl.succeededCalls(e)), before)
 	if err != nil || len(known) == 0 {
 		return 1, err

@@ -20,8 +20,10 @@ type timeline struct {
 	step  uint32 // minutes
 	asked int    // the first step to analyze
 	steps int
-	// screened is the first step to analyze for status codes, versions, regions and pods, which needs spans.
+	// screened is the first step to analyze for status codes, versions, regions and pods. Before fresh, which is not
+	// earlier, only their known incidents matter.
 	screened int
+	fresh    int
 	end      time.Time // of the request; later spans may not exist yet
 	// services, if not empty, are the only ones whose rollups are read.
 	services []string
@@ -38,7 +40,8 @@ func timelineOf(from rollups.Minute, end time.Time, step, baseline uint32) *time
 	to := rollups.Of(end.Add(-1)) + 1
 	first, last := uint32(from)/step, (uint32(to)+step-1)/step
 	before := min(first, max(baseline, minSteps-min(last-first, minSteps)))
-	return &timeline{first: rollups.Minute((first - before) * step), step: step, asked: int(before), screened: int(before), steps: int(last - first + before), end: end}
+	return &timeline{first: rollups.Minute((first - before) * step), step: step, asked: int(before), screened: int(before), fresh: int(before),
+		steps: int(last - first + before), end: end}
 }
 
 func (l *timeline) minute(step int) rollups.Minute {
@@ -260,6 +263,7 @@ type fleet struct {
 	subjects  []*subject                  // those that are tested for latency or errors
 	size      int                         // the number of those, including any that were screened out
 	screened  bool                        // most services were screened out
+	uneven    []string                    // see unevenServices
 	producers map[rollups.Node][]*subject // by queue
 	services  map[traffic.Service]*service
 	ordered   []*service

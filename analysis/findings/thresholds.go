@@ -189,18 +189,15 @@ const (
 
 // Stage detect: parts, status codes and strays.
 
-const (
-	// Screening reads the last screeningSteps of all services, or as many steps as fit in screeningSpans.
-	// The services that stand out are then examined over a longer time, to find when the change began or
-	// whether they were always different.
-	screeningSteps = 10
-	screeningSpans = 1e6
-	examinedSteps  = 90
-	examinedSpans  = 3e6
-	// maxExamined limits the services whose spans are read for that longer time.
-	maxExamined = 10
-	// Parts are not judged if the spans of minPartSteps exceed the limit.
-	minPartSteps = 3
+// examinedSteps show whether a part or a status code was always different.
+const examinedSteps = 90
+
+// These budgets count the spans of all services, so none may decide whether a check runs. Tests lower them.
+var (
+	// maxScannedSpans limits how far parts are followed back, beyond maxOnsetSteps. It is 100 minutes of 20,000 spans a second.
+	maxScannedSpans = 1.2e8
+	// examinedSpans limits what the newest changes do not need, and comparedSpans what their causes do not need.
+	examinedSpans, comparedSpans = 3e6, 1e6
 )
 
 // hint is the threshold for a weak episode. Weak episodes of the same part in several operations of a

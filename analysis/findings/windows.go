@@ -190,6 +190,7 @@ func (f *finder) detectRecent(ctx context.Context, recent rollups.Minute) (*flee
 	detect := func(ctx context.Context, from rollups.Minute) (*fleet, []*episode, error) {
 		line := timelineOf(from, f.request.End, 1, maxBaselineSteps)
 		line.screened = line.stepOf(max(screened, from))
+		line.fresh = line.stepOf(recent)
 		return f.detect(ctx, line, f.request.Causes)
 	}
 	if from+maxBaselineSteps < recent { // so many minutes may exceed the time or the memory of a query

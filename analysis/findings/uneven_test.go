@@ -1,0 +1,124 @@
+package findings
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/clewtrace/clew/storage/storagetest/testseed"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// lowerBudgets makes a few spans exceed every budget that counts those of all services.
+func lowerBudgets(t *testing.T, spans float64) {
+	for _, budget := range []*float64{&maxScannedSpans, &examinedSpans, &comparedSpans} {
+		usual := *budget
+		t.Cleanup(func() { *budget = usual })
+		*budget = spans
+	}
+}
+
+func (s *step) in(key string, value any) *step {
+	s.resource = map[string]any{key: value}
+	return s
+}
+
+// clearFaults each return a trace of their own services. i is its number in a minute that has clearTraces.
+var clearFaults = []func(isBroken bool, i int) *step{
+	func(isBroken bool, i int) *step { // a canary with too few calls to show in its operation
+		s := server("search", pick(isBroken && i == 0, 120.0, 20))
+		s.version = pick(isBroken && i == 0, "2", "1")
+		return s
+	},
+	func(isBroken bool, i int) *step {
+		return server("cart", pick(isBroken && i == 0, 90.0, 10)).in("k8s.pod.name", fmt.Sprint("cart-", (i+9)/10))
+	},
+	func(isBroken bool, i int) *step {
+		return server("login", 5).with("http.response.status_code", pick(isBroken && i%3 == 0, 403, 200))
+	},
+	func(isBroken bool, i int) *step { // a cause that two minutes do not show
+		plan := pick(i < 2, "trial", "paid")
+		return server("billing", 5).with("plan", plan).failing(isBroken && plan == "trial", "no quota")
+	},
+	func(isBroken bool, i int) *step { // a database that only one of its callers finds slow
+		return server(pick(i%2 == 0, "orders", "stock"), 2, query(pick(isBroken && i%2 == 0, 300.0, 4)))
+	},
+	func(isBroken bool, _ int) *step {
+		return server("web", 2, client(1, server("mail", 5).failing(isBroken, "no key"))).passing()
+	},
+}
+
+const clearTraces = 60
+
+// blames has what each finding blames, and its causes.
+func blames(found []*Finding) (all []string) {
+	for _, f := range found {
+		words := []string{outline([]*Finding{f}), string(f.Severity)}
+		for _, c := range f.Causes {
+			words = append(words, c.Condition)
+		}
+		all = append(all, strings.Join(words, " "))
+	}
+	slices.Sort(all)
+	return all
+}
+
+func TestHealthyServicesChangeNoIncident(t *testing.T) {
+	const minutes = 45
+	rng := rand.New(rand.NewPCG(testseed.New(t), 1))
+	w := newWorld(t)
+	w.rng = rng
+	w.isEven = true
+	for _, fault := range clearFaults {
+		begin := -10 - rng.IntN(9)
+		w.run(minutes, clearTraces, func(m, i int) *step { return fault(m >= begin, i) })
+	}
+	want := blames(w.find(true))
+	if len(want) != len(clearFaults) {
+		t.Fatalf("alone, the faults give %q", want)
+	}
+	check := func(added string) {
+		t.Helper()
+		a, err := Find(t.Context(), w.querier, tenant.Single, Request{Start: now.Add(-time.Hour), End: now, Causes: true})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := blames(a.Findings); !slices.Equal(got, want) {
+			t.Errorf("with %s:\ngot  %q\nwant %q\n%v", added, got, want, a.Lacks)
+		}
+	}
+
+	w.run(minutes, 12*8, func(_, i int) *step {
+		isFar := i%8 == 0
+		return server(fmt.Sprint("spread-", i/8), pick(isFar, 200.0, 10)).in("cloud.region", pick(isFar, "far", "near"))
+	})
+	check("services that are always slower in one region")
+
+	w.run(minutes, minScreenedServices, func(m, i int) *step {
+		return pick((m+i)%3 == 0, server(fmt.Sprint("calm-", i), 5), nil)
+	})
+	check("so many services that they are screened")
+
+	lowerBudgets(t, clearTraces)
+	check("more spans in each minute than any budget has")
+}
+
+func TestPartIsFollowedBeyondTheScannedSpans(t *testing.T) {
+	w := newWorld(t).run(80, clearTraces, func(m, i int) *step { return clearFaults[0](m >= -50, i) })
+	known := w.expect(true, "slow search own -50..")
+	lowerBudgets(t, clearTraces)
+	r := Request{Start: now.Add(-10 * time.Minute), End: now, Causes: true, Ongoing: known}
+	a, err := Find(t.Context(), w.querier, tenant.Single, r)
+	if err != nil || len(a.Findings) != 1 {
+		t.Fatal(err, a)
+	}
+	if f := a.Findings[0]; f.Until != 0 || f.Only != known[0].Only || f.Incident != known[0].Incident {
+		t.Errorf("the canary has become: %s", f.Summary)
+	}
+	if !slices.ContainsFunc(a.Lacks, func(l Lack) bool { return l.Kind == LackCoarse }) {
+		t.Errorf("the answer does not say what it lacks: %v", a.Lacks)
+	}
+}
