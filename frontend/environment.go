@@ -1,7 +1,6 @@
 package frontend
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -70,14 +69,9 @@ func EnvironmentOf(ctx context.Context) (name string, selected bool) {
 	return p.name, true
 }
 
-// Sidecars are looked for in the newest part of a time range. It is shorter for a restricted user, for whom spans are scanned.
-const (
-	sidecarRange           = 24 * time.Hour
-	restrictedSidecarRange = time.Hour
-)
-
-// WithSidecars adds its sidecars to the environment that a context selects, for the time range of some parameters. They
-// are read when the first query needs them, as the user of the context. querier is as for call.To.
+// WithSidecars adds its sidecars to the environment that a context selects, for the newest part of the time range of some
+// parameters. They are read when the first query needs them, as the user of the context.
+// querier is as for call.To.
 func (f *Frontend) WithSidecars(ctx context.Context, querier any, id tenant.ID, v url.Values, now time.Time) context.Context {
 	name, selected := EnvironmentOf(ctx)
 	if !selected {
@@ -85,12 +79,7 @@ func (f *Frontend) WithSidecars(ctx context.Context, querier any, id tenant.ID, 
 	}
 	find := func() (traffic.Environment, error) {
 		rules := f.Traffic(id)
-		rules.Recall = min(sidecarRange, cmp.Or(f.MaxRollupRange(id), sidecarRange))
-		longest := rules.Recall
-		if Restricted(ctx) {
-			longest = min(longest, restrictedSidecarRange)
-		}
-		from, to := newestMinutes(v, now, longest)
+		from, to := newestMinutes(v, now, rules.Affordable(ctx))
 		e, err := traffic.NewReader(call.Methods{Runner: call.To(querier)}, rules, from, to).Environment(AllEnvironments(ctx), id, name)
 		// A limit or an older querier may still allow the query itself.
 		if errors.As(err, new(*traceql.RequestError)) || errors.Is(err, rollups.ErrNoEnvironments) || errors.Is(err, rollups.ErrNoFacts) {

@@ -53,8 +53,7 @@ func (q withRoles) reader(ctx context.Context, id tenant.ID, environment *string
 	longest := q.evaluator.longestRead(id)
 	from = min(from, to-min(to, rollups.Minute(min(habitsRange, longest)/time.Minute)))
 	rules := traffic.RulesOf(q.evaluator.ruler.o.Limits, id)
-	rules.Exact = true         // an alert cannot say that its roles were guessed
-	rules.Recall = 2 * longest // a day, or the tenant's limit
+	rules.Exact = true // an alert cannot say that its roles were guessed
 	all := traffic.NewReader(q.Querier, rules, from, to)
 	if environment == nil {
 		return all, e, nil

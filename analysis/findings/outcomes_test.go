@@ -278,7 +278,7 @@ func TestStreams(t *testing.T) {
 				w := newWorld(t).run(40, 20, func(m, i int) *step {
 					return pick(i < 10, server(pick(alone, "web", "chat"), 20).answering(200), c.stream(m))
 				})
-				w.rules.History = 24 * time.Hour
+				w.rules.Recall = 24 * time.Hour
 				w.expect(true, c.want)
 			}
 		})
@@ -292,7 +292,7 @@ func TestOperationThatBecomesLikeAStreamHangs(t *testing.T) {
 			s := named("GET /report", server("web", pick(m >= since, 15000.0, 20)))
 			return s.answering(pick(m >= since, 499, 200))
 		})
-		w.rules.History = 24 * time.Hour
+		w.rules.Recall = 24 * time.Hour
 		a, err := Find(t.Context(), w.querier, tenant.Single, Request{Start: now.Add(time.Duration(since-10) * time.Minute), End: now, Causes: true, Rules: w.rules})
 		if err != nil || len(a.Findings) != 1 || a.Findings[0].Kind != Slow || a.Findings[0].Until != 0 || a.Findings[0].Severity == Minor {
 			t.Errorf("since minute %d: %q, %v", since, outline(a.Findings), err)

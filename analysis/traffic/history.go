@@ -188,7 +188,7 @@ func isInDoubt(totals []rollups.Series) bool {
 
 // lookBack reads the earlier spans of those of some sorted nodes that are in doubt.
 func (q *reading) lookBack(nodes []rollups.Node) error {
-	if q.rules.History == 0 || !q.rules.Derived.HasOutcomes() {
+	if q.rules.Recall == 0 || !q.rules.Derived.HasOutcomes() {
 		return nil
 	}
 	var names []string
@@ -217,7 +217,7 @@ func (q *reading) lookBack(nodes []rollups.Node) error {
 
 // readHistory reads whole hours, and then the minutes up to the time range. A hang must not be its own history.
 func (q *reading) readHistory(names []string) (series []rollups.Series, err error) {
-	hours := q.earlierRange(ByOperation|ByReason, q.rules.History)
+	hours := q.earlierRange(ByOperation|ByReason, q.rules.Recall)
 	hours.Services = names
 	hours.NoOutgoing = true
 	minutes := *hours

@@ -173,7 +173,7 @@ func TestConduct(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := NewReader(&fleet{rows: append(c.rows, quick.at(now))}, Rules{History: time.Hour}, now, now+2)
+			r := NewReader(&fleet{rows: append(c.rows, quick.at(now))}, Rules{Recall: time.Hour}, now, now+2)
 			a, err := r.Rollups(t.Context(), tenant.Single, Request(rollups.Request{From: now, To: now + 2, Step: 1, By: ByOperation | ByReason, Durations: true}))
 			if err != nil {
 				t.Fatal(err)

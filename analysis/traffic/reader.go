@@ -12,6 +12,7 @@ import (
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
+	"github.com/clewtrace/clew/storage/tenant/redact"
 )
 
 // Rules are a tenant's settings for roles and outcomes. The zero value has the defaults.
@@ -21,19 +22,27 @@ type Rules struct {
 	Outcomes []limits.OutcomeRule
 	// Exact has older blocks scanned for their facts, so that an upgrade makes no step in the counts.
 	Exact bool
-	// Recall is how far a Reader looks back before its time range, for a service that may be down. With 0 it does not.
+	// Recall is how far a Reader looks back before its time range, for a service that may be down, and for an operation
+	// that looks like a stream or has no codes. With 0 it does not.
 	Recall time.Duration
-	// History is the same for an operation that looks like a stream, or has no codes.
-	History time.Duration
 }
 
-const maxHistory = 24 * time.Hour
+const maxRecall = 24 * time.Hour
+
+// Affordable returns Recall, but at most an hour for a user who is restricted to namespaces. Spans are scanned for such a
+// user, so it limits the reads that most pages make.
+func (r Rules) Affordable(ctx context.Context) time.Duration {
+	if redact.FromContext(ctx) != nil {
+		return min(r.Recall, time.Hour)
+	}
+	return r.Recall
+}
 
 // RulesOf returns the current rules of a tenant.
 func RulesOf(l *limits.Source, id tenant.ID) Rules {
 	own := l.Of(id)
-	history := min(maxHistory, cmp.Or(own.Query.MaxMetricsRange, maxHistory))
-	return Rules{Derived: l.Derived(id), Roles: own.Metrics.RoleRules(), Outcomes: own.Metrics.OutcomeRules(), History: history}
+	recall := min(maxRecall, cmp.Or(own.Query.MaxMetricsRange, maxRecall))
+	return Rules{Derived: l.Derived(id), Roles: own.Metrics.RoleRules(), Outcomes: own.Metrics.OutcomeRules(), Recall: recall}
 }
 
 // Reader is a rollups.Source whose series have a Role, and name a sidecar like its application.
@@ -61,7 +70,7 @@ type Reader struct {
 	habits    map[rollups.Node]*habits
 	// hasServed says of the services that look like jobs whether they served calls within Rules.Recall.
 	hasServed map[rollups.Node]bool
-	// earlier has the totals within Rules.History, for the owners that need them.
+	// earlier has the totals within Rules.Recall, for the owners that need them.
 	earlier map[rollups.Node][]rollups.Series
 	// splits has the span names that were the operation of some spans. It has an entry once findSplits has looked.
 	splits map[serviceOperation][]string

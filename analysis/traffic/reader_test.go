@@ -15,6 +15,7 @@ import (
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/limits"
 )
 
 func TestRoles(t *testing.T) {
@@ -297,6 +298,29 @@ func TestRolesFollowRenamedOperations(t *testing.T) {
 			if len(got) != 1 || got[0].Role != c.want {
 				t.Errorf("%q, spans named %q: got %s, want the role %s", c.entries, c.name, describe(got), c.want)
 			}
+		}
+	}
+}
+
+func TestTimerOfADeadServiceIsNoRequest(t *testing.T) {
+	const died = 30 * 60
+	rows := []row{
+		spansOf(900, "a", "GET /", server, 0).at(died - 1),
+		spansOf(180, "a", "tick", internal, 0).root().at(died + 70),
+		spansOf(5, "backup", "run", internal, 0).root().at(died + 70),
+	}
+	source, err := limits.New(limits.DefaultConfig(), limits.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, from := range []rollups.Minute{died + 60, died - 300} {
+		r := NewReader(&fleet{rows: rows}, RulesOf(source, tenant.Single), from, died+75)
+		a, err := r.Rollups(t.Context(), tenant.Single, Request(rollups.Request{From: died + 60, To: died + 75, Step: 1, By: ByService}))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := describe(a.Series); got != "a none 180, backup request 5" {
+			t.Errorf("a reader from minute %d has %s", from, got)
 		}
 	}
 }

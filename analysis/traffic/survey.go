@@ -212,7 +212,7 @@ func (q *reading) recall(nodes []rollups.Node) error {
 	if q.rules.Recall == 0 {
 		return nil
 	}
-	req := q.earlierRange(ByService, q.rules.Recall)
+	req := q.earlierRange(ByService, q.rules.Affordable(q.ctx))
 	for _, n := range nodes {
 		if q.habitsOf(q.owner(n)).isJob() {
 			req.Services = append(req.Services, n.Name)
