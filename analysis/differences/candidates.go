@@ -68,6 +68,7 @@ func candidateOf(a *Difference, values []Value) candidate {
 	last := len(texts) - 1
 	if c.Value, c.Condition = texts[0], conditions[0]; last > 0 {
 		c.Value, c.Condition = strings.Join(texts[:last], ", ")+" or "+texts[last], "("+strings.Join(conditions, " || ")+")"
+		c.Values = texts
 	}
 	return c
 }

@@ -33,10 +33,12 @@ const (
 type Cause struct {
 	Attribute string `json:"attribute"` // in TraceQL syntax
 	// Value is a value, a text such as "a, b or c", or a range such as ">= 100".
-	Value     string  `json:"value"`
-	Condition string  `json:"condition"`
-	Affected  float64 `json:"affected"`
-	Others    float64 `json:"others"`
+	Value string `json:"value"`
+	// Values is set if Value lists several.
+	Values    []string `json:"values,omitempty"`
+	Condition string   `json:"condition"`
+	Affected  float64  `json:"affected"`
+	Others    float64  `json:"others"`
 	// Changed is set if the attribute changed in all calls at once. Others is then the fraction of the calls
 	// before the incident.
 	Changed bool `json:"changed,omitempty"`
@@ -58,7 +60,7 @@ func (c Cause) values() []string {
 	if strings.IndexAny(c.Value, "<>") == 0 {
 		return []string{c.Value[:1]}
 	}
-	return strings.Split(strings.ReplaceAll(c.Value, " or ", ", "), ", ")
+	return append([]string{c.Value}, c.Values...) // releases up to 0.5.0 store only Value
 }
 
 // Query describes the calls of a problem.

@@ -439,3 +439,16 @@ func TestEarlierTimeIsCalm(t *testing.T) {
 		}
 	}
 }
+
+func TestCausesExcludeEachOtherByWholeValues(t *testing.T) {
+	of := func(values ...string) Cause {
+		var all []Value
+		for _, v := range values {
+			all = append(all, Value{Value: v})
+		}
+		return candidateOf(&Difference{Attribute: "span.city"}, all).Cause
+	}
+	if !of("Paris, Texas").Excludes(of("Paris, France")) || of("Rome", "Oslo").Excludes(of("Oslo")) {
+		t.Error("a comma in a value parts it, or a list hides its values")
+	}
+}
