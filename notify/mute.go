@@ -73,6 +73,30 @@ func (m *Mute) Matches(d *receivers.Details) bool {
 	return route.Matches(d) && d.IsSurelyAbout(m.Service, m.ServiceNamespace)
 }
 
+// MutesAmong returns the IDs of the mutes that select an alert.
+func (a *Alert) MutesAmong(mutes []Mute) (ids []string) {
+	for _, m := range mutes {
+		if m.Matches(a.details()) {
+			ids = append(ids, m.ID)
+		}
+	}
+	return ids
+}
+
+// Mutes returns the active mutes of a tenant. It returns none if the user may not see them, or if they cannot be read:
+// Status says why. n may be nil.
+func (n *Notifier) Mutes(ctx context.Context, id tenant.ID) []Mute {
+	if n == nil || n.mayChange(ctx, id) != nil {
+		return nil
+	}
+	o, err := read(ctx, n.o.Store, id)
+	if err != nil {
+		return nil
+	}
+	o.removeExpiredMutes(time.Now())
+	return o.Mutes
+}
+
 // muteRequest is a new mute. An absent condition selects every alert, and so does an empty one other than
 // serviceNamespace. Conditions ignore case, and a * in them stands for any text.
 type muteRequest struct {

@@ -59,6 +59,8 @@ type entryJSON struct {
 	Alerts        []episodeJSON `json:"alerts"`
 	OmittedAlerts int           `json:"omittedAlerts,omitempty"`
 	History       []episodeJSON `json:"history"`
+	// Mutes has the IDs of the mutes that select all its alerts, or else its next one, as far as that is known.
+	Mutes []string `json:"mutes,omitempty"`
 
 	owner string
 }
@@ -81,6 +83,10 @@ type episodeJSON struct {
 	Since            int64  `json:"since"`
 	ResolvedAt       int64  `json:"resolvedAt,omitempty"`
 	Search           string `json:"search,omitempty"` // the parameters of the search page
+	// Measure is set if its rule is known to be about failed or about slow calls.
+	Measure string `json:"measure,omitempty" enum:"errors,duration"`
+	// Mutes has the IDs of the mutes that select an active alert.
+	Mutes []string `json:"mutes,omitempty"`
 	// Erased is set if a deletion has removed its labels.
 	Erased bool `json:"erased,omitempty"`
 	// Outcome is set if it may not have recovered: its service, operation or peer had no more calls, or these could not be read.
@@ -109,6 +115,7 @@ func episodeOf(rule, state string, labels map[string]string, search string) epis
 	link, _ := url.ParseQuery(search) // the ruler has encoded it
 	e := episodeJSON{Rule: rule, State: state, Labels: labels, Search: search, Operation: link.Get("operation"), Environment: link.Get(environmentParam)}
 	e.ServiceNamespace = serviceNamespaceOf(link)
+	e.Measure = measureOf(link)
 	if own := cmp.Or(link.Get("service"), labels["service"]); own != "" {
 		e.Services = []string{own}
 	}
@@ -266,6 +273,7 @@ func (a *WebAPI) Rules(ctx context.Context, id tenant.ID, readOnly string) (any,
 		out.Warnings = []string{"the stored rules may be out of date: " + v.reason(unread.Error())}
 	}
 	out.Rules, out.MayEdit, out.Restricted = v.entries(), out.Reason == "", v.limited
+	a.addMutes(ctx, id, out.Rules)
 	out.Removed = v.addHistory(out.Rules, &a.cfg.History)
 	for _, e := range out.Rules {
 		listsort.Stable(e.Alerts, compareEpisodes)
@@ -296,7 +304,9 @@ func (a *WebAPI) Firing(ctx context.Context, id tenant.ID, service, environment 
 	if err != nil {
 		return nil, stored.Errorf(http.StatusServiceUnavailable, "cannot read the state of the alerts: %s", v.reason(err.Error()))
 	}
-	for _, entry := range v.entries() {
+	entries := slices.DeleteFunc(v.entries(), func(e *entryJSON) bool { return len(e.Alerts) == 0 })
+	a.addMutes(ctx, id, entries)
+	for _, entry := range entries {
 		for _, e := range entry.Alerts {
 			own := cmp.Or(entry.Environment, e.Environment) // a link to Jaeger's UI has none
 			elsewhere := environment != "" && own != "" && own != environment

@@ -83,11 +83,24 @@ func (s *search) link(ui string, at time.Time) string {
 	return ui + "/search?" + v.Encode()
 }
 
-// serviceNamespaceOf returns the service.namespace that the parameters of a link select, or "".
-func serviceNamespaceOf(link url.Values) string {
-	var tags map[string]string
+// tagsOf returns the tags in the parameters of a link.
+func tagsOf(link url.Values) (tags map[string]string) {
 	_ = json.Unmarshal([]byte(link.Get("tags")), &tags) // a link need not have tags
-	return tags[semconv.ServiceNamespace]
+	return tags
+}
+
+// serviceNamespaceOf returns the service.namespace that the parameters of a link select, or "".
+func serviceNamespaceOf(link url.Values) string { return tagsOf(link)[semconv.ServiceNamespace] }
+
+// measureOf returns episodeJSON.Measure for the parameters of a link, which is how an alert stores the hints of its rule.
+func measureOf(link url.Values) string {
+	switch tags := tagsOf(link); {
+	case tags["error"] == "true", tags[traffic.OutcomeTag] == string(derived.OutcomeFailed):
+		return "errors"
+	case link.Has("minDuration"), link.Has("sort"):
+		return "duration"
+	}
+	return ""
 }
 
 // conditions maps a label to the value that a query requires. It is empty if the query has several.

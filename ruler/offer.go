@@ -1,14 +1,18 @@
 package ruler
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"net/url"
 	"slices"
 	"time"
 
+	"github.com/prometheus/common/model"
+
 	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/notify"
+	"github.com/clewtrace/clew/storage/tenant"
 )
 
 const (
@@ -64,16 +68,60 @@ func (w *worker) toOffer(s *state) (out []notify.Alert) {
 }
 
 func (w *worker) offered(a *alert) notify.Alert {
+	out := w.routed(w.id, a.Labels, searchOfLink(a.Link))
+	out.ID = fmt.Sprint(a.id(), a.FiredAt.UnixNano(), " ", a.Nonce)
+	out.Annotations = a.Annotations
+	out.URLs = a.URLs
+	out.StartsAt = a.firedAt()
+	out.EndsAt = a.ResolvedAt
+	out.GeneratorURL = a.Link
+	return out
+}
+
+// routed returns what routes and mutes see of an alert with some labels and the parameters of its search.
+func (r *Ruler) routed(id tenant.ID, own map[string]string, search string) notify.Alert {
 	labels := map[string]string{}
-	maps.Copy(labels, w.cfg.ExternalLabels)
-	maps.Copy(labels, a.Labels)
-	if w.o.Multitenancy {
-		labels[tenantLabel] = string(w.id)
+	maps.Copy(labels, r.cfg.ExternalLabels)
+	maps.Copy(labels, own)
+	if r.o.Multitenancy {
+		labels[tenantLabel] = string(id)
 	}
-	search, _ := url.ParseQuery(searchOfLink(a.Link)) // the ruler has encoded it
-	return notify.Alert{
-		ID: fmt.Sprint(a.id(), a.FiredAt.UnixNano(), " ", a.Nonce), Labels: labels, Annotations: a.Annotations, URLs: a.URLs,
-		StartsAt: a.firedAt(), EndsAt: a.ResolvedAt, GeneratorURL: a.Link, Service: search.Get("service"), Environment: search.Get(environmentParam),
-		ServiceNamespace: serviceNamespaceOf(search),
+	link, _ := url.ParseQuery(search) // the ruler has encoded it
+	return notify.Alert{Labels: labels, Service: link.Get("service"), Environment: link.Get(environmentParam), ServiceNamespace: serviceNamespaceOf(link)}
+}
+
+// addMutes gives some entries and their alerts the IDs of the mutes that select them.
+func (r *Ruler) addMutes(ctx context.Context, id tenant.ID, entries []*entryJSON) {
+	if len(entries) == 0 {
+		return
 	}
+	mutes := r.o.Notifier.Mutes(ctx, id)
+	for _, e := range entries {
+		if len(e.Alerts) == 0 {
+			e.Mutes = new(r.nextAlertOf(id, e)).MutesAmong(mutes)
+		}
+		for i := range e.Alerts {
+			a := &e.Alerts[i]
+			a.Mutes = new(r.routed(id, a.Labels, a.Search)).MutesAmong(mutes)
+			if i == 0 {
+				e.Mutes = slices.Clone(a.Mutes)
+			}
+			e.Mutes = slices.DeleteFunc(e.Mutes, func(mute string) bool { return !slices.Contains(a.Mutes, mute) })
+		}
+	}
+}
+
+// nextAlertOf returns what is known of the next alert of an entry.
+func (r *Ruler) nextAlertOf(id tenant.ID, e *entryJSON) notify.Alert {
+	var labels map[string]string
+	if e.Stored != nil {
+		labels = e.Stored.Labels
+	}
+	next := r.routed(id, labels, "")
+	next.Labels[model.AlertNameLabel] = e.Name
+	next.Environment = e.Environment
+	if e.Objective != nil {
+		next.Service = e.Objective.Service
+	}
+	return next
 }

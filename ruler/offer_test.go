@@ -3,15 +3,20 @@ package ruler
 import (
 	"encoding/json"
 	"errors"
+	"maps"
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/prometheus/prometheus/model/labels"
+
+	"github.com/clewtrace/clew/notify"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -140,4 +145,61 @@ groups:
 			l.Errorf("the webhook has had %q, want the sum and the fast burn", got)
 		}
 	})
+}
+
+func TestAlertsAndRulesListTheirMutes(t *testing.T) {
+	withWebhook(t, "", func(l *lab) {
+		l.cfg.ExternalLabels = map[string]string{"severity": "page"}
+		l.write("a.yaml", `groups: [{name: g, rules: [{alert: Never, expr: vector(1) > 2},
+			{alert: Both, expr: 'label_replace(vector(1), "service", "cart", "", "") or label_replace(vector(1), "service", "pay", "", "")'}]}]`)
+		r, _ := l.start(nil)
+		l.until(2)
+		names := map[string]string{}
+		for name, condition := range map[string]string{"cart": `"service": "c*"`, "never": `"name": "Never"`, "pages": `"severity": "page"`} {
+			mute, err := r.o.Notifier.Mute(l.Context(), tenant.Single, "ann", []byte(`{"for": "1h", `+condition+`}`))
+			must(t, err)
+			names[mute.(notify.Mute).ID] = name
+		}
+		got := map[string]string{}
+		note := func(of string, ids []string) {
+			var found []string
+			for _, id := range ids {
+				found = append(found, names[id])
+			}
+			slices.Sort(found)
+			got[of] = strings.Join(found, " ")
+		}
+		rules, err := r.WebAPI(nil).Rules(l.Context(), tenant.Single, "")
+		must(t, err)
+		for _, e := range rules.(overviewJSON).Rules {
+			note(e.Name, e.Mutes)
+		}
+		firing, err := r.WebAPI(nil).Firing(l.Context(), tenant.Single, "", "")
+		must(t, err)
+		for _, a := range firing.(firingAlertsJSON).Alerts {
+			note(a.Labels["service"], a.Mutes)
+		}
+		if want := map[string]string{"Never": "never pages", "Both": "pages", "cart": "cart pages", "pay": "pages"}; !maps.Equal(got, want) {
+			t.Errorf("the mutes are %q", got)
+		}
+	})
+}
+
+func TestAlertSaysWhatItMeasures(t *testing.T) {
+	for i, c := range []struct {
+		hints spanHints
+		want  string
+	}{
+		{spanHints{failed: true}, "errors"},
+		{spanHints{failed: true, requests: true}, "errors"},
+		{spanHints{latency: true}, "duration"},
+		{spanHints{minDuration: time.Second}, "duration"},
+		{spanHints{equal: conditions{"level": "error"}, tagOf: map[string]string{"level": "level"}}, ""},
+	} {
+		s := c.hints.search(labels.FromStrings("service", "api"))
+		a := alert{Link: s.link("https://clew.test", time.Now())}
+		if got := a.episode("rule").Measure; got != c.want {
+			t.Errorf("case %d measures %q, want %q", i, got, c.want)
+		}
+	}
 }

@@ -28,6 +28,7 @@ func (g *group) finding() *Finding {
 	}
 	f.Conditions = g.storedConditions()
 	f.Down = g.silence() != nil && !lead.everything
+	f.Pool = lead.ownPool || lead.connects() || g.drainsPool()
 	f.EndsEnvironment = g.ending >= endsAnyway
 	own := g.own()
 	if len(own) == 1 && f.Dependency == "" && lead.what() != Calls {

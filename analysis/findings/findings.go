@@ -62,6 +62,8 @@ type Finding struct {
 	// AlertEnvironment is the environment by which its alert is routed and muted, if that is not Environment. It is only
 	// set in answers.
 	AlertEnvironment string `json:"alertEnvironment,omitempty"`
+	// Mutes has the IDs of the mutes that select it. It is only set in answers.
+	Mutes []string `json:"mutes,omitempty"`
 
 	Severity Severity `json:"severity"`
 	Kind     Kind     `json:"kind"`
@@ -97,6 +99,8 @@ type Finding struct {
 	// Peer is the queue of a Lag, what a service calls more often, the database of a pool that it waits for, or what
 	// one of its versions fails to call.
 	Peer string `json:"peer,omitempty"`
+	// Pool is set if the calls wait for a connection, or fail to get one.
+	Pool bool `json:"pool,omitempty"`
 	// Statement is what most of the affected calls to a database or a cache run, without its values. It is empty if
 	// their statements are affected alike.
 	Statement string `json:"statement,omitempty"`
@@ -107,6 +111,8 @@ type Finding struct {
 	Counted *Counts `json:"counted,omitempty"`
 	// Details are the sentences of Summary about the origin, the impact, and the other effects of the incident.
 	Details []string `json:"details,omitempty"`
+	// ShortDetails is set if Details quote Statement. It has the same sentences for a page that shows the statement below them.
+	ShortDetails []string `json:"shortDetails,omitempty"`
 	// Measure says what Before, Now and Series measure: the p50, p95 or p99 duration, the share of "errors" or of a
 	// "status", the "rate" of calls a second, the "lag", or the calls "perRequest". A wait is measured at the caller.
 	// For a gradual slowdown, Now and Calls cover the last fifth of the period.

@@ -191,6 +191,7 @@ func (f *Finding) Describe(now time.Time) {
 	}
 	v := voice{isPast: f.Until != 0, statement: strconv.Quote(f.Statement)}
 	f.Title = v.say(f.Facts.Title...)
+	f.ShortDetails = nil
 	if f.Facts.isProrated {
 		f.Details = append(f.harmSentences(), "Its figures up to the end of this time range are estimated from those of its whole time.")
 		f.Summary = fmt.Sprintf("%s %s UTC. %s", f.Title, f.when(time.Time{}), strings.Join(f.Details, " "))
@@ -201,6 +202,10 @@ func (f *Finding) Describe(now time.Time) {
 	impact := f.impactSentences()
 	f.Details = slices.Concat(cause, impact)
 	f.Summary = strings.Join(slices.Concat(evidence, f.causeSentences(), f.Details, f.sufferingSentences()), " ")
+	v.statement = "the statement below"
+	if short := f.originSentences(v); !slices.Equal(short, cause) {
+		f.ShortDetails = slices.Concat(short, impact)
+	}
 }
 
 // evidenceSentences says what has changed, when, and by how much.

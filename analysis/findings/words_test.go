@@ -192,6 +192,11 @@ func TestFindingNamesItsStatement(t *testing.T) {
 			if f := found[0]; f.Kind != kind || f.Statement != want || !strings.Contains(f.Summary, want[:20]) {
 				t.Error(f.Summary)
 			}
+			f := found[0]
+			isQuoted := strings.Contains(strings.Join(f.Details, " "), want[:20])
+			if isQuoted != strings.Contains(strings.Join(f.ShortDetails, " "), " run the statement below.") {
+				t.Errorf("%q are short for %q", f.ShortDetails, f.Details)
+			}
 		})
 	}
 }

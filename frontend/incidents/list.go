@@ -6,12 +6,14 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/clewtrace/clew/analysis/findings"
 	"github.com/clewtrace/clew/analysis/servicemap"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/internal/listsort"
+	"github.com/clewtrace/clew/notify"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/redact"
 )
@@ -75,6 +77,7 @@ func (k *Keeper) List(ctx context.Context, source frontend.Counter, tenants tena
 		}
 		h.Lacks.Add(lacks...)
 		h.Lacks.Add(k.addReviews(ctx, id, found)...)
+		mutes := k.mutesOf(ctx, id)
 		for _, r := range found {
 			if !r.affects(q.Team) {
 				h.Hidden++
@@ -83,7 +86,9 @@ func (k *Keeper) List(ctx context.Context, source frontend.Counter, tenants tena
 			if tenants.Many() {
 				r.Tenant = id
 			}
-			h.Incidents = append(h.Incidents, r.listed())
+			listed := r.listed()
+			listed.Finding.Mutes = listed.mutesAmong(mutes)
+			h.Incidents = append(h.Incidents, listed)
 		}
 		h.cut(q.Limit)
 	}
@@ -221,4 +226,27 @@ func (r *record) restrict(user *redact.Reader) bool {
 	}
 	maps.DeleteFunc(r.Sidecars, func(_, service string) bool { return hidden(service) }) // their names have namespaces
 	return true
+}
+
+// mutesAmong returns the IDs of the mutes that select an incident. It calls mutes only for one that is open.
+func (i *Incident) mutesAmong(mutes func() []notify.Mute) (ids []string) {
+	if i.Until != 0 {
+		return nil
+	}
+	for _, m := range mutes() {
+		if i.EndOfMutes([]notify.Mute{m}) != 0 {
+			ids = append(ids, m.ID)
+		}
+	}
+	return ids
+}
+
+// mutesOf returns a function that reads the mutes of a tenant once. k may be nil.
+func (k *Keeper) mutesOf(ctx context.Context, id tenant.ID) func() []notify.Mute {
+	return sync.OnceValue(func() []notify.Mute {
+		if k == nil {
+			return nil
+		}
+		return k.o.Notifier.Mutes(ctx, id)
+	})
 }

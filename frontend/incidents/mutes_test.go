@@ -1,12 +1,14 @@
 package incidents
 
 import (
+	"slices"
 	"testing"
 	"time"
 
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
+	"github.com/clewtrace/clew/analysis/findings"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/notify"
 	testspans "github.com/clewtrace/clew/storage/storagetest/spans"
@@ -107,6 +109,26 @@ func TestAnswersNameTheEnvironmentOfTheAlert(t *testing.T) {
 			f := s.answer(frontend.WithEnvironment(t.Context(), selected), 0, 30).Findings[0]
 			if f.AlertEnvironment != s.firing()["environment"] {
 				t.Errorf("in %s, the alert is in %q", selected, f.AlertEnvironment)
+			}
+		}
+	})
+}
+
+func TestAnswersListTheMutesOfAnIncident(t *testing.T) {
+	inPagedShop(t, func(t *testing.T, p *pagedShop) {
+		p.send(visits{to: 40, faults: []fault{down("s1", 30, 40)}})
+		p.until(35, "firing s1")
+		ids := map[string]string{}
+		for _, service := range []string{"S*1", "other"} {
+			mute, err := p.o.Notifier.Mute(t.Context(), tenant.Single, "ann", []byte(`{"for": "1h", "service": "`+service+`"}`))
+			if err != nil {
+				t.Fatal(err)
+			}
+			ids[service] = mute.(notify.Mute).ID
+		}
+		for _, f := range []*findings.Finding{p.page()[0], p.history(Query{})[0].Finding} {
+			if !slices.Equal(f.Mutes, []string{ids["S*1"]}) {
+				t.Errorf("the incident has %q of the mutes %q", f.Mutes, ids)
 			}
 		}
 	})

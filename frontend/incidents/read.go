@@ -70,6 +70,7 @@ func (k *Keeper) findings(ctx context.Context, source frontend.Counter, id tenan
 	out.Lacks.Add(warnings...)
 	out.crowded = crowded || out.Lacks.Has(findings.LackMoreFindings)
 	environment, selected := frontend.EnvironmentOf(ctx)
+	mutes := k.mutesOf(ctx, id)
 	for _, stored := range s.Incidents {
 		if !stored.overlaps(asked) || stored.Retracted || stored.isDisplaced() || stored.Reduced == Deleted || !stored.concerns(ctx, r.Service) {
 			continue
@@ -83,6 +84,7 @@ func (k *Keeper) findings(ctx context.Context, source frontend.Counter, id tenan
 			f = outlasting[stored]
 		}
 		f.Describe(r.End)
+		f.Mutes = stored.mutesAmong(mutes)
 		if selected {
 			f.Query = queryIn(f.Query, f.Environment)
 		}

@@ -185,6 +185,7 @@ func (s *state) encode(now time.Time, maxBytes int) ([]byte, error) {
 	for _, r := range s.Incidents {
 		r.Finding.Series = shortened(r.Finding.Series)
 		r.Finding.Describe(now) // releases up to 0.5.0 read only the sentences
+		r.Finding.ShortDetails = nil
 		r.Facts = r.Finding.Facts
 		n := sizeOf(r)
 		if n > maxRecordBytes && n-r.bytesOfConditions() > maxRecordBytes {

@@ -60,11 +60,10 @@ func (p place) isNamedBy(f *findings.Finding) bool {
 	blamed := cmp.Or(f.Dependency, f.Service)
 	// A sidecar reports as SERVICE.NAMESPACE.
 	is := func(service, name string) bool { return service == name || strings.HasPrefix(service, name+".") }
-	namesPool := strings.Contains(f.Title, "its pool") || strings.Contains(f.Title, "a connection")
 	switch {
 	case p.spent == inPool:
-		return namesPool && is(p.service, f.Service)
-	case namesPool && f.Dependency == "":
+		return f.Pool && is(p.service, f.Service)
+	case f.Pool && f.Dependency == "":
 		return false
 	case p.spent == working:
 		return is(p.service, blamed) && f.Wait == nil

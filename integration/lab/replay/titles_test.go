@@ -56,17 +56,18 @@ func TestContradictedTitleFails(t *testing.T) {
 	pool := report.Incidents[0]
 	for name, c := range map[string]struct {
 		title, dependency string
+		pool              bool
 		others            []*Incident
 		want              int
 	}{
 		"the database":              {title: "pg is 4 times slower", dependency: "pg", want: 1},
 		"the service's own work":    {title: "billing is 150 times slower", want: 1},
-		"the database and the pool": {title: "pg is 4 times slower, so billing waits for its pool of connections", dependency: "pg"},
+		"the database and the pool": {title: "pg is 4 times slower, so billing waits for its pool of connections", dependency: "pg", pool: true},
 		"the pool has its incident": {title: "pg is 4 times slower", dependency: "pg", others: []*Incident{pool}},
 	} {
 		pg := *report.pages[len(report.pages)-1]
 		pg.Incident = incidents.Incident{ID: "other", Finding: &findings.Finding{
-			Kind: findings.Slow, Service: "billing", Dependency: c.dependency, Title: c.title, Environment: pool.Finding.Environment,
+			Kind: findings.Slow, Service: "billing", Dependency: c.dependency, Title: c.title, Pool: c.pool, Environment: pool.Finding.Environment,
 		}}
 		changed := &Report{pages: []*page{&pg, &pg}, Incidents: c.others}
 		var failed failures

@@ -1399,6 +1399,8 @@ export interface components {
             others: number;
             /** @description `value` is a value, a text such as "a, b or c", or a range such as ">= 100". */
             value: string;
+            /** @description `values` is set if `value` lists several. */
+            values?: string[];
         };
         /** @description `DifferencesDifference` describes how an attribute differs between the selection and the rest. */
         DifferencesDifference: {
@@ -1794,6 +1796,8 @@ export interface components {
             measure: string;
             /** @description `message` is the most common error message of the failed calls. */
             message?: string;
+            /** @description `mutes` has the IDs of the mutes that select it. It is only set in answers. */
+            mutes?: string[];
             /** @description `example` is an affected call that has `message` and the first cause. `normal` is a typical call from before the change. */
             normal?: components["schemas"]["FindingsExample"];
             /**
@@ -1813,6 +1817,8 @@ export interface components {
             ownNamespace?: string;
             /** @description `peer` is the queue of a `lag`, what a service calls more often, the database of a pool that it waits for, or what one of its versions fails to call. */
             peer?: string;
+            /** @description `pool` is set if the calls wait for a connection, or fail to get one. */
+            pool?: boolean;
             /** @description `query` is the TraceQL for all calls that the incident covers. `selection` is the TraceQL for the affected calls among them. If no attribute has the name of a dependency as its value, they find its calls only in an incident that has causes and examples. */
             query: string;
             /** @description `query` is the TraceQL for all calls that the incident covers. `selection` is the TraceQL for the affected calls among them. If no attribute has the name of a dependency as its value, they find its calls only in an incident that has causes and examples. */
@@ -1824,6 +1830,8 @@ export interface components {
             /** @description `serviceNamespace` is set if there are services of this name in several service.namespaces. */
             serviceNamespace?: string;
             severity: components["schemas"]["FindingsSeverity"];
+            /** @description `shortDetails` is set if `details` quote `statement`. It has the same sentences for a page that shows the statement below them. */
+            shortDetails?: string[];
             /**
              * Format: int64
              * @description `since` and `until` are its start and end, to the minute. An ongoing incident has no `until`. An incident in one version ends when that version is rolled back.
@@ -2867,6 +2875,8 @@ export interface components {
             for?: string;
             /** @description `alerts` are pending or firing, and `history` has the resolved ones, newest first. */
             history: components["schemas"]["RulerEpisode"][];
+            /** @description `mutes` has the IDs of the mutes that select all its alerts, or else its next one, as far as that is known. */
+            mutes?: string[];
             name: string;
             objective?: components["schemas"]["RulerObjective"];
             /** Format: int64 */
@@ -2892,8 +2902,15 @@ export interface components {
             labels: {
                 [key: string]: string;
             };
+            /**
+             * @description `measure` is set if its rule is known to be about failed or about slow calls.
+             * @enum {string}
+             */
+            measure?: "errors" | "duration";
             /** @description `measured` is set for an active alert of a stored rule that has no description of its own. */
             measured?: components["schemas"]["RulerMeasured"];
+            /** @description `mutes` has the IDs of the mutes that select an active alert. */
+            mutes?: string[];
             /** @description `services` are the services that it is about, and `operation` their operation or span name, if known. `environment` is set if it is about only one. */
             operation?: string;
             /**

@@ -11,10 +11,10 @@ const open = [slow, failing];
 
 test('an alert belongs to the incident with its service, measure, operation, environment and time', () => {
   const of = (service: string, more: Partial<Episode> = {}) => incidentOf({ services: [service], since, ...more } as Episode, open);
-  assert.equal(of('web', { search: 'sort=slowest' }), slow);
-  assert.equal(of('web', { search: 'tags={"error":"true"}' }), failing);
+  assert.equal(of('web', { measure: 'duration' }), slow);
+  assert.equal(of('web', { measure: 'errors' }), failing);
   assert.equal(of('pg'), slow);
-  for (const other of [of('mail'), of('cart', { search: 'minDuration=1s' }), of('cart', { operation: 'list' }), of('pg', { environment: 'test' }), of('pg', { since: 0 })]) {
+  for (const other of [of('mail'), of('cart', { measure: 'duration' }), of('cart', { operation: 'list' }), of('pg', { environment: 'test' }), of('pg', { since: 0 })]) {
     assert.equal(other, undefined);
   }
 });

@@ -92,14 +92,13 @@ export const withProblems = (rows: readonly Row[], known: Known, service?: Servi
 /** An alert that fired longer than this before an incident began is about something else. */
 const longestLead = 10 * 60e3;
 
+/** The measures of the incidents that can explain an alert with a measure. */
+const measuresLike = { errors: ['errors', 'status'], duration: ['p50', 'p95', 'p99', 'perRequest'] };
+
 /** Returns the open incident that is about the same problem as an alert. */
 export function incidentOf(a: Episode, open: Finding[]): Finding | undefined {
-  // The search for an alert's traces tells what it measures.
-  const search = new URLSearchParams(a.search);
-  const ofDuration = search.has('minDuration') || search.get('sort') === 'slowest';
-  const ofErrors = search.get('tags')?.includes('"error"');
   const fitting = open.filter((f) => a.since > f.since - longestLead && (!a.environment || !f.environment || a.environment === f.environment)
-    && (f.down || (ofErrors ? f.kind === 'errors' || f.kind === 'status' : !ofDuration || ['p50', 'p95', 'p99', 'perRequest'].includes(f.measure))));
+    && (f.down || !a.measure || measuresLike[a.measure].includes(f.measure)));
   const names = (list: string[]) => list.some((name) => a.services?.includes(name));
   return fitting.find((f) => names([f.service, f.dependency]) && (!a.operation || !f.operation || a.operation === f.operation))
     ?? fitting.find((f) => names(f.suffering ?? []));

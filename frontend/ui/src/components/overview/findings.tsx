@@ -13,7 +13,6 @@ import { inEnvironment } from '../../model/alerts';
 import { changeValues, clockRange, clockTime, formatFigure } from '../../model/figures';
 import { affectedCallers, blamedService, firstCards, hasBefore, incidentTone, nameInText, withNames, wordsOf } from '../../model/findings';
 import { incidentOf } from '../../model/health';
-import { incidentTarget } from '../../model/mutes';
 import { otherOperations } from '../../model/traceql';
 import { Answered } from '../answered';
 import { Banner, IncompleteBanner } from '../banner';
@@ -66,7 +65,7 @@ export function Findings({ found, range, list = found.list, alerts = found.alert
     <>
       {pending && <span class="review-tag">Preliminary: traces may show another cause</span>}
       <ReviewTag of={found.value?.reviews?.[f.incidentId ?? '']} />
-      {!f.until && <Muted of={[incidentTarget(f, found.value?.sidecars?.[f.incidentId ?? ''])]} />}
+      {!f.until && <Muted by={f.mutes} />}
     </>
   );
   const lacks = (
@@ -140,7 +139,7 @@ function Card({ finding: f, alerts, tags, marks, pending, range }: { finding: Fi
           {measure}{f.origin === 'wait' && slow && ' at the caller'}{f.operation && <> of <b>{f.operation === otherOperations ? 'rare operations' : nameInText(f.operation)}</b></>}{f.dependency && <> {f.origin === 'wait' ? `from ${nameInText(f.service)} to` : 'in'} <b>{nameInText(f.dependency)}</b></>}:{' '}
           {f.kind === 'lag' || !hasBefore(f) ? formatFigure(f.measure, f.now) : changeValues({ ...f, of: f.measure })}.{f.message && <> Most common error: <q><bdi>{f.message}</bdi></q>.</>}
         </p>
-        {f.statement && !f.details?.some((sentence) => sentence.includes(f.statement!)) && <p class="finding-statement"><code>{f.statement}</code></p>}
+        {f.statement && !f.shortDetails && <p class="finding-statement"><code>{f.statement}</code></p>}
         {f.estimatedFrom ? <p><Estimated from={f.estimatedFrom} /></p> : null}
         {word && <Causes finding={f} word={word} pending={pending} />}
         {f.details?.length ? <p>{withNames(f, f.details.join(' '))}</p> : null}

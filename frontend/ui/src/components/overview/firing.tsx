@@ -2,7 +2,6 @@ import type { Episode } from '../../api/alerts';
 import { rangeHref } from '../../app/range';
 import { currentLocation, href } from '../../app/router';
 import { labelWords, measuredWords, timeWords, titleOf } from '../../model/alerts';
-import { alertTarget } from '../../model/mutes';
 import { Icon } from '../icon';
 import { Muted } from './muted';
 
@@ -22,7 +21,7 @@ export function Firing({ list, omitted = 0 }: { list: Episode[]; omitted?: numbe
             <a class="firing-name" href={a.labels.objective === a.rule ? href('/objective', { name: a.rule }) : href('/alerts', { filter: a.rule })}><bdi>{titleOf(a)}</bdi></a>{' '}
             <EpisodeWords of={a} />{' '}
             <span class="quiet">· firing {timeWords(a.since)}{a.labels.severity && <> · <bdi>{a.labels.severity}</bdi></>}</span>{' '}
-            <Muted of={[alertTarget(a)]} />
+            <Muted by={a.mutes} />
           </p>
           {a.services && a.services[0] !== currentLocation().query.get('name') && <a href={rangeHref('/service', { name: a.services[0], ...(a.environment && { environment: a.environment }) })}>Service</a>}
           <TracesLink of={a} />

@@ -5,7 +5,6 @@ import { inEnvironment, timeWords } from '../../model/alerts';
 import { clockTime } from '../../model/figures';
 import { incidentTone, withNames } from '../../model/findings';
 import { clockTicks, endOf, reviewWords } from '../../model/incidents';
-import { incidentTarget } from '../../model/mutes';
 import { incidentHref } from './finding-links';
 import { Muted } from './muted';
 
@@ -22,14 +21,14 @@ export function IncidentLine({ incidents, from, to }: { incidents: Incident[]; f
         </div>
       </div>
       <ol>
-        {entries.map(({ finding: f, id, since, until, review, tenant, sidecars }) => (
+        {entries.map(({ finding: f, id, since, until, review, tenant }) => (
           <li key={`${tenant} ${id} ${since}`} class={`incident-row ${review?.status === 'dismissed' ? 'over' : incidentTone(f, until)}`}>
             <p>
               <a href={incidentHref(id, tenant)}>{withNames(f)}</a>{' '}
               <span class="quiet">
                 {timeWords(since, until)} · {f.severity}{several && <bdi>{inEnvironment(f.environment)}</bdi>}{tenant && <> · <bdi>{tenant}</bdi></>}
               </span>{' '}
-              <ReviewTag of={review} /> {!until && !tenant && <Muted of={[incidentTarget(f, sidecars)]} />}
+              <ReviewTag of={review} /> {!until && !tenant && <Muted by={f.mutes} />}
             </p>
             <div class="incident-track" aria-hidden="true">
               <i style={{ left: `min(${percent(since)}%, 100% - 4px)`, width: `${percent(until ?? Date.now()) - percent(since)}%` }} />

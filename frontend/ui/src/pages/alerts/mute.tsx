@@ -7,7 +7,7 @@ import { announce } from '../../app/announce';
 import { refresh, useRange } from '../../app/range';
 import { Field } from '../../components/field';
 import { clockTime } from '../../model/figures';
-import { conditionNames, incidentAlert, isOwnMute, meets, scopeWords, type Target } from '../../model/mutes';
+import { conditionNames, incidentAlert, isOwnMute, meets, scopeWords } from '../../model/mutes';
 import { Dialog } from './dialog';
 
 function useUnmute() {
@@ -21,13 +21,13 @@ function useUnmute() {
 }
 
 /** Mutes the alerts that meet some conditions, or ends their own mute. names are further rules to offer.
- * It is absent if the user cannot mute. */
-export function MuteButton({ of, targets = [], names = [] }: { of: Conditions; targets?: Target[]; names?: string[] }) {
+ * mutes has the IDs of those that select the alerts. It is absent if the user cannot mute. */
+export function MuteButton({ of, mutes, names = [] }: { of: Conditions; mutes?: string[]; names?: string[] }) {
   const got = useNotifications();
   const [asks, setAsks] = useState(false);
   const { unmute, error } = useUnmute();
   if (got.state !== 'loaded' || !got.answer.value.mayEdit) return null;
-  const own = got.answer.value.mutes.find((m) => isOwnMute(m, of, targets));
+  const own = got.answer.value.mutes.find((m) => isOwnMute(m, of, mutes));
   return (
     <>
       <button type="button" class="button" onClick={() => (own ? unmute(own) : setAsks(true))}>{own ? 'Unmute' : 'Mute'}</button>

@@ -11,7 +11,6 @@ import { Muted } from '../../components/overview/muted';
 import { episodesOf, goodPercent, inEnvironment, kindWords, thresholdText, timeWords, titleOf } from '../../model/alerts';
 import { clockTime } from '../../model/figures';
 import { plural } from '../../model/format';
-import { alertTarget, ruleTargets } from '../../model/mutes';
 import { RecentChart } from './chart';
 import { Dialog } from './dialog';
 import { MuteButton } from './mute';
@@ -43,14 +42,14 @@ export function RuleRow({ rule, mayEdit, open, changed }: { rule: Rule; mayEdit:
         <State of={rule.state} />
         <div class="rule-name">
           <h3><button type="button" aria-expanded={unfolded} onClick={() => setToggled(!unfolded)}><Icon name={unfolded ? 'down' : 'right'} /><bdi>{rule.name}</bdi></button></h3>
-          <Muted of={ruleTargets(rule)} />
+          <Muted by={rule.mutes} />
           <p class="quiet"><bdi>{conditionOf(rule)}</bdi></p>
         </div>
         <div class="rule-budget">{objective && <a href={href('/objective', { name: rule.name })}>{attainmentWords(objective)}<Budget of={objective} /></a>}</div>
         <Week rule={rule} />
         <div class="rule-actions">
           {rule.file && <span class="quiet" title={`Only the operator can change ${rule.file}`}>From a file</span>}
-          <MuteButton of={{ name: rule.name }} targets={ruleTargets(rule)} names={[rule.name]} />
+          <MuteButton of={{ name: rule.name }} mutes={rule.mutes} names={[rule.name]} />
           {stored?.alert && mayEdit && <ThresholdButton rule={stored} alert={stored.alert} />}
           {stored && mayEdit && <a class="button" href={href('/alert', { id: stored.id! })}>Edit</a>}
           {stored && mayEdit && <Delete id={stored.id!} name={rule.name} changed={changed} />}
@@ -103,7 +102,7 @@ export function Episodes({ list, named }: { list: Episode[]; named?: boolean }) 
         {(all ? list : list.slice(0, first)).map((e, i) => (
           <li key={i}>
             <State of={e.state} />
-            <p><b><bdi>{named ? titleOf(e) : kindWords(e.labels)}</bdi></b> {timeWords(e.since, e.resolvedAt)} <span class="quiet"><EpisodeWords of={e} /></span> {!e.resolvedAt && <Muted of={[alertTarget(e)]} />}</p>
+            <p><b><bdi>{named ? titleOf(e) : kindWords(e.labels)}</bdi></b> {timeWords(e.since, e.resolvedAt)} <span class="quiet"><EpisodeWords of={e} /></span> {!e.resolvedAt && <Muted by={e.mutes} />}</p>
             <TracesLink of={e} />
           </li>
         ))}

@@ -112,7 +112,7 @@ export function withoutStatement(f: Finding): Finding {
   if (!f.statement) return f;
   return {
     ...f,
-    details: f.details?.map((sentence) => sentence.replace(/ calls run ".*"\.$/, ' calls run the statement below.')),
+    details: f.shortDetails ?? f.details,
     causes: f.causes?.map((c) => (c.value === f.statement ? { ...c, value: 'as below' } : c)),
   };
 }

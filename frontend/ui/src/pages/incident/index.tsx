@@ -24,7 +24,7 @@ import { timeWords } from '../../model/alerts';
 import { clockTime } from '../../model/figures';
 import { incidentTone, withNames, wordsOf } from '../../model/findings';
 import { endOf } from '../../model/incidents';
-import { incidentConditions, incidentTarget } from '../../model/mutes';
+import { incidentConditions } from '../../model/mutes';
 import { MuteButton } from '../alerts/mute';
 import { Difference, useDifference, versionOf } from './difference';
 import { caveatsOf, factsOf, involves, momentsOf, quotesOf, scopeOf, surroundings, withoutStatement, type Fact } from './facts';
@@ -110,14 +110,14 @@ function Details({ incident: i, readOnly }: { incident: Incident; readOnly?: str
       <header class="page-head">
         <h1>{withNames(f)}</h1>
         <ReviewButtons incident={i} readOnly={readOnly} />
-        {isMutable && <MuteButton of={incidentConditions(f)} targets={[incidentTarget(f, i.sidecars)]} />}
+        {isMutable && <MuteButton of={incidentConditions(f)} mutes={f.mutes} />}
         <CopyButton text={() => markdownOf(counted, moments, difference.changes, links)} what="the incident" caption="Copy as Markdown" />
       </header>
       <section class={`finding ${incidentTone(f, end)}`} aria-label="Summary">
         <div class="finding-words">
           <p>
             <b>{i.next ? <a href={incidentHref(i.next, i.tenant)}>Became worse</a> : end ? 'Ended' : 'Ongoing'}</b> · {timeWords(i.since, end)} · {f.severity}{i.tenant && <> · <bdi>{i.tenant}</bdi></>} <ReviewTag of={i.review} />{' '}
-            {isMutable && <Muted of={[incidentTarget(f, i.sidecars)]} />}
+            {isMutable && <Muted by={f.mutes} />}
           </p>
           {caveatsOf(i).map((text) => <p key={text} class="quiet">{text}</p>)}
           {word && <Causes finding={withoutStatement(f)} word={word} pending="" />}

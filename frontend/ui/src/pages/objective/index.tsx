@@ -11,7 +11,6 @@ import { TimeChart } from '../../components/time-chart';
 import { useTitle } from '../../components/use-title';
 import { episodesOf, formatValue, goodPercent, thresholdText } from '../../model/alerts';
 import { groupDigits } from '../../model/format';
-import { ruleTargets } from '../../model/mutes';
 import { useChart, ValuesChart } from '../alerts/chart';
 import { MuteButton } from '../alerts/mute';
 import { Episodes, State } from '../alerts/row';
@@ -47,13 +46,13 @@ function Details({ rule, of: o, mayEdit }: { rule: Rule; of: Objective; mayEdit:
       <header class="page-head">
         <h1><bdi>{o.name}</bdi></h1>
         <State of={rule.state} />
-        <Muted of={ruleTargets(rule)} />
+        <Muted by={rule.mutes} />
         <p class="quiet">
           <a href={subjectHref(subjectOf(o), 'overview', o.environment ? { environment: o.environment } : {})}><bdi>{[o.service, o.operation ?? o.normalizedOperation].filter(Boolean).join(' › ')}</bdi></a>
           : {objectiveWords(o)}
         </p>
         <div class="page-links">
-          <MuteButton of={{ name: rule.name }} targets={ruleTargets(rule)} names={[rule.name]} />
+          <MuteButton of={{ name: rule.name }} mutes={rule.mutes} names={[rule.name]} />
           {rule.stored?.id && mayEdit && <a class="button" href={href('/alert', { id: rule.stored.id })}>Edit</a>}
         </div>
       </header>
