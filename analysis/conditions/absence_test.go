@@ -117,6 +117,20 @@ func queueOf(at func(minute int) (taken, wait float64)) *Entry {
 	return e
 }
 
+// The shortest of a few scattered waits exceeds a minute now and then.
+func TestScatteredWaitsAreNoLag(t *testing.T) {
+	found := 0
+	eachSeed(t, seeds, func(rng *rand.Rand, _ float64) bool {
+		e := queueOf(func(int) (float64, float64) { return 10, 85 * min(rng.Float64(), rng.Float64()) })
+		e.prepare()
+		found += len(Step(e, Lag, e.minute(len(e.Minutes)-1), nil, Settings{}))
+		return true
+	})
+	if found > seeds/2 {
+		t.Errorf("%d queues of two hours have %d conditions", seeds, found)
+	}
+}
+
 func TestQueues(t *testing.T) {
 	const change = 100
 	rng := rand.New(rand.NewPCG(1, 1))

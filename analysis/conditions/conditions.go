@@ -201,6 +201,9 @@ type Settings struct {
 	Customers []string
 }
 
+// LastingShare is the added share of failed requests that fires after three minutes.
+const LastingShare = 0.05
+
 const defaultHold = 5
 
 func (s Settings) withDefaults() Settings {

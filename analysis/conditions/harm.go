@@ -51,7 +51,7 @@ const (
 func (h *harmRule) rows() []row {
 	rows := []row{
 		outageRow:   {window: 2, bad: 2, share: 0.3},
-		lastingRow:  {window: 10, bad: 3, share: 0.05},
+		lastingRow:  {window: 10, bad: 3, share: LastingShare},
 		slowBurnRow: {window: hour, bad: 10, share: h.SlowBurn},
 	}
 	for i := range rows {

@@ -12,6 +12,8 @@ const (
 	// Waits above minShownWait seconds wake nobody. They are reported if messages used to be taken within promptWait.
 	minShownWait = 5
 	promptWait   = 1
+	// A prompt queue has promptFactor times as many minutes with short waits as with long ones.
+	promptFactor = 10
 	// The waits of a queue that was not prompt before may always vary. They must rise for risingMinutes in a row.
 	risingMinutes = 8
 )
@@ -20,7 +22,7 @@ const (
 type lag struct{ *replay }
 
 func (l lag) fire(restart, now int) *Condition {
-	if c := l.above(minWait, minWait, restart, now); c != nil {
+	if c := l.above(minWait, minWait/2, restart, now); c != nil {
 		return c
 	}
 	c := l.above(minShownWait, promptWait, restart, now)
@@ -62,18 +64,21 @@ func (l lag) above(long, usual float64, restart, now int) *Condition {
 	return c
 }
 
-// wasPrompt reports whether most waits before a minute were within some seconds, outside of earlier conditions.
+// wasPrompt reports whether nearly all waits before a minute were within some seconds, outside of earlier conditions.
+// Waits that often come near a limit cross it by chance. Those that lead up to the minute do not count.
 func (l lag) wasPrompt(limit float64, before int) bool {
-	var short, long int
+	var short, long, latest int
 	for i := range before {
 		switch wait := l.Minutes[i].Wait; {
 		case wait > limit && l.marks[i] == calm:
-			long++
+			latest++
 		case wait > 0 && wait <= limit:
 			short++
+			long += latest
+			latest = 0
 		}
 	}
-	return short >= max(thinMinutes, 2*long)
+	return short >= max(thinMinutes, promptFactor*long) && latest < short
 }
 
 func (l lag) follow(c *Condition, now int) {

@@ -135,7 +135,7 @@ func TestServiceWithoutPodsBehindAnyGateway(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t).run(16, 20, func(m, _ int) *step { return request(m >= -4) })
-			if f := w.expect(true, "errors gateway page wait -4..")[0]; !strings.HasPrefix(f.Title, "page is down") || f.Severity != Critical {
+			if f := w.expect(true, "errors gateway page wait -4..")[0]; !strings.HasPrefix(causeTitle(f), "page is down") || f.Severity != Critical {
 				t.Errorf("%s: %s", f.Severity, f.Title)
 			}
 		})

@@ -66,7 +66,7 @@ func TestBlameForConnections(t *testing.T) {
 			})
 			w.expect(false, c.want)
 			found := w.expect(true, c.want)[0]
-			if !strings.HasPrefix(found.Title, c.title) {
+			if !strings.HasPrefix(causeTitle(found), c.title) {
 				t.Errorf("the title is %q, want %q", found.Title, c.title)
 			}
 			if len(w.search(found.Query+` | { name != "`+c.selects+`" }`)) > 0 {
@@ -81,7 +81,7 @@ func TestLockThatDrainsThePool(t *testing.T) {
 		found := newWorld(t).run(20, 30, func(m, i int) *step {
 			return server("stock", 5, checkout(pick(m >= -4, wait, 0.1)), query(pick(m >= -4 && i%5 == 0, 1500.0, 3)), query(3), query(3), query(3))
 		}).expect(true, "slow stock pg dependency -4..")[0]
-		if !strings.HasPrefix(found.Title, "pg is ") || strings.HasSuffix(found.Title, ", so stock waits for its pool of connections") != namesPool {
+		if !strings.HasPrefix(causeTitle(found), "pg is ") || strings.HasSuffix(found.Title, ", so stock waits for its pool of connections") != namesPool {
 			t.Errorf("with a wait of %v ms, the title is %q", wait, found.Title)
 		}
 	}

@@ -185,6 +185,9 @@ func (g *group) own() (own []*episode) {
 		if !e.isCount() && (e.isEntry() != g.lead().isEntry() || e.wrapper != g.lead().wrapper) { // an inner operation repeats the requests that it is in
 			continue
 		}
+		if g.fleet.isJob(e) && !g.fleet.isBackground(g.lead()) { // its runs are no calls
+			continue
+		}
 		if e.thrown != g.lead().thrown { // both count the same calls
 			continue
 		}

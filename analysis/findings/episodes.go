@@ -231,10 +231,16 @@ func (fl *fleet) areTwoFaults(a, b *episode) bool {
 		return false
 	case !isOwnWork(a) || !isOwnWork(b): // the callers of a dependency may feel one fault at different times
 		return a.service != b.service && a.wording != "" && b.wording != "" && !a.isUnanswered() && !b.isUnanswered() && fl.beganApart(a, b)
-	case a.what() != b.what() && a.verdict != nil && b.verdict != nil && fl.onsetOf(a).isAbrupt && fl.onsetOf(b).isAbrupt:
+	case a.differsInKind(b) && fl.onsetOf(a).isAbrupt && fl.onsetOf(b).isAbrupt:
 		return true
 	}
 	return fl.beganApart(a, b)
+}
+
+// differsInKind reports whether traces show that the calls of one episode only fail, and those of the other are only slow.
+func (e *episode) differsInKind(o *episode) bool {
+	isPlain := func(e *episode) bool { return e.verdict != nil && !e.verdict.timesOut() }
+	return e.what() != o.what() && isPlain(e) && isPlain(o)
 }
 
 // isBesideRepeats reports whether e is another fault than an episode of more calls for each request. A count has neither

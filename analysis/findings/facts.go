@@ -53,7 +53,7 @@ type Facts struct {
 func factsOf(f *Finding) *Facts {
 	g := f.group
 	return &Facts{
-		Title:    title(f),
+		Title:    withLoss(g.loss(), title(f)),
 		Opening:  opening(f),
 		Figures:  figures(f),
 		Evidence: evidenceFacts(f),
@@ -62,6 +62,14 @@ func factsOf(f *Finding) *Facts {
 		IsEvent:  g.ending == endsAsPlanned,
 		OfWaits:  g.lead().apart == derived.RoleWait && !g.lead().isStream(),
 	}
+}
+
+// withLoss puts what users lose, if anything, before the title of its cause.
+func withLoss(loss, title Clause) Clause {
+	if loss == nil {
+		return title
+	}
+	return slices.Concat(loss, clause("and"), title)
 }
 
 // title names the route that people know. If the figures are those of a span within it, it says so.
@@ -281,6 +289,9 @@ func causeFacts(f *Finding) (facts []Fact) {
 		add("stillSends")
 	case lead.period > 1:
 		add("period", roughDuration(float64(lead.period)*g.line.seconds()))
+	}
+	if names := g.stalledCalls(); len(names) > 0 {
+		add("stalled", service, listOf(names))
 	}
 	if name := g.newOperation(); name != "" {
 		add("newOperation", adjectiveOf(f.Kind), name)

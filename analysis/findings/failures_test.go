@@ -100,7 +100,7 @@ func TestBlameForAnException(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			w, f := failureCase{want: "errors pay own", call: func(broken bool) *step { return call(broken).failing(broken, "EOF") }}.check(t)
-			if f.Message != "nil map" || len(f.Causes) > 0 || f.Severity != Critical || !strings.HasPrefix(f.Title, "60 % of the calls to pay") {
+			if f.Message != "nil map" || len(f.Causes) > 0 || f.Severity != Critical || !strings.HasPrefix(causeTitle(f), "60 % of the calls to pay") {
 				t.Errorf("%s: %s", f.Severity, f.Summary)
 			}
 			example := fmt.Sprintf(` | { trace:id = %q && span:id = %q && event.exception.message = "nil map" }`, f.Example.TraceID, f.Example.SpanID)

@@ -164,6 +164,7 @@ func Find(ctx context.Context, source spans.Counter, id tenant.ID, r Request) (*
 		}
 		found.Facts = factsOf(found)
 	}
+	markCompanions(f.Findings)
 	f.addProvisional(ctx, groups)
 	listsort.Stable(f.Findings, ByHarm)
 	f.Cut()

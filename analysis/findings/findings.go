@@ -155,6 +155,9 @@ type Finding struct {
 	// Conditions are those that give it its severity. Provisional is set if it has nothing but what they show.
 	Conditions  []conditions.Condition `json:"-"`
 	Provisional bool                   `json:"-"`
+	// Companions has the IDs of the findings that began with it in the same requests, and its own. It is nil unless the
+	// finding is ongoing, may page, and has a cause that traces show. Two that have Companions are one fault or clearly two.
+	Companions []string `json:"-"`
 	// Hourly is set if only steps of an hour show the finding.
 	Hourly bool `json:"-"`
 	// Facts are what Describe writes the sentences from. They are nil if the finding has lost its details, or if a

@@ -115,12 +115,14 @@ func (g *group) services() (nodes []rollups.Node) {
 func (fl *fleet) group(episodes []*episode) (groups []*group) {
 	groupOf := map[*episode]*group{}
 	// The episodes that cover most lead their groups: a service, then an operation, then a part of one. Spans
-	// without a kind have inner operations that repeat the outer one. Slow calls explain the wait for a pool.
+	// without a kind have inner operations that repeat the outer one. Slow calls explain the wait for a pool. What users
+	// wait for goes before messages and jobs.
 	roots := slices.DeleteFunc(slices.Clone(episodes), func(e *episode) bool { return e.cause != nil })
 	mayBeInner := func(e *episode) bool { return (e.kind == 0 || e.callStage != derived.NoStage) && !e.outer }
 	slices.SortStableFunc(roots, func(a, b *episode) int {
 		return cmp.Or(listsort.FalseFirst(a.role != whole, b.role != whole), listsort.FalseFirst(a.part != part{}, b.part != part{}),
-			listsort.FalseFirst(mayBeInner(a), mayBeInner(b)), listsort.FalseFirst(a.waitsForPool(), b.waitsForPool()))
+			listsort.FalseFirst(mayBeInner(a), mayBeInner(b)), listsort.FalseFirst(a.waitsForPool(), b.waitsForPool()),
+			listsort.FalseFirst(fl.isBackground(a), fl.isBackground(b)))
 	})
 	for _, e := range roots {
 		i := slices.IndexFunc(groups, func(g *group) bool {
@@ -195,10 +197,20 @@ func merged(groups []*group) (incidents []*group) {
 			continue
 		}
 		into := incidents[i]
+		if g.outweighsJob(into) {
+			incidents[i] = g
+			into, g = g, into
+		}
 		into.symptoms = slices.Concat(into.symptoms, g.members, g.symptoms)
 		into.weigh()
 	}
 	return incidents
+}
+
+// outweighsJob reports whether users lose more by a group than by another, which is about work in the background.
+func (g *group) outweighsJob(o *group) bool {
+	isJob := o.fleet.isBackground(o.lead()) && !g.fleet.isBackground(g.lead())
+	return isJob && g.ongoing == o.ongoing && g.ofUsers.score() > o.harm.score()
 }
 
 // An episode is the symptom of one group, but faults that overlap can reach the same operation of a caller: a proxy
@@ -259,7 +271,11 @@ func (g *group) reachedSpans() map[identity][]*span {
 	seen := map[*span]bool{}
 	for _, e := range g.members {
 		for _, origin := range those(e.origins, e.isDuring) {
-			for s := origin; !seen[s] && (s.wentWrong() || s == origin || e.what() == Slow && 2*origin.duration > s.duration); s = s.parent {
+			suffers := func(s *span) bool {
+				waits := e.what() == Slow && float64(origin.duration) > comparable*float64(s.duration)
+				return s == origin || s.wentWrong() || waits
+			}
+			for s := origin; !seen[s] && suffers(s); s = s.parent {
 				seen[s] = true
 				reached[s.identity] = append(reached[s.identity], s)
 				if !s.awaited {

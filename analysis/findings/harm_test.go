@@ -219,7 +219,7 @@ func TestConsumerThatSendsSpansIsNotDown(t *testing.T) {
 			}
 			return server("web", 5, publish(queue, pick(m >= -6, nil, []*step{consumer("worker", time.Millisecond)})...))
 		}).expect(true, "silent worker -6..")[0]
-		if f.Down || f.Severity == Minor || f.Title != title {
+		if f.Down || f.Severity == Minor || causeTitle(f) != title {
 			t.Errorf("%s, down %v: %s", f.Severity, f.Down, f.Title)
 		}
 	}

@@ -404,31 +404,30 @@ func (g *group) shareOf(c *conditions.Condition, shows bool) float64 {
 	}
 	to := min(g.line.minute(g.measuredTo()), c.Last+1)
 	from := max(to-explainedMinutes, c.Since)
-	perMinute := c.During(from, to).Added / float64(max(to-from, 1))
+	latest := c.During(from, to)
+	if g.isSecondFaultIn(c) { // it must page if it would have done so alone
+		latest.Added = min(latest.Added, conditions.LastingShare/explainedShare*latest.Requests)
+	}
+	perMinute := latest.Added / float64(max(to-from, 1))
 	return reaching * lost / g.minutes() / max(perMinute, 1.0/explainedMinutes)
+}
+
+// isSecondFaultIn reports whether a group has begun well after a condition of failed or slow requests, and has lasted.
+func (g *group) isSecondFaultIn(c *conditions.Condition) bool {
+	isLater := g.line.minute(g.since()) >= c.Onset()+maxGapSteps
+	return isLater && g.minutes() > explainedMinutes && c.Signal != conditions.Refused
 }
 
 // shareReaching returns the share of a group's sampled trouble that harms the entry of a condition in its way.
 func (g *group) shareReaching(c *conditions.Condition) float64 {
-	var origins, witnesses int
-	for _, e := range g.members {
-		origins += len(those(e.origins, e.isDuring))
-	}
-	for id, reached := range g.reachedSpans() {
-		if !g.fleet.isAtEntry(id, c) {
-			continue
-		}
-		witnesses = max(witnesses, tally.Count(reached, func(s *span) bool {
-			if c.Signal == conditions.Slow {
-				return float64(s.duration)/1e9 > c.Usual.SlowAbove
-			}
-			return s.wentWrong() && s.failed == (c.Signal == conditions.Failed)
-		}))
+	witnesses := 0
+	for _, reached := range g.reachedSpans() {
+		witnesses = max(witnesses, tally.Count(reached, g.fleet.harmAt(c)))
 	}
 	if witnesses < minWitnesses {
 		return 0
 	}
-	return float64(witnesses) / float64(origins)
+	return float64(witnesses) / float64(len(g.origins()))
 }
 
 // isAtEntry reports whether an operation belongs to the entry of a condition of harm.

@@ -111,7 +111,7 @@ func TestKinds(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			found := newWorld(t).run(30, 60, c.root).expect(true, c.want)
-			if c.title != "" && found[0].Title != c.title || c.severity != "" && found[0].Severity != c.severity {
+			if c.title != "" && causeTitle(found[0]) != c.title || c.severity != "" && found[0].Severity != c.severity {
 				t.Errorf("%s: %s", found[0].Severity, found[0].Title)
 			}
 		})

@@ -29,7 +29,9 @@ type verdict struct {
 	beside bool
 	// unanswered is set if the callee has no spans for the calls.
 	unanswered bool
-	wait       *Change
+	// isStall is set if the time is lost in calls from or to a service that is stalled.
+	isStall bool
+	wait    *Change
 	// share is the share of the affected calls in which the place matters.
 	share float64
 }
@@ -153,7 +155,7 @@ func (b *ballot) winner(calls int) *verdict {
 		return nil
 	}
 	best := slices.MaxFunc(b.options, func(x, y *option) int { return cmp.Compare(x.votes, y.votes) })
-	if best.votes < minVotes*float64(calls) {
+	if best.votes < minVotes*float64(calls) && !b.isSplit(calls) {
 		return nil
 	}
 	voters := 0
@@ -166,8 +168,19 @@ func (b *ballot) winner(calls int) *verdict {
 	return &best.verdict
 }
 
+// isSplit reports whether a few places have nearly all votes of some calls, as when each has a fault.
+func (b *ballot) isSplit(calls int) bool {
+	var votes float64
+	for _, o := range b.options {
+		if o.votes >= comparable*float64(calls) {
+			votes += o.votes
+		}
+	}
+	return votes >= minLostShare*float64(calls)
+}
+
 // verdictOn returns where the trouble of some affected calls arises, or nil. The calls to a dependency get a verdict
-// only if they were cancelled or a service has answered them, because they are otherwise the origin themselves.
+// only if they were cancelled, their service is stalled, or a service has answered them. They are otherwise the origin.
 func (j *judge) verdictOn(calls []*span) *verdict {
 	var failures ballot
 	for _, call := range calls {
@@ -179,6 +192,8 @@ func (j *judge) verdictOn(calls []*span) *verdict {
 	isService := j.dependency.Kind == rollups.External && 2*tally.Count(calls, func(s *span) bool { return s.callee() != nil }) > len(calls)
 	toDependency := j.dependency.Name != "" && j.role != answered && !isService
 	switch {
+	case toDependency && j.what() == Slow && j.isStalledAt(j.service, calls[len(calls)/2]):
+		return j.delayIn(calls)
 	case toDependency && (j.what() == Slow || v == nil || !v.timesOut() && !v.beside):
 		return nil
 	case v.timesOut():
@@ -222,7 +237,7 @@ func (j *judge) delayIn(calls []*span) *verdict {
 		all = max(all, minLostShare*(float64(call.duration)-usual))
 		for _, o := range own.options {
 			if o.votes > 0 {
-				v := j.withCulpritOfWait(o.verdict)
+				v := j.withCulprit(o.verdict)
 				b.vote(v, o.votes/all)
 			}
 		}
@@ -302,11 +317,11 @@ func (sm *sample) timesIn(p place, when func(*span) bool) (times []float64) {
 	return times
 }
 
-// withCulpritOfWait decides whose fault a longer wait between two services is. It is the callee's, unless the
+// withCulprit decides whose fault lost time is. A longer wait between two services is the callee's, unless the
 // caller is short of CPU or has a bad network: then its other calls, or its own work, are slower too.
-func (j *judge) withCulpritOfWait(v verdict) verdict {
-	if v.Origin != Wait {
-		return v
+func (j *judge) withCulprit(v verdict) verdict {
+	if stalled, ok := j.withStall(v); ok || v.Origin != Wait {
+		return stalled
 	}
 	added := j.shift(v.place).added
 	if added <= 0 {
@@ -333,9 +348,7 @@ func (j *judge) withCulpritOfWait(v verdict) verdict {
 	case slowed(place{Origin: Own, service: v.callee}):
 		v.place, v.at = place{Origin: Own, service: v.callee}, cmp.Or(v.at.callee(), v.at)
 	case !othersWait && (callerIsSlow || 2*slowedCallees > callees):
-		for v.at.parent != nil && (v.at.service != v.service || !v.at.isOuter()) {
-			v.at = v.at.parent
-		}
+		v.at = v.at.requestIn(v.service)
 		v.place = place{Origin: Own, service: v.service}
 	}
 	return v

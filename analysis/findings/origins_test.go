@@ -163,7 +163,7 @@ func TestBlameForFailures(t *testing.T) {
 				return server("front", 2, client(1, server("web", 5, c.call(m >= -4, i)).passing())).passing()
 			})
 			f := w.expect(true, c.want)[0]
-			if c.title != "" && f.Title != c.title || !slices.Contains(f.Suffering, "front") {
+			if c.title != "" && causeTitle(f) != c.title || !slices.Contains(f.Suffering, "front") {
 				t.Errorf("%s; suffering: %v", f.Title, f.Suffering)
 			}
 			if !slices.Contains(f.AffectedOperations["front"], "serve front") {
@@ -240,7 +240,7 @@ func TestUnnamedPeerNamesItsCaller(t *testing.T) {
 		return server(pick(i%2 == 0, "grafana", "tempo"), 5, peer("127.0.0.1", pick(m >= -4, 200+400*float64(i%2), 10)))
 	})
 	found := w.expect(true, "slow tempo 127.0.0.1 dependency -4..; slow grafana 127.0.0.1 dependency -4..")
-	if !strings.HasPrefix(found[0].Title, "127.0.0.1 (a dependency of tempo) is ") || found[0].Incident == found[1].Incident {
+	if !strings.HasPrefix(causeTitle(found[0]), "127.0.0.1 (a dependency of tempo) is ") || found[0].Incident == found[1].Incident {
 		t.Errorf("%s; incidents %s and %s", found[0].Title, found[0].Incident, found[1].Incident)
 	}
 }

@@ -153,7 +153,8 @@ func (f *finder) addProvisional(ctx context.Context, groups []*group) {
 			reads++
 			f.readCalls(ctx, d, from)
 		}
-		if at := slices.IndexFunc(f.Findings, func(o *Finding) bool { return d.isBlamedLike(o) || f.mayEndWith(d, o) }); at >= 0 {
+		belongsTo := func(o *Finding) bool { return d.isBlamedLike(o) || d.hasTroubleOf(o) || f.mayEndWith(d, o) }
+		if at := slices.IndexFunc(f.Findings, belongsTo); at >= 0 {
 			f.Findings[at].absorb(d.Finding)
 		} else if at := slices.IndexFunc(drafts, func(o *draft) bool { return f.areOneFault(d, o) }); at >= 0 {
 			drafts[at].absorb(d.Finding)
@@ -208,18 +209,13 @@ func (f *finder) areOneFault(d, earlier *draft) bool {
 	case slices.ContainsFunc(earlier.Conditions, isOfService):
 		return true
 	}
-	return c.Signal == earlier.condition.Signal && (f.comeThrough(d.calls, earlier.condition) || f.comeThrough(earlier.calls, c))
+	return f.newest.harmAt(earlier.condition).hits(d.calls) || f.newest.harmAt(c).hits(earlier.calls)
 }
 
-// comeThrough reports whether most of some calls are below the entry of a condition, as a route's are below its proxy.
-func (f *finder) comeThrough(calls []*span, c *conditions.Condition) bool {
-	below := tally.Count(calls, func(s *span) bool {
-		for s.awaited && !f.newest.isAtEntry(s.identity, c) {
-			s = s.parent
-		}
-		return f.newest.isAtEntry(s.identity, c)
-	})
-	return 2*below > len(calls)
+// hasTroubleOf reports whether the harmed requests of a draft without a cause have the trouble of an ongoing finding.
+func (d *draft) hasTroubleOf(o *Finding) bool {
+	bothPage := d.Until == 0 && o.Until == 0 && o.Severity != Minor
+	return d.Unexplained && bothPage && o.group.trouble().hits(d.calls)
 }
 
 // absorb gives a finding the conditions of another, and its severity if that is higher.
@@ -476,28 +472,14 @@ func (f *Finding) conditionFacts(c *conditions.Condition) *Facts {
 }
 
 func (f *Finding) conditionTitle(c *conditions.Condition) Clause {
-	who := c.Service
-	if c.Name != "" && c.Type != conditions.Queue {
-		who += " (" + operationWords(c.Name) + ")"
-	}
-	sum := c.During(rollups.Of(time.UnixMilli(f.Since)), c.Last+1)
-	share := percent(sum.Harmed / max(sum.Requests, 1))
-	some := fact("shareOfRequests", share, who)
-	switch c.Type {
-	case conditions.Consumer:
-		some = fact("shareOfMessages", share, who)
-	case conditions.Job:
-		some = fact("shareOfRuns", share, who)
-	}
+	who := entryWords(c)
 	switch blamed := cmp.Or(f.Dependency, f.Service); {
-	case c.Signal == conditions.Failed && blamed != c.Service:
-		return Clause{some, fact("fail", blamed)}
-	case c.Signal == conditions.Failed:
-		return Clause{some, fact("fail")}
-	case c.Signal == conditions.Refused:
-		return Clause{some, fact("refusedOrCancelled")}
-	case c.Signal == conditions.Slow:
-		return Clause{some, fact("takeOver", roughDuration(c.Usual.SlowAbove))}
+	case c.Signal.IsHarm():
+		loss := lossOf(c, rollups.Of(time.UnixMilli(f.Since)), c.Last+1)
+		if blamed != c.Service {
+			loss = append(loss, fact("becauseOf", blamed))
+		}
+		return loss
 	case c.Signal == conditions.Lag:
 		return clause("lag", who, roughDuration(f.Now), c.Name)
 	case c.Type == conditions.Environment:

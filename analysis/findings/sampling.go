@@ -46,6 +46,7 @@ func (f *finder) trace(ctx context.Context, fl *fleet, episodes []*episode) ([]*
 	if err := s.readFor(ctx, inOrderOfReading(episodes)); err != nil {
 		return episodes, err
 	}
+	s.stalls = s.stallsAmong(episodes)
 	s.reads += maxFurtherReads
 	episodes, err := s.splitAll(ctx, episodes)
 	if err != nil {

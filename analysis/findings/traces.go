@@ -219,6 +219,7 @@ type sample struct {
 	ofCalls map[identity][]*span
 	ofPlace map[place][]*span
 	waits   []place // the keys of ofPlace between two services
+	stalls  []stall
 }
 
 func newSample(fl *fleet) *sample {

@@ -65,7 +65,7 @@ func TestFailedCallsOfOneVersion(t *testing.T) {
 			if c.want == ofDatabase {
 				return
 			}
-			if !strings.HasPrefix(f.Title, "api fails in version 2: ") || f.Dependency != "" || len(f.Causes) == 0 || f.Causes[0].Value != "2" {
+			if !strings.HasPrefix(causeTitle(f), "api fails in version 2: ") || f.Dependency != "" || len(f.Causes) == 0 || f.Causes[0].Value != "2" {
 				t.Errorf("the title is %q, the dependency %q, and the causes are %+v", f.Title, f.Dependency, f.Causes)
 			}
 		})

@@ -46,7 +46,7 @@ func TestTitleNamesWhatWasMeasured(t *testing.T) {
 		t.Run(want, func(t *testing.T) {
 			found := newWorld(t).run(20, 50, func(m, i int) *step { return root(m >= -4, i) }).find(true)
 			start, end, open := strings.Cut(want, "*")
-			if len(found) != 1 || !open && found[0].Title != want || !strings.HasPrefix(found[0].Title, start) || !strings.HasSuffix(found[0].Title, end) {
+			if len(found) != 1 || !open && causeTitle(found[0]) != want || !strings.HasPrefix(causeTitle(found[0]), start) || !strings.HasSuffix(causeTitle(found[0]), end) {
 				t.Error(outline(found))
 			}
 		})
@@ -63,7 +63,7 @@ func TestRefusedConnectionIsTheCallees(t *testing.T) {
 		socket := detached(inner("tcp.connect", 0.5).with("server.address", "10.0.0.7").failing(m >= -4, "refused"))
 		return server("web", 5, pick(m >= -4 || i%10 == 0, []*step{socket, call}, []*step{call})...).passing()
 	}).expect(true, "errors web stock wait -4..")[0]
-	if f.Title != "stock is down: 100 % of the calls to it fail" {
+	if causeTitle(f) != "stock is down: 100 % of the calls to it fail" {
 		t.Error(f.Title)
 	}
 }

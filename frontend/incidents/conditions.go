@@ -240,16 +240,35 @@ func (r *record) toldSeverity() findings.Severity {
 	return ""
 }
 
-// isNews reports whether an incident has harm that has woken nobody yet. A better explanation of the same harm has
-// none, but a fault that began after the page has. Nor is a gap news that has already closed.
+// isNews reports whether an incident has harm that has woken nobody yet. Another explanation of the same requests has
+// none, but a second fault has. Nor is a gap news that has already closed.
 func (s *state) isNews(r *record) bool {
 	if len(r.Conditions) == 0 || r.Finding.Severity == findings.Minor {
 		return true
 	}
+	hasTold := func(o *record) bool { return o != r && rankOf(o.toldSeverity()) >= rankOf(r.Finding.Severity) }
+	// The first verdict stays, or each round would be another chance for a sample of traces to page.
+	if o := s.find(func(o *record) bool { return hasTold(o) && r.isCompanionOf(o) }); o != nil {
+		r.PagedWith = o.ID
+		return false
+	}
+	if r.PagedWith != "" && !r.hasFiringCondition() {
+		return false
+	}
 	return slices.ContainsFunc(r.Conditions, func(c conditions.Condition) bool {
-		hasPaged := func(o *record) bool {
-			return o != r && rankOf(o.toldSeverity()) >= rankOf(r.Finding.Severity) && o.holds(c) && r.Finding.Since <= o.Notified
-		}
+		hasPaged := func(o *record) bool { return hasTold(o) && o.holds(c) && r.mayBeHarmOf(o) }
 		return c.IsOpen() && (c.Signal != conditions.Absent || c.IsFiring()) && s.find(hasPaged) == nil
 	})
+}
+
+// isCompanionOf reports whether traces show, or have shown, that two incidents are one fault.
+func (r *record) isCompanionOf(o *record) bool {
+	isListed := r.Finding.Environment == o.Finding.Environment && slices.Contains(r.Finding.Companions, o.Finding.ID)
+	return r.PagedWith == o.ID || isListed && o.Finding.Companions != nil
+}
+
+// mayBeHarmOf reports whether an incident may only be another explanation for the page of another.
+func (r *record) mayBeHarmOf(o *record) bool {
+	areTwoFaults := r.Finding.Companions != nil && o.Finding.Companions != nil
+	return !areTwoFaults && r.Finding.Since <= o.Notified
 }

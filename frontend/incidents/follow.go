@@ -27,8 +27,10 @@ func (s *state) follow(current map[*record]*findings.Finding, o *observation) (t
 		r.Finding.Environment = f.Environment // see mayBeIn
 		if r.isBetterThan(f) {
 			r.takeHarmOf(f, o)
+			r.Rival = f.Incident
 			continue
 		}
+		r.Rival = ""
 		next := withSeverity(f.From(s.startOf(r, f, o.at.UnixMilli())), r.Finding.Severity)
 		if next.Since < f.Since && r.Finding.Baseline != nil { // the detection has taken its first minutes for normal
 			next.Baseline = r.Finding.Baseline
@@ -84,8 +86,8 @@ func (r *record) isBetterThan(f *findings.Finding) bool {
 		return false
 	case old.Example != nil && f.Example == nil && f.Kind != findings.Silent && f.Normal == nil: // its spans were not read
 		return true
-	case f.Until == 0 && old.Until == 0 && !r.hasPlaceOf(f) && isSettled(old, r.Seen): // another sample of traces is no reason to move the blame
-		return true
+	case f.Until == 0 && old.Until == 0 && !r.hasPlaceOf(f) && isSettled(old, r.Seen): // one other sample of traces is no reason to move the blame
+		return r.Rival != f.Incident
 	}
 	return f.ID != old.ID && f.Since > r.foundSince() && rankOf(f.Severity) < rankOf(old.Severity) // the aftermath of an outage
 }

@@ -74,6 +74,10 @@ type record struct {
 	AlertNumber int64             `json:"reopened,omitempty"`
 	// Earlier has the recently resolved alerts before the latest one.
 	Earlier []storedAlert `json:"earlier,omitempty"`
+	// PagedWith is the ID of another incident of the same fault, whose alert has stood for both.
+	PagedWith string `json:"pagedWith,omitempty"`
+	// Rival is the Key of another place that the last round has blamed, although Finding stays.
+	Rival string `json:"rival,omitempty"`
 	// Dismissed is set while a review holds back its alert.
 	Dismissed bool `json:"dismissed,omitempty"`
 	// Conditions are those that its findings have explained. Releases up to 0.5.0 drop them, and the detection then

@@ -35,6 +35,15 @@ func TestHarmlessEventsSeldomPage(t *testing.T) {
 	}
 }
 
+// Nine of ten faults that must page get exactly one page. The bound is rounded up to whole faults.
+func TestFaultsPageOnce(t *testing.T) {
+	effort.Require(t, effort.Full)
+	score := scoresOf(t, Faults, 1).Total
+	if others := score.Must - score.Once; score.Must == 0 || float64(others) > math.Ceil(float64(score.Must)/10) {
+		t.Errorf("%d of %d faults got no page, or several", others, score.Must)
+	}
+}
+
 func scoresOf(t *testing.T, group string, times int) *Scores {
 	scores := &Scores{}
 	Campaign{Kinds: []string{group}, Seed: testseed.New(t), Seeds: effort.Rounds(t, 1, 2, 100), Times: []int{times}}.Run(t, scores.Add)

@@ -7,10 +7,15 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/clewtrace/clew/loadgen"
 )
 
 // shopFaults is the kind that has random faults in the traffic of loadgen, whose many services make the blame hard.
 const shopFaults = "shop"
+
+// shopKinds are those that can harm requests within minutes.
+var shopKinds = []loadgen.FaultKind{loadgen.Slow, loadgen.Errors, loadgen.Delay, loadgen.Down, loadgen.Status, loadgen.NPlusOne, loadgen.Retries}
 
 // Campaign replays kinds of generated events, each alone, with many seeds.
 type Campaign struct {
@@ -75,7 +80,7 @@ func (tr Trial) record(calm **Past) (r *Recording, o Options, err error) {
 	if tr.Kind == shopFaults {
 		traffic := NewTraffic(tr.Seed, 34*time.Minute)
 		traffic.SpansPerSecond = 16 * float64(tr.Times)
-		r, err = traffic.Record(traffic.RandomFaults(2, 15*time.Minute, 6*time.Minute, 3*time.Minute)...)
+		r, err = traffic.Record(traffic.RandomFaults(2, 15*time.Minute, 6*time.Minute, 3*time.Minute, shopKinds...)...)
 		return r, o, err
 	}
 	s := tr.play()

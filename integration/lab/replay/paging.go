@@ -12,6 +12,8 @@ import (
 type Paging struct {
 	// Pages counts a rise in severity too.
 	Pages int `json:"pages"`
+	// Repeats counts the pages after the first, apart from one rise to critical.
+	Repeats int `json:"repeats,omitempty"`
 	// OfAbsence counts those of the pages that report missing calls.
 	OfAbsence int `json:"ofAbsence,omitempty"`
 	// Delay is that of the first page.
@@ -69,6 +71,7 @@ func (r *Report) pagingOf(f *Result) Paging {
 		first := f.pages[0].first().At
 		p.Delay = first.Sub(f.Start).Seconds()
 		p.InTime = p.InTime || !first.After(f.due())
+		p.Repeats = len(f.pages) - 1 - oneIf(risesToCritical(f.pages))
 	}
 	for _, a := range f.pages {
 		if r.isAboutAbsence(a) {
@@ -82,6 +85,14 @@ func (r *Report) pagingOf(f *Result) Paging {
 	}
 	return p
 }
+
+// risesToCritical reports whether the first of some pages is major, and a later one critical.
+func risesToCritical(pages []*Alert) bool {
+	return slices.IndexFunc(pages, func(a *Alert) bool { return a.first().Severity == findings.Critical }) > 0
+}
+
+// isOnce reports whether a fault has woken somebody exactly once. The page of an earlier fault may stand for it.
+func (p *Paging) isOnce() bool { return (p.Pages > 0 || p.StillFiring) && p.Repeats == 0 }
 
 // stillFiring returns the pages of earlier faults of the same place that fire when the page of a fault is due.
 func (r *Report) stillFiring(f *Result) (firing []*Alert) {

@@ -12,11 +12,13 @@ import (
 // Score sums up the faults of some reports. Delays are in seconds.
 type Score struct {
 	// Must counts the faults that must page. Of those, InTime did so in time or were StillFiring, and Severe reached
-	// their least severity. Delays has the delay of each that was not still firing, and paged.
+	// their least severity. Once got exactly one page, apart from a rise to critical. Delays has the delay of each that
+	// was not still firing, and paged.
 	Must        int       `json:"must"`
 	InTime      int       `json:"inTime"`
 	StillFiring int       `json:"stillFiring"`
 	Severe      int       `json:"severe"`
+	Once        int       `json:"once"`
 	Delays      []float64 `json:"delays,omitempty"`
 	// Never counts the events that must not page. Of those, Woke paged, and Excused did so only within the limits of absence.
 	Never   int `json:"never"`
@@ -62,6 +64,7 @@ func (s *Score) addDemanded(f *Result) {
 	s.InTime += oneIf(f.Paging.InTime)
 	s.StillFiring += oneIf(f.Paging.StillFiring)
 	s.Severe += oneIf(f.isSevere())
+	s.Once += oneIf(f.Paging.isOnce())
 	if f.Paging.Pages > 0 && !f.Paging.StillFiring {
 		s.Delays = append(s.Delays, f.Paging.Delay)
 	}
@@ -137,6 +140,7 @@ func (s *Scores) Add(trial Trial, r *Report) {
 const scoresLegend = `
 in time   faults that must page and did so in time; (N) of them needed no page, because an earlier one was still firing
 severe    those that reached their least severity
+once      those that got exactly one page, apart from a rise to critical
 delay     the median and the longest delay of their first page, in seconds
 woke      events that must not page and did; +N more did within the limits of absence
 calm      pages at times without any event
@@ -150,7 +154,7 @@ func (s *Scores) String() string {
 	const seedsShown = 5
 	var text strings.Builder
 	table := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(table, "kind\ttraffic\tin time\tsevere\tdelay\twoke\tcalm\tpages\tblamed\tneedless\tfirst seeds that missed")
+	fmt.Fprintln(table, "kind\ttraffic\tin time\tsevere\tonce\tdelay\twoke\tcalm\tpages\tblamed\tneedless\tfirst seeds that missed")
 	for _, row := range s.Rows {
 		missed := strings.Trim(fmt.Sprint(row.Missed[:min(len(row.Missed), seedsShown)]), "[]")
 		fmt.Fprintf(table, "%s\t%s\t%s\t%s\n", terminal.Safe(row.Kind), cell(row.Times, "%dx", row.Times), row.cells(), missed)
@@ -164,6 +168,7 @@ func (s *Score) cells() string {
 	return strings.Join([]string{
 		cell(s.Must, "%d/%d", s.InTime, s.Must) + cell(s.StillFiring, " (%d)", s.StillFiring),
 		cell(s.Must, "%d/%d", s.Severe, s.Must),
+		cell(s.Must, "%d/%d", s.Once, s.Must),
 		cell(len(s.Delays), "%.0f, %.0f", median(s.Delays), slices.Max(append([]float64{0}, s.Delays...))),
 		cell(s.Never, "%d/%d", s.Woke, s.Never) + cell(s.Excused, " +%d", s.Excused),
 		cell(s.CalmPages, "%d", s.CalmPages),

@@ -1,0 +1,107 @@
+package findings
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/clewtrace/clew/analysis/conditions"
+	"github.com/clewtrace/clew/analysis/findings/tally"
+	"github.com/clewtrace/clew/internal/listsort"
+	"github.com/clewtrace/clew/storage/derived"
+	"github.com/clewtrace/clew/storage/rollups"
+)
+
+// The figures of a finding are those of its cause. Whoever is woken must first learn what users lose.
+
+// loss returns what the entry that suffers most from a group loses, or nil if the group's own figures say that.
+func (g *group) loss() Clause {
+	from := g.line.minute(g.since())
+	to := g.line.minute(g.measuredTo())
+	harmed := slices.DeleteFunc(slices.Clone(g.conditions), func(c *conditions.Condition) bool {
+		return c.Excuse != "" || !c.Signal.IsHarm() || c.During(from, to).Harmed == 0
+	})
+	if len(harmed) == 0 || g.severity == Minor {
+		return nil
+	}
+	worst := slices.MinFunc(harmed, func(a, b *conditions.Condition) int {
+		return cmp.Or(
+			listsort.FalseFirst(isInBackground(a), isInBackground(b)),
+			listsort.FalseFirst(g.fleet.mixesRoutes(a), g.fleet.mixesRoutes(b)),
+			listsort.FalseFirst(!a.Critical, !b.Critical),
+			cmp.Compare(b.During(from, to).Added, a.During(from, to).Added),
+		)
+	})
+	if g.measures(worst) {
+		return nil
+	}
+	return lossOf(worst, from, to)
+}
+
+func isInBackground(c *conditions.Condition) bool {
+	return c.Type == conditions.Consumer || c.Type == conditions.Job
+}
+
+// mixesRoutes reports whether the entry of a condition has the requests of other entries, which say more.
+func (fl *fleet) mixesRoutes(c *conditions.Condition) bool {
+	traits := fl.traits[sentOperation{fl.serviceOfEntry(c), c.Name, kindServer}]
+	return c.Type == conditions.Service || traits.Has(derived.Proxy) && !traits.Has(derived.Routed)
+}
+
+// measures reports whether the figures of a group are about the harm of a condition, or about its route.
+func (g *group) measures(c *conditions.Condition) bool {
+	lead := g.lead()
+	isOwn := lead.blamed().Name == "" && !lead.blamesCaller()
+	if !isOwn || c.Signal == conditions.Refused && !lead.isStatus() {
+		return false
+	}
+	// A proxy that names no routes has no more to say than the service behind it.
+	repeats := g.fleet.mixesRoutes(c) && lead.isEntry() && lead.reported() == signalKinds[c.Signal]
+	isOfEntry := func(e *episode) bool { return e != nil && g.fleet.isOfEntry(e, c) }
+	return repeats && g.isBehind(c) || slices.ContainsFunc(append(g.measured(), g.route()), isOfEntry)
+}
+
+// isBehind reports whether the service of a group is that of a condition, or is called by it.
+func (g *group) isBehind(c *conditions.Condition) bool {
+	entry := g.fleet.serviceOfEntry(c)
+	own := g.lead().service
+	return own == entry || slices.Contains(g.fleet.service(own).callers, nodeOf(entry))
+}
+
+// entryWords names the entry of a condition.
+func entryWords(c *conditions.Condition) string {
+	if c.Name == "" || c.Type == conditions.Queue {
+		return c.Service
+	}
+	return c.Service + " (" + operationWords(c.Name) + ")"
+}
+
+// lossOf says what happens to the requests of a condition of harm in some minutes.
+func lossOf(c *conditions.Condition, from, to rollups.Minute) Clause {
+	sum := c.During(max(from, c.Since), min(to, c.Last+1))
+	kind := "shareOfRequests"
+	switch c.Type {
+	case conditions.Consumer:
+		kind = "shareOfMessages"
+	case conditions.Job:
+		kind = "shareOfRuns"
+	}
+	some := fact(kind, percent(sum.Harmed/max(sum.Requests, 1)), entryWords(c))
+	switch c.Signal {
+	case conditions.Refused:
+		return Clause{some, fact("refusedOrCancelled")}
+	case conditions.Slow:
+		return Clause{some, fact("takeOver", roughDuration(c.Usual.SlowAbove))}
+	}
+	return Clause{some, fact("fail")}
+}
+
+// isBackground reports whether the calls of an episode belong to messages or runs of jobs, for which no user waits.
+func (fl *fleet) isBackground(e *episode) bool {
+	return e.isFailingJob() || fl.backgroundShare(requestsOf(e.sampled)) > mostlyBackground
+}
+
+// isJob reports whether the calls of an episode are the runs of a job.
+func (fl *fleet) isJob(e *episode) bool {
+	isRun := func(s *span) bool { return s.kind == kindInternal && s.parent == nil }
+	return fl.isBackground(e) && 2*tally.Count(e.sampled, isRun) > len(e.sampled)
+}
