@@ -27,6 +27,8 @@ const (
 	Status   FaultKind = "status"  // a Share of the calls is answered with Code, which is no error of the server span
 	NPlusOne FaultKind = "n+1"     // each request makes Factor times as many calls to Callee or Dependency
 	Retries  FaultKind = "retries" // a Share of the calls fails at once, and callers try up to Attempts times
+	Node     FaultKind = "node"    // the pods of all services on one node have an Effect
+	Zone     FaultKind = "zone"    // the same for all nodes of one zone
 )
 
 // faultKind describes how a kind of fault is written.
@@ -37,6 +39,8 @@ type faultKind struct {
 }
 
 const podKeys, requestKeys = " version pods region pod", " customer min-pages"
+
+const placeKeys = "number effect share factor"
 
 var faultKinds = []faultKind{
 	{Fault{Kind: Slow, Factor: 4}, "operation dependency factor" + podKeys + requestKeys, nil},
@@ -51,12 +55,16 @@ var faultKinds = []faultKind{
 	{Fault{Kind: Status, Code: 401, Share: 0.5}, "operation code share" + podKeys + requestKeys, nil},
 	{Fault{Kind: NPlusOne, Factor: 10}, "operation dependency callee factor" + podKeys + requestKeys, []string{"nplusone", "n-plus-one"}},
 	{Fault{Kind: Retries, Share: 0.7, Attempts: 10}, "operation dependency share attempts" + podKeys, []string{"retry"}},
+	{Fault{Kind: Node, Number: 1, Effect: Errors, Share: 1, Factor: 10}, placeKeys, nil},
+	{Fault{Kind: Zone, Number: 1, Effect: Errors, Share: 1, Factor: 10}, placeKeys, nil},
 }
 
-// FaultKinds returns all kinds of faults.
+// FaultKinds returns the kinds of faults that lie in one service or dependency.
 func FaultKinds() (kinds []FaultKind) {
 	for _, k := range faultKinds {
-		kinds = append(kinds, k.defaults.Kind)
+		if !k.defaults.isOfPlace() {
+			kinds = append(kinds, k.defaults.Kind)
+		}
 	}
 	return kinds
 }
@@ -101,6 +109,9 @@ type Fault struct {
 	Code, Attempts  int
 	// Exception and Message set the exception of failed calls. Both have defaults.
 	Exception, Message string
+	// Number selects the Node (1 to 10) or the Zone (1 to 5). Effect is what its pods do: Errors, Slow or Down.
+	Number int
+	Effect FaultKind
 	// From and Until limit the start times of the affected spans. Zero means no limit.
 	From, Until time.Time
 }
@@ -116,7 +127,7 @@ const (
 
 var faultKeys = []string{
 	"service", "operation", "dependency", "caller", "callee", "version", "pods", "region", "pod", "customer", "min-pages",
-	"factor", "share", "exception", "message", "delay", "over", "code", "attempts", "from", "until",
+	"factor", "share", "exception", "message", "delay", "over", "code", "attempts", "number", "effect", "from", "until",
 }
 
 // ParseFault parses a text such as `slow service=checkout version=5.2.0 factor=4 from=-10m`. Values may
@@ -183,7 +194,7 @@ func (f *Fault) set(key, value string, at time.Time) (err error) {
 		"service": &f.Service, "operation": &f.Operation, "dependency": &f.Dependency, "version": &f.Version,
 		"region": &f.Region, "exception": &f.Exception, "message": &f.Message, "caller": &f.Caller, "callee": &f.Callee, "customer": &f.Customer,
 	}
-	numbers := map[string]*int{"code": &f.Code, "attempts": &f.Attempts, "min-pages": &f.MinPages}
+	numbers := map[string]*int{"code": &f.Code, "attempts": &f.Attempts, "min-pages": &f.MinPages, "number": &f.Number}
 	durations := map[string]*time.Duration{"delay": &f.Delay, "over": &f.Over}
 	switch {
 	case !slices.Contains(faultKeys, key):
@@ -200,6 +211,8 @@ func (f *Fault) set(key, value string, at time.Time) (err error) {
 		if *durations[key], err = time.ParseDuration(strings.ReplaceAll(value, " ", "")); err != nil {
 			return errors.New("want a duration, such as 200ms or 30m")
 		}
+	case key == "effect":
+		f.Effect = FaultKind(strings.ToLower(value))
 	case key == "pod":
 		f.Pod, err = podNumber(value)
 	case key == "pods" && strings.EqualFold(value, "all"):
@@ -255,7 +268,7 @@ func (f *Fault) keysInUse() (keys []string) {
 		"version": f.Version != "", "pods": f.Pods != 0, "region": f.Region != "", "pod": f.Pod != 0,
 		"customer": f.Customer != "", "min-pages": f.MinPages != 0, "factor": f.Factor != 0, "share": f.Share != 0,
 		"exception": f.Exception != "", "message": f.Message != "", "delay": f.Delay != 0, "over": f.Over != 0,
-		"code": f.Code != 0, "attempts": f.Attempts != 0,
+		"code": f.Code != 0, "attempts": f.Attempts != 0, "number": f.Number != 0, "effect": f.Effect != "",
 	} {
 		if set {
 			keys = append(keys, key)
@@ -270,6 +283,11 @@ func (f *Fault) check() error {
 	k, err := kindNamed(string(f.Kind))
 	if err != nil {
 		return err
+	}
+	if f.isOfPlace() {
+		if err := f.checkPlace(); err != nil {
+			return err
+		}
 	}
 	keys := strings.Fields(k.keys)
 	for _, key := range f.keysInUse() {

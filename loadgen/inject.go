@@ -51,6 +51,9 @@ func (g *Generator) injectAll() error {
 	for i := range g.cfg.Faults {
 		f := &g.cfg.Faults[i]
 		err := f.check()
+		if err == nil && f.isOfPlace() {
+			continue
+		}
 		if err == nil {
 			targets[i], err = g.top.operationsOf(f)
 		}
@@ -61,7 +64,11 @@ func (g *Generator) injectAll() error {
 	}
 	g.truths, g.rejections = make([]Truth, len(targets)), map[uint16]clientFailures{}
 	for i, ops := range targets {
-		err := g.inject(&g.cfg.Faults[i], ops, &g.truths[i])
+		inject := g.inject
+		if g.cfg.Faults[i].isOfPlace() {
+			inject = g.injectInPlace
+		}
+		err := inject(&g.cfg.Faults[i], ops, &g.truths[i])
 		if err == nil && g.top.fallsSilent() {
 			err = errors.New("leaves no traffic at all: give one of the faults an end, with until")
 		}
@@ -76,7 +83,9 @@ func (g *Generator) injectAll() error {
 // never return another request.
 func (t *topology) fallsSilent() bool {
 	stopped := func(op *operation, kinds ...FaultKind) bool {
-		return op != nil && slices.ContainsFunc(op.injected, func(in *injected) bool { return slices.Contains(kinds, in.Kind) && in.Until.IsZero() })
+		return op != nil && slices.ContainsFunc(op.injected, func(in *injected) bool {
+			return slices.Contains(kinds, in.Kind) && in.Until.IsZero() && in.truth.Place == ""
+		})
 	}
 	return !slices.ContainsFunc(t.roots, func(r root) bool { return !stopped(r.op, Silent, Down) && !stopped(t.behind(r.op), Silent) })
 }

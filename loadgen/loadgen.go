@@ -209,6 +209,7 @@ func New(cfg Config) (*Generator, error) {
 	g.pause, g.end = chanceOf(cfg.PausedTraces), endOf(&cfg)
 	g.retried, g.lost = chanceOf(cfg.Retried), newRandom(cfg.Seed^retriedSeed)
 	for i := range g.top.services {
+		g.top.services[i].zoned = slices.ContainsFunc(cfg.Faults, func(f Fault) bool { return f.isOfPlace() })
 		g.top.services[i].environment = cmp.Or(cfg.Environment, "production")
 	}
 	g.pods = newPods(g.top.services, cfg.Regions, &g.rnd)

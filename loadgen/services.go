@@ -23,6 +23,7 @@ type service struct {
 	gateway                       bool // it only forwards requests from outside
 	sidecar                       bool // it is the Envoy proxy in the pods of another service
 	kindless                      bool // its spans have no kind
+	zoned                         bool // its resources name their zone
 	scopes                        []scope
 	upstream                      *failure // the failure that it reports when one of its calls has failed
 }
@@ -176,7 +177,10 @@ func (p *pod) encodeResource(svc *service, uid string, regions bool, rnd *random
 		region = regionNames[regionOf[p.node]]
 		attributes = append(attributes, str("cloud.region", region))
 	}
-	host := fmt.Sprintf("node-%02d.%s", p.node, region)
+	if svc.zoned {
+		attributes = slices.Insert(attributes, 0, str("cloud.availability_zone", zoneNames[zoneOf(p.node)]))
+	}
+	host := nodeName(p.node, region)
 	attributes = append(attributes,
 		plain("deployment.environment.name", svc.environment),
 		str("host.name", host),

@@ -1,6 +1,7 @@
 package loadgen
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"math/rand/v2"
@@ -17,6 +18,8 @@ type Truth struct {
 	// Dependency the service that calls it. Sidecar is the service.name of its Envoy proxy, if it has one.
 	Service string `json:"service"`
 	Sidecar string `json:"sidecar,omitempty"`
+	// Place is the name of the node or the zone. Such a fault has no Service.
+	Place string `json:"place,omitempty"`
 	// Operations lists the names of Service's spans that the fault selects.
 	Operations []string `json:"operations"`
 	Dependency string   `json:"dependency,omitempty"`
@@ -34,10 +37,10 @@ type Truth struct {
 	Last     time.Time `json:"last,omitzero"`
 }
 
-// Blame returns the service or dependency that a finding about the fault should blame.
+// Blame returns the service, dependency or place that a finding about the fault should blame.
 func (t *Truth) Blame() string {
 	if t.Kind == NPlusOne || t.Dependency == "" {
-		return t.Service
+		return cmp.Or(t.Place, t.Service)
 	}
 	return t.Dependency
 }
@@ -167,6 +170,9 @@ func PossibleFaults(fleet Fleet, kind FaultKind) (all []Fault) {
 // RandomFault returns one of PossibleFaults, with a strength that an operator would want to hear of. Every
 // service is equally likely, however few calls it has. The caller sets From.
 func RandomFault(fleet Fleet, kind FaultKind, rng *rand.Rand) Fault {
+	if f := (Fault{Kind: kind}); f.isOfPlace() {
+		return randomInPlace(kind, rng)
+	}
 	possible := PossibleFaults(fleet, kind)
 	var services []string
 	for _, f := range possible {

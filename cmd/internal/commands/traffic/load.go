@@ -2,6 +2,7 @@
 package traffic
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -100,6 +101,10 @@ defaults of their own options:
                             the dependency
   retries share=0.7 attempts=10   calls fail at once, and callers try again
   deploy                    a harmless new version
+  node number=1             the pods of all services on one of the 10 nodes fail
+                            (share=1), or have effect=slow (factor=10) or
+                            effect=down. Besides, it takes only from and until
+  zone number=1             the same for one of the 5 zones
 
 These options say where and when. An unknown name prints the valid ones.
 
@@ -448,7 +453,7 @@ func (r *loadReport) print(w io.Writer, form string) error {
 	}
 	for _, f := range r.Faults {
 		if f.Kind != loadgen.Deploy {
-			fmt.Fprintf(&b, "\nfault      %s in %s affected %d calls, messages or runs", f.Kind, f.Service, f.Affected)
+			fmt.Fprintf(&b, "\nfault      %s in %s affected %d calls, messages or runs", f.Kind, cmp.Or(f.Place, f.Service), f.Affected)
 		}
 	}
 	fmt.Fprintf(&b, "\naccepted   %d spans; %d rejected, %d given up; %d attempts refused\n", r.Spans.Acked, r.Spans.Rejected, r.Spans.GivenUp, r.Refused)
