@@ -37,6 +37,8 @@ type Alert struct {
 	Service, Environment string
 	// ServiceNamespace and DependencyNamespace are those of receivers.Details.
 	ServiceNamespace, DependencyNamespace string
+	// Affected is that of receivers.Details. Alertmanager gets one alert for each.
+	Affected []receivers.Affected
 	// Lapsed is set if the source does not know whether the alert still fires. It is neither opened nor resolved.
 	Lapsed bool
 	// Successor is the ID of the alert that takes the place of a resolved one. Its opening is sent first.
@@ -46,7 +48,7 @@ type Alert struct {
 func (a *Alert) resolved() bool { return !a.EndsAt.IsZero() }
 
 func (a *Alert) details() *receivers.Details {
-	return &receivers.Details{Labels: a.Labels, Annotations: a.Annotations, Link: a.GeneratorURL, URLs: a.URLs,
+	return &receivers.Details{Labels: a.Labels, Annotations: a.Annotations, Link: a.GeneratorURL, URLs: a.URLs, Affected: a.Affected,
 		Service: a.Service, Environment: a.Environment, ServiceNamespace: a.ServiceNamespace, DependencyNamespace: a.DependencyNamespace}
 }
 

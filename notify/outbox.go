@@ -66,6 +66,8 @@ type entry struct {
 type delivery struct {
 	// Opened is set once the opening has arrived.
 	Opened bool `json:"opened,omitempty"`
+	// Muted holds back the opening, although the entry may not be muted for other receivers.
+	Muted bool `json:"muted,omitempty"`
 	// Attempts counts the claims for the message that is due.
 	Attempts int `json:"attempts,omitempty"`
 	// Claim is the ID of the courier that is sending that message.
@@ -89,7 +91,7 @@ func (e *entry) isDue(d *delivery) bool {
 	if d.Opened {
 		return e.ended()
 	}
-	return !e.Muted
+	return !e.Muted && !d.Muted
 }
 
 // bytes estimates the size of the stored entry. JSON takes up to six bytes for one of a text.
@@ -107,7 +109,7 @@ func shortened(d *receivers.Details) *receivers.Details {
 		}
 		return out
 	}
-	short := &receivers.Details{Labels: cut(d.Labels), Annotations: cut(d.Annotations), URLs: d.URLs,
+	short := &receivers.Details{Labels: cut(d.Labels), Annotations: cut(d.Annotations), URLs: d.URLs, Affected: d.Affected,
 		Service: receivers.Cut(d.Service, maxValueBytes), Environment: receivers.Cut(d.Environment, maxValueBytes),
 		ServiceNamespace: receivers.Cut(d.ServiceNamespace, maxValueBytes), DependencyNamespace: receivers.Cut(d.DependencyNamespace, maxValueBytes)}
 	if len(d.Link) <= maxValueBytes {

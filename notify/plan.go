@@ -199,15 +199,23 @@ func (p *plan) end(e *entry, at time.Time) { e.End = max(at.UnixMilli(), e.Start
 // applyMutes holds back the opening of a muted alert, and drops it if the alert ends meanwhile.
 func (p *plan) applyMutes(e *entry) {
 	details := p.detailsOf(e)
-	e.Muted = len(e.To) > 0 && slices.ContainsFunc(p.box.Mutes, func(m Mute) bool {
-		if details == nil { // so it stays as it was while there is any mute
-			return e.Muted && m.isActive(p.now)
-		}
-		return m.isActive(p.now) && m.Matches(details)
-	})
+	mutes := slices.DeleteFunc(slices.Clone(p.box.Mutes), func(m Mute) bool { return !m.isActive(p.now) })
+	isMuted := len(e.To) > 0 && len(mutes) > 0
+	var mutedFor map[string]bool
+	switch {
+	case !isMuted:
+	case details == nil: // so it stays as it was while there is any mute
+		isMuted = e.Muted
+	default:
+		isMuted, mutedFor = p.mutesOf(details, mutes)
+	}
+	e.Muted = isMuted
 	for name, d := range e.To {
+		if details != nil || len(mutes) == 0 {
+			d.Muted = !isMuted && mutedFor[name]
+		}
 		switch {
-		case !e.Muted || d.Opened:
+		case !e.Muted && !d.Muted, d.Opened:
 		case !e.ended():
 			p.wakeIn(pollInterval) // any frontend can end the mute
 		case d.Attempts == 0 && !p.succeedsAt(e, name):
@@ -216,6 +224,21 @@ func (p *plan) applyMutes(e *entry) {
 			*d = delivery{Opened: true}
 		}
 	}
+}
+
+// mutesOf reports whether all forms of an alert are muted, and for which receivers all those are that routes send them.
+func (p *plan) mutesOf(d *receivers.Details, mutes []Mute) (all bool, byReceiver map[string]bool) {
+	all = true
+	byReceiver = map[string]bool{}
+	for _, form := range d.Forms() {
+		isMuted := slices.ContainsFunc(mutes, func(m Mute) bool { return m.Matches(form) })
+		all = all && isMuted
+		for _, name := range p.routes.Receivers(form) {
+			soFar, isKnown := byReceiver[name]
+			byReceiver[name] = isMuted && (soFar || !isKnown)
+		}
+	}
+	return all, byReceiver
 }
 
 // giveUp drops the deliveries of an ended alert that cannot succeed, and the texts that are no longer needed.

@@ -56,9 +56,26 @@ func (f *Feed) resend(ctx context.Context, url string, wake <-chan struct{}) {
 // Alertmanager's default group_wait, after which that notifies of the successor.
 const successorLead = 45 * time.Second
 
+// withForms adds an alert for each further service that one of some alerts affects. Alertmanager routes and silences by
+// labels alone, and those of an alert cannot change when another service begins to suffer.
+func withForms(alerts []Alert) (all []Alert) {
+	for _, a := range alerts {
+		all = append(all, a)
+		own := a.Labels
+		for _, form := range a.details().Forms() {
+			if form.Labels["service"] != own["service"] || form.Labels["service_namespace"] != own["service_namespace"] {
+				a.Labels = form.Labels
+				all = append(all, a)
+			}
+		}
+	}
+	return all
+}
+
 // forAlertmanager returns the alerts to send now. Among those with the same labels the last one wins, unless it
 // is resolved and another one fires.
 func forAlertmanager(alerts []Alert, now time.Time) (out []alertmanager.Alert) {
+	alerts = withForms(alerts)
 	places, fires := map[string]int{}, map[string]bool{}
 	for i := range alerts {
 		a := &alerts[i]

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/notify/alertmanager"
+	"github.com/clewtrace/clew/notify/receivers"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
@@ -67,5 +68,21 @@ func TestEveryRefusalIsLogged(t *testing.T) {
 		if n := strings.Count(log.String(), text); n != 1 {
 			t.Errorf("%q is logged %d times, want once:\n%s", text, n, &log)
 		}
+	}
+}
+
+func TestAlertmanagerGetsAnAlertForEachAffectedService(t *testing.T) {
+	a := Alert{Labels: map[string]string{"node": "n1", "service": "cart", "namespace": "orders"}, Affected: []receivers.Affected{
+		{Labels: map[string]string{"service": "cart", "namespace": "orders"}},
+		{Labels: map[string]string{"service": "pay", "namespace": "money"}},
+		{Labels: map[string]string{"service": "web", "namespace": ""}},
+	}}
+	var got []string
+	for _, sent := range forAlertmanager([]Alert{a}, time.Now()) {
+		got = append(got, fmt.Sprint(sent.Labels))
+	}
+	const want = "map[namespace:orders node:n1 service:cart] map[namespace:money node:n1 service:pay] map[node:n1 service:web]"
+	if strings.Join(got, " ") != want {
+		t.Errorf("got %q, want %s", got, want)
 	}
 }

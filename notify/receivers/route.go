@@ -109,6 +109,37 @@ type Details struct {
 	// known. An incident has the label service_namespace only while its service has a namesake.
 	ServiceNamespace    string `json:"serviceNamespace,omitempty"`
 	DependencyNamespace string `json:"dependencyNamespace,omitempty"`
+	// Affected is set if the alert concerns several services alike, as that of a bad node does.
+	Affected []Affected `json:"affected,omitempty"`
+}
+
+// Affected says how an alert differs for one of its services.
+type Affected struct {
+	// Labels replace those of the alert. An empty value removes one.
+	Labels           map[string]string `json:"labels"`
+	ServiceNamespace string            `json:"serviceNamespace,omitempty"`
+}
+
+// Forms returns an alert as it is for each of its affected services, or else itself. Routes and mutes see these, so
+// that all their conditions apply to one service.
+func (d *Details) Forms() []*Details {
+	if len(d.Affected) == 0 {
+		return []*Details{d}
+	}
+	var forms []*Details
+	for _, a := range d.Affected {
+		labels := map[string]string{}
+		maps.Copy(labels, d.Labels)
+		for name, value := range a.Labels {
+			if value != "" {
+				labels[name] = value
+			} else {
+				delete(labels, name)
+			}
+		}
+		forms = append(forms, &Details{Labels: labels, Environment: d.Environment, ServiceNamespace: a.ServiceNamespace})
+	}
+	return forms
 }
 
 // SidecarSuffix ends a label that has the names of a service in its mesh, such as reviews.shop. SidecarSeparator
@@ -340,8 +371,12 @@ func (f *File) RoutesOf(id tenant.ID, names map[string]string) (out Routes) {
 
 // Receivers returns the sorted names of the receivers that get an alert, or that can get any if d is nil.
 func (routes Routes) Receivers(d *Details) (names []string) {
+	var forms []*Details
+	if d != nil {
+		forms = d.Forms()
+	}
 	for _, r := range routes {
-		if d == nil || r.Matches(d) {
+		if d == nil || slices.ContainsFunc(forms, r.Matches) {
 			names = append(names, r.Receivers...)
 		}
 	}
