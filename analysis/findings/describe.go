@@ -80,6 +80,9 @@ func (g *group) finding() *Finding {
 	if lead.part != (part{}) {
 		f.Only = lead.part.condition()
 	}
+	if g.site != nil {
+		g.blameSite(f)
+	}
 	return f
 }
 

@@ -52,6 +52,9 @@ type Facts struct {
 // factsOf returns the facts of a finding that has a group, its statistics and its causes.
 func factsOf(f *Finding) *Facts {
 	g := f.group
+	if g.site != nil {
+		return siteFacts(f)
+	}
 	return &Facts{
 		Title:    withLoss(g.loss(), title(f)),
 		Opening:  opening(f),

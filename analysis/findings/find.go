@@ -159,6 +159,9 @@ func Find(ctx context.Context, source spans.Counter, id tenant.ID, r Request) (*
 		if r.Causes {
 			f.addCauses(ctx, found)
 		}
+		if found.Place != nil { // the pod of one service is no cause for all
+			found.Causes = []Cause{}
+		}
 		if r.Count != nil && found.Incident == r.Count.Incident && found.Harm != nil {
 			found.Counted = f.count(ctx, found.group)
 		}

@@ -84,6 +84,8 @@ type Finding struct {
 	// Dependency. It is <other> for the rare operations of a service that has too many.
 	Operation  string `json:"operation"`
 	Dependency string `json:"dependency"`
+	// Place is set if Dependency is a node or a zone, on which several services suffer.
+	Place *Place `json:"place,omitempty"`
 	// Since and Until are its start and end, to the minute. An ongoing incident has no Until. An incident in one version
 	// ends when that version is rolled back.
 	Since   int64  `json:"since"`

@@ -6,6 +6,7 @@ import (
 
 	"github.com/clewtrace/clew/analysis/conditions"
 	"github.com/clewtrace/clew/analysis/findings/tally"
+	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -35,6 +36,8 @@ type group struct {
 	excuse     conditions.Excuse
 	severity   Severity
 	standing
+
+	site *blamedSite // nil unless it blames a node or a zone
 
 	ending      ending
 	environment string // set if it has ended
@@ -79,6 +82,9 @@ func (g *group) concerns(service string) bool {
 	service = g.fleet.ownerOf(service)
 	of := func(e *episode) bool { return e.service.Name == service || e.blamed().Name == service }
 	isEntry := slices.ContainsFunc(g.conditions, func(c *conditions.Condition) bool { return c.Service == service })
+	if g.site != nil && slices.ContainsFunc(g.site.services, func(s traffic.Service) bool { return s.Name == service }) {
+		return true
+	}
 	return isEntry || slices.ContainsFunc(g.episodes(), of) || slices.ContainsFunc(g.sharedCallers, of)
 }
 

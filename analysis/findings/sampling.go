@@ -241,8 +241,8 @@ func (e *episode) isBefore(s *span) bool {
 	return ok
 }
 
-func those(spans []*span, is func(*span) bool) []*span {
-	return slices.DeleteFunc(slices.Clone(spans), func(s *span) bool { return !is(s) })
+func those[T any](all []T, is func(T) bool) []T {
+	return slices.DeleteFunc(slices.Clone(all), func(one T) bool { return !is(one) })
 }
 
 // callsOf returns the sampled calls of an episode's subject. The calls to a peer cannot be recognized.

@@ -12,7 +12,7 @@
 //	sift      drops those that are no fault     moves.go ordinary.go
 //	trace     splits them, and gives verdicts   sampling.go traces.go split.go victims.go origins.go failures.go
 //	link      gives each symptom its cause      anchors.go links.go connections.go versions.go
-//	fold      makes groups, and ranks them      fold.go harm.go environment.go join.go severity.go
+//	fold      makes groups, and ranks them      fold.go harm.go environment.go sites.go join.go severity.go
 //	describe  makes a finding of each group     describe.go measure.go explain.go quotes.go requests.go facts.go words.go
 //
 // A condition that no group explains gets a provisional finding: see provisional.go.
@@ -55,6 +55,7 @@
 // What is reported:
 //
 //   - A group has the episodes of one finding: its members, which have no cause, and their symptoms.
+//   - A site is the node or the zone that explains the groups of several services.
 //   - The lead is the first member, which gives the finding its kind and its blame.
 //   - Harm is the requests, messages and runs of jobs that failed or waited.
 //   - A standing is a position in the answer: a class such as ongoing or ended, and then the harm.
@@ -96,7 +97,7 @@ func (f *finder) groupsOf(ctx context.Context, fl *fleet, episodes []*episode, w
 	episodes = f.sifted(ctx, fl, episodes, withTraces)
 	episodes = f.traced(ctx, fl, episodes, withTraces)
 	episodes = f.linked(ctx, fl, episodes, withTraces)
-	return f.fold(ctx, fl, episodes)
+	return f.fold(ctx, fl, episodes, withTraces)
 }
 
 // sightingsOf sifts, links and folds episodes by rollups alone.
@@ -109,7 +110,7 @@ func (f *finder) sightingsOf(ctx context.Context, fl *fleet, episodes []*episode
 	episodes = withoutOrdinary(episodes)
 	episodes = f.withoutUsual(ctx, fl, episodes)
 	episodes = f.linked(ctx, fl, episodes, false)
-	return f.fold(ctx, fl, episodes)
+	return f.fold(ctx, fl, episodes, false)
 }
 
 // sifted returns the episodes that may be faults, strongest evidence first.
@@ -154,14 +155,18 @@ func (f *finder) linked(ctx context.Context, fl *fleet, episodes []*episode, wit
 }
 
 // fold makes one group of each incident that somebody would feel.
-func (f *finder) fold(ctx context.Context, fl *fleet, episodes []*episode) []*group {
+func (f *finder) fold(ctx context.Context, fl *fleet, episodes []*episode, withSpans bool) []*group {
 	groups := fl.group(episodes)            // reads cause; sets members, symptoms
 	weighAll(groups)                        // reads sampled calls; sets harm
 	groups = merged(groups)                 // joins those of one place and time
 	groups = withoutUnfelt(groups)          // reads harm
 	shareCallers(groups)                    // reads origins; sets sharedCallers, mixed, harm
 	groups = f.withEndings(ctx, fl, groups) // reads fl.ends and other environments; joins groups, sets ending
-	f.join(groups)                          // reads conditions; sets conditions, severity, excuse
-	newGraph(fl).setStandings(groups)       // reads harm, severity; sets standing
+	if withSpans {
+		groups = f.withSites(ctx, fl, groups) // reads spans; joins groups, sets site
+	}
+	f.join(groups)                    // reads conditions; sets conditions, severity, excuse
+	f.joinAtSites(groups)             // the same
+	newGraph(fl).setStandings(groups) // reads harm, severity; sets standing
 	return groups
 }

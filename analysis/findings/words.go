@@ -71,6 +71,14 @@ var wordings = map[string]string{
 	"slower":              "$1 ${is|was} $2 slower${ at the 3}${ for 4}",
 	"creeps":              "$1 ${has|had} gradually become $2 slower${ at the 3}${ for 4}",
 
+	// Nodes and zones.
+	"placeFails":  "Requests to $1 services ${fail|failed} because of $2 $3${ of cluster 4}",
+	"placeSlow":   "Requests to $1 services ${are|were} slow because of $2 $3${ of cluster 4}",
+	"placeDown":   "Requests to $1 services ${fail|failed} because $2 $3${ of cluster 4} ${is|was} down",
+	"failThere":   ": $1 of the calls there ${fail|failed}, and $2 elsewhere.",
+	"slowThere":   ": $1 of the calls there ${are|were} slow, and $2 elsewhere.",
+	"placeSilent": ": its pods ${send|sent} no spans, and calls to their services ${get|got} no answer.",
+
 	// Figures, and other evidence.
 	"noFigures":      ".",
 	"ofRuns":         ": $1 of $2 runs failed; $3 $4.",
@@ -289,6 +297,10 @@ func (f *Finding) impactSentences() []string {
 }
 
 func (f *Finding) sufferingSentences() []string {
+	if f.Place != nil { // each team looks for its own
+		names := slices.Sorted(slices.Values(append([]string{f.Service}, f.Suffering...)))
+		return []string{fmt.Sprintf("Services that suffer from it: %s.", strings.Join(names, ", "))}
+	}
 	if len(f.Suffering) == 0 {
 		return nil
 	}

@@ -163,7 +163,7 @@ func (r *record) forgetAlerts(now time.Time) {
 }
 
 // nameLabels are the labels whose values come from spans.
-var nameLabels = []string{"service", "dependency", "namespace", "service_namespace", "environment", "service_sidecar", "dependency_sidecar"}
+var nameLabels = []string{"service", "dependency", "namespace", "service_namespace", "environment", "service_sidecar", "dependency_sidecar", findings.Node, findings.Zone}
 
 // labels returns those for a new alert of an incident.
 func (r *record) labels() map[string]string {
@@ -171,10 +171,13 @@ func (r *record) labels() map[string]string {
 	labels := map[string]string{
 		receivers.NameLabel: alertName, incidentLabel: r.ID, receivers.SeverityLabel: string(f.Severity), receivers.KindLabel: string(f.Kind),
 		"service": shortName(f.Service), "dependency": shortName(f.Dependency), "environment": alertEnvironment(f),
-		"namespace": shortName(r.namespace()), "service_sidecar": r.sidecarLabel(f.Service), "dependency_sidecar": r.sidecarLabel(f.Dependency),
+		"namespace": shortName(r.namespaceOf(f.Service)), "service_sidecar": r.sidecarLabel(f.Service), "dependency_sidecar": r.sidecarLabel(f.Dependency),
 	}
 	if f.ServiceNamespace != nil {
 		labels["service_namespace"] = shortName(*f.ServiceNamespace)
+	}
+	if f.Place != nil {
+		labels[f.Place.Kind] = shortName(f.Dependency)
 	}
 	maps.DeleteFunc(labels, func(_, value string) bool { return value == "" })
 	for _, label := range nameLabels {
@@ -185,16 +188,23 @@ func (r *record) labels() map[string]string {
 	return labels
 }
 
-// EndOfMutes returns when the last of the mutes ends that select an incident by its own names, or 0.
-func (i *Incident) EndOfMutes(mutes []notify.Mute) (until int64) {
-	alert := &receivers.Details{Labels: (&record{Incident: *i}).labels()}
+// EndOfMutes returns when the last of the mutes ends that select an incident by its own names, or 0. That of a place is
+// muted only while all its services are.
+func (i *Incident) EndOfMutes(mutes []notify.Mute) int64 {
+	r := &record{Incident: *i}
+	alert := &receivers.Details{Labels: r.labels(), Affected: r.affected()}
 	alert.ServiceNamespace, alert.DependencyNamespace = serviceNamespaces(i.Finding, alert.Labels)
-	for _, m := range mutes {
-		if m.Matches(alert) {
-			until = max(until, m.Until)
+	var ends []int64
+	for _, form := range alert.Forms() {
+		var end int64
+		for _, m := range mutes {
+			if m.Matches(form) {
+				end = max(end, m.Until)
+			}
 		}
+		ends = append(ends, end)
 	}
-	return until
+	return slices.Min(ends)
 }
 
 // serviceNamespaces returns the service.namespace of the service and of the dependency that the labels of an alert
@@ -209,10 +219,10 @@ func serviceNamespaces(f *findings.Finding, labels map[string]string) (service, 
 	return service, dependency
 }
 
-// namespace returns that of an incident's service, or "" if it may have several.
-func (r *record) namespace() string {
-	in := r.Namespaces[r.Finding.Service]
-	for _, name := range sidecarsOf(r.Sidecars, r.Finding.Service) {
+// namespaceOf returns that of one of an incident's services, or "" if it may have several.
+func (r *record) namespaceOf(service string) string {
+	in := r.Namespaces[service]
+	for _, name := range sidecarsOf(r.Sidecars, service) {
 		in = union(in, []string{meshNamespace(name)})
 		in = slices.DeleteFunc(in, func(namespace string) bool { return namespace == "" })
 	}

@@ -105,6 +105,9 @@ func (k *Keeper) erase(ctx context.Context, id tenant.ID, s *state, stones []Tom
 			}
 		}
 		f.OtherEnvironments = slices.DeleteFunc(slices.Clone(f.OtherEnvironments), func(name string) bool { return !known(name) })
+		if f.Place != nil {
+			r.keepSufferers(func(s findings.Sufferer) bool { return known(s.Name) && known(s.Namespace) })
+		}
 		f.ID, f.Title = "", titleOf(f) // the ID is a hash of the names
 		maps.DeleteFunc(r.Namespaces, func(service string, in []string) bool {
 			return !known(service) || slices.ContainsFunc(in, func(name string) bool { return !known(name) })
@@ -191,8 +194,12 @@ func (r *record) reduce(why Reason) {
 	if f.ServiceNamespace != nil {
 		r.Finding.ServiceNamespace = new(shortName(*f.ServiceNamespace))
 	}
+	if f.Place != nil { // routes need its services
+		r.Finding.Place = f.Place
+		r.Finding.Suffering = f.Suffering
+	}
 	r.Finding.Title, r.OngoingTitle = titleOf(r.Finding), ""
-	maps.DeleteFunc(r.Namespaces, func(service string, _ []string) bool { return service != r.Finding.Service })
+	maps.DeleteFunc(r.Namespaces, func(service string, _ []string) bool { return service != r.Finding.Service && f.Place == nil })
 	maps.DeleteFunc(r.Sidecars, func(_, service string) bool { return service != r.Finding.Service && service != r.Finding.Dependency })
 	if r.Reduced != Deleted {
 		r.Reduced = why
@@ -221,6 +228,8 @@ var kindTitles = map[findings.Kind]string{
 func titleOf(f *findings.Finding) string {
 	title := cmp.Or(kindTitles[f.Kind], "An incident")
 	switch {
+	case f.Place != nil:
+		return strings.TrimSpace(title + " because of the " + f.Place.Kind + " " + f.Dependency)
 	case f.Service != "" && f.Dependency != "":
 		return title + " from " + f.Service + " to " + f.Dependency
 	case f.Service != "" || f.Dependency != "":

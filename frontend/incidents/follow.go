@@ -76,7 +76,7 @@ func (r *record) isBetterThan(f *findings.Finding) bool {
 	switch {
 	case f.Provisional && !missesCalls(f) && f.Standing.Score == 0: // its spans are gone, and only the stored condition shows it
 		return true
-	case r.Reduced == Deleted, f.EndsEnvironment, r.Provisional:
+	case r.Reduced == Deleted, f.EndsEnvironment, r.Provisional, f.Place != nil && !r.hasPlaceOf(f):
 		return false
 	case f.Provisional:
 		return true

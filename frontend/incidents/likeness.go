@@ -18,6 +18,9 @@ const (
 )
 
 func likenessOf(a, b *findings.Finding) likeness {
+	if a.Place != nil && a.Incident == b.Incident { // their other fields are those of one service each
+		return alike
+	}
 	if !haveSameKind(a, b) || differ(a.StatusCode, b.StatusCode) || affectOtherCalls(a, b) {
 		return different
 	}

@@ -215,6 +215,9 @@ func (r *record) restrict(user *redact.Reader) bool {
 		in := r.Namespaces[service]
 		return len(in) == 0 || slices.ContainsFunc(in, func(name string) bool { return !user.Sees(name) })
 	}
+	if r.Finding.Place != nil {
+		return r.restrictPlace(hidden)
+	}
 	if hidden(r.Finding.Service) {
 		return false
 	}

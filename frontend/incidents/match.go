@@ -103,6 +103,7 @@ func (p pair) compare(o pair, at int64) int {
 		listsort.FalseFirst(!p.awaitsExplanation(p.found), !o.awaitsExplanation(o.found)),
 		listsort.FalseFirst(p.found.Provisional && !p.Provisional, o.found.Provisional && !o.Provisional),
 		listsort.FalseFirst(!p.hasPlaceOf(p.found), !o.hasPlaceOf(o.found)),
+		listsort.FalseFirst(p.found.Place != nil && !p.isFiring(), o.found.Place != nil && !o.isFiring()),
 		listsort.FalseFirst(p.changesEnvironment(), o.changesEnvironment()),
 		listsort.FalseFirst(p.endsBefore(p.found, at), o.endsBefore(o.found, at)),
 		listsort.FalseFirst(p.wasSeenBefore(p.found), o.wasSeenBefore(o.found)),
@@ -182,6 +183,8 @@ func (r *record) continuesAs(f *findings.Finding, at int64) bool {
 	during := findings.Period{Start: time.UnixMilli(f.Since), End: time.UnixMilli(cmp.Or(f.Until, at))}
 	switch apart := r.startsApart(f); {
 	case !r.mayBeIn(f) || !r.overlaps(during) || r.adjoins(f):
+		return false
+	case f.Place != nil && r.Dismissed && !r.hasPlaceOf(f): // one team must not dismiss the fault of all
 		return false
 	case f.Until == 0 && !r.isOpen() && r.Until < at: // it needs a new alert
 		return false

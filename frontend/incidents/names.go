@@ -42,6 +42,11 @@ func (k *Keeper) remainingNames(ctx context.Context, id tenant.ID, stripped []*r
 	}
 	var services []string
 	for _, r := range stripped {
+		if r.Finding.Place != nil {
+			if err := k.addPlaces(ctx, id, names, r); err != nil {
+				return nil, err
+			}
+		}
 		for sidecar, service := range r.Sidecars {
 			if names[shortName(sidecar)] { // its name has both
 				names[shortName(service)] = true

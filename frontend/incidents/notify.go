@@ -57,6 +57,7 @@ func (w *worker) withTenant(stored map[string]string) map[string]string {
 func (w *worker) alertOf(s *state, r *record, stored storedAlert) Alert {
 	a := Alert{ID: stored.ID, Labels: w.withTenant(stored.Labels), StartsAt: time.UnixMilli(r.AlertSince), GeneratorURL: w.o.Link(w.id, r.ID)}
 	a.ServiceNamespace, a.DependencyNamespace = serviceNamespaces(r.Finding, stored.Labels)
+	a.Affected = r.affected()
 	f := s.withSpells(r)
 	f.Describe(time.Now())
 	a.Annotations = map[string]string{"summary": f.Title, "description": cmp.Or(f.Summary, f.Title), "link": a.GeneratorURL, "severity": string(f.Severity)}
@@ -76,6 +77,9 @@ func (w *worker) alertOf(s *state, r *record, stored storedAlert) Alert {
 		worse.Finding.Describe(time.Now())
 		explanation = "It became worse, and continues as: " + worse.Finding.Title
 		a.Successor = worse.alertID()
+	}
+	if place := s.placeWith(r); outcome == Merged && place != nil && place.isFiring() {
+		a.Successor = place.alertID()
 	}
 	if r.Retracted && outcome == Withdrawn {
 		explanation = falseAlarm

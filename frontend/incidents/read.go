@@ -266,6 +266,7 @@ func (s *state) merge(a *observed, late []findings.Period) (measured map[*record
 		r.OnDemand = true
 		measured[r], current[r] = true, f
 	}
+	s.mergeIntoPlaces(current)
 	s.linkWorsenings(current)
 	return measured
 }

@@ -43,11 +43,16 @@ func newOnCall(t *testing.T) *onCall { return &onCall{t: t, bodies: map[string][
 
 // notifier completes some options with the receivers, whose route has some conditions.
 func (c *onCall) notifier(o notify.Options, store backend.Store, route string) *notify.Notifier {
+	return c.notifierWith(o, store, fmt.Sprintf(allReceivers, route))
+}
+
+// notifierWith completes some options with a receivers file.
+func (c *onCall) notifierWith(o notify.Options, store backend.Store, file string) *notify.Notifier {
 	o.File = filepath.Join(c.t.TempDir(), "receivers.yaml")
 	o.Store = store
 	o.Transport = c
 	o.UIOf = func(tenant.ID) string { return "https://clew" }
-	if err := os.WriteFile(o.File, fmt.Appendf(nil, allReceivers, route), 0o600); err != nil {
+	if err := os.WriteFile(o.File, []byte(file), 0o600); err != nil {
 		c.t.Fatal(err)
 	}
 	n, err := notify.New(o)

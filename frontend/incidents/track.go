@@ -73,6 +73,7 @@ func (s *state) track(o *observation, resolveAfter time.Duration) {
 			current[r] = f
 		}
 	}
+	s.mergeIntoPlaces(current)
 	for _, r := range o.recomputed {
 		r.Recompute = r.Recompute && (o.partial || o.failed[r.Finding.Environment] != nil)
 	}

@@ -17,6 +17,9 @@ const shopFaults = "shop"
 // shopKinds are those that can harm requests within minutes.
 var shopKinds = []loadgen.FaultKind{loadgen.Slow, loadgen.Errors, loadgen.Delay, loadgen.Down, loadgen.Status, loadgen.NPlusOne, loadgen.Retries}
 
+// placeFaults are the kinds in which a node or a zone of that traffic goes bad.
+var placeFaults = []loadgen.FaultKind{loadgen.Node, loadgen.Zone}
+
 // Campaign replays kinds of generated events, each alone, with many seeds.
 type Campaign struct {
 	// Kinds has names from Kinds, or those of their groups. If it is empty, all run.
@@ -39,6 +42,9 @@ type Trial struct {
 // names it returns all.
 func Kinds(names ...string) (kinds []string, err error) {
 	all := append(slices.Clone(drills), drill{name: shopFaults, group: Faults})
+	for _, kind := range placeFaults {
+		all = append(all, drill{name: string(kind), group: Faults})
+	}
 	for _, name := range names {
 		if !slices.ContainsFunc(all, func(d drill) bool { return d.name == name || d.group == name }) {
 			return nil, fmt.Errorf("no kind of event or group of them is called %q: see --help", name)
@@ -81,6 +87,12 @@ func (tr Trial) record(calm **Past) (r *Recording, o Options, err error) {
 		traffic := NewTraffic(tr.Seed, 34*time.Minute)
 		traffic.SpansPerSecond = 16 * float64(tr.Times)
 		r, err = traffic.Record(traffic.RandomFaults(2, 15*time.Minute, 6*time.Minute, 3*time.Minute, shopKinds...)...)
+		return r, o, err
+	}
+	if kind := loadgen.FaultKind(tr.Kind); slices.Contains(placeFaults, kind) {
+		traffic := NewTraffic(tr.Seed, 25*time.Minute)
+		traffic.SpansPerSecond *= float64(tr.Times)
+		r, err = traffic.Record(traffic.RandomFaults(1, 15*time.Minute, 6*time.Minute, 0, kind)...)
 		return r, o, err
 	}
 	s := tr.play()

@@ -136,7 +136,7 @@ func (tr Traffic) end() time.Time { return tr.Origin.Add(tr.Length) }
 
 // describe says what an injected fault was. A release and a surge are harmless, and so is a fault that met no call.
 func (tr Traffic) describe(f *loadgen.Fault, truth *loadgen.Truth) Fault {
-	words := strings.Fields(strings.Join([]string{string(f.Kind), truth.Service, f.Operation, truth.Dependency}, " "))
+	words := strings.Fields(strings.Join([]string{string(f.Kind), truth.Place, string(f.Effect), truth.Service, f.Operation, truth.Dependency}, " "))
 	described := Fault{
 		Name:        strings.Join(words, " "),
 		Cause:       fmt.Sprintf("It affected %d calls, messages or runs", truth.Affected),

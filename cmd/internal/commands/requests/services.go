@@ -102,7 +102,7 @@ func withIncidents(services []*listedService, open []incidents.Incident) []*list
 	}
 	for _, i := range open {
 		f := i.Finding
-		if !slices.ContainsFunc(services, func(s *listedService) bool { return s.isBlamed(f) }) {
+		if f.Place == nil && !slices.ContainsFunc(services, func(s *listedService) bool { return s.isBlamed(f) }) {
 			missing := &listedService{Name: cmp.Or(f.Dependency, f.Service)}
 			if f.Dependency == "" {
 				missing.ServiceNamespace = f.ServiceNamespace

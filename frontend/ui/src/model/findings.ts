@@ -30,6 +30,8 @@ export const concerns = (f: Finding, s: ServiceID): boolean => isOf(f, s) || bla
 /** The services that a finding affects. The direct caller of a dependency comes first. */
 export const affectedCallers = (f: Finding): string[] => [...new Set([...(f.dependency ? [f.service] : []), ...(f.suffering ?? [])])];
 
+export const affectedWords = (f: Finding): string => (f.place ? 'Affected services' : 'Affected callers');
+
 const longestName = 48;
 
 const withoutTurns = (text: string): string => text.replace(/\p{Bidi_Control}/gu, '');

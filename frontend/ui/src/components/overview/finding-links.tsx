@@ -53,7 +53,7 @@ export function traceLinks(f: Finding): Link[] {
 
 /** The page that a finding is about: its dependency, or else the service or operation that it blames. */
 export function subjectOf(f: Finding): Subject {
-  if (f.dependency && f.origin !== 'wait') return { of: 'dependency', name: f.dependency, kind: '' };
+  if (f.dependency && !f.place && f.origin !== 'wait') return { of: 'dependency', name: f.dependency, kind: '' };
   return serviceSubject(blamedService(f), f.operation && f.operation !== otherOperations ? f.operation : undefined);
 }
 

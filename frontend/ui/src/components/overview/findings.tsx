@@ -11,7 +11,7 @@ import { serviceColor } from '../../app/service-colors';
 import { useStore } from '../../app/store';
 import { inEnvironment } from '../../model/alerts';
 import { changeValues, clockRange, clockTime, formatFigure } from '../../model/figures';
-import { affectedCallers, blamedService, firstCards, hasBefore, incidentTone, nameInText, withNames, wordsOf } from '../../model/findings';
+import { affectedCallers, affectedWords, blamedService, firstCards, hasBefore, incidentTone, nameInText, withNames, wordsOf } from '../../model/findings';
 import { incidentOf } from '../../model/health';
 import { otherOperations } from '../../model/traceql';
 import { Answered } from '../answered';
@@ -136,14 +136,14 @@ function Card({ finding: f, alerts, tags, marks, pending, range }: { finding: Fi
         </h2>
         <p class="finding-tags">{tags}</p>
         <p>
-          {measure}{f.origin === 'wait' && slow && ' at the caller'}{f.operation && <> of <b>{f.operation === otherOperations ? 'rare operations' : nameInText(f.operation)}</b></>}{f.dependency && <> {f.origin === 'wait' ? `from ${nameInText(f.service)} to` : 'in'} <b>{nameInText(f.dependency)}</b></>}:{' '}
+          {measure}{f.origin === 'wait' && slow && ' at the caller'}{f.operation && <> of <b>{f.operation === otherOperations ? 'rare operations' : nameInText(f.operation)}</b></>}{f.dependency && <> {f.origin === 'wait' ? `from ${nameInText(f.service)} to` : 'in'} <b>{nameInText(f.place ? f.service : f.dependency)}</b></>}:{' '}
           {f.kind === 'lag' || !hasBefore(f) ? formatFigure(f.measure, f.now) : changeValues({ ...f, of: f.measure })}.{f.message && <> Most common error: <q><bdi>{f.message}</bdi></q>.</>}
         </p>
         {f.statement && !f.shortDetails && <p class="finding-statement"><code>{f.statement}</code></p>}
         {f.estimatedFrom ? <p><Estimated from={f.estimatedFrom} /></p> : null}
         {word && <Causes finding={f} word={word} pending={pending} />}
         {f.details?.length ? <p>{withNames(f, f.details.join(' '))}</p> : null}
-        {affectedCallers(f).length > 0 && <p class="quiet">Affected callers: <AffectedCallers of={onCard(f)} range={cardRange(f, range)} most={4} />.</p>}
+        {affectedCallers(f).length > 0 && <p class="quiet">{affectedWords(f)}: <AffectedCallers of={onCard(f)} range={cardRange(f, range)} most={4} />.</p>}
         <Firing list={alerts} />
       </div>
       <FindingChart finding={f} marks={[...earlier, ...marks]} />

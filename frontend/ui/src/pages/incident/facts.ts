@@ -6,7 +6,7 @@ import type { Deployment } from '../../api/versions';
 import { lengthWords, titleOf } from '../../model/alerts';
 import type { CountedSpans } from '../../model/counted';
 import { formatFigure, formatSeconds } from '../../model/figures';
-import { affectedCallers, blamedService, hasBefore, isOfAllServices, wordsOf } from '../../model/findings';
+import { affectedCallers, affectedWords, blamedService, hasBefore, isOfAllServices, wordsOf } from '../../model/findings';
 import { groupDigits } from '../../model/format';
 import { endOf, reviewWords } from '../../model/incidents';
 import { serviceSubject, type Subject } from '../../model/subject';
@@ -72,8 +72,8 @@ export function factsOf(i: Incident): Fact[] {
   const counted = includesPause(i) ? undefined : f.counted;
   const calls = f.query && countsAll ? { n: f.calls, of: { q: f.query, what: 'calls of the incident', about: !f.until, time } } : undefined;
   return [
-    ...named(f.dependency ? 'Caller' : f.unexplained ? 'Entry service' : 'Service', isOfAllServices(f) ? '' : f.service, serviceSubject(service)), ...named('Operation', f.operation, serviceSubject(service, f.operation)),
-    ...named('Dependency', f.dependency, dependency),
+    ...named(f.place ? 'Measured in' : f.dependency ? 'Caller' : f.unexplained ? 'Entry service' : 'Service', isOfAllServices(f) ? '' : f.service, serviceSubject(service)), ...named('Operation', f.operation, serviceSubject(service, f.operation)),
+    ...(f.place ? named(f.place.kind === 'zone' ? 'Zone' : 'Node', f.dependency) : named('Dependency', f.dependency, dependency)),
     ...named('Environment', f.environment), ...named('Only', f.only), ...named('Status code', f.statusCode),
     { name: end ? 'Duration' : 'Duration so far', value: lengthWords((end ?? i.seen) - Math.max(i.since, f.since)) },
     ...(hasBefore(f) ? [{ name: `${measure} before${i.previous ? ' the milder incident' : ''}`, value: formatFigure(f.measure, f.before) }] : []),
@@ -81,7 +81,7 @@ export function factsOf(i: Incident): Fact[] {
     { name: f.estimatedFrom ? 'Calls, estimated from a sample' : 'Calls', value: count(f.calls), counted: calls },
     ...harmFacts('Requests', { only, time }, f.harm, counted),
     ...harmFacts('Messages and jobs', { only: { ...only, background: 'true' }, time }, f.harm?.background, counted?.background),
-    ...named('Affected callers', affectedCallers(f).join(', ')).map((fact) => ({ ...fact, callers: true })),
+    ...named(affectedWords(f), affectedCallers(f).join(', ')).map((fact) => ({ ...fact, callers: true })),
   ];
 }
 

@@ -1,0 +1,132 @@
+package incidents
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/clewtrace/clew/analysis/findings"
+	"github.com/clewtrace/clew/notify/receivers"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/semconv"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// The incident of a node or a zone belongs to all its services. Some of them may have had incidents of their own before
+// there was enough evidence against the place.
+
+// mergeIntoPlaces ends the incidents that are no longer found because that of a place has taken them in. Those that
+// nobody was told of are removed. current has the latest findings.
+func (s *state) mergeIntoPlaces(current map[*record]*findings.Finding) {
+	removed := map[string]bool{}
+	for _, r := range s.Incidents {
+		if !r.isOpen() || current[r] != nil || current[s.placeWith(r)] == nil {
+			continue
+		}
+		removed[r.ID] = r.Notified == 0 && !r.Dismissed
+		r.resolve(Merged)
+	}
+	s.Incidents = slices.DeleteFunc(s.Incidents, func(r *record) bool { return removed[r.ID] || removed[r.PartOf] })
+}
+
+// placeWith returns the incident of a place that includes the service and the time of another incident, or nil.
+func (s *state) placeWith(r *record) *record {
+	return s.find(func(o *record) bool {
+		place := o.Finding
+		if o == r || place.Place == nil || !isIn(place, r.Finding.Environment) {
+			return false
+		}
+		inTime := elapsed(r.Since, place.Since) <= settlesAfter && coincide(place, r.Finding)
+		return inTime && slices.Contains(place.Services(), r.Finding.Service)
+	})
+}
+
+// sufferers returns the services of a place's incident, including those that its latest finding lacks.
+func (r *record) sufferers() []findings.Sufferer {
+	all := slices.Clone(r.Finding.Place.Services)
+	for _, name := range slices.Sorted(maps.Keys(r.Namespaces)) {
+		if !slices.ContainsFunc(all, func(s findings.Sufferer) bool { return s.Name == name }) {
+			all = append(all, findings.Sufferer{Name: name})
+		}
+	}
+	return all
+}
+
+// affected returns, for the incident of a place, how its alert differs for each of its services.
+func (r *record) affected() (all []receivers.Affected) {
+	f := r.Finding
+	if f.Place == nil {
+		return nil
+	}
+	sufferers := r.sufferers()
+	for _, s := range sufferers {
+		labels := map[string]string{
+			"service": shortName(s.Name), "namespace": shortName(r.namespaceOf(s.Name)), "service_sidecar": r.sidecarLabel(s.Name),
+			"dependency": shortName(f.Dependency), "dependency_sidecar": "", "service_namespace": "",
+			findings.Node: "", findings.Zone: "",
+		}
+		labels[f.Place.Kind] = shortName(f.Dependency)
+		if slices.ContainsFunc(sufferers, func(o findings.Sufferer) bool { return o.Name == s.Name && o != s }) {
+			labels["service_namespace"] = shortName(s.Namespace)
+		}
+		all = append(all, receivers.Affected{Labels: labels, ServiceNamespace: shortName(s.Namespace)})
+	}
+	return all
+}
+
+// keepSufferers leaves only some services in the incident of a place.
+func (r *record) keepSufferers(keeps func(findings.Sufferer) bool) {
+	f := r.Finding
+	kept := slices.DeleteFunc(r.sufferers(), func(s findings.Sufferer) bool { return !keeps(s) })
+	f.Place = &findings.Place{Kind: f.Place.Kind, Services: append([]findings.Sufferer{}, kept...)}
+	f.Suffering = []string{}
+	for _, s := range kept {
+		if s.Name != f.Service && !slices.Contains(f.Suffering, s.Name) {
+			f.Suffering = append(f.Suffering, s.Name)
+		}
+	}
+	maps.DeleteFunc(r.Namespaces, func(name string, _ []string) bool { return name != f.Service && !slices.Contains(f.Suffering, name) })
+}
+
+// restrictPlace is restrict for the incident of a place. A user sees it if one of their services suffers.
+func (r *record) restrictPlace(hidden func(service string) bool) bool {
+	all := r.sufferers()
+	own := slices.DeleteFunc(slices.Clone(all), func(s findings.Sufferer) bool { return hidden(s.Name) })
+	if len(own) == 0 || len(own) == len(all) {
+		return len(own) > 0
+	}
+	r.reduce(Restricted)
+	if f := r.Finding; hidden(f.Service) {
+		f.Service = own[0].Name
+		f.ServiceNamespace = nil
+		f.EstimatedFrom = 0
+		hideEntry(f)
+	}
+	r.keepSufferers(func(s findings.Sufferer) bool { return !hidden(s.Name) })
+	maps.DeleteFunc(r.Sidecars, func(_, service string) bool { return hidden(service) })
+	return true
+}
+
+// addPlaces adds the nodes, zones and namespaces that the services of a place's incident had as it began. A dead node has
+// no later spans.
+func (k *Keeper) addPlaces(ctx context.Context, id tenant.ID, names map[string]bool, r *record) error {
+	since := time.UnixMilli(r.Finding.Since)
+	from := rollups.Of(since.Add(-traceReach))
+	to := rollups.Of(since.Add(traceReach))
+	request := &rollups.Request{From: from, To: to, Step: 1, Services: r.Finding.Services()}
+	for _, key := range []string{semconv.K8sNode, semconv.CloudZone, semconv.K8sNamespace} {
+		request.Attributes = append(request.Attributes, storage.Field{Of: storage.OfResource, Key: key})
+	}
+	a, err := k.o.Querier.Rollups(ctx, id, request)
+	if err != nil {
+		return err
+	}
+	for i := range a.Series {
+		for _, name := range a.Series[i].AttributeValues() {
+			names[shortName(name)] = true
+		}
+	}
+	return nil
+}
