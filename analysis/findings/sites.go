@@ -177,7 +177,7 @@ func (f *finder) readSites(ctx context.Context, fl *fleet, suspects, all []*grou
 	slices.Sort(ends)
 	c := &siteCounts{fleet: fl, since: starts[len(starts)/2], services: map[traffic.Service]*siteService{}, ofPod: map[string]places.Place{}}
 	end := ends[len(ends)/2]
-	from, to := fl.readable(c.since, end, end == fl.line.steps)
+	from, to := fl.readable(suspects[0].lead(), c.since, end, end == fl.line.steps)
 	c.from = fl.line.stepOf(rollups.Of(from))
 	c.to = fl.line.stepOf(rollups.Of(to))
 	candidates := those(all, c.mayInclude)
@@ -489,6 +489,7 @@ func (g *group) blameSite(f *Finding) {
 	f.DependencyNamespace = ""
 	f.Operation = ""
 	f.Peer = ""
+	f.Pool = false
 	f.Origin = ""
 	f.Wait = nil
 	f.Down = false

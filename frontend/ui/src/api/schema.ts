@@ -1817,6 +1817,8 @@ export interface components {
             ownNamespace?: string;
             /** @description `peer` is the queue of a `lag`, what a service calls more often, the database of a pool that it waits for, or what one of its versions fails to call. */
             peer?: string;
+            /** @description `place` is set if `dependency` is a node or a zone, on which several services suffer. */
+            place?: components["schemas"]["FindingsPlace"];
             /** @description `pool` is set if the calls wait for a connection, or fail to get one. */
             pool?: boolean;
             /** @description `query` is the TraceQL for all calls that the incident covers. `selection` is the TraceQL for the affected calls among them. If no attribute has the name of a dependency as its value, they find its calls only in an incident that has causes and examples. */
@@ -1915,6 +1917,13 @@ export interface components {
          * @enum {string}
          */
         FindingsOrigin: "dependency" | "own" | "wait";
+        /** @description `FindingsPlace` says that an incident blames a node or a zone. The `dependency` of its finding is the name of that, and Service is the one that the figures are about. */
+        FindingsPlace: {
+            /** @description `kind` is node or zone. */
+            kind: string;
+            /** @description `services` are all that suffer, whether they run there or call what does. */
+            services: components["schemas"]["FindingsSufferer"][];
+        };
         FindingsResponse: {
             /** @description `findings` is empty if nothing is wrong. It has at most 20 entries, and one for each time that a problem occurred. An incident that goes on after the end of the range is ongoing, with its impact up to then. */
             findings: components["schemas"]["FindingsFinding"][];
@@ -1958,6 +1967,11 @@ export interface components {
          * @enum {string}
          */
         FindingsSeverity: "critical" | "major" | "minor";
+        /** @description `FindingsSufferer` is a service, with its service.namespace. */
+        FindingsSufferer: {
+            name: string;
+            namespace?: string;
+        };
         /** @description `FindingsWhyMinor` says why an incident wakes nobody. */
         FindingsWhyMinor: {
             /** @description `kind` is one of brief, no_harm, not_judged, one_customer, made_good, on_top, sampling, steady_wait, lost_spans, renamed, moved, recurring, unconfirmed and temporary_ends. Later releases may add kinds. */
@@ -4258,9 +4272,11 @@ export type FindingsKind = components['schemas']['FindingsKind'];
 export type FindingsLack = components['schemas']['FindingsLack'];
 export type FindingsLackKind = components['schemas']['FindingsLackKind'];
 export type FindingsOrigin = components['schemas']['FindingsOrigin'];
+export type FindingsPlace = components['schemas']['FindingsPlace'];
 export type FindingsResponse = components['schemas']['FindingsResponse'];
 export type FindingsSeries = components['schemas']['FindingsSeries'];
 export type FindingsSeverity = components['schemas']['FindingsSeverity'];
+export type FindingsSufferer = components['schemas']['FindingsSufferer'];
 export type FindingsWhyMinor = components['schemas']['FindingsWhyMinor'];
 export type FlaggerWebhook = components['schemas']['FlaggerWebhook'];
 export type FoundKey = components['schemas']['FoundKey'];
