@@ -246,6 +246,9 @@ func (s *state) isNews(r *record) bool {
 	if len(r.Conditions) == 0 || r.Finding.Severity == findings.Minor {
 		return true
 	}
+	if r.Finding.Place != nil { // the page of one service has not reached the teams of the others
+		return r.hasOpenCondition()
+	}
 	hasTold := func(o *record) bool { return o != r && rankOf(o.toldSeverity()) >= rankOf(r.Finding.Severity) }
 	// The first verdict stays, or each round would be another chance for a sample of traces to page.
 	if o := s.find(func(o *record) bool { return hasTold(o) && r.isCompanionOf(o) }); o != nil {

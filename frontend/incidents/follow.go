@@ -78,7 +78,7 @@ func (r *record) isBetterThan(f *findings.Finding) bool {
 		return true
 	case r.Reduced == Deleted, f.EndsEnvironment, r.Provisional, f.Place != nil && !r.hasPlaceOf(f):
 		return false
-	case f.Provisional:
+	case f.Provisional, old.Place != nil && f.Place == nil && f.Until != 0:
 		return true
 	case r.Reduced == "" && old.Until != 0 && f.Until == old.Until && elapsed(f.Since, old.Since) > settlesAfter: // it counts another time too
 		return true
