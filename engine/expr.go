@@ -57,6 +57,10 @@ type (
 		l, r expr
 		to   int
 	}
+	joinExpr struct {
+		l, r expr
+		to   int
+	}
 	negativeExpr struct {
 		x  expr
 		to int
@@ -119,6 +123,11 @@ func (e *constantExpr) eval(*frame) *traceql.Value { return &e.v }
 func (e *arithmeticExpr) eval(f *frame) *traceql.Value {
 	l, r := e.l.eval(f), e.r.eval(f)
 	datum.Arithmetic(e.op, l, r, &f.temps[e.to])
+	return &f.temps[e.to]
+}
+
+func (e *joinExpr) eval(f *frame) *traceql.Value {
+	f.temps[e.to] = datum.Join(e.l.eval(f), e.r.eval(f))
 	return &f.temps[e.to]
 }
 
@@ -189,6 +198,9 @@ func compileBinary(e *traceql.Binary, s *scope) (expr, error) {
 	r, err := compileExpr(e.R, s)
 	if err != nil {
 		return nil, err
+	}
+	if e.Joins() {
+		return &joinExpr{l, r, s.temp()}, nil
 	}
 	switch e.Op {
 	case traceql.OpAnd, traceql.OpOr:

@@ -68,6 +68,18 @@ func calculateLists(op traceql.Op, a, b *traceql.Value) traceql.Value {
 	return listOfResults(max(Len(a), Len(b)), func(i int, out *traceql.Value) { Arithmetic(op, ElementAt(a, i), ElementAt(b, i), out) })
 }
 
+// Join returns the texts of two values as one string, or nil if one is no string, number or boolean.
+func Join(a, b *traceql.Value) traceql.Value {
+	hasText := func(t traceql.Type) bool { return t == traceql.String || t == traceql.Bool || IsNumeric(t) }
+	switch {
+	case a.Type == traceql.Array || b.Type == traceql.Array:
+		return listOfResults(max(Len(a), Len(b)), func(i int, out *traceql.Value) { *out = Join(ElementAt(a, i), ElementAt(b, i)) })
+	case !hasText(a.Type) || !hasText(b.Type):
+		return traceql.Value{}
+	}
+	return traceql.Value{Type: traceql.String, S: a.Text() + b.Text()}
+}
+
 // Negate returns -v, or nil if v is not numeric.
 func Negate(v *traceql.Value) traceql.Value {
 	switch {

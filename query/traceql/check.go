@@ -49,12 +49,38 @@ func typeOf(e FieldExpr) Type {
 		}
 		return Float
 	case *Binary:
+		if e.Joins() {
+			return String
+		}
 		if e.Op.calculates() {
 			return Float
 		}
 		return Bool
 	}
 	return anyType
+}
+
+// Joins reports whether an expression joins texts: it adds an attribute and a string. The sum of two attributes is
+// always a number.
+func (e *Binary) Joins() bool {
+	if e.Op != OpAdd {
+		return false
+	}
+	isField := func(x FieldExpr) bool {
+		f, ok := x.(*Field)
+		return ok && f.Intrinsic == NotIntrinsic
+	}
+	if isField(e.L) {
+		return isText(e.R)
+	}
+	_, isConstant := e.L.(*Literal)
+	return isText(e.L) && (isField(e.R) || !isConstant && isText(e.R))
+}
+
+// isText reports whether an expression is a string literal, or joins texts.
+func isText(e FieldExpr) bool {
+	_, isField := e.(*Field)
+	return !isField && typeOf(e) == String
 }
 
 // valueType is the type of an intrinsic field, or of its elements if a span can have
@@ -103,7 +129,7 @@ func (o Op) takes(t Type) bool {
 }
 
 func (p *parser) checkBinary(pos int, o Op, l, r FieldExpr) {
-	if p.err != nil {
+	if p.err != nil || (&Binary{Op: o, L: l, R: r}).Joins() {
 		return
 	}
 	lt, rt := typeOf(l), typeOf(r)
