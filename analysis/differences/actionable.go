@@ -22,10 +22,26 @@ func (c *candidate) weight() float64 {
 	case c.Attribute == "name" || c.Attribute == "span:operation": // a statement or a model may say more
 	case slices.Contains(broadest, c.Attribute): // its evidence has the bonus
 		return c.evidence / equalEvidence
-	case isRoute(c.Attribute) || isCustomer(c.Attribute):
+	case isRoute(c.Attribute) || isCustomer(c.Attribute) || c.Flag != "":
 		return (c.evidence + usualSuspect) / equalEvidence
 	}
 	return c.evidence
+}
+
+// customerFirst moves a customer to the front of some candidates, if it has the affected calls of the path that leads.
+// The path then only says what that customer does. keys are further span attributes that name a customer.
+func customerFirst(all []candidate, keys []string) []candidate {
+	if len(all) == 0 || !isRoute(all[0].Attribute) && !slices.Contains(semconv.Target, KeyOf(all[0].Attribute)) {
+		return all
+	}
+	at := slices.IndexFunc(all, func(c candidate) bool {
+		namesCustomer := isCustomer(c.Attribute) || slices.Contains(keys, KeyOf(c.Attribute))
+		return namesCustomer && len(c.literals) == 1 && c.Affected >= equalEvidence*all[0].Affected
+	})
+	if at < 0 {
+		return all
+	}
+	return slices.Concat(all[at:at+1], all[:at], all[at+1:])
 }
 
 func isRoute(attribute string) bool {
@@ -83,7 +99,7 @@ func (s *causeSearch) findErrorCodes(ctx context.Context) ([]string, error) {
 	message, _ := s.now.Message()
 	var codes []string
 	for attribute := range s.now.compared {
-		if strings.HasPrefix(attribute, "span.") && s.now.mayExplain(&Difference{Attribute: attribute}) && s.now.isErrorCode(attribute, message, s.now) {
+		if strings.HasPrefix(attribute, "span.") && s.now.mayExplain(&Difference{Attribute: attribute}) && s.now.isErrorCode(attribute, message, s.now, s.Usual > 0) {
 			codes = append(codes, attribute)
 		}
 	}
@@ -98,13 +114,14 @@ func (s *causeSearch) findErrorCodes(ctx context.Context) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	return slices.DeleteFunc(codes, func(attribute string) bool { return !s.now.isErrorCode(attribute, message, earlier) }), nil
+	return slices.DeleteFunc(codes, func(attribute string) bool { return !s.now.isErrorCode(attribute, message, earlier, true) }), nil
 }
 
 // isErrorCode reports whether an attribute of d's failed calls behaves like the code of their error, compared with
 // the successful calls of another comparison. Those have no code, or one that means success. An input that always
-// fails looks the same, so the attribute must also be named like a code, or be quoted in the error's message.
-func (d *Differences) isErrorCode(attribute, message string, other *Differences) bool {
+// fails looks the same, so the attribute must also be named like a code, or be quoted in the error's message. With
+// byFailures it is enough that nearly all failed calls of both comparisons have the value.
+func (d *Differences) isErrorCode(attribute, message string, other *Differences, byFailures bool) bool {
 	var ofSuccess []string
 	if of := other.compared[attribute]; of != nil {
 		if of.unlisted[rest] > 0 {
@@ -115,12 +132,20 @@ func (d *Differences) isErrorCode(attribute, message string, other *Differences)
 	if len(ofSuccess) > 1 {
 		return false
 	}
+	byFailures = byFailures && !isCustomer(attribute)
 	isNamed := endsWith(attribute, "code", "state", "status", "reason", "severity") || hasWord(attribute, "error", "err", "exception", "failure", "fault")
 	return slices.ContainsFunc(d.compared[attribute].literals(selected), func(literal string) bool {
 		text := strings.Trim(literal, `"`)
 		isQuoted := ofSuccess == nil && len(text) >= minQuoted && strings.Contains(message, text) && !isCustomer(attribute)
-		return !slices.Contains(ofSuccess, literal) && (isNamed || isQuoted)
+		marksFailures := byFailures && d.marksSelection(attribute, literal) && other.marksSelection(attribute, literal)
+		isCode := isNamed || isQuoted || marksFailures
+		return isCode && !slices.Contains(ofSuccess, literal)
 	})
+}
+
+// marksSelection reports whether there are selected spans, and nearly all have a value.
+func (d *Differences) marksSelection(attribute, literal string) bool {
+	return d.compared[attribute].count(literal)[selected] >= minEverywhere*max(d.spans[selected], 1)
 }
 
 // minQuoted is the length from which a value is not in a message by chance.

@@ -14,7 +14,7 @@ import (
 // too.
 var broadest = []string{
 	"resource.service.name", "span:operation", "name",
-	"resource." + semconv.ServiceVersion, "resource." + semconv.ImageTag, "resource." + semconv.ImageName,
+	"resource." + semconv.ServiceVersion, "resource." + semconv.ImageTag, "resource." + semconv.ImageTags, "resource." + semconv.ImageName,
 	"resource." + semconv.Environment, "resource." + semconv.OldEnvironment,
 	"resource." + semconv.CloudRegion, "resource." + semconv.K8sCluster, "resource." + semconv.CloudZone,
 	"resource." + semconv.K8sNamespace, "resource." + semconv.K8sDeployment, "resource." + semconv.K8sReplicaSet,
@@ -97,9 +97,19 @@ func isQuantity(attribute string) bool {
 		(!hasWord(attribute, "offset") || !hasWord(attribute, "messaging", "kafka"))
 }
 
+const flagPrefix = "feature_flag."
+
+// describesEvaluation reports whether an attribute is one of those with which the conventions describe the evaluation of
+// a flag. A variant means nothing without its key, and the context identifies a person.
+func describesEvaluation(attribute string) bool {
+	rest, ok := strings.CutPrefix(KeyOf(attribute), flagPrefix)
+	first, _, _ := strings.Cut(rest, ".")
+	return ok && slices.Contains([]string{"key", "variant", "result", "context", "evaluation", "error"}, first)
+}
+
 // isRelease reports whether an attribute names the deployed software.
 func isRelease(attribute string) bool {
-	return strings.HasPrefix(attribute, "resource.") && hasWord(attribute, "version", "image")
+	return strings.HasPrefix(attribute, "resource.") && hasWord(attribute, "version", "image", "replicaset")
 }
 
 // isInstance reports whether an attribute says which of several equal machines, processes or threads took part

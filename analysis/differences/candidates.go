@@ -39,6 +39,9 @@ type candidate struct {
 	evidence float64
 	literals []string // its values in TraceQL syntax, or
 	interval interval // its range
+	// key and variants are those of a flag, uncut.
+	key      string
+	variants []string
 }
 
 // count returns the number of spans that have the candidate.
@@ -65,18 +68,35 @@ func candidateOf(a *Difference, values []Value) candidate {
 			c.literals = append(c.literals, strings.TrimPrefix(v.Condition, a.Attribute+" = "))
 		}
 	}
-	last := len(texts) - 1
-	if c.Value, c.Condition = texts[0], conditions[0]; last > 0 {
-		c.Value, c.Condition = strings.Join(texts[:last], ", ")+" or "+texts[last], "("+strings.Join(conditions, " || ")+")"
+	c.Value = anyOf(texts)
+	c.Condition = eitherOf(conditions)
+	if len(texts) > 1 {
 		c.Values = texts
 	}
 	return c
 }
 
+// anyOf returns a text such as "a, b or c".
+func anyOf(texts []string) string {
+	last := len(texts) - 1
+	if last == 0 {
+		return texts[0]
+	}
+	return strings.Join(texts[:last], ", ") + " or " + texts[last]
+}
+
+// eitherOf returns the TraceQL condition that one of some conditions holds.
+func eitherOf(conditions []string) string {
+	if len(conditions) > 1 {
+		return "(" + strings.Join(conditions, " || ") + ")"
+	}
+	return strings.Join(conditions, "")
+}
+
 // mayCause reports whether an attribute can be a cause, that is, whether it describes something about a
 // call other than its outcome.
 func mayCause(attribute string) bool {
-	return !describesOutcome(attribute) && !strings.HasPrefix(attribute, "event")
+	return !describesOutcome(attribute) && !strings.HasPrefix(attribute, "event") && !describesEvaluation(attribute)
 }
 
 // mayExplain reports whether an attribute can be the cause of what d has selected, rather than its effect.
@@ -107,14 +127,20 @@ func (d *Differences) candidates(usual float64) (all []candidate) {
 				best = c
 			}
 		}
-		// Among equivalent attributes the broadest comes first, and stays first.
-		if at := slices.IndexFunc(all, func(c candidate) bool { return best.weight() > c.weight()+0.01 }); at >= 0 {
-			all = slices.Insert(all, at, best)
-		} else if best.evidence > 0 {
-			all = append(all, best)
+		if best.evidence > 0 {
+			all = byWeight(all, best)
 		}
 	}
 	return all
+}
+
+// byWeight inserts a candidate into a list, best first. Among equivalent attributes the broadest comes first, and stays first.
+func byWeight(all []candidate, c candidate) []candidate {
+	at := slices.IndexFunc(all, func(o candidate) bool { return c.weight() > o.weight()+0.01 })
+	if at < 0 {
+		return append(all, c)
+	}
+	return slices.Insert(all, at, c)
 }
 
 // evidenceFor returns the evidence that two fractions of the stored spans of d differ.
@@ -128,8 +154,19 @@ func (d *Differences) explains(c *candidate, usual float64) bool {
 	bad, all := d.spans[selected], d.spans.both()
 	with := c.Affected*bad + c.Others*d.spans[rest]
 	added, covered := bad-usual*all, c.Affected*bad-usual*with
-	return c.evidence >= minCauseEvidence && c.Affected-c.Others >= minShareGap &&
+	return c.evidence >= d.neededEvidence() && c.Affected-c.Others >= minShareGap &&
 		covered >= minCovered*added && covered*(all-with) >= MinContrast*(added-covered)*with
+}
+
+// neededEvidence returns the evidence that a cause needs. Each attribute that varies is another chance of a coincidence.
+func (d *Differences) neededEvidence() float64 {
+	varying := 0
+	for _, of := range d.compared {
+		if len(of.values) > 1 {
+			varying++
+		}
+	}
+	return max(minCauseEvidence, 2*minEvidence+math.Log(float64(varying)))
 }
 
 // complete reports whether all spans were counted.
@@ -204,11 +241,9 @@ func (d *Differences) shift(attribute string) (shift float64) {
 	return shift
 }
 
-// newValue returns the value or range, if any, that nearly all selected calls have and that few earlier calls had.
-// before compares the two halves of the earlier time, and now has all calls of the finding's time. A release is
-// preferred, because it explains other changes.
-func (d *Differences) newValue(before, now *Differences) []Cause {
-	var found []candidate
+// newValues returns the values and ranges that nearly all selected calls have and that few earlier calls had.
+// before compares the two halves of the earlier time, and now has all calls of the finding's time.
+func (d *Differences) newValues(before, now *Differences) (found []candidate) {
 	for i := range d.Attributes {
 		a := &d.Attributes[i]
 		c := candidateOf(a, a.typical[:1])
@@ -222,12 +257,17 @@ func (d *Differences) newValue(before, now *Differences) []Cause {
 			found = append(found, c)
 		}
 	}
-	if found == nil {
-		return nil
+	return found
+}
+
+// asChanges marks candidates as changes, and sorts them. Releases and flags come first, because they explain other changes.
+func asChanges(found []candidate) []candidate {
+	for i := range found {
+		found[i].Changed = true
 	}
-	best := slices.MinFunc(found, func(a, b candidate) int {
-		return cmp.Or(listsort.FalseFirst(!isRelease(a.Attribute), !isRelease(b.Attribute)), cmp.Compare(b.Affected-b.Others, a.Affected-a.Others), cmp.Compare(breadth(a.Attribute), breadth(b.Attribute)))
+	follows := func(c candidate) bool { return !isRelease(c.Attribute) && c.Flag == "" }
+	listsort.Stable(found, func(a, b candidate) int {
+		return cmp.Or(listsort.FalseFirst(follows(a), follows(b)), cmp.Compare(b.Affected-b.Others, a.Affected-a.Others), cmp.Compare(breadth(a.Attribute), breadth(b.Attribute)))
 	})
-	best.Changed = true
-	return []Cause{best.Cause}
+	return found
 }

@@ -46,6 +46,13 @@ type Cause struct {
 	Operation string `json:"operation,omitempty"`
 	// Minutes is set if the fractions are those of only so many minutes of the incident.
 	Minutes int `json:"minutes,omitempty"`
+	// Flag is the key of a feature flag, whose variant is Value. Attribute is then "feature_flag." and that key. Condition
+	// selects the spans that record such an evaluation, and is empty if only log records do.
+	Flag string `json:"flag,omitempty"`
+	// Sampled is set for a flag. The fractions are those of a sample of so many calls, which have all evaluated it.
+	Sampled int `json:"sampled,omitempty"`
+	// Call is an affected call that has the variant of Flag.
+	Call Call `json:"-"`
 }
 
 // Excludes reports whether two causes have the same attribute, and no value in common.
@@ -86,6 +93,13 @@ type Query struct {
 	PartIsBlamed bool
 	// Effects are attributes that are known to follow from the failures, and so are no causes.
 	Effects []string
+	// Service is the name of the service that has the calls, and Flags the result of ReadFlags. Without it, no flag is a cause.
+	Service string
+	Flags   *Flags
+	// Customers are span attributes that name a customer, beside those whose names say so.
+	Customers []string
+	// IsGradual is set if the problem has grown slowly, as a leak does.
+	IsGradual bool
 	// Weighted is set if the traffic is sampled.
 	Weighted bool
 }
@@ -114,6 +128,10 @@ type causeSearch struct {
 	*Query
 	now    *Differences // the affected calls against the others
 	before *Differences // the second half of the earlier time against the first; see readEarlier
+	// earlierFlags is a sample of the earlier time; see readEarlierFlags.
+	earlierFlags []flaggedCall
+	// onlyReleases keeps other changes from being causes.
+	onlyReleases bool
 }
 
 // FindCauses returns up to two causes. now is the result of q.Compare. compared reports whether the attributes could
@@ -144,7 +162,12 @@ func (s *causeSearch) among(ctx context.Context) ([]Cause, error) {
 	if partStandsOut && s.PartIsBlamed {
 		return []Cause{part}, nil
 	}
-	first, ok, err := s.firstValid(ctx, s.now.candidates(s.Usual))
+	candidates := s.now.candidates(s.Usual)
+	flags := s.Flags.candidates(s.now, s.Usual)
+	for _, c := range flags {
+		candidates = byWeight(candidates, c)
+	}
+	first, ok, err := s.firstOwn(ctx, customerFirst(candidates, s.Customers))
 	if !ok && err == nil {
 		first, ok, err = s.frequentValues(ctx)
 	}
@@ -154,6 +177,9 @@ func (s *causeSearch) among(ctx context.Context) ([]Cause, error) {
 	if !ok || err != nil {
 		return nil, err
 	}
+	if first.Flag != "" { // no condition selects the calls that have it
+		return []Cause{first}, nil
+	}
 	// Look for a second cause among the calls that have the first. That rules out attributes that are merely
 	// correlated with the first, such as the pods of a version.
 	within, err := s.With(first).Compare(ctx)
@@ -162,7 +188,13 @@ func (s *causeSearch) among(ctx context.Context) ([]Cause, error) {
 	}
 	within.effects = s.now.effects
 	first.Affected, first.Others = s.now.fractions(within.spans) // exact, also where a list of values was cut
-	next, ok, err := s.firstValid(ctx, slices.DeleteFunc(within.candidates(s.Usual), func(c candidate) bool { return c.Attribute == first.Attribute }))
+	if flags != nil {
+		next, err := s.flagWithin(ctx, first, within, flags)
+		if next != nil || err != nil {
+			return append([]Cause{first}, next...), err
+		}
+	}
+	next, ok, err := s.firstOwn(ctx, slices.DeleteFunc(within.candidates(s.Usual), func(c candidate) bool { return c.Attribute == first.Attribute }))
 	if ok {
 		next, err = s.recount(ctx, next)
 	}
@@ -172,26 +204,47 @@ func (s *causeSearch) among(ctx context.Context) ([]Cause, error) {
 	return []Cause{first, next}, nil
 }
 
-// firstValid returns the first candidate that does not merely accompany the problem.
-func (s *causeSearch) firstValid(ctx context.Context, candidates []candidate) (Cause, bool, error) {
-	for _, c := range candidates[:min(len(candidates), maxChecked)] {
-		spurious, err := s.isSpurious(ctx, &c)
-		if !spurious || err != nil {
-			return c.Cause, err == nil, err
+// flagWithin returns one of some flags that also explains which of the calls with a cause are affected, if any does.
+func (s *causeSearch) flagWithin(ctx context.Context, first Cause, within *Differences, flags []candidate) ([]Cause, error) {
+	f, err := s.With(first).ReadFlags(ctx, within)
+	if err != nil {
+		return nil, err
+	}
+	for _, c := range f.candidates(within, s.Usual) {
+		if at := slices.IndexFunc(flags, func(o candidate) bool { return o.Flag == c.Flag }); at >= 0 {
+			next, ok, err := s.firstOwn(ctx, flags[at:at+1])
+			if !ok {
+				return nil, err
+			}
+			return []Cause{next}, nil
 		}
 	}
-	return Cause{}, false, nil
+	return nil, nil
 }
 
-// isSpurious reports whether one of the checks of a candidate rules it out.
-func (s *causeSearch) isSpurious(ctx context.Context, c *candidate) (bool, error) {
-	for _, check := range []func(context.Context, *candidate) (bool, error){s.marksKind, s.drifts, s.wasAlwaysBad, s.wasAlwaysSlower} {
-		is, err := check(ctx, c)
-		if is || err != nil {
-			return is, err
+// A check reports whether a candidate merely accompanies the problem.
+type check func(context.Context, *candidate) (bool, error)
+
+// firstOwn returns the first candidate that does not merely accompany the problem.
+func (s *causeSearch) firstOwn(ctx context.Context, candidates []candidate) (Cause, bool, error) {
+	return s.firstValid(ctx, candidates, s.marksKind, s.sizesFailure, s.drifts, s.wasAlwaysBad, s.wasAlwaysSlower, s.cameLater)
+}
+
+// firstValid returns the first candidate that is no timer, and that no check rules out.
+func (s *causeSearch) firstValid(ctx context.Context, candidates []candidate, checks ...check) (Cause, bool, error) {
+	candidates, err := s.withoutTimers(ctx, candidates)
+	for _, c := range candidates[:min(len(candidates), maxChecked)] {
+		spurious := false
+		for i := 0; i < len(checks) && !spurious; i++ {
+			if spurious, err = checks[i](ctx, &c); err != nil {
+				return Cause{}, false, err
+			}
+		}
+		if !spurious {
+			return c.Cause, true, nil
 		}
 	}
-	return false, nil
+	return Cause{}, false, err
 }
 
 // marksKind reports whether a candidate is the only value of an attribute that some kinds of spans always have, and
@@ -219,6 +272,10 @@ func (s *causeSearch) wasAlwaysBad(ctx context.Context, c *candidate) (bool, err
 	areFew := func(usual float64) bool { return c.Affected*bad-usual*all < minCovered*(bad-s.Usual*all) }
 	if s.Bad == "" || !areFew(s.Usual) { // even if all usual bad calls had it
 		return false, nil
+	}
+	if c.Flag != "" {
+		share, err := s.earlierBadWith(ctx, c)
+		return areFew(s.Usual * share), err
 	}
 	comparison, err := s.comparison(s.Calls+" && "+s.Bad, c.Condition, s.earlier())
 	if err != nil {
@@ -253,7 +310,8 @@ func (s *causeSearch) readEarlier(ctx context.Context) error {
 // drifts reports whether a candidate's values are new, and its attribute was already changing before the finding,
 // as a counter or the ID of a batch does. Such values coincide with any change in time.
 func (s *causeSearch) drifts(ctx context.Context, c *candidate) (bool, error) {
-	if c.interval == (interval{}) && (!isID(c.Attribute) || isInstance(c.Attribute)) {
+	isCounted := c.Flag == "" && isID(c.Attribute) && !isInstance(c.Attribute)
+	if c.interval == (interval{}) && !isCounted {
 		return false, nil
 	}
 	if err := s.readEarlier(ctx); err != nil {
@@ -273,11 +331,15 @@ func (s *causeSearch) wasAlwaysSlower(ctx context.Context, c *candidate) (bool, 
 	if !strings.HasPrefix(s.Bad, "duration") || strings.HasPrefix(c.Attribute, "resource.") {
 		return false, nil
 	}
+	if c.Flag != "" {
+		with, without, err := s.flagSlowdowns(ctx, c)
+		return areAlike(with, without), err
+	}
 	with, err := s.slowdowns(ctx, c.Condition, "")
 	if err != nil || with[""] == 0 {
 		return false, err
 	}
-	isAlike := func(slowdown float64) bool { return slowdown >= minSlowdown && slowdown >= math.Sqrt(with[""]) }
+	isAlike := func(slowdown float64) bool { return areAlike(with[""], slowdown) }
 	without, err := s.slowdowns(ctx, "!("+c.Condition+")", "")
 	of := s.now.compared[c.Attribute]
 	if err != nil || isAlike(without[""]) || c.literals == nil || of == nil || len(of.values) < 3 || len(of.values) > maxKinds {
@@ -291,6 +353,11 @@ func (s *causeSearch) wasAlwaysSlower(ctx context.Context, c *candidate) (bool, 
 		}
 	}
 	return alike >= c.count(of).both()/2, err
+}
+
+// areAlike reports whether the calls without a candidate have slowed down about as much as those with it.
+func areAlike(with, without float64) bool {
+	return without >= minSlowdown && without >= math.Sqrt(with)
 }
 
 // slowdowns returns the factor by which the median of the calls that match a condition has risen. It has one for each
@@ -353,29 +420,7 @@ func (s *causeSearch) frequentValues(ctx context.Context) (best Cause, ok bool, 
 			candidates = append(candidates, c)
 		}
 	}
-	return s.firstValid(ctx, candidates)
-}
-
-// changed returns the attribute, if any, that changed in all calls when the finding began. It also returns the
-// comparison of the affected calls with the earlier calls.
-func (s *causeSearch) changed(ctx context.Context) ([]Cause, *Differences, error) {
-	if err := s.readEarlier(ctx); err != nil {
-		return nil, nil, err
-	}
-	c, err := s.comparison(s.Calls, s.selection(), s.During)
-	if err == nil && !s.now.hasBothSides() { // Compare had no reason to count the numbers
-		err = s.now.countNumbers(ctx, s.Source, s.Tenant, c)
-	}
-	if err != nil {
-		return nil, nil, err
-	}
-	d := &Differences{comparison: s.now.against(s.before.comparison), stored: s.now.stored.against(s.before.stored), Completeness: s.now.Completeness}
-	if !s.before.complete() {
-		d.Completeness = s.before.Completeness
-	}
-	d.effects = s.now.effects
-	d.rank(c.Selection)
-	return d.newValue(s.before, s.now), d, nil
+	return s.firstOwn(ctx, candidates)
 }
 
 // recount returns a cause with its fractions among all calls.

@@ -19,6 +19,7 @@ import (
 	"github.com/clewtrace/clew/storage/block/blocktest"
 	"github.com/clewtrace/clew/storage/columns"
 	testspans "github.com/clewtrace/clew/storage/storagetest/spans"
+	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/redact"
 )
@@ -221,6 +222,55 @@ func TestCauses(t *testing.T) {
 				c.attributes["http.response.body.size"] = 20 + c.rng.IntN(40)
 			}
 		}},
+		{name: "a timer with any name, and the version", bad: slow, want: `resource.service.version = "2" before`, shape: func(c *testCall) {
+			c.version = pick(c.during(), "2", "1")
+			c.ms *= pick(sometimes(c, 0.4), 40.0, 1)
+			c.attributes["parked"] = int(c.ms * 0.97e6)
+			c.attributes["ticks"] = int(c.ms * 1e4)
+			c.attributes["spent"] = c.ms / 1e3
+		}},
+		{name: "a timer in all calls", bad: slow, want: none, shape: func(c *testCall) {
+			c.ms *= pick(c.during(), 40.0, 1)
+			c.attributes["parked"] = int(c.ms * 990)
+		}},
+		{name: "a timer of calls that fail at once", bad: failed, want: none, shape: func(c *testCall) {
+			c.failed = sometimes(c, 0.3)
+			c.ms *= pick(c.failed, 0.01, 1)
+			c.attributes["parked"] = int(c.ms*1e6) - 60_000
+		}},
+		{name: "an input to which the duration is proportional", bad: slow, want: "span.items >= 40", shape: func(c *testCall) {
+			items := 1 + c.rng.IntN(8) + pick(sometimes(c, 0.3), 40, 0)
+			c.attributes["items"] = items
+			c.ms = 3 * float64(items)
+		}},
+		{name: "amounts that come with the failures", bad: failed, want: none, shape: func(c *testCall) {
+			c.failed = sometimes(c, 0.3)
+			c.attributes["sent"] = pick(c.failed, 162, 100+c.rng.IntN(9000))
+			c.attributes["rows"] = pick(c.failed, c.n%2, 2+c.n%40)
+		}},
+		{name: "an amount that comes with the failure of all calls", bad: failed, want: none, shape: func(c *testCall) {
+			c.failed = c.during()
+			c.attributes["sent"] = pick(c.failed, 21, 100+c.rng.IntN(9000))
+		}},
+		{name: "empty carts used to succeed", bad: failed, want: "span.items = 0", shape: func(c *testCall) {
+			c.attributes["items"] = c.n % 9
+			c.failed = c.n%9 == 0 && c.during()
+		}},
+		{name: "a word that failures have always had", bad: failed, usual: 0.01, want: none, shape: func(c *testCall) {
+			c.failed = c.n%100 == 0 || sometimes(c, 0.3)
+			c.attributes["verdict"] = pick(c.failed, "bounced", "served")
+		}},
+		{name: "an evaluation on the span", bad: failed, want: none, shape: func(c *testCall) {
+			c.attributes["feature_flag.context.id"] = fmt.Sprint("person", c.n%5)
+			c.failed = c.n%5 == 0 && c.during()
+		}},
+		{name: "one customer on one path", bad: failed, want: `span.customer.id = "c1"; span.http.target = "/export"`, shape: func(c *testCall) {
+			customer := c.rng.IntN(5)
+			exports := c.rng.Float64() < pick(customer == 1, 0.5, 0.01)
+			c.attributes["customer.id"] = fmt.Sprint("c", customer)
+			c.attributes["http.target"] = pick(exports, "/export", "/")
+			c.failed = customer == 1 && exports && c.during()
+		}},
 		{name: "new connections and threads of a slow version", bad: slow, want: `resource.service.version = "2"`, shape: func(c *testCall) {
 			c.version = fmt.Sprint(1 + c.n%2)
 			port := 41000
@@ -313,6 +363,39 @@ func TestCauses(t *testing.T) {
 				t.Errorf("got %s, want %s: %+v", text, c.want, causes)
 			}
 		})
+	}
+}
+
+// Many attributes that have nothing to do with a few failures are many chances of a coincidence.
+func TestChanceIsSeldomACause(t *testing.T) {
+	const problems = 300
+	const attributes = 120
+	const calls = 80
+	rng := rand.New(rand.NewPCG(testseed.New(t), 1))
+	var named []Cause
+	for range problems {
+		bad := 3 + rng.IntN(15)
+		all := comparison{compared: map[string]*compared{}, spans: sides{float64(bad), float64(calls - bad)}}
+		for i := range attributes {
+			counts := map[[2]int]float64{} // by value and side
+			for call := range calls {
+				counts[[2]int{rng.IntN(2 + i%13), pick(call < bad, selected, rest)}]++
+			}
+			of := &compared{total: all.spans, values: map[string]*sides{}}
+			for k, n := range counts {
+				of.add(&traceql.Value{Type: traceql.Int, N: int64(k[0])}, k[1], n)
+			}
+			all.compared[pick(i < 4, broadest[3+i%4], fmt.Sprint("span.a", i))] = of
+		}
+		d := &Differences{comparison: all, stored: all}
+		d.rankBy(func(string) bool { return false })
+		for _, c := range d.candidates(0) {
+			named = append(named, c.Cause)
+		}
+	}
+	t.Logf("%d of %d", len(named), problems)
+	if len(named) > problems/50 {
+		t.Errorf("%d causes for %d problems: %+v", len(named), problems, named)
 	}
 }
 

@@ -113,8 +113,10 @@ func (d *Differences) hasBothSides() bool {
 }
 
 // rank sets the exported fields from the counts.
-func (d *Differences) rank(selection *traceql.Filter) {
-	restates := repeatsSelection(selection)
+func (d *Differences) rank(selection *traceql.Filter) { d.rankBy(repeatsSelection(selection)) }
+
+// rankBy is rank with the result of repeatsSelection.
+func (d *Differences) rankBy(restates func(attribute string) bool) {
 	d.Attributes, d.outcome = []Difference{}, restates("status")
 	d.Selected, d.Rest = whole(d.spans[selected]), whole(d.spans[rest])
 	if d.spans != d.stored.spans {

@@ -22,7 +22,7 @@ import (
 const (
 	// The search for causes reads at most comparedMinutes of an episode.
 	comparedMinutes = 30
-	// maxTextBytes is the maximum length of Finding.Message and Finding.Statement.
+	// maxTextBytes is the maximum length of the texts that a finding quotes.
 	maxTextBytes = 300
 )
 
@@ -129,6 +129,12 @@ func (f *finder) explain(ctx context.Context, found *Finding) error {
 		}
 	}
 	q := f.causeQuery(g, during)
+	if q.Flags, err = q.ReadFlags(ctx, d); err != nil {
+		return err
+	}
+	if q.Flags != nil {
+		found.LaterFlags = q.Flags.Later
+	}
 	causes, compared, err := q.FindCauses(ctx, d)
 	found.setCauses(causes, during)
 	found.AttributesCompared = compared
@@ -136,11 +142,12 @@ func (f *finder) explain(ctx context.Context, found *Finding) error {
 		return err
 	}
 	calls, failure := lead.calls(), ""
-	if len(causes) > 0 {
+	hasCondition := len(causes) > 0 && causes[0].Flag == ""
+	if hasCondition {
 		calls += " && " + causes[0].Condition
 	}
 	if found.Kind == Errors {
-		if len(causes) > 0 { // the calls with the cause may fail in another way than the rest
+		if hasCondition { // the calls with the cause may fail in another way than the rest
 			if d, err = q.With(causes[0]).Compare(ctx); err != nil {
 				return err
 			}
@@ -158,10 +165,20 @@ func (f *finder) explain(ctx context.Context, found *Finding) error {
 	if err := f.findStatement(ctx, found, during); err != nil {
 		return err
 	}
-	if err := f.examples(ctx, found, calls, failure, during); err != nil || found.Kind != Errors || d.HaveMessages() {
+	if err := f.examples(ctx, found, calls, failure, during); err != nil {
 		return err
 	}
-	return f.findLoggedException(ctx, found, spansOf(lead.senders(), calls+" && "+bad), during)
+	mayBeLogged := found.Kind == Errors && !d.HaveMessages()
+	if mayBeLogged {
+		if err := f.findLoggedException(ctx, found, spansOf(lead.senders(), calls+" && "+bad), during); err != nil {
+			return err
+		}
+	}
+	found.RootCause, err = f.rootCause(ctx, found.Message, found.Example, mayBeLogged, during)
+	if len(causes) > 0 && !hasCondition {
+		found.Example = (&span{trace: causes[0].Call.Trace, id: causes[0].Call.Span}).example()
+	}
+	return err
 }
 
 // callsByRules returns the TraceQL condition for the calls to a dependency whose name is in no attribute.
@@ -184,6 +201,7 @@ func (f *finder) causeQuery(g *group, during period) *differences.Query {
 		Calls: lead.senders() + " && " + lead.calls(), Bad: g.fleet.badCalls(lead),
 		Since: g.line.time(g.since()), During: storage.TimeRange{Start: during.from, End: during.to},
 		Usual: lead.usual.Share(lead.test), Weighted: lead.during.Estimated() || lead.usual.Estimated(),
+		Service: lead.service.Name, Customers: f.request.Paging.Customers, IsGradual: lead.as == Creep,
 	}
 	calm := g.beforehand()
 	q.Calm = storage.TimeRange{Start: calm.from, End: calm.to}
@@ -212,9 +230,12 @@ func (f *Finding) setCauses(causes []Cause, during period) {
 	g := f.group
 	read := time.Duration(during.to - during.from)
 	for _, c := range causes {
-		if read+time.Minute <= g.line.time(g.to).Sub(g.line.time(g.since())) {
-			c.Minutes = int(read.Round(time.Minute).Minutes())
+		minutes := cmp.Or(c.Minutes, int(read.Round(time.Minute).Minutes()))
+		c.Minutes = 0
+		if time.Duration(minutes+1)*time.Minute <= g.line.time(g.to).Sub(g.line.time(g.since())) {
+			c.Minutes = minutes
 		}
+		c.Call = differences.Call{}
 		if f.Operation == "" && f.Dependency == "" {
 			c.Operation = g.lead().operation
 		}

@@ -134,6 +134,10 @@ type Finding struct {
 	AttributesCompared bool `json:"attributesCompared"`
 	// Message is the most common error message of the failed calls.
 	Message string `json:"message,omitempty"`
+	// RootCause is the type and the message of the innermost exception that Message wraps, in the stack trace of one call.
+	RootCause string `json:"rootCause,omitempty"`
+	// LaterFlags has the feature flags of Service that changed after the incident began, and whose calls were still affected.
+	LaterFlags []differences.FlagChange `json:"laterFlags,omitempty"`
 	// Suffering lists the services that are slower or fail only because of this incident, most affected
 	// first.
 	Suffering []string `json:"suffering"`

@@ -408,6 +408,9 @@ func (f *finder) readCalls(ctx context.Context, d *draft, from rollups.Minute) {
 	if v := failures.winner(len(d.calls)); v != nil {
 		d.blameOn(v, fl)
 	}
+	if d.RootCause, err = f.rootCause(ctx, d.Message, d.Example, false, periodOf(from.Time(), to.Time())); err != nil {
+		f.Lacks.Add(NewLack(LackDetails, "causes or examples are missing").Because(Reason(ctx, err)))
+	}
 }
 
 // blameOn moves a finding from its entry to the place of a verdict.

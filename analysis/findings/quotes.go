@@ -3,6 +3,7 @@ package findings
 import (
 	"cmp"
 	"context"
+	"encoding/hex"
 	"errors"
 	"maps"
 	"math"
@@ -14,16 +15,18 @@ import (
 	"github.com/clewtrace/clew/analysis/findings/tally"
 	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/analysis/statements"
+	"github.com/clewtrace/clew/engine/errorkind"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/record"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/semconv"
+	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// This file finds the texts that a finding quotes: a statement, the reason of a proxy, and a logged exception.
+// This file finds the texts that a finding quotes: a statement, the reason of a proxy, a logged exception and a root cause.
 
 // A sample of statements has up to statementTraces traces, and statementsOfTrace calls of each.
 const statementTraces, statementsOfTrace = 100, 100
@@ -239,6 +242,58 @@ func (f *finder) findLoggedException(ctx context.Context, found *Finding, query 
 		found.Message, found.Example = shortened(message), with[0].example()
 	}
 	return nil
+}
+
+// rootCause returns what the exception with a message wraps in the trace of an example, if that says more. Frameworks
+// wrap all kinds of failures in one exception. withRecords has it look in log records too.
+func (f *finder) rootCause(ctx context.Context, message string, example *Example, withRecords bool, during period) (string, error) {
+	if message == "" || example == nil {
+		return "", nil
+	}
+	var id trace.ID
+	if _, err := hex.Decode(id[:], []byte(example.TraceID)); err != nil {
+		return "", err
+	}
+	const stack = "event." + semconv.ExceptionStack
+	stacks := spans.Selection{Query: "{ " + stack + " != nil } | select(" + stack + ")", Sample: spans.ByID([]trace.ID{id}), Page: 1,
+		SpansOfTrace: maxJudgedCalls, Within: storage.TimeRange{Start: during.from - min(during.from, traceMargin), End: during.to + traceMargin}}
+	tenants := []tenant.ID{f.tenant}
+	if withRecords {
+		tenants = append(tenants, f.tenant.Logs())
+	}
+	for _, of := range tenants {
+		found, err := spans.Reader{Source: f.source, Tenant: of, OnRead: f.addCompleteness}.First(ctx, stacks)
+		if errors.Is(err, record.ErrUnavailable) {
+			break
+		}
+		if err != nil {
+			return "", err
+		}
+		if root := rootOf(message, found.Traces); root != "" {
+			return shortened(root), nil
+		}
+	}
+	return "", nil
+}
+
+// rootOf returns the root cause in the first selected stack trace whose outermost exception has a message.
+func rootOf(message string, found []traceql.TraceMatch) string {
+	if len(found) == 0 || len(found[0].Spansets) == 0 {
+		return ""
+	}
+	message = strings.TrimSuffix(message, "…")
+	for _, s := range found[0].Spansets[0].Spans {
+		for _, a := range s.Attributes {
+			outer := errorkind.InStack(a.Value.S)
+			isSame := strings.Contains(outer.Type+": "+outer.Message, message) || outer.Message != "" && strings.Contains(message, outer.Message)
+			root := errorkind.RootCause(a.Value.S)
+			_, said, _ := strings.Cut(root, ": ")
+			if isSame && root != "" && !strings.Contains(message, cmp.Or(said, root)) {
+				return root
+			}
+		}
+	}
+	return ""
 }
 
 // mayLogFailure returns the spans in which the exception of a failed call may be logged: those of its service inside

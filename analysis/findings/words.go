@@ -259,6 +259,11 @@ func (f *Finding) causeSentences() (sentences []string) {
 		if c.Minutes > 0 {
 			sample = fmt.Sprintf(", in a sample of %d minutes", c.Minutes)
 		}
+		if c.Flag != "" {
+			const words = "The feature flag %q is %q for %s of %s, and for %s of %s, in a sample of %d calls that evaluated it."
+			sentences = append(sentences, fmt.Sprintf(words, c.Flag, c.Value, percent(c.Affected), calls, percent(c.Others), others, c.Sampled))
+			continue
+		}
 		share := percent(c.Affected) // may begin with a word
 		share = strings.ToUpper(share[:1]) + share[1:]
 		sentences = append(sentences, fmt.Sprintf("%s of %s have %s, and %s of %s%s.", share, calls, c.Condition, percent(c.Others), others, sample))
@@ -269,6 +274,9 @@ func (f *Finding) causeSentences() (sentences []string) {
 		sentences = append(sentences, fmt.Sprintf("One of the errors is %q.", f.Message))
 	default:
 		sentences = append(sentences, fmt.Sprintf("The most common error is %q.", f.Message))
+	}
+	if f.Message != "" && f.RootCause != "" {
+		sentences = append(sentences, fmt.Sprintf("Its root cause is %q.", f.RootCause))
 	}
 	return sentences
 }

@@ -32,8 +32,10 @@ type step struct {
 	attributes    map[string]any
 	version       string
 	scope         string
-	exception     string        // the message of one that it records
-	timeout       time.Duration // it ends after this time at the latest, while its children go on
+	exception     string           // the message of one that it records
+	stack         string           // of that exception
+	events        []map[string]any // evaluations of flags
+	timeout       time.Duration    // it ends after this time at the latest, while its children go on
 	resource      map[string]any
 	children      []*step
 	late          time.Duration // a consumer starts this much later
@@ -193,6 +195,16 @@ func (w *world) add(s *step, service string, parent pcommon.SpanID, spans *uint6
 		event.SetName("exception")
 		event.Attributes().PutStr("exception.type", "Error of "+s.exception)
 		event.Attributes().PutStr("exception.message", s.exception)
+		if s.stack != "" {
+			event.Attributes().PutStr("exception.stacktrace", s.stack)
+		}
+	}
+	for _, attributes := range s.events {
+		event := out.Events().AppendEmpty()
+		event.SetName("feature_flag")
+		if err := event.Attributes().FromRaw(attributes); err != nil {
+			w.t.Fatal(err)
+		}
 	}
 	out.SetEndTimestamp(pcommon.NewTimestampFromTime(end))
 	return end

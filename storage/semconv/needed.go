@@ -15,6 +15,7 @@ const (
 	ForModels     = "the Models page and conversations"
 	ForPlaces     = "versions, environments, and the places that incidents name"
 	ForCalls      = "telling calls apart in operations, Breakdown and incidents"
+	ForFlags      = "the feature flags that incidents name"
 	ForLogs       = "the logs of a trace"
 )
 
@@ -31,9 +32,10 @@ var needed = []struct {
 	{ForPeers, []Fact{DBSystem, RPCSystem, MessagingSystem, PeerService, Callee, CalledHost, CalledPort, ServedHost, ServedPort, Component}},
 	{ForCalls, []Fact{HTTPMethod, URL, Path, Target, UserAgent, ResendCount, Procedure, MessageID}},
 	{ForPlaces, []Fact{{
-		ServiceName, ServiceNamespace, ServiceVersion, Environment, OldEnvironment, ImageName, ImageTag, CloudRegion, CloudZone,
+		ServiceName, ServiceNamespace, ServiceVersion, Environment, OldEnvironment, ImageName, ImageTag, ImageTags, CloudRegion, CloudZone,
 		K8sCluster, K8sNamespace, K8sDeployment, K8sReplicaSet, K8sPod, K8sNode, HostName, HostID, ServiceInstance,
 	}}},
+	{ForFlags, []Fact{{FlagKey}, FlagVariant}},
 	{ForLogs, []Fact{{LogBody, LogSeverity, LogSeverityText, LogCopiedFrom, EventName, LogKind, LogScope, LogSpanID, LogService}}},
 	{ForModels, dialect.ModelFacts},
 }

@@ -60,6 +60,7 @@ const (
 	OldEnvironment   = "deployment.environment"
 	ImageName        = "container.image.name"
 	ImageTag         = "container.image.tag"
+	ImageTags        = "container.image.tags"
 	CloudRegion      = "cloud.region"
 	CloudZone        = "cloud.availability_zone"
 	K8sCluster       = "k8s.cluster.name"
@@ -72,6 +73,12 @@ const (
 	HostID           = "host.id"
 	ServiceInstance  = "service.instance.id"
 )
+
+// FlagKey names the feature flag of an evaluation, which is an event, a log record or a span.
+const FlagKey = "feature_flag.key"
+
+// FlagVariant is the result of an evaluation. LaunchDarkly has only the index, unless it is told to add the value.
+var FlagVariant = Fact{"feature_flag.result.variant", "feature_flag.variant", "feature_flag.result.value", "feature_flag.result.variationIndex"}
 
 // HTTPRoute is the route that a server has matched.
 const HTTPRoute = "http.route"

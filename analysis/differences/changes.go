@@ -1,0 +1,190 @@
+package differences
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/clewtrace/clew/analysis/significance"
+	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/storage"
+)
+
+// A change is a cause only if it came first. People deploy and switch flags because of an incident, and what they have
+// changed then differs from the time before it as clearly as its cause does.
+
+const (
+	// onsetPrecision is how long after Query.Since a problem may have begun.
+	onsetPrecision = time.Minute
+	// changeTick is the precision of the time of a change.
+	changeTick = 15 * time.Second
+	// leakReach is how long before a gradual problem its release is looked for.
+	leakReach = time.Hour
+)
+
+// onset returns Since in nanoseconds since the Unix epoch.
+func (q *Query) onset() uint64 { return uint64(max(q.Since.UnixNano(), 0)) }
+
+// changed returns the attribute or the flag, if any, that changed in all calls when the problem began. It also returns
+// the comparison of the affected calls with the earlier calls.
+func (s *causeSearch) changed(ctx context.Context) ([]Cause, *Differences, error) {
+	causes, d, err := s.changedSinceEarlier(ctx)
+	if causes != nil || err != nil {
+		return causes, d, err
+	}
+	if s.hasNewRelease() && s.During.End > s.onset()+uint64(minEarlier) { // it may have replaced the cause
+		first := *s.Query
+		first.During = storage.TimeRange{Start: s.onset(), End: s.onset() + uint64(minEarlier/2)}
+		causes, err = first.changedRelease(ctx, nil)
+	}
+	if causes == nil && err == nil && s.IsGradual {
+		longAgo := *s.Query
+		longAgo.Calm = storage.TimeRange{End: s.onset() - min(uint64(leakReach), s.onset())}
+		causes, err = longAgo.changedRelease(ctx, s.now)
+	}
+	return causes, d, err
+}
+
+// changedRelease is changedSinceEarlier for releases alone. now is the result of q.Compare, or nil.
+func (q Query) changedRelease(ctx context.Context, now *Differences) (causes []Cause, err error) {
+	q.Flags = nil
+	s := &causeSearch{Query: &q, now: now, onlyReleases: true}
+	if now == nil {
+		s.now, err = q.Compare(ctx)
+	}
+	if err == nil {
+		causes, _, err = s.changedSinceEarlier(ctx)
+	}
+	for i := range causes {
+		causes[i].Minutes = int(time.Duration(q.During.End - q.During.Start).Round(time.Minute).Minutes())
+	}
+	return causes, err
+}
+
+// changedSinceEarlier is changed for only the times During and earlier.
+func (s *causeSearch) changedSinceEarlier(ctx context.Context) ([]Cause, *Differences, error) {
+	if err := s.readEarlier(ctx); err != nil {
+		return nil, nil, err
+	}
+	c, err := s.comparison(s.Calls, s.selection(), s.During)
+	if err == nil && !s.now.hasBothSides() { // Compare had no reason to count the numbers
+		err = s.now.countNumbers(ctx, s.Source, s.Tenant, c)
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	d := &Differences{comparison: s.now.against(s.before.comparison), stored: s.now.stored.against(s.before.stored), Completeness: s.now.Completeness}
+	if !s.before.complete() {
+		d.Completeness = s.before.Completeness
+	}
+	d.effects = s.now.effects
+	d.rank(c.Selection)
+	found := slices.DeleteFunc(d.newValues(s.before, s.now), func(c candidate) bool { return s.onlyReleases && !isRelease(c.Attribute) })
+	flags, err := s.changedFlags(ctx)
+	if err != nil {
+		return nil, d, err
+	}
+	first, ok, err := s.firstValid(ctx, asChanges(append(found, flags...)), s.sizesFailure, s.cameLater)
+	if !ok {
+		return nil, d, err
+	}
+	return []Cause{first}, d, nil
+}
+
+// hasNewRelease reports whether some calls have a release that none had earlier.
+func (s *causeSearch) hasNewRelease() bool {
+	for attribute, of := range s.now.compared {
+		before := s.before.compared[attribute]
+		isNew := func(literal string) bool { return before.count(literal).both() == 0 }
+		if isRelease(attribute) && slices.ContainsFunc(slices.Collect(maps.Keys(of.values)), isNew) {
+			return true
+		}
+	}
+	return false
+}
+
+// cameLater reports whether a candidate is a change, and the calls without it were bad before it was made.
+func (s *causeSearch) cameLater(ctx context.Context, c *candidate) (bool, error) {
+	if c.Flag != "" {
+		return s.Flags.cameLater(c), nil
+	}
+	if !c.Changed && !strings.HasPrefix(c.Attribute, "resource.") {
+		return false, nil
+	}
+	isLate, err := s.beganWithout(ctx, c.Condition)
+	if !isLate || err != nil {
+		return false, err
+	}
+	if c.Changed || isRelease(c.Attribute) {
+		return true, nil
+	}
+	if err := s.readEarlier(ctx); err != nil { // a pod or a region that ran before is no change
+		return false, err
+	}
+	of := s.before.compared[c.Attribute]
+	return of == nil || c.count(of).both() == 0, nil
+}
+
+// beganWithout reports whether a problem began before its calls met a condition. It reads as much time as During has.
+func (s *causeSearch) beganWithout(ctx context.Context, condition string) (bool, error) {
+	first := storage.TimeRange{Start: s.onset(), End: min(s.onset()+s.During.End-s.During.Start, s.During.End)}
+	with := s.Calls + " && " + condition
+	badWith, err := s.countByTick(ctx, with+" && "+s.selection(), first)
+	if err != nil {
+		return false, err
+	}
+	if sum(badWith) == 0 { // the first calls of a gradual problem are not bad yet
+		calls, err := s.countByTick(ctx, with, first)
+		if sum(calls) == 0 || err != nil {
+			return err == nil, err
+		}
+	}
+	bad, err := s.countByTick(ctx, s.Calls+" && "+s.selection(), first)
+	if err != nil {
+		return false, err
+	}
+	var earlyBad float64
+	ticks := 0
+	for ; ticks < len(bad) && badWith[ticks] <= minCovered*bad[ticks]; ticks++ {
+		earlyBad += bad[ticks] - badWith[ticks]
+	}
+	if time.Duration(ticks)*changeTick < onsetPrecision {
+		return false, nil
+	}
+	first.End = min(first.End, first.Start+uint64(ticks)*uint64(changeTick))
+	early, err := s.countByTick(ctx, s.Calls, first)
+	all := s.now.stored.spans.both()
+	return significance.Evidence(earlyBad, sum(early), s.Usual*all, all) >= minEvidence, err
+}
+
+// countByTick counts the stored calls that match a condition in each changeTick of a time range.
+func (q *Query) countByTick(ctx context.Context, calls string, r storage.TimeRange) ([]float64, error) {
+	query, err := traceql.Parse("{ " + calls + " } | count_over_time()")
+	if err != nil || r.End <= r.Start {
+		return nil, err
+	}
+	a, err := q.Source.QueryMetrics(ctx, q.Tenant, &traceql.MetricsRequest{Query: query, Start: r.Start, End: r.End, Step: uint64(changeTick)})
+	if err != nil {
+		return nil, err
+	}
+	q.OnRead(&a.Completeness.Completeness)
+	counts := make([]float64, (r.End-r.Start-1)/uint64(changeTick)+1)
+	for _, series := range a.Series {
+		for _, p := range series.Points {
+			end := time.UnixMilli(p.Time).Sub(time.Unix(0, int64(r.Start))) // a point has the time at which its step ends
+			if end > 0 {
+				counts[min(int((end-1)/changeTick), len(counts)-1)] += p.Value
+			}
+		}
+	}
+	return counts, nil
+}
+
+func sum(numbers []float64) (all float64) {
+	for _, n := range numbers {
+		all += n
+	}
+	return all
+}
