@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/internal/listsort"
@@ -14,24 +15,33 @@ import (
 	"github.com/clewtrace/clew/storage/semconv"
 )
 
-// VersionField is the attribute that identifies a version. The series that Marks and Versions.Add take must be
+// VersionField is the attribute that identifies a version. The series that Versions.Add takes must be
 // requested with it as the only element of Request.Attributes.
 var VersionField = storage.Field{Of: storage.OfResource, Key: semconv.ServiceVersion}
 
-// Mark is a deployment marker: the first span of a version in a service that had other versions before, in
-// the same environment.
+// ReleaseFields are the attributes that a rollout may change, the most telling first. They must be Request.Attributes of
+// the series that Marks takes.
+var ReleaseFields = []storage.Field{
+	VersionField, {Of: storage.OfResource, Key: semconv.ImageTag}, {Of: storage.OfResource, Key: semconv.ImageTags},
+	{Of: storage.OfResource, Key: semconv.ImageName}, {Of: storage.OfResource, Key: semconv.K8sReplicaSet},
+}
+
+// Mark is a deployment marker: the first span of a version, an image or a replica set in a service that had others
+// before, in the same environment, or its first after a rollback to it.
 type Mark struct {
 	Service     string `json:"service"`
 	Version     string `json:"version"`
 	Environment string `json:"environment,omitempty"`
 	At          int64  `json:"at"` // start of the point that has the span, in milliseconds since the Unix epoch
+	// Attribute is set if service.version did not change. It is the resource attribute whose new value is Version.
+	Attribute string `json:"attribute,omitempty"`
 }
 
 // knownFor is how many minutes it takes until all versions of a service have shown themselves. The first minutes of
 // a tenant have only the spans of long traces, or of the pods that were first to send.
 const knownFor = 3
 
-// Marks returns the versions that first appeared at minute from or later, oldest first. series must be
+// Marks returns the releases that appeared or returned at minute from or later, oldest first. series must be
 // sorted by service and should start before from, so that a version with only occasional calls is not
 // mistaken for a new one. For the same reason a marker needs manyCalls earlier spans, and knownFor since the
 // first: less may all come from one of two versions that run side by side.
@@ -39,16 +49,97 @@ func Marks(series []rollups.Series, from rollups.Minute) []Mark {
 	marks := []Mark{}
 	for _, part := range ByDeployment(series) {
 		known, ok := minuteOfManyCalls(part)
-		first := slices.MinFunc(part, func(a, b rollups.Series) int { return cmp.Compare(a.Points[0].Minute, b.Points[0].Minute) }).Points[0].Minute
-		for _, s := range part {
-			at, version := s.Points[0].Minute, cmp.Or(s.AttributeValues()...)
-			if version != "" && at >= from && ok && at > known && at >= first+knownFor {
-				marks = append(marks, Mark{s.Service, version, s.Environment, at.Time().UnixMilli()})
-			}
+		if !ok {
+			continue
 		}
+		first := slices.MinFunc(part, func(a, b rollups.Series) int { return cmp.Compare(a.Points[0].Minute, b.Points[0].Minute) })
+		earliest := max(from, known+1, first.Points[0].Minute+knownFor)
+		marks = append(marks, rollouts(part, earliest)...)
 	}
 	listsort.Stable(marks, func(a, b Mark) int { return cmp.Compare(a.At, b.At) })
 	return marks
+}
+
+// rollouts returns the markers of one service in one environment. One rollout changes several of ReleaseFields, and a
+// sidecar may show it before the application does, so the first field names it.
+func rollouts(series []rollups.Series, earliest rollups.Minute) (marks []Mark) {
+	var marked []rollups.Minute // by the fields before this one
+	for i, field := range ReleaseFields {
+		all := arrivalsOf(series, i)
+		if field != VersionField && len(all) > 0 { // the first image only shows that a collector has begun to add it
+			all = all[1:]
+		}
+		for _, a := range all {
+			isNear := func(m rollups.Minute) bool { return max(m, a.at)-min(m, a.at) < knownFor }
+			if a.at >= earliest && !slices.ContainsFunc(marked, isNear) {
+				marks = append(marks, a.mark(&series[0], field))
+			}
+		}
+		for _, a := range all {
+			marked = append(marked, a.at)
+		}
+	}
+	return marks
+}
+
+// arrival is the first point of a value of a field, or its first after a rollback to it.
+type arrival struct {
+	value string
+	at    rollups.Minute
+}
+
+// arrivalsOf returns the arrivals of one of the attributes of some series, oldest first. A value has been away if it has
+// missed manyCalls, by its share of the calls until then.
+func arrivalsOf(series []rollups.Series, attribute int) (arrivals []arrival) {
+	calls := map[rollups.Minute]map[string]float64{}
+	for i := range series {
+		value := series[i].AttributeValues()[attribute]
+		for _, p := range series[i].Points {
+			if calls[p.Minute] == nil {
+				calls[p.Minute] = map[string]float64{}
+			}
+			calls[p.Minute][value] += p.Calls
+		}
+	}
+	type history struct {
+		last rollups.Minute
+		// first and all count the calls of all values, before its first point and up to its last.
+		own, first, all float64
+	}
+	seen := map[string]*history{}
+	var before float64
+	for _, at := range slices.Sorted(maps.Keys(calls)) {
+		values := slices.Sorted(maps.Keys(calls[at]))
+		after := before
+		for _, value := range values {
+			after += calls[at][value]
+		}
+		for _, value := range values {
+			h := seen[value]
+			isNew := h == nil || at > h.last+knownFor && (before-h.all)*h.own >= manyCalls*(h.all-h.first)
+			if isNew {
+				h = &history{first: before}
+				seen[value] = h
+			}
+			if isNew && value != "" {
+				arrivals = append(arrivals, arrival{value, at})
+			}
+			h.last = at
+			h.all = after
+			h.own += calls[at][value]
+		}
+		before = after
+	}
+	return arrivals
+}
+
+func (a arrival) mark(s *rollups.Series, field storage.Field) Mark {
+	m := Mark{Service: s.Service, Version: a.value, Environment: s.Environment, At: a.at.Time().UnixMilli()}
+	if field != VersionField {
+		m.Attribute = field.Key
+		m.Version = strings.Trim(a.value, "[]") // a list of tags
+	}
+	return m
 }
 
 // ByDeployment divides series that are sorted by service into those of one service in one environment.

@@ -1,7 +1,9 @@
 package servicemap
 
 import (
+	"fmt"
 	"maps"
+	"strings"
 	"testing"
 
 	"github.com/clewtrace/clew/analysis/traffic"
@@ -12,7 +14,7 @@ import (
 // The spans of a busy environment say nothing about the versions that a quiet one has had.
 func TestMarkerNeedsEarlierSpansOfItsEnvironment(t *testing.T) {
 	series := func(environment, version string, at rollups.Minute, calls float64) rollups.Series {
-		key := rollups.Key{Service: "shop", Environment: environment, Attributes: rollups.JoinAttributes(version)}
+		key := rollups.Key{Service: "shop", Environment: environment, Attributes: rollups.JoinAttributes(version, "", "", "", "")}
 		return rollups.Series{Key: key, Points: []rollups.Point{{Minute: at, Calls: calls}}}
 	}
 	for earlier, want := range map[float64]int{19: 0, 20: 1} {
@@ -26,7 +28,7 @@ func TestMarkerNeedsEarlierSpansOfItsEnvironment(t *testing.T) {
 // In a tenant's first minutes, a canary that was there all along may not have had a call yet.
 func TestNoMarkerInTheFirstMinutes(t *testing.T) {
 	series := func(version string, at rollups.Minute) rollups.Series {
-		key := rollups.Key{Service: "shop", Attributes: rollups.JoinAttributes(version)}
+		key := rollups.Key{Service: "shop", Attributes: rollups.JoinAttributes(version, "", "", "", "")}
 		return rollups.Series{Key: key, Points: []rollups.Point{{Minute: at, Calls: 100}}}
 	}
 	for at, want := range map[rollups.Minute]int{101: 0, 102: 0, 103: 1} {
@@ -64,5 +66,42 @@ func TestVersionsAreComparedWithTheOneReplaced(t *testing.T) {
 	}
 	if !maps.Equal(got, want) {
 		t.Errorf("baselines %v, want %v", got, want)
+	}
+}
+
+func TestMarksOfRollouts(t *testing.T) {
+	// A release has the values of ReleaseFields, and so many calls in each of its minutes.
+	type release struct {
+		values   string
+		from, to rollups.Minute
+		calls    float64
+	}
+	for want, releases := range map[string][]release{
+		"2@10":                           {{"1,a,,shop,r1", 0, 10, 100}, {"2,b,,shop,r2", 10, 20, 100}, {",,,,r1", 0, 9, 100}, {",,,,r2", 9, 20, 100}},
+		"container.image.tag b@10":       {{"1,a,,shop,r1", 0, 10, 100}, {"1,b,,shop,r2", 10, 20, 100}},
+		"container.image.tags b@10":      {{",,[a],shop,", 0, 10, 100}, {",,[b],shop,", 10, 20, 100}},
+		"container.image.name shop:b@10": {{",,,shop:a,", 0, 10, 100}, {",,,shop:b,", 10, 20, 100}},
+		"k8s.replicaset.name r2@10":      {{"1,latest,,shop,r1", 0, 10, 100}, {"1,latest,,shop,r2", 10, 20, 100}},
+		"2@10 1@15":                      {{"1,,,,r1", 0, 10, 100}, {"2,,,,r2", 10, 15, 100}, {"1,,,,r1", 15, 20, 100}},
+		"":                               {{"1,,,,", 0, 10, 100}, {"1,a,,shop,r1", 10, 20, 100}},
+		"2@5":                            {{"1,,,,", 0, 20, 100}, {"2,,,,", 5, 6, 1}, {"2,,,,", 15, 16, 1}},
+	} {
+		var series []rollups.Series
+		for _, r := range releases {
+			s := rollups.Series{Key: rollups.Key{Service: "pay", Attributes: rollups.JoinAttributes(strings.Split(r.values, ",")...)}}
+			for at := r.from; at < r.to; at++ {
+				p := rollups.Point{Minute: at}
+				p.Calls = r.calls
+				s.Points = append(s.Points, p)
+			}
+			series = append(series, s)
+		}
+		var got []string
+		for _, m := range Marks(series, 0) {
+			got = append(got, strings.TrimSpace(fmt.Sprintf("%s %s@%d", m.Attribute, m.Version, m.At/60e3)))
+		}
+		if strings.Join(got, " ") != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
 	}
 }

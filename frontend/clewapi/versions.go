@@ -53,7 +53,7 @@ func (a *api) deployments(r *http.Request, t tenant.ID) (answerer, error) {
 	var series []rollups.Series
 	err = byEnvironment(r.Context(), &out.answer, func(by rollups.Fields) (err error) {
 		series, err = a.readVersions(r.Context(), a.newReader(t, w), t, rollups.Request{From: from, To: w.To, Step: w.Step,
-			By: rollups.ByService | by, Services: v["service"], Attributes: []storage.Field{servicemap.VersionField}}, &out.answer)
+			By: rollups.ByService | by, Services: v["service"], Attributes: servicemap.ReleaseFields}, &out.answer)
 		return err
 	})
 	if err != nil {

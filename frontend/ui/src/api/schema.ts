@@ -1388,6 +1388,8 @@ export interface components {
             /** @description `changed` is set if the attribute changed in all calls at once. `others` is then the fraction of the calls before the incident. */
             changed?: boolean;
             condition: string;
+            /** @description `flag` is the key of a feature flag, whose variant is `value`. `attribute` is then "feature_flag." and that key. `condition` selects the spans that record such an evaluation, and is empty if only log records do. */
+            flag?: string;
             /**
              * Format: int64
              * @description `minutes` is set if the fractions are those of only so many minutes of the incident.
@@ -1397,6 +1399,11 @@ export interface components {
             operation?: string;
             /** Format: double */
             others: number;
+            /**
+             * Format: int64
+             * @description `sampled` is set for a flag. The fractions are those of a sample of so many calls, which have all evaluated it.
+             */
+            sampled?: number;
             /** @description `value` is a value, a text such as "a, b or c", or a range such as ">= 100". */
             value: string;
             /** @description `values` is set if `value` lists several. */
@@ -1417,6 +1424,16 @@ export interface components {
             score: number;
             /** @description `values` lists the values that differ most, from the most typical of the selection to the most typical of the rest. It has up to 6. A fraction may be up to 0.5 percentage points too high for a value that is not among the 200 most frequent. */
             values: components["schemas"]["DifferencesValue"][];
+        };
+        /** @description `DifferencesFlagChange` says that the affected calls of an incident got another variant of a feature flag after it had begun. */
+        DifferencesFlagChange: {
+            /**
+             * Format: int64
+             * @description `at` is the start of the first sampled call with it, in milliseconds since the Unix epoch. The change may be earlier.
+             */
+            at: number;
+            flag: string;
+            variant: string;
         };
         DifferencesResponse: {
             /** @description `attributes` lists the attributes with a value, or a range of numbers, that is significantly more frequent in the selection, highest score first. */
@@ -1792,6 +1809,8 @@ export interface components {
             /** @description `incidentId` identifies this one occurrence, and `environment` is that of its spans. */
             incidentId?: string;
             kind: components["schemas"]["FindingsKind"];
+            /** @description `laterFlags` has the feature flags of `service` that changed after the incident began, and whose calls were still affected. */
+            laterFlags?: components["schemas"]["DifferencesFlagChange"][];
             /** @description `measure` says what `before`, `now` and `series` measure: the p50, p95 or p99 duration, the share of "errors" or of a "status", the "rate" of calls a second, the "lag", or the calls "perRequest". A wait is measured at the caller. For a gradual slowdown, `now` and `calls` cover the last fifth of the period. */
             measure: string;
             /** @description `message` is the most common error message of the failed calls. */
@@ -1823,6 +1842,8 @@ export interface components {
             pool?: boolean;
             /** @description `query` is the TraceQL for all calls that the incident covers. `selection` is the TraceQL for the affected calls among them. If no attribute has the name of a dependency as its value, they find its calls only in an incident that has causes and examples. */
             query: string;
+            /** @description `rootCause` is the type and the message of the innermost exception that `message` wraps, in the stack trace of one call. */
+            rootCause?: string;
             /** @description `query` is the TraceQL for all calls that the incident covers. `selection` is the TraceQL for the affected calls among them. If no attribute has the name of a dependency as its value, they find its calls only in an incident that has causes and examples. */
             selection: string;
             /** @description `measure` says what `before`, `now` and `series` measure: the p50, p95 or p99 duration, the share of "errors" or of a "status", the "rate" of calls a second, the "lag", or the calls "perRequest". A wait is measured at the caller. For a gradual slowdown, `now` and `calls` cover the last fifth of the period. */
@@ -3231,13 +3252,15 @@ export interface components {
             p95: (number | null)[];
             rate: (number | null)[];
         };
-        /** @description `ServicemapMark` is a deployment marker: the first span of a version in a service that had other versions before, in the same environment. */
+        /** @description `ServicemapMark` is a deployment marker: the first span of a version, an image or a replica set in a service that had others before, in the same environment, or its first after a rollback to it. */
         ServicemapMark: {
             /**
              * Format: int64
              * @description start of the point that has the span, in milliseconds since the Unix epoch
              */
             at: number;
+            /** @description `attribute` is set if service.version did not change. It is the resource attribute whose new value is `version`. */
+            attribute?: string;
             environment?: string;
             service: string;
             version: string;
@@ -4247,6 +4270,7 @@ export type DerivedOutcome = components['schemas']['DerivedOutcome'];
 export type DerivedRole = components['schemas']['DerivedRole'];
 export type DifferencesCause = components['schemas']['DifferencesCause'];
 export type DifferencesDifference = components['schemas']['DifferencesDifference'];
+export type DifferencesFlagChange = components['schemas']['DifferencesFlagChange'];
 export type DifferencesResponse = components['schemas']['DifferencesResponse'];
 export type DifferencesStoredSides = components['schemas']['DifferencesStoredSides'];
 export type DifferencesValue = components['schemas']['DifferencesValue'];

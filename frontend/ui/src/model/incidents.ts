@@ -22,7 +22,7 @@ export function withRecent(stored: History, recent?: History): History {
 const intrinsicWords: Record<string, string> = { rootName: 'Requests to', rootServiceName: 'Requests that begin in' };
 
 /** Names the attribute of a cause, to stand before its value. */
-export const attributeWords = (attribute: string): string => intrinsicWords[attribute] ?? attribute.replace(/^(resource|span|event)\./, '');
+export const attributeWords = (attribute: string): string => intrinsicWords[attribute] ?? attribute.replace(/^(resource|span|event)\./, '').replace(/^feature_flag\./, 'flag ');
 
 const tickMinutes = [1, 2, 5, 10, 15, 30, 60, 120, 180, 360, 720, 1440, 2880];
 

@@ -13,7 +13,7 @@ interface Props {
 
 /** What the affected calls of a finding have in common. */
 export function Causes({ finding: f, word, pending }: Props) {
-  if (f.causes?.length) return <ul class="causes">{f.causes.slice(0, 2).map((c) => <Shared key={c.condition} cause={c} word={word} />)}</ul>;
+  if (f.causes?.length) return <ul class="causes">{f.causes.slice(0, 2).map((c) => <Shared key={c.attribute} cause={c} word={word} />)}</ul>;
   return pending ? <p class="quiet">{pending}</p> : null;
 }
 
@@ -30,7 +30,7 @@ function Shared({ cause: c, word }: { cause: Cause; word: string }) {
       <span>
         <b title={c.condition}>{c.attribute !== 'name' && <><bdi>{attributeWords(c.attribute)}</bdi> </>}<bdi>{shorten(c.value) || '""'}</bdi></b>:{' '}
         {formatPercent(c.affected)} of {word} calls{c.operation && <> to <bdi>{c.operation === otherOperations ? 'rare operations' : c.operation}</bdi></>},{' '}
-        {formatPercent(c.others).replace(' ', '\u00a0')} of {c.changed ? 'earlier calls' : 'the rest'}{c.minutes ? `, in a sample of ${c.minutes} minutes` : ''}.
+        {formatPercent(c.others).replace(' ', '\u00a0')} of {c.changed ? 'earlier calls' : 'the rest'}{c.sampled ? `, in a sample of ${c.sampled} calls` : c.minutes ? `, in a sample of ${c.minutes} minutes` : ''}.
       </span>
     </li>
   );

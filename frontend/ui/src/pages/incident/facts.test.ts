@@ -23,6 +23,15 @@ test('the timeline has the alerts of the incident’s time, services and environ
   ]);
 });
 
+test('a change that the problem has outlasted did not help', () => {
+  const finding = { ...incident.finding, laterFlags: [{ at: at(9), flag: 'cache', variant: 'off' }] };
+  const deployments = [-1, 0, 7, 18].map((minute) => ({ at: at(minute), service: 'pay', version: `v${minute}` }));
+  const changes = momentsOf({ ...incident, finding, review: undefined }, deployments, [], at(60)).filter((m) => m.subject);
+  assert.deepEqual(changes.map((m) => `${m.what} ${m.subject}`), [
+    'Deployed pay v-1', 'Deployed pay v0', 'Did not help: deployed pay v7', 'Did not help: changed the flag cache to off', 'Deployed pay v18',
+  ]);
+});
+
 test('an incident that ended without a recovery does not say that its problem ended', () => {
   const last = (outcome: Incident['outcome']): string | undefined => momentsOf({ ...incident, outcome }, [], [], at(60)).at(-2)?.what;
   assert.match(last('displaced') ?? '', /may go on/);

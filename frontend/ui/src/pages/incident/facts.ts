@@ -105,7 +105,7 @@ export function caveatsOf(i: Incident): string[] {
 
 /** The statement and the error message of a finding, with their headings. */
 export const quotesOf = (f: Finding): [string, string][] =>
-  Object.entries({ Statement: f.statement ?? '', 'Most common error': f.message ?? '' }).filter(([, text]) => text);
+  Object.entries({ Statement: f.statement ?? '', 'Most common error': f.message ?? '', 'Its root cause': f.rootCause ?? '' }).filter(([, text]) => text);
 
 /** Lets the sentences and causes of a finding refer to its statement, which the page quotes below them. */
 export function withoutStatement(f: Finding): Finding {
@@ -135,7 +135,13 @@ export function momentsOf(i: Incident, deployments: Deployment[], alerts: Episod
   const f = i.finding;
   const end = endOf(i);
   const around = surroundings(i, now);
-  const moments: Moment[] = deployments.map((d) => ({ at: d.at, what: 'Deployed', subject: `${d.service} ${d.version}` }));
+  // Starts are known to the minute, and a rollout needs some minutes to take effect.
+  const inVain = (at: number): boolean => at >= (i.returned ?? i.since) + 60e3 && at <= (end ?? i.seen) - 5 * 60e3;
+  const change = (at: number, what: string, subject: string): Moment => ({ at, what: inVain(at) ? `Did not help: ${what.toLowerCase()}` : what, subject });
+  const moments = [
+    ...deployments.map((d) => change(d.at, 'Deployed', `${d.service} ${d.version}`)),
+    ...(f.laterFlags ?? []).map((c) => change(c.at, 'Changed the flag', `${c.flag} to ${c.variant}`)),
+  ];
   const add = (at: number | undefined, what: string, subject?: string): void => {
     if (at) moments.push({ at, what, subject });
   };

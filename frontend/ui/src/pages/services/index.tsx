@@ -71,7 +71,7 @@ function List({ overview, known, range, marks }: { overview: Overview; known: Kn
       </div>
       <RowsTable of="Service" rows={rows} points={overview} subject={(s) => serviceSubject(s)} marks={(s) => marksOf(s.name)} deps={[marks, objectives, range]}
         name={(s) => {
-          const newest = marksOf(s.name).at(-1);
+          const newest = marksOf(s.name).filter((m) => !m.attribute).at(-1);
           return (
             <div class="row-name">
               <a href={rangeHref('/service', serviceParams(s, 'name'))}><ServiceName name={s.name} serviceNamespace={s.serviceNamespace} /></a>
