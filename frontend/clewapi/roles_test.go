@@ -69,7 +69,7 @@ func TestServiceGainsItsSDK(t *testing.T) {
 	row := l.page("reviews").Services[0]
 	l.want("rates", slices.Compact(row.Lines.Rate), "[0.1]")
 	l.want("time in the sidecar", row.ProxyTime, "0.01")
-	l.want("markers", askRoles[deploymentsAnswer](l, "deployments").Marks, fmt.Sprintf("[{reviews v2  %d}]", comparedStart.Add(5*time.Minute).UnixMilli()))
+	l.want("markers", askRoles[deploymentsAnswer](l, "deployments").Marks, fmt.Sprintf("[{reviews v2  %d }]", comparedStart.Add(5*time.Minute).UnixMilli()))
 	l.want("around the sidecar", len(askRoles[graphAnswer](l, "graph", "service", "reviews.shop").Edges), "1")
 	l.want("dependencies", askRoles[namesAnswer](l, "names").Dependencies, "[]")
 	l.want("spans", askRoles[totalsAnswer](l, "totals", "service", "reviews").Spans, "90")
