@@ -391,7 +391,9 @@ func (c *siteCounts) explains(v *places.Verdict, g *group, groups []*group) bool
 	case v.Has(c.ofPod[lead.part.value]), ranThere >= minWitnesses && 2*ranThere > len(lead.origins):
 		return true
 	}
-	return lead.isScattered() && g.since() >= c.since-maxGapSteps && c.callsWitness(v, lead, trouble)
+	// The bad calls of a caller are on all nodes. Only its traces can show that they have another origin.
+	hasOtherOrigin := !lead.isScattered() && len(lead.origins)-ranThere >= max(minWitnesses, ranThere)
+	return !hasOtherOrigin && g.since() >= c.since-maxGapSteps && c.callsWitness(v, lead, trouble)
 }
 
 // callsWitness reports whether the service of an episode calls one that has a trouble in the place of a verdict.

@@ -143,6 +143,9 @@ func TestPlacesOnDemand(t *testing.T) {
 				r.fails = true
 			}
 		}, []string{"cart", "node node-1"}, ""},
+		"two nodes": {"gateway", func(r *served) {
+			r.fails = r.during() && (r.node == "node-1" || r.node == "node-2")
+		}, []string{"node node-1", "node node-2"}, ""},
 		"a drain": {"gateway", drain, nil, ""},
 		"a drain while a service is down": {"gateway", func(r *served) {
 			drain(r)
