@@ -228,7 +228,7 @@ func shareCallers(groups []*group) {
 		if !g.noticed {
 			continue
 		}
-		reached := g.reachedSpans()
+		reached := g.reachedSpans(0.5)
 		for _, other := range groups {
 			if other == g {
 				continue
@@ -271,14 +271,15 @@ type effect struct {
 	Kind
 }
 
-// reachedSpans returns the sampled spans that fail or wait because of a group, by operation.
-func (g *group) reachedSpans() map[identity][]*span {
+// reachedSpans returns the sampled spans that fail because of a group, or wait for it in over a share of their time. They
+// are by operation.
+func (g *group) reachedSpans(share float64) map[identity][]*span {
 	reached := map[identity][]*span{}
 	seen := map[*span]bool{}
 	for _, e := range g.members {
 		for _, origin := range those(e.origins, e.isDuring) {
 			suffers := func(s *span) bool {
-				waits := e.what() == Slow && float64(origin.duration) > comparable*float64(s.duration)
+				waits := e.what() == Slow && float64(origin.duration) > share*float64(s.duration)
 				return s == origin || s.wentWrong() || waits
 			}
 			for s := origin; !seen[s] && suffers(s); s = s.parent {

@@ -421,7 +421,7 @@ func (g *group) isSecondFaultIn(c *conditions.Condition) bool {
 // shareReaching returns the share of a group's sampled trouble that harms the entry of a condition in its way.
 func (g *group) shareReaching(c *conditions.Condition) float64 {
 	witnesses := 0
-	for _, reached := range g.reachedSpans() {
+	for _, reached := range g.reachedSpans(comparable) {
 		witnesses = max(witnesses, tally.Count(reached, g.fleet.harmAt(c)))
 	}
 	if witnesses < minWitnesses {

@@ -46,6 +46,10 @@ var intendedDifferences = []intendedDifference{
 		values: `Either the job does not run, or its spans are lost\."\]?$`, reason: "An absence names both of its readings.",
 	},
 	{
+		releases: "5d311dea 03fa2427", request: findingsRoutes, what: `changed \S*findings\[\w+\]\.title`,
+		values: `" to "100 % of the requests to web \(`, reason: "A title begins with what users lose.",
+	},
+	{
 		releases: "bf2859b0 1f598f6c", request: findingsRoutes, what: `added \.body\..*findings\[\w+\]\.incidentId`,
 		reason: "A finding has the ID of its incident.",
 	},
