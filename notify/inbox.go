@@ -2,6 +2,7 @@ package notify
 
 import (
 	"maps"
+	"reflect"
 	"sync"
 
 	"github.com/clewtrace/clew/internal/wait"
@@ -45,7 +46,8 @@ func (b *inbox) put(o Offer, keyOf func(id string) string) {
 		b.carry(old, next)
 	}
 	sameState := func(a, b *Alert) bool {
-		return a.resolved() == b.resolved() && a.Lapsed == b.Lapsed && maps.Equal(a.Labels, b.Labels)
+		hasSameRoutes := maps.Equal(a.Labels, b.Labels) && reflect.DeepEqual(a.Affected, b.Affected)
+		return a.resolved() == b.resolved() && a.Lapsed == b.Lapsed && hasSameRoutes
 	}
 	b.newest = next
 	if old == nil || old.partial || old.unsaved != next.unsaved || !maps.EqualFunc(old.alerts, next.alerts, sameState) {

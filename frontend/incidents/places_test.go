@@ -45,6 +45,9 @@ type served struct {
 // during reports whether a request comes in the usual time of a fault.
 func (r *served) during() bool { return r.minute >= 30 && r.minute < 38 }
 
+// isHit selects most requests to one node, up to minute 42. With all, a service would sometimes turn critical by chance.
+func (r *served) isHit() bool { return r.node == "node-1" && r.minute < 42 && r.ms < 45 }
+
 // runCluster adds the requests of some minutes, which come through a gateway if it has a name.
 func (s *shop) runCluster(from, to int, gateway string, change func(*served)) {
 	const rate = 40
@@ -295,8 +298,8 @@ func wantMessages(t *testing.T, got, want map[string]string) {
 // A team whose service suffers only later is reached, and nobody is paged again. A mute holds for its own service.
 func TestBadNodePagesEachTeamOnce(t *testing.T) {
 	inShop(t, testseed.New(t), func(t *testing.T, s *shop) {
-		got := s.pagedCluster(50, func(r *served) {
-			r.fails = r.node == "node-1" && r.minute >= 30 && r.minute < 40 && (r.service != "shipping" || r.minute >= 35)
+		got := s.pagedCluster(52, func(r *served) {
+			r.fails = r.isHit() && r.minute >= 30 && (r.service != "shipping" || r.minute >= 35)
 		}, `{"for": "2h", "service": "ads"}`)
 		const once = "firing node-1, resolved node-1"
 		wantMessages(t, got, map[string]string{"all": once, "cart": once, "shipping": once, "platform": once})
@@ -306,12 +309,23 @@ func TestBadNodePagesEachTeamOnce(t *testing.T) {
 	})
 }
 
+// Without a mute, nothing but the new service makes the courier look at the routes again.
+func TestLatecomerOnANodeReachesItsTeam(t *testing.T) {
+	inShop(t, testseed.New(t), func(t *testing.T, s *shop) {
+		got := s.pagedCluster(41, func(r *served) {
+			r.fails = r.isHit() && r.minute >= 30 && (r.service != "shipping" || r.minute >= 36)
+		})
+		const once = "firing node-1"
+		wantMessages(t, got, map[string]string{"all": once, "ads": once, "cart": once, "shipping": once, "platform": once})
+	})
+}
+
 // Two services page before a third shows that their node is to blame. One alert goes on, and the other is no recovery.
 func TestEarlierAlertsJoinTheirNode(t *testing.T) {
 	inShop(t, testseed.New(t), func(t *testing.T, s *shop) {
-		got := s.pagedCluster(50, func(r *served) {
+		got := s.pagedCluster(52, func(r *served) {
 			isEarly := r.service == "ads" || r.service == "cart"
-			r.fails = r.node == "node-1" && r.minute < 40 && (isEarly && r.minute >= 30 || r.minute >= 34)
+			r.fails = r.isHit() && (isEarly && r.minute >= 30 || r.minute >= 35)
 		})
 		const once = "firing, resolved"
 		const handedOver = "firing, firing, resolved merged, resolved"
