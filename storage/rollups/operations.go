@@ -108,7 +108,7 @@ func readOperations(ctx context.Context, b storage.Batch, v View, attributes []s
 	if err != nil {
 		return nil, err
 	}
-	o := &operations{columns: c, others: attributeSets{numbers: map[[2]int32]int32{}}}
+	o := &operations{columns: c}
 	o.services, o.kinds, o.statuses = c.names.Numbered(c.service, naming.StringOf), numbering.NewColumn(c.kind, numbering.Integer), numbering.NewColumn(c.status, numbering.Integer)
 	if v.By&ByName != 0 {
 		o.names = c.column(nameField)
@@ -306,7 +306,7 @@ func (o *operations) numberStage(row int) int32 {
 // key returns the Key of a series, of which row is one.
 func (o *operations) key(s *series, row int) Key {
 	k := Key{Service: storage.ValueAt(o.service, row).Text, Namespace: textAt(o.namespaces.Source, row), Operation: OtherOperations,
-		Kind: s.kind, State: State(s.state), Attributes: o.others.text(row), Environment: o.environment(row),
+		Kind: s.kind, State: State(s.state), Attributes: o.others.text(s.others, row), Environment: o.environment(row),
 		Facts: s.facts, Revision: o.columns.names.Text(s.revision)}
 	if s.staged != 0 {
 		staged := &o.staged.Entries[s.staged-1].Key
@@ -393,27 +393,42 @@ func (r *Request) NotOrdinary(ctx context.Context, b storage.Batch, rows storage
 // attributeSets numbers the combinations of values of several attributes.
 type attributeSets struct {
 	columns []storage.Column
-	numbers map[[2]int32]int32 // keyed by the number of the preceding values' combination and the next value's number
+	// numbers is keyed by the number of the preceding values' combination and the next value's number. It has the text
+	// of a whole combination once that is needed, because many series share it.
+	numbers numbering.Memo[[2]int32, numberedSet]
+}
+
+type numberedSet struct {
+	number int32 // 1 + its index
+	text   string
 }
 
 func (a *attributeSets) of(row int) (n int32) {
 	for _, c := range a.columns {
-		k := [2]int32{n, int32(c.Number(row))}
-		if n = a.numbers[k]; n == 0 {
-			n = int32(len(a.numbers) + 1)
-			a.numbers[k] = n
+		value := int32(c.Number(row))
+		set, known := a.numbers.Of([2]int32{n, value}, numbering.Mix(0, n, value))
+		if !known {
+			set.number = int32(len(a.numbers.Entries))
 		}
+		n = set.number
 	}
 	return n
 }
 
-// text returns the Key.Attributes of a row.
-func (a *attributeSets) text(row int) string {
-	values := make([]string, len(a.columns))
-	for i, c := range a.columns {
-		values[i] = textOf(storage.ValueAt(c, row))
+// text returns the Key.Attributes of a row, whose combination has a number.
+func (a *attributeSets) text(number int32, row int) string {
+	if number == 0 {
+		return ""
 	}
-	return JoinAttributes(values...)
+	set := &a.numbers.Entries[number-1].Value
+	if set.text == "" {
+		values := make([]string, len(a.columns))
+		for i, c := range a.columns {
+			values[i] = textOf(storage.ValueAt(c, row))
+		}
+		set.text = JoinAttributes(values...)
+	}
+	return set.text
 }
 
 // textOf formats an attribute value as a label value. A map becomes "".
