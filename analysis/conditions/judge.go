@@ -35,6 +35,8 @@ type Request struct {
 	Settings Settings
 	// Known are the conditions of earlier answers, from the last History minutes.
 	Known []Condition
+	// Followed, if not 0, is the To of an answer that had no lag, excused or not. Only later minutes can then show one.
+	Followed rollups.Minute
 	// Environment is that of the source's spans. Others is nil if the tenant has no other.
 	Environment string
 	Others      Others

@@ -23,6 +23,8 @@ const (
 	tracesOfMinute = 6
 	waitsBefore    = 15
 	maxWaitMinutes = 2*hour + waitsBefore
+	// A consumer falls behind faster than usual if it does so beyond this share of its earlier minutes.
+	usualDeficits = 0.9
 )
 
 // judgeQueues judges the consumers that may be behind their queues. Counts only say where to look.
@@ -48,6 +50,9 @@ func (j *judge) judgeQueues(ctx context.Context) {
 	for _, k := range keys {
 		e := j.queueOf(k, edges)
 		j.judgeStuck(ctx, e, edges)
+		if !j.mayHaveNewLag(e) {
+			continue
+		}
 		if err := j.readWaits(ctx, e); err != nil {
 			j.Unread = cmp.Or(j.Unread, err)
 			e.Partial = true
@@ -95,6 +100,35 @@ func backlogOf(sent, taken steps, from int) (most float64) {
 		}
 	}
 	return most
+}
+
+// mayHaveNewLag reports whether the waits of a suspected queue are worth reading. The counts of many queues never agree,
+// as with batches, and traces cost more than all other checks. So while a queue is known to be prompt, they are read if
+// its consumer falls behind faster than it mostly does, and otherwise once in each step of the survey.
+func (j *judge) mayHaveNewLag(e *Entry) bool {
+	isKnown := slices.ContainsFunc(j.Known, func(c Condition) bool { return c.Key == e.Key })
+	if isKnown || j.Followed <= j.From || j.Followed/surveyStep != j.To/surveyStep {
+		return true
+	}
+	usualEnd := e.index(j.From)
+	factor := e.sum(0, usualEnd, requests) / max(e.sum(0, usualEnd, sent), 1)
+	deficit := func(end int) float64 {
+		return factor*e.sum(end-thinMinutes, end, sent) - e.sum(end-thinMinutes, end, requests)
+	}
+	var usual []float64
+	for end := e.firstRequest() + thinMinutes; end <= usualEnd; end++ {
+		usual = append(usual, deficit(end))
+	}
+	if len(usual) < waitsBefore {
+		return true
+	}
+	slices.Sort(usual)
+	for end := e.index(j.Followed) + 1; end <= e.running(); end++ {
+		if deficit(end) > usual[int(usualDeficits*float64(len(usual)))] {
+			return true
+		}
+	}
+	return false
 }
 
 // judgeStuck judges the absence of a consumer. Another service that begins to take from its queue may be itself, renamed.

@@ -63,6 +63,8 @@ type Request struct {
 	// Followed is the End of the last request, if the caller has kept its findings and will ask again. An incident
 	// in Ongoing that had ended by then is left out until its Aftermath has passed, which gives it its final form.
 	Followed time.Time
+	// LastRound is like Followed, but is also set if earlier times are examined again.
+	LastRound time.Time
 	// IsBackground is set if the caller follows the conditions, and so needs them even if nothing can be explained.
 	IsBackground bool
 	// Checked is set if the answer at Followed was not Unchecked. No traces are then read again for a faint change

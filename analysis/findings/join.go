@@ -50,12 +50,22 @@ func (r *Request) runningMinute() rollups.Minute {
 	return min(rollups.Of(r.End), rollups.Of(r.Now.Add(-lateness*time.Second)))
 }
 
+// followedWithoutLag returns conditions.Request.Followed for a window.
+func (r *Request) followedWithoutLag(w window) rollups.Minute {
+	hasLag := slices.ContainsFunc(r.Ongoing, func(known *Finding) bool { return known.Kind == Lag })
+	if hasLag || r.LastRound.IsZero() || w.to != r.runningMinute() {
+		return 0
+	}
+	return rollups.Of(r.LastRound)
+}
+
 func judgeWindow(ctx context.Context, source spans.Counter, id tenant.ID, r *Request, w window) *Judgement {
 	ctx, cancel := WithShareOfTime(ctx, 0.5)
 	defer cancel()
 	a, err := conditions.Judge(ctx, source, id, conditions.Request{
 		From: w.from, To: w.to, Rules: r.Rules, Settings: r.Paging, Known: r.Known, Ignored: OwnService,
 		Environment: r.Environment.Name, Others: r.Environment.Others, Guests: r.Environment.Guests,
+		Followed: r.followedWithoutLag(w),
 	})
 	if err != nil {
 		return &Judgement{conditions.Answer{Unread: err}, w}

@@ -306,8 +306,11 @@ func (w *worker) observe(ctx context.Context, s *state) (*observation, error) {
 	request.Causes = true
 	request.IsBackground = true
 	request.CausesBy = now.Add(time.Duration(causesShare * float64(w.cfg.Timeout)))
+	if s.Examined.Until != 0 {
+		request.LastRound = time.UnixMilli(s.Examined.Until)
+	}
 	if len(gaps) == 1 && s.Examined.Until != 0 { // nothing that the record has is in doubt
-		request.Followed = time.UnixMilli(s.Examined.Until)
+		request.Followed = request.LastRound
 		request.Checked = w.checked == s.Examined.Until
 	}
 	request.SkipHourly = request.SkipHourly && now.Before(w.hourlyDue)
