@@ -227,7 +227,7 @@ func (f *finder) readFine(ctx context.Context, source fineSource, wanted *fineRe
 	if source.edges {
 		r = line.request(rollups.Edges, byEdge, wanted.from)
 	} else if source.parts {
-		r = line.partsRequest(wanted.from)
+		r = source.fleet.partsRequest(line, wanted.from)
 	}
 	r.Services = nil
 	for id := range wanted.readers {

@@ -60,7 +60,10 @@ func (f *finder) partEpisodes(ctx context.Context, fl *fleet, whole []*episode) 
 	defer cancel()
 	line := fl.line
 	wanted := line.minute(max(line.screened-maxOnsetSteps, 0))
-	first := f.firstScanned(fl, wanted)
+	first := max(wanted, min(fl.firstWithin(maxScannedSpans), line.minute(max(line.steps-maxOnsetSteps, 0))))
+	if first > wanted {
+		f.Lacks.Add(tooManyForParts("were not followed back beyond %s", wanted, first))
+	}
 	// Where a longer past costs little, it shows better whether a part with few calls was always different.
 	from := min(line.stepOf(first), line.steps-fl.stepsWith(line.steps, examinedSteps, examinedSpans))
 	parts, err := f.readParts(ctx, fl, from, fl.uneven)
@@ -99,18 +102,13 @@ type parts struct {
 	goOn []string
 }
 
-// partsRequest returns a request for the parts of all operations, from a step on.
-func (l *timeline) partsRequest(from int) *rollups.Request {
-	r := l.request(rollups.Operations, byOperation, from)
+// partsRequest returns a request for the parts of all operations, from a step of a timeline on. Counts that could serve
+// other requests too would have each minute of each pod, and would not fit in the querier's cache.
+func (fl *fleet) partsRequest(line *timeline, from int) *rollups.Request {
+	r := line.request(rollups.Operations, byOperation, from)
 	for _, key := range partKeys {
 		r.Attributes = append(r.Attributes, storage.Field{Of: storage.OfResource, Key: key})
 	}
-	return r
-}
-
-// narrowPartsRequest is partsRequest for counts that serve no other request, and so take little of the querier's cache.
-func (fl *fleet) narrowPartsRequest(line *timeline, from int) *rollups.Request {
-	r := line.partsRequest(from)
 	r.Narrow = true
 	r.NoOutgoing = !slices.ContainsFunc(fl.subjects, (*subject).isSentAsCall)
 	return r
@@ -133,7 +131,7 @@ func (s *subject) isSentAsCall() bool {
 }
 
 func (f *finder) readParts(ctx context.Context, fl *fleet, from int, services []string) (*parts, error) {
-	r := fl.narrowPartsRequest(fl.line, from)
+	r := fl.partsRequest(fl.line, from)
 	r.Services = services
 	series, err := f.minutes(ctx, fl.reader, r)
 	if err != nil {

@@ -7,7 +7,7 @@
 // This file lists the steps from read to fold, and thresholds.go has their numbers. [Find] then describes the groups.
 //
 //	judge     gets the conditions               join.go
-//	read      makes subjects of rollups         subjects.go roles.go connections.go screen.go
+//	read      makes subjects of rollups         subjects.go roles.go connections.go screen.go uneven.go
 //	detect    finds their episodes              detector.go counts.go silence.go parts.go status.go baselines.go
 //	sift      drops those that are no fault     moves.go ordinary.go
 //	trace     splits them, and gives verdicts   sampling.go traces.go split.go victims.go origins.go failures.go
@@ -70,7 +70,7 @@ import "context"
 
 // detect runs the stages read and detect. withAttributes lets it read all spans of the last steps.
 func (f *finder) detect(ctx context.Context, line *timeline, withAttributes bool) (*fleet, []*episode, error) {
-	fl, err := f.readScreened(ctx, line, withAttributes) // reads rollups; makes subjects
+	fl, err := f.readScreened(ctx, line, withAttributes) // reads rollups and spans; makes subjects, sets fl.uneven
 	if err != nil {
 		return nil, nil, err
 	}

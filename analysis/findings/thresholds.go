@@ -196,6 +196,8 @@ const examinedSteps = 90
 var (
 	// maxScannedSpans limits how far parts are followed back, beyond maxOnsetSteps. It is 100 minutes of 20,000 spans a second.
 	maxScannedSpans = 1.2e8
+	// screenedSpans is the same for screening, beyond screeningMinutes. That counts all services, and so costs more.
+	screenedSpans = maxScannedSpans / 5
 	// examinedSpans limits what the newest changes do not need, and comparedSpans what their causes do not need.
 	examinedSpans, comparedSpans = 3e6, 1e6
 )

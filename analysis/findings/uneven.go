@@ -8,7 +8,6 @@ import (
 
 	"github.com/clewtrace/clew/analysis/findings/tally"
 	"github.com/clewtrace/clew/analysis/traffic"
-	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
@@ -36,49 +35,74 @@ func (f *finder) screenParts(ctx context.Context, fl *fleet, line *timeline) ([]
 	ctx, cancel := WithShareOfTime(ctx, 0.5) // the cache keeps what has been counted, so the next round gets further
 	defer cancel()
 	coarse := line.coarser(screeningMinutes)
-	from := coarse.stepOf(f.firstScanned(fl, line.minute(max(line.fresh-maxOnsetSteps, 0))))
-	series, err := f.minutes(ctx, fl.reader, fl.narrowPartsRequest(coarse, from))
+	first, isCut := f.firstScreened(fl, line)
+	from := coarse.stepOf(first)
+	series, err := f.minutes(ctx, fl.reader, fl.partsRequest(coarse, from))
 	if err != nil {
 		return nil, err
 	}
-	operations := map[identity][]*rollups.Series{}
+	operations := map[*subject][]*rollups.Series{}
 	for i := range series {
-		if id := fl.operationOf(&series[i].Key); id.apart == "" || id.apart == derived.RoleRepeat {
-			operations[id] = append(operations[id], &series[i])
+		if whole := fl.find(fl.operationOf(&series[i].Key), plain); whole != nil && whole.apart == "" {
+			operations[whole] = append(operations[whole], &series[i])
 		}
 	}
 	s := &partScreen{
 		line:     &timeline{first: coarse.minute(from), step: coarse.step, steps: coarse.steps - from},
 		fresh:    coarse.stepOf(line.minute(line.fresh)) - from,
+		isCut:    isCut,
 		troubled: map[string]bool{},
-		evidence: map[servicePart]float64{},
+		found:    map[servicePart]threshold{},
 	}
 	for _, known := range f.request.Ongoing {
-		s.troubled[known.Service] = true
+		// A part may outlast the incident of its operation, or be what makes a mild one worth reporting.
+		if known.Until != 0 || known.Kind == Slow && known.Severity == Minor {
+			s.troubled[known.Service] = true
+		}
 	}
-	for id, of := range operations {
-		s.add(id.service, of)
+	for whole, of := range operations {
+		s.add(whole, of)
+	}
+	if isCut && f.newest != nil { // the window of a sighting may be screened only after its end
+		return append(s.services(), f.newest.uneven...), ctx.Err()
 	}
 	return s.services(), ctx.Err()
 }
 
-// firstScanned returns the minute from which the spans of a fleet are read. That is the wanted one, unless they would
-// exceed maxScannedSpans.
-func (f *finder) firstScanned(fl *fleet, wanted rollups.Minute) rollups.Minute {
-	last := fl.line.steps
-	steps := max(fl.stepsWith(last, last, maxScannedSpans), maxOnsetSteps/int(fl.line.step))
-	first := fl.line.minute(max(last-steps, 0))
-	if first <= wanted {
-		return wanted
+// firstScreened returns the minute from which the parts of a fleet are screened. isCut reports that the spans of some
+// earlier minutes were too many, so that a change may have begun before.
+func (f *finder) firstScreened(fl *fleet, line *timeline) (first rollups.Minute, isCut bool) {
+	wanted := line.minute(max(line.fresh-maxOnsetSteps, 0))
+	if followed := f.request.Followed; !followed.IsZero() && line.end.Equal(f.request.End) {
+		// Earlier rounds have seen the changes before, and have had most of these spans counted.
+		return max(wanted, rollups.Of(followed)-2*screeningMinutes), false
 	}
-	lack := NewLack(LackCoarse, "changes in single versions, regions and pods were not followed back beyond %s", clockOf(first))
-	f.Lacks.Add(lack.Because("there are too many spans").During(Period{wanted.Time(), first.Time()}))
-	return first
+	first = min(fl.firstWithin(screenedSpans), line.minute(max(line.steps-screeningMinutes, 0)))
+	if first <= wanted {
+		return wanted, false
+	}
+	if fresh := line.minute(line.fresh); first > fresh {
+		f.Lacks.Add(tooManyForParts("that ended before %s were not looked for", fresh, first))
+	}
+	return first, true
+}
+
+// firstWithin returns the earliest minute from which a fleet has at most some spans.
+func (fl *fleet) firstWithin(spans float64) rollups.Minute {
+	last := fl.line.steps
+	return fl.line.minute(last - fl.stepsWith(last, last, spans))
+}
+
+// tooManyForParts returns the lack of the minutes [from, to). The format gets their end.
+func tooManyForParts(format string, from, to rollups.Minute) Lack {
+	lack := NewLack(LackCoarse, "changes in single versions, regions and pods "+format, clockOf(to))
+	return lack.Because("there are too many spans").During(Period{from.Time(), to.Time()})
 }
 
 type servicePart struct {
 	service traffic.Service
 	part    part
+	inner   string // an operation that is no entry, and so no independent evidence
 }
 
 // partScreen collects the evidence that parts have become worse than the rest of their operations.
@@ -86,15 +110,16 @@ type partScreen struct {
 	line *timeline
 	// fresh is the first step in which a change matters.
 	fresh int
-	// troubled has the services with known incidents. Their parts may have been bad in all steps.
+	// A part may have been bad in all steps if those are cut short, or if its service has a known incident.
+	isCut    bool
 	troubled map[string]bool
-	// evidence has what the operations of a part have beyond hintCost, which adds up as in corroborated.
-	evidence map[servicePart]float64
-	tested   int
+	// found adds up the entry operations of a part, as corroborated does. Its evidence lacks one hintCost.
+	found  map[servicePart]threshold
+	tested int
 }
 
 // add tests the parts of one operation.
-func (s *partScreen) add(service traffic.Service, series []*rollups.Series) {
+func (s *partScreen) add(operation *subject, series []*rollups.Series) {
 	if len(series) == 1 {
 		return
 	}
@@ -117,18 +142,31 @@ func (s *partScreen) add(service traffic.Service, series []*rollups.Series) {
 		}
 		one := &subject{}
 		one.setSpans(of)
+		if len(one.points) == 1 && one.points[0].Calls < hint.bad {
+			continue
+		}
 		steps = s.line.tallies(steps, one.points)
 		s.tested++
-		if sure := s.worsening(steps, all, s.troubled[service.Name]); sure >= hint.evidence {
-			s.evidence[servicePart{service, p}] += sure - hintCost
+		best := s.worsening(steps, all, s.isCut || s.troubled[operation.service.Name])
+		if best.evidence == 0 {
+			continue
 		}
+		key := servicePart{service: operation.service, part: p}
+		if !operation.entry {
+			key.inner = operation.operation
+		}
+		sum := s.found[key]
+		s.found[key] = threshold{sum.evidence + best.evidence - hintCost, sum.bad + best.bad}
 	}
 }
 
 // worsening returns the strongest evidence that a part has become worse than the rest of its operation. The first step
 // only shows how it used to be: a region that is always slower must not be examined in every round.
-func (s *partScreen) worsening(steps, all []tally.Calls, isTroubled bool) (most float64) {
-	for from := 1; from < len(steps); from++ {
+func (s *partScreen) worsening(steps, all []tally.Calls, isTroubled bool) (best threshold) {
+	for from := range steps {
+		if from == 0 && !isTroubled {
+			continue
+		}
 		e := episode{from: from}
 		var past tally.Calls
 		if !isTroubled {
@@ -140,27 +178,29 @@ func (s *partScreen) worsening(steps, all []tally.Calls, isTroubled bool) (most 
 			e.usual.Merge(&all[e.to-1], 1)
 			e.usual.Merge(&steps[e.to-1], -1)
 			if e.to > s.fresh {
-				most = max(most, e.evidenceOfPart(&past, all))
+				best = e.strongestOfPart(best, &past, all)
 			}
 		}
 	}
-	return most
+	return best
 }
 
-// evidenceOfPart returns the strongest evidence of any test by which a part is new and stands out. past has its
-// earlier calls, and all has the steps of its operation.
-func (e *episode) evidenceOfPart(past *tally.Calls, all []tally.Calls) (most float64) {
+// strongestOfPart raises best to the evidence and the bad calls of each test by which a part is new and stands out.
+// past has its earlier calls, and all has the steps of its operation.
+func (e *episode) strongestOfPart(best threshold, past *tally.Calls, all []tally.Calls) threshold {
 	for e.test = range tally.Failed + 1 {
 		bad := e.during.Bad[e.test]
 		if bad < hint.bad || isUsual(bad, e.during.Calls, e.usual.Share(e.test)) || !e.exceedsPast(past) {
 			continue
 		}
 		sure := e.usual.Against(e.test, &e.during.Sample, bad, e.during.Worse(e.test))
-		if sure > max(most, hint.evidence) && e.standsOut(all) {
-			most = sure
+		if sure < hint.evidence || !e.standsOut(all) {
+			continue
 		}
+		best.evidence = max(best.evidence, sure)
+		best.bad = max(best.bad, e.during.StoredBad(e.test))
 	}
-	return most
+	return best
 }
 
 // services returns the names of the uneven services. The threshold is far below that of an episode, because long steps
@@ -168,8 +208,8 @@ func (e *episode) evidenceOfPart(past *tally.Calls, all []tally.Calls) (most flo
 func (s *partScreen) services() []string {
 	least := math.Log(float64(s.tested)) + minLikeEvidence
 	names := map[string]bool{}
-	for p, more := range s.evidence {
-		if more+hintCost >= least {
+	for p, sum := range s.found {
+		if sum.evidence+hintCost >= least && sum.bad >= minBadCalls {
 			names[p.service.Name] = true
 		}
 	}

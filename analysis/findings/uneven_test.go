@@ -14,7 +14,7 @@ import (
 
 // lowerBudgets makes a few spans exceed every budget that counts those of all services.
 func lowerBudgets(t *testing.T, spans float64) {
-	for _, budget := range []*float64{&maxScannedSpans, &examinedSpans, &comparedSpans} {
+	for _, budget := range []*float64{&maxScannedSpans, &screenedSpans, &examinedSpans, &comparedSpans} {
 		usual := *budget
 		t.Cleanup(func() { *budget = usual })
 		*budget = spans
@@ -53,10 +53,11 @@ var clearFaults = []func(isBroken bool, i int) *step{
 
 const clearTraces = 60
 
-// blames has what each finding blames, and its causes.
+// blames has what each finding blames, and its causes. It lacks the start, which is an estimate that depends on
+// whether a part or its whole operation shows the change.
 func blames(found []*Finding) (all []string) {
 	for _, f := range found {
-		words := []string{outline([]*Finding{f}), string(f.Severity)}
+		words := []string{fmt.Sprintln(f.Kind, f.Service, f.Dependency, f.StatusCode, f.Origin, f.Severity, f.Until)}
 		for _, c := range f.Causes {
 			words = append(words, c.Condition)
 		}
