@@ -37,7 +37,7 @@ campaigns() {
   $1 findings 'findings in a day of healthy traffic' \
     'go test -count 1 -timeout 120m -v -run CalmDay ./integration/bench'
   $1 fault-kinds 'findings for each kind of fault, and their cost in a large fleet' \
-    'go test -count 1 -timeout 120m -v -run "AllKinds|RandomFaults|ManyServices" ./integration/bench'
+    'go test -count 1 -timeout 120m -v -run "AllKinds|RandomFaults|ManyServices|BusyFleet" ./integration/bench ./integration/bench/background'
   $1 pages 'alerts follow their incidents under random disturbances, and environments with a round in every minute' \
     'go test -count 1 -timeout 60m ./frontend/incidents'
   $1 ordinary-life 'probes, sidecars and other harmless changes cause no message, and change no incident' \
