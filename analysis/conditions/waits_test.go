@@ -9,7 +9,8 @@ import (
 
 // The counts of a consumer of batches never agree with those of its producer.
 func TestWaitsOfAPromptQueueAreSeldomRead(t *testing.T) {
-	const stalls, minutes = 10 * hour, 10*hour + 4
+	const stalls = 10 * hour
+	const minutes = stalls + 4
 	rng := rand.New(rand.NewPCG(testseed.New(t), 1))
 	all := make([]Minute, minutes+1)
 	for i := range all {

@@ -199,7 +199,8 @@ var (
 	// screenedSpans is the same for screening, beyond screeningMinutes. That counts all services, and so costs more.
 	screenedSpans = maxScannedSpans / 5
 	// examinedSpans limits what the newest changes do not need, and comparedSpans what their causes do not need.
-	examinedSpans, comparedSpans = 3e6, 1e6
+	examinedSpans = 3e6
+	comparedSpans = 1e6
 )
 
 // hint is the threshold for a weak episode. Weak episodes of the same part in several operations of a

@@ -43,17 +43,23 @@ import (
 
 // The busy fleet has chains of services that end in a database. Each service has a server and a client span in a trace.
 const (
-	busyServices, busyChain = 300, 5
-	busyRoutes, busyPods    = 5, 10
-	busySpansPerSecond      = 20_000
+	busyServices       = 300
+	busyChain          = 5
+	busyRoutes         = 5
+	busyPods           = 10
+	busySpansPerSecond = 20_000
 	// A pod sends its spans busyBatches times a minute.
 	busyBatches = 12
 	// The rounds begin once there are about as many minutes as they scan.
-	busyFirstRound, busyCanaryFrom, busyLastRound = 42, 45, 48
+	busyFirstRound = 42
+	busyCanaryFrom = 45
+	busyLastRound  = 48
 
 	// The canary is a further pod of the last service of a chain.
-	canaryService, canaryShare, canaryFactor = 34, 0.02, 6
-	canaryVersion                            = "2.0.0"
+	canaryService = 34
+	canaryShare   = 0.02
+	canaryFactor  = 6
+	canaryVersion = "2.0.0"
 )
 
 var busyOrigin = time.Date(2026, 3, 2, 12, 0, 0, 0, time.UTC)
@@ -121,12 +127,16 @@ func (b *chainBatch) addTrace(start time.Time, hasCanary bool) {
 		*to = appendField(*to, 2, b.span)
 	}
 	for place := busyChain - 1; place >= 0; place-- {
-		pod, client, own := b.rng.IntN(busyPods), b.clients[route], 5.0
+		pod := b.rng.IntN(busyPods)
+		client := b.clients[route]
+		own := 5.0
 		if place == busyChain-1 {
-			client, own = b.query, 100
+			client = b.query
+			own = 100
 		}
 		if place == busyChain-1 && hasCanary && b.rng.Float64() < canaryShare {
-			pod, own = busyPods, own*canaryFactor
+			pod = busyPods
+			own *= canaryFactor
 		}
 		add(&b.pods[place][pod], 2*place+1, client, 1)
 		add(&b.pods[place][pod], 2*place, b.servers[route], own)
@@ -140,7 +150,8 @@ func (b *chainBatch) take(first int) (request []byte) {
 			if len(spans) == 0 {
 				continue
 			}
-			name, version := fmt.Sprint("service-", first+place), "1.0.0"
+			name := fmt.Sprint("service-", first+place)
+			version := "1.0.0"
 			if pod == busyPods {
 				version = canaryVersion
 			}
@@ -273,7 +284,8 @@ func TestCanaryInBusyFleet(t *testing.T) {
 		for minute := busyFirstRound; minute <= busyLastRound; minute++ {
 			store.showUntil(t, minute)
 			runtime.GC()
-			heap, cpu := heapBytes(), cpuTime(t)
+			heap := heapBytes()
+			cpu := cpuTime(t)
 			peak.Store(heap)
 			if keeper == nil {
 				keeper = startKeeper(t, q, offset)
