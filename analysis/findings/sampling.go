@@ -382,7 +382,8 @@ func (f *finder) readPlace(ctx context.Context, sm *sample, e *episode) (t place
 	calls, baseline := fl.countsOf(rate), e.cleanBaseline()
 	read := func(first, last int, when func(*span) bool) []float64 {
 		var matching []*span
-		if from, to := fl.readable(e, first, last, e.ongoing); err == nil {
+		if err == nil {
+			from, to := fl.readable(e, first, last, e.ongoing)
 			expected := tally.Mean(calls.calls[first:last]) / calls.weight * to.Sub(from).Seconds() / fl.line.seconds()
 			matching, err = f.read(ctx, sm, query, periodOf(from, to), expected, newerHalf)
 		}
