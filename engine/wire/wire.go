@@ -105,12 +105,14 @@ func Call(ctx context.Context, b storage.Batch, req func() *Request, with ...sto
 	if !ok {
 		return nil, false, nil
 	}
-	encoded, err := Encoding.Marshal(req().withRulesOf(ctx))
+	request := req().withRulesOf(ctx)
+	encoded, err := Encoding.Marshal(request)
 	if err != nil {
 		return nil, true, err
 	}
 	raw, err := e.Evaluate(ctx, encoded, with...)
-	if errors.Is(err, storage.ErrNotEvaluated) {
+	mayBeOlder := err != nil && traceql.JoinsTexts(request.Query) // up to 0.5.0, it refuses the query like an invalid one
+	if mayBeOlder || errors.Is(err, storage.ErrNotEvaluated) {
 		return nil, false, nil
 	}
 	if err != nil {

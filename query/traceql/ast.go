@@ -113,7 +113,12 @@ type Unary struct {
 type Binary struct {
 	Op   Op
 	L, R FieldExpr
+
+	joins bool
 }
+
+// Joins reports whether the parser has read the expression as one that joins texts.
+func (e *Binary) Joins() bool { return e.joins }
 
 // MetricsExpr is *MetricsPipeline, *MetricsOp or *Literal (a number).
 type MetricsExpr interface {

@@ -60,21 +60,43 @@ func typeOf(e FieldExpr) Type {
 	return anyType
 }
 
-// Joins reports whether an expression joins texts: it adds an attribute and a string. The sum of two attributes is
-// always a number.
-func (e *Binary) Joins() bool {
-	if e.Op != OpAdd {
-		return false
+// maxJoins limits the operators of a query that join texts. Each keeps a copy of the text so far.
+const maxJoins = 32
+
+// JoinsTexts reports whether a query is valid and joins texts with +, which releases up to 0.5.0 cannot parse.
+func JoinsTexts(query string) bool {
+	p := parser{lexer: lexer{text: query}, limits: sentLimits()}
+	p.advance()
+	p.query()
+	return p.err == nil && p.joins > 0
+}
+
+// binary checks and returns an operation on two expressions.
+func (p *parser) binary(pos int, o Op, l, r FieldExpr) *Binary {
+	e := &Binary{Op: o, L: l, R: r, joins: o == OpAdd && areJoined(l, r)}
+	if !e.joins {
+		p.checkBinary(pos, o, l, r)
+		return e
 	}
-	isField := func(x FieldExpr) bool {
+	p.joins++
+	if p.joins > maxJoins {
+		p.fail(pos, "the query joins texts more than %d times", maxJoins)
+	}
+	return e
+}
+
+// areJoined reports whether the sum of two expressions is a text: that of an attribute and a string. The sum of two
+// attributes is always a number.
+func areJoined(l, r FieldExpr) bool {
+	isAttribute := func(x FieldExpr) bool {
 		f, ok := x.(*Field)
 		return ok && f.Intrinsic == NotIntrinsic
 	}
-	if isField(e.L) {
-		return isText(e.R)
+	if isAttribute(l) {
+		return isText(r)
 	}
-	_, isConstant := e.L.(*Literal)
-	return isText(e.L) && (isField(e.R) || !isConstant && isText(e.R))
+	_, isConstant := l.(*Literal)
+	return isText(l) && (isAttribute(r) || !isConstant && isText(r))
 }
 
 // isText reports whether an expression is a string literal, or joins texts.
@@ -129,7 +151,7 @@ func (o Op) takes(t Type) bool {
 }
 
 func (p *parser) checkBinary(pos int, o Op, l, r FieldExpr) {
-	if p.err != nil || (&Binary{Op: o, L: l, R: r}).Joins() {
+	if p.err != nil {
 		return
 	}
 	lt, rt := typeOf(l), typeOf(r)

@@ -68,14 +68,14 @@ func (f *Filter) InEnvironment(name string) *Filter {
 			return f
 		}
 	}
-	return f.and(&Binary{OpEqual, &Field{Intrinsic: SpanEnvironment}, &Literal{Value{Type: String, S: name}}})
+	return f.and(&Binary{Op: OpEqual, L: &Field{Intrinsic: SpanEnvironment}, R: &Literal{Value{Type: String, S: name}}})
 }
 
 func (f *Filter) and(condition FieldExpr) *Filter {
 	if f == nil || f.SelectsAll() {
 		return &Filter{condition}
 	}
-	return &Filter{&Binary{OpAnd, f.Expr, condition}}
+	return &Filter{&Binary{Op: OpAnd, L: f.Expr, R: condition}}
 }
 
 // SelectsAll reports whether the filter is `{ }`.

@@ -50,7 +50,7 @@ func Matchers(text string) *Filter {
 	for _, c := range conditions {
 		f := condition(c)
 		if f != nil && all != nil {
-			f = &Filter{&Binary{OpAnd, all.Expr, f.Expr}}
+			f = &Filter{&Binary{Op: OpAnd, L: all.Expr, R: f.Expr}}
 		}
 		if f != nil {
 			all = f

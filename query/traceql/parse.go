@@ -32,10 +32,12 @@ func Parse(text string) (*Query, error) { return DefaultLimits.Parse(text) }
 
 // ParseSent parses a query that another process has already parsed and formatted with String. It applies
 // higher limits, because String may add parentheses that would push a valid query over the default limits.
-func ParseSent(text string) (*Query, error) {
+func ParseSent(text string) (*Query, error) { return sentLimits().Parse(text) }
+
+func sentLimits() Limits {
 	l := DefaultLimits
 	l.Tokens, l.Depth = 4*l.Tokens, 4*l.Depth
-	return l.Parse(text)
+	return l
 }
 
 // Parse parses a query with the limits l. Any error is an *Error.
@@ -76,6 +78,7 @@ type parser struct {
 	depth     int // current nesting depth
 	filters   int // read so far
 	hasCalls  int // has() and tag() read so far
+	joins     int // operators that join texts, read so far
 	inFilter  bool
 	err       *Error
 }

@@ -23,8 +23,7 @@ func (p *parser) fieldExpr(level int) FieldExpr {
 		_, next := o.field.sides()
 		right := p.fieldExpr(next)
 		p.checkHas(t.pos, o.field, hasCalls)
-		p.checkBinary(t.pos, o.field, left, right)
-		left = &Binary{Op: o.field, L: left, R: right}
+		left = p.binary(t.pos, o.field, left, right)
 	}
 	return left
 }

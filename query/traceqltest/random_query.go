@@ -59,7 +59,7 @@ func pipelineText(rng *rand.Rand, depth int) string {
 		case 1:
 			stages = append(stages, "coalesce()")
 		case 2:
-			stages = append(stages, "by("+pick(rng, fieldText(rng), fieldText(rng), "."+pick(rng, keys...)+" + 1", "event."+pick(rng, keys...)+" * event:timeSinceStart", attributeText(rng)+" = 1 || "+conditionText(rng, 0))+")")
+			stages = append(stages, "by("+pick(rng, fieldText(rng), fieldText(rng), joinText(rng), "."+pick(rng, keys...)+" + 1", "event."+pick(rng, keys...)+" * event:timeSinceStart", attributeText(rng)+" = 1 || "+conditionText(rng, 0))+")")
 		default:
 			stages = append(stages, scalarText(rng, 1)+pick(rng, " = ", " != ", " < ", " <= ", " > ", " >= ")+
 				pick(rng, "0", "1", "2", "1.5", "2ms", scalarText(rng, 1)))
@@ -112,6 +112,12 @@ func fieldText(rng *rand.Rand) string {
 		"resource.service.name", ".service.name", "resource.k8s.namespace.name", "parent.span:name", "parent.span:duration")
 }
 
+// joinText returns an expression that joins attributes and a string.
+func joinText(rng *rand.Rand) string {
+	a := attributeText(rng)
+	return pick(rng, a+` + "x"`, `"x" + `+a, a+` + "" + `+attributeText(rng))
+}
+
 func literalText(rng *rand.Rand) string {
 	return pick(rng, `"x"`, `"y"`, `"xy"`, `""`, "1", "0", "-1", "2", "0.5", "1.0", "-1.5", "true", "false", "1ms", "error", "server")
 }
@@ -132,7 +138,9 @@ func conditionText(rng *rand.Rand, depth int) string {
 		}
 	}
 	a := attributeText(rng)
-	switch rng.IntN(32) {
+	switch rng.IntN(33) {
+	case 32:
+		return joinText(rng) + pick(rng, " = ", " != ", " =~ ", " > ") + pick(rng, `"xy"`, `"x1"`, `"1x"`, `"x.+"`, `".*true"`)
 	case 31:
 		return pick(rng, "", "", "parent.") + "span:class" + equality() + pick(rng, `"call"`, `"nested"`, `"root"`, `"other"`)
 	case 29, 30:

@@ -185,6 +185,9 @@ func eval(e traceql.FieldExpr, s *span) traceql.Value {
 	}
 	b := e.(*traceql.Binary)
 	l, r := eval(b.L, s), eval(b.R, s)
+	if b.Joins() {
+		return eachPlace([]traceql.Value{l, r}, joinTexts)
+	}
 	switch b.Op {
 	case traceql.OpAnd:
 		return boolean(holds(l) && holds(r))
@@ -199,6 +202,17 @@ func eval(e traceql.FieldExpr, s *span) traceql.Value {
 		return boolean(!both && there == (b.Op == traceql.OpNotEqual))
 	}
 	return boolean(compare(b.Op, l, r))
+}
+
+func joinTexts(values []traceql.Value) traceql.Value {
+	var all string
+	for _, v := range values {
+		if !isNumber(v) && v.Type != traceql.String && v.Type != traceql.Bool {
+			return traceql.Value{}
+		}
+		all += v.Text()
+	}
+	return text(all)
 }
 
 func isNil(e traceql.FieldExpr) bool {

@@ -21,6 +21,7 @@ import (
 	"github.com/prometheus/common/model"
 
 	"github.com/clewtrace/clew/internal/setting"
+	"github.com/clewtrace/clew/query/traceql"
 )
 
 // Limits of one rule. Lengths are in characters.
@@ -64,7 +65,7 @@ type Rule struct {
 // ignore one of its fields, or could not evaluate its query.
 func (r *Rule) Version() uint32 {
 	switch {
-	case r.Alert != nil && NeedsOutcomes(r.Alert.Query):
+	case r.Alert != nil && NeedsVersion4(r.Alert.Query):
 		return 4
 	case r.Requests, r.Alert != nil && strings.Contains(r.Alert.Query, "span:class"):
 		return 3
@@ -76,8 +77,10 @@ func (r *Rule) Version() uint32 {
 
 var outcomeWords = regexp.MustCompile(`span:outcome|span:callOutcome|span:code|span:class[^&}]*stream`)
 
-// NeedsOutcomes reports whether a query may name a field or a class that came with block format 7.
-func NeedsOutcomes(query string) bool { return outcomeWords.MatchString(query) }
+// NeedsVersion4 reports whether a query may have something that came with block format 7: a field, a class, or + on strings.
+func NeedsVersion4(query string) bool {
+	return outcomeWords.MatchString(query) || traceql.JoinsTexts(query)
+}
 
 // Alert fires for each series of a query that stays above or below a threshold.
 type Alert struct {

@@ -229,6 +229,10 @@ func TestFindings(t *testing.T) {
 			rule := &stored.Rule{Name: "shop", Alert: &stored.Alert{Query: `{ span:outcome = "refused" } | rate()`, Op: ">", Threshold: new(1.0)}}
 			at.Must(stored.Change(t.Context(), l.Store, "a", func([]*stored.Rule) ([]*stored.Rule, error) { return []*stored.Rule{rule}, nil }))
 		}, [5]string{"(stored_rules)", "(stored_rules)", "stored_rules", "stored_rules", "stored_rules"}},
+		"stored query that joins texts": {func(l *lab) {
+			rule := &stored.Rule{Name: "shop", Alert: &stored.Alert{Query: `{ .a + "=" = "x=" } | rate()`, Op: ">", Threshold: new(1.0)}}
+			at.Must(stored.Change(t.Context(), l.Store, "a", func([]*stored.Rule) ([]*stored.Rule, error) { return []*stored.Rule{rule}, nil }))
+		}, [5]string{"(stored_rules)", "(stored_rules)", "stored_rules", "stored_rules", "stored_rules"}},
 		"retention of a code": {func(l *lab) {
 			l.setRules(retention.Rules{List: []retention.Rule{{Query: `{ span:code = 404 }`, Retention: day, Share: retention.All}}})
 		}, [5]string{"(retention_rules)", "(retention_rules)", "retention_rules", "retention_rules", "retention_rules"}},

@@ -179,7 +179,7 @@ func (r *Release) unknownFieldIn(query string) string {
 		return traceql.SpanEnvironment.String()
 	case !r.has(spanClasses) && traceql.Uses(q, traceql.SpanClass):
 		return traceql.SpanClass.String()
-	case !r.has(spanOutcomes) && stored.NeedsOutcomes(query):
+	case !r.has(spanOutcomes) && stored.NeedsVersion4(query):
 		return newInStoredRules[4]
 	}
 	return ""
