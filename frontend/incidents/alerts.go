@@ -16,6 +16,9 @@ import (
 const (
 	alertName     = receivers.IncidentAlert
 	incidentLabel = "incident"
+	// placeLabel is only stored, and has the name of a label that repeats the dependency: node or zone. After a rollback,
+	// the deletions of release 0.5.0 would miss the value of that label.
+	placeLabel = "place"
 	// validity is how long a resolved alert is offered, in case Alertmanager was down.
 	validity = notify.Validity
 	// maxEarlier limits the resolved alerts that one incident offers beside its latest one.
@@ -59,6 +62,8 @@ type storedAlert struct {
 	Outcome Outcome `json:"outcome,omitempty"`
 	// Next is the ID of the alert that has taken its place.
 	Next string `json:"next,omitempty"`
+	// Shared is set once it has fired for all services of a place. One that had ended before concerns no other team.
+	Shared bool `json:"shared,omitempty"`
 }
 
 // notify gives each incident the alert that it should have: an open incident that is not dismissed, at or above the
@@ -79,6 +84,9 @@ func (s *state) notify(now time.Time, l limits.Findings, reachesSomebody bool) {
 			r.endAlert(now, r.outcomeOfConditions())
 		case reachesSomebody && r.needsAlert(findings.Severity(l.MinSeverity)) && s.isNews(r):
 			r.openAlert(now)
+		}
+		if r.isFiring() && r.Finding.Place != nil {
+			r.AlertShared = true
 		}
 	}
 }
@@ -105,7 +113,7 @@ func (r *record) needsAlert(least findings.Severity) bool {
 
 // alert returns the latest alert of an incident.
 func (r *record) alert() storedAlert {
-	a := storedAlert{ID: r.alertID(), Labels: r.Labels, End: r.AlertEnd, Outcome: r.Outcome}
+	a := storedAlert{ID: r.alertID(), Labels: r.Labels, End: r.AlertEnd, Outcome: r.Outcome, Shared: r.AlertShared}
 	if r.Dismissed { // release 0.4.0 stores no outcome
 		a.Outcome = NoProblem
 	}
@@ -151,6 +159,7 @@ func (r *record) retireAlert() {
 		r.Earlier = r.Earlier[max(len(r.Earlier)-maxEarlier, 0):]
 	}
 	r.Labels = nil
+	r.AlertShared = false
 	r.Outcome = ""
 }
 
@@ -163,7 +172,7 @@ func (r *record) forgetAlerts(now time.Time) {
 }
 
 // nameLabels are the labels whose values come from spans.
-var nameLabels = []string{"service", "dependency", "namespace", "service_namespace", "environment", "service_sidecar", "dependency_sidecar", findings.Node, findings.Zone}
+var nameLabels = []string{"service", "dependency", "namespace", "service_namespace", "environment", "service_sidecar", "dependency_sidecar"}
 
 // labels returns those for a new alert of an incident.
 func (r *record) labels() map[string]string {
@@ -177,7 +186,7 @@ func (r *record) labels() map[string]string {
 		labels["service_namespace"] = shortName(*f.ServiceNamespace)
 	}
 	if f.Place != nil {
-		labels[f.Place.Kind] = shortName(f.Dependency)
+		labels[placeLabel] = f.Place.Kind
 	}
 	maps.DeleteFunc(labels, func(_, value string) bool { return value == "" })
 	for _, label := range nameLabels {

@@ -43,6 +43,10 @@ func (w *worker) withTenant(stored map[string]string) map[string]string {
 	labels := map[string]string{}
 	maps.Copy(labels, w.o.ExternalLabels)
 	for name, value := range stored {
+		if name == placeLabel {
+			name = value
+			value = stored["dependency"]
+		}
 		if value != erased {
 			labels[name] = value
 		}
@@ -57,7 +61,9 @@ func (w *worker) withTenant(stored map[string]string) map[string]string {
 func (w *worker) alertOf(s *state, r *record, stored storedAlert) Alert {
 	a := Alert{ID: stored.ID, Labels: w.withTenant(stored.Labels), StartsAt: time.UnixMilli(r.AlertSince), GeneratorURL: w.o.Link(w.id, r.ID)}
 	a.ServiceNamespace, a.DependencyNamespace = serviceNamespaces(r.Finding, stored.Labels)
-	a.Affected = r.affected()
+	if stored.Shared {
+		a.Affected = r.affected()
+	}
 	f := s.withSpells(r)
 	f.Describe(time.Now())
 	a.Annotations = map[string]string{"summary": f.Title, "description": cmp.Or(f.Summary, f.Title), "link": a.GeneratorURL, "severity": string(f.Severity)}

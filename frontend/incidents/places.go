@@ -115,7 +115,7 @@ func (k *Keeper) addPlaces(ctx context.Context, id tenant.ID, names map[string]b
 	since := time.UnixMilli(r.Finding.Since)
 	from := rollups.Of(since.Add(-traceReach))
 	to := rollups.Of(since.Add(traceReach))
-	request := &rollups.Request{From: from, To: to, Step: 1, Services: r.Finding.Services()}
+	request := &rollups.Request{From: from, To: to, Step: uint32(to - from), Services: r.Finding.Services()}
 	for _, key := range []string{semconv.K8sNode, semconv.CloudZone, semconv.K8sNamespace} {
 		request.Attributes = append(request.Attributes, storage.Field{Of: storage.OfResource, Key: key})
 	}

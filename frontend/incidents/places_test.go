@@ -25,6 +25,7 @@ import (
 	testspans "github.com/clewtrace/clew/storage/storagetest/spans"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/limits"
 	"github.com/clewtrace/clew/storage/tenant/redact"
 )
 
@@ -338,6 +339,25 @@ func TestEarlierAlertsJoinTheirNode(t *testing.T) {
 	})
 }
 
+// The alert of one service gives way to a critical one, in the round that blames its node.
+func TestReplacedAlertReachesNoOtherTeam(t *testing.T) {
+	inShop(t, 1, func(t *testing.T, s *shop) {
+		w := s.newWorker(tenant.Single, duty.NewState(s.o.Store, tenant.Single, dutyName))
+		r := &record{Incident: Incident{ID: "one", Finding: &findings.Finding{Service: "cart", Severity: findings.Major}}}
+		all := &state{Incidents: []*record{r}}
+		settings := limits.Findings{Notify: true, MinSeverity: string(findings.Major)}
+		all.notify(time.Now(), settings, true)
+		place := &findings.Place{Kind: findings.Node, Services: []findings.Sufferer{{Name: "cart"}, {Name: "ads"}}}
+		r.Finding = &findings.Finding{Service: "cart", Dependency: "node-1", Severity: findings.Critical, Place: place}
+		all.notify(time.Now(), settings, true)
+		replaced := w.alertOf(all, r, r.Earlier[0])
+		critical := w.alertOf(all, r, r.alert())
+		if replaced.Affected != nil || len(critical.Affected) != 2 {
+			t.Errorf("routes see the replaced alert as %v, and its successor as %v", replaced.Affected, critical.Affected)
+		}
+	})
+}
+
 func TestRestrictedUsersSeeOnlyTheirServicesOnANode(t *testing.T) {
 	inShop(t, testseed.New(t), func(t *testing.T, s *shop) {
 		s.runCluster(12, 36, "", failingNode)
@@ -378,8 +398,14 @@ func TestDeletionsReachTheNamesOfANode(t *testing.T) {
 			}
 			r := s.stored().Incidents[0]
 			text, _ := json.Marshal(r)
-			if strings.Contains(string(text), deleted) || deleted == "cart" && r.Labels["node"] != "node-1" {
+			node := s.worker.withTenant(r.Labels)["node"]
+			if strings.Contains(string(text), deleted) || deleted == "cart" && node != "node-1" {
 				t.Errorf("after the deletion of %s: %s", deleted, text)
+			}
+			for label, value := range r.Labels {
+				if value == "node-1" && label != "dependency" {
+					t.Errorf("the deletions of release 0.5.0 would miss the label %s", label)
+				}
 			}
 			if forms := r.affected(); len(forms) != len(clusterServices)-1 || forms[0].Labels["namespace"] == "" {
 				t.Errorf("after the deletion of %s, routes see %v", deleted, forms)

@@ -72,6 +72,8 @@ type record struct {
 	// Labels are those of its latest alert, without the external ones. AlertNumber grows with each of its alerts.
 	Labels      map[string]string `json:"labels,omitempty"`
 	AlertNumber int64             `json:"reopened,omitempty"`
+	// AlertShared is the storedAlert.Shared of that alert.
+	AlertShared bool `json:"alertShared,omitempty"`
 	// Earlier has the recently resolved alerts before the latest one.
 	Earlier []storedAlert `json:"earlier,omitempty"`
 	// PagedWith is the ID of another incident of the same fault, whose alert has stood for both.
