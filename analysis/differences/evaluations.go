@@ -180,7 +180,7 @@ type tree map[spanName]spanName
 func (t tree) upFrom(s spanName) (path []spanName) {
 	for {
 		parent, ok := t[s]
-		if !ok || slices.Contains(path, s) { // a sender can make a cycle
+		if !ok || len(path) > maxSpansOfService { // a sender can make a cycle
 			return path
 		}
 		path = append(path, s)

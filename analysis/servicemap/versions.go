@@ -89,7 +89,8 @@ type arrival struct {
 }
 
 // arrivalsOf returns the arrivals of one of the attributes of some series, oldest first. A value has been away if it has
-// missed manyCalls, by its share of the calls until then.
+// missed manyCalls, by its share of the calls until then. Its return is a rollback only if another value has arrived
+// after it, because the workers of a service may have a replica set of their own, and long pauses.
 func arrivalsOf(series []rollups.Series, attribute int) (arrivals []arrival) {
 	calls := map[rollups.Minute]map[string]float64{}
 	for i := range series {
@@ -102,7 +103,7 @@ func arrivalsOf(series []rollups.Series, attribute int) (arrivals []arrival) {
 		}
 	}
 	type history struct {
-		last rollups.Minute
+		arrived, last rollups.Minute
 		// first and all count the calls of all values, before its first point and up to its last.
 		own, first, all float64
 	}
@@ -116,9 +117,12 @@ func arrivalsOf(series []rollups.Series, attribute int) (arrivals []arrival) {
 		}
 		for _, value := range values {
 			h := seen[value]
-			isNew := h == nil || at > h.last+knownFor && (before-h.all)*h.own >= manyCalls*(h.all-h.first)
+			isNew := h == nil
+			if !isNew && len(arrivals) > 0 && arrivals[len(arrivals)-1].at > h.arrived {
+				isNew = at > h.last+knownFor && (before-h.all)*h.own >= manyCalls*(h.all-h.first)
+			}
 			if isNew {
-				h = &history{first: before}
+				h = &history{arrived: at, first: before}
 				seen[value] = h
 			}
 			if isNew && value != "" {

@@ -97,7 +97,7 @@ var routes = map[string]struct {
 		Errors: map[int]string{http.StatusNotFound: "A trace or a span is not stored, or there is no typical trace."},
 	}},
 	"GET /api/clew/deployments": {ofOneTenant((*api).deployments), apispec.Operation{
-		ID: "listDeployments", Summary: "When new values of `service.version` appeared", Returns: "deploymentsAnswer",
+		ID: "listDeployments", Summary: "When another version, image or replica set appeared", Returns: "deploymentsAnswer",
 		Params: inRange(docService, docTenant),
 	}},
 	"GET /api/clew/differences": {(*api).differences, apispec.Operation{

@@ -197,7 +197,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** When new values of `service.version` appeared */
+        /** When another version, image or replica set appeared */
         get: operations["listDeployments"];
         put?: never;
         post?: never;
