@@ -20,13 +20,16 @@ type unrest struct {
 	from, to int
 }
 
-// noteUnrest keeps the times of all episodes, because later stages drop those that are long over.
-func (fl *fleet) noteUnrest(episodes []*episode) {
+// withUnrest returns a copy of a fleet that also has the times of some episodes. Later stages drop those that are long over.
+func (fl *fleet) withUnrest(episodes []*episode) *fleet {
+	next := *fl
+	next.unrest = slices.Clip(fl.unrest)
 	for _, e := range episodes {
 		if !e.suspect {
-			fl.unrest = append(fl.unrest, unrest{nodeOf(e.service), e.start(), e.to})
+			next.unrest = append(next.unrest, unrest{nodeOf(e.service), e.start(), e.to})
 		}
 	}
+	return &next
 }
 
 // troubledSteps marks the steps of some episodes. It includes one step on each side,
@@ -68,8 +71,8 @@ func calmRange(baseline []int, troubled []bool) (from, to int) {
 }
 
 // calmTime returns the end of the calm time before a group, up to a length.
-func (g *group) calmTime(length time.Duration) (start, end time.Time) {
-	services := g.services()
+func (g *ranked) calmTime(length time.Duration) (start, end time.Time) {
+	services := g.allServices()
 	troubled := g.fleet.troubledSteps(func(u unrest) bool { return u.from < g.since() && slices.Contains(services, u.service) })
 	from, to := calmRange(g.lead().baselineSteps, troubled)
 	end = g.line.time(to)
@@ -77,12 +80,12 @@ func (g *group) calmTime(length time.Duration) (start, end time.Time) {
 }
 
 // beforehand returns the period whose spans show how the calls of a group normally are.
-func (g *group) beforehand() period {
+func (g *ranked) beforehand() period {
 	return periodOf(g.calmTime(max(comparedMinutes, time.Duration(g.line.step)) * time.Minute))
 }
 
 // reportedBaseline returns a calm time that is about as long as a group, so that both cost the same to read.
-func (g *group) reportedBaseline() *Interval {
+func (g *ranked) reportedBaseline() *Interval {
 	if len(g.lead().baselineSteps) == 0 {
 		return nil
 	}

@@ -110,18 +110,18 @@ func (s *span) failedCall() *span {
 
 // markPoolWaits blames a service for the waits for its own pool, unless the database keeps the connections busy or
 // hands out no new ones. What else is slower in its calls to that database becomes a symptom.
-func (fl *fleet) markPoolWaits(episodes []*episode) {
+func (fl *fleet) markPoolWaits(episodes []*linked) {
 	for _, e := range episodes {
 		if e.callStage != derived.PoolWait {
 			fl.markInnerPoolWait(e, episodes)
 			continue
 		}
-		alongside := slices.DeleteFunc(slices.Clone(episodes), func(o *episode) bool {
-			return o.dependency != e.dependency || o.callStage == derived.PoolWait || o.isCount() || !o.overlaps(e)
+		alongside := slices.DeleteFunc(slices.Clone(episodes), func(o *linked) bool {
+			return o.dependency != e.dependency || o.callStage == derived.PoolWait || o.isCount() || !o.overlaps(e.episode)
 		})
-		e.ownPool = fl.answersAsUsual(e) && !slices.ContainsFunc(alongside, func(o *episode) bool { return fl.explainsWait(o, e) })
+		e.ownPool = fl.answersAsUsual(e) && !slices.ContainsFunc(alongside, func(o *linked) bool { return fl.explainsWait(o, e) })
 		for _, o := range alongside {
-			if e.ownPool && o.service == e.service && o.what() == Slow && o.cause == nil && o.beginsWith(e) && e.root() != o {
+			if e.ownPool && o.service == e.service && o.what() == Slow && o.cause == nil && o.beginsWith(e.episode) && e.root() != o {
 				o.cause = e
 			}
 		}
@@ -129,13 +129,13 @@ func (fl *fleet) markPoolWaits(episodes []*episode) {
 }
 
 // markInnerPoolWait is markPoolWaits for an HTTP client, whose wait for its pool makes the calls themselves slow.
-func (fl *fleet) markInnerPoolWait(e *episode, all []*episode) {
-	waited := fl.innerPoolWait(e)
+func (fl *fleet) markInnerPoolWait(e *linked, all []*linked) {
+	waited := fl.innerPoolWait(e.episode)
 	if waited == 0 {
 		return
 	}
-	added := fl.addedTime(e.subject, e)
-	if fl.canDrain(e, &e.during, e.during.Seconds-added, added-waited) {
+	added := fl.addedTime(e.subject, e.episode)
+	if fl.canDrain(e.episode, &e.during, e.during.Seconds-added, added-waited) {
 		return
 	}
 	// Traces show only that the service waits for something that it calls.
@@ -143,7 +143,7 @@ func (fl *fleet) markInnerPoolWait(e *episode, all []*episode) {
 	e.cause = nil
 	e.wait = nil
 	for _, o := range all {
-		if v := o.verdict; o.cause == nil && !o.ownPool && v != nil && v.service == e.service && v.at.isCallStage && o.overlaps(e) {
+		if v := o.verdict; o.cause == nil && !o.ownPool && v != nil && v.service == e.service && v.at.isCallStage && o.overlaps(e.episode) {
 			o.cause = e
 		}
 	}
@@ -164,16 +164,16 @@ func (fl *fleet) innerPoolWait(e *episode) (waited float64) {
 		}
 	}
 	// A wait far beyond what these calls have lost is that of others.
-	if added := fl.addedTime(e.subject, e); waited <= minPoolShare*added || waited > (1+comparable)*added {
+	if added := fl.addedTime(e.subject, e); waited <= minPoolShare*added || waited > (1+minRelevantShare)*added {
 		return 0
 	}
 	return waited
 }
 
 // explainsWait reports whether an episode of a database matters more than the wait for a pool of connections to it.
-func (fl *fleet) explainsWait(o, pool *episode) bool {
-	added := fl.addedTime(o.subject, pool)
-	waited := fl.addedTime(pool.subject, pool)
+func (fl *fleet) explainsWait(o, pool *linked) bool {
+	added := fl.addedTime(o.subject, pool.episode)
+	waited := fl.addedTime(pool.subject, pool.episode)
 	if o.connects() {
 		return o.what() == Errors || o.isStriking() && (added >= minExplained*waited || o.ownHarm().delay() >= minDrainingDelay)
 	}
@@ -189,10 +189,10 @@ func (fl *fleet) addedTime(s *subject, e *episode) float64 {
 
 // answersAsUsual reports whether the database of a pool answers queries during an episode, and is at most a little
 // slower for those of the pool's service.
-func (fl *fleet) answersAsUsual(e *episode) bool {
+func (fl *fleet) answersAsUsual(e *linked) bool {
 	answers := false
 	for _, s := range fl.callsTo(e.dependency, derived.NoStage) {
-		if s.service == e.service && fl.holdsConnections(s, e) {
+		if s.service == e.service && fl.holdsConnections(s, e.episode) {
 			return false
 		}
 		inner := fl.sumOf(s.points, e.isWithin)
@@ -203,7 +203,7 @@ func (fl *fleet) answersAsUsual(e *episode) bool {
 
 // answersBetweenTimeouts reports whether more queries succeeded in the steps of a pool's episode than fit before its
 // first timeout and after its last. That tells a full pool from an outage before a whole step can.
-func (fl *fleet) answersBetweenTimeouts(queries *subject, pool *episode) bool {
+func (fl *fleet) answersBetweenTimeouts(queries *subject, pool *linked) bool {
 	timeouts := those(slices.Concat(pool.sampled, pool.origins), func(s *span) bool { return s.saysGivingUp && pool.isDuring(s) })
 	if len(timeouts) < minJudgedCalls {
 		return false
@@ -250,11 +250,11 @@ func (fl *fleet) canDrain(e *episode, during *tally.Calls, expected, added float
 // drainsPool reports whether a group is about slow calls whose service loses even more time in the wait for its pool.
 func (g *group) drainsPool() bool {
 	lead := g.lead()
-	if g.fleet.innerPoolWait(lead) > 0 {
+	if g.fleet.innerPoolWait(lead.episode) > 0 {
 		return true
 	}
 	return lead.what() == Slow && !lead.connects() && slices.ContainsFunc(g.fleet.callsTo(lead.dependency, derived.PoolWait), func(pool *subject) bool {
-		return pool.service == lead.service && g.fleet.addedTime(pool, lead) > max(g.fleet.addedTime(lead.subject, lead), 0)
+		return pool.service == lead.service && g.fleet.addedTime(pool, lead.episode) > max(g.fleet.addedTime(lead.subject, lead.episode), 0)
 	})
 }
 

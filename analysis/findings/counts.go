@@ -299,9 +299,10 @@ func (fl *fleet) mixChanged(sv *service, repeated *subject, shift rateShift) boo
 	return slices.ContainsFunc(slices.Concat(sv.operations, sv.probes, sv.waits), func(s *subject) bool {
 		before, now, idle := rates(fl.line.countsOf(s).calls)
 		if s.entry || s.apart != "" {
-			return now-3*math.Sqrt(now) > before*max(0.6*rise, 1)
+			return now-levelSigmas*math.Sqrt(now) > before*max(minMixShare*rise, 1)
 		}
-		return s != repeated && s.kind == kindInternal && idle > len(shift.baselineSteps)*3/4 && now > 4*before+1
+		isJob := s.kind == kindInternal && float64(idle) > minRegularShare*float64(len(shift.baselineSteps))
+		return s != repeated && isJob && now > jobRunFactor*before+1
 	})
 }
 

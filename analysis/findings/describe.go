@@ -19,7 +19,7 @@ import (
 const maxOperations = 20
 
 // finding builds the finding of a group without its statistics.
-func (g *group) finding() *Finding {
+func (g *ranked) finding() *Finding {
 	lead := g.lead()
 	f := &Finding{Kind: lead.reported(), Severity: g.severity, Service: lead.service.Name, ServiceNamespace: lead.service.Qualifier(), Dependency: lead.blamed().Name,
 		Since: g.line.time(g.since()).UnixMilli(), Origin: g.origin(), StatusCode: lead.statusCode(), Harm: g.reportedHarm(), Causes: []Cause{}, Suffering: []string{}, group: g}
@@ -54,7 +54,7 @@ func (g *group) finding() *Finding {
 	if lead.everything {
 		f.Incident = hashOf()
 	}
-	suffering := slices.DeleteFunc(g.episodes(), func(e *episode) bool { return !g.suffers(e) })
+	suffering := slices.DeleteFunc(g.episodes(), func(e *linked) bool { return !g.suffers(e) })
 	for _, e := range append(suffering, g.sharedCallers...) {
 		if e.service != blamed && nodeOf(e.service) != lead.node() && !slices.Contains(f.Suffering, e.service.Name) {
 			f.Suffering = append(f.Suffering, e.service.Name)
@@ -67,12 +67,12 @@ func (g *group) finding() *Finding {
 	for _, e := range own {
 		senders = cmp.Or(e.withProxies, senders)
 		all = append(all, e.calls())
-		affected = append(affected, e.calls()+" && "+g.fleet.badCalls(e))
+		affected = append(affected, e.calls()+" && "+g.fleet.badCalls(e.episode))
 	}
 	f.Query = spansOf(senders, all...)
 	f.Selection = spansOf(senders, affected...)
 	if lead.role == whole || lead.what() == Calls {
-		f.Query = g.fleet.countedSpans(lead)
+		f.Query = g.fleet.countedSpans(lead.episode)
 	}
 	if lead.isCount() {
 		f.Selection = f.Query
@@ -96,7 +96,7 @@ func incidentOf(blamed rollups.Node, caller traffic.Service) string {
 
 // suffers reports whether an episode is about calls that fail or are slow in the time of a group. Other callers of
 // a slow database do not suffer if their latency merely drifts.
-func (g *group) suffers(e *episode) bool {
+func (g *group) suffers(e *linked) bool {
 	from, to := g.stepsOf(e)
 	if e.isCount() || e.stray || from == to {
 		return false
@@ -105,7 +105,7 @@ func (g *group) suffers(e *episode) bool {
 }
 
 // operationsByService returns the operations of the episodes that are about a service's own calls.
-func operationsByService(episodes []*episode) map[string][]string {
+func operationsByService(episodes []*linked) map[string][]string {
 	operations := map[string][]string{}
 	for _, e := range episodes {
 		if e.dependency.Name == "" && e.operation != "" {
@@ -177,7 +177,7 @@ func isUnnamed(n rollups.Node) bool {
 }
 
 // own returns the members that belong to the lead's service, one per operation.
-func (g *group) own() (own []*episode) {
+func (g *group) own() (own []*linked) {
 	if g.lead().unnamed != nil { // it has the failures of all operations
 		return g.members[:1:1]
 	}
@@ -197,7 +197,7 @@ func (g *group) own() (own []*episode) {
 		if e.ownVersion != g.lead().ownVersion { // calls to a dependency are no operation
 			continue
 		}
-		same := func(o *episode) bool { return o.operation == e.operation && o.kind == e.kind }
+		same := func(o *linked) bool { return o.operation == e.operation && o.kind == e.kind }
 		if e.service == g.lead().service && (e.role != whole || len(g.members) == 1) && !slices.ContainsFunc(own, same) && len(own) < maxOperations {
 			own = append(own, e)
 		}

@@ -431,7 +431,7 @@ func withFailedRuns(s *subject, steps []tally.Calls, found []*episode) []*episod
 func failedRuns(s *subject, steps []tally.Calls, runs []int, first int, good []int) *episode {
 	e := &episode{subject: s, from: runs[first], to: runs[len(runs)-1] + 1, test: tally.Failed}
 	e.during = tally.Sum(steps[e.from:e.to])
-	if e.during.StoredErrors < minFailedRuns || len(good) < minBaselineSteps || 4*len(good) < 3*first {
+	if e.during.StoredErrors < minFailedRuns || len(good) < minBaselineSteps || float64(len(good)) < minRegularShare*float64(first) {
 		return nil
 	}
 	e.period = periodOfRuns(steps, runs[max(len(runs)-maxBaselineSteps, 0):])
@@ -461,7 +461,7 @@ func periodOfRuns(steps []tally.Calls, runs []int) int {
 	// A restart shifts a timer, so the extremes do not count.
 	skipped := len(runs) / 10
 	shortest, longest := intervals[skipped], intervals[len(intervals)-1-skipped]
-	if longest-shortest > 1+shortest/10 || calls[len(calls)-1-skipped]-calls[skipped] > 1 {
+	if longest-shortest > 1+shortest/periodParts || calls[len(calls)-1-skipped]-calls[skipped] > 1 {
 		return 0
 	}
 	return intervals[len(intervals)/2]

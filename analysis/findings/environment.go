@@ -84,7 +84,7 @@ func (l *timeline) byEnvironment(series []rollups.Series, wanted func(*rollups.K
 type Stranger struct{ Caller, Service, Environment string }
 
 // noteStrangers adds to Answer.Strangers from the sampled calls of some episodes.
-func (f *finder) noteStrangers(episodes []*episode) {
+func (f *finder) noteStrangers(episodes []*traced) {
 	others := f.request.Environment.Others
 	for _, e := range episodes {
 		if others == nil || e.verdict == nil {
@@ -126,11 +126,23 @@ func (fl *fleet) withoutRetired(episodes []*episode) []*episode {
 	return slices.DeleteFunc(episodes, func(e *episode) bool { return e.everything && e.ongoing && fl.line.step > 1 })
 }
 
-// withEndings joins the groups that are parts of one end of the environment.
-func (f *finder) withEndings(ctx context.Context, fl *fleet, groups []*group) []*group {
-	hasEnded := false
+// endsAmong returns the ends of a fleet, each in its linked form if it has one among some episodes.
+func (fl *fleet) endsAmong(episodes []*linked) (ends []*linked) {
 	for _, end := range fl.ends {
-		parts, rest := partition(groups, func(g *group) bool { return g.isPartOf(end) })
+		if at := slices.IndexFunc(episodes, func(e *linked) bool { return e.everything && e.from == end.from }); at >= 0 {
+			ends = append(ends, episodes[at])
+		} else {
+			ends = append(ends, unlinked(untraced(end)))
+		}
+	}
+	return ends
+}
+
+// withEndings joins the groups that are parts of one end of the environment.
+func (f *finder) withEndings(ctx context.Context, fl *fleet, ends []*linked, groups []*group) []*group {
+	hasEnded := false
+	for _, end := range ends {
+		parts, rest := partition(groups, func(g *group) bool { return g.isPartOf(end.episode) })
 		if len(parts) > 0 && end.to-end.from >= fl.line.stepsIn(minAllSilent) {
 			groups = append(rest, f.ended(ctx, fl, end, parts))
 			hasEnded = hasEnded || end.ongoing
@@ -190,11 +202,11 @@ func (g *group) isPartOf(end *episode) bool {
 }
 
 // ended returns the one group for the parts of an end.
-func (f *finder) ended(ctx context.Context, fl *fleet, end *episode, parts []*group) *group {
+func (f *finder) ended(ctx context.Context, fl *fleet, end *linked, parts []*group) *group {
 	isTemporary := f.isTemporary(ctx)
 	isAlone := (isTemporary || end.everything) && f.othersGoOn(ctx, fl, end.from, end.to)
 	if isAlone && isTemporary || end.everything && len(parts) > 1 {
-		all := &group{fleet: fl, line: fl.line, members: []*episode{end}, from: end.from, to: end.to, ongoing: end.ongoing, severity: Minor}
+		all := &group{fleet: fl, line: fl.line, members: []*linked{end}, from: end.from, to: end.to, ongoing: end.ongoing}
 		all.weigh()
 		parts = append([]*group{all}, parts...)
 	}
@@ -273,7 +285,7 @@ func joined(groups []*group) *group {
 		return g
 	}
 	for _, o := range groups[1:] {
-		g.symptoms = append(g.symptoms, slices.DeleteFunc(o.episodes(), func(e *episode) bool { return e == g.lead() })...)
+		g.symptoms = append(g.symptoms, slices.DeleteFunc(o.episodes(), func(e *linked) bool { return e == g.lead() })...)
 		g.from = min(g.from, o.since())
 	}
 	g.weigh()
@@ -324,7 +336,7 @@ func (f *finder) othersGoOn(ctx context.Context, fl *fleet, from, to int) bool {
 // stoppedToo returns the other services that are silent in a group.
 func (g *group) stoppedToo() (names []string) {
 	for _, e := range g.symptoms {
-		if name := e.service.String(); g.fleet.isMute(e) && e.node() != g.lead().node() && !slices.Contains(names, name) {
+		if name := e.service.String(); g.fleet.isMute(e.episode) && e.node() != g.lead().node() && !slices.Contains(names, name) {
 			names = append(names, name)
 		}
 	}

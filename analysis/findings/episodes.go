@@ -8,11 +8,9 @@ import (
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
-// episode is a period in which a subject differs from its baseline. Its fields are in the order of the stages that
-// first set them.
+// episode is a period in which a subject differs from its baseline. Stage detect returns it. A later stage that corrects
+// a field does so in its own copy.
 type episode struct {
-	// Set by detect. Sift may narrow the baseline, and trace and link the steps.
-
 	*subject
 	from, to int // the steps [from, to)
 	ongoing  bool
@@ -36,18 +34,23 @@ type episode struct {
 	suspect    bool    // trace clears it if it confirms the change
 	stray      bool
 	fires      bool // it shows a condition, so no stage may drop it
+	aside      bool // it is outside the time in question, and is only there to explain others
+	ordinary   bool // probes, waits, cold starts or spans that only report a failure account for it
+	cuts       cuts // of a piece
+}
 
-	// Set by look, which chooses the episodes of a window.
+// copiesOf returns episodes that a stage may change. They share their slices, which no stage writes to.
+func copiesOf(episodes []*episode) []*episode {
+	copies := make([]*episode, len(episodes))
+	for i, e := range episodes {
+		copies[i] = new(*e)
+	}
+	return copies
+}
 
-	aside bool // it is outside the time in question, and is only there to explain others
-
-	// Set by sift, and overruled by trace.
-
-	ordinary bool // probes, waits, cold starts or spans that only report a failure account for it
-
-	// Set by trace. Link also passes a verdict and its origins on to their anchor.
-
-	cuts    cuts     // of a piece
+// traced is an episode with what its traces show. Stage trace returns it.
+type traced struct {
+	*episode
 	verdict *verdict // nil unless traces have shown where it arises
 	sampled []*span  // its bad calls in those traces
 	origins []*span  // sampled spans in which its trouble arises
@@ -58,13 +61,37 @@ type episode struct {
 	calling          bool    // they do nothing but call another service
 	sameSpeed        bool    // nothing in them is slower, so that they must consist of more or other spans
 	nested           bool    // a call has two client spans, one inside the other
+}
 
-	// Set by link.
+// untraced returns an episode of which traces show nothing.
+func untraced(e *episode) *traced { return &traced{episode: e} }
 
-	cause      *episode     // the episode that this one is a symptom of, or nil
+func allUntraced(episodes []*episode) (all []*traced) {
+	for _, e := range episodes {
+		all = append(all, untraced(e))
+	}
+	return all
+}
+
+// linked is a traced episode with its cause and its blame. Stage link returns it.
+type linked struct {
+	*traced
+	cause      *linked      // the episode that this one is a symptom of, or nil
 	callee     rollups.Node // the service that the calls wait for, or fail on the way to
 	ownPool    bool         // the calls wait for their service's pool, and its database is not to blame
 	ownVersion string       // the only version of their service in which the calls to the dependency fail
+}
+
+// unlinked returns a copy of an episode without a cause. It needs the copy, because an anchor takes over the verdicts and
+// the origins of its symptoms.
+func unlinked(e *traced) *linked {
+	own := *e
+	own.episode = new(*e.episode)
+	own.origins = slices.Clip(e.origins)
+	if e.verdict != nil {
+		own.verdict = new(*e.verdict)
+	}
+	return &linked{traced: &own}
 }
 
 // isCount reports whether an episode is about the number of calls.
@@ -103,11 +130,11 @@ func (e *episode) start() int {
 func (e *episode) includes(step int) bool { return step >= e.from && step < e.to }
 
 // isEntry reports whether the calls of an episode are requests to its service.
-func (e *episode) isEntry() bool { return e.entry || e.outer && e.dependency.Name == "" }
+func (e *traced) isEntry() bool { return e.entry || e.outer && e.dependency.Name == "" }
 
 // blamed returns the dependency or the callee that an episode blames. It has no name if the episode blames its own
 // service.
-func (e *episode) blamed() rollups.Node {
+func (e *linked) blamed() rollups.Node {
 	if e.isCount() || e.blamesCaller() {
 		return rollups.Node{}
 	}
@@ -115,15 +142,15 @@ func (e *episode) blamed() rollups.Node {
 }
 
 // node returns the node of the service graph that an episode blames.
-func (e *episode) node() rollups.Node { return cmp.Or(e.blamed(), nodeOf(e.service)) }
+func (e *linked) node() rollups.Node { return cmp.Or(e.blamed(), nodeOf(e.service)) }
 
 // isInPlaceOf reports whether two episodes blame the same thing. An address such as localhost is another thing
 // for each caller.
-func (e *episode) isInPlaceOf(o *episode) bool {
+func (e *linked) isInPlaceOf(o *linked) bool {
 	return e.node() == o.node() && (e.service == o.service || !isLocal(e.node()))
 }
 
-func (e *episode) root() *episode {
+func (e *linked) root() *linked {
 	for e.cause != nil {
 		e = e.cause
 	}
@@ -221,45 +248,45 @@ func (e *episode) reach() int {
 
 // areTwoFaults reports whether two episodes in one place and time have nothing to do with each other. They must touch
 // different requests, and differ in their kind or their start.
-func (fl *fleet) areTwoFaults(a, b *episode) bool {
-	isSudden := func(e *episode) bool { return !e.isCount() && e.as != Creep }
-	isOwnWork := func(e *episode) bool { return e.dependency.Name == "" && e.callee.Name == "" }
+func (fl *fleet) areTwoFaults(a, b *linked) bool {
+	isSudden := func(e *linked) bool { return !e.isCount() && e.as != Creep }
+	isOwnWork := func(e *linked) bool { return e.dependency.Name == "" && e.callee.Name == "" }
 	switch {
-	case !isSudden(a) || !isSudden(b) || a.service == b.service && a.operation == b.operation || a.sharesTracesWith(b):
+	case !isSudden(a) || !isSudden(b) || a.service == b.service && a.operation == b.operation || a.sharesTracesWith(b.traced):
 		return false
 	case a.wording != "" && a.wording == b.wording, a.release != "" && a.release == b.release: // one fault has spread
 		return false
 	case !isOwnWork(a) || !isOwnWork(b): // the callers of a dependency may feel one fault at different times
-		return a.service != b.service && a.wording != "" && b.wording != "" && !a.isUnanswered() && !b.isUnanswered() && fl.beganApart(a, b)
-	case a.differsInKind(b) && fl.onsetOf(a).isAbrupt && fl.onsetOf(b).isAbrupt:
+		return a.service != b.service && a.wording != "" && b.wording != "" && !a.isUnanswered() && !b.isUnanswered() && fl.beganApart(a.traced, b.traced)
+	case a.differsInKind(b.traced) && fl.onsetOf(a.episode).isAbrupt && fl.onsetOf(b.episode).isAbrupt:
 		return true
 	}
-	return fl.beganApart(a, b)
+	return fl.beganApart(a.traced, b.traced)
 }
 
 // differsInKind reports whether traces show that the calls of one episode only fail, and those of the other are only slow.
-func (e *episode) differsInKind(o *episode) bool {
-	isPlain := func(e *episode) bool { return e.verdict != nil && !e.verdict.timesOut() }
+func (e *traced) differsInKind(o *traced) bool {
+	isPlain := func(e *traced) bool { return e.verdict != nil && !e.verdict.timesOut() }
 	return e.what() != o.what() && isPlain(e) && isPlain(o)
 }
 
 // isBesideRepeats reports whether e is another fault than an episode of more calls for each request. A count has neither
 // routes nor traces, so e is compared with the operations that those calls have made slow.
-func (fl *fleet) isBesideRepeats(e, repeats *episode, all []*episode) bool {
+func (fl *fleet) isBesideRepeats(e, repeats *linked, all []*linked) bool {
 	if repeats.what() != Calls || e.verdict == nil {
 		return false
 	}
-	slowed := slices.DeleteFunc(slices.Clone(all), func(o *episode) bool {
-		return !o.sameSpeed || o.service != repeats.service || !o.beginsWith(repeats)
+	slowed := slices.DeleteFunc(slices.Clone(all), func(o *linked) bool {
+		return !o.sameSpeed || o.service != repeats.service || !o.beginsWith(repeats.episode)
 	})
-	isRelated := func(o *episode) bool { return o.overlaps(e) && !fl.areTwoFaults(e, o) }
+	isRelated := func(o *linked) bool { return o.overlaps(e.episode) && !fl.areTwoFaults(e, o) }
 	return len(slowed) > 0 && !slices.ContainsFunc(slowed, isRelated)
 }
 
 // beganApart reports whether the subject of one episode was clearly healthy while that of the other was not.
-func (fl *fleet) beganApart(a, b *episode) bool {
-	earlier := fl.onsetOf(a)
-	later := fl.onsetOf(b)
+func (fl *fleet) beganApart(a, b *traced) bool {
+	earlier := fl.onsetOf(a.episode)
+	later := fl.onsetOf(b.episode)
 	if earlier.at > later.at {
 		earlier, later = later, earlier
 	}
@@ -272,7 +299,7 @@ func (fl *fleet) beganApart(a, b *episode) bool {
 }
 
 // sharesTracesWith reports whether most sampled calls of one episode are above or below those of the other.
-func (e *episode) sharesTracesWith(o *episode) bool {
+func (e *traced) sharesTracesWith(o *traced) bool {
 	shared := tally.Count(e.sampled, func(s *span) bool {
 		return slices.ContainsFunc(o.sampled, func(other *span) bool { return s.isBelow(other) || other.isBelow(s) })
 	})
@@ -317,10 +344,10 @@ func (fl *fleet) onsetOf(e *episode) onset {
 }
 
 // escalates reports whether an episode began after another subject's was noticed, and does far more harm.
-func (e *episode) escalates(mild *episode) bool {
+func (e *linked) escalates(mild *linked) bool {
 	if e.isCount() || mild.isCount() || e.as == Creep || e.from <= mild.noticed || e.from-mild.from < minMildSteps {
 		return false
 	}
-	perStep := func(e *episode) float64 { return e.ownHarm().score() / float64(e.to-e.from) }
+	perStep := func(e *linked) float64 { return e.ownHarm().score() / float64(e.to-e.from) }
 	return perStep(e) > sharplySlower*perStep(mild)
 }

@@ -96,14 +96,14 @@ func (f *finder) addCauses(ctx context.Context, found *Finding) {
 func (f *finder) explain(ctx context.Context, found *Finding) error {
 	g := found.group
 	lead := g.lead()
-	during := periodOf(g.fleet.readableOf(lead))
+	during := periodOf(g.fleet.readableOf(lead.episode))
 	if lead.isCount() {
 		if err := f.findStatement(ctx, found, during); err != nil {
 			return err
 		}
 		return f.countExamples(ctx, found, during)
 	}
-	bad := g.fleet.badCalls(lead)
+	bad := g.fleet.badCalls(lead.episode)
 	d, err := f.causeQuery(g, during).Compare(ctx)
 	if err != nil {
 		return err
@@ -194,11 +194,11 @@ func (fl *fleet) callsByRules(s *subject) string {
 }
 
 // causeQuery describes the calls of a group's lead, of which those in a period are read.
-func (f *finder) causeQuery(g *group, during period) *differences.Query {
+func (f *finder) causeQuery(g *ranked, during period) *differences.Query {
 	lead := g.lead()
 	q := &differences.Query{
 		Source: f.source, Tenant: f.tenant, OnRead: f.addCompleteness,
-		Calls: lead.senders() + " && " + lead.calls(), Bad: g.fleet.badCalls(lead),
+		Calls: lead.senders() + " && " + lead.calls(), Bad: g.fleet.badCalls(lead.episode),
 		Since: g.line.time(g.since()), During: storage.TimeRange{Start: during.from, End: during.to},
 		Usual: lead.usual.Share(lead.test), Weighted: lead.during.Estimated() || lead.usual.Estimated(),
 		Service: lead.service.Name, Customers: f.request.Paging.Customers, IsGradual: lead.as == Creep,
@@ -255,13 +255,13 @@ func shortened(text string) string {
 // conditions calls and failure, which may be empty, so that it shows what the finding says.
 func (f *finder) examples(ctx context.Context, found *Finding, calls, failure string, during period) (err error) {
 	lead := found.group.lead()
-	affected := calls + " && " + found.group.fleet.badCalls(lead)
+	affected := calls + " && " + found.group.fleet.badCalls(lead.episode)
 	var choices []string
 	switch v := lead.verdict; {
 	case failure != "":
 		choices = []string{affected + " && " + failure}
-	case v != nil && calls == lead.calls() && v.spanOf(lead) != nil:
-		found.Example = v.spanOf(lead).example()
+	case v != nil && calls == lead.calls() && v.spanOf(lead.episode) != nil:
+		found.Example = v.spanOf(lead.episode).example()
 	case lead.what() == Slow: // prefer a call that is clearly slow
 		choices = []string{affected + " && duration > " + durationText(lead.during.Quantile(1-lead.during.Share(lead.test)/2)*0.9), affected}
 	default:

@@ -165,7 +165,7 @@ func headline(f *Finding, n naming) Clause {
 		return clause("waits", n.caller, who, roughDuration(f.Wait.Now-f.Wait.Before))
 	case f.Origin == Wait:
 		return clause("waits", n.caller, who)
-	case f.Before == 0 || f.Now < 1.15*f.Before:
+	case f.Before == 0 || f.Now < minQuotedFactor*f.Before:
 		return append(clause("slowerAtTimes", who, n.caller), where...)
 	}
 	var percentile string
@@ -179,7 +179,7 @@ func headline(f *Finding, n naming) Clause {
 }
 
 // failuresOfAllVersions returns the failed share of a service's calls to a dependency.
-func failuresOfAllVersions(e *episode, share float64) Fact {
+func failuresOfAllVersions(e *linked, share float64) Fact {
 	if e.connects() {
 		return fact("allConnectionsFail", percent(share), e.service.String(), dependencyLabel(e.dependency))
 	}
@@ -187,7 +187,7 @@ func failuresOfAllVersions(e *episode, share float64) Fact {
 }
 
 // statusFact says what happens to the calls of an episode of the kind Status.
-func (e *episode) statusFact() Fact {
+func (e *linked) statusFact() Fact {
 	switch code := e.statusCode(); {
 	case e.code != 0:
 		return fact("getStatus", code)
@@ -280,7 +280,7 @@ func causeFacts(f *Finding) (facts []Fact) {
 		add("temporary")
 	case g.ending == endsAlone:
 		add("othersSend")
-	case lead.what() == Silent && lead.role == whole && !lead.probesFail && g.fleet.isProbed(lead):
+	case lead.what() == Silent && lead.role == whole && !lead.probesFail && g.fleet.isProbed(lead.episode):
 		add("probesAnswered")
 	case lead.wrapper && lead.withProxies != "":
 		add("inProxy", service)
@@ -302,7 +302,7 @@ func causeFacts(f *Finding) (facts []Fact) {
 	if reason := g.proxyReason(); reason != "" {
 		add("responseFlags", reason)
 	}
-	if slices.ContainsFunc(g.episodes(), func(e *episode) bool { return e.probesFail && e.node() == lead.node() }) {
+	if slices.ContainsFunc(g.episodes(), func(e *linked) bool { return e.probesFail && e.node() == lead.node() }) {
 		add("probesFail", dependencyLabel(lead.node()))
 	}
 	if names := g.hidingOperations(); len(names) > 0 {
@@ -317,7 +317,7 @@ func causeFacts(f *Finding) (facts []Fact) {
 	if steps := lead.from - g.since(); lead.everything && steps > 1 {
 		add("stoppedInTurn", roughDuration(float64(steps)*g.line.seconds()))
 	}
-	if at := slices.IndexFunc(g.symptoms, (*episode).isFailingJob); at >= 0 && !lead.isFailingJob() {
+	if at := slices.IndexFunc(g.symptoms, (*linked).isFailingJob); at >= 0 && !lead.isFailingJob() {
 		add("jobFails", g.fleet.nameOf(g.symptoms[at]).who)
 	}
 	if f.Statement != "" && !slices.ContainsFunc(f.Causes, namesStatement) {
@@ -335,7 +335,7 @@ func statementFact(f *Finding) Fact {
 	if f.Kind != Calls {
 		adjective = adjectiveOf(f.Kind)
 	}
-	if f.statementShare >= 0.9 {
+	if f.statementShare >= nearlyAll {
 		return fact("statement", adjective)
 	}
 	return fact("statementShare", percent(f.statementShare), adjective)

@@ -514,7 +514,7 @@ func (j *judge) hasLostOtherCallers(callee traffic.Service, earlier []*span) boo
 
 // thrownSubject returns the calls among which are the exceptions of e's verdict, or nil. Rollups count those as
 // successes, so the errors are those that only the callers have.
-func (fl *fleet) thrownSubject(e *episode) *subject {
+func (fl *fleet) thrownSubject(e *traced) *subject {
 	at := e.verdict.thrown
 	operation := fl.operation(at.identity)
 	if operation == nil {
@@ -533,7 +533,7 @@ func (fl *fleet) thrownSubject(e *episode) *subject {
 		}
 	}
 	own := fl.line.tallies(nil, points)
-	atCallers := fl.line.tallies(nil, fl.callsAnsweredBy(at.service, e))
+	atCallers := fl.line.tallies(nil, fl.callsAnsweredBy(at.service, e.episode))
 	s.points = fl.withoutErrors(points, 0)
 	for i := range s.points {
 		p := &s.points[i]

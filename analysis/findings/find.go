@@ -117,7 +117,7 @@ type finder struct {
 	request  Request
 	from, to rollups.Minute // of the request
 	now      time.Time      // Request.Now, or else when Find was called
-	looked   map[window][]*group
+	looked   map[window][]*ranked
 	// judged has the conditions of the newest minutes, and earlier those around the starts of older episodes.
 	judged  *Judgement
 	earlier []*Judgement
@@ -131,7 +131,7 @@ type finder struct {
 // failures are reported in Answer.Lacks.
 func Find(ctx context.Context, source spans.Counter, id tenant.ID, r Request) (*Answer, error) {
 	all := minutesOf(Period{r.Start, r.End})
-	f := &finder{source: source, tenant: id, Answer: &Answer{Findings: []*Finding{}}, request: r, from: all.from, to: all.to, looked: map[window][]*group{}}
+	f := &finder{source: source, tenant: id, Answer: &Answer{Findings: []*Finding{}}, request: r, from: all.from, to: all.to, looked: map[window][]*ranked{}}
 	f.now = cmp.Or(r.Now, time.Now())
 	if r.Judged == nil {
 		r.Judged = Judge(ctx, source, id, r)

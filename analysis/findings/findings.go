@@ -172,7 +172,7 @@ type Finding struct {
 	// EndsEnvironment is set if all services of the environment are silent.
 	EndsEnvironment bool `json:"-"`
 
-	group *group
+	group *ranked
 	// statementShare is the share of the added bad calls that run Statement.
 	statementShare float64
 	// statementsAlike is set if there is no Statement because all are affected.
@@ -222,7 +222,7 @@ func (f *Finding) Copy() *Finding {
 func (f *Finding) Services() []string {
 	names := slices.Concat([]string{f.Service}, f.Suffering, f.named)
 	if f.group != nil {
-		for _, n := range f.group.services() {
+		for _, n := range f.group.allServices() {
 			names = append(names, n.Name)
 		}
 	}

@@ -12,30 +12,26 @@ import (
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
-// group holds the episodes of one finding.
+// group holds the episodes of one finding, and their harm. Stage fold returns it.
 type group struct {
 	fleet    *fleet
 	line     *timeline
-	members  []*episode // strongest evidence first
+	members  []*linked // strongest evidence first
 	from, to int
 	ongoing  bool
 	// symptoms are the episodes that the members cause, strongest evidence first.
-	symptoms []*episode
+	symptoms []*linked
 	// sharedCallers are episodes of other groups that this one has a part in. mixed has the trouble that others cause in
 	// its time.
-	sharedCallers []*episode
+	sharedCallers []*linked
 	mixed         map[effect]bool
 
 	// harm is the sum of the other two.
 	harm, ofUsers, inBackground Harm
 
-	traced  bool // traces have shown the harm
-	noticed bool // somebody would notice it, even if it is Minor
-	// conditions are those that it explains, and excuse says why none of them wakes anybody.
-	conditions []*conditions.Condition
-	excuse     conditions.Excuse
-	severity   Severity
-	standing
+	traced  bool              // traces have shown the harm
+	noticed bool              // somebody would notice it, even if it is Minor
+	excuse  conditions.Excuse // why none of its conditions may wake anybody
 
 	site *blamedSite // nil unless it blames a node or a zone
 
@@ -43,7 +39,7 @@ type group struct {
 	environment string // set if it has ended
 }
 
-func (g *group) lead() *episode { return g.members[0] }
+func (g *group) lead() *linked { return g.members[0] }
 
 // timeout returns a span that gave up waiting for a slow group, or nil.
 func (g *group) timeout() *span {
@@ -59,7 +55,7 @@ func (g *group) timeout() *span {
 func (g *group) since() int { return min(g.from, g.lead().start()) }
 
 // isOfSame reports whether two episodes would be members of one group if they happened at the same time.
-func (e *episode) isOfSame(o *episode) bool {
+func (e *linked) isOfSame(o *linked) bool {
 	switch {
 	case e.what() != o.what() || e.reply != o.reply || e.isSurge() != o.isSurge() || e.stray != o.stray:
 		return false
@@ -72,15 +68,15 @@ func (e *episode) isOfSame(o *episode) bool {
 }
 
 // includes reports whether a group has an episode of the same kind and service as e.
-func (g *group) includes(e *episode) bool {
-	return slices.ContainsFunc(slices.Concat(g.members, g.symptoms), func(o *episode) bool {
+func (g *group) includes(e *linked) bool {
+	return slices.ContainsFunc(slices.Concat(g.members, g.symptoms), func(o *linked) bool {
 		return o.what() == e.what() && (o.service == e.service || o.everything)
 	})
 }
 
-func (g *group) concerns(service string) bool {
+func (g *ranked) concerns(service string) bool {
 	service = g.fleet.ownerOf(service)
-	of := func(e *episode) bool { return e.service.Name == service || e.blamed().Name == service }
+	of := func(e *linked) bool { return e.service.Name == service || e.blamed().Name == service }
 	isEntry := slices.ContainsFunc(g.conditions, func(c *conditions.Condition) bool { return c.Service == service })
 	if g.site != nil && slices.ContainsFunc(g.site.services, func(s traffic.Service) bool { return s.Name == service }) {
 		return true
@@ -103,29 +99,37 @@ func (g *group) dependsOn(name string) bool {
 			return callee.Name == name || callee.Kind == rollups.Service && reaches(g.fleet.services[g.fleet.serviceOf(callee)])
 		})
 	}
-	return slices.ContainsFunc(g.episodes(), func(e *episode) bool { return reaches(g.fleet.services[e.service]) })
+	return slices.ContainsFunc(g.episodes(), func(e *linked) bool { return reaches(g.fleet.services[e.service]) })
 }
 
-// services returns the services that the text about a group may name, some of them several times.
+// services returns the services of the episodes of a group, some of them several times.
 func (g *group) services() (nodes []rollups.Node) {
 	for _, e := range slices.Concat(g.episodes(), g.sharedCallers) {
 		nodes = append(nodes, nodeOf(e.service), e.callee, e.dependency)
 	}
-	for _, c := range g.conditions {
-		nodes = append(nodes, nodeOf(g.fleet.serviceOfEntry(c)))
-	}
 	return slices.DeleteFunc(nodes, func(n rollups.Node) bool { return n.Kind != rollups.Service || n.Name == "" })
 }
 
+// allServices returns the services that the text about a group may name, some of them several times.
+func (g *ranked) allServices() []rollups.Node {
+	nodes := g.services()
+	for _, c := range g.conditions {
+		if c.Service != "" {
+			nodes = append(nodes, nodeOf(g.fleet.serviceOfEntry(c)))
+		}
+	}
+	return nodes
+}
+
 // group makes groups of the episodes that have no cause, and adds the others as their symptoms.
-func (fl *fleet) group(episodes []*episode) (groups []*group) {
-	groupOf := map[*episode]*group{}
+func (fl *fleet) group(episodes []*linked) (groups []*group) {
+	groupOf := map[*linked]*group{}
 	// The episodes that cover most lead their groups: a service, then an operation, then a part of one. Spans
 	// without a kind have inner operations that repeat the outer one. Slow calls explain the wait for a pool. What users
 	// wait for goes before messages and jobs.
-	roots := slices.DeleteFunc(slices.Clone(episodes), func(e *episode) bool { return e.cause != nil })
-	mayBeInner := func(e *episode) bool { return (e.kind == 0 || e.callStage != derived.NoStage) && !e.outer }
-	slices.SortStableFunc(roots, func(a, b *episode) int {
+	roots := slices.DeleteFunc(slices.Clone(episodes), func(e *linked) bool { return e.cause != nil })
+	mayBeInner := func(e *linked) bool { return (e.kind == 0 || e.callStage != derived.NoStage) && !e.outer }
+	slices.SortStableFunc(roots, func(a, b *linked) int {
 		return cmp.Or(listsort.FalseFirst(a.role != whole, b.role != whole), listsort.FalseFirst(a.part != part{}, b.part != part{}),
 			listsort.FalseFirst(mayBeInner(a), mayBeInner(b)), listsort.FalseFirst(a.waitsForPool(), b.waitsForPool()),
 			listsort.FalseFirst(fl.isBackground(a), fl.isBackground(b)))
@@ -133,14 +137,14 @@ func (fl *fleet) group(episodes []*episode) (groups []*group) {
 	for _, e := range roots {
 		i := slices.IndexFunc(groups, func(g *group) bool {
 			lead := g.lead()
-			return e.isOfSame(lead) && e.overlaps(lead) && (g.ongoing || !e.ongoing) && !e.escalates(lead) && !lead.escalates(e) && !fl.areTwoFaults(e, lead)
+			return e.isOfSame(lead) && e.overlaps(lead.episode) && (g.ongoing || !e.ongoing) && !e.escalates(lead) && !lead.escalates(e) && !fl.areTwoFaults(e, lead)
 		})
 		if i < 0 {
 			i = len(groups)
-			groups = append(groups, &group{fleet: fl, line: fl.line, from: e.from, to: e.to, ongoing: e.ongoing, severity: Minor})
+			groups = append(groups, &group{fleet: fl, line: fl.line, from: e.from, to: e.to, ongoing: e.ongoing})
 		}
 		groupOf[e], groups[i].members = groups[i], append(groups[i].members, e)
-		if g := groups[i]; e.wording != "" && e.from < g.from && g.from-e.from <= maxGapSteps && fl.onsetOf(e).isAbrupt {
+		if g := groups[i]; e.wording != "" && e.from < g.from && g.from-e.from <= maxGapSteps && fl.onsetOf(e.episode).isAbrupt {
 			g.from = e.from // the failures have spread to the lead
 		}
 	}
@@ -158,7 +162,7 @@ func (g *group) precedence() int {
 	switch e := g.lead(); {
 	case e.isUnanswered() && e.what() == Errors && e.during.Share(tally.Failed) >= largeErrorShare: // more than a restart
 		return 0
-	case g.fleet.isMute(e):
+	case g.fleet.isMute(e.episode):
 		return 1
 	case e.what() == Calls && g.noticed, e.what() == Errors && e.during.Share(tally.Failed) >= outageShare: // timeouts are slow too
 		return 2
@@ -179,8 +183,8 @@ func (g *group) isApartFrom(o *group) bool {
 	if g.fleet.isBesideRepeats(g.lead(), o.lead(), o.symptoms) || g.fleet.isBesideRepeats(o.lead(), g.lead(), g.symptoms) {
 		return true
 	}
-	isInBoth := func(e *episode) bool {
-		return slices.ContainsFunc(o.episodes(), func(other *episode) bool {
+	isInBoth := func(e *linked) bool {
+		return slices.ContainsFunc(o.episodes(), func(other *linked) bool {
 			return other.identity == e.identity && (e.cause == nil || other.cause == nil)
 		})
 	}
@@ -196,7 +200,7 @@ func merged(groups []*group) (incidents []*group) {
 		i := slices.IndexFunc(incidents, func(o *group) bool {
 			a, b := g.lead(), o.lead()
 			together := max(a.from-b.from, b.from-a.from) <= maxGapSteps || a.isCount() && b.isCount()
-			return a.isInPlaceOf(b) && a.overlaps(b) && together && !a.everything && !b.everything && !g.isApartFrom(o) && a.stray == b.stray
+			return a.isInPlaceOf(b) && a.overlaps(b.episode) && together && !a.everything && !b.everything && !g.isApartFrom(o) && a.stray == b.stray
 		})
 		if i < 0 {
 			incidents = append(incidents, g)
@@ -308,13 +312,13 @@ func (e *episode) isWorseIn(s *span) bool {
 
 // harmful returns the episodes that measure the harm of a group. A symptom that another fault has a part in counts
 // only if nothing else shows its kind of harm.
-func (g *group) harmful() []*episode {
-	isMixed := func(e *episode) bool {
+func (g *group) harmful() []*linked {
+	isMixed := func(e *linked) bool {
 		isCutFree := e.cuts.splitMinute() && e.elsewhere == 0 // its count leaves out the other fault already
 		return e.cause != nil && g.mixed[effect{e.identity, e.what()}] && !isCutFree
 	}
 	all := g.episodes()
-	return slices.DeleteFunc(g.episodes(), func(e *episode) bool {
-		return isMixed(e) && slices.ContainsFunc(all, func(o *episode) bool { return !isMixed(o) && o.what() == e.what() && len(g.sampleOf(o)) > 0 })
+	return slices.DeleteFunc(g.episodes(), func(e *linked) bool {
+		return isMixed(e) && slices.ContainsFunc(all, func(o *linked) bool { return !isMixed(o) && o.what() == e.what() && len(g.sampleOf(o)) > 0 })
 	})
 }

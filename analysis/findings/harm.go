@@ -49,10 +49,10 @@ func (h *Harm) times(share float64) *Harm {
 }
 
 // ownHarm returns the harm of an episode if each of its calls were a request.
-func (e *episode) ownHarm() *Harm { return e.harmIn(&e.during) }
+func (e *traced) ownHarm() *Harm { return e.harmIn(&e.during) }
 
 // harmIn is ownHarm for some of the calls of an episode.
-func (e *episode) harmIn(during *tally.Calls) *Harm {
+func (e *traced) harmIn(during *tally.Calls) *Harm {
 	bad := during.Bad[e.test]
 	added := max(bad-during.Calls*e.usual.Share(e.test), 0)
 	here := 1.0
@@ -115,11 +115,11 @@ func (e *episode) delayedShare(during *tally.Calls, delay float64) float64 {
 }
 
 // episodes returns the members and the symptoms of a group.
-func (g *group) episodes() []*episode { return slices.Concat(g.members, g.symptoms) }
+func (g *group) episodes() []*linked { return slices.Concat(g.members, g.symptoms) }
 
 // stepsOf returns the steps in which an episode can be harm of a group. A caller's episode may have begun with an
 // earlier fault, or go on with a later one.
-func (g *group) stepsOf(e *episode) (from, to int) {
+func (g *group) stepsOf(e *linked) (from, to int) {
 	from = max(e.from, g.since())
 	if g.ongoing {
 		return min(from, e.to), e.to
@@ -129,13 +129,13 @@ func (g *group) stepsOf(e *episode) (from, to int) {
 }
 
 // sampleOf returns the sampled calls of an episode in the time of a group.
-func (g *group) sampleOf(e *episode) []*span {
+func (g *group) sampleOf(e *linked) []*span {
 	from, to := g.stepsOf(e)
 	return those(e.sampled, func(s *span) bool { return s.step >= from && s.step < to })
 }
 
 // harmOf returns the harm that an episode shows in the time of a group. It is nil if that is not known.
-func (g *group) harmOf(e *episode) *Harm {
+func (g *group) harmOf(e *linked) *Harm {
 	if e.isCount() {
 		if g.traced && e.what() != Lag { // calls that were not made have neither failed nor waited
 			return nil
@@ -147,7 +147,7 @@ func (g *group) harmOf(e *episode) *Harm {
 		return nil
 	}
 	from, to := g.stepsOf(e)
-	during := g.fleet.tallyOf(e, from, to)
+	during := g.fleet.tallyOf(e.episode, from, to)
 	h := e.harmIn(&during)
 	switch {
 	case g.traced && e.what() == Slow:
@@ -161,12 +161,12 @@ func (g *group) harmOf(e *episode) *Harm {
 }
 
 // isAtEntryPoint guesses without traces whether the calls of an episode are requests from outside.
-func (g *group) isAtEntryPoint(e *episode) bool {
+func (g *group) isAtEntryPoint(e *linked) bool {
 	return e.dependency.Name == "" && g.fleet.services[e.service].isEntryPoint()
 }
 
 // isOfRequests reports whether traces show that the calls of an episode are entry points, and part of no other request.
-func (g *group) isOfRequests(e *episode) bool {
+func (g *group) isOfRequests(e *linked) bool {
 	calls := g.sampleOf(e)
 	return len(calls) > 0 && g.isAtEntryPoint(e) && !slices.ContainsFunc(calls, func(s *span) bool { return s.outermost().awaited })
 }
@@ -224,7 +224,7 @@ func (fl *fleet) delaysAtEntries(h *Harm, calls []*span) *Harm {
 
 // lossesAtEntries converts the harm of failed calls to that of their requests, by a sample of the calls. Some
 // requests fail anyway, so no more are lost than the entry points have in excess.
-func (g *group) lossesAtEntries(h *Harm, e *episode, calls []*span) *Harm {
+func (g *group) lossesAtEntries(h *Harm, e *linked, calls []*span) *Harm {
 	entries, _ := entriesOf(calls, (*span).failsEntry)
 	entries = slices.DeleteFunc(entries, g.fleet.isStray)
 	requests := requestsOf(calls)
@@ -240,7 +240,7 @@ func (g *group) lossesAtEntries(h *Harm, e *episode, calls []*span) *Harm {
 // excessFailures returns how many more requests than usual have failed in the operations of some failures, while an
 // episode harmed a group. Those are the entry points of its sampled calls, each of which stands for weight calls. An
 // excess that may be chance does not count.
-func (g *group) excessFailures(e *episode, failures, calls []*span, weight float64) (excess float64) {
+func (g *group) excessFailures(e *linked, failures, calls []*span, weight float64) (excess float64) {
 	from, to := g.stepsOf(e)
 	seen := map[identity]bool{}
 	for _, s := range failures {
@@ -252,7 +252,7 @@ func (g *group) excessFailures(e *episode, failures, calls []*span, weight float
 		if operation == nil { // a service whose rollups were not read
 			return math.Inf(1)
 		}
-		usual := g.fleet.usualOf(operation, e)
+		usual := g.fleet.usualOf(operation, e.episode)
 		during := g.fleet.sumOf(operation.points, func(step int) bool { return step >= from && step < to })
 		if usual.Calls == 0 || usual.ExceededBy(tally.Failed, &during.Sample, during.Bad[tally.Failed]) >= minLikeEvidence {
 			excess += during.Excess(&usual, tally.Failures)
@@ -303,7 +303,7 @@ func (g *group) weigh() {
 		Kind
 	}
 	all := g.harmful()
-	g.traced = slices.ContainsFunc(all, func(e *episode) bool { return len(g.sampleOf(e)) > 0 })
+	g.traced = slices.ContainsFunc(all, func(e *linked) bool { return len(g.sampleOf(e)) > 0 })
 	sums, seen := map[level]*Harm{}, map[one]bool{}
 	var levels []*Harm
 	for _, e := range all {
@@ -343,7 +343,7 @@ func (g *group) weigh() {
 }
 
 // sumOfUnrelated adds up the harm of those episodes of a kind whose requests have no calls of each other.
-func (g *group) sumOfUnrelated(episodes []*episode, what Kind) *Harm {
+func (g *group) sumOfUnrelated(episodes []*linked, what Kind) *Harm {
 	sum := new(Harm)
 	counted := map[identity]bool{}
 	passed := map[identity]bool{} // by the requests that are counted
@@ -379,7 +379,7 @@ func (g *group) entryShares(kind Kind, reaches func(*span) bool) map[*subject]fl
 		if e.what() != kind {
 			continue
 		}
-		if e.elsewhere > comparable || e.cuts.splitMinute() {
+		if e.elsewhere > minRelevantShare || e.cuts.splitMinute() {
 			return nil
 		}
 		for _, s := range g.sampleOf(e) {
@@ -446,7 +446,7 @@ func (g *group) riseAtEntries(shares map[*subject]float64, harmed func(*subject)
 func (g *group) refineLosses() {
 	rise, atMost := g.riseAtEntries(g.entryShares(Errors, (*span).failsEntry), func(s *subject) float64 {
 		from, to := g.stepsWithMargins(s)
-		calm := g.fleet.baselineFor(s, g.lead())
+		calm := g.fleet.baselineFor(s, g.lead().episode)
 		usual := g.fleet.sumOf(s.points, func(step int) bool { return step < from && slices.Contains(calm, step) })
 		during := g.fleet.sumOf(s.points, func(step int) bool { return step >= from && step < to })
 		return during.Excess(&usual, tally.Failures)
@@ -476,7 +476,7 @@ func (g *group) stepsWithMargins(s *subject) (from, to int) {
 
 // lossesAreErrors reports whether the entry point of each lost request in the sample is an error in rollups that were read.
 func (g *group) lossesAreErrors() bool {
-	return !slices.ContainsFunc(g.episodes(), func(e *episode) bool {
+	return !slices.ContainsFunc(g.episodes(), func(e *linked) bool {
 		entries, _ := entriesOf(g.sampleOf(e), (*span).failsEntry)
 		return slices.ContainsFunc(entries, func(s *span) bool { return !s.failed || g.fleet.operation(s.identity) == nil })
 	})
@@ -485,7 +485,8 @@ func (g *group) lossesAreErrors() bool {
 // refineDelays adds the delayed requests of entry points that are too rare for an episode of their own. It never lowers
 // the estimate, because a small delay is lost in the noise there.
 func (g *group) refineDelays() {
-	period := &episode{from: g.since(), to: g.measuredTo(), baselineSteps: g.lead().baselineSteps, verdict: &verdict{what: Slow}}
+	period := untraced(&episode{from: g.since(), to: g.measuredTo(), baselineSteps: g.lead().baselineSteps})
+	period.verdict = &verdict{what: Slow}
 	rise, _ := g.riseAtEntries(g.entryShares(Slow, (*span).holdsUpEntry), func(s *subject) float64 {
 		like := g.fleet.episodeLike(period, s)
 		if like == nil {

@@ -130,7 +130,7 @@ func (f *Finding) lacksConditions() bool {
 }
 
 // mayBeWorse reports whether a sighting is too old for the newest conditions, and has enough harm for one of its own.
-func (f *finder) mayBeWorse(sighting *group) bool {
+func (f *finder) mayBeWorse(sighting *ranked) bool {
 	return sighting.line.minute(sighting.since()) < f.judged.from && sighting.harm.score() >= minBadCalls
 }
 
@@ -188,9 +188,10 @@ func (fl *fleet) shows(e *episode, c *conditions.Condition) bool {
 	return fl.line.isAfterFiring(e.start(), to, c) && fl.isOfEntry(e, c)
 }
 
-// markFiring sets episode.fires. Such an episode is neither a suspect nor a stray.
-func (f *finder) markFiring(fl *fleet, episodes []*episode) {
-	for _, c := range f.allConditions() {
+// withFiring returns copies of some episodes, in which fires is set. One that fires is neither a suspect nor a stray.
+func (fl *fleet) withFiring(detected []*episode, all []*conditions.Condition) []*episode {
+	episodes := copiesOf(detected)
+	for _, c := range all {
 		for _, e := range episodes {
 			if c.Excuse == "" && fl.shows(e, c) {
 				e.fires = true
@@ -200,6 +201,7 @@ func (f *finder) markFiring(fl *fleet, episodes []*episode) {
 			}
 		}
 	}
+	return episodes
 }
 
 // silenceIfEmpty turns a fall without any call into a silence. The detector has taken earlier outages for a habit.
@@ -344,9 +346,20 @@ func (fl *fleet) seedLag(e *episode, c *conditions.Condition) bool {
 	return true
 }
 
-// join gives each condition to the groups that explain it, and raises their severity.
-func (f *finder) join(groups []*group) {
-	for _, c := range f.allConditions() {
+// ranked is a group with the conditions that it explains, and what follows from them. Stage join returns it.
+type ranked struct {
+	*group
+	conditions []*conditions.Condition
+	severity   Severity
+	standing
+}
+
+// isNoticed reports whether somebody would notice a group, or be woken for it.
+func (g *ranked) isNoticed() bool { return g.noticed || g.severity != Minor }
+
+// joinConditions gives each condition to the groups that explain it, and raises their severity.
+func joinConditions(groups []*ranked, all []*conditions.Condition) {
+	for _, c := range all {
 		for _, g := range explaining(groups, c) {
 			g.conditions = append(g.conditions, c)
 			g.raise(g.severityFrom(c))
@@ -359,15 +372,14 @@ func (f *finder) join(groups []*group) {
 	}
 }
 
-func (g *group) raise(s Severity) {
+func (g *ranked) raise(s Severity) {
 	if g.excuse == "" && s.compare(g.severity) > 0 {
 		g.severity = s
-		g.noticed = true
 	}
 }
 
 // isOfSeldomJob reports whether an episode is about a job that runs seldom, and has failed run after run or missed its runs.
-func (g *group) isOfSeldomJob(e *episode) bool {
+func (g *group) isOfSeldomJob(e *linked) bool {
 	isJob := !g.fleet.services[e.service].hasIncoming || e.hasRequests && !e.entry
 	isSeldom := e.period*int(g.line.step) >= seldomMinutes
 	isBroken := e.what() == Silent && !e.everything || e.isFailingJob()
@@ -376,14 +388,14 @@ func (g *group) isOfSeldomJob(e *episode) bool {
 
 // explaining returns the groups that explain a condition. Of those that have the entry's own episode, the one with the
 // most harm at its time always does.
-func explaining(groups []*group, c *conditions.Condition) (found []*group) {
-	shares := map[*group]float64{}
-	var showing []*group
+func explaining(groups []*ranked, c *conditions.Condition) (found []*ranked) {
+	shares := map[*ranked]float64{}
+	var showing []*ranked
 	for _, g := range groups {
 		if !g.line.isAfterFiring(g.since(), g.measuredTo(), c) {
 			continue
 		}
-		shows := slices.ContainsFunc(g.episodes(), func(e *episode) bool { return g.fleet.shows(e, c) })
+		shows := slices.ContainsFunc(g.episodes(), func(e *linked) bool { return g.fleet.shows(e.episode, c) })
 		if shows {
 			showing = append(showing, g)
 		}
@@ -392,7 +404,7 @@ func explaining(groups []*group, c *conditions.Condition) (found []*group) {
 		}
 	}
 	for _, g := range groups {
-		outweighs := func(o *group) bool {
+		outweighs := func(o *ranked) bool {
 			return shares[o] > shares[g] && o.since() < g.measuredTo()-1 && g.since() < o.measuredTo()-1
 		}
 		if shares[g] >= explainedShare || slices.Contains(showing, g) && !slices.ContainsFunc(showing, outweighs) {
@@ -431,7 +443,7 @@ func (g *group) isSecondFaultIn(c *conditions.Condition) bool {
 // shareReaching returns the share of a group's sampled trouble that harms the entry of a condition in its way.
 func (g *group) shareReaching(c *conditions.Condition) float64 {
 	witnesses := 0
-	for _, reached := range g.reachedSpans(comparable) {
+	for _, reached := range g.reachedSpans(minRelevantShare) {
 		witnesses = max(witnesses, tally.Count(reached, g.fleet.harmAt(c)))
 	}
 	if witnesses < minWitnesses {
@@ -467,7 +479,7 @@ func (g *group) severityFrom(c *conditions.Condition) Severity {
 }
 
 // storedConditions returns Finding.Conditions.
-func (g *group) storedConditions() (stored []conditions.Condition) {
+func (g *ranked) storedConditions() (stored []conditions.Condition) {
 	for _, c := range g.conditions {
 		repeats := func(o conditions.Condition) bool { // two judgements may overlap
 			overlaps := o.Since <= c.Last && c.Since <= o.Last

@@ -12,24 +12,24 @@ import (
 
 // withoutCallersWaits drops the waits of a service that waits longer for most of its callees, while nobody else
 // does. Its own episodes then have no other cause.
-func (fl *fleet) withoutCallersWaits(all []*episode) []*episode {
-	return slices.DeleteFunc(slices.Clone(all), func(e *episode) bool {
+func (fl *fleet) withoutCallersWaits(all []*linked) []*linked {
+	return slices.DeleteFunc(slices.Clone(all), func(e *linked) bool {
 		if e.wait == nil || e.verdict != nil {
 			return false
 		}
-		with := func(is func(*episode) bool) int {
-			return tally.Count(all, func(o *episode) bool { return o.what() == Slow && o.overlaps(e) && is(o) })
+		with := func(is func(*linked) bool) int {
+			return tally.Count(all, func(o *linked) bool { return o.what() == Slow && o.overlaps(e.episode) && is(o) })
 		}
-		waits := with(func(o *episode) bool { return o.wait != nil && o.service == e.service })
+		waits := with(func(o *linked) bool { return o.wait != nil && o.service == e.service })
 		callees := tally.Count(fl.services[e.service].peers, func(s *subject) bool { return s.served != nil })
-		return waits >= 2 && 2*waits > callees && with(func(o *episode) bool { return o.wait != nil && o.dependency == e.dependency }) == 1 &&
-			with(func(o *episode) bool { return o.service == e.service && o.dependency.Name == "" }) > 0
+		return waits >= 2 && 2*waits > callees && with(func(o *linked) bool { return o.wait != nil && o.dependency == e.dependency }) == 1 &&
+			with(func(o *linked) bool { return o.service == e.service && o.dependency.Name == "" }) > 0
 	})
 }
 
 // link sets the causes that traces have not shown, from the service graph.
-func (g *graph) link(episodes []*episode) {
-	unexplained := func(e *episode) bool {
+func (g *graph) link(episodes []*linked) {
+	unexplained := func(e *linked) bool {
 		return e.cause == nil && !e.isCount() && e.wait == nil && (e.verdict == nil || g.mayWaitUntraced(e))
 	}
 	for _, e := range slices.Backward(episodes) { // weakest first, so that in a call cycle the strongest remains the root
@@ -54,7 +54,7 @@ func (g *graph) link(episodes []*episode) {
 
 // mayWaitUntraced reports whether the trouble of an episode may be that of calls which are not in its traces. Those then
 // end in its service, wherever the trouble arises.
-func (fl *fleet) mayWaitUntraced(e *episode) bool {
+func (fl *fleet) mayWaitUntraced(e *linked) bool {
 	if e.dependency.Name != "" || e.verdict != nil && e.verdict.Origin != Own {
 		return false
 	}
@@ -65,7 +65,7 @@ func (fl *fleet) mayWaitUntraced(e *episode) bool {
 }
 
 // waitsForRepeats reports whether traces show that an episode is slow only by the added calls of another.
-func (g *graph) waitsForRepeats(e *episode, all []*episode) bool {
+func (g *graph) waitsForRepeats(e *linked, all []*linked) bool {
 	if !e.sameSpeed {
 		return false
 	}
@@ -103,9 +103,9 @@ func (g *graph) reaches(from, to rollups.Node) bool {
 
 // mayFollow reports whether e could be a symptom of from: they overlap in time, and e is on the caller's
 // side of from in the graph.
-func (g *graph) mayFollow(e, from *episode) bool {
+func (g *graph) mayFollow(e, from *linked) bool {
 	switch {
-	case !e.overlaps(from) || e.ongoing && !from.ongoing && e.to > from.to+maxGapSteps:
+	case !e.overlaps(from.episode) || e.ongoing && !from.ongoing && e.to > from.to+maxGapSteps:
 		return false
 	case e.dependency.Name != "": // only a dependency that is a service, and answers too late, can have a cause of its own
 		return e.dependency.Kind == rollups.Service && from.blamed() != e.dependency && g.reaches(e.dependency, from.node())
@@ -117,12 +117,13 @@ func (g *graph) mayFollow(e, from *episode) bool {
 
 // causeOf returns the episode among e's callees that explains the most of e's excess time or errors. It
 // returns nil if none explains enough.
-func (g *graph) causeOf(e *episode, all []*episode) (cause *episode) {
+func (g *graph) causeOf(e *linked, all []*linked) (cause *linked) {
 	type site struct {
 		rollups.Node
 		Kind
 	}
-	lost, clearest := map[site]float64{}, map[site]*episode{}
+	lost := map[site]float64{}
+	clearest := map[site]*linked{}
 	var places []site
 	mayTimeOut := g.mayWaitUntraced(e) // or else traces would show it
 	for _, c := range all {
@@ -147,14 +148,14 @@ func (g *graph) causeOf(e *episode, all []*episode) (cause *episode) {
 	if len(places) == 0 {
 		return nil
 	}
-	waited := g.waited(e)
+	waited := g.waited(e.episode)
 	most := minExplained * e.during.Excess(&e.usual, e.what().cost())
 	for _, p := range places {
 		explained := lost[p]
 		// Skip this check for a part: edges are not broken down by part, so the other calls would mask it.
 		// Nor do they have status codes.
 		if e.part == (part{}) && e.dependency.Name == "" && e.as != Status && clearest[p].as != Status {
-			explained = min(explained, g.waitedFor(e, waited, p.Node))
+			explained = min(explained, g.waitedFor(e.episode, waited, p.Node))
 		}
 		if explained > most {
 			cause, most = clearest[p], explained
@@ -185,23 +186,26 @@ func (g *graph) waitedFor(e *episode, waited []float64, n rollups.Node) (lost fl
 
 // innerCause returns the service's only degraded inner operation, if its excess is about the same as that
 // of all entry operations together. It returns nil if there is no such operation or e is not an entry.
-func innerCause(e *episode, all []*episode) *episode {
+func innerCause(e *linked, all []*linked) *linked {
 	if !e.entry {
 		return nil
 	}
-	var inner []*episode
+	var inner []*linked
 	var entries float64
-	perStep := func(e *episode) float64 { return e.during.Excess(&e.usual, e.what().cost()) / float64(e.to-e.from) }
+	perStep := func(e *linked) float64 { return e.during.Excess(&e.usual, e.what().cost()) / float64(e.to-e.from) }
 	for _, o := range all {
 		switch {
-		case !o.isOfSame(e) || !o.overlaps(e) || o.cause != nil && !o.cause.isOfSame(e):
+		case !o.isOfSame(e) || !o.overlaps(e.episode) || o.cause != nil && !o.cause.isOfSame(e):
 		case o.isEntry():
 			entries += perStep(o)
 		default:
 			inner = append(inner, o)
 		}
 	}
-	if len(inner) == 1 && inner[0].root() != e && perStep(inner[0]) > 0.7*entries && perStep(inner[0]) < 1.5*entries {
+	if len(inner) != 1 || inner[0].root() == e {
+		return nil
+	}
+	if excess := perStep(inner[0]); excess > minInnerShare*entries && excess < maxInnerShare*entries {
 		return inner[0]
 	}
 	return nil
@@ -219,95 +223,167 @@ func (e *episode) isFall() bool  { return e.what() == Silent || e.what() == Traf
 func (e *episode) isSurge() bool { return e.what() == Traffic && e.now > e.before }
 
 // callsDirectly reports whether a service calls another, or sends messages to it.
-func (fl *fleet) callsDirectly(caller, callee *episode) bool {
+func (fl *fleet) callsDirectly(caller, callee *linked) bool {
 	return slices.ContainsFunc(fl.services[callee.service].callers, func(n rollups.Node) bool {
 		return n == nodeOf(caller.service) || slices.ContainsFunc(fl.producers[n], func(p *subject) bool { return p.service == caller.service })
 	})
 }
 
 // causeOfCount returns the episode that explains an episode about counts, or nil.
-func (g *graph) causeOfCount(e *episode, all []*episode) *episode {
-	first := func(is func(*episode) bool) *episode {
-		for _, o := range all {
-			// A caller in another environment may be one of many, and may have gone long ago.
-			isStale := g.isGuest(o.service) && !g.isGuest(e.service) && o.isFall() && e.from > o.from+maxGapSteps
-			if o != e && !isStale && e.beginsWith(o) && is(o) && o.root() != e {
-				return o
+func (g *graph) causeOfCount(e *linked, all []*linked) *linked {
+	c := countRules{g, e}
+	// first returns the first episode that meets a rule. An earlier rule goes before a later one.
+	first := func(rules ...func(*linked) bool) *linked {
+		for _, holds := range rules {
+			if at := slices.IndexFunc(all, func(o *linked) bool { return c.mayBeCause(o) && holds(o) }); at >= 0 {
+				return all[at]
 			}
 		}
 		return nil
 	}
-	inService := func(o *episode) bool { return o.service == e.service }
-	inCaller := func(o *episode) bool { return o.service != e.service && g.callsDirectly(o, e) }
-	upstream := func(o *episode) bool {
-		return inCaller(o) || o.service != e.service && e.from <= o.from+maxGapSteps && g.reaches(nodeOf(o.service), nodeOf(e.service))
-	}
-	lags := func(o *episode) bool { return o.what() == Lag && inService(o) }
-	var candidates []func(*episode) bool
 	switch {
 	case e.everything || e.probesFail:
+		return nil
 	case e.what() == Lag:
-		candidates = append(candidates, func(o *episode) bool { return !o.isCount() && o.kind == kindConsumer && inService(o) },
-			func(o *episode) bool { // the consumer's span may end before the work on its message begins
-				return o.what() == Slow && inService(o) && g.backgroundShare(requestsOf(o.sampled)) > mostlyBackground && o.ownHarm().delay() >= annoying
-			})
-	case e.what() == Calls: // retries
-		candidates = append(candidates, func(o *episode) bool {
-			return o.what() == Errors && (o.subject == e.subject || o.node() == e.dependency || e.dependency.Name == "" && (inService(o) && !o.isEntry() || g.callsDirectly(e, o)))
-		}, func(o *episode) bool {
-			return o.what() == Calls && inService(o) && o.dependency.Name != "" && e.dependency.Name == ""
-		})
+		return first(c.consumerSuffers, c.workOnMessagesIsSlow)
+	case e.what() == Calls:
+		return first(c.failuresAreRetried, c.repeatsCallsWithin)
 	case e.isSurge():
-		candidates = append(candidates,
-			func(o *episode) bool { return (o.isSurge() || o.what() == Calls) && upstream(o) },
-			func(o *episode) bool {
-				return (lags(o) || o.isFall() && o.kind == kindConsumer && inService(o)) && o.from < e.from
-			}, // it catches up
-			func(o *episode) bool {
-				return !o.isCount() && !o.sameSpeed && inService(o) && o.from <= e.from+maxGapSteps && e.from <= o.from+maxGapSteps
-			})
-	case e.what() == Silent && first(func(o *episode) bool { return o.isUnanswered() && o.node() == e.node() }) != nil:
-		// Its callers try to reach it, so it is down.
-	case e.role != whole && first(func(o *episode) bool { return o.what() == Silent && o.role == whole && inService(o) }) != nil:
-		candidates = append(candidates, func(o *episode) bool { return o.what() == Silent && o.role == whole && inService(o) })
-	case e.isFall() && first(lags) != nil: // its queue still gets messages
-		candidates = append(candidates,
-			func(o *episode) bool { return lags(o) && e.what() == Traffic },
-			func(o *episode) bool {
-				return o.what() == Slow && o.kind == kindConsumer && inService(o) && o.ownHarm().delay() >= stalledSeconds
-			})
-	default:
-		candidates = append(candidates,
-			func(o *episode) bool { return o.isFall() && upstream(o) && g.fellEnough(o, e) },
-			func(o *episode) bool { // the caller gives up before it gets to this call
-				return o.what() == Errors && o.during.Share(tally.Failed) >= largeErrorShare && (upstream(o) || inService(o) && e.role != whole) &&
-					(e.what() != Silent || e.role != whole || o.root().verdict != nil || o.root().node() != nodeOf(o.service))
-			},
-			func(o *episode) bool { // users and callers wait, and so ask less often
-				return !o.isCount() && !o.sameSpeed && (e.what() == Traffic || e.role != whole && e.period == 0) && (inService(o) || inCaller(o)) && e.from <= o.from+maxGapSteps
-			})
+		return first(c.callerSendsMore, c.catchesUp, c.troubleBeginsWithSurge)
+	case e.what() == Silent && first(c.callersGetNoAnswer) != nil: // it is down
+		return nil
+	case e.role != whole && first(c.serviceIsSilent) != nil:
+		return first(c.serviceIsSilent)
+	case e.isFall() && first(c.lags) != nil: // its queue still gets messages
+		return first(c.takesFewerMessages, c.consumerIsStuck)
 	}
-	for _, is := range candidates {
-		if cause := first(is); cause != nil {
-			return cause
-		}
+	return first(c.callerSendsLess, c.callerGivesUp, c.callersWait)
+}
+
+// countRules has the rules by which another episode explains one about counts.
+type countRules struct {
+	graph *graph
+	count *linked
+}
+
+// mayBeCause is what every rule requires.
+func (c countRules) mayBeCause(o *linked) bool {
+	e := c.count
+	// A caller in another environment may be one of many, and may have gone long ago.
+	isForeign := c.graph.isGuest(o.service) && !c.graph.isGuest(e.service)
+	isStale := isForeign && o.isFall() && !c.followsSoon(o)
+	isOther := o != e && o.root() != e
+	return isOther && !isStale && e.beginsWith(o.episode)
+}
+
+func (c countRules) followsSoon(o *linked) bool { return c.count.from <= o.from+maxGapSteps }
+func (c countRules) inService(o *linked) bool   { return o.service == c.count.service }
+func (c countRules) inConsumer(o *linked) bool  { return c.inService(o) && o.kind == kindConsumer }
+func (c countRules) lags(o *linked) bool        { return c.inService(o) && o.what() == Lag }
+
+func (c countRules) inCaller(o *linked) bool {
+	return !c.inService(o) && c.graph.callsDirectly(o, c.count)
+}
+
+func (c countRules) isUpstream(o *linked) bool {
+	isIndirect := !c.inService(o) && c.followsSoon(o) && c.graph.reaches(nodeOf(o.service), nodeOf(c.count.service))
+	return isIndirect || c.inCaller(o)
+}
+
+func (c countRules) consumerSuffers(o *linked) bool { return c.inConsumer(o) && !o.isCount() }
+
+// workOnMessagesIsSlow allows for a consumer whose span ends before the work on its message begins.
+func (c countRules) workOnMessagesIsSlow(o *linked) bool {
+	isSlow := c.inService(o) && o.what() == Slow && o.ownHarm().delay() >= annoying
+	return isSlow && c.graph.backgroundShare(requestsOf(o.sampled)) > mostlyBackground
+}
+
+func (c countRules) failuresAreRetried(o *linked) bool {
+	e := c.count
+	switch {
+	case o.what() != Errors:
+		return false
+	case o.subject == e.subject || o.node() == e.dependency:
+		return true
 	}
-	return nil
+	isBelow := c.inService(o) && !o.isEntry() || c.graph.callsDirectly(e, o)
+	return e.dependency.Name == "" && isBelow
+}
+
+// repeatsCallsWithin holds for an inner operation that is repeated together with the calls to a dependency.
+func (c countRules) repeatsCallsWithin(o *linked) bool {
+	isAround := c.count.dependency.Name == "" && o.dependency.Name != ""
+	return isAround && c.inService(o) && o.what() == Calls
+}
+
+func (c countRules) callerSendsMore(o *linked) bool {
+	return (o.isSurge() || o.what() == Calls) && c.isUpstream(o)
+}
+
+func (c countRules) catchesUp(o *linked) bool {
+	wasBehind := c.lags(o) || c.inConsumer(o) && o.isFall()
+	return wasBehind && o.from < c.count.from
+}
+
+func (c countRules) troubleBeginsWithSurge(o *linked) bool {
+	areTogether := c.followsSoon(o) && o.from <= c.count.from+maxGapSteps
+	return areTogether && c.inService(o) && o.hasWorseCalls()
+}
+
+// hasWorseCalls reports whether calls fail, or are slow for another reason than more spans in them.
+func (e *traced) hasWorseCalls() bool { return !e.isCount() && !e.sameSpeed }
+
+func (c countRules) callersGetNoAnswer(o *linked) bool {
+	return o.isUnanswered() && o.node() == c.count.node()
+}
+
+func (c countRules) serviceIsSilent(o *linked) bool { return c.inService(o) && o.isSilentService() }
+
+func (e *episode) isSilentService() bool { return e.what() == Silent && e.role == whole }
+
+func (c countRules) takesFewerMessages(o *linked) bool { return c.lags(o) && c.count.what() == Traffic }
+
+func (c countRules) consumerIsStuck(o *linked) bool {
+	return c.inConsumer(o) && o.what() == Slow && o.ownHarm().delay() >= stalledSeconds
+}
+
+func (c countRules) callerSendsLess(o *linked) bool {
+	return o.isFall() && c.isUpstream(o) && c.graph.fellEnough(o, c.count)
+}
+
+// callerGivesUp holds if a caller fails before it gets to the counted calls. Failures without a known origin may instead
+// come from a service that is silent.
+func (c countRules) callerGivesUp(o *linked) bool {
+	e := c.count
+	if o.what() != Errors || o.during.Share(tally.Failed) < largeErrorShare {
+		return false
+	}
+	isBefore := c.isUpstream(o) || c.inService(o) && e.role != whole
+	hasOrigin := o.root().verdict != nil || o.root().node() != nodeOf(o.service)
+	return isBefore && (hasOrigin || !e.isSilentService())
+}
+
+// callersWait holds if users and callers wait, and so ask less often.
+func (c countRules) callersWait(o *linked) bool {
+	e := c.count
+	isOnDemand := e.what() == Traffic || e.role != whole && e.period == 0
+	isNear := (c.inService(o) || c.inCaller(o)) && c.followsSoon(o)
+	return isOnDemand && isNear && o.hasWorseCalls()
 }
 
 // fellEnough reports whether the fall of a caller can explain that of its callee. A queue that still gets
 // messages shows that it cannot.
-func (g *graph) fellEnough(caller, callee *episode) bool {
+func (g *graph) fellEnough(caller, callee *linked) bool {
 	for _, n := range g.services[callee.service].callers {
 		if sent := g.line.countsOf(g.producers[n]...).calls; callee.what() == Silent && callee.role == whole && tally.Total(sent[callee.from:callee.to]) >= minBacklog {
 			return false
 		}
 	}
-	return caller.what() == Silent || callee.what() != Silent || callee.role != whole || caller.now < caller.before/10
+	return caller.what() == Silent || callee.what() != Silent || callee.role != whole || caller.now < caller.before/silencingFall
 }
 
 // isUnanswered reports whether an episode is about calls to a service that has no spans for them.
-func (e *episode) isUnanswered() bool {
+func (e *linked) isUnanswered() bool {
 	if e.callee.Name != "" {
 		return e.verdict.unanswered || e.role == plain && e.dependency.Name != ""
 	}
@@ -316,7 +392,7 @@ func (e *episode) isUnanswered() bool {
 
 // loadAsCause returns the episode of more calls for each request that has made their callee slow, or what it calls. A
 // callee that has slowed down by more than its load has grown is more likely polled or retried because it is slow.
-func (g *graph) loadAsCause(e *episode, all []*episode) *episode {
+func (g *graph) loadAsCause(e *linked, all []*linked) *linked {
 	if e.what() != Slow {
 		return nil
 	}
@@ -337,17 +413,17 @@ func (g *graph) loadAsCause(e *episode, all []*episode) *episode {
 
 // countAsCause returns the episode about counts that explains slow or failed calls for which nothing else was
 // found: more calls for each request, or the only callee that has gone silent.
-func (g *graph) countAsCause(e *episode, all []*episode) *episode {
-	var silent []*episode
+func (g *graph) countAsCause(e *linked, all []*linked) *linked {
+	var silent []*linked
 	for _, o := range all {
-		if !o.isCount() || !e.beginsWith(o) || o.root() == e || e.dependency.Name != "" || g.isBesideRepeats(e, o, all) {
+		if !o.isCount() || !e.beginsWith(o.episode) || o.root() == e || e.dependency.Name != "" || g.isBesideRepeats(e, o, all) {
 			continue
 		}
 		switch {
 		case o.what() == Calls && e.what() == Slow && g.reaches(e.node(), o.node()):
 			added := o.during.Seconds * float64(e.to-e.from) / float64(o.to-o.from)
 			if o.service != e.service { // it may have other callers
-				added = min(added, g.waitedFor(e, g.waited(e), o.node()))
+				added = min(added, g.waitedFor(e.episode, g.waited(e.episode), o.node()))
 			}
 			if e.sameSpeed || added >= minExplained*e.during.Excess(&e.usual, tally.Time) {
 				return o

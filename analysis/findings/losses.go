@@ -14,7 +14,7 @@ import (
 // The figures of a finding are those of its cause. Whoever is woken must first learn what users lose.
 
 // loss returns what the entry that suffers most from a group loses, or nil if the group's own figures say that.
-func (g *group) loss() Clause {
+func (g *ranked) loss() Clause {
 	from := g.line.minute(g.since())
 	to := g.line.minute(g.measuredTo())
 	harmed := slices.DeleteFunc(slices.Clone(g.conditions), func(c *conditions.Condition) bool {
@@ -56,7 +56,7 @@ func (g *group) measures(c *conditions.Condition) bool {
 	}
 	// A proxy that names no routes has no more to say than the service behind it.
 	repeats := g.fleet.mixesRoutes(c) && lead.isEntry() && lead.reported() == signalKinds[c.Signal]
-	isOfEntry := func(e *episode) bool { return e != nil && g.fleet.isOfEntry(e, c) }
+	isOfEntry := func(e *linked) bool { return e != nil && g.fleet.isOfEntry(e.episode, c) }
 	return repeats && g.isBehind(c) || slices.ContainsFunc(append(g.measured(), g.route()), isOfEntry)
 }
 
@@ -96,12 +96,12 @@ func lossOf(c *conditions.Condition, from, to rollups.Minute) Clause {
 }
 
 // isBackground reports whether the calls of an episode belong to messages or runs of jobs, for which no user waits.
-func (fl *fleet) isBackground(e *episode) bool {
+func (fl *fleet) isBackground(e *linked) bool {
 	return e.isFailingJob() || fl.backgroundShare(requestsOf(e.sampled)) > mostlyBackground
 }
 
 // isJob reports whether the calls of an episode are the runs of a job.
-func (fl *fleet) isJob(e *episode) bool {
+func (fl *fleet) isJob(e *linked) bool {
 	isRun := func(s *span) bool { return s.kind == kindInternal && s.parent == nil }
 	return fl.isBackground(e) && 2*tally.Count(e.sampled, isRun) > len(e.sampled)
 }

@@ -29,8 +29,8 @@ func (f *finder) measure(ctx context.Context) {
 
 // measured returns the episodes that a finding's statistics cover: those that are affected in the same way
 // as the lead.
-func (g *group) measured() []*episode {
-	return slices.DeleteFunc(slices.Clone(g.own()), func(e *episode) bool {
+func (g *group) measured() []*linked {
+	return slices.DeleteFunc(slices.Clone(g.own()), func(e *linked) bool {
 		return e.part != g.lead().part || e.as != g.lead().as
 	})
 }
@@ -91,7 +91,7 @@ func (g *group) measure(f *Finding, fine *latency) {
 var countMeasures = map[Kind]string{Silent: "rate", Traffic: "rate", Lag: "lag", Calls: "perRequest"}
 
 // counted returns the episode whose figures a finding about counts has: that of its only operation, or else the lead.
-func (g *group) counted() *episode {
+func (g *group) counted() *linked {
 	if own := g.own(); len(own) == 1 && g.lead().what() != Calls {
 		return own[0]
 	}

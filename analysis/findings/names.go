@@ -45,7 +45,7 @@ func (g *group) naming() naming {
 }
 
 // route returns the episode of the one route that suffers from a group's one inner operation, or nil.
-func (g *group) route() (route *episode) {
+func (g *group) route() (route *linked) {
 	lead := g.lead()
 	if lead.isEntry() || lead.isCount() || lead.operation == "" || lead.blamesCaller() || lead.blamed().Name != "" || len(g.measured()) != 1 {
 		return nil
@@ -72,7 +72,7 @@ func (g *group) newOperation() string {
 		for !s.isOuter() {
 			s = s.parent
 		}
-		if s.service != lead.service || s.operation == rollups.OtherOperations || !g.fleet.isNew(s, lead) {
+		if s.service != lead.service || s.operation == rollups.OtherOperations || !g.fleet.isNew(s, lead.episode) {
 			return ""
 		}
 		return s.operation
@@ -101,7 +101,7 @@ func (g *group) hidingOperations() (names []string) {
 }
 
 // nameOf returns the words for the calls of some episodes of one service and place.
-func (fl *fleet) nameOf(episodes ...*episode) naming {
+func (fl *fleet) nameOf(episodes ...*linked) naming {
 	lead := episodes[0]
 	n := naming{who: dependencyLabel(lead.node())}
 	switch {
@@ -109,7 +109,7 @@ func (fl *fleet) nameOf(episodes ...*episode) naming {
 		n.who = fmt.Sprintf("%s (%s of %s)", lead.blamed().Name, roleOf(lead.blamed()), lead.service)
 	case lead.role == whole || lead.thrown != "" && lead.operation == "" || lead.blamesCaller() || lead.what() == Calls || lead.what() == Lag:
 	case lead.blamed().Name == "":
-		if !fl.areAll(episodes, fl.requestsTo(lead.node(), lead)) || !lead.isEntry() && fl.services[lead.service].hasIncoming {
+		if !fl.areAll(episodes, fl.requestsTo(lead.node(), lead.episode)) || !lead.isEntry() && fl.services[lead.service].hasIncoming {
 			n.who += " (" + operationsWords(episodes) + ")"
 		}
 	default:
@@ -119,7 +119,7 @@ func (fl *fleet) nameOf(episodes ...*episode) naming {
 }
 
 // callerOf returns the fields of a naming for episodes that blame a dependency or a callee.
-func (fl *fleet) callerOf(episodes []*episode) (caller, spans string) {
+func (fl *fleet) callerOf(episodes []*linked) (caller, spans string) {
 	lead := episodes[0]
 	var all, own float64
 	for _, s := range fl.callsTo(lead.blamed(), lead.callStage) {
@@ -133,7 +133,7 @@ func (fl *fleet) callerOf(episodes []*episode) (caller, spans string) {
 			own += calls
 		}
 	}
-	requests := fl.requestsTo(lead.blamed(), lead)
+	requests := fl.requestsTo(lead.blamed(), lead.episode)
 	if own == 0 && fl.areAll(episodes, requests) { // the edges lead to a proxy
 		own = requests
 	}
@@ -166,7 +166,7 @@ func (fl *fleet) requestsTo(n rollups.Node, e *episode) (requests float64) {
 
 // areAll reports whether the operations of some episodes had about the given number of calls in the first one's
 // baseline.
-func (fl *fleet) areAll(episodes []*episode, all float64) bool {
+func (fl *fleet) areAll(episodes []*linked, all float64) bool {
 	var calls float64
 	for _, e := range episodes {
 		id := e.identity
@@ -178,8 +178,8 @@ func (fl *fleet) areAll(episodes []*episode, all float64) bool {
 	return math.Abs(calls-all) <= maxUnnamedShare*all
 }
 
-func operationsWords(episodes []*episode) string {
-	if slices.ContainsFunc(episodes, func(e *episode) bool { return e.operation != episodes[0].operation }) {
+func operationsWords(episodes []*linked) string {
+	if slices.ContainsFunc(episodes, func(e *linked) bool { return e.operation != episodes[0].operation }) {
 		return fmt.Sprintf("%d of its operations", len(episodes))
 	}
 	return operationWords(episodes[0].operation)

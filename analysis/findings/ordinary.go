@@ -1,6 +1,7 @@
 package findings
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -168,7 +169,7 @@ func (fl *fleet) guessOrdinary(episodes []*episode) {
 		}
 		points := fl.probesAndWaitsFor(e, episodes)
 		for _, callee := range fl.ordered {
-			if fl.startsCold(callee, e) && g.reaches(e.node(), nodeOf(callee.whole.service)) {
+			if fl.startsCold(callee, e) && g.reaches(cmp.Or(e.dependency, nodeOf(e.service)), nodeOf(callee.whole.service)) {
 				points = append(points, callee.coldStarts...)
 			}
 		}
@@ -254,6 +255,5 @@ func (fl *fleet) isOrdinary(call *span, e *episode) bool {
 	return call.isWithin(derived.RoleWait) || 2*waited > call.duration && !rollups.IsIncoming(call.entry().kind)
 }
 
-func withoutOrdinary(episodes []*episode) []*episode {
-	return slices.DeleteFunc(episodes, func(e *episode) bool { return e.ordinary && !e.fires })
-}
+// isHarmless reports whether an episode is ordinary, and shows no condition.
+func (e *episode) isHarmless() bool { return e.ordinary && !e.fires }

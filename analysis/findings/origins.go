@@ -39,7 +39,7 @@ type verdict struct {
 // judge compares the sampled spans of an episode with those of its baseline.
 type judge struct {
 	*sample
-	*episode
+	*traced
 	usualTimes    map[visit]float64
 	usualTroubles map[trouble]bool
 	usualLimits   map[target]float64
@@ -49,18 +49,18 @@ type judge struct {
 }
 
 func newJudge(sm *sample, e *episode) *judge {
-	return &judge{sample: sm, episode: e, usualTimes: map[visit]float64{}, usualTroubles: map[trouble]bool{},
+	return &judge{sample: sm, traced: untraced(e), usualTimes: map[visit]float64{}, usualTroubles: map[trouble]bool{},
 		usualLimits: map[target]float64{}, shifts: map[place]shift{}, causes: map[trace.ID]*origin.Trace{}, lostCallers: map[place]bool{}}
 }
 
-// decide records in the episode what some of its bad calls show.
-func (j *judge) decide(calls []*span) {
-	e := j.episode
+// decide returns the episode with what some of its bad calls show.
+func (j *judge) decide(calls []*span) *traced {
+	e := j.traced
 	fl := j.fleet
-	felt := those(calls, func(s *span) bool { return !fl.isOrdinary(s, e) && (e.what() == Slow || !j.onlyReports(s)) })
+	felt := those(calls, func(s *span) bool { return !fl.isOrdinary(s, e.episode) && (e.what() == Slow || !j.onlyReports(s)) })
 	e.ordinary = len(felt) < len(calls) && float64(len(calls)-len(felt)) >= minOrdinaryShare*e.addedShare()*float64(len(calls))
 	if e.ordinary {
-		return
+		return e
 	}
 	var clues []clue
 	for _, call := range felt {
@@ -85,6 +85,7 @@ func (j *judge) decide(calls []*span) {
 	}
 	e.outer = 2*tally.Count(calls, (*span).isOuter) > len(calls)
 	e.calling = 2*tally.Count(calls, func(s *span) bool { return s.place.Origin == Wait }) > len(calls)
+	return e
 }
 
 // describeOrigins sets the wording and the release of the episode.
@@ -132,7 +133,7 @@ type ballot struct {
 type option struct {
 	verdict
 	votes, largest float64
-	voters         []*span // those with a vote of at least comparable
+	voters         []*span // those with a vote of at least minRelevantShare
 }
 
 func (b *ballot) vote(v verdict, weight float64) {
@@ -141,7 +142,7 @@ func (b *ballot) vote(v verdict, weight float64) {
 		i, b.options = len(b.options), append(b.options, new(option))
 	}
 	o := b.options[i]
-	if weight >= comparable {
+	if weight >= minRelevantShare {
 		o.voters = append(o.voters, v.at)
 	}
 	if o.votes += weight; weight > o.largest {
@@ -172,7 +173,7 @@ func (b *ballot) winner(calls int) *verdict {
 func (b *ballot) isSplit(calls int) bool {
 	var votes float64
 	for _, o := range b.options {
-		if o.votes >= comparable*float64(calls) {
+		if o.votes >= minRelevantShare*float64(calls) {
 			votes += o.votes
 		}
 	}
@@ -327,7 +328,7 @@ func (j *judge) withCulprit(v verdict) verdict {
 	if added <= 0 {
 		added = float64(v.at.own)
 	}
-	slowed := func(p place) bool { return j.shift(p).clear && j.shift(p).added >= comparable*added }
+	slowed := func(p place) bool { return j.shift(p).clear && j.shift(p).added >= minRelevantShare*added }
 	var callees, slowedCallees int
 	othersWait, callerIsSlow := false, slowed(place{Origin: Own, service: v.service})
 	for _, p := range j.waits {

@@ -53,7 +53,7 @@ var excuseTexts = map[conditions.Excuse]string{
 
 func why(excuse conditions.Excuse) *WhyMinor { return &WhyMinor{string(excuse), excuseTexts[excuse]} }
 
-func (f *finder) whyMinor(g *group) *WhyMinor {
+func (f *finder) whyMinor(g *ranked) *WhyMinor {
 	excuse := g.excuse
 	for _, c := range g.conditions {
 		excuse = cmp.Or(excuse, c.Excuse)
@@ -69,7 +69,7 @@ func (f *finder) whyMinor(g *group) *WhyMinor {
 		return why(conditions.OnTop)
 	case lead.stillCalled:
 		return why(conditions.LostSpans)
-	case g.noticed && !lead.isCount():
+	case g.isNoticed() && !lead.isCount():
 		return why(conditions.Brief)
 	case lead.isFall() && g.isAtEntryPoint(lead):
 		return why(conditions.Brief)
@@ -78,7 +78,7 @@ func (f *finder) whyMinor(g *group) *WhyMinor {
 }
 
 // untakenQueue returns the queue whose messages the service of a group leaves, or "".
-func (g *group) untakenQueue() string {
+func (g *ranked) untakenQueue() string {
 	for _, c := range g.conditions {
 		if c.Type == conditions.Queue && c.Signal == conditions.Absent && g.fleet.serviceOfEntry(c) == g.lead().service {
 			return c.Name
@@ -88,7 +88,7 @@ func (g *group) untakenQueue() string {
 }
 
 // caveats says how else a group can be read.
-func (g *group) caveats() (facts []Fact) {
+func (g *ranked) caveats() (facts []Fact) {
 	if slices.ContainsFunc(g.members, g.looksSampled) {
 		facts = append(facts, fact("looksSampled"))
 	}
@@ -100,7 +100,7 @@ func (g *group) caveats() (facts []Fact) {
 }
 
 // looksSampled reports whether only the share of an episode's bad calls has risen, because the others have become fewer.
-func (g *group) looksSampled(e *episode) bool {
+func (g *group) looksSampled(e *linked) bool {
 	isOfAllCalls := !e.isCount() && !e.isStatus() && e.part == (part{})
 	steps := min(e.to, g.line.completeSteps()) - e.from - 1 // the first step may be a mix
 	if !isOfAllCalls || e.during.Estimated() || steps < 1 {
@@ -140,7 +140,7 @@ type draft struct {
 }
 
 // addProvisional adds findings for the newest conditions that no group explains. Those of one fault share one.
-func (f *finder) addProvisional(ctx context.Context, groups []*group) {
+func (f *finder) addProvisional(ctx context.Context, groups []*ranked) {
 	var drafts []*draft
 	reads := 0
 	for _, c := range worstFirst(f.judged.Conditions) {
@@ -231,7 +231,7 @@ func (f *Finding) absorb(o *Finding) {
 
 // unexplainedFrom returns the minute from which neither a group nor a known finding explains a condition. A short rest
 // does not count, because they seldom end in the same minute.
-func (f *finder) unexplainedFrom(c *conditions.Condition, groups []*group) (from rollups.Minute, ok bool) {
+func (f *finder) unexplainedFrom(c *conditions.Condition, groups []*ranked) (from rollups.Minute, ok bool) {
 	isNews := c.Excuse == "" || c.Excuse == conditions.LostSpans // somebody should mend the telemetry
 	if !isNews || c.Withdrawn || c.Figures == nil {
 		return 0, false
@@ -275,7 +275,7 @@ func afterPause(c *conditions.Condition, from rollups.Minute) rollups.Minute {
 // explainsUntil returns the first minute of a condition that a group does not explain. A consumer may still catch up
 // after the group has ended.
 func (g *group) explainsUntil(c *conditions.Condition) rollups.Minute {
-	catchesUp := func(e *episode) bool { return e.what() == Lag && g.fleet.shows(e, c) }
+	catchesUp := func(e *linked) bool { return e.what() == Lag && g.fleet.shows(e.episode, c) }
 	if slices.ContainsFunc(g.symptoms, catchesUp) {
 		return c.Last + 1
 	}

@@ -75,12 +75,12 @@ func (f *finder) findStatement(ctx context.Context, found *Finding, during perio
 }
 
 // addedStatements returns the share that each statement has of the calls which a group has added.
-func (f *finder) addedStatements(ctx context.Context, g *group, during period) (map[string]float64, error) {
+func (f *finder) addedStatements(ctx context.Context, g *ranked, during period) (map[string]float64, error) {
 	lead := g.lead()
 	// usual is the share of the selected calls that there would be anyway.
 	selection, usual, stored := "true", lead.before/lead.now, lead.during.StoredCalls/max(lead.now, 1)
 	if !lead.isCount() {
-		selection = g.fleet.badCalls(lead)
+		selection = g.fleet.badCalls(lead.episode)
 		usual = lead.usual.Share(lead.test) / lead.during.Share(lead.test)
 		stored = lead.during.StoredBad(lead.test)
 	}
@@ -104,7 +104,7 @@ func (f *finder) addedStatements(ctx context.Context, g *group, during period) (
 
 // areAlike reports whether the other statements are about as often bad as the first, or have slowed down about as much.
 // If all take five times as long, only the slowest may be above the bound of a test.
-func (f *finder) areAlike(ctx context.Context, g *group, during period, added map[string]float64, first string) (bool, error) {
+func (f *finder) areAlike(ctx context.Context, g *ranked, during period, added map[string]float64, first string) (bool, error) {
 	lead := g.lead()
 	now, err := f.sampleStatements(ctx, g, "true", during, lead.during.StoredCalls)
 	others := 1 - now.shares[first]
@@ -132,7 +132,7 @@ func (f *finder) areAlike(ctx context.Context, g *group, during period, added ma
 
 // sampleStatements samples the calls of a group's lead that match a selection. stored is about how many match in the
 // time of the group.
-func (f *finder) sampleStatements(ctx context.Context, g *group, selection string, p period, stored float64) (*statementSample, error) {
+func (f *finder) sampleStatements(ctx context.Context, g *ranked, selection string, p period, stored float64) (*statementSample, error) {
 	lead := g.lead()
 	query := spansOf(lead.senders(), lead.narrowed(cmp.Or(lead.peerFilter, g.fleet.callsByRules(lead.subject)))+" && "+selection) + " | select(" + statements.Fields + ")"
 	expected := stored * time.Duration(p.to-p.from).Minutes() / g.minutes()
@@ -179,7 +179,7 @@ func (g *group) proxyReason() string {
 		}
 	}
 	reasons := slices.DeleteFunc(slices.Sorted(maps.Keys(counts)), func(reason string) bool {
-		return reason == "" || float64(counts[reason]) < comparable*float64(all)
+		return reason == "" || float64(counts[reason]) < minRelevantShare*float64(all)
 	})
 	slices.SortStableFunc(reasons, func(a, b string) int { return counts[b] - counts[a] })
 	return strings.Join(reasons, ", or that ")

@@ -56,7 +56,7 @@ func (c *Counts) Spans(delayed bool) (count *int, some []spans.Counted) {
 // counter collects the entry points that the calls of a group have harmed.
 type counter struct {
 	*finder
-	group *group
+	group *ranked
 	// budget is the number of spans that may still be read.
 	budget int
 }
@@ -78,7 +78,7 @@ type entryKey struct {
 }
 
 // count returns the Counts of a group, or nil if it has none.
-func (f *finder) count(ctx context.Context, g *group) *Counts {
+func (f *finder) count(ctx context.Context, g *ranked) *Counts {
 	c := &counter{finder: f, group: g, budget: countedSpans}
 	all := &Counts{Background: &Counts{}}
 	if g.harm.Lost > 0 { // otherwise the requests that fail with these calls do so for other reasons
@@ -110,9 +110,9 @@ func countAndKeep(all []spans.Counted) (count *int, kept []spans.Counted) {
 // requests returns the entry points that the bad calls of one kind reach. It returns nil unless it has seen them all.
 func (c *counter) requests(ctx context.Context, what Kind, reaches func(*span) bool) (ofUsers, inBackground []spans.Counted) {
 	// The symptoms without a cause are other kinds of change in the same place.
-	members := slices.DeleteFunc(c.group.episodes(), func(e *episode) bool { return e.cause != nil || e.isCount() || e.what() != what })
+	members := slices.DeleteFunc(c.group.episodes(), func(e *linked) bool { return e.cause != nil || e.isCount() || e.what() != what })
 	if what == Errors && c.group.timeout() != nil { // the slow calls themselves may succeed
-		members = slices.DeleteFunc(c.group.episodes(), func(e *episode) bool {
+		members = slices.DeleteFunc(c.group.episodes(), func(e *linked) bool {
 			return e.what() != Errors || e.cause != nil && (!e.verdict.timesOut() || e.service != e.verdict.timeout.service)
 		})
 	}
@@ -143,7 +143,7 @@ func (c *counter) requests(ctx context.Context, what Kind, reaches func(*span) b
 }
 
 // collect adds the entry points of the bad calls of an episode in the time of the group.
-func (c *counter) collect(ctx context.Context, e *episode, reaches func(*span) bool, into entries) error {
+func (c *counter) collect(ctx context.Context, e *linked, reaches func(*span) bool, into entries) error {
 	fl := c.group.fleet
 	from, to := c.group.stepsOf(e)
 	during := tally.Sum(fl.line.tallies(nil, e.points)[from:to])
@@ -153,7 +153,7 @@ func (c *counter) collect(ctx context.Context, e *episode, reaches func(*span) b
 		return errUncountable
 	}
 	p := periodOf(fl.line.time(from), fl.line.time(to))
-	selection := &spans.Selection{Query: fl.badSpans(e), Within: storage.TimeRange{Start: p.from, End: p.to}, Page: countedPage}
+	selection := &spans.Selection{Query: fl.badSpans(e.episode), Within: storage.TimeRange{Start: p.from, End: p.to}, Page: countedPage}
 	reader := spans.Reader{Source: c.source, Tenant: c.tenant, OnRead: c.addCompleteness}
 	read, err := reader.Each(ctx, selection, func(ctx context.Context, page *traceql.SearchAnswer) error {
 		for i := range page.Traces {

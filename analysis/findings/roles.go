@@ -346,9 +346,9 @@ func (fl *fleet) calledBy(s traffic.Service) string {
 func (fl *fleet) ownerOf(name string) string { return fl.reader.Name(traffic.Service{Name: name}).Name }
 
 // sidecars returns Finding.Sidecars.
-func (g *group) sidecars() map[string]string {
+func (g *ranked) sidecars() map[string]string {
 	owners := map[string]string{}
-	for _, n := range g.services() {
+	for _, n := range g.allServices() {
 		for _, name := range g.fleet.profile(g.fleet.serviceOf(n)).Sidecars {
 			owners[name] = n.Name
 		}

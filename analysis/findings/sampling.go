@@ -29,39 +29,45 @@ type sampler struct {
 	causeChecks int
 }
 
-// withVerdicts is trace with a lack in place of an error.
-func (f *finder) withVerdicts(ctx context.Context, fl *fleet, episodes []*episode) []*episode {
-	episodes, err := f.trace(ctx, fl, episodes)
+// withVerdicts splits the episodes that have several faults in a row, and gives as many a verdict as the limits allow.
+// Episodes must be sorted by evidence. It returns all of them, also after an error, and a fleet whose unrest has the pieces.
+func (f *finder) withVerdicts(ctx context.Context, fl *fleet, sifted []*episode) (*fleet, []*traced) {
+	s := &sampler{finder: f, sample: newSample(fl), own: map[*episode][]*span{}, reads: maxReads}
+	episodes, err := s.readAndSplit(ctx, copiesOf(sifted))
+	all := allUntraced(episodes)
+	if err == nil {
+		err = s.judgeAll(ctx, episodes, all)
+	}
 	if err != nil {
 		f.Unchecked = true
 		f.Lacks.Add(NewLack(LackCheckFailed, "no traces show where the incidents arise").Because(Reason(ctx, err)))
 	}
-	return episodes
+	return s.fleet, all
 }
 
-// trace splits the episodes that have several faults in a row, and sets the verdict of as many as the limits allow.
-// Episodes must be sorted by evidence. It returns all episodes, also after an error.
-func (f *finder) trace(ctx context.Context, fl *fleet, episodes []*episode) ([]*episode, error) {
-	s := &sampler{finder: f, sample: newSample(fl), own: map[*episode][]*span{}, reads: maxReads}
+func (s *sampler) readAndSplit(ctx context.Context, episodes []*episode) ([]*episode, error) {
 	if err := s.readFor(ctx, inOrderOfReading(episodes)); err != nil {
 		return episodes, err
 	}
 	s.stalls = s.stallsAmong(episodes)
 	s.reads += maxFurtherReads
-	episodes, err := s.splitAll(ctx, episodes)
-	if err != nil {
-		return episodes, err
-	}
-	judged := inOrderOfReading(episodes)
-	for _, e := range judged {
+	return s.splitAll(ctx, episodes)
+}
+
+// judgeAll writes what traces show of each episode to the same index of into.
+func (s *sampler) judgeAll(ctx context.Context, episodes []*episode, into []*traced) error {
+	var judged []*traced
+	for _, e := range inOrderOfReading(episodes) {
 		if err := ctx.Err(); err != nil {
-			return episodes, err
+			return err
 		}
 		if calls := s.badCallsOf(e); len(calls) > 0 {
-			newJudge(s.sample, e).decide(calls)
+			decided := newJudge(s.sample, e).decide(calls)
+			into[slices.Index(episodes, e)] = decided
+			judged = append(judged, decided)
 		}
 	}
-	return episodes, f.confirm(ctx, s.sample, judged)
+	return s.finder.confirm(ctx, s.sample, judged)
 }
 
 // inOrderOfReading returns the episodes of bad calls. An operation's traces also show its dependencies, and what is
@@ -314,7 +320,8 @@ func (f *finder) withCheckableSuspects(episodes []*episode, withTraces bool) []*
 // withFewSuspects keeps the suspects that have lost most time, one for each service, and all other episodes.
 func withFewSuspects(episodes []*episode) []*episode {
 	suspects := slices.DeleteFunc(slices.Clone(episodes), func(e *episode) bool { return !e.suspect })
-	slices.SortStableFunc(suspects, func(a, b *episode) int { return cmp.Compare(b.ownHarm().Waited, a.ownHarm().Waited) })
+	waited := func(e *episode) float64 { return untraced(e).ownHarm().Waited }
+	slices.SortStableFunc(suspects, func(a, b *episode) int { return cmp.Compare(waited(b), waited(a)) })
 	var kept []*episode
 	for _, e := range suspects {
 		if len(kept) < maxSuspects && !slices.ContainsFunc(kept, func(o *episode) bool { return o.service == e.service }) {
@@ -329,10 +336,10 @@ type placeTimes struct{ before, during []float64 }
 
 // confirm samples the calls in the places of suspects, and in those that are blamed for a wait. The traces that were
 // read so far cannot measure them, because they were chosen for being slow.
-func (f *finder) confirm(ctx context.Context, sm *sample, episodes []*episode) error {
+func (f *finder) confirm(ctx context.Context, sm *sample, episodes []*traced) error {
 	type sampled struct {
 		placeTimes
-		of *episode
+		of *traced
 	}
 	var known []sampled
 	for _, e := range episodes {
@@ -340,7 +347,7 @@ func (f *finder) confirm(ctx context.Context, sm *sample, episodes []*episode) e
 		if v == nil || v.what != Slow || v.unanswered || v.Origin != Wait && !e.suspect {
 			continue
 		}
-		i := slices.IndexFunc(known, func(k sampled) bool { return k.of.verdict.place == v.place && k.of.overlaps(e) })
+		i := slices.IndexFunc(known, func(k sampled) bool { return k.of.verdict.place == v.place && k.of.overlaps(e.episode) })
 		if i < 0 && len(known) == maxConfirmed {
 			f.Unchecked = f.Unchecked || e.suspect
 			continue
@@ -365,7 +372,7 @@ func (f *finder) confirm(ctx context.Context, sm *sample, episodes []*episode) e
 	return nil
 }
 
-func (f *finder) readPlace(ctx context.Context, sm *sample, e *episode) (t placeTimes, err error) {
+func (f *finder) readPlace(ctx context.Context, sm *sample, e *traced) (t placeTimes, err error) {
 	fl, v := sm.fleet, e.verdict
 	rate := fl.operation(v.at.measured().identity)
 	var query string
@@ -383,7 +390,7 @@ func (f *finder) readPlace(ctx context.Context, sm *sample, e *episode) (t place
 	read := func(first, last int, when func(*span) bool) []float64 {
 		var matching []*span
 		if err == nil {
-			from, to := fl.readable(e, first, last, e.ongoing)
+			from, to := fl.readable(e.episode, first, last, e.ongoing)
 			expected := tally.Mean(calls.calls[first:last]) / calls.weight * to.Sub(from).Seconds() / fl.line.seconds()
 			matching, err = f.read(ctx, sm, query, periodOf(from, to), expected, newerHalf)
 		}

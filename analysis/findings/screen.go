@@ -220,7 +220,7 @@ const (
 )
 
 // screenGap returns sightings for the incidents in some minutes. It reports what it has left out.
-func (f *finder) screenGap(ctx context.Context, gap window) (sightings []*group) {
+func (f *finder) screenGap(ctx context.Context, gap window) (sightings []*ranked) {
 	if gap.from >= gap.to {
 		return nil
 	}
@@ -266,7 +266,7 @@ func (f *finder) screenGap(ctx context.Context, gap window) (sightings []*group)
 				continue
 			}
 		}
-		fl, episodes, err := f.detect(ctx, line, withAttributes)
+		fl, episodes, err := f.readAndDetect(ctx, line, withAttributes)
 		if err != nil {
 			giveUp(to, err)
 			break

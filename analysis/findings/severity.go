@@ -24,7 +24,7 @@ func (s Severity) compare(o Severity) int {
 }
 
 // isDip reports whether an episode is a fall of traffic that may be chance.
-func (g *group) isDip(e *episode) bool {
+func (g *group) isDip(e *linked) bool {
 	isSmall := e.what() == Traffic && e.isFall() && e.harm.Lost < minFallen*g.fleet.countsOf(e.subject).weight
 	return isSmall && e.to-e.from < g.line.stepsIn(maxDipMinutes)
 }
@@ -33,7 +33,7 @@ func (g *group) minutes() float64 { return float64(g.to-g.from) * float64(g.line
 
 // isStriking reports whether an episode is more than latency that drifts.
 func (e *episode) isStriking() bool {
-	return e.what() != Slow || max(e.factor(), e.partFactor) >= strikingFactor || e.as == Creep && e.factor() >= 2
+	return e.what() != Slow || max(e.factor(), e.partFactor) >= strikingFactor || e.as == Creep && e.factor() >= strikingCreepFactor
 }
 
 func withoutUnfelt(groups []*group) []*group {
@@ -42,13 +42,13 @@ func withoutUnfelt(groups []*group) []*group {
 
 // isFelt reports whether a group is worth a finding.
 func (g *group) isFelt() bool {
-	if slices.ContainsFunc(g.episodes(), func(e *episode) bool { return e.fires }) {
+	if slices.ContainsFunc(g.episodes(), func(e *linked) bool { return e.fires }) {
 		return true
 	}
 	if !g.ongoing && g.isDip(g.lead()) {
 		return false
 	}
-	return g.noticed || slices.ContainsFunc(g.members, func(e *episode) bool {
+	return g.noticed || slices.ContainsFunc(g.members, func(e *linked) bool {
 		// The calls themselves count, because no request may have waited for them.
 		return e.what() != Slow || e.isStriking() && (g.ongoing || max(g.harm.Waited, e.ownHarm().Waited) >= patience)
 	})
@@ -61,9 +61,9 @@ func (g *group) isDead() bool {
 }
 
 // silence returns the episode in which the blamed service has no spans but probes, or nil.
-func (g *group) silence() *episode {
+func (g *group) silence() *linked {
 	for _, e := range g.episodes() {
-		if g.fleet.isMute(e) && e.node() == g.lead().node() && (e.ongoing || !g.ongoing) {
+		if g.fleet.isMute(e.episode) && e.node() == g.lead().node() && (e.ongoing || !g.ongoing) {
 			return e
 		}
 	}
@@ -84,13 +84,13 @@ const (
 // rankOrder has the worst class first. Harm that has ended is worse than a change that goes on and harms nobody.
 var rankOrder = []int{deadRank, ongoingRank, vagueRank, endedRank, noticedRank, minorRank, endedMinorRank}
 
-func (g *group) rank() int {
+func (g *ranked) rank() int {
 	switch {
 	case !g.ongoing && g.severity == Minor:
 		return endedMinorRank
 	case !g.ongoing:
 		return endedRank
-	case !g.noticed && (g.lead().what() != Errors || !g.isDead()): // a dead service is news, even if its callers cope
+	case !g.isNoticed() && (g.lead().what() != Errors || !g.isDead()): // a dead service is news, even if its callers cope
 		return minorRank
 	case g.severity == Minor:
 		return noticedRank
@@ -129,14 +129,14 @@ func (s standing) compare(o standing) int {
 
 // setStandings ranks groups by their harm. If no traces have shown where a group arises, its possible causes
 // come before it.
-func (g *graph) setStandings(groups []*group) {
+func (g *graph) setStandings(groups []*ranked) {
 	var worstMinor float64
 	for _, o := range groups {
-		if !o.noticed && o.ongoing {
+		if !o.isNoticed() && o.ongoing {
 			worstMinor = max(worstMinor, o.harm.score())
 		}
 	}
-	own := func(o *group) standing {
+	own := func(o *ranked) standing {
 		s := standing{rank: o.rank(), score: o.harm.score()}
 		// A few noticeable delays matter less than very many small ones.
 		if s.rank == noticedRank && o.lead().what() == Slow && o.harm.Lost == 0 && s.score < min(worstMinor/10, 1) {
@@ -152,7 +152,8 @@ func (g *graph) setStandings(groups []*group) {
 			if o == below || o.lead().verdict != nil || o.lead().isCount() || below.lead().isCount() || below.lead().stray || !g.mayFollow(o.lead(), below.lead()) {
 				continue
 			}
-			if o.above++; own(o).compare(below.standing) < 0 && (below.noticed || o.severity != Critical) {
+			o.above++
+			if own(o).compare(below.standing) < 0 && (below.isNoticed() || o.severity != Critical) {
 				below.standing.rank, below.score = own(o).rank, own(o).score
 			}
 		}

@@ -130,14 +130,14 @@ func (c counts) missedRun(earlier []gap, g gap, quiet, least float64, shift *rat
 			began = earlier[i-1].to
 		}
 		low, high := min(shortest, earlier[i].to-began), max(longest, earlier[i].to-began)
-		if high-low > 1+low/10 {
+		if high-low > 1+low/periodParts {
 			break
 		}
 		shortest, longest, runs, shift.baselineSteps = low, high, runs+1, append(shift.baselineSteps, began)
 		shortestPause, longestRun = min(shortestPause, earlier[i].length()), max(longestRun, earlier[i].from-began)
 	}
 	// The regular runs must be most of what is known, or they may be a lucky stretch of random calls.
-	if runs < 2 || 4*runs < 3*len(earlier) {
+	if runs < 2 || float64(runs) < minRegularShare*float64(len(earlier)) {
 		return 0, false
 	}
 	last := earlier[len(earlier)-1].to
@@ -150,7 +150,7 @@ func (c counts) missedRun(earlier []gap, g gap, quiet, least float64, shift *rat
 	shift.evidence = float64(runs-1-broken) * (1 + math.Log(float64(shortestPause+1)/float64(longest-shortest+1)))
 	shift.from = min(max(last+shortest, g.from), g.to-1)
 	overdue := float64(min(g.from-last, longestRun)) + quiet - float64(longest) // a long run does not make the next one late
-	return (shortest + longest) / 2, shift.evidence >= least && overdue >= 2+float64(longest)/10
+	return (shortest + longest) / 2, shift.evidence >= least && overdue >= 2+float64(longest)/periodParts
 }
 
 // stopped reports whether gaps[i] is too long for the rate before it. period is 1 if the calls came by a timer.
@@ -180,13 +180,23 @@ func (c counts) stopped(gaps []gap, i int, exposure []float64, least float64, sh
 		return 0, false
 	}
 	noise := u.noise()
-	if d := u.dispersion(); len(u.steps) >= minCountSteps && u.rate() <= 60 && (d < 0.02 || d < 0.2 && len(u.steps) >= 20) {
-		noise, period = max(d, 0.1)*c.weight, 1
+	if u.isTimer() {
+		noise = max(u.dispersion(), steadyDispersion) * c.weight
+		period = 1
 	}
 	// Like the evidence for a fall, this allows for the error of the usual rate.
 	shift.before, shift.baselineSteps = u.rate(), u.steps
 	shift.evidence = u.calls * math.Log1p(tally.Total(exposure[g.from:g.to])/u.exposed) / noise
 	return period, shift.evidence >= least
+}
+
+// isTimer reports whether the calls of a baseline vary too little to be independent.
+func (u *usualRate) isTimer() bool {
+	if len(u.steps) < minCountSteps || u.rate() > maxTimerCalls {
+		return false
+	}
+	isLong := len(u.steps) >= longTimerSteps
+	return u.dispersion() < exactTimerDispersion || isLong && u.dispersion() < timerDispersion
 }
 
 // allSilent returns the episodes in which no service but the guests sends spans, and excludes their steps from
@@ -262,7 +272,7 @@ func (fl *fleet) isStillCalled(e *episode) bool {
 	var calls tally.Calls
 	for _, caller := range fl.services[e.service].callers {
 		for _, c := range fl.calls[caller] {
-			if c.to == e.node() && !c.answered && caller.Kind == rollups.Service {
+			if c.to == nodeOf(e.service) && !c.answered && caller.Kind == rollups.Service {
 				during := fl.sumOf(c.points, e.includes)
 				calls.Merge(&during, 1)
 			}
@@ -286,7 +296,7 @@ func (fl *fleet) trafficLeft(s rollups.Node, e *episode) float64 {
 
 // mayBeUnread reports whether a group is about calls that may only be missing because their source was not read. A
 // finding that the caller knows goes on. So does one that fires, because no absence does unless the last hour was read.
-func (f *finder) mayBeUnread(g *group) bool {
+func (f *finder) mayBeUnread(g *ranked) bool {
 	fires := slices.ContainsFunc(g.conditions, (*conditions.Condition).IsFiring)
 	if !g.fleet.partial || !g.lead().isFall() || fires {
 		return false

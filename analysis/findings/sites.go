@@ -86,8 +86,8 @@ func beganTogether(groups []*group) (most []*group) {
 // point to no single place: the services behind an entry may have too few calls for episodes yet.
 func (f *finder) suggestSite(groups, all []*group) bool {
 	g := groups[0]
-	isKnown := func(k *Finding) bool { return k.Place != nil && k.isIn(g.line.windowOf(g.lead())) }
-	isScattered := func(e *episode) bool { return e.fires && e.isScattered() }
+	isKnown := func(k *Finding) bool { return k.Place != nil && k.isIn(g.line.windowOf(g.lead().episode)) }
+	isScattered := func(e *linked) bool { return e.fires && e.isScattered() }
 	blamesOther := func(o *group) bool { return !o.lead().isInPlaceOf(g.lead()) }
 	switch {
 	case slices.ContainsFunc(f.request.Ongoing, isKnown):
@@ -99,7 +99,7 @@ func (f *finder) suggestSite(groups, all []*group) bool {
 }
 
 // isScattered reports whether no traces show one place for most of the trouble of an episode.
-func (e *episode) isScattered() bool { return e.verdict == nil || e.elsewhere > outageShare }
+func (e *linked) isScattered() bool { return e.verdict == nil || e.elsewhere > outageShare }
 
 // servicesAround returns the sorted names of the services of some groups, and of those that they call.
 func (fl *fleet) servicesAround(groups []*group) []string {
@@ -177,7 +177,7 @@ func (f *finder) readSites(ctx context.Context, fl *fleet, suspects, all []*grou
 	slices.Sort(ends)
 	c := &siteCounts{fleet: fl, since: starts[len(starts)/2], services: map[traffic.Service]*siteService{}, ofPod: map[string]places.Place{}}
 	end := ends[len(ends)/2]
-	from, to := fl.readable(suspects[0].lead(), c.since, end, end == fl.line.steps)
+	from, to := fl.readable(suspects[0].lead().episode, c.since, end, end == fl.line.steps)
 	c.from = fl.line.stepOf(rollups.Of(from))
 	c.to = fl.line.stepOf(rollups.Of(to))
 	candidates := those(all, c.mayInclude)
@@ -301,7 +301,7 @@ func (c *siteCounts) during(name traffic.Service, from, to int, groups []*group)
 	s.Callees = sv.callees
 	s.Unanswered = sv.stored * c.unanswered(nodeOf(name), from, to, groups)
 	for _, g := range groups {
-		if at := slices.IndexFunc(g.members, func(e *episode) bool { return e.service == name && !e.isUnanswered() }); at >= 0 {
+		if at := slices.IndexFunc(g.members, func(e *linked) bool { return e.service == name && !e.isUnanswered() }); at >= 0 {
 			s.Culprit = dependencyLabel(g.members[at].node())
 		}
 	}
@@ -387,7 +387,7 @@ func (c *siteCounts) explains(v *places.Verdict, g *group, groups []*group) bool
 	case lead.isCount():
 		return false
 	case lead.node().Kind != rollups.Service: // all its callers must fail to reach it from there
-		return !slices.ContainsFunc(g.members, func(e *episode) bool { return !isThere(e.service, trouble) })
+		return !slices.ContainsFunc(g.members, func(e *linked) bool { return !isThere(e.service, trouble) })
 	case v.Has(c.ofPod[lead.part.value]), ranThere >= minWitnesses && 2*ranThere > len(lead.origins):
 		return true
 	}
@@ -397,7 +397,7 @@ func (c *siteCounts) explains(v *places.Verdict, g *group, groups []*group) bool
 }
 
 // callsWitness reports whether the service of an episode calls one that has a trouble in the place of a verdict.
-func (c *siteCounts) callsWitness(v *places.Verdict, e *episode, trouble places.Trouble) bool {
+func (c *siteCounts) callsWitness(v *places.Verdict, e *linked, trouble places.Trouble) bool {
 	callees := c.fleet.allCalleesOf(e.service)
 	return slices.ContainsFunc(v.Witnesses, func(w places.Testimony) bool {
 		return (w.Trouble == trouble || w.Trouble == places.Dead) && slices.Contains(callees, w.Service.Name)
@@ -415,7 +415,7 @@ type blamedSite struct {
 func (s *blamedSite) groupOf(parts []*group) *group {
 	slices.SortStableFunc(parts, func(a, b *group) int { return cmp.Compare(b.harm.score(), a.harm.score()) })
 	first := parts[slices.IndexFunc(parts, (*group).maySuggestSite)]
-	g := &group{fleet: first.fleet, line: first.line, members: slices.Clone(first.members), from: first.from, severity: Minor, site: s}
+	g := &group{fleet: first.fleet, line: first.line, members: slices.Clone(first.members), from: first.from, site: s}
 	for _, part := range parts {
 		g.from = min(g.from, part.since())
 		g.to = max(g.to, part.to)
@@ -439,7 +439,7 @@ func (s *blamedSite) groupOf(parts []*group) *group {
 // addUnsampledHarm adds the harm at the entry points for which no traces were read. Nobody calls them, so their requests
 // are part of no others.
 func (g *group) addUnsampledHarm() {
-	effectOf := func(e *episode) effect { return effect{identity{service: e.service, operation: e.operation}, e.what()} }
+	effectOf := func(e *linked) effect { return effect{identity{service: e.service, operation: e.operation}, e.what()} }
 	counted := map[effect]bool{}
 	for _, e := range g.episodes() {
 		counted[effectOf(e)] = counted[effectOf(e)] || len(g.sampleOf(e)) > 0
@@ -457,12 +457,12 @@ func (g *group) addUnsampledHarm() {
 }
 
 // joinAtSites gives a site the conditions of its services that no group explains.
-func (f *finder) joinAtSites(groups []*group) {
-	for _, c := range f.allConditions() {
-		if !c.Signal.IsHarm() || slices.ContainsFunc(groups, func(g *group) bool { return slices.Contains(g.conditions, c) }) {
+func joinAtSites(groups []*ranked, all []*conditions.Condition) {
+	for _, c := range all {
+		if !c.Signal.IsHarm() || slices.ContainsFunc(groups, func(g *ranked) bool { return slices.Contains(g.conditions, c) }) {
 			continue
 		}
-		if at := slices.IndexFunc(groups, func(g *group) bool { return g.isSiteOf(c) }); at >= 0 {
+		if at := slices.IndexFunc(groups, func(g *ranked) bool { return g.isSiteOf(c) }); at >= 0 {
 			groups[at].conditions = append(groups[at].conditions, c)
 			groups[at].raise(groups[at].severityFrom(c))
 		}
@@ -477,7 +477,7 @@ func (g *group) isSiteOf(c *conditions.Condition) bool {
 }
 
 // blameSite moves the blame of a finding to the site of its group.
-func (g *group) blameSite(f *Finding) {
+func (g *ranked) blameSite(f *Finding) {
 	s := g.site
 	lead := g.lead()
 	f.Place = &Place{Kind: Node}
@@ -498,7 +498,7 @@ func (g *group) blameSite(f *Finding) {
 	f.Incident = hashOf(s.Region, s.Zone, s.Cluster, s.Node)
 	f.ID = hashOf(string(f.Kind), f.Incident)
 	all := append([]traffic.Service{lead.service}, s.services...)
-	for _, n := range g.services() {
+	for _, n := range g.allServices() {
 		all = append(all, g.fleet.serviceOf(n))
 	}
 	f.Suffering = []string{}

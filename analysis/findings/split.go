@@ -120,7 +120,7 @@ func (s *sampler) splitAll(ctx context.Context, episodes []*episode) ([]*episode
 		}
 	}
 	slices.SortStableFunc(episodes, byEvidence)
-	s.fleet.noteUnrest(added)
+	s.fleet = s.fleet.withUnrest(added)
 	s.fleet.cleanBaselines(episodes)
 	return episodes, s.readFor(ctx, inOrderOfReading(added))
 }

@@ -4,16 +4,22 @@
 //
 // # Stages
 //
-// This file lists the steps from read to fold, and thresholds.go has their numbers. [Find] then describes the groups.
+// This file has the stages from read to join, and thresholds.go has their numbers. [Find] then describes the groups.
 //
-//	judge     gets the conditions               join.go
-//	read      makes subjects of rollups         subjects.go roles.go connections.go screen.go uneven.go
-//	detect    finds their episodes              detector.go counts.go silence.go parts.go status.go baselines.go
-//	sift      drops those that are no fault     moves.go ordinary.go
-//	trace     splits them, and gives verdicts   sampling.go traces.go split.go victims.go origins.go failures.go
-//	link      gives each symptom its cause      anchors.go links.go connections.go versions.go
-//	fold      makes groups, and ranks them      fold.go harm.go environment.go sites.go join.go severity.go
-//	describe  makes a finding of each group     describe.go measure.go explain.go quotes.go requests.go facts.go words.go
+//	stage     takes                   returns       files
+//	judge     rollups                 conditions    join.go
+//	read      rollups                 a fleet       subjects.go roles.go connections.go screen.go uneven.go
+//	detect    a fleet                 []*episode    detector.go counts.go silence.go parts.go status.go baselines.go
+//	sift      []*episode, conditions  []*episode    moves.go ordinary.go
+//	trace     []*episode              []*traced     sampling.go traces.go split.go victims.go origins.go failures.go
+//	link      []*traced               []*linked     anchors.go links.go connections.go versions.go
+//	fold      []*linked               []*group      fold.go harm.go environment.go sites.go
+//	join      []*group, conditions    []*ranked     join.go severity.go
+//	describe  []*ranked               []*Finding    describe.go measure.go explain.go quotes.go requests.go facts.go
+//
+// No stage changes what it takes. Each type embeds the one before it, so a stage cannot name what a later one finds
+// out, and a stage that corrects an earlier result returns a copy. The stages share only caches, such as
+// subject.peerFilter, and the notes on what the answer lacks: a step that cannot read adds a lack, and the others go on.
 //
 // A condition that no group explains gets a provisional finding: see provisional.go.
 //
@@ -47,7 +53,7 @@
 //   - A verdict names the place in which the sampled bad calls of an episode fail or lose their time.
 //   - The causes of a span are the chain that package origin gives it.
 //   - A clue is what one such call says. A phase is a run of clues that agree.
-//   - A spell is a run of clues without a pause. A handover is a pause after which the bad calls share another value.
+//   - A stint is a run of clues without a pause. A handover is a pause after which the bad calls share another value.
 //   - A piece is the episode that is made of a phase. Its cuts are the times at which it was parted from the others.
 //   - An anchor is the episode that measures the place of a verdict best.
 //   - A symptom is an episode that another explains, which is its cause. A [Cause] of a finding is an attribute instead.
@@ -63,110 +69,139 @@
 //   - A window is the minutes of a sighting. An incident that has ended is described from the timeline of its window.
 package findings
 
-import "context"
+import (
+	"context"
+	"slices"
 
-// The comment on a step says what it reads beyond its episodes, and what it sets. A step that cannot read adds a lack, and
-// the others go on.
+	"github.com/clewtrace/clew/analysis/conditions"
+)
 
-// detect runs the stages read and detect. withAttributes lets it read all spans of the last steps.
-func (f *finder) detect(ctx context.Context, line *timeline, withAttributes bool) (*fleet, []*episode, error) {
-	fl, err := f.readScreened(ctx, line, withAttributes) // reads rollups and spans; makes subjects, sets fl.uneven
+// readAndDetect runs the stages read and detect. withAttributes lets them read all spans of the last steps.
+func (f *finder) readAndDetect(ctx context.Context, line *timeline, withAttributes bool) (*fleet, []*episode, error) {
+	fl, err := f.readScreened(ctx, line, withAttributes)
 	if err != nil {
 		return nil, nil, err
 	}
-	episodes, err := fl.episodes(ctx) // reads subjects; makes episodes, sets fl.ends
+	return f.detect(ctx, fl, withAttributes)
+}
+
+// groupsOf runs the stages from sift to join.
+func (f *finder) groupsOf(ctx context.Context, fl *fleet, detected []*episode, withTraces bool) []*ranked {
+	detected = f.judgeStarts(ctx, fl, detected) // gets the conditions of earlier times, and adds their lags
+	fired := f.allConditions()
+	kept := f.sift(ctx, fl, detected, fired, withTraces)
+	fl, judged := f.trace(ctx, fl, kept, withTraces)
+	f.noteStrangers(judged)
+	caused := f.link(ctx, fl, judged, withTraces)
+	groups := f.fold(ctx, fl, caused, withTraces)
+	return joinAndRank(fl, groups, fired)
+}
+
+// sightingsOf is groupsOf by rollups alone.
+func (f *finder) sightingsOf(ctx context.Context, fl *fleet, detected []*episode) []*ranked {
+	fired := f.allConditions()
+	kept := f.siftRoughly(ctx, fl, detected, fired)
+	caused := f.link(ctx, fl, allUntraced(kept), false)
+	groups := f.fold(ctx, fl, caused, false)
+	return joinAndRank(fl, groups, fired)
+}
+
+// detect returns the episodes of a fleet, and a copy of the fleet that has their times.
+func (f *finder) detect(ctx context.Context, read *fleet, withAttributes bool) (*fleet, []*episode, error) {
+	fl, episodes, err := read.episodes(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
 	if withAttributes && len(fl.subjects) > 0 {
-		episodes = f.withParts(ctx, fl, episodes)    // reads spans; adds episodes, sets partFactor
-		episodes = f.withStatuses(ctx, fl, episodes) // reads spans; adds episodes, sets stray
+		episodes = f.withParts(ctx, fl, episodes)
+		episodes = f.withStatuses(ctx, fl, episodes)
 	}
-	episodes = f.withSeeds(fl, episodes)      // reads conditions; adds episodes
-	f.reportGuesses(fl)                       // reads roles; adds a lack
-	fl.noteUnrest(episodes)                   // sets fl.unrest
-	episodes = fl.withoutRepeats(episodes)    // reads roles
-	episodes = fl.withoutCutStreams(episodes) // reads failed streams
-	return fl, episodes, nil
+	episodes = f.withSeeds(fl, episodes)
+	f.reportGuesses(fl)
+	fl = fl.withUnrest(episodes)
+	fl.strays = those(episodes, func(e *episode) bool { return e.stray })
+	episodes = fl.withoutRepeats(episodes)
+	return fl, fl.withoutCutStreams(episodes), nil
 }
 
-// groupsOf runs the stages sift, trace, link and fold.
-func (f *finder) groupsOf(ctx context.Context, fl *fleet, episodes []*episode, withTraces bool) []*group {
-	episodes = f.judgeStarts(ctx, fl, episodes) // gets the conditions of earlier times; adds episodes
-	f.markFiring(fl, episodes)                  // sets fires
-	episodes = f.sifted(ctx, fl, episodes, withTraces)
-	episodes = f.traced(ctx, fl, episodes, withTraces)
-	episodes = f.linked(ctx, fl, episodes, withTraces)
-	return f.fold(ctx, fl, episodes, withTraces)
+// sift returns copies of the episodes that may be faults, strongest evidence first. Their baselines have no earlier incident.
+func (f *finder) sift(ctx context.Context, fl *fleet, detected []*episode, fired []*conditions.Condition, withTraces bool) []*episode {
+	episodes := fl.withFiring(detected, fired)
+	episodes = fl.withoutRetired(episodes)
+	episodes = withoutRepairs(episodes)
+	episodes = f.withoutMoved(ctx, fl, episodes)
+	episodes = f.withCheckableSuspects(episodes, withTraces)
+	episodes, cut := f.clearest(episodes)
+	f.Unchecked = f.Unchecked || cut
+	fl.cleanBaselines(episodes)
+	fl.guessOrdinary(episodes)
+	episodes = f.withoutUsual(ctx, fl, episodes)
+	return f.withoutBursts(ctx, fl, episodes, withTraces)
 }
 
-// sightingsOf sifts, links and folds episodes by rollups alone.
-func (f *finder) sightingsOf(ctx context.Context, fl *fleet, episodes []*episode) []*group {
-	f.markFiring(fl, episodes)
+// siftRoughly is sift for sightings. No traces will overrule its guesses.
+func (f *finder) siftRoughly(ctx context.Context, fl *fleet, detected []*episode, fired []*conditions.Condition) []*episode {
+	episodes := fl.withFiring(detected, fired)
 	episodes = withoutRepairs(withoutSuspects(episodes))
 	episodes = f.withoutMoved(ctx, fl, episodes)
 	episodes, _ = f.clearest(episodes)
 	fl.guessOrdinary(episodes)
-	episodes = withoutOrdinary(episodes)
-	episodes = f.withoutUsual(ctx, fl, episodes)
-	episodes = f.linked(ctx, fl, episodes, false)
-	return f.fold(ctx, fl, episodes, false)
+	episodes = slices.DeleteFunc(episodes, (*episode).isHarmless)
+	return f.withoutUsual(ctx, fl, episodes)
 }
 
-// sifted returns the episodes that may be faults, strongest evidence first.
-func (f *finder) sifted(ctx context.Context, fl *fleet, episodes []*episode, withTraces bool) []*episode {
-	episodes = fl.withoutRetired(episodes)
-	episodes = withoutRepairs(episodes)
-	episodes = f.withoutMoved(ctx, fl, episodes)             // reads other environments
-	episodes = f.withCheckableSuspects(episodes, withTraces) // sets f.Unchecked
-	episodes, cut := f.clearest(episodes)                    // sorts by evidence
-	f.Unchecked = f.Unchecked || cut
-	fl.cleanBaselines(episodes)                           // reads fl.unrest; sets baselineSteps, usual
-	fl.guessOrdinary(episodes)                            // reads probes, waits and cold starts; sets ordinary
-	episodes = f.withoutUsual(ctx, fl, episodes)          // reads yesterday and last week
-	return f.withoutBursts(ctx, fl, episodes, withTraces) // reads the sizes of traces
-}
-
-// traced returns an episode for each fault in a subject, with a verdict if traces give one.
-func (f *finder) traced(ctx context.Context, fl *fleet, episodes []*episode, withTraces bool) []*episode {
+// trace returns an episode for each fault in a subject, with a verdict if traces give one. The fleet that it returns has
+// the unrest and the strays as traces show them.
+func (f *finder) trace(ctx context.Context, fl *fleet, kept []*episode, withTraces bool) (*fleet, []*traced) {
+	episodes := allUntraced(copiesOf(kept))
 	if withTraces {
-		episodes = f.withVerdicts(ctx, fl, episodes) // reads traces; makes pieces, sets verdict, suspect, ordinary
+		fl, episodes = f.withVerdicts(ctx, fl, kept)
 	}
-	episodes = withoutSuspects(episodes)
-	episodes = withoutOrdinary(episodes)
-	fl.unmarkNeededCalls(episodes) // reads sampled calls; clears stray
-	f.noteStrangers(episodes)      // reads verdicts; sets f.Strangers
-	return episodes
+	episodes = slices.DeleteFunc(episodes, func(e *traced) bool { return e.suspect || e.isHarmless() })
+	unmarkNeededCalls(episodes)
+	return fl.withStraysLeft(episodes), episodes
 }
 
-// linked sets the causes of episodes, and returns them with the anchors that it has added.
-func (f *finder) linked(ctx context.Context, fl *fleet, episodes []*episode, withTraces bool) []*episode {
-	strays, episodes := linkStrays(episodes)    // reads stray; sets cause
-	episodes = fl.withoutCallersWaits(episodes) // reads wait
-	episodes = fl.anchor(episodes)              // reads verdicts; adds anchors, sets cause, callee
-	linkTimeouts(episodes)                      // reads verdicts; sets cause
-	newGraph(fl).link(episodes)                 // reads the service graph; sets the remaining causes
-	fl.markPoolWaits(episodes)                  // reads call stages; sets ownPool, cause
+// link returns the episodes with their causes, and the anchors that it has added.
+func (f *finder) link(ctx context.Context, fl *fleet, judged []*traced, withSpans bool) []*linked {
+	var episodes []*linked
+	for _, e := range judged {
+		episodes = append(episodes, unlinked(e))
+	}
+	strays, episodes := linkStrays(episodes)
+	episodes = fl.withoutCallersWaits(episodes)
+	episodes = fl.anchor(episodes)
+	linkTimeouts(episodes)
+	newGraph(fl).link(episodes)
+	fl.markPoolWaits(episodes)
 	episodes = append(episodes, strays...)
-	if withTraces {
-		f.markOwnVersions(ctx, fl, episodes) // reads spans; sets ownVersion, cause
+	if withSpans {
+		f.markOwnVersions(ctx, fl, episodes)
 	}
 	return episodes
 }
 
-// fold makes one group of each incident that somebody would feel.
-func (f *finder) fold(ctx context.Context, fl *fleet, episodes []*episode, withSpans bool) []*group {
-	groups := fl.group(episodes)            // reads cause; sets members, symptoms
-	weighAll(groups)                        // reads sampled calls; sets harm
-	groups = merged(groups)                 // joins those of one place and time
-	groups = withoutUnfelt(groups)          // reads harm
-	shareCallers(groups)                    // reads origins; sets sharedCallers, mixed, harm
-	groups = f.withEndings(ctx, fl, groups) // reads fl.ends and other environments; joins groups, sets ending
+// fold returns a group for each incident that somebody would feel.
+func (f *finder) fold(ctx context.Context, fl *fleet, episodes []*linked, withSpans bool) []*group {
+	groups := fl.group(episodes)
+	weighAll(groups)
+	groups = merged(groups)
+	groups = withoutUnfelt(groups)
+	shareCallers(groups)
+	groups = f.withEndings(ctx, fl, fl.endsAmong(episodes), groups)
 	if withSpans {
-		groups = f.withSites(ctx, fl, groups) // reads spans; joins groups, sets site
+		groups = f.withSites(ctx, fl, groups)
 	}
-	f.join(groups)                    // reads conditions; sets conditions, severity, excuse
-	f.joinAtSites(groups)             // the same
-	newGraph(fl).setStandings(groups) // reads harm, severity; sets standing
 	return groups
+}
+
+// joinAndRank is the stage join. It returns each group with its conditions, its severity and its standing.
+func joinAndRank(fl *fleet, groups []*group, fired []*conditions.Condition) (all []*ranked) {
+	for _, g := range groups {
+		all = append(all, &ranked{group: g, severity: Minor})
+	}
+	joinConditions(all, fired)
+	joinAtSites(all, fired)
+	newGraph(fl).setStandings(all)
+	return all
 }

@@ -27,7 +27,7 @@ func (sm *sample) stallsAmong(episodes []*episode) (stalls []stall) {
 		if slices.ContainsFunc(stalls, func(s stall) bool { return slices.Contains(s.calls, e) }) {
 			continue
 		}
-		together := slices.DeleteFunc(slices.Clone(slow), func(o *episode) bool { return !sm.fleet.slowTogether(e, o) })
+		together := slices.DeleteFunc(slices.Clone(slow), func(o *episode) bool { return !sm.fleet.slowTogether(untraced(e), untraced(o)) })
 		if sm.isStalled(e, together) {
 			stalls = append(stalls, stall{e.service, together})
 		}
@@ -43,12 +43,12 @@ func (s *subject) isOfCalls() bool {
 }
 
 // slowTogether reports whether the calls of one service have lost comparable times from the same moment on.
-func (fl *fleet) slowTogether(a, b *episode) bool {
-	if a.service != b.service || !a.overlaps(b) {
+func (fl *fleet) slowTogether(a, b *traced) bool {
+	if a.service != b.service || !a.overlaps(b.episode) {
 		return false
 	}
 	lost := []float64{a.ownHarm().delay(), b.ownHarm().delay()}
-	return slices.Min(lost) >= comparable*slices.Max(lost) && !fl.beganApart(a, b)
+	return slices.Min(lost) >= minRelevantShare*slices.Max(lost) && !fl.beganApart(a, b)
 }
 
 // isStalled judges the episodes of calls that have become slow together with the first. They must be most of what
@@ -65,7 +65,7 @@ func (sm *sample) isStalled(first *episode, together []*episode) bool {
 	servesOthers := false
 	for _, e := range together {
 		added, isKnown := fl.delayOfOthers(e)
-		if isKnown && added >= comparable*e.addedPerCall() {
+		if isKnown && added >= minRelevantShare*e.addedPerCall() {
 			return false
 		}
 		// A lock or a plan slows the statements of one caller, whose requests then wait for its pool.
@@ -106,7 +106,7 @@ func (sm *sample) isSlowItself(e *episode) bool {
 	j := newJudge(sm, e)
 	isSlowed := func(p place) bool {
 		isItself := p.Origin == Own || p.callee == e.service
-		return isItself && j.shift(p).clear && j.shift(p).added >= comparable*e.addedPerCall()
+		return isItself && j.shift(p).clear && j.shift(p).added >= minRelevantShare*e.addedPerCall()
 	}
 	return isSlowed(place{Origin: Own, service: e.service}) || slices.ContainsFunc(sm.waits, isSlowed)
 }

@@ -85,22 +85,22 @@ func (l *timeline) statusRequest(by rollups.Fields, from int) *rollups.Request {
 
 // withStatuses adds the episodes of status codes, and drops the falls of calls that match no route.
 func (f *finder) withStatuses(ctx context.Context, fl *fleet, episodes []*episode) []*episode {
-	codes, err := f.statusEpisodes(ctx, fl)
+	codes, catchAlls, err := f.statusEpisodes(ctx, fl)
 	if err != nil {
 		f.Lacks.Add(NewLack(LackCheckFailed, "status codes were not checked").Because(Reason(ctx, err)))
 	}
-	episodes = slices.DeleteFunc(episodes, func(e *episode) bool { return e.catchAll && e.isFall() })
+	episodes = slices.DeleteFunc(episodes, func(e *episode) bool { return catchAlls[e.subject] && e.isFall() })
 	return append(episodes, codes...)
 }
 
 // statusEpisodes returns the episodes in which an operation answers with a status code more often than before,
 // in calls that do not count as failed.
-func (f *finder) statusEpisodes(ctx context.Context, fl *fleet) (found []*episode, err error) {
+func (f *finder) statusEpisodes(ctx context.Context, fl *fleet) (found []*episode, catchAlls map[*subject]bool, err error) {
 	series, from, err := f.codedFrom(ctx, fl, fl.stepsToExamine(), minBaselineSteps+1, byOperation)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	subjects := fl.statusSubjects(series, from)
+	subjects, catchAlls := fl.statusSubjects(series, from)
 	var d detector
 	var steps []tally.Calls
 	for _, s := range subjects {
@@ -113,7 +113,7 @@ func (f *finder) statusEpisodes(ctx context.Context, fl *fleet) (found []*episod
 		}
 	}
 	f.markStrays(ctx, fl, found)
-	return found, ctx.Err()
+	return found, catchAlls, ctx.Err()
 }
 
 func asStatus(episodes []*episode) []*episode {
@@ -158,7 +158,7 @@ func (fl *fleet) addRefusals(refused map[identity][]rollups.Point) {
 }
 
 // statusCode returns Finding.StatusCode. For a dependency it is the one that most sampled calls have, if any.
-func (e *episode) statusCode() string {
+func (e *traced) statusCode() string {
 	if e.code != 0 || !e.isStatus() {
 		return codeText(e.code)
 	}
@@ -166,7 +166,9 @@ func (e *episode) statusCode() string {
 }
 
 // statusSubjects returns a subject for each operation and notable code. Its errors are the calls with that code.
-func (fl *fleet) statusSubjects(series []codedSeries, from int) (subjects []*subject) {
+// catchAlls has the operations whose calls match no route. Nobody misses such calls.
+func (fl *fleet) statusSubjects(series []codedSeries, from int) (subjects []*subject, catchAlls map[*subject]bool) {
+	catchAlls = map[*subject]bool{}
 	type key struct {
 		identity
 		reply
@@ -182,7 +184,7 @@ func (fl *fleet) statusSubjects(series []codedSeries, from int) (subjects []*sub
 			continue
 		}
 		if s.code.IsNotFound() && fl.isCatchAll(operation, s.Series, from) {
-			operation.catchAll = true
+			catchAlls[operation] = true
 			operation = fl.allEntries(k.service)
 			k.identity = operation.identity
 		}
@@ -203,7 +205,7 @@ func (fl *fleet) statusSubjects(series []codedSeries, from int) (subjects []*sub
 			}
 		}
 	}
-	return subjects
+	return subjects, catchAlls
 }
 
 // isCatchAll reports whether an operation has hardly any calls but the refused ones, from a step on. Frameworks give
@@ -263,9 +265,6 @@ func (f *finder) markStrays(ctx context.Context, fl *fleet, episodes []*episode)
 			}
 			return share
 		})
-		if e.stray {
-			fl.strays = append(fl.strays, e)
-		}
 	}
 }
 
@@ -420,27 +419,39 @@ func (fl *fleet) isStray(entry *span) bool {
 
 // unmarkNeededCalls clears episode.stray where requests fail or are turned away with the refused calls. A service that
 // begins to make a further call also adds it on top of the usual ones.
-func (fl *fleet) unmarkNeededCalls(episodes []*episode) {
+func unmarkNeededCalls(episodes []*traced) {
 	for _, e := range episodes {
 		if !e.stray {
 			continue
 		}
 		fatal := tally.Count(e.sampled, func(s *span) bool { return !s.failed && s.entry().failed && s.failsEntry() })
-		passesOn := func(o *episode) bool {
+		passesOn := func(o *traced) bool {
 			return !o.stray && o.reply == e.reply && o.service != e.service && o.sharesTracesWith(e)
 		}
 		e.stray = fatal < minWitnesses && !slices.ContainsFunc(episodes, passesOn)
 	}
-	fl.strays = slices.DeleteFunc(fl.strays, func(e *episode) bool { return !e.stray })
+}
+
+// withStraysLeft returns a copy of a fleet without the strays that a condition or traces have shown to be harm.
+func (fl *fleet) withStraysLeft(episodes []*traced) *fleet {
+	next := *fl
+	next.strays = those(fl.strays, func(stray *episode) bool {
+		return !slices.ContainsFunc(episodes, func(e *traced) bool {
+			speaksForAll := e.fires || e.cuts == cuts{} // a piece tells nothing of the others
+			isSame := e.subject == stray.subject && stray.includes(e.from)
+			return isSame && speaksForAll && !e.stray
+		})
+	})
+	return &next
 }
 
 // linkStrays links the strays and the surges that they are, and parts them from the other episodes. Strays neither
 // cause nor describe a fault that happens beside them.
-func linkStrays(episodes []*episode) (linked, others []*episode) {
-	strays := slices.DeleteFunc(slices.Clone(episodes), func(e *episode) bool { return !e.stray })
+func linkStrays(episodes []*linked) (parted, others []*linked) {
+	strays := slices.DeleteFunc(slices.Clone(episodes), func(e *linked) bool { return !e.stray })
 	for _, e := range episodes {
-		first := slices.IndexFunc(strays, func(o *episode) bool {
-			return e == o || e.beginsWith(o) && (e.stray && e.code == o.code || e.isSurge() && e.service == o.service)
+		first := slices.IndexFunc(strays, func(o *linked) bool {
+			return e == o || e.beginsWith(o.episode) && (e.stray && e.code == o.code || e.isSurge() && e.service == o.service)
 		})
 		if first < 0 {
 			others = append(others, e)
@@ -449,7 +460,7 @@ func linkStrays(episodes []*episode) (linked, others []*episode) {
 		if strays[first] != e {
 			e.cause = strays[first]
 		}
-		linked = append(linked, e)
+		parted = append(parted, e)
 	}
-	return linked, others
+	return parted, others
 }

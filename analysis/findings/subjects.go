@@ -127,16 +127,15 @@ type subject struct {
 	thrown string
 	// served has the seconds by step that the callee spent on answered calls. It is nil if the caller has no client
 	// spans.
-	served     []float64
-	address    string // the name that callers use for the dependency
-	peerFilter string // the TraceQL condition for the calls to the dependency, once spans have been read
+	served  []float64
+	address string // the name that callers use for the dependency
+	// peerFilter caches the TraceQL condition for the calls to the dependency. The first stage whose spans show it sets it.
+	peerFilter string
 	// clientCalls is the TraceQL condition for the CLIENT spans of the service that are calls, if it has stages.
 	clientCalls string
 	callStage   derived.Stage // set for a stage of the calls to a dependency
 	// entry is set if the spans are calls or messages to their service, and wrapper if others stand for some of them.
 	entry, wrapper bool
-	// catchAll is set once status codes have shown that the calls match no route. Nobody misses such calls.
-	catchAll bool
 	// hasRequests is also set for the runs of a job, which are no entry.
 	hasRequests bool
 	// standsIn is set for inner spans whose failures count in place of the spans around them.
@@ -276,14 +275,17 @@ type fleet struct {
 	stageFields    rollups.Fields
 	stagePeers     traffic.StagePeers
 	onlyCallStages map[identity]bool // the operations whose spans all have a stage
-	// guests is as in Environment. ownCalls counts the requests of all other services, and ends are its silences.
-	guests   []string
+	guests         []string          // as in Environment
+	// partial is set if some sources could not be read, so that calls only seem to be missing.
+	partial bool
+
+	// The other fields are empty in the fleet that stage read returns. Detect and trace return copies that have them.
+
+	// ownCalls counts the requests of all services but the guests, and ends are its silences.
 	ownCalls counts
 	ends     []*episode
 	strays   []*episode // see markStrays
-	// partial is set if some sources could not be read, so that calls only seem to be missing.
-	partial bool
-	unrest  []unrest
+	unrest   []unrest
 }
 
 type subjectKey struct {
@@ -554,8 +556,15 @@ func (fl *fleet) serviceAt(n rollups.Node, callerNamespace string) (rollups.Node
 	return nodeOf(callee), ok
 }
 
-// episodes returns the episodes of all subjects.
-func (fl *fleet) episodes(ctx context.Context) (all []*episode, err error) {
+// episodes returns the episodes of all subjects, and a copy of the fleet that knows when all services were silent.
+func (fl *fleet) episodes(ctx context.Context) (*fleet, []*episode, error) {
+	next := *fl
+	next.covered = slices.Clone(fl.covered)
+	all, err := next.scan(ctx)
+	return &next, all, err
+}
+
+func (fl *fleet) scan(ctx context.Context) (all []*episode, err error) {
 	least := thresholdFor(fl.size)
 	var steps []tally.Calls
 	var d detector

@@ -145,6 +145,10 @@ const (
 	suddenFactor = 3
 	// A surge of fewer calls than this strains nothing.
 	minSurge = 150
+	// One kind of request explains more calls for each request if it has risen by minMixShare as much. A job does if it
+	// runs jobRunFactor times as often.
+	minMixShare  = 0.6
+	jobRunFactor = 4
 )
 
 const (
@@ -166,6 +170,15 @@ const (
 	periodDiscount = 6
 	// A probe keeps failing from this share of failures on. In a rollout, the old pods still pass it.
 	failingProbeShare = 0.8
+	// A job keeps to a habit in minRegularShare of its runs or steps. Its period may vary by one of periodParts.
+	minRegularShare = 0.75
+	periodParts     = 10
+	// Up to maxTimerCalls in a step come by a timer if they have exactTimerDispersion of the variance of independent calls,
+	// or timerDispersion for longTimerSteps.
+	maxTimerCalls        = 60
+	exactTimerDispersion = 0.02
+	timerDispersion      = 0.2
+	longTimerSteps       = 20
 )
 
 const (
@@ -325,9 +338,9 @@ const (
 	// usual outliers vote for other places.
 	minVotes = 0.35
 	// A place has slowed down if minSlowed of its spans took twice as long as 90 % did before. It matters to a
-	// wait if it lost at least the share comparable of what that wait did.
-	minSlowed  = 0.3
-	comparable = 0.15
+	// wait if it lost at least the share minRelevantShare of what that wait did.
+	minSlowed        = 0.3
+	minRelevantShare = 0.15
 	// The spans of a slow call share its whole vote if they explain minLostShare of its delay. Otherwise they may
 	// only be more numerous.
 	minLostShare = 0.7
@@ -353,6 +366,11 @@ const (
 	// make the caller's episode a symptom. It is below half, because retries and queues in the caller add to what it
 	// gets.
 	minExplained = 0.4
+	// An inner operation explains the entries of its service if its excess is between these shares of theirs.
+	minInnerShare = 0.7
+	maxInnerShare = 1.5
+	// A caller explains the silence of a service if it has silencingFall times fewer calls.
+	silencingFall = 10
 )
 
 // minLikeEvidence is low, because traces have already shown the change.
@@ -429,6 +447,8 @@ const (
 	// slower, which warns of worse. Once it is over, it must also have added up to patience.
 	noticeable     = 0.025
 	strikingFactor = 2.5
+	// A creep is striking sooner, because it goes on.
+	strikingCreepFactor = 2
 	// People notice a delay of annoying seconds.
 	annoying = 0.1
 	// outageShare is the share of failed calls from which a user is likelier to fail than not.
@@ -455,6 +475,9 @@ const (
 	shownBefore = 15
 	// minCallsForTail is the minimum number of stored calls for a meaningful 95th percentile. Two are then above it.
 	minCallsForTail = 40
+	// A title quotes a slowdown from minQuotedFactor on, and a sentence says "nearly all" from the share nearlyAll on.
+	minQuotedFactor = 1.15
+	nearlyAll       = 0.9
 )
 
 // maxUnnamedShare is the share of its calls that a figure about a service or a dependency may leave out.

@@ -65,7 +65,7 @@ func (fl *fleet) harmAt(c *conditions.Condition) troubleTest {
 // isOneFaultWith reports whether two groups began together, and the requests that one harms have the trouble of the other.
 func (g *group) isOneFaultWith(o *group) bool {
 	areClose := g.line == o.line && max(g.since()-o.since(), o.since()-g.since()) <= maxGapSteps
-	if !areClose || g.fleet.beganApart(g.lead(), o.lead()) {
+	if !areClose || g.fleet.beganApart(g.lead().traced, o.lead().traced) {
 		return false
 	}
 	return g.trouble().hits(o.origins()) || o.trouble().hits(g.origins())
@@ -77,7 +77,7 @@ func markCompanions(found []*Finding) {
 	found = slices.DeleteFunc(slices.Clone(found), func(f *Finding) bool { return !mayPage(f) })
 	for _, f := range found {
 		for _, o := range found {
-			if o == f || f.group.isOneFaultWith(o.group) {
+			if o == f || f.group.isOneFaultWith(o.group.group) {
 				f.Companions = append(f.Companions, o.ID)
 			}
 		}

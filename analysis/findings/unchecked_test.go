@@ -17,7 +17,7 @@ func slowServices(t *testing.T, n int) (*finder, *fleet, []*episode) {
 	}
 	f := &finder{source: w.querier, tenant: tenant.Single, Answer: &Answer{}, judged: &Judgement{}}
 	line := timelineOf(minutesOf(Period{now.Add(-time.Hour), now}).from, now, 1, maxBaselineSteps)
-	fl, episodes, err := f.detect(t.Context(), line, false)
+	fl, episodes, err := f.readAndDetect(t.Context(), line, false)
 	if err != nil || len(episodes) != n {
 		t.Fatalf("%d episodes, want %d: %v", len(episodes), n, err)
 	}
@@ -30,9 +30,9 @@ func TestUncheckedBeyondMaxReads(t *testing.T) {
 			f, fl, episodes := slowServices(t, others+1)
 			episodes[0].suspect = suspect
 			episodes[0].ongoing = false // so that it is read last
-			_, err := f.trace(t.Context(), fl, episodes)
-			if err != nil || f.Unchecked != (suspect && others == maxReads) {
-				t.Errorf("after %d others, suspect: %t, unchecked: %t, %v", others, suspect, f.Unchecked, err)
+			f.trace(t.Context(), fl, episodes, true)
+			if len(f.Lacks) > 0 || f.Unchecked != (suspect && others == maxReads) {
+				t.Errorf("after %d others, suspect: %t, unchecked: %t, %v", others, suspect, f.Unchecked, f.Lacks)
 			}
 		}
 	}
@@ -44,9 +44,9 @@ func TestUncheckedBeyondMaxConfirmed(t *testing.T) {
 		for _, e := range episodes {
 			e.suspect = true
 		}
-		_, err := f.trace(t.Context(), fl, episodes)
-		if err != nil || f.Unchecked != (places > maxConfirmed) {
-			t.Errorf("%d places, unchecked: %t, %v", places, f.Unchecked, err)
+		f.trace(t.Context(), fl, episodes, true)
+		if len(f.Lacks) > 0 || f.Unchecked != (places > maxConfirmed) {
+			t.Errorf("%d places, unchecked: %t, %v", places, f.Unchecked, f.Lacks)
 		}
 	}
 }

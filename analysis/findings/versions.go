@@ -20,11 +20,11 @@ import (
 // is a rollback, so the caller is blamed. The rollups of edges have no versions, so this takes a query.
 
 // blamesCaller reports whether the trouble with the calls to a dependency is the fault of the service that makes them.
-func (e *episode) blamesCaller() bool { return e.ownPool || e.ownVersion != "" }
+func (e *linked) blamesCaller() bool { return e.ownPool || e.ownVersion != "" }
 
 // markOwnVersions sets ownVersion in the episodes whose failed calls to a dependency all come from one version.
-func (f *finder) markOwnVersions(ctx context.Context, fl *fleet, episodes []*episode) {
-	checked := map[*episode]bool{}
+func (f *finder) markOwnVersions(ctx context.Context, fl *fleet, episodes []*linked) {
+	checked := map[*linked]bool{}
 	checks := 0
 	for _, e := range episodes {
 		// The timeouts of one version make the dependency look slow.
@@ -32,12 +32,12 @@ func (f *finder) markOwnVersions(ctx context.Context, fl *fleet, episodes []*epi
 		if checked[e] || e.what() != Errors || !isOrigin || e.blamed().Kind == rollups.Service || checks == maxVersionChecks {
 			continue
 		}
-		alongside := slices.DeleteFunc(slices.Clone(episodes), func(o *episode) bool { return !o.isInPlaceOf(e) || !o.overlaps(e) })
-		if slices.ContainsFunc(alongside, func(o *episode) bool { return o.what() == Errors && o.service != e.service }) {
+		alongside := slices.DeleteFunc(slices.Clone(episodes), func(o *linked) bool { return !o.isInPlaceOf(e) || !o.overlaps(e.episode) })
+		if slices.ContainsFunc(alongside, func(o *linked) bool { return o.what() == Errors && o.service != e.service }) {
 			continue
 		}
 		checks++
-		version, err := f.failingVersion(ctx, fl, e)
+		version, err := f.failingVersion(ctx, fl, e.episode)
 		if err != nil {
 			f.Lacks.Add(NewLack(LackCheckFailed, "failed calls to dependencies were not compared by version").Because(Reason(ctx, err)))
 			return
@@ -58,7 +58,7 @@ func (f *finder) markOwnVersions(ctx context.Context, fl *fleet, episodes []*epi
 }
 
 // accountsFor reports whether most of the slow calls of another episode can be the failed ones of e.
-func (e *episode) accountsFor(slow *episode) bool {
+func (e *linked) accountsFor(slow *linked) bool {
 	return slow.ownHarm().Delayed <= 2*e.during.Bad[tally.Failed]
 }
 

@@ -20,7 +20,7 @@ type handover struct {
 
 // findHandovers adds the handovers of an episode to s.handovers, if its trouble arises in its own service.
 func (s *sampler) findHandovers(ctx context.Context, c *cutter) error {
-	if len(c.spells(c.clues)) == 1 {
+	if len(c.stints(c.clues)) == 1 {
 		return nil
 	}
 	isOwn := func(one clue) bool { return one.at != nil && one.at.service == c.service }
@@ -28,10 +28,10 @@ func (s *sampler) findHandovers(ctx context.Context, c *cutter) error {
 		if float64(tally.Count(phase, isOwn)) < typicalShare*float64(len(phase)) {
 			continue
 		}
-		spells := c.spells(coreOf(phase))
-		for i := len(spells) - 1; i > 0 && s.causeChecks < maxCauseChecks; i-- {
-			before := spells[i-1]
-			after := spells[i]
+		stints := c.stints(coreOf(phase))
+		for i := len(stints) - 1; i > 0 && s.causeChecks < maxCauseChecks; i-- {
+			before := stints[i-1]
+			after := stints[i]
 			h := handover{after[0].values[culprit], before[len(before)-1].call.start, after[0].call.start}
 			if slices.ContainsFunc(s.handovers, h.overlaps) {
 				continue
@@ -60,8 +60,8 @@ func (h handover) overlaps(o handover) bool {
 	return h.culprit == o.culprit && h.from < o.to && o.from < h.to
 }
 
-// spells parts some clues at the longest pauses that leave enough of them on each side.
-func (c *cutter) spells(clues []clue) [][]clue {
+// stints parts some clues at the longest pauses that leave enough of them on each side.
+func (c *cutter) stints(clues []clue) [][]clue {
 	var pauses []int
 	for i := minBadCalls; i <= len(clues)-minBadCalls; i++ {
 		last := clues[i-1].call
@@ -75,16 +75,16 @@ func (c *cutter) spells(clues []clue) [][]clue {
 	}
 	length := func(i int) int64 { return clues[i].call.start - clues[i-1].call.start }
 	cut := slices.MaxFunc(pauses, func(a, b int) int { return cmp.Compare(length(a), length(b)) })
-	return append(c.spells(clues[:cut]), c.spells(clues[cut:])...)
+	return append(c.stints(clues[:cut]), c.stints(clues[cut:])...)
 }
 
 // causeOf returns the first cause of an episode in the time of some clues, or the zero value.
 func (s *sampler) causeOf(ctx context.Context, e *episode, clues []clue) (Cause, error) {
 	first := clues[0].call
 	last := clues[len(clues)-1].call
-	spell := s.fleet.stretchOf(e, first.step, last.step+1, cuts{first.start, last.start + 1})
-	g := &group{fleet: s.fleet, line: s.fleet.line, members: []*episode{e}, from: e.from, to: e.to}
-	q := s.finder.causeQuery(g, periodOf(s.fleet.readableOf(spell)))
+	stint := s.fleet.stretchOf(e, first.step, last.step+1, cuts{first.start, last.start + 1})
+	g := &group{fleet: s.fleet, line: s.fleet.line, members: []*linked{{traced: untraced(e)}}, from: e.from, to: e.to}
+	q := s.finder.causeQuery(&ranked{group: g}, periodOf(s.fleet.readableOf(stint)))
 	d, err := q.Compare(ctx)
 	if err != nil {
 		return Cause{}, err

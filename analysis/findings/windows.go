@@ -49,7 +49,7 @@ func (w window) coincidesWith(o window) bool {
 func (w window) isLong() bool { return w.to-w.from > maxWindowMinutes }
 
 // windowOf returns the window of a group, or a longer one if the group outlasts its timeline.
-func (f *finder) windowOf(g *group) window {
+func (f *finder) windowOf(g *ranked) window {
 	w := window{from: g.line.minute(g.since()), to: g.line.minute(g.to)}
 	if g.ongoing {
 		end := g.line.minute(g.line.steps)
@@ -68,21 +68,21 @@ func (f *finder) windowOf(g *group) window {
 }
 
 // wants reports whether a group is in the range of the request, and concerns its service.
-func (f *finder) wants(g *group) bool { return f.selects(g, g.concerns) }
+func (f *finder) wants(g *ranked) bool { return f.selects(g, g.concerns) }
 
 // mayWant is wants for a sighting, whose traces may yet move the blame to a callee.
-func (f *finder) mayWant(sighting *group) bool {
+func (f *finder) mayWant(sighting *ranked) bool {
 	return f.selects(sighting, func(service string) bool { return sighting.concerns(service) || sighting.dependsOn(service) })
 }
 
-func (f *finder) selects(g *group, concerns func(service string) bool) bool {
+func (f *finder) selects(g *ranked, concerns func(service string) bool) bool {
 	inRange := g.line.minute(g.since()) < f.to && (g.ongoing || g.line.minute(g.to) > f.from)
 	isOfAny := len(f.request.AnyOf) == 0 || slices.ContainsFunc(f.request.AnyOf, concerns)
 	return inRange && isOfAny && (f.request.Service == "" || concerns(f.request.Service))
 }
 
 // incidents returns the groups that become findings.
-func (f *finder) incidents(ctx context.Context) (found []*group, err error) {
+func (f *finder) incidents(ctx context.Context) (found []*ranked, err error) {
 	gaps := []window{{from: f.from, to: f.to}}
 	if len(f.request.Gaps) > 0 {
 		gaps = nil
@@ -90,7 +90,7 @@ func (f *finder) incidents(ctx context.Context) (found []*group, err error) {
 			gaps = append(gaps, minutesOf(p))
 		}
 	}
-	var sightings, hourly []*group
+	var sightings, hourly []*ranked
 	if last := &gaps[len(gaps)-1]; last.to >= f.to {
 		last.to = last.from
 		if f.to-last.from > recentMinutes+1 { // an hour that begins inside a minute touches one more
@@ -104,7 +104,7 @@ func (f *finder) incidents(ctx context.Context) (found []*group, err error) {
 		f.reportScreening(fl)
 		found, sightings = f.splitRecent(ctx, fl, episodes, last.to)
 		if f.allGoOn(found) {
-			sightings = slices.DeleteFunc(slices.Clone(sightings), func(sighting *group) bool { return f.canWait(sighting, sightings) })
+			sightings = slices.DeleteFunc(slices.Clone(sightings), func(sighting *ranked) bool { return f.canWait(sighting, sightings) })
 		}
 		if !f.request.SkipHourly { // it goes first, because a long range may use up most of the time
 			if hourly, err = f.longView(ctx, fl, f.request.Causes); err != nil {
@@ -121,14 +121,14 @@ func (f *finder) incidents(ctx context.Context) (found []*group, err error) {
 	following, cancel := WithShareOfTime(ctx, 0.75)
 	defer cancel()
 	found = f.follow(following, found, sightings)
-	return append(found, slices.DeleteFunc(hourly, func(g *group) bool {
-		return slices.ContainsFunc(found, func(o *group) bool { return o.ongoing && o.includes(g.lead()) })
+	return append(found, slices.DeleteFunc(hourly, func(g *ranked) bool {
+		return slices.ContainsFunc(found, func(o *ranked) bool { return o.ongoing && o.includes(g.lead()) })
 	})...), nil
 }
 
 // allGoOn reports whether the findings that the caller knows as ongoing are all among some groups. Otherwise any
 // sighting may be the one that tells how a finding has ended.
-func (f *finder) allGoOn(ongoing []*group) bool {
+func (f *finder) allGoOn(ongoing []*ranked) bool {
 	goesOn := map[string]bool{}
 	for _, g := range ongoing {
 		goesOn[g.finding().Incident] = true
@@ -140,7 +140,7 @@ func (f *finder) allGoOn(ongoing []*group) bool {
 
 // canWait reports whether the caller has a sighting's incident with all of its spans, and its final form is not due.
 // Each look at it costs as much as the detection in the newest minutes.
-func (f *finder) canWait(sighting *group, sightings []*group) bool {
+func (f *finder) canWait(sighting *ranked, sightings []*ranked) bool {
 	r := &f.request
 	ended := sighting.line.time(sighting.to)
 	known := slices.DeleteFunc(slices.Clone(r.Ongoing), func(k *Finding) bool { return !sighting.mayBePartOf(k) })
@@ -151,7 +151,7 @@ func (f *finder) canWait(sighting *group, sightings []*group) bool {
 	isDue := func(k *Finding) bool {
 		final := time.UnixMilli(k.Until).Add(Aftermath)
 		if r.End.Before(final) { // a symptom may end first, and another sighting then brings the final form
-			return !slices.ContainsFunc(sightings, func(o *group) bool { return o.mayBePartOf(k) && o.line.time(o.to).UnixMilli() >= k.Until })
+			return !slices.ContainsFunc(sightings, func(o *ranked) bool { return o.mayBePartOf(k) && o.line.time(o.to).UnixMilli() >= k.Until })
 		}
 		wasLookedAt := r.Checked && !r.Followed.Before(final) && ended.Sub(time.UnixMilli(k.Until)) <= time.Minute
 		return !wasLookedAt || k.Series.end() < final.UnixMilli() || k.Example == nil
@@ -160,7 +160,7 @@ func (f *finder) canWait(sighting *group, sightings []*group) bool {
 }
 
 // mayBePartOf reports whether a group is in the time and in the services of a finding that has ended.
-func (g *group) mayBePartOf(known *Finding) bool {
+func (g *ranked) mayBePartOf(known *Finding) bool {
 	endedThen := known.Until > g.line.time(g.since()).UnixMilli() && known.Since < g.line.time(g.to).UnixMilli()
 	return endedThen && (g.concerns(known.Service) || slices.Contains(known.Suffering, g.lead().service.Name))
 }
@@ -191,7 +191,7 @@ func (f *finder) detectRecent(ctx context.Context, recent rollups.Minute) (*flee
 		line := timelineOf(from, f.request.End, 1, maxBaselineSteps)
 		line.screened = line.stepOf(max(screened, from))
 		line.fresh = line.stepOf(recent)
-		return f.detect(ctx, line, f.request.Causes)
+		return f.readAndDetect(ctx, line, f.request.Causes)
 	}
 	if from+maxBaselineSteps < recent { // so many minutes may exceed the time or the memory of a query
 		limited, cancel := WithShareOfTime(ctx, 0.5)
@@ -220,7 +220,7 @@ func (f *finder) detectRecent(ctx context.Context, recent rollups.Minute) (*flee
 }
 
 // splitRecent returns the ongoing incidents among the recent episodes, and sightings for those that ended after a minute.
-func (f *finder) splitRecent(ctx context.Context, fl *fleet, episodes []*episode, recent rollups.Minute) (ongoing, sightings []*group) {
+func (f *finder) splitRecent(ctx context.Context, fl *fleet, episodes []*episode, recent rollups.Minute) (ongoing, sightings []*ranked) {
 	var current, past []*episode
 	lasting := slices.DeleteFunc(slices.Clone(episodes), func(e *episode) bool { return !e.ongoing || e.suspect })
 	for _, e := range episodes {
@@ -245,7 +245,7 @@ func (f *finder) splitRecent(ctx context.Context, fl *fleet, episodes []*episode
 
 // endOf returns the form of a recent group that has ended within the range, or nil if it goes on. If its last
 // minutes are too few to tell, those after the range decide.
-func (f *finder) endOf(ctx context.Context, g *group) *group {
+func (f *finder) endOf(ctx context.Context, g *ranked) *ranked {
 	if !g.ongoing {
 		return g
 	}
@@ -254,7 +254,7 @@ func (f *finder) endOf(ctx context.Context, g *group) *group {
 	}
 	later, _ := f.look(ctx, window{g.line.minute(g.since()), g.line.minute(g.to), true}) // without them it stays ongoing
 	for _, o := range later {
-		if !o.ongoing && o.line.minute(o.to) < f.to && o.has(g) {
+		if !o.ongoing && o.line.minute(o.to) < f.to && o.has(g.group) {
 			return o
 		}
 	}
@@ -265,7 +265,7 @@ func (f *finder) endOf(ctx context.Context, g *group) *group {
 func (fl *fleet) isBefore(e *episode) bool { return e.to <= fl.line.asked && !e.ongoing }
 
 // look returns the groups that overlap a window.
-func (f *finder) look(ctx context.Context, w window) ([]*group, error) {
+func (f *finder) look(ctx context.Context, w window) ([]*ranked, error) {
 	if groups, known := f.looked[w]; known {
 		return groups, nil
 	}
@@ -280,15 +280,16 @@ func (f *finder) look(ctx context.Context, w window) ([]*group, error) {
 		step = 60
 	}
 	// The first half of the baseline is for telling whether the second half is normal.
-	fl, episodes, err := f.detect(ctx, timelineOf(w.from, end, step, 2*maxBaselineSteps), f.request.Causes && step == 1)
+	fl, episodes, err := f.readAndDetect(ctx, timelineOf(w.from, end, step, 2*maxBaselineSteps), f.request.Causes && step == 1)
 	if err != nil {
 		return nil, err
 	}
 	// A caller's episode may last through several incidents, and the others explain the rest of it.
-	within := slices.DeleteFunc(slices.Clone(episodes), func(e *episode) bool { return fl.isBefore(e) || fl.line.minute(e.start()) >= w.to })
-	episodes = slices.DeleteFunc(episodes, func(e *episode) bool { return !slices.ContainsFunc(within, e.touches) })
+	isAside := func(e *episode) bool { return fl.isBefore(e) || fl.line.minute(e.start()) >= w.to }
+	within := slices.DeleteFunc(slices.Clone(episodes), isAside)
+	episodes = copiesOf(those(episodes, func(e *episode) bool { return slices.ContainsFunc(within, e.touches) }))
 	for _, e := range episodes {
-		e.aside = !slices.Contains(within, e)
+		e.aside = isAside(e)
 	}
 	if w.rough {
 		f.looked[w] = f.sightingsOf(ctx, fl, episodes)
@@ -300,11 +301,11 @@ func (f *finder) look(ctx context.Context, w window) ([]*group, error) {
 
 // follow adds the incidents behind some sightings to those that are found, the most harmful first. A window that shows
 // an incident at another time is in turn a sighting.
-func (f *finder) follow(ctx context.Context, found, sightings []*group) []*group {
-	listsort.Stable(sightings, func(a, b *group) int { return a.compare(b.standing) })
-	isFound := func(g *group) bool {
+func (f *finder) follow(ctx context.Context, found, sightings []*ranked) []*ranked {
+	listsort.Stable(sightings, func(a, b *ranked) int { return a.compare(b.standing) })
+	isFound := func(g *ranked) bool {
 		isExact := g.line.step == 1 || g.ongoing || f.windowOf(g).isLong() // a long step may hold another incident too
-		return isExact && slices.ContainsFunc(found, func(o *group) bool { return o.has(g) || g.among(g.members, o) })
+		return isExact && slices.ContainsFunc(found, func(o *ranked) bool { return o.has(g.group) || g.among(g.members, o.group) })
 	}
 	followed := map[window]bool{}
 	for len(sightings) > 0 {
@@ -315,7 +316,7 @@ func (f *finder) follow(ctx context.Context, found, sightings []*group) []*group
 		if severity == Minor && f.mayBeWorse(sighting) {
 			severity = Major
 		}
-		outranks := func(g *group) bool { return f.wants(g) && g.severity.compare(severity) >= 0 }
+		outranks := func(g *ranked) bool { return f.wants(g) && g.severity.compare(severity) >= 0 }
 		if followed[w] || !f.mayWant(sighting) || tally.Count(found, outranks) > MaxFindings || isFound(sighting) {
 			continue
 		}
@@ -330,11 +331,11 @@ func (f *finder) follow(ctx context.Context, found, sightings []*group) []*group
 			f.Lacks.Add(lack.So(adviceShorterRange).Because(Reason(ctx, err)))
 			break
 		}
-		var next []*group
+		var next []*ranked
 		for _, g := range groups {
 			// Two windows may point to each other. The later one then stands.
 			own := f.windowOf(g)
-			isSettled := !w.rough && (own == w || followed[own] && g.has(sighting))
+			isSettled := !w.rough && (own == w || followed[own] && g.has(sighting.group))
 			if !isSettled {
 				next = append(next, g)
 			} else if !isFound(g) {
@@ -350,10 +351,10 @@ func (f *finder) follow(ctx context.Context, found, sightings []*group) []*group
 func (g *group) has(o *group) bool { return g.among(g.members, o) || g.among(g.symptoms, o) }
 
 // among is like has for some episodes of g.
-func (g *group) among(episodes []*episode, o *group) bool {
+func (g *group) among(episodes []*linked, o *group) bool {
 	lead := o.lead()
-	return slices.ContainsFunc(episodes, func(e *episode) bool {
-		together := g.line.windowOf(e).coincidesWith(o.line.windowOf(lead))
+	return slices.ContainsFunc(episodes, func(e *linked) bool {
+		together := g.line.windowOf(e.episode).coincidesWith(o.line.windowOf(lead.episode))
 		return together && e.what() == lead.what() && e.reply == lead.reply && e.service == lead.service && e.operation == lead.operation &&
 			e.kind == lead.kind && e.dependency == lead.dependency
 	})
@@ -363,7 +364,7 @@ func clockOf(m rollups.Minute) string { return m.Time().UTC().Format("2006-01-02
 
 // longView returns what takes longer to show than the timeline of a fleet lasts: creep over hours or days, a job
 // that runs rarely and has not run, and a service that has been silent for hours.
-func (f *finder) longView(ctx context.Context, recent *fleet, withSpans bool) ([]*group, error) {
+func (f *finder) longView(ctx context.Context, recent *fleet, withSpans bool) ([]*ranked, error) {
 	history, cancel := forHistory(ctx)
 	defer cancel()
 	hours, last := uint32(longDays*24), (uint32(recent.line.minute(recent.line.steps))+59)/60
@@ -388,7 +389,7 @@ func (f *finder) longView(ctx context.Context, recent *fleet, withSpans bool) ([
 	if err != nil {
 		return nil, err
 	}
-	episodes, err := fl.episodes(ctx)
+	fl, episodes, err := fl.episodes(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -407,5 +408,5 @@ func (f *finder) longView(ctx context.Context, recent *fleet, withSpans bool) ([
 		})
 	}
 	// The minutes have shown the end of a temporary environment.
-	return slices.DeleteFunc(f.groupsOf(ctx, fl, episodes, withSpans), func(g *group) bool { return g.ending == endsAsPlanned }), nil
+	return slices.DeleteFunc(f.groupsOf(ctx, fl, episodes, withSpans), func(g *ranked) bool { return g.ending == endsAsPlanned }), nil
 }

@@ -12,8 +12,8 @@ import (
 
 // Views overlap where traces cross environments, so several may show one fault. This file keeps one finding for it.
 
-// sighting is a finding as one view has it.
-type sighting struct {
+// viewed is a finding as one view has it.
+type viewed struct {
 	*findings.Finding
 	view *view
 	// isOfGuest is set if Service is a guest of the view.
@@ -24,9 +24,9 @@ type sighting struct {
 	pointsElsewhere bool
 }
 
-// sightingOf gives the finding of a view its environments.
-func (l *layout) sightingOf(f *findings.Finding, v *view, end time.Time, hasOthers bool) *sighting {
-	s := &sighting{Finding: f, view: v, isOfGuest: v.guests[f.Service] != nil, place: v.environmentsOf(f.Service)}
+// viewedOf gives the finding of a view its environments.
+func (l *layout) viewedOf(f *findings.Finding, v *view, end time.Time, hasOthers bool) *viewed {
+	s := &viewed{Finding: f, view: v, isOfGuest: v.guests[f.Service] != nil, place: v.environmentsOf(f.Service)}
 	if f.Origin == findings.Wait && f.Dependency != "" {
 		s.place = v.environmentsOf(f.Dependency)
 		s.pointsElsewhere = v.guests[f.Dependency] != nil
@@ -68,7 +68,7 @@ func (l *layout) activeIn(v *view, service string, p findings.Period) []string {
 	return []string{v.name}
 }
 
-func (s *sighting) affects(environments ...string) {
+func (s *viewed) affects(environments ...string) {
 	for _, name := range environments {
 		if !isIn(s.Finding, name) {
 			s.OtherEnvironments = append(s.OtherEnvironments, name)
@@ -76,20 +76,20 @@ func (s *sighting) affects(environments ...string) {
 	}
 }
 
-// distinct returns one finding for each fault, in the order of the sightings.
-func distinct(all []*sighting) (found []*findings.Finding) {
+// distinct returns one finding for each fault, in the order of all.
+func distinct(all []*viewed) (found []*findings.Finding) {
 	// The view that a fault belongs to describes it best.
 	sorted := slices.Clone(all)
-	listsort.Stable(sorted, func(a, b *sighting) int {
+	listsort.Stable(sorted, func(a, b *viewed) int {
 		return cmp.Or(listsort.FalseFirst(a.isOfGuest, b.isOfGuest), listsort.FalseFirst(a.pointsElsewhere, b.pointsElsewhere),
 			listsort.FalseFirst(a.EndsEnvironment, b.EndsEnvironment), byImportance(a.view.name, b.view.name))
 	})
-	var kept []*sighting
+	var kept []*viewed
 	for _, s := range sorted {
 		if s.isOfGuest && !s.harmsView() {
 			continue
 		}
-		at := slices.IndexFunc(kept, func(k *sighting) bool { return k.covers(s) })
+		at := slices.IndexFunc(kept, func(k *viewed) bool { return k.covers(s) })
 		switch {
 		case at >= 0:
 			kept[at].absorb(s)
@@ -106,7 +106,7 @@ func distinct(all []*sighting) (found []*findings.Finding) {
 }
 
 // harmsView reports whether the finding about a guest shows in a service that belongs to the view.
-func (s *sighting) harmsView() bool {
+func (s *viewed) harmsView() bool {
 	harmed := s.Suffering
 	if s.Down || missesCalls(s.Finding) {
 		harmed = s.Services()
@@ -116,7 +116,7 @@ func (s *sighting) harmsView() bool {
 
 // mustStand reports whether a finding is needed if no other covers it. Fewer calls from a guest are for its own
 // environment to judge, unless they leave production without any. So is a guest that runs in several.
-func (s *sighting) mustStand() bool {
+func (s *viewed) mustStand() bool {
 	switch {
 	case !s.isOfGuest:
 		return true
@@ -127,7 +127,7 @@ func (s *sighting) mustStand() bool {
 }
 
 // covers reports whether the finding of one view stands for that of another.
-func (s *sighting) covers(o *sighting) bool {
+func (s *viewed) covers(o *viewed) bool {
 	// One that goes on must not be lost for one that has ended, nor one that pages for the end of a preview.
 	isLess := s.Until != 0 && o.Until == 0 || s.Severity == findings.Minor && o.Severity != findings.Minor && missesCalls(s.Finding)
 	if s.view == o.view || !coincide(s.Finding, o.Finding) || isLess && o.mustStand() {
@@ -151,14 +151,14 @@ func (s *sighting) covers(o *sighting) bool {
 
 // explainsProxies reports whether unplaced proxies only repeat the finding of their application. They may be those of
 // production, so a finding elsewhere never stands for theirs.
-func (s *sighting) explainsProxies(o *sighting) bool {
+func (s *viewed) explainsProxies(o *viewed) bool {
 	apart := time.UnixMilli(s.Since).Sub(time.UnixMilli(o.Since)).Abs()
 	isAlike := s.Kind == o.Kind && (s.Service == o.Service || s.Incident == o.Incident)
 	return isAlike && apart <= settlesAfter && affectsProduction(s.Finding)
 }
 
 // explainsEnd reports whether a silence has taken another environment with it.
-func (s *sighting) explainsEnd(o *sighting) bool {
+func (s *viewed) explainsEnd(o *viewed) bool {
 	apart := time.UnixMilli(s.Since).Sub(time.UnixMilli(o.Since)).Abs()
 	if apart > findings.EndingTime || !o.view.neighbours[s.view.name] {
 		return false
@@ -167,7 +167,7 @@ func (s *sighting) explainsEnd(o *sighting) bool {
 }
 
 // absorb adds what another view knows about the same fault.
-func (s *sighting) absorb(o *sighting) {
+func (s *viewed) absorb(o *viewed) {
 	if !o.isOfGuest {
 		s.affects(o.Environment)
 	} else if len(o.view.names()) == 1 {

@@ -168,7 +168,7 @@ func (d *detector) detectIn(ctx context.Context, l *layout, r findings.Request) 
 		all.Lacks.Add(omittedEnvironments)
 	}
 	source, views := readTogether(d.q, views, r)
-	var sightings []*sighting
+	var viewedFindings []*viewed
 	var firstErr error
 	answered := false
 	within := func(v *view) context.Context {
@@ -201,7 +201,7 @@ func (d *detector) detectIn(ctx context.Context, l *layout, r findings.Request) 
 		}
 		answered = true
 		for _, f := range a.Findings {
-			sightings = append(sightings, l.sightingOf(f, v, r.End, hasOthers))
+			viewedFindings = append(viewedFindings, l.viewedOf(f, v, r.End, hasOthers))
 		}
 		for _, s := range a.Strangers {
 			l.strangers = append(l.strangers, stranger{s, v})
@@ -215,7 +215,7 @@ func (d *detector) detectIn(ctx context.Context, l *layout, r findings.Request) 
 	if !answered && firstErr != nil {
 		return nil, firstErr
 	}
-	all.Findings = slices.DeleteFunc(distinct(sightings), func(f *findings.Finding) bool { return isSelected && !isIn(f, selected) })
+	all.Findings = slices.DeleteFunc(distinct(viewedFindings), func(f *findings.Finding) bool { return isSelected && !isIn(f, selected) })
 	return all, nil
 }
 

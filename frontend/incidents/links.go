@@ -8,10 +8,10 @@ import (
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
-// Calls leave an environment if its services lack the spans of minStrayCalls of them, and of minStrayShare.
+// Calls leave an environment if its services lack the spans of minLeavingCalls of them, and of minLeavingShare.
 const (
-	minStrayCalls = 10
-	minStrayShare = 0.01
+	minLeavingCalls = 10
+	minLeavingShare = 0.01
 )
 
 // link says that one home calls another, or sends messages to it.
@@ -38,7 +38,7 @@ func (l *layout) findLinks(edges []rollups.Series) {
 
 	producers := map[string]map[deployment]float64{}
 	consumers := map[string][]deployment{}
-	var strays []*rollups.Series
+	var leaving []*rollups.Series
 	for i := range edges {
 		e := &edges[i]
 		caller := deployment{e.Environment, e.Client.Name}
@@ -54,16 +54,16 @@ func (l *layout) findLinks(edges []rollups.Series) {
 			producers[e.Server.Name][caller] += e.Total().Calls
 		case e.Server.Kind != rollups.Service:
 		case l.recent.calls[callee] == nil:
-			strays = append(strays, e)
+			leaving = append(leaving, e)
 		default:
 			l.link(caller, callee, e.Total().Calls)
 			if l.sendsElsewhere(l.home(callee)) {
-				strays = append(strays, e)
+				leaving = append(leaving, e)
 			}
 		}
 	}
-	for _, e := range strays {
-		l.linkStray(e, deployments[e.Server.Name])
+	for _, e := range leaving {
+		l.linkLeaving(e, deployments[e.Server.Name])
 	}
 	for queue, all := range producers {
 		l.linkQueue(all, consumers[queue])
@@ -86,7 +86,7 @@ func (l *layout) balance(edges []rollups.Series) {
 
 // sendsElsewhere reports whether other environments answer some or all of the calls that an environment makes to a service.
 func (l *layout) sendsElsewhere(of deployment) bool {
-	return l.sent[of]-l.received[of] >= max(minStrayCalls, minStrayShare*l.received[of])
+	return l.sent[of]-l.received[of] >= max(minLeavingCalls, minLeavingShare*l.received[of])
 }
 
 // servesOthers reports whether most calls to a deployment come from other environments.
@@ -96,8 +96,8 @@ func (l *layout) link(caller, callee deployment, calls float64) {
 	l.links[link{l.home(caller), l.home(callee)}] += calls
 }
 
-// linkStray links an edge to the deployments in other environments that answer its calls. all has those of its callee.
-func (l *layout) linkStray(e *rollups.Series, all []deployment) {
+// linkLeaving links an edge to the deployments in other environments that answer its calls. all has those of its callee.
+func (l *layout) linkLeaving(e *rollups.Series, all []deployment) {
 	caller := l.home(deployment{e.Environment, e.Client.Name})
 	local := l.home(deployment{e.Environment, e.Server.Name})
 	surplus := map[deployment]float64{}
@@ -110,7 +110,7 @@ func (l *layout) linkStray(e *rollups.Series, all []deployment) {
 		case l.links[link{caller, home}] > 0: // it called there before it moved
 			l.link(caller, home, e.Total().Calls)
 			return
-		case more >= minStrayCalls:
+		case more >= minLeavingCalls:
 			surplus[home] = more
 			sum += more
 		}

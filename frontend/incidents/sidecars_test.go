@@ -31,7 +31,7 @@ func TestSidecarsWithoutEnvironment(t *testing.T) {
 		w.onlySidecars = true
 		return w
 	}
-	stray := func(environment string) town {
+	lone := func(environment string) town {
 		w := in(always(environment)).at(1)
 		sent := false
 		w.in = func(service string, _, _ float64) string {
@@ -49,7 +49,7 @@ func TestSidecarsWithoutEnvironment(t *testing.T) {
 		"same name": {towns: []town{meshed("production", "").fails("store", 35)}, want: want, pages: "production"},
 		"in two":    {towns: []town{meshed("production", ".shop").fails("store", 35), meshed("staging", ".shop")}, want: want, pages: "production"},
 
-		"a stray span": {towns: []town{unseen(".shop"), meshed("production", ".shop").at(4), stray("dev")}, want: "admin", pages: "production"},
+		"a lone span": {towns: []town{unseen(".shop"), meshed("production", ".shop").at(4), lone("dev")}, want: "admin", pages: "production"},
 
 		"only proxies fail":   {towns: []town{unseen(".shop"), meshed("production", ".shop").at(4), meshed("pr-1", ".shop").at(4)}, want: "admin", pages: "none"},
 		"two mesh namespaces": {towns: []town{unseen(".prod"), meshed("production", ".shop").at(4)}, want: "admin", pages: "none"},
