@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/clewtrace/clew/analysis/findings/changes"
 	"github.com/clewtrace/clew/analysis/findings/tally"
 	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/derived"
@@ -62,12 +63,12 @@ func (fl *fleet) dropPast(e, anchor *linked, all []*linked) bool {
 			rest.from = max(rest.from, o.to)
 		}
 	}
-	if !e.ongoing || rest.from == e.from || e.to <= rest.from+maxGapSteps {
+	if !e.ongoing || rest.from == e.from || e.to <= rest.from+changes.MaxGapSteps {
 		return false
 	}
 	rest.from++ // the first step may have the last seconds of the anchor's trouble
 	since := fl.episodeLike(&traced{episode: &rest, verdict: e.verdict}, anchor.subject)
-	if since != nil && since.evidence >= hint.evidence && matters(since.test, &since.usual, &since.during) {
+	if since != nil && since.evidence >= changes.Hint.Evidence && changes.Matters(since.test, &since.usual, &since.during) {
 		return false
 	}
 	steps := fl.line.tallies(nil, e.points)
@@ -99,7 +100,7 @@ func (s *span) caller() *span {
 // bestAnchor returns the episode that has most of the origins of e, among those of its verdict's service and kind that
 // meet a condition. A service may have several faults, at once or in a row. The result may be e itself, or nil.
 func (e *linked) bestAnchor(all []*linked, is func(*linked) bool) *linked {
-	lasts := func(o *linked) bool { return o.ongoing || !e.ongoing || e.to <= o.to+maxGapSteps }
+	lasts := func(o *linked) bool { return o.ongoing || !e.ongoing || e.to <= o.to+changes.MaxGapSteps }
 	fits := func(o *linked) bool {
 		if o.service != e.verdict.service || o.what() != e.verdict.what || !o.overlaps(e.episode) || !is(o) {
 			return false
@@ -191,7 +192,7 @@ func (fl *fleet) worstPeer(e *linked, all []*linked) (worst *linked) {
 	peers := fl.service(v.service).peers
 	// Another dependency of the service may have a worse fault of its own.
 	tracesAgree := v.timesOut() || 2*len(e.origins) > len(e.sampled)
-	hasAddress := func(s *subject) bool { return s.role == plain && s.address == v.at.address.value }
+	hasAddress := func(s *subject) bool { return s.role == plain && s.address == v.at.address.Value }
 	isNamed := tracesAgree && slices.ContainsFunc(peers, hasAddress)
 	for _, s := range peers {
 		if s.role == answered || isNamed && !hasAddress(s) {
@@ -232,14 +233,14 @@ func (fl *fleet) episodeLike(e *traced, s *subject) *linked {
 	like.during = fl.tallyOf(like, e.from, e.to)
 	like.usual = tally.SumAt(steps, like.baselineSteps)
 	if e.verdict.what == Slow {
-		like.test = like.clearestBound()
+		like.test = changes.ClearestBound(&like.usual, &like.during)
 	}
 	usual := &like.usual
 	if usual.Calls == 0 && e.verdict.what == Errors { // a new service or dependency is compared with the calls that need it
 		usual = &e.usual
 	}
 	like.evidence = usual.ExceededBy(like.test, &like.during.Sample, like.during.Bad[like.test])
-	if like.evidence < minLikeEvidence {
+	if like.evidence < changes.MinLikeEvidence {
 		return nil
 	}
 	if s.isStatus() {

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/clewtrace/clew/analysis/findings/changes"
+	"github.com/clewtrace/clew/analysis/findings/parts"
 	"github.com/clewtrace/clew/analysis/findings/tally"
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/storage/derived"
@@ -124,7 +126,7 @@ func (fl *fleet) usualOf(s *subject, e *episode) tally.Calls {
 // same subject and kind, but a baseline is also applied to the spans below its calls.
 func (fl *fleet) cleanBaselines(episodes []*episode) {
 	for _, e := range episodes {
-		if e.isCount() || e.as == Creep || e.isFailingJob() || e.part != (part{}) {
+		if e.isCount() || e.as == Creep || e.isFailingJob() || e.part != (parts.Part{}) {
 			continue
 		}
 		calm := e.baselineWithout(fl.endedBefore(e))
@@ -132,7 +134,7 @@ func (fl *fleet) cleanBaselines(episodes []*episode) {
 			continue
 		}
 		usual := tally.SumAt(fl.line.tallies(nil, e.points), calm)
-		if usual.StoredCalls >= minBaselineCalls && matters(e.test, &usual, &e.during) {
+		if usual.StoredCalls >= changes.MinBaselineCalls && changes.Matters(e.test, &usual, &e.during) {
 			e.baselineSteps = calm
 			e.usual = usual
 		}
@@ -233,25 +235,25 @@ func (fl *fleet) failsFromTheStart(sv *service, s *subject) bool {
 	if !s.hasErrors() {
 		return false
 	}
-	calls := fl.line.countsOf(s).calls
-	first := firstPositive(calls)
-	missed := tally.Mean(calls[first:]) * float64(first-firstPositive(sv.requests.calls))
-	if missed < minBaselineCalls { // it may only be rare
+	calls := fl.line.countsOf(s).Calls
+	first := tally.FirstPositive(calls)
+	missed := tally.Mean(calls[first:]) * float64(first-tally.FirstPositive(sv.requests.Calls))
+	if missed < changes.MinBaselineCalls { // it may only be rare
 		return false
 	}
-	to := min(first+minBaselineSteps, len(calls))
-	for to < len(calls) && tally.Total(calls[:to]) < minBaselineCalls {
+	to := min(first+changes.MinBaselineSteps, len(calls))
+	for to < len(calls) && tally.Total(calls[:to]) < changes.MinBaselineCalls {
 		to++
 	}
 	early := fl.sumOf(s.points, func(step int) bool { return step < to })
 	all := fl.sumOf(s.points, func(int) bool { return true })
-	return errorFactor*early.Share(tally.Failed) >= all.Share(tally.Failed)
+	return changes.ErrorFactor*early.Share(tally.Failed) >= all.Share(tally.Failed)
 }
 
 // clearOtherFaults empties the steps of such a subject in which only its other operations have a fault. A fault just
 // before would otherwise swallow this one. The episodes of those operations are the last in the list.
 func (fl *fleet) clearOtherFaults(s *subject, steps []tally.Calls, earlier []*episode) {
-	unnamed := fl.line.countsOf(&subject{points: s.unnamed}).calls
+	unnamed := fl.line.countsOf(&subject{points: s.unnamed}).Calls
 	for _, e := range slices.Backward(earlier) {
 		if e.service != s.service {
 			return

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clewtrace/clew/analysis/findings/changes"
 	"github.com/clewtrace/clew/analysis/findings/tally"
 	"github.com/clewtrace/clew/loadgen"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -85,18 +86,18 @@ func TestThinGeneratedTrafficPagesNobody(t *testing.T) {
 func TestRandomCallsAreNoJob(t *testing.T) {
 	const services, timelines = 2000, 10
 	rng := rand.New(rand.NewPCG(testseed.New(t), 0))
-	fl := &fleet{line: timelineOf(1000, rollups.Minute(1060).Time(), 1, maxBaselineSteps)}
+	fl := &fleet{line: timelineOf(1000, rollups.Minute(1060).Time(), 1, changes.MaxBaselineSteps)}
 	for range fl.line.steps {
 		fl.covered = append(fl.covered, 1)
 	}
 	missed := 0
 	for range services * timelines {
 		perMinute := 0.05 * math.Pow(100, rng.Float64())
-		c := counts{calls: make([]float64, fl.line.steps), weight: 1}
-		for at := rng.ExpFloat64() / perMinute; at < float64(len(c.calls)); at += rng.ExpFloat64() / perMinute {
-			c.calls[int(at)]++
+		c := changes.Counts{Calls: make([]float64, fl.line.steps), Weight: 1}
+		for at := rng.ExpFloat64() / perMinute; at < float64(len(c.Calls)); at += rng.ExpFloat64() / perMinute {
+			c.Calls[int(at)]++
 		}
-		found := fl.silences(&subject{}, c, false, thresholdFor(services).evidence)
+		found := fl.silences(&subject{}, c, false, changes.ThresholdFor(services).Evidence)
 		missed += tally.Count(found, func(e *episode) bool { return e.period > 1 })
 	}
 	if missed > 2 { // chance gives about 0.1
@@ -125,11 +126,11 @@ func TestLagIsNoPartOfAnEnd(t *testing.T) {
 
 // Rare calls can alternate with empty minutes by chance. Eight busy minutes in a row outweigh eight such runs.
 func TestBrokenPatternIsNoJob(t *testing.T) {
-	least := thresholdFor(1).evidence - periodDiscount
+	least := changes.ThresholdFor(1).Evidence - periodDiscount
 	for lastRun, isJob := range map[int]bool{1: true, 8: false} {
-		c := counts{calls: slices.Concat(slices.Repeat([]float64{1, 0}, 8), slices.Repeat([]float64{1}, lastRun), make([]float64, 5))}
-		gaps := c.gaps()
-		if _, missed := c.missedRun(gaps[:8], gaps[8], 5, least, new(rateShift)); missed != isJob {
+		c := changes.Counts{Calls: slices.Concat(slices.Repeat([]float64{1, 0}, 8), slices.Repeat([]float64{1}, lastRun), make([]float64, 5))}
+		gaps := c.Gaps()
+		if _, missed := c.MissedRun(gaps[:8], gaps[8], 5, least, new(changes.RateShift)); missed != isJob {
 			t.Errorf("after a run of %d minutes: missed is %t", lastRun, missed)
 		}
 	}

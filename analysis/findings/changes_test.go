@@ -12,15 +12,14 @@ import (
 	"testing"
 	"time"
 
-	"go.opentelemetry.io/collector/pdata/pcommon"
-	"go.opentelemetry.io/collector/pdata/plog"
-	"go.opentelemetry.io/collector/pdata/ptrace"
-
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage/record"
 	testspans "github.com/clewtrace/clew/storage/storagetest/spans"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
+	"go.opentelemetry.io/collector/pdata/pcommon"
+	"go.opentelemetry.io/collector/pdata/plog"
+	"go.opentelemetry.io/collector/pdata/ptrace"
 )
 
 func seededWorld(t *testing.T) *world {

@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/clewtrace/clew/analysis/findings/changes"
 	"github.com/clewtrace/clew/analysis/findings/tally"
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/storage/derived"
@@ -198,7 +199,7 @@ func (fl *fleet) answersAsUsual(e *linked) bool {
 		inner := fl.sumOf(s.points, e.isWithin)
 		answers = answers || inner.Calls > 2*inner.Bad[tally.Failed] || inner.Calls == 0 && fl.answersBetweenTimeouts(s, e)
 	}
-	return answers || e.during.Share(tally.Failed) < largeErrorShare && e.what() == Slow
+	return answers || e.during.Share(tally.Failed) < changes.LargeErrorShare && e.what() == Slow
 }
 
 // answersBetweenTimeouts reports whether more queries succeeded in the steps of a pool's episode than fit before its
@@ -230,11 +231,11 @@ func (fl *fleet) holdsConnections(queries *subject, pool *episode) bool {
 	added := during.Excess(&usual, tally.Time)
 	expected := during.Seconds - added
 	switch {
-	case during.Share(tally.Failed)-usual.Share(tally.Failed) >= largeErrorShare:
+	case during.Share(tally.Failed)-usual.Share(tally.Failed) >= changes.LargeErrorShare:
 		return true
 	case during.Seconds <= driftFactor*expected:
 		return false
-	case added >= fl.addedTime(pool.subject, pool), usual.ExceededBy(stalled, &during.Sample, during.Bad[stalled]) >= hint.evidence:
+	case added >= fl.addedTime(pool.subject, pool), usual.ExceededBy(stalled, &during.Sample, during.Bad[stalled]) >= changes.Hint.Evidence:
 		return true
 	}
 	return fl.canDrain(pool, &during, expected, added)

@@ -4,8 +4,8 @@ import (
 	"math"
 	"slices"
 
+	"github.com/clewtrace/clew/analysis/findings/changes"
 	"github.com/clewtrace/clew/analysis/findings/tally"
-	"github.com/clewtrace/clew/analysis/significance"
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
@@ -26,201 +26,45 @@ type counted struct {
 	recovered float64
 }
 
-// counts is a number of calls by step.
-type counts struct {
-	calls []float64
-	// weight is how many calls one stored span stands for, and seconds is the mean duration.
-	weight, seconds float64
-}
-
-func (l *timeline) countsOf(subjects ...*subject) counts {
-	c := counts{calls: make([]float64, l.steps), weight: 1}
+func (l *timeline) countsOf(subjects ...*subject) changes.Counts {
+	c := changes.Counts{Calls: make([]float64, l.steps), Weight: 1}
 	var all float64
 	for _, s := range subjects {
 		for i := range s.points {
 			p := &s.points[i]
-			c.calls[l.stepOf(p.Minute)] += p.Calls
-			all, c.seconds = all+p.Calls, c.seconds+p.Durations.Seconds()
+			c.Calls[l.stepOf(p.Minute)] += p.Calls
+			all += p.Calls
+			c.Seconds += p.Durations.Seconds()
 			if p.Sampled > 0 {
-				c.weight = max(c.weight, 1+p.Extrapolated/p.Sampled)
+				c.Weight = max(c.Weight, 1+p.Extrapolated/p.Sampled)
 			}
 		}
 	}
-	c.seconds /= max(all, 1)
+	c.Seconds /= max(all, 1)
 	return c
 }
 
 // countsOf returns the calls of any subject.
-func (fl *fleet) countsOf(s *subject) counts {
+func (fl *fleet) countsOf(s *subject) changes.Counts {
 	if s.role == whole && s.apart == "" {
 		return fl.services[s.service].requests
 	}
 	return fl.line.countsOf(s)
 }
 
-// isBatch reports whether the calls began only a short time before a step, so that their end there is no news.
-func (c counts) isBatch(exposure []float64, step int) bool {
-	first := firstPositive(c.calls)
-	return first > firstPositive(exposure)+maxGapSteps && step-first < countBaselineSteps
-}
-
-func firstPositive(values []float64) int {
-	if i := slices.IndexFunc(values, func(v float64) bool { return v > 0 }); i >= 0 {
-		return i
-	}
-	return len(values)
-}
-
-// lastPositive returns the index of the last positive value, or -1.
-func lastPositive(values []float64) int {
-	for i, v := range slices.Backward(values) {
-		if v > 0 {
-			return i
-		}
-	}
-	return -1
-}
-
-// usualRate is the baseline of a count: its rate for each unit of exposure, which is time or requests.
-type usualRate struct {
-	counts
-	exposure       []float64
-	steps          []int
-	calls, exposed float64
-}
-
-func (u *usualRate) add(step int) {
-	u.steps, u.calls, u.exposed = append(u.steps, step), u.calls+u.counts.calls[step], u.exposed+u.exposure[step]
-	if len(u.steps) > countBaselineSteps {
-		u.steps, u.calls, u.exposed = u.steps[1:], u.calls-u.counts.calls[u.steps[0]], u.exposed-u.exposure[u.steps[0]]
-	}
-}
-
-func (u *usualRate) rate() float64 { return u.calls / u.exposed }
-
-// dispersion returns the variance of the count as a multiple of its mean. It is 1 for independent calls, more
-// for bursts, and less for a timer.
-func (u *usualRate) dispersion() float64 {
-	var pearson float64
-	for _, s := range u.steps {
-		expected := u.rate() * u.exposure[s]
-		pearson += (u.counts.calls[s] - expected) * (u.counts.calls[s] - expected) / expected
-	}
-	return pearson / float64(len(u.steps)-1)
-}
-
-// noise is dispersion with an allowance for a short baseline, and no less than that of independent calls.
-func (u *usualRate) noise() float64 {
-	return max(u.dispersion()*(1+math.Sqrt(2/float64(len(u.steps)))), u.weight)
-}
-
-// burstiness returns the dispersion of all steps before to, given that the rate changes in step from.
-//
-// Calls come in traces, and a trace of 50 calls is one event and not 50. The baseline can understate that: it may
-// fall into a lull, and it leaves out the bursts that looked like changes. This estimate compares each step with
-// the one before, so that a lasting change adds little to it, and every burst adds its size.
-func (u *usualRate) burstiness(from, to int) float64 {
-	var squares, calls float64
-	var largest [2]float64
-	for s := firstPositive(u.counts.calls) + 2; s < to; s++ {
-		x, y := u.exposure[s-1], u.exposure[s]
-		if x <= 0 || y <= 0 || s == from || s == from+1 { // the change may begin in the middle of a step
-			continue
-		}
-		// For independent calls the split between two steps is binomial, and square has the mean a+b.
-		a, b := u.counts.calls[s-1], u.counts.calls[s]
-		square := (b*x - a*y) * (b*x - a*y) / (x * y)
-		squares, calls = squares+square, calls+a+b
-		largest = [2]float64{max(largest[0], square), max(largest[1], min(largest[0], square))}
-	}
-	// The start and the end of one earlier incident must not hide the next.
-	return (squares - largest[0] - largest[1]) / max(calls, 1)
-}
-
-// rateShift is a period in which a count has another rate than before.
-type rateShift struct {
-	from, to              int
-	ongoing               bool
-	before, now, evidence float64
-	baselineSteps         []int
-}
-
-// shifts returns the periods in which the rate of a count is factor times the usual one, or further from it. Only
-// one that begins in the last step may be shorter than two steps.
-func (c counts) shifts(exposure []float64, factor, least float64) (found []rateShift) {
-	u := usualRate{counts: c, exposure: exposure, steps: make([]int, 0, len(exposure))}
-	for s := firstPositive(c.calls) + 1; s < len(exposure); s++ { // the first step is incomplete
-		if exposure[s] <= 0 {
-			continue
-		}
-		if len(u.steps) >= minCountSteps && u.calls >= minBaselineCalls {
-			expected := u.rate() * exposure[s]
-			if off := c.calls[s] - expected; off*(factor-1) > 0 && off*off > 2*expected && math.Abs(off) >= math.Abs(factor-1)*expected/2 {
-				if shift, ok := u.shiftFrom(s, factor, least); ok {
-					found, s = append(found, shift), shift.to-1
-					continue
-				}
-			}
-		}
-		u.add(s)
-	}
-	return found
-}
-
-// shiftFrom follows a change for as long as the counts resemble factor times the usual rate more than that
-// rate itself.
-func (u *usualRate) shiftFrom(from int, factor, least float64) (shift rateShift, ok bool) {
-	noise, rate := u.noise(), u.rate()
-	var sum, peak, calls, exposed, callsAtPeak, exposedAtPeak float64
-	for s := from; s < len(u.exposure) && sum >= 0 && peak-sum < isOver; s++ {
-		if u.exposure[s] <= 0 {
-			continue
-		}
-		calls, exposed = calls+u.counts.calls[s], exposed+u.exposure[s]
-		if sum += (u.counts.calls[s]*math.Log(factor) - (factor-1)*rate*u.exposure[s]) / noise; sum > peak {
-			peak, shift.to, callsAtPeak, exposedAtPeak = sum, s+1, calls, exposed
-		}
-	}
-	if shift.to-from < min(minShiftSteps, len(u.exposure)-from) || !u.holds(from, shift.to, factor) {
-		return shift, false
-	}
-	shift.from, shift.before, shift.now = from, rate, callsAtPeak/exposedAtPeak
-	shift.ongoing = (peak-sum < seemsOver || factor > 1 && shift.to == len(u.exposure)-1) && len(u.exposure)-shift.to <= maxSilentSteps // the last step is incomplete
-	// The split of all calls between the two periods is binomial.
-	all, share := callsAtPeak+u.calls, exposedAtPeak/(exposedAtPeak+u.exposed)
-	noise = max(noise, u.burstiness(from, shift.to))
-	shift.evidence = (significance.LogLikelihood(callsAtPeak, all, callsAtPeak/all) - significance.LogLikelihood(callsAtPeak, all, share)) / noise
-	shift.baselineSteps = slices.Clone(u.steps)
-	return shift, shift.evidence >= least && (shift.now/rate-factor)*(factor-1) >= 0 && math.Abs(shift.now-rate)*exposedAtPeak >= minCountChange
-}
-
-// holds reports whether two in three steps are nearer to factor times the usual rate than to that rate. Otherwise
-// a series of bursts, with normal steps between them, would pass for one long change.
-func (u *usualRate) holds(from, to int, factor float64) bool {
-	var all, changed int
-	for s := from; s < to; s++ {
-		if u.exposure[s] <= 0 {
-			continue
-		}
-		if all++; (u.counts.calls[s]-math.Sqrt(factor)*u.rate()*u.exposure[s])*(factor-1) > 0 {
-			changed++
-		}
-	}
-	return 3*changed >= 2*all
-}
-
-// episodeOf returns the episode of a shift. Its measure is calls for each unit of exposure, divided by unit.
-func (c counts) episodeOf(s *subject, as Kind, shift rateShift, exposure []float64, unit float64) *episode {
-	e := &episode{subject: s, as: as, from: shift.from, to: shift.to, ongoing: shift.ongoing, evidence: shift.evidence, baselineSteps: shift.baselineSteps}
-	e.counted = counted{before: shift.before / unit, now: shift.now / unit, values: make([]float64, len(exposure))}
+// shiftEpisode returns the episode of a shift. Its measure is calls for each unit of exposure, divided by unit.
+func shiftEpisode(c changes.Counts, s *subject, as Kind, shift changes.RateShift, exposure []float64, unit float64) *episode {
+	e := &episode{subject: s, as: as, from: shift.From, to: shift.To, ongoing: shift.Ongoing, evidence: shift.Evidence, baselineSteps: shift.BaselineSteps}
+	e.counted = counted{before: shift.Before / unit, now: shift.Now / unit, values: make([]float64, len(exposure))}
 	for step, x := range exposure {
-		if e.values[step] = c.calls[step] / x / unit; x <= 0 || x < 1 && c.calls[step] > 0 {
+		e.values[step] = c.Calls[step] / x / unit
+		if x <= 0 || x < 1 && c.Calls[step] > 0 {
 			e.values[step] = math.NaN()
 		}
 	}
-	e.during.Calls = tally.Total(c.calls[e.from:e.to])
-	e.during.StoredCalls = math.Round(e.during.Calls / c.weight)
-	e.harm = &Harm{Lost: max(shift.before-shift.now, 0) * tally.Total(exposure[e.from:e.to])}
+	e.during.Calls = tally.Total(c.Calls[e.from:e.to])
+	e.during.StoredCalls = math.Round(e.during.Calls / c.Weight)
+	e.harm = &Harm{Lost: max(shift.Before-shift.Now, 0) * tally.Total(exposure[e.from:e.to])}
 	if s.kind == kindConsumer {
 		e.harm.background = 1
 	}
@@ -229,18 +73,18 @@ func (c counts) episodeOf(s *subject, as Kind, shift rateShift, exposure []float
 
 // trafficEpisodes returns the surges and falls of a service or of one of its entry operations. silences are
 // its episodes without any call.
-func (fl *fleet) trafficEpisodes(s *subject, c counts, silences []*episode, least float64) (found []*episode) {
-	exposure := fl.settled(c.seconds)
+func (fl *fleet) trafficEpisodes(s *subject, c changes.Counts, silences []*episode, least float64) (found []*episode) {
+	exposure := fl.settled(c.Seconds)
 	for step := range exposure { // it is not known how much of an incomplete step has arrived
 		exposure[step] = math.Floor(exposure[step])
 	}
 	for _, factor := range []float64{surgeFactor, fallFactor} {
-		for _, shift := range c.shifts(exposure, factor, least) {
-			if shift.to-shift.from < minShiftSteps {
+		for _, shift := range c.Shifts(exposure, factor, least) {
+			if shift.To-shift.From < changes.MinShiftSteps {
 				continue
 			}
-			e := c.episodeOf(s, Traffic, shift, exposure, fl.line.seconds())
-			if !slices.ContainsFunc(silences, e.overlaps) && (factor > 1 && e.during.Calls >= minSurge || factor < 1 && !c.isBatch(exposure, e.from)) {
+			e := shiftEpisode(c, s, Traffic, shift, exposure, fl.line.seconds())
+			if !slices.ContainsFunc(silences, e.overlaps) && (factor > 1 && e.during.Calls >= minSurge || factor < 1 && !c.IsBatch(exposure, e.from)) {
 				found = append(found, e)
 			}
 		}
@@ -259,10 +103,10 @@ func (fl *fleet) repeatEpisodes(sv *service, least float64) (found []*episode) {
 			continue
 		}
 		c := fl.line.countsOf(s)
-		for _, shift := range c.shifts(requests, repeatFactor, least) {
+		for _, shift := range c.Shifts(requests, repeatFactor, least) {
 			if !fl.mixChanged(sv, s, shift) {
-				e := c.episodeOf(s, Calls, shift, requests, 1)
-				e.during.Seconds = (shift.now - shift.before) * tally.Total(requests[e.from:e.to]) * c.seconds
+				e := shiftEpisode(c, s, Calls, shift, requests, 1)
+				e.during.Seconds = (shift.Now - shift.Before) * tally.Total(requests[e.from:e.to]) * c.Seconds
 				found = append(found, e)
 			}
 		}
@@ -276,32 +120,32 @@ func withoutHastyRepeats(all []*episode) []*episode {
 		slows := func(o *episode) bool {
 			return o.what() == Slow && !o.suspect && o.service == e.service && o.from >= e.from-1
 		}
-		return e.what() == Calls && e.to-e.from < minShiftSteps && (e.now < suddenFactor*e.before || !slices.ContainsFunc(all, slows))
+		return e.what() == Calls && e.to-e.from < changes.MinShiftSteps && (e.now < suddenFactor*e.before || !slices.ContainsFunc(all, slows))
 	})
 }
 
 // mixChanged reports whether something else explains more calls for each request: the requests have become
 // fewer, one kind of request has become more frequent, or a job runs.
-func (fl *fleet) mixChanged(sv *service, repeated *subject, shift rateShift) bool {
+func (fl *fleet) mixChanged(sv *service, repeated *subject, shift changes.RateShift) bool {
 	rates := func(calls []float64) (before, now float64, idle int) {
-		for _, step := range shift.baselineSteps {
+		for _, step := range shift.BaselineSteps {
 			if before += calls[step]; calls[step] == 0 {
 				idle++
 			}
 		}
-		return before * tally.Total(fl.covered[shift.from:shift.to]) / float64(len(shift.baselineSteps)), tally.Total(calls[shift.from:shift.to]), idle
+		return before * tally.Total(fl.covered[shift.From:shift.To]) / float64(len(shift.BaselineSteps)), tally.Total(calls[shift.From:shift.To]), idle
 	}
-	before, now, _ := rates(fl.line.countsOf(repeated).calls)
+	before, now, _ := rates(fl.line.countsOf(repeated).Calls)
 	rise := now / before
 	if rise < math.Sqrt(repeatFactor) {
 		return true
 	}
 	return slices.ContainsFunc(slices.Concat(sv.operations, sv.probes, sv.waits), func(s *subject) bool {
-		before, now, idle := rates(fl.line.countsOf(s).calls)
+		before, now, idle := rates(fl.line.countsOf(s).Calls)
 		if s.entry || s.apart != "" {
 			return now-levelSigmas*math.Sqrt(now) > before*max(minMixShare*rise, 1)
 		}
-		isJob := s.kind == kindInternal && float64(idle) > minRegularShare*float64(len(shift.baselineSteps))
+		isJob := s.kind == kindInternal && float64(idle) > changes.MinRegularShare*float64(len(shift.BaselineSteps))
 		return s != repeated && isJob && now > jobRunFactor*before+1
 	})
 }
@@ -309,4 +153,190 @@ func (fl *fleet) mixChanged(sv *service, repeated *subject, shift rateShift) boo
 // catchesUpAfter reports whether a lag began during an episode that has ended, and is shrinking fast enough.
 func (e *episode) catchesUpAfter(o *episode) bool {
 	return e.what() == Lag && e.from < o.to && e.recovered*catchUpSteps >= float64(e.to-o.to)
+}
+
+// settled returns for each step which part of it is known: the spans that started in it, and take the given
+// seconds on average, have arrived.
+func (fl *fleet) settled(seconds float64) []float64 {
+	known := slices.Clone(fl.covered)
+	horizon := (fl.line.end.Sub(fl.line.time(0)).Seconds() - lateness - 2*seconds) / fl.line.seconds()
+	for s := max(int(horizon), 0); s < len(known); s++ {
+		known[s] *= max(horizon-float64(s), 0)
+	}
+	return known
+}
+
+// silences returns the episodes in which a subject has no calls, although it should. If timed is set, it
+// must have had them at regular times.
+func (fl *fleet) silences(s *subject, c changes.Counts, timed bool, least float64) (found []*episode) {
+	gaps := c.Gaps()
+	if len(gaps) == 0 {
+		return nil
+	}
+	exposure := fl.settled(c.Seconds)
+	for i, g := range gaps {
+		quiet := tally.Total(exposure[g.From:g.To])
+		if quiet < 1 || quiet < minOngoingSilence && g.To == fl.line.steps {
+			continue
+		}
+		shift := changes.RateShift{From: g.From, To: g.To, Ongoing: g.To == fl.line.steps}
+		period, ok := c.MissedRun(gaps[:i], g, quiet, least-periodDiscount, &shift)
+		if !ok {
+			period, ok = c.Stopped(gaps, i, exposure, least, &shift)
+		}
+		if ok && (period > 0 || !timed) {
+			e := shiftEpisode(c, s, Silent, shift, exposure, fl.line.seconds())
+			e.period = period
+			found = append(found, e)
+		}
+	}
+	return found
+}
+
+// silencesOfService returns the episodes in which a service has no requests. If those are too few to tell, its waits
+// must have stopped too. Probes that fail are half of the evidence.
+func (fl *fleet) silencesOfService(sv *service, least float64) (sure []*episode) {
+	for _, s := range []*subject{sv.whole, sv.withWaits} {
+		if s == nil {
+			continue
+		}
+		c := fl.countsOf(s)
+		earlier := sure
+		for _, e := range fl.silences(s, c, false, least) {
+			if !slices.ContainsFunc(earlier, e.overlaps) {
+				sure = append(sure, e)
+			}
+		}
+		if !slices.ContainsFunc(sv.probes, (*subject).hasErrors) {
+			continue
+		}
+		for _, e := range fl.silences(s, c, false, least/2) {
+			if fl.failsProbes(sv, e) && !slices.ContainsFunc(sure, e.overlaps) {
+				sure = append(sure, e)
+			}
+		}
+	}
+	for _, e := range sure {
+		e.stillCalled = fl.isStillCalled(e)
+		e.probesFail = fl.failsProbes(sv, e)
+	}
+	return sure
+}
+
+// failsProbes reports whether a service keeps failing a probe during an episode, which it passed before.
+func (fl *fleet) failsProbes(sv *service, e *episode) bool {
+	return slices.ContainsFunc(sv.probes, func(s *subject) bool {
+		usual := fl.sumOf(s.points, e.inBaseline)
+		during := fl.sumOf(s.points, e.includes)
+		return s.role == plain && during.StoredErrors >= changes.MinBadCalls && during.Share(tally.Failed) >= failingProbeShare && usual.Share(tally.Failed) < outageShare
+	})
+}
+
+func (fl *fleet) runsJobs(sv *service, e *episode) bool {
+	return slices.ContainsFunc(sv.operations, func(s *subject) bool {
+		return slices.ContainsFunc(s.classes, isRun) && fl.sumOf(s.points, e.isWithin).Calls > 0
+	})
+}
+
+// isProbed reports whether a silent service, or any if all are silent, still answers probes.
+func (fl *fleet) isProbed(e *episode) bool {
+	answers := func(s *subject) bool { return fl.sumOf(s.points, e.isWithin).Calls > 0 }
+	return slices.ContainsFunc(fl.ownServices(), func(sv *service) bool {
+		return (e.everything || sv.whole.service == e.service) && slices.ContainsFunc(sv.probes, answers)
+	})
+}
+
+// allSilent returns the episodes in which no service but the guests sends spans, and excludes their steps from
+// fl.covered: one cannot tell then whether a single service works. It also sets fl.ownCalls and fl.ends.
+func (fl *fleet) allSilent() (found []*episode) {
+	own := fl.ownServices()
+	if len(own) == 0 || fl.line.services != nil {
+		return nil
+	}
+	all := changes.Counts{Calls: make([]float64, fl.line.steps), Weight: 1}
+	busiest := own[0]
+	for _, sv := range own {
+		for step, n := range sv.requests.Calls {
+			all.Calls[step] += n
+		}
+		all.Weight = max(all.Weight, sv.requests.Weight)
+		if tally.Total(sv.requests.Calls) > tally.Total(busiest.requests.Calls) {
+			busiest = sv
+		}
+	}
+	fl.ownCalls = all
+	fl.ends = fl.silences(busiest.whole, all, false, changes.ThresholdFor(1).Evidence)
+	// A service that fails its probes is to blame. Like one that runs its jobs, it shows that spans arrive.
+	var explained []int
+	fl.ends = slices.DeleteFunc(fl.ends, func(e *episode) bool {
+		is := slices.ContainsFunc(own, func(sv *service) bool { return fl.failsProbes(sv, e) || fl.runsJobs(sv, e) })
+		if is {
+			explained = append(explained, e.to)
+		}
+		return is
+	})
+	if len(own) == 1 {
+		return nil
+	}
+	for _, e := range fl.ends {
+		e.everything = true
+		isLong := (e.to-e.from)*int(fl.line.step) >= longAllSilent && e.period <= 1
+		if isLong || e.to-e.from >= minAllSilent && fl.line.step == 1 {
+			found = append(found, e)
+		}
+		if isLong && fl.line.step == 1 {
+			clear(fl.covered[e.from-1 : min(e.to+1, fl.line.steps)])
+		}
+	}
+	for _, g := range all.Gaps() {
+		if around := all.Calls[max(g.From-changes.MinCountSteps, 0):g.From]; tally.Mean(around) >= changes.MinBaselineCalls && !slices.Contains(explained, g.To) {
+			clear(fl.covered[g.From-1 : min(g.To+1, fl.line.steps)])
+		}
+	}
+	return found
+}
+
+// isMute reports whether a service has no spans but probes during an episode. One that gets no calls or takes no
+// messages may still run its jobs.
+func (fl *fleet) isMute(e *episode) bool {
+	if e.what() != Silent || e.role != whole {
+		return false
+	}
+	during := e.isWithin // requests from before it may end in its first step
+	if e.to-e.from <= changes.MaxGapSteps {
+		during = e.includes
+	}
+	sv := fl.services[e.service]
+	isProbed := len(sv.probes) > 0 && fl.isProbed(e)
+	return e.everything || !slices.ContainsFunc(slices.Concat(sv.operations, sv.waits), func(s *subject) bool {
+		mayServeProbes := isProbed && s.apart == "" && !slices.ContainsFunc(s.classes, isRun)
+		return !fl.isCallStage(s) && !mayServeProbes && fl.sumOf(s.points, during).Calls > 0
+	})
+}
+
+// isStillCalled reports whether the callers of a silent service go on calling it, and succeed.
+func (fl *fleet) isStillCalled(e *episode) bool {
+	var calls tally.Calls
+	for _, caller := range fl.services[e.service].callers {
+		for _, c := range fl.calls[caller] {
+			if c.to == nodeOf(e.service) && !c.answered && caller.Kind == rollups.Service {
+				during := fl.sumOf(c.points, e.includes)
+				calls.Merge(&during, 1)
+			}
+		}
+	}
+	return calls.Calls >= e.harm.Lost/2 && calls.Share(tally.Failed) < changes.LargeErrorShare
+}
+
+// trafficLeft returns the rate of a service's calls during an episode, as a share of that in its baseline.
+func (fl *fleet) trafficLeft(s rollups.Node, e *episode) float64 {
+	sv := fl.services[fl.serviceOf(s)]
+	if sv == nil {
+		return 0
+	}
+	var before float64
+	for _, step := range e.baselineSteps {
+		before += sv.requests.Calls[step]
+	}
+	return tally.Mean(sv.requests.Calls[e.from:e.to]) * float64(len(e.baselineSteps)) / max(before, 1)
 }

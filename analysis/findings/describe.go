@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/clewtrace/clew/analysis/findings/parts"
+	"github.com/clewtrace/clew/analysis/findings/words"
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/derived"
@@ -35,9 +37,10 @@ func (g *ranked) finding() *Finding {
 		f.Operation = own[0].operation
 	}
 	if lead.isCount() || lead.blamesCaller() {
-		f.Peer = dependencyLabel(lead.dependency)
+		f.Peer = words.DependencyLabel(lead.dependency)
 	}
-	blamed, dependency := lead.service, dependencyLabel(lead.blamed())
+	blamed := lead.service
+	dependency := words.DependencyLabel(lead.blamed())
 	if f.Wait = lead.wait; f.Wait == nil && lead.callee.Name != "" {
 		f.Wait = lead.verdict.wait
 	}
@@ -77,8 +80,8 @@ func (g *ranked) finding() *Finding {
 	if lead.isCount() {
 		f.Selection = f.Query
 	}
-	if lead.part != (part{}) {
-		f.Only = lead.part.condition()
+	if lead.part != (parts.Part{}) {
+		f.Only = lead.part.Condition()
 	}
 	if g.site != nil {
 		g.blameSite(f)
@@ -89,9 +92,9 @@ func (g *ranked) finding() *Finding {
 // incidentOf returns Finding.Incident for a blamed node. An address such as localhost is another thing for each caller.
 func incidentOf(blamed rollups.Node, caller traffic.Service) string {
 	if isLocal(blamed) {
-		return hashOf(dependencyLabel(blamed), caller.String())
+		return hashOf(words.DependencyLabel(blamed), caller.String())
 	}
-	return hashOf(dependencyLabel(blamed))
+	return hashOf(words.DependencyLabel(blamed))
 }
 
 // suffers reports whether an episode is about calls that fail or are slow in the time of a group. Other callers of
@@ -291,8 +294,8 @@ func (s *subject) peerKeys() []string {
 // filter returns the TraceQL condition for spans like s among those of its service. clients selects its
 // CLIENT spans.
 func (s *span) filter(clients string) string {
-	if s.address.value != "" {
-		return clients + " && span." + s.address.key + " = " + strconv.Quote(s.address.value)
+	if s.address.Value != "" {
+		return clients + " && span." + s.address.Key + " = " + strconv.Quote(s.address.Value)
 	}
 	return (&subject{identity: s.identity, sentKinds: []int32{s.sentKind}}).calls()
 }
@@ -308,8 +311,8 @@ func (fl *fleet) spansOfCalls(e *episode, conditions ...string) string {
 
 // badSpans returns the TraceQL for the failed or slow calls of an episode.
 func (fl *fleet) badSpans(e *episode) string {
-	if e.part != (part{}) && e.role != answered {
-		return fl.spansOfCalls(e, e.part.condition(), fl.badCalls(e))
+	if e.part != (parts.Part{}) && e.role != answered {
+		return fl.spansOfCalls(e, e.part.Condition(), fl.badCalls(e))
 	}
 	return fl.spansOfCalls(e, fl.badCalls(e))
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/analysis/conditions"
+	"github.com/clewtrace/clew/analysis/findings/changes"
 	"github.com/clewtrace/clew/analysis/findings/tally"
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -183,9 +184,9 @@ func (g *group) isQuietStop() bool {
 		from = g.line.completeSteps() - 1
 	}
 	if lead.what() == Lag { // nor in the last one that has spans, if the others are late
-		from = min(from, lastPositive(g.fleet.ownCalls.calls)-1)
+		from = min(from, tally.LastPositive(g.fleet.ownCalls.Calls)-1)
 	}
-	return tally.Total(g.fleet.services[lead.service].requests.calls[max(from, 0):]) == 0
+	return tally.Total(g.fleet.services[lead.service].requests.Calls[max(from, 0):]) == 0
 }
 
 // isPartOf reports whether a group belongs to an episode in which all services of the environment are silent.
@@ -236,7 +237,7 @@ func (f *finder) ended(ctx context.Context, fl *fleet, end *linked, parts []*gro
 // are minor for that time.
 func (f *finder) withPossibleEnd(ctx context.Context, fl *fleet, groups []*group) []*group {
 	now := fl.line.steps
-	if last := lastPositive(fl.ownCalls.calls); last >= 0 {
+	if last := tally.LastPositive(fl.ownCalls.Calls); last >= 0 {
 		now = last + 1
 	}
 	isProduction := IsNamedLikeProduction(f.request.Environment.Name)
@@ -321,11 +322,11 @@ func (f *finder) othersGoOn(ctx context.Context, fl *fleet, from, to int) bool {
 	}
 	arrived := min(float64(to), (fl.line.end.Sub(fl.line.time(0)).Seconds()-lateness)/fl.line.seconds())
 	for _, calls := range fl.line.byEnvironment(series, isOther) {
-		last := lastPositive(calls[:to])
+		last := tally.LastPositive(calls[:to])
 		if last < from { // a sparse one would seem to go on for hours
 			continue
 		}
-		rate := tally.Mean(calls[max(last-countBaselineSteps, firstPositive(calls)) : last+1])
+		rate := tally.Mean(calls[max(last-changes.CountBaselineSteps, tally.FirstPositive(calls)) : last+1])
 		if last >= from+fl.line.stepsIn(endingMinutes) || rate*(arrived-float64(last+1)) < minMissedByOthers {
 			return true
 		}

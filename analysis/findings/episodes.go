@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/clewtrace/clew/analysis/findings/changes"
+	"github.com/clewtrace/clew/analysis/findings/phases"
 	"github.com/clewtrace/clew/analysis/findings/tally"
 	"github.com/clewtrace/clew/storage/rollups"
 )
@@ -19,7 +21,7 @@ type episode struct {
 	superseded, supersedes bool
 	test                   tally.Test // the test that shows the change most clearly
 	evidence               float64
-	// usual sums the steps in baselineSteps, and during sums the steps [from, to). The baseline of a part
+	// usual sums the steps in BaselineSteps, and during sums the steps [from, to). The baseline of a part
 	// is that of its whole operation.
 	usual, during tally.Calls
 	baselineSteps []int
@@ -33,10 +35,10 @@ type episode struct {
 	wait       *Change // of answered calls
 	suspect    bool    // trace clears it if it confirms the change
 	stray      bool
-	fires      bool // it shows a condition, so no stage may drop it
-	aside      bool // it is outside the time in question, and is only there to explain others
-	ordinary   bool // probes, waits, cold starts or spans that only report a failure account for it
-	cuts       cuts // of a piece
+	fires      bool        // it shows a condition, so no stage may drop it
+	aside      bool        // it is outside the time in question, and is only there to explain others
+	ordinary   bool        // probes, waits, cold starts or spans that only report a failure account for it
+	cuts       phases.Cuts // of a piece
 }
 
 // copiesOf returns episodes that a stage may change. They share their slices, which no stage writes to.
@@ -184,7 +186,7 @@ func (fl *fleet) sumOf(points []rollups.Point, in func(step int) bool) (t tally.
 func (fl *fleet) tallyOf(e *episode, from, to int) (all tally.Calls) {
 	steps := fl.line.tallies(nil, e.points)
 	for step := from; step < to; step++ {
-		start, end := e.cuts.narrow(fl.line.time(step), fl.line.time(step+1))
+		start, end := e.cuts.Narrow(fl.line.time(step), fl.line.time(step+1))
 		share := end.Sub(start).Seconds() / fl.line.seconds()
 		like := step
 		switch {
@@ -200,8 +202,8 @@ func (fl *fleet) tallyOf(e *episode, from, to int) (all tally.Calls) {
 }
 
 // exceeds reports whether an episode has the evidence and the size to be reported.
-func (e *episode) exceeds(least threshold) bool {
-	return e.evidence >= least.evidence && e.during.StoredBad(e.test) >= least.bad && matters(e.test, &e.usual, &e.during)
+func (e *episode) exceeds(least changes.Threshold) bool {
+	return e.evidence >= least.Evidence && e.during.StoredBad(e.test) >= least.Bad && changes.Matters(e.test, &e.usual, &e.during)
 }
 
 func (e *episode) inBaseline(step int) bool {
@@ -219,7 +221,7 @@ func (e *episode) isWithin(step int) bool { return step > e.from && (e.ongoing |
 
 // factor returns how many times slower the slow calls of an episode have become.
 func (e *episode) factor() float64 {
-	before, now := slowCalls(e.test, &e.usual, &e.during)
+	before, now := changes.SlowCalls(e.test, &e.usual, &e.during)
 	return now / before
 }
 
@@ -327,7 +329,7 @@ func (fl *fleet) onsetOf(e *episode) onset {
 	// The step just before may have its first seconds.
 	var before tally.Calls
 	for _, step := range slices.Backward(e.cleanBaseline()) {
-		if step < e.from-1-maxGapSteps {
+		if step < e.from-1-changes.MaxGapSteps {
 			break
 		}
 		before.Merge(&steps[step], 1)
@@ -345,9 +347,80 @@ func (fl *fleet) onsetOf(e *episode) onset {
 
 // escalates reports whether an episode began after another subject's was noticed, and does far more harm.
 func (e *linked) escalates(mild *linked) bool {
-	if e.isCount() || mild.isCount() || e.as == Creep || e.from <= mild.noticed || e.from-mild.from < minMildSteps {
+	if e.isCount() || mild.isCount() || e.as == Creep || e.from <= mild.noticed || e.from-mild.from < changes.MinMildSteps {
 		return false
 	}
 	perStep := func(e *linked) float64 { return e.ownHarm().score() / float64(e.to-e.from) }
-	return perStep(e) > sharplySlower*perStep(mild)
+	return perStep(e) > changes.SharplySlower*perStep(mild)
+}
+
+// episodesOf returns the episodes for some changes of a subject.
+func episodesOf(s *subject, found ...*changes.Change) (episodes []*episode) {
+	for _, c := range found {
+		episodes = append(episodes, &episode{
+			subject: s, from: c.From, to: c.To, ongoing: c.Ongoing, noticed: c.Noticed, superseded: c.Superseded, supersedes: c.Supersedes,
+			test: c.Test, evidence: c.Evidence, usual: c.Usual, during: c.During, baselineSteps: c.BaselineSteps,
+			began: c.Began, counted: counted{period: c.Period},
+		})
+	}
+	return episodes
+}
+
+// episodes returns the episodes of one kind in the steps of a subject. d can then test its parts.
+func (s *subject) episodes(d *changes.Detector, k Kind, steps []tally.Calls, least changes.Threshold) []*episode {
+	isCalm := slices.Contains(s.calm, k)
+	found := d.Whole(k.cost(), steps, least, isCalm)
+	if len(found) == 0 && !isCalm {
+		s.calm = append(s.calm, k)
+	}
+	return episodesOf(s, found...)
+}
+
+// creepOf returns the episode of a subject that is getting slower and slower, or nil.
+func (fl *fleet) creepOf(s *subject, steps []tally.Calls, least changes.Threshold) *episode {
+	found := changes.Creep(steps, fl.line.step > 1, least)
+	if found == nil {
+		return nil
+	}
+	e := episodesOf(s, found)[0]
+	e.as = Creep
+	return e
+}
+
+// withFailedRuns adds the episodes in which a job fails run after run. found has the operation's episodes of errors. Those
+// that show less of the same failures are replaced.
+func withFailedRuns(s *subject, steps []tally.Calls, found []*episode) []*episode {
+	if s.dependency.Name != "" || s.kind == kindServer {
+		return found
+	}
+	for _, e := range episodesOf(s, changes.FailingJobs(steps)...) {
+		found = withEpisode(found, e)
+	}
+	return found
+}
+
+// withCreep replaces the episodes of a subject that are only stretches of its creep.
+func withCreep(episodes []*episode, creep *episode) []*episode {
+	if creep == nil {
+		return episodes
+	}
+	return append(slices.DeleteFunc(episodes, func(e *episode) bool {
+		if e.to <= creep.began {
+			return false
+		}
+		creep.evidence, creep.began = max(creep.evidence, e.evidence), min(creep.began, e.from)
+		return true
+	}), creep)
+}
+
+// isFailingJob reports whether an episode is about a periodic job whose runs all fail.
+func (e *episode) isFailingJob() bool { return e.period > 0 && e.what() == Errors }
+
+// withEpisode adds an episode to a list, in place of those that it overlaps. It leaves the list as it is if one of
+// them covers more.
+func withEpisode(list []*episode, e *episode) []*episode {
+	if slices.ContainsFunc(list, func(o *episode) bool { return o.overlaps(e) && (o.from < e.from || o.to > e.to) }) {
+		return list
+	}
+	return append(slices.DeleteFunc(list, e.overlaps), e)
 }

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/analysis/differences"
+	"github.com/clewtrace/clew/analysis/findings/parts"
+	"github.com/clewtrace/clew/analysis/findings/words"
 	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/storage"
@@ -67,7 +69,7 @@ func (fl *fleet) readableOf(e *episode) (from, to time.Time) {
 		steps := min(minJudgedCalls*e.period, minutesPerDay/int(fl.line.step))
 		return fl.line.time(max(e.from, e.to-steps)), fl.line.time(e.to)
 	}
-	return e.cuts.narrow(fl.readable(e, e.from, e.to, e.ongoing))
+	return e.cuts.Narrow(fl.readable(e, e.from, e.to, e.ongoing))
 }
 
 // addCauses explains a finding, as far as the time for causes lasts.
@@ -205,8 +207,9 @@ func (f *finder) causeQuery(g *ranked, during period) *differences.Query {
 	}
 	calm := g.beforehand()
 	q.Calm = storage.TimeRange{Start: calm.from, End: calm.to}
-	if lead.part != (part{}) {
-		q.PartAttribute, q.PartValue = lead.part.attribute(), lead.part.value
+	if lead.part != (parts.Part{}) {
+		q.PartAttribute = lead.part.Attribute()
+		q.PartValue = lead.part.Value
 	}
 	if lead.role == whole { // the calls have got no route, and are named for that
 		q.Effects = []string{"name", "span." + semconv.HTTPRoute}
@@ -263,7 +266,7 @@ func (f *finder) examples(ctx context.Context, found *Finding, calls, failure st
 	case v != nil && calls == lead.calls() && v.spanOf(lead.episode) != nil:
 		found.Example = v.spanOf(lead.episode).example()
 	case lead.what() == Slow: // prefer a call that is clearly slow
-		choices = []string{affected + " && duration > " + durationText(lead.during.Quantile(1-lead.during.Share(lead.test)/2)*0.9), affected}
+		choices = []string{affected + " && duration > " + words.DurationText(lead.during.Quantile(1-lead.during.Share(lead.test)/2)*0.9), affected}
 	default:
 		choices = []string{affected}
 	}
@@ -274,7 +277,7 @@ func (f *finder) examples(ctx context.Context, found *Finding, calls, failure st
 			break
 		}
 	}
-	normal := " && !(" + found.group.fleet.failedCalls(lead.subject) + ") && duration >= " + durationText(lead.usual.Quantile(0.25)/1.5) + " && duration <= " + durationText(lead.usual.Quantile(0.75)*1.2)
+	normal := " && !(" + found.group.fleet.failedCalls(lead.subject) + ") && duration >= " + words.DurationText(lead.usual.Quantile(0.25)/1.5) + " && duration <= " + words.DurationText(lead.usual.Quantile(0.75)*1.2)
 	found.Normal, err = f.example(ctx, spansOf(lead.senders(), lead.calls()+normal), found.group.beforehand())
 	return err
 }

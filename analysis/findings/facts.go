@@ -6,20 +6,19 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/clewtrace/clew/analysis/findings/parts"
 	"github.com/clewtrace/clew/analysis/findings/tally"
+	"github.com/clewtrace/clew/analysis/findings/words"
 	"github.com/clewtrace/clew/internal/figure"
 	"github.com/clewtrace/clew/storage/derived"
 )
 
-// This file decides what a finding says. words.go has the sentences for it.
+// This file decides what a finding says. Package words has the sentences for it.
 
-// Fact is one thing that a finding says. Kind is a key of wordings, and Values are the names and figures for its gaps.
-type Fact struct {
-	Kind   string   `json:"kind"`
-	Values []string `json:"values,omitempty"`
-}
+// Fact is one thing that a finding says.
+type Fact = words.Fact
 
-func fact(kind string, values ...string) Fact { return Fact{kind, values} }
+func fact(kind string, values ...string) Fact { return Fact{Kind: kind, Values: values} }
 
 // Clause is a run of facts that make one statement.
 type Clause []Fact
@@ -86,11 +85,11 @@ func title(f *Finding) Clause {
 	lead := g.lead()
 	requests := g.fleet.sumOf(route.points, lead.inBaseline).Calls
 	if f.Kind == Errors && !g.fleet.areAll(g.measured(), requests) { // the share is not one of the route's calls
-		n.who = fmt.Sprintf("%s (%s, in %s)", dependencyLabel(lead.node()), route.operation, operationWords(lead.operation))
+		n.who = fmt.Sprintf("%s (%s, in %s)", words.DependencyLabel(lead.node()), route.operation, words.OperationWords(lead.operation))
 		return headline(f, n)
 	}
-	n.who = fmt.Sprintf("%s (%s)", dependencyLabel(lead.node()), route.operation)
-	return append(headline(f, n), fact("inOperation", operationWords(lead.operation)))
+	n.who = fmt.Sprintf("%s (%s)", words.DependencyLabel(lead.node()), route.operation)
+	return append(headline(f, n), fact("inOperation", words.OperationWords(lead.operation)))
 }
 
 // opening is the headline with the name of exactly those calls that the figures cover.
@@ -99,9 +98,9 @@ func opening(f *Finding) Clause {
 	n := f.group.naming()
 	switch {
 	case f.Dependency != "" && n.caller == "":
-		n.who = fmt.Sprintf("%s (%s of %s)", dependencyLabel(lead.blamed()), roleOf(lead.blamed()), lead.service)
+		n.who = fmt.Sprintf("%s (%s of %s)", words.DependencyLabel(lead.blamed()), words.RoleOf(lead.blamed()), lead.service)
 	case f.Operation != "" && !lead.blamesCaller() && (lead.role != whole || f.Kind != Silent):
-		n.who = fmt.Sprintf("%s (%s)", dependencyLabel(lead.node()), operationWords(f.Operation))
+		n.who = fmt.Sprintf("%s (%s)", words.DependencyLabel(lead.node()), words.OperationWords(f.Operation))
 	}
 	return headline(f, n)
 }
@@ -112,8 +111,8 @@ func headline(f *Finding, n naming) Clause {
 	lead := g.lead()
 	who := n.who
 	var where Clause
-	if lead.part != (part{}) {
-		where = clause("asIs", lead.part.words())
+	if lead.part != (parts.Part{}) {
+		where = clause("asIs", lead.part.Words())
 	}
 	if g.drainsPool() {
 		where = append(where, fact("drainsPool", lead.service.String()))
@@ -128,11 +127,11 @@ func headline(f *Finding, n naming) Clause {
 	case lead.ownVersion != "":
 		return Clause{fact("versionFails", who, lead.ownVersion), failuresOfAllVersions(lead, f.Now)}
 	case lead.ownPool && f.Kind == Errors:
-		return clause("poolFails", percent(f.Now), who, f.Peer)
+		return clause("poolFails", words.Percent(f.Now), who, f.Peer)
 	case lead.ownPool:
 		return clause("poolSlow", who, f.Peer)
 	case f.Kind == Errors && lead.connects():
-		return clause("connectionsFail", percent(f.Now), n.caller, who)
+		return clause("connectionsFail", words.Percent(f.Now), n.caller, who)
 	case lead.connects():
 		return clause("connectionsSlow", n.caller, who)
 	case lead.isFailingJob() && f.Dependency == "":
@@ -154,15 +153,15 @@ func headline(f *Finding, n naming) Clause {
 	case f.Kind == Silent:
 		return clause("silent", who)
 	case f.Kind == Traffic && f.Now < f.Before:
-		return clause("fewerCalls", who, percent(1-f.Now/f.Before))
+		return clause("fewerCalls", who, words.Percent(1-f.Now/f.Before))
 	case f.Kind == Traffic:
-		return clause("moreCalls", who, times(f.Now/f.Before))
+		return clause("moreCalls", who, words.Times(f.Now/f.Before))
 	case f.Kind == Lag:
-		return clause("peakLag", who, roughDuration(f.Now), f.Peer)
+		return clause("peakLag", who, words.RoughDuration(f.Now), f.Peer)
 	case f.Kind == Calls:
-		return clause("callsMore", who, cmp.Or(f.Peer, lead.operation), times(f.Now/f.Before))
+		return clause("callsMore", who, cmp.Or(f.Peer, lead.operation), words.Times(f.Now/f.Before))
 	case f.Wait != nil:
-		return clause("waits", n.caller, who, roughDuration(f.Wait.Now-f.Wait.Before))
+		return clause("waits", n.caller, who, words.RoughDuration(f.Wait.Now-f.Wait.Before))
 	case f.Origin == Wait:
 		return clause("waits", n.caller, who)
 	case f.Before == 0 || f.Now < minQuotedFactor*f.Before:
@@ -173,17 +172,17 @@ func headline(f *Finding, n naming) Clause {
 		percentile = f.Measure
 	}
 	if f.Kind == Creep {
-		return append(clause("creeps", who, times(f.Now/f.Before), percentile, n.caller), where...)
+		return append(clause("creeps", who, words.Times(f.Now/f.Before), percentile, n.caller), where...)
 	}
-	return append(clause("slower", who, times(f.Now/f.Before), percentile, n.caller), where...)
+	return append(clause("slower", who, words.Times(f.Now/f.Before), percentile, n.caller), where...)
 }
 
 // failuresOfAllVersions returns the failed share of a service's calls to a dependency.
 func failuresOfAllVersions(e *linked, share float64) Fact {
 	if e.connects() {
-		return fact("allConnectionsFail", percent(share), e.service.String(), dependencyLabel(e.dependency))
+		return fact("allConnectionsFail", words.Percent(share), e.service.String(), words.DependencyLabel(e.dependency))
 	}
-	return fact("allCallsFail", percent(share), e.service.String(), dependencyLabel(e.dependency))
+	return fact("allCallsFail", words.Percent(share), e.service.String(), words.DependencyLabel(e.dependency))
 }
 
 // statusFact says what happens to the calls of an episode of the kind Status.
@@ -210,22 +209,22 @@ func figures(f *Finding) Fact {
 		before = "it was milder just before, and is normally"
 	}
 	if lead.isFailingJob() && f.Dependency == "" {
-		return fact("ofRuns", figure.Sprintf("%.0f", f.Now*float64(f.Calls)), count, before, percent(f.Before))
+		return fact("ofRuns", figure.Sprintf("%.0f", f.Now*float64(f.Calls)), count, before, words.Percent(f.Before))
 	}
 	switch f.Kind {
 	case Errors, Status:
-		return fact("ofCalls", count, calls, before, percent(f.Before))
+		return fact("ofCalls", count, calls, before, words.Percent(f.Before))
 	case Silent:
 		if lead.period > 1 {
 			return fact("noFigures")
 		}
-		return fact("rateBefore", rateText(f.Before))
+		return fact("rateBefore", words.RateText(f.Before))
 	case Traffic:
-		return fact("rates", rateText(f.Now), rateText(f.Before))
+		return fact("rates", words.RateText(f.Now), words.RateText(f.Before))
 	case Lag:
 		return fact("shortestWait")
 	case Calls:
-		return fact("perRequest", rounded(f.Now, 2), rounded(f.Before, 2))
+		return fact("perRequest", words.Rounded(f.Now, 2), words.Rounded(f.Before, 2))
 	}
 	if f.Origin == Wait && lead.role != answered {
 		calls = fmt.Sprintf("%s spans of %s", lead.operation, lead.service)
@@ -244,9 +243,9 @@ func evidenceFacts(f *Finding) (facts []Fact) {
 	switch own := len(f.group.own()); {
 	case own == 1 || lead.operation == "" || f.Kind == Calls:
 	case own == maxOperations:
-		facts = append(facts, fact("manyOperations", strconv.Itoa(own), operationWords(lead.operation)))
+		facts = append(facts, fact("manyOperations", strconv.Itoa(own), words.OperationWords(lead.operation)))
 	default:
-		facts = append(facts, fact("operations", strconv.Itoa(own), operationWords(lead.operation)))
+		facts = append(facts, fact("operations", strconv.Itoa(own), words.OperationWords(lead.operation)))
 	}
 	return facts
 }
@@ -255,7 +254,8 @@ func evidenceFacts(f *Finding) (facts []Fact) {
 func causeFacts(f *Finding) (facts []Fact) {
 	add := func(kind string, values ...string) { facts = append(facts, fact(kind, values...)) }
 	g := f.group
-	lead, callee := g.lead(), dependencyLabel(g.lead().blamed())
+	lead := g.lead()
+	callee := words.DependencyLabel(g.lead().blamed())
 	service := lead.service.String()
 	switch {
 	case lead.thrown != "":
@@ -265,9 +265,9 @@ func causeFacts(f *Finding) (facts []Fact) {
 	case lead.isUnanswered():
 		add("unanswered", callee)
 	case f.Origin == Wait && f.Kind == Errors:
-		add("failBetween", listOf(g.callers()), callee)
+		add("failBetween", words.ListOf(g.callers()), callee)
 	case f.Origin == Wait:
-		add("lostBetween", listOf(g.callers()), callee)
+		add("lostBetween", words.ListOf(g.callers()), callee)
 	case lead.ownVersion != "":
 		add("otherVersions", f.Peer)
 	case lead.ownPool && isStore(lead.dependency):
@@ -291,10 +291,10 @@ func causeFacts(f *Finding) (facts []Fact) {
 	case f.Kind == Silent && lead.role == whole && !f.Down:
 		add("stillSends")
 	case lead.period > 1:
-		add("period", roughDuration(float64(lead.period)*g.line.seconds()))
+		add("period", words.RoughDuration(float64(lead.period)*g.line.seconds()))
 	}
 	if names := g.stalledCalls(); len(names) > 0 {
-		add("stalled", service, listOf(names))
+		add("stalled", service, words.ListOf(names))
 	}
 	if name := g.newOperation(); name != "" {
 		add("newOperation", adjectiveOf(f.Kind), name)
@@ -303,19 +303,19 @@ func causeFacts(f *Finding) (facts []Fact) {
 		add("responseFlags", reason)
 	}
 	if slices.ContainsFunc(g.episodes(), func(e *linked) bool { return e.probesFail && e.node() == lead.node() }) {
-		add("probesFail", dependencyLabel(lead.node()))
+		add("probesFail", words.DependencyLabel(lead.node()))
 	}
 	if names := g.hidingOperations(); len(names) > 0 {
-		add("graphQL", listOf(names))
+		add("graphQL", words.ListOf(names))
 	}
 	if s := g.timeout(); s != nil {
-		add("timeout", roughDuration(float64(s.duration)/1e9))
+		add("timeout", words.RoughDuration(float64(s.duration)/1e9))
 	}
 	if names := g.stoppedToo(); g.ending == mayEnd && len(names) > 0 {
-		add("silentToo", listOf(names))
+		add("silentToo", words.ListOf(names))
 	}
 	if steps := lead.from - g.since(); lead.everything && steps > 1 {
-		add("stoppedInTurn", roughDuration(float64(steps)*g.line.seconds()))
+		add("stoppedInTurn", words.RoughDuration(float64(steps)*g.line.seconds()))
 	}
 	if at := slices.IndexFunc(g.symptoms, (*linked).isFailingJob); at >= 0 && !lead.isFailingJob() {
 		add("jobFails", g.fleet.nameOf(g.symptoms[at]).who)
@@ -338,7 +338,7 @@ func statementFact(f *Finding) Fact {
 	if f.statementShare >= nearlyAll {
 		return fact("statement", adjective)
 	}
-	return fact("statementShare", percent(f.statementShare), adjective)
+	return fact("statementShare", words.Percent(f.statementShare), adjective)
 }
 
 // maxEffects is the number of other kinds of change that a finding mentions.
@@ -355,7 +355,7 @@ func (g *group) effects() (clauses []Clause) {
 		}
 		seen = append(seen, e.what())
 		n := g.fleet.nameOf(e)
-		who := n.who + e.part.words()
+		who := n.who + e.part.Words()
 		failing := func() float64 {
 			during := g.fleet.sumOf(e.points, func(step int) bool { return step >= from && step < to })
 			return during.Share(tally.Failed)
@@ -364,7 +364,7 @@ func (g *group) effects() (clauses []Clause) {
 		case e.ownVersion != "":
 			clauses = append(clauses, Clause{failuresOfAllVersions(e, failing()), fact("onlyInVersion", e.ownVersion)})
 		case e.connects() && e.what() == Errors:
-			add("alsoConnectionsFail", percent(failing()), e.service.String(), e.dependency.Name)
+			add("alsoConnectionsFail", words.Percent(failing()), e.service.String(), e.dependency.Name)
 		case e.connects():
 			add("alsoConnectionsSlow", e.service.String(), e.dependency.Name)
 		case e.as == Status:
@@ -376,11 +376,11 @@ func (g *group) effects() (clauses []Clause) {
 		case e.what() == Silent:
 			add("noCalls", who)
 		case e.what() == Traffic:
-			add("alsoTraffic", who, rateText(e.before), rateText(e.now))
+			add("alsoTraffic", who, words.RateText(e.before), words.RateText(e.now))
 		case e.what() == Lag:
-			add("alsoLag", who, roughDuration(e.now), e.dependency.Name)
+			add("alsoLag", who, words.RoughDuration(e.now), e.dependency.Name)
 		case e.what() == Calls:
-			add("callsMore", who, cmp.Or(dependencyLabel(e.dependency), e.operation), times(e.now/e.before))
+			add("callsMore", who, cmp.Or(words.DependencyLabel(e.dependency), e.operation), words.Times(e.now/e.before))
 		}
 	}
 	return clauses

@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/clewtrace/clew/analysis/findings/words"
 )
 
 // kindsInSource returns the most values that the package gives each kind of fact.
@@ -39,7 +41,7 @@ func kindsInSource(t *testing.T) map[string]int {
 
 func TestEachFactHasAWordingForItsValues(t *testing.T) {
 	kinds := kindsInSource(t)
-	for kind, wording := range wordings {
+	for kind, wording := range words.Wordings {
 		gaps := map[byte]bool{}
 		os.Expand(wording, func(gap string) string {
 			if last := gap[len(gap)-1]; last >= '1' && last <= '9' {
@@ -61,7 +63,7 @@ func TestEachFactHasAWordingForItsValues(t *testing.T) {
 
 func TestValuesAreNeverTakenForGaps(t *testing.T) {
 	const name = "${is|was} $2"
-	if got := (voice{}).say(fact("slower", name, "3 times", "", "web")); got != name+" is 3 times slower for web" {
+	if got := (words.Voice{}).Say(fact("slower", name, "3 times", "", "web")); got != name+" is 3 times slower for web" {
 		t.Error(got)
 	}
 }

@@ -12,7 +12,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clewtrace/clew/analysis/findings/changes"
+	"github.com/clewtrace/clew/analysis/findings/parts"
 	"github.com/clewtrace/clew/analysis/findings/tally"
+	"github.com/clewtrace/clew/analysis/findings/words"
 	"github.com/clewtrace/clew/analysis/origin"
 	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/analysis/traffic"
@@ -194,7 +197,7 @@ func (t trouble) showsIn(s *span) bool {
 	return s.wentWrong()
 }
 
-// isUsual reports whether some trouble is about as frequent as before, as the misses of a cache are.
+// IsUsual reports whether some trouble is about as frequent as before, as the misses of a cache are.
 func (j *judge) isUsual(t trouble) bool {
 	usual, ok := j.usualTroubles[t]
 	if !ok {
@@ -203,7 +206,7 @@ func (j *judge) isUsual(t trouble) bool {
 			return float64(tally.Count(alike, t.showsIn)) / float64(max(len(alike), 1))
 		}
 		before := share(j.isBefore)
-		usual = before >= minUsualTrouble && share(j.isDuring) < min(errorFactor*before, before+largeErrorShare)
+		usual = before >= minUsualTrouble && share(j.isDuring) < min(changes.ErrorFactor*before, before+changes.LargeErrorShare)
 		j.usualTroubles[t] = usual
 	}
 	return usual
@@ -311,7 +314,7 @@ func (s *span) canceller() *span {
 // target identifies the spans of one operation, address and callee.
 type target struct {
 	identity
-	address part
+	address parts.Part
 	callee  traffic.Service
 }
 
@@ -333,7 +336,7 @@ func (j *judge) tookLong(s *span) bool {
 		}
 		slices.Sort(times)
 		if len(times) > 0 {
-			limit = max(times[len(times)*overduePercentile/100], minFactor*times[len(times)/2]) + noticeable*1e9
+			limit = max(times[len(times)*overduePercentile/100], changes.MinFactor*times[len(times)/2]) + noticeable*1e9
 		}
 		j.usualLimits[key] = limit
 	}
@@ -370,9 +373,9 @@ func (j *judge) earlierCallsLike(call *span) (alike []*span, sameAddress bool) {
 	}
 	// Many clients record the address only once they are connected, and a server that restarts may get another IP
 	// address. Another host name is another peer, unless the operation is a remote procedure, which names its service.
-	isIP := func(s *span) bool { return net.ParseIP(s.address.value) != nil }
+	isIP := func(s *span) bool { return net.ParseIP(s.address.Value) != nil }
 	switch {
-	case call.address.value == "" || call.isRPC:
+	case call.address.Value == "" || call.isRPC:
 	case isIP(call):
 		alike = those(alike, isIP)
 	default:
@@ -446,7 +449,7 @@ var unreached = regexp.MustCompile(connecting.String() + "|" + socketError.Strin
 // hasCalled reports whether a span without children shows that it has tried to call a service. Where no client spans
 // are recorded, a request that fails early lacks its callee's span too.
 func (j *judge) hasCalled(s *span, callee traffic.Service) bool {
-	isCall := s.kind == kindClient || !s.isOuter() && (s.kind != kindInternal || s.address.value != "")
+	isCall := s.kind == kindClient || !s.isOuter() && (s.kind != kindInternal || s.address.Value != "")
 	if isCall || s.missedCallee() || !s.wentWrong() && !s.hasException() {
 		return true
 	}
@@ -463,7 +466,7 @@ func (j *judge) findsNoInstance(s *span, callee traffic.Service) bool {
 	if s.code != http.StatusServiceUnavailable || s.hasException() || sv == nil {
 		return false
 	}
-	calls := sv.requests.calls
+	calls := sv.requests.Calls
 	if j.to > j.from+1 {
 		return calls[j.from+1] == 0
 	}
@@ -476,8 +479,8 @@ func (j *judge) findsNoInstance(s *span, callee traffic.Service) bool {
 	}
 	line := j.fleet.line
 	before := time.Unix(0, first).Sub(line.time(j.from)).Seconds() / line.seconds()
-	expected := before * calls[j.baselineSteps[len(j.baselineSteps)-1]] / sv.requests.weight
-	return calls[j.from]/sv.requests.weight <= expected+levelSigmas*math.Sqrt(expected+1)
+	expected := before * calls[j.baselineSteps[len(j.baselineSteps)-1]] / sv.requests.Weight
+	return calls[j.from]/sv.requests.Weight <= expected+levelSigmas*math.Sqrt(expected+1)
 }
 
 // hasLostOtherCallers reports whether a callee also lacks requests or probes that have nothing to do with some earlier
@@ -497,11 +500,11 @@ func (j *judge) hasLostOtherCallers(callee traffic.Service, earlier []*span) boo
 		}
 	}
 	edges := slices.DeleteFunc(fl.callsTo(nodeOf(callee), derived.NoStage), func(s *subject) bool { return s.role != answered || !related[s.service] })
-	ofRelated := fl.line.countsOf(edges...).calls
-	probes := fl.line.countsOf(sv.probes...).calls
+	ofRelated := fl.line.countsOf(edges...).Calls
+	probes := fl.line.countsOf(sv.probes...).Calls
 	var before, during float64
-	for step, requests := range sv.requests.calls {
-		others := (max(requests-ofRelated[step], 0) + probes[step]) / sv.requests.weight
+	for step, requests := range sv.requests.Calls {
+		others := (max(requests-ofRelated[step], 0) + probes[step]) / sv.requests.Weight
 		if j.inBaseline(step) {
 			before += others
 		} else if j.includes(step) {
@@ -589,7 +592,7 @@ func (fl *fleet) badCalls(e *episode) string {
 	if e.test == tally.Failed {
 		return fl.failedCalls(e.subject)
 	}
-	return "duration > " + durationText(float64(e.test.Bound())/1e9)
+	return "duration > " + words.DurationText(float64(e.test.Bound())/1e9)
 }
 
 // failedCalls returns the TraceQL condition for the calls that count as the errors of a subject.

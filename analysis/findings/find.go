@@ -344,3 +344,16 @@ func (all Lacks) String() string {
 func tooManySpans(minutes int) string {
 	return fmt.Sprintf("%d minutes have more than %d spans", minutes, int(examinedSpans))
 }
+
+// mayBeUnread reports whether a group is about calls that may only be missing because their source was not read. A
+// finding that the caller knows goes on. So does one that fires, because no absence does unless the last hour was read.
+func (f *finder) mayBeUnread(g *ranked) bool {
+	fires := slices.ContainsFunc(g.conditions, (*conditions.Condition).IsFiring)
+	if !g.fleet.partial || !g.lead().isFall() || fires {
+		return false
+	}
+	id := g.finding().ID
+	return !slices.ContainsFunc(f.request.Ongoing, func(known *Finding) bool {
+		return known.ID == id && known.Until == 0
+	})
+}

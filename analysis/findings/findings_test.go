@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clewtrace/clew/analysis/findings/changes"
 	"github.com/clewtrace/clew/analysis/findings/tally"
 	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/query/traceql"
@@ -177,7 +178,7 @@ func TestFindInSampledTraffic(t *testing.T) {
 
 // In the first minute the sampler keeps a trace that calls the operation 70 times.
 func TestLargeSampledTraceIsNoBaseline(t *testing.T) {
-	line := timelineOf(100, rollups.Minute(140).Time(), 1, maxBaselineSteps)
+	line := timelineOf(100, rollups.Minute(140).Time(), 1, changes.MaxBaselineSteps)
 	var points []rollups.Point
 	for step := line.asked; step < line.steps; step++ {
 		errors, kept := 6.0, 8.0
@@ -186,7 +187,7 @@ func TestLargeSampledTraceIsNoBaseline(t *testing.T) {
 		}
 		points = append(points, rollups.Point{Minute: line.minute(step), Calls: errors + 20*kept, Errors: errors, Extrapolated: 19 * kept, Sampled: kept})
 	}
-	if found := new(detector).whole(&subject{}, Errors, line.tallies(nil, points), thresholdFor(1)); len(found) > 0 {
+	if found := new(subject).episodes(new(changes.Detector), Errors, line.tallies(nil, points), changes.ThresholdFor(1)); len(found) > 0 {
 		t.Errorf("%.3f of the calls fail, before %.3f", found[0].during.Share(tally.Failed), found[0].usual.Share(tally.Failed))
 	}
 }

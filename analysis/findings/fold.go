@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"github.com/clewtrace/clew/analysis/conditions"
+	"github.com/clewtrace/clew/analysis/findings/changes"
+	"github.com/clewtrace/clew/analysis/findings/parts"
 	"github.com/clewtrace/clew/analysis/findings/tally"
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/internal/listsort"
@@ -130,7 +132,7 @@ func (fl *fleet) group(episodes []*linked) (groups []*group) {
 	roots := slices.DeleteFunc(slices.Clone(episodes), func(e *linked) bool { return e.cause != nil })
 	mayBeInner := func(e *linked) bool { return (e.kind == 0 || e.callStage != derived.NoStage) && !e.outer }
 	slices.SortStableFunc(roots, func(a, b *linked) int {
-		return cmp.Or(listsort.FalseFirst(a.role != whole, b.role != whole), listsort.FalseFirst(a.part != part{}, b.part != part{}),
+		return cmp.Or(listsort.FalseFirst(a.role != whole, b.role != whole), listsort.FalseFirst(a.part != parts.Part{}, b.part != parts.Part{}),
 			listsort.FalseFirst(mayBeInner(a), mayBeInner(b)), listsort.FalseFirst(a.waitsForPool(), b.waitsForPool()),
 			listsort.FalseFirst(fl.isBackground(a), fl.isBackground(b)))
 	})
@@ -144,7 +146,7 @@ func (fl *fleet) group(episodes []*linked) (groups []*group) {
 			groups = append(groups, &group{fleet: fl, line: fl.line, from: e.from, to: e.to, ongoing: e.ongoing})
 		}
 		groupOf[e], groups[i].members = groups[i], append(groups[i].members, e)
-		if g := groups[i]; e.wording != "" && e.from < g.from && g.from-e.from <= maxGapSteps && fl.onsetOf(e.episode).isAbrupt {
+		if g := groups[i]; e.wording != "" && e.from < g.from && g.from-e.from <= changes.MaxGapSteps && fl.onsetOf(e.episode).isAbrupt {
 			g.from = e.from // the failures have spread to the lead
 		}
 	}
@@ -160,7 +162,7 @@ func (fl *fleet) group(episodes []*linked) (groups []*group) {
 // precedence orders the kinds of change in one place. The first describes the incident best.
 func (g *group) precedence() int {
 	switch e := g.lead(); {
-	case e.isUnanswered() && e.what() == Errors && e.during.Share(tally.Failed) >= largeErrorShare: // more than a restart
+	case e.isUnanswered() && e.what() == Errors && e.during.Share(tally.Failed) >= changes.LargeErrorShare: // more than a restart
 		return 0
 	case g.fleet.isMute(e.episode):
 		return 1
@@ -199,7 +201,7 @@ func merged(groups []*group) (incidents []*group) {
 	for _, g := range groups {
 		i := slices.IndexFunc(incidents, func(o *group) bool {
 			a, b := g.lead(), o.lead()
-			together := max(a.from-b.from, b.from-a.from) <= maxGapSteps || a.isCount() && b.isCount()
+			together := max(a.from-b.from, b.from-a.from) <= changes.MaxGapSteps || a.isCount() && b.isCount()
 			return a.isInPlaceOf(b) && a.overlaps(b.episode) && together && !a.everything && !b.everything && !g.isApartFrom(o) && a.stray == b.stray
 		})
 		if i < 0 {
@@ -314,7 +316,7 @@ func (e *episode) isWorseIn(s *span) bool {
 // only if nothing else shows its kind of harm.
 func (g *group) harmful() []*linked {
 	isMixed := func(e *linked) bool {
-		isCutFree := e.cuts.splitMinute() && e.elsewhere == 0 // its count leaves out the other fault already
+		isCutFree := e.cuts.SplitMinute() && e.elsewhere == 0 // its count leaves out the other fault already
 		return e.cause != nil && g.mixed[effect{e.identity, e.what()}] && !isCutFree
 	}
 	all := g.episodes()

@@ -4,6 +4,8 @@ import (
 	"math"
 	"slices"
 
+	"github.com/clewtrace/clew/analysis/findings/changes"
+	"github.com/clewtrace/clew/analysis/findings/parts"
 	"github.com/clewtrace/clew/analysis/findings/tally"
 	"github.com/clewtrace/clew/analysis/significance"
 	"github.com/clewtrace/clew/analysis/traffic"
@@ -62,7 +64,7 @@ func (e *traced) harmIn(during *tally.Calls) *Harm {
 	h := &Harm{Lost: min(added, here*bad)}
 	if e.what() == Slow && bad > 0 {
 		// The median of the slow calls keeps a few unrelated outliers from adding to the harm.
-		before, now := slowCalls(e.test, &e.usual, during)
+		before, now := changes.SlowCalls(e.test, &e.usual, during)
 		if e.mayHideDelays(during, now-before) {
 			added = max(added, during.Calls*e.delayedShare(during, now-before))
 		}
@@ -79,7 +81,7 @@ func (e *traced) harmIn(during *tally.Calls) *Harm {
 // they are clearly apart: hardly any call was that slow before, and no more than usual stay just below its bound.
 func (e *episode) mayHideDelays(during *tally.Calls, delay float64) bool {
 	added := func(t tally.Test) float64 { return during.Share(t) - e.usual.Share(t) }
-	isApart := e.usual.Share(e.test) < minSlowShare && delay > float64(e.test.Bound())/1e9
+	isApart := e.usual.Share(e.test) < changes.MinSlowShare && delay > float64(e.test.Bound())/1e9
 	if !isApart || e.test == 0 {
 		return !isApart
 	}
@@ -87,7 +89,7 @@ func (e *episode) mayHideDelays(during *tally.Calls, delay float64) bool {
 	weight := traffic.CallScale(&e.usual.Sample, &during.Sample).Bad
 	justBelow := func(c *tally.Calls) float64 { return (c.Share(e.test-1) - c.Share(e.test)) * c.Calls / weight }
 	evidence := significance.Evidence(justBelow(during), during.Calls/weight, justBelow(&e.usual), e.usual.Calls/weight)
-	return evidence >= minHiddenEvidence && added(e.test-1) > (1+minSlowShare)*added(e.test)
+	return evidence >= minHiddenEvidence && added(e.test-1) > (1+changes.MinSlowShare)*added(e.test)
 }
 
 // delayedShare estimates the share of some calls that an episode has delayed, of which the slow ones have lost the
@@ -231,7 +233,7 @@ func (g *group) lossesAtEntries(h *Harm, e *linked, calls []*span) *Harm {
 	lost := h.Lost * float64(len(entries)) / float64(len(calls))
 	failures := those(entries, func(s *span) bool { return s.failed })
 	// A refusal is no error in the rollups, and a few are normal.
-	if refused := len(entries) - len(failures); float64(refused) < largeErrorShare*float64(len(requests)) {
+	if refused := len(entries) - len(failures); float64(refused) < changes.LargeErrorShare*float64(len(requests)) {
 		lost = min(lost, g.excessFailures(e, failures, calls, h.Lost/float64(len(calls))))
 	}
 	return &Harm{Lost: lost, background: g.fleet.backgroundShare(entries)}
@@ -254,7 +256,7 @@ func (g *group) excessFailures(e *linked, failures, calls []*span, weight float6
 		}
 		usual := g.fleet.usualOf(operation, e.episode)
 		during := g.fleet.sumOf(operation.points, func(step int) bool { return step >= from && step < to })
-		if usual.Calls == 0 || usual.ExceededBy(tally.Failed, &during.Sample, during.Bad[tally.Failed]) >= minLikeEvidence {
+		if usual.Calls == 0 || usual.ExceededBy(tally.Failed, &during.Sample, during.Bad[tally.Failed]) >= changes.MinLikeEvidence {
 			excess += during.Excess(&usual, tally.Failures)
 			continue
 		}
@@ -273,7 +275,7 @@ func (e *episode) sampledLosses(calls []*span, all *tally.Calls) float64 {
 	usual := float64(len(calls)) * e.usual.Share(e.test) / e.during.Share(e.test)
 	failed := float64(tally.Count(entries, func(s *span) bool { return s.failed })) - usual
 	requests := float64(len(requestsOf(calls)))
-	if failed > 0 && significance.Evidence(failed, requests, all.StoredBad(tally.Failed), all.StoredCalls) >= minLikeEvidence {
+	if failed > 0 && significance.Evidence(failed, requests, all.StoredBad(tally.Failed), all.StoredCalls) >= changes.MinLikeEvidence {
 		return failed - requests*all.Share(tally.Failed)
 	}
 	return 0
@@ -308,7 +310,7 @@ func (g *group) weigh() {
 	var levels []*Harm
 	for _, e := range all {
 		id := one{e.identity, e.reported()}
-		id.part = part{}
+		id.part = parts.Part{}
 		if seen[id] {
 			continue
 		}
@@ -379,7 +381,7 @@ func (g *group) entryShares(kind Kind, reaches func(*span) bool) map[*subject]fl
 		if e.what() != kind {
 			continue
 		}
-		if e.elsewhere > minRelevantShare || e.cuts.splitMinute() {
+		if e.elsewhere > minRelevantShare || e.cuts.SplitMinute() {
 			return nil
 		}
 		for _, s := range g.sampleOf(e) {
@@ -434,7 +436,7 @@ func (g *group) riseAtEntries(shares map[*subject]float64, harmed func(*subject)
 		n := harmed(s)
 		atMost += share * max(n, 0)
 		// The sample misses operations whose bad calls are too few for an episode of their own.
-		if isReached || n < 2*minBadCalls {
+		if isReached || n < 2*changes.MinBadCalls {
 			rise += share * n
 		}
 	}
@@ -454,7 +456,7 @@ func (g *group) refineLosses() {
 	switch {
 	case math.Abs(g.ofUsers.Lost-rise) <= sampleError*rise:
 		g.ofUsers.Lost = rise
-	case atMost >= minBadCalls && g.lossesAreErrors():
+	case atMost >= changes.MinBadCalls && g.lossesAreErrors():
 		g.ofUsers.Lost = min(g.ofUsers.Lost, atMost)
 	}
 }

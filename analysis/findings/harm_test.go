@@ -7,10 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"go.opentelemetry.io/collector/pdata/ptrace"
-
 	"github.com/clewtrace/clew/analysis/findings/tally"
 	"github.com/clewtrace/clew/storage/rollups"
+	"go.opentelemetry.io/collector/pdata/ptrace"
 )
 
 func cache(name string, ms float64) *step {

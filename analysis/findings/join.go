@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/analysis/conditions"
+	"github.com/clewtrace/clew/analysis/findings/changes"
 	"github.com/clewtrace/clew/analysis/findings/tally"
 	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/analysis/traffic"
@@ -131,7 +132,7 @@ func (f *Finding) lacksConditions() bool {
 
 // mayBeWorse reports whether a sighting is too old for the newest conditions, and has enough harm for one of its own.
 func (f *finder) mayBeWorse(sighting *ranked) bool {
-	return sighting.line.minute(sighting.since()) < f.judged.from && sighting.harm.score() >= minBadCalls
+	return sighting.line.minute(sighting.since()) < f.judged.from && sighting.harm.score() >= changes.MinBadCalls
 }
 
 // allConditions returns those of all judgements so far.
@@ -209,7 +210,7 @@ func (e *episode) silenceIfEmpty(fl *fleet) {
 	if e.what() != Traffic || !e.isFall() {
 		return
 	}
-	inner := fl.countsOf(e.subject).calls[e.from+1 : e.to] // the first step may be a mix, and so may the last of an ended one
+	inner := fl.countsOf(e.subject).Calls[e.from+1 : e.to] // the first step may be a mix, and so may the last of an ended one
 	if !e.ongoing && len(inner) > 1 {
 		inner = inner[:len(inner)-1]
 	}
@@ -235,7 +236,7 @@ func (f *finder) withSeeds(fl *fleet, episodes []*episode) []*episode {
 		if !isNewest {
 			goesOn = to == fl.line.steps
 		}
-		e := &episode{from: from, to: to, noticed: from, ongoing: goesOn, evidence: thresholdFor(fl.size).evidence}
+		e := &episode{from: from, to: to, noticed: from, ongoing: goesOn, evidence: changes.ThresholdFor(fl.size).Evidence}
 		if f.seed(fl, e, c) {
 			episodes = append(episodes, e)
 		}
@@ -299,15 +300,15 @@ func (f *finder) seedHarm(fl *fleet, e *episode, c *conditions.Condition) bool {
 		}
 	}
 	e.usual = tally.SumAt(steps, e.baselineSteps)
-	if len(e.baselineSteps) < minBaselineSteps || e.usual.StoredCalls < minBaselineCalls {
+	if len(e.baselineSteps) < changes.MinBaselineSteps || e.usual.StoredCalls < changes.MinBaselineCalls {
 		return false
 	}
 	e.during = tally.Sum(steps[e.from:e.to])
 	e.test = tally.Failed
 	if c.Signal == conditions.Slow {
-		e.test = e.clearestBound()
+		e.test = changes.ClearestBound(&e.usual, &e.during)
 	}
-	return matters(e.test, &e.usual, &e.during)
+	return changes.Matters(e.test, &e.usual, &e.during)
 }
 
 // seedLag completes the seed for a lag, and reports whether the timeline has its consumer.
@@ -324,7 +325,7 @@ func (fl *fleet) seedLag(e *episode, c *conditions.Condition) bool {
 	for step := range e.values {
 		figure := c.During(fl.line.minute(step), fl.line.minute(step+1))
 		e.values[step] = cmp.Or(figure.Seconds, math.NaN())
-		if step < e.from && step >= e.from-countBaselineSteps {
+		if step < e.from && step >= e.from-changes.CountBaselineSteps {
 			e.baselineSteps = append(e.baselineSteps, step)
 		}
 		if e.includes(step) {
@@ -436,7 +437,7 @@ func (g *group) shareOf(c *conditions.Condition, shows bool) float64 {
 
 // isSecondFaultIn reports whether a group has begun well after a condition of failed or slow requests, and has lasted.
 func (g *group) isSecondFaultIn(c *conditions.Condition) bool {
-	isLater := g.line.minute(g.since()) >= c.Onset()+maxGapSteps
+	isLater := g.line.minute(g.since()) >= c.Onset()+changes.MaxGapSteps
 	return isLater && g.minutes() > explainedMinutes && c.Signal != conditions.Refused
 }
 

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clewtrace/clew/analysis/findings/words"
 	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/query/traceql"
@@ -76,7 +77,7 @@ func TestOnlyLastingHarmAtEntriesPages(t *testing.T) {
 		"a crawler": {whyMinor: "on_top", root: func(m, i int) *step {
 			return pick(i < 20, answer("/books/1", 200), pick(m >= -10, answer("/old", 404), nil))
 		}},
-		"a sampler begins to keep only a fifth of the successes": {whyMinor: "sampling", says: wordings["looksSampled"], root: func(m, i int) *step {
+		"a sampler begins to keep only a fifth of the successes": {whyMinor: "sampling", says: words.Wordings["looksSampled"], root: func(m, i int) *step {
 			return pick(m < -10 || i < 15, server("web", 5).failing(i < 4, "bug"), nil)
 		}},
 	})

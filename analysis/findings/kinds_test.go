@@ -5,11 +5,10 @@ import (
 	"testing"
 	"time"
 
-	"go.opentelemetry.io/collector/pdata/ptrace"
-
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/tenant"
+	"go.opentelemetry.io/collector/pdata/ptrace"
 )
 
 func job(name string, children ...*step) *step {

@@ -2,8 +2,12 @@ package findings
 
 import (
 	"cmp"
+	"context"
 	"slices"
+	"time"
 
+	"github.com/clewtrace/clew/analysis/findings/changes"
+	"github.com/clewtrace/clew/analysis/findings/parts"
 	"github.com/clewtrace/clew/analysis/findings/tally"
 	"github.com/clewtrace/clew/storage/rollups"
 )
@@ -105,7 +109,7 @@ func (g *graph) reaches(from, to rollups.Node) bool {
 // side of from in the graph.
 func (g *graph) mayFollow(e, from *linked) bool {
 	switch {
-	case !e.overlaps(from.episode) || e.ongoing && !from.ongoing && e.to > from.to+maxGapSteps:
+	case !e.overlaps(from.episode) || e.ongoing && !from.ongoing && e.to > from.to+changes.MaxGapSteps:
 		return false
 	case e.dependency.Name != "": // only a dependency that is a service, and answers too late, can have a cause of its own
 		return e.dependency.Kind == rollups.Service && from.blamed() != e.dependency && g.reaches(e.dependency, from.node())
@@ -154,7 +158,7 @@ func (g *graph) causeOf(e *linked, all []*linked) (cause *linked) {
 		explained := lost[p]
 		// Skip this check for a part: edges are not broken down by part, so the other calls would mask it.
 		// Nor do they have status codes.
-		if e.part == (part{}) && e.dependency.Name == "" && e.as != Status && clearest[p].as != Status {
+		if e.part == (parts.Part{}) && e.dependency.Name == "" && e.as != Status && clearest[p].as != Status {
 			explained = min(explained, g.waitedFor(e.episode, waited, p.Node))
 		}
 		if explained > most {
@@ -216,7 +220,7 @@ func innerCause(e *linked, all []*linked) *linked {
 
 // beginsWith reports whether two episodes overlap, and e began no earlier than o, with some tolerance.
 func (e *episode) beginsWith(o *episode) bool {
-	return e.overlaps(o) && e.from >= o.start()-maxGapSteps && (o.ongoing || !e.ongoing || e.to <= o.to+maxGapSteps || e.catchesUpAfter(o))
+	return e.overlaps(o) && e.from >= o.start()-changes.MaxGapSteps && (o.ongoing || !e.ongoing || e.to <= o.to+changes.MaxGapSteps || e.catchesUpAfter(o))
 }
 
 func (e *episode) isFall() bool  { return e.what() == Silent || e.what() == Traffic && e.now < e.before }
@@ -276,7 +280,7 @@ func (c countRules) mayBeCause(o *linked) bool {
 	return isOther && !isStale && e.beginsWith(o.episode)
 }
 
-func (c countRules) followsSoon(o *linked) bool { return c.count.from <= o.from+maxGapSteps }
+func (c countRules) followsSoon(o *linked) bool { return c.count.from <= o.from+changes.MaxGapSteps }
 func (c countRules) inService(o *linked) bool   { return o.service == c.count.service }
 func (c countRules) inConsumer(o *linked) bool  { return c.inService(o) && o.kind == kindConsumer }
 func (c countRules) lags(o *linked) bool        { return c.inService(o) && o.what() == Lag }
@@ -326,7 +330,7 @@ func (c countRules) catchesUp(o *linked) bool {
 }
 
 func (c countRules) troubleBeginsWithSurge(o *linked) bool {
-	areTogether := c.followsSoon(o) && o.from <= c.count.from+maxGapSteps
+	areTogether := c.followsSoon(o) && o.from <= c.count.from+changes.MaxGapSteps
 	return areTogether && c.inService(o) && o.hasWorseCalls()
 }
 
@@ -355,7 +359,7 @@ func (c countRules) callerSendsLess(o *linked) bool {
 // come from a service that is silent.
 func (c countRules) callerGivesUp(o *linked) bool {
 	e := c.count
-	if o.what() != Errors || o.during.Share(tally.Failed) < largeErrorShare {
+	if o.what() != Errors || o.during.Share(tally.Failed) < changes.LargeErrorShare {
 		return false
 	}
 	isBefore := c.isUpstream(o) || c.inService(o) && e.role != whole
@@ -375,7 +379,7 @@ func (c countRules) callersWait(o *linked) bool {
 // messages shows that it cannot.
 func (g *graph) fellEnough(caller, callee *linked) bool {
 	for _, n := range g.services[callee.service].callers {
-		if sent := g.line.countsOf(g.producers[n]...).calls; callee.what() == Silent && callee.role == whole && tally.Total(sent[callee.from:callee.to]) >= minBacklog {
+		if sent := g.line.countsOf(g.producers[n]...).Calls; callee.what() == Silent && callee.role == whole && tally.Total(sent[callee.from:callee.to]) >= minBacklog {
 			return false
 		}
 	}
@@ -438,4 +442,75 @@ func (g *graph) countAsCause(e *linked, all []*linked) *linked {
 		return nil
 	}
 	return silent[0]
+}
+
+// A dependency that refuses the calls of one version, and answers those of another at the same time, works. The remedy
+// is a rollback, so the caller is blamed. The rollups of edges have no versions, so this takes a query.
+
+// blamesCaller reports whether the trouble with the calls to a dependency is the fault of the service that makes them.
+func (e *linked) blamesCaller() bool { return e.ownPool || e.ownVersion != "" }
+
+// markOwnVersions sets ownVersion in the episodes whose failed calls to a dependency all come from one version.
+func (f *finder) markOwnVersions(ctx context.Context, fl *fleet, episodes []*linked) {
+	checked := map[*linked]bool{}
+	checks := 0
+	for _, e := range episodes {
+		// The timeouts of one version make the dependency look slow.
+		isOrigin := e.cause == nil || e.cause.subject == e.subject && e.accountsFor(e.cause)
+		if checked[e] || e.what() != Errors || !isOrigin || e.blamed().Kind == rollups.Service || checks == maxVersionChecks {
+			continue
+		}
+		alongside := slices.DeleteFunc(slices.Clone(episodes), func(o *linked) bool { return !o.isInPlaceOf(e) || !o.overlaps(e.episode) })
+		if slices.ContainsFunc(alongside, func(o *linked) bool { return o.what() == Errors && o.service != e.service }) {
+			continue
+		}
+		checks++
+		version, err := f.failingVersion(ctx, fl, e.episode)
+		if err != nil {
+			f.Lacks.Add(NewLack(LackCheckFailed, "failed calls to dependencies were not compared by version").Because(Reason(ctx, err)))
+			return
+		}
+		if version != "" {
+			e.cause = nil
+		}
+		for _, o := range alongside {
+			switch {
+			case o.what() == Errors:
+				checked[o] = true
+				o.ownVersion = version
+			case version != "" && o.cause == nil && o.service == e.service && e.accountsFor(o):
+				o.cause = e
+			}
+		}
+	}
+}
+
+// accountsFor reports whether most of the slow calls of another episode can be the failed ones of e.
+func (e *linked) accountsFor(slow *linked) bool {
+	return slow.ownHarm().Delayed <= 2*e.during.Bad[tally.Failed]
+}
+
+// failingVersion returns the version that alone fails to call the dependency of an episode, or "". It reads the start of
+// the episode, so that the answer stays the same when a bad version has replaced the good one.
+func (f *finder) failingVersion(ctx context.Context, fl *fleet, e *episode) (string, error) {
+	var conditions []string
+	var usual tally.Calls
+	for _, s := range fl.service(e.service).peers {
+		if s.dependency == e.dependency { // with its stages: a version that cannot connect sends no query
+			conditions = append(conditions, s.narrowed(cmp.Or(s.peerFilter, fl.callsByRules(s))))
+			before := fl.sumOf(s.points, e.inBaseline)
+			usual.Merge(&before, 1)
+		}
+	}
+	if e.isStatus() {
+		usual = e.usual
+	}
+	from, to := fl.readableOf(e)
+	start, _ := e.cuts.Narrow(fl.line.time(e.from), to)
+	read := periodOf(start.Add(-changes.MaxGapSteps*time.Minute), start.Add(min(to.Sub(from), comparedMinutes*time.Minute)))
+	q := &parts.VersionQuery{
+		Source: f.source, Tenant: f.tenant, OnRead: f.addCompleteness, From: read.from, To: read.to,
+		Calls: spansOf(e.senders(), conditions...), Failed: fl.failedCalls(e.subject),
+	}
+	return q.FailingAlone(ctx, start, usual.StoredErrors/max(usual.StoredCalls, 1))
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/clewtrace/clew/analysis/conditions"
 	"github.com/clewtrace/clew/analysis/findings/tally"
+	"github.com/clewtrace/clew/analysis/findings/words"
 	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -72,25 +73,25 @@ func entryWords(c *conditions.Condition) string {
 	if c.Name == "" || c.Type == conditions.Queue {
 		return c.Service
 	}
-	return c.Service + " (" + operationWords(c.Name) + ")"
+	return c.Service + " (" + words.OperationWords(c.Name) + ")"
 }
 
 // lossOf says what happens to the requests of a condition of harm in some minutes.
 func lossOf(c *conditions.Condition, from, to rollups.Minute) Clause {
 	sum := c.During(max(from, c.Since), min(to, c.Last+1))
-	kind := "shareOfRequests"
+	share := words.Percent(sum.Harmed / max(sum.Requests, 1))
+	some := fact("shareOfRequests", share, entryWords(c))
 	switch c.Type {
 	case conditions.Consumer:
-		kind = "shareOfMessages"
+		some = fact("shareOfMessages", share, entryWords(c))
 	case conditions.Job:
-		kind = "shareOfRuns"
+		some = fact("shareOfRuns", share, entryWords(c))
 	}
-	some := fact(kind, percent(sum.Harmed/max(sum.Requests, 1)), entryWords(c))
 	switch c.Signal {
 	case conditions.Refused:
 		return Clause{some, fact("refusedOrCancelled")}
 	case conditions.Slow:
-		return Clause{some, fact("takeOver", roughDuration(c.Usual.SlowAbove))}
+		return Clause{some, fact("takeOver", words.RoughDuration(c.Usual.SlowAbove))}
 	}
 	return Clause{some, fact("fail")}
 }

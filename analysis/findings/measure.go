@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/clewtrace/clew/analysis/findings/changes"
+	"github.com/clewtrace/clew/analysis/findings/parts"
 	"github.com/clewtrace/clew/analysis/findings/tally"
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -133,7 +135,7 @@ func quantileToReport(before, now func(q float64) float64, storedCalls float64) 
 	}
 	best := quantiles[0]
 	for _, q := range quantiles[1:] {
-		if factor(best) < minFactor && factor(q) > factor(best) {
+		if factor(best) < changes.MinFactor && factor(q) > factor(best) {
 			best = q
 		}
 	}
@@ -171,7 +173,7 @@ type fineRequest struct {
 func (f *finder) readLatencies(ctx context.Context) (map[*Finding]*latency, error) {
 	latencies, requests := map[*Finding]*latency{}, map[fineSource]*fineRequest{}
 	want := func(fl *fleet, id identity, from int, read func(int, *rollups.Histogram)) {
-		source := fineSource{fl, id.dependency.Name != "" && id.operation == "", id.part != part{}}
+		source := fineSource{fl, id.dependency.Name != "" && id.operation == "", id.part != parts.Part{}}
 		if requests[source] == nil {
 			requests[source] = &fineRequest{from, map[identity][]func(int, *rollups.Histogram){}}
 		}
@@ -188,7 +190,7 @@ func (f *finder) readLatencies(ctx context.Context) (map[*Finding]*latency, erro
 		for _, e := range g.measured() {
 			for _, id := range g.fleet.identitiesIn(e.subject) {
 				want(g.fleet, id, max(g.firstShown(), e.firstRead), func(step int, h *rollups.Histogram) { l.steps[step].Add(h) })
-				id.part = part{}
+				id.part = parts.Part{}
 				want(g.fleet, id, e.baselineSteps[0], func(step int, h *rollups.Histogram) {
 					if e.inBaseline(step) {
 						l.usual.Add(h)
@@ -257,8 +259,8 @@ func (s fineSource) identitiesOf(k *rollups.Key) (all []identity) {
 		all = append(all, s.fleet.edgeOf(k))
 	case s.parts:
 		values := k.AttributeValues()
-		for place := range partKeys {
-			if p, ok := partOf(k, values, place); ok {
+		for place := range parts.Keys {
+			if p, ok := parts.Of(k, values, place); ok {
 				id := s.fleet.operationOf(k)
 				id.part = p
 				all = append(all, id)

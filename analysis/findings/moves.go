@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/clewtrace/clew/analysis/conditions"
+	"github.com/clewtrace/clew/analysis/findings/changes"
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -48,16 +49,16 @@ func (fl *fleet) servicesOf(episodes []*episode) (names []string) {
 // hasMoved reports whether a move explains an episode. others has its calls in the other environments. Only its start
 // counts, because the rate changes with the time of day. Rare calls need a longer start, and a job needs whole periods.
 func (fl *fleet) hasMoved(e *episode, others map[string][]float64) bool {
-	own := fl.countsOf(e.subject).calls
+	own := fl.countsOf(e.subject).Calls
 	if e.everything {
-		own = fl.ownCalls.calls
+		own = fl.ownCalls.Calls
 	}
-	lengths := []int{fl.line.stepsIn(minCountSteps), fl.line.stepsIn(countBaselineSteps)}
+	lengths := []int{fl.line.stepsIn(changes.MinCountSteps), fl.line.stepsIn(changes.CountBaselineSteps)}
 	if e.period > 1 {
 		lengths = []int{e.period}
 	}
 	return slices.ContainsFunc(lengths, func(steps int) bool {
-		to := min(e.to, e.from+max(steps, minShiftSteps), fl.line.completeSteps())
+		to := min(e.to, e.from+max(steps, changes.MinShiftSteps), fl.line.completeSteps())
 		if !e.isSurge() {
 			return conditions.MoveAt(own[:to], others, e.from, 2*steps).Holds()
 		}

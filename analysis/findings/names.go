@@ -5,6 +5,8 @@ import (
 	"math"
 	"slices"
 
+	"github.com/clewtrace/clew/analysis/findings/parts"
+	"github.com/clewtrace/clew/analysis/findings/words"
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
@@ -24,9 +26,9 @@ type naming struct {
 // share returns a clause about a share of the calls. to names their callee, and verb says what they do.
 func (n naming) share(share float64, to string, verb Fact) Clause {
 	if n.spans != "" {
-		return Clause{fact("shareOfSpans", percent(share), n.spans), verb, fact("onTheWay", to)}
+		return Clause{fact("shareOfSpans", words.Percent(share), n.spans), verb, fact("onTheWay", to)}
 	}
-	return Clause{fact("shareOfCalls", percent(share), n.caller, to), verb}
+	return Clause{fact("shareOfCalls", words.Percent(share), n.caller, to), verb}
 }
 
 // naming returns the words for the calls of a finding.
@@ -103,10 +105,10 @@ func (g *group) hidingOperations() (names []string) {
 // nameOf returns the words for the calls of some episodes of one service and place.
 func (fl *fleet) nameOf(episodes ...*linked) naming {
 	lead := episodes[0]
-	n := naming{who: dependencyLabel(lead.node())}
+	n := naming{who: words.DependencyLabel(lead.node())}
 	switch {
 	case isUnnamed(lead.blamed()):
-		n.who = fmt.Sprintf("%s (%s of %s)", lead.blamed().Name, roleOf(lead.blamed()), lead.service)
+		n.who = fmt.Sprintf("%s (%s of %s)", lead.blamed().Name, words.RoleOf(lead.blamed()), lead.service)
 	case lead.role == whole || lead.thrown != "" && lead.operation == "" || lead.blamesCaller() || lead.what() == Calls || lead.what() == Lag:
 	case lead.blamed().Name == "":
 		if !fl.areAll(episodes, fl.requestsTo(lead.node(), lead.episode)) || !lead.isEntry() && fl.services[lead.service].hasIncoming {
@@ -156,7 +158,7 @@ func (fl *fleet) requestsTo(n rollups.Node, e *episode) (requests float64) {
 	}
 	calls := sv.received()
 	if calls == nil {
-		calls = sv.requests.calls
+		calls = sv.requests.Calls
 	}
 	for _, step := range e.baselineSteps {
 		requests += calls[step]
@@ -170,7 +172,7 @@ func (fl *fleet) areAll(episodes []*linked, all float64) bool {
 	var calls float64
 	for _, e := range episodes {
 		id := e.identity
-		id.part = part{}
+		id.part = parts.Part{}
 		if s := fl.operation(id); s != nil {
 			calls += fl.sumOf(s.points, episodes[0].inBaseline).Calls
 		}
@@ -182,12 +184,5 @@ func operationsWords(episodes []*linked) string {
 	if slices.ContainsFunc(episodes, func(e *linked) bool { return e.operation != episodes[0].operation }) {
 		return fmt.Sprintf("%d of its operations", len(episodes))
 	}
-	return operationWords(episodes[0].operation)
-}
-
-func operationWords(name string) string {
-	if name == rollups.OtherOperations {
-		return "its rare operations"
-	}
-	return name
+	return words.OperationWords(episodes[0].operation)
 }

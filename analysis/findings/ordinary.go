@@ -7,6 +7,8 @@ import (
 	"math"
 	"slices"
 
+	"github.com/clewtrace/clew/analysis/findings/changes"
+	"github.com/clewtrace/clew/analysis/findings/parts"
 	"github.com/clewtrace/clew/analysis/findings/tally"
 	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/storage/derived"
@@ -69,13 +71,13 @@ func (f *finder) withoutUsual(ctx context.Context, fl *fleet, episodes []*episod
 // false if its subject had no calls that tell.
 func (fl *fleet) had(e *episode, slack int) (happened, known bool) {
 	id := e.identity
-	id.part = part{}
+	id.part = parts.Part{}
 	s := fl.find(id, e.role)
 	if s == nil || e.isStatus() || e.what() == Lag {
 		return false, false
 	}
 	c := fl.countsOf(s)
-	if e.isCount() && firstPositive(c.calls) >= e.from-slack { // it may not have existed yet
+	if e.isCount() && tally.FirstPositive(c.Calls) >= e.from-slack { // it may not have existed yet
 		return false, false
 	}
 	var steps []tally.Calls
@@ -84,11 +86,11 @@ func (fl *fleet) had(e *episode, slack int) (happened, known bool) {
 	}
 	for from := max(e.from-slack, 0); from <= e.from+slack && !happened; from++ {
 		to := from + e.to - e.from
-		calls := tally.Total(c.calls[from:to])
+		calls := tally.Total(c.Calls[from:to])
 		switch e.what() {
 		case Silent:
 			if e.period > 1 { // one run decides
-				return tally.Total(c.calls[max(e.from-slack, 0):e.to+slack]) == 0, true
+				return tally.Total(c.Calls[max(e.from-slack, 0):e.to+slack]) == 0, true
 			}
 			happened, known = calls/float64(to-from)/fl.line.seconds() <= (1-usualSilence)*e.before, true
 		case Traffic:
@@ -104,7 +106,7 @@ func (fl *fleet) had(e *episode, slack int) (happened, known bool) {
 			then := tally.Sum(steps[from:to])
 			known = known || calls > 0
 			happened = then.Share(e.test)-e.usual.Share(e.test) >= usualShare*(e.during.Share(e.test)-e.usual.Share(e.test)) &&
-				e.usual.ExceededBy(e.test, &then.Sample, then.Bad[e.test]) >= hint.evidence &&
+				e.usual.ExceededBy(e.test, &then.Sample, then.Bad[e.test]) >= changes.Hint.Evidence &&
 				(e.what() == Errors || then.Seconds/then.Calls >= usualShare*e.during.Seconds/e.during.Calls)
 		}
 	}
@@ -115,7 +117,7 @@ func (fl *fleet) had(e *episode, slack int) (happened, known bool) {
 func withoutRepairs(episodes []*episode) []*episode {
 	return slices.DeleteFunc(episodes, func(e *episode) bool {
 		repaired := e.usual.Share(tally.Failed) - e.during.Share(tally.Failed)
-		return e.what() == Slow && !e.fires && repaired >= max(largeErrorShare, (e.during.Share(e.test)-e.usual.Share(e.test))/2)
+		return e.what() == Slow && !e.fires && repaired >= max(changes.LargeErrorShare, (e.during.Share(e.test)-e.usual.Share(e.test))/2)
 	})
 }
 
@@ -224,10 +226,10 @@ func (fl *fleet) startsCold(sv *service, e *episode) bool {
 	}
 	usual := fl.sumOf(sv.coldStarts, e.inBaseline)
 	during := fl.sumOf(sv.coldStarts, e.includes)
-	requests := tally.Total(sv.requests.calls[e.from:e.to])
-	areMore := during.Calls/requests > minFactor*usual.Calls/max(fl.requestsTo(nodeOf(sv.whole.service), e), 1)
+	requests := tally.Total(sv.requests.Calls[e.from:e.to])
+	areMore := during.Calls/requests > changes.MinFactor*usual.Calls/max(fl.requestsTo(nodeOf(sv.whole.service), e), 1)
 	areFew := during.Calls-2*math.Sqrt(during.Calls) < maxColdShare*requests
-	areSlower := usual.StoredCalls >= minBadCalls && during.Seconds/during.Calls >= maxColdFactor*usual.Seconds/usual.Calls
+	areSlower := usual.StoredCalls >= changes.MinBadCalls && during.Seconds/during.Calls >= maxColdFactor*usual.Seconds/usual.Calls
 	areShort := during.Excess(&e.usual, tally.Time) < maxColdSeconds*during.Calls
 	return areMore && areFew && areShort && !areSlower
 }

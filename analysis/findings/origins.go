@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/clewtrace/clew/analysis/findings/changes"
+	"github.com/clewtrace/clew/analysis/findings/phases"
 	"github.com/clewtrace/clew/analysis/findings/tally"
 	"github.com/clewtrace/clew/analysis/origin"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -62,17 +64,22 @@ func (j *judge) decide(calls []*span) *traced {
 	if e.ordinary {
 		return e
 	}
-	var clues []clue
-	for _, call := range felt {
-		clues = append(clues, j.clueIn(call))
+	clues := make([]phases.Clue, len(felt))
+	origins := make([]*span, len(felt))
+	for i, call := range felt {
+		clues[i], origins[i] = j.clueIn(call)
 	}
 	e.verdict = j.verdictOn(felt)
 	if e.verdict != nil {
 		e.elsewhere = 1 - e.verdict.share
 	}
-	for _, c := range clues {
-		if c.at != nil && (e.verdict == nil && c.at == c.call || e.verdict != nil && c.values[culprit] == e.verdict.culprit()) {
-			e.origins = append(e.origins, c.at)
+	for i, at := range origins {
+		agrees := at == felt[i]
+		if e.verdict != nil {
+			agrees = clues[i].Values[phases.Culprit] == e.verdict.culprit()
+		}
+		if at != nil && agrees {
+			e.origins = append(e.origins, at)
 		}
 	}
 	j.describeOrigins()
@@ -81,7 +88,7 @@ func (j *judge) decide(calls []*span) *traced {
 	e.nested = e.role == plain && len(e.sampled) < len(calls)
 	if e.isFailingJob() && fl.backgroundShare(requestsOf(calls)) < mostlyBackground { // it is a part of a regular request
 		e.period = 0
-		e.suspect = e.evidence < thresholdFor(fl.size).evidence
+		e.suspect = e.evidence < changes.ThresholdFor(fl.size).Evidence
 	}
 	e.outer = 2*tally.Count(calls, (*span).isOuter) > len(calls)
 	e.calling = 2*tally.Count(calls, func(s *span) bool { return s.place.Origin == Wait }) > len(calls)

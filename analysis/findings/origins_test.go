@@ -7,10 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"go.opentelemetry.io/collector/pdata/ptrace"
-
 	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/tenant"
+	"go.opentelemetry.io/collector/pdata/ptrace"
 )
 
 // losses are the milliseconds that a fault adds in each place of shop.

@@ -3,40 +3,14 @@ package findings
 import (
 	"context"
 	"slices"
-	"strconv"
 
-	"github.com/clewtrace/clew/analysis/differences"
+	"github.com/clewtrace/clew/analysis/findings/changes"
+	"github.com/clewtrace/clew/analysis/findings/parts"
 	"github.com/clewtrace/clew/analysis/findings/tally"
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
-	"github.com/clewtrace/clew/storage/semconv"
 )
-
-// If one pod in ten is four times slower, that hardly shows in the whole operation but is obvious in the
-// pod's own calls. Versions, regions and pods are therefore analyzed separately too. Rollups do not have
-// these attributes, so the analysis reads spans. uneven.go chooses the services.
-
-// part selects the calls whose attribute key has the given value. The zero value selects all
-// calls.
-type part struct{ key, value string }
-
-// revisionKey is the span attribute that has the version in a mesh.
-var revisionKey = derived.RevisionKey()
-
-func (p part) attribute() string {
-	if p.key == revisionKey {
-		return "span." + p.key
-	}
-	return "resource." + p.key
-}
-
-func (p part) condition() string { return p.attribute() + " = " + strconv.Quote(p.value) }
-
-// partKeys are the attributes that define parts, broadest first. The host name is used only if there is no
-// pod name.
-var partKeys = []string{semconv.ServiceVersion, semconv.CloudRegion, semconv.K8sPod, semconv.HostName}
 
 // withParts adds the episodes of the versions, regions and pods of the uneven services.
 func (f *finder) withParts(ctx context.Context, fl *fleet, episodes []*episode) []*episode {
@@ -59,27 +33,27 @@ func (f *finder) partEpisodes(ctx context.Context, fl *fleet, whole []*episode) 
 	ctx, cancel := WithShareOfTime(ctx, 0.5)
 	defer cancel()
 	line := fl.line
-	wanted := line.minute(max(line.screened-maxOnsetSteps, 0))
-	first := max(wanted, min(fl.firstWithin(maxScannedSpans), line.minute(max(line.steps-maxOnsetSteps, 0))))
+	wanted := line.minute(max(line.screened-changes.MaxOnsetSteps, 0))
+	first := max(wanted, min(fl.firstWithin(maxScannedSpans), line.minute(max(line.steps-changes.MaxOnsetSteps, 0))))
 	if first > wanted {
 		f.Lacks.Add(tooManyForParts("were not followed back beyond %s", wanted, first))
 	}
 	// Where a longer past costs little, it shows better whether a part with few calls was always different.
 	from := min(line.stepOf(first), line.steps-fl.stepsWith(line.steps, examinedSteps, examinedSpans))
-	parts, err := f.readParts(ctx, fl, from, fl.uneven)
+	read, err := f.readParts(ctx, fl, from, fl.uneven)
 	if err != nil {
 		return nil, err
 	}
 	for _, known := range f.request.Ongoing {
 		if known.Only != "" && known.Until == 0 && first > wanted {
-			parts.goOn = append(parts.goOn, known.Only)
+			read.goOn = append(read.goOn, known.Only)
 		}
 	}
-	return parts.episodes(ctx, fl, whole, thresholdFor(parts.count))
+	return read.episodes(ctx, fl, whole, changes.ThresholdFor(read.count))
 }
 
 func (fl *fleet) stepsToExamine() int {
-	return max(examinedSteps, fl.line.steps-fl.line.screened+maxOnsetSteps)
+	return max(examinedSteps, fl.line.steps-fl.line.screened+changes.MaxOnsetSteps)
 }
 
 // stepsWith returns how many steps before end hold no more than the given number of spans in total, up to
@@ -93,8 +67,8 @@ func (fl *fleet) stepsWith(end, most int, spans float64) (n int) {
 	return n
 }
 
-// parts holds the parts of each operation, with data from step from on.
-type parts struct {
+// partSet holds the parts of each operation, with data from step from on.
+type partSet struct {
 	from  int
 	of    map[identity][]*subject // broadest first
 	count int
@@ -106,7 +80,7 @@ type parts struct {
 // other requests too would have each minute of each pod, and would not fit in the querier's cache.
 func (fl *fleet) partsRequest(line *timeline, from int) *rollups.Request {
 	r := line.request(rollups.Operations, byOperation, from)
-	for _, key := range partKeys {
+	for _, key := range parts.Keys {
 		r.Attributes = append(r.Attributes, storage.Field{Of: storage.OfResource, Key: key})
 	}
 	r.Narrow = true
@@ -114,45 +88,35 @@ func (fl *fleet) partsRequest(line *timeline, from int) *rollups.Request {
 	return r
 }
 
-// partOf returns the part for partKeys[place] of a series with some attribute values. ok is false if it has none.
-func partOf(k *rollups.Key, values []string, place int) (p part, ok bool) {
-	if len(values) != len(partKeys) || values[place] == "" || partKeys[place] == semconv.HostName && values[place-1] != "" {
-		return p, false
-	}
-	if partKeys[place] == semconv.ServiceVersion && values[place] == k.Revision {
-		return part{revisionKey, k.Revision}, true
-	}
-	return part{partKeys[place], values[place]}, true
-}
-
 // isSentAsCall reports whether a subject is an operation with client spans.
 func (s *subject) isSentAsCall() bool {
 	return s.dependency.Name == "" && slices.Contains(s.sentKinds, kindClient)
 }
 
-func (f *finder) readParts(ctx context.Context, fl *fleet, from int, services []string) (*parts, error) {
+func (f *finder) readParts(ctx context.Context, fl *fleet, from int, services []string) (*partSet, error) {
 	r := fl.partsRequest(fl.line, from)
 	r.Services = services
 	series, err := f.minutes(ctx, fl.reader, r)
 	if err != nil {
 		return nil, err
 	}
-	all, known := &parts{from: from, of: map[identity][]*subject{}}, map[identity]*subject{}
+	all := &partSet{from: from, of: map[identity][]*subject{}}
+	known := map[identity]*subject{}
 	values := make([][]string, len(series))
 	for i := range series {
 		values[i] = series[i].AttributeValues()
 	}
 	sources := map[*subject][]*rollups.Series{}
-	for place := range partKeys {
+	for place := range parts.Keys {
 		for i := range series {
 			s := &series[i]
-			p, ok := partOf(&s.Key, values[i], place)
+			p, ok := parts.Of(&s.Key, values[i], place)
 			if !ok {
 				continue
 			}
 			operation := fl.operationOf(&s.Key)
 			whole := fl.find(operation, plain)
-			if whole == nil || whole.apart != "" || whole.wrapper && p.key != revisionKey {
+			if whole == nil || whole.apart != "" || whole.wrapper && p.Key != parts.RevisionKey {
 				continue
 			}
 			id := operation
@@ -173,7 +137,7 @@ func (f *finder) readParts(ctx context.Context, fl *fleet, from int, services []
 
 // episodes returns the strongest episode of any part for each operation and kind. The part must have been better
 // before the episode.
-func (p *parts) episodes(ctx context.Context, fl *fleet, whole []*episode, least threshold) ([]*episode, error) {
+func (p *partSet) episodes(ctx context.Context, fl *fleet, whole []*episode, least changes.Threshold) ([]*episode, error) {
 	ofWhole := map[*subject][]*episode{}
 	for _, e := range whole {
 		if !e.suspect {
@@ -182,7 +146,8 @@ func (p *parts) episodes(ctx context.Context, fl *fleet, whole []*episode, least
 	}
 	var sure, hints []*episode
 	var steps, partSteps []tally.Calls
-	both := []*detector{{kind: Slow}, {kind: Errors}}
+	kinds := []Kind{Slow, Errors}
+	both := []*changes.Detector{{}, {}}
 	for _, s := range fl.subjects {
 		parts := p.of[s.identity]
 		if len(parts) == 0 || s.role != plain {
@@ -196,31 +161,31 @@ func (p *parts) episodes(ctx context.Context, fl *fleet, whole []*episode, least
 			detectors = both[:1]
 		}
 		steps = fl.line.tallies(steps, s.points)
-		for _, d := range detectors {
-			d.whole(s, d.kind, steps, thresholdFor(fl.size))
+		for i, d := range detectors {
+			s.episodes(d, kinds[i], steps, changes.ThresholdFor(fl.size))
 		}
 		for _, one := range parts {
-			if len(one.points) == 1 && one.points[0].Calls < hint.bad {
+			if len(one.points) == 1 && one.points[0].Calls < changes.Hint.Bad {
 				continue
 			}
 			partSteps = fl.line.tallies(partSteps, one.points)
 			known := func(e *episode) bool {
 				for _, w := range ofWhole[s] {
 					if w.what() == e.what() && w.overlaps(e) && !e.outlasts(w, steps) {
-						if e.evidence >= least.evidence {
+						if e.evidence >= least.Evidence {
 							w.partFactor = max(w.partFactor, e.factor())
 						}
 						return true
 					}
 				}
-				return !e.isNew(partSteps, p.from) && !slices.Contains(p.goOn, one.part.condition())
+				return !e.isNew(partSteps, p.from) && !slices.Contains(p.goOn, one.part.Condition())
 			}
 			for _, d := range detectors {
-				if found := d.part(one, partSteps, p.from, least); len(found) > 0 {
+				if found := episodesOf(one, d.Part(partSteps, p.from, least)...); len(found) > 0 {
 					sure = append(sure, ownOrWhole(slices.DeleteFunc(found, known), s, steps)...)
 				} else if s.entry { // inner operations are not independent evidence
-					weak := slices.DeleteFunc(d.part(one, partSteps, p.from, hint), known)
-					hints = append(hints, slices.DeleteFunc(weak, func(e *episode) bool { return !e.standsOut(steps) })...)
+					weak := slices.DeleteFunc(episodesOf(one, d.Part(partSteps, p.from, changes.Hint)...), known)
+					hints = append(hints, slices.DeleteFunc(weak, func(e *episode) bool { return !e.change().StandsOut(steps) })...)
 				}
 			}
 		}
@@ -231,38 +196,28 @@ func (p *parts) episodes(ctx context.Context, fl *fleet, whole []*episode, least
 // outlasts reports whether the episode of a part goes on after that of its whole operation, whose steps are given. A
 // rare part that was no worse than the rest has recovered with it, even if it has had no call since.
 func (e *episode) outlasts(whole *episode, steps []tally.Calls) bool {
-	return e.ongoing && !whole.ongoing && (e.to > whole.to+1 || e.standsOut(steps))
-}
-
-// standsOut reports whether the part of an episode explains it: the rest of its operation has calls at the same
-// time, and they are clearly better. steps are those of the whole operation.
-func (e *episode) standsOut(steps []tally.Calls) bool {
-	others := tally.Sum(steps[e.from:e.to])
-	others.Merge(&e.during, -1)
-	usual := e.usual.Share(e.test)
-	return others.StoredCalls >= 1 && others.ExceededBy(e.test, &e.during.Sample, e.during.Bad[e.test]) >= minLikeEvidence &&
-		e.during.Share(e.test)-usual >= differences.MinContrast*(others.Share(e.test)-usual)
+	return e.ongoing && !whole.ongoing && (e.to > whole.to+1 || e.change().StandsOut(steps))
 }
 
 // ownOrWhole gives the episodes that their parts do not explain to the whole operation, whose steps are given. It
 // drops those that are too small there.
 func ownOrWhole(episodes []*episode, operation *subject, steps []tally.Calls) []*episode {
 	return slices.DeleteFunc(episodes, func(e *episode) bool {
-		if e.standsOut(steps) {
+		if e.change().StandsOut(steps) {
 			return false
 		}
 		e.subject = operation
 		e.during = tally.Sum(steps[e.from:e.to])
-		return !matters(e.test, &e.usual, &e.during)
+		return !changes.Matters(e.test, &e.usual, &e.during)
 	})
 }
 
 // corroborated returns the hints that reach a threshold when they are combined with other hints of the
 // same service, part and time.
-func corroborated(hints []*episode, least threshold) (sure []*episode) {
+func corroborated(hints []*episode, least changes.Threshold) (sure []*episode) {
 	type key struct {
 		service traffic.Service
-		part    part
+		part    parts.Part
 		kind    Kind
 	}
 	alike := map[key][]*episode{}
@@ -271,14 +226,14 @@ func corroborated(hints []*episode, least threshold) (sure []*episode) {
 		alike[k] = append(alike[k], e)
 	}
 	for _, e := range hints {
-		all := threshold{evidence: hintCost}
+		all := changes.Threshold{Evidence: changes.HintCost}
 		for _, o := range alike[key{e.service, e.part, e.what()}] {
 			if o.from < e.to && e.from < o.to {
-				all.evidence = all.evidence + o.evidence - hintCost
-				all.bad = all.bad + o.during.StoredBad(o.test)
+				all.Evidence = all.Evidence + o.evidence - changes.HintCost
+				all.Bad = all.Bad + o.during.StoredBad(o.test)
 			}
 		}
-		if all.evidence >= least.evidence && all.bad >= least.bad {
+		if all.Evidence >= least.Evidence && all.Bad >= least.Bad {
 			sure = append(sure, e)
 		}
 	}
@@ -307,16 +262,11 @@ func strongestOfEach(episodes []*episode) []*episode {
 // isNew reports whether a part was better, or absent, before its episode. The check is needed because one
 // region may always be slower than the others. known is the first step that has data.
 func (e *episode) isNew(steps []tally.Calls, known int) bool {
-	if e.from-known <= maxGapSteps {
+	if e.from-known <= changes.MaxGapSteps {
 		return false
 	}
-	past := tally.Sum(steps[known : e.from-maxGapSteps])
-	return e.exceedsPast(&past)
-}
-
-// exceedsPast reports whether the earlier calls of a part are closer to the baseline than to its episode.
-func (e *episode) exceedsPast(past *tally.Calls) bool {
-	return past.Share(e.test) < (e.usual.Share(e.test)+e.during.Share(e.test))/2
+	past := tally.Sum(steps[known : e.from-changes.MaxGapSteps])
+	return e.change().ExceedsPast(&past)
 }
 
 // setSpans gives a new part its series. It allocates once, because points are large, and a version has those of all pods.
@@ -331,4 +281,9 @@ func (s *subject) setSpans(series []*rollups.Series) {
 	for _, one := range series {
 		s.addSpans(one)
 	}
+}
+
+// change returns the calls of an episode and of its baseline, for the tests of a part.
+func (e *episode) change() *changes.Change {
+	return &changes.Change{From: e.from, To: e.to, Test: e.test, Usual: e.usual, During: e.during}
 }

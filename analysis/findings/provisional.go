@@ -9,7 +9,10 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/analysis/conditions"
+	"github.com/clewtrace/clew/analysis/findings/changes"
+	"github.com/clewtrace/clew/analysis/findings/parts"
 	"github.com/clewtrace/clew/analysis/findings/tally"
+	"github.com/clewtrace/clew/analysis/findings/words"
 	"github.com/clewtrace/clew/analysis/significance"
 	"github.com/clewtrace/clew/internal/figure"
 	"github.com/clewtrace/clew/internal/listsort"
@@ -101,7 +104,7 @@ func (g *ranked) caveats() (facts []Fact) {
 
 // looksSampled reports whether only the share of an episode's bad calls has risen, because the others have become fewer.
 func (g *group) looksSampled(e *linked) bool {
-	isOfAllCalls := !e.isCount() && !e.isStatus() && e.part == (part{})
+	isOfAllCalls := !e.isCount() && !e.isStatus() && e.part == (parts.Part{})
 	steps := min(e.to, g.line.completeSteps()) - e.from - 1 // the first step may be a mix
 	if !isOfAllCalls || e.during.Estimated() || steps < 1 {
 		return false
@@ -383,7 +386,7 @@ func (f *finder) readCalls(ctx context.Context, d *draft, from rollups.Minute) {
 	if fl == nil || fl.services == nil || to <= fl.line.first {
 		return
 	}
-	from = max(from, to-maxOnsetSteps, fl.line.first)
+	from = max(from, to-changes.MaxOnsetSteps, fl.line.first)
 	sm := newSample(fl)
 	var err error
 	if d.calls, err = f.read(ctx, sm, c.Selection, periodOf(from.Time(), to.Time()), c.During(from, to).Harmed, newerHalf); err != nil {
@@ -446,11 +449,11 @@ func (f *Finding) blameOn(v *verdict, fl *fleet) {
 // dependencyOf returns the peer of a call by the name that the rollups give it.
 func (fl *fleet) dependencyOf(call *span) rollups.Node {
 	for _, s := range fl.service(call.service).peers {
-		if s.address == call.address.value {
+		if s.address == call.address.Value {
 			return s.dependency
 		}
 	}
-	return rollups.Node{Name: cmp.Or(call.address.value, strings.TrimSpace(call.peer), call.operation), Kind: rollups.External}
+	return rollups.Node{Name: cmp.Or(call.address.Value, strings.TrimSpace(call.peer), call.operation), Kind: rollups.External}
 }
 
 // conditionFacts returns the facts of a provisional finding.
@@ -462,14 +465,14 @@ func (f *Finding) conditionFacts(c *conditions.Condition) *Facts {
 	}
 	switch {
 	case c.Signal == conditions.Absent:
-		facts.Figures = fact("rateExpected", rateText(f.Before))
+		facts.Figures = fact("rateExpected", words.RateText(f.Before))
 		facts.Cause = absenceFacts(c)
 	case c.Signal == conditions.Lag:
 		facts.Figures = fact("noFigures")
 	case c.Usual.IsFloor():
 		facts.Figures = fact("ofNewEntry", figure.Count(f.Calls))
 	default:
-		facts.Figures = fact("ofEntry", figure.Count(f.Calls), percent(c.Usual.Harmed))
+		facts.Figures = fact("ofEntry", figure.Count(f.Calls), words.Percent(c.Usual.Harmed))
 	}
 	return facts
 }
@@ -484,7 +487,7 @@ func (f *Finding) conditionTitle(c *conditions.Condition) Clause {
 		}
 		return loss
 	case c.Signal == conditions.Lag:
-		return clause("lag", who, roughDuration(f.Now), c.Name)
+		return clause("lag", who, words.RoughDuration(f.Now), c.Name)
 	case c.Type == conditions.Environment:
 		return clause("allSilent")
 	case c.Type == conditions.Queue:
@@ -492,7 +495,7 @@ func (f *Finding) conditionTitle(c *conditions.Condition) Clause {
 	case c.Type == conditions.Job:
 		return clause("notRun", who)
 	case f.Kind == Traffic:
-		return clause("fewerCalls", who, percent(1-f.Now/f.Before))
+		return clause("fewerCalls", who, words.Percent(1-f.Now/f.Before))
 	}
 	return clause("silent", who)
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/analysis/differences"
+	"github.com/clewtrace/clew/analysis/findings/changes"
 	"github.com/clewtrace/clew/analysis/findings/tally"
 	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/analysis/statements"
@@ -120,7 +121,8 @@ func (f *finder) areAlike(ctx context.Context, g *ranked, during period, added m
 	}
 	badness := func(text string) float64 { return added[text] / now.shares[text] }
 	slowdown := func(text string) float64 { return now.median(text) / before.median(text) }
-	leastBadness, leastSlowdown := badness(first)/differences.MinContrast, max(slowdown(first)/2, minFactor)
+	leastBadness := badness(first) / differences.MinContrast
+	leastSlowdown := max(slowdown(first)/2, changes.MinFactor)
 	var alike float64
 	for _, text := range slices.Sorted(maps.Keys(now.shares)) {
 		if text != first && (badness(text) >= leastBadness || slowdown(text) >= leastSlowdown) {

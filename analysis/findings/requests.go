@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/clewtrace/clew/analysis/findings/changes"
 	"github.com/clewtrace/clew/analysis/findings/tally"
 	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/internal/listsort"
@@ -128,7 +129,7 @@ func (c *counter) requests(ctx context.Context, what Kind, reaches func(*span) b
 	all := slices.Collect(maps.Values(found))
 	refused := tally.Count(all, func(o outcome) bool { return o.reached && !o.failed })
 	// As in the estimate, a few answers such as 404 are normal.
-	onlyErrors := what == Errors && float64(refused) < largeErrorShare*float64(len(all))
+	onlyErrors := what == Errors && float64(refused) < changes.LargeErrorShare*float64(len(all))
 	ofUsers, inBackground = []spans.Counted{}, []spans.Counted{}
 	for _, o := range all {
 		switch {
@@ -164,7 +165,7 @@ func (c *counter) collect(ctx context.Context, e *linked, reaches func(*span) bo
 			for _, call := range calls {
 				entry := call.entry()
 				key := entryKey{entry.trace, entry.id}
-				if entry.isRequest() && e.cuts.enclose(call.start) {
+				if entry.isRequest() && e.cuts.Enclose(call.start) {
 					into[key] = outcome{
 						reached: into[key].reached || reaches(call), failed: entry.failed, background: fl.backgroundShare([]*span{entry}) > 0,
 						span: spans.Counted{Trace: entry.trace, ID: entry.id, Start: uint64(entry.start), End: uint64(entry.end()), Weight: 1},

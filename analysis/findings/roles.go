@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/clewtrace/clew/analysis/findings/changes"
+	"github.com/clewtrace/clew/analysis/findings/parts"
 	"github.com/clewtrace/clew/analysis/findings/tally"
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/storage/derived"
@@ -366,10 +368,10 @@ func (fl *fleet) goesOnAtProxy(sv *service, e *episode) bool {
 	during := fl.sumOf(sv.onlyAtProxy, e.includes)
 	atApplication := -usual.Calls
 	for _, step := range e.baselineSteps {
-		atApplication += sv.requests.calls[step]
+		atApplication += sv.requests.Calls[step]
 	}
 	succeeded := (during.Calls - during.Bad[tally.Failed]) * float64(len(e.baselineSteps)) / float64(e.to-e.from)
-	return atApplication >= minBaselineCalls && succeeded-usual.Calls >= atApplication/2
+	return atApplication >= changes.MinBaselineCalls && succeeded-usual.Calls >= atApplication/2
 }
 
 // withoutRepeats drops the episodes of wrappers and nested routes that only repeat what the requests show.
@@ -382,7 +384,7 @@ func (fl *fleet) withoutRepeats(all []*episode) []*episode {
 			isCall := s.entry || slices.Contains(s.classes, derived.ClassCall) || s.isStream() // a wrapper also has the calls that are overruled
 			return s.service == e.service && isCall && !s.wrapper && (s.kind == kindConsumer) == (e.kind == kindConsumer)
 		}
-		if !e.wrapper || e.as == Status || e.part != (part{}) { // the rollups of the other spans have no route, status or part
+		if !e.wrapper || e.as == Status || e.part != (parts.Part{}) { // the rollups of the other spans have no route, status or part
 			return slices.ContainsFunc(all, func(o *episode) bool {
 				return isWithin(o.subject) && o.reported() == e.reported() && o.overlaps(e) && !o.suspect
 			})

@@ -7,10 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"go.opentelemetry.io/collector/pdata/ptrace"
-
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/tenant/limits"
+	"go.opentelemetry.io/collector/pdata/ptrace"
 )
 
 func internal(name string, ms float64, children ...*step) *step {

@@ -6,6 +6,8 @@ import (
 	"math"
 	"slices"
 
+	"github.com/clewtrace/clew/analysis/findings/changes"
+	"github.com/clewtrace/clew/analysis/findings/phases"
 	"github.com/clewtrace/clew/analysis/findings/tally"
 	"github.com/clewtrace/clew/analysis/significance"
 	"github.com/clewtrace/clew/internal/listsort"
@@ -25,7 +27,7 @@ type sampler struct {
 	// reads is how many more reads are allowed.
 	reads int
 	// handovers were found in causeChecks comparisons.
-	handovers   []handover
+	handovers   []phases.Handover
 	causeChecks int
 }
 
@@ -171,7 +173,7 @@ func (fl *fleet) unsampled(e *episode, calls []*span) (stretches []*episode) {
 		}
 		// A single step may have only the first or the last seconds of the episode.
 		if to-from > 1 && perStep*float64(to-from) >= minJudgedCalls {
-			if stretch := fl.stretchOf(e, from, to, cuts{}); stretch.exceeds(hint) {
+			if stretch := fl.stretchOf(e, from, to, phases.Cuts{}); stretch.exceeds(changes.Hint) {
 				stretches = append(stretches, stretch)
 			}
 		}
@@ -200,7 +202,7 @@ func (fl *fleet) unreadTurns(e *episode) (stretches []*episode) {
 	addNearest := func(step, direction int) {
 		for ; step > e.from+1 && step < e.to-1; step += direction {
 			if isTurn(step) {
-				stretches = append(stretches, fl.stretchOf(e, max(step-turnSteps, e.from), min(step+turnSteps, e.to), cuts{}))
+				stretches = append(stretches, fl.stretchOf(e, max(step-turnSteps, e.from), min(step+turnSteps, e.to), phases.Cuts{}))
 				return
 			}
 		}
@@ -240,7 +242,7 @@ func (s *sampler) readBaseline(ctx context.Context, e *episode) error {
 	return err
 }
 
-func (e *episode) isDuring(s *span) bool { return e.includes(s.step) && e.cuts.enclose(s.start) }
+func (e *episode) isDuring(s *span) bool { return e.includes(s.step) && e.cuts.Enclose(s.start) }
 
 func (e *episode) isBefore(s *span) bool {
 	_, ok := slices.BinarySearch(e.cleanBaseline(), s.step)
@@ -280,15 +282,15 @@ func (e *episode) isBad(s *span) bool {
 // faintly in its rollups. Such an episode is a suspect: its traces point to a place, and a fair sample of the calls
 // in that place then decides.
 
-// suspects returns the ongoing episodes of a subject that are large, but not significant. d must have just looked
+// suspectsOf returns the ongoing episodes of a subject that are large, but not significant. d must have just looked
 // for its Slow episodes, and found only some that have ended. A suspect begins after those.
-func (d *detector) suspects(s *subject, steps []tally.Calls, ended []*episode) []*episode {
+func suspectsOf(d *changes.Detector, s *subject, steps []tally.Calls, ended []*episode) []*episode {
 	after := max(len(steps)-suspectSteps, 0)
 	for _, e := range ended {
 		after = max(after, e.to+1) // the step after an episode may have its last seconds
 	}
-	return slices.DeleteFunc(d.part(s, steps, after, suspicion), func(e *episode) bool {
-		before, now := slowCalls(e.test, &e.usual, &e.during)
+	return slices.DeleteFunc(episodesOf(s, d.Part(steps, after, suspicion)...), func(e *episode) bool {
+		before, now := changes.SlowCalls(e.test, &e.usual, &e.during)
 		e.suspect = true
 		return !e.ongoing || now-before < suspectDelay
 	})
@@ -360,12 +362,12 @@ func (f *finder) confirm(ctx context.Context, sm *sample, episodes []*traced) er
 			i, known = len(known), append(known, sampled{times, e})
 		}
 		t := &known[i].placeTimes
-		if sure := t.evidence(); e.suspect && sure >= thresholdFor(sm.fleet.size).evidence {
+		if sure := t.evidence(); e.suspect && sure >= changes.ThresholdFor(sm.fleet.size).Evidence {
 			e.suspect, e.evidence = false, sure
 		}
 		before := tally.Mean(t.before) / 1e9
 		now := tally.Mean(t.during) / 1e9
-		if v.Origin == Wait && len(t.before) > 0 && now-before >= minDelay {
+		if v.Origin == Wait && len(t.before) > 0 && now-before >= changes.MinDelay {
 			v.wait = &Change{before, now}
 		}
 	}
@@ -391,7 +393,7 @@ func (f *finder) readPlace(ctx context.Context, sm *sample, e *traced) (t placeT
 		var matching []*span
 		if err == nil {
 			from, to := fl.readable(e.episode, first, last, e.ongoing)
-			expected := tally.Mean(calls.calls[first:last]) / calls.weight * to.Sub(from).Seconds() / fl.line.seconds()
+			expected := tally.Mean(calls.Calls[first:last]) / calls.Weight * to.Sub(from).Seconds() / fl.line.seconds()
 			matching, err = f.read(ctx, sm, query, periodOf(from, to), expected, newerHalf)
 		}
 		return sm.timesIn(v.place, func(s *span) bool {
@@ -405,7 +407,7 @@ func (f *finder) readPlace(ctx context.Context, sm *sample, e *traced) (t placeT
 // evidence returns how unlikely it is by chance that so many calls are far slower than 90 % were before. If
 // they are also slower than all were before, it adds what even a heavy tail would need for that.
 func (t *placeTimes) evidence() float64 {
-	if len(t.before) < minBadCalls {
+	if len(t.before) < changes.MinBadCalls {
 		return 0
 	}
 	limit := slowedBeyond(t.before)
@@ -414,7 +416,7 @@ func (t *placeTimes) evidence() float64 {
 		return times[at:]
 	}
 	slow := bad(t.during)
-	if len(slow) < int(suspicion.bad) || float64(len(slow)) < minSlowed*float64(len(t.during)) {
+	if len(slow) < int(suspicion.Bad) || float64(len(slow)) < minSlowed*float64(len(t.during)) {
 		return 0
 	}
 	sure := significance.Evidence(float64(len(slow)), float64(len(t.during)), float64(len(bad(t.before))), float64(len(t.before)))
@@ -425,4 +427,6 @@ func (t *placeTimes) evidence() float64 {
 }
 
 // slowedBeyond returns the time above which a call is clearly slower than some sorted ones.
-func slowedBeyond(before []float64) float64 { return 2*before[(len(before)-1)*9/10] + minDelay*1e9 }
+func slowedBeyond(before []float64) float64 {
+	return 2*before[(len(before)-1)*9/10] + changes.MinDelay*1e9
+}

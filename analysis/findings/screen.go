@@ -6,6 +6,8 @@ import (
 	"math"
 	"slices"
 
+	"github.com/clewtrace/clew/analysis/findings/changes"
+	"github.com/clewtrace/clew/analysis/findings/parts"
 	"github.com/clewtrace/clew/analysis/findings/tally"
 	"github.com/clewtrace/clew/analysis/significance"
 	"github.com/clewtrace/clew/query/traceql"
@@ -72,7 +74,7 @@ func (fl *fleet) screen(marked map[string]bool) {
 		if sure >= screeningEvidence || len(withFailedRuns(s, steps, nil)) > 0 {
 			marked[s.service.Name] = true
 		}
-		if sure >= thresholdFor(fl.size).evidence && s.dependency.Name != "" && !isLocal(s.dependency) {
+		if sure >= changes.ThresholdFor(fl.size).Evidence && s.dependency.Name != "" && !isLocal(s.dependency) {
 			troubled[s.dependency] = true
 		}
 	}
@@ -84,7 +86,8 @@ func (fl *fleet) screen(marked map[string]bool) {
 	}
 	exposure := fl.settled(0)
 	for _, sv := range fl.ordered {
-		name, changed := sv.whole.service.Name, func(s *subject) bool { return fl.countsOf(s).changed(exposure) }
+		name := sv.whole.service.Name
+		changed := func(s *subject) bool { return hasJumped(fl.countsOf(s), exposure) }
 		marked[name] = marked[name] || changed(sv.whole) || slices.ContainsFunc(sv.operations, changed) || slices.ContainsFunc(sv.peers, changed)
 		marked[name] = marked[name] || sv.withWaits != nil && changed(sv.withWaits)
 	}
@@ -96,7 +99,7 @@ func worsening(steps []tally.Calls) (most float64) {
 	for i := range steps {
 		now := &steps[i]
 		for t := range tally.Failed + 1 {
-			if now.Bad[t] >= 2 && now.Bad[t]*before.Calls > usualFactor*before.Bad[t]*now.Calls {
+			if now.Bad[t] >= 2 && now.Bad[t]*before.Calls > changes.UsualFactor*before.Bad[t]*now.Calls {
 				most = max(most, before.ExceededBy(t, &now.Sample, now.Bad[t]))
 			}
 		}
@@ -105,21 +108,21 @@ func worsening(steps []tally.Calls) (most float64) {
 	return most
 }
 
-// changed reports whether a count differs from one step to the next by far more than it usually does, or has
+// hasJumped reports whether a count differs from one step to the next by far more than it usually does, or has
 // stopped.
-func (c counts) changed(exposure []float64) bool {
+func hasJumped(c changes.Counts, exposure []float64) bool {
 	var jumps []float64 // in standard deviations of independent calls
-	for step := firstPositive(c.calls) + 2; step < len(exposure); step++ {
+	for step := tally.FirstPositive(c.Calls) + 2; step < len(exposure); step++ {
 		if exposure[step] <= 0 {
 			continue
 		}
-		expected := c.calls[step-1] * exposure[step]
-		if c.calls[step] == 0 && expected >= 2 || c.calls[step] == 0 && step >= len(exposure)-2 {
+		expected := c.Calls[step-1] * exposure[step]
+		if c.Calls[step] == 0 && expected >= 2 || c.Calls[step] == 0 && step >= len(exposure)-2 {
 			return true
 		}
 		// Of an incomplete step, up to the whole may have arrived.
-		off := max(expected-c.calls[step], c.calls[step]-c.calls[step-1]*min(exposure[step]+2.0/screeningMinutes, 1), 0)
-		jumps = append(jumps, off/math.Sqrt(c.weight*(expected+c.calls[step]+1)))
+		off := max(expected-c.Calls[step], c.Calls[step]-c.Calls[step-1]*min(exposure[step]+2.0/screeningMinutes, 1), 0)
+		jumps = append(jumps, off/math.Sqrt(c.Weight*(expected+c.Calls[step]+1)))
 	}
 	slices.Sort(jumps)
 	return len(jumps) > 0 && jumps[len(jumps)-1] >= max(screeningSigmas, 5*jumps[(len(jumps)-1)/2])
@@ -133,11 +136,12 @@ func (f *finder) screenStatuses(ctx context.Context, fl *fleet, marked map[strin
 		if sv == nil || s.Role == derived.RoleProbe {
 			continue
 		}
-		coded := fl.line.countsOf(&subject{points: s.Points}).calls
+		coded := fl.line.countsOf(&subject{points: s.Points}).Calls
 		var before, with float64
 		for step := from; step < fl.line.steps; step++ {
 			now := coded[step]
-			calls, w := max(sv.requests.calls[step], now), sv.requests.weight
+			calls := max(sv.requests.Calls[step], now)
+			w := sv.requests.Weight
 			marked[s.Service] = marked[s.Service] || significance.Evidence(now/w, calls/w, with/w, before/w) >= screeningEvidence
 			before, with = before+calls, with+now
 		}
@@ -254,7 +258,7 @@ func (f *finder) screenGap(ctx context.Context, gap window) (sightings []*ranked
 		if f.request.Causes && !withAttributes {
 			f.Lacks.Add(NewLack(LackCoarse, "status codes and single versions, regions and pods were not screened in all of the time before %s", clockOf(gap.to)))
 		}
-		line := timelineOf(from, to.Time(), step, maxBaselineSteps)
+		line := timelineOf(from, to.Time(), step, changes.MaxBaselineSteps)
 		if step > 1 && operations > largeFleet { // its operations and edges would exceed the memory of a query
 			line.size = operations
 			changed, err := f.keepChangedServices(ctx, line)
@@ -287,7 +291,7 @@ func (f *finder) keepChangedServices(ctx context.Context, line *timeline) (bool,
 	for i := range services {
 		s := &subject{points: services[i].Points}
 		steps = line.tallies(steps, s.points)
-		if worsening(steps) >= screeningEvidence || line.countsOf(s).changed(exposure) {
+		if worsening(steps) >= screeningEvidence || hasJumped(line.countsOf(s), exposure) {
 			names = append(names, services[i].Service)
 		}
 	}
@@ -329,4 +333,93 @@ func spansIn(hours []rollups.Point, from, to rollups.Minute) (spans float64) {
 		}
 	}
 	return spans
+}
+
+// A service is uneven if one of its parts has become worse than the others. Its totals need not show that, so the parts
+// of all services are screened, in a fleet of any size. The steps are long and the request is always the same, so the
+// querier's cache keeps little for each block, and a round scans only the new spans.
+
+// unevenServices returns the sorted names of the services whose parts are worth examining by the minute in a timeline.
+// fl has all services, in steps of any length.
+func (f *finder) unevenServices(ctx context.Context, fl *fleet, line *timeline) []string {
+	uneven, err := f.screenParts(ctx, fl, line)
+	if err != nil {
+		f.Lacks.Add(partsFailed(ctx, err))
+	}
+	for _, known := range f.request.Ongoing {
+		if known.Only != "" { // the minutes must tell whether it goes on
+			uneven = append(uneven, known.Service)
+		}
+	}
+	slices.Sort(uneven)
+	return slices.Compact(uneven)
+}
+
+func (f *finder) screenParts(ctx context.Context, fl *fleet, line *timeline) ([]string, error) {
+	ctx, cancel := WithShareOfTime(ctx, 0.5) // the cache keeps what has been counted, so the next round gets further
+	defer cancel()
+	coarse := line.coarser(screeningMinutes)
+	first, isCut := f.firstScreened(fl, line)
+	from := coarse.stepOf(first)
+	series, err := f.minutes(ctx, fl.reader, fl.partsRequest(coarse, from))
+	if err != nil {
+		return nil, err
+	}
+	operations := map[*subject][]*rollups.Series{}
+	for i := range series {
+		if whole := fl.find(fl.operationOf(&series[i].Key), plain); whole != nil && whole.apart == "" {
+			operations[whole] = append(operations[whole], &series[i])
+		}
+	}
+	screened := &timeline{first: coarse.minute(from), step: coarse.step, steps: coarse.steps - from}
+	s := &parts.Screen{
+		Tallies:  screened.tallies,
+		Longest:  changes.MaxOnsetSteps / screeningMinutes,
+		Fresh:    coarse.stepOf(line.minute(line.fresh)) - from,
+		IsCut:    isCut,
+		Troubled: map[string]bool{},
+	}
+	for _, known := range f.request.Ongoing {
+		// A part may outlast the incident of its operation, or be what makes a mild one worth reporting.
+		if known.Until != 0 || known.Kind == Slow && known.Severity == Minor {
+			s.Troubled[known.Service] = true
+		}
+	}
+	for whole, of := range operations {
+		s.Add(whole.service, whole.operation, whole.entry, of)
+	}
+	if isCut && f.newest != nil { // the window of a sighting may be screened only after its end
+		return append(s.Services(), f.newest.uneven...), ctx.Err()
+	}
+	return s.Services(), ctx.Err()
+}
+
+// firstScreened returns the minute from which the parts of a fleet are screened. IsCut reports that the spans of some
+// earlier minutes were too many, so that a change may have begun before.
+func (f *finder) firstScreened(fl *fleet, line *timeline) (first rollups.Minute, isCut bool) {
+	wanted := line.minute(max(line.fresh-changes.MaxOnsetSteps, 0))
+	if followed := f.request.Followed; !followed.IsZero() && line.end.Equal(f.request.End) {
+		// Earlier rounds have seen the changes before, and have had most of these spans counted.
+		return max(wanted, rollups.Of(followed)-2*screeningMinutes), false
+	}
+	first = min(fl.firstWithin(screenedSpans), line.minute(max(line.steps-screeningMinutes, 0)))
+	if first <= wanted {
+		return wanted, false
+	}
+	if fresh := line.minute(line.fresh); first > fresh {
+		f.Lacks.Add(tooManyForParts("that ended before %s were not looked for", fresh, first))
+	}
+	return first, true
+}
+
+// firstWithin returns the earliest minute from which a fleet has at most some spans.
+func (fl *fleet) firstWithin(spans float64) rollups.Minute {
+	last := fl.line.steps
+	return fl.line.minute(last - fl.stepsWith(last, last, spans))
+}
+
+// tooManyForParts returns the lack of the minutes [from, to). The format gets their end.
+func tooManyForParts(format string, from, to rollups.Minute) Lack {
+	lack := NewLack(LackCoarse, "changes in single versions, regions and pods "+format, clockOf(to))
+	return lack.Because("there are too many spans").During(Period{from.Time(), to.Time()})
 }

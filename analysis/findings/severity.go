@@ -25,7 +25,7 @@ func (s Severity) compare(o Severity) int {
 
 // isDip reports whether an episode is a fall of traffic that may be chance.
 func (g *group) isDip(e *linked) bool {
-	isSmall := e.what() == Traffic && e.isFall() && e.harm.Lost < minFallen*g.fleet.countsOf(e.subject).weight
+	isSmall := e.what() == Traffic && e.isFall() && e.harm.Lost < minFallen*g.fleet.countsOf(e.subject).Weight
 	return isSmall && e.to-e.from < g.line.stepsIn(maxDipMinutes)
 }
 

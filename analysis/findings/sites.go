@@ -8,8 +8,10 @@ import (
 	"strconv"
 
 	"github.com/clewtrace/clew/analysis/conditions"
+	"github.com/clewtrace/clew/analysis/findings/changes"
 	"github.com/clewtrace/clew/analysis/findings/places"
 	"github.com/clewtrace/clew/analysis/findings/tally"
+	"github.com/clewtrace/clew/analysis/findings/words"
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -71,10 +73,12 @@ func (g *group) maySuggestSite() bool {
 	return g.line.step == 1 && !lead.isCount() && !lead.isStatus()
 }
 
-// beganTogether returns the most groups that began within maxGapSteps of each other.
+// beganTogether returns the most groups that began within MaxGapSteps of each other.
 func beganTogether(groups []*group) (most []*group) {
 	for _, first := range groups {
-		near := those(groups, func(g *group) bool { return g.since() >= first.since() && g.since() <= first.since()+maxGapSteps })
+		near := those(groups, func(g *group) bool {
+			return g.since() >= first.since() && g.since() <= first.since()+changes.MaxGapSteps
+		})
 		if len(near) > len(most) {
 			most = near
 		}
@@ -189,9 +193,9 @@ func (f *finder) readSites(ctx context.Context, fl *fleet, suspects, all []*grou
 	c.calmFrom = max(c.calmTo-levelSteps, 0)
 	services := fl.servicesAround(candidates)
 	var series []rollups.Series
-	for _, steps := range []gap{{c.calmFrom, c.calmTo}, {c.from, c.to}} {
-		r := fl.line.request(rollups.Operations, byOperation, steps.from)
-		r.To = fl.line.minute(steps.to)
+	for _, steps := range []changes.Gap{{From: c.calmFrom, To: c.calmTo}, {From: c.from, To: c.to}} {
+		r := fl.line.request(rollups.Operations, byOperation, steps.From)
+		r.To = fl.line.minute(steps.To)
 		r.Services = services
 		r.NoOutgoing = true
 		r.Narrow = true
@@ -266,7 +270,7 @@ func (c *siteCounts) service(operation *subject) *siteService {
 // slowTest returns the test that few calls of an operation met before. Each operation has its own, so that a node with
 // heavier routes does not stand out.
 func (c *siteCounts) slowTest(operation *subject) tally.Test {
-	usual := tally.Sum(c.fleet.line.tallies(nil, operation.points)[max(c.calmTo-maxBaselineSteps, 0):c.calmTo])
+	usual := tally.Sum(c.fleet.line.tallies(nil, operation.points)[max(c.calmTo-changes.MaxBaselineSteps, 0):c.calmTo])
 	test := tally.Test(0)
 	for test < tally.Failed-1 && (usual.Calls == 0 || usual.Share(test) > minUsualTrouble) {
 		test++
@@ -302,7 +306,7 @@ func (c *siteCounts) during(name traffic.Service, from, to int, groups []*group)
 	s.Unanswered = sv.stored * c.unanswered(nodeOf(name), from, to, groups)
 	for _, g := range groups {
 		if at := slices.IndexFunc(g.members, func(e *linked) bool { return e.service == name && !e.isUnanswered() }); at >= 0 {
-			s.Culprit = dependencyLabel(g.members[at].node())
+			s.Culprit = words.DependencyLabel(g.members[at].node())
 		}
 	}
 	return s
@@ -388,12 +392,12 @@ func (c *siteCounts) explains(v *places.Verdict, g *group, groups []*group) bool
 		return false
 	case lead.node().Kind != rollups.Service: // all its callers must fail to reach it from there
 		return !slices.ContainsFunc(g.members, func(e *linked) bool { return !isThere(e.service, trouble) })
-	case v.Has(c.ofPod[lead.part.value]), ranThere >= minWitnesses && 2*ranThere > len(lead.origins):
+	case v.Has(c.ofPod[lead.part.Value]), ranThere >= minWitnesses && 2*ranThere > len(lead.origins):
 		return true
 	}
 	// The bad calls of a caller are on all nodes. Only its traces can show that they have another origin.
 	hasOtherOrigin := !lead.isScattered() && len(lead.origins)-ranThere >= max(minWitnesses, ranThere)
-	return !hasOtherOrigin && g.since() >= c.since-maxGapSteps && c.callsWitness(v, lead, trouble)
+	return !hasOtherOrigin && g.since() >= c.since-changes.MaxGapSteps && c.callsWitness(v, lead, trouble)
 }
 
 // callsWitness reports whether the service of an episode calls one that has a trouble in the place of a verdict.
@@ -473,7 +477,7 @@ func (g *group) isSiteOf(c *conditions.Condition) bool {
 	if g.site == nil || !g.line.isAfterFiring(g.since(), g.measuredTo(), c) {
 		return false
 	}
-	return c.Onset()+maxGapSteps >= g.line.minute(g.since()) && slices.Contains(g.site.services, g.fleet.serviceOfEntry(c))
+	return c.Onset()+changes.MaxGapSteps >= g.line.minute(g.since()) && slices.Contains(g.site.services, g.fleet.serviceOfEntry(c))
 }
 
 // blameSite moves the blame of a finding to the site of its group.
@@ -524,13 +528,13 @@ func siteFacts(f *Finding) *Facts {
 			elsewhere.Add(w.Elsewhere)
 		}
 	}
-	values := []string{strconv.Itoa(len(f.Place.Services)), f.Place.Kind, s.Name(), s.Cluster}
+	services := strconv.Itoa(len(f.Place.Services))
 	if trouble == places.Dead {
-		return &Facts{Title: clause("placeDown", values...), Figures: fact("placeSilent")}
+		return &Facts{Title: clause("placeDown", services, f.Place.Kind, s.Name(), s.Cluster), Figures: fact("placeSilent")}
 	}
-	share := func(c places.Calls) string { return percent(c.Bad[trouble] / c.All) }
+	share := func(c places.Calls) string { return words.Percent(c.Bad[trouble] / c.All) }
 	if trouble == places.Slow {
-		return &Facts{Title: clause("placeSlow", values...), Figures: fact("slowThere", share(there), share(elsewhere))}
+		return &Facts{Title: clause("placeSlow", services, f.Place.Kind, s.Name(), s.Cluster), Figures: fact("slowThere", share(there), share(elsewhere))}
 	}
-	return &Facts{Title: clause("placeFails", values...), Figures: fact("failThere", share(there), share(elsewhere))}
+	return &Facts{Title: clause("placeFails", services, f.Place.Kind, s.Name(), s.Cluster), Figures: fact("failThere", share(there), share(elsewhere))}
 }

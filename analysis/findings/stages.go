@@ -8,11 +8,11 @@
 //
 //	stage     takes                   returns       files
 //	judge     rollups                 conditions    join.go
-//	read      rollups                 a fleet       subjects.go roles.go connections.go screen.go uneven.go
-//	detect    a fleet                 []*episode    detector.go counts.go silence.go parts.go status.go baselines.go
+//	read      rollups                 a fleet       subjects.go roles.go connections.go screen.go
+//	detect    a fleet                 []*episode    episodes.go counts.go parts.go status.go baselines.go
 //	sift      []*episode, conditions  []*episode    moves.go ordinary.go
-//	trace     []*episode              []*traced     sampling.go traces.go split.go victims.go origins.go failures.go
-//	link      []*traced               []*linked     anchors.go links.go connections.go versions.go
+//	trace     []*episode              []*traced     sampling.go traces.go split.go origins.go failures.go
+//	link      []*traced               []*linked     anchors.go links.go connections.go
 //	fold      []*linked               []*group      fold.go harm.go environment.go sites.go
 //	join      []*group, conditions    []*ranked     join.go severity.go
 //	describe  []*ranked               []*Finding    describe.go measure.go explain.go quotes.go requests.go facts.go
@@ -20,6 +20,15 @@
 // No stage changes what it takes. Each type embeds the one before it, so a stage cannot name what a later one finds
 // out, and a stage that corrects an earlier result returns a copy. The stages share only caches, such as
 // subject.peerFilter, and the notes on what the answer lacks: a step that cannot read adds a lack, and the others go on.
+//
+// The jobs that need no episodes have packages of their own, which do not import this one:
+//
+//	tally    counts the calls that fail each test
+//	changes  finds the changes in the steps of one subject
+//	parts    compares versions, regions and pods
+//	phases   finds the times at which one fault follows another
+//	places   compares nodes and zones
+//	words    has the English for facts
 //
 // A condition that no group explains gets a provisional finding: see provisional.go.
 //

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clewtrace/clew/analysis/findings/changes"
+	"github.com/clewtrace/clew/analysis/findings/phases"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -68,7 +70,7 @@ func TestStagesKeepTheirInputs(t *testing.T) {
 
 	fired := f.allConditions()
 	keep("judge", fired)
-	read, err := f.readScreened(ctx, timelineOf(minutesOf(Period{r.Start, r.End}).from, now, 1, maxBaselineSteps), true)
+	read, err := f.readScreened(ctx, timelineOf(minutesOf(Period{r.Start, r.End}).from, now, 1, changes.MaxBaselineSteps), true)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -97,7 +99,7 @@ func TestStagesKeepTheirInputs(t *testing.T) {
 
 	for what, happened := range map[string]bool{
 		"fired":   slices.ContainsFunc(kept, func(e *episode) bool { return e.fires }),
-		"was cut": slices.ContainsFunc(judged, func(e *traced) bool { return e.cuts != cuts{} }),
+		"was cut": slices.ContainsFunc(judged, func(e *traced) bool { return e.cuts != phases.Cuts{} }),
 		"waits":   slices.ContainsFunc(caused, func(e *linked) bool { return e.callee.Name != "" }),
 		"pages":   slices.ContainsFunc(all, func(g *ranked) bool { return g.severity != Minor }),
 	} {

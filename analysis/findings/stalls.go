@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/clewtrace/clew/analysis/findings/changes"
 	"github.com/clewtrace/clew/analysis/findings/tally"
+	"github.com/clewtrace/clew/analysis/findings/words"
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -56,7 +58,7 @@ func (fl *fleet) slowTogether(a, b *traced) bool {
 func (sm *sample) isStalled(first *episode, together []*episode) bool {
 	fl := sm.fleet
 	isBusy := func(s *subject) bool {
-		return s.isOfCalls() && fl.sumOf(s.points, first.includes).StoredCalls >= minBaselineCalls
+		return s.isOfCalls() && fl.sumOf(s.points, first.includes).StoredCalls >= changes.MinBaselineCalls
 	}
 	if 2*len(together) <= tally.Count(fl.service(first.service).peers, isBusy) {
 		return false
@@ -98,7 +100,7 @@ func (fl *fleet) delayOfOthers(e *episode) (added float64, isKnown bool) {
 			stored += during.StoredCalls
 		}
 	}
-	return seconds / max(calls, 1), stored >= minBadCalls
+	return seconds / max(calls, 1), stored >= changes.MinBadCalls
 }
 
 // isSlowItself reports whether the service of an episode works more slowly in its time, or accepts its requests later.
@@ -148,7 +150,7 @@ func (g *group) stalledCalls() (names []string) {
 	for _, e := range g.symptoms {
 		isOfStall := e.verdict != nil && e.verdict.isStall
 		if isOfStall && e.service == g.lead().service && e.isOfCalls() {
-			names = append(names, dependencyLabel(e.dependency))
+			names = append(names, words.DependencyLabel(e.dependency))
 		}
 	}
 	slices.Sort(names)

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clewtrace/clew/analysis/findings/changes"
+	"github.com/clewtrace/clew/analysis/findings/phases"
 	"github.com/clewtrace/clew/analysis/findings/tally"
 	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/analysis/traffic"
@@ -96,18 +98,18 @@ func (f *finder) withStatuses(ctx context.Context, fl *fleet, episodes []*episod
 // statusEpisodes returns the episodes in which an operation answers with a status code more often than before,
 // in calls that do not count as failed.
 func (f *finder) statusEpisodes(ctx context.Context, fl *fleet) (found []*episode, catchAlls map[*subject]bool, err error) {
-	series, from, err := f.codedFrom(ctx, fl, fl.stepsToExamine(), minBaselineSteps+1, byOperation)
+	series, from, err := f.codedFrom(ctx, fl, fl.stepsToExamine(), changes.MinBaselineSteps+1, byOperation)
 	if err != nil {
 		return nil, nil, err
 	}
 	subjects, catchAlls := fl.statusSubjects(series, from)
-	var d detector
+	var d changes.Detector
 	var steps []tally.Calls
 	for _, s := range subjects {
 		steps = fl.line.tallies(steps, s.points)
-		for _, e := range asStatus(d.whole(s, Errors, steps, thresholdFor(fl.size))) {
+		for _, e := range asStatus(s.episodes(&d, Errors, steps, changes.ThresholdFor(fl.size))) {
 			rise := e.during.Share(tally.Failed) - e.usual.Share(tally.Failed)
-			if rise >= largeErrorShare || rise >= minStatusShare && !s.code.IsRedirect() {
+			if rise >= changes.LargeErrorShare || rise >= minStatusShare && !s.code.IsRedirect() {
 				found = append(found, e)
 			}
 		}
@@ -214,7 +216,7 @@ func (fl *fleet) isCatchAll(operation *subject, refused *rollups.Series, from in
 	isExamined := func(step int) bool { return step >= from }
 	all := fl.sumOf(operation.points, isExamined)
 	unknown := fl.sumOf(refused.Points, isExamined).Calls
-	return operation.entry && !operation.wrapper && all.Calls-unknown < min(unknown, minBaselineCalls)
+	return operation.entry && !operation.wrapper && all.Calls-unknown < min(unknown, changes.MinBaselineCalls)
 }
 
 // allEntries returns a subject with the calls of all entry operations of a service.
@@ -300,10 +302,10 @@ type balance struct {
 }
 
 // balanceOf returns the balance of some calls that include those of an episode.
-func (fl *fleet) balanceOf(e *episode, c counts) balance {
+func (fl *fleet) balanceOf(e *episode, c changes.Counts) balance {
 	var levels []float64
 	for _, step := range e.baselineSteps[max(len(e.baselineSteps)-levelSteps, 0):] {
-		levels = append(levels, c.calls[step])
+		levels = append(levels, c.Calls[step])
 	}
 	slices.Sort(levels)
 	stepsBy := func(t time.Time) float64 {
@@ -314,28 +316,28 @@ func (fl *fleet) balanceOf(e *episode, c counts) balance {
 	steps := stepsBy(fl.line.end)
 	expected := level * steps
 	b := balance{refused: e.during.Excess(&e.usual, tally.Failures)}
-	b.missing = expected - (tally.Total(c.calls[e.from:e.to]) - b.refused)
+	b.missing = expected - (tally.Total(c.Calls[e.from:e.to]) - b.refused)
 	b.later = level * max(stepsBy(fl.now)-steps, 0)
 	variance := expected * (1 + steps/float64(len(levels)))
-	b.sigma = math.Sqrt(c.dispersionOf(levels) * variance)
-	b.chance = levelSigmas * math.Sqrt(c.weight*variance)
+	b.sigma = math.Sqrt(dispersionOf(c, levels) * variance)
+	b.chance = levelSigmas * math.Sqrt(c.Weight*variance)
 	b.tolerance = max(b.chance, levelDrift*expected)
 	return b
 }
 
 // dispersionOf returns the variance of some sorted counts as a multiple of their median. It uses absolute deviations,
 // which one odd step moves less than squares.
-func (c counts) dispersionOf(levels []float64) float64 {
+func dispersionOf(c changes.Counts, levels []float64) float64 {
 	median := levels[len(levels)/2]
 	var deviation float64
 	for _, level := range levels {
 		deviation += math.Abs(level-median) / float64(max(len(levels)-1, 1))
 	}
 	measured := math.Pi / 2 * deviation * deviation / max(median, 1)
-	if len(levels) == levelSteps && measured < steadyDispersion*c.weight {
-		return steadyDispersion * c.weight
+	if len(levels) == levelSteps && measured < changes.SteadyDispersion*c.Weight {
+		return changes.SteadyDispersion * c.Weight
 	}
-	return max(measured, c.weight)
+	return max(measured, c.Weight)
 }
 
 func (b balance) lacksCalls() bool { return b.missing > lackSigmas*b.sigma }
@@ -437,7 +439,7 @@ func (fl *fleet) withStraysLeft(episodes []*traced) *fleet {
 	next := *fl
 	next.strays = those(fl.strays, func(stray *episode) bool {
 		return !slices.ContainsFunc(episodes, func(e *traced) bool {
-			speaksForAll := e.fires || e.cuts == cuts{} // a piece tells nothing of the others
+			speaksForAll := e.fires || e.cuts == phases.Cuts{} // a piece tells nothing of the others
 			isSame := e.subject == stray.subject && stray.includes(e.from)
 			return isSame && speaksForAll && !e.stray
 		})

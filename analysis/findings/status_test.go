@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clewtrace/clew/analysis/findings/changes"
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -37,9 +38,9 @@ func TestSuccessesAreNotCounted(t *testing.T) {
 }
 
 func TestLaterCallsDoNotDependOnTheClock(t *testing.T) {
-	line := timelineOf(1000, rollups.Minute(1060).Time().Add(-30*time.Second), 1, maxBaselineSteps)
+	line := timelineOf(1000, rollups.Minute(1060).Time().Add(-30*time.Second), 1, changes.MaxBaselineSteps)
 	e := &episode{from: line.steps - 3, to: line.steps, baselineSteps: []int{0}}
-	c := counts{calls: slices.Repeat([]float64{60}, line.steps), weight: 1}
+	c := changes.Counts{Calls: slices.Repeat([]float64{60}, line.steps), Weight: 1}
 	fl := &fleet{line: line, now: line.end.Add(10 * time.Second)}
 	if got := fmt.Sprintf("%.0f", fl.balanceOf(e, c).later); got != "10" {
 		t.Errorf("%s calls are expected in 10 seconds, at one a second", got)

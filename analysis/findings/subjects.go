@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clewtrace/clew/analysis/findings/changes"
+	"github.com/clewtrace/clew/analysis/findings/parts"
 	"github.com/clewtrace/clew/analysis/findings/tally"
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/storage/derived"
@@ -110,7 +112,7 @@ type identity struct {
 	// dependency is a database, cache, queue or external service. It can also be an instrumented service.
 	// Then only calls that fail without a server span count as failed.
 	dependency rollups.Node
-	part       part
+	part       parts.Part
 	// apart is set for probes, waits, and the repeats that are no wrappers. Other spans may have the same operation.
 	apart derived.Role
 }
@@ -212,7 +214,7 @@ type service struct {
 	// loops is set if its root spans enclose its waits, and so are as frequent as those.
 	loops bool
 	// requests counts its calls and messages if it hasIncoming ones, and otherwise its runs.
-	requests     counts
+	requests     changes.Counts
 	hasIncoming  bool
 	called       []float64 // the calls from other services, by step
 	byUsers      bool      // it has server spans without a parent
@@ -229,7 +231,7 @@ func (sv *service) isEntryPoint() bool {
 // received returns the number of requests by step, or nil if the spans do not tell which of them are requests.
 func (sv *service) received() []float64 {
 	if sv.hasIncoming || sv.called == nil && slices.ContainsFunc(sv.operations, func(s *subject) bool { return !isAnalyzed(s.kind) }) {
-		return sv.requests.calls
+		return sv.requests.Calls
 	}
 	return sv.called
 }
@@ -282,7 +284,7 @@ type fleet struct {
 	// The other fields are empty in the fleet that stage read returns. Detect and trace return copies that have them.
 
 	// ownCalls counts the requests of all services but the guests, and ends are its silences.
-	ownCalls counts
+	ownCalls changes.Counts
 	ends     []*episode
 	strays   []*episode // see markStrays
 	unrest   []unrest
@@ -426,14 +428,14 @@ func (f *finder) readFleet(ctx context.Context, line *timeline, like *fleet) (*f
 	fl.addRefusals(refused)
 	fl.size = max(len(fl.subjects), line.size)
 	// A few very long spans may have begun before Clew got any data.
-	busy := tally.Mean(fl.spans[firstPositive(fl.spans):]) / 20
+	busy := tally.Mean(fl.spans[tally.FirstPositive(fl.spans):]) / 20
 	for step := slices.IndexFunc(fl.spans, func(n float64) bool { return n > busy }); step >= 0 && step < line.steps; step++ {
 		fl.covered[step] = 1
 	}
 	if len(fl.guests) > 0 { // or else the services of a young environment would pass for a batch
 		first := line.steps
 		for _, sv := range fl.ownServices() {
-			first = min(first, firstPositive(sv.requests.calls))
+			first = min(first, tally.FirstPositive(sv.requests.Calls))
 		}
 		clear(fl.covered[:first])
 	}
@@ -565,9 +567,9 @@ func (fl *fleet) episodes(ctx context.Context) (*fleet, []*episode, error) {
 }
 
 func (fl *fleet) scan(ctx context.Context) (all []*episode, err error) {
-	least := thresholdFor(fl.size)
+	least := changes.ThresholdFor(fl.size)
 	var steps []tally.Calls
-	var d detector
+	var d changes.Detector
 	for _, s := range fl.subjects {
 		if err := ctx.Err(); err != nil {
 			return nil, err
@@ -577,23 +579,23 @@ func (fl *fleet) scan(ctx context.Context) (all []*episode, err error) {
 		}
 		steps = fl.line.tallies(steps, s.points)
 		if s.isStatus() {
-			all = append(all, asStatus(d.whole(s, Errors, steps, least))...)
+			all = append(all, asStatus(s.episodes(&d, Errors, steps, least))...)
 			continue
 		}
 		if s.unnamed != nil {
 			fl.clearOtherFaults(s, steps, all)
-			all = append(all, fl.ofUnnamedFailures(d.whole(s, Errors, steps, least))...)
+			all = append(all, fl.ofUnnamedFailures(s.episodes(&d, Errors, steps, least))...)
 			continue
 		}
 		var failures []*episode
 		if s.role == plain && s.hasErrors() {
-			failures = withFailedRuns(s, steps, d.whole(s, Errors, steps, least))
+			failures = withFailedRuns(s, steps, s.episodes(&d, Errors, steps, least))
 			all = append(all, failures...)
 		}
 		if s.apart != derived.RoleWait && s.unopened == "" && (s.role == answered || s.dependency.Name == "" || s.dependency.Kind != rollups.Service) {
-			slow := withCreep(d.whole(s, Slow, steps, least), fl.creep(s, steps, least))
+			slow := withCreep(s.episodes(&d, Slow, steps, least), fl.creepOf(s, steps, least))
 			if s.dependency.Name == "" && !s.wrapper && s.apart == "" && fl.line.step == 1 && (len(slow) == 0 || !slow[len(slow)-1].ongoing) {
-				slow = append(slow, withoutFailing(d.suspects(s, steps, slow), failures)...)
+				slow = append(slow, withoutFailing(suspectsOf(&d, s, steps, slow), failures)...)
 			}
 			all = append(all, slices.DeleteFunc(slow, func(e *episode) bool { return s.role == answered && !e.setWait() })...)
 		}
@@ -604,7 +606,7 @@ func (fl *fleet) scan(ctx context.Context) (all []*episode, err error) {
 			return nil, err
 		}
 		if len(sv.operations)+len(sv.waits) > 0 { // or else only some of its edges may have been read
-			all = append(all, fl.countEpisodes(sv, least.evidence)...)
+			all = append(all, fl.countEpisodes(sv, least.Evidence)...)
 		}
 	}
 	return withoutHastyRepeats(all), nil
@@ -614,7 +616,7 @@ func (fl *fleet) scan(ctx context.Context) (all []*episode, err error) {
 // and has its own finding.
 func withoutFailing(suspects, failures []*episode) []*episode {
 	return slices.DeleteFunc(suspects, func(e *episode) bool {
-		return slices.ContainsFunc(failures, func(o *episode) bool { return o.overlaps(e) && o.during.Share(tally.Failed) >= largeErrorShare })
+		return slices.ContainsFunc(failures, func(o *episode) bool { return o.overlaps(e) && o.during.Share(tally.Failed) >= changes.LargeErrorShare })
 	})
 }
 
@@ -645,7 +647,7 @@ func (fl *fleet) countEpisodes(sv *service, least float64) []*episode {
 func (fl *fleet) wasRenamed(sv *service, e *episode) bool {
 	var taken float64
 	for _, s := range sv.operations {
-		if calls := fl.line.countsOf(s).calls; s.kind == e.kind && firstPositive(calls) >= e.from-maxOnsetSteps && firstPositive(calls) > firstPositive(fl.covered)+maxGapSteps {
+		if calls := fl.line.countsOf(s).Calls; s.kind == e.kind && tally.FirstPositive(calls) >= e.from-changes.MaxOnsetSteps && tally.FirstPositive(calls) > tally.FirstPositive(fl.covered)+changes.MaxGapSteps {
 			taken += tally.Total(calls[e.from:e.to])
 		}
 	}
@@ -661,7 +663,7 @@ func (fl *fleet) waitVaries(s *subject) bool {
 		wait := (p.Durations.Seconds() - s.served[fl.line.stepOf(p.Minute)]) / p.Calls
 		least, most = min(least, wait), max(most, wait)
 	}
-	return most-least >= minDelay
+	return most-least >= changes.MinDelay
 }
 
 // setWait computes how long the answered calls of an episode were on their way. It reports whether they lost

@@ -1,14 +1,13 @@
 package findings
 
 import (
-	"math"
-	"time"
-
+	"github.com/clewtrace/clew/analysis/findings/changes"
 	"github.com/clewtrace/clew/analysis/findings/tally"
 )
 
-// This file has the thresholds of the stages in stages.go, and the limits on their work. The thresholds were tuned on
-// recorded and generated faults, so compare those scores before and after a change. docs/analyses.md quotes many.
+// This file has the thresholds of the stages in stages.go, and the limits on their work. Packages changes, parts and
+// phases have their own. The thresholds were tuned on recorded and generated faults, so compare those scores before and
+// after a change. docs/analyses.md quotes many.
 
 // Stage read: which services are examined.
 
@@ -25,92 +24,6 @@ const (
 	screeningSigmas   = 3.5
 )
 
-// Stage detect: slow and failed calls.
-
-// A change is measured against a baseline: the last maxBaselineSteps normal steps before it. The baseline needs
-// a minimum number of steps and calls. An hour has enough calls and still follows the daily cycle. The minimums are
-// low, so that a new installation is judged soon.
-const (
-	maxBaselineSteps = 60
-	minBaselineSteps = 3
-	minBaselineCalls = 20
-	// maxOnsetSteps is the maximum number of steps over which evidence accumulates. A change that needs longer cannot be
-	// told from drift.
-	maxOnsetSteps = 30
-	// Up to usualFactor times the usual share of bad calls, a step is not tested. That spares nearly all tests.
-	usualFactor = 1.2
-)
-
-// Minimum effect sizes. A smaller change is ignored, however significant it is. In heavy traffic every drift is
-// significant, and in thin traffic one retrying client makes a few bad calls.
-const (
-	minBadCalls = 5
-	// Slow: the increase in the share of slow calls, their slowdown factor, and their added delay in
-	// seconds.
-	minSlowShare = 0.02
-	minFactor    = 1.5
-	minDelay     = 0.001
-	// Errors: the increase in the error rate. The rate must also grow by errorFactor, unless it increases by
-	// largeErrorShare.
-	minErrorShare   = 0.01
-	errorFactor     = 2
-	largeErrorShare = 0.2
-)
-
-// Thresholds for the end of an episode.
-const (
-	// Evidence that calls are back to normal. At seemsOver the episode is reported as over, and at isOver
-	// it can no longer be extended. Chance reaches them once in 50 and once in 3,000 times: the first verdict can be
-	// undone, and the second cannot.
-	seemsOver = 4
-	isOver    = 8
-	// maxSilentSteps is how many steps without bad calls an episode survives when there are too few calls
-	// to tell.
-	maxSilentSteps = 10
-	// maxGapSteps is the maximum number of consecutive normal steps within an episode. A crash loop or a flapping
-	// dependency pauses that long.
-	maxGapSteps = 2
-)
-
-// threshold is the minimum evidence and number of bad calls for an episode.
-type threshold struct{ evidence, bad float64 }
-
-// thresholdFor returns the threshold for testing the given number of subjects. It keeps false findings
-// below one per day, whatever the size of the fleet.
-func thresholdFor(subjects int) threshold {
-	return threshold{11 + math.Log(float64(max(subjects, 20))), minBadCalls}
-}
-
-const (
-	// An episode is sharply worse once the added time or the added failures of a call grow by these factors. The load on
-	// a lasting fault can double them.
-	sharplySlower     = 4
-	sharplyMoreErrors = 3
-	// minMildSteps is how long the mild incident must have lasted. A fault often needs some time to build up.
-	minMildSteps = 3
-	// maxWorseSteps is how many steps may add up to the evidence for a worsening. A slower rise is the same fault.
-	maxWorseSteps = 5
-)
-
-const (
-	// creepParts is the number of periods of which each must be slower than the one before. Chance orders five periods
-	// that way once in 120 times.
-	creepParts = 5
-	// minCreepRise is the share of the whole rise that each of them must add. A sudden change is in one or two.
-	minCreepRise = 0.08
-)
-
-const (
-	// A job fails run after run if minFailedRuns have failed in a row, and at most a quarter of the runs before them.
-	// That happens by chance at most once in 64 times.
-	minFailedRuns = 3
-	// minRegularSteps is how many steps with runs show that they are regular, including those with the failed runs. It
-	// leaves four before those.
-	minRegularSteps = 7
-	// maxRunsPerStep is the most that a job may run in one step. The usual tests suffice for more.
-	maxRunsPerStep = 6
-)
-
 const (
 	// A suspect has begun in the last suspectSteps, and its slow calls have lost suspectDelay seconds. An older one has
 	// been checked already, and a shorter delay would hardly page.
@@ -122,24 +35,16 @@ const (
 )
 
 // suspicion is the threshold for a suspect. It is low, because traces must confirm it.
-var suspicion = threshold{evidence: 4, bad: 4}
+var suspicion = changes.Threshold{Evidence: 4, Bad: 4}
 
 // Stage detect: numbers of calls.
 
 const (
-	// Counts are compared with the last countBaselineSteps normal steps, of which there must be minCountSteps.
-	// The baseline is short, so that it follows the daily cycle.
-	countBaselineSteps = 30
-	minCountSteps      = 8
 	// The factors by which traffic must rise or fall, and by which the calls for each request must rise. Demand varies
 	// within the first two. The last is just below 2, so that a call that is now made twice shows.
 	surgeFactor  = 2.5
 	fallFactor   = 0.5
 	repeatFactor = 1.8
-	// A change of a count must last minShiftSteps, and amount to minCountChange calls. A late batch of spans distorts
-	// one step, and one user can make fewer calls.
-	minCountChange = 30
-	minShiftSteps  = 2
 	// More calls for each request count from their first step on, if they are suddenFactor times as many and their
 	// service is slow. Its callee would otherwise get an incident for that minute.
 	suddenFactor = 3
@@ -163,22 +68,11 @@ const (
 	// longAllSilent is the minutes from which such a silence also counts in longer steps, and is the only finding
 	// however thin the traffic. A shorter one in thin traffic may be the death of the entry point.
 	longAllSilent = 60
-	// With plentyOfCalls stored calls, a baseline of two steps is enough to tell silence.
-	plentyOfCalls = 200
 	// The runs of a job need periodDiscount less evidence for being regular than a change does, because chance gets
 	// one try in a timeline and not one in each step.
 	periodDiscount = 6
 	// A probe keeps failing from this share of failures on. In a rollout, the old pods still pass it.
 	failingProbeShare = 0.8
-	// A job keeps to a habit in minRegularShare of its runs or steps. Its period may vary by one of periodParts.
-	minRegularShare = 0.75
-	periodParts     = 10
-	// Up to maxTimerCalls in a step come by a timer if they have exactTimerDispersion of the variance of independent calls,
-	// or timerDispersion for longTimerSteps.
-	maxTimerCalls        = 60
-	exactTimerDispersion = 0.02
-	timerDispersion      = 0.2
-	longTimerSteps       = 20
 )
 
 const (
@@ -207,7 +101,7 @@ const examinedSteps = 90
 
 // These budgets count the spans of all services, so none may decide whether a check runs. Tests lower them.
 var (
-	// maxScannedSpans limits how far parts are followed back, beyond maxOnsetSteps. It is 100 minutes of 20,000 spans a second.
+	// maxScannedSpans limits how far parts are followed back, beyond MaxOnsetSteps. It is 100 minutes of 20,000 spans a second.
 	maxScannedSpans = 1.2e8
 	// screenedSpans is the same for screening, beyond screeningMinutes. That counts all services, and so costs more.
 	screenedSpans = maxScannedSpans / 5
@@ -215,12 +109,6 @@ var (
 	examinedSpans = 3e6
 	comparedSpans = 1e6
 )
-
-// hint is the threshold for a weak episode. Weak episodes of the same part in several operations of a
-// service are combined: each further one adds its evidence minus hintCost.
-var hint = threshold{evidence: 6, bad: 2}
-
-const hintCost = 4
 
 // minStatusShare is how much the share of a status code must rise. It is above minErrorShare, because clients cause
 // some refusals all the time.
@@ -234,9 +122,6 @@ const (
 	levelDrift  = 0.2
 	// lackSigmas are enough if the number of refused calls agrees with that of the missing ones.
 	lackSigmas = 2.5
-	// Calls with less than steadyDispersion of the variance of independent ones come at a fixed pace, so that a smaller
-	// loss shows. Independent calls hardly ever look that steady for levelSteps.
-	steadyDispersion = 0.1
 	// Refused calls have replaced successful ones if replacedShare as many are missing. Their senders may try again.
 	replacedShare = 0.5
 	// exportDelay is how many seconds the SDKs hold a span back by default.
@@ -315,20 +200,6 @@ const (
 const (
 	// minSplitSteps is the length of the shortest episode that can hold two faults.
 	minSplitSteps = 3
-	// A trait changes if the calls on each side of a cut have one value in at least typicalShare, and that of the other
-	// side in at most maxOtherShare. Both leave room for the failures that happen anyway.
-	typicalShare  = 0.6
-	maxOtherShare = 0.25
-	// minCutEvidence is reached by 2 calls of a new fault after 40 of the old, or by 6 after 6.
-	minCutEvidence = 8
-	// A gap of wideGap times the median has a chance of under 2 % among independent calls.
-	wideGap = 6
-	// nearCalls is how many calls on each side are compared too, because the first fault may return after the second.
-	nearCalls = 12
-	// Calls that were healthy for minPause have recovered. Without that, both sides of a cut must last minPhase: a fault
-	// often begins and ends in another way than it goes on, and the newest traces lack spans.
-	minPause = 25 * time.Second
-	minPhase = time.Minute
 	// maxCauseChecks limits the pauses around which causes are compared, because that reads all attributes.
 	maxCauseChecks = 3
 )
@@ -373,9 +244,6 @@ const (
 	silencingFall = 10
 )
 
-// minLikeEvidence is low, because traces have already shown the change.
-const minLikeEvidence = 2
-
 // Queries become a little slower beside an exhausted pool, because the waiting ones are sent in bursts, and whatever holds
 // the connections also loads the database. They are the reason for the wait only beyond these limits.
 const (
@@ -396,17 +264,6 @@ const (
 const (
 	// maxVersionChecks limits those queries in a widespread outage.
 	maxVersionChecks = 4
-	// versionTicks is the number of ticks into which the time is divided. Minutes are too coarse: a rollout may end in
-	// the one in which a database goes down.
-	versionTicks = 300
-	// minVersionEvidence is a chance of one in 20 that the failures have missed the other versions by luck. A version that
-	// has appeared with the failures is suspect anyway, and needs only minNewVersionEvidence.
-	minVersionEvidence    = 3
-	minNewVersionEvidence = 1
-	// maxOtherFailures is the share of the added failures that other versions may have, for reasons of their own.
-	maxOtherFailures = 0.05
-	// Their usual failures may also vary by otherFailureSigmas standard deviations by chance.
-	otherFailureSigmas = 3
 )
 
 // Stage fold: groups and harm.

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/clewtrace/clew/analysis/conditions"
+	"github.com/clewtrace/clew/analysis/findings/changes"
 	"github.com/clewtrace/clew/analysis/findings/tally"
 )
 
@@ -64,7 +65,7 @@ func (fl *fleet) harmAt(c *conditions.Condition) troubleTest {
 
 // isOneFaultWith reports whether two groups began together, and the requests that one harms have the trouble of the other.
 func (g *group) isOneFaultWith(o *group) bool {
-	areClose := g.line == o.line && max(g.since()-o.since(), o.since()-g.since()) <= maxGapSteps
+	areClose := g.line == o.line && max(g.since()-o.since(), o.since()-g.since()) <= changes.MaxGapSteps
 	if !areClose || g.fleet.beganApart(g.lead().traced, o.lead().traced) {
 		return false
 	}

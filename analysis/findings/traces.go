@@ -8,6 +8,7 @@ import (
 	"strings"
 	"unsafe"
 
+	"github.com/clewtrace/clew/analysis/findings/parts"
 	"github.com/clewtrace/clew/analysis/origin"
 	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/analysis/traffic"
@@ -52,7 +53,7 @@ type span struct {
 	step         int
 	start        int64
 	duration     int64
-	address      part // the first attribute of semconv.Callee that it has
+	address      parts.Part // the first attribute of semconv.Callee that it has
 	sentKind     int32
 	code         derived.Code
 	outcome      derived.Outcome // see readOutcome
@@ -209,7 +210,7 @@ func (p place) mayShareFault(o place) bool {
 
 // mayCallPeerOf reports whether two spans may call one dependency. Two that are behind one route can have a fault each.
 func (s *span) mayCallPeerOf(o *span) bool {
-	return s.address.key != o.address.key || s.address.value == o.address.value
+	return s.address.Key != o.address.Key || s.address.Value == o.address.Value
 }
 
 // sample holds the traces that were read for one timeline.
@@ -430,8 +431,8 @@ func (fl *fleet) spanOf(m *traceql.SpanMatch) (s span, left, parent int64) {
 			s.coldStart = v.N != 0 || v.S == "true"
 		case name == environmentField:
 			s.environment = v.S
-		case s.address.value == "" && v.S != "" && slices.Contains(semconv.Callee, name):
-			s.address = part{name, v.S}
+		case s.address.Value == "" && v.S != "" && slices.Contains(semconv.Callee, name):
+			s.address = parts.Part{Key: name, Value: v.S}
 		}
 	}
 	of := spans.Of(m)
@@ -520,7 +521,7 @@ func (s *span) placeOfOwnTime() place {
 // missedCallee reports whether a span is a request that a proxy has failed, with no other span for the call that it names.
 func (s *span) missedCallee() bool {
 	isAlone := s.proxy && s.kind == kindServer && s.failed && len(s.children) == 0
-	return isAlone && !s.isOwnReply && s.address.key == dialect.ProxyCallee && dialect.CalleeIn(s.address.value) != ""
+	return isAlone && !s.isOwnReply && s.address.Key == dialect.ProxyCallee && dialect.CalleeIn(s.address.Value) != ""
 }
 
 // forwards reports whether a span is that of a proxy which only passes a call on. The server span of a sidecar

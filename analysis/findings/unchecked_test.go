@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clewtrace/clew/analysis/findings/changes"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -16,7 +17,7 @@ func slowServices(t *testing.T, n int) (*finder, *fleet, []*episode) {
 		w.run(14, 12, func(m, _ int) *step { return server(fmt.Sprint("s", service), pick(m >= -4, 900.0, 20)) })
 	}
 	f := &finder{source: w.querier, tenant: tenant.Single, Answer: &Answer{}, judged: &Judgement{}}
-	line := timelineOf(minutesOf(Period{now.Add(-time.Hour), now}).from, now, 1, maxBaselineSteps)
+	line := timelineOf(minutesOf(Period{now.Add(-time.Hour), now}).from, now, 1, changes.MaxBaselineSteps)
 	fl, episodes, err := f.readAndDetect(t.Context(), line, false)
 	if err != nil || len(episodes) != n {
 		t.Fatalf("%d episodes, want %d: %v", len(episodes), n, err)

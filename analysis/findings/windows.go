@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/clewtrace/clew/analysis/findings/changes"
 	"github.com/clewtrace/clew/analysis/findings/tally"
 	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -17,7 +18,7 @@ const (
 	// recentMinutes is the end of a range that is analyzed together with the ongoing incidents.
 	recentMinutes = 60
 	// Aftermath is how much a window reads after its incident. By then even thin traffic shows that it is over.
-	Aftermath = (maxSilentSteps + 1) * time.Minute
+	Aftermath = (changes.MaxSilentSteps + 1) * time.Minute
 	// maxWindows limits the windows that one request reads.
 	maxWindows = 3 * MaxFindings
 	// maxWindowMinutes is the longest window that is analyzed by the minute.
@@ -188,12 +189,12 @@ func (f *finder) detectRecent(ctx context.Context, recent rollups.Minute) (*flee
 		}
 	}
 	detect := func(ctx context.Context, from rollups.Minute) (*fleet, []*episode, error) {
-		line := timelineOf(from, f.request.End, 1, maxBaselineSteps)
+		line := timelineOf(from, f.request.End, 1, changes.MaxBaselineSteps)
 		line.screened = line.stepOf(max(screened, from))
 		line.fresh = line.stepOf(recent)
 		return f.readAndDetect(ctx, line, f.request.Causes)
 	}
-	if from+maxBaselineSteps < recent { // so many minutes may exceed the time or the memory of a query
+	if from+changes.MaxBaselineSteps < recent { // so many minutes may exceed the time or the memory of a query
 		limited, cancel := WithShareOfTime(ctx, 0.5)
 		defer cancel()
 		fl, episodes, err := detect(limited, from)
@@ -213,7 +214,7 @@ func (f *finder) detectRecent(ctx context.Context, recent rollups.Minute) (*flee
 			first = min(first, e.from)
 		}
 	}
-	if first >= maxBaselineSteps-maxGapSteps {
+	if first >= changes.MaxBaselineSteps-changes.MaxGapSteps {
 		return fl, episodes, nil
 	}
 	return detect(ctx, fl.line.minute(first))
@@ -280,7 +281,7 @@ func (f *finder) look(ctx context.Context, w window) ([]*ranked, error) {
 		step = 60
 	}
 	// The first half of the baseline is for telling whether the second half is normal.
-	fl, episodes, err := f.readAndDetect(ctx, timelineOf(w.from, end, step, 2*maxBaselineSteps), f.request.Causes && step == 1)
+	fl, episodes, err := f.readAndDetect(ctx, timelineOf(w.from, end, step, 2*changes.MaxBaselineSteps), f.request.Causes && step == 1)
 	if err != nil {
 		return nil, err
 	}

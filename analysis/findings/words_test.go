@@ -9,15 +9,17 @@ import (
 	"testing"
 	"time"
 
-	"go.opentelemetry.io/collector/pdata/pcommon"
-	"go.opentelemetry.io/collector/pdata/plog"
-
+	"github.com/clewtrace/clew/analysis/findings/changes"
+	"github.com/clewtrace/clew/analysis/findings/parts"
 	"github.com/clewtrace/clew/analysis/findings/tally"
+	"github.com/clewtrace/clew/analysis/findings/words"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage/record"
 	testspans "github.com/clewtrace/clew/storage/storagetest/spans"
 	"github.com/clewtrace/clew/storage/tenant"
+	"go.opentelemetry.io/collector/pdata/pcommon"
+	"go.opentelemetry.io/collector/pdata/plog"
 )
 
 func TestTitleNamesWhatWasMeasured(t *testing.T) {
@@ -129,7 +131,7 @@ func TestJobWhoseQueryFails(t *testing.T) {
 	f := newWorld(t).run(60, 3, func(m, i int) *step {
 		return pick(i > 0, server("web", 5), pick(m%5 == 0, job("backup", query(5).failing(m >= -15, "no table")).passing(), nil))
 	}).expect(true, "errors backup pg dependency -15..")[0]
-	if f.Severity == Minor || !strings.Contains(f.Summary, "The job backup fails run after run.") || strings.Contains(f.Summary, wordings["looksSampled"]) {
+	if f.Severity == Minor || !strings.Contains(f.Summary, "The job backup fails run after run.") || strings.Contains(f.Summary, words.Wordings["looksSampled"]) {
 		t.Errorf("%s: %s", f.Severity, f.Summary)
 	}
 }
@@ -138,7 +140,7 @@ func TestPartMustExplainItsFinding(t *testing.T) {
 	steady := func(failing float64) func(int) (int, float64, float64) {
 		return func(m int) (int, float64, float64) { return 100, pick(m >= -8, failing, 0.01), 10 }
 	}
-	line := timelineOf(100, time.Unix(140*60, 0), 1, maxBaselineSteps)
+	line := timelineOf(100, time.Unix(140*60, 0), 1, changes.MaxBaselineSteps)
 	tallies := func(at ...func(int) (int, float64, float64)) []tally.Calls {
 		steps := make([]tally.Calls, line.steps)
 		for step := range steps {
@@ -151,7 +153,8 @@ func TestPartMustExplainItsFinding(t *testing.T) {
 		}
 		return steps
 	}
-	pod, operation := &subject{identity: identity{part: part{"k8s.pod.name", "a"}}}, &subject{}
+	pod := &subject{identity: identity{part: parts.Part{Key: "k8s.pod.name", Value: "a"}}}
+	operation := &subject{}
 	for name, c := range map[string]struct {
 		whole []tally.Calls
 		want  *subject

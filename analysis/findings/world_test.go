@@ -9,9 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"go.opentelemetry.io/collector/pdata/pcommon"
-	"go.opentelemetry.io/collector/pdata/ptrace"
-
 	"github.com/clewtrace/clew/analysis/conditions"
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/integration/lab"
@@ -20,6 +17,8 @@ import (
 	"github.com/clewtrace/clew/storage/columns"
 	testspans "github.com/clewtrace/clew/storage/storagetest/spans"
 	"github.com/clewtrace/clew/storage/tenant"
+	"go.opentelemetry.io/collector/pdata/pcommon"
+	"go.opentelemetry.io/collector/pdata/ptrace"
 )
 
 // step is a span of a made-up trace. It works for about ms milliseconds, and then runs its children one after
