@@ -121,20 +121,21 @@ func TestScores(t *testing.T) {
 		messages []Message
 		want     string
 	}{
-		{"no page", outage, nil, "0/1|0/1|||||0/1| lost chat pager"},
-		{"only minor", outage, []Message{firing(11, "a", "db", findings.Minor)}, "0/1|0/1|||||1/1| lost chat pager"},
-		{"too mild", outage, []Message{major}, "1/1|0/1|60, 60|||1.0, 1|1/1| lost pager"},
-		{"not to the pager", outage, []Message{critical}, "1/1|0/1|120, 120|||1.0, 1|1/1| lost pager"},
-		{"a rise", outage, []Message{major, critical, paged}, "1/1|1/1|60, 60|||2.0, 2|1/1| lost"},
-		{"too late", twice[:1], []Message{firing(14, "a", "db", findings.Major)}, "0/1|1/1|240, 240|||1.0, 1|1/1| lost chat"},
-		{"the wrong blame", twice[:1], []Message{firing(11, "a", "web", findings.Major)}, "1/1|1/1|60, 60|||1.0, 1|0/1| lost"},
-		{"still firing", twice, []Message{major}, "2/2 (1)|2/2|60, 60|||1.0, 1|1/2| lost"},
-		{"resolved meanwhile", twice, []Message{major, resolved}, "1/2|1/2|60, 60|||1.0, 1|1/2| lost chat"},
-		{"may page", []Fault{faultOf(10, "db")}, nil, "||||||0/1| lost"},
-		{"must not", []Fault{blip}, []Message{silence}, "|||1/1||||1 lost"},
-		{"a limit of absence", []Fault{sampler}, []Message{silence}, "|||0/1 +1||||1 lost"},
-		{"no limit of absence", []Fault{sampler}, []Message{silence, major}, "|||1/1||||2 lost"},
-		{"in calm times", []Fault{blip}, []Message{firing(30, "a", "db", findings.Major)}, "|||0/1|1|||1 lost"},
+		{"no page", outage, nil, "0/1|0/1|0/1|||||0/1| lost chat pager"},
+		{"only minor", outage, []Message{firing(11, "a", "db", findings.Minor)}, "0/1|0/1|0/1|||||1/1| lost chat pager"},
+		{"too mild", outage, []Message{major}, "1/1|0/1|1/1|60, 60|||1.0, 1|1/1| lost pager"},
+		{"not to the pager", outage, []Message{critical}, "1/1|0/1|1/1|120, 120|||1.0, 1|1/1| lost pager"},
+		{"a rise", outage, []Message{major, critical, paged}, "1/1|1/1|1/1|60, 60|||2.0, 2|1/1| lost"},
+		{"a second page", twice[:1], []Message{major, firing(12, "b", "db", findings.Major)}, "1/1|1/1|0/1|60, 60|||2.0, 2|1/1|1 lost"},
+		{"too late", twice[:1], []Message{firing(14, "a", "db", findings.Major)}, "0/1|1/1|1/1|240, 240|||1.0, 1|1/1| lost chat"},
+		{"the wrong blame", twice[:1], []Message{firing(11, "a", "web", findings.Major)}, "1/1|1/1|1/1|60, 60|||1.0, 1|0/1| lost"},
+		{"still firing", twice, []Message{major}, "2/2 (1)|2/2|2/2|60, 60|||1.0, 1|1/2| lost"},
+		{"resolved meanwhile", twice, []Message{major, resolved}, "1/2|1/2|1/2|60, 60|||1.0, 1|1/2| lost chat"},
+		{"may page", []Fault{faultOf(10, "db")}, nil, "|||||||0/1| lost"},
+		{"must not", []Fault{blip}, []Message{silence}, "||||1/1||||1 lost"},
+		{"a limit of absence", []Fault{sampler}, []Message{silence}, "||||0/1 +1||||1 lost"},
+		{"no limit of absence", []Fault{sampler}, []Message{silence, major}, "||||1/1||||2 lost"},
+		{"in calm times", []Fault{blip}, []Message{firing(30, "a", "db", findings.Major)}, "||||0/1|1|||1 lost"},
 	} {
 		var r Report
 		r.judge(c.faults, c.messages, s.incidents)
