@@ -16,6 +16,7 @@ import (
 	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/cache"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -58,6 +59,8 @@ type Request struct {
 	Ongoing []*Finding
 	// Known are the conditions of earlier answers.
 	Known []conditions.Condition
+	// Cache, if not nil, keeps sampled traces for later requests.
+	Cache *cache.Cache
 	// SkipHourly leaves out the ongoing findings that only steps of an hour show.
 	SkipHourly bool
 	// Followed is the End of the last request, if the caller has kept its findings and will ask again. An incident
@@ -182,11 +185,15 @@ func Find(ctx context.Context, source spans.Counter, id tenant.ID, r Request) (*
 // search returns the newest traces of a selection in a period.
 func (f *finder) search(ctx context.Context, p period, s spans.Selection) ([]traceql.TraceMatch, error) {
 	s.Within = storage.TimeRange{Start: p.from, End: p.to}
-	found, err := spans.Reader{Source: f.source, Tenant: f.tenant, OnRead: f.addCompleteness}.First(ctx, s)
+	found, err := f.reader().First(ctx, s)
 	if err != nil {
 		return nil, err
 	}
 	return found.Traces, nil
+}
+
+func (f *finder) reader() spans.Reader {
+	return spans.Reader{Source: f.source, Tenant: f.tenant, OnRead: f.addCompleteness}
 }
 
 func (f *finder) addCompleteness(c *storage.Completeness) {

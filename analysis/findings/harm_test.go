@@ -12,7 +12,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 )
 
-func cache(name string, ms float64) *step {
+func cached(name string, ms float64) *step {
 	return named(name, peer("redis", ms).with("db.system.name", "redis"))
 }
 
@@ -27,7 +27,7 @@ func detached(s *step) *step {
 
 // Each fault lasts for the last four minutes, in which there are 120 requests.
 func TestHarmIsThatOfRequests(t *testing.T) {
-	read := func(broken bool) *step { return cache("get", pick(broken, 500.0, 1)).failing(broken, "timeout") }
+	read := func(broken bool) *step { return cached("get", pick(broken, 500.0, 1)).failing(broken, "timeout") }
 	for name, c := range map[string]struct {
 		root          func(broken bool, m, i int) *step
 		want          string

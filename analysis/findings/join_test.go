@@ -72,7 +72,7 @@ func TestOnlyLastingHarmAtEntriesPages(t *testing.T) {
 			return server("web", 5).failing(m == -4 && i >= 45 || m == -3 && i < 15, "bug")
 		}},
 		"a fallback hides a failing cache": {whyMinor: "no_harm", root: func(m, _ int) *step {
-			return server("web", 5, cache("get", 1).failing(m >= -10, "refused"))
+			return server("web", 5, cached("get", 1).failing(m >= -10, "refused"))
 		}},
 		"a crawler": {whyMinor: "on_top", root: func(m, i int) *step {
 			return pick(i < 20, answer("/books/1", 200), pick(m >= -10, answer("/old", 404), nil))

@@ -138,10 +138,10 @@ func (f *finder) sampleStatements(ctx context.Context, g *ranked, selection stri
 	lead := g.lead()
 	query := spansOf(lead.senders(), lead.narrowed(cmp.Or(lead.peerFilter, g.fleet.callsByRules(lead.subject)))+" && "+selection) + " | select(" + statements.Fields + ")"
 	expected := stored * time.Duration(p.to-p.from).Minutes() / g.minutes()
-	traces, err := f.searchSample(ctx, p, spans.Selection{Query: query, Page: statementTraces, SpansOfTrace: statementsOfTrace}, expected, newerHalf)
+	listed, err := f.searchSample(ctx, p, spans.Selection{Query: query, Page: statementTraces, SpansOfTrace: statementsOfTrace}, expected, newerHalf)
 	calls, durations := map[string]float64{}, map[string][]float64{}
-	for i := range traces {
-		for _, set := range traces[i].Spansets {
+	for i := range listed.Traces {
+		for _, set := range listed.Traces[i].Spansets {
 			for j := range set.Spans {
 				call := spans.Of(&set.Spans[j])
 				text := statements.Of(&call, derived.FromContext(ctx))

@@ -192,7 +192,7 @@ func (c *counter) eachCall(ctx context.Context, listed []traceql.TraceMatch, p p
 		}
 		step, done := memory.Step(ctx)
 		sm := newSample(c.group.fleet)
-		err := c.readWhole(step, sm, listed[:n], p)
+		err := c.readWhole(step, sm, &traceql.SearchAnswer{Traces: listed[:n]}, p)
 		visit(sm.matchesOf(listed[:n]))
 		done()
 		if err != nil || len(sm.traces) < n {

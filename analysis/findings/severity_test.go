@@ -228,7 +228,7 @@ func TestRepeatedCallsAreOneIncident(t *testing.T) {
 		"a new and slower query":  {query(5), named("SELECT item", query(20)), 1},
 		"in a rare route":         {query(20), named("SELECT item", query(20)), 4},
 		"in a mapper":             {query(5), inner("load", 15, query(5)), 1},
-		"a new peer":              {query(5), cache("get", 20), 1},
+		"a new peer":              {query(5), cached("get", 20), 1},
 		"a service":               {stock(1, 10), stock(1, 10), 1},
 		"a service under load":    {stock(1, 5), stock(1, 12), 1},
 		"a longer way under load": {stock(6, 1), stock(18, 1), 1},

@@ -14,6 +14,7 @@ import (
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/dialect"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -239,19 +240,26 @@ const (
 
 // searchSample returns a page of the traces of a selection. expected is about how many spans match. The traces are
 // chosen by a hash of their IDs, because the newest ones are often incomplete.
-func (f *finder) searchSample(ctx context.Context, p period, s spans.Selection, expected float64, over spread) ([]traceql.TraceMatch, error) {
+func (f *finder) searchSample(ctx context.Context, p period, s spans.Selection, expected float64, over spread) (*traceql.SearchAnswer, error) {
 	wanted := s.Page
 	s.Page *= int(over)
+	s.Within = storage.TimeRange{Start: p.from, End: p.to}
+	list := func(s spans.Selection) (*traceql.SearchAnswer, error) {
+		found, err := f.reader().First(ctx, s)
+		if err != nil {
+			return new(traceql.SearchAnswer), err
+		}
+		found.Traces = evenly(found.Traces, wanted)
+		return found, nil
+	}
 	if share := 2 * float64(wanted) / expected; share < 1 {
 		hashed := s
 		hashed.Sample = spans.ByHash(share, 0)
-		listed, err := f.search(ctx, p, hashed)
-		if err != nil || len(listed) >= wanted/4 {
-			return evenly(listed, wanted), err
+		if listed, err := list(hashed); err != nil || len(listed.Traces) >= wanted/4 {
+			return listed, err
 		}
 	}
-	listed, err := f.search(ctx, p, s)
-	return evenly(listed, wanted), err
+	return list(s)
 }
 
 // read adds a sample of the traces with spans that match a query, and returns the matching spans. expected is about
@@ -266,7 +274,7 @@ func (f *finder) read(ctx context.Context, into *sample, query string, p period,
 	if err := f.readWhole(ctx, into, listed, p); err != nil {
 		return nil, err
 	}
-	return into.matchesOf(listed), nil
+	return into.matchesOf(listed.Traces), nil
 }
 
 // matchesOf returns the matching spans of those listed traces that were read.
@@ -286,13 +294,13 @@ func (sm *sample) matchesOf(listed []traceql.TraceMatch) (matching []*span) {
 }
 
 // readWhole adds those of the listed traces that fit the limits.
-func (f *finder) readWhole(ctx context.Context, into *sample, listed []traceql.TraceMatch, p period) error {
-	var ids []trace.ID
+func (f *finder) readWhole(ctx context.Context, into *sample, listed *traceql.SearchAnswer, p period) error {
+	fitting := &traceql.SearchAnswer{Version: listed.Version}
 	size, within := 0, period{from: math.MaxUint64}
-	for i := range listed {
-		t := &listed[i]
+	for _, t := range listed.Traces {
 		if into.traces[t.ID] == nil && t.Spans <= min(maxTraceSpans, sampledSpans-size) {
-			size, ids = size+t.Spans, append(ids, t.ID)
+			size += t.Spans
+			fitting.Traces = append(fitting.Traces, t)
 			within.from, within.to = min(within.from, t.Start), max(within.to, min(t.End, p.to+traceMargin)+1)
 		}
 	}
@@ -310,13 +318,12 @@ func (f *finder) readWhole(ctx context.Context, into *sample, listed []traceql.T
 	if into.fleet.rules.HasFacts() {
 		query += " | select(" + classField + ")"
 	}
-	found, err := f.search(ctx, within, spans.Selection{Query: query, Sample: spans.ByID(ids), Page: len(ids)})
+	whole := spans.Selection{Query: query, Within: storage.TimeRange{Start: within.from, End: within.to}}
+	found, err := f.reader().Whole(ctx, f.request.Cache, fitting, whole)
 	texts := 0
 	for i := range found {
-		if slices.Contains(ids, found[i].ID) { // a querier of an earlier release ignores the sample
-			into.add(&found[i])
-			texts += bytesOfTexts(into.traces[found[i].ID])
-		}
+		into.add(&found[i])
+		texts += bytesOfTexts(into.traces[found[i].ID])
 	}
 	return cmp.Or(err, memory.Of(ctx).Query().Grown(int64(texts)))
 }

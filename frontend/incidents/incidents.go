@@ -31,10 +31,12 @@ import (
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/cluster/duty"
 	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/notify"
 	"github.com/clewtrace/clew/storage/backend"
+	"github.com/clewtrace/clew/storage/cache"
 	"github.com/clewtrace/clew/storage/storeclock"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
@@ -152,6 +154,9 @@ const (
 	TooLarge   Reason = "size"
 )
 
+// tracesBytes holds the sampled traces of a few incidents.
+const tracesBytes = 32 << 20
+
 // Keeper is safe for concurrent use.
 type Keeper struct {
 	cfg Config
@@ -161,6 +166,8 @@ type Keeper struct {
 	judge judge
 	// shared has the recent results of detections on demand, by newestKey and incidentKey.
 	shared sync.Map
+	// traces keeps what the rounds have sampled, because the next round of an incident samples much the same.
+	traces *cache.Cache
 	// Tenants with notifications have their own turns, so that they never wait for the others.
 	urgentTurns, otherTurns chan struct{}
 	// listTurns bounds the memory of readers, which hold a whole state only while they have a turn.
@@ -197,6 +204,7 @@ func New(cfg Config, o Options) *Keeper {
 		stalled:     f.NewGaugeVec(prometheus.GaugeOpts{Name: "clew_frontend_findings_stalled_tenants", Help: "Tenants of this process whose incidents have not been computed and stored for some minutes, by whether their notifications are on or off."}, []string{"notifications"}),
 		started:     time.Now(),
 	}
+	k.traces = cache.New(int64(memory.Fit(tracesBytes)), nil)
 	k.find = k.findWithinRange
 	k.judge = findings.Judge
 	for limit := range limitEffects {

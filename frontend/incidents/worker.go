@@ -305,6 +305,7 @@ func (w *worker) observe(ctx context.Context, s *state) (*observation, error) {
 	request := s.request(gaps, end)
 	request.Causes = true
 	request.IsBackground = true
+	request.Cache = w.traces
 	request.CausesBy = now.Add(time.Duration(causesShare * float64(w.cfg.Timeout)))
 	if s.Examined.Until != 0 {
 		request.LastRound = time.UnixMilli(s.Examined.Until)
