@@ -2,6 +2,7 @@ package findings
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
@@ -12,7 +13,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/record"
 	testspans "github.com/clewtrace/clew/storage/storagetest/spans"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
@@ -137,6 +140,26 @@ func TestALeakHasOnlyAnEarlierReleaseAsItsCause(t *testing.T) {
 		if found := w.find(true); causesIn(found) != want || found[0].Kind != Creep {
 			t.Errorf("release at %d: got %s, want %s", release, causesIn(found), want)
 		}
+	}
+}
+
+// refusingFlags is a querier that cannot search for flags.
+type refusingFlags struct{ *querier.Querier }
+
+func (q refusingFlags) SearchTraceQL(ctx context.Context, id tenant.ID, r *traceql.SearchRequest) (*traceql.SearchAnswer, error) {
+	if strings.Contains(r.Query.String(), "feature_flag") {
+		return nil, &storage.RequestError{Field: "q", Reason: "cannot add strings"}
+	}
+	return q.Querier.SearchTraceQL(ctx, id, r)
+}
+
+func TestUnreadableFlagsLeaveTheOtherCauses(t *testing.T) {
+	w := seededWorld(t).run(14, 30, func(m, i int) *step {
+		return server("pay", 10).failing(m >= -4 && i%3 == 0, "bug").with("plan", pick(i%3 == 0, "free", "paid")).flag("dark", "on")
+	})
+	a := findIn(t, refusingFlags{w.querier}, time.Hour)
+	if got := causesIn(a.Findings); got != "[span.plan=free]" || !a.Lacks.Has(LackDetails) {
+		t.Errorf("the causes are %s, and the lacks %q", got, a.Lacks)
 	}
 }
 

@@ -131,8 +131,9 @@ func (f *finder) explain(ctx context.Context, found *Finding) error {
 		}
 	}
 	q := f.causeQuery(g, during)
-	if q.Flags, err = q.ReadFlags(ctx, d); err != nil {
-		return err
+	if q.Flags, err = q.ReadFlags(ctx, d); err != nil { // a querier of release 0.5.0 refuses their queries
+		q.Flags = nil
+		f.Lacks.Add(NewLack(LackDetails, "feature flags were not compared").Because(Reason(ctx, err)))
 	}
 	if q.Flags != nil {
 		found.LaterFlags = q.Flags.Later

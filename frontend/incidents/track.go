@@ -73,7 +73,9 @@ func (s *state) track(o *observation, resolveAfter time.Duration) {
 			current[r] = f
 		}
 	}
-	s.mergeIntoPlaces(current)
+	if !o.partial && !o.cut { // or else another fault may only have been missed
+		s.mergeIntoPlaces(current)
+	}
 	for _, r := range o.recomputed {
 		r.Recompute = r.Recompute && (o.partial || o.failed[r.Finding.Environment] != nil)
 	}
