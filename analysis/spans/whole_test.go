@@ -39,7 +39,8 @@ func TestWholeReadsOnlyWhatHasChanged(t *testing.T) {
 		if err != nil || len(got) != 2 || len(got[1].Spansets[0].Spans) != sizes[trace.ID{2}]-cut {
 			t.Fatalf("%s: %+v, %v", when, got, err)
 		}
-		if slices.Sort(asked); !slices.Equal(asked, want) {
+		slices.Sort(asked)
+		if !slices.Equal(asked, want) {
 			t.Errorf("%s, the traces %v were read, want %v", when, asked, want)
 		}
 	}

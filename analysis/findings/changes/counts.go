@@ -31,10 +31,10 @@ type usualRate struct {
 
 func (u *usualRate) add(step int) {
 	u.steps = append(u.steps, step)
-	u.calls += u.Counts.Calls[step]
+	u.calls += u.Calls[step]
 	u.exposed += u.exposure[step]
 	if len(u.steps) > CountBaselineSteps {
-		u.calls -= u.Counts.Calls[u.steps[0]]
+		u.calls -= u.Calls[u.steps[0]]
 		u.exposed -= u.exposure[u.steps[0]]
 		u.steps = u.steps[1:]
 	}
@@ -48,7 +48,7 @@ func (u *usualRate) dispersion() float64 {
 	var pearson float64
 	for _, s := range u.steps {
 		expected := u.rate() * u.exposure[s]
-		pearson += (u.Counts.Calls[s] - expected) * (u.Counts.Calls[s] - expected) / expected
+		pearson += (u.Calls[s] - expected) * (u.Calls[s] - expected) / expected
 	}
 	return pearson / float64(len(u.steps)-1)
 }
@@ -72,8 +72,8 @@ func (u *usualRate) burstiness(from, to int) float64 {
 			continue
 		}
 		// For independent calls the split between two steps is binomial, and square has the mean a+b.
-		a := u.Counts.Calls[s-1]
-		b := u.Counts.Calls[s]
+		a := u.Calls[s-1]
+		b := u.Calls[s]
 		square := (b*x - a*y) * (b*x - a*y) / (x * y)
 		squares, calls = squares+square, calls+a+b
 		largest = [2]float64{max(largest[0], square), max(largest[1], min(largest[0], square))}
@@ -122,9 +122,9 @@ func (u *usualRate) shiftFrom(from int, factor, least float64) (shift RateShift,
 		if u.exposure[s] <= 0 {
 			continue
 		}
-		calls += u.Counts.Calls[s]
+		calls += u.Calls[s]
 		exposed += u.exposure[s]
-		sum += (u.Counts.Calls[s]*math.Log(factor) - (factor-1)*rate*u.exposure[s]) / noise
+		sum += (u.Calls[s]*math.Log(factor) - (factor-1)*rate*u.exposure[s]) / noise
 		if sum > peak {
 			peak = sum
 			shift.To = s + 1
@@ -156,7 +156,7 @@ func (u *usualRate) holds(from, to int, factor float64) bool {
 			continue
 		}
 		all++
-		if (u.Counts.Calls[s]-math.Sqrt(factor)*u.rate()*u.exposure[s])*(factor-1) > 0 {
+		if (u.Calls[s]-math.Sqrt(factor)*u.rate()*u.exposure[s])*(factor-1) > 0 {
 			changed++
 		}
 	}
