@@ -30,24 +30,38 @@ func (g *group) origins() (origins []*span) {
 
 // trouble returns a test for spans like the origins of a group. They may be of another sample.
 func (g *group) trouble() troubleTest {
-	durations := map[target][]int64{}
-	for _, s := range g.origins() {
-		key := target{identity: s.identity, address: s.address}
-		durations[key] = append(durations[key], s.duration)
-	}
-	for _, all := range durations {
-		slices.Sort(all)
+	origins := map[Kind]map[target][]*span{Errors: {}, Slow: {}}
+	for _, e := range g.members { // those of a site differ in their kind
+		for _, s := range those(e.origins, e.isDuring) {
+			key := s.asTarget()
+			origins[e.what()][key] = append(origins[e.what()][key], s)
+		}
 	}
 	return func(s *span) bool {
-		alike := durations[target{identity: s.identity, address: s.address}]
-		switch {
-		case len(alike) == 0:
-			return false
-		case g.lead().what() == Errors:
-			return s.wentWrong()
-		}
-		return 2*s.duration > alike[len(alike)/2]
+		return s.failsLike(origins[Errors][s.asTarget()]) || s.isSlowLike(origins[Slow][s.asTarget()])
 	}
+}
+
+func (s *span) asTarget() target { return target{identity: s.identity, address: s.address} }
+
+// failsLike reports whether a span fails as most of some origins do. One that passes on a failure has another trouble
+// than those that fail by themselves.
+func (s *span) failsLike(origins []*span) bool {
+	if len(origins) == 0 || !s.wentWrong() {
+		return false
+	}
+	return !s.mayPassOnFailure() || 2*tally.Count(origins, (*span).mayPassOnFailure) > len(origins)
+}
+
+func (s *span) mayPassOnFailure() bool {
+	return slices.ContainsFunc(s.children, func(child *span) bool { return child.awaited && child.wentWrong() })
+}
+
+// isSlowLike reports whether a span takes over half as long as most of some origins. So must its own time, or it only
+// waits for another trouble.
+func (s *span) isSlowLike(origins []*span) bool {
+	isAlike := func(o *span) bool { return 2*s.duration > o.duration && 2*s.own >= o.own }
+	return 2*tally.Count(origins, isAlike) > len(origins)
 }
 
 // harmAt returns a test for the harmed requests of a condition.
