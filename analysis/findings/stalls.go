@@ -20,6 +20,8 @@ type stall struct {
 	service traffic.Service
 	// calls are the episodes of those calls.
 	calls []*episode
+	// faults are the episodes of its calls that have another start and lose more time. They keep their blame.
+	faults []*episode
 }
 
 // stallsAmong returns the stalls that explain some episodes of slow calls.
@@ -31,10 +33,17 @@ func (sm *sample) stallsAmong(episodes []*episode) (stalls []stall) {
 		}
 		together := slices.DeleteFunc(slices.Clone(slow), func(o *episode) bool { return !sm.fleet.slowTogether(untraced(e), untraced(o)) })
 		if sm.isStalled(e, together) {
-			stalls = append(stalls, stall{e.service, together})
+			faults := those(slow, func(o *episode) bool { return sm.fleet.isFaultBeside(o, e) })
+			stalls = append(stalls, stall{e.service, together, faults})
 		}
 	}
 	return stalls
+}
+
+// isFaultBeside reports whether a stall, which has made the calls of one episode slow, cannot explain another.
+func (fl *fleet) isFaultBeside(other, stalled *episode) bool {
+	isBeside := other.service == stalled.service && other.dependency != stalled.dependency && other.overlaps(stalled)
+	return isBeside && other.addedPerCall() > stalled.addedPerCall() && fl.beganApart(untraced(other), untraced(stalled))
 }
 
 // isOfCalls reports whether a subject has calls to a dependency, whose durations end at the caller.
@@ -113,11 +122,21 @@ func (sm *sample) isSlowItself(e *episode) bool {
 	return isSlowed(place{Origin: Own, service: e.service}) || slices.ContainsFunc(sm.waits, isSlowed)
 }
 
-// isStalledAt reports whether a service is stalled in the time of a span.
+// isStalledAt reports whether a service is stalled in the time of a span, and no other fault explains that span.
 func (sm *sample) isStalledAt(service traffic.Service, s *span) bool {
+	isThen := func(e *episode) bool { return e.includes(s.step) }
+	explains := func(e *episode) bool { return isThen(e) && e.hasCall(s) }
 	return slices.ContainsFunc(sm.stalls, func(one stall) bool {
-		return one.service == service && slices.ContainsFunc(one.calls, func(e *episode) bool { return e.includes(s.step) })
+		return one.service == service && slices.ContainsFunc(one.calls, isThen) && !slices.ContainsFunc(one.faults, explains)
 	})
+}
+
+// hasCall reports whether a span is known to be one of the calls of a subject to its dependency.
+func (s *subject) hasCall(call *span) bool {
+	if s.role == answered {
+		return call.place.service == s.service && nodeOf(call.place.callee) == s.dependency
+	}
+	return call.service == s.service && call.address.Value == s.address
 }
 
 // withStall moves a verdict on lost time to the stalled service that makes the calls or gets them. ok is false if there

@@ -66,3 +66,16 @@ func ratesAndPortal(calls string, l lost, i int, rng *rand.Rand) *step {
 	}
 	return rates
 }
+
+// A process often stalls because the requests that wait for a slow dependency pile up in it.
+func TestStallLeavesAnEarlierFaultItsBlame(t *testing.T) {
+	w := seededWorld(t)
+	found := w.run(30, 60, func(m, i int) *step {
+		l := pick(m >= -8, lost{own: 300, redis: 900, maps: 900}, lost{})
+		l.pg = pick(m >= -12, 3000.0, 0)
+		return ratesAndPortal("pg redis maps", l, i, w.rng)
+	}).find(true)
+	if !slices.ContainsFunc(found, func(f *Finding) bool { return f.Dependency == "pg" && f.Until == 0 }) {
+		t.Errorf("no finding blames pg: %s", outline(found))
+	}
+}
