@@ -226,18 +226,23 @@ func (c *siteCounts) isCalm(step int) bool { return step >= c.calmFrom && step <
 func (c *siteCounts) add(series []rollups.Series) {
 	fl := c.fleet
 	tests := map[*subject]tally.Test{}
+	sent := make([]places.Place, len(series))
+	pods := make([]string, len(series))
+	for i := range series {
+		sent[i], pods[i] = placeOf(&series[i])
+	}
+	completed := places.Completed(sent)
 	for i := range series {
 		operation := fl.find(fl.operationOf(&series[i].Key), plain)
-		values := series[i].AttributeValues()
-		if operation == nil || !operation.isOfRequests() || len(values) != len(placeKeys) {
+		if operation == nil || !operation.isOfRequests() {
 			continue
 		}
 		if _, known := tests[operation]; !known {
 			tests[operation] = c.slowTest(operation)
 		}
-		p := places.Place{Region: values[0], Zone: values[1], Cluster: values[2], Node: values[3]}
-		if pod := values[len(values)-1]; pod != "" {
-			c.ofPod[pod] = p
+		p := completed[sent[i]]
+		if pods[i] != "" {
+			c.ofPod[pods[i]] = p
 		}
 		sv := c.service(operation)
 		for j := range series[i].Points {
@@ -252,6 +257,15 @@ func (c *siteCounts) add(series []rollups.Series) {
 			sv.steps[at] = calls
 		}
 	}
+}
+
+// placeOf returns the place and the pod of a series that was read by placeKeys.
+func placeOf(series *rollups.Series) (p places.Place, pod string) {
+	values := series.AttributeValues()
+	if len(values) != len(placeKeys) {
+		return p, ""
+	}
+	return places.Place{Region: values[0], Zone: values[1], Cluster: values[2], Node: values[3]}, values[4]
 }
 
 func (s *subject) isOfRequests() bool { return (s.entry || s.hasRequests) && s.apart == "" }

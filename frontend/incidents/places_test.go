@@ -140,6 +140,13 @@ func TestPlacesOnDemand(t *testing.T) {
 				r.cluster = "west"
 			}
 		}, []string{"node node-1"}, "of cluster east"},
+		"services whose SDK detects no zone": {"", func(r *served) {
+			failingNode(r)
+			if r.service > "geo" {
+				r.zone = ""
+				r.cluster = ""
+			}
+		}, []string{"node node-1"}, "of cluster east"},
 		"a bad release at the same time": {"", func(r *served) {
 			failingNode(r)
 			if r.during() && r.service == "cart" && r.node != "node-1" {

@@ -32,6 +32,36 @@ func (p Place) zone() Place { return Place{Region: p.Region, Zone: p.Zone} }
 // Has reports whether a place is another one, or its zone.
 func (p Place) Has(o Place) bool { return p == o || p == o.zone() }
 
+// lacksNamesOf reports whether a place is the same node as another, without some of its other names.
+func (p Place) lacksNamesOf(o Place) bool {
+	filled := Place{cmp.Or(p.Region, o.Region), cmp.Or(p.Zone, o.Zone), cmp.Or(p.Cluster, o.Cluster), p.Node}
+	return p != o && filled == o
+}
+
+// Completed returns for each of some places the one with all names that are known of its node. Often a Collector adds the
+// node to all spans, but only some SDKs detect the zone or the cluster. A node that fits two others stays as it is.
+func Completed(all []Place) map[Place]Place {
+	completed := map[Place]Place{}
+	namesakes := map[string][]Place{}
+	for _, p := range all {
+		if _, known := completed[p]; !known && p.Node != "" {
+			namesakes[p.Node] = append(namesakes[p.Node], p)
+		}
+		completed[p] = p
+	}
+	for _, nodes := range namesakes {
+		for _, p := range nodes {
+			fullest := slices.DeleteFunc(slices.Clone(nodes), func(o Place) bool {
+				return !p.lacksNamesOf(o) || slices.ContainsFunc(nodes, o.lacksNamesOf)
+			})
+			if len(fullest) == 1 {
+				completed[p] = fullest[0]
+			}
+		}
+	}
+	return completed
+}
+
 // Trouble is what happens to the calls in a place.
 type Trouble int
 

@@ -102,6 +102,27 @@ func TestBlame(t *testing.T) {
 	}
 }
 
+func TestCompleted(t *testing.T) {
+	bare := Place{Node: "n"}
+	zoned := Place{Zone: "z", Node: "n"}
+	east := Place{Zone: "z", Cluster: "east", Node: "n"}
+	west := Place{Zone: "z", Cluster: "west", Node: "n"}
+	for name, c := range map[string]struct {
+		all  []Place
+		want Place // for the first
+	}{
+		"the most names":     {[]Place{bare, zoned, east, east}, east},
+		"two clusters":       {[]Place{bare, east, west}, bare},
+		"a namesake":         {[]Place{west, east}, west},
+		"another node":       {[]Place{{Node: "m"}, east}, Place{Node: "m"}},
+		"spans with no node": {[]Place{{}, {Zone: "z"}}, Place{}},
+	} {
+		if got := Completed(c.all)[c.all[0]]; got != c.want {
+			t.Errorf("%s: got %v, want %v", name, got, c.want)
+		}
+	}
+}
+
 func TestFaultsThatIgnorePlacesSeldomBlameOne(t *testing.T) {
 	rng := rand.New(rand.NewPCG(testseed.New(t), 0))
 	blamed := 0
