@@ -100,6 +100,9 @@ func TestFailuresFromTheFirstSpanAreBlamed(t *testing.T) {
 		"a database of twelve routes": {pages: "errors web pg dependency -5..", root: func(m, i int) *step {
 			return pick(m >= -5, named(fmt.Sprint("route ", string(rune('a'+i%12))), server("web", 5, query(3).failing(true, "read only")).passing()), nil)
 		}},
+		"five callees that fail alike": {pages: "errors web -5..", root: func(m, i int) *step {
+			return pick(m >= -5, behindWeb(server(fmt.Sprint("shard-", i%5), 5).failing(i < 15, "no key")), nil)
+		}},
 		"a new service beside an old one": {pages: "errors pay own -3..", root: func(m, i int) *step {
 			return pick(i < 40, server("web", 5), pick(m >= -3, server("pay", 5).failing(true, "no key"), nil))
 		}},

@@ -408,7 +408,8 @@ func (f *finder) readCalls(ctx context.Context, d *draft, from rollups.Minute) {
 			failures.vote(v, 1)
 		}
 	}
-	if v := failures.winner(len(d.calls)); v != nil {
+	// The title gives the origin all failures of the entry, so one of many origins is no cause.
+	if v := failures.winner(len(d.calls)); v != nil && v.share >= minVotes {
 		d.blameOn(v, fl)
 	}
 	if d.RootCause, err = f.rootCause(ctx, d.Message, d.Example, false, periodOf(from.Time(), to.Time())); err != nil {
