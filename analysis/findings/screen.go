@@ -394,13 +394,14 @@ func (f *finder) screenParts(ctx context.Context, fl *fleet, line *timeline) ([]
 	return s.Services(), ctx.Err()
 }
 
-// firstScreened returns the minute from which the parts of a fleet are screened. IsCut reports that the spans of some
+// firstScreened returns the minute from which the parts of a fleet are screened. isCut reports that the spans of some
 // earlier minutes were too many, so that a change may have begun before.
 func (f *finder) firstScreened(fl *fleet, line *timeline) (first rollups.Minute, isCut bool) {
 	wanted := line.minute(max(line.fresh-changes.MaxOnsetSteps, 0))
 	if followed := f.request.Followed; !followed.IsZero() && line.end.Equal(f.request.End) {
 		// Earlier rounds have seen the changes before, and have had most of these spans counted.
-		return max(wanted, rollups.Of(followed)-2*screeningMinutes), false
+		seen := min(rollups.Of(followed), rollups.Of(line.end)) // another frontend's clock may be ahead
+		return max(wanted, seen-2*screeningMinutes), false
 	}
 	first = min(fl.firstWithin(screenedSpans), line.minute(max(line.steps-screeningMinutes, 0)))
 	if first <= wanted {

@@ -123,3 +123,13 @@ func TestPartIsFollowedBeyondTheScannedSpans(t *testing.T) {
 		t.Errorf("the answer does not say what it lacks: %v", a.Lacks)
 	}
 }
+
+// The last round may have run on a frontend whose clock is ahead.
+func TestPartIsFoundAfterARoundInTheFuture(t *testing.T) {
+	w := newWorld(t).run(45, clearTraces, func(m, i int) *step { return clearFaults[0](m >= -9, i) })
+	r := Request{Start: now.Add(-10 * time.Minute), End: now, Causes: true, Followed: now.Add(2 * time.Hour)}
+	a, err := Find(t.Context(), w.querier, tenant.Single, r)
+	if err != nil || outline(a.Findings) != "slow search own -9.." {
+		t.Errorf("%v; got %+v", err, a)
+	}
+}
