@@ -21,7 +21,7 @@ type episode struct {
 	superseded, supersedes bool
 	test                   tally.Test // the test that shows the change most clearly
 	evidence               float64
-	// usual sums the steps in BaselineSteps, and during sums the steps [from, to). The baseline of a part
+	// usual sums the steps in baselineSteps, and during sums the steps [from, to). The baseline of a part
 	// is that of its whole operation.
 	usual, during tally.Calls
 	baselineSteps []int

@@ -75,7 +75,7 @@ type Request struct {
 	Checked bool
 }
 
-// Answer lists the most harmful findings first; see group.rank.
+// Answer lists the most harmful findings first; see ranked.rank.
 type Answer struct {
 	Findings     []*Finding
 	Completeness storage.Completeness

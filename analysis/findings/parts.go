@@ -229,8 +229,8 @@ func corroborated(hints []*episode, least changes.Threshold) (sure []*episode) {
 		all := changes.Threshold{Evidence: changes.HintCost}
 		for _, o := range alike[key{e.service, e.part, e.what()}] {
 			if o.from < e.to && e.from < o.to {
-				all.Evidence = all.Evidence + o.evidence - changes.HintCost
-				all.Bad = all.Bad + o.during.StoredBad(o.test)
+				all.Evidence += o.evidence - changes.HintCost
+				all.Bad += o.during.StoredBad(o.test)
 			}
 		}
 		if all.Evidence >= least.Evidence && all.Bad >= least.Bad {
