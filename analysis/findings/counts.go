@@ -114,39 +114,39 @@ func (fl *fleet) repeatEpisodes(sv *service, least float64) (found []*episode) {
 	return found
 }
 
-// withoutHastyRepeats drops the rises of calls for each request that have lasted one step; see suddenFactor.
+// withoutHastyRepeats drops the rises of calls for each request that have lasted one step, unless their service is slow.
+// Its callee would otherwise get an incident for that minute.
 func withoutHastyRepeats(all []*episode) []*episode {
 	return slices.DeleteFunc(slices.Clone(all), func(e *episode) bool {
 		slows := func(o *episode) bool {
 			return o.what() == Slow && !o.suspect && o.service == e.service && o.from >= e.from-1
 		}
-		return e.what() == Calls && e.to-e.from < changes.MinShiftSteps && (e.now < suddenFactor*e.before || !slices.ContainsFunc(all, slows))
+		return e.what() == Calls && e.to-e.from < changes.MinShiftSteps && !slices.ContainsFunc(all, slows)
 	})
 }
 
 // mixChanged reports whether something else explains more calls for each request: the requests have become
-// fewer, one kind of request has become more frequent, or a job runs.
+// fewer, or one kind of request has become more frequent.
 func (fl *fleet) mixChanged(sv *service, repeated *subject, shift changes.RateShift) bool {
-	rates := func(calls []float64) (before, now float64, idle int) {
+	rates := func(s *subject) (before, now float64) {
+		calls := fl.line.countsOf(s).Calls
 		for _, step := range shift.BaselineSteps {
-			if before += calls[step]; calls[step] == 0 {
-				idle++
-			}
+			before += calls[step]
 		}
-		return before * tally.Total(fl.covered[shift.From:shift.To]) / float64(len(shift.BaselineSteps)), tally.Total(calls[shift.From:shift.To]), idle
+		covered := tally.Total(fl.covered[shift.From:shift.To])
+		return before * covered / float64(len(shift.BaselineSteps)), tally.Total(calls[shift.From:shift.To])
 	}
-	before, now, _ := rates(fl.line.countsOf(repeated).Calls)
+	before, now := rates(repeated)
 	rise := now / before
 	if rise < math.Sqrt(repeatFactor) {
 		return true
 	}
 	return slices.ContainsFunc(slices.Concat(sv.operations, sv.probes, sv.waits), func(s *subject) bool {
-		before, now, idle := rates(fl.line.countsOf(s).Calls)
-		if s.entry || s.apart != "" {
-			return now-levelSigmas*math.Sqrt(now) > before*max(minMixShare*rise, 1)
+		if !s.entry && s.apart == "" {
+			return false
 		}
-		isJob := s.kind == kindInternal && float64(idle) > changes.MinRegularShare*float64(len(shift.BaselineSteps))
-		return s != repeated && isJob && now > jobRunFactor*before+1
+		before, now := rates(s)
+		return now-levelSigmas*math.Sqrt(now) > before*max(minMixShare*rise, 1)
 	})
 }
 

@@ -341,16 +341,13 @@ func statementFact(f *Finding) Fact {
 	return fact("statementShare", words.Percent(f.statementShare), adjective)
 }
 
-// maxEffects is the number of other kinds of change that a finding mentions.
-const maxEffects = 3
-
 // effects describes the clearest folded episode of each kind other than the finding's own.
 func (g *group) effects() (clauses []Clause) {
 	add := func(kind string, values ...string) { clauses = append(clauses, clause(kind, values...)) }
 	seen := []Kind{g.lead().what()}
 	for _, e := range g.symptoms {
 		from, to := g.stepsOf(e)
-		if from == to || slices.Contains(seen, e.what()) || len(clauses) == maxEffects || e.what() == Silent && e.node() == g.lead().node() {
+		if from == to || slices.Contains(seen, e.what()) || e.what() == Silent && e.node() == g.lead().node() {
 			continue
 		}
 		seen = append(seen, e.what())

@@ -65,7 +65,9 @@ func (e *traced) harmIn(during *tally.Calls) *Harm {
 	if e.what() == Slow && bad > 0 {
 		// The median of the slow calls keeps a few unrelated outliers from adding to the harm.
 		before, now := changes.SlowCalls(e.test, &e.usual, during)
-		if e.mayHideDelays(during, now-before) {
+		// The test misses no delays if hardly any call was that slow before, and the delay is beyond its bound.
+		isApart := e.usual.Share(e.test) < changes.MinSlowShare && now-before > float64(e.test.Bound())/1e9
+		if !isApart {
 			added = max(added, during.Calls*e.delayedShare(during, now-before))
 		}
 		bad = here * max(bad, added)
@@ -75,21 +77,6 @@ func (e *traced) harmIn(during *tally.Calls) *Harm {
 		h.background = 1
 	}
 	return h
-}
-
-// mayHideDelays reports whether the test of an episode can miss calls that have lost about some seconds. It does not if
-// they are clearly apart: hardly any call was that slow before, and no more than usual stay just below its bound.
-func (e *episode) mayHideDelays(during *tally.Calls, delay float64) bool {
-	added := func(t tally.Test) float64 { return during.Share(t) - e.usual.Share(t) }
-	isApart := e.usual.Share(e.test) < changes.MinSlowShare && delay > float64(e.test.Bound())/1e9
-	if !isApart || e.test == 0 {
-		return !isApart
-	}
-	// An operation that serves several routes has more such calls by chance, when their mix varies.
-	weight := traffic.CallScale(&e.usual.Sample, &during.Sample).Bad
-	justBelow := func(c *tally.Calls) float64 { return (c.Share(e.test-1) - c.Share(e.test)) * c.Calls / weight }
-	evidence := significance.Evidence(justBelow(during), during.Calls/weight, justBelow(&e.usual), e.usual.Calls/weight)
-	return evidence >= minHiddenEvidence && added(e.test-1) > (1+changes.MinSlowShare)*added(e.test)
 }
 
 // delayedShare estimates the share of some calls that an episode has delayed, of which the slow ones have lost the
@@ -102,7 +89,7 @@ func (e *episode) delayedShare(during *tally.Calls, delay float64) float64 {
 	var rarer, later float64
 	for t := range e.test + 1 {
 		isNearDelay := 2*float64(t.Bound())/1e9 > minDelayShare*delay
-		if fast := 1 - e.usual.Share(t); fast >= minFastShare && isNearDelay {
+		if fast := 1 - e.usual.Share(t); fast > 0 && isNearDelay {
 			rarer = max(rarer, 1-(1-during.Share(t))/fast)
 		}
 	}

@@ -7,8 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/analysis/findings/tally"
-	"github.com/clewtrace/clew/storage/rollups"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 )
 
@@ -271,25 +269,5 @@ func TestEarlierFaultHidesNoHarm(t *testing.T) {
 	}).find(true)
 	if f := found[0]; f.Dependency != "pg" || f.Harm.Lost != 120 {
 		t.Error(f.Summary)
-	}
-}
-
-// A tail sampler keeps all slow calls, and one in 100 of the others. 500 more calls just below the bound are then
-// five spans, which chance explains.
-func TestFewSampledSpansShowNoHiddenDelay(t *testing.T) {
-	const test = tally.Test(18)
-	calls := func(all, slow, justBelow, oneIn float64) (c tally.Calls) {
-		stored := (all - slow) / oneIn
-		c.AddPoint(&rollups.Point{Calls: all, Sampled: stored, Extrapolated: all - slow - stored})
-		c.Bad[test] = slow
-		c.Bad[test-1] = slow + justBelow
-		return c
-	}
-	for oneIn, want := range map[float64]bool{1: true, 100: false} {
-		e := episode{test: test, usual: calls(300_000, 0, 30_000, oneIn)}
-		during := calls(10_000, 1000, 1500, oneIn)
-		if got := e.mayHideDelays(&during, 2); got != want {
-			t.Errorf("with one in %v calls: %t", oneIn, got)
-		}
 	}
 }

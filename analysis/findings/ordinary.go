@@ -131,14 +131,15 @@ func (f *finder) withoutBursts(ctx context.Context, fl *fleet, episodes []*episo
 		if !e.isSurge() && e.what() != Calls {
 			return false
 		}
-		if checks++; withTraces && checks <= maxBurstChecks {
+		checks++
+		if withTraces && checks <= maxBurstChecks {
 			is, err := f.isBurst(ctx, fl, e)
 			if err == nil {
 				return is
 			}
-			f.Lacks.Add(NewLack(LackCheckFailed, "short surges were not checked").Because(Reason(ctx, err)))
+			f.Lacks.Add(NewLack(LackCheckFailed, "surges were not checked for bursts").Because(Reason(ctx, err)))
 		}
-		return e.to-e.from < minUncheckedSteps
+		return false
 	})
 }
 

@@ -587,15 +587,13 @@ func (fl *fleet) scan(ctx context.Context) (all []*episode, err error) {
 			all = append(all, fl.ofUnnamedFailures(s.episodes(&d, Errors, steps, least))...)
 			continue
 		}
-		var failures []*episode
 		if s.role == plain && s.hasErrors() {
-			failures = withFailedRuns(s, steps, s.episodes(&d, Errors, steps, least))
-			all = append(all, failures...)
+			all = append(all, withFailedRuns(s, steps, s.episodes(&d, Errors, steps, least))...)
 		}
 		if s.apart != derived.RoleWait && s.unopened == "" && (s.role == answered || s.dependency.Name == "" || s.dependency.Kind != rollups.Service) {
 			slow := withCreep(s.episodes(&d, Slow, steps, least), fl.creepOf(s, steps, least))
 			if s.dependency.Name == "" && !s.wrapper && s.apart == "" && fl.line.step == 1 && (len(slow) == 0 || !slow[len(slow)-1].ongoing) {
-				slow = append(slow, withoutFailing(suspectsOf(&d, s, steps, slow), failures)...)
+				slow = append(slow, suspectsOf(&d, s, steps, slow)...)
 			}
 			all = append(all, slices.DeleteFunc(slow, func(e *episode) bool { return s.role == answered && !e.setWait() })...)
 		}
@@ -610,14 +608,6 @@ func (fl *fleet) scan(ctx context.Context) (all []*episode, err error) {
 		}
 	}
 	return withoutHastyRepeats(all), nil
-}
-
-// withoutFailing drops the suspects in whose time many calls of their subject fail. That changes the durations anyway,
-// and has its own finding.
-func withoutFailing(suspects, failures []*episode) []*episode {
-	return slices.DeleteFunc(suspects, func(e *episode) bool {
-		return slices.ContainsFunc(failures, func(o *episode) bool { return o.overlaps(e) && o.during.Share(tally.Failed) >= changes.LargeErrorShare })
-	})
 }
 
 // countEpisodes returns the episodes in the numbers of calls that a service gets and makes.

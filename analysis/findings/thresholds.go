@@ -45,15 +45,10 @@ const (
 	surgeFactor  = 2.5
 	fallFactor   = 0.5
 	repeatFactor = 1.8
-	// More calls for each request count from their first step on, if they are suddenFactor times as many and their
-	// service is slow. Its callee would otherwise get an incident for that minute.
-	suddenFactor = 3
 	// A surge of fewer calls than this strains nothing.
 	minSurge = 150
-	// One kind of request explains more calls for each request if it has risen by minMixShare as much. A job does if it
-	// runs jobRunFactor times as often.
-	minMixShare  = 0.6
-	jobRunFactor = 4
+	// One kind of request explains more calls for each request if it has risen by minMixShare as much.
+	minMixShare = 0.6
 )
 
 const (
@@ -160,9 +155,8 @@ const (
 	// export or import is no change of the system.
 	maxBurstTraces = 4
 	minBurstCalls  = 25
-	// maxBurstChecks limits the searches. A rise that is not checked must have lasted minUncheckedSteps.
-	maxBurstChecks    = 12
-	minUncheckedSteps = 15
+	// maxBurstChecks limits the searches.
+	maxBurstChecks = 12
 )
 
 const (
@@ -261,10 +255,8 @@ const (
 	stalled tally.Test = 29 - tally.FirstBound
 )
 
-const (
-	// maxVersionChecks limits those queries in a widespread outage.
-	maxVersionChecks = 4
-)
+// maxVersionChecks limits those queries in a widespread outage.
+const maxVersionChecks = 4
 
 // Stage fold: groups and harm.
 
@@ -289,12 +281,8 @@ const (
 	// service whose entry points show none. Both are low, so that what users are known to feel ranks first.
 	backgroundWeight = 0.1
 	unseenWeight     = 0.25
-	// A call counts as delayed if it has lost minDelayShare of what the slow calls have. The calls below a bound tell
-	// how many those are if they used to be minFastShare of all.
+	// A call counts as delayed if it has lost minDelayShare of what the slow calls have.
 	minDelayShare = 0.2
-	minFastShare  = 0.25
-	// minHiddenEvidence shows that a large delay comes with smaller ones. Chance reaches it once in 400 times.
-	minHiddenEvidence = 6
 	// sampleError is the share by which an estimate from sampledTraces traces may be off.
 	sampleError = 0.3
 )

@@ -144,7 +144,7 @@ func (u *usualRate) shiftFrom(from int, factor, least float64) (shift RateShift,
 	noise = max(noise, u.burstiness(from, shift.To))
 	shift.Evidence = (significance.LogLikelihood(callsAtPeak, all, callsAtPeak/all) - significance.LogLikelihood(callsAtPeak, all, share)) / noise
 	shift.BaselineSteps = slices.Clone(u.steps)
-	return shift, shift.Evidence >= least && (shift.Now/rate-factor)*(factor-1) >= 0 && math.Abs(shift.Now-rate)*exposedAtPeak >= minCountChange
+	return shift, shift.Evidence >= least && (shift.Now/rate-factor)*(factor-1) >= 0
 }
 
 // holds reports whether two in three steps are nearer to factor times the usual rate than to that rate. Otherwise

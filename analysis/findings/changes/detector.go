@@ -157,19 +157,6 @@ func (d *Detector) detect(steps []tally.Calls, after, now int, least Threshold) 
 	if best != nil {
 		best.BaselineSteps = slices.Clone(d.baselineBefore(best.From))
 		d.follow(best, steps)
-		// The calls may only have dropped below the bound of the test, and still be slow.
-		for !best.Ongoing && best.Test != tally.Failed && best.Test > 0 && best.To < len(steps) {
-			next := tally.Sum(steps[best.To:min(best.To+MaxGapSteps, len(steps))])
-			if t := best.Test - 1; best.Usual.ExceededBy(t, &next.Sample, next.Bad[t]) < Hint.Evidence || !Matters(t, &best.Usual, &next) {
-				break
-			}
-			to := best.To
-			best.Test--
-			d.follow(best, steps)
-			if best.To == to {
-				break
-			}
-		}
 	}
 	return best
 }

@@ -92,10 +92,8 @@ const (
 	// The baseline is short, so that it follows the daily cycle.
 	CountBaselineSteps = 30
 	MinCountSteps      = 8
-	// A change of a count must last MinShiftSteps, and amount to minCountChange calls. A late batch of spans distorts
-	// one step, and one user can make fewer calls.
-	minCountChange = 30
-	MinShiftSteps  = 2
+	// A change of a count must last MinShiftSteps, because a late batch of spans distorts one step.
+	MinShiftSteps = 2
 	// With plentyOfCalls stored calls, a baseline of two steps is enough to tell silence.
 	plentyOfCalls = 200
 	// A job keeps to a habit in MinRegularShare of its runs or steps. Its period may vary by one of periodParts.

@@ -154,26 +154,10 @@ func Boundary(before, after []Clue) (end, start int64) {
 	return end, start
 }
 
-// CoreOf drops the clues of a phase that are about other trouble, such as the failures that happen anyway: those of
-// another culprit, and one that stands alone at either end.
+// CoreOf drops the clues of a phase that have another culprit, such as the failures that happen anyway.
 func CoreOf(phase []Clue) []Clue {
 	value := commonest(Culprit, phase)
-	core := slices.DeleteFunc(slices.Clone(phase), func(c Clue) bool { return c.Values[Culprit] != value })
-	var gaps []int64
-	for i := 1; i < len(core); i++ {
-		gaps = append(gaps, core[i].Start-core[i-1].Start)
-	}
-	if len(gaps) < minGaps {
-		return core
-	}
-	wide := max(wideGap*slices.Sorted(slices.Values(gaps))[len(gaps)/2], int64(minPause))
-	if gaps[len(gaps)-1] > wide {
-		core = core[:len(core)-1]
-	}
-	if gaps[0] > wide {
-		core = core[1:]
-	}
-	return core
+	return slices.DeleteFunc(slices.Clone(phase), func(c Clue) bool { return c.Values[Culprit] != value })
 }
 
 // sparesVersions reports whether some clues are about the calls of one version to a dependency, while others are about

@@ -9,9 +9,6 @@ const (
 	maxOtherShare = 0.25
 	// minCutEvidence is reached by 2 calls of a new fault after 40 of the old, or by 6 after 6.
 	minCutEvidence = 8
-	// A gap of wideGap times the median has a chance of under 2 % among independent calls. The median needs minGaps.
-	wideGap = 6
-	minGaps = 4
 	// NearCalls is how many calls on each side are compared too, because the first fault may return after the second.
 	NearCalls = 12
 	// Calls that were healthy for minPause have recovered. Without that, both sides of a cut must last minPhase: a fault
