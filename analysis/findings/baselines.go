@@ -49,7 +49,7 @@ func (fl *fleet) troubledSteps(counts func(unrest) bool) []bool {
 	return troubled
 }
 
-// calmRange returns the latest steps [from, to) without trouble that have minCalmSteps of a baseline, or else those
+// calmRange returns the latest steps [from, to) without trouble that have minComparedSteps of a baseline, or else those
 // that have the most. If all are troubled, it returns all.
 func calmRange(baseline []int, troubled []bool) (from, to int) {
 	to = baseline[len(baseline)-1] + 1
@@ -61,7 +61,7 @@ func calmRange(baseline []int, troubled []bool) (from, to int) {
 			start = step + 1
 			steps = 0
 		case isUsual:
-			steps = min(steps+1, minCalmSteps)
+			steps = min(steps+1, minComparedSteps)
 			if steps >= most {
 				most = steps
 				from = start
@@ -91,7 +91,7 @@ func (g *ranked) reportedBaseline() *Interval {
 	if len(g.lead().baselineSteps) == 0 {
 		return nil
 	}
-	steps := max(g.measuredTo()-g.since(), minCalmSteps)
+	steps := max(g.measuredTo()-g.since(), minComparedSteps)
 	start, end := g.calmTime(time.Duration(steps*int(g.line.step)) * time.Minute)
 	return &Interval{start.UnixMilli(), end.UnixMilli()}
 }
@@ -105,7 +105,7 @@ func (fl *fleet) endedBefore(e *episode) []bool {
 // baselineWithout returns the baseline of an episode without some steps, if enough is left.
 func (e *episode) baselineWithout(troubled []bool) []int {
 	calm := slices.DeleteFunc(slices.Clone(e.baselineSteps), func(step int) bool { return troubled[step] })
-	if len(calm) < minCalmSteps {
+	if len(calm) < minComparedSteps {
 		return e.baselineSteps
 	}
 	return calm
@@ -173,9 +173,9 @@ func (fl *fleet) withoutCutStreams(episodes []*episode) []*episode {
 		}
 		streams := fl.failedStreamsOf(e)
 		added := e.addedShare() * e.during.Bad[tally.Failed]
-		isCut := func(p rollups.Point) bool { return fl.endingAround(fl.meanEnd(&p), streams) >= minCutShare*added }
+		isCut := func(p rollups.Point) bool { return fl.endingAround(fl.meanEnd(&p), streams) >= nearlyAll*added }
 		during := tally.Sum(fl.line.tallies(nil, streams))
-		return during.Quantile(0.5) >= minOpenSeconds && slices.ContainsFunc(streams, isCut)
+		return during.Quantile(0.5) >= longSeconds && slices.ContainsFunc(streams, isCut)
 	})
 }
 

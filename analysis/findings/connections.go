@@ -165,7 +165,7 @@ func (fl *fleet) innerPoolWait(e *episode) (waited float64) {
 		}
 	}
 	// A wait far beyond what these calls have lost is that of others.
-	if added := fl.addedTime(e.subject, e); waited <= minPoolShare*added || waited > (1+minRelevantShare)*added {
+	if added := fl.addedTime(e.subject, e); waited <= majority*added || waited > (1+minRelevantShare)*added {
 		return 0
 	}
 	return waited
@@ -176,7 +176,7 @@ func (fl *fleet) explainsWait(o, pool *linked) bool {
 	added := fl.addedTime(o.subject, pool.episode)
 	waited := fl.addedTime(pool.subject, pool.episode)
 	if o.connects() {
-		return o.what() == Errors || o.isStriking() && (added >= minExplained*waited || o.ownHarm().delay() >= minDrainingDelay)
+		return o.what() == Errors || o.isStriking() && (added >= minExplained*waited || o.ownHarm().delay() >= annoying)
 	}
 	return o.what() == Slow && pool.what() == Slow && o.service == pool.service && added > waited
 }
@@ -214,12 +214,12 @@ func (fl *fleet) answersBetweenTimeouts(queries *subject, pool *linked) bool {
 	otherSteps := float64(last.step+1-first.step) - float64(last.start-first.start)/1e9/fl.line.seconds()
 	expected := otherSteps * fl.sumOf(queries.points, pool.inBaseline).Calls / float64(len(pool.baselineSteps))
 	during := fl.sumOf(queries.points, func(step int) bool { return step >= first.step && step <= last.step })
-	return during.Calls-during.Bad[tally.Failed] > expected+math.Hypot(levelDrift*expected, levelSigmas*math.Sqrt(expected))
+	return during.Calls-during.Bad[tally.Failed] > expected+math.Hypot(levelDrift*expected, tally.ChanceSigmas*math.Sqrt(expected))
 }
 
 // holdsConnections reports whether some queries fail, or are slow enough to explain the wait for their pool.
 func (fl *fleet) holdsConnections(queries *subject, pool *episode) bool {
-	if !pool.ongoing && pool.to-pool.from >= minSplitSteps { // what begins in its last step is the next fault
+	if !pool.ongoing && pool.to-pool.from >= changes.LastingSteps { // what begins in its last step is the next fault
 		pool = fl.stretchOf(pool, pool.from, pool.to-1, pool.cuts)
 	}
 	steps := fl.line.tallies(nil, queries.points)
@@ -233,7 +233,7 @@ func (fl *fleet) holdsConnections(queries *subject, pool *episode) bool {
 	switch {
 	case during.Share(tally.Failed)-usual.Share(tally.Failed) >= changes.LargeErrorShare:
 		return true
-	case during.Seconds <= driftFactor*expected:
+	case during.Seconds <= strikingFactor*expected:
 		return false
 	case added >= fl.addedTime(pool.subject, pool), usual.ExceededBy(stalled, &during.Sample, during.Bad[stalled]) >= changes.Hint.Evidence:
 		return true
@@ -245,7 +245,7 @@ func (fl *fleet) holdsConnections(queries *subject, pool *episode) bool {
 // expected to use their connections for some seconds in all, and have added others.
 func (fl *fleet) canDrain(e *episode, during *tally.Calls, expected, added float64) bool {
 	drained := added / (float64(e.to-e.from) * fl.line.seconds())
-	return expected+added >= drainingFactor*expected && (drained >= minDrained || added >= minDrainingDelay*during.Calls)
+	return expected+added >= drainingFactor*expected && (drained >= minDrained || added >= annoying*during.Calls)
 }
 
 // drainsPool reports whether a group is about slow calls whose service loses even more time in the wait for its pool.

@@ -84,7 +84,7 @@ func (fl *fleet) trafficEpisodes(s *subject, c changes.Counts, silences []*episo
 				continue
 			}
 			e := shiftEpisode(c, s, Traffic, shift, exposure, fl.line.seconds())
-			if !slices.ContainsFunc(silences, e.overlaps) && (factor > 1 && e.during.Calls >= minSurge || factor < 1 && !c.IsBatch(exposure, e.from)) {
+			if !slices.ContainsFunc(silences, e.overlaps) && (factor > 1 && e.during.Calls >= changes.PlentyOfCalls || factor < 1 && !c.IsBatch(exposure, e.from)) {
 				found = append(found, e)
 			}
 		}
@@ -146,7 +146,7 @@ func (fl *fleet) mixChanged(sv *service, repeated *subject, shift changes.RateSh
 			return false
 		}
 		before, now := rates(s)
-		return now-levelSigmas*math.Sqrt(now) > before*max(minMixShare*rise, 1)
+		return now-tally.ChanceSigmas*math.Sqrt(now) > before*max(minMixShare*rise, 1)
 	})
 }
 
@@ -228,7 +228,7 @@ func (fl *fleet) failsProbes(sv *service, e *episode) bool {
 	return slices.ContainsFunc(sv.probes, func(s *subject) bool {
 		usual := fl.sumOf(s.points, e.inBaseline)
 		during := fl.sumOf(s.points, e.includes)
-		return s.role == plain && during.StoredErrors >= changes.MinBadCalls && during.Share(tally.Failed) >= failingProbeShare && usual.Share(tally.Failed) < outageShare
+		return s.role == plain && during.StoredErrors >= changes.MinBadCalls && during.Share(tally.Failed) >= nearlyAll && usual.Share(tally.Failed) < outageShare
 	})
 }
 

@@ -327,7 +327,8 @@ func (f *finder) othersGoOn(ctx context.Context, fl *fleet, from, to int) bool {
 			continue
 		}
 		rate := tally.Mean(calls[max(last-changes.CountBaselineSteps, tally.FirstPositive(calls)) : last+1])
-		if last >= from+fl.line.stepsIn(endingMinutes) || rate*(arrived-float64(last+1)) < minMissedByOthers {
+		missed := rate * (arrived - float64(last+1)) // each missed call is one unit of evidence for an end
+		if last >= from+fl.line.stepsIn(endingMinutes) || missed < tally.ClearEvidence {
 			return true
 		}
 	}

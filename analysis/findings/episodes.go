@@ -297,7 +297,7 @@ func (fl *fleet) beganApart(a, b *traced) bool {
 	if a.service == b.service && a.wording != "" && b.wording != "" && a.wording != b.wording {
 		least = minHeadStartOfOtherError
 	}
-	return later.isAbrupt && headStart >= least && headStart*later.badPerStep >= minSpared
+	return later.isAbrupt && headStart >= least && headStart*later.badPerStep >= phases.TellingCalls
 }
 
 // sharesTracesWith reports whether most sampled calls of one episode are above or below those of the other.
@@ -337,7 +337,7 @@ func (fl *fleet) onsetOf(e *episode) onset {
 	o := onset{
 		at:         float64(e.from) + 1 - added(first)/level,
 		badPerStep: max(first.StoredBad(e.test), second.StoredBad(e.test)) * e.addedShare(),
-		isAbrupt:   e.isStriking() && added(&before) < maxForeboding*level,
+		isAbrupt:   e.isStriking() && added(&before) < minRelevantShare*level,
 	}
 	if o.isAbrupt && e.inBaseline(e.from-1) {
 		o.at -= min(added(&steps[e.from-1])/level, 1)
@@ -347,11 +347,11 @@ func (fl *fleet) onsetOf(e *episode) onset {
 
 // escalates reports whether an episode began after another subject's was noticed, and does far more harm.
 func (e *linked) escalates(mild *linked) bool {
-	if e.isCount() || mild.isCount() || e.as == Creep || e.from <= mild.noticed || e.from-mild.from < changes.MinMildSteps {
+	if e.isCount() || mild.isCount() || e.as == Creep || e.from <= mild.noticed || e.from-mild.from < changes.LastingSteps {
 		return false
 	}
 	perStep := func(e *linked) float64 { return e.ownHarm().score() / float64(e.to-e.from) }
-	return perStep(e) > changes.SharplySlower*perStep(mild)
+	return perStep(e) > changes.SharpFactor*perStep(mild)
 }
 
 // episodesOf returns the episodes for some changes of a subject.

@@ -164,7 +164,7 @@ func headline(f *Finding, n naming) Clause {
 		return clause("waits", n.caller, who, words.RoughDuration(f.Wait.Now-f.Wait.Before))
 	case f.Origin == Wait:
 		return clause("waits", n.caller, who)
-	case f.Before == 0 || f.Now < minQuotedFactor*f.Before:
+	case f.Before == 0 || f.Now < (1+minRelevantShare)*f.Before:
 		return append(clause("slowerAtTimes", who, n.caller), where...)
 	}
 	var percentile string

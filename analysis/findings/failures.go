@@ -206,7 +206,7 @@ func (j *judge) isUsual(t trouble) bool {
 			return float64(tally.Count(alike, t.showsIn)) / float64(max(len(alike), 1))
 		}
 		before := share(j.isBefore)
-		usual = before >= minUsualTrouble && share(j.isDuring) < min(changes.ErrorFactor*before, before+changes.LargeErrorShare)
+		usual = before >= tally.RareShare && share(j.isDuring) < min(changes.ErrorFactor*before, before+changes.LargeErrorShare)
 		j.usualTroubles[t] = usual
 	}
 	return usual
@@ -324,7 +324,7 @@ func (j *judge) isOverdue(s *span) bool {
 	return j.tookLong(s) || callee != nil && callee.duration > s.duration && j.tookLong(callee)
 }
 
-// tookLong reports whether a span took longer than overduePercentile of its kind did before, and clearly longer than most.
+// tookLong reports whether a span took longer than nearly all of its kind did before, and clearly longer than most.
 func (j *judge) tookLong(s *span) bool {
 	key := target{s.identity, s.address, s.place.callee}
 	limit, known := j.usualLimits[key]
@@ -336,7 +336,7 @@ func (j *judge) tookLong(s *span) bool {
 		}
 		slices.Sort(times)
 		if len(times) > 0 {
-			limit = max(times[len(times)*overduePercentile/100], changes.MinFactor*times[len(times)/2]) + noticeable*1e9
+			limit = max(times[int(nearlyAll*float64(len(times)))], changes.MinFactor*times[len(times)/2]) + noticeable*1e9
 		}
 		j.usualLimits[key] = limit
 	}
@@ -409,7 +409,7 @@ func (j *judge) withMissingCallee(v verdict) verdict {
 	}
 	gone := slices.MinFunc(answered, func(a, b *span) int { return cmp.Compare(left[a.place.callee], left[b.place.callee]) })
 	isOnlyPeer := len(left) == 1 && (sameAddress || v.at.isRPC || len(answered) == len(alike))
-	if !isOnlyPeer && left[gone.place.callee] >= maxTrafficLeft {
+	if !isOnlyPeer && left[gone.place.callee] >= 1-levelDrift {
 		return v
 	}
 	if !j.hasCalled(v.at, gone.place.callee) && !j.findsNoInstance(v.at, gone.place.callee) {
@@ -480,7 +480,7 @@ func (j *judge) findsNoInstance(s *span, callee traffic.Service) bool {
 	line := j.fleet.line
 	before := time.Unix(0, first).Sub(line.time(j.from)).Seconds() / line.seconds()
 	expected := before * calls[j.baselineSteps[len(j.baselineSteps)-1]] / sv.requests.Weight
-	return calls[j.from]/sv.requests.Weight <= expected+levelSigmas*math.Sqrt(expected+1)
+	return calls[j.from]/sv.requests.Weight <= expected+tally.ChanceSigmas*math.Sqrt(expected+1)
 }
 
 // hasLostOtherCallers reports whether a callee also lacks requests or probes that have nothing to do with some earlier
@@ -512,7 +512,7 @@ func (j *judge) hasLostOtherCallers(callee traffic.Service, earlier []*span) boo
 		}
 	}
 	expected := before / float64(len(j.baselineSteps)) * tally.Total(fl.settled(0)[j.from:j.to])
-	return during < min(maxTrafficLeft*expected, expected-levelSigmas*math.Sqrt(expected))
+	return during < min((1-levelDrift)*expected, expected-tally.ChanceSigmas*math.Sqrt(expected))
 }
 
 // thrownSubject returns the calls among which are the exceptions of e's verdict, or nil. Rollups count those as
@@ -561,9 +561,6 @@ func (fl *fleet) callsAnsweredBy(callee traffic.Service, e *episode) (points []r
 	return points
 }
 
-// maxExceptionTypes keeps the query of a finding readable.
-const maxExceptionTypes = 5
-
 // exceptionsLike returns the TraceQL condition for the exceptions that spans like one have thrown in some calls. It
 // names their types, because the service may record others that it handles.
 func exceptionsLike(at *span, calls []*span) string {
@@ -577,7 +574,7 @@ func exceptionsLike(at *span, calls []*span) string {
 	}
 	var terms []string
 	for _, class := range slices.Sorted(maps.Keys(classes)) {
-		if class == "" || len(class) > maxTextBytes || len(terms) == maxExceptionTypes {
+		if class == "" || len(class) > maxTextBytes || len(terms) == words.MaxNamed {
 			return `event:name = "exception"`
 		}
 		terms = append(terms, "event."+semconv.ExceptionType+" = "+strconv.Quote(class))

@@ -33,7 +33,7 @@ type Harm struct {
 func (h *Harm) delay() float64 { return h.Waited / max(h.Delayed, 1) }
 
 // weight returns how many requests of users one of the harmed requests is worth.
-func (h *Harm) weight() float64 { return 1 - (1-backgroundWeight)*h.background }
+func (h *Harm) weight() float64 { return 1 - (1-unfeltWeight)*h.background }
 
 // score converts harm to a number of lost requests.
 func (h *Harm) score() float64 { return (h.Lost + min(h.Waited/patience, h.Delayed)) * h.weight() }
@@ -88,7 +88,7 @@ func (e *traced) harmIn(during *tally.Calls) *Harm {
 func (e *episode) delayedShare(during *tally.Calls, delay float64) float64 {
 	var rarer, later float64
 	for t := range e.test + 1 {
-		isNearDelay := 2*float64(t.Bound())/1e9 > minDelayShare*delay
+		isNearDelay := 2*float64(t.Bound())/1e9 > minRelevantShare*delay
 		if fast := 1 - e.usual.Share(t); fast > 0 && isNearDelay {
 			rarer = max(rarer, 1-(1-during.Share(t))/fast)
 		}
@@ -96,7 +96,7 @@ func (e *episode) delayedShare(during *tally.Calls, delay float64) float64 {
 	const quantiles = 50
 	for i := range quantiles {
 		q := float64(i) / quantiles
-		if during.Quantile(q)-e.usual.Quantile(q) >= minDelayShare*delay {
+		if during.Quantile(q)-e.usual.Quantile(q) >= minRelevantShare*delay {
 			later++
 		}
 	}
@@ -144,7 +144,7 @@ func (g *group) harmOf(e *linked) *Harm {
 	case g.traced:
 		return g.lossesAtEntries(h, e, calls)
 	case !g.isAtEntryPoint(e):
-		return h.times(unseenWeight)
+		return h.times(unfeltWeight)
 	}
 	return h
 }

@@ -22,9 +22,8 @@ import (
 const (
 	// judgedMinutes limits the time that one judgement covers.
 	judgedMinutes = 120
-	// A group explains a condition if it has explainedShare of the harm in their last explainedMinutes. A group that begins
+	// A group explains a condition if it has minExplained of the harm in their last explainedMinutes. A group that begins
 	// after the condition has fired must last as many steps, or a blip would page.
-	explainedShare   = 1.0 / 3
 	explainedMinutes = 3
 	// A job with seldomMinutes between its runs has too few of them for package conditions.
 	seldomMinutes = 20
@@ -408,7 +407,7 @@ func explaining(groups []*ranked, c *conditions.Condition) (found []*ranked) {
 		outweighs := func(o *ranked) bool {
 			return shares[o] > shares[g] && o.since() < g.measuredTo()-1 && g.since() < o.measuredTo()-1
 		}
-		if shares[g] >= explainedShare || slices.Contains(showing, g) && !slices.ContainsFunc(showing, outweighs) {
+		if shares[g] >= minExplained || slices.Contains(showing, g) && !slices.ContainsFunc(showing, outweighs) {
 			found = append(found, g)
 		}
 	}
@@ -429,7 +428,7 @@ func (g *group) shareOf(c *conditions.Condition, shows bool) float64 {
 	from := max(to-explainedMinutes, c.Since)
 	latest := c.During(from, to)
 	if g.isSecondFaultIn(c) { // it must page if it would have done so alone
-		latest.Added = min(latest.Added, conditions.LastingShare/explainedShare*latest.Requests)
+		latest.Added = min(latest.Added, conditions.LastingShare/minExplained*latest.Requests)
 	}
 	perMinute := latest.Added / float64(max(to-from, 1))
 	return reaching * lost / g.minutes() / max(perMinute, 1.0/explainedMinutes)

@@ -209,7 +209,7 @@ func innerCause(e *linked, all []*linked) *linked {
 	if len(inner) != 1 || inner[0].root() == e {
 		return nil
 	}
-	if excess := perStep(inner[0]); excess > minInnerShare*entries && excess < maxInnerShare*entries {
+	if excess := perStep(inner[0]); excess > tally.Bulk*entries && excess < maxInnerShare*entries {
 		return inner[0]
 	}
 	return nil
@@ -299,7 +299,7 @@ func (c countRules) consumerSuffers(o *linked) bool { return c.inConsumer(o) && 
 // workOnMessagesIsSlow allows for a consumer whose span ends before the work on its message begins.
 func (c countRules) workOnMessagesIsSlow(o *linked) bool {
 	isSlow := c.inService(o) && o.what() == Slow && o.ownHarm().delay() >= annoying
-	return isSlow && c.graph.backgroundShare(requestsOf(o.sampled)) > mostlyBackground
+	return isSlow && c.graph.backgroundShare(requestsOf(o.sampled)) > majority
 }
 
 func (c countRules) failuresAreRetried(o *linked) bool {
@@ -379,11 +379,11 @@ func (c countRules) callersWait(o *linked) bool {
 // messages shows that it cannot.
 func (g *graph) fellEnough(caller, callee *linked) bool {
 	for _, n := range g.services[callee.service].callers {
-		if sent := g.line.countsOf(g.producers[n]...).Calls; callee.what() == Silent && callee.role == whole && tally.Total(sent[callee.from:callee.to]) >= minBacklog {
+		if sent := g.line.countsOf(g.producers[n]...).Calls; callee.what() == Silent && callee.role == whole && tally.Total(sent[callee.from:callee.to]) >= changes.MinBadCalls {
 			return false
 		}
 	}
-	return caller.what() == Silent || callee.what() != Silent || callee.role != whole || caller.now < caller.before/silencingFall
+	return caller.what() == Silent || callee.what() != Silent || callee.role != whole || caller.now < (1-nearlyAll)*caller.before
 }
 
 // isUnanswered reports whether an episode is about calls to a service that has no spans for them.
@@ -457,7 +457,7 @@ func (f *finder) markOwnVersions(ctx context.Context, fl *fleet, episodes []*lin
 	for _, e := range episodes {
 		// The timeouts of one version make the dependency look slow.
 		isOrigin := e.cause == nil || e.cause.subject == e.subject && e.accountsFor(e.cause)
-		if checked[e] || e.what() != Errors || !isOrigin || e.blamed().Kind == rollups.Service || checks == maxVersionChecks {
+		if checked[e] || e.what() != Errors || !isOrigin || e.blamed().Kind == rollups.Service || checks == maxChecks {
 			continue
 		}
 		alongside := slices.DeleteFunc(slices.Clone(episodes), func(o *linked) bool { return !o.isInPlaceOf(e) || !o.overlaps(e.episode) })

@@ -98,7 +98,7 @@ func lossOf(c *conditions.Condition, from, to rollups.Minute) Clause {
 
 // isBackground reports whether the calls of an episode belong to messages or runs of jobs, for which no user waits.
 func (fl *fleet) isBackground(e *linked) bool {
-	return e.isFailingJob() || fl.backgroundShare(requestsOf(e.sampled)) > mostlyBackground
+	return e.isFailingJob() || fl.backgroundShare(requestsOf(e.sampled)) > majority
 }
 
 // isJob reports whether the calls of an episode are the runs of a job.

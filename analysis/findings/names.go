@@ -144,7 +144,7 @@ func (fl *fleet) callerOf(episodes []*linked) (caller, spans string) {
 		return lead.service.String(), fmt.Sprintf("spans of %s (%s)", lead.service, operationsWords(episodes))
 	case fl.line.services != nil: // the other callers have not been read
 		return lead.service.String(), ""
-	case own < (1-maxUnnamedShare)*max(all, requests):
+	case own < (1-maxOmittedShare)*max(all, requests):
 		return lead.service.String(), ""
 	}
 	return "", ""
@@ -177,7 +177,7 @@ func (fl *fleet) areAll(episodes []*linked, all float64) bool {
 			calls += fl.sumOf(s.points, episodes[0].inBaseline).Calls
 		}
 	}
-	return math.Abs(calls-all) <= maxUnnamedShare*all
+	return math.Abs(calls-all) <= maxOmittedShare*all
 }
 
 func operationsWords(episodes []*linked) string {

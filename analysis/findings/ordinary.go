@@ -92,22 +92,27 @@ func (fl *fleet) had(e *episode, slack int) (happened, known bool) {
 			if e.period > 1 { // one run decides
 				return tally.Total(c.Calls[max(e.from-slack, 0):e.to+slack]) == 0, true
 			}
-			happened, known = calls/float64(to-from)/fl.line.seconds() <= (1-usualSilence)*e.before, true
+			// A batch varies in size from day to day, but a quiet hour is no silent one.
+			happened = calls/float64(to-from)/fl.line.seconds() <= (1-nearlyAll)*e.before
+			known = true
 		case Traffic:
 			// The level counts, and not the step that led to it.
 			level := calls / float64(to-from) / fl.line.seconds() / e.now
-			happened, known = e.now > e.before && level >= usualShare || e.now < e.before && level <= 1/usualShare && level > 0, true
+			roseToo := e.isSurge() && level >= tally.Bulk
+			fellToo := e.isFall() && level <= 1/tally.Bulk && level > 0
+			happened = roseToo || fellToo
+			known = true
 		case Calls:
 			if requests := fl.services[e.service].received(); requests != nil && tally.Total(requests[from:to]) > 0 {
-				happened = calls/tally.Total(requests[from:to])-e.before >= usualShare*(e.now-e.before)
+				happened = calls/tally.Total(requests[from:to])-e.before >= tally.Bulk*(e.now-e.before)
 				known = true
 			}
 		default:
 			then := tally.Sum(steps[from:to])
 			known = known || calls > 0
-			happened = then.Share(e.test)-e.usual.Share(e.test) >= usualShare*(e.during.Share(e.test)-e.usual.Share(e.test)) &&
+			happened = then.Share(e.test)-e.usual.Share(e.test) >= tally.Bulk*(e.during.Share(e.test)-e.usual.Share(e.test)) &&
 				e.usual.ExceededBy(e.test, &then.Sample, then.Bad[e.test]) >= changes.Hint.Evidence &&
-				(e.what() == Errors || then.Seconds/then.Calls >= usualShare*e.during.Seconds/e.during.Calls)
+				(e.what() == Errors || then.Seconds/then.Calls >= tally.Bulk*e.during.Seconds/e.during.Calls)
 		}
 	}
 	return happened, known
@@ -132,7 +137,7 @@ func (f *finder) withoutBursts(ctx context.Context, fl *fleet, episodes []*episo
 			return false
 		}
 		checks++
-		if withTraces && checks <= maxBurstChecks {
+		if withTraces && checks <= maxReads {
 			is, err := f.isBurst(ctx, fl, e)
 			if err == nil {
 				return is
@@ -176,7 +181,7 @@ func (fl *fleet) guessOrdinary(episodes []*episode) {
 				points = append(points, callee.coldStarts...)
 			}
 		}
-		e.ordinary = points != nil && fl.badAmong(points, e) >= minOrdinaryShare*e.addedShare()*e.during.Bad[e.test]
+		e.ordinary = points != nil && fl.badAmong(points, e) >= tally.Bulk*e.addedShare()*e.during.Bad[e.test]
 	}
 }
 
@@ -230,8 +235,8 @@ func (fl *fleet) startsCold(sv *service, e *episode) bool {
 	requests := tally.Total(sv.requests.Calls[e.from:e.to])
 	areMore := during.Calls/requests > changes.MinFactor*usual.Calls/max(fl.requestsTo(nodeOf(sv.whole.service), e), 1)
 	areFew := during.Calls-2*math.Sqrt(during.Calls) < maxColdShare*requests
-	areSlower := usual.StoredCalls >= changes.MinBadCalls && during.Seconds/during.Calls >= maxColdFactor*usual.Seconds/usual.Calls
-	areShort := during.Excess(&e.usual, tally.Time) < maxColdSeconds*during.Calls
+	areSlower := usual.StoredCalls >= changes.MinBadCalls && during.Seconds/during.Calls >= strikingFactor*usual.Seconds/usual.Calls
+	areShort := during.Excess(&e.usual, tally.Time) < longSeconds*during.Calls
 	return areMore && areFew && areShort && !areSlower
 }
 

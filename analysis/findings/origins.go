@@ -60,7 +60,7 @@ func (j *judge) decide(calls []*span) *traced {
 	e := j.traced
 	fl := j.fleet
 	felt := those(calls, func(s *span) bool { return !fl.isOrdinary(s, e.episode) && (e.what() == Slow || !j.onlyReports(s)) })
-	e.ordinary = len(felt) < len(calls) && float64(len(calls)-len(felt)) >= minOrdinaryShare*e.addedShare()*float64(len(calls))
+	e.ordinary = len(felt) < len(calls) && float64(len(calls)-len(felt)) >= tally.Bulk*e.addedShare()*float64(len(calls))
 	if e.ordinary {
 		return e
 	}
@@ -86,7 +86,7 @@ func (j *judge) decide(calls []*span) *traced {
 	// A library's span around that of its HTTP client is the same call.
 	e.sampled = those(calls, func(s *span) bool { return s.kind != kindClient || !slices.Contains(calls, s.parent) })
 	e.nested = e.role == plain && len(e.sampled) < len(calls)
-	if e.isFailingJob() && fl.backgroundShare(requestsOf(calls)) < mostlyBackground { // it is a part of a regular request
+	if e.isFailingJob() && fl.backgroundShare(requestsOf(calls)) < majority { // it is a part of a regular request
 		e.period = 0
 		e.suspect = e.evidence < changes.ThresholdFor(fl.size).Evidence
 	}
@@ -163,7 +163,7 @@ func (b *ballot) winner(calls int) *verdict {
 		return nil
 	}
 	best := slices.MaxFunc(b.options, func(x, y *option) int { return cmp.Compare(x.votes, y.votes) })
-	if best.votes < minVotes*float64(calls) && !b.isSplit(calls) {
+	if best.votes < minExplained*float64(calls) && !b.isSplit(calls) {
 		return nil
 	}
 	voters := 0
@@ -184,7 +184,7 @@ func (b *ballot) isSplit(calls int) bool {
 			votes += o.votes
 		}
 	}
-	return votes >= minLostShare*float64(calls)
+	return votes >= tally.Bulk*float64(calls)
 }
 
 // verdictOn returns where the trouble of some affected calls arises, or nil. The calls to a dependency get a verdict
@@ -242,7 +242,7 @@ func (j *judge) delayIn(calls []*span) *verdict {
 		for _, o := range own.options {
 			all += max(o.votes, 0)
 		}
-		all = max(all, minLostShare*(float64(call.duration)-usual))
+		all = max(all, tally.Bulk*(float64(call.duration)-usual))
 		for _, o := range own.options {
 			if o.votes > 0 {
 				v := j.withCulprit(o.verdict)
@@ -254,7 +254,7 @@ func (j *judge) delayIn(calls []*span) *verdict {
 	for _, o := range b.options {
 		votes += o.votes
 	}
-	j.sameSpeed = votes < minVotes*float64(len(calls))
+	j.sameSpeed = votes < minExplained*float64(len(calls))
 	v := b.winner(len(calls))
 	if v != nil {
 		*v = j.withMissingCallee(*v)

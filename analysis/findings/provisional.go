@@ -269,7 +269,7 @@ func afterPause(c *conditions.Condition, from rollups.Minute) rollups.Minute {
 		return from
 	}
 	perMinute := c.During(from, c.Last+1).Added / float64(c.Last+1-from)
-	for from < c.Last && c.During(from, from+1).Added < explainedShare*perMinute {
+	for from < c.Last && c.During(from, from+1).Added < minExplained*perMinute {
 		from++
 	}
 	return from
@@ -409,7 +409,7 @@ func (f *finder) readCalls(ctx context.Context, d *draft, from rollups.Minute) {
 		}
 	}
 	// The title gives the origin all failures of the entry, so one of many origins is no cause.
-	if v := failures.winner(len(d.calls)); v != nil && v.share >= minVotes {
+	if v := failures.winner(len(d.calls)); v != nil && v.share >= minExplained {
 		d.blameOn(v, fl)
 	}
 	if d.RootCause, err = f.rootCause(ctx, d.Message, d.Example, false, periodOf(from.Time(), to.Time())); err != nil {

@@ -90,7 +90,7 @@ func (f *finder) addedStatements(ctx context.Context, g *ranked, during period) 
 		return nil, err
 	}
 	before := new(statementSample)
-	if usual >= minUsualShare {
+	if usual >= tally.RareShare {
 		before, err = f.sampleStatements(ctx, g, selection, g.beforehand(), usual*stored)
 		if err != nil {
 			return nil, err
@@ -109,7 +109,7 @@ func (f *finder) areAlike(ctx context.Context, g *ranked, during period, added m
 	lead := g.lead()
 	now, err := f.sampleStatements(ctx, g, "true", during, lead.during.StoredCalls)
 	others := 1 - now.shares[first]
-	if err != nil || others < minOtherShare || now.shares[first] == 0 {
+	if err != nil || others < tally.RareShare || now.shares[first] == 0 {
 		return false, err
 	}
 	before := new(statementSample)
@@ -129,7 +129,7 @@ func (f *finder) areAlike(ctx context.Context, g *ranked, during period, added m
 			alike += now.shares[text]
 		}
 	}
-	return alike >= alikeShare*others, nil
+	return alike >= tally.Bulk*others, nil
 }
 
 // sampleStatements samples the calls of a group's lead that match a selection. stored is about how many match in the
@@ -240,7 +240,7 @@ func (f *finder) findLoggedException(ctx context.Context, found *Finding, query 
 	if kind, ofKind := commonestText(logged.Traces, semconv.ExceptionType, callOf); len(ofKind) > 2*len(with) {
 		message, with = kind, ofKind
 	}
-	if float64(len(with)) >= minVotes*float64(len(calls)) {
+	if float64(len(with)) >= minExplained*float64(len(calls)) {
 		found.Message, found.Example = shortened(message), with[0].example()
 	}
 	return nil

@@ -21,9 +21,6 @@ const (
 	// countedSpans limits the spans that are read for the Counts of a finding, and countedPage the traces that are
 	// listed at a time.
 	countedSpans, countedPage = 300_000, 5000
-	// minStored is the share of the bad calls in the rollups whose spans must be found. It is not 1, because a query has
-	// the bound of a histogram only to three digits.
-	minStored = 0.98
 	// keptEntries is how many of the newest spans of a count are kept, and how many of the slowest.
 	keptEntries = 2000
 )
@@ -174,7 +171,9 @@ func (c *counter) collect(ctx context.Context, e *linked, reaches func(*span) bo
 			}
 		})
 	})
-	if err == nil && (read.Truncated != "" || float64(seen) < minStored*expected) {
+	// A query has the bound of a histogram only to three digits, so it may miss a few.
+	lacksSpans := float64(seen) < (1-maxOmittedShare)*expected
+	if err == nil && (read.Truncated != "" || lacksSpans) {
 		return errUncountable
 	}
 	return err

@@ -52,7 +52,7 @@ func (s *sampler) readAndSplit(ctx context.Context, episodes []*episode) ([]*epi
 		return episodes, err
 	}
 	s.stalls = s.stallsAmong(episodes)
-	s.reads += maxFurtherReads
+	s.reads += maxReads
 	return s.splitAll(ctx, episodes)
 }
 
@@ -194,7 +194,7 @@ func (fl *fleet) unreadTurns(e *episode) (stretches []*episode) {
 	steps := fl.line.tallies(nil, e.points)
 	isTurn := func(step int) bool {
 		missing := steps[step].StoredCalls * (e.during.Share(e.test) - steps[step].Share(e.test))
-		pauses := missing >= minSpared && steps[step].Share(e.test) < pauseShare*e.during.Share(e.test)
+		pauses := missing >= phases.TellingCalls && steps[step].Share(e.test) < e.during.Share(e.test)/thinFactor
 		return pauses || slices.ContainsFunc(fl.unrest, func(u unrest) bool {
 			return (u.from == step || u.to == step) && u.service == nodeOf(e.service)
 		})
@@ -202,17 +202,17 @@ func (fl *fleet) unreadTurns(e *episode) (stretches []*episode) {
 	addNearest := func(step, direction int) {
 		for ; step > e.from+1 && step < e.to-1; step += direction {
 			if isTurn(step) {
-				stretches = append(stretches, fl.stretchOf(e, max(step-turnSteps, e.from), min(step+turnSteps, e.to), phases.Cuts{}))
+				stretches = append(stretches, fl.stretchOf(e, max(step-minComparedSteps, e.from), min(step+minComparedSteps, e.to), phases.Cuts{}))
 				return
 			}
 		}
 	}
 	first, last := fl.readableSteps(e)
 	if first > e.from {
-		addNearest(min(first+turnSteps, e.to-2), -1)
+		addNearest(min(first+minComparedSteps, e.to-2), -1)
 	}
 	if last+1 < e.to {
-		addNearest(max(last-turnSteps, e.from+2), 1)
+		addNearest(max(last-minComparedSteps, e.from+2), 1)
 	}
 	return stretches
 }
@@ -292,7 +292,7 @@ func suspectsOf(d *changes.Detector, s *subject, steps []tally.Calls, ended []*e
 	return slices.DeleteFunc(episodesOf(s, d.Part(steps, after, suspicion)...), func(e *episode) bool {
 		before, now := changes.SlowCalls(e.test, &e.usual, &e.during)
 		e.suspect = true
-		return !e.ongoing || now-before < suspectDelay
+		return !e.ongoing || now-before < annoying
 	})
 }
 
@@ -350,7 +350,7 @@ func (f *finder) confirm(ctx context.Context, sm *sample, episodes []*traced) er
 			continue
 		}
 		i := slices.IndexFunc(known, func(k sampled) bool { return k.of.verdict.place == v.place && k.of.overlaps(e.episode) })
-		if i < 0 && len(known) == maxConfirmed {
+		if i < 0 && len(known) == maxChecks {
 			f.Unchecked = f.Unchecked || e.suspect
 			continue
 		}

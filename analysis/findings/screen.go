@@ -71,7 +71,7 @@ func (fl *fleet) screen(marked map[string]bool) {
 	for _, s := range fl.subjects {
 		steps = fl.line.tallies(steps, s.points)
 		sure := worsening(steps)
-		if sure >= screeningEvidence || len(withFailedRuns(s, steps, nil)) > 0 {
+		if sure >= tally.ClearEvidence || len(withFailedRuns(s, steps, nil)) > 0 {
 			marked[s.service.Name] = true
 		}
 		if sure >= changes.ThresholdFor(fl.size).Evidence && s.dependency.Name != "" && !isLocal(s.dependency) {
@@ -142,7 +142,7 @@ func (f *finder) screenStatuses(ctx context.Context, fl *fleet, marked map[strin
 			now := coded[step]
 			calls := max(sv.requests.Calls[step], now)
 			w := sv.requests.Weight
-			marked[s.Service] = marked[s.Service] || significance.Evidence(now/w, calls/w, with/w, before/w) >= screeningEvidence
+			marked[s.Service] = marked[s.Service] || significance.Evidence(now/w, calls/w, with/w, before/w) >= tally.ClearEvidence
 			before, with = before+calls, with+now
 		}
 	}
@@ -291,7 +291,7 @@ func (f *finder) keepChangedServices(ctx context.Context, line *timeline) (bool,
 	for i := range services {
 		s := &subject{points: services[i].Points}
 		steps = line.tallies(steps, s.points)
-		if worsening(steps) >= screeningEvidence || hasJumped(line.countsOf(s), exposure) {
+		if worsening(steps) >= tally.ClearEvidence || hasJumped(line.countsOf(s), exposure) {
 			names = append(names, services[i].Service)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/clewtrace/clew/analysis/findings/changes"
 	"github.com/clewtrace/clew/internal/listsort"
 )
 
@@ -25,7 +26,7 @@ func (s Severity) compare(o Severity) int {
 
 // isDip reports whether an episode is a fall of traffic that may be chance.
 func (g *group) isDip(e *linked) bool {
-	isSmall := e.what() == Traffic && e.isFall() && e.harm.Lost < minFallen*g.fleet.countsOf(e.subject).Weight
+	isSmall := e.what() == Traffic && e.isFall() && e.harm.Lost < changes.PlentyOfCalls*g.fleet.countsOf(e.subject).Weight
 	return isSmall && e.to-e.from < g.line.stepsIn(maxDipMinutes)
 }
 

@@ -48,7 +48,7 @@ var placeKeys = []string{semconv.CloudRegion, semconv.CloudZone, semconv.K8sClus
 // withSites joins the groups that one node or zone explains.
 func (f *finder) withSites(ctx context.Context, fl *fleet, groups []*group) []*group {
 	waiting := those(groups, (*group).maySuggestSite)
-	for range maxVersionChecks {
+	for range maxChecks {
 		suspects := beganTogether(waiting)
 		for len(suspects) > 0 && !f.suggestSite(suspects, groups) {
 			waiting = those(waiting, func(g *group) bool { return !slices.Contains(suspects, g) })
@@ -190,7 +190,7 @@ func (f *finder) readSites(ctx context.Context, fl *fleet, suspects, all []*grou
 		first = min(first, g.since())
 	}
 	c.calmTo = max(first-1, 1)
-	c.calmFrom = max(c.calmTo-levelSteps, 0)
+	c.calmFrom = max(c.calmTo-changes.MinCountSteps, 0)
 	services := fl.servicesAround(candidates)
 	var series []rollups.Series
 	for _, steps := range []changes.Gap{{From: c.calmFrom, To: c.calmTo}, {From: c.from, To: c.to}} {
@@ -216,7 +216,7 @@ func (f *finder) readSites(ctx context.Context, fl *fleet, suspects, all []*grou
 // goes bad step by step, or much later, because a service with few calls needs time to show it.
 func (c *siteCounts) mayInclude(g *group) bool {
 	isOfCalls := g.maySuggestSite() || g.silence() != nil && g.ending == goesOn
-	isLateEnough := g.since() >= c.since-levelSteps && g.measuredTo() > c.since
+	isLateEnough := g.since() >= c.since-changes.MinCountSteps && g.measuredTo() > c.since
 	inTime := isLateEnough && g.since() < c.to
 	return isOfCalls && inTime && g.site == nil
 }
@@ -286,7 +286,7 @@ func (c *siteCounts) service(operation *subject) *siteService {
 func (c *siteCounts) slowTest(operation *subject) tally.Test {
 	usual := tally.Sum(c.fleet.line.tallies(nil, operation.points)[max(c.calmTo-changes.MaxBaselineSteps, 0):c.calmTo])
 	test := tally.Test(0)
-	for test < tally.Failed-1 && (usual.Calls == 0 || usual.Share(test) > minUsualTrouble) {
+	for test < tally.Failed-1 && (usual.Calls == 0 || usual.Share(test) > tally.RareShare) {
 		test++
 	}
 	return test

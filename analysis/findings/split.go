@@ -69,7 +69,7 @@ func withoutValues(message string) string {
 
 // maySplit reports whether an episode can have two faults that traces tell apart.
 func (fl *fleet) maySplit(e *episode) bool {
-	return fl.line.step == 1 && e.to-e.from >= minSplitSteps && !e.suspect && e.as != Creep && !e.isFailingJob()
+	return fl.line.step == 1 && e.to-e.from >= changes.LastingSteps && !e.suspect && e.as != Creep && !e.isFailingJob()
 }
 
 // splitAll replaces each episode that has several faults in a row by one episode for each.
@@ -113,7 +113,7 @@ func (s *sampler) cluesOf(ctx context.Context, e *episode) (clues []phases.Clue,
 	}
 	for _, stretch := range slices.Concat(s.fleet.unsampled(e, calls), s.fleet.unreadTurns(e)) {
 		more := s.affected(stretch)
-		isCovered := len(more) >= phases.NearCalls && len(s.fleet.unsampled(stretch, more)) == 0
+		isCovered := len(more) >= phases.TellingCalls && len(s.fleet.unsampled(stretch, more)) == 0
 		if !isCovered && s.reads > 0 {
 			s.reads--
 			more, err = s.readBadCalls(ctx, stretch)
@@ -122,7 +122,7 @@ func (s *sampler) cluesOf(ctx context.Context, e *episode) (clues []phases.Clue,
 			return nil, err
 		}
 		slices.SortStableFunc(more, byStart)
-		calls = append(calls, evenly(more, 2*phases.NearCalls)...)
+		calls = append(calls, evenly(more, 2*phases.TellingCalls)...)
 	}
 	slices.SortStableFunc(calls, byStart)
 	j := newJudge(s.sample, e)
@@ -157,7 +157,7 @@ func (s *sampler) piecesOf(e *episode, all [][]phases.Clue) (pieces []*episode) 
 		if !piece.exceeds(changes.ThresholdFor(s.fleet.size)) {
 			continue
 		}
-		if own := those(s.own[e], piece.isBad); len(own) >= phases.NearCalls {
+		if own := those(s.own[e], piece.isBad); len(own) >= phases.TellingCalls {
 			s.own[piece] = own
 		}
 		pieces = append(pieces, piece)
@@ -209,11 +209,11 @@ func (s *sampler) findHandovers(ctx context.Context, e *episode, clues []phases.
 	}
 	isOwn := func(one phases.Clue) bool { return one.Service == e.service }
 	for _, phase := range c.Phases(clues) {
-		if float64(tally.Count(phase, isOwn)) < phases.TypicalShare*float64(len(phase)) {
+		if float64(tally.Count(phase, isOwn)) < tally.Bulk*float64(len(phase)) {
 			continue
 		}
 		stints := c.Stints(phases.CoreOf(phase))
-		for i := len(stints) - 1; i > 0 && s.causeChecks < maxCauseChecks; i-- {
+		for i := len(stints) - 1; i > 0 && s.causeChecks < maxChecks; i-- {
 			before := stints[i-1]
 			after := stints[i]
 			h := phases.Handover{Culprit: after[0].Values[phases.Culprit], From: before[len(before)-1].Start, To: after[0].Start}

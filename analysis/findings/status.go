@@ -258,7 +258,7 @@ func (f *finder) markStrays(ctx context.Context, fl *fleet, episodes []*episode)
 		}
 		e.stray = fl.areStrays(e, func() float64 {
 			checks++
-			if checks > maxPathChecks {
+			if checks > maxChecks {
 				return 1
 			}
 			share, err := f.knownShare(ctx, fl, e)
@@ -286,7 +286,7 @@ func (fl *fleet) areStrays(e *episode, knownShare func() float64) bool {
 	}
 	share := knownShare()
 	known := share * ofOperation.refused
-	return (onTop || share < minKnownPaths) && !ofOperation.isExplainedBy(known) && !ofService.isExplainedBy(known)
+	return (onTop || share < minRelevantShare) && !ofOperation.isExplainedBy(known) && !ofService.isExplainedBy(known)
 }
 
 // balance compares the calls that an episode has refused with the other calls that are missing meanwhile.
@@ -303,8 +303,8 @@ type balance struct {
 
 // balanceOf returns the balance of some calls that include those of an episode.
 func (fl *fleet) balanceOf(e *episode, c changes.Counts) balance {
-	var levels []float64
-	for _, step := range e.baselineSteps[max(len(e.baselineSteps)-levelSteps, 0):] {
+	var levels []float64 // an earlier surge hardly moves their median
+	for _, step := range e.baselineSteps[max(len(e.baselineSteps)-changes.MinCountSteps, 0):] {
 		levels = append(levels, c.Calls[step])
 	}
 	slices.Sort(levels)
@@ -320,7 +320,7 @@ func (fl *fleet) balanceOf(e *episode, c changes.Counts) balance {
 	b.later = level * max(stepsBy(fl.now)-steps, 0)
 	variance := expected * (1 + steps/float64(len(levels)))
 	b.sigma = math.Sqrt(dispersionOf(c, levels) * variance)
-	b.chance = levelSigmas * math.Sqrt(c.Weight*variance)
+	b.chance = tally.ChanceSigmas * math.Sqrt(c.Weight*variance)
 	b.tolerance = max(b.chance, levelDrift*expected)
 	return b
 }
@@ -334,33 +334,33 @@ func dispersionOf(c changes.Counts, levels []float64) float64 {
 		deviation += math.Abs(level-median) / float64(max(len(levels)-1, 1))
 	}
 	measured := math.Pi / 2 * deviation * deviation / max(median, 1)
-	if len(levels) == levelSteps && measured < changes.SteadyDispersion*c.Weight {
+	if len(levels) == changes.MinCountSteps && measured < changes.SteadyDispersion*c.Weight {
 		return changes.SteadyDispersion * c.Weight
 	}
 	return max(measured, c.Weight)
 }
 
-func (b balance) lacksCalls() bool { return b.missing > lackSigmas*b.sigma }
+func (b balance) lacksCalls() bool { return b.missing > tally.ChanceSigmas*b.sigma }
 
 // isReplacedBy reports whether some refused calls stand in the place of successful ones, and hardly add to the total.
 func (b balance) isReplacedBy(refused float64) bool {
-	return b.lacksCalls() && b.missing >= replacedShare*refused
+	return b.lacksCalls() && b.missing >= majority*refused
 }
 
 // isExplainedBy reports whether calls are missing, and enough were refused on known paths to be those or their retries.
 func (b balance) isExplainedBy(known float64) bool {
-	return known >= replacedShare*b.missing && (b.isReplacedBy(known) || b.missing > levelSigmas*b.sigma)
+	return known >= majority*b.missing && b.lacksCalls()
 }
 
 // takesAway reports whether successful calls are missing. Far more may be refused, if their senders try again.
 func (b balance) takesAway() bool {
-	return b.missing > b.tolerance || b.missing > b.chance && b.missing >= replacedShare*b.refused
+	return b.missing > b.tolerance || b.missing > b.chance && b.missing >= majority*b.refused
 }
 
 // comesOnTop reports whether there are clearly more calls, and as many successful ones as ever.
 func (b balance) comesOnTop() bool {
 	missing := b.missing + b.later
-	return b.refused-missing > b.tolerance && math.Abs(missing) <= min(b.tolerance, replacedShare*b.refused)
+	return b.refused-missing > b.tolerance && math.Abs(missing) <= min(b.tolerance, majority*b.refused)
 }
 
 // knownShare returns the share of the refused calls of an episode whose paths are like those that the service answered

@@ -5,9 +5,30 @@ import (
 	"github.com/clewtrace/clew/analysis/findings/tally"
 )
 
-// This file has the thresholds of the stages in stages.go, and the limits on their work. Packages changes, parts and
-// phases have their own. The thresholds were tuned on recorded and generated faults, so compare those scores before and
-// after a change. docs/analyses.md quotes many.
+// This file has the thresholds of the stages in stages.go, and the limits on their work. The subpackages have their own,
+// and package tally has those that they share. The thresholds were tuned on recorded and generated faults, so compare
+// those scores before and after a change. docs/analyses.md quotes many.
+
+// Thresholds that several stages share.
+
+const (
+	// majority is the share that a part must exceed to stand for the whole.
+	majority = 0.5
+	// nearlyAll is a share that leaves room for a few exceptions.
+	nearlyAll = 0.9
+	// minExplained is the share of some trouble that a cause must account for. It is below half, because retries, queues,
+	// incomplete traces and usual outliers add to the trouble.
+	minExplained = 1.0 / 3
+	// A delay, a cost or a count matters beside a larger one if it is at least minRelevantShare of that.
+	minRelevantShare = 0.15
+	// No ordinary request takes longSeconds, not even with a cold start.
+	longSeconds = 10
+	// minComparedSteps is how many steps with calls are enough to compare with. The pause between two faults has too few
+	// calls, and may have the backlog of the first.
+	minComparedSteps = 5
+	// maxChecks limits each kind of further search in one timeline, such as those for paths, versions or nodes.
+	maxChecks = 4
+)
 
 // Stage read: which services are examined.
 
@@ -18,20 +39,16 @@ const (
 	minScreenedSteps = 10 * minSteps
 	// screeningMinutes is the length of a step in screening. A longer one would dilute a short fault.
 	screeningMinutes = 10
-	// The evidence for more bad calls, and the standard deviations of a count, from which a service stands out. They are
-	// below those of an episode, because a false alarm here only costs a read.
-	screeningEvidence = 7
-	screeningSigmas   = 3.5
+	// A service stands out by clear evidence for more bad calls, or if a count is off by screeningSigmas standard
+	// deviations. Both are below what an episode needs, because a false alarm here only costs a read.
+	screeningSigmas = 3.5
 )
 
 const (
-	// A suspect has begun in the last suspectSteps, and its slow calls have lost suspectDelay seconds. An older one has
-	// been checked already, and a shorter delay would hardly page.
+	// A suspect has begun in the last suspectSteps. An older one has been checked already.
 	suspectSteps = 10
-	suspectDelay = 0.1
-	// maxSuspects and maxConfirmed limit the suspects and the places for which traces are read.
-	maxSuspects  = 3
-	maxConfirmed = 4
+	// maxSuspects limits the suspects for which traces are read.
+	maxSuspects = 3
 )
 
 // suspicion is the threshold for a suspect. It is low, because traces must confirm it.
@@ -45,8 +62,6 @@ const (
 	surgeFactor  = 2.5
 	fallFactor   = 0.5
 	repeatFactor = 1.8
-	// A surge of fewer calls than this strains nothing.
-	minSurge = 150
 	// One kind of request explains more calls for each request if it has risen by minMixShare as much.
 	minMixShare = 0.6
 )
@@ -66,13 +81,9 @@ const (
 	// The runs of a job need periodDiscount less evidence for being regular than a change does, because chance gets
 	// one try in a timeline and not one in each step.
 	periodDiscount = 6
-	// A probe keeps failing from this share of failures on. In a rollout, the old pods still pass it.
-	failingProbeShare = 0.8
 )
 
 const (
-	// A queue still gets messages if minBacklog are sent to it.
-	minBacklog = 5
 	// A backlog is the aftermath of a fault if it will be gone catchUpSteps after it. Otherwise somebody has to act.
 	catchUpSteps = 30
 	// A consumer that takes stalledSeconds for a message may begin none in a whole minute.
@@ -81,13 +92,9 @@ const (
 
 // Stage detect: streams.
 
-const (
-	// Streams were cut if minCutShare of the added failures may have ended within cutSeconds, and half of them had been
-	// open for minOpenSeconds.
-	minCutShare    = 0.9
-	cutSeconds     = 60
-	minOpenSeconds = 10
-)
+// Streams were cut if nearlyAll of the added failures may have ended within cutSeconds, and half of them had been
+// open for longSeconds.
+const cutSeconds = 60
 
 // Stage detect: parts, status codes and strays.
 
@@ -110,44 +117,23 @@ var (
 const minStatusShare = 0.05
 
 const (
-	// Calls are expected at the median rate of the last levelSteps normal steps, which an earlier surge hardly moves.
-	levelSteps = 10
-	// A count may be off by levelSigmas standard deviations by chance, and by levelDrift because users come and go.
-	levelSigmas = 3
-	levelDrift  = 0.2
-	// lackSigmas are enough if the number of refused calls agrees with that of the missing ones.
-	lackSigmas = 2.5
-	// Refused calls have replaced successful ones if replacedShare as many are missing. Their senders may try again.
-	replacedShare = 0.5
+	// Beyond chance, a count may be off by the share levelDrift, because users come and go.
+	levelDrift = 0.2
 	// exportDelay is how many seconds the SDKs hold a span back by default.
 	exportDelay = 5
 	// A sample of sampledPaths traces has every route with minStatusShare of the calls.
 	sampledPaths = 200
-	// A route is broken if minKnownPaths of the refused calls ask for what used to exist. A scanner hits a few by luck.
-	minKnownPaths = 0.25
-	// maxPathChecks limits the searches for one timeline.
-	maxPathChecks = 4
 )
 
 // Stage sift: what is no fault.
-
-// minCalmSteps is how many steps with calls a calm time should have. The pause between two faults has too few calls
-// to compare with, and may have the backlog of the first.
-const minCalmSteps = 5
 
 const (
 	// slackMinutes is how much earlier or later the same thing may have happened on another day. Scheduled work waits
 	// for its turn.
 	slackMinutes = 10
-	// A change is usual if another day had usualShare of it. For silence it is nearly all. A batch varies in size from
-	// day to day, but a quiet hour is no silent one.
-	usualShare   = 0.7
-	usualSilence = 0.95
 	// The long view has the hours of longDays days. A fleet with more than largeFleet subjects gets one day.
 	longDays   = 7
 	largeFleet = 2000
-	// minLongHours is how many hours must have data for the long view to add anything.
-	minLongHours = 4
 )
 
 const (
@@ -155,71 +141,32 @@ const (
 	// export or import is no change of the system.
 	maxBurstTraces = 4
 	minBurstCalls  = 25
-	// maxBurstChecks limits the searches.
-	maxBurstChecks = 12
 )
 
-const (
-	// An episode is ordinary if such spans are minOrdinaryShare of the bad calls that it has added. The rest allows for
-	// the error of a sample.
-	minOrdinaryShare = 0.7
-	// mostlyBackground is the share of messages and runs of jobs that tells background work from a part of requests.
-	mostlyBackground = 0.5
-	// Cold starts are a fault once they are maxColdShare of a service's requests, take maxColdFactor times as long as
-	// before, or add maxColdSeconds to a call. A rollout or scaling stays below these.
-	maxColdSeconds = 10
-	maxColdShare   = 0.25
-	maxColdFactor  = 2.5
-)
+// Cold starts are a fault once they are maxColdShare of a service's requests, take strikingFactor times as long as
+// before, or add longSeconds to a call. A rollout or scaling stays below these.
+const maxColdShare = 0.25
 
 // Stage trace: the sample, faults in a row, and verdicts.
 
 const (
-	// maxReads is the number of episodes for which traces are read, and maxFurtherReads that of the reads which tell
-	// faults in a row apart.
-	maxReads        = 8
-	maxFurtherReads = 6
-	// turnSteps is how many steps are read on each side of a time at which the fault may have changed.
-	turnSteps = 4
-	// A step with less than pauseShare of the share of bad calls in its episode is a pause, and so such a time.
-	pauseShare = 0.5
+	// maxReads is the number of episodes for which traces are read. As many further reads may tell faults in a row
+	// apart, and as many searches may look for bursts.
+	maxReads = 8
 	// An episode is judged by up to maxJudgedCalls of its bad calls. It may borrow them if that gives it minJudgedCalls,
 	// and needs no read of its own with twice as many.
 	minJudgedCalls = 4
 	maxJudgedCalls = 60
-	// A step with thinFactor times fewer sampled calls than the mean may hide a milder fault.
+	// A step with thinFactor times fewer sampled calls than the mean may hide a milder fault. A step with
+	// thinFactor times fewer bad calls is a pause.
 	thinFactor = 3
 )
 
 const (
-	// minSplitSteps is the length of the shortest episode that can hold two faults.
-	minSplitSteps = 3
-	// maxCauseChecks limits the pauses around which causes are compared, because that reads all attributes.
-	maxCauseChecks = 3
-)
-
-const (
-	// minVotes is the share of the votes that makes a place the origin. It is below half, because incomplete traces and
-	// usual outliers vote for other places.
-	minVotes = 0.35
-	// A place has slowed down if minSlowed of its spans took twice as long as 90 % did before. It matters to a
-	// wait if it lost at least the share minRelevantShare of what that wait did.
-	minSlowed        = 0.3
-	minRelevantShare = 0.15
-	// The spans of a slow call share its whole vote if they explain minLostShare of its delay. Otherwise they may
-	// only be more numerous.
-	minLostShare = 0.7
-)
-
-const (
-	// Trouble that fewer than minUsualTrouble of some spans had before is too rare to be a part of their work.
-	minUsualTrouble = 0.05
-	// A service that keeps less than maxTrafficLeft of its requests has lost more than traffic varies.
-	maxTrafficLeft = 0.7
+	// A place has slowed down if minSlowed of its spans took twice as long as 90 % did before.
+	minSlowed = 0.3
 	// The durations of the two spans of a call differ by up to callSlack, for the way and for ending the spans.
 	callSlack = 0.1
-	// A call is overdue only beyond overduePercentile of the earlier ones, so that a usual tail is no timeout.
-	overduePercentile = 90
 )
 
 // Stage link: causes, pools and versions.
@@ -227,48 +174,30 @@ const (
 const (
 	// maxEpisodes limits the work during a widespread outage, because episodes are compared pairwise.
 	maxEpisodes = 500
-	// minExplained is the share of a caller's excess time or errors that a callee must account for to
-	// make the caller's episode a symptom. It is below half, because retries and queues in the caller add to what it
-	// gets.
-	minExplained = 0.4
-	// An inner operation explains the entries of its service if its excess is between these shares of theirs.
-	minInnerShare = 0.7
+	// An inner operation explains the entries of its service if its excess is the bulk of theirs, and less than
+	// maxInnerShare of it.
 	maxInnerShare = 1.5
-	// A caller explains the silence of a service if it has silencingFall times fewer calls.
-	silencingFall = 10
 )
 
 // Queries become a little slower beside an exhausted pool, because the waiting ones are sent in bursts, and whatever holds
-// the connections also loads the database. They are the reason for the wait only beyond these limits.
+// the connections also loads the database. They are the reason for the wait only beyond strikingFactor and these limits.
 const (
-	// A pool has room for queries that take driftFactor times as long.
-	driftFactor = 2
 	// Queries that take drainingFactor times as long drain a pool, if they keep minDrained more connections busy on
-	// average, or if each loses minDrainingDelay seconds.
-	drainingFactor   = 5
-	minDrained       = 1
-	minDrainingDelay = 0.1
-	// A pool is blamed for slow calls only if it has more than minPoolShare of their added time, so that the title
-	// agrees with the breakdown.
-	minPoolShare = 0.5
+	// average, or if each gets an annoying delay.
+	drainingFactor = 5
+	minDrained     = 1
 	// stalled is the test for half a second. A lock holds connections that long, and may hit too few queries for their mean.
 	stalled tally.Test = 29 - tally.FirstBound
 )
-
-// maxVersionChecks limits those queries in a widespread outage.
-const maxVersionChecks = 4
 
 // Stage fold: groups and harm.
 
 const (
 	// Two operations of a service have a fault each if one stayed healthy for minHeadStart steps of the other's trouble,
-	// in which it would have had minSpared bad calls. That is a whole step, less the error of its estimate.
+	// in which it would have had a telling number of bad calls. That is a whole step, less the error of its estimate.
 	minHeadStart = 0.75
-	minSpared    = 10
 	// Less is enough if their errors differ. It is not zero, because one fault can break each operation in its own way.
 	minHeadStartOfOtherError = 0.4
-	// A change is abrupt if the steps before it had less than maxForeboding of its added cost.
-	maxForeboding = 0.1
 )
 
 // A fault reaches an operation if minWitnesses of its sampled calls do. One or two may be its usual failures.
@@ -277,12 +206,9 @@ const minWitnesses = 3
 const (
 	// A request that waits patience seconds longer counts as lost. Users give up after about that long.
 	patience = 5.0
-	// backgroundWeight is the weight of messages and of the runs of jobs. unseenWeight is that of a change in a
-	// service whose entry points show none. Both are low, so that what users are known to feel ranks first.
-	backgroundWeight = 0.1
-	unseenWeight     = 0.25
-	// A call counts as delayed if it has lost minDelayShare of what the slow calls have.
-	minDelayShare = 0.2
+	// unfeltWeight is the weight of messages and of the runs of jobs, and of a change in a service whose entry points
+	// show none. It is low, so that what users are known to feel ranks first.
+	unfeltWeight = 0.1
 	// sampleError is the share by which an estimate from sampledTraces traces may be off.
 	sampleError = 0.3
 )
@@ -298,20 +224,14 @@ const (
 	annoying = 0.1
 	// outageShare is the share of failed calls from which a user is likelier to fail than not.
 	outageShare = 0.5
-	// Thin traffic comes from a few senders, whose pauses are not independent. So a fall is a dip until minFallen
-	// stored calls are missing, or it has lasted maxDipMinutes.
-	minFallen     = 200
+	// Thin traffic comes from a few senders, whose pauses are not independent. So a fall is a dip until plenty of calls
+	// are missing, or it has lasted maxDipMinutes.
 	maxDipMinutes = 5
 )
 
-const (
-	// endingMinutes is how long before the last service the first may stop. The end of a temporary environment is an
-	// ongoing finding for as long.
-	endingMinutes = 10
-	// Another environment has ended too if it has missed minMissedByOthers calls. Chance keeps so many away once in a
-	// thousand times.
-	minMissedByOthers = 7
-)
+// endingMinutes is how long before the last service the first may stop. The end of a temporary environment is an
+// ongoing finding for as long.
+const endingMinutes = 10
 
 // Stage describe: what a finding may claim.
 
@@ -320,19 +240,7 @@ const (
 	shownBefore = 15
 	// minCallsForTail is the minimum number of stored calls for a meaningful 95th percentile. Two are then above it.
 	minCallsForTail = 40
-	// A title quotes a slowdown from minQuotedFactor on, and a sentence says "nearly all" from the share nearlyAll on.
-	minQuotedFactor = 1.15
-	nearlyAll       = 0.9
 )
 
-// maxUnnamedShare is the share of its calls that a figure about a service or a dependency may leave out.
-const maxUnnamedShare = 0.02
-
-// minUsualShare is the share of the selected calls from which it matters what the usual ones run.
-const minUsualShare = 0.05
-
-// All statements are affected alike if those of alikeShare of the other calls are, and these are minOtherShare of all.
-const (
-	alikeShare    = 0.8
-	minOtherShare = 0.05
-)
+// maxOmittedShare is the share of its calls that a figure or a count may leave out.
+const maxOmittedShare = 0.02

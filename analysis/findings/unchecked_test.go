@@ -39,14 +39,14 @@ func TestUncheckedBeyondMaxReads(t *testing.T) {
 	}
 }
 
-func TestUncheckedBeyondMaxConfirmed(t *testing.T) {
-	for _, places := range []int{maxConfirmed, maxConfirmed + 1} {
+func TestUncheckedBeyondMaxChecks(t *testing.T) {
+	for _, places := range []int{maxChecks, maxChecks + 1} {
 		f, fl, episodes := slowServices(t, places)
 		for _, e := range episodes {
 			e.suspect = true
 		}
 		f.trace(t.Context(), fl, episodes, true)
-		if len(f.Lacks) > 0 || f.Unchecked != (places > maxConfirmed) {
+		if len(f.Lacks) > 0 || f.Unchecked != (places > maxChecks) {
 			t.Errorf("%d places, unchecked: %t, %v", places, f.Unchecked, f.Lacks)
 		}
 	}

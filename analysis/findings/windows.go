@@ -383,7 +383,7 @@ func (f *finder) longView(ctx context.Context, recent *fleet, withSpans bool) ([
 	}
 	line := &timeline{first: rollups.Minute((last - hours) * 60), step: 60, steps: int(hours), asked: int(hours) - 1, end: recent.line.end}
 	totals, err := f.minutes(history, f.source, &rollups.Request{From: line.first, To: line.minute(line.steps), Step: line.step})
-	if err != nil || len(totals) == 0 || len(totals[0].Points) < minLongHours {
+	if err != nil || len(totals) == 0 || len(totals[0].Points) <= changes.MinBaselineSteps {
 		return nil, err
 	}
 	fl, err := f.readFleet(history, line, nil)

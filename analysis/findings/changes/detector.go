@@ -110,7 +110,7 @@ func join(found []*Change, e *Change, steps []tally.Calls) []*Change {
 		return append(found, e)
 	}
 	last := found[len(found)-1]
-	if last.Superseded || last.To-last.From >= MinMildSteps && last.isSharplyWorse(&e.During, &last.During) {
+	if last.Superseded || last.To-last.From >= LastingSteps && last.isSharplyWorse(&e.During, &last.During) {
 		last.Ongoing = false
 		last.Superseded = true
 		e.Supersedes = true
@@ -285,14 +285,12 @@ func ClearestBound(usual, during *tally.Calls) (best tally.Test) {
 
 // isSharplyWorse compares two sets of calls by what each call costs more than in the baseline of e.
 func (e *Change) isSharplyWorse(worse, mild *tally.Calls) bool {
-	factor := float64(SharplySlower)
 	cost := tally.Time
 	if e.Test == tally.Failed {
 		cost = tally.Failures
-		factor = sharplyMoreErrors
 	}
 	added := func(t *tally.Calls) float64 { return t.Excess(&e.Usual, cost) / max(t.Calls, 1) }
-	return added(worse) > factor*max(added(mild), 0)
+	return added(worse) > SharpFactor*max(added(mild), 0)
 }
 
 // worsening returns the first step from which a change is sharply worse than it was, or 0. Later steps do not
@@ -301,12 +299,12 @@ func (d *Detector) worsening(e *Change, least Threshold) int {
 	var mild tally.Calls // without the first step, of which the change may have only a part
 	for step := e.From + 2; step < e.To; step++ {
 		mild.Merge(&d.steps[step-1], 1)
-		if step-e.From < MinMildSteps || step <= e.Noticed || !e.isSharplyWorse(&d.steps[step], &mild) {
+		if step-e.From < LastingSteps || step <= e.Noticed || !e.isSharplyWorse(&d.steps[step], &mild) {
 			continue
 		}
-		lately := tally.Sum(d.steps[max(step-maxWorseSteps, e.From+1):step]) // a gradual rise is not sharp
+		lately := tally.Sum(d.steps[max(step-LastingSteps, e.From+1):step]) // a gradual rise is not sharp
 		var worse tally.Calls
-		for next := step; next < min(step+maxWorseSteps, e.To); next++ {
+		for next := step; next < min(step+LastingSteps, e.To); next++ {
 			worse.Merge(&d.steps[next], 1)
 			if e.isSharplyWorse(&worse, &mild) && e.isSharplyWorse(&worse, &lately) && d.differ(&mild, &worse, least) {
 				return step

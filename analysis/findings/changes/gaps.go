@@ -89,7 +89,7 @@ func (c Counts) Stopped(gaps []Gap, i int, exposure []float64, least float64, sh
 			u.add(s)
 		}
 	}
-	if len(u.steps) < MinCountSteps && (len(u.steps) < 2 || u.calls < plentyOfCalls*c.Weight) || u.calls == 0 {
+	if len(u.steps) < MinCountSteps && (len(u.steps) < 2 || u.calls < PlentyOfCalls*c.Weight) || u.calls == 0 {
 		return 0, false
 	}
 	noise := u.noise()

@@ -13,7 +13,7 @@ import (
 func FailingJobs(steps []tally.Calls) (found []*Change) {
 	var runs []int // the steps with calls
 	for step := range steps {
-		if steps[step].Calls > maxRunsPerStep {
+		if steps[step].Calls > MinBadCalls { // the usual tests suffice
 			return nil
 		}
 		if steps[step].Calls > 0 {

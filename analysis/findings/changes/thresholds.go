@@ -57,14 +57,11 @@ func ThresholdFor(subjects int) Threshold {
 }
 
 const (
-	// An episode is sharply worse once the added time or the added failures of a call grow by these factors. The load on
-	// a lasting fault can double them.
-	SharplySlower     = 4
-	sharplyMoreErrors = 3
-	// MinMildSteps is how long the mild incident must have lasted. A fault often needs some time to build up.
-	MinMildSteps = 3
-	// maxWorseSteps is how many steps may add up to the evidence for a worsening. A slower rise is the same fault.
-	maxWorseSteps = 5
+	// A change has lasted after LastingSteps: the first and the last may have only a few seconds of it.
+	LastingSteps = 3
+	// An episode is sharply worse once the added time or the added failures of a call grow by SharpFactor. The load on a
+	// lasting fault can double them.
+	SharpFactor = 3
 )
 
 const (
@@ -82,20 +79,19 @@ const (
 	// minRegularSteps is how many steps with runs show that they are regular, including those with the failed runs. It
 	// leaves four before those.
 	minRegularSteps = 7
-	// maxRunsPerStep is the most that a job may run in one step. The usual tests suffice for more.
-	maxRunsPerStep = 6
 )
 
 // Numbers of calls.
 const (
 	// Counts are compared with the last CountBaselineSteps normal steps, of which there must be MinCountSteps.
-	// The baseline is short, so that it follows the daily cycle.
+	// The baseline is short, so that it follows the daily cycle. Refusals and nodes need only the last MinCountSteps.
 	CountBaselineSteps = 30
 	MinCountSteps      = 8
 	// A change of a count must last MinShiftSteps, because a late batch of spans distorts one step.
 	MinShiftSteps = 2
-	// With plentyOfCalls stored calls, a baseline of two steps is enough to tell silence.
-	plentyOfCalls = 200
+	// PlentyOfCalls are more than a few senders make. With as many stored calls, a baseline of two steps is enough to
+	// tell silence. A surge of fewer strains nothing.
+	PlentyOfCalls = 200
 	// A job keeps to a habit in MinRegularShare of its runs or steps. Its period may vary by one of periodParts.
 	MinRegularShare = 0.75
 	periodParts     = 10
@@ -115,7 +111,7 @@ var Hint = Threshold{Evidence: 6, Bad: 2}
 const HintCost = 4
 
 // SteadyDispersion is the share of the variance of independent calls below which calls come at a fixed pace, so that a
-// smaller loss shows. Independent calls hardly ever look that steady for ten steps.
+// smaller loss shows. Independent calls hardly ever look that steady for MinCountSteps.
 const SteadyDispersion = 0.1
 
 // MinLikeEvidence is low, because traces have already shown the change.

@@ -25,10 +25,6 @@ const (
 	// has appeared with the failures is suspect anyway, and needs only minNewVersionEvidence.
 	MinVersionEvidence    = 3
 	minNewVersionEvidence = 1
-	// MaxOtherFailures is the share of the added failures that other versions may have, for reasons of their own.
-	MaxOtherFailures = 0.05
-	// Their usual failures may also vary by otherFailureSigmas standard deviations by chance.
-	otherFailureSigmas = 3
 )
 
 // VersionQuery compares the failures of some calls by the version that makes them.
@@ -116,7 +112,7 @@ func (c versionCounts) failsAlone(version string, start int, usual float64) bool
 	clear(others.failures[:first])
 	added := tally.Total(own.failures[:]) - usual*tally.Total(own.calls[first:])
 	expected := usual * tally.Total(others.calls[first:])
-	if tally.Total(others.failures[:]) > expected+otherFailureSigmas*math.Sqrt(expected)+MaxOtherFailures*added {
+	if tally.Total(others.failures[:]) > expected+tally.ChanceSigmas*math.Sqrt(expected)+tally.RareShare*added {
 		return false
 	}
 	// Only the time counts in which the failures had begun, had not ended, and could have hit the others.

@@ -48,7 +48,7 @@ type Cutter struct {
 // Phases returns the clues of each fault.
 func (c *Cutter) Phases(clues []Clue) [][]Clue {
 	best := 0
-	most := float64(minCutEvidence)
+	most := float64(tally.ClearEvidence)
 	for cut := 1; cut < len(clues); cut++ {
 		if evidence := c.evidenceOfCut(clues[:cut], clues[cut:]); evidence > most {
 			best = cut
@@ -79,7 +79,7 @@ func (c *Cutter) evidenceOfCut(before, after []Clue) (evidence float64) {
 		}
 	}
 	for t := range compared {
-		near := changeOf(t, before[max(len(before)-NearCalls, 0):], after[:min(len(after), NearCalls)])
+		near := changeOf(t, before[max(len(before)-TellingCalls, 0):], after[:min(len(after), TellingCalls)])
 		evidence = max(evidence, near, changeOf(t, before, after))
 	}
 	return evidence
@@ -91,7 +91,7 @@ func changeOf(t trait, before, after []Clue) float64 {
 		has := func(c Clue) bool { return c.Values[t] == value }
 		own := float64(tally.Count(here, has))
 		other := float64(tally.Count(there, has))
-		if own < TypicalShare*float64(len(here)) || other > maxOtherShare*float64(len(there)) {
+		if own < tally.Bulk*float64(len(here)) || other > (1-tally.Bulk)*float64(len(there)) {
 			return 0
 		}
 		return significance.Evidence(own, float64(len(here)), other, float64(len(there)))
@@ -170,7 +170,7 @@ func sparesVersions(some, others []Clue) bool {
 	inOther := func(c Clue) bool { return c.Service == at.Service && c.Version != at.Version }
 	here := float64(tally.Count(some, inOther))
 	there := float64(tally.Count(others, inOther))
-	if here > parts.MaxOtherFailures*float64(len(some)) || there <= parts.MaxOtherFailures*float64(len(others)) {
+	if here > tally.RareShare*float64(len(some)) || there <= tally.RareShare*float64(len(others)) {
 		return false
 	}
 	return significance.Evidence(there, float64(len(others)), here, float64(len(some))) >= parts.MinVersionEvidence

@@ -19,8 +19,8 @@ func OperationWords(name string) string {
 	return name
 }
 
-// maxNamed is the maximum number of affected services that a summary names.
-const maxNamed = 5
+// MaxNamed is the maximum number of names in a list, so that a sentence or a query stays readable.
+const MaxNamed = 5
 
 // DependencyLabel names a node, with its namespace if it has one.
 func DependencyLabel(n rollups.Node) string {
@@ -37,8 +37,8 @@ func Times(factor float64) string {
 
 // ListOf joins the first names, and counts the rest.
 func ListOf(names []string) string {
-	if len(names) > maxNamed {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:maxNamed], ", "), len(names)-maxNamed)
+	if len(names) > MaxNamed {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:MaxNamed], ", "), len(names)-MaxNamed)
 	}
 	return strings.Join(names, ", ")
 }
