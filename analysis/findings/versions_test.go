@@ -70,6 +70,15 @@ func TestFailedCallsOfOneVersion(t *testing.T) {
 			}
 		})
 	}
+	// Three calls of the old version would be too few to clear the database, if the failing version were not new.
+	t.Run("a fast rollout", func(t *testing.T) {
+		w := newWorld(t)
+		w.isEven = true
+		w.run(16, 40, func(m, i int) *step {
+			isOld := m < -4 || m == -4 && slices.Contains([]int{10, 20, 30}, i)
+			return inVersion(!isOld, refused(!isOld))
+		}).expect(true, ofVersion)
+	})
 }
 
 func TestBadVersionBesideAnOutage(t *testing.T) {
