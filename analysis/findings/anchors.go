@@ -194,6 +194,7 @@ func (fl *fleet) worstPeer(e *linked, all []*linked) (worst *linked) {
 	tracesAgree := v.timesOut() || 2*len(e.origins) > len(e.sampled)
 	hasAddress := func(s *subject) bool { return s.role == plain && s.address == v.at.address.Value }
 	isNamed := tracesAgree && slices.ContainsFunc(peers, hasAddress)
+	isDecided := v.what != e.what() || v.isQueued // the peer's own calls cannot show how much e loses by it
 	for _, s := range peers {
 		if s.role == answered || isNamed && !hasAddress(s) {
 			continue
@@ -212,7 +213,7 @@ func (fl *fleet) worstPeer(e *linked, all []*linked) (worst *linked) {
 			continue
 		}
 		during := fl.sumOf(s.points, e.includes)
-		if lost := during.Excess(&o.usual, v.what.cost()); lost > most && (v.what != e.what() || lost >= minExplained/2*e.during.Excess(&e.usual, v.what.cost())) {
+		if lost := during.Excess(&o.usual, v.what.cost()); lost > most && (isDecided || lost >= minExplained/2*e.during.Excess(&e.usual, v.what.cost())) {
 			worst, most = o, lost
 		}
 	}

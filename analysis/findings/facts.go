@@ -80,7 +80,7 @@ func title(f *Finding) Clause {
 	n := g.naming()
 	route := g.route()
 	if route == nil {
-		return headline(f, n)
+		return append(headline(f, n), g.otherCallers(n)...)
 	}
 	lead := g.lead()
 	requests := g.fleet.sumOf(route.points, lead.inBaseline).Calls
@@ -90,6 +90,15 @@ func title(f *Finding) Clause {
 	}
 	n.who = fmt.Sprintf("%s (%s)", words.DependencyLabel(lead.node()), route.operation)
 	return append(headline(f, n), fact("inOperation", words.OperationWords(lead.operation)))
+}
+
+// otherCallers names the services that have the same trouble with a dependency as the caller of a naming.
+func (g *group) otherCallers(n naming) Clause {
+	others := slices.DeleteFunc(g.callers(), func(name string) bool { return name == n.caller })
+	if n.caller == "" || len(others) == 0 {
+		return nil
+	}
+	return clause("otherCallers", words.ListOf(others))
 }
 
 // opening is the headline with the name of exactly those calls that the figures cover.

@@ -91,6 +91,9 @@ func lossOf(c *conditions.Condition, from, to rollups.Minute) Clause {
 	case conditions.Refused:
 		return Clause{some, fact("refusedOrCancelled")}
 	case conditions.Slow:
+		if sum.Seconds > c.Usual.SlowAbove {
+			return Clause{some, fact("areSlow", words.RoughDuration(sum.Seconds))}
+		}
 		return Clause{some, fact("takeOver", words.RoughDuration(c.Usual.SlowAbove))}
 	}
 	return Clause{some, fact("fail")}

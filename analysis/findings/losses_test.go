@@ -32,7 +32,7 @@ func TestTitleBeginsWithWhatUsersLose(t *testing.T) {
 			taken := consumer("worker", 0)
 			taken.children = []*step{query(3).failing(isBroken, "read only")}
 			return pick(i < 20, stored("/buy", isBroken), taken.passing())
-		}, "100 % of the requests to web (GET /buy) fail; 100 % of the calls from web to pg fail"},
+		}, "100 % of the requests to web (GET /buy) fail; 100 % of the calls from web to pg fail (also for worker)"},
 		"a route, and not the job that fails beside it": {func(isBroken bool, i int) *step {
 			return pick(i < 54, routed("/buy", server("web", 5).failing(isBroken && i%6 == 0, "bug")), cleanUp().failing(isBroken, "bug"))
 		}, "17 % of the calls to web fail"},

@@ -33,7 +33,9 @@ type verdict struct {
 	unanswered bool
 	// isStall is set if the time is lost in calls from or to a service that is stalled.
 	isStall bool
-	wait    *Change
+	// isQueued is set if the time is lost before the call at, in the wait for a connection.
+	isQueued bool
+	wait     *Change
 	// share is the share of the affected calls in which the place matters.
 	share float64
 }
@@ -328,8 +330,11 @@ func (sm *sample) timesIn(p place, when func(*span) bool) (times []float64) {
 // withCulprit decides whose fault lost time is. A longer wait between two services is the callee's, unless the
 // caller is short of CPU or has a bad network: then its other calls, or its own work, are slower too.
 func (j *judge) withCulprit(v verdict) verdict {
-	if stalled, ok := j.withStall(v); ok || v.Origin != Wait {
+	if stalled, ok := j.withStall(v); ok || v.Origin == Dependency {
 		return stalled
+	}
+	if v.Origin == Own {
+		return j.withDrainedPool(v)
 	}
 	added := j.shift(v.place).added
 	if added <= 0 {

@@ -52,6 +52,7 @@ func (s *sampler) readAndSplit(ctx context.Context, episodes []*episode) ([]*epi
 		return episodes, err
 	}
 	s.stalls = s.stallsAmong(episodes)
+	s.drains = s.fleet.drainsAmong(episodes)
 	s.reads += maxReads
 	return s.splitAll(ctx, episodes)
 }

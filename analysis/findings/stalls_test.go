@@ -48,6 +48,36 @@ func TestStalledProcessIsBlamedItself(t *testing.T) {
 	}
 }
 
+// A lock makes a few queries slow, and the other requests wait for their connections without a span.
+func TestLockBehindAPoolWithoutSpans(t *testing.T) {
+	for name, c := range map[string]struct {
+		lockFrom, waitFrom int
+		acceptMs           float64
+		want               string
+	}{
+		"the waits begin with the lock":  {-6, -6, 1, "slow api pg dependency -6.."},
+		"its work was slow before":       {-4, -10, 1, "slow api own -10.."},
+		"it also accepts requests later": {-6, -6, 900, "slow api own -6.."},
+	} {
+		t.Run(name, func(t *testing.T) {
+			found := seededWorld(t).run(25, 60, func(m, i int) *step {
+				api := routed("/items", server("api", pick(m >= c.waitFrom, 2500.0, 5), query(3)))
+				if i < 15 {
+					api = routed("/orders", server("api", 5, query(pick(m >= c.lockFrom, 3000.0, 3))))
+				}
+				return server("web", 1, client(pick(m >= c.waitFrom, c.acceptMs, 1), api))
+			}).find(true)
+			blamesPool := c.want == "slow api pg dependency -6.."
+			if outline(found[:1]) != c.want || blamesPool && len(found) > 1 {
+				t.Errorf("got %q, want %q", outline(found), c.want)
+			}
+			if strings.Contains(found[0].Title, "waits for its pool") != blamesPool {
+				t.Error(found[0].Title)
+			}
+		})
+	}
+}
+
 // ratesAndPortal returns a request. A stall hits two thirds of the calls.
 func ratesAndPortal(calls string, l lost, i int, rng *rand.Rand) *step {
 	redis := func(ms float64) *step { return peer("redis", 1+ms).with("db.system.name", "redis") }

@@ -222,6 +222,7 @@ type sample struct {
 	ofPlace map[place][]*span
 	waits   []place // the keys of ofPlace between two services
 	stalls  []stall
+	drains  []*episode // see drainsAmong
 }
 
 func newSample(fl *fleet) *sample {

@@ -53,6 +53,8 @@ var Wordings = map[string]string{
 	"refused":             " ${are|were} refused",
 	"refusedWith":         " ${are|were} refused (status $1)",
 	"refusedOrCancelled":  " ${are|were} refused or cancelled",
+	"areSlow":             " ${are|were} slow (p95 $1)",
+	"otherCallers":        " (also for $1)",
 	"takeOver":            " ${take|took} over $1",
 	"notRun":              "$1 ${has|did} not run",
 	"takesNothing":        "$1 ${takes|took} nothing from the queue ${q2}",
