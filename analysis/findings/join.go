@@ -390,6 +390,7 @@ func (g *group) isOfSeldomJob(e *linked) bool {
 // most harm at its time always does.
 func explaining(groups []*ranked, c *conditions.Condition) (found []*ranked) {
 	shares := map[*ranked]float64{}
+	alone := map[*ranked]bool{}
 	var showing []*ranked
 	for _, g := range groups {
 		if !g.line.isAfterFiring(g.since(), g.measuredTo(), c) {
@@ -400,14 +401,15 @@ func explaining(groups []*ranked, c *conditions.Condition) (found []*ranked) {
 			showing = append(showing, g)
 		}
 		if c.Signal.IsHarm() && c.Excuse == "" {
-			shares[g] = g.shareOf(c, shows)
+			shares[g], alone[g] = g.shareOf(c, shows)
 		}
 	}
 	for _, g := range groups {
 		outweighs := func(o *ranked) bool {
 			return shares[o] > shares[g] && o.since() < g.measuredTo()-1 && g.since() < o.measuredTo()-1
 		}
-		if shares[g] >= minExplained || slices.Contains(showing, g) && !slices.ContainsFunc(showing, outweighs) {
+		isWorst := slices.Contains(showing, g) && !slices.ContainsFunc(showing, outweighs)
+		if shares[g] >= minExplained || isWorst || alone[g] && g.isSecondFaultIn(c, those(groups, outweighs)) {
 			found = append(found, g)
 		}
 	}
@@ -415,7 +417,8 @@ func explaining(groups []*ranked, c *conditions.Condition) (found []*ranked) {
 }
 
 // shareOf estimates which share of the latest harm of a condition a group causes. shows is set if it has the entry's episode.
-func (g *group) shareOf(c *conditions.Condition, shows bool) float64 {
+// firesAlone reports whether its part is enough for the condition.
+func (g *group) shareOf(c *conditions.Condition, shows bool) (share float64, firesAlone bool) {
 	reaching := 1.0
 	if !shows {
 		reaching = g.shareReaching(c)
@@ -427,17 +430,20 @@ func (g *group) shareOf(c *conditions.Condition, shows bool) float64 {
 	to := min(g.line.minute(g.measuredTo()), c.Last+1)
 	from := max(to-explainedMinutes, c.Since)
 	latest := c.During(from, to)
-	if g.isSecondFaultIn(c) { // it must page if it would have done so alone
-		latest.Added = min(latest.Added, conditions.LastingShare/minExplained*latest.Requests)
-	}
-	perMinute := latest.Added / float64(max(to-from, 1))
-	return reaching * lost / g.minutes() / max(perMinute, 1.0/explainedMinutes)
+	minutes := float64(max(to-from, 1))
+	caused := reaching * lost / g.minutes() * minutes
+	hasLasted := g.minutes() > explainedMinutes && c.Signal != conditions.Refused
+	return caused / max(latest.Added, minutes/explainedMinutes), hasLasted && caused > conditions.LastingShare*latest.Requests
 }
 
-// isSecondFaultIn reports whether a group has begun well after a condition of failed or slow requests, and has lasted.
-func (g *group) isSecondFaultIn(c *conditions.Condition) bool {
-	isLater := g.line.minute(g.since()) >= c.Onset()+changes.MaxGapSteps
-	return isLater && g.minutes() > explainedMinutes && c.Signal != conditions.Refused
+// isSecondFaultIn reports whether a group is another fault than those that have more of a condition's harm. It has begun
+// well after them, or traces show it in other requests.
+func (g *group) isSecondFaultIn(c *conditions.Condition, worse []*ranked) bool {
+	if g.line.minute(g.since()) >= c.Onset()+changes.MaxGapSteps {
+		return true
+	}
+	mayBeSame := func(o *ranked) bool { return len(o.origins()) == 0 || g.isOneFaultWith(o.group) }
+	return len(g.origins()) > 0 && !slices.ContainsFunc(worse, mayBeSame)
 }
 
 // shareReaching returns the share of a group's sampled trouble that harms the entry of a condition in its way.

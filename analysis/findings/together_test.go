@@ -13,8 +13,8 @@ func TestFaultsInOtherRequestsAreNoCompanions(t *testing.T) {
 			return server("web", 5, client(1, pay)).passing().failing(isBroken && i < 24, "bug")
 		},
 		"both are slow": func(isBroken bool, i int) *step {
-			pay := server("pay", pick(isBroken && i >= 49, 9000.0, 5))
-			return server("web", pick(isBroken && i < 30, 9000.0, 5), client(1, pay))
+			pay := server("pay", pick(isBroken && i >= 49, 6000.0, 5))
+			return server("web", pick(isBroken && i < 30, 6000.0, 5), client(1, pay))
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
