@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/netip"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/clewtrace/clew/storage/semconv"
@@ -60,6 +61,9 @@ func (d *Differences) isActionable(attribute, value string) bool {
 	if value == "" || value == "-" { // the dash is how proxies write that there is none
 		return isCustomer(attribute) // calls for nobody are a defect, while an empty query string is ordinary
 	}
+	if isVerdict(attribute, value) {
+		return false
+	}
 	if hasWord(attribute, "thread", "goroutine", "connection", "conn") && (isID(attribute) || hasWord(attribute, "thread") && endsWith(attribute, "name", "thread")) {
 		return false
 	}
@@ -97,30 +101,51 @@ func (s *causeSearch) findErrorCodes(ctx context.Context) ([]string, error) {
 		return nil, nil
 	}
 	message, _ := s.now.Message()
-	var codes []string
+	var suspects []string
 	for attribute := range s.now.compared {
-		if strings.HasPrefix(attribute, "span.") && s.now.mayExplain(&Difference{Attribute: attribute}) && s.now.isErrorCode(attribute, message, s.now, s.Usual > 0) {
+		mayBeCode := strings.HasPrefix(attribute, "span.") && s.now.mayExplain(&Difference{Attribute: attribute})
+		if mayBeCode && s.now.isErrorCode(attribute, message, s.now, true) {
+			suspects = append(suspects, attribute)
+		}
+	}
+	if suspects == nil {
+		return nil, nil
+	}
+	earlier, err := s.countEarlier(ctx, s.Calls, s.Bad)
+	if err != nil {
+		return nil, err
+	}
+	var codes []string
+	for _, attribute := range suspects {
+		calls := earlier
+		if s.needsOtherOperations(attribute, message, earlier) {
+			ofService := "resource.service.name = " + strconv.Quote(s.Service) + " && " + attribute + " != nil"
+			if calls, err = s.countEarlier(ctx, ofService, s.Bad); err != nil {
+				return nil, err
+			}
+		}
+		if s.now.isErrorCode(attribute, message, calls, true) {
 			codes = append(codes, attribute)
 		}
 	}
-	if codes == nil {
-		return nil, nil
+	return codes, nil
+}
+
+// needsOtherOperations reports whether the earlier calls leave open what an attribute is, because none has failed.
+func (s *causeSearch) needsOtherOperations(attribute, message string, earlier *Differences) bool {
+	if s.Service == "" || earlier.spans[selected] > 0 || !mayBeVerdict(attribute) {
+		return false
 	}
-	comparison, err := s.comparison(s.Calls, s.Bad, s.earlier())
-	if err != nil {
-		return nil, err
-	}
-	earlier, err := s.countCalls(ctx, comparison, false)
-	if err != nil {
-		return nil, err
-	}
-	return slices.DeleteFunc(codes, func(attribute string) bool { return !s.now.isErrorCode(attribute, message, earlier, true) }), nil
+	hasSucceeded := func(literal string) bool { return earlier.compared[attribute].count(literal)[rest] > 0 }
+	isInput := slices.ContainsFunc(s.now.compared[attribute].literals(selected), hasSucceeded)
+	return !isInput && !s.now.isErrorCode(attribute, message, earlier, false)
 }
 
 // isErrorCode reports whether an attribute of d's failed calls behaves like the code of their error, compared with
 // the successful calls of another comparison. Those have no code, or one that means success. An input that always
-// fails looks the same, so the attribute must also be named like a code, or be quoted in the error's message. With
-// byFailures it is enough that nearly all failed calls of both comparisons have the value.
+// fails looks the same, so the attribute must also be named like a code, be quoted in the error's message, or
+// be a boolean that nearly all failed calls have. With byFailures it is enough that nearly all failed calls of both
+// comparisons have the value.
 func (d *Differences) isErrorCode(attribute, message string, other *Differences, byFailures bool) bool {
 	var ofSuccess []string
 	if of := other.compared[attribute]; of != nil {
@@ -132,14 +157,15 @@ func (d *Differences) isErrorCode(attribute, message string, other *Differences,
 	if len(ofSuccess) > 1 {
 		return false
 	}
-	byFailures = byFailures && !isCustomer(attribute)
+	byFailures = byFailures && !isCustomer(attribute) && !isSwitch(attribute)
 	isNamed := endsWith(attribute, "code", "state", "status", "reason", "severity") || hasWord(attribute, "error", "err", "exception", "failure", "fault")
 	return slices.ContainsFunc(d.compared[attribute].literals(selected), func(literal string) bool {
 		text := strings.Trim(literal, `"`)
 		isQuoted := ofSuccess == nil && len(text) >= minQuoted && strings.Contains(message, text) && !isCustomer(attribute)
 		marksFailures := byFailures && d.marksSelection(attribute, literal) && other.marksSelection(attribute, literal)
+		saysWhether := isBoolean(text) && mayBeVerdict(attribute) && d.marksSelection(attribute, literal)
 		isCode := isNamed || isQuoted || marksFailures
-		return isCode && !slices.Contains(ofSuccess, literal)
+		return (isCode || saysWhether) && !slices.Contains(ofSuccess, literal)
 	})
 }
 

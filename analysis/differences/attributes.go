@@ -89,6 +89,48 @@ func describesResponse(attribute string) bool {
 	return hasWord(attribute, "response", "returned", "output", "result", "outcome", "success", "failed") && !hasWord(attribute, "model")
 }
 
+// mayBeVerdict reports whether a program may have set an attribute after a call, to say how it went. The names of
+// the others say that they were known before, or that they choose the way of the call.
+func mayBeVerdict(attribute string) bool {
+	isWay := hasWord(attribute, "cache", "cached", "path", "mode", "method", "queue", "pool", "tier", "plan", "version", "region")
+	isInput := isRoute(attribute) || isCustomer(attribute) || isID(attribute)
+	isKnownBefore := isSwitch(attribute) || isWay || isInput
+	return strings.HasPrefix(attribute, "span.") && !isKnownBefore
+}
+
+// isSwitch reports whether an attribute is named like a feature flag or a setting.
+func isSwitch(attribute string) bool {
+	return hasWord(attribute, "flag", "flags", "ff", "feature", "features", "toggle", "experiment", "variant",
+		"enabled", "disabled", "canary", "beta", "new", "use", "config")
+}
+
+// isVerdict reports whether the words of an attribute and its value say that a call was slow, or has failed.
+func isVerdict(attribute, value string) bool {
+	switch {
+	case !mayBeVerdict(attribute):
+		return false
+	case isBoolean(value):
+		namesLimit := hasWord(attribute, "deadline", "budget", "threshold")
+		judgesLimit := namesLimit && hasWord(attribute, "exceeded", "missed", "met", "over", "within")
+		return judgesLimit || hasWord(attribute, "slow", "slo", "sla", "breach", "breached", "overdue", "timed", "timedout")
+	case endsWith(attribute, "level", "severity") && alarmPattern.MatchString(value):
+		return true
+	}
+	return hasWord(attribute, "apdex") || verdictPattern.MatchString(value)
+}
+
+var (
+	// verdictPattern matches words for a bad call, and classes of durations such as ">1s".
+	verdictPattern = regexp.MustCompile(`(?i)^(err|error|errored|fail|failed|failure|fatal|exception|timeout|timed.?out|` +
+		`((very|too).?)?slow|breached|violated|>=? ?[\d.]+ ?m?s)$`)
+	// alarmPattern matches further levels of log records. The level "debug" may well make calls slow.
+	alarmPattern = regexp.MustCompile(`(?i)^(warn|warning|severe|crit|critical)$`)
+)
+
+func isBoolean(value string) bool {
+	return strings.EqualFold(value, "true") || strings.EqualFold(value, "false")
+}
+
 // isQuantity reports whether the numbers of an attribute may be amounts, so that a range of them has a meaning.
 // Identifiers, codes and counters that only grow are not.
 func isQuantity(attribute string) bool {

@@ -227,7 +227,7 @@ type check func(context.Context, *candidate) (bool, error)
 
 // firstOwn returns the first candidate that does not merely accompany the problem.
 func (s *causeSearch) firstOwn(ctx context.Context, candidates []candidate) (Cause, bool, error) {
-	return s.firstValid(ctx, candidates, s.marksKind, s.sizesFailure, s.drifts, s.wasAlwaysBad, s.wasAlwaysSlower, s.cameLater)
+	return s.firstValid(ctx, candidates, s.marksKind, s.sizesFailure, s.splitsAtDuration, s.drifts, s.wasAlwaysBad, s.wasAlwaysSlower, s.cameLater)
 }
 
 // firstValid returns the first candidate that is no timer, and that no check rules out.
@@ -277,11 +277,7 @@ func (s *causeSearch) wasAlwaysBad(ctx context.Context, c *candidate) (bool, err
 		share, err := s.earlierBadWith(ctx, c)
 		return areFew(s.Usual * share), err
 	}
-	comparison, err := s.comparison(s.Calls+" && "+s.Bad, c.Condition, s.earlier())
-	if err != nil {
-		return false, err
-	}
-	earlier, err := s.countCalls(ctx, comparison, false)
+	earlier, err := s.countEarlier(ctx, s.Calls+" && "+s.Bad, c.Condition)
 	if err != nil {
 		return false, err
 	}
@@ -439,6 +435,15 @@ func (s *causeSearch) count(ctx context.Context, calls string) (*Differences, er
 		return nil, err
 	}
 	return s.countCalls(ctx, c, false)
+}
+
+// countEarlier counts the values of some calls in the time before the problem.
+func (q *Query) countEarlier(ctx context.Context, calls, selection string) (*Differences, error) {
+	c, err := q.comparison(calls, selection, q.earlier())
+	if err != nil {
+		return nil, err
+	}
+	return q.countCalls(ctx, c, false)
 }
 
 func (q *Query) countCalls(ctx context.Context, c *Comparison, withNumbers bool) (*Differences, error) {

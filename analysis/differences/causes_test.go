@@ -111,8 +111,18 @@ func TestCauses(t *testing.T) {
 		c.attributes["body.size"] = n
 		return n
 	}
+	// marked makes some calls bad, and gives them another value of an attribute than the others have.
+	marked := func(bad, key string, ofGood, ofBad any) func(c *testCall) {
+		return func(c *testCall) {
+			isBad := sometimes(c, 0.3)
+			c.attributes[key] = pick(isBad, ofBad, ofGood)
+			c.failed = isBad && bad == failed
+			c.ms *= pick(isBad && bad == slow, 10.0, 1)
+		}
+	}
 	for _, c := range []struct {
 		name, bad, want string
+		operation       string // the problem was detected in it alone
 		perMinute       int
 		usual           float64
 		version         string // the problem was detected in it alone
@@ -260,6 +270,53 @@ func TestCauses(t *testing.T) {
 			c.failed = c.n%100 == 0 || sometimes(c, 0.3)
 			c.attributes["verdict"] = pick(c.failed, "bounced", "served")
 		}},
+		{name: "a word that the failures of another operation have had", bad: failed, operation: "charge", want: none, shape: func(c *testCall) {
+			c.name = pick(c.n%4 == 0, "refund", "charge")
+			c.failed = c.n%40 == 0 || sometimes(c, 0.3)
+			c.attributes["verdict"] = pick(c.failed, "bounced", "served")
+		}},
+		{name: "a word that has succeeded in another operation", bad: failed, operation: "charge", want: `span.wallet = "b"`, shape: func(c *testCall) {
+			c.name = pick(c.n%4 == 0, "refund", "charge")
+			c.failed = c.n%40 == 0 || sometimes(c, 0.3)
+			c.attributes["wallet"] = pick(c.failed || c.name == "refund", "b", "a")
+		}},
+		{name: "a boolean for slow calls", bad: slow, want: none, shape: marked(slow, "request.slow", false, true)},
+		{name: "a breached objective", bad: slow, want: none, shape: marked(slow, "slo.breached", false, true)},
+		{name: "a class of durations", bad: slow, want: none, shape: marked(slow, "bucket", "<50ms", ">50ms")},
+		{name: "the level of a warning", bad: slow, want: none, shape: marked(slow, "log.level", "info", "WARN")},
+		{name: "the level of an error", bad: failed, want: none, shape: func(c *testCall) {
+			marked(failed, "log.level", pick(c.n%2 == 0, "info", "debug"), "error")(c)
+		}},
+		{name: "a boolean for success", bad: failed, want: none, shape: marked(failed, "payment.charged", true, false)},
+		{name: "a boolean for success, and all fail", bad: failed, want: none, shape: func(c *testCall) {
+			c.failed = c.during()
+			c.attributes["payment.charged"] = !c.failed
+		}},
+		{name: "any word from some duration on", bad: slow, want: none, shape: func(c *testCall) {
+			c.ms *= pick(sometimes(c, 0.5), 4.0, 1)
+			c.attributes["animal"] = pick(c.ms > 36, "tortoise", "hare")
+		}},
+		{name: "a word whose calls are slower", bad: slow, want: `span.animal = "tortoise"`, shape: func(c *testCall) {
+			isSlow := sometimes(c, 0.5)
+			c.ms *= pick(isSlow, 3.0, 1)
+			c.attributes["animal"] = pick(isSlow, "tortoise", "hare")
+		}},
+		{name: "a boolean that used to succeed", bad: failed, want: "span.gift = true", shape: func(c *testCall) {
+			c.attributes["gift"] = c.n%4 == 0
+			c.failed = c.n%4 == 0 && c.during()
+		}},
+		{name: "a variant that always fails", bad: failed, want: `span.flag.pricing = "on"`, shape: marked(failed, "flag.pricing", "off", "on")},
+		{name: "a flag that always fails", bad: failed, want: "span.flag.pricing = true", shape: marked(failed, "flag.pricing", false, true)},
+		{name: "a flag that has failed its few calls before", bad: failed, usual: 0.01, want: "span.flag.pricing = true", shape: func(c *testCall) {
+			c.failed = c.n%100 == 0 || sometimes(c, 0.3)
+			c.attributes["flag.pricing"] = c.failed
+		}},
+		{name: "a flag that is named slow", bad: slow, want: "span.feature.slow_scan = true", shape: marked(slow, "feature.slow_scan", false, true)},
+		{name: "misses of a cache", bad: slow, want: "span.cache.hit = false", shape: marked(slow, "cache.hit", true, false)},
+		{name: "a boolean that makes calls slow", bad: slow, want: "span.indexed = false", shape: marked(slow, "indexed", true, false)},
+		{name: "a level that makes calls slow", bad: slow, want: `span.log.level = "debug"`, shape: marked(slow, "log.level", "info", "debug")},
+		{name: "a new payment method", bad: failed, want: `span.payment.method = "sepa"`, shape: marked(failed, "payment.method", "card", "sepa")},
+		{name: "a new region", bad: failed, want: `span.region = "eu"`, shape: marked(failed, "region", "us", "eu")},
 		{name: "an evaluation on the span", bad: failed, want: none, shape: func(c *testCall) {
 			c.attributes["feature_flag.context.id"] = fmt.Sprint("person", c.n%5)
 			c.failed = c.n%5 == 0 && c.during()
@@ -338,6 +395,12 @@ func TestCauses(t *testing.T) {
 			source := callsWith(t, max(c.perMinute, 200), c.shape)
 			q := queryOf(source, c.bad)
 			q.Usual = c.usual
+			calls := "true"
+			if c.operation != "" {
+				calls = fmt.Sprintf("name = %q", c.operation)
+				q.Calls += " && " + calls
+				q.Service = "pay"
+			}
 			if c.version != "" {
 				q.PartAttribute, q.PartValue = "resource.service.version", c.version
 			}
@@ -345,8 +408,9 @@ func TestCauses(t *testing.T) {
 			var got []string
 			for _, cause := range causes {
 				// The fractions are what a user gets by running the condition.
-				share := func(calls string, p storage.TimeRange) float64 {
-					return spansMatching(t, source, "{ "+calls+" && "+cause.Condition+" }", p) / spansMatching(t, source, "{ "+calls+" }", p)
+				share := func(side string, p storage.TimeRange) float64 {
+					side += " && " + calls
+					return spansMatching(t, source, "{ "+side+" && "+cause.Condition+" }", p) / spansMatching(t, source, "{ "+side+" }", p)
 				}
 				affected, others, text := share(q.selection(), q.During), share("!("+q.selection()+")", q.During), cause.Condition
 				if cause.Changed {

@@ -2,11 +2,14 @@ package differences
 
 import (
 	"context"
+	"fmt"
 	"math"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/clewtrace/clew/analysis/spans"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -78,6 +81,47 @@ func measures(key string, calls []spans.Span) bool {
 		}
 	}
 	return all > 0 && slices.Max(fitting) >= minEverywhere*all
+}
+
+// splitsAtDuration reports whether a candidate is a label for the calls from some duration on: those that are a little
+// faster lack it, and they are about as many as those that are a little slower. What makes calls slow, such as a miss of
+// a cache, has durations that overlap with those of the other calls, or lie apart from them.
+func (s *causeSearch) splitsAtDuration(ctx context.Context, c *candidate) (bool, error) {
+	of := s.now.compared[c.Attribute]
+	isLabel := of != nil && of.numbers == nil && mayBeVerdict(c.Attribute)
+	if !isLabel || !strings.HasPrefix(s.Bad, "duration") {
+		return false, nil
+	}
+	from, err := s.shortest(ctx, s.Calls+" && "+c.Condition)
+	if from == 0 || err != nil {
+		return false, err
+	}
+	near := fmt.Sprintf("%s && duration >= %.0fns && duration < %.0fns", s.Calls, from/maxTimedShare, from*maxTimedShare)
+	comparison, err := s.comparison(near, fmt.Sprintf("duration >= %.0fns", from), s.During)
+	if err != nil {
+		return false, err
+	}
+	d, err := s.countCalls(ctx, comparison, false)
+	if err != nil || d.compared[c.Attribute] == nil {
+		return false, err
+	}
+	fewer := min(d.stored.spans[selected], d.stored.spans[rest])
+	isEven := fewer >= minCallsOfKind && MinContrast*fewer >= max(d.stored.spans[selected], d.stored.spans[rest])
+	return isEven && c.count(d.compared[c.Attribute])[selected] >= minEverywhere*d.spans[selected], nil
+}
+
+// shortest returns the nanoseconds of the fastest of some calls of the problem's time, or 0 if there is none.
+func (q *Query) shortest(ctx context.Context, calls string) (float64, error) {
+	query, err := traceql.Parse("{ " + calls + " } | min_over_time(duration)")
+	if err != nil {
+		return 0, err
+	}
+	request := &traceql.MetricsRequest{Query: query, Start: q.During.Start, End: q.During.End, Instant: true}
+	a, err := q.Source.QueryMetrics(ctx, q.Tenant, request)
+	if err != nil || len(a.Series) == 0 || len(a.Series[0].Points) == 0 {
+		return 0, err
+	}
+	return a.Series[0].Points[0].Value * float64(time.Second), nil
 }
 
 // sizesFailure reports whether a candidate is the size of what failed calls return: a fixed or a small amount that nearly
