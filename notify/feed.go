@@ -43,6 +43,9 @@ type Alert struct {
 	Lapsed bool
 	// Successor is the ID of the alert that takes the place of a resolved one. Its opening is sent first.
 	Successor string
+	// StandIns are the IDs of alerts that have told of the same problem, and end with this one. Their receivers do not get
+	// this one, nor does Alertmanager for their services.
+	StandIns []string
 }
 
 func (a *Alert) resolved() bool { return !a.EndsAt.IsZero() }

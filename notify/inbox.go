@@ -3,6 +3,7 @@ package notify
 import (
 	"maps"
 	"reflect"
+	"slices"
 	"sync"
 
 	"github.com/clewtrace/clew/internal/wait"
@@ -46,7 +47,7 @@ func (b *inbox) put(o Offer, keyOf func(id string) string) {
 		b.carry(old, next)
 	}
 	sameState := func(a, b *Alert) bool {
-		hasSameRoutes := maps.Equal(a.Labels, b.Labels) && reflect.DeepEqual(a.Affected, b.Affected)
+		hasSameRoutes := maps.Equal(a.Labels, b.Labels) && reflect.DeepEqual(a.Affected, b.Affected) && slices.Equal(a.StandIns, b.StandIns)
 		return a.resolved() == b.resolved() && a.Lapsed == b.Lapsed && hasSameRoutes
 	}
 	b.newest = next

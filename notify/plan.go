@@ -112,7 +112,7 @@ func (p *plan) addNew() {
 			continue
 		}
 		e := &entry{Key: key, Source: p.source.Name, Start: a.StartsAt.UnixMilli(), Details: a.details()}
-		if p.route(e, e.Details) || p.inherit(e) {
+		if p.route(e, a) || p.inherit(e) {
 			added = append(added, e)
 		}
 	}
@@ -146,12 +146,26 @@ func (p *plan) addNew() {
 	}
 }
 
-// route adds the missing deliveries of an entry, and reports whether it has any.
-func (p *plan) route(e *entry, d *receivers.Details) bool {
-	for _, name := range p.routes.Receivers(d) {
-		e.addDelivery(name)
+// route adds the missing deliveries of an entry, and reports whether its alert has a route.
+func (p *plan) route(e *entry, a *Alert) bool {
+	names := p.routes.Receivers(a.details())
+	for _, name := range names {
+		if !p.hasStandIn(a, name) {
+			e.addDelivery(name)
+		}
 	}
-	return len(e.To) > 0
+	return len(names) > 0
+}
+
+// hasStandIn reports whether a receiver has had a stand-in of an alert, or is about to.
+func (p *plan) hasStandIn(a *Alert, receiver string) bool {
+	return slices.ContainsFunc(a.StandIns, func(id string) bool {
+		e := p.box.entry(p.keyOf(id))
+		if e == nil || e.To[receiver] == nil {
+			return false
+		}
+		return e.To[receiver].Opened || e.isDue(e.To[receiver])
+	})
 }
 
 // follow applies the offer to an entry.
@@ -175,7 +189,7 @@ func (p *plan) follow(e *entry) {
 			e.Next = p.keyOf(a.Successor)
 		}
 	case !a.Lapsed:
-		p.route(e, a.details()) // the file may have a new route
+		p.route(e, a) // the file may have a new route
 	}
 }
 

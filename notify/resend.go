@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/clewtrace/clew/internal/loglimit"
@@ -61,15 +62,27 @@ const successorLead = 45 * time.Second
 func withForms(alerts []Alert) (all []Alert) {
 	for _, a := range alerts {
 		all = append(all, a)
-		own := a.Labels
+		if len(a.Affected) == 0 {
+			continue
+		}
+		told := map[[2]string]bool{serviceOf(a.Labels): true}
+		for _, o := range alerts {
+			if slices.Contains(a.StandIns, o.ID) {
+				told[serviceOf(o.Labels)] = true
+			}
+		}
 		for _, form := range a.details().Forms() {
-			if form.Labels["service"] != own["service"] || form.Labels["service_namespace"] != own["service_namespace"] {
+			if !told[serviceOf(form.Labels)] {
 				a.Labels = form.Labels
 				all = append(all, a)
 			}
 		}
 	}
 	return all
+}
+
+func serviceOf(labels map[string]string) [2]string {
+	return [2]string{labels["service"], labels["service_namespace"]}
 }
 
 // forAlertmanager returns the alerts to send now. Among those with the same labels the last one wins, unless it

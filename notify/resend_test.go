@@ -76,12 +76,15 @@ func TestAlertmanagerGetsAnAlertForEachAffectedService(t *testing.T) {
 		{Labels: map[string]string{"service": "cart", "namespace": "orders"}},
 		{Labels: map[string]string{"service": "pay", "namespace": "money"}},
 		{Labels: map[string]string{"service": "web", "namespace": ""}},
+		{Labels: map[string]string{"service": "ads", "namespace": ""}},
 	}}
+	standIn := Alert{ID: "earlier", Labels: map[string]string{"service": "ads"}}
+	a.StandIns = []string{standIn.ID}
 	var got []string
-	for _, sent := range forAlertmanager([]Alert{a}, time.Now()) {
+	for _, sent := range forAlertmanager([]Alert{a, standIn}, time.Now()) {
 		got = append(got, fmt.Sprint(sent.Labels))
 	}
-	const want = "map[namespace:orders node:n1 service:cart] map[namespace:money node:n1 service:pay] map[node:n1 service:web]"
+	const want = "map[namespace:orders node:n1 service:cart] map[namespace:money node:n1 service:pay] map[node:n1 service:web] map[service:ads]"
 	if strings.Join(got, " ") != want {
 		t.Errorf("got %q, want %s", got, want)
 	}

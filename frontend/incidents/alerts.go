@@ -76,6 +76,7 @@ func (s *state) notify(now time.Time, l limits.Findings, reachesSomebody bool) {
 		switch {
 		case r.Dismissed:
 			r.endAlert(now, NoProblem)
+		case s.hostOf(r) != nil: // its alert follows that of its host, which may come later
 		case !r.isOpen():
 			r.endAlert(now, r.Outcome)
 		case !l.Notify:
@@ -89,6 +90,15 @@ func (s *state) notify(now time.Time, l limits.Findings, reachesSomebody bool) {
 			r.AlertShared = true
 		}
 	}
+	for _, r := range s.Incidents {
+		if host := s.hostOf(r); host != nil && !r.standsInFor(host) {
+			r.endAlert(now, Merged)
+		}
+	}
+}
+
+func (r *record) alertSeverity() findings.Severity {
+	return findings.Severity(r.Labels[receivers.SeverityLabel])
 }
 
 func (r *record) isFiring() bool { return r.Labels != nil && r.AlertEnd == 0 }
@@ -106,7 +116,7 @@ func (r *record) isSent(now time.Time) bool { return r.hasAlert(now) || len(r.Ea
 func (r *record) needsAlert(least findings.Severity) bool {
 	rank := rankOf(r.Finding.Severity)
 	if r.isFiring() {
-		return rank >= rankOf(least) && (rank > rankOf(findings.Severity(r.Labels[receivers.SeverityLabel])) || r.hasReachedProduction())
+		return rank >= rankOf(least) && (rank > rankOf(r.alertSeverity()) || r.hasReachedProduction())
 	}
 	return rank >= rankOf(least)
 }

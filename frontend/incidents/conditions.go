@@ -10,7 +10,6 @@ import (
 	"github.com/clewtrace/clew/analysis/conditions"
 	"github.com/clewtrace/clew/analysis/findings"
 	"github.com/clewtrace/clew/internal/listsort"
-	"github.com/clewtrace/clew/notify/receivers"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -233,7 +232,7 @@ func (r *record) awaitsExplanation(f *findings.Finding) bool {
 func (r *record) toldSeverity() findings.Severity {
 	switch {
 	case r.isFiring():
-		return findings.Severity(r.Labels[receivers.SeverityLabel])
+		return r.alertSeverity()
 	case r.isOpen() && r.Dismissed:
 		return r.Finding.Severity
 	}

@@ -103,7 +103,7 @@ func (p pair) compare(o pair, at int64) int {
 		listsort.FalseFirst(!p.awaitsExplanation(p.found), !o.awaitsExplanation(o.found)),
 		listsort.FalseFirst(p.found.Provisional && !p.Provisional, o.found.Provisional && !o.Provisional),
 		listsort.FalseFirst(!p.hasPlaceOf(p.found), !o.hasPlaceOf(o.found)),
-		listsort.FalseFirst(p.found.Place != nil && !p.isFiring(), o.found.Place != nil && !o.isFiring()),
+		cmp.Compare(p.untoldOfPlace(), o.untoldOfPlace()),
 		listsort.FalseFirst(p.changesEnvironment(), o.changesEnvironment()),
 		listsort.FalseFirst(p.endsBefore(p.found, at), o.endsBefore(o.found, at)),
 		listsort.FalseFirst(p.wasSeenBefore(p.found), o.wasSeenBefore(o.found)),
@@ -113,6 +113,15 @@ func (p pair) compare(o pair, at int64) int {
 		listsort.FalseFirst(p.Finding.Message != p.found.Message, o.Finding.Message != o.found.Message),
 		listsort.FalseFirst(p.Finding.Kind != p.found.Kind, o.Finding.Kind != o.found.Kind),
 	)
+}
+
+// untoldOfPlace returns by how many ranks the finding of a place exceeds the alert of the incident. A place continues
+// the incident whose alert need not be replaced.
+func (p pair) untoldOfPlace() int {
+	if p.found.Place == nil {
+		return 0
+	}
+	return max(rankOf(p.found.Severity)-rankOf(p.toldSeverity()), 0)
 }
 
 func (p pair) changesEnvironment() bool {

@@ -32,7 +32,7 @@ func (w *worker) alertsOf(s *state, now time.Time) (alerts []Alert) {
 			alerts = append(alerts, w.alertOf(s, r, earlier))
 		}
 		if r.hasAlert(now) {
-			alerts = append(alerts, w.alertOf(s, r, r.alert()))
+			alerts = append(alerts, w.latestAlertOf(s, r))
 		}
 	}
 	return append(alerts, w.withdrawn(alerts, now)...)
@@ -55,6 +55,19 @@ func (w *worker) withTenant(stored map[string]string) map[string]string {
 		labels["tenant"] = string(w.id) // for an Alertmanager without multitenancy
 	}
 	return labels
+}
+
+// latestAlertOf returns the present form of an incident's latest alert. A stand-in has the text and the outcome of its host.
+func (w *worker) latestAlertOf(s *state, r *record) Alert {
+	a := w.alertOf(s, r, r.alert())
+	a.StandIns = s.standInsOf(r)
+	if host := s.hostOf(r); r.standsInFor(host) {
+		hosts := w.alertOf(s, host, host.alert())
+		a.Annotations = hosts.Annotations
+		a.GeneratorURL = hosts.GeneratorURL
+		a.Successor = hosts.Successor
+	}
+	return a
 }
 
 // alertOf returns the present form of one of an incident's alerts.
@@ -84,7 +97,7 @@ func (w *worker) alertOf(s *state, r *record, stored storedAlert) Alert {
 		explanation = "It became worse, and continues as: " + worse.Finding.Title
 		a.Successor = worse.alertID()
 	}
-	if place := s.placeWith(r); outcome == Merged && place != nil && place.isFiring() {
+	if place := cmp.Or(s.hostOf(r), s.placeWith(r)); outcome == Merged && place != nil && place.isFiring() {
 		a.Successor = place.alertID()
 	}
 	if r.Retracted && outcome == Withdrawn {
@@ -101,11 +114,15 @@ func (w *worker) alertOf(s *state, r *record, stored storedAlert) Alert {
 
 // withdrawn returns the resolutions of the last round's firing alerts that a state no longer has. A deletion can
 // remove an incident, or some labels of its alert. In the second case the alert goes on under the same ID, so only
-// Alertmanager, which knows alerts by their labels, gets the resolution.
+// Alertmanager, which knows alerts by their labels, gets the resolution. So it is when a service leaves a place's list.
 func (w *worker) withdrawn(current []Alert, now time.Time) (resolved []Alert) {
 	for _, old := range w.alerts {
 		isKept := func(a Alert) bool { return a.ID == old.ID && maps.Equal(a.Labels, old.Labels) }
-		if !old.EndsAt.IsZero() || slices.ContainsFunc(current, isKept) {
+		if !old.EndsAt.IsZero() {
+			continue
+		}
+		if at := slices.IndexFunc(current, isKept); at >= 0 {
+			resolved = append(resolved, formsLeft(old, current[at], now)...)
 			continue
 		}
 		old.EndsAt = now
@@ -114,6 +131,25 @@ func (w *worker) withdrawn(current []Alert, now time.Time) (resolved []Alert) {
 			receivers.OutcomeAnnotation: string(Withdrawn),
 		}
 		resolved = append(resolved, old)
+	}
+	return resolved
+}
+
+// formsLeft returns the resolutions for the services that an alert affected in the last round, and no longer does.
+func formsLeft(old, current Alert, now time.Time) (resolved []Alert) {
+	kept := (&receivers.Details{Labels: current.Labels, Affected: current.Affected}).Forms()
+	for _, form := range (&receivers.Details{Labels: old.Labels, Affected: old.Affected}).Forms() {
+		isKept := func(d *receivers.Details) bool { return maps.Equal(d.Labels, form.Labels) }
+		if maps.Equal(form.Labels, old.Labels) || slices.ContainsFunc(kept, isKept) {
+			continue
+		}
+		resolved = append(resolved, Alert{
+			ID: old.ID, Labels: form.Labels, StartsAt: old.StartsAt, EndsAt: now, GeneratorURL: old.GeneratorURL,
+			Annotations: map[string]string{
+				"summary":                   "The incident no longer lists this service. If its problem goes on, another alert says so",
+				receivers.OutcomeAnnotation: string(Withdrawn),
+			},
+		})
 	}
 	return resolved
 }

@@ -22,13 +22,45 @@ import (
 func (s *state) mergeIntoPlaces(current map[*record]*findings.Finding) {
 	removed := map[string]bool{}
 	for _, r := range s.Incidents {
-		if !r.isOpen() || current[r] != nil || current[s.placeWith(r)] == nil {
+		if !r.isOpen() || current[r] != nil {
 			continue
 		}
+		place := s.placeWith(r)
+		if current[place] == nil {
+			continue
+		}
+		r.MergedInto = place.ID
 		removed[r.ID] = r.Notified == 0 && !r.Dismissed
 		r.resolve(Merged)
 	}
 	s.Incidents = slices.DeleteFunc(s.Incidents, func(r *record) bool { return removed[r.ID] || removed[r.PartOf] })
+}
+
+// hostOf returns the incident of a place that has taken another in, or nil.
+func (s *state) hostOf(r *record) *record {
+	if r.isOpen() || r.MergedInto == "" || r.Outcome != Merged {
+		return nil
+	}
+	return s.find(func(o *record) bool { return o.ID == r.MergedInto })
+}
+
+// standsInFor reports whether the alert of a merged incident speaks for that of its host, which may be nil. It goes on
+// until that ends or becomes more severe, so that nobody is paged again for a better explanation.
+func (r *record) standsInFor(host *record) bool {
+	if host == nil || r.Labels == nil || host.Labels == nil {
+		return false
+	}
+	return r.AlertEnd == host.AlertEnd && rankOf(r.alertSeverity()) >= rankOf(host.alertSeverity())
+}
+
+// standInsOf returns the IDs of the alerts that speak for the latest one of an incident.
+func (s *state) standInsOf(host *record) (ids []string) {
+	for _, r := range s.Incidents {
+		if r.MergedInto == host.ID && r.standsInFor(s.hostOf(r)) {
+			ids = append(ids, r.alertID())
+		}
+	}
+	return ids
 }
 
 // placeWith returns the incident of a place that includes the service and the time of another incident, or nil.

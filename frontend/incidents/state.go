@@ -78,6 +78,8 @@ type record struct {
 	Earlier []storedAlert `json:"earlier,omitempty"`
 	// PagedWith is the ID of another incident of the same fault, whose alert has stood for both.
 	PagedWith string `json:"pagedWith,omitempty"`
+	// MergedInto is the ID of the incident of a place that has taken this one in.
+	MergedInto string `json:"mergedInto,omitempty"`
 	// Rival is the Key of another place that the last round has blamed, although Finding stays.
 	Rival string `json:"rival,omitempty"`
 	// Dismissed is set while a review holds back its alert.
