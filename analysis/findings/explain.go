@@ -172,7 +172,10 @@ func (f *finder) explain(ctx context.Context, found *Finding) error {
 		return err
 	}
 	mayBeLogged := found.Kind == Errors && !d.HaveMessages()
-	if mayBeLogged {
+	if first := g.failureAtSite(); first != nil && found.Kind == Errors {
+		found.Message = shortened(first.words)
+		found.Example = first.example()
+	} else if mayBeLogged {
 		if err := f.findLoggedException(ctx, found, spansOf(lead.senders(), calls+" && "+bad), during); err != nil {
 			return err
 		}

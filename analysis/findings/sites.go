@@ -151,8 +151,8 @@ type siteCounts struct {
 	since, from, to  int
 	calmFrom, calmTo int
 	services         map[traffic.Service]*siteService
-	// ofPod has the place of each pod.
-	ofPod map[string]places.Place
+	// ofPod and ofNode have the places of pods and of nodes, by their names.
+	ofPod, ofNode map[string]places.Place
 	// blamed are left out of the counts, so that a second bad node shows.
 	blamed []places.Place
 }
@@ -179,7 +179,9 @@ func (f *finder) readSites(ctx context.Context, fl *fleet, suspects, all []*grou
 	}
 	slices.Sort(starts)
 	slices.Sort(ends)
-	c := &siteCounts{fleet: fl, since: starts[len(starts)/2], services: map[traffic.Service]*siteService{}, ofPod: map[string]places.Place{}}
+	c := &siteCounts{fleet: fl, since: starts[len(starts)/2], services: map[traffic.Service]*siteService{}}
+	c.ofPod = map[string]places.Place{}
+	c.ofNode = map[string]places.Place{}
 	end := ends[len(ends)/2]
 	from, to := fl.readable(suspects[0].lead().episode, c.since, end, end == fl.line.steps)
 	c.from = fl.line.stepOf(rollups.Of(from))
@@ -244,6 +246,7 @@ func (c *siteCounts) add(series []rollups.Series) {
 		if pods[i] != "" {
 			c.ofPod[pods[i]] = p
 		}
+		c.ofNode[p.Node] = p
 		sv := c.service(operation)
 		for j := range series[i].Points {
 			point := &series[i].Points[j]
@@ -266,6 +269,18 @@ func placeOf(series *rollups.Series) (p places.Place, pod string) {
 		return p, ""
 	}
 	return places.Place{Region: values[0], Zone: values[1], Cluster: values[2], Node: values[3]}, values[4]
+}
+
+// placeOfSpan returns where a span ran. The pod of a stateful set keeps its name on another node.
+func (c *siteCounts) placeOfSpan(s *span) places.Place {
+	if p := c.ofPod[s.instance]; s.node == "" || s.node == p.Node {
+		return p
+	}
+	return c.ofNode[s.node]
+}
+
+func (c *siteCounts) isBlamed(p places.Place) bool {
+	return slices.ContainsFunc(c.blamed, func(blamed places.Place) bool { return blamed.Has(p) })
 }
 
 func (s *subject) isOfRequests() bool { return (s.entry || s.hasRequests) && s.apart == "" }
@@ -313,9 +328,7 @@ func (c *siteCounts) during(name traffic.Service, from, to int, groups []*group)
 	s.Rows = slices.SortedFunc(maps.Values(rows), func(a, b places.Row) int {
 		return cmp.Or(cmp.Compare(a.Node, b.Node), cmp.Compare(a.Cluster, b.Cluster), cmp.Compare(a.Zone, b.Zone), cmp.Compare(a.Region, b.Region))
 	})
-	s.Rows = slices.DeleteFunc(s.Rows, func(r places.Row) bool {
-		return slices.ContainsFunc(c.blamed, func(p places.Place) bool { return p.Has(r.Place) })
-	})
+	s.Rows = slices.DeleteFunc(s.Rows, func(r places.Row) bool { return c.isBlamed(r.Place) })
 	s.Callees = sv.callees
 	s.Unanswered = sv.stored * c.unanswered(nodeOf(name), from, to, groups)
 	for _, g := range groups {
@@ -360,24 +373,24 @@ func (c *siteCounts) fold(groups []*group) []*group {
 			services = append(services, c.during(name, c.from, c.to, candidates))
 		}
 		v := places.Blame(services)
-		if v == nil {
+		if v == nil || len(candidates) == 0 {
 			return groups
 		}
 		parts, rest := partition(groups, func(g *group) bool { return c.mayInclude(g) && c.explains(v, g, candidates) })
-		if !slices.ContainsFunc(parts, (*group).maySuggestSite) {
-			return groups
+		c.blamed = append(c.blamed, v.Place)
+		if !slices.ContainsFunc(parts, (*group).maySuggestSite) { // it may explain them together with another place
+			continue
 		}
 		s := &blamedSite{Verdict: v}
 		for _, w := range v.Witnesses {
 			s.services = append(s.services, names[slices.Index(services, w.Service)])
 		}
 		groups = append(rest, s.groupOf(parts))
-		c.blamed = append(c.blamed, v.Place)
 	}
 }
 
-// explains reports whether the trouble of a group arises in the place of a verdict. That of a bad release does not,
-// even if one of its pods runs there.
+// explains reports whether the trouble of a group arises in the place of a verdict, apart from what arises in those
+// that are blamed already. That of a bad release does not, even if one of its pods runs there.
 func (c *siteCounts) explains(v *places.Verdict, g *group, groups []*group) bool {
 	lead := g.lead()
 	from := max(g.since(), c.from)
@@ -400,7 +413,10 @@ func (c *siteCounts) explains(v *places.Verdict, g *group, groups []*group) bool
 			return true
 		}
 	}
-	ranThere := tally.Count(lead.origins, func(s *span) bool { return v.Has(c.ofPod[s.instance]) })
+	ranThere := tally.Count(lead.origins, func(s *span) bool {
+		p := c.placeOfSpan(s)
+		return v.Has(p) || c.isBlamed(p)
+	})
 	switch {
 	case lead.isCount():
 		return false
@@ -472,6 +488,28 @@ func (g *group) addUnsampledHarm() {
 		g.ofUsers.add(e.ownHarm())
 		g.harm.add(e.ownHarm())
 	}
+}
+
+// failureAtSite returns a span with the error that most failures of a site begin with, or nil. Its lead may be a caller
+// that mostly passes them on.
+func (g *group) failureAtSite() *span {
+	if g.site == nil {
+		return nil
+	}
+	var failures []*span
+	for _, e := range g.episodes() {
+		failures = append(failures, those(e.origins, (*span).saysWhyItFails)...)
+	}
+	message := ofMost(failures, func(s *span) string { return s.words })
+	if message == "" {
+		return nil
+	}
+	return failures[slices.IndexFunc(failures, func(s *span) bool { return s.words == message })]
+}
+
+// saysWhyItFails reports whether a span fails by itself, and has more than an error type such as "500".
+func (s *span) saysWhyItFails() bool {
+	return s.wentWrong() && !s.mayPassOnFailure() && s.words != s.errorType
 }
 
 // joinAtSites gives a site the conditions of its services that no group explains.

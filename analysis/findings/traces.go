@@ -34,6 +34,7 @@ const (
 // allSpans selects the fields that are read of each span.
 var allSpans = "{ } | select(nestedSetLeft, nestedSetParent, span:parentID, resource.service.name, resource.service.namespace, " +
 	"resource." + semconv.K8sPod + ", resource." + semconv.HostName + ", resource." + semconv.ServiceVersion + ", " +
+	"resource." + semconv.K8sNode + ", " +
 	"span:operation, kind, span." + coldStartKey + ", " + spans.SaidFields + ", " + errorFields + ", " +
 	semconv.Fields(semconv.Callee, semconv.URL, semconv.DBSystem, semconv.MessagingSystem, semconv.RPCSystem) + ")"
 
@@ -77,7 +78,7 @@ type span struct {
 	// decides is set if its failure is that of its request, whatever the spans above it say, as in GraphQL or an RPC within HTTP.
 	decides bool
 	// errorText is the first that it has of errorFields, and instance its pod or host.
-	errorText, instance, version string
+	errorText, instance, node, version string
 	// name, peer and words are as in origin.Span.
 	name, peer, words string
 	proxyReason       string // its response flags in words
@@ -466,6 +467,7 @@ func (fl *fleet) spanOf(m *traceql.SpanMatch) (s span, left, parent int64) {
 	s.isRPC = of.Text(semconv.RPCSystem) != ""
 	s.version = of.AsText(semconv.ServiceVersion)
 	s.instance = cmp.Or(of.AsText(semconv.K8sPod), of.AsText(semconv.HostName))
+	s.node = of.AsText(semconv.K8sNode)
 	s.isCallStage = fl.onlyCallStages[s.identity]
 	s.proxy = traits.Has(derived.Proxy) || class == derived.ClassProxy || s.service.Name != sender.Name
 	s.isOwnReply = s.isOwnReply && s.failed

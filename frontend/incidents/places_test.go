@@ -157,6 +157,9 @@ func TestPlacesOnDemand(t *testing.T) {
 		"two nodes": {"gateway", func(r *served) {
 			r.fails = r.during() && (r.node == "node-1" || r.node == "node-2")
 		}, []string{"node node-1", "node node-2"}, ""},
+		"a node that cannot reach the database": {"", func(r *served) {
+			r.queryFails = r.during() && r.node == "node-1"
+		}, []string{"node node-1"}, "node node-1"},
 		"a drain": {"gateway", drain, nil, ""},
 		"a drain while a service is down": {"gateway", func(r *served) {
 			drain(r)
@@ -206,6 +209,74 @@ func checkPlace(t *testing.T, f *findings.Finding, title string, minutes int) {
 	}
 	if got := f.Harm.Lost + f.Harm.Delayed; math.Abs(got-want) > want/7 {
 		t.Errorf("it has harmed %g requests, want about %g", got, want)
+	}
+}
+
+// runChain adds 120 requests a minute to web, which calls three services in turn. Each span is on one of eight nodes, and
+// most of those on the bad ones fail from minute 30 on. No span names its pod.
+func (s *shop) runChain(from, to int, bad ...int) {
+	const rate = 120
+	batch := testspans.New()
+	for n := from * rate; n < to*rate; n++ {
+		rng := rand.New(rand.NewPCG(s.seed, uint64(n)))
+		at := (float64(n) + rng.Float64()) / rate
+		serve := func(service string, id uint64, parent pcommon.SpanID) (testspans.Span, bool) {
+			node := rng.IntN(8)
+			return testspans.Span{
+				Trace: testspans.TraceID(uint64(n + 1)), ID: testspans.ID(id), Parent: parent, Service: service, Name: "serve",
+				Kind: ptrace.SpanKindServer, Start: minute(at), Duration: 5 * time.Millisecond,
+				Resource: testspans.Attributes{"k8s.node.name": fmt.Sprint("node-", node)},
+			}, at >= 30 && slices.Contains(bad, node) && rng.Float64() < 0.8
+		}
+		end := func(span testspans.Span, fails bool, message string) {
+			if fails {
+				span.Status = testspans.ErrorIf(true)
+				span.Attributes = testspans.Attributes{"error.type": "500"}
+				batch.Join(span).Status().SetMessage(message)
+			} else {
+				batch.Join(span)
+			}
+		}
+		web, fails := serve("web", 1, pcommon.SpanID{})
+		web.Duration *= 5
+		message := "EIO"
+		for i := 0; i < 3 && !fails; i++ {
+			call := web
+			call.Parent = web.ID
+			call.ID = testspans.ID(uint64(2 * (i + 1)))
+			call.Kind = ptrace.SpanKindClient
+			call.Start = web.Start.Add(time.Duration(i+1) * 6 * time.Millisecond)
+			call.Duration = 5 * time.Millisecond
+			var callee testspans.Span
+			callee, fails = serve(clusterServices[i], uint64(2*(i+1)+1), call.ID)
+			callee.Start = call.Start
+			end(callee, fails, "EIO")
+			end(call, fails, "")
+			message = clusterServices[i] + " has failed"
+		}
+		end(web, fails, message)
+	}
+	s.add(batch)
+}
+
+// A caller fails by itself on the bad nodes, and on all others because its callees do.
+func TestCallerJoinsItsBadNodes(t *testing.T) {
+	seed := testseed.New(t)
+	for _, bad := range [][]int{{3}, {3, 5}} {
+		inShop(t, seed, func(t *testing.T, s *shop) {
+			s.runChain(12, 37, bad...)
+			time.Sleep(time.Until(minute(37)))
+			found := s.ask(nil, minute(20), time.Now())
+			if len(found) == 0 || len(found) > len(bad) {
+				t.Errorf("with the bad nodes %v, the findings blame %q", bad, blames(found))
+			}
+			for _, f := range found {
+				isBad := func(node int) bool { return f.Dependency == fmt.Sprint("node-", node) }
+				if !slices.ContainsFunc(bad, isBad) || f.Message != "EIO" {
+					t.Errorf("with the bad nodes %v: %s", bad, f.Summary)
+				}
+			}
+		})
 	}
 }
 
@@ -328,7 +399,7 @@ func TestLatecomerOnANodeReachesItsTeam(t *testing.T) {
 	})
 }
 
-// Two services page before a third shows that their node is to blame. One alert goes on, and the other is no recovery.
+// Two services page before a third shows that their node is to blame. Both alerts go on, and end with the node's recovery.
 func TestEarlierAlertsJoinTheirNode(t *testing.T) {
 	inShop(t, testseed.New(t), func(t *testing.T, s *shop) {
 		got := s.pagedCluster(52, func(r *served) {
@@ -336,13 +407,47 @@ func TestEarlierAlertsJoinTheirNode(t *testing.T) {
 			r.fails = r.isHit() && (isEarly && r.minute >= 30 || r.minute >= 35)
 		})
 		const once = "firing, resolved"
-		const handedOver = "firing, firing, resolved merged, resolved"
-		want := map[string]string{"all": handedOver, "ads": once, "cart": handedOver, "shipping": once, "platform": once}
-		if got["cart"] == once {
-			want["ads"] = handedOver
-			want["cart"] = once
+		const both = "firing, firing, resolved, resolved"
+		wantMessages(t, got, map[string]string{"all": both, "ads": once, "cart": once, "shipping": once, "platform": once})
+	})
+}
+
+// A critical and two major alerts fire when their node is blamed, as after an upgrade. Only the major ones are replaced.
+func TestNodeContinuesTheWorstAlert(t *testing.T) {
+	inShop(t, 1, func(t *testing.T, s *shop) {
+		got := s.pagedCluster(41, func(r *served) {
+			isEarly := r.service == "ads" || r.service == "cart"
+			r.fails = r.isHit() && (isEarly && r.minute >= 30 || r.minute >= 35)
+			if r.service == "cart" && r.node != "node-0" { // most of its requests go to the node
+				r.node = "node-1"
+				r.zone = "zone-0"
+				r.fails = r.minute >= 30
+			}
+		})
+		wantMessages(t, got, map[string]string{
+			"all": "firing, firing, resolved merged", "ads": "firing, firing, resolved merged",
+			"cart": "firing", "shipping": "firing", "platform": "firing",
+		})
+	})
+}
+
+func TestServiceThatLeavesANodeIsResolved(t *testing.T) {
+	inShop(t, 1, func(t *testing.T, s *shop) {
+		s.o.Notifier = newOnCall(t).notifierWith(notify.Options{}, s.o.Store, teamRoutes)
+		w := s.newWorker(tenant.Single, duty.NewState(s.o.Store, tenant.Single, dutyName))
+		place := &findings.Place{Kind: findings.Node, Services: []findings.Sufferer{{Name: "cart"}, {Name: "geo"}, {Name: "ads"}}}
+		f := &findings.Finding{Service: "cart", Dependency: "node-1", Severity: findings.Major, Place: place}
+		all := &state{Incidents: []*record{{Incident: Incident{ID: "one", Finding: f}}}}
+		all.notify(time.Now(), limits.Findings{Notify: true, MinSeverity: string(findings.Major)}, true)
+		w.alerts = w.alertsOf(all, time.Now())
+		place.Services = place.Services[:2]
+		var got []string
+		for _, a := range w.alertsOf(all, time.Now()) {
+			got = append(got, fmt.Sprint(a.Labels["service"], " ", a.Labels["node"], " fires: ", a.EndsAt.IsZero()))
 		}
-		wantMessages(t, got, want)
+		if want := []string{"cart node-1 fires: true", "ads node-1 fires: false"}; !slices.Equal(got, want) {
+			t.Errorf("the alerts are %q, want %q", got, want)
+		}
 	})
 }
 

@@ -189,14 +189,30 @@ func Blame(services []*Service) (best *Verdict) {
 		for _, w := range v.Witnesses {
 			v.evidence += w.evidence
 		}
-		if v.origins() >= MinServices && (best == nil || v.evidence > best.evidence) {
+		if v.hasEnoughWitnesses() && (best == nil || v.evidence > best.evidence) {
 			best = v
 		}
 	}
-	if best != nil && best.Node == "" {
+	if best == nil {
+		return nil
+	}
+	if best.Node == "" {
 		best.narrow()
 	}
+	best.addLesserWitnesses(services)
 	return best
+}
+
+// addLesserWitnesses adds the services that clearly suffer in a blamed place, but as much elsewhere, as on a second bad
+// node. They prove nothing, but their teams must be told.
+func (v *Verdict) addLesserWitnesses(services []*Service) {
+	for _, s := range services {
+		w := s.Testify(v.Place, v.Witnesses[0].Trouble)
+		isListed := slices.ContainsFunc(v.Witnesses, func(o Testimony) bool { return o.Service == s })
+		if w.evidence >= minEvidence && !isListed {
+			v.Witnesses = append(v.Witnesses, w)
+		}
+	}
 }
 
 // unreachableAmong returns the testimonies of the services that may have lost a pod which still gets calls.
@@ -217,23 +233,13 @@ func unreachableAmong(services []*Service) (all []Testimony) {
 func (v *Verdict) narrow() {
 	trouble := v.Witnesses[0].Trouble
 	var deepest []*Service
-	var zone Calls
 	for _, w := range v.Witnesses {
 		if w.Trouble == trouble && trouble != Dead && !w.Service.callsAny(v.Witnesses) {
 			deepest = append(deepest, w.Service)
-			zone.Add(w.There)
 		}
 	}
 	for _, p := range candidates(deepest) {
-		var there Calls
-		for _, s := range deepest {
-			there.Add(s.Testify(p, trouble).There)
-		}
-		rest := Calls{All: zone.All - there.All}
-		rest.Bad[trouble] = zone.Bad[trouble] - there.Bad[trouble]
-		isClear := significance.Evidence(there.Bad[trouble], there.All, rest.Bad[trouble], rest.All) >= minEvidence
-		standsOut := there.Bad[trouble] > differences.MinContrast*rest.Bad[trouble]
-		if v.Has(p) && isClear && standsOut {
+		if v.Has(p) && p.standsOutInZone(deepest, trouble) {
 			v.Place = p
 			for i, w := range v.Witnesses {
 				v.Witnesses[i] = w.Service.Testify(p, w.Trouble)
@@ -241,6 +247,20 @@ func (v *Verdict) narrow() {
 			return
 		}
 	}
+}
+
+// standsOutInZone reports whether a node has nearly all of the bad calls that some services have in its zone, although
+// they also run on other nodes there.
+func (p Place) standsOutInZone(services []*Service, t Trouble) bool {
+	var there, zone Calls
+	for _, s := range services {
+		there.Add(s.Testify(p, t).There)
+		zone.Add(s.Testify(p.zone(), t).There)
+	}
+	others := zone.All - there.All
+	badOthers := zone.Bad[t] - there.Bad[t]
+	isClear := others > 0 && significance.Evidence(there.Bad[t], there.All, badOthers, others) >= minEvidence
+	return isClear && there.Bad[t] > differences.MinContrast*badOthers
 }
 
 // candidates returns the nodes of some services, and then their zones.
@@ -290,19 +310,32 @@ func (s *Service) callsAny(witnesses []Testimony) bool {
 	})
 }
 
-// origins counts the witnesses that do not repeat each other. If calls stay within their zone, one bad service or
-// database makes all its callers in that zone fail.
-func (v *Verdict) origins() int {
+// hasEnoughWitnesses counts the witnesses that do not repeat each other. If calls stay within their zone, one bad service
+// or database makes all its callers in that zone fail. But it explains neither the failures of another one, nor why
+// only one node of the zone cannot reach it.
+func (v *Verdict) hasEnoughWitnesses() bool {
 	origins := map[string]bool{}
+	var sufferers []*Service
 	for _, w := range v.Witnesses {
 		switch s := w.Service; {
 		case w.Trouble == Dead:
 			origins[s.Name] = true
-		case s.Culprit != "":
-			origins[s.Culprit] = true
-		case !s.callsAny(v.Witnesses):
-			origins[s.Name] = true
+		case s.Culprit == "" && s.callsAny(v.Witnesses):
+			continue
+		default:
+			origins[cmp.Or(s.Culprit, s.Name)] = true
+		}
+		if !w.Service.callsAny(v.Witnesses) {
+			sufferers = append(sufferers, w.Service)
 		}
 	}
-	return len(origins)
+	switch {
+	case len(origins) >= MinServices:
+		return true
+	case len(sufferers) < MinServices:
+		return false
+	case len(origins) > 1:
+		return true
+	}
+	return v.Node != "" && v.standsOutInZone(sufferers, v.Witnesses[0].Trouble)
 }

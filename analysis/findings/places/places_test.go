@@ -83,6 +83,23 @@ func TestBlame(t *testing.T) {
 			}
 			fail(r, node/2 == 1, 60)
 		}, ""},
+		"a node that cannot reach a database": {func(s *Service, r *Row, _, node int) {
+			s.Culprit = "pg"
+			fail(r, node == 2, 60)
+		}, "n2"},
+		"the database of a zone": {func(s *Service, r *Row, _, node int) {
+			s.Culprit = "pg"
+			fail(r, node/2 == 1, 60)
+		}, ""},
+		"the database of a zone with one node": {func(s *Service, r *Row, _, node int) {
+			s.Culprit = "pg"
+			r.Zone = fmt.Sprint("z", node)
+			fail(r, node == 2, 60)
+		}, ""},
+		"a zone that reaches neither a database nor a cache": {func(s *Service, r *Row, service, node int) {
+			s.Culprit = []string{"pg", "redis"}[service%2]
+			fail(r, node/2 == 1, 60)
+		}, "z1"},
 		"a node whose callers stay in its zone": {func(s *Service, r *Row, service, node int) {
 			if service > 1 {
 				s.Callees = []string{"s0", "s1"}
@@ -99,6 +116,17 @@ func TestBlame(t *testing.T) {
 		if got != c.want {
 			t.Errorf("%s: it blames %q, want %q", name, got, c.want)
 		}
+	}
+}
+
+func TestServiceOnTwoBadNodesIsListed(t *testing.T) {
+	v := Blame(fleet(4, func(_ *Service, r *Row, service, node int) {
+		if node == 0 || node == 2 && service == 0 {
+			r.During.Bad[Failing] = float64(60 + node)
+		}
+	}))
+	if v == nil || v.Node != "n0" || len(v.Witnesses) != 4 {
+		t.Errorf("got %+v, want n0 with all four services", v)
 	}
 }
 
