@@ -194,13 +194,47 @@ func Blame(services []*Service) (best *Verdict) {
 		}
 	}
 	if best == nil {
-		return nil
+		return blameOneOfSeveral(services)
 	}
 	if best.Node == "" {
 		best.narrow()
 	}
 	best.addLesserWitnesses(services)
 	return best
+}
+
+// blameOneOfSeveral is for bad nodes that share the bad calls, so that none has most. It sets one aside on which enough
+// services clearly suffer, and compares the others.
+func blameOneOfSeveral(services []*Service) *Verdict {
+	all := candidates(services)
+	at := slices.IndexFunc(all, func(p Place) bool { return p.Node != "" && p.isSuspectAmong(services) })
+	if at < 0 {
+		return nil
+	}
+	var rest []*Service
+	for _, s := range services {
+		without := *s
+		without.Rows = slices.DeleteFunc(slices.Clone(s.Rows), func(r Row) bool { return r.Place == all[at] })
+		rest = append(rest, &without)
+	}
+	v := Blame(rest)
+	if v == nil {
+		return nil
+	}
+	for i, w := range v.Witnesses {
+		v.Witnesses[i].Service = services[slices.Index(rest, w.Service)]
+	}
+	return v
+}
+
+func (p Place) isSuspectAmong(services []*Service) bool {
+	n := 0
+	for _, s := range services {
+		if max(s.Testify(p, Failing).evidence, s.Testify(p, Slow).evidence) >= minEvidence {
+			n++
+		}
+	}
+	return n >= MinServices
 }
 
 // addLesserWitnesses adds the services that clearly suffer in a blamed place, but as much elsewhere, as on a second bad

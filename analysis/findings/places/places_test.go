@@ -36,6 +36,7 @@ func TestBlame(t *testing.T) {
 	}{
 		"a node":            {func(_ *Service, r *Row, _, node int) { fail(r, node == 2, 60) }, "n2"},
 		"a zone":            {func(_ *Service, r *Row, _, node int) { fail(r, node/2 == 1, 60) }, "z1"},
+		"two nodes alike":   {func(_ *Service, r *Row, _, node int) { fail(r, node == 0 || node == 2, 60) }, "n2"},
 		"only two services": {func(_ *Service, r *Row, service, node int) { fail(r, node == 2 && service < 2, 60) }, ""},
 		"pods on any node":  {func(_ *Service, r *Row, service, node int) { fail(r, node == service, 60) }, ""},
 		"everywhere":        {func(_ *Service, r *Row, _, _ int) { fail(r, true, 60) }, ""},
