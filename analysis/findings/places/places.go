@@ -344,6 +344,12 @@ func (s *Service) callsAny(witnesses []Testimony) bool {
 	})
 }
 
+// hasOutsideCulprit reports whether the trouble of a service arises in its own calls to something that is no service,
+// such as a database. Then it does not merely pass on the trouble of its callees.
+func (s *Service) hasOutsideCulprit() bool {
+	return s.Culprit != "" && s.Culprit != s.Name && !slices.Contains(s.Callees, s.Culprit)
+}
+
 // hasEnoughWitnesses counts the witnesses that do not repeat each other. If calls stay within their zone, one bad service
 // or database makes all its callers in that zone fail. But it explains neither the failures of another one, nor why
 // only one node of the zone cannot reach it.
@@ -359,7 +365,7 @@ func (v *Verdict) hasEnoughWitnesses() bool {
 		default:
 			origins[cmp.Or(s.Culprit, s.Name)] = true
 		}
-		if !w.Service.callsAny(v.Witnesses) {
+		if w.Service.hasOutsideCulprit() || !w.Service.callsAny(v.Witnesses) {
 			sufferers = append(sufferers, w.Service)
 		}
 	}

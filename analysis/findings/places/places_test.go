@@ -101,6 +101,26 @@ func TestBlame(t *testing.T) {
 			s.Culprit = []string{"pg", "redis"}[service%2]
 			fail(r, node/2 == 1, 60)
 		}, "z1"},
+		"three users of databases on a node, of which one calls another": {func(s *Service, r *Row, service, node int) {
+			s.Culprit = []string{"pg", "redis"}[service%2]
+			if service == 0 {
+				s.Callees = []string{"s1"}
+			}
+			fail(r, node == 2 && service < 3, 60)
+		}, "n2"},
+		"two users of databases on a node, and a caller that waits for one": {func(s *Service, r *Row, service, node int) {
+			s.Culprit = "pg"
+			if service == 0 {
+				s.Callees = []string{"s1"}
+				s.Culprit = "s1"
+			}
+			fail(r, node == 2 && service < 3, 60)
+		}, ""},
+		"the database of a zone, whose users call each other": {func(s *Service, r *Row, _, node int) {
+			s.Culprit = "pg"
+			s.Callees = []string{"s0"}
+			fail(r, node/2 == 1, 60)
+		}, ""},
 		"a node whose callers stay in its zone": {func(s *Service, r *Row, service, node int) {
 			if service > 1 {
 				s.Callees = []string{"s0", "s1"}
