@@ -149,10 +149,22 @@ type Voice struct {
 // Say joins the wordings of some facts.
 func (v Voice) Say(facts ...Fact) string {
 	var b strings.Builder
-	for _, f := range facts {
-		b.WriteString(os.Expand(Wordings[f.Kind], func(gap string) string { return v.fill(gap, f.Values) }))
+	for i, f := range facts {
+		wording := Wordings[f.Kind]
+		if i > 0 && facts[i-1].Kind == "and" {
+			wording = withinSentence(wording)
+		}
+		b.WriteString(os.Expand(wording, func(gap string) string { return v.fill(gap, f.Values) }))
 	}
 	return b.String()
+}
+
+// withinSentence returns a wording without its first capital. Its gaps are not filled yet, so names keep theirs.
+func withinSentence(wording string) string {
+	if wording == "" {
+		return ""
+	}
+	return strings.ToLower(wording[:1]) + wording[1:]
 }
 
 // Sentences returns one for each fact.
