@@ -61,6 +61,8 @@ func (p place) isNamedBy(f *findings.Finding) bool {
 	// A sidecar reports as SERVICE.NAMESPACE.
 	is := func(service, name string) bool { return service == name || strings.HasPrefix(service, name+".") }
 	switch {
+	case f.Place != nil: // a node or a zone may delay anything that its services do, and a breakdown has neither
+		return slices.ContainsFunc(f.Place.Services, func(s findings.Sufferer) bool { return is(p.service, s.Name) })
 	case p.spent == inPool:
 		return f.Pool && is(p.service, f.Service)
 	case f.Pool && f.Dependency == "":

@@ -87,3 +87,13 @@ func TestContradictedTitleFails(t *testing.T) {
 		t.Errorf("a shorter wait gives %q", shown)
 	}
 }
+
+func TestNodeExplainsOnlyTheTimeOfItsServices(t *testing.T) {
+	node := &findings.Place{Kind: findings.Node, Services: []findings.Sufferer{{Name: "cart"}}}
+	f := &findings.Finding{Service: "cart", Dependency: "node-1", Place: node}
+	for service, want := range map[string]bool{"cart": true, "search": false} {
+		if p := (place{calling, service, "redis"}); p.isNamedBy(f) != want {
+			t.Errorf("the title names %v: %t, want %t", p, !want, want)
+		}
+	}
+}
