@@ -5,6 +5,7 @@ import (
 	"context"
 	"regexp"
 	"slices"
+	"time"
 
 	"github.com/clewtrace/clew/analysis/findings/changes"
 	"github.com/clewtrace/clew/analysis/findings/phases"
@@ -201,6 +202,15 @@ func (fl *fleet) stretchOf(e *episode, from, to int, cut phases.Cuts) *episode {
 	return &stretch
 }
 
+// hasSettled reports whether earlier rounds have found that one incident of a service goes on across a pause.
+func (r *Request) hasSettled(service string, pause phases.Handover) bool {
+	from := time.Unix(0, pause.From).Truncate(time.Minute).UnixMilli()
+	known := slices.DeleteFunc(slices.Clone(r.Ongoing), func(k *Finding) bool { return k.Service != service })
+	isOlder := func(k *Finding) bool { return k.Since < from && k.Until == 0 }
+	isOld := r.Followed.Sub(time.Unix(0, pause.To)) > Aftermath
+	return isOld && len(known) > 0 && tally.Count(known, isOlder) == len(known)
+}
+
 // findHandovers adds the handovers of an episode to s.handovers, if its trouble arises in its own service.
 func (s *sampler) findHandovers(ctx context.Context, e *episode, clues []phases.Clue) error {
 	c := s.fleet.cutterFor(e)
@@ -217,7 +227,7 @@ func (s *sampler) findHandovers(ctx context.Context, e *episode, clues []phases.
 			before := stints[i-1]
 			after := stints[i]
 			h := phases.Handover{Culprit: after[0].Values[phases.Culprit], From: before[len(before)-1].Start, To: after[0].Start}
-			if slices.ContainsFunc(s.handovers, h.Overlaps) {
+			if slices.ContainsFunc(s.handovers, h.Overlaps) || s.finder.request.hasSettled(e.service.Name, h) {
 				continue
 			}
 			s.causeChecks++

@@ -4,6 +4,9 @@ import (
 	"math"
 	"slices"
 	"testing"
+	"time"
+
+	"github.com/clewtrace/clew/analysis/findings/phases"
 )
 
 func between(m, from, to int) bool { return m >= from && m < to }
@@ -151,5 +154,29 @@ func TestSecondOperationFailsWithinAMinute(t *testing.T) {
 			}
 			return behindWeb(named("get", server("api", 10)).failing(m >= -4, message))
 		}).expect(true, want)
+	}
+}
+
+func TestOldPauseOfAKnownIncidentIsNotComparedAgain(t *testing.T) {
+	ago := func(minutes time.Duration) time.Time { return now.Add(-minutes * time.Minute) }
+	lasting := &Finding{Service: "pay", Since: ago(40).UnixMilli()}
+	pause := func(from, to time.Duration) phases.Handover {
+		return phases.Handover{From: ago(from).UnixNano(), To: ago(to).UnixNano()}
+	}
+	for name, c := range map[string]struct {
+		request Request
+		pause   phases.Handover
+		want    bool
+	}{
+		"an old pause":               {Request{Followed: now, Ongoing: []*Finding{lasting}}, pause(20, 18), true},
+		"a recent one":               {Request{Followed: now, Ongoing: []*Finding{lasting}}, pause(6, 4), false},
+		"one before the incident":    {Request{Followed: now, Ongoing: []*Finding{lasting}}, pause(43, 40), false},
+		"another incident has begun": {Request{Followed: now, Ongoing: []*Finding{lasting, {Service: "pay", Since: ago(18).UnixMilli()}}}, pause(20, 18), false},
+		"no incident is known":       {Request{Followed: now}, pause(20, 18), false},
+		"on demand":                  {Request{Ongoing: []*Finding{lasting}}, pause(20, 18), false},
+	} {
+		if got := c.request.hasSettled("pay", c.pause); got != c.want {
+			t.Errorf("%s: got %v", name, got)
+		}
 	}
 }
