@@ -29,6 +29,7 @@ var redactionExceptions = map[string]string{
 	"analysis/differences/causes.go":      "refuses a feature: the claim that no attribute is a cause, if some were hidden",
 	"analysis/differences/candidates.go":  "refuses a feature: the same claim",
 	"analysis/instrumentation/search.go":  "refuses a feature: the claim that a span lacks an attribute, if the span is redacted",
+	"analysis/traffic/reader.go":          "refuses a feature: looking back for a day on most pages, for which spans would be scanned",
 	"frontend/incidents/list.go":          "refuses a feature: the details of stored findings, which were computed from all namespaces",
 	"frontend/incidents/read.go":          "refuses a feature: answers from the record of incidents, for the same reason",
 	"frontend/incidents/review.go":        "refuses a feature: marking an incident that reaches beyond the namespaces",

@@ -100,7 +100,10 @@ func TestRareValueCostsItsHits(t *testing.T) {
 		t.Errorf("Jaeger's search finds %v with %d bytes of trace tables", found, held("traces"))
 	}
 
-	search(`{ span.user = "ann" }`, nil, 5)
+	// The cache takes entries in the background, so the first search may have counted its pages in one that was dropped.
+	for range 2 {
+		search(`{ span.user = "ann" }`, nil, 5)
+	}
 	if held("traces") == 0 {
 		t.Error("the trace table is not cached, although searches have spent more on pages")
 	}

@@ -66,7 +66,7 @@ func (u *usualRate) noise() float64 {
 func (u *usualRate) burstiness(from, to int) float64 {
 	var squares, calls float64
 	var largest [2]float64
-	for s := tally.FirstPositive(u.Counts.Calls) + 2; s < to; s++ {
+	for s := tally.FirstPositive(u.Calls) + 2; s < to; s++ {
 		x, y := u.exposure[s-1], u.exposure[s]
 		if x <= 0 || y <= 0 || s == from || s == from+1 { // the change may begin in the middle of a step
 			continue
