@@ -99,8 +99,11 @@ test('on a laptop, a service that two incidents affect takes one line', async (t
 test('in a past range, pages say as of when they show an incident, and a mute of its sidecar shows', async (t) => {
   const { findings } = await (await fetch(`${clew.ui}/api/clew/findings?causes=false&start=${new Date(Date.now() - 3 * 3600e3).toISOString()}`)).json();
   const { since } = findings.find((f) => f.dependency === 'pg-reviews.data.svc');
-  await page.route('**/api/clew/notifications', (route) => route.fulfill({ json: { mutes: [{ service: 'reviews.shop*', until: Date.now() + 3600e3 }] } }));
-  t.after(() => page.unrouteAll());
+  const mutes = `${clew.ui}/api/clew/notifications/mutes`;
+  const created = await fetch(mutes, { method: 'POST', body: JSON.stringify({ for: '1h', service: 'reviews.shop*' }) });
+  const { id } = await created.json();
+  assert.ok(id, `the mute got the status ${created.status}`);
+  t.after(() => fetch(`${mutes}/${id}`, { method: 'DELETE' }));
   await go('services', { start: since * 1000, end: (since + 600e3) * 1000 });
   await incident('pg-reviews').getByText('Muted until').waitFor();
   await inspect('past');
