@@ -87,7 +87,9 @@ func (k *Keeper) List(ctx context.Context, source frontend.Counter, tenants tena
 				r.Tenant = id
 			}
 			listed := r.listed()
-			listed.Finding.Mutes = listed.mutesAmong(mutes)
+			if r.isOpen() {
+				listed.Finding.Mutes = listed.mutesAmong(mutes())
+			}
 			h.Incidents = append(h.Incidents, listed)
 		}
 		h.cut(q.Limit)
@@ -231,12 +233,9 @@ func (r *record) restrict(user *redact.Reader) bool {
 	return true
 }
 
-// mutesAmong returns the IDs of the mutes that select an incident. It calls mutes only for one that is open.
-func (i *Incident) mutesAmong(mutes func() []notify.Mute) (ids []string) {
-	if i.Until != 0 {
-		return nil
-	}
-	for _, m := range mutes() {
+// mutesAmong returns the IDs of the mutes that select an incident.
+func (i *Incident) mutesAmong(mutes []notify.Mute) (ids []string) {
+	for _, m := range mutes {
 		if i.EndOfMutes([]notify.Mute{m}) != 0 {
 			ids = append(ids, m.ID)
 		}

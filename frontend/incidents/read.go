@@ -84,7 +84,9 @@ func (k *Keeper) findings(ctx context.Context, source frontend.Counter, id tenan
 			f = outlasting[stored]
 		}
 		f.Describe(r.End)
-		f.Mutes = stored.mutesAmong(mutes)
+		if stored.isOpen() || f.Until == 0 { // a past range shows it as ongoing
+			f.Mutes = stored.mutesAmong(mutes())
+		}
 		if selected {
 			f.Query = queryIn(f.Query, f.Environment)
 		}
