@@ -1,5 +1,6 @@
 import { defineConfig } from 'vite';
-import { leanUPlot } from './scripts/lean-uplot';
+import { chunkOf } from './scripts/chunks';
+import { leanLibraries } from './scripts/lean-libraries';
 import { licences } from './scripts/licences';
 
 // URLs in the output are relative: the server puts a <base> into the page
@@ -7,7 +8,7 @@ import { licences } from './scripts/licences';
 // nothing else, so the same sources give the same bytes on every machine.
 export default defineConfig({
   base: './',
-  plugins: [leanUPlot(), licences()],
+  plugins: [leanLibraries(), licences()],
   esbuild: {
     // Children as arguments are shorter than the `children` properties of the automatic runtime.
     jsx: 'transform',
@@ -24,8 +25,7 @@ export default defineConfig({
     reportCompressedSize: false,
     rollupOptions: {
       output: {
-        // A tiny script costs more in imports and lost compression than it holds.
-        experimentalMinChunkSize: 3000,
+        manualChunks: chunkOf,
         // Vite already preloads all scripts that a page needs.
         hoistTransitiveImports: false,
       },
