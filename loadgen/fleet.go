@@ -16,10 +16,13 @@ const (
 	Mesh Fleet = "mesh"
 	// SmallShop is the Shop for a few requests a second, as clew demo needs it.
 	SmallShop Fleet = "small-shop"
+	// LargeShop is the Shop with over 600 operations. Two million of its spans have over 100,000 users, and
+	// more distinct statements.
+	LargeShop Fleet = "large-shop"
 )
 
 // Fleets lists the fleets of clew load.
-var Fleets = []Fleet{Shop, Mesh}
+var Fleets = []Fleet{Shop, LargeShop, Mesh}
 
 func (f Fleet) topology() *topology {
 	switch f {
@@ -27,13 +30,23 @@ func (f Fleet) topology() *topology {
 		return newMesh()
 	case SmallShop:
 		return newSmallShop()
+	case LargeShop:
+		return newLargeShop()
 	}
 	return newShop()
 }
 
+// users returns the distribution of users for Config.Users.
+func (f Fleet) users(n int) *zipf {
+	if f == LargeShop {
+		return newZipf(8*n, 0.7)
+	}
+	return newZipf(n, 1)
+}
+
 // MeanTrace returns the approximate mean number of spans per trace, without cron jobs.
 func (f Fleet) MeanTrace() float64 {
-	if f != Mesh {
+	if f != Mesh && f != LargeShop {
 		return MeanTrace
 	}
 	var spans, weights float64

@@ -48,7 +48,8 @@ type Config struct {
 	// Retried is the fraction of requests that are repeated some seconds later, as a client does when the
 	// response is lost. It does not affect the rest of the traffic.
 	Retried float64
-	// Users is the number of users. The k-th user occurs about 1/k as often as the first.
+	// Users is the number of users. The k-th user occurs about 1/k as often as the first. The LargeShop
+	// has eight times as many, and spreads its requests more evenly.
 	Users int
 	// Regions spreads the pods over four regions (cloud.region), and keeps each trace in one region.
 	// Faults enable it implicitly.
@@ -92,7 +93,7 @@ func DefaultConfig() Config {
 func (c *Config) Validate() error {
 	switch {
 	case c.Fleet != "" && c.Fleet != SmallShop && !slices.Contains(Fleets, c.Fleet):
-		return fmt.Errorf("no fleet %q: want %s or %s", c.Fleet, Shop, Mesh)
+		return fmt.Errorf("no fleet %q: want %s, %s or %s", c.Fleet, Shop, LargeShop, Mesh)
 	case c.Origin.Unix() < 600:
 		return errors.New("origin must lie after 1970")
 	case c.SpansPerSecond <= 0 || math.IsInf(c.SpansPerSecond, 0) || math.IsNaN(c.SpansPerSecond):
@@ -205,7 +206,7 @@ func New(cfg Config) (*Generator, error) {
 		return nil, fmt.Errorf("load: %w", err)
 	}
 	cfg.Regions = cfg.Regions || len(cfg.Faults) > 0
-	g := &Generator{cfg: cfg, top: cfg.Fleet.topology(), rnd: newRandom(cfg.Seed), users: newZipf(cfg.Users, 1), lateTrace: chanceOf(cfg.LateTraces)}
+	g := &Generator{cfg: cfg, top: cfg.Fleet.topology(), rnd: newRandom(cfg.Seed), users: cfg.Fleet.users(cfg.Users), lateTrace: chanceOf(cfg.LateTraces)}
 	g.pause, g.end = chanceOf(cfg.PausedTraces), endOf(&cfg)
 	g.retried, g.lost = chanceOf(cfg.Retried), newRandom(cfg.Seed^retriedSeed)
 	for i := range g.top.services {

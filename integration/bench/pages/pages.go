@@ -65,7 +65,7 @@ func Errors(r *harness.Rig, out io.Writer) error {
 
 func liveAndInBlock(r *harness.Rig, out io.Writer, pages []page, tours [][]visit) error {
 	var scenes []scene
-	for _, system := range loadgen.Fleets {
+	for _, system := range []loadgen.Fleet{loadgen.Shop, loadgen.Mesh} {
 		traffic := func(spans int64, window time.Duration) harness.Traffic {
 			return harness.Traffic{System: system, Seed: r.Seed, Spans: spans, Window: window, End: r.Began}
 		}
@@ -82,7 +82,7 @@ func Week(r *harness.Rig, out io.Writer) error {
 	const week = 7 * 24 * time.Hour
 	return writeTable(r, out, scene{
 		name:    "in a week",
-		traffic: harness.Traffic{System: loadgen.Fleets[0], Seed: r.Seed, Spans: r.Spans, Window: week, End: r.Began},
+		traffic: harness.Traffic{System: loadgen.Shop, Seed: r.Seed, Spans: r.Spans, Window: week, End: r.Began},
 		flushed: true,
 		folder:  r.Data,
 		// Blocks are cut only by size, so that they do not depend on the speed of the machine.

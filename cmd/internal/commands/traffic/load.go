@@ -68,6 +68,10 @@ has about 20 spans, and a span about 435 bytes. With --paused-traces some traces
 resume hours or days later, and with --retried some requests are sent twice, as
 in real fleets.
 
+--fleet large-shop adds an API with short traces to the shop. It has over 600
+operations, and two million spans have over 100,000 users and more distinct
+statements.
+
 --fleet mesh simulates a service for signing documents instead. Its calls pass
 through Envoy sidecars, and it has queue workers, cron jobs, a service without
 span kinds, and operations that are rarely called.
@@ -177,7 +181,7 @@ Progress goes to standard error once a second, and the report to standard output
 	f.SortFlags = false
 	o.register(f, otlpHelp)
 	sharedflags.Alias(f, "endpoint", "url")
-	f.StringVar(&o.fleet, "fleet", string(loadgen.Shop), "the simulated system: shop or mesh")
+	f.StringVar(&o.fleet, "fleet", string(loadgen.Shop), "the simulated system: shop, large-shop or mesh")
 	f.Float64Var(&o.rate, "rate", 1000, "spans per second; 0 means full speed")
 	f.Int64Var(&o.spans, "spans", 0, "stop after the trace that reaches this many spans; 0 means no limit")
 	f.Int64Var(&o.traces, "traces", 0, "stop after this many traces; 0 means no limit")
@@ -242,7 +246,7 @@ func (o *loadFlags) traffic(now time.Time) (gen loadgen.Config, run drive.Config
 	o.at = at.UTC().Format(time.RFC3339Nano)
 	gen = loadgen.DefaultConfig()
 	if gen.Fleet = loadgen.Fleet(strings.ToLower(strings.TrimSpace(o.fleet))); !slices.Contains(loadgen.Fleets, gen.Fleet) {
-		return gen, run, fmt.Errorf("--fleet %q: want shop or mesh", o.fleet)
+		return gen, run, fmt.Errorf("--fleet %q: want shop, large-shop or mesh", o.fleet)
 	}
 	gen.Seed, gen.Spans, gen.Traces = o.seed, o.spans, o.traces
 	gen.SpansPerRequest, gen.LateTraces = o.spansPerRequest, o.lateTraces
