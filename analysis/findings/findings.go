@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clewtrace/clew/analysis/affected"
 	"github.com/clewtrace/clew/analysis/conditions"
 	"github.com/clewtrace/clew/analysis/differences"
 	"github.com/clewtrace/clew/analysis/findings/changes"
@@ -115,6 +116,8 @@ type Finding struct {
 	// StatusCode is the code of a Status.
 	StatusCode string `json:"statusCode,omitempty"`
 	Harm       *Harm  `json:"harm,omitempty"`
+	// Affected has the endpoints and the number of customers that are behind Harm, as far as traces show them.
+	Affected *affected.Summary `json:"affected,omitempty"`
 	// Counted is only set for one incident, on request. If its fault has returned, it covers only the latest return.
 	Counted *Counts `json:"counted,omitempty"`
 	// Details are the sentences of Summary about the origin, the impact, and the other effects of the incident.
@@ -268,6 +271,7 @@ func (f *Finding) SoFar(at, measured time.Time) *Finding {
 	c := f.Copy()
 	c.Until = 0
 	c.Calls, c.Harm, c.Counted = wholeCalls(share*float64(f.Calls)), f.Harm.part(share), nil
+	c.Affected = f.Affected.WithoutCount()
 	if f.EstimatedFrom > 0 {
 		c.EstimatedFrom = int64(math.Ceil(share * float64(f.EstimatedFrom)))
 	}
@@ -318,6 +322,9 @@ func (f *Finding) After(earlier *Finding) *Finding {
 	c.Harm = f.Harm.plus(earlier.Harm)
 	if f.Summary == "" { // it has lost its details
 		return c
+	}
+	if f.Affected != nil {
+		c.Affected = f.Affected.Including(earlier.Affected)
 	}
 	return c.WithSuffering(earlier.Suffering)
 }

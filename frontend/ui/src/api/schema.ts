@@ -845,6 +845,43 @@ export interface paths {
 export type webhooks = Record<string, never>;
 export interface components {
     schemas: {
+        /** @description `AffectedEndpoint` is the first operation of some requests that has a route. */
+        AffectedEndpoint: {
+            operation: string;
+            service: string;
+            /**
+             * Format: double
+             * @description `share` is its part of the affected requests.
+             */
+            share: number;
+        };
+        /** @description `AffectedSummary` says whom an incident has hit. It names no customer. */
+        AffectedSummary: {
+            /** @description `endpoints` has up to five, the most affected first. They come from a sample of the requests, unless `allEndpoints` is set. */
+            allEndpoints?: boolean;
+            /** @description `atLeast` is set if there may be more customers: spans are sampled, some requests name no customer, or only a part of the time was read. `approximate` is set if the number is an estimate. */
+            approximate?: boolean;
+            /** @description `atLeast` is set if there may be more customers: spans are sampled, some requests name no customer, or only a part of the time was read. `approximate` is set if the number is an estimate. */
+            atLeast?: boolean;
+            /** @description `customers` counts the values of `attribute` in the traces of those requests. `attribute` is one of limits.findings.customer_attributes, and is absent if the traces have none. `customers` is absent if it is not known. */
+            attribute?: string;
+            /** @description `background` is set if they are messages or runs of jobs. */
+            background?: boolean;
+            /**
+             * Format: int64
+             * @description `customers` counts the values of `attribute` in the traces of those requests. `attribute` is one of limits.findings.customer_attributes, and is absent if the traces have none. `customers` is absent if it is not known.
+             */
+            customers?: number;
+            /** @description `endpoints` has up to five, the most affected first. They come from a sample of the requests, unless `allEndpoints` is set. */
+            endpoints: components["schemas"]["AffectedEndpoint"][];
+            /**
+             * @description `harm` says whether it is about the requests that failed, or those that were slow.
+             * @enum {string}
+             */
+            harm: "lost" | "delayed";
+            /** @description `query` is the TraceQL for the traces of the requests. It is only set with `attribute`. */
+            query?: string;
+        };
         /** @description `ArchiveEntry` describes an archived trace. */
         ArchiveEntry: {
             /**
@@ -1765,6 +1802,8 @@ export interface components {
         };
         /** @description `FindingsFinding` is one incident. Times are milliseconds since the Unix epoch, and durations are seconds. */
         FindingsFinding: {
+            /** @description `affected` has the endpoints and the number of customers that are behind `harm`, as far as traces show them. */
+            affected?: components["schemas"]["AffectedSummary"];
             /** @description `alertEnvironment` is the environment by which its alert is routed and muted, if that is not `environment`. It is only set in answers. */
             alertEnvironment?: string;
             /** @description `attributesCompared` is set if the attributes of the affected calls were compared with those of other calls. It is false if spans were unreadable, hidden from the user, or too few. An empty `causes` then says nothing. */
@@ -4245,6 +4284,8 @@ export interface components {
     };
     pathItems: never;
 }
+export type AffectedEndpoint = components['schemas']['AffectedEndpoint'];
+export type AffectedSummary = components['schemas']['AffectedSummary'];
 export type ArchiveEntry = components['schemas']['ArchiveEntry'];
 export type ArchiveRequest = components['schemas']['ArchiveRequest'];
 export type ArchiveResponse = components['schemas']['ArchiveResponse'];

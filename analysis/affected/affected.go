@@ -1,0 +1,189 @@
+// Package affected says whom an incident has hit: through which endpoints its requests came, and how many customers
+// sent them. The names of customers are personal data. A Summary has only their number, and Worst reads them from the
+// spans for one reader.
+package affected
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/clewtrace/clew/internal/figure"
+	"github.com/clewtrace/clew/internal/listsort"
+)
+
+// Summary says whom an incident has hit. It names no customer.
+//
+// Copies of a finding share it, so nobody may modify it.
+type Summary struct {
+	// Harm says whether it is about the requests that failed, or those that were slow.
+	Harm string `json:"harm" enum:"lost,delayed"`
+	// Background is set if they are messages or runs of jobs.
+	Background bool `json:"background,omitempty"`
+	// Endpoints has up to five, the most affected first. They come from a sample of the requests, unless AllEndpoints is set.
+	Endpoints    []Endpoint `json:"endpoints"`
+	AllEndpoints bool       `json:"allEndpoints,omitempty"`
+	// Customers counts the values of Attribute in the traces of those requests. Attribute is one of
+	// limits.findings.customer_attributes, and is absent if the traces have none. Customers is absent if it is not known.
+	Customers int    `json:"customers,omitempty"`
+	Attribute string `json:"attribute,omitempty"`
+	// AtLeast is set if there may be more customers: spans are sampled, some requests name no customer, or only a part
+	// of the time was read. Approximate is set if the number is an estimate.
+	AtLeast     bool `json:"atLeast,omitempty"`
+	Approximate bool `json:"approximate,omitempty"`
+	// Query is the TraceQL for the traces of the requests. It is only set with Attribute.
+	Query string `json:"query,omitempty"`
+}
+
+// The values of Summary.Harm.
+const (
+	Lost    = "lost"
+	Delayed = "delayed"
+)
+
+// Endpoint is the first operation of some requests that has a route.
+type Endpoint struct {
+	Service   string `json:"service"`
+	Operation string `json:"operation"`
+	// Share is its part of the affected requests.
+	Share float64 `json:"share"`
+}
+
+// Request is a sampled request that an incident has harmed.
+type Request struct {
+	Service, Operation string
+	// Weight is the number of requests that it stands for.
+	Weight float64
+	// Attributes has bit i if its trace has the i-th attribute that names a customer.
+	Attributes uint16
+}
+
+const (
+	maxEndpoints = 5
+	// namedEndpoints is the limit for a sentence.
+	namedEndpoints = 3
+)
+
+// Of returns the endpoints of a sample, which must not be empty, and which of some attributes names its customers. isAll
+// says that the sample has every request.
+func Of(sample []Request, isAll bool, attributes []string) *Summary {
+	weights := map[Endpoint]float64{}
+	named := make([]int, len(attributes))
+	var total float64
+	for _, r := range sample {
+		weights[Endpoint{Service: r.Service, Operation: r.Operation}] += r.Weight
+		total += r.Weight
+		for i := range named {
+			named[i] += int(r.Attributes >> i & 1)
+		}
+	}
+	all := slices.Collect(maps.Keys(weights))
+	for i, e := range all {
+		all[i].Share = math.Round(1000*weights[e]/total) / 1000
+	}
+	listsort.Sort(all, func(a, b Endpoint) int {
+		return cmp.Or(cmp.Compare(b.Share, a.Share), strings.Compare(a.Operation, b.Operation), strings.Compare(a.Service, b.Service))
+	})
+	s := &Summary{Endpoints: all[:min(len(all), maxEndpoints)], AllEndpoints: isAll && len(all) <= maxEndpoints}
+	// The attributes may be of different things, such as firms and their users, so their values must not be added up.
+	for i, n := range named {
+		if 2*n > slices.Max(named) {
+			s.Attribute = attributes[i]
+			s.AtLeast = n < len(sample)
+			break
+		}
+	}
+	return s
+}
+
+// Including returns a summary for the time of s and of another of the same incident. Both may be nil. The customers of
+// two times cannot be added up, so the larger number is a lower bound.
+func (s *Summary) Including(other *Summary) *Summary {
+	if s == nil || other == nil {
+		return cmp.Or(s, other)
+	}
+	both := *s
+	both.AllEndpoints = false
+	both.AtLeast = s.Attribute != ""
+	if other.Harm == s.Harm && other.Attribute == s.Attribute {
+		both.Customers = max(s.Customers, other.Customers)
+	}
+	return &both
+}
+
+// Replacing returns s as the new form of an older summary. It keeps the older count where s has read too little.
+func (s *Summary) Replacing(older *Summary) *Summary {
+	if s == nil || older == nil {
+		return s
+	}
+	isPartial := s.AtLeast || s.Customers == 0
+	if isPartial && s.Customers < older.Customers {
+		return s.Including(older)
+	}
+	return s
+}
+
+// WithoutCount returns a summary for a part of the time of s, which may be nil.
+func (s *Summary) WithoutCount() *Summary {
+	if s == nil {
+		return nil
+	}
+	part := *s
+	part.Customers = 0
+	part.AllEndpoints = false
+	return &part
+}
+
+// Who returns words such as "9 customers" or "at least 40 users". It returns "" if the number is not known, or s is nil.
+func (s *Summary) Who() string {
+	if s == nil || s.Customers == 0 {
+		return ""
+	}
+	noun := "customer"
+	if strings.Contains(strings.ToLower(s.Attribute), "user") {
+		noun = "user"
+	}
+	if s.Customers > 1 {
+		noun += "s"
+	}
+	number := figure.Count(s.Customers)
+	if s.Approximate {
+		number = figure.Rounded(float64(s.Customers), 2)
+	}
+	switch {
+	case s.AtLeast:
+		number = "at least " + number
+	case s.Approximate:
+		number = "about " + number
+	}
+	return number + " " + noun
+}
+
+// Where returns words such as "all POST /cart" or "mostly GET /a and GET /b". It returns "" if s is nil.
+func (s *Summary) Where() string {
+	if s == nil || len(s.Endpoints) == 0 {
+		return ""
+	}
+	var names []string
+	var share float64
+	for _, e := range s.Endpoints[:min(len(s.Endpoints), namedEndpoints)] {
+		share += e.Share
+		if !slices.Contains(names, e.Operation) {
+			names = append(names, e.Operation)
+		}
+	}
+	list := names[len(names)-1]
+	if len(names) > 1 {
+		list = fmt.Sprintf("%s or %s", strings.Join(names[:len(names)-1], ", "), list)
+	}
+	switch {
+	case s.AllEndpoints && len(s.Endpoints) <= namedEndpoints:
+		return "all " + list
+	case share > 0.5:
+		return "mostly " + list
+	}
+	return "among them " + names[0]
+}
