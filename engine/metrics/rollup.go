@@ -209,11 +209,10 @@ func (m *Aggregator) rollupRows(series rollups.Packed) *rollupBatch {
 	}
 	b := &rollupBatch{list: make([]rollupRow, 0, entries), within: m.query.within()}
 	wholeMinutes := m.query.inWholeMinutes()
-	var r rollups.Reader
 	for e := range series.Entries {
 		k := e.Key()
 		row, counted := rollupRow{Key: k, entry: e}, false
-		for p := range r.Points(e) {
+		for p := range e.Briefs {
 			if starts := m.query.startsOf(p.Minute, k.State); p.Calls > 0 && starts.overlaps(b.within) {
 				counted = true
 				row.divided = row.divided || m.query.divides(starts)
@@ -295,13 +294,14 @@ func (t *seriesCounter) addRollup(group int32, row *rollupRow, r *rollups.Reader
 			t.weights[cell].Add(weight.SumOf(w).Times(uint64(spans)))
 		}
 	}
-	for p := range r.Points(row.entry) {
-		for part := range t.query.partsOf(t.query.startsOf(p.Minute, row.State)) {
+	steps := stepCursor{query: t.query}
+	for p := range row.entry.Briefs {
+		for _, part := range steps.partsOf(t.query.startsOf(p.Minute, row.State)) {
 			if !t.inBuckets() {
 				add(int(group)*t.points+part.point, part.of(p.Calls, row, p.Minute, 0))
 				continue
 			}
-			for _, c := range r.Durations().Counts {
+			for _, c := range r.Buckets(p) {
 				spans := part.of(c.Count, row, p.Minute, c.Bucket)
 				if spans == 0 {
 					continue

@@ -1,7 +1,6 @@
 package metrics
 
 import (
-	"iter"
 	"math"
 
 	"github.com/cespare/xxhash/v2"
@@ -42,18 +41,38 @@ type minutePart struct {
 	from, to float64
 }
 
-// partsOf yields the parts of some starts that lie in the query's range.
-func (q *metricsQuery) partsOf(s starts) iter.Seq[minutePart] {
-	return func(yield func(minutePart) bool) {
-		within, length := q.within(), float64(s.last-s.first+1)
-		for at := max(s.first, within.Start); at <= s.last && at < within.End; {
-			point, _ := q.steps.Of(at)
-			next := min(q.steps.First+uint64(point)*q.steps.Step, s.last) + 1
-			if !yield(minutePart{point, float64(at-s.first) / length, float64(next-s.first) / length}) {
-				return
-			}
-			at = next
+// stepCursor divides minutes among the steps of a query. The minutes must come in time order.
+type stepCursor struct {
+	query *metricsQuery
+	parts []minutePart // of the last minute
+	until uint64       // later starts that end before this time have the same parts
+}
+
+// partsOf returns the parts of some starts that lie in the query's range. They are valid until the next call.
+func (c *stepCursor) partsOf(s starts) []minutePart {
+	if s.last >= c.until {
+		c.moveTo(s)
+	}
+	return c.parts
+}
+
+func (c *stepCursor) moveTo(s starts) {
+	steps := &c.query.steps
+	within := c.query.within()
+	c.parts = c.parts[:0]
+	c.until = within.Start
+	length := float64(s.last - s.first + 1)
+	for at := max(s.first, within.Start); at <= s.last && at < within.End; {
+		point, _ := steps.Of(at)
+		end := steps.First + uint64(point)*steps.Step + 1
+		if at == s.first && end > s.last {
+			c.parts = append(c.parts, minutePart{point, 0, 1})
+			c.until = end
+			return
 		}
+		next := min(end, s.last+1)
+		c.parts = append(c.parts, minutePart{point, float64(at-s.first) / length, float64(next-s.first) / length})
+		at = next
 	}
 }
 
@@ -63,6 +82,10 @@ func (p minutePart) of(spans float64, row *rollupRow, minute rollups.Minute, buc
 	if p.from == 0 && p.to == 1 {
 		return spans
 	}
+	return p.shareOf(spans, row, minute, bucket)
+}
+
+func (p minutePart) shareOf(spans float64, row *rollupRow, minute rollups.Minute, bucket rollups.Bucket) float64 {
 	if row.entry.IsExtra() { // a weight, which need not be whole
 		return spans * (p.to - p.from)
 	}

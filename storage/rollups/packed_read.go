@@ -41,9 +41,8 @@ func (p Packed) HasExtra() bool {
 
 // HasMinute reports whether the minute of any point passes a test.
 func (p Packed) HasMinute(passes func(Minute) bool) bool {
-	var r Reader
 	for e := range p.Entries {
-		for point := range r.Points(e) {
+		for point := range e.Briefs {
 			if passes(point.Minute) {
 				return true
 			}
@@ -121,6 +120,67 @@ func (r *Reader) Durations() *Histogram {
 	return &r.one.Durations
 }
 
+// Brief is the part of a point that counts of spans need. It is several times faster to read than a Point.
+type Brief struct {
+	Minute    Minute
+	extra     bool
+	Calls     float64
+	durations []byte
+}
+
+// Briefs yields the points of an entry in time order.
+func (e Entry) Briefs(yield func(Brief) bool) {
+	p := Brief{extra: e.IsExtra()}
+	for left := e.points; len(left) > 0; {
+		if size := shortPointSize(left); size > 0 && !p.extra {
+			p.Minute += Minute(left[0])
+			p.Calls = float64(left[1] >> 1)
+			p.durations = left[shortHead : size-1]
+			left = left[size:]
+		} else {
+			u := unpacker{left: left, extra: p.extra}
+			p.Minute += Minute(u.number())
+			p.Calls = u.count()
+			for range 3 {
+				u.number()
+			}
+			p.durations, _ = u.histograms()
+			if u.bad {
+				return
+			}
+			left = u.left
+		}
+		if !yield(p) {
+			return
+		}
+	}
+}
+
+// Buckets returns the histogram of a point. It is valid until the next call.
+func (r *Reader) Buckets(p Brief) []BucketCount {
+	if !r.one.Durations.decode(p.durations, p.extra) {
+		return nil
+	}
+	return r.one.Durations.Counts
+}
+
+// Most points are short: the minute, the four counts and the length of the histogram have one byte each, no count is
+// negative, and the client's histogram is empty or the same. shortHead is the number of bytes before the histogram.
+const shortHead = 6
+
+// shortPointSize returns the size of the point with which b begins, or 0 if that is not short.
+func shortPointSize(b []byte) int {
+	const longOrNegative = 0x80_81_81_81_81_80
+	if len(b) < 8 || binary.LittleEndian.Uint64(b)&longOrNegative != 0 {
+		return 0
+	}
+	client := shortHead + int(b[shortHead-1])
+	if client >= len(b) || b[client] > sameHistogram {
+		return 0
+	}
+	return client + 1
+}
+
 // Valid reports whether untrusted bytes are well-formed.
 func (p Packed) Valid() bool {
 	var one pointReader
@@ -192,8 +252,15 @@ func (u *unpacker) skipPoint() {
 // read reads the rest of a point after its minute.
 func (r *pointReader) read(m Minute) bool {
 	u := &r.u
-	r.Point = Point{Minute: m, Calls: u.count(), Errors: u.count(), httpErrors: u.count(), Sampled: u.count(),
-		Durations: Histogram{Counts: r.Durations.Counts[:0]}, ClientDurations: Histogram{Counts: r.ClientDurations.Counts[:0]}}
+	r.Minute = m
+	r.Calls = u.count()
+	r.Errors = u.count()
+	r.httpErrors = u.count()
+	r.Sampled = u.count()
+	r.Extrapolated = 0
+	r.ExtrapolatedErrors = 0
+	r.Durations.reset()
+	r.ClientDurations.reset()
 	r.server, r.client = u.histograms()
 	return !u.bad
 }
@@ -216,6 +283,13 @@ func (r *pointReader) histograms(fine bool) {
 		r.Durations.Coarsen()
 		r.ClientDurations.Coarsen()
 	}
+}
+
+// reset empties the histogram, and keeps its memory.
+func (h *Histogram) reset() {
+	h.Counts = h.Counts[:0]
+	h.SumHigh = 0
+	h.SumLow = 0
 }
 
 // decode replaces the histogram, and reports whether the bytes are well-formed.

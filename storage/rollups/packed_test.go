@@ -1,8 +1,13 @@
 package rollups
 
 import (
+	"fmt"
+	"maps"
+	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
 func somePacked() Packed {
@@ -15,6 +20,12 @@ func somePacked() Packed {
 
 // addIfValid: what is Valid can be added, and what a table packs is Valid.
 func addIfValid(t *testing.T, b []byte) {
+	var r Reader
+	for e := range Packed(b).Entries { // reading never panics
+		for p := range e.Briefs {
+			r.Buckets(p)
+		}
+	}
 	if !Packed(b).Valid() {
 		return
 	}
@@ -43,4 +54,32 @@ func TestDamagedPacked(t *testing.T) {
 func FuzzPacked(f *testing.F) {
 	f.Add([]byte(somePacked()))
 	f.Fuzz(addIfValid)
+}
+
+// Briefs agree with the points that a table has counted, in their short and long forms.
+func TestBriefsEqualCountedPoints(t *testing.T) {
+	r := rand.New(rand.NewPCG(testseed.New(t), 0))
+	table := NewTable(Finest)
+	for range 20_000 {
+		spread := r.IntN(14) // some series have many calls in a minute, and others few
+		c := randomCall(r, 1<<spread)
+		table.row(Key{Service: fmt.Sprint(spread)}).count(c)
+	}
+	table.flush()
+	want := map[string]bool{}
+	for k, row := range table.rows {
+		for p := range row.each {
+			want[fmt.Sprint(k.Service, k.weight, p.Minute, p.Calls, p.Durations.Counts)] = true
+		}
+	}
+	got := map[string]bool{}
+	var reader Reader
+	for e := range table.Pack().Entries {
+		for p := range e.Briefs {
+			got[fmt.Sprint(e.Key().Service, e.Weight(), p.Minute, p.Calls, reader.Buckets(p))] = true
+		}
+	}
+	if !maps.Equal(got, want) {
+		t.Errorf("%d points that differ from the %d of the table", len(got), len(want))
+	}
 }

@@ -3,6 +3,7 @@ package rollups
 import (
 	"bytes"
 	"encoding/binary"
+	"math"
 	"math/bits"
 	"slices"
 	"sort"
@@ -64,47 +65,77 @@ func newSeriesSum(v *View) *seriesSum {
 
 // add adds an entry to the current series, except for its points in some sorted steps.
 func (s *seriesSum) add(e Entry, omit []Minute) {
-	u, minute, at := unpacker{left: e.points}, Minute(0), 0
-	for len(u.left) > 0 {
-		minute += Minute(u.number())
-		if s.view.To != 0 && minute >= s.view.To {
-			return
+	var (
+		minute Minute
+		at     int
+		// The minutes from first on, as many as length, go into sum. That is nil if they are left out.
+		first  Minute
+		length uint32
+		sum    *stepSum
+	)
+	for left := e.points; len(left) > 0; {
+		var counts [4]int64
+		var server, client []byte
+		if size := shortPointSize(left); size > 0 {
+			minute += Minute(left[0])
+			counts = [...]int64{int64(left[1] >> 1), int64(left[2] >> 1), int64(left[3] >> 1), int64(left[4] >> 1)}
+			server = left[shortHead : size-1]
+			client = server[:len(server)*int(left[size-1])] // empty or the same
+			left = left[size:]
+		} else {
+			u := unpacker{left: left}
+			minute += Minute(u.number())
+			counts = [...]int64{u.signed(), u.signed(), u.signed(), u.signed()}
+			server, client = u.histograms()
+			if u.bad {
+				return
+			}
+			left = u.left
 		}
-		if minute < s.view.From {
-			u.skipPoint()
+		if uint32(minute-first) >= length {
+			if s.view.To != 0 && minute >= s.view.To {
+				return
+			}
+			var wanted bool
+			first, length, wanted = s.view.periodOf(minute)
+			for len(omit) > 0 && omit[0] < first {
+				omit = omit[1:]
+			}
+			sum = nil
+			if wanted && (len(omit) == 0 || omit[0] != first) {
+				at = s.placeOf(first, at)
+				sum = s.steps[at]
+			}
+		}
+		if sum == nil {
 			continue
 		}
-		step, ok := s.view.StepOf(minute)
-		for len(omit) > 0 && omit[0] < step {
-			omit = omit[1:]
-		}
-		if !ok || len(omit) > 0 && omit[0] == step {
-			u.skipPoint()
-			continue
-		}
-		counts := u.wholeCounts()
-		server, client := u.histograms()
-		if u.bad {
-			return
-		}
-		at = s.placeOf(step, at)
-		sum := s.steps[at]
-		for i, n := range counts {
-			sum.counts[i] += n
-		}
+		sum.counts[0] += counts[0]
+		sum.counts[1] += counts[1]
+		sum.counts[2] += counts[2]
+		sum.counts[3] += counts[3]
 		if s.view.Durations {
 			sum.histograms = append(sum.histograms, [2][]byte{server, client})
 		}
 	}
 }
 
-// wholeCounts reads the counts of a point, which nearly always are positive and have one byte each.
-func (u *unpacker) wholeCounts() [4]int64 {
-	if b := u.left; len(b) > 4 && (b[0]|b[1]|b[2]|b[3])&0x81 == 0 {
-		u.left = b[4:]
-		return [...]int64{int64(b[0] >> 1), int64(b[1] >> 1), int64(b[2] >> 1), int64(b[3] >> 1)}
+// periodOf returns the step that contains a minute. If the view does not want the minute, it returns later minutes
+// that it does not want either.
+func (v *View) periodOf(m Minute) (first Minute, length uint32, wanted bool) {
+	if m < v.From {
+		return m, uint32(v.From - m), false
 	}
-	return [...]int64{u.signed(), u.signed(), u.signed(), u.signed()}
+	first, wanted = v.StepOf(m)
+	switch {
+	case !wanted:
+		return m, 1, false
+	case v.Step != 0:
+		return first, v.Step, true
+	case v.To != 0:
+		return 0, uint32(v.To), true
+	}
+	return 0, math.MaxUint32, true
 }
 
 // placeOf returns the index of a step, which it adds if it is new. It is usually at or just after near.
