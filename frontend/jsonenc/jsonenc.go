@@ -137,21 +137,25 @@ func (e *Encoder) UintString(v uint64) {
 
 // Float writes a number. It writes NaN and infinities as strings, as protobuf's JSON mapping does.
 func (e *Encoder) Float(v float64) {
+	e.next()
+	e.buf = AppendFloat(e.buf, v)
+}
+
+// AppendFloat appends what Encoder.Float writes.
+func AppendFloat(b []byte, v float64) []byte {
 	switch {
 	case math.IsNaN(v):
-		e.Str("NaN")
+		return append(b, `"NaN"`...)
 	case math.IsInf(v, 1):
-		e.Str("Infinity")
+		return append(b, `"Infinity"`...)
 	case math.IsInf(v, -1):
-		e.Str("-Infinity")
-	default:
-		e.next()
-		format := byte('f')
-		if abs := math.Abs(v); abs != 0 && (abs < 1e-6 || abs >= 1e21) {
-			format = 'e'
-		}
-		e.buf = strconv.AppendFloat(e.buf, v, format, -1, 64)
+		return append(b, `"-Infinity"`...)
 	}
+	format := byte('f')
+	if abs := math.Abs(v); abs != 0 && (abs < 1e-6 || abs >= 1e21) {
+		format = 'e'
+	}
+	return strconv.AppendFloat(b, v, format, -1, 64)
 }
 
 // Hex writes bytes as a string of hexadecimal digits.

@@ -9,6 +9,7 @@ type Range struct {
 }
 
 func (r Range) write(w *writer) {
+	samples := newSampleWriter(w, r.Series)
 	w.list("series")
 	for i := range r.Series {
 		s := &r.Series[i]
@@ -16,12 +17,7 @@ func (r Range) write(w *writer) {
 		w.keyValues(1, "labels", s.Labels)
 		if len(s.Points) > 0 {
 			w.list("samples")
-			for _, p := range s.Points {
-				point := w.open(2, "")
-				w.int64(2, "timestampMs", p.Time)
-				w.double(1, "value", p.Value)
-				w.close(point)
-			}
+			samples.write(s.Points)
 			w.endList()
 		}
 		writeExemplars(w, s.Exemplars)
