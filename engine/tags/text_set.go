@@ -21,8 +21,13 @@ type textSet struct {
 	limit  int // only this many of the smallest strings are needed; 0 means all
 }
 
-// unsortedTexts is the minimum number of strings that are appended between two sorts.
+// unsortedTexts is the minimum number of strings that are appended between two sorts, unless the limit is lower.
 const unsortedTexts = 256 << 10
+
+// wants reports whether a string may be new and among the smallest.
+func (t *textSet) wants(s string) bool {
+	return t.limit == 0 || t.sorted < t.limit || s < t.list[t.limit-1]
+}
 
 func (t *textSet) add(s string) {
 	t.bytes += textBytes(s)
@@ -40,7 +45,11 @@ func (t *textSet) reserve(n int) {
 func textBytes(s string) int64 { return int64(len(s)) + 24 }
 
 func (t *textSet) compactIfDue() {
-	if len(t.list) > 2*t.sorted+unsortedTexts {
+	unsorted := unsortedTexts
+	if t.limit > 0 { // sorting early lets wants reject most strings
+		unsorted = min(t.limit, unsorted)
+	}
+	if len(t.list) > 2*t.sorted+unsorted {
 		t.sort()
 	}
 }
@@ -154,30 +163,37 @@ func (t *textSet) strings() []string {
 // same values recur in every batch.
 type textArena struct {
 	arena *strings.Builder
-	known []string // the latest copy for each hash
+	known []string // the latest copy for each hash; the length is a power of two
+	added int      // copies since known has grown
 }
 
 const (
-	arenaBytes = 64 << 10
-	// knownTexts is the size of the cache, a power of two.
-	knownTexts = 1 << 15
+	// An arena and its cache begin small, because most fields have few values.
+	minArenaBytes, maxArenaBytes = 2 << 10, 64 << 10
+	minKnownTexts, maxKnownTexts = 1 << 9, 1 << 15
 )
 
 var arenaSeed = maphash.MakeSeed()
 
 // copyOf returns a copy of s. If isNew is false, s has certainly been copied before.
 func (o *textArena) copyOf(s string) (own string, isNew bool) {
-	if o.known == nil {
-		o.known = make([]string, knownTexts)
+	if o.added >= len(o.known) && len(o.known) < maxKnownTexts {
+		o.known = make([]string, max(8*len(o.known), minKnownTexts))
+		o.added = 0
 	}
-	e := &o.known[maphash.String(arenaSeed, s)%knownTexts]
+	e := &o.known[maphash.String(arenaSeed, s)&uint64(len(o.known)-1)]
 	if *e == s && s != "" {
 		return *e, false
 	}
 	if o.arena == nil || o.arena.Len()+len(s) > o.arena.Cap() {
+		size := minArenaBytes
+		if o.arena != nil {
+			size = min(2*o.arena.Cap(), maxArenaBytes)
+		}
 		o.arena = new(strings.Builder)
-		o.arena.Grow(max(arenaBytes, len(s)))
+		o.arena.Grow(max(size, len(s)))
 	}
+	o.added++
 	from := o.arena.Len()
 	o.arena.WriteString(s)
 	*e = o.arena.String()[from:]

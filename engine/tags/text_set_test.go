@@ -2,10 +2,14 @@ package tags
 
 import (
 	"math/rand/v2"
+	"runtime"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
+	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
@@ -37,5 +41,43 @@ func TestTextSet(t *testing.T) {
 		if all = slices.Compact(all); !slices.Equal(sets[0].strings(), all) {
 			t.Fatalf("%d texts that begin with up to %d equal bytes: not in order, or not each once", len(all), len(alike))
 		}
+	}
+}
+
+// With a limit, the answer has the smallest texts, and few of the others are copied.
+func TestValuesPastTheLimitAreNotCopied(t *testing.T) {
+	const limit, texts = 100, 100_000
+	rng := rand.New(rand.NewPCG(testseed.New(t), 0))
+	all := make([]string, texts)
+	for i := range all {
+		all[i] = strconv.Itoa(rng.IntN(texts / 2))
+	}
+	total, err := NewValues(&traceql.Field{Scope: traceql.ScopeSpan, Name: "user"}, false, nil, storage.TimeRange{}, limit, 1<<30)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	for part := range slices.Chunk(all, texts/2) {
+		fork := total.Fork()
+		fork.texts.ctx = t.Context()
+		for _, s := range part {
+			fork.add(&traceql.Value{Type: traceql.String, S: s})
+		}
+		if err := total.Merge(t.Context(), fork); err != nil {
+			t.Fatal(err)
+		}
+	}
+	var got []string
+	for _, v := range total.Answer(t.Context()) {
+		got = append(got, v.S)
+	}
+	runtime.ReadMemStats(&after)
+	slices.Sort(all)
+	if want := slices.Compact(all)[:limit]; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+	if bytes := (after.TotalAlloc - before.TotalAlloc) / texts; bytes > 10 { // a list of all texts takes 16 bytes for each
+		t.Errorf("%d bytes were allocated for each text", bytes)
 	}
 }

@@ -212,15 +212,23 @@ func (v *Values) add(val *traceql.Value) {
 	switch val.Type {
 	case traceql.Nil, datum.Opaque:
 	case traceql.String:
-		if s, isNew := v.arena.copyOf(val.S); isNew {
-			v.texts.add(s)
-		}
+		v.addText(val.S)
 	case traceql.Array:
 		for i := range val.A {
 			v.add(&val.A[i])
 		}
 	default:
 		v.others[string(datum.AppendKey(nil, val))] = *val
+	}
+}
+
+// addText adds a string that may refer to a batch.
+func (v *Values) addText(s string) {
+	if !v.texts.wants(s) {
+		return
+	}
+	if own, isNew := v.arena.copyOf(s); isNew {
+		v.texts.add(own)
 	}
 }
 
