@@ -124,23 +124,60 @@ func LastMinutes(section []byte) ([]OperationStats, error) {
 
 // lastMinute skips a rollup, and returns only its last minute.
 func (p *Parser) lastMinute() []MinuteStats {
-	n, last := p.Count(4), uint64(0)
-	for j := 0; j < n && !p.bad; j++ {
-		d := p.Uvarint()
-		if last += d; last > math.MaxUint32 || j > 0 && d == 0 {
-			p.Fail()
-		}
-		p.Uvarint() // the errors
-		p.Uvarint() // the sum of durations
-		for range p.Count(2) {
-			p.byte()
-			p.Uvarint()
-		}
-	}
-	if n == 0 {
+	last := uint32(0)
+	if p.eachMinute(func(minute uint32, _ uint64) { last = minute }) == 0 {
 		return nil
 	}
-	return []MinuteStats{{Minute: uint32(last)}}
+	return []MinuteStats{{Minute: last}}
+}
+
+// EachMinute calls yield with the spans of each operation and minute in SectionOperations. It keeps no rollups.
+func EachMinute(section []byte, yield func(minute uint32, spans uint64)) error {
+	p := &Parser{B: section}
+	parseOperationsWith(p, func() []MinuteStats {
+		p.eachMinute(yield)
+		return nil
+	})
+	if !p.End() {
+		return object.Corruptf("section %d", SectionOperations)
+	}
+	return nil
+}
+
+// eachMinute skips a rollup. It calls yield for each minute, and returns their number.
+func (p *Parser) eachMinute(yield func(minute uint32, spans uint64)) int {
+	n := p.Count(4)
+	b := p.B // a position in it is faster than the parser's methods
+	at := 0
+	minute := uint64(0)
+	for j := range n {
+		var delta, buckets, count, spans uint64
+		delta, at = uvarintAt(b, at)
+		at = skipUvarint(b, skipUvarint(b, at)) // the errors, and the sum of durations
+		for buckets, at = uvarintAt(b, at); buckets > 0 && at >= 0; buckets-- {
+			count, at = uvarintAt(b, at+1)
+			spans += count
+		}
+		minute += delta
+		isLater := j == 0 || delta > 0
+		if at < 0 || !isLater || max(minute, spans) > math.MaxUint32 {
+			p.Fail()
+			return 0
+		}
+		yield(uint32(minute), spans)
+	}
+	p.B = b[at:]
+	return n
+}
+
+// skipUvarint is uvarintAt without the number, which may have 64 bits.
+func skipUvarint(b []byte, at int) (next int) {
+	for ; uint(at) < uint(len(b)); at++ {
+		if b[at] < 0x80 {
+			return at + 1
+		}
+	}
+	return -1
 }
 
 func parseOperationsWith(p *Parser, minutes func() []MinuteStats) []OperationStats {

@@ -10,6 +10,7 @@ import (
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block/cache"
 	"github.com/clewtrace/clew/storage/block/index"
+	"github.com/clewtrace/clew/storage/block/load"
 	"github.com/clewtrace/clew/storage/block/object"
 )
 
@@ -39,11 +40,14 @@ func (s *StartMinutes) Within(t storage.TimeRange) (first, last uint64, ok bool)
 // StartMinutes reads one section of the index. The result covers all spans, including out-of-window ones.
 func (b *Block) StartMinutes(ctx context.Context) (*StartMinutes, error) {
 	s, err := cache.Load(ctx, b.Cache, b.Key(cache.StartMinutes, 0, 0), func() (s *StartMinutes, cost int64, err error) {
-		x, _, err := b.DecodeSections(ctx, 1<<index.SectionOperations)
+		raw, err := b.Sections(ctx, 1<<index.SectionOperations)
 		if err != nil {
 			return nil, 0, err
 		}
-		s, err = startMinutesOf(x.Operations, b.Meta().Rows)
+		err = load.WithSlot(ctx, func() (err error) {
+			s, err = startMinutesOf(raw[index.SectionOperations], b.Meta().Rows)
+			return err
+		})
 		if err != nil {
 			return nil, 0, err
 		}
@@ -55,19 +59,41 @@ func (b *Block) StartMinutes(ctx context.Context) (*StartMinutes, error) {
 	return s, nil
 }
 
-func startMinutesOf(operations []index.OperationStats, rows uint64) (*StartMinutes, error) {
-	spans := map[uint32]uint64{}
-	for i := range operations {
-		for _, m := range operations[i].Minutes {
-			spans[m.Minute] += uint64(m.Spans)
+// minutesInPage is the number of consecutive minutes that are counted in one array. A map by minute would be slow, and one
+// array too large if a span has a wrong clock.
+const minutesInPage = 64
+
+func startMinutesOf(operations []byte, rows uint64) (*StartMinutes, error) {
+	pages := map[uint32]*[minutesInPage]uint64{}
+	var page *[minutesInPage]uint64
+	var number uint32
+	err := index.EachMinute(operations, func(minute uint32, spans uint64) {
+		if page == nil || minute/minutesInPage != number {
+			number = minute / minutesInPage
+			if pages[number] == nil {
+				pages[number] = new([minutesInPage]uint64)
+			}
+			page = pages[number]
 		}
+		page[minute%minutesInPage] += spans
+	})
+	if err != nil {
+		return nil, err
 	}
-	s, sum := &StartMinutes{minutes: slices.Sorted(maps.Keys(spans))}, uint64(0)
-	for _, minute := range s.minutes {
-		if 2*sum < rows {
-			s.median = minute
+	s := new(StartMinutes)
+	sum := uint64(0)
+	for _, number := range slices.Sorted(maps.Keys(pages)) {
+		for i, spans := range pages[number] {
+			if spans == 0 {
+				continue
+			}
+			minute := number*minutesInPage + uint32(i)
+			s.minutes = append(s.minutes, minute)
+			if 2*sum < rows {
+				s.median = minute
+			}
+			sum += spans
 		}
-		sum += spans[minute]
 	}
 	if sum != rows {
 		return nil, object.Corruptf("operations have %d spans: %s says %d", sum, object.Meta, rows)
