@@ -18,6 +18,8 @@ const (
 	likelySigmas = 2
 	// lastLookMinutes after its start, a move can be refuted for the last time.
 	lastLookMinutes = 20
+	// minEarlyShare is how much of its later rate a gain must have had at first, to refute a move.
+	minEarlyShare = 0.6
 )
 
 // Move compares the calls that one environment has lost with those that others have gained.
@@ -66,7 +68,13 @@ func (m Move) isRefutedBy(own, other []float64, onset, to int) bool {
 		}
 		// The time of day shows in a longer time too. Unlike it, a load test raises all services about as much.
 		later := MoveAt(own[:onset+minutes], others, onset, 2*minutes)
-		if later.IsAdded() && later.gainedShare() >= m.gainedShare()/2 {
+		if !later.IsAdded() || later.gainedShare() < m.gainedShare()/2 {
+			continue
+		}
+		// Among many services, one seems to begin with the move by chance, although it has gained its calls later.
+		first := comparison{usualFrom: max(onset-1-2*minutes, 0), usualTo: onset - 1, from: onset, to: min(to, onset+minutes)}
+		early, _ := first.change(other)
+		if early/float64(first.to-onset) >= minEarlyShare*later.Gained/float64(minutes) {
 			return true
 		}
 	}

@@ -119,6 +119,34 @@ func TestBoundsForRefutedMoves(t *testing.T) {
 	}
 }
 
+// Each of many services has its own chance to refute a true move.
+func TestLaterLoadTestSeldomRefutesAMove(t *testing.T) {
+	const trials = 3 * seeds
+	const onset = 3 * lastLookMinutes
+	moved := rollout{own: 60, other: 60, lost: 60, gained: 60}
+	for name, c := range map[string]struct {
+		second   rollout
+		services int
+	}{
+		"ten services":           {rollout{own: 60, other: 60, gained: 60, delay: 8}, 10},
+		"a service of few calls": {rollout{own: 0.5, other: 60, gained: 60, delay: 8}, 1},
+	} {
+		refuted := eachSeed(t, trials, func(rng *rand.Rand, _ float64) bool {
+			m := moved.move(rng)
+			for range c.services {
+				own, other := c.second.calls(rng, onset, lastLookMinutes)
+				if m.isRefutedBy(own, other, onset, onset+thinMinutes) {
+					return true
+				}
+			}
+			return false
+		})
+		if share := float64(refuted) / trials; share > 0.1 {
+			t.Errorf("%s: %.3f of the moves are refuted", name, share)
+		}
+	}
+}
+
 func TestTwoEnvironmentsShareTheCalls(t *testing.T) {
 	own := []float64{100, 100, 100, 100, 100, 0, 0, 0}
 	others := map[string][]float64{"eu": {0, 0, 0, 0, 0, 45, 45, 45}, "us": {0, 0, 0, 0, 0, 35, 35, 35}}
