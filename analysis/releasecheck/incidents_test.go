@@ -153,6 +153,30 @@ func TestQuickFailuresFailNoFix(t *testing.T) {
 	}
 }
 
+// The baseline's 24 successes happen to have none of the slow calls that are usual.
+func TestFewSuccessesDoNotShowATail(t *testing.T) {
+	usual := func(n int) call {
+		c := healthy(2 * n)
+		if n%10 == 3 {
+			c.took *= 10
+		}
+		return c
+	}
+	s := newSite(t)
+	s.serve("1", 30, 50, 60, func(n int) call {
+		c := usual(n)
+		if n%50 != 0 {
+			c.thrown = "KeyError"
+			c.took = time.Millisecond
+		}
+		return c
+	})
+	s.serve("2", 50, 60, 60, usual)
+	if a := s.ask(s.querier(), 60, func(*Request) {}); a.Verdict != Unknown {
+		t.Errorf("%s: %+v", describe(a), a.Reasons)
+	}
+}
+
 // A service that is down has no spans. Only its callers show the outage.
 func TestOutagesAreNoBaselineForLostCalls(t *testing.T) {
 	// An address does not say which service a failed call was meant for.

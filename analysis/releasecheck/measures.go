@@ -30,8 +30,9 @@ const (
 	maxUncomparedRise = 0.01
 	// leastMended is the fall of an operation's error ratio from which the failures alone can explain its durations.
 	leastMended = 0.25
-	// leastSuccesses is how many calls of such an operation must have succeeded in the baseline to show its durations.
-	leastSuccesses = 20
+	// leastAboveQuantile is how many of such an operation's successful calls in the baseline must lie above a quantile, to
+	// show where it is.
+	leastAboveQuantile = 10
 	// maxNamed limits the operations or exceptions that get a reason for one measure.
 	maxNamed = 3
 )
@@ -218,7 +219,8 @@ func (o *operation) mayHaveFailedEarly(quantile float64) bool {
 	if errors.Before-errors.Now < leastMended {
 		return false
 	}
-	if (1-errors.Before)*before.independent() < leastSuccesses {
+	successes := (1 - errors.Before) * before.independent()
+	if successes*(1-quantile) < leastAboveQuantile {
 		return true
 	}
 	ofSuccesses := before.quantile(errors.Before + (1-errors.Before)*quantile)
