@@ -178,7 +178,7 @@ func (p *partSet) episodes(ctx context.Context, fl *fleet, whole []*episode, lea
 						return true
 					}
 				}
-				return !e.isNew(partSteps, p.from) && !slices.Contains(p.goOn, one.part.Condition())
+				return !e.isNew(partSteps, steps, p.from) && !slices.Contains(p.goOn, one.part.Condition())
 			}
 			for _, d := range detectors {
 				if found := episodesOf(one, d.Part(partSteps, p.from, least)...); len(found) > 0 {
@@ -260,12 +260,18 @@ func strongestOfEach(episodes []*episode) []*episode {
 }
 
 // isNew reports whether a part was better, or absent, before its episode. The check is needed because one
-// region may always be slower than the others. known is the first step that has data.
-func (e *episode) isNew(steps []tally.Calls, known int) bool {
-	if e.from-known <= changes.MaxGapSteps {
+// region may always be slower than the others. whole has the steps of its operation, and known is the first that has data.
+func (e *episode) isNew(steps, whole []tally.Calls, known int) bool {
+	end := e.from - changes.MaxGapSteps
+	if end <= known {
 		return false
 	}
-	past := tally.Sum(steps[known : e.from-changes.MaxGapSteps])
+	// In a past that is too short for a few of its calls, a part is often absent or better by chance.
+	share := e.during.Calls / tally.Sum(whole[e.from:e.to]).Calls
+	if share*tally.Sum(whole[known:end]).StoredCalls < changes.MinBadCalls {
+		return false
+	}
+	past := tally.Sum(steps[known:end])
 	return e.change().ExceedsPast(&past)
 }
 

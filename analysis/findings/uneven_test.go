@@ -107,6 +107,27 @@ func TestHealthyServicesChangeNoIncident(t *testing.T) {
 	check("more spans in each minute than any budget has")
 }
 
+// The first minutes of a service have only a call or two in the far region, which may be quick, or missing.
+func TestRegionThatWasAlwaysSlowIsSeldomBlamed(t *testing.T) {
+	const services = 40
+	for name, isFar := range map[string]func(rng *rand.Rand, i int) bool{
+		"one call in each minute": func(_ *rand.Rand, i int) bool { return i%8 == 0 },
+		"calls at random":         func(rng *rand.Rand, _ int) bool { return rng.IntN(8) == 0 },
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := seededWorld(t)
+			w.run(45, services*8, func(_, i int) *step {
+				far := isFar(w.rng, i)
+				return server(fmt.Sprint("spread-", i/8), pick(far, 200.0, 10)).in("cloud.region", pick(far, "far", "near"))
+			})
+			blamed := slices.DeleteFunc(w.find(true), func(f *Finding) bool { return f.Only == "" })
+			if len(blamed) > services/20 {
+				t.Errorf("%d of %d services have a finding: %s", len(blamed), services, outline(blamed))
+			}
+		})
+	}
+}
+
 func TestPartIsFollowedBeyondTheScannedSpans(t *testing.T) {
 	w := newWorld(t).run(80, clearTraces, func(m, i int) *step { return clearFaults[0](m >= -50, i) })
 	known := w.expect(true, "slow search own -50..")
