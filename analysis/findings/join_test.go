@@ -523,3 +523,20 @@ func TestBacklogTellsAStoppedConsumerFromLostSpans(t *testing.T) {
 		}},
 	})
 }
+
+func TestLaterMoveHidesNoEarlierFall(t *testing.T) {
+	in := func(environment string, callsAt func(m int) int) flow {
+		key := operation("pay", "charge")
+		key.Environment = environment
+		return flow{Key: key, at: func(m int) (int, float64, float64) { return callsAt(m), 0, -10 }}
+	}
+	old := in("old", func(m int) int { return pick(m < -20, 200, pick(m < -14, 140, 20)) })
+	heir := in("new", func(m int) int { return pick(m < -14, 0, 120) })
+	own := flows{list: []flow{old}}
+	others := otherEnvironments{flows{list: []flow{old, heir}}}
+	r := Request{Start: now.Add(-time.Hour), End: now, Environment: Environment{Name: "old", Others: others}}
+	a, err := Find(t.Context(), withoutMatches{own}, tenant.Single, r)
+	if err != nil || outline(a.Findings) != "traffic pay -20.." {
+		t.Fatal(err, outline(a.Findings))
+	}
+}

@@ -80,7 +80,8 @@ func (fl *fleet) hasMoved(e *episode, others map[string][]float64) bool {
 	}
 	// A few steps that are low by chance date a fall too early, and the gain of the others then seems to come too late.
 	onset := likeliestFall(own[:min(end, e.from+changes.CountBaselineSteps)], e.from)
-	return onset != e.from && movesAt(onset)
+	skipped := conditions.MoveAt(own[:onset], nil, e.from, 2*lengths[0])
+	return onset != e.from && !skipped.IsClear() && movesAt(onset)
 }
 
 // likeliestFall returns the step in which the rate of some calls has most likely fallen. It is from, or soon after it.
