@@ -344,6 +344,14 @@ func (f *Finding) After(earlier *Finding) *Finding {
 	return c.WithSuffering(earlier.Suffering)
 }
 
+// Without returns a finding that lacks the harm of an earlier fault, which the detection has joined with it. Both are
+// estimates, so it keeps at least the harm that it was known to have. It modifies no finding.
+func (f *Finding) Without(earlier *Finding, known *Harm) *Finding {
+	c := f.Copy()
+	c.Harm = f.Harm.minus(earlier.Harm, known)
+	return c
+}
+
 // WithCauseOf returns a finding that has the causes and the examples of an earlier form, which has named some
 // services. A stored form no longer knows them all. It modifies neither finding.
 func (f *Finding) WithCauseOf(earlier *Finding, services []string) *Finding {
@@ -399,6 +407,20 @@ func (h *Harm) plus(o *Harm) *Harm {
 	sum.add(o)
 	sum.Background = h.Background.plus(o.Background)
 	return &sum
+}
+
+// minus returns the harm of a finding without that of another, but not below least. Each may be nil.
+func (h *Harm) minus(o, least *Harm) *Harm {
+	if h == nil || o == nil {
+		return h
+	}
+	least = cmp.Or(least, &Harm{})
+	rest := *h
+	rest.Lost = max(h.Lost-o.Lost, min(least.Lost, h.Lost))
+	rest.Delayed = max(h.Delayed-o.Delayed, min(least.Delayed, h.Delayed))
+	rest.Waited = max(h.Waited-o.Waited, min(least.Waited, h.Waited))
+	rest.Background = h.Background.minus(o.Background, least.Background)
+	return &rest
 }
 
 // part returns a share of the harm of a finding, which may be nil.

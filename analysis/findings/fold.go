@@ -69,6 +69,11 @@ func (e *linked) isOfSame(o *linked) bool {
 	return e.isInPlaceOf(o) && e.blamed() == o.blamed()
 }
 
+// isBeside reports whether two episodes are about different operations that get requests, so that each has its own harm.
+func (e *linked) isBeside(o *linked) bool {
+	return e.entry && o.entry && e.role != whole && o.role != whole && e.operation != o.operation
+}
+
 // includes reports whether a group has an episode of the same kind and service as e.
 func (g *group) includes(e *linked) bool {
 	return slices.ContainsFunc(slices.Concat(g.members, g.symptoms), func(o *linked) bool {
@@ -148,6 +153,9 @@ func (fl *fleet) group(episodes []*linked) (groups []*group) {
 		groupOf[e], groups[i].members = groups[i], append(groups[i].members, e)
 		if g := groups[i]; e.wording != "" && e.from < g.from && g.from-e.from <= changes.MaxGapSteps && fl.onsetOf(e.episode).isAbrupt {
 			g.from = e.from // the failures have spread to the lead
+		}
+		if g := groups[i]; e.isBeside(g.lead()) {
+			g.to = max(g.to, e.to)
 		}
 	}
 	for _, e := range episodes {

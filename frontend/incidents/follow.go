@@ -56,6 +56,11 @@ func (s *state) follow(current map[*record]*findings.Finding, o *observation) (t
 			next = next.WithSuffering(r.Finding.Suffering)
 		}
 		next = r.withKnownAffected(next)
+		for _, earlier := range s.includedIn(f, current) {
+			if earlier.isWithin(f.Since, next.Since) && earlier.PartOf != r.ID { // withSpells adds up its own spells
+				next = next.Without(earlier.Finding, r.Finding.Harm)
+			}
+		}
 		if r.Since == r.Finding.Since { // or else it is that of an earlier spell
 			r.Since = next.Since
 		}
@@ -168,17 +173,31 @@ func (s *state) startOf(r *record, f *findings.Finding, at int64) int64 {
 }
 
 // startOfNew returns the start for a finding that continues no incident. It is after the incidents that the finding
-// includes: those of the same calls that have ended, and have no finding of their own in current.
+// includes.
 func (s *state) startOfNew(f *findings.Finding, current map[*record]*findings.Finding) int64 {
 	since := f.Since
+	for _, r := range s.includedIn(f, current) {
+		since = max(since, r.end())
+	}
+	return since
+}
+
+// includedIn returns the incidents that a finding reaches back into: those of the same calls that have ended, and have
+// no finding of their own in current.
+func (s *state) includedIn(f *findings.Finding, current map[*record]*findings.Finding) (included []*record) {
 	for _, r := range s.Incidents {
 		old := r.Finding
 		isInPlace := r.hasPlaceOf(f) && old.Environment == f.Environment && old.Kind == f.Kind
 		if isInPlace && current[r] == nil && r.isReachedBy(f) && !affectOtherCalls(old, f) {
-			since = max(since, r.end())
+			included = append(included, r)
 		}
 	}
-	return since
+	return included
+}
+
+// isWithin reports whether the finding of an incident that has ended lies between two times.
+func (r *record) isWithin(from, to int64) bool {
+	return elapsed(r.Finding.Since, from) <= precision && elapsed(to, r.end()) <= precision
 }
 
 // isReachedBy reports whether a finding goes on after the end of an incident, and reaches back into its time.

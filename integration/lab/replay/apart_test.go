@@ -24,7 +24,15 @@ func TestFaultsStayApart(t *testing.T) {
 
 // The faults differ only in their customer, whom the callers' spans do not name.
 func TestCustomersStayApart(t *testing.T) {
-	rng := rand.New(rand.NewPCG(testseed.New(t), 0))
+	checkCustomers(t, rand.New(rand.NewPCG(testseed.New(t), 0)))
+}
+
+// With this seed, later rounds of the detection join the two faults.
+func TestJoinedFaultsCountEachRequestOnce(t *testing.T) {
+	checkCustomers(t, rand.New(rand.NewPCG(1769816808, 0)))
+}
+
+func checkCustomers(t *testing.T, rng *rand.Rand) {
 	first := mishap{route: 2, depth: 1, share: 1, message: "quota exceeded", customer: "acme"}
 	first.from = marketOpens.Add(8*time.Minute + time.Duration(rng.IntN(60))*time.Second)
 	first.until = first.from.Add(3 * time.Minute)
@@ -46,6 +54,11 @@ func TestTwinsLoseNothing(t *testing.T) {
 // With this seed, the proxy gets more requests for the slowest healthy route during the faults.
 func TestMixOfRoutesIsNoDelay(t *testing.T) {
 	checkTwins(t, rand.New(rand.NewPCG(115, 0)))
+}
+
+// With this seed, the milder twin goes on for more than a minute after the other.
+func TestTwinsEndWithTheLastOfThem(t *testing.T) {
+	checkTwins(t, rand.New(rand.NewPCG(1783816850, 0)))
 }
 
 func checkTwins(t *testing.T, rng *rand.Rand) {
