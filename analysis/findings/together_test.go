@@ -10,7 +10,7 @@ func TestFaultsInOtherRequestsAreNoCompanions(t *testing.T) {
 	for name, request := range map[string]func(isBroken bool, i int) *step{
 		"both fail": func(isBroken bool, i int) *step {
 			pay := server("pay", 5).failing(isBroken && i >= 46, "declined")
-			return server("web", 5, client(1, pay)).passing().failing(isBroken && i < 24, "bug")
+			return server("web", 5, client(1, pay)).passing().failing(isBroken && i < 36, "bug")
 		},
 		"both are slow": func(isBroken bool, i int) *step {
 			pay := server("pay", pick(isBroken && i >= 49, 6000.0, 5))
