@@ -249,11 +249,19 @@ func (c *caseOf) metrics(t testing.TB, d *Data, e Engine, r *traceql.MetricsRequ
 	if diff := DiffMetrics(a, d.Metrics(r)); diff != "" {
 		return diff, a
 	}
-	return inPages(t, e, r, a.Series), a
+	return inPages(t, e, r, a), a
 }
 
 // inPages fetches the series in pages, and checks that they equal the unpaged answer.
-func inPages(t testing.TB, e Engine, r *traceql.MetricsRequest, want []traceql.Series) string {
+func inPages(t testing.TB, e Engine, r *traceql.MetricsRequest, whole *traceql.MetricsAnswer) string {
+	want := whole.Series
+	// A page may lack the series that limit the distinct counts of the whole, but has no other limits.
+	pageOf := func(got *traceql.MetricsAnswer, series []traceql.Series) *traceql.MetricsAnswer {
+		a := &traceql.MetricsAnswer{Series: series}
+		a.Distinct.Approximate = got.Distinct.Approximate && whole.Distinct.Approximate
+		a.Distinct.AtLeast = got.Distinct.AtLeast && whole.Distinct.AtLeast
+		return a
+	}
 	page := *r
 	page.Exemplars = 0
 	page.MaxSeries = max(1, len(want)/2)
@@ -263,7 +271,7 @@ func inPages(t testing.TB, e Engine, r *traceql.MetricsRequest, want []traceql.S
 			return fmt.Sprintf("%d series at a time: %+v, %v", page.MaxSeries, a, err)
 		}
 		own, rest := withLabelsOf(a.Series, want)
-		if diff := DiffMetrics(a, &traceql.MetricsAnswer{Series: own}); diff != "" || len(own) != page.MaxSeries {
+		if diff := DiffMetrics(a, pageOf(a, own)); diff != "" || len(own) != page.MaxSeries {
 			return fmt.Sprintf("%d series at a time: %d of them; %s", page.MaxSeries, len(own), diff)
 		}
 		want = rest
@@ -276,7 +284,7 @@ func inPages(t testing.TB, e Engine, r *traceql.MetricsRequest, want []traceql.S
 	if err != nil || a.Next != nil || a.Truncated != "" {
 		return fmt.Sprintf("the last series: %+v, %v", a, err)
 	}
-	return DiffMetrics(a, &traceql.MetricsAnswer{Series: want})
+	return DiffMetrics(a, pageOf(a, want))
 }
 
 // withLabelsOf divides sorted series into those that have the labels of a sorted page, and the rest.
