@@ -22,6 +22,8 @@ type subjectLab struct {
 	*lab
 	api      *WebAPI
 	incident *propose.Period
+	// firstCall is the end of the minute with the first call.
+	firstCall time.Time
 }
 
 func forRandomSubjects(t *testing.T, test func(l *subjectLab)) {
@@ -35,6 +37,7 @@ func forRandomSubjects(t *testing.T, test func(l *subjectLab)) {
 			if round%2 == 1 {
 				l.incident = &propose.Period{Since: l.began.Add(-45 * time.Minute).UnixMilli()}
 			}
+			l.firstCall = l.began.Add(-179 * time.Minute)
 			for at := -180.0; at < 0; at += rng.ExpFloat64() / rate {
 				s := good
 				s.took = time.Duration(2e7 * math.Exp(rng.NormFloat64()))
@@ -67,10 +70,17 @@ func (l *subjectLab) propose(rule string, isWatched bool) proposalJSON {
 
 // firings returns how often the preview of a rule fires before the incident, and how often each alert does during it.
 func (l *subjectLab) firings(rule string) (calm int, during map[string]int) {
+	return l.firingsAfter(time.Time{}, rule)
+}
+
+func (l *subjectLab) firingsAfter(start time.Time, rule string) (calm int, during map[string]int) {
 	p, err := l.api.Preview(l.Context(), tenant.Single, []byte(rule))
 	must(l, err)
 	during = map[string]int{}
 	for _, f := range p.(*previewJSON).Firings {
+		if f.FiredAt < start.UnixMilli() {
+			continue
+		}
 		if l.incident == nil || f.FiredAt < l.incident.Since-2*60e3 {
 			calm++
 		} else {
@@ -108,14 +118,20 @@ func TestProposedAlertsAreQuietAndSteady(t *testing.T) {
 			}
 			var rule string
 			var p proposalJSON
+			var start time.Time
 			for _, window := range []string{"5m", "15m", "30m", "1h"} { // as the form does
 				p = l.propose(ruleOf(window, m.guess), isWatched)
 				rule = ruleOf(window, *p.Threshold)
+				if m.op == "<" { // the rate is rightly low until the first calls have filled a window
+					length, err := time.ParseDuration(window)
+					must(l, err)
+					start = l.firstCall.Add(length + 5*time.Minute)
+				}
 				if p.Noise == 0 {
 					break
 				}
 			}
-			calm, during := l.firings(rule)
+			calm, during := l.firingsAfter(start, rule)
 			if calm > 0 || isWatched && p.Noise == 0 && during[""] != 1 {
 				l.Errorf("%s has the noise %d, and fires %d times in calm times and %v in the incident", rule, p.Noise, calm, during)
 			}
