@@ -17,7 +17,7 @@ import (
 type viewed struct {
 	*findings.Finding
 	view *view
-	// isOfGuest is set if Service is a guest of the view.
+	// isOfGuest is set if Service is a guest of the view, or the callee of one.
 	isOfGuest bool
 	// place has the environments of the blamed service.
 	place []string
@@ -28,6 +28,10 @@ type viewed struct {
 // viewedOf gives the finding of a view its environments.
 func (l *layout) viewedOf(f *findings.Finding, v *view, end time.Time, hasOthers bool) *viewed {
 	s := &viewed{Finding: f, view: v, isOfGuest: v.guests[f.Service] != nil, place: v.environmentsOf(f.Service)}
+	if v.seesThroughGuests(f) {
+		s.isOfGuest = true
+		s.place = []string{l.home(deployment{v.name, f.Service}).environment}
+	}
 	if f.Origin == findings.Wait && f.Dependency != "" {
 		s.place = v.environmentsOf(f.Dependency)
 		s.pointsElsewhere = v.guests[f.Dependency] != nil
@@ -59,6 +63,17 @@ func (l *layout) viewedOf(f *findings.Finding, v *view, end time.Time, hasOthers
 		f.Affected = &narrowed
 	}
 	return s
+}
+
+// seesThroughGuests reports whether a finding blames a service of which the view has only the calls that its guests make.
+func (v *view) seesThroughGuests(f *findings.Finding) bool {
+	if v.own[f.Service] != nil || v.guests[f.Service] != nil {
+		return false
+	}
+	namesOneOf := func(services map[string][]string) bool {
+		return slices.ContainsFunc(f.Services(), func(name string) bool { return services[name] != nil })
+	}
+	return namesOneOf(v.guests) && (slices.Contains(v.departed, f.Service) || !namesOneOf(v.own))
 }
 
 // activeIn returns at least one of the environments in which a view has a service: those with calls in a period.
