@@ -463,12 +463,18 @@ func (g *group) stepsWithMargins(s *subject) (from, to int) {
 	return from, to
 }
 
-// lossesAreErrors reports whether the entry point of each lost request in the sample is an error in rollups that were read.
+// lossesAreErrors reports whether the entry point of each lost request in the sample is an error in rollups that were
+// read. It allows for a few whose client has left, as some always do.
 func (g *group) lossesAreErrors() bool {
-	return !slices.ContainsFunc(g.episodes(), func(e *linked) bool {
-		entries, _ := entriesOf(g.sampleOf(e), (*span).failsEntry)
-		return slices.ContainsFunc(entries, func(s *span) bool { return !s.failed || g.fleet.operation(s.identity) == nil })
-	})
+	var calls []*span
+	for _, e := range g.episodes() {
+		calls = append(calls, g.sampleOf(e)...)
+	}
+	entries, _ := entriesOf(calls, (*span).failsEntry)
+	hasLeft := func(s *span) bool { return !s.failed && s.outcome == derived.OutcomeCancelled }
+	isUncounted := func(s *span) bool { return !s.failed && !hasLeft(s) || g.fleet.operation(s.identity) == nil }
+	areFew := float64(tally.Count(entries, hasLeft)) <= changes.LargeErrorShare*float64(len(entries))
+	return areFew && !slices.ContainsFunc(entries, isUncounted)
 }
 
 // refineDelays adds the delayed requests of entry points that are too rare for an episode of their own. It never lowers

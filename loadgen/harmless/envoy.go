@@ -45,6 +45,9 @@ func replyTo(s *span) reply {
 	default:
 		r.status = 200
 	}
+	if s.text("response_flags") == "DC" { // the application is a proxy itself, and its client has left both
+		r.flags = "DC"
+	}
 	return r
 }
 

@@ -51,6 +51,32 @@ func TestOrdinaryLifeChangesNoVerdict(t *testing.T) {
 	}
 }
 
+// With this seed, some rare services have no call yet under the new name. They keep the old environment alive, and its
+// detection sees their callers wait for catalog.
+func TestRestOfARenamedEnvironmentPagesNoSecondTime(t *testing.T) {
+	const seed = 1748816745
+	traffic := NewTraffic(seed, 18*time.Minute)
+	traffic.SpansPerSecond = 16
+	traffic.Changes = []harmless.Change{harmless.NestedServers, harmless.RenamedEnvironment}
+	r := traffic.Run(t, visibleFault(rand.New(rand.NewPCG(seed, 0)), traffic.Origin))
+	if r.Faults[0].Verdict != Right || r.Totals.Needless > 0 {
+		t.Errorf("want one page:\n%v", r)
+	}
+}
+
+// With this seed, a few clients leave during the fault, and the sample of its calls counts many requests twice.
+func TestClientsThatLeaveDoNotInflateTheHarm(t *testing.T) {
+	const seed = 1747816742
+	const failedRequests = 34 // the root spans with an error, and without the response flag DC
+	traffic := NewTraffic(seed, 18*time.Minute)
+	traffic.SpansPerSecond = 16
+	traffic.Changes = []harmless.Change{harmless.SidecarsSameName}
+	r := traffic.Run(t, visibleFault(rand.New(rand.NewPCG(seed, 0)), traffic.Origin))
+	if got := harmed(r.Faults[0].Incident()); math.Abs(got-failedRequests) > failedRequests/10.0 {
+		t.Errorf("%.0f requests were harmed, want %d", got, failedRequests)
+	}
+}
+
 // visibleFault returns a fault that proxies alone can see. It ends just before the time up to which the last round
 // looks, so that this round has all of it after any shift.
 func visibleFault(rng *rand.Rand, origin time.Time) loadgen.Fault {

@@ -14,10 +14,11 @@ import (
 
 // TestOutagePages follows an outage from its spans to the pager, and to its resolution.
 func TestOutagePages(t *testing.T) {
-	seed := testseed.New(t)
-	traffic := NewTraffic(seed, 24*time.Minute)
+	// The all-clear waits for the rarest endpoint that has failed, which can take 20 minutes.
+	traffic := NewTraffic(testseed.New(t), 45*time.Minute)
 	traffic.Logs = true
-	from := traffic.Origin.Add(12*time.Minute + time.Duration((seed+49)%60)*time.Second)
+	// A page needs two minutes with failures. The outage fills most of its first, so that this one counts.
+	from := traffic.Origin.Add(12*time.Minute + 20*time.Second)
 	report := traffic.Run(t, loadgen.Fault{Kind: loadgen.Down, Service: "catalog", From: from, Until: from.Add(2 * time.Minute)})
 	t.Log(report)
 	result := report.Faults[0]
