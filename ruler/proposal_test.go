@@ -78,7 +78,7 @@ func (l *subjectLab) firingsAfter(start time.Time, rule string) (calm int, durin
 	must(l, err)
 	during = map[string]int{}
 	for _, f := range p.(*previewJSON).Firings {
-		if f.FiredAt < start.UnixMilli() {
+		if f.ResolvedAt != 0 && f.ResolvedAt <= start.UnixMilli() {
 			continue
 		}
 		if l.incident == nil || f.FiredAt < l.incident.Since-2*60e3 {
