@@ -344,14 +344,6 @@ func (f *Finding) After(earlier *Finding) *Finding {
 	return c.WithSuffering(earlier.Suffering)
 }
 
-// Without returns a finding that lacks the harm of an earlier fault, which the detection has joined with it. Both are
-// estimates, so it keeps at least the harm that it was known to have. It modifies no finding.
-func (f *Finding) Without(earlier *Finding, known *Harm) *Finding {
-	c := f.Copy()
-	c.Harm = f.Harm.minus(earlier.Harm, known)
-	return c
-}
-
 // WithCauseOf returns a finding that has the causes and the examples of an earlier form, which has named some
 // services. A stored form no longer knows them all. It modifies neither finding.
 func (f *Finding) WithCauseOf(earlier *Finding, services []string) *Finding {
@@ -409,8 +401,9 @@ func (h *Harm) plus(o *Harm) *Harm {
 	return &sum
 }
 
-// minus returns the harm of a finding without that of another, but not below least. Each may be nil.
-func (h *Harm) minus(o, least *Harm) *Harm {
+// Minus returns the harm of a finding without that of another. Both are estimates, so it does not go below least. Each
+// may be nil, and none is modified.
+func (h *Harm) Minus(o, least *Harm) *Harm {
 	if h == nil || o == nil {
 		return h
 	}
@@ -419,7 +412,7 @@ func (h *Harm) minus(o, least *Harm) *Harm {
 	rest.Lost = max(h.Lost-o.Lost, min(least.Lost, h.Lost))
 	rest.Delayed = max(h.Delayed-o.Delayed, min(least.Delayed, h.Delayed))
 	rest.Waited = max(h.Waited-o.Waited, min(least.Waited, h.Waited))
-	rest.Background = h.Background.minus(o.Background, least.Background)
+	rest.Background = h.Background.Minus(o.Background, least.Background)
 	return &rest
 }
 

@@ -56,16 +56,13 @@ func (s *state) follow(current map[*record]*findings.Finding, o *observation) (t
 			next = next.WithSuffering(r.Finding.Suffering)
 		}
 		next = r.withKnownAffected(next)
-		for _, earlier := range s.includedIn(f, current) {
-			if earlier.isWithin(f.Since, next.Since) && earlier.PartOf != r.ID { // withSpells adds up its own spells
-				next = next.Without(earlier.Finding, r.Finding.Harm)
-			}
-		}
+		known := r.Finding.Harm
 		if r.Since == r.Finding.Since { // or else it is that of an earlier spell
 			r.Since = next.Since
 		}
 		r.replace(next, o)
 		r.FoundSince = f.Since
+		s.dropEarlierHarm(r, current, known)
 		taken[r] = true
 	}
 	return taken
@@ -193,6 +190,16 @@ func (s *state) includedIn(f *findings.Finding, current map[*record]*findings.Fi
 		}
 	}
 	return included
+}
+
+// dropEarlierHarm takes from an incident the harm of those that its finding in current includes, but keeps the known harm.
+func (s *state) dropEarlierHarm(r *record, current map[*record]*findings.Finding, known *findings.Harm) {
+	f := current[r]
+	for _, earlier := range s.includedIn(f, current) {
+		if earlier.isWithin(f.Since, r.Finding.Since) && earlier.PartOf != r.ID { // withSpells adds up its own spells
+			r.Finding.Harm = r.Finding.Harm.Minus(earlier.Finding.Harm, known)
+		}
+	}
 }
 
 // isWithin reports whether the finding of an incident that has ended lies between two times.

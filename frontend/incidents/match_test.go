@@ -42,6 +42,9 @@ func sketch(text string) *findings.Finding {
 			f.Kind = findings.Kind(value)
 		case "severity":
 			f.Severity = findings.Severity(value)
+		case "lost":
+			f.Harm = &findings.Harm{}
+			_, _ = fmt.Sscan(value, &f.Harm.Lost)
 		case "caller":
 			f = f.WithSuffering([]string{value})
 		default:
@@ -269,6 +272,22 @@ func TestEachSpellCountsOnce(t *testing.T) {
 	expect(300)
 	s.see(t, 18, "pay 6..")
 	expect(200)
+}
+
+func TestJoinedFindingLeavesEachIncidentItsHarm(t *testing.T) {
+	s := &state{}
+	s.see(t, 11, "pay 0..10 message=full lost=1000")
+	for i, round := range []struct{ found, want float64 }{{1050, 50}, {1100, 100}, {1080, 100}} {
+		s.see(t, float64(13+i), fmt.Sprint("pay 0.. message=denied lost=", round.found))
+		if len(s.Incidents) != 2 {
+			t.Fatalf("round %d has %d incidents", i, len(s.Incidents))
+		}
+		first := s.Incidents[0].Finding.Harm.Lost
+		second := s.Incidents[1].Finding.Harm.Lost
+		if first != 1000 || second != round.want {
+			t.Errorf("round %d: they have lost %g and %g requests, want 1000 and %g", i, first, second, round.want)
+		}
+	}
 }
 
 func TestOutageThatReturnsMildly(t *testing.T) {

@@ -71,6 +71,7 @@ func (s *state) track(o *observation, resolveAfter time.Duration) {
 		if r := s.admit(own, o, resolveAfter); r != nil {
 			r.FoundSince = f.Since
 			current[r] = f
+			s.dropEarlierHarm(r, current, nil)
 		}
 	}
 	if !o.partial && !o.cut { // or else another fault may only have been missed
