@@ -8,6 +8,8 @@ import (
 	"github.com/clewtrace/clew/analysis/findings/phases"
 	"github.com/clewtrace/clew/analysis/findings/tally"
 	"github.com/clewtrace/clew/analysis/origin"
+	"github.com/clewtrace/clew/internal/listsort"
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -193,10 +195,8 @@ func (b *ballot) isSplit(calls int) bool {
 // only if they were cancelled, their service is stalled, or a service has answered them. They are otherwise the origin.
 func (j *judge) verdictOn(calls []*span) *verdict {
 	var failures ballot
-	for _, call := range calls {
-		if v, ok := j.failureIn(call); ok {
-			failures.vote(v, 1)
-		}
+	for _, v := range j.failuresIn(calls) {
+		failures.vote(v, 1)
 	}
 	v := failures.winner(len(calls))
 	isService := j.dependency.Kind == rollups.External && 2*tally.Count(calls, func(s *span) bool { return s.callee() != nil }) > len(calls)
@@ -212,6 +212,25 @@ func (j *judge) verdictOn(calls []*span) *verdict {
 		return v
 	}
 	return j.delayIn(calls)
+}
+
+// failuresIn returns where the failures of some calls arise. The most common peer and outcome come first, because the
+// first vote for a place stands for all.
+func (j *judge) failuresIn(calls []*span) (all []verdict) {
+	type ending struct {
+		address string
+		outcome derived.Outcome
+	}
+	endingOf := func(v verdict) ending { return ending{v.at.address.Value, v.at.outcome} }
+	counts := map[ending]int{}
+	for _, call := range calls {
+		if v, ok := j.failureIn(call); ok {
+			all = append(all, v)
+			counts[endingOf(v)]++
+		}
+	}
+	listsort.Stable(all, func(a, b verdict) int { return counts[endingOf(b)] - counts[endingOf(a)] })
+	return all
 }
 
 // timesOut reports whether a verdict, which may be nil, is about calls that were given up.

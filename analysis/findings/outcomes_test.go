@@ -322,3 +322,20 @@ func TestKilledWorkerLeavesRequestsWithoutAnAnswer(t *testing.T) {
 		})
 	}
 }
+
+// A provider always refuses a few calls. One of those may be the first in the sample of its outage.
+func TestUsualRefusalDoesNotSplitAnOutage(t *testing.T) {
+	const perMinute = 10
+	for refused := range perMinute {
+		w := newWorld(t)
+		w.isEven = true
+		w.run(20, perMinute, func(m, i int) *step {
+			call := peer("models", 5).failing(m >= -4, "connection refused")
+			if i == refused && m%2 == 0 {
+				call = peer("models", 5).answering(429).failing(true, "429")
+			}
+			return server("web", 5, call).passing()
+		})
+		w.expect(true, "errors web models dependency -4..")
+	}
+}
