@@ -245,6 +245,19 @@ func TestHarmlessFindingsDisplaceNoOldOutage(t *testing.T) {
 // queued returns a request that sends a message.
 func queued(taken ...*step) *step { return server("web", 5, publish("scans", taken...)) }
 
+func TestLagGoesOnWhenItsWaitsPassAMinute(t *testing.T) {
+	waits := map[int]time.Duration{-5: 25 * time.Second, -4: 50 * time.Second}
+	w := newWorld(t)
+	w.isEven = true
+	w.run(30, 60, func(m, _ int) *step {
+		return queued(consumer("worker", pick(m >= -3, 75*time.Second, max(waits[m], time.Millisecond))))
+	})
+	lags := slices.DeleteFunc(w.find(true), func(f *Finding) bool { return f.Kind != Lag })
+	if len(lags) != 1 || lags[0].Until != 0 {
+		t.Errorf("got %q, want one lag that goes on", outline(lags))
+	}
+}
+
 func TestLagIsReadFromWaits(t *testing.T) {
 	// The consumer takes half of the messages in the last eight minutes.
 	growing := func(m, i int) *step { return consumer("worker", time.Duration(max((m+8)*60+i, 0))*time.Second) }

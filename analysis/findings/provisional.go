@@ -193,10 +193,13 @@ func worstFirst(all []*conditions.Condition) []*conditions.Condition {
 	// The silence of an environment describes that of several entries. A single one is better named.
 	areSeveral := tally.Count(all, func(c *conditions.Condition) bool { return c.Signal == conditions.Absent && c.IsFiring() }) > 2
 	isLate := func(c *conditions.Condition) bool { return (c.Type == conditions.Environment) != areSeveral }
+	// A lag gets another condition when its waits pass a minute. Only the newer one shows that it goes on.
+	isSteadyLag := func(c *conditions.Condition) bool { return c.Excuse == conditions.SteadyWait }
 	listsort.Stable(all, func(a, b *conditions.Condition) int {
 		return cmp.Or(listsort.FalseFirst(a.Excuse != "", b.Excuse != ""), listsort.FalseFirst(!a.IsFiring(), !b.IsFiring()),
 			listsort.FalseFirst(isLate(a), isLate(b)),
-			listsort.FalseFirst(!a.Critical, !b.Critical), cmp.Compare(b.Share, a.Share))
+			listsort.FalseFirst(!a.Critical, !b.Critical), cmp.Compare(b.Share, a.Share),
+			listsort.FalseFirst(!isSteadyLag(a), !isSteadyLag(b)))
 	})
 	return all
 }
