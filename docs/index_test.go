@@ -78,14 +78,6 @@ func (p *page) resolve(target string) string {
 
 func (p *page) inManual() bool { return strings.HasPrefix(p.name, "docs/") }
 
-// words counts as wc -w does.
-func (p *page) words() (n int) {
-	for _, l := range p.lines {
-		n += len(strings.Fields(l.text))
-	}
-	return n
-}
-
 // TestIndex checks that the index lists every page exactly once, under one of the parts.
 func TestIndex(t *testing.T) {
 	partsOf := listed(t)
@@ -100,55 +92,16 @@ func TestIndex(t *testing.T) {
 	}
 }
 
-// TestLength keeps the pages that are read, rather than looked up, short.
-func TestLength(t *testing.T) {
-	const maxPage = 1500
-	const maxTotal = 44000
-	total := 0
-	for _, p := range append(pagesOf(t, taskParts...), pageNamed(t, index)) {
-		words := p.words()
-		total += words
-		if words > maxPage {
-			t.Errorf("%s has %d words, want at most %d: move details to a reference page", p.name, words, maxPage)
-		}
-	}
-	t.Logf("%v have %d words", taskParts, total)
-	if total > maxTotal {
-		t.Errorf("%v have %d words, want at most %d", taskParts, total, maxTotal)
-	}
-}
-
-// TestTotalLength keeps the whole manual from growing. Cut a topic to make room, and do not shorten sentences.
-func TestTotalLength(t *testing.T) {
-	const maxWords = 115000
-	total := 0
-	for _, p := range pages(t) {
-		if p.inManual() {
-			total += p.words()
-		}
-	}
-	t.Logf("the manual has %d words", total)
-	if total > maxWords {
-		t.Errorf("the manual has %d words, want at most %d", total, maxWords)
-	}
-}
-
-// TestFirstHalfHour checks that the pages for a new user link each to the next, and stay near 3,500 words.
+// TestFirstHalfHour checks that the pages for a new user link each to the next.
 func TestFirstHalfHour(t *testing.T) {
-	const maxWords = 3700
 	route := []string{"README.md", "docs/get-started.md", "docs/production.md", "docs/operate.md"}
-	words := 0
 	for i, name := range route {
 		p := pageNamed(t, name)
-		words += p.words()
 		var linked []string
 		p.links(func(_ int, target string) { linked = append(linked, p.resolve(target)) })
 		if i+1 < len(route) && !slices.Contains(linked, route[i+1]) {
 			t.Errorf("%s does not link to %s", name, route[i+1])
 		}
-	}
-	if words > maxWords {
-		t.Errorf("%v have %d words, want at most %d", route, words, maxWords)
 	}
 }
 

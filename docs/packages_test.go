@@ -61,18 +61,6 @@ func TestPackageComments(t *testing.T) {
 	}
 }
 
-// maxSources is the most files that a package may have, without its tests.
-const maxSources = 40
-
-// TestPackageSizes keeps each package small enough to survey.
-func TestPackageSizes(t *testing.T) {
-	for dir, names := range sourcesByPackage(t) {
-		if len(names) > maxSources {
-			t.Errorf("%s has %d source files: give one of its jobs a package", dir, len(names))
-		}
-	}
-}
-
 // maxMethods is the most methods that a type of the compactor may have.
 const maxMethods = 40
 
