@@ -10,7 +10,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 )
 
-// The recorded answers are about the spans of this file. After a change to them, every release has to be
+// The recorded answers are about the spans of this file. After a change to them, the release has to be
 // recorded again.
 
 // recordedStart is when the hour of the tenant "shop" begins.
@@ -33,7 +33,6 @@ func recordedTraceID(kind byte, n int) (id pcommon.TraceID) {
 // shopTraffic builds the requests of a shop. From minute 40 on, payment has a new version that is slow
 // and fails. The service legacy/cron stops in minute 15, and search starts in minute 30.
 type shopTraffic struct {
-	start  time.Time
 	pushes [recordedPushes]ptrace.Traces
 
 	// Of the order that is being added.
@@ -43,11 +42,35 @@ type shopTraffic struct {
 	spans   byte
 }
 
-func newShopTraffic(start time.Time, minutes int) *shopTraffic {
-	s := &shopTraffic{start: start}
+func emptyTraffic() *shopTraffic {
+	s := &shopTraffic{}
 	for i := range s.pushes {
 		s.pushes[i] = ptrace.NewTraces()
 	}
+	return s
+}
+
+// newOutage returns a call every three seconds, until a little after now. Those of seven minutes fail, and three
+// customers make a half, a third and a sixth of them.
+func newOutage(now time.Time) *shopTraffic {
+	const perMinute = 20
+	s := emptyTraffic()
+	start := now.Truncate(time.Minute).Add(-55*time.Minute + time.Second)
+	for n := range 60 * perMinute {
+		s.n = n
+		s.trace = orderTrace(n)
+		s.at = start.Add(time.Duration(n) * time.Minute / perMinute)
+		customer := []string{"c-1", "c-1", "c-1", "c-2", "c-2", "c-3"}[n%6]
+		span := s.span("till", "POST /charge", ptrace.SpanKindServer, pcommon.SpanID{}, 0, 20, "customer.id", customer)
+		if minute := n / perMinute; minute >= 30 && minute < 37 {
+			failSpan(span, "no connection", "", "")
+		}
+	}
+	return s
+}
+
+func newShopTraffic(start time.Time, minutes int) *shopTraffic {
+	s := emptyTraffic()
 	for n := range minutes * ordersPerMinute {
 		s.n, s.push, s.trace, s.spans = n, n*recordedPushes/(minutes*ordersPerMinute), orderTrace(n), 0
 		s.at = start.Add(time.Duration(n)*time.Minute/ordersPerMinute + 1234*time.Microsecond)

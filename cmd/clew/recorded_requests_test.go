@@ -11,7 +11,7 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// recordedRequest is a request whose answer is recorded for each release.
+// recordedRequest is a request whose answer is recorded from the previous release.
 type recordedRequest struct {
 	// route is one of servedRoutes, "gRPC " and a method, or "MCP " and a tool.
 	route string
@@ -203,6 +203,7 @@ func recordedRequests() []recordedRequest {
 	jaeger("/api/clew/queries", "")
 	jaeger("/api/clew/incidents", "service=none")
 	jaeger("/api/clew/customers", "incident=none")
+	on("ports.jaeger", tenant.Header, "outage")("/api/clew/customers", "incident=$INCIDENT")
 	jaeger("/api/clew/deletions", "")
 	jaeger("/api/clew/deletions/{id}", "/api/clew/deletions/01MB1Q2SDH827EX6SSNGKCN6WV", "/api/clew/deletions/$PREVIEW")
 	jaeger("/api/clew/alerts", "service=none")

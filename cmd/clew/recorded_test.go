@@ -33,47 +33,47 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-var recordAnswers = flag.String("record-answers", "", "COMMIT=BINARY: record the answers of a release's binary in "+recordingsDir)
+var recordAnswers = flag.String("record-answers", "", "record the answers of this binary of the previous release in "+recordingFile)
 
-const recordingsDir, recordingExt = "testdata/answers/", ".json.zst"
+const recordingFile = "testdata/answers/" + released + ".json.zst"
 
 // recording has the answers of a release by the names of their requests. An answer has the members status,
 // header and body.
 type recording map[string]map[string]any
 
-// TestRecordedAnswers compares the answers of this program with those that each release gave to the same
-// requests on the same spans. Every difference must be listed in intendedDifferences.
+// TestRecordedAnswers compares the answers of this program with those that the previous release gave to the
+// same requests on the same spans. Every difference must be listed in intendedDifferences.
 func TestRecordedAnswers(t *testing.T) {
 	c := testConfig(t)
 	c.Multitenancy, c.Frontend.MCP, c.SelfTracing.Enabled, c.Compactor.Retention = true, true, false, 0
 	c.Ruler.Path, c.Ruler.EvaluationInterval = writeRecordedRules(t), time.Second
 	c.Deletion.Enabled = true
-	recordings := readRecordings(t)
+	c.Findings.HistoryInterval = time.Second
+	recorded := readRecording(t)
+	runFor(t, c, func(addr map[string]string) { loadOutage(t, addr) })
 	runFor(t, c, func(addr map[string]string) {
 		loadRecordedData(t, addr)
-		used, routes := map[*intendedDifference]bool{}, recordedRoutes(recordings)
+		used := map[*intendedDifference]bool{}
 		for _, r := range recordedRequests() {
 			is := r.answer(t, addr)
-			for release, recorded := range recordings {
-				was := recorded[r.name()]
-				if !routes[release][r.route] { // the route is newer than the release
-					continue
-				} else if was == nil {
-					t.Errorf("%s has no answer to %s: record the release again (CONTRIBUTING.md)", release, r.name())
-					continue
+			if slices.Contains(unreleasedRoutes, r.route) {
+				continue
+			}
+			was := recorded[r.name()]
+			if was == nil {
+				t.Errorf("%s has no recorded answer: record the release again (CONTRIBUTING.md)", r.name())
+				continue
+			}
+			for _, d := range r.differences(was, is) {
+				if intended := findIntended(r.name(), d); intended != nil {
+					used[intended] = true
+				} else {
+					t.Errorf("%s: %s", r.name(), d)
 				}
-				for _, d := range r.differences(was, is) {
-					if intended := findIntended(release, r.name(), d); intended != nil {
-						used[intended] = true
-					} else {
-						t.Errorf("%s, %s: %s", release, r.name(), d)
-					}
-				}
-				checkLinksOfRelease(t, addr, release, r, was)
 			}
 		}
 		if t.Failed() {
-			t.Log("Programs rely on the answers of releases. Restore them, or add the difference and its reason to intendedDifferences.")
+			t.Log("Programs rely on the answers of the release. Restore them, or add the difference and its reason to intendedDifferences.")
 		}
 		for i := range intendedDifferences {
 			if d := &intendedDifferences[i]; !used[d] {
@@ -81,41 +81,6 @@ func TestRecordedAnswers(t *testing.T) {
 			}
 		}
 	})
-}
-
-// recordedRoutes returns the routes for which each release has an answer.
-func recordedRoutes(recordings map[string]recording) map[string]map[string]bool {
-	routes := map[string]map[string]bool{}
-	for release, answers := range recordings {
-		routes[release] = map[string]bool{}
-		for _, r := range recordedRequests() {
-			if answers[r.name()] != nil {
-				routes[release][r.route] = true
-			}
-		}
-	}
-	return routes
-}
-
-// checkLinksOfRelease checks that the parameter links still gives the dependencies of a release exactly,
-// apart from their quantiles.
-func checkLinksOfRelease(t *testing.T, addr map[string]string, release string, r recordedRequest, was map[string]any) {
-	t.Helper()
-	links := map[string]string{"f494173": "direct", "bf2859b0": "graph"}[release]
-	newParameter := release == "f494173" && regexp.MustCompile("depth=|details=").MatchString(r.path)
-	if links == "" || newParameter || !strings.HasSuffix(strings.ToLower(r.route), "dependencies") {
-		return
-	}
-	if strings.HasPrefix(r.route, "gRPC ") {
-		r.header = []string{"clew-links", links}
-	} else {
-		r.path += "&links=" + links
-	}
-	for _, d := range r.differences(was, r.answer(t, addr)) {
-		if !strings.HasPrefix(d.what, "added .header.") && !regexp.MustCompile(edgeQuantiles).MatchString(d.what) {
-			t.Errorf("%s, %s with links=%s: %s", release, r.name(), links, d)
-		}
-	}
 }
 
 // TestEveryReadRouteIsRecorded looks for a successful recorded answer of each read route, gRPC method and
@@ -143,18 +108,18 @@ func TestEveryReadRouteIsRecorded(t *testing.T) {
 		routes = append(routes, "MCP "+tool)
 	}
 	asked, recorded := map[string]bool{}, map[string]bool{}
-	for _, answers := range readRecordings(t) {
-		for _, r := range recordedRequests() {
-			code := answers[r.name()]["status"]
-			asked[r.route], recorded[r.route] = true, recorded[r.route] || code == "200" || code == "OK"
-		}
+	answers := readRecording(t)
+	for _, r := range recordedRequests() {
+		code := answers[r.name()]["status"]
+		asked[r.route] = true
+		recorded[r.route] = recorded[r.route] || code == "200" || code == "OK"
 	}
 	for _, route := range routes {
 		switch unreleased := slices.Contains(unreleasedRoutes, route); {
 		case !asked[route]:
-			t.Errorf("add a request for %s to recordedRequests, and record the releases again (CONTRIBUTING.md)", route)
+			t.Errorf("add a request for %s to recordedRequests, and the route to unreleasedRoutes", route)
 		case !recorded[route] && !unreleased:
-			t.Errorf("no release has answered %s: if the route is new, add it to unreleasedRoutes", route)
+			t.Errorf("the release has not answered %s: if the route is new, add it to unreleasedRoutes", route)
 		case recorded[route] && unreleased:
 			t.Errorf("%s is released: remove it from unreleasedRoutes", route)
 		}
@@ -175,11 +140,12 @@ func listTools(t *testing.T, api http.Handler) []string {
 
 // TestRecordRelease writes a recording, if -record-answers asks for one.
 func TestRecordRelease(t *testing.T) {
-	release, binary, ok := strings.Cut(*recordAnswers, "=")
-	if !ok {
-		t.Skip("needs -record-answers COMMIT=BINARY")
+	if *recordAnswers == "" {
+		t.Skip("needs -record-answers BINARY")
 	}
-	addr := startRelease(t, binary)
+	dir := t.TempDir()
+	t.Run("outage", func(t *testing.T) { loadOutage(t, startRelease(t, *recordAnswers, dir)) })
+	addr := startRelease(t, *recordAnswers, dir)
 	loadRecordedData(t, addr)
 	lines := map[string]string{} // one for each answer, so that zstdcat and grep find it
 	for _, r := range recordedRequests() {
@@ -194,24 +160,17 @@ func TestRecordRelease(t *testing.T) {
 	}
 	defer z.Close()
 	doc := "{\n" + strings.Join(slices.Sorted(maps.Values(lines)), ",\n") + "\n}\n"
-	if err := os.WriteFile(recordingsDir+release+recordingExt, z.EncodeAll([]byte(doc), nil), 0o644); err != nil {
+	if err := os.WriteFile(recordingFile, z.EncodeAll([]byte(doc), nil), 0o644); err != nil {
 		t.Fatal(err)
 	}
 }
 
 // startRelease runs a binary with the settings of TestRecordedAnswers, and returns its addresses by key.
-func startRelease(t *testing.T, binary string) map[string]string {
+func startRelease(t *testing.T, binary, dataDir string) map[string]string {
 	t.Helper()
-	keys, err := exec.Command(binary, "config").Output()
-	if err != nil {
-		t.Fatalf("%s config: %v", binary, err)
-	}
-	settings := []string{"multitenancy=true", "frontend.mcp=true", "self_tracing.enabled=false", "compactor.retention=0s", "ingester.log.min_free_bytes=0"}
-	if strings.Contains(string(keys), "\nruler:") {
-		settings = append(settings, "ruler.path="+writeRecordedRules(t), "ruler.evaluation_interval=1s")
-	}
-	if strings.Contains(string(keys), "\ndeletion:") {
-		settings = append(settings, "deletion.enabled=true")
+	settings := []string{
+		"multitenancy=true", "frontend.mcp=true", "self_tracing.enabled=false", "compactor.retention=0s", "ingester.log.min_free_bytes=0",
+		"ruler.path=" + writeRecordedRules(t), "ruler.evaluation_interval=1s", "deletion.enabled=true", "findings.history_interval=1s",
 	}
 	for _, unused := range []string{"otlp_grpc", "jaeger_http", "jaeger_grpc", "jaeger_compact", "jaeger_binary"} {
 		settings = append(settings, "ports."+unused+"=0")
@@ -228,7 +187,7 @@ func startRelease(t *testing.T, binary string) map[string]string {
 	for _, l := range reserved {
 		l.Close()
 	}
-	cmd := exec.CommandContext(t.Context(), binary, "run", "--data-dir", t.TempDir())
+	cmd := exec.CommandContext(t.Context(), binary, "run", "--data-dir", dataDir)
 	for _, s := range settings {
 		cmd.Args = append(cmd.Args, "--set", s)
 	}
@@ -254,6 +213,13 @@ func writeRecordedRules(t *testing.T) (dir string) {
 	return dir
 }
 
+// loadOutage stores the spans of an incident. Restart the process afterwards: a running one needs up to a minute to
+// notice a new tenant.
+func loadOutage(t *testing.T, addr map[string]string) {
+	t.Helper()
+	newOutage(time.Now()).pushTo(t, addr, "outage", true)
+}
+
 // loadRecordedData gives a process the spans, a saved query and an override, and waits for its rules.
 func loadRecordedData(t *testing.T, addr map[string]string) {
 	t.Helper()
@@ -263,39 +229,32 @@ func loadRecordedData(t *testing.T, addr map[string]string) {
 	if code, answer := send(t, "POST", tempo+"/api/overrides", `{"query":{"max_results":900}}`, tenant.Header, "shop", "If-Match", "0"); code != 200 {
 		t.Fatalf("override: %d %s", code, answer)
 	}
-	send(t, "PUT", tempo+"/api/clew/queries", `{"name":"errors","query":"{ status = error }"}`, tenant.Header, "shop") // not every release has the route
-	testwait.Until(t, "the rules are evaluated", func() bool {                                                         // their first evaluation fails if it comes during WAL replay
-		code, rules := send(t, "GET", tempo+"/prometheus/api/v1/rules", "", tenant.Header, "shop")
+	send(t, "PUT", tempo+"/api/clew/queries", `{"name":"errors","query":"{ status = error }"}`, tenant.Header, "shop")
+	// Their first evaluation fails if it comes during WAL replay.
+	testwait.Until(t, "the rules are evaluated", func() bool {
+		_, rules := send(t, "GET", tempo+"/prometheus/api/v1/rules", "", tenant.Header, "shop")
 		_, objectives := send(t, "GET", tempo+"/prometheus/api/v1/objectives", "", tenant.Header, "shop")
-		return code == http.StatusNotFound || strings.Contains(rules, `"firing"`) && !regexp.MustCompile(`"(unknown|err|incomplete)"`).MatchString(rules+objectives)
+		return strings.Contains(rules, `"firing"`) && !regexp.MustCompile(`"(unknown|err|incomplete)"`).MatchString(rules+objectives)
 	})
 }
 
-func readRecordings(t *testing.T) map[string]recording {
+func readRecording(t *testing.T) recording {
 	t.Helper()
-	files, err := filepath.Glob(recordingsDir + "*" + recordingExt)
-	if err != nil || len(files) < 2 {
-		t.Fatalf("recordings: %v, %v", files, err)
-	}
 	z, err := zstd.NewReader(nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer z.Close()
-	all := map[string]recording{}
-	for _, file := range files {
-		doc, err := z.DecodeAll([]byte(read(t, "cmd/clew/"+filepath.ToSlash(file))), nil)
-		tree, ok := jsonTree(doc)
-		if err != nil || !ok {
-			t.Fatalf("%s is not compressed JSON: %v", file, err)
-		}
-		answers := recording{}
-		for name, answer := range tree.(map[string]any) {
-			answers[name] = answer.(map[string]any)
-		}
-		all[strings.TrimSuffix(filepath.Base(file), recordingExt)] = answers
+	doc, err := z.DecodeAll([]byte(read(t, "cmd/clew/"+recordingFile)), nil)
+	tree, ok := jsonTree(doc)
+	if err != nil || !ok {
+		t.Fatalf("%s is not compressed JSON: %v", recordingFile, err)
 	}
-	return all
+	answers := recording{}
+	for name, answer := range tree.(map[string]any) {
+		answers[name] = answer.(map[string]any)
+	}
+	return answers
 }
 
 // differences compares two answers to r.
@@ -317,6 +276,9 @@ func (r *recordedRequest) answer(t *testing.T, addr map[string]string) map[strin
 	if before, after, found := strings.Cut(r.path, "$PREVIEW"); found {
 		r.path = before + previewDeletion(t, addr[r.port]) + after
 	}
+	if strings.Contains(r.path, "%24INCIDENT") {
+		r.path = strings.Replace(r.path, "%24INCIDENT", awaitIncident(t, addr[r.port], header.Get(tenant.Header)), 1)
+	}
 	roundTrip := r.overHTTP
 	if strings.HasPrefix(r.route, "gRPC ") {
 		roundTrip = r.overGRPC
@@ -327,6 +289,8 @@ func (r *recordedRequest) answer(t *testing.T, addr map[string]string) map[strin
 		switch name = http.CanonicalHeaderKey(name); {
 		case name == frontend.ReadsHeader, name == "Clew-Coverage", name == "Clew-Next": // costs, and a cursor
 			kept[name] = typeName("")
+		case name == "Clew-Ahead": // how far the spans of the outage lie in the future
+			kept[name] = typeName("")
 		case name == "Content-Type" && r.route == "GET /metrics": // the library adds parameters
 			kept[name], _, _ = strings.Cut(header.Get(name), ";")
 		case name == "Content-Type", strings.HasPrefix(name, "Clew-"):
@@ -336,14 +300,22 @@ func (r *recordedRequest) answer(t *testing.T, addr map[string]string) map[strin
 	return map[string]any{"status": code, "header": kept, "body": r.stableBody(body, code == "200" || code == "OK")}
 }
 
-// previewDeletion returns the ID of a finished dry run, or "none" if the release cannot delete.
+// awaitIncident returns the ID of the one incident of a tenant, once it is stored.
+func awaitIncident(t *testing.T, addr, id string) string {
+	t.Helper()
+	var history struct{ Incidents []struct{ ID string } }
+	testwait.Until(t, "the incident is stored", func() bool {
+		_, answer := send(t, "GET", "http://"+addr+"/api/clew/incidents", "", tenant.Header, id)
+		return json.Unmarshal([]byte(answer), &history) == nil && len(history.Incidents) == 1
+	})
+	return history.Incidents[0].ID
+}
+
+// previewDeletion returns the ID of a finished dry run.
 func previewDeletion(t *testing.T, addr string) string {
 	t.Helper()
 	url := "http://" + addr + "/api/clew/deletions"
 	code, answer := send(t, "POST", url, fmt.Sprintf(`{"traceIds":[%q],"dryRun":true}`, orderTrace(330)), tenant.Header, "shop", "Content-Type", "application/json")
-	if code == http.StatusNotFound {
-		return "none"
-	}
 	var receipt struct {
 		ID       string
 		Finished int64
@@ -394,6 +366,8 @@ func (r *recordedRequest) stableBody(body any, succeeded bool) any {
 		maskMembers(body, "id", "created", "finished", "bytes", "notes")
 	case r.route == "GET /api/clew/usage":
 		maskMembers(body, "start", "step", "points") // by the time at which spans were stored
+	case r.route == "GET /api/clew/customers": // its spans end now
+		maskMembers(body, "start", "end")
 	case r.route == "GET /api/clew/queries":
 		maskMembers(body, "at")
 	case r.port == "ports.tempo" || r.port == "ports.tempo_grpc": // the cost of the query

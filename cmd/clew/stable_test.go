@@ -17,7 +17,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -34,23 +33,14 @@ import (
 	"github.com/clewtrace/clew/storage/versions"
 )
 
-// releases are the commits that were released. For each, testdata/COMMIT.txt lists what it gave its users:
-// on each line a name, a tab, and its definition.
-var releases = []string{"f494173", "bf2859b0", "1f598f6c", "5d311dea", "03fa2427"}
+// released is the commit of the previous release. testdata/COMMIT.txt lists what it gave its users: on each line a
+// name, a tab, and its definition.
+const released = "4d53d9ba"
 
 var recordStable = flag.String("record-stable", "", "write what this program gives its users to testdata/COMMIT.txt, for the given commit")
 
-// otherwise lists what differs from a release, and why nobody loses data or has input refused because of it.
-var otherwise = map[string]map[string]string{
-	"f494173": {
-		"key distributor.max_request_bytes":   "larger requests are accepted",
-		"key distributor.max_in_flight_bytes": "more requests are accepted at once",
-		"key ingester.block.max_idle":         "tenants that send little get fewer blocks, and their spans are found as soon as before",
-	},
-}
-
-// TestStable checks the names that docs/compatibility.md promises: everything that a release had still
-// exists with the same definition. There may be more. TestRecordedAnswers checks the answers.
+// TestStable checks the names that docs/compatibility.md promises: everything that the previous release had still
+// exists with the same definition, unless intendedBreaks lists it. There may be more. TestRecordedAnswers checks the answers.
 func TestStable(t *testing.T) {
 	now := whatIsThere(t)
 	if *recordStable != "" {
@@ -67,20 +57,19 @@ func TestStable(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for _, release := range releases {
-		checkStable(t, release, now)
-	}
+	checkStable(t, now)
 }
 
-func checkStable(t *testing.T, release string, now map[string]string) {
+func checkStable(t *testing.T, now map[string]string) {
 	t.Helper()
-	released := "testdata/" + release + ".txt"
-	list, err := os.ReadFile(released)
+	file := "testdata/" + released + ".txt"
+	list, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
 	}
 	c := config.Default()
 	seen := map[string]int{}
+	unused := maps.Clone(intendedBreaks)
 	for line := range strings.Lines(string(list)) {
 		thing, was, _ := strings.Cut(strings.TrimSuffix(line, "\n"), "\t")
 		kind, _, _ := strings.Cut(thing, " ")
@@ -92,7 +81,6 @@ func checkStable(t *testing.T, release string, now map[string]string) {
 			problem = "is gone"
 		case kind == "key":
 			problem = keyChange(&c, strings.TrimPrefix(thing, "key "), was, is)
-		case kind == "flag" && sameDuration(was, is):
 		case kind == "flag" && strings.HasSuffix(was, " ") && was == is[:len(is)-1]: // it has gained a short form
 		case kind == "metric":
 			problem = metricChange(was, is)
@@ -103,28 +91,20 @@ func checkStable(t *testing.T, release string, now map[string]string) {
 		case was != is:
 			problem = fmt.Sprintf("was %q, and is %q", was, is)
 		}
-		if why := otherwise[release][thing]; problem != "" && why == "" {
-			t.Errorf("%s %s. Release %s had it, and people rely on it: keep it. If nobody loses anything, say why in otherwise", thing, problem, release)
-		} else if problem == "" && why != "" {
-			t.Errorf("%s is as it was in %s: take it out of otherwise", thing, release)
+		if problem != "" && intendedBreaks[thing] == "" {
+			t.Errorf("%q %s. Programs rely on it: keep it, or say in intendedBreaks what users gain", thing, problem)
+		} else if problem != "" {
+			delete(unused, thing)
 		}
+	}
+	for thing := range unused {
+		t.Errorf("%q is no break: remove it from intendedBreaks", thing)
 	}
 	for _, kind := range []string{"command", "flag", "key", "file", "env", "route", "grpc", "parameter", "answer", "metric", "chart", "message", "format"} {
 		if seen[kind] == 0 {
-			t.Errorf("%s has no %s", released, kind)
+			t.Errorf("%s has no %s", file, kind)
 		}
 	}
-}
-
-// sameDuration reports whether the defaults of a flag are written in two ways.
-func sameDuration(was, is string) bool {
-	a, b := strings.Fields(was), strings.Fields(is)
-	if len(a) != len(b) || len(a) < 2 || a[0] != "duration" || b[0] != "duration" {
-		return false
-	}
-	x, errX := time.ParseDuration(a[1])
-	y, errY := time.ParseDuration(b[1])
-	return errX == nil && errY == nil && x == y && slices.Equal(a[2:], b[2:])
 }
 
 func number(t *testing.T, s string) int {

@@ -13,7 +13,7 @@ import (
 )
 
 // version is set by release builds with -ldflags "-X main.version=…".
-var version = "0.6.0-dev"
+var version = "0.7.0-dev"
 
 // A binary built by go install takes its version from the module.
 func init() {

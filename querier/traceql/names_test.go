@@ -168,3 +168,6 @@ func _(x *traceql.TraceMatch)       { use(&x.OneIn) }
 
 // Release 0.5.0 has added these.
 var _ = []any{traceql.SpanClass, (*traceql.Query).Within}
+
+// Release 0.6.0 has added these.
+var _ = []any{traceql.SpanCallOutcome, traceql.SpanCode, traceql.SpanOutcome}

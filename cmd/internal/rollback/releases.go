@@ -64,6 +64,9 @@ var (
 	limitsOf050 = slices.Concat(limitsOf040, []string{
 		"findings.temporary_environments", "logs.errors_only", "logs.keep_events", "metrics.roles",
 	})
+	limitsOf060 = slices.Concat(limitsOf050, []string{
+		"findings.customer_attributes", "findings.label_attributes", "findings.slow_burn", "metrics.outcomes",
+	})
 )
 
 // releases lists the releases, oldest first.
@@ -92,6 +95,13 @@ var releases = []*Release{
 		features: deletions | retentionRules | archivedTraces | segmentedIndex | flushJournal | sizeLimits |
 			environments | logRecords | receivers | incidentReviews | slipGuards | spanClasses | wildcards,
 		backends: []string{"local", "s3", "azure", "gcs"}, limits: limitsOf050,
+	},
+	{
+		Number: "0.6.0", Commit: "4d53d9ba", reads: versions.Set{RPC: 1, Log: 1, Block: 7}, manifest: 2, remoteWrite: 3, storedRules: 4,
+		features: deletions | retentionRules | archivedTraces | segmentedIndex | flushJournal | sizeLimits |
+			environments | logRecords | receivers | incidentReviews | slipGuards | spanClasses | wildcards |
+			narrowMutes | tenantAliases | formerNames | spanOutcomes,
+		backends: []string{"local", "s3", "azure", "gcs"}, limits: limitsOf060,
 	},
 }
 

@@ -127,9 +127,11 @@ func TestFindings(t *testing.T) {
 		}
 	}
 	before030 := func(kinds string) [5]string { return [5]string{kinds, kinds, "", "", ""} }
+	// The previous release has every feature, so little stands in its way.
+	forPrevious := map[string]string{"later overrides": "overrides", "later counters": "remote_write", "unfinished copy": "unfinished_copy"}
 	for name, c := range map[string]struct {
 		change func(*lab)
-		want   [5]string // by release
+		want   [5]string // by release, before the previous one
 	}{
 		"nothing":  {func(*lab) {}, before030("")},
 		"format 4": {func(l *lab) { l.addBlock(manifest.Entry{MinReader: 4}) }, before030("block_format")},
@@ -259,7 +261,7 @@ func TestFindings(t *testing.T) {
 	} {
 		l := newLab(t)
 		c.change(l)
-		for i, want := range c.want {
+		for i, want := range append(c.want[:], forPrevious[name]) {
 			l.Release = releases[i]
 			if got := l.verdict(); got != want {
 				t.Errorf("%s, %s: found %q, want %q", name, l.Release, got, want)
@@ -379,7 +381,7 @@ func TestWarnChecksOnceADay(t *testing.T) {
 func TestFind(t *testing.T) {
 	for name, want := range map[string]string{
 		"0.1.0": "f494173", "v0.2.0": "bf2859b0", " V0.3 ": "1f598f6c", "f494173": "f494173", "BF2859B": "bf2859b0", "1f598f6c0123456789": "1f598f6c",
-		"0.4.0": "5d311dea", "5d311de": "5d311dea", "0.5.0": "03fa2427", "03fa242": "03fa2427",
+		"0.4.0": "5d311dea", "5d311de": "5d311dea", "0.5.0": "03fa2427", "03fa242": "03fa2427", "0.6.0": "4d53d9ba",
 		"": "", "0": "", "0.2.1": "", "bf": "", "3": "",
 	} {
 		r, err := Find(name)
@@ -394,24 +396,23 @@ func TestFind(t *testing.T) {
 	}
 }
 
-// TestReleasesAgreeWithTheirRecords compares with the names that each release has recorded of itself.
-func TestReleasesAgreeWithTheirRecords(t *testing.T) {
-	for _, r := range releases {
-		if newest := versions.Newest(); r.reads.Log < newest.Log || r.reads.RPC < newest.RPC {
-			t.Errorf("%s cannot read the newest WAL or messages, and nothing checks that", r)
-		}
-		names := string(at.Must(os.ReadFile("../../clew/testdata/" + r.Commit + ".txt")))
-		var limits []string
-		for _, m := range regexp.MustCompile(`(?m)^key limits\.(\w+\.\w+)\t`).FindAllStringSubmatch(names, -1) {
-			limits = append(limits, m[1])
-		}
-		slices.Sort(limits)
-		if got := slices.Sorted(slices.Values(r.limits)); !slices.Equal(got, limits) {
-			t.Errorf("%s has the limits %v, want %v", r, got, limits)
-		}
-		backends := regexp.MustCompile(`(?m)^key storage\.backend\t.*; (.*)$`).FindStringSubmatch(names)[1]
-		if want := regexp.MustCompile(`, | or `).Split(backends, -1); !slices.Equal(r.backends, want) {
-			t.Errorf("%s has the backends %v, want %v", r, r.backends, want)
-		}
+// TestPreviousAgreesWithItsRecord compares with the names that the release has recorded of itself.
+func TestPreviousAgreesWithItsRecord(t *testing.T) {
+	r := Previous()
+	if newest := versions.Newest(); r.reads.Log < newest.Log || r.reads.RPC < newest.RPC {
+		t.Errorf("%s cannot read the newest WAL or messages, and nothing checks that", r)
+	}
+	names := string(at.Must(os.ReadFile("../../clew/testdata/" + r.Commit + ".txt")))
+	var limits []string
+	for _, m := range regexp.MustCompile(`(?m)^key limits\.(\w+\.\w+)\t`).FindAllStringSubmatch(names, -1) {
+		limits = append(limits, m[1])
+	}
+	slices.Sort(limits)
+	if got := slices.Sorted(slices.Values(r.limits)); !slices.Equal(got, limits) {
+		t.Errorf("%s has the limits %v, want %v", r, got, limits)
+	}
+	backends := regexp.MustCompile(`(?m)^key storage\.backend\t.*; (.*)$`).FindStringSubmatch(names)[1]
+	if want := regexp.MustCompile(`, | or `).Split(backends, -1); !slices.Equal(r.backends, want) {
+		t.Errorf("%s has the backends %v, want %v", r, r.backends, want)
 	}
 }

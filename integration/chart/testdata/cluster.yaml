@@ -5,9 +5,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
 ---
 # A stopping ingester asks the Kubernetes API whether it will be restarted.
 apiVersion: rbac.authorization.k8s.io/v1
@@ -17,9 +17,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
 rules:
   - apiGroups: [apps]
     resources: [statefulsets]
@@ -36,9 +36,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: traces-clew-ingester}
 subjects:
   - {kind: ServiceAccount, name: traces-clew, namespace: "observability"}
@@ -50,9 +50,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
 data:
   distributor.yaml: |
     data_dir: /var/lib/clew
@@ -174,9 +174,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
     app.kubernetes.io/component: distributor
 spec:
   replicas: 2
@@ -227,7 +227,7 @@ spec:
               app.kubernetes.io/component: distributor
       containers:
         - name: clew
-          image: clewtrace/clew:0.6.0-dev
+          image: clewtrace/clew:0.7.0-dev
           imagePullPolicy: IfNotPresent
           command: [clew]
           args:
@@ -294,9 +294,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
     app.kubernetes.io/component: frontend
 spec:
   replicas: 2
@@ -347,7 +347,7 @@ spec:
               app.kubernetes.io/component: frontend
       containers:
         - name: clew
-          image: clewtrace/clew:0.6.0-dev
+          image: clewtrace/clew:0.7.0-dev
           imagePullPolicy: IfNotPresent
           command: [clew]
           args:
@@ -419,9 +419,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
     app.kubernetes.io/component: querier
 spec:
   replicas: 2
@@ -472,7 +472,7 @@ spec:
               app.kubernetes.io/component: querier
       containers:
         - name: clew
-          image: clewtrace/clew:0.6.0-dev
+          image: clewtrace/clew:0.7.0-dev
           imagePullPolicy: IfNotPresent
           command: [clew]
           args:
@@ -540,9 +540,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
     app.kubernetes.io/component: compactor
 spec:
   replicas: 2
@@ -593,7 +593,7 @@ spec:
               app.kubernetes.io/component: compactor
       containers:
         - name: clew
-          image: clewtrace/clew:0.6.0-dev
+          image: clewtrace/clew:0.7.0-dev
           imagePullPolicy: IfNotPresent
           command: [clew]
           args:
@@ -661,9 +661,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
     app.kubernetes.io/component: distributor
 spec:
   maxUnavailable: 1
@@ -680,9 +680,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
     app.kubernetes.io/component: ingester
 spec:
   maxUnavailable: 1
@@ -699,9 +699,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
     app.kubernetes.io/component: frontend
 spec:
   maxUnavailable: 1
@@ -718,9 +718,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
     app.kubernetes.io/component: querier
 spec:
   maxUnavailable: 1
@@ -737,9 +737,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
     app.kubernetes.io/component: compactor
 spec:
   maxUnavailable: 1
@@ -756,9 +756,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
@@ -767,9 +767,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
 rules:
   - {apiGroups: [apps], resources: [statefulsets], verbs: [get], resourceNames: ["traces-clew-ingester-a","traces-clew-ingester-b","traces-clew-ingester-c"]}
   - {apiGroups: [apps], resources: [statefulsets/status], verbs: [patch], resourceNames: ["traces-clew-ingester-a","traces-clew-ingester-b","traces-clew-ingester-c"]}
@@ -783,9 +783,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: traces-clew-rollout}
 subjects:
   - {kind: ServiceAccount, name: traces-clew-rollout, namespace: "observability"}
@@ -797,9 +797,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
     app.kubernetes.io/component: rollout
 spec:
   replicas: 1
@@ -830,13 +830,13 @@ spec:
           type: RuntimeDefault
       containers:
         - name: rollout
-          image: clewtrace/clew:0.6.0-dev
+          image: clewtrace/clew:0.7.0-dev
           imagePullPolicy: IfNotPresent
           command: [clew, rollout]
           args:
             - --namespace=observability
             - --selector=app.kubernetes.io/name=clew,app.kubernetes.io/instance=traces,app.kubernetes.io/component=ingester
-            - --checksum=c862f3cb6de0eae2
+            - --checksum=898d9483c58f9bfb
             - --listen=:8081
             - traces-clew-ingester-a
             - traces-clew-ingester-b
@@ -866,9 +866,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
     app.kubernetes.io/component: distributor
 spec:
   type: ClusterIP
@@ -894,9 +894,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
     app.kubernetes.io/component: frontend
 spec:
   type: ClusterIP
@@ -919,9 +919,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
     app.kubernetes.io/component: members
 spec:
   clusterIP: None
@@ -940,9 +940,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
     app.kubernetes.io/component: ingester
 spec:
   clusterIP: None
@@ -962,12 +962,12 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
     app.kubernetes.io/component: ingester
   annotations:
-    clew.rollout/checksum: "c862f3cb6de0eae2"
+    clew.rollout/checksum: "898d9483c58f9bfb"
 spec:
   replicas: 1
   serviceName: traces-clew-ingester
@@ -1023,7 +1023,7 @@ spec:
               app.kubernetes.io/component: ingester
       containers:
         - name: clew
-          image: clewtrace/clew:0.6.0-dev
+          image: clewtrace/clew:0.7.0-dev
           imagePullPolicy: IfNotPresent
           command: [clew]
           args:
@@ -1100,12 +1100,12 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
     app.kubernetes.io/component: ingester
   annotations:
-    clew.rollout/checksum: "c862f3cb6de0eae2"
+    clew.rollout/checksum: "898d9483c58f9bfb"
 spec:
   replicas: 1
   serviceName: traces-clew-ingester
@@ -1161,7 +1161,7 @@ spec:
               app.kubernetes.io/component: ingester
       containers:
         - name: clew
-          image: clewtrace/clew:0.6.0-dev
+          image: clewtrace/clew:0.7.0-dev
           imagePullPolicy: IfNotPresent
           command: [clew]
           args:
@@ -1238,12 +1238,12 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
     app.kubernetes.io/component: ingester
   annotations:
-    clew.rollout/checksum: "c862f3cb6de0eae2"
+    clew.rollout/checksum: "898d9483c58f9bfb"
 spec:
   replicas: 1
   serviceName: traces-clew-ingester
@@ -1299,7 +1299,7 @@ spec:
               app.kubernetes.io/component: ingester
       containers:
         - name: clew
-          image: clewtrace/clew:0.6.0-dev
+          image: clewtrace/clew:0.7.0-dev
           imagePullPolicy: IfNotPresent
           command: [clew]
           args:
@@ -1376,9 +1376,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
   annotations:
     helm.sh/hook: test
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
@@ -1395,7 +1395,7 @@ spec:
       type: RuntimeDefault
   containers:
     - name: verify
-      image: clewtrace/clew:0.6.0-dev
+      image: clewtrace/clew:0.7.0-dev
       imagePullPolicy: IfNotPresent
       command: [clew, verify]
       args:

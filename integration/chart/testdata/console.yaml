@@ -5,9 +5,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
@@ -16,9 +16,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: "system:auth-delegator"}
 subjects:
   - {kind: ServiceAccount, name: traces-clew, namespace: "observability"}
@@ -30,9 +30,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
 data:
   single.yaml: |
     data_dir: /var/lib/clew
@@ -57,9 +57,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
 stringData:
   tenants.yaml: |
     tenants:
@@ -81,9 +81,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
 spec:
   management: Unmanaged
   multitenancy:
@@ -99,9 +99,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
 spec:
   host: clew.example.com
   to: {kind: Service, name: tempo-traces-clew-gateway, weight: 100}
@@ -118,9 +118,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
     app.kubernetes.io/component: gateway
   annotations:
     service.beta.openshift.io/serving-cert-secret-name: tempo-traces-clew-gateway-tls
@@ -141,9 +141,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
     app.kubernetes.io/component: distributor
 spec:
   type: ClusterIP
@@ -167,9 +167,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
     app.kubernetes.io/component: frontend
 spec:
   type: ClusterIP
@@ -190,9 +190,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
     app.kubernetes.io/component: gateway
 spec:
   type: LoadBalancer
@@ -212,9 +212,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
     app.kubernetes.io/component: members
 spec:
   clusterIP: None
@@ -232,9 +232,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
     app.kubernetes.io/component: single
 spec:
   replicas: 1
@@ -287,7 +287,7 @@ spec:
               app.kubernetes.io/component: single
       containers:
         - name: clew
-          image: clewtrace/clew:0.6.0-dev
+          image: clewtrace/clew:0.7.0-dev
           imagePullPolicy: IfNotPresent
           command: [clew]
           args:
@@ -366,9 +366,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
   annotations:
     helm.sh/hook: test
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
@@ -385,7 +385,7 @@ spec:
       type: RuntimeDefault
   containers:
     - name: verify
-      image: clewtrace/clew:0.6.0-dev
+      image: clewtrace/clew:0.7.0-dev
       imagePullPolicy: IfNotPresent
       command: [clew, verify]
       args:

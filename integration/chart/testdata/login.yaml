@@ -5,9 +5,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
@@ -16,9 +16,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: "system:auth-delegator"}
 subjects:
   - {kind: ServiceAccount, name: traces-clew, namespace: "observability"}
@@ -30,9 +30,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
 data:
   single.yaml: |
     data_dir: /var/lib/clew
@@ -60,9 +60,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
 stringData:
   tenants.yaml: |
     tenants:
@@ -79,9 +79,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
 data:
   shop.yaml: |-
     objectives:
@@ -95,9 +95,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
 spec:
   parentRefs:
     - name: public
@@ -114,9 +114,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
 spec:
   targetRefs:
     - {group: "", kind: Service, name: traces-clew-gateway, sectionName: gateway}
@@ -133,9 +133,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
 spec:
   to: {kind: Service, name: traces-clew-gateway, weight: 100}
   port: {targetPort: gateway}
@@ -151,9 +151,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
     grafana_datasource: "1"
 data:
   traces-clew.yaml: |
@@ -191,9 +191,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
 spec:
   podSelector:
     matchLabels:
@@ -214,9 +214,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
     app.kubernetes.io/component: gateway
 spec:
   podSelector:
@@ -237,9 +237,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
     app.kubernetes.io/component: distributor
 spec:
   type: ClusterIP
@@ -265,9 +265,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
     app.kubernetes.io/component: frontend
 spec:
   type: ClusterIP
@@ -288,9 +288,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
     app.kubernetes.io/component: gateway
 spec:
   type: ClusterIP
@@ -310,9 +310,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
     app.kubernetes.io/component: members
 spec:
   clusterIP: None
@@ -330,9 +330,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
     app.kubernetes.io/component: single
 spec:
   replicas: 1
@@ -385,7 +385,7 @@ spec:
               app.kubernetes.io/component: single
       containers:
         - name: clew
-          image: clewtrace/clew:0.6.0-dev
+          image: clewtrace/clew:0.7.0-dev
           imagePullPolicy: IfNotPresent
           command: [clew]
           args:
@@ -472,9 +472,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
   annotations:
     helm.sh/hook: test
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
@@ -491,7 +491,7 @@ spec:
       type: RuntimeDefault
   containers:
     - name: verify
-      image: clewtrace/clew:0.6.0-dev
+      image: clewtrace/clew:0.7.0-dev
       imagePullPolicy: IfNotPresent
       command: [clew, verify]
       args:

@@ -5,9 +5,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
 ---
 # A stopping ingester asks the Kubernetes API whether it will be restarted.
 apiVersion: rbac.authorization.k8s.io/v1
@@ -17,9 +17,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
 rules:
   - apiGroups: [apps]
     resources: [statefulsets]
@@ -36,9 +36,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: traces-clew-ingester}
 subjects:
   - {kind: ServiceAccount, name: traces-clew, namespace: "observability"}
@@ -50,9 +50,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
     app.kubernetes.io/component: distributor
 spec:
   scaleTargetRef: {name: traces-clew-distributor}
@@ -70,9 +70,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
     app.kubernetes.io/component: frontend
 spec:
   scaleTargetRef: {name: traces-clew-frontend}
@@ -95,9 +95,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
     app.kubernetes.io/component: querier
 spec:
   scaleTargetRef: {name: traces-clew-querier}
@@ -122,9 +122,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
     app.kubernetes.io/component: compactor
 spec:
   scaleTargetRef: {name: traces-clew-compactor}
@@ -149,9 +149,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
 data:
   distributor.yaml: |
     data_dir: /var/lib/clew
@@ -294,9 +294,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
 data:
   slo.yaml: |-
     objectives:
@@ -316,9 +316,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
 stringData:
   receivers.yaml: |
     receivers:
@@ -336,9 +336,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
 stringData:
   remote-write.yaml: |
     targets:
@@ -352,9 +352,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
     app.kubernetes.io/component: distributor
   annotations:
     clew.autoscaling/replicas-kept: ""
@@ -406,7 +406,7 @@ spec:
               app.kubernetes.io/component: distributor
       containers:
         - name: clew
-          image: clewtrace/clew:0.6.0-dev
+          image: clewtrace/clew:0.7.0-dev
           imagePullPolicy: IfNotPresent
           command: [clew]
           args:
@@ -473,9 +473,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
     app.kubernetes.io/component: frontend
   annotations:
     clew.autoscaling/replicas-kept: ""
@@ -527,7 +527,7 @@ spec:
               app.kubernetes.io/component: frontend
       containers:
         - name: clew
-          image: clewtrace/clew:0.6.0-dev
+          image: clewtrace/clew:0.7.0-dev
           imagePullPolicy: IfNotPresent
           command: [clew]
           args:
@@ -601,9 +601,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
     app.kubernetes.io/component: querier
   annotations:
     clew.autoscaling/replicas-kept: ""
@@ -655,7 +655,7 @@ spec:
               app.kubernetes.io/component: querier
       containers:
         - name: clew
-          image: clewtrace/clew:0.6.0-dev
+          image: clewtrace/clew:0.7.0-dev
           imagePullPolicy: IfNotPresent
           command: [clew]
           args:
@@ -713,9 +713,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
     app.kubernetes.io/component: compactor
   annotations:
     clew.autoscaling/replicas-kept: ""
@@ -767,7 +767,7 @@ spec:
               app.kubernetes.io/component: compactor
       containers:
         - name: clew
-          image: clewtrace/clew:0.6.0-dev
+          image: clewtrace/clew:0.7.0-dev
           imagePullPolicy: IfNotPresent
           command: [clew]
           args:
@@ -825,9 +825,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
     app.kubernetes.io/component: distributor
 spec:
   maxUnavailable: 1
@@ -844,9 +844,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
     app.kubernetes.io/component: ingester
 spec:
   maxUnavailable: 1
@@ -863,9 +863,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
     app.kubernetes.io/component: frontend
 spec:
   maxUnavailable: 1
@@ -882,9 +882,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
     app.kubernetes.io/component: querier
 spec:
   maxUnavailable: 1
@@ -901,9 +901,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
     app.kubernetes.io/component: compactor
 spec:
   maxUnavailable: 1
@@ -920,9 +920,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
 spec:
   selector:
     matchLabels:
@@ -940,9 +940,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
     release: prometheus
 spec:
   groups:
@@ -1372,9 +1372,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
     grafana_datasource: "1"
 data:
   traces-clew.yaml: |
@@ -1406,9 +1406,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
 spec:
   podSelector:
     matchLabels:
@@ -1432,9 +1432,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
     app.kubernetes.io/component: distributor
 spec:
   podSelector:
@@ -1462,9 +1462,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
     app.kubernetes.io/component: frontend
 spec:
   podSelector:
@@ -1488,9 +1488,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
@@ -1499,9 +1499,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
 rules:
   - {apiGroups: [apps], resources: [statefulsets], verbs: [get], resourceNames: ["traces-clew-ingester-a","traces-clew-ingester-b","traces-clew-ingester-c"]}
   - {apiGroups: [apps], resources: [statefulsets/status], verbs: [patch], resourceNames: ["traces-clew-ingester-a","traces-clew-ingester-b","traces-clew-ingester-c"]}
@@ -1515,9 +1515,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: traces-clew-rollout}
 subjects:
   - {kind: ServiceAccount, name: traces-clew-rollout, namespace: "observability"}
@@ -1529,9 +1529,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
     app.kubernetes.io/component: rollout
 spec:
   replicas: 1
@@ -1562,13 +1562,13 @@ spec:
           type: RuntimeDefault
       containers:
         - name: rollout
-          image: clewtrace/clew:0.6.0-dev
+          image: clewtrace/clew:0.7.0-dev
           imagePullPolicy: IfNotPresent
           command: [clew, rollout]
           args:
             - --namespace=observability
             - --selector=app.kubernetes.io/name=clew,app.kubernetes.io/instance=traces,app.kubernetes.io/component=ingester
-            - --checksum=8fbbbcd838b2a77c
+            - --checksum=db912999cec197ba
             - --listen=:8081
             - traces-clew-ingester-a
             - traces-clew-ingester-b
@@ -1598,9 +1598,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
     app.kubernetes.io/component: distributor
 spec:
   type: ClusterIP
@@ -1626,9 +1626,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
     app.kubernetes.io/component: frontend
 spec:
   type: ClusterIP
@@ -1651,9 +1651,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
     app.kubernetes.io/component: members
 spec:
   clusterIP: None
@@ -1672,9 +1672,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
     app.kubernetes.io/component: ingester
 spec:
   clusterIP: None
@@ -1694,12 +1694,12 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
     app.kubernetes.io/component: ingester
   annotations:
-    clew.rollout/checksum: "8fbbbcd838b2a77c"
+    clew.rollout/checksum: "db912999cec197ba"
 spec:
   replicas: 1
   serviceName: traces-clew-ingester
@@ -1755,7 +1755,7 @@ spec:
               app.kubernetes.io/component: ingester
       containers:
         - name: clew
-          image: clewtrace/clew:0.6.0-dev
+          image: clewtrace/clew:0.7.0-dev
           imagePullPolicy: IfNotPresent
           command: [clew]
           args:
@@ -1822,12 +1822,12 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
     app.kubernetes.io/component: ingester
   annotations:
-    clew.rollout/checksum: "8fbbbcd838b2a77c"
+    clew.rollout/checksum: "db912999cec197ba"
 spec:
   replicas: 1
   serviceName: traces-clew-ingester
@@ -1883,7 +1883,7 @@ spec:
               app.kubernetes.io/component: ingester
       containers:
         - name: clew
-          image: clewtrace/clew:0.6.0-dev
+          image: clewtrace/clew:0.7.0-dev
           imagePullPolicy: IfNotPresent
           command: [clew]
           args:
@@ -1950,12 +1950,12 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
     app.kubernetes.io/component: ingester
   annotations:
-    clew.rollout/checksum: "8fbbbcd838b2a77c"
+    clew.rollout/checksum: "db912999cec197ba"
 spec:
   replicas: 1
   serviceName: traces-clew-ingester
@@ -2011,7 +2011,7 @@ spec:
               app.kubernetes.io/component: ingester
       containers:
         - name: clew
-          image: clewtrace/clew:0.6.0-dev
+          image: clewtrace/clew:0.7.0-dev
           imagePullPolicy: IfNotPresent
           command: [clew]
           args:
@@ -2078,9 +2078,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
   annotations:
     helm.sh/hook: test
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
@@ -2097,7 +2097,7 @@ spec:
       type: RuntimeDefault
   containers:
     - name: verify
-      image: clewtrace/clew:0.6.0-dev
+      image: clewtrace/clew:0.7.0-dev
       imagePullPolicy: IfNotPresent
       command: [clew, verify]
       args:

@@ -5,9 +5,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
@@ -16,9 +16,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: "system:auth-delegator"}
 subjects:
   - {kind: ServiceAccount, name: traces-clew, namespace: "observability"}
@@ -30,9 +30,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
 spec:
   secretName: "traces-clew-gateway-tls"
   issuerRef:
@@ -51,9 +51,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
 data:
   single.yaml: |
     data_dir: /var/lib/clew
@@ -81,9 +81,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
 stringData:
   tenants.yaml: |
     tenants:
@@ -100,9 +100,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
     app.kubernetes.io/component: distributor
 spec:
   type: ClusterIP
@@ -126,9 +126,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
     app.kubernetes.io/component: frontend
 spec:
   type: ClusterIP
@@ -149,9 +149,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
     app.kubernetes.io/component: gateway
 spec:
   type: ClusterIP
@@ -171,9 +171,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
     app.kubernetes.io/component: members
 spec:
   clusterIP: None
@@ -191,9 +191,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
     app.kubernetes.io/component: single
 spec:
   replicas: 1
@@ -246,7 +246,7 @@ spec:
               app.kubernetes.io/component: single
       containers:
         - name: clew
-          image: clewtrace/clew:0.6.0-dev
+          image: clewtrace/clew:0.7.0-dev
           imagePullPolicy: IfNotPresent
           command: [clew]
           args:
@@ -333,9 +333,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "0.6.0-dev"
+    app.kubernetes.io/version: "0.7.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.6.0-dev
+    helm.sh/chart: clew-0.7.0-dev
   annotations:
     helm.sh/hook: test
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
@@ -352,7 +352,7 @@ spec:
       type: RuntimeDefault
   containers:
     - name: verify
-      image: clewtrace/clew:0.6.0-dev
+      image: clewtrace/clew:0.7.0-dev
       imagePullPolicy: IfNotPresent
       command: [clew, verify]
       args:

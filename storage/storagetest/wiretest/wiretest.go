@@ -21,7 +21,7 @@ import (
 var record = flag.Bool("record", false, "write the messages of this release to a new file; those of releases stay as they are")
 
 // releases are the commits whose messages are recorded.
-var releases = []string{"f494173", "5d311dea", "03fa2427"}
+var releases = []string{"f494173", "5d311dea", "03fa2427", "4d53d9ba"}
 
 // CheckReleases calls Check with testdata/COMMIT.txt for each recorded release, in a subtest named COMMIT.
 func CheckReleases(t *testing.T, messages map[string]any) {

@@ -52,8 +52,8 @@ The exit status is 0 if a rollback is possible, 2 if there is an obstacle, and
 1 if the check failed.
 
 ` + config.Help,
-		Example: `  clew check-rollback 0.5.0 --config clew.yaml
-  clew check-rollback 03fa2427 --data-dir /var/lib/clew --output json`,
+		Example: `  clew check-rollback 0.6.0 --config clew.yaml
+  clew check-rollback 4d53d9ba --data-dir /var/lib/clew --output json`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) != 1 {
 				return fmt.Errorf("name one release: %s", rollback.Known())
