@@ -5,8 +5,8 @@
 #
 # After a change, check it and restart the service:
 #
-#   clew run --config /etc/clew/clew.yaml --verify-config
-#   systemctl restart clew
+#   sudo clew run --config /etc/clew/clew.yaml --verify-config
+#   sudo systemctl restart clew
 
 data_dir: /var/lib/clew
 

@@ -16,7 +16,7 @@ description: |-
 contents:
   - {dst: /usr/bin/clew, src: clew, file_info: {mode: 0o755}}
   - {dst: /usr/lib/systemd/system/clew.service, src: clew.service, file_info: &public {mode: 0o644}}
-  - {dst: /etc/clew, type: dir}
+  - {dst: /etc/clew, type: dir, file_info: {mode: 0o750, group: clew}} # its files may have secrets
   - {dst: /etc/clew/clew.yaml, src: clew.yaml, type: config|noreplace, file_info: *public}
   - {dst: /etc/default/clew, src: clew.default, type: config|noreplace, file_info: {mode: 0o600}} # has secrets
 
@@ -48,4 +48,4 @@ overrides:
     scripts: {postinstall: deb/postinst, preremove: deb/prerm, postremove: deb/postrm}
   rpm:
     depends: [/usr/sbin/useradd]
-    scripts: {postinstall: rpm/post, preremove: rpm/preun, postremove: rpm/postun}
+    scripts: {preinstall: rpm/pre, postinstall: rpm/post, preremove: rpm/preun, postremove: rpm/postun}

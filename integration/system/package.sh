@@ -48,6 +48,7 @@ find_span
 [ "$(stat -c %U "/proc/$(cat /run/clew.pid)")" = clew ]
 [ "$(stat -c '%U:%G %a' /var/lib/clew)" = 'clew:clew 750' ]
 [ "$(stat -c '%U %a' /etc/default/clew)" = 'root 600' ]
+[ "$(stat -c '%U:%G %a' /etc/clew)" = 'root:clew 750' ]
 if command -v systemd-analyze; then
   [ -z "$(systemd-analyze verify clew.service 2>&1)" ]
 fi
@@ -66,7 +67,9 @@ echo '# new' >>/run/next/etc/clew/clew.yaml
 sed -i 's/^Version: .*/Version: 99/' /run/next/DEBIAN/control
 dpkg-deb -Znone -b /run/next /run/next.deb
 echo 'compactor: {retention: 24h}' >>/etc/clew/clew.yaml
+chgrp root /etc/clew && chmod 755 /etc/clew # as earlier releases left it
 dpkg --no-triggers --force-confdef --force-confold -i /run/next.deb
+[ "$(stat -c '%U:%G %a' /etc/clew)" = 'root:clew 750' ]
 find_span
 curl -fsS 'localhost:3200/status/config?format=yaml' | grep -F 'retention: 24h'
 
@@ -85,6 +88,7 @@ systemctl enable clew
 systemctl start clew
 find_span
 rpm -qc clew | grep -x /etc/clew/clew.yaml
+[ "$(stat -c '%U:%G %a' /etc/clew)" = 'root:clew 750' ]
 rpm -V --nodeps clew
 rpm -U --nodeps --replacepkgs "$2"
 find_span

@@ -22,7 +22,7 @@ type osFile struct {
 
 // Create implements FS.
 func (OS) Create(name string) (File, error) {
-	f, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o644)
+	f, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE|os.O_EXCL, FileMode)
 	if err != nil {
 		return nil, err
 	}
@@ -96,7 +96,7 @@ func (OS) RemoveAll(name string) error { return os.RemoveAll(name) }
 // MkdirAll implements FS.
 func (o OS) MkdirAll(name string) error { return mkdirAll(o, name) }
 
-func (OS) mkdir(name string) error { return os.Mkdir(name, 0o755) }
+func (OS) mkdir(name string) error { return os.Mkdir(name, DirMode) }
 
 func (OS) isDir(name string) (bool, error) {
 	st, err := os.Stat(name)
@@ -143,7 +143,7 @@ func (OS) SyncDir(name string) error {
 
 // Lock implements FS by flock, which the kernel releases when a process dies.
 func (OS) Lock(name string) (io.Closer, error) {
-	f, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE, 0o644)
+	f, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE, FileMode)
 	if err != nil {
 		return nil, err
 	}

@@ -16,6 +16,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/querier/offline"
 )
 
@@ -100,7 +101,7 @@ func Run(ctx context.Context, r *offline.Reader, selection *offline.Selection, o
 
 // begin creates the subfolder for unfinished files.
 func begin(folder string) (string, error) {
-	if err := os.MkdirAll(folder, 0o777); err != nil {
+	if err := os.MkdirAll(folder, vfs.DirMode); err != nil {
 		return "", err
 	}
 	entries, err := os.ReadDir(folder)
@@ -113,7 +114,7 @@ func begin(folder string) (string, error) {
 		}
 	}
 	dir := filepath.Join(folder, unfinished)
-	return dir, os.Mkdir(dir, 0o777)
+	return dir, os.Mkdir(dir, vfs.DirMode)
 }
 
 // publish counts the files in dir, and moves them to its parent.

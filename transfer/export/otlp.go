@@ -8,6 +8,7 @@ import (
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
+	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/querier/offline"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -60,7 +61,7 @@ func (w *otlpWriter) flush() (err error) {
 	}
 	if w.file == nil {
 		w.files++
-		if w.file, err = os.Create(filepath.Join(w.dir, fmt.Sprintf("traces-%06d.%s", w.files, extension))); err != nil {
+		if w.file, err = vfs.CreatePrivate(filepath.Join(w.dir, fmt.Sprintf("traces-%06d.%s", w.files, extension))); err != nil {
 			return err
 		}
 	}

@@ -12,6 +12,8 @@ import (
 	"github.com/apache/arrow-go/v18/parquet/compress"
 	"github.com/apache/arrow-go/v18/parquet/file"
 	"github.com/apache/arrow-go/v18/parquet/schema"
+
+	"github.com/clewtrace/clew/internal/vfs"
 )
 
 // columnType is the type of a column's values.
@@ -120,11 +122,11 @@ func createParquet(path string, t *table) (*parquetFile, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := os.MkdirAll(filepath.Dir(path), 0o777); err != nil {
+	if err := os.MkdirAll(filepath.Dir(path), vfs.DirMode); err != nil {
 		return nil, err
 	}
 	f := new(parquetFile)
-	if f.file, err = os.Create(path); err != nil {
+	if f.file, err = vfs.CreatePrivate(path); err != nil {
 		return nil, err
 	}
 	f.buffer = bufio.NewWriterSize(f.file, 32<<10)

@@ -1,7 +1,9 @@
 package export
 
 import (
+	"io/fs"
 	"path/filepath"
+	"syscall"
 	"testing"
 
 	"github.com/apache/arrow-go/v18/parquet/file"
@@ -44,5 +46,32 @@ func TestManyHours(t *testing.T) {
 	}
 	if len(rows) != hours || len(files) == hours {
 		t.Errorf("%d hours in %d files, want %d hours of which some were reopened", len(rows), len(files), hours)
+	}
+}
+
+func TestOtherUsersCannotReadAnExport(t *testing.T) {
+	defer syscall.Umask(syscall.Umask(0))
+	folder := filepath.Join(t.TempDir(), "export")
+	dir, err := begin(folder)
+	if err != nil {
+		t.Fatal(err)
+	}
+	p := &partitions{dir: dir, limit: 4 << 10, buffers: map[partition]*rowGroup{}}
+	if err := p.add(partition{&table{"numbers", []column{{name: "n", typ: integer}}}, 0}, func(g *rowGroup) { g.integer(1) }); err != nil {
+		t.Fatal(err)
+	}
+	if err := p.finish(); err != nil {
+		t.Fatal(err)
+	}
+	seen := 0
+	err = filepath.Walk(folder, func(name string, info fs.FileInfo, err error) error {
+		if err == nil && info.Mode()&0o007 != 0 {
+			t.Errorf("%s has the mode %v", name, info.Mode())
+		}
+		seen++
+		return err
+	})
+	if err != nil || seen < 5 {
+		t.Errorf("%d entries: %v", seen, err)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"log/slog"
 	"os"
 	"path"
 	"path/filepath"
@@ -62,7 +63,8 @@ func lockDataDir(name string) (*dataDir, error) {
 	for at := filepath.Clean(name); !exists(at); at = filepath.Dir(at) {
 		d.parents = append(d.parents, at)
 	}
-	if err := os.MkdirAll(name, 0o755); err != nil {
+	// Not for the group either, which on some systems has every user. A directory that exists keeps its group's access.
+	if err := os.MkdirAll(name, 0o700); err != nil {
 		return nil, fmt.Errorf("data directory: %w (make it writable, or choose another with --data-dir, which starts without the data of this one)", err)
 	}
 	var err error
@@ -89,6 +91,27 @@ func lockDataDir(name string) (*dataDir, error) {
 		}
 	}
 	return d, nil
+}
+
+// makePrivate takes away the access of other users from what Clew keeps in the directory, and from the
+// directory itself unless it holds something else too.
+func (d *dataDir) makePrivate(log *slog.Logger) {
+	entries, err := os.ReadDir(d.path)
+	shared := err != nil
+	for _, e := range entries {
+		switch {
+		case slices.Contains(createdAtStart, e.Name()):
+			err = errors.Join(err, vfs.MakeTreePrivate(filepath.Join(d.path, e.Name())))
+		case e.Name() != "lost+found": // the root of a volume has it
+			shared = true
+		}
+	}
+	if !shared {
+		err = errors.Join(err, vfs.MakePrivate(d.path))
+	}
+	if err != nil {
+		log.Warn("other users may be able to read the data directory: run chmod -R o= on it", "data_dir", d.path, "err", err)
+	}
 }
 
 // keep excludes an entry from what release may remove.

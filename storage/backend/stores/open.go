@@ -96,7 +96,7 @@ func (s *Stores) openBucket(ctx context.Context, c *Config, reg prometheus.Regis
 		return err
 	}
 	s.Staging, s.MergeDir = stage, filepath.Join(s.dir.path, mergeFolder)
-	if err := errors.Join(os.RemoveAll(s.MergeDir), os.Mkdir(s.MergeDir, 0o755)); err != nil {
+	if err := errors.Join(os.RemoveAll(s.MergeDir), os.Mkdir(s.MergeDir, vfs.DirMode)); err != nil {
 		return err
 	}
 	s.openDiskCache(c, s.dir.path, reg, s.log)
@@ -155,6 +155,9 @@ func (s *Stores) Claim(ctx context.Context) error {
 		err = errors.Join(err, b.update(func(r *record) { *r = *before }))
 	}
 	s.claimed = err == nil
+	if s.claimed {
+		s.dir.makePrivate(s.log)
+	}
 	return err
 }
 

@@ -109,7 +109,7 @@ func (r record) write(dataDir string) error {
 		return err
 	}
 	name := filepath.Join(dataDir, recordFile)
-	f, err := os.Create(name + ".tmp")
+	f, err := vfs.CreatePrivate(name + ".tmp")
 	if err == nil {
 		_, err = f.Write(backend.Seal(raw))
 		if err = errors.Join(err, f.Sync(), f.Close()); err == nil {

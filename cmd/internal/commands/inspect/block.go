@@ -167,7 +167,7 @@ func (b *storedBlock) rebuildIndex(cmd *cobra.Command, name string) error {
 	if err != nil && !errors.Is(err, block.ErrRemovedLost) {
 		return err
 	}
-	f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
+	f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, vfs.FileMode)
 	if err != nil {
 		return err
 	}

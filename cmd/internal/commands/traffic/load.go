@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"strings"
 	"time"
@@ -18,6 +17,7 @@ import (
 
 	"github.com/clewtrace/clew/cmd/internal/commands/sharedflags"
 	"github.com/clewtrace/clew/internal/setting"
+	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/loadgen"
 	"github.com/clewtrace/clew/loadgen/drive"
 )
@@ -367,7 +367,7 @@ func (o *loadFlags) open(ctx context.Context, m, logMeter *drive.Meter) ([]drive
 		}
 		return senders, err
 	}
-	f, err := os.Create(o.out)
+	f, err := vfs.CreatePrivate(o.out)
 	if err != nil {
 		return nil, fmt.Errorf("--out: %w", err)
 	}
