@@ -54,3 +54,15 @@ func TestSpan(t *testing.T) {
 		}
 	}
 }
+
+// Clew refuses kms without a key, which would cost the converted configuration its bucket.
+func TestKMSWithoutKey(t *testing.T) {
+	got, err := Convert([]byte("storage: {trace: {backend: s3, s3: {bucket: traces, prefix: tempo, sse: {type: SSE-KMS}}}}"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, encrypts := got.Settings["storage.s3.encryption"]
+	if encrypts || !slices.ContainsFunc(got.Notes, func(n Note) bool { return strings.Contains(n.Text, "storage.s3.kms_key_id") }) {
+		t.Errorf("got %+v", got)
+	}
+}

@@ -123,6 +123,10 @@ func (c *converter) s3() {
 			c.note(s3+"sse.type", "storage.s3.encryption is none, s3, kms or customer")
 			return
 		}
+		if to == "kms" && c.tempo[s3+"sse.kms_key_id"] == "" {
+			c.note(s3+"sse.type", "names no key, so the bucket's default encryption applies: for another key, set storage.s3.encryption=kms and storage.s3.kms_key_id")
+			return
+		}
 		c.set("storage.s3.encryption", s3+"sse.type", to)
 	}
 }

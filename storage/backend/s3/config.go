@@ -43,7 +43,7 @@ type Config struct {
 	// Encryption selects server-side encryption: none uses the bucket's default, s3 is SSE-S3, kms is
 	// SSE-KMS, and customer is SSE-C with encryption_key.
 	Encryption string `yaml:"encryption" oneof:"none s3 kms customer"`
-	// KMSKeyID is the key for SSE-KMS. If empty, the bucket's default key is used.
+	// KMSKeyID is the ID, ARN or alias of the key for SSE-KMS, which requires it.
 	KMSKeyID string `yaml:"kms_key_id"`
 	// EncryptionKey is the key for SSE-C: 32 bytes in base64. If you lose the key, you lose the data.
 	EncryptionKey setting.Secret `yaml:"encryption_key"`
@@ -112,6 +112,8 @@ func (c *Config) Check() (out []*setting.Violation) {
 	check(c.AccessKeyID == "" && c.SecretAccessKey != "", "access_key_id", "must not be empty if secret_access_key is set")
 	check(c.AccessKeyID == "" && c.SessionToken != "", "session_token", "has no effect without access_key_id")
 	check(c.KMSKeyID != "" && c.Encryption != "kms", "kms_key_id", "has no effect without encryption: kms")
+	check(c.KMSKeyID == "" && c.Encryption == "kms", "kms_key_id",
+		"must not be empty with encryption: kms, or Amazon would encrypt with its own key. Name the key (alias/aws/s3 is Amazon's), or set encryption: none to use the key of the bucket")
 	check(c.EncryptionKey != "" && c.Encryption != "customer", "encryption_key", "has no effect without encryption: customer")
 	if c.Encryption == "customer" {
 		check(strings.HasPrefix(c.Endpoint, "http://"), "encryption", "customer sends the key with each request: use an endpoint with https://")

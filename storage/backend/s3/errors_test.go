@@ -58,3 +58,18 @@ func TestBucketNames(t *testing.T) {
 		}
 	}
 }
+
+// For aws:kms without a key ID, Amazon takes its own key, whatever the bucket's default is.
+func TestKMSNeedsAKey(t *testing.T) {
+	c := DefaultConfig()
+	c.Bucket = "traces"
+	c.Encryption = "kms"
+	var v *setting.Violation
+	if err := c.Validate(); !errors.As(err, &v) || v.Key != "kms_key_id" || !strings.Contains(v.Problem, "encryption: none") {
+		t.Errorf("without a key: %v", err)
+	}
+	c.KMSKeyID = "alias/aws/s3"
+	if err := c.Validate(); err != nil {
+		t.Errorf("with Amazon's key: %v", err)
+	}
+}
