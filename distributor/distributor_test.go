@@ -90,7 +90,6 @@ func newDistributor(t testing.TB, r replicate.Pusher, multi bool) *Distributor {
 	t.Helper()
 	cfg := DefaultConfig()
 	cfg.MaxRequestBytes, cfg.MaxInFlightBytes = 1<<20, 4<<20
-	cfg.CORSAllowedOrigins = []string{"https://app.example.test"}
 	d, err := New(cfg, replicate.Alone(portion.Identity{Name: "i", Incarnation: uuid.New()}, r), Options{Multitenancy: multi})
 	if err != nil {
 		t.Fatal(err)
@@ -220,30 +219,6 @@ func TestHTTP(t *testing.T) {
 				}
 			}
 		})
-	}
-}
-
-func TestCORS(t *testing.T) {
-	d := newDistributor(t, &recorder{}, false)
-	any := newDistributor(t, &recorder{}, false)
-	any.cfg.CORSAllowedOrigins = []string{"*"}
-	for _, c := range []struct {
-		d            *Distributor
-		origin, want string
-	}{
-		{d, "https://app.example.test", "https://app.example.test"}, {d, "https://evil.example.test", ""},
-		{any, "https://evil.example.test", "https://evil.example.test"},
-	} {
-		req := httptest.NewRequest(http.MethodOptions, "/v1/traces", nil)
-		req.Header.Set("Origin", c.origin)
-		req.Header.Set("Access-Control-Request-Method", "POST")
-		req.Header.Set("Access-Control-Request-Headers", "content-type")
-		w := httptest.NewRecorder()
-		c.d.NewHTTPHandler().ServeHTTP(w, req)
-		h := w.Header()
-		if got := h.Get("Access-Control-Allow-Origin"); got != c.want || (h.Get("Access-Control-Allow-Credentials") == "true") != (c.want != "") {
-			t.Errorf("%s: %v, want %q allowed", c.origin, h, c.want)
-		}
 	}
 }
 

@@ -20,7 +20,7 @@ func (d *Distributor) NewHTTPHandler() http.Handler {
 	mux.Handle("/v1/traces", d.instrument("otlp_http", func(w http.ResponseWriter, r *http.Request) int { return d.serveOTLP(w, r, spansSignal) }))
 	mux.Handle("/v1/logs", d.instrument("otlp_http_logs", func(w http.ResponseWriter, r *http.Request) int { return d.serveOTLP(w, r, logsSignal) }))
 	mux.Handle("/", d.instrument("otlp_http", d.serveOtherPaths))
-	h := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		// An endpoint with a trailing slash results in //v1/traces. The mux would redirect that, and
 		// exporters do not follow the redirect.
 		if path := "/" + strings.TrimLeft(r.URL.Path, "/"); path != r.URL.Path {
@@ -29,10 +29,6 @@ func (d *Distributor) NewHTTPHandler() http.Handler {
 		}
 		mux.ServeHTTP(w, r)
 	})
-	if len(d.cfg.CORSAllowedOrigins) == 0 {
-		return h
-	}
-	return d.withCORS(h)
 }
 
 // tracesPath is the OTLP/HTTP path for traces.

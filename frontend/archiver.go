@@ -40,11 +40,3 @@ func ParseAccount(header string) (a Account) {
 	_ = json.Unmarshal([]byte(header), &a) // there is none without a gateway
 	return a
 }
-
-// CheckSameOrigin refuses a change that a page of another site has requested.
-func CheckSameOrigin(r *http.Request) error {
-	if err := http.NewCrossOriginProtection().Check(r); err != nil {
-		return &Error{http.StatusForbidden, "this request was not sent by a page of this server; a proxy in front of it must forward the Host header"}
-	}
-	return nil
-}

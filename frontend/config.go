@@ -45,9 +45,9 @@ type Config struct {
 	// ZipkinQueries serves Zipkin's query API on the port that receives Zipkin spans, as Zipkin does. Turn
 	// it off if clients that send spans there must not read them.
 	ZipkinQueries bool `yaml:"zipkin_queries"`
-	// ZipkinCORSAllowedOrigins are the web origins that may use the Zipkin port, so that Zipkin's UI works
-	// from another host; * matches any run of characters. Zipkin itself allows all origins. Web pages
-	// cannot send the tenant header, so they can read nothing with multitenancy. Empty: none.
+	// ZipkinCORSAllowedOrigins are the web origins that may send spans to the Zipkin port and read traces there,
+	// such as that of Zipkin's UI; * matches any run of characters. Web pages cannot send the tenant header, so
+	// they can read nothing with multitenancy. Empty: none.
 	ZipkinCORSAllowedOrigins []string `yaml:"zipkin_cors_allowed_origins"`
 	// MCP serves the Model Context Protocol at /api/mcp on the Tempo port, for language models. A model
 	// can read exactly what its caller can read through that API.
@@ -80,8 +80,6 @@ func DefaultConfig() Config {
 		MaxUploadBytes:    64 << 20,
 		MaxListBytes:      8 << 20,
 		ZipkinQueries:     true,
-
-		ZipkinCORSAllowedOrigins: []string{"*"},
 
 		Breakdown: BreakdownConfig{MaxTraces: 10_000, MaxSpans: 500_000, MaxPaths: 1000},
 

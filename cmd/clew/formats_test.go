@@ -4,11 +4,8 @@ import (
 	"context"
 	"fmt"
 	"net"
-	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -16,7 +13,6 @@ import (
 	"github.com/jaegertracing/jaeger-idl/thrift-gen/agent"
 	"github.com/jaegertracing/jaeger-idl/thrift-gen/jaeger"
 
-	"github.com/clewtrace/clew/cmd/internal/config"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
@@ -126,41 +122,4 @@ func TestZipkinQueriesOff(t *testing.T) {
 			}
 		}
 	})
-}
-
-// TestZipkinForPages checks CORS on the Zipkin port. No web page may send a tenant header.
-func TestZipkinForPages(t *testing.T) {
-	const page = "https://lens.example"
-	for _, c := range []struct {
-		origins []string
-		method  string
-		headers string // that the page wants to send; empty: it sends the request itself
-		want    string
-	}{
-		{[]string{"*"}, "GET", "", "*"},
-		{[]string{"*"}, "POST", "content-type", "*"},
-		{[]string{"*"}, "GET", "x-scope-orgid", ""},
-		{[]string{"*"}, "DELETE", "content-type", ""},
-		{[]string{"https://*.example"}, "GET", "", page},
-		{[]string{"https://other.example"}, "GET", "", ""},
-		{nil, "GET", "", ""},
-	} {
-		p := &process{c: &config.Config{}}
-		p.c.Frontend.ZipkinCORSAllowedOrigins = c.origins
-		r := httptest.NewRequest(c.method, "/api/v2/services", nil)
-		r.Header.Set("Origin", page)
-		if c.headers != "" {
-			r.Method = http.MethodOptions
-			r.Header.Set("Access-Control-Request-Method", c.method)
-			r.Header.Set("Access-Control-Request-Headers", c.headers)
-		}
-		w := httptest.NewRecorder()
-		p.withZipkinCORS(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})).ServeHTTP(w, r)
-		if got := w.Header().Get("Access-Control-Allow-Origin"); got != c.want {
-			t.Errorf("%v, %s with %q: allowed is %q, want %q", c.origins, c.method, c.headers, got, c.want)
-		}
-	}
-	if got := config.Default().Frontend.ZipkinCORSAllowedOrigins; !slices.Equal(got, []string{"*"}) {
-		t.Errorf("by default %q, Zipkin allows all", got)
-	}
 }

@@ -61,9 +61,9 @@ func inUse(name string, port int, host, key string) error {
 // openHTTP opens a port for an HTTP handler. It uses TLS if certificates are configured and the port is
 // not on loopback.
 func (p *process) openHTTP(name, key string, port int, h http.Handler) error {
-	l, err := listen(p.c.ListenHost, port, name, key)
+	l, err := listen(p.c.PortHost(key), port, name, key)
 	if err == nil {
-		h = p.closeOnShutdown(p.guardTenants(h))
+		h = p.closeOnShutdown(p.guards.protect(key, p.guardTenants(h)))
 		secure := p.secure(tls.VerifyClientCertIfGiven)
 		if secure != nil {
 			h = requireClientCert(h)
@@ -83,7 +83,7 @@ func (p *process) openGRPC(name, key string, port int, s *grpc.Server) error {
 // openGRPCBeside is like openGRPC, with a custom error for HTTP/1 requests. toHTTP1 returns the message
 // for a path.
 func (p *process) openGRPCBeside(name, key string, port int, s *grpc.Server, toHTTP1 func(path string) string) error {
-	l, err := listen(p.c.ListenHost, port, name, key)
+	l, err := listen(p.c.PortHost(key), port, name, key)
 	if err == nil {
 		if secure := p.secure(tls.RequireAndVerifyClientCert); secure != nil {
 			l = tls.NewListener(l, secure)

@@ -18,14 +18,15 @@ func (s packetSocket) Addr() net.Addr { return s.LocalAddr() }
 
 // openPackets opens a UDP port for Jaeger's packets.
 func (p *process) openPackets(name, key string, port int, packets func(*net.UDPConn) *distributor.UDPReceiver) error {
-	at := net.JoinHostPort(p.c.ListenHost, strconv.Itoa(port))
+	host := p.c.PortHost(key)
+	at := net.JoinHostPort(host, strconv.Itoa(port))
 	addr, err := net.ResolveUDPAddr("udp", at)
 	if err != nil {
 		return fmt.Errorf("%s: %s: %w", name, at, err)
 	}
 	conn, err := net.ListenUDP("udp", addr)
 	if errors.Is(err, syscall.EADDRINUSE) {
-		return inUse(name, port, p.c.ListenHost, key)
+		return inUse(name, port, host, key)
 	}
 	if err != nil {
 		return fmt.Errorf("%s: listen on %s (key %s): %w", name, at, key, err)

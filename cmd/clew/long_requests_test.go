@@ -34,6 +34,7 @@ func withGateways(t *testing.T, c *config.Config, fn func(addr map[string]string
 		g, certs := gatewayConfig(t), componentCerts(t)
 		g.Target, g.SelfTracing.Enabled = "gateway", false
 		g.Gateway.TLS.CertFile, g.Gateway.TLS.KeyFile = certs.CertFile, certs.KeyFile
+		g.Frontend.MCPAllowedOrigins = c.Frontend.MCPAllowedOrigins
 		g.Gateway.Upstreams.Tempo, g.Gateway.Upstreams.Jaeger = addr["ports.tempo"], addr["ports.jaeger"]
 		runFor(t, g, func(own map[string]string) {
 			addr["remote"] = own["ports.gateway"]

@@ -10,6 +10,7 @@ import (
 func TestMCPOrigin(t *testing.T) {
 	c := gatewayConfig(t)
 	c.Frontend.MCPAllowedOrigins = []string{"HTTPS://App.example.com:443/", "https://*.tools.example.com"}
+	c.AllowedHosts = []string{"clew.test"}
 	withGateways(t, c, func(addr map[string]string) {
 		const list = `{"jsonrpc":"2.0","id":1,"method":"tools/list"}`
 		for port, path := range map[string]string{"ports.tempo": "", "ports.jaeger": "/tempo", "ports.gateway": "/api/traces/v1/a/tempo", "remote": "/api/traces/v1/a/tempo"} {
@@ -26,8 +27,6 @@ func TestMCPOrigin(t *testing.T) {
 				{"localhost:3200", "http://other.test", 403},
 				{"localhost:3200", "http://localhost:8000", 403},
 				{"localhost:3200", "null", 403},
-				{"rebound.test:3200", "http://rebound.test:3200", 403},
-				{"localhost.other.test", "http://localhost.other.test", 403},
 				{"clew.test", "http://app.example.com", 403},
 				{"clew.test", "https://app.example.com.other.test", 403},
 				{"clew.test", "https://app.example.com\r\nOrigin: https://other.test", 403},

@@ -47,26 +47,25 @@ func (p *process) openOps(context.Context) error {
 
 // endpoints returns the operational routes of this process, in the order that /status lists them.
 func (o *ops) endpoints() []endpoint {
-	sameOrigin := http.NewCrossOriginProtection() // protects against cross-site request forgery
 	level := loglevel.Handler(o.level, o.log)
 	all := []endpoint{
 		{config.AllRoles, "GET", "/ready", "Readiness. A standalone process is ready once its ports are open. In a ring it may report not ready, so that clients use another process. The text names any problem, and says whether the WAL is being replayed.", http.HandlerFunc(o.ready)},
 		{config.AllRoles, "GET", "/metrics", "Metrics for Prometheus.", promhttp.HandlerFor(o.reg, promhttp.HandlerOpts{Registry: o.reg.Registry, EnableOpenMetrics: true})},
 		{ring.Distributor, "GET", "/usage_metrics", "Received bytes by the attributes in limits.ingest.usage_dimensions, for Prometheus.", http.HandlerFunc(o.usageMetrics)},
 		{ring.Frontend, "GET", warnings.StoredTenantsPath, "The IDs that logins need to reach all stored data, as JSON. A separate gateway asks for them.", warnings.StoredTenants(o.storedTenants)},
-		{ring.Ingester, "POST", "/flush", "Writes all live spans to blocks, and responds when that is done, or with what it could not do.", sameOrigin.Handler(http.HandlerFunc(o.flush))},
-		{config.BlockRoles, "PUT", "/pins/{name}", "Keeps the objects of all blocks that are merged or expire from now on, so that the store can be copied.", sameOrigin.Handler(o.pins(addPin))},
-		{config.BlockRoles, "DELETE", "/pins/{name}", "Removes the pin, so that those objects can be deleted.", sameOrigin.Handler(o.pins(dropPin))},
-		{ring.Frontend, "POST", "/status/queries", "Cancels a query: curl -X POST -d id=7. Its client gets an error that says so.", sameOrigin.Handler(http.HandlerFunc(o.cancelQuery))},
+		{ring.Ingester, "POST", "/flush", "Writes all live spans to blocks, and responds when that is done, or with what it could not do.", http.HandlerFunc(o.flush)},
+		{config.BlockRoles, "PUT", "/pins/{name}", "Keeps the objects of all blocks that are merged or expire from now on, so that the store can be copied.", o.pins(addPin)},
+		{config.BlockRoles, "DELETE", "/pins/{name}", "Removes the pin, so that those objects can be deleted.", o.pins(dropPin)},
+		{ring.Frontend, "POST", "/status/queries", "Cancels a query: curl -X POST -d id=7. Its client gets an error that says so.", http.HandlerFunc(o.cancelQuery)},
 		{ring.Frontend, "GET", "/api/overrides", "The overrides of the tenant in X-Scope-OrgID, as JSON with an ETag. With ?scope=merged: all effective limits.", http.HandlerFunc(o.overrides)},
-		{ring.Frontend, "POST", "/api/overrides", "Replaces the overrides. If-Match must have their current ETag.", sameOrigin.Handler(http.HandlerFunc(o.overrides))},
-		{ring.Frontend, "PATCH", "/api/overrides", "Changes some overrides, and removes those that are set to null.", sameOrigin.Handler(http.HandlerFunc(o.overrides))},
-		{ring.Frontend, "DELETE", "/api/overrides", "Removes all overrides of the tenant.", sameOrigin.Handler(http.HandlerFunc(o.overrides))},
-		{ring.Ingester, "POST", "/ring/prepare-shutdown", "Permanently removes this ingester from the cluster, so that it gets no new spans. Responds when all of its spans are in blocks and it can be stopped.", sameOrigin.Handler(http.HandlerFunc(o.prepareShutdown))},
-		{config.AllRoles, "POST", "/ring/forget", "Removes a dead ingester from the ring: curl -X POST -d name=ingester-2. With spans=lost, queries also stop reporting its spans as missing.", sameOrigin.Handler(http.HandlerFunc(o.forget))},
+		{ring.Frontend, "POST", "/api/overrides", "Replaces the overrides. If-Match must have their current ETag.", http.HandlerFunc(o.overrides)},
+		{ring.Frontend, "PATCH", "/api/overrides", "Changes some overrides, and removes those that are set to null.", http.HandlerFunc(o.overrides)},
+		{ring.Frontend, "DELETE", "/api/overrides", "Removes all overrides of the tenant.", http.HandlerFunc(o.overrides)},
+		{ring.Ingester, "POST", "/ring/prepare-shutdown", "Permanently removes this ingester from the cluster, so that it gets no new spans. Responds when all of its spans are in blocks and it can be stopped.", http.HandlerFunc(o.prepareShutdown)},
+		{config.AllRoles, "POST", "/ring/forget", "Removes a dead ingester from the ring: curl -X POST -d name=ingester-2. With spans=lost, queries also stop reporting its spans as missing.", http.HandlerFunc(o.forget)},
 		{config.AllRoles, "GET", "/log_level", "The least severe level that is logged.", level},
-		{config.AllRoles, "PUT", "/log_level", "Changes the log level until the process exits: curl -X PUT -d debug.", sameOrigin.Handler(level)},
-		{config.AllRoles, "POST", "/log_level", "The same, with the parameter log_level=debug.", sameOrigin.Handler(level)},
+		{config.AllRoles, "PUT", "/log_level", "Changes the log level until the process exits: curl -X PUT -d debug.", level},
+		{config.AllRoles, "POST", "/log_level", "The same, with the parameter log_level=debug.", level},
 		{config.AllRoles, "GET", "/debug/pprof/", "Profiles for go tool pprof.", http.HandlerFunc(pprof.Index)},
 	}
 	return slices.DeleteFunc(all, func(e endpoint) bool { return !o.hasRole(e.of) })

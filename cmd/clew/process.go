@@ -104,6 +104,7 @@ type process struct {
 
 	stopping atomic.Bool // shutdown has begun
 
+	guards    *portGuards
 	listeners []*listener
 	tasks     []func(context.Context) error // run in the background until shutdown
 	closes    []func() error                // called in reverse order at shutdown
@@ -118,6 +119,7 @@ func newProcess(c *config.Config, out io.Writer) (*process, error) {
 	p := &process{c: c, roles: c.Roles(), level: level, memory: config.ProcessMemoryLimit(c), reg: registry.New(buildinfo.Read(version)), bucketIsOwn: make(chan struct{})}
 	p.logs = slog.New(slog.NewTextHandler(out, &slog.HandlerOptions{Level: level, ReplaceAttr: hideURLsInLog}))
 	p.log = p.component("clew")
+	p.guards = newPortGuards(c, p.log, p.reg)
 	p.writes = upgrade.New(!c.Ring.Enabled, c.Storage.BlockFormat, p.component("upgrade"), p.reg)
 	slog.SetDefault(p.component("library")) // for the logs of net/http and OpenTelemetry
 	if os.Getenv("GOGC") == "" {
@@ -168,7 +170,9 @@ func (p *process) serve(ctx context.Context, out io.Writer, ready func(*process)
 		fmt.Fprintf(out, "%-30s %s\n", "Gossip of the ring", p.cluster.ring.Address())
 	}
 	p.memory.Log(p.c, p.log)
-	if host := p.c.ListenHost; p.certs == nil && !config.Loopback(host) {
+	if p.c.NeedsLogin() {
+		p.log.Info("other machines must use the gateway for queries, the UI and status pages", "unauthenticated_access", p.c.UnauthenticatedAccess)
+	} else if host := p.c.ListenHost; p.certs == nil && !config.Loopback(host) {
 		p.log.Warn("listening on a non-loopback address without authentication: anyone who can reach these ports can read and write", "listen_host", host)
 	}
 	runCtx, cancel := context.WithCancelCause(context.WithoutCancel(ctx))

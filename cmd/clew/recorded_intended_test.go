@@ -7,7 +7,9 @@ import "regexp"
 
 // intendedBreaks has the names that are gone or have another definition, as TestStable prints them, each with what users
 // gain. An example of a name is "key compactor.retention".
-var intendedBreaks = map[string]string{}
+var intendedBreaks = map[string]string{
+	"key frontend.zipkin_cors_allowed_origins": "the pages of other sites can no longer read all traces",
+}
 
 // intendedDifferences has the differences that TestRecordedAnswers allows, including new fields and headers.
 var intendedDifferences = []intendedDifference{}

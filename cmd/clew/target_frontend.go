@@ -6,8 +6,6 @@ import (
 	"path"
 	"strings"
 
-	"github.com/rs/cors"
-
 	"github.com/clewtrace/clew/cluster/ring"
 	"github.com/clewtrace/clew/cmd/internal/buildinfo"
 	"github.com/clewtrace/clew/frontend"
@@ -135,14 +133,5 @@ func (p *process) openZipkin(queries http.Handler) error {
 			}
 		})
 	}
-	return p.openHTTP(name, "ports.zipkin", p.c.Ports.Zipkin, p.withZipkinCORS(h))
-}
-
-// withZipkinCORS adds CORS to the Zipkin port, as Zipkin does.
-func (p *process) withZipkinCORS(h http.Handler) http.Handler {
-	origins := p.c.Frontend.ZipkinCORSAllowedOrigins
-	if len(origins) == 0 {
-		return h
-	}
-	return cors.New(cors.Options{AllowedOrigins: origins, AllowedMethods: []string{http.MethodGet, http.MethodHead, http.MethodPost}, AllowedHeaders: []string{"Content-Type"}, MaxAge: 7200}).Handler(h)
+	return p.openHTTP(name, "ports.zipkin", p.c.Ports.Zipkin, h)
 }

@@ -53,7 +53,7 @@ func (p *process) buildGateway(context.Context) error {
 	if err != nil {
 		return err
 	}
-	p.listeners = append(p.listeners, newHTTPListener(l, "Gateway", "ports.gateway", p.closeOnShutdown(g), secure, headLimit(p.c)))
+	p.listeners = append(p.listeners, newHTTPListener(l, "Gateway", "ports.gateway", p.closeOnShutdown(p.guards.protect("ports.gateway", g)), secure, headLimit(p.c)))
 	inside := http.NewServeMux()
 	inside.Handle("/", newOpsHandler(&ops{process: p}))
 	inside.Handle(authn.RenewalPath, g.RenewalHandler())

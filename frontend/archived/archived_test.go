@@ -173,7 +173,8 @@ func TestAPI(t *testing.T) {
 	f := newFixture(t, traceOf(1, 1), traceOf(2, 1), traceOf(3, 1), traceOf(4, 1))
 	own := func(n int) string { return "/api/clew/archive/" + at.ID(n).String() }
 	jaeger := func(n int) string { return "/api/archive/" + at.ID(n).String() }
-	ann, restricted, crossSite := []string{tenant.AccountHeader, `{"user":"ann"}`}, []string{tenant.NamespacesHeader, "odd"}, []string{"Sec-Fetch-Site", "cross-site"}
+	ann := []string{tenant.AccountHeader, `{"user":"ann"}`}
+	restricted := []string{tenant.NamespacesHeader, "odd"}
 	for _, c := range []struct {
 		method, path, body string
 		headers            []string
@@ -191,9 +192,6 @@ func TestAPI(t *testing.T) {
 		{"PUT", own(1), "reason=x", nil, 400, "JSON such as"},
 		{"PUT", own(1), `{"reason":"` + strings.Repeat("é", archived.MaxReason+1) + `"}`, nil, 400, "the maximum is 500"},
 		{"PUT", own(1), strings.Repeat(" ", 1<<20), nil, 400, "16 KiB"},
-		{"POST", jaeger(1), "", crossSite, 403, "not sent by a page"},
-		{"PUT", own(1), "", crossSite, 403, "not sent by a page"},
-		{"DELETE", own(1), "", crossSite, 403, "not sent by a page"},
 		{"POST", jaeger(1), "", restricted, 403, "namespace-restricted"},
 		{"DELETE", own(1), "", restricted, 403, "namespace-restricted"},
 		{"GET", "/api/clew/archive", "", restricted, 403, "namespace-restricted"},

@@ -118,7 +118,7 @@ func (a archiveRoutes) one(r *http.Request, t tenant.ID) (any, error) {
 
 func (a archiveRoutes) add(r *http.Request, t tenant.ID) (any, error) {
 	id, err := archivedID(r)
-	if err = cmp.Or(frontend.CheckSameOrigin(r), err); err != nil {
+	if err != nil {
 		return nil, err
 	}
 	var sent archiveRequest
@@ -141,7 +141,7 @@ func (a archiveRoutes) add(r *http.Request, t tenant.ID) (any, error) {
 
 func (a archiveRoutes) release(r *http.Request, t tenant.ID) (any, error) {
 	id, err := archivedID(r)
-	if err = cmp.Or(frontend.CheckSameOrigin(r), err); err != nil {
+	if err != nil {
 		return nil, err
 	}
 	if err := strict.OnlyParams(r, "by"); err != nil {

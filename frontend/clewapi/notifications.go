@@ -4,7 +4,6 @@ import (
 	"context"
 	"net/http"
 
-	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/apispec"
 	"github.com/clewtrace/clew/internal/strict"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -54,9 +53,6 @@ func (a notificationsAPI) status(r *http.Request, t tenant.ID) (any, error) {
 }
 
 func (a notificationsAPI) unmute(r *http.Request, t tenant.ID) (any, error) {
-	if err := frontend.CheckSameOrigin(r); err != nil {
-		return nil, err
-	}
 	if err := strict.OnlyParams(r); err != nil {
 		return nil, badRequest(err)
 	}

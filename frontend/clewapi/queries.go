@@ -85,14 +85,6 @@ func (q teamQueries) storeFor(r *http.Request, t tenant.ID) (*savedqueries.Store
 	return s, nil
 }
 
-// storeToChange is like storeFor, but also rejects cross-origin requests.
-func (q teamQueries) storeToChange(r *http.Request, t tenant.ID) (*savedqueries.Store, error) {
-	if err := http.NewCrossOriginProtection().Check(r); err != nil {
-		return nil, &frontend.Error{Code: http.StatusForbidden, Msg: "this request was not sent by a page of this server; a proxy in front of it must forward the Host header"}
-	}
-	return q.storeFor(r, t)
-}
-
 func (q teamQueries) list(r *http.Request, t tenant.ID) (any, error) {
 	s, why := q.storeFor(r, t)
 	if why != nil {
@@ -104,7 +96,7 @@ func (q teamQueries) list(r *http.Request, t tenant.ID) (any, error) {
 }
 
 func (q teamQueries) save(r *http.Request, t tenant.ID) (any, error) {
-	s, err := q.storeToChange(r, t)
+	s, err := q.storeFor(r, t)
 	if err != nil {
 		return nil, err
 	}
@@ -137,7 +129,7 @@ func (q teamQueries) save(r *http.Request, t tenant.ID) (any, error) {
 }
 
 func (q teamQueries) remove(r *http.Request, t tenant.ID) (any, error) {
-	s, err := q.storeToChange(r, t)
+	s, err := q.storeFor(r, t)
 	if err != nil {
 		return nil, err
 	}

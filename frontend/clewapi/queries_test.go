@@ -40,8 +40,6 @@ func TestSavedQueries(t *testing.T) {
 		{"GET", "a", tenant.NamespacesHeader + ": x", "", "200 [] false namespace-restricted users"},
 		{"PUT", "a", tenant.NamespacesHeader + ": x", slow, "403 "},
 		{"DELETE", "a", tenant.NamespacesHeader + ": ", "", "403 "},
-		{"PUT", "a", "Sec-Fetch-Site: cross-site", slow, "403 [] false this request was not sent by a page of this server"},
-		{"DELETE", "a", "Origin: http://other.example", "", "403 "},
 		{"PUT", "a", "", `{"name": " ", "query": "{ }"}`, "400 [] false parameter name"},
 		{"PUT", "a", "", `{"name": "` + strings.Repeat("ن", 101) + `", "query": "{ }"}`, "400 [] false parameter name"},
 		{"PUT", "a", "", `{"name": "n", "query": "{ satus = error }"}`, "400 [] false parameter query: "},

@@ -56,9 +56,6 @@ func (a *api) putReview(r *http.Request, t tenant.ID) (any, error) {
 }
 
 func (a *api) deleteReview(r *http.Request, t tenant.ID) (any, error) {
-	if err := frontend.CheckSameOrigin(r); err != nil {
-		return nil, err
-	}
 	return struct{}{}, a.setReview(r, t, nil)
 }
 

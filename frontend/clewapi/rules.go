@@ -137,20 +137,14 @@ func (a rulesAPI) save(r *http.Request, t tenant.ID) (any, error) {
 }
 
 func (a rulesAPI) remove(r *http.Request, t tenant.ID) (any, error) {
-	if err := frontend.CheckSameOrigin(r); err != nil {
-		return nil, err
-	}
 	if err := strict.OnlyParams(r); err != nil {
 		return nil, badRequest(err)
 	}
 	return a.rules.Delete(r.Context(), t, r.PathValue("id"), authorOf(r).User)
 }
 
-// ruleBody returns the body of a request, unless another site has sent it.
+// ruleBody returns the body of a request, up to its limit.
 func ruleBody(r *http.Request) ([]byte, error) {
-	if err := frontend.CheckSameOrigin(r); err != nil {
-		return nil, err
-	}
 	body, err := io.ReadAll(http.MaxBytesReader(nil, r.Body, maxRuleBody))
 	if errors.As(err, new(*http.MaxBytesError)) {
 		return nil, &frontend.Error{Code: http.StatusRequestEntityTooLarge, Msg: "the body is larger than 256 KiB: shorten it"}

@@ -157,7 +157,6 @@ func TestBadRequestsDeleteNothing(t *testing.T) {
 		{"", all, []string{tenant.Header, "../b"}, 400},
 		{"", all, []string{tenant.NamespacesHeader, "shop"}, 403},
 		{"", all, []string{tenant.NamespacesHeader, ""}, 403},
-		{"", all, []string{"Sec-Fetch-Site", "cross-site"}, 403},
 	} {
 		if code, text := l.send("POST", c.path, c.body, c.headers...); code != c.code {
 			t.Errorf("%s %v: %d %s", c.path, c.headers, code, text)

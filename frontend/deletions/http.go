@@ -48,9 +48,6 @@ func (a *API) Mount(other http.Handler) http.Handler {
 func (a *API) serve(w http.ResponseWriter, r *http.Request, e endpoint) {
 	var value any
 	c, err := a.callerOf(r.Header.Values, hostOf(r.RemoteAddr))
-	if err == nil && http.NewCrossOriginProtection().Check(r) != nil {
-		err = &frontend.Error{Code: http.StatusForbidden, Msg: "this request was not sent by a page of this server; a proxy in front of it must forward the Host header"}
-	}
 	if err == nil {
 		value, err = e(r, c)
 	}

@@ -17,7 +17,7 @@ import (
 // archiveTrace handles the request of the button in Jaeger's UI. The parameters by and reason are Clew's.
 func (a *api) archiveTrace(w http.ResponseWriter, r *http.Request) error {
 	id, _, err := byID(r)
-	if err = cmp.Or(frontend.CheckSameOrigin(r), err); err != nil {
+	if err != nil {
 		return err
 	}
 	v := r.URL.Query()

@@ -58,10 +58,10 @@ func New(tempo http.Handler, version string, cfg frontend.Config) http.Handler {
 	h := mcp.NewStreamableHTTPHandler(server, &mcp.StreamableHTTPOptions{
 		Stateless: true, JSONResponse: true, MaxRequestBodyBytes: maxBody,
 		// The library's check would refuse the Host that a proxy on the same machine passes on.
-		// checkOrigin protects against DNS rebinding instead.
+		// The port's guard checks Origin and Host instead.
 		DisableLocalhostProtection: true,
 	})
-	return checkOrigin(cfg.MCPAllowedOrigins, limitBody(maxBody, cfg, h))
+	return limitBody(maxBody, cfg, h)
 }
 
 // limitBody refuses a message of more than most bytes with an error that names the limit for queries.

@@ -56,6 +56,7 @@ func (c *Config) ValidateFiles() error {
 		{ring.Compactor | ring.Frontend, c.checkRetentionRules},
 		{ring.Frontend, c.checkDuties},
 		{ring.Gateway, c.GatewayConfig().CheckFiles},
+		{ring.Gateway, c.checkUnauthenticatedAccess},
 	} {
 		if c.Roles()&check.of != 0 {
 			errs = append(errs, check.run())

@@ -36,9 +36,17 @@ type Config struct {
 	Target string `yaml:"target" notempty:"true"`
 	// DataDir is the folder for all data of the process. It is created if it does not exist.
 	DataDir string `yaml:"data_dir" notempty:"true" path:"made"`
-	// ListenHost is the address that all ports listen on; 0.0.0.0 means all interfaces. Only the gateway's
-	// ports authenticate clients.
+	// ListenHost is the address that the ports listen on; 0.0.0.0 means all interfaces. Only the gateway's
+	// ports authenticate clients. Beside a gateway, unauthenticated_access says which other ports are opened.
 	ListenHost string `yaml:"listen_host" notempty:"true"`
+	// UnauthenticatedAccess is what other machines may use without a login, in a process that runs a gateway
+	// and has no tls: none (only probes and metrics), ingest (also the receivers of spans) or all. auto means
+	// ingest if the gateway lets nobody send spans. Otherwise Clew asks for a choice before it opens a receiver.
+	UnauthenticatedAccess string `yaml:"unauthenticated_access" oneof:"auto none ingest all"`
+	// AllowedHosts are the host names under which browsers may reach Clew, such as clew.example.com or
+	// *.example.com. IP addresses, localhost and the host of ruler.external_url need no entry. Other clients, and
+	// browsers at the gateway, may use any name.
+	AllowedHosts []string `yaml:"allowed_hosts"`
 	// Multitenancy requires every request to name its tenant in the header X-Scope-OrgID. Without it there is
 	// one tenant, and the header is ignored.
 	Multitenancy bool `yaml:"multitenancy"`
@@ -168,7 +176,7 @@ type SelfTracing struct {
 // Default returns the default configuration.
 func Default() Config {
 	return Config{
-		Target: "all", DataDir: "clew-data", ListenHost: "127.0.0.1", LogLevel: "info", ShutdownDelay: 3 * time.Second,
+		Target: "all", DataDir: "clew-data", ListenHost: "127.0.0.1", UnauthenticatedAccess: "auto", LogLevel: "info", ShutdownDelay: 3 * time.Second,
 		Ports:       Ports{OTLPGRPC: 4317, OTLPHTTP: 4318, JaegerHTTP: 14268, JaegerGRPC: 14250, JaegerCompact: 6831, JaegerBinary: 6832, Zipkin: 9411, SamplingHTTP: 5778, SamplingGRPC: 5779, Jaeger: 16686, JaegerQueryGRPC: 16685, JaegerStorage: -1, Tempo: 3200, TempoGRPC: 9095, Internal: 9096, Gateway: 8080, GatewayGRPC: 8090, GatewayInternal: 8081},
 		SelfTracing: SelfTracing{Enabled: true, Tenant: "clew", PushRatio: 0.01},
 		Limits:      limits.DefaultConfig(),
@@ -199,6 +207,7 @@ func (c *Config) Validate() error {
 	}
 	errs = append(errs, c.checkTarget()...)
 	errs = append(errs, c.checkPorts()...)
+	errs = append(errs, c.checkAllowedHosts()...)
 	if _, err := tenant.Parse(c.SelfTracing.Tenant); err != nil {
 		errs = append(errs, c.Named("self_tracing.tenant", fmt.Errorf("self_tracing.tenant: %w", err)))
 	}

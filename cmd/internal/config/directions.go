@@ -19,7 +19,7 @@ type Directions struct {
 }
 
 // Directions returns the addresses that users need. They are the gateway's, if the process has one. Without
-// multitenancy, senders keep the ports that need no header.
+// multitenancy, senders keep the ports that need no header, unless those are closed.
 func (c *Config) Directions(open OpenPorts) Directions {
 	scheme := "http://"
 	if c.TLS.CertFile != "" && !Loopback(c.ListenHost) {
@@ -46,7 +46,7 @@ func (c *Config) Directions(open OpenPorts) Directions {
 		scheme = "https://"
 	}
 	d.UI = address(scheme, c.GatewayHost(), "ports.gateway", path.Join("/", c.Gateway.BasePath))
-	if !c.Multitenancy && d.OTLPHTTP != "" {
+	if !c.Multitenancy && d.OTLPHTTP != "" && !c.closesReceivers() {
 		return d
 	}
 	name := "{tenant}"
