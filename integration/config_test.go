@@ -40,9 +40,9 @@ func TestVerifyConfigExits(t *testing.T) {
 		t.Fatal(err)
 	}
 	stdout, stderr, code := runToEnd(t, nil, "--verify-config", "--config", file)
-	want := "clew: ingester.max_live_bytes in " + file + " line 2: the environment variable LIVE is not set; set it, or write ${LIVE:-default}\n" +
-		"clew: unknown key ingester.block.max_aeg in " + file + " line 4; did you mean ingester.block.max_age?\n" +
-		"clew: ports.tempo in " + file + " line 5: \"high\": want an integer\n"
+	want := "clew: " + file + ": line 2: ingester.max_live_bytes: the environment variable LIVE is not set; set it, or write ${LIVE:-default}\n" +
+		"clew: " + file + ": line 4: unknown key ingester.block.max_aeg; did you mean ingester.block.max_age?\n" +
+		"clew: " + file + ": line 5: ports.tempo: want an integer\n"
 	if code != 1 || stderr != want || stdout != "" {
 		t.Errorf("status %d\n%s%s\nwant 1\n%s", code, stdout, stderr, want)
 	}

@@ -225,7 +225,7 @@ func TestMistakesInTheFile(t *testing.T) {
 		"name: a, endpoint: 'http://h/', tls: {ca_file: x}":           "write https://",
 		"name: a, endpoint: 'http://h/'":                              `or ["*"] for all`,
 		"name: a, endpoint: 'http://h/', tenants: [a|b]":              "not permitted",
-		"name: a, url: 'http://h/'":                                   "field url not found",
+		"name: a, url: 'http://h/'":                                   "unknown key targets[0].url",
 		ok + "}, {name: A, endpoint: 'http://h/', tenants: [t]":       "is listed twice",
 		ok + "version: 3":                                             "want 2 or 1",
 		ok + "max_series: 250001":                                     "want 1 to 250000",

@@ -109,11 +109,11 @@ func Read(file string, multitenancy bool) ([]Target, error) {
 	var list struct {
 		Targets []Target `yaml:"targets"`
 	}
-	if err := configfile.Decode(doc, &list); errors.Is(err, configfile.ErrEmpty) {
+	if err := configfile.Decode(doc, &list, configfile.Environment); errors.Is(err, configfile.ErrEmpty) {
 		// It may be being written.
 		return nil, fmt.Errorf("%s is empty: for no targets write `targets: []`", file)
 	} else if err != nil {
-		return nil, fmt.Errorf("%s: %w", file, err)
+		return nil, configfile.In(file, err)
 	}
 	var errs []error
 	seen := map[string]bool{}

@@ -92,9 +92,9 @@ func TestRefusedConfiguration(t *testing.T) {
 		{[]string{"--set", "ingester.log.max_bytes=100MiB"}, []string{"ingester.log.max_bytes: 100MiB is below 2 × ingester.log.segment_bytes (64MiB) (--set)"}},
 		{[]string{"--set", "log_level=loud"}, []string{`log_level: "loud" is not debug, info, warn or error (--set)`}},
 		{[]string{"--data-dir", ""}, []string{"data_dir: must not be empty (--data-dir)"}},
-		{[]string{"--set", "ingester.block.max_aeg=5m"}, []string{"unknown key ingester.block.max_aeg in --set; did you mean ingester.block.max_age?"}},
+		{[]string{"--set", "ingester.block.max_aeg=5m"}, []string{"--set: unknown key ingester.block.max_aeg; did you mean ingester.block.max_age?"}},
 		{[]string{"--config", filepath.Join(t.TempDir(), "none.yaml")}, []string{"none.yaml", "no such file"}},
-		{[]string{"--config", file(t, "ingester:\n  block:\n    max_age: soon\n")}, []string{"ingester.block.max_age in ", `clew.yaml line 3: "soon": want a duration`}},
+		{[]string{"--config", file(t, "ingester:\n  block:\n    max_age: soon\n")}, []string{"clew.yaml: line 3: ingester.block.max_age: want a duration"}},
 	} {
 		for _, command := range [][]string{{"config"}, {"run", "--verify-config"}, {"--verify-config"}} {
 			_, err := clew(t, append(command, c.args...)...)

@@ -187,7 +187,7 @@ func TestMemoryLimitWithoutUnit(t *testing.T) {
 
 func TestEveryBadSettingIsReported(t *testing.T) {
 	_, err := loadWith("--config", file(t, "shutdown_delay: soon"), "--set", "compactor.retention=14", "--set", "no_such_key=1", "--set", "multitenancy=maybe")
-	for _, key := range []string{"shutdown_delay in ", "compactor.retention: ", "no_such_key", "multitenancy: "} {
+	for _, key := range []string{"line 1: shutdown_delay", "compactor.retention: ", "no_such_key", "multitenancy: "} {
 		if err == nil || !strings.Contains(err.Error(), key) {
 			t.Errorf("%q is not in %v", key, err)
 		}

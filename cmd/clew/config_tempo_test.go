@@ -114,7 +114,7 @@ func TestFromTempoByKey(t *testing.T) {
 		"just text":                       "want keys with values",
 		"server:\n\tlog_level: info":      "line 2: found a tab",
 		"server:\n  log_level:\u00a0info": "line 2: found a no-break space",
-		"{target: all, target: a}":        "already defined",
+		"{target: all, target: a}":        "target appears twice",
 	} {
 		if _, _, err := runFromTempo(t, in, "-"); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %s", in, err, want)

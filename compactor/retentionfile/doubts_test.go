@@ -54,9 +54,9 @@ func TestDoubtfulRules(t *testing.T) {
 
 func TestSlipsInRules(t *testing.T) {
 	for key, values := range map[string][]string{
-		"retention": {"null", "''", "0", "6", "6m", "${RETENTION}"},
+		"retention": {"null", "''", "0", "6", "6m", "${UNSET:-}"},
 		"query":     {"null", "''", "0", "'{} | limit 5'", "'({} | order by start limit 5) && {}'", "'{} | rate() | topk(5)'", "'{} | compare({})'", "'{} with (most_recent=true)'"},
-		"share":     {"null", "''", "0", "6", "6m"},
+		"share":     {"null", "''", "0", "6", "6m", "${UNSET:-}"},
 	} {
 		for _, value := range values {
 			rule := map[string]string{"query": "'{}'", "retention": "1d", "share": "5%", key: value}

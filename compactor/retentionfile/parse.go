@@ -68,8 +68,8 @@ func (f *File) Lists(id tenant.ID) bool {
 
 // written is a rule as it is in the file.
 type written struct {
-	Name      string `yaml:"name"`
-	Query     string `yaml:"query"`
+	Name      string `yaml:"name" literal:"true"`
+	Query     string `yaml:"query" literal:"true"`
 	Retention string `yaml:"retention"`
 	Share     string `yaml:"share"`
 }
@@ -84,7 +84,7 @@ func read(path string, parse func([]byte) (*File, error)) (*File, error) {
 	}
 	f, err := parse(text)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", path, err)
+		return nil, configfile.In(path, err)
 	}
 	return f, nil
 }
@@ -124,7 +124,7 @@ func parseDoubtful(text []byte) (*File, error) {
 	var in document[written]
 	var keys document[map[string]any] // tells a key without a value from a missing one
 	for _, dst := range []any{&in, &keys} {
-		if err := configfile.Decode(text, dst); err != nil && !errors.Is(err, configfile.ErrEmpty) {
+		if err := configfile.Decode(text, dst, configfile.Environment); err != nil && !errors.Is(err, configfile.ErrEmpty) {
 			return nil, err
 		}
 	}

@@ -53,7 +53,7 @@ func TestBadRules(t *testing.T) {
 		one("query: '{}', retention: 1d, share: 0%"):          "is not a share",
 		one("query: '{}', retention: 1d, share: NaN"):         "is not a share",
 		one("query: '{}', retention: 1d, share: '0,5'"):       "is not a share",
-		one("query: '{}', retention: 1d, sample: 5%"):         "field sample not found",
+		one("query: '{}', retention: 1d, sample: 5%"):         "unknown key rules[0].sample",
 		"- {query: '{}', retention: 1d}":                      "want keys with values",
 		"tenants: {'a/b': []}":                                "tenants: ",
 		"tenants: {a: [{query: '{}', retention: 1s}]}":        "tenant a, rule 1: retention",

@@ -223,7 +223,7 @@ func TestRead(t *testing.T) {
 		"targets:\n- {endpoint: 'http://h', tenants: [a]}":                                                           "has no name",
 		"targets:\n- {name: a, endpoint: 'http://h', tenants: [a], tls: {ca_file: /none}}":                           "tls.ca_file",
 		"targets:\n- {name: a, endpoint: 'http://h', tenants: [a], tls: {cert_file: /none}}":                         "tls.cert_file",
-		"targets:\n- {name: a, endpoint: 'http://h', tenant: a}":                                                     "field tenant not found",
+		"targets:\n- {name: a, endpoint: 'http://h', tenant: a}":                                                     "unknown key targets[0].tenant",
 		"targets:\n- {name: a, endpoint: 'http://h', tenants: [a]}\n- {name: a, endpoint: 'http://h', tenants: [a]}": "twice",
 	} {
 		file := filepath.Join(t.TempDir(), "forward.yaml")

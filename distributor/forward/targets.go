@@ -61,8 +61,8 @@ func Read(file string, multitenancy bool) ([]Target, error) {
 	var list struct {
 		Targets []Target `yaml:"targets"`
 	}
-	if err := configfile.Decode(doc, &list); err != nil {
-		return nil, fmt.Errorf("%s: %w", file, err)
+	if err := configfile.Decode(doc, &list, configfile.Environment); err != nil {
+		return nil, configfile.In(file, err)
 	}
 	var errs []error
 	seen := map[string]bool{}

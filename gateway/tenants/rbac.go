@@ -47,7 +47,7 @@ type Subject struct {
 // ParseRBAC reads rbac.yaml. The error names every role and binding that cannot be used.
 func ParseRBAC(doc []byte) (*RBAC, error) {
 	var f RBAC
-	if err := configfile.Decode(doc, &f); err != nil {
+	if err := configfile.Decode(doc, &f, configfile.Environment); err != nil {
 		return nil, err
 	}
 	if err := f.restrictToNone(doc); err != nil {

@@ -4,6 +4,7 @@
 package tenants
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
@@ -109,8 +110,8 @@ type OpenShift struct {
 
 // Authenticator is Observatorium's syntax for an authentication method.
 type Authenticator struct {
-	Type   string         `yaml:"type"`
-	Config map[string]any `yaml:"config"`
+	Type   string     `yaml:"type"`
+	Config *yaml.Node `yaml:"config"`
 }
 
 // OPA authorizes by an Open Policy Agent, or a server with the same API.
@@ -139,7 +140,7 @@ type RateLimit struct {
 // tenant, whose ID is tenant.Single.
 func Parse(doc []byte, single bool) (*File, error) {
 	var f File
-	if err := configfile.Decode(doc, &f); err != nil {
+	if err := configfile.Decode(doc, &f, configfile.Environment); err != nil {
 		return nil, err
 	}
 	if len(f.Tenants) == 0 {
@@ -190,27 +191,20 @@ func (t *Tenant) resolve() error {
 	if t.Authenticator == nil {
 		return nil
 	}
-	doc, err := yaml.Marshal(t.Authenticator.Config)
-	if err != nil {
-		return fmt.Errorf("authenticator.config: %w", err)
-	}
+	var method any
 	switch t.Authenticator.Type {
 	case "oidc":
-		t.OIDC = &OIDC{}
-		err = configfile.Decode(doc, t.OIDC)
+		method = &t.OIDC
 	case "mtls":
-		t.MTLS = &MTLS{}
-		err = configfile.Decode(doc, t.MTLS)
+		method = &t.MTLS
 	case "openshift":
-		t.OpenShift = &OpenShift{}
-		err = configfile.Decode(doc, t.OpenShift)
+		method = &t.OpenShift
 	default:
-		err = fmt.Errorf("type %q is not oidc, mtls or openshift", t.Authenticator.Type)
+		return fmt.Errorf("authenticator: type %q is not oidc, mtls or openshift", t.Authenticator.Type)
 	}
-	if err != nil {
-		return fmt.Errorf("authenticator: %w", err)
-	}
-	return nil
+	config := cmp.Or(t.Authenticator.Config, &yaml.Node{Kind: yaml.MappingNode})
+	t.Authenticator = nil // its line numbers would make an unchanged tenant differ after a reload
+	return configfile.In("authenticator.config", configfile.Reader{Variables: configfile.Environment}.Decode(config, method))
 }
 
 func (t *Tenant) check() error {

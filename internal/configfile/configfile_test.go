@@ -67,7 +67,7 @@ func TestSpellingsGiveTheSameResult(t *testing.T) {
 		"merged":                   edit("series: 1000", `<<: [{series: "1000"}]`),
 	} {
 		var got targets
-		if err := Decode([]byte(file), &got); err != nil || !reflect.DeepEqual(got, want) {
+		if err := Decode([]byte(file), &got, nil); err != nil || !reflect.DeepEqual(got, want) {
 			t.Errorf("%s: %+v, %v", name, got, err)
 		}
 	}
@@ -101,12 +101,17 @@ func TestErrorsNameTheCause(t *testing.T) {
 		edit("1000", `""`):                             "line 3: targets[0].series: want an integer",
 		edit("1000", "hunter2"):                        "line 3: targets[0].series: want an integer",
 		edit("24h", "30"):                              "line 6: targets[0].timeout: want a duration",
-		edit("series", "serie"):                        "line 3: targets[0]: field serie not found; the keys here are name, series,",
+		edit("series", "serie"):                        "line 3: unknown key targets[0].serie; did you mean targets[0].series?",
 		edit("team: shop", "hunter2"):                  "targets[0].labels: want keys with values",
-		edit("share: 0.5", "series: 1"):                "already defined",
+		edit("share: 0.5", "series: 1"):                "line 4: series appears twice, first in line 3",
+		edit("shop", "*hunter2"):                       "line 11: no anchor has the name",
+		edit("shop", "!hunter2"):                       "line 11: YAML tags are not supported",
+		edit("team: shop", "<<: hunter2"):              "line 11: <<: want an alias",
+		edit("share: 0.5", "token:hunter2: 1"):         "line 4: unknown key, or no space after its colon",
+		edit("0.5", ".nan"):                            "line 4: targets[0].share: want a number",
 		"# nothing\n":                                  ErrEmpty.Error(),
 	} {
-		err := Decode([]byte(file), new(targets))
+		err := Decode([]byte(file), new(targets), nil)
 		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hunter2") {
 			t.Errorf("%q: %v, want %q", file, err, want)
 		}
@@ -123,7 +128,7 @@ func TestTextKeepsItsCharacters(t *testing.T) {
 		"&n \"5\"\nseries: *n\nshare: *n": "5",
 	} {
 		var got target
-		if err := Decode([]byte("name: "+written), &got); err != nil || got.Name != want {
+		if err := Decode([]byte("name: "+written), &got, nil); err != nil || got.Name != want {
 			t.Errorf("%q: %q, %v", written, got.Name, err)
 		}
 	}
@@ -142,8 +147,9 @@ func TestAliasesAreBounded(t *testing.T) {
 	for i := range 12 {
 		nested += fmt.Sprintf("- &a%d {<<: [%s]}\n", i+1, strings.Repeat(fmt.Sprintf("*a%d, ", i), 9))
 	}
-	for _, file := range []string{nested, "targets:\n- &a {<<: *a}"} {
-		if err := Decode([]byte(file), new(targets)); err == nil {
+	for _, file := range []string{nested, "targets:\n- &a {<<: *a}", "targets: &a [*a]",
+		"targets: [{name: &a " + strings.Repeat("x", 1<<20) + ", tenants: [" + strings.Repeat("*a,", 100) + "]}]"} {
+		if err := Decode([]byte(file), new(targets), nil); err == nil {
 			t.Errorf("%.40q is accepted", file)
 		}
 	}
@@ -169,5 +175,67 @@ func TestJSON(t *testing.T) {
 		if _, err := JSON([]byte(file)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, want %q", file, err, want)
 		}
+	}
+}
+
+func TestMergeKeys(t *testing.T) {
+	const file = `
+targets:
+- &a {name: a, series: 1, labels: &l {team: shop, zone: x}}
+- &b {<<: *a, name: b, share: 0.5}
+- series: 3
+  <<: [*b, {name: late, timeout: 1s}]
+  labels: {zone: y, <<: *l}
+`
+	shop := map[string]string{"team": "shop", "zone": "x"}
+	want := []target{
+		{Name: "a", Series: 1, Labels: shop},
+		{Name: "b", Series: 1, Share: 0.5, Labels: shop},
+		{Name: "b", Series: 3, Share: 0.5, Timeout: time.Second, Labels: map[string]string{"team": "shop", "zone": "y"}},
+	}
+	var got targets
+	if err := Decode([]byte(file), &got, nil); err != nil || !reflect.DeepEqual(got.Targets, want) {
+		t.Errorf("%+v, %v", got, err)
+	}
+}
+
+func TestVariables(t *testing.T) {
+	t.Setenv("SECRET", "hunter2\nseries: 5 ${SECRET}")
+	t.Setenv("N", "7")
+	for written, want := range map[string]string{
+		"${SECRET}":                     "hunter2\nseries: 5 ${SECRET}",
+		"a${N}$${N}${UNSET:-b} # ${X}":  "a7${N}b",
+		"$2a$10$N9qo8uLOickgx2ZMRZo$":   "$2a$10$N9qo8uLOickgx2ZMRZo$",
+		"^(a)$ => ${1}x$${2}":           "^(a)$ => ${1}x${2}",
+		"(?P<N>a)(?<id>b) => ${N}${id}": "(?P<N>a)(?<id>b) => ${N}${id}",
+		"Logs https://h/?q=$#{traceID}": "Logs https://h/?q=$#{traceID}",
+	} {
+		var got target
+		if err := Decode([]byte("name: "+written), &got, Environment); err != nil || got.Name != want || got.Series != 0 {
+			t.Errorf("%s: %+v, %v", written, got, err)
+		}
+	}
+	for file, want := range map[string]string{
+		"\nlabels:\n  a: ${UNSET}": "line 3: labels.a: the environment variable UNSET is not set",
+		"series: ${SECRET}":        "line 1: series: want an integer",
+		"name: a${hunter2-}":       "line 1: name: ${…} is not ${NAME}",
+	} {
+		if err := Decode([]byte(file), new(target), Environment); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hunter2") {
+			t.Errorf("%q: %v, want %q", file, err, want)
+		}
+	}
+}
+
+func TestNothingIsExpandedUnasked(t *testing.T) {
+	t.Setenv("SECRET", "hunter2")
+	const text = "${SECRET} $${SECRET} ${UNSET} ${"
+	file := []byte("name: " + text)
+	var plain, foreign target
+	var tagged struct {
+		Name string `literal:"true"`
+	}
+	err := errors.Join(Decode(file, &plain, nil), DecodeForeign(file, &foreign), Decode(file, &tagged, Environment))
+	if err != nil || plain.Name != text || foreign.Name != text || tagged.Name != text {
+		t.Errorf("%q, %q, %q, %v", plain.Name, foreign.Name, tagged.Name, err)
 	}
 }

@@ -29,7 +29,7 @@ var foreignSyntax = []struct {
 }{
 	{regexp.MustCompile(`(?i)^(!|-|not )`), "a condition cannot exclude, so name what it should select"},
 	{regexp.MustCompile(`(?i)[|,;]| or `), "for several names, give each its own list item, route or mute"},
-	{regexp.MustCompile(`\$[{A-Z]`), "variables are not expanded, so write the name itself"},
+	{regexp.MustCompile(`\$[{A-Z]`), "only the receivers file expands variables, written as ${NAME}"},
 	{regexp.MustCompile(`^[=~^%]|^/.+/$|[$%+]$|\.[*+]|[?\[\\]`), "it is no regular expression, so write a pattern such as prod*"},
 	{regexp.MustCompile(`(?i)^[<(]none[>)]$`), `to select the alerts without a label, write labels: {NAME: ""}`},
 	{regexp.MustCompile(`^\s|\s$`), "remove the space around it"},

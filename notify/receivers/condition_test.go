@@ -67,7 +67,7 @@ func TestForeignSyntaxGetsAWarning(t *testing.T) {
 		"such as prod*":     {"prod.*", "prod.+", "~prod", "=~prod", "/prod/", "^prod", "prod$", "prod?", "prod[12]", `prod\d`, "prod%", "(?i)prod"},
 		"its own list item": {"prod|staging", "prod, staging", "{prod,staging}", "prod OR staging"},
 		"cannot exclude":    {"!staging", "!=staging", "not staging", "-staging"},
-		"not expanded":      {"${ENV}", "$ENV"},
+		"expands variables": {"$ENV"},
 		"without a label":   {"<none>"},
 		"remove the space":  {"prod "},
 	} {

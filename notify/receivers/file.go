@@ -14,7 +14,6 @@ import (
 	"slices"
 	"strings"
 
-	"go.yaml.in/yaml/v3"
 	"golang.org/x/net/http/httpguts"
 
 	"github.com/clewtrace/clew/internal/configfile"
@@ -35,16 +34,7 @@ type Receiver struct {
 	Webhook   *Webhook   `yaml:"webhook"`
 }
 
-var (
-	validName = regexp.MustCompile(`^[a-zA-Z0-9][a-zA-Z0-9_-]{0,62}$`)
-	// oddKey matches the report of an unknown key that is no word. After a missing space or colon, as in
-	// {routing_key:abc}, such a key includes the secret.
-	oddKey = regexp.MustCompile(`field [a-z_]*[^a-z_ ].* not found|field [a-z_]+ .* not found`)
-	// unquotedSign matches a value that YAML takes for an alias or a tag.
-	unquotedSign = regexp.MustCompile(`([\[,]|[:-] ) *[*!]`)
-)
-
-const quoteAdvice = `put a value that begins with * or ! in quotes, as in "*-eu"; a ! does not exclude, so name what a route should select`
+var validName = regexp.MustCompile(`^[a-zA-Z0-9][a-zA-Z0-9_-]{0,62}$`)
 
 // Read reads a receivers file and the files that it names. The error lists every mistake.
 func Read(path string, multitenancy bool) (*File, error) {
@@ -53,7 +43,7 @@ func Read(path string, multitenancy bool) (*File, error) {
 		return nil, err
 	}
 	f := &File{}
-	err = configfile.Decode(text, f)
+	err = configfile.Decode(text, f, configfile.Environment)
 	if errors.Is(err, configfile.ErrEmpty) { // it may be being written
 		return nil, fmt.Errorf("%s is empty: for no receivers write `receivers: []`", path)
 	}
@@ -64,15 +54,7 @@ func Read(path string, multitenancy bool) (*File, error) {
 		err = configfile.DecodeForeign(text, &written)
 	}
 	if err != nil {
-		problem := oddKey.ReplaceAllString(err.Error(), "unknown key, or no space after its colon")
-		if unquotedSign.Match(text) {
-			problem += " (" + quoteAdvice + ")"
-		}
-		return nil, fmt.Errorf("%s: %s", path, problem)
-	}
-	root, _ := configfile.Parse(text) // it was decoded
-	if line := lineOfBareTag(root); line > 0 {
-		return nil, fmt.Errorf("%s: line %d: %s", path, line, quoteAdvice)
+		return nil, configfile.In(path, err)
 	}
 	if slices.Contains(f.Receivers, nil) {
 		return nil, fmt.Errorf("%s: receivers: an item is empty", path)
@@ -94,19 +76,6 @@ func Read(path string, multitenancy bool) (*File, error) {
 		}
 	}
 	return f, errors.Join(errs...)
-}
-
-// lineOfBareTag returns the line of a value such as !staging, which YAML reads as an empty text with a tag, or 0.
-func lineOfBareTag(n *yaml.Node) int {
-	if n.Kind == yaml.ScalarNode && n.Value == "" && !strings.HasPrefix(n.ShortTag(), "!!") {
-		return n.Line
-	}
-	for _, child := range n.Content {
-		if line := lineOfBareTag(child); line > 0 {
-			return line
-		}
-	}
-	return 0
 }
 
 func (f *File) checkReceiver(r *Receiver, path string) error {
@@ -156,9 +125,6 @@ func loadSecret(secret *setting.Secret, key, file, from string) error {
 	*secret = setting.Secret(strings.TrimSpace(text))
 	if file != "" && *secret == "" {
 		return fmt.Errorf("%s_file: the file is empty", key)
-	}
-	if strings.Contains(text, "${") {
-		return fmt.Errorf("%s: variables are not expanded in this file: use %s_file", key, key)
 	}
 	return nil
 }

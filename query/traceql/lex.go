@@ -8,6 +8,8 @@ import (
 	"time"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/clewtrace/clew/storage/attrname"
 )
 
 type tokenKind uint8
@@ -264,50 +266,17 @@ func letters(s string) string {
 	}))]
 }
 
-// attribute reads an attribute name, up to the first character for which endsName is true. Parts of the
-// name can be quoted.
+// attribute reads the key of an attribute.
 func (l *lexer) attribute(t *token, f Field) *Error {
-	var name strings.Builder
-	for l.next < len(l.text) {
-		c, size := utf8.DecodeRuneInString(l.text[l.next:])
-		if endsName(c) {
-			break
-		}
-		if c != '"' {
-			name.WriteRune(c)
-			l.next += size
-			continue
-		}
-		if err := l.quotedName(&name); err != nil {
-			return err
-		}
+	key, at, err := attrname.ScanKey(l.text[l.next:])
+	l.next += at
+	if err != nil {
+		return l.errorf(l.next, "%v", err)
 	}
-	if name.Len() == 0 {
+	if key == "" {
 		return l.errorf(l.next, "the name of an attribute is missing after `%s`", l.text[t.pos:l.next])
 	}
-	f.Name = name.String()
+	f.Name = key
 	t.kind, t.field = tokenField, f
 	return nil
-}
-
-func (l *lexer) quotedName(name *strings.Builder) *Error {
-	begin := l.next
-	for i := begin + 1; i < len(l.text); i++ {
-		switch l.text[i] {
-		case '"':
-			l.next = i + 1
-			return nil
-		case '\\':
-			i++
-			if i == len(l.text) || l.text[i] != '"' && l.text[i] != '\\' {
-				return l.errorf(i-1, "in the name of an attribute only `\\\"` and `\\\\` are escapes")
-			}
-		}
-		name.WriteByte(l.text[i])
-	}
-	return l.errorf(begin, "the quoted name is not closed: add `\"`")
-}
-
-func endsName(c rune) bool {
-	return unicode.IsSpace(c) || strings.ContainsRune("{}()=~!<>&|^,", c)
 }

@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/clewtrace/clew/storage/attrname"
 )
 
 // String returns the canonical text of the query. Parsing that text gives an equal tree.
@@ -210,7 +212,7 @@ func (f *Field) append(b []byte) []byte {
 
 // needsQuotes reports whether the name would be parsed as something else without quotes.
 func (f *Field) needsQuotes() bool {
-	if strings.IndexFunc(f.Name, endsName) >= 0 || strings.IndexByte(f.Name, '"') >= 0 || f.Name == "" {
+	if strings.IndexFunc(f.Name, attrname.EndsKey) >= 0 || strings.IndexByte(f.Name, '"') >= 0 || f.Name == "" {
 		return true
 	}
 	if f.Scope != ScopeNone {

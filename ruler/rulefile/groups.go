@@ -90,7 +90,7 @@ func (r *reader) readRule(n *yaml.Node, g *Group, common labels.Labels) *Rule {
 		case "requests":
 			rule.Requests = r.boolean(e)
 		default:
-			r.unknown(e, "a rule", "alert or record, expr, for, keep_firing_for, range, environment, requests, labels, annotations")
+			r.unknown(e, "a rule", "alert, record, expr, for, keep_firing_for, range, environment, requests, labels, annotations")
 		}
 	}
 	switch {

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -17,13 +16,7 @@ import (
 	"github.com/clewtrace/clew/internal/setting"
 )
 
-const (
-	maxErrors = 20
-	// maxVisited limits the size of a file with its aliases expanded: bytes of text, plus an overhead per
-	// node.
-	maxVisited = 8 * MaxBytes
-	maxMerges  = 16 // maximum nesting of YAML merge keys
-)
+const maxErrors = 20
 
 // reader converts YAML nodes into a Set. It continues after an error, so that it can report several.
 type reader struct {
@@ -33,7 +26,6 @@ type reader struct {
 	errs     []error
 	keys     map[string]int // how many rules would have this Key
 	rules    int
-	visited  int
 }
 
 func (r *reader) failf(line int, format string, args ...any) {
@@ -46,7 +38,7 @@ func (r *reader) failAt(at Place, format string, args ...any) {
 	}
 }
 
-// syntaxError reports a YAML syntax error. If the cause is unknown, it adds a hint about the most common
+// syntaxError reports a mistake in the YAML. If the cause is unknown, it adds a hint about the most common
 // cause.
 func (r *reader) syntaxError(err error) {
 	bad := &configfile.Error{Text: err.Error()}
@@ -54,25 +46,7 @@ func (r *reader) syntaxError(err error) {
 	if !errors.As(err, &bad) || !bad.Explained {
 		hint = `; a query that begins with { or has ": " in it, and a template, need quotes or | before them`
 	}
-	r.failf(max(bad.Line, 1), "no YAML: %s%s", bad.Text, hint)
-}
-
-// resolve follows an alias. It returns nil for null, and once maxVisited is exceeded.
-func (r *reader) resolve(n *yaml.Node) *yaml.Node {
-	if n.Kind == yaml.AliasNode {
-		n = n.Alias
-	}
-	if r.visited > maxVisited {
-		return nil
-	}
-	if r.visited += 16 + len(n.Value) + len(n.Content); r.visited > maxVisited {
-		r.failf(n.Line, "with its aliases written out, this is more than %s", setting.Bytes(maxVisited))
-		return nil
-	}
-	if n.Kind == yaml.ScalarNode && n.Tag == "!!null" {
-		return nil
-	}
-	return n
+	r.failf(max(bad.Line, 1), "%s%s", bad.Text, hint)
 }
 
 // entry is a key and value of a YAML mapping.
@@ -82,49 +56,27 @@ type entry struct {
 	value *yaml.Node // nil: null
 }
 
-func (r *reader) entries(n *yaml.Node, what string) []entry { return r.merged(n, what, 0) }
-
-// merged returns the entries of a mapping, followed by the entries that its merge keys (<<) add.
-func (r *reader) merged(n *yaml.Node, what string, depth int) (out []entry) {
-	if n == nil {
+// entries returns the entries of a mapping. n may be nil.
+func (r *reader) entries(n *yaml.Node, what string) (out []entry) {
+	if n == nil || configfile.IsNull(n) {
 		return nil
 	}
-	if n = r.resolve(n); n == nil {
+	if n.Kind != yaml.MappingNode {
+		r.failf(n.Line, "%s: want keys with values, written as key: value", what)
 		return nil
 	}
-	if n.Kind != yaml.MappingNode || depth > maxMerges {
-		r.failf(n.Line, "%s: want keys with values", what)
-		return nil
-	}
-	var more []*yaml.Node
-	seen := map[string]bool{}
-	for pair := range slices.Chunk(n.Content, 2) {
-		key, value := pair[0], r.resolve(pair[1])
-		switch {
-		case key.Tag == "!!merge" && value != nil && value.Kind == yaml.SequenceNode:
-			more = append(more, value.Content...)
-		case key.Tag == "!!merge":
-			more = append(more, value)
-		case seen[key.Value]:
-			r.failf(key.Line, "%.80s appears twice; is a - missing before an item of a list?", key.Value)
-		default:
-			seen[key.Value] = true
-			out = append(out, entry{key.Value, key.Line, value})
+	for key, value := range configfile.Entries(n) {
+		if configfile.IsNull(value) {
+			value = nil
 		}
-	}
-	for _, m := range more {
-		for _, e := range r.merged(m, what, depth+1) {
-			if !seen[e.key] {
-				seen[e.key] = true
-				out = append(out, e)
-			}
-		}
+		out = append(out, entry{key.Value, key.Line, value})
 	}
 	return out
 }
 
+// unknown reports an entry of something that has other keys, which are separated by commas.
 func (r *reader) unknown(e entry, what, keys string) {
-	r.failf(e.line, "%s has no key %.80q; it has %s", what, e.key, keys)
+	r.failf(e.line, "%s: %s", what, configfile.UnknownKey(e.key, strings.Split(keys, ", ")))
 }
 
 func (r *reader) list(e entry) []*yaml.Node {

@@ -125,7 +125,7 @@ func (r *reader) kinds(e entry) (kinds objective.Kinds) {
 		items = r.list(e)
 	}
 	for _, item := range items {
-		text := r.text(entry{e.key, e.line, r.resolve(item)})
+		text := r.text(entry{e.key, e.line, item})
 		kind := slices.Index(objective.KindNames, strings.TrimPrefix(strings.ToLower(text), "span_kind_"))
 		if kind < 0 {
 			r.failf(e.line, "kind: %.80q: want one of %s, or a list of them", text, strings.Join(objective.KindNames, ", "))

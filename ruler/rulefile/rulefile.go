@@ -108,8 +108,8 @@ func Parse(files []File, d Defaults) (*Set, error) {
 func (r *reader) readFile(text string) {
 	first := len(r.set.Groups)
 	roots, err := configfile.Documents([]byte(text))
-	if err != nil {
-		r.syntaxError(err)
+	for _, mistake := range configfile.Each(err) {
+		r.syntaxError(mistake)
 	}
 	for _, n := range roots {
 		r.readDocument(n, first)

@@ -80,11 +80,11 @@ func TestMistakes(t *testing.T) {
 		bomb += fmt.Sprintf(", &a%d {<<: [%s]}", i+1, strings.Repeat(fmt.Sprintf("*a%d, ", i), 9))
 	}
 	for _, c := range [][2]string{
-		{"group: []", `1: a file of rules has no key "group"`},
+		{"group: []", `1: a file of rules: unknown key group; did you mean groups?`},
 		{"apiVersion: monitoring.coreos.com/v1\nkind: PrometheusRule", "1: this is a Kubernetes object"},
-		{"groups:\n\t- name: g", "2: no YAML: found a tab; indent with spaces"},
-		{"groups:\n- name:\u00a0g\n  rules: []", "2: no YAML: found a no-break space"},
-		{"groups:\n- name: gr\xf6\xdfe\n", "2: no YAML"},
+		{"groups:\n\t- name: g", "2: found a tab; indent with spaces"},
+		{"groups:\n- name:\u00a0g\n  rules: []", "2: found a no-break space"},
+		{"groups:\n- name: gr\xf6\xdfe\n", "2: the text is not UTF-8"},
 		{"groups:\n  name: g", "1: groups: want a list"},
 		{"groups:\n- name: g\n- name: g", `3: there is a group "g" in line 2`},
 		{"groups:\n- name: g\n  interval: 60", `3: interval: "60": want a duration`},
@@ -96,7 +96,7 @@ func TestMistakes(t *testing.T) {
 		{rules + "  - alert: A\n    expr: '{ status = error }'", "5: expr: this TraceQL finds traces"},
 		{rules + "  - alert: A\n    expr: '{ } | compare({ status = error })'", "5: expr: compare() is not for rules"},
 		{rules + "  - alert: A\n    expr: x[5m]", "5: expr: gives a range vector"},
-		{rules + "  - alert: A\n    expr: x\n    For: 5m", `6: a rule has no key "For"`},
+		{rules + "  - alert: A\n    expr: x\n    For: 5m", `6: a rule: unknown key For; did you mean for?`},
 		{rules + "  - alert: A\n    expr: x\n    annotations:\n      a: '{{ $lables.x }}'", `7: annotations: a: template: text:1: undefined variable "$lables"`},
 		{rules + "  - alert: A\n    expr: x\n    annotations:\n      a: {{ $value }}", "7: a: want a string; one that begins with { or [ needs quotes"},
 		{rules + "  - {alert: A}", `4: rule "A" has no expr`},

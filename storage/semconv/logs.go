@@ -22,3 +22,6 @@ const (
 	// LogService is set if the record is from another service than the span that shows it.
 	LogService = "clew.log.service"
 )
+
+// LogOriginal is the attribute in which shippers keep a copy of the line that they have parsed.
+const LogOriginal = "log.record.original"

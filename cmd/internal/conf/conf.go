@@ -10,6 +10,8 @@ import (
 	"io"
 	"os"
 	"reflect"
+	"slices"
+	"strings"
 
 	"go.yaml.in/yaml/v3"
 
@@ -21,7 +23,7 @@ import (
 const maxFile = 1 << 20
 
 // Lookup gives environment variables, as os.LookupEnv does.
-type Lookup func(name string) (value string, ok bool)
+type Lookup = configfile.Variables
 
 // Origins maps each key to the location that set it. Keys with default values are absent.
 type Origins map[string]string
@@ -48,48 +50,66 @@ func Load(dst any, file string, env Lookup) (Origins, error) {
 }
 
 // Decode reads a YAML document into dst, a pointer to a struct. Keys that are not in the document keep
-// their values. ${NAME} and ${NAME:-default} are expanded in values; see expand. name is the file name,
+// their values. ${NAME} and ${NAME:-default} are expanded in values. name is the file name,
 // for errors. After an error, dst may be partly modified.
 func Decode(dst any, name string, doc []byte, env Lookup) (Origins, error) {
 	if len(doc) > maxFile {
 		return nil, fmt.Errorf("configuration %s has more than %s", name, setting.Bytes(maxFile))
 	}
-	n, err := configfile.Parse(doc)
-	if err != nil {
-		return nil, fmt.Errorf("configuration %s: %w", name, err)
+	root, bad := configfile.Parse(doc)
+	settings, err := configfile.Reader{Variables: env, File: name}.Settings(root, dst)
+	reportDoubts(dst, settings)
+	origins := Origins{}
+	for _, s := range settings {
+		origins[s.Key] = fmt.Sprintf("%s line %d", name, s.Line)
 	}
-	d := newDecoder(dst, name)
-	d.env = env
-	if n != nil {
-		d.section("", n)
+	return origins, configfile.In(name, errors.Join(bad, err))
+}
+
+func reportDoubts(dst any, settings []configfile.Setting) {
+	if doubter, ok := dst.(Doubter); ok {
+		for _, s := range settings {
+			doubter.Doubt(s.Key, s.Doubts)
+		}
 	}
-	return d.origins, errors.Join(d.errs...)
 }
 
 // Set applies an assignment of the form path.to.key=value and returns the key. Lists and maps are parsed
 // as YAML, and other values are taken literally. Variables are not expanded.
 func Set(dst any, assignment string) (key string, err error) {
-	key, value, ok := cutAssignment(assignment)
-	if !ok {
+	key, text, ok := strings.Cut(assignment, "=")
+	key = strings.TrimSpace(key)
+	if !ok || key == "" {
 		return "", fmt.Errorf("--set %.80s: want path.to.key=value", setting.HideInValue(assignment))
 	}
-	d := newDecoder(dst, "")
-	f, ok := d.keys[key]
-	switch {
-	case !ok:
-		return "", d.unknown(key, nil)
-	case f.Section:
-		return "", fmt.Errorf("--set %s: this is a section; set its keys one by one, such as %s", key, d.example(key))
+	value, err := valueOf(setting.Fields(dst), key, text)
+	if err != nil {
+		return "", configfile.In("--set: "+key, err)
 	}
-	n := &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: value, Style: yaml.DoubleQuotedStyle}
-	if k := f.Value.Kind(); k == reflect.Slice || k == reflect.Map {
-		if n, err = configfile.Parse([]byte(value)); err != nil {
-			return "", fmt.Errorf("--set %s: %w", key, err)
-		}
+	entry := &yaml.Node{Kind: yaml.MappingNode, Content: []*yaml.Node{{Kind: yaml.ScalarNode, Value: key}, value}}
+	settings, err := configfile.Reader{}.Settings(entry, dst)
+	reportDoubts(dst, settings)
+	return key, configfile.In("--set", err)
+}
+
+// valueOf returns the node that the text of an assignment stands for.
+func valueOf(fields []setting.Field, key, text string) (*yaml.Node, error) {
+	literal := &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: text}
+	i := slices.IndexFunc(fields, func(f setting.Field) bool { return f.Key == key })
+	if i < 0 {
+		return literal, nil // the reader names the nearest key
+	}
+	switch fields[i].Value.Kind() {
+	case reflect.Struct:
+		first := slices.IndexFunc(fields[i:], func(f setting.Field) bool { return !f.Section })
+		return nil, fmt.Errorf("this is a section; set its keys one by one, such as %s", fields[i+first].Key)
+	case reflect.Slice, reflect.Map:
+		n, err := configfile.Parse([]byte(text))
 		if n == nil {
 			n = &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!null"}
 		}
+		return n, err
+	default:
+		return literal, nil
 	}
-	d.value(f, n)
-	return key, errors.Join(d.errs...)
 }

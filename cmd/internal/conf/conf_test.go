@@ -137,6 +137,10 @@ func TestValuesByType(t *testing.T) {
 	if err != nil || !reflect.DeepEqual(got.Remote.Origins, []string{"here", "b", "here"}) {
 		t.Errorf("aliases: %q, %v", got.Remote.Origins, err)
 	}
+	got, _, err = decode("ports:\n  <<: {tempo: 1, jaeger: 2}\n  jaeger: 3\ningester.block.max_age: 1s")
+	if err != nil || got.Ports != (ports{1, 3}) || got.Ingester.Block.MaxAge != time.Second {
+		t.Errorf("a merge key and a dotted key: %+v, %v", got, err)
+	}
 	for _, doc := range []string{"", "# nothing\n", "---\n", "ingester:\n", "remote:\n  origins:\n  headers:\n", "{}"} {
 		if got, _, err := decode(doc); err != nil || got.Ingester != defaults().Ingester || got.DataDir != "data" {
 			t.Errorf("%q: %+v, %v", doc, got, err)
@@ -147,48 +151,47 @@ func TestValuesByType(t *testing.T) {
 // TestRefused has every kind of mistake, and the words for it.
 func TestRefused(t *testing.T) {
 	for _, c := range []struct{ doc, want string }{
-		{"a: 1\n", "unknown key a in clew.yaml line 1; valid keys are data_dir, multitenancy, ports, ingester, remote"},
-		{"ports:\n  tempo: 1\ningester:\n  block:\n    max_bytes: 1\n\n    max_aeg: 5m\n", "unknown key ingester.block.max_aeg in clew.yaml line 7; did you mean ingester.block.max_age?"},
-		{"ingestr:\n  block: 1\n", "unknown key ingestr in clew.yaml line 1; did you mean ingester?"},
-		{"max_live_bytes: 1\n", "unknown key max_live_bytes in clew.yaml line 1; did you mean ingester.max_live_bytes?"},
-		{"ingester:\n  maxLiveBytes: 1\n", "unknown key ingester.maxLiveBytes in clew.yaml line 2; did you mean ingester.max_live_bytes?"},
-		{"ingester:\n  max_live: 1\n", "unknown key ingester.max_live in clew.yaml line 2; did you mean ingester.max_live_bytes?"},
-		{"ingester: {block: {nonsense: 1}}", "unknown key ingester.block.nonsense in clew.yaml line 1; valid keys are max_bytes, max_age"},
-		{"data_dir: a\nports: {}\ndata_dir: b\n", "data_dir in clew.yaml line 3: the key appears twice, first in line 1"},
-		{"ports:\n  tempo: 1\n  tempo: 2\n", "ports.tempo in clew.yaml line 3: the key appears twice, first in line 2"},
-		{"ports:\n  tempo: abc\n", `ports.tempo in clew.yaml line 2: "abc": want an integer`},
-		{"ports:\n  tempo: 1.5\n", `ports.tempo in clew.yaml line 2: "1.5": want an integer`},
-		{"ports:\n  tempo: [1]\n", "ports.tempo in clew.yaml line 2: want an integer, not a list"},
-		{"ports:\n  tempo:\n", "ports.tempo in clew.yaml line 2: has no value; want an integer"},
-		{"ports: 5\n", `ports in clew.yaml line 1: want a section with keys such as tempo, not "5"`},
-		{"multitenancy: maybe\n", `multitenancy in clew.yaml line 1: "maybe": want true or false`},
-		{"ingester:\n  share: half\n", `ingester.share in clew.yaml line 2: "half": want a number`},
-		{"ingester:\n  max_live_bytes: much\n", `ingester.max_live_bytes in clew.yaml line 2: "much": want bytes: a number such as 1048576, or one with a unit such as 200MiB or 1.5GB`},
-		{"ingester:\n  block:\n    max_age: 5\n", `ingester.block.max_age in clew.yaml line 3: "5": want a duration such as 30s, 5m, 1h30m, 7d or 2w`},
-		{"ingester:\n  max_live_bytes:\n    a: 1\n", "ingester.max_live_bytes in clew.yaml line 3: want bytes, not a section"},
-		{"remote:\n  origins: a\n", `remote.origins in clew.yaml line 2: want a list of strings such as [a, b], not "a"`},
-		{"remote:\n  origins: [[a]]\n", "remote.origins in clew.yaml line 2: want a string, not a list"},
-		{"remote:\n  sizes: [1, x]\n", `remote.sizes in clew.yaml line 2: "x": want bytes`},
-		{"remote:\n  headers: [a]\n", "remote.headers in clew.yaml line 2: want a map of secrets such as {name: value}, not a list"},
-		{"remote:\n  headers: {a: x, a: y}\n", "remote.headers in clew.yaml line 2: a appears twice"},
-		{"remote:\n  password: [hunter2]\n", "remote.password in clew.yaml line 2: want a secret, not a list"},
-		{"remote:\n  password: <hidden>\n", "remote.password in clew.yaml line 2: <hidden> is the placeholder"},
-		{"- a\n", "clew.yaml line 1: want a section with keys such as data_dir, not a list"},
-		{"just text", `clew.yaml line 1: want a section with keys such as data_dir, not "just text"`},
-		{"data_dir: a\n---\ndata_dir: b\n", "configuration clew.yaml: more than one document"},
-		{"data_dir: a\n  b: c\n", "configuration clew.yaml: line 2: mapping values are not allowed in this context"},
-		{"data_dir: [\n", "configuration clew.yaml: line "},
-		{"data_dir: *nowhere\n", "configuration clew.yaml: unknown anchor 'nowhere' referenced"},
-		{"base: &b {tempo: 1}\nports:\n  <<: *b\n", `ports in clew.yaml line 3: "<<": want the name of a key`},
-		{"data_dir: !!binary aGVsbG8=\n", "data_dir in clew.yaml line 1: YAML tags such as !!binary are not supported"},
-		{"? [a, b]\n: 1\n", "clew.yaml line 1: a list: want the name of a key"},
-		{"ingester.max_live_bytes: 1\n", "ingester.max_live_bytes in clew.yaml line 1: dotted keys work only with --set"},
-		{"data_dir: ${NOWHERE}\n", "data_dir in clew.yaml line 1: the environment variable NOWHERE is not set; set it, or write ${NOWHERE:-default}"},
-		{"data_dir: ${}\n", "data_dir in clew.yaml line 1: ${} is not ${NAME} or ${NAME:-default}; write $${ for a literal ${"},
-		{"data_dir: ${PORT-1}\n", "${PORT-1} is not ${NAME}"},
+		{"a: 1\n", "clew.yaml: line 1: unknown key a; valid keys are data_dir, multitenancy, ports, ingester, remote"},
+		{"ports:\n  tempo: 1\ningester:\n  block:\n    max_bytes: 1\n\n    max_aeg: 5m\n", "clew.yaml: line 7: unknown key ingester.block.max_aeg; did you mean ingester.block.max_age?"},
+		{"ingestr:\n  block: 1\n", "clew.yaml: line 1: unknown key ingestr; did you mean ingester?"},
+		{"max_live_bytes: 1\n", "clew.yaml: line 1: unknown key max_live_bytes; did you mean ingester.max_live_bytes?"},
+		{"ingester:\n  maxLiveBytes: 1\n", "clew.yaml: line 2: unknown key ingester.maxLiveBytes; did you mean ingester.max_live_bytes?"},
+		{"ingester:\n  max_live: 1\n", "clew.yaml: line 2: unknown key ingester.max_live; did you mean ingester.max_live_bytes?"},
+		{"ingester: {block: {nonsense: 1}}", "clew.yaml: line 1: unknown key ingester.block.nonsense; valid keys are max_bytes, max_age"},
+		{"data_dir: a\nports: {}\ndata_dir: b\n", "clew.yaml: line 3: data_dir appears twice, first in line 1"},
+		{"ports:\n  tempo: 1\n  tempo: 2\n", "clew.yaml: line 3: tempo appears twice, first in line 2"},
+		{"ports:\n  tempo: abc\n", `clew.yaml: line 2: ports.tempo: want an integer`},
+		{"ports:\n  tempo: 1.5\n", `clew.yaml: line 2: ports.tempo: want an integer`},
+		{"ports:\n  tempo: [1]\n", "clew.yaml: line 2: ports.tempo: want a single value"},
+		{"ports:\n  tempo:\n", "clew.yaml: line 2: ports.tempo: has no value; want one of type integer"},
+		{"ports: 5\n", `clew.yaml: line 1: ports: want keys with values`},
+		{"multitenancy: maybe\n", `clew.yaml: line 1: multitenancy: want true or false`},
+		{"ingester:\n  share: half\n", `clew.yaml: line 2: ingester.share: want a number`},
+		{"ingester:\n  max_live_bytes: much\n", `clew.yaml: line 2: ingester.max_live_bytes: want bytes: a number such as 1048576, or one with a unit such as 200MiB or 1.5GB`},
+		{"ingester:\n  block:\n    max_age: 5\n", `clew.yaml: line 3: ingester.block.max_age: want a duration such as 30s, 5m, 1h30m, 7d or 2w`},
+		{"ingester:\n  max_live_bytes:\n    a: 1\n", "clew.yaml: line 2: ingester.max_live_bytes: want a single value"},
+		{"remote:\n  origins: a\n", `clew.yaml: line 2: remote.origins: want a list`},
+		{"remote:\n  origins: [[a]]\n", "clew.yaml: line 2: remote.origins[0]: want a single value"},
+		{"remote:\n  sizes: [1, x]\n", `clew.yaml: line 2: remote.sizes[1]: want bytes`},
+		{"remote:\n  headers: [a]\n", "clew.yaml: line 2: remote.headers: want keys with values"},
+		{"remote:\n  headers: {a: x, a: y}\n", "clew.yaml: line 2: a appears twice"},
+		{"remote:\n  password: [hunter2]\n", "clew.yaml: line 2: remote.password: want a single value"},
+		{"remote:\n  password: <hidden>\n", "clew.yaml: line 2: remote.password: <hidden> is the placeholder"},
+		{"- a\n", "clew.yaml: line 1: top level: want keys with values"},
+		{"just text", `clew.yaml: line 1: top level: want keys with values`},
+		{"data_dir: a\n---\ndata_dir: b\n", "clew.yaml: more than one document"},
+		{"data_dir: a\n  b: c\n", "clew.yaml: line 2: mapping values are not allowed in this context"},
+		{"data_dir: [\n", "clew.yaml: line "},
+		{"data_dir: *nowhere\n", "clew.yaml: line 1: no anchor has the name"},
+		{"data_dir: !!binary aGVsbG8=\n", "clew.yaml: line 1: YAML tags are not supported"},
+		{"? [a, b]\n: 1\n", "clew.yaml: line 1: want the name of a key"},
+		{"ingester.max_live_bytes: 1\ningester: {max_live_bytes: 2}", "line 2: ingester.max_live_bytes appears twice, first in line 1"},
+		{"data_dir: ${NOWHERE}\n", "clew.yaml: line 1: data_dir: the environment variable NOWHERE is not set; set it, or write ${NOWHERE:-default}"},
+		{"data_dir: ${}\n", "clew.yaml: line 1: data_dir: ${…} is not ${NAME} or ${NAME:-default}; write $${ for a literal ${"},
+		{"data_dir: ${PORT-1}\n", "${…} is not ${NAME}"},
 		{"data_dir: ${PORT\n", "${ is not closed by }"},
 		{"data_dir: ${NOWHERE:-${PORT}}\n", "the default of ${NOWHERE} holds a variable"},
-		{"ports:\n  tempo: ${EMPTY}\n", `ports.tempo in clew.yaml line 2: "": want an integer`},
+		{"ports:\n  tempo: ${EMPTY}\n", `clew.yaml: line 2: ports.tempo: want an integer`},
 		{strings.Repeat("#", 1<<20+1), "configuration clew.yaml has more than 1MiB"},
 	} {
 		_, _, err := decode(c.doc)
@@ -242,7 +245,7 @@ func TestExpansion(t *testing.T) {
 		t.Errorf("%+v, %v", got, err)
 	}
 	// Keys are not expanded, nor what stands in a comment.
-	if _, _, err := decode("${NOWHERE}: 1\n"); err == nil || !strings.Contains(err.Error(), "unknown key ${NOWHERE}") {
+	if _, _, err := decode("${NOWHERE}: 1\n"); err == nil || !strings.Contains(err.Error(), "unknown key") {
 		t.Errorf("a key: %v", err)
 	}
 	if _, _, err := decode("# ${NOWHERE}\ndata_dir: a\n"); err != nil {
@@ -287,16 +290,16 @@ func TestSet(t *testing.T) {
 		"data_dir":                 "--set data_dir: want path.to.key=value",
 		"=5":                       "want path.to.key=value",
 		"":                         "want path.to.key=value",
-		"ports.jeager=1":           "unknown key ports.jeager in --set; did you mean ports.jaeger?",
-		"ingestr.block.max_age=1m": "unknown key ingestr.block.max_age in --set; did you mean ingester.block.max_age?",
-		"a.b.c.d=1":                "unknown key a.b.c.d in --set",
-		"ports.tempo=abc":          `--set ports.tempo: "abc": want an integer`,
-		"ports.tempo=":             `--set ports.tempo: "": want an integer`,
-		"ingester.block.max_age=5": `--set ingester.block.max_age: "5": want a duration such as 30s, 5m, 1h30m, 7d or 2w`,
-		"ingester.block=5":         "--set ingester.block: this is a section; set its keys one by one, such as ingester.block.max_bytes",
-		"remote.origins=a":         `--set remote.origins: want a list of strings such as [a, b], not "a"`,
-		"remote.origins=[a":        "--set remote.origins: line 1: did not find expected",
-		"remote.password=<hidden>": "--set remote.password: <hidden> is the placeholder",
+		"ports.jeager=1":           "--set: unknown key ports.jeager; did you mean ports.jaeger?",
+		"ingestr.block.max_age=1m": "--set: unknown key ingestr.block.max_age; did you mean ingester.block.max_age?",
+		"a.b.c.d=1":                "--set: unknown key a.b.c.d",
+		"ports.tempo=abc":          `--set: ports.tempo: want an integer`,
+		"ports.tempo=":             `--set: ports.tempo: want an integer`,
+		"ingester.block.max_age=5": `--set: ingester.block.max_age: want a duration such as 30s, 5m, 1h30m, 7d or 2w`,
+		"ingester.block=5":         "--set: ingester.block: this is a section; set its keys one by one, such as ingester.block.max_bytes",
+		"remote.origins=a":         `--set: remote.origins: want a list`,
+		"remote.origins=[a":        "--set: remote.origins: line 1: did not find expected",
+		"remote.password=<hidden>": "--set: remote.password: <hidden> is the placeholder",
 	} {
 		s := defaults()
 		if _, err := Set(&s, in); err == nil || !strings.Contains(err.Error(), want) {

@@ -2,9 +2,13 @@ package conf
 
 import (
 	"reflect"
+	"strings"
 	"testing"
 	"unicode/utf8"
 
+	"go.yaml.in/yaml/v3"
+
+	"github.com/clewtrace/clew/internal/configfile"
 	"github.com/clewtrace/clew/internal/setting"
 )
 
@@ -64,12 +68,12 @@ func FuzzExpand(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, s string) {
 		env := func(string) (string, bool) { return s, true }
-		_, _ = expand(s, env)
-		if got, err := expand(escape(s), env); err != nil || got != s {
-			t.Errorf("%q is escaped as %q, expanded as %q, %v", s, escape(s), got, err)
-		}
-		if got, err := expand("<${A}>", env); err != nil || got != "<"+s+">" {
-			t.Errorf("%q as a value: %q, %v", s, got, err)
+		for written, want := range map[string]string{configfile.Escape(s): s, "<${A}>": "<" + s + ">"} {
+			var got string
+			err := configfile.Reader{Variables: env}.Decode(&yaml.Node{Kind: yaml.ScalarNode, Value: written}, &got)
+			if utf8.ValidString(s) && !strings.Contains(want, "<hidden>") && (err != nil || got != want) {
+				t.Errorf("%q is expanded as %q, %v", written, got, err)
+			}
 		}
 		got := defaults()
 		_, err := Decode(&got, "f", []byte("data_dir: ${A}\n"), env)

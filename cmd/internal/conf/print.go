@@ -9,6 +9,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/clewtrace/clew/internal/configfile"
 	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/internal/setting"
 )
@@ -92,7 +93,7 @@ func node(v reflect.Value, format func(reflect.Value) string) *yaml.Node {
 		}
 		return n
 	case reflect.String:
-		return text(escape(format(v)))
+		return text(configfile.Escape(format(v)))
 	}
 	return &yaml.Node{Kind: yaml.ScalarNode, Value: format(v)}
 }

@@ -95,7 +95,7 @@ func TestLimitsUnderTheName(t *testing.T) {
 	if got := fmt.Sprint(l.Ingest.DropAttributes, l.Query.MaxResults, l.Query.Concurrency, l.Findings.Retention); got != "[span.token span.password] 9 2 336h0m0s" {
 		t.Errorf("limits under the name and the ID: %s", got)
 	}
-	wantWarnings(t, c, "shop: findings.retention does not apply", "shop: query.max_results does not apply")
+	wantWarnings(t, c, "shop: query.max_results does not apply", "shop: findings.retention does not apply")
 
 	c = loaded(t, twoTenants, "limits: {file: limits}", "limits", fmt.Sprintf(named, "90d"),
 		"tenants", "tenants: [{name: shop, id: single-tenant, "+ann+"}, {name: bank, id: shop, "+ann+"}]")

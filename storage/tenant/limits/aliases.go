@@ -2,12 +2,12 @@ package limits
 
 import (
 	"fmt"
-	"maps"
 	"reflect"
 	"slices"
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/clewtrace/clew/internal/configfile"
 	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -39,40 +39,37 @@ func (s *Source) joinAlias(file *overridesFile, alias tenant.ID) {
 	warn := func(format string, args ...any) {
 		file.aliasWarnings = append(file.aliasWarnings, fmt.Sprintf("tenant %s: ", alias)+fmt.Sprintf(format, args...))
 	}
-	before, _ := s.merged(file.tenants[tenant.Single])
-	named, _ := s.merged(file.tenants[alias])
-	joined := valuesOf(file.tenants[tenant.Single])
-	added := valuesOf(file.tenants[alias])
-	for _, key := range slices.Sorted(maps.Keys(added)) {
+	before, _ := s.merged(file.of(tenant.Single)...)
+	named, _ := s.merged(file.of(alias)...)
+	own := settingsOf(file.tenants[tenant.Single])
+	added := &yaml.Node{Kind: yaml.MappingNode}
+	for _, set := range settingsOf(file.tenants[alias]) {
+		key := set.Key
+		isList := slices.ContainsFunc(before.Ingest.lists(), func(l list) bool { return l.key == key })
+		isNew := !slices.ContainsFunc(own, func(other configfile.Setting) bool { return other.Key == key })
 		switch {
 		case key == "findings.retention" && named.Findings.Retention < before.Findings.Retention:
 			warn("%s does not apply, because it would delete incidents sooner: if you want that, write it under %s", key, tenant.Single)
-		case key == "findings.retention", joined[key] == nil:
-			joined[key] = added[key]
-		case key == "ingest.drop_attributes", key == "ingest.hash_attributes": // what either list hides must not be stored
-			joined[key] = &yaml.Node{Kind: yaml.SequenceNode, Content: slices.Concat(joined[key].Content, added[key].Content)}
+		case key == "findings.retention", isList, isNew:
+			added.Content = append(added.Content, &yaml.Node{Kind: yaml.ScalarNode, Value: key, Line: set.Line}, set.Node)
 		case !reflect.DeepEqual(valueOf(before, key), valueOf(named, key)):
 			warn("%s does not apply, because the same tenant has another value under %s: keep one", key, tenant.Single)
 		}
 	}
-	both := &yaml.Node{Kind: yaml.MappingNode}
-	for key, value := range joined {
-		both.Content = append(both.Content, &yaml.Node{Kind: yaml.ScalarNode, Value: key}, value)
-	}
-	if _, err := s.merged(both); err != nil {
+	if _, err := s.merged(file.of(tenant.Single, layer{added, fromFile})...); err != nil {
 		warn("the entry does not apply, because it conflicts with that of %s, which is the same tenant: %v", tenant.Single, err)
 		return
 	}
-	file.tenants[tenant.Single] = both
+	file.tenants[tenant.Single] = append(file.tenants[tenant.Single], layer{added, fromFile})
 }
 
-// valuesOf returns the values of a valid layer by their full keys, such as ingest.rate_bytes.
-func valuesOf(n layer) map[string]*yaml.Node {
-	a := newApplying(&Limits{})
-	if n != nil {
-		a.section("", n)
+// settingsOf returns the keys that some valid layers set.
+func settingsOf(layers []layer) (all []configfile.Setting) {
+	for _, d := range layers {
+		settings, _ := d.read(&Limits{})
+		all = append(all, settings...)
 	}
-	return a.values
+	return all
 }
 
 func valueOf(l *Limits, key string) any {

@@ -99,9 +99,9 @@ c: {metrics: {sampling_ratios: {}}}
 		`{"shop": "1/0"}`:       "such as 0.05, 5% or 1/20",
 		`{"shop-*": 0.5}`:       "exact name",
 		`{"": 0.5}`:             "want a service name",
-		`{"shop": null}`:        "one value for each name",
+		`{"shop": null}`:        "has no value",
 		`{"a": 0.5, "a": 0.25}`: "twice",
-		`0.5`:                   "want a map",
+		`0.5`:                   "want keys with values",
 	} {
 		_, err := s.parse([]byte(`{"metrics": {"sampling_ratios": ` + ratios + `}}`))
 		if err == nil || !strings.Contains(err.Error(), want) {

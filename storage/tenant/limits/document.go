@@ -3,8 +3,7 @@ package limits
 import (
 	"errors"
 	"fmt"
-	"reflect"
-	"strings"
+	"slices"
 
 	"go.yaml.in/yaml/v3"
 
@@ -13,180 +12,79 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// layer holds overrides for some keys of Limits, parsed from YAML or JSON. Other keys keep their
-// defaults.
-type layer = *yaml.Node
+// layer holds overrides for some keys of Limits. Other keys keep their values. The zero layer has none.
+type layer struct {
+	root   *yaml.Node
+	origin origin
+}
+
+// origin says who has written a layer, and so how it is read.
+type origin uint8
+
+const (
+	fromClient origin = iota // the body of a request
+	fromStore
+	fromFile // limits.file, the only origin whose variables are expanded
+)
+
+// allTenants is the name in limits.file whose entry applies to every tenant, before the tenant's own.
+const allTenants tenant.ID = "*"
 
 // parse reads one document.
-func parse(b []byte) (layer, error) { return configfile.Parse(b) }
+func parse(doc []byte, from origin) (layer, error) {
+	root, err := configfile.Parse(doc)
+	return layer{root, from}, err
+}
 
 // parseFile reads what a file says of tenants, by name.
-func parseFile(b []byte) (map[tenant.ID]layer, error) {
-	n, err := parse(b)
-	if err != nil || n == nil || null(n) {
+func parseFile(text []byte) (map[tenant.ID][]layer, error) {
+	var entries map[string]*yaml.Node
+	if err := configfile.Decode(text, &entries, nil); err != nil && !errors.Is(err, configfile.ErrEmpty) {
 		return nil, err
 	}
-	if n.Kind != yaml.MappingNode {
-		return nil, errors.New("want a map from tenant names to their limits")
-	}
-	out := map[tenant.ID]layer{}
-	var errs []error
-	for i := 0; i+1 < len(n.Content); i += 2 {
-		id, err := tenant.Parse(n.Content[i].Value)
-		if err == nil && out[id] != nil {
-			err = fmt.Errorf("tenant %s appears twice", id)
-		}
+	out := map[tenant.ID][]layer{}
+	for name, root := range entries {
+		id, err := tenant.Parse(name)
 		if err != nil {
-			errs = append(errs, fmt.Errorf("line %d: %w", n.Content[i].Line, err))
-			continue
+			return nil, err
 		}
-		out[id] = n.Content[i+1]
+		out[id] = []layer{{root, fromFile}}
 	}
-	return out, errors.Join(errs...)
+	return out, nil
 }
 
-func null(n *yaml.Node) bool { return n.Kind == yaml.ScalarNode && n.Tag == "!!null" }
-
-// apply applies a document's overrides to l. It reports every error, by key.
-func apply(l *Limits, n layer) error {
-	if n == nil {
-		return nil
+// read sets the keys of a layer in l, and returns them.
+func (d layer) read(l *Limits) ([]configfile.Setting, error) {
+	if d.origin == fromFile {
+		return configfile.Reader{Variables: configfile.Environment}.Settings(d.root, l)
 	}
-	a := newApplying(l)
-	a.section("", n)
-	l.doubts = append(l.doubts, a.doubts...)
+	return configfile.Reader{Exact: true}.Settings(d.root, l)
+}
+
+// apply applies a layer to l. It reports every error, by key.
+func apply(l *Limits, d layer) error {
+	before := l.Ingest
+	l.Ingest.DropAttributes = nil
+	l.Ingest.HashAttributes = nil
+	l.Ingest.KeepAttributes = nil
+	settings, err := d.read(l)
+	if d.origin == fromStore {
+		l.misread = append(l.misread, l.Ingest.quoteRefusedNames()...)
+	}
+	l.addLists(&before)
+	for _, s := range settings {
+		for _, doubt := range s.Doubts {
+			l.doubts = append(l.doubts, fmt.Errorf("line %d: %s: %s", s.Line, s.Key, doubt))
+		}
+	}
+	if err != nil {
+		return err
+	}
+	var errs []error
 	for _, v := range setting.CheckAll(l) {
-		if a.seen[v.Key] {
-			a.errs = append(a.errs, v)
+		if i := slices.IndexFunc(settings, func(s configfile.Setting) bool { return s.Key == v.Key }); i >= 0 {
+			errs = append(errs, fmt.Errorf("line %d: %w", settings[i].Line, v))
 		}
 	}
-	return errors.Join(a.errs...)
-}
-
-type applying struct {
-	fields []setting.Field
-	seen   map[string]bool
-	values map[string]*yaml.Node
-	errs   []error
-	doubts []error
-}
-
-func newApplying(l *Limits) *applying {
-	return &applying{fields: setting.Fields(l), seen: map[string]bool{}, values: map[string]*yaml.Node{}}
-}
-
-func (a *applying) fail(key string, n *yaml.Node, format string, args ...any) {
-	if key == "" {
-		key = "limits"
-	}
-	a.errs = append(a.errs, fmt.Errorf("line %d: %s: %s", n.Line, key, fmt.Sprintf(format, args...)))
-}
-
-// section reads a map of keys below a prefix, which is empty or ends with a dot.
-func (a *applying) section(prefix string, n *yaml.Node) {
-	if n.Kind == yaml.AliasNode {
-		n = n.Alias
-	}
-	if null(n) {
-		return
-	}
-	if n.Kind != yaml.MappingNode {
-		a.fail(strings.TrimSuffix(prefix, "."), n, "want a map of keys")
-		return
-	}
-	for i := 0; i+1 < len(n.Content); i += 2 {
-		key, value := prefix+n.Content[i].Value, n.Content[i+1]
-		f := a.field(key)
-		switch {
-		case f == nil:
-			a.fail(key, n.Content[i], "there is no such limit; valid limits are %s", strings.Join(a.names(prefix), ", "))
-		case a.seen[key]:
-			a.fail(key, n.Content[i], "appears twice")
-		case f.Section:
-			a.seen[key] = true
-			a.section(key+".", value)
-		default:
-			a.seen[key] = true
-			a.value(f, value)
-		}
-	}
-}
-
-func (a *applying) value(f *setting.Field, n *yaml.Node) {
-	if n.Kind == yaml.AliasNode {
-		n = n.Alias
-	}
-	a.values[f.Key] = n
-	if err := set(f.Value, n); err != nil {
-		a.fail(f.Key, n, "%v", err)
-	} else if doubt := f.Doubt(f.Value, n.Value); doubt != "" {
-		a.doubts = append(a.doubts, fmt.Errorf("line %d: %s: %s", n.Line, f.Key, doubt))
-	}
-}
-
-func (a *applying) field(key string) *setting.Field {
-	for i := range a.fields {
-		if a.fields[i].Key == key {
-			return &a.fields[i]
-		}
-	}
-	return nil
-}
-
-// names are the keys right below a prefix.
-func (a *applying) names(prefix string) (out []string) {
-	for i := range a.fields {
-		if rest, ok := strings.CutPrefix(a.fields[i].Key, prefix); ok && !strings.Contains(rest, ".") {
-			out = append(out, rest)
-		}
-	}
-	return out
-}
-
-// set reads one value: a scalar, or a list or a map of texts.
-func set(v reflect.Value, n *yaml.Node) error {
-	if v.Kind() == reflect.Map {
-		return setMap(v, n)
-	}
-	if v.Kind() != reflect.Slice {
-		if n.Kind != yaml.ScalarNode || null(n) {
-			return fmt.Errorf("want a value: %s", setting.TypeOf(v.Type()))
-		}
-		return setting.SetText(v, n.Value)
-	}
-	if n.Kind != yaml.SequenceNode {
-		return errors.New("want a list")
-	}
-	list := make([]string, 0, len(n.Content))
-	for _, e := range n.Content {
-		if e.Kind != yaml.ScalarNode || null(e) {
-			return errors.New("want a list of strings; quote any that contain a colon or a brace")
-		}
-		list = append(list, e.Value)
-	}
-	v.Set(reflect.ValueOf(list))
-	return nil
-}
-
-// setMap replaces a map as a whole, because other tenants share the one that v has.
-func setMap(v reflect.Value, n *yaml.Node) error {
-	if n.Kind != yaml.MappingNode {
-		return errors.New("want a map, such as {name: value}")
-	}
-	m := map[string]string{}
-	for i := 0; i+1 < len(n.Content); i += 2 {
-		key, value := n.Content[i], n.Content[i+1]
-		if value.Kind == yaml.AliasNode {
-			value = value.Alias
-		}
-		if key.Kind != yaml.ScalarNode || value.Kind != yaml.ScalarNode || null(value) {
-			return errors.New("want one value for each name")
-		}
-		if _, twice := m[key.Value]; twice {
-			return fmt.Errorf("%.80q appears twice", key.Value)
-		}
-		m[key.Value] = value.Value
-	}
-	v.Set(reflect.ValueOf(m))
-	return nil
+	return errors.Join(errs...)
 }

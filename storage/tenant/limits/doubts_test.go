@@ -24,13 +24,13 @@ func TestSlipsInReloadedFile(t *testing.T) {
 		problem string
 		keeps   time.Duration
 	}{
-		"a: {findings: {retention: null}}":        {"findings.retention: want a value", 90 * day},
+		"a: {findings: {retention: null}}":        {"findings.retention: has no value", 90 * day},
 		"a: {findings: {retention: ''}}":          {"findings.retention: want a duration", 90 * day},
 		"a: {findings: {retention: 6}}":           {"findings.retention: want a duration", 90 * day},
 		"a: {findings: {retention: 6m}}":          {"m means minutes", 183 * day},
 		"a: {findings: {retention: 24m}}":         {"m means minutes", 400 * day},
 		"a: {ingest: {max_attribute_bytes: 2}}":   {"has no unit", 14 * day},
-		"a: {ingest: {drop_attributes: null}}":    {"want a list", 90 * day},
+		"a: {ingest: {drop_attributes: span.a}}":  {"want a list", 90 * day},
 		"a: {ingest: {keep_attributes: ['']}}":    {"want span.KEY", 90 * day},
 		"a: {ingest: {keep_attributes: [span.]}}": {"want span.KEY", 90 * day},
 		"\n": {"is empty", 90 * day},

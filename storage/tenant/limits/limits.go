@@ -34,6 +34,9 @@ type Limits struct {
 	usage   []UsageDimension // parsed from Ingest
 	doubts  []error          // about the overrides that were replaced by safe values
 
+	allowlists []allowlist // of all layers. Ingest.KeepAttributes has only the last
+	misread    []error     // about the stored names of attributes that would be refused today
+
 	companion *Limits // of the tenant's companion; nil in those
 }
 
@@ -63,13 +66,13 @@ type Ingest struct {
 	// MaxSpanAhead rejects spans that start further in the future than this. 0 means unlimited.
 	MaxSpanAhead time.Duration `yaml:"max_span_ahead" min:"0s"`
 	// DropAttributes lists attributes that are not stored, such as span.http.request.body. A trailing *
-	// matches the rest of a key. A key without a scope matches in every scope.
+	// matches the rest of a key. A key without a scope matches in every scope. A tenant's list adds to this one.
 	DropAttributes []string `yaml:"drop_attributes"`
 	// HashAttributes lists attributes whose values are replaced by a hash, so that they can be compared
-	// but not read. It requires limits.hash_key.
+	// but not read. It requires limits.hash_key. A tenant's list adds to this one.
 	HashAttributes []string `yaml:"hash_attributes"`
 	// KeepAttributes is an allowlist: in each scope that it mentions, other attributes are dropped. The
-	// resource attribute service.name is always kept.
+	// resource attribute service.name is always kept. A tenant's list can only narrow this one.
 	KeepAttributes []string `yaml:"keep_attributes"`
 	// UsageAttribute is the resource attribute, such as k8s.namespace.name, by which
 	// clew_distributor_usage_bytes_total is broken down. Empty disables that metric.
@@ -135,7 +138,7 @@ func DefaultConfig() Config {
 
 // Check reports, by key, the invalid values that struct tags cannot detect.
 func (c *Config) Check() (out []*setting.Violation) {
-	if _, err := newRules(&c.Ingest, c.HashKey); err != nil {
+	if _, err := newRules(&c.Ingest, nil, c.HashKey); err != nil {
 		out = append(out, err)
 	}
 	if _, err := c.Metrics.compile(); err != nil {

@@ -193,10 +193,10 @@ func TestOnlyLossesAreRefused(t *testing.T) {
 func TestRefused(t *testing.T) {
 	s := open(t, quick(), newStore(t))
 	for doc, want := range map[string]string{
-		`{"ingest":{"rate":1}}`:                       "ingest.rate: there is no such limit; valid limits are rate_bytes, burst_bytes",
-		`{"rate_bytes":1}`:                            "valid limits are ingest, query",
+		`{"ingest":{"rate":1}}`:                       "unknown key ingest.rate; did you mean ingest.rate_bytes?",
+		`{"rate_bytes":1}`:                            "did you mean logs.rate_bytes?",
 		`{"ingest":{"rate_bytes":-1}}`:                "ingest.rate_bytes: want bytes",
-		`{"ingest":{"rate_bytes":null}}`:              "want a value: bytes",
+		`{"ingest":{"rate_bytes":null}}`:              "has no value",
 		`{"ingest":{"rate_strategy":"both"}}`:         `"both" is not local or global`,
 		`{"query":{"max_results":-1}}`:                "query.max_results: -1 is below",
 		`{"query":{"max_results":1,"max_results":2}}`: "appears twice",
@@ -204,12 +204,12 @@ func TestRefused(t *testing.T) {
 		`{"ingest":{"drop_attributes":["password"]}}`: "want span.KEY",
 		`{"ingest":{"drop_attributes":["span.a*b"]}}`: "want span.KEY",
 		`{"ingest":{"hash_attributes":["span.a"]}}`:   "limits.hash_key",
-		`{"query":[]}`:                                "want a map",
+		`{"query":[]}`:                                "want keys with values",
 		`[1]`:                                         "no JSON",
 		`{"query":{}} {}`:                             "data after the JSON",
 		`{`:                                           "no JSON",
 		`{"ingest":{"max_span_age":"a year"}}`:        "want a duration",
-		`{"ingest":{"usage_attribute":{"a":1}}}`:      "want a value",
+		`{"ingest":{"usage_attribute":{"a":1}}}`:      "want a single value",
 		`{"query":{"max_results":1}, "x":"` + strings.Repeat("x", maxObject) + `"}`: "at most",
 	} {
 		var bad *InvalidError
@@ -225,7 +225,7 @@ func TestRefused(t *testing.T) {
 func TestJSONIsReadBack(t *testing.T) {
 	l := Limits{Ingest: Ingest{RateBytes: 1 << 20, RateStrategy: "global", MaxSpanAge: time.Hour, DropAttributes: []string{"span.a"}}, Query: Query{MaxResults: 7},
 		Logs: Logs{Mode: "enabled", MinSeverity: "info"}, Findings: Findings{Notify: true, MinSeverity: "critical", SlowBurn: 0.02, CustomerAttributes: []string{"account.id"}}}
-	d, err := parse(l.JSON())
+	d, err := parse(l.JSON(), fromClient)
 	var got Limits
 	if err = errors.Join(err, apply(&got, d)); err != nil || string(got.JSON()) != string(l.JSON()) {
 		t.Errorf("%s became %s, %v", l.JSON(), got.JSON(), err)
@@ -233,7 +233,9 @@ func TestJSONIsReadBack(t *testing.T) {
 }
 
 func TestRules(t *testing.T) {
-	r, bad := newRules(&Ingest{DropAttributes: []string{"span.secret", ".pass*"}, HashAttributes: []string{"span.user"}, KeepAttributes: []string{"span.http.*", "resource.k8s.*"}}, "key")
+	l := &Limits{Ingest: Ingest{DropAttributes: []string{"span.secret", ".pass*"}, HashAttributes: []string{"span.user"}, KeepAttributes: []string{"span.http.*", "resource.k8s.*"}}}
+	l.addLists(&Ingest{})
+	r, bad := newRules(&l.Ingest, l.allowlists, "key")
 	if bad != nil {
 		t.Fatal(bad)
 	}
@@ -250,7 +252,7 @@ func TestRules(t *testing.T) {
 			t.Errorf("%s.%s: %d, want %d", scopeNames[c.scope], c.key, got, c.want)
 		}
 	}
-	other, _ := newRules(&Ingest{HashAttributes: []string{"span.user"}}, "other")
+	other, _ := newRules(&Ingest{HashAttributes: []string{"span.user"}}, nil, "other")
 	if a, b := string(r.Hash(nil, []byte("ann"))), string(other.Hash(nil, []byte("ann"))); len(a) != HashSize || a == b || a != string(r.Hash(nil, []byte("ann"))) {
 		t.Errorf("hashes %s, %s", a, b)
 	}

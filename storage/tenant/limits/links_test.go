@@ -35,7 +35,7 @@ func TestLinks(t *testing.T) {
 	}
 	for text, want := range map[string]string{
 		"[Code ftp://example.com]":      "links.span: link 1: the address begins with ftp://",
-		"[Code: 'https://example.com']": "quote any",
+		"[Code: 'https://example.com']": "needs quotes",
 	} {
 		write("b: {links: {span: " + text + "}}")
 		if _, err := New(cfg, Options{}); err == nil || !strings.Contains(err.Error(), want) {

@@ -43,7 +43,7 @@ func LoadDerived(ctx context.Context, cfg Config, store backend.Store, id tenant
 func (s *Source) withStored(ctx context.Context, id tenant.ID) (*Limits, error) {
 	doc, _, err := s.fetch(ctx, id, "")
 	if errors.Is(err, backend.ErrNotFound) {
-		return s.merged(s.file.Load().tenants[id])
+		return s.merged(s.file.Load().of(id)...)
 	}
 	if err != nil {
 		return nil, err
@@ -52,5 +52,5 @@ func (s *Source) withStored(ctx context.Context, id tenant.ID) (*Limits, error) 
 	if err != nil {
 		return nil, err
 	}
-	return s.merged(s.file.Load().tenants[id], stored)
+	return s.merged(s.file.Load().of(id, stored)...)
 }

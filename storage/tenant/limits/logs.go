@@ -12,9 +12,9 @@ import (
 
 // Logs says which of a tenant's log records are kept. Records without a trace ID never are.
 type Logs struct {
-	// Mode says whether log records are kept. auto keeps none if the tenant has ingest.drop_attributes,
-	// ingest.hash_attributes or ingest.keep_attributes, unless it drops or hashes event.log.body, or its allowlist
-	// names attributes of records or exceptions.
+	// Mode says whether log records are kept. auto keeps them, but without their text if the tenant has
+	// ingest.drop_attributes, ingest.hash_attributes or ingest.keep_attributes, because it may hold the same
+	// values. enabled keeps the text too.
 	Mode string `yaml:"mode" oneof:"auto enabled disabled"`
 	// MinSeverity is the lowest severity that is kept. Exceptions, the events of OpenTelemetry's conventions and
 	// those in KeepEvents are kept at any severity, and so are records without a level.
@@ -56,38 +56,33 @@ func (l *Logs) check() *setting.Violation {
 }
 
 // KeepsLogs reports whether the tenant keeps new log records.
-func (l *Limits) KeepsLogs() bool {
-	switch l.Logs.Mode {
-	case "enabled":
+func (l *Limits) KeepsLogs() bool { return l.Logs.Mode != "disabled" }
+
+// KeepsLogText reports whether new log records keep the text that no list names. They do if the tenant hides no
+// attribute, or if somebody has decided about records: by the mode, or by an entry for what only records have.
+func (l *Limits) KeepsLogText() bool {
+	if l.Logs.Mode == "enabled" || l.rules.hideBodies() {
 		return true
-	case "disabled":
-		return false
 	}
-	hasLists := len(l.Ingest.DropAttributes)+len(l.Ingest.HashAttributes)+len(l.Ingest.KeepAttributes) > 0
-	return !hasLists || l.rules.hideBodies() || slices.ContainsFunc(l.Ingest.KeepAttributes, l.rules.asksForRecords)
+	hides := len(l.Ingest.DropAttributes)+len(l.Ingest.HashAttributes) > 0
+	return !hides && !slices.ContainsFunc(l.allowlists, func(a allowlist) bool { return !a.asksForRecords })
 }
 
-// asksForRecords reports whether an entry of the allowlist names what records have. A body passes only if it is named
-// too, because the author of a wider pattern may never have thought of records. r may be nil.
-func (r *Rules) asksForRecords(entry string) bool {
-	scope, key, _ := strings.Cut(entry, ".")
-	switch {
-	case r == nil, scope != "" && scope != scopeNames[Event]:
-		return false
-	case key == semconv.LogBody, entry == "event.log.*":
-		return true
-	}
-	isOfRecords := strings.HasPrefix(key, "exception") || strings.HasPrefix(key, "log.")
-	return isOfRecords && !r.keep[Event].match([]byte(semconv.LogBody))
+// asksForRecords reports whether an allowlist names what records have. A body passes only if it is named too, because
+// the author of a wider pattern may never have thought of records.
+func asksForRecords(entries []string) bool {
+	ofEvents := byScope(entries)[Event]
+	passesBody := ofEvents.match([]byte(semconv.LogBody))
+	return slices.Contains(entries, "event.log.*") || slices.ContainsFunc(ofEvents, func(p pattern) bool {
+		isOfRecords := strings.HasPrefix(p.text, "exception") || strings.HasPrefix(p.text, "log.")
+		return p == pattern{text: semconv.LogBody} || isOfRecords && !passesBody
+	})
 }
 
 // hideBodies reports whether a rule drops or hashes the bodies of records. r may be nil.
 func (r *Rules) hideBodies() bool {
-	if r == nil {
-		return false
-	}
 	body := []byte(semconv.LogBody)
-	return r.drop[Event].match(body) || r.drop[Span].match(body) || r.hash[Event].match(body) || r.hash[Span].match(body)
+	return r != nil && (r.named(Event, body) != Keep || r.named(Span, body) != Keep)
 }
 
 // longestCopiedFrom is more bytes than the value of semconv.LogCopiedFrom has for any logger.
@@ -103,10 +98,16 @@ func (r *Rules) HidesInRecords(key []byte) bool {
 	return mayBeCut || r.Of(Event, key) != Keep
 }
 
+// HidesMemberInRecords is HidesInRecords for a member of a map, which OfMember describes.
+func (r *Rules) HidesMemberInRecords(path []byte, own int) bool {
+	return r.OfMember(Event, path, own) != Keep
+}
+
 // forCompanion derives the limits of a tenant's companion. The companion has no settings of its own. Equal
 // numbers are still separate budgets, because every component counts by tenant ID.
 func (l *Limits) forCompanion() *Limits {
-	c := &Limits{Ingest: l.Ingest, Query: l.Query, Metrics: l.Metrics, Logs: l.Logs, derived: l.derived, rules: l.rules.forRecords()}
+	c := &Limits{Ingest: l.Ingest, Query: l.Query, Metrics: l.Metrics, Logs: l.Logs, derived: l.derived, rules: l.rules.forRecords(l.allowlists)}
+	c.allowlists = l.allowlists
 	if l.Logs.RateBytes > 0 {
 		c.Ingest.RateBytes, c.Ingest.BurstBytes = l.Logs.RateBytes, 0
 	}
@@ -118,18 +119,24 @@ func (l *Limits) forCompanion() *Limits {
 
 // forRecords returns the rules for log records, whose attributes are stored on an event. What is dropped from
 // spans or hashed there must not get in through a record. r may be nil.
-func (r *Rules) forRecords() *Rules {
+func (r *Rules) forRecords(allowlists []allowlist) *Rules {
 	if r == nil {
 		return nil
 	}
 	out := *r
 	out.drop[Event] = slices.Concat(r.drop[Event], r.drop[Span])
 	out.hash[Event] = slices.Concat(r.hash[Event], r.hash[Span])
-	switch {
-	case len(r.keep[Event]) > 0:
-		out.keep[Event] = slices.Concat(r.keep[Event], structure)
-	case len(r.keep[Span]) > 0:
-		out.keep[Event] = slices.Concat(r.keep[Span], structure, content)
+	if r.hideBodies() {
+		out.drop[Event] = append(out.drop[Event], pattern{text: semconv.LogOriginal})
+	}
+	out.keep[Event] = nil
+	for _, a := range allowlists {
+		switch {
+		case len(a.keep[Event]) > 0:
+			out.keep[Event] = append(out.keep[Event], slices.Concat(a.keep[Event], a.hash[Event], a.hash[Span], structure))
+		case len(a.keep[Span]) > 0:
+			out.keep[Event] = append(out.keep[Event], slices.Concat(a.keep[Span], a.hash[Event], a.hash[Span], structure, content))
+		}
 	}
 	return &out
 }

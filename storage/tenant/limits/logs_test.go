@@ -30,7 +30,7 @@ func TestAllowlistsReachLogRecords(t *testing.T) {
 	}
 }
 
-func TestAutoKeepsRecordsWhoseBodiesAreHidden(t *testing.T) {
+func TestAutoKeepsTextOnlyIfAskedTo(t *testing.T) {
 	for _, c := range []struct {
 		ingest Ingest
 		want   bool
@@ -47,6 +47,7 @@ func TestAutoKeepsRecordsWhoseBodiesAreHidden(t *testing.T) {
 		{Ingest{KeepAttributes: []string{"event.log.body"}}, true},
 		{Ingest{KeepAttributes: []string{"event.log.*"}}, true},
 		{Ingest{KeepAttributes: []string{"event.reason"}}, false},
+		{Ingest{KeepAttributes: []string{"event.log.body"}, DropAttributes: []string{".password"}}, false},
 		// These would let bodies pass without naming them.
 		{Ingest{KeepAttributes: []string{"span.exception.*"}}, false},
 		{Ingest{KeepAttributes: []string{"event.exception.*", "event.*"}}, false},
@@ -58,8 +59,8 @@ func TestAutoKeepsRecordsWhoseBodiesAreHidden(t *testing.T) {
 		cfg.HashKey = "key"
 		source := open(t, cfg, nil)
 		for _, id := range []tenant.ID{"a", tenant.ID("a").Logs()} {
-			if got := source.Of(id).KeepsLogs(); got != c.want {
-				t.Errorf("with %+v, %s keeps records: %t, want %t", c.ingest, id, got, c.want)
+			if got := source.Of(id).KeepsLogText(); got != c.want || !source.Of(id).KeepsLogs() {
+				t.Errorf("with %+v, %s keeps the text of records: %t, want %t", c.ingest, id, got, c.want)
 			}
 		}
 	}

@@ -77,7 +77,7 @@ func (s *Source) take(e *entry, doc []byte, tag, known backend.Tag) error {
 
 // parse parses and validates overrides in their stored form.
 func (s *Source) parse(doc []byte) (layer, error) {
-	d, err := parse(doc)
+	d, err := parse(doc, fromStore)
 	if err == nil {
 		_, err = s.merged(d)
 	}
@@ -88,6 +88,9 @@ func (s *Source) parse(doc []byte) (layer, error) {
 // would block every other change.
 func checkSent(doc []byte) error {
 	l, err := limitsIn(doc)
+	if bad := l.Ingest.checkNames(); bad != nil {
+		return &InvalidError{bad}
+	}
 	if err := errors.Join(append(l.doubts, err, l.Metrics.checkGroups())...); err != nil {
 		return &InvalidError{err}
 	}
@@ -102,7 +105,7 @@ func DoubtsIn(doc []byte) ([]error, error) {
 
 // limitsIn returns only the limits that a document sets.
 func limitsIn(doc []byte) (l Limits, err error) {
-	d, err := parse(doc)
+	d, err := parse(doc, fromClient)
 	if err != nil {
 		return l, err
 	}

@@ -1,11 +1,12 @@
 package limits
 
 import (
+	"cmp"
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
-	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -45,8 +46,9 @@ type Rules struct {
 	// MaxAge and MaxAhead bound the times of spans; 0: they do not.
 	MaxAge, MaxAhead time.Duration
 
-	drop, hash, keep [scopes]patterns
-	key              []byte
+	drop, hash [scopes]patterns
+	keep       [scopes][]patterns // an attribute must pass each allowlist
+	key        []byte
 }
 
 type patterns []pattern
@@ -73,68 +75,94 @@ func (list patterns) match(key []byte) bool {
 	return false
 }
 
+// matchFold is match without regard to case. A secret is one in any spelling, and senders differ in that of headers.
+func (list patterns) matchFold(key []byte) bool {
+	for i := range list {
+		p := &list[i]
+		if len(key) >= len(p.text) && (p.prefix || len(key) == len(p.text)) && strings.EqualFold(string(key[:len(p.text)]), p.text) {
+			return true
+		}
+	}
+	return false
+}
+
 var errHashKey = errors.New("needs a secret: set limits.hash_key to a long random string, the same for all distributors")
 
-// newRules compiles the rules in l. It returns nil if there are none. A Violation names the invalid key.
-func newRules(l *Ingest, key setting.Secret) (*Rules, *setting.Violation) {
-	r := &Rules{MaxBytes: int(l.MaxAttributeBytes), MaxAge: l.MaxSpanAge, MaxAhead: l.MaxSpanAhead}
-	for _, of := range []struct {
-		name string
-		list []string
-		to   *[scopes]patterns
-	}{
-		{"drop_attributes", l.DropAttributes, &r.drop},
-		{"hash_attributes", l.HashAttributes, &r.hash},
-		{"keep_attributes", l.KeepAttributes, &r.keep},
-	} {
-		for _, text := range of.list {
-			if err := add(of.to, text); err != nil {
-				return nil, &setting.Violation{Key: "ingest." + of.name, Problem: err.Error()}
+// newRules compiles the rules in l, with the allowlists of all layers. It returns nil if there are none. A Violation
+// names the invalid key.
+func newRules(l *Ingest, allowlists []allowlist, key setting.Secret) (*Rules, *setting.Violation) {
+	if bad := l.checkNames(); bad != nil {
+		return nil, bad
+	}
+	if len(l.HashAttributes) > 0 && key == "" {
+		return nil, &setting.Violation{Key: "ingest.hash_attributes", Problem: errHashKey.Error()}
+	}
+	if l.MaxAttributeBytes == 0 && l.MaxSpanAge == 0 && l.MaxSpanAhead == 0 && !l.hasLists() {
+		return nil, nil
+	}
+	r := &Rules{MaxBytes: int(l.MaxAttributeBytes), MaxAge: l.MaxSpanAge, MaxAhead: l.MaxSpanAhead,
+		drop: byScope(l.DropAttributes), hash: byScope(l.HashAttributes), key: []byte(key)}
+	for _, a := range allowlists {
+		for s, kept := range a.keep {
+			if len(kept) > 0 {
+				r.keep[s] = append(r.keep[s], slices.Concat(kept, a.hash[s]))
 			}
 		}
-	}
-	if len(l.HashAttributes) > 0 {
-		if key == "" {
-			return nil, &setting.Violation{Key: "ingest.hash_attributes", Problem: errHashKey.Error()}
-		}
-		r.key = []byte(key)
-	}
-	if r.MaxBytes == 0 && r.MaxAge == 0 && r.MaxAhead == 0 && len(l.DropAttributes)+len(l.HashAttributes)+len(l.KeepAttributes) == 0 {
-		return nil, nil
 	}
 	return r, nil
 }
 
-// add reads a pattern: a scope and a key as in TraceQL, with a * for the rest of the key.
-func add(to *[scopes]patterns, text string) error {
-	name, key, ok := strings.Cut(text, ".")
-	p := patternOf(key)
-	if ok = ok && key != "" && !strings.Contains(p.text, "*"); ok {
-		ok = name == ""
-		for s, of := range scopeNames {
-			if name == "" || name == of {
-				to[s], ok = append(to[s], p), true
+// byScope returns the patterns of the valid entries in a list.
+func byScope(entries []string) (out [scopes]patterns) {
+	for _, entry := range entries {
+		n, err := parseName(entry)
+		for s, scope := range scopeNames {
+			if err == nil && (n.scope == "" || n.scope == scope) {
+				out[s] = append(out[s], n.pattern)
 			}
 		}
 	}
-	if !ok {
-		return fmt.Errorf("%.80q: want span.KEY, resource.KEY, event.KEY, link.KEY or instrumentation.KEY, or .KEY for all of them; a trailing * matches the rest of the key", text)
-	}
-	return nil
+	return out
 }
 
 // Of returns the action for an attribute. Drop takes precedence over all other rules.
 func (r *Rules) Of(s Scope, key []byte) Action {
+	for _, allowed := range r.keep[s] {
+		if !allowed.match(key) && (s != Resource || string(key) != "service.name") {
+			return Drop
+		}
+	}
+	return r.named(s, key)
+}
+
+// named is Of without the allowlists.
+func (r *Rules) named(s Scope, key []byte) Action {
 	switch {
-	case r.drop[s].match(key):
+	case r.drop[s].matchFold(key):
 		return Drop
-	case len(r.keep[s]) > 0 && !r.keep[s].match(key) && !r.hash[s].match(key) && (s != Resource || string(key) != "service.name"):
-		return Drop
-	case r.hash[s].match(key):
+	case r.hash[s].matchFold(key):
 		return Hash
 	}
 	return Keep
 }
+
+// maxOuterBytes is how much of the keys around a member of a map a name can have.
+const maxOuterBytes = 256
+
+// OfMember returns the action for a member of a map in an attribute's value. path has the keys from the attribute's to
+// the member's, joined by dots, and the member's begins at own. A name matches that key, alone or with some of those
+// before it. Allowlists concern only whole attributes.
+func (r *Rules) OfMember(s Scope, path []byte, own int) (action Action) {
+	for start := own; start >= max(0, own-maxOuterBytes) && action != Drop; start-- {
+		if start == 0 || path[start-1] == '.' {
+			action = cmp.Or(r.named(s, path[start:]), action)
+		}
+	}
+	return action
+}
+
+// NamesMembers reports whether OfMember can return another action than Keep.
+func (r *Rules) NamesMembers(s Scope) bool { return len(r.drop[s])+len(r.hash[s]) > 0 }
 
 // Names reports whether there are rules for attributes of a scope by their names; for spans,
 // those of their events and links are included.

@@ -15,6 +15,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/clewtrace/clew/internal/configfile"
 	"github.com/clewtrace/clew/internal/reload"
 	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/storage/backend"
@@ -65,11 +66,16 @@ func entriesOf(s *Source) *sync.Map { return s.tenants.(*sync.Map) }
 
 // overridesFile is the content of limits.file.
 type overridesFile struct {
-	tenants map[tenant.ID]layer
-	listed  []tenant.ID // the keys of the file
+	tenants map[tenant.ID][]layer
+	listed  []tenant.ID // the tenants that the file names
 	doubts  []error     // about the values that were replaced by safe ones
 
 	aliasWarnings []string
+}
+
+// of returns the layers of a tenant, followed by further ones.
+func (f *overridesFile) of(id tenant.ID, further ...layer) []layer {
+	return slices.Concat(f.tenants[allTenants], f.tenants[id], further)
 }
 
 // entry is a tenant that is in use.
@@ -197,13 +203,17 @@ func (s *Source) addEntry(id tenant.ID) *entry {
 
 // compute puts the limits of a tenant together. The caller holds mu.
 func (s *Source) compute(e *entry) {
-	l, err := s.merged(s.file.Load().tenants[e.id], e.stored)
+	l, err := s.merged(s.file.Load().of(e.id, e.stored)...)
 	if err != nil { // each document was validated on its own when it was loaded
 		s.opts.Logger.Error("a tenant's overrides are invalid in combination; the previous limits stay in effect", "tenant", e.id, "err", err)
 		if e.limits.Load() != nil {
 			return
 		}
-		l, _ = s.merged()
+		l, _ = s.merged(s.file.Load().of(e.id)...)
+	}
+	if len(l.misread) > 0 {
+		s.opts.Logger.Warn("a tenant's overrides have names of attributes that may match nothing: correct them at /api/overrides",
+			"tenant", e.id, "err", errors.Join(l.misread...))
 	}
 	e.limits.Store(l)
 }
@@ -211,12 +221,13 @@ func (s *Source) compute(e *entry) {
 // merged returns the default limits with the documents applied in order.
 func (s *Source) merged(documents ...layer) (*Limits, error) {
 	l := &Limits{Ingest: s.cfg.Ingest, Query: s.cfg.Query, Metrics: s.cfg.Metrics, Links: s.cfg.Links, Findings: s.cfg.Findings, Logs: s.cfg.Logs}
+	l.addLists(&Ingest{})
 	for _, d := range documents {
 		if err := apply(l, d); err != nil {
 			return nil, err
 		}
 	}
-	rules, bad := newRules(&l.Ingest, s.cfg.HashKey)
+	rules, bad := newRules(&l.Ingest, l.allowlists, s.cfg.HashKey)
 	if bad != nil {
 		return nil, bad
 	}
@@ -253,7 +264,7 @@ func (s *Source) readFile() (changed bool, err error) {
 	parse := func() (*overridesFile, error) { return s.parseOverridesFile(text, aliases) }
 	changed, err = s.file.Update(parse, text, fmt.Append(nil, aliases))
 	if err != nil {
-		return false, fmt.Errorf("limits.file: %s: %w", s.cfg.File, err)
+		return false, configfile.In("limits.file: "+s.cfg.File, err)
 	}
 	if !changed {
 		return false, nil
@@ -278,10 +289,11 @@ func (s *Source) parseOverridesFile(text []byte, aliases []tenant.ID) (*override
 		return nil, err
 	}
 	file := &overridesFile{tenants: tenants, listed: slices.Sorted(maps.Keys(tenants))}
-	for id, d := range tenants {
-		l, err := s.merged(d)
+	file.listed = slices.DeleteFunc(file.listed, func(id tenant.ID) bool { return id == allTenants })
+	for _, id := range slices.Concat([]tenant.ID{allTenants}, file.listed) {
+		l, err := s.merged(tenants[id]...)
 		if err != nil {
-			return nil, fmt.Errorf("tenant %s: %w", id, err)
+			return nil, configfile.In("tenant "+string(id), err)
 		}
 		if err := l.Metrics.checkGroups(); err != nil && !slices.Equal(l.Metrics.OperationPatterns, s.cfg.Metrics.OperationPatterns) {
 			s.opts.Logger.Warn(missingGroup, "tenant", id, "err", err)

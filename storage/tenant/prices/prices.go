@@ -53,7 +53,7 @@ type fileEntry struct {
 // Parse reads a price list in YAML or JSON.
 func Parse(text []byte) (*List, error) {
 	var f file
-	if err := configfile.Decode(text, &f); err != nil {
+	if err := configfile.Decode(text, &f, configfile.Environment); err != nil {
 		return nil, err
 	}
 	l := &List{currency: strings.ToUpper(strings.TrimSpace(f.Currency)), exact: map[string][]entry{}}
