@@ -63,7 +63,10 @@ func logsResponse(all *Outcome) proto.Message {
 // recordsAsSpans converts a request with log records, and adds the result to mem. The result points into s.
 func (d *Distributor) recordsAsSpans(ctx context.Context, s *scratch, id tenant.ID, of *limits.Limits, in otlpjson.Request, mem *reservation) (otlpjson.Request, error) {
 	keep := record.Selection{Off: !of.KeepsLogs(), ErrorsOnly: of.Logs.ErrorsOnly, MinSeverity: of.Logs.Severity(), Listed: of.Logs.KeepsEvent,
-		Hides: of.Rules().HidesInRecords}
+		Hides: of.Rules().HidesInRecords, WithoutText: !of.KeepsLogText()}
+	if rules := of.Rules(); rules != nil && rules.NamesMembers(limits.Event) {
+		keep.HidesMember = rules.HidesMemberInRecords
+	}
 	spans, dropped, err := s.records.Convert(in.OTLP, keep, uint64(time.Now().UnixNano()))
 	if err != nil {
 		return in, fmt.Errorf("%w: %w", otlpwire.ErrMalformed, err)
@@ -71,10 +74,6 @@ func (d *Distributor) recordsAsSpans(ctx context.Context, s *scratch, id tenant.
 	if limit := int(d.cfg.MaxRequestBytes); len(spans) > limit { // an ingester could not read such a portion from its WAL
 		return in, &httpError{http.StatusRequestEntityTooLarge, status.Newf(codes.ResourceExhausted,
 			"the log records take %d bytes as they are stored, more than %d (distributor.max_request_bytes): send smaller batches", len(spans), limit)}
-	}
-	if dropped[reasons.LogsDisabled] > 0 && of.Logs.Mode != "disabled" { // nobody has asked for it, and the sender is not told
-		d.logLimited(string(id)+reasons.LogsDisabled, "no log records are kept, because they may hold attributes that the tenant drops or hashes",
-			"tenant", id.Owner(), "advice", "set limits.logs.mode to enabled or disabled, or add event.log.body to limits.ingest.drop_attributes")
 	}
 	if kept := s.records.Notes().Kept; kept > 0 {
 		if err := d.checkRecordFormat(id, kept); err != nil {

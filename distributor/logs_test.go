@@ -15,9 +15,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/plog/plogotlp"
 
 	"github.com/clewtrace/clew/cluster/portion"
-	"github.com/clewtrace/clew/distributor/otlpjson"
 	"github.com/clewtrace/clew/storage/tenant"
-	"github.com/clewtrace/clew/storage/tenant/limits"
 	"github.com/clewtrace/clew/storage/tenant/reasons"
 )
 
@@ -76,30 +74,6 @@ func TestLogsOverHTTP(t *testing.T) {
 				t.Errorf("the sender is told %q", text)
 			}
 		})
-	}
-}
-
-func TestOperatorLearnsThatNoRecordsAreKept(t *testing.T) {
-	logs := plog.NewLogs()
-	logs.ResourceLogs().AppendEmpty().ScopeLogs().AppendEmpty().LogRecords().AppendEmpty().SetTraceID(pcommon.TraceID{1})
-	body, err := plogotlp.NewExportRequestFromLogs(logs).MarshalProto()
-	if err != nil {
-		t.Fatal(err)
-	}
-	for mode, wantWarning := range map[string]bool{"auto": true, "disabled": false, "enabled": false} {
-		var logged strings.Builder
-		d := newDistributor(t, &recorder{}, false)
-		d.opts.Logger = slog.New(slog.NewTextHandler(&logged, nil))
-		of := &limits.Limits{Ingest: limits.Ingest{DropAttributes: []string{"span.card"}}, Logs: limits.Logs{Mode: mode}}
-		id := tenant.Single.Logs()
-		held, err := d.reserveMemory(t.Context(), id, int64(len(body)))
-		if err != nil {
-			t.Fatal(err)
-		}
-		_, err = d.recordsAsSpans(t.Context(), new(scratch), id, of, otlpjson.Request{OTLP: body}, held)
-		if err != nil || strings.Contains(logged.String(), "limits.logs.mode") != wantWarning {
-			t.Errorf("%s: %v, and the log has %q", mode, err, logged.String())
-		}
 	}
 }
 

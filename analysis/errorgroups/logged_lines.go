@@ -60,7 +60,7 @@ func lastLineOf(spanID string, records []traceql.SpanMatch) string {
 	var lines []string
 	for i := range records {
 		logged := spans.Of(&records[i])
-		if body := logged.Value(semconv.LogBody).S; body != "" && logged.AsText("span:parentID") == spanID {
+		if body := logged.Value(semconv.LogBody).S; body != "" && body != record.Removed && logged.AsText("span:parentID") == spanID {
 			lines = append(lines, record.MessageIn(body))
 		}
 	}

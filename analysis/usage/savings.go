@@ -12,7 +12,9 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/clewtrace/clew/internal/configfile"
 	"github.com/clewtrace/clew/internal/listsort"
+	"github.com/clewtrace/clew/storage/attrname"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/retention"
 	"github.com/clewtrace/clew/storage/rollups/naming"
@@ -107,7 +109,10 @@ func (s *Service) dropAttributes(t tenant.ID, all *sums) []Saving {
 		if saving.NeededFor != "" {
 			saving.Effect = "Clew needs it for " + saving.NeededFor + ". " + saving.Effect
 		}
-		saving.File, saving.Config = s.dropConfig(t, append(slices.Clone(own.Ingest.DropAttributes), name))
+		saving.File, saving.Config = s.dropConfig(t, append(slices.Clone(own.Ingest.DropAttributes), attrname.Format(scope, key)))
+		if own.Logs.Mode == "auto" && own.KeepsLogText() {
+			saving.Config += "\n  logs:\n    mode: enabled # keeps the text of log records, which may hold dropped values"
+		}
 		out = append(out, saving)
 	}
 	return out
@@ -148,7 +153,7 @@ func (s *Service) dropConfig(t tenant.ID, attributes []string) (file, config str
 	}
 	config += "  ingest:\n    drop_attributes:"
 	for _, a := range attributes {
-		config += "\n      - " + yamlText(a)
+		config += "\n      - " + yamlText(configfile.Escape(a)) // a sender must not name a variable of the server
 	}
 	return file, config
 }

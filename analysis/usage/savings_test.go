@@ -52,7 +52,7 @@ func (f *fixture) setRules(rules []retention.Rule) {
 }
 
 func TestSuggestedAttributeIsDropped(t *testing.T) {
-	for _, key := range []string{"http.request.body", `a: "b" #c`, "two\nlines", strings.Repeat("long key ", 20), "null"} {
+	for _, key := range []string{"http.request.body", `a: "b" #c`, "two\nlines", "${SECRET}", "items[0]", strings.Repeat("long key ", 20), "null"} {
 		f, cfg := newFixture(t), limits.DefaultConfig()
 		f.AddBlock(noon.Add(time.Hour), at.OTLP(without(shop(0, 300, noon), func(s *at.Span) bool {
 			if body, ok := s.Attributes["http.request.body"]; ok {
@@ -75,9 +75,28 @@ func TestSuggestedAttributeIsDropped(t *testing.T) {
 		if r := f.s.o.Limits.Of(at.Tenant).Rules(); r.Of(limits.Span, []byte(key)) != limits.Drop || r.Of(limits.Span, []byte("earlier.x")) != limits.Drop || r.Of(limits.Span, []byte("policy")) != limits.Keep {
 			t.Errorf("these lines do not drop %q alone:\n%s", key, s.Config)
 		}
+		if f.s.o.Limits.Of(at.Tenant).KeepsLogText() {
+			t.Errorf("these lines bring back the text of log records:\n%s", s.Config)
+		}
 		if slices.ContainsFunc(f.report(Request{}).Savings, func(again Saving) bool { return again.Text == s.Text }) {
 			t.Errorf("%q is still suggested", key)
 		}
+	}
+}
+
+func TestAdviceCostsNoLogText(t *testing.T) {
+	f := newFixture(t)
+	f.AddBlock(noon.Add(time.Hour), at.OTLP(shop(0, 300, noon)...))
+	cfg := limits.DefaultConfig()
+	f.s.o.Limits = at.Must(limits.New(cfg, limits.Options{}))
+	f.s.o.Multitenancy = true
+	advice := savingOf(t, f.report(Request{}), "attribute").Config
+	cfg.File = filepath.Join(t.TempDir(), "overrides.yaml")
+	if err := os.WriteFile(cfg.File, []byte(advice), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if l := at.Must(limits.New(cfg, limits.Options{})).Of(at.Tenant); l.Rules() == nil || !l.KeepsLogText() {
+		t.Errorf("the advice is\n%s", advice)
 	}
 }
 

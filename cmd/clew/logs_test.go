@@ -173,7 +173,7 @@ func TestLogRecordsObeyLimits(t *testing.T) {
 		set("careful", `{"ingest":{"drop_attributes":["span.card"]}}`)
 		c.logWith("careful", template)
 		c.span("careful")
-		c.expect("careful", "", "ports.tempo", path, http.StatusOK, map[string]int{`"clew.log"`: 0})
+		c.expect("careful", "", "ports.tempo", path, http.StatusOK, map[string]int{`"clew.log"`: 1, "text removed": 1, "paid": 0, "secret": 0})
 		set("careful", `{"logs":{"mode":"enabled"}}`)
 		c.logWith("careful", template)
 		c.expect("careful", "", "ports.tempo", path, http.StatusOK, map[string]int{"ann paid with {card}": 1, "{user} paid": 1, "secret": 0})

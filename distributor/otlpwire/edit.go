@@ -4,6 +4,8 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"google.golang.org/protobuf/encoding/protowire"
+
 	"github.com/clewtrace/clew/storage/tenant/limits"
 	"github.com/clewtrace/clew/storage/tenant/reasons"
 	"github.com/clewtrace/clew/storage/trace"
@@ -25,15 +27,17 @@ type Editor struct {
 	out    []byte
 	cut    [][]byte // keys of the truncated attributes in the messages being written
 	edits  Edits
-	oldest uint64 // the earliest allowed span end; 0 means unlimited
-	newest uint64 // the latest allowed span start; 0 means unlimited
+	scope  limits.Scope // of the attribute whose value is being written
+	path   []byte       // its key, and those of the maps around the current value, each followed by a dot
+	oldest uint64       // the earliest allowed span end; 0 means unlimited
+	newest uint64       // the latest allowed span start; 0 means unlimited
 }
 
 // Edit applies rules to the spans and attributes of an ExportTraceServiceRequest. The result is valid
 // until the next Edit. Malformed parts are left unchanged for Split to reject. Equal requests get equal
 // attributes, so a retried push is still recognized as a duplicate.
 func (e *Editor) Edit(req []byte, rules *limits.Rules, now time.Time) ([]byte, Edits) {
-	*e = Editor{rules: rules, out: e.out[:0], cut: e.cut[:0]}
+	*e = Editor{rules: rules, out: e.out[:0], cut: e.cut[:0], path: e.path[:0]}
 	if rules.MaxAge > 0 {
 		e.oldest = uint64(max(now.Add(-rules.MaxAge).UnixNano(), 1))
 	}
@@ -79,6 +83,9 @@ func (e *Editor) open(num byte) (at int) {
 
 func (e *Editor) close(at int) { e.out = trace.CloseField(e.out, at) }
 
+// oldScopeSpans is the field in which early senders have their spans. It is stored with the resource.
+const oldScopeSpans = 1000
+
 func (e *Editor) resourceSpans(b []byte) {
 	e.each(b, func(f trace.Field) bool {
 		switch f.Num {
@@ -86,6 +93,12 @@ func (e *Editor) resourceSpans(b []byte) {
 			return e.inside(1, f.Data, func(b []byte) { e.attributes(b, 1, limits.Resource) })
 		case 2:
 			return e.inside(2, f.Data, e.scopeSpans)
+		case oldScopeSpans:
+			e.out = append(protowire.AppendTag(e.out, oldScopeSpans, protowire.BytesType), 0)
+			at := len(e.out)
+			e.scopeSpans(f.Data)
+			e.close(at)
+			return true
 		}
 		return false
 	})
@@ -183,11 +196,42 @@ func (e *Editor) text(num byte, s string) {
 // attribute applies the rules to a KeyValue. It returns false if the caller must copy the attribute
 // unchanged.
 func (e *Editor) attribute(kv []byte, num byte, scope limits.Scope) bool {
-	var key, value []byte
+	key, value, ok := keyAndValue(kv)
+	if !ok {
+		return false
+	}
+	if e.hide(e.rules.Of(scope, key), num, key, value) {
+		return true
+	}
+	mayBeCut := e.rules.MaxBytes > 0 && len(value) > e.rules.MaxBytes
+	if !mayBeCut && (!e.rules.NamesMembers(scope) || isSingle(value)) {
+		return false
+	}
+	start := len(e.out)
+	was := e.edits
+	e.scope = scope
+	e.path = append(append(e.path[:0], key...), '.')
+	at := e.open(num)
+	e.text(1, string(key))
+	e.inside(2, value, func(b []byte) { e.value(b, 0) })
+	e.close(at)
+	switch {
+	case e.edits.CutAttributes > was.CutAttributes:
+		e.edits.CutAttributes = was.CutAttributes + 1 // count the attribute once, however many elements were truncated
+		e.cut = append(e.cut, key)
+	case e.edits.DroppedAttributes == was.DroppedAttributes && e.edits.HashedAttributes == was.HashedAttributes:
+		e.out = e.out[:start]
+		return false
+	}
+	return true
+}
+
+// keyAndValue returns the fields of a KeyValue, and whether it is well formed.
+func keyAndValue(kv []byte) (key, value []byte, ok bool) {
 	for i := 0; i < len(kv); {
 		f, next := trace.NextField(kv, i)
 		if next < 0 {
-			return false
+			return nil, nil, false
 		}
 		if f.Wire == 2 && f.Num == 1 {
 			key = f.Data
@@ -196,10 +240,23 @@ func (e *Editor) attribute(kv []byte, num byte, scope limits.Scope) bool {
 		}
 		i = next
 	}
-	switch e.rules.Of(scope, key) {
+	return key, value, true
+}
+
+// isSingle reports whether an AnyValue has neither a list nor a map.
+func isSingle(value []byte) bool {
+	if len(value) == 0 {
+		return true
+	}
+	f, next := trace.NextField(value, 0)
+	return next == len(value) && f.Num != 5 && f.Num != 6
+}
+
+// hide drops or hashes the KeyValue in field num. It returns false, and writes nothing, if the action is to keep it.
+func (e *Editor) hide(action limits.Action, num byte, key, value []byte) bool {
+	switch action {
 	case limits.Drop:
 		e.edits.DroppedAttributes++
-		return true
 	case limits.Hash:
 		e.edits.HashedAttributes++
 		at := e.open(num)
@@ -210,22 +267,9 @@ func (e *Editor) attribute(kv []byte, num byte, scope limits.Scope) bool {
 		e.close(text)
 		e.close(v)
 		e.close(at)
-		return true
-	}
-	if e.rules.MaxBytes == 0 || len(value) <= e.rules.MaxBytes {
+	default:
 		return false
 	}
-	start, was := len(e.out), e.edits.CutAttributes
-	at := e.open(num)
-	e.text(1, string(key))
-	e.inside(2, value, func(b []byte) { e.value(b, 0) })
-	e.close(at)
-	if e.edits.CutAttributes == was { // it has many elements, but none is too long
-		e.out = e.out[:start]
-		return false
-	}
-	e.edits.CutAttributes = was + 1 // count the attribute once, however many elements were truncated
-	e.cut = append(e.cut, key)
 	return true
 }
 
@@ -244,7 +288,7 @@ func plain(value []byte) []byte {
 // later.
 const maxDepth = 64
 
-// value writes an AnyValue with its long strings and byte arrays truncated.
+// value writes an AnyValue with its long strings and byte arrays truncated, and the named members of its maps hidden.
 func (e *Editor) value(b []byte, depth int) {
 	if depth > maxDepth {
 		e.out = append(e.out, b...)
@@ -254,7 +298,7 @@ func (e *Editor) value(b []byte, depth int) {
 		switch f.Num {
 		case 1, 7:
 			most := e.rules.MaxBytes
-			if len(f.Data) <= most {
+			if most == 0 || len(f.Data) <= most {
 				return false
 			}
 			for f.Num == 1 && most > 0 && e.rules.MaxBytes-most < utf8.UTFMax && !utf8.RuneStart(f.Data[most]) {
@@ -271,15 +315,29 @@ func (e *Editor) value(b []byte, depth int) {
 			})
 		case 6:
 			return e.inside(6, f.Data, func(b []byte) {
-				e.each(b, func(f trace.Field) bool {
-					return f.Num == 1 && e.inside(1, f.Data, func(b []byte) {
-						e.each(b, func(f trace.Field) bool {
-							return f.Num == 2 && e.inside(2, f.Data, func(b []byte) { e.value(b, depth+1) })
-						})
-					})
-				})
+				e.each(b, func(f trace.Field) bool { return f.Num == 1 && e.member(f.Data, depth) })
 			})
 		}
 		return false
 	})
+}
+
+// member is attribute for a KeyValue in a map.
+func (e *Editor) member(kv []byte, depth int) bool {
+	key, value, ok := keyAndValue(kv)
+	if !ok {
+		return false
+	}
+	own := len(e.path)
+	e.path = append(e.path, key...)
+	if !e.hide(e.rules.OfMember(e.scope, e.path, own), 1, key, value) {
+		e.path = append(e.path, '.')
+		e.inside(1, kv, func(b []byte) {
+			e.each(b, func(f trace.Field) bool {
+				return f.Num == 2 && e.inside(2, f.Data, func(b []byte) { e.value(b, depth+1) })
+			})
+		})
+	}
+	e.path = e.path[:own]
+	return true
 }

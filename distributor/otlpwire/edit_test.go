@@ -139,7 +139,7 @@ func TestEditRefusesByTime(t *testing.T) {
 // TestEditKeepsTheRest edits random requests by rules that nothing in them meets.
 func TestEditKeepsTheRest(t *testing.T) {
 	seed := testseed.New(t)
-	r := rules(t, limits.Ingest{DropAttributes: []string{".no such key"}, MaxAttributeBytes: 1 << 20})
+	r := rules(t, limits.Ingest{DropAttributes: []string{`."no such key"`}, MaxAttributeBytes: 1 << 20})
 	var e Editor
 	for n := range uint64(200) {
 		req := tracetest.New(rand.New(rand.NewPCG(seed, n)), tracetest.Config{}).Request()

@@ -14,7 +14,6 @@ import (
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/deletion"
-	"github.com/clewtrace/clew/storage/redaction"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -106,7 +105,7 @@ func (q *Request) check(now time.Time) (r *deletion.Record, ids []trace.ID, err 
 		return nil, nil, err
 	}
 	if q.Attribute != nil {
-		a, err := redaction.ParseAttribute(*q.Attribute)
+		a, err := parseAttribute(*q.Attribute)
 		if err != nil {
 			return nil, nil, badRequest("%v", err)
 		}

@@ -136,7 +136,9 @@ func (c *Converter) convertRecord(b []byte) (kept bool) {
 // selectRecord is convertRecord for a record of a trace.
 func (c *Converter) selectRecord(r *sent, id trace.ID) (kept bool) {
 	r.findSeverity()
-	r.copyException(c.keep.Hides)
+	if !r.exposeMembers(c.keep.HidesMember) { // a copy could hold what is hidden
+		r.copyException(c.keep.Hides)
+	}
 	kind := r.kind()
 	if r.severity == 0 && (kind == Log || kind == Event) {
 		c.notes.WithoutLevel++
@@ -144,6 +146,9 @@ func (c *Converter) selectRecord(r *sent, id trace.ID) (kept bool) {
 	if !c.keep.keeps(r, kind) {
 		c.drop(reasons.LowSeverity)
 		return false
+	}
+	if c.keep.WithoutText {
+		r.removeTexts()
 	}
 	c.notes.Kept++
 	c.writeSpan(r, id, kind)

@@ -30,6 +30,7 @@
 //     dropped or redacted.
 //   - A line's exception is a copy, because queries select exception.*. It is not made from a dropped or hashed
 //     attribute, and is redacted with its source.
+//   - A tenant that hides attributes keeps its records without their texts, unless it has asked for them (hidden.go).
 //   - Records have budgets of their own, in addition to the budgets of spans. storage/tenant/limits/logs.go derives the
 //     companion's limits from the tenant's.
 //   - Records follow their traces through deletion, retention and the archive.

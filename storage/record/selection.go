@@ -15,6 +15,11 @@ type Selection struct {
 	// Hides reports whether the tenant drops or hashes an attribute of records. Nothing is copied out of such an
 	// attribute. It may be nil.
 	Hides func(key []byte) bool
+	// HidesMember is Hides for a member of a map. path has the keys from the attribute's to the member's, joined by dots,
+	// and the member's begins at own. It may be nil.
+	HidesMember func(path []byte, own int) bool
+	// WithoutText keeps records without their body, their message and their stack trace.
+	WithoutText bool
 }
 
 // conventionalEvents are the events of OpenTelemetry's semantic conventions, other than exceptions and messages.
