@@ -10,9 +10,30 @@ import (
 	"github.com/clewtrace/clew/storage/backend/backendtest"
 )
 
-// TestIncidentOfRelease reads an object that release 03fa2427 has stored while 100 calls to checkout were failing.
+// TestIncidentOfRelease reads the objects that releases have stored while calls to checkout were failing.
 func TestIncidentOfRelease(t *testing.T) {
-	raw, err := os.ReadFile("testdata/03fa2427.state")
+	for commit, want := range map[string]struct {
+		lost   int
+		impact string
+	}{
+		"03fa2427": {100, "About 100 requests failed."},
+		"4d53d9ba": {96, "About 96 requests of 5 customers failed, all POST /order in a sample. Affected callers: web."},
+	} {
+		r := storedByRelease(t, commit)
+		if !r.isOpen() || r.Finding.Service != "checkout" || int(r.Finding.Harm.Lost) != want.lost {
+			t.Errorf("the incident of %s is %+v", commit, r.Finding)
+		}
+		three := r.listed().Finding.Lines
+		if three.Impact != want.impact || !strings.HasPrefix(three.Evidence, "Errors of checkout") {
+			t.Errorf("the lines of %s are %q", commit, three)
+		}
+	}
+}
+
+// storedByRelease returns the one incident of a release's object, of which nothing may be lost in reading.
+func storedByRelease(t *testing.T, commit string) *record {
+	t.Helper()
+	raw, err := os.ReadFile("testdata/" + commit + ".state")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -30,15 +51,9 @@ func TestIncidentOfRelease(t *testing.T) {
 	if err != nil || len(s.Incidents) != 1 {
 		t.Fatalf("%+v, %v", s, err)
 	}
-	if r := s.Incidents[0]; !r.isOpen() || r.Finding.Service != "checkout" || r.Finding.Harm.Lost != 100 {
-		t.Errorf("the incident is %+v", r.Finding)
-	}
 	got, err := json.Marshal(s)
 	if err != nil || string(got) != string(want) {
 		t.Errorf("got\n%s, %v\nwant\n%s", got, err, want)
 	}
-	three := s.Incidents[0].listed().Finding.Lines
-	if three.Impact != "About 100 requests failed." || !strings.HasPrefix(three.Evidence, "Errors of checkout") {
-		t.Errorf("its lines are %q", three)
-	}
+	return s.Incidents[0]
 }

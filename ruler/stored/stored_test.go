@@ -129,7 +129,7 @@ func TestConcurrentChangesAreAllKept(t *testing.T) {
 	}
 }
 
-// TestKeptRules reads versions 1 to 3, and refuses to overwrite what it cannot read.
+// TestKeptRules reads versions 1 to 4, and refuses to overwrite what it cannot read.
 func TestKeptRules(t *testing.T) {
 	const kept = `{"stamp":"s1","rules":[{"id":"i1","revision":2,"by":"ann","at":1,"name":"a","labels":{"severity":"critical"},"alert":{"query":"{ } | rate()","op":"\u003c","threshold":2,"unit":"rate","window":"5m","for":"10m"}},` +
 		`{"id":"i2","revision":1,"at":2,"name":"b","annotations":{"x":"y"},"objective":{"service":"s","normalizedOperation":"o","kinds":["server"],"target":0.99,"fasterThan":"1s","ignoreErrors":true,"window":"7d","minCalls":3}}]}`
@@ -139,11 +139,14 @@ func TestKeptRules(t *testing.T) {
 	// Release 03fa2427 has stored this as version 3.
 	const withRequests = `{"stamp":"yiic6y3h7ukevcxb","rules":[{"id":"qjyzlks3o6u3qplh","revision":1,"at":1799031404388,"name":"checkout works","requests":true,"objective":{"service":"checkout","target":0.99}},` +
 		`{"id":"cuvocak6p2aap6mr","revision":1,"at":1799031404397,"name":"many probes","alert":{"query":"{ span:class = \"probe\" } | rate()","op":"\u003e","threshold":9}}]}`
+	// Release 4d53d9ba has stored this as version 4.
+	const withOutcomes = `{"stamp":"jnhaku6pp2elsbbs","rules":[{"id":"mii4wrkhozxl7zot","revision":1,"at":1799169713347,"name":"checkout works","requests":true,"objective":{"service":"checkout","target":0.99}},` +
+		`{"id":"lcygutv7wskhrvhd","revision":1,"at":1799169713352,"name":"many refusals","alert":{"query":"{ span:outcome = \"refused\" } | rate()","op":"\u003e","threshold":9}}]}`
 	for _, c := range []struct {
 		version  uint32
 		data     string
 		readable bool
-	}{{1, kept, true}, {2, kept, true}, {2, withEnvironments, true}, {3, withRequests, true}, {4, kept, true}, {5, kept, false},
+	}{{1, kept, true}, {2, kept, true}, {2, withEnvironments, true}, {3, withRequests, true}, {4, withOutcomes, true}, {5, kept, false},
 		{1, kept[:50], false}, {1, `{"rules":[null]}`, false}, {1, `{"rules":[{"name":"a"}]}`, false}} {
 		store := &backendtest.Memory{}
 		if err := duty.NewState(store, "t", object).Save(t.Context(), c.version, []byte(c.data)); err != nil {

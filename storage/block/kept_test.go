@@ -42,7 +42,7 @@ const (
 )
 
 // newestReleased is the newest format version that a release has written.
-const newestReleased = 6
+const newestReleased = 7
 
 // The golden block of a format version may be regenerated until that version is released.
 var update = flag.Bool("update", false, "write the newest testdata again")

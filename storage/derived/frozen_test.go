@@ -6,6 +6,9 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
+
+	"github.com/clewtrace/clew/storage/dialect"
+	"github.com/clewtrace/clew/storage/versions"
 )
 
 // mixedSpans returns spans whose names and attributes are joined from the pieces that the rules look for.
@@ -67,6 +70,15 @@ func TestGenerationOfFormat6IsFrozen(t *testing.T) {
 	})
 }
 
+// TestGenerationOfFormat7IsFrozen does the same for release 4d53d9ba, which writes format 7 with version 2 of the dialects.
+func TestGenerationOfFormat7IsFrozen(t *testing.T) {
+	checkFrozen(t, 7, []frozen{
+		{Config{}, `c502c02c2e6a289d 4.2/1/1 `},
+		{Config{OperationPatterns: mixedPatterns}, `c1ebc4185915f0a6 4.2-9c00146a0a64c88c/1/1 {"operation_patterns":["/users/{name}","(import|export) \\S+$ =\u003e \\1 {file}","^GET /Home.* =\u003e $0"]}`},
+		{Config{WeightAttribute: "SampleRate"}, `c502c02c2e6a289d 4.2/1-650d9a0dd93bc4be/1 {"weight_attribute":".SampleRate","weight_attribute_is":"one_in_n"}`},
+	})
+}
+
 // frozen has what a release gives for a configuration: a digest of the operations of mixedSpans, the ID of the
 // rules, and their text.
 type frozen struct {
@@ -81,7 +93,7 @@ func checkFrozen(t *testing.T, blockFormat int, cases []frozen) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		rules = rules.ForFormat(blockFormat)
+		rules = rules.For(versions.Set{Block: blockFormat, Dialects: dialect.FirstReleased})
 		spans, all, results := mixedSpans(rand.New(rand.NewPCG(5, 6)), 10_000), newSpans(), sha256.New()
 		for i, e := range spans {
 			spans[i].want = SpanOperation(rules, all.add(t, e.name, e.attributes, nil))
