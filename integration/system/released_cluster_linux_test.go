@@ -189,6 +189,9 @@ func shopQuestions(from, to time.Time, weights bool) (paths []string) {
 	if !releasedBefore(release050) {
 		ask("/api/metrics/query_range", `{ } | rate() by (span:class)`, "step=60", "exemplars=0")
 	}
+	if !releasedBefore(release060) {
+		ask("/api/metrics/query_range", `{ } | rate() by (span:outcome)`, "step=60", "exemplars=0")
+	}
 	ask("/api/metrics/query", `{ kind = server } | compare({ status = error })`)
 	ask("/api/search", `{ status = error } | select(resource.k8s.pod.name)`, "limit=50")
 	ask("/api/search", `{ kind = client } > { kind = server } | count() > 3`, "limit=50")

@@ -24,7 +24,7 @@ import (
 )
 
 // twoOutages returns a call a second to two services, from 40 minutes before now until 20 minutes after it. Those to pay
-// have failed for 15 minutes. Those to mail have always failed, which releases up to 0.5.0 do not detect.
+// have failed for 15 minutes. Those to mail have always failed.
 func twoOutages(t *testing.T, now time.Time) *collectortrace.ExportTraceServiceRequest {
 	batch := spans.New()
 	var n uint64
@@ -42,11 +42,12 @@ func twoOutages(t *testing.T, now time.Time) *collectortrace.ExportTraceServiceR
 	return request
 }
 
-// TestReleasedIncidents upgrades, rolls back and upgrades again while incidents are open, and reads what a receiver gets.
+// TestReleasedIncidents upgrades, rolls back and upgrades again while incidents are open. A receiver must hear of
+// each once.
 func TestReleasedIncidents(t *testing.T) {
 	effort.Require(t, effort.Full)
-	if releasedBefore(release050) {
-		t.Skip("the messages are those of release 0.5.0")
+	if releasedBefore(release060) {
+		t.Skip("this release detects only one of the incidents")
 	}
 	old, present := bothReleases(t)
 	var mu sync.Mutex
@@ -68,16 +69,11 @@ func TestReleasedIncidents(t *testing.T) {
 		t.Fatal(err)
 	}
 	dir := t.TempDir()
-	var want []string
-	for round, of := range []struct{ bin, message string }{
-		{old, "firing pay critical"}, {present, "firing mail critical"}, {old, "resolved mail critical"}, {present, "firing mail critical"},
-	} {
+	want := []string{"firing mail critical", "firing pay critical"}
+	for round, bin := range []string{old, present, old, present} {
 		args := []string{"--set", "self_tracing.enabled=false", "--set", "limits.findings.notify=true", "--set", "findings.interval=1s",
 			"--set", "findings.resolve_after=2s", "--set", "ruler.receivers_file=" + file, "--set", "ruler.external_url=https://clew.example.com"}
-		if of.bin == present {
-			args = append(args, "--set", fmt.Sprint("storage.block_format=", releasedFormat))
-		}
-		p, err := harness.Launch(t, of.bin, nil, dir, args...)
+		p, err := harness.Launch(t, bin, nil, dir, args...)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -85,11 +81,10 @@ func TestReleasedIncidents(t *testing.T) {
 		if round == 0 {
 			p.MustSend(t, twoOutages(t, time.Now()))
 		}
-		want = append(want, of.message)
 		check := func() error {
 			mu.Lock()
 			defer mu.Unlock()
-			if !slices.Equal(messages, want) {
+			if !slices.Equal(slices.Sorted(slices.Values(messages)), want) {
 				return fmt.Errorf("the receiver has %q", messages)
 			}
 			return nil

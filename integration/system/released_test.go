@@ -35,16 +35,17 @@ const (
 	release030 = "1f598f6c"
 	release040 = "5d311dea"
 	release050 = "03fa2427"
+	release060 = "4d53d9ba"
 )
 
 // releasedCommit is the release to upgrade from and roll back to: the commit in CLEW_RELEASED, or else the
 // newest release.
-var releasedCommit = cmp.Or(os.Getenv("CLEW_RELEASED"), release050)
+var releasedCommit = cmp.Or(os.Getenv("CLEW_RELEASED"), release060)
 
 // releasedBefore reports whether releasedCommit is older than a release. A commit that is no release counts as
 // newer than all of them.
 func releasedBefore(release string) bool {
-	inOrder := []string{release010, release020, release030, release040, release050}
+	inOrder := []string{release010, release020, release030, release040, release050, release060}
 	return slices.Contains(inOrder[:slices.Index(inOrder, release)], releasedCommit)
 }
 
