@@ -18,6 +18,9 @@ import (
 // root is the repository.
 const root = ".."
 
+// changelog is the one page that may name configuration keys that are gone.
+const changelog = "CHANGELOG.md"
+
 // page is one Markdown file.
 type page struct {
 	name  string // path from root, with slashes
@@ -236,7 +239,7 @@ func TestNames(t *testing.T) {
 					}
 				case testName.MatchString(code) && !tests[code]:
 					t.Errorf("%s:%d: there is no test %s", p.name, l.no, code)
-				case configKey.MatchString(code) && path.Ext(code) != ".go" && keys != nil && !keys[code]:
+				case p.name != changelog && configKey.MatchString(code) && path.Ext(code) != ".go" && keys != nil && !keys[code]:
 					t.Errorf("%s:%d: docs/configuration.md has no key %s", p.name, l.no, code)
 				}
 			}

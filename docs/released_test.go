@@ -9,7 +9,7 @@ import (
 )
 
 // releasedLinks are the places that the errors, help texts, OpenAPI documents and deployment files of releases 0.1.0
-// to 0.5.0 name. Installed copies cannot be changed, so never remove an entry.
+// to 0.6.0 name. Installed copies cannot be changed, so never remove an entry.
 var releasedLinks = []string{
 	"alerts.md", "analyses.md", "analyses.md#from-a-count-to-its-traces", "archive.md", "breakdown.md", "chart.md",
 	"cluster.md", "configuration.md", "connect.md", "delete.md", "dependencies.md", "environments.md", "findings.md",
@@ -18,6 +18,7 @@ var releasedLinks = []string{
 	"prometheus.md", "query.md#search-by-value", "release-check.md", "release-check.md#flagger", "remote-write.md",
 	"requests.md", "retention.md", "rules.md", "runbooks.md", "scaling.md", "sql.md", "storage.md", "traceql.md",
 	"traces.md", "traces.md#link-to-logs-metrics-and-code", "usage.md",
+	"incidents.md#who-is-affected", "requests.md#outcomes", "traces.md#browse-by-value", "upgrade.md",
 }
 
 // releasedRunbooks are the anchors in runbooks.md that the alerts of those releases link to.
@@ -92,13 +93,13 @@ func TestLinksInSource(t *testing.T) {
 }
 
 // releaseCommits are abbreviated to the shortest form that git prints.
-var releaseCommits = []string{"f494173", "bf2859b", "1f598f6", "5d311de", "03fa242"}
+var releaseCommits = []string{"f494173", "bf2859b", "1f598f6", "5d311de", "03fa242", "4d53d9b"}
 
 // TestReleasesHaveNumbers checks that users meet the commits of the releases only on the page on upgrading.
 func TestReleasesHaveNumbers(t *testing.T) {
 	const upgrade = "docs/upgrade.md"
 	for _, p := range pages(t) {
-		forUsers := p.inManual() || p.name == "README.md"
+		forUsers := p.inManual() || p.name == "README.md" || p.name == changelog
 		if !forUsers || p.name == upgrade {
 			continue
 		}
@@ -119,7 +120,7 @@ func TestReleasesHaveNumbers(t *testing.T) {
 }
 
 // olderRelease matches the releases before the previous one.
-var olderRelease = regexp.MustCompile(`\b0\.[1-4]\.0\b`)
+var olderRelease = regexp.MustCompile(`\b0\.[1-5]\.0\b`)
 
 // TestOlderReleasesHaveOnePage checks that users read about these releases only when they upgrade from one.
 func TestOlderReleasesHaveOnePage(t *testing.T) {
@@ -135,7 +136,7 @@ func TestOlderReleasesHaveOnePage(t *testing.T) {
 		}
 		for _, l := range p.lines {
 			if release := olderRelease.FindString(l.text); release != "" {
-				t.Errorf("%s:%d: move what concerns %s to docs/older-releases.md", p.name, l.no, release)
+				t.Errorf("%s:%d: move what concerns %s to %s", p.name, l.no, release, changelog)
 			}
 		}
 	}

@@ -31,7 +31,7 @@ var notSynonym = regexp.MustCompile(`\]\([^)]*\)|^#+ [a-z_.]+$|by limit: .*|serv
 // TestOneWordForEachThing checks the prose for users. Released names belong in code spans, which are not checked.
 func TestOneWordForEachThing(t *testing.T) {
 	for _, p := range pages(t) {
-		forUsers := p.inManual() || p.name == "README.md" || p.name == "ARCHITECTURE.md"
+		forUsers := p.inManual() || p.name == "README.md" || p.name == "ARCHITECTURE.md" || p.name == changelog
 		if !forUsers {
 			continue
 		}
