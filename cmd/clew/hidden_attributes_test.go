@@ -11,6 +11,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/apache/thrift/lib/go/thrift"
+	"github.com/jaegertracing/jaeger-idl/thrift-gen/jaeger"
+
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
@@ -57,12 +60,33 @@ func TestHiddenAttributesOfSpans(t *testing.T) {
 		if code != http.StatusAccepted {
 			t.Fatalf("%d %s", code, body)
 		}
-		c.expect("a", "", "ports.tempo", "/api/traces/"+loggedTrace, http.StatusOK, map[string]int{"hunter2": 0, "harmless": 6, `mail"`: 6})
-		testwait.Until(t, "both pushes are forwarded", func() bool { return strings.Count(forwarded.String(), "harmless") == 6 })
+		code, body = send(t, http.MethodPost, "http://"+c.addr["ports.jaeger_http"]+"/api/traces", plantedBatch(t, c.at), "X-Scope-OrgID", "a", "Content-Type", "application/x-thrift")
+		if code != http.StatusAccepted {
+			t.Fatalf("%d %s", code, body)
+		}
+		c.expect("a", "", "ports.tempo", "/api/traces/"+loggedTrace, http.StatusOK, map[string]int{"hunter2": 0, "harmless": 9, `mail"`: 9})
+		testwait.Until(t, "all pushes are forwarded", func() bool { return strings.Count(forwarded.String(), "harmless") == 9 })
 		if strings.Contains(forwarded.String(), "hunter2") {
 			t.Errorf("forwarded %q", forwarded.String())
 		}
 	})
+}
+
+// plantedBatch is a span of loggedTrace in Jaeger's Thrift, with tags on itself, its process and its log.
+func plantedBatch(t *testing.T, at int64) string {
+	var tags []*jaeger.Tag
+	for key, value := range map[string]string{"card number": "hunter2", "password": "hunter2", "user.mail": "hunter2", "plan": "harmless"} {
+		tags = append(tags, &jaeger.Tag{Key: key, VStr: &value})
+	}
+	const half = 0x0101010101010101
+	batch := &jaeger.Batch{Process: &jaeger.Process{ServiceName: "stock", Tags: tags}, Spans: []*jaeger.Span{
+		{TraceIdHigh: half, TraceIdLow: half, SpanId: 4, OperationName: "take", StartTime: at / 1e3, Tags: tags, Logs: []*jaeger.Log{{Timestamp: at / 1e3, Fields: tags}}},
+	}}
+	text, err := thrift.NewTSerializer().WriteString(t.Context(), batch)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return text
 }
 
 func unpacked(r *http.Request) ([]byte, error) {

@@ -35,7 +35,7 @@ type Limits struct {
 	doubts  []error          // about the overrides that were replaced by safe values
 
 	allowlists []allowlist // of all layers. Ingest.KeepAttributes has only the last
-	misread    []error     // about the stored names of attributes that would be refused today
+	misread    []error     // about the stored entries of lists that would be refused today
 
 	companion *Limits // of the tenant's companion; nil in those
 }

@@ -82,6 +82,16 @@ func (i *Ingest) quoteRefusedNames() (misread []error) {
 	return misread
 }
 
+// dropHashed drops what cannot be hashed, for a process that finds stored overrides and lacks the secret.
+func (l *Limits) dropHashed() {
+	if len(l.Ingest.HashAttributes) == 0 {
+		return
+	}
+	l.Ingest.DropAttributes = union(l.Ingest.DropAttributes, l.Ingest.HashAttributes)
+	l.Ingest.HashAttributes = nil
+	l.misread = append(l.misread, fmt.Errorf("ingest.hash_attributes: %w. Until then, a server drops these attributes", errHashKey))
+}
+
 // addLists adds the lists of the earlier layers to those that a layer has just set.
 func (l *Limits) addLists(earlier *Ingest) {
 	own := &l.Ingest

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -172,4 +174,34 @@ func TestOverridesCannotReadTheEnvironment(t *testing.T) {
 	if !errors.As(set, new(*InvalidError)) || strings.Contains(set.Error(), "hunter2") {
 		t.Errorf("a wrong value: %v", set)
 	}
+}
+
+func TestStoredListsApplyWithoutTheHashKey(t *testing.T) {
+	store := newStore(t)
+	if err := store.Put(t.Context(), objectKey("a"), seal([]byte(`{"ingest":{"drop_attributes":["span.card"],"hash_attributes":["span.user"]}}`))); err != nil {
+		t.Fatal(err)
+	}
+	checkActions(t, open(t, DefaultConfig(), store), "a", map[string]Action{"card": Drop, "user": Drop, "other": Keep})
+}
+
+func TestIdleTenantKeepsItsListsInAnOutage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newOffice(t, 1).all[0]
+		_, tag, err := d.Patch(t.Context(), "a", []byte(`{"ingest":{"drop_attributes":["span.card"]}}`))
+		if err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(2 * forgetAfter)
+		d.hangs.Store(true)
+		checkActions(t, d.Source, "a", map[string]Action{"card": Drop})
+
+		d.hangs.Store(false)
+		time.Sleep(2 * forgetAfter)
+		if _, err := d.opts.Store.Swap(t.Context(), objectKey("a"), seal([]byte(empty)), tag); err != nil {
+			t.Fatal(err)
+		}
+		if d.Of("a").Rules() != nil {
+			t.Error("a list that was removed meanwhile still applies")
+		}
+	})
 }

@@ -52,5 +52,9 @@ func (s *Source) withStored(ctx context.Context, id tenant.ID) (*Limits, error) 
 	if err != nil {
 		return nil, err
 	}
-	return s.merged(s.file.Load().of(id, stored)...)
+	l, err := s.merged(s.file.Load().of(id, stored)...)
+	if err == nil && errors.Is(errors.Join(l.misread...), errHashKey) {
+		return nil, fmt.Errorf("ingest.hash_attributes: %w", errHashKey)
+	}
+	return l, err
 }

@@ -86,9 +86,9 @@ func (s *Source) parse(doc []byte) (layer, error) {
 
 // checkSent refuses the doubtful values that a client has sent, and can correct. It is not for stored ones, which
 // would block every other change.
-func checkSent(doc []byte) error {
+func (s *Source) checkSent(doc []byte) error {
 	l, err := limitsIn(doc)
-	if bad := l.Ingest.checkNames(); bad != nil {
+	if _, bad := newRules(&l.Ingest, nil, s.cfg.HashKey); bad != nil {
 		return &InvalidError{bad}
 	}
 	if err := errors.Join(append(l.doubts, err, l.Metrics.checkGroups())...); err != nil {
@@ -147,7 +147,7 @@ func (s *Source) Replace(ctx context.Context, id tenant.ID, doc []byte, old back
 	if err != nil {
 		return "", err
 	}
-	if err := checkSent(checked); err != nil {
+	if err := s.checkSent(checked); err != nil {
 		return "", err
 	}
 	have, tag, err := s.Stored(ctx, id)
@@ -177,7 +177,7 @@ func (s *Source) Patch(ctx context.Context, id tenant.ID, patch []byte) ([]byte,
 	if err != nil {
 		return nil, "", err
 	}
-	if err := checkSent(sent); err != nil {
+	if err := s.checkSent(sent); err != nil {
 		return nil, "", err
 	}
 	var doc []byte

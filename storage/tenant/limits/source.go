@@ -58,6 +58,9 @@ type Source struct {
 
 	mu         sync.Mutex        // held while limits change
 	lastErrors map[string]string // the last logged error, by file or object key
+	// idle has the stored overrides of unused tenants that hide attributes. They must also apply if the store is down
+	// when the tenant returns.
+	idle map[tenant.ID]storedLayer
 }
 
 // entriesOf returns the map from tenant.ID to *entry, for recently used tenants. Source does not name its type,
@@ -91,7 +94,11 @@ type entry struct {
 	failed        atomic.Bool   // to read the store
 	loading       chan struct{} // a lock, held while reading the store
 
-	// What the store has, guarded by Source.mu.
+	storedLayer // guarded by Source.mu
+}
+
+// storedLayer is what the store has for a tenant.
+type storedLayer struct {
 	tag    backend.Tag
 	stored layer
 }
@@ -106,6 +113,7 @@ func New(cfg Config, o Options) (*Source, error) {
 		return nil, fmt.Errorf("limits.%w", bad[0])
 	}
 	s := &Source{cfg: cfg, opts: o, m: newMetrics(o.Registerer), tenants: new(sync.Map), lastErrors: map[string]string{}}
+	s.idle = map[tenant.ID]storedLayer{}
 	if err := cfg.Metrics.checkGroups(); err != nil {
 		o.Logger.Warn(missingGroup, "err", err)
 	}
@@ -192,6 +200,8 @@ func (s *Source) addEntry(id tenant.ID) *entry {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	e := &entry{id: id, lastUsed: time.Now(), loading: make(chan struct{}, 1)}
+	e.storedLayer = s.idle[id]
+	delete(s.idle, id)
 	e.changes.Add(1)
 	e.used.Store(true)
 	s.compute(e)
@@ -199,6 +209,17 @@ func (s *Source) addEntry(id tenant.ID) *entry {
 		return old.(*entry)
 	}
 	return e
+}
+
+// forget stops keeping the limits of a tenant.
+func (s *Source) forget(e *entry) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	var own Limits
+	if _, err := e.stored.read(&own); err == nil && own.Ingest.hasLists() {
+		s.idle[e.id] = e.storedLayer
+	}
+	entriesOf(s).Delete(e.id)
 }
 
 // compute puts the limits of a tenant together. The caller holds mu.
@@ -212,7 +233,7 @@ func (s *Source) compute(e *entry) {
 		l, _ = s.merged(s.file.Load().of(e.id)...)
 	}
 	if len(l.misread) > 0 {
-		s.opts.Logger.Warn("a tenant's overrides have names of attributes that may match nothing: correct them at /api/overrides",
+		s.opts.Logger.Warn("a tenant's stored lists of attributes cannot be used as they are written",
 			"tenant", e.id, "err", errors.Join(l.misread...))
 	}
 	e.limits.Store(l)
@@ -225,6 +246,9 @@ func (s *Source) merged(documents ...layer) (*Limits, error) {
 	for _, d := range documents {
 		if err := apply(l, d); err != nil {
 			return nil, err
+		}
+		if d.origin == fromStore && s.cfg.HashKey == "" {
+			l.dropHashed()
 		}
 	}
 	rules, bad := newRules(&l.Ingest, l.allowlists, s.cfg.HashKey)
