@@ -12,7 +12,9 @@ var intendedBreaks = map[string]string{
 }
 
 // intendedDifferences has the differences that TestRecordedAnswers allows, including new fields and headers.
-var intendedDifferences = []intendedDifference{}
+var intendedDifferences = []intendedDifference{
+	{`^GET /api/clew/usage`, `changed \.body\.savings\[\d\]\.config`, `logs:\\n    mode: enabled`, "following the advice costs no text of log records"},
+}
 
 // unreleasedRoutes are the read routes that the previous release does not have.
 var unreleasedRoutes = []string{}

@@ -199,6 +199,9 @@ func yamlKeys(out map[string]string, path string, t reflect.Type) {
 		}
 		t = t.Elem()
 	}
+	if t == reflect.TypeFor[yaml.Node]() { // a section whose keys depend on another key
+		t = reflect.TypeFor[map[string]any]()
+	}
 	if t.Kind() != reflect.Struct {
 		out[path] = t.Kind().String()
 		return
