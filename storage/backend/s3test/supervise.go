@@ -11,7 +11,7 @@ import (
 // Supervise is like Serve, but restarts the server with the same data and address when it exits, with the
 // delay after. It reports each start and exit to say. If address is empty, it picks one.
 func Supervise(dir, bucket, address string, after time.Duration, say func(string)) (*Server, *Supervisor, error) {
-	if err := os.MkdirAll(dir, 0o755); err != nil {
+	if err := os.MkdirAll(dir, 0o700); err != nil { // it will hold spans
 		return nil, nil, err
 	}
 	if address == "" {
