@@ -120,6 +120,7 @@ func (p *process) build(ctx context.Context) error {
 		{ring.Gateway, p.buildGateway},
 		{config.AllRoles, p.buildPurge},
 		{config.AllRoles, p.openOps},
+		{config.AllRoles, p.openMetrics},
 	} {
 		if !p.hasRole(part.of) {
 			continue

@@ -18,7 +18,8 @@ import (
 
 func testConfig(t *testing.T) *config.Config {
 	c := config.Default()
-	c.DataDir, c.Ports = t.TempDir(), config.Ports{}
+	c.DataDir = t.TempDir()
+	c.Ports = config.Ports{Metrics: -1}
 	c.Ingester.Log.MinFreeBytes = 0
 	return &c
 }

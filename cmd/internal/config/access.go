@@ -41,7 +41,7 @@ func (c *Config) closesReceivers() bool { return c.NeedsLogin() && c.Unauthentic
 func (c *Config) PortHost(key string) string {
 	closed := c.NeedsLogin()
 	switch key {
-	case "ports.tempo", "ports.gateway_internal": // for probes and scrapers
+	case "ports.tempo", "ports.gateway_internal", "ports.metrics": // for probes and scrapers
 		closed = false
 	case "ports.otlp_grpc", "ports.otlp_http", "ports.jaeger_http", "ports.jaeger_grpc", "ports.jaeger_compact", "ports.jaeger_binary",
 		"ports.zipkin", "ports.sampling_http", "ports.sampling_grpc":

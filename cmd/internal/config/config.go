@@ -135,6 +135,9 @@ type Ports struct {
 	Tempo int `yaml:"tempo" min:"0" max:"65535"`
 	// TempoGRPC serves Tempo's streaming API over gRPC. The port of Tempo's HTTP API serves it too.
 	TempoGRPC int `yaml:"tempo_grpc" min:"0" max:"65535"`
+	// Metrics serves only /metrics and /ready, so that a firewall can admit scrapers and probes and nothing else.
+	// It is disabled by default.
+	Metrics int `yaml:"metrics" min:"-1" max:"65535"`
 	// Internal serves the other processes of the cluster over gRPC. It is open only in a ring. Do not expose
 	// it to clients: a caller can read the spans of any tenant.
 	Internal int `yaml:"internal" min:"0" max:"65535"`
@@ -177,7 +180,7 @@ type SelfTracing struct {
 func Default() Config {
 	return Config{
 		Target: "all", DataDir: "clew-data", ListenHost: "127.0.0.1", UnauthenticatedAccess: "auto", LogLevel: "info", ShutdownDelay: 3 * time.Second,
-		Ports:       Ports{OTLPGRPC: 4317, OTLPHTTP: 4318, JaegerHTTP: 14268, JaegerGRPC: 14250, JaegerCompact: 6831, JaegerBinary: 6832, Zipkin: 9411, SamplingHTTP: 5778, SamplingGRPC: 5779, Jaeger: 16686, JaegerQueryGRPC: 16685, JaegerStorage: -1, Tempo: 3200, TempoGRPC: 9095, Internal: 9096, Gateway: 8080, GatewayGRPC: 8090, GatewayInternal: 8081},
+		Ports:       Ports{OTLPGRPC: 4317, OTLPHTTP: 4318, JaegerHTTP: 14268, JaegerGRPC: 14250, JaegerCompact: 6831, JaegerBinary: 6832, Zipkin: 9411, SamplingHTTP: 5778, SamplingGRPC: 5779, Jaeger: 16686, JaegerQueryGRPC: 16685, JaegerStorage: -1, Tempo: 3200, TempoGRPC: 9095, Metrics: -1, Internal: 9096, Gateway: 8080, GatewayGRPC: 8090, GatewayInternal: 8081},
 		SelfTracing: SelfTracing{Enabled: true, Tenant: "clew", PushRatio: 0.01},
 		Limits:      limits.DefaultConfig(),
 		Distributor: distributor.DefaultConfig(),

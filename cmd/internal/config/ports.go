@@ -21,6 +21,7 @@ func (c *Config) checkPorts() (errs []error) {
 		udp  bool
 	}{
 		{"ports.tempo", p.Tempo, true, false},
+		{"ports.metrics", p.Metrics, true, false},
 		{"ports.otlp_grpc", p.OTLPGRPC, roles&ring.Distributor != 0, false},
 		{"ports.otlp_http", p.OTLPHTTP, roles&ring.Distributor != 0, false},
 		{"ports.jaeger_http", p.JaegerHTTP, roles&ring.Distributor != 0, false},

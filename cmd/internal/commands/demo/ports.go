@@ -17,7 +17,7 @@ func freePorts() config.Ports {
 	const off = -1
 	return config.Ports{
 		JaegerHTTP: off, JaegerGRPC: off, JaegerCompact: off, JaegerBinary: off, Zipkin: off,
-		SamplingHTTP: off, SamplingGRPC: off, JaegerQueryGRPC: off, JaegerStorage: off,
+		SamplingHTTP: off, SamplingGRPC: off, JaegerQueryGRPC: off, JaegerStorage: off, Metrics: off,
 	}
 }
 
