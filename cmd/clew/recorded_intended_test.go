@@ -8,6 +8,10 @@ import "regexp"
 // intendedBreaks has the names that are gone or have another definition, as TestStable prints them, each with what users
 // gain. An example of a name is "key compactor.retention".
 var intendedBreaks = map[string]string{
+	"chart value .networkPolicy.enabled": "with the gateway, no pod can go around the login",
+	"chart value .distributor":           "it has publishWithoutLogin, so that no receiver is published by accident",
+	"chart value .frontend":              "it has publishWithoutLogin, so that no traces are published by accident",
+
 	"key frontend.zipkin_cors_allowed_origins": "the pages of other sites can no longer read all traces",
 }
 

@@ -35,6 +35,9 @@ func TestBranches(t *testing.T) {
 		if strings.HasSuffix(f.Name, "_live.tpl") {
 			continue // live_test.go has these
 		}
+		if strings.HasSuffix(f.Name, "_published.tpl") || strings.HasSuffix(f.Name, "_values.tpl") {
+			continue // they write nothing: access_test.go and names_test.go have these
+		}
 		at := 0
 		f.Data = []byte(branch.ReplaceAllStringFunc(text, func(m string) string {
 			at += strings.Index(text[at:], m)

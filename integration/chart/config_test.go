@@ -44,6 +44,7 @@ func secrets(t *testing.T) map[string]map[string]string {
 		"container":                     {"container": "traces", "connection_string": "AccountName=shop;AccountKey=c2VjcmV0"},
 		"clew-receivers":                {"slack-url": "http://127.0.0.1:1/hook"},
 		"receivers":                     {"receivers.yaml": "{receivers: [{name: team, slack: {url_file: url}}], routes: [{receivers: [team], tenants: [shop]}]}", "url": "http://127.0.0.1:1/hook"},
+		"clew-login":                    {"CLIENT_SECRET": "secret", "COOKIE_SECRET": "3f1c9a7be2d84c60a5b7d90e4f2a6c18"},
 		"clew-targets":                  {"remote-write.yaml": "targets: [{name: mimir, endpoint: 'https://mimir/api/v1/push', tenants: [shop], bearer_token_file: token}]", "token": "secret"},
 	}
 }
@@ -138,6 +139,14 @@ func (p *pods) check(name string, spec *corev1.PodSpec) {
 	limit := main.Resources.Limits.Memory()
 	// What clew takes of its container.
 	env := []string{"HOME=" + root, fmt.Sprintf("GOMEMLIMIT=%d", limit.Value()/10*9)}
+	for _, from := range main.EnvFrom {
+		if from.SecretRef == nil {
+			continue
+		}
+		for key, value := range p.files[from.SecretRef.Name] {
+			env = append(env, key+"="+value)
+		}
+	}
 	for _, e := range main.Env {
 		value := e.Value
 		if from := e.ValueFrom; from != nil && from.SecretKeyRef != nil {

@@ -35,6 +35,10 @@ func (k liveKind) Get(ctx context.Context, name string, options metav1.GetOption
 	return o, yaml.Unmarshal([]byte(text), &o.Object)
 }
 
+func (liveKind) List(context.Context, metav1.ListOptions) (*unstructured.UnstructuredList, error) {
+	return &unstructured.UnstructuredList{}, nil
+}
+
 // upgrade renders the chart's files for the cluster.
 func (l live) upgrade(t *testing.T, text string) (map[string]string, error) {
 	t.Helper()
@@ -54,7 +58,6 @@ func (l live) upgrade(t *testing.T, text string) (map[string]string, error) {
 func TestVolumesCannotChange(t *testing.T) {
 	t.Parallel()
 	const set = "spec: {volumeClaimTemplates: [{metadata: {name: data}, spec: {resources: {requests: {storage: 1Ti}}}}]}"
-	cluster := live{"StatefulSet traces-clew-ingester-c": set, "StatefulSet traces-clew": set}
 	for values, says := range map[string]string{
 		"size: large":                                                  "ingester.persistence.size=1Ti",
 		"mode: single\nsize: large":                                    "single.persistence.size=1Ti",
@@ -65,9 +68,23 @@ func TestVolumesCannotChange(t *testing.T) {
 		"ingester: {persistence: {size: 1Ti, storageClassName: fast}}": `ingester.persistence.storageClassName=""`,
 		"ingester: {persistence: {size: 1Ti, annotations: {a: b}}}":    "ingester.persistence.annotations={}",
 	} {
+		cluster := live{"StatefulSet traces-clew-ingester-c": set}
+		if strings.HasPrefix(values, "mode: single") {
+			cluster = live{"StatefulSet traces-clew": set}
+		}
 		_, err := cluster.upgrade(t, values)
 		if (err == nil) != (says == "") || err != nil && !strings.Contains(err.Error(), says) {
 			t.Errorf("%s: helm says %v, want %q", values, err, says)
+		}
+	}
+}
+
+func TestModeCannotChange(t *testing.T) {
+	t.Parallel()
+	for mode, set := range map[string]string{"cluster": "StatefulSet traces-clew", "single": "StatefulSet traces-clew-ingester-b"} {
+		_, err := live{set: "kind: StatefulSet"}.upgrade(t, "mode: "+mode)
+		if err == nil || !strings.Contains(err.Error(), "the volumes of the "+set+".") {
+			t.Errorf("to mode %s: %v", mode, err)
 		}
 	}
 }

@@ -1,6 +1,8 @@
 package chart
 
 import (
+	"os/exec"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -11,8 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 )
 
-// TestNumbersAsNames checks that a name made of digits gives the same objects from a values file and from
-// --set as when it is quoted.
+// TestNumbersAsNames checks that a name made of digits gives the same objects from --set as when it is quoted.
 func TestNumbersAsNames(t *testing.T) {
 	t.Parallel()
 	c := load(t)
@@ -22,10 +23,11 @@ func TestNumbersAsNames(t *testing.T) {
 		"storage.azure.container=N,storage.azure.accountName=N,pods.labels.build=N,querier.annotations.build=N,serviceAccount.annotations.account=N",
 		"storage.s3.secretName=N,storage.s3.caConfigMap=N,ring.keySecret.name=N,ring.keySecret.key=N,tls.secretName=N,monitoring.serviceMonitor.enabled=true",
 		"storage.azure.secretName=N,nameOverride=N,pods.env[0].name=BUILD,pods.env[0].value=N,pods.tolerations[0].key=rack,pods.tolerations[0].value=N",
-		"storage.gcs.secretName=N,pods.priorityClassName=N,ingester.persistence.storageClassName=N,ingress.enabled=true,ingress.host=a,ingress.className=N,ingress.tlsSecretName=N",
-		"mode=single,multitenancy=true,gateway.enabled=true,gateway.tenants[0].name=N,gateway.tenants[0].id=N,monitoring.datasource.enabled=true,monitoring.datasource.tenant=N",
+		"storage.gcs.secretName=N,pods.priorityClassName=N,ingester.persistence.storageClassName=N,frontend.publishWithoutLogin=true,ingress.enabled=true,ingress.host=a,ingress.className=N,ingress.tlsSecretName=N",
+		"mode=single,multitenancy=true,gateway.enabled=true,gateway.tenants[0].name=N,gateway.tenants[0].id=N,monitoring.datasource.enabled=true,monitoring.datasource.tenant=N,networkPolicy.enabled=false",
+		"mode=single,gateway.enabled=true,gateway.tenants[0].name=a,gateway.tenants[0].oidc.clientID=N,gateway.rbac.roles[0].tenants[0]=N,config.ruler.external_labels.build=N",
 	} {
-		settings = strings.ReplaceAll(settings, "=N", "=20261230")
+		settings = strings.ReplaceAll(settings, "=N", "=293847562938475629")
 		set, err := strvals.Parse(settings)
 		if err != nil {
 			t.Fatal(err)
@@ -34,18 +36,120 @@ func TestNumbersAsNames(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		want := renderFile(t, strings.ReplaceAll(file, "20261230", `"20261230"`))
+		want := renderFile(t, strings.ReplaceAll(file, "293847562938475629", `"293847562938475629"`))
 		for _, o := range want {
 			check(t, o)
-		}
-		if !slices.Equal(renderFile(t, file), want) {
-			t.Errorf("a values file with %s gives other objects than with quotes", settings)
 		}
 		got, notes, err := render(c, set)
 		if err != nil || !slices.Equal(got, want) || strings.Contains(notes, "%!") {
 			t.Errorf("--set %s gives other objects than with quotes: %v\n%s", settings, err, notes)
 		}
 	}
+}
+
+// TestTextNeedsQuotes writes text that YAML reads as something else. It must be refused, and arrive unchanged
+// once it has quotes.
+func TestTextNeedsQuotes(t *testing.T) {
+	t.Parallel()
+	const gateway = "gateway: {enabled: true, "
+	const rbac = gateway + "tenants: [{name: a}], rbac: "
+	const routes = "notifications: {routes: [{receivers: [a]}], "
+	for path, text := range map[string]string{
+		"storage.prefix":                                   "storage: {prefix: X, gcs: {bucket: b}}",
+		"gateway.tenants[0].id":                            "multitenancy: true\n" + gateway + "tenants: [{name: a, id: X}]}",
+		"gateway.tenants[0].oidc.clientID":                 gateway + "tenants: [{name: a, oidc: {clientID: X}}]}",
+		"gateway.tenants[0].oidc.cookieSecret":             gateway + "tenants: [{name: a, oidc: {cookieSecret: X}}]}",
+		"gateway.rbac.roles[0].tenants[1]":                 rbac + "{roles: [{tenants: [a, X]}]}}",
+		"gateway.rbac.roleBindings[0].subjects[0].name":    rbac + "{roleBindings: [{subjects: [{name: X}]}]}}",
+		"notifications.receivers[0].pagerduty.routing_key": routes + "receivers: [{name: a, pagerduty: {routing_key: X}}]}",
+		"remoteWrite.targets[0].basic_auth.username":       "remoteWrite: {targets: [{basic_auth: {username: X}}]}",
+		"remoteWrite.targets[0].headers.X-Scope-OrgID":     "remoteWrite: {targets: [{headers: {'X-Scope-OrgID': X}}]}",
+		"rules.slo.objectives[0].service":                  "rules: {slo: {objectives: [{service: X, target: 99.9}]}}",
+		"single.config.ruler.external_labels.cell":         "single: {config: {ruler: {external_labels: {cell: X}}}}",
+		"pods.env[0].value":                                "pods: {env: [{name: A, value: X}]}",
+	} {
+		with := func(value string) string {
+			return "mode: single\n" + regexp.MustCompile(`X([,}\]])`).ReplaceAllString(text, value+"$1")
+		}
+		for _, spelling := range []string{"293847562938475629", "007", "1.10", "12e3", "no"} {
+			err := refusal(t, with(spelling))
+			wrongType := path == "storage.prefix" && spelling == "no" // the schema refuses it first
+			if err == nil || !wrongType && !strings.Contains(err.Error(), "put the value of "+path+" in quotes") {
+				t.Errorf("%s: %s: %v", path, spelling, err)
+			}
+			if objects := strings.Join(renderFile(t, with(`"`+spelling+`"`)), ""); !strings.Contains(objects, `"`+spelling+`"`) {
+				t.Errorf("%s: %q is not in the objects", path, spelling)
+			}
+		}
+	}
+}
+
+// TestNumbersStayNumbers passes every number and boolean of Clew's configuration through the chart.
+func TestNumbersStayNumbers(t *testing.T) {
+	t.Parallel()
+	bin, err := clew()
+	if err != nil {
+		t.Fatal("build clew:", err)
+	}
+	out, err := exec.Command(bin, "config", "--output", "json").Output()
+	if err != nil {
+		t.Fatal("clew config:", err)
+	}
+	config, err := chartutil.ReadValues(out)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, key := range []string{"target", "data_dir", "listen_host", "ports"} { // which the chart has
+		delete(config, key)
+	}
+	if _, _, err := render(load(t), map[string]any{"mode": "single", "config": config.AsMap()}); err != nil {
+		t.Error(err)
+	}
+	objects := renderFile(t, "mode: single\nconfig: {memory_limit_bytes: 9007199254740991}\ntenantLimits: {a: {ingest: {rate_bytes: 30000000}}}")
+	for _, want := range []string{"memory_limit_bytes: 9007199254740991\n", "rate_bytes: 30000000\n"} {
+		if !strings.Contains(strings.Join(objects, ""), want) {
+			t.Errorf("no object has %s", want)
+		}
+	}
+	if err := refusal(t, "mode: single\nconfig: {memory_limit_bytes: 9007199254740993}"); err == nil || !strings.Contains(err.Error(), "in quotes") {
+		t.Errorf("a number that is rounded: %v", err)
+	}
+}
+
+// TestVariables has the ways to give a pod the variable of a file, and to keep ${ as text.
+func TestVariables(t *testing.T) {
+	t.Parallel()
+	const bucket = "storage: {s3: {bucket: traces}}\n"
+	gateway := func(secret, more string) string {
+		return "gateway: {enabled: true, tenants: [{name: a, oidc: {clientSecret: '" + secret + "'}}], " + more + "}\n"
+	}
+	const env = "env: [{name: S, value: s}]"
+	const target = "remoteWrite: {targets: [{bearer_token: '${S}'}]}\n"
+	for text, accepted := range map[string]bool{
+		gateway("${S}", env):                                 true,
+		gateway("${S}", env) + "mode: single":                true,
+		gateway("${S}", "") + "pods: {" + env + "}":          true,
+		gateway("${S}", "envFrom: [{secretRef: {name: s}}]"): true,
+		gateway("$${S} $S $2a$10$ ${S:-}", ""):               true,
+		gateway("${S}", "") + "frontend: {" + env + "}":      false,
+		target + "frontend: {" + env + "}":                   true,
+		target + "frontend: {" + env + "}\nmode: single":     false,
+	} {
+		if err := refusal(t, bucket+text); (err == nil) != accepted || err != nil && !strings.Contains(err.Error(), "write $${S} to keep") {
+			t.Errorf("%s\nhelm says %v", text, err)
+		}
+	}
+}
+
+// refusal returns what helm says of a values file.
+func refusal(t *testing.T, text string) error {
+	t.Helper()
+	values, err := chartutil.ReadValues([]byte(text))
+	if err != nil {
+		t.Fatalf("%v in\n%s", err, text)
+	}
+	_, _, err = render(load(t), values)
+	return err
 }
 
 func renderFile(t *testing.T, text string) []string {
@@ -55,7 +159,7 @@ func renderFile(t *testing.T, text string) []string {
 		t.Fatal(err)
 	}
 	objects, notes, err := render(load(t), values)
-	if err != nil || strings.Contains(notes, "e+07") {
+	if err != nil || strings.Contains(notes, "e+17") {
 		t.Fatalf("%v with\n%s\n%s", err, text, notes)
 	}
 	return objects

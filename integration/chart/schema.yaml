@@ -138,21 +138,23 @@ properties:
   distributor:
     allOf: [{$ref: "#/definitions/component"}]
     additionalProperties: false
-    properties: &door
-      <<: &stateless
-        <<: &component
-          <<: *pods
-          replicas: true
-          resources: true
-          config: true
-          terminationGracePeriodSeconds: true
-          podDisruptionBudget: true
-        autoscaling: {$ref: "#/definitions/autoscaling"}
-      service: {$ref: "#/definitions/service"}
+    properties: &open
+      <<: &door
+        <<: &stateless
+          <<: &component
+            <<: *pods
+            replicas: true
+            resources: true
+            config: true
+            terminationGracePeriodSeconds: true
+            podDisruptionBudget: true
+          autoscaling: {$ref: "#/definitions/autoscaling"}
+        service: {$ref: "#/definitions/service"}
+      publishWithoutLogin: {type: boolean}
   frontend:
     allOf: [{$ref: "#/definitions/component"}]
     additionalProperties: false
-    properties: *door
+    properties: *open
   querier:
     allOf: [{$ref: "#/definitions/component"}]
     additionalProperties: false
@@ -254,7 +256,12 @@ properties:
   networkPolicy:
     type: object
     additionalProperties: false
-    properties: {enabled: {type: boolean}, clients: {$ref: "#/definitions/objects"}, senders: {$ref: "#/definitions/objects"}, monitoring: {$ref: "#/definitions/objects"}}
+    properties:
+      enabled: {type: [boolean, "null"]}
+      clients: {$ref: "#/definitions/objects"}
+      senders: {$ref: "#/definitions/objects"}
+      queryWithoutLogin: {$ref: "#/definitions/objects"}
+      monitoring: {$ref: "#/definitions/objects"}
   monitoring:
     type: object
     additionalProperties: false
@@ -279,7 +286,7 @@ properties:
     type: array
     items: {type: [object, string]}
 definitions:
-  text: {type: [string, number]}   # _values.tpl turns a number into text
+  text: {type: [string, number]}   # _values.tpl turns a number of --set into text, and asks for quotes in a file
   texts: {type: object, additionalProperties: {$ref: "#/definitions/text"}}
   lines: {type: array, items: {type: string}}
   objects: {type: array, items: {type: object}}

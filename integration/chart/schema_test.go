@@ -123,6 +123,9 @@ func TestRefused(t *testing.T) {
 		{"an ingress without a host", bucket + "ingress: {enabled: true}", "ingress.host: "},
 		{"a route without a gateway", bucket + "httpRoute: {enabled: true}", "httpRoute.parentRefs: "},
 		{"metrics for nobody", bucket + "networkPolicy: {enabled: true}\nmonitoring: {serviceMonitor: {enabled: true}}", "networkPolicy.monitoring: "},
+		{"a data source around the login", gateway + "monitoring: {datasource: {enabled: true, tenant: a}}", "networkPolicy.queryWithoutLogin: "},
+		{"a way in without a login", bucket + "route: {enabled: true}", "anyone who reaches the route could read all traces"},
+		{"a variable that is not set", bucket + "gateway: {enabled: true, tenants: [{name: a, oidc: {clientSecret: 'x${Y}z'}}]}", "the pods have no variable for ${Y} in gateway: add it to gateway.env"},
 		{"a data source for no tenant", bucket + "multitenancy: true\nmonitoring: {datasource: {enabled: true}}", "monitoring.datasource.tenant: "},
 		{"a data source that is not let in", secure + "monitoring: {datasource: {enabled: true}}", "monitoring.datasource: "},
 		{"receivers without routes", bucket + "notifications: {receivers: [{name: a}]}", "notifications: "},
@@ -153,6 +156,10 @@ func TestRefused(t *testing.T) {
 			}
 			fmt.Fprintln(&said, err)
 		})
+	}
+	for _, u := range upgrades {
+		_, err := u.render(t)
+		fmt.Fprintln(&said, err)
 	}
 	checks, err := os.ReadFile(source + "/templates/_check.tpl")
 	if err != nil {

@@ -42,6 +42,7 @@ func (c *cluster) testUpgrades(t *testing.T) {
 		"from 03fa2427":      func(t *testing.T) { c.testFromRelease(t, "03fa2427", "0.5.0-dev", nil) },
 		"from 4d53d9ba":      func(t *testing.T) { c.testFromRelease(t, "4d53d9ba", "0.6.0-dev", nil) },
 		"permissions":        c.testPermissions,
+		"network policy":     c.testNetworkPolicy,
 		"volumes":            c.testVolumes,
 		"autoscaling":        func(t *testing.T) { c.testAutoscaling(t, "scale", nil) },
 		"client autoscaling": func(t *testing.T) { c.testAutoscaling(t, "scale-client", clientSide) },
@@ -191,6 +192,36 @@ func (c *cluster) testPermissions(t *testing.T) {
 	r.expect("a-0", "a")
 	r.helm("rollback", "clew", "2")
 	r.expect("", "")
+}
+
+// testNetworkPolicy upgrades a release with a login and without a policy, and one that was installed with both.
+func (c *cluster) testNetworkPolicy(t *testing.T) {
+	values := []string{"--set", "mode=single,gateway.enabled=true,gateway.secretName=tenants"}
+	expectPolicy := func(r *release, want bool) {
+		t.Helper()
+		if got := r.kubectl("get", "networkpolicies", "-o", "name"); strings.Contains(got, "clew-gateway") != want {
+			t.Errorf("in %s, the policies are %q", r.namespace, got)
+		}
+	}
+	old := c.newRelease(t, "policy-old", 1)
+	old.upgrade(releasedChart(t, "4d53d9ba"), values)
+	for _, flag := range []string{"--reset-values", "--reuse-values", "--reset-then-reuse-values"} {
+		out, err := old.try("", "helm", append([]string{"upgrade", "clew", chart, flag}, values...)...)
+		if err == nil || !strings.Contains(out, "networkPolicy.enabled: ") {
+			t.Errorf("with %s: %v\n%s", flag, err, out)
+		}
+	}
+	old.upgrade(chart, []string{"--set", "networkPolicy.enabled=false"}, "--reset-then-reuse-values")
+	old.upgrade(chart, nil, "--reuse-values")
+	expectPolicy(old, false)
+	old.upgrade(chart, []string{"--set", "networkPolicy.enabled=true"}, "--reuse-values")
+	expectPolicy(old, true)
+
+	fresh := c.newRelease(t, "policy-new", 1)
+	fresh.upgrade(chart, values)
+	fresh.upgrade(chart, values)
+	fresh.upgrade(chart, nil, "--reuse-values")
+	expectPolicy(fresh, true)
 }
 
 // testVolumes changes the size of a release, first in vain and then as docs/kubernetes.md says.

@@ -1,4 +1,5 @@
 # The chart's default values. See docs/kubernetes.md and docs/chart.md for examples. Unknown keys are an error.
+# Put text in quotes if YAML would read it as a number or a boolean, as in "007" and "no".
 
 # cluster: each component runs in its own pods. This mode requires a bucket.
 # single: one pod runs all components, and stores blocks on its disk or in a bucket.
@@ -11,7 +12,7 @@ size: small
 
 image:
   repository: clewtrace/clew
-  tag: ""       # empty: the appVersion of the chart. Quote tags such as "1.0" and "007"
+  tag: ""       # empty: the appVersion of the chart
   digest: ""    # overrides the tag
   pullPolicy: IfNotPresent
   pullSecrets: []
@@ -88,7 +89,7 @@ multitenancy: false
 gateway:
   enabled: false
   # Set tenants and rbac in the format of tenants.yaml and rbac.yaml, or set secretName to a
-  # Secret that contains these two files.
+  # Secret that contains these two files. In both, ${NAME} is a variable of gateway.env or gateway.envFrom.
   tenants: []
   rbac:
     roles: []
@@ -156,8 +157,13 @@ pods:
 # Stateless components accept autoscaling. cpu is a percentage of the pods' CPU request. metrics,
 # in the HorizontalPodAutoscaler format, replaces cpu:
 #   autoscaling: {enabled: true, minReplicas: 2, maxReplicas: 10, cpu: 70, metrics: [], behavior: {}}
-distributor: {}
-frontend: {}
+distributor:
+  # Allows a LoadBalancer or NodePort, through which anyone can send spans as any tenant.
+  publishWithoutLogin: false
+frontend:
+  # Allows a LoadBalancer or NodePort, or an ingress or route without the gateway, through which
+  # anyone can read all traces.
+  publishWithoutLogin: false
 querier: {}
 compactor: {}
 ingester:
@@ -188,7 +194,7 @@ serviceAccount:
   name: ""
   annotations: {}        # eks.amazonaws.com/role-arn: …
 
-# External access. It routes to the gateway if that is enabled, or else to the UI, which has no login.
+# External access. It routes to the gateway, or without one to the UI if frontend.publishWithoutLogin is set.
 ingress:
   enabled: false
   className: ""
@@ -213,16 +219,19 @@ openshiftConsole:
   enabled: false
   tenants: []            # empty: those of gateway.tenants that have the key openshift
 
-# Restricts ingress to this release's pods, which can always reach each other. The lists use the
-# format of a NetworkPolicy's "from". Egress is not restricted.
+# Restricts ingress to this release's pods. The lists use the format of a NetworkPolicy's "from".
+# Egress is not restricted.
 networkPolicy:
-  enabled: false
+  # true or false. null: on with the gateway, but an upgrade that would turn it on is refused.
+  enabled: null
   # Who may send spans and queries, only through the gateway if it is enabled. Empty: everybody.
   clients: []
   # Who else may send spans as any tenant, without authentication. They cannot query. Empty: nobody.
   senders: []
-  # Prometheus, and Grafana if it queries without authentication, because the Tempo API is on the metrics port.
-  # Empty: nobody.
+  # Who else may read and administer every tenant, such as a Grafana that does not log in. Empty: nobody.
+  queryWithoutLogin: []
+  # Who may scrape metrics. With the gateway, they get port 3201, and empty means everybody.
+  # Without it, they get port 3200, which also serves queries, and empty means nobody.
   monitoring: []
 
 monitoring:

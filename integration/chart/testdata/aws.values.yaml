@@ -15,7 +15,7 @@ storage:
 serviceAccount: {annotations: {eks.amazonaws.com/role-arn: "arn:aws:iam::123456789012:role/clew"}}
 pods:
   annotations: {example.com/team: observability}
-  labels: {team: observability, cost-center: 20261230}
+  labels: {team: observability, cost-center: "20261230"}
   env: [{name: HTTPS_PROXY, value: http://proxy.example.com:3128}]
   envFrom: [{configMapRef: {name: environment}}]
   args: [--set=log_level=debug]
@@ -39,6 +39,7 @@ distributor:
     behavior: {scaleDown: {stabilizationWindowSeconds: 600}}
     metrics: [{type: Resource, resource: {name: memory, target: {type: Utilization, averageUtilization: 80}}}]
   service: {type: LoadBalancer, trafficDistribution: PreferClose}
+  publishWithoutLogin: true
 frontend:
   autoscaling: {enabled: true, cpu: 50}
   podDisruptionBudget: {minAvailable: 1}
@@ -51,6 +52,7 @@ querier:
   topologySpreadConstraints: [{topologyKey: kubernetes.io/hostname, maxSkew: 2, whenUnsatisfiable: DoNotSchedule, labelSelector: {matchLabels: {app.kubernetes.io/component: querier}}}]
   initContainers: [{name: first, image: busybox, securityContext: &restricted {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}}]
   sidecars: [{name: beside, image: busybox, securityContext: *restricted}]
+networkPolicy: {enabled: false}
 extraObjects:
   - {apiVersion: v1, kind: ConfigMap, metadata: {name: environment}, data: {AWS_REGION: eu-central-1}}
   - |

@@ -49,6 +49,7 @@ data:
     storage:
       cluster_id: observability-traces
     target: all
+    unauthenticated_access: all
 ---
 apiVersion: v1
 kind: Secret
@@ -110,6 +111,62 @@ spec:
   tls:
     termination: reencrypt
     insecureEdgeTerminationPolicy: Redirect
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: traces-clew
+  labels:
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
+    app.kubernetes.io/version: "0.7.0-dev"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: clew-0.7.0-dev
+spec:
+  podSelector:
+    matchLabels:
+      app.kubernetes.io/name: "clew"
+      app.kubernetes.io/instance: "traces"
+  policyTypes: [Ingress]
+  ingress:
+    - from:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
+            matchExpressions:
+              - {key: app.kubernetes.io/component, operator: In, values: [distributor, ingester, frontend, querier, compactor]}
+    # Gateways and helm test.
+    - from:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
+      ports: [{port: otlp-grpc}, {port: otlp-http}, {port: ui}, {port: admin}]
+    - ports: [{port: metrics}]
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: traces-clew-gateway
+  labels:
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
+    app.kubernetes.io/version: "0.7.0-dev"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: clew-0.7.0-dev
+    app.kubernetes.io/component: gateway
+spec:
+  podSelector:
+    matchLabels:
+      app.kubernetes.io/name: "clew"
+      app.kubernetes.io/instance: "traces"
+      app.kubernetes.io/component: single
+  policyTypes: [Ingress]
+  ingress:
+    - ports:
+        - {port: gateway, protocol: TCP}
+        - {port: gateway-grpc, protocol: TCP}
 ---
 apiVersion: v1
 kind: Service
@@ -224,6 +281,7 @@ spec:
     app.kubernetes.io/instance: "traces"
   ports:
     - {name: admin, port: 3200, targetPort: admin}
+    - {name: metrics, port: 3201, targetPort: metrics}
 ---
 apiVersion: apps/v1
 kind: StatefulSet
@@ -250,7 +308,7 @@ spec:
   template:
     metadata:
       annotations:
-        checksum/config: 1a15250f4a1773509b9183ac14a677d01ccf0524115ab3f8363a74159bfea55d
+        checksum/config: 76126a846628f7834fc538495150e300ff8fa2babd91cec18b6b7e0f5b9b54e8
       labels:
         app.kubernetes.io/name: "clew"
         app.kubernetes.io/instance: "traces"
@@ -292,6 +350,7 @@ spec:
           command: [clew]
           args:
             - --config=/etc/clew/config/clew.yaml
+            - --set=ports.metrics=3201
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
@@ -299,6 +358,7 @@ spec:
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
           ports:
             - {name: admin, containerPort: 3200, protocol: TCP}
+            - {name: metrics, containerPort: 3201, protocol: TCP}
             - {name: otlp-grpc, containerPort: 4317, protocol: TCP}
             - {name: otlp-http, containerPort: 4318, protocol: TCP}
             - {name: jaeger-http, containerPort: 14268, protocol: TCP}

@@ -441,6 +441,7 @@ spec:
           command: [clew]
           args:
             - --config=/etc/clew/config/clew.yaml
+            - --set=ports.metrics=3201
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
@@ -450,6 +451,7 @@ spec:
               valueFrom: {secretKeyRef: {name: "gossip", key: "key"}}
           ports:
             - {name: admin, containerPort: 3200, protocol: TCP}
+            - {name: metrics, containerPort: 3201, protocol: TCP}
             - {name: internal, containerPort: 9096, protocol: TCP}
             - {name: gossip, containerPort: 7946, protocol: TCP}
             - {name: gossip-udp, containerPort: 7946, protocol: UDP}
@@ -564,6 +566,7 @@ spec:
           command: [clew]
           args:
             - --config=/etc/clew/config/clew.yaml
+            - --set=ports.metrics=3201
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
@@ -583,6 +586,7 @@ spec:
               valueFrom: {secretKeyRef: {name: "bucket", key: region, optional: true}}
           ports:
             - {name: admin, containerPort: 3200, protocol: TCP}
+            - {name: metrics, containerPort: 3201, protocol: TCP}
             - {name: internal, containerPort: 9096, protocol: TCP}
             - {name: gossip, containerPort: 7946, protocol: TCP}
             - {name: gossip-udp, containerPort: 7946, protocol: UDP}
@@ -700,6 +704,7 @@ spec:
           command: [clew]
           args:
             - --config=/etc/clew/config/clew.yaml
+            - --set=ports.metrics=3201
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
@@ -719,6 +724,7 @@ spec:
               valueFrom: {secretKeyRef: {name: "bucket", key: region, optional: true}}
           ports:
             - {name: admin, containerPort: 3200, protocol: TCP}
+            - {name: metrics, containerPort: 3201, protocol: TCP}
             - {name: internal, containerPort: 9096, protocol: TCP}
             - {name: gossip, containerPort: 7946, protocol: TCP}
             - {name: gossip-udp, containerPort: 7946, protocol: UDP}
@@ -826,6 +832,7 @@ spec:
           command: [clew]
           args:
             - --config=/etc/clew/config/clew.yaml
+            - --set=ports.metrics=3201
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
@@ -845,6 +852,7 @@ spec:
               valueFrom: {secretKeyRef: {name: "bucket", key: region, optional: true}}
           ports:
             - {name: admin, containerPort: 3200, protocol: TCP}
+            - {name: metrics, containerPort: 3201, protocol: TCP}
             - {name: internal, containerPort: 9096, protocol: TCP}
             - {name: gossip, containerPort: 7946, protocol: TCP}
             - {name: gossip-udp, containerPort: 7946, protocol: UDP}
@@ -952,6 +960,7 @@ spec:
           command: [clew]
           args:
             - --config=/etc/clew/config/clew.yaml
+            - --set=ports.metrics=3201
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
@@ -959,6 +968,7 @@ spec:
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
           ports:
             - {name: admin, containerPort: 8081, protocol: TCP}
+            - {name: metrics, containerPort: 3201, protocol: TCP}
             - {name: gateway, containerPort: 8080, protocol: TCP}
             - {name: gateway-grpc, containerPort: 8090, protocol: TCP}
           readinessProbe:
@@ -1202,7 +1212,7 @@ spec:
       app.kubernetes.io/instance: "traces"
       app.kubernetes.io/component: members
   endpoints:
-    - port: admin
+    - port: metrics
       interval: 30s
       scheme: https
       tlsConfig:
@@ -1231,11 +1241,20 @@ spec:
             matchLabels:
               app.kubernetes.io/name: "clew"
               app.kubernetes.io/instance: "traces"
+            matchExpressions:
+              - {key: app.kubernetes.io/component, operator: In, values: [distributor, ingester, frontend, querier, compactor]}
+    # Gateways and helm test.
     - from:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
+      ports: [{port: otlp-grpc}, {port: otlp-http}, {port: ui}, {port: admin}]
+    - ports: [{port: metrics}]
+      from:
         - namespaceSelector:
             matchLabels:
               kubernetes.io/metadata.name: monitoring
-      ports: [{port: admin}]
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
@@ -1349,7 +1368,7 @@ spec:
           args:
             - --namespace=observability
             - --selector=app.kubernetes.io/name=clew,app.kubernetes.io/instance=traces,app.kubernetes.io/component=ingester
-            - --checksum=525ab57c67f6bcc5
+            - --checksum=a1461d3e6d63e704
             - --listen=:8081
             - traces-clew-ingester-a
             - traces-clew-ingester-b
@@ -1468,6 +1487,7 @@ spec:
     app.kubernetes.io/instance: "traces"
   ports:
     - {name: admin, port: 3200, targetPort: admin}
+    - {name: metrics, port: 3201, targetPort: metrics}
 ---
 # Gateways discover each other here, so that only one of them renews each browser session.
 apiVersion: v1
@@ -1525,7 +1545,7 @@ metadata:
     helm.sh/chart: clew-0.7.0-dev
     app.kubernetes.io/component: ingester
   annotations:
-    clew.rollout/checksum: "525ab57c67f6bcc5"
+    clew.rollout/checksum: "a1461d3e6d63e704"
 spec:
   replicas: 1
   serviceName: traces-clew-ingester
@@ -1587,6 +1607,7 @@ spec:
           args:
             - --config=/etc/clew/config/clew.yaml
             - --set=ring.zone=a
+            - --set=ports.metrics=3201
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
@@ -1608,6 +1629,7 @@ spec:
               valueFrom: {secretKeyRef: {name: "bucket", key: region, optional: true}}
           ports:
             - {name: admin, containerPort: 3200, protocol: TCP}
+            - {name: metrics, containerPort: 3201, protocol: TCP}
             - {name: internal, containerPort: 9096, protocol: TCP}
             - {name: gossip, containerPort: 7946, protocol: TCP}
             - {name: gossip-udp, containerPort: 7946, protocol: UDP}
@@ -1668,7 +1690,7 @@ metadata:
     helm.sh/chart: clew-0.7.0-dev
     app.kubernetes.io/component: ingester
   annotations:
-    clew.rollout/checksum: "525ab57c67f6bcc5"
+    clew.rollout/checksum: "a1461d3e6d63e704"
 spec:
   replicas: 1
   serviceName: traces-clew-ingester
@@ -1730,6 +1752,7 @@ spec:
           args:
             - --config=/etc/clew/config/clew.yaml
             - --set=ring.zone=b
+            - --set=ports.metrics=3201
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
@@ -1751,6 +1774,7 @@ spec:
               valueFrom: {secretKeyRef: {name: "bucket", key: region, optional: true}}
           ports:
             - {name: admin, containerPort: 3200, protocol: TCP}
+            - {name: metrics, containerPort: 3201, protocol: TCP}
             - {name: internal, containerPort: 9096, protocol: TCP}
             - {name: gossip, containerPort: 7946, protocol: TCP}
             - {name: gossip-udp, containerPort: 7946, protocol: UDP}
@@ -1811,7 +1835,7 @@ metadata:
     helm.sh/chart: clew-0.7.0-dev
     app.kubernetes.io/component: ingester
   annotations:
-    clew.rollout/checksum: "525ab57c67f6bcc5"
+    clew.rollout/checksum: "a1461d3e6d63e704"
 spec:
   replicas: 1
   serviceName: traces-clew-ingester
@@ -1873,6 +1897,7 @@ spec:
           args:
             - --config=/etc/clew/config/clew.yaml
             - --set=ring.zone=c
+            - --set=ports.metrics=3201
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
@@ -1894,6 +1919,7 @@ spec:
               valueFrom: {secretKeyRef: {name: "bucket", key: region, optional: true}}
           ports:
             - {name: admin, containerPort: 3200, protocol: TCP}
+            - {name: metrics, containerPort: 3201, protocol: TCP}
             - {name: internal, containerPort: 9096, protocol: TCP}
             - {name: gossip, containerPort: 7946, protocol: TCP}
             - {name: gossip-udp, containerPort: 7946, protocol: UDP}

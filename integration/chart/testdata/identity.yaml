@@ -10,6 +10,10 @@ metadata:
     helm.sh/chart: clew-0.7.0-dev
 data:
   single.yaml: |
+    allowed_hosts:
+    - clew.example.com
+    - traces.example.com
+    - '*'
     data_dir: /var/lib/clew
     listen_host: 0.0.0.0
     multitenancy: false
@@ -43,6 +47,25 @@ spec:
           - path: /
             pathType: Prefix
             backend: {service: {name: traces-frontend, port: {name: ui}}}
+---
+apiVersion: gateway.networking.k8s.io/v1
+kind: HTTPRoute
+metadata:
+  name: traces
+  labels:
+    app.kubernetes.io/name: "traces"
+    app.kubernetes.io/instance: "traces"
+    app.kubernetes.io/version: "0.7.0-dev"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: clew-0.7.0-dev
+spec:
+  parentRefs:
+    - name: public
+  hostnames:
+    - traces.example.com
+  rules:
+    - backendRefs:
+        - {name: traces-frontend, port: 16686}
 ---
 apiVersion: route.openshift.io/v1
 kind: Route
@@ -84,6 +107,15 @@ spec:
             matchLabels:
               app.kubernetes.io/name: "traces"
               app.kubernetes.io/instance: "traces"
+            matchExpressions:
+              - {key: app.kubernetes.io/component, operator: In, values: [distributor, ingester, frontend, querier, compactor]}
+    # Gateways and helm test.
+    - from:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: "traces"
+              app.kubernetes.io/instance: "traces"
+      ports: [{port: otlp-grpc}, {port: otlp-http}, {port: ui}, {port: admin}]
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
@@ -237,7 +269,7 @@ spec:
   template:
     metadata:
       annotations:
-        checksum/config: ba30a289f8c072a8b21385516e017af8c79b97e6072b310f5693445ba00cd7b3
+        checksum/config: 792344fdd527478c9925c7462cb54727344518fd9044dc5ab742577fe97ae1b0
       labels:
         app.kubernetes.io/name: "traces"
         app.kubernetes.io/instance: "traces"

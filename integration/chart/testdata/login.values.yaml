@@ -9,6 +9,6 @@ gateway:
   tenants: [{name: shop, tokenReview: {}}]
 route: {enabled: true}
 monitoring: {datasource: {enabled: true, tenant: shop}}
-networkPolicy: {enabled: true}
+networkPolicy: {enabled: true, queryWithoutLogin: [{podSelector: {matchLabels: {app.kubernetes.io/name: grafana}}}]}
 httpRoute: {enabled: true, parentRefs: [{name: public}], hostnames: [clew.example.com], caConfigMap: authorities}
 rules: {shop: {objectives: [{service: checkout, target: 99%}]}}

@@ -52,6 +52,7 @@ data:
     storage:
       cluster_id: observability-traces
     target: all
+    unauthenticated_access: all
 ---
 apiVersion: v1
 kind: Secret
@@ -206,6 +207,16 @@ spec:
             matchLabels:
               app.kubernetes.io/name: "clew"
               app.kubernetes.io/instance: "traces"
+            matchExpressions:
+              - {key: app.kubernetes.io/component, operator: In, values: [distributor, ingester, frontend, querier, compactor]}
+    # Gateways and helm test.
+    - from:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
+      ports: [{port: otlp-grpc}, {port: otlp-http}, {port: ui}, {port: admin}]
+    - ports: [{port: metrics}]
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
@@ -229,6 +240,35 @@ spec:
     - ports:
         - {port: gateway, protocol: TCP}
         - {port: gateway-grpc, protocol: TCP}
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: traces-clew-queries
+  labels:
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
+    app.kubernetes.io/version: "0.7.0-dev"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: clew-0.7.0-dev
+    app.kubernetes.io/component: frontend
+spec:
+  podSelector:
+    matchLabels:
+      app.kubernetes.io/name: "clew"
+      app.kubernetes.io/instance: "traces"
+      app.kubernetes.io/component: single
+  policyTypes: [Ingress]
+  ingress:
+    - ports:
+        - {port: admin}
+        - {port: ui, protocol: TCP}
+        - {port: jaeger-query, protocol: TCP}
+        - {port: tempo-grpc, protocol: TCP}
+      from:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: grafana
 ---
 apiVersion: v1
 kind: Service
@@ -322,6 +362,7 @@ spec:
     app.kubernetes.io/instance: "traces"
   ports:
     - {name: admin, port: 3200, targetPort: admin}
+    - {name: metrics, port: 3201, targetPort: metrics}
 ---
 apiVersion: apps/v1
 kind: StatefulSet
@@ -348,7 +389,7 @@ spec:
   template:
     metadata:
       annotations:
-        checksum/config: 019e602a92ef75f972f4de8b6d2a3ef725d360129a5c7aa6e7fae3ddf74bdbda
+        checksum/config: a1ec7a45c14662105f69f7d44d89b6bf4a3509b8410eb79b9a7eb103bd2a84fa
       labels:
         app.kubernetes.io/name: "clew"
         app.kubernetes.io/instance: "traces"
@@ -390,6 +431,7 @@ spec:
           command: [clew]
           args:
             - --config=/etc/clew/config/clew.yaml
+            - --set=ports.metrics=3201
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
@@ -397,6 +439,7 @@ spec:
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
           ports:
             - {name: admin, containerPort: 3200, protocol: TCP}
+            - {name: metrics, containerPort: 3201, protocol: TCP}
             - {name: otlp-grpc, containerPort: 4317, protocol: TCP}
             - {name: otlp-http, containerPort: 4318, protocol: TCP}
             - {name: jaeger-http, containerPort: 14268, protocol: TCP}

@@ -1421,9 +1421,18 @@ spec:
             matchLabels:
               app.kubernetes.io/name: "clew"
               app.kubernetes.io/instance: "traces"
+            matchExpressions:
+              - {key: app.kubernetes.io/component, operator: In, values: [distributor, ingester, frontend, querier, compactor]}
+    # Gateways and helm test.
     - from:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
+      ports: [{port: otlp-grpc}, {port: otlp-http}, {port: ui}, {port: admin}]
+    - ports: [{port: admin}]
+      from:
         - namespaceSelector: {}
-      ports: [{port: admin}]
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy

@@ -265,6 +265,7 @@ spec:
           command: [clew]
           args:
             - --config=/etc/clew/config/clew.yaml
+            - --set=ports.metrics=3201
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
@@ -272,6 +273,7 @@ spec:
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
           ports:
             - {name: admin, containerPort: 3200, protocol: TCP}
+            - {name: metrics, containerPort: 3201, protocol: TCP}
             - {name: internal, containerPort: 9096, protocol: TCP}
             - {name: gossip, containerPort: 7946, protocol: TCP}
             - {name: gossip-udp, containerPort: 7946, protocol: UDP}
@@ -380,6 +382,7 @@ spec:
           command: [clew]
           args:
             - --config=/etc/clew/config/clew.yaml
+            - --set=ports.metrics=3201
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
@@ -397,6 +400,7 @@ spec:
               valueFrom: {secretKeyRef: {name: "bucket", key: region, optional: true}}
           ports:
             - {name: admin, containerPort: 3200, protocol: TCP}
+            - {name: metrics, containerPort: 3201, protocol: TCP}
             - {name: internal, containerPort: 9096, protocol: TCP}
             - {name: gossip, containerPort: 7946, protocol: TCP}
             - {name: gossip-udp, containerPort: 7946, protocol: UDP}
@@ -502,6 +506,7 @@ spec:
           command: [clew]
           args:
             - --config=/etc/clew/config/clew.yaml
+            - --set=ports.metrics=3201
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
@@ -519,6 +524,7 @@ spec:
               valueFrom: {secretKeyRef: {name: "bucket", key: region, optional: true}}
           ports:
             - {name: admin, containerPort: 3200, protocol: TCP}
+            - {name: metrics, containerPort: 3201, protocol: TCP}
             - {name: internal, containerPort: 9096, protocol: TCP}
             - {name: gossip, containerPort: 7946, protocol: TCP}
             - {name: gossip-udp, containerPort: 7946, protocol: UDP}
@@ -620,6 +626,7 @@ spec:
           command: [clew]
           args:
             - --config=/etc/clew/config/clew.yaml
+            - --set=ports.metrics=3201
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
@@ -637,6 +644,7 @@ spec:
               valueFrom: {secretKeyRef: {name: "bucket", key: region, optional: true}}
           ports:
             - {name: admin, containerPort: 3200, protocol: TCP}
+            - {name: metrics, containerPort: 3201, protocol: TCP}
             - {name: internal, containerPort: 9096, protocol: TCP}
             - {name: gossip, containerPort: 7946, protocol: TCP}
             - {name: gossip-udp, containerPort: 7946, protocol: UDP}
@@ -738,6 +746,7 @@ spec:
           command: [clew]
           args:
             - --config=/etc/clew/config/clew.yaml
+            - --set=ports.metrics=3201
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
@@ -745,6 +754,7 @@ spec:
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
           ports:
             - {name: admin, containerPort: 8081, protocol: TCP}
+            - {name: metrics, containerPort: 3201, protocol: TCP}
             - {name: gateway, containerPort: 8080, protocol: TCP}
             - {name: gateway-grpc, containerPort: 8090, protocol: TCP}
           readinessProbe:
@@ -946,6 +956,16 @@ spec:
             matchLabels:
               app.kubernetes.io/name: "clew"
               app.kubernetes.io/instance: "traces"
+            matchExpressions:
+              - {key: app.kubernetes.io/component, operator: In, values: [distributor, ingester, frontend, querier, compactor]}
+    # Gateways and helm test.
+    - from:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
+      ports: [{port: otlp-grpc}, {port: otlp-http}, {port: ui}, {port: admin}]
+    - ports: [{port: metrics}]
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
@@ -1054,7 +1074,7 @@ spec:
           args:
             - --namespace=observability
             - --selector=app.kubernetes.io/name=clew,app.kubernetes.io/instance=traces,app.kubernetes.io/component=ingester
-            - --checksum=90ce1d418eb657d3
+            - --checksum=e5b24fec2b87cebb
             - --listen=:8081
             - traces-clew-ingester-a
             - traces-clew-ingester-b
@@ -1171,6 +1191,7 @@ spec:
     app.kubernetes.io/instance: "traces"
   ports:
     - {name: admin, port: 3200, targetPort: admin}
+    - {name: metrics, port: 3201, targetPort: metrics}
 ---
 # Gateways discover each other here, so that only one of them renews each browser session.
 apiVersion: v1
@@ -1228,7 +1249,7 @@ metadata:
     helm.sh/chart: clew-0.7.0-dev
     app.kubernetes.io/component: ingester
   annotations:
-    clew.rollout/checksum: "90ce1d418eb657d3"
+    clew.rollout/checksum: "e5b24fec2b87cebb"
 spec:
   replicas: 1
   serviceName: traces-clew-ingester
@@ -1287,6 +1308,7 @@ spec:
           args:
             - --config=/etc/clew/config/clew.yaml
             - --set=ring.zone=a
+            - --set=ports.metrics=3201
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
@@ -1306,6 +1328,7 @@ spec:
               valueFrom: {secretKeyRef: {name: "bucket", key: region, optional: true}}
           ports:
             - {name: admin, containerPort: 3200, protocol: TCP}
+            - {name: metrics, containerPort: 3201, protocol: TCP}
             - {name: internal, containerPort: 9096, protocol: TCP}
             - {name: gossip, containerPort: 7946, protocol: TCP}
             - {name: gossip-udp, containerPort: 7946, protocol: UDP}
@@ -1363,7 +1386,7 @@ metadata:
     helm.sh/chart: clew-0.7.0-dev
     app.kubernetes.io/component: ingester
   annotations:
-    clew.rollout/checksum: "90ce1d418eb657d3"
+    clew.rollout/checksum: "e5b24fec2b87cebb"
 spec:
   replicas: 1
   serviceName: traces-clew-ingester
@@ -1422,6 +1445,7 @@ spec:
           args:
             - --config=/etc/clew/config/clew.yaml
             - --set=ring.zone=b
+            - --set=ports.metrics=3201
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
@@ -1441,6 +1465,7 @@ spec:
               valueFrom: {secretKeyRef: {name: "bucket", key: region, optional: true}}
           ports:
             - {name: admin, containerPort: 3200, protocol: TCP}
+            - {name: metrics, containerPort: 3201, protocol: TCP}
             - {name: internal, containerPort: 9096, protocol: TCP}
             - {name: gossip, containerPort: 7946, protocol: TCP}
             - {name: gossip-udp, containerPort: 7946, protocol: UDP}
@@ -1498,7 +1523,7 @@ metadata:
     helm.sh/chart: clew-0.7.0-dev
     app.kubernetes.io/component: ingester
   annotations:
-    clew.rollout/checksum: "90ce1d418eb657d3"
+    clew.rollout/checksum: "e5b24fec2b87cebb"
 spec:
   replicas: 1
   serviceName: traces-clew-ingester
@@ -1557,6 +1582,7 @@ spec:
           args:
             - --config=/etc/clew/config/clew.yaml
             - --set=ring.zone=c
+            - --set=ports.metrics=3201
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
@@ -1576,6 +1602,7 @@ spec:
               valueFrom: {secretKeyRef: {name: "bucket", key: region, optional: true}}
           ports:
             - {name: admin, containerPort: 3200, protocol: TCP}
+            - {name: metrics, containerPort: 3201, protocol: TCP}
             - {name: internal, containerPort: 9096, protocol: TCP}
             - {name: gossip, containerPort: 7946, protocol: TCP}
             - {name: gossip-udp, containerPort: 7946, protocol: UDP}

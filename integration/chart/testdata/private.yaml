@@ -73,6 +73,7 @@ data:
     storage:
       cluster_id: observability-traces
     target: all
+    unauthenticated_access: all
 ---
 apiVersion: v1
 kind: Secret
@@ -92,6 +93,62 @@ stringData:
   rbac.yaml: |
     roleBindings: []
     roles: []
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: traces-clew
+  labels:
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
+    app.kubernetes.io/version: "0.7.0-dev"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: clew-0.7.0-dev
+spec:
+  podSelector:
+    matchLabels:
+      app.kubernetes.io/name: "clew"
+      app.kubernetes.io/instance: "traces"
+  policyTypes: [Ingress]
+  ingress:
+    - from:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
+            matchExpressions:
+              - {key: app.kubernetes.io/component, operator: In, values: [distributor, ingester, frontend, querier, compactor]}
+    # Gateways and helm test.
+    - from:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
+      ports: [{port: otlp-grpc}, {port: otlp-http}, {port: ui}, {port: admin}]
+    - ports: [{port: metrics}]
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: traces-clew-gateway
+  labels:
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
+    app.kubernetes.io/version: "0.7.0-dev"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: clew-0.7.0-dev
+    app.kubernetes.io/component: gateway
+spec:
+  podSelector:
+    matchLabels:
+      app.kubernetes.io/name: "clew"
+      app.kubernetes.io/instance: "traces"
+      app.kubernetes.io/component: single
+  policyTypes: [Ingress]
+  ingress:
+    - ports:
+        - {port: gateway, protocol: TCP}
+        - {port: gateway-grpc, protocol: TCP}
 ---
 apiVersion: v1
 kind: Service
@@ -183,6 +240,7 @@ spec:
     app.kubernetes.io/instance: "traces"
   ports:
     - {name: admin, port: 3200, targetPort: admin}
+    - {name: metrics, port: 3201, targetPort: metrics}
 ---
 apiVersion: apps/v1
 kind: StatefulSet
@@ -209,7 +267,7 @@ spec:
   template:
     metadata:
       annotations:
-        checksum/config: 97a1ca95d0044820fd193051c9b8f96f73cac6c1d03783ee83b6c0b35a4ba12f
+        checksum/config: 86d245147cdfb4a5221b7c50f16734fed6e0402e8bc9338f114859d885f70abe
       labels:
         app.kubernetes.io/name: "clew"
         app.kubernetes.io/instance: "traces"
@@ -251,6 +309,7 @@ spec:
           command: [clew]
           args:
             - --config=/etc/clew/config/clew.yaml
+            - --set=ports.metrics=3201
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
@@ -258,6 +317,7 @@ spec:
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
           ports:
             - {name: admin, containerPort: 3200, protocol: TCP}
+            - {name: metrics, containerPort: 3201, protocol: TCP}
             - {name: otlp-grpc, containerPort: 4317, protocol: TCP}
             - {name: otlp-http, containerPort: 4318, protocol: TCP}
             - {name: jaeger-http, containerPort: 14268, protocol: TCP}

@@ -263,6 +263,7 @@ spec:
           command: [clew]
           args:
             - --config=/etc/clew/config/clew.yaml
+            - --set=ports.metrics=3201
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
@@ -270,6 +271,7 @@ spec:
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
           ports:
             - {name: admin, containerPort: 3200, protocol: TCP}
+            - {name: metrics, containerPort: 3201, protocol: TCP}
             - {name: internal, containerPort: 9096, protocol: TCP}
             - {name: gossip, containerPort: 7946, protocol: TCP}
             - {name: gossip-udp, containerPort: 7946, protocol: UDP}
@@ -383,6 +385,7 @@ spec:
           command: [clew]
           args:
             - --config=/etc/clew/config/clew.yaml
+            - --set=ports.metrics=3201
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
@@ -400,6 +403,7 @@ spec:
               valueFrom: {secretKeyRef: {name: "bucket", key: region, optional: true}}
           ports:
             - {name: admin, containerPort: 3200, protocol: TCP}
+            - {name: metrics, containerPort: 3201, protocol: TCP}
             - {name: internal, containerPort: 9096, protocol: TCP}
             - {name: gossip, containerPort: 7946, protocol: TCP}
             - {name: gossip-udp, containerPort: 7946, protocol: UDP}
@@ -508,6 +512,7 @@ spec:
           command: [clew]
           args:
             - --config=/etc/clew/config/clew.yaml
+            - --set=ports.metrics=3201
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
@@ -525,6 +530,7 @@ spec:
               valueFrom: {secretKeyRef: {name: "bucket", key: region, optional: true}}
           ports:
             - {name: admin, containerPort: 3200, protocol: TCP}
+            - {name: metrics, containerPort: 3201, protocol: TCP}
             - {name: internal, containerPort: 9096, protocol: TCP}
             - {name: gossip, containerPort: 7946, protocol: TCP}
             - {name: gossip-udp, containerPort: 7946, protocol: UDP}
@@ -629,6 +635,7 @@ spec:
           command: [clew]
           args:
             - --config=/etc/clew/config/clew.yaml
+            - --set=ports.metrics=3201
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
@@ -646,6 +653,7 @@ spec:
               valueFrom: {secretKeyRef: {name: "bucket", key: region, optional: true}}
           ports:
             - {name: admin, containerPort: 3200, protocol: TCP}
+            - {name: metrics, containerPort: 3201, protocol: TCP}
             - {name: internal, containerPort: 9096, protocol: TCP}
             - {name: gossip, containerPort: 7946, protocol: TCP}
             - {name: gossip-udp, containerPort: 7946, protocol: UDP}
@@ -750,6 +758,7 @@ spec:
           command: [clew]
           args:
             - --config=/etc/clew/config/clew.yaml
+            - --set=ports.metrics=3201
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
@@ -757,6 +766,7 @@ spec:
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
           ports:
             - {name: admin, containerPort: 8081, protocol: TCP}
+            - {name: metrics, containerPort: 3201, protocol: TCP}
             - {name: gateway, containerPort: 8080, protocol: TCP}
             - {name: gateway-grpc, containerPort: 8090, protocol: TCP}
           readinessProbe:
@@ -934,6 +944,16 @@ spec:
             matchLabels:
               app.kubernetes.io/name: "clew"
               app.kubernetes.io/instance: "traces"
+            matchExpressions:
+              - {key: app.kubernetes.io/component, operator: In, values: [distributor, ingester, frontend, querier, compactor]}
+    # Gateways and helm test.
+    - from:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
+      ports: [{port: otlp-grpc}, {port: otlp-http}, {port: ui}, {port: admin}]
+    - ports: [{port: metrics}]
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
@@ -1077,7 +1097,7 @@ spec:
           args:
             - --namespace=observability
             - --selector=app.kubernetes.io/name=clew,app.kubernetes.io/instance=traces,app.kubernetes.io/component=ingester
-            - --checksum=6e6421d645c0525c
+            - --checksum=dc676d939afdbe78
             - --listen=:8081
             - traces-clew-ingester-a
             - traces-clew-ingester-b
@@ -1193,6 +1213,7 @@ spec:
     app.kubernetes.io/instance: "traces"
   ports:
     - {name: admin, port: 3200, targetPort: admin}
+    - {name: metrics, port: 3201, targetPort: metrics}
 ---
 # Gateways discover each other here, so that only one of them renews each browser session.
 apiVersion: v1
@@ -1250,7 +1271,7 @@ metadata:
     helm.sh/chart: clew-0.7.0-dev
     app.kubernetes.io/component: ingester
   annotations:
-    clew.rollout/checksum: "6e6421d645c0525c"
+    clew.rollout/checksum: "dc676d939afdbe78"
 spec:
   replicas: 1
   serviceName: traces-clew-ingester
@@ -1312,6 +1333,7 @@ spec:
           args:
             - --config=/etc/clew/config/clew.yaml
             - --set=ring.zone=a
+            - --set=ports.metrics=3201
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
@@ -1331,6 +1353,7 @@ spec:
               valueFrom: {secretKeyRef: {name: "bucket", key: region, optional: true}}
           ports:
             - {name: admin, containerPort: 3200, protocol: TCP}
+            - {name: metrics, containerPort: 3201, protocol: TCP}
             - {name: internal, containerPort: 9096, protocol: TCP}
             - {name: gossip, containerPort: 7946, protocol: TCP}
             - {name: gossip-udp, containerPort: 7946, protocol: UDP}
@@ -1388,7 +1411,7 @@ metadata:
     helm.sh/chart: clew-0.7.0-dev
     app.kubernetes.io/component: ingester
   annotations:
-    clew.rollout/checksum: "6e6421d645c0525c"
+    clew.rollout/checksum: "dc676d939afdbe78"
 spec:
   replicas: 0
   serviceName: traces-clew-ingester
@@ -1450,6 +1473,7 @@ spec:
           args:
             - --config=/etc/clew/config/clew.yaml
             - --set=ring.zone=b
+            - --set=ports.metrics=3201
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
@@ -1469,6 +1493,7 @@ spec:
               valueFrom: {secretKeyRef: {name: "bucket", key: region, optional: true}}
           ports:
             - {name: admin, containerPort: 3200, protocol: TCP}
+            - {name: metrics, containerPort: 3201, protocol: TCP}
             - {name: internal, containerPort: 9096, protocol: TCP}
             - {name: gossip, containerPort: 7946, protocol: TCP}
             - {name: gossip-udp, containerPort: 7946, protocol: UDP}
@@ -1526,7 +1551,7 @@ metadata:
     helm.sh/chart: clew-0.7.0-dev
     app.kubernetes.io/component: ingester
   annotations:
-    clew.rollout/checksum: "6e6421d645c0525c"
+    clew.rollout/checksum: "dc676d939afdbe78"
 spec:
   replicas: 0
   serviceName: traces-clew-ingester
@@ -1588,6 +1613,7 @@ spec:
           args:
             - --config=/etc/clew/config/clew.yaml
             - --set=ring.zone=c
+            - --set=ports.metrics=3201
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
@@ -1607,6 +1633,7 @@ spec:
               valueFrom: {secretKeyRef: {name: "bucket", key: region, optional: true}}
           ports:
             - {name: admin, containerPort: 3200, protocol: TCP}
+            - {name: metrics, containerPort: 3201, protocol: TCP}
             - {name: internal, containerPort: 9096, protocol: TCP}
             - {name: gossip, containerPort: 7946, protocol: TCP}
             - {name: gossip-udp, containerPort: 7946, protocol: UDP}

@@ -34,6 +34,7 @@ data:
     storage:
       cluster_id: observability-traces
     target: all
+    unauthenticated_access: all
 ---
 apiVersion: v1
 kind: Secret
@@ -50,7 +51,7 @@ stringData:
     tenants:
     - name: shop
       tokens:
-      - sha256: 5e884898da28047151d0e56f8dc6292773603d0d6aabbdd62a11ef721d1542d8
+      - sha256: ${TOKEN_HASH}
         subject: ann
   rbac.yaml: |
     roleBindings: []
@@ -78,6 +79,16 @@ spec:
             matchLabels:
               app.kubernetes.io/name: "clew"
               app.kubernetes.io/instance: "traces"
+            matchExpressions:
+              - {key: app.kubernetes.io/component, operator: In, values: [distributor, ingester, frontend, querier, compactor]}
+    # Gateways and helm test.
+    - from:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
+      ports: [{port: otlp-grpc}, {port: otlp-http}, {port: ui}, {port: admin}]
+    - ports: [{port: metrics}]
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
@@ -228,6 +239,7 @@ spec:
     app.kubernetes.io/instance: "traces"
   ports:
     - {name: admin, port: 3200, targetPort: admin}
+    - {name: metrics, port: 3201, targetPort: metrics}
 ---
 apiVersion: apps/v1
 kind: StatefulSet
@@ -254,7 +266,7 @@ spec:
   template:
     metadata:
       annotations:
-        checksum/config: cf14b68ce5712bb236234dead1464941ea68036755fd9362af1168a5d145ed9f
+        checksum/config: ba68472b0476259602d3534fc12607c15d1eea99948838aa5ce20bfb836b6991
       labels:
         app.kubernetes.io/name: "clew"
         app.kubernetes.io/instance: "traces"
@@ -296,13 +308,17 @@ spec:
           command: [clew]
           args:
             - --config=/etc/clew/config/clew.yaml
+            - --set=ports.metrics=3201
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - name: POD_IP
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
+            - name: TOKEN_HASH
+              value: 5e884898da28047151d0e56f8dc6292773603d0d6aabbdd62a11ef721d1542d8
           ports:
             - {name: admin, containerPort: 3200, protocol: TCP}
+            - {name: metrics, containerPort: 3201, protocol: TCP}
             - {name: otlp-grpc, containerPort: 4317, protocol: TCP}
             - {name: otlp-http, containerPort: 4318, protocol: TCP}
             - {name: jaeger-http, containerPort: 14268, protocol: TCP}

@@ -50,10 +50,21 @@
 {{- if and $v.httpRoute.enabled (not $v.httpRoute.parentRefs) -}}
 {{- fail "httpRoute.parentRefs: name the Gateway that the route is for" -}}
 {{- end -}}
-{{- if and $v.networkPolicy.enabled $v.monitoring.serviceMonitor.enabled (not $v.networkPolicy.monitoring) -}}
+{{- $policy := include "clew.networkPolicy" . -}}
+{{- if and $v.gateway.enabled (not (kindIs "bool" $v.networkPolicy.enabled)) (include "clew.mayBeUnguarded" .) -}}
+{{- fail "networkPolicy.enabled: the gateway turns the network policy on, which would cut off every program that reaches a running Clew without a login. Set networkPolicy.enabled=true, and list those that must go on in networkPolicy.senders and networkPolicy.queryWithoutLogin. Prometheus then scrapes port 3201. Or set networkPolicy.enabled=false, which lets every pod go around the login" -}}
+{{- end -}}
+{{- /* --reuse-values also keeps the defaults of the previous chart, so a newer default is missing. */ -}}
+{{- if and $v.gateway.enabled (not $policy) (not (hasKey $v.networkPolicy "queryWithoutLogin")) -}}
+{{- fail "networkPolicy.enabled: --reuse-values carries over an earlier default, false, which lets every pod go around the login. Upgrade with --reset-then-reuse-values instead, and set networkPolicy.enabled to true or false" -}}
+{{- end -}}
+{{- if and $policy $v.gateway.enabled $v.monitoring.datasource.enabled (not $v.networkPolicy.queryWithoutLogin) -}}
+{{- fail "networkPolicy.queryWithoutLogin: the data sources of monitoring.datasource do not log in: list Grafana here, or see docs/connect.md to create ones that use the gateway" -}}
+{{- end -}}
+{{- if and $policy (not $v.gateway.enabled) $v.monitoring.serviceMonitor.enabled (not $v.networkPolicy.monitoring) -}}
 {{- fail "networkPolicy.monitoring: list Prometheus here, or the policy blocks its scrapes" -}}
 {{- end -}}
-{{- if and (eq $v.mode "single") $v.networkPolicy.enabled $v.networkPolicy.senders (dig "frontend" "zipkin_queries" true (include "clew.config" (dict "root" . "name" "single") | fromYaml)) -}}
+{{- if and (eq $v.mode "single") $policy $v.networkPolicy.senders (dig "frontend" "zipkin_queries" true (include "clew.config" (dict "root" . "name" "single") | fromYaml)) -}}
 {{- fail "networkPolicy.senders: with mode=single, they could query on Zipkin's port: leave out config.frontend.zipkin_queries" -}}
 {{- end -}}
 {{- if and $v.monitoring.datasource.enabled $v.multitenancy (not $v.monitoring.datasource.tenant) -}}
@@ -67,6 +78,12 @@
 {{- end -}}
 {{- if and ($v.remoteWrite).targets ($v.remoteWrite).secretName -}}
 {{- fail "remoteWrite: set either targets or secretName, not both" -}}
+{{- end -}}
+{{- if and $v.gateway.enabled (not $v.gateway.secretName) -}}
+{{- include "clew.checkVariables" (dict "root" . "key" "gateway" "value" (pick $v.gateway "tenants" "rbac") "component" "gateway") -}}
+{{- end -}}
+{{- range $key := list "notifications" "remoteWrite" -}}
+{{- include "clew.checkVariables" (dict "root" $ "key" $key "value" (get $v $key) "component" "frontend") -}}
 {{- end -}}
 {{- if ($v.openshiftConsole).enabled -}}
 {{- if not (and $v.gateway.enabled $v.gateway.tls.openshift) -}}
@@ -88,12 +105,39 @@
 {{- fail (printf "ingester: the replicas of a span must be in different zones, so with config.ring.replication_factor=%d ingesters in %d zones cannot form a quorum: add zones and replicas, or lower the factor" $replicas $zones) -}}
 {{- end -}}
 {{- end -}}
+{{- include "clew.checkMode" . -}}
+{{- include "clew.checkWaysIn" . -}}
 {{- end -}}
 
-{{/* Rejects a number whose spelling is lost: YAML reads 1.10 as 1.1, and rounds beyond 2^53. */}}
-{{- define "clew.checkWhole" -}}
-{{- if and (kindIs "float64" .value) (or (ne .value (floor .value)) (ge (maxf .value (subf 0 .value)) 9007199254740992.0)) -}}
-{{- fail (printf "put the value of %s in quotes, because YAML reads it as the number %v" .path .value) -}}
+{{/* Rejects text whose spelling is lost, and a number beyond 2^53, which is rounded. The arguments are path,
+     value and text. */}}
+{{- define "clew.checkSpelling" -}}
+{{- $rounded := and (not (kindIs "bool" .value)) (ge (maxf .value (subf 0 .value)) 9007199254740992.0) -}}
+{{- if ternary (has (kindOf .value) (list "float64" "bool")) $rounded (not (not .text)) -}}
+{{- fail (printf "put the value of %s in quotes, or use --set-string: YAML reads it as %v, which may not be what you wrote" .path .value) -}}
+{{- end -}}
+{{- end -}}
+
+{{/* Rejects a way to a component that has no login, unless the values ask for it. The arguments are root,
+     component, and way, which names what leads there. */}}
+{{- define "clew.checkPublished" -}}
+{{- if not (get .root.Values .component).publishWithoutLogin -}}
+{{- $can := ternary "send spans as any tenant" "read all traces" (eq .component "distributor") -}}
+{{- fail (printf "anyone who reaches %s could %s without a login: set gateway.enabled=true and publish the gateway instead, or allow it with %s.publishWithoutLogin=true" .way $can .component) -}}
+{{- end -}}
+{{- end -}}
+
+{{/* Rejects a variable that a pod would not have: a password may contain ${ by chance. The arguments are
+     root, key and value (of a file that expands variables), and the component that reads the file. */}}
+{{- define "clew.checkVariables" -}}
+{{- $doer := include "clew.doer" (dict "root" .root "name" .component) -}}
+{{- $s := include "clew.settings" (dict "root" .root "name" $doer) | fromYaml -}}
+{{- $known := list "POD_NAME" "POD_IP" -}}
+{{- range $s.env -}}{{- $known = append $known .name -}}{{- end -}}
+{{- range regexFindAll `\$\{[A-Za-z_]\w*\}` (toJson .value | replace "$${" "") -1 -}}
+{{- if not (or $s.envFrom (has (trimAll "${}" .) $known)) -}}
+{{- fail (printf "the pods have no variable for %s in %s: add it to %s.env or %s.envFrom, or write $%s to keep the text" . $.key $doer $doer .) -}}
+{{- end -}}
 {{- end -}}
 {{- end -}}
 

@@ -16,9 +16,11 @@
 {{- if not $v.multitenancy -}}{{- $_ := set $g "single_tenant" true -}}{{- end -}}
 {{- end -}}
 {{- $_ := set $c "gateway" $g -}}
+{{- /* As in a cluster, it is the network policy that decides who needs no login: helm test, for one. */ -}}
+{{- if eq .name "single" -}}{{- $_ := set $c "unauthenticated_access" "all" -}}{{- end -}}
 {{- end -}}
 {{- /* In one pod, the port for Zipkin's spans would let senders query. */ -}}
-{{- if and (eq .name "single") $v.networkPolicy.enabled $v.networkPolicy.senders -}}
+{{- if and (eq .name "single") (include "clew.networkPolicy" $root) $v.networkPolicy.senders -}}
 {{- $_ := set $c "frontend" (dict "zipkin_queries" false) -}}
 {{- end -}}
 {{- if ne .name "single" -}}
@@ -88,7 +90,23 @@
 {{- $size := include "clew.size" $root | fromYaml -}}
 {{- $ofSize := get $size .name -}}
 {{- $all := ternary (dict) (get $size "config" | default dict) (eq .name "single") -}}
-{{- mergeOverwrite $c $all (get $ofSize "config" | default dict) (deepCopy $v.config) (get (get $v .name) "config" | default dict | deepCopy) | toYaml -}}
+{{- $c = mergeOverwrite $c $all (get $ofSize "config" | default dict) (deepCopy $v.config) (get (get $v .name) "config" | default dict | deepCopy) -}}
+{{- $hosts := include "clew.publishedHosts" $root | fromYamlArray -}}
+{{- if and $hosts (has .name (list "single" "frontend")) -}}
+{{- $_ := set $c "allowed_hosts" (concat ($c.allowed_hosts | default list) $hosts | uniq) -}}
+{{- end -}}
+{{- toYaml $c -}}
+{{- end -}}
+
+{{/* The host names under which the UI is published without the gateway. A route without a name gets one
+     from the cluster, and its router passes on no others. */}}
+{{- define "clew.publishedHosts" -}}
+{{- $v := .Values -}}
+{{- $hosts := list -}}
+{{- if $v.ingress.enabled -}}{{- $hosts = append $hosts $v.ingress.host -}}{{- end -}}
+{{- if $v.httpRoute.enabled -}}{{- $hosts = concat $hosts ($v.httpRoute.hostnames | default (list "*")) -}}{{- end -}}
+{{- if $v.route.enabled -}}{{- $hosts = append $hosts ($v.route.host | default "*") -}}{{- end -}}
+{{- ternary list $hosts $v.gateway.enabled | toYaml -}}
 {{- end -}}
 
 {{/* The value of storage.backend, or nothing if no bucket is configured. */}}

@@ -27,6 +27,26 @@
 {{- end -}}
 {{- end -}}
 
+{{/* Whether the release may be running with programs that do not use a gateway. Argo CD renders every sync as
+     an installation. It shows by the kinds of the cluster, which it passes on although lookup finds nothing. */}}
+{{- define "clew.mayBeUnguarded" -}}
+{{- $name := include "clew.fullname" . -}}
+{{- $namespace := .Release.Namespace -}}
+{{- $blind := and (.Capabilities.APIVersions.Has "v1/Service") (not (lookup "v1" "Service" $namespace "")) -}}
+{{- $runs := or .Release.IsUpgrade $blind (lookup "v1" "Service" $namespace (printf "%s-members" $name)) -}}
+{{- if and $runs (not (lookup "networking.k8s.io/v1" "NetworkPolicy" $namespace (printf "%s-gateway" $name))) -}}yes{{- end -}}
+{{- end -}}
+
+{{/* Refuses a change of mode, after which no pod would read the volumes. */}}
+{{- define "clew.checkMode" -}}
+{{- $others := ternary (include "clew.ingesterSets" .) (include "clew.fullname" .) (eq .Values.mode "single") -}}
+{{- range splitList " " $others -}}
+{{- if lookup "apps/v1" "StatefulSet" $.Release.Namespace . -}}
+{{- fail (printf "mode: with mode=%s, no pod would read the spans on the volumes of the StatefulSet %s. Keep the mode, or see \"Change the mode\" in docs/kubernetes.md" $.Values.mode .) -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+
 {{/* A quantity in bytes. Kubernetes respells quantities, such as 1024Gi as 1Ti. */}}
 {{- define "clew.bytes" -}}
 {{- $units := dict "" 1 "m" 0.001 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "P" 1e15 "Ki" 1024 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 "Pi" 1125899906842624 -}}

@@ -63,6 +63,18 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{- end -}}
 {{- end -}}
 
+{{/* Whether the release has network policies. Unless the values say, it has them with the gateway. */}}
+{{- define "clew.networkPolicy" -}}
+{{- $said := .Values.networkPolicy.enabled -}}
+{{- if ternary $said .Values.gateway.enabled (kindIs "bool" $said) -}}yes{{- end -}}
+{{- end -}}
+
+{{/* The name of the port for Prometheus. The port admin also serves queries, so a policy that guards a login
+     must keep it closed. */}}
+{{- define "clew.scrapedPort" -}}
+{{- ternary "metrics" "admin" (and .Values.gateway.enabled (not (empty (include "clew.networkPolicy" .)))) -}}
+{{- end -}}
+
 {{/* The in-cluster DNS names that a certificate for the given Services must include. */}}
 {{- define "clew.dnsNames" -}}
 {{- $names := list -}}

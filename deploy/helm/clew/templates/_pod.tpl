@@ -85,6 +85,10 @@ spec:
         {{- with .zone }}
         - --set=ring.zone={{ . }}
         {{- end }}
+        {{- /* Not in the ConfigMap, which pods of the previous release read too while they are replaced. */}}
+        {{- if eq (include "clew.scrapedPort" $root) "metrics" }}
+        - --set=ports.metrics=3201
+        {{- end }}
         {{- range $s.args }}
         - {{ . | quote }}
         {{- end }}
@@ -271,6 +275,9 @@ spec:
 {{- /* Without TLS, nothing else identifies a port as gRPC. */ -}}
 {{- $grpc := ternary "" ", app: kubernetes.io/h2c" (not (not $tls)) -}}
 - {name: admin, port: {{ ternary 8081 3200 (eq .name "gateway") }}}
+{{- if eq (include "clew.scrapedPort" .root) "metrics" }}
+- {name: metrics, port: 3201}
+{{- end }}
 {{- if not (has .name (list "single" "gateway")) }}
 - {name: internal, port: 9096}
 - {name: gossip, port: 7946}

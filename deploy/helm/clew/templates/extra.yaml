@@ -1,5 +1,5 @@
 {{- include "clew.normalize" . }}
 {{- range .Values.extraObjects }}
 ---
-{{ tpl (kindIs "string" . | ternary . (toYaml .)) $ }}
+{{ include "clew.extraObject" (dict "root" $ "object" .) }}
 {{- end }}

@@ -19,7 +19,7 @@ spec:
       {{- include "clew.selector" . | nindent 6 }}
       app.kubernetes.io/component: members
   endpoints:
-    - port: admin
+    - port: {{ include "clew.scrapedPort" . }}
       interval: {{ $m.serviceMonitor.interval }}
       {{- if $tls }}
       scheme: https

@@ -1,7 +1,8 @@
-{{- /* The release's pods can reach each other. Other pods can reach only the ports that they need. */}}
+{{- /* The members of the ring can reach each other. Other pods can reach only the ports that they need. No policy
+       holds back the kubelet's probes. */}}
 {{- include "clew.normalize" . }}
 {{- $v := .Values }}
-{{- if $v.networkPolicy.enabled }}
+{{- if include "clew.networkPolicy" . }}
 {{- $name := include "clew.fullname" . }}
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
@@ -19,22 +20,40 @@ spec:
         - podSelector:
             matchLabels:
               {{- include "clew.selector" . | nindent 14 }}
-    {{- with $v.networkPolicy.monitoring }}
+            matchExpressions:
+              - {key: app.kubernetes.io/component, operator: In, values: [distributor, ingester, frontend, querier, compactor]}
+    # Gateways and helm test.
     - from:
+        - podSelector:
+            matchLabels:
+              {{- include "clew.selector" . | nindent 14 }}
+      ports: [{port: otlp-grpc}, {port: otlp-http}, {port: ui}, {port: admin}]
+    {{- if or $v.gateway.enabled $v.networkPolicy.monitoring }}
+    - ports: [{port: {{ include "clew.scrapedPort" . }}}]
+      {{- with $v.networkPolicy.monitoring }}
+      from:
         {{- toYaml . | nindent 8 }}
-      ports: [{port: admin}]
+      {{- end }}
     {{- end }}
-{{- $entries := ternary (list "gateway") (list "distributor" "frontend") $v.gateway.enabled }}
-{{- if $v.networkPolicy.senders }}{{ $entries = append $entries "senders" }}{{ end }}
-{{- range $policy := $entries }}
-{{- $senders := eq $policy "senders" }}
-{{- $entry := ternary "distributor" $policy $senders }}
+{{- /* Each policy opens the ports of one component to the pods of one list. */}}
+{{- $policies := list }}
+{{- range ternary (list "gateway") (list "distributor" "frontend") $v.gateway.enabled }}
+{{- $policies = append $policies (dict "name" . "entry" . "from" $v.networkPolicy.clients) }}
+{{- end }}
+{{- with $v.networkPolicy.senders }}
+{{- $policies = append $policies (dict "name" "senders" "entry" "distributor" "from" .) }}
+{{- end }}
+{{- with $v.networkPolicy.queryWithoutLogin }}
+{{- $policies = append $policies (dict "name" "queries" "entry" "frontend" "from" .) }}
+{{- end }}
+{{- range $policy := $policies }}
+{{- $entry := $policy.entry }}
 {{- $doer := include "clew.doer" (dict "root" $ "name" $entry) }}
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
-  name: {{ $name }}-{{ $policy }}
+  name: {{ $name }}-{{ $policy.name }}
   labels:
     {{- include "clew.labels" $ | nindent 4 }}
     app.kubernetes.io/component: {{ $entry }}
@@ -54,7 +73,7 @@ spec:
         - {port: {{ .name }}, protocol: {{ .protocol | default "TCP" }}}
         {{- end }}
         {{- end }}
-      {{- with ternary $v.networkPolicy.senders $v.networkPolicy.clients $senders }}
+      {{- with $policy.from }}
       from:
         {{- toYaml . | nindent 8 }}
       {{- end }}

@@ -68,6 +68,9 @@ spec:
     {{- include "clew.selector" . | nindent 4 }}
   ports:
     - {name: admin, port: 3200, targetPort: admin}
+    {{- if eq (include "clew.scrapedPort" .) "metrics" }}
+    - {name: metrics, port: 3201, targetPort: metrics}
+    {{- end }}
 {{- if and (eq .Values.mode "cluster") .Values.gateway.enabled }}
 ---
 # Gateways discover each other here, so that only one of them renews each browser session.
