@@ -173,6 +173,7 @@ func (n *Notifier) testMessage(id tenant.ID, user string) *receivers.Message {
 	if n.o.Multitenancy {
 		m.Labels["tenant"] = string(id)
 	}
+	m.Verbatim.Labels = []string{"tenant"}
 	m.Fingerprint = receivers.Fingerprint(m.Labels)
 	m.Annotations = map[string]string{"summary": "A test from Clew", "description": "Nothing is wrong."}
 	if user != "" {

@@ -33,6 +33,8 @@ type Alert struct {
 	GeneratorURL string
 	// URLs lists those in Labels and Annotations that stay links, because the operator has written their host.
 	URLs []string
+	// Verbatim names the texts that are not masked.
+	Verbatim receivers.Verbatim
 	// Service and Environment are for routes, if the labels do not have them.
 	Service, Environment string
 	// ServiceNamespace and DependencyNamespace are those of receivers.Details.
@@ -51,7 +53,7 @@ type Alert struct {
 func (a *Alert) resolved() bool { return !a.EndsAt.IsZero() }
 
 func (a *Alert) details() *receivers.Details {
-	return &receivers.Details{Labels: a.Labels, Annotations: a.Annotations, Link: a.GeneratorURL, URLs: a.URLs, Affected: a.Affected,
+	return &receivers.Details{Labels: a.Labels, Annotations: a.Annotations, Link: a.GeneratorURL, URLs: a.URLs, Affected: a.Affected, Verbatim: a.Verbatim,
 		Service: a.Service, Environment: a.Environment, ServiceNamespace: a.ServiceNamespace, DependencyNamespace: a.DependencyNamespace}
 }
 

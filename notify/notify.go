@@ -6,6 +6,8 @@
 // A source offers its whole set of alerts whenever it has saved its state, and need not know what was sent.
 // Alertmanager finds the changes itself. For the other receivers the outbox does, so that whichever process owns
 // the tenant next continues with the same queue. docs/notifications.md describes the behaviour.
+//
+// Both paths mask all that a source has not marked as receivers.Verbatim.
 package notify
 
 import (

@@ -100,7 +100,7 @@ func (e *entry) bytes() int {
 	return 160 + len(e.Next) + len(e.Outcome) + 120*len(e.To) + len(details)
 }
 
-// shortened returns details for the store.
+// shortened returns details for the store. Their labels are not masked, because routes and mutes need them.
 func shortened(d *receivers.Details) *receivers.Details {
 	cut := func(texts map[string]string) map[string]string {
 		out := make(map[string]string, len(texts))
@@ -109,7 +109,7 @@ func shortened(d *receivers.Details) *receivers.Details {
 		}
 		return out
 	}
-	short := &receivers.Details{Labels: cut(d.Labels), Annotations: cut(d.Annotations), URLs: d.URLs, Affected: d.Affected,
+	short := &receivers.Details{Labels: cut(d.Labels), Annotations: cut(d.MaskedAnnotations()), URLs: d.URLs, Affected: d.Affected, Verbatim: d.Verbatim,
 		Service: receivers.Cut(d.Service, maxValueBytes), Environment: receivers.Cut(d.Environment, maxValueBytes),
 		ServiceNamespace: receivers.Cut(d.ServiceNamespace, maxValueBytes), DependencyNamespace: receivers.Cut(d.DependencyNamespace, maxValueBytes)}
 	if len(d.Link) <= maxValueBytes {

@@ -85,21 +85,22 @@ func serviceOf(labels map[string]string) [2]string {
 	return [2]string{labels["service"], labels["service_namespace"]}
 }
 
-// forAlertmanager returns the alerts to send now. Among those with the same labels the last one wins, unless it
+// forAlertmanager returns the alerts to send now, masked. Among those with the same labels the last one wins, unless it
 // is resolved and another one fires.
 func forAlertmanager(alerts []Alert, now time.Time) (out []alertmanager.Alert) {
 	alerts = withForms(alerts)
 	places, fires := map[string]int{}, map[string]bool{}
 	for i := range alerts {
 		a := &alerts[i]
-		labels := receivers.Fingerprint(a.Labels)
+		masked := a.details().Masked()
+		labels := receivers.Fingerprint(masked.Labels)
 		if a.Lapsed || a.resolved() && (fires[labels] || now.Sub(a.EndsAt) > Validity) {
 			continue
 		}
 		if a.Successor != "" && now.Sub(a.EndsAt) < successorLead {
 			continue
 		}
-		sent := alertmanager.Alert{Labels: a.Labels, Annotations: a.Annotations, StartsAt: a.StartsAt, EndsAt: a.EndsAt, GeneratorURL: a.GeneratorURL}
+		sent := alertmanager.Alert{Labels: masked.Labels, Annotations: masked.Annotations, StartsAt: a.StartsAt, EndsAt: a.EndsAt, GeneratorURL: masked.Link}
 		if !a.resolved() {
 			sent.EndsAt, fires[labels] = now.Add(Validity), true
 		}

@@ -39,6 +39,10 @@ type alert struct {
 	Unconfirmed bool `cbor:",omitempty"`
 	// Unsent is set if the alert would repeat that of an incident; see rulefile.Set.RepeatsIncidents.
 	Unsent bool `cbor:",omitempty"`
+	// Unasked names the labels that must be masked when it is sent. Masked is set if that is known, and Annotations and
+	// Link have nothing of their values. Releases up to 0.6.0 drop both.
+	Unasked []string `cbor:",omitempty"`
+	Masked  bool     `cbor:",omitempty"`
 	// LastCalls says which operations of the rule had calls when the alert was last found; see subject.lastCalls.
 	LastCalls map[string]rollups.Minute `cbor:",omitempty"`
 }
@@ -106,6 +110,8 @@ func (t timing) advance(old, found []alert, now time.Time, gap time.Duration) (a
 		case still:
 			a.Value, a.Annotations, a.Link = fresh.Value, fresh.Annotations, fresh.Link
 			a.URLs = fresh.URLs
+			a.Unasked = fresh.Unasked
+			a.Masked = fresh.Masked
 			a.Unsent = fresh.Unsent && (a.Unsent || !a.firing()) // one that was sent must be resolved
 			a.LastCalls = fresh.LastCalls
 			a.KeepFiringSince, a.Absent, a.Unconfirmed = time.Time{}, 0, false

@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/prometheus/promql"
 
 	"github.com/clewtrace/clew/engine/promeval"
+	"github.com/clewtrace/clew/internal/mask"
 	"github.com/clewtrace/clew/ruler/rulefile"
 	"github.com/clewtrace/clew/storage/rollups/promnames"
 )
@@ -77,7 +78,9 @@ func (w *worker) evaluate(ctx context.Context, rules *tenantRules, rule *rulefil
 		return good
 	}
 	defer w.recorder.endRemoved(ctx)
-	return good && w.recorder.record(ctx, w.sourceOf(rule), at, v)
+	src := w.sourceOf(rule)
+	src.asked = hintsOf(rules.Set, rule, &w.o.Limits.Of(w.id).Metrics, false).asked()
+	return good && w.recorder.record(ctx, src, at, v)
 }
 
 func (w *worker) sourceOf(rule *rulefile.Rule) source {
@@ -124,7 +127,7 @@ func rename(rule *rulefile.Rule, n int, of func(int) *labels.Labels) error {
 		*of(i) = b.Set(model.MetricNameLabel, rule.Name).Labels()
 		id := of(i).String()
 		if seen[id] {
-			return fmt.Errorf("%w: %.200s", errSameLabels, id)
+			return fmt.Errorf("%w: %.200s", errSameLabels, mask.Text(id))
 		}
 		seen[id] = true
 	}
@@ -145,35 +148,32 @@ func (w *worker) alertsOf(ctx context.Context, rules *tenantRules, rule *rulefil
 	if err != nil {
 		return nil, err
 	}
+	hints := hintsOf(rules.Set, rule, &w.o.Limits.Of(w.id).Metrics, w.o.JaegerUI)
+	asked := hints.asked()
 	templates := rulefile.Templates{Time: at, ExternalLabels: w.cfg.ExternalLabels, ExternalURL: external, Query: func(ctx context.Context, text string, at time.Time) (promql.Vector, error) {
 		ctx, missing := withGaps(ctx)
 		v, err := w.own.of(rule).instant(ctx, w.id, text, at)
 		if err == nil && missing.String() != "" {
 			return nil, fmt.Errorf("%w: %s", errIncomplete, missing)
 		}
-		return v, err
+		return asked.withQuery(text).maskedSamples(v), err
 	}}
-	hints := hintsOf(rules.Set, rule, &w.o.Limits.Of(w.id).Metrics, w.o.JaegerUI)
 	repeats := w.repeatsIncidents(w.id, rules.Set, rule)
 	found, seen, size := make([]alert, 0, len(v)), map[string]bool{}, int64(0)
 	for _, s := range v {
-		search := hints.search(s.Metric)
+		shown := s
+		var unasked []string
+		shown.Metric, unasked = asked.masked(s.Metric)
+		search := hints.search(labels.NewBuilder(s.Metric).Del(unasked...).Labels())
 		search.dropRenamed(ctx)
-		a := alert{Labels: s.Metric.Map(), Value: s.F, Link: search.link(ui, at)}
+		a := alert{Labels: s.Metric.Map(), Value: s.F, Link: search.link(ui, at), Unasked: unasked, Masked: true}
 		a.Annotations = map[string]string{tracesAnnotation: a.Link}
 		delete(a.Labels, model.MetricNameLabel)
 		if rule.Environment != "" {
 			a.Labels[promnames.LabelEnvironment] = rule.Environment
 		}
-		expand := func(template string) string {
-			text, err := templates.Expand(ctx, template, s)
-			if err != nil {
-				text = fmt.Sprintf("<error expanding template: %v>", err)
-			}
-			return strings.ToValidUTF8(text, "\ufffd")
-		}
-		a.addTexts(a.Labels, rule.Labels, expand)
-		a.addTexts(a.Annotations, rule.Annotations, expand)
+		a.addTexts(a.Labels, rule.Labels, expander(ctx, &templates, s)) // the rule asks for these labels
+		a.addTexts(a.Annotations, rule.Annotations, expander(ctx, &templates, shown))
 		a.Labels[model.AlertNameLabel] = rule.Name
 		if repeats {
 			a.Unsent = true
@@ -186,11 +186,22 @@ func (w *worker) alertsOf(ctx context.Context, rules *tenantRules, rule *rulefil
 		case size > int64(w.cfg.MaxAlertBytes):
 			return nil, w.tooManyAlerts()
 		case seen[id]:
-			return nil, fmt.Errorf("%w: %.200s", errSameLabels, id)
+			return nil, fmt.Errorf("%w: %.200s", errSameLabels, mask.Text(id))
 		}
 		found, seen[id] = append(found, a), true
 	}
 	return found, nil
+}
+
+// expander returns a function that expands templates for a sample.
+func expander(ctx context.Context, templates *rulefile.Templates, s promql.Sample) func(template string) string {
+	return func(template string) string {
+		text, err := templates.Expand(ctx, template, s)
+		if err != nil {
+			text = fmt.Sprintf("<error expanding template: %s>", mask.Text(err.Error()))
+		}
+		return strings.ToValidUTF8(text, "\ufffd")
+	}
 }
 
 // addTexts adds the operator's templates to the alert's labels or annotations. An empty result removes its name.

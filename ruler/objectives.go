@@ -214,7 +214,7 @@ func (b burnRule) evaluate(l *objective.Ledger, ui searchPage) (found []alert, u
 }
 
 func (b burnRule) alert(l *objective.Ledger, burn objective.Burn, long, short objective.Count, ui searchPage) alert {
-	a := alert{Labels: b.labels().Map(), Value: b.BurnRate(long)}
+	a := alert{Labels: b.labels().Map(), Value: b.BurnRate(long), Masked: true} // all its text is the operator's
 	a.Labels[model.AlertNameLabel] = b.name()
 	a.Annotations = map[string]string{
 		"summary": fmt.Sprintf("%s spends its error budget %.1f times as fast as it may.", b.Name, a.Value),

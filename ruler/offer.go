@@ -87,6 +87,7 @@ func (w *worker) offered(a *alert) notify.Alert {
 	out.StartsAt = a.firedAt()
 	out.EndsAt = a.ResolvedAt
 	out.GeneratorURL = a.Link
+	a.markVerbatim(&out)
 	return out
 }
 

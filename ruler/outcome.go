@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/prometheus/common/model"
+
+	"github.com/clewtrace/clew/internal/mask"
 )
 
 const (
@@ -63,8 +65,7 @@ func (w *worker) enter(o outcome) (good bool) {
 		if result = "failed"; errors.Is(o.err, errIncomplete) {
 			result = "incomplete"
 		}
-		rs.Error = o.err.Error()
-		rs.Error = strings.ToValidUTF8(rs.Error[:min(len(rs.Error), maxErrorText)], "")
+		rs.Error = strings.ToValidUTF8(mask.Shortened(o.err.Error(), maxErrorText-len("…")), "") // it may quote labels, and is sent
 		failing = []alert{{Value: 1, Labels: map[string]string{model.AlertNameLabel: notEvaluated, "rule": o.name, "rule_group": o.group, "severity": "warning"},
 			Annotations: map[string]string{"summary": fmt.Sprintf("Rule %s cannot be evaluated. Its alerts neither fire nor resolve.", o.name), "description": rs.Error}}}
 	}

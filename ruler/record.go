@@ -44,6 +44,8 @@ type source struct {
 	key      string
 	name     string // only sources with the same name can have the same series
 	interval time.Duration
+	// asked is nil if the operator has written all its labels.
+	asked askedLabels
 	// history evaluates it for the multiples of the interval from first to last.
 	history func(ctx context.Context, first, last time.Time) (promql.Matrix, error)
 }
@@ -120,7 +122,7 @@ func (c *recorder) record(ctx context.Context, src source, at time.Time, v promq
 		return false
 	}
 	if missed > 0 { // receivers reject a second value for the same time
-		c.queue(ctx, src.key, r, at, v)
+		c.queue(ctx, src, r, at, v)
 	}
 	c.mu.Lock()
 	r.evaluated = true
@@ -145,13 +147,16 @@ func (c *recorder) catchUp(ctx context.Context, src source, r *recording, first,
 				v, s.Floats = append(v, promql.Sample{Metric: s.Metric, F: s.Floats[0].F}), s.Floats[1:]
 			}
 		}
-		c.queue(ctx, src.key, r, t, v)
+		c.queue(ctx, src, r, t, v)
 	}
 	return true
 }
 
 // queue hands one evaluation to remote write, with markers for the series that the previous one had and it lacks.
-func (c *recorder) queue(ctx context.Context, key string, r *recording, at time.Time, v promql.Vector) {
+func (c *recorder) queue(ctx context.Context, src source, r *recording, at time.Time, v promql.Vector) {
+	if src.asked != nil {
+		v = src.asked.maskedSamples(v)
+	}
 	samples := duty.Recorded{Time: at, Resent: at.Before(c.started)}
 	markers := samples
 	c.mu.Lock()
@@ -182,7 +187,7 @@ func (c *recorder) queue(ctx context.Context, key string, r *recording, at time.
 		c.forget(r, at)
 	}
 	if !c.send(ctx, samples) || len(markers.Samples) > 0 && !c.send(ctx, markers) {
-		c.drop(key, r)
+		c.drop(src.key, r)
 	} else if grown {
 		c.saveSoon()
 	}

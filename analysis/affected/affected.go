@@ -13,6 +13,7 @@ import (
 
 	"github.com/clewtrace/clew/internal/figure"
 	"github.com/clewtrace/clew/internal/listsort"
+	"github.com/clewtrace/clew/internal/mask"
 )
 
 // Summary says whom an incident has hit. It names no customer.
@@ -239,8 +240,8 @@ func (s *Summary) Where() string {
 	var share float64
 	for _, e := range s.Endpoints[:min(len(s.Endpoints), namedEndpoints)] {
 		share += e.Share
-		if !slices.Contains(names, e.Operation) {
-			names = append(names, e.Operation)
+		if name := mask.Text(e.Operation); !slices.Contains(names, name) {
+			names = append(names, name)
 		}
 	}
 	list := names[len(names)-1]

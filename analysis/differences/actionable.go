@@ -56,17 +56,6 @@ func isCustomer(attribute string) bool {
 	return endsWith(attribute, words...) || identifies && hasWord(attribute, words...) && !hasWord(attribute, "agent", "session")
 }
 
-// identifiesCustomer reports whether an attribute is one of some keys, or another name for the same people, as
-// user.email is beside user.id. isCustomer alone would also take db.user.
-func identifiesCustomer(attribute string, keys []string) bool {
-	own := KeyOf(attribute)
-	isName := isID(attribute) || endsWith(attribute, "name", "username", "email")
-	return slices.ContainsFunc(keys, func(key string) bool {
-		namespace := key[:strings.LastIndex(key, ".")+1]
-		return own == key || isName && namespace != "" && strings.HasPrefix(own, namespace)
-	})
-}
-
 // isActionable reports whether a value of an attribute tells a person where to look.
 func (d *Differences) isActionable(attribute, value string) bool {
 	if value == "" || value == "-" { // the dash is how proxies write that there is none

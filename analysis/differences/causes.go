@@ -35,10 +35,10 @@ type Cause struct {
 	// Value is a value, a text such as "a, b or c", or a range such as ">= 100".
 	Value string `json:"value"`
 	// Values is set if Value lists several.
-	Values    []string `json:"values,omitempty"`
-	Condition string   `json:"condition"`
-	Affected  float64  `json:"affected"`
-	Others    float64  `json:"others"`
+	Values []string `json:"values,omitempty"`
+	Condition string  `json:"condition"`
+	Affected  float64 `json:"affected"`
+	Others    float64 `json:"others"`
 	// Changed is set if the attribute changed in all calls at once. Others is then the fraction of the calls
 	// before the incident.
 	Changed bool `json:"changed,omitempty"`
@@ -56,18 +56,6 @@ type Cause struct {
 	Customers int `json:"customers,omitempty"`
 	// Call is an affected call that has the variant of Flag.
 	Call Call `json:"-"`
-}
-
-// WithoutNames returns a cause that names at most one customer. keys are the attributes that name one.
-func (c Cause) WithoutNames(keys []string) Cause {
-	if len(c.Values) < 2 || c.Flag != "" || !identifiesCustomer(c.Attribute, keys) {
-		return c
-	}
-	c.Customers = len(c.Values)
-	c.Value = strconv.Itoa(c.Customers) + " customers"
-	c.Values = nil
-	c.Condition = ""
-	return c
 }
 
 // Excludes reports whether two causes have the same attribute, and are known to have no value in common.

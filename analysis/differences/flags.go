@@ -13,6 +13,7 @@ import (
 
 	"github.com/clewtrace/clew/analysis/significance"
 	"github.com/clewtrace/clew/internal/listsort"
+	"github.com/clewtrace/clew/internal/mask"
 	"github.com/clewtrace/clew/storage"
 )
 
@@ -75,7 +76,7 @@ func (q *Query) laterFlags(course []flaggedCall, usual float64) (changes []FlagC
 		all := float64(len(calls))
 		elapsed := float64(calls[at].start-q.onset()) / float64(q.During.End-q.onset())
 		if significance.Evidence(float64(at), all, usual*all*elapsed, all) >= minEvidence {
-			changes = append(changes, FlagChange{cutFlag(key), cutFlag(variant), int64(calls[at].start) / int64(time.Millisecond)})
+			changes = append(changes, FlagChange{shownFlag(key), shownFlag(variant), int64(calls[at].start) / int64(time.Millisecond)})
 		}
 	}
 	listsort.Stable(changes, func(a, b FlagChange) int { return cmp.Compare(a.At, b.At) })
@@ -206,7 +207,7 @@ func (c *candidate) isIn(call flaggedCall) bool {
 // cameLater reports whether the affected calls got a variant of a candidate only after the problem had begun.
 func (f *Flags) cameLater(c *candidate) bool {
 	return slices.ContainsFunc(f.Later, func(l FlagChange) bool {
-		return l.Flag == c.Flag && slices.ContainsFunc(c.variants, func(v string) bool { return cutFlag(v) == l.Variant })
+		return l.Flag == c.Flag && slices.ContainsFunc(c.variants, func(v string) bool { return shownFlag(v) == l.Variant })
 	})
 }
 
@@ -253,7 +254,7 @@ func (f *Flags) name(c *candidate, key string, d *Differences) {
 	for _, literal := range c.literals {
 		variant := d.compared[sampledFlag].texts[literal]
 		c.variants = append(c.variants, variant)
-		variants = append(variants, cutFlag(variant))
+		variants = append(variants, shownFlag(variant))
 		for _, call := range f.now[selected] {
 			at := slices.IndexFunc(call.flags[key], func(e evaluation) bool { return e.variant == variant })
 			if at < 0 {
@@ -267,7 +268,7 @@ func (f *Flags) name(c *candidate, key string, d *Differences) {
 		}
 	}
 	c.key = key
-	c.Flag = cutFlag(key)
+	c.Flag = shownFlag(key)
 	c.Attribute = flagPrefix + c.Flag
 	c.Value = anyOf(variants)
 	if len(variants) > 1 {
@@ -277,11 +278,11 @@ func (f *Flags) name(c *candidate, key string, d *Differences) {
 	c.Sampled = int(d.stored.spans.both())
 }
 
-// condition returns the TraceQL for the spans with the same evaluation, or "" if it is in a log record.
+// condition returns the TraceQL for the spans with the same evaluation, or "" if it is in a log record or is masked.
 func (e evaluation) condition() string {
 	pair := e.key + pairSeparator + e.variant
 	switch {
-	case e.source.inRecords:
+	case e.source.inRecords, shownFlag(e.key) != cutFlag(e.key), shownFlag(e.variant) != cutFlag(e.variant):
 		return ""
 	case cutFlag(e.key) != e.key:
 		pair = strings.TrimSuffix(cutFlag(e.key), ellipsis)
@@ -294,6 +295,9 @@ func (e evaluation) condition() string {
 }
 
 const ellipsis = "…"
+
+// shownFlag returns a key or a variant as a cause has it.
+func shownFlag(text string) string { return mask.Shortened(text, maxFlagBytes) }
 
 func cutFlag(text string) string {
 	if len(text) > maxFlagBytes {

@@ -21,12 +21,8 @@ import (
 	"github.com/clewtrace/clew/storage/semconv"
 )
 
-const (
-	// The search for causes reads at most comparedMinutes of an episode.
-	comparedMinutes = 30
-	// maxTextBytes is the maximum length of the texts that a finding quotes.
-	maxTextBytes = 300
-)
+// The search for causes reads at most comparedMinutes of an episode.
+const comparedMinutes = 30
 
 // period selects the spans that start in (from, to], in nanoseconds since the Unix epoch.
 type period struct{ from, to uint64 }
@@ -140,7 +136,7 @@ func (f *finder) explain(ctx context.Context, found *Finding) error {
 		found.LaterFlags = q.Flags.Later
 	}
 	causes, compared, err := q.FindCauses(ctx, d)
-	found.setCauses(causes, during, q.Customers)
+	found.setCauses(causes, during)
 	found.AttributesCompared = compared
 	if err != nil {
 		return err
@@ -157,14 +153,12 @@ func (f *finder) explain(ctx context.Context, found *Finding) error {
 			}
 		}
 		found.Message, failure = d.Message()
-		found.Message = shortened(found.Message)
 		if v := lead.verdict; v != nil && cmp.Or(v.thrown, v.at).words != "" && !d.HaveMessages() { // only a span inside the calls says why
-			found.Message = shortened(cmp.Or(v.thrown, v.at).words)
+			found.Message = cmp.Or(v.thrown, v.at).message()
 			failure = ""
 		}
 	} else if g.timeout() != nil && d.HaveMessages() {
-		message, _ := d.Message()
-		found.Message = shortened(message)
+		found.Message, _ = d.Message()
 	}
 	if err := f.findStatement(ctx, found, during); err != nil {
 		return err
@@ -174,7 +168,7 @@ func (f *finder) explain(ctx context.Context, found *Finding) error {
 	}
 	mayBeLogged := found.Kind == Errors && !d.HaveMessages()
 	if first := g.failureAtSite(); first != nil && found.Kind == Errors {
-		found.Message = shortened(first.words)
+		found.Message = first.message()
 		found.Example = first.example()
 	} else if mayBeLogged {
 		if err := f.findLoggedException(ctx, found, spansOf(lead.senders(), calls+" && "+bad), during); err != nil {
@@ -233,9 +227,8 @@ func (f *finder) causeQuery(g *ranked, during period) *differences.Query {
 	return q
 }
 
-// setCauses sets the causes of a finding, and says which of its calls their fractions are about. customers are the
-// attributes whose values a finding must not list, because it is stored and sent.
-func (f *Finding) setCauses(causes []Cause, during period, customers []string) {
+// setCauses sets the causes of a finding, and says which of its calls their fractions are about.
+func (f *Finding) setCauses(causes []Cause, during period) {
 	g := f.group
 	read := time.Duration(during.to - during.from)
 	for _, c := range causes {
@@ -248,11 +241,11 @@ func (f *Finding) setCauses(causes []Cause, during period, customers []string) {
 		if f.Operation == "" && f.Dependency == "" {
 			c.Operation = g.lead().operation
 		}
-		f.Causes = append(f.Causes, c.WithoutNames(customers))
+		f.Causes = append(f.Causes, c)
 	}
 }
 
-// shortened cuts a text from spans to maxTextBytes.
+// shortened cuts a text from spans that is only compared. Finding.Mask cuts those that are quoted.
 func shortened(text string) string {
 	if len(text) > maxTextBytes {
 		return strings.ToValidUTF8(text[:maxTextBytes], "") + "…"

@@ -185,6 +185,7 @@ func Find(ctx context.Context, source spans.Counter, id tenant.ID, r Request) (*
 	listsort.Stable(f.Findings, ByHarm)
 	f.Cut()
 	for _, found := range f.Findings {
+		found.Mask(r.Paging.Customers)
 		found.Describe(r.End)
 	}
 	return f.Answer, nil

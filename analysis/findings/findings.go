@@ -510,6 +510,8 @@ func (f *Finding) causeSentences() (sentences []string) {
 		trait := "have " + c.Condition
 		if c.Customers > 0 {
 			trait = "are those of " + c.Value
+		} else if c.Condition == "" {
+			trait = fmt.Sprintf("have %s %q", c.Attribute, c.Value)
 		}
 		sentences = append(sentences, fmt.Sprintf("%s of %s %s, and %s of %s%s.", share, calls, trait, words.Percent(c.Others), others, sample))
 	}

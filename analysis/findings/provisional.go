@@ -470,7 +470,7 @@ func (f *Finding) blameOn(v *verdict, fl *fleet) {
 	f.Service = v.service.Name
 	f.ServiceNamespace = v.service.Qualifier()
 	f.OwnNamespace = fl.namespaces.Of(v.service)
-	f.Message = shortened(cmp.Or(v.thrown, v.at).words)
+	f.Message = cmp.Or(v.thrown, v.at).message()
 	f.Example = v.call.example()
 	f.Incident = hashOf(v.service.String())
 	switch v.Origin {

@@ -71,7 +71,8 @@ func (f *finder) findStatement(ctx context.Context, found *Finding, during perio
 			return err
 		}
 	}
-	found.Statement, found.statementShare = shortened(first), added[first]
+	found.Statement = first
+	found.statementShare = added[first]
 	return nil
 }
 
@@ -241,7 +242,8 @@ func (f *finder) findLoggedException(ctx context.Context, found *Finding, query 
 		message, with = kind, ofKind
 	}
 	if float64(len(with)) >= minExplained*float64(len(calls)) {
-		found.Message, found.Example = shortened(message), with[0].example()
+		found.Message = message
+		found.Example = with[0].example()
 	}
 	return nil
 }
@@ -295,12 +297,12 @@ func (f *Finding) quoteStacks(read []traceql.TraceMatch) {
 			}
 			name := outer.Type[strings.LastIndex(outer.Type, ".")+1:]
 			if outer.Message != "" && strings.HasPrefix(message, outer.Message) && name != "Error" && !strings.Contains(message, name) {
-				f.exception = cmp.Or(f.exception, shortened(name))
+				f.exception = cmp.Or(f.exception, name)
 			}
 			root := errorkind.RootCause(a.Value.S)
 			_, said, _ := strings.Cut(root, ": ")
 			if root != "" && !strings.Contains(message, cmp.Or(said, root)) {
-				f.RootCause = shortened(root)
+				f.RootCause = root
 				return
 			}
 		}

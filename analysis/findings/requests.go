@@ -18,6 +18,7 @@ import (
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/internal/figure"
 	"github.com/clewtrace/clew/internal/listsort"
+	"github.com/clewtrace/clew/internal/mask"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
@@ -432,7 +433,7 @@ func (h *hit) requests() (sample []affected.Request, isAll bool) {
 			entries = append(entries, entry)
 			harmed = append(harmed, call)
 			sample = append(sample, affected.Request{
-				Service: endpoint.service.Name, Operation: shortened(endpoint.operation),
+				Service: endpoint.service.Name, Operation: mask.Shortened(endpoint.operation, maxTextBytes),
 				Weight: max(calls.all/float64(len(calls.sampled)), 1), Attributes: entry.customerKeys,
 			})
 		}

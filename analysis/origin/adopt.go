@@ -55,7 +55,7 @@ func (s *Span) needsCaller() bool { return s.IsOrphan && s.Kind == ptrace.SpanKi
 
 func (s *Span) hopEnd(below int) derived.HopEnd {
 	callee, url, _ := strings.Cut(s.Peer, " ")              // see peerOf
-	if strings.Contains(url, "{") || len(url) >= maxWords { // a template, or only the beginning
+	if strings.Contains(url, "{") || len(url) >= MaxWords { // a template, or only the beginning
 		url = ""
 	}
 	end := derived.HopEnd{Service: s.Service, Start: s.Start, Duration: s.Duration, Target: url, Peer: callee, Below: below}

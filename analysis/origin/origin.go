@@ -20,7 +20,7 @@ import (
 const None = -1
 
 // BytesPerSpan is about the most memory that a Trace takes for a span, with its words.
-const BytesPerSpan = 250 + 2*maxWords
+const BytesPerSpan = 250 + 2*MaxWords
 
 // Span is what the rule needs to know of a span. Times are nanoseconds.
 type Span struct {

@@ -15,8 +15,8 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// maxWords limits the bytes of Span.Words.
-const maxWords = 400
+// MaxWords limits the bytes of Span.Words.
+const MaxWords = 400
 
 // storeKeys are the attributes of a call that no span answers.
 var storeKeys = slices.Concat(semconv.DBSystem, semconv.MessagingSystem)
@@ -50,7 +50,7 @@ func peerOf(callee, url string) string {
 	return callee + " " + clipped(withoutQuery)
 }
 
-func clipped(text string) string { return text[:min(len(text), maxWords)] }
+func clipped(text string) string { return text[:min(len(text), MaxWords)] }
 
 func wordsOf(message, status, class string) string { return clipped(cmp.Or(message, status, class)) }
 

@@ -24,6 +24,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/clewtrace/clew/cluster/ring"
+	"github.com/clewtrace/clew/internal/mask"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -96,7 +97,7 @@ func traceQueries(tp oteltrace.TracerProvider, api string, h http.Handler) http.
 	tr := tp.Tracer("clew/" + api)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		ctx, span := tr.Start(r.Context(), r.Method+" "+api, oteltrace.WithSpanKind(oteltrace.SpanKindServer),
-			oteltrace.WithAttributes(attribute.String("http.request.method", r.Method), attribute.String("url.path", r.URL.Path)))
+			oteltrace.WithAttributes(attribute.String("http.request.method", r.Method), attribute.String("url.path", mask.Text(r.URL.Path))))
 		defer span.End()
 		rec := &statusRecorder{w, http.StatusOK}
 		h.ServeHTTP(rec, r.WithContext(ctx))
@@ -116,7 +117,7 @@ func traceStreams(tp oteltrace.TracerProvider, api string) grpc.ServerOption {
 		err := next(srv, tracedStream{s, ctx})
 		span.SetAttributes(attribute.String("rpc.response.status_code", status.Code(err).String()))
 		if status.Code(err) == grpccodes.Internal {
-			span.SetStatus(codes.Error, err.Error())
+			span.SetStatus(codes.Error, mask.Text(err.Error()))
 		}
 		return err
 	})

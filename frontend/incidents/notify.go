@@ -81,6 +81,19 @@ func (k *Keeper) routed(id tenant.ID, r *record, stored storedAlert) Alert {
 	return a
 }
 
+// verbatimOf leaves the labels unmasked that the operator has configured, and Clew's own.
+func verbatimOf(a *Alert) (v receivers.Verbatim) {
+	names := slices.Collect(maps.Keys(a.Labels))
+	for _, other := range a.Affected {
+		names = slices.AppendSeq(names, maps.Keys(other.Labels))
+	}
+	slices.Sort(names)
+	v.Labels = slices.DeleteFunc(slices.Compact(names), func(name string) bool {
+		return slices.Contains(nameLabels, name) || name == findings.Node || name == findings.Zone
+	})
+	return v
+}
+
 // withTenant returns the labels that are sent for some stored ones.
 func (k *Keeper) withTenant(id tenant.ID, stored map[string]string) map[string]string {
 	labels := map[string]string{}
@@ -116,6 +129,7 @@ func (w *worker) latestAlertOf(s *state, r *record) Alert {
 // alertOf returns the present form of one of an incident's alerts.
 func (w *worker) alertOf(s *state, r *record, stored storedAlert) Alert {
 	a := w.routed(w.id, r, stored)
+	a.Verbatim = verbatimOf(&a)
 	a.StartsAt = time.UnixMilli(r.AlertSince)
 	a.GeneratorURL = w.o.Link(w.id, r.ID)
 	f := s.withSpells(r)
@@ -193,7 +207,7 @@ func formsLeft(old, current Alert, now time.Time) (resolved []Alert) {
 			continue
 		}
 		resolved = append(resolved, Alert{
-			ID: old.ID, Labels: form.Labels, StartsAt: old.StartsAt, EndsAt: now, GeneratorURL: old.GeneratorURL,
+			ID: old.ID, Labels: form.Labels, StartsAt: old.StartsAt, EndsAt: now, GeneratorURL: old.GeneratorURL, Verbatim: old.Verbatim,
 			Annotations: map[string]string{
 				"summary":                   "The incident no longer lists this service. If its problem goes on, another alert says so",
 				receivers.OutcomeAnnotation: string(Withdrawn),

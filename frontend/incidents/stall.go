@@ -134,13 +134,15 @@ var stallLabels = map[string]string{
 
 func (a *alarm) newAlert() *Alert {
 	since := a.judged.UTC().Format("2006-01-02 15:04 UTC")
-	return &Alert{
+	alert := &Alert{
 		ID: fmt.Sprint("stalled.", a.judged.UnixMilli()), Labels: a.withTenant(a.id, stallLabels), StartsAt: a.judged,
 		Annotations: map[string]string{
 			"summary":     "Incident detection has stalled",
 			"description": "Clew has not checked all services since " + since + ", so an outage may page nobody. See the log of the frontends.",
 		},
 	}
+	alert.Verbatim = verbatimOf(alert)
+	return alert
 }
 
 func (a *alarm) resolve(summary string, outcome Outcome) {

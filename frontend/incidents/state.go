@@ -11,6 +11,7 @@ import (
 	"github.com/clewtrace/clew/analysis/conditions"
 	"github.com/clewtrace/clew/analysis/findings"
 	"github.com/clewtrace/clew/cluster/duty"
+	"github.com/clewtrace/clew/internal/mask"
 )
 
 const (
@@ -96,6 +97,8 @@ type record struct {
 	Facts       *findings.Facts    `json:"facts,omitempty"`
 	Standing    *findings.Standing `json:"standing,omitempty"`
 	Hourly      bool               `json:"hourly,omitempty"`
+	// Masked is set if Finding has been masked. Releases up to 0.6.0 do not mask, and drop it.
+	Masked bool `json:"masked,omitempty"`
 	// OngoingTitle is the title in the present tense, which releases up to 0.5.0 store instead of Facts.
 	OngoingTitle string `json:"ongoingTitle,omitempty"`
 	// PartOf is set if this is an earlier spell of the incident with that ID, which returned before it was resolved.
@@ -161,6 +164,10 @@ func load(ctx context.Context, object *duty.State) (*state, error) {
 		r.Finding.IncidentID, r.Finding.Hourly = cmp.Or(r.PartOf, r.ID), r.Hourly
 		r.Finding.Facts = r.Facts
 		r.Finding.Provisional = r.Provisional
+		if !r.Masked {
+			r.Finding.Mask(nil)
+			r.OngoingTitle = mask.Text(r.OngoingTitle)
+		}
 		if r.AlertSince == 0 { // release 0.4.0 stores the first guess as Since, and corrects it in answers
 			r.AlertSince = r.Since
 			if elapsed(r.Since, r.Finding.Since).Abs() <= settlesAfter {
@@ -209,6 +216,7 @@ func (s *state) encode(now time.Time, maxBytes int) ([]byte, error) {
 		r.Finding.Describe(now) // releases up to 0.5.0 read only the sentences
 		r.Finding.ShortDetails = nil
 		r.Facts = r.Finding.Facts
+		r.Masked = true // by Find or by load
 		n := sizeOf(r)
 		if n > maxRecordBytes && n-r.bytesOfConditions()-r.bytesOfAffected() > maxRecordBytes {
 			r.reduce(TooLarge)

@@ -111,6 +111,7 @@ type Details struct {
 	DependencyNamespace string `json:"dependencyNamespace,omitempty"`
 	// Affected is set if the alert concerns several services alike, as that of a bad node does.
 	Affected []Affected `json:"affected,omitempty"`
+	Verbatim Verbatim   `json:"verbatim,omitzero"`
 }
 
 // Affected says how an alert differs for one of its services.

@@ -96,9 +96,11 @@ func (f *Failure) Error() string { return f.Reason }
 // MayHaveArrived reports whether the receiver has not clearly turned the message down.
 func (f *Failure) MayHaveArrived() bool { return !f.Refused && f.Pause == 0 }
 
-// Send posts a message once, and returns nil if the receiver has accepted it.
+// Send masks a message and posts it once, and returns nil if the receiver has accepted it.
 func (r *Receiver) Send(ctx context.Context, transport http.RoundTripper, m *Message) *Failure {
-	url, header, body := r.service().request(r.Name, m)
+	masked := *m
+	masked.Details = m.Masked()
+	url, header, body := r.service().request(r.Name, &masked)
 	data, err := json.Marshal(body)
 	if err != nil {
 		return &Failure{Reason: "the message cannot be encoded", Refused: true}

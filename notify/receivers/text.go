@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/clewtrace/clew/internal/mask"
 )
 
 const (
@@ -60,7 +62,7 @@ const (
 // IncidentDescription returns the description of an incident's alert, from its other annotations.
 func IncidentDescription(annotations map[string]string) string {
 	impact := annotations[ImpactAnnotation]
-	text := "Impact: " + Cut(impact, maxImpactBytes) + "\nCause: " + annotations[CauseAnnotation] + "\nEvidence: " + annotations[EvidenceAnnotation]
+	text := "Impact: " + Cut(mask.Text(impact), maxImpactBytes) + "\nCause: " + annotations[CauseAnnotation] + "\nEvidence: " + annotations[EvidenceAnnotation]
 	if why := annotations[WhyMinorAnnotation]; why != "" && !strings.Contains(impact, why) {
 		text += "\nWhy it is minor: " + why
 	}

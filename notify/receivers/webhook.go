@@ -44,7 +44,7 @@ func (w *Webhook) header() http.Header {
 }
 
 // request returns what Alertmanager sends if each alert is a group of its own. The texts are data for a program,
-// so they stay as they are.
+// so they are not made inert.
 func (w *Webhook) request(receiver string, m *Message) (setting.Secret, http.Header, any) {
 	status := "firing"
 	if m.resolved() {

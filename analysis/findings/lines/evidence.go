@@ -7,6 +7,7 @@ import (
 	"github.com/clewtrace/clew/analysis/findings"
 	"github.com/clewtrace/clew/analysis/findings/words"
 	"github.com/clewtrace/clew/internal/figure"
+	"github.com/clewtrace/clew/internal/mask"
 )
 
 // evidence says which figure has changed, and what else was seen.
@@ -60,7 +61,7 @@ func (w *writer) measured() (of string) {
 		of = w.Service
 	}
 	if w.Only != "" {
-		return " of " + of + " with " + cut(w.Only)
+		return " of " + of + " with " + cut(mask.Text(w.Only))
 	}
 	return " of " + of
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/clewtrace/clew/analysis/findings/changes"
 	"github.com/clewtrace/clew/analysis/findings/words"
 	"github.com/clewtrace/clew/internal/figure"
+	"github.com/clewtrace/clew/internal/mask"
 )
 
 // maxCallers limits the callers that a line names.
@@ -77,7 +78,7 @@ func (w *writer) uncountedHarm() string {
 	case w.Kind == findings.Lag:
 		return w.say("Messages for $1 ${wait|waited up to} $2.", w.Service, words.RoughDuration(w.Now))
 	case w.missingCalls() >= 2:
-		return w.say("About $1 of the usual calls${ to 2} ${are|were} missing.", figure.Rounded(w.missingCalls(), 2), w.Operation)
+		return w.say("About $1 of the usual calls${ to 2} ${are|were} missing.", figure.Rounded(w.missingCalls(), 2), mask.Text(w.Operation))
 	case w.Kind == findings.Silent:
 		return w.say("Its usual work ${does|did} not show.")
 	case w.Kind == findings.Slow && w.Provisional:

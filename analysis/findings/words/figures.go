@@ -8,15 +8,16 @@ import (
 
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/internal/figure"
+	"github.com/clewtrace/clew/internal/mask"
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
-// OperationWords names an operation.
+// OperationWords names an operation. It masks it, because a sentence would hide where it begins and ends.
 func OperationWords(name string) string {
 	if name == rollups.OtherOperations {
 		return "its rare operations"
 	}
-	return name
+	return mask.Text(name)
 }
 
 // MaxNamed is the maximum number of names in a list, so that a sentence or a query stays readable.
