@@ -63,7 +63,7 @@ func comparePromQL(t *testing.T, environments bool) {
 	p.MustSend(t, trafficWithGaps(r, begin))
 	p.Flush(t)
 	p.Stop(t, syscall.SIGKILL)
-	target := harness.RemoteWriteTo(t, "{name: main, exemplars: false, environment_label: "+fmt.Sprint(environments)+", endpoint: '"+prometheus.URL+"/api/v1/write'}", time.Minute)
+	target := harness.RemoteWriteTo(t, "{name: main, name_label: span_name, exemplars: false, environment_label: "+fmt.Sprint(environments)+", endpoint: '"+prometheus.URL+"/api/v1/write'}", time.Minute)
 	beginRemoteWriteAt(t, dir, strings.TrimPrefix(target[1], "remote_write.file="), begin)
 	p = harness.Start(t, dir, slices.Concat(flags, target, []string{"--set", "remote_write.max_backlog=24h"})...)
 	for at := begin; at.Before(end); { // each wait has its own deadline

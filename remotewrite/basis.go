@@ -1,7 +1,6 @@
 package remotewrite
 
 import (
-	"slices"
 	"strings"
 
 	"github.com/clewtrace/clew/storage/rollups"
@@ -18,7 +17,7 @@ type basis struct {
 	rules string
 }
 
-// options is a set of the choices that differ from the defaults.
+// options is a set of choices. Without any, series have exact span names.
 type options uint8
 
 // The numbers are stored, so they must not change.
@@ -31,6 +30,10 @@ const (
 	withEnvironment options = 1 << 5
 
 	allOptions options = 1<<6 - 1
+
+	// operationAsName is withoutSpanName without withOperation: the label span_name then has the operation. It has no bit
+	// of its own, because earlier releases would take the state for damaged.
+	operationAsName = withoutSpanName
 )
 
 // optionOfLabel has the option that adds each optional label.
@@ -58,7 +61,14 @@ func optionsOf(t *Target, m *limits.Metrics) options {
 
 // labels returns the labels of a subject's series, without attributes.
 func (o options) labels(s rollups.Subject) []promnames.Label {
-	out := slices.DeleteFunc(slices.Clone(promnames.Labels(s)), func(l promnames.Label) bool { return l.Field == rollups.ByName && o.has(withoutSpanName) })
+	var out []promnames.Label
+	for _, l := range promnames.Labels(s) {
+		if l.Field != rollups.ByName || !o.has(withoutSpanName) {
+			out = append(out, l)
+		} else if !o.has(withOperation) {
+			out = append(out, promnames.Label{Name: l.Name, Field: rollups.ByService | rollups.ByOperation, Value: func(k *rollups.Key) string { return k.Operation }})
+		}
+	}
 	for _, l := range promnames.OptionalLabels(s) {
 		if o.has(optionOfLabel[l.Name]) {
 			out = append(out, l)
@@ -71,7 +81,7 @@ func (o options) labels(s rollups.Subject) []promnames.Label {
 func (o options) usedRules(id string) (used string) {
 	operations, rest, _ := strings.Cut(id, "/")
 	weights, environments, _ := strings.Cut(rest, "/")
-	if o.has(withOperation) {
+	if o.has(withOperation | operationAsName) {
 		used = operations
 	}
 	if o.has(withWeights) {

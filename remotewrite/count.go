@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/clewtrace/clew/storage"
@@ -44,6 +45,9 @@ type counter struct {
 
 	graph    int // the version of the rules that the edges were last counted by; 0 if unknown
 	tooLarge map[owner]backoff
+	// masked has the results of labelValue, because every round reads the same names.
+	masked      map[string]string
+	maskedBytes int
 	// unweighted is the number of sampled spans in the newest minutes, if they were counted without weights.
 	unweighted float64
 	restUntil  time.Time // no check of the days begins earlier
@@ -76,11 +80,16 @@ func (c *counter) follow(r *rollups.Request, a *rollups.Answer) error {
 		}
 		c.graph = graph
 	}
-	if used := c.options.usedRules(a.Rules); used != c.rules && a.Rules != "" {
-		c.settle(basis{c.attributes, c.options, used})
-		return errOtherRules
+	used := c.options.usedRules(a.Rules)
+	if used == c.rules || a.Rules == "" {
+		return nil
 	}
-	return nil
+	if operations, _, _ := strings.Cut(used, "/"); operations+c.rules == used { // after switchToOperations
+		c.rules = used
+		return nil
+	}
+	c.settle(basis{c.attributes, c.options, used})
+	return errOtherRules
 }
 
 // request returns a request that groups by all labels of a subject.
@@ -98,7 +107,7 @@ func (c *counter) request(s rollups.Subject, from, to, step rollups.Minute) *rol
 
 func (c *counter) labelsOf(s rollups.Subject, k *rollups.Key) (out []label) {
 	for _, l := range c.labels[s] {
-		out = appendLabel(out, l.Name, l.Value(k))
+		out = appendLabel(out, l.Name, c.labelValue(l.Value(k)))
 	}
 	for i, v := range k.AttributeValues() {
 		out = appendLabel(out, c.names[i], v)
@@ -269,6 +278,11 @@ func (c *counter) configure(t *Target, m *limits.Metrics) (changed bool) {
 	}
 	if options == c.options && slices.Equal(m.Attributes, c.attributes) {
 		return false
+	}
+	hasSpanNames := !c.options.has(withOperation | withoutSpanName)
+	if hasSpanNames && options == c.options|operationAsName && slices.Equal(m.Attributes, c.attributes) {
+		c.switchToOperations()
+		return true
 	}
 	c.settle(basis{attributes: slices.Clone(m.Attributes), options: options}) // the first answer tells the rules
 	return true

@@ -376,7 +376,7 @@ func (f *feed) report() {
 	m.overflow.WithLabelValues(name, id).Set(calls)
 	m.unweighted.WithLabelValues(name, id).Set(f.unweighted)
 	if calls > 0 && !f.overflowing {
-		f.log.Warn(`too many series; some calls are counted in the series with metric_overflow="true": raise max_series, set name_label to operation, or use fewer and shorter span names and attributes`,
+		f.log.Warn(`too many series; some calls are counted in the series with metric_overflow="true": raise max_series, leave out name_label, or use fewer and shorter operations and attributes`,
 			"series", f.series, "max_series", f.to.client.Load().MaxSeries, "service", valueOf(most.labels, "service"))
 	}
 	f.overflowing = calls > 0 || f.overflowing && most != nil

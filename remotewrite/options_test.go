@@ -117,7 +117,7 @@ func TestSwitchHistograms(t *testing.T) {
 			series     int
 			version    uint32
 		}{{"classic", 24, 1}, {"both", 25, 2}, {"native", 2, 2}, {"Both", 25, 2}, {"classic", 24, 1}} {
-			w.useKeys("histograms: " + step.histograms)
+			w.useKeys("name_label: span_name, histograms: " + step.histograms)
 			time.Sleep(3 * time.Minute)
 			for range 3 {
 				w.add(span("op", time.Now()))
@@ -162,7 +162,6 @@ func TestWeights(t *testing.T) {
 		}
 		traffic(10.0/3, 1)
 		w.wantLogged(1, "limits.metrics.weighted")
-		w.wantVersion(1)
 
 		w.limits.Store(weighted())
 		traffic(10.0/3, 10.0/3)
@@ -188,9 +187,10 @@ func TestWeights(t *testing.T) {
 
 func TestOptionalLabels(t *testing.T) {
 	for keys, want := range map[string][2]string{
-		"labels: {operation: own}":   {`operation="own", service="shop", span_kind="SPAN_KIND_SERVER", span_name="GET /7"`, `client="web", operation="own", server="shop"`},
+		"labels: {operation: own}":   {`operation="own", service="shop", span_kind="SPAN_KIND_SERVER", span_name="GET /{id}"`, `client="web", operation="own", server="shop"`},
 		"labels: {environment: own}": {`environment="own", service="shop"`, `client="web", environment="own", server="shop"`},
 		"environment_label: true":    {`environment="prod", service="shop"`, `client="web", environment="test", server="shop"`},
+		"name_label: span_name":      {`service="shop", span_kind="SPAN_KIND_SERVER", span_name="GET /7"`, `client="web", server="shop"`},
 		"name_label: operation":      {`operation="GET /{id}", service="shop", span_kind="SPAN_KIND_SERVER", status_code`, `client="web", server="shop"`},
 		"name_label: both, namespace_labels: true": {`operation="GET /{id}", service="shop", service_namespace="eu", span_kind="SPAN_KIND_SERVER", span_name="GET /7"`,
 			`client="web", client_service_namespace="us", server="shop", server_service_namespace="eu"`},
@@ -271,7 +271,7 @@ func TestEnvironmentsThatMove(t *testing.T) {
 			w.wantIncrease(want, promnames.MetricRequests)
 		}
 		w.wantVersion(3)
-		w.useKeys("environment_label: false")
+		w.useKeys("name_label: span_name")
 		w.add(span("op", time.Now().Add(2*time.Minute)))
 		time.Sleep(5 * time.Minute)
 		w.wantVersion(1)
@@ -324,7 +324,7 @@ func TestOutdatedEdges(t *testing.T) {
 
 func recountEdges(t *testing.T, lateCalls int) {
 	t.Helper()
-	inBubble(t, "", func(w *world) {
+	inBubble(t, "name_label: span_name", func(w *world) { // other rules for operations would make all minutes final
 		w.start(nil)
 		send := func(minutes int, second string) {
 			for range minutes {

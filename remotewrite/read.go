@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clewtrace/clew/internal/mask"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage/rollups"
 )
@@ -22,6 +23,8 @@ const (
 	maxAnswerBytes = 32 << 20
 	// A request that was too large is not repeated for as long as its time range, within these limits.
 	shortestBackoff, longestBackoff = 10 * time.Minute, 6 * time.Hour
+	// maxMaskedBytes bounds counter.masked.
+	maxMaskedBytes = 4 << 20
 	// allServices stands for the request without a list of services in counter.tooLarge.
 	allServices = ""
 )
@@ -132,8 +135,22 @@ func (r *reading) noteTooLarge(service string) {
 	r.tooLarge[owner{r.request.Subject, service}] = backoff{minutes, time.Now().Add(pause)}
 }
 
-// labelValue returns a name as a label has it.
-func labelValue(name string) string { return strings.ToValidUTF8(name, "\ufffd") }
+// labelValue returns a name as a label has it. The calls of names that are then equal count in one series.
+func (c *counter) labelValue(name string) string {
+	value, ok := c.masked[name]
+	if ok {
+		return value
+	}
+	if c.masked == nil || c.maskedBytes > maxMaskedBytes {
+		c.masked = map[string]string{}
+		c.maskedBytes = 0
+	}
+	name = strings.Clone(name) // which may be a part of a large answer
+	value = mask.Text(strings.ToValidUTF8(name, "\ufffd"))
+	c.masked[name] = value
+	c.maskedBytes += 64 + len(name) + len(value)
+	return value
+}
 
 // unread is table.unread.
 func (r *reading) unread(e *entry) bool {
@@ -164,11 +181,11 @@ func (r *reading) readServices(ctx context.Context, services []string) error {
 	}
 	if req.Subject == rollups.Edges { // an edge is in the answers for both of its ends
 		series = slices.DeleteFunc(series, func(s rollups.Series) bool {
-			return r.named[labelValue(s.Client.Name)] || r.named[labelValue(s.Server.Name)]
+			return r.named[r.labelValue(s.Client.Name)] || r.named[r.labelValue(s.Server.Name)]
 		})
 	}
 	for _, name := range services {
-		r.named[labelValue(name)] = true
+		r.named[r.labelValue(name)] = true
 	}
 	r.enter(series, func(k *rollups.Key) []label {
 		if k.Operation != rollups.OtherOperations && rollups.IsOneEnvironment(k.Environment) {
@@ -179,7 +196,7 @@ func (r *reading) readServices(ctx context.Context, services []string) error {
 			r.foldedEdges = true
 			return []label{overflowLabel}
 		}
-		r.folded[labelValue(k.Service)] = true
+		r.folded[r.labelValue(k.Service)] = true
 		return r.overflowLabelsOf(k)
 	})
 	return nil
@@ -225,7 +242,7 @@ func (r *reading) readByService(ctx context.Context) error {
 		return err
 	}
 	if r.request.Subject == rollups.Operations && !tooManyServices {
-		r.enter(slices.DeleteFunc(byService, func(s rollups.Series) bool { return r.named[labelValue(s.Service)] }), r.overflowLabelsOf)
+		r.enter(slices.DeleteFunc(byService, func(s rollups.Series) bool { return r.named[r.labelValue(s.Service)] }), r.overflowLabelsOf)
 	} else {
 		r.enterRemainder(totals)
 	}

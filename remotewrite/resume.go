@@ -95,6 +95,8 @@ func (f *feed) resume(ctx context.Context) error {
 // continueSaved sends what the previous owner may not have sent. due is the latest time that it can have
 // sent samples for.
 func (f *feed) continueSaved(ctx context.Context, due time.Time) error {
+	_, attributes := f.w.o.Limits(f.tenant).Metrics.Dimensions()
+	f.retireUnmasked(attributes)
 	f.savedAt, f.savedIdle = f.at, f.idle()
 	// bf2859b0 saves the state, but no watermarks.
 	hasEdges := func(e *entry) bool {

@@ -342,7 +342,7 @@ func TestEvictionsKeepTotals(t *testing.T) {
 			w.change(func() { w.hidden = nil })
 			time.Sleep(settlingOfEdges)
 			w.wantTotals()
-			w.wantVersion(1)
+			w.wantVersion(2)
 		})
 	}
 }
@@ -375,14 +375,14 @@ func TestStateOfEarlierRelease(t *testing.T) {
 		time.Sleep(settling)
 		w.wantIncrease(1, calls, `"hello"`)
 		w.wantTotals()
-		w.wantVersion(1)
+		w.wantVersion(2)
 	})
 }
 
 // TestStateFromRollback has a state with a service's overflow that bf2859b0 has saved again. Its recounts have
 // cleared what the entries inherit.
 func TestStateFromRollback(t *testing.T) {
-	inBubble(t, "max_series: 480", func(w *world) {
+	inBubble(t, "max_series: 480, name_label: span_name", func(w *world) {
 		p := w.start(nil)
 		for minute := range 8 {
 			w.addMany(30, func(i int) *call { return spanOf("noisy", fmt.Sprint(i)) })

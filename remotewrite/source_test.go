@@ -33,7 +33,7 @@ type call struct {
 }
 
 func span(name string, start time.Time) *call {
-	return &call{key: rollups.Key{Service: "shop", Name: name, Kind: 2}, start: start, duration: 3 * time.Millisecond}
+	return &call{key: rollups.Key{Service: "shop", Name: name, Operation: name, Kind: 2}, start: start, duration: 3 * time.Millisecond}
 }
 
 // source counts calls by brute force.

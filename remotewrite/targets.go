@@ -61,7 +61,7 @@ type Target struct {
 
 var (
 	histogramKinds = map[string]seriesKinds{"classic": defaultKinds, "native": plainCounters | nativeHistograms, "both": allKinds}
-	nameOptions    = map[string]options{"span_name": 0, "operation": withOperation | withoutSpanName, "both": withOperation}
+	nameOptions    = map[string]options{"": operationAsName, "span_name": 0, "operation": withOperation | withoutSpanName, "both": withOperation}
 )
 
 // labelOptions returns the options that select the labels of series.
@@ -134,7 +134,8 @@ func Read(file string, multitenancy bool) ([]Target, error) {
 
 func (t *Target) check() error {
 	t.MaxSeries, t.Timeout = cmp.Or(t.MaxSeries, defaultMaxSeries), cmp.Or(t.Timeout, 30*time.Second)
-	t.Histograms, t.NameLabel = cmp.Or(strings.ToLower(t.Histograms), "classic"), cmp.Or(strings.ToLower(t.NameLabel), "span_name")
+	t.Histograms = cmp.Or(strings.ToLower(t.Histograms), "classic")
+	t.NameLabel = strings.ToLower(t.NameLabel)
 	_, knownLabel := nameOptions[t.NameLabel]
 	u, err := url.Parse(t.Endpoint)
 	switch {
@@ -151,7 +152,7 @@ func (t *Target) check() error {
 	case histogramKinds[t.Histograms] == 0:
 		return fmt.Errorf("histograms %.80q: want classic, native or both", t.Histograms)
 	case !knownLabel:
-		return fmt.Errorf("name_label %.80q: want span_name, operation or both", t.NameLabel)
+		return fmt.Errorf("name_label %.80q: want span_name, operation or both, or leave it out", t.NameLabel)
 	case t.Timeout < time.Second || t.Timeout > 10*time.Minute:
 		return fmt.Errorf("timeout %s: want 1s to 10m", t.Timeout)
 	}

@@ -171,7 +171,7 @@ func TestRemoteWriteOfANoisyService(t *testing.T) {
 	p.MustSend(t, serverSpans("billing", 4, start, func(int, *tracepb.Span) {}))
 	p.Flush(t) // both services are in one block
 	p.Stop(t, syscall.SIGTERM)
-	harness.Start(t, dir, append(flags, harness.RemoteWriteTo(t, "{name: main, endpoint: '"+prometheus.URL+"/api/v1/write'}", time.Minute)...)...)
+	harness.Start(t, dir, append(flags, harness.RemoteWriteTo(t, "{name: main, endpoint: '"+prometheus.URL+"/api/v1/write', name_label: span_name}", time.Minute)...)...)
 	prometheus.AwaitGrowth(t, `traces_spanmetrics_calls_total{service="billing",span_name="pay"}`, 7)
 	prometheus.AwaitGrowth(t, `traces_spanmetrics_calls_total{service="noisy",metric_overflow="true"}`, pushes*spans)
 }

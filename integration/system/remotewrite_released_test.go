@@ -22,7 +22,11 @@ func TestReleasedRemoteWrite(t *testing.T) {
 	}
 	old, present := bothReleases(t)
 	prometheus, dir, start := harness.StartReceiver(t), t.TempDir(), time.Now().Add(-5*time.Minute)
-	target := harness.RemoteWriteTo(t, "{name: main, endpoint: '"+prometheus.URL+"/api/v1/write', max_series: 1200}", 2*time.Second)
+	keys := "name: main, endpoint: '" + prometheus.URL + "/api/v1/write', max_series: 1200"
+	targets := map[string][]string{ // both send span names, whose IDs make a service noisy
+		old:     harness.RemoteWriteTo(t, "{"+keys+"}", 2*time.Second),
+		present: harness.RemoteWriteTo(t, "{"+keys+", name_label: span_name}", 2*time.Second),
+	}
 	launch := func(bin string, flags ...string) *harness.Process {
 		if bin == present {
 			flags = slices.Concat(flags, []string{"--set", fmt.Sprint("storage.block_format=", releasedFormat)})
@@ -40,7 +44,8 @@ func TestReleasedRemoteWrite(t *testing.T) {
 		p.MustSend(t, serverSpans("noisy", 80, start, func(i int, s *tracepb.Span) { s.Name = fmt.Sprint("GET /orders/", i+20*turn) }))
 		p.MustSend(t, serverSpans(fmt.Sprint("quiet", turn), 1, start, func(int, *tracepb.Span) {}))
 		p.Stop(t, syscall.SIGKILL)
-		p, spans = launch(bin, target...), spans+81
+		p = launch(bin, targets[bin]...)
+		spans += 81
 		prometheus.AwaitGrowth(t, "traces_spanmetrics_calls_total", spans)
 		prometheus.AwaitGrowth(t, "traces_spanmetrics_latency_count", spans)
 	}

@@ -137,7 +137,7 @@ func TestRemoteWrite(t *testing.T) {
 		}
 	}
 	p.Stop(t, syscall.SIGKILL)
-	p = harness.Start(t, dir, append(flags, harness.RemoteWriteTo(t, "{name: main, endpoint: '"+prometheus.URL+"/api/v1/write', labels: {cluster: eu}}", time.Minute)...)...)
+	p = harness.Start(t, dir, append(flags, harness.RemoteWriteTo(t, "{name: main, endpoint: '"+prometheus.URL+"/api/v1/write', name_label: span_name, labels: {cluster: eu}}", time.Minute)...)...)
 	prometheus.AwaitGrowth(t, `traces_spanmetrics_calls_total{cluster="eu"}`, traces*spansPerCheckout)
 	prometheus.AwaitGrowth(t, `traces_service_graph_request_total{client="web",server="shop"}`, traces)
 
