@@ -29,7 +29,7 @@ type Config struct {
 	PacketTenant string `yaml:"packet_tenant"`
 	// SamplingFile holds the sampling strategies that are served to Jaeger clients, in the static
 	// strategies format of Jaeger's collector. It is reloaded when it changes. If it is not set, clients
-	// sample one trace in a thousand.
+	// keep every trace.
 	SamplingFile string `yaml:"sampling_file" path:"file"`
 	// ForwardFile lists backends that receive copies of accepted spans over OTLP. It is reloaded when it
 	// changes.

@@ -74,8 +74,12 @@ func TestHTTP(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, got := ask(none, "/sampling?service=any"); got != `{"strategyType":"PROBABILISTIC","probabilisticSampling":{"samplingRate":0.001}}` {
+	if _, got := ask(none, "/sampling?service=any"); got != `{"strategyType":"PROBABILISTIC","probabilisticSampling":{"samplingRate":1}}` {
 		t.Errorf("without a file: %s", got)
+	}
+	noDefault := newServer(t, `{"service_strategies": [{"service": "cart", "type": "probabilistic", "param": 0.8}]}`)
+	if _, got := ask(noDefault, "/sampling?service=any"); got != `{"strategyType":"PROBABILISTIC","probabilisticSampling":{"samplingRate":1}}` {
+		t.Errorf("without a default: %s", got)
 	}
 }
 

@@ -25,8 +25,7 @@ type Server struct {
 	current reload.Value[strategies]
 }
 
-// New loads a strategies file. Without a file, every service samples one trace in a thousand, as with
-// Jaeger.
+// New loads a strategies file. Without a file, every service keeps all its traces.
 func New(file string, log *slog.Logger) (*Server, error) {
 	s := &Server{file: file, log: log}
 	s.current.Store(&strategies{other: probabilistic(defaultRate)})

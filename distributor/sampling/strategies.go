@@ -47,8 +47,9 @@ type Operation struct {
 	Probabilistic Probabilistic `json:"probabilisticSampling"`
 }
 
-// defaultRate is Jaeger's default sampling rate.
-const defaultRate = 0.001
+// defaultRate applies where no strategy gives a rate. Jaeger's is 0.001, but Clew keeps every trace unless it is told
+// otherwise.
+const defaultRate = 1
 
 func probabilistic(rate float64) *Strategy {
 	return &Strategy{Type: "PROBABILISTIC", Probabilistic: &Probabilistic{rate}}

@@ -198,7 +198,7 @@ func TestJaegerGRPC(t *testing.T) {
 	}
 	got.wait(t, "shop: GET /cart")
 	told, err := api_v2.NewSamplingManagerClient(conn).GetSamplingStrategy(context.Background(), &api_v2.SamplingStrategyParameters{ServiceName: "shop"})
-	if err != nil || !strings.Contains(told.String(), "samplingRate:0.001") {
+	if err != nil || !strings.Contains(told.String(), "samplingRate:1") {
 		t.Errorf("%v, %v", told, err)
 	}
 }
