@@ -19,6 +19,9 @@ const (
 	requestGrace = 5 * time.Second
 	// queryGrace is the part of requestGrace during which queries may keep reading from the ingester.
 	queryGrace = 4 * time.Second
+	// forwardDrainTime is how long queued spans may take to be forwarded. With the other steps, a stop stays within the
+	// 30 seconds that systemd's unit and Kubernetes allow.
+	forwardDrainTime = 15 * time.Second
 )
 
 // stop shuts the process down without failing requests. It announces its departure, gives clients time to

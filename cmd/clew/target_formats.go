@@ -18,9 +18,6 @@ import (
 // reloadInterval is how often the sampling and forwarding files are checked for changes.
 const reloadInterval = 10 * time.Second
 
-// forwardDrainTimeout is how long shutdown waits for queued spans to be forwarded.
-const forwardDrainTimeout = 2 * time.Second
-
 // openFormats opens the ports of a distributor for clients that do not speak OTLP.
 func (p *process) openFormats() error {
 	s, err := sampling.New(p.c.Distributor.SamplingFile, p.component("distributor"))
@@ -103,6 +100,6 @@ func (p *process) buildForwarder() (*forward.Forwarder, error) {
 	if c.ForwardFile != "" {
 		p.background(func(ctx context.Context) error { f.Follow(ctx, c.ForwardFile, reloadInterval); return nil })
 	}
-	p.atEnd(func() error { f.Close(forwardDrainTimeout); return nil })
+	p.atEnd(func() error { f.Close(forwardDrainTime); return nil })
 	return f, nil
 }

@@ -13,6 +13,7 @@ import (
 	"go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracegrpc"
 	"go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracehttp"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/keepalive"
 
@@ -23,8 +24,12 @@ import (
 const (
 	// maxElapsedTime is how long a request is retried. It matches the Collector's default.
 	maxElapsedTime = 5 * time.Minute
-	// firstRetry and lastRetry are the minimum and maximum backoff between retries.
-	firstRetry, lastRetry = time.Second, 30 * time.Second
+	// firstRetry and lastRetry are the minimum and maximum backoff between retries. The maximum is short, so that
+	// a process that stops notices in time that a target is back.
+	firstRetry = time.Second
+	lastRetry  = 2 * time.Second
+	// connectTimeout is gRPC's default.
+	connectTimeout = 20 * time.Second
 	// maxRetryAfter is the longest Retry-After that a request waits for.
 	maxRetryAfter = 2 * time.Minute
 )
@@ -47,10 +52,12 @@ func (t *Target) client(of tenant.ID, multitenancy bool) (otlptrace.Client, erro
 		headers[strings.ToLower(k)] = string(v)
 	}
 	if strings.HasPrefix(u.Scheme, "grpc") {
+		reconnect := grpc.ConnectParams{Backoff: backoff.DefaultConfig, MinConnectTimeout: connectTimeout}
+		reconnect.Backoff.MaxDelay = lastRetry
 		o := []otlptracegrpc.Option{
 			otlptracegrpc.WithEndpoint(u.Host), otlptracegrpc.WithHeaders(headers), otlptracegrpc.WithTimeout(maxElapsedTime), otlptracegrpc.WithCompressor("gzip"),
 			otlptracegrpc.WithRetry(otlptracegrpc.RetryConfig{Enabled: true, InitialInterval: firstRetry, MaxInterval: lastRetry, MaxElapsedTime: maxElapsedTime}),
-			otlptracegrpc.WithDialOption(grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 30 * time.Second, Timeout: 20 * time.Second})),
+			otlptracegrpc.WithDialOption(grpc.WithConnectParams(reconnect), grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 30 * time.Second, Timeout: 20 * time.Second})),
 		}
 		if u.Scheme == "grpc" {
 			o = append(o, otlptracegrpc.WithInsecure())

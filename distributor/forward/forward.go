@@ -138,7 +138,7 @@ func (f *Forwarder) Forward(id tenant.ID, req []byte, spans int) {
 	}
 }
 
-// Close sends queued requests until the timeout, and drops the rest.
+// Close sends queued requests until the timeout, and logs how many spans each target has not got.
 func (f *Forwarder) Close(timeout time.Duration) {
 	if f == nil {
 		return
@@ -149,6 +149,9 @@ func (f *Forwarder) Close(timeout time.Duration) {
 		for _, p := range queues {
 			p.mu.Lock()
 			p.closed = true
+			if p.bytes > 0 {
+				f.o.Logger.Info("forwarding queued spans before the stop", "target", p.to.Name, "tenant", p.tenant, "bytes", p.bytes, "timeout", timeout.Round(time.Second))
+			}
 			p.mu.Unlock()
 			p.arrived.Broadcast()
 		}

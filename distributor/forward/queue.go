@@ -7,11 +7,16 @@ import (
 
 	"go.opentelemetry.io/otel/exporters/otlp/otlptrace"
 	collectortrace "go.opentelemetry.io/proto/otlp/collector/trace/v1"
+	tracepb "go.opentelemetry.io/proto/otlp/trace/v1"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/reasons"
 )
+
+// drainBatchBytes limits the requests that a closed queue sends as one, so that a slow target gets them in time. gRPC
+// servers accept 4 MiB by default.
+const drainBatchBytes = 3 << 20
 
 // queue buffers and sends one tenant's spans to one target.
 type queue struct {
@@ -29,6 +34,7 @@ type queue struct {
 	closed  bool
 	next    *queue // the replacement queue, which takes over unsent requests
 	logged  time.Time
+	lost    int // spans that were dropped after the queue was closed
 }
 
 // newQueue returns a queue that is idle until start is called.
@@ -54,6 +60,11 @@ func (p *queue) start() {
 		}
 		all.Wait()
 		p.end()
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		if p.lost > 0 && p.next == nil {
+			p.f.o.Logger.Error("queued spans were not forwarded; only Clew has them", "target", p.to.Name, "tenant", p.tenant, "spans", p.lost)
+		}
 	})
 }
 
@@ -120,45 +131,66 @@ func (p *queue) addBytes(n int64) {
 
 func (p *queue) run() {
 	for {
-		p.mu.Lock()
-		for len(p.waiting) == 0 && !p.closed {
-			p.arrived.Wait()
-		}
-		if len(p.waiting) == 0 {
-			p.mu.Unlock()
+		batch, bytes := p.take()
+		if len(batch) == 0 {
 			return
 		}
-		r := p.waiting[0]
-		p.waiting[0] = request{}
-		p.waiting = p.waiting[1:]
-		p.mu.Unlock()
-		p.send(r)
+		p.send(batch)
 		p.mu.Lock()
-		p.addBytes(-int64(len(r.wire)))
+		p.addBytes(-int64(bytes))
 		p.mu.Unlock()
 	}
 }
 
-func (p *queue) send(r request) {
-	if p.ctx.Err() != nil {
-		p.requeue(r)
-		return
+// take waits for the next requests to send. It returns none when the queue is closed and empty.
+func (p *queue) take() (batch []request, bytes int) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for len(p.waiting) == 0 && !p.closed {
+		p.arrived.Wait()
 	}
-	var m collectortrace.ExportTraceServiceRequest
-	if err := proto.Unmarshal(r.wire, &m); err != nil {
-		p.drop(r, reasons.ForwardUnreadable, err.Error()) // invalid text, which Clew stores as received
+	for _, r := range p.waiting {
+		if len(batch) > 0 && (!p.closed || bytes+len(r.wire) > drainBatchBytes) {
+			break
+		}
+		batch = append(batch, r)
+		bytes += len(r.wire)
+	}
+	clear(p.waiting[:len(batch)])
+	p.waiting = p.waiting[len(batch):]
+	return batch, bytes
+}
+
+// send sends some requests as one.
+func (p *queue) send(batch []request) {
+	var readable []request
+	var spans []*tracepb.ResourceSpans
+	for _, r := range batch {
+		var m collectortrace.ExportTraceServiceRequest
+		if p.ctx.Err() != nil {
+			p.requeue(r)
+		} else if err := proto.Unmarshal(r.wire, &m); err != nil {
+			p.drop(r, reasons.ForwardUnreadable, err.Error()) // invalid text, which Clew stores as received
+		} else {
+			readable = append(readable, r)
+			spans = append(spans, m.ResourceSpans...)
+		}
+	}
+	if len(readable) == 0 {
 		return
 	}
 	ctx, cancel := context.WithTimeout(p.ctx, maxElapsedTime)
 	defer cancel()
-	err := p.client.UploadTraces(ctx, m.ResourceSpans)
-	switch {
-	case err == nil:
-		p.f.m.sent.WithLabelValues(p.to.Name, string(p.tenant)).Add(float64(r.spans))
-	case p.ctx.Err() != nil:
-		p.requeue(r)
-	default:
-		p.drop(r, reasons.ForwardRefused, err.Error())
+	err := p.client.UploadTraces(ctx, spans)
+	for _, r := range readable {
+		switch {
+		case err == nil:
+			p.f.m.sent.WithLabelValues(p.to.Name, string(p.tenant)).Add(float64(r.spans))
+		case p.ctx.Err() != nil:
+			p.requeue(r)
+		default:
+			p.drop(r, reasons.ForwardRefused, err.Error())
+		}
 	}
 }
 
@@ -166,6 +198,9 @@ func (p *queue) send(r request) {
 func (p *queue) drop(r request, reason, detail string) {
 	p.f.m.dropped.WithLabelValues(p.to.Name, string(p.tenant), reason).Add(float64(r.spans))
 	p.mu.Lock()
+	if p.closed {
+		p.lost += r.spans
+	}
 	due := time.Since(p.logged) >= time.Minute
 	if due {
 		p.logged = time.Now()
