@@ -4,6 +4,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -74,8 +75,13 @@ func TestRemovedData(t *testing.T) {
 				}
 				p.Stop(t, syscall.SIGKILL)
 			}
-			want(harness.Start(t, dir), 0)
-			want(harness.Start(t, saved, "--set", "ingester.recover_from_wal=[single-tenant]"), each)
+			var flags []string
+			if name == "the whole store" {
+				refusal, _ := exec.Command(bin, "inspect", "--data-dir", dir, "manifest").CombinedOutput()
+				flags = []string{"--set", regexp.MustCompile(`storage\.abandon_store=[\w-]+`).FindString(string(refusal))}
+			}
+			want(harness.Start(t, dir, flags...), 0)
+			want(harness.Start(t, saved, append(flags, "--set", "ingester.recover_from_wal=[single-tenant]")...), each)
 		})
 	}
 }

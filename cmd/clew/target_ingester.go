@@ -17,6 +17,8 @@ func (p *process) buildIngester(context.Context) error {
 	o := ingester.Options{Name: name, ClusterID: p.stores.Cluster, Stage: p.stores.Staging, Writes: p.writes.Writes, Limits: p.limits, Active: p.spansArrived, Logger: p.component("ingester"), Registerer: p.reg}
 	if p.c.Ring.Enabled {
 		o.Roster = roster.New(p.stores.Store, p.component("roster"))
+	} else if err := p.stores.RequireWAL(); err != nil {
+		return err
 	}
 	if p.ingester, err = ingester.Open(vfs.OS{}, p.c.IngesterDir(), p.c.IngesterConfig(), p.blocks, o); err != nil {
 		return err

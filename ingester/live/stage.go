@@ -15,6 +15,7 @@ import (
 	"github.com/clewtrace/clew/ingester/wal"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/backend"
+	"github.com/clewtrace/clew/storage/backend/local"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -88,7 +89,7 @@ type movingBlock struct{ local, store block.Objects }
 // ReadRange implements block.Objects.
 func (m movingBlock) ReadRange(ctx context.Context, object string, off, length int64) ([]byte, error) {
 	b, err := m.local.ReadRange(ctx, object, off, length)
-	if errors.Is(err, fs.ErrNotExist) {
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, local.ErrGone) {
 		return m.store.ReadRange(ctx, object, off, length)
 	}
 	return b, err

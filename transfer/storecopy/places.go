@@ -65,7 +65,7 @@ func CopyPlaces(ctx context.Context, from, to *stores.Place, o Options) (_ *Plac
 		return nil, fmt.Errorf("%w: source: %w", ErrRefused, err)
 	}
 	defer src.Close()
-	dst, listMode, err := stores.OpenToEdit(ctx, &to.Config, to.DataDir)
+	dst, listMode, err := to.OpenAsDestination(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("%w: destination: %w", ErrRefused, err)
 	}

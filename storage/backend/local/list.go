@@ -55,6 +55,9 @@ func (s *Store) walk(ctx context.Context, dir, prefix string, fn func(backend.Ob
 func (s *Store) entries(dir string) ([]string, error) {
 	at := path.Join(s.root, dir)
 	names, err := s.fs.ReadDir(at)
+	if len(names) == 0 && s.isGone() {
+		return nil, ErrGone
+	}
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
 		return nil, nil
 	}
@@ -119,7 +122,7 @@ func (s *Store) Delete(ctx context.Context, keys ...string) error {
 		switch {
 		case err == nil:
 			left[path.Dir(name)] = true
-		case !errors.Is(err, fs.ErrNotExist):
+		case !errors.Is(err, fs.ErrNotExist) || s.isGone():
 			errs = append(errs, s.failed("delete", key, err))
 		}
 	}

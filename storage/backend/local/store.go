@@ -31,6 +31,9 @@ const (
 	oldStagingSuffix = ".tmp"
 )
 
+// ErrGone reports that the folder of an open store has disappeared, or has been replaced by an empty one.
+var ErrGone = errors.New("the folder was removed or unmounted while Clew was running: mount or restore it")
+
 // Store implements backend.Store.
 type Store struct {
 	fs    vfs.FS
@@ -135,8 +138,22 @@ func (s *Store) swap(key string) *sync.RWMutex {
 	return &s.swaps[maphash.String(s.seed, key)%uint64(len(s.swaps))]
 }
 
-// failed wraps an error with the operation, the key and the store.
+// isGone reports whether the store is no longer at its path. No write can then begin, because only Open creates the
+// staging folder. A reader cannot tell.
+func (s *Store) isGone() bool {
+	if s.lock == nil {
+		return false
+	}
+	_, err := s.fs.Stat(path.Join(s.root, stagingFolder))
+	return errors.Is(err, fs.ErrNotExist)
+}
+
+// failed wraps an error with the operation, the key and the store. An object does not count as missing if the whole
+// store is.
 func (s *Store) failed(op, key string, err error) error {
+	if errors.Is(err, fs.ErrNotExist) && s.isGone() {
+		err = ErrGone
+	}
 	return fmt.Errorf("%s %s in %s: %w", op, key, s, err)
 }
 

@@ -18,6 +18,7 @@ type binding struct {
 	check
 	log  *slog.Logger
 	used atomic.Bool // the record says so
+	wal  string      // see record.WAL; it does not change after Claim has begun
 
 	mu      sync.Mutex
 	cluster string   // of this process; empty until it is chosen
@@ -59,7 +60,7 @@ func (b *binding) claim(ctx context.Context, s backend.Store) error {
 		}
 	}
 	bind := func(r *record) {
-		*r = record{Cluster: v.cluster, Store: id.StoreID(), location: b.c.location(), Copies: id.Copies, Used: v.holdsData || b.foundData || s.Local()}
+		*r = record{Cluster: v.cluster, Store: id.StoreID(), location: b.c.location(), Copies: id.Copies, Used: v.holdsData || b.foundData || s.Local(), WAL: b.wal}
 	}
 	err := b.update(bind)
 	if err != nil && v.holdsData && v.found != nil && b.previous.Backend == b.c.Backend && len(id.CopiedFrom) == 0 {

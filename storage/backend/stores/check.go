@@ -110,6 +110,8 @@ func (k *check) isSame(ctx context.Context, s backend.Store, found *backend.Iden
 		if _, err := s.Stat(ctx, backend.RosterKey); !errors.Is(err, backend.ErrNotFound) {
 			return err == nil, err
 		}
+	case p.Store != unrecorded && found != nil && found.ID != "" && s.Local():
+		return false, nil // only this directory writes to its folder, and it would have restored the recorded ID
 	case p.Store != unrecorded && !p.sameAddress(k.c.location()):
 		return false, nil
 	}

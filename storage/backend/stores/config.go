@@ -34,9 +34,9 @@ type Config struct {
 	// ClusterID identifies the cluster that owns the store. No other cluster can write to that store. If
 	// empty, Clew generates an ID and keeps it in data_dir. Set it if data_dir can be lost.
 	ClusterID string `yaml:"cluster_id"`
-	// AbandonStore is the ID of a store whose data you give up. A process refuses to start with a
-	// store that lacks the data of its previous one, and its error names this ID. The setting
-	// applies to that one store only, and deletes nothing.
+	// AbandonStore is the ID of a store or a WAL whose data you give up. A process refuses to start with a
+	// store that lacks the data of its previous one, or without its WAL, and its error names this ID. The
+	// setting applies to that one only, and deletes nothing.
 	AbandonStore string `yaml:"abandon_store"`
 	// S3 configures the bucket if backend is s3.
 	S3 s3.Config `yaml:"s3"`

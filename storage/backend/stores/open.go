@@ -60,6 +60,7 @@ func Open(ctx context.Context, c *Config, dataDir string, reg prometheus.Registe
 		return nil, errors.Join(err, s.Close())
 	}
 	s.Cluster = s.binding.cluster
+	s.binding.wal = s.binding.previous.WAL
 	return s, nil
 }
 
@@ -74,9 +75,6 @@ func (s *Stores) openFolder(ctx context.Context) error {
 	disk, err := local.Open(vfs.OS{}, folderIn(s.dir.path, storeFolder))
 	if err != nil {
 		return err
-	}
-	if p, v := &s.binding.previous, s.binding.verdict; p.Store != "" && !p.isBucket() && v.found == nil && !v.holdsData {
-		s.log.Warn("the local store was deleted or is not mounted: starting with an empty one", "store", disk)
 	}
 	s.Staging, s.Store = disk, disk
 	return nil
@@ -194,6 +192,7 @@ func (s *Stores) claimBucket(ctx context.Context) error {
 		if *r == (record{}) {
 			*r = b.previous
 		}
+		r.WAL = b.wal
 		if !r.Used {
 			r.Cluster, r.location = s.Cluster, b.c.location()
 		}
@@ -259,12 +258,24 @@ func OpenReadOnly(c *Config, dataDir string) (backend.Store, error) {
 		}
 		return backend.Guard(bucket, func(context.Context) error { return errReading }), nil
 	}
+	if err := requireFolder(context.Background(), c, dataDir); err != nil {
+		return nil, err
+	}
 	return local.OpenReadOnly(vfs.ReadOnly{}, folderIn(dataDir, storeFolder))
 }
 
 // OpenToEdit opens the store to change manifests, and reports whether it lacks conditional writes. Only
 // one process at a time can change a local store: the error is vfs.ErrLocked if it is in use.
 func OpenToEdit(ctx context.Context, c *Config, dataDir string) (store backend.Store, noConditions bool, err error) {
+	if !c.Shared() {
+		if err := requireFolder(ctx, c, dataDir); err != nil {
+			return nil, false, err
+		}
+	}
+	return openToWrite(ctx, c, dataDir)
+}
+
+func openToWrite(ctx context.Context, c *Config, dataDir string) (store backend.Store, noConditions bool, err error) {
 	if c.Shared() {
 		bucket, err := c.kind().open(c, nil)
 		if err != nil {

@@ -78,6 +78,11 @@ func (p *Place) OpenAsSource() (backend.Store, error) {
 	return OpenReadOnly(&p.Config, p.DataDir)
 }
 
+// OpenAsDestination is OpenToEdit for a copy, which may restore a store that is missing.
+func (p *Place) OpenAsDestination(ctx context.Context) (store backend.Store, noConditions bool, err error) {
+	return openToWrite(ctx, &p.Config, p.DataDir)
+}
+
 // Record notes in the data directory that the store with this identity holds its data.
 func (p *Place) Record(id *backend.Identity) error {
 	return record{Cluster: id.Cluster, Store: id.StoreID(), location: p.location(), Used: true}.write(p.DataDir)

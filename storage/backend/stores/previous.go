@@ -45,8 +45,10 @@ func previousStore(ctx context.Context, dataDir string, toBucket bool) (record, 
 	case r.isBucket() && f.hasData && (f.id == nil || len(f.id.CopiedFrom) == 0):
 		return f.record(), err // an earlier release has written to both stores
 	case r.isBucket():
-	case f.id == nil || f.id.StoreID() == r.Store:
-		r.Used = f.hasData // leaving a folder that is empty, or was deleted, hides nothing
+	case f.id == nil: // without data too, the folder is missing or not mounted
+		r.Used = r.Used || f.hasData
+	case f.id.StoreID() == r.Store:
+		r.Used = f.hasData // leaving a store that is empty hides nothing
 	}
 	return *r, err
 }
@@ -84,8 +86,15 @@ func inferStore(ctx context.Context, dataDir string, toBucket bool) (record, err
 		return folder.record(), nil
 	case stage.id != nil && toBucket:
 		return record{Cluster: stage.id.Cluster}, nil
+	case !toBucket && lacksItsFolder(dataDir):
+		return record{Store: unrecorded, location: location{Backend: kinds[0].name}, Used: true}, nil
 	}
 	return record{}, nil
+}
+
+// lacksItsFolder reports whether a directory has a WAL, but none of the folders that every start opens before it.
+func lacksItsFolder(dataDir string) bool {
+	return hasWAL(dataDir) && !exists(filepath.Join(dataDir, storeFolder, "~new")) && !exists(filepath.Join(dataDir, stagingFolder))
 }
 
 // ranOnBucketLast tells, for a directory in which an earlier release claimed both folders, whether

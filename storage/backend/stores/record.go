@@ -17,7 +17,7 @@ const (
 	// recordFile, in the data directory, says which store holds the directory's data.
 	recordFile   = "store.json"
 	recordFormat = 1
-	// unrecorded is the ID of a bucket that a release used which wrote no record.
+	// unrecorded is the ID of a store that a release used which wrote no record.
 	unrecorded = "unrecorded"
 )
 
@@ -33,6 +33,8 @@ type record struct {
 	Copies uint64 `json:"copies,omitempty"`
 	// Used is false while a bucket is not known to hold data: leaving it hides nothing.
 	Used bool `json:"used"`
+	// WAL names the directory's WAL for storage.abandon_store; empty if it is not known to have one.
+	WAL string `json:"wal,omitempty"`
 }
 
 // location is where a store was last found. It is for messages and for clew store copy; the

@@ -285,10 +285,10 @@ func TestHarmlessChanges(t *testing.T) {
 			p.finds(t, 1)
 		}
 	})
-	t.Run("deleted folder", func(t *testing.T) {
+	t.Run("deleted data directory", func(t *testing.T) {
 		p := folder(t)
 		p.run(t, 1)
-		must(t, os.RemoveAll(filepath.Join(p.dir, storeFolder)))
+		must(t, os.RemoveAll(p.dir))
 		p.finds(t, 0)
 	})
 	t.Run("stores that never held data", func(t *testing.T) {
