@@ -200,3 +200,30 @@ func TestSweepAbortsWholeThinning(t *testing.T) {
 		l.on(copied).checkAllRollups(l.all())
 	})
 }
+
+// TestRebuildWithOnlyLastOutput has what is left if a purge deletes the first outputs of a job that then dies.
+func TestRebuildWithOnlyLastOutput(t *testing.T) {
+	testwait.Bubble(t, func(t *testing.T) {
+		l := dueLab(t)
+		var ids []trace.ID
+		for n := range 100 {
+			ids = append(ids, numbered(n+1))
+		}
+		want := l.spansOf(ids...)
+		left := l.backup().withoutManifest()
+		noError(t, l.work())
+		outputs := l.blocks(thinned)
+		last := outputs[slices.IndexFunc(outputs, (*manifest.Entry).RollupsOnly)]
+		written := l.backup()
+		maps.DeleteFunc(written, func(key string, _ []byte) bool { return !strings.Contains(key, "/blocks/"+last.ID.String()) })
+		maps.Copy(left, written)
+		store := new(backendtest.Memory)
+		left.unpack(t, store)
+		rebuild(t, store)
+		rebuilt := l.on(store)
+		if got := rebuilt.spansOf(ids...); !slices.Equal(got, want) {
+			t.Fatalf("the traces have %v spans, want %v", got, want)
+		}
+		rebuilt.checkAllRollups(l.all())
+	})
+}

@@ -171,6 +171,9 @@ func (t *thinning) writeRollups(ctx context.Context) error {
 func (t *thinning) add(ctx context.Context, inputs, asOldAs []*manifest.Entry, o block.MergeOptions) error {
 	o.Format, o.Origin = t.format, rewrite.OriginOf(asOldAs...)
 	o.Origin.Job = t.Job
+	if len(inputs) == 0 {
+		o.Origin.JobRows = t.sum.Spans
+	}
 	m, err := t.Write(ctx, inputs, o)
 	if err == nil {
 		t.sum.Blocks = append(t.sum.Blocks, m.Blocks...)

@@ -52,6 +52,6 @@
 // evidence in storage/manifest/rebuild_rivals.go. After a wrong choice, removed spans count twice or not at all. The
 // comment in that file lists the cases.
 //
-// One case can lose traces. A purge deletes the first outputs of another compactor's running job, and that job then
-// writes its last output and dies. A rebuild before the next sweep can take that job for complete.
+// No trace is lost in doubt. The last output of a job says how many rows the others have, and a job that lacks some
+// replaces no block that may have the only copy of a trace.
 package manifest

@@ -80,7 +80,7 @@ type scannedBlock struct {
 	modified time.Time        // of meta.json
 	meta     *block.Meta
 	err      error // why meta is nil
-	// ancestors are those blocks in the store that the inputs of a thinning have replaced.
+	// ancestors are those blocks in the store that its inputs have replaced.
 	ancestors []ulid.ULID
 }
 

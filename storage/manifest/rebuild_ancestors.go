@@ -18,18 +18,15 @@ func byFingerprint(blocks map[ulid.ULID]*scannedBlock) map[block.Fingerprint]uli
 	return index
 }
 
-// findAncestors replaces the block's list of ancestors, which may be long, with those that are in the store. Only
-// the ancestors of a thinning matter: queries recognize other copies as duplicates. A block without rows also keeps
-// its list, for laterRollups.
+// findAncestors replaces the block's list of ancestors, which may be long, with those that are in the store. A
+// block without rows also keeps its list, for laterRollups.
 func (f *scannedBlock) findAncestors(stored map[block.Fingerprint]ulid.ULID) {
 	if f.meta == nil || f.meta.Origin == nil {
 		return
 	}
-	if f.ofThinning() {
-		for ancestor := range f.meta.Origin.Ancestors.All() {
-			if id, ok := stored[ancestor]; ok {
-				f.ancestors = append(f.ancestors, id)
-			}
+	for ancestor := range f.meta.Origin.Ancestors.All() {
+		if id, ok := stored[ancestor]; ok {
+			f.ancestors = append(f.ancestors, id)
 		}
 	}
 	if f.meta.Rows > 0 {
@@ -38,11 +35,12 @@ func (f *scannedBlock) findAncestors(stored map[block.Fingerprint]ulid.ULID) {
 }
 
 // ancestorsOfThinned returns the blocks that a rebuilt manifest must omit, each with the job that is the reason.
-// Even if that job was never committed, its inputs had replaced them.
+// Even if that job was never committed, its inputs had replaced them. The ancestors of other blocks may stay, because
+// queries recognize their spans as duplicates.
 func ancestorsOfThinned(blocks map[ulid.ULID]*scannedBlock) map[ulid.ULID]ulid.ULID {
 	out := map[ulid.ULID]ulid.ULID{}
 	for _, f := range blocks {
-		if f.whole() {
+		if f.whole() && f.ofThinning() {
 			for _, id := range f.ancestors {
 				out[id] = f.meta.Origin.Job
 			}
@@ -61,6 +59,25 @@ func replacedByMissingBlocks(blocks map[ulid.ULID]*scannedBlock, isInput map[uli
 				delete(out, input)
 			}
 		}
+	}
+	return out
+}
+
+// onlyCopies returns the blocks whose traces are lost if a rebuild wrongly takes them for thinned. These are the blocks
+// in the store that are no ancestor of another, and the missing inputs of ordinary merges, whose outputs would be
+// omitted in their place.
+func onlyCopies(blocks map[ulid.ULID]*scannedBlock) map[ulid.ULID]bool {
+	out := map[ulid.ULID]bool{}
+	for id := range blocks {
+		out[id] = true
+	}
+	for _, f := range blocks {
+		for _, id := range f.ancestors {
+			delete(out, id)
+		}
+	}
+	for id := range mergeOutputsByInput(blocks) {
+		out[id] = out[id] || blocks[id] == nil
 	}
 	return out
 }

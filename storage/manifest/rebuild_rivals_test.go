@@ -22,6 +22,7 @@ type modelBlock struct {
 	lineage, ancestors []ulid.ULID
 	rows, removed      []int
 	at                 time.Duration
+	jobRows            uint64
 }
 
 // rivalry is a store in which jobs compete for blocks. It checks a rebuild after each change.
@@ -83,6 +84,7 @@ func (h *rivalry) thinned(inputs ...*modelBlock) (out []*modelBlock) {
 		b.rows = slices.DeleteFunc(b.rows, func(n int) bool { return n%fates != fate })
 		if fate == 0 {
 			b.rows, b.removed = nil, b.rows
+			b.jobRows = uint64(len(out[0].rows) + len(out[1].rows))
 		}
 		if fate != 0 || !h.logs {
 			out = append(out, b)
@@ -120,7 +122,7 @@ func (h *rivalry) scanned() map[ulid.ULID]*scannedBlock {
 			Block: id, Lineage: b.lineage, Rows: uint64(len(b.rows)), Removed: uint64(len(b.removed)),
 			Normal:   block.PartMeta{Traces: uint64(len(b.rows)), MinStart: uint64(slices.Min(all)), MaxStart: uint64(slices.Max(all))},
 			Thinning: &block.Thinning{At: b.at},
-			Origin:   &block.Origin{Job: b.job, Ancestors: block.AncestorsOf(ancestors)},
+			Origin:   &block.Origin{Job: b.job, JobRows: b.jobRows, Ancestors: block.AncestorsOf(ancestors)},
 		}}
 	}
 	stored := byFingerprint(blocks)
@@ -340,4 +342,22 @@ func TestRebuildAfterInputOfLoserWasMerged(t *testing.T) {
 	h.sweep(inputs[0])
 	h.write(h.thinned(inputs[1], inputs[2], merged)...)
 	h.sweep(inputs[2], inputs[1], merged)
+}
+
+// A purge deletes the first outputs of a running job, which then writes its last one and dies. The purge may have
+// rewritten and deleted some inputs too.
+func TestRebuildAfterPurgeOfRunningJob(t *testing.T) {
+	for purged := 1; purged <= 2; purged++ {
+		for rewritten := range 3 {
+			h := newRivalry(t)
+			inputs := h.ingest(2)
+			job := h.thinned(inputs...)
+			h.write(job[:2]...)
+			for _, input := range inputs[:rewritten] {
+				h.write(h.merged(input))
+			}
+			h.sweep(slices.Concat(job[:purged], inputs[:rewritten])...)
+			h.write(job[2])
+		}
+	}
 }
