@@ -2,6 +2,7 @@
 // acknowledges a request only when the spans are durable. A request passes through these steps:
 //
 //	otlp_grpc.go, otlp_http.go, …   authorize, reserve memory, read, translate to OTLP
+//	expansion.go                    remove the spans that would take too much memory
 //	logs.go                         convert log records to the spans that store them
 //	push.go                         apply limits, and call the next two
 //	otlpwire                        check IDs, and split into one part per list of owners
@@ -17,7 +18,7 @@
 //     distributor.push_timeout for that memory. Reading and decompression stop at distributor.max_request_bytes.
 //   - A slow client cannot block other clients, because it loses its reservation until its body has arrived.
 //   - Attributes pass through unchanged, unless the tenant has attribute rules. distributor/otlpwire parses a span only
-//     as far as its IDs.
+//     as far as its IDs, and storage/spanlimit measures only a sample of the spans of a large request.
 //   - All formats share one path. distributor/formats first converts Jaeger and Zipkin spans to OTLP.
 //
 // The conversion costs several times as much CPU as the whole write path for OTLP. Heavy traffic should therefore

@@ -9,14 +9,16 @@ import (
 	"strings"
 
 	"github.com/clewtrace/clew/distributor/formats"
+	"github.com/clewtrace/clew/storage/spanlimit"
 )
 
 // NewJaegerHandler serves POST /api/traces, where Jaeger clients send spans in Thrift.
 func (d *Distributor) NewJaegerHandler() http.Handler {
 	mux := http.NewServeMux()
-	mux.Handle("/api/traces", d.receiverOf("jaeger_http", map[string]formats.Translator{
-		"application/x-thrift":                 formats.JaegerThrift,
-		"application/vnd.apache.thrift.binary": formats.JaegerThrift,
+	ofThrift := d.limited(formats.LimitJaegerThrift, translationOf(formats.JaegerThrift))
+	mux.Handle("/api/traces", d.receiverOf("jaeger_http", map[string]translation{
+		"application/x-thrift":                 ofThrift,
+		"application/vnd.apache.thrift.binary": ofThrift,
 	}))
 	return mux
 }
@@ -24,17 +26,16 @@ func (d *Distributor) NewJaegerHandler() http.Handler {
 // NewZipkinHandler serves /api/v2/spans and /api/v1/spans, where Zipkin clients send spans.
 func (d *Distributor) NewZipkinHandler() http.Handler {
 	mux := http.NewServeMux()
-	mux.Handle("/api/v2/spans", d.receiverOf("zipkin", map[string]formats.Translator{
-		"": formats.ZipkinJSON, typeJSON: formats.ZipkinJSON, typeProto: formats.ZipkinProto,
-	}))
-	mux.Handle("/api/v1/spans", d.receiverOf("zipkin", map[string]formats.Translator{
-		"": formats.ZipkinJSON, typeJSON: formats.ZipkinJSON, "application/x-thrift": formats.ZipkinThrift,
-	}))
+	ofList := d.limited(formats.LimitJSON, translationOf(formats.ZipkinJSON))
+	ofProto := d.limited(protobufLimiter(spanlimit.Zipkin), translationOf(formats.ZipkinProto))
+	ofThrift := d.limited(formats.LimitZipkinThrift, translationOf(formats.ZipkinThrift))
+	mux.Handle("/api/v2/spans", d.receiverOf("zipkin", map[string]translation{"": ofList, typeJSON: ofList, typeProto: ofProto}))
+	mux.Handle("/api/v1/spans", d.receiverOf("zipkin", map[string]translation{"": ofList, typeJSON: ofList, "application/x-thrift": ofThrift}))
 	return mux
 }
 
-// receiverOf returns a handler that selects a translator by media type.
-func (d *Distributor) receiverOf(receiver string, by map[string]formats.Translator) http.Handler {
+// receiverOf returns a handler that selects a translation by media type.
+func (d *Distributor) receiverOf(receiver string, by map[string]translation) http.Handler {
 	return d.instrument(receiver, func(w http.ResponseWriter, r *http.Request) int {
 		if code := onlyPost(w, r); code != 0 {
 			return code
@@ -46,7 +47,7 @@ func (d *Distributor) receiverOf(receiver string, by map[string]formats.Translat
 			http.Error(w, fmt.Sprintf("415 unsupported media type, supported: [%s]", strings.TrimPrefix(strings.Join(known, ", "), ", ")), http.StatusUnsupportedMediaType)
 			return http.StatusUnsupportedMediaType
 		}
-		out, err := d.receive(r, spansSignal, translationOf(t))
+		out, err := d.receive(r, spansSignal, t)
 		if err == nil {
 			err = out.allDropped()
 		}

@@ -12,6 +12,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
+
+	"github.com/clewtrace/clew/distributor/formats"
 )
 
 // NewHTTPHandler serves OTLP over HTTP: POST /v1/traces and /v1/logs.
@@ -49,7 +51,7 @@ func (d *Distributor) serveOTLP(w http.ResponseWriter, r *http.Request, of *sign
 	switch kind {
 	case typeProto:
 	case typeJSON:
-		translate = of.ofJSON
+		translate = d.limited(formats.LimitJSON, of.ofJSON)
 	default:
 		http.Error(w, "415 unsupported media type, supported: [application/json, application/x-protobuf]", http.StatusUnsupportedMediaType)
 		return http.StatusUnsupportedMediaType

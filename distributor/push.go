@@ -47,6 +47,7 @@ func (d *Distributor) push(ctx context.Context, id tenant.ID, in otlpjson.Reques
 	if err := mem.resize(ctx, id, int64(size), int64(size)); err != nil {
 		return Outcome{}, err
 	}
+	in = d.limitExpansion(id, in)
 	of := d.opts.Limits.Of(id)
 	s := d.scratch.Get().(*scratch)
 	var err error

@@ -3,6 +3,10 @@ package distributor
 import (
 	"context"
 	"fmt"
+	"net/http"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/clewtrace/clew/distributor/formats"
 	"github.com/clewtrace/clew/distributor/lenient"
@@ -31,6 +35,10 @@ func (d *Distributor) translate(ctx context.Context, id tenant.ID, body []byte, 
 	req, err := t(body)
 	if err != nil {
 		return req, badRequest("%v", err)
+	}
+	if limit := int(d.cfg.MaxInFlightBytes); len(req.OTLP) > limit { // no retry would ever get that much memory
+		return req, &httpError{http.StatusRequestEntityTooLarge, status.Newf(codes.ResourceExhausted,
+			"the request takes %d bytes in OTLP, more than %d (distributor.max_in_flight_bytes): send smaller batches", len(req.OTLP), limit)}
 	}
 	return req, nil
 }

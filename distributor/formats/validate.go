@@ -66,11 +66,14 @@ const (
 	thriftString, thriftStruct, thriftMap, thriftSet, thriftList          = 11, 12, 13, 14, 15
 )
 
+// maxThriftDepth is deeper than spans are nested.
+const maxThriftDepth = 12
+
 // checkThrift rejects data that is not a valid value of the given type in Thrift's binary protocol, is
 // nested deeper than spans are, or has implausibly many structures for its size.
 func checkThrift(b []byte, kind byte) error {
 	w := thriftWalk{rest: b}
-	if !w.value(kind, 12) {
+	if !w.value(kind, maxThriftDepth) {
 		return errMalformed
 	}
 	if w.structs*minThrift > len(b)+someSmall*minThrift {

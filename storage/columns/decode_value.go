@@ -1,8 +1,8 @@
 package columns
 
 import (
-	"bytes"
 	"encoding/binary"
+	"slices"
 
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -87,7 +87,6 @@ func usualAttr(b []byte) (key []byte, typ ValueType, v value, size int) {
 // as protobuf says. data aliases b.
 func parseKeyValue(b []byte) (key []byte, typ ValueType, v value, ok bool) {
 	var val []byte
-	seen := 0
 	for i := 0; i < len(b); {
 		f, n := trace.NextField(b, i)
 		if n < 0 {
@@ -101,12 +100,11 @@ func parseKeyValue(b []byte) (key []byte, typ ValueType, v value, ok bool) {
 			case 1:
 				key = f.Data
 			case 2:
-				if seen == 0 {
-					val = f.Data
+				if val == nil {
+					val = slices.Clip(f.Data) // so that append copies it
 				} else {
-					val = append(bytes.Clone(val), f.Data...) // protobuf merges by concatenation
+					val = append(val, f.Data...) // protobuf merges by concatenation
 				}
-				seen++
 			}
 		}
 		i = n

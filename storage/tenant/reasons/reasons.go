@@ -71,6 +71,8 @@ var (
 	MalformedLink       = spans.add("malformed_link", "a link cannot be decoded", "fix the sender")
 	MalformedResource   = spans.add("malformed_resource", "the resource cannot be decoded", "fix the sender")
 	MalformedScope      = spans.add("malformed_scope", "the instrumentation scope cannot be decoded", "fix the sender")
+	TooManyParts        = spans.add("too_many_parts", "the span, its resource or its scope has more than 100,000 attributes, events, links and elements of arrays and maps", "set the SDK's span limits, or divide the span")
+	RequestTooLarge     = spans.add("request_too_large", "the request has so many spans, parts or different keys that it would take more than 8 times `distributor.max_in_flight_bytes` of memory", "send smaller batches, and keep IDs out of attribute keys; or give Clew more memory")
 	TooOld              = spans.add("too_old", "the span ended longer ago than `limits.ingest.max_span_age`", "fix the sender's clock, or raise the limit")
 	TooFarAhead         = spans.add("too_far_ahead", "the span starts further in the future than `limits.ingest.max_span_ahead`", "fix the sender's clock, or raise the limit")
 	Quarantined         = spans.add("quarantined", "the spans triggered a bug in Clew; they are kept as received, and query answers say that they are missing", "report the error from Clew's log")
@@ -128,7 +130,7 @@ var (
 	ForwardRefused    = forwarded.add("refused", "the other backend rejects the spans or does not answer", "check that backend")
 	ForwardUnreadable = forwarded.add("unreadable", "the spans have invalid text that Clew stores as received but the other backend's protocol forbids", "fix the sender")
 	ForwardTargetGone = forwarded.add("target_gone", "the target was removed from `distributor.forward_file`", "nothing")
-	ForwardStopping   = forwarded.add("stopping", "the process stopped before the spans were sent", "nothing")
+	ForwardStopping   = forwarded.add("stopping", "the other backend did not take the spans in the 15 seconds that a stopping process waits for it", "check that backend; Clew has the spans, and `clew export` can write them to files")
 )
 
 var queries = &Group{
