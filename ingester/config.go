@@ -15,9 +15,8 @@ type Config struct {
 	// block is being built. Above the limit, pushes are refused with a retryable error. The default is
 	// lowered to a quarter of the memory limit. Log records get a tenth as much in addition.
 	MaxLiveBytes setting.Bytes `yaml:"max_live_bytes" min:"1MiB"`
-	// MaxPortionBytes limits the decompressed size of one portion in the WAL. A portion comes from one
-	// request of at most distributor.max_request_bytes. Larger portions that are already in the WAL are
-	// not read.
+	// MaxPortionBytes limits the decompressed size of a portion that a distributor sends. A portion comes
+	// from one request of at most distributor.max_request_bytes.
 	MaxPortionBytes setting.Bytes `yaml:"max_portion_bytes" min:"1KiB" max:"1GiB"`
 	// Block sets when a tenant's live spans are cut into a block. The first limit that is reached triggers
 	// the cut.

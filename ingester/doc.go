@@ -51,6 +51,9 @@
 //   - A WAL segment is damaged, truncated or missing: the ingester skips the range, and every result reports it.
 //   - A portion cannot be decoded, or crashes the process twice: the portion is stored under TENANT/quarantine/, and
 //     goes into no block. The tenant's results name the portion until the next start.
+//   - The process ends again and again while it builds the same portions: those that expand beyond the limits of
+//     storage/spanlimit go into quarantine. If there are none, smaller and smaller builds find the cause
+//     (ingester/live/crashes.go).
 //   - A block cannot be built or uploaded: queries still find the spans, and other tenants are not affected. The step
 //     is retried after 1 s to 1 minute.
 //   - The store is unavailable at startup: the ingester serves every WAL entry that is not in its flush journal. The

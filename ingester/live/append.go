@@ -25,13 +25,17 @@ func (s *Spans) Append(a *ledger.Arrival, p *portion.Portion) (c *wal.Commit, lo
 		s.CutFor(p.Stream.Tenant, "memory")
 		return nil, nil, refusal
 	}
-	raw, err := s.log.Decompress(p)
+	raw, err := s.log.DecompressPushed(p)
 	if err != nil {
 		return nil, nil, err
 	}
 	t := s.tenant(p.Stream.Tenant)
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	// The portions that waited for the lock before this one may have taken much more than they had reserved.
+	if have := s.ofSpans.held(); have > s.opts.MaxBytes+s.opts.MaxBytes/2 {
+		return nil, nil, s.noMemory(have)
+	}
 	pos, size, c, err := s.log.Append(p)
 	if err != nil {
 		return nil, nil, err

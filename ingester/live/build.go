@@ -37,6 +37,9 @@ func (s *Spans) build(ctx context.Context, of *sealedHead) error {
 			return nil
 		}
 	}
+	if s.isolateSuspects(of) {
+		return nil
+	}
 	b := &stagedBlock{tenant: t, records: h.records}
 	if s.stage == s.blocks.Store() { // the objects are written directly to the store
 		var err error
@@ -45,8 +48,12 @@ func (s *Spans) build(ctx context.Context, of *sealedHead) error {
 		}
 	}
 	writes := s.opts.Writes()
-	m, err := s.blocks.Build(ctx, s.stage, h.set, block.WriteOptions{Tenant: t.id, ClusterID: s.opts.ClusterID, Format: writes.Block,
-		Rules: s.opts.Limits.Known(t.id).Derived().For(writes), Coverage: h.coverage()})
+	var m *block.Meta
+	var err error
+	s.attempts.build(h.records, of.crashes, func() {
+		m, err = s.blocks.Build(ctx, s.stage, h.set, block.WriteOptions{Tenant: t.id, ClusterID: s.opts.ClusterID, Format: writes.Block,
+			Rules: s.opts.Limits.Known(t.id).Derived().For(writes), Coverage: h.coverage()})
+	})
 	switch {
 	case errors.Is(err, block.ErrEmpty):
 		// Every span of every portion was rejected, so there is nothing to store.

@@ -16,6 +16,8 @@ import (
 type sealedHead struct {
 	tenant *tenantState
 	head   *Head
+	// crashes is how often builds of its portions have ended the process, once isolateSuspects has found that.
+	crashes uint64
 }
 
 // cut seals the open head of t and queues it for building. The caller holds the lock of t.
@@ -27,7 +29,7 @@ func (s *Spans) cut(t *tenantState, why string) {
 	failpoint.Reach("cut")
 	s.m.cuts.WithLabelValues(why).Inc()
 	s.logger.Debug("head cut", "tenant", t.id, "why", why, "spans", h.rows, "bytes", h.size, "portions", len(h.records), "age", time.Since(h.began).Round(time.Millisecond))
-	s.builds.add(t.id, &sealedHead{t, h})
+	s.builds.add(t.id, &sealedHead{tenant: t, head: h})
 }
 
 // CutAll cuts the open heads of all tenants.

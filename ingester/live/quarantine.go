@@ -12,7 +12,7 @@ import (
 	"github.com/clewtrace/clew/storage/tenant/reasons"
 )
 
-// poisonPortion is a portion that cannot be decoded because of a bug. It is copied to the store unchanged,
+// poisonPortion is a portion that cannot be decoded or built. It is copied to the store unchanged,
 // and its WAL record is dropped (R8).
 type poisonPortion struct {
 	tenant *tenantState

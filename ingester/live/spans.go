@@ -98,7 +98,7 @@ type Spans struct {
 	builds      *queue[*sealedHead]
 	adds        *queue[*stagedBlock]
 	quarantines *queue[*poisonPortion]
-	rebuilt     atomic.Int64 // staged blocks that had to be built again
+	rebuilt     atomic.Int64 // blocks and heads whose portions went into other heads
 	copies      localCopies
 }
 

@@ -64,5 +64,5 @@ func (s *Spans) BuildStandby(id tenant.ID, h *Head, rest []*Head) {
 	for stream, seqs := range h.portions {
 		s.ledger.AddBuilding(stream, *seqs)
 	}
-	s.builds.add(t.id, &sealedHead{t, h})
+	s.builds.add(t.id, &sealedHead{tenant: t, head: h})
 }

@@ -72,11 +72,14 @@ func (t *tenantState) replaceHead(h *Head, b *stagedBlock) {
 	})
 }
 
-// swapHead replaces one sealed head with another.
-func (t *tenantState) swapHead(old, h *Head) {
+// swapHead replaces one sealed head with others.
+func (t *tenantState) swapHead(old *Head, with ...*Head) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.change(func(v *View) { v.heads[slices.Index(v.heads, old)] = h })
+	t.change(func(v *View) {
+		at := slices.Index(v.heads, old)
+		v.heads = slices.Replace(v.heads, at, at+1, with...)
+	})
 }
 
 // removeHead removes a head that needs no block.

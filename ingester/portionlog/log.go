@@ -41,7 +41,7 @@ type Log struct {
 	// MaxCompanionBytes limits the total size of the records of all companions, which do not count toward the
 	// WAL's own budget. 0 means no limit.
 	MaxCompanionBytes int64
-	// MaxPortionBytes limits the decompressed size of a portion.
+	// MaxPortionBytes limits the decompressed size of a portion that is pushed.
 	MaxPortionBytes int64
 
 	roles          roles
@@ -144,13 +144,24 @@ func (l *Log) Read(pos wal.Position) (*portion.Portion, error) {
 	return p, nil
 }
 
-// Decompress returns the decompressed payload of a portion.
-func (l *Log) Decompress(p *portion.Portion) ([]byte, error) {
+// maxLoggedBytes is the highest value that MaxPortionBytes can be given.
+const maxLoggedBytes = 1 << 30
+
+// Decompress returns the decompressed payload of a portion from the WAL. That was acknowledged, so it is read even if
+// MaxPortionBytes has been lowered since.
+func (l *Log) Decompress(p *portion.Portion) ([]byte, error) { return decompress(p, maxLoggedBytes) }
+
+// DecompressPushed is Decompress for a portion that may still be refused.
+func (l *Log) DecompressPushed(p *portion.Portion) ([]byte, error) {
+	return decompress(p, l.MaxPortionBytes)
+}
+
+func decompress(p *portion.Portion, limit int64) ([]byte, error) {
 	if p.Raw != nil {
 		return p.Raw, nil
 	}
-	if n, err := s2.DecodedLen(p.Payload); err != nil || n != p.RawSize || int64(n) > l.MaxPortionBytes {
-		return nil, fmt.Errorf("portion %d of tenant %s: payload says %d bytes, header %d, at most %d allowed: %w", p.Seq, p.Stream.Tenant, n, p.RawSize, l.MaxPortionBytes, errors.Join(portion.ErrRecord, err))
+	if n, err := s2.DecodedLen(p.Payload); err != nil || n != p.RawSize || int64(n) > limit {
+		return nil, fmt.Errorf("portion %d of tenant %s: payload says %d bytes, header %d, at most %d allowed: %w", p.Seq, p.Stream.Tenant, n, p.RawSize, limit, errors.Join(portion.ErrRecord, err))
 	}
 	raw, err := s2.Decode(nil, p.Payload)
 	if err != nil {
