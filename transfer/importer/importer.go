@@ -35,6 +35,8 @@ type Unit struct {
 	Times Range
 	// Searched is set if Read fetches only the wanted part of Times, and not all that the unit has.
 	Searched bool
+	// SourceTime is the time by the clock of a source that is searched, before the first Read. It is zero if unknown.
+	SourceTime time.Time
 	// Count returns the number of spans without reading them. It may be nil.
 	Count func(context.Context) (int64, error)
 	// Read passes the spans to out. They may lie outside wanted. After an error the import goes on with the
@@ -164,6 +166,7 @@ type Job struct {
 	background   *hourBatch            // builder is writing it, or has written it; it is not in hours
 	builder      errgroup.Group
 	checkpointed time.Time
+	newest       uint64 // the latest start of any span that was read and is not in the future
 	result       Result
 }
 

@@ -511,3 +511,17 @@ func TestRecentFrom(t *testing.T) {
 		}
 	}
 }
+
+func TestLeavesOutSpanWithTooManyParts(t *testing.T) {
+	f := newFixture(t)
+	good := it.Span(1, 1, now.Add(-day))
+	huge := it.Span(2, 1, now.Add(-day))
+	for range 100_001 {
+		huge.Attributes = append(huge.Attributes, it.Text("", ""))
+	}
+	r := f.run(f.unit("file", it.Request("shop", huge, good)))
+	it.SameSpans(t, f.stored(), it.Request("shop", good))
+	if r.LeftOut[Invalid] != 1 || len(f.reports) != 1 || !strings.Contains(f.reports[0], "too_many_parts") {
+		t.Errorf("%+v, %q", r, f.reports)
+	}
+}

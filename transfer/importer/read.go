@@ -10,6 +10,8 @@ import (
 
 	"github.com/clewtrace/clew/distributor/otlpwire"
 	logrecord "github.com/clewtrace/clew/storage/record"
+	"github.com/clewtrace/clew/storage/spanlimit"
+	"github.com/clewtrace/clew/storage/tenant/reasons"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -18,13 +20,17 @@ const (
 	maxProblemsNamed = 20
 	// searchLag is how long a span may take to become searchable in a source.
 	searchLag = uint64(5 * time.Minute)
+	// expansionFactor is more than the memory that real spans take, as a multiple of their size in OTLP.
+	expansionFactor = 8
 )
 
 // task is a unit or a part. It enters the journal when it has been read and all its spans are committed.
 type task struct {
 	key      string
 	searched bool
-	before   progress // of earlier runs
+	// sourceTime is that of a unit that is searched.
+	sourceTime time.Time
+	before     progress // of earlier runs
 	// waits counts the uncommitted hours with spans of the task, and 1 while it is being read.
 	waits  int
 	failed bool
@@ -52,9 +58,19 @@ func (j *Job) release(t *task) {
 		covered.To = j.filter.wanted.To
 	}
 	if t.searched {
-		covered.To = min(covered.To, j.filter.now-searchLag)
+		covered.To = min(covered.To, j.searchableBefore(t.sourceTime))
 	}
 	j.journal.add(t.key, progress{union(covered), t.spans, t.newest})
+}
+
+// searchableBefore returns the time before which a source has had all its spans. Any clock may be ahead, so only a span
+// shows that the source has reached some time.
+func (j *Job) searchableBefore(sourceTime time.Time) uint64 {
+	now := j.newest
+	if !sourceTime.IsZero() {
+		now = min(j.filter.now, Nanos(sourceTime))
+	}
+	return min(j.newest+1, now-min(now, searchLag))
 }
 
 // unitReader is the Output of one unit.
@@ -76,6 +92,7 @@ type unitReader struct {
 // read reads a unit. It returns only the errors that end the import.
 func (j *Job) read(ctx context.Context, u *Unit) error {
 	r := &unitReader{j: j, ctx: ctx, unit: u, tasks: []*task{j.newTask(u.Key, u.Searched)}}
+	r.tasks[0].sourceTime = u.SourceTime
 	if u.Times != Always {
 		r.tasks[0].newest = u.Times.To
 	}
@@ -169,7 +186,7 @@ func (r *unitReader) Spans(otlp []byte) error {
 
 func (r *unitReader) add(otlp []byte) error {
 	j := r.j
-	otlp = r.validate(logrecord.Detach(otlp)) // a trace that was downloaded from Clew shows its log records as events
+	otlp = r.validate(logrecord.Detach(r.limit(otlp))) // a trace that was downloaded from Clew shows its log records as events
 	if len(otlp) == 0 {
 		return nil
 	}
@@ -199,6 +216,18 @@ func (r *unitReader) add(otlp []byte) error {
 		}
 	}
 	return j.limitMemory(r.ctx)
+}
+
+// limit returns the spans that do not expand beyond the limits.
+func (r *unitReader) limit(otlp []byte) []byte {
+	budget := spanlimit.NewBudget(max(r.j.o.MemoryBytes, expansionFactor*int64(len(otlp))))
+	otlp = spanlimit.Traces.Limit(otlp, &budget)
+	if n := budget.Dropped[reasons.RequestTooLarge]; n > 0 { // a run with more memory can read them
+		r.Problem(fmt.Errorf("%d of its spans: %s: raise --memory-mib", n, reasons.RequestTooLarge))
+		delete(budget.Dropped, reasons.RequestTooLarge)
+	}
+	r.reject(budget.Dropped)
+	return otlp
 }
 
 // validate returns the spans whose IDs are valid, and sets r.ids and r.starts for them.
@@ -266,6 +295,9 @@ func (r *unitReader) assignHours() (hours []uint64, err error) {
 	groupOf, group := map[uint64]int{}, 0
 	for i, start := range r.starts {
 		why, excluded := f.excludes(start)
+		if start < f.now {
+			r.j.newest = max(r.j.newest, start)
+		}
 		for _, t := range r.tasks {
 			t.older, t.newer, t.newest = t.older || start < f.wanted.From, t.newer || start >= f.wanted.To, max(t.newest, start)
 			if !excluded && t.before.ranges.has(start) {

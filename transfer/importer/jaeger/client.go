@@ -118,6 +118,9 @@ func (s *Source) send(ctx context.Context, path string, query url.Values) (respo
 		return response{}, nil, err
 	}
 	defer resp.Body.Close()
+	if s.opened.IsZero() {
+		s.opened, _ = http.ParseTime(resp.Header.Get("Date")) // it stays zero without one
+	}
 	body, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswerBytes+1))
 	return response{resp.StatusCode, resp.Status, resp.Header}, body, err
 }

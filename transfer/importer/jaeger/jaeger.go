@@ -51,6 +51,7 @@ type Source struct {
 	limiter *rate.Limiter
 	legacy  bool // Jaeger has only the API of its UI
 
+	opened   time.Time // the Date of the first response that had one
 	identity string
 	listed   []string            // by Jaeger
 	known    map[string]bool     // the services that are listed, searched or met

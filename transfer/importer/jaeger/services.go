@@ -68,7 +68,7 @@ func (s *Source) unitsOf(names []string) (units []importer.Unit, err error) {
 	for n := range s.hours() {
 		start := (s.times.From/hour + uint64(n)) * hour
 		for _, name := range names {
-			units = append(units, importer.Unit{Times: importer.Range{From: start, To: start + hour}, Searched: true, More: s.unitsOfMet,
+			units = append(units, importer.Unit{Times: importer.Range{From: start, To: start + hour}, Searched: true, SourceTime: s.opened, More: s.unitsOfMet,
 				Key:  fmt.Sprintf("jaeger %s %q %d", s.identity, name, start),
 				Name: fmt.Sprintf("service %q in the hour from %s", name, timeText(start)),
 				Read: func(ctx context.Context, wanted importer.Range, out importer.Output) error {

@@ -75,7 +75,10 @@ func (i *jaegerInt) UnmarshalJSON(raw []byte) error {
 func (r *reader) jaegerTrace(rawSpans, rawProcesses json.RawMessage) {
 	var spans []json.RawMessage
 	var processes map[string]*jaegerProcess
-	err := json.Unmarshal(rawSpans, &spans)
+	rawSpans, err := r.limit(rawSpans)
+	if err == nil {
+		err = json.Unmarshal(rawSpans, &spans)
+	}
 	if err == nil && len(rawProcesses) > 0 {
 		err = json.Unmarshal(rawProcesses, &processes)
 	}

@@ -3,11 +3,14 @@ package spanfile
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/clewtrace/clew/distributor/formats"
 	"github.com/clewtrace/clew/distributor/lenient"
 	"github.com/clewtrace/clew/distributor/otlpjson"
 	"github.com/clewtrace/clew/distributor/otlpwire"
+	"github.com/clewtrace/clew/storage/spanlimit"
 )
 
 // batchBytes is how much is converted at a time.
@@ -68,9 +71,24 @@ func (r *reader) emit(otlp []byte) {
 	r.stopped = r.out.Spans(otlp)
 }
 
+// limit removes the spans that would take too much memory from OTLP or a list of spans in JSON, and reports them.
+func (r *reader) limit(doc []byte) ([]byte, error) {
+	const expansionFactor = 16 // more than real spans take
+	budget := spanlimit.NewBudget(expansionFactor * int64(len(doc)))
+	doc, err := formats.LimitJSON(doc, &budget)
+	for _, reason := range slices.Sorted(maps.Keys(budget.Dropped)) {
+		r.problem(fmt.Errorf("%d of its spans: %s", budget.Dropped[reason], reason))
+	}
+	return doc, err
+}
+
 // resourceSpans converts one ResourceSpans in JSON.
 func (r *reader) resourceSpans(raw json.RawMessage) {
-	req, err := otlpjson.ReadSaved(fmt.Appendf(nil, `{"resourceSpans":[%s]}`, []byte(raw)))
+	var req otlpjson.Request
+	doc, err := r.limit(fmt.Appendf(nil, `{"resourceSpans":[%s]}`, []byte(raw)))
+	if err == nil {
+		req, err = otlpjson.ReadSaved(doc)
+	}
 	if err != nil {
 		r.problem(err)
 		return
@@ -91,6 +109,11 @@ func (r *reader) resourceSpans(raw json.RawMessage) {
 }
 
 func (r *reader) zipkinSpan(raw json.RawMessage) {
+	if len(raw) > spanlimit.MaxParts {
+		if list, err := r.limit(fmt.Appendf(nil, "[%s]", []byte(raw))); err == nil && string(list) == "[]" {
+			return
+		}
+	}
 	r.zipkin, r.zipkinBytes = append(r.zipkin, raw), r.zipkinBytes+len(raw)
 	if r.zipkinBytes >= batchBytes {
 		r.flushZipkin()
