@@ -42,6 +42,7 @@ var masked = [][2]string{
 	{`API key hush7f3a9c41 is revoked`, `API key <hidden> is revoked`},
 	{`invalid token: hush42.`, `invalid token: <hidden>.`},
 	{`/cart;jsessionid=hush`, `/cart;jsessionid=<hidden>`},
+	{`Invalid API Key provided: hush7f3a9c41, key=hush7f3a9c41`, `Invalid API Key provided: <hidden>, key=<hidden>`},
 	// Tokens.
 	{`rejected Bearer hushhush and Basic dXNlcjpodXNo`, `rejected Bearer <hidden> and Basic <hidden>`},
 	{`bad eyJhbGciOiJub25lIn0.eyJzdWIiOiIxIn0.c2ln.`, `bad <hidden>.`},
@@ -70,7 +71,10 @@ var masked = [][2]string{
 	{`E11000 duplicate key error index: name_1 dup key: { name: "Hush" }`, `E11000 duplicate key error index: name_1 dup key: {<hidden>}`},
 	{`invalid input syntax for type uuid: "hush" (SQLSTATE 22P02)`, `invalid input syntax for type uuid: "<hidden>" (SQLSTATE 22P02)`},
 	{"[SQL: SELECT a FROM t WHERE b = %s]\n[parameters: ('hush',)]", "[SQL: SELECT a FROM t WHERE b = %s]\n[parameters: <hidden>]"},
+	{`executing "INSERT INTO t VALUES ('hush')": disk full`, `executing "INSERT INTO t VALUES (?)": disk full`},
+	{`redis SET k hush`, `redis SET k <hidden>`},
 	// People.
+	{`SMS to 4915112345678 failed`, `SMS to <hidden> failed`},
 	{`550 <ann.hush+a@mail.example.co.uk>: unknown`, `550 <<hidden>>: unknown`},
 	{`GET /users/hush%40example.com/cart`, `GET /users/<hidden>/cart`},
 	{`GET http://shop:8080/users/hush@example.com`, `GET http://shop:8080/users/<hidden>`},
@@ -101,7 +105,7 @@ var useful = []string{
 	`calls from auth to session fail; email is 3 times slower`, `KeyError: 'price'`, `CartsController#show`, `GET /users/@me`,
 	`SELECT "o"."id" FROM "orders" "o" WHERE "o"."user_id" = $1 AND total > ? LIMIT 20`, `SELECT 1`, `SELECT shop.orders`,
 	`GET users/{id}`, `GET /a/(?P<id>[0-9]+)/?$`, `GET example.com:443`, `HGETALL cart:{id}`, `SET failed after 3 tries`, `GET /s?q={query}`,
-	`Errors of calls from cart to pg: 0 % → 75 %, in 1,234,567 calls.`, `status 503 502 500 504`, `ZREM HDEL RPUSH`,
+	`Errors of calls from cart to pg: 0 % → 75 %, in 1,234,567 calls.`, `status 503 502 500 504`, `ZREM HDEL RPUSH`, `missing key: shippingAddress2`,
 	`Errors of calls from shop to email: 0.5 % → 75 %`, `p95 of authorization: about 1.2 s → 3 s`, `check authorization: connection refused`,
 	`del cart:{id}: i/o timeout`, `Apache Kafka: MkU3OEVBNTcwNTJENDM2Qk`,
 }

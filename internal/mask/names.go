@@ -105,12 +105,14 @@ func Value(name, value string) string {
 
 var (
 	// separator matches what stands between a name and its value, also in JSON that is quoted.
-	separator = regexp.MustCompile(`^(?:\\?["']?\]? ?(?:=>|:=|[:=]) *|>| (?:is |was )?)`)
+	separator = regexp.MustCompile(`^(?:(?: provided)?\\?["']?\]? ?(?:=>|:=|[:=]) *|>| (?:is |was )?)`)
 	bareValue = regexp.MustCompile(`^(?:\[[^\]”]*\]?|\{[^}”]*\}?|[+(]?\d[\d ()./-]*\d\b(?:[\s,;]|$)|[^\s&”]+)`)
 	// headerValue ends with its line, or with the quotes or brackets around its header.
 	headerValue = regexp.MustCompile(`^(?:="[^"\n”]*"?|[^\n”'"\]}])+`)
 	// nextSetting ends a value in a list without spaces, and in XML.
 	nextSetting = regexp.MustCompile(`[,;]["']?[A-Za-z][\w -]*["']?[:=]|</`)
+	// keyValue matches what follows the word "key", which is a secret only if it looks random.
+	keyValue = regexp.MustCompile(`^(?:=|:? )[A-Za-z0-9]{12,64}\b`)
 	// figure matches one with its unit, which follows the name of a service such as email or authorization.
 	figure = regexp.MustCompile(`^(?:(?:about |under |over )?\d[\d.,]{0,20} (?:%|→|[nµm]?s\b|min|h\b|hours|calls)|none →)`)
 	// reason matches the words of an error, as in "check authorization: connection refused".
@@ -140,7 +142,11 @@ func namedValues(text string) string {
 		if strings.IndexByte(` :=>"'\]`, byteAt(text, 0)) < 0 {
 			continue
 		}
-		if s := secrecyOf(wordsOf(name)); s != public {
+		s := secrecyOf(wordsOf(name))
+		if s == public && strings.EqualFold(previous, "key") && numbersIn(keyValue.FindString(text)) >= 2 {
+			s = likely
+		}
+		if s != public {
 			shown, read := valueAfter(s, strings.HasPrefix(name, "--"), text)
 			out.WriteString(shown)
 			text = text[read:]
@@ -180,7 +186,9 @@ func valueAfter(s secrecy, isFlag bool, text string) (shown string, read int) {
 	return between + hide(value), len(between) + len(value)
 }
 
-func isReason(text string) bool { return reason.MatchString(text) && !strings.HasPrefix(text, "token ") }
+func isReason(text string) bool {
+	return reason.MatchString(text) && !strings.HasPrefix(text, "token ")
+}
 
 // firstValue returns the value without quotes at the beginning of a text. It reads a bounded part of one that stays.
 func firstValue(text string) string {

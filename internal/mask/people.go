@@ -23,6 +23,8 @@ var (
 	international = regexp.MustCompile(`^(?:\+|00)[1-9](?:-?\d){7,}`)
 	national      = regexp.MustCompile(`^0[1-9](?:-?\d){7,}|^(?:1-)?[2-9]\d\d-\d{3}-\d{4}(?:-|$)|^(?:\d\d-\d{4,5}|1[3-9]\d-\d{4})-\d{4}$|^[6-9]\d{4}-\d{5}$`)
 	paymentCard   = regexp.MustCompile(`^[2-6]\d{3}(?:-\d{4}){3}$`)
+	// recipient matches the words after which any number is a phone's.
+	recipient = regexp.MustCompile(`(?i)\b(?:sms|text|otp|code) (?:message )?(?:sent )?(?:to|for) $`)
 	// notAPhone matches dates and network addresses.
 	notAPhone  = regexp.MustCompile(`^\d\d[./-]\d\d[./-]\d{4}\b|^\d{1,3}(?:\.\d{1,3}){3}(?:$|[ /])`)
 	separators = regexp.MustCompile(`(?:%20|[^\d+])+`)
@@ -31,7 +33,8 @@ var (
 
 const minPhoneDigits = 8
 
-// phoneNumbers hides those that their form tells from other numbers. A bare run of digits needs a + or a leading 0.
+// phoneNumbers hides those that their form tells from other numbers. A bare run of digits needs a +, a leading 0,
+// or words that announce it.
 func phoneNumbers(text string) string {
 	if count(text, isDigit) < minPhoneDigits {
 		return text
@@ -43,7 +46,7 @@ func phoneNumbers(text string) string {
 		}
 		// A version such as 1.2.3+20260105 and the seconds of a time follow a digit.
 		isInWord := isNameByte(lastByte(before)) && isDigit(found[0]) || isDigit(lastByte(strings.TrimSuffix(before, ":")))
-		if !isInWord && isPhone(found) {
+		if !isInWord && (isPhone(found) || recipient.MatchString(before[max(len(before)-maxPhoneBytes, 0):])) {
 			return Hidden
 		}
 		// It may follow another number, as in "error 21211 0151 1234567".

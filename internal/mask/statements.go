@@ -147,6 +147,10 @@ func (r *literals) text() {
 	opening, content, closing := quoted(r.rest)
 	n := len(opening) + len(content) + len(closing)
 	after := strings.TrimLeft(r.rest[n:], " ")
+	if closing == "" && opening != "'" && !r.isAtValue() && !r.isWhole { // it ends a quotation of the statement
+		r.copy(len(opening))
+		return
+	}
 	isKey := r.braces > 0 && strings.HasPrefix(after, ":")
 	isName := opening != "'" && closing != "" && (!r.isAtValue() || byteAt(after, 0) == '.' && beginsWithQuote(after[1:]))
 	isCollection := r.braces > 0 && r.depth <= 2 && r.previous == ":" && slices.Contains(namesCollection, r.lastKey)
@@ -204,7 +208,7 @@ const commandNames = `(?:[HM]?[GS]ET|HM[GS]ET|HGETALL|P?SETEX|[HM]?SETNX|GET(?:S
 var (
 	commandName = regexp.MustCompile(`^` + commandNames + `$`)
 	// command matches one at the beginning of a text, of a quotation or of a clause. In lower case it needs a key with a colon.
-	command = regexp.MustCompile(`(?:^|[“"'(\[\n]|[:;] |(?i:command) )(` + commandNames + ` [^\n;”)]+|` + strings.ToLower(commandNames) + ` [\w-]+:[^\s/][^\n;”)]*)`)
+	command = regexp.MustCompile(`(?:^|[“"'(\[\n]|[:;] |(?i:command|redis|executing) )(` + commandNames + ` [^\n;”)]+|` + strings.ToLower(commandNames) + ` [\w-]+:[^\s/][^\n;”)]*)`)
 	// notAKey matches what follows the name of a command in a sentence, and the target of an HTTP request.
 	notAKey = regexp.MustCompile(`^(?:(?:failed|error|command|request|call|operation|timed|timeout|on|to|for|from|in|is|was|with|returned)\b|\w+://|[\w.-]+:\d+(?:/|$| )|[/<(])`)
 )
