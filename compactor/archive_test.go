@@ -21,7 +21,7 @@ import (
 // TestArchiveOutlivesRetention archives a trace before its second span arrives.
 func TestArchiveOutlivesRetention(t *testing.T) {
 	for name, limit := range map[string]func(*Config){
-		"by age":  func(c *Config) { c.Retention = time.Hour },
+		"by age":  func(c *Config) { c.Retention = 3 * time.Hour },
 		"by size": func(c *Config) { c.RetentionBytes = 1 },
 	} {
 		store := &backendtest.Memory{}

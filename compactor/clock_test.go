@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -288,8 +289,67 @@ func TestOnlyClockAhead(t *testing.T) {
 	}
 	l.now = l.now.Add(wrongBy) // an outage
 	l.start()
-	if l.run(day); len(l.state().Blocks) > 0 {
-		t.Error("the block is still there, a day after a long outage")
+	l.run(2 * day)
+	if len(l.state().Blocks) != 1 || l.c.Status().Tenants[0].UnconfirmedJump != wrongBy.Seconds() || l.c.clockJump() != wrongBy {
+		t.Fatalf("a jump that exceeds the retention counts unconfirmed, or is not reported: %+v", l.c.Status().Tenants)
+	}
+	_, err := l.c.env.Clock.Confirm(t.Context())
+	l.ok(err)
+	l.run(time.Hour)
+	if len(l.state().Blocks) > 0 || l.c.clockJump() > 0 {
+		t.Error("the block is still there after the jump was confirmed")
+	}
+}
+
+// TestOnlyClockKeepsAges moves the only clock between restarts, and checks on which day of running time the blocks from
+// before and after each move expire.
+func TestOnlyClockKeepsAges(t *testing.T) {
+	for name, c := range map[string]struct {
+		ahead []time.Duration // on days 0, 1 and 2, when the blocks are stored
+		lives []int           // the days for which each block stays
+	}{
+		"ahead by a year":            {[]time.Duration{0, 365 * day, 365 * day}, []int{14, 14, 14}},
+		"off for a weekend":          {[]time.Duration{0, 3 * day, 3 * day}, []int{11, 14, 14}},
+		"behind by less than it all": {[]time.Duration{0, -10 * day, 0}, []int{14, 14, 14}},
+		"behind by decades":          {[]time.Duration{0, -40 * 365 * day, 0}, []int{14, 14, 14}},
+		"behind from the start":      {[]time.Duration{-365 * day, -365 * day, 0}, []int{14, 14, 14}},
+	} {
+		for _, rules := range []string{"", "rules: [{query: '{}', retention: 14d}]"} {
+			t.Run(name, func(t *testing.T) {
+				l := newClockLab(t)
+				l.oneDisk = true
+				if rules != "" {
+					l.cfg.RollupRetention = 15 * day
+					l.setRules(rules)
+				}
+				var stored []int64
+				lives := make([]int, len(c.ahead))
+				for today := range 18 {
+					if today < len(c.ahead) {
+						l.setClocks(skew{c.ahead[today], c.ahead[today]})
+					}
+					l.start()
+					if today < len(c.ahead) {
+						b := l.ingest()
+						stored = append(stored, l.state().Block(b).Committed)
+					}
+					l.run(day / 2)
+					for i, at := range stored {
+						if slices.ContainsFunc(l.state().Blocks, func(e *manifest.Entry) bool { return e.Committed == at && e.Traces() > 0 }) {
+							lives[i]++
+						}
+					}
+					l.run(day / 2)
+				}
+				want := slices.Clone(c.lives)
+				if rules != "" && c.ahead[1] < c.ahead[0] { // a misdated block stays whole for the longest retention
+					want[1] = 15
+				}
+				if !slices.Equal(lives, want) {
+					t.Errorf("with rules %q, the blocks stay for %v days, want %v", rules, lives, want)
+				}
+			})
+		}
 	}
 }
 

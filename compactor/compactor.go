@@ -21,6 +21,7 @@ import (
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/deletion"
 	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/retention"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -105,6 +106,12 @@ func (c *Compactor) ManifestChanged(id tenant.ID) { c.tenant(id).Notify() }
 // AwaitMerge is a deletion.Place. It waits for the merges that may still write or hold the deleted data.
 func (c *Compactor) AwaitMerge(ctx context.Context, id tenant.ID, r *deletion.Record) (done bool, waitingFor string, err error) {
 	return c.tenant(id).rewriter.AwaitMerge(ctx, r)
+}
+
+// LongestRetention returns the longest retention of spans that is configured, or was last set. 0 means forever.
+func (c *Compactor) LongestRetention(ctx context.Context) (time.Duration, error) {
+	set, err := c.env.LastSet(ctx)
+	return job.OrZero(max(set.Longest(), retention.OrForever(c.env.Config.LongestRetention()))), err
 }
 
 // tenant returns the jobs of a tenant.

@@ -70,5 +70,5 @@
 //   - An index is missing or corrupt: the compactor builds the index again.
 //   - An object of edge deltas is corrupt: the querier logs the object's name. Delete the object and restart the
 //     compactor to have it recomputed.
-//   - TENANT/retention.json is damaged: nothing of the tenant expires for a day.
+//   - TENANT/retention.json is damaged: nothing of the tenant expires for a day, and then as if it had no record.
 package compactor

@@ -44,7 +44,7 @@ func (c *Compactor) newLanes() (l lanes) {
 	l.discover = add(duty{name: "searching for new tenants", eager: true, every: interval, tenants: noTenants, after: c.discover})
 	l.merge = add(duty{name: "merging", every: interval, tenants: c.inTurns(), step: mergeStep,
 		after: func(context.Context) error { c.progress.EndPass(); return nil }})
-	l.expire = add(duty{name: "retention", every: interval, tenants: c.inTurns(),
+	l.expire = add(duty{name: "retention", eager: true, every: interval, tenants: c.inTurns(),
 		step:  func(ctx context.Context, t *tenantJobs) (bool, error) { return false, t.expirer.Expire(ctx) },
 		after: c.limitDisk})
 	l.purge = add(duty{name: "purging deleted data", every: fixed(job.PurgeInterval), retry: 5 * job.PurgeInterval, together: visitsAtOnce, tenants: c.withDeletions,

@@ -28,9 +28,18 @@ func (c *Compactor) registerGauges() {
 	})
 	gauge("ignored_size_limits", "Byte limits that are ignored, because they are below 1 MiB and have no unit.", func() float64 { return float64(len(c.env.Config.IgnoredLimits())) })
 	gauge("clock_offset_seconds", "How far the store's clock is ahead of this machine's. Data expires only when it is due by both.", func() float64 { return c.env.Clock.Offset().Seconds() })
-	gauge("clock_jump_seconds", "Time by which the clock of a local store has jumped ahead, or for which Clew was not running, while it does not count toward retention yet.", func() float64 { return c.env.Clock.Jump().Seconds() })
+	gauge("clock_jump_seconds", "Time by which the clock of a local store has jumped ahead, or for which Clew was not running, while it does not count toward retention yet.", func() float64 { return c.clockJump().Seconds() })
 	gauge("damaged_blocks", "Blocks that are excluded from merges because they cannot be read.", func() float64 { return float64(len(c.damaged())) })
 	gauge("unlisted_blocks", "Complete blocks that are missing from the manifest and may hold the only copy of their spans.", func() float64 { return float64(c.unlisted()) })
+}
+
+// clockJump returns the longest jump of the clock that does not count toward the retention of some tenant.
+func (c *Compactor) clockJump() time.Duration {
+	longest := c.env.Clock.Jump()
+	for _, t := range c.seenTenants() {
+		longest = max(longest, t.policy.UnconfirmedJump())
+	}
+	return longest
 }
 
 // backlog returns the backlog of all tenants together. Its Since is that of the longest wait.

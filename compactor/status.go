@@ -8,6 +8,7 @@ import (
 
 	"github.com/clewtrace/clew/compactor/job"
 	"github.com/clewtrace/clew/compactor/merge"
+	"github.com/clewtrace/clew/compactor/policy"
 	"github.com/clewtrace/clew/compactor/rewrite"
 	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/manifest"
@@ -28,9 +29,14 @@ type Tenant struct {
 	Debt      merge.Debt `json:"debt"`
 	Outdated  int        `json:"outdated_blocks"`   // waiting to be rewritten
 	Retention float64    `json:"retention_seconds"` // as size limits have shortened it; 0 means forever
-	// Rules is the number of retention rules. Until RulesPendingUntil, earlier rules keep what these do not.
+	// Rules is the number of retention rules. Until RulesPendingUntil, earlier rules and limits keep what the present do not.
 	Rules             int       `json:"retention_rules,omitempty"`
 	RulesPendingUntil time.Time `json:"retention_rules_pending_until,omitzero"`
+	// Pending says what takes effect then, and Held what applies although it is no longer set.
+	Pending []string `json:"retention_pending,omitempty"`
+	Held    []string `json:"retention_held,omitempty"`
+	// UnconfirmedJump is a jump of the clock that exceeds a retention of the tenant, and does not count toward it.
+	UnconfirmedJump float64 `json:"unconfirmed_clock_jump_seconds,omitempty"`
 	// OldestSpan is the earliest span start in the tenant's blocks, ignoring out-of-window traces.
 	OldestSpan time.Time `json:"oldest_span,omitzero"`
 }
@@ -61,6 +67,8 @@ func (t *tenantJobs) status(list *manifest.State) Tenant {
 	}
 	s.Retention = cmp.Or(t.expirer.Retention(), job.OrZero(t.policy.Known().Longest())).Seconds()
 	s.RulesPendingUntil, _ = rules.PendingUntil(t.Config.RetentionRulesDelay)
+	s.Pending, s.Held = policy.Describe(rules)
+	s.UnconfirmedJump = t.policy.UnconfirmedJump().Seconds()
 	return s
 }
 

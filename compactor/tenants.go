@@ -1,6 +1,7 @@
 package compactor
 
 import (
+	"cmp"
 	"context"
 	"hash/maphash"
 	"slices"
@@ -80,8 +81,13 @@ func (t *tenantJobs) isQuiet(s *manifest.State) bool {
 
 func noTenants(context.Context) ([]*tenantJobs, error) { return nil, nil }
 
-// discover reads the manifests of new tenants, if that is due.
+// discover records the retention for new tenants, and reads their manifests if that is due.
 func (c *Compactor) discover(ctx context.Context) error {
+	_, err := c.env.LastSet(ctx)
+	return cmp.Or(c.discoverTenants(ctx), err)
+}
+
+func (c *Compactor) discoverTenants(ctx context.Context) error {
 	often := discoverInterval
 	if !c.env.PeersNotify() {
 		often = discoverIntervalUnnotified

@@ -286,15 +286,20 @@ func TestShorterRulesTakeEffectAfterADay(t *testing.T) {
 		pending(false)
 		l.expect(map[int]int{2: 0, 3: 1})
 
-		// Without the record of the rules in effect, everything is kept for a day.
+		// Without the record of the rules in effect, what they have kept stays until a day after a retention is set.
 		if err := l.store.Put(t.Context(), retention.Key(thinned), []byte("{")); err != nil {
 			t.Fatal(err)
 		}
 		l.cfg.RetentionRulesFile = ""
 		l.start()
 		l.at(20 * day)
+		l.at(22 * day)
+		setKeys(&l.cfg, "retention")
+		l.start()
+		l.at(23 * day)
 		l.expect(map[int]int{3: 1})
-		if l.at(22 * day); len(l.blocks(thinned)) > 0 {
+		l.at(25 * day)
+		if len(l.blocks(thinned)) > 0 {
 			t.Error("the default retention does not apply again")
 		}
 	})

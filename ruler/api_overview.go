@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/prometheus/common/model"
 
@@ -242,8 +243,8 @@ func wasNarrower(o *objectiveJSON, of map[string]string) bool {
 	return of[promnames.LabelOperation] != "" || environment != "" && environment != o.Labels.Get(promnames.LabelEnvironment)
 }
 
-// addHistory gives each entry its resolved alerts, and returns those that belong to none.
-func (v *view) addHistory(entries []*entryJSON, limits *HistoryConfig) []episodeJSON {
+// addHistory gives each entry its alerts that were resolved since start, and returns those that belong to none.
+func (v *view) addHistory(entries []*entryJSON, start time.Time) []episodeJSON {
 	removed, byOwner := []episodeJSON{}, map[string]*entryJSON{}
 	for _, e := range slices.Backward(entries) {
 		byOwner[e.owner] = e
@@ -251,7 +252,7 @@ func (v *view) addHistory(entries []*entryJSON, limits *HistoryConfig) []episode
 	for _, p := range slices.Backward(v.state.History) {
 		owner, name := byOwner[p.Owner], p.Labels[model.AlertNameLabel]
 		hidden := v.limited && (owner == nil || wasNarrower(owner.Objective, p.Labels) || name == notEvaluated)
-		if hidden || limits.expired(&p) {
+		if hidden || p.ResolvedAt.Before(start) {
 			continue
 		}
 		e := episodeOf(cmp.Or(p.Labels["objective"], name), "resolved", p.Labels, p.Search)
@@ -288,7 +289,8 @@ func (a *WebAPI) Rules(ctx context.Context, id tenant.ID, readOnly string) (any,
 	}
 	out.Rules, out.MayEdit, out.Restricted = v.entries(), out.Reason == "", v.limited
 	a.addReceivers(ctx, id, out.Rules)
-	out.Removed = v.addHistory(out.Rules, &a.cfg.History)
+	_, start := a.historyStart(ctx, v.state)
+	out.Removed = v.addHistory(out.Rules, start)
 	for _, e := range out.Rules {
 		listsort.Stable(e.Alerts, compareEpisodes)
 		e.OmittedAlerts = max(0, len(e.Alerts)-maxListedAlerts)

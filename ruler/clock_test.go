@@ -58,3 +58,29 @@ func TestStateWithWrongClock(t *testing.T) {
 		})
 	}
 }
+
+// TestStateWithoutSettings starts without the configuration with which the state was kept, 40 days later.
+func TestStateWithoutSettings(t *testing.T) {
+	testwait.Bubble(t, func(t *testing.T) {
+		const later = 40 * 24 * time.Hour
+		l := newLab(t)
+		l.cfg.History.Retention = 90 * 24 * time.Hour
+		l.write("a.yaml", `{objectives: [{name: Budget, service: shop, target: 0.99, window: 30d}], groups: [{name: g, rules: [{alert: Once, expr: 'minute() == 2'}]}]}`)
+		l.calls(tenant.Single, 0, 1, 3, good)
+		_, stop := l.start(nil)
+		l.until(10)
+		stop()
+
+		time.Sleep(later)
+		l.cfg.History = DefaultConfig().History
+		l.cfg.Path = ""
+		r, _ := l.start(nil)
+		l.save(r, tenant.Single, "", `{"name": "Other", "objective": {"service": "other", "target": 0.99, "window": "30d"}}`)
+		l.until(int(later/time.Minute) + 20)
+		s, err := r.stateOf(t.Context(), tenant.Single)
+		must(t, err)
+		if shown := l.overview(t.Context(), r, tenant.Single).Removed; len(s.History) != 1 || len(shown) != 1 || len(s.Ledgers) != 2 {
+			t.Errorf("%d past alerts and %d ledgers are left, and %d alerts are shown", len(s.History), len(s.Ledgers), len(shown))
+		}
+	})
+}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/notify/receivers"
+	"github.com/clewtrace/clew/storage/retention"
 )
 
 const (
@@ -95,22 +96,42 @@ func (w *worker) addToHistory(key string, resolved []alert) {
 	w.state.History = kept
 }
 
-// expireHistory removes the alerts whose retention has ended by both the machine's and the store's clock.
-func (w *worker) expireHistory(ctx context.Context) {
-	w.stateMu.Lock()
-	history := w.state.History
-	w.stateMu.Unlock()
-	if len(history) == 0 || !w.cfg.History.expired(&history[0]) {
-		return
+// maxHistoryRetention is the highest value of ruler.history.retention.
+const maxHistoryRetention = 366 * 24 * time.Hour
+
+func (r *Ruler) historyRetention() *retention.OfEvents {
+	configured := r.cfg.History.Retention
+	from := retention.SourceOf(r.o.RetentionIsSet || configured != DefaultConfig().History.Retention)
+	return &retention.OfEvents{Key: "ruler.history.retention", Configured: retention.Setting{Value: int64(configured), From: from},
+		Longest: maxHistoryRetention, Delay: r.o.RetentionDelay, Clock: r.o.Clock}
+}
+
+// historyStart returns the record of the retention after it was configured, and the time before which the resolved
+// alerts of a state have expired.
+func (r *Ruler) historyStart(ctx context.Context, s *state) (retention.Limit, time.Time) {
+	var oldest time.Time
+	if len(s.History) > 0 {
+		oldest = s.History[0].ResolvedAt
 	}
-	before := time.Now().Add(-w.cfg.History.Retention).Add(-w.o.Clock.Lag(ctx))
-	if !history[0].ResolvedAt.Before(before) {
+	record, keep := r.historyRetention().Apply(ctx, s.Retention, oldest)
+	return record, time.Now().Add(-keep)
+}
+
+// expireHistory removes the alerts whose retention has ended by both the machine's and the store's clock. s is a recent
+// snapshot.
+func (w *worker) expireHistory(ctx context.Context, s *state) {
+	record, start := w.historyStart(ctx, s)
+	if record != w.reportedRetention {
+		w.historyRetention().Warn(w.log, record)
+		w.reportedRetention = record
+	}
+	isExpired := func(p pastAlert) bool { return p.ResolvedAt.Before(start) }
+	if record == s.Retention && (len(s.History) == 0 || !isExpired(s.History[0])) {
 		return
 	}
 	w.stateMu.Lock()
 	defer w.stateMu.Unlock()
-	w.state.History = slices.DeleteFunc(slices.Clone(w.state.History), func(p pastAlert) bool { return p.ResolvedAt.Before(before) })
+	w.state.Retention = record
+	w.state.History = slices.DeleteFunc(slices.Clone(w.state.History), isExpired)
 	signal(w.changed)
 }
-
-func (c *HistoryConfig) expired(p *pastAlert) bool { return time.Since(p.ResolvedAt) > c.Retention }

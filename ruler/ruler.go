@@ -87,8 +87,12 @@ type Options struct {
 	// Store must be the store of the duty.Runner that is passed to Run.
 	Store backend.Store
 	// Clock is the clock of Store. If it is nil, the Ruler has its own.
-	Clock        *storeclock.Clock
-	Multitenancy bool
+	Clock *storeclock.Clock
+	// RetentionIsSet says that ruler.history.retention is set, even if to its default. RetentionDelay is how long a shorter
+	// retention waits.
+	RetentionIsSet bool
+	RetentionDelay time.Duration
+	Multitenancy   bool
 	// MaxMetricsRange is querier.max_metrics_range, for tenants without their own limit; 0: none.
 	MaxMetricsRange time.Duration
 	// JaegerUI is set if the links of alerts open Jaeger's UI instead of Clew's.

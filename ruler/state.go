@@ -13,6 +13,7 @@ import (
 
 	"github.com/clewtrace/clew/cluster/duty"
 	"github.com/clewtrace/clew/ruler/objective"
+	"github.com/clewtrace/clew/storage/retention"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -32,6 +33,10 @@ type state struct {
 	Resolved []alert
 	// History lists resolved alerts, oldest first. It is replaced, never modified. Earlier releases drop it.
 	History []pastAlert `cbor:",omitempty"`
+	// Retention is the record of ruler.history.retention. Releases up to 0.6.0 drop it.
+	Retention retention.Limit `cbor:",omitzero"`
+	// HadFiles is set once the tenant has had objectives while ruler.path was set. Releases up to 0.6.0 drop it.
+	HadFiles bool `cbor:",omitempty"`
 	// Deletions has the IDs of the deletions that were applied, and is replaced like History. DeletedAt is the time
 	// of the latest.
 	Deletions []string  `cbor:",omitempty"`
@@ -66,7 +71,7 @@ func newState() *state {
 
 func (s *state) clone() *state {
 	return &state{Rules: maps.Clone(s.Rules), Ledgers: maps.Clone(s.Ledgers), Resolved: slices.Clone(s.Resolved), History: s.History, Deletions: s.Deletions, DeletedAt: s.DeletedAt,
-		Vanished: s.Vanished}
+		Vanished: s.Vanished, Retention: s.Retention, HadFiles: s.HadFiles}
 }
 
 // rule returns the state of a rule, which is empty if it was never evaluated.

@@ -16,7 +16,9 @@ import (
 	"github.com/clewtrace/clew/internal/loglimit"
 	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/notify"
+	"github.com/clewtrace/clew/ruler/objective"
 	"github.com/clewtrace/clew/ruler/stored"
+	"github.com/clewtrace/clew/storage/retention"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -44,6 +46,8 @@ type worker struct {
 	feed            *notify.Feed
 	idle            atomic.Bool // see watchIdle
 	sampled         atomic.Bool // the tenant has had sampled spans in the last minutes
+	// reportedRetention is the record of the history's retention that the log knows of.
+	reportedRetention retention.Limit
 
 	stateMu    sync.Mutex
 	state      *state
@@ -230,11 +234,20 @@ func (w *worker) keepOnly(rules *tenantRules) {
 	signal(w.urgent)
 }
 
-// expireLedgers removes the ledgers that no objective has used for ledgerGrace.
+// expireLedgers removes the ledgers that no objective has used for ledgerGrace. While ruler.path is no longer set, they
+// stay for as long as any window could include them.
 func (w *worker) expireLedgers(ctx context.Context, rules *tenantRules) {
 	needed := byIndicator(rules.Objectives)
-	for key, l := range w.snapshot().Ledgers {
-		if needed[key] == nil && w.o.Clock.Passed(ctx, l.To.Time().Add(ledgerGrace)) {
+	w.stateMu.Lock()
+	w.state.HadFiles = w.state.HadFiles || w.cfg.Path != "" && len(needed) > 0
+	w.stateMu.Unlock()
+	s := w.snapshot()
+	grace := ledgerGrace
+	if s.HadFiles && w.cfg.Path == "" {
+		grace = objective.MaxWindow
+	}
+	for key, l := range s.Ledgers {
+		if needed[key] == nil && w.o.Clock.Passed(ctx, l.To.Time().Add(grace)) {
 			w.stateMu.Lock()
 			delete(w.state.Ledgers, key)
 			w.stateMu.Unlock()
@@ -287,7 +300,7 @@ func (w *worker) keepSaved(ctx context.Context, saved *duty.State) error {
 		}
 		w.measure(s)
 		w.feed.Offer(notify.Offer{Alerts: w.toOffer(s), Quiet: !urgent, Unsaved: failing})
-		w.expireHistory(ctx)
+		w.expireHistory(ctx, s)
 	}
 }
 

@@ -134,7 +134,7 @@ func (s *Service) retentionRows(t tenant.ID, rules []retention.RuleUsage) []Rete
 		case u.Kind == retention.KindRule:
 			out[i].Retention = seconds(u.Retention)
 		case u.Kind == retention.KindDefault, u.Kind == retention.KindUnjudged && rules[0].Kind != retention.KindRule:
-			out[i].Retention = seconds(s.o.Retention(t))
+			out[i].Retention = seconds(max(u.Retention, retention.OrForever(s.o.Retention(t))))
 		}
 	}
 	return out

@@ -81,12 +81,6 @@ func (p *process) joinCluster(context.Context) error {
 	if p.stores != nil {
 		c.roster = roster.New(p.stores.Store, c.log)
 	}
-	if c.roster != nil && p.hasRole(ring.Compactor) {
-		p.background(func(ctx context.Context) error {
-			c.expireLost(ctx, p.clock, p.c.Compactor.LongestRetention())
-			return nil
-		})
-	}
 	c.server = grpc.NewServer(c.net.ServerOptions()...)
 	healthpb.RegisterHealthServer(c.server, health.NewServer())
 	l, err := listen(p.c.ListenHost, p.c.Ports.Internal, "Other processes of the cluster", "ports.internal")

@@ -207,16 +207,6 @@ func TestPrintedConfigurationIsNotDoubted(t *testing.T) {
 	}
 }
 
-func TestRetentionRulesThatAnUpgradeAffects(t *testing.T) {
-	rules := file(t, `
-rules: [{query: '{ status = error }', retention: 30d}, {query: '{ span:class = "call" }', retention: 30d}]
-tenants: {shop: [{query: '{ span:operation = "GET" }', retention: 1h}]}`)
-	out, err := clew(t, "run", "--verify-config", "--set", "multitenancy=true", "--set", "compactor.retention_rules_file="+rules)
-	if err != nil || strings.Count(out, "before you upgrade") != 2 || !strings.Contains(out, "file: rule 2: ") || !strings.Contains(out, "shop, rule 1: ") {
-		t.Errorf("%v: %s", err, out)
-	}
-}
-
 func TestRollupRetentionWithoutEffect(t *testing.T) {
 	if _, err := clew(t, "run", "--verify-config", "--set", "compactor.rollup_retention=13m"); err == nil || !strings.Contains(err.Error(), "for months write 396d") {
 		t.Errorf("13m: %v", err)

@@ -25,6 +25,7 @@ func (p *process) buildIncidents(context.Context) error {
 	}
 	p.incidents = incidents.New(p.c.Findings, incidents.Options{
 		Querier: frontend.InEnvironment(call.To(p.duties.querier)), Store: p.store, Clock: p.clock, Limits: p.limits.Of, Multitenancy: p.c.Multitenancy, QueryOffset: cfg.QueryOffset,
+		RetentionIsSet: p.c.Origin("limits.findings.retention") != "", RetentionDelay: p.c.Compactor.RetentionRulesDelay,
 		Notifier: p.notifications, ExternalLabels: cfg.ExternalLabels, Logger: p.component("findings"), Registerer: p.reg,
 		OlderFrontend: func() bool { return p.olderFrontend() != nil }, MaxMetricsRange: p.c.Querier.MaxMetricsRange,
 		Traffic: func(id tenant.ID) traffic.Rules { return traffic.RulesOf(p.limits, id) },

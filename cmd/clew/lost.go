@@ -43,12 +43,13 @@ const expireEvery = time.Hour
 
 // expireLost removes ingesters from the roster once they have been lost for longer than the retention,
 // because their spans would have been deleted by then. It returns when ctx ends.
-func (c *cluster) expireLost(ctx context.Context, clock *storeclock.Clock, retention time.Duration) {
-	if retention == 0 {
-		return
-	}
+func (c *cluster) expireLost(ctx context.Context, clock *storeclock.Clock, longest func(context.Context) (time.Duration, error)) {
 	for {
-		if _, err := c.roster.Expire(ctx, clock, retention+expireEvery); err != nil && ctx.Err() == nil {
+		retention, err := longest(ctx)
+		if err == nil && retention > 0 {
+			_, err = c.roster.Expire(ctx, clock, retention+expireEvery)
+		}
+		if err != nil && ctx.Err() == nil {
 			c.log.Warn("cannot remove lost ingesters from the roster, so queries may still report them; will retry", "again_in", expireEvery, "err", err)
 		}
 		if !wait.Sleep(ctx, expireEvery) {

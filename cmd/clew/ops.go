@@ -63,6 +63,7 @@ func (o *ops) endpoints() []endpoint {
 		{ring.Frontend, "DELETE", "/api/overrides", "Removes all overrides of the tenant.", http.HandlerFunc(o.overrides)},
 		{ring.Ingester, "POST", "/ring/prepare-shutdown", "Permanently removes this ingester from the cluster, so that it gets no new spans. Responds when all of its spans are in blocks and it can be stopped.", http.HandlerFunc(o.prepareShutdown)},
 		{config.AllRoles, "POST", "/ring/forget", "Removes a dead ingester from the ring: curl -X POST -d name=ingester-2. With spans=lost, queries also stop reporting its spans as missing.", http.HandlerFunc(o.forget)},
+		{ring.Compactor, "POST", "/clock/confirm", "Confirms that the clock is right after it has jumped ahead, or after a long outage. Data in a local store then expires by the new time.", http.HandlerFunc(o.confirmClock)},
 		{config.AllRoles, "GET", "/log_level", "The least severe level that is logged.", level},
 		{config.AllRoles, "PUT", "/log_level", "Changes the log level until the process exits: curl -X PUT -d debug.", level},
 		{config.AllRoles, "POST", "/log_level", "The same, with the parameter log_level=debug.", level},

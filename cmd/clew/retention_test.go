@@ -30,7 +30,9 @@ import (
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/rollups/rollupstest"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
+	"github.com/clewtrace/clew/storage/storeclock"
 	"github.com/clewtrace/clew/storage/tenant"
+	it "github.com/clewtrace/clew/transfer/importer/importertest"
 )
 
 // thinnedStore fills a data directory with the same spans for three tenants. Retention rules have thinned those
@@ -182,4 +184,70 @@ func TestRetentionTry(t *testing.T) {
 			t.Errorf("clew %v: %v, want %q", args, err, want)
 		}
 	}
+}
+
+// TestStartWithoutConfig imports a span of 30 days ago with a retention of 90 days, and starts with other settings.
+func TestStartWithoutConfig(t *testing.T) {
+	dir := t.TempDir()
+	spans := func(n uint64) string {
+		return file(t, string(it.Request("shop", it.Span(n, 1, time.Now().AddDate(0, 0, -30)))))
+	}
+	mustImport(t, "Imported   1 span", "files", spans(1), "--data-dir", dir, "--set", "compactor.retention=90d")
+	mustImport(t, "Imported   1 span", "files", spans(2), "--data-dir", dir)
+	for _, step := range []struct {
+		sets   []string
+		days   float64
+		status string
+	}{
+		{nil, 90, "compactor.retention stays 90d"},
+		{[]string{"--set", "compactor.retention=90d"}, 90, ""},
+		{nil, 90, "compactor.retention stays 90d"},
+		{[]string{"--set", "compactor.retention=14d"}, 90, "compactor.retention is 14d instead of 90d"},
+		{[]string{"--set", "compactor.retention=14d", "--set", "compactor.retention_rules_delay=0s"}, 14, ""},
+		{nil, 14, ""},
+	} {
+		c := testConfig(t)
+		loaded, err := loadWith(step.sets...)
+		if err != nil {
+			t.Fatal(err)
+		}
+		c.DataDir = dir
+		c.Compactor = loaded.Compactor
+		c.SelfTracing.Enabled = false
+		runFor(t, c, func(addr map[string]string) {
+			ops := "http://" + addr["ports.tempo"]
+			testwait.Until(t, "the retention is recorded", func() bool {
+				_, metrics := fetch(t, ops+"/metrics")
+				return strings.Contains(metrics, "clew_compactor_block_spans{")
+			})
+			got := jsonAt[compactor.Status](t, ops+"/status/compaction").Tenants[0]
+			notes := strings.Join(append(got.Held, got.Pending...), "")
+			if got.Retention != step.days*86400 || !strings.Contains(notes, step.status) || (notes == "") != (step.status == "") {
+				t.Errorf("%q: %+v", step.sets, got)
+			}
+			if _, usage := fetch(t, "http://"+addr["ports.jaeger"]+"/api/clew/usage"); !strings.Contains(usage, fmt.Sprintf(`"retention":%.0f`, step.days*86400)) {
+				t.Errorf("%q: the usage is %s", step.sets, usage)
+			}
+		})
+	}
+}
+
+func TestConfirmClock(t *testing.T) {
+	c := testConfig(t)
+	runFor(t, c, func(addr map[string]string) {
+		if _, body := send(t, "POST", "http://"+addr["ports.tempo"]+"/clock/confirm", ""); !strings.Contains(body, "no jump") {
+			t.Errorf("at the first start: %s", body)
+		}
+	})
+	lastSeen := time.Now().Add(-720 * time.Hour)
+	if err := os.Chtimes(filepath.Join(c.DataDir, "store", storeclock.Key), lastSeen, lastSeen); err != nil {
+		t.Fatal(err)
+	}
+	runFor(t, c, func(addr map[string]string) {
+		for _, want := range []string{"jumps of 720h", "no jump"} {
+			if code, body := send(t, "POST", "http://"+addr["ports.tempo"]+"/clock/confirm", ""); code != 200 || !strings.Contains(body, want) {
+				t.Errorf("got %d %s, want %s", code, body, want)
+			}
+		}
+	})
 }

@@ -2,12 +2,16 @@ package main
 
 import (
 	"context"
+	"fmt"
+	"net/http"
+	"time"
 
 	"github.com/clewtrace/clew/cluster/ring"
 	"github.com/clewtrace/clew/cmd/internal/commands/checkrollback"
 	"github.com/clewtrace/clew/cmd/internal/rollback"
 	"github.com/clewtrace/clew/compactor"
 	"github.com/clewtrace/clew/internal/memory"
+	"github.com/clewtrace/clew/internal/strict"
 	"github.com/clewtrace/clew/querier/offline"
 	"github.com/clewtrace/clew/querier/thin"
 	"github.com/clewtrace/clew/storage/backend/breaker"
@@ -58,6 +62,16 @@ func (p *process) buildCompactor(ctx context.Context) error {
 		}
 	}
 	p.warnOfRollback(owns)
+	if p.c.Ring.Enabled {
+		p.background(func(ctx context.Context) error {
+			select {
+			case <-p.bucketIsOwn:
+				p.cluster.expireLost(ctx, p.clock, p.compactor.LongestRetention)
+			case <-ctx.Done():
+			}
+			return nil
+		})
+	}
 	p.background(func(ctx context.Context) error {
 		select {
 		case <-p.bucketIsOwn:
@@ -67,6 +81,23 @@ func (p *process) buildCompactor(ctx context.Context) error {
 		return nil
 	})
 	return nil
+}
+
+// confirmClock makes the jumps of a local store's clock count toward retention.
+func (o *ops) confirmClock(w http.ResponseWriter, r *http.Request) {
+	if err := strict.OnlyParams(r); err != nil {
+		http.Error(w, err.Error(), http.StatusBadRequest)
+		return
+	}
+	total, err := o.clock.Confirm(r.Context())
+	switch {
+	case err != nil:
+		http.Error(w, err.Error(), http.StatusServiceUnavailable)
+	case total == 0:
+		fmt.Fprintln(w, "no jump of the clock is in doubt")
+	default:
+		fmt.Fprintf(w, "jumps of %s now count toward retention; the time is %s\n", total.Round(time.Minute), time.Now().UTC().Format(time.RFC3339))
+	}
 }
 
 // warnOfRollback logs what stands in the way of the rollback for which storage.block_format is set. owns may be nil.

@@ -53,21 +53,40 @@ func (dk *Disk) Limit(ctx context.Context, of func(tenant.ID) *Expirer) error {
 	if len(states) == 0 {
 		return nil
 	}
-	now, youngest, err := sizeTimes(ctx, dk.Env)
+	percent, minAge := dk.limits(of, states)
+	now, youngest, err := sizeTimes(ctx, dk.Env, minAge)
 	if err != nil {
 		return err
 	}
-	full, err := dk.expire(ctx, of, states, now, youngest)
+	full, err := dk.expire(ctx, of, states, percent, now, youngest)
 	for id, s := range states {
 		of(id).reportSize(s, full, now)
 	}
 	return err
 }
 
+// limits returns the limit of the disk, or 0, and the age below which it removes nothing. A stricter value applies
+// only when it does for every tenant that has blocks.
+func (dk *Disk) limits(of func(tenant.ID) *Expirer, states map[tenant.ID]*manifest.State) (percent int, minAge time.Duration) {
+	percent = dk.Config.RetentionDiskPercent
+	minAge = dk.Config.MinRetention
+	for id, s := range states {
+		if len(s.Blocks) == 0 {
+			continue
+		}
+		own := of(id).policy.Sizes()
+		minAge = max(minAge, own.MinAge)
+		if own.DiskPercent == 0 || percent > 0 && own.DiskPercent > percent {
+			percent = own.DiskPercent
+		}
+	}
+	return percent, minAge
+}
+
 // expire removes the oldest blocks of all tenants while the disk exceeds its share, and warns of a
 // disk that will be full soon. It removes none that was stored after youngest, and updates states. full reports
 // whether the disk is near its limit.
-func (dk *Disk) expire(ctx context.Context, of func(tenant.ID) *Expirer, states map[tenant.ID]*manifest.State, now, youngest time.Time) (full bool, err error) {
+func (dk *Disk) expire(ctx context.Context, of func(tenant.ID) *Expirer, states map[tenant.ID]*manifest.State, percent int, now, youngest time.Time) (full bool, err error) {
 	d, err := dk.Disk()
 	if err != nil {
 		return false, err
@@ -88,11 +107,15 @@ func (dk *Disk) expire(ctx context.Context, of func(tenant.ID) *Expirer, states 
 	if m := dk.progress.Running(); m != nil { // its inputs will be freed
 		used -= int64(m.Bytes)
 	}
-	if dk.Config.RetentionDiskPercent == 0 {
-		dk.forecast(total-d.Reserved-used, netGrowth(of, all, now), "set compactor.retention_disk_percent to delete the oldest data instead, shorten compactor.retention, or enlarge the disk")
+	if percent == 0 {
+		remedy := "set compactor.retention_disk_percent to delete the oldest data instead, shorten compactor.retention, or enlarge the disk"
+		if dk.Config.RetentionDiskPercent > 0 {
+			remedy = "compactor.retention_disk_percent is new: to apply it at once, start with compactor.retention_rules_delay=0s"
+		}
+		dk.forecast(total-d.Reserved-used, netGrowth(of, all, now), remedy)
 		return false, nil
 	}
-	limit := d.Limit(dk.Config.RetentionDiskPercent)
+	limit := d.Limit(percent)
 	dk.DiskLimit.Store(limit)
 	// Removed blocks are deleted only after the grace period, and spans keep arriving meanwhile.
 	excess := used - limit + int64(growth(all, now, time.Hour)*(dk.Config.Grace+2*dk.Config.Interval).Seconds())

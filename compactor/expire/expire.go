@@ -5,18 +5,17 @@ package expire
 import (
 	"cmp"
 	"context"
-	"errors"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"github.com/oklog/ulid/v2"
 
-	"github.com/clewtrace/clew/compactor/inventory"
 	"github.com/clewtrace/clew/compactor/job"
 	"github.com/clewtrace/clew/compactor/policy"
 	"github.com/clewtrace/clew/compactor/sweep"
 	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/retention"
+	"github.com/clewtrace/clew/storage/storeclock"
 )
 
 // Records are dropped when they are 1/forgetShare of all, so that a large tenant's manifest is not written for a
@@ -70,15 +69,19 @@ func (ex *Expirer) byAge(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	old := ex.expired(s, policy, clock)
+	if len(old) > 0 { // another compactor may have recorded a longer retention
+		ex.policy.Forget()
+		if policy, err = ex.policy.Current(ctx, s, clock); err != nil {
+			return err
+		}
+		old = ex.expired(s, policy, clock)
+	}
 	longest := job.OrZero(policy.Longest()) // until then, thinning removes what ends earlier
-	ops := ex.sweeper.ExpiredTombstones(ctx, s, longest, clock.Due)
+	ops := ex.sweeper.ExpiredTombstones(ctx, s, longest, clock.For(longest).Due)
 	forget := ex.sweeper.ExpiredRemovals(s, clock.Due)
 	if len(forget) > len(s.Removed)/forgetShare {
 		ops = append(ops, manifest.Forget{Blocks: forget})
-	}
-	var old []ulid.ULID
-	if clock.Settled {
-		old = expired(ex.Inventory(s), longest, clock.Due)
 	}
 	if len(old) > 0 {
 		if err := ex.keepArchivedOfExpired(ctx, s, old); err != nil {
@@ -101,12 +104,16 @@ func (ex *Expirer) byAge(ctx context.Context) error {
 
 // expired returns the blocks whose data was all stored longer ago than the retention. Blocks expire on the
 // hour, so that the manifest changes rarely.
-func expired(blocks *inventory.Inventory, retention time.Duration, now time.Time) []ulid.ULID {
-	if retention == 0 {
+func (ex *Expirer) expired(s *manifest.State, p *retention.Policy, clock storeclock.Reading) []ulid.ULID {
+	longest := p.Longest()
+	if longest == retention.Forever || !clock.Settled {
 		return nil
 	}
-	before := now.Add(-retention).Truncate(time.Hour).UnixNano()
-	return job.IDsOf(blocks.Select(func(e *manifest.Entry) bool { return e.Committed < before }))
+	clock = clock.For(longest)
+	before := clock.Due.Add(-longest).Truncate(time.Hour).UnixNano()
+	return job.IDsOf(ex.Inventory(s).Select(func(e *manifest.Entry) bool {
+		return e.Committed < before && !clock.Misdated(time.Unix(0, e.Committed), longest)
+	}))
 }
 
 // keepArchivedOfExpired is KeepArchived for blocks that are about to expire. On a full disk it only logs a
@@ -119,7 +126,7 @@ func (ex *Expirer) keepArchivedOfExpired(ctx context.Context, s *manifest.State,
 		}
 	}
 	err := ex.KeepArchived(ctx, blocks)
-	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
+	if job.IsFullDisk(err) {
 		ex.Logger.Error("the disk is full, so archived traces may lack late spans from expired blocks", "tenant", ex.ID, "err", err)
 		return nil
 	}

@@ -41,7 +41,7 @@ func netGrowth(of func(tenant.ID) *Expirer, all []cohort, now time.Time) (perSec
 			bytes, kept = -float64(bytesOf(expiring)), min(kept, longest+time.Hour)
 		}
 		bytes += growth(own, now, forecastTime) * kept.Seconds()
-		if limit := of(id).Config.RetentionBytesOf(id); limit > 0 {
+		if limit := of(id).policy.Sizes().Bytes; limit > 0 {
 			bytes = min(bytes, float64(limit-bytesOf(own)))
 		}
 		perSecond, all = perSecond+bytes/forecastTime.Seconds(), all[n:]

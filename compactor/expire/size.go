@@ -68,18 +68,18 @@ func (ex *Expirer) Retention() time.Duration { return time.Duration(ex.retention
 // sizeTimes returns the present, and the time after which a block must have been stored to be safe from size limits.
 // Unlike retention by age, these wait neither for the clock to settle nor for a jump to count: the excess is real,
 // and may fill the disk.
-func sizeTimes(ctx context.Context, e *job.Env) (now, youngest time.Time, err error) {
+func sizeTimes(ctx context.Context, e *job.Env, minAge time.Duration) (now, youngest time.Time, err error) {
 	clock, err := e.Clock.Read(ctx)
-	return clock.Latest, clock.Earliest.Add(-e.Config.MinRetention), err
+	return clock.Latest, clock.Earliest.Add(-minAge), err
 }
 
 // bySize applies the tenant's byte limit.
 func (ex *Expirer) bySize(ctx context.Context) error {
-	limit := ex.Config.RetentionBytesOf(ex.ID)
-	if limit == 0 && ex.Config.RetentionDiskPercent == 0 {
+	limits := ex.policy.Sizes()
+	if limits.Bytes == 0 && limits.DiskPercent == 0 {
 		return nil
 	}
-	now, youngest, err := sizeTimes(ctx, ex.Env)
+	now, youngest, err := sizeTimes(ctx, ex.Env, limits.MinAge)
 	if err != nil {
 		return err
 	}
@@ -96,7 +96,7 @@ func (ex *Expirer) bySize(ctx context.Context) error {
 			return err
 		}
 	}
-	if limit > 0 {
+	if limit := limits.Bytes; limit > 0 {
 		blocks := ex.Inventory(s)
 		excess := int64(blocks.Totals().Bytes) - limit
 		var old []cohort
@@ -138,14 +138,15 @@ func (ex *Expirer) expireForSize(ctx context.Context, s *manifest.State, old []c
 
 // reportSize exports the retention that results for a tenant, and by how much it exceeds its limit.
 func (ex *Expirer) reportSize(s *manifest.State, diskIsFull bool, now time.Time) {
-	limit := ex.Config.RetentionBytesOf(ex.ID)
-	if limit == 0 && ex.Config.RetentionDiskPercent == 0 {
+	limits := ex.policy.Sizes()
+	limit := limits.Bytes
+	if limit == 0 && limits.DiskPercent == 0 {
 		return
 	}
 	configured, blocks := job.OrZero(ex.policy.Known().Longest()), ex.Inventory(s)
 	resulting := configured
 	if diskIsFull || limit > 0 && int64(blocks.Totals().Bytes) >= limit/100*nearlyFull || !ex.shortened.IsZero() && ex.Now().Sub(ex.shortened) < limitedFor {
-		age := ex.Config.MinRetention
+		age := limits.MinAge
 		for _, e := range blocks.Oldest(0) {
 			age = max(age, now.Sub(time.Unix(0, e.Committed)))
 		}

@@ -14,15 +14,16 @@ import (
 
 // Config configures the compactor.
 type Config struct {
-	// Retention is how long spans are kept, counted from when they were stored. 0 keeps them forever.
+	// Retention is how long spans are kept, counted from when they were stored. 0 keeps them forever. The store
+	// remembers the value, so removing the key never shortens it.
 	Retention time.Duration `yaml:"retention" min:"0" months:"true"`
 	// TenantRetention overrides the retention for individual tenants, by tenant name.
 	TenantRetention map[string]time.Duration `yaml:"tenant_retention" months:"true"`
 	// RetentionRulesFile is the path of a file with retention rules, which keep the traces that match a
 	// TraceQL query for a longer or shorter time. It is reloaded when it changes. Empty means no rules.
 	RetentionRulesFile string `yaml:"retention_rules_file" path:"file"`
-	// RetentionRulesDelay is how long the previous retention rules still apply if new ones may delete
-	// something earlier. Clew's log warns meanwhile.
+	// RetentionRulesDelay is how long the previous retention, retention rules and size limits still apply if new
+	// ones may delete something earlier. Clew's log warns meanwhile.
 	RetentionRulesDelay time.Duration `yaml:"retention_rules_delay" min:"0" max:"720h" months:"24h"`
 	// RollupRetention is how long rates, errors, percentiles and the service graph are kept, if that is longer
 	// than the retention of all spans. 0 keeps them as long as the longest retention.
@@ -60,6 +61,7 @@ type Config struct {
 	Grace time.Duration `yaml:"grace"`
 
 	aliases tenant.Aliases
+	origin  func(key string) string
 }
 
 // DefaultConfig keeps spans for 14 days, in blocks of 512 MiB.

@@ -68,7 +68,8 @@ type Env struct {
 	// Decoding is held while a purge searches a quarantined portion, which it holds in memory.
 	Decoding Lock
 
-	peers peers
+	peers   peers
+	lastSet atomic.Pointer[retention.LastSet]
 }
 
 // NewEnv checks a configuration, and fills in the options that are nil.

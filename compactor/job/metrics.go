@@ -23,7 +23,7 @@ type Metrics struct {
 	OpenDeletions, OverdueDeletions                  prometheus.Gauge
 	PurgeRounds                                      prometheus.Counter
 	ThinnedSpans, ThinningRewrote, ThinningRebases   prometheus.Counter
-	RulesPending, ThinningDue                        *prometheus.GaugeVec
+	RulesPending, Held, ThinningDue                  *prometheus.GaugeVec
 	Seconds                                          prometheus.Histogram
 }
 
@@ -71,7 +71,8 @@ func newMetrics(reg prometheus.Registerer) *Metrics {
 	m.ThinnedSpans = counter("thinned_spans_total", "Spans that retention rules have removed. Their rollups are kept.")
 	m.ThinningRewrote = counter("thinning_rewritten_spans_total", "Spans that were rewritten because retention rules removed other spans of their blocks.")
 	m.ThinningRebases = counter("thinning_recounts_total", "Times that a downsampling job counted the edges of its span links again, because another compactor had replaced a linked block.")
-	m.RulesPending = vector("retention_rules_pending_timestamp_seconds", "When retention rules that may delete a tenant's traces earlier take effect. It is reported only until then.", "tenant")
+	m.RulesPending = vector("retention_rules_pending_timestamp_seconds", "When a retention, retention rules or size limits that may delete a tenant's traces earlier take effect. It is reported only until then.", "tenant")
+	m.Held = vector("retention_held_settings", "Settings that are no longer set for a tenant, and whose recorded values apply because they keep more. It is reported only above 0.", "tenant")
 	m.ThinningDue = vector("thinning_due_blocks", "Blocks that retention rules must judge now. It is reported only for tenants with rules or with a longer retention of rollups.", "tenant")
 	return m
 }
@@ -112,7 +113,7 @@ func (m *Metrics) Forget(id tenant.ID) {
 	for _, g := range []*prometheus.GaugeVec{bytes, rows, oldest} {
 		g.DeleteLabelValues(string(id.Owner()))
 	}
-	for _, g := range []*prometheus.GaugeVec{m.Retention, m.ConfiguredRetention, m.Excess, m.RulesPending, m.ThinningDue} {
+	for _, g := range []*prometheus.GaugeVec{m.Retention, m.ConfiguredRetention, m.Excess, m.RulesPending, m.Held, m.ThinningDue} {
 		g.DeleteLabelValues(string(id))
 	}
 }

@@ -2,6 +2,7 @@ package thin
 
 import (
 	"slices"
+	"time"
 
 	"github.com/clewtrace/clew/compactor/job"
 	"github.com/clewtrace/clew/compactor/plan"
@@ -14,11 +15,10 @@ import (
 // In a large tenant, the first thinning of a block takes no other block along, because other compactors are thinning
 // them. Split traces therefore wait. Once all blocks of the hour have had that first thinning, one compactor takes
 // those that are due again, together with the other blocks of their traces.
-func (th *Thinner) own(in *job.Pass, due []*manifest.Entry, p *retention.Policy) (own []*manifest.Entry, alone bool) {
+func (th *Thinner) own(in *job.Pass, due []*manifest.Entry, p *retention.Policy, now time.Time) (own []*manifest.Entry, alone bool) {
 	if !in.Shared {
 		return slices.DeleteFunc(due, in.IsUnchecked), false // deletions must learn what these hold
 	}
-	now := in.Clock.Due
 	index, ownsFirst, ownsAgain := th.index.Segments(), th.OwnerOf("thin"), th.OwnerOf("waiting")
 	var first, again []*manifest.Entry
 	firstPending, checksum := now, p.Checksum()

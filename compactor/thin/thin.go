@@ -12,6 +12,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/oklog/ulid/v2"
 
@@ -63,8 +64,8 @@ func (th *Thinner) Next(ctx context.Context, in *job.Pass) (jobs []plan.Job, thi
 		return nil, false, err
 	}
 	l := in.Limits
-	l.Now = in.Clock.Due
-	due, alone := th.own(in, Due(in.Blocks, p, l), p)
+	l.Now = in.Clock.For(p.Ends()...).Due
+	due, alone := th.own(in, withoutMisdated(Due(in.Blocks, p, l), in, p), p, l.Now)
 	switch {
 	case th.Writes().Block < job.FirstFormatWithThinning:
 		if len(due) > 0 && th.LogLimit.Allow("thinning") {
@@ -76,6 +77,10 @@ func (th *Thinner) Next(ctx context.Context, in *job.Pass) (jobs []plan.Job, thi
 		return jobs[:min(len(jobs), 1)], false, nil
 	case !in.Clock.Settled || th.Judge == nil:
 		return nil, false, nil
+	}
+	th.policy.Forget() // another compactor may have recorded other rules
+	if _, err := th.policy.Current(ctx, in.Manifest, in.Clock); err != nil || th.Owned() && th.policy.Known().Checksum() != p.Checksum() {
+		return nil, false, err
 	}
 	maps.DeleteFunc(th.links, func(b ulid.ULID, _ int) bool { return in.Manifest.Block(b) == nil })
 	order := retention.Job{Policy: p, Now: l.Now, Blocks: oldestHour(due), Alone: alone, LinkBytes: int64(memory.Fit(linkBytes)), Links: th.links}
@@ -135,7 +140,8 @@ func neededBy(s *manifest.State, order retention.Job, cause error) []ulid.ULID {
 // Report exports, for the tenant's owner, how many blocks wait for thinning.
 func (th *Thinner) Report(p *job.Pass) {
 	if th.Owned() {
-		th.Metrics.SetDue(th.ID, p.Policy, len(Due(p.Blocks, p.Policy, plan.Limits{Now: p.Clock.Due})))
+		due := Due(p.Blocks, p.Policy, plan.Limits{Now: p.Clock.For(p.Policy.Ends()...).Due})
+		th.Metrics.SetDue(th.ID, p.Policy, len(withoutMisdated(due, p, p.Policy)))
 	}
 }
 
@@ -146,6 +152,12 @@ func Due(blocks *inventory.Inventory, p *retention.Policy, l plan.Limits) []*man
 		return schedule.Due(e, l.Now) && int(e.MinReader) <= block.FormatVersion()
 	})
 	return slices.DeleteFunc(due, func(e *manifest.Entry) bool { return l.Exclude[e.ID] })
+}
+
+// withoutMisdated leaves out the blocks that were stored while the clock was behind. They stay whole until they expire.
+func withoutMisdated(due []*manifest.Entry, in *job.Pass, p *retention.Policy) []*manifest.Entry {
+	longest := p.Longest()
+	return slices.DeleteFunc(due, func(e *manifest.Entry) bool { return in.Clock.Misdated(time.Unix(0, e.Committed), longest) })
 }
 
 // oldestHour returns as many of the blocks of the oldest hour as one thinning takes, sorted by ID.

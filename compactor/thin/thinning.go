@@ -9,6 +9,7 @@ import (
 
 	"github.com/clewtrace/clew/compactor/job"
 	"github.com/clewtrace/clew/compactor/plan"
+	"github.com/clewtrace/clew/compactor/policy"
 	"github.com/clewtrace/clew/compactor/rewrite"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/internal/setting"
@@ -33,7 +34,11 @@ func (th *Thinner) Thin(ctx context.Context, s *manifest.State, order retention.
 		}
 	}
 	format := max(th.Writes().Block, job.FirstFormatWithThinning)
-	ctx = derived.NewContext(ctx, th.Rules(th.ID).ForFormat(format))
+	rules := th.Rules(th.ID).ForFormat(format)
+	if !th.ID.IsLogs() && policy.MeansOtherwise(order.Policy, rules) { // the next pass begins the delay
+		return nil, manifest.ErrChanged
+	}
+	ctx = derived.NewContext(ctx, rules)
 	budget := memory.NewForRequests(setting.Bytes(memory.Fit(thinBytes)), "memory_limit_bytes", nil, nil)
 	t := &thinning{th: th, order: order, format: format, readable: th.withoutDamaged(s), judge: th.Judge(th.Blocklist(cache), budget, th.ID)}
 	if t.Selection, err = t.judge.Select(ctx, t.readable, order); err != nil {

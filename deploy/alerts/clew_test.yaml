@@ -115,6 +115,7 @@ tests:
       - {series: 'clew_compactor_overdue_deletions{instance="a"}', values: 1x60}
       - {series: 'clew_compactor_disk_full_seconds{instance="a"}', values: 80000x60}
       - {series: 'clew_compactor_retention_rules_invalid{instance="a"}', values: 1x60}
+      - {series: 'clew_compactor_retention_held_settings{tenant="a"}', values: 1x60}
       - {series: 'clew_compactor_retention_rules_pending_timestamp_seconds{tenant="a"}', values: 86400x60}
       - {series: 'clew_compactor_retention_seconds{tenant="a"}', values: 500x60}
       - {series: 'clew_compactor_configured_retention_seconds{tenant="a"}', values: 1200x60}
@@ -173,6 +174,7 @@ tests:
           - {labels: '{alertname="ClewRemoteWriteBehind"}', value: 2}
           - {labels: '{alertname="ClewRemoteWriteRefused"}', value: 1}
           - {labels: '{alertname="ClewRestarts"}', value: 1}
+          - {labels: '{alertname="ClewRetentionHeld"}', value: 1}
           - {labels: '{alertname="ClewRetentionRulesNotApplied"}', value: 1}
           - {labels: '{alertname="ClewRetentionRulesPending"}', value: 1}
           - {labels: '{alertname="ClewRetentionShortened"}', value: 2}

@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/clewtrace/clew/storage/tenant/limits"
 )
 
 // TestRetentionWithWrongClock restarts when an incident is past its retention by one clock, or by both. A
@@ -37,4 +39,39 @@ func TestRetentionWithWrongClock(t *testing.T) {
 			}
 		})
 	}
+}
+
+// TestRetentionAfterSlip loses the retention with which an incident was stored, and then sets a shorter one.
+func TestRetentionAfterSlip(t *testing.T) {
+	const day = 24 * time.Hour
+	inLab(t, func(t *testing.T, l *lab) {
+		l.limits.Notify = false
+		l.limits.Retention = 90 * day
+		l.retentionDelay = 3 * time.Hour
+		l.cfg.HistoryInterval = 10 * time.Minute
+		stop := l.start()
+		f := outage("pay", "web")
+		l.finds(f)
+		l.after(20 * time.Minute)
+		l.finds(ended(f))
+		l.after(time.Hour)
+		stop()
+		l.finds()
+		time.Sleep(30 * day)
+		for _, step := range []struct{ configured, runs, applies time.Duration }{
+			{limits.DefaultFindings().Retention, 4 * time.Hour, 90 * day},
+			{7 * day, 2 * time.Hour, 90 * day},
+			{7 * day, 2 * time.Hour, 7 * day},
+		} {
+			l.set(func() { l.limits.Retention = step.configured })
+			stop := l.start()
+			l.after(step.runs)
+			h := l.list(t.Context(), Query{Start: time.Now().Add(-40 * day)})
+			isKept := step.applies > 30*day
+			if strings.Contains(l.stored(), "pay") != isKept || (len(h.Incidents) == 1) != isKept || h.Retention != step.applies.Seconds() {
+				t.Errorf("%+v: %+v", step, h)
+			}
+			stop()
+		}
+	})
 }

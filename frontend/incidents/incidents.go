@@ -99,6 +99,10 @@ type Options struct {
 	Store backend.Store
 	// Clock is the clock of Store. If it is nil, the Keeper has its own.
 	Clock *storeclock.Clock
+	// RetentionIsSet says that limits.findings.retention is set, even if to its default. RetentionDelay is how long a
+	// shorter retention waits.
+	RetentionIsSet bool
+	RetentionDelay time.Duration
 	// Tombstones returns the tombstones of the newest version of a tenant's manifest.
 	Tombstones func(context.Context, tenant.ID) ([]Tombstone, error)
 	Limits     func(tenant.ID) *limits.Limits

@@ -37,6 +37,7 @@ import (
 // lab is the surroundings of Keepers, in the time of a synctest bubble. The tests of package integration/system
 // have real spans, processes and Alertmanager.
 type lab struct {
+	retentionDelay time.Duration
 	frontend.TraceQL
 	t     *testing.T
 	cfg   Config
@@ -93,7 +94,7 @@ func (l *lab) Write(line []byte) (n int, err error) {
 
 func (l *lab) keeper() *Keeper {
 	k := New(l.cfg, Options{
-		Logger:  slog.New(slog.NewTextHandler(l, nil)),
+		Logger: slog.New(slog.NewTextHandler(l, nil)), RetentionDelay: l.retentionDelay,
 		Querier: l, Store: l.store, Multitenancy: true, Notifier: l.notifier("am"), ExternalLabels: map[string]string{"cluster": "eu"},
 		Link: func(id tenant.ID, incident string) string {
 			return "https://clew/" + string(id) + "/findings?id=" + incident

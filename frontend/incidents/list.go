@@ -14,6 +14,7 @@ import (
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/notify"
+	"github.com/clewtrace/clew/storage/retention"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/redact"
 )
@@ -75,12 +76,13 @@ func (k *Keeper) List(ctx context.Context, source frontend.Counter, tenants tena
 	}
 	for i, id := range tenants.Each() {
 		l := k.o.Limits(id).Findings
-		if h.Notify = h.Notify && l.Notify && k.o.Notifier.Notifies(id); i == 0 || l.Retention.Seconds() < h.Retention {
-			h.Retention = l.Retention.Seconds()
-		}
-		found, lacks, err := k.list(ctx, k.detector(source, id), q)
+		h.Notify = h.Notify && l.Notify && k.o.Notifier.Notifies(id)
+		found, kept, lacks, err := k.list(ctx, k.detector(source, id), q)
 		if err != nil {
 			return nil, err
+		}
+		if seconds := k.retentionOf(l).InEffect(kept).Seconds(); i == 0 || seconds < h.Retention {
+			h.Retention = seconds
 		}
 		h.Lacks.Add(lacks...)
 		h.Lacks.Add(k.addReviews(ctx, id, found)...)
@@ -127,16 +129,17 @@ func (h *History) cut(limit int) {
 	listsort.Sort(h.Incidents, latestFirst)
 }
 
-// list returns the incidents of one tenant, and what they lack.
-func (k *Keeper) list(ctx context.Context, d *detector, q *Query) (found []*record, lacks findings.Lacks, err error) {
+// list returns the incidents of one tenant, the record of their retention, and what they lack.
+func (k *Keeper) list(ctx context.Context, d *detector, q *Query) (found []*record, kept retention.Limit, lacks findings.Lacks, err error) {
 	user := redact.FromContext(ctx)
 	s, lacks, err := k.read(ctx, d.id, func(r *record) bool {
 		isCurrent := r.isOpen() || r.isFiring()
 		return isCurrent || r.PartOf != "" || q.selects(r)
 	})
 	if err != nil {
-		return nil, nil, err
+		return nil, kept, nil, err
 	}
+	kept = s.Retention
 	if q.ID == "" {
 		lacks.Add(k.warningsOf(d.id, s)...)
 	}
@@ -169,7 +172,7 @@ func (k *Keeper) list(ctx context.Context, d *detector, q *Query) (found []*reco
 	case q.ID == "" && q.Examine:
 		late, err = s.Examined.gapsIn(ctx, d, asked)
 		if err != nil {
-			return nil, nil, err
+			return nil, kept, nil, err
 		}
 		gaps = slices.Concat(late, k.gapAfter(s, asked))
 		lacks.Add(s.Examined.lacksIn(asked)...)
@@ -189,7 +192,7 @@ func (k *Keeper) list(ctx context.Context, d *detector, q *Query) (found []*reco
 			a, err = k.examine(ctx, d, s, request)
 		}
 		if err != nil {
-			return nil, nil, err
+			return nil, kept, nil, err
 		}
 		s.merge(a, late)
 		lacks.Add(a.Lacks...)
@@ -205,7 +208,7 @@ func (k *Keeper) list(ctx context.Context, d *detector, q *Query) (found []*reco
 	}
 	if q.Count && q.ID != "" && user == nil { // a restricted user's querier would show only parts of the traces
 		if err := k.count(ctx, d, s, s.find(q.selects), q.CountedSpans); err != nil {
-			return nil, nil, err
+			return nil, kept, nil, err
 		}
 	}
 	s.joinSpells()
@@ -216,7 +219,7 @@ func (k *Keeper) list(ctx context.Context, d *detector, q *Query) (found []*reco
 	}
 	return slices.DeleteFunc(s.Incidents, func(r *record) bool {
 		return r.PartOf != "" || r.Retracted && q.ID == "" || !q.selects(r) || !r.concerns(ctx, q.Service)
-	}), lacks, nil
+	}), kept, lacks, nil
 }
 
 func (q *Query) selects(r *record) bool {

@@ -323,7 +323,7 @@ type Labelled struct {
 // comes once for each of its services, as its alert does. It detects nothing, and the lacks name the history's gaps.
 func (k *Keeper) Labelled(ctx context.Context, tenants tenant.ID, start, end time.Time) (all []Labelled, lacks findings.Lacks, err error) {
 	for _, id := range tenants.Each() {
-		found, more, err := k.list(ctx, k.detector(nil, id), &Query{Start: start, End: end, onlyStored: true})
+		found, _, more, err := k.list(ctx, k.detector(nil, id), &Query{Start: start, End: end, onlyStored: true})
 		if err != nil {
 			return nil, nil, err
 		}

@@ -155,9 +155,9 @@ func (k *Keeper) read(ctx context.Context, id tenant.ID, wanted func(*record) bo
 	if s, err = load(ctx, duty.NewState(k.o.Store, id, dutyName)); err != nil {
 		return nil, nil, err
 	}
-	retention := k.o.Limits(id).Findings.Retention
-	s.expire(time.Now(), retention)
-	s.Examined.forget(later(time.Now().Add(-retention), time.UnixMilli(s.Dropped)))
+	keep := k.applyRetention(ctx, s, k.o.Limits(id).Findings)
+	s.expire(time.Now(), keep)
+	s.Examined.forget(later(time.Now().Add(-keep), time.UnixMilli(s.Dropped)))
 	s.Incidents = slices.DeleteFunc(s.Incidents, func(r *record) bool { return !wanted(r) })
 	if len(s.Incidents) == 0 && s.Examined.Until == 0 {
 		return s, nil, nil

@@ -190,7 +190,7 @@ func (k *Keeper) SetReview(ctx context.Context, source frontend.Counter, id tena
 	if id.Many() {
 		return errManyTenants
 	}
-	found, _, err := k.list(ctx, k.detector(source, id), &Query{ID: incident})
+	found, _, _, err := k.list(ctx, k.detector(source, id), &Query{ID: incident})
 	if err != nil {
 		return err
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/clewtrace/clew/analysis/findings"
 	"github.com/clewtrace/clew/cluster/duty"
 	"github.com/clewtrace/clew/internal/mask"
+	"github.com/clewtrace/clew/storage/retention"
 )
 
 const (
@@ -45,6 +46,8 @@ type state struct {
 	Deleted downtime `json:"deleted,omitzero"`
 	// Downtime is the last one. It is stored because frontends that start in turn pass the tenant on.
 	Downtime downtime `json:"downtime,omitzero"`
+	// Retention is the record of limits.findings.retention. Releases up to 0.6.0 drop it.
+	Retention retention.Limit `json:"retention,omitzero"`
 
 	// unsettled is set in a reader's copy that has newer deletions than the stored state. Queriers may not obey them yet.
 	unsettled bool

@@ -19,7 +19,7 @@ import (
 	"github.com/clewtrace/clew/internal/loglimit"
 	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/notify"
-	"github.com/clewtrace/clew/storage/storeclock"
+	"github.com/clewtrace/clew/storage/retention"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 )
@@ -73,6 +73,8 @@ type worker struct {
 	// idle is the result of idleTime in the last round, and expiry that of nextExpiry for the last state.
 	idle   time.Duration
 	expiry time.Time
+	// reported is the record of the retention that the log knows of.
+	reported retention.Limit
 }
 
 func (k *Keeper) newWorker(id tenant.ID, object *duty.State) *worker {
@@ -183,6 +185,12 @@ func (w *worker) round(ctx context.Context, l limits.Findings) error {
 	if err != nil {
 		return err
 	}
+	keep := w.applyRetention(ctx, s, l)
+	l.Retention = w.retentionOf(l).InEffect(s.Retention)
+	if s.Retention != w.reported {
+		w.retentionOf(l).Warn(w.log, s.Retention)
+		w.reported = s.Retention
+	}
 	wanted := (l.Notify || l.Retention > 0) && w.idle < dormantAfter
 	if wanted || len(s.Incidents) > 0 {
 		if err := w.applyDeletions(ctx, s); err != nil {
@@ -206,7 +214,7 @@ func (w *worker) round(ctx context.Context, l limits.Findings) error {
 	w.applyReviews(ctx, s)
 	w.noteReceivers(ctx, s)
 	s.notify(time.Now(), l, !w.unrouted)
-	w.expire(ctx, s, l.Retention)
+	s.expire(time.Now(), keep)
 	if err := w.save(ctx, s, before); err != nil {
 		return err
 	}
@@ -255,15 +263,6 @@ func (w *worker) follow(ctx context.Context, s *state, l limits.Findings) (reach
 		s.Finished = 0
 	}
 	return reached, nil
-}
-
-// expire removes the incidents whose retention has ended by both the machine's and the store's clock.
-func (w *worker) expire(ctx context.Context, s *state, retention time.Duration) {
-	now := time.Now()
-	if first := s.nextExpiry(retention); !first.IsZero() && first.Sub(now) < storeclock.MaxSkew {
-		now = now.Add(-w.o.Clock.Lag(ctx))
-	}
-	s.expire(now, retention)
 }
 
 func (w *worker) load(ctx context.Context) (*state, error) {

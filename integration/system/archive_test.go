@@ -90,7 +90,7 @@ func TestArchiveAndUsageInACluster(t *testing.T) {
 	}
 	push(2)
 	awaitUsage(8, 3)
-	start("compactor", "compactor", "compactor.retention_bytes=1B", "compactor.min_retention=0", "compactor.interval=1s", "frontend.query_timeout=1s")
+	start("compactor", "compactor", "compactor.retention_bytes=1B", "compactor.min_retention=0", "compactor.retention_rules_delay=0s", "compactor.interval=1s", "frontend.query_timeout=1s")
 	awaitUsage(0, 3)
 	testwait.Until(t, "only the archived traces are left, with their late spans", func() bool { return fmt.Sprint(cards()) == "[2/2 2/2 2/2 0/0]" })
 

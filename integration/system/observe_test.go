@@ -31,6 +31,7 @@ import (
 	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage/backend/local"
 	"github.com/clewtrace/clew/storage/backend/s3test"
+	"github.com/clewtrace/clew/storage/retention"
 	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -348,7 +349,7 @@ func stallDetection(t *testing.T) (addresses []string) {
 	return addresses
 }
 
-// retentionInTrouble starts a process with a rule that shortens retention, and then breaks the rule file.
+// retentionInTrouble starts a process without its retention and with a rule that shortens it, and then breaks the rule file.
 func retentionInTrouble(t *testing.T, all *harness.Prometheus) {
 	file := filepath.Join(t.TempDir(), "retention.yaml")
 	write := func(text string) {
@@ -357,11 +358,18 @@ func retentionInTrouble(t *testing.T, all *harness.Prometheus) {
 		}
 	}
 	write("rules: [{query: '{}', retention: 1h}]")
-	c := harness.Start(t, t.TempDir(), "--set", "compactor.retention_rules_file="+file, "--set", "compactor.interval=1s", "--set", "self_tracing.enabled=false")
+	dir := t.TempDir()
+	lost := harness.Start(t, dir, "--set", "compactor.retention=90d", "--set", "self_tracing.enabled=false")
+	testwait.Until(t, "the retention is recorded", func() bool {
+		_, err := os.Stat(filepath.Join(dir, "store", retention.LastSetKey))
+		return err == nil
+	})
+	lost.Stop(t, syscall.SIGTERM)
+	c := harness.Start(t, dir, "--set", "compactor.retention_rules_file="+file, "--set", "compactor.interval=1s", "--set", "self_tracing.enabled=false")
 	harness.SendRange(t, c, harness.NewTraffic(), 0, 1)
 	c.Flush(t)
 	p := all.Watch(t, "retention", c.Tempo)
-	p.Await(t, "ClewRetentionRulesPending")
+	p.Await(t, "ClewRetentionRulesPending", "ClewRetentionHeld")
 	write("rules: [{query: '{', retention: 1h}]")
 	p.Await(t, "ClewRetentionRulesNotApplied")
 }

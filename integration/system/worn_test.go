@@ -53,7 +53,7 @@ func diskInTrouble(t *testing.T, all *harness.Prometheus) {
 	if err := os.Chtimes(filepath.Join(dir, "store", storeclock.Key), lastSeen, lastSeen); err != nil {
 		t.Fatal(err)
 	}
-	c = harness.Start(t, dir, append(args, "--set", "compactor.min_retention=0s")...)
+	c = harness.Start(t, dir, append(args, "--set", "compactor.min_retention=0s", "--set", "compactor.retention_rules_delay=0s")...)
 	all.Watch(t, "disk", c.Tempo).Await(t, "ClewClockJumped")
 	testwait.Until(t, "the block has expired", func() bool { return c.Metric(t, "clew_compactor_size_expired_blocks_total") > 0 })
 	if spans := c.SpansOf(t, tr.ID(0)); len(spans) > 0 {

@@ -1,5 +1,6 @@
 // Package retention defines retention rules: how long each trace is kept, and how many traces a kept one
-// stands for. It has no side effects except for a tenant's History, which is one object in the store.
+// stands for. It also has the records that keep a slip in the settings from removing data: a tenant's History, and the
+// store's LastSet.
 //
 // The querier evaluates the rules' queries (querier/thin), and the compactor rewrites the blocks.
 // See docs/retention.md.
@@ -29,12 +30,28 @@ const All = block.WholeShare
 // OrForever converts a configured retention, where 0 means forever.
 func OrForever(d time.Duration) time.Duration { return cmp.Or(d, Forever) }
 
+// Text formats a retention in its largest whole unit.
+func Text(d time.Duration) string {
+	switch {
+	case d == Forever:
+		return "forever"
+	case d%(24*time.Hour) == 0:
+		return fmt.Sprintf("%dd", d/(24*time.Hour))
+	case d%time.Hour == 0:
+		return fmt.Sprintf("%dh", d/time.Hour)
+	}
+	return d.String()
+}
+
 // Rule keeps a share of the traces that match a query.
 type Rule struct {
 	Name      string        `json:"name,omitempty"`
 	Query     string        `json:"query"` // TraceQL
 	Retention time.Duration `json:"retention"`
 	Share     uint32        `json:"share"`
+	// Meaning identifies the functions that compute the derived fields of the query, such as span:operation. It is empty
+	// if the query has none. Only the rules of a History have it.
+	Meaning string `json:"meaning,omitempty"`
 }
 
 // ID identifies the traces that a rule is about. It is never 0.
@@ -47,12 +64,14 @@ type Rules struct {
 	List []Rule `json:"rules,omitempty"`
 	// Rollups is how long the rollups of removed spans are kept at least.
 	Rollups time.Duration `json:"rollups,omitempty"`
+	// From is the source of List. Replaced rules have it only while they are held.
+	From Source `json:"from,omitempty"`
 }
 
 // IsZero reports whether the rules change nothing.
 func (r *Rules) IsZero() bool { return len(r.List) == 0 && r.Rollups == 0 }
 
-// Equal reports whether two lists of rules are the same, names included.
+// Equal reports whether two lists of rules are the same, names and meanings included.
 func (r *Rules) Equal(o *Rules) bool { return r.Rollups == o.Rollups && slices.Equal(r.List, o.List) }
 
 // Position returns a number below All that decides which shares a trace is in: those above it. It is a hash
@@ -104,19 +123,19 @@ func (p *Policy) Checksum() uint32 {
 	return max(crc32.ChecksumIEEE(b), 1)
 }
 
-// ends returns the retentions of the rules and the default.
-func (p *Policy) ends() []time.Duration {
+// Ends returns the retentions of the rules and the default.
+func (p *Policy) Ends() []time.Duration {
 	out := []time.Duration{p.Default}
 	p.eachRule(func(r *Rule) { out = append(out, r.Retention) })
 	return out
 }
 
 // Shortest returns the age before which no span is removed.
-func (p *Policy) Shortest() time.Duration { return slices.Min(p.ends()) }
+func (p *Policy) Shortest() time.Duration { return slices.Min(p.Ends()) }
 
 // Longest returns the age at which everything is removed, rollups included.
 func (p *Policy) Longest() time.Duration {
-	longest := slices.Max(p.ends())
+	longest := slices.Max(p.Ends())
 	for _, l := range p.Lists {
 		longest = max(longest, l.Rollups)
 	}
@@ -125,7 +144,7 @@ func (p *Policy) Longest() time.Duration {
 
 // LastEnded returns the longest retention that has ended at an age, or 0.
 func (p *Policy) LastEnded(age time.Duration) (last time.Duration) {
-	for _, end := range p.ends() {
+	for _, end := range p.Ends() {
 		if end <= age {
 			last = max(last, end)
 		}
@@ -206,7 +225,8 @@ func MayShorten(old, next *Rules, byDefault time.Duration) bool {
 	}
 	// The rules that both lists still have to try. Each round looks at the traces that the first new rule takes.
 	for a, b := old.List, next.List; ; {
-		longest, shortest := slices.Max(policy(&Rules{List: a}).ends()), policy(&Rules{List: b}).Shortest()
+		longest := slices.Max(policy(&Rules{List: a}).Ends())
+		shortest := policy(&Rules{List: b}).Shortest()
 		switch {
 		case shortest >= longest:
 			return false

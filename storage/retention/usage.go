@@ -26,7 +26,8 @@ const (
 // RuleUsage is what one rule keeps, or what is kept for another reason.
 type RuleUsage struct {
 	Kind Kind
-	// These fields are set for KindRule. Retention may be Forever, and Share is 1 for all matching traces.
+	// These fields are set for KindRule. Retention may be Forever, and Share is 1 for all matching traces. KindDefault and
+	// KindUnjudged have the recorded retention of the traces that match no rule, or 0.
 	Name, Query string
 	Retention   time.Duration
 	Share       float64
@@ -48,7 +49,8 @@ func Usage(ctx context.Context, store backend.Store, id tenant.ID, s *manifest.S
 		rowOf[r.ID()] = i
 	}
 	rowOf[0] = len(out)
-	out = append(out, RuleUsage{Kind: KindDefault}, RuleUsage{Kind: KindUnjudged}, RuleUsage{Kind: KindRollups})
+	byDefault := h.Policy(0).Default
+	out = append(out, RuleUsage{Kind: KindDefault, Retention: byDefault}, RuleUsage{Kind: KindUnjudged, Retention: byDefault}, RuleUsage{Kind: KindRollups})
 	unjudged, rollups := &out[len(out)-2], &out[len(out)-1]
 	for _, e := range s.Blocks {
 		rest := unjudged

@@ -65,7 +65,9 @@ type Clock struct {
 	turn                  chan struct{} // held while the fields below are used
 	syncedAt, steadySince time.Time     // by the machine: the last sync, and since when the store's clock has not jumped
 	storeTime             time.Time     // at the last sync, which may have been that of an earlier process
+	lastRun               time.Time     // see Reading.LastRun
 	jumps                 jumps
+	setbacks              []setback
 }
 
 // New returns the clock of a store. It sends no request.
@@ -90,24 +92,29 @@ type Reading struct {
 	// Settled reports whether the store's clock has run steadily for an Interval. A clock that is wrong after a
 	// boot is usually corrected by then.
 	Settled bool
+	// LastRun is when another process had last read the store's clock before this one first did, or zero.
+	LastRun time.Time
+	// Unconfirmed is the longest jump that For has left out because it exceeds a retention, or 0.
+	Unconfirmed time.Duration
+
+	jumps    jumps
+	setbacks []setback
 }
 
 // Read returns the time. It fails only if the store's clock has never been read.
 func (c *Clock) Read(ctx context.Context) (Reading, error) {
-	select {
-	case c.turn <- struct{}{}:
-		defer func() { <-c.turn }()
-	case <-ctx.Done():
-		return Reading{}, fmt.Errorf("read the store's clock: %w", ctx.Err())
+	if err := c.takeTurn(ctx); err != nil {
+		return Reading{}, err
 	}
-	if c.syncedAt.IsZero() || c.o.Now().Sub(c.syncedAt).Abs() >= Interval {
+	defer func() { <-c.turn }()
+	if c.syncedAt.IsZero() || c.isStale() {
 		if err := c.sync(ctx); err != nil && c.syncedAt.IsZero() {
 			return Reading{}, fmt.Errorf("read the store's clock: %w", err)
 		}
 	}
 	now := c.o.Now()
 	store, machine := c.storeTimeAt(now), now.Round(0)
-	r := Reading{Store: store, Earliest: earlier(store, machine), Latest: Stamp(store, machine)}
+	r := Reading{Store: store, Earliest: earlier(store, machine), Latest: Stamp(store, machine), LastRun: c.lastRun, jumps: c.jumps, setbacks: c.setbacks}
 	r.Settled = c.o.Trusted || c.syncedAt.Sub(c.steadySince) >= Interval
 	doubted, longest := c.jumps.inDoubt(store)
 	r.Due = earlier(store.Add(-doubted), machine)
@@ -115,16 +122,40 @@ func (c *Clock) Read(ctx context.Context) (Reading, error) {
 	return r, nil
 }
 
-// Lag returns how far Reading.Due is behind the machine's clock, or 0 if they agree. Add it to a retention that
+func (c *Clock) takeTurn(ctx context.Context) error {
+	select {
+	case c.turn <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return fmt.Errorf("read the store's clock: %w", ctx.Err())
+	}
+}
+
+// isStale reports whether an Interval has passed since the last sync, or the machine's clock was set by as much.
+func (c *Clock) isStale() bool {
+	now := c.o.Now()
+	return now.Sub(c.syncedAt).Abs() >= Interval || now.Round(0).Sub(c.syncedAt).Abs() >= Interval
+}
+
+// Lag returns how far Reading.Due is behind the machine's clock, or 0 if they agree. Add it to a time that
 // is measured on the machine's clock. If the store does not answer soon, the lag exceeds every retention.
-func (c *Clock) Lag(ctx context.Context) time.Duration {
+func (c *Clock) Lag(ctx context.Context) time.Duration { return c.LagFor(ctx, 0) }
+
+// LagFor is Lag for a retention. It includes the jumps that Reading.For leaves out, and what Reading.Misdated allows for.
+func (c *Clock) LagFor(ctx context.Context, retention time.Duration) time.Duration {
 	ctx, cancel := context.WithTimeout(ctx, lagTimeout)
 	defer cancel()
 	r, err := c.Read(ctx)
 	if err != nil {
 		return unknownLag
 	}
-	lag := c.o.Now().Sub(r.Due)
+	due := r.For(retention).Due
+	for _, s := range r.setbacks {
+		if s.Correction > 0 && due.Sub(s.To.Add(s.Correction)) < retention {
+			due = due.Add(-s.Correction)
+		}
+	}
+	lag := c.o.Now().Sub(due)
 	if lag <= MaxSkew {
 		return 0
 	}
@@ -140,7 +171,7 @@ func (c *Clock) Passed(ctx context.Context, t time.Time) bool {
 // Offset returns how far the store's clock was ahead of the machine's when it was last read.
 func (c *Clock) Offset() time.Duration { return time.Duration(c.offset.Load()) }
 
-// Jump returns the longest jump that was in doubt at the last call of Read, or 0.
+// Jump returns the longest jump that Reading.Due left out at the last call of Read, or 0.
 func (c *Clock) Jump() time.Duration { return time.Duration(c.jumped.Load()) }
 
 // storeTimeAt estimates the store's time. Before the first sync, it is the last time that an earlier process saw.
@@ -152,7 +183,7 @@ func (c *Clock) storeTimeAt(now time.Time) time.Time {
 }
 
 func (c *Clock) sync(ctx context.Context) error {
-	if c.o.DoubtJumps && c.storeTime.IsZero() {
+	if c.storeTime.IsZero() {
 		if err := c.recall(ctx); err != nil {
 			return err
 		}

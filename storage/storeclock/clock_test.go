@@ -102,7 +102,8 @@ func TestJumps(t *testing.T) {
 		"a short jump":     {{0, 3 * time.Hour, 3 * time.Hour}, {3 * time.Hour, 3 * time.Hour, 0}},
 		"too short":        {{0, 40 * time.Minute, 0}},
 		"used once a week": {{0, 7 * day, 7 * day}, {0, 14 * day, 7 * day}},
-		"set back":         {{0, -30 * day, 0}, {0, 0, 30 * day}},
+		"ahead twice":      {{0, 30 * day, 30 * day}, {0, 0, 0}, {0, 30 * day, 30 * day}},
+		"set back":         {{0, -30 * day, 0}, {0, 0, 0}},
 	} {
 		for _, restarts := range []bool{false, true} {
 			inLab(t, func(t *testing.T, l *lab) {
@@ -154,6 +155,50 @@ func TestDailySleep(t *testing.T) {
 				if doubted < asleep || r.Store.Sub(monday) >= day && (doubted > day || c.Jump() > day) {
 					t.Fatalf("%v after the weekend, %v are in doubt, and the jump is %v", r.Store.Sub(monday), doubted, c.Jump())
 				}
+			}
+		}
+	})
+}
+
+// TestLongJump checks that a jump never counts toward a shorter retention, whatever restarts and sleeps follow it.
+func TestLongJump(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		o := Options{DoubtJumps: true, Now: l.store.Now}
+		stored := l.read(l.start(o)).Store
+		l.ahead = 30 * day
+		for days := range 16 {
+			c := l.start(o)
+			r := l.read(c)
+			short := r.For(14 * day)
+			if isDue := short.Due.Sub(stored) >= 14*day; isDue != (days >= 15) || (short.Unconfirmed > 0) == isDue { // last night is still in doubt
+				t.Errorf("day %d: %+v", days, short)
+			}
+			if long := r.For(90 * day); long.Unconfirmed > 0 || !long.Due.Equal(r.Due) || c.LagFor(t.Context(), 14*day) != r.Store.Sub(short.Due) {
+				t.Errorf("day %d, with a longer retention: %+v", days, long)
+			}
+			time.Sleep(8 * time.Hour)
+			l.read(c)
+			l.ahead += 16 * time.Hour
+		}
+	})
+}
+
+// TestBehindAtEachBoot has a machine without a hardware clock, which must not stop retention.
+func TestBehindAtEachBoot(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		o := Options{DoubtJumps: true, Now: l.store.Now}
+		began := l.read(l.start(o)).Store
+		for range 2 * maxJumps {
+			l.ahead = -20 * 365 * day
+			c := l.start(o)
+			early := l.read(c).Store
+			l.ahead = 0
+			c = l.start(o)
+			l.read(c)
+			time.Sleep(day)
+			r := l.read(c).For(14 * day)
+			if !r.Due.Equal(r.Store) || !r.Misdated(early, 14*day) || r.Misdated(began, 14*day) || len(r.setbacks) > maxJumps+1 {
+				t.Fatalf("after %v: %+v", time.Since(began), r)
 			}
 		}
 	})

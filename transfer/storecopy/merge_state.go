@@ -84,8 +84,7 @@ func (m *tenantMerge) whyDocumentsAreDeleted(ctx context.Context) (string, error
 	return "", nil
 }
 
-// mergeRetention records the source's retention rules as replaced ones. Rules that are shorter than those of
-// either store then wait for compactor.retention_rules_delay, as after any change.
+// mergeRetention keeps the destination's settings from removing the source's blocks at once.
 func (m *tenantMerge) mergeRetention(ctx context.Context) error {
 	from, err := m.readRetention(ctx, m.src)
 	if err != nil {
@@ -95,13 +94,7 @@ func (m *tenantMerge) mergeRetention(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for _, r := range append(from.Earlier, retention.Replaced{Rules: from.Current}) {
-		isSame := func(own retention.Replaced) bool { return own.Equal(&r.Rules) }
-		if !to.Current.Equal(&r.Rules) && !slices.ContainsFunc(to.Earlier, isSame) {
-			to.Earlier = append(to.Earlier, retention.Replaced{Rules: r.Rules, At: time.Now()})
-		}
-	}
-	return retention.Write(ctx, m.dst, m.id, &to)
+	return retention.Write(ctx, m.dst, m.id, new(to.Merge(from, time.Now())))
 }
 
 // readRetention treats a damaged record as the compactor does.

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/clewtrace/clew/cluster/ring"
@@ -75,7 +74,7 @@ func (c *Config) checkRollupRetention() (warnings []string) {
 	k := &c.Compactor
 	check := func(name string, rollups, spans time.Duration) {
 		if rollups > 0 && (spans == 0 || rollups < spans) {
-			warnings = append(warnings, fmt.Sprintf("%s is %s, which has no effect: rollups are kept at least as long as spans", name, RetentionText(rollups)))
+			warnings = append(warnings, fmt.Sprintf("%s is %s, which has no effect: rollups are kept at least as long as spans", name, retention.Text(rollups)))
 		}
 	}
 	shortest := k.Retention
@@ -87,38 +86,6 @@ func (c *Config) checkRollupRetention() (warnings []string) {
 	check("compactor.rollup_retention", k.RollupRetention, shortest)
 	for _, name := range slices.Sorted(maps.Keys(k.TenantRollupRetention)) {
 		check("compactor.tenant_rollup_retention of "+name, k.TenantRollupRetention[name], k.RetentionOf(tenant.ID(name)))
-	}
-	return warnings
-}
-
-// RetentionText formats a retention in its largest whole unit.
-func RetentionText(d time.Duration) string {
-	switch {
-	case d == retention.Forever:
-		return "forever"
-	case d%(24*time.Hour) == 0:
-		return fmt.Sprintf("%dd", d/(24*time.Hour))
-	case d%time.Hour == 0:
-		return fmt.Sprintf("%dh", d/time.Hour)
-	}
-	return d.String()
-}
-
-// checkRereadRules returns a warning for each retention rule whose query depends on how a release reads spans. An upgrade
-// changes no rule, so compactor.retention_rules_delay does not hold back what such a rule then deletes.
-func (c *Config) checkRereadRules() (warnings []string) {
-	check := func(where string, rules []retention.Rule) {
-		for i, r := range rules {
-			if strings.Contains(r.Query, "span:class") || strings.Contains(r.Query, "span:operation") {
-				warnings = append(warnings, fmt.Sprintf("compactor.retention_rules_file: %srule %d: some spans have another span:class or span:operation than in 0.5.0, "+
-					"also stored ones: before you upgrade, check that the rules still keep their traces (docs/upgrade.md)", where, i+1))
-			}
-		}
-	}
-	f := c.retentionFile()
-	check("", f.Of(""))
-	for _, id := range f.Tenants() {
-		check(fmt.Sprintf("tenant %s, ", id), f.Of(id))
 	}
 	return warnings
 }

@@ -79,6 +79,7 @@ func (o *Flags) Load(f *pflag.FlagSet) (*Config, error) {
 		return nil, err
 	}
 	c.useAliases()
+	c.Compactor.SetOrigins(c.Origin)
 	return &c, nil
 }
 
@@ -145,7 +146,7 @@ func (c *Config) Report(w io.Writer, m MemoryLimit) error {
 	for _, line := range rules {
 		fmt.Fprintln(w, line)
 	}
-	for _, warning := range slices.Concat(c.Warnings(), c.unreachedInFolder(), c.checkRereadRules(), []string{m.check(c), c.CheckReplicas()}) {
+	for _, warning := range slices.Concat(c.Warnings(), c.unreachedInFolder(), []string{m.check(c), c.CheckReplicas()}) {
 		if warning != "" {
 			fmt.Fprintf(w, "warning: %s\n", warning)
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/clewtrace/clew/internal/setting"
+	"github.com/clewtrace/clew/storage/retention"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -156,7 +157,7 @@ func TestRulesUnderTheNameDeleteNothing(t *testing.T) {
 		c := loaded(t, login, "compactor: {retention_rules_file: rules}", "rules", strings.ReplaceAll(test.file, "'", `\"`))
 		var got []string
 		for _, r := range c.Compactor.RulesOf(c.retentionFile(), tenant.Single) {
-			got = append(got, r.Name, RetentionText(r.Retention))
+			got = append(got, r.Name, retention.Text(r.Retention))
 		}
 		if strings.Join(got, " ") != test.want {
 			t.Errorf("%s gives %s, want %s", test.file, got, test.want)

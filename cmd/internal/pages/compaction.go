@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"strings"
 	"time"
 
 	"github.com/clewtrace/clew/cmd/internal/status"
@@ -55,9 +56,13 @@ func retentionCell(t *compactor.Tenant) status.Cell {
 	if t.Rules > 0 {
 		text += " at most, by " + plural.Of(t.Rules, "rule")
 	}
-	pending := !t.RulesPendingUntil.IsZero()
-	if pending {
-		text += "; shorter rules take effect at " + t.RulesPendingUntil.UTC().Format(time.RFC3339)
+	var notes []string
+	if len(t.Pending) > 0 {
+		notes = append(notes, "from "+t.RulesPendingUntil.UTC().Format(time.RFC3339)+", "+strings.Join(t.Pending, ", and "))
 	}
-	return status.Text(text).BadIf(pending)
+	notes = append(notes, t.Held...)
+	if t.UnconfirmedJump > 0 {
+		notes = append(notes, fmt.Sprintf("the clock has jumped ahead by %s, which does not count: if it is right, send POST /clock/confirm", seconds(t.UnconfirmedJump).Round(time.Minute)))
+	}
+	return status.Text(strings.Join(append([]string{text}, notes...), "; ")).BadIf(len(notes) > 0)
 }

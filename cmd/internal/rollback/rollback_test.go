@@ -416,3 +416,22 @@ func TestPreviousAgreesWithItsRecord(t *testing.T) {
 		t.Errorf("%s has the backends %v, want %v", r, r.backends, want)
 	}
 }
+
+func TestHeldRetentionPreventsRollback(t *testing.T) {
+	l := newLab(t)
+	l.addBlock(manifest.Entry{MinReader: 2, DataBytes: 1000})
+	var kept retention.Limit
+	for _, step := range []struct {
+		setting retention.Setting
+		want    string
+	}{
+		{retention.Setting{Value: retention.Unlimited, From: retention.General}, ""},
+		{retention.Setting{Value: int64(time.Hour), From: retention.Unset}, string(RetentionRules)},
+	} {
+		kept = kept.With(step.setting, time.Now(), 0)
+		l.must(retention.Write(t.Context(), l.Store, "a", &retention.History{Limits: map[retention.Name]retention.Limit{retention.Spans: kept}}))
+		if got := l.verdict(); got != step.want {
+			t.Errorf("%+v: got %q, want %q", step.setting, got, step.want)
+		}
+	}
+}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
+	"github.com/clewtrace/clew/compactor/policy"
 	"github.com/clewtrace/clew/compactor/sweep"
 	"github.com/clewtrace/clew/internal/plural"
 	"github.com/clewtrace/clew/query/traceql"
@@ -138,6 +139,11 @@ func (t *tenantCheck) checkBlocks() {
 }
 
 func (t *tenantCheck) checkRetention() {
+	if _, held := policy.Describe(&t.history); len(held) > 0 {
+		t.add(Finding{Kind: RetentionRules, Prevents: true,
+			Problem: "A setting that keeps data longer is missing, and only the store's record of it applies. The release ignores that record, and would delete the data.",
+			Remedy:  "Set the value that you want, and start this version with it. /status/compaction names the key."})
+	}
 	switch {
 	case t.Release.has(retentionRules), t.history.Current.IsZero() && len(t.history.Earlier) == 0:
 	case t.longest > t.byDefault:

@@ -56,11 +56,11 @@ func (s *Source) joinAlias(file *overridesFile, alias tenant.ID) {
 			warn("%s does not apply, because the same tenant has another value under %s: keep one", key, tenant.Single)
 		}
 	}
-	if _, err := s.merged(file.of(tenant.Single, layer{added, fromFile})...); err != nil {
+	if _, err := s.merged(file.of(tenant.Single, layer{root: added, origin: fromFile})...); err != nil {
 		warn("the entry does not apply, because it conflicts with that of %s, which is the same tenant: %v", tenant.Single, err)
 		return
 	}
-	file.tenants[tenant.Single] = append(file.tenants[tenant.Single], layer{added, fromFile})
+	file.tenants[tenant.Single] = append(file.tenants[tenant.Single], layer{root: added, origin: fromFile})
 }
 
 // settingsOf returns the keys that some valid layers set.

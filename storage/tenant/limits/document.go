@@ -16,6 +16,7 @@ import (
 type layer struct {
 	root   *yaml.Node
 	origin origin
+	forAll bool // it is the entry of allTenants
 }
 
 // origin says who has written a layer, and so how it is read.
@@ -33,7 +34,7 @@ const allTenants tenant.ID = "*"
 // parse reads one document.
 func parse(doc []byte, from origin) (layer, error) {
 	root, err := configfile.Parse(doc)
-	return layer{root, from}, err
+	return layer{root: root, origin: from}, err
 }
 
 // parseFile reads what a file says of tenants, by name.
@@ -48,9 +49,20 @@ func parseFile(text []byte) (map[tenant.ID][]layer, error) {
 		if err != nil {
 			return nil, err
 		}
-		out[id] = []layer{{root, fromFile}}
+		out[id] = []layer{{root: root, origin: fromFile, forAll: id == allTenants}}
 	}
 	return out, nil
+}
+
+// rank is higher for a layer that overrides another, and at least 1.
+func (d layer) rank() int {
+	switch {
+	case d.forAll:
+		return 1
+	case d.origin == fromFile:
+		return 2
+	}
+	return 3
 }
 
 // read sets the keys of a layer in l, and returns them.
@@ -73,6 +85,9 @@ func apply(l *Limits, d layer) error {
 	}
 	l.addLists(&before)
 	for _, s := range settings {
+		if s.Key == "findings.retention" {
+			l.Findings.retentionRank = d.rank()
+		}
 		for _, doubt := range s.Doubts {
 			l.doubts = append(l.doubts, fmt.Errorf("line %d: %s: %s", s.Line, s.Key, doubt))
 		}

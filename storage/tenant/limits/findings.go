@@ -31,7 +31,13 @@ type Findings struct {
 	// LabelAttributes lists up to 5 resource attributes, such as team, that become labels of incidents and their
 	// alerts. Routes can then match the owner of the blamed service.
 	LabelAttributes []string `yaml:"label_attributes"`
+
+	retentionRank int
 }
+
+// RetentionRank is 0 if Retention comes from the configuration. It is 1 for the entry of all tenants in limits.file, 2 for
+// the tenant's own entry, and 3 for its stored overrides.
+func (f *Findings) RetentionRank() int { return f.retentionRank }
 
 // DefaultFindings returns the defaults.
 func DefaultFindings() Findings {

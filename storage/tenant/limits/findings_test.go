@@ -3,6 +3,8 @@ package limits
 import (
 	"encoding/json"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -60,6 +62,26 @@ func TestLabelAttributes(t *testing.T) {
 		cfg.Findings.LabelAttributes = strings.Fields(keys)
 		if bad := cfg.Check(); (len(bad) == 0) != (problem == "") || !strings.Contains(fmt.Sprint(bad), problem) {
 			t.Errorf("%s: %v, want %q", keys, bad, problem)
+		}
+	}
+}
+
+// TestRetentionRank sets the retention to its default in each place, so that only the rank tells them apart.
+func TestRetentionRank(t *testing.T) {
+	const entry = `{"findings": {"retention": "336h"}}`
+	for text, want := range map[string]int{"{}": 0, `{"*": ` + entry + `}`: 1, `{"*": ` + entry + `, acme: ` + entry + `}`: 2} {
+		cfg := DefaultConfig()
+		cfg.File = filepath.Join(t.TempDir(), "limits.yaml")
+		if err := os.WriteFile(cfg.File, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		s := open(t, cfg, newStore(t))
+		if got := s.Of("acme").Findings.RetentionRank(); got != want {
+			t.Errorf("%s has rank %d, want %d", text, got, want)
+		}
+		_, err := s.Replace(t.Context(), "acme", []byte(entry), "")
+		if got := s.Of("acme").Findings.RetentionRank(); err != nil || got != 3 {
+			t.Errorf("stored overrides have rank %d: %v", got, err)
 		}
 	}
 }

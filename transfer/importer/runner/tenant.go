@@ -67,8 +67,22 @@ func (r *Runner) options(ctx context.Context, id tenant.ID, p *importer.Printer)
 	return o, err
 }
 
-// policy returns the configured retention rules, together with those that the compactor has recorded.
+// policy returns the configured retention and rules, together with those that the store has recorded. It records a
+// longer retention, so that a server that lacks the setting keeps the imported spans.
 func (r *Runner) policy(ctx context.Context, id tenant.ID) (*retention.Policy, error) {
+	configured := r.Compactor.Settings(id)[retention.Spans]
+	set, err := retention.UpdateLastSet(ctx, r.store, func(s retention.LastSet) retention.LastSet {
+		if r.DryRun {
+			return s
+		}
+		return s.Raised(id, configured)
+	})
+	if err != nil {
+		return nil, err
+	}
+	if configured.From == retention.Unset {
+		configured.Value = max(configured.Value, set.Of(id).Value)
+	}
 	history, err := retention.Read(ctx, r.store, id)
 	if err != nil {
 		return nil, err
@@ -77,7 +91,7 @@ func (r *Runner) policy(ctx context.Context, id tenant.ID) (*retention.Policy, e
 	if err != nil {
 		return nil, fmt.Errorf("compactor.retention_rules_file: %w", err)
 	}
-	p := history.Policy(retention.OrForever(r.Compactor.RetentionOf(id)))
+	p := history.Policy(time.Duration(configured.Value))
 	p.Lists = append(p.Lists, retention.Rules{List: r.Compactor.RulesOf(file.File(), id), Rollups: r.Compactor.RollupRetentionOf(id)})
 	return p, nil
 }

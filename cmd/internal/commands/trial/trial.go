@@ -136,7 +136,12 @@ func (o *flags) run(cmd *cobra.Command, path string) error {
 	defer cache.Close()
 	blocks, v, all := blocklist.New(store, manifests, blocklist.Options{Cache: cache}), &status.View{}, []*Tenant{}
 	for _, id := range slices.Sorted(slices.Values(ids)) {
-		policy := &retention.Policy{Default: retention.OrForever(c.Compactor.RetentionOf(id)), Lists: []retention.Rules{{List: c.Compactor.RulesOf(file, id)}}}
+		recorded, err := retention.Read(ctx, store, id)
+		if err != nil {
+			return err
+		}
+		byDefault := recorded.Limits[retention.Spans].With(c.Compactor.Settings(id)[retention.Spans], time.Now(), 0)
+		policy := &retention.Policy{Default: time.Duration(byDefault.Value()), Lists: []retention.Rules{{List: c.Compactor.RulesOf(file, id)}}}
 		t, err := try(derived.NewContext(ctx, tenantLimits.Of(id).Derived()), blocks, id, policy, stored)
 		if err != nil {
 			return fmt.Errorf("tenant %s: %w", id, err)
@@ -167,7 +172,7 @@ func try(ctx context.Context, blocks *blocklist.List, id tenant.ID, p *retention
 	}
 	t := &Tenant{Tenant: id, Blocks: len(job.Blocks), LongRun: new(0.0)}
 	add := func(name string, r retention.Rule, outcome thin.Outcome) {
-		tried := Rule{name, r.Query, float64(r.Share) / retention.All, config.RetentionText(r.Retention), outcome, longRun(outcome.BytesPerDay, r.Retention)}
+		tried := Rule{name, r.Query, float64(r.Share) / retention.All, retention.Text(r.Retention), outcome, longRun(outcome.BytesPerDay, r.Retention)}
 		t.Stored.Add(outcome.Matched)
 		t.Ended.Add(outcome.Ended)
 		if t.Rules, t.BytesPerDay = append(t.Rules, tried), t.BytesPerDay+outcome.BytesPerDay; tried.LongRun == nil {

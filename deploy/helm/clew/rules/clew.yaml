@@ -179,7 +179,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: The clock of {{ $labels.instance }} has jumped ahead by {{ $value | humanizeDuration }}, or Clew was down for that long. Within a day, data expires by the new time.
+          summary: The clock of {{ $labels.instance }} has jumped ahead by {{ $value | humanizeDuration }}, or Clew was down for that long. Check the clock. Within a day, the jump counts toward each retention that is longer, and toward the others after POST /clock/confirm.
           runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewclockjumped
       - alert: ClewCompactionBehind
         expr: max by (namespace) (clew_compactor_debt_seconds) > 6 * 3600
@@ -223,12 +223,19 @@ groups:
         annotations:
           summary: A size limit has shortened the retention of tenant {{ $labels.tenant }} to {{ $value | humanizeDuration }}.
           runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewretentionshortened
+      - alert: ClewRetentionHeld
+        expr: clew_compactor_retention_held_settings > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A retention setting of tenant {{ $labels.tenant }} is missing on {{ $labels.instance }}, so the value that the store has recorded applies.
+          runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewretentionheld
       - alert: ClewRetentionRulesPending
         expr: clew_compactor_retention_rules_pending_timestamp_seconds - time()
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: In {{ $value | humanizeDuration }}, new retention rules will start to delete traces of tenant {{ $labels.tenant }} earlier than before.
+          summary: In {{ $value | humanizeDuration }}, new retention settings will start to delete traces of tenant {{ $labels.tenant }} earlier than before.
           runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewretentionrulespending
       - alert: ClewRetentionRulesNotApplied
         expr: clew_compactor_retention_rules_invalid > 0 or min_over_time(clew_compactor_thinning_due_blocks[6h]) > 0 and clew_compactor_thinning_due_blocks >= clew_compactor_thinning_due_blocks offset 6h

@@ -1,0 +1,34 @@
+package incidents
+
+import (
+	"context"
+	"time"
+
+	"github.com/clewtrace/clew/storage/retention"
+	"github.com/clewtrace/clew/storage/tenant/limits"
+)
+
+// maxRetention is the highest value of limits.findings.retention.
+const maxRetention = 400 * 24 * time.Hour
+
+func (k *Keeper) retentionOf(l limits.Findings) *retention.OfEvents {
+	from := retention.SourceOf(k.o.RetentionIsSet || l.Retention != limits.DefaultFindings().Retention)
+	if rank := l.RetentionRank(); rank > 0 {
+		from = retention.General + retention.Source(rank)
+	}
+	return &retention.OfEvents{Key: "limits.findings.retention", Configured: retention.Setting{Value: int64(l.Retention), From: from},
+		Longest: maxRetention, Delay: k.o.RetentionDelay, Clock: k.o.Clock}
+}
+
+// applyRetention records the configured retention in a state, and returns for how long its incidents are kept by the
+// machine's clock.
+func (k *Keeper) applyRetention(ctx context.Context, s *state, l limits.Findings) (keep time.Duration) {
+	var oldest time.Time
+	for _, r := range s.Incidents {
+		if end := time.UnixMilli(r.Until); !r.isOpen() && r.PartOf == "" && (oldest.IsZero() || end.Before(oldest)) {
+			oldest = end
+		}
+	}
+	s.Retention, keep = k.retentionOf(l).Apply(ctx, s.Retention, oldest)
+	return keep
+}
