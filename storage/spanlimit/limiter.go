@@ -12,6 +12,10 @@ import (
 const (
 	// minPartBytes is the size of an empty part.
 	minPartBytes = 2
+	// fewPartsBytes is the size up to which a message cannot exceed MaxParts.
+	fewPartsBytes = MaxParts * minPartBytes
+	// maxExpansion is more than the cost of any byte: that of a short attribute with a new key.
+	maxExpansion = 256
 	// sampleBytes is the mean distance between the spans that are measured to estimate the cost of a request. A
 	// span that can exceed MaxParts is longer than any distance, so it is always measured.
 	sampleBytes = 64 << 10
@@ -24,10 +28,10 @@ const (
 // budget. It returns req itself if that is far from the limits, which takes no look at most spans. Malformed messages
 // are left for the decoder to reject.
 func (m *Message) Limit(req []byte, b *Budget) []byte {
-	if len(req) <= MaxParts*minPartBytes {
+	if len(req) <= fewPartsBytes {
 		return req
 	}
-	l := limiter{budget: b, keys: map[uint64]struct{}{}}
+	l := limiter{budget: b, keys: map[uint64]struct{}{}, fitsBudget: int64(len(req)) <= b.left/maxExpansion}
 	if l.isFarBelow(req, m) {
 		return req
 	}
@@ -42,6 +46,7 @@ type limiter struct {
 	keys   map[uint64]struct{} // hashes of the keys that are paid for
 	added  []uint64            // to keys by the last sizeOf
 
+	fitsBudget  bool // the request is too short to exceed it, so only its large fields matter
 	estimate    int64
 	untilSample int // bytes
 
@@ -59,7 +64,7 @@ func (l *limiter) isFarBelow(b []byte, m *Message) bool {
 		bytes := next - i
 		i = next
 		inner := m.of(f.Num)
-		if inner == nil {
+		if inner == nil || l.fitsBudget && bytes <= fewPartsBytes {
 			continue
 		}
 		l.estimate += inner.cost
