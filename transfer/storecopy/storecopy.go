@@ -16,6 +16,7 @@ import (
 	"sync"
 
 	"github.com/clewtrace/clew/internal/listsort"
+	"github.com/clewtrace/clew/cluster/logouts"
 	"github.com/clewtrace/clew/storage/backend"
 )
 
@@ -102,6 +103,9 @@ func Copy(ctx context.Context, src, dst backend.Store, o Options) (*Result, erro
 		if err = backend.WriteIdentity(ctx, dst, id, j.toTag); err == nil {
 			err = j.mirror(ctx)
 		}
+	}
+	if err == nil {
+		err = logouts.Copy(ctx, src, dst)
 	}
 	if err == nil || errors.Is(err, backend.ErrNotFound) || errors.Is(err, errDiffers) {
 		err = cmp.Or(j.checkSourceUnchanged(ctx), err)
