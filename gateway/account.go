@@ -8,6 +8,10 @@ import (
 	"github.com/clewtrace/clew/gateway/authz"
 )
 
+// pageAccountHeader is the account's ID in the requests of the web app. All tabs of a browser share its cookies, so a
+// tab would otherwise go on with the session of whoever logs in next.
+const pageAccountHeader = "Clew-Page-Account"
+
 // readableTenant is a tenant that a person may read.
 type readableTenant struct {
 	Name string `json:"name"`
@@ -26,11 +30,12 @@ func (g *Gateway) readableTenants(r *http.Request, p *access.Grant) (out []reada
 // the tenants and the logout URL.
 func (g *Gateway) accountJSON(r *http.Request, p *access.Grant) string {
 	a := struct {
+		ID      string           `json:"id"`
 		User    string           `json:"user"`
 		Tenant  string           `json:"tenant"`
 		Tenants []readableTenant `json:"tenants"`          // the tenants that the user may read, including this one
 		Logout  string           `json:"logout,omitempty"` // empty: there is no session to end
-	}{User: p.Caller.Subject, Tenant: p.Tenant.Name, Tenants: g.readableTenants(r, p)}
+	}{ID: access.AccountID(p.Caller), User: p.Caller.Subject, Tenant: p.Tenant.Name, Tenants: g.readableTenants(r, p)}
 	if l := p.Tenant.Login(p.Caller.By); l != nil {
 		a.Logout = g.base + "/" + l.Kind() + "/" + p.Tenant.Name + "/logout"
 	}

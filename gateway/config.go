@@ -26,9 +26,9 @@ type Config struct {
 	// SingleTenant tells a separate gateway that the other processes run without multitenancy. It then
 	// accepts only one tenant, with the ID single-tenant. A gateway in their process does not need it.
 	SingleTenant bool `yaml:"single_tenant"`
-	// QueryRBAC restricts readers to the Kubernetes namespaces that their tenant's authorization hook
-	// returns, or that they can see in OpenShift. Spans of other namespaces are redacted. Roles in
-	// rbac_file list their own namespaces.
+	// QueryRBAC restricts the readers of a tenant that OpenShift authorizes to the projects that they can
+	// see. Spans of other namespaces are redacted. The namespaces of roles and of an authorization hook
+	// always apply.
 	QueryRBAC bool `yaml:"query_rbac"`
 	// ListenHost is the address that the gateway's ports listen on. Empty means the top-level listen_host.
 	ListenHost string `yaml:"listen_host"`

@@ -26,7 +26,9 @@
 //     never exposed by accident.
 //   - Tenants never share spans. A gateway with several tenants marks its requests, and components without multitenancy
 //     refuse them.
-//   - Gateways store no sessions, and need no ring. A browser's session is stored encrypted in its cookies.
+//   - Gateways store no sessions, and need no ring. A browser's session is stored encrypted in its cookie.
+//     Frontends keep the sessions that have ended (cluster/logouts). What does not fit into a cookie is in the
+//     gateways' memory, and can be obtained from the issuer again (gateway/authn).
 //   - Exactly one gateway refreshes a session, because an issuer may end a session whose refresh token is used twice.
 //     All gateways choose the same one of gateway.peers by a hash of the token (gateway/authn).
 //
@@ -48,7 +50,8 @@
 //
 // The gateway grants no access that it cannot check. A request gets a 503 if the authorization hook does not respond,
 // or if the issuer is unavailable and the token's key is not loaded yet. docs/access.md says how long sessions outlast
-// an issuer. On a reload, unchanged tenants keep their sessions and counters.
+// an issuer. The exception is the list of logouts: a gateway that cannot read it goes on with those that it knows.
+// On a reload, unchanged tenants keep their sessions and counters.
 //
 // While gRPC pushes wait for authorization, the gateway buffers up to four times gateway.max_body_bytes. Beyond that,
 // or if a component is unavailable, the gateway tells exporters when to retry.

@@ -8,10 +8,12 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
+	"github.com/clewtrace/clew/cluster/logouts"
 	"github.com/clewtrace/clew/gateway/access"
 	"github.com/clewtrace/clew/gateway/authn"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -25,6 +27,8 @@ type Options struct {
 	Upstreams *Upstreams
 	// PeerTLS is for requests to Config.Peers; nil: without TLS.
 	PeerTLS *tls.Config
+	// Logouts keeps the ended sessions for all gateways; nil: they last until this process exits.
+	Logouts logouts.Source
 }
 
 // Gateway is safe for concurrent use.
@@ -33,6 +37,7 @@ type Gateway struct {
 	base      string // the path prefix that browsers see
 	log       *slog.Logger
 	access    *access.Control
+	logouts   *logouts.Cache
 	upstreams *Upstreams
 	http      http.Handler
 	seconds   *prometheus.HistogramVec // by route
@@ -44,21 +49,26 @@ func New(cfg Config, o Options) (*Gateway, error) {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
-	g := &Gateway{cfg: cfg, base: cfg.base(), log: o.Logger, upstreams: o.Upstreams}
+	g := &Gateway{cfg: cfg, base: cfg.base(), log: o.Logger, upstreams: o.Upstreams, logouts: logouts.NewCache(o.Logouts, o.Logger)}
 	g.seconds = promauto.With(o.Registerer).NewHistogramVec(prometheus.HistogramOpts{
 		Name: "clew_gateway_request_seconds", Help: "Time that upstream components took to answer authorized HTTP requests, by route.",
 		Buckets: prometheus.ExponentialBuckets(0.001, 2, 16),
 	}, []string{"route"})
 	var err error
-	if g.access, err = access.New(cfg.access(), o.Logger, o.Registerer, authn.NewPeers(cfg.Peers, o.PeerTLS, o.Logger)); err != nil {
+	if g.access, err = access.New(cfg.access(), o.Logger, o.Registerer, authn.NewPeers(cfg.Peers, o.PeerTLS, o.Logger), g.logouts); err != nil {
 		return nil, err
 	}
 	g.http = g.handler()
 	return g, nil
 }
 
-// Run reads the files of tenants and roles again when they have changed, until ctx ends.
-func (g *Gateway) Run(ctx context.Context) { g.access.Run(ctx) }
+// Run follows the files of tenants and roles, and the logouts at other gateways, until ctx ends.
+func (g *Gateway) Run(ctx context.Context) {
+	var all sync.WaitGroup
+	all.Go(func() { g.access.Run(ctx) })
+	all.Go(func() { g.logouts.Run(ctx) })
+	all.Wait()
+}
 
 // identityHeaders lists the headers that are removed from client requests. Components trust them, except
 // for Connection, which a client could use to make the reverse proxy drop the others.

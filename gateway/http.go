@@ -66,7 +66,7 @@ func (g *Gateway) serveTenant(w http.ResponseWriter, r *http.Request) {
 		g.refusePath(w, r, name, http.StatusNotFound, "there is nothing here for this method")
 		return
 	}
-	a := &access.Request{Tenant: name, Route: to.name, Permission: to.permission, Path: r.URL.Path, Query: queryText(r), Credentials: credentialsOf(r)}
+	a := &access.Request{Tenant: name, Route: to.name, Permission: to.permission, Path: r.URL.Path, Query: queryText(r), Credentials: credentialsOf(r), Account: r.Header.Get(pageAccountHeader)}
 	if to.permission == authz.Delete {
 		a.Query = ""
 	}
@@ -90,7 +90,7 @@ func (g *Gateway) serveTenant(w http.ResponseWriter, r *http.Request) {
 		}
 		g.access.Audit("allowed", a, p.Caller)
 	}
-	setRenewedCookies(w, r, p.Caller.Renewed)
+	authn.SetCookies(w, r, p.Caller.Renewed)
 	account := ""
 	switch to.name {
 	case "ui":
@@ -116,15 +116,6 @@ func (g *Gateway) refusePath(w http.ResponseWriter, r *http.Request, tenant stri
 	g.writeRefusal(w, r, g.access.Refuse("", &access.Request{Tenant: tenant, Path: r.URL.Path}, &access.Refusal{Code: code, Reason: reasons.GatewayRoute, Msg: msg}))
 }
 
-// setRenewedCookies gives a browser its renewed session, also when the request is refused: the provider
-// may not accept the old refresh token again.
-func setRenewedCookies(w http.ResponseWriter, r *http.Request, renewed []*http.Cookie) {
-	for _, c := range renewed {
-		c.Secure = c.Secure || authn.OverTLS(r)
-		http.SetCookie(w, c)
-	}
-}
-
 // forward proxies an authorized request to its component. at is the tenant's path prefix, which is
 // stripped. account is the value of tenant.AccountHeader, for the web app and saved queries.
 func (g *Gateway) forward(w http.ResponseWriter, r *http.Request, p *access.Grant, to route, at, account string) {
@@ -145,6 +136,9 @@ func (g *Gateway) forward(w http.ResponseWriter, r *http.Request, p *access.Gran
 		out.URL.RawPath = ""
 	}
 	w.Header().Set("X-Content-Type-Options", "nosniff")
+	if to.permission != authz.Write && !isGRPC(r) {
+		w = &noStore{ResponseWriter: w, keepAssets: to.name == "ui"}
+	}
 	began := time.Now()
 	defer func() { g.seconds.WithLabelValues(to.name).Observe(time.Since(began).Seconds()) }() // deferred, because the proxy panics when the client disconnects
 	h.ServeHTTP(w, out)

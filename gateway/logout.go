@@ -25,23 +25,24 @@ func (g *Gateway) logout(w http.ResponseWriter, r *http.Request, t *access.Tenan
 		return
 	}
 	all := r.URL.Query().Has("all")
-	l.EndSession(w, r) // also one that cannot be decrypted any more
+	sessions := g.access.Sessions(r)
+	hint := l.EndSession(w, r) // also one that cannot be decrypted any more
 	var ended, left []string
 	from, realm := []authn.Login{l}, t.Realm(l.Kind())
-	for _, s := range g.access.Sessions(r.Header) {
+	for _, s := range sessions {
 		what := fmt.Sprintf("%s (as %s)", s.Tenant, s.Caller.Subject)
 		if !all && s.Login != l && (realm == "" || s.Realm != realm) { // a session in the same realm would stay valid for this tenant, so it ends too
 			left = append(left, what)
 			continue
 		}
 		if s.Login != l {
-			s.Login.EndSession(w, r)
+			hint = cmp.Or(hint, s.Login.EndSession(w, r))
 			from = append(from, s.Login)
 		}
 		ended = append(ended, what)
 		g.log.Info("audit", "outcome", "logout", "subject", s.Caller.Subject, "by", s.Login.Kind(), "tenant", s.Tenant)
 	}
-	p := loginpage.Page{Title: "You are logged out"}
+	p := loginpage.Page{Title: "You are logged out", LoggedOut: true}
 	if len(ended) > 0 {
 		p.Text = append(p.Text, "Ended: "+strings.Join(ended, ", ")+".")
 	}
@@ -50,34 +51,25 @@ func (g *Gateway) logout(w http.ResponseWriter, r *http.Request, t *access.Tenan
 	}
 	again := loginpage.Action{Label: "Log in again", URL: g.base + tenantPrefix + t.Name + startPage, Primary: true}
 	if all {
-		addProviderLogouts(w, r, &p, from)
+		addProviderLogouts(w, r, &p, from, cmp.Or(r.PostFormValue("hint"), hint)) // the form has one if the session ended earlier
 	} else if name := l.Provider(); name != "" || len(left) > 0 {
 		if name != "" {
-			p.Text = append(p.Text, name+" has logged you in, and may do so again without asking for a password.")
+			p.Text = append(p.Text, name+" has logged you in, and keeps its own session.")
 		}
-		p.Actions = append(p.Actions, loginpage.Action{Label: "Log out everywhere", URL: g.base + "/" + l.Kind() + "/" + t.Name + "/logout?all=1", Post: true, Primary: true, Hint: logoutHint(from, r.Header)})
+		p.Actions = append(p.Actions, loginpage.Action{Label: "Log out everywhere", URL: g.base + "/" + l.Kind() + "/" + t.Name + "/logout?all=1", Post: true, Primary: true, Hint: hint})
 		again.Primary = false
 	}
 	p.Actions = append(p.Actions, again)
 	p.Write(w, http.StatusOK)
 }
 
-// logoutHint returns the first LogoutHint of some logins.
-func logoutHint(from []authn.Login, h http.Header) (hint string) {
-	for _, l := range from {
-		hint = cmp.Or(hint, l.LogoutHint(h))
-	}
-	return hint
-}
-
 // addProviderLogouts adds a button for each identity provider that ends its own session. If there is only
 // one, the browser goes there by itself.
-func addProviderLogouts(w http.ResponseWriter, r *http.Request, p *loginpage.Page, from []authn.Login) {
-	hint := cmp.Or(r.PostFormValue("hint"), logoutHint(from, r.Header)) // the form has one if the session ended earlier
+func addProviderLogouts(w http.ResponseWriter, r *http.Request, p *loginpage.Page, from []authn.Login, hint string) {
 	ends := map[string]string{}
 	for _, l := range from {
 		if name := l.Provider(); name != "" && ends[name] == "" {
-			ends[name] = l.ProviderLogout(r, hint)
+			ends[name] = l.ProviderLogout(r.Context(), hint)
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(ends)) {

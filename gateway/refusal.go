@@ -23,7 +23,7 @@ func (g *Gateway) writeRefusal(w http.ResponseWriter, r *http.Request, err error
 	if !errors.As(err, &refusal) {
 		refusal = &access.Refusal{Code: http.StatusInternalServerError, Msg: "internal error: see the log of the server"}
 	}
-	setRenewedCookies(w, r, refusal.Renewed)
+	authn.SetCookies(w, r, refusal.Renewed) // the provider may not accept the old refresh token again
 	if refusal.RetryAfter > 0 {
 		w.Header().Set("Retry-After", strconv.Itoa(refusal.RetryAfter))
 	}
@@ -91,6 +91,9 @@ func (g *Gateway) deniedPage(r *http.Request, refusal *access.Refusal) *loginpag
 		if n > maxGroupsShown {
 			groups += fmt.Sprintf(" and %d more", n-maxGroupsShown)
 		}
+	}
+	if who.MoreGroups {
+		groups = "many, of which roles name: " + groups
 	}
 	by := who.By
 	if l := t.Login(who.By); l != nil && l.Provider() != "" {

@@ -6,11 +6,19 @@ import (
 	"github.com/clewtrace/clew/gateway/authn"
 )
 
-// RenewalHandler renews sessions for other gateways, see authn.Peers. It is for the internal port, and
-// needs no credentials: the body is a sealed session, and the answer the renewed one.
+// RenewalHandler renews sessions for other gateways, and gives them the parts of large ones, see authn.Peers. It is
+// for the internal port, and needs no credentials: requests and answers are sealed like cookies.
 func (g *Gateway) RenewalHandler() http.Handler {
+	const pattern = "POST " + authn.RenewalPath + "{kind}/{tenant}"
 	mux := http.NewServeMux()
-	mux.HandleFunc("POST "+authn.RenewalPath+"{kind}/{tenant}", func(w http.ResponseWriter, r *http.Request) {
+	mux.Handle(pattern, g.toRenewer(authn.Renewer.ServeRenewal))
+	mux.Handle(pattern+authn.PartPath, g.toRenewer(authn.Renewer.ServePart))
+	return mux
+}
+
+// toRenewer passes a request to the login that its path names.
+func (g *Gateway) toRenewer(serve func(authn.Renewer, http.ResponseWriter, *http.Request)) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
 		t := g.access.Tenant(r.PathValue("tenant"))
 		var l authn.Renewer
 		if t != nil {
@@ -20,7 +28,6 @@ func (g *Gateway) RenewalHandler() http.Handler {
 			http.Error(w, "this gateway has no such login: do all gateways have the same tenants.yaml?", http.StatusNotFound)
 			return
 		}
-		l.ServeRenewal(w, r)
-	})
-	return mux
+		serve(l, w, r)
+	}
 }

@@ -6,6 +6,7 @@ import (
 	"path"
 	"strings"
 
+	"github.com/clewtrace/clew/cluster/logouts"
 	"github.com/clewtrace/clew/cluster/ring"
 	"github.com/clewtrace/clew/cmd/internal/buildinfo"
 	"github.com/clewtrace/clew/frontend"
@@ -54,7 +55,8 @@ func (p *process) buildFrontend(context.Context) error {
 	app = mountAPI(app, clewapi.Prefix, traceQueries(p.tracing, "clew", o.Own), p.c.UI.BasePath)
 	app = mountAPI(app, "/tempo/api", http.StripPrefix("/tempo", tempoHTTP), p.c.UI.BasePath)
 	app = mountAPI(withProxiedAPIs(app, streams, zipkin), promapi.Prefix, prom, p.c.UI.BasePath)
-	if err := p.openHTTP("UI, Jaeger query API", "ports.jaeger", p.c.Ports.Jaeger, app); err != nil {
+	ended := logouts.NewCache(p.storedLogouts(), p.component("frontend"))
+	if err := p.openHTTP("UI, Jaeger query API", "ports.jaeger", p.c.Ports.Jaeger, withLogouts(app, ended.Exchange)); err != nil {
 		return err
 	}
 	if port := p.c.Ports.JaegerQueryGRPC; port >= 0 {
@@ -72,10 +74,30 @@ func (p *process) buildFrontend(context.Context) error {
 	}
 	h := newOpsHandler(&ops{p, mountAPI(tempoHTTP, promapi.Prefix, prom, p.c.Frontend.TempoPrefix), frontend.OverHTTP(p.c.Frontend, deletionAPI.RegisterTempo(tempo.NewGRPCServer(traceStreams(p.tracing, "tempo_grpc"))))})
 	p.local.Jaeger, p.local.JaegerGRPC, p.local.Tempo = app, streams, h
-	if err := p.openHTTP("Tempo API, /metrics, /status", "ports.tempo", p.c.Ports.Tempo, h); err != nil {
+	if err := p.openHTTP("Tempo API, /metrics, /status", "ports.tempo", p.c.Ports.Tempo, withLogouts(h, ended.Exchange)); err != nil {
 		return err
 	}
 	return p.openGRPC("Tempo API, streaming gRPC", "ports.tempo_grpc", p.c.Ports.TempoGRPC, deletionAPI.RegisterTempo(tempo.NewGRPCServer(traceStreams(p.tracing, "tempo_grpc"))))
+}
+
+// storedLogouts keeps the sessions that have ended in the store.
+func (p *process) storedLogouts() logouts.Source {
+	problem := func() error { return p.storeProblem("logouts") }
+	if p.store == nil {
+		return func(context.Context, logouts.List) (logouts.List, error) { return nil, problem() }
+	}
+	return logouts.InStore(p.store, problem)
+}
+
+// withLogouts adds the route for separate gateways, which may know either of a frontend's ports.
+func withLogouts(other http.Handler, ended logouts.Source) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodPost && r.URL.Path == logouts.Path {
+			ended.ServeHTTP(w, r)
+		} else {
+			other.ServeHTTP(w, r)
+		}
+	})
 }
 
 // prometheusAPI returns the handler of the Prometheus API.

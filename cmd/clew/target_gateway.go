@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"fmt"
@@ -11,6 +12,8 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
 
+	"github.com/clewtrace/clew/cluster/logouts"
+	"github.com/clewtrace/clew/cluster/ring"
 	"github.com/clewtrace/clew/cmd/internal/warnings"
 	"github.com/clewtrace/clew/distributor"
 	"github.com/clewtrace/clew/gateway"
@@ -35,7 +38,7 @@ func (p *process) buildGateway(context.Context) error {
 	if p.distributor != nil {
 		up.OTLPHTTP, up.OTLPGRPC = p.local.OTLPHTTP, p.local.OTLPGRPC
 	}
-	g, err := gateway.New(*c, gateway.Options{Logger: log, Registerer: p.reg, Upstreams: up, PeerTLS: p.clientTLS()})
+	g, err := gateway.New(*c, gateway.Options{Logger: log, Registerer: p.reg, Upstreams: up, PeerTLS: p.clientTLS(), Logouts: p.gatewayLogouts()})
 	if err != nil {
 		return err
 	}
@@ -58,6 +61,18 @@ func (p *process) buildGateway(context.Context) error {
 	inside.Handle("/", newOpsHandler(&ops{process: p}))
 	inside.Handle(authn.RenewalPath, g.RenewalHandler())
 	return p.openHTTP("Gateway: /metrics, /status", "ports.gateway_internal", p.c.Ports.GatewayInternal, inside)
+}
+
+// gatewayLogouts returns where the gateway keeps ended sessions, or nil if it has no frontend to log in to.
+func (p *process) gatewayLogouts() logouts.Source {
+	if p.hasRole(ring.Frontend) {
+		return p.storedLogouts()
+	}
+	up := p.c.Gateway.Upstreams
+	if address := cmp.Or(up.Tempo, up.Jaeger); address != "" {
+		return logouts.Ask(address, p.clientTLS())
+	}
+	return nil
 }
 
 // watchStoredTenants warns of the stored tenants that no login reaches.

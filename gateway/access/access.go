@@ -22,6 +22,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/clewtrace/clew/cluster/logouts"
 	"github.com/clewtrace/clew/gateway/authn"
 	"github.com/clewtrace/clew/gateway/authz"
 	"github.com/clewtrace/clew/internal/loglimit"
@@ -41,9 +42,12 @@ type Control struct {
 }
 
 // New returns a Control, or an error if the files are invalid. Run reloads them when they change.
-func New(cfg Config, log *slog.Logger, reg prometheus.Registerer, peers *authn.Peers) (*Control, error) {
+func New(cfg Config, log *slog.Logger, reg prometheus.Registerer, peers *authn.Peers, ended *logouts.Cache) (*Control, error) {
 	c := &Control{cfg: cfg, log: log, metrics: newMetrics(reg)}
-	c.logins = authn.LoginOptions{Log: log, Base: cfg.BasePath, Peers: peers, Renewals: c.metrics.renewals, Logins: c.metrics.logins}
+	c.logins = authn.LoginOptions{
+		Log: log, Base: cfg.BasePath, Peers: peers, Renewals: c.metrics.renewals, Logins: c.metrics.logins,
+		Logouts: ended, Shelf: new(authn.Shelf), NamedGroups: func() authn.NamedGroups { return c.current.Load().namedGroups },
+	}
 	c.watcher = reload.Watcher{Interval: reloadInterval, Load: c.reload, Failed: c.reloadFailed, Stale: c.metrics.stale}
 	_, err := c.load()
 	return c, err
@@ -57,6 +61,8 @@ type Request struct {
 	Path        string
 	Query       string // the parameters as text, for the audit log
 	Credentials authn.Credentials
+	// Account is the AccountID that the caller must have, or empty. A page sends that of the user who opened it.
+	Account string
 }
 
 // Grant is a request that is allowed.
@@ -96,6 +102,7 @@ func (c *Control) Authorize(ctx context.Context, a *Request) (*Grant, error) {
 	if t == nil {
 		return nil, c.Refuse("", a, &Refusal{Code: http.StatusNotFound, Reason: reasons.GatewayTenant, Msg: "unknown tenant"})
 	}
+	a.Credentials.AllGroups = t.OPA != nil // a hook may deny by any of them
 	caller, err := now.authenticate(ctx, t, &a.Credentials)
 	if err != nil {
 		return nil, c.refuseCredentials(t, a, err)
@@ -103,6 +110,9 @@ func (c *Control) Authorize(ctx context.Context, a *Request) (*Grant, error) {
 	refuse := func(r *Refusal) error {
 		r.Renewed = caller.Renewed
 		return c.Refuse(t.Name, a, r)
+	}
+	if a.Account != "" && a.Account != AccountID(caller) {
+		return nil, refuse(&Refusal{Code: http.StatusUnauthorized, Reason: reasons.GatewayLogin, Msg: "another user has logged in since this page was opened: reload it"})
 	}
 	if wait := t.rateLimits.take(a.Path); wait > 0 {
 		return nil, refuse(&Refusal{Code: http.StatusTooManyRequests, Reason: reasons.GatewayRate, Msg: "too many requests to this address (rateLimits of the tenant)", RetryAfter: wait})
@@ -113,7 +123,11 @@ func (c *Control) Authorize(ctx context.Context, a *Request) (*Grant, error) {
 		if c.logLimit.Allow(t.Name + " authorize") {
 			c.log.Warn("authorization check failed", "tenant", t.Name, "err", err)
 		}
-		return nil, refuse(&Refusal{Code: http.StatusServiceUnavailable, Reason: reasons.GatewayUnavailable, Msg: "the authorizer is unavailable: try again", RetryAfter: 5})
+		msg := "the authorizer is unavailable: try again"
+		if errors.Is(err, authz.ErrUnknownRestriction) {
+			msg = authz.ErrUnknownRestriction.Error() + ": the gateway's log has the details"
+		}
+		return nil, refuse(&Refusal{Code: http.StatusServiceUnavailable, Reason: reasons.GatewayUnavailable, Msg: msg, RetryAfter: 5})
 	}
 	if !g.Allowed {
 		c.Audit("denied", a, caller)

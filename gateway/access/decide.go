@@ -40,6 +40,11 @@ func (t *TenantAuth) decide(ctx context.Context, who *authn.Caller, p authz.Perm
 	if !change.Allowed {
 		return authz.Decision{}, nil
 	}
+	if t.OPA != nil { // a hook that allows any permission has not granted this one
+		if d, err := ask(authz.Unknown); err != nil || d.Allowed {
+			return authz.Decision{}, err
+		}
+	}
 	read, err := ask(authz.Read)
 	switch {
 	case err != nil || !read.Allowed:
@@ -63,6 +68,9 @@ func (t *TenantAuth) denied(who *authn.Caller, p authz.Permission, d authz.Decis
 	}
 	if p == authz.Delete || d.Namespaces != nil {
 		needed += ", without a restriction to namespaces"
+	}
+	if t.OPA != nil {
+		needed += fmt.Sprintf(", from a policy that names its permissions and so denies %q", authz.Unknown)
 	}
 	return fmt.Sprintf("%s %q to %s: that takes %s", t.Denial(), who.Subject, p.Changes(), needed)
 }

@@ -19,7 +19,7 @@ type Config struct {
 	TenantsFile, RBACFile string
 	// SingleTenant is true if the components run without multitenancy.
 	SingleTenant bool
-	// QueryRBAC restricts readers to the namespaces that authorization hooks and OpenShift return.
+	// QueryRBAC restricts readers to their projects in OpenShift.
 	QueryRBAC bool
 	// BasePath is the gateway's path prefix as browsers see it.
 	BasePath string
@@ -111,13 +111,21 @@ func (c *Config) Check() error {
 	if err != nil {
 		return err
 	}
-	var errs []error
+	errs := []error{c.missingRoles(d)}
 	for i, t := range d.tenants.Tenants {
 		if _, err := newTenantAuth(t, d.fileSums[i], nil, c.QueryRBAC, authn.LoginOptions{Log: slog.New(slog.DiscardHandler), Base: c.BasePath}); err != nil && !errors.Is(err, kube.ErrNotInPod) {
 			errs = append(errs, c.tenantError(t.Name, err))
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// missingRoles is an error at the start. At a reload it is none, like TenantAuth.withdrawn.
+func (c *Config) missingRoles(d *parsedFiles) error {
+	if err := d.roles.MissingRoles(); err != nil {
+		return fmt.Errorf("gateway.rbac_file: %s: %w", c.RBACFile, err)
+	}
+	return nil
 }
 
 // tenantError adds the file name and the tenant to err.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clewtrace/clew/gateway/authn"
 	"github.com/clewtrace/clew/gateway/authz"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/reasons"
@@ -28,16 +29,20 @@ func (c *Control) authorizeMany(ctx context.Context, a *Request) (*Grant, error)
 	for _, name := range names.Each() {
 		one := *a
 		one.Tenant = string(name)
+		if all != nil {
+			one.Account = "" // a page names the user of its first tenant
+		}
 		p, err := c.Authorize(ctx, &one)
 		var refusal *Refusal
 		if errors.As(err, &refusal) {
 			refusal.Login, refusal.Denied = nil, nil // no redirect: logging in at one tenant would only lead to the next tenant's login
-			refusal.Renewed = append(renewed, refusal.Renewed...)
+			refusal.Renewed = authn.AddRenewed(renewed, refusal.Renewed)
 		}
 		if err != nil {
 			return nil, err
 		}
-		ids, renewed = append(ids, string(p.Tenant.ID)), append(renewed, p.Caller.Renewed...)
+		ids = append(ids, string(p.Tenant.ID))
+		renewed = authn.AddRenewed(renewed, p.Caller.Renewed)
 		if all == nil {
 			all = p
 		} else if (all.Namespaces == nil) != (p.Namespaces == nil) || !slices.Equal(all.Namespaces, p.Namespaces) {

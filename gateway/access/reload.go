@@ -7,6 +7,7 @@ import (
 
 	"github.com/clewtrace/clew/gateway/authn"
 	"github.com/clewtrace/clew/gateway/authz"
+	"github.com/clewtrace/clew/gateway/tenants"
 )
 
 // snapshot has all tenants of one version of the files. It is immutable.
@@ -15,6 +16,7 @@ type snapshot struct {
 	only        string                   // the name of the tenant; empty if there are several
 	realms      map[string][]authn.Login // see realmOf
 	clientCerts bool                     // some tenant takes certificates
+	namedGroups authn.NamedGroups
 }
 
 // load reads the files if they have changed. If they cannot be used, the last snapshot stays in
@@ -31,13 +33,24 @@ func (c *Control) load() (changed bool, err error) {
 	return changed, err
 }
 
+const withdrawnWarning = "the changed files are in effect, but the next start will refuse them"
+
 func (c *Control) newSnapshot(d *parsedFiles) (*snapshot, error) {
 	old := c.current.Load()
-	next := &snapshot{tenants: map[string]*TenantAuth{}}
+	next := &snapshot{tenants: map[string]*TenantAuth{}, namedGroups: namedGroups(d.roles)}
 	rbac := authz.RBAC(d.roles)
 	var errs []error
+	missing := c.cfg.missingRoles(d)
+	if old == nil {
+		errs = append(errs, missing)
+	} else if missing != nil {
+		c.log.Warn(withdrawnWarning, "err", missing)
+	}
 	for i, t := range d.tenants.Tenants {
 		p, err := newTenantAuth(t, d.fileSums[i], old, c.cfg.QueryRBAC, c.logins)
+		if err == nil && p.withdrawn != nil {
+			c.log.Warn(withdrawnWarning, "err", c.cfg.tenantError(t.Name, p.withdrawn))
+		}
 		if err != nil {
 			errs = append(errs, c.cfg.tenantError(t.Name, err))
 			continue
@@ -56,6 +69,18 @@ func (c *Control) newSnapshot(d *parsedFiles) (*snapshot, error) {
 		return nil, err
 	}
 	return next, nil
+}
+
+func namedGroups(roles *tenants.RBAC) authn.NamedGroups {
+	var names []string
+	for _, b := range roles.RoleBindings {
+		for _, s := range b.Subjects {
+			if s.Kind == "group" {
+				names = append(names, s.Name)
+			}
+		}
+	}
+	return authn.NewNamedGroups(names)
 }
 
 // reloadInterval is how often files are read. Kubernetes updates mounted files within a minute.

@@ -2,6 +2,8 @@ package access
 
 import (
 	"context"
+	"crypto/sha256"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"maps"
@@ -67,6 +69,12 @@ func (s *snapshot) authenticate(ctx context.Context, t *TenantAuth, c *authn.Cre
 	return nil, err
 }
 
+// AccountID returns a value for Request.Account.
+func AccountID(who *authn.Caller) string {
+	sum := sha256.Sum256([]byte(who.By + " " + who.Subject))
+	return hex.EncodeToString(sum[:12])
+}
+
 // Session is a browser's session with a tenant.
 type Session struct {
 	Tenant string
@@ -75,14 +83,14 @@ type Session struct {
 	Caller *authn.Caller
 }
 
-// Sessions returns all sessions of a browser, by the headers of a request.
-func (c *Control) Sessions(h http.Header) []Session { return c.current.Load().sessionsOf(h) }
+// Sessions returns all sessions of a browser.
+func (c *Control) Sessions(r *http.Request) []Session { return c.current.Load().sessionsOf(r) }
 
-func (s *snapshot) sessionsOf(h http.Header) (out []Session) {
+func (s *snapshot) sessionsOf(r *http.Request) (out []Session) {
 	for _, name := range slices.Sorted(maps.Keys(s.tenants)) {
 		t := s.tenants[name]
 		for i, l := range t.Logins {
-			if who := l.SessionCaller(h); who != nil {
+			if who := l.SessionCaller(r); who != nil {
 				out = append(out, Session{name, l, t.realms[i], who})
 			}
 		}
@@ -110,7 +118,7 @@ func (t *TenantAuth) callerIn(sessions []Session) *authn.Caller {
 // the tenant of g.
 func (c *Control) Readable(r *http.Request, g *Grant) (names []string) {
 	now := c.current.Load()
-	sessions := now.sessionsOf(r.Header)
+	sessions := now.sessionsOf(r)
 	for _, name := range slices.Sorted(maps.Keys(now.tenants)) {
 		t := now.tenants[name]
 		who := t.callerIn(sessions)

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"io/fs"
 	"reflect"
 
 	"github.com/clewtrace/clew/gateway/authn"
@@ -22,6 +23,9 @@ type TenantAuth struct {
 	realms        []string         // realmOf each of Logins
 	authorizer    authz.Authorizer // nil until load sets that of rbac.yaml
 	rateLimits    rateLimits
+	// withdrawn says that the tenant has no client CA, or no method at all. That is an error at the start. At a reload it
+	// is none, because the last version of the files would keep the removed credentials valid.
+	withdrawn error
 
 	openShiftAPI *kube.Server // nil: the tenant does not use OpenShift
 }
@@ -42,18 +46,27 @@ func newTenantAuth(t tenants.Tenant, fileSum [sha256.Size]byte, old *snapshot, n
 	if err := p.buildAuthenticator(o); err != nil {
 		return nil, err
 	}
+	if old == nil && p.withdrawn != nil {
+		return nil, p.withdrawn
+	}
 	return p, p.buildAuthorizer(namespaces)
 }
 
 // buildAuthenticator sets up the tenant's authentication methods.
 func (p *TenantAuth) buildAuthenticator(o authn.LoginOptions) error {
+	o.CookieSecret = string(p.CookieSecret)
 	var ways authn.Any
 	var errs []error
 	add := func(a authn.Authenticator, err error) {
 		ways, errs = append(ways, a), append(errs, err)
 	}
 	if p.MTLS != nil {
-		add(authn.MTLS(*p.MTLS))
+		certificates, err := authn.MTLS(*p.MTLS)
+		if errors.Is(err, fs.ErrNotExist) || errors.Is(err, authn.ErrNoCertificate) {
+			p.withdrawn = err
+		} else {
+			add(certificates, err)
+		}
 	}
 	if len(p.Tokens) > 0 {
 		add(authn.Tokens(p.Tokens))
@@ -84,8 +97,8 @@ func (p *TenantAuth) buildAuthenticator(o authn.LoginOptions) error {
 		add(pw, err)
 		p.Logins = append([]authn.Login{pw}, p.Logins...)
 	}
-	if len(ways) == 0 {
-		return errors.New("has no way to log in: give it tokens, users, oidc, mTLS, tokenReview or openshift")
+	if len(ways) == 0 && p.withdrawn == nil {
+		p.withdrawn = errors.New("has no way to log in: give it tokens, users, oidc, mTLS, tokenReview or openshift")
 	}
 	p.Authenticator = ways
 	return errors.Join(errs...)
@@ -117,7 +130,7 @@ func (p *TenantAuth) Login(kind string) authn.Login {
 func (p *TenantAuth) buildAuthorizer(namespaces bool) (err error) {
 	switch {
 	case p.OPA != nil:
-		p.authorizer, err = authz.OPA(*p.OPA, namespaces)
+		p.authorizer, err = authz.OPA(*p.OPA)
 	case p.OpenShift != nil:
 		p.authorizer = authz.OpenShift(p.openShiftAPI, namespaces)
 	}

@@ -8,10 +8,11 @@
 //	/{kind}/{tenant}/login ─ provider ─ /{kind}/{tenant}/callback ─ cookies ─ Authenticate
 //
 // An expired session is renewed while the request waits. One gateway renews it on behalf of all replicas
-// (see Peers).
+// (see Peers). A logout ends all copies of a cookie (lifetime.go).
 package authn
 
 import (
+	"cmp"
 	"context"
 	"crypto/x509"
 	"errors"
@@ -22,12 +23,16 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/clewtrace/clew/cluster/logouts"
 )
 
 // Caller is the authenticated sender of a request.
 type Caller struct {
 	Subject string
 	Groups  []string
+	// MoreGroups says that the caller is in other groups too. It is false if Credentials.AllGroups was set.
+	MoreGroups bool
 	// Token is the caller's bearer token, for authorizers that need it. It is never logged or sent
 	// anywhere else.
 	Token string
@@ -43,6 +48,8 @@ type Credentials struct {
 	Header http.Header
 	// Certificates is the client's chain, leaf first. TLS has verified only that the client holds the key.
 	Certificates []*x509.Certificate
+	// AllGroups asks for all groups of the caller, and not only for those that roles name.
+	AllGroups bool
 }
 
 // Authenticator is one authentication method. It is safe for concurrent use.
@@ -101,20 +108,17 @@ type Login interface {
 	http.Handler
 	// Kind is the first element of the login pages' path, such as oidc.
 	Kind() string
-	// SessionCaller returns the user of the session in the request headers, or nil if there is none. The
-	// session may need renewal.
-	SessionCaller(http.Header) *Caller
-	// EndSession ends the browser's session.
-	EndSession(http.ResponseWriter, *http.Request)
+	// SessionCaller returns the user of the request's session, or nil if there is none. The session may need
+	// renewal.
+	SessionCaller(*http.Request) *Caller
+	// EndSession ends the browser's session, and every copy of it. It returns a hint for ProviderLogout, which is
+	// encrypted for tenants with the same provider and client, and may be empty.
+	EndSession(http.ResponseWriter, *http.Request) (hint string)
 	// Provider returns the name of the identity provider, which keeps its own session, or "" if there is
 	// none.
 	Provider() string
-	// LogoutHint extracts from the request's session what ProviderLogout needs once that session has
-	// ended. The hint is encrypted for tenants with the same provider and client, and may be empty.
-	LogoutHint(http.Header) string
-	// ProviderLogout returns the URL that ends the provider's session, or "" if there is none. It uses the
-	// request's session or, failing that, the hint.
-	ProviderLogout(r *http.Request, hint string) string
+	// ProviderLogout returns the URL that ends the provider's session, or "" if there is none.
+	ProviderLogout(ctx context.Context, hint string) string
 }
 
 // Renewer is a Login whose provider renews sessions.
@@ -123,10 +127,16 @@ type Renewer interface {
 	// ServeRenewal renews the session in the request body on behalf of another gateway, and responds with
 	// the new session.
 	ServeRenewal(http.ResponseWriter, *http.Request)
+	// ServePart gives another gateway a part of a session from the Shelf.
+	ServePart(http.ResponseWriter, *http.Request)
 }
 
-// RenewalPath is where gateways renew sessions for others; kind and tenant follow.
-const RenewalPath = "/sessions/"
+const (
+	// RenewalPath is where gateways renew sessions for others; kind and tenant follow.
+	RenewalPath = "/sessions/"
+	// PartPath follows those in a request for Renewer.ServePart.
+	PartPath = "/part"
+)
 
 // LoginOptions are common to all logins of a gateway.
 type LoginOptions struct {
@@ -139,6 +149,21 @@ type LoginOptions struct {
 	Renewals *prometheus.CounterVec
 	// Logins counts browser logins by tenant, method and outcome (ok, failed). It may be nil.
 	Logins *prometheus.CounterVec
+	// Logouts and Shelf outlast a reload. If they are nil, the login has its own.
+	Logouts *logouts.Cache
+	Shelf   *Shelf
+	// NamedGroups returns the groups of the current roles. It may be nil.
+	NamedGroups func() NamedGroups
+	// CookieSecret is the tenant's own secret, or empty. Its change ends the sessions of all kinds.
+	CookieSecret string
+}
+
+func (c *LoginOptions) setDefaults() {
+	c.Logouts = cmp.Or(c.Logouts, logouts.NewCache(nil, c.Log))
+	c.Shelf = cmp.Or(c.Shelf, new(Shelf))
+	if c.NamedGroups == nil {
+		c.NamedGroups = func() NamedGroups { return NewNamedGroups(nil) }
+	}
 }
 
 func (c *LoginOptions) countLogin(tenant, by, outcome string) {

@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
-	"time"
 
 	"golang.org/x/oauth2"
 )
@@ -23,6 +22,10 @@ type identityProvider interface {
 	// newSession makes a session from a token: that of a login, which has a nonce, or that of a
 	// renewal, which has an old session.
 	newSession(ctx context.Context, t *oauth2.Token, nonce string, old *session) (*session, error)
+	// hasWithdrawn reports whether the provider is known to have withdrawn the key or token that a session rests on.
+	hasWithdrawn(ctx context.Context, s *session) bool
+	// release gives up the tokens of a session that has ended, and returns the hint of Login.EndSession.
+	release(ctx context.Context, s *session) (hint string)
 	// name returns the provider's display name.
 	name() string
 }
@@ -33,21 +36,24 @@ type browserLogin struct {
 	opts         LoginOptions
 	provider     identityProvider
 	log          *slog.Logger
-	sessions     *cookieSealer
+	sessions     *sessionCookies
 	logins       *cookieSealer // of pendingLogin
 
 	renewals
 }
 
-func newBrowserLogin(kind, tenant, secret, redirect string, at identityProvider, with LoginOptions) (*browserLogin, error) {
+// newBrowserLogin takes a hash of the settings that say who a user is. Their change ends all sessions.
+func newBrowserLogin(kind, tenant, secret, redirect, settings string, at identityProvider, with LoginOptions) (*browserLogin, error) {
 	secure := strings.HasPrefix(redirect, "https:")
 	if u, err := url.Parse(redirect); err != nil || redirect != "" && !strings.HasPrefix(u.Path, with.Base+"/") {
 		return nil, fmt.Errorf("%s.redirectURL: is not under %s, which gateway.base_path sets, so the browser would not send its cookies", kind, with.Base)
 	}
-	sessions, err := with.newSealer(kind, tenant, secret, secure)
+	with.setDefaults()
+	sealer, err := with.newSealer(kind, tenant, secret, secure)
 	if err != nil {
 		return nil, err
 	}
+	sessions := &sessionCookies{sealer, hashOf(with.CookieSecret, settings), with.Logouts}
 	logins, err := with.newSealer("login", tenant, secret, secure)
 	return &browserLogin{kind: kind, tenant: tenant, opts: with, provider: at, log: with.Log, sessions: sessions, logins: logins, renewals: renewals{peers: with.Peers, count: with.Renewals}}, err
 }
@@ -66,9 +72,6 @@ func (c *LoginOptions) newSealer(kind, tenant, secret string, secure bool) (*coo
 // Kind implements Login.
 func (b *browserLogin) Kind() string { return b.kind }
 
-// sessionTime is how long a browser keeps a session that can be renewed.
-const sessionTime = 7 * 24 * time.Hour
-
 // ServeHTTP implements Login.
 func (b *browserLogin) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Cache-Control", "no-store")
@@ -84,7 +87,7 @@ func (b *browserLogin) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 // redirectToProvider starts a login. The query parameter "again" makes the provider prompt the user even
-// if it has a session.
+// if it has a session, and so does an earlier logout. Otherwise Back would log the user in again.
 func (b *browserLogin) redirectToProvider(w http.ResponseWriter, r *http.Request) {
 	to := localURL(r.URL.Query().Get("rd"))
 	cfg, _, err := b.provider.oauthConfig(r.Context())
@@ -98,7 +101,7 @@ func (b *browserLogin) redirectToProvider(w http.ResponseWriter, r *http.Request
 		return
 	}
 	at := cfg.AuthCodeURL(state, oauth2.S256ChallengeOption(l.verifier()), oauth2.SetAuthURLParam("nonce", l.nonce()))
-	if r.URL.Query().Has("again") {
+	if _, err := r.Cookie(b.loggedOutName()); err == nil || r.URL.Query().Has("again") {
 		at = b.withPrompt(at)
 	}
 	http.Redirect(w, r, at, http.StatusFound)
@@ -132,7 +135,7 @@ func localURL(address string) string {
 func (b *browserLogin) callback(w http.ResponseWriter, r *http.Request) {
 	l, err := b.finishLogin(w, r)
 	to := cmp.Or(l.Return, b.opts.Base+"/"+url.PathEscape(b.tenant))
-	if err != nil && b.SessionCaller(r.Header) != nil { // the page was loaded again
+	if err != nil && b.SessionCaller(r) != nil { // the page was loaded again
 		http.Redirect(w, r, to, http.StatusFound)
 		return
 	}
@@ -142,13 +145,14 @@ func (b *browserLogin) callback(w http.ResponseWriter, r *http.Request) {
 	}
 	var cookies []*http.Cookie
 	if err == nil {
-		cookies, err = b.sessions.seal(s, sessionTime)
+		s.Login = b.sessions.begin(r, cmp.Or(s.ID, s.Subject))
+		cookies, err = b.cookies(s, min(maxSessionBytes, max(maxCallbackBytes-len(to), minSessionBytes)))
 	}
 	if err != nil {
 		b.writeFailure(w, err, to)
 		return
 	}
-	setCookies(w, r, cookies)
+	SetCookies(w, r, append(cookies, b.sessions.expiredCookie(b.loggedOutName())))
 	b.opts.countLogin(b.tenant, b.kind, "ok")
 	b.log.Info("audit", "outcome", "login", "subject", s.Subject, "by", b.kind, "tenant", b.tenant)
 	http.Redirect(w, r, to, http.StatusFound)
@@ -182,61 +186,75 @@ func CheckSameOrigin(w http.ResponseWriter, r *http.Request) bool {
 }
 
 // SessionCaller implements Login.
-func (b *browserLogin) SessionCaller(h http.Header) *Caller {
-	var s session
-	if b.sessions.open(h, &s) != nil || s.Refresh == "" && !now().Before(s.Expiry) {
+func (b *browserLogin) SessionCaller(r *http.Request) *Caller {
+	s := b.sessions.current(r.Context(), r.Header)
+	if s == nil || s.Refresh == "" && s.Shelved.Tokens == "" && !now().Before(s.Expiry) {
 		return nil
 	}
+	b.restoreTokens(r.Context(), s)
+	b.restoreGroups(r.Context(), s, false)
 	return s.caller(b.kind)
 }
 
 // EndSession implements Login.
-func (b *browserLogin) EndSession(w http.ResponseWriter, r *http.Request) {
-	setCookies(w, r, b.sessions.expired())
+func (b *browserLogin) EndSession(w http.ResponseWriter, r *http.Request) string {
+	s := b.sessions.end(w, r)
+	if s == nil {
+		return ""
+	}
+	mark := b.sessions.expiredCookie(b.loggedOutName())
+	mark.Value = "1"
+	mark.MaxAge = int(sessionTime.Seconds())
+	SetCookies(w, r, []*http.Cookie{mark})
+	ctx := context.WithoutCancel(r.Context())
+	b.restoreTokens(ctx, s)
+	return b.provider.release(ctx, s)
+}
+
+// loggedOutName names the cookie that a browser has from a logout until its next login at the same provider.
+func (b *browserLogin) loggedOutName() string {
+	return "clew_logout_" + hashOf(b.opts.Base, b.provider.name())
 }
 
 // Provider implements Login.
 func (b *browserLogin) Provider() string { return b.provider.name() }
 
-// OverTLS reports whether the browser uses TLS, either to this server or to a proxy in front of it.
-func OverTLS(r *http.Request) bool {
-	return r.TLS != nil || r.Header.Get("X-Forwarded-Proto") == "https" // a client that forges it only affects its own cookies
-}
-
-func setCookies(w http.ResponseWriter, r *http.Request, all []*http.Cookie) {
-	for _, c := range all {
-		c.Secure = c.Secure || OverTLS(r)
-		http.SetCookie(w, c)
-	}
-}
-
-// Authenticate implements Authenticator: it knows the sessions of browsers.
+// Authenticate implements Authenticator: it knows the sessions of browsers. ErrNone leads to a new login.
 func (b *browserLogin) Authenticate(ctx context.Context, c *Credentials) (*Caller, error) {
-	var s session
-	if c.Header.Get("Cookie") == "" || b.sessions.open(c.Header, &s) != nil {
+	s := b.sessions.current(ctx, c.Header)
+	if s == nil {
 		return nil, ErrNone
 	}
-	if now().Before(s.Expiry) {
+	b.restoreTokens(ctx, s)
+	hasGroups := b.restoreGroups(ctx, s, c.AllGroups)
+	withdrawn := b.provider.hasWithdrawn(ctx, s)
+	if now().Before(s.Expiry) && hasGroups && !withdrawn {
 		return s.caller(b.kind), nil
 	}
 	if s.Refresh == "" {
-		return nil, ErrNone // log in again
+		return nil, ErrNone
 	}
-	next, err := b.renew(ctx, &s)
-	var outage *unavailable
+	next, err := b.renew(ctx, s)
+	outage := errors.As(err, new(*unavailable))
+	usable := !withdrawn && (hasGroups || !c.AllGroups && len(s.Groups) > 0) // with fewer groups, roles only allow less
 	switch {
-	case errors.As(err, &outage) && now().Sub(s.Expiry) < outageGrace:
+	case outage && usable && now().Sub(s.Expiry) < outageGrace:
 		return s.caller(b.kind), nil
-	case errors.As(err, &outage):
+	case outage:
 		return nil, err
 	case err != nil:
 		return nil, ErrNone
 	}
-	caller := next.caller(b.kind)
-	caller.Renewed, err = b.sessions.seal(next, sessionTime)
+	renewed := *next // other requests share it
+	renewed.Login = s.Login
+	if !b.restoreGroups(ctx, &renewed, c.AllGroups) { // the issuer did not repeat them
+		return nil, ErrNone
+	}
+	caller := renewed.caller(b.kind)
+	caller.Renewed, err = b.cookies(&renewed, maxSessionBytes)
 	return caller, err
 }
 
 func (s *session) caller(by string) *Caller {
-	return &Caller{Subject: s.Subject, Groups: s.Groups, Token: s.Token, By: by}
+	return &Caller{Subject: s.Subject, Groups: s.Groups, MoreGroups: s.Shelved.Groups != "", Token: s.Token, By: by}
 }

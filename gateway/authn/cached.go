@@ -10,7 +10,7 @@ import (
 
 // cached caches a document from an issuer, such as its keys. Only refresh blocks on a fetch.
 type cached[T any] struct {
-	fetch func(ctx context.Context, last *T) (*T, error) // last is nil at first
+	fetch func(ctx context.Context, last *T) (*T, error) // last is nil at first; a nil result keeps it
 
 	flight    singleflight.Group
 	mu        sync.Mutex
@@ -29,6 +29,13 @@ func (a *cached[T]) get() (*T, time.Time) {
 	return a.value, a.fetchedAt
 }
 
+// failedWithin reports whether the last fetch has failed, and began at most d before when.
+func (a *cached[T]) failedWithin(d time.Duration, when time.Time) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.err != nil && when.Sub(a.fetchedAt) <= d
+}
+
 // refresh fetches the document, unless it was fetched within minRefetch. If the fetch fails, it returns
 // the previous document with the error.
 func (a *cached[T]) refresh(ctx context.Context, when time.Time) (*T, error) {
@@ -42,7 +49,9 @@ func (a *cached[T]) refresh(ctx context.Context, when time.Time) (*T, error) {
 		said, err := a.fetch(ctx, last)
 		a.mu.Lock()
 		defer a.mu.Unlock()
-		if a.fetchedAt, a.err = when, err; err == nil {
+		a.fetchedAt = when
+		a.err = err
+		if said != nil {
 			a.value = said
 		}
 		return nil, nil

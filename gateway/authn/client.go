@@ -1,6 +1,7 @@
 package authn
 
 import (
+	"bytes"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/base64"
@@ -13,6 +14,9 @@ import (
 
 	"github.com/clewtrace/clew/gateway/kube"
 )
+
+// ErrNoCertificate is the error for an empty list of authorities.
+var ErrNoCertificate = errors.New("there is no certificate: the PEM is empty")
 
 // certPool returns the CA certificates from base64-encoded PEM or from a PEM file. If neither is given it
 // returns nil, which means the system roots.
@@ -32,6 +36,9 @@ func certPool(text, file string) (*x509.CertPool, error) {
 		}
 	default:
 		return nil, nil
+	}
+	if len(bytes.TrimSpace(pem)) == 0 {
+		return nil, ErrNoCertificate
 	}
 	pool := x509.NewCertPool()
 	if !pool.AppendCertsFromPEM(pem) {

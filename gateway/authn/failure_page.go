@@ -42,7 +42,6 @@ func (b *browserLogin) failurePage(err error) (int, *loginpage.Page) {
 	}
 	var late *oidc.TokenExpiredError
 	var claim missingClaim
-	var large *sessionTooLarge
 	switch {
 	case errors.Is(err, errUnknownLogin):
 		return say(http.StatusBadRequest, "This login took too long", "The login has expired, or was started in another browser. Log in again to continue to your page.")
@@ -58,10 +57,6 @@ func (b *browserLogin) failurePage(err error) (int, *loginpage.Page) {
 		return say(http.StatusForbidden, at+" did not send your user name",
 			fmt.Sprintf("Clew identifies users by the claim “%s”. Your account does not have it, or it is not sent to Clew.", string(claim)),
 			"Ask your account administrator to add it, or your Clew administrator to choose another claim with usernameClaim.")
-	case errors.As(err, &large):
-		return say(http.StatusForbidden, "You are in too many groups",
-			fmt.Sprintf("%s lists %d groups for you, more than fit into your browser's cookies.", at, large.groups),
-			"Ask your account administrator to send Clew only the groups that it needs.")
 	case isTemporary(err), errors.As(err, new(*unavailable)):
 		return say(http.StatusServiceUnavailable, at+" does not answer", "Clew needs this identity provider to log you in. Try again in a moment.")
 	}

@@ -56,10 +56,6 @@ func (i *testIssuer) gives(t *testing.T, o *OIDC, change map[string]any) http.Ha
 
 // TestFailedLogins has logins fail in the ways in which they do, and reads what people are told.
 func TestFailedLogins(t *testing.T) {
-	many := make([]string, 3000)
-	for k := range many {
-		many[k] = fmt.Sprintf("CN=group-%d,OU=all", k)
-	}
 	refuses := func(code int, body string) http.HandlerFunc {
 		return func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Content-Type", "application/json")
@@ -80,7 +76,6 @@ func TestFailedLogins(t *testing.T) {
 		"clock ahead":    {claims: map[string]any{"exp": time.Now().Add(-time.Hour).Unix()}, code: 403, says: "out of sync|expired at"},
 		"clock behind":   {claims: map[string]any{"nbf": time.Now().Add(time.Hour).Unix()}, code: 403, says: "out of sync|not valid yet"},
 		"claim":          {claims: map[string]any{"email": ""}, code: 403, says: "did not send your user name|“email”|usernameClaim"},
-		"groups":         {claims: map[string]any{"roles": many}, code: 403, says: "too many groups|3000 groups"},
 		"audience":       {claims: map[string]any{"aud": "other"}, code: 403, says: "failed|the token is for [&#34;other&#34;], not for [&#34;clew&#34;]"},
 		"another login":  {claims: map[string]any{"nonce": "x"}, code: 403, says: "failed|another login"},
 		"secret":         {token: refuses(401, `{"error": "invalid_client"}`), code: 403, says: "does not accept Clew|clientSecret"},

@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/coreos/go-oidc/v3/oidc"
-	"github.com/go-jose/go-jose/v4"
 	"golang.org/x/oauth2"
 
 	"github.com/clewtrace/clew/gateway/tenants"
@@ -29,7 +28,7 @@ type OIDC struct {
 	discovered cached[providerInfo]
 	keys       keys
 	verifier   *oidc.IDTokenVerifier
-	hints      *cookieSealer // see LogoutHint
+	hints      *cookieSealer // see release
 }
 
 // providerInfo is what OpenID Connect Discovery says of an issuer.
@@ -45,6 +44,7 @@ type metadata struct {
 	UserInfo   string   `json:"userinfo_endpoint"`
 	Keys       string   `json:"jwks_uri"`
 	EndSession string   `json:"end_session_endpoint"`
+	Revocation string   `json:"revocation_endpoint"`
 	Scopes     []string `json:"scopes_supported"`
 }
 
@@ -68,7 +68,7 @@ func NewOIDC(tenant string, cfg tenants.OIDC, with LoginOptions) (*OIDC, error) 
 	}
 	o := &OIDC{cfg: cfg, client: client}
 	o.discovered.fetch = o.fetchMetadata
-	o.keys.fetch = func(ctx context.Context, _ *[]jose.JSONWebKey) (*[]jose.JSONWebKey, error) {
+	o.keys.fetch = func(ctx context.Context, _ *keySet) (*keySet, error) {
 		p, err := o.discovered.refresh(ctx, now()) // the address of the keys may have changed
 		if p == nil {
 			return nil, err
@@ -83,7 +83,8 @@ func NewOIDC(tenant string, cfg tenants.OIDC, with LoginOptions) (*OIDC, error) 
 	if o.hints, err = newCookieSealer("clew_logout "+cfg.IssuerURL+" "+cfg.ClientID, string(cfg.ClientSecret), false); err != nil {
 		return nil, err
 	}
-	o.browserLogin, err = newBrowserLogin("oidc", tenant, string(cfg.ClientSecret), cfg.RedirectURL, o, with)
+	settings := hashOf(cfg.IssuerURL, cfg.ClientID, cfg.UsernameClaim, cfg.GroupClaim)
+	o.browserLogin, err = newBrowserLogin("oidc", tenant, string(cfg.ClientSecret), cfg.RedirectURL, settings, o, with)
 	return o, err
 }
 
@@ -110,8 +111,10 @@ func (o *OIDC) fetchMetadata(ctx context.Context, last *providerInfo) (*provider
 		ClientID: o.cfg.ClientID, ClientSecret: string(o.cfg.ClientSecret), Endpoint: said.Endpoint(), RedirectURL: o.cfg.RedirectURL,
 		Scopes: scopes(o.cfg.Scopes, p.Scopes),
 	}
-	p.login.Endpoint.AuthURL, err = o.loginPage(&p.metadata)
-	return p, err
+	if p.login.Endpoint.AuthURL, err = o.loginPage(&p.metadata); err != nil {
+		return nil, err
+	}
+	return p, nil
 }
 
 // loginPage returns the authorization endpoint with parameters that some issuers need.
@@ -218,7 +221,7 @@ func (o *OIDC) readUser(claims map[string]any, s *session) error {
 		return &Refused{By: "oidc", Reason: "the token has no " + name + ", which names its user", Cause: missingClaim(name)}
 	}
 	if groups, ok := groupsOf(claimOf(claims, o.cfg.GroupClaim)); ok {
-		s.Groups = groups
+		s.setGroups(groups)
 	} else if isDistributedClaim(claims, o.cfg.GroupClaim) && o.logLimit.Allow("groups") {
 		o.log.Warn("the issuer has left the groups out of a user's token, as there are too many: have it send those that are assigned to the application, or roles (oidc.groupClaim)", "tenant", o.tenant, "subject", s.Subject)
 	}
@@ -254,10 +257,12 @@ func (o *OIDC) newSession(ctx context.Context, t *oauth2.Token, nonce string, ol
 			return nil, refuse("oidc", "the issuer renewed the session with a token of another user")
 		}
 		s.Subject, s.ID, s.Expiry, claims = id.Subject, id.Subject, id.Expiry, said
+		s.Key = keyID(raw)
 	case old == nil:
 		return nil, errors.New("the issuer gave no id_token")
 	default: // the response to a refresh token may have no ID token (Core, 12.2)
 		s.Subject, s.ID, s.Groups, s.Expiry = old.Subject, old.ID, old.Groups, t.Expiry
+		s.Shelved = old.Shelved
 		if s.Expiry.IsZero() {
 			s.Expiry = now().Add(time.Hour)
 		}
@@ -270,6 +275,15 @@ func (o *OIDC) newSession(ctx context.Context, t *oauth2.Token, nonce string, ol
 	}
 	s.Refresh = t.RefreshToken
 	return s, o.readUser(claims, s)
+}
+
+// hasWithdrawn implements issuer.
+func (o *OIDC) hasWithdrawn(ctx context.Context, s *session) bool {
+	if s.Key == "" {
+		return false
+	}
+	set := o.keys.current(ctx)
+	return set != nil && set.fetched.Unix() > s.Sealed && !set.has(s.Key) // an older set may lack a new key
 }
 
 // name implements issuer.

@@ -241,7 +241,7 @@ func TestRenewal(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	cookies, err := o.sessions.seal(session{Subject: "u1", Expiry: time.Now().Add(-time.Second), Refresh: "first"}, time.Hour)
+	cookies, err := o.loggedIn(session{Subject: "u1", Expiry: time.Now().Add(-time.Second), Refresh: "first"})
 	if err != nil {
 		t.Fatal(err)
 	}

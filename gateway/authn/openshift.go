@@ -39,7 +39,7 @@ func NewOpenShift(tenant string, cfg tenants.OpenShift, s *kube.Server, with Log
 	}
 	o := &OpenShift{tokenReviewer: newTokenReviewer(s, nil, "openshift"), server: s, account: cfg.ServiceAccount, folder: accountFolder, redirect: cfg.RedirectURL}
 	var err error
-	o.browserLogin, err = newBrowserLogin("openshift", tenant, string(cfg.CookieSecret), cfg.RedirectURL, o, with)
+	o.browserLogin, err = newBrowserLogin("openshift", tenant, string(cfg.CookieSecret), cfg.RedirectURL, s.Address, o, with)
 	return o, err
 }
 
@@ -113,8 +113,17 @@ func (o *OpenShift) newSession(ctx context.Context, t *oauth2.Token, _ string, _
 // name implements issuer.
 func (*OpenShift) name() string { return "OpenShift" }
 
-// LogoutHint implements Login.
-func (*OpenShift) LogoutHint(http.Header) string { return "" }
+// hasWithdrawn implements issuer.
+func (o *OpenShift) hasWithdrawn(ctx context.Context, s *session) bool {
+	if s.Token == "" { // it was on a Shelf, and the authorizer needs it
+		return true
+	}
+	who, err := o.review(ctx, s.Token)
+	return err == nil && !who.Known
+}
+
+// release implements issuer. The token's scopes do not allow deleting it, and nobody else has it.
+func (*OpenShift) release(context.Context, *session) string { return "" }
 
 // ProviderLogout implements Login.
-func (*OpenShift) ProviderLogout(*http.Request, string) string { return "" }
+func (*OpenShift) ProviderLogout(context.Context, string) string { return "" }

@@ -22,7 +22,7 @@ import (
 type Passwords struct {
 	*users
 	tenant   string
-	sessions *cookieSealer
+	sessions *sessionCookies
 	others   []Login // the form links to them
 	with     LoginOptions
 	logLimit loglimit.Limiter
@@ -39,7 +39,9 @@ func NewPasswords(tenant string, list []tenants.User, secret string, others []Lo
 	if err != nil {
 		return nil, err
 	}
-	sessions, err := with.newSealer("password", tenant, cmp.Or(secret, ownSecret()), false)
+	with.setDefaults()
+	sealer, err := with.newSealer("password", tenant, cmp.Or(secret, ownSecret()), false)
+	sessions := &sessionCookies{sealer, hashOf(with.CookieSecret), with.Logouts}
 	return &Passwords{users: u, tenant: tenant, sessions: sessions, others: others, with: with}, err
 }
 
@@ -53,7 +55,7 @@ func (p *Passwords) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.NotFound(w, r)
 	case r.Method == http.MethodPost:
 		p.submit(w, r)
-	case p.SessionCaller(r.Header) != nil && !r.URL.Query().Has("again"): // logged in meanwhile, in another tab
+	case p.SessionCaller(r) != nil && !r.URL.Query().Has("again"): // logged in meanwhile, in another tab
 		http.Redirect(w, r, p.returnURL(r), http.StatusSeeOther)
 	default:
 		if p.with.Peers != nil && p.unreadable(r) && p.logLimit.Allow("session") {
@@ -98,7 +100,7 @@ func (p *Passwords) submit(w http.ResponseWriter, r *http.Request) {
 	user, err := p.check(r.Context(), name, r.PostFormValue("password"))
 	var cookies []*http.Cookie
 	if err == nil {
-		cookies, err = p.seal(user)
+		cookies, err = p.seal(user, p.sessions.begin(r, user.Name))
 	}
 	if err != nil {
 		known := "" // an unknown name is not logged: it may be a password in the wrong field
@@ -119,7 +121,7 @@ func (p *Passwords) submit(w http.ResponseWriter, r *http.Request) {
 	for _, other := range p.others { // otherwise their sessions would remain valid
 		other.EndSession(w, r)
 	}
-	setCookies(w, r, cookies)
+	SetCookies(w, r, cookies)
 	p.with.countLogin(p.tenant, p.Kind(), "ok")
 	p.with.Log.Info("audit", "outcome", "login", "subject", user.Name, "by", p.Kind(), "tenant", p.tenant)
 	w.Header().Set("Cache-Control", "no-store")
@@ -132,8 +134,8 @@ func (p *Passwords) returnURL(r *http.Request) string {
 }
 
 // seal returns the session cookies for a user. The session becomes invalid if the password changes.
-func (p *Passwords) seal(u *tenants.User) ([]*http.Cookie, error) {
-	return p.sessions.seal(&session{Subject: u.Name, ID: passwordID(u), Expiry: now().Add(sessionTime)}, sessionTime)
+func (p *Passwords) seal(u *tenants.User, l login) ([]*http.Cookie, error) {
+	return p.sessions.seal(&session{Subject: u.Name, ID: passwordID(u), Login: l, Sealed: now().Unix(), Expiry: now().Add(sessionTime)}, sessionTime)
 }
 
 func passwordID(u *tenants.User) string {
@@ -149,37 +151,36 @@ func (p *Passwords) Authenticate(ctx context.Context, c *Credentials) (*Caller, 
 	if c.Header.Get("Authorization") != "" {
 		return p.users.Authenticate(ctx, c)
 	}
-	user, left := p.sessionUser(c.Header)
+	user, s := p.sessionUser(ctx, c.Header)
 	if user == nil {
 		return nil, ErrNone
 	}
 	caller := p.caller(user)
-	if left < sessionTime-renewAfter {
+	if s.age() > renewAfter {
 		var err error
-		if caller.Renewed, err = p.seal(user); err != nil {
+		if caller.Renewed, err = p.seal(user, s.Login); err != nil {
 			return nil, err
 		}
 	}
 	return caller, nil
 }
 
-// sessionUser returns the logged-in user and the remaining lifetime of the session, or nil if there is no
-// valid session.
-func (p *Passwords) sessionUser(h http.Header) (*tenants.User, time.Duration) {
-	var s session
-	if h.Get("Cookie") == "" || p.sessions.open(h, &s) != nil {
-		return nil, 0
+// sessionUser returns the logged-in user and the session, or nil if there is no valid session.
+func (p *Passwords) sessionUser(ctx context.Context, h http.Header) (*tenants.User, *session) {
+	s := p.sessions.current(ctx, h)
+	if s == nil {
+		return nil, nil
 	}
-	user, left := p.byName[s.Subject], s.Expiry.Sub(now())
-	if user == nil || s.ID != passwordID(user) || left <= 0 {
-		return nil, 0
+	user := p.byName[s.Subject]
+	if user == nil || s.ID != passwordID(user) {
+		return nil, nil
 	}
-	return user, left
+	return user, s
 }
 
 // SessionCaller implements Login.
-func (p *Passwords) SessionCaller(h http.Header) *Caller {
-	user, _ := p.sessionUser(h)
+func (p *Passwords) SessionCaller(r *http.Request) *Caller {
+	user, _ := p.sessionUser(r.Context(), r.Header)
 	if user == nil {
 		return nil
 	}
@@ -191,15 +192,13 @@ func (p *Passwords) caller(u *tenants.User) *Caller {
 }
 
 // EndSession implements Login.
-func (p *Passwords) EndSession(w http.ResponseWriter, r *http.Request) {
-	setCookies(w, r, p.sessions.expired())
+func (p *Passwords) EndSession(w http.ResponseWriter, r *http.Request) string {
+	p.sessions.end(w, r)
+	return ""
 }
 
 // Provider implements Login.
 func (p *Passwords) Provider() string { return "" }
 
-// LogoutHint implements Login.
-func (p *Passwords) LogoutHint(http.Header) string { return "" }
-
 // ProviderLogout implements Login.
-func (p *Passwords) ProviderLogout(*http.Request, string) string { return "" }
+func (p *Passwords) ProviderLogout(context.Context, string) string { return "" }

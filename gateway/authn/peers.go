@@ -52,6 +52,8 @@ const (
 	// peerTimeout is longer than a renewal can take, which makes up to four requests.
 	peerTimeout = 5 * callTimeout
 	dialTimeout = 2 * time.Second
+	// maxPeerMessage is enough for a session that is made of the largest answers of an issuer.
+	maxPeerMessage = 4 * maxAnswer
 )
 
 // errNoPeer is the error if no gateway has answered.
@@ -75,6 +77,26 @@ func (p *Peers) renew(ctx context.Context, path string, of [sha256.Size]byte, se
 		}
 	}
 	return "", errNoPeer
+}
+
+// find returns the response of the first gateway that has what sealed asks for, or "".
+func (p *Peers) find(ctx context.Context, path, sealed string) string {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	all, _ := p.ranked(ctx, [sha256.Size]byte{}) // a renewal reports the error
+	answers := make(chan string, len(all))
+	for _, at := range all {
+		go func() {
+			answer, _ := p.post(ctx, p.scheme+at+path, sealed) // most gateways do not have it
+			answers <- answer
+		}()
+	}
+	for range all {
+		if answer := <-answers; answer != "" {
+			return answer
+		}
+	}
+	return ""
 }
 
 // ranked returns the addresses of all gateways in rendezvous hash order for a session. Every gateway
@@ -121,7 +143,7 @@ func (p *Peers) post(ctx context.Context, url, sealed string) (string, error) {
 		return "", &peerError{err}
 	}
 	defer resp.Body.Close()
-	body, err := io.ReadAll(io.LimitReader(resp.Body, maxSealed+1))
+	body, err := io.ReadAll(io.LimitReader(resp.Body, maxPeerMessage))
 	if err != nil {
 		return "", &peerError{err}
 	}
@@ -138,7 +160,7 @@ func (p *Peers) post(ctx context.Context, url, sealed string) (string, error) {
 
 // ServeRenewal implements Renewer.
 func (b *browserLogin) ServeRenewal(w http.ResponseWriter, r *http.Request) {
-	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxSealed))
+	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxPeerMessage))
 	var old session
 	if err != nil || b.sessions.openText(string(body), &old) != nil || old.Refresh == "" {
 		http.Error(w, "no session of this tenant: do all gateways have the same tenants.yaml?", http.StatusBadRequest)

@@ -92,11 +92,22 @@ func newShared(t *testing.T, issuer string, n int) *shared {
 // expired is what a browser sends whose session must be renewed.
 func (s *shared) expired(user string, token int) *Credentials {
 	s.Helper()
-	cookies, err := s.all[0].sessions.seal(session{Subject: user, Expiry: now().Add(-time.Second), Refresh: fmt.Sprint(user, ".", token)}, time.Hour)
+	cookies, err := s.all[0].loggedIn(session{Subject: user, Expiry: now().Add(-time.Second), Refresh: fmt.Sprint(user, ".", token)})
 	if err != nil {
 		s.Fatal(err)
 	}
 	return browserWith(cookies)
+}
+
+// loggedIn returns the cookies of a new login with the content of s.
+func (b *browserLogin) loggedIn(s session) ([]*http.Cookie, error) {
+	s.Login = b.sessions.begin(&http.Request{}, s.Subject)
+	return b.cookies(&s, maxSessionBytes)
+}
+
+// logOut ends the session of some cookies, and returns the hint.
+func (b *browserLogin) logOut(cookies []*http.Cookie) string {
+	return b.EndSession(httptest.NewRecorder(), &http.Request{Header: browserWith(cookies).Header})
 }
 
 func browserWith(cookies []*http.Cookie) *Credentials {

@@ -6,7 +6,6 @@ import (
 	"crypto/subtle"
 	"encoding/base64"
 	"net/http"
-	"slices"
 	"strings"
 	"time"
 )
@@ -66,9 +65,9 @@ func (b *browserLogin) startLogin(w http.ResponseWriter, r *http.Request, to str
 		}
 	}
 	if old := b.logins.expiredWithPrefix(r, b.logins.name+"_"); len(old) >= maxPendingLogins {
-		setCookies(w, r, old)
+		SetCookies(w, r, old)
 	}
-	setCookies(w, r, slices.DeleteFunc(cookies, func(c *http.Cookie) bool { return c.MaxAge < 0 })) // there are no old cookies of this name to delete
+	SetCookies(w, r, cookies)
 	return l, state, nil
 }
 
@@ -93,7 +92,7 @@ func (b *browserLogin) finishLogin(w http.ResponseWriter, r *http.Request) (*pen
 	if own.open(r.Header, &kept) != nil || subtle.ConstantTimeCompare([]byte(kept.ID), []byte(l.ID)) != 1 {
 		return l, errUnknownLogin
 	}
-	setCookies(w, r, own.expiredWithPrefix(r, own.name))
+	SetCookies(w, r, own.expiredWithPrefix(r, own.name))
 	l.Return += kept.Return
 	return l, nil
 }

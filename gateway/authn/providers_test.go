@@ -218,7 +218,7 @@ func TestRenewals(t *testing.T) {
 				c.info(w, r)
 			}})
 		o := i.login(t, tenants.OIDC{UsernameClaim: "email", GroupClaim: "roles"})
-		cookies, err := o.sessions.seal(session{Subject: "old", ID: "u1", Groups: []string{"old"}, Expiry: now().Add(-time.Second), Refresh: "first"}, time.Hour)
+		cookies, err := o.loggedIn(session{Subject: "old", ID: "u1", Groups: []string{"old"}, Expiry: now().Add(-time.Second), Refresh: "first"})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -251,7 +251,7 @@ func TestIssuerAway(t *testing.T) {
 	i := newTestIssuer(t)
 	i.rotate(t)
 	o := i.login(t, tenants.OIDC{})
-	cookies, err := o.sessions.seal(session{Subject: "ann", ID: "ann", Expiry: clock.Add(-time.Second), Refresh: "ann.0"}, time.Hour)
+	cookies, err := o.loggedIn(session{Subject: "ann", ID: "ann", Expiry: clock.Add(-time.Second), Refresh: "ann.0"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -287,7 +287,7 @@ func TestRefreshTokenIsKept(t *testing.T) {
 		says(map[string]any{"access_token": "a", "token_type": "Bearer", "id_token": i.token(t, map[string]any{"exp": clock.Add(5 * time.Second).Unix()})})(w, r)
 	}})
 	o := i.login(t, tenants.OIDC{})
-	cookies, err := o.sessions.seal(session{Subject: "u1", ID: "u1", Expiry: clock.Add(-time.Second), Refresh: "kept"}, time.Hour)
+	cookies, err := o.loggedIn(session{Subject: "u1", ID: "u1", Expiry: clock.Add(-time.Second), Refresh: "kept"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -338,7 +338,8 @@ func TestProviderLogout(t *testing.T) {
 			}
 			says(map[string]any{"access_token": "a", "token_type": "Bearer", "id_token": c.token})(w, r)
 		}})
-		if got := i.login(t, tenants.OIDC{}).endSessionURL(t.Context(), c.refresh); got != c.want {
+		o := i.login(t, tenants.OIDC{})
+		if got := o.ProviderLogout(t.Context(), o.release(t.Context(), &session{Refresh: c.refresh})); got != c.want {
 			t.Errorf("%v, %q: %s, want %s", c.page, c.refresh, got, c.want)
 		}
 	}
@@ -357,16 +358,15 @@ func TestLogoutHint(t *testing.T) {
 		},
 	})
 	o := i.login(t, tenants.OIDC{})
-	cookies, err := o.sessions.seal(session{Subject: "ann", Refresh: "ann", Expiry: clock}, time.Hour)
+	cookies, err := o.loggedIn(session{Subject: "ann", Refresh: "ann", Expiry: clock})
 	if err != nil {
 		t.Fatal(err)
 	}
-	with := browserWith(cookies).Header
-	hint := o.LogoutHint(with)
-	if hint == "" || strings.Contains(hint, "ann") || o.LogoutHint(http.Header{}) != "" {
+	hint := o.logOut(cookies)
+	if hint == "" || strings.Contains(hint, "ann") || o.logOut(nil) != "" {
 		t.Errorf("the hint is %q", hint)
 	}
-	if o.SessionCaller(http.Header{"Cookie": {o.sessions.name + "=" + hint}}) != nil {
+	if o.SessionCaller(&http.Request{Header: http.Header{"Cookie": {o.sessions.name + "=" + hint}}}) != nil {
 		t.Error("a hint is a session")
 	}
 	of := func(tenant, client string) *OIDC {
@@ -379,14 +379,12 @@ func TestLogoutHint(t *testing.T) {
 		return other
 	}
 	for _, c := range []struct {
-		about  string
-		at     *OIDC
-		header http.Header
-		hint   string
-		after  time.Duration
-		want   string
+		about string
+		at    *OIDC
+		hint  string
+		after time.Duration
+		want  string
 	}{
-		{about: "a session", at: o, header: with, want: "&id_token_hint=for-ann"},
 		{about: "a hint", at: o, hint: hint, want: "&id_token_hint=for-ann"},
 		{about: "a hint of a tenant with the same login", at: of("bank", "clew"), hint: hint, want: "&id_token_hint=for-ann"},
 		{about: "a hint for another client", at: of("bank", "other"), hint: hint},
@@ -395,7 +393,7 @@ func TestLogoutHint(t *testing.T) {
 		{about: "an old hint", at: o, hint: hint, after: loginTimeout},
 	} {
 		clock = clock.Add(c.after)
-		if got := c.at.ProviderLogout(&http.Request{Header: c.header}, c.hint); got != "https://example.test/?client_id="+c.at.cfg.ClientID+c.want {
+		if got := c.at.ProviderLogout(t.Context(), c.hint); got != "https://example.test/?client_id="+c.at.cfg.ClientID+c.want {
 			t.Errorf("%s: %s", c.about, got)
 		}
 	}

@@ -22,13 +22,20 @@ type session struct {
 	Subject string    `json:"s"`
 	Groups  []string  `json:"g,omitempty"`
 	Expiry  time.Time `json:"e"`
-	// ID is the sub claim, which stays the same when the user name changes. It is empty in sessions from
-	// older versions.
+	// ID is the sub claim, which stays the same when the user name changes.
 	ID string `json:"i,omitempty"`
 	// Refresh is the refresh token. Without one, the user must log in again when the session expires.
 	Refresh string `json:"r,omitempty"`
 	// Token is the access token, for authorizers that need it.
 	Token string `json:"t,omitempty"`
+	// Key is the ID of the issuer's key that signed the ID token, if the token names one.
+	Key   string `json:"k,omitempty"`
+	Login login  `json:"l"`
+	// Sealed is when the cookie was issued, in Unix seconds.
+	Sealed int64 `json:"a"`
+	// Shelved names what did not fit into the cookie. A gateway of 0.6.0 takes its key for that of Groups, and so
+	// refuses the session instead of passing some of the groups to a hook.
+	Shelved shelved `json:"G,omitzero"`
 }
 
 // cookieSealer encrypts values into cookies of one name, in several if they are long. A cookie that it
@@ -67,28 +74,13 @@ const (
 // maxSealed bounds the length of a value in all of its cookies.
 const maxSealed = cookieBytes * maxCookies
 
-// sessionTooLarge is the error for a value longer than maxSealed.
-type sessionTooLarge struct{ bytes, groups int }
-
-func (t *sessionTooLarge) Error() string {
-	return fmt.Sprintf("session of %d bytes: at most %d fit into cookies; its user has %d groups", t.bytes, maxSealed, t.groups)
-}
-
 // sealText returns v as encrypted text.
 func (j *cookieSealer) sealText(v any) (string, error) {
 	plain, err := json.Marshal(v)
 	if err != nil {
 		return "", err
 	}
-	text := base64.RawURLEncoding.EncodeToString(j.aead.Seal(nil, nil, plain, []byte(j.name)))
-	if len(text) > maxSealed {
-		e := &sessionTooLarge{bytes: len(text)}
-		if s, ok := v.(*session); ok {
-			e.groups = len(s.Groups)
-		}
-		return "", e
-	}
-	return text, nil
+	return base64.RawURLEncoding.EncodeToString(j.aead.Seal(nil, nil, plain, []byte(j.name))), nil
 }
 
 // seal returns cookies that hold v and expire after age. It also returns cookies that delete the leftover
@@ -97,6 +89,9 @@ func (j *cookieSealer) seal(v any, age time.Duration) ([]*http.Cookie, error) {
 	text, err := j.sealText(v)
 	if err != nil {
 		return nil, err
+	}
+	if len(text) > maxSealed {
+		return nil, fmt.Errorf("a value of %d bytes does not fit into cookies, which hold %d", len(text), maxSealed)
 	}
 	out := j.expired()
 	for i := 0; text != ""; i++ {
@@ -125,6 +120,36 @@ func (j *cookieSealer) chunkName(i int) string {
 		return j.name
 	}
 	return fmt.Sprint(j.name, ".", i)
+}
+
+// SetCookies adds cookies to a response. It deletes only those that the browser has, to keep the response's head small.
+func SetCookies(w http.ResponseWriter, r *http.Request, all []*http.Cookie) {
+	for _, c := range all {
+		if _, err := r.Cookie(c.Name); err != nil && c.MaxAge < 0 {
+			continue
+		}
+		c.Secure = c.Secure || overTLS(r)
+		http.SetCookie(w, c)
+	}
+}
+
+// overTLS reports whether the browser uses TLS, either to this server or to a proxy in front of it.
+func overTLS(r *http.Request) bool {
+	return r.TLS != nil || r.Header.Get("X-Forwarded-Proto") == "https" // a client that forges it only affects its own cookies
+}
+
+// AddRenewed returns the cookies that one response sets for two renewals. It leaves out the second if the response would
+// get too large. A later request then receives the same renewal.
+func AddRenewed(first, second []*http.Cookie) []*http.Cookie {
+	both := slices.Concat(first, second)
+	bytes := 0
+	for _, c := range both {
+		bytes += len(c.Value)
+	}
+	if len(first) > 0 && bytes > maxSessionBytes {
+		return first
+	}
+	return both
 }
 
 var errNoCookie = errors.New("no cookie")

@@ -189,7 +189,7 @@ func TestProviders(t *testing.T) {
 				cookies = c.Renewed
 			}
 		}
-		if end := o.ProviderLogout(&http.Request{Header: browserWith(cookies).Header}, ""); s.StrictLogout != "" && !strings.Contains(end, "id_token_hint=ey") {
+		if end := o.ProviderLogout(t.Context(), o.logOut(cookies)); s.StrictLogout != "" && !strings.Contains(end, "id_token_hint=ey") {
 			t.Errorf("%s: the session ends at %q, want an ID token there", name, end)
 		}
 	}

@@ -27,6 +27,8 @@ const (
 	// Delete allows deleting traces and reading the receipts. It requires Read as well, both without a
 	// restriction to namespaces. No other permission implies it.
 	Delete Permission = "delete"
+	// Unknown allows nothing. A hook that grants it does not decide by the permission.
+	Unknown Permission = "unknown"
 )
 
 // changes describes, for messages, the permissions with which a user changes something in the web app.

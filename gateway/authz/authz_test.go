@@ -87,31 +87,29 @@ func TestOPA(t *testing.T) {
 	}))
 	defer s.Close()
 	for _, c := range []struct {
-		status     int
-		answer     string
-		namespaces bool
-		want       Decision
-		fails      bool
+		status int
+		answer string
+		want   Decision
+		fails  bool
 	}{
-		{200, `{"result":true}`, false, Decision{Allowed: true}, false},
-		{200, `{"result":false}`, false, Decision{}, false},
-		{200, `{}`, false, Decision{}, false},
-		{200, `{"result":null}`, false, Decision{}, false},
-		{200, `{"result":{"allowed":"true","data":""}}`, false, Decision{Allowed: true}, false},
-		{200, `{"result":{"allowed":"false","data":""}}`, false, Decision{}, false},
-		{200, `{"result":true}`, true, Decision{true, []string{}}, false},
-		{200, `{"result":{"allowed":"true","data":"{\"matchers\":[{\"Type\":2,\"Name\":\"kubernetes_namespace_name\",\"Value\":\"a|b\"}]}"}}`, true, Decision{true, []string{"a", "b"}}, false},
-		{200, `{"result":{"allowed":"true","data":"x"}}`, true, Decision{}, true},
-		{200, `{"result":{"allowed":"perhaps"}}`, false, Decision{}, true},
-		{200, `{"result":"true"}`, false, Decision{}, true},
-		{200, `<html>`, false, Decision{}, true},
-		{403, ``, false, Decision{}, false},
-		{500, `{"result":true}`, false, Decision{}, true},
-		{302, `{"result":true}`, false, Decision{}, true},
-		{307, `{"result":true}`, false, Decision{}, true},
+		{200, `{"result":true}`, Decision{Allowed: true}, false},
+		{200, `{"result":false}`, Decision{}, false},
+		{200, `{}`, Decision{}, false},
+		{200, `{"result":null}`, Decision{}, false},
+		{200, `{"result":{"allowed":"true","data":""}}`, Decision{Allowed: true}, false},
+		{200, `{"result":{"allowed":"false","data":""}}`, Decision{}, false},
+		{200, `{"result":{"allowed":"true","data":"{\"matchers\":[{\"Type\":2,\"Name\":\"kubernetes_namespace_name\",\"Value\":\"a|b\"}]}"}}`, Decision{true, []string{"a", "b"}}, false},
+		{200, `{"result":{"allowed":"true","data":"x"}}`, Decision{}, true},
+		{200, `{"result":{"allowed":"perhaps"}}`, Decision{}, true},
+		{200, `{"result":"true"}`, Decision{}, true},
+		{200, `<html>`, Decision{}, true},
+		{403, ``, Decision{}, false},
+		{500, `{"result":true}`, Decision{}, true},
+		{302, `{"result":true}`, Decision{}, true},
+		{307, `{"result":true}`, Decision{}, true},
 	} {
 		status, answer = c.status, c.answer
-		a, err := OPA(tenants.OPA{URL: s.URL + "/v1/data/x", WithAccessToken: true}, c.namespaces)
+		a, err := OPA(tenants.OPA{URL: s.URL + "/v1/data/x", WithAccessToken: true})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -124,12 +122,12 @@ func TestOPA(t *testing.T) {
 		t.Errorf("asked %s with token %q, want %s", body, token, want)
 	}
 	s.Close()
-	a, _ := OPA(tenants.OPA{URL: s.URL}, false)
+	a, _ := OPA(tenants.OPA{URL: s.URL})
 	if got, err := a.Authorize(t.Context(), &Request{Caller: &authn.Caller{Subject: "ann"}}); err == nil || got.Allowed {
 		t.Errorf("the hook is away: %+v, %v", got, err)
 	}
 	for _, bad := range []tenants.OPA{{}, {URL: "file:///etc/passwd"}, {URL: "x"}, {Query: "data.x"}} {
-		if _, err := OPA(bad, false); err == nil {
+		if _, err := OPA(bad); err == nil {
 			t.Errorf("%+v is taken", bad)
 		}
 	}

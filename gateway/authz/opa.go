@@ -9,8 +9,6 @@ import (
 	"io"
 	"net/http"
 	"net/url"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/clewtrace/clew/gateway/kube"
@@ -21,10 +19,9 @@ import (
 // opaHook queries an Open Policy Agent, or a server with the same data API. It sends the same input as
 // Observatorium's gateway.
 type opaHook struct {
-	url             string
-	withToken       bool
-	readsNamespaces bool // whether the answer limits the caller to namespaces
-	client          *http.Client
+	url       string
+	withToken bool
+	client    *http.Client
 }
 
 const (
@@ -32,9 +29,8 @@ const (
 	maxDecision = 1 << 20
 )
 
-// OPA returns an Authorizer that calls an authorization hook. If namespaces is set, readers are restricted
-// to the namespaces in the hook's response.
-func OPA(cfg tenants.OPA, namespaces bool) (Authorizer, error) {
+// OPA returns an Authorizer that calls an authorization hook.
+func OPA(cfg tenants.OPA) (Authorizer, error) {
 	if cfg.Query != "" || len(cfg.Paths) > 0 {
 		return nil, errors.New("opa.query, opa.paths: Clew evaluates no policies itself: run an OPA, and set opa.url")
 	}
@@ -43,13 +39,16 @@ func OPA(cfg tenants.OPA, namespaces bool) (Authorizer, error) {
 		return nil, fmt.Errorf("opa.url: %q is not an http or https URL", setting.HideURL(cfg.URL))
 	}
 	c := &http.Client{Timeout: hookTimeout, CheckRedirect: kube.NoRedirect}
-	return newCached(&opaHook{cfg.URL, cfg.WithAccessToken, namespaces, c}), nil
+	return newCached(&opaHook{cfg.URL, cfg.WithAccessToken, c}), nil
 }
 
 // Authorize implements Authorizer.
 func (h *opaHook) Authorize(ctx context.Context, r *Request) (d Decision, err error) {
 	if h.withToken && r.Caller.Token == "" {
 		return d, nil // the hook decides by the token
+	}
+	if r.Caller.MoreGroups {
+		return d, errors.New("the hook needs all groups of the caller")
 	}
 	type input struct {
 		Groups     []string   `json:"groups"`
@@ -79,6 +78,9 @@ func (h *opaHook) Authorize(ctx context.Context, r *Request) (d Decision, err er
 	if resp.StatusCode == http.StatusUnauthorized || resp.StatusCode == http.StatusForbidden {
 		return d, nil
 	}
+	if resp.StatusCode == http.StatusBadRequest && r.Permission == Unknown { // as opa-openshift answers
+		return d, nil
+	}
 	var answer struct{ Result json.RawMessage }
 	if resp.StatusCode != http.StatusOK {
 		return d, fmt.Errorf("call the tenant's authorization hook: %s answers %s", h.url, resp.Status)
@@ -86,54 +88,5 @@ func (h *opaHook) Authorize(ctx context.Context, r *Request) (d Decision, err er
 	if err := json.NewDecoder(io.LimitReader(resp.Body, maxDecision)).Decode(&answer); err != nil {
 		return d, fmt.Errorf("read the answer of the tenant's hook %s: %w", h.url, err)
 	}
-	return h.parseResult(answer.Result)
-}
-
-// parseResult accepts a boolean or {"allowed": "true", "data": "…"}. A missing result denies the request.
-func (h *opaHook) parseResult(result json.RawMessage) (d Decision, err error) {
-	if len(result) == 0 || string(result) == "null" {
-		return d, nil
-	}
-	if json.Unmarshal(result, &d.Allowed) == nil {
-		if h.readsNamespaces && d.Allowed {
-			d.Namespaces = []string{} // no namespace is listed, so all spans are redacted
-		}
-		return d, nil
-	}
-	var more struct {
-		Allowed any    `json:"allowed"`
-		Data    string `json:"data"`
-	}
-	if err := json.Unmarshal(result, &more); err != nil {
-		return d, fmt.Errorf("read the answer of the tenant's hook: %w", err)
-	}
-	d.Allowed, err = strconv.ParseBool(fmt.Sprint(more.Allowed))
-	if err != nil {
-		return Decision{}, errors.New("read the answer of the tenant's hook: allowed is neither true nor false")
-	}
-	if h.readsNamespaces {
-		d.Namespaces, err = namespacesOf(more.Data)
-	}
-	return d, err
-}
-
-// namespacesOf parses the matchers that opa-openshift sends (github.com/observatorium/opa-openshift),
-// whose values are names separated by |.
-func namespacesOf(data string) ([]string, error) {
-	out := []string{}
-	if data == "" {
-		return out, nil
-	}
-	var with struct {
-		Matchers []struct{ Name, Value string } `json:"matchers"`
-	}
-	if err := json.Unmarshal([]byte(data), &with); err != nil {
-		return nil, fmt.Errorf("read the namespaces of the tenant's hook: %w", err)
-	}
-	for _, m := range with.Matchers {
-		if strings.Contains(m.Name, "namespace") && m.Value != "" {
-			out = append(out, strings.Split(m.Value, "|")...)
-		}
-	}
-	return out, nil
+	return parseResult(answer.Result)
 }

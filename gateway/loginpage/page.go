@@ -16,6 +16,8 @@ type Page struct {
 	Title  string
 	Text   []string
 	Failed bool
+	// LoggedOut removes what the web app remembers of its users in the browser.
+	LoggedOut bool
 	// Password is a login form; nil: there is none.
 	Password *Password
 	// Tenant is a form for the name of a tenant; nil: there is none.
@@ -59,7 +61,12 @@ var text string
 var style string
 
 //go:embed theme.js
-var script string
+var theme string
+
+//go:embed session.js
+var session string
+
+var script = theme + session
 
 var body = template.Must(template.New("").Funcs(template.FuncMap{
 	"style":  func() template.CSS { return template.CSS(style) },

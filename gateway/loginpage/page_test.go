@@ -13,11 +13,11 @@ import (
 // web app.
 func TestLooksLikeTheApp(t *testing.T) {
 	const app = "../../frontend/ui/"
-	theme, err := os.ReadFile(app + "public/theme.js")
+	original, err := os.ReadFile(app + "public/theme.js")
 	if err != nil {
 		t.Fatal(err)
 	}
-	if string(theme) != script {
+	if string(original) != theme {
 		t.Error("theme.js is not that of the web app")
 	}
 	tokens, err := os.ReadFile(app + "src/styles/tokens.css")

@@ -73,11 +73,6 @@ func ParseRBAC(doc []byte) (*RBAC, error) {
 		}
 	}
 	for _, b := range f.RoleBindings {
-		for _, r := range b.Roles {
-			if !roles[r] {
-				wrong("role binding %q: there is no role %q", b.Name, r)
-			}
-		}
 		for _, s := range b.Subjects {
 			if s.Kind != "user" && s.Kind != "group" || s.Name == "" {
 				wrong("role binding %q: %s %q is not a user or group with a name", b.Name, s.Kind, s.Name)
@@ -85,6 +80,23 @@ func ParseRBAC(doc []byte) (*RBAC, error) {
 		}
 	}
 	return &f, errors.Join(errs...)
+}
+
+// MissingRoles names the roles that bindings refer to and that the file lacks. Such a reference grants nothing.
+func (f *RBAC) MissingRoles() error {
+	roles := map[string]bool{}
+	for _, r := range f.Roles {
+		roles[r.Name] = true
+	}
+	var errs []error
+	for _, b := range f.RoleBindings {
+		for _, r := range b.Roles {
+			if !roles[r] {
+				errs = append(errs, fmt.Errorf("role binding %q: there is no role %q", b.Name, r))
+			}
+		}
+	}
+	return errors.Join(errs...)
 }
 
 // restrictToNone reads a null list of namespaces as an empty one. Otherwise a role would gain all namespaces

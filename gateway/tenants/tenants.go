@@ -32,7 +32,8 @@ type Tenant struct {
 	Tokens []Token `yaml:"tokens"`
 	Users  []User  `yaml:"users"`
 	// CookieSecret encrypts the browser sessions of Users. If it is empty, the secret of another login
-	// method is used, or else a random secret that lasts until the process exits.
+	// method is used, or else a random secret that lasts until the process exits. Changing it ends
+	// the sessions of all methods.
 	CookieSecret setting.Secret `yaml:"cookieSecret"`
 
 	OIDC        *OIDC        `yaml:"oidc"`

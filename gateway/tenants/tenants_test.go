@@ -77,7 +77,6 @@ func TestParseRBAC(t *testing.T) {
 	for doc, says := range map[string]string{
 		"roles: [{name: a, permissions: [ignite]}]": "ignite",
 		"roles: [{name: a}, {name: a}]":             "no other",
-		"roleBindings: [{name: b, roles: [a]}]":     `no role "a"`,
 		"roles: [{name: a}]\nroleBindings: [{name: b, roles: [a], subjects: [{kind: robot, name: x}]}]": "robot",
 		"roles: [{name: a, namespaces: ['']}]":                                                          "namespace",
 		"rolls: []":                                                                                     "rolls",

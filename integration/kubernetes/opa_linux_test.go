@@ -72,8 +72,8 @@ func TestPolicyAgent(t *testing.T) {
 			return err
 		})
 	})
-	hook := func(rule string, namespaces bool) authz.Authorizer {
-		a, err := authz.OPA(tenants.OPA{URL: "http://" + address + "/v1/data/observatorium/" + rule}, namespaces)
+	hook := func(rule string) authz.Authorizer {
+		a, err := authz.OPA(tenants.OPA{URL: "http://" + address + "/v1/data/observatorium/" + rule})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -83,7 +83,10 @@ func TestPolicyAgent(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	own, plain, limited, missing := authz.RBAC(f), hook("allow", false), hook("limited", true), hook("other", false)
+	own := authz.RBAC(f)
+	plain := hook("allow")
+	limited := hook("limited")
+	missing := hook("other")
 	allowed, refused := 0, 0
 	for _, caller := range []authn.Caller{{Subject: "ann"}, {Subject: "bob", Groups: []string{"x", "admins"}}, {Subject: "eve", Groups: []string{"readers", "admins"}}, {Subject: "admins"}, {}} {
 		for _, permission := range []authz.Permission{authz.Read, authz.Write} {
@@ -96,7 +99,7 @@ func TestPolicyAgent(t *testing.T) {
 				if got, err := plain.Authorize(t.Context(), r); err != nil || !reflect.DeepEqual(got, want) {
 					t.Errorf("%+v to %s %s: %+v, %v, want %+v", caller, permission, tenant, got, err, want)
 				}
-				if got, err := limited.Authorize(t.Context(), r); err != nil || got.Allowed != want.Allowed || !reflect.DeepEqual(got.Namespaces, []string{"cart", "checkout"}) {
+				if got, err := limited.Authorize(t.Context(), r); err != nil || got.Allowed != want.Allowed || got.Allowed && !reflect.DeepEqual(got.Namespaces, []string{"cart", "checkout"}) {
 					t.Errorf("%+v to %s %s, limited: %+v, %v", caller, permission, tenant, got, err)
 				}
 				if got, err := missing.Authorize(t.Context(), r); err != nil || got.Allowed {

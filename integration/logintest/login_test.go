@@ -57,15 +57,21 @@ func newLoadBalancer(t *testing.T, n int) *loadBalancer {
 	return e
 }
 
-// gateways starts processes of Clew with a gateway each, behind one address.
-func gateways(t *testing.T, balancer *loadBalancer, tenants string) {
+// withRoles is like Clew, with an rbac.yaml.
+func withRoles(t *testing.T, dir, tenants, roles string) (args []string) {
 	t.Helper()
-	dir := t.TempDir()
 	rbac := filepath.Join(dir, "rbac.yaml")
 	if err := os.WriteFile(rbac, []byte(roles), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	args := append(Clew(t, dir, tenants), "--set=gateway.rbac_file="+rbac)
+	return append(Clew(t, dir, tenants), "--set=gateway.rbac_file="+rbac)
+}
+
+// gateways starts processes of Clew with a gateway each, behind one address.
+func gateways(t *testing.T, balancer *loadBalancer, tenants, roles string) {
+	t.Helper()
+	dir := t.TempDir()
+	args := withRoles(t, dir, tenants, roles)
 	var inside []*loadBalancer
 	var peers []string
 	for range balancer.to {
@@ -74,14 +80,21 @@ func gateways(t *testing.T, balancer *loadBalancer, tenants string) {
 	}
 	args = append(args, "--set=gateway.peers=["+strings.Join(peers, ",")+"]")
 	for i := range balancer.to {
-		out, in := gateway(t, append(args, fmt.Sprintf("--data-dir=%s/data%d", dir, i)))
-		inside[i].to[0].Store(in)
-		balancer.to[i].Store(out)
+		p := start(t, append(args, fmt.Sprintf("--data-dir=%s/data%d", dir, i))...)
+		inside[i].to[0].Store(p.in)
+		balancer.to[i].Store(p.out)
 	}
 }
 
-// gateway starts one, and returns the addresses for clients and for other gateways.
-func gateway(t *testing.T, args []string) (out, in *url.URL) {
+// process is a running Clew.
+type process struct {
+	out, in *url.URL // of its gateway, for clients and for other gateways
+	tempo   string   // host:port of its frontend
+	kill    func()
+}
+
+// start starts a process, which ends with the test.
+func start(t *testing.T, args ...string) *process {
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
 	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
@@ -95,7 +108,7 @@ func gateway(t *testing.T, args []string) (out, in *url.URL) {
 	}
 	up, ended := make(chan struct{}), make(chan struct{})
 	var lines strings.Builder
-	var address, internal string
+	var address, internal, tempo string
 	go func() {
 		defer close(ended)
 		for in := bufio.NewScanner(log); in.Scan(); {
@@ -104,6 +117,8 @@ func gateway(t *testing.T, args []string) (out, in *url.URL) {
 				address = f[1]
 			} else if len(f) > 2 && f[0] == "Gateway:" {
 				internal = f[len(f)-1]
+			} else if strings.HasPrefix(in.Text(), "Tempo API, /metrics") {
+				tempo = f[len(f)-1]
 			}
 			if strings.Contains(in.Text(), "msg=started") {
 				close(up)
@@ -126,7 +141,11 @@ func gateway(t *testing.T, args []string) (out, in *url.URL) {
 	case <-ended:
 		t.Fatalf("clew ended:\n%s", lines.String())
 	}
-	return &url.URL{Scheme: "http", Host: address}, &url.URL{Scheme: "http", Host: internal}
+	kill := func() {
+		_ = cmd.Process.Kill()
+		<-ended
+	}
+	return &process{&url.URL{Scheme: "http", Host: address}, &url.URL{Scheme: "http", Host: internal}, tempo, kill}
 }
 
 // TestLogin logs people in at a real provider, and tries what they may do.
@@ -136,7 +155,7 @@ func TestLogin(t *testing.T) {
 	base := balancer.URL
 	issuer := StartProvider(t, []string{base + "/oidc/shop/callback", base + "/oidc/bank/callback"})
 	hasty := StartProvider(t, []string{base + "/oidc/kiosk/callback"}, "-lifetime=3s")
-	gateways(t, balancer, strings.NewReplacer("ISSUER", issuer, "HASTY", hasty, "BASE", base).Replace(tenants))
+	gateways(t, balancer, strings.NewReplacer("ISSUER", issuer, "HASTY", hasty, "BASE", base).Replace(tenants), roles)
 	page := base + "/api/traces/v1/shop/search?limit=7"
 
 	alice := NewPerson(t, nil)

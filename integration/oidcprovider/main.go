@@ -1,10 +1,11 @@
 // Command oidcprovider is a real OpenID provider with a login page, for tests: that of
 // github.com/zitadel/oidc. It prints its issuer when it is ready. Its users are alice, of
-// the groups shop and admins, and bob, of none; their password is "verysecure".
+// the groups shop and admins, bob, of none, and carol, of 200 with GUIDs; their password is "verysecure".
 package main
 
 import (
 	"context"
+	"crypto/sha256"
 	"flag"
 	"fmt"
 	"io"
@@ -25,9 +26,19 @@ import (
 var users = map[string]*storage.User{
 	"id-alice": {ID: "id-alice", Username: "alice", Password: "verysecure", FirstName: "Alice", Email: "alice@example.test", EmailVerified: true},
 	"id-bob":   {ID: "id-bob", Username: "bob", Password: "verysecure", FirstName: "Bob", Email: "bob@example.test", EmailVerified: true},
+	"id-carol": {ID: "id-carol", Username: "carol", Password: "verysecure", FirstName: "Carol", Email: "carol@example.test", EmailVerified: true},
 }
 
-var groups = map[string][]string{"id-alice": {"shop", "admins"}}
+var groups = map[string][]string{"id-alice": {"shop", "admins"}, "id-carol": guids(200)}
+
+// guids returns the same IDs in each process. The tests of package logintest repeat them.
+func guids(n int) (out []string) {
+	for i := range n {
+		b := sha256.Sum256([]byte{byte(i)})
+		out = append(out, fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:16]))
+	}
+	return out
+}
 
 type userStore struct{}
 
@@ -91,6 +102,7 @@ func main() {
 	address := flag.String("listen", "127.0.0.1:0", "where it listens")
 	redirects := flag.String("redirects", "", "addresses to come back to, with commas between them")
 	leash := flag.Bool("leash", false, "end when standard input does")
+	padding := flag.Int("padding", 0, "characters that are added to access and refresh tokens")
 	flag.Parse()
 	if *leash {
 		go func() {
@@ -106,5 +118,5 @@ func main() {
 	storage.RegisterClients(storage.WebClient("clew", "secret", strings.Split(*redirects, ",")...), storage.WebClient("other", "secret", strings.Split(*redirects, ",")...))
 	handler := exampleop.SetupServer(issuer, store{storage.NewStorage(userStore{})}, slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn})), false)
 	fmt.Println(issuer)
-	log.Fatal(http.Serve(l, handler))
+	log.Fatal(http.Serve(l, withLongTokens(handler, *padding)))
 }

@@ -97,12 +97,13 @@ test('whose login ends while the page is open is led to a new one, and back', as
   const { href } = new URL(page.url());
   const find = page.getByRole('button', { name: /^(Find|Search)/ }).first();
   await find.waitFor(); // all of the page is there
+  const button = await find.elementHandle(); // a request that is under way may end the page before the click
   await context.clearCookies();
-  await find.click();
-  await page.getByText('Your session has expired.').waitFor();
+  await button.evaluate((b) => b.click());
+  await page.getByText('Your session has ended').waitFor();
   await page.getByRole('button', { name: 'Log in again' }).click();
   await login();
   assert.equal(new URL(page.url()).pathname, new URL(href).pathname);
-  await page.getByText('Your session has expired.').waitFor({ state: 'detached' });
+  await page.getByText('Your session has ended').waitFor({ state: 'detached' });
   await context.close();
 });

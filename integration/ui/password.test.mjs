@@ -48,9 +48,10 @@ test('a person with a password is told that it is wrong, logs in, and logs out',
   // Its session ends while the page is open.
   const find = page.getByRole('button', { name: /^(Find|Search)/ }).first();
   await find.waitFor(); // its script takes a login too
+  const button = await find.elementHandle(); // a request that is under way may end the page before the click
   await context.clearCookies();
-  await find.click();
-  await page.getByText('Your session has expired.').waitFor();
+  await button.evaluate((b) => b.click());
+  await page.getByText('Your session has ended').waitFor();
   await page.getByRole('button', { name: 'Log in again' }).click();
   await fill(page, 'ann', 'open sesame');
   await page.locator('.account summary').click();

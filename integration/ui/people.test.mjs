@@ -73,6 +73,6 @@ test('who has no role reads which name was seen, and gets in as somebody else', 
   await picture(page, 'logged-out');
   await page.getByRole('button', { name: 'Log out everywhere' }).click();
   await page.waitForURL((url) => url.href.startsWith(gateway.issuer));
-  assert.deepEqual((await context.cookies(base)).filter((c) => c.name.startsWith('clew_')), []);
+  assert.deepEqual((await context.cookies(base)).filter((c) => /^clew_(?!logout_)/.test(c.name)), []);
   await context.close();
 });

@@ -34,7 +34,7 @@ for (const keep of [false, true]) {
     await page.getByRole('button', { name: 'Log in', exact: true }).click();
     await page.locator('.account').waitFor();
     assert.equal(page.url(), `${base}/api/traces/v1/shop/services`);
-    assert.deepEqual((await context.cookies(`${base}/`)).map((c) => c.path), ['/team/clew/']);
+    assert.deepEqual((await context.cookies(`${base}/`)).map((c) => c.path), ['/team/clew/', '/team/clew/']); // the session, and the mark of the logout
     assert.deepEqual(elsewhere, []);
     await context.close();
   });

@@ -6,11 +6,13 @@ import { patience } from './until.mjs';
 // The headless shell has Chromium's engine without its windows, and takes less CPU.
 const places = [process.env.CHROMIUM, '/usr/bin/chromium-headless-shell', '/usr/bin/chromium', '/usr/bin/chromium-browser', '/usr/bin/google-chrome'];
 
-/** Starts the browser of the system. */
-export async function startBrowser() {
+/** Starts the browser of the system. Playwright and the headless shell each turn the back-forward cache off by default. */
+export async function startBrowser({ backForwardCache = false } = {}) {
   const executablePath = places.find((p) => p && existsSync(p));
   if (!executablePath) throw new Error('no Chromium found: install it, or set CHROMIUM to its path');
-  return chromium.launch({ executablePath, timeout: patience, args: ['--no-sandbox', '--disable-gpu', '--force-color-profile=srgb', '--font-render-hinting=none'] });
+  const args = ['--no-sandbox', '--disable-gpu', '--force-color-profile=srgb', '--font-render-hinting=none'];
+  if (backForwardCache) args.push('--enable-bfcache');
+  return chromium.launch({ executablePath, timeout: patience, args, ignoreDefaultArgs: backForwardCache ? ['--disable-back-forward-cache'] : [] });
 }
 
 /** A browser context that is patient with a busy machine. */

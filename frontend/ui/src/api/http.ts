@@ -1,5 +1,6 @@
 import { tenantHeaders } from '../app/login';
 import { apiURL, currentEnvironment } from '../app/router';
+import { endSession } from '../app/session';
 import { createStore } from '../app/store';
 import { environmentParam, takesEnvironment } from '../model/environments';
 import { parseCompleteness, type Completeness } from './completeness';
@@ -22,9 +23,6 @@ export class APIError extends Error {
     super(message);
   }
 }
-
-/** True if the last response said that the user is not logged in. */
-export const loggedOut = createStore(false);
 
 /** True once a response has said that requests must name a tenant. */
 export const needsTenant = createStore(false);
@@ -55,7 +53,7 @@ async function request(route: string, params: Record<string, string> | string[][
     if (init.signal?.aborted) throw err;
     throw new APIError(0, 'The server did not respond.');
   }
-  loggedOut.set(res.status === 401);
+  if (res.status === 401) endSession();
   if (res.status === 401 && body.includes('no org id')) needsTenant.set(true);
   const incomplete = parseCompleteness(res.headers.get('Clew-Completeness'));
   if (!res.ok) throw new APIError(res.status, errorText(body) || `${res.status} ${res.statusText}`, incomplete);

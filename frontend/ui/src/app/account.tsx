@@ -1,9 +1,7 @@
 import { account } from './login';
-import { useStore } from './store';
-import { loggedOut } from '../api/http';
-import { Banner } from '../components/banner';
 import { Icon } from '../components/icon';
 import { Menu } from '../components/menu';
+import { Message } from '../components/message';
 
 /** The account menu, with the user's other tenants and logout. It is shown only behind the gateway. */
 export function AccountMenu() {
@@ -22,10 +20,11 @@ export function AccountMenu() {
   );
 }
 
-/** Tells the user that the session expired while the page was open. On reload, the gateway starts a new login and
- * then returns to the page. */
+/** Replaces a page whose session has ended. On reload, the gateway starts a new login and then returns to the page. */
 export function LoginEnded() {
-  const ended = useStore(loggedOut);
-  if (!account || !ended) return null;
-  return <Banner onRetry={() => location.reload()} retry="Log in again">Your session has expired.</Banner>;
+  return (
+    <main>
+      <Message title="Your session has ended"><button type="button" class="button primary" onClick={() => location.reload()}>Log in again</button></Message>
+    </main>
+  );
 }

@@ -1,11 +1,13 @@
 import type { ComponentType } from 'preact';
 import { useEffect, useMemo, useState } from 'preact/hooks';
+import { LoginEnded } from './account';
 import { ChooseTenant } from './choose-tenant';
 import { tenantParam } from './login';
 import { refreshIfStale } from './range';
 import { currentLocation, href, namespacesParam, navigate, useEnvironment, useLocation } from './router';
 import { match, routes, type PageProps, type Route } from './routes';
 import { useServiceColors } from './service-colors';
+import { sessionEnded } from './session';
 import { Shell } from './shell';
 import { useStore } from './store';
 import { tenantKnown } from './tenant';
@@ -15,6 +17,7 @@ import { environmentParam } from '../model/environments';
 import { rangeNames } from '../model/time-range';
 
 export function App() {
+  if (useStore(sessionEnded)) return <LoginEnded />;
   return (
     <Shell>
       <Outlet />

@@ -2,6 +2,8 @@
 
 /** The logged-in user. */
 export interface Account {
+  /** Absent behind a gateway of 0.6.0. */
+  id?: string;
   user: string;
   tenant: string;
   tenants: { name: string; at: string }[];
@@ -22,5 +24,7 @@ export const tenantParam = 'org';
 /** The tenant in the page's address, or ''. Behind the gateway, the path names the tenant instead. */
 export const chosenTenant: string = account ? '' : new URLSearchParams(window.location.search).get(tenantParam) ?? '';
 
-/** The headers that every request to the API needs. */
-export const tenantHeaders: Record<string, string> = chosenTenant ? { 'X-Scope-OrgID': chosenTenant } : {};
+/** The headers that every request to the API needs. The gateway refuses the request if another user has logged in. */
+export const tenantHeaders: Record<string, string> = {};
+if (chosenTenant) tenantHeaders['X-Scope-OrgID'] = chosenTenant;
+if (account?.id) tenantHeaders['Clew-Page-Account'] = account.id;

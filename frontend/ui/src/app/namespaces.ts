@@ -1,9 +1,9 @@
 // The namespaces whose services the lists show. They are separated by commas, and none means all.
-import { chosenTenant } from './login';
+import { account, chosenTenant } from './login';
 import { currentLocation, href, namespacesParam, navigate, setQuery, useLocation } from './router';
 
-/** Each tenant has its own namespaces. */
-const storageKey = `clew.namespaces ${document.baseURI} ${chosenTenant}`;
+/** Each tenant, or behind the gateway each of its users, has its own namespaces. */
+const storageKey = `clew.namespaces ${document.baseURI} ${account?.user ?? chosenTenant}`;
 
 export const useNamespaces = (): string => useLocation().query.get(namespacesParam) ?? '';
 

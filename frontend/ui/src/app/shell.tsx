@@ -1,6 +1,6 @@
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
-import { AccountMenu, LoginEnded } from './account';
+import { AccountMenu } from './account';
 import { announcement } from './announce';
 import { ChosenTenant } from './choose-tenant';
 import { useHasModels } from './has-models';
@@ -65,7 +65,6 @@ export function Shell({ children }: { children: ComponentChildren }) {
         <AccountMenu />
         <ChosenTenant />
       </header>
-      <LoginEnded />
       <main id="main" tabIndex={-1}>
         <FailedRefresh />
         {timed && <EmptyRange whole={whole} coversAll={coversAll} />}
