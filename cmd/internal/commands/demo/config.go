@@ -13,7 +13,7 @@ import (
 )
 
 // settable are the keys and sections that --set may change. None of them can name a store, a ring or a receiver.
-var settable = []string{"ports.", "ui.", "listen_host", "log_level", "self_tracing.enabled"}
+var settable = []string{"ports.", "ui.", "listen_host", "allowed_hosts", "log_level", "self_tracing.enabled"}
 
 var settableText = strings.ReplaceAll(strings.Join(settable, ", "), ".,", ".*,")
 
