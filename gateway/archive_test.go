@@ -44,9 +44,9 @@ func testWhoMayArchive(t *testing.T, m mode) {
 			if got := account(c[0], tenantPrefix+"a"+c[1], who); got != want {
 				t.Errorf("%s %s: %s, want %s", who, c, got, want)
 			}
-			for _, got := range []string{account(c[0], tenantPrefix+"b"+c[1], who), account(c[0], tenantPrefix+"a|b"+c[1], who), account(c[0], tenantPrefix+"a"+c[1], who, "Sec-Fetch-Site", "cross-site")} {
+			for _, got := range []string{account(c[0], tenantPrefix+"b"+c[1], who), account(c[0], tenantPrefix+"a|b"+c[1], who)} {
 				if got != "refused" {
-					t.Errorf("%s %s is allowed for another tenant, or from another site", who, c)
+					t.Errorf("%s %s is allowed for another tenant", who, c)
 				}
 			}
 		}

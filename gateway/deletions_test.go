@@ -57,7 +57,7 @@ roleBindings:
 			t.Errorf("%s reaches the deletions below a prefix", who)
 		}
 	}
-	if reaches("POST", tenantPrefix+"b"+at, "admin") || reaches("POST", tenantPrefix+"a|b"+at, "admin") || reaches("POST", tenantPrefix+"a"+at, "admin", "Sec-Fetch-Site", "cross-site") {
-		t.Error("a deletion for another tenant, or from another site, reaches the frontend")
+	if reaches("POST", tenantPrefix+"b"+at, "admin") || reaches("POST", tenantPrefix+"a|b"+at, "admin") {
+		t.Error("a deletion for another tenant reaches the frontend")
 	}
 }

@@ -13,7 +13,8 @@ import (
 	"github.com/clewtrace/clew/storage/tenant/reasons"
 )
 
-// ServeHTTP answers on the port for clients.
+// ServeHTTP answers on the port for clients. The caller must refuse the requests of other sites' pages, to which a
+// browser attaches its session.
 func (g *Gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) { g.http.ServeHTTP(w, r) }
 
 func (g *Gateway) handler() http.Handler {
@@ -69,11 +70,6 @@ func (g *Gateway) serveTenant(w http.ResponseWriter, r *http.Request) {
 	a := &access.Request{Tenant: name, Route: to.name, Permission: to.permission, Path: r.URL.Path, Query: queryText(r), Credentials: credentialsOf(r), Account: r.Header.Get(pageAccountHeader)}
 	if to.permission == authz.Delete {
 		a.Query = ""
-	}
-	if to.permission.Changes() != "" && http.NewCrossOriginProtection().Check(r) != nil { // CSRF protection: the browser would attach its session
-		g.writeRefusal(w, r, g.access.Refuse("", a, &access.Refusal{Code: http.StatusForbidden, Reason: reasons.GatewayDenied,
-			Msg: "this request was not sent by a page of this server; a proxy in front of it must forward the Host header"}))
-		return
 	}
 	p, err := g.access.Authorize(r.Context(), a)
 	if err != nil {

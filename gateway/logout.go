@@ -14,14 +14,11 @@ import (
 )
 
 // logout ends a browser's session with a tenant, or with all tenants if the query parameter "all" is set,
-// and shows the remaining sessions. It rejects cross-origin requests.
+// and shows the remaining sessions.
 func (g *Gateway) logout(w http.ResponseWriter, r *http.Request, t *access.TenantAuth, l authn.Login) {
 	if r.Method != http.MethodPost {
 		w.Header().Set("Allow", http.MethodPost)
 		writeError(w, r, http.StatusMethodNotAllowed, "log out with POST")
-		return
-	}
-	if !authn.CheckSameOrigin(w, r) {
 		return
 	}
 	all := r.URL.Query().Has("all")

@@ -38,8 +38,6 @@ roleBindings:
 		{"saver", "GET", "a" + at, nil, 200, `{"user":"saver"}`, ""},
 		{"saver", "PUT", "a" + at, nil, 200, `{"user":"saver"}`, ""},
 		{"saver", "DELETE", "a" + at + "/7", []string{"Sec-Fetch-Site", "same-origin"}, 200, `{"user":"saver"}`, ""},
-		{"saver", "PUT", "a" + at, []string{"Sec-Fetch-Site", "same-site"}, 403, "", ""},
-		{"saver", "DELETE", "a" + at + "/7", []string{"Origin", "http://other.example"}, 403, "", ""},
 		{"saver", "PUT", "b" + at, nil, m.deniedInB(), "", ""},
 		{"saver", "PUT", "a|b" + at, nil, 400, "", ""},
 		{"saver", "POST", "a" + at, nil, 404, "", ""},

@@ -39,7 +39,6 @@ roleBindings:
 		{"sre", "POST", "a" + rulesPath + "/preview", nil, 200, `{"user":"sre"}`, ""},
 		{"sre", "PUT", "a" + rulesPath + "/7", nil, 200, `{"user":"sre"}`, ""},
 		{"sre", "DELETE", "a" + rulesPath + "/7", nil, 200, `{"user":"sre"}`, ""},
-		{"sre", "POST", "a" + rulesPath, []string{"Sec-Fetch-Site", "cross-site"}, 403, "", ""},
 		{"sre", "POST", "b" + rulesPath, nil, m.deniedInB(), "", ""},
 		{"sre", "POST", "a|b" + rulesPath, nil, 400, "", ""},
 		{"sre", "PUT", "a" + queriesPath, nil, 403, "", ""},

@@ -127,6 +127,3 @@ func (g *portGuards) refuse(w http.ResponseWriter, r *http.Request, reason, mess
 	}
 	http.Error(w, message, http.StatusForbidden)
 }
-
-// withZipkinCORS returns h. The port's guard answers CORS.
-func (p *process) withZipkinCORS(h http.Handler) http.Handler { return h }

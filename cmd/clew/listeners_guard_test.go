@@ -79,6 +79,28 @@ func TestGatewayUnderAnyName(t *testing.T) {
 	})
 }
 
+// TestGatewayRefusesOtherSites sends what a page could have a browser send with its user's login.
+func TestGatewayRefusesOtherSites(t *testing.T) {
+	c := gatewayConfig(t)
+	c.Distributor.CORSAllowedOrigins = []string{"*"}
+	withGateways(t, c, func(addr map[string]string) {
+		const api = "/api/traces/v1/a/api/clew/"
+		for _, route := range []string{
+			"POST /password/a/login", "POST /password/a/logout", "POST /oidc/a/logout", "GET " + api + "archive",
+			"PUT " + api + "queries", "POST " + api + "rules", "POST " + api + "deletions", "DELETE " + api + "archive/1",
+		} {
+			for _, mark := range []string{"Sec-Fetch-Site: cross-site", "Sec-Fetch-Site: same-site", "Origin: http://other.test", "Origin: null"} {
+				for _, port := range []string{"ports.gateway", "remote"} {
+					code, body, err := sendWhole(addr[port], port == "remote", route+" HTTP/1.1\r\n"+readerHeaders+mark+"\r\n\r\n")
+					if code != 403 || !strings.Contains(body, "may not use Clew") {
+						t.Errorf("%s, %s with %s: %d %.200s %v", port, route, mark, code, body, err)
+					}
+				}
+			}
+		}
+	})
+}
+
 // TestListedOrigins sends preflights under a host name that Clew does not know.
 func TestListedOrigins(t *testing.T) {
 	const (

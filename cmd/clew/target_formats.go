@@ -49,7 +49,7 @@ func (p *process) openFormats() error {
 				p.zipkinSpans = p.distributor.NewZipkinHandler()
 				return nil
 			}
-			return p.openHTTP(name, key, port, p.withZipkinCORS(p.distributor.NewZipkinHandler()))
+			return p.openHTTP(name, key, port, p.distributor.NewZipkinHandler())
 		}},
 		{"Jaeger sampling, HTTP", "ports.sampling_http", ports.SamplingHTTP, func(name, key string, port int) error {
 			return p.openHTTP(name, key, port, s.Handler())

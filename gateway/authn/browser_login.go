@@ -175,16 +175,6 @@ func (b *browserLogin) exchangeCode(r *http.Request, l *pendingLogin) (*session,
 	return b.provider.newSession(ctx, t, l.nonce(), nil)
 }
 
-// CheckSameOrigin reports whether a form was submitted from this server's origin. If not, it writes an
-// error response.
-func CheckSameOrigin(w http.ResponseWriter, r *http.Request) bool {
-	err := http.NewCrossOriginProtection().Check(r)
-	if err != nil {
-		http.Error(w, "this form was not sent by a page of this server; a proxy in front of it must forward the Host header", http.StatusForbidden)
-	}
-	return err == nil
-}
-
 // SessionCaller implements Login.
 func (b *browserLogin) SessionCaller(r *http.Request) *Caller {
 	s := b.sessions.current(r.Context(), r.Header)

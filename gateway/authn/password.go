@@ -92,9 +92,6 @@ const maxForm = 16 << 10
 
 // submit checks the password of a submitted form, and sets the session.
 func (p *Passwords) submit(w http.ResponseWriter, r *http.Request) {
-	if !CheckSameOrigin(w, r) {
-		return
-	}
 	r.Body = http.MaxBytesReader(w, r.Body, maxForm)
 	name := r.PostFormValue("user")
 	user, err := p.check(r.Context(), name, r.PostFormValue("password"))

@@ -40,7 +40,7 @@ var changes = map[Permission]string{
 }
 
 // Changes returns what a user may do with a permission, such as "change the team's queries". It returns ""
-// for Read and Write. The other permissions require Read as well, and are refused in cross-site requests.
+// for Read and Write. The other permissions require Read as well.
 func (p Permission) Changes() string { return changes[p] }
 
 // Request is what Authorize decides on.
