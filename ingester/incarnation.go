@@ -12,8 +12,8 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/clewtrace/clew/ingester/live"
-	"github.com/clewtrace/clew/ingester/statefile"
 	"github.com/clewtrace/clew/ingester/wal"
+	"github.com/clewtrace/clew/internal/statefile"
 	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/backend"

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"path/filepath"
 	"strings"
 
 	"github.com/clewtrace/clew/cluster/ring"
@@ -34,8 +35,12 @@ func (p *process) openLimits(context.Context) error {
 	if p.store != nil {
 		p.clock = storeclock.New(p.store, storeclock.Options{DoubtJumps: p.store.Local(), Logger: p.component("store")})
 	}
+	var copyFile string
+	if p.c.Storage.Shared() && p.hasRole(ring.Distributor) {
+		copyFile = filepath.Join(p.c.DataDir, limits.CopyFile)
+	}
 	var err error
-	p.limits, err = limits.New(p.c.Limits, limits.Options{Store: p.store, Counts: p.writes.Counts, AllPeersNotify: p.allPeersNotify(ring.LimitsChanged), Notify: p.notifier(ring.LimitsChanged), Logger: p.component("limits"), Registerer: p.reg})
+	p.limits, err = limits.New(p.c.Limits, limits.Options{Store: p.store, CopyFile: copyFile, Counts: p.writes.Counts, AllPeersNotify: p.allPeersNotify(ring.LimitsChanged), Notify: p.notifier(ring.LimitsChanged), Logger: p.component("limits"), Registerer: p.reg})
 	if err != nil && !p.hasRole(config.LimitedRoles) { // compactors of earlier releases ran without the file
 		p.log.Warn("cannot load the tenants' limits, so merged blocks get the default operations and weights, and queries may have to scan them", "err", err)
 		p.limits = nil

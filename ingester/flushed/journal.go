@@ -22,8 +22,8 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/cluster/portion"
-	"github.com/clewtrace/clew/ingester/statefile"
 	"github.com/clewtrace/clew/ingester/wal"
+	"github.com/clewtrace/clew/internal/statefile"
 	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/storage/block"

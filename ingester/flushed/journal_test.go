@@ -14,8 +14,8 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/clewtrace/clew/cluster/portion"
-	"github.com/clewtrace/clew/ingester/statefile"
 	"github.com/clewtrace/clew/ingester/wal"
+	"github.com/clewtrace/clew/internal/statefile"
 	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/block"

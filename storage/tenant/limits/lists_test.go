@@ -7,10 +7,12 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/clewtrace/clew/storage/backend/backendtest"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -202,6 +204,37 @@ func TestIdleTenantKeepsItsListsInAnOutage(t *testing.T) {
 		}
 		if d.Of("a").Rules() != nil {
 			t.Error("a list that was removed meanwhile still applies")
+		}
+	})
+}
+
+func TestListsApplyAfterAStartInAnOutage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var hangs atomic.Bool
+		o := Options{Store: slow{&backendtest.Memory{}, &hangs}, CopyFile: filepath.Join(t.TempDir(), "data", CopyFile)}
+		start := func() *Source {
+			s, err := New(DefaultConfig(), o)
+			if err != nil {
+				t.Fatal(err)
+			}
+			return s
+		}
+		_, tag, err := start().Patch(t.Context(), "a", []byte(`{"ingest":{"drop_attributes":["span.card"]}}`))
+		if err != nil {
+			t.Fatal(err)
+		}
+		hangs.Store(true)
+		checkActions(t, start(), "a", map[string]Action{"card": Drop, "other": Keep})
+
+		hangs.Store(false)
+		if _, err := o.Store.Swap(t.Context(), objectKey("a"), seal([]byte(empty)), tag); err != nil {
+			t.Fatal(err)
+		}
+		for _, down := range []bool{false, true} {
+			hangs.Store(down)
+			if start().Of("a").Rules() != nil {
+				t.Errorf("store down: %v: a list that was removed still applies", down)
+			}
 		}
 	})
 }

@@ -68,9 +68,13 @@ func (s *Source) take(e *entry, doc []byte, tag, known backend.Tag) error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if e.tag == known {
-		e.tag, e.stored = tag, d
-		s.compute(e)
+	if e.tag != known {
+		return nil
+	}
+	e.storedLayer = storedLayer{tag: tag, stored: d}
+	s.compute(e)
+	if err := s.hiding.update(e.id, doc, e.storedLayer); err != nil {
+		s.opts.Logger.Error("cannot keep a tenant's lists of attributes for a start without the store: make data_dir writable", "tenant", e.id, "err", err)
 	}
 	return nil
 }

@@ -29,6 +29,9 @@ import (
 type Options struct {
 	// Store holds the overrides that were set through the API. It may be nil.
 	Store backend.Store
+	// CopyFile keeps those of the store's overrides that hide attributes, for a start while the store is down.
+	// It may be empty.
+	CopyFile string
 	// AllPeersNotify reports whether every other process that can change limits notifies this one through
 	// Changed. While it returns false, the Source polls the store for each active tenant. Nil means that
 	// there are no other processes. It may be called at any time.
@@ -58,9 +61,8 @@ type Source struct {
 
 	mu         sync.Mutex        // held while limits change
 	lastErrors map[string]string // the last logged error, by file or object key
-	// idle has the stored overrides of unused tenants that hide attributes. They must also apply if the store is down
-	// when the tenant returns.
-	idle map[tenant.ID]storedLayer
+
+	hiding hiding
 }
 
 // entriesOf returns the map from tenant.ID to *entry, for recently used tenants. Source does not name its type,
@@ -113,7 +115,10 @@ func New(cfg Config, o Options) (*Source, error) {
 		return nil, fmt.Errorf("limits.%w", bad[0])
 	}
 	s := &Source{cfg: cfg, opts: o, m: newMetrics(o.Registerer), tenants: new(sync.Map), lastErrors: map[string]string{}}
-	s.idle = map[tenant.ID]storedLayer{}
+	s.hiding.file = o.CopyFile
+	if err := s.hiding.read(); err != nil {
+		return nil, err
+	}
 	if err := cfg.Metrics.checkGroups(); err != nil {
 		o.Logger.Warn(missingGroup, "err", err)
 	}
@@ -200,8 +205,7 @@ func (s *Source) addEntry(id tenant.ID) *entry {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	e := &entry{id: id, lastUsed: time.Now(), loading: make(chan struct{}, 1)}
-	e.storedLayer = s.idle[id]
-	delete(s.idle, id)
+	e.storedLayer = s.hiding.of(id)
 	e.changes.Add(1)
 	e.used.Store(true)
 	s.compute(e)
@@ -209,17 +213,6 @@ func (s *Source) addEntry(id tenant.ID) *entry {
 		return old.(*entry)
 	}
 	return e
-}
-
-// forget stops keeping the limits of a tenant.
-func (s *Source) forget(e *entry) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	var own Limits
-	if _, err := e.stored.read(&own); err == nil && own.Ingest.hasLists() {
-		s.idle[e.id] = e.storedLayer
-	}
-	entriesOf(s).Delete(e.id)
 }
 
 // compute puts the limits of a tenant together. The caller holds mu.

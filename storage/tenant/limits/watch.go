@@ -58,7 +58,7 @@ func (s *Source) dueForReload(now time.Time) (due []*entry) {
 		switch e := v.(*entry); {
 		case !e.used.Swap(false):
 			if now.Sub(e.lastUsed) > forgetAfter {
-				s.forget(e)
+				entriesOf(s).Delete(e.id)
 			} else if all {
 				e.changes.Add(1)
 			}

@@ -1,4 +1,4 @@
-// Package statefile reads and replaces the small files that an ingester keeps beside its WAL.
+// Package statefile reads and replaces the small files that a process keeps in its data directory.
 package statefile
 
 import (
