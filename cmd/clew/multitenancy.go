@@ -21,6 +21,9 @@ func (p *process) refuseHiddenTenants(ctx context.Context) error {
 	if p.ingester != nil {
 		p.background(p.refuseTenantsInWAL)
 	}
+	if p.stores.Down() {
+		return nil
+	}
 	ctx, cancel := context.WithTimeout(ctx, stores.StartTimeout)
 	defer cancel()
 	ids, _ := p.manifests.Tenants(ctx)

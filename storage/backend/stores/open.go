@@ -125,6 +125,9 @@ func (s *Stores) passUnlessDown(ctx context.Context, g *backend.Gate) error {
 	return nil
 }
 
+// Down reports whether the bucket did not answer in Open.
+func (s *Stores) Down() bool { return s.down }
+
 // Fence adds two checks to a bucket; call it before Claim. admit is the last step of Claim, unless the bucket
 // is down. verify precedes every change of a manifest, a deletion or the roster, and fails it with its error.
 func (s *Stores) Fence(admit, verify func(context.Context) error) {
