@@ -64,7 +64,7 @@ func TestStateWithoutSettings(t *testing.T) {
 	testwait.Bubble(t, func(t *testing.T) {
 		const later = 40 * 24 * time.Hour
 		l := newLab(t)
-		l.cfg.History.Retention = 90 * 24 * time.Hour
+		l.cfg.History = HistoryConfig{Retention: 90 * 24 * time.Hour, MaxAlerts: 5000}
 		l.write("a.yaml", `{objectives: [{name: Budget, service: shop, target: 0.99, window: 30d}], groups: [{name: g, rules: [{alert: Once, expr: 'minute() == 2'}]}]}`)
 		l.calls(tenant.Single, 0, 1, 3, good)
 		_, stop := l.start(nil)
@@ -79,8 +79,8 @@ func TestStateWithoutSettings(t *testing.T) {
 		l.until(int(later/time.Minute) + 20)
 		s, err := r.stateOf(t.Context(), tenant.Single)
 		must(t, err)
-		if shown := l.overview(t.Context(), r, tenant.Single).Removed; len(s.History) != 1 || len(shown) != 1 || len(s.Ledgers) != 2 {
-			t.Errorf("%d past alerts and %d ledgers are left, and %d alerts are shown", len(s.History), len(s.Ledgers), len(shown))
+		if shown := l.overview(t.Context(), r, tenant.Single).Removed; len(s.History) != 1 || len(shown) != 1 || len(s.Ledgers) != 2 || r.maxAlerts(s).Value() != 5000 {
+			t.Errorf("%d past alerts and %d ledgers are left, and %d alerts are shown, of at most %+v", len(s.History), len(s.Ledgers), len(shown), s.MaxAlerts)
 		}
 	})
 }

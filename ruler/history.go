@@ -64,11 +64,10 @@ func searchOfLink(link string) string {
 
 // addToHistory adds resolved alerts of a rule to the history, and enforces its size limits. stateMu is held.
 func (w *worker) addToHistory(key string, resolved []alert) {
-	limits, history := &w.cfg.History, w.state.History
 	if len(resolved) == 0 {
 		return
 	}
-	history = slices.Clone(history)
+	history := slices.Clone(w.state.History)
 	var current owners
 	for _, a := range resolved {
 		p := pastAlert{Owner: ownerOf(key), Labels: a.Labels, Search: searchOfLink(a.Link), FiredAt: a.firedAt(), ResolvedAt: time.Now()}
@@ -84,10 +83,11 @@ func (w *worker) addToHistory(key string, resolved []alert) {
 			history = append(history, p)
 		}
 	}
+	most := int(w.maxAlerts(w.state).Value())
 	var kept []pastAlert
 	size, perOwner := 0, map[string]int{}
 	for _, p := range slices.Backward(history) {
-		if len(kept) < limits.MaxAlerts && perOwner[p.Owner] < max(1, limits.MaxAlerts/historyShare) && size+p.bytes() <= maxHistoryBytes {
+		if len(kept) < most && perOwner[p.Owner] < max(1, most/historyShare) && size+p.bytes() <= maxHistoryBytes {
 			kept, size = append(kept, p), size+p.bytes()
 			perOwner[p.Owner]++
 		}
@@ -99,9 +99,20 @@ func (w *worker) addToHistory(key string, resolved []alert) {
 // maxHistoryRetention is the highest value of ruler.history.retention.
 const maxHistoryRetention = 366 * 24 * time.Hour
 
+func (r *Ruler) sourceOf(key string, isDefault bool) retention.Source {
+	return retention.SourceOf(!isDefault || r.o.Origin != nil && r.o.Origin(key) != "")
+}
+
+// maxAlerts returns the record of ruler.history.max_alerts in a state, after that key was configured.
+func (r *Ruler) maxAlerts(s *state) retention.Limit {
+	configured := r.cfg.History.MaxAlerts
+	from := r.sourceOf("ruler.history.max_alerts", configured == DefaultConfig().History.MaxAlerts)
+	return s.MaxAlerts.With(retention.Setting{Value: int64(configured), From: from}, time.Now().Round(0), r.o.RetentionDelay)
+}
+
 func (r *Ruler) historyRetention() *retention.OfEvents {
 	configured := r.cfg.History.Retention
-	from := retention.SourceOf(r.o.RetentionIsSet || configured != DefaultConfig().History.Retention)
+	from := r.sourceOf("ruler.history.retention", configured == DefaultConfig().History.Retention)
 	return &retention.OfEvents{Key: "ruler.history.retention", Configured: retention.Setting{Value: int64(configured), From: from},
 		Longest: maxHistoryRetention, Delay: r.o.RetentionDelay, Clock: r.o.Clock}
 }
@@ -126,12 +137,14 @@ func (w *worker) expireHistory(ctx context.Context, s *state) {
 		w.reportedRetention = record
 	}
 	isExpired := func(p pastAlert) bool { return p.ResolvedAt.Before(start) }
-	if record == s.Retention && (len(s.History) == 0 || !isExpired(s.History[0])) {
+	most := w.maxAlerts(s)
+	if record == s.Retention && (len(s.History) == 0 || most == s.MaxAlerts && !isExpired(s.History[0])) {
 		return
 	}
 	w.stateMu.Lock()
 	defer w.stateMu.Unlock()
 	w.state.Retention = record
+	w.state.MaxAlerts = most
 	w.state.History = slices.DeleteFunc(slices.Clone(w.state.History), isExpired)
 	signal(w.changed)
 }

@@ -88,9 +88,9 @@ type Options struct {
 	Store backend.Store
 	// Clock is the clock of Store. If it is nil, the Ruler has its own.
 	Clock *storeclock.Clock
-	// RetentionIsSet says that ruler.history.retention is set, even if to its default. RetentionDelay is how long a shorter
-	// retention waits.
-	RetentionIsSet bool
+	// Origin returns "" for a key of the configuration that is not set. If it is nil, a key is set unless it has its default.
+	Origin func(key string) string
+	// RetentionDelay is how long a lower bound of the history waits.
 	RetentionDelay time.Duration
 	Multitenancy   bool
 	// MaxMetricsRange is querier.max_metrics_range, for tenants without their own limit; 0: none.

@@ -33,8 +33,8 @@ type state struct {
 	Resolved []alert
 	// History lists resolved alerts, oldest first. It is replaced, never modified. Earlier releases drop it.
 	History []pastAlert `cbor:",omitempty"`
-	// Retention is the record of ruler.history.retention. Releases up to 0.6.0 drop it.
-	Retention retention.Limit `cbor:",omitzero"`
+	// Retention and MaxAlerts are the records of the keys of ruler.history. Releases up to 0.6.0 drop them.
+	Retention, MaxAlerts retention.Limit `cbor:",omitzero"`
 	// HadFiles is set once the tenant has had objectives while ruler.path was set. Releases up to 0.6.0 drop it.
 	HadFiles bool `cbor:",omitempty"`
 	// Deletions has the IDs of the deletions that were applied, and is replaced like History. DeletedAt is the time
@@ -71,7 +71,7 @@ func newState() *state {
 
 func (s *state) clone() *state {
 	return &state{Rules: maps.Clone(s.Rules), Ledgers: maps.Clone(s.Ledgers), Resolved: slices.Clone(s.Resolved), History: s.History, Deletions: s.Deletions, DeletedAt: s.DeletedAt,
-		Vanished: s.Vanished, Retention: s.Retention, HadFiles: s.HadFiles}
+		Vanished: s.Vanished, Retention: s.Retention, MaxAlerts: s.MaxAlerts, HadFiles: s.HadFiles}
 }
 
 // rule returns the state of a rule, which is empty if it was never evaluated.

@@ -21,7 +21,7 @@ func (p *process) buildRuler(context.Context) (err error) {
 	o := ruler.Options{Querier: frontend.InEnvironment(call.To(p.duties.querier)), InEnvironment: inEnvironment,
 		PromQL: p.c.Frontend.PromQL, Memory: p.queryMemory(), Limits: p.limits, Store: p.store, Clock: p.clock, Multitenancy: p.c.Multitenancy,
 		MaxMetricsRange: p.c.Querier.MaxMetricsRange, JaegerUI: p.c.UI.Path != "", Notifier: p.notifications, Logger: p.component("ruler"), Registerer: p.reg,
-		RetentionIsSet: p.c.Origin("ruler.history.retention") != "", RetentionDelay: p.c.Compactor.RetentionRulesDelay,
+		Origin: p.c.Origin, RetentionDelay: p.c.Compactor.RetentionRulesDelay,
 		// Stored rules share the topic of limits, which frontends of every release can receive.
 		Notify: p.notifier(ring.LimitsChanged), StoreProblem: func() error { return p.storeProblem("rules") }, ClusterProblem: p.frontendWithoutRules}
 	o.Events = p.events(o.Querier)

@@ -1153,8 +1153,9 @@ spec:
       annotations:
         runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewclockjumped
         summary: The clock of {{ $labels.instance }} has jumped ahead by {{ $value |
-          humanizeDuration }}, or Clew was down for that long. Within a day, data expires
-          by the new time.
+          humanizeDuration }}, or Clew was down for that long. Check the clock. Within
+          a day, the jump counts toward each retention that is longer, and toward the
+          others after POST /clock/confirm.
       expr: clew_compactor_clock_jump_seconds > 24 * 3600
       for: 5m
       labels:
@@ -1215,10 +1216,19 @@ spec:
       for: 15m
       labels:
         severity: warning
+    - alert: ClewRetentionHeld
+      annotations:
+        runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewretentionheld
+        summary: A retention setting of tenant {{ $labels.tenant }} is missing on {{
+          $labels.instance }}, so the value that the store has recorded applies.
+      expr: clew_compactor_retention_held_settings > 0
+      for: 5m
+      labels:
+        severity: warning
     - alert: ClewRetentionRulesPending
       annotations:
         runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewretentionrulespending
-        summary: In {{ $value | humanizeDuration }}, new retention rules will start
+        summary: In {{ $value | humanizeDuration }}, new retention settings will start
           to delete traces of tenant {{ $labels.tenant }} earlier than before.
       expr: clew_compactor_retention_rules_pending_timestamp_seconds - time()
       for: 5m
