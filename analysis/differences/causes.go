@@ -35,10 +35,10 @@ type Cause struct {
 	// Value is a value, a text such as "a, b or c", or a range such as ">= 100".
 	Value string `json:"value"`
 	// Values is set if Value lists several.
-	Values []string `json:"values,omitempty"`
-	Condition string  `json:"condition"`
-	Affected  float64 `json:"affected"`
-	Others    float64 `json:"others"`
+	Values    []string `json:"values,omitempty"`
+	Condition string   `json:"condition"`
+	Affected  float64  `json:"affected"`
+	Others    float64  `json:"others"`
 	// Changed is set if the attribute changed in all calls at once. Others is then the fraction of the calls
 	// before the incident.
 	Changed bool `json:"changed,omitempty"`

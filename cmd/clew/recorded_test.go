@@ -276,8 +276,8 @@ func (r *recordedRequest) answer(t *testing.T, addr map[string]string) map[strin
 	if before, after, found := strings.Cut(r.path, "$PREVIEW"); found {
 		r.path = before + previewDeletion(t, addr[r.port]) + after
 	}
-	if strings.Contains(r.path, "%24INCIDENT") {
-		r.path = strings.Replace(r.path, "%24INCIDENT", awaitIncident(t, addr[r.port], header.Get(tenant.Header)), 1)
+	if before, after, found := strings.Cut(r.path, "%24INCIDENT"); found {
+		r.path = before + awaitIncident(t, addr[r.port], header.Get(tenant.Header)) + after
 	}
 	roundTrip := r.overHTTP
 	if strings.HasPrefix(r.route, "gRPC ") {

@@ -427,7 +427,7 @@ func TestRetentionAndBounds(t *testing.T) {
 		began := time.Now()
 		for i := range 12 {
 			f := outage("pay", "web")
-			f.Title, f.Summary = fmt.Sprint(i), strings.Repeat("x", 9_900)
+			f.Title, f.Summary = fmt.Sprint(i), strings.Repeat("x", 9_500)
 			if i == 10 {
 				f.Message = strings.Repeat("y", 1<<20)
 			}

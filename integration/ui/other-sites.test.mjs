@@ -153,7 +153,9 @@ async function openRebound(t, port) {
     for (const s of [socket, upstream]) s.on('error', () => {});
     socket.pipe(upstream).pipe(socket);
   });
-  const hangUp = () => sockets.splice(0).forEach((s) => s.destroy());
+  const hangUp = () => {
+    for (const s of sockets.splice(0)) s.destroy();
+  };
   const page = await open(`http://rebound.test:${await listen(relay)}`);
   t.after(async () => {
     await page.close();

@@ -15,8 +15,8 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/cluster/logouts"
+	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/backend"
 )
 
