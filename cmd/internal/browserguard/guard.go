@@ -66,7 +66,7 @@ func (g Guard) Handler(next http.Handler) http.Handler {
 		case share >= 0 && len(r.Header["Origin"]) == 1 && g.Shares[share].Allows(origin):
 			shared[share].ServeHTTP(w, r)
 		case g.fromOtherOrigin(r):
-			g.Refuse(w, r, OtherOrigin, g.otherOriginMessage(origin, share))
+			g.Refuse(w, r, OtherOrigin, g.otherOriginMessage(r, share))
 		case !g.Gateway && r.TLS == nil && !g.Hosts.knows(r.Host):
 			g.Refuse(w, r, UnknownHost, fmt.Sprintf("browsers may not use Clew under the name %.200q, because another site could have "+
 				"pointed that name here: if it is yours, add it to allowed_hosts in Clew's configuration", addressOf(r.Host)))
@@ -111,11 +111,12 @@ func (g *Guard) fromOtherOrigin(r *http.Request) bool {
 // isOwnOrigin reports whether an origin is the one to which a request was sent. A proxy may have replaced Host, or
 // dropped its port.
 func (g *Guard) isOwnOrigin(r *http.Request, origin string) bool {
-	return strings.Contains(origin, "://") && (addressOf(origin) == addressOf(r.Host) || throughProxy(r) && g.Hosts.listsOrigin(origin))
+	return strings.Contains(origin, "://") && (addressOf(origin) == addressOf(r.Host) || throughProxy(r) && g.Hosts.listsOrigin(origin, r.Host))
 }
 
 // otherOriginMessage names the settings that would allow a request. share is the index of its Share, or -1.
-func (g *Guard) otherOriginMessage(origin string, share int) string {
+func (g *Guard) otherOriginMessage(r *http.Request, share int) string {
+	origin := r.Header.Get("Origin")
 	if origin == "" {
 		return "a page of another site may not use Clew: open Clew in a tab of its own"
 	}
@@ -123,8 +124,11 @@ func (g *Guard) otherOriginMessage(origin string, share int) string {
 	if share >= 0 {
 		message += ": the origins that may are listed in " + g.Shares[share].Key
 	}
-	if strings.HasPrefix(origin, "http") {
-		message += fmt.Sprintf(". If this is Clew's own address behind a reverse proxy, add %.200q to allowed_hosts", addressOf(origin))
+	switch {
+	case has(r, "Sec-Fetch-Site"), !strings.HasPrefix(origin, "http"): // no proxy can be the cause
+		return message
+	case throughProxy(r):
+		return message + fmt.Sprintf(". If this is Clew's own address behind a reverse proxy, add %.200q to allowed_hosts", addressOf(origin))
 	}
-	return message
+	return message + ". If this is Clew's own address behind a reverse proxy, let the proxy send X-Forwarded-For, and list the address in allowed_hosts"
 }

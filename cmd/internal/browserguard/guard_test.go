@@ -159,6 +159,9 @@ func TestOtherOrigins(t *testing.T) {
 		{"POST /", "127.0.0.1:1", nginx + "|Origin: http://clew.test", "served"},
 		{"POST /", "proxy.test", nginx + "|Origin: http://proxy.test:8080", "served"},
 		{"POST /", "proxy.test", nginx + "|Origin: http://proxy.test:3000", OtherOrigin},
+		{"POST /", "clew.test", nginx + "|Origin: http://clew.test:8080", "served"},
+		{"POST /", "clew.test:8080", nginx + "|Origin: http://clew.test:3000", OtherOrigin},
+		{"POST /", "clew.test", chromium + "|Origin: http://clew.test:3000", OtherOrigin},
 		{"POST /", "clew.example.com", nginx + "|Origin: http://blog.example.com", OtherOrigin},
 	} {
 		if got := verdict(g, request(t, c.line, c.host, c.headers)); got != c.want {
@@ -169,6 +172,19 @@ func TestOtherOrigins(t *testing.T) {
 	h := ask(g, request(t, "GET /", "10.0.0.1:1", chromium)).Header()
 	if h.Get("X-Frame-Options") != "SAMEORIGIN" || h.Get("Cross-Origin-Resource-Policy") != "same-origin" {
 		t.Errorf("the response may be embedded: %v", h)
+	}
+}
+
+// TestAdviceHelps checks that a refusal names an entry of allowed_hosts only if that entry ends it.
+func TestAdviceHelps(t *testing.T) {
+	for headers, helps := range map[string]bool{nginx: true, chromium: false, nginx + "|Sec-Fetch-Site: cross-site": false} {
+		r := request(t, "POST /", "127.0.0.1:1", headers+"|Origin: http://a.test:8080")
+		message := ask(Guard{}, r).Body.String()
+		advised := strings.Contains(message, `add "a.test:8080" to allowed_hosts`)
+		after := verdict(listing(t, "a.test:8080"), r)
+		if advised != helps || (after == "served") != helps {
+			t.Errorf("%s: %s, and with the entry: %s", headers, message, after)
+		}
 	}
 }
 

@@ -48,10 +48,13 @@ func (h *Hosts) knows(host string) bool {
 	return isIP(name) || slices.ContainsFunc(safeNames, matches) || slices.ContainsFunc(h.names, matches)
 }
 
-// listsOrigin reports whether an entry names exactly the host and the port of an origin. A wildcard does not count,
-// because it covers other sites too.
-func (h *Hosts) listsOrigin(origin string) bool {
-	return slices.Contains(h.addresses, addressOf(origin))
+// listsOrigin reports whether an entry names exactly the host and the port of an origin. An entry without a port
+// also does if it is the request's Host, from which nginx's $host drops the port. A wildcard does not count, because
+// it covers other sites too.
+func (h *Hosts) listsOrigin(origin, host string) bool {
+	address := addressOf(origin)
+	name, _ := splitHost(address)
+	return slices.Contains(h.addresses, address) || strings.EqualFold(name, host) && slices.Contains(h.addresses, name)
 }
 
 // addressOf returns the host and the port of a URL, whose other parts are optional. It leaves out a default port.
