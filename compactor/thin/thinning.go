@@ -177,7 +177,7 @@ func (t *thinning) add(ctx context.Context, inputs, asOldAs []*manifest.Entry, o
 	o.Format, o.Origin = t.format, rewrite.OriginOf(asOldAs...)
 	o.Origin.Job = t.Job
 	if len(inputs) == 0 {
-		o.Origin.JobRows = t.sum.Spans
+		o.Origin.JobRows = new(t.sum.Spans)
 	}
 	m, err := t.Write(ctx, inputs, o)
 	if err == nil {

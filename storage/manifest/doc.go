@@ -52,6 +52,6 @@
 // evidence in storage/manifest/rebuild_rivals.go. After a wrong choice, removed spans count twice or not at all. The
 // comment in that file lists the cases.
 //
-// No trace is lost in doubt. The last output of a job says how many rows the others have, and a job that lacks some
-// replaces no block that may have the only copy of a trace.
+// No trace is lost in doubt. The last output of a job says how many rows the others have, and a job that lacks some,
+// or does not say, replaces no block that may have the only copy of a trace.
 package manifest

@@ -64,12 +64,12 @@ func replacedByMissingBlocks(blocks map[ulid.ULID]*scannedBlock, isInput map[uli
 }
 
 // onlyCopies returns the blocks whose traces are lost if a rebuild wrongly takes them for thinned. These are the blocks
-// in the store that are no ancestor of another, and the missing inputs of ordinary merges, whose outputs would be
+// with rows that are no ancestor of another, and the missing inputs of ordinary merges, whose outputs would be
 // omitted in their place.
 func onlyCopies(blocks map[ulid.ULID]*scannedBlock) map[ulid.ULID]bool {
 	out := map[ulid.ULID]bool{}
-	for id := range blocks {
-		out[id] = true
+	for id, f := range blocks {
+		out[id] = f.whole() && f.meta.Rows > 0
 	}
 	for _, f := range blocks {
 		for _, id := range f.ancestors {
@@ -77,7 +77,7 @@ func onlyCopies(blocks map[ulid.ULID]*scannedBlock) map[ulid.ULID]bool {
 		}
 	}
 	for id := range mergeOutputsByInput(blocks) {
-		out[id] = out[id] || blocks[id] == nil
+		out[id] = out[id] || blocks[id] == nil || !blocks[id].whole()
 	}
 	return out
 }

@@ -23,8 +23,8 @@ import (
 //     not counted.
 //   - A complete thinning and an ordinary merge share an input, and another input of the merge is gone. The merged
 //     block may have the only copy, so it stays, and the removed spans count twice.
-//   - A committed thinning has lost an output, and only some of its inputs are left. Those stay, and the removed spans
-//     of the others are not counted.
+//   - A committed thinning has lost an output or does not say how many rows it wrote, and only some of its inputs
+//     are left. Those stay, and the removed spans of the others are not counted.
 //   - The blocks name no ancestors, because an earlier release wrote them. Once the winner's outputs have been
 //     merged and deleted, a loser may be chosen, and removed spans count twice or not at all. They also count twice
 //     if only some inputs of such a winner return from a backup.
@@ -75,7 +75,7 @@ func rankedJobs(blocks map[ulid.ULID]*scannedBlock) []*scannedJob {
 	atRisk := onlyCopies(blocks)
 	for _, j := range jobs {
 		j.evidence = j.weigh(isInput, later)
-		if j.evidence < outputUsed && j.lacksRows() && slices.ContainsFunc(j.inputs, func(id ulid.ULID) bool { return atRisk[id] }) {
+		if j.evidence < outputUsed && j.mayLackRows() && slices.ContainsFunc(j.inputs, func(id ulid.ULID) bool { return atRisk[id] }) {
 			j.evidence = noEvidence
 		}
 		if j.evidence != noEvidence {
@@ -222,9 +222,15 @@ func (j *scannedJob) weigh(isInput map[ulid.ULID]bool, later map[ulid.ULID][]*bl
 	return noEvidence
 }
 
-// lacksRows reports whether some outputs of a job are gone although its last one is there. A purge deletes the
+// mayLackRows reports whether some outputs of a job may be gone although its last one is there. A purge deletes the
 // outputs of a running job, which may then write the rest.
-func (j *scannedJob) lacksRows() bool { return j.rollups != nil && j.rows < j.rollups.Origin.JobRows }
+func (j *scannedJob) mayLackRows() bool {
+	if j.rollups == nil {
+		return false
+	}
+	written := j.rollups.Origin.JobRows
+	return written == nil || j.rows < *written
+}
 
 // rollupsFitIn reports whether a block may have been merged from rollups equal to the job's. Ancestors alone do
 // not show that, because a later thinning of the job's outputs has the same ones.

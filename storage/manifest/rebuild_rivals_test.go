@@ -22,7 +22,7 @@ type modelBlock struct {
 	lineage, ancestors []ulid.ULID
 	rows, removed      []int
 	at                 time.Duration
-	jobRows            uint64
+	jobRows            *uint64
 }
 
 // rivalry is a store in which jobs compete for blocks. It checks a rebuild after each change.
@@ -84,7 +84,7 @@ func (h *rivalry) thinned(inputs ...*modelBlock) (out []*modelBlock) {
 		b.rows = slices.DeleteFunc(b.rows, func(n int) bool { return n%fates != fate })
 		if fate == 0 {
 			b.rows, b.removed = nil, b.rows
-			b.jobRows = uint64(len(out[0].rows) + len(out[1].rows))
+			b.jobRows = new(uint64(len(out[0].rows) + len(out[1].rows)))
 		}
 		if fate != 0 || !h.logs {
 			out = append(out, b)
@@ -163,10 +163,15 @@ func (h *rivalry) check(step string) {
 	}
 }
 
-// checkKeptWithoutAncestors requires that no kept trace is lost if the blocks name no ancestors.
+// checkKeptWithoutAncestors requires that no kept trace is lost if the blocks name no ancestors, and no rows of their job.
 func (h *rivalry) checkKeptWithoutAncestors() {
 	old := *h
 	old.legacy = true
+	old.stored = map[ulid.ULID]*modelBlock{}
+	for id, b := range h.stored {
+		old.stored[id] = new(*b)
+		old.stored[id].jobRows = nil
+	}
 	var found []int
 	for _, b := range old.rebuilt() {
 		found = slices.Concat(found, b.rows, b.removed)
@@ -347,17 +352,34 @@ func TestRebuildAfterInputOfLoserWasMerged(t *testing.T) {
 // A purge deletes the first outputs of a running job, which then writes its last one and dies. The purge may have
 // rewritten and deleted some inputs too.
 func TestRebuildAfterPurgeOfRunningJob(t *testing.T) {
-	for purged := 1; purged <= 2; purged++ {
-		for rewritten := range 3 {
-			h := newRivalry(t)
-			inputs := h.ingest(2)
-			job := h.thinned(inputs...)
-			h.write(job[:2]...)
-			for _, input := range inputs[:rewritten] {
-				h.write(h.merged(input))
+	for _, saysRows := range []bool{true, false} { // 0.6.0 does not
+		for purged := 1; purged <= 2; purged++ {
+			for rewritten := range 3 {
+				h := newRivalry(t)
+				inputs := h.ingest(2)
+				job := h.thinned(inputs...)
+				if !saysRows {
+					job[2].jobRows = nil
+				}
+				h.write(job[:2]...)
+				for _, input := range inputs[:rewritten] {
+					h.write(h.merged(input))
+				}
+				h.sweep(slices.Concat(job[:purged], inputs[:rewritten])...)
+				h.write(job[2])
 			}
-			h.sweep(slices.Concat(job[:purged], inputs[:rewritten])...)
-			h.write(job[2])
 		}
 	}
+}
+
+func TestRebuildTrustsOldJobWhoseInputsAreGone(t *testing.T) {
+	h := newRivalry(t)
+	inputs := h.ingest(2)
+	job := h.thinned(inputs...)
+	job[2].jobRows = nil
+	h.write(job...)
+	delete(h.stored, inputs[0].id)
+	h.sweep(inputs[1])
+	h.write(h.merged(job[2]))
+	h.sweep(job[2])
 }

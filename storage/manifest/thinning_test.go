@@ -84,6 +84,7 @@ func TestRebuildOmitsCopiesOfThinnedBlocks(t *testing.T) {
 	add(6, 1, 4, 1, 3)
 	add(7, 1, 4, 2, 3)
 	add(8, 0, 0, 2, 3)
+	blocks[ulid.ULID{8}].meta.Origin.JobRows = new(uint64(1))
 	add(9, 1, 4, 0, 3)
 	omitted := supersededByThinning(blocks)
 	for id := range blocks {

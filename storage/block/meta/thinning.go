@@ -42,8 +42,9 @@ type Origin struct {
 	// Job is the same in all outputs of one thinning, or of one merge of blocks without rows. It is zero
 	// for other merges, whose outputs may be in a manifest beside their inputs without harm.
 	Job ulid.ULID `json:"job,omitzero"`
-	// JobRows is the number of rows in the other outputs of a thinning. Only its output without rows has it.
-	JobRows uint64 `json:"job_rows,omitempty"`
+	// JobRows is the number of rows in the other outputs of a thinning. Only its output without rows has it,
+	// and not if a release up to 0.6.0 wrote that.
+	JobRows *uint64 `json:"job_rows,omitempty"`
 	// Ancestors are the blocks that those of the Lineage have replaced, directly or not. The list may be
 	// incomplete.
 	Ancestors Ancestors `json:"ancestors,omitempty"`
