@@ -121,17 +121,34 @@ func TestCrashesInBuilds(t *testing.T) {
 			if crashes != c.wantCrashes {
 				t.Fatalf("%d crashes, want %d", crashes, c.wantCrashes)
 			}
-			defer in.Stop()
-			var spans, quarantined int
+			defer func() { in.Stop() }()
+			var spans int
+			var keys []string
 			for _, m := range in.Metas("a") {
 				spans += int(m.Rows)
 			}
-			must(t, store.List(t.Context(), "a/quarantine/", func(backend.Object) error { quarantined++; return nil }))
-			if want := 5*c.innocent + 1 - c.quarantined; spans != want || quarantined != c.quarantined {
-				t.Errorf("%d spans in blocks and %d portions in quarantine, want %d and %d", spans, quarantined, want, c.quarantined)
+			must(t, store.List(t.Context(), "a/quarantine/", func(o backend.Object) error { keys = append(keys, o.Key); return nil }))
+			if want := 5*c.innocent + 1 - c.quarantined; spans != want || len(keys) != c.quarantined {
+				t.Errorf("%d spans in blocks and %d portions in quarantine, want %d and %d", spans, len(keys), want, c.quarantined)
 			}
 			if r := in.Live("a", in.List("a").Version); len(r.Failed) != c.quarantined || in.Stats().Log.LiveBytes != 0 {
 				t.Errorf("answers name %v, and the WAL needs %d bytes", r.Failed, in.Stats().Log.LiveBytes)
+			}
+
+			namedAfterRestart := func() int {
+				in.Stop()
+				in, err = ingestertest.OpenOn(t, disk, "data", ingester.DefaultConfig(), store)
+				must(t, err)
+				return len(in.Live("a", in.List("a").Version).Failed)
+			}
+			for range 2 {
+				if n := namedAfterRestart(); n != c.quarantined {
+					t.Errorf("answers name %d portions after a restart, want %d", n, c.quarantined)
+				}
+			}
+			must(t, store.Delete(t.Context(), keys...))
+			if n := namedAfterRestart(); n != 0 {
+				t.Errorf("answers name %d portions although the quarantine is empty", n)
 			}
 		})
 	}

@@ -50,7 +50,7 @@
 //     and queries.
 //   - A WAL segment is damaged, truncated or missing: the ingester skips the range, and every result reports it.
 //   - A portion cannot be decoded, or crashes the process twice: the portion is stored under TENANT/quarantine/, and
-//     goes into no block. The tenant's results name the portion until the next start.
+//     goes into no block. The tenant's results report that until a start finds the folder empty.
 //   - The process ends again and again while it builds the same portions: those that expand beyond the limits of
 //     storage/spanlimit go into quarantine. If there are none, smaller and smaller builds find the cause
 //     (ingester/live/crashes.go).

@@ -17,6 +17,7 @@ import (
 // being replayed.
 func (i *Ingester) replay(ctx context.Context) error {
 	start := time.Now()
+	i.spans.NameQuarantined(ctx)
 	rep, err := i.readLog(ctx)
 	if err != nil {
 		return err

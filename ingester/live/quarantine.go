@@ -49,8 +49,11 @@ func (s *Spans) quarantine(ctx context.Context, p *poisonPortion) error {
 		return err
 	}
 	id := p.tenant.id
-	key := fmt.Sprintf("%s/quarantine/%s-%s-%d", id, p.id.Boot, p.id.Builder.Incarnation, p.id.Seq)
+	key := fmt.Sprintf("%s%s-%s-%d", quarantineFolder(id), p.id.Boot, p.id.Builder.Incarnation, p.id.Seq)
 	if err := s.blocks.Store().Put(ctx, key, data); err != nil {
+		return err
+	}
+	if err := s.quarantined.add(id); err != nil {
 		return err
 	}
 	c := p.id.Coverage()

@@ -98,6 +98,7 @@ type Spans struct {
 	builds      *queue[*sealedHead]
 	adds        *queue[*stagedBlock]
 	quarantines *queue[*poisonPortion]
+	quarantined *quarantinedTenants
 	rebuilt     atomic.Int64 // blocks and heads whose portions went into other heads
 	copies      localCopies
 }
@@ -108,7 +109,11 @@ func Open(fs vfs.FS, dir string, o Options) (*Spans, error) {
 	s := &Spans{opts: o, log: o.Log, ledger: o.Ledger, blocks: o.Blocks, stage: o.Stage, logger: o.Logger,
 		opened: time.Now(), replayed: make(chan struct{}), removed: map[tenant.ID]int{}, tenants: map[tenant.ID]*tenantState{}}
 	s.resumedAt.Store(&s.opened)
-	var err error
+	s.quarantined = &quarantinedTenants{disk: fs, file: path.Join(dir, "quarantined")}
+	err := s.quarantined.read()
+	if err != nil {
+		return nil, err
+	}
 	if s.attempts, err = openAttempts(fs, path.Join(dir, "attempt")); err != nil {
 		return nil, err
 	}
