@@ -100,6 +100,7 @@ func TestExpansionOverHTTP(t *testing.T) {
 		"logs in JSON":    {"/v1/logs", typeJSON, `{"resourceLogs":[{"scopeLogs":[{"logRecords":[{` + ids + `,"body":{"arrayValue":{"values":` + many + `}}},{` + ids + `,"severityNumber":17}]}]}]}`, tooMany},
 		"Jaeger":          {"/api/traces", typeThrift, string(ofJaeger), tooMany},
 		"Zipkin":          {"/api/v2/spans", typeJSON, `[{"traceId":"1","id":"1","tags":{` + strings.Join(tags, ",") + `}},` + goodZipkin + `]`, tooMany},
+		"Zipkin tags":     {"/api/v2/spans", typeJSON, `[{"traceId":"1","id":"1","tags":{` + strings.Join(tags[:50_000], ",") + `}},` + goodZipkin + `]`, tooMany},
 		"Zipkin protobuf": {"/api/v2/spans", typeProto, string(wireField(1, wireField(1, someTraceID), emptyFields(10, 2_000_000))) + string(wireField(1, wireField(1, someTraceID), wireField(3, someSpanID), wireField(5, []byte("good")))), tooMany},
 		"Zipkin thrift":   {"/api/v1/spans", typeThrift, string(ofZipkin), tooMany},
 	} {

@@ -154,6 +154,7 @@ func (p *UDPReceiver) pushBatch(batch [][]byte) {
 		return
 	}
 	p.d.countUnread(p.tenant, &unread)
+	p.d.countDropped(p.tenant, droppedIn(&unread))
 	p.d.m.requests.WithLabelValues(p.receiver, "OK").Add(float64(left))
 }
 

@@ -8,6 +8,7 @@ import (
 
 	collectortrace "go.opentelemetry.io/proto/otlp/collector/trace/v1"
 
+	"github.com/clewtrace/clew/distributor/formats"
 	"github.com/clewtrace/clew/storage/spanlimit"
 	"github.com/clewtrace/clew/storage/tenant/reasons"
 )
@@ -24,7 +25,7 @@ type Outcome struct {
 var limitOf = map[string]string{
 	reasons.TooOld:          "limits.ingest.max_span_age",
 	reasons.TooFarAhead:     "limits.ingest.max_span_ahead",
-	reasons.TooManyParts:    fmt.Sprintf("a span, its resource and its scope may each have %d attributes, events, links and elements of arrays and maps", spanlimit.MaxParts),
+	reasons.TooManyParts:    fmt.Sprintf("a span, its resource and its scope may each have %d attributes, events, links and elements of arrays and maps, or %d tags in Jaeger's and Zipkin's formats", spanlimit.MaxParts, formats.MaxTags),
 	reasons.RequestTooLarge: "the request would take too much memory for distributor.max_in_flight_bytes: send smaller batches",
 	reasons.MalformedEvent:  "a value cannot be decoded, or is nested more than 40 deep",
 }

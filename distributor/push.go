@@ -174,7 +174,11 @@ func (d *Distributor) countAccepted(id tenant.ID, of *limits.Limits, req []byte,
 	d.tracker.Count(id, of.UsageDimensions(), req)
 	t.spans.Add(float64(out.Spans))
 	t.bytes.Add(float64(len(req)))
-	for reason, n := range out.Dropped {
+	d.countDropped(id, out.Dropped)
+}
+
+func (d *Distributor) countDropped(id tenant.ID, dropped map[string]int) {
+	for reason, n := range dropped {
 		d.m.dropped.WithLabelValues(string(id), reason).Add(float64(n))
 		d.logLimited(string(id)+reason, "spans refused", "tenant", id, "reason", reason, "spans", n)
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/clewtrace/clew/distributor/lenient"
 	"github.com/clewtrace/clew/distributor/otlpjson"
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/reasons"
 )
 
 // translation converts a request in another format to OTLP protobuf. An error means that the request is
@@ -85,6 +86,15 @@ func translationOf(t formats.Translator) translation {
 		var req otlpjson.Request
 		var err error
 		req.OTLP, err = t(body, &req.Unread)
+		req.Dropped = droppedIn(&req.Unread)
 		return req, err
 	}
+}
+
+// droppedIn returns the spans that a translator has left out, by reason.
+func droppedIn(report *lenient.Report) map[string]int {
+	if report.TooManyTags == 0 {
+		return nil
+	}
+	return map[string]int{reasons.TooManyParts: report.TooManyTags}
 }

@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 
 	"go.opentelemetry.io/collector/featuregate"
 	"go.opentelemetry.io/collector/pdata/ptrace"
@@ -35,6 +36,17 @@ func init() {
 
 // Translator reads requests of one format. It adds to report the fields that it cannot interpret.
 type Translator func(req []byte, report *lenient.Report) (otlp []byte, err error)
+
+// MaxTags limits the tags of a span, those of its process, and the fields of each of its logs. The Collector's
+// translators take time in proportion to the square of these numbers.
+const MaxTags = 5000
+
+// withinMaxTags removes and counts the spans whose longest list of tags exceeds MaxTags.
+func withinMaxTags[S any](spans []S, report *lenient.Report, mostTags func(S) int) []S {
+	kept := slices.DeleteFunc(spans, func(s S) bool { return mostTags(s) > MaxTags })
+	report.TooManyTags += len(spans) - len(kept)
+	return kept
+}
 
 // translator wraps read as a Translator. It recovers from panics, which the Collector's translators raise
 // on some malformed input.

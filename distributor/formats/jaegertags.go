@@ -45,6 +45,16 @@ func respellTag(key string, value func() string, report *lenient.Report) any {
 }
 
 func fromJaegerProto(batch *model.Batch, report *lenient.Report) (ptrace.Traces, error) {
+	batch.Spans = withinMaxTags(batch.Spans, report, func(s *model.Span) int {
+		most := max(len(s.Tags), len(s.Process.GetTags()), len(batch.Process.GetTags()))
+		for _, log := range s.Logs {
+			most = max(most, len(log.Fields))
+		}
+		return most
+	})
+	if len(batch.Spans) == 0 { // the process would be translated anyway
+		return ptrace.NewTraces(), nil
+	}
 	inferProtoTypes(batch.Process.GetTags(), report)
 	for _, s := range batch.Spans {
 		inferProtoTypes(s.Process.GetTags(), report)
@@ -92,9 +102,21 @@ func inferType[T ~int32 | ~int64](key string, declared T, report *lenient.Report
 }
 
 func fromJaegerThrift(batch *thriftjaeger.Batch, report *lenient.Report) (ptrace.Traces, error) {
+	var ofProcess []*thriftjaeger.Tag
 	if batch.Process != nil {
-		inferThriftTypes(batch.Process.Tags, report)
+		ofProcess = batch.Process.Tags
 	}
+	batch.Spans = withinMaxTags(batch.Spans, report, func(s *thriftjaeger.Span) int {
+		most := max(len(s.Tags), len(ofProcess))
+		for _, log := range s.Logs {
+			most = max(most, len(log.Fields))
+		}
+		return most
+	})
+	if len(batch.Spans) == 0 { // the process would be translated anyway
+		return ptrace.NewTraces(), nil
+	}
+	inferThriftTypes(ofProcess, report)
 	for _, s := range batch.Spans {
 		checkMicros(uint64(s.StartTime), report)
 		inferThriftTypes(s.Tags, report)

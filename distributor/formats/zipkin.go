@@ -69,10 +69,8 @@ func fromZipkin(spans []*zipkin.SpanModel, report *lenient.Report) (ptrace.Trace
 	out := ptrace.NewTraces()
 	now := time.Now()
 	var usual, odd []*zipkin.SpanModel
-	for _, s := range spans {
-		if s == nil {
-			continue
-		}
+	spans = slices.DeleteFunc(spans, func(s *zipkin.SpanModel) bool { return s == nil })
+	for _, s := range withinMaxTags(spans, report, func(s *zipkin.SpanModel) int { return len(s.Tags) }) {
 		if isUnset(s.Timestamp) {
 			startOf(s, now)
 		}

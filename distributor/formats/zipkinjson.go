@@ -84,7 +84,7 @@ var (
 func decodeV2(list []byte, report *lenient.Report) ([]*zipkin.SpanModel, error) {
 	var spans []*spanV2
 	if err := decodeList(list, &spans); err != nil {
-		if list, err = normalizeList(list, func(s map[string]any) map[string]any { return normalizeV2(s, report) }); err != nil {
+		if list, err = normalizeList(list, report, func(s map[string]any) map[string]any { return normalizeV2(s, report) }); err != nil {
 			return nil, err
 		}
 		spans = nil
@@ -121,7 +121,7 @@ func decodeList(list []byte, into any) error {
 }
 
 // normalizeList rewrites each span of a list.
-func normalizeList(list []byte, normalize func(map[string]any) map[string]any) ([]byte, error) {
+func normalizeList(list []byte, report *lenient.Report, normalize func(map[string]any) map[string]any) ([]byte, error) {
 	var spans []map[string]any
 	if err := decodeList(list, &spans); err != nil {
 		return nil, fmt.Errorf("want a list of spans: %w", err)
@@ -130,7 +130,10 @@ func normalizeList(list []byte, normalize func(map[string]any) map[string]any) (
 	for i, s := range spans {
 		spans[i] = normalize(s)
 	}
-	return json.Marshal(spans)
+	return json.Marshal(withinMaxTags(spans, report, func(s map[string]any) int {
+		tagsOfV1, _ := s["binaryAnnotations"].([]any)
+		return len(tagsOfV1)
+	}))
 }
 
 func (s *spanV2) model(report *lenient.Report) (*zipkin.SpanModel, error) {

@@ -35,7 +35,7 @@ var (
 )
 
 func decodeV1(list []byte, report *lenient.Report) (ptrace.Traces, error) {
-	list, err := normalizeList(list, func(s map[string]any) map[string]any { return normalizeV1(s, report) })
+	list, err := normalizeList(list, report, func(s map[string]any) map[string]any { return normalizeV1(s, report) })
 	if err != nil {
 		return ptrace.Traces{}, err
 	}
@@ -117,14 +117,27 @@ func normalizeThriftList(req []byte, report *lenient.Report) ([]byte, error) {
 	if err == nil {
 		err = out.WriteListBegin(ctx, kind, n)
 	}
-	for ; err == nil && n > 0; n-- {
-		var s zipkincore.Span
-		if err = s.Read(ctx, in); err == nil {
-			normalizeThriftSpan(&s, report)
-			err = s.Write(ctx, out)
-		}
+	if err != nil {
+		return nil, err
 	}
-	return buf.Bytes(), err
+	var kept uint32
+	for range n {
+		var s zipkincore.Span
+		if err := s.Read(ctx, in); err != nil {
+			return nil, err
+		}
+		if len(s.BinaryAnnotations) > MaxTags {
+			report.TooManyTags++
+			continue
+		}
+		normalizeThriftSpan(&s, report)
+		if err := s.Write(ctx, out); err != nil {
+			return nil, err
+		}
+		kept++
+	}
+	binary.BigEndian.PutUint32(buf.Bytes()[1:], kept) // the length follows the kind
+	return buf.Bytes(), nil
 }
 
 func normalizeThriftSpan(s *zipkincore.Span, report *lenient.Report) {

@@ -20,6 +20,8 @@ import (
 type Report struct {
 	Counts   map[string]int    // by reason
 	examples map[string]string // the first of each reason
+	// TooManyTags counts the spans that were left out for having them. Message does not mention these.
+	TooManyTags int
 }
 
 // Add counts a field. The format describes it for the sender, and must bound what it quotes.

@@ -51,6 +51,9 @@ func (r *reader) warn() {
 	if text := r.unread.Message(); text != "" {
 		r.out.Warning(text)
 	}
+	if n := r.unread.TooManyTags; n > 0 {
+		r.out.Problem(fmt.Errorf("%d of its spans have more than %d tags", n, formats.MaxTags))
+	}
 	if r.zeroBytes > 0 {
 		r.out.Warning(fmt.Sprintf("skipped %d zero bytes, which a rotation or a crash leaves in a file", r.zeroBytes))
 	}
