@@ -136,9 +136,11 @@ var (
 	// unquotedSign matches a value that YAML takes for an alias or a tag, and that is hardly meant as one.
 	unquotedSign  = regexp.MustCompile(`(?m)([\[,]|[:-] ) *(!|\*(\W|$))`)
 	unknownAnchor = regexp.MustCompile(`^unknown anchor '(.*)' referenced`)
+	// unquotedVariable matches a value with a variable, whose braces are syntax within { } and [ ].
+	unquotedVariable = regexp.MustCompile(`([\[,]|: )[^"'\n]*\$\{`)
 )
 
-// adviseQuotes adds a hint to a syntax error that a * or a ! may have caused.
+// adviseQuotes adds a hint to a syntax error that a *, a ! or a variable may have caused.
 func adviseQuotes(text []byte, bad *Error) *Error {
 	if m := unknownAnchor.FindStringSubmatch(bad.Text); m != nil { // its name may be a password
 		before, _, _ := strings.Cut(string(text), "*"+m[1])
@@ -146,6 +148,9 @@ func adviseQuotes(text []byte, bad *Error) *Error {
 	}
 	if !bad.Explained && unquotedSign.Match(text) {
 		bad.Text += "; " + quoteAdvice
+	}
+	if strings.HasPrefix(bad.Text, "did not find expected ','") && unquotedVariable.Match(text) {
+		bad.Text += `; within { } and [ ], put a value with a variable in quotes, as in "${NAME}"`
 	}
 	return bad
 }

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 	"unicode/utf16"
+
+	"github.com/clewtrace/clew/internal/setting"
 )
 
 type target struct {
@@ -218,10 +220,27 @@ func TestVariables(t *testing.T) {
 	for file, want := range map[string]string{
 		"\nlabels:\n  a: ${UNSET}": "line 3: labels.a: the environment variable UNSET is not set",
 		"series: ${SECRET}":        "line 1: series: want an integer",
+		"labels: {a: x ${N}}":      `put a value with a variable in quotes`,
+		"tenants: [${N}]":          `put a value with a variable in quotes`,
 		"name: a${hunter2-}":       "line 1: name: ${…} is not ${NAME}",
 	} {
 		if err := Decode([]byte(file), new(target), Environment); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hunter2") {
 			t.Errorf("%q: %v, want %q", file, err, want)
+		}
+	}
+}
+
+func TestNameOfVariableIsNoSecret(t *testing.T) {
+	t.Setenv("ODD", "$ECRET")
+	var got struct{ Key setting.Secret }
+	for _, written := range []string{"$KEY", "$cookie_secret", "Bearer $API_KEY2", "$(KEY)", "%KEY%", "{{ .Values.key }}"} {
+		if err := Decode([]byte("key: '"+written+"'"), &got, Environment); err == nil || !strings.Contains(err.Error(), "line 1: key: looks like a variable") {
+			t.Errorf("%s: %v", written, err)
+		}
+	}
+	for written, want := range map[string]setting.Secret{"${ODD}": "$ECRET", "$ecret": "$ecret", "pa$WORD": "pa$WORD", "$Xk3f9Q": "$Xk3f9Q"} {
+		if err := Decode([]byte("key: "+written), &got, Environment); err != nil || got.Key != want {
+			t.Errorf("%s: %q, %v", written, string(got.Key), err)
 		}
 	}
 }

@@ -233,6 +233,9 @@ func (d *decoder) list(n *yaml.Node, v reflect.Value, at place) {
 }
 
 func (d *decoder) scalar(text string, v reflect.Value, at place) (err error) {
+	if d.Variables != nil && v.Type() == reflect.TypeFor[setting.Secret]() && foreignVariable.MatchString(text) {
+		return errForeignVariable
+	}
 	if !at.literal {
 		if text, err = expand(text, d.Variables); err != nil {
 			return err

@@ -19,7 +19,13 @@ var (
 	variableName = regexp.MustCompile(`^[A-Za-z_]\w*$`)
 	groupNumber  = regexp.MustCompile(`^\d+$`)
 	namedGroup   = regexp.MustCompile(`\(\?P?<(\w+)>`)
+	// foreignVariable matches a value that ends in a variable of a shell, Kubernetes, Windows or a template.
+	foreignVariable = regexp.MustCompile(`(^|\s)(\$[A-Z_][A-Z0-9_]*|\$[a-z]+(_[a-z]+)+|\$\(\w+\)|%[A-Z_]{3,}%|\{\{.*\}\})$`)
 )
+
+// errForeignVariable is for a secret. Taken as text, the name of its variable would be the secret.
+var errForeignVariable = errors.New("looks like a variable, but only ${NAME} is expanded; write that. " +
+	"If this text is the secret itself, put it into a variable")
 
 // expand replaces ${NAME} with the variable NAME. ${NAME:-default} gives the default if NAME is unset or empty. $${
 // gives a literal ${, and any other $ is literal. So are the groups of a regular expression: ${1}, and ${name} in a
