@@ -2,6 +2,8 @@ package forward
 
 import (
 	"bytes"
+	"compress/gzip"
+	"io"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
@@ -9,6 +11,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"go.opentelemetry.io/collector/pdata/ptrace/ptraceotlp"
 
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -48,6 +52,43 @@ func TestStopDrainsFullQueue(t *testing.T) {
 	f.Close(15 * time.Second)
 	if len(b.got) != 2000 || strings.Contains(log.String(), "ERROR") {
 		t.Errorf("%d spans have arrived, and the log has:\n%s", len(b.got), log)
+	}
+}
+
+// TestStopWithLimitedTarget has a proxy that allows far less than a batch, and behind it a backend that answers each
+// request with a partial success. It must get each span once.
+func TestStopWithLimitedTarget(t *testing.T) {
+	var arrived atomic.Int64
+	var refused atomic.Bool
+	stopping := make(chan struct{})
+	f, _ := fullQueue(t, func(w http.ResponseWriter, r *http.Request) {
+		<-stopping
+		unzipped, err := gzip.NewReader(r.Body)
+		if err != nil {
+			t.Error(err)
+			return
+		}
+		body, _ := io.ReadAll(unzipped)
+		if len(body) > 4000 {
+			refused.Store(true)
+			w.WriteHeader(http.StatusRequestEntityTooLarge)
+			return
+		}
+		req := ptraceotlp.NewExportRequest()
+		if err := req.UnmarshalProto(body); err != nil {
+			t.Error(err)
+		}
+		arrived.Add(int64(req.Traces().SpanCount()))
+		answer := ptraceotlp.NewExportResponse()
+		answer.PartialSuccess().SetErrorMessage("an attribute was cut")
+		wire, _ := answer.MarshalProto()
+		w.Header().Set("Content-Type", "application/x-protobuf")
+		w.Write(wire)
+	})
+	time.AfterFunc(100*time.Millisecond, func() { close(stopping) })
+	f.Close(time.Minute)
+	if arrived.Load() != 2000 || !refused.Load() {
+		t.Errorf("%d of 2000 spans have arrived; a batch was too large: %t", arrived.Load(), refused.Load())
 	}
 }
 

@@ -2,6 +2,7 @@ package forward
 
 import (
 	"context"
+	"strings"
 	"sync"
 	"time"
 
@@ -161,7 +162,8 @@ func (p *queue) take() (batch []request, bytes int) {
 	return batch, bytes
 }
 
-// send sends some requests as one.
+// send sends some requests as one. If the target refuses them, it tries each half: a proxy may allow less than
+// drainBatchBytes, and one bad request must not cost the others.
 func (p *queue) send(batch []request) {
 	var readable []request
 	var spans []*tracepb.ResourceSpans
@@ -182,6 +184,11 @@ func (p *queue) send(batch []request) {
 	ctx, cancel := context.WithTimeout(p.ctx, maxElapsedTime)
 	defer cancel()
 	err := p.client.UploadTraces(ctx, spans)
+	if err != nil && len(readable) > 1 && !isPartialSuccess(err) {
+		p.send(readable[:len(readable)/2])
+		p.send(readable[len(readable)/2:])
+		return
+	}
 	for _, r := range readable {
 		switch {
 		case err == nil:
@@ -193,6 +200,10 @@ func (p *queue) send(batch []request) {
 		}
 	}
 }
+
+// isPartialSuccess reports whether the target has kept a part of a request, which must then not be sent again. The
+// exporter does not export the type of that error.
+func isPartialSuccess(err error) bool { return strings.Contains(err.Error(), "OTLP partial success") }
 
 // drop counts a dropped request, and logs at most once a minute.
 func (p *queue) drop(r request, reason, detail string) {

@@ -12,7 +12,10 @@ import (
 	"os"
 	"reflect"
 	"slices"
+	"strings"
 	"time"
+
+	"golang.org/x/net/http/httpguts"
 
 	"github.com/clewtrace/clew/internal/configfile"
 	"github.com/clewtrace/clew/internal/reload"
@@ -120,6 +123,13 @@ func (t *Target) check() error {
 		if _, err := tenant.Parse(string(id)); err != nil {
 			return fmt.Errorf("tenant %q: %w", id, err)
 		}
+	}
+	for name, value := range t.Headers {
+		trimmed := strings.TrimSpace(string(value)) // a secret often has the line end of the file that it came from
+		if !httpguts.ValidHeaderFieldName(name) || !httpguts.ValidHeaderFieldValue(trimmed) {
+			return errors.New("the name or the value of a header has a character that HTTP does not allow")
+		}
+		t.Headers[name] = setting.Secret(trimmed)
 	}
 	slices.Sort(t.Tenants)
 	t.Tenants = slices.Compact(t.Tenants)
