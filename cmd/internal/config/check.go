@@ -50,6 +50,7 @@ func (c *Config) ValidateFiles() error {
 		{ring.Ingester, func() error { return inSection("ingester.", c.Ingester.Validate()) }},
 		{ring.Distributor, func() error { _, err := sampling.New(c.Distributor.SamplingFile, discard); return err }},
 		{ring.Distributor, func() error { return c.checkForwarding(discard) }},
+		{ring.Distributor, c.checkListsApply},
 		{ring.Frontend, func() error { _, err := c.WebApp(http.NotFoundHandler(), "", discard); return err }},
 		{ring.Frontend, func() error { _, err := c.checkRuleFiles(); return err }},
 		{ring.Frontend, c.checkRemoteWriteFiles},
