@@ -28,6 +28,7 @@ func TestArchiveOutlivesRetention(t *testing.T) {
 		l, cfg, down := newLab(t, store, 1), DefaultConfig(), true
 		store.Now = func() time.Time { return l.now }
 		l.age = 5 * time.Hour
+		cfg.RetentionRulesDelay = 0
 		limit(&cfg)
 		span := func(n int) []byte { return at.OTLP(at.Span{Trace: 1, N: n, Start: l.now}) }
 		l.addRequests(at.Tenant, span(1))

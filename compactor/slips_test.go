@@ -202,6 +202,42 @@ func TestStoreWithoutRecord(t *testing.T) {
 	}
 }
 
+// TestSizeLimitOfStoreWithoutRecord has two blocks of an earlier release, which ran until it wrote the second. The limit
+// has room for some part of one block. If the first did not fit, that release cannot have had the limit.
+func TestSizeLimitOfStoreWithoutRecord(t *testing.T) {
+	for name, c := range map[string]struct {
+		percent       int
+		ofDisk, isNew bool
+	}{
+		"new bytes": {50, false, true}, "new share of the disk": {50, true, true},
+		"old bytes": {150, false, false}, "old share of the disk": {150, true, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			testwait.Bubble(t, func(t *testing.T) {
+				l := newRulesLab(t, 1, "", nil)
+				l.push(spanOf(1, 1, "get", ptrace.StatusCodeOk))
+				size := int64(l.blocks(thinned)[0].Bytes())
+				time.Sleep(day)
+				l.push(spanOf(2, 1, "get", ptrace.StatusCodeOk))
+				l.restartWith("", func(cfg *Config) {
+					if c.ofDisk {
+						cfg.RetentionDiskPercent = c.percent / 10
+					} else {
+						cfg.RetentionBytes = setting.SizeLimit(size * int64(c.percent) / 100)
+					}
+				})
+				l.c.env.Disk = func() (Disk, error) { return Disk{Used: 2 * size, Free: 8 * size}, nil }
+				l.at(day + time.Hour)
+				if isKept := l.spansOf(numbered(1))[0] > 0; isKept != c.isNew {
+					t.Errorf("the first trace is kept: %t\n%s", isKept, &l.logged)
+				}
+				l.at(2*day + 2*time.Hour)
+				l.expect(map[int]int{1: 0})
+			})
+		})
+	}
+}
+
 // TestCompactorsWithDifferentRetentions has two compactors that both take themselves for the owner, as during a rollout.
 func TestCompactorsWithDifferentRetentions(t *testing.T) {
 	testwait.Bubble(t, func(t *testing.T) {

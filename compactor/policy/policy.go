@@ -149,6 +149,7 @@ func (k *Keeper) updateHistory(ctx context.Context, s *manifest.State, clock sto
 		known.Limits = map[retention.Name]retention.Limit{}
 		maps.Copy(known.Limits, stored.Limits)
 		known.Limits[retention.Spans] = k.recall(&stored, c, set.Of(k.ID), s, clock)
+		k.recallSizes(known.Limits, s, clock)
 		var changed bool
 		next, changed = known.Apply(c, clock.Latest, delay)
 		changed = changed || !maps.Equal(next.Limits, stored.Limits)
@@ -198,6 +199,29 @@ func (k *Keeper) recall(h *retention.History, c *retention.Configured, lastSet r
 	}
 	inferred.Set = l.Set
 	return inferred
+}
+
+// recallSizes completes the size limits that have no record. One that the previous process has obeyed applies at once,
+// or the disk could fill. One that would have removed some of these blocks is new, and waits for the delay.
+func (k *Keeper) recallSizes(limits map[retention.Name]retention.Limit, s *manifest.State, clock storeclock.Reading) {
+	allowed := map[retention.Name]int64{retention.Bytes: k.Config.RetentionBytesOf(k.ID)}
+	if percent := k.Config.RetentionDiskPercent; percent > 0 && k.Disk != nil {
+		if disk, err := k.Disk(); err == nil { // the limit reports the error, and removes nothing
+			allowed[retention.DiskPercent] = disk.Limit(percent)
+		}
+	}
+	removable := k.lastRun(s, clock).Add(-k.Config.MinRetention).Add(-retention.OverdueAfter)
+	var overdue int64
+	for _, e := range s.Blocks {
+		if time.Unix(0, e.Committed).Before(removable) {
+			overdue += int64(e.Bytes())
+		}
+	}
+	for name, bytes := range allowed {
+		if limits[name].IsZero() && bytes > 0 && overdue > bytes {
+			limits[name] = retention.Limit{Configured: retention.Setting{Value: retention.Unlimited, From: retention.Unset}}
+		}
+	}
 }
 
 // lastRun returns when an earlier process has last read the clock, or has written a block of the tenant.

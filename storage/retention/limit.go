@@ -91,8 +91,8 @@ func (l Limit) IsPending() bool { return l.Earlier > 0 }
 // IsZero reports whether nothing is recorded.
 func (l Limit) IsZero() bool { return l.Configured.From == 0 }
 
-// overdueAfter is how long after its retention data is certainly gone while Clew runs.
-const overdueAfter = 3 * time.Hour
+// OverdueAfter is how long after its retention data is certainly gone while Clew runs.
+const OverdueAfter = 3 * time.Hour
 
 // Inferred returns what the data says about a retention that has no record. outlived reports whether some data had
 // outlived the retention at a time. lastRun is when the previous process is known to have run.
@@ -104,9 +104,9 @@ func Inferred(from Source, outlived func(at time.Time) bool, lastRun, now time.T
 		lastRun = now
 	}
 	switch {
-	case from == Unset && outlived(lastRun.Add(-overdueAfter)):
+	case from == Unset && outlived(lastRun.Add(-OverdueAfter)):
 		return Limit{Configured: Setting{Unlimited, Unset}, Set: Setting{Unlimited, General}}
-	case outlived(now.Add(-overdueAfter)):
+	case outlived(now.Add(-OverdueAfter)):
 		return Limit{Configured: Setting{Unlimited, Unset}}
 	}
 	return Limit{}
