@@ -28,7 +28,7 @@ type Config struct {
 	SingleTenant bool `yaml:"single_tenant"`
 	// QueryRBAC restricts the readers of a tenant that OpenShift authorizes to the projects that they can
 	// see. Spans of other namespaces are redacted. The namespaces of roles and of an authorization hook
-	// always apply.
+	// always apply. With this setting, a hook's answer that names no namespace redacts all spans.
 	QueryRBAC bool `yaml:"query_rbac"`
 	// ListenHost is the address that the gateway's ports listen on. Empty means the top-level listen_host.
 	ListenHost string `yaml:"listen_host"`

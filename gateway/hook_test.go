@@ -22,6 +22,20 @@ func TestRestrictionOfAHookApplies(t *testing.T) {
 	}
 }
 
+func TestAnswerWithoutNamespaces(t *testing.T) {
+	for _, answer := range []any{true, map[string]any{"allowed": "true", "data": ""}} {
+		opa := hook(t, func(string, []string) any { return answer })
+		c := write(t, t.TempDir(), "tenants: [{name: a, tokens: [{subject: ann, sha256: "+token("ann")+"}], "+opa+"}]", roles)
+		for _, c.QueryRBAC = range []bool{false, true} {
+			g, s := newGateway(t, c)
+			g.ServeHTTP(httptest.NewRecorder(), request("GET", services, "ann"))
+			if restricted := len(s.last.Header.Values(tenant.NamespacesHeader)) > 0; restricted != c.QueryRBAC {
+				t.Errorf("%v with query_rbac: %t is restricted: %t", answer, c.QueryRBAC, restricted)
+			}
+		}
+	}
+}
+
 func TestChangesNeedAnExplicitGrant(t *testing.T) {
 	for name, c := range map[string]struct {
 		policy func(permission string) any

@@ -19,7 +19,7 @@ type Config struct {
 	TenantsFile, RBACFile string
 	// SingleTenant is true if the components run without multitenancy.
 	SingleTenant bool
-	// QueryRBAC restricts readers to their projects in OpenShift.
+	// QueryRBAC restricts readers to their projects in OpenShift, or to no namespace if a hook names none.
 	QueryRBAC bool
 	// BasePath is the gateway's path prefix as browsers see it.
 	BasePath string

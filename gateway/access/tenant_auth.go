@@ -130,7 +130,7 @@ func (p *TenantAuth) Login(kind string) authn.Login {
 func (p *TenantAuth) buildAuthorizer(namespaces bool) (err error) {
 	switch {
 	case p.OPA != nil:
-		p.authorizer, err = authz.OPA(*p.OPA)
+		p.authorizer, err = authz.OPA(*p.OPA, namespaces)
 	case p.OpenShift != nil:
 		p.authorizer = authz.OpenShift(p.openShiftAPI, namespaces)
 	}

@@ -109,7 +109,7 @@ func TestOPA(t *testing.T) {
 		{307, `{"result":true}`, Decision{}, true},
 	} {
 		status, answer = c.status, c.answer
-		a, err := OPA(tenants.OPA{URL: s.URL + "/v1/data/x", WithAccessToken: true})
+		a, err := OPA(tenants.OPA{URL: s.URL + "/v1/data/x", WithAccessToken: true}, false)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -122,12 +122,12 @@ func TestOPA(t *testing.T) {
 		t.Errorf("asked %s with token %q, want %s", body, token, want)
 	}
 	s.Close()
-	a, _ := OPA(tenants.OPA{URL: s.URL})
+	a, _ := OPA(tenants.OPA{URL: s.URL}, false)
 	if got, err := a.Authorize(t.Context(), &Request{Caller: &authn.Caller{Subject: "ann"}}); err == nil || got.Allowed {
 		t.Errorf("the hook is away: %+v, %v", got, err)
 	}
 	for _, bad := range []tenants.OPA{{}, {URL: "file:///etc/passwd"}, {URL: "x"}, {Query: "data.x"}} {
-		if _, err := OPA(bad); err == nil {
+		if _, err := OPA(bad, false); err == nil {
 			t.Errorf("%+v is taken", bad)
 		}
 	}

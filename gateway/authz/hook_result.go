@@ -65,10 +65,14 @@ func namespacesOf(data json.RawMessage) ([]string, error) {
 		return nil, nil
 	}
 	var with struct {
-		Matchers  []matcher
+		Matchers  json.RawMessage
 		MatcherOp string
 	}
 	if err := decodeKnown(data, &with); err != nil || with.Matchers == nil {
+		return nil, err
+	}
+	var matchers []matcher // null is how Go encodes an empty list
+	if err := decodeKnown(with.Matchers, &matchers); err != nil {
 		return nil, err
 	}
 	op := strings.ToLower(with.MatcherOp)
@@ -76,7 +80,7 @@ func namespacesOf(data json.RawMessage) ([]string, error) {
 		return nil, fmt.Errorf("matcherOp %.80q is neither and nor or", with.MatcherOp)
 	}
 	out := []string{}
-	for i, m := range with.Matchers {
+	for i, m := range matchers {
 		names, err := m.namespaces()
 		if err != nil {
 			return nil, err

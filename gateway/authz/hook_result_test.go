@@ -12,6 +12,7 @@ func TestRestrictionsOfHooks(t *testing.T) {
 	const bc = `{"name":"k8s.namespace.name","value":"b|c"}`
 	for data, want := range map[string][]string{
 		`null`: nil, `{}`: nil,
+		`{"matchers":null}`:                                           {},
 		`{"matchers":[]}`:                                             {},
 		`{"matchers":[` + ab + `]}`:                                   {"a", "b"},
 		`{"matchers":[` + ab + `,` + bc + `]}`:                        {"b"},

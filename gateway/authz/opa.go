@@ -22,6 +22,8 @@ type opaHook struct {
 	url       string
 	withToken bool
 	client    *http.Client
+	// onlyNamed restricts a caller to no namespace if the answer names none.
+	onlyNamed bool
 }
 
 const (
@@ -29,8 +31,9 @@ const (
 	maxDecision = 1 << 20
 )
 
-// OPA returns an Authorizer that calls an authorization hook.
-func OPA(cfg tenants.OPA) (Authorizer, error) {
+// OPA returns an Authorizer that calls an authorization hook. The namespaces in its answer always apply. An answer
+// without any allows all of them, or none if onlyNamed is set.
+func OPA(cfg tenants.OPA, onlyNamed bool) (Authorizer, error) {
 	if cfg.Query != "" || len(cfg.Paths) > 0 {
 		return nil, errors.New("opa.query, opa.paths: Clew evaluates no policies itself: run an OPA, and set opa.url")
 	}
@@ -39,7 +42,7 @@ func OPA(cfg tenants.OPA) (Authorizer, error) {
 		return nil, fmt.Errorf("opa.url: %q is not an http or https URL", setting.HideURL(cfg.URL))
 	}
 	c := &http.Client{Timeout: hookTimeout, CheckRedirect: kube.NoRedirect}
-	return newCached(&opaHook{cfg.URL, cfg.WithAccessToken, c}), nil
+	return newCached(&opaHook{cfg.URL, cfg.WithAccessToken, c, onlyNamed}), nil
 }
 
 // Authorize implements Authorizer.
@@ -88,5 +91,9 @@ func (h *opaHook) Authorize(ctx context.Context, r *Request) (d Decision, err er
 	if err := json.NewDecoder(io.LimitReader(resp.Body, maxDecision)).Decode(&answer); err != nil {
 		return d, fmt.Errorf("read the answer of the tenant's hook %s: %w", h.url, err)
 	}
-	return parseResult(answer.Result)
+	d, err = parseResult(answer.Result)
+	if h.onlyNamed && d.Allowed && d.Namespaces == nil {
+		d.Namespaces = []string{}
+	}
+	return d, err
 }
