@@ -1,8 +1,10 @@
 package authn
 
 import (
+	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -23,6 +25,15 @@ func claimOf(claims map[string]any, name string) any {
 		}
 	}
 	return nil
+}
+
+// verifiedSuffix turns the name of a claim into that of the claim which vouches for it, as in email_verified.
+const verifiedSuffix = "_verified"
+
+// isUnverified reports whether the issuer says that it has not verified a claim. Some issuers say so in a string.
+func isUnverified(claims map[string]any, name string) bool {
+	verified, err := strconv.ParseBool(fmt.Sprint(claimOf(claims, name+verifiedSuffix)))
+	return err == nil && !verified
 }
 
 // groupsOf parses a groups claim: a name, a list of names, or an object that maps names to objects, as

@@ -26,6 +26,11 @@ type missingClaim string
 
 func (m missingClaim) Error() string { return "there is no " + string(m) }
 
+// unverifiedClaim is the error for a token whose issuer has not verified the claim that names its user.
+type unverifiedClaim string
+
+func (u unverifiedClaim) Error() string { return string(u) + verifiedSuffix + " is false" }
+
 // errUnknownLogin is the error for a callback to which no pendingLogin belongs.
 var errUnknownLogin = errors.New("the login was started too long ago, with another secret, or in another browser")
 
@@ -42,6 +47,7 @@ func (b *browserLogin) failurePage(err error) (int, *loginpage.Page) {
 	}
 	var late *oidc.TokenExpiredError
 	var claim missingClaim
+	var unverified unverifiedClaim
 	switch {
 	case errors.Is(err, errUnknownLogin):
 		return say(http.StatusBadRequest, "This login took too long", "The login has expired, or was started in another browser. Log in again to continue to your page.")
@@ -57,6 +63,10 @@ func (b *browserLogin) failurePage(err error) (int, *loginpage.Page) {
 		return say(http.StatusForbidden, at+" did not send your user name",
 			fmt.Sprintf("Clew identifies users by the claim “%s”. Your account does not have it, or it is not sent to Clew.", string(claim)),
 			"Ask your account administrator to add it, or your Clew administrator to choose another claim with usernameClaim.")
+	case errors.As(err, &unverified):
+		return say(http.StatusForbidden, at+" has not verified your user name",
+			fmt.Sprintf("Clew identifies users by the claim “%s”, and for your account %s.", string(unverified), unverified),
+			"Verify it at the identity provider, or ask your account administrator to. Then log in again.")
 	case isTemporary(err), errors.As(err, new(*unavailable)):
 		return say(http.StatusServiceUnavailable, at+" does not answer", "Clew needs this identity provider to log you in. Try again in a moment.")
 	}

@@ -76,6 +76,7 @@ func TestFailedLogins(t *testing.T) {
 		"clock ahead":    {claims: map[string]any{"exp": time.Now().Add(-time.Hour).Unix()}, code: 403, says: "out of sync|expired at"},
 		"clock behind":   {claims: map[string]any{"nbf": time.Now().Add(time.Hour).Unix()}, code: 403, says: "out of sync|not valid yet"},
 		"claim":          {claims: map[string]any{"email": ""}, code: 403, says: "did not send your user name|“email”|usernameClaim"},
+		"unverified":     {claims: map[string]any{"email_verified": false}, code: 403, says: "has not verified your user name|email_verified is false"},
 		"audience":       {claims: map[string]any{"aud": "other"}, code: 403, says: "failed|the token is for [&#34;other&#34;], not for [&#34;clew&#34;]"},
 		"another login":  {claims: map[string]any{"nonce": "x"}, code: 403, says: "failed|another login"},
 		"secret":         {token: refuses(401, `{"error": "invalid_client"}`), code: 403, says: "does not accept Clew|clientSecret"},

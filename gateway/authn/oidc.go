@@ -213,12 +213,15 @@ func (o *OIDC) verify(ctx context.Context, raw string, audiences []string) (*oid
 // readUser sets a session's user name and groups from the claims. Missing claims leave the session's
 // values unchanged.
 func (o *OIDC) readUser(claims map[string]any, s *session) error {
-	if name := o.cfg.UsernameClaim; name != "" {
+	name := cmp.Or(o.cfg.UsernameClaim, "sub")
+	if o.cfg.UsernameClaim != "" {
 		s.Subject, _ = claimOf(claims, name).(string)
 	}
 	if s.Subject == "" {
-		name := cmp.Or(o.cfg.UsernameClaim, "sub")
 		return &Refused{By: "oidc", Reason: "the token has no " + name + ", which names its user", Cause: missingClaim(name)}
+	}
+	if isUnverified(claims, name) {
+		return &Refused{By: "oidc", Reason: "the issuer has not verified the " + name + " that names the user", Cause: unverifiedClaim(name)}
 	}
 	if groups, ok := groupsOf(claimOf(claims, o.cfg.GroupClaim)); ok {
 		s.setGroups(groups)

@@ -123,6 +123,8 @@ func TestOIDCTokens(t *testing.T) {
 		"for others":           i.token(t, map[string]any{"aud": "other"}),
 		"of another issuer":    i.token(t, map[string]any{"iss": "https://example.test"}),
 		"without user":         i.token(t, map[string]any{"email": ""}),
+		"unverified":           i.token(t, map[string]any{"email_verified": false}),
+		"unverified, as text":  i.token(t, map[string]any{"email_verified": "False"}),
 		"wrong key":            sign(t, jose.RS256, jose.JSONWebKey{Key: other, KeyID: "one"}, claims),
 		"unknown key":          sign(t, jose.RS256, jose.JSONWebKey{Key: other, KeyID: "two"}, claims),
 		"public key as secret": sign(t, jose.HS256, public, claims),

@@ -37,6 +37,9 @@ func (o *OIDC) addUserInfo(ctx context.Context, p *providerInfo, t *oauth2.Token
 		if v := claimOf(said, name); v != nil {
 			claims[name] = v
 		}
+		if v := claimOf(said, name+verifiedSuffix); v != nil {
+			claims[name+verifiedSuffix] = v
+		}
 	}
 	return nil
 }
