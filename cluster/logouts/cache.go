@@ -21,6 +21,9 @@ const (
 	// storeTimeout is shorter than syncTimeout, so that a frontend whose store hangs still answers.
 	storeTimeout = 3 * time.Second
 	syncTimeout  = 4 * time.Second
+	// endPatience and stopPatience are how long a logout and a stop go on trying, as while a frontend restarts.
+	endPatience  = time.Second
+	stopPatience = 5 * time.Second
 	// keepTime is how long an entry lasts. A cookie lasts a week, but a gateway that is cut off may go on renewing it.
 	keepTime = 30 * 24 * time.Hour
 )
@@ -59,7 +62,7 @@ func (c *Cache) List(ctx context.Context) List {
 // End ends a session in this process at once, and tries to store that. After a failure, Run tries again.
 func (c *Cache) End(ctx context.Context, s Session) {
 	c.add(List{{Session: s, Until: time.Now().Add(keepTime).Unix()}})
-	_ = c.sync(context.WithoutCancel(ctx), syncTimeout) // sync logs the error
+	c.deliver(ctx, endPatience)
 }
 
 // Exchange is the Source for the caches of gateways.
@@ -69,14 +72,28 @@ func (c *Cache) Exchange(ctx context.Context, add List) (List, error) {
 	return c.add(nil), err
 }
 
-// Run follows the Source until ctx ends. It then tries once more to store what the Source lacks.
+// Run follows the Source until ctx ends. It then tries to store what the Source lacks.
 func (c *Cache) Run(ctx context.Context) {
 	for range wait.Every(ctx, syncInterval) {
 		_ = c.sync(ctx, syncTimeout) // sync logs the error
 	}
-	if len(c.unstored()) > 0 && c.sync(context.WithoutCancel(ctx), syncTimeout) != nil {
+	if len(c.unstored()) > 0 && !c.deliver(ctx, stopPatience) {
 		c.log.Error("stopping with logouts that are not stored: to end all sessions, change the tenant's cookieSecret", "logouts", len(c.unstored()))
 	}
+}
+
+// deliver reports whether the Source has stored all entries. It begins no attempt after patience, and outlasts ctx.
+func (c *Cache) deliver(ctx context.Context, patience time.Duration) bool {
+	ctx = context.WithoutCancel(ctx)
+	retrying, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	backoff := wait.Backoff{First: 50 * time.Millisecond, Max: time.Second}
+	for c.sync(ctx, syncTimeout) != nil { // sync logs the error
+		if !backoff.Sleep(retrying) {
+			return false
+		}
+	}
+	return true
 }
 
 // add merges entries into the known ones, and returns those.

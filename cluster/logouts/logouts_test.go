@@ -95,16 +95,42 @@ func TestFrontendWithoutItsStore(t *testing.T) {
 	if !gateway.List(t.Context()).Ended(ann) {
 		t.Error("with a frontend that lacks the route, the gateway forgets")
 	}
-	stopped, stop := context.WithCancel(t.Context())
-	stop()
 	for _, at = range []*httptest.Server{away, next} {
-		gateway.Run(stopped)
+		if delivered := gateway.deliver(t.Context(), 0); delivered != (at == next) {
+			t.Errorf("delivered: %t", delivered)
+		}
 		if !NewCache(source, quiet).List(t.Context()).Ended(ann) {
 			t.Errorf("another gateway does not learn it; with the store: %t", at == next)
 		}
 	}
 	if l, err := InStore(store, nil)(t.Context(), nil); !l.Ended(ann) {
 		t.Errorf("stored: %v, %v", l, err)
+	}
+}
+
+// TestGatewayExitsAfterALogout has the frontends come back during the logout, or during the stop that follows it.
+func TestGatewayExitsAfterALogout(t *testing.T) {
+	for outage, stops := range map[time.Duration]bool{500 * time.Millisecond: false, 4 * time.Second: true} {
+		synctest.Test(t, func(t *testing.T) {
+			stored := InStore(new(backendtest.Memory), nil)
+			back := time.Now().Add(outage)
+			gateway := NewCache(func(ctx context.Context, add List) (List, error) {
+				if time.Now().Before(back) {
+					return nil, errors.New("connection refused")
+				}
+				return stored(ctx, add)
+			}, quiet)
+			gone, leave := context.WithCancel(t.Context())
+			leave()
+			ann := Session{"ann", 1}
+			gateway.End(gone, ann)
+			if stops {
+				gateway.Run(gone)
+			}
+			if l, err := stored(t.Context(), nil); !l.Ended(ann) {
+				t.Errorf("after an outage of %s: %v, %v", outage, l, err)
+			}
+		})
 	}
 }
 
