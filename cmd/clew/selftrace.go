@@ -97,8 +97,11 @@ func traceQueries(tp oteltrace.TracerProvider, api string, h http.Handler) http.
 	tr := tp.Tracer("clew/" + api)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		ctx, span := tr.Start(r.Context(), r.Method+" "+api, oteltrace.WithSpanKind(oteltrace.SpanKindServer),
-			oteltrace.WithAttributes(attribute.String("http.request.method", r.Method), attribute.String("url.path", mask.Text(r.URL.Path))))
+			oteltrace.WithAttributes(attribute.String("http.request.method", r.Method)))
 		defer span.End()
+		if span.IsRecording() {
+			span.SetAttributes(attribute.String("url.path", mask.Text(r.URL.Path)))
+		}
 		rec := &statusRecorder{w, http.StatusOK}
 		h.ServeHTTP(rec, r.WithContext(ctx))
 		span.SetAttributes(attribute.Int("http.response.status_code", rec.code))

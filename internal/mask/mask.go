@@ -65,6 +65,7 @@ func hide(value string) string {
 	if placeholder.MatchString(value) {
 		return value
 	}
+	value = strings.ReplaceAll(value, Hidden, "x") // its bracket is no punctuation
 	return Hidden + value[len(strings.TrimRight(value, punctuation)):]
 }
 

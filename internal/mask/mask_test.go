@@ -53,7 +53,12 @@ var masked = [][2]string{
 	{`GET /reset/9f86d081884c7d659a2feaa0c55ad015`, `GET /reset/<hidden>`},
 	{`denied for wJalrXUtnFEMI/K7MDENG/bPxRfiCYzQ3kT8vLm2`, `denied for <hidden>`},
 	{"-----BEGIN RSA PRIVATE" + " KEY-----\nhush\n-----END RSA", "-----BEGIN RSA PRIVATE" + " KEY-----<hidden>-----END RSA"},
+	{"Invalid 'To' Phone Number: 4155550134", "Invalid 'To' Phone Number: <hidden>"},
+	{"The number 14155550134 is unverified", "The number <hidden> is unverified"},
+	{"cannot open mailto:hush@hush.example", "cannot open mailto:<hidden>"},
+	{"/a;jsessionid=hush?b=hush", "/a;jsessionid=<hidden>"},
 	// Statements.
+	{`mutation Rename($id: ID!) { rename(id: $id, name: "Hush") { id } }`, `mutation Rename($id: ID!) { rename(id: $id, name: ?) { id } }`},
 	{`timeout: SELECT "u"."id" FROM users u WHERE name = 'O''Hush' AND pin > 4711 AND city = "Hush" LIMIT 10`,
 		`timeout: SELECT "u"."id" FROM users u WHERE name = ? AND pin > ? AND city = ? LIMIT 10`},
 	{`insert into t ("a", b) values (N'hush', -4.5, "hush", $$hush$$)`, `insert into t ("a", b) values (N?, -?, ?, ?)`},

@@ -24,7 +24,8 @@ var (
 	national      = regexp.MustCompile(`^0[1-9](?:-?\d){7,}|^(?:1-)?[2-9]\d\d-\d{3}-\d{4}(?:-|$)|^(?:\d\d-\d{4,5}|1[3-9]\d-\d{4})-\d{4}$|^[6-9]\d{4}-\d{5}$`)
 	paymentCard   = regexp.MustCompile(`^[2-6]\d{3}(?:-\d{4}){3}$`)
 	// recipient matches the words after which any number is a phone's.
-	recipient = regexp.MustCompile(`(?i)\b(?:sms|text|otp|code) (?:message )?(?:sent )?(?:to|for) $`)
+	recipient = regexp.MustCompile(`(?i)\b(?:sms|text|otp|code) (?:message )?(?:sent )?(?:to|for) $|` +
+		`(?:phone|mobile|\b(?:the|to|from)['"]?) (?:number|no\.?):? ['"]?$`)
 	// notAPhone matches dates and network addresses.
 	notAPhone  = regexp.MustCompile(`^\d\d[./-]\d\d[./-]\d{4}\b|^\d{1,3}(?:\.\d{1,3}){3}(?:$|[ /])`)
 	separators = regexp.MustCompile(`(?:%20|[^\d+])+`)

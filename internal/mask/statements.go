@@ -29,9 +29,10 @@ func databaseErrors(text string) string {
 
 const documentVerb = `(?:find|insert|update|delete|remove|replace|aggregate|count|distinct)`
 
-// statementStart matches the beginning of a statement in SQL or Cypher, or of a query for documents.
+// statementStart matches the beginning of a statement in SQL, Cypher or GraphQL, or of a query for documents.
 var statementStart = regexp.MustCompile(`\b(?i:select\s|(?:insert|replace|upsert|merge)\s+(?:\w+\s+)?into\s|update\s+\S{1,100}\s+set\s|delete\s+from\s|` +
 	`(?:create|alter)\s+(?:user|role|login)\s|where\s+\S{1,100}\s*(?:[=<>]|i?like\s|in\s*\()|values\s*\(|call\s+[\w.]{1,100}\()|\bEXEC(?:UTE)?\s|\b(?:MATCH|MERGE|CREATE)\s*\(|` +
+	`\b(?:query|mutation)(?: \w+)?(?:\([^()]*\))? ?\{|` +
 	`\b` + documentVerb + `\w{0,20}(?:\(| (?:[\w.]{1,100} )?)\[?\{|\{\s*\\?["']?(?:` + documentVerb + `\w{0,20}|filter|query|\$\w{1,20})\\?["']?\s*:`)
 
 // statements replaces the literals of the statements in a text.

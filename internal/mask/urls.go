@@ -10,6 +10,8 @@ var (
 	urlLogin = regexp.MustCompile(`:(?://|\\/\\/)(?:([^\s/:?#"”]*(?::[^\s"”]*)?)@|([^\s/:@]+:[^\s/@]*)…)|(?i:%3A%2F%2F)([^\s/&]+?)%40`)
 	// portAndPath matches what urlLogin takes for a login in http://host:80/@me.
 	portAndPath = regexp.MustCompile(`^[^:]*:\d{1,5}(?:[/?#,]|$)`)
+	// mailHeader matches what bareLogin takes for a login in mailto:ann@example.com.
+	mailHeader = regexp.MustCompile(`(?i)^(?:mailto|e?mail|to|from):`)
 	// bareLogin matches those of MySQL's driver for Go and of Oracle.
 	bareLogin = regexp.MustCompile(`(?:^|[\s"'“(=])([\w.-]+:[^\s/"”][^\s"”]*)@[\w(\[]|:(?:thin|oci):([^\s@]+)@`)
 )
@@ -27,7 +29,7 @@ func logins(text string) string {
 	})
 	return replaceGroup(bareLogin, text, func(_, login, after string) string {
 		isImage := strings.HasPrefix(after, "@sha256:")
-		if isImage || portAndPath.MatchString(login) || strings.Contains(login, Hidden) {
+		if isImage || mailHeader.MatchString(login) || portAndPath.MatchString(login) || strings.Contains(login, Hidden) {
 			return login
 		}
 		return Hidden
