@@ -35,7 +35,8 @@ func (g *Gateway) accountJSON(r *http.Request, p *access.Grant) string {
 		Tenant  string           `json:"tenant"`
 		Tenants []readableTenant `json:"tenants"`          // the tenants that the user may read, including this one
 		Logout  string           `json:"logout,omitempty"` // empty: there is no session to end
-	}{ID: access.AccountID(p.Caller), User: p.Caller.Subject, Tenant: p.Tenant.Name, Tenants: g.readableTenants(r, p)}
+		Vault   *access.Vault    `json:"vault,omitempty"`
+	}{ID: access.AccountID(p.Caller), User: p.Caller.Subject, Tenant: p.Tenant.Name, Tenants: g.readableTenants(r, p), Vault: p.Vault()}
 	if l := p.Tenant.Login(p.Caller.By); l != nil {
 		a.Logout = g.base + "/" + l.Kind() + "/" + p.Tenant.Name + "/logout"
 	}

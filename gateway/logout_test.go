@@ -203,3 +203,27 @@ func TestPageKeepsItsUser(t *testing.T) {
 	browser.wants(200, "the page's own user", pageAccountHeader, page.ID)
 	browser.logInWithPassword("some").wants(401, "another user", pageAccountHeader, page.ID)
 }
+
+func TestVaultBelongsToOneUser(t *testing.T) {
+	i := newIssuer(t)
+	for _, tenants := range []string{withPasswords(t), strings.Replace(withPasswords(t), "cookieSecret: s, ", "", 1), "tenants: [{name: a, " + i.section("a") + "}]"} {
+		keyOf := func(user string) string {
+			g, s := newGateway(t, write(t, t.TempDir(), tenants, roles))
+			browser := newVisitor(t, g)
+			if strings.Contains(tenants, "users:") {
+				browser.logInWithPassword(user)
+			} else {
+				browser.logInAtIssuer(user, "/")
+			}
+			browser.ask("GET", "/api/traces/v1/a/search", nil)
+			var page struct{ Vault struct{ Key string } }
+			if err := json.Unmarshal([]byte(s.last.Header.Get(tenant.AccountHeader)), &page); err != nil {
+				t.Fatal(err)
+			}
+			return page.Vault.Key
+		}
+		if key := keyOf("ann"); len(key) != 64 || key != keyOf("ann") || key == keyOf("some") {
+			t.Errorf("%s: ann has %q, %q at another gateway, and another user %q", tenants, key, keyOf("ann"), keyOf("some"))
+		}
+	}
+}

@@ -101,13 +101,38 @@ test('a logout empties the other tabs and the storage', async (t) => {
   const page = await tabOfAnn(t);
   await page.goto(`${shop}/explore?${new URLSearchParams({ q: `{ name = "${secret}" }` })}`);
   const stored = () => page.evaluate(async () => JSON.stringify([{ ...localStorage }, { ...sessionStorage }, await indexedDB.databases()]));
-  await until('the query is in the history', async () => (await stored()).includes(secret));
+  await until('the query is in the history', async () => (await stored()).includes('clew.history'));
   const second = await openTrace(await page.context().newPage());
   await logOut(page);
   assert.equal(await stored(), '[{},{},[]]');
   await second.getByText('Your session has ended').waitFor();
   await until('the second tab is empty', async () => !(await second.content()).includes(secret));
   assert.deepEqual(await axe(second), []);
+});
+
+test('saved queries outlast a logout, but only for their owner', async (t) => {
+  const page = await tabOfAnn(t);
+  const plainKey = `clew.queries ${JSON.stringify(['/api/traces/v1/shop/', 'shop', 'ann'])}`;
+  await page.evaluate((key) => localStorage.setItem(key, '[{"name":"order-of-before","query":"{ true }","at":1}]'), plainKey);
+  const openSaved = async () => {
+    await page.goto(`${shop}/explore?${new URLSearchParams({ q: '{ name = "order-in-query" }' })}`);
+    await page.getByRole('button', { name: 'Saved' }).click();
+    await page.getByRole('button', { name: 'Save for the team' }).waitFor();
+  };
+  await openSaved();
+  await page.getByLabel('Name for this query').fill('order-of-today');
+  await page.getByRole('button', { name: 'Save for me' }).click();
+  await page.getByText('Saved in this browser.').waitFor();
+  await logOut(page);
+  assert.doesNotMatch(await page.evaluate(() => JSON.stringify({ ...localStorage })), /order|ann/);
+
+  await logIn(page, 'bob');
+  await openSaved();
+  assert.equal(await page.getByText('order-of').count(), 0);
+  await logIn(page, 'ann');
+  await openSaved();
+  await page.getByText('order-of-today').waitFor();
+  await page.getByText('order-of-before').waitFor();
 });
 
 test('a tab does not go on when another user logs in', async (t) => {

@@ -17,7 +17,7 @@ const together: Record<string, string[]> = {
 const prefetched = ['services', 'explore', 'map'];
 
 /** Parts of a page that are loaded only when they are used. */
-const onDemand = /\/(editor|other-views|conversation)[/.]/;
+const onDemand = /\/(editor|other-views|conversation|saved)[/.]/;
 
 const shell = 'shell';
 
@@ -59,8 +59,8 @@ function needsCharts(id: string, graph: Graph): boolean {
 export function chunkOf(id: string, graph: Graph): string {
   const users = usersOf(id, graph);
   if (users.includes(shell)) return shell;
-  // The editor runs only on Explore, and the other views only on a trace's page.
-  const pages = users.filter((user) => user !== 'editor' && user !== 'other-views');
+  // The editor and the saved queries run only on Explore, and the other views only on a trace's page.
+  const pages = users.filter((user) => !['editor', 'saved', 'other-views'].includes(user));
   if (pages.length < 2) return pages[0] ?? users[0];
   if (!pages.some((page) => prefetched.includes(page))) return pages.join('-');
   // Every first visit loads these modules. Only the chart library is too large to wait for on every page.

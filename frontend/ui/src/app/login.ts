@@ -4,6 +4,8 @@
 export interface Account {
   /** Absent behind a gateway of 0.6.0. */
   id?: string;
+  /** Where this user's data is kept in the browser, and its key in hexadecimal. Absent without a login to end. */
+  vault?: { name: string; key: string };
   user: string;
   tenant: string;
   tenants: { name: string; at: string }[];

@@ -4,7 +4,6 @@ import { Filters } from './filters';
 import { MeasurePicker } from './measure-picker';
 import { QueryLine } from './query-line';
 import { Results } from './results';
-import { remember } from './saved/history';
 import type { Scene } from './scene';
 import { getSyntaxError } from '../../api/span-matches';
 import { getCounting } from '../../api/totals';
@@ -40,7 +39,9 @@ export default function Page() {
   const checked = useCached(`explore mistake ${query}`, '', (signal) => getSyntaxError(query, parts.metrics, signal));
   const mistake = checked.state === 'loaded' ? checked.answer.value : null;
   const right = checked.state === 'loaded' && !mistake;
-  useEffect(() => { if (right && added) remember(added); }, [query, right]);
+  useEffect(() => {
+    if (right && added) import('./saved/history').then((code) => code.remember(added), () => undefined); // the page works without it
+  }, [query, right]);
 
   const show = (q: string): void => change({ q: (q || spanset()) === (usual || spanset()) ? '' : q || spanset(), rows: '' });
   const showSpans = (spans: string): void => show(ratio ? measureQuery({ ...ratio, spans }) : withSpans(parts, spans));

@@ -7,7 +7,7 @@ import { Answered } from '../../components/answered';
 import { tokenWords } from '../../model/llm';
 import { fixedRange } from '../../model/time-range';
 import type { Trace } from '../../model/trace';
-import { LazyTab } from './lazy-tab';
+import { LazyTab } from '../../components/lazy-tab';
 import type { Source } from './source';
 
 /** What the server says about the language models in a trace. */

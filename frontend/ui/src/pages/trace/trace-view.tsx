@@ -21,7 +21,7 @@ import { analyse } from './analysis';
 import { DetailPanel } from './detail/panel';
 import { FindBar } from './find-bar';
 import { FlameGraph } from './flame/flame-graph';
-import { LazyTab } from './lazy-tab';
+import { LazyTab } from '../../components/lazy-tab';
 import { ConversationView, useModels } from './models';
 import type { Source } from './source';
 import { Timeline } from './timeline/timeline';

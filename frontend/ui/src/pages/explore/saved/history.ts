@@ -2,6 +2,7 @@
 import { account, chosenTenant } from '../../../app/login';
 import { apiURL } from '../../../app/router';
 import { createStore, type Store } from '../../../app/store';
+import { seal, unseal } from './vault';
 
 export interface KeptQuery {
   /** For a history entry, the name is the query. */
@@ -21,9 +22,10 @@ const keyOf = (list: string): string => `clew.${list} ${JSON.stringify([apiURL('
 
 const isKept = (q: Partial<KeptQuery> | null): q is KeptQuery => typeof q?.name === 'string' && typeof q.query === 'string' && Number.isFinite(q.at);
 
-function read(key: string): KeptQuery[] | null {
+function read(key: string, secret?: string): KeptQuery[] | null {
   try {
-    const list: unknown = JSON.parse(localStorage.getItem(key) ?? '[]');
+    const text = localStorage.getItem(key);
+    const list: unknown = JSON.parse(text && secret ? unseal(secret, text) : text ?? '[]');
     return Array.isArray(list) ? list.filter(isKept) : [];
   } catch {
     return null; // localStorage is blocked or holds invalid data
@@ -36,21 +38,34 @@ export interface KeptList extends Store<KeptQuery[]> {
 }
 
 function keptList(name: string): KeptList {
-  const key = keyOf(name);
-  const store = createStore(read(key) ?? []);
-  addEventListener('storage', (e) => (e.key === key || e.key === null) && store.set(read(key) ?? []));
-  return {
+  const vault = account?.vault;
+  const key = vault ? `clew.${name} ${vault.name}` : keyOf(name);
+  const stored = (): KeptQuery[] | null => read(key, vault?.key);
+  const store = createStore(stored() ?? []);
+  addEventListener('storage', (e) => (e.key === key || e.key === null) && store.set(stored() ?? []));
+  const kept: KeptList = {
     ...store,
     change(how) {
-      store.set(how(read(key) ?? store.get())); // another tab may have written
+      store.set(how(stored() ?? store.get())); // another tab may have written
       try {
-        localStorage.setItem(key, JSON.stringify(store.get()));
+        const text = JSON.stringify(store.get());
+        localStorage.setItem(key, vault ? seal(vault.key, text) : text);
         return true;
       } catch {
         return false;
       }
     },
   };
+  if (vault) moveInto(kept, keyOf(name));
+  return kept;
+}
+
+/** Moves the queries that were stored without encryption. */
+function moveInto(kept: KeptList, plainKey: string): void {
+  const plain = read(plainKey);
+  if (!plain?.length) return;
+  const moved = kept.change((list) => [...plain, ...list.filter((q) => !plain.some((p) => p.name === q.name))]);
+  if (moved) localStorage.removeItem(plainKey);
 }
 
 /** Newest first. */

@@ -1,6 +1,8 @@
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { Icon } from '../../../components/icon';
-import { SavedPanel } from './panel';
+import { LazyTab } from '../../../components/lazy-tab';
+
+const loadPanel = () => import('./panel');
 
 interface Props {
   /** The editor's current text, which is what gets saved. */
@@ -54,7 +56,9 @@ export function SavedQueries({ query, onPick }: Props) {
       </button>
       {open && (
         <div class="saved-panel" ref={panel} role="dialog" aria-label="Saved queries and history" tabIndex={-1}>
-          <SavedPanel query={query.trim()} onPick={(q) => { close(); onPick(q); }} onRemoved={() => panel.current?.focus()} />
+          <LazyTab load={loadPanel}>
+            {(code) => <code.SavedPanel query={query.trim()} onPick={(q) => { close(); onPick(q); }} onRemoved={() => panel.current?.focus()} />}
+          </LazyTab>
         </div>
       )}
     </div>

@@ -1,8 +1,8 @@
 import type { ComponentChildren } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import { Loading } from '../../components/message';
+import { Loading } from './message';
 
-/** Loads the code of a tab when the tab is opened. */
+/** Loads the code of a tab or a panel when that is opened. */
 export function LazyTab<T extends object>({ load, children }: { load: () => Promise<T>; children: (code: T) => ComponentChildren }) {
   const [code, setCode] = useState<T | 'failed'>();
   useEffect(() => {
