@@ -20,7 +20,8 @@ const closingQuote = "”"
 
 // steps are in an order in which none destroys the form that a later one needs.
 var steps = []func(string) string{
-	privateKeys, logins, databaseErrors, statements, commands, queries, encodedQueries, namedValues, schemes, mailAddresses, knownKeys, phoneNumbers, randomTokens,
+	privateKeys, logins, rejectedInputs, passwordOptions, databaseErrors, statements, commands, queries, encodedQueries,
+	namedValues, schemes, mailAddresses, knownKeys, phoneNumbers, randomTokens,
 }
 
 // Text returns a text without credentials, tokens, mail addresses, phone numbers, the values of query strings and the

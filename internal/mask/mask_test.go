@@ -43,6 +43,16 @@ var masked = [][2]string{
 	{`invalid token: hush42.`, `invalid token: <hidden>.`},
 	{`/cart;jsessionid=hush`, `/cart;jsessionid=<hidden>`},
 	{`Invalid API Key provided: hush7f3a9c41, key=hush7f3a9c41`, `Invalid API Key provided: <hidden>, key=<hidden>`},
+	{`Command '['pg', '--password', 'hush']' failed`, `Command '['pg', '--password', '<hidden>']' failed`},
+	{`[(b'x-api-key', b'hush'), ('accept', 'json')]`, `[(b'x-api-key', b'<hidden>'), ('accept', 'json')]`},
+	// Inputs.
+	{`Command '['curl', '-u', 'ann:hush', 'a.example']' failed`, `Command '['curl', '-u', 'ann:<hidden>', 'a.example']' failed`},
+	{`Command failed: mysqldump -uroot -phush shop`, `Command failed: mysqldump -uroot -p<hidden> shop`},
+	{`Field required [type=missing, input_value={'a': 'hush'}, input_type=dict]`, `Field required [type=missing, input_value=<hidden>, input_type=dict]`},
+	{`on field 'a': rejected value [hu]sh]; codes [Size]`, `on field 'a': rejected value [<hidden>]; codes [Size]`},
+	{`Cannot deserialize value of type int from String "hush": not valid`, `Cannot deserialize value of type int from String "<hidden>": not valid`},
+	{`Cast to ObjectId failed for value "hush" (type string)`, `Cast to ObjectId failed for value "<hidden>" (type string)`},
+	{`Illegal header value b'hush\n'`, `Illegal header value b'<hidden>'`},
 	// Tokens.
 	{`rejected Bearer hushhush and Basic dXNlcjpodXNo`, `rejected Bearer <hidden> and Basic <hidden>`},
 	{`bad eyJhbGciOiJub25lIn0.eyJzdWIiOiIxIn0.c2ln.`, `bad <hidden>.`},
@@ -78,7 +88,13 @@ var masked = [][2]string{
 	{"[SQL: SELECT a FROM t WHERE b = %s]\n[parameters: ('hush',)]", "[SQL: SELECT a FROM t WHERE b = %s]\n[parameters: <hidden>]"},
 	{`executing "INSERT INTO t VALUES ('hush')": disk full`, `executing "INSERT INTO t VALUES (?)": disk full`},
 	{`redis SET k hush`, `redis SET k <hidden>`},
+	{"gone away (Connection: mysql, SQL: insert into t (a, b) values (hush, hush))", "gone away (Connection: mysql, SQL: insert into t (a, b) values (<hidden>))"},
+	{"gone away (SQL: select * from t where a = hu sh limit 1)", "gone away (SQL: select * from t where a = <hidden>)"},
+	{"Failed query: select a from t where b = $1\nparams: hush,1", "Failed query: select a from t where b = $1\nparams: <hidden>"},
+	{`invocation: { data: { city: "Hush" } }`, `invocation: { data: { city: ? } }`},
+	{`invocation: { where: { city: "Hush" } }`, `invocation: { where: { city: ? } }`},
 	// People.
+	{"to +1\u2011415\u2011555\u20110132", "to <hidden>"},
 	{`SMS to 4915112345678 failed`, `SMS to <hidden> failed`},
 	{`550 <ann.hush+a@mail.example.co.uk>: unknown`, `550 <<hidden>>: unknown`},
 	{`GET /users/hush%40example.com/cart`, `GET /users/<hidden>/cart`},
@@ -112,6 +128,7 @@ var useful = []string{
 	`GET users/{id}`, `GET /a/(?P<id>[0-9]+)/?$`, `GET example.com:443`, `HGETALL cart:{id}`, `SET failed after 3 tries`, `GET /s?q={query}`,
 	`Errors of calls from cart to pg: 0 % → 75 %, in 1,234,567 calls.`, `status 503 502 500 504`, `ZREM HDEL RPUSH`, `missing key: shippingAddress2`,
 	`Errors of calls from shop to email: 0.5 % → 75 %`, `p95 of authorization: about 1.2 s → 3 s`, `check authorization: connection refused`,
+	`missing fields: ['email', 'city']`, `Invalid params: unknown method`, `mysql-primary refused --port 3306`,
 	`del cart:{id}: i/o timeout`, `Apache Kafka: MkU3OEVBNTcwNTJENDM2Qk`,
 }
 
@@ -215,7 +232,7 @@ func TestTimeIsLinear(t *testing.T) {
 		}
 		return time.Since(began)
 	}
-	for _, unit := range []string{"a", "a@", "a:b ", "a://b:", "a=b", "?a=b c ", "token:", "token:a,", "token ", "cookie:'", "select '", "select ) ", "select $a$", "1 ", "aB1/", "Key (a)=(", "; SET a", "%3A%2F%2F", "(a:b"} {
+	for _, unit := range []string{"a", "a@", "a:b ", "a://b:", "a=b", "?a=b c ", "token:", "token:a,", "token ", "cookie:'", "select '", "select ) ", "select $a$", "1 ", "aB1/", "Key (a)=(", "; SET a", "%3A%2F%2F", "(a:b", "(SQL: a", "mysql -u a:b ", "input_value="} {
 		// The machine may be busy, but a square would give 32 every time.
 		isLinear := false
 		for try := 0; try < 5 && !isLinear; try++ {

@@ -106,6 +106,8 @@ func Value(name, value string) string {
 var (
 	// separator matches what stands between a name and its value, also in JSON that is quoted.
 	separator = regexp.MustCompile(`^(?:(?: provided)?\\?["']?\]? ?(?:=>|:=|[:=]) *|>| (?:is |was )?)`)
+	// nextItem does so in a list of arguments, and in a pair of a header and its value.
+	nextItem  = regexp.MustCompile(`^["'], ?b?`)
 	bareValue = regexp.MustCompile(`^(?:\[[^\]”]*\]?|\{[^}”]*\}?|[+(]?\d[\d ()./-]*\d\b(?:[\s,;]|$)|[^\s&”]+)`)
 	// headerValue ends with its line, or with the quotes or brackets around its header.
 	headerValue = regexp.MustCompile(`^(?:="[^"\n”]*"?|[^\n”'"\]}])+`)
@@ -147,7 +149,7 @@ func namedValues(text string) string {
 			s = likely
 		}
 		if s != public {
-			shown, read := valueAfter(s, strings.HasPrefix(name, "--"), text)
+			shown, read := valueAfter(s, name, text)
 			out.WriteString(shown)
 			text = text[read:]
 		}
@@ -156,8 +158,12 @@ func namedValues(text string) string {
 }
 
 // valueAfter returns what replaces the first bytes of the text after the name of a secret.
-func valueAfter(s secrecy, isFlag bool, text string) (shown string, read int) {
+func valueAfter(s secrecy, name, text string) (shown string, read int) {
+	isFlag := strings.HasPrefix(name, "--")
 	between := separator.FindString(text)
+	if between == "" && strings.Contains(name, "-") { // unlike the items of a list of fields
+		between = nextItem.FindString(text)
+	}
 	rest := text[len(between):]
 	if between == "" || between == ": " && (figure.MatchString(rest) || s == header && isReason(rest)) {
 		return "", 0

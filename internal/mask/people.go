@@ -18,7 +18,7 @@ func mailAddresses(text string) string {
 
 var (
 	// number matches digits in groups, as phone numbers have them.
-	number = regexp.MustCompile(`((?:\+ ?|%2[Bb]|\(\+?)?\d+(?:(?:\) ?|[ \x{a0}]?[(/–-][ \x{a0}]?|[ \x{a0}.]|%20)\d+)*)`)
+	number = regexp.MustCompile(`((?:\+ ?|%2[Bb]|\(\+?)?\d+(?:(?:\) ?|[ \x{a0}]?[(/‐‑–-][ \x{a0}]?|[ \x{a0}.]|%20)\d+)*)`)
 	// The forms of phone numbers match their digits, with a - for each separator.
 	international = regexp.MustCompile(`^(?:\+|00)[1-9](?:-?\d){7,}`)
 	national      = regexp.MustCompile(`^0[1-9](?:-?\d){7,}|^(?:1-)?[2-9]\d\d-\d{3}-\d{4}(?:-|$)|^(?:\d\d-\d{4,5}|1[3-9]\d-\d{4})-\d{4}$|^[6-9]\d{4}-\d{5}$`)

@@ -15,12 +15,18 @@ var databaseError = regexp.MustCompile(`(?s)Key \([^=]{1,200}\)=\((.*?)(?:\) (?:
 	`(?:invalid input \w+ for [\w .]{1,60}|out of range|malformed \w+ literal): \\?"(.*?)(?:\\?"(?:\W|$)|”|$)|` +
 	`(?:(?:[Ii]ncorrect \w+|Truncated) value:|converting the \w+ value|to use near|syntax near) '(.*?)(?:' (?:for|at|to) |'\.?(?:\n|”|$)|”|$)|` +
 	`at or near "('.*?)(?:"|”|$)|value "([^"]{1,200})" is out of range|` +
-	`(?:\[parameters: |[Bb]indings?: |args beginning with: )(.*?)(?:\]?(?:\n|”|$))`)
+	`(?:\[parameters: |[Bb]indings?: |\nparams: |args beginning with: )(.*?)(?:\]?(?:\n|”|$))`)
 
 // errorWords are in the texts that databaseError matches, which is slow.
-var errorWords = []string{"Key (", "entry '", "row contains", "value", "dup key", "invalid input", "range", "literal", "near ", "parameters: ", "inding", "args "}
+var errorWords = []string{"Key (", "entry '", "row contains", "value", "dup key", "invalid input", "range", "literal", "near ", "param", "inding", "args "}
+
+// filledStatement matches the end of one into which Laravel has put the values without quotes.
+var filledStatement = regexp.MustCompile(`(?:\(|, )SQL: [^=”]*?(?:= |[<>] | like | in \(| values \()([^”]*?)\)*(?:”|$)`)
 
 func databaseErrors(text string) string {
+	if strings.Contains(text, "SQL: ") {
+		text = hideGroup(filledStatement, text)
+	}
 	if !slices.ContainsFunc(errorWords, func(word string) bool { return strings.Contains(text, word) }) {
 		return text
 	}
@@ -33,7 +39,7 @@ const documentVerb = `(?:find|insert|update|delete|remove|replace|aggregate|coun
 var statementStart = regexp.MustCompile(`\b(?i:select\s|(?:insert|replace|upsert|merge)\s+(?:\w+\s+)?into\s|update\s+\S{1,100}\s+set\s|delete\s+from\s|` +
 	`(?:create|alter)\s+(?:user|role|login)\s|where\s+\S{1,100}\s*(?:[=<>]|i?like\s|in\s*\()|values\s*\(|call\s+[\w.]{1,100}\()|\bEXEC(?:UTE)?\s|\b(?:MATCH|MERGE|CREATE)\s*\(|` +
 	`\b(?:query|mutation)(?: \w+)?(?:\([^()]*\))? ?\{|` +
-	`\b` + documentVerb + `\w{0,20}(?:\(| (?:[\w.]{1,100} )?)\[?\{|\{\s*\\?["']?(?:` + documentVerb + `\w{0,20}|filter|query|\$\w{1,20})\\?["']?\s*:`)
+	`\b` + documentVerb + `\w{0,20}(?:\(| (?:[\w.]{1,100} )?)\[?\{|\{\s*\\?["']?(?:` + documentVerb + `\w{0,20}|filter|query|where|\$\w{1,20})\\?["']?\s*:|\{\s*data: \{`)
 
 // statements replaces the literals of the statements in a text.
 func statements(text string) string {
