@@ -94,6 +94,7 @@ func TestArchive(t *testing.T) {
 	})
 
 	c.Compactor.RetentionBytes, c.Compactor.MinRetention, c.Compactor.Interval = 1, 0, time.Second
+	c.Compactor.RetentionRulesDelay = 0
 	runFor(t, c, func(addr map[string]string) {
 		testwait.Until(t, "all blocks have expired", func() bool { return counted(addr) == 0 })
 		if got := fmt.Sprint(spansOf(addr, 1), spansOf(addr, 2), spansOf(addr, 3), spansOf(addr, 4)); got != "2 2 2 0" {

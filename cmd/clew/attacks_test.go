@@ -168,11 +168,17 @@ func TestDepths(t *testing.T) {
 			}
 		}
 		for _, c := range []struct{ name, body, want string }{
-			{"three lists", nested(3), "200 "}, {"lists", nested(levels), "200 \n(\b\x01\x12$spans refused: 1 malformed_attribute"}, {"groups", strings.Repeat("\x0b", levels), "400 "},
+			{"three lists", nested(3), "200 "},
+			{"lists", nested(1000), "200 \n(\b\x01\x12$spans refused: 1 malformed_attribute"},
+			{"groups", strings.Repeat("\x0b", levels), "400 "},
 		} {
 			if code, answer := send(t, "POST", base+"/v1/traces", c.body, "Content-Type", "application/x-protobuf", "Authorization", "Bearer writer-a"); !strings.HasPrefix(fmt.Sprint(code, " ", answer), c.want) || code == 200 && len(answer) != len(c.want)-4 {
 				t.Errorf("protobuf, %s: %d %q, want %q", c.name, code, answer, c.want)
 			}
+		}
+		code, answer := send(t, "POST", base+"/v1/traces", nested(levels), "Content-Type", "application/x-protobuf", "Authorization", "Bearer writer-a")
+		if code != 200 || !strings.Contains(answer, "spans refused: 1 too_many_parts") {
+			t.Errorf("protobuf, more lists than a span may have parts: %d %q", code, answer)
 		}
 		for _, c := range []struct{ port, path, kind, body string }{
 			{"jaeger_http", "/api/traces", "application/x-thrift", strings.Repeat("\x0c\x00\x01", levels)},                     // structs in structs

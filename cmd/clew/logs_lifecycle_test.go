@@ -188,6 +188,7 @@ func TestLogRecordsAreCopiedAndArchived(t *testing.T) {
 		logsClient{T: t, addr: addr}.shows("plain", map[string]int{"card-": 0, "body-a": 1, "body-own": 1})
 	})
 	merged.Compactor.RetentionBytes, merged.Compactor.MinRetention, merged.Compactor.Interval = 4, 0, time.Second
+	merged.Compactor.RetentionRulesDelay = 0
 	runFor(t, merged, func(addr map[string]string) {
 		c := logsClient{T: t, addr: addr}
 		testwait.Until(t, "the blocks have expired", func() bool {

@@ -15,7 +15,7 @@ import (
 // would mix in one tenant that all of them read. A store that is down must not keep a process from accepting
 // spans, so its errors are left to the components.
 func (p *process) refuseHiddenTenants(ctx context.Context) error {
-	if p.c.Multitenancy || p.c.Origin("multitenancy") != "" {
+	if p.c.Multitenancy || p.c.Origin("multitenancy") != "" || p.stores == nil {
 		return nil
 	}
 	if p.ingester != nil {

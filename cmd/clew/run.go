@@ -103,7 +103,7 @@ func (p *process) build(ctx context.Context) error {
 		{ring.Compactor | ring.Querier | ring.Frontend, p.openArchive},
 		{ring.Compactor, p.buildCompactor},
 		{ring.Ingester, p.buildIngester},
-		{config.BlockRoles, p.refuseHiddenTenants},
+		{ring.Distributor | ring.Frontend, p.refuseHiddenTenants},
 		{config.AllRoles, p.joinCluster},
 		{config.BlockRoles, p.buildCommitter},
 		{config.AllRoles, p.setUpSelfTracing},

@@ -293,6 +293,7 @@ func TestOneAlertForOneIncident(t *testing.T) {
 			labels := map[string]string{"alertname": "ClewFinding", "incident": id, "service": "web", "kind": "errors", "severity": "major", "namespace": "front", "tenant": "acme", "cluster": "eu"}
 			annotations := map[string]string{"summary": "pay is down", "link": link, "severity": "major"}
 			three := l.list(t.Context(), Query{}).Incidents[0].Finding.Lines
+			three.Cause = strings.Replace(three.Cause, "password hunter2", "password <hidden>", 1) // this test's detector does not mask
 			maps.Copy(annotations, map[string]string{"impact": three.Impact, "cause": three.Cause, "evidence": three.Evidence})
 			annotations["description"] = "Impact: " + three.Impact + "\nCause: " + three.Cause + "\nEvidence: " + three.Evidence
 			if !maps.Equal(a.Labels, labels) || !maps.Equal(a.Annotations, annotations) || a.GeneratorURL != link || a.StartsAt.UnixMilli() != web.Since {
@@ -427,7 +428,8 @@ func TestRetentionAndBounds(t *testing.T) {
 		began := time.Now()
 		for i := range 12 {
 			f := outage("pay", "web")
-			f.Title, f.Summary = fmt.Sprint(i), strings.Repeat("x", 9_500)
+			f.Title = fmt.Sprint(i)
+			f.Summary = strings.Repeat("x", 9_500)
 			if i == 10 {
 				f.Message = strings.Repeat("y", 1<<20)
 			}

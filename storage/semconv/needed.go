@@ -36,7 +36,7 @@ var needed = []struct {
 		K8sCluster, K8sNamespace, K8sDeployment, K8sReplicaSet, K8sPod, K8sNode, HostName, HostID, ServiceInstance,
 	}}},
 	{ForFlags, []Fact{{FlagKey}, FlagVariant}},
-	{ForLogs, []Fact{{LogBody, LogSeverity, LogSeverityText, LogCopiedFrom, EventName, LogKind, LogScope, LogSpanID, LogService}}},
+	{ForLogs, []Fact{{LogBody, LogOriginal, LogSeverity, LogSeverityText, LogCopiedFrom, EventName, LogKind, LogScope, LogSpanID, LogService}}},
 	{ForModels, dialect.ModelFacts},
 }
 

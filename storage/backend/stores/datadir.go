@@ -28,7 +28,7 @@ const (
 
 // createdAtStart lists what a start can create in the data directory. Nothing else is removed after
 // a failed start, because the directory may hold files of the user.
-var createdAtStart = []string{recordFile, ingesterFolder, "ring.json", "ring.tmp", "overrides.json", cacheFolder, mergeFolder, stagingFolder, storeFolder, stagingFolder + ".lock", storeFolder + ".lock"}
+var createdAtStart = []string{recordFile, ingesterFolder, "ring.json", "ring.tmp", "overrides.copy.json", cacheFolder, mergeFolder, stagingFolder, storeFolder, stagingFolder + ".lock", storeFolder + ".lock"}
 
 func folderIn(dataDir, name string) string { return path.Join(filepath.ToSlash(dataDir), name) }
 

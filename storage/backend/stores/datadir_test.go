@@ -104,7 +104,7 @@ func TestStartMakesDataDirPrivate(t *testing.T) {
 			defer syscall.Umask(syscall.Umask(0))
 			p := folder(t)
 			p.dir = filepath.Join(p.dir, "data")
-			if err := errors.Join(os.MkdirAll(p.dir+"/ingester/log", 0o755), os.WriteFile(p.dir+"/"+segment, nil, 0o644)); err != nil {
+			if err := errors.Join(os.MkdirAll(p.dir+"/store/~new", 0o755), os.MkdirAll(p.dir+"/ingester/log", 0o755), os.WriteFile(p.dir+"/"+segment, nil, 0o644)); err != nil {
 				t.Fatal(err)
 			}
 			switch err := tt.prepare(p.dir); {

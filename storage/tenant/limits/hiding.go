@@ -15,7 +15,7 @@ import (
 )
 
 // CopyFile is the name of Options.CopyFile in a data directory.
-const CopyFile = "overrides.json"
+const CopyFile = "overrides.copy.json"
 
 // hiding holds the stored overrides that hide attributes. Spans are accepted while the store is down, so these must
 // be known without it: when an idle tenant returns, and after a restart.
