@@ -7,6 +7,7 @@ import (
 
 	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/storage/backend/stores"
+	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -15,23 +16,33 @@ import (
 // would mix in one tenant that all of them read. A store that is down must not keep a process from accepting
 // spans, so its errors are left to the components.
 func (p *process) refuseHiddenTenants(ctx context.Context) error {
-	if p.c.Multitenancy || p.c.Origin("multitenancy") != "" || p.stores == nil {
+	if p.c.Multitenancy || p.c.Origin("multitenancy") != "" || p.store == nil {
 		return nil
 	}
 	if p.ingester != nil {
 		p.background(p.refuseTenantsInWAL)
 	}
-	if p.stores.Down() {
+	if p.stores == nil || p.stores.Down() { // the bucket may not answer, which must not delay the start
+		p.background(p.refuseTenantsInStore)
 		return nil
 	}
+	return p.refuseTenantsInStore(ctx)
+}
+
+// refuseTenantsInStore looks for blocks, because a folder alone may belong to another program.
+func (p *process) refuseTenantsInStore(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, stores.StartTimeout)
 	defer cancel()
-	ids, _ := p.manifests.Tenants(ctx)
+	manifests, err := manifest.OpenReadOnly(p.store)
+	if err != nil {
+		return err
+	}
+	ids, _ := manifests.Tenants(ctx)
 	for _, id := range ids {
 		if !p.needsMultitenancy(id) {
 			continue
 		}
-		state, err := p.manifests.Read(ctx, id, 0)
+		state, err := manifests.Read(ctx, id, 0)
 		if err == nil && len(state.Blocks) > 0 {
 			return hiddenTenantError(id)
 		}

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/clewtrace/clew/storage/backend/s3test"
 )
 
 func TestTenantsAreNotHiddenByAMissingKey(t *testing.T) {
@@ -40,6 +42,26 @@ func TestTenantsAreNotHiddenByAMissingKey(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+func TestDistributorOfAClusterDoesNotMixTenants(t *testing.T) {
+	server := s3test.Start(t)
+	distributor := ringConfig(t, server, "d", "a")
+	distributor.Target = "distributor"
+	c := bucketConfig(t, server)
+	c.Multitenancy = true
+	c.Storage.ClusterID = distributor.Storage.ClusterID
+	runFor(t, c, func(addr map[string]string) {
+		pushSpans(t, addr["ports.otlp_http"], "acme", 3)
+		send(t, http.MethodPost, "http://"+addr["ports.tempo"]+"/flush", "")
+	})
+
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	err := run(ctx, distributor, io.Discard, nil)
+	if err == nil || !strings.Contains(err.Error(), "tenant acme") {
+		t.Fatalf("start without the key: %v, want a refusal with the tenant", err)
 	}
 }
 

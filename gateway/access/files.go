@@ -10,6 +10,7 @@ import (
 	"github.com/clewtrace/clew/gateway/authn"
 	"github.com/clewtrace/clew/gateway/kube"
 	"github.com/clewtrace/clew/gateway/tenants"
+	"github.com/clewtrace/clew/internal/configfile"
 	"github.com/clewtrace/clew/internal/setting"
 )
 
@@ -41,7 +42,7 @@ func (c *Config) read() (*parsedFiles, error) {
 	}
 	d := &parsedFiles{roles: &tenants.RBAC{}}
 	if d.tenants, err = tenants.Parse(doc, c.SingleTenant); err != nil {
-		return nil, fmt.Errorf("gateway.tenants_file: %s: %w", c.TenantsFile, err)
+		return nil, configfile.In("gateway.tenants_file: "+c.TenantsFile, err)
 	}
 	var roleDoc []byte
 	if c.RBACFile != "" {
@@ -49,7 +50,7 @@ func (c *Config) read() (*parsedFiles, error) {
 			return nil, fmt.Errorf("gateway.rbac_file: %w", err)
 		}
 		if d.roles, err = tenants.ParseRBAC(roleDoc); err != nil {
-			return nil, fmt.Errorf("gateway.rbac_file: %s: %w", c.RBACFile, err)
+			return nil, configfile.In("gateway.rbac_file: "+c.RBACFile, err)
 		}
 	}
 	all := fmt.Appendf(nil, "%d %s%s", len(doc), doc, roleDoc)

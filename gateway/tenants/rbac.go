@@ -108,7 +108,10 @@ func (f *RBAC) restrictToNone(doc []byte) error {
 	if err := configfile.DecodeForeign(doc, &keys); err != nil {
 		return err
 	}
-	for i := range min(len(keys.Roles), len(f.Roles)) {
+	if len(keys.Roles) != len(f.Roles) {
+		return errors.New("roles: an item is empty")
+	}
+	for i := range f.Roles {
 		_, written := keys.Roles[i]["namespaces"]
 		if written && f.Roles[i].Namespaces == nil {
 			f.Roles[i].Namespaces = []string{}

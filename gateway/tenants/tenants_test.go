@@ -79,7 +79,8 @@ func TestParseRBAC(t *testing.T) {
 		"roles: [{name: a}, {name: a}]":             "no other",
 		"roles: [{name: a}]\nroleBindings: [{name: b, roles: [a], subjects: [{kind: robot, name: x}]}]": "robot",
 		"roles: [{name: a, namespaces: ['']}]":                                                          "namespace",
-		"rolls: []":                                                                                     "rolls",
+		"roles: [null, {name: a, namespaces: null}]":                                                    "an item is empty",
+		"rolls: []": "rolls",
 	} {
 		if _, err := ParseRBAC([]byte(doc)); err == nil || !strings.Contains(err.Error(), says) {
 			t.Errorf("%q: %v, want %q in it", doc, err, says)

@@ -233,12 +233,12 @@ func TestVariables(t *testing.T) {
 func TestNameOfVariableIsNoSecret(t *testing.T) {
 	t.Setenv("ODD", "$ECRET")
 	var got struct{ Key setting.Secret }
-	for _, written := range []string{"$KEY", "$cookie_secret", "Bearer $API_KEY2", "$(KEY)", "%KEY%", "{{ .Values.key }}"} {
+	for _, written := range []string{"$KEY", "$cookie_secret", "$cookieSecret", "%cookie_secret%", "Bearer $API_KEY2", "$(KEY)", "%KEY%", "{{ .Values.key }}"} {
 		if err := Decode([]byte("key: '"+written+"'"), &got, Environment); err == nil || !strings.Contains(err.Error(), "line 1: key: looks like a variable") {
 			t.Errorf("%s: %v", written, err)
 		}
 	}
-	for written, want := range map[string]setting.Secret{"${ODD}": "$ECRET", "$ecret": "$ecret", "pa$WORD": "pa$WORD", "$Xk3f9Q": "$Xk3f9Q"} {
+	for written, want := range map[string]setting.Secret{"${ODD}": "$ECRET", "$ecr3t": "$ecr3t", "pa$WORD": "pa$WORD", "$Xk3f9Q": "$Xk3f9Q"} {
 		if err := Decode([]byte("key: "+written), &got, Environment); err != nil || got.Key != want {
 			t.Errorf("%s: %q, %v", written, string(got.Key), err)
 		}

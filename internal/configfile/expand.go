@@ -20,7 +20,7 @@ var (
 	groupNumber  = regexp.MustCompile(`^\d+$`)
 	namedGroup   = regexp.MustCompile(`\(\?P?<(\w+)>`)
 	// foreignVariable matches a value that ends in a variable of a shell, Kubernetes, Windows or a template.
-	foreignVariable = regexp.MustCompile(`(^|\s)(\$[A-Z_][A-Z0-9_]*|\$[a-z]+(_[a-z]+)+|\$\(\w+\)|%[A-Z_]{3,}%|\{\{.*\}\})$`)
+	foreignVariable = regexp.MustCompile(`(^|\s)(\$[A-Z_][A-Z0-9_]*|\$[A-Za-z_]+|\$\(\w+\)|%[A-Za-z_]{3,}%|\{\{.*\}\})$`)
 )
 
 // errForeignVariable is for a secret. Taken as text, the name of its variable would be the secret.

@@ -13,6 +13,8 @@ func TestListsThatWouldHideNothingAreRefused(t *testing.T) {
 	}{
 		{noGateway, "acme" + drops, "tenant acme cannot exist without multitenancy"},
 		{noGateway, "acme: {ingest: {keep_attributes: [span.a]}}", "tenant acme cannot exist without multitenancy"},
+		{noGateway, "acme: {logs: {mode: disabled}}", "tenant acme cannot exist without multitenancy"},
+		{noGateway, `"*": {ingest: {keep_attributes: [span.a, span.b]}}` + "\nsingle-tenant: {ingest: {keep_attributes: [span.a]}}\nacme: {query: {max_results: 7}}", ""},
 		{login, "shpo: {ingest: {hash_attributes: [span.a]}}", "the only tenant is named shop"},
 		{twoTenants, "bank" + drops, "write b1"},
 		{twoTenants, "bank" + drops + "b1" + drops, ""},
