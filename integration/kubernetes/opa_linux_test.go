@@ -73,7 +73,7 @@ func TestPolicyAgent(t *testing.T) {
 		})
 	})
 	hook := func(rule string) authz.Authorizer {
-		a, err := authz.OPA(tenants.OPA{URL: "http://" + address + "/v1/data/observatorium/" + rule})
+		a, err := authz.OPA(tenants.OPA{URL: "http://" + address + "/v1/data/observatorium/" + rule}, false)
 		if err != nil {
 			t.Fatal(err)
 		}
