@@ -70,6 +70,7 @@ type Env struct {
 
 	peers   peers
 	lastSet atomic.Pointer[retention.LastSet]
+	history atomic.Pointer[retention.History] // see Intern
 }
 
 // NewEnv checks a configuration, and fills in the options that are nil.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"reflect"
 	"syscall"
 	"time"
 
@@ -116,6 +117,16 @@ func (e *Env) LastSet(ctx context.Context) (retention.LastSet, error) {
 		e.lastSet.Store(&next)
 	}
 	return next, err
+}
+
+// Intern returns an earlier History in place of an equal one, since most tenants have the same. Neither may be modified
+// afterwards.
+func (e *Env) Intern(h *retention.History) *retention.History {
+	if last := e.history.Load(); reflect.DeepEqual(last, h) {
+		return last
+	}
+	e.history.Store(h)
+	return h
 }
 
 // IsFullDisk reports whether an error is that of a write to a full disk.

@@ -167,7 +167,7 @@ func (k *Keeper) updateHistory(ctx context.Context, s *manifest.State, clock sto
 	case rewritten:
 		k.reportChange(&next)
 	}
-	return &next, nil
+	return k.Intern(&next), nil
 }
 
 // recall returns what is known of the tenant's retention before c applies: its record, completed by what was last set
