@@ -242,7 +242,10 @@ test('a mark is undone, on a phone in the dark', async () => {
 });
 
 test('the API refuses what it cannot mark', async () => {
-  const put = async (id, body, headers) => (await api(`incidents/${id}/review`, { method: 'PUT', body, headers })).status;
+  const put = async (id, body, headers) => {
+    const res = await fetch(`${clew.ui}/api/clew/incidents/${id}/review`, { method: 'PUT', body, headers: { 'X-Scope-OrgID': 'shop', ...headers } });
+    return res.status;
+  };
   const good = '{"status": "dismissed"}';
   assert.deepEqual([
     await put(outage.incidentId, '{"status": "fine"}'), await put(outage.incidentId, good, { Origin: 'http://example.com' }),
