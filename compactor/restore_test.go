@@ -14,6 +14,7 @@ import (
 
 	"github.com/clewtrace/clew/compactor/job"
 	"github.com/clewtrace/clew/internal/setting"
+	"github.com/clewtrace/clew/internal/transfer/storecopy"
 	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage/archive"
 	at "github.com/clewtrace/clew/storage/archive/archivetest"
@@ -26,7 +27,6 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
 	"github.com/clewtrace/clew/storage/versions"
-	"github.com/clewtrace/clew/transfer/storecopy"
 )
 
 // backup has the objects of a store, without their modification times.

@@ -14,10 +14,10 @@ import (
 
 	"github.com/clewtrace/clew/compactor/inventory"
 	"github.com/clewtrace/clew/compactor/job"
+	"github.com/clewtrace/clew/frontend/ruler/objective"
 	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/internal/vfs"
-	"github.com/clewtrace/clew/query/traceql"
-	"github.com/clewtrace/clew/ruler/objective"
+	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/local"

@@ -3,7 +3,7 @@ package distributor
 import (
 	"io"
 
-	"github.com/clewtrace/clew/cluster/rpc"
+	"github.com/clewtrace/clew/internal/cluster/rpc"
 )
 
 // bufferPool pools the buffers for gRPC frames, whole requests and compressed payloads.

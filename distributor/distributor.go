@@ -44,11 +44,11 @@ import (
 	"go.opentelemetry.io/otel/trace/noop"
 	"golang.org/x/sync/semaphore"
 
-	"github.com/clewtrace/clew/cluster/portion"
-	"github.com/clewtrace/clew/cluster/rpc"
 	"github.com/clewtrace/clew/distributor/forward"
 	"github.com/clewtrace/clew/distributor/replicate"
 	"github.com/clewtrace/clew/distributor/usagetracker"
+	"github.com/clewtrace/clew/internal/cluster/portion"
+	"github.com/clewtrace/clew/internal/cluster/rpc"
 	"github.com/clewtrace/clew/internal/loglimit"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"

@@ -12,8 +12,8 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/durationpb"
 
-	"github.com/clewtrace/clew/cluster/portion"
 	"github.com/clewtrace/clew/distributor/otlpwire"
+	"github.com/clewtrace/clew/internal/cluster/portion"
 	"github.com/clewtrace/clew/storage/tenant/reasons"
 )
 

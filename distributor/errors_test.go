@@ -6,7 +6,7 @@ import (
 
 	"google.golang.org/grpc/codes"
 
-	"github.com/clewtrace/clew/cluster/portion"
+	"github.com/clewtrace/clew/internal/cluster/portion"
 )
 
 // TestKeptReasons checks that refusal reasons from other releases keep their meaning. A departing ingester

@@ -9,10 +9,10 @@ import (
 	"go.opentelemetry.io/otel/attribute"
 	otelcodes "go.opentelemetry.io/otel/codes"
 
-	"github.com/clewtrace/clew/cluster/portion"
 	"github.com/clewtrace/clew/distributor/otlpjson"
 	"github.com/clewtrace/clew/distributor/otlpwire"
 	"github.com/clewtrace/clew/distributor/replicate"
+	"github.com/clewtrace/clew/internal/cluster/portion"
 	"github.com/clewtrace/clew/internal/exemplar"
 	"github.com/clewtrace/clew/storage/record"
 	"github.com/clewtrace/clew/storage/tenant"

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/clewtrace/clew/cluster/portion"
+	"github.com/clewtrace/clew/internal/cluster/portion"
 	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"

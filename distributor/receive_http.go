@@ -8,7 +8,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/clewtrace/clew/cluster/rpc"
+	"github.com/clewtrace/clew/internal/cluster/rpc"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 

@@ -10,9 +10,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/clewtrace/clew/cluster/portion"
 	"github.com/clewtrace/clew/distributor/otlpwire"
 	"github.com/clewtrace/clew/distributor/replicate"
+	"github.com/clewtrace/clew/internal/cluster/portion"
 	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/storage/tenant/reasons"
 )

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clewtrace/clew/engine/distinct"
+	"github.com/clewtrace/clew/internal/engine/distinct"
 	"github.com/clewtrace/clew/internal/figure"
-	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 )
 

@@ -3,8 +3,8 @@ package frontend
 import (
 	"time"
 
-	"github.com/clewtrace/clew/engine/promeval"
 	"github.com/clewtrace/clew/frontend/dispatch"
+	"github.com/clewtrace/clew/internal/engine/promeval"
 	"github.com/clewtrace/clew/internal/setting"
 )
 

@@ -1,7 +1,7 @@
 package frontend
 
 import (
-	"github.com/clewtrace/clew/analysis/traffic"
+	"github.com/clewtrace/clew/frontend/analysis/traffic"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/tenant"
 )

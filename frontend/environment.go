@@ -10,9 +10,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/clewtrace/clew/analysis/traffic"
-	"github.com/clewtrace/clew/engine/call"
-	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/frontend/analysis/traffic"
+	"github.com/clewtrace/clew/internal/engine/call"
+	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/internal/setting"
-	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/tenant/redact"
 )
 

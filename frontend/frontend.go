@@ -16,7 +16,7 @@
 //
 //   - The frontend never reads spans itself. All APIs run the same queries, so no API needs rules of its own for
 //     tenants, limits or namespace restrictions.
-//   - Every kind of query passes through the same layers. The comment of engine/call says how to add a kind.
+//   - Every kind of query passes through the same layers. The comment of internal/engine/call says how to add a kind.
 //   - Sharding does not change a result. Queriers return partial aggregates, and the frontend computes averages,
 //     quantiles and topk from their sum.
 //   - A tenant's shard goes to the same querier each time, unless that querier is overloaded. The querier's caches

@@ -3,7 +3,7 @@ package frontend
 import (
 	"context"
 
-	"github.com/clewtrace/clew/engine/call"
+	"github.com/clewtrace/clew/internal/engine/call"
 )
 
 // Instrument wraps a querier so that the cost of each result is added to the query in the context, for metrics and

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/clewtrace/clew/engine/call"
+	"github.com/clewtrace/clew/internal/engine/call"
 	"github.com/clewtrace/clew/storage"
 )
 

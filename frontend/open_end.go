@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/tenant"
 )

@@ -27,7 +27,7 @@
 //   - Tenants never share spans. A gateway with several tenants marks its requests, and components without multitenancy
 //     refuse them.
 //   - Gateways store no sessions, and need no ring. A browser's session is stored encrypted in its cookie.
-//     Frontends keep the sessions that have ended (cluster/logouts). What does not fit into a cookie is in the
+//     Frontends keep the sessions that have ended (internal/cluster/logouts). What does not fit into a cookie is in the
 //     gateways' memory, and can be obtained from the issuer again (gateway/authn).
 //   - Exactly one gateway refreshes a session, because an issuer may end a session whose refresh token is used twice.
 //     All gateways choose the same one of gateway.peers by a hash of the token (gateway/authn).

@@ -13,9 +13,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
-	"github.com/clewtrace/clew/cluster/logouts"
 	"github.com/clewtrace/clew/gateway/access"
 	"github.com/clewtrace/clew/gateway/authn"
+	"github.com/clewtrace/clew/internal/cluster/logouts"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 

@@ -15,7 +15,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/clewtrace/clew/cluster/logouts"
+	"github.com/clewtrace/clew/internal/cluster/logouts"
 	"github.com/clewtrace/clew/storage/backend/backendtest"
 	"github.com/clewtrace/clew/storage/tenant"
 )

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 
-	"github.com/clewtrace/clew/cluster/certs"
+	"github.com/clewtrace/clew/internal/cluster/certs"
 )
 
 // ServerTLS returns the TLS configuration of the ports for clients, nil if there is none. It requests

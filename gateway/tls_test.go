@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clewtrace/clew/cluster/certs/certstest"
+	"github.com/clewtrace/clew/internal/cluster/certs/certstest"
 )
 
 // TestTLS asks over TLS as browsers and programs do, with certificates whose authority changes.

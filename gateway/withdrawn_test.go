@@ -12,7 +12,7 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/peer"
 
-	"github.com/clewtrace/clew/cluster/certs/certstest"
+	"github.com/clewtrace/clew/internal/cluster/certs/certstest"
 )
 
 // TestChangedFilesEndSessions changes one setting under a browser's session.

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/cluster/roster"
+	"github.com/clewtrace/clew/internal/cluster/roster"
 	"github.com/clewtrace/clew/internal/vfs"
 )
 

@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 
-	"github.com/clewtrace/clew/cluster/peer"
-	"github.com/clewtrace/clew/cluster/portion"
+	"github.com/clewtrace/clew/internal/cluster/peer"
+	"github.com/clewtrace/clew/internal/cluster/portion"
 )
 
 // Abort implements peer.Peer.

@@ -5,10 +5,10 @@ import (
 	"errors"
 	"time"
 
-	"github.com/clewtrace/clew/cluster/peer"
-	"github.com/clewtrace/clew/cluster/portion"
 	"github.com/clewtrace/clew/ingester/ledger"
 	"github.com/clewtrace/clew/ingester/wal"
+	"github.com/clewtrace/clew/internal/cluster/peer"
+	"github.com/clewtrace/clew/internal/cluster/portion"
 	"github.com/clewtrace/clew/storage/tenant/reasons"
 )
 

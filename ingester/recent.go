@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clewtrace/clew/cluster/peer"
 	"github.com/clewtrace/clew/ingester/standby"
+	"github.com/clewtrace/clew/internal/cluster/peer"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/tenant"
 )

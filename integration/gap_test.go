@@ -15,7 +15,7 @@ import (
 	"github.com/clewtrace/clew/compactor"
 	"github.com/clewtrace/clew/integration/harness"
 	"github.com/clewtrace/clew/querier"
-	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/backend/s3test"
 	"github.com/clewtrace/clew/storage/storagetest/effort"

@@ -22,9 +22,9 @@ import (
 	resourcepb "go.opentelemetry.io/proto/otlp/resource/v1"
 	tracepb "go.opentelemetry.io/proto/otlp/trace/v1"
 
-	"github.com/clewtrace/clew/cluster/duty"
+	"github.com/clewtrace/clew/frontend/remotewrite"
 	"github.com/clewtrace/clew/integration/harness"
-	"github.com/clewtrace/clew/remotewrite"
+	"github.com/clewtrace/clew/internal/cluster/duty"
 	"github.com/clewtrace/clew/storage/backend/stores"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/storagetest/effort"

@@ -31,7 +31,7 @@ campaigns() {
   $1 race 'all quick tests under the race detector' \
     'CGO_ENABLED=1 CLEW_EFFORT=quick go test -race -count 1 -timeout 90m ./...'
   $1 breakdown 'sampled breakdowns and their margins against the exact shares' \
-    'go test -count 1 -timeout 60m -v -run "Accuracy|MarginOfRowGroups" ./analysis/breakdown'
+    'go test -count 1 -timeout 60m -v -run "Accuracy|MarginOfRowGroups" ./frontend/analysis/breakdown'
   $1 promql 'PromQL against a real Prometheus' \
     'go test -count 5 -timeout 60m -v -run PromQLAgainstPrometheus ./integration'
   $1 findings 'findings in a day of healthy traffic' \
@@ -47,7 +47,7 @@ campaigns() {
   $1 paging 'a dead gateway pages within five minutes, and at most 5 % of the harmless events page' \
     'go test -count 1 -timeout 60m -v -run "DeadGatewayPages|HarmlessEventsSeldomPage" ./integration/lab/replay'
   $1 remote-write 'remote write counts every span once' \
-    'go test -count 50 -timeout 60m -run "EverySpan|Overflow|EvictionsKeepTotals|NativeHistograms" ./remotewrite'
+    'go test -count 50 -timeout 60m -run "EverySpan|Overflow|EvictionsKeepTotals|NativeHistograms" ./frontend/remotewrite'
   $1 requests 'invalid parameters, and data leaks through the gateway' \
     'go test -count 1 -timeout 60m -v -run "OddRequests|Marker" ./cmd/clew'
   $1 config '--verify-config against a real start, for every key' \
@@ -61,13 +61,13 @@ campaigns() {
   $1 replication-model 'the replication rules in every state of small clusters' \
     'go test -count 1 -timeout 60m -v ./ingester/replicationmodel'
   $1 roster 'concurrent roster changes, and queries to failing ingesters' \
-    'go test -count 1 -timeout 60m -v -run "LostReplies|Random" ./cluster/roster ./querier/recent'
+    'go test -count 1 -timeout 60m -v -run "LostReplies|Random" ./internal/cluster/roster ./querier/recent'
   $1 simulation 'simulated clusters with failing disks, network, store and clocks' \
     'go test -tags soak -count 1 -timeout 180m -v ./integration/simulation'
   $1 manifest 'the manifest on an unreliable store' \
     'go test -count 1 -timeout 60m -v -run Model ./storage/manifest'
   $1 atscale 'one tenant at a million and at ten million spans per second, on a virtual clock (8 GiB)' \
-    'go test -count 1 -timeout 120m -v ./integration/atscale ./cluster/ring'
+    'go test -count 1 -timeout 120m -v ./integration/atscale ./internal/cluster/ring'
   $1 deletion-matching 'deletions against brute force, and a query that matches ten million traces' \
     'go test -count 1 -timeout 60m -v -run "Oracle|ManyMatches" ./querier/deleter'
   $1 large 'two weeks of compaction, and trace indexes of their real size' \

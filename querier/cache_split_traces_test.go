@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/internal/setting"
-	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/crossblock/traceindex"
 	"github.com/clewtrace/clew/storage/storagetest/effort"

@@ -3,7 +3,7 @@ package querier
 import (
 	"time"
 
-	"github.com/clewtrace/clew/engine/metrics"
+	"github.com/clewtrace/clew/internal/engine/metrics"
 	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/querier/exec"
 )

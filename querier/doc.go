@@ -1,5 +1,5 @@
 // Package querier answers queries from live spans and blocks. Frontends call it, in the same
-// process or through cluster/querygrpc. An answer depends only on the spans: not on where they
+// process or through internal/cluster/querygrpc. An answer depends only on the spans: not on where they
 // lie, how often they were sent, or which source answers first.
 //
 // This package checks requests and passes them on. The work is done in layers, from the bottom:
@@ -9,7 +9,7 @@
 //	dedup       finds the spans that lie in several sources
 //	view        decides which rows of a source count; looks up and joins traces
 //	search      finds the newest traces that match
-//	exec        aggregates all spans of a time range, by a plan from engine/plan
+//	exec        aggregates all spans of a time range, by a plan from internal/engine/plan
 //	rollup      uses exec to count operations and service-graph edges by minute
 //
 // A query takes these steps:
@@ -28,7 +28,7 @@
 //
 // # The plan
 //
-// engine/plan chooses how each source is read. Its rules only make a query faster than a scan, and explain names the
+// internal/engine/plan chooses how each source is read. Its rules only make a query faster than a scan, and explain names the
 // steps.
 //
 //   - count from memory: a partial aggregate that an earlier query has cached.

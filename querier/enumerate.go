@@ -4,12 +4,12 @@ import (
 	"context"
 	"math"
 
-	"github.com/clewtrace/clew/engine"
-	"github.com/clewtrace/clew/engine/scan"
+	"github.com/clewtrace/clew/internal/engine"
+	"github.com/clewtrace/clew/internal/engine/scan"
 	"github.com/clewtrace/clew/querier/search"
 	"github.com/clewtrace/clew/querier/snapshot"
+	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/querier/view"
-	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/tenant"
 )

@@ -3,13 +3,13 @@ package querier
 import (
 	"context"
 
-	"github.com/clewtrace/clew/engine/call"
-	"github.com/clewtrace/clew/engine/callsample"
-	"github.com/clewtrace/clew/engine/errorcount"
+	"github.com/clewtrace/clew/internal/engine/call"
+	"github.com/clewtrace/clew/internal/engine/callsample"
+	"github.com/clewtrace/clew/internal/engine/errorcount"
 	"github.com/clewtrace/clew/querier/exec"
 	"github.com/clewtrace/clew/querier/snapshot"
+	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/querier/view"
-	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/tenant"
 )

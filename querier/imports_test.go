@@ -17,23 +17,23 @@ import (
 // redactionExceptions lists the files above the view that may import package redact, and why. None of
 // them decides which spans count, or what an answer of this release's querier contains.
 var redactionExceptions = map[string]string{
-	"frontend/frontend.go":                "passes the user along: puts the namespaces of the request into the context",
-	"cluster/querygrpc/client.go":         "passes the user along: sends the namespaces as gRPC metadata",
-	"cluster/querygrpc/server.go":         "passes the user along: reads the namespaces from gRPC metadata",
-	"engine/pushdown/serve.go":            "passes the user along: opens the redacted batches that a remote view asks for",
-	"frontend/clewapi/queries.go":         "refuses a feature: the team's saved queries",
-	"frontend/errors.go":                  "refuses a feature: the text of internal errors, which do not all come from a querier",
-	"engine/promeval/query.go":            "refuses a feature: the series of rules, which are computed from all namespaces",
-	"ruler/api.go":                        "refuses a feature: the results of rules",
-	"ruler/series.go":                     "refuses a feature: the series of rules",
-	"analysis/differences/causes.go":      "refuses a feature: the claim that no attribute is a cause, if some were hidden",
-	"analysis/differences/candidates.go":  "refuses a feature: the same claim",
-	"analysis/instrumentation/search.go":  "refuses a feature: the claim that a span lacks an attribute, if the span is redacted",
-	"analysis/traffic/reader.go":          "refuses a feature: looking back for a day on most pages, for which spans would be scanned",
-	"frontend/incidents/list.go":          "refuses a feature: the details of stored findings, which were computed from all namespaces",
-	"frontend/incidents/read.go":          "refuses a feature: answers from the record of incidents, for the same reason",
-	"frontend/incidents/review.go":        "refuses a feature: marking an incident that reaches beyond the namespaces",
-	"cluster/querygrpc/older_queriers.go": "hides the statistics that the queriers of earlier releases send",
+	"frontend/frontend.go":                         "passes the user along: puts the namespaces of the request into the context",
+	"internal/cluster/querygrpc/client.go":         "passes the user along: sends the namespaces as gRPC metadata",
+	"internal/cluster/querygrpc/server.go":         "passes the user along: reads the namespaces from gRPC metadata",
+	"internal/engine/pushdown/serve.go":            "passes the user along: opens the redacted batches that a remote view asks for",
+	"frontend/clewapi/queries.go":                  "refuses a feature: the team's saved queries",
+	"frontend/errors.go":                           "refuses a feature: the text of internal errors, which do not all come from a querier",
+	"internal/engine/promeval/query.go":            "refuses a feature: the series of rules, which are computed from all namespaces",
+	"frontend/ruler/api.go":                        "refuses a feature: the results of rules",
+	"frontend/ruler/series.go":                     "refuses a feature: the series of rules",
+	"frontend/analysis/differences/causes.go":      "refuses a feature: the claim that no attribute is a cause, if some were hidden",
+	"frontend/analysis/differences/candidates.go":  "refuses a feature: the same claim",
+	"frontend/analysis/instrumentation/search.go":  "refuses a feature: the claim that a span lacks an attribute, if the span is redacted",
+	"frontend/analysis/traffic/reader.go":          "refuses a feature: looking back for a day on most pages, for which spans would be scanned",
+	"frontend/incidents/list.go":                   "refuses a feature: the details of stored findings, which were computed from all namespaces",
+	"frontend/incidents/read.go":                   "refuses a feature: answers from the record of incidents, for the same reason",
+	"frontend/incidents/review.go":                 "refuses a feature: marking an incident that reaches beyond the namespaces",
+	"internal/cluster/querygrpc/older_queriers.go": "hides the statistics that the queriers of earlier releases send",
 }
 
 // TestImportsAboveTheView keeps tombstones, duplicates and redaction in package view and below. The
@@ -41,8 +41,8 @@ var redactionExceptions = map[string]string{
 func TestImportsAboveTheView(t *testing.T) {
 	imports := []string{"/manifest", "/dedup", "/join", "/duplicates", "/redact", "/storage/block"}
 	selectors := []string{"Tombstones", "AppliedTombstones", "Manifests", "Entries", "Entry", "Opened", "Open", "OpenAsStep"}
-	withSnapshot := []string{"querier", "querier/exec", "querier/rollup", "querier/search", "engine/plan"}
-	trees := []string{"frontend", "analysis", "engine", "ruler", "remotewrite", "cluster/querygrpc"}
+	withSnapshot := []string{"querier", "querier/exec", "querier/rollup", "querier/search", "internal/engine/plan"}
+	trees := []string{"frontend", "analysis", "engine", "ruler", "remotewrite", "internal/cluster/querygrpc"}
 
 	var files []string
 	for _, dir := range withSnapshot {
@@ -52,7 +52,7 @@ func TestImportsAboveTheView(t *testing.T) {
 		files = append(files, sourceFiles(t, dir, true)...)
 	}
 	// The usage report describes what is stored, so it reads manifests and blocks.
-	files = slices.DeleteFunc(files, func(name string) bool { return path.Dir(name) == "analysis/usage" })
+	files = slices.DeleteFunc(files, func(name string) bool { return path.Dir(name) == "frontend/analysis/usage" })
 	slices.Sort(files)
 
 	unused := maps.Clone(redactionExceptions)

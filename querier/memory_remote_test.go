@@ -6,10 +6,10 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/clewtrace/clew/engine/pushdown"
+	"github.com/clewtrace/clew/internal/engine/pushdown"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/querier"
-	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 )

@@ -7,13 +7,13 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clewtrace/clew/engine/call"
-	"github.com/clewtrace/clew/engine/scan"
-	"github.com/clewtrace/clew/engine/tags"
+	"github.com/clewtrace/clew/internal/engine/call"
+	"github.com/clewtrace/clew/internal/engine/scan"
+	"github.com/clewtrace/clew/internal/engine/tags"
 	"github.com/clewtrace/clew/querier/exec"
 	"github.com/clewtrace/clew/querier/snapshot"
+	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/querier/view"
-	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/tenant"
 )

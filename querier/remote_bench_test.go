@@ -5,10 +5,10 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/clewtrace/clew/engine/pushdown"
+	"github.com/clewtrace/clew/internal/engine/pushdown"
 	"github.com/clewtrace/clew/querier"
-	"github.com/clewtrace/clew/query/traceql"
-	"github.com/clewtrace/clew/query/traceqltest"
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/querier/traceql/traceqltest"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/tenant"
 )

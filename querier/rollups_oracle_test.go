@@ -11,12 +11,12 @@ import (
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
-	"github.com/clewtrace/clew/cluster/remote"
-	"github.com/clewtrace/clew/cluster/remote/remotetest"
-	"github.com/clewtrace/clew/engine/pushdown"
+	"github.com/clewtrace/clew/internal/cluster/remote"
+	"github.com/clewtrace/clew/internal/cluster/remote/remotetest"
+	"github.com/clewtrace/clew/internal/engine/pushdown"
 	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/querier"
-	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/manifest"

@@ -11,12 +11,12 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/clewtrace/clew/cluster/remote/remotetest"
-	"github.com/clewtrace/clew/engine/errorcount"
-	"github.com/clewtrace/clew/engine/pushdown"
 	"github.com/clewtrace/clew/frontend/dispatch"
+	"github.com/clewtrace/clew/internal/cluster/remote/remotetest"
+	"github.com/clewtrace/clew/internal/engine/errorcount"
+	"github.com/clewtrace/clew/internal/engine/pushdown"
 	"github.com/clewtrace/clew/querier"
-	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/clewtrace/clew/engine/pushdown"
+	"github.com/clewtrace/clew/internal/engine/pushdown"
 	"github.com/clewtrace/clew/querier"
-	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"

@@ -4,8 +4,8 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"github.com/clewtrace/clew/engine/pushdown"
-	"github.com/clewtrace/clew/query/traceqltest"
+	"github.com/clewtrace/clew/internal/engine/pushdown"
+	"github.com/clewtrace/clew/querier/traceql/traceqltest"
 	"github.com/clewtrace/clew/storage/columns"
 	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"

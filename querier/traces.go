@@ -3,14 +3,14 @@ package querier
 import (
 	"context"
 
-	"github.com/clewtrace/clew/engine"
-	"github.com/clewtrace/clew/engine/call"
-	"github.com/clewtrace/clew/engine/scan"
+	"github.com/clewtrace/clew/internal/engine"
+	"github.com/clewtrace/clew/internal/engine/call"
+	"github.com/clewtrace/clew/internal/engine/scan"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/querier/search"
 	"github.com/clewtrace/clew/querier/snapshot"
+	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/querier/view"
-	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"

@@ -18,8 +18,8 @@ import (
 
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/querier/snapshot"
-	"github.com/clewtrace/clew/query/traceql"
-	"github.com/clewtrace/clew/query/traceqltest"
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/querier/traceql/traceqltest"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/columns"

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/engine/errorcount"
-	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/internal/engine/errorcount"
+	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/storagetest/effort"

@@ -4,7 +4,7 @@
 //
 //	storage/columns (live spans) ──┐
 //	storage/block   (blocks)     ──┼─► Source ◄── querier, engine
-//	cluster/remote  (other process)┘
+//	internal/cluster/remote  (other process)┘
 //
 // FORMAT.md specifies the on-disk formats.
 package storage

@@ -3,7 +3,7 @@ package main
 import (
 	"context"
 
-	"github.com/clewtrace/clew/cluster/ring"
+	"github.com/clewtrace/clew/internal/cluster/ring"
 	"github.com/clewtrace/clew/storage/backend/stores"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/blocklist"

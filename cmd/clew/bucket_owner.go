@@ -10,7 +10,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/clewtrace/clew/cluster/owner"
+	"github.com/clewtrace/clew/internal/cluster/owner"
 	"github.com/clewtrace/clew/storage/backend/stores"
 )
 

@@ -4,11 +4,11 @@ import (
 	"fmt"
 	"net/http"
 
-	"github.com/clewtrace/clew/engine/call"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/archived"
 	"github.com/clewtrace/clew/frontend/clewapi"
 	"github.com/clewtrace/clew/frontend/savedqueries"
+	"github.com/clewtrace/clew/internal/engine/call"
 	"github.com/clewtrace/clew/storage/backend/stores"
 )
 

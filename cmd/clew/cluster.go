@@ -13,14 +13,14 @@ import (
 	"google.golang.org/grpc/health"
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 
-	"github.com/clewtrace/clew/cluster/peer"
-	"github.com/clewtrace/clew/cluster/peergrpc"
-	"github.com/clewtrace/clew/cluster/portion"
-	"github.com/clewtrace/clew/cluster/ring"
-	"github.com/clewtrace/clew/cluster/roster"
-	"github.com/clewtrace/clew/cluster/rpc"
 	"github.com/clewtrace/clew/cmd/internal/config"
 	"github.com/clewtrace/clew/ingester"
+	"github.com/clewtrace/clew/internal/cluster/peer"
+	"github.com/clewtrace/clew/internal/cluster/peergrpc"
+	"github.com/clewtrace/clew/internal/cluster/portion"
+	"github.com/clewtrace/clew/internal/cluster/ring"
+	"github.com/clewtrace/clew/internal/cluster/roster"
+	"github.com/clewtrace/clew/internal/cluster/rpc"
 	"github.com/clewtrace/clew/internal/vfs"
 )
 

@@ -3,8 +3,8 @@ package main
 import (
 	"context"
 
-	"github.com/clewtrace/clew/cluster/committer"
-	"github.com/clewtrace/clew/cluster/ring"
+	"github.com/clewtrace/clew/internal/cluster/committer"
+	"github.com/clewtrace/clew/internal/cluster/ring"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/tenant"
 )

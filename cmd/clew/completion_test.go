@@ -12,7 +12,7 @@ import (
 	"github.com/clewtrace/clew/cmd/internal/commands/help"
 	"github.com/clewtrace/clew/cmd/internal/conf"
 	"github.com/clewtrace/clew/cmd/internal/config"
-	"github.com/clewtrace/clew/loadgen/drive"
+	"github.com/clewtrace/clew/internal/loadgen/drive"
 )
 
 // completed is what a shell offers after some words, and what else it may offer.

@@ -3,11 +3,11 @@ package main
 import (
 	"context"
 
-	"github.com/clewtrace/clew/cluster/duty"
-	"github.com/clewtrace/clew/cluster/ring"
 	"github.com/clewtrace/clew/cmd/internal/buildinfo"
 	"github.com/clewtrace/clew/cmd/internal/registry"
 	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/internal/cluster/duty"
+	"github.com/clewtrace/clew/internal/cluster/ring"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 

@@ -10,9 +10,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/clewtrace/clew/cluster/rpc/porttest"
 	"github.com/clewtrace/clew/cmd/internal/commands/help"
 	"github.com/clewtrace/clew/cmd/internal/commands/sharedflags"
+	"github.com/clewtrace/clew/internal/cluster/rpc/porttest"
 )
 
 var (

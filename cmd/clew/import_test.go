@@ -14,11 +14,11 @@ import (
 	"testing"
 	"time"
 
+	it "github.com/clewtrace/clew/internal/transfer/importer/importertest"
+	"github.com/clewtrace/clew/internal/transfer/importer/tempo/tempotest"
 	"github.com/clewtrace/clew/storage/backend/s3"
 	"github.com/clewtrace/clew/storage/backend/s3test"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
-	it "github.com/clewtrace/clew/transfer/importer/importertest"
-	"github.com/clewtrace/clew/transfer/importer/tempo/tempotest"
 )
 
 // oldSpans writes a file with 30 traces of two services, that are from 1 to 10 days old.

@@ -3,12 +3,12 @@ package main
 import (
 	"context"
 
-	"github.com/clewtrace/clew/analysis/traffic"
-	"github.com/clewtrace/clew/engine/call"
-	"github.com/clewtrace/clew/engine/promeval"
 	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/frontend/analysis/traffic"
 	"github.com/clewtrace/clew/frontend/eventseries"
 	"github.com/clewtrace/clew/frontend/incidents"
+	"github.com/clewtrace/clew/internal/engine/call"
+	"github.com/clewtrace/clew/internal/engine/promeval"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 )

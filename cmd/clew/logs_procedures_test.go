@@ -13,9 +13,9 @@ import (
 	"github.com/clewtrace/clew/cmd/internal/commands/checkrollback"
 	"github.com/clewtrace/clew/cmd/internal/commands/inspect"
 	"github.com/clewtrace/clew/cmd/internal/config"
+	it "github.com/clewtrace/clew/internal/transfer/importer/importertest"
+	"github.com/clewtrace/clew/internal/transfer/importer/tempo/tempotest"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
-	it "github.com/clewtrace/clew/transfer/importer/importertest"
-	"github.com/clewtrace/clew/transfer/importer/tempo/tempotest"
 )
 
 // printing runs a command, and checks how often some texts are in its output.

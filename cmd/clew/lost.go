@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clewtrace/clew/cluster/peer"
-	"github.com/clewtrace/clew/cluster/portion"
+	"github.com/clewtrace/clew/internal/cluster/peer"
+	"github.com/clewtrace/clew/internal/cluster/portion"
 	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/storage/storeclock"
 )

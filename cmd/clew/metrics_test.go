@@ -14,12 +14,12 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/clewtrace/clew/cluster/ring"
-	"github.com/clewtrace/clew/cluster/rpc"
 	"github.com/clewtrace/clew/cmd/internal/buildinfo"
 	"github.com/clewtrace/clew/cmd/internal/registry"
 	"github.com/clewtrace/clew/frontend/dispatch"
 	"github.com/clewtrace/clew/gateway/relay"
+	"github.com/clewtrace/clew/internal/cluster/ring"
+	"github.com/clewtrace/clew/internal/cluster/rpc"
 	"github.com/clewtrace/clew/storage/backend/breaker"
 	"github.com/clewtrace/clew/storage/backend/diskcache"
 	"github.com/clewtrace/clew/storage/backend/s3"

@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/clewtrace/clew/notify"
-	"github.com/clewtrace/clew/notify/alertmanager"
+	"github.com/clewtrace/clew/frontend/notify"
+	"github.com/clewtrace/clew/frontend/notify/alertmanager"
 )
 
 // buildNotifier sends the alerts of rules and findings to Alertmanagers and receivers.

@@ -1,7 +1,7 @@
 package main
 
 import (
-	"github.com/clewtrace/clew/cluster/ring"
+	"github.com/clewtrace/clew/internal/cluster/ring"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 

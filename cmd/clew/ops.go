@@ -11,7 +11,6 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
-	"github.com/clewtrace/clew/cluster/ring"
 	"github.com/clewtrace/clew/cmd/internal/buildinfo"
 	"github.com/clewtrace/clew/cmd/internal/config"
 	"github.com/clewtrace/clew/cmd/internal/loglevel"
@@ -20,6 +19,7 @@ import (
 	"github.com/clewtrace/clew/cmd/internal/warnings"
 	"github.com/clewtrace/clew/frontend/deletions"
 	"github.com/clewtrace/clew/frontend/tempoapi"
+	"github.com/clewtrace/clew/internal/cluster/ring"
 )
 
 // ops serves the operational endpoints. They expose the names and sizes of tenants, but never the contents

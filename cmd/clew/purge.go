@@ -3,9 +3,9 @@ package main
 import (
 	"context"
 
-	"github.com/clewtrace/clew/cluster/purge"
 	"github.com/clewtrace/clew/compactor"
 	"github.com/clewtrace/clew/frontend/savedqueries"
+	"github.com/clewtrace/clew/internal/cluster/purge"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/deletion"
 	"github.com/clewtrace/clew/storage/tenant"

@@ -20,6 +20,7 @@ import (
 	"github.com/clewtrace/clew/cmd/internal/commands/trial"
 	"github.com/clewtrace/clew/compactor"
 	"github.com/clewtrace/clew/frontend"
+	it "github.com/clewtrace/clew/internal/transfer/importer/importertest"
 	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/querier/thin"
 	"github.com/clewtrace/clew/storage/backend"
@@ -32,7 +33,6 @@ import (
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/storeclock"
 	"github.com/clewtrace/clew/storage/tenant"
-	it "github.com/clewtrace/clew/transfer/importer/importertest"
 )
 
 // thinnedStore fills a data directory with the same spans for three tenants. Retention rules have thinned those

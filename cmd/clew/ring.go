@@ -7,8 +7,8 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/clewtrace/clew/cluster/ring"
 	"github.com/clewtrace/clew/cmd/internal/pages"
+	"github.com/clewtrace/clew/internal/cluster/ring"
 	"github.com/clewtrace/clew/internal/strict"
 )
 

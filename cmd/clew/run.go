@@ -8,8 +8,8 @@ import (
 	"github.com/spf13/cobra"
 	oteltrace "go.opentelemetry.io/otel/trace"
 
-	"github.com/clewtrace/clew/cluster/ring"
 	"github.com/clewtrace/clew/cmd/internal/config"
+	"github.com/clewtrace/clew/internal/cluster/ring"
 )
 
 func newRunCommand() *cobra.Command {

@@ -23,12 +23,12 @@ import (
 	"go.yaml.in/yaml/v3"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
-	"github.com/clewtrace/clew/cluster/peergrpc/peerpb"
-	"github.com/clewtrace/clew/cluster/remote/remotepb"
 	"github.com/clewtrace/clew/cmd/internal/conf"
 	"github.com/clewtrace/clew/cmd/internal/config"
 	"github.com/clewtrace/clew/distributor/forward"
 	files "github.com/clewtrace/clew/gateway/tenants"
+	"github.com/clewtrace/clew/internal/cluster/peergrpc/peerpb"
+	"github.com/clewtrace/clew/internal/cluster/remote/remotepb"
 	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/storage/versions"
 )
@@ -162,7 +162,7 @@ func whatIsThere(t *testing.T) map[string]string {
 		t.Fatal(err)
 	}
 	chartKeys(out, "chart key ", schema, schema, 0)
-	for _, f := range []protoreflect.FileDescriptor{peerpb.File_cluster_peergrpc_peerpb_peer_proto, remotepb.File_cluster_remote_remotepb_remote_proto} {
+	for _, f := range []protoreflect.FileDescriptor{peerpb.File_internal_cluster_peergrpc_peerpb_peer_proto, remotepb.File_internal_cluster_remote_remotepb_remote_proto} {
 		messages(out, f)
 	}
 	v := versions.Newest()

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/clewtrace/clew/cluster/ring"
+	"github.com/clewtrace/clew/internal/cluster/ring"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/cluster/owner"
+	"github.com/clewtrace/clew/internal/cluster/owner"
 	"github.com/clewtrace/clew/internal/vfs"
 	at "github.com/clewtrace/clew/storage/archive/archivetest"
 	"github.com/clewtrace/clew/storage/backend"

@@ -6,8 +6,6 @@ import (
 	"path"
 	"strings"
 
-	"github.com/clewtrace/clew/cluster/logouts"
-	"github.com/clewtrace/clew/cluster/ring"
 	"github.com/clewtrace/clew/cmd/internal/buildinfo"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/clewapi"
@@ -17,6 +15,8 @@ import (
 	"github.com/clewtrace/clew/frontend/records"
 	"github.com/clewtrace/clew/frontend/tempoapi"
 	"github.com/clewtrace/clew/frontend/zipkinapi"
+	"github.com/clewtrace/clew/internal/cluster/logouts"
+	"github.com/clewtrace/clew/internal/cluster/ring"
 	"github.com/clewtrace/clew/storage/record"
 )
 

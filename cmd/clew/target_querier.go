@@ -3,8 +3,8 @@ package main
 import (
 	"context"
 
-	"github.com/clewtrace/clew/cluster/querygrpc"
-	"github.com/clewtrace/clew/cluster/ring"
+	"github.com/clewtrace/clew/internal/cluster/querygrpc"
+	"github.com/clewtrace/clew/internal/cluster/ring"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/querier/idlecache"

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/compactor/retentionfile"
-	"github.com/clewtrace/clew/remotewrite"
+	"github.com/clewtrace/clew/frontend/remotewrite"
 	"github.com/clewtrace/clew/storage/deletion"
 	"github.com/clewtrace/clew/storage/retention"
 	"github.com/clewtrace/clew/storage/tenant"

@@ -6,11 +6,11 @@ import (
 	"net/http"
 	"net/url"
 
-	"github.com/clewtrace/clew/cluster/ring"
-	"github.com/clewtrace/clew/engine/call"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/promapi"
-	"github.com/clewtrace/clew/ruler"
+	"github.com/clewtrace/clew/frontend/ruler"
+	"github.com/clewtrace/clew/internal/cluster/ring"
+	"github.com/clewtrace/clew/internal/engine/call"
 	"github.com/clewtrace/clew/storage/deletion"
 )
 

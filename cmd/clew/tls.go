@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"net/http"
 
-	"github.com/clewtrace/clew/cluster/certs"
 	"github.com/clewtrace/clew/cmd/internal/config"
+	"github.com/clewtrace/clew/internal/cluster/certs"
 )
 
 // openCerts reads the certificates of the process.

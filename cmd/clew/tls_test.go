@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/cluster/certs/certstest"
 	"github.com/clewtrace/clew/cmd/internal/config"
+	"github.com/clewtrace/clew/internal/cluster/certs/certstest"
 	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/storage/backend/s3test"
 )

@@ -3,7 +3,7 @@ package main
 import (
 	"net/http"
 
-	"github.com/clewtrace/clew/analysis/usage"
+	"github.com/clewtrace/clew/frontend/analysis/usage"
 )
 
 // usage returns the service behind the Usage page.

@@ -18,8 +18,8 @@ import (
 	tracepb "go.opentelemetry.io/proto/otlp/trace/v1"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/clewtrace/clew/cluster/rpc/porttest"
 	"github.com/clewtrace/clew/cmd/internal/verify"
+	"github.com/clewtrace/clew/internal/cluster/rpc/porttest"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 

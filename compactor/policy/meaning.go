@@ -6,8 +6,8 @@ import (
 	"sync"
 
 	"github.com/clewtrace/clew/compactor/job"
-	"github.com/clewtrace/clew/engine/scan"
-	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/internal/engine/scan"
+	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/retention"
 )

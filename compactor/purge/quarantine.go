@@ -8,8 +8,8 @@ import (
 
 	"github.com/klauspost/compress/s2"
 
-	"github.com/clewtrace/clew/cluster/portion"
 	"github.com/clewtrace/clew/compactor/job"
+	"github.com/clewtrace/clew/internal/cluster/portion"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/deletion"
 	"github.com/clewtrace/clew/storage/manifest"

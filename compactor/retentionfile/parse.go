@@ -14,10 +14,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/clewtrace/clew/engine"
 	"github.com/clewtrace/clew/internal/configfile"
+	"github.com/clewtrace/clew/internal/engine"
 	"github.com/clewtrace/clew/internal/setting"
-	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/retention"
 	"github.com/clewtrace/clew/storage/tenant"

@@ -14,8 +14,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
-	"github.com/clewtrace/clew/cluster/certs/certstest"
-	"github.com/clewtrace/clew/cluster/rpc/porttest"
+	"github.com/clewtrace/clew/internal/cluster/certs/certstest"
+	"github.com/clewtrace/clew/internal/cluster/rpc/porttest"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/tenant"
 )

@@ -25,7 +25,7 @@ import (
 	_ "google.golang.org/grpc/encoding/gzip" // registers gzip
 	"google.golang.org/grpc/metadata"
 
-	"github.com/clewtrace/clew/cluster/rpc/porttest"
+	"github.com/clewtrace/clew/internal/cluster/rpc/porttest"
 	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/tenant"

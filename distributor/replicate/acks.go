@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/clewtrace/clew/cluster/portion"
+	"github.com/clewtrace/clew/internal/cluster/portion"
 	"github.com/clewtrace/clew/storage/tenant/reasons"
 )
 

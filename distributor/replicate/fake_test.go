@@ -12,9 +12,9 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/clewtrace/clew/cluster/peer"
-	"github.com/clewtrace/clew/cluster/portion"
-	"github.com/clewtrace/clew/cluster/ring"
+	"github.com/clewtrace/clew/internal/cluster/peer"
+	"github.com/clewtrace/clew/internal/cluster/portion"
+	"github.com/clewtrace/clew/internal/cluster/ring"
 )
 
 // fake is an ingester without a disk: it answers as told, and keeps what it has.

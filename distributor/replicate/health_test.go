@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/clewtrace/clew/cluster/portion"
+	"github.com/clewtrace/clew/internal/cluster/portion"
 )
 
 // TestHealth lets ingesters stop and resume accepting spans. Portions that were merely late must not

@@ -6,7 +6,7 @@
 //	           slow owners still receive their portions afterwards
 //
 // If there is only one ingester, it is the only owner. See rules R4 to R6 in
-// cluster/peer/doc.go.
+// internal/cluster/peer/doc.go.
 package replicate
 
 import (
@@ -17,9 +17,9 @@ import (
 	"github.com/google/uuid"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/clewtrace/clew/cluster/peer"
-	"github.com/clewtrace/clew/cluster/portion"
-	"github.com/clewtrace/clew/cluster/ring"
+	"github.com/clewtrace/clew/internal/cluster/peer"
+	"github.com/clewtrace/clew/internal/cluster/portion"
+	"github.com/clewtrace/clew/internal/cluster/ring"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 

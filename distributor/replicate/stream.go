@@ -3,7 +3,7 @@ package replicate
 import (
 	"time"
 
-	"github.com/clewtrace/clew/cluster/portion"
+	"github.com/clewtrace/clew/internal/cluster/portion"
 )
 
 // maxRefusalCacheTime is the maximum time for which a builder's refusal is cached.

@@ -19,7 +19,7 @@ type Operation struct {
 	// Manual is the path of the page that explains the subject.
 	Manual string
 	Params []Param
-	// Body and Returns name Go types, such as "ruler/stored.Rule", or "findAnswer" in package clewapi. They are texts
+	// Body and Returns name Go types, such as "frontend/ruler/stored.Rule", or "findAnswer" in package clewapi. They are texts
 	// because most types are not exported, and some belong to components that a frontend must not import. Returns may
 	// have alternatives, with " or " between them. If it is empty, the response is an empty object.
 	Body, Returns string

@@ -10,11 +10,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/clewtrace/clew/analysis/breakdown"
-	"github.com/clewtrace/clew/analysis/servicemap"
-	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/frontend"
-	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/frontend/analysis/breakdown"
+	"github.com/clewtrace/clew/frontend/analysis/servicemap"
+	"github.com/clewtrace/clew/frontend/analysis/traffic"
+	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 )

@@ -13,10 +13,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/clewtrace/clew/analysis/findings"
-	"github.com/clewtrace/clew/analysis/releasecheck"
-	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/frontend/analysis/findings"
+	"github.com/clewtrace/clew/frontend/analysis/releasecheck"
+	"github.com/clewtrace/clew/frontend/analysis/traffic"
 	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/tenant"
 )

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/clewtrace/clew/analysis/tracediff"
 	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/frontend/analysis/tracediff"
 	"github.com/clewtrace/clew/frontend/pasted"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/tenant"

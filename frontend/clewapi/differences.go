@@ -12,10 +12,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/clewtrace/clew/analysis/differences"
-	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/frontend"
-	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/frontend/analysis/differences"
+	"github.com/clewtrace/clew/frontend/analysis/spans"
+	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"

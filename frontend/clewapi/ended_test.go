@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/analysis/servicemap"
+	"github.com/clewtrace/clew/frontend/analysis/servicemap"
 	"github.com/clewtrace/clew/storage/storagetest/spans"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clewtrace/clew/analysis/findings"
 	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/frontend/analysis/findings"
 	"github.com/clewtrace/clew/frontend/incidents"
 	"github.com/clewtrace/clew/storage/tenant"
 )

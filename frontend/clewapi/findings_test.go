@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clewtrace/clew/analysis/findings"
+	"github.com/clewtrace/clew/frontend/analysis/findings"
 	ft "github.com/clewtrace/clew/frontend/frontendtest"
 )
 

@@ -8,8 +8,8 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/clewtrace/clew/engine/call"
 	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/internal/engine/call"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 

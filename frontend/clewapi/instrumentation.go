@@ -3,8 +3,8 @@ package clewapi
 import (
 	"net/http"
 
-	"github.com/clewtrace/clew/analysis/instrumentation"
 	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/frontend/analysis/instrumentation"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 

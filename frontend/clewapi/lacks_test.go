@@ -5,8 +5,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/clewtrace/clew/analysis/findings"
 	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/frontend/analysis/findings"
 	ft "github.com/clewtrace/clew/frontend/frontendtest"
 )
 

@@ -5,9 +5,9 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/clewtrace/clew/analysis/genai"
-	"github.com/clewtrace/clew/analysis/llm"
 	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/frontend/analysis/genai"
+	"github.com/clewtrace/clew/frontend/analysis/llm"
 	"github.com/clewtrace/clew/frontend/pasted"
 	"github.com/clewtrace/clew/frontend/records"
 	"github.com/clewtrace/clew/storage/tenant"

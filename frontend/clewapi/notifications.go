@@ -25,11 +25,11 @@ func NotificationRoutes(n Notifications) []Route {
 	const noRoute = "The tenant has no route to a receiver."
 	return []Route{
 		{"GET /api/clew/notifications", a.status, apispec.Operation{
-			ID: "getNotifications", Summary: "The tenant's receivers and mutes", Manual: "docs/notifications.md", Returns: "notify.statusJSON",
+			ID: "getNotifications", Summary: "The tenant's receivers and mutes", Manual: "docs/notifications.md", Returns: "frontend/notify.statusJSON",
 			Details: "Only the operator's file can add a receiver.",
 		}},
 		{"POST /api/clew/notifications/test", a.withOnlyBody(Notifications.Test), apispec.Operation{
-			ID: "testReceiver", Summary: "Sends a test alert to a receiver, and resolves it", Body: "notify.testRequest",
+			ID: "testReceiver", Summary: "Sends a test alert to a receiver, and resolves it", Body: "frontend/notify.testRequest",
 			Errors: map[int]string{
 				http.StatusNotFound:        "The tenant has no such receiver.",
 				http.StatusConflict:        noRoute,
@@ -38,7 +38,7 @@ func NotificationRoutes(n Notifications) []Route {
 			},
 		}},
 		{"POST /api/clew/notifications/mutes", a.withOnlyBody(Notifications.Mute), apispec.Operation{
-			ID: "addMute", Summary: "Stores a mute", Details: "A tenant can have 100.", Body: "notify.muteRequest", Returns: "notify.Mute",
+			ID: "addMute", Summary: "Stores a mute", Details: "A tenant can have 100.", Body: "frontend/notify.muteRequest", Returns: "frontend/notify.Mute",
 			Errors: map[int]string{http.StatusConflict: noRoute},
 		}},
 		{"DELETE /api/clew/notifications/mutes/{id}", a.unmute, apispec.Operation{

@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 
-	"github.com/clewtrace/clew/engine/call"
-	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/internal/engine/call"
+	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 )
 

@@ -7,12 +7,12 @@ import (
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
-	"github.com/clewtrace/clew/analysis/genai"
-	"github.com/clewtrace/clew/analysis/origin"
-	"github.com/clewtrace/clew/analysis/spans"
-	"github.com/clewtrace/clew/analysis/traffic"
-	"github.com/clewtrace/clew/engine/errorkind"
 	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/frontend/analysis/genai"
+	"github.com/clewtrace/clew/frontend/analysis/origin"
+	"github.com/clewtrace/clew/frontend/analysis/spans"
+	"github.com/clewtrace/clew/frontend/analysis/traffic"
+	"github.com/clewtrace/clew/internal/engine/errorkind"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/semconv"

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/analysis/servicemap"
-	"github.com/clewtrace/clew/analysis/traffic"
+	"github.com/clewtrace/clew/frontend/analysis/servicemap"
+	"github.com/clewtrace/clew/frontend/analysis/traffic"
 	ft "github.com/clewtrace/clew/frontend/frontendtest"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/storage/storagetest/spans"

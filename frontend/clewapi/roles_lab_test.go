@@ -13,12 +13,12 @@ import (
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
-	"github.com/clewtrace/clew/analysis/errorgroups"
-	"github.com/clewtrace/clew/analysis/servicemap"
 	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/frontend/analysis/errorgroups"
+	"github.com/clewtrace/clew/frontend/analysis/servicemap"
 	ft "github.com/clewtrace/clew/frontend/frontendtest"
 	"github.com/clewtrace/clew/integration/lab"
-	"github.com/clewtrace/clew/loadgen/harmless"
+	"github.com/clewtrace/clew/internal/loadgen/harmless"
 	"github.com/clewtrace/clew/storage/storagetest/spans"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"

@@ -12,7 +12,7 @@ import (
 	"github.com/clewtrace/clew/frontend"
 	ft "github.com/clewtrace/clew/frontend/frontendtest"
 	"github.com/clewtrace/clew/frontend/tempoapi"
-	"github.com/clewtrace/clew/loadgen/harmless"
+	"github.com/clewtrace/clew/internal/loadgen/harmless"
 	"github.com/clewtrace/clew/storage/storagetest/spans"
 	"github.com/clewtrace/clew/storage/tenant"
 )

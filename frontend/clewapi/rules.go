@@ -37,18 +37,18 @@ type rulesAPI struct{ rules Rules }
 // RuleRoutes returns the routes for alerts and objectives.
 func RuleRoutes(rules Rules) []Route {
 	a := rulesAPI{rules}
-	const rule = "ruler/stored.Rule"
+	const rule = "frontend/ruler/stored.Rule"
 	id := []apispec.Param{apispec.Text("id", "The ID of a stored rule.")}
 	return []Route{
 		{"GET /api/clew/alerts", a.firing, apispec.Operation{
-			ID: "listAlerts", Summary: "The alerts of rules and SLOs that fire now", Manual: "docs/alerts.md", Returns: "ruler.firingAlertsJSON",
+			ID: "listAlerts", Summary: "The alerts of rules and SLOs that fire now", Manual: "docs/alerts.md", Returns: "frontend/ruler.firingAlertsJSON",
 			Params: []apispec.Param{docService, apispec.Text(frontend.EnvironmentParam, "Leaves out the alerts of other environments.")},
 		}},
 		{"GET /api/clew/rules", a.list, apispec.Operation{
-			ID: "listRules", Summary: "The alerting rules and SLOs, with their state and history", Manual: "docs/alerts.md", Returns: "ruler.overviewJSON",
+			ID: "listRules", Summary: "The alerting rules and SLOs, with their state and history", Manual: "docs/alerts.md", Returns: "frontend/ruler.overviewJSON",
 		}},
 		{"GET /api/clew/rules/chart", a.chart, apispec.Operation{
-			ID: "getRuleChart", Summary: "The values of an alerting rule or an SLO over time", Returns: "ruler.chartJSON",
+			ID: "getRuleChart", Summary: "The values of an alerting rule or an SLO over time", Returns: "frontend/ruler.chartJSON",
 			Params: []apispec.Param{
 				apispec.Required(apispec.Text("name", "The name of the rule or the SLO.")),
 				apispec.Text("query", "Selects the rule that has this query, because rule files may repeat a name."),
@@ -57,16 +57,16 @@ func RuleRoutes(rules Rules) []Route {
 			Errors: map[int]string{http.StatusNotFound: "No such rule or SLO is evaluated."},
 		}},
 		{"GET /api/clew/rules/export", a.export, apispec.Operation{
-			ID: "exportRules", Summary: "All rules, as files", Returns: "ruler.exportJSON",
+			ID: "exportRules", Summary: "All rules, as files", Returns: "frontend/ruler.exportJSON",
 		}},
 		{"POST /api/clew/rules/preview", a.withDraft(Rules.Preview), apispec.Operation{
-			ID: "previewRule", Summary: "When a rule would have fired in the last week", Body: rule, Returns: "ruler.previewJSON",
+			ID: "previewRule", Summary: "When a rule would have fired in the last week", Body: rule, Returns: "frontend/ruler.previewJSON",
 		}},
 		{"POST /api/clew/rules/proposal", a.withDraft(Rules.Propose), apispec.Operation{
-			ID: "proposeRule", Summary: "A quiet threshold or target", Body: "ruler.proposalRequest", Returns: "ruler.proposalJSON",
+			ID: "proposeRule", Summary: "A quiet threshold or target", Body: "frontend/ruler.proposalRequest", Returns: "frontend/ruler.proposalJSON",
 		}},
 		{"POST /api/clew/rules/routing", a.withDraft(Rules.Routing), apispec.Operation{
-			ID: "routeRule", Summary: "Who would get a rule's alerts", Body: rule, Returns: "notify.Routing",
+			ID: "routeRule", Summary: "Who would get a rule's alerts", Body: rule, Returns: "frontend/notify.Routing",
 		}},
 		{"POST /api/clew/rules", a.save, apispec.Operation{
 			ID: "addRule", Summary: "Stores a rule", Body: rule, Returns: rule,

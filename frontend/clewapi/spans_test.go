@@ -13,12 +13,12 @@ import (
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
-	"github.com/clewtrace/clew/analysis/differences"
-	"github.com/clewtrace/clew/analysis/errorgroups"
-	"github.com/clewtrace/clew/analysis/llm"
-	"github.com/clewtrace/clew/analysis/servicemap"
 	"github.com/clewtrace/clew/frontend"
-	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/frontend/analysis/differences"
+	"github.com/clewtrace/clew/frontend/analysis/errorgroups"
+	"github.com/clewtrace/clew/frontend/analysis/llm"
+	"github.com/clewtrace/clew/frontend/analysis/servicemap"
+	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 

@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/clewtrace/clew/analysis/usage"
 	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/frontend/analysis/usage"
 	"github.com/clewtrace/clew/frontend/apispec"
 	"github.com/clewtrace/clew/storage/tenant"
 )

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/attrname"
 	"github.com/clewtrace/clew/storage/redaction"
 )

@@ -8,10 +8,10 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/clewtrace/clew/cluster/querygrpc"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/dispatch"
-	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/internal/cluster/querygrpc"
+	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/tenant"
 )

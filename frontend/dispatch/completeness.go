@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clewtrace/clew/engine/call"
+	"github.com/clewtrace/clew/internal/engine/call"
 	"github.com/clewtrace/clew/internal/listsort"
-	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 )
 

@@ -8,11 +8,11 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/clewtrace/clew/engine/wire"
 	"github.com/clewtrace/clew/frontend/dispatch"
+	"github.com/clewtrace/clew/internal/engine/wire"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/internal/setting"
-	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 

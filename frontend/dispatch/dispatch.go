@@ -38,9 +38,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/clewtrace/clew/cluster/querygrpc"
-	"github.com/clewtrace/clew/engine/call"
-	enginemetrics "github.com/clewtrace/clew/engine/metrics"
+	"github.com/clewtrace/clew/internal/cluster/querygrpc"
+	"github.com/clewtrace/clew/internal/engine/call"
+	enginemetrics "github.com/clewtrace/clew/internal/engine/metrics"
 	"github.com/clewtrace/clew/internal/fairqueue"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/internal/setting"

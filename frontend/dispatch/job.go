@@ -5,8 +5,8 @@ import (
 	"errors"
 	"time"
 
-	"github.com/clewtrace/clew/cluster/querygrpc"
-	"github.com/clewtrace/clew/engine/call"
+	"github.com/clewtrace/clew/internal/cluster/querygrpc"
+	"github.com/clewtrace/clew/internal/engine/call"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 

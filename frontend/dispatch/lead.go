@@ -7,8 +7,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/clewtrace/clew/engine/call"
-	"github.com/clewtrace/clew/engine/plan"
+	"github.com/clewtrace/clew/internal/engine/call"
+	"github.com/clewtrace/clew/internal/engine/plan"
 )
 
 // ledRound offers the query to the tenant's querier, its lead. As soon as the lead hands the blocks over, it runs

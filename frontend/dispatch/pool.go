@@ -6,8 +6,8 @@ import (
 
 	"google.golang.org/grpc"
 
-	"github.com/clewtrace/clew/cluster/querygrpc"
-	"github.com/clewtrace/clew/cluster/rpc"
+	"github.com/clewtrace/clew/internal/cluster/querygrpc"
+	"github.com/clewtrace/clew/internal/cluster/rpc"
 )
 
 // Pool keeps a connection to each available querier.

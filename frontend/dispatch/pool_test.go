@@ -7,9 +7,9 @@ import (
 
 	"google.golang.org/grpc"
 
-	"github.com/clewtrace/clew/cluster/querygrpc"
-	"github.com/clewtrace/clew/cluster/rpc"
 	"github.com/clewtrace/clew/frontend/dispatch"
+	"github.com/clewtrace/clew/internal/cluster/querygrpc"
+	"github.com/clewtrace/clew/internal/cluster/rpc"
 )
 
 // TestPool keeps connections as long as a querier has its address.

@@ -3,7 +3,7 @@ package dispatch
 import (
 	"context"
 
-	"github.com/clewtrace/clew/engine/call"
+	"github.com/clewtrace/clew/internal/engine/call"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/trace"

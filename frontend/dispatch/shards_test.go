@@ -10,10 +10,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/clewtrace/clew/cluster/querygrpc"
-	"github.com/clewtrace/clew/engine/plan"
 	"github.com/clewtrace/clew/frontend/dispatch"
-	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/internal/cluster/querygrpc"
+	"github.com/clewtrace/clew/internal/engine/plan"
+	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/tenant"
 )

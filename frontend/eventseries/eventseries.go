@@ -13,11 +13,11 @@ import (
 
 	"github.com/prometheus/common/model"
 
-	"github.com/clewtrace/clew/analysis/servicemap"
-	"github.com/clewtrace/clew/analysis/traffic"
-	"github.com/clewtrace/clew/engine/promeval"
 	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/frontend/analysis/servicemap"
+	"github.com/clewtrace/clew/frontend/analysis/traffic"
 	"github.com/clewtrace/clew/frontend/incidents"
+	"github.com/clewtrace/clew/internal/engine/promeval"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/clewtrace/clew/analysis/findings"
-	"github.com/clewtrace/clew/notify"
-	"github.com/clewtrace/clew/notify/receivers"
+	"github.com/clewtrace/clew/frontend/analysis/findings"
+	"github.com/clewtrace/clew/frontend/notify"
+	"github.com/clewtrace/clew/frontend/notify/receivers"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 )
 

@@ -8,10 +8,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/analysis/conditions"
-	"github.com/clewtrace/clew/analysis/findings"
 	"github.com/clewtrace/clew/frontend"
-	"github.com/clewtrace/clew/notify"
+	"github.com/clewtrace/clew/frontend/analysis/conditions"
+	"github.com/clewtrace/clew/frontend/analysis/findings"
+	"github.com/clewtrace/clew/frontend/notify"
 	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clewtrace/clew/analysis/findings"
+	"github.com/clewtrace/clew/frontend/analysis/findings"
 )
 
 // This file decides what an incident takes from a new form of its finding, and what it keeps.

@@ -12,10 +12,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/clewtrace/clew/analysis/findings"
-	analysisspans "github.com/clewtrace/clew/analysis/spans"
-	"github.com/clewtrace/clew/cluster/duty"
-	"github.com/clewtrace/clew/notify"
+	"github.com/clewtrace/clew/frontend/analysis/findings"
+	analysisspans "github.com/clewtrace/clew/frontend/analysis/spans"
+	"github.com/clewtrace/clew/frontend/notify"
+	"github.com/clewtrace/clew/internal/cluster/duty"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 )

@@ -9,10 +9,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clewtrace/clew/analysis/findings"
-	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/frontend"
-	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/frontend/analysis/findings"
+	"github.com/clewtrace/clew/frontend/analysis/traffic"
+	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clewtrace/clew/analysis/findings"
 	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/frontend/analysis/findings"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
 )

@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/analysis/findings"
-	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/frontend/analysis/findings"
+	"github.com/clewtrace/clew/frontend/analysis/spans"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 

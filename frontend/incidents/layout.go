@@ -5,10 +5,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clewtrace/clew/analysis/conditions"
-	"github.com/clewtrace/clew/analysis/findings"
-	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/frontend/analysis/conditions"
+	"github.com/clewtrace/clew/frontend/analysis/findings"
+	"github.com/clewtrace/clew/frontend/analysis/traffic"
 	"github.com/clewtrace/clew/storage/rollups"
 )
 

@@ -3,7 +3,7 @@ package incidents
 import (
 	"slices"
 
-	"github.com/clewtrace/clew/analysis/findings"
+	"github.com/clewtrace/clew/frontend/analysis/findings"
 )
 
 // likeness says whether two findings in one place look like one fault, whatever their times.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clewtrace/clew/analysis/findings"
+	"github.com/clewtrace/clew/frontend/analysis/findings"
 )
 
 // The cards show what Findings returns. The list, the incident's page and the terminal show what List returns.

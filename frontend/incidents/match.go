@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/clewtrace/clew/analysis/findings"
+	"github.com/clewtrace/clew/frontend/analysis/findings"
 	"github.com/clewtrace/clew/internal/listsort"
 )
 

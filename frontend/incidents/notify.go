@@ -8,10 +8,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/clewtrace/clew/analysis/findings"
-	"github.com/clewtrace/clew/analysis/findings/lines"
-	"github.com/clewtrace/clew/notify"
-	"github.com/clewtrace/clew/notify/receivers"
+	"github.com/clewtrace/clew/frontend/analysis/findings"
+	"github.com/clewtrace/clew/frontend/analysis/findings/lines"
+	"github.com/clewtrace/clew/frontend/notify"
+	"github.com/clewtrace/clew/frontend/notify/receivers"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 

@@ -3,7 +3,7 @@ package incidents
 import (
 	"strings"
 
-	"github.com/clewtrace/clew/analysis/findings"
+	"github.com/clewtrace/clew/frontend/analysis/findings"
 )
 
 // olderOmittedEnvironments is the text by which release 0.4.0 recognises findings.LackEnvironmentsOmitted in a record.

@@ -15,8 +15,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/cluster/duty"
-	"github.com/clewtrace/clew/notify"
+	"github.com/clewtrace/clew/frontend/notify"
+	"github.com/clewtrace/clew/internal/cluster/duty"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/redact"

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clewtrace/clew/cluster/duty"
+	"github.com/clewtrace/clew/internal/cluster/duty"
 	"github.com/clewtrace/clew/storage/backend/backendtest"
 )
 

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clewtrace/clew/analysis/findings"
-	"github.com/clewtrace/clew/notify/receivers"
+	"github.com/clewtrace/clew/frontend/analysis/findings"
+	"github.com/clewtrace/clew/frontend/notify/receivers"
 )
 
 // A fault that returns before its incident is resolved stays that incident. Each earlier spell keeps its finding in a

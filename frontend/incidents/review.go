@@ -8,9 +8,9 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/clewtrace/clew/analysis/findings"
-	"github.com/clewtrace/clew/cluster/duty"
 	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/frontend/analysis/findings"
+	"github.com/clewtrace/clew/internal/cluster/duty"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/document"
 	"github.com/clewtrace/clew/storage/tenant"

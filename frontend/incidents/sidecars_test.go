@@ -8,12 +8,12 @@ import (
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
-	"github.com/clewtrace/clew/analysis/findings"
-	"github.com/clewtrace/clew/engine/call"
 	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/frontend/analysis/findings"
+	"github.com/clewtrace/clew/frontend/notify"
+	"github.com/clewtrace/clew/frontend/notify/receivers"
 	testlab "github.com/clewtrace/clew/integration/lab"
-	"github.com/clewtrace/clew/notify"
-	"github.com/clewtrace/clew/notify/receivers"
+	"github.com/clewtrace/clew/internal/engine/call"
 	testspans "github.com/clewtrace/clew/storage/storagetest/spans"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"

@@ -6,9 +6,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/clewtrace/clew/analysis/findings"
-	"github.com/clewtrace/clew/notify"
-	"github.com/clewtrace/clew/notify/receivers"
+	"github.com/clewtrace/clew/frontend/analysis/findings"
+	"github.com/clewtrace/clew/frontend/notify"
+	"github.com/clewtrace/clew/frontend/notify/receivers"
 )
 
 // alarm tells the receivers of a tenant while its conditions are not judged and saved, so that nothing else can page. It

@@ -7,10 +7,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/analysis/findings"
-	"github.com/clewtrace/clew/analysis/spans"
-	"github.com/clewtrace/clew/cluster/duty"
-	"github.com/clewtrace/clew/notify"
+	"github.com/clewtrace/clew/frontend/analysis/findings"
+	"github.com/clewtrace/clew/frontend/analysis/spans"
+	"github.com/clewtrace/clew/frontend/notify"
+	"github.com/clewtrace/clew/internal/cluster/duty"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 

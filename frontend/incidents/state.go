@@ -8,9 +8,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clewtrace/clew/analysis/conditions"
-	"github.com/clewtrace/clew/analysis/findings"
-	"github.com/clewtrace/clew/cluster/duty"
+	"github.com/clewtrace/clew/frontend/analysis/conditions"
+	"github.com/clewtrace/clew/frontend/analysis/findings"
+	"github.com/clewtrace/clew/internal/cluster/duty"
 	"github.com/clewtrace/clew/internal/mask"
 	"github.com/clewtrace/clew/storage/retention"
 )

@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/clewtrace/clew/analysis/conditions"
-	"github.com/clewtrace/clew/analysis/findings"
+	"github.com/clewtrace/clew/frontend/analysis/conditions"
+	"github.com/clewtrace/clew/frontend/analysis/findings"
 	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 )

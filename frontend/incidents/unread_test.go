@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/analysis/affected"
-	"github.com/clewtrace/clew/analysis/findings"
+	"github.com/clewtrace/clew/frontend/analysis/affected"
+	"github.com/clewtrace/clew/frontend/analysis/findings"
 	"github.com/clewtrace/clew/storage/tenant/redact"
 )
 

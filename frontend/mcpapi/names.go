@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/clewtrace/clew/frontend/misspelt"
-	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/querier/traceql"
 )
 
 // checkNames returns an error if a call names a service that does not exist, because an empty answer would read as

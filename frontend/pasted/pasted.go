@@ -10,7 +10,7 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/trace"
 )
 

@@ -10,9 +10,9 @@ import (
 	"github.com/prometheus/prometheus/promql"
 	"github.com/prometheus/prometheus/promql/parser"
 
-	"github.com/clewtrace/clew/engine/promeval"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/jsonenc"
+	"github.com/clewtrace/clew/internal/engine/promeval"
 )
 
 // answer is a successful response.

@@ -12,9 +12,9 @@ import (
 	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/promql"
 
-	"github.com/clewtrace/clew/engine/promeval"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/jsonenc"
+	"github.com/clewtrace/clew/internal/engine/promeval"
 )
 
 func (a *api) query(ctx context.Context, r *request) (*answer, error) {

@@ -15,8 +15,8 @@ import (
 	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/model/labels"
 
-	"github.com/clewtrace/clew/engine/promeval"
 	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/internal/engine/promeval"
 )
 
 type formErrorKey struct{}

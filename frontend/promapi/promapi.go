@@ -16,9 +16,9 @@ import (
 
 	promstorage "github.com/prometheus/prometheus/storage"
 
-	"github.com/clewtrace/clew/analysis/genai"
-	"github.com/clewtrace/clew/engine/promeval"
 	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/frontend/analysis/genai"
+	"github.com/clewtrace/clew/internal/engine/promeval"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"

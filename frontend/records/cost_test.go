@@ -15,11 +15,11 @@ import (
 	"go.opentelemetry.io/collector/pdata/plog"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
-	"github.com/clewtrace/clew/engine/call"
 	"github.com/clewtrace/clew/frontend/archived"
 	"github.com/clewtrace/clew/frontend/records"
 	"github.com/clewtrace/clew/integration/lab"
-	"github.com/clewtrace/clew/loadgen"
+	"github.com/clewtrace/clew/internal/engine/call"
+	"github.com/clewtrace/clew/internal/loadgen"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/archive"
 	"github.com/clewtrace/clew/storage/manifest"

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/clewtrace/clew/engine/call"
 	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/internal/engine/call"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/internal/plural"
 	"github.com/clewtrace/clew/storage"

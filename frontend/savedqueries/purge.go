@@ -5,7 +5,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/clewtrace/clew/cluster/duty"
+	"github.com/clewtrace/clew/internal/cluster/duty"
 	"github.com/clewtrace/clew/storage/deletion"
 	"github.com/clewtrace/clew/storage/tenant"
 )

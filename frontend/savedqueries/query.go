@@ -9,7 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/clewtrace/clew/frontend"
-	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/querier/traceql"
 )
 
 // Maximum lengths of a saved query's name and text, in characters.

@@ -13,8 +13,8 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/clewtrace/clew/cluster/duty"
 	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/internal/cluster/duty"
 	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/document"

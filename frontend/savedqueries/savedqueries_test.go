@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/cluster/duty"
+	"github.com/clewtrace/clew/internal/cluster/duty"
 	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/local"

@@ -8,7 +8,7 @@ import (
 	"net/url"
 
 	"github.com/clewtrace/clew/frontend"
-	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 

@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/clewtrace/clew/engine"
 	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/internal/engine"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/trace"
 )

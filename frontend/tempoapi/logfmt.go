@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/clewtrace/clew/internal/listsort"
-	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/querier/traceql"
 )
 
 // tag is a condition in the parameter tags, the search syntax that predates TraceQL.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/clewtrace/clew/frontend"
-	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/querier/traceql"
 )
 
 // parse parses the TraceQL query in a parameter.

@@ -3,7 +3,7 @@ package tempoapi
 import (
 	"fmt"
 
-	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/querier/traceql"
 )
 
 // sentSeries holds the series that were streamed in partial results. Clients such as Grafana keep them, so

@@ -8,7 +8,7 @@ import (
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/tempopb"
 	"github.com/clewtrace/clew/internal/listsort"
-	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/querier/traceql"
 )
 
 // limitTagValues returns the part of an answer that fits into frontend.max_list_bytes.

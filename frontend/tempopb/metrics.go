@@ -1,6 +1,6 @@
 package tempopb
 
-import "github.com/clewtrace/clew/query/traceql"
+import "github.com/clewtrace/clew/querier/traceql"
 
 // Range is a QueryRangeResponse: series over time.
 type Range struct {

@@ -6,7 +6,7 @@ import (
 	"strconv"
 
 	"github.com/clewtrace/clew/frontend/jsonenc"
-	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/querier/traceql"
 )
 
 // sampleWriter writes the points of series. Formatting numbers is most of the cost of a large answer in JSON. All series

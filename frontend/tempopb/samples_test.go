@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/clewtrace/clew/frontend/jsonenc"
-	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 

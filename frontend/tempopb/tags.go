@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/clewtrace/clew/frontend/jsonenc"
-	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/querier/traceql"
 )
 
 // TagNames is a SearchTagsResponse: names without their scope.

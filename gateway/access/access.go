@@ -22,9 +22,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/clewtrace/clew/cluster/logouts"
 	"github.com/clewtrace/clew/gateway/authn"
 	"github.com/clewtrace/clew/gateway/authz"
+	"github.com/clewtrace/clew/internal/cluster/logouts"
 	"github.com/clewtrace/clew/internal/loglimit"
 	"github.com/clewtrace/clew/internal/reload"
 	"github.com/clewtrace/clew/storage/tenant/reasons"

@@ -24,7 +24,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/clewtrace/clew/cluster/logouts"
+	"github.com/clewtrace/clew/internal/cluster/logouts"
 )
 
 // Caller is the authenticated sender of a request.

@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/clewtrace/clew/cluster/logouts"
+	"github.com/clewtrace/clew/internal/cluster/logouts"
 )
 
 // sessionTime is how long a session's cookie is valid. A renewal issues a new one.

@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/cluster/certs/certstest"
 	"github.com/clewtrace/clew/gateway/tenants"
+	"github.com/clewtrace/clew/internal/cluster/certs/certstest"
 )
 
 // TestMTLS sends real certificates over a real connection.

@@ -21,8 +21,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/clewtrace/clew/cluster/portion"
 	"github.com/clewtrace/clew/ingester/wal"
+	"github.com/clewtrace/clew/internal/cluster/portion"
 	"github.com/clewtrace/clew/internal/statefile"
 	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/internal/wait"

@@ -3,8 +3,8 @@ package ledger
 import (
 	"context"
 
-	"github.com/clewtrace/clew/cluster/portion"
 	"github.com/clewtrace/clew/ingester/wal"
+	"github.com/clewtrace/clew/internal/cluster/portion"
 	"github.com/clewtrace/clew/storage/block"
 )
 

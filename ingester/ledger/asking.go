@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clewtrace/clew/cluster/portion"
+	"github.com/clewtrace/clew/internal/cluster/portion"
 	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/tenant"

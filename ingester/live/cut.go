@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/clewtrace/clew/cluster/portion"
+	"github.com/clewtrace/clew/internal/cluster/portion"
 	"github.com/clewtrace/clew/internal/failpoint"
 	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/storage/tenant"

@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/clewtrace/clew/cluster/portion"
+	"github.com/clewtrace/clew/internal/cluster/portion"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/tenant"

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"time"
 
-	"github.com/clewtrace/clew/cluster/portion"
-	"github.com/clewtrace/clew/cluster/roster"
+	"github.com/clewtrace/clew/internal/cluster/portion"
+	"github.com/clewtrace/clew/internal/cluster/roster"
 	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/storage/tenant/reasons"
 )

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/clewtrace/clew/cluster/roster"
+	"github.com/clewtrace/clew/internal/cluster/roster"
 )
 
 // errOutdated ends the ingester. Its identity is fixed while it runs, so only the next start can

@@ -5,10 +5,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clewtrace/clew/cluster/peer"
-	"github.com/clewtrace/clew/cluster/portion"
-	"github.com/clewtrace/clew/cluster/roster"
 	"github.com/clewtrace/clew/ingester/wal"
+	"github.com/clewtrace/clew/internal/cluster/peer"
+	"github.com/clewtrace/clew/internal/cluster/portion"
+	"github.com/clewtrace/clew/internal/cluster/roster"
 	"github.com/clewtrace/clew/internal/wait"
 )
 

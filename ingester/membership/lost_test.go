@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/cluster/portion"
-	"github.com/clewtrace/clew/cluster/roster"
+	"github.com/clewtrace/clew/internal/cluster/portion"
+	"github.com/clewtrace/clew/internal/cluster/roster"
 )
 
 // TestMissingSince lets an ingester disappear from the ring and return. It is lost only after a continuous

@@ -11,7 +11,7 @@
 //
 // Package ingester asks the Member whether to accept pushes. About spans, the Member knows only whether
 // the WAL still needs records below a position. See rules R1, R2, R16 and R17 in
-// cluster/peer/doc.go.
+// internal/cluster/peer/doc.go.
 package membership
 
 import (
@@ -23,11 +23,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/clewtrace/clew/cluster/peer"
-	"github.com/clewtrace/clew/cluster/portion"
-	"github.com/clewtrace/clew/cluster/roster"
 	"github.com/clewtrace/clew/ingester/ledger"
 	"github.com/clewtrace/clew/ingester/wal"
+	"github.com/clewtrace/clew/internal/cluster/peer"
+	"github.com/clewtrace/clew/internal/cluster/portion"
+	"github.com/clewtrace/clew/internal/cluster/roster"
 	"github.com/clewtrace/clew/storage/tenant/reasons"
 )
 

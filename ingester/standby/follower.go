@@ -13,7 +13,7 @@
 //
 // Package ingester starts the Follower and calls it for queries. The Follower finds portions through the
 // ledger and the WAL, and uses package live to decode and build them. See rules R5, R9, R10 and R12 in
-// cluster/peer/doc.go.
+// internal/cluster/peer/doc.go.
 package standby
 
 import (
@@ -24,13 +24,13 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/clewtrace/clew/cluster/peer"
-	"github.com/clewtrace/clew/cluster/portion"
-	"github.com/clewtrace/clew/cluster/roster"
 	"github.com/clewtrace/clew/ingester/flushed"
 	"github.com/clewtrace/clew/ingester/ledger"
 	"github.com/clewtrace/clew/ingester/live"
 	"github.com/clewtrace/clew/ingester/portionlog"
+	"github.com/clewtrace/clew/internal/cluster/peer"
+	"github.com/clewtrace/clew/internal/cluster/portion"
+	"github.com/clewtrace/clew/internal/cluster/roster"
 	"github.com/clewtrace/clew/storage/blocklist"
 	"github.com/clewtrace/clew/storage/tenant"
 )

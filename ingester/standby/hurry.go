@@ -5,8 +5,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/clewtrace/clew/cluster/peer"
-	"github.com/clewtrace/clew/cluster/portion"
+	"github.com/clewtrace/clew/internal/cluster/peer"
+	"github.com/clewtrace/clew/internal/cluster/portion"
 )
 
 // AskToCut asks the other owners of some kept portions to put them into blocks now. Owners that do not

@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/clewtrace/clew/cluster/portion"
+	"github.com/clewtrace/clew/internal/cluster/portion"
 )
 
 const (

@@ -1,5 +1,5 @@
 // Package upgrade chooses the format versions that a process writes in a mixed-version cluster. It chooses
-// the newest versions that all processes can read (rule R19 in cluster/peer/doc.go).
+// the newest versions that all processes can read (rule R19 in internal/cluster/peer/doc.go).
 package upgrade
 
 import (
@@ -12,8 +12,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
-	"github.com/clewtrace/clew/cluster/ring"
-	"github.com/clewtrace/clew/cluster/roster"
+	"github.com/clewtrace/clew/internal/cluster/ring"
+	"github.com/clewtrace/clew/internal/cluster/roster"
 	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/storage/versions"
 )

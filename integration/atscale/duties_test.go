@@ -14,12 +14,12 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/clewtrace/clew/cluster/duty"
-	"github.com/clewtrace/clew/cluster/ring"
-	"github.com/clewtrace/clew/engine/promeval"
-	"github.com/clewtrace/clew/remotewrite"
-	"github.com/clewtrace/clew/ruler"
-	"github.com/clewtrace/clew/ruler/rulefile"
+	"github.com/clewtrace/clew/frontend/remotewrite"
+	"github.com/clewtrace/clew/frontend/ruler"
+	"github.com/clewtrace/clew/frontend/ruler/rulefile"
+	"github.com/clewtrace/clew/internal/cluster/duty"
+	"github.com/clewtrace/clew/internal/cluster/ring"
+	"github.com/clewtrace/clew/internal/engine/promeval"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/tenant"

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/cluster/ring"
 	"github.com/clewtrace/clew/compactor"
+	"github.com/clewtrace/clew/internal/cluster/ring"
 	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/storagetest/effort"

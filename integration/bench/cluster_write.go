@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/clewtrace/clew/integration/bench/harness"
-	"github.com/clewtrace/clew/loadgen/drive"
+	"github.com/clewtrace/clew/internal/loadgen/drive"
 )
 
 // clusterRun is a cluster that received two phases of traffic: first at the maximum rate ("flat out"), and

@@ -8,8 +8,8 @@ import (
 
 	"github.com/clewtrace/clew/integration/bench/harness"
 	"github.com/clewtrace/clew/integration/bench/host"
-	"github.com/clewtrace/clew/loadgen"
-	"github.com/clewtrace/clew/loadgen/drive"
+	"github.com/clewtrace/clew/internal/loadgen"
+	"github.com/clewtrace/clew/internal/loadgen/drive"
 )
 
 // dataset is a server with many spans in blocks, and facts about those spans.

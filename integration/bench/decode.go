@@ -8,7 +8,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace/ptraceotlp"
 
 	"github.com/clewtrace/clew/integration/bench/harness"
-	"github.com/clewtrace/clew/loadgen"
+	"github.com/clewtrace/clew/internal/loadgen"
 )
 
 // decodeAtOnce is how many requests are generated before they are decoded. A busy Collector holds about

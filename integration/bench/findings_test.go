@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/analysis/findings"
-	"github.com/clewtrace/clew/loadgen"
+	"github.com/clewtrace/clew/frontend/analysis/findings"
+	"github.com/clewtrace/clew/internal/loadgen"
 	"github.com/clewtrace/clew/storage/storagetest/effort"
 )
 

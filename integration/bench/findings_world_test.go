@@ -11,8 +11,8 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
-	"github.com/clewtrace/clew/analysis/findings"
-	"github.com/clewtrace/clew/loadgen"
+	"github.com/clewtrace/clew/frontend/analysis/findings"
+	"github.com/clewtrace/clew/internal/loadgen"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"

@@ -16,8 +16,8 @@ import (
 
 	"github.com/clewtrace/clew/integration/bench/harness"
 	"github.com/clewtrace/clew/integration/bench/host"
-	"github.com/clewtrace/clew/loadgen"
-	"github.com/clewtrace/clew/loadgen/drive"
+	"github.com/clewtrace/clew/internal/loadgen"
+	"github.com/clewtrace/clew/internal/loadgen/drive"
 )
 
 // clusterSize is the number of ingesters and queriers of a cluster.

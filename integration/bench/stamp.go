@@ -8,8 +8,8 @@ import (
 	"github.com/oklog/ulid/v2"
 
 	"github.com/clewtrace/clew/integration/bench/harness"
+	"github.com/clewtrace/clew/internal/loadgen"
 	"github.com/clewtrace/clew/internal/vfs"
-	"github.com/clewtrace/clew/loadgen"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/local"
 	"github.com/clewtrace/clew/storage/block"

@@ -6,7 +6,7 @@ import (
 
 	"github.com/clewtrace/clew/integration/bench/harness"
 	"github.com/clewtrace/clew/integration/bench/host"
-	"github.com/clewtrace/clew/loadgen/drive"
+	"github.com/clewtrace/clew/internal/loadgen/drive"
 )
 
 // writeRun is one server that was fed, flushed and stopped.

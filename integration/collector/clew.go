@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/cluster/certs/certstest"
 	"github.com/clewtrace/clew/integration/harness"
+	"github.com/clewtrace/clew/internal/cluster/certs/certstest"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 

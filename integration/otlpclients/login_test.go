@@ -35,8 +35,8 @@ import (
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/oauth"
 
-	"github.com/clewtrace/clew/cluster/certs/certstest"
 	"github.com/clewtrace/clew/gateway"
+	"github.com/clewtrace/clew/internal/cluster/certs/certstest"
 )
 
 // newIssuer is an OpenID issuer that gives tokens to a client with the right secret.

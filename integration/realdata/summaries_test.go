@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/analysis/errorgroups"
-	"github.com/clewtrace/clew/analysis/statements"
+	"github.com/clewtrace/clew/frontend/analysis/errorgroups"
+	"github.com/clewtrace/clew/frontend/analysis/statements"
 	"github.com/clewtrace/clew/integration/lab"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/storage/block/blocktest"

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/analysis/usage"
+	"github.com/clewtrace/clew/frontend/analysis/usage"
 	"github.com/clewtrace/clew/integration/lab"
 	"github.com/clewtrace/clew/storage/archive"
 	"github.com/clewtrace/clew/storage/crossblock/corrections"

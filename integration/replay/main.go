@@ -15,9 +15,9 @@ import (
 
 	"github.com/clewtrace/clew/integration/bench/host"
 	"github.com/clewtrace/clew/integration/lab/replay"
+	"github.com/clewtrace/clew/internal/loadgen"
+	"github.com/clewtrace/clew/internal/loadgen/harmless"
 	"github.com/clewtrace/clew/internal/terminal"
-	"github.com/clewtrace/clew/loadgen"
-	"github.com/clewtrace/clew/loadgen/harmless"
 )
 
 const usage = `Usage: go run ./integration/replay [flags] FOLDER

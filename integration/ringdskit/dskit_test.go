@@ -16,7 +16,7 @@ import (
 	dskit "github.com/grafana/dskit/ring"
 	"github.com/grafana/dskit/services"
 
-	"github.com/clewtrace/clew/cluster/ring"
+	"github.com/clewtrace/clew/internal/cluster/ring"
 	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )

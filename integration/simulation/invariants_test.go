@@ -6,8 +6,8 @@ import (
 	"sync/atomic"
 	"testing/synctest"
 
-	"github.com/clewtrace/clew/cluster/portion"
-	"github.com/clewtrace/clew/cluster/roster"
+	"github.com/clewtrace/clew/internal/cluster/portion"
+	"github.com/clewtrace/clew/internal/cluster/roster"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/manifest"
 )

@@ -8,9 +8,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/clewtrace/clew/cluster/ring"
-	"github.com/clewtrace/clew/cluster/roster"
 	"github.com/clewtrace/clew/ingester"
+	"github.com/clewtrace/clew/internal/cluster/ring"
+	"github.com/clewtrace/clew/internal/cluster/roster"
 	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage/backend/local"
 	"github.com/clewtrace/clew/storage/blocklist"

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clewtrace/clew/cluster/peer"
-	"github.com/clewtrace/clew/cluster/portion"
-	"github.com/clewtrace/clew/cluster/ring"
 	"github.com/clewtrace/clew/ingester"
+	"github.com/clewtrace/clew/internal/cluster/peer"
+	"github.com/clewtrace/clew/internal/cluster/portion"
+	"github.com/clewtrace/clew/internal/cluster/ring"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/trace"
 )

@@ -13,10 +13,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/cluster/roster"
 	"github.com/clewtrace/clew/compactor"
 	"github.com/clewtrace/clew/distributor"
 	"github.com/clewtrace/clew/distributor/replicate"
+	"github.com/clewtrace/clew/internal/cluster/roster"
 	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/querier/recent"

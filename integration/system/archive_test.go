@@ -12,7 +12,7 @@ import (
 	collectortrace "go.opentelemetry.io/proto/otlp/collector/trace/v1"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/clewtrace/clew/analysis/usage"
+	"github.com/clewtrace/clew/frontend/analysis/usage"
 	"github.com/clewtrace/clew/integration/harness"
 	at "github.com/clewtrace/clew/storage/archive/archivetest"
 	"github.com/clewtrace/clew/storage/backend/s3"

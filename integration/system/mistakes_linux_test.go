@@ -8,8 +8,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/clewtrace/clew/cluster/roster"
 	"github.com/clewtrace/clew/integration/harness"
+	"github.com/clewtrace/clew/internal/cluster/roster"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )

@@ -25,9 +25,9 @@ import (
 	tracepb "go.opentelemetry.io/proto/otlp/trace/v1"
 	"google.golang.org/grpc/metadata"
 
-	"github.com/clewtrace/clew/cluster/duty"
-	"github.com/clewtrace/clew/cluster/rpc/porttest"
 	"github.com/clewtrace/clew/integration/harness"
+	"github.com/clewtrace/clew/internal/cluster/duty"
+	"github.com/clewtrace/clew/internal/cluster/rpc/porttest"
 	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage/backend/local"
 	"github.com/clewtrace/clew/storage/backend/s3test"

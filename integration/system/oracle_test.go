@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/integration/harness"
-	"github.com/clewtrace/clew/query/traceqltest"
+	"github.com/clewtrace/clew/querier/traceql/traceqltest"
 	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )

@@ -18,8 +18,8 @@ import (
 
 	"github.com/clewtrace/clew/integration/harness"
 	"github.com/clewtrace/clew/internal/vfs"
-	"github.com/clewtrace/clew/query/traceql"
-	"github.com/clewtrace/clew/query/traceqltest"
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/querier/traceql/traceqltest"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/local"
 	"github.com/clewtrace/clew/storage/manifest"

@@ -13,7 +13,7 @@ const hostile = '<img src="/stolen.png"> ![x](/stolen.png) <script>alert(1)</scr
 const hostileTrace = 'bad'.padStart(32, '0');
 
 /** The spans that OpenInference's instrumentation has recorded, moved to a minute ago. */
-const recorded = JSON.parse(readFileSync(new URL('../../analysis/llm/testdata/openinference.json', import.meta.url), 'utf8'));
+const recorded = JSON.parse(readFileSync(new URL('../../frontend/analysis/llm/testdata/openinference.json', import.meta.url), 'utf8'));
 const spans = recorded.resourceSpans[0].scopeSpans.flatMap((s) => s.spans);
 const shift = BigInt(Date.now() - 60_000) * 1_000_000n - BigInt(spans[0].startTimeUnixNano);
 for (const s of spans) for (const key of ['startTimeUnixNano', 'endTimeUnixNano']) s[key] = String(BigInt(s[key]) + shift);

@@ -12,7 +12,7 @@ import (
 	"github.com/clewtrace/clew/internal/failpoint"
 	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/querier/search"
-	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/deletion"
 	"github.com/clewtrace/clew/storage/manifest"

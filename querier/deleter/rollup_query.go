@@ -6,8 +6,8 @@ import (
 	"regexp"
 	"slices"
 
-	"github.com/clewtrace/clew/engine"
-	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/internal/engine"
+	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/column"
 	"github.com/clewtrace/clew/storage/deletion"

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"github.com/clewtrace/clew/engine/callsample"
-	"github.com/clewtrace/clew/engine/plan"
-	"github.com/clewtrace/clew/engine/scan"
+	"github.com/clewtrace/clew/internal/engine/callsample"
+	"github.com/clewtrace/clew/internal/engine/plan"
+	"github.com/clewtrace/clew/internal/engine/scan"
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/querier/view"
 	"github.com/clewtrace/clew/storage"

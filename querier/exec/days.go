@@ -5,7 +5,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/clewtrace/clew/engine/metrics"
+	"github.com/clewtrace/clew/internal/engine/metrics"
 	"github.com/clewtrace/clew/querier/view"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/crossblock/days"

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"sync"
 
-	"github.com/clewtrace/clew/engine/errorcount"
-	"github.com/clewtrace/clew/engine/metrics"
-	"github.com/clewtrace/clew/engine/plan"
+	"github.com/clewtrace/clew/internal/engine/errorcount"
+	"github.com/clewtrace/clew/internal/engine/metrics"
+	"github.com/clewtrace/clew/internal/engine/plan"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/querier/view"

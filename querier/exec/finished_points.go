@@ -2,7 +2,7 @@ package exec
 
 import (
 	"github.com/clewtrace/clew/querier/snapshot"
-	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 )
 

@@ -3,12 +3,12 @@ package exec
 import (
 	"context"
 
-	"github.com/clewtrace/clew/engine/metrics"
-	"github.com/clewtrace/clew/engine/plan"
-	"github.com/clewtrace/clew/engine/wire"
+	"github.com/clewtrace/clew/internal/engine/metrics"
+	"github.com/clewtrace/clew/internal/engine/plan"
+	"github.com/clewtrace/clew/internal/engine/wire"
 	"github.com/clewtrace/clew/querier/snapshot"
+	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/querier/view"
-	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
 )

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/clewtrace/clew/engine/metrics"
+	"github.com/clewtrace/clew/internal/engine/metrics"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/querier/split"

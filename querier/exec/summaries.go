@@ -3,10 +3,10 @@ package exec
 import (
 	"context"
 
-	"github.com/clewtrace/clew/engine/plan"
+	"github.com/clewtrace/clew/internal/engine/plan"
 	"github.com/clewtrace/clew/internal/memory"
+	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/querier/view"
-	"github.com/clewtrace/clew/query/traceql"
 )
 
 // addSummary adds a view from its summary. If ok is false it has added nothing, and the view must be scanned.

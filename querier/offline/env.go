@@ -4,7 +4,7 @@ import (
 	"context"
 	"math"
 
-	"github.com/clewtrace/clew/engine/plan"
+	"github.com/clewtrace/clew/internal/engine/plan"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/storage"

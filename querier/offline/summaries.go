@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/clewtrace/clew/analysis/usage"
+	"github.com/clewtrace/clew/frontend/analysis/usage"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/querier/exec"
 	"github.com/clewtrace/clew/querier/snapshot"

@@ -12,14 +12,14 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/clewtrace/clew/cluster/peer"
-	"github.com/clewtrace/clew/cluster/portion"
-	"github.com/clewtrace/clew/cluster/roster"
+	"github.com/clewtrace/clew/internal/cluster/peer"
+	"github.com/clewtrace/clew/internal/cluster/portion"
+	"github.com/clewtrace/clew/internal/cluster/roster"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/backend/backendtest"
 )
 
-// cluster simulates ingesters that follow the rules of cluster/peer/doc.go, and that can answer
+// cluster simulates ingesters that follow the rules of internal/cluster/peer/doc.go, and that can answer
 // late or not at all.
 type cluster struct {
 	*testing.T

@@ -4,7 +4,7 @@
 // Each span is replicated to several ingesters. A follower, which has the span only in its WAL, omits it
 // from its answer if the span's builder is asked too. Each request therefore lists all the ingesters that
 // are asked. If one of them does not answer, the others are asked again without it. See rules R11 to R14
-// in cluster/peer/doc.go.
+// in internal/cluster/peer/doc.go.
 package recent
 
 import (
@@ -15,9 +15,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/clewtrace/clew/cluster/peer"
-	"github.com/clewtrace/clew/cluster/portion"
-	"github.com/clewtrace/clew/cluster/roster"
+	"github.com/clewtrace/clew/internal/cluster/peer"
+	"github.com/clewtrace/clew/internal/cluster/portion"
+	"github.com/clewtrace/clew/internal/cluster/roster"
 	"github.com/clewtrace/clew/storage"
 )
 

@@ -6,8 +6,8 @@ import (
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
-	"github.com/clewtrace/clew/engine/pushdown"
-	"github.com/clewtrace/clew/engine/scan"
+	"github.com/clewtrace/clew/internal/engine/pushdown"
+	"github.com/clewtrace/clew/internal/engine/scan"
 	"github.com/clewtrace/clew/querier/exec"
 	"github.com/clewtrace/clew/querier/view"
 	"github.com/clewtrace/clew/storage"

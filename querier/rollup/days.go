@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clewtrace/clew/engine/plan"
+	"github.com/clewtrace/clew/internal/engine/plan"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/querier/view"
 	"github.com/clewtrace/clew/storage"

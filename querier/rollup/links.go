@@ -7,7 +7,7 @@ import (
 	"slices"
 	"sort"
 
-	"github.com/clewtrace/clew/engine/plan"
+	"github.com/clewtrace/clew/internal/engine/plan"
 	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/querier/snapshot"

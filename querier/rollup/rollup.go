@@ -5,7 +5,7 @@ import (
 	"context"
 	"sync"
 
-	"github.com/clewtrace/clew/engine/plan"
+	"github.com/clewtrace/clew/internal/engine/plan"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/querier/exec"
 	"github.com/clewtrace/clew/querier/snapshot"

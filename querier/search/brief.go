@@ -4,12 +4,12 @@ import (
 	"context"
 	"slices"
 
-	"github.com/clewtrace/clew/engine"
-	"github.com/clewtrace/clew/engine/plan"
+	"github.com/clewtrace/clew/internal/engine"
+	"github.com/clewtrace/clew/internal/engine/plan"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/querier/snapshot"
+	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/querier/view"
-	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/cache"
 )

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/clewtrace/clew/engine"
+	"github.com/clewtrace/clew/internal/engine"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/querier/split"

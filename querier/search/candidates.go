@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/clewtrace/clew/engine/scan"
+	"github.com/clewtrace/clew/internal/engine/scan"
 	"github.com/clewtrace/clew/querier/view"
 	"github.com/clewtrace/clew/storage"
 )

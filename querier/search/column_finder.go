@@ -7,11 +7,11 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/clewtrace/clew/engine"
+	"github.com/clewtrace/clew/internal/engine"
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/querier/split"
+	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/querier/view"
-	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/trace"
 )

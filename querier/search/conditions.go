@@ -3,8 +3,8 @@ package search
 import (
 	"context"
 
-	"github.com/clewtrace/clew/engine"
-	"github.com/clewtrace/clew/engine/plan"
+	"github.com/clewtrace/clew/internal/engine"
+	"github.com/clewtrace/clew/internal/engine/plan"
 	"github.com/clewtrace/clew/querier/split"
 	"github.com/clewtrace/clew/querier/view"
 	"github.com/clewtrace/clew/storage"

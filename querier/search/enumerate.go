@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/clewtrace/clew/engine"
+	"github.com/clewtrace/clew/internal/engine"
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/querier/split"
 	"github.com/clewtrace/clew/querier/view"

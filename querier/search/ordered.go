@@ -7,8 +7,8 @@ import (
 
 	"github.com/clewtrace/clew/internal/ctxsort"
 	"github.com/clewtrace/clew/querier/split"
+	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/querier/view"
-	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage/crossblock/traceindex"
 )
 

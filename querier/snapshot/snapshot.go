@@ -19,7 +19,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/clewtrace/clew/engine/plan"
+	"github.com/clewtrace/clew/internal/engine/plan"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/querier/idlecache"
@@ -151,7 +151,7 @@ const maxAttempts = 3
 
 // maxPinTime is how long reading the manifest and asking the ingesters may take. After that, an
 // ingester that held spans of a newer manifest's blocks may be gone (rule R13 in
-// cluster/peer/doc.go).
+// internal/cluster/peer/doc.go).
 const maxPinTime = 8 * time.Second
 
 // Run takes a snapshot and calls answer with it. If a block of the snapshot is deleted

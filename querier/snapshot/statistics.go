@@ -1,6 +1,6 @@
 package snapshot
 
-import "github.com/clewtrace/clew/query/traceql"
+import "github.com/clewtrace/clew/querier/traceql"
 
 // Reported returns the statistics and failures that the user of the query may see. Every TraceQL
 // answer, final or intermediate, must pass its Completeness through it. A namespace-restricted user

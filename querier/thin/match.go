@@ -6,10 +6,10 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/clewtrace/clew/engine"
+	"github.com/clewtrace/clew/internal/engine"
 	"github.com/clewtrace/clew/querier/split"
+	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/querier/view"
-	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/crossblock/traceindex"
 	"github.com/clewtrace/clew/storage/manifest"

@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/clewtrace/clew/engine/plan"
-	"github.com/clewtrace/clew/engine/scan"
+	"github.com/clewtrace/clew/internal/engine/plan"
+	"github.com/clewtrace/clew/internal/engine/scan"
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"

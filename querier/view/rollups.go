@@ -3,7 +3,7 @@ package view
 import (
 	"context"
 
-	"github.com/clewtrace/clew/engine/plan"
+	"github.com/clewtrace/clew/internal/engine/plan"
 	"github.com/clewtrace/clew/storage/rollups"
 )
 

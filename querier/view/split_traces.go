@@ -7,10 +7,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clewtrace/clew/engine/compare"
+	"github.com/clewtrace/clew/internal/engine/compare"
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/querier/split"
-	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/crossblock/traceindex"

@@ -43,7 +43,7 @@
 //   - Owner, between a process without a ring, and ~owner in the bucket: a second process, whose live spans the first
 //     would miss in queries and deletions.
 //
-// The comment of cluster/owner explains how a new process replaces a dead owner.
+// The comment of internal/cluster/owner explains how a new process replaces a dead owner.
 //
 // # When something fails
 //

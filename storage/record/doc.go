@@ -37,7 +37,7 @@
 //   - A namespace-restricted user sees only the records whose resource is in one of the user's namespaces.
 //
 // A querier reads one tenant at a time, so the frontend joins logged exceptions with their spans
-// (analysis/errorgroups/logged.go). It caches the result for each trace, without its texts, in up to 96 MiB. A refresh
+// (frontend/analysis/errorgroups/logged.go). It caches the result for each trace, without its texts, in up to 96 MiB. A refresh
 // mostly reads only the traces that have changed. After a deletion or a change of the tenant's rules, it reads all of
 // them again.
 //

@@ -1,6 +1,6 @@
 // Package versions defines which versions of RPC messages, the WAL, blocks and the table of dialects this process supports.
 // During an upgrade, the processes of a cluster support different versions, and they write the newest that
-// all can read. See rule R19 in cluster/peer/doc.go.
+// all can read. See rule R19 in internal/cluster/peer/doc.go.
 package versions
 
 import (

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clewtrace/clew/cluster/ring"
 	"github.com/clewtrace/clew/cmd/internal/browserguard"
 	tenantsfile "github.com/clewtrace/clew/gateway/tenants"
+	"github.com/clewtrace/clew/internal/cluster/ring"
 )
 
 // BrowserHosts returns the names under which browsers may reach Clew: allowed_hosts, and those of its own links.

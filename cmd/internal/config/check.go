@@ -16,12 +16,12 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 
-	"github.com/clewtrace/clew/cluster/certs"
-	"github.com/clewtrace/clew/cluster/ring"
 	"github.com/clewtrace/clew/compactor/retentionfile"
 	"github.com/clewtrace/clew/distributor/forward"
 	"github.com/clewtrace/clew/distributor/sampling"
-	"github.com/clewtrace/clew/remotewrite"
+	"github.com/clewtrace/clew/frontend/remotewrite"
+	"github.com/clewtrace/clew/internal/cluster/certs"
+	"github.com/clewtrace/clew/internal/cluster/ring"
 	"github.com/clewtrace/clew/storage/backend/stores"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 )

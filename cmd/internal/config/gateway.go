@@ -6,9 +6,9 @@ import (
 	"os"
 	"path"
 
-	"github.com/clewtrace/clew/cluster/ring"
 	"github.com/clewtrace/clew/gateway"
 	tenantsfile "github.com/clewtrace/clew/gateway/tenants"
+	"github.com/clewtrace/clew/internal/cluster/ring"
 )
 
 // checkGateway reports invalid or missing gateway settings.

@@ -1,7 +1,7 @@
 package config
 
 import (
-	"github.com/clewtrace/clew/cluster/ring"
+	"github.com/clewtrace/clew/internal/cluster/ring"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/storage/record"

@@ -3,7 +3,7 @@ package config
 import (
 	"fmt"
 
-	"github.com/clewtrace/clew/cluster/ring"
+	"github.com/clewtrace/clew/internal/cluster/ring"
 )
 
 // checkPorts reports ports that this process would open twice.

@@ -6,8 +6,8 @@ import (
 	"path"
 	"strconv"
 
-	"github.com/clewtrace/clew/cluster/ring"
-	"github.com/clewtrace/clew/ruler"
+	"github.com/clewtrace/clew/frontend/ruler"
+	"github.com/clewtrace/clew/internal/cluster/ring"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clewtrace/clew/cluster/ring"
+	"github.com/clewtrace/clew/internal/cluster/ring"
 	"github.com/clewtrace/clew/storage/backend/stores"
 )
 

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clewtrace/clew/cluster/ring"
 	"github.com/clewtrace/clew/cmd/internal/conf"
+	"github.com/clewtrace/clew/internal/cluster/ring"
 )
 
 func TestTarget(t *testing.T) {

@@ -7,13 +7,13 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clewtrace/clew/cluster/ring"
 	"github.com/clewtrace/clew/compactor/retentionfile"
 	"github.com/clewtrace/clew/distributor/forward"
+	"github.com/clewtrace/clew/frontend/notify/receivers"
+	"github.com/clewtrace/clew/frontend/remotewrite"
+	"github.com/clewtrace/clew/frontend/ruler/rulefile"
 	tenantsfile "github.com/clewtrace/clew/gateway/tenants"
-	"github.com/clewtrace/clew/notify/receivers"
-	"github.com/clewtrace/clew/remotewrite"
-	"github.com/clewtrace/clew/ruler/rulefile"
+	"github.com/clewtrace/clew/internal/cluster/ring"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 )

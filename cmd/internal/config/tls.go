@@ -4,7 +4,7 @@ import (
 	"errors"
 	"net"
 
-	"github.com/clewtrace/clew/cluster/ring"
+	"github.com/clewtrace/clew/internal/cluster/ring"
 )
 
 // TLS configures mutual TLS between the components.

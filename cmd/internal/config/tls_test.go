@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clewtrace/clew/cluster/ring"
+	"github.com/clewtrace/clew/internal/cluster/ring"
 )
 
 // TestTLSIsWhole covers configurations that would leave a connection unencrypted.

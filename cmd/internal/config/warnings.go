@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/clewtrace/clew/cluster/ring"
 	tenantsfile "github.com/clewtrace/clew/gateway/tenants"
+	"github.com/clewtrace/clew/internal/cluster/ring"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/stores"
 	"github.com/clewtrace/clew/storage/tenant"

@@ -14,8 +14,8 @@ type object = map[string]any
 
 // ownEncodings has the schemas of the types that encode or decode themselves, or whose constants are not all their values.
 var ownEncodings = map[string]object{
-	module + "analysis/servicemap.Line":                    {"type": "array", "items": object{"type": []string{"number", "null"}}},
-	module + "analysis/servicemap.Value":                   {"type": []string{"number", "null"}},
+	module + "frontend/analysis/servicemap.Line":           {"type": "array", "items": object{"type": []string{"number", "null"}}},
+	module + "frontend/analysis/servicemap.Value":          {"type": []string{"number", "null"}},
 	module + "frontend/deletions.Time":                     {"type": []string{"string", "number"}},
 	module + "storage/tenant.ID":                           {"type": "string"},
 	"time.Time":                                            {"type": "string", "format": "date-time"},

@@ -41,7 +41,7 @@ type checkedPackage struct {
 
 func newSource(root string) (*source, error) {
 	const format = "{{.ImportPath}}\t{{.Export}}\t{{.Dir}}\t{{join .GoFiles \"\\t\"}}"
-	list := exec.Command("go", "list", "-export", "-deps", "-f", format, "./frontend/clewapi", "./frontend/deletions", "./notify", "./ruler")
+	list := exec.Command("go", "list", "-export", "-deps", "-f", format, "./frontend/clewapi", "./frontend/deletions", "./frontend/notify", "./frontend/ruler")
 	list.Dir, list.Stderr = root, os.Stderr
 	out, err := list.Output()
 	if err != nil {

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/clewtrace/clew/cluster/ring"
 	"github.com/clewtrace/clew/cmd/internal/status"
 	"github.com/clewtrace/clew/ingester/upgrade"
+	"github.com/clewtrace/clew/internal/cluster/ring"
 )
 
 // ErrNoRing reports a request that only a member of a ring can serve.

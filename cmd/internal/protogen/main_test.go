@@ -7,8 +7,8 @@ import (
 	"google.golang.org/protobuf/reflect/protodesc"
 	"google.golang.org/protobuf/reflect/protoregistry"
 
-	_ "github.com/clewtrace/clew/cluster/peergrpc/peerpb"
-	_ "github.com/clewtrace/clew/cluster/remote/remotepb"
+	_ "github.com/clewtrace/clew/internal/cluster/peergrpc/peerpb"
+	_ "github.com/clewtrace/clew/internal/cluster/remote/remotepb"
 )
 
 // TestFresh compares the generated code with the files that it was made from.

@@ -16,9 +16,9 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
-	"github.com/clewtrace/clew/cluster/duty"
-	routing "github.com/clewtrace/clew/notify/receivers"
-	"github.com/clewtrace/clew/ruler/stored"
+	routing "github.com/clewtrace/clew/frontend/notify/receivers"
+	"github.com/clewtrace/clew/frontend/ruler/stored"
+	"github.com/clewtrace/clew/internal/cluster/duty"
 	"github.com/clewtrace/clew/storage/archive"
 	at "github.com/clewtrace/clew/storage/archive/archivetest"
 	"github.com/clewtrace/clew/storage/backend"

@@ -11,9 +11,9 @@ import (
 
 	"github.com/clewtrace/clew/compactor/policy"
 	"github.com/clewtrace/clew/compactor/sweep"
+	"github.com/clewtrace/clew/frontend/ruler/stored"
 	"github.com/clewtrace/clew/internal/plural"
-	"github.com/clewtrace/clew/query/traceql"
-	"github.com/clewtrace/clew/ruler/stored"
+	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/deletion"
 	"github.com/clewtrace/clew/storage/manifest"

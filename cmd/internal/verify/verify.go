@@ -10,9 +10,9 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/clewtrace/clew/internal/loadgen"
+	"github.com/clewtrace/clew/internal/loadgen/drive"
 	"github.com/clewtrace/clew/internal/wait"
-	"github.com/clewtrace/clew/loadgen"
-	"github.com/clewtrace/clew/loadgen/drive"
 )
 
 // Config configures a Verifier.

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clewtrace/clew/analysis/traffic"
+	"github.com/clewtrace/clew/frontend/analysis/traffic"
 	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"

@@ -9,9 +9,9 @@ import (
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
-	"github.com/clewtrace/clew/analysis/outline"
-	"github.com/clewtrace/clew/analysis/spans"
-	"github.com/clewtrace/clew/engine/errorkind"
+	"github.com/clewtrace/clew/frontend/analysis/outline"
+	"github.com/clewtrace/clew/frontend/analysis/spans"
+	"github.com/clewtrace/clew/internal/engine/errorkind"
 	"github.com/clewtrace/clew/internal/plural"
 	"github.com/clewtrace/clew/internal/terminal"
 	"github.com/clewtrace/clew/storage/derived"

@@ -14,10 +14,10 @@ import (
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
-	"github.com/clewtrace/clew/analysis/origin"
-	"github.com/clewtrace/clew/analysis/outline"
-	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/cmd/internal/status"
+	"github.com/clewtrace/clew/frontend/analysis/origin"
+	"github.com/clewtrace/clew/frontend/analysis/outline"
+	"github.com/clewtrace/clew/frontend/analysis/traffic"
 	"github.com/clewtrace/clew/internal/plural"
 	"github.com/clewtrace/clew/internal/terminal"
 	"github.com/clewtrace/clew/storage/derived"

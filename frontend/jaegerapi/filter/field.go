@@ -7,7 +7,7 @@ import (
 	"github.com/jaegertracing/jaeger-idl/query/expression/v1"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
-	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/trace"
 )
 

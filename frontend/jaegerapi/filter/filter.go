@@ -20,7 +20,7 @@ import (
 
 	"github.com/jaegertracing/jaeger-idl/query/expression/v1"
 
-	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/trace"
 )

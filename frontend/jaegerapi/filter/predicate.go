@@ -3,7 +3,7 @@ package filter
 import (
 	"slices"
 
-	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/trace"
 )
 

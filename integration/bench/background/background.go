@@ -17,8 +17,8 @@ import (
 
 	"github.com/clewtrace/clew/integration/bench/harness"
 	"github.com/clewtrace/clew/integration/bench/host"
+	"github.com/clewtrace/clew/internal/loadgen"
 	"github.com/clewtrace/clew/internal/wait"
-	"github.com/clewtrace/clew/loadgen"
 )
 
 const (

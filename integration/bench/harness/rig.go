@@ -12,8 +12,8 @@ import (
 	"runtime/debug"
 	"time"
 
-	"github.com/clewtrace/clew/loadgen"
-	"github.com/clewtrace/clew/loadgen/drive"
+	"github.com/clewtrace/clew/internal/loadgen"
+	"github.com/clewtrace/clew/internal/loadgen/drive"
 )
 
 // Rig starts the servers of one binary, and sends them traffic.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/clewtrace/clew/integration/bench/harness"
 	"github.com/clewtrace/clew/integration/bench/host"
-	"github.com/clewtrace/clew/loadgen"
+	"github.com/clewtrace/clew/internal/loadgen"
 )
 
 // quiet stops the background work that would warm the caches or change the data between rounds.

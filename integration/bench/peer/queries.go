@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/clewtrace/clew/loadgen"
+	"github.com/clewtrace/clew/internal/loadgen"
 )
 
 // traffic is what the queries need to know about the spans.

@@ -10,9 +10,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clewtrace/clew/cluster/duty"
 	"github.com/clewtrace/clew/integration/bench/fortnight"
 	"github.com/clewtrace/clew/integration/bench/harness"
+	"github.com/clewtrace/clew/internal/cluster/duty"
 	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage/backend/local"
 	"github.com/clewtrace/clew/storage/tenant"

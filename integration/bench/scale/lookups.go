@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/integration/bench/harness"
-	"github.com/clewtrace/clew/loadgen"
+	"github.com/clewtrace/clew/internal/loadgen"
 )
 
 var ErrIncomplete = errors.New("incomplete")

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/loadgen"
+	"github.com/clewtrace/clew/internal/loadgen"
 )
 
 // TestDayTruth compares counts by minute with those of all spans.

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/loadgen"
+	"github.com/clewtrace/clew/internal/loadgen"
 )
 
 // shopFaults is the kind that has random faults in the traffic of loadgen, whose many services make the blame hard.

@@ -3,7 +3,7 @@ package replay
 import (
 	"slices"
 
-	"github.com/clewtrace/clew/loadgen/harmless"
+	"github.com/clewtrace/clew/internal/loadgen/harmless"
 )
 
 // With returns the recording with harmless changes, which follow from the seed. Its faults move with the traffic, and

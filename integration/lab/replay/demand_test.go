@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/loadgen"
+	"github.com/clewtrace/clew/internal/loadgen"
 )
 
 func demanded(f Fault) string {

@@ -16,8 +16,8 @@ import (
 
 	"github.com/ulikunitz/xz"
 
-	"github.com/clewtrace/clew/analysis/findings"
 	"github.com/clewtrace/clew/distributor/otlpjson"
+	"github.com/clewtrace/clew/frontend/analysis/findings"
 )
 
 // FolderFormat describes what Read reads.

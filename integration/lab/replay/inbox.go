@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/analysis/findings"
-	"github.com/clewtrace/clew/notify/receivers"
+	"github.com/clewtrace/clew/frontend/analysis/findings"
+	"github.com/clewtrace/clew/frontend/notify/receivers"
 )
 
 // The receivers of a replay.

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clewtrace/clew/analysis/findings"
-	"github.com/clewtrace/clew/loadgen/harmless"
+	"github.com/clewtrace/clew/frontend/analysis/findings"
+	"github.com/clewtrace/clew/internal/loadgen/harmless"
 )
 
 // Recording is traffic as it arrived, and what went wrong in it. It is all in memory.

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/analysis/breakdown"
-	"github.com/clewtrace/clew/analysis/findings"
+	"github.com/clewtrace/clew/frontend/analysis/breakdown"
+	"github.com/clewtrace/clew/frontend/analysis/findings"
 	"github.com/clewtrace/clew/storage/derived"
 )
 

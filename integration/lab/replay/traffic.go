@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/loadgen"
-	"github.com/clewtrace/clew/loadgen/harmless"
-	"github.com/clewtrace/clew/loadgen/logs"
+	"github.com/clewtrace/clew/internal/loadgen"
+	"github.com/clewtrace/clew/internal/loadgen/harmless"
+	"github.com/clewtrace/clew/internal/loadgen/logs"
 )
 
 // maxSpans limits generated traffic to about 3 GB of memory.

@@ -13,7 +13,7 @@ import (
 
 // mayAsk are folders that may compare the name of a kind: this one, a store itself, and what
 // reads Tempo's configuration or writes DuckDB's, which have kinds of their own.
-var mayAsk = []string{"storage/backend/stores", "storage/backend/s3", "storage/backend/local", "cmd/internal/fromtempo", "transfer/sqlviews"}
+var mayAsk = []string{"storage/backend/stores", "storage/backend/s3", "storage/backend/local", "cmd/internal/fromtempo", "internal/transfer/sqlviews"}
 
 // TestChosenHere fails if code outside this package depends on the configured kind of store.
 func TestChosenHere(t *testing.T) {

@@ -3,8 +3,8 @@ package stores_test
 import (
 	"context"
 
+	"github.com/clewtrace/clew/internal/transfer/storecopy"
 	"github.com/clewtrace/clew/storage/backend/stores"
-	"github.com/clewtrace/clew/transfer/storecopy"
 )
 
 func init() {

@@ -2,7 +2,7 @@
 //
 // A weight depends only on the span. Sums of weights are therefore the same however the spans are divided
 // among blocks and processes, provided that all of them use this package. Processes exchange weights and
-// sums, so a change of the rules needs new request names in engine/wire and cluster/querygrpc.
+// sums, so a change of the rules needs new request names in internal/engine/wire and internal/cluster/querygrpc.
 package weight
 
 import (

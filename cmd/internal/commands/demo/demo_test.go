@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/cmd/internal/config"
-	"github.com/clewtrace/clew/loadgen"
+	"github.com/clewtrace/clew/internal/loadgen"
 )
 
 func exists(path string) bool {

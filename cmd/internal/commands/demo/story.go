@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/clewtrace/clew/loadgen"
+	"github.com/clewtrace/clew/internal/loadgen"
 )
 
 // The times of the story, before the demo's start.

@@ -11,9 +11,9 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/clewtrace/clew/cmd/internal/config"
+	"github.com/clewtrace/clew/internal/loadgen"
+	"github.com/clewtrace/clew/internal/loadgen/drive"
 	"github.com/clewtrace/clew/internal/wait"
-	"github.com/clewtrace/clew/loadgen"
-	"github.com/clewtrace/clew/loadgen/drive"
 )
 
 const (

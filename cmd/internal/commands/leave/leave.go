@@ -19,11 +19,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/clewtrace/clew/cluster/certs"
-	"github.com/clewtrace/clew/cluster/ring"
 	"github.com/clewtrace/clew/cmd/internal/config"
 	"github.com/clewtrace/clew/cmd/internal/pages"
 	"github.com/clewtrace/clew/gateway/kube"
+	"github.com/clewtrace/clew/internal/cluster/certs"
+	"github.com/clewtrace/clew/internal/cluster/ring"
 	"github.com/clewtrace/clew/internal/wait"
 )
 

@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/cluster/ring"
 	"github.com/clewtrace/clew/cmd/internal/pages"
 	"github.com/clewtrace/clew/gateway/kube"
+	"github.com/clewtrace/clew/internal/cluster/ring"
 )
 
 func ringOf(own string, members ...string) *ring.Status {

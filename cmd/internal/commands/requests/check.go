@@ -14,10 +14,10 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/clewtrace/clew/analysis/releasecheck"
 	"github.com/clewtrace/clew/cmd/internal/commands/help"
 	"github.com/clewtrace/clew/cmd/internal/commands/sharedflags"
 	"github.com/clewtrace/clew/cmd/internal/commands/strictflags"
+	"github.com/clewtrace/clew/frontend/analysis/releasecheck"
 	"github.com/clewtrace/clew/internal/plural"
 	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/internal/terminal"

@@ -12,12 +12,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/clewtrace/clew/analysis/findings"
 	"github.com/clewtrace/clew/cmd/internal/status"
+	"github.com/clewtrace/clew/frontend/analysis/findings"
 	"github.com/clewtrace/clew/frontend/incidents"
+	"github.com/clewtrace/clew/frontend/notify"
 	"github.com/clewtrace/clew/internal/plural"
 	"github.com/clewtrace/clew/internal/terminal"
-	"github.com/clewtrace/clew/notify"
 )
 
 // NewIncidentsCommand returns clew incidents.

@@ -9,10 +9,10 @@ import (
 
 	"github.com/prometheus/prometheus/promql/parser"
 
-	"github.com/clewtrace/clew/engine/promeval"
 	"github.com/clewtrace/clew/frontend/pasted"
+	"github.com/clewtrace/clew/internal/engine/promeval"
 	"github.com/clewtrace/clew/internal/terminal"
-	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/querier/traceql"
 )
 
 // parsedQuery is a query in one of the two languages.

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/clewtrace/clew/analysis/listing"
+	"github.com/clewtrace/clew/frontend/analysis/listing"
 )
 
 // outcomesAtOnce keeps the address of their request below the 8 KiB that proxies commonly allow.

@@ -12,11 +12,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/clewtrace/clew/cluster/rpc/porttest"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/frontendtest"
 	"github.com/clewtrace/clew/frontend/pasted"
 	"github.com/clewtrace/clew/frontend/tempoapi"
+	"github.com/clewtrace/clew/internal/cluster/rpc/porttest"
 	"github.com/clewtrace/clew/storage"
 )
 

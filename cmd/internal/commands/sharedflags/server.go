@@ -15,8 +15,8 @@ import (
 	"github.com/spf13/pflag"
 	"golang.org/x/net/http/httpguts"
 
+	"github.com/clewtrace/clew/internal/loadgen/drive"
 	"github.com/clewtrace/clew/internal/setting"
-	"github.com/clewtrace/clew/loadgen/drive"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 

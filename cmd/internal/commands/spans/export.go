@@ -13,8 +13,8 @@ import (
 	"github.com/clewtrace/clew/cmd/internal/config"
 	"github.com/clewtrace/clew/cmd/internal/status"
 	"github.com/clewtrace/clew/internal/plural"
+	"github.com/clewtrace/clew/internal/transfer/export"
 	"github.com/clewtrace/clew/querier/offline"
-	"github.com/clewtrace/clew/transfer/export"
 )
 
 // exportFlags are the flags of clew export.

@@ -14,9 +14,9 @@ import (
 	"github.com/clewtrace/clew/cmd/internal/commands/sharedflags"
 	"github.com/clewtrace/clew/cmd/internal/config"
 	"github.com/clewtrace/clew/internal/setting"
+	"github.com/clewtrace/clew/internal/transfer/importer"
+	"github.com/clewtrace/clew/internal/transfer/importer/runner"
 	"github.com/clewtrace/clew/storage/tenant"
-	"github.com/clewtrace/clew/transfer/importer"
-	"github.com/clewtrace/clew/transfer/importer/runner"
 )
 
 // NewImportCommand returns clew import.

@@ -14,10 +14,10 @@ import (
 	"github.com/clewtrace/clew/cmd/internal/commands/sharedflags"
 	"github.com/clewtrace/clew/cmd/internal/config"
 	"github.com/clewtrace/clew/internal/setting"
+	"github.com/clewtrace/clew/internal/transfer/importer/jaeger"
+	"github.com/clewtrace/clew/internal/transfer/importer/runner"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/stores"
-	"github.com/clewtrace/clew/transfer/importer/jaeger"
-	"github.com/clewtrace/clew/transfer/importer/runner"
 )
 
 // tempoImport holds the flags of clew import tempo.

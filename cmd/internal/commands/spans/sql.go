@@ -8,8 +8,8 @@ import (
 
 	"github.com/clewtrace/clew/cmd/internal/config"
 	"github.com/clewtrace/clew/internal/plural"
+	"github.com/clewtrace/clew/internal/transfer/sqlviews"
 	"github.com/clewtrace/clew/querier/offline"
-	"github.com/clewtrace/clew/transfer/sqlviews"
 )
 
 // NewSQLCommand returns clew sql.

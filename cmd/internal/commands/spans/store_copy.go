@@ -20,9 +20,9 @@ import (
 	"github.com/clewtrace/clew/cmd/internal/status"
 	"github.com/clewtrace/clew/internal/plural"
 	"github.com/clewtrace/clew/internal/setting"
+	"github.com/clewtrace/clew/internal/transfer/storecopy"
 	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/storage/backend/stores"
-	"github.com/clewtrace/clew/transfer/storecopy"
 )
 
 // NewStoreCommand returns clew store.

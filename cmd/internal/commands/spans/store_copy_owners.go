@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/clewtrace/clew/cluster/owner"
 	"github.com/clewtrace/clew/cmd/internal/config"
 	"github.com/clewtrace/clew/ingester"
+	"github.com/clewtrace/clew/internal/cluster/owner"
+	"github.com/clewtrace/clew/internal/transfer/storecopy"
 	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage/backend/stores"
-	"github.com/clewtrace/clew/transfer/storecopy"
 )
 
 // holdersElsewhere returns the processes that have had the bucket of c, except those of the data directories of

@@ -7,8 +7,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/clewtrace/clew/cmd/internal/commands/sharedflags"
+	"github.com/clewtrace/clew/internal/loadgen/drive"
 	"github.com/clewtrace/clew/internal/setting"
-	"github.com/clewtrace/clew/loadgen/drive"
 )
 
 // targetFlags say where spans are sent, and how.

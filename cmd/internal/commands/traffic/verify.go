@@ -17,8 +17,8 @@ import (
 
 	"github.com/clewtrace/clew/cmd/internal/commands/sharedflags"
 	"github.com/clewtrace/clew/cmd/internal/verify"
+	"github.com/clewtrace/clew/internal/loadgen/drive"
 	"github.com/clewtrace/clew/internal/setting"
-	"github.com/clewtrace/clew/loadgen/drive"
 )
 
 // verifyFlags is the command line of clew verify.

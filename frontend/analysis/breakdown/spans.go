@@ -1,0 +1,164 @@
+package breakdown
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+	"unsafe"
+
+	"go.opentelemetry.io/collector/pdata/ptrace"
+
+	"github.com/clewtrace/clew/frontend/analysis/spans"
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage/dialect"
+	"github.com/clewtrace/clew/storage/semconv"
+	"github.com/clewtrace/clew/storage/trace"
+)
+
+// allSpans selects the fields that a breakdown reads.
+var allSpans = "{ } | select(nestedSetLeft, nestedSetParent, resource.service.name, resource.service.namespace, span:operation, kind, status, " + scopeName + ", " +
+	semconv.Fields(semconv.DBQuery, semconv.HTTPStatus, semconv.ResendCount, semconv.CalledPort, semconv.DBSystem, dialect.LLMProvider) + ", " +
+	semconv.Fields(peerKeys[:]...) + ")"
+
+const scopeName = "instrumentation:name"
+
+// label is what distinguishes the call paths below one node.
+type label struct {
+	service, namespace, operation string
+	peer, system                  string // see calleeOf
+	kind                          ptrace.SpanKind
+	isStage                       bool // the span is no call, whatever its kind
+}
+
+// spanFields is what a breakdown reads of a span.
+type spanFields struct {
+	label
+	id        trace.SpanID
+	start     uint64
+	duration  int64
+	statement string
+	failed    bool
+	resent    bool // an HTTP client has marked it as a repeated attempt
+	// left and parentLeft are nested set numbers, which identify the span and its parent.
+	left, parentLeft int
+}
+
+// readTrace holds the spans of a trace. It is immutable.
+type readTrace struct {
+	spans []spanFields
+	bytes int64
+	// stored also counts the spans outside the time range that was read.
+	stored int
+}
+
+func newReadTrace(m *traceql.TraceMatch, staged map[spanKey]bool) (t readTrace) {
+	t.stored = m.Spans
+	var calls systemCalls
+	for _, set := range m.Spansets {
+		t.spans = slices.Grow(t.spans, len(set.Spans))
+		for i := range set.Spans {
+			of := spans.Of(&set.Spans[i])
+			s := fieldsOf(&of)
+			s.isStage = staged[spanKey{m.ID, s.id, s.start}]
+			calls.add(&of, &s, len(t.spans))
+			t.spans = append(t.spans, s)
+			t.bytes += int64(int(unsafe.Sizeof(s)) + len(s.service) + len(s.namespace) + len(s.operation) + len(s.statement) + len(s.peer) + len(s.system))
+		}
+	}
+	calls.nestRepeats(t.spans)
+	return t
+}
+
+// span is a span of the trace that is being added.
+type span struct {
+	spanFields
+	// children are sorted by start time.
+	children []int32
+	// begin and end are nanoseconds since the start of the request. critical is the time that the span
+	// itself, without its children, is on the critical path.
+	begin, end, critical int64
+	// node is the call path. folded is set if that node also stands for an ancestor of the span.
+	node   int32
+	folded bool
+	// remote is set if the span or a descendant calls another process.
+	remote bool
+}
+
+// spanTree holds the spans of one trace. Its memory is reused for the next trace.
+type spanTree struct {
+	list   []span
+	roots  []int32
+	byLeft []int32 // 1 + the index of the span with each nested set number, or 0
+	frames []frame // the stack of criticalPath
+	byEnd  []int32 // the children of those frames
+}
+
+// load replaces the spans.
+func (t *spanTree) load(spans []spanFields) {
+	t.list = slices.Grow(t.list[:0], len(spans))[:len(spans)]
+	t.roots = t.roots[:0]
+	last := 0
+	for i := range spans {
+		t.list[i] = span{spanFields: spans[i], children: t.list[i].children[:0]}
+		last = max(last, spans[i].left, spans[i].parentLeft)
+	}
+	t.byLeft = append(t.byLeft[:0], make([]int32, last+1)...)
+	for i := range t.list {
+		t.byLeft[t.list[i].left] = int32(i) + 1
+	}
+	for i := range t.list {
+		if up := t.list[i].parentLeft; up > 0 && t.byLeft[up] > 0 {
+			parent := &t.list[t.byLeft[up]-1]
+			parent.children = append(parent.children, int32(i))
+		} else {
+			t.roots = append(t.roots, int32(i))
+		}
+	}
+	for i := range t.list {
+		slices.SortFunc(t.list[i].children, t.compareStarts)
+	}
+	t.nameInstances()
+}
+
+// compareStarts orders siblings as the trace page does.
+func (t *spanTree) compareStarts(a, b int32) int {
+	x, y := &t.list[a], &t.list[b]
+	if x.start != y.start {
+		return cmp.Compare(x.start, y.start)
+	}
+	return cmp.Or(cmp.Compare(y.duration, x.duration), bytes.Compare(x.id[:], y.id[:]))
+}
+
+func fieldsOf(of *spans.Span) spanFields {
+	peer, system := calleeOf(of)
+	return spanFields{
+		label: label{service: cmp.Or(of.Service, trace.UnknownService), namespace: of.Namespace, operation: of.Operation, peer: peer, system: system, kind: of.Kind},
+		id:    of.ID, start: of.Start, duration: trace.Duration(of.Start, of.End),
+		statement: of.Text(semconv.DBQuery), failed: of.Failed(), resent: of.Number(semconv.ResendCount) > 0,
+		left: int(of.Left), parentLeft: int(of.ParentLeft),
+	}
+}
+
+// maxTime limits times within a request to 36 years, so that absurd timestamps cannot overflow.
+const maxTime = 1 << 60
+
+// place sets begin and end of a span and its descendants, relative to the start of that span. It appends
+// them to order, parents before children.
+func (t *spanTree) place(root int32, order []int32) []int32 {
+	zero, first := t.list[root].start, len(order)
+	t.list[root].begin = 0
+	order = append(order, root)
+	for k := first; k < len(order); k++ {
+		s := &t.list[order[k]]
+		s.end = s.begin + min(s.duration, maxTime)
+		for _, c := range s.children {
+			child := &t.list[c]
+			child.begin = min(max(int64(child.start-zero), -maxTime), maxTime)
+			if child.start == 0 { // as on the trace page
+				child.begin, child.duration = s.begin, 0
+			}
+		}
+		order = append(order, s.children...)
+	}
+	return order
+}

@@ -1,0 +1,206 @@
+package errorgroups
+
+import (
+	"slices"
+	"strings"
+
+	"go.opentelemetry.io/collector/pdata/ptrace"
+
+	"github.com/clewtrace/clew/internal/engine/errorkind"
+	"github.com/clewtrace/clew/storage/trace"
+)
+
+// tree decides for which span of a trace each logged exception counts.
+//
+// A request is what one service does for one call or message: a server or consumer span, or else the service's
+// topmost span, with its descendants in that service. An exception is often logged in another span than the one that
+// fails, such as that of a middleware.
+type tree struct {
+	members []member
+	byID    map[trace.SpanID]*member
+	// ofSpans and ofRequests have the exceptions that spans have recorded themselves.
+	ofSpans, ofRequests events
+	// recorded lists them. inChains has them by their causes too, once that is needed.
+	recorded []event
+	inChains map[chained]event
+}
+
+// member is a span of a tree.
+type member struct {
+	*span
+	// request is the first span of its request, and owner the nearest failed span up to there, or nil.
+	request, owner *member
+	// changed is set if a record has changed Exceptions.
+	changed bool
+	// handled has the exceptions that it has logged without an owner.
+	handled []errorkind.Exception
+	// repeats has the logged exceptions that would count for it, if findInChains had not found them.
+	repeats []repeat
+}
+
+// events finds exceptions by how a record may mention them.
+type events map[mention]event
+
+// mention is a way to recognize an exception within a span or a request. Loggers and tracers often name its type
+// differently, so the type counts only if one of them has no message.
+type mention struct {
+	within *member
+	by     mentionKind
+	text   string
+}
+
+type mentionKind int
+
+const (
+	byMessage mentionKind = iota
+	byType
+	byTypeWithoutMessage
+)
+
+// event is an index in the exceptions of a span.
+type event struct {
+	of    *member
+	index int
+}
+
+func newTree(list []span) *tree {
+	t := &tree{members: make([]member, len(list)), byID: make(map[trace.SpanID]*member, len(list)), ofSpans: events{}, ofRequests: events{}}
+	for i := range list {
+		t.members[i].span = &list[i]
+		t.byID[list[i].id] = &t.members[i]
+	}
+	for i := range t.members {
+		m := &t.members[i]
+		t.link(m)
+		for k := range m.Exceptions {
+			t.ofSpans.add(m, event{m, k})
+			t.ofRequests.add(m.request, event{m, k})
+			t.recorded = append(t.recorded, event{m, k})
+		}
+	}
+	return t
+}
+
+// link sets the request and the owner of a span and of its ancestors. A cycle of parents ends where it was entered.
+func (t *tree) link(m *member) {
+	if m.request != nil {
+		return
+	}
+	m.request = m
+	parent := t.byID[m.parent]
+	isEntry := m.Kind == ptrace.SpanKindServer || m.Kind == ptrace.SpanKindConsumer
+	if !isEntry && parent != nil && parent.Service == m.Service {
+		t.link(parent)
+		m.request, m.owner = parent.request, parent.owner
+	}
+	if m.failed {
+		m.owner = m
+	}
+}
+
+// place adds an exception that was logged in a span. Without that span it has neither a weight nor an outcome, and
+// is left out. onlyStack says that its type and message are those in its stack trace, and no attributes of the record.
+func (t *tree) place(id trace.SpanID, e errorkind.Exception, onlyStack bool) {
+	m := t.byID[id]
+	if m == nil {
+		return
+	}
+	same, isRecorded := t.ofSpans.find(m, e) // the attempts of a call often have the same message
+	if !isRecorded {
+		same, isRecorded = t.ofRequests.find(m.request, e)
+	}
+	if !isRecorded && t.foldIntoChain(m, e) {
+		return
+	}
+	switch {
+	case isRecorded:
+		own := &same.of.Exceptions[same.index]
+		if own.Stack == "" && e.Stack != "" {
+			same.addStack(e, onlyStack)
+		} else if own.LacksCausesOf(e.Stack) {
+			for _, ev := range t.copiesOf(same) {
+				ev.addStack(e, onlyStack)
+			}
+		}
+	case m.owner != nil:
+		m.owner.Exceptions = append(m.owner.Exceptions, e)
+		m.owner.changed = true
+		m.owner.unlikeRecord = m.owner.unlikeRecord || onlyStack
+	default:
+		m.handled = append(m.handled, e)
+	}
+}
+
+// addStack gives a recorded exception the stack trace with which it was logged. See place for onlyStack.
+func (ev event) addStack(logged errorkind.Exception, onlyStack bool) {
+	own := &ev.of.Exceptions[ev.index]
+	own.AddCauses(logged.Stack)
+	ev.of.changed = true
+	ev.of.unlikeRecord = ev.of.unlikeRecord || onlyStack || own.Type != logged.Type || own.Message != logged.Message
+}
+
+// copiesOf returns an event, and those of the spans that its exception has passed through. They must stay one group.
+func (t *tree) copiesOf(ev event) []event {
+	all := []event{ev}
+	for _, other := range t.recorded[:min(len(t.recorded), maxChained)] {
+		overlaps := other.of.request == ev.of.request && other.of.Start < ev.of.end && ev.of.Start < other.of.end
+		if other != ev && overlaps && other.of.Exceptions[other.index] == ev.of.Exceptions[ev.index] {
+			all = append(all, other)
+		}
+	}
+	return all
+}
+
+// foldIntoChain reports whether a span has recorded a logged exception in another form.
+func (t *tree) foldIntoChain(m *member, e errorkind.Exception) bool {
+	same, ok := t.findInChains(m, e)
+	if ok && m.owner != nil {
+		m.owner.repeats = append(m.owner.repeats, repeat{e, same})
+	}
+	return ok
+}
+
+func (all events) add(within *member, ev event) {
+	e := &ev.of.Exceptions[ev.index]
+	all[mention{within, byType, e.Type}] = ev
+	if e.Message != "" {
+		all[mention{within, byMessage, e.Message}] = ev
+	} else {
+		all[mention{within, byTypeWithoutMessage, e.Type}] = ev
+	}
+}
+
+// find returns the event that reports the same exception as a record.
+func (all events) find(within *member, e errorkind.Exception) (event, bool) {
+	if e.Message == "" {
+		same, ok := all[mention{within, byType, e.Type}]
+		return same, ok
+	}
+	for _, message := range withoutCauses(e.Message) {
+		if same, ok := all[mention{within, byMessage, message}]; ok {
+			return same, true
+		}
+	}
+	same, ok := all[mention{within, byTypeWithoutMessage, e.Type}]
+	return same, ok
+}
+
+// maxColons is the number of places in a message at which causes may begin.
+const maxColons = 16
+
+// withoutCauses returns what a logged message may have been, the longest first. Some loggers append the message of
+// each cause after a colon, and a message may have colons of its own.
+func withoutCauses(message string) []string {
+	var all []string
+	for from := 0; len(all) < maxColons; {
+		at := strings.Index(message[from:], ": ")
+		if at < 0 {
+			break
+		}
+		all = append(all, message[:from+at])
+		from += at + 1
+	}
+	all = append(all, message)
+	slices.Reverse(all)
+	return all
+}

@@ -1,0 +1,318 @@
+package findings
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/hex"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/clewtrace/clew/frontend/analysis/findings/parts"
+	"github.com/clewtrace/clew/frontend/analysis/findings/words"
+	"github.com/clewtrace/clew/frontend/analysis/traffic"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/derived"
+	"github.com/clewtrace/clew/storage/rollups"
+)
+
+// maxOperations limits the operations that a finding's statistics and queries cover.
+const maxOperations = 20
+
+// finding builds the finding of a group without its statistics.
+func (g *ranked) finding() *Finding {
+	lead := g.lead()
+	f := &Finding{Kind: lead.reported(), Severity: g.severity, Service: lead.service.Name, ServiceNamespace: lead.service.Qualifier(), Dependency: lead.blamed().Name,
+		Since: g.line.time(g.since()).UnixMilli(), Origin: g.origin(), StatusCode: lead.statusCode(), Harm: g.reportedHarm(), Causes: []Cause{}, Suffering: []string{}, group: g}
+	if !g.ongoing {
+		f.Until = g.line.time(g.to).UnixMilli()
+	}
+	f.Conditions = g.storedConditions()
+	f.Down = g.silence() != nil && !lead.everything
+	f.Pool = lead.ownPool || lead.connects() || g.drainsPool()
+	f.EndsEnvironment = g.ending >= endsAnyway
+	own := g.own()
+	if len(own) == 1 && f.Dependency == "" && lead.what() != Calls {
+		f.Operation = own[0].operation
+	}
+	if lead.isCount() || lead.blamesCaller() {
+		f.Peer = words.DependencyLabel(lead.dependency)
+	}
+	blamed := lead.service
+	dependency := words.DependencyLabel(lead.blamed())
+	if f.Wait = lead.wait; f.Wait == nil && lead.callee.Name != "" {
+		f.Wait = lead.verdict.wait
+	}
+	if f.Origin == Wait && f.Kind != Errors && len(g.callers()) > 1 { // it is the callee's fault
+		blamed, dependency = g.fleet.serviceOf(lead.node()), ""
+		f.Service, f.ServiceNamespace, f.Dependency = blamed.Name, blamed.Qualifier(), ""
+	}
+	f.OwnNamespace = g.fleet.namespaces.Of(blamed)
+	if f.Dependency != "" && lead.blamed().Kind == rollups.Service {
+		f.DependencyNamespace = g.fleet.namespaces.Of(g.fleet.serviceOf(lead.blamed()))
+	}
+	f.ID = hashOf(string(f.Kind), blamed.String(), f.Operation, dependency)
+	f.Incident = incidentOf(lead.node(), blamed)
+	if lead.everything {
+		f.Incident = hashOf()
+	}
+	suffering := slices.DeleteFunc(g.episodes(), func(e *linked) bool { return !g.suffers(e) })
+	for _, e := range append(suffering, g.sharedCallers...) {
+		if e.service != blamed && nodeOf(e.service) != lead.node() && !slices.Contains(f.Suffering, e.service.Name) {
+			f.Suffering = append(f.Suffering, e.service.Name)
+		}
+	}
+	f.AffectedOperations = operationsByService(suffering)
+	f.Sidecars = g.sidecars()
+	var all, affected []string
+	senders := lead.senders()
+	for _, e := range own {
+		senders = cmp.Or(e.withProxies, senders)
+		all = append(all, e.calls())
+		affected = append(affected, e.calls()+" && "+g.fleet.badCalls(e.episode))
+	}
+	f.Query = spansOf(senders, all...)
+	f.Selection = spansOf(senders, affected...)
+	if lead.role == whole || lead.what() == Calls {
+		f.Query = g.fleet.countedSpans(lead.episode)
+	}
+	if lead.isCount() {
+		f.Selection = f.Query
+	}
+	if lead.part != (parts.Part{}) {
+		f.Only = lead.part.Condition()
+	}
+	if g.site != nil {
+		g.blameSite(f)
+	}
+	return f
+}
+
+// incidentOf returns Finding.Incident for a blamed node. An address such as localhost is another thing for each caller.
+func incidentOf(blamed rollups.Node, caller traffic.Service) string {
+	if isLocal(blamed) {
+		return hashOf(words.DependencyLabel(blamed), caller.String())
+	}
+	return hashOf(words.DependencyLabel(blamed))
+}
+
+// suffers reports whether an episode is about calls that fail or are slow in the time of a group. Other callers of
+// a slow database do not suffer if their latency merely drifts.
+func (g *group) suffers(e *linked) bool {
+	from, to := g.stepsOf(e)
+	if e.isCount() || e.stray || from == to {
+		return false
+	}
+	return e == g.lead() || e.cause != nil && e.root().service == g.lead().service || e.isStriking() || e.ownHarm().delay() >= noticeable
+}
+
+// operationsByService returns the operations of the episodes that are about a service's own calls.
+func operationsByService(episodes []*linked) map[string][]string {
+	operations := map[string][]string{}
+	for _, e := range episodes {
+		if e.dependency.Name == "" && e.operation != "" {
+			operations[e.service.Name] = append(operations[e.service.Name], e.operation)
+		}
+	}
+	return operations
+}
+
+// countedSpans returns the TraceQL for the spans that an episode counts.
+func (fl *fleet) countedSpans(e *episode) string {
+	switch {
+	case e.role == answered: // the caller's spans need not name the callee
+		return spansOf(fl.sendersOf(fl.serviceOf(e.dependency)), fl.calledBy(e.service))
+	case e.role == whole && e.apart == "":
+		return fl.profile(e.service).Query(derived.RoleRequest)
+	}
+	return spansOf(e.senders(), e.calls())
+}
+
+func hashOf(texts ...string) string {
+	quoted := make([]string, len(texts))
+	for i, text := range texts {
+		quoted[i] = strconv.Quote(text)
+	}
+	sum := sha256.Sum256([]byte(strings.Join(quoted, " ")))
+	return hex.EncodeToString(sum[:8])
+}
+
+// origin returns "" if it is not known, or if the group is about counts.
+func (g *group) origin() Origin {
+	switch lead := g.lead(); {
+	case lead.blamed().Name != "" && lead.blamed().Kind == rollups.Service:
+		return Wait
+	case lead.blamed().Name != "":
+		return Dependency
+	case lead.blamesCaller() || lead.verdict != nil && lead.verdict.Origin == Own:
+		return Own
+	}
+	return ""
+}
+
+// callers returns the services of the members, which for a wait or a dependency are its callers.
+func (g *group) callers() (names []string) {
+	for _, e := range g.members {
+		if !slices.Contains(names, e.service.String()) {
+			names = append(names, e.service.String())
+		}
+	}
+	return names
+}
+
+// hostOf returns the name of a peer without its port.
+func hostOf(n rollups.Node) string {
+	if host, _, err := net.SplitHostPort(n.Name); err == nil {
+		return host
+	}
+	return n.Name
+}
+
+// isLocal reports whether the name of a peer means the host of its caller.
+func isLocal(n rollups.Node) bool {
+	return n.Kind != rollups.Service && (hostOf(n) == "localhost" || net.ParseIP(hostOf(n)).IsLoopback())
+}
+
+// isUnnamed reports whether a peer is known only by an address, which tells a reader nothing.
+func isUnnamed(n rollups.Node) bool {
+	return isLocal(n) || n.Kind != rollups.Service && net.ParseIP(hostOf(n)) != nil
+}
+
+// own returns the members that belong to the lead's service, one per operation.
+func (g *group) own() (own []*linked) {
+	if g.lead().unnamed != nil { // it has the failures of all operations
+		return g.members[:1:1]
+	}
+	for _, e := range g.members {
+		if e != g.lead() && cmp.Or(e.callStage, g.lead().callStage) != derived.NoStage { // stages repeat each other, and their calls
+			continue
+		}
+		if !e.isCount() && (e.isEntry() != g.lead().isEntry() || e.wrapper != g.lead().wrapper) { // an inner operation repeats the requests that it is in
+			continue
+		}
+		if g.fleet.isJob(e) && !g.fleet.isBackground(g.lead()) { // its runs are no calls
+			continue
+		}
+		if e.thrown != g.lead().thrown { // both count the same calls
+			continue
+		}
+		if e.ownVersion != g.lead().ownVersion { // calls to a dependency are no operation
+			continue
+		}
+		same := func(o *linked) bool { return o.operation == e.operation && o.kind == e.kind }
+		if e.service == g.lead().service && (e.role != whole || len(g.members) == 1) && !slices.ContainsFunc(own, same) && len(own) < maxOperations {
+			own = append(own, e)
+		}
+	}
+	if len(own) == 0 {
+		return g.members[:1:1]
+	}
+	return own
+}
+
+// spansOf returns a TraceQL filter for the spans of some senders that match any of the conditions.
+func spansOf(senders string, conditions ...string) string {
+	either := conditions[0]
+	if either == "true" {
+		return "{ " + senders + " }"
+	}
+	if len(conditions) > 1 { // && and || have the same precedence
+		either = "((" + strings.Join(conditions, ") || (") + "))"
+	}
+	return "{ " + senders + " && " + either + " }"
+}
+
+func bracketed(condition string, needed bool) string {
+	if needed {
+		return "(" + condition + ")"
+	}
+	return condition
+}
+
+// calls returns the TraceQL condition that selects the subject's calls among the spans of its service. It
+// ignores s.part.
+func (s *subject) calls() string { return s.narrowed(s.callsOfAnyRole()) }
+
+func (s *subject) callsOfAnyRole() string {
+	switch {
+	case s.role == whole:
+		return "true"
+	case s.role == consuming:
+		return cmp.Or(s.peerFilter, "kind = consumer")
+	case s.thrown != "" && s.operation == "":
+		return s.ofKinds()
+	case s.dependency.Name == "":
+		return traffic.OfOperation(s.operation) + " && " + s.ofKinds()
+	case s.peerFilter != "":
+		return s.peerFilter
+	}
+	return s.callsByKeys(s.peerKeys()...)
+}
+
+// ofKinds returns the TraceQL condition for the kinds that the spans of a subject have themselves.
+func (s *subject) ofKinds() string {
+	var terms []string
+	for _, kind := range slices.Sorted(slices.Values(s.sentKinds)) {
+		terms = append(terms, "kind = "+traffic.KindName(kind))
+	}
+	return traffic.Or(terms...)
+}
+
+// clients returns the TraceQL condition for the CLIENT spans of the subject's service that are calls.
+func (s *subject) clients() string { return cmp.Or(s.clientCalls, traffic.AnyClient) }
+
+// callsByKeys returns the TraceQL condition for the calls that have the dependency's address in one of some
+// attributes.
+func (s *subject) callsByKeys(keys ...string) string {
+	var names []string
+	for _, key := range keys {
+		names = append(names, "span."+key+" = "+strconv.Quote(s.address))
+	}
+	kind := s.clients()
+	if s.dependency.Kind == rollups.Queue {
+		kind = "(kind = producer || kind = client)"
+	}
+	return kind + " && " + bracketed(strings.Join(names, " || "), len(names) > 1)
+}
+
+// peerKeys returns the attributes that may hold the address of the dependency.
+func (s *subject) peerKeys() []string {
+	names := &storage.PeerAttributes
+	keys := slices.Concat(names[storage.PeerAddress], names[storage.PeerService])
+	switch s.dependency.Kind {
+	case rollups.Database:
+		return slices.Concat(keys, names[storage.PeerDatabase], names[storage.PeerSystem])
+	case rollups.Queue:
+		return slices.Concat(keys, names[storage.PeerDestination], names[storage.PeerSystem])
+	case rollups.Cache:
+		return slices.Concat(keys, names[storage.PeerSystem])
+	}
+	return keys
+}
+
+// filter returns the TraceQL condition for spans like s among those of its service. clients selects its
+// CLIENT spans.
+func (s *span) filter(clients string) string {
+	if s.address.Value != "" {
+		return clients + " && span." + s.address.Key + " = " + strconv.Quote(s.address.Value)
+	}
+	return (&subject{identity: s.identity, sentKinds: []int32{s.sentKind}}).calls()
+}
+
+// spansOfCalls returns the TraceQL for the calls of an episode that meet a condition, if there is one.
+func (fl *fleet) spansOfCalls(e *episode, conditions ...string) string {
+	if e.role == answered { // nothing in the caller's span needs to name the callee
+		callee := spansOf(fl.sendersOf(fl.serviceOf(e.dependency)), "true")
+		return callee + " << " + spansOf(e.senders(), strings.Join(append([]string{e.narrowed("kind = client")}, conditions...), " && "))
+	}
+	return spansOf(e.senders(), strings.Join(append([]string{e.calls()}, conditions...), " && "))
+}
+
+// badSpans returns the TraceQL for the failed or slow calls of an episode.
+func (fl *fleet) badSpans(e *episode) string {
+	if e.part != (parts.Part{}) && e.role != answered {
+		return fl.spansOfCalls(e, e.part.Condition(), fl.badCalls(e))
+	}
+	return fl.spansOfCalls(e, fl.badCalls(e))
+}

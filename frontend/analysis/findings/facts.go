@@ -1,0 +1,420 @@
+package findings
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"github.com/clewtrace/clew/frontend/analysis/findings/parts"
+	"github.com/clewtrace/clew/frontend/analysis/findings/tally"
+	"github.com/clewtrace/clew/frontend/analysis/findings/words"
+	"github.com/clewtrace/clew/internal/figure"
+	"github.com/clewtrace/clew/storage/derived"
+)
+
+// This file decides what a finding says. Package words has the sentences for it.
+
+// Fact is one thing that a finding says.
+type Fact = words.Fact
+
+func fact(kind string, values ...string) Fact { return Fact{Kind: kind, Values: values} }
+
+// Clause is a run of facts that make one statement.
+type Clause []Fact
+
+func clause(kind string, values ...string) Clause { return Clause{fact(kind, values...)} }
+
+// Facts are what the sentences of a finding need beyond its other fields. They have no tense and no times, so they stay
+// true when the finding ends or gets another start. They quote spans. Copies of a finding share them, so nobody may
+// modify them.
+type Facts struct {
+	Title Clause `json:"title"`
+	// Opening replaces Title at the start of the summary, if it is set.
+	Opening Clause `json:"opening,omitempty"`
+	// Figures completes the first sentence of the summary. Each fact of Evidence is a further sentence.
+	Figures  Fact   `json:"figures"`
+	Evidence []Fact `json:"evidence,omitempty"`
+	// Cause has a sentence for each thing that is known of the origin.
+	Cause []Fact `json:"cause,omitempty"`
+	// Effects are the other changes that the incident has brought.
+	Effects []Clause `json:"effects,omitempty"`
+	// Measured names the calls that the figures cover, if the service, the operation and the dependency of the finding do not.
+	Measured string `json:"measured,omitempty"`
+	// Exception is the type of the exception that has the finding's Message, unless that names it.
+	Exception string `json:"exception,omitempty"`
+	// IsEvent is set if the finding is about a moment, and not a period.
+	IsEvent bool `json:"isEvent,omitempty"`
+	// OfWaits is set if the harm in the background is that of attempts to fetch work.
+	OfWaits bool `json:"ofWaits,omitempty"`
+
+	// IsProrated is set by SoFar.
+	IsProrated bool `json:"-"`
+}
+
+// factsOf returns the facts of a finding that has a group, its statistics and its causes.
+func factsOf(f *Finding) *Facts {
+	g := f.group
+	if g.site != nil {
+		return siteFacts(f)
+	}
+	return &Facts{
+		Title:    g.withLoss(title(f)),
+		Measured: g.measuredWords(f),
+		Opening:  opening(f),
+		Figures:  figures(f),
+		Evidence: evidenceFacts(f),
+		Cause:    causeFacts(f),
+		Effects:  g.effects(),
+		IsEvent:  g.ending == endsAsPlanned,
+		OfWaits:  g.lead().apart == derived.RoleWait && !g.lead().isStream(),
+	}
+}
+
+// title names the route that people know. If the figures are those of a span within it, it says so.
+func title(f *Finding) Clause {
+	g := f.group
+	n := g.naming()
+	if version := g.lead().ownVersion; version != "" { // the share of its calls to a dependency says nothing about users
+		return clause("failsInVersion", n.who, version)
+	}
+	if g.lacksOnlySpans() && g.lead().role != whole {
+		return clause("silent", g.lead().service.String())
+	}
+	route := g.route()
+	if route == nil {
+		return append(headline(f, n), g.otherCallers(n)...)
+	}
+	lead := g.lead()
+	requests := g.fleet.sumOf(route.points, lead.inBaseline).Calls
+	if f.Kind == Errors && !g.fleet.areAll(g.measured(), requests) { // the share is not one of the route's calls
+		n.who = fmt.Sprintf("%s (%s, in %s)", words.DependencyLabel(lead.node()), route.operation, words.OperationWords(lead.operation))
+		return headline(f, n)
+	}
+	n.who = fmt.Sprintf("%s (%s)", words.DependencyLabel(lead.node()), route.operation)
+	return append(headline(f, n), fact("inOperation", words.OperationWords(lead.operation)))
+}
+
+// otherCallers names the services that have the same trouble with a dependency as the caller of a naming.
+func (g *group) otherCallers(n naming) Clause {
+	others := slices.DeleteFunc(g.callers(), func(name string) bool { return name == n.caller })
+	if n.caller == "" || len(others) == 0 {
+		return nil
+	}
+	return clause("otherCallers", words.ListOf(others))
+}
+
+// measuredWords returns Facts.Measured.
+func (g *group) measuredWords(f *Finding) string {
+	lead := g.lead()
+	n := g.naming()
+	switch {
+	case lead.everything:
+		return "all services"
+	case n.spans != "":
+		return n.spans
+	case lead.connects() || lead.ownPool:
+		return fmt.Sprintf("attempts of %s to connect to %s", lead.service, words.DependencyLabel(lead.dependency))
+	case lead.blamesCaller():
+		return fmt.Sprintf("calls from %s to %s", lead.service, f.Peer)
+	case f.Origin == Wait && f.Dependency == "": // several callers wait, and the figures are those of one
+		return fmt.Sprintf("calls from %s to %s", lead.service, f.Service)
+	case f.Dependency == "" && f.Operation == "":
+		return n.who
+	}
+	return ""
+}
+
+// opening is the headline with the name of exactly those calls that the figures cover.
+func opening(f *Finding) Clause {
+	lead := f.group.lead()
+	n := f.group.naming()
+	switch {
+	case f.Dependency != "" && n.caller == "":
+		n.who = fmt.Sprintf("%s (%s of %s)", words.DependencyLabel(lead.blamed()), words.RoleOf(lead.blamed()), lead.service)
+	case f.Operation != "" && !lead.blamesCaller() && (lead.role != whole || f.Kind != Silent):
+		n.who = fmt.Sprintf("%s (%s)", words.DependencyLabel(lead.node()), words.OperationWords(f.Operation))
+	}
+	return headline(f, n)
+}
+
+// headline describes a finding in one clause.
+func headline(f *Finding, n naming) Clause {
+	g := f.group
+	lead := g.lead()
+	who := n.who
+	var where Clause
+	if lead.part != (parts.Part{}) {
+		where = clause("asIs", lead.part.Words())
+	}
+	if g.drainsPool() {
+		where = append(where, fact("drainsPool", lead.service.String()))
+	}
+	switch {
+	case g.ending == endsAsPlanned:
+		return clause("environmentEnded", g.environment)
+	case g.ending == endsAlone && g.environment == "":
+		return clause("noEnvironmentSilent")
+	case g.ending == endsAlone:
+		return clause("allSilent", g.environment)
+	case lead.ownVersion != "":
+		return Clause{fact("versionFails", who, lead.ownVersion), failuresOfAllVersions(lead, f.Now)}
+	case lead.ownPool && f.Kind == Errors:
+		return clause("poolFails", words.Percent(f.Now), who, f.Peer)
+	case lead.ownPool:
+		return clause("poolSlow", who, f.Peer)
+	case f.Kind == Errors && lead.connects():
+		return clause("connectionsFail", words.Percent(f.Now), n.caller, who)
+	case lead.connects():
+		return clause("connectionsSlow", n.caller, who)
+	case lead.isFailingJob() && f.Dependency == "":
+		return clause("runsFail", who)
+	case f.Kind == Errors && g.isDead() && f.Dependency != "":
+		return append(clause("down", who), n.share(f.Now, "it", fact("fail"))...)
+	case f.Kind == Errors:
+		return append(n.share(f.Now, who, fact("fail")), where...)
+	case f.Kind == Status:
+		return n.share(f.Now, who, lead.statusFact())
+	case lead.everything:
+		return clause("allSilent")
+	case f.Kind == Silent && lead.period > 1:
+		return clause("notRun", who)
+	case f.Kind == Silent && !f.Down && g.untakenQueue() != "":
+		return clause("takesNothing", who, g.untakenQueue())
+	case f.Kind == Silent && lead.role == whole && !f.Down:
+		return clause("noCalls", who)
+	case f.Kind == Silent:
+		return clause("silent", who)
+	case f.Kind == Traffic && f.Now < f.Before:
+		return clause("fewerCalls", who, words.Percent(1-f.Now/f.Before))
+	case f.Kind == Traffic:
+		return clause("moreCalls", who, words.Times(f.Now/f.Before))
+	case f.Kind == Lag:
+		return clause("peakLag", who, words.RoughDuration(f.Now), f.Peer)
+	case f.Kind == Calls:
+		return clause("callsMore", who, cmp.Or(f.Peer, lead.operation), words.Times(f.Now/f.Before))
+	case f.Wait != nil:
+		return clause("waits", n.caller, who, words.RoughDuration(f.Wait.Now-f.Wait.Before))
+	case f.Origin == Wait:
+		return clause("waits", n.caller, who)
+	case f.Before == 0 || f.Now < (1+minRelevantShare)*f.Before:
+		return append(clause("slowerAtTimes", who, n.caller), where...)
+	}
+	var percentile string
+	if f.onlyTail {
+		percentile = f.Measure
+	}
+	if f.Kind == Creep {
+		return append(clause("creeps", who, words.Times(f.Now/f.Before), percentile, n.caller), where...)
+	}
+	return append(clause("slower", who, words.Times(f.Now/f.Before), percentile, n.caller), where...)
+}
+
+// failuresOfAllVersions returns the failed share of a service's calls to a dependency.
+func failuresOfAllVersions(e *linked, share float64) Fact {
+	if e.connects() {
+		return fact("allConnectionsFail", words.Percent(share), e.service.String(), words.DependencyLabel(e.dependency))
+	}
+	return fact("allCallsFail", words.Percent(share), e.service.String(), words.DependencyLabel(e.dependency))
+}
+
+// statusFact says what happens to the calls of an episode of the kind Status.
+func (e *linked) statusFact() Fact {
+	switch code := e.statusCode(); {
+	case e.code != 0:
+		return fact("getStatus", code)
+	case code != "":
+		return fact("refusedWith", code)
+	}
+	return fact("refused")
+}
+
+// figures completes the first sentence of a summary.
+func figures(f *Finding) Fact {
+	lead := f.group.lead()
+	count := figure.Count(f.Calls)
+	calls := "calls"
+	if lead.callStage != derived.NoStage {
+		calls = lead.operation + " spans"
+	}
+	before := "before it was"
+	if lead.supersedes { // its baseline is older than the milder episode
+		before = "it was milder just before, and is normally"
+	}
+	if lead.isFailingJob() && f.Dependency == "" {
+		return fact("ofRuns", figure.Sprintf("%.0f", f.Now*float64(f.Calls)), count, before, words.Percent(f.Before))
+	}
+	switch f.Kind {
+	case Errors, Status:
+		return fact("ofCalls", count, calls, before, words.Percent(f.Before))
+	case Silent:
+		if lead.period > 1 {
+			return fact("noFigures")
+		}
+		return fact("rateBefore", words.RateText(f.Before))
+	case Traffic:
+		return fact("rates", words.RateText(f.Now), words.RateText(f.Before))
+	case Lag:
+		return fact("shortestWait")
+	case Calls:
+		return fact("perRequest", words.Rounded(f.Now, 2), words.Rounded(f.Before, 2))
+	}
+	if f.Origin == Wait && lead.role != answered {
+		calls = fmt.Sprintf("%s spans of %s", lead.operation, lead.service)
+	} else if f.Origin == Wait {
+		calls += " from " + lead.service.String()
+	}
+	return fact("durations", f.Measure, count, calls, figure.Duration(f.Now*1e9), before, figure.Duration(f.Before*1e9))
+}
+
+// evidenceFacts says which spans the figures of a finding come from.
+func evidenceFacts(f *Finding) (facts []Fact) {
+	if f.EstimatedFrom > 0 {
+		facts = append(facts, fact("sampled", figure.Count(f.EstimatedFrom)))
+	}
+	lead := f.group.lead()
+	switch own := len(f.group.own()); {
+	case own == 1 || lead.operation == "" || f.Kind == Calls:
+	case own == maxOperations:
+		facts = append(facts, fact("manyOperations", strconv.Itoa(own), words.OperationWords(lead.operation)))
+	default:
+		facts = append(facts, fact("operations", strconv.Itoa(own), words.OperationWords(lead.operation)))
+	}
+	return facts
+}
+
+// causeFacts says where and how a finding arises.
+func causeFacts(f *Finding) (facts []Fact) {
+	add := func(kind string, values ...string) { facts = append(facts, fact(kind, values...)) }
+	g := f.group
+	lead := g.lead()
+	callee := words.DependencyLabel(g.lead().blamed())
+	service := lead.service.String()
+	switch {
+	case lead.thrown != "":
+		add("thrown", service)
+	case lead.stray:
+		add("onTop")
+	case lead.isUnanswered():
+		add("unanswered", callee)
+	case f.Origin == Wait && f.Kind == Errors:
+		add("failBetween", words.ListOf(g.callers()), callee)
+	case f.Origin == Wait:
+		add("lostBetween", words.ListOf(g.callers()), callee)
+	case lead.ownVersion != "":
+		add("otherVersions", f.Peer)
+	case lead.ownPool && isStore(lead.dependency):
+		add("notQueries", f.Peer, service)
+	case lead.ownPool:
+		add("notAnswers", f.Peer, service)
+	case lead.callStage == derived.PoolWait:
+		add("fromPool", service)
+	case g.ending == endsAsPlanned:
+		add("temporary")
+	case g.ending == endsAlone:
+		add("othersSend")
+	case lead.what() == Silent && lead.role == whole && !lead.probesFail && g.fleet.isProbed(lead.episode):
+		add("probesAnswered")
+	case lead.wrapper && lead.withProxies != "":
+		add("inProxy", service)
+	case lead.everything:
+		add("noSpans")
+	case g.lacksOnlySpans():
+		add("stillCalled")
+	case f.Kind == Silent && lead.role == whole && !f.Down:
+		add("stillSends")
+	case lead.period > 1:
+		add("period", words.RoughDuration(float64(lead.period)*g.line.seconds()))
+	}
+	if seconds, ok := lead.droppedAfter(); ok && lead.thrown == "" {
+		add("dropped", service, words.RoughDuration(seconds))
+	}
+	if names := g.stalledCalls(); len(names) > 0 {
+		add("stalled", service, words.ListOf(names))
+	}
+	if name := g.newOperation(); name != "" {
+		add("newOperation", f.Kind.Adjective(), name)
+	}
+	if reason := g.proxyReason(); reason != "" {
+		add("responseFlags", reason)
+	}
+	if slices.ContainsFunc(g.episodes(), func(e *linked) bool { return e.probesFail && e.node() == lead.node() }) {
+		add("probesFail", words.DependencyLabel(lead.node()))
+	}
+	if names := g.hidingOperations(); len(names) > 0 {
+		add("graphQL", words.ListOf(names))
+	}
+	if s := g.timeout(); s != nil {
+		add("timeout", words.RoughDuration(float64(s.duration)/1e9))
+	}
+	if names := g.stoppedToo(); g.ending == mayEnd && len(names) > 0 {
+		add("silentToo", words.ListOf(names))
+	}
+	if steps := lead.from - g.since(); lead.everything && steps > 1 {
+		add("stoppedInTurn", words.RoughDuration(float64(steps)*g.line.seconds()))
+	}
+	if at := slices.IndexFunc(g.symptoms, (*linked).isFailingJob); at >= 0 && !lead.isFailingJob() {
+		add("jobFails", g.fleet.nameOf(g.symptoms[at]).who)
+	}
+	if f.Statement != "" && !slices.ContainsFunc(f.Causes, namesStatement) {
+		facts = append(facts, statementFact(f))
+	}
+	if f.statementsAlike {
+		add("statementsAlike")
+	}
+	return append(facts, g.caveats()...)
+}
+
+// statementFact says how many of the affected calls run the statement of a finding.
+func statementFact(f *Finding) Fact {
+	var adjective string
+	if f.Kind != Calls {
+		adjective = f.Kind.Adjective()
+	}
+	if f.statementShare >= nearlyAll {
+		return fact("statement", adjective)
+	}
+	return fact("statementShare", words.Percent(f.statementShare), adjective)
+}
+
+// effects describes the clearest folded episode of each kind other than the finding's own.
+func (g *group) effects() (clauses []Clause) {
+	add := func(kind string, values ...string) { clauses = append(clauses, clause(kind, values...)) }
+	seen := []Kind{g.lead().what()}
+	for _, e := range g.symptoms {
+		from, to := g.stepsOf(e)
+		if from == to || slices.Contains(seen, e.what()) || e.what() == Silent && e.node() == g.lead().node() {
+			continue
+		}
+		seen = append(seen, e.what())
+		n := g.fleet.nameOf(e)
+		who := n.who + e.part.Words()
+		failing := func() float64 {
+			during := g.fleet.sumOf(e.points, func(step int) bool { return step >= from && step < to })
+			return during.Share(tally.Failed)
+		}
+		switch {
+		case e.ownVersion != "":
+			clauses = append(clauses, Clause{failuresOfAllVersions(e, failing()), fact("onlyInVersion", e.ownVersion)})
+		case e.connects() && e.what() == Errors:
+			add("alsoConnectionsFail", words.Percent(failing()), e.service.String(), e.dependency.Name)
+		case e.connects():
+			add("alsoConnectionsSlow", e.service.String(), e.dependency.Name)
+		case e.as == Status:
+			clauses = append(clauses, n.share(failing(), who, e.statusFact()))
+		case e.what() == Errors:
+			clauses = append(clauses, n.share(failing(), who, fact("fail")))
+		case e.what() == Slow:
+			add("alsoSlower", n.caller, who)
+		case e.what() == Silent:
+			add("noCalls", who)
+		case e.what() == Traffic:
+			add("alsoTraffic", who, words.RateText(e.before), words.RateText(e.now))
+		case e.what() == Lag:
+			add("alsoLag", who, words.RoughDuration(e.now), e.dependency.Name)
+		case e.what() == Calls:
+			add("callsMore", who, cmp.Or(words.DependencyLabel(e.dependency), e.operation), words.Times(e.now/e.before))
+		}
+	}
+	return clauses
+}

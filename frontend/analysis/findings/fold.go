@@ -1,0 +1,347 @@
+package findings
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/clewtrace/clew/frontend/analysis/conditions"
+	"github.com/clewtrace/clew/frontend/analysis/findings/changes"
+	"github.com/clewtrace/clew/frontend/analysis/findings/parts"
+	"github.com/clewtrace/clew/frontend/analysis/findings/tally"
+	"github.com/clewtrace/clew/frontend/analysis/traffic"
+	"github.com/clewtrace/clew/internal/listsort"
+	"github.com/clewtrace/clew/storage/derived"
+	"github.com/clewtrace/clew/storage/rollups"
+)
+
+// group holds the episodes of one finding, and their harm. Stage fold returns it.
+type group struct {
+	fleet    *fleet
+	line     *timeline
+	members  []*linked // strongest evidence first
+	from, to int
+	ongoing  bool
+	// symptoms are the episodes that the members cause, strongest evidence first.
+	symptoms []*linked
+	// sharedCallers are episodes of other groups that this one has a part in. mixed has the trouble that others cause in
+	// its time.
+	sharedCallers []*linked
+	mixed         map[effect]bool
+
+	// harm is the sum of the other two.
+	harm, ofUsers, inBackground Harm
+
+	traced  bool              // traces have shown the harm
+	noticed bool              // somebody would notice it, even if it is Minor
+	excuse  conditions.Excuse // why none of its conditions may wake anybody
+
+	site *blamedSite // nil unless it blames a node or a zone
+
+	ending      ending
+	environment string // set if it has ended
+}
+
+func (g *group) lead() *linked { return g.members[0] }
+
+// timeout returns a span that gave up waiting for a slow group, or nil.
+func (g *group) timeout() *span {
+	for _, e := range g.episodes() {
+		if e.verdict.timesOut() && g.lead().what() == Slow {
+			return e.verdict.timeout
+		}
+	}
+	return nil
+}
+
+// since returns the step in which the group began.
+func (g *group) since() int { return min(g.from, g.lead().start()) }
+
+// isOfSame reports whether two episodes would be members of one group if they happened at the same time.
+func (e *linked) isOfSame(o *linked) bool {
+	switch {
+	case e.what() != o.what() || e.reply != o.reply || e.isSurge() != o.isSurge() || e.stray != o.stray:
+		return false
+	case e.what() == Lag && e.dependency == o.dependency: // several consumers wait for one queue
+		return true
+	case e.what() == Traffic && max(e.from-o.from, o.from-e.from) <= 1: // users come and go at all entry points
+		return true
+	}
+	return e.isInPlaceOf(o) && e.blamed() == o.blamed()
+}
+
+// isBeside reports whether two episodes are about different operations that get requests, so that each has its own harm.
+func (e *linked) isBeside(o *linked) bool {
+	return e.entry && o.entry && e.role != whole && o.role != whole && e.operation != o.operation
+}
+
+// includes reports whether a group has an episode of the same kind and service as e.
+func (g *group) includes(e *linked) bool {
+	return slices.ContainsFunc(slices.Concat(g.members, g.symptoms), func(o *linked) bool {
+		return o.what() == e.what() && (o.service == e.service || o.everything)
+	})
+}
+
+func (g *ranked) concerns(service string) bool {
+	service = g.fleet.ownerOf(service)
+	of := func(e *linked) bool { return e.service.Name == service || e.blamed().Name == service }
+	isEntry := slices.ContainsFunc(g.conditions, func(c *conditions.Condition) bool { return c.Service == service })
+	if g.site != nil && slices.ContainsFunc(g.site.services, func(s traffic.Service) bool { return s.Name == service }) {
+		return true
+	}
+	return isEntry || slices.ContainsFunc(g.episodes(), of) || slices.ContainsFunc(g.sharedCallers, of)
+}
+
+// dependsOn reports whether the services of a group call a service or a dependency, directly or through others.
+func (g *group) dependsOn(name string) bool {
+	name = g.fleet.ownerOf(name)
+	seen := map[*service]bool{}
+	var reaches func(*service) bool
+	reaches = func(caller *service) bool {
+		if caller == nil || seen[caller] {
+			return false
+		}
+		seen[caller] = true
+		return slices.ContainsFunc(caller.peers, func(calls *subject) bool {
+			callee := calls.dependency
+			return callee.Name == name || callee.Kind == rollups.Service && reaches(g.fleet.services[g.fleet.serviceOf(callee)])
+		})
+	}
+	return slices.ContainsFunc(g.episodes(), func(e *linked) bool { return reaches(g.fleet.services[e.service]) })
+}
+
+// services returns the services of the episodes of a group, some of them several times.
+func (g *group) services() (nodes []rollups.Node) {
+	for _, e := range slices.Concat(g.episodes(), g.sharedCallers) {
+		nodes = append(nodes, nodeOf(e.service), e.callee, e.dependency)
+	}
+	return slices.DeleteFunc(nodes, func(n rollups.Node) bool { return n.Kind != rollups.Service || n.Name == "" })
+}
+
+// allServices returns the services that the text about a group may name, some of them several times.
+func (g *ranked) allServices() []rollups.Node {
+	nodes := g.services()
+	for _, c := range g.conditions {
+		if c.Service != "" {
+			nodes = append(nodes, nodeOf(g.fleet.serviceOfEntry(c)))
+		}
+	}
+	return nodes
+}
+
+// group makes groups of the episodes that have no cause, and adds the others as their symptoms.
+func (fl *fleet) group(episodes []*linked) (groups []*group) {
+	groupOf := map[*linked]*group{}
+	// The episodes that cover most lead their groups: a service, then an operation, then a part of one. Spans
+	// without a kind have inner operations that repeat the outer one. Slow calls explain the wait for a pool. What users
+	// wait for goes before messages and jobs.
+	roots := slices.DeleteFunc(slices.Clone(episodes), func(e *linked) bool { return e.cause != nil })
+	mayBeInner := func(e *linked) bool { return (e.kind == 0 || e.callStage != derived.NoStage) && !e.outer }
+	slices.SortStableFunc(roots, func(a, b *linked) int {
+		return cmp.Or(listsort.FalseFirst(a.role != whole, b.role != whole), listsort.FalseFirst(a.part != parts.Part{}, b.part != parts.Part{}),
+			listsort.FalseFirst(mayBeInner(a), mayBeInner(b)), listsort.FalseFirst(a.waitsForPool(), b.waitsForPool()),
+			listsort.FalseFirst(fl.isBackground(a), fl.isBackground(b)))
+	})
+	for _, e := range roots {
+		i := slices.IndexFunc(groups, func(g *group) bool {
+			lead := g.lead()
+			return e.isOfSame(lead) && e.overlaps(lead.episode) && (g.ongoing || !e.ongoing) && !e.escalates(lead) && !lead.escalates(e) && !fl.areTwoFaults(e, lead)
+		})
+		if i < 0 {
+			i = len(groups)
+			groups = append(groups, &group{fleet: fl, line: fl.line, from: e.from, to: e.to, ongoing: e.ongoing})
+		}
+		groupOf[e], groups[i].members = groups[i], append(groups[i].members, e)
+		if g := groups[i]; e.wording != "" && e.from < g.from && g.from-e.from <= changes.MaxGapSteps && fl.onsetOf(e.episode).isAbrupt {
+			g.from = e.from // the failures have spread to the lead
+		}
+		if g := groups[i]; e.isBeside(g.lead()) {
+			g.to = max(g.to, e.to)
+		}
+	}
+	for _, e := range episodes {
+		if e.cause != nil {
+			g := groupOf[e.root()]
+			g.symptoms = append(g.symptoms, e)
+		}
+	}
+	return groups
+}
+
+// precedence orders the kinds of change in one place. The first describes the incident best.
+func (g *group) precedence() int {
+	switch e := g.lead(); {
+	case e.isUnanswered() && e.what() == Errors && e.during.Share(tally.Failed) >= changes.LargeErrorShare: // more than a restart
+		return 0
+	case g.fleet.isMute(e.episode):
+		return 1
+	case e.what() == Calls && g.noticed, e.what() == Errors && e.during.Share(tally.Failed) >= outageShare: // timeouts are slow too
+		return 2
+	case !e.isCount():
+		return 3
+	case e.what() == Silent && e.role != whole:
+		return 4
+	case e.what() == Lag: // it tells why a service that still sends spans takes no messages
+		return 5
+	case e.what() == Traffic:
+		return 7
+	}
+	return 6
+}
+
+// isApartFrom reports whether two groups in one place are two faults, which share no operation at any time.
+func (g *group) isApartFrom(o *group) bool {
+	if g.fleet.isBesideRepeats(g.lead(), o.lead(), o.symptoms) || g.fleet.isBesideRepeats(o.lead(), g.lead(), g.symptoms) {
+		return true
+	}
+	isInBoth := func(e *linked) bool {
+		return slices.ContainsFunc(o.episodes(), func(other *linked) bool {
+			return other.identity == e.identity && (e.cause == nil || other.cause == nil)
+		})
+	}
+	return !slices.ContainsFunc(g.episodes(), isInBoth) && g.fleet.areTwoFaults(g.lead(), o.lead())
+}
+
+// merged joins the groups that are different kinds of change in one place at one time.
+func merged(groups []*group) (incidents []*group) {
+	slices.SortStableFunc(groups, func(a, b *group) int {
+		return cmp.Or(listsort.FalseFirst(!a.ongoing, !b.ongoing), listsort.FalseFirst(!a.isFelt(), !b.isFelt()), cmp.Compare(a.precedence(), b.precedence()), cmp.Compare(b.harm.score(), a.harm.score()))
+	})
+	for _, g := range groups {
+		i := slices.IndexFunc(incidents, func(o *group) bool {
+			a, b := g.lead(), o.lead()
+			together := max(a.from-b.from, b.from-a.from) <= changes.MaxGapSteps || a.isCount() && b.isCount()
+			return a.isInPlaceOf(b) && a.overlaps(b.episode) && together && !a.everything && !b.everything && !g.isApartFrom(o) && a.stray == b.stray
+		})
+		if i < 0 {
+			incidents = append(incidents, g)
+			continue
+		}
+		into := incidents[i]
+		if g.outweighsJob(into) {
+			incidents[i] = g
+			into, g = g, into
+		}
+		into.symptoms = slices.Concat(into.symptoms, g.members, g.symptoms)
+		into.weigh()
+	}
+	return incidents
+}
+
+// outweighsJob reports whether users lose more by a group than by another, which is about work in the background.
+func (g *group) outweighsJob(o *group) bool {
+	isJob := o.fleet.isBackground(o.lead()) && !g.fleet.isBackground(g.lead())
+	return isJob && g.ongoing == o.ongoing && g.ofUsers.score() > o.harm.score()
+}
+
+// An episode is the symptom of one group, but faults that overlap can reach the same operation of a caller: a proxy
+// often has one for all routes. The traces of each fault show which callers it reaches.
+
+// shareCallers finds the episodes of other groups that each group has a part in, and weighs those groups again.
+func shareCallers(groups []*group) {
+	for _, g := range groups {
+		if !g.noticed {
+			continue
+		}
+		reached := g.reachedSpans(0.5)
+		for _, other := range groups {
+			if other == g {
+				continue
+			}
+			for _, e := range other.episodes() {
+				witnesses := those(reached[e.identity], e.isWorseIn)
+				if len(witnesses) >= minWitnesses {
+					g.sharedCallers = append(g.sharedCallers, e)
+				}
+			}
+			other.noteIntruder(g, reached)
+		}
+	}
+	for _, g := range groups {
+		if len(g.mixed) > 0 {
+			g.weigh()
+		}
+	}
+}
+
+// noteIntruder records the operations that another group harms in the time of g.
+func (g *group) noteIntruder(intruder *group, reached map[identity][]*span) {
+	isDuring := func(s *span) bool { return s.step >= g.since() && s.step < g.measuredTo() }
+	for operation, spans := range reached {
+		for _, s := range those(spans, isDuring) {
+			if g.mixed == nil {
+				g.mixed = map[effect]bool{}
+			}
+			g.mixed[effect{operation, intruder.lead().what()}] = true
+			if s.wentWrong() {
+				g.mixed[effect{operation, Errors}] = true
+			}
+		}
+	}
+}
+
+// effect is one kind of trouble in one operation.
+type effect struct {
+	identity
+	Kind
+}
+
+// reachedSpans returns the sampled spans that fail because of a group, or wait for it in over a share of their time. They
+// are by operation.
+func (g *group) reachedSpans(share float64) map[identity][]*span {
+	reached := map[identity][]*span{}
+	seen := map[*span]bool{}
+	for _, e := range g.members {
+		for _, origin := range those(e.origins, e.isDuring) {
+			suffers := func(s *span) bool {
+				waits := e.what() == Slow && float64(origin.duration) > share*float64(s.duration)
+				return s == origin || s.wentWrong() || waits
+			}
+			for s := origin; !seen[s] && suffers(s); s = s.parent {
+				seen[s] = true
+				reached[s.identity] = append(reached[s.identity], s)
+				if !s.awaited {
+					break
+				}
+			}
+		}
+	}
+	return reached
+}
+
+// isWorseIn reports whether a span of an episode's subject has its kind of trouble. The episode's bound for a slow call
+// may be that of a worse fault, and its time that of another.
+func (e *episode) isWorseIn(s *span) bool {
+	switch {
+	case e.isCount():
+		return false
+	case e.what() == Errors:
+		return s.wentWrong()
+	}
+	return float64(s.duration)/1e9 > strikingFactor*e.usual.Seconds/e.usual.Calls
+}
+
+// isSlight reports whether the requests of an episode lose too little to feel, and nothing beside those of another operation
+// of their service. Counted together, they would all seem to have lost much.
+func (g *group) isSlight(e *linked) bool {
+	if e.what() != Slow || !e.isEntry() {
+		return false
+	}
+	own := e.ownHarm()
+	return own.delay() < annoying && slices.ContainsFunc(g.episodes(), func(o *linked) bool {
+		isBeside := o.service == e.service && o.what() == Slow && o.isEntry()
+		return isBeside && o.ownHarm().Waited > own.Waited && minRelevantShare*o.ownHarm().delay() > annoying
+	})
+}
+
+// harmful returns the episodes that measure the harm of a group. A symptom that another fault has a part in counts
+// only if nothing else shows its kind of harm.
+func (g *group) harmful() []*linked {
+	isMixed := func(e *linked) bool {
+		isCutFree := e.cuts.SplitMinute() && e.elsewhere == 0 // its count leaves out the other fault already
+		return e.cause != nil && g.mixed[effect{e.identity, e.what()}] && !isCutFree
+	}
+	all := g.episodes()
+	return slices.DeleteFunc(slices.DeleteFunc(g.episodes(), g.isSlight), func(e *linked) bool {
+		return isMixed(e) && slices.ContainsFunc(all, func(o *linked) bool { return !isMixed(o) && o.what() == e.what() && len(g.sampleOf(o)) > 0 })
+	})
+}

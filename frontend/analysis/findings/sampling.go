@@ -1,0 +1,434 @@
+package findings
+
+import (
+	"cmp"
+	"context"
+	"math"
+	"slices"
+
+	"github.com/clewtrace/clew/frontend/analysis/findings/changes"
+	"github.com/clewtrace/clew/frontend/analysis/findings/phases"
+	"github.com/clewtrace/clew/frontend/analysis/findings/tally"
+	"github.com/clewtrace/clew/frontend/analysis/significance"
+	"github.com/clewtrace/clew/internal/listsort"
+	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/trace"
+)
+
+// This file chooses the episodes for which traces are read. The others borrow those traces, because a trace of a bad
+// call also has the calls above and below it.
+
+// sampler finds sampled bad calls for episodes.
+type sampler struct {
+	finder *finder
+	*sample
+	// own has the calls that were read for an episode itself. Unlike borrowed ones, they are a fair sample.
+	own map[*episode][]*span
+	// reads is how many more reads are allowed.
+	reads int
+	// handovers were found in causeChecks comparisons.
+	handovers   []phases.Handover
+	causeChecks int
+}
+
+// withVerdicts splits the episodes that have several faults in a row, and gives as many a verdict as the limits allow.
+// Episodes must be sorted by evidence. It returns all of them, also after an error, and a fleet whose unrest has the pieces.
+func (f *finder) withVerdicts(ctx context.Context, fl *fleet, sifted []*episode) (*fleet, []*traced) {
+	s := &sampler{finder: f, sample: newSample(fl), own: map[*episode][]*span{}, reads: maxReads}
+	episodes, err := s.readAndSplit(ctx, copiesOf(sifted))
+	all := allUntraced(episodes)
+	if err == nil {
+		err = s.judgeAll(ctx, episodes, all)
+	}
+	if err != nil {
+		f.Unchecked = true
+		f.lacksVerdicts = true
+		f.Lacks.Add(NewLack(LackCheckFailed, "no traces show where the incidents arise").Because(Reason(ctx, err)))
+	}
+	return s.fleet, all
+}
+
+func (s *sampler) readAndSplit(ctx context.Context, episodes []*episode) ([]*episode, error) {
+	if err := s.readFor(ctx, inOrderOfReading(episodes)); err != nil {
+		return episodes, err
+	}
+	s.stalls = s.stallsAmong(episodes)
+	s.drains = s.fleet.drainsAmong(episodes)
+	s.reads += maxReads
+	return s.splitAll(ctx, episodes)
+}
+
+// judgeAll writes what traces show of each episode to the same index of into.
+func (s *sampler) judgeAll(ctx context.Context, episodes []*episode, into []*traced) error {
+	var judged []*traced
+	for _, e := range inOrderOfReading(episodes) {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		if calls := s.badCallsOf(e); len(calls) > 0 {
+			decided := newJudge(s.sample, e).decide(calls)
+			into[slices.Index(episodes, e)] = decided
+			judged = append(judged, decided)
+		}
+	}
+	return s.finder.confirm(ctx, s.sample, judged)
+}
+
+// inOrderOfReading returns the episodes of bad calls. An operation's traces also show its dependencies, and what is
+// still going on matters most.
+func inOrderOfReading(episodes []*episode) []*episode {
+	list := slices.DeleteFunc(slices.Clone(episodes), (*episode).isCount)
+	slices.SortStableFunc(list, func(a, b *episode) int {
+		return cmp.Or(listsort.FalseFirst(a.ordinary, b.ordinary), listsort.FalseFirst(a.aside, b.aside), listsort.FalseFirst(!a.ongoing, !b.ongoing),
+			listsort.FalseFirst(!a.suspect, !b.suspect), listsort.FalseFirst(a.dependency.Name != "", b.dependency.Name != ""))
+	})
+	return list
+}
+
+// readFor reads traces for the episodes that cannot borrow enough.
+func (s *sampler) readFor(ctx context.Context, episodes []*episode) error {
+	for _, e := range episodes {
+		if s.reads == 0 {
+			s.finder.Unchecked = s.finder.Unchecked || e.suspect
+			continue
+		}
+		calls := s.badCallsOf(e)
+		if len(calls) >= 2*minJudgedCalls && len(s.usualCalls(e)) >= 2*minJudgedCalls && len(s.fleet.unsampled(e, calls)) == 0 {
+			continue
+		}
+		if !e.suspect { // those have their own limit
+			s.reads--
+		}
+		calls, err := s.readBadCalls(ctx, e)
+		if err == nil && len(calls) > 0 {
+			s.own[e] = calls
+			err = s.readBaseline(ctx, e)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// badCallsOf returns the calls by which an episode is judged, oldest first.
+func (s *sampler) badCallsOf(e *episode) []*span {
+	calls := s.own[e]
+	if len(calls) == 0 {
+		calls = s.affected(e)
+		if len(calls) < minJudgedCalls {
+			return nil
+		}
+	}
+	return spreadOverTime(calls)
+}
+
+// spreadOverTime returns up to maxJudgedCalls, oldest first. It keeps the calls of a trace together, because the harm
+// depends on how many of them a request has.
+func spreadOverTime(calls []*span) []*span {
+	var traces [][]*span
+	places := map[trace.ID]int{}
+	for _, call := range slices.SortedStableFunc(slices.Values(calls), byStart) {
+		if _, known := places[call.trace]; !known {
+			places[call.trace] = len(traces)
+			traces = append(traces, nil)
+		}
+		traces[places[call.trace]] = append(traces[places[call.trace]], call)
+	}
+	kept := slices.Concat(evenly(traces, max(len(traces)*maxJudgedCalls/len(calls), 1))...)
+	slices.SortStableFunc(kept, byStart)
+	return evenly(kept, maxJudgedCalls)
+}
+
+func byStart(a, b *span) int { return cmp.Compare(a.start, b.start) }
+
+// evenly returns at most n elements of a list, at equal distances.
+func evenly[T any](list []T, n int) []T {
+	if len(list) <= n {
+		return list
+	}
+	some := make([]T, n)
+	for i := range some {
+		some[i] = list[(2*i+1)*len(list)/(2*n)]
+	}
+	return some
+}
+
+// unsampled returns the stretches of an episode that have bad calls, but hardly any of some sampled ones. A milder
+// fault may hide there.
+func (fl *fleet) unsampled(e *episode, calls []*span) (stretches []*episode) {
+	if !fl.maySplit(e) {
+		return nil
+	}
+	first, last := fl.readableSteps(e)
+	perStep := float64(len(calls)) / float64(last+1-first)
+	steps := fl.line.tallies(nil, e.points)
+	isThin := func(step int) bool {
+		sampled := float64(tally.Count(calls, func(s *span) bool { return s.step == step }))
+		isMild := steps[step].Share(e.test) < e.during.Share(e.test)/thinFactor
+		return sampled < perStep/thinFactor || isMild && sampled < minJudgedCalls
+	}
+	for from := first; from <= last; from++ {
+		to := from
+		for to <= last && isThin(to) {
+			to++
+		}
+		// A single step may have only the first or the last seconds of the episode.
+		if to-from > 1 && perStep*float64(to-from) >= minJudgedCalls {
+			if stretch := fl.stretchOf(e, from, to, phases.Cuts{}); stretch.exceeds(changes.Hint) {
+				stretches = append(stretches, stretch)
+			}
+		}
+		from = to
+	}
+	return stretches
+}
+
+// readableSteps returns the first and the last step of an episode whose traces are read.
+func (fl *fleet) readableSteps(e *episode) (first, last int) {
+	start, end := fl.readableOf(e)
+	return fl.line.stepOf(rollups.Of(start.Add(1))), fl.line.stepOf(rollups.Of(end.Add(-1)))
+}
+
+// unreadTurns returns a few steps before and after the readable ones of a long episode, if its fault may have changed
+// there: it has paused, or another episode of its service has begun or ended.
+func (fl *fleet) unreadTurns(e *episode) (stretches []*episode) {
+	steps := fl.line.tallies(nil, e.points)
+	isTurn := func(step int) bool {
+		missing := steps[step].StoredCalls * (e.during.Share(e.test) - steps[step].Share(e.test))
+		pauses := missing >= phases.TellingCalls && steps[step].Share(e.test) < e.during.Share(e.test)/thinFactor
+		return pauses || slices.ContainsFunc(fl.unrest, func(u unrest) bool {
+			return (u.from == step || u.to == step) && u.service == nodeOf(e.service)
+		})
+	}
+	addNearest := func(step, direction int) {
+		for ; step > e.from+1 && step < e.to-1; step += direction {
+			if isTurn(step) {
+				stretches = append(stretches, fl.stretchOf(e, max(step-minComparedSteps, e.from), min(step+minComparedSteps, e.to), phases.Cuts{}))
+				return
+			}
+		}
+	}
+	first, last := fl.readableSteps(e)
+	if first > e.from {
+		addNearest(min(first+minComparedSteps, e.to-2), -1)
+	}
+	if last+1 < e.to {
+		addNearest(max(last-minComparedSteps, e.from+2), 1)
+	}
+	return stretches
+}
+
+func (s *sampler) readBadCalls(ctx context.Context, e *episode) ([]*span, error) {
+	line := s.fleet.line
+	from, to := s.fleet.readableOf(e)
+	stored := e.during.StoredBad(e.test) * to.Sub(from).Minutes() / line.time(e.to).Sub(line.time(e.from)).Minutes()
+	calls, err := s.finder.read(ctx, s.sample, s.fleet.badSpans(e), periodOf(from, to), stored, wholePeriod)
+	if err != nil || len(calls) > 0 || e.dependency.Name == "" || e.role != plain || e.peerFilter != "" {
+		return calls, err
+	}
+	e.peerFilter = s.fleet.callsByRules(e.subject) // the name of the dependency is derived, for example from a URL
+	return s.finder.read(ctx, s.sample, s.fleet.badSpans(e), periodOf(from, to), stored, wholePeriod)
+}
+
+// readBaseline reads calls from before an episode, unless the sample has enough.
+func (s *sampler) readBaseline(ctx context.Context, e *episode) error {
+	if len(s.usualCalls(e)) >= sampledTraces/2 {
+		return nil
+	}
+	fl := s.fleet
+	first, last := calmRange(e.cleanBaseline(), fl.endedBefore(e))
+	from, to := fl.readable(e, max(first, e.baselineSteps[0]), last, true)
+	stored := e.usual.StoredCalls * to.Sub(from).Minutes() / float64(len(e.baselineSteps)*int(fl.line.step))
+	_, err := s.finder.read(ctx, s.sample, fl.spansOfCalls(e), periodOf(from, to), stored, newerHalf)
+	return err
+}
+
+func (e *episode) isDuring(s *span) bool { return e.includes(s.step) && e.cuts.Enclose(s.start) }
+
+func (e *episode) isBefore(s *span) bool {
+	_, ok := slices.BinarySearch(e.cleanBaseline(), s.step)
+	return ok
+}
+
+func those[T any](all []T, is func(T) bool) []T {
+	return slices.DeleteFunc(slices.Clone(all), func(one T) bool { return !is(one) })
+}
+
+// callsOf returns the sampled calls of an episode's subject. The calls to a peer cannot be recognized.
+func (sm *sample) callsOf(e *episode) []*span {
+	if e.role == answered {
+		return sm.ofPlace[place{Wait, e.service, sm.fleet.serviceOf(e.dependency)}]
+	}
+	return sm.ofCalls[e.identity]
+}
+
+func (sm *sample) usualCalls(e *episode) []*span { return those(sm.callsOf(e), e.isBefore) }
+
+func (sm *sample) affected(e *episode) []*span { return those(sm.callsOf(e), e.isBad) }
+
+// isBad reports whether a call of an episode's subject is in its time, and fails its test.
+func (e *episode) isBad(s *span) bool {
+	switch {
+	case !e.isDuring(s):
+		return false
+	case e.code != 0:
+		return s.code == e.code && !s.failed
+	case e.test == tally.Failed:
+		return s.failed
+	}
+	return s.duration > e.test.Bound()
+}
+
+// An operation such as "HTTP GET" or "/*" mixes many kinds of requests, so a fault that hits one of them shows only
+// faintly in its rollups. Such an episode is a suspect: its traces point to a place, and a fair sample of the calls
+// in that place then decides.
+
+// suspectsOf returns the ongoing episodes of a subject that are large, but not significant. d must have just looked
+// for its Slow episodes, and found only some that have ended. A suspect begins after those.
+func suspectsOf(d *changes.Detector, s *subject, steps []tally.Calls, ended []*episode) []*episode {
+	after := max(len(steps)-suspectSteps, 0)
+	for _, e := range ended {
+		after = max(after, e.to+1) // the step after an episode may have its last seconds
+	}
+	return slices.DeleteFunc(episodesOf(s, d.Part(steps, after, suspicion)...), func(e *episode) bool {
+		before, now := changes.SlowCalls(e.test, &e.usual, &e.during)
+		e.suspect = true
+		return !e.ongoing || now-before < annoying
+	})
+}
+
+// areRefuted reports whether some episodes are only suspects for which the caller's last request has read the traces
+// in vain. They have had no bad call since, so their evidence can only have fallen.
+func (f *finder) areRefuted(fl *fleet, episodes []*episode) bool {
+	isNews := func(e *episode) bool {
+		return !e.suspect || f.request.Followed.Before(fl.line.time(e.to))
+	}
+	return f.request.Checked && len(f.request.Ongoing) == 0 && !slices.ContainsFunc(episodes, isNews)
+}
+
+func withoutSuspects(episodes []*episode) []*episode {
+	return slices.DeleteFunc(episodes, func(e *episode) bool { return e.suspect })
+}
+
+// withCheckableSuspects drops the suspects for which no traces will be read.
+func (f *finder) withCheckableSuspects(episodes []*episode, withTraces bool) []*episode {
+	if !withTraces {
+		return withoutSuspects(episodes)
+	}
+	few := withFewSuspects(episodes)
+	f.Unchecked = f.Unchecked || len(few) < len(episodes)
+	return few
+}
+
+// withFewSuspects keeps the suspects that have lost most time, one for each service, and all other episodes.
+func withFewSuspects(episodes []*episode) []*episode {
+	suspects := slices.DeleteFunc(slices.Clone(episodes), func(e *episode) bool { return !e.suspect })
+	waited := func(e *episode) float64 { return untraced(e).ownHarm().Waited }
+	slices.SortStableFunc(suspects, func(a, b *episode) int { return cmp.Compare(waited(b), waited(a)) })
+	var kept []*episode
+	for _, e := range suspects {
+		if len(kept) < maxSuspects && !slices.ContainsFunc(kept, func(o *episode) bool { return o.service == e.service }) {
+			kept = append(kept, e)
+		}
+	}
+	return slices.DeleteFunc(episodes, func(e *episode) bool { return e.suspect && !slices.Contains(kept, e) })
+}
+
+// placeTimes has the sorted times that a fair sample of calls spent in a place, in nanoseconds.
+type placeTimes struct{ before, during []float64 }
+
+// confirm samples the calls in the places of suspects, and in those that are blamed for a wait. The traces that were
+// read so far cannot measure them, because they were chosen for being slow.
+func (f *finder) confirm(ctx context.Context, sm *sample, episodes []*traced) error {
+	type sampled struct {
+		placeTimes
+		of *traced
+	}
+	var known []sampled
+	for _, e := range episodes {
+		v := e.verdict
+		if v == nil || v.what != Slow || v.unanswered || v.Origin != Wait && !e.suspect {
+			continue
+		}
+		i := slices.IndexFunc(known, func(k sampled) bool { return k.of.verdict.place == v.place && k.of.overlaps(e.episode) })
+		if i < 0 && len(known) == maxChecks {
+			f.Unchecked = f.Unchecked || e.suspect
+			continue
+		}
+		if i < 0 {
+			times, err := f.readPlace(ctx, sm, e)
+			if err != nil {
+				return err
+			}
+			i, known = len(known), append(known, sampled{times, e})
+		}
+		t := &known[i].placeTimes
+		if sure := t.evidence(); e.suspect && sure >= changes.ThresholdFor(sm.fleet.size).Evidence {
+			e.suspect, e.evidence = false, sure
+		}
+		before := tally.Mean(t.before) / 1e9
+		now := tally.Mean(t.during) / 1e9
+		if v.Origin == Wait && len(t.before) > 0 && now-before >= changes.MinDelay {
+			v.wait = &Change{before, now}
+		}
+	}
+	return nil
+}
+
+func (f *finder) readPlace(ctx context.Context, sm *sample, e *traced) (t placeTimes, err error) {
+	fl, v := sm.fleet, e.verdict
+	rate := fl.operation(v.at.measured().identity)
+	var query string
+	if rate != nil {
+		query = spansOf(rate.senders(), rate.calls())
+	}
+	if v.Origin == Wait {
+		query = spansOf(fl.sendersOf(v.service), "true") + " >> " + spansOf(fl.sendersOf(v.callee), "true")
+		rate = cmp.Or(fl.find(identity{service: v.service, dependency: nodeOf(v.callee)}, answered), fl.service(v.callee).whole)
+	}
+	if rate == nil {
+		return t, nil
+	}
+	calls, baseline := fl.countsOf(rate), e.cleanBaseline()
+	read := func(first, last int, when func(*span) bool) []float64 {
+		var matching []*span
+		if err == nil {
+			from, to := fl.readable(e.episode, first, last, e.ongoing)
+			expected := tally.Mean(calls.Calls[first:last]) / calls.Weight * to.Sub(from).Seconds() / fl.line.seconds()
+			matching, err = f.read(ctx, sm, query, periodOf(from, to), expected, newerHalf)
+		}
+		return sm.timesIn(v.place, func(s *span) bool {
+			return when(s) && slices.ContainsFunc(matching, func(m *span) bool { return m.trace == s.trace })
+		})
+	}
+	t.before, t.during = read(baseline[0], baseline[len(baseline)-1]+1, e.isBefore), read(e.from, e.to, e.isDuring)
+	return t, err
+}
+
+// evidence returns how unlikely it is by chance that so many calls are far slower than 90 % were before. If
+// they are also slower than all were before, it adds what even a heavy tail would need for that.
+func (t *placeTimes) evidence() float64 {
+	if len(t.before) < changes.MinBadCalls {
+		return 0
+	}
+	limit := slowedBeyond(t.before)
+	bad := func(times []float64) []float64 {
+		at, _ := slices.BinarySearch(times, limit)
+		return times[at:]
+	}
+	slow := bad(t.during)
+	if len(slow) < int(suspicion.Bad) || float64(len(slow)) < minSlowed*float64(len(t.during)) {
+		return 0
+	}
+	sure := significance.Evidence(float64(len(slow)), float64(len(t.during)), float64(len(bad(t.before))), float64(len(t.before)))
+	for _, time := range slow {
+		sure += max(math.Log(time/max(t.before[len(t.before)-1], limit)), 0) / 2
+	}
+	return sure
+}
+
+// slowedBeyond returns the time above which a call is clearly slower than some sorted ones.
+func slowedBeyond(before []float64) float64 {
+	return 2*before[(len(before)-1)*9/10] + changes.MinDelay*1e9
+}

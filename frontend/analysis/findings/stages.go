@@ -1,0 +1,233 @@
+// Package findings detects what has gone wrong in a fleet, where it arises, when it started, and whom it harms. It
+// keeps no state: package incidents records what it finds. A finding is minor unless it explains a condition, which
+// package conditions has fired.
+//
+// # Stages
+//
+// This file has the stages from read to join, and thresholds.go has their numbers. [Find] then describes the groups.
+//
+//	stage     takes                   returns       files
+//	judge     rollups                 conditions    join.go
+//	read      rollups                 a fleet       subjects.go roles.go connections.go screen.go
+//	detect    a fleet                 []*episode    episodes.go counts.go parts.go status.go baselines.go
+//	sift      []*episode, conditions  []*episode    moves.go ordinary.go
+//	trace     []*episode              []*traced     sampling.go traces.go split.go origins.go failures.go
+//	link      []*traced               []*linked     anchors.go links.go connections.go
+//	fold      []*linked               []*group      fold.go harm.go environment.go sites.go
+//	join      []*group, conditions    []*ranked     join.go severity.go
+//	describe  []*ranked               []*Finding    describe.go measure.go explain.go quotes.go requests.go facts.go
+//
+// No stage changes what it takes. Each type embeds the one before it, so a stage cannot name what a later one finds
+// out, and a stage that corrects an earlier result returns a copy. The stages share only caches, such as
+// subject.peerFilter, and the notes on what the answer lacks: a step that cannot read adds a lack, and the others go on.
+//
+// The jobs that need no episodes have packages of their own, which do not import this one:
+//
+//	tally    counts the calls that fail each test
+//	changes  finds the changes in the steps of one subject
+//	parts    compares versions, regions and pods
+//	phases   finds the times at which one fault follows another
+//	places   compares nodes and zones
+//	words    has the English for facts
+//
+// A condition that no group explains gets a provisional finding: see provisional.go.
+//
+// The stages run once for each timeline. windows.go chooses the timelines so that a finding does not depend on the
+// range of the request.
+//
+// # Rules that the manual leaves out
+//
+//   - Latency, errors and replies are compared with the last 60 normal minutes, and counts with the last 30. Gradual
+//     slowdowns, hourly and daily jobs, and silences of up to a day are found in the last 7 days, by the hour.
+//   - A change recurs if it happened within 10 minutes of the same time, at 70 % of its size. Errors must have happened
+//     both yesterday and a week ago, if both days have data.
+//   - At most a quarter of a failing job's earlier runs may have failed. A job with fewer than 7 runs in two hours must
+//     have run in 7 different hours, and its start is rounded to the hour.
+//   - A delay below 25 ms that has ended must have cost 5 s in all. A surge is ignored if half of its calls are in up to
+//     four traces. The refusals of a dependency count together, and are tested like errors.
+//   - Cold starts count once they are a quarter of a service's requests, add 10 seconds, or become 2.5 times slower.
+//   - A request is lost if it failed, and every service between it and the fault did too.
+//   - A stalled process is blamed itself if most of its calls seem slow while its dependencies serve others as ever.
+//   - An attribute that restates the duration or the outcome is no cause, nor is a value whose calls were as often bad
+//     before. If a new value marks exactly the bad calls, only its words can tell. If an attribute changed everywhere
+//     at once, the calls are compared with those before.
+//
+// # Terms
+//
+// What is measured:
+//
+//   - A timeline is a series of steps, which are usually minutes. A fleet has the rollups of all services in one.
+//   - A subject is a set of calls: those of an operation or a service, or from a service to a dependency.
+//   - A part is the calls of an operation in one version, region or pod.
+//   - A call stage is a span that prepares a call, such as the wait for a pool.
+//   - An edge is the calls between two nodes of the service graph.
+//   - A reply is an outcome that is no failure, such as a refusal, with or without its code.
+//   - A test says which calls are bad: the failed ones, or those above a duration. Package tally counts them.
+//   - Evidence is a logarithm of how unlikely a change is by chance.
+//
+// What has changed:
+//
+//   - An episode is a period in which a subject differs from its baseline. A count is one about the number of calls.
+//   - A baseline is the normal steps before an episode. It skips unrest, which is the times of other episodes.
+//   - A suspect is an episode that is large but not significant. It is dropped unless traces confirm it.
+//   - A seed is an episode that only a condition shows.
+//   - A stray is a call that comes on top of the usual ones and is rightly refused, as a crawler's is.
+//
+// Where it arises:
+//
+//   - A place is the own work of a service, its calls to dependencies, or the way from it to a callee.
+//   - A verdict names the place in which the sampled bad calls of an episode fail or lose their time.
+//   - The causes of a span are the chain that package origin gives it.
+//   - A clue is what one such call says. A phase is a run of clues that agree.
+//   - A stint is a run of clues without a pause. A handover is a pause after which the bad calls share another value.
+//   - A piece is the episode that is made of a phase. Its cuts are the times at which it was parted from the others.
+//   - An anchor is the episode that measures the place of a verdict best.
+//   - A symptom is an episode that another explains, which is its cause. A [Cause] of a finding is an attribute instead.
+//
+// What is reported:
+//
+//   - A group has the episodes of one finding: its members, which have no cause, and their symptoms.
+//   - A site is the node or the zone that explains the groups of several services.
+//   - The lead is the first member, which gives the finding its kind and its blame.
+//   - Harm is the requests, messages and runs of jobs that failed or waited.
+//   - A standing is a position in the answer: a class such as ongoing or ended, and then the harm.
+//   - A sighting is a group that only tells when something has happened.
+//   - A window is the minutes of a sighting. An incident that has ended is described from the timeline of its window.
+package findings
+
+import (
+	"context"
+	"slices"
+
+	"github.com/clewtrace/clew/frontend/analysis/conditions"
+)
+
+// readAndDetect runs the stages read and detect. withAttributes lets them read all spans of the last steps.
+func (f *finder) readAndDetect(ctx context.Context, line *timeline, withAttributes bool) (*fleet, []*episode, error) {
+	fl, err := f.readScreened(ctx, line, withAttributes)
+	if err != nil {
+		return nil, nil, err
+	}
+	return f.detect(ctx, fl, withAttributes)
+}
+
+// groupsOf runs the stages from sift to join.
+func (f *finder) groupsOf(ctx context.Context, fl *fleet, detected []*episode, withTraces bool) []*ranked {
+	detected = f.judgeStarts(ctx, fl, detected) // gets the conditions of earlier times, and adds their lags
+	fired := f.allConditions()
+	kept := f.sift(ctx, fl, detected, fired, withTraces)
+	fl, judged := f.trace(ctx, fl, kept, withTraces)
+	f.noteStrangers(judged)
+	caused := f.link(ctx, fl, judged, withTraces)
+	groups := f.fold(ctx, fl, caused, withTraces)
+	return joinAndRank(fl, groups, fired)
+}
+
+// sightingsOf is groupsOf by rollups alone.
+func (f *finder) sightingsOf(ctx context.Context, fl *fleet, detected []*episode) []*ranked {
+	fired := f.allConditions()
+	kept := f.siftRoughly(ctx, fl, detected, fired)
+	caused := f.link(ctx, fl, allUntraced(kept), false)
+	groups := f.fold(ctx, fl, caused, false)
+	return joinAndRank(fl, groups, fired)
+}
+
+// detect returns the episodes of a fleet, and a copy of the fleet that has their times.
+func (f *finder) detect(ctx context.Context, read *fleet, withAttributes bool) (*fleet, []*episode, error) {
+	fl, episodes, err := read.episodes(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	if withAttributes && len(fl.subjects) > 0 {
+		episodes = f.withParts(ctx, fl, episodes)
+		episodes = f.withStatuses(ctx, fl, episodes)
+	}
+	episodes = f.withSeeds(fl, episodes)
+	f.reportGuesses(fl)
+	fl = fl.withUnrest(episodes)
+	fl.strays = those(episodes, func(e *episode) bool { return e.stray })
+	episodes = fl.withoutRepeats(episodes)
+	return fl, fl.withoutCutStreams(episodes), nil
+}
+
+// sift returns copies of the episodes that may be faults, strongest evidence first. Their baselines have no earlier incident.
+func (f *finder) sift(ctx context.Context, fl *fleet, detected []*episode, fired []*conditions.Condition, withTraces bool) []*episode {
+	episodes := fl.withFiring(detected, fired)
+	episodes = fl.withoutRetired(episodes)
+	episodes = withoutRepairs(episodes)
+	episodes = f.withoutMoved(ctx, fl, episodes)
+	episodes = f.withCheckableSuspects(episodes, withTraces)
+	episodes, cut := f.clearest(episodes)
+	f.Unchecked = f.Unchecked || cut
+	fl.cleanBaselines(episodes)
+	fl.guessOrdinary(episodes)
+	episodes = f.withoutUsual(ctx, fl, episodes)
+	return f.withoutBursts(ctx, fl, episodes, withTraces)
+}
+
+// siftRoughly is sift for sightings. No traces will overrule its guesses.
+func (f *finder) siftRoughly(ctx context.Context, fl *fleet, detected []*episode, fired []*conditions.Condition) []*episode {
+	episodes := fl.withFiring(detected, fired)
+	episodes = withoutRepairs(withoutSuspects(episodes))
+	episodes = f.withoutMoved(ctx, fl, episodes)
+	episodes, _ = f.clearest(episodes)
+	fl.guessOrdinary(episodes)
+	episodes = slices.DeleteFunc(episodes, (*episode).isHarmless)
+	return f.withoutUsual(ctx, fl, episodes)
+}
+
+// trace returns an episode for each fault in a subject, with a verdict if traces give one. The fleet that it returns has
+// the unrest and the strays as traces show them.
+func (f *finder) trace(ctx context.Context, fl *fleet, kept []*episode, withTraces bool) (*fleet, []*traced) {
+	episodes := allUntraced(copiesOf(kept))
+	if withTraces {
+		fl, episodes = f.withVerdicts(ctx, fl, kept)
+	}
+	episodes = slices.DeleteFunc(episodes, func(e *traced) bool { return e.suspect || e.isHarmless() })
+	unmarkNeededCalls(episodes)
+	return fl.withStraysLeft(episodes), episodes
+}
+
+// link returns the episodes with their causes, and the anchors that it has added.
+func (f *finder) link(ctx context.Context, fl *fleet, judged []*traced, withSpans bool) []*linked {
+	var episodes []*linked
+	for _, e := range judged {
+		episodes = append(episodes, unlinked(e))
+	}
+	strays, episodes := linkStrays(episodes)
+	episodes = fl.withoutCallersWaits(episodes)
+	episodes = fl.anchor(episodes)
+	linkTimeouts(episodes)
+	newGraph(fl).link(episodes)
+	fl.markPoolWaits(episodes)
+	episodes = append(episodes, strays...)
+	if withSpans {
+		f.markOwnVersions(ctx, fl, episodes)
+	}
+	return episodes
+}
+
+// fold returns a group for each incident that somebody would feel.
+func (f *finder) fold(ctx context.Context, fl *fleet, episodes []*linked, withSpans bool) []*group {
+	groups := fl.group(episodes)
+	weighAll(groups)
+	groups = merged(groups)
+	groups = withoutUnfelt(groups)
+	shareCallers(groups)
+	groups = f.withEndings(ctx, fl, fl.endsAmong(episodes), groups)
+	if withSpans {
+		groups = f.withSites(ctx, fl, groups)
+	}
+	return groups
+}
+
+// joinAndRank is the stage join. It returns each group with its conditions, its severity and its standing.
+func joinAndRank(fl *fleet, groups []*group, fired []*conditions.Condition) (all []*ranked) {
+	for _, g := range groups {
+		all = append(all, &ranked{group: g, severity: Minor})
+	}
+	joinConditions(all, fired)
+	joinAtSites(all, fired)
+	newGraph(fl).setStandings(all)
+	return all
+}

@@ -1,0 +1,172 @@
+// Package instrumentation finds what is wrong with the spans of a service, as far as it harms Clew's own answers.
+//
+//	periods     chooses the time that is checked, so that the cost does not grow with the range
+//	search      reads a limited number of spans
+//	resource    finds spans without a service name or a version
+//	requests    finds the reasons why the requests may not be the true ones
+//	parents     finds spans whose parent has not arrived
+//	context     finds calls whose callee began a new trace
+//	pairing     matches those calls with those traces, and tests the result against chance
+//	request     compares what a client and a server say about a request
+//	forwarding  finds calls that began a new trace within a request
+//	models      finds calls of language models without token counts
+//	words       says what each notice means
+//
+// A wrong notice is worse than none, so each check stays silent when in doubt. Counts are of stored spans, without
+// weights. A probe needs no whole trace, so it is neither an orphan nor a broken call. A service that links its new
+// trace to the caller's has not lost its context, and a span that keeps its trace ID but loses its parent ID is not seen.
+// Requests are judged by the newest 200 traces.
+package instrumentation
+
+import (
+	"context"
+	"time"
+
+	"github.com/clewtrace/clew/frontend/analysis/genai"
+	"github.com/clewtrace/clew/frontend/analysis/servicemap"
+	"github.com/clewtrace/clew/frontend/analysis/traffic"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/derived"
+	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/trace"
+)
+
+// Querier is the source of spans and rollups.
+type Querier interface {
+	genai.Querier
+	rollups.Source
+}
+
+// Request names a service, and the time in which its spans start.
+type Request struct {
+	Service traffic.Service
+	Window  servicemap.Window
+	Rules   traffic.Rules
+	// MaxRange limits the time range of a query that reads spans, and MaxTraces its results. 0 means unlimited.
+	MaxRange  time.Duration
+	MaxTraces int
+
+	// maxSpans replaces searchedSpans in tests.
+	maxSpans float64
+}
+
+// Answer has the notices. Those of one kind are together.
+type Answer struct {
+	Notices []Notice `json:"notices"`
+	// Screened is set if the service is so busy that a check has ended with a sample of its spans. A fault in under 1 % of
+	// the requests may then have no notice.
+	Screened     bool                 `json:"screened,omitempty"`
+	Completeness storage.Completeness `json:"-"`
+}
+
+// Kind is what a notice is about.
+type Kind string
+
+// The kinds of notices.
+const (
+	NoServiceName      Kind = "no-service-name"
+	OneTrace           Kind = "one-trace"
+	NoRequests         Kind = "no-requests"
+	OneOperation       Kind = "one-operation"
+	CountedTwice       Kind = "counted-twice"
+	BrokenContext      Kind = "broken-context"
+	UnforwardedHeaders Kind = "unforwarded-headers"
+	MissingParent      Kind = "missing-parent"
+	NoUsage            Kind = "no-usage"
+	UntracedCaller     Kind = "untraced-caller"
+	NoVersion          Kind = "no-version"
+)
+
+// Notice is one fault of the instrumentation.
+type Notice struct {
+	Kind Kind `json:"kind"`
+	// Title may contain the names of services. Harm and Remedy depend only on Kind, and have code between backticks.
+	Title  string `json:"title"`
+	Harm   string `json:"harm"`
+	Remedy string `json:"remedy"`
+	// Count is the number of affected spans or calls that start in [Start, End), in Unix milliseconds. Of is the
+	// number of all that could have been affected, where that is known.
+	Count int   `json:"count"`
+	Of    int   `json:"of,omitempty"`
+	Start int64 `json:"start"`
+	End   int64 `json:"end"`
+	// Sample is set if a limit has left out a part of the requested range, or if Count is an estimate.
+	Sample bool `json:"sample,omitempty"`
+	// Caller and Callee are set for BrokenContext.
+	Caller string `json:"caller,omitempty"`
+	Callee string `json:"callee,omitempty"`
+	// Examples has one span, or for BrokenContext that of the caller and that of the callee. For UnforwardedHeaders
+	// it has a request and a call. It is empty if retention rules have removed the spans.
+	Examples []Example `json:"examples"`
+}
+
+// Example is an affected span.
+type Example struct {
+	TraceID string `json:"traceId"`
+	SpanID  string `json:"spanId"`
+	Service string `json:"service"`
+	Name    string `json:"name"`
+}
+
+func exampleOf(id trace.ID, span trace.SpanID, service, name string) Example {
+	return Example{id.String(), span.String(), service, name}
+}
+
+// checker is the state of one request.
+type checker struct {
+	Request
+	q      Querier
+	tenant tenant.ID
+	out    Answer
+	// visible is the TraceQL condition for the spans that the user sees whole, and own that for those of the service.
+	visible, own string
+	// noProbes is the condition for those of own that are no probes.
+	noProbes string
+	roles    *traffic.Reader
+	profile  *traffic.Profile
+	recent
+}
+
+// Check returns the notices about a service. A namespace-restricted user gets only those that rest on spans of that
+// user's namespaces.
+func Check(ctx context.Context, q Querier, id tenant.ID, r Request) (*Answer, error) {
+	c := &checker{Request: r, q: q, tenant: id, out: Answer{Notices: []Notice{}}, visible: visibleSpans(ctx)}
+	c.roles = traffic.NewReader(q, r.Rules, r.Window.From, r.Window.To)
+	if err := c.roles.Survey(ctx, id, r.Service.Name); err != nil {
+		return nil, err
+	}
+	c.profile = c.roles.Profile(r.Service)
+	c.Service = c.profile.Service
+	c.own = traffic.And(c.profile.Spans(), c.visible)
+	c.noProbes = traffic.And(c.own, c.profile.Except(derived.RoleProbe))
+	if err := c.readRecent(ctx); err != nil {
+		return nil, err
+	}
+	if len(c.minutes) == 0 {
+		return &c.out, nil
+	}
+	for _, check := range []func(context.Context) error{
+		c.checkName, c.checkRequests, c.checkCallers, c.checkCallees, c.checkForwarding, c.checkParents, c.checkModels, c.checkVersion,
+	} {
+		if err := check(ctx); err != nil {
+			return nil, err
+		}
+	}
+	return &c.out, nil
+}
+
+func (c *checker) onRead(read *storage.Completeness) {
+	c.out.Completeness = storage.MergeCompleteness(&c.out.Completeness, read)
+}
+
+// mayLackSpans reports whether a query could not read everything. The absence of a span then proves nothing.
+func (c *checker) mayLackSpans() bool { return !c.out.Completeness.Complete() }
+
+// report completes a notice and adds it to the answer.
+func (c *checker) report(n Notice, in period) {
+	n.Start, n.End = int64(in.Start/1e6), int64(in.End/1e6)
+	n.Sample = n.Sample || in.shortened
+	n.describe()
+	c.out.Notices = append(c.out.Notices, n)
+}

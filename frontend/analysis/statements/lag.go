@@ -1,0 +1,337 @@
+package statements
+
+import (
+	"cmp"
+	"context"
+	"encoding/hex"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"go.opentelemetry.io/collector/pdata/ptrace"
+
+	"github.com/clewtrace/clew/frontend/analysis/servicemap"
+	"github.com/clewtrace/clew/frontend/analysis/spans"
+	"github.com/clewtrace/clew/frontend/analysis/traffic"
+	"github.com/clewtrace/clew/internal/listsort"
+	"github.com/clewtrace/clew/internal/memory"
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/rollups/spanfilter"
+	"github.com/clewtrace/clew/storage/trace"
+)
+
+// Lag describes the time from the start of the span that sent a message to the start of the span that
+// processed it. For a message that was only received, it ends with the receive span. In its figures, the
+// calls are the messages whose two spans were found.
+type Lag struct {
+	Now    Figures  `json:"now"`
+	Before *Figures `json:"before,omitempty"`
+	// Skewed is the number of messages that were consumed before they were sent, by their clocks. Their lag
+	// counts as 0.
+	Skewed uint64 `json:"skewed,omitempty"`
+	// OneIn is set if Clew read only one in so many messages.
+	OneIn float64 `json:"oneIn,omitempty"`
+	// Consumers has up to 100, sorted by descending p95.
+	Consumers []ConsumerLag `json:"consumers"`
+	Lines     *LagLines     `json:"lines,omitempty"`
+}
+
+// ConsumerLag is the lag of the messages that one service has consumed.
+type ConsumerLag struct {
+	Service          string    `json:"service"`
+	ServiceNamespace *string   `json:"serviceNamespace,omitempty"`
+	Now              Figures   `json:"now"`
+	Examples         []Example `json:"examples"`
+}
+
+// LagLines are the values of a chart. Start and Step are in milliseconds.
+type LagLines struct {
+	Start int64              `json:"start"`
+	Step  int64              `json:"step"`
+	P50   []servicemap.Value `json:"p50"`
+	P95   []servicemap.Value `json:"p95"`
+}
+
+const (
+	// linkLookback is how long before its consumer a linked message may have been sent, as in the service
+	// graph. clockSkew is how long after it.
+	linkLookback, clockSkew = time.Hour, time.Minute
+	maxConsumers            = 100
+	// maxListedIDs is the number of span IDs whose first four digits fit into a regular expression of TraceQL.
+	maxListedIDs = 700
+)
+
+// message identifies a message by the span that sent it.
+type message struct {
+	trace trace.ID
+	span  trace.SpanID
+}
+
+// delivery is a consumer's span, and one span that may have sent it a message. Its call has the lag as its
+// duration once that span is found.
+type delivery struct {
+	call
+	message message
+	arrived uint64
+	// earliest is the earliest time at which the sender is looked for.
+	earliest uint64
+	// named is set if the consumer names the queue, so that the sender need not.
+	named, received, found, skewed bool
+}
+
+// deliveries is a sample of the messages of both periods. It is chosen by the ID of the sending span, which
+// the consumer's parent or link has too. The two ends of a message are therefore in the same sample.
+type deliveries struct {
+	spans.Level
+	list     []delivery
+	services map[traffic.Service]*endpoint
+}
+
+func (f *finder) measureLag(ctx context.Context) error {
+	services, sent, consumed := map[string]bool{}, 0.0, 0.0
+	for i := range f.Edges {
+		if e := &f.Edges[i]; e.Client == f.Node {
+			services["("+traffic.Service{Name: e.Server.Name}.Condition()+")"], consumed = true, consumed+storedCalls(e)
+		} else if e.Server == f.Node {
+			sent += storedCalls(e)
+		}
+	}
+	// A consumer can have another name for the queue, such as a subscription's. Only its links tell then.
+	named := spanfilter.Consumers(f.Node)
+	conditions := []string{named}
+	if len(services) > 0 {
+		conditions = append(conditions, fmt.Sprintf(`(%s) && %s && link:spanID != "" && !%s`, strings.Join(slices.Sorted(maps.Keys(services)), " || "), spanfilter.AnyConsumer(), named))
+	}
+	// If a backlog grows, far more is sent than consumed. Then either the senders must be few enough to read
+	// them all, or the consumers few enough to ask for their senders by ID.
+	d := &deliveries{services: map[traffic.Service]*endpoint{}}
+	d.Level = max(spans.LevelFor(consumed, f.MaxSpans), min(spans.LevelFor(sent, 2*f.MaxSpans), spans.LevelFor(consumed, maxListedIDs)))
+	var periods [2][]*call
+	lag := &Lag{Consumers: []ConsumerLag{}}
+	for i, period := range []Period{f.Current, f.Before} {
+		if period.isEmpty() {
+			continue
+		}
+		stopped, err := f.readMessages(ctx, d, period, conditions)
+		if err != nil {
+			return err
+		}
+		if stopped != "" && i > 0 {
+			f.report("The lag is not compared with the previous period: %s. Choose a shorter time range.", stopped)
+			break
+		}
+		var skewed float64
+		if periods[i], skewed = d.measured(); i == 0 {
+			lag.Skewed, lag.OneIn = whole(skewed), d.Reported()
+		}
+		if stopped != "" {
+			f.report("The lag covers only the newest messages: %s. Choose a shorter time range.", stopped)
+			break
+		}
+	}
+	f.out.Lag = f.describeLag(lag, periods[0], periods[1])
+	return nil
+}
+
+func storedCalls(edge *rollups.Series) float64 {
+	total := edge.Total()
+	calls, _ := total.Stored()
+	return calls
+}
+
+// readMessages reads the consumers of a period, and then finds their senders. The first condition selects
+// the consumers that name the queue.
+func (f *finder) readMessages(ctx context.Context, d *deliveries, period Period, conditions []string) (stopped string, err error) {
+	d.list = nil
+	for i, where := range conditions {
+		why, err := f.run(ctx, search{within: period, query: func() string {
+			return fmt.Sprintf(`{ %s && (((parent.span:kind = producer || parent.span:kind = client) && %s) || %s) } | by(%s) | select(link:traceID, span:weight, %s, %s)`,
+				where, d.Condition("span:parentID"), d.Condition("link:spanID"), spanfilter.Receives(), spans.OutcomeFields(f.Rules), serviceFields)
+		}, visit: func(page []traceql.TraceMatch) bool {
+			for k := range page {
+				f.addDeliveries(d, &page[k], i == 0)
+			}
+			return len(d.list) <= f.MaxSpans/2
+		}})
+		if len(d.list) > f.MaxSpans/2 {
+			why = "the span IDs are not random, so they cannot be sampled (frontend.max_statement_spans)"
+		}
+		if stopped = cmp.Or(stopped, why); err != nil {
+			return "", err
+		}
+	}
+	if err := memory.Of(ctx).Keep(int64(len(d.list)) * heldBytes); err != nil {
+		return "", err
+	}
+	why, err := f.findSenders(ctx, d, period)
+	return cmp.Or(stopped, why), err
+}
+
+func (f *finder) addDeliveries(d *deliveries, t *traceql.TraceMatch, named bool) {
+	for _, set := range t.Spansets {
+		received := len(set.Attributes) > 0 && set.Attributes[0].Value.N != 0
+		for i := range set.Spans {
+			s := spans.Of(&set.Spans[i])
+			service := f.serviceOf(&s)
+			if d.services[service] == nil {
+				d.services[service] = &endpoint{service: service}
+			}
+			o := delivery{arrived: s.Start, named: named, received: received, call: call{trace: t.ID, span: s.ID, start: s.Start,
+				weight: s.Weight, endpoint: d.services[service], failed: s.Failed()}}
+			if received { // a poll can begin long before the message is sent
+				o.arrived = max(s.End, s.Start)
+			}
+			for _, o.message = range sendersOf(t.ID, &s) {
+				if o.earliest = s.Start - min(s.Start, uint64(linkLookback)); o.message.trace == t.ID {
+					o.earliest = t.Start
+				}
+				if d.Has(o.message.span) {
+					d.list = append(d.list, o)
+				}
+			}
+		}
+	}
+	for len(d.list) > f.MaxSpans/2 && d.Level < spans.MaxLevel {
+		d.Level++
+		d.list = slices.DeleteFunc(d.list, func(o delivery) bool { return !d.Has(o.message.span) })
+	}
+}
+
+// sendersOf returns the distinct spans that a span links to, and its parent if that can have sent a message.
+func sendersOf(id trace.ID, span *spans.Span) []message {
+	var traces, spans []string
+	for i := range span.Attributes {
+		switch a := &span.Attributes[i]; a.Name {
+		case "link:traceID":
+			traces = append(traces, a.Value.S)
+		case "link:spanID":
+			spans = append(spans, a.Value.S)
+		}
+	}
+	if kind := ptrace.SpanKind(span.Value("parent.span:kind").N); kind == ptrace.SpanKindProducer || kind == ptrace.SpanKindClient {
+		traces, spans = append(traces, hex.EncodeToString(id[:])), append(spans, span.Value("span:parentID").S)
+	}
+	var out []message
+	seen := map[message]bool{}
+	for i := 0; i < len(spans) && len(spans) == len(traces); i++ {
+		t, _ := hex.DecodeString(traces[i]) // a wrong ID has the wrong length
+		s, _ := hex.DecodeString(spans[i])
+		if len(t) != len(trace.ID{}) || len(s) != len(trace.SpanID{}) {
+			continue
+		}
+		if m := (message{trace.ID(t), trace.SpanID(s)}); !seen[m] {
+			seen[m], out = true, append(out, m)
+		}
+	}
+	return out
+}
+
+// findSenders reads the spans that sent to the queue until it has found those of all deliveries.
+func (f *finder) findSenders(ctx context.Context, d *deliveries, period Period) (stopped string, err error) {
+	for i, where := range []string{spanfilter.Calls(f.Rules, f.Node), spanfilter.UnnamedProducer()} {
+		wanted := map[message][]*delivery{}
+		earliest := uint64(math.MaxUint64)
+		for k := range d.list {
+			if o := &d.list[k]; !o.found && (i == 0 || o.named) {
+				wanted[o.message], earliest = append(wanted[o.message], o), min(earliest, o.earliest)
+			}
+		}
+		if len(wanted) == 0 {
+			break
+		}
+		where = sample{Level: d.Level}.narrow(where, f.hasFailed())
+		if len(wanted) <= maxListedIDs {
+			var prefixes []string
+			for m := range wanted {
+				prefixes = append(prefixes, hex.EncodeToString(m.span[:2]))
+			}
+			slices.Sort(prefixes)
+			where += fmt.Sprintf(` && span:id =~ "(%s).*"`, strings.Join(slices.Compact(prefixes), "|"))
+		}
+		within := Period{time.Unix(0, int64(earliest)), period.To.Add(clockSkew)}
+		why, err := f.run(ctx, search{within: f.earlier(within, 0), query: func() string {
+			return "{ " + where + " } | select(span:weight)"
+		}, visit: func(page []traceql.TraceMatch) bool {
+			for k := range page {
+				for _, set := range page[k].Spansets {
+					for _, s := range set.Spans {
+						m := message{page[k].ID, s.ID}
+						for _, o := range wanted[m] {
+							o.sentBy(&s)
+						}
+						delete(wanted, m)
+					}
+				}
+			}
+			return len(wanted) > 0
+		}})
+		if err != nil || why != "" {
+			return why, err
+		}
+	}
+	return "", nil
+}
+
+func (o *delivery) sentBy(s *traceql.SpanMatch) {
+	o.found, o.skewed, o.duration = true, o.arrived < s.Start, o.arrived-min(o.arrived, s.Start)
+	o.weight = max(o.weight, spans.Of(s).Weight)
+}
+
+// measured returns the messages whose senders were found, sorted by lag. A receive span counts only if its
+// service has no process span for the message.
+func (d *deliveries) measured() (sorted []*call, skewed float64) {
+	type consumed struct {
+		message
+		by *endpoint
+	}
+	processed := map[consumed]bool{}
+	for i := range d.list {
+		if o := &d.list[i]; !o.received {
+			processed[consumed{o.message, o.endpoint}] = true
+		}
+	}
+	for i := range d.list {
+		o := &d.list[i]
+		if !o.found || o.received && processed[consumed{o.message, o.endpoint}] {
+			continue
+		}
+		if o.weight *= d.OneIn(); o.skewed {
+			skewed += o.weight
+		}
+		sorted = append(sorted, &o.call)
+	}
+	slices.SortFunc(sorted, func(a, b *call) int { return byDuration(*a, *b) })
+	return sorted, skewed
+}
+
+func (f *finder) describeLag(lag *Lag, current, before []*call) *Lag {
+	if lag.Now = figuresOf(current, f.elapsed(f.Current)); len(before) > 0 {
+		lag.Before = new(figuresOf(before, f.elapsed(f.Before)))
+	}
+	for _, part := range byEndpoint(current) {
+		service := part[0].endpoint.service
+		lag.Consumers = append(lag.Consumers, ConsumerLag{service.Name, service.Qualifier(), figuresOf(part, f.elapsed(f.Current)), examplesOf(part)})
+	}
+	listsort.Stable(lag.Consumers, func(a, b ConsumerLag) int { return cmp.Compare(b.Now.P95, a.Now.P95) })
+	if len(lag.Consumers) > maxConsumers {
+		lag.Consumers = lag.Consumers[:maxConsumers]
+		f.report("The lag is listed for the %d slowest consumers.", maxConsumers)
+	}
+	if !f.Lines {
+		return lag
+	}
+	step, _ := f.step()
+	lag.Lines = &LagLines{Start: f.Current.From.UnixMilli(), Step: step.Milliseconds()}
+	for _, part := range f.byStep(current) {
+		p50, p95 := math.NaN(), math.NaN()
+		if len(part) > 0 {
+			p50, p95 = quantile(part, .5).seconds(), quantile(part, .95).seconds()
+		}
+		lag.Lines.P50, lag.Lines.P95 = append(lag.Lines.P50, servicemap.Value(p50)), append(lag.Lines.P95, servicemap.Value(p95))
+	}
+	return lag
+}

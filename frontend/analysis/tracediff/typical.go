@@ -1,0 +1,266 @@
+package tracediff
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"go.opentelemetry.io/collector/pdata/pcommon"
+	"go.opentelemetry.io/collector/pdata/ptrace"
+
+	"github.com/clewtrace/clew/frontend/analysis/spans"
+	"github.com/clewtrace/clew/frontend/analysis/traffic"
+	"github.com/clewtrace/clew/internal/figure"
+	"github.com/clewtrace/clew/internal/listsort"
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/derived"
+	"github.com/clewtrace/clew/storage/semconv"
+	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/trace"
+)
+
+// Typical is a typical call of an operation, with an account of how it was chosen.
+type Typical struct {
+	// How explains the choice in one sentence.
+	How string `json:"how"`
+	// Calls is the number of successful calls from Start to End, which are milliseconds since the Unix
+	// epoch.
+	Calls int   `json:"calls"`
+	Start int64 `json:"start"`
+	End   int64 `json:"end"`
+	// Query is the TraceQL that selects these calls.
+	Query string `json:"query"`
+
+	Trace trace.ID     `json:"-"`
+	Span  trace.SpanID `json:"-"`
+}
+
+// Finder finds typical calls among the spans of a tenant.
+type Finder struct {
+	Querier spans.TraceQL
+	Tenant  tenant.ID
+	// MaxRange and MaxResults limit each query. 0 means no limit.
+	MaxRange   time.Duration
+	MaxResults int
+	// RestsOn is called with the completeness of each query.
+	RestsOn func(*storage.Completeness)
+}
+
+const (
+	// enoughCalls is the number of calls that gives a meaningful median.
+	enoughCalls = 10
+	// candidates is how many traces near the median are considered.
+	candidates = 100
+)
+
+// window is a time range to search for calls, with a histogram of their durations.
+type window struct {
+	words      string
+	start, end uint64
+	calls      int
+	buckets    []bucket // ascending
+}
+
+// bucket counts the durations in (upTo/2, upTo] seconds.
+type bucket struct {
+	upTo  float64
+	count float64
+}
+
+func countOf(buckets []bucket) (n float64) {
+	for _, b := range buckets {
+		n += b.count
+	}
+	return n
+}
+
+// probeCondition returns the condition that a span is a probe just if the root is one. Probes and requests can share an
+// operation, such as GET.
+func (tr *Tree) probeCondition(resource pcommon.Resource) string {
+	root := tr.span(tr.root)
+	scope := trace.DecodeScope(tr.t, int(root.Scope)).Scope()
+	s, err := spans.Decode(tr.t, int(tr.order[tr.root]))
+	if err == nil && derived.ClassOf(derived.SpanFacts(tr.rules, s, scope, resource), root.Kind, !root.Parent.IsZero()) == derived.ClassProbe {
+		return traffic.OfClasses(derived.ClassProbe)
+	}
+	return traffic.ExceptProbes(tr.rules)
+}
+
+// successCondition also admits the spans without a code, because some operations never have one.
+func (tr *Tree) successCondition() string {
+	is := tr.rules.OutcomeCondition
+	return "!(" + is(derived.OutcomeFailed) + " || " + is(derived.OutcomeRefused) + " || " + is(derived.OutcomeCancelled) + ")"
+}
+
+// FindTypical returns a successful call of about median duration that has the same operation as a's root
+// and is in another trace. It returns nil if there is none.
+//
+// It searches the hour before a, because a's problem may also affect the calls around a. It widens the
+// search only if that hour has few calls. If ago is positive, it searches only the hour that ended that
+// long before a.
+func (f *Finder) FindTypical(ctx context.Context, a *Tree, ago time.Duration) (*Typical, error) {
+	root := a.span(a.root)
+	text := func(s string) string { return traceql.Value{Type: traceql.String, S: s}.String() }
+	conditions := "resource.service.name = " + text(a.service(a.root)) + " && span:operation = " + text(a.operation(a.root).name)
+	resource := trace.DecodeResource(a.t, int(a.t.Scopes[root.Scope].Resource)).Resource()
+	if namespace, ok := resource.Attributes().Get(semconv.ServiceNamespace); ok && namespace.Str() != "" {
+		conditions += " && " + traffic.InNamespace(namespace.Str())
+	}
+	if root.Kind >= 0 && root.Kind <= trace.KindConsumer {
+		conditions += " && kind = " + traceql.Value{Type: traceql.Kind, N: int64(root.Kind)}.String()
+	}
+	conditions = traffic.And(conditions, a.successCondition())
+	if root.Kind == int32(ptrace.SpanKindServer) {
+		conditions = traffic.And(conditions, a.probeCondition(resource))
+	}
+
+	var best window
+	for _, w := range f.windows(root.Start, ago) {
+		var err error
+		if w.buckets, err = f.histogram(ctx, conditions, &w, ""); err != nil {
+			return nil, err
+		}
+		w.calls = int(countOf(w.buckets))
+		if w.calls > best.calls {
+			best = w
+		}
+		if best.calls >= enoughCalls {
+			break
+		}
+	}
+	if best.calls == 0 {
+		return nil, nil
+	}
+	// A sampler that keeps slow traces would move the median. Queriers of earlier releases refuse weights.
+	if weighted, err := f.histogram(ctx, conditions, &best, " with (extrapolate=true)"); err == nil && len(weighted) > 0 {
+		best.buckets = weighted
+	}
+	// Find the bucket that holds the median, and the median's rank within the bucket.
+	at, place := 0, countOf(best.buckets)/2
+	for ; place > best.buckets[at].count; at++ {
+		place -= best.buckets[at].count
+	}
+	b := best.buckets[at]
+	near := fmt.Sprintf("%s && duration >= %.0fns && duration <= %.0fns", conditions, math.Floor(b.upTo*1e9/2), math.Ceil(b.upTo*1e9))
+	how := "near the median"
+	list, err := f.search(ctx, near, &best, a.t.ID)
+	share := place / b.count
+	if err == nil && len(list) == 0 { // a itself is the median
+		list, err = f.search(ctx, conditions, &best, a.t.ID)
+		how, share = "from the middle", 0.5
+	}
+	if err != nil || len(list) == 0 {
+		return nil, err
+	}
+	c := pick(list, share, a)
+	t := &Typical{
+		Calls: best.calls, Start: int64(best.start / 1e6), End: int64(best.end / 1e6), Query: "{ " + conditions + " }", Trace: c.trace.ID, Span: c.span.ID,
+		How: figure.Sprintf("B is typical: its duration is %s of the %d calls of this operation that did not fail %s.", how, best.calls, best.words),
+	}
+	if best.calls == 1 {
+		t.How = "B is the only call of this operation that did not fail " + best.words + "."
+	}
+	return t, nil
+}
+
+func (f *Finder) windows(start uint64, ago time.Duration) []window {
+	start = min(start, math.MaxInt64/2)
+	around := func(words string, before, after time.Duration) window {
+		if f.MaxRange > 0 && before+after > f.MaxRange {
+			after = min(after, f.MaxRange/2)
+			before, words = f.MaxRange-after, "in the time that this tenant may ask for"
+		}
+		end := max(int64(start)-int64(ago)+int64(after), 3)
+		return window{words: words, start: uint64(max(end-int64(before+after), 1)), end: uint64(end)}
+	}
+	if ago > 0 {
+		return []window{around("in the hour that ended "+spanOfTime(ago)+" before A", time.Hour, 0)}
+	}
+	return []window{around("in the hour before A", time.Hour, 0), around("within an hour of A", time.Hour, time.Hour), around("in the day up to an hour after A", 23*time.Hour, time.Hour)}
+}
+
+func spanOfTime(d time.Duration) string {
+	for _, u := range []struct {
+		size      time.Duration
+		one, many string
+	}{{24 * time.Hour, "a day", "days"}, {time.Hour, "an hour", "hours"}} {
+		if d == u.size {
+			return u.one
+		} else if d%u.size == 0 {
+			return fmt.Sprintf("%d %s", d/u.size, u.many)
+		}
+	}
+	return d.String()
+}
+
+// histogram returns the durations of the matching calls in a window.
+func (f *Finder) histogram(ctx context.Context, conditions string, w *window, hints string) (buckets []bucket, err error) {
+	q, err := traceql.Parse("{ " + conditions + " } | histogram_over_time(duration)" + hints)
+	if err != nil {
+		return nil, err
+	}
+	a, err := f.Querier.QueryMetrics(ctx, f.Tenant, &traceql.MetricsRequest{Query: q, Start: w.start, End: w.end - 1, Instant: true})
+	if err != nil {
+		return nil, err
+	}
+	f.RestsOn(&a.Completeness.Completeness)
+	for _, s := range a.Series {
+		for _, l := range s.Labels {
+			if l.Name == traceql.LabelBucket && len(s.Points) > 0 && s.Points[0].Value > 0 {
+				buckets = append(buckets, bucket{l.Value.F, s.Points[0].Value})
+			}
+		}
+	}
+	listsort.Sort(buckets, func(a, b bucket) int { return cmp.Compare(a.upTo, b.upTo) })
+	return buckets, nil
+}
+
+type candidate struct {
+	trace *storage.Summary
+	span  *traceql.SpanMatch
+}
+
+func (c candidate) duration() int64 { return trace.Duration(c.span.Start, c.span.End) }
+
+// search returns matching calls from the newest traces, except the trace not.
+func (f *Finder) search(ctx context.Context, conditions string, w *window, not trace.ID) (list []candidate, err error) {
+	r := spans.Reader{Source: f.Querier, Tenant: f.Tenant, MaxTraces: f.MaxResults, OnRead: f.RestsOn}
+	a, err := r.First(ctx, spans.Selection{Query: "{ " + conditions + " }", Within: storage.TimeRange{Start: w.start, End: w.end}, Page: candidates, SpansOfTrace: 3})
+	if err != nil {
+		return nil, err
+	}
+	for i := range a.Traces {
+		if t := &a.Traces[i]; t.ID != not && len(t.Spansets) > 0 {
+			for j := range t.Spansets[0].Spans {
+				list = append(list, candidate{&t.Summary, &t.Spansets[0].Spans[j]})
+			}
+		}
+	}
+	return list, nil
+}
+
+// pick returns the candidate whose duration is nearest to the quantile share of all candidates. It prefers
+// traces that have no errors, no missing spans, and the same root operation as a's trace.
+func pick(list []candidate, share float64, a *Tree) candidate {
+	listsort.Stable(list, func(a, b candidate) int { return cmp.Compare(a.duration(), b.duration()) })
+	median := list[min(max(int(math.Ceil(share*float64(len(list))))-1, 0), len(list)-1)].duration()
+	whole := a
+	if !a.whole() {
+		whole = NewTree(a.t, a.rules)
+	}
+	service, name := whole.service(whole.root), whole.span(whole.root).Name()
+	flaws := func(c candidate) (n int) {
+		for _, flawed := range []bool{c.trace.Errors > 0, c.trace.Orphans > 0, c.trace.RootService != service || c.trace.RootName != name} {
+			if n *= 2; flawed {
+				n++
+			}
+		}
+		return n
+	}
+	off := func(c candidate) int64 { return max(c.duration()-median, median-c.duration()) }
+	return slices.MinFunc(list, func(a, b candidate) int { return cmp.Or(flaws(a)-flaws(b), cmp.Compare(off(a), off(b))) })
+}

@@ -1,0 +1,145 @@
+package ruler
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus/testutil"
+
+	"github.com/clewtrace/clew/internal/cluster/duty"
+	"github.com/clewtrace/clew/internal/engine/promeval"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// oneIn64 is a good call of which the sampler keeps one in 64.
+var oneIn64 = span{service: good.service, name: good.name, kind: good.kind, took: good.took, threshold: "fc"}
+
+// TestSamplerThatKeepsAllErrors has 4 % errors, which are 73 % of the stored spans.
+func TestSamplerThatKeepsAllErrors(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLab(t)
+		l.write("a.yaml", `objectives: [{service: shop, target: 95%, window: 1h}]
+groups:
+- name: g
+  rules:
+  - {alert: PromQL, expr: 'sum(rate(traces_spanmetrics_calls_total{status_code="STATUS_CODE_ERROR"}[5m])) / sum(rate(traces_spanmetrics_calls_total[5m])) > 0.05'}
+  - {alert: TraceQL, expr: '{} | count_over_time() < 100'}
+  - {record: stored, expr: '{} | count_over_time() with (extrapolate=false)'}
+  - {record: all, expr: '{} | count_over_time()'}
+  - {record: one, expr: vector(1)}`)
+		l.calls(tenant.Single, -60, 30, 8, failed)
+		l.calls(tenant.Single, -60, 30, 3, oneIn64)
+		warnings := func(r *Ruler) int {
+			_, body := ask(l.single(), t, r, "/api/v1/rules", nil)
+			return strings.Count(body, promeval.UnweightedWarning)
+		}
+
+		r, stop := l.start(nil)
+		a := l.wantFiring(3, "ErrorBudgetBurningFast PromQL TraceQL")[0]
+		o := objectiveOf(l, r)
+		if o.Total.Calls != 660 || o.Weighted || !slices.Equal(o.Warnings, []string{promeval.UnweightedWarning}) || !strings.Contains(a.Annotations["description"], "sampled") {
+			t.Errorf("without weights: %+v, %+v, %v", o, o.Total, a.Annotations)
+		}
+		if n, gauge := warnings(r), testutil.ToFloat64(r.m.unweighted); n != 4 || gauge != 4 {
+			t.Errorf("%d rules have the warning, and the gauge is %v; want 4", n, gauge)
+		}
+		stop()
+
+		l.weighted = true
+		r, _ = l.start(nil)
+		l.wantFiring(6, "")
+		if o = objectiveOf(l, r); o.Total.Calls != 12000 || o.Total.Failed != 480 || o.Total.StoredCalls != 660 || o.Total.BurnRate != 0.8 || !o.Weighted || o.Warnings != nil {
+			t.Errorf("with weights: %+v, %+v", o, o.Total)
+		}
+		if n, gauge := warnings(r), testutil.ToFloat64(r.m.unweighted); n != 0 || gauge != 0 {
+			t.Errorf("%d rules still have the warning, and the gauge is %v", n, gauge)
+		}
+		for _, want := range []string{`{__name__="all"} 3m0s 11`, `{__name__="all"} 6m0s 200`, `{__name__="stored"} 6m0s 11`} {
+			if !slices.Contains(l.recorded, want) {
+				t.Errorf("not recorded: %s", want)
+			}
+		}
+	})
+}
+
+func TestMinCallsCountsStoredSpans(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLab(t)
+		l.write("a.yaml", "objectives: [{service: shop, target: 99%, window: 1h, min_calls: 3}]")
+		sampled := failed
+		sampled.threshold, l.weighted = "fc", true
+		l.calls(tenant.Single, 0, 5, 1, sampled)
+		l.start(nil)
+		l.wantFiring(2, "")
+		if a := l.wantFiring(3, "ErrorBudgetBurningFast")[0]; !strings.HasPrefix(a.Annotations["description"], "192 of 192 ") || !strings.HasSuffix(a.Annotations["description"], "estimates from 3 stored spans.") {
+			t.Error(a.Annotations["description"])
+		}
+	})
+}
+
+// TestWeightsKeepTheLedger turns weights on after some spans have expired, and then changes the weights.
+func TestWeightsKeepTheLedger(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLab(t)
+		l.write("a.yaml", "objectives: [{service: shop, target: 99%}]")
+		l.calls(tenant.Single, -1200, -1190, 1, failed)
+		l.calls(tenant.Single, -600, -590, 1, oneIn64)
+		_, stop := l.start(nil)
+		l.until(1)
+		stop()
+		l.spans.do(func() { l.spans.of[tenant.Single] = l.spans.of[tenant.Single][10:] })
+		l.weighted = true
+		r, _ := l.start(nil)
+		l.until(3)
+		if o := objectiveOf(l, r); o.Total.Calls != 10+640 || o.Total.Failed != 10 {
+			t.Errorf("after weights were turned on: %+v", o.Total)
+		}
+		l.spans.do(func() {
+			spans := slices.Clone(l.spans.of[tenant.Single])
+			for i := range spans {
+				spans[i].threshold = "4"
+			}
+			l.spans.of[tenant.Single] = spans
+		})
+		l.until(15)
+		if o := objectiveOf(l, r); o.Total.Calls < 23.33 || o.Total.Calls > 23.34 || o.Total.StoredCalls != 20 {
+			t.Errorf("with other weights: %+v", o.Total)
+		}
+
+		// An earlier release has only integers.
+		var released struct {
+			Ledgers map[string]struct {
+				Slots []struct {
+					_                                                struct{} `cbor:",toarray"`
+					Start, Calls, Errors, Slow, Near, Read, NearSlow uint64
+					Expired                                          bool
+				}
+			}
+		}
+		data, _, err := duty.NewState(l.store, tenant.Single, dutyName).Load(t.Context(), 1)
+		must(t, err)
+		must(t, decoding.Unmarshal(data, &released))
+		if slots := released.Ledgers[`"shop" "" 36 0 false`].Slots; len(slots) != 2 || slots[1].Calls != 10 {
+			t.Errorf("an earlier release reads %+v", released)
+		}
+	})
+}
+
+func TestRuleThatGivesHistograms(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLab(t)
+		l.write("a.yaml", "groups: [{name: g, rules: [{record: latency, expr: 'sum(rate(traces_spanmetrics_latency[5m]))'}]}]")
+		l.calls(tenant.Single, -10, 10, 1, good)
+		r, _ := l.start(nil)
+		l.until(1)
+		if _, body := ask(l.single(), t, r, "/api/v1/rules", nil); strings.Count(body, "apply histogram_quantile") != 2 || len(l.recorded) > 0 {
+			t.Errorf("%s, and it recorded %q", body, l.recorded)
+		}
+		if _, err := r.own.instant(t.Context(), tenant.Single, "max_over_time(latency[5m])", time.Now()); err == nil || !strings.Contains(err.Error(), "native histogram") {
+			t.Errorf("reading it gives %v", err)
+		}
+	})
+}

@@ -1,0 +1,51 @@
+package querygrpc
+
+import (
+	"testing"
+
+	"github.com/clewtrace/clew/internal/engine/call"
+	"github.com/clewtrace/clew/internal/engine/wire"
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/storagetest/wiretest"
+)
+
+// TestKept checks the messages and method names between frontends and queriers against the files that
+// releases wrote.
+func TestKept(t *testing.T) {
+	wiretest.CheckReleases(t, map[string]any{
+		"ask Traces":           call.Lookup{},
+		"ask Search":           call.Conditions{},
+		"ask Operations":       "",
+		"ask Rows":             storage.TimeRange{},
+		"ask SearchTraceQL":    traceqlRequest[traceql.SearchRequest]{},
+		"ask CountMetrics":     traceqlRequest[call.Count]{},
+		"ask TagNames":         traceqlRequest[traceql.TagNamesRequest]{},
+		"ask TagValues":        traceqlRequest[traceql.TagValuesRequest]{},
+		"answer Traces":        call.List[[]byte]{},
+		"answer Search":        call.List[storage.Summary]{},
+		"answer Services":      call.List[string]{},
+		"answer Operations":    call.List[storage.Operation]{},
+		"answer Rows":          int64(0),
+		"answer SearchTraceQL": traceql.SearchAnswer{},
+		"answer CountMetrics":  wire.MetricsCount{},
+		"answer TagNames":      traceql.TagNamesAnswer{},
+		"answer TagValues":     traceql.TagValuesAnswer{},
+		"failure":              failure{},
+	})
+	for _, name := range []string{"Traces", "Search", "Services", "Operations", "Rows", "SearchTraceQL", "CountMetrics", "TagNames", "TagValues",
+		"Minutes", "Rollups", "CountWeightedMetrics", "CountErrors"} {
+		if call.Defined()[name] == nil {
+			t.Errorf("frontends of the release before ask %s", name)
+		}
+	}
+	for what, is := range map[string]bool{
+		"service":  service == "clew.querier.v1.Querier" && limitedService == "clew.querier.v1.LimitedQuerier",
+		"metadata": tenantKey == "clew-tenant" && readerKey == "clew-namespaces-bin",
+		"pieces":   kindPart == 0 && kindInterim == 1 && kindLast == 2 && kindFailed == 3,
+	} {
+		if !is {
+			t.Errorf("%s: the release before has others", what)
+		}
+	}
+}
