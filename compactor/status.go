@@ -2,6 +2,7 @@ package compactor
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"github.com/oklog/ulid/v2"
@@ -10,7 +11,6 @@ import (
 	"github.com/clewtrace/clew/compactor/merge"
 	"github.com/clewtrace/clew/compactor/policy"
 	"github.com/clewtrace/clew/compactor/rewrite"
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -54,8 +54,8 @@ type Status struct {
 func (c *Compactor) Status() Status {
 	s := Status{Running: c.progress.Running(), Last: c.progress.Recent(), Tenants: []Tenant{}, Damaged: c.damaged(), WaitingForDisk: c.progress.WaitsForDisk()}
 	c.env.Manifests.Each(func(id tenant.ID, list *manifest.State) { s.Tenants = append(s.Tenants, c.tenant(id).status(list)) })
-	listsort.Sort(s.Tenants, func(a, b Tenant) int { return cmp.Compare(a.Tenant, b.Tenant) })
-	listsort.Sort(s.Damaged, func(a, b Damaged) int { return cmp.Or(cmp.Compare(a.Tenant, b.Tenant), a.Block.Compare(b.Block)) })
+	slices.SortFunc(s.Tenants, func(a, b Tenant) int { return cmp.Compare(a.Tenant, b.Tenant) })
+	slices.SortFunc(s.Damaged, func(a, b Damaged) int { return cmp.Or(cmp.Compare(a.Tenant, b.Tenant), a.Block.Compare(b.Block)) })
 	return s
 }
 

@@ -6,10 +6,10 @@ import (
 	"math"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"time"
 
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -51,7 +51,7 @@ func (f *Frontend) Dependencies(ctx context.Context, g *Graph) (out []Dependency
 	byNames := func(a, b Dependency) int {
 		return cmp.Or(cmp.Compare(a.Parent, b.Parent), cmp.Compare(a.Child, b.Child))
 	}
-	listsort.Sort(all, byNames)
+	slices.SortFunc(all, byNames)
 	for _, d := range all {
 		if last := len(out) - 1; last >= 0 && byNames(out[last], d) == 0 {
 			out[last].Calls, out[last].Errors = out[last].Calls+d.Calls, out[last].Errors+d.Errors

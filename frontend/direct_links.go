@@ -10,7 +10,6 @@ import (
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -197,5 +196,5 @@ func pairOf(e *Edge) servicePair {
 func isService(n rollups.Node) bool { return n.Kind == rollups.Service || n.Kind == rollups.External }
 
 func sortEdges(edges []Edge) {
-	listsort.Sort(edges, func(a, b Edge) int { return a.Compare(&b.Key) })
+	slices.SortFunc(edges, func(a, b Edge) int { return a.Compare(&b.Key) })
 }

@@ -5,12 +5,12 @@ import (
 	"context"
 	"math"
 	"net/http"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/clewtrace/clew/internal/fairqueue"
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
@@ -72,7 +72,7 @@ func (q *Queries) List() []RunningQuery {
 	for _, r := range q.running {
 		list = append(list, RunningQuery{r.id, r.api, r.route, r.tenant, r.text, r.started})
 	}
-	listsort.Sort(list, func(a, b RunningQuery) int { return cmp.Compare(a.ID, b.ID) })
+	slices.SortFunc(list, func(a, b RunningQuery) int { return cmp.Compare(a.ID, b.ID) })
 	return list
 }
 

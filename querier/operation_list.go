@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage"
 )
 
@@ -56,7 +55,7 @@ func (l *operationList) add(o storage.Operation) {
 // compact sorts the list and removes duplicates. If the operations have exceeded the limit, it keeps the
 // first ones that fit into half of it.
 func (l *operationList) compact() {
-	listsort.Sort(l.list, compareOperations)
+	slices.SortFunc(l.list, compareOperations)
 	l.list, l.bytes = slices.Compact(l.list), 0
 	for _, o := range l.list {
 		l.bytes += operationBytes(o)

@@ -13,7 +13,6 @@ import (
 
 	"github.com/clewtrace/clew/compactor/job"
 	"github.com/clewtrace/clew/compactor/rewrite"
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -152,7 +151,7 @@ func sortForRemoval(list []cohort, youngest time.Time) {
 		}
 		return 1
 	}
-	listsort.Sort(list, func(a, b cohort) int {
+	slices.SortFunc(list, func(a, b cohort) int {
 		return cmp.Or(cmp.Compare(turn(a), turn(b)), cmp.Compare(a.committed, b.committed))
 	})
 }

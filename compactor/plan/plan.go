@@ -8,7 +8,6 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/manifest"
 )
@@ -104,7 +103,7 @@ func Blocks(all []*manifest.Entry, l Limits) []Job {
 		}
 		blocks = p.each(blocks, w, p.fill)
 	}
-	listsort.Stable(p.jobs, func(a, b Job) int {
+	slices.SortStableFunc(p.jobs, func(a, b Job) int {
 		return cmp.Or(cmp.Compare(len(b.Inputs), len(a.Inputs)), cmp.Compare(b.Inputs[0].Committed, a.Inputs[0].Committed))
 	})
 	return p.jobs

@@ -10,7 +10,6 @@ import (
 	"github.com/oklog/ulid/v2"
 
 	"github.com/clewtrace/clew/internal/failpoint"
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/manifest"
@@ -80,7 +79,7 @@ func (sw *Sweeper) deletable(s *manifest.State) (removed []manifest.Removed, abo
 // skipDeleted records that those removed blocks of a manifest which a later listing does not show need no deletion.
 // Otherwise a new owner would delete the blocks of a whole day again, which takes an hour for a large tenant.
 func (sw *Sweeper) skipDeleted(s *manifest.State, listed []Folder) {
-	listsort.Sort(listed, func(a, b Folder) int { return a.Block.Compare(b.Block) })
+	slices.SortFunc(listed, func(a, b Folder) int { return a.Block.Compare(b.Block) })
 	sw.mu.Lock()
 	defer sw.mu.Unlock()
 	known, now := sw.removed, sw.Now()

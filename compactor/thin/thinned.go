@@ -2,6 +2,7 @@ package thin
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/oklog/ulid/v2"
@@ -9,7 +10,6 @@ import (
 	"github.com/clewtrace/clew/compactor/inventory"
 	"github.com/clewtrace/clew/compactor/job"
 	"github.com/clewtrace/clew/compactor/plan"
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/retention"
@@ -51,7 +51,7 @@ func planThinned(blocks *inventory.Inventory, p *retention.Policy, l plan.Limits
 		}
 		jobs = append(jobs, plan.Blocks(blocks, own)...)
 	}
-	listsort.Sort(jobs, func(a, b plan.Job) int { return plan.ByAge(a.Inputs[0], b.Inputs[0]) })
+	slices.SortFunc(jobs, func(a, b plan.Job) int { return plan.ByAge(a.Inputs[0], b.Inputs[0]) })
 	return jobs
 }
 

@@ -8,7 +8,6 @@ import (
 
 	"github.com/clewtrace/clew/frontend/analysis/servicemap"
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -84,7 +83,7 @@ func busiest(ctx context.Context, reader *traffic.Reader, t tenant.ID, w service
 		keys[i] = &series[i].Key
 		calls[keys[i]] = series[i].Total().Calls
 	}
-	listsort.Stable(keys, func(a, b *rollups.Key) int { return cmp.Compare(calls[b], calls[a]) })
+	slices.SortStableFunc(keys, func(a, b *rollups.Key) int { return cmp.Compare(calls[b], calls[a]) })
 	return keys, nil
 }
 

@@ -22,7 +22,6 @@ import (
 	"github.com/clewtrace/clew/frontend/analysis/spans"
 	"github.com/clewtrace/clew/frontend/analysis/statements"
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/derived"
@@ -573,7 +572,7 @@ func (c *spanCount) compare(a, b spans.Counted) int {
 // listByID lists the first traces of the counted spans, for a selection that TraceQL cannot express.
 func (c *spanCount) listByID(ctx context.Context) error {
 	traces := slices.Collect(maps.Values(c.byTrace))
-	listsort.Sort(traces, func(a, b countedTrace) int { return c.compare(a.first, b.first) })
+	slices.SortFunc(traces, func(a, b countedTrace) int { return c.compare(a.first, b.first) })
 	var traceIDs []trace.ID
 	var spanIDs, conditions []string
 	matches := map[string]int{}

@@ -13,7 +13,6 @@ import (
 	"github.com/clewtrace/clew/frontend/analysis/servicemap"
 	"github.com/clewtrace/clew/frontend/analysis/statements"
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -148,7 +147,7 @@ func chooseDependency(m *servicemap.Map, name, kind string) (all []servicemap.No
 		return !ok || kind != "" && n.Kind != kind
 	})
 	total := func(n *servicemap.Node) float64 { return float64(n.Now.Calls) * n.Now.Mean }
-	listsort.Stable(all, func(a, b servicemap.Node) int { return cmp.Compare(total(&b), total(&a)) })
+	slices.SortStableFunc(all, func(a, b servicemap.Node) int { return cmp.Compare(total(&b), total(&a)) })
 	at = slices.IndexFunc(all, func(n servicemap.Node) bool { return n.Name == name })
 	if at < 0 && name != "" {
 		at = slices.IndexFunc(all, func(n servicemap.Node) bool { return n.Peer == name })

@@ -10,7 +10,6 @@ import (
 
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -104,7 +103,7 @@ func (a *api) operations(r *http.Request, t tenant.ID) (answerer, error) {
 			out.Operations = append(out.Operations, listedOperation{s.Operation, traffic.KindName(s.Kind)})
 		}
 	}
-	listsort.Sort(out.Operations, func(a, b listedOperation) int {
+	slices.SortFunc(out.Operations, func(a, b listedOperation) int {
 		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Kind, b.Kind))
 	})
 	out.Operations = slices.Compact(out.Operations)

@@ -15,7 +15,6 @@ import (
 	"github.com/clewtrace/clew/frontend/analysis/listing"
 	"github.com/clewtrace/clew/frontend/analysis/spans"
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -205,7 +204,7 @@ func (a *api) listLongest(ctx context.Context, t tenant.ID, l listRequest, pipel
 			out.Traces[i].Match = listedSpanOf(&calls[at].SpanMatch, listed.Match.Of)
 		}
 	}
-	listsort.Sort(out.Traces, func(a, b listedTrace) int { return cmp.Compare(places[a.id], places[b.id]) })
+	slices.SortFunc(out.Traces, func(a, b listedTrace) int { return cmp.Compare(places[a.id], places[b.id]) })
 	out.More = more
 	return err
 }
@@ -339,7 +338,7 @@ func keysFound(traces []traceql.TraceMatch) []foundKey {
 	for p, n := range counts {
 		keys = append(keys, foundKey{p, n})
 	}
-	listsort.Sort(keys, func(a, b foundKey) int {
+	slices.SortFunc(keys, func(a, b foundKey) int {
 		return cmp.Or(cmp.Compare(b.Traces, a.Traces), cmp.Compare(a.Key, b.Key), cmp.Compare(a.Value, b.Value))
 	})
 	return keys

@@ -14,7 +14,6 @@ import (
 	"github.com/clewtrace/clew/frontend/analysis/releasecheck"
 	"github.com/clewtrace/clew/frontend/analysis/servicemap"
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -169,7 +168,7 @@ func (a *api) checkVersions(r *http.Request, t tenant.ID, out *versionsAnswer) {
 			due = append(due, &out.Versions[i])
 		}
 	}
-	listsort.Stable(due, func(a, b *checkedVersion) int { return cmp.Compare(b.First, a.First) })
+	slices.SortStableFunc(due, func(a, b *checkedVersion) int { return cmp.Compare(b.First, a.First) })
 	if len(due) > maxCheckedVersions {
 		due = due[:maxCheckedVersions]
 		out.Lacks.Add(findings.NewLack(findings.LackTruncated, "only the %d newest versions are checked: ask /api/clew/check for the others", len(due)))

@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"context"
 	"net/url"
+	"slices"
 	"time"
 
 	"github.com/clewtrace/clew/frontend/analysis/servicemap"
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -111,7 +111,7 @@ func (a *api) firstTraffic(ctx context.Context, t tenant.ID, w servicemap.Window
 	if !seen.IsSure() && early.To < w.To {
 		return a.firstTraffic(ctx, t, w, w.To, out)
 	}
-	listsort.Stable(points, func(p, q rollups.Point) int { return cmp.Compare(p.Minute, q.Minute) })
+	slices.SortStableFunc(points, func(p, q rollups.Point) int { return cmp.Compare(p.Minute, q.Minute) })
 	sparse := servicemap.Window{From: points[0].Minute, To: servicemap.Beginning(points, early.To)}
 	if sparse.From == sparse.To {
 		return sparse.From, nil

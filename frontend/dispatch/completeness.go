@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/clewtrace/clew/internal/engine/call"
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 )
@@ -46,7 +45,7 @@ func (s *splitCall) completenessOf(parts []any, led bool) traceql.Completeness {
 		out.Sampled = out.Sampled || c.Sampled
 		out.AddFailed(c.Failed) // the same source may have failed for several
 	}
-	listsort.Sort(out.Failed, func(a, b storage.FailedSource) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(out.Failed, func(a, b storage.FailedSource) int { return strings.Compare(a.Name, b.Name) })
 	if led { // it alone knows the live sources
 		of = of[:1]
 	}

@@ -8,7 +8,6 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -39,7 +38,7 @@ func (d *Dispatcher) ranked(key uint64) []Worker {
 		_, _ = h.WriteString(w.Name)
 		rank[w.Name] = h.Sum64()
 	}
-	listsort.Sort(all, func(a, b Worker) int {
+	slices.SortFunc(all, func(a, b Worker) int {
 		return cmp.Or(cmp.Compare(rank[b.Name], rank[a.Name]), cmp.Compare(a.Name, b.Name))
 	})
 	return all

@@ -8,7 +8,7 @@ import (
 
 	"github.com/clewtrace/clew/frontend/analysis/findings"
 	"github.com/clewtrace/clew/frontend/analysis/findings/lines"
-	"github.com/clewtrace/clew/internal/listsort"
+	"github.com/clewtrace/clew/internal/cmpbool"
 )
 
 // Views overlap where traces cross environments, so several may show one fault. This file keeps one finding for it.
@@ -43,7 +43,7 @@ func (l *layout) viewedOf(f *findings.Finding, v *view, end time.Time, hasOthers
 	names := l.activeIn(v, f.Service, during)
 	itself := findings.Period{Start: time.UnixMilli(f.Since), End: during.End}
 	isIdle := func(name string) bool { return l.recent.within(deployment{name, f.Service}, itself) == 0 }
-	listsort.Stable(names, func(a, b string) int { return listsort.FalseFirst(isIdle(a), isIdle(b)) }) // the calls may have just moved back
+	slices.SortStableFunc(names, func(a, b string) int { return cmpbool.FalseFirst(isIdle(a), isIdle(b)) }) // the calls may have just moved back
 	f.Environment = names[0]
 	if hasOthers {
 		f.Query = queryIn(f.Query, names...)
@@ -101,9 +101,9 @@ func (s *viewed) affects(environments ...string) {
 func distinct(all []*viewed) (found []*findings.Finding) {
 	// The view that a fault belongs to describes it best.
 	sorted := slices.Clone(all)
-	listsort.Stable(sorted, func(a, b *viewed) int {
-		return cmp.Or(listsort.FalseFirst(a.isOfGuest, b.isOfGuest), listsort.FalseFirst(a.pointsElsewhere, b.pointsElsewhere),
-			listsort.FalseFirst(a.EndsEnvironment, b.EndsEnvironment), byImportance(a.view.name, b.view.name))
+	slices.SortStableFunc(sorted, func(a, b *viewed) int {
+		return cmp.Or(cmpbool.FalseFirst(a.isOfGuest, b.isOfGuest), cmpbool.FalseFirst(a.pointsElsewhere, b.pointsElsewhere),
+			cmpbool.FalseFirst(a.EndsEnvironment, b.EndsEnvironment), byImportance(a.view.name, b.view.name))
 	})
 	var kept []*viewed
 	for _, s := range sorted {

@@ -10,7 +10,6 @@ import (
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/analysis/conditions"
 	"github.com/clewtrace/clew/frontend/analysis/findings"
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
@@ -134,7 +133,7 @@ func (c *census) byService() map[string][]deployment {
 		totals[of] = c.calls[of].total()
 	}
 	for _, list := range all {
-		listsort.Stable(list, func(a, b deployment) int { return cmp.Compare(totals[b], totals[a]) })
+		slices.SortStableFunc(list, func(a, b deployment) int { return cmp.Compare(totals[b], totals[a]) })
 	}
 	return all
 }
@@ -146,7 +145,7 @@ func (c *census) environments() []string {
 		calls[of.environment] += steps.total()
 	}
 	names := slices.Sorted(maps.Keys(calls))
-	listsort.Stable(names, func(a, b string) int { return cmp.Compare(calls[b], calls[a]) })
+	slices.SortStableFunc(names, func(a, b string) int { return cmp.Compare(calls[b], calls[a]) })
 	return names
 }
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/clewtrace/clew/frontend/analysis/conditions"
 	"github.com/clewtrace/clew/frontend/analysis/findings"
-	"github.com/clewtrace/clew/internal/listsort"
+	"github.com/clewtrace/clew/internal/cmpbool"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -50,7 +50,7 @@ func withCondition(list []conditions.Condition, c conditions.Condition) []condit
 	switch {
 	case at < 0:
 		return append(list, c)
-	case cmp.Or(listsort.FalseFirst(c.IsOpen(), list[at].IsOpen()), cmp.Compare(c.Last, list[at].Last), cmp.Compare(c.Until, list[at].Until)) > 0:
+	case cmp.Or(cmpbool.FalseFirst(c.IsOpen(), list[at].IsOpen()), cmp.Compare(c.Last, list[at].Last), cmp.Compare(c.Until, list[at].Until)) > 0:
 		list[at] = c
 	}
 	return list
@@ -65,8 +65,8 @@ func (r *record) addConditions(more []conditions.Condition) {
 	if !r.isOpen() {
 		r.endConditions()
 	}
-	listsort.Stable(r.Conditions, func(a, b conditions.Condition) int {
-		return cmp.Or(listsort.FalseFirst(!a.IsOpen(), !b.IsOpen()), listsort.FalseFirst(!a.Critical, !b.Critical), cmp.Compare(b.Share, a.Share))
+	slices.SortStableFunc(r.Conditions, func(a, b conditions.Condition) int {
+		return cmp.Or(cmpbool.FalseFirst(!a.IsOpen(), !b.IsOpen()), cmpbool.FalseFirst(!a.Critical, !b.Critical), cmp.Compare(b.Share, a.Share))
 	})
 	r.Conditions = r.Conditions[:min(len(r.Conditions), maxConditions)]
 }

@@ -8,7 +8,6 @@ import (
 
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/analysis/findings"
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
@@ -138,7 +137,7 @@ func (r *record) period(end time.Time) findings.Period {
 // request returns the request for the findings in some gaps, as they are at a time. It has no Gaps if all are empty.
 func (s *state) request(gaps []findings.Period, end time.Time) findings.Request {
 	r := findings.Request{End: end, SkipHourly: s.Examined.Until >= end.Add(-time.Hour).UnixMilli()}
-	listsort.Sort(gaps, func(a, b findings.Period) int { return a.Start.Compare(b.Start) })
+	slices.SortFunc(gaps, func(a, b findings.Period) int { return a.Start.Compare(b.Start) })
 	for _, gap := range gaps {
 		gap.End = earlier(gap.End, end)
 		switch last := len(r.Gaps) - 1; {

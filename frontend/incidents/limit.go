@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/frontend/analysis/findings"
-	"github.com/clewtrace/clew/internal/listsort"
 )
 
 const (
@@ -94,6 +93,6 @@ func (s *state) removable(now time.Time) []*record {
 		}
 		return rankOf(severity)
 	}
-	listsort.Stable(all, func(a, b *record) int { return cmp.Compare(worth(a), worth(b)) })
+	slices.SortStableFunc(all, func(a, b *record) int { return cmp.Compare(worth(a), worth(b)) })
 	return all
 }

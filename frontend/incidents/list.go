@@ -13,7 +13,7 @@ import (
 	"github.com/clewtrace/clew/frontend/analysis/findings"
 	"github.com/clewtrace/clew/frontend/analysis/servicemap"
 	"github.com/clewtrace/clew/frontend/notify"
-	"github.com/clewtrace/clew/internal/listsort"
+	"github.com/clewtrace/clew/internal/cmpbool"
 	"github.com/clewtrace/clew/storage/retention"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/redact"
@@ -120,13 +120,13 @@ func (k *Keeper) List(ctx context.Context, source frontend.Counter, tenants tena
 func (h *History) cut(limit int) {
 	latestFirst := func(a, b Incident) int { return cmp.Or(cmp.Compare(b.Since, a.Since), strings.Compare(a.ID, b.ID)) }
 	if more := len(h.Incidents) - limit; more > 0 {
-		listsort.Sort(h.Incidents, func(a, b Incident) int {
-			return cmp.Or(listsort.FalseFirst(a.Finding.Severity == findings.Minor, b.Finding.Severity == findings.Minor), latestFirst(a, b))
+		slices.SortFunc(h.Incidents, func(a, b Incident) int {
+			return cmp.Or(cmpbool.FalseFirst(a.Finding.Severity == findings.Minor, b.Finding.Severity == findings.Minor), latestFirst(a, b))
 		})
 		h.Incidents = slices.Delete(h.Incidents, limit, len(h.Incidents))
 		h.More += more
 	}
-	listsort.Sort(h.Incidents, latestFirst)
+	slices.SortFunc(h.Incidents, latestFirst)
 }
 
 // list returns the incidents of one tenant, the record of their retention, and what they lack.

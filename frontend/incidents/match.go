@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/frontend/analysis/findings"
-	"github.com/clewtrace/clew/internal/listsort"
+	"github.com/clewtrace/clew/internal/cmpbool"
 )
 
 const (
@@ -80,7 +80,7 @@ func (s *state) match(found []*findings.Finding, at int64) (current map[*record]
 			}
 		}
 	}
-	listsort.Stable(pairs, func(a, b pair) int { return a.compare(b, at) })
+	slices.SortStableFunc(pairs, func(a, b pair) int { return a.compare(b, at) })
 	current, others = map[*record]*findings.Finding{}, found
 	for _, p := range pairs {
 		if i := slices.Index(others, p.found); i >= 0 && current[p.record] == nil {
@@ -100,18 +100,18 @@ type pair struct {
 // compare puts the pair first that is more likely one fault.
 func (p pair) compare(o pair, at int64) int {
 	return cmp.Or(
-		listsort.FalseFirst(!p.awaitsExplanation(p.found), !o.awaitsExplanation(o.found)),
-		listsort.FalseFirst(p.found.Provisional && !p.Provisional, o.found.Provisional && !o.Provisional),
-		listsort.FalseFirst(!p.hasPlaceOf(p.found), !o.hasPlaceOf(o.found)),
+		cmpbool.FalseFirst(!p.awaitsExplanation(p.found), !o.awaitsExplanation(o.found)),
+		cmpbool.FalseFirst(p.found.Provisional && !p.Provisional, o.found.Provisional && !o.Provisional),
+		cmpbool.FalseFirst(!p.hasPlaceOf(p.found), !o.hasPlaceOf(o.found)),
 		cmp.Compare(p.untoldOfPlace(), o.untoldOfPlace()),
-		listsort.FalseFirst(p.changesEnvironment(), o.changesEnvironment()),
-		listsort.FalseFirst(p.endsBefore(p.found, at), o.endsBefore(o.found, at)),
-		listsort.FalseFirst(p.wasSeenBefore(p.found), o.wasSeenBefore(o.found)),
-		listsort.FalseFirst(p.like == different, o.like == different),
+		cmpbool.FalseFirst(p.changesEnvironment(), o.changesEnvironment()),
+		cmpbool.FalseFirst(p.endsBefore(p.found, at), o.endsBefore(o.found, at)),
+		cmpbool.FalseFirst(p.wasSeenBefore(p.found), o.wasSeenBefore(o.found)),
+		cmpbool.FalseFirst(p.like == different, o.like == different),
 		cmp.Compare(p.startsApart(p.found), o.startsApart(o.found)),
 		cmp.Compare(p.like, o.like),
-		listsort.FalseFirst(p.Finding.Message != p.found.Message, o.Finding.Message != o.found.Message),
-		listsort.FalseFirst(p.Finding.Kind != p.found.Kind, o.Finding.Kind != o.found.Kind),
+		cmpbool.FalseFirst(p.Finding.Message != p.found.Message, o.Finding.Message != o.found.Message),
+		cmpbool.FalseFirst(p.Finding.Kind != p.found.Kind, o.Finding.Kind != o.found.Kind),
 	)
 }
 

@@ -9,7 +9,6 @@ import (
 	"github.com/clewtrace/clew/frontend/analysis/findings"
 	"github.com/clewtrace/clew/frontend/analysis/servicemap"
 	"github.com/clewtrace/clew/internal/cluster/duty"
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/redact"
@@ -99,7 +98,7 @@ func (k *Keeper) findings(ctx context.Context, source frontend.Counter, id tenan
 			out.Sidecars[f.IncidentID] = stored.Sidecars
 		}
 	}
-	listsort.Stable(out.Findings, findings.ByHarm)
+	slices.SortStableFunc(out.Findings, findings.ByHarm)
 	if crowded && len(out.Findings) == findings.MaxFindings && !isAdvised {
 		out.Lacks.Add(findings.NewLack(findings.LackMoreFindings, "there may be more incidents than these").Because("ask for one service"))
 	}

@@ -8,7 +8,6 @@ import (
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/analysis/findings"
 	"github.com/clewtrace/clew/frontend/analysis/servicemap"
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -42,7 +41,7 @@ func (k *Keeper) FindingsOf(ctx context.Context, source frontend.Counter, id ten
 	}
 	out.add(&own.Answer)
 	maps.Copy(out.Sidecars, own.Sidecars)
-	listsort.Stable(out.Findings, findings.ByHarm)
+	slices.SortStableFunc(out.Findings, findings.ByHarm)
 	out.Cut()
 	return out, nil
 }
@@ -54,7 +53,7 @@ func (a *TeamAnswer) hide(f *findings.Finding) {
 		return
 	}
 	a.Elsewhere = append(a.Elsewhere, f)
-	listsort.Stable(a.Elsewhere, findings.ByHarm)
+	slices.SortStableFunc(a.Elsewhere, findings.ByHarm)
 	a.Elsewhere = a.Elsewhere[:min(len(a.Elsewhere), findings.MaxFindings)]
 }
 

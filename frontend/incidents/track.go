@@ -9,7 +9,6 @@ import (
 
 	"github.com/clewtrace/clew/frontend/analysis/conditions"
 	"github.com/clewtrace/clew/frontend/analysis/findings"
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 )
 
@@ -62,7 +61,7 @@ func (s *state) track(o *observation, resolveAfter time.Duration) {
 		current, others = s.match(o.found, now)
 	}
 	s.follow(current, o)
-	listsort.Stable(others, worstFirst)
+	slices.SortStableFunc(others, worstFirst)
 	for _, f := range others {
 		if s.absorbs(f, o) {
 			continue

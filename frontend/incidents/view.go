@@ -10,7 +10,7 @@ import (
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/analysis/conditions"
 	"github.com/clewtrace/clew/frontend/analysis/findings"
-	"github.com/clewtrace/clew/internal/listsort"
+	"github.com/clewtrace/clew/internal/cmpbool"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -201,7 +201,7 @@ func (v *view) Rollups(ctx context.Context, id tenant.ID, r *rollups.Request) (*
 
 // byImportance orders the names of environments: those like production first, and the spans without one last.
 func byImportance(a, b string) int {
-	return cmp.Or(listsort.FalseFirst(!findings.IsNamedLikeProduction(a), !findings.IsNamedLikeProduction(b)), listsort.FalseFirst(a == "", b == ""))
+	return cmp.Or(cmpbool.FalseFirst(!findings.IsNamedLikeProduction(a), !findings.IsNamedLikeProduction(b)), cmpbool.FalseFirst(a == "", b == ""))
 }
 
 // worthExamining drops the views of temporary environments that ended before a request, and sorts the others by
@@ -234,7 +234,7 @@ func worthExamining(ctx context.Context, views []*view, r findings.Request) []*v
 			rank[v] = 3
 		}
 	}
-	listsort.Stable(views, func(a, b *view) int { return cmp.Compare(rank[a], rank[b]) })
+	slices.SortStableFunc(views, func(a, b *view) int { return cmp.Compare(rank[a], rank[b]) })
 	return views
 }
 

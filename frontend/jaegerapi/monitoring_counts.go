@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -44,7 +43,7 @@ func groupMonitored(series []traceql.Series) (out []monitoredSeries) {
 		o := &out[places[id]]
 		o.series = append(o.series, &series[i])
 	}
-	listsort.Sort(out, func(a, b monitoredSeries) int {
+	slices.SortFunc(out, func(a, b monitoredSeries) int {
 		return cmp.Or(cmp.Compare(a.service, b.service), cmp.Compare(a.name, b.name))
 	})
 	return out

@@ -16,7 +16,6 @@ import (
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
 	"github.com/clewtrace/clew/frontend/records"
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -44,7 +43,7 @@ func (a *api) largestPage(id tenant.ID) int {
 // moves between requests.
 func (r *request) fingerprint() []byte {
 	q := &r.query
-	tags := listsort.Sorted(slices.Values(q.Tags), func(a, b storage.Tag) int {
+	tags := slices.SortedFunc(slices.Values(q.Tags), func(a, b storage.Tag) int {
 		return cmp.Or(strings.Compare(a.Key, b.Key), strings.Compare(a.Value, b.Value))
 	})
 	sum := sha256.Sum256(fmt.Appendf(nil, "%d %q %q %d %d %q %v %s", q.Start, q.Service, q.Operation, q.MinDuration, q.MaxDuration, tags, r.order, r.filter))

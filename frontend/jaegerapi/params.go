@@ -14,7 +14,6 @@ import (
 
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/jaegerapi/filter"
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -115,7 +114,7 @@ func tagsFromJSON(name, s string) ([]storage.Tag, error) {
 			return nil, bad
 		}
 	}
-	listsort.Sort(tags, func(a, b storage.Tag) int { return strings.Compare(a.Key, b.Key) })
+	slices.SortFunc(tags, func(a, b storage.Tag) int { return strings.Compare(a.Key, b.Key) })
 	return tags, nil
 }
 

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/frontend/notify/receivers"
-	"github.com/clewtrace/clew/internal/listsort"
 )
 
 const (
@@ -116,7 +115,7 @@ func (p *plan) addNew() {
 			added = append(added, e)
 		}
 	}
-	listsort.Stable(added, func(a, b *entry) int {
+	slices.SortStableFunc(added, func(a, b *entry) int {
 		// Resolved alerts come first, whatever the clocks say, because a firing one may succeed them.
 		resolved := p.alert(a).resolved()
 		switch {

@@ -16,7 +16,6 @@ import (
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/jsonenc"
 	"github.com/clewtrace/clew/internal/engine/promeval"
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 )
@@ -145,7 +144,7 @@ func (s *spans) collect(to map[string]*exemplarSeries, list []traceql.Series, ma
 }
 
 func writeExemplars(e *jsonenc.Encoder, s *exemplarSeries) {
-	listsort.Stable(s.exemplars, func(a, b traceql.Exemplar) int { return cmp.Compare(a.Time, b.Time) })
+	slices.SortStableFunc(s.exemplars, func(a, b traceql.Exemplar) int { return cmp.Compare(a.Time, b.Time) })
 	e.Object()
 	e.Key("seriesLabels")
 	writeLabels(e, s.labels)

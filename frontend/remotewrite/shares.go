@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
@@ -110,7 +109,7 @@ type admission struct {
 // admit adds an entry for each claim that can get room, or else the overflow of its service.
 func (l *ledger) admit(claims []claim) {
 	// Operations without an ID in their name have more calls, and should get the room.
-	listsort.Stable(claims, func(a, b claim) int { return cmp.Compare(b.calls, a.calls) })
+	slices.SortStableFunc(claims, func(a, b claim) int { return cmp.Compare(b.calls, a.calls) })
 	a := admission{ledger: l, claims: claims}
 	for ; len(a.claims) > 0; a.claims = a.claims[1:] {
 		c := a.claims[0]

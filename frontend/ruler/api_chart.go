@@ -17,7 +17,6 @@ import (
 	"github.com/clewtrace/clew/frontend/ruler/stored"
 	"github.com/clewtrace/clew/internal/engine/datum"
 	"github.com/clewtrace/clew/internal/engine/promeval"
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -118,7 +117,7 @@ func (e *evaluator) alertChart(ctx context.Context, id tenant.ID, rule *rulefile
 	if err != nil {
 		return nil, asRuleError(err)
 	}
-	listsort.Stable(m, values.closerToFiring)
+	slices.SortStableFunc(m, values.closerToFiring)
 	out := &chartJSON{Start: first.UnixMilli(), Step: step.Milliseconds(), Series: []chartSeriesJSON{}, OmittedSeries: max(0, len(m)-maxChartSeries), Threshold: values.threshold}
 	for _, s := range m[:len(m)-out.OmittedSeries] {
 		series := chartSeriesJSON{Labels: s.Metric.Map(), Values: make([]*float64, points)}

@@ -16,7 +16,6 @@ import (
 	"github.com/clewtrace/clew/frontend/ruler/rulefile"
 	"github.com/clewtrace/clew/frontend/ruler/stored"
 	"github.com/clewtrace/clew/internal/engine/promeval"
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/rollups/promnames"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -292,11 +291,11 @@ func (a *WebAPI) Rules(ctx context.Context, id tenant.ID, readOnly string) (any,
 	_, start := a.historyStart(ctx, v.state)
 	out.Removed = v.addHistory(out.Rules, start)
 	for _, e := range out.Rules {
-		listsort.Stable(e.Alerts, compareEpisodes)
+		slices.SortStableFunc(e.Alerts, compareEpisodes)
 		e.OmittedAlerts = max(0, len(e.Alerts)-maxListedAlerts)
 		e.Alerts, e.History = append([]episodeJSON{}, e.Alerts[:len(e.Alerts)-e.OmittedAlerts]...), append([]episodeJSON{}, e.History...)
 	}
-	listsort.Stable(out.Rules, func(a, b *entryJSON) int {
+	slices.SortStableFunc(out.Rules, func(a, b *entryJSON) int {
 		return cmp.Or(compareStates(a.State, b.State), strings.Compare(strings.ToLower(a.Name), strings.ToLower(b.Name)))
 	})
 	return out, nil
@@ -331,7 +330,7 @@ func (a *WebAPI) Firing(ctx context.Context, id tenant.ID, service, environment 
 			}
 		}
 	}
-	listsort.Stable(out.Alerts, compareEpisodes)
+	slices.SortStableFunc(out.Alerts, compareEpisodes)
 	out.Omitted = max(0, len(out.Alerts)-maxListedAlerts)
 	out.Alerts = out.Alerts[:len(out.Alerts)-out.Omitted]
 	return out, nil

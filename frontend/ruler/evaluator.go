@@ -17,7 +17,6 @@ import (
 	"github.com/clewtrace/clew/frontend/analysis/genai"
 	"github.com/clewtrace/clew/frontend/ruler/rulefile"
 	"github.com/clewtrace/clew/internal/engine/promeval"
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/derived"
@@ -239,7 +238,7 @@ func (e *evaluator) traceQL(ctx context.Context, id tenant.ID, req *traceql.Metr
 		}
 		m = append(m, out)
 	}
-	listsort.Sort(m, func(a, b promql.Series) int { return labels.Compare(a.Metric, b.Metric) })
+	slices.SortFunc(m, func(a, b promql.Series) int { return labels.Compare(a.Metric, b.Metric) })
 	return m, err
 }
 

@@ -20,7 +20,6 @@ import (
 	"github.com/clewtrace/clew/frontend/ruler/rulefile"
 	"github.com/clewtrace/clew/frontend/ruler/stored"
 	"github.com/clewtrace/clew/internal/engine/promeval"
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -400,7 +399,7 @@ func (p *replay) summary(hold time.Duration) *previewJSON {
 	out := &previewJSON{Start: p.timeOf(min(shown, n-1)).UnixMilli(), End: p.timeOf(n - 1).UnixMilli(), Step: int64(perPoint) * p.interval.Milliseconds(),
 		Firings: []firingJSON{}, Values: []*float64{}, Firing: []bool{}, Warnings: p.warnings}
 	keepLatest := func() {
-		listsort.Stable(out.Firings, func(a, b firingJSON) int { return cmp.Compare(b.FiredAt, a.FiredAt) })
+		slices.SortStableFunc(out.Firings, func(a, b firingJSON) int { return cmp.Compare(b.FiredAt, a.FiredAt) })
 		out.Firings = out.Firings[:min(len(out.Firings), maxPreviewFirings)]
 	}
 	firing, wait := make([]bool, n), int((hold+p.interval-1)/p.interval)

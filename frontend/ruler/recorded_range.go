@@ -12,7 +12,6 @@ import (
 	"github.com/prometheus/prometheus/promql/parser"
 
 	"github.com/clewtrace/clew/frontend/ruler/rulefile"
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -118,7 +117,7 @@ func withRuleLabels(rule *rulefile.Rule, m promql.Matrix) (out promql.Matrix, er
 		index[key], out = len(out), append(out, s)
 	}
 	for _, s := range out {
-		listsort.Sort(s.Floats, func(a, b promql.FPoint) int { return cmp.Compare(a.T, b.T) })
+		slices.SortFunc(s.Floats, func(a, b promql.FPoint) int { return cmp.Compare(a.T, b.T) })
 		for i := 1; i < len(s.Floats); i++ {
 			if s.Floats[i].T == s.Floats[i-1].T {
 				return nil, fmt.Errorf("%w: %.200s", errSameLabels, s.Metric)

@@ -15,7 +15,6 @@ import (
 
 	"github.com/clewtrace/clew/frontend/ruler/objective"
 	"github.com/clewtrace/clew/frontend/ruler/rulefile"
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/rollups/promnames"
 )
@@ -139,7 +138,7 @@ func alertSeries(ctx context.Context, s *state, from, to time.Time) promql.Matri
 			}
 		}
 	}
-	return listsort.Sorted(maps.Values(all), func(a, b promql.Series) int { return labels.Compare(a.Metric, b.Metric) })
+	return slices.SortedFunc(maps.Values(all), func(a, b promql.Series) int { return labels.Compare(a.Metric, b.Metric) })
 }
 
 // environment returns the only environment that an alert is about, or "". Its link knows best, but a link to

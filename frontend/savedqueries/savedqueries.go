@@ -15,7 +15,6 @@ import (
 
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/internal/cluster/duty"
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/document"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -66,7 +65,7 @@ func (s *Store) Save(ctx context.Context, t tenant.ID, q Query, replace bool) ([
 		default:
 			all = append(all, q)
 		}
-		listsort.Sort(all, func(a, b Query) int { return strings.Compare(strings.ToLower(a.Name), strings.ToLower(b.Name)) })
+		slices.SortFunc(all, func(a, b Query) int { return strings.Compare(strings.ToLower(a.Name), strings.ToLower(b.Name)) })
 		return all, nil
 	})
 }

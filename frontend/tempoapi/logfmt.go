@@ -8,7 +8,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/querier/traceql"
 )
 
@@ -57,7 +56,7 @@ func tagsFromParams(v url.Values) (tags []tag) {
 			tags = append(tags, tag{k, values[0]})
 		}
 	}
-	listsort.Sort(tags, func(a, b tag) int { return cmp.Compare(a.key, b.key) })
+	slices.SortFunc(tags, func(a, b tag) int { return cmp.Compare(a.key, b.key) })
 	return tags
 }
 

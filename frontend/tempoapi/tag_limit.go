@@ -7,7 +7,6 @@ import (
 
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/tempopb"
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/querier/traceql"
 )
 
@@ -31,7 +30,7 @@ func (a *api) limitTagNames(ctx context.Context, all *traceql.TagNamesAnswer) *t
 			names = append(names, name{scope, at})
 		}
 	}
-	listsort.Stable(names, func(a, b name) int { return cmp.Compare(a.at, b.at) })
+	slices.SortStableFunc(names, func(a, b name) int { return cmp.Compare(a.at, b.at) })
 	names, truncated := frontend.LimitList(ctx, a.fe, names, frontend.ListLimit[name]{What: "names", Bytes: func(n *name) int {
 		return len(all.Scopes[n.scope].Names[n.at]) + len(`"",`)
 	}})

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/internal/cluster/portion"
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -200,7 +199,7 @@ func (l *Ledger) Stats() []Stats {
 	for _, s := range of {
 		out = append(out, *s)
 	}
-	listsort.Sort(out, func(a, b Stats) int {
+	slices.SortFunc(out, func(a, b Stats) int {
 		return cmp.Or(cmp.Compare(a.Builder.Name, b.Builder.Name), slices.Compare(a.Builder.Incarnation[:], b.Builder.Incarnation[:]), cmp.Compare(a.State, b.State))
 	})
 	return out

@@ -2,8 +2,8 @@ package live
 
 import (
 	"cmp"
+	"slices"
 
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -44,7 +44,7 @@ func (s *Spans) Stats() (out []TenantStats) {
 			out = append(out, t)
 		}
 	}
-	listsort.Sort(out, func(a, b TenantStats) int { return cmp.Compare(a.Tenant, b.Tenant) })
+	slices.SortFunc(out, func(a, b TenantStats) int { return cmp.Compare(a.Tenant, b.Tenant) })
 	return out
 }
 

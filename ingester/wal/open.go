@@ -10,7 +10,6 @@ import (
 	"path"
 	"slices"
 
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/internal/vfs"
 )
 
@@ -107,7 +106,7 @@ func (l *Log) load() error {
 		l.lost = append(l.lost, link{base, end})
 		l.next = max(l.next, end)
 	}
-	listsort.Sort(l.lost, byBase)
+	slices.SortFunc(l.lost, byBase)
 	if last := len(files) - 1; !deleted[files[last].base] {
 		if err := l.recoverEnd(files[last].segment, scans[last]); err != nil {
 			return err
@@ -147,7 +146,7 @@ func (l *Log) findSegments() ([]segmentFile, error) {
 		}
 		files = append(files, f)
 	}
-	listsort.Sort(files, func(a, b segmentFile) int { return cmp.Compare(a.base, b.base) })
+	slices.SortFunc(files, func(a, b segmentFile) int { return cmp.Compare(a.base, b.base) })
 	known := false
 	for _, f := range slices.Backward(files) {
 		switch {

@@ -7,8 +7,6 @@ import (
 	"maps"
 	"path"
 	"slices"
-
-	"github.com/clewtrace/clew/internal/listsort"
 )
 
 // Record is one record of the WAL. Data is valid only during the callback. Position is the one that Append
@@ -62,7 +60,7 @@ func (l *Log) Replay(ctx context.Context, fn func(Record) error) (Report, error)
 			return rep, fmt.Errorf("replay WAL %s: %w", l.dir, err)
 		}
 	}
-	listsort.Stable(rep.Damaged, func(a, b Damage) int { return cmp.Compare(a.From, b.From) })
+	slices.SortStableFunc(rep.Damaged, func(a, b Damage) int { return cmp.Compare(a.From, b.From) })
 	l.mu.Lock()
 	l.replayed, l.segsAtOpen, l.replayedMoved, l.torn = true, 0, nil, nil
 	l.lost = nil // now reported, so the next header no longer links them

@@ -7,7 +7,6 @@ import (
 	"path"
 	"slices"
 
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage/tenant/reasons"
 )
@@ -74,7 +73,7 @@ func (l *Log) startSegment(base Position) (*segment, error) {
 		}
 	}
 	l.mu.Unlock()
-	listsort.Sort(h.before, byBase)
+	slices.SortFunc(h.before, byBase)
 	head, err := encodeSegmentHeader(h)
 	if err != nil {
 		return nil, &Full{reasons.LogSegments, err.Error()}

@@ -8,7 +8,6 @@ import (
 
 	"github.com/clewtrace/clew/internal/engine/datum"
 	"github.com/clewtrace/clew/internal/engine/scan"
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 )
@@ -123,7 +122,7 @@ func seekFields(r *scan.Scan, s *storage.Sought) (fields []storage.Field, err er
 	if s.MayBeSpanID() {
 		fields = append(fields, storage.Field{Of: storage.OfSpanID})
 	}
-	listsort.Sort(fields, func(a, b storage.Field) int { return cmp.Or(cmp.Compare(a.Of, b.Of), cmp.Compare(a.Key, b.Key)) })
+	slices.SortFunc(fields, func(a, b storage.Field) int { return cmp.Or(cmp.Compare(a.Of, b.Of), cmp.Compare(a.Key, b.Key)) })
 	return slices.Compact(fields), err
 }
 

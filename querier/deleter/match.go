@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/internal/failpoint"
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/querier/search"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
@@ -135,7 +134,7 @@ func (j *job) extent(ctx context.Context) []deletion.Period {
 	for i := range a.Traces {
 		periods[i] = deletion.Period{From: a.Traces[i].Start, To: max(a.Traces[i].End, a.Traces[i].Start, 1)}
 	}
-	listsort.Sort(periods, func(a, b deletion.Period) int { return cmp.Compare(a.From, b.From) })
+	slices.SortFunc(periods, func(a, b deletion.Period) int { return cmp.Compare(a.From, b.From) })
 	for pause := uint64(time.Minute); ; pause *= 2 {
 		periods = joined(periods, pause)
 		if len(periods) <= maxPeriods {

@@ -8,7 +8,6 @@ import (
 	"sort"
 
 	"github.com/clewtrace/clew/internal/engine/plan"
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/querier/view"
@@ -268,7 +267,7 @@ func (q *query) partsByTime() *partsByTime {
 		}
 	}
 	for _, list := range [][]timedSum{s.firsts, s.lasts} {
-		listsort.Sort(list[1:], func(a, b timedSum) int { return cmp.Compare(a.time, b.time) })
+		slices.SortFunc(list[1:], func(a, b timedSum) int { return cmp.Compare(a.time, b.time) })
 		for i := 1; i < len(list); i++ {
 			list[i].sum += list[i-1].sum
 		}

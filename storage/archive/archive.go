@@ -15,7 +15,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/storage/backend"
@@ -122,7 +121,7 @@ func (s *Store) List(ctx context.Context, t tenant.ID) ([]Entry, error) {
 		return nil, err
 	}
 	out, _, err := d.split(ctx, x.Traces)
-	listsort.Stable(out, func(a, b Entry) int { return cmp.Compare(b.At, a.At) })
+	slices.SortStableFunc(out, func(a, b Entry) int { return cmp.Compare(b.At, a.At) })
 	return out, err
 }
 

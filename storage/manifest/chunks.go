@@ -4,12 +4,11 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/oklog/ulid/v2"
 	"golang.org/x/sync/errgroup"
-
-	"github.com/clewtrace/clew/internal/listsort"
 )
 
 const (
@@ -100,7 +99,7 @@ func (l *tenantManifest) spill(ctx context.Context, r *root) error {
 		return err
 	}
 	// Chunks are merged fastest in the order of their block IDs.
-	listsort.Stable(r.state.chunks, func(a, b Chunk) int { return bytes.Compare(a.First[:], b.First[:]) })
+	slices.SortStableFunc(r.state.chunks, func(a, b Chunk) int { return bytes.Compare(a.First[:], b.First[:]) })
 	return nil
 }
 

@@ -16,7 +16,6 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -182,13 +181,13 @@ func (p *Policy) Fate(matches func(query string) bool) (all Fate) {
 		}
 		// The lowest positions get the longest retention, even if a share ends before the other traces.
 		// Whatever the rules were before, the traces that remain are then a uniform sample.
-		listsort.Stable(steps, longestFirst)
+		slices.SortStableFunc(steps, longestFirst)
 		for i := 1; i < len(steps); i++ {
 			steps[i].below += steps[i-1].below
 		}
 		all = append(all, steps...)
 	}
-	listsort.Stable(all, longestFirst)
+	slices.SortStableFunc(all, longestFirst)
 	kept := uint32(0)
 	return slices.DeleteFunc(all, func(s step) bool {
 		useless := s.below <= kept

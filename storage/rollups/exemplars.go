@@ -7,7 +7,6 @@ import (
 	"math"
 	"slices"
 
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -109,6 +108,6 @@ func (x *Exemplars) List() []Exemplar {
 	for _, e := range x.found {
 		out = append(out, *e)
 	}
-	listsort.Sort(out, func(a, b Exemplar) int { return a.Compare(&b.Key) })
+	slices.SortFunc(out, func(a, b Exemplar) int { return a.Compare(&b.Key) })
 	return out
 }

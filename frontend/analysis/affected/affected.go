@@ -12,7 +12,6 @@ import (
 	"strings"
 
 	"github.com/clewtrace/clew/internal/figure"
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/internal/mask"
 )
 
@@ -117,7 +116,7 @@ func (s *Summary) setEndpoints(weights map[Endpoint]float64, total float64) {
 	for i, e := range all {
 		all[i].Share = math.Round(steps*weights[e]/total) / steps
 	}
-	listsort.Sort(all, func(a, b Endpoint) int {
+	slices.SortFunc(all, func(a, b Endpoint) int {
 		return cmp.Or(cmp.Compare(b.Share, a.Share), strings.Compare(a.Operation, b.Operation), strings.Compare(a.Service, b.Service))
 	})
 	s.Endpoints = all[:min(len(all), maxEndpoints)]

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/frontend/analysis/spans"
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/semconv"
@@ -125,7 +124,7 @@ func (r Reader) Worst(ctx context.Context, s *Summary) (List, error) {
 		}
 	}
 	all := slices.AppendSeq([]Customer{}, maps.Values(byName))
-	listsort.Sort(all, func(a, b Customer) int {
+	slices.SortFunc(all, func(a, b Customer) int {
 		return cmp.Or(cmp.Compare(b.Traces, a.Traces), strings.Compare(a.Name, b.Name))
 	})
 	all = all[:min(len(all), worstCustomers)]

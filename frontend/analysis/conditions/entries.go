@@ -9,7 +9,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
-	"github.com/clewtrace/clew/internal/listsort"
+	"github.com/clewtrace/clew/internal/cmpbool"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 )
@@ -218,7 +218,7 @@ func (s *survey) withEntries() (names []string) {
 			fails[n.Name] = fails[n.Name] || sv.fails
 		}
 	}
-	slices.SortFunc(names, func(a, b string) int { return cmp.Or(listsort.FalseFirst(!fails[a], !fails[b]), cmp.Compare(a, b)) })
+	slices.SortFunc(names, func(a, b string) int { return cmp.Or(cmpbool.FalseFirst(!fails[a], !fails[b]), cmp.Compare(a, b)) })
 	return slices.Compact(names)
 }
 

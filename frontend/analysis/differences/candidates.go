@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/clewtrace/clew/frontend/analysis/significance"
-	"github.com/clewtrace/clew/internal/listsort"
+	"github.com/clewtrace/clew/internal/cmpbool"
 	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/tenant/redact"
 )
@@ -225,7 +225,7 @@ func (d *Differences) commonest(attribute string) (c candidate, ok bool) {
 	if values == nil {
 		return c, false
 	}
-	listsort.Sort(values, moreTypical)
+	slices.SortFunc(values, moreTypical)
 	c = candidateOf(&Difference{Attribute: attribute}, values[:min(len(values), maxCauseValues)])
 	return c, c.Affected >= minShareGap
 }
@@ -266,8 +266,8 @@ func asChanges(found []candidate) []candidate {
 		found[i].Changed = true
 	}
 	follows := func(c candidate) bool { return !isRelease(c.Attribute) && c.Flag == "" }
-	listsort.Stable(found, func(a, b candidate) int {
-		return cmp.Or(listsort.FalseFirst(follows(a), follows(b)), cmp.Compare(b.Affected-b.Others, a.Affected-a.Others), cmp.Compare(breadth(a.Attribute), breadth(b.Attribute)))
+	slices.SortStableFunc(found, func(a, b candidate) int {
+		return cmp.Or(cmpbool.FalseFirst(follows(a), follows(b)), cmp.Compare(b.Affected-b.Others, a.Affected-a.Others), cmp.Compare(breadth(a.Attribute), breadth(b.Attribute)))
 	})
 	return found
 }

@@ -11,7 +11,7 @@ import (
 
 	"github.com/clewtrace/clew/frontend/analysis/significance"
 	"github.com/clewtrace/clew/frontend/analysis/spans"
-	"github.com/clewtrace/clew/internal/listsort"
+	"github.com/clewtrace/clew/internal/cmpbool"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -143,8 +143,8 @@ func (d *Differences) rankBy(restates func(attribute string) bool) {
 		}
 	}
 	slices.Sort(d.Skipped)
-	listsort.Sort(d.Attributes, func(a, b Difference) int {
-		return cmp.Or(listsort.FalseFirst(a.Restates, b.Restates), cmp.Compare(b.Score, a.Score), cmp.Compare(breadth(a.Attribute), breadth(b.Attribute)), cmp.Compare(a.Attribute, b.Attribute))
+	slices.SortFunc(d.Attributes, func(a, b Difference) int {
+		return cmp.Or(cmpbool.FalseFirst(a.Restates, b.Restates), cmp.Compare(b.Score, a.Score), cmp.Compare(breadth(a.Attribute), breadth(b.Attribute)), cmp.Compare(a.Attribute, b.Attribute))
 	})
 }
 
@@ -188,7 +188,7 @@ func (of *compared) difference(name string, spans sides, stored *compared, store
 	if d.Score = math.Round((best+min(all, 1))/2*1000) / 1000; d.Score == 0 {
 		return d
 	}
-	listsort.Sort(d.Values, moreTypical)
+	slices.SortFunc(d.Values, moreTypical)
 	for i := range d.Values {
 		v := &d.Values[i]
 		v.Condition = name + " = " + v.Value

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/frontend/analysis/spans"
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
@@ -154,7 +153,7 @@ func (q *Query) sampleCalls(ctx context.Context, calls string, within storage.Ti
 	for t, s := range eachSpan(found) {
 		sample = append(sample, flaggedCall{Call: Call{t, s.ID}, start: s.Start, duration: trace.Duration(s.Start, s.End)})
 	}
-	listsort.Stable(sample, func(a, b flaggedCall) int { return cmp.Compare(a.start, b.start) })
+	slices.SortStableFunc(sample, func(a, b flaggedCall) int { return cmp.Compare(a.start, b.start) })
 	return sample, nil
 }
 
@@ -259,7 +258,7 @@ func nearestFlags(call spanName, within map[spanName]map[string][]evaluation, pa
 // distinctVariants keeps one evaluation of each variant, whatever their order. It prefers one that TraceQL can find.
 func distinctVariants(evaluations []evaluation) []evaluation {
 	sorted := slices.Clone(evaluations)
-	listsort.Sort(sorted, func(a, b evaluation) int {
+	slices.SortFunc(sorted, func(a, b evaluation) int {
 		return cmp.Or(cmp.Compare(a.variant, b.variant), cmp.Compare(b.condition(), a.condition()))
 	})
 	return slices.CompactFunc(sorted, func(a, b evaluation) bool { return a.variant == b.variant })

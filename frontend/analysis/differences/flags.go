@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/frontend/analysis/significance"
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/internal/mask"
 	"github.com/clewtrace/clew/storage"
 )
@@ -79,7 +78,7 @@ func (q *Query) laterFlags(course []flaggedCall, usual float64) (changes []FlagC
 			changes = append(changes, FlagChange{shownFlag(key), shownFlag(variant), int64(calls[at].start) / int64(time.Millisecond)})
 		}
 	}
-	listsort.Stable(changes, func(a, b FlagChange) int { return cmp.Compare(a.At, b.At) })
+	slices.SortStableFunc(changes, func(a, b FlagChange) int { return cmp.Compare(a.At, b.At) })
 	return changes
 }
 

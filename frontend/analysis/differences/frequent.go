@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/frontend/analysis/spans"
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -148,9 +147,9 @@ func (d *Differences) frequent(c *Comparison) *Frequent {
 			all = append(all, a)
 		}
 	}
-	listsort.Sort(all, moreTelling)
+	slices.SortFunc(all, moreTelling)
 	demoteRepeats(all)
-	listsort.Sort(all, moreTelling)
+	slices.SortFunc(all, moreTelling)
 	out.Attributes = all[:min(len(all), frequentAttributes)]
 	return out
 }
@@ -173,7 +172,7 @@ func (of *compared) frequent(name string) FrequentAttribute {
 			})
 		}
 	}
-	listsort.Sort(a.Values, func(x, y FrequentValue) int {
+	slices.SortFunc(a.Values, func(x, y FrequentValue) int {
 		return cmp.Or(cmp.Compare(y.Spans, x.Spans), cmp.Compare(x.literal, y.literal))
 	})
 	if len(a.Values) > frequentValues {

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/clewtrace/clew/frontend/analysis/significance"
-	"github.com/clewtrace/clew/internal/listsort"
 )
 
 // maxOpenLoss is how much of its evidence a range may lose by dropping a limit. "At least 100" is simpler than
@@ -169,6 +168,6 @@ func (of *compared) rangeDifference(name string, spans sides, stored *compared, 
 			d.Values = append(d.Values, value(outside))
 		}
 	}
-	listsort.Stable(d.Values[1:], moreTypical)
+	slices.SortStableFunc(d.Values[1:], moreTypical)
 	return d
 }

@@ -5,7 +5,6 @@ import (
 
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
 	"github.com/clewtrace/clew/internal/engine/errorcount"
-	"github.com/clewtrace/clew/internal/listsort"
 )
 
 // FoldSidecars gives the shares and the origins of some groups the names of the services that they belong to. It returns
@@ -50,6 +49,6 @@ func foldShares(shares []errorcount.Share, ownerOf func(string) string) []errorc
 		same.First = min(same.First, s.First)
 		same.Last = max(same.Last, s.Last)
 	}
-	listsort.Stable(folded, func(a, b errorcount.Share) int { return b.Count - a.Count })
+	slices.SortStableFunc(folded, func(a, b errorcount.Share) int { return b.Count - a.Count })
 	return folded
 }

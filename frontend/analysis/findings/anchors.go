@@ -6,7 +6,7 @@ import (
 
 	"github.com/clewtrace/clew/frontend/analysis/findings/changes"
 	"github.com/clewtrace/clew/frontend/analysis/findings/tally"
-	"github.com/clewtrace/clew/internal/listsort"
+	"github.com/clewtrace/clew/internal/cmpbool"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 )
@@ -17,7 +17,7 @@ func (fl *fleet) anchor(episodes []*linked) []*linked {
 	// An added episode gets the time of its first symptom, so those that also have other faults go last.
 	ordered := slices.Clone(episodes)
 	slices.SortStableFunc(ordered, func(a, b *linked) int {
-		return listsort.FalseFirst(a.elsewhere > minRelevantShare, b.elsewhere > minRelevantShare)
+		return cmpbool.FalseFirst(a.elsewhere > minRelevantShare, b.elsewhere > minRelevantShare)
 	})
 	for _, e := range ordered {
 		if e.verdict == nil {
@@ -116,7 +116,7 @@ func (e *linked) bestAnchor(all []*linked, is func(*linked) bool) *linked {
 		return nil
 	}
 	return slices.MaxFunc(fitting, func(a, b *linked) int {
-		return cmp.Or(listsort.FalseFirst(lasts(a), lasts(b)), tally.Count(e.origins, a.encloses)-tally.Count(e.origins, b.encloses))
+		return cmp.Or(cmpbool.FalseFirst(lasts(a), lasts(b)), tally.Count(e.origins, a.encloses)-tally.Count(e.origins, b.encloses))
 	})
 }
 

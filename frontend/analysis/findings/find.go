@@ -13,7 +13,7 @@ import (
 	"github.com/clewtrace/clew/frontend/analysis/conditions"
 	"github.com/clewtrace/clew/frontend/analysis/spans"
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
-	"github.com/clewtrace/clew/internal/listsort"
+	"github.com/clewtrace/clew/internal/cmpbool"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/cache"
@@ -104,8 +104,8 @@ func (a *Answer) Cut() {
 	}
 	kept := slices.Clone(a.Findings)
 	isUrgent := func(f *Finding) bool { return f.Until == 0 && f.Severity != Minor }
-	listsort.Stable(kept, func(a, b *Finding) int {
-		return cmp.Or(listsort.FalseFirst(!isUrgent(a), !isUrgent(b)), b.Severity.compare(a.Severity))
+	slices.SortStableFunc(kept, func(a, b *Finding) int {
+		return cmp.Or(cmpbool.FalseFirst(!isUrgent(a), !isUrgent(b)), b.Severity.compare(a.Severity))
 	})
 	a.Findings = slices.DeleteFunc(a.Findings, func(f *Finding) bool { return !slices.Contains(kept[:MaxFindings], f) })
 	a.Lacks.Add(NewLack(LackMoreFindings, "there are more than these %d incidents", MaxFindings).Because("ask for one service, or a shorter range"))
@@ -161,7 +161,7 @@ func Find(ctx context.Context, source spans.Counter, id tenant.ID, r Request) (*
 			f.Findings = append(f.Findings, found)
 		}
 	}
-	listsort.Stable(f.Findings, ByHarm)
+	slices.SortStableFunc(f.Findings, ByHarm)
 	f.Cut()
 	f.measure(ctx)
 	for _, found := range f.Findings {
@@ -182,7 +182,7 @@ func Find(ctx context.Context, source spans.Counter, id tenant.ID, r Request) (*
 	}
 	markCompanions(f.Findings)
 	f.addProvisional(ctx, groups)
-	listsort.Stable(f.Findings, ByHarm)
+	slices.SortStableFunc(f.Findings, ByHarm)
 	f.Cut()
 	for _, found := range f.Findings {
 		found.Mask(r.Paging.Customers)

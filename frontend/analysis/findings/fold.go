@@ -9,7 +9,7 @@ import (
 	"github.com/clewtrace/clew/frontend/analysis/findings/parts"
 	"github.com/clewtrace/clew/frontend/analysis/findings/tally"
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
-	"github.com/clewtrace/clew/internal/listsort"
+	"github.com/clewtrace/clew/internal/cmpbool"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 )
@@ -137,9 +137,9 @@ func (fl *fleet) group(episodes []*linked) (groups []*group) {
 	roots := slices.DeleteFunc(slices.Clone(episodes), func(e *linked) bool { return e.cause != nil })
 	mayBeInner := func(e *linked) bool { return (e.kind == 0 || e.callStage != derived.NoStage) && !e.outer }
 	slices.SortStableFunc(roots, func(a, b *linked) int {
-		return cmp.Or(listsort.FalseFirst(a.role != whole, b.role != whole), listsort.FalseFirst(a.part != parts.Part{}, b.part != parts.Part{}),
-			listsort.FalseFirst(mayBeInner(a), mayBeInner(b)), listsort.FalseFirst(a.waitsForPool(), b.waitsForPool()),
-			listsort.FalseFirst(fl.isBackground(a), fl.isBackground(b)))
+		return cmp.Or(cmpbool.FalseFirst(a.role != whole, b.role != whole), cmpbool.FalseFirst(a.part != parts.Part{}, b.part != parts.Part{}),
+			cmpbool.FalseFirst(mayBeInner(a), mayBeInner(b)), cmpbool.FalseFirst(a.waitsForPool(), b.waitsForPool()),
+			cmpbool.FalseFirst(fl.isBackground(a), fl.isBackground(b)))
 	})
 	for _, e := range roots {
 		i := slices.IndexFunc(groups, func(g *group) bool {
@@ -204,7 +204,7 @@ func (g *group) isApartFrom(o *group) bool {
 // merged joins the groups that are different kinds of change in one place at one time.
 func merged(groups []*group) (incidents []*group) {
 	slices.SortStableFunc(groups, func(a, b *group) int {
-		return cmp.Or(listsort.FalseFirst(!a.ongoing, !b.ongoing), listsort.FalseFirst(!a.isFelt(), !b.isFelt()), cmp.Compare(a.precedence(), b.precedence()), cmp.Compare(b.harm.score(), a.harm.score()))
+		return cmp.Or(cmpbool.FalseFirst(!a.ongoing, !b.ongoing), cmpbool.FalseFirst(!a.isFelt(), !b.isFelt()), cmp.Compare(a.precedence(), b.precedence()), cmp.Compare(b.harm.score(), a.harm.score()))
 	})
 	for _, g := range groups {
 		i := slices.IndexFunc(incidents, func(o *group) bool {

@@ -7,7 +7,7 @@ import (
 	"github.com/clewtrace/clew/frontend/analysis/conditions"
 	"github.com/clewtrace/clew/frontend/analysis/findings/tally"
 	"github.com/clewtrace/clew/frontend/analysis/findings/words"
-	"github.com/clewtrace/clew/internal/listsort"
+	"github.com/clewtrace/clew/internal/cmpbool"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 )
@@ -27,9 +27,9 @@ func (g *ranked) withLoss(title Clause) Clause {
 	}
 	worst := slices.MinFunc(harmed, func(a, b *conditions.Condition) int {
 		return cmp.Or(
-			listsort.FalseFirst(isInBackground(a), isInBackground(b)),
-			listsort.FalseFirst(g.fleet.mixesRoutes(a), g.fleet.mixesRoutes(b)),
-			listsort.FalseFirst(!a.Critical, !b.Critical),
+			cmpbool.FalseFirst(isInBackground(a), isInBackground(b)),
+			cmpbool.FalseFirst(g.fleet.mixesRoutes(a), g.fleet.mixesRoutes(b)),
+			cmpbool.FalseFirst(!a.Critical, !b.Critical),
 			cmp.Compare(b.During(from, to).Added, a.During(from, to).Added),
 		)
 	})

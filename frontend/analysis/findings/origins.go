@@ -8,7 +8,6 @@ import (
 	"github.com/clewtrace/clew/frontend/analysis/findings/phases"
 	"github.com/clewtrace/clew/frontend/analysis/findings/tally"
 	"github.com/clewtrace/clew/frontend/analysis/origin"
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/trace"
@@ -229,7 +228,7 @@ func (j *judge) failuresIn(calls []*span) (all []verdict) {
 			counts[endingOf(v)]++
 		}
 	}
-	listsort.Stable(all, func(a, b verdict) int { return counts[endingOf(b)] - counts[endingOf(a)] })
+	slices.SortStableFunc(all, func(a, b verdict) int { return counts[endingOf(b)] - counts[endingOf(a)] })
 	return all
 }
 

@@ -14,8 +14,8 @@ import (
 	"github.com/clewtrace/clew/frontend/analysis/findings/tally"
 	"github.com/clewtrace/clew/frontend/analysis/findings/words"
 	"github.com/clewtrace/clew/frontend/analysis/significance"
+	"github.com/clewtrace/clew/internal/cmpbool"
 	"github.com/clewtrace/clew/internal/figure"
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
@@ -195,11 +195,11 @@ func worstFirst(all []*conditions.Condition) []*conditions.Condition {
 	isLate := func(c *conditions.Condition) bool { return (c.Type == conditions.Environment) != areSeveral }
 	// A lag gets another condition when its waits pass a minute. Only the newer one shows that it goes on.
 	isSteadyLag := func(c *conditions.Condition) bool { return c.Excuse == conditions.SteadyWait }
-	listsort.Stable(all, func(a, b *conditions.Condition) int {
-		return cmp.Or(listsort.FalseFirst(a.Excuse != "", b.Excuse != ""), listsort.FalseFirst(!a.IsFiring(), !b.IsFiring()),
-			listsort.FalseFirst(isLate(a), isLate(b)),
-			listsort.FalseFirst(!a.Critical, !b.Critical), cmp.Compare(b.Share, a.Share),
-			listsort.FalseFirst(!isSteadyLag(a), !isSteadyLag(b)))
+	slices.SortStableFunc(all, func(a, b *conditions.Condition) int {
+		return cmp.Or(cmpbool.FalseFirst(a.Excuse != "", b.Excuse != ""), cmpbool.FalseFirst(!a.IsFiring(), !b.IsFiring()),
+			cmpbool.FalseFirst(isLate(a), isLate(b)),
+			cmpbool.FalseFirst(!a.Critical, !b.Critical), cmp.Compare(b.Share, a.Share),
+			cmpbool.FalseFirst(!isSteadyLag(a), !isSteadyLag(b)))
 	})
 	return all
 }

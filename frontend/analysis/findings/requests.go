@@ -17,7 +17,6 @@ import (
 	"github.com/clewtrace/clew/frontend/analysis/spans"
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
 	"github.com/clewtrace/clew/internal/figure"
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/internal/mask"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/querier/traceql"
@@ -109,8 +108,8 @@ func countAndKeep(all []spans.Counted) (count *int, kept []spans.Counted) {
 	if all == nil {
 		return nil, nil
 	}
-	listsort.Sort(all, func(a, b spans.Counted) int { return cmp.Compare(b.Start, a.Start) })
-	listsort.Sort(all[min(len(all), keptEntries):], func(a, b spans.Counted) int { return cmp.Compare(b.End-b.Start, a.End-a.Start) })
+	slices.SortFunc(all, func(a, b spans.Counted) int { return cmp.Compare(b.Start, a.Start) })
+	slices.SortFunc(all[min(len(all), keptEntries):], func(a, b spans.Counted) int { return cmp.Compare(b.End-b.Start, a.End-a.Start) })
 	return new(len(all)), slices.Clone(all[:min(len(all), 2*keptEntries)])
 }
 
@@ -503,7 +502,7 @@ func (fl *fleet) endpointOf(call *span) *span {
 // were handled, it asks for a failure further up too, and adds that service to h.services.
 func (h *hit) query() (query string, isWhole bool) {
 	isWhole = !h.isCut
-	listsort.Stable(h.calls, func(a, b harmedCalls) int { return cmp.Compare(b.all, a.all) })
+	slices.SortStableFunc(h.calls, func(a, b harmedCalls) int { return cmp.Compare(b.all, a.all) })
 	var outer []string
 	anyHandled := false
 	for _, calls := range h.calls {

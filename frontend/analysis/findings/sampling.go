@@ -10,7 +10,7 @@ import (
 	"github.com/clewtrace/clew/frontend/analysis/findings/phases"
 	"github.com/clewtrace/clew/frontend/analysis/findings/tally"
 	"github.com/clewtrace/clew/frontend/analysis/significance"
-	"github.com/clewtrace/clew/internal/listsort"
+	"github.com/clewtrace/clew/internal/cmpbool"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -79,8 +79,8 @@ func (s *sampler) judgeAll(ctx context.Context, episodes []*episode, into []*tra
 func inOrderOfReading(episodes []*episode) []*episode {
 	list := slices.DeleteFunc(slices.Clone(episodes), (*episode).isCount)
 	slices.SortStableFunc(list, func(a, b *episode) int {
-		return cmp.Or(listsort.FalseFirst(a.ordinary, b.ordinary), listsort.FalseFirst(a.aside, b.aside), listsort.FalseFirst(!a.ongoing, !b.ongoing),
-			listsort.FalseFirst(!a.suspect, !b.suspect), listsort.FalseFirst(a.dependency.Name != "", b.dependency.Name != ""))
+		return cmp.Or(cmpbool.FalseFirst(a.ordinary, b.ordinary), cmpbool.FalseFirst(a.aside, b.aside), cmpbool.FalseFirst(!a.ongoing, !b.ongoing),
+			cmpbool.FalseFirst(!a.suspect, !b.suspect), cmpbool.FalseFirst(a.dependency.Name != "", b.dependency.Name != ""))
 	})
 	return list
 }

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/clewtrace/clew/frontend/analysis/findings/changes"
-	"github.com/clewtrace/clew/internal/listsort"
+	"github.com/clewtrace/clew/internal/cmpbool"
 )
 
 // Severity says how urgently somebody should look at an incident. Only a condition raises it above Minor.
@@ -124,7 +124,7 @@ func (f *Finding) standing() standing {
 }
 
 func (s standing) compare(o standing) int {
-	return cmp.Or(slices.Index(rankOrder, s.rank)-slices.Index(rankOrder, o.rank), listsort.FalseFirst(!s.wasOutage, !o.wasOutage),
+	return cmp.Or(slices.Index(rankOrder, s.rank)-slices.Index(rankOrder, o.rank), cmpbool.FalseFirst(!s.wasOutage, !o.wasOutage),
 		cmp.Compare(o.score, s.score), cmp.Compare(s.above, o.above))
 }
 

@@ -7,7 +7,6 @@ import (
 
 	"github.com/clewtrace/clew/frontend/analysis/findings/changes"
 	"github.com/clewtrace/clew/frontend/analysis/findings/tally"
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
@@ -303,7 +302,7 @@ func (f *finder) look(ctx context.Context, w window) ([]*ranked, error) {
 // follow adds the incidents behind some sightings to those that are found, the most harmful first. A window that shows
 // an incident at another time is in turn a sighting.
 func (f *finder) follow(ctx context.Context, found, sightings []*ranked) []*ranked {
-	listsort.Stable(sightings, func(a, b *ranked) int { return a.compare(b.standing) })
+	slices.SortStableFunc(sightings, func(a, b *ranked) int { return a.compare(b.standing) })
 	isFound := func(g *ranked) bool {
 		isExact := g.line.step == 1 || g.ongoing || f.windowOf(g).isLong() // a long step may hold another incident too
 		return isExact && slices.ContainsFunc(found, func(o *ranked) bool { return o.has(g.group) || g.among(g.members, o.group) })

@@ -5,11 +5,11 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/clewtrace/clew/internal/engine/promeval"
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
@@ -102,7 +102,7 @@ func byMinute(sums map[modelMinute]*Usage) (all []promeval.ModelUsage) {
 			SomeUncounted: u.mayLackTokens(),
 		})
 	}
-	listsort.Sort(all, func(a, b promeval.ModelUsage) int {
+	slices.SortFunc(all, func(a, b promeval.ModelUsage) int {
 		return cmp.Or(cmp.Compare(a.Minute, b.Minute), strings.Compare(a.Service, b.Service), strings.Compare(a.Model, b.Model), strings.Compare(a.Provider, b.Provider),
 			strings.Compare(a.Environment, b.Environment))
 	})

@@ -9,7 +9,6 @@ import (
 
 	"github.com/clewtrace/clew/frontend/analysis/spans"
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/trace"
@@ -130,7 +129,7 @@ func (c *checker) reportBreaks(calls, rivals, roots []*side, in period) {
 			Examples: []Example{best.call.example(), best.root.example()},
 		})
 	}
-	listsort.Sort(notices, func(a, b Notice) int {
+	slices.SortFunc(notices, func(a, b Notice) int {
 		return cmp.Or(cmp.Compare(b.Count, a.Count), cmp.Compare(a.Caller, b.Caller), cmp.Compare(a.Callee, b.Callee))
 	})
 	for _, n := range notices[:min(len(notices), maxBreaks)] {

@@ -10,7 +10,6 @@ import (
 
 	"github.com/clewtrace/clew/frontend/analysis/spans"
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/dialect"
 	"github.com/clewtrace/clew/storage/semconv"
@@ -75,7 +74,7 @@ func (c *checker) readServed(ctx context.Context, in *period) (servedRequests, e
 		served[request.instance] = append(served[request.instance], request)
 	})
 	for _, list := range served {
-		listsort.Stable(list, func(a, b *side) int { return cmp.Compare(a.start, b.start) })
+		slices.SortStableFunc(list, func(a, b *side) int { return cmp.Compare(a.start, b.start) })
 	}
 	return served, err
 }
@@ -118,7 +117,7 @@ func (r servedRequests) causesOf(calls []*side, in period) (pairs []pair) {
 }
 
 func (r servedRequests) exceedsChance(calls []*side, step int64, in period) bool {
-	listsort.Stable(calls, func(a, b *side) int { return cmp.Compare(a.start, b.start) })
+	slices.SortStableFunc(calls, func(a, b *side) int { return cmp.Compare(a.start, b.start) })
 	var excess, squares float64
 	lastTested := map[string]int64{}
 	for _, call := range calls {

@@ -3,10 +3,10 @@ package instrumentation
 import (
 	"cmp"
 	"math"
+	"slices"
 	"sort"
 	"time"
 
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -63,7 +63,7 @@ type pairing struct {
 }
 
 func newPairing(roots []*side) *pairing {
-	listsort.Stable(roots, func(a, b *side) int { return cmp.Compare(a.start, b.start) })
+	slices.SortStableFunc(roots, func(a, b *side) int { return cmp.Compare(a.start, b.start) })
 	return &pairing{roots, map[operation]int{}}
 }
 
@@ -106,7 +106,7 @@ func brokenCalls(calls, roots []*side) (broken []pair) {
 // match gives each root to at most one call. Short calls choose first, because they have the least choice. Of nested
 // CLIENT spans, the inner one therefore gets the root.
 func (p *pairing) match(calls []*side) (pairs []pair) {
-	listsort.Stable(calls, func(a, b *side) int { return cmp.Compare(a.duration(), b.duration()) })
+	slices.SortStableFunc(calls, func(a, b *side) int { return cmp.Compare(a.duration(), b.duration()) })
 	for _, call := range calls {
 		found := p.closest(call, 0, func(root *side) bool { return !root.paired })
 		if found.root != nil {

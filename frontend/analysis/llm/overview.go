@@ -11,7 +11,6 @@ import (
 
 	"github.com/clewtrace/clew/frontend/analysis/genai"
 	"github.com/clewtrace/clew/internal/figure"
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -143,7 +142,7 @@ func (s Source) Overview(ctx context.Context, r OverviewRequest) (*Overview, err
 	setPercentiles(o.calls)
 	for i, name := range Dimensions {
 		rows := slices.AppendSeq([]*Row{}, maps.Values(o.rows[i]))
-		listsort.Sort(rows, func(a, b *Row) int {
+		slices.SortFunc(rows, func(a, b *Row) int {
 			return cmp.Or(cmp.Compare(b.Cost, a.Cost), cmp.Compare(b.Tokens.Total(), a.Tokens.Total()), cmp.Compare(b.Calls, a.Calls), strings.Compare(a.Name, b.Name))
 		})
 		out.By[name] = &Table{rows[:min(len(rows), r.Rows)], len(rows)}
@@ -192,7 +191,7 @@ func (o *overviewer) add(s *genai.Span) error {
 
 // setPercentiles gives each row the shortest durations that 50 % and 95 % of its calls do not exceed.
 func setPercentiles(calls []call) {
-	listsort.Sort(calls, func(a, b call) int { return cmp.Compare(a.seconds, b.seconds) })
+	slices.SortFunc(calls, func(a, b call) int { return cmp.Compare(a.seconds, b.seconds) })
 	for i := range calls {
 		for _, row := range calls[i].rows {
 			if row.passed < 0.5*row.Calls {

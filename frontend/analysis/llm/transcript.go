@@ -12,7 +12,6 @@ import (
 	"github.com/clewtrace/clew/frontend/analysis/genai"
 	"github.com/clewtrace/clew/frontend/analysis/spans"
 	"github.com/clewtrace/clew/internal/figure"
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/trace"
@@ -141,7 +140,7 @@ func (t *transcriber) addTrace(ctx context.Context, whole *trace.Trace) error {
 			order = append(order, i)
 		}
 	}
-	listsort.Stable(order, func(a, b int) int { return cmp.Compare(spans[a].Start, spans[b].Start) })
+	slices.SortStableFunc(order, func(a, b int) int { return cmp.Compare(spans[a].Start, spans[b].Start) })
 	left := t.left
 	for _, i := range order {
 		if err := cmp.Or(context.Cause(ctx), t.addStep(whole, &spans[i], repeaters[i])); err != nil {

@@ -11,7 +11,6 @@ import (
 
 	"github.com/clewtrace/clew/frontend/analysis/breakdown"
 	"github.com/clewtrace/clew/internal/engine/errorkind"
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/internal/plural"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -116,7 +115,7 @@ func (all *requests) explain(r *Reason) {
 		r.Text += fmt.Sprintf(" On average, %s calls %s %s times, against %s.", quoted(o.name), quoted(grown), rounded(now), rounded(before))
 	}
 	list := all.ofVersion[o.name]
-	listsort.Stable(list, func(a, b request) int { return cmp.Or(b.calls-a.calls, slices.Compare(a.trace[:], b.trace[:])) })
+	slices.SortStableFunc(list, func(a, b request) int { return cmp.Or(b.calls-a.calls, slices.Compare(a.trace[:], b.trace[:])) })
 	for _, one := range list[:min(len(list), maxExamples)] {
 		r.Examples = append(r.Examples, one.trace.String())
 	}

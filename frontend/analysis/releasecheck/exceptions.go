@@ -10,7 +10,6 @@ import (
 
 	"github.com/clewtrace/clew/frontend/analysis/errorgroups"
 	"github.com/clewtrace/clew/internal/engine/errorkind"
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/internal/plural"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -72,7 +71,7 @@ func newErrors(now, before []*errorgroups.Group) (found []*newError, kinds int) 
 		e.groups = append(e.groups, g)
 		e.stored += storedOf(g)
 	}
-	listsort.Stable(found, func(a, b *newError) int { return b.stored - a.stored })
+	slices.SortStableFunc(found, func(a, b *newError) int { return b.stored - a.stored })
 	return found, len(now)
 }
 

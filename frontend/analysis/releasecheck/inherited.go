@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/clewtrace/clew/frontend/analysis/findings"
-	"github.com/clewtrace/clew/internal/listsort"
 )
 
 // An incident elsewhere that began before the version, and goes on, is in the version's calls but not in the baseline's
@@ -17,7 +16,7 @@ func (c *check) doubtInherited(ctx context.Context) error {
 	if len(c.inherited) == 0 || !hasFailure(c.out.Reasons) {
 		return nil
 	}
-	listsort.Stable(c.inherited, func(a, b *findings.Finding) int { return int(b.Since - a.Since) })
+	slices.SortStableFunc(c.inherited, func(a, b *findings.Finding) int { return int(b.Since - a.Since) })
 	remaining, err := c.compareDuring(ctx, c.inherited[0]) // the minutes of the latest have all of them
 	if err != nil {
 		return err
@@ -31,7 +30,7 @@ func (c *check) doubtLater(ctx context.Context) error {
 	if len(c.later) == 0 || !hasFailure(c.out.Reasons) {
 		return nil
 	}
-	listsort.Stable(c.later, func(a, b *findings.Finding) int { return int(a.Since - b.Since) })
+	slices.SortStableFunc(c.later, func(a, b *findings.Finding) int { return int(a.Since - b.Since) })
 	began := c.periodOf(c.later[0]).from
 	earlier := period{hourBefore(began), began}.since(c.now.warm)
 	now := *c.now

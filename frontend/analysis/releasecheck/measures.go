@@ -10,7 +10,6 @@ import (
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
 	"github.com/clewtrace/clew/internal/engine/errorkind"
 	"github.com/clewtrace/clew/internal/figure"
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/derived"
 )
 
@@ -74,7 +73,7 @@ func (m measure) judge(operations, apart []*operation) (reasons []Reason) {
 		each = append(each, tested{o, m.test(partsOf(versionsMix, o), true)})
 	}
 	harm := func(t tested) float64 { return (t.now - t.before) * t.total.now.Calls }
-	listsort.Stable(each, func(a, b tested) int {
+	slices.SortStableFunc(each, func(a, b tested) int {
 		return cmp.Or(cmp.Compare(b.evidence, a.evidence), cmp.Compare(harm(b), harm(a)))
 	})
 	for _, t := range each[:min(len(each), maxNamed)] {

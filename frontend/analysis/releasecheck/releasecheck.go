@@ -60,7 +60,6 @@ import (
 	"github.com/clewtrace/clew/frontend/analysis/servicemap"
 	"github.com/clewtrace/clew/frontend/analysis/spans"
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -228,7 +227,7 @@ func Check(ctx context.Context, q Querier, t tenant.ID, r Request) (*Answer, err
 
 // verdictOf sorts reasons, and returns the worst verdict.
 func verdictOf(reasons []Reason) Verdict {
-	listsort.Stable(reasons, func(a, b Reason) int { return a.Verdict.rank() - b.Verdict.rank() })
+	slices.SortStableFunc(reasons, func(a, b Reason) int { return a.Verdict.rank() - b.Verdict.rank() })
 	return reasons[0].Verdict
 }
 

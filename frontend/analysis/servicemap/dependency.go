@@ -2,8 +2,8 @@ package servicemap
 
 import (
 	"cmp"
+	"slices"
 
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 )
@@ -48,7 +48,7 @@ func (m *Map) Neighbours(name string) (callers, consumers []Neighbour) {
 		}
 	}
 	for _, list := range [][]Neighbour{callers, consumers} {
-		listsort.Stable(list, func(a, b Neighbour) int { return cmp.Compare(b.Now.Calls, a.Now.Calls) })
+		slices.SortStableFunc(list, func(a, b Neighbour) int { return cmp.Compare(b.Now.Calls, a.Now.Calls) })
 	}
 	return callers, consumers
 }

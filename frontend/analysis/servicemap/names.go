@@ -3,9 +3,9 @@ package servicemap
 import (
 	"cmp"
 	"maps"
+	"slices"
 
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
@@ -41,7 +41,7 @@ func nameNodes(r *Rollups, failures []*stageFailure) *nodeNames {
 	servicesFirst := func(a, b rollups.Node) int {
 		return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Namespace, b.Namespace), a.Compare(b))
 	}
-	for _, id := range listsort.Sorted(maps.Keys(n.nodes), servicesFirst) {
+	for _, id := range slices.SortedFunc(maps.Keys(n.nodes), servicesFirst) {
 		node := &Node{Name: id.Name, Kind: id.Kind.String()}
 		if id.Kind == rollups.Service {
 			node.service = n.namespaces.Service(id.Name, id.Namespace)

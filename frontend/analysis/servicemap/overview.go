@@ -8,7 +8,6 @@ import (
 	"strconv"
 
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 )
@@ -282,7 +281,7 @@ func (o *Overview) Services(team *Team, most int) (rows []Row, omitted int) {
 }
 
 func sortedKeys[V any](m map[rollups.Key]V) []rollups.Key {
-	return listsort.Sorted(maps.Keys(m), func(a, b rollups.Key) int { return a.Compare(&b) })
+	return slices.SortedFunc(maps.Keys(m), func(a, b rollups.Key) int { return a.Compare(&b) })
 }
 
 // Operations is like Services, but for the operations of one service. Its requests come first.
@@ -382,7 +381,7 @@ func (r *Row) section() int {
 }
 
 func (o *Overview) finish(all []draft, most int) (rows []Row, omitted int) {
-	listsort.Stable(all, func(a, b draft) int {
+	slices.SortStableFunc(all, func(a, b draft) int {
 		return cmp.Or(a.section()-b.section(), slices.Compare(b.urgency(), a.urgency()),
 			cmp.Compare(len(b.Trouble), len(a.Trouble)), cmp.Compare(b.Now.Calls, a.Now.Calls))
 	})

@@ -9,7 +9,6 @@ import (
 	"slices"
 
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 )
@@ -170,11 +169,11 @@ func New(r *Rollups) *Map {
 		n.hasProbes = calls.aside.hasProbes
 		m.Nodes = append(m.Nodes, *n)
 	}
-	listsort.Sort(m.Nodes, func(a, b Node) int { return cmp.Compare(a.Name, b.Name) })
+	slices.SortFunc(m.Nodes, func(a, b Node) int { return cmp.Compare(a.Name, b.Name) })
 	for ends, t := range overEdge {
 		m.Edges = append(m.Edges, Edge{ends[0], ends[1], r.health(t)})
 	}
-	listsort.Sort(m.Edges, byEnds)
+	slices.SortFunc(m.Edges, byEnds)
 	return m
 }
 
@@ -269,11 +268,11 @@ func (m *Map) Limit(edges int) {
 	if len(m.Edges) <= edges {
 		return
 	}
-	listsort.Stable(m.Edges, func(a, b Edge) int {
+	slices.SortStableFunc(m.Edges, func(a, b Edge) int {
 		return cmp.Or(cmp.Compare(len(b.Trouble), len(a.Trouble)), cmp.Compare(b.Now.Calls, a.Now.Calls))
 	})
 	m.Edges, m.OmittedEdges = m.Edges[:edges], len(m.Edges)-edges
-	listsort.Sort(m.Edges, byEnds)
+	slices.SortFunc(m.Edges, byEnds)
 	m.dropLoneNodes()
 }
 

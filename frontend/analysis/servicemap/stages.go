@@ -2,11 +2,11 @@ package servicemap
 
 import (
 	"maps"
+	"slices"
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 )
@@ -61,7 +61,7 @@ func stageFailures(r *Rollups, peers traffic.StagePeers) []*stageFailure {
 		}
 	}
 	var failures []*stageFailure
-	for _, edge := range listsort.Sorted(maps.Keys(byEdge), func(a, b rollups.Key) int { return a.Compare(&b) }) {
+	for _, edge := range slices.SortedFunc(maps.Keys(byEdge), func(a, b rollups.Key) int { return a.Compare(&b) }) {
 		f := byEdge[edge]
 		for period, calls := range entry(ofCalls, edge) {
 			f.points[period] = errorsBeyond(&f.points[period], calls.Errors)

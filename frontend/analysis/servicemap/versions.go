@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -56,7 +55,7 @@ func Marks(series []rollups.Series, from rollups.Minute) []Mark {
 		earliest := max(from, known+1, first.Points[0].Minute+knownFor)
 		marks = append(marks, rollouts(part, earliest)...)
 	}
-	listsort.Stable(marks, func(a, b Mark) int { return cmp.Compare(a.At, b.At) })
+	slices.SortStableFunc(marks, func(a, b Mark) int { return cmp.Compare(a.At, b.At) })
 	return marks
 }
 
@@ -306,7 +305,7 @@ func (all Versions) List(service *traffic.Profile, w Window, mostEnvironments, m
 		}
 	}
 	environments := slices.Sorted(maps.Keys(all))
-	listsort.Stable(environments, func(a, b string) int { return cmp.Compare(calls[b], calls[a]) })
+	slices.SortStableFunc(environments, func(a, b string) int { return cmp.Compare(calls[b], calls[a]) })
 	list = []Version{}
 	for i, environment := range environments {
 		if i >= mostEnvironments {
@@ -340,7 +339,7 @@ func (vs versionsByName) list(w Window, environment string, most int) (list []Ve
 			Figures: figuresOf(&v.requests, seen.since(v.first)), Differences: []Difference{}, kinds: v.kinds,
 		})
 	}
-	listsort.Stable(list, vs.oldestFirst)
+	slices.SortStableFunc(list, vs.oldestFirst)
 	if omitted = max(len(list)-most, 0); omitted > 0 {
 		list = slices.Delete(list, 1, 1+omitted)
 	}

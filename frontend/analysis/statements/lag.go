@@ -16,7 +16,6 @@ import (
 	"github.com/clewtrace/clew/frontend/analysis/servicemap"
 	"github.com/clewtrace/clew/frontend/analysis/spans"
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -316,7 +315,7 @@ func (f *finder) describeLag(lag *Lag, current, before []*call) *Lag {
 		service := part[0].endpoint.service
 		lag.Consumers = append(lag.Consumers, ConsumerLag{service.Name, service.Qualifier(), figuresOf(part, f.elapsed(f.Current)), examplesOf(part)})
 	}
-	listsort.Stable(lag.Consumers, func(a, b ConsumerLag) int { return cmp.Compare(b.Now.P95, a.Now.P95) })
+	slices.SortStableFunc(lag.Consumers, func(a, b ConsumerLag) int { return cmp.Compare(b.Now.P95, a.Now.P95) })
 	if len(lag.Consumers) > maxConsumers {
 		lag.Consumers = lag.Consumers[:maxConsumers]
 		f.report("The lag is listed for the %d slowest consumers.", maxConsumers)

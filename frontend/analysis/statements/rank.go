@@ -11,7 +11,6 @@ import (
 
 	"github.com/clewtrace/clew/frontend/analysis/servicemap"
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
@@ -305,7 +304,7 @@ func endpointsOf(sorted []*call) (listed []Endpoint, omitted int) {
 		}
 		all = append(all, out)
 	}
-	listsort.Stable(all, func(a, b Endpoint) int { return cmp.Compare(b.Total, a.Total) })
+	slices.SortStableFunc(all, func(a, b Endpoint) int { return cmp.Compare(b.Total, a.Total) })
 	n := min(len(all), maxEndpoints)
 	return all[:n], len(all) - n
 }

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -51,7 +50,7 @@ func (r *Request) StageCallers(services []rollups.Series) (names []string) {
 		}
 		sums[s.Service].Add(new(s.Total()))
 	}
-	listsort.Stable(names, func(a, b string) int {
+	slices.SortStableFunc(names, func(a, b string) int {
 		return cmp.Or(cmp.Compare(sums[b].Errors, sums[a].Errors), cmp.Compare(sums[b].Durations.Seconds(), sums[a].Durations.Seconds()))
 	})
 	r.omitsStageCallers = len(names) > maxStageCallers
@@ -90,7 +89,7 @@ func (f *finder) listStages(ctx context.Context) error {
 		}
 	}
 	rows = slices.DeleteFunc(rows, func(row stageRow) bool { return sums[row][0].Calls == 0 })
-	listsort.Stable(rows, func(a, b stageRow) int {
+	slices.SortStableFunc(rows, func(a, b stageRow) int {
 		x, y := &sums[a][0], &sums[b][0]
 		return cmp.Or(cmp.Compare(min(y.Errors, 1), min(x.Errors, 1)), cmp.Compare(y.Durations.Seconds(), x.Durations.Seconds()))
 	})

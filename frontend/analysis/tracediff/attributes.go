@@ -9,7 +9,6 @@ import (
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -100,7 +99,7 @@ func (m *merged) attributes(shown []int, rows []Row) (list []Attribute, omitted 
 			}
 		}
 	}
-	listsort.Sort(list, func(a, b Attribute) int {
+	slices.SortFunc(list, func(a, b Attribute) int {
 		return cmp.Or(cmp.Compare(max(a.class, ordinary), max(b.class, ordinary)), b.nearCause-a.nearCause, cmp.Compare(a.class, b.class),
 			a.Rows[0]-b.Rows[0], cmp.Compare(a.Key, b.Key), cmp.Compare(a.Scope, b.Scope))
 	})

@@ -11,7 +11,6 @@ import (
 
 	"github.com/clewtrace/clew/frontend/analysis/spans"
 	"github.com/clewtrace/clew/internal/figure"
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -92,7 +91,7 @@ func (m *merged) explain() *explanation {
 			all[p.parent].more, all[i].more = all[p.parent].more+all[i].more, 0
 		}
 	}
-	listsort.Sort(all, func(a, b cause) int { return cmp.Or(cmp.Compare(b.more, a.more), a.path-b.path) })
+	slices.SortFunc(all, func(a, b cause) int { return cmp.Or(cmp.Compare(b.more, a.more), a.path-b.path) })
 	if e.causes = all[:1]; len(all) > 1 && all[0].more < 0.7*(long-short) && all[1].more >= 0.2*(long-short) {
 		e.causes = all[:2]
 	}

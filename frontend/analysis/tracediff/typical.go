@@ -14,7 +14,6 @@ import (
 	"github.com/clewtrace/clew/frontend/analysis/spans"
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
 	"github.com/clewtrace/clew/internal/figure"
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/derived"
@@ -215,7 +214,7 @@ func (f *Finder) histogram(ctx context.Context, conditions string, w *window, hi
 			}
 		}
 	}
-	listsort.Sort(buckets, func(a, b bucket) int { return cmp.Compare(a.upTo, b.upTo) })
+	slices.SortFunc(buckets, func(a, b bucket) int { return cmp.Compare(a.upTo, b.upTo) })
 	return buckets, nil
 }
 
@@ -246,7 +245,7 @@ func (f *Finder) search(ctx context.Context, conditions string, w *window, not t
 // pick returns the candidate whose duration is nearest to the quantile share of all candidates. It prefers
 // traces that have no errors, no missing spans, and the same root operation as a's trace.
 func pick(list []candidate, share float64, a *Tree) candidate {
-	listsort.Stable(list, func(a, b candidate) int { return cmp.Compare(a.duration(), b.duration()) })
+	slices.SortStableFunc(list, func(a, b candidate) int { return cmp.Compare(a.duration(), b.duration()) })
 	median := list[min(max(int(math.Ceil(share*float64(len(list))))-1, 0), len(list)-1)].duration()
 	whole := a
 	if !a.whole() {

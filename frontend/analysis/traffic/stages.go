@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/rollups/naming"
@@ -59,7 +58,7 @@ func PeersOfStages(operations, edges []rollups.Series) StagePeers {
 		m.addCallee(edges[i].Client, edges[i].Server)
 	}
 	peers := StagePeers{}
-	for _, source := range listsort.Sorted(maps.Keys(succeeded), bestNamedFirst) {
+	for _, source := range slices.SortedFunc(maps.Keys(succeeded), bestNamedFirst) {
 		candidates := m.candidates(source, succeeded[source])
 		if len(candidates) == 1 {
 			peers[source] = candidates[0]

@@ -14,7 +14,6 @@ import (
 	"github.com/cespare/xxhash/v2"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
@@ -98,7 +97,7 @@ func blocksIn(s *manifest.State, within interval) (out []blockUsage) {
 			out = append(out, blockUsage{Entry: e})
 		}
 	}
-	listsort.Stable(out, func(a, b blockUsage) int { return cmp.Compare(middleOf(a.Entry), middleOf(b.Entry)) })
+	slices.SortStableFunc(out, func(a, b blockUsage) int { return cmp.Compare(middleOf(a.Entry), middleOf(b.Entry)) })
 	return out
 }
 
@@ -115,7 +114,7 @@ func drawOrder(blocks []blockUsage) (order []int) {
 			order = append(order, i)
 		}
 	}
-	listsort.Sort(order, func(a, b int) int { return cmp.Compare(priority[b], priority[a]) })
+	slices.SortFunc(order, func(a, b int) int { return cmp.Compare(priority[b], priority[a]) })
 	return order
 }
 

@@ -3,11 +3,11 @@ package usage
 import (
 	"cmp"
 	"maps"
+	"slices"
 	"sync"
 
 	"github.com/klauspost/compress/zstd"
 
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/manifest"
 )
@@ -170,7 +170,7 @@ func (c *counter) timelines() ([]*timeline, grid) {
 	for i := range out {
 		out[i] = new(timeline)
 	}
-	keys := listsort.Sorted(maps.Keys(c.slots), func(a, b slotKey) int { return cmp.Or(cmp.Compare(a.origin, b.origin), cmp.Compare(a.slot, b.slot)) })
+	keys := slices.SortedFunc(maps.Keys(c.slots), func(a, b slotKey) int { return cmp.Or(cmp.Compare(a.origin, b.origin), cmp.Compare(a.slot, b.slot)) })
 	for _, k := range keys {
 		out[k.origin].add(k.slot, c.slots[k].spans, c.slots[k].received)
 	}
@@ -179,5 +179,5 @@ func (c *counter) timelines() ([]*timeline, grid) {
 
 // sortedCells gives sums of floats the same order in every process.
 func (c *counter) sortedCells() []cellKey {
-	return listsort.Sorted(maps.Keys(c.cells), func(a, b cellKey) int { return int(cmp.Or(a.origin-b.origin, a.attribute-b.attribute)) })
+	return slices.SortedFunc(maps.Keys(c.cells), func(a, b cellKey) int { return int(cmp.Or(a.origin-b.origin, a.attribute-b.attribute)) })
 }

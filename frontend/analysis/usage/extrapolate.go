@@ -5,7 +5,6 @@ import (
 	"context"
 	"slices"
 
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/block"
 )
 
@@ -50,7 +49,7 @@ func (c *counter) models() []model {
 // then those of services that the sample lacks.
 func (c *census) fillGaps(ctx context.Context, s *sampler, x *block.Index, sample *counter) error {
 	gaps := filter(c.strata, func(g *stratum) bool { return !g.sampled })
-	listsort.Stable(gaps, func(a, b *stratum) int {
+	slices.SortStableFunc(gaps, func(a, b *stratum) int {
 		return cmp.Or(b.pageEnds-a.pageEnds, cmp.Compare(b.counted[usualPage], a.counted[usualPage]))
 	})
 	reads := 0
@@ -103,7 +102,7 @@ func (c *census) of(sample *counter, origin int) *stratum {
 // impute adds an origin for each stratum that the sample lacks. Its spans are taken to be like those of its service's
 // operation of median size. If the service is missing too, they get the median size of all, and no attributes.
 func (c *census) impute(sample *counter, models []model, sampled map[*stratum]float64) {
-	listsort.Stable(models, func(a, b model) int { return cmp.Compare(a.received/a.spans, b.received/b.spans) })
+	slices.SortStableFunc(models, func(a, b model) int { return cmp.Compare(a.received/a.spans, b.received/b.spans) })
 	byOwner := map[origin][]model{}
 	for _, m := range models {
 		owner := sample.origins[m.origin].owner()

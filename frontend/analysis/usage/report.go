@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"maps"
 	"math"
+	"slices"
 
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/manifest"
 )
 
@@ -149,7 +149,7 @@ func largestFirst(rows map[rowKey]*amount) []rowKey {
 		}
 		return rows[k].stored
 	}
-	return listsort.Sorted(maps.Keys(rows), func(a, b rowKey) int {
+	return slices.SortedFunc(maps.Keys(rows), func(a, b rowKey) int {
 		return cmp.Or(cmp.Compare(stored(b), stored(a)), cmp.Compare(a.name.name, b.name.name), cmp.Compare(a.service.name, b.service.name))
 	})
 }

@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"sort"
 
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/backend"
@@ -251,7 +251,7 @@ func choosePages(x *block.Index, n int) (out []groupPages) {
 	for g, pages := range wanted {
 		out = append(out, groupPages{group: g, pages: spread(len(x.RowGroups[g].Pages), pages)})
 	}
-	listsort.Sort(out, func(a, b groupPages) int { return a.group - b.group })
+	slices.SortFunc(out, func(a, b groupPages) int { return a.group - b.group })
 	return out
 }
 

@@ -13,7 +13,6 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/clewtrace/clew/internal/configfile"
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/attrname"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/retention"
@@ -72,7 +71,7 @@ func (s *Service) savings(t tenant.ID, all *sums, blocks []blockUsage, a axis, r
 		out[i].Share, out[i].MonthlyCost = ratio(float64(out[i].StoredBytes), all.total.stored), s.cost(out[i].StoredBytes)
 		out[i].Negligible = out[i].StoredBytes < largeBytes && max(out[i].Share, out[i].spanShare) < largeShare
 	}
-	listsort.Stable(out, func(a, b Saving) int { return cmp.Compare(b.StoredBytes, a.StoredBytes) })
+	slices.SortStableFunc(out, func(a, b Saving) int { return cmp.Compare(b.StoredBytes, a.StoredBytes) })
 	return out
 }
 

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
@@ -206,7 +205,7 @@ func (l *Ledger) enter(counted map[rollups.Minute]*recounted, from, to rollups.M
 		l.Slots = append(l.Slots, s.Slot)
 	}
 	l.Slots = slices.DeleteFunc(l.Slots, func(s Slot) bool { return s.Calls == 0 })
-	listsort.Sort(l.Slots, func(a, b Slot) int { return int(int64(a.Start) - int64(b.Start)) })
+	slices.SortFunc(l.Slots, func(a, b Slot) int { return int(int64(a.Start) - int64(b.Start)) })
 }
 
 // enterWeighted stores the weighted counts of a time range, after enter has stored those without weights. A

@@ -11,7 +11,6 @@ import (
 
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
 	"github.com/clewtrace/clew/frontend/ruler/rulefile"
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/rollups/promnames"
@@ -105,7 +104,7 @@ func (w *Watch) connectionsWarning(n Name) string {
 	if len(unwatched) == 0 {
 		return ""
 	}
-	listsort.Stable(unwatched, func(a, b link) int { return cmp.Or(cmp.Compare(a.peer, b.peer), cmp.Compare(a.service, b.service)) })
+	slices.SortStableFunc(unwatched, func(a, b link) int { return cmp.Or(cmp.Compare(a.peer, b.peer), cmp.Compare(a.service, b.service)) })
 	l := unwatched[0]
 	c := slices.MinFunc(w.connectorsOf(l), compareConnectors)
 	return fmt.Sprintf("the rule may not fire while %.200q is down, because failed connections are not failed calls: "+

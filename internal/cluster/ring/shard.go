@@ -5,8 +5,6 @@ import (
 	"slices"
 
 	"github.com/cespare/xxhash/v2"
-
-	"github.com/clewtrace/clew/internal/listsort"
 )
 
 // Shard returns a view that restricts a tenant to size ingesters (shuffle sharding), so that a tenant that
@@ -48,7 +46,7 @@ func first[T any](all []T, n int, weight func(T) uint64) []T {
 	for i, e := range all {
 		list[i] = weighed{e, weight(e)}
 	}
-	listsort.Stable(list, func(a, b weighed) int { return cmp.Compare(b.w, a.w) })
+	slices.SortStableFunc(list, func(a, b weighed) int { return cmp.Compare(b.w, a.w) })
 	out := make([]T, n)
 	for i := range out {
 		out[i] = list[i].of

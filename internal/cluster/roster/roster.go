@@ -16,7 +16,6 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/clewtrace/clew/internal/cluster/portion"
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/versions"
 )
 
@@ -107,7 +106,7 @@ func (l *List) goneAfter(next []Entry) []portion.Identity {
 // with returns the entries after a change. It sorts them, so that equal rosters encode to equal bytes.
 func (l *List) with(change func(entries []Entry) []Entry) []Entry {
 	out := change(slices.Clone(l.Entries))
-	listsort.Sort(out, func(a, b Entry) int {
+	slices.SortFunc(out, func(a, b Entry) int {
 		if c := strings.Compare(a.Name, b.Name); c != 0 {
 			return c
 		}

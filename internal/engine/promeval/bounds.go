@@ -10,7 +10,6 @@ import (
 
 	"github.com/prometheus/prometheus/model/labels"
 
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/rollups/promnames"
 )
@@ -97,7 +96,7 @@ func (n *Naming) selectBounds(listed []bound, matchers []*labels.Matcher) (all [
 		}
 	}
 	// le=~"2|2.0" is written to match one bucket in any backend, so a sum must count it once.
-	listsort.Stable(all, func(a, b bound) int { return cmp.Compare(a.value, b.value) })
+	slices.SortStableFunc(all, func(a, b bound) int { return cmp.Compare(a.value, b.value) })
 	all = slices.CompactFunc(all, func(a, b bound) bool { return a.value == b.value })
 	return all, len(all) > accepted
 }

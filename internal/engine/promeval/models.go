@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/rollups/promnames"
@@ -160,7 +159,7 @@ func nanosOf(m rollups.Minute) uint64 { return min(uint64(m), math.MaxInt64/60_0
 
 // merged returns the ranges that some runs cover, without overlaps.
 func merged(runs []run) (all []run) {
-	for _, r := range listsort.Sorted(slices.Values(runs), func(a, b run) int { return cmp.Compare(a.from, b.from) }) {
+	for _, r := range slices.SortedFunc(slices.Values(runs), func(a, b run) int { return cmp.Compare(a.from, b.from) }) {
 		if last := len(all) - 1; last >= 0 && r.from <= all[last].to {
 			all[last].to = max(all[last].to, r.to)
 		} else {

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/internal/engine/exemplars"
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/trace"
@@ -62,7 +61,7 @@ func choose(ctx context.Context, series []*Kept, maxExemplars int) ([][]exemplar
 		}
 		seen := map[trace.ID]bool{}
 		list := slices.Clone(l.Exemplars)
-		listsort.Sort(list, func(a, b exemplars.Candidate) int {
+		slices.SortFunc(list, func(a, b exemplars.Candidate) int {
 			return cmp.Or(cmp.Compare(a.Hash, b.Hash), cmp.Compare(a.Start, b.Start))
 		})
 		series[i].Exemplars = slices.DeleteFunc(list, func(s exemplars.Candidate) bool {
@@ -83,7 +82,7 @@ func choose(ctx context.Context, series []*Kept, maxExemplars int) ([][]exemplar
 		}
 	}
 	for _, list := range out {
-		listsort.Sort(list, func(a, b exemplars.Candidate) int { return cmp.Compare(a.Start, b.Start) })
+		slices.SortFunc(list, func(a, b exemplars.Candidate) int { return cmp.Compare(a.Start, b.Start) })
 	}
 	return out, exemplars.Read(ctx, read)
 }

@@ -7,7 +7,6 @@ import (
 
 	"github.com/clewtrace/clew/internal/engine/datum"
 	"github.com/clewtrace/clew/internal/engine/exemplars"
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 )
@@ -117,7 +116,7 @@ func byLabels(ctx context.Context, series []Series) (map[string]*Series, error) 
 			return nil, err
 		}
 		labels := slices.Clone(series[i].Labels)
-		listsort.Sort(labels, func(a, b traceql.Attribute) int { return CompareLabels([]traceql.Attribute{a}, []traceql.Attribute{b}) })
+		slices.SortFunc(labels, func(a, b traceql.Attribute) int { return CompareLabels([]traceql.Attribute{a}, []traceql.Attribute{b}) })
 		key = key[:0]
 		for _, a := range labels {
 			if a.Name != traceql.LabelName {

@@ -7,8 +7,6 @@ import (
 	"path/filepath"
 	"slices"
 	"time"
-
-	"github.com/clewtrace/clew/internal/listsort"
 )
 
 const (
@@ -59,7 +57,7 @@ func (p *partitions) add(to partition, fill func(*rowGroup)) error {
 
 // flushUntil writes the largest buffers until at most so many bytes are left.
 func (p *partitions) flushUntil(bytes int) error {
-	bySize := listsort.Sorted(maps.Keys(p.buffers), func(a, b partition) int {
+	bySize := slices.SortedFunc(maps.Keys(p.buffers), func(a, b partition) int {
 		return cmp.Or(cmp.Compare(p.buffers[b].bytes, p.buffers[a].bytes), cmp.Compare(a.hour, b.hour), cmp.Compare(a.name, b.name))
 	})
 	for _, to := range bySize {

@@ -12,12 +12,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/blocklist"
 	"github.com/clewtrace/clew/storage/manifest"
@@ -223,7 +223,7 @@ func (j *Job) enqueue(units []Unit) (added int) {
 			j.units, added = append(j.units, u), added+1
 		}
 	}
-	listsort.Stable(j.units, func(a, b Unit) int { return cmp.Compare(b.Times.To, a.Times.To) })
+	slices.SortStableFunc(j.units, func(a, b Unit) int { return cmp.Compare(b.Times.To, a.Times.To) })
 	return added
 }
 

@@ -5,8 +5,6 @@ import (
 	"math"
 	"slices"
 	"time"
-
-	"github.com/clewtrace/clew/internal/listsort"
 )
 
 // Range is the times [From, To), in Unix nanoseconds.
@@ -53,7 +51,7 @@ type ranges []Range
 
 // union returns the times that are in any of some ranges.
 func union(list ...Range) (out ranges) {
-	for _, r := range listsort.Sorted(slices.Values(list), func(a, b Range) int { return cmp.Compare(a.From, b.From) }) {
+	for _, r := range slices.SortedFunc(slices.Values(list), func(a, b Range) int { return cmp.Compare(a.From, b.From) }) {
 		if last := len(out) - 1; last >= 0 && r.From <= out[last].To {
 			out[last].To = max(out[last].To, r.To)
 		} else if !r.Empty() {

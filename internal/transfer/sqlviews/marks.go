@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/querier/offline"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/redaction"
@@ -41,7 +40,7 @@ func (m *marks) add(number int, b *offline.Block) error {
 		hidden[w] &^= counted
 	}
 	m.addSet(0, number, hidden)
-	for _, a := range listsort.Sorted(maps.Keys(b.Redacted), func(a, b redaction.Attribute) int { return cmp.Compare(a.String(), b.String()) }) {
+	for _, a := range slices.SortedFunc(maps.Keys(b.Redacted), func(a, b redaction.Attribute) int { return cmp.Compare(a.String(), b.String()) }) {
 		if !slices.Contains(m.Attributes, a) {
 			m.Attributes = append(m.Attributes, a)
 		}

@@ -16,7 +16,6 @@ import (
 	"sync"
 
 	"github.com/clewtrace/clew/internal/cluster/logouts"
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/backend"
 )
 
@@ -131,7 +130,7 @@ func Copy(ctx context.Context, src, dst backend.Store, o Options) (*Result, erro
 		return nil, err
 	}
 	_, noRoster := src.Stat(ctx, backend.RosterKey)
-	listsort.Sort(j.omitted, func(a, b Omission) int {
+	slices.SortFunc(j.omitted, func(a, b Omission) int {
 		return cmp.Or(cmp.Compare(a.Tenant, b.Tenant), cmp.Compare(a.Cause, b.Cause), cmp.Compare(a.Text, b.Text))
 	})
 	return &Result{Identity: id, Source: j.source, Merged: merge, HadRoster: noRoster == nil, Omitted: j.omitted, Deletions: j.deletions}, nil

@@ -16,7 +16,6 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/internal/loglimit"
 )
 
@@ -116,7 +115,7 @@ func (c *Cache) scan() {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) && c.ctx.Err() == nil {
 		c.failed("scan", err)
 	}
-	listsort.Sort(all, func(a, b found) int { return a.modified.Compare(b.modified) })
+	slices.SortFunc(all, func(a, b found) int { return a.modified.Compare(b.modified) })
 	var overlapping []*part // they would take space that no eviction frees
 	c.mu.Lock()
 	for _, f := range all {

@@ -2,8 +2,8 @@ package indexer
 
 import (
 	"cmp"
+	"slices"
 
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/block/index"
 	"github.com/clewtrace/clew/storage/columns"
 	"github.com/clewtrace/clew/storage/trace"
@@ -72,7 +72,7 @@ func (t *nameTable) sorted() []index.AttrName {
 			}
 		}
 	}
-	listsort.Sort(out, func(a, b index.AttrName) int {
+	slices.SortFunc(out, func(a, b index.AttrName) int {
 		return cmp.Or(cmp.Compare(a.Scope, b.Scope), cmp.Compare(a.Key, b.Key), cmp.Compare(a.Type, b.Type))
 	})
 	return out

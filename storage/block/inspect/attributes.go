@@ -3,11 +3,11 @@ package inspect
 import (
 	"cmp"
 	"context"
+	"slices"
 
 	"github.com/cespare/xxhash/v2"
 	"github.com/klauspost/compress/zstd"
 
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/block/index"
 	"github.com/clewtrace/clew/storage/block/indexer"
 	"github.com/clewtrace/clew/storage/block/load"
@@ -198,7 +198,7 @@ func (c *attrCosts) finish(cols []ColumnReport, f *index.FixedColumns) []Attribu
 		out = append(out, AttributeReport{a.scope.String(), a.key, a.typ.String(), col.Name, false, share(col.Bytes), a.values, distinct,
 			share(c.sql[repeatedIn[a.scope]]) + c.inFilter(a.typ, distinct)})
 	}
-	listsort.Sort(out, func(a, b AttributeReport) int {
+	slices.SortFunc(out, func(a, b AttributeReport) int {
 		return cmp.Or(cmp.Compare(b.TotalBytes(), a.TotalBytes()), cmp.Compare(b.Values, a.Values), cmp.Compare(a.Scope, b.Scope), cmp.Compare(a.Key, b.Key), cmp.Compare(a.Type, b.Type))
 	})
 	return out

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/block/index"
 	"github.com/clewtrace/clew/storage/block/load"
 	"github.com/clewtrace/clew/storage/block/object"
@@ -89,7 +88,7 @@ func (r *Report) data(ctx context.Context, b *read.Block, x *index.Index) error 
 		r.Columns[i].Distinct = r.Columns[i].distinct.count(r.Columns[i].Values)
 	}
 	r.Attributes = costs.finish(r.Columns, &fixed)
-	listsort.Stable(r.Columns, func(a, b ColumnReport) int { return cmp.Compare(b.Bytes, a.Bytes) })
+	slices.SortStableFunc(r.Columns, func(a, b ColumnReport) int { return cmp.Compare(b.Bytes, a.Bytes) })
 	return nil
 }
 

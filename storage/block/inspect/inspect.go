@@ -12,8 +12,8 @@ import (
 	"context"
 	"math/bits"
 	"math/rand/v2"
+	"slices"
 
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/block/bloom"
 	"github.com/clewtrace/clew/storage/block/index"
 	"github.com/clewtrace/clew/storage/block/load"
@@ -168,7 +168,7 @@ func (r *Report) services(ops []index.OperationStats) {
 			s.Errors += uint64(ops[i].Minutes[k].Errors)
 		}
 	}
-	listsort.Stable(r.Services, func(a, b ServiceReport) int { return cmp.Compare(b.Spans, a.Spans) })
+	slices.SortStableFunc(r.Services, func(a, b ServiceReport) int { return cmp.Compare(b.Spans, a.Spans) })
 }
 
 // bloomProbes is the number of random IDs that are tested against a filter. It measures a rate of 1 in

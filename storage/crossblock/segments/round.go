@@ -11,7 +11,6 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
-	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/manifest"
 )
@@ -185,7 +184,7 @@ func (x *Index) startRound(r *root, p Plan) (blocks []numbered, changed bool) {
 	}
 	tasks := min(int((d.Segment.Traces/writtenPerTask+stored/scannedPerTask)/d.AtOnce)+1, maxTasks)
 	d.Segment.End, d.Segment.Keys, d.Segment.Pairs = r.Next, newTable(d.Name+".keys", tasks, d.Segment.Traces), newTable(d.Name+".pairs", 1, 0)
-	listsort.Sort(blocks, func(a, b numbered) int { return a.id.Compare(b.id) })
+	slices.SortFunc(blocks, func(a, b numbered) int { return a.id.Compare(b.id) })
 	return blocks, true
 }
 

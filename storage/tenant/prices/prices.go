@@ -7,11 +7,11 @@ import (
 	"fmt"
 	"math"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/clewtrace/clew/internal/configfile"
-	"github.com/clewtrace/clew/internal/listsort"
 )
 
 // DefaultCurrency is the currency of a list that names none, and of the costs that spans report.
@@ -75,9 +75,9 @@ func Parse(text []byte) (*List, error) {
 			l.exact[e.model] = append(l.exact[e.model], e)
 		}
 	}
-	listsort.Sort(l.prefixes, mostSpecificFirst)
+	slices.SortFunc(l.prefixes, mostSpecificFirst)
 	for _, entries := range l.exact {
-		listsort.Sort(entries, mostSpecificFirst)
+		slices.SortFunc(entries, mostSpecificFirst)
 	}
 	return l, nil
 }
