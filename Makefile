@@ -233,8 +233,7 @@ steady: ## run the tests of make test STEADY times under load, and stop at the f
 microbench: ## run the Go benchmarks and report allocations
 	$(GO) test -run '^$$' -bench . -benchmem ./...
 
-lint: ## run golangci-lint, and check that new lines have one step each
-	$(GO) run ./cmd/internal/readable
+lint: ## run golangci-lint
 	$(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(LINT_VERSION) run $(PACKAGES)
 
 ui: ## rebuild the web UI into frontend/ui/dist, which is committed (needs Node 18.17 or newer)

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/frontend/analysis/usage"
+	"github.com/clewtrace/clew/internal/usage"
 	"github.com/clewtrace/clew/storage/archive"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/retention"

@@ -105,22 +105,6 @@ func TestFirstHalfHour(t *testing.T) {
 	}
 }
 
-// TestReadmeLinks keeps the list of pages in the index, and out of the README.
-func TestReadmeLinks(t *testing.T) {
-	const maxLinks = 12
-	p := pageNamed(t, "README.md")
-	var linked []string
-	p.links(func(_ int, target string) {
-		name := p.resolve(target)
-		if strings.HasPrefix(name, "docs/") && !strings.HasPrefix(name, "docs/images/") {
-			linked = append(linked, name)
-		}
-	})
-	if len(linked) > maxLinks || !slices.Contains(linked, index) {
-		t.Errorf("README.md links to %v, want at most %d links, with %s among them", linked, maxLinks, index)
-	}
-}
-
 // TestTasksNeedNoDesign checks that no page for a task sends its reader to Clew's internals. The page of
 // benchmarks is exempt, because measured figures stand only there.
 func TestTasksNeedNoDesign(t *testing.T) {

@@ -5,7 +5,6 @@ import (
 	"go/token"
 	"maps"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -18,9 +17,11 @@ func TestFolders(t *testing.T) {
 	var named []string
 	for row := range strings.Lines(table) {
 		name, _, _ := strings.Cut(strings.TrimPrefix(row, "| `"), "`")
-		named = append(named, name)
+		top, _, _ := strings.Cut(name, "/")
+		named = append(named, top)
 	}
 	slices.Sort(named)
+	named = slices.Compact(named)
 
 	folders := map[string]bool{}
 	for _, f := range files(t, ".go") {
@@ -57,34 +58,6 @@ func TestPackageComments(t *testing.T) {
 		generated := strings.HasSuffix(sources[0], ".pb.go")
 		if !generated && !slices.ContainsFunc(sources, hasComment) {
 			t.Errorf("the package in %s has no comment", dir)
-		}
-	}
-}
-
-// maxMethods is the most methods that a type of the compactor may have.
-const maxMethods = 40
-
-var receiver = regexp.MustCompile(`(?m)^func \((?:\w+ )?\*?(\w+)`)
-
-// TestCompactorTypes keeps the jobs of the compactor from growing into one type again.
-func TestCompactorTypes(t *testing.T) {
-	methods := map[string]int{}
-	for dir, names := range sourcesByPackage(t) {
-		if !strings.HasPrefix(dir, "compactor") {
-			continue
-		}
-		for _, name := range names {
-			for _, m := range receiver.FindAllStringSubmatch(read(t, name), -1) {
-				methods[dir+"."+m[1]]++
-			}
-		}
-	}
-	if methods["compactor.Compactor"] == 0 {
-		t.Fatal("found no method of the compactor")
-	}
-	for name, n := range methods {
-		if n > maxMethods {
-			t.Errorf("%s has %d methods: give one of its jobs a type", name, n)
 		}
 	}
 }

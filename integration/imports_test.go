@@ -2,24 +2,23 @@ package integration
 
 import (
 	"os/exec"
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/clewtrace/clew/integration/harness"
 )
 
-// floors lists the layers of top-level folders, from top to bottom. A package may import its own folder
-// and lower layers. Folders in the same layer must not import each other. The rule covers helper packages too,
-// but not _test.go files, which may import integration/lab from any layer.
+// floors lists the layers of folders, from top to bottom. A package belongs to the longest folder that it is in, and may
+// import that folder and lower layers. Folders in the same layer must not import each other. The rule covers helper
+// packages too, but not _test.go files, which may import integration/lab from any layer.
 var floors = [][]string{
 	{"cmd", "integration"},
-	{"transfer", "loadgen"},
-	{"gateway", "distributor", "ingester", "querier", "frontend", "compactor", "remotewrite", "ruler"},
-	{"analysis", "notify"},
-	{"cluster"},
-	{"engine"},
-	{"query"},
+	{"internal/transfer", "internal/loadgen"},
+	{"gateway", "distributor", "ingester", "querier", "frontend", "compactor", "frontend/remotewrite", "frontend/ruler"},
+	{"frontend/analysis", "frontend/notify", "internal/usage"},
+	{"internal/cluster"},
+	{"internal/engine"},
+	{"querier/traceql"},
 	{"storage", "docs"},
 	{"internal"},
 }
@@ -47,22 +46,26 @@ func TestImportDirection(t *testing.T) {
 }
 
 func mayImport(pkg, imp string) bool {
+	from, fromFloor := folderOf(pkg)
+	to, toFloor := folderOf(imp)
 	// Many tests link the lab, and few of them need a compactor.
-	if pkg == "integration/lab" && (topFolder(imp) == "compactor" || topFolder(imp) == "integration") {
+	if pkg == "integration/lab" && (to == "compactor" || to == "integration") {
 		return false
 	}
-	from, to := topFolder(pkg), topFolder(imp)
-	return from == to || floor(from) < floor(to)
+	return from != "" && (from == to || fromFloor < toFloor)
 }
 
-func topFolder(pkg string) string {
-	name, _, _ := strings.Cut(pkg, "/")
-	return name
-}
-
-// floor returns the layer of a folder. A folder that is not listed is in the top layer.
-func floor(folder string) int {
-	return max(0, slices.IndexFunc(floors, func(f []string) bool { return slices.Contains(f, folder) }))
+// folderOf returns the folder of floors that a package belongs to, and its layer. The folder is empty if there is none.
+func folderOf(pkg string) (folder string, floor int) {
+	for i, folders := range floors {
+		for _, f := range folders {
+			if strings.HasPrefix(pkg+"/", f+"/") && len(f) > len(folder) {
+				folder = f
+				floor = i
+			}
+		}
+	}
+	return folder, floor
 }
 
 func TestMayImport(t *testing.T) {
@@ -77,18 +80,21 @@ func TestMayImport(t *testing.T) {
 		{"frontend/dispatch", "internal/cluster/querygrpc", true},
 		{"frontend/analysis/findings", "frontend", false},
 		{"internal/engine/promeval", "frontend/analysis/genai", false},
-		{"internal/cluster/querygrpc", "engine", true},
+		{"internal/cluster/querygrpc", "internal/engine", true},
 		{"frontend/analysis/findings", "integration/lab", false},
 		{"storage/storagetest/spans", "querier", false},
 		{"integration/lab", "querier", true},
 		{"integration/lab", "compactor", false},
 		{"integration/lab/compaction", "compactor", true},
 		{"internal/cluster/ring", "ingester", false},
-		{"engine", "internal/cluster/ring", false},
-		{"engine", "querier/traceql", true},
-		{"engine", "querier/traceql", false},
+		{"internal/engine", "internal/cluster/ring", false},
+		{"internal/engine", "querier/traceql", true},
+		{"internal/engine", "querier/view", false},
 		{"internal/memory", "storage/tenant", false},
-		{"querier/traceql", "engine", false},
+		{"querier/traceql", "querier/view", false},
+		{"frontend/clewapi", "frontend/ruler", false},
+		{"elsewhere", "storage", false},
+		{"querier/traceql", "internal/engine", false},
 		{"storage/block", "querier/traceql", false},
 	} {
 		if may := mayImport(c.pkg, c.imp); may != c.may {

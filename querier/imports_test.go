@@ -42,7 +42,7 @@ func TestImportsAboveTheView(t *testing.T) {
 	imports := []string{"/manifest", "/dedup", "/join", "/duplicates", "/redact", "/storage/block"}
 	selectors := []string{"Tombstones", "AppliedTombstones", "Manifests", "Entries", "Entry", "Opened", "Open", "OpenAsStep"}
 	withSnapshot := []string{"querier", "querier/exec", "querier/rollup", "querier/search", "internal/engine/plan"}
-	trees := []string{"frontend", "analysis", "engine", "ruler", "remotewrite", "internal/cluster/querygrpc"}
+	trees := []string{"frontend", "internal/engine", "internal/cluster/querygrpc"}
 
 	var files []string
 	for _, dir := range withSnapshot {
@@ -51,8 +51,6 @@ func TestImportsAboveTheView(t *testing.T) {
 	for _, dir := range trees {
 		files = append(files, sourceFiles(t, dir, true)...)
 	}
-	// The usage report describes what is stored, so it reads manifests and blocks.
-	files = slices.DeleteFunc(files, func(name string) bool { return path.Dir(name) == "frontend/analysis/usage" })
 	slices.Sort(files)
 
 	unused := maps.Clone(redactionExceptions)

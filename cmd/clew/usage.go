@@ -3,7 +3,7 @@ package main
 import (
 	"net/http"
 
-	"github.com/clewtrace/clew/frontend/analysis/usage"
+	"github.com/clewtrace/clew/internal/usage"
 )
 
 // usage returns the service behind the Usage page.

@@ -10,7 +10,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/clewtrace/clew/frontend/analysis/usage"
+	"github.com/clewtrace/clew/internal/usage"
 	at "github.com/clewtrace/clew/storage/archive/archivetest"
 )
 

@@ -3,9 +3,8 @@
 //
 // # Invariants
 //
-//   - Analyses have no index of their own. Except for usage, which samples and summarizes blocks, analyses read only
-//     rollups and the results of TraceQL queries. Limits, deletions and namespace restrictions therefore apply as they
-//     do to any query.
+//   - Analyses have no index of their own. They read only rollups and the results of TraceQL queries. Limits,
+//     deletions and namespace restrictions therefore apply as they do to any query.
 //   - Significance is tested on stored spans. Incidents report weighted numbers, but one stored error with the weight
 //     100 is not evidence of 100 errors.
 //   - Attribute names come from storage/semconv, and those of language models from storage/dialect. Clew applies these

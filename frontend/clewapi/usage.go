@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/frontend"
-	"github.com/clewtrace/clew/frontend/analysis/usage"
 	"github.com/clewtrace/clew/frontend/apispec"
+	"github.com/clewtrace/clew/internal/usage"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/frontend/analysis/usage"
 	"github.com/clewtrace/clew/integration/lab"
+	"github.com/clewtrace/clew/internal/usage"
 	"github.com/clewtrace/clew/storage/archive"
 	"github.com/clewtrace/clew/storage/crossblock/corrections"
 	"github.com/clewtrace/clew/storage/manifest"

@@ -12,8 +12,8 @@ import (
 	collectortrace "go.opentelemetry.io/proto/otlp/collector/trace/v1"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/clewtrace/clew/frontend/analysis/usage"
 	"github.com/clewtrace/clew/integration/harness"
+	"github.com/clewtrace/clew/internal/usage"
 	at "github.com/clewtrace/clew/storage/archive/archivetest"
 	"github.com/clewtrace/clew/storage/backend/s3"
 	"github.com/clewtrace/clew/storage/backend/s3test"

@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/clewtrace/clew/frontend/analysis/usage"
 	"github.com/clewtrace/clew/internal/memory"
+	"github.com/clewtrace/clew/internal/usage"
 	"github.com/clewtrace/clew/querier/exec"
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/querier/view"

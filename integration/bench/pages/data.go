@@ -12,8 +12,8 @@ import (
 	"github.com/oklog/ulid/v2"
 
 	"github.com/clewtrace/clew/compactor/job"
-	"github.com/clewtrace/clew/frontend/analysis/usage"
 	"github.com/clewtrace/clew/integration/bench/harness"
+	"github.com/clewtrace/clew/internal/usage"
 	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/querier/offline"
 	"github.com/clewtrace/clew/storage/backend/local"
