@@ -28,7 +28,13 @@ type Set struct {
 	// Dialects is the version of the table of dialects. It is 0 in releases that have none. A process reads blocks that
 	// were counted by any version, but can count only by its own and the earlier ones.
 	Dialects int `json:"dialects,omitempty"`
+	// Migrations is the version of the migrations of stored data whose results a process can use. It is 0 in 0.6.0.
+	Migrations int `json:"migrations,omitempty"`
 }
+
+// MayMigrate reports whether a cluster that writes these versions may migrate stored data. It may not while a process
+// of 0.6.0 is a member, so that a halted upgrade can go back.
+func (s Set) MayMigrate() bool { return s.Migrations >= 1 }
 
 // Oldest is assumed for a process that does not announce its versions.
 var Oldest = Set{RPC: 1, Log: 1, Block: 1}
@@ -49,6 +55,7 @@ func parse(s string) (v Set) {
 	}
 	if n == 3 && v.Block >= firstFormatWithDialects {
 		v.Dialects = dialect.Newest
+		v.Migrations = 1
 	}
 	return v
 }
@@ -58,13 +65,13 @@ func Newest() Set { return own }
 
 // known replaces unset versions with the oldest version.
 func (s Set) known() Set {
-	return Set{max(s.RPC, 1), max(s.Log, 1), max(s.Block, 1), max(s.Dialects, 0)}
+	return Set{max(s.RPC, 1), max(s.Log, 1), max(s.Block, 1), max(s.Dialects, 0), max(s.Migrations, 0)}
 }
 
 // Common returns the newest versions that both sets support. An unset version counts as the oldest.
 func (s Set) Common(o Set) Set {
 	s, o = s.known(), o.known()
-	return Set{min(s.RPC, o.RPC), min(s.Log, o.Log), min(s.Block, o.Block), min(s.Dialects, o.Dialects)}
+	return Set{min(s.RPC, o.RPC), min(s.Log, o.Log), min(s.Block, o.Block), min(s.Dialects, o.Dialects), min(s.Migrations, o.Migrations)}
 }
 
 // LogValue implements slog.LogValuer.
