@@ -66,10 +66,6 @@ type Options struct {
 	Limits *limits.Source
 	// Distributors returns the number of distributors that share the global limits. nil means one.
 	Distributors func() int
-	// AcceptsRecords reports whether every process of the cluster can handle log records. nil means yes.
-	AcceptsRecords func() bool
-	// PinnedFormat is storage.block_format, or 0.
-	PinnedFormat int
 	// Trace starts a span for a push, if that push is to be traced. nil disables tracing.
 	Trace func(context.Context) (context.Context, oteltrace.Span)
 }

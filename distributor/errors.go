@@ -66,7 +66,7 @@ func overloaded(err error) bool {
 		return false
 	}
 	switch r.Reason {
-	case reasons.Starting, reasons.Stopping, reasons.Leaving, reasons.Owners, reasons.Quorum, reasons.OlderRelease:
+	case reasons.Starting, reasons.Stopping, reasons.Leaving, reasons.Owners, reasons.Quorum:
 		return false
 	}
 	return true

@@ -75,31 +75,8 @@ func (d *Distributor) recordsAsSpans(ctx context.Context, s *scratch, id tenant.
 		return in, &httpError{http.StatusRequestEntityTooLarge, status.Newf(codes.ResourceExhausted,
 			"the log records take %d bytes as they are stored, more than %d (distributor.max_request_bytes): send smaller batches", len(spans), limit)}
 	}
-	if kept := s.records.Notes().Kept; kept > 0 {
-		if err := d.checkRecordFormat(id, kept); err != nil {
-			return in, err
-		}
-	}
 	held := min(int64(len(in.OTLP)+len(spans)), int64(d.cfg.MaxInFlightBytes))
 	return otlpjson.Request{OTLP: spans, Dropped: addCounts(dropped, in.Dropped)}, mem.resize(ctx, id, held, held)
-}
-
-// checkRecordFormat refuses a request with n records to keep while they cannot be stored. An upgrade ends soon, so
-// the sender should retry. A format may stay pinned for weeks, so the sender should not.
-func (d *Distributor) checkRecordFormat(id tenant.ID, n int) error {
-	if pinned := d.opts.PinnedFormat; pinned != 0 && pinned < record.Format {
-		d.m.recordsDropped.WithLabelValues(string(id.Owner()), reasons.FormatPinned).Add(float64(n))
-		return &httpError{http.StatusBadRequest, status.Newf(codes.FailedPrecondition,
-			"%s: log records need block format %d, and storage.block_format is %d: remove that key, or set limits.logs.mode to disabled",
-			reasons.FormatPinned, record.Format, pinned)}
-	}
-	if d.opts.AcceptsRecords == nil || d.opts.AcceptsRecords() {
-		return nil
-	}
-	r := &portion.Refusal{Reason: reasons.OlderRelease, RetryAfter: 2 * time.Second,
-		Detail: "log records are accepted once every process of the cluster is known to run 0.4.0 or later: see /status/ring"}
-	d.countThrottled(id, r)
-	return r
 }
 
 // recordShare counts the memory that requests with log records hold. It is a budget beside that of spans.

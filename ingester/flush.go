@@ -31,18 +31,6 @@ func (i *Ingester) Flush(ctx context.Context) error {
 		return fmt.Errorf("flush: the spans are in blocks, but this ingester has not recorded that yet: %w", err)
 	}
 	i.follower.AnnounceFlush(ctx, began)
-	return i.eraseFlushedRecords(ctx)
-}
-
-// eraseFlushedRecords prepares a rollback to a release that cannot replay log records, even flushed ones. The open
-// segment would keep them until it is full.
-func (i *Ingester) eraseFlushedRecords(ctx context.Context) error {
-	if i.writes().Block >= record.Format || !i.log.HasDroppedAllRecords() {
-		return nil
-	}
-	if err := i.eraseDropped(ctx); err != nil {
-		return fmt.Errorf("flush: the log records are in blocks, but are still in the WAL too: %w", err)
-	}
 	return nil
 }
 

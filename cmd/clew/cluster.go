@@ -113,8 +113,12 @@ func (p *process) joinCluster(context.Context) error {
 	// Other members connect to the host that the ring advertises.
 	host, _, _ := net.SplitHostPort(r.Address())
 	_, port, _ := net.SplitHostPort(d.socket.Addr().String())
-	p.background(func(ctx context.Context) error { r.Run(ctx, net.JoinHostPort(host, port)); return nil })
-	p.background(func(ctx context.Context) error { p.writes.Follow(ctx, r, c.roster); return nil })
+	p.background(func(ctx context.Context) error { return r.Run(ctx, net.JoinHostPort(host, port)) })
+	ingesters := c.roster
+	if ingesters == nil && p.store != nil && p.hasRole(ring.Frontend) { // it migrates what it stores
+		ingesters = roster.New(p.store, c.log)
+	}
+	p.background(func(ctx context.Context) error { p.writes.Follow(ctx, r, ingesters); return nil })
 	p.cluster = c
 	return nil
 }

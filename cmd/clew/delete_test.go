@@ -218,37 +218,14 @@ roleBindings:
 }
 
 func TestDeletionIsRefused(t *testing.T) {
-	for want, change := range map[string]func(*config.Config){
-		"set deletion.enabled":      func(*config.Config) {},
-		"storage.block_format is 3": func(c *config.Config) { c.Deletion.Enabled, c.Storage.BlockFormat = true, 3 },
-	} {
-		c := testConfig(t)
-		change(c)
-		runFor(t, c, func(addr map[string]string) {
-			for _, port := range []string{"ports.jaeger", "ports.tempo"} {
-				if _, _, err := clewDelete(t, "", "--all", "--yes", "--url", addr[port]); err == nil || !strings.Contains(err.Error(), want) {
-					t.Errorf("%s: %v, want %q", port, err, want)
-				}
+	runFor(t, testConfig(t), func(addr map[string]string) {
+		const want = "set deletion.enabled"
+		for _, port := range []string{"ports.jaeger", "ports.tempo"} {
+			if _, _, err := clewDelete(t, "", "--all", "--yes", "--url", addr[port]); err == nil || !strings.Contains(err.Error(), want) {
+				t.Errorf("%s: %v, want %q", port, err, want)
 			}
-		})
-	}
-}
-
-func TestEarlierReleasesPreventDeletion(t *testing.T) {
-	member := func(name string, format int) ring.Member {
-		return ring.Member{Instance: &ring.Instance{Name: name, Reads: versions.Set{Block: format}}}
-	}
-	starting := upgrade.Status{Writes: versions.Oldest}
-	if err := refuseEarlierReleases([]ring.Member{member("a", 4), member("b", 5)}, starting); err != nil {
-		t.Errorf("a cluster that has just started: %v", err)
-	}
-	if err := refuseEarlierReleases([]ring.Member{member("a", 4), member("b", 3), member("c", 0)}, starting); err == nil || !strings.Contains(err.Error(), ": b, c;") {
-		t.Errorf("with earlier releases in the ring: %v", err)
-	}
-	starting.Older = []string{"stopped"}
-	if err := refuseEarlierReleases([]ring.Member{member("a", 4)}, starting); err == nil || !strings.Contains(err.Error(), "stopped") {
-		t.Errorf("with an earlier release in the roster: %v", err)
-	}
+		}
+	})
 }
 
 // TestDeleteInCluster sends a request to a frontend without a querier. When the receipt says that the traces

@@ -10,10 +10,8 @@ import (
 	collectorlogs "go.opentelemetry.io/proto/otlp/collector/logs/v1"
 	logspb "go.opentelemetry.io/proto/otlp/logs/v1"
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/metadata"
-	"google.golang.org/grpc/status"
 )
 
 const (
@@ -199,23 +197,6 @@ func TestLogRecordsObeyLimits(t *testing.T) {
 			t.Errorf("after a flood: %d %s", code, body)
 		}
 		c.span("flood")
-	})
-}
-
-func TestPinnedFormatRefusesLogRecordsForGood(t *testing.T) {
-	cfg := testConfig(t)
-	cfg.Storage.BlockFormat = 4
-	runFor(t, cfg, func(addr map[string]string) {
-		c := logsClient{t, addr, time.Now().UnixNano()}
-		if code, body := c.log("a", "front", loggedSpan, "17", "early"); code != http.StatusBadRequest || !strings.Contains(body, "storage.block_format") {
-			t.Errorf("%d %s", code, body)
-		}
-		_, err := c.exportOverGRPC("a", "early")
-		if status.Code(err) != codes.FailedPrecondition || !strings.Contains(err.Error(), "storage.block_format") {
-			t.Errorf("over gRPC: %v", err)
-		}
-		c.logWith("a", `"severityNumber":9`) // nothing of it would be kept
-		c.expect("a", "", "ports.tempo", "/metrics", http.StatusOK, map[string]int{`clew_distributor_log_records_rejected_total{reason="format_pinned"`: 1})
 	})
 }
 

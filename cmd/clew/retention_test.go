@@ -178,7 +178,6 @@ func TestRetentionTry(t *testing.T) {
 		bad + ": rule 1: query":          {"retention", "try", bad, "--data-dir", dir},
 		"has no blocks":                  {"retention", "try", rules, "--data-dir", dir, "--tenant", "other"},
 		"compactor.retention_rules_file": {"run", "--data-dir", dir, "--verify-config", "--set", "compactor.retention_rules_file=" + bad},
-		"need block format 4":            {"run", "--data-dir", dir, "--verify-config", "--set", "compactor.retention_rules_file=" + rules, "--set", "storage.block_format=3"},
 	} {
 		if _, err := clew(t, args...); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("clew %v: %v, want %q", args, err, want)

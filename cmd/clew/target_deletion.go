@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"net/http"
-	"strings"
 	"time"
 
 	"github.com/clewtrace/clew/compactor/retentionfile"
@@ -27,13 +25,10 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// deletionFormat is the block format of the first release that can delete.
-const deletionFormat = 4
-
 // buildDeleter builds the part of a querier that finds the traces of deletion requests.
 func (p *process) buildDeleter(context.Context) error {
 	o := deleter.Options{Store: p.store, Clock: p.clock, Manifests: p.manifests, Querier: p.querier, Limits: p.limits, Logger: p.component("deletion"), Registerer: p.reg}
-	o.BeforeHide, o.ReadsRecords = p.eraseStoredRules, p.readsRecords
+	o.BeforeHide = p.eraseStoredRules
 	o.Search = p.querier.SearchTraceQL
 	o.Announce = func(ctx context.Context, r *deletion.Record) []string {
 		return p.askPlaces(ctx, deletion.Hiding, r.Tenant, []*deletion.Record{r})
@@ -63,9 +58,6 @@ func (p *process) buildDeleter(context.Context) error {
 	p.deleter = deleter.New(p.c.Deletion, o)
 	return p.runDuty("deletion.enabled", p.deleter.Run)
 }
-
-// readsRecords reports whether every process of the cluster knows log records.
-func (p *process) readsRecords() bool { return p.writes.NoneOlderThan(record.Format) }
 
 // followDeletions applies to log records what an earlier release has deleted. The compactor would do so too, but
 // only after the first queries.
@@ -101,7 +93,7 @@ func (p *process) retentionPolicy(ctx context.Context, id tenant.ID) (*retention
 // deletionAPI returns the API that accepts deletion requests.
 func (p *process) deletionAPI() *deletions.API {
 	notifyOthers := p.notifier(ring.DeletionRequested)
-	return deletions.New(p.c.Deletion, deletions.Options{Store: p.deletionStore, Ready: p.canDelete, Unreachable: p.leftBehind, Multitenancy: p.c.Multitenancy, Logger: p.component("deletion"), Registerer: p.reg,
+	return deletions.New(p.c.Deletion, deletions.Options{Store: p.deletionStore, Unreachable: p.leftBehind, Multitenancy: p.c.Multitenancy, Logger: p.component("deletion"), Registerer: p.reg,
 		Notify: func(id tenant.ID) {
 			if p.deleter != nil {
 				p.deleter.Notify(id)
@@ -124,35 +116,4 @@ func (p *process) deletionStore() (backend.Store, error) {
 		}
 	}
 	return p.store, nil
-}
-
-// canDelete returns an error while a process of an earlier release is in the cluster, or may come back. It
-// would neither understand all tombstones, nor remove the bytes that it holds.
-func (p *process) canDelete() error {
-	if pinned := p.c.Storage.BlockFormat; pinned != 0 && pinned < deletionFormat {
-		return &frontend.Error{Code: http.StatusConflict, Msg: fmt.Sprintf("storage.block_format is %d, so that earlier releases can use this store, and they cannot honor a deletion: remove that setting first", pinned)}
-	}
-	if p.cluster == nil {
-		return nil
-	}
-	if !p.cluster.ring.Complete() {
-		return &frontend.Error{Code: http.StatusServiceUnavailable, Msg: "this frontend does not know all processes of the cluster yet: try again in a few seconds"}
-	}
-	return refuseEarlierReleases(p.cluster.ring.View().All(), p.writes.Status())
-}
-
-func refuseEarlierReleases(members []ring.Member, formats upgrade.Status) error {
-	var older []string
-	for i := range members {
-		if members[i].Reads.Block < deletionFormat {
-			older = append(older, members[i].Name)
-		}
-	}
-	if len(older) == 0 && formats.Writes.Block < deletionFormat {
-		older = formats.Older // ingesters that only the roster knows
-	}
-	if len(older) > 0 {
-		return &frontend.Error{Code: http.StatusConflict, Msg: "these processes run an earlier release, which cannot delete: " + strings.Join(older, ", ") + "; upgrade them first"}
-	}
-	return nil
 }

@@ -28,7 +28,6 @@ func (p *process) buildDistributor(context.Context) error {
 	p.distributor, err = distributor.New(p.c.Distributor, to, distributor.Options{
 		Logger: p.component("distributor"), Registerer: p.reg, Multitenancy: p.c.Multitenancy, Forward: forwarder,
 		Limits: p.limits, Distributors: distributors, Trace: p.tracePushes(),
-		AcceptsRecords: func() bool { return p.writes.Allows(record.Format) }, PinnedFormat: p.c.Storage.BlockFormat,
 	})
 	if err != nil {
 		return err

@@ -37,7 +37,7 @@ func (p *process) buildFrontend(context.Context) error {
 	o := frontend.Options{Logger: p.component("frontend"), Metrics: frontend.NewMetrics(p.reg), Queries: p.queries, Multitenancy: p.c.Multitenancy, Limits: p.limits, Memory: p.queryMemory(), MaxMetricsRange: p.c.Querier.MaxMetricsRange,
 		Ready: (&ops{process: p}).readiness, Version: build.Version, Revision: build.Revision, Time: build.Time}
 	kept := p.withArchive(p.fullQuerier())
-	withRecords := records.Attach(kept, func() bool { return p.writes.NoneOlderThan(record.Format) })
+	withRecords := records.Attach(kept)
 	q := frontend.WithLimits(withRecords, o)
 	o.Archive = kept.Archive
 	deletionAPI := p.deletionAPI()

@@ -38,11 +38,9 @@ type Options struct {
 	// Store is nil if the process has no store.
 	Store *archive.Store
 	// Ready explains to users why the store cannot be used, or not yet. It returns nil otherwise.
-	Ready func() error
-	// ReadsRecords, if not nil, reports whether every process knows log records.
-	ReadsRecords func() bool
-	Logger       *slog.Logger
-	Registerer   prometheus.Registerer // may be nil
+	Ready      func() error
+	Logger     *slog.Logger
+	Registerer prometheus.Registerer // may be nil
 }
 
 // Service is a querier whose lookups by ID include the archive. It is safe for concurrent use.
@@ -157,14 +155,9 @@ func (s *Service) Add(ctx context.Context, t tenant.ID, id trace.ID, by, reason 
 	return e, c, withStatus(err)
 }
 
-func (s *Service) readsRecords() bool { return s.o.ReadsRecords != nil && s.o.ReadsRecords() }
-
 // bytesOfRecords returns the size that the log records of a trace would have in the archive. Those that it cannot read
 // are like late ones, which are kept above the limit.
 func (s *Service) bytesOfRecords(ctx context.Context, t tenant.ID, id trace.ID) int64 {
-	if !s.readsRecords() {
-		return 0
-	}
 	ctx, done := memory.Step(ctx)
 	defer done()
 	stored, _, err := s.blocks.Trace(ctx, t.Logs(), id, storage.TimeRange{})
@@ -177,9 +170,6 @@ func (s *Service) bytesOfRecords(ctx context.Context, t tenant.ID, id trace.ID) 
 // addRecords archives the log records of an archived trace, and returns what it could not read. Records that it
 // misses are added like late spans.
 func (s *Service) addRecords(ctx context.Context, t tenant.ID, id trace.ID, at int64) []storage.FailedSource {
-	if !s.readsRecords() {
-		return nil
-	}
 	var c storage.Completeness
 	_, err := s.o.Store.Add(ctx, t.Logs(), id, archive.Note{At: at}, func(ctx context.Context) (stored *trace.Trace, err error) {
 		stored, c, err = s.blocks.Trace(ctx, t.Logs(), id, storage.TimeRange{})

@@ -42,8 +42,6 @@ const (
 type Options struct {
 	// Store returns the store, or an error that tells users why there is none.
 	Store func() (backend.Store, error)
-	// Ready returns an error that tells users why the cluster cannot delete now. It may be nil.
-	Ready func() error
 	// Notify tells the queriers that a tenant has a request. It must not block.
 	Notify func(tenant.ID)
 	// Unreachable names the copies of a tenant's data that this process knows of and Clew cannot delete. The
@@ -153,11 +151,6 @@ func (a *API) submit(ctx context.Context, c *caller, read func() (*Request, erro
 	// Other requests ignore the header without multitenancy. Here that would select everybody's traces.
 	if r.Kind != deletion.ByIDs && !a.o.Multitenancy && c.org != "" && c.org != string(tenant.Single) {
 		return nil, badRequest("multitenancy is off, so there is no tenant %.150q: all spans belong to %s, whatever header they were sent with; leave out the tenant to select among them all", c.org, tenant.Single)
-	}
-	if a.o.Ready != nil {
-		if err := a.o.Ready(); err != nil {
-			return nil, err
-		}
 	}
 	r.ID, r.Tenant, r.User, r.Created = ulid.Make(), c.tenant, c.name(q.User), now
 	if !r.DryRun {

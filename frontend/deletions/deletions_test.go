@@ -167,10 +167,6 @@ func TestBadRequestsDeleteNothing(t *testing.T) {
 		t.Errorf("all of one tenant, without multitenancy: %d %s", code, text)
 	}
 	l.o.Multitenancy = true
-	l.o.Ready = func() error { return &frontend.Error{Code: http.StatusConflict, Msg: "an earlier release"} }
-	if code, text := l.send("POST", "", all); code != http.StatusConflict {
-		t.Errorf("with an earlier release: %d %s", code, text)
-	}
 	l.cfg = deletion.DefaultConfig()
 	if code, text := l.send("POST", "", all); code != http.StatusForbidden || !strings.Contains(text, "deletion.enabled") {
 		t.Errorf("by default: %d %s", code, text)

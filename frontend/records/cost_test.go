@@ -135,7 +135,7 @@ func TestTenantWithoutRecordsIsAskedOnce(t *testing.T) {
 			calls.Add(1)
 			return call.To(l.Querier).Run(ctx, c)
 		})
-		q := records.Attach(counted, func() bool { return true })
+		q := records.Attach(counted)
 		expect := func(when string, id tenant.ID, wantCalls int64, wantRecords bool) {
 			t.Helper()
 			calls.Store(0)
@@ -209,7 +209,7 @@ func TestRecordsOnlyInTheArchive(t *testing.T) {
 			t.Fatalf("the querier should know no records: %+v, %v", c, err)
 		}
 		withArchive := archived.New(l.Querier, archived.Options{Store: kept, Ready: func() error { return nil }})
-		found, _, err := records.Attach(withArchive, func() bool { return true }).Trace(t.Context(), "a", s.trace, storage.TimeRange{})
+		found, _, err := records.Attach(withArchive).Trace(t.Context(), "a", s.trace, storage.TimeRange{})
 		if err != nil || found == nil {
 			t.Fatal(found, err)
 		}
@@ -244,7 +244,7 @@ func BenchmarkLookup(b *testing.B) {
 	s.pushSpans(l, "others")
 	(&shop{logs: s.logs[:len(s.logs)/2]}).pushRecords(l, "others", true)
 	time.Sleep(11 * time.Second) // a new ingester does not vouch that a tenant has no records
-	q := records.Attach(l.Querier, func() bool { return true })
+	q := records.Attach(l.Querier)
 	for _, c := range []struct {
 		name string
 		ctx  context.Context

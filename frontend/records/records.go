@@ -21,16 +21,12 @@ import (
 type traces = call.List[*trace.Trace]
 
 // Attach wraps a querier so that the traces of every lookup have their log records as events. Queries of a
-// companion pass through. While readable returns false, they fail with record.ErrUnavailable, and traces have no
-// records.
-func Attach(querier any, readable func() bool) call.Methods {
+// companion pass through.
+func Attach(querier any) call.Methods {
 	next := call.To(querier)
 	lookups := &lookups{next: next}
 	run := func(ctx context.Context, c call.Call) (any, error) {
-		switch {
-		case c.Tenant.IsLogs() && !readable():
-			return nil, record.ErrUnavailable
-		case c.Kind != call.Traces, c.Tenant.IsLogs(), ctx.Value(withoutKey{}) == true, !readable():
+		if c.Kind != call.Traces || c.Tenant.IsLogs() || ctx.Value(withoutKey{}) == true {
 			return next.Run(ctx, c)
 		}
 		return lookups.lookUp(ctx, c)

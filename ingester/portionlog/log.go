@@ -83,18 +83,6 @@ func (l *Log) HasHad(id tenant.ID) bool {
 	return had
 }
 
-// HasDroppedAllRecords reports whether the WAL has had log records since it was opened, and needs none of them now.
-func (l *Log) HasDroppedAllRecords() bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for id := range l.bytes {
-		if id.IsLogs() {
-			return l.companionBytes.Load() == 0
-		}
-	}
-	return false
-}
-
 // AddBytes adds the size of durable records to a tenant's total.
 func (l *Log) AddBytes(id tenant.ID, size int64) {
 	l.mu.Lock()

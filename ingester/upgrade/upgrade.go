@@ -35,9 +35,6 @@ type Choice struct {
 	now            atomic.Pointer[Status]
 	maxBlock       int // 0 if the operator has not limited the block format
 	metric         *prometheus.GaugeVec
-	counts         atomic.Pointer[versions.Set]
-	commonBlock    atomic.Int64 // the newest block format that all known processes read
-	accepts        atomic.Int64 // the newest block format whose data is accepted; 0 until every process is known
 	newestDialects atomic.Int64 // the newest version of the dialects that any process knows
 
 	// Only Follow uses these fields.
@@ -54,21 +51,16 @@ type Status struct {
 }
 
 // New returns a Choice. A process that runs alone writes the newest versions. A process in a cluster
-// writes the oldest versions until Follow has learned what the others read. maxBlock, unless it is 0, is
-// the newest block format to write.
+// writes versions.Oldest, and so migrates nothing, until Follow has learned what the others read.
+// maxBlock, unless it is 0, is the newest block format to write.
 func New(alone bool, maxBlock int, log *slog.Logger, reg prometheus.Registerer) *Choice {
 	c := &Choice{log: log, maxBlock: maxBlock, metric: promauto.With(reg).NewGaugeVec(prometheus.GaugeOpts{Name: "clew_ingester_upgrade_written_version",
-		Help: "Format version that this process writes for RPC messages (rpc), the WAL (log), blocks (block) and the table of dialects (dialects). It is the newest version that all processes in the cluster can read."}, []string{"of"})}
+		Help: "Format version that this process writes for RPC messages (rpc), the WAL (log), blocks (block), the table of dialects (dialects) and migrations of stored data (migrations). It is the newest version that all processes in the cluster can read."}, []string{"of"})}
 	s := &Status{Writes: versions.Oldest, Reads: versions.Newest(), Older: []string{}}
 	if alone {
 		s.Writes = c.allowed(s.Reads)
 	}
 	c.set(s)
-	c.commonBlock.Store(int64(s.Reads.Block))
-	if alone {
-		c.accepts.Store(int64(s.Reads.Block))
-	}
-	c.counts.Store(new(c.allowed(s.Reads)))
 	c.newestDialects.Store(int64(s.Reads.Dialects))
 	return c
 }
@@ -87,6 +79,7 @@ func (c *Choice) set(s *Status) {
 	c.metric.WithLabelValues("log").Set(float64(s.Writes.Log))
 	c.metric.WithLabelValues("block").Set(float64(s.Writes.Block))
 	c.metric.WithLabelValues("dialects").Set(float64(s.Writes.Dialects))
+	c.metric.WithLabelValues("migrations").Set(float64(s.Writes.Migrations))
 }
 
 // Status returns the current choice.
@@ -95,23 +88,8 @@ func (c *Choice) Status() Status { return *c.now.Load() }
 // Writes returns the versions to write now.
 func (c *Choice) Writes() versions.Set { return c.now.Load().Writes }
 
-// Counts returns the versions that select the generation of derived.Rules. They are those of Writes, except
-// after a start, when they are the newest until an older process is seen. Otherwise every restart of a querier would
-// change its answers twice, and have it scan all blocks in between.
-func (c *Choice) Counts() versions.Set { return *c.counts.Load() }
-
 // NewestDialects returns the newest version of the table of dialects that any member of the ring knows.
 func (c *Choice) NewestDialects() int { return int(c.newestDialects.Load()) }
-
-// NoneOlderThan reports whether no process is known that cannot read a block format.
-func (c *Choice) NoneOlderThan(format int) bool { return int(c.commonBlock.Load()) >= format }
-
-// Allows reports whether data that came with a block format may be accepted. Unlike Writes, it does not wait for
-// stableFor after a start, because clients would be refused for that long after every restart. It does after the
-// last older process has gone, so that all processes read the data before any is accepted.
-func (c *Choice) Allows(format int) bool {
-	return int(c.accepts.Load()) >= format && (c.maxBlock == 0 || c.maxBlock >= format)
-}
 
 // Follow keeps the choice in line with the versions that the ring's members and the roster's ingesters can
 // read. The roster may be nil. Follow returns when ctx ends.
@@ -169,22 +147,11 @@ func (c *Choice) step(now time.Time, reads versions.Set, older []string, all boo
 	if !all || reads != c.seen {
 		c.seen, c.since = reads, now
 	}
-	if all || int64(reads.Block) < c.commonBlock.Load() {
-		c.commonBlock.Store(int64(reads.Block))
-	}
-	accepts := min(c.accepts.Load(), int64(reads.Block))
-	if all && accepts == 0 || now.Sub(c.since) >= stableFor {
-		accepts = int64(reads.Block)
-	}
-	c.accepts.Store(accepts)
 	old := c.now.Load()
 	next := Status{Writes: old.Writes.Common(reads), Reads: old.Reads, Older: older}
-	counts := c.Counts().Common(reads)
 	if now.Sub(c.since) >= stableFor {
 		next.Writes = c.allowed(reads)
-		counts = next.Writes
 	}
-	c.counts.Store(&counts)
 	if next.Writes != old.Writes {
 		c.log.Info("changed the format versions that this process writes", "writes", next.Writes, "before", old.Writes, "reads", next.Reads, "older", older)
 	}

@@ -30,11 +30,12 @@ func TestCommon(t *testing.T) {
 		older  []string
 	}{
 		"all new":                   {[]*ring.Instance{member("a", newest), member("b", newest)}, []roster.Entry{entry("c", roster.Serving, newest)}, newest, []string{}},
-		"a newer one":               {[]*ring.Instance{member("a", versions.Set{RPC: 99, Log: 99, Block: 99, Dialects: 99})}, nil, newest, []string{}},
+		"a newer one":               {[]*ring.Instance{member("a", versions.Set{RPC: 99, Log: 99, Block: 99, Dialects: 99, Migrations: 99})}, nil, newest, []string{}},
 		"one that says nothing":     {[]*ring.Instance{member("b", versions.Set{}), member("a", newest)}, nil, versions.Oldest, []string{"b"}},
 		"one that is dead":          {[]*ring.Instance{member("dead", versions.Oldest), member("a", newest)}, nil, versions.Oldest, []string{"dead"}},
 		"one that has left":         {[]*ring.Instance{{Name: "b", State: ring.Left}, member("a", newest)}, nil, newest, []string{}},
 		"forgotten, in the roster":  {[]*ring.Instance{member("a", newest)}, []roster.Entry{entry("c", roster.Serving, versions.Oldest)}, versions.Oldest, []string{"c"}},
+		"0.5.0, in the roster":      {[]*ring.Instance{member("a", newest)}, []roster.Entry{entry("c", roster.Serving, versions.Set{RPC: 1, Log: 1, Block: 6})}, versions.Oldest, []string{"c"}},
 		"its disk is lost":          {[]*ring.Instance{member("a", newest)}, []roster.Entry{entry("c", roster.Lost, versions.Oldest)}, newest, []string{}},
 		"the ring knows it better":  {[]*ring.Instance{member("c", newest)}, []roster.Entry{entry("c", roster.Serving, versions.Set{})}, newest, []string{}},
 		"the ring knows of a fault": {[]*ring.Instance{member("c", versions.Oldest)}, []roster.Entry{entry("c", roster.Serving, newest)}, versions.Oldest, []string{"c"}},
@@ -51,7 +52,7 @@ func TestCommon(t *testing.T) {
 func TestChoice(t *testing.T) {
 	newest, now := versions.Newest(), time.Unix(1000, 0)
 	c := New(false, 0, slog.New(slog.DiscardHandler), nil)
-	if c.Writes() != versions.Oldest {
+	if c.Writes() != (versions.Set{RPC: 1, Log: 1, Block: 7, Dialects: 2}) || c.Writes().MayMigrate() {
 		t.Fatalf("a process that knows nobody writes %v", c.Writes())
 	}
 	for _, s := range []struct {
@@ -77,69 +78,18 @@ func TestChoice(t *testing.T) {
 			t.Errorf("%v after the start: %v is written, want %v", now.Sub(time.Unix(1000, 0)), c.Writes(), s.want)
 		}
 	}
-	if c := New(true, 0, slog.New(slog.DiscardHandler), nil); c.Writes() != newest {
+	if c := New(true, 0, slog.New(slog.DiscardHandler), nil); c.Writes() != newest || !c.Writes().MayMigrate() {
 		t.Errorf("a process that is alone writes %v", c.Writes())
 	}
-	for _, alone := range []bool{true, false} {
-		c := New(alone, 3, slog.New(slog.DiscardHandler), nil)
-		if !alone {
-			c.step(now, newest, []string{}, true)
-			c.step(now.Add(stableFor), newest, []string{}, true)
-		}
-		if want := (versions.Set{RPC: newest.RPC, Log: newest.Log, Block: 3, Dialects: newest.Dialects}); c.Writes() != want {
-			t.Errorf("with storage.block_format 3, a process writes %v", c.Writes())
-		}
-	}
 }
 
-// TestCounts checks that a restart does not change the rules, but a process with an older format or table does.
-func TestCounts(t *testing.T) {
-	newest, now := versions.Newest(), time.Unix(1000, 0)
-	for _, older := range []versions.Set{{RPC: 1, Log: 1, Block: 4}, {RPC: 1, Log: 1, Block: 7, Dialects: 1}} {
-		c := New(false, 0, slog.New(slog.DiscardHandler), nil)
-		for n, s := range []struct {
-			after       time.Duration
-			reads, want versions.Set
-		}{
-			{0, newest, newest},
-			{chooseEvery, older, older},
-			{chooseEvery, newest, older},
-			{stableFor, newest, newest},
-			{chooseEvery, older, older},
-		} {
-			now = now.Add(s.after)
-			c.step(now, s.reads, []string{}, true)
-			if c.Counts() != s.want {
-				t.Errorf("step %d: the rules of %v, want %v", n, c.Counts(), s.want)
-			}
-		}
-	}
-	if c := New(false, 4, slog.New(slog.DiscardHandler), nil); c.Counts().Block != 4 {
-		t.Errorf("with storage.block_format 4, the rules are those of %v", c.Counts())
-	}
-}
-
-// TestAllows goes through a start, the arrival of an older process, and its upgrade.
-func TestAllows(t *testing.T) {
-	newest, now := versions.Newest(), time.Unix(1000, 0)
-	c := New(false, 0, slog.New(slog.DiscardHandler), nil)
-	for n, s := range []struct {
-		after            time.Duration
-		reads            versions.Set
-		all              bool
-		allows, readable bool
-	}{
-		{0, newest, false, false, true},
-		{time.Second, newest, true, true, true},
-		{time.Second, newest, false, true, true}, // the roster cannot be read
-		{time.Second, versions.Oldest, true, false, false},
-		{time.Second, newest, true, false, true},
-		{stableFor, newest, true, true, true},
-	} {
-		now = now.Add(s.after)
-		c.step(now, s.reads, nil, s.all)
-		if allows, readable := c.Allows(newest.Block), c.NoneOlderThan(newest.Block); allows != s.allows || readable != s.readable {
-			t.Errorf("step %d: accepted %t, read %t, want %t, %t", n, allows, readable, s.allows, s.readable)
-		}
+// TestLaterFormatIsHeldBack checks that storage.block_format limits the block format, and nothing else.
+func TestLaterFormatIsHeldBack(t *testing.T) {
+	later, now := versions.Set{RPC: 2, Log: 2, Block: 8, Dialects: 2, Migrations: 1}, time.Unix(1000, 0)
+	c := New(false, 7, slog.New(slog.DiscardHandler), nil)
+	c.step(now, later, []string{}, true)
+	c.step(now.Add(stableFor), later, []string{}, true)
+	if want := (versions.Set{RPC: 2, Log: 2, Block: 7, Dialects: 2, Migrations: 1}); c.Writes() != want {
+		t.Errorf("with storage.block_format 7, a process writes %v, want %v", c.Writes(), want)
 	}
 }

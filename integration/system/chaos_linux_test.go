@@ -50,7 +50,7 @@ func TestChaos(t *testing.T) {
 	began := time.Now()
 	for time.Since(began) < long {
 		if updated == "no" && time.Since(began) > long/2 {
-			c.update(mixedAfter)
+			c.update(after)
 			updated = "after " + time.Since(began).Round(time.Second).String()
 			t.Logf("all are updated: %v", w.since())
 		}
@@ -72,7 +72,7 @@ func TestChaos(t *testing.T) {
 		}
 	}
 	if updated == "no" { // a long fault took all of the second half
-		c.update(mixedAfter)
+		c.update(after)
 		updated = "in the end"
 	}
 	w.recovers()

@@ -20,31 +20,31 @@ import (
 	"github.com/clewtrace/clew/storage/versions"
 )
 
-// These programs simulate two consecutive releases. The older one reads and writes only the oldest format
-// versions, and refuses later ones by name, as a real release would. The newer one also knows a second
-// version of each format; where the code has none, only the number differs. If a process writes a new
-// version too early, the reader therefore detects it.
+// These programs simulate two consecutive releases. The older one is this release, which refuses later format
+// versions by name. The newer one also knows a next version of each format, in which only the number differs. If a
+// process writes a new version too early, the reader therefore detects it.
 var (
-	clewBefore = sync.OnceValues(func() (string, error) { return buildVersions("clew-before", "1 1 1") })
-	clewAfter  = sync.OnceValues(func() (string, error) { return buildVersions("clew-after", "2 2 2") })
-	after      = versions.Set{RPC: 2, Log: 2, Block: 2}
+	before, after = versions.Newest(), nextVersions()
+
+	clewBefore = sync.OnceValues(func() (string, error) { return buildVersions("clew-before", before) })
+	clewAfter  = sync.OnceValues(func() (string, error) { return buildVersions("clew-after", after) })
 )
 
-func buildVersions(name, newest string, flags ...string) (string, error) {
-	return harness.BuildWith(name, "storage/versions.newest="+newest, flags...)
+func nextVersions() versions.Set {
+	v := versions.Newest()
+	v.RPC, v.Log, v.Block = v.RPC+1, v.Log+1, v.Block+1
+	return v
 }
 
-// The versions of the releases of mix. Only the newer one has log records.
-var (
-	mixedBefore = versions.Set{RPC: 1, Log: 1, Block: record.Format - 1}
-	mixedAfter  = versions.Set{RPC: 2, Log: 2, Block: record.Format}
-)
+func buildVersions(name string, newest versions.Set, flags ...string) (string, error) {
+	return harness.BuildWith(name, "storage/versions.newest="+fmt.Sprint(newest.RPC, newest.Log, newest.Block), flags...)
+}
 
 // mix assigns the previous release to half of a fleet that has not started yet.
 func (c *fleet) mix() {
 	c.t.Helper()
-	for _, newest := range []versions.Set{mixedBefore, mixedAfter} {
-		bin, err := buildVersions(fmt.Sprint("clew-mixed-", newest.RPC), fmt.Sprint(newest.RPC, newest.Log, newest.Block), c.flags...)
+	for _, newest := range []versions.Set{before, after} {
+		bin, err := buildVersions(fmt.Sprint("clew-mixed-", newest.RPC), newest, c.flags...)
 		if err != nil {
 			c.t.Fatal(err)
 		}
@@ -80,7 +80,7 @@ func (c *fleet) update(to versions.Set) {
 func TestUpdate(t *testing.T) {
 	effort.Require(t, effort.Full)
 	t.Parallel()
-	before, err := clewBefore()
+	previous, err := clewBefore()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -91,7 +91,7 @@ func TestUpdate(t *testing.T) {
 	var half []*member // that the release before is left of
 	for i, m := range c.members {
 		if m.bin = c.bin; i%2 == 1 {
-			m.bin = before
+			m.bin = previous
 			half = append(half, m)
 		}
 	}
@@ -114,27 +114,23 @@ func TestUpdate(t *testing.T) {
 	if long {
 		restart(c.bin, half[1:]...)
 		w.recovers()
-		restart(before, half[1:]...)
+		restart(previous, half[1:]...)
 		w.recovers()
 	}
-	for _, m := range c.members { // at once: they never wrote others
-		if err := m.writes(versions.Oldest); err != nil {
-			t.Errorf("%s: %v", m.name, err)
-		}
-	}
-	c.awaitBlock(1)
+	c.awaitWrites(before)
+	c.awaitBlock(before.Block)
 	if blocks := c.blocks(); len(blocks) > 1 {
-		t.Errorf("blocks by version, while some processes read only the first: %v", blocks)
+		t.Errorf("blocks by version, while some processes read only the older: %v", blocks)
 	}
 	restart(c.bin, half...)
 	if long {
 		c.awaitWrites(after)
-		c.awaitBlock(2)
+		c.awaitBlock(after.Block)
 		w.recovers()
 		// It is too late to roll back: this process can no longer read all blocks, and says so.
 		late := c.of("querier")[1]
-		restart(before, late)
-		c.awaitWrites(versions.Oldest)
+		restart(previous, late)
+		c.awaitWrites(before)
 		testwait.Until(t, "an answer says that a querier cannot read all blocks", func() bool { return w.since().partial > 0 })
 		restart(c.bin, late)
 	}

@@ -78,8 +78,6 @@ type Options struct {
 	Also func(ctx context.Context, id tenant.ID, query string, start, end uint64) ([]trace.ID, error)
 	// Archived, if not nil, lists the traces of those places.
 	Archived func(context.Context, tenant.ID) ([]trace.ID, error)
-	// ReadsRecords, if not nil, reports whether every process knows log records.
-	ReadsRecords func() bool
 	// Previews describe, for a dry run, the places that other components keep.
 	Previews []deletion.Preview
 	// Retention, if not nil, returns the retention rules of a tenant, for the dry run of a redaction.

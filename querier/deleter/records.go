@@ -13,17 +13,9 @@ import (
 // maxPreviewedTraces is the number of traces up to which a dry run counts those with log records.
 const maxPreviewedTraces = 1 << 20
 
-func (j *job) readsRecords() bool { return j.o.ReadsRecords != nil && j.o.ReadsRecords() }
-
 // follow applies the tombstone to the tenant's log records. A tenant without any needs that too, for those that
-// are still to come, unless the cluster accepts none.
+// are still to come.
 func (j *job) follow(ctx context.Context) error {
-	if !j.readsRecords() {
-		s, err := j.o.Manifests.Read(ctx, j.tenant.Logs(), 0)
-		if err != nil || s.Version == 0 {
-			return err
-		}
-	}
 	if err := deletion.Follow(ctx, j.o.Store, j.o.Manifests, j.tenant, j.id); err != nil {
 		return incomplete{err.Error()} // a refusal must not pass for one of the tenant's own tombstone
 	}
@@ -33,7 +25,7 @@ func (j *job) follow(ctx context.Context) error {
 // listRecentRecords is listRecent for log records, some of whose spans have not come yet or never will. Their
 // traces do not exist, so they are not counted.
 func (j *job) listRecentRecords(ctx context.Context, within storage.TimeRange) error {
-	if !j.readsRecords() || !j.record.DeletesTenant() || j.record.DryRun {
+	if !j.record.DeletesTenant() || j.record.DryRun {
 		return nil
 	}
 	query, err := parse(everyTrace)
@@ -63,9 +55,6 @@ func (j *job) listRecentRecords(ctx context.Context, within storage.TimeRange) e
 
 // previewRecords says what a deletion would do to log records. It says nothing if the tenant has none.
 func (j *job) previewRecords(ctx context.Context, r *deletion.Record) (notes []string, err error) {
-	if !j.readsRecords() {
-		return nil, nil
-	}
 	ids := []trace.ID{{}} // no trace has this ID, so the round only counts the records
 	counts := r.Kind != deletion.All && r.Traces.Count() > 0 && r.Traces.Count() <= maxPreviewedTraces
 	if counts {

@@ -46,9 +46,4 @@
 // A trace shows at most 10,000 records. If records are left out or cannot be read, the spans are still returned, and
 // the answer says that it is incomplete. A record whose span is missing is shown on the earliest root, with the
 // attribute clew.log.span_id.
-//
-// Releases before 0.4.0 cannot replay a WAL with log records, and never remove a companion's data. Distributors
-// therefore refuse records as retryable while the cluster has a process of such a release, and permanently while
-// storage.block_format is below 5. With that key set, a flush erases the flushed log records from the WAL. clew
-// check-rollback reports log records in the WAL as an obstacle, and those in the store as a warning.
 package record

@@ -11,10 +11,6 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// Format is the block format of the first release that knows companions. Records are accepted only while every
-// process of the cluster reads it.
-const Format = 5
-
 // Share sizes the budgets of records: beside each budget of spans, they get one byte for every Share bytes.
 const Share = 4
 

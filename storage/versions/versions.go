@@ -25,8 +25,7 @@ type Set struct {
 	RPC   int `json:"rpc"`   // messages between processes
 	Log   int `json:"log"`   // segments of the write-ahead log
 	Block int `json:"block"` // blocks
-	// Dialects is the version of the table of dialects. It is 0 in releases that have none. A process reads blocks that
-	// were counted by any version, but can count only by its own and the earlier ones.
+	// Dialects is the version of the table of dialects.
 	Dialects int `json:"dialects,omitempty"`
 	// Migrations is the version of the migrations of stored data whose results a process can use. It is 0 in 0.6.0.
 	Migrations int `json:"migrations,omitempty"`
@@ -36,26 +35,25 @@ type Set struct {
 // of 0.6.0 is a member, so that a halted upgrade can go back.
 func (s Set) MayMigrate() bool { return s.Migrations >= 1 }
 
-// Oldest is assumed for a process that does not announce its versions.
-var Oldest = Set{RPC: 1, Log: 1, Block: 1}
+// Oldest is what 0.6.0 reads and writes. Clew writes nothing older, and refuses a process that reads less.
+var Oldest = Set{RPC: 1, Log: 1, Block: 7, Dialects: 2}
 
-// newest is a variable so that tests can link a program that knows other versions, as one
-// of another release does: with -ldflags "-X …/storage/versions.newest=1 1 1". A fourth number is the version of the dialects.
+// OldestRelease is the release whose versions are Oldest.
+const OldestRelease = "0.6.0"
+
+// migrations is the newest version of Set.Migrations.
+const migrations = 1
+
+// newest is a variable so that tests can link a program that knows other versions, as one of another release does:
+// with -ldflags "-X …/storage/versions.newest=2 2 8". The numbers are those of messages, log and blocks.
 var newest = "1 1 7"
 
 var own = parse(newest)
 
-// firstFormatWithDialects is the first block format whose rollups depend on the table of dialects.
-const firstFormatWithDialects = 7
-
-func parse(s string) (v Set) {
-	n, _ := fmt.Sscan(s, &v.RPC, &v.Log, &v.Block, &v.Dialects) // a missing number stays 0
-	if v != v.known() {
-		panic(fmt.Sprintf("versions %q: want those of messages, log and blocks, from 1", s))
-	}
-	if n == 3 && v.Block >= firstFormatWithDialects {
-		v.Dialects = dialect.Newest
-		v.Migrations = 1
+func parse(s string) Set {
+	v := Set{Dialects: dialect.Newest, Migrations: migrations}
+	if _, err := fmt.Sscan(s, &v.RPC, &v.Log, &v.Block); err != nil || v.TooOld() {
+		panic(fmt.Sprintf("versions %q: want those of messages, log and blocks, at least %v", s, Oldest))
 	}
 	return v
 }
@@ -63,27 +61,26 @@ func parse(s string) (v Set) {
 // Newest returns the newest versions that this process reads.
 func Newest() Set { return own }
 
-// known replaces unset versions with the oldest version.
-func (s Set) known() Set {
-	return Set{max(s.RPC, 1), max(s.Log, 1), max(s.Block, 1), max(s.Dialects, 0), max(s.Migrations, 0)}
+// TooOld reports whether a process that reads these versions cannot read what Clew writes at the least.
+func (s Set) TooOld() bool { return s != s.atLeastOldest() }
+
+func (s Set) atLeastOldest() Set {
+	o := Oldest
+	return Set{max(s.RPC, o.RPC), max(s.Log, o.Log), max(s.Block, o.Block), max(s.Dialects, o.Dialects), max(s.Migrations, o.Migrations)}
 }
 
-// Common returns the newest versions that both sets support. An unset version counts as the oldest.
+// Common returns the newest versions that both sets support, but none below Oldest.
 func (s Set) Common(o Set) Set {
-	s, o = s.known(), o.known()
-	return Set{min(s.RPC, o.RPC), min(s.Log, o.Log), min(s.Block, o.Block), min(s.Dialects, o.Dialects), min(s.Migrations, o.Migrations)}
+	return Set{min(s.RPC, o.RPC), min(s.Log, o.Log), min(s.Block, o.Block), min(s.Dialects, o.Dialects), min(s.Migrations, o.Migrations)}.atLeastOldest()
 }
 
 // LogValue implements slog.LogValuer.
 func (s Set) LogValue() slog.Value {
-	return slog.GroupValue(slog.Int("rpc", s.RPC), slog.Int("log", s.Log), slog.Int("block", s.Block), slog.Int("dialects", s.Dialects))
+	return slog.GroupValue(slog.Int("rpc", s.RPC), slog.Int("log", s.Log), slog.Int("block", s.Block), slog.Int("dialects", s.Dialects),
+		slog.Int("migrations", s.Migrations))
 }
 
 // String returns a human-readable form of the set.
 func (s Set) String() string {
-	text := fmt.Sprintf("messages %d, log %d, blocks %d", s.RPC, s.Log, s.Block)
-	if s.Dialects > 0 {
-		text += fmt.Sprintf(", dialects %d", s.Dialects)
-	}
-	return text
+	return fmt.Sprintf("messages %d, log %d, blocks %d, dialects %d, migrations %d", s.RPC, s.Log, s.Block, s.Dialects, s.Migrations)
 }

@@ -228,11 +228,8 @@ func (c *Config) checkRemoteWriteFiles() error {
 	return nil
 }
 
-// checkRetentionRules reads the file of retention rules, and checks that the blocks can record their effect.
+// checkRetentionRules reads the file of retention rules.
 func (c *Config) checkRetentionRules() error {
-	if f := c.Storage.BlockFormat; c.Compactor.Thins() && f != 0 && f < 4 {
-		return c.Named("storage.block_format", fmt.Errorf("storage.block_format: retention rules and compactor.rollup_retention need block format 4, not %d", f))
-	}
 	if _, err := retentionfile.Open(c.Compactor.RetentionRulesFile, nil); err != nil {
 		return c.Named("compactor.retention_rules_file", fmt.Errorf("compactor.retention_rules_file: %w", err))
 	}

@@ -96,7 +96,7 @@ func (l *fixture) get(path string, v url.Values) (int, string) {
 		}
 		return call.To(l.Querier).Run(ctx, c)
 	})
-	q := frontend.WithLimits(records.Attach(counting, func() bool { return true }), o)
+	q := frontend.WithLimits(records.Attach(counting), o)
 	h := clewapi.New(l.cfg, q, o)
 	if strings.HasPrefix(path, promapi.Prefix) {
 		h = promapi.New(l.cfg, q, o, promapi.Options{})

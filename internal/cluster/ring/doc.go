@@ -58,5 +58,7 @@
 //   - Too few zones have ingesters for all replicas, but enough for a quorum: spans are written with fewer replicas.
 //   - The network is partitioned: the sides rejoin within 30 s after the partition heals, if ring.join lists members of
 //     both.
+//   - A member runs a release before 0.6.0: a process that would join such a cluster stops, and a cluster that has been
+//     upgraded counts the member as dead (too_old.go).
 //   - An ingester's ring.json is missing or corrupt: the ingester gets new tokens, and therefore different traces.
 package ring

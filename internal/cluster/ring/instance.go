@@ -44,7 +44,7 @@ type Instance struct {
 	Registered  time.Time    // when it first joined, by its own clock, in seconds; informational
 	Tokens      []uint32     // an ingester's positions on the ring, ascending
 	Incarnation []byte       // identifies an ingester's data directory; opaque to this package
-	Reads       versions.Set // the versions that it reads; unset means the oldest
+	Reads       versions.Set // the versions that it reads
 	Topics      Topic        // the notifications that it sends and receives
 
 	member     string // memberlist's name for this run of the process

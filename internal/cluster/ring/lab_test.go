@@ -14,6 +14,7 @@ import (
 
 	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
+	"github.com/clewtrace/clew/storage/versions"
 )
 
 // A probe of memberlist may outlive its member for some seconds.
@@ -44,8 +45,9 @@ func newLab(t *testing.T) *lab {
 // node is one member.
 type node struct {
 	*Ring
-	keys *memberlist.Keyring
-	stop func()
+	keys  *memberlist.Keyring
+	stop  func()
+	ended chan error // gets the result of Run
 }
 
 // options change what a member starts with.
@@ -53,6 +55,12 @@ type options func(*Config, *Options)
 
 // start runs an ingester, which finds the others through the first one.
 func (l *lab) start(name, zone string, change ...options) *node {
+	l.t.Helper()
+	return l.startRelease(versions.Newest(), name, zone, change...)
+}
+
+// startRelease is start for a member that announces the versions of some release.
+func (l *lab) startRelease(reads versions.Set, name, zone string, change ...options) *node {
 	l.t.Helper()
 	if l.disks[name] == nil {
 		l.disks[name] = vfs.NewMemory()
@@ -65,6 +73,7 @@ func (l *lab) start(name, zone string, change ...options) *node {
 	}
 	r, conf, err := newRing(c, o, testTiming)
 	if err == nil {
+		r.reads, r.admitted = reads, reads != versions.Newest() // earlier releases refuse nobody
 		err = r.listen(conf)
 	}
 	if err != nil {
@@ -81,8 +90,9 @@ func (l *lab) run(r *Ring, keys *memberlist.Keyring) *node {
 	name := r.cfg.Name
 	ctx, cancel := context.WithCancel(l.t.Context())
 	var run sync.WaitGroup
-	run.Go(func() { r.Run(ctx, name+":1") })
-	n := &node{r, keys, sync.OnceFunc(func() { cancel(); run.Wait() })}
+	ended := make(chan error, 1)
+	run.Go(func() { ended <- r.Run(ctx, name+":1") })
+	n := &node{r, keys, sync.OnceFunc(func() { cancel(); run.Wait() }), ended}
 	l.t.Cleanup(func() {
 		n.stop()
 		n.gossip.Shutdown()

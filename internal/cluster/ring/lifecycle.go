@@ -12,8 +12,8 @@ import (
 )
 
 // Run joins the ring, makes this member ACTIVE, and maintains its membership until ctx ends. address is
-// the host:port at which other members reach it.
-func (r *Ring) Run(ctx context.Context, address string) {
+// the host:port at which other members reach it. Run fails only with ErrTooOld.
+func (r *Ring) Run(ctx context.Context, address string) error {
 	r.mu.Lock()
 	r.address = address
 	r.mu.Unlock()
@@ -23,13 +23,16 @@ func (r *Ring) Run(ctx context.Context, address string) {
 	defer ticks.Stop()
 	for {
 		r.mu.Lock()
-		now := r.now()
+		now, refusal := r.now(), r.refusal
 		r.mu.Unlock()
+		if refusal != nil {
+			return refusal
+		}
 		r.tick(now)
 		r.sendDue(now)
 		select {
 		case <-ctx.Done():
-			return
+			return nil
 		case <-ticks.C:
 		}
 	}
@@ -77,14 +80,15 @@ func (r *Ring) tick(now time.Time) {
 // step advances this member's phase. It also republishes the member's record if another member has
 // overwritten it.
 func (r *Ring) step(now time.Time) {
-	if r.opts.Roles == 0 || r.address == "" || r.phase == hasLeft {
+	r.refuseTooOld(now)
+	if r.refusal != nil || r.opts.Roles == 0 || r.address == "" || r.phase == hasLeft {
 		return
 	}
 	before := r.phase
 	switch there := r.known[r.cfg.Name]; {
 	case !r.synced && len(r.cfg.Join) > 0:
 		return // its record could override that of another process with the same name
-	case there != nil && there.State != Left && there.member != r.member && r.isAlive(there, now):
+	case there != nil && there.State != Left && there.member != r.member && r.isRunning(there, now):
 		// This may be a previous run of this process whose crash has not been detected yet.
 		r.phase = nameTaken
 		return
@@ -153,7 +157,7 @@ func (r *Ring) ownRecord() *Instance {
 func (r *Ring) publish(now time.Time) *Instance {
 	i := &Instance{
 		Name: r.cfg.Name, Address: r.address, Zone: r.cfg.Zone, State: Joining, Roles: r.opts.Roles, Registered: r.own.Registered, Tokens: r.own.Tokens,
-		Incarnation: r.opts.Incarnation, Reads: versions.Newest(), Topics: allTopics, member: r.member, version: uint64(now.UnixMilli()), // higher than in the previous run
+		Incarnation: r.opts.Incarnation, Reads: r.reads, Topics: allTopics, member: r.member, version: uint64(now.UnixMilli()), // higher than in the previous run
 	}
 	switch r.phase {
 	case active:
@@ -247,7 +251,7 @@ func (r *Ring) Forget(name string) error {
 	switch i := r.known[name]; {
 	case i == nil || i.State == Left:
 		return fmt.Errorf("%.80q is %w", name, ErrNotInRing)
-	case r.isAlive(i, now):
+	case r.isRunning(i, now):
 		return fmt.Errorf("%s is %w: stop it first", name, ErrAlive)
 	}
 	r.writeTombstone(name, now)

@@ -82,9 +82,14 @@ func (r *Ring) now() time.Time {
 	return now
 }
 
-// isAlive reports whether a member appears to be running: memberlist reaches its process, and its
-// heartbeats continue.
+// isAlive reports whether a member runs, and is not refused for its release.
 func (r *Ring) isAlive(i *Instance, now time.Time) bool {
+	return r.isRunning(i, now) && !i.Reads.TooOld()
+}
+
+// isRunning reports whether a member appears to be running: memberlist reaches its process, and its
+// heartbeats continue.
+func (r *Ring) isRunning(i *Instance, now time.Time) bool {
 	return i.member == r.member || r.alive[i.member] && now.Sub(r.lastSeen[i.Name]) < r.timing.deadAfter
 }
 

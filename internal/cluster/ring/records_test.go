@@ -31,7 +31,7 @@ func anyInstance(rng *rand.Rand) *Instance {
 		i.Tokens = newTokens(rng, 1+rng.IntN(3))
 	}
 	if rng.IntN(2) == 0 {
-		i.Reads = versions.Set{RPC: rng.IntN(3), Log: rng.IntN(3), Block: rng.IntN(3), Dialects: rng.IntN(3)}
+		i.Reads = versions.Set{RPC: rng.IntN(3), Log: rng.IntN(3), Block: rng.IntN(3), Dialects: rng.IntN(3), Migrations: rng.IntN(2)}
 	}
 	if i.State == Left {
 		i.expires = int64(rng.IntN(3))

@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/clewtrace/clew/internal/vfs"
+	"github.com/clewtrace/clew/storage/versions"
 )
 
 // Options configures a member.
@@ -51,6 +52,7 @@ type Ring struct {
 	log       *slog.Logger
 	metrics   *metrics
 	member    string // this run of the process
+	reads     versions.Set
 	gossip    *memberlist.Memberlist
 	queue     memberlist.TransmitLimitedQueue
 	sends     sync.WaitGroup // TCP sends in flight
@@ -78,6 +80,9 @@ type Ring struct {
 	problemSince  time.Time // when the current problem began
 	loggedProblem string    // kind of the last logged problem
 	wasComplete   bool      // the ring has been free of problems at some time
+	admitted      bool      // this member has joined and knows the others, so that old members no longer stop it
+	refusal       error     // wraps ErrTooOld if this member must not join
+	tooOld        []string  // the running members that are refused
 }
 
 // phase is this member's own lifecycle state.
@@ -132,7 +137,7 @@ func newRing(cfg Config, opts Options, pace timing) (*Ring, *memberlist.Config, 
 	if cfg.Name, err = cfg.MemberName(); err != nil {
 		return nil, nil, err
 	}
-	r := &Ring{cfg: cfg, opts: opts, timing: pace, log: opts.Logger, metrics: newMetrics(opts.Registerer), member: rand.Text(),
+	r := &Ring{cfg: cfg, opts: opts, timing: pace, log: opts.Logger, metrics: newMetrics(opts.Registerer), member: rand.Text(), reads: versions.Newest(),
 		opened: time.Now(), known: records{}, alive: map[string]bool{}, lastSeen: map[string]time.Time{}, outbox: outbox{unaddressed: map[notice]bool{}, to: map[string]*pendingNotices{}}}
 	if opts.Roles&Ingester == 0 {
 		r.own.Registered = time.Now()
@@ -190,6 +195,10 @@ func (r *Ring) View() *View { return r.view.Load() }
 func (r *Ring) Complete() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	return r.complete()
+}
+
+func (r *Ring) complete() bool {
 	return r.synced || len(r.cfg.Join) == 0 && time.Since(r.opened) > 2*r.timing.rejoinEvery
 }
 

@@ -32,6 +32,7 @@ import (
 //	  uint64 heartbeats = 11;  uint32 roles = 12;
 //	  uint32 reads_rpc = 13;  uint32 reads_log = 14;  uint32 reads_block = 15;  // the newest versions
 //	  uint32 topics = 16;           // of notices, as bits
+//	  uint32 reads_dialects = 17;  uint32 reads_migrations = 18;
 //	}
 //	message Heartbeat { string name = 1;  uint64 version = 2;  uint64 count = 3; }
 //	message Notice { uint32 topic = 1;  string tenant = 2; }
@@ -50,7 +51,7 @@ const (
 	fieldTokens, fieldIncarnation, fieldMember, fieldVersion, fieldEnd = 6, 7, 8, 9, 10
 	fieldHeartbeats, fieldRoles                                        = 11, 12
 	fieldReadsRPC, fieldReadsLog, fieldReadsBlock, fieldTopics         = 13, 14, 15, 16
-	fieldReadsDialects                                                 = 17
+	fieldReadsDialects, fieldReadsMigrations                           = 17, 18
 )
 
 // appendContent appends a record without its heartbeat count. Equal records encode to equal bytes, even
@@ -78,6 +79,7 @@ func appendContent(b []byte, i *Instance) []byte {
 	b = protofield.AppendNumber(b, fieldReadsBlock, uint64(i.Reads.Block))
 	b = protofield.AppendNumber(b, fieldTopics, uint64(i.Topics))
 	b = protofield.AppendNumber(b, fieldReadsDialects, uint64(i.Reads.Dialects))
+	b = protofield.AppendNumber(b, fieldReadsMigrations, uint64(i.Reads.Migrations))
 	return append(b, i.unknown...)
 }
 
@@ -178,7 +180,7 @@ var recordTypes = map[protowire.Number]protowire.Type{
 	fieldRegistered: protowire.VarintType, fieldTokens: protowire.BytesType, fieldIncarnation: protowire.BytesType, fieldMember: protowire.BytesType,
 	fieldVersion: protowire.VarintType, fieldEnd: protowire.VarintType, fieldHeartbeats: protowire.VarintType, fieldRoles: protowire.VarintType,
 	fieldReadsRPC: protowire.VarintType, fieldReadsLog: protowire.VarintType, fieldReadsBlock: protowire.VarintType, fieldTopics: protowire.VarintType,
-	fieldReadsDialects: protowire.VarintType,
+	fieldReadsDialects: protowire.VarintType, fieldReadsMigrations: protowire.VarintType,
 }
 
 // latest is the latest time that a record can hold, in the year 9999.
@@ -190,7 +192,7 @@ func decodeInstance(b []byte) (*Instance, error) {
 		if t, known := recordTypes[f.Num]; known && t != f.Type {
 			return fmt.Errorf("field %d has the wrong type", f.Num)
 		}
-		if (f.Num == fieldRegistered || f.Num == fieldEnd) && f.Value > latest || f.Num == fieldState && f.Value > 255 || f.Num >= fieldRoles && f.Num <= fieldReadsDialects && f.Value > math.MaxUint32 {
+		if (f.Num == fieldRegistered || f.Num == fieldEnd) && f.Value > latest || f.Num == fieldState && f.Value > 255 || f.Num >= fieldRoles && f.Num <= fieldReadsMigrations && f.Value > math.MaxUint32 {
 			return fmt.Errorf("field %d: %d is too high", f.Num, f.Value)
 		}
 		switch f.Num {
@@ -230,6 +232,8 @@ func decodeInstance(b []byte) (*Instance, error) {
 			i.Reads.Block = int(f.Value)
 		case fieldReadsDialects:
 			i.Reads.Dialects = int(f.Value)
+		case fieldReadsMigrations:
+			i.Reads.Migrations = int(f.Value)
 		case fieldTopics:
 			i.Topics = Topic(f.Value)
 		case fieldHeartbeats:

@@ -89,3 +89,15 @@ func FuzzMessage(f *testing.F) {
 		}
 	})
 }
+
+// TestMigrationsPassThroughOlderMembers checks the bytes that 0.6.0 forwards. It knows the fields up to 17, and puts
+// the others behind them.
+func TestMigrationsPassThroughOlderMembers(t *testing.T) {
+	sent := &Instance{Name: "a", State: Active, Reads: release6}
+	sent.Reads.Migrations = 1
+	forwarded := appendContent(nil, &Instance{Name: "a", State: Active, Reads: release6, unknown: protofield.AppendNumber(nil, 18, 1)})
+	got, err := decodeInstance(forwarded)
+	if err != nil || got.Reads != sent.Reads || !bytes.Equal(forwarded, appendContent(nil, sent)) {
+		t.Errorf("%v: forwarded as %x, sent as %x", err, forwarded, appendContent(nil, sent))
+	}
+}

@@ -50,8 +50,8 @@ type Entry struct {
 	// Clear is the newest roster version for which the ingester has confirmed that nothing in its WAL
 	// names an ingester that was lost by then.
 	Clear uint64
-	// Reads holds the format versions that the ingester's latest process can read. Older versions drop the
-	// field when they update the roster, and the oldest versions are then assumed.
+	// Reads holds the format versions that the ingester's latest process can read. An older release that
+	// updates the roster drops the versions that it does not know, until the ingester enters them again.
 	Reads versions.Set
 	// Position is a position that the ingester's WAL has durably reached. A data directory whose WAL ends
 	// before it is an outdated copy. It is 0 if an older version has dropped the field.

@@ -54,8 +54,8 @@ type Config struct {
 	// disables it.
 	DiskCacheBytes setting.Bytes `yaml:"disk_cache_bytes" min:"0"`
 	// BlockFormat is the newest block format to write. 0 means the newest that all processes can read. Set
-	// it on all processes while a rollback must stay possible: to 6 for 0.5.0, to 5 for 0.4.0, to 4 for 0.3.0,
-	// and to 3 for 0.1.0 or 0.2.0. The compactor then also rewrites blocks of later formats.
+	// it to 7 on all processes before an upgrade, to hold back a later format while a rollback must stay possible.
+	// Formats 1 to 6 are no longer written, and stop the start.
 	BlockFormat int `yaml:"block_format" min:"0" max:"7"`
 }
 

@@ -52,7 +52,6 @@ var (
 	Starting        = pushes.add("starting", "the ingester has just started", "wait")
 	Stopping        = pushes.add("stopping", "the process is shutting down", "wait until it restarts or another process takes over")
 	Leaving         = pushes.add("leaving", "the ingester is leaving the cluster permanently", "wait")
-	OlderRelease    = pushes.add("older_release", "log records cannot be stored while the cluster has a process of 0.3.0 or earlier", "finish the upgrade, or set `limits.logs.mode` to `disabled`")
 )
 
 var spans = &Group{
@@ -88,7 +87,6 @@ var (
 	NoTrace         = records.add("no_trace", "the record has no trace ID; the sender is not told", "nothing: Clew keeps only the records of traces")
 	LowSeverity     = records.add("low_severity", "the record is below `limits.logs.min_severity`, or `limits.logs.errors_only` leaves it out; the sender is not told", "lower that limit, or add the record's name to `limits.logs.keep_events`")
 	LogsDisabled    = records.add("logs_disabled", "`limits.logs.mode` is `disabled`; the sender is not told", "set it to `auto`, or switch the exporter off")
-	FormatPinned    = records.add("format_pinned", "`storage.block_format` is below 5, the format that log records need; the whole request is refused", "remove that key when you will not roll back, or set `limits.logs.mode` to `disabled`")
 	MalformedRecord = records.add("malformed_record", "a field of the record cannot be decoded, or an ID has the wrong length", "fix the sender")
 )
 
