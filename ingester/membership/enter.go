@@ -9,6 +9,7 @@ import (
 	"github.com/clewtrace/clew/internal/cluster/roster"
 	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/storage/tenant/reasons"
+	"github.com/clewtrace/clew/storage/versions"
 )
 
 const (
@@ -97,7 +98,7 @@ func (m *Member) keepRegistered(ctx context.Context) error {
 	return nil
 }
 
-// reenter adds the ingester to the roster again if it is missing or marked lost.
+// reenter adds the ingester to the roster again if it is missing or marked lost, and completes its entry.
 func (m *Member) reenter(ctx context.Context) error {
 	list, err := m.cluster.Roster.Read(ctx, rosterEvery/2)
 	e := list.Find(m.Self)
@@ -115,6 +116,10 @@ func (m *Member) reenter(ctx context.Context) error {
 		if m.refusal.CompareAndSwap(nil, again) {
 			m.Logger.Warn("this ingester is missing from the roster; it accepts no spans until it has rejoined", "name", m.Self.Name)
 			return m.enter(ctx)
+		}
+	case err == nil && e.Reads != versions.Newest(): // an older release has dropped the versions that it does not know
+		if _, err := m.cluster.Roster.SetPosition(ctx, m.Self, e.Position); err != nil {
+			m.Logger.Debug("cannot write this ingester's versions to the roster", "err", err)
 		}
 	}
 	return nil

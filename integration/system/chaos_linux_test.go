@@ -18,8 +18,8 @@ import (
 
 // TestChaos is TestFaults with faults of random kind, length and order. Some begin before the cluster has
 // recovered from the previous one, and some while the bucket is failing too. In the soak tier, half of the
-// processes run the previous release for the first half of the time, so log records are accepted only in the
-// second. CLEW_FAULT, a regular expression, selects among the faults other than those of the bucket.
+// processes run the previous release for the first half of the time.
+// CLEW_FAULT, a regular expression, selects among the faults other than those of the bucket.
 func TestChaos(t *testing.T) {
 	effort.Require(t, effort.Full)
 	t.Parallel()

@@ -36,7 +36,8 @@ func (r *Roster) MarkLost(ctx context.Context, id portion.Identity) (*List, erro
 	return r.change(ctx, "mark "+id.String()+" as lost in", withState(id, Lost))
 }
 
-// SetPosition records a position that the WAL of an ingester has durably reached.
+// SetPosition records a position that the WAL of this process's ingester has durably reached, and the versions that
+// it reads.
 func (r *Roster) SetPosition(ctx context.Context, id portion.Identity, position uint64) (*List, error) {
 	return r.change(ctx, "record the WAL position of "+id.String()+" in", withPosition(id, position))
 }

@@ -158,7 +158,7 @@ func withPosition(id portion.Identity, position uint64) func([]Entry) []Entry {
 	return func(list []Entry) []Entry {
 		for i := range list {
 			if e := &list[i]; e.Identity == id {
-				e.Position = max(e.Position, position)
+				e.Position, e.Reads = max(e.Position, position), versions.Newest()
 			}
 		}
 		return list

@@ -22,6 +22,7 @@ import (
 	"github.com/clewtrace/clew/storage/backend/gcs"
 	"github.com/clewtrace/clew/storage/backend/s3"
 	"github.com/clewtrace/clew/storage/block"
+	"github.com/clewtrace/clew/storage/versions"
 )
 
 // Config configures where blocks are stored and how they are cached.
@@ -77,6 +78,13 @@ func (c *Config) Check() (out []*setting.Violation) {
 	}
 	if err := backend.ValidatePrefix(c.Prefix); err != nil {
 		out = append(out, &setting.Violation{Key: "prefix", Problem: err.Error()})
+	}
+	if c.BlockFormat > 0 && c.BlockFormat < versions.Oldest.Block {
+		// Ignoring it would change what retention rules select, and so could delete traces.
+		out = append(out, &setting.Violation{Key: "block_format", Problem: fmt.Sprintf("is %d, and this release writes no format before %d. "+
+			"In format %[2]d, retention rules on what Clew derives, such as span:operation or span:outcome, can select other traces: "+
+			"check those rules, then remove the key. In a cluster, remove it while all processes still run %s",
+			c.BlockFormat, versions.Oldest.Block, versions.OldestRelease)})
 	}
 	return out
 }
