@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/clewtrace/clew/distributor/lenient"
+	"github.com/clewtrace/clew/internal/bom"
 	"github.com/clewtrace/clew/storage/spanlimit"
 )
 
@@ -28,7 +29,7 @@ func LimitJSON(req []byte, budget *spanlimit.Budget) ([]byte, error) {
 	if bytes.Count(req, []byte(","))+bytes.Count(req, []byte("[")) <= spanlimit.MaxParts {
 		return req, nil
 	}
-	s := jsonLimiter{in: bytes.TrimPrefix(req, []byte("\ufeff")), budget: budget, out: make([]byte, 0, len(req))}
+	s := jsonLimiter{in: bom.Decode(req), budget: budget, out: make([]byte, 0, len(req))}
 	parts := 0
 	for s.peek() != 0 {
 		if s.peek() == '[' {

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/clewtrace/clew/distributor/lenient"
+	"github.com/clewtrace/clew/internal/bom"
 	"github.com/clewtrace/clew/storage/tenant/reasons"
 )
 
@@ -25,7 +26,7 @@ var (
 
 // ReadLogs is Read for log records. Request.OTLP is an ExportLogsServiceRequest.
 func ReadLogs(body []byte) (Request, error) {
-	body = bytes.TrimPrefix(body, []byte("\ufeff"))
+	body = bom.Decode(body)
 	several := bytes.Count(body, []byte(`"resourceLogs"`))+bytes.Count(body, []byte(`"resource_logs"`)) > 1
 	if wire, err := logsByCollector(body); err == nil && !several {
 		return Request{OTLP: wire}, nil

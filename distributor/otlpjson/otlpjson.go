@@ -16,6 +16,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace/ptraceotlp"
 
 	"github.com/clewtrace/clew/distributor/lenient"
+	"github.com/clewtrace/clew/internal/bom"
 )
 
 // Request is a decoded request.
@@ -41,7 +42,7 @@ func Read(body []byte) (Request, error) { return readRequest(body, false) }
 func ReadSaved(body []byte) (Request, error) { return readRequest(body, true) }
 
 func readRequest(body []byte, saved bool) (Request, error) {
-	body = bytes.TrimPrefix(body, []byte("\ufeff"))
+	body = bom.Decode(body)
 	if td, err := decodeWithCollector(body); err == nil && !mayBeSeveral(body) && (!saved || !hasHugeNumber(body)) {
 		var out Request
 		out.Unread.Check(td, timeUnit)

@@ -11,6 +11,7 @@ import (
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/apispec"
 	"github.com/clewtrace/clew/frontend/archived"
+	"github.com/clewtrace/clew/internal/bom"
 	"github.com/clewtrace/clew/internal/strict"
 	"github.com/clewtrace/clew/storage/archive"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -123,7 +124,7 @@ func (a archiveRoutes) add(r *http.Request, t tenant.ID) (any, error) {
 	}
 	var sent archiveRequest
 	body, err := io.ReadAll(http.MaxBytesReader(nil, r.Body, maxArchiveBody))
-	if body = bytes.TrimSpace(bytes.TrimPrefix(body, []byte("\ufeff"))); err == nil && len(body) > 0 {
+	if body = bytes.TrimSpace(bom.Decode(body)); err == nil && len(body) > 0 {
 		err = json.Unmarshal(body, &sent)
 	}
 	if err != nil {

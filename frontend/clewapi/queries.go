@@ -1,7 +1,6 @@
 package clewapi
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/json"
 	"errors"
@@ -13,6 +12,7 @@ import (
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/apispec"
 	"github.com/clewtrace/clew/frontend/savedqueries"
+	"github.com/clewtrace/clew/internal/bom"
 	"github.com/clewtrace/clew/internal/strict"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/redact"
@@ -109,7 +109,7 @@ func (q teamQueries) save(r *http.Request, t tenant.ID) (any, error) {
 		ID, By, At json.RawMessage // a client may send back a query of the list
 	}
 	if err == nil {
-		err = json.Unmarshal(bytes.TrimPrefix(body, []byte("\ufeff")), &sent)
+		err = json.Unmarshal(bom.Decode(body), &sent)
 	}
 	if err == nil && sent.Replace {
 		err = cmp.Or(strict.Params(r), strict.JSON(body, &sent, "ID", "By", "At"))

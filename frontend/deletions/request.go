@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/internal/bom"
 	"github.com/clewtrace/clew/internal/engine"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
@@ -180,7 +181,7 @@ func checkQuery(text string, maySelectAll bool) (string, error) {
 	if !utf8.ValidString(text) {
 		return "", badRequest("query: it is not valid UTF-8")
 	}
-	text = strings.TrimSpace(strings.TrimPrefix(text, "\ufeff"))
+	text = strings.TrimSpace(bom.Decode(text))
 	query, err := traceql.Parse(text)
 	switch {
 	case text == "":

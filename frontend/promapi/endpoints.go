@@ -14,6 +14,7 @@ import (
 
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/jsonenc"
+	"github.com/clewtrace/clew/internal/bom"
 	"github.com/clewtrace/clew/internal/engine/promeval"
 )
 
@@ -72,7 +73,7 @@ func evaluate(r *request, run func(text string) (*promeval.Result, error)) (*ans
 }
 
 // queryParam returns the query without a leading byte order mark.
-func queryParam(r *request) string { return strings.TrimPrefix(r.params.Get("query"), "\ufeff") }
+func queryParam(r *request) string { return bom.Decode(r.params.Get("query")) }
 
 // WarningTruncated is all that Prometheus's API says about the results that the parameter limit has left out.
 const WarningTruncated = "results truncated due to limit"

@@ -16,6 +16,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/internal/bom"
 	"github.com/clewtrace/clew/internal/engine/promeval"
 )
 
@@ -39,7 +40,7 @@ func formInURL(h http.Handler, most int64) http.Handler {
 		}
 		r = r.Clone(context.WithValue(r.Context(), formErrorKey{}, err))
 		if err == nil {
-			text := strings.TrimRight(strings.TrimPrefix(string(form), "\ufeff"), "\r\n") // the form may come from a file
+			text := strings.TrimRight(bom.Decode(string(form)), "\r\n") // the form may come from a file
 			if int64(len(form)) > most {
 				text = string(form) // keep it untrimmed, so that it still exceeds the limit
 			}

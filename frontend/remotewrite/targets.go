@@ -18,6 +18,7 @@ import (
 
 	"golang.org/x/net/http/httpguts"
 
+	"github.com/clewtrace/clew/internal/bom"
 	"github.com/clewtrace/clew/internal/configfile"
 	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -250,7 +251,7 @@ func (t *Target) readCredentials(from string) error {
 }
 
 // trimSecret removes the byte order mark and white space that editors add.
-func trimSecret(b []byte) string { return strings.TrimSpace(strings.TrimPrefix(string(b), "\ufeff")) }
+func trimSecret(b []byte) string { return strings.TrimSpace(bom.Decode(string(b))) }
 
 // readNamed reads the file that a key in the file from refers to. It returns nil if name is empty.
 func readNamed(from, key, name string) (b []byte, err error) {

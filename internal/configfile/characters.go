@@ -2,35 +2,21 @@ package configfile
 
 import (
 	"bytes"
-	"encoding/binary"
 	"fmt"
 	"regexp"
 	"sort"
 	"strings"
 	"unicode"
-	"unicode/utf16"
 	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/clewtrace/clew/internal/bom"
 )
 
 // toUTF8 returns a file as UTF-8 without a byte order mark, with \n as its line end.
 func toUTF8(file []byte) ([]byte, *Error) {
-	var order binary.ByteOrder
-	switch {
-	case bytes.HasPrefix(file, []byte{0xff, 0xfe}):
-		order = binary.LittleEndian
-	case bytes.HasPrefix(file, []byte{0xfe, 0xff}):
-		order = binary.BigEndian
-	}
-	if order != nil && len(file)%2 == 0 {
-		units := make([]uint16, len(file)/2)
-		for i := range units {
-			units[i] = order.Uint16(file[2*i:])
-		}
-		file = []byte(string(utf16.Decode(units)))
-	}
-	file = bytes.TrimPrefix(file, []byte("\ufeff"))
+	file = bom.Decode(file)
 	file = bytes.ReplaceAll(bytes.ReplaceAll(file, []byte("\r\n"), []byte("\n")), []byte("\r"), []byte("\n"))
 	n := 0
 	for line := range bytes.Lines(file) {

@@ -15,6 +15,8 @@ import (
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/clewtrace/clew/internal/bom"
 )
 
 // AnyKey lets JSON accept null for every key.
@@ -31,7 +33,7 @@ func JSON(body []byte, into any, mayBeNull ...string) error {
 
 // JSONFunc is like JSON, but asks mayBeNull about the keys that lead to each null. into is filled by then.
 func JSONFunc(body []byte, into any, mayBeNull func(path []string) bool) error {
-	body = bytes.TrimSpace(bytes.TrimPrefix(body, []byte("\ufeff")))
+	body = bytes.TrimSpace(bom.Decode(body))
 	if !utf8.Valid(body) {
 		return errors.New("the body is not valid UTF-8")
 	}

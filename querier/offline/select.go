@@ -7,6 +7,7 @@ import (
 	"maps"
 	"strings"
 
+	"github.com/clewtrace/clew/internal/bom"
 	"github.com/clewtrace/clew/internal/engine"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/querier"
@@ -30,7 +31,7 @@ type Selection struct {
 // including those outside the time range.
 func NewSelection(text string, within storage.TimeRange, wholeTraces bool) (s *Selection, err error) {
 	s = &Selection{within: within, wholeTraces: wholeTraces}
-	if text = strings.TrimSpace(strings.TrimPrefix(text, "\ufeff")); text == "" {
+	if text = strings.TrimSpace(bom.Decode(text)); text == "" {
 		return nil, errors.New("the query is empty: use {} to select every span")
 	}
 	if s.query, err = traceql.Parse(text); err != nil {

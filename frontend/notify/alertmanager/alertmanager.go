@@ -18,6 +18,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clewtrace/clew/internal/bom"
 	"github.com/clewtrace/clew/internal/retryafter"
 	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -143,7 +144,7 @@ func (c *Client) token() (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("bearer_token_file: %w", err)
 	}
-	return strings.TrimSpace(strings.TrimPrefix(string(text), "\ufeff")), nil
+	return strings.TrimSpace(bom.Decode(string(text))), nil
 }
 
 // Errors is the list of errors of one Post: one for each reason that Alertmanager gave.

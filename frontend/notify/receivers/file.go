@@ -16,6 +16,7 @@ import (
 
 	"golang.org/x/net/http/httpguts"
 
+	"github.com/clewtrace/clew/internal/bom"
 	"github.com/clewtrace/clew/internal/configfile"
 	"github.com/clewtrace/clew/internal/setting"
 )
@@ -120,7 +121,7 @@ func loadSecret(secret *setting.Secret, key, file, from string) error {
 		if cause, ok := errors.AsType[*fs.PathError](err); ok {
 			return fmt.Errorf("%s_file: %w", key, cause.Err)
 		}
-		text = strings.TrimPrefix(string(content), "\ufeff")
+		text = bom.Decode(string(content))
 	}
 	*secret = setting.Secret(strings.TrimSpace(text))
 	if file != "" && *secret == "" {

@@ -8,9 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
-
+	"github.com/clewtrace/clew/internal/bom"
 	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -110,10 +108,4 @@ func readFiles(names []string) (t Tenant) {
 }
 
 // UTF8 returns the text of a file as UTF-8. Files from Windows may be UTF-16.
-func (f File) UTF8() string {
-	text, _, err := transform.String(unicode.BOMOverride(transform.Nop), f.Text)
-	if err != nil {
-		return f.Text
-	}
-	return text
-}
+func (f File) UTF8() string { return bom.Decode(f.Text) }

@@ -1,7 +1,6 @@
 package gcs
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -17,6 +16,7 @@ import (
 	"golang.org/x/oauth2/google"
 	"google.golang.org/api/storage/v1"
 
+	"github.com/clewtrace/clew/internal/bom"
 	"github.com/clewtrace/clew/storage/backend/bucket"
 )
 
@@ -26,7 +26,7 @@ func readCredentials(name string) ([]byte, google.CredentialsType, error) {
 	if err != nil {
 		return nil, "", err
 	}
-	raw = bytes.TrimPrefix(raw, []byte("\xef\xbb\xbf")) // Windows programs add a byte order mark
+	raw = bom.Decode(raw)
 	var file struct{ Type google.CredentialsType }
 	if json.Unmarshal(raw, &file) != nil || file.Type == "" {
 		return nil, "", fmt.Errorf("%s: want the JSON file of a service account's key, or of workload identity federation", name)

@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/prometheus/promql/parser"
 
 	"github.com/clewtrace/clew/frontend/pasted"
+	"github.com/clewtrace/clew/internal/bom"
 	"github.com/clewtrace/clew/internal/engine/promeval"
 	"github.com/clewtrace/clew/internal/terminal"
 	"github.com/clewtrace/clew/querier/traceql"
@@ -28,7 +29,7 @@ var looksLikeTraceQL = regexp.MustCompile(`^(?:[\s(]|//.*\n)*\{|\}[\s)]*\|`)
 
 // parseQuery parses a query in a language. If that is empty, the text decides.
 func parseQuery(text, language string) (*parsedQuery, error) {
-	text = strings.TrimPrefix(text, "\ufeff")
+	text = bom.Decode(text)
 	if strings.TrimSpace(text) == "" {
 		return nil, errors.New("give a query, as in clew query '{ status = error }'")
 	}

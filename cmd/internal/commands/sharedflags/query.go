@@ -1,15 +1,14 @@
 package sharedflags
 
 import (
-	"bytes"
-	"encoding/binary"
 	"fmt"
 	"io"
 	"os"
 	"strings"
-	"unicode/utf16"
 
 	"github.com/spf13/pflag"
+
+	"github.com/clewtrace/clew/internal/bom"
 )
 
 // maxFile limits the files of queries, tokens and trace IDs.
@@ -55,15 +54,7 @@ func ReadFile(name string, stdin io.Reader) (string, error) {
 	if len(b) > maxFile {
 		return "", fmt.Errorf("%s is larger than 8 MiB", name)
 	}
-	text := strings.TrimPrefix(string(b), "\ufeff")
-	b, wide := bytes.CutPrefix(b, []byte{0xff, 0xfe})
-	if wide {
-		units := make([]uint16, len(b)/2)
-		for i := range units {
-			units[i] = binary.LittleEndian.Uint16(b[2*i:])
-		}
-		text = string(utf16.Decode(units))
-	}
+	text := string(bom.Decode(b))
 	if strings.TrimSpace(text) == "" {
 		return "", fmt.Errorf("%s is empty", name)
 	}
