@@ -4,11 +4,11 @@ import (
 	"context"
 	"net/http"
 	"slices"
-	"strings"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/clewtrace/clew/distributor/otlpwire"
+	"github.com/clewtrace/clew/internal/shorten"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/deletion"
 	"github.com/clewtrace/clew/storage/redaction"
@@ -95,7 +95,7 @@ func (d *Distributor) usageOf(t *tenantState, attribute, value string) usage {
 		u, ok = t.usage[value]
 	}
 	if !ok {
-		label := strings.ToValidUTF8(value[:min(len(value), 256)], "")
+		label := shorten.Prefix(value, 256)
 		u = usage{d.m.usedSpans.WithLabelValues(string(t.id), attribute, label), d.m.usedBytes.WithLabelValues(string(t.id), attribute, label)}
 		t.usage[value] = u
 	}

@@ -39,6 +39,7 @@ import (
 	"github.com/klauspost/compress/gzhttp"
 
 	"github.com/clewtrace/clew/internal/memory"
+	"github.com/clewtrace/clew/internal/shorten"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 	"github.com/clewtrace/clew/storage/tenant/redact"
@@ -193,7 +194,7 @@ func queryText(path, parameters string) string {
 		parameters = plain
 	}
 	s := strings.TrimSuffix(path+"?"+parameters, "?")
-	return strings.ToValidUTF8(s[:min(len(s), maxQueryText)], "")
+	return shorten.Prefix(s, maxQueryText)
 }
 
 // Route wraps the handler of one route. It names the route in metrics, puts the tenant and the user's

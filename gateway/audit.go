@@ -15,6 +15,8 @@ import (
 	"google.golang.org/grpc/encoding"
 	_ "google.golang.org/grpc/encoding/gzip" // registers gzip
 	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/clewtrace/clew/internal/shorten"
 )
 
 const (
@@ -31,14 +33,7 @@ func unescaped(parameters string) string {
 	if err != nil {
 		text = parameters
 	}
-	return truncate(text)
-}
-
-func truncate(text string) string {
-	if len(text) > maxQueryText {
-		return strings.ToValidUTF8(text[:maxQueryText], "") + "…"
-	}
-	return text
+	return shorten.Bytes(text, maxQueryText)
 }
 
 // grpcMessageText returns the request message of a call as text. The component can still read the whole
@@ -63,14 +58,14 @@ func grpcMessageText(r *http.Request) string {
 		message, _ = io.ReadAll(io.LimitReader(plain, maxAuditedMessage)) // use whatever could be decompressed
 	}
 	text, _ := protoText(message, 0)
-	return truncate(text)
+	return shorten.Bytes(text, maxQueryText)
 }
 
 // bodyText returns the beginning of a body, such as a call of MCP. The component can still read all of it.
 func bodyText(r *http.Request) string {
 	text, _ := io.ReadAll(io.LimitReader(r.Body, maxQueryText+1)) // the component sees the same error
 	r.Body = &replayedBody{io.MultiReader(bytes.NewReader(text), r.Body), r.Body}
-	return truncate(string(text))
+	return shorten.Bytes(string(text), maxQueryText)
 }
 
 // formText returns the parameters of a form and of the URL without escapes. The component can still read the form.

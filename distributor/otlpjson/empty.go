@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/clewtrace/clew/distributor/lenient"
+	"github.com/clewtrace/clew/internal/shorten"
 )
 
 // whyEmpty explains why a request with content has no spans. It returns "" if the request is simply empty.
@@ -60,7 +60,7 @@ func (o object) children(f *lenient.Fields, lists ...string) (out []object) {
 func (o object) unknown(f *lenient.Fields) string {
 	for _, name := range slices.Sorted(maps.Keys(o)) {
 		if !f.Has(name) {
-			return strings.ToValidUTF8(name[:min(len(name), 60)], "")
+			return shorten.Prefix(name, 60)
 		}
 	}
 	return ""

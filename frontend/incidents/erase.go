@@ -15,6 +15,7 @@ import (
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/analysis/findings"
 	"github.com/clewtrace/clew/internal/cluster/duty"
+	"github.com/clewtrace/clew/internal/shorten"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/deletion"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -218,7 +219,7 @@ func hideEntry(f *findings.Finding) {
 }
 
 func shortName(name string) string {
-	return strings.ToValidUTF8(name[:min(len(name), maxNameBytes)], "")
+	return shorten.Prefix(name, maxNameBytes)
 }
 
 var kindTitles = map[findings.Kind]string{

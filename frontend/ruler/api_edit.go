@@ -16,6 +16,7 @@ import (
 	"github.com/clewtrace/clew/frontend/ruler/propose"
 	"github.com/clewtrace/clew/frontend/ruler/rulefile"
 	"github.com/clewtrace/clew/frontend/ruler/stored"
+	"github.com/clewtrace/clew/internal/shorten"
 	"github.com/clewtrace/clew/internal/strict"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -206,7 +207,7 @@ func (a *WebAPI) Save(ctx context.Context, id tenant.ID, ruleID, user string, bo
 	if rule.ID = ruleID; ruleID == "" {
 		action, rule.ID = "create", stored.NewID()
 	}
-	rule.By, rule.At = strings.ToValidUTF8(user[:min(len(user), stored.MaxName)], ""), time.Now().UnixMilli()
+	rule.By, rule.At = shorten.Prefix(user, stored.MaxName), time.Now().UnixMilli()
 	attempted := false
 	err = a.change(ctx, id, action, func(all []*stored.Rule) ([]*stored.Rule, error) {
 		at := slices.IndexFunc(all, func(o *stored.Rule) bool { return o.ID == rule.ID })

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/oauth2"
 
 	"github.com/clewtrace/clew/gateway/loginpage"
+	"github.com/clewtrace/clew/internal/shorten"
 )
 
 // oauthError is the error response of a provider (RFC 6749, 4.1.2.1).
@@ -102,16 +103,12 @@ const maxQuoted = 400
 // plain returns a text of a provider without control characters, such as those that change the direction
 // of writing.
 func plain(text string) string {
-	out := []rune(strings.Map(func(r rune) rune {
+	return shorten.Runes(strings.Map(func(r rune) rune {
 		if unicode.IsPrint(r) {
 			return r
 		}
 		return ' '
-	}, text))
-	if len(out) > maxQuoted {
-		return string(out[:maxQuoted]) + "…"
-	}
-	return string(out)
+	}, text), maxQuoted)
 }
 
 // writeFailure responds with failurePage and logs the error with a reference ID that the page also shows.

@@ -10,6 +10,8 @@ package mask
 import (
 	"regexp"
 	"strings"
+
+	"github.com/clewtrace/clew/internal/shorten"
 )
 
 // Hidden stands for what was removed. The literals of a statement become ? instead.
@@ -41,7 +43,7 @@ func Shortened(text string, limit int) string {
 	}
 	text = Text(text)
 	if len(strings.TrimSuffix(text, ellipsis)) > limit {
-		return strings.ToValidUTF8(text[:limit], "") + ellipsis
+		return shorten.Bytes(text, limit)
 	}
 	return text
 }

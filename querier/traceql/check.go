@@ -6,6 +6,8 @@ import (
 	"regexp/syntax"
 	"slices"
 	"strings"
+
+	"github.com/clewtrace/clew/internal/shorten"
 )
 
 // anyType is the static type of attributes, whose real type can differ from span to span.
@@ -161,7 +163,7 @@ func (p *parser) checkBinary(pos int, o Op, l, r FieldExpr) {
 		t Type
 	}{{l, lt}, {r, rt}} {
 		if !o.takes(side.t) {
-			p.fail(pos, "`%s` cannot be used with `%s`, which is %s", o, shorten(side.e.String()), side.t.article())
+			p.fail(pos, "`%s` cannot be used with `%s`, which is %s", o, shorten.Runes(side.e.String(), maxShown), side.t.article())
 			return
 		}
 	}
@@ -177,7 +179,7 @@ func (p *parser) checkBinary(pos int, o Op, l, r FieldExpr) {
 		return
 	}
 	if lt != anyType && rt != anyType && lt != rt && rt != Nil && (!lt.number() || !rt.number()) {
-		p.fail(pos, "`%s` is %s and `%s` is %s: `%s` needs operands of the same type", shorten(l.String()), lt.article(), shorten(r.String()), rt.article(), o)
+		p.fail(pos, "`%s` is %s and `%s` is %s: `%s` needs operands of the same type", shorten.Runes(l.String(), maxShown), lt.article(), shorten.Runes(r.String(), maxShown), rt.article(), o)
 	}
 	if o == OpEqual || o == OpNotEqual {
 		completeID(l, r)
@@ -201,7 +203,7 @@ func (p *parser) checkOutcome(pos int, field, word FieldExpr) {
 	}
 	known := outcomesOf[f.Intrinsic]
 	if known != nil && !slices.Contains(known, l.Value.S) {
-		p.fail(pos, "`%s` is never %s: it is one of %s", f, shorten(l.String()), strings.Join(known, ", "))
+		p.fail(pos, "`%s` is never %s: it is one of %s", f, shorten.Runes(l.String(), maxShown), strings.Join(known, ", "))
 	}
 }
 
@@ -247,10 +249,10 @@ func Regexp(pattern string) (*regexp.Regexp, error) {
 	// group.
 	re, err := syntax.Parse(pattern, syntax.Perl)
 	if err != nil {
-		return nil, fmt.Errorf("regular expression %q: %w", shorten(pattern), err)
+		return nil, fmt.Errorf("regular expression %q: %w", shorten.Runes(pattern, maxShown), err)
 	}
 	if RegexpSize(re) > maxRegexpSize {
-		return nil, fmt.Errorf("regular expression %q: is too large once its {…} repetitions are expanded", shorten(pattern))
+		return nil, fmt.Errorf("regular expression %q: is too large once its {…} repetitions are expanded", shorten.Runes(pattern, maxShown))
 	}
 	return regexp.Compile(`\A(?s:` + pattern + `)\z`)
 }

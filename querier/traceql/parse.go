@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/clewtrace/clew/internal/shorten"
 )
 
 // Limits restrict the size and complexity of a query.
@@ -143,7 +145,7 @@ func (p *parser) expect(text string) {
 func (p *parser) unexpected(fits string) {
 	found := "the end of the query"
 	if p.tok.kind != tokenEnd {
-		found = "`" + shorten(p.tok.text) + "`"
+		found = "`" + shorten.Runes(p.tok.text, maxShown) + "`"
 	}
 	hint := ""
 	if fix := mistakes[strings.ToLower(p.tok.text)]; fix != "" {
@@ -154,12 +156,8 @@ func (p *parser) unexpected(fits string) {
 	p.fail(p.tok.pos, "found %s, expected %s%s", found, fits, hint)
 }
 
-func shorten(s string) string {
-	if utf8.RuneCountInString(s) > 40 {
-		return string([]rune(s)[:40]) + "…"
-	}
-	return s
-}
+// maxShown limits the characters of a query that an error quotes.
+const maxShown = 40
 
 func (p *parser) query() *Query {
 	q := &Query{}

@@ -3,6 +3,8 @@ package traceql
 import (
 	"slices"
 	"strconv"
+
+	"github.com/clewtrace/clew/internal/shorten"
 )
 
 // pipeline reads stages up to a closing parenthesis or the end. It returns
@@ -195,7 +197,7 @@ func (p *parser) filter() *Filter {
 		p.unexpected("an operator or `}`")
 	}
 	if t := typeOf(e); p.err == nil && t != Bool && t != anyType {
-		p.fail(pos, "`%s` is %s, not a condition: compare it with something", shorten(e.String()), t.article())
+		p.fail(pos, "`%s` is %s, not a condition: compare it with something", shorten.Runes(e.String(), maxShown), t.article())
 	}
 	p.advance()
 	return &Filter{e}
@@ -217,7 +219,7 @@ func (p *parser) stageWord() any {
 		}
 		p.expect(")")
 		if p.err == nil && !refersToSpan(e) {
-			p.fail(pos, "by() needs a field of the span: `%s` is the same for all spans", shorten(e.String()))
+			p.fail(pos, "by() needs a field of the span: `%s` is the same for all spans", shorten.Runes(e.String(), maxShown))
 		}
 		return &GroupBy{e}
 	case "coalesce":
@@ -239,7 +241,7 @@ func (p *parser) stageWord() any {
 	} else if near := nearest(word, stageWords); near != "" {
 		p.fail(pos, "unknown stage %q: did you mean %q?", word, near)
 	} else {
-		p.fail(pos, "found `%s`, expected `{`: conditions go in braces, as in `{ name = \"GET /\" }`", shorten(word))
+		p.fail(pos, "found `%s`, expected `{`: conditions go in braces, as in `{ name = \"GET /\" }`", shorten.Runes(word, maxShown))
 	}
 	return nil
 }
@@ -254,10 +256,10 @@ func (p *parser) aggregate(pos int, f AggregateFunc) *Aggregate {
 		a.Expr = p.fieldExpr(0)
 		t := typeOf(a.Expr)
 		if p.err == nil && !refersToSpan(a.Expr) {
-			p.fail(pos, "%s() needs a field of the span: `%s` is the same for all spans", f, shorten(a.Expr.String()))
+			p.fail(pos, "%s() needs a field of the span: `%s` is the same for all spans", f, shorten.Runes(a.Expr.String(), maxShown))
 		}
 		if f != CountDistinct && t != anyType && !t.number() {
-			p.fail(pos, "%s() needs a number, and `%s` is %s", f, shorten(a.Expr.String()), t.article())
+			p.fail(pos, "%s() needs a number, and `%s` is %s", f, shorten.Runes(a.Expr.String(), maxShown), t.article())
 		}
 	}
 	p.expect(")")

@@ -16,6 +16,7 @@ import (
 
 	"github.com/clewtrace/clew/internal/failpoint"
 	"github.com/clewtrace/clew/internal/memory"
+	"github.com/clewtrace/clew/internal/shorten"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -178,7 +179,7 @@ func (s *Store) base(ctx context.Context, t tenant.ID, r *rewrite) (Entry, []byt
 
 func (e *Entry) describe(t *trace.Trace) {
 	s := storage.Summarize(t)
-	short := func(name string) string { return strings.ToValidUTF8(name[:min(len(name), maxName)], "") }
+	short := func(name string) string { return shorten.Prefix(name, maxName) }
 	e.TraceID, e.Service, e.Name = t.ID.String(), short(s.RootService), short(s.RootName)
 	e.Start, e.Duration = int64(s.Start/uint64(time.Millisecond)), float64(s.End-s.Start)/float64(time.Second)
 	e.Spans, e.Errors = s.Spans, s.Errors

@@ -3,6 +3,8 @@ package status
 import (
 	"fmt"
 	"io"
+
+	"github.com/clewtrace/clew/internal/shorten"
 )
 
 // Output is how a command prints its View.
@@ -32,8 +34,6 @@ const maxKey = 40
 func Key(s string) Cell {
 	if s == "" {
 		s = `""`
-	} else if r := []rune(s); len(r) > maxKey {
-		s = string(r[:maxKey-1]) + "…"
 	}
-	return Code(s)
+	return Code(shorten.Runes(s, maxKey))
 }

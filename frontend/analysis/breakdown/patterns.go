@@ -10,6 +10,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/clewtrace/clew/frontend/analysis/statements"
+	"github.com/clewtrace/clew/internal/shorten"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -193,7 +194,7 @@ func (f *patternFinder) findLoop(calls []sibling, retries int) {
 		calls[i].repeated = true
 	}
 	if p := f.record(patternKey{Loop, last.node, calls[0].shape}, calls[0].span, n, time); p != nil {
-		p.statement = shorten(last.statement)
+		p.statement = shorten.Bytes(last.statement, maxText)
 	}
 }
 

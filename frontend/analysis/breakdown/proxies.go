@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
+	"github.com/clewtrace/clew/internal/shorten"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 )
@@ -14,7 +15,7 @@ func (a *Answer) MarkProxies(operations []rollups.Series) {
 	facts := map[[3]string][]derived.Facts{}
 	for i := range operations {
 		s := &operations[i]
-		k := [3]string{s.Service, shorten(s.Operation), traffic.KindName(s.Kind)}
+		k := [3]string{s.Service, shorten.Bytes(s.Operation, maxText), traffic.KindName(s.Kind)}
 		facts[k] = append(facts[k], s.Facts)
 	}
 	isProxy := func(n *Node) bool {

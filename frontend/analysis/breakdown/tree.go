@@ -2,11 +2,11 @@ package breakdown
 
 import (
 	"math"
-	"strings"
 	"unsafe"
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
+	"github.com/clewtrace/clew/internal/shorten"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -96,18 +96,11 @@ func (t *tree) reset(side int) {
 	}
 }
 
-func shorten(text string) string {
-	if len(text) <= maxText {
-		return text
-	}
-	return strings.ToValidUTF8(text[:maxText], "") + "…"
-}
-
 // child returns the node of a call path, and creates it if the limits allow.
 func (t *tree) child(parent int32, l label) int32 {
-	l.service, l.namespace, l.operation = shorten(l.service), shorten(l.namespace), shorten(l.operation)
-	l.peer = shorten(l.peer)
-	l.system = shorten(l.system)
+	l.service, l.namespace, l.operation = shorten.Bytes(l.service, maxText), shorten.Bytes(l.namespace, maxText), shorten.Bytes(l.operation, maxText)
+	l.peer = shorten.Bytes(l.peer, maxText)
+	l.system = shorten.Bytes(l.system, maxText)
 	if n, ok := t.byPath[path{parent, l}]; ok {
 		return n
 	}

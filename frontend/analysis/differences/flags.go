@@ -13,6 +13,7 @@ import (
 
 	"github.com/clewtrace/clew/frontend/analysis/significance"
 	"github.com/clewtrace/clew/internal/mask"
+	"github.com/clewtrace/clew/internal/shorten"
 	"github.com/clewtrace/clew/storage"
 )
 
@@ -298,12 +299,7 @@ const ellipsis = "…"
 // shownFlag returns a key or a variant as a cause has it.
 func shownFlag(text string) string { return mask.Shortened(text, maxFlagBytes) }
 
-func cutFlag(text string) string {
-	if len(text) > maxFlagBytes {
-		return strings.ToValidUTF8(text[:maxFlagBytes], "") + ellipsis
-	}
-	return text
-}
+func cutFlag(text string) string { return shorten.Bytes(text, maxFlagBytes) }
 
 // keysOf returns the keys of the flags that some calls have evaluated, sorted.
 func keysOf(calls []flaggedCall) []string {

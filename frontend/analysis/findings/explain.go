@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/clewtrace/clew/frontend/analysis/differences"
@@ -243,14 +242,6 @@ func (f *Finding) setCauses(causes []Cause, during period) {
 		}
 		f.Causes = append(f.Causes, c)
 	}
-}
-
-// shortened cuts a text from spans that is only compared. Finding.Mask cuts those that are quoted.
-func shortened(text string) string {
-	if len(text) > maxTextBytes {
-		return strings.ToValidUTF8(text[:maxTextBytes], "") + "…"
-	}
-	return text
 }
 
 // examples finds an affected call, and a typical call from before the finding. The affected call matches the

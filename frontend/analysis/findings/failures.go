@@ -19,6 +19,7 @@ import (
 	"github.com/clewtrace/clew/frontend/analysis/origin"
 	"github.com/clewtrace/clew/frontend/analysis/spans"
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
+	"github.com/clewtrace/clew/internal/shorten"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/semconv"
@@ -249,7 +250,7 @@ func (s *span) readError(name, text string) {
 	if text == "" {
 		return
 	}
-	text = shortened(text)
+	text = shorten.Bytes(text, maxTextBytes) // it is only compared. Finding.Mask cuts the texts that are quoted
 	s.errorText = cmp.Or(s.errorText, text)
 	switch name {
 	case semconv.ErrorType:

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/clewtrace/clew/internal/shorten"
 )
 
 // fingerprint identifies a message, whether it is a call's output or the input of a later one.
@@ -86,7 +88,7 @@ func (h *history) cut(p *Part, texts ...*string) {
 const maxLabel = 256
 
 func label(text string) string {
-	return strings.Clone(strings.ToValidUTF8(text[:min(len(text), maxLabel)], ""))
+	return strings.Clone(shorten.Prefix(text, maxLabel))
 }
 
 func (h *history) keep(p *Part) {

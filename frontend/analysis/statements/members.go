@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/clewtrace/clew/frontend/analysis/spans"
+	"github.com/clewtrace/clew/internal/shorten"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 )
@@ -16,7 +17,7 @@ func Matcher(kind rollups.NodeKind, id string, rules *derived.Rules) (matches fu
 		normalised, f := sourceOf(kind, call).normalise(rules)
 		found := is(normalised, f)
 		if f == keyForm || f == pathForm { // see foldNames
-			x := text{shown: shorten(normalised), form: f}
+			x := text{shown: shorten.Bytes(normalised, maxTextBytes), form: f}
 			x.eachSegment(func(from, to int) { found = found || is(x.shown[:from]+"*"+x.shown[to:], f) })
 		}
 		return found

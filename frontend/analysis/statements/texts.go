@@ -6,6 +6,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/clewtrace/clew/frontend/analysis/spans"
+	"github.com/clewtrace/clew/internal/shorten"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 )
@@ -76,7 +77,7 @@ func (t *texts) ofSource(s source) *text {
 }
 
 func (t *texts) intern(normalised string, f form) *text {
-	id, shown := idOf(normalised, f), shorten(normalised)
+	id, shown := idOf(normalised, f), shorten.Bytes(normalised, maxTextBytes)
 	known := t.byID[id]
 	switch {
 	case known == nil && t.bytes > maxAllTextBytes:
@@ -107,13 +108,6 @@ func idOf(s string, f form) uint64 {
 		}
 	}
 	return xxhash.Sum64(key)
-}
-
-func shorten(s string) string {
-	if len(s) <= maxTextBytes {
-		return s
-	}
-	return strings.ToValidUTF8(s[:maxTextBytes], "") + "…"
 }
 
 // foldNames returns what replaces the keys and paths that have a name in them. No pattern can tell that

@@ -9,6 +9,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
+	"github.com/clewtrace/clew/internal/shorten"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -122,7 +123,7 @@ func truncateAtDifference(a, b string) (string, string) {
 	if same < maxText-40 {
 		return cut(a), cut(b)
 	}
-	skip := len(strings.TrimSuffix(cutTo(a, same-40), "…"))
+	skip := len(strings.TrimSuffix(shorten.Bytes(a, same-40), "…"))
 	return "…" + cut(a[skip:]), "…" + cut(b[skip:])
 }
 

@@ -2,10 +2,10 @@ package tracediff
 
 import (
 	"strings"
-	"unicode/utf8"
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
+	"github.com/clewtrace/clew/internal/shorten"
 	"github.com/clewtrace/clew/storage/derived"
 )
 
@@ -60,14 +60,4 @@ func isID(s string) bool {
 // maxText is the maximum length in bytes of a name or a value in a Diff.
 const maxText = 300
 
-func cut(s string) string { return cutTo(s, maxText) }
-
-func cutTo(s string, n int) string {
-	if len(s) <= n {
-		return s
-	}
-	for n > 0 && !utf8.RuneStart(s[n]) {
-		n--
-	}
-	return s[:n] + "…"
-}
+func cut(s string) string { return shorten.Bytes(s, maxText) }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/clewtrace/clew/frontend/analysis/spans"
 	"github.com/clewtrace/clew/internal/figure"
+	"github.com/clewtrace/clew/internal/shorten"
 	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -152,7 +153,7 @@ func (m *merged) summary(e *explanation) string {
 // words names a path: `"SELECT rules" of pricing`.
 func (m *merged) words(at int) string {
 	service, name := m.names(at)
-	return "“" + cutTo(name, 80) + "” of " + cutTo(service, 80)
+	return "“" + shorten.Bytes(name, 80) + "” of " + shorten.Bytes(service, 80)
 }
 
 // reason returns the error message of a path's failed span, preceded by a colon, or "".
@@ -169,7 +170,7 @@ func (m *merged) reason(at, side int) string {
 	if text, _, _ = strings.Cut(text, "\n"); text == "" {
 		return ""
 	}
-	return ": " + strings.TrimRight(cutTo(text, 120), ".\r ")
+	return ": " + strings.TrimRight(shorten.Bytes(text, 120), ".\r ")
 }
 
 func (m *merged) howOften(at, side int) string {

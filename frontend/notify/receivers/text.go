@@ -5,9 +5,9 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/clewtrace/clew/internal/mask"
+	"github.com/clewtrace/clew/internal/shorten"
 )
 
 const (
@@ -29,11 +29,7 @@ func Cut(text string, limit int) string {
 	if len(text) <= limit {
 		return text
 	}
-	end := limit - len("…")
-	for end > 0 && !utf8.RuneStart(text[end]) {
-		end--
-	}
-	return text[:end] + "…"
+	return shorten.Bytes(text, limit-len("…"))
 }
 
 // title returns a line that says what an alert is about, and in which environment. It is never empty. Like

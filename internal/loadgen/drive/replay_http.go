@@ -7,11 +7,13 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"strings"
 
 	"github.com/klauspost/compress/snappy"
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/clewtrace/clew/internal/loadgen"
+	"github.com/clewtrace/clew/internal/shorten"
 )
 
 // maxAnswer limits how much of a response is read.
@@ -82,10 +84,7 @@ func (s *httpReplay) Close() error {
 
 // readable shortens the text of an answer for an error.
 func readable(b []byte) string {
-	if len(b) > 200 {
-		b = append(b[:200:200], "…"...)
-	}
-	return string(bytes.ToValidUTF8(bytes.TrimSpace(b), []byte("?")))
+	return shorten.Bytes(strings.ToValidUTF8(strings.TrimSpace(string(b)), "?"), 200)
 }
 
 // compressor compresses request bodies. Each call reuses the buffer of the previous call. It is not safe

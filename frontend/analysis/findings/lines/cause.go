@@ -9,6 +9,7 @@ import (
 
 	"github.com/clewtrace/clew/frontend/analysis/findings"
 	"github.com/clewtrace/clew/frontend/analysis/findings/words"
+	"github.com/clewtrace/clew/internal/shorten"
 	"github.com/clewtrace/clew/storage/semconv"
 )
 
@@ -56,7 +57,7 @@ func (w *writer) reasons() (sentences []string) {
 	}
 	for _, detail := range w.Details {
 		if !ofImpact.MatchString(detail) {
-			sentences = append(sentences, cutAt(detail, 2*maxQuoted))
+			sentences = append(sentences, shorten.Runes(detail, 2*maxQuoted))
 		}
 	}
 	return sentences

@@ -11,6 +11,7 @@ import (
 	"github.com/clewtrace/clew/frontend/analysis/findings"
 	"github.com/clewtrace/clew/frontend/analysis/findings/words"
 	"github.com/clewtrace/clew/internal/figure"
+	"github.com/clewtrace/clew/internal/shorten"
 )
 
 // maxQuoted is how many characters a line quotes of one text from spans. The finding has the whole text.
@@ -67,14 +68,7 @@ func (w *writer) isOfOtherPlace(f findings.Fact) bool {
 // lacksDetails reports whether a deletion, a restriction or a limit has left only the place and the numbers.
 func (w *writer) lacksDetails() bool { return w.Summary == "" && w.Facts == nil }
 
-func cut(text string) string { return cutAt(text, maxQuoted) }
-
-func cutAt(text string, most int) string {
-	if letters := []rune(text); len(letters) > most {
-		return string(letters[:most]) + "…"
-	}
-	return text
-}
+func cut(text string) string { return shorten.Runes(text, maxQuoted) }
 
 func quoted(text string) string { return "“" + cut(text) + "”" }
 
