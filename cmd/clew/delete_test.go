@@ -20,19 +20,15 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/metadata"
 
-	"github.com/clewtrace/clew/cmd/internal/config"
 	"github.com/clewtrace/clew/cmd/internal/pages"
 	"github.com/clewtrace/clew/frontend/deletions"
-	"github.com/clewtrace/clew/ingester/upgrade"
 	"github.com/clewtrace/clew/integration/harness"
 	"github.com/clewtrace/clew/internal/cluster/portion"
-	"github.com/clewtrace/clew/internal/cluster/ring"
 	"github.com/clewtrace/clew/internal/cluster/roster"
 	"github.com/clewtrace/clew/storage/backend/s3"
 	"github.com/clewtrace/clew/storage/backend/s3test"
 	"github.com/clewtrace/clew/storage/deletion"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
-	"github.com/clewtrace/clew/storage/versions"
 )
 
 // clewDelete runs clew delete with some input, and returns its standard output and its standard error.

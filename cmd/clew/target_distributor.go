@@ -8,7 +8,6 @@ import (
 	"github.com/clewtrace/clew/distributor"
 	"github.com/clewtrace/clew/distributor/replicate"
 	"github.com/clewtrace/clew/internal/cluster/ring"
-	"github.com/clewtrace/clew/storage/record"
 )
 
 // buildDistributor builds the distributor and opens its receivers.

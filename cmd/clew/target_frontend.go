@@ -17,7 +17,6 @@ import (
 	"github.com/clewtrace/clew/frontend/zipkinapi"
 	"github.com/clewtrace/clew/internal/cluster/logouts"
 	"github.com/clewtrace/clew/internal/cluster/ring"
-	"github.com/clewtrace/clew/storage/record"
 )
 
 // fullQuerier returns the local querier or, in a cluster, a dispatcher to all queriers.

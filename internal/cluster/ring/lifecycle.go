@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/internal/wait"
-	"github.com/clewtrace/clew/storage/versions"
 )
 
 // Run joins the ring, makes this member ACTIVE, and maintains its membership until ctx ends. address is
