@@ -51,7 +51,7 @@ func (a *api) breakdown(r *http.Request, t tenant.ID) (answerer, error) {
 	}
 	out.Answer = found
 	out.addCompleteness(&found.Completeness)
-	if !req.Rules.HasFacts() || len(found.Nodes) == 0 {
+	if len(found.Nodes) == 0 {
 		return out, nil
 	}
 	return out, a.markProxies(frontend.AllEnvironments(r.Context()), t, s.window, out)
@@ -70,7 +70,7 @@ func (a *api) markProxies(ctx context.Context, t tenant.ID, w servicemap.Window,
 	return out.unlessRefused(err, "proxies are not marked")
 }
 
-// dropEmptyOperation is for released clients, which send an empty operation for all.
+// dropEmptyOperation lets an empty operation stand for all.
 func dropEmptyOperation(v url.Values) {
 	if v.Get("operation") == "" {
 		v.Del("operation")

@@ -1,9 +1,7 @@
 package clewapi_test
 
 import (
-	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -21,11 +19,9 @@ import (
 	"github.com/clewtrace/clew/frontend/clewapi"
 	"github.com/clewtrace/clew/integration/lab"
 	"github.com/clewtrace/clew/integration/lab/compaction"
-	"github.com/clewtrace/clew/internal/engine/call"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/manifest"
-	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/spans"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
@@ -382,32 +378,6 @@ func TestTracesAcrossEnvironmentsStayWhole(t *testing.T) {
 	}
 	if found := api.ask("all", "/api/clew/find?text=00000000000000000000000000000001", "staging"); found["traceId"] == nil {
 		t.Errorf("a trace of another environment is not found by its ID: %v", found)
-	}
-}
-
-func TestEnvironmentsWithAnOlderQuerier(t *testing.T) {
-	next := call.To(previewLab(t).Querier)
-	older := func(ctx context.Context, c call.Call) (any, error) {
-		switch r := c.Request.(type) {
-		case *rollups.Request:
-			if r.View().Needs()&rollups.ByEnvironment != 0 {
-				return nil, rollups.ErrNoEnvironments
-			}
-		case *traceql.SearchRequest:
-			if strings.Contains(r.Query.String(), "span:environment") {
-				return nil, &call.UnknownFieldError{Name: "span:environment", Err: errors.New("in any words")}
-			}
-		}
-		return next.Run(ctx, c)
-	}
-	api := shopAPIOver(t, call.Methods{Runner: call.RunnerFunc(older)}, nil)
-	for _, c := range []struct {
-		request, environment string
-		status               int
-	}{{"/api/clew/deployments", "", 200}, {"/api/clew/versions?service=web", "", 200}, {"/api/clew/search", "production", 503}} {
-		if w := api.get("all", c.request, c.environment); w.Code != c.status || !strings.Contains(w.Body.String(), "upgrade the queriers") {
-			t.Errorf("%s: status %d, %s", c.request, w.Code, w.Body)
-		}
 	}
 }
 

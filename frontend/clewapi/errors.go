@@ -13,7 +13,6 @@ import (
 	"github.com/clewtrace/clew/frontend/analysis/errorgroups"
 	"github.com/clewtrace/clew/frontend/analysis/servicemap"
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
-	"github.com/clewtrace/clew/internal/engine/errorkind"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/rollups/spanfilter"
@@ -29,9 +28,6 @@ type errorsAnswer struct {
 	// Probes has the errors of health checks. They are in no other count, and their state is unknown. One may have the ID
 	// of another group.
 	Probes []*errorgroups.Group `json:"probes,omitempty"`
-	// Outcome is set if the parameter group names errors of an earlier release, which now have this outcome. The answer is
-	// then that for the outcome.
-	Outcome derived.Outcome `json:"outcome,omitempty"`
 	// Sidecars has the other names under which the services of the groups have spans.
 	Sidecars map[string][]string `json:"sidecars,omitempty"`
 }
@@ -82,14 +78,6 @@ func (a *api) errorGroups(r *http.Request, t tenant.ID) (answerer, error) {
 		out.Probes = probes.Groups
 		out.addCompleteness(&probes.Completeness)
 	}
-	if errorkind.IsID(req.Group) && !v.Has("outcome") && len(found.Groups)+len(found.Handled)+len(out.Probes) == 0 {
-		other, outcome, err := a.underOtherOutcome(r.Context(), t, req)
-		if err != nil {
-			return nil, err
-		}
-		found = cmp.Or(other, found)
-		out.Outcome = outcome
-	}
 	all := slices.Concat(found.Groups, found.Handled, out.Probes)
 	for _, g := range all {
 		restrictQuery(r.Context(), &g.Query)
@@ -100,22 +88,10 @@ func (a *api) errorGroups(r *http.Request, t tenant.ID) (answerer, error) {
 	return out, nil
 }
 
-// underOtherOutcome finds a group that an earlier release has listed among the errors. It returns nil if there is none.
-func (a *api) underOtherOutcome(ctx context.Context, t tenant.ID, req errorgroups.Request) (*errorgroups.Answer, derived.Outcome, error) {
-	for _, outcome := range []derived.Outcome{derived.OutcomeRefused, derived.OutcomeCancelled} {
-		req.Outcome = outcome
-		found, err := errorgroups.Find(ctx, a.q, t, req)
-		if err != nil || len(found.Groups) > 0 {
-			return found, outcome, err
-		}
-	}
-	return nil, "", nil
-}
-
 // errorsWithinService is subject.withinService, with the SERVER spans that stand for the calls of a proxy. They cost a scan, so
 // it first asks whether there is a proxy among some services, or among all.
 func (a *api) errorsWithinService(ctx context.Context, t tenant.ID, s subject, services []string, out *answer) ([]string, error) {
-	if s.dependency.Kind != rollups.External || !s.rules.HasOutcomes() {
+	if s.dependency.Kind != rollups.External {
 		return s.withinService(), nil
 	}
 	series, err := readTotals(ctx, a.q, t, s.window, rollups.Request{By: rollups.ByFacts, Services: services}, out)

@@ -177,7 +177,7 @@ func (a *api) readGraph(ctx context.Context, t tenant.ID, in *servicemap.Rollups
 func (a *api) graphRequests(t tenant.ID) (services, edges rollups.Request) {
 	services = rollups.Request{By: traffic.ByReason, Percentiles: true}
 	edges = services
-	services.By |= traffic.ByService | traffic.StageFields(a.fe.Derived(t))
+	services.By |= traffic.ByService | traffic.ByStages
 	edges.Subject = rollups.Edges
 	edges.By |= rollups.ByClient | rollups.ByServer | rollups.ByConnection | rollups.ByNamespace
 	return services, edges
@@ -205,7 +205,7 @@ func isProbe(s rollups.Series) bool { return s.Role == derived.RoleProbe }
 // readStages returns the operations of r.Services with their stages, in the current period and in the previous one.
 // It needs readGraph.
 func (a *api) readStages(ctx context.Context, t tenant.ID, in *servicemap.Rollups, r rollups.Request, out *answer) (series [2][]rollups.Series, err error) {
-	r.By = traffic.ByOperation | traffic.StageFields(a.fe.Derived(t))
+	r.By = traffic.ByOperation | traffic.ByStages
 	for i, w := range []servicemap.Window{in.Now, in.Before} {
 		if len(r.Services) == 0 || w.From == w.To {
 			continue

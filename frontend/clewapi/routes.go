@@ -123,7 +123,7 @@ var routes = map[string]struct {
 		Details: "`role=probe` returns the `probes` as `groups`, and needs no `service`.",
 		Params: ofSubject(docErrorVersion, docTeam, docFailed,
 			apispec.Choice("outcome", "Which spans to group.", "failed", "refused", "cancelled").With("default", "failed"),
-			apispec.Text("group", "Selects one group by its `id`. The groups whose errors had that ID in an earlier release follow it."),
+			apispec.Text("group", "Selects one group by its `id`."),
 			apispec.Flag("stacks", "Adds the stack traces of the examples."),
 			apispec.Flag("echoes", "Adds `echoOf` to the groups."),
 			apispec.Duration("before", "The length of the earlier period that `state` compares with, by default `24h`.")),

@@ -242,7 +242,7 @@ func edgeConditions(tags map[string]string, s subject) ([]string, error) {
 		return nil, frontend.BadParam("tags", "%v", err)
 	}
 	if s.outcome != "" {
-		condition = traffic.And(condition, traffic.CallOutcome(s.rules, s.outcome))
+		condition = traffic.And(condition, spanfilter.HasCallOutcome(s.outcome))
 	}
 	return []string{condition}, nil
 }

@@ -78,10 +78,7 @@ func (a *api) span(r *http.Request, t tenant.ID) (answerer, error) {
 		reader:    spans.Reader{Source: a.q, Tenant: t, OnRead: out.addCompleteness},
 		selection: spans.Selection{Within: storage.TimeRange{Start: uint64(w.From.Time().UnixNano()), End: uint64(w.To.Time().UnixNano())}, Sample: spans.ByID([]trace.ID{id}), Page: 1},
 		is:        fmt.Sprintf("trace:id = %q && span:id = %q", id, spanID),
-		fields:    "resource.service.name, resource.service.namespace, span:operation, span:environment, kind",
-	}
-	if a.fe.Derived(t).HasFacts() {
-		stored.fields += ", span:class"
+		fields:    "resource.service.name, resource.service.namespace, span:operation, span:environment, kind, span:class",
 	}
 	s, err := stored.find(ctx, "true")
 	if err != nil {

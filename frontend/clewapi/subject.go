@@ -60,7 +60,7 @@ func (a *api) subjectOf(ctx context.Context, t tenant.ID, v url.Values, byVersio
 	case incoming && v.Get("service") != "":
 		s.role = derived.RoleRequest
 	case incoming: // only the totals of a service tell more
-		s.operation = append(s.operation, traffic.And(traffic.AnyIncoming, traffic.ExceptProbes(a.fe.Derived(t))))
+		s.operation = append(s.operation, traffic.And(traffic.AnyIncoming, traffic.ExceptProbes))
 	}
 	if err := s.readOperation(v); err != nil {
 		return s, err
@@ -121,11 +121,8 @@ func wordParam(v url.Values, name string) string {
 
 // callOutcomeAt returns the condition that edges count the call that a span makes with the subject's outcome. caller may be nil.
 func (s subject) callOutcomeAt(caller *traffic.Profile) string {
-	switch {
-	case !s.rules.HasOutcomes():
-		return s.rules.OutcomeCondition(s.outcome)
-	case caller == nil:
-		return traffic.CallOutcome(s.rules, s.outcome)
+	if caller == nil {
+		return spanfilter.HasCallOutcome(s.outcome)
 	}
 	return caller.CallOutcome(s.outcome)
 }
@@ -269,7 +266,7 @@ func (s subject) calls(v url.Values) (string, error) {
 	case side != "":
 		return "", frontend.BadParam("side", "%.40q: want consumers or both", side)
 	case s.dependency.Kind == rollups.External:
-		return traffic.Unanswered(own(spanfilter.Calls(rules, s.dependency), traffic.ExceptProbes(rules))), nil
+		return traffic.Unanswered(own(spanfilter.Calls(rules, s.dependency), traffic.ExceptProbes)), nil
 	}
 	return own(spanfilter.Calls(rules, s.dependency)), nil
 }

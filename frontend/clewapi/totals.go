@@ -69,7 +69,7 @@ func (a *api) totalsOf(ctx context.Context, t tenant.ID, v url.Values) (*totalsA
 	}
 	out.Spans, out.Errors, out.SampledSpans = math.Round(sum.Calls), math.Round(sum.Errors), sum.Sampled
 	out.StoredSpans, out.StoredErrors = sum.Stored()
-	out.ByOutcome = (out.ByOutcome || out.HTTPErrors > 0) && a.fe.Derived(t).HasOutcomes()
+	out.ByOutcome = out.ByOutcome || out.HTTPErrors > 0
 	return out, err
 }
 

@@ -3,7 +3,6 @@ package clewapi
 import (
 	"cmp"
 	"context"
-	"errors"
 	"net/http"
 	"net/url"
 	"slices"
@@ -43,15 +42,11 @@ func (a *api) deployments(r *http.Request, t tenant.ID) (answerer, error) {
 	if err != nil {
 		return nil, err
 	}
-	reader := servicemap.MarkReader{Source: a.q, Tenant: t, Rules: a.fe.Traffic(t), HasFacts: a.fe.Derived(t).HasFacts(), MaxRange: most}
+	reader := servicemap.MarkReader{Source: a.q, Tenant: t, Rules: a.fe.Traffic(t), MaxRange: most}
 	w := reader.Window(start, end, a.now(), markPoints)
 	out := &deploymentsAnswer{counted: countedOf(w, shortened)}
 	reader.OnRead = out.addCompleteness
-	var marks []servicemap.Mark
-	err = byEnvironment(r.Context(), &out.answer, func(by rollups.Fields) (err error) {
-		marks, err = reader.Read(r.Context(), w, v["service"], by)
-		return err
-	})
+	marks, err := reader.Read(r.Context(), w, v["service"], byEnvironment(r.Context()))
 	if err != nil {
 		return nil, err
 	}
@@ -60,22 +55,12 @@ func (a *api) deployments(r *http.Request, t tenant.ID) (answerer, error) {
 	return out, nil
 }
 
-var environmentsAddedUp = storage.FailedSource{Name: "a querier", Kind: storage.FailureOther,
-	Reason: "it runs an earlier release, so the versions of all environments are added up: upgrade the queriers"}
-
-// byEnvironment calls read with the fields that keep environments apart. It needs none if the request selects
-// one. During a rolling update, it may call read again without them.
-func byEnvironment(ctx context.Context, out *answer, read func(rollups.Fields) error) error {
-	_, selected := frontend.EnvironmentOf(ctx)
-	if selected {
-		return read(0)
+// byEnvironment returns the fields that keep environments apart. A request that selects one needs none.
+func byEnvironment(ctx context.Context) rollups.Fields {
+	if _, selected := frontend.EnvironmentOf(ctx); selected {
+		return 0
 	}
-	err := read(rollups.ByEnvironment)
-	if !errors.Is(err, rollups.ErrNoEnvironments) {
-		return err
-	}
-	out.addCompleteness(&storage.Completeness{Failed: []storage.FailedSource{environmentsAddedUp}})
-	return read(0)
+	return rollups.ByEnvironment
 }
 
 type versionsAnswer struct {
@@ -125,27 +110,20 @@ func (a *api) versions(r *http.Request, t tenant.ID) (answerer, error) {
 	if err != nil {
 		return nil, err
 	}
-	err = byEnvironment(r.Context(), &out.answer, func(by rollups.Fields) error {
-		clear(versions)
-		for _, req := range requests {
-			req.By = traffic.ByOperation | traffic.ByReason | by
-		}
-		err := readPoints(r.Context(), reader, t, requests, 1, &out.answer, func(got []rollups.Series) { versions.Add(ofOneService(profile.Service, got)) })
-		if err != nil {
-			return err
-		}
-		// The samples only order the versions, so neither their errors nor their reader's caveat concern the answer.
-		sampler := a.newReader(t, w)
-		_ = versions.FindAges(w.From, func(from, to rollups.Minute) ([]rollups.Series, error) {
-			sample := servicemap.Window{From: from, To: to, Step: 1}.Newest(most)
-			got, err := readTotals(r.Context(), sampler, t, sample, *requests[0], &answer{})
-			return ofOneService(profile.Service, got), err
-		})
-		return nil
-	})
+	for _, req := range requests {
+		req.By = traffic.ByOperation | traffic.ByReason | byEnvironment(r.Context())
+	}
+	err = readPoints(r.Context(), reader, t, requests, 1, &out.answer, func(got []rollups.Series) { versions.Add(ofOneService(profile.Service, got)) })
 	if err != nil {
 		return nil, err
 	}
+	// The samples only order the versions, so neither their errors nor their reader's caveat concern the answer.
+	sampler := a.newReader(t, w)
+	_ = versions.FindAges(w.From, func(from, to rollups.Minute) ([]rollups.Series, error) {
+		sample := servicemap.Window{From: from, To: to, Step: 1}.Newest(most)
+		got, err := readTotals(r.Context(), sampler, t, sample, *requests[0], &answer{})
+		return ofOneService(profile.Service, got), err
+	})
 	list, omitted := versions.List(profile, w, maxVersionEnvironments, maxVersions)
 	out.Omitted = omitted
 	out.EstimatedFrom = servicemap.EstimatedFrom(list, func(v *servicemap.Version) *servicemap.Figures { return &v.Figures })

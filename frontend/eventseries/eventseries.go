@@ -62,7 +62,7 @@ func (s Source) incidents(ctx context.Context, id tenant.ID, r promeval.EventReq
 
 func (s Source) deployments(ctx context.Context, id tenant.ID, r promeval.EventRequest) (events []promeval.Event, notes promeval.Notes, err error) {
 	reader := servicemap.MarkReader{
-		Source: s.Querier, Tenant: id, Rules: traffic.RulesOf(s.Limits, id), HasFacts: s.Limits.Derived(id).HasFacts(),
+		Source: s.Querier, Tenant: id, Rules: traffic.RulesOf(s.Limits, id),
 		MaxRange: cmp.Or(s.Limits.Of(id).Query.MaxMetricsRange, s.MaxMetricsRange),
 		OnRead:   func(c *storage.Completeness) { notes.Completeness = storage.MergeCompleteness(&notes.Completeness, c) },
 	}

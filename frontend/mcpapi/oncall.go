@@ -63,7 +63,7 @@ var onCall = []tool{{
 		startArgument, endArgument, environmentArgument,
 	},
 	request: own("errors", url.Values{"echoes": {"true"}}),
-	shorten: shortening{advice: "give service, or group for all about one", details: []string{"points", "formerId", "query"}, rank: ranks{"groups": byOwnErrors, "handled": byOwnErrors}},
+	shorten: shortening{advice: "give service, or group for all about one", details: []string{"points", "query"}, rank: ranks{"groups": byOwnErrors, "handled": byOwnErrors}},
 }, {
 	name: "check-instrumentation",
 	description: "Says what is wrong with the spans that a service sends, as far as it makes the other tools' answers wrong or incomplete: traces that break between two services, " +

@@ -158,11 +158,6 @@ test('each peer is a row with its echoes, and an echo keeps a row for its own er
   await page.locator('.errors-echo a').first().click();
   await page.getByRole('region', { name: 'Where it arose' }).getByRole('link', { name: /calling mint/ }).click();
   await page.getByRole('region', { name: 'Propagated errors' }).getByText('cannot pay').waitFor();
-
-  const { groups } = await (await fetch(`${app}/api/clew/errors?service=till`)).json();
-  await page.goto(`${app}/errors?group=${groups.find((g) => g.peer).formerId}`);
-  await heading('This group is now several groups');
-  assert.equal(await page.locator('.errors-none a').count(), 2);
 });
 
 test('odd names stay text, and their query finds them', async () => {

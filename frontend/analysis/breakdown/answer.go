@@ -65,8 +65,6 @@ type Node struct {
 	Kind             string  `json:"kind,omitempty"`
 	// Peers has the one peer that was called, if the operation is only a word such as POST, or if HasTwin is set.
 	Peers []string `json:"peers,omitempty"`
-	// MorePeers is set only by releases up to 0.5.0, which merged the calls to several peers.
-	MorePeers bool `json:"morePeers,omitempty"`
 	// HasTwin is set if the parent calls the same operation of another peer or system.
 	HasTwin bool `json:"hasTwin,omitempty"`
 	// System is that of the database or the queue, if HasTwin is set.

@@ -183,18 +183,15 @@ func TestStagesAreNoCalls(t *testing.T) {
 	l.trace(0, rows...)
 	l.Push("a", false)
 	req := l.request(`{ name = "root" }`)
-	for format, want := range map[int]string{5: "connect", 4: "connect pg-pool.connect"} {
-		req.Rules = req.Rules.ForFormat(format)
-		a := l.compute(req)
-		var loops []string
-		for _, p := range a.Patterns {
-			loops = append(loops, a.Nodes[p.Node].Operation)
-		}
-		slices.Sort(loops)
-		nodes := byPath(a)
-		if strings.Join(loops, " ") != want || nodes["root > pg-pool.connect"].IsStage != (format == 5) || nodes["root > connect"].IsStage {
-			t.Errorf("format %d: loops of %v in %+v", format, loops, a.Nodes)
-		}
+	a := l.compute(req)
+	var loops []string
+	for _, p := range a.Patterns {
+		loops = append(loops, a.Nodes[p.Node].Operation)
+	}
+	slices.Sort(loops)
+	nodes := byPath(a)
+	if strings.Join(loops, " ") != "connect" || !nodes["root > pg-pool.connect"].IsStage || nodes["root > connect"].IsStage {
+		t.Errorf("loops of %v in %+v", loops, a.Nodes)
 	}
 }
 

@@ -9,7 +9,7 @@ var cachedTraces = cache.Kind[readTrace]{Name: "breakdown_traces", Size: func(t 
 func (j *job) keyOf(t *listedTrace) cache.Key {
 	return cache.Key{
 		Tenant: j.reader.Tenant,
-		Query:  cache.DigestOf([...]bool{j.Rules.Earlier(), j.AllEnvironments == nil}),
+		Query:  cache.DigestOf(j.AllEnvironments == nil),
 		Inputs: cache.With(cache.DigestOf(t.id), [...]uint64{t.version, uint64(t.spans), t.start, t.end}),
 	}
 }

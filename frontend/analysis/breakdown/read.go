@@ -167,7 +167,7 @@ func (j *job) spansOf(ctx context.Context, page []listedTrace) ([]readTrace, err
 	if left == 0 {
 		return out, nil
 	}
-	whole := spans.Selection{Query: allSpans + " | select(" + spans.OutcomeFields(j.Rules) + ")", Sample: spans.ByID(ids), Page: len(ids)}
+	whole := spans.Selection{Query: allSpans + " | select(" + spans.OutcomeFields + ")", Sample: spans.ByID(ids), Page: len(ids)}
 	whole.Sample.Once = j.Cache != nil
 	whole.Within.Start, whole.Within.End = extent(page)
 	return out, j.each(ctx, &whole, func(step context.Context, found *traceql.SearchAnswer) error {

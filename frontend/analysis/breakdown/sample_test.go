@@ -119,11 +119,6 @@ func TestSearchesWithLimits(t *testing.T) {
 			t.Errorf("%T returned %d traces: it does not apply the filters", direct, returned)
 		}
 	}
-	check("a querier of an earlier release", req, func(r *traceql.SearchRequest) (err error) {
-		r.Only = nil
-		r.Query, err = traceql.Parse(strings.NewReplacer("span:operation", "name", "span:weight", "name").Replace(r.Query.String()))
-		return err
-	})
 	check("little memory", req, func(r *traceql.SearchRequest) error {
 		if r.Limit > 100 {
 			return &traceql.MemoryError{RequestError: &traceql.RequestError{Field: "q", Reason: "too much"}}

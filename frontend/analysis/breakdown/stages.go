@@ -30,7 +30,7 @@ func (j *job) findStages(ctx context.Context, traces []traceql.TraceMatch, withi
 			ids = append(ids, traces[i].ID)
 		}
 	}
-	if len(ids) == 0 || j.Rules.Earlier() {
+	if len(ids) == 0 {
 		return nil, nil
 	}
 	if j.AllEnvironments != nil { // the traces are whole

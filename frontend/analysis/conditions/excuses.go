@@ -123,7 +123,7 @@ func (h *harmCheck) withoutMadeGood(ctx context.Context) *discount {
 	if h.condition.Signal == Slow {
 		return nil
 	}
-	fields := "kind, resource.service.name, span:parentID, " + spans.OutcomeFields(h.Rules.Derived) + ", " + semconv.Fields(semconv.MessageID)
+	fields := "kind, resource.service.name, span:parentID, " + spans.OutcomeFields + ", " + semconv.Fields(semconv.MessageID)
 	traces, err := h.spansIn(ctx, idsOf(h.harmed), h.around(h.from, h.to), "nestedSetParent < 0 || kind = consumer || kind = producer", fields)
 	var failures, lost float64
 	for i := range h.harmed {

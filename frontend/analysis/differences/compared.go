@@ -98,9 +98,8 @@ func (d *Differences) countNumbers(ctx context.Context, ql spans.TraceQL, id ten
 	for name, of := range d.compared {
 		w, s, plain := weighted.compared[name], stored.compared[name], d.stored.compared[name]
 		if of.cutNumbers && w != nil && s != nil && plain != nil {
-			// A querier of an earlier release does not round.
-			of.numbers, of.rounded = roundAll(w.numbers), true
-			plain.numbers, plain.rounded = roundAll(s.numbers), true
+			of.numbers, of.rounded = w.numbers, true
+			plain.numbers, plain.rounded = s.numbers, true
 		}
 	}
 	return err

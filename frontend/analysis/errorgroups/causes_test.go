@@ -6,7 +6,6 @@ import (
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
-	"github.com/clewtrace/clew/storage/storagetest/recordtest"
 	"github.com/clewtrace/clew/storage/storagetest/spans"
 )
 
@@ -58,33 +57,9 @@ func TestRootCauseThatOnlyTheLogHas(t *testing.T) {
 	throw(s, "CheckoutError", "coupon unreadable", stack)
 	record := logged(s, "CheckoutError", "coupon unreadable: bad JSON", stack+"\ncaused by: SyntaxError: bad JSON\n    at parseCoupon (/app/shop.js:6:33)")
 	l.Push("a", false)
-	released := l.find(t.Context(), nil).Groups[0].ID
 	l.log(false, record)
-	for _, id := range []string{"", released} {
-		groups := l.find(t.Context(), func(f *finder) { f.Group = id }).Groups
-		if len(groups) != 1 || groups[0].Count != 1 || groups[0].Cause.Type != "SyntaxError" || l.found(groups[0]) != 1 {
-			t.Errorf("the ID %q finds %s", id, summary(groups))
-		}
-	}
-}
-
-func TestReleasedLinkFindsExceptionsInLogLines(t *testing.T) {
-	l := newLab(t)
-	var records []recordtest.Record
-	for range 3 {
-		s := l.span(0, time.Minute, "stock", "", "get")
-		fail(s, "")
-		records = append(records, logged(s, "", "", ""))
-		records[len(records)-1].Body = `{"level":50,"msg":"failed","err":{"type":"Error","message":"gone","stack":"Error: gone\n    at get (/app/a.js:1:2)"}}`
-		if len(records) == 3 { // this one has always been in another group
-			records[2] = logged(s, "E", "late", "")
-		}
-	}
-	l.Push("a", false)
-	released := l.find(t.Context(), nil).Groups[0].ID
-	l.log(false, records[1:]...)
-	const want = "1 |Error|gone\n1 ||"
-	if got := worded(l.find(t.Context(), func(f *finder) { f.Group = released }).Groups); got != want {
-		t.Errorf("got %q, want %q", got, want)
+	groups := l.find(t.Context(), nil).Groups
+	if len(groups) != 1 || groups[0].Count != 1 || groups[0].Cause.Type != "SyntaxError" || l.found(groups[0]) != 1 {
+		t.Errorf("got %s", summary(groups))
 	}
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/clewtrace/clew/querier/traceql"
 )
 
-// counter counts errors with TraceQL searches: those of unanswered requests, and all for queriers of earlier releases.
+// counter counts the errors of unanswered requests with TraceQL searches, because those spans do not show how they ended.
 type counter struct {
 	*finder
 	req   *errorcount.Request
@@ -26,19 +26,6 @@ type counter struct {
 
 func newCounter(f *finder, req *errorcount.Request) *counter {
 	return &counter{finder: f, req: req, table: errorcount.NewTable(req)}
-}
-
-// countBySearching answers a request like a querier.
-func (f *finder) countBySearching(ctx context.Context, req *errorcount.Request) (_ *errorcount.Answer, cut []string, err error) {
-	c := newCounter(f, req)
-	if err := c.search(ctx, req.Where); err != nil {
-		return nil, nil, err
-	}
-	answer := c.table.Answer
-	if len(req.Except) > 0 {
-		answer = c.table.Part
-	}
-	return c.noteStop(answer()), c.cut(), nil
 }
 
 // search reads the errors that meet a condition, newest first. It leaves half of the time for the rest of the request.

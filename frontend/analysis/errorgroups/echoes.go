@@ -156,9 +156,7 @@ func (t *tracer) sample(ctx context.Context, open map[string]*Group) (all bool, 
 			match := &page.Traces[i]
 			t.oneIn = max(t.oneIn, match.OneIn)
 			read += match.Spans
-			if selection.Sample.Has(&match.ID) { // a querier of an earlier release ignores the sample
-				t.judge(match, found)
-			}
+			t.judge(match, found)
 		}
 		if read >= rounds*tracedSpans {
 			return spans.ErrStop

@@ -1,13 +1,10 @@
 package errorgroups
 
 import (
-	"strings"
 	"testing"
 	"time"
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
-
-	"github.com/clewtrace/clew/internal/engine/errorcount"
 )
 
 // addLog adds an event with attributes, given as names and values in turn.
@@ -20,13 +17,6 @@ func addLog(s ptrace.Span, name string, attributes ...string) {
 }
 
 func TestErrorLogsOfOpenTracing(t *testing.T) { inEveryWay(t, testErrorLogs) }
-
-// 0.4.0 has stored summaries without error logs, under a name that it made of these rules.
-func TestSummariesWithoutErrorLogsAreNotRead(t *testing.T) {
-	if strings.HasPrefix(errorcount.SummaryRules, "1 ") {
-		t.Errorf("the rules are those of 0.4.0: %s", errorcount.SummaryRules)
-	}
-}
 
 func testErrorLogs(t *testing.T, l *fixture) {
 	const pythonStack = "  File \"/app/cart.py\", line 9, in save\n    write()\n"

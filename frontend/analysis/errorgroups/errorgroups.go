@@ -9,7 +9,6 @@ package errorgroups
 import (
 	"cmp"
 	"context"
-	"errors"
 	"slices"
 	"strconv"
 	"strings"
@@ -28,8 +27,7 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// Querier is the source of the spans to group. It should also be an errorcount.Source. Otherwise the spans
-// are fetched with searches, which is much slower.
+// Querier is the source of the spans to group. It must also be an errorcount.Source and Stamper, or a call.Runner.
 type Querier interface {
 	spans.Searcher
 	Trace(context.Context, tenant.ID, trace.ID, storage.TimeRange) (*trace.Trace, storage.Completeness, error)
@@ -53,7 +51,7 @@ type Request struct {
 	// Before is the length of the lookback period before Start. A group that does not occur in it is New.
 	// 0 disables the lookback.
 	Before time.Duration
-	// Service and Group (a group ID, also of an earlier release) filter the result if they are not empty.
+	// Service and Group (a group ID) filter the result if they are not empty.
 	Service, Group string
 	// Namespace, if not nil, filters by service.namespace.
 	Namespace *string
@@ -143,8 +141,6 @@ type finder struct {
 	out    Answer
 	// regrouped is set if the IDs of the lookback period cannot be compared with those of the range.
 	regrouped bool
-	// isRedirected is set once Request.Group was replaced by the result of joiner.foldedInto.
-	isRedirected bool
 	// joined has the kinds of the errors of those spans in the range that have exceptions from log records.
 	joined map[errorcount.SpanKey][]*errorkind.Class
 	// unlike has the IDs of the groups whose type and message do not find all their records.
@@ -173,11 +169,6 @@ func (f *finder) find(ctx context.Context) (*Answer, error) {
 	j := c.joiner
 	counted := c.answer
 	f.noteJoined(j.counted.spans)
-	if to := j.foldedInto(f.Group); to != "" && to != f.Group && len(counted.Groups) == 0 && !f.isRedirected {
-		f.Group = to
-		f.isRedirected = true
-		return f.find(ctx)
-	}
 	f.report(counted, c.cut)
 	groups := append([]*Group{}, counted.Groups...)
 	for _, g := range groups {
@@ -241,25 +232,17 @@ func (f *finder) count(ctx context.Context, req errorcount.Request, parts ...*er
 			req.Except = c.last
 		}
 	}
-	a, searched, err := f.ask(ctx, &req)
-	if err == nil && len(req.Except) > 0 {
-		a, err = errorcount.Merge(&req, append(a.Parts(), parts...))
-	}
-	return a, append(searched, cut...), err
-}
-
-// ask has a querier count errors. If it runs an earlier release, ask searches for them.
-func (f *finder) ask(ctx context.Context, req *errorcount.Request) (_ *errorcount.Answer, cut []string, err error) {
 	req.Refusals = f.refusals()
 	req.OfRefusals = f.wantsRefusals()
-	a, err := errorcount.Ask(ctx, f.q, f.tenant, req)
-	if errors.Is(err, errorcount.ErrUnsupported) {
-		return f.countBySearching(ctx, req)
+	a, err := errorcount.Ask(ctx, f.q, f.tenant, &req)
+	if err != nil {
+		return nil, nil, err
 	}
-	if err == nil {
-		f.addCompleteness(&a.Completeness.Completeness)
+	f.addCompleteness(&a.Completeness.Completeness)
+	if len(req.Except) > 0 {
+		a, err = errorcount.Merge(&req, append(a.Parts(), parts...))
 	}
-	return a, nil, err
+	return a, cut, err
 }
 
 // report sets the totals of the result, and says which limits were reached.

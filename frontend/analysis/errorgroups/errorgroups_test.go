@@ -265,15 +265,15 @@ func TestBounds(t *testing.T) {
 	}{
 		{func(*finder) {}, all, ""},
 		{func(f *finder) { f.wholeTraces, f.spansOfTrace = 0, 1 }, all, ""},
-		{func(f *finder) { f.q, f.MaxTraces = searching{f.q}, 50 }, all, ""},
-		{func(f *finder) { f.q, f.wholeTraces = searching{f.q}, 0 }, all, "1 spans have several exceptions"},
+		{func(f *finder) { bySearching(f); f.MaxTraces = 50 }, all, ""},
+		{func(f *finder) { bySearching(f); f.wholeTraces = 0 }, all, "1 spans have several exceptions"},
 		{func(f *finder) { f.listed = 2 }, "Storm|||| 400, Storm|the same||| 10", "3 groups are left out"},
 		{func(f *finder) {
 			f.listed, f.Group = 2, errorkind.OfFailure(&errorkind.Span{StatusMessage: "early"}).ID()
 		}, "|early||| 10", ""},
 		{func(f *finder) { f.Service = "other" }, "", ""},
 		{func(f *finder) { f.groups = 3 }, "Storm|||| 400, Storm|the same||| 10, |early||| 10", "2 errors are in no group"},
-		{func(f *finder) { f.q, f.spansOfTrace = searching{f.q}, 4 }, strings.Replace(all, "early||| 10", "early||| 4", 1), "6 spans with errors were not counted"},
+		{func(f *finder) { bySearching(f); f.spansOfTrace = 4 }, strings.Replace(all, "early||| 10", "early||| 4", 1), "6 spans with errors were not counted"},
 		{func(f *finder) { f.messages = 5 }, all, ""},
 	} {
 		a := l.find(t.Context(), c.change)

@@ -6,12 +6,12 @@ import (
 	"time"
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
-	"google.golang.org/grpc"
 
 	"github.com/clewtrace/clew/integration/lab"
 	"github.com/clewtrace/clew/internal/cluster/querygrpc"
 	"github.com/clewtrace/clew/internal/cluster/querygrpc/querygrpctest"
 	"github.com/clewtrace/clew/internal/engine/call"
+	"github.com/clewtrace/clew/internal/engine/errorcount"
 	"github.com/clewtrace/clew/storage/storagetest/spans"
 )
 
@@ -28,8 +28,23 @@ func newLab(t testing.TB) *fixture {
 	return &fixture{Lab: l, via: l.Querier, start: time.Now().Add(-time.Hour).Truncate(time.Second)}
 }
 
-// searching is a querier of an earlier release, which cannot count errors.
-type searching struct{ Querier }
+// bySearching has a finder count all errors as it counts unanswered requests: without a querier's lists and caches.
+func bySearching(f *finder) {
+	next := call.To(f.q)
+	f.q = call.Methods{Runner: call.RunnerFunc(func(ctx context.Context, asked call.Call) (any, error) {
+		req, ok := asked.Request.(*errorcount.Request)
+		if !ok {
+			return next.Run(ctx, asked)
+		}
+		c := newCounter(f, req)
+		err := c.search(ctx, req.Where)
+		f.out.Cut = append(f.out.Cut, c.cut()...)
+		if len(req.Except) > 0 {
+			return c.noteStop(c.table.Part()), err
+		}
+		return c.noteStop(c.table.Answer()), err
+	})}
+}
 
 // overGRPC has a querier in another process count errors and stamp traces.
 func overGRPC(local Querier, remote any) Querier {
@@ -41,31 +56,18 @@ func overGRPC(local Querier, remote any) Querier {
 	})}
 }
 
-// inEveryWay runs a test with a querier in this process, in another, and in another that lacks the method.
+// inEveryWay runs a test with a querier in this process, and in another.
 func inEveryWay(t *testing.T, test func(*testing.T, *fixture)) {
-	for _, way := range []string{"local", "remote", "earlier release"} {
+	for _, way := range []string{"local", "remote"} {
 		t.Run(way, func(t *testing.T) {
 			l := newLab(t)
 			if way != "local" {
 				conn, _ := querygrpctest.Serve(t, l.Querier)
-				l.via = overGRPC(l.Querier, querygrpc.NewClient("querier", renaming{conn, way != "remote"}, 1<<30))
+				l.via = overGRPC(l.Querier, querygrpc.NewClient("querier", conn, 1<<30))
 			}
 			test(t, l)
 		})
 	}
-}
-
-// renaming makes a server lack the methods that are called, if lacks is set.
-type renaming struct {
-	*grpc.ClientConn
-	lacks bool
-}
-
-func (c renaming) NewStream(ctx context.Context, d *grpc.StreamDesc, method string, o ...grpc.CallOption) (grpc.ClientStream, error) {
-	if c.lacks {
-		method += "Unknown"
-	}
-	return c.ClientConn.NewStream(ctx, d, method, o...)
 }
 
 // span adds one to the next push; trace 0 is one of its own. The service is its namespace, too.

@@ -103,8 +103,13 @@ func TestMovingRanges(t *testing.T) {
 	for range 12 {
 		start, length := l.start.Add(time.Duration(rnd.IntN(80)-30)*time.Minute), time.Duration(1+rnd.IntN(70))*time.Minute
 		var answers [2][]byte
-		for i, q := range []Querier{l.Querier, searching{l.Querier}} {
-			answers[i], _ = json.Marshal(l.find(t.Context(), func(f *finder) { f.q, f.Start, f.End = q, start, start.Add(length) }))
+		for i := range answers {
+			answers[i], _ = json.Marshal(l.find(t.Context(), func(f *finder) {
+				f.Start, f.End = start, start.Add(length)
+				if i == 1 {
+					bySearching(f)
+				}
+			}))
 		}
 		if string(answers[0]) != string(answers[1]) {
 			t.Fatalf("%v from %v:\n%s\nwant\n%s", length, start.Sub(l.start), answers[0], answers[1])

@@ -120,15 +120,11 @@ func testLargestGroupsAreExact(t *testing.T, l *fixture) {
 	}
 }
 
-// A querier of release 0.5.0 makes no tally, and any pass may fail. The first pass is then the answer.
+// Any pass may fail. The first pass is then the answer.
 func TestUnrankedGroupsSaySo(t *testing.T) {
 	l := newLab(t)
 	l.failInManyWays(rand.New(rand.NewPCG(testseed.New(t), 0)))
 	for name, fault := range map[string]func(*errorcount.Request) error{
-		"no tally": func(r *errorcount.Request) error {
-			r.Tally = nil
-			return nil
-		},
 		"no time": func(r *errorcount.Request) error {
 			if len(r.Reserved) > 0 {
 				return context.DeadlineExceeded

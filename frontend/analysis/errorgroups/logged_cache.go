@@ -50,7 +50,6 @@ func (s *cacheShare) admits(c *cache.Cache, bytes, percent int64) bool {
 // packedTrace is a joinedTrace without its texts. It is immutable.
 type packedTrace struct {
 	errors   []packedError
-	folded   []foldedID
 	tooLarge bool
 	bytes    int64
 }
@@ -81,8 +80,8 @@ func (p *packer) pack(t *joinedTrace) *packedTrace {
 	for i := range t.spans {
 		n += len(t.spans[i].classes)
 	}
-	out := &packedTrace{errors: make([]packedError, 0, n), folded: t.folded, tooLarge: t.tooLarge}
-	bytes := int(unsafe.Sizeof(*out)) + n*int(unsafe.Sizeof(packedError{})) + len(t.folded)*foldedBytes
+	out := &packedTrace{errors: make([]packedError, 0, n), tooLarge: t.tooLarge}
+	bytes := int(unsafe.Sizeof(*out)) + n*int(unsafe.Sizeof(packedError{}))
 	for i := range t.spans {
 		s := &t.spans[i]
 		for k, class := range s.classes {
@@ -111,7 +110,7 @@ func (p *packer) share(t traits) (_ *traits, bytes int) {
 type unpacker map[errorkind.Packed]*errorkind.Class
 
 func (u unpacker) unpack(id trace.ID, packed *packedTrace) *joinedTrace {
-	t := &joinedTrace{folded: packed.folded, tooLarge: packed.tooLarge, bytes: joinedTraceBytes}
+	t := &joinedTrace{tooLarge: packed.tooLarge, bytes: joinedTraceBytes}
 	for _, e := range packed.errors {
 		if e.first {
 			key := errorcount.SpanKey{Start: e.start, Trace: id, Span: e.span}
@@ -196,7 +195,7 @@ func (j *joiner) cacheExample(key cache.Key, t *joinedTrace) {
 	if !t.cacheable || !t.hasTexts {
 		return
 	}
-	kept := &joinedTrace{spans: t.spans, folded: t.folded, hasTexts: true}
+	kept := &joinedTrace{spans: t.spans, hasTexts: true}
 	kept.measure(map[*errorkind.Class]bool{})
 	if j.examplesShare.admits(j.Cache, kept.bytes, examplesPercent) {
 		cachedExamples.Put(j.Cache, key, kept)

@@ -18,8 +18,6 @@ import (
 // joinedTrace is what the logged exceptions of a trace change, at any time. It is immutable once it is cached.
 type joinedTrace struct {
 	spans []joinedSpan
-	// folded has the IDs of its repeats, each once.
-	folded []foldedID
 	// hasTexts is set if the spans keep their messages and stack traces, because one is the example of a group.
 	hasTexts bool
 	// tooLarge is set if the trace could not be joined exactly. It then has no spans.
@@ -142,7 +140,6 @@ func (j *joiner) joinTrace(ctx context.Context, match *traceql.TraceMatch, recor
 		r := spanOf(match.ID, &records.Spans[i])
 		record := spans.Of(&records.Spans[i])
 		if len(r.Exceptions) > 0 { // those of other namespaces are hidden
-			r.Exceptions[0].FromLine = record.AsText(semconv.LogCopiedFrom) != ""
 			t.place(r.parent, r.Exceptions[0], false)
 			continue
 		}
@@ -161,13 +158,7 @@ func (j *joiner) changesOf(members []member, inPart func(*span) bool) *joinedTra
 			end: s.end, handled: handled, unlikeRecord: s.unlikeRecord})
 	}
 	for _, m := range members {
-		for _, ids := range j.foldedIDs(&m) {
-			if len(t.folded) < maxChained && !slices.Contains(t.folded, ids) {
-				t.folded = append(t.folded, ids)
-			}
-		}
 		if m.changed && inPart(m.span) {
-			j.keepReleasedID(m.span)
 			add(m.span, false)
 		}
 		if len(m.handled) > 0 && inPart(m.span) {
@@ -177,17 +168,6 @@ func (j *joiner) changesOf(members []member, inPart func(*span) bool) *joinedTra
 		}
 	}
 	return t
-}
-
-// keepReleasedID lets a link of release 0.5.0 find a span whose exceptions are all in log lines. That release saw none of them.
-func (j *joiner) keepReleasedID(s *span) {
-	if slices.ContainsFunc(s.Exceptions, func(e errorkind.Exception) bool { return !e.FromLine }) {
-		return
-	}
-	without := j.classifier.OfFailure(&s.Span.Span)
-	for i := range s.Exceptions {
-		s.Exceptions[i].Replaces = without
-	}
 }
 
 // detach makes the traces of a page independent of the search results, and returns their memory. Only the page's
@@ -208,7 +188,7 @@ func (j *joiner) detach(page map[trace.ID]*joinedTrace) (bytes int64) {
 
 // measure sets t.bytes. That includes the classes that are not in counted, and it adds them to it.
 func (t *joinedTrace) measure(counted map[*errorkind.Class]bool) {
-	t.bytes = joinedTraceBytes + int64(len(t.folded))*foldedBytes
+	t.bytes = joinedTraceBytes
 	for i := range t.spans {
 		t.bytes += joinedSpanBytes + t.spans[i].Bytes(counted)
 	}

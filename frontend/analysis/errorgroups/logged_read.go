@@ -35,14 +35,12 @@ const (
 	minPageRows = 2000
 	// rowBytes is the memory of a span or a record in a search result.
 	rowBytes = 2 << 10
-	// unstampedPage is the number of traces in a page if the querier has no stamps.
-	unstampedPage = 1000
 	// everySpan is a condition. Without any, a search by ID would ignore the selected environment.
 	everySpan = `span:id != ""`
 )
 
-var recordFields = fmt.Sprintf("span:parentID, event.%s, event.%s, event.%s, event.%s",
-	semconv.ExceptionType, semconv.ExceptionMessage, semconv.ExceptionStack, semconv.LogCopiedFrom)
+var recordFields = fmt.Sprintf("span:parentID, event.%s, event.%s, event.%s",
+	semconv.ExceptionType, semconv.ExceptionMessage, semconv.ExceptionStack)
 
 // errTooMany ends the reading at bounds.joinedTraces or bounds.joinedSpans.
 var errTooMany = errors.New("too many logged exceptions")
@@ -72,9 +70,6 @@ func (b basis) holdsFor(found *traceql.SearchAnswer) bool {
 // read fills joiner.traces. After an error it has some of them.
 func (j *joiner) read(ctx context.Context) error {
 	list, more, err := j.stampTraces(ctx)
-	if errors.Is(err, errorcount.ErrUnsupported) {
-		return j.readUnstamped(ctx)
-	}
 	if err != nil {
 		return err
 	}
@@ -234,22 +229,6 @@ func (j *joiner) page(list []stamped, most int, rowsOf func(*stamped) int) (_ []
 		n++
 	}
 	return list[:n], rows
-}
-
-// readUnstamped is read for a querier of an earlier release. It takes the traces as a search finds them.
-func (j *joiner) readUnstamped(ctx context.Context) error {
-	allSpans := 0
-	return j.eachRecords(ctx, j.Traces, min(unstampedPage, j.joinedTraces), func(ctx context.Context, found *traceql.SearchAnswer) error {
-		if len(found.Traces) > 0 && (len(j.traces) >= j.joinedTraces || allSpans >= j.joinedSpans) {
-			return errTooMany
-		}
-		joined, err := j.joinPage(ctx, recordsByTrace(found.Traces))
-		for id, t := range joined {
-			j.traces[id] = t
-			allSpans += t.allSpans
-		}
-		return err
-	})
 }
 
 // eachRecords searches for the logged exceptions of a sample of traces.

@@ -22,12 +22,8 @@ func Members(ctx context.Context, q Querier, t tenant.ID, r Request, handled boo
 	f := &finder{Request: r, bounds: defaultBounds, q: q, tenant: t}
 	classifier := new(errorkind.Classifier).Worker()
 	wanted := true
-	var former errorkind.Succession // above 0 if only an earlier release has had a group with the ID
 	offer := func(classes []*errorkind.Class, s spans.Counted) {
 		isMember := r.Group == "" && len(classes) > 0 || slices.Contains(groupIDs(classes), f.Group)
-		if former > 0 {
-			isMember = slices.ContainsFunc(classes, func(c *errorkind.Class) bool { return c.Succession(r.Group) == former })
-		}
 		if wanted && isMember {
 			wanted = count(s)
 		}
@@ -35,13 +31,6 @@ func Members(ctx context.Context, q Querier, t tenant.ID, r Request, handled boo
 	found, err = f.find(ctx)
 	if err != nil {
 		return nil, 0, err
-	}
-	listed := found.Groups
-	if handled {
-		listed = found.Handled
-	}
-	if len(listed) > 0 && listed[0].ID != f.Group {
-		former = listed[0].Succession
 	}
 	if handled {
 		for _, s := range f.handled {
@@ -52,7 +41,7 @@ func Members(ctx context.Context, q Querier, t tenant.ID, r Request, handled boo
 		return found, 0, nil
 	}
 	query := found.Groups[0].Query
-	if r.Group == "" || former > 0 {
+	if r.Group == "" {
 		query = "{ " + f.narrowed(f.anyError()) + " }"
 	}
 	selection := spans.Selection{Query: fmt.Sprintf("%s | select(%s)", query, f.selected()), BySpan: true, SpansOfTrace: f.joinedOfTrace, Page: f.firstPage}
@@ -60,7 +49,7 @@ func Members(ctx context.Context, q Querier, t tenant.ID, r Request, handled boo
 	if newest > 0 {
 		selection.OnlyNewest(newest)
 	}
-	if r.Group != "" && former == 0 && len(found.Cut) == 0 { // a rare group may fill only a little of the range
+	if r.Group != "" && len(found.Cut) == 0 { // a rare group may fill only a little of the range
 		g, within := found.Groups[0], &selection.Within
 		within.Start = max(within.Start, uint64(time.UnixMilli(g.First).UnixNano()))
 		within.End = min(within.End, uint64(time.UnixMilli(g.Last+1).UnixNano()))

@@ -30,7 +30,7 @@ func (r *Request) ownErrors() string {
 		return r.Overrules.Correct(traffic.Either(errorkind.Refused, errorkind.And(errorkind.Inner, errors)), derived.OutcomeRefused)
 	case !r.wantsErrors():
 		return r.withOutcome()
-	case r.Rules.HasOutcomes() && !r.RefusedCalls:
+	case !r.RefusedCalls:
 		errors = errorkind.And(errors, "!("+errorkind.Refused+")")
 	}
 	return r.Overrules.Correct(errors, derived.OutcomeFailed)
@@ -66,7 +66,7 @@ func (r *Request) addLogged(g *Group) {
 func (f *finder) queryOf(g *Group) string {
 	where := g.Where
 	// A refusal may look like a failure in all else, but hardly has the same exception.
-	if f.Rules.HasOutcomes() && (!f.wantsErrors() || !g.Exception) {
+	if !f.wantsErrors() || !g.Exception {
 		own, isWhole := f.ofGroup(g)
 		where = errorkind.And(where, traffic.Either(own.endedLike(g), own.unanswered()))
 		if !isWhole {
@@ -102,7 +102,7 @@ const callerCode = "parent.span:code"
 
 // selected returns the fields that judged needs.
 func (r *Request) selected() string {
-	fields := errorFields + ", " + spans.OutcomeFields(r.Rules)
+	fields := errorFields + ", " + spans.OutcomeFields
 	if r.Overrules.Unanswered() != "" {
 		fields += ", " + callerCode
 	}
@@ -125,7 +125,7 @@ func (r *Request) judged(id trace.ID, m *traceql.SpanMatch) span {
 	own := of.Outcome()
 	outcome := r.outcomeOf(&of)
 	s.isRefused = outcome == derived.OutcomeRefused
-	s.isInner = r.Rules.HasOutcomes() && errorkind.IsInner(of.Kind, own, of.Code())
+	s.isInner = errorkind.IsInner(of.Kind, own, of.Code())
 	switch {
 	case outcome == r.outcome():
 		s.failed = true

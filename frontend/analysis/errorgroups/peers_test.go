@@ -73,9 +73,6 @@ func testOutageOfAnotherPeerIsNew(t *testing.T, l *fixture) {
 	if strings.Join(got, ", ") != want {
 		t.Errorf("%q, want %s", got, want)
 	}
-	if a := l.find(t.Context(), func(f *finder) { f.Group = all.Groups[0].FormerID }); len(a.Groups) != len(got) {
-		t.Errorf("the ID of an earlier release finds %d groups", len(a.Groups))
-	}
 }
 
 func TestPeersAreBounded(t *testing.T) {
@@ -100,10 +97,10 @@ func TestPeersAreBounded(t *testing.T) {
 	}
 }
 
-// earlierLookback has a querier of an earlier release read the lookback period, which knows none of the IDs.
-type earlierLookback struct{ Querier }
+// regroupedLookback has a querier with another errorkind.Grouping read the lookback period, which knows none of the IDs.
+type regroupedLookback struct{ Querier }
 
-func (q earlierLookback) CountErrors(ctx context.Context, id tenant.ID, r *errorcount.Request) (*errorcount.Answer, error) {
+func (q regroupedLookback) CountErrors(ctx context.Context, id tenant.ID, r *errorcount.Request) (*errorcount.Answer, error) {
 	a, err := errorcount.Ask(ctx, q.Querier, id, r)
 	if err == nil && len(r.Known) > 0 {
 		a.Grouping, a.Last = 0, nil
@@ -116,7 +113,7 @@ func TestNothingIsNewBecauseOfARollingUpdate(t *testing.T) {
 	l.request(1, -time.Minute, in("till", client, "down").to("mail"))
 	l.request(2, time.Minute, in("till", client, "down").to("mail"))
 	l.Push("a", false)
-	a := l.find(t.Context(), func(f *finder) { f.q = earlierLookback{f.q} })
+	a := l.find(t.Context(), func(f *finder) { f.q = regroupedLookback{f.q} })
 	if states(a) != "down unknown" || len(a.Cut) != 1 || !strings.Contains(a.Cut[0], "different releases") {
 		t.Errorf("%s, %q", states(a), a.Cut)
 	}

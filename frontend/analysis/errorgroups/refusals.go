@@ -16,14 +16,12 @@ import (
 // The errors of inner spans go with a refusal above them: see errorkind.IsInner. Queriers apply that rule when they count,
 // and this file applies it to search results.
 
-func (r *Request) wantsRefusals() bool {
-	return r.outcome() == derived.OutcomeRefused && r.Rules.HasOutcomes()
-}
+func (r *Request) wantsRefusals() bool { return r.outcome() == derived.OutcomeRefused }
 
 // refusals returns errorcount.Request.Refusals.
 func (r *Request) refusals() string {
 	corrected := r.Overrules.Correct(errorkind.Refused, derived.OutcomeRefused)
-	if corrected == errorkind.Refused || !r.Rules.HasOutcomes() {
+	if corrected == errorkind.Refused {
 		return ""
 	}
 	return corrected
@@ -91,7 +89,7 @@ func (f *finder) settle(ctx context.Context, list []span) error {
 	refused := f.Overrules.Correct(errorkind.Refused, derived.OutcomeRefused)
 	selection := spans.Selection{
 		Query: fmt.Sprintf("{ %s } && { %[1]s || (%s) } | select(kind, resource.service.name, span:operation, span:parentID, %s)",
-			refused, errorkind.Inner, spans.OutcomeFields(f.Rules)),
+			refused, errorkind.Inner, spans.OutcomeFields),
 		Within: storage.TimeRange{Start: uint64(max(f.Start.Add(-spanMargin).UnixNano(), 1)), End: uint64(f.End.UnixNano())},
 		Sample: spans.ByID(slices.Compact(ids)), SpansOfTrace: f.joinedOfTrace, Page: tracedPage,
 	}

@@ -37,27 +37,27 @@ type chained struct {
 	gist
 }
 
-// findInChains returns the event that reports a logged exception in another form. m is the span of the record.
-func (t *tree) findInChains(m *member, logged errorkind.Exception) (event, bool) {
+// isInChains reports whether a span has recorded a logged exception in another form. m is the span of the record.
+func (t *tree) isInChains(m *member, logged errorkind.Exception) bool {
 	if len(t.recorded) == 0 {
-		return event{}, false
+		return false
 	}
 	if t.inChains == nil {
 		t.readChains()
 	}
-	if same, ok := t.inChains[chained{m.request, gistOf(logged)}]; ok {
-		return same, true
+	if _, ok := t.inChains[chained{m.request, gistOf(logged)}]; ok {
+		return true
 	}
 	// A logged wrapper says something new, unless it would count for the span that has its cause.
 	if m.owner == nil || len(m.owner.Exceptions) == 0 {
-		return event{}, false
+		return false
 	}
 	for _, g := range gistsOf(logged) {
 		if same, ok := t.inChains[chained{m.request, g}]; ok && same.of == m.owner {
-			return same, true
+			return true
 		}
 	}
-	return event{}, false
+	return false
 }
 
 // readChains sets inChains. Of several spans with one exception, the first in the search result counts, which is the outermost.
@@ -71,43 +71,4 @@ func (t *tree) readChains() {
 			}
 		}
 	}
-}
-
-// repeat is a logged exception that release 0.5.0 has listed beside the exception of a span.
-type repeat struct {
-	logged errorkind.Exception
-	same   event
-}
-
-// foldedID leads from the released ID of a repeat to that of the span's exception.
-type foldedID struct{ from, to string }
-
-// foldedBytes is the memory of a foldedID.
-const foldedBytes = 64
-
-func (j *joiner) foldedIDs(m *member) (ids []foldedID) {
-	for _, r := range m.repeats {
-		logged := m.ClassOf(j.classifier, &r.logged)
-		same := r.same.of.ClassOf(j.classifier, &r.same.of.Exceptions[r.same.index])
-		ids = append(ids, foldedID{logged.ReleasedID(), same.ID})
-	}
-	return ids
-}
-
-// foldedInto returns the group that has most of the errors whose repeats had an ID, or "".
-func (j *joiner) foldedInto(id string) (most string) {
-	counts := map[string]int{}
-	for _, t := range j.traces {
-		for _, folded := range t.folded {
-			if folded.from == id {
-				counts[folded.to]++
-			}
-		}
-	}
-	for to, n := range counts {
-		if n > counts[most] || n == counts[most] && to < most {
-			most = to
-		}
-	}
-	return most
 }

@@ -34,8 +34,6 @@ type member struct {
 	changed bool
 	// handled has the exceptions that it has logged without an owner.
 	handled []errorkind.Exception
-	// repeats has the logged exceptions that would count for it, if findInChains had not found them.
-	repeats []repeat
 }
 
 // events finds exceptions by how a record may mention them.
@@ -109,7 +107,7 @@ func (t *tree) place(id trace.SpanID, e errorkind.Exception, onlyStack bool) {
 	if !isRecorded {
 		same, isRecorded = t.ofRequests.find(m.request, e)
 	}
-	if !isRecorded && t.foldIntoChain(m, e) {
+	if !isRecorded && t.isInChains(m, e) {
 		return
 	}
 	switch {
@@ -134,7 +132,7 @@ func (t *tree) place(id trace.SpanID, e errorkind.Exception, onlyStack bool) {
 // addStack gives a recorded exception the stack trace with which it was logged. See place for onlyStack.
 func (ev event) addStack(logged errorkind.Exception, onlyStack bool) {
 	own := &ev.of.Exceptions[ev.index]
-	own.AddCauses(logged.Stack)
+	own.Stack = logged.Stack
 	ev.of.changed = true
 	ev.of.unlikeRecord = ev.of.unlikeRecord || onlyStack || own.Type != logged.Type || own.Message != logged.Message
 }
@@ -149,15 +147,6 @@ func (t *tree) copiesOf(ev event) []event {
 		}
 	}
 	return all
-}
-
-// foldIntoChain reports whether a span has recorded a logged exception in another form.
-func (t *tree) foldIntoChain(m *member, e errorkind.Exception) bool {
-	same, ok := t.findInChains(m, e)
-	if ok && m.owner != nil {
-		m.owner.repeats = append(m.owner.repeats, repeat{e, same})
-	}
-	return ok
 }
 
 func (all events) add(within *member, ev event) {

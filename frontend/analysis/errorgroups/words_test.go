@@ -11,7 +11,6 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	analysisspans "github.com/clewtrace/clew/frontend/analysis/spans"
-	"github.com/clewtrace/clew/storage/cache"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/storagetest/recordtest"
 	"github.com/clewtrace/clew/storage/storagetest/spans"
@@ -100,23 +99,6 @@ func TestWordsAndCodes(t *testing.T) {
 	})
 }
 
-// The ID is from release 0.5.0, for a call without words.
-func TestReleasedLinkToSummaries(t *testing.T) {
-	const released = "ea3c5a9b08c649cf"
-	l := newLab(t)
-	for _, flags := range []string{"UO", "UH", "-"} {
-		l.failedCall(spans.Attributes{httpCode: 503, "response_flags": flags})
-	}
-	l.failedCall(nil)
-	l.AddBlock("a", 100)
-	l.Summarize("a")
-	l.via = l.Querier
-	a := l.find(t.Context(), func(f *finder) { f.Group = released })
-	if len(a.Groups) != 4 || a.Groups[0].ID != released || a.Groups[1].FormerID != released {
-		t.Errorf("the link leads to\n%s", worded(a.Groups))
-	}
-}
-
 func (l *fixture) members(outcome derived.Outcome, group string) (n int) {
 	r := Request{Start: l.start, End: l.start.Add(time.Hour), Outcome: outcome, Group: group}
 	_, _, err := Members(l.Context(), l.via, "a", r, false, 0, func(analysisspans.Counted) bool {
@@ -181,27 +163,11 @@ func TestLoggedFormsOfOneException(t *testing.T) {
 		fail(s, "")
 		throw(s, c.thrown.typ, c.thrown.message, c.thrown.stack)
 		record := logged(s, c.logged.typ, c.logged.message, c.logged.stack)
-		throw(l.span(0, 2*time.Hour, "web", "", "GET"), c.logged.typ, c.logged.message, c.logged.stack)
 		l.Push("a", true)
 		l.log(true, record)
 		a := l.find(t.Context(), nil)
 		if len(a.Groups) != c.groups || c.groups == 1 && a.Groups[0].Type != c.thrown.typ {
 			t.Errorf("%s: got\n%s", name, worded(a.Groups))
-		}
-		// Release 0.5.0 has listed the logged form under the ID that it has in a span.
-		alone := l.find(t.Context(), func(f *finder) {
-			f.Start = f.End
-			f.End = f.End.Add(2 * time.Hour)
-		})
-		kept := cache.New(CacheBytes, nil)
-		for range 2 {
-			linked := l.find(t.Context(), func(f *finder) {
-				f.Group = alone.Groups[0].ID
-				f.Cache = kept
-			})
-			if len(linked.Groups) != 1 || linked.Groups[0].Count != 1 {
-				t.Errorf("%s: the released link leads to\n%s", name, worded(linked.Groups))
-			}
 		}
 	}
 }

@@ -127,7 +127,7 @@ func (f *finder) explain(ctx context.Context, found *Finding) error {
 		}
 	}
 	q := f.causeQuery(g, during)
-	if q.Flags, err = q.ReadFlags(ctx, d); err != nil { // a querier of release 0.5.0 refuses their queries
+	if q.Flags, err = q.ReadFlags(ctx, d); err != nil { // the other causes may still be found
 		q.Flags = nil
 		f.Lacks.Add(NewLack(LackDetails, "feature flags were not compared").Because(Reason(ctx, err)))
 	}

@@ -356,11 +356,6 @@ func (all Lacks) String() string {
 	return strings.Join(texts, "; ")
 }
 
-// tooManySpans is the reason for skipping a check that needs the spans of some minutes.
-func tooManySpans(minutes int) string {
-	return fmt.Sprintf("%d minutes have more than %d spans", minutes, int(examinedSpans))
-}
-
 // mayBeUnread reports whether a group is about calls that may only be missing because their source was not read. A
 // finding that the caller knows goes on. So does one that fires, because no absence does unless the last hour was read.
 func (f *finder) mayBeUnread(g *ranked) bool {

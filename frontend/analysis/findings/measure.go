@@ -225,7 +225,7 @@ const seriesPerService = 30
 
 func (f *finder) readFine(ctx context.Context, source fineSource, wanted *fineRequest) error {
 	line := source.fleet.line
-	r := line.request(rollups.Operations, byOperation|source.fleet.stageFields, wanted.from)
+	r := line.request(rollups.Operations, byOperation|traffic.ByStages, wanted.from)
 	if source.edges {
 		r = line.request(rollups.Edges, byEdge, wanted.from)
 	} else if source.parts {

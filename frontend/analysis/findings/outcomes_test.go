@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/querier/traceql"
-	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 )
@@ -222,20 +221,6 @@ func TestCancelledRequestsThatWereSlow(t *testing.T) {
 			return client(1, callee).with("rpc.grpc.status_code", pick(broken, 4, 0))
 		}}.check(t)
 	})
-}
-
-// A cluster writes block format 6 until all its processes are upgraded.
-func TestStatusCodesWithoutOutcomes(t *testing.T) {
-	w := newWorld(t).run(12, 20, func(m, i int) *step { return server("web", 5).answering(pick(m >= -4 && i < 12, 401, 200)) })
-	w.rules.Derived = w.rules.Derived.ForFormat(derived.FirstFormatWithFacts)
-	a, err := Find(t.Context(), w.querier, tenant.Single, Request{Start: now.Add(-time.Hour), End: now, Causes: true, Rules: w.rules})
-	if err != nil || outline(a.Findings) != "status web 401 own -4.." {
-		t.Fatal(a, err)
-	}
-	f := a.Findings[0]
-	if strings.Contains(f.Selection, "span:outcome") || strings.Contains(f.Selection, "span:code") || w.matches(f.Selection, f.Since) != 48 {
-		t.Error(f.Selection)
-	}
 }
 
 // lasting returns a span of chat that was opened in a minute, and ends in another.

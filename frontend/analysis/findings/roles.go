@@ -102,7 +102,7 @@ func (fl *fleet) addService(sv *service, operations []rollups.Series) {
 	routes := fl.testedRepeats(sv)
 	fl.subjects = append(fl.subjects, routes...)
 	for _, s := range slices.Concat(sv.operations, sv.waits, routes) {
-		if fl.sharesOperation(s) && fl.rules.HasFacts() {
+		if fl.sharesOperation(s) {
 			s.only = traffic.OfClasses(s.classes...)
 		}
 	}

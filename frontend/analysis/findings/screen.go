@@ -36,15 +36,13 @@ func (f *finder) allServices(ctx context.Context, line *timeline) (names []strin
 }
 
 // standingOut returns those of some services that may have a finding, or may be needed to explain one. fl has long steps.
-func (f *finder) standingOut(ctx context.Context, fl *fleet, services []string, withAttributes bool) []string {
+func (f *finder) standingOut(fl *fleet, services []string, withAttributes bool) []string {
 	marked := map[string]bool{}
 	for _, name := range slices.Concat(f.judged.Involved, fl.uneven) {
 		marked[name] = true
 	}
 	if withAttributes {
-		if err := f.screenStatuses(ctx, fl, marked); err != nil {
-			f.Lacks.Add(NewLack(LackCheckFailed, "status codes were not checked").Because(Reason(ctx, err)))
-		}
+		fl.screenStatuses(marked)
 	}
 	fl.screen(marked)
 	return slices.DeleteFunc(slices.Clone(services), func(name string) bool { return !marked[fl.ownerOf(name)] })
@@ -129,9 +127,9 @@ func hasJumped(c changes.Counts, exposure []float64) bool {
 }
 
 // screenStatuses marks the services in which a notable status code has become more frequent.
-func (f *finder) screenStatuses(ctx context.Context, fl *fleet, marked map[string]bool) error {
-	series, from, err := f.codedFrom(ctx, fl, examinedSteps/screeningMinutes, 2, rollups.ByService|rollups.ByNamespace)
-	for _, s := range series {
+func (fl *fleet) screenStatuses(marked map[string]bool) {
+	from := fl.codedFrom(examinedSteps / screeningMinutes)
+	for _, s := range fl.coded {
 		sv := fl.services[fl.namespaces.Service(s.Service, s.Namespace)]
 		if sv == nil || s.Role == derived.RoleProbe {
 			continue
@@ -146,7 +144,6 @@ func (f *finder) screenStatuses(ctx context.Context, fl *fleet, marked map[strin
 			before, with = before+calls, with+now
 		}
 	}
-	return err
 }
 
 // readScreened reads the fleet of a timeline. Of a large fleet it has only the services that may have a finding.
@@ -181,7 +178,7 @@ func (f *finder) readStandingOut(ctx context.Context, line *timeline, withAttrib
 		return fl, nil
 	}
 	uneven := fl.uneven
-	if services := f.standingOut(ctx, fl, all, withAttributes); len(services) <= len(all)/2 {
+	if services := f.standingOut(fl, all, withAttributes); len(services) <= len(all)/2 {
 		fl, err = f.readSome(ctx, line, services, fl)
 	} else { // screening saves too little
 		fl, err = f.readFleet(ctx, line, nil)

@@ -15,14 +15,12 @@ import (
 	"github.com/clewtrace/clew/frontend/analysis/findings/tally"
 	"github.com/clewtrace/clew/frontend/analysis/spans"
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
-	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/semconv"
 )
 
-// A server that refuses a call has not failed, but its user has. Rollups of operations have the codes. Under rules without
-// outcomes they do not, so the codes are read from spans, within the limits for parts.
+// A server that refuses a call has not failed, but its user has. Rollups of operations have the codes.
 
 // reply is how some calls end that have not failed. The code is 0 for a dependency, because edges have none.
 type reply struct {
@@ -51,39 +49,8 @@ func (r reply) isNotable() bool {
 	return r.outcome == derived.OutcomeRefused || r.outcome == derived.OutcomeOK && r.code.IsRedirect()
 }
 
-// codedFrom returns the series with notable codes, and the first step in which to examine them. That is among the last most
-// steps. If spans have to be read, they are grouped by some fields.
-func (f *finder) codedFrom(ctx context.Context, fl *fleet, most, least int, by rollups.Fields) (coded []codedSeries, from int, err error) {
-	last := fl.line.steps
-	if fl.rules.HasOutcomes() {
-		return fl.coded, max(last-most, fl.codesFrom), nil
-	}
-	from = last - fl.stepsWith(last, most, examinedSpans)
-	if last-from < least {
-		f.Lacks.Add(NewLack(LackCoarse, "status codes were not checked in all services").Because(tooManySpans(least * int(fl.line.step))))
-		return nil, from, nil
-	}
-	series, err := f.minutes(ctx, fl.reader, fl.line.statusRequest(by, from))
-	for i := range series {
-		if code := traffic.SentCode(series[i].AttributeValues()); code != 0 {
-			coded = append(coded, codedSeries{&series[i], reply{derived.OutcomeOK, code}})
-		}
-	}
-	return coded, from, err
-}
-
-// successes are the commonest of the codes that are not notable. Nearly all spans have one of them, or none.
-var successes = []string{"200", "201", "202", "204", "304", "0", "OK"}
-
-// statusRequest returns a request for the status codes of spans, from a step on.
-func (l *timeline) statusRequest(by rollups.Fields, from int) *rollups.Request {
-	r := l.request(rollups.Operations, by, from)
-	r.Durations, r.Narrow, r.Ordinary = false, true, successes
-	for _, key := range traffic.StatusKeys {
-		r.Attributes = append(r.Attributes, storage.Field{Of: storage.OfSpan, Key: key})
-	}
-	return r
-}
+// codedFrom returns the first step in which to examine the series with notable codes. It is among the last most steps.
+func (fl *fleet) codedFrom(most int) int { return max(fl.line.steps-most, fl.codesFrom) }
 
 // withStatuses adds the episodes of status codes, and drops the falls of calls that match no route.
 func (f *finder) withStatuses(ctx context.Context, fl *fleet, episodes []*episode) []*episode {
@@ -98,11 +65,7 @@ func (f *finder) withStatuses(ctx context.Context, fl *fleet, episodes []*episod
 // statusEpisodes returns the episodes in which an operation answers with a status code more often than before,
 // in calls that do not count as failed.
 func (f *finder) statusEpisodes(ctx context.Context, fl *fleet) (found []*episode, catchAlls map[*subject]bool, err error) {
-	series, from, err := f.codedFrom(ctx, fl, fl.stepsToExamine(), changes.MinBaselineSteps+1, byOperation)
-	if err != nil {
-		return nil, nil, err
-	}
-	subjects, catchAlls := fl.statusSubjects(series, from)
+	subjects, catchAlls := fl.statusSubjects(fl.coded, fl.codedFrom(fl.stepsToExamine()))
 	var d changes.Detector
 	var steps []tally.Calls
 	for _, s := range subjects {

@@ -272,9 +272,7 @@ type fleet struct {
 	calls     map[rollups.Node][]call // by caller
 	spans     []float64               // stored spans by step
 	// covered is 1 for the steps in which spans arrived at all, so that the lack of a call means something.
-	covered []float64
-	// stageFields is what the operations are grouped by for their stages.
-	stageFields    rollups.Fields
+	covered        []float64
 	stagePeers     traffic.StagePeers
 	onlyCallStages map[identity]bool // the operations whose spans all have a stage
 	guests         []string          // as in Environment
@@ -389,8 +387,7 @@ func (f *finder) readFleet(ctx context.Context, line *timeline, like *fleet) (*f
 		reader = like.reader
 	}
 	partialBefore := f.partialReads
-	stageFields := traffic.StageFields(derived.FromContext(ctx))
-	operations, err := f.minutes(ctx, reader, line.request(rollups.Operations, byOperation|stageFields, 0))
+	operations, err := f.minutes(ctx, reader, line.request(rollups.Operations, byOperation|traffic.ByStages, 0))
 	if err != nil {
 		return nil, err
 	}
@@ -401,7 +398,7 @@ func (f *finder) readFleet(ctx context.Context, line *timeline, like *fleet) (*f
 		}
 	}
 	operations, edges = f.withoutOwn(operations, edges)
-	fl := &fleet{line: line, stageFields: stageFields, producers: map[rollups.Node][]*subject{}, services: map[traffic.Service]*service{},
+	fl := &fleet{line: line, producers: map[rollups.Node][]*subject{}, services: map[traffic.Service]*service{},
 		byRole: make(map[subjectKey]*subject, len(operations)+len(edges)), calls: map[rollups.Node][]call{}, spans: make([]float64, line.steps), covered: make([]float64, line.steps)}
 	fl.now = f.now
 	fl.reader = reader

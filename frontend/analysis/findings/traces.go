@@ -317,13 +317,11 @@ func (f *finder) readWhole(ctx context.Context, into *sample, listed *traceql.Se
 		return err
 	}
 	within.from = max(within.from, p.from-min(p.from, traceMargin))
-	query := allSpans + " | select(" + into.fleet.outcomeFields() + ")"
-	if f.request.Environment.Others != nil { // a querier that knows no environments would refuse it
+	query := allSpans + " | select(" + spans.OutcomeFields + ")"
+	if f.request.Environment.Others != nil {
 		query += " | select(" + environmentField + ")"
 	}
-	if into.fleet.rules.HasFacts() {
-		query += " | select(" + classField + ")"
-	}
+	query += " | select(" + classField + ")"
 	customers := f.request.Paging.Customers
 	if len(customers) > 0 {
 		query += " | select(" + semconv.Fields(customers) + ")"

@@ -51,7 +51,7 @@ func (r *Reader) query(a *attributes, identities bool) string {
 		selector = fmt.Sprintf("(%s || (%[1]s << %s))", selector, anyOf(a.identities, "!= nil"))
 	}
 	list := []string{"status, resource.service.name, span:weight, nestedSetLeft, nestedSetRight, nestedSetParent", scopeName, semconv.Fields(a.known)}
-	if r.Rules.HasOutcomes() && !r.ByStatus {
+	if !r.ByStatus {
 		list = append(list, "span:outcome")
 	}
 	if r.Environments {
@@ -75,9 +75,9 @@ type Reader struct {
 	MaxTraces int
 	// MaxSpans is about how many spans all calls of Scan may read together.
 	MaxSpans int
-	// Environments has Scan read Span.Environment, which queriers up to 0.3.0 refuse.
+	// Environments has Scan read Span.Environment.
 	Environments bool
-	// Only, if not nil, narrows Scan to some traces. A querier of an earlier release ignores it.
+	// Only, if not nil, narrows Scan to some traces.
 	Only *traceql.TraceFilter
 	// OnRead, if not nil, gets the completeness of each query.
 	OnRead func(*storage.Completeness)

@@ -44,7 +44,7 @@ func (c *checker) checkCallees(ctx context.Context) error {
 	if err != nil || len(calls) < minPairs {
 		return err
 	}
-	others := traffic.And("!("+c.profile.Spans()+")", c.visible, traffic.ExceptProbes(c.Rules.Derived))
+	others := traffic.And("!("+c.profile.Spans()+")", c.visible, traffic.ExceptProbes)
 	roots, err := c.readRoots(ctx, others, &in)
 	if err != nil || !mayPair(calls, roots) {
 		return err

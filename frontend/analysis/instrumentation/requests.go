@@ -40,7 +40,7 @@ type requestSample [][]counted
 // checkRequests finds the reasons why the requests of the service may not be the true ones.
 func (c *checker) checkRequests(ctx context.Context) error {
 	in, ok, err := c.searchable(ctx, c.to)
-	if !ok || !c.Rules.Derived.HasOutcomes() {
+	if !ok {
 		return err
 	}
 	sample, err := c.readRequests(ctx, &in)

@@ -39,11 +39,7 @@ func AddLogged(ctx context.Context, r spans.Reader, outcomes map[trace.ID]*Outco
 	_, err := r.Each(ctx, &s, func(_ context.Context, found *traceql.SearchAnswer) error {
 		for i := range found.Traces {
 			t := &found.Traces[i]
-			o := outcomes[t.ID]
-			if o == nil || o.Origin == nil { // a querier of an earlier release would return all traces
-				return spans.ErrStop
-			}
-			o.Origin.explain(t.Spansets[0].Spans)
+			outcomes[t.ID].Origin.explain(t.Spansets[0].Spans)
 		}
 		return nil
 	})

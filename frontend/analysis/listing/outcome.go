@@ -39,7 +39,7 @@ func (r Rules) failures() string {
 }
 
 func (r Rules) query(condition string) string {
-	return fmt.Sprintf("{ %s } | select(%s, span:operation, %s, %s)", condition, origin.Fields, spans.OutcomeFields(r.Derived),
+	return fmt.Sprintf("{ %s } | select(%s, span:operation, %s, %s)", condition, origin.Fields, spans.OutcomeFields,
 		semconv.Fields(semconv.HTTPStatus, semconv.RPCStatus, semconv.Fact{semconv.ErrorType}))
 }
 
@@ -86,11 +86,7 @@ func Outcomes(ctx context.Context, r spans.Reader, rules Rules, matches map[trac
 		return r.Each(ctx, &s, func(_ context.Context, found *traceql.SearchAnswer) error {
 			for i := range found.Traces {
 				t := &found.Traces[i]
-				match, listed := matches[t.ID]
-				if !listed { // a querier of an earlier release would return all traces
-					return spans.ErrStop
-				}
-				out[t.ID] = rules.ofTrace(&t.Spansets[0], match)
+				out[t.ID] = rules.ofTrace(&t.Spansets[0], matches[t.ID])
 				if out[t.ID].Origin != nil && t.Spansets[0].Matched < t.Spans && t.Spans <= spansOfTrace {
 					unread = append(unread, t.ID)
 				}

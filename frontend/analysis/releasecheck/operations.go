@@ -105,14 +105,10 @@ func (c *check) readCalls(ctx context.Context, now, before period) (*calls, erro
 
 func (c *check) readPeriod(ctx context.Context, p period, skipped minutes) (all []rollups.Series, err error) {
 	step := servicemap.Window{From: p.from, To: p.to, Step: 1}.Divided(steps).Step
-	var keys []string
-	if !c.Rules.Derived.HasOutcomes() {
-		keys = traffic.StatusKeys
-	}
 	var requests []*rollups.Request
 	for _, calm := range skipped.partsOutside(p) {
 		w := servicemap.Window{From: calm.from, To: calm.to, Step: step}
-		requests = append(requests, w.Requests(c.rollupRequest(rollups.Request{By: traffic.ByOperation, Percentiles: true}, keys...))...)
+		requests = append(requests, w.Requests(c.rollupRequest(rollups.Request{By: traffic.ByOperation, Percentiles: true}))...)
 	}
 	for _, req := range requests {
 		series, err := c.read(ctx, req)

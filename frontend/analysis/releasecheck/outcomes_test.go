@@ -161,18 +161,6 @@ func TestExceptionsOfUnansweredRequests(t *testing.T) {
 	}
 }
 
-// A cluster writes the earlier format until all its processes are upgraded.
-func TestRefusalsFailWithoutOutcomes(t *testing.T) {
-	s := newSite(t)
-	s.add(10, 20, of("1", 30, answered("/cart", 200)))
-	s.add(10, 20, of("2", 9, answered("/cart", 401)))
-	q := s.querier()
-	a := s.ask(q, 20, func(r *Request) { r.Rules.Derived = r.Rules.Derived.ForFormat(6) })
-	if r := a.Reasons[0]; a.Verdict != Fail || strings.Contains(r.Query, "span:outcome") || s.found(q, a, r) != 8*9 {
-		t.Errorf("%s: %+v", a.Verdict, a.Reasons)
-	}
-}
-
 // Some set-ups put all requests of a process into one trace. They are independent all the same.
 func TestRequestsOfOneTraceCanFail(t *testing.T) {
 	s := newSite(t)

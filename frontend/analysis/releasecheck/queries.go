@@ -122,9 +122,6 @@ func not(condition string) string {
 
 // isServed returns the condition for the calls that proxies receive. Those of some gateways have another kind.
 func (c *check) isServed() string {
-	if !c.Rules.Derived.HasOutcomes() {
-		return "kind = server"
-	}
 	return traffic.OfClasses(derived.ClassProxy, derived.ClassProxyReply)
 }
 

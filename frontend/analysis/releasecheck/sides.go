@@ -190,13 +190,10 @@ func timelineBy(series []rollups.Series, nameOf func(*rollups.Series) string) se
 }
 
 // rollupRequest completes a request. Its attributes are the version, and then spanKeys.
-func (c *check) rollupRequest(r rollups.Request, spanKeys ...string) *rollups.Request {
+func (c *check) rollupRequest(r rollups.Request) *rollups.Request {
 	r.Services = []string{c.Service.Name}
 	r.By |= traffic.ByReason
 	r.Attributes = []storage.Field{c.by}
-	for _, key := range spanKeys {
-		r.Attributes = append(r.Attributes, storage.Field{Of: storage.OfSpan, Key: key})
-	}
 	return traffic.Request(r)
 }
 

@@ -45,14 +45,8 @@ type status struct {
 	condition string
 }
 
-// statusOf returns the status of a series, unless its calls are plain successes or failures. Under rules without
-// outcomes, its attributes must be the version and traffic.StatusKeys.
+// statusOf returns the status of a series, unless its calls are plain successes or failures.
 func statusOf(s *rollups.Series) (_ status, ok bool) {
-	for i, code := range s.AttributeValues() {
-		if i > 0 && code != "" {
-			return statusOfAttribute(traffic.StatusKeys[i-1], code), traffic.IsNotableStatus(code)
-		}
-	}
 	found := status{outcome: s.Facts.Outcome()}
 	code := s.Facts.Code()
 	switch {
@@ -70,14 +64,6 @@ func statusOf(s *rollups.Series) (_ status, ok bool) {
 		found.condition = traffic.OfCode(code)
 	}
 	return found, true
-}
-
-func statusOfAttribute(key, code string) status {
-	found := status{ending: refused, code: code, condition: traffic.HasStatus(key, code)}
-	if traffic.IsRedirect(code) {
-		found.ending = redirected
-	}
-	return found
 }
 
 func (s *sample) addStatus(of status, calls float64) {

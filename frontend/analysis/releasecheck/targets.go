@@ -81,7 +81,7 @@ func (c *check) findCallers(ctx context.Context, p period) (*callers, error) {
 	}
 	slices.Sort(names)
 	all := &callers{check: c, within: p, names: slices.Compact(names)}
-	outgoing := traffic.And(traffic.OfServices(all.names), traffic.Or("kind = client", clusterField+` != ""`), traffic.ExceptProbes(c.Rules.Derived))
+	outgoing := traffic.And(traffic.OfServices(all.names), traffic.Or("kind = client", clusterField+` != ""`), traffic.ExceptProbes)
 	if here := c.place.ofEnvironment(); here != "" { // proxies often name none
 		outgoing = traffic.And(outgoing, traffic.Or(here, (&place{environments: []string{""}}).ofEnvironment()))
 	}

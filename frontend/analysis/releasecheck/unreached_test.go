@@ -253,16 +253,3 @@ func TestPromisedVerdictsOnLostCalls(t *testing.T) {
 		t.Errorf("%v: want 98 %% to fail", worse)
 	}
 }
-
-// A cluster writes the earlier format until all its processes are upgraded.
-func TestCallsNeverArriveWithoutOutcomes(t *testing.T) {
-	s := newSite(t)
-	direct := calling(spans.Attributes{"server.address": "shop"})
-	s.add(0, 10, of("1", 40, direct, answered("/cart", 200)))
-	s.add(10, 20, of("2", 40, direct, answered("/cart", 200)))
-	s.add(10, 20, of("", 10, direct.failing()))
-	a := s.ask(s.querier(), 20, func(r *Request) { r.Rules.Derived = r.Rules.Derived.ForFormat(6) })
-	if a.Verdict != Fail || !says(a, "20 % of the calls to the version fail without reaching it") {
-		t.Errorf("%s: %+v", a.Verdict, a.Reasons)
-	}
-}

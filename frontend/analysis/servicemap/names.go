@@ -22,7 +22,7 @@ func nameNodes(r *Rollups, failures []*stageFailure) *nodeNames {
 	}
 	for i := range r.Edges {
 		for _, end := range [...]rollups.Node{r.Edges[i].Client, r.Edges[i].Server} {
-			// Its span may have started outside the time range. A querier of an earlier release names no namespace.
+			// Its span may have started outside the time range. An edge may lack the namespace.
 			if end.Kind == rollups.Service && (end.Namespace != "" || n.namespaces[end.Name] == nil) {
 				n.namespaces.Add(end.Name, end.Namespace)
 			}

@@ -19,8 +19,6 @@ type MarkReader struct {
 	Source rollups.Source
 	Tenant tenant.ID
 	Rules  traffic.Rules
-	// HasFacts says whether the rollups have the revisions of sidecars.
-	HasFacts bool
 	// MaxRange is the longest time whose spans one query may read. 0 means no limit.
 	MaxRange time.Duration
 	// OnRead gets the completeness of each query.
@@ -76,7 +74,7 @@ func (m *MarkReader) readVersions(ctx context.Context, reader *traffic.Reader, r
 			req.Services = append(req.Services, part[0].Service)
 		}
 	}
-	if err == nil && m.HasFacts { // rollups have the revisions, so the spans are not read for their facts
+	if err == nil { // rollups have the revisions, so the spans are not read for their facts
 		whole.Attributes = nil
 		whole.By |= rollups.ByFacts
 		all, err = read(m.Source, whole)

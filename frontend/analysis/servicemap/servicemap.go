@@ -214,7 +214,7 @@ func (m *Map) Describe(reader *traffic.Reader, rules *derived.Rules) {
 		n.Sidecars = p.Sidecars
 		n.hasProxy = p.HasProxy
 		if n.hasProbes { // the profile is empty if the reader has needed no survey
-			n.ExceptProbes = cmp.Or(traffic.And(p.Except(derived.RoleProbe)), traffic.ExceptProbes(rules))
+			n.ExceptProbes = cmp.Or(traffic.And(p.Except(derived.RoleProbe)), traffic.ExceptProbes)
 		}
 	}
 }

@@ -6,21 +6,14 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/storage/derived"
-	"github.com/clewtrace/clew/storage/semconv"
 )
 
 // Failed returns the TraceQL condition for the spans whose own outcome is a failure. For requests, see traffic.Profile.Failed,
 // which also knows the tenant's rules.
 func Failed(r *derived.Rules) string { return r.OutcomeCondition(derived.OutcomeFailed) }
 
-// OutcomeFields returns the fields that a query must select for Span.Outcome, Span.Failed and Span.Code. Under rules without
-// outcomes they are stored fields, because a querier may be of a release that knows no others.
-func OutcomeFields(r *derived.Rules) string {
-	if r.HasOutcomes() {
-		return "span:outcome, span:code"
-	}
-	return "kind, status, " + semconv.Fields(semconv.HTTPStatus)
-}
+// OutcomeFields are the fields that a query must select for Span.Outcome, Span.Failed and Span.Code.
+const OutcomeFields = "span:outcome, span:code"
 
 // Outcome returns the span's own outcome. The query must select OutcomeFields.
 func (s *Span) Outcome() derived.Outcome {

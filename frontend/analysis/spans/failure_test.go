@@ -29,26 +29,25 @@ func TestOneRuleForFailure(t *testing.T) {
 		kind   ptrace.SpanKind
 		status ptrace.StatusCode
 		http   []any // by semconv.HTTPStatus
-		// before is the answer of the formats without outcomes.
-		before, want bool
+		want   bool
 	}{
-		{server, unset, nil, false, false},
-		{server, failed, []any{200}, true, true},
-		{server, failed, []any{404}, true, false},
-		{client, failed, nil, true, true},
-		{server, unset, []any{499}, false, false},
-		{server, unset, []any{500}, true, true},
-		{server, unset, []any{599}, true, true},
-		{server, unset, []any{600}, false, false},
-		{server, unset, []any{"503"}, true, true},
-		{server, unset, []any{503.0}, true, true},
-		{server, unset, []any{nil, 503}, true, true},
-		{server, unset, []any{nil, "503"}, true, true},
-		{server, unset, []any{200, 503}, false, false},
-		{server, unset, []any{0, 503}, false, true},
-		{server, unset, []any{503, 200}, true, true},
-		{server, ok, []any{503}, false, true},
-		{client, unset, []any{503}, false, true},
+		{server, unset, nil, false},
+		{server, failed, []any{200}, true},
+		{server, failed, []any{404}, false},
+		{client, failed, nil, true},
+		{server, unset, []any{499}, false},
+		{server, unset, []any{500}, true},
+		{server, unset, []any{599}, true},
+		{server, unset, []any{600}, false},
+		{server, unset, []any{"503"}, true},
+		{server, unset, []any{503.0}, true},
+		{server, unset, []any{nil, 503}, true},
+		{server, unset, []any{nil, "503"}, true},
+		{server, unset, []any{200, 503}, false},
+		{server, unset, []any{0, 503}, true},
+		{server, unset, []any{503, 200}, true},
+		{server, ok, []any{503}, true},
+		{client, unset, []any{503}, true},
 	}
 	start := time.Now().Add(-time.Hour)
 	l := lab.New(t)
@@ -62,30 +61,28 @@ func TestOneRuleForFailure(t *testing.T) {
 		}
 	}
 	l.Push("a", false)
-	var newest *derived.Rules
+	var rules *derived.Rules
 	r := Reader{Source: l.Querier, Tenant: "a"}
 	for i, c := range cases {
 		service := fmt.Sprint("case", i)
 		is := fmt.Sprintf("resource.service.name = %q", service)
-		for rules, want := range map[*derived.Rules]bool{newest: c.want, newest.ForFormat(derived.FirstFormatWithFacts): c.before} {
-			found, err := r.First(t.Context(), Selection{Query: "{ " + is + " } | select(" + OutcomeFields(rules) + ")", Page: 1})
-			if err != nil || len(found.Traces) != 1 {
-				t.Fatalf("%v: %v, %v", c, found, err)
-			}
-			if s := Of(&found.Traces[0].Spansets[0].Spans[0]); s.Failed() != want {
-				t.Errorf("%v: Span.Failed is wrong by %s", c, OutcomeFields(rules))
-			}
-			found, err = r.First(t.Context(), Selection{Query: "{ " + is + " && " + Failed(rules) + " }", Page: 1})
-			if err != nil || (len(found.Traces) == 1) != want {
-				t.Errorf("%v: %s is wrong: %v", c, Failed(rules), err)
-			}
+		found, err := r.First(t.Context(), Selection{Query: "{ " + is + " } | select(" + OutcomeFields + ")", Page: 1})
+		if err != nil || len(found.Traces) != 1 {
+			t.Fatalf("%v: %v, %v", c, found, err)
+		}
+		if s := Of(&found.Traces[0].Spansets[0].Spans[0]); s.Failed() != c.want {
+			t.Errorf("%v: Span.Failed is wrong by %s", c, OutcomeFields)
+		}
+		found, err = r.First(t.Context(), Selection{Query: "{ " + is + " && " + Failed(rules) + " }", Page: 1})
+		if err != nil || (len(found.Traces) == 1) != c.want {
+			t.Errorf("%v: %s is wrong: %v", c, Failed(rules), err)
 		}
 		whole, _, err := l.Querier.Trace(t.Context(), "a", trace.ID(testspans.TraceID(uint64(i+1))), storage.TimeRange{})
 		if err != nil {
 			t.Fatal(err)
 		}
 		decoded, err := Decode(whole, 0)
-		if err != nil || derived.EndingsOf(newest, whole).Of(0, decoded).Has(derived.Failed) != c.want {
+		if err != nil || derived.EndingsOf(rules, whole).Of(0, decoded).Has(derived.Failed) != c.want {
 			t.Errorf("%v: the decoded span is wrong: %v", c, err)
 		}
 		counted, err := l.Querier.Rollups(t.Context(), "a", &rollups.Request{Subject: rollups.Operations, From: rollups.Of(start), To: rollups.Of(start) + 1, Step: 1,

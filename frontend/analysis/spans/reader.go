@@ -41,7 +41,7 @@ type Selection struct {
 	Query string
 	// Within is the time in which the spans start.
 	Within storage.TimeRange
-	// Sample, if not nil, narrows the search to some traces. A querier of an earlier release ignores it.
+	// Sample, if not nil, narrows the search to some traces.
 	Sample *traceql.TraceFilter
 	// SpansOfTrace limits the spans of one spanset. 0 means unlimited.
 	SpansOfTrace int

@@ -19,7 +19,7 @@ type Span struct {
 	*traceql.SpanMatch
 	// Service and Namespace are empty for a span that lacks them.
 	Service, Namespace string
-	// Operation is the span's name if it is not selected, or comes from a querier that does not know operations.
+	// Operation is the span's name if it is not selected.
 	Operation string
 	Kind      ptrace.SpanKind
 	Status    ptrace.StatusCode

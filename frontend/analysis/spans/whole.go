@@ -47,7 +47,7 @@ func (r Reader) Whole(ctx context.Context, c *cache.Cache, listed *traceql.Searc
 		}
 	}
 	var all []traceql.TraceMatch
-	for i := range listed.Traces { // a querier of an earlier release ignores the sample, and returns others too
+	for i := range listed.Traces {
 		if t, ok := whole[listed.Traces[i].ID]; ok {
 			all = append(all, t)
 		}

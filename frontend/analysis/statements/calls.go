@@ -70,15 +70,12 @@ const (
 
 // callQuery returns the query for the calls in a sample, and optionally for the entry spans above them.
 func (f *finder) callQuery(where string, s sample, withEntries bool) string {
-	selected := "{ " + s.narrow(where, f.hasFailed()) + " }"
+	selected := "{ " + s.narrow(where, hasFailed) + " }"
 	if f.Node.Kind == rollups.External {
-		selected = traffic.Unanswered("{ " + traffic.And(s.narrow(where, f.hasFailed()), traffic.ExceptProbes(f.Rules)) + " }")
+		selected = traffic.Unanswered("{ " + traffic.And(s.narrow(where, hasFailed), traffic.ExceptProbes) + " }")
 	}
-	list := "kind, status, span:weight, span:operation, " + textFields(f.Node.Kind)
-	if f.Rules.HasOutcomes() {
-		list += ", " + spanfilter.CallOutcome
-	}
-	if f.Rules.HasFacts() && f.waits.needClass() {
+	list := "kind, status, span:weight, span:operation, " + textFields(f.Node.Kind) + ", " + spanfilter.CallOutcome
+	if f.waits.needClass() {
 		list += ", span:class"
 	}
 	if withEntries {
@@ -88,13 +85,8 @@ func (f *finder) callQuery(where string, s sample, withEntries bool) string {
 	return fmt.Sprintf("%s | select(%s, %s)", selected, list, serviceFields)
 }
 
-// hasFailed returns the condition for the calls that count as failed on their edges.
-func (f *finder) hasFailed() string {
-	if f.Rules.HasOutcomes() {
-		return spanfilter.HasCallOutcome(derived.OutcomeFailed)
-	}
-	return "status = error"
-}
+// hasFailed is the condition for the calls that count as failed on their edges.
+var hasFailed = spanfilter.HasCallOutcome(derived.OutcomeFailed)
 
 // failed is hasFailed for a span of callQuery.
 func failed(s *spans.Span) bool {

@@ -149,7 +149,7 @@ func (f *finder) readMessages(ctx context.Context, d *deliveries, period Period,
 	for i, where := range conditions {
 		why, err := f.run(ctx, search{within: period, query: func() string {
 			return fmt.Sprintf(`{ %s && (((parent.span:kind = producer || parent.span:kind = client) && %s) || %s) } | by(%s) | select(link:traceID, span:weight, %s, %s)`,
-				where, d.Condition("span:parentID"), d.Condition("link:spanID"), spanfilter.Receives(), spans.OutcomeFields(f.Rules), serviceFields)
+				where, d.Condition("span:parentID"), d.Condition("link:spanID"), spanfilter.Receives(), spans.OutcomeFields, serviceFields)
 		}, visit: func(page []traceql.TraceMatch) bool {
 			for k := range page {
 				f.addDeliveries(d, &page[k], i == 0)
@@ -242,7 +242,7 @@ func (f *finder) findSenders(ctx context.Context, d *deliveries, period Period) 
 		if len(wanted) == 0 {
 			break
 		}
-		where = sample{Level: d.Level}.narrow(where, f.hasFailed())
+		where = sample{Level: d.Level}.narrow(where, hasFailed)
 		if len(wanted) <= maxListedIDs {
 			var prefixes []string
 			for m := range wanted {

@@ -93,8 +93,8 @@ type finder struct {
 	waits  waits
 	// stageSeconds has the elapsed times of both periods, which MaxRange does not shorten for rollups.
 	stageSeconds [2]float64
-	// rowGroups has a filter if the searches for calls look at only one in so many spans. A querier of an
-	// earlier release does not apply it.
+	// rowGroups has a filter if the searches for calls look at only one in so many spans. applied is set once it has
+	// left some out.
 	rowGroups struct {
 		filter  *traceql.TraceFilter
 		oneIn   float64

@@ -39,7 +39,7 @@ func (f *finder) readSummaries(ctx context.Context, c *calls) (rest [2]Period, e
 		a, err := callsample.Ask(ctx, f.reader.Source, f.reader.Tenant, &callsample.Request{
 			Node: f.Node, Start: uint64(max(p.From.UnixNano(), 1)), End: uint64(p.To.UnixNano()), MaxCalls: most, MaxScanned: f.mostSearched()})
 		var refused *traceql.RequestError
-		if errors.Is(err, callsample.ErrUnsupported) || errors.As(err, &refused) && refused.Field == "q" {
+		if errors.As(err, &refused) && refused.Field == "q" {
 			break // at a limit, a search still returns the newest calls
 		}
 		if err != nil {

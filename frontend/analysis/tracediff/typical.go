@@ -86,7 +86,7 @@ func (tr *Tree) probeCondition(resource pcommon.Resource) string {
 	if err == nil && derived.ClassOf(derived.SpanFacts(tr.rules, s, scope, resource), root.Kind, !root.Parent.IsZero()) == derived.ClassProbe {
 		return traffic.OfClasses(derived.ClassProbe)
 	}
-	return traffic.ExceptProbes(tr.rules)
+	return traffic.ExceptProbes
 }
 
 // successCondition also admits the spans without a code, because some operations never have one.
@@ -134,7 +134,7 @@ func (f *Finder) FindTypical(ctx context.Context, a *Tree, ago time.Duration) (*
 	if best.calls == 0 {
 		return nil, nil
 	}
-	// A sampler that keeps slow traces would move the median. Queriers of earlier releases refuse weights.
+	// A sampler that keeps slow traces would move the median. Without weights, the stored calls will do.
 	if weighted, err := f.histogram(ctx, conditions, &best, " with (extrapolate=true)"); err == nil && len(weighted) > 0 {
 		best.buckets = weighted
 	}

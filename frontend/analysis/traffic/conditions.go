@@ -54,14 +54,8 @@ func OfClasses(classes ...derived.Class) string {
 	return "span:class =~ " + strconv.Quote(strings.Join(names, "|"))
 }
 
-// ExceptProbes returns the condition for the spans whose facts do not make them probes. It is "true" under rules
-// without facts.
-func ExceptProbes(rules *derived.Rules) string {
-	if !rules.HasFacts() {
-		return "true"
-	}
-	return "span:class != " + strconv.Quote(string(derived.ClassProbe))
-}
+// ExceptProbes is the condition for the spans whose facts do not make them probes.
+const ExceptProbes = `span:class != "` + string(derived.ClassProbe) + `"`
 
 // Except selects the spans among Spans that do not have a role. It can be "true".
 func (p *Profile) Except(role derived.Role) string {
@@ -107,9 +101,6 @@ func OfRevision(revision string) string {
 
 // selecting returns the condition that selects the wanted cells, and none of the others.
 func (p *Profile) selecting(cells []cell, wanted func(cell) bool) string {
-	if !p.reader.rules.Derived.HasFacts() {
-		return separate(cells, wanted, cellFields)
-	}
 	var whole []derived.Class
 	var terms []string
 	groups := groupBy(cells, func(c cell) derived.Class { return c.class })

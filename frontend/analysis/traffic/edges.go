@@ -12,10 +12,7 @@ const byEnds = rollups.ByClient | rollups.ByServer | rollups.ByNamespace
 
 // edges returns series that have their roles, and at least the fields of a request.
 func (q *reading) edges(req rollups.Request) (*rollups.Answer, error) {
-	req.By = req.By&^ByReason | byEnds
-	if q.rules.Derived.HasFacts() {
-		req.By |= rollups.ByFacts
-	}
+	req.By = req.By&^ByReason | byEnds | rollups.ByFacts
 	a, err := q.read(&req)
 	if err != nil {
 		return nil, err
@@ -74,7 +71,7 @@ func (r *Reader) unclearEnds(services Namespaces, edges []rollups.Series) (names
 	for i := range edges {
 		e := &edges[i]
 		isCall := e.Server.Kind == rollups.Service && roleOfEdge(e.Facts) == derived.RoleRequest && e.Connection != rollups.MessagingSystem
-		if isCall && r.rules.Derived.HasOutcomes() && lastsLikeStream(e) {
+		if isCall && lastsLikeStream(e) {
 			names = append(names, e.Server.Name)
 		}
 	}

@@ -29,7 +29,7 @@ type Environment struct {
 // else and has no second sidecar without an environment. The source of the reader must cover all environments.
 func (r *Reader) Environment(ctx context.Context, id tenant.ID, name string) (Environment, error) {
 	e := Environment{Name: name}
-	if name == "" || !r.rules.Derived.HasFacts() {
+	if name == "" {
 		return e, nil
 	}
 	r.mu.Lock()

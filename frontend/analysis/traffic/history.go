@@ -188,7 +188,7 @@ func isInDoubt(totals []rollups.Series) bool {
 
 // lookBack reads the earlier spans of those of some sorted nodes that are in doubt.
 func (q *reading) lookBack(nodes []rollups.Node) error {
-	if q.rules.Recall == 0 || !q.rules.Derived.HasOutcomes() {
+	if q.rules.Recall == 0 {
 		return nil
 	}
 	var names []string

@@ -42,7 +42,7 @@ func MatchedEntries(ctx context.Context, source rollups.Source, id tenant.ID, ru
 		}
 	}
 	for i := range rules.Outcomes {
-		matched[len(rules.Roles)+i] = applied[&rules.Outcomes[i]] || !rules.Derived.HasOutcomes() // without outcomes, codes are not known
+		matched[len(rules.Roles)+i] = applied[&rules.Outcomes[i]]
 	}
 	return matched, nil
 }

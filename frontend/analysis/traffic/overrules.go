@@ -38,7 +38,7 @@ type site struct{ service, operation string }
 // span by itself. It reads nothing for a tenant without such rules.
 func (r *Reader) Overrules(ctx context.Context, id tenant.ID, names ...string) (Overrules, error) {
 	all := Overrules{r.rules.Derived, map[site][]change{}}
-	if len(r.rules.Outcomes) == 0 || !r.rules.Derived.HasOutcomes() {
+	if len(r.rules.Outcomes) == 0 {
 		return all, nil
 	}
 	services, err := r.surveyOverruled(ctx, id, slices.Clone(names))

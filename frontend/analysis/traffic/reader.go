@@ -122,16 +122,11 @@ func (r *Reader) Rollups(ctx context.Context, id tenant.ID, req *rollups.Request
 func (r *Reader) Caveat() string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if !r.rules.Derived.HasFacts() {
-		return "probes, waits and repeats may count as requests until the cluster writes block format 6"
-	}
 	const layout = "2006-01-02 15:04 UTC"
 	switch {
 	case r.guessedUntil != 0:
 		until := max(r.guessedUntil, r.outdatedUntil).Time().UTC().Format(layout)
 		return fmt.Sprintf("some spans before %s were counted by an earlier release, so their probes, waits and repeats may count as requests", until)
-	case !r.rules.Derived.HasOutcomes():
-		return "failures go by the status of spans, and some requests may count twice, until the cluster writes block format 7"
 	case r.outdatedUntil != 0:
 		until := r.outdatedUntil.Time().UTC().Format(layout)
 		return fmt.Sprintf("some spans before %s were counted by another release, which may have read their requests and outcomes differently", until)
@@ -161,10 +156,7 @@ func (q *reading) operations(req rollups.Request) (*rollups.Answer, error) {
 
 // storedOperations reads operations with all fields on which their roles depend.
 func (q *reading) storedOperations(req rollups.Request) (*rollups.Answer, error) {
-	req.By = req.By&^ByReason | ByService
-	if q.rules.Derived.HasFacts() {
-		req.By |= ByReason
-	}
+	req.By |= ByService | ByReason
 	req.IncomingSuffice = req.IncomingSuffice && req.By&rollups.ByOperation == 0
 	a, err := q.read(&req)
 	if err != nil {
@@ -193,10 +185,7 @@ func (q *reading) storedOperations(req rollups.Request) (*rollups.Answer, error)
 
 // needOperations returns the sorted names of the services whose roles depend on operations.
 func (r *Reader) needOperations(series []rollups.Series) []string {
-	names := slices.Concat(besideOuterMessages(series, isDelivery), hasLayers(series))
-	if r.rules.Derived.HasOutcomes() {
-		names = append(names, withConduct(series)...)
-	}
+	names := slices.Concat(besideOuterMessages(series, isDelivery), hasLayers(series), withConduct(series))
 	for name, facts := range factsByName(series) {
 		hasRules := r.mayOverrule(name) || r.mayChangeOutcomes(name) || r.hasOperationHabits(name)
 		hidesGraphQL := facts.Has(derived.GraphQLOperation) && !facts.Has(derived.GraphQLPath)

@@ -189,10 +189,9 @@ func TestEdges(t *testing.T) {
 	for i := range older {
 		older[i].Facts = derived.Guessed
 	}
-	pinned := NewReader(&fleet{rows: mesh}, Rules{Derived: (*derived.Rules)(nil).ForFormat(5)}, 0, minutes)
-	for i, r := range []*Reader{readerOf(mesh), readerOf(older), pinned} {
+	for i, r := range []*Reader{readerOf(mesh), readerOf(older)} {
 		got := describe(readSlices(t, r, rollups.Request{Subject: rollups.Edges, By: byEnds, Services: []string{"a.shop"}}))
-		if got != "a a request 2, web a request 5" || strings.Contains(r.Caveat(), "before 1970-01-01 00:01") != (i == 1) || strings.Contains(r.Caveat(), "format 6") != (i == 2) {
+		if got != "a a request 2, web a request 5" || strings.Contains(r.Caveat(), "before 1970-01-01 00:01") != (i == 1) {
 			t.Errorf("reader %d: %s; caveat %q", i, got, r.Caveat())
 		}
 	}

@@ -181,7 +181,7 @@ func (q *reading) findSidecars(nodes []rollups.Node, totals map[rollups.Node][]r
 			named[n] = n
 		case proxy && dotted && (applications[base] != nil || factsByName(totals[n])[n.Name].Has(derived.MeshName|derived.Guessed)):
 			named[n] = rollups.Node{Name: base, Namespace: cmp.Or(n.Namespace, label)}
-		case dotted && applications[base] != nil && q.lacksFacts(totals[n]):
+		case dotted && applications[base] != nil && lacksFacts(totals[n]):
 			unsure = append(unsure, n)
 		}
 	}
@@ -208,8 +208,8 @@ func isProxy(series []rollups.Series) bool {
 	return !slices.ContainsFunc(series, isOther) && slices.ContainsFunc(series, func(s rollups.Series) bool { return s.Facts.Has(derived.Proxy) })
 }
 
-func (r *Reader) lacksFacts(series []rollups.Series) bool {
-	return !r.rules.Derived.HasFacts() || !slices.ContainsFunc(series, func(s rollups.Series) bool { return !s.Facts.Has(derived.Guessed) })
+func lacksFacts(series []rollups.Series) bool {
+	return !slices.ContainsFunc(series, func(s rollups.Series) bool { return !s.Facts.Has(derived.Guessed) })
 }
 
 // findByEdges adds to owners the candidates that behave like sidecars. It is for counts that have no facts.

@@ -12,13 +12,8 @@ import (
 	"github.com/clewtrace/clew/storage/rollups/naming"
 )
 
-// StageFields returns the fields that a request for operations needs, so that they tell their stages and peers.
-func StageFields(rules *derived.Rules) rollups.Fields {
-	if rules.Earlier() {
-		return 0
-	}
-	return rollups.ByStage | rollups.ByServer
-}
+// ByStages has the fields that a request for operations needs, so that they tell their stages and peers.
+const ByStages = rollups.ByStage | rollups.ByServer
 
 // CallerOf returns the service of an operation, as the client of an edge names it.
 func CallerOf(k *rollups.Key) rollups.Node {

@@ -128,7 +128,7 @@ func (q *reading) learnFrom(req *rollups.Request, series []rollups.Series) error
 
 // isSurvey reports whether the answer to a request has all that a survey would read.
 func (r *Reader) isSurvey(req *rollups.Request) bool {
-	isPartial := len(req.Ordinary) > 0 || req.NoOutgoing || req.IncomingSuffice
+	isPartial := req.NoOutgoing || req.IncomingSuffice
 	return req.From <= r.from && req.To >= r.to && (req.Durations || req.Percentiles) && !isPartial
 }
 
@@ -151,10 +151,7 @@ func (r *Reader) unclearNames(series []rollups.Series, present map[string]bool) 
 			unclear[base] = true
 		}
 	}
-	others := slices.Concat(besideOuterMessages(series, isNestedMessage), hasLayers(series))
-	if r.rules.Derived.HasOutcomes() {
-		others = append(others, withConduct(series)...)
-	}
+	others := slices.Concat(besideOuterMessages(series, isNestedMessage), hasLayers(series), withConduct(series))
 	for _, name := range others {
 		unclear[name] = true
 	}

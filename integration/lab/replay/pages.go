@@ -41,7 +41,7 @@ func (p *process) open(in *Incident) {
 	from := rollups.Of(request.Selection.Start)
 	to := rollups.Of(request.Selection.End) + 1
 	operations, err := p.querier.Rollups(ctx, tenant.Single, traffic.Request(rollups.Request{
-		From: from, To: to, Step: uint32(to - from), By: traffic.ByOperation | traffic.StageFields(p.rules),
+		From: from, To: to, Step: uint32(to - from), By: traffic.ByOperation | traffic.ByStages,
 	}))
 	p.must(err)
 	for _, s := range operations.Series {

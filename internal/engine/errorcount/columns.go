@@ -29,7 +29,7 @@ type columns struct {
 	detailed   []bool                                 // which spans need errorkind.CalleeDetails
 	starts     picked[uint64]
 	operations picked[string]
-	ends       derived.Ends // see readCodes
+	ends       derived.Ends
 	weights    *derived.Weights
 	current    Span
 }
@@ -50,7 +50,8 @@ func readColumns(ctx context.Context, whole storage.Batch, rows storage.Bitmap) 
 	if err := c.readCallees(ctx, whole, b); err != nil {
 		return nil, err
 	}
-	if err := c.readCodes(ctx, whole); err != nil {
+	var err error
+	if c.ends, err = derived.ReadOutcomes(ctx, whole); err != nil {
 		return nil, err
 	}
 	starts, err := scan.ColumnOnce(ctx, whole, startField, rows)
@@ -178,15 +179,6 @@ func (c *columns) setAnswer(s *errorkind.Span, i int) {
 	if s.HTTPKey != "" {
 		s.HTTPStatus = valueOf(s.HTTPKey)
 	}
-}
-
-// readCodes sets ends, if the rules have outcomes.
-func (c *columns) readCodes(ctx context.Context, whole storage.Batch) (err error) {
-	if !derived.FromContext(ctx).HasOutcomes() {
-		return nil
-	}
-	c.ends, err = derived.ReadOutcomes(ctx, whole)
-	return err
 }
 
 // setSaid sets what the i-th span says outside of exceptions and its status.

@@ -83,12 +83,11 @@ type Request struct {
 	// Groups limits the groups, and Messages those that differ only in their messages and peers.
 	Groups, Messages int
 	// Reserved has the sorted IDs of groups that get a place whenever their errors come. Such a mixed group takes all
-	// messages of its family that are not reserved. Releases up to 0.5.0 ignore it, and Tally too.
+	// messages of its family that are not reserved.
 	Reserved []string `cbor:",omitempty"`
 	// Tally, if not nil, asks for Answer.Tally.
 	Tally *TallyRequest `cbor:",omitempty"`
-	// Listed limits the groups of the answer. If Group is not empty, only the group with that ID is listed, and
-	// then those whose errors had that ID in an earlier release.
+	// Listed limits the groups of the answer. If Group is not empty, only the group with that ID is listed.
 	Listed int
 	Group  string
 	// If Known is not empty, the answer has Last instead of groups. Known has the IDs of an earlier answer.
@@ -150,7 +149,7 @@ type Answer struct {
 	Ungrouped int
 	// LackedPlaces is set if there are such errors, or a mixed group.
 	LackedPlaces bool `cbor:",omitempty"`
-	// Tally is nil unless the request has asked for it, and all queriers know it.
+	// Tally is nil unless the request has asked for it.
 	Tally *Tally `cbor:",omitempty"`
 	// Stopped names the limit that ended the counting, if any. Errors before CountedFrom are then missing.
 	Stopped     string

@@ -54,7 +54,7 @@ func readFacets(ctx context.Context, b storage.Batch, c *columns) (out facetColu
 	for n := 0; n < len(out) && (n < firstPeerFacet || hasCalls) && err == nil; n++ {
 		out[n], err = columnIfAny(ctx, b, facetFields[n])
 	}
-	if err != nil || !derived.FromContext(ctx).HasFacts() {
+	if err != nil {
 		return out, err
 	}
 	facts, err := readFactsFacet(ctx, b, c.rows)
@@ -158,18 +158,12 @@ func columnOf(rows int, valueOf func(row int) (_ storage.Value, ok bool)) storag
 	return column.NewColumn(numbers, values)
 }
 
-// anyErrorTerm returns errorkind.AnyError as the parser prints it.
-func anyErrorTerm(r *derived.Rules) string { return termsOf(errorkind.AnyError(r))[0].String() }
-
-// The two forms of that condition. A summary has the errors by the form of its rules.
-var (
-	anyErrorByOutcome = anyErrorTerm(nil)
-	anyErrorByStatus  = anyErrorTerm((*derived.Rules)(nil).ForFormat(derived.FirstFormatWithFacts))
-)
+// anyErrorTerm is errorkind.AnyError as the parser prints it.
+var anyErrorTerm = termsOf(errorkind.AnyError(nil))[0].String()
 
 // summaryProgram returns the program that selects the cells of a request, or nil if its condition tests more than
-// summaries have. byOutcome says which summaries can answer.
-func summaryProgram(req *Request) (_ *engine.Program, byOutcome bool) {
+// summaries have.
+func summaryProgram(req *Request) *engine.Program {
 	terms := termsOf(req.Where)
 	onlyCalls := slices.ContainsFunc(terms, selectsOnlyCalls)
 	optional := map[string]int{}
@@ -180,22 +174,21 @@ func summaryProgram(req *Request) (_ *engine.Program, byOutcome bool) {
 	onlyErrors := false
 	for _, t := range terms {
 		switch text := t.String(); {
-		case !onlyErrors && (text == anyErrorByOutcome || text == anyErrorByStatus):
+		case !onlyErrors && text == anyErrorTerm:
 			onlyErrors = true
-			byOutcome = text == anyErrorByOutcome
 		case testsFacets(t, onlyCalls):
 			rest = append(rest, t)
 		case optional[text] > 0:
 			optional[text]--
 		default:
-			return nil, false
+			return nil
 		}
 	}
 	p, err := programOf(rest)
 	if err != nil || !onlyErrors {
-		return nil, false
+		return nil
 	}
-	return p, byOutcome
+	return p
 }
 
 // termsOf returns the operands of the outer && of a condition. It returns none if that is invalid.

@@ -10,10 +10,6 @@ import (
 // Group holds the errors of one kind. Times are span start times in Unix milliseconds.
 type Group struct {
 	ID string `json:"id"`
-	// FormerID is set if an earlier release gave these errors another ID.
-	FormerID string `json:"formerId,omitempty"`
-	// Succession is the highest of its errors for Request.Group.
-	Succession errorkind.Succession `json:"-" cbor:"succession,omitempty"`
 	errorkind.Kind
 	// Count is the number of spans, each by its weight. A span with the same exception twice counts once.
 	// Points breaks Count down by step.
@@ -91,13 +87,6 @@ type Example struct {
 // These constants limit the bytes of an example's message and stack trace.
 const maxMessage, maxStack = 1000, 8 << 10
 
-// addVariant adds what may differ between the classes of a group. The result does not depend on their order.
-func (g *Group) addVariant(code, formerID string, succession errorkind.Succession) {
-	g.Code = max(g.Code, code)
-	g.FormerID = max(g.FormerID, formerID)
-	g.Succession = max(g.Succession, succession)
-}
-
 // add adds the errors of one cell of a List. See addShare for room.
 func (g *Group) add(at *site, s Share, room *int) {
 	if g.Count == 0 || s.First < g.First {
@@ -125,7 +114,7 @@ func shortened(stack string) string {
 // absorb adds the errors of o to g. The two groups must have no span in common.
 func (g *Group) absorb(o *Group, room *int) {
 	g.offer(o.newest)
-	g.addVariant(o.Code, "", o.Succession)
+	g.Code = max(g.Code, o.Code)
 	g.Count, g.First, g.Last = g.Count+o.Count, min(g.First, o.First), max(g.Last, o.Last)
 	g.Extra += o.Extra
 	for i, n := range o.Points {

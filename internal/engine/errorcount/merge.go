@@ -40,7 +40,7 @@ func (t *Table) Part() *Answer {
 		own := PartGroup{Group: g, Start: g.newest.start, AllShares: !g.lacksShares}
 		if family, ok := t.familyOf[id]; ok {
 			kind := g.Family()
-			own.Family = &Group{ID: family, FormerID: kind.FormerID(), Kind: kind, Where: kind.Where()}
+			own.Family = &Group{ID: family, Kind: kind, Where: kind.Where()}
 		} else if g.Mixed && t.mixes(id) {
 			a.Part.Mixed = append(a.Part.Mixed, id)
 		}
@@ -62,11 +62,7 @@ type merged struct {
 // add adds the errors of another group, which has no span in common with this one.
 func (m *merged) add(o *PartGroup) {
 	g, more := m.Group, o.Group
-	formerID := ""
-	if g.ID == more.ID {
-		formerID = more.FormerID
-	}
-	g.addVariant(more.Code, formerID, more.Succession)
+	g.Code = max(g.Code, more.Code)
 	// Hexadecimal IDs are ordered like the bytes that example.isNewerThan compares.
 	if g.Count == 0 || cmp.Or(cmp.Compare(o.Start, m.Start), strings.Compare(g.Example.Trace, more.Example.Trace), strings.Compare(g.Example.Span, more.Example.Span)) > 0 {
 		g.Example, m.Start = more.Example, o.Start
@@ -175,7 +171,7 @@ var errInvalidPart = errors.New("a querier sent an invalid part of the errors")
 // groupLike returns the group with the ID of another, and adds an empty one if there is none.
 func (m *merger) groupLike(g *Group) *merged {
 	if m.groups[g.ID] == nil {
-		empty := &Group{ID: g.ID, FormerID: g.FormerID, Kind: g.Kind, Where: g.Where, Points: make([]int, m.req.points()), Versions: []Share{}}
+		empty := &Group{ID: g.ID, Kind: g.Kind, Where: g.Where, Points: make([]int, m.req.points()), Versions: []Share{}}
 		m.groups[g.ID] = &merged{PartGroup: PartGroup{Group: empty}, in: make([]bool, len(m.shards)), listedIn: map[shareKey]int{}}
 	}
 	return m.groups[g.ID]

@@ -114,8 +114,8 @@ func TestSharesDoNotDependOnOrder(t *testing.T) {
 	}
 }
 
-// A querier of an earlier release sends only the first maxShares, and has other IDs.
-func TestMergeWithAnEarlierRelease(t *testing.T) {
+// A shard may have had room for only maxShares, and may have another Grouping during an upgrade.
+func TestMergeOfUnlikeShards(t *testing.T) {
 	req := &Request{End: 60e9, Step: 10 * time.Second, Groups: 1, Messages: 1, Listed: 1}
 	spans := make([]Span, 4*maxShares)
 	for i := range spans {

@@ -26,7 +26,6 @@ type Reader struct {
 	division    division
 	filter      *engine.Program
 	ofSummaries *engine.Program // nil if summaries cannot answer
-	byOutcome   bool            // only summaries under rules with outcomes can, and otherwise only the others
 	except      SpanSet
 	refusals    refusals
 	classifier  errorkind.Classifier
@@ -39,7 +38,7 @@ func NewReader(req *Request) (*Reader, error) {
 		return nil, err
 	}
 	r := &Reader{Derived: parts, filter: filter, except: req.Except}
-	r.ofSummaries, r.byOutcome = summaryProgram(req)
+	r.ofSummaries = summaryProgram(req)
 	if err := r.setKeys(req); err != nil {
 		return nil, err
 	}
@@ -121,11 +120,8 @@ var fields = func() []storage.Field {
 var startField, spanIDField = storage.Field{Of: storage.OfStart}, storage.Field{Of: storage.OfSpanID}
 
 func detailFields(ctx context.Context) []storage.Field {
-	all := slices.Concat(fields, calleeNameFields, []storage.Field{startField, spanIDField}, derived.OperationFields(ctx), derived.WeightFields(ctx))
-	if derived.FromContext(ctx).HasOutcomes() {
-		return append(all, derived.OutcomeFields()...)
-	}
-	return all
+	return slices.Concat(fields, calleeNameFields, []storage.Field{startField, spanIDField},
+		derived.OperationFields(ctx), derived.WeightFields(ctx), derived.OutcomeFields())
 }
 
 // Reads returns the fields that Read is likely to read of a batch.

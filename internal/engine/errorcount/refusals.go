@@ -43,7 +43,7 @@ func (r refusals) misplaced(ctx context.Context, b storage.Batch, c *columns) ([
 	}
 	var inner []int32
 	for i, row := range c.rows {
-		if c.ends.Facts != nil && isInner(int(row), c.numbers[kindField].at(i)) {
+		if isInner(int(row), c.numbers[kindField].at(i)) {
 			inner = append(inner, row)
 		}
 	}

@@ -39,12 +39,6 @@ func (r *Reader) ReadsSummaries() bool { return r.ofSummaries != nil }
 // FromSummary returns the errors of a summary that the Reader selects, with the newest as examples. It leaves out
 // the rows for which hidden is true. It charges its memory to ctx. ok is false if the block must be scanned instead.
 func (r *Reader) FromSummary(ctx context.Context, summary []byte, hidden func(trace, span uint32) bool) (_ *Builder, ok bool) {
-	if r.Derived.Facts && !derived.FromContext(ctx).HasFacts() { // the summary lacks factsFacet
-		return nil, false
-	}
-	if r.byOutcome != derived.FromContext(ctx).HasOutcomes() { // the frontend has other rules, as during an upgrade
-		return nil, false
-	}
 	in := packing.NewReader(summary, memory.Of(ctx))
 	classes := make([]errorkind.Class, in.List(minClassBytes, kindBytes))
 	for i := range classes {

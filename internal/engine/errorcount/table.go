@@ -94,11 +94,7 @@ func (t *Table) Add(l *List) {
 		}
 		groupOf[n] = g
 		g.offer(k.newest)
-		formerID := ""
-		if g.ID == k.ID {
-			formerID = k.FormerID()
-		}
-		g.addVariant(k.Code, formerID, k.Succession(t.req.Group))
+		g.Code = max(g.Code, k.Code) // the kinds of a group may differ in it, and their order must not matter
 	}
 	for _, n := range mostFrequentFirst(byCell) {
 		if g := groupOf[l.cells[n].kind]; g != nil {
@@ -159,7 +155,7 @@ func (t *Table) groupOf(listed *listedKind) *Group {
 	}
 	g := t.groups[id]
 	if g == nil && t.takePlace(id) {
-		g = &Group{ID: id, FormerID: kind.FormerID(), Kind: kind, Points: make([]int, t.req.points()), Versions: []Share{}}
+		g = &Group{ID: id, Kind: kind, Points: make([]int, t.req.points()), Versions: []Share{}}
 		if t.groups[id] = g; family != "" {
 			t.familyOf[id] = family
 			t.messages[family]++
@@ -208,18 +204,11 @@ func (t *Table) Answer() *Answer {
 // list sets the fields that name the groups.
 func (a *Answer) list(req *Request, groups map[string]*Group) {
 	a.Known, a.Oldest = slices.Sorted(maps.Keys(groups)), int64(req.End/1e6)
-	least := errorkind.SincePeers
-	for _, g := range groups {
-		if g.ID == req.Group || g.Succession == errorkind.SinceCodes {
-			least = errorkind.SinceCodes
-		}
-	}
 	a.LackedPlaces = a.Ungrouped > 0
 	for _, g := range groups {
 		a.LackedPlaces = a.LackedPlaces || g.Mixed
 		a.Oldest = min(a.Oldest, g.First)
-		succeeds := g.Succession >= least || least == errorkind.SincePeers && g.FormerID == req.Group // as from an older querier
-		if req.Group == "" || g.ID == req.Group || succeeds {
+		if req.Group == "" || g.ID == req.Group {
 			g.keepLargestShares()
 			a.Groups = append(a.Groups, g)
 		}
@@ -227,9 +216,6 @@ func (a *Answer) list(req *Request, groups map[string]*Group) {
 	slices.SortFunc(a.Groups, func(a, b *Group) int {
 		return cmp.Or(Weighted(b.Count, b.Extra)-Weighted(a.Count, a.Extra), cmp.Compare(b.Last, a.Last), strings.Compare(a.ID, b.ID))
 	})
-	if at := slices.Index(a.Groups, groups[req.Group]); at > 0 {
-		a.Groups = slices.Insert(slices.Delete(a.Groups, at, at+1), 0, groups[req.Group])
-	}
 	a.Unlisted = max(len(a.Groups)-req.Listed, 0)
 	a.Groups = a.Groups[:len(a.Groups)-a.Unlisted]
 }

@@ -27,7 +27,7 @@ func keyOf(c *errorkind.Class) KindKey {
 }
 
 func idNumber(id string) uint64 {
-	n, _ := strconv.ParseUint(id, 16, 64) // see errorkind.IsID
+	n, _ := strconv.ParseUint(id, 16, 64) // a group ID has 16 hexadecimal digits
 	return n
 }
 

@@ -106,7 +106,7 @@ func causeInMessage(typ, message, field string) Cause {
 	first = strings.TrimSpace(first)
 	if strings.Contains(rest, "Caused by") || strings.Contains(rest, "[cause]") || strings.Contains(rest, "---> ") {
 		quoted := readChain(message)
-		quoted.useFormerFrames() // they are not shown, and so need not change any ID
+		quoted.useFirstFrames() // they are not shown, so a longer list of libraries need not change any ID
 		if _, c := quoted.origin(field); c != (Cause{}) {
 			return c
 		}

@@ -17,6 +17,12 @@ type Class struct {
 	FamilyID string
 }
 
+// Variant is the key of a class in a list of classes. Those of one group can differ in their code.
+type Variant struct{ id, code string }
+
+// Variant returns the key of a class.
+func (c *Class) Variant() Variant { return Variant{c.ID, c.Code} }
+
 func classOf(k Kind) *Class {
 	c := &Class{Kind: k, ID: k.ID()}
 	if k.hasFamily() {
@@ -53,12 +59,9 @@ func (w *Worker) OfException(s *Span, e *Exception) *Class {
 	if templated {
 		before, after = cutMessage(e.Stack, e.Message)
 	}
-	w.begin(s, 'e', templated, e.Type, message, before, after, e.recordedStack)
+	w.begin(s, 'e', templated, e.Type, message, before, after)
 	w.key = append(w.key, byte(e.source))
-	w.addPeers(s, e.Message)
-	if e.Replaces != nil {
-		w.add(e.Replaces.ReleasedID(), e.Replaces.former.named)
-	}
+	w.addPeer(s.peerOf(e.Message))
 	if said := s.messageFor(e); said.Text != "" {
 		w.add(said.Field, template(said.Text), template(said.Sent))
 	}
@@ -69,11 +72,11 @@ func (w *Worker) OfException(s *Span, e *Exception) *Class {
 func (w *Worker) OfFailure(s *Span) *Class {
 	said := s.Message()
 	message, templated := essence(said.Text)
-	w.begin(s, 'f', templated, message, said.Field, s.Said.Type().Text, s.Service, s.Operation, s.formerName(), s.HTTPKey, strconv.FormatBool(s.Unmarked))
+	w.begin(s, 'f', templated, message, said.Field, s.Said.Type().Text, s.Service, s.Operation, s.HTTPKey, strconv.FormatBool(s.Unmarked))
 	if said.Sent != said.Text {
 		w.add(said.Sent)
 	}
-	w.addPeers(s, said.Sent)
+	w.addPeer(s.peerOf(said.Sent))
 	for _, v := range [...]*traceql.Value{&s.ErrorType, &s.HTTPStatus} {
 		if w.key = append(w.key, byte(v.Type)); v.Type != traceql.Nil {
 			w.add(v.Text())
@@ -150,12 +153,4 @@ func (w *Worker) classify(parse func() Kind) *Class {
 	}
 	c.byText[string(w.key)], c.byKind[class.Kind] = class, class
 	return class
-}
-
-// addPeers adds the peer of an error, and the one that its former ID depends on.
-func (w *Worker) addPeers(s *Span, message string) {
-	w.addPeer(s.peerOf(message))
-	if earlier := s.withFormerCallee(); earlier != s {
-		w.addPeer(earlier.lastingPeer(message))
-	}
 }

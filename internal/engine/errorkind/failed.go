@@ -6,7 +6,7 @@ import (
 	"github.com/clewtrace/clew/storage/derived"
 )
 
-// These TraceQL conditions need rules with outcomes.
+// TraceQL conditions about refusals.
 const (
 	// Refused selects the refused spans, without the tenant's rules.
 	Refused = `span:outcome = "refused"`
@@ -26,10 +26,7 @@ func IsInner(kind ptrace.SpanKind, outcome derived.Outcome, code derived.Code) b
 // AnyError returns the TraceQL condition for all spans that have errors: those that have failed, and those with an exception,
 // unless that belongs to a refusal or to a client that has left. It also has RefusedCall. It can be an operand of &&.
 func AnyError(r *derived.Rules) string {
-	thrown := HasException + " || " + hasErrorLog
-	if r.HasOutcomes() {
-		isNoFault := r.OutcomeCondition(derived.OutcomeRefused) + " || " + r.OutcomeCondition(derived.OutcomeCancelled)
-		thrown = "((" + thrown + ") && !(" + isNoFault + ")) || (" + RefusedCall + ")"
-	}
+	isNoFault := r.OutcomeCondition(derived.OutcomeRefused) + " || " + r.OutcomeCondition(derived.OutcomeCancelled)
+	thrown := "((" + HasException + " || " + hasErrorLog + ") && !(" + isNoFault + ")) || (" + RefusedCall + ")"
 	return "(" + r.OutcomeCondition(derived.OutcomeFailed) + " || " + thrown + ")"
 }

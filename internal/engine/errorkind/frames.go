@@ -13,14 +13,14 @@ type frames struct {
 	// inCall is the innermost frame within such a call that no list has. It is a driver's or a pool's, unless it has the
 	// vendor of the caller.
 	inCall frame
-	// former is the frame that release 0.5.0 took, if it was found by offer.
-	former frame
+	// first is the innermost frame that its own line does not show to be a library's, if it was found by offer.
+	first frame
 }
 
 // offer takes the frames of an exception, the innermost first.
 func (all *frames) offer(f frame) {
-	if !f.library && all.former == (frame{}) {
-		all.former = f
+	if !f.library && all.first == (frame{}) {
+		all.first = f
 	}
 	if all.frame == (frame{}) && !f.library && !errortext.IsLaterLibrary(f.function, f.path) {
 		all.frame = f
@@ -57,13 +57,11 @@ func vendorOf(function string) string {
 	return first + "." + second
 }
 
-// useFormerFrames makes a chain what it was in release 0.5.0, and reports whether that is a change.
-func (c chain) useFormerFrames() (changed bool) {
+// useFirstFrames locates each exception of a chain by frames.first.
+func (c chain) useFirstFrames() {
 	for _, l := range c {
-		if l.former != (frame{}) && l.former != l.frame {
-			l.frames = frames{frame: l.former}
-			changed = true
+		if l.first != (frame{}) && l.first != l.frame {
+			l.frames = frames{frame: l.first}
 		}
 	}
-	return changed
 }

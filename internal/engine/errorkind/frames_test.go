@@ -47,8 +47,8 @@ func TestLocationIsNotThatOfAnInstrumentation(t *testing.T) {
 		{filePath: "/usr/local/cargo/registry/src/index/reqwest-tracing-0.7.1/src/builder.rs"},
 	} {
 		s := &Span{Code: code, StatusMessage: "no"}
-		if k := OfFailure(s); k.Place != (Place{}) || k.FormerID() == "" {
-			t.Errorf("%q: the location is %+v, and the former ID %q", code, k.Place, k.FormerID())
+		if k := OfFailure(s); k.Place != (Place{}) {
+			t.Errorf("%q: the location is %+v", code, k.Place)
 		}
 	}
 }

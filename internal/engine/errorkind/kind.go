@@ -46,18 +46,17 @@ type Kind struct {
 	peerBy, peerIs string // see peer
 	codeIs         string // the condition for Code, unless that is implied or not required
 	messageIs      string // the condition for Message, if that is not in the usual field
-	former         formerIDs
 }
 
-// Grouping is the version of the rules by which errors get their IDs. Version 0 knew no peers, version 1 no error logs
-// of OpenTracing, and version 2 neither codes nor package errortext. Stored summaries are named by it, so a new version has them made again.
+// Grouping is the version of the rules by which errors get their IDs. Stored summaries are named by it, so a new version
+// has them made again.
 const Grouping = 3
 
 // ID returns the group ID, which does not depend on the process or the time range.
 func (k Kind) ID() string {
 	text := fmt.Appendf(nil, "%t %q %q %q %q %q %q %t", k.Exception, k.typeIs, k.Message, k.Place.where, k.Place.File, k.Service, k.Operation, k.Mixed)
 	text = append(text, k.Cause.kinds+k.Cause.messages...)
-	if k.Peer != "" { // the other groups keep their released IDs
+	if k.Peer != "" {
 		text = fmt.Appendf(text, " peer %q %q", k.Peer, k.peerBy)
 	}
 	if k.codeIs != "" || k.messageIs != "" {
@@ -66,9 +65,6 @@ func (k Kind) ID() string {
 	sum := sha256.Sum256(text)
 	return hex.EncodeToString(sum[:8])
 }
-
-// IsID reports whether a text has the form of a group ID.
-func IsID(text string) bool { return len(text) == 16 && isHex(text) }
 
 // setCode shows a code. If it divides, errors with other codes are of other kinds.
 func (k *Kind) setCode(code derived.Code, divides bool) {
@@ -111,7 +107,6 @@ func (k Kind) Family() Kind {
 	if field, _, ok := strings.Cut(k.messageIs, " "); ok {
 		k.messageIs = field + " != nil"
 	}
-	k.former = formerIDs{id: k.former.family}
 	// Which of several root causes comes first depends on their types, not on their messages.
 	k.Cause = Cause{Type: k.Cause.Type, kinds: k.Cause.kinds, typeIs: k.Cause.typeIs, is: k.Cause.typeIs}
 	return k

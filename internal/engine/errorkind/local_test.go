@@ -13,25 +13,21 @@ func TestLocalPeersHaveTheNamesOfTheGraph(t *testing.T) {
 	for _, c := range []struct {
 		want, condition string
 		callee          Callee
-		// released has the attributes that gave the peer its name in release 0.5.0.
-		released Callee
 	}{
-		{"localhost:34040", "34040", Callee{naming.Address: "localhost", naming.Port: "34040"}, Callee{}},
-		{"localhost:34041", "34041", Callee{naming.URLHost: "127.0.0.1:34041"}, Callee{}},
-		{"postgresql:34032/shop", `"shop"`, Callee{naming.Address: "127.0.0.1", naming.Port: "34032", naming.DatabaseSystem: "postgresql", naming.Database: "shop"},
-			Callee{naming.Database: "shop"}},
-		{"postgresql/shop", `"shop"`, Callee{naming.Address: "localhost:5432", naming.DatabaseSystem: "postgresql", naming.Database: "shop"}, Callee{naming.Database: "shop"}},
-		{"redis:6380", `"redis"`, Callee{naming.Address: "::1", naming.Port: "6380", naming.DatabaseSystem: "redis", naming.Database: "0"}, Callee{naming.DatabaseSystem: "redis"}},
+		{"localhost:34040", "34040", Callee{naming.Address: "localhost", naming.Port: "34040"}},
+		{"localhost:34041", "34041", Callee{naming.URLHost: "127.0.0.1:34041"}},
+		{"postgresql:34032/shop", `"shop"`, Callee{naming.Address: "127.0.0.1", naming.Port: "34032", naming.DatabaseSystem: "postgresql", naming.Database: "shop"}},
+		{"postgresql/shop", `"shop"`, Callee{naming.Address: "localhost:5432", naming.DatabaseSystem: "postgresql", naming.Database: "shop"}},
+		{"redis:6380", `"redis"`, Callee{naming.Address: "::1", naming.Port: "6380", naming.DatabaseSystem: "redis", naming.Database: "0"}},
 	} {
 		w := new(Classifier).Worker()
 		classes := func(callee Callee) []*Class {
 			s := &Span{Kind: ptrace.SpanKindClient, StatusMessage: "timed out", Callee: callee}
 			return []*Class{w.OfFailure(s), w.OfException(s, &Exception{Type: "Timeout", Message: "too late"})}
 		}
-		released := classes(c.released)
-		for i, k := range classes(c.callee) {
-			if k.Peer != c.want || !strings.Contains(k.peerIs, c.condition) || k.Succession(released[i].ID) != SinceCodes {
-				t.Errorf("%s: the peer is %q by %s, and the former ID %s, want %s", c.want, k.Peer, k.peerIs, k.FormerID(), released[i].ID)
+		for _, k := range classes(c.callee) {
+			if k.Peer != c.want || !strings.Contains(k.peerIs, c.condition) {
+				t.Errorf("%s: the peer is %q by %s", c.want, k.Peer, k.peerIs)
 			}
 		}
 	}

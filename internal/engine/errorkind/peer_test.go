@@ -108,12 +108,11 @@ func TestPeersThatOnlyAProxyOrADataSourceNames(t *testing.T) {
 	} {
 		s := &Span{Kind: ptrace.SpanKindClient, StatusMessage: "timed out", Callee: c.others}
 		thrown := &Exception{Type: "Timeout", Message: "too late"}
-		released := []Kind{OfFailure(s), OfException(s, thrown)}
 		s.Callee[c.by] = CalleeValue(c.by, storage.Value{Type: storage.Text, Text: c.sent})
-		for i, k := range []Kind{OfFailure(s), OfException(s, thrown)} {
+		for _, k := range []Kind{OfFailure(s), OfException(s, thrown)} {
 			operand, _ := strconv.Unquote(k.peerIs[strings.IndexByte(k.peerIs, '"') : len(k.peerIs)-1])
-			if k.Peer != c.want || !regexp.MustCompile("^(?:"+operand+")$").MatchString(c.sent) || k.FormerID() != released[i].ID() {
-				t.Errorf("%s: the peer is %q by %s, and the former ID %s, want %s", c.sent, k.Peer, k.peerIs, k.FormerID(), released[i].ID())
+			if k.Peer != c.want || !regexp.MustCompile("^(?:"+operand+")$").MatchString(c.sent) {
+				t.Errorf("%s: the peer is %q by %s", c.sent, k.Peer, k.peerIs)
 			}
 		}
 	}
@@ -142,12 +141,12 @@ func TestPeersWithTheSamePort(t *testing.T) {
 	}
 }
 
-func TestFormerID(t *testing.T) {
+func TestPeerDividesGroupsButNotFamilies(t *testing.T) {
 	for _, message := range []string{"", "timed out"} {
 		without := OfFailure(&Span{StatusMessage: message})
 		with := OfFailure(&Span{StatusMessage: message, Kind: ptrace.SpanKindClient, Callee: Callee{naming.Address: "bank"}})
-		if with.FormerID() != without.ID() || with.ID() == without.ID() || without.FormerID() != "" {
-			t.Errorf("%q: %s was %s, want %s", message, with.ID(), with.FormerID(), without.ID())
+		if with.ID() == without.ID() {
+			t.Errorf("%q: the peer does not change the ID %s", message, with.ID())
 		}
 		if where := with.Family().Where(); strings.Contains(where, "bank") || strings.Contains(where, "statusMessage = nil") != (message == "") {
 			t.Errorf("%q: the family is %s", message, where)

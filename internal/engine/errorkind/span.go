@@ -22,7 +22,7 @@ type Span struct {
 	// Unmarked is set if the span lacks the error status.
 	Unmarked bool
 	Answer   derived.Code // span:code
-	// HTTPKey is the result of derived.FailedByHTTPStatus, and HTTPStatus is that attribute. The IDs of such errors are released.
+	// HTTPKey is the result of derived.FailedByHTTPStatus, and HTTPStatus is that attribute.
 	HTTPStatus traceql.Value
 	HTTPKey    string
 	Kind       ptrace.SpanKind
@@ -49,23 +49,11 @@ var CodeKeys = [...]string{functionName: semconv.CodeFunction, filePath: semconv
 type Exception struct {
 	Type, Message, Stack string
 	source               source
-	// recordedStack is the span's own stack trace, if Stack is that of a log record. See AddCauses.
-	recordedStack string
-	// FromLine is set if it was read from the line of a log record, which Grouping 2 did not do.
-	FromLine bool
-	// Replaces, if not nil, is the class that its span has without it. It has the former IDs.
-	Replaces *Class
 }
 
 // LacksCausesOf reports whether another stack trace of the exception has a root cause, and its own has none.
 func (e *Exception) LacksCausesOf(stack string) bool {
 	return len(stack) > len(e.Stack) && RootCause(stack) != "" && RootCause(e.Stack) == ""
-}
-
-// AddCauses replaces the stack trace by one that also has the causes. The former ID stays that of the first.
-func (e *Exception) AddCauses(stack string) {
-	e.recordedStack = e.Stack
-	e.Stack = stack
 }
 
 // ShownType returns the type of the exception. JavaScript's SDK sends an error's code in its place. If that is a mere
@@ -112,17 +100,7 @@ func InStack(stack string) Exception {
 
 // OfException returns the kind of one exception of a span.
 func OfException(s *Span, e *Exception) Kind {
-	c := readChain(e.Stack)
-	called := s.peerOf(e.Message)
-	k := e.kindIn(c, called, s.ownPlace())
-	former := k
-	formerPeer := s.formerPeer(e.Message)
-	if e.recordedStack != "" {
-		c = readChain(e.recordedStack)
-	}
-	if c.useFormerFrames() || k.Place == (Place{}) && s.place() != k.Place || formerPeer != called || e.recordedStack != "" {
-		former = e.kindIn(c, formerPeer, s.place())
-	}
+	k := e.kindIn(readChain(e.Stack), s.peerOf(e.Message), s.ownPlace())
 	k.Type = Clip(e.ShownType(), MaxText)
 	if said := s.messageFor(e); said.Text != "" {
 		k.Message = template(said.Text)
@@ -130,10 +108,6 @@ func OfException(s *Span, e *Exception) Kind {
 	}
 	// An exception that escapes has the code 500 in a server's span, and none in the spans within it.
 	k.setCode(s.Answer, s.Answer != http.StatusInternalServerError)
-	k.setFormer(former)
-	if e.Replaces != nil {
-		k.former = e.Replaces.releasedIDs()
-	}
 	return k
 }
 
@@ -186,19 +160,6 @@ func OfFailure(s *Span) Kind {
 	s.complete(&k, k.Type == "" && k.Message == "" || said.IsGeneric)
 	k.setCode(s.Answer, !isNamed)
 	k.Type = cmp.Or(k.Type, k.Code)
-	former := s.formerFailure()
-	k.setFormer(former)
-	if name := s.formerName(); name != "" && former.Operation != "" {
-		former.Operation = Clip(name, MaxText)
-		k.former.named = former.ID()
-	}
-	return k
-}
-
-// formerFailure is OfFailure in release 0.5.0.
-func (s *Span) formerFailure() Kind {
-	k := s.failure(new(errortext.Span).Message(s.StatusMessage), s.formerPeer(s.StatusMessage), s.place())
-	s.complete(&k, k.Type == "" && k.Message == "")
 	return k
 }
 

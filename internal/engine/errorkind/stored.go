@@ -7,18 +7,24 @@ import (
 )
 
 // texts lists the strings of a kind, in the order in which summaries store them.
-func (k *Kind) texts() [24]*string {
+func (k *Kind) texts() [20]*string {
 	c := &k.Cause
 	return [...]*string{&k.Type, &k.Message, &k.Service, &k.Operation, &k.typeIs, &k.Place.Function, &k.Place.File, &k.Place.where,
 		&k.Peer, &k.peerBy, &k.peerIs, &c.Type, &c.Message, &c.kinds, &c.messages, &c.typeIs, &c.is,
-		&k.Code, &k.codeIs, &k.messageIs, &k.former.id, &k.former.family, &k.former.peerless, &k.former.named}
+		&k.Code, &k.codeIs, &k.messageIs}
 }
+
+// unusedTexts follow the texts in the summaries of this Grouping. They are written empty, and skipped.
+const unusedTexts = 4
 
 // Pack writes a class.
 func (c *Class) Pack(w *packing.Writer) {
 	w.Text(c.ID, c.FamilyID)
 	for _, text := range c.texts() {
 		w.Text(*text)
+	}
+	for range unusedTexts {
+		w.Text("")
 	}
 	w.Bool(c.Exception)
 	w.Bool(c.unmarked)
@@ -31,6 +37,10 @@ func (c *Class) Unpack(r *packing.Reader) {
 	texts := c.texts()
 	r.Text(&c.ID, &c.FamilyID)
 	r.Text(texts[:]...)
+	for range unusedTexts {
+		var unused string
+		r.Text(&unused)
+	}
 	c.Exception = r.Bool()
 	c.unmarked = r.Bool()
 	c.Refused = r.Bool()

@@ -5,7 +5,7 @@ import type { Finding } from '../../api/findings';
 import { useCached } from '../../api/use-cached';
 import { useNamespaces } from '../../app/namespaces';
 import { useRange, type ShownRange } from '../../app/range';
-import { setQuery, useLocation } from '../../app/router';
+import { useLocation } from '../../app/router';
 import { useStore } from '../../app/store';
 import { hidesOwnService } from '../../app/tenant';
 import { Answered } from '../../components/answered';
@@ -21,7 +21,7 @@ import { rangeWords } from '../../model/time-range';
 import '../../styles/subject.css';
 import { GroupView } from './group';
 import { ApartList, GroupList, ListHead } from './list';
-import { apartLists, ErrorsOf, groupHref, GroupLink, useHeading, useOutcome, type Apart } from './parts';
+import { apartLists, ErrorsOf, groupHref, useHeading, useOutcome, type Apart } from './parts';
 
 function useErrors(range: ShownRange, group: string) {
   const { subject, namespaces } = useContext(ErrorsOf);
@@ -81,33 +81,24 @@ function Errors({ open = [], incidents, onLoaded }: { open?: Finding[]; incident
   );
 }
 
-/** Fetches a group separately, because a truncated list may have omitted it, it may be in other namespaces, or its ID may
- * be that of an earlier release. */
+/** Fetches a group separately, because a truncated list may have omitted it, or it may be in other namespaces. */
 function Unlisted({ id, apart, range }: { id: string; apart?: Apart; range: ShownRange }) {
   const got = useErrors(range, id);
-  const outcome = got.state === 'loaded' ? got.answer.value.outcome : undefined;
-  useEffect(() => outcome && setQuery({ outcome }), [outcome]);
-  return <Answered of={got} what="the group">{(all) => <Opened all={all} id={id} apart={apart} range={range} isSelected />}</Answered>;
+  return <Answered of={got} what="the group">{(all) => <Opened all={all} id={id} apart={apart} range={range} />}</Answered>;
 }
 
-/** isSelected says that the answer has only the groups for the ID. */
-function Opened({ all, id, apart, range, isSelected }: { all: ErrorGroups; id: string; apart?: Apart; range: ShownRange; isSelected?: boolean }) {
+function Opened({ all, id, apart, range }: { all: ErrorGroups; id: string; apart?: Apart; range: ShownRange }) {
   const Heading = useHeading();
   const group = groupsOf(all, apart).find((g) => g.id === id);
-  const successors = groupsOf(all, apart).filter((g) => g !== group && (isSelected || (g.formerId === id && g.peer === group?.peer)));
-  const opened = group ?? (successors.length === 1 ? successors[0] : undefined);
-  const links = successors.map((g) => <GroupLink key={g.id} group={g} all={all} apart={apart} />);
-  if (!opened && successors.length > 0) return <section class="panel errors-none"><Heading>This group is now several groups</Heading>{links}</section>;
   return (
     <>
       <Cuts of={all} />
-      {opened ? <GroupView key={id} group={opened} apart={apart} all={all} range={range} /> : (
+      {group ? <GroupView key={id} group={group} apart={apart} all={all} range={range} /> : (
         <section class="panel errors-none">
           <Heading>No errors in this group</Heading>
           <p class="quiet">None occurred in this time range ({rangeWords(range)}). They may have stopped earlier: choose a longer range.</p>
         </section>
       )}
-      {group && successors.length > 0 && <section class="panel errors-none"><h2>An earlier release had these in the same group</h2>{links}</section>}
     </>
   );
 }
