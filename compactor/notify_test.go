@@ -54,7 +54,12 @@ func TestQuietTenants(t *testing.T) {
 		time.Sleep(2 * time.Hour) // their blocks are merged, or left alone
 		quiet(2, "after the start")
 
-		// An ingester adds blocks, and tells.
+		// An ingester adds blocks, and tells. In the worst case a sweep has just read the manifest, which the next pass
+		// then still trusts. The test acts between two passes, because it would otherwise race with them.
+		if _, err := c.env.Manifests.Read(ctx, name(1), 0); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Minute)
 		for range youngInputs {
 			l.add("new", 1)
 			l.add(name(1), 1)
