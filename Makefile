@@ -23,7 +23,7 @@ RERUN = $(GO) run ./cmd/internal/rerun
 # The packages that make test and make lint cover, as in make test PACKAGES="./querier ./storage/...".
 PACKAGES = ./...
 
-.PHONY: help demo run up build docs api proto image release check flags test test-build test-integration test-slowest test-others test-fuzzers test-system test-clusters test-chart test-suites test-left-suites test-clients test-race-slow test-race-build test-race test-released test-seeds test-summary test-times lint fuzz soak scores chaos bench steady microbench ui test-ui screenshots
+.PHONY: help demo run up build docs api proto image release record-release check flags test test-build test-integration test-slowest test-others test-fuzzers test-system test-clusters test-chart test-suites test-left-suites test-clients test-race-slow test-race-build test-race test-released test-seeds test-summary test-times lint fuzz soak scores chaos bench steady microbench ui test-ui screenshots
 
 help: ## list the targets
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 15
@@ -47,6 +47,9 @@ image: ## build the container image as an archive in build/image, without a cont
 
 release: ## build Linux and macOS binaries, .deb and .rpm packages, checksums and licences into build/release (VERSION=1.2.3 FOR=linux/amd64)
 	@$(GO) run ./cmd/internal/release binaries -o build/release -version '$(VERSION)' $(if $(FOR),-platforms '$(FOR)')
+
+record-release: ## on the released commit, record what later versions must keep, and begin the next (NEXT=0.8.0)
+	@GO='$(GO)' integration/record-release.sh $(NEXT)
 
 docs: ## generate the configuration and metrics references, the OpenAPI document, the dashboards and the chart's schema
 	$(GO) generate ./cmd/internal/openapi ./cmd/clew ./cmd/internal/dashboards
@@ -109,7 +112,7 @@ ONLY_IN_MODULES = k8s.io sigs.k8s.io helm.sh github.com/cert-manager github.com/
 unoptimized = $(foreach p,$(1),'-gcflags=$(p)/...=-l -dwarf=false')
 
 # Test binaries are linked without symbols, which halves the link time.
-check flags lint test test-fuzzers test-system test-suites test-released test-seeds test-race-build test-race test-race-slow test-ui steady: export GOFLAGS := $(GOFLAGS) $(call unoptimized,$(ONLY_IN_TESTS)) -ldflags=-s '-toolexec=$(TOOLS)'
+check flags lint record-release test test-fuzzers test-system test-suites test-released test-seeds test-race-build test-race test-race-slow test-ui steady: export GOFLAGS := $(GOFLAGS) $(call unoptimized,$(ONLY_IN_TESTS)) -ldflags=-s '-toolexec=$(TOOLS)'
 
 # Tests collect garbage less often, which saves a fifth of the CPU time and costs memory.
 test test-fuzzers test-system test-suites test-released test-seeds test-ui steady: export GOGC ?= 400
@@ -179,7 +182,7 @@ test-race test-race-slow: test-%: test-race-build
 	@CGO_ENABLED=1 $(RERUN) -to build/tests/$*.json -list $(RACE_LIST) -- -race $(TESTFLAGS)
 	@CGO_ENABLED=1 $(RERUN) -again build/tests/$*.json
 
-test-released: ## upgrade from the newest release, or from CLEW_RELEASED, and roll back (needs the git history)
+test-released: ## upgrade from the previous release, and go back (needs the git history)
 	@rm -f build/tests/released.json
 	@$(RERUN) -to build/tests/released.json -- $(TESTFLAGS) -count=1 '-run=^TestReleased' $(CLUSTERS)
 	@$(RERUN) -again build/tests/released.json

@@ -58,7 +58,7 @@ func TestArchiveKills(t *testing.T) {
 		if change(p, step.method) == nil {
 			t.Fatalf("the process has survived %s", step.name)
 		}
-		<-p.Exited
+		<-p.Done()
 		previous, archived = step.name, step.archived
 	}
 	p := launch()

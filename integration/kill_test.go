@@ -176,7 +176,8 @@ func (h *history) round(step string, n int) {
 		wg.Go(func() { h.ask(ctx, p, rand.New(rand.NewPCG(seed, 0))) })
 	}
 	select {
-	case err = <-p.Exited:
+	case <-p.Done():
+		err = p.Wait()
 	case <-ctx.Done():
 		h.t.Fatalf("%s: the process runs on", at)
 	}

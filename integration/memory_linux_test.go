@@ -160,8 +160,8 @@ func outlives(t *testing.T, p *harness.Process, atOnce int, queries []string, wi
 		t.Errorf("a query that is alone afterwards: %s", a)
 	}
 	select {
-	case err := <-p.Exited:
-		t.Errorf("clew was killed: %v", err)
+	case <-p.Done():
+		t.Errorf("clew was killed: %v", p.Wait())
 	default:
 		p.Stop(t, syscall.SIGTERM)
 	}

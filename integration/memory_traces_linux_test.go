@@ -114,8 +114,8 @@ func TestLargeTracesInLittleMemory(t *testing.T) {
 		t.Errorf("an answer that nobody reads counts as %.0f bytes", held)
 	}
 	select {
-	case err := <-p.Exited:
-		t.Fatalf("clew was killed: %v", err)
+	case <-p.Done():
+		t.Fatalf("clew was killed: %v", p.Wait())
 	default:
 	}
 	_ = p.Cmd.Process.Signal(os.Kill) // ends the requests that wait
@@ -123,5 +123,5 @@ func TestLargeTracesInLittleMemory(t *testing.T) {
 	for _, resp := range begun() {
 		resp.Body.Close()
 	}
-	<-p.Exited
+	<-p.Done()
 }

@@ -15,12 +15,6 @@ import (
 
 const waitsForOwner = "waiting for its answer"
 
-func logOf(p *harness.Process) string {
-	p.Mu.Lock()
-	defer p.Mu.Unlock()
-	return p.Log.String()
-}
-
 func TestSecondProcessOnBucketIsRefused(t *testing.T) {
 	t.Parallel()
 	dir, copied, args := t.TempDir(), t.TempDir(), append(harness.OnS3(s3test.Start(t)), "--set", "self_tracing.enabled=false")
@@ -29,7 +23,7 @@ func TestSecondProcessOnBucketIsRefused(t *testing.T) {
 		t.Fatal(err)
 	}
 	first := harness.Start(t, dir, args...)
-	if strings.Contains(logOf(first), waitsForOwner) {
+	if strings.Contains(first.Log(), waitsForOwner) {
 		t.Error("a restart on the same data directory has waited")
 	}
 	empty := filepath.Join(t.TempDir(), "data")
@@ -82,14 +76,14 @@ func TestPausedProcessIsReplaced(t *testing.T) {
 			t.Fatal("the replaced process has committed a block")
 		}
 	}
-	if err := <-first.Exited; err == nil || !strings.Contains(logOf(first), "has taken over") {
+	if err := first.Wait(); err == nil || !strings.Contains(first.Log(), "has taken over") {
 		t.Fatalf("the replaced process ended with %v", err)
 	}
 	second.Stop(t, syscall.SIGTERM)
 
 	first = harness.Start(t, dir, args...)
 	first.Flush(t)
-	if spans := first.SpansOf(t, tr.ID(0)); len(spans) == 0 || strings.Contains(logOf(first), waitsForOwner) {
+	if spans := first.SpansOf(t, tr.ID(0)); len(spans) == 0 || strings.Contains(first.Log(), waitsForOwner) {
 		t.Errorf("after a clean stop of the second process, the first has waited, or has lost its spans: %d", len(spans))
 	}
 }

@@ -168,9 +168,7 @@ func (s *purgeSite) spans(tenant string, m markedTrace) (n int) {
 func (s *purgeSite) files() harness.Files {
 	files := harness.ReadFiles(s.T, s.bucket, s.dir)
 	for _, p := range s.logs {
-		p.Mu.Lock()
-		files["log"] = append(files["log"], []byte(p.Log.String()))
-		p.Mu.Unlock()
+		files["log"] = append(files["log"], []byte(p.Log()))
 	}
 	return files
 }
@@ -317,7 +315,7 @@ func TestPurgeSurvivesKills(t *testing.T) {
 			s.push("acme", 1, gone, kept)
 			_ = s.api("acme").Call(http.MethodPost, "/api/clew/deletions", map[string]any{"query": fmt.Sprintf("{ span.user = %q }", gone), "now": true}, nil) // the process may die first
 			select {
-			case <-s.p.Exited:
+			case <-s.p.Done():
 			case <-time.After(3 * time.Minute):
 				t.Fatal("the step is not reached")
 			}

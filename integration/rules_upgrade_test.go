@@ -86,8 +86,6 @@ func TestRulesOfTheEarlierGeneration(t *testing.T) {
 		`[the peer "resolver.example" has had no calls`, "only spans that prepare a call")
 	testwait.Until(t, "the metric counts the rule", func() bool { return p.Metric(t, "clew_ruler_rules_without_calls") == 1 })
 	testwait.Until(t, "the log has the warning", func() bool {
-		p.Mu.Lock()
-		defer p.Mu.Unlock()
-		return strings.Count(p.Log.String(), "names something that has no calls") == 1
+		return strings.Count(p.Log(), "names something that has no calls") == 1
 	})
 }

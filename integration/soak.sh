@@ -108,8 +108,6 @@ campaigns() {
     'go test -count 1 -timeout 30m -v -run Calm ./integration/system'
   $1 upgrade 'a rolling upgrade and a rollback' \
     'go test -count 1 -timeout 30m -v -run Update ./integration ./integration/system'
-  $1 releases 'upgrades from the releases before the newest, and rollbacks to them' \
-    'make test-released CLEW_RELEASED=f494173 && make test-released CLEW_RELEASED=bf2859b0 && make test-released CLEW_RELEASED=1f598f6c && make test-released CLEW_RELEASED=5d311dea && make test-released CLEW_RELEASED=03fa2427'
   $1 node 'the Helm chart on a real Kubernetes node' \
     'integration/kubernetes.sh node; go test -count 1 -timeout 60m -v -run "Node$" ./integration/system'
 }

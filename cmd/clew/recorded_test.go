@@ -3,15 +3,12 @@ package main
 import (
 	"encoding/json"
 	"errors"
-	"flag"
 	"fmt"
 	"io"
 	"maps"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -29,13 +26,12 @@ import (
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/jaegerapi"
 	"github.com/clewtrace/clew/frontend/tempoapi"
+	"github.com/clewtrace/clew/storage/storagetest/release"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-var recordAnswers = flag.String("record-answers", "", "record the answers of this binary of the previous release in "+recordingFile)
-
-const recordingFile = "testdata/answers/" + released + ".json.zst"
+const recordingFile = "testdata/answers/" + release.Commit + ".json.zst"
 
 // recording has the answers of a release by the names of their requests. An answer has the members status,
 // header and body.
@@ -136,72 +132,6 @@ func listTools(t *testing.T, api http.Handler) []string {
 		t.Fatalf("no tools: %s", w.Body)
 	}
 	return tools
-}
-
-// TestRecordRelease writes a recording, if -record-answers asks for one.
-func TestRecordRelease(t *testing.T) {
-	if *recordAnswers == "" {
-		t.Skip("needs -record-answers BINARY")
-	}
-	dir := t.TempDir()
-	t.Run("outage", func(t *testing.T) { loadOutage(t, startRelease(t, *recordAnswers, dir)) })
-	addr := startRelease(t, *recordAnswers, dir)
-	loadRecordedData(t, addr)
-	lines := map[string]string{} // one for each answer, so that zstdcat and grep find it
-	for _, r := range recordedRequests() {
-		if lines[r.name()] != "" {
-			t.Fatalf("two requests are named %s", r.name())
-		}
-		lines[r.name()] = compactJSON(r.name()) + ":" + compactJSON(r.answer(t, addr))
-	}
-	z, err := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedBestCompression))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer z.Close()
-	doc := "{\n" + strings.Join(slices.Sorted(maps.Values(lines)), ",\n") + "\n}\n"
-	if err := os.WriteFile(recordingFile, z.EncodeAll([]byte(doc), nil), 0o644); err != nil {
-		t.Fatal(err)
-	}
-}
-
-// startRelease runs a binary with the settings of TestRecordedAnswers, and returns its addresses by key.
-func startRelease(t *testing.T, binary, dataDir string) map[string]string {
-	t.Helper()
-	settings := []string{
-		"multitenancy=true", "frontend.mcp=true", "self_tracing.enabled=false", "compactor.retention=0s", "ingester.log.min_free_bytes=0",
-		"ruler.path=" + writeRecordedRules(t), "ruler.evaluation_interval=1s", "deletion.enabled=true", "findings.history_interval=1s",
-	}
-	for _, unused := range []string{"otlp_grpc", "jaeger_http", "jaeger_grpc", "jaeger_compact", "jaeger_binary"} {
-		settings = append(settings, "ports."+unused+"=0")
-	}
-	addr, reserved := map[string]string{}, []net.Listener{}
-	for _, port := range []string{"otlp_http", "tempo", "tempo_grpc", "jaeger", "jaeger_query_grpc", "zipkin", "sampling_http", "sampling_grpc"} {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		addr["ports."+port], reserved = l.Addr().String(), append(reserved, l)
-		settings = append(settings, fmt.Sprintf("ports.%s=%d", port, l.Addr().(*net.TCPAddr).Port))
-	}
-	for _, l := range reserved {
-		l.Close()
-	}
-	cmd := exec.CommandContext(t.Context(), binary, "run", "--data-dir", dataDir)
-	for _, s := range settings {
-		cmd.Args = append(cmd.Args, "--set", s)
-	}
-	cmd.Stderr = t.Output()
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = cmd.Wait() }) // the end of the test's context has killed it
-	testwait.Until(t, "the release listens", func() bool {
-		c, err := net.Dial("tcp", addr["ports.tempo"])
-		return err == nil && c.Close() == nil
-	})
-	awaitReady(t, "http://"+addr["ports.tempo"])
-	return addr
 }
 
 func writeRecordedRules(t *testing.T) (dir string) {

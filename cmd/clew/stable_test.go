@@ -2,7 +2,6 @@ package main
 
 import (
 	"encoding/json"
-	"flag"
 	"fmt"
 	"go/ast"
 	"go/parser"
@@ -30,25 +29,23 @@ import (
 	"github.com/clewtrace/clew/internal/cluster/peergrpc/peerpb"
 	"github.com/clewtrace/clew/internal/cluster/remote/remotepb"
 	"github.com/clewtrace/clew/internal/setting"
+	"github.com/clewtrace/clew/storage/storagetest/release"
 	"github.com/clewtrace/clew/storage/versions"
 )
 
-// released is the commit of the previous release. testdata/COMMIT.txt lists what it gave its users: on each line a
-// name, a tab, and its definition.
-const released = "4d53d9ba"
-
-var recordStable = flag.String("record-stable", "", "write what this program gives its users to testdata/COMMIT.txt, for the given commit")
+// stableFile lists what the previous release gave its users: on each line a name, a tab, and its definition.
+const stableFile = "testdata/" + release.Commit + ".txt"
 
 // TestStable checks the names that docs/compatibility.md promises: everything that the previous release had still
 // exists with the same definition, unless intendedBreaks lists it. There may be more. TestRecordedAnswers checks the answers.
 func TestStable(t *testing.T) {
 	now := whatIsThere(t)
-	if *recordStable != "" {
+	if release.Recording() {
 		var out strings.Builder
 		for _, thing := range slices.Sorted(maps.Keys(now)) {
 			fmt.Fprintf(&out, "%s\t%s\n", thing, now[thing])
 		}
-		f, err := os.OpenFile("testdata/"+*recordStable+".txt", os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644) // of a release: never again
+		f, err := os.OpenFile(stableFile, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644) // of a release: never again
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -62,8 +59,7 @@ func TestStable(t *testing.T) {
 
 func checkStable(t *testing.T, now map[string]string) {
 	t.Helper()
-	file := "testdata/" + released + ".txt"
-	list, err := os.ReadFile(file)
+	list, err := os.ReadFile(stableFile)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -102,7 +98,7 @@ func checkStable(t *testing.T, now map[string]string) {
 	}
 	for _, kind := range []string{"command", "flag", "key", "file", "env", "route", "grpc", "parameter", "answer", "metric", "chart", "message", "format"} {
 		if seen[kind] == 0 {
-			t.Errorf("%s has no %s", file, kind)
+			t.Errorf("%s has no %s", stableFile, kind)
 		}
 	}
 }

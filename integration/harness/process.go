@@ -1,7 +1,6 @@
 package harness
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -25,19 +24,20 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/clewtrace/clew/internal/child"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
 // Process is a running clew.
 type Process struct {
-	Cmd                *exec.Cmd
+	*child.Process
 	OTLPGRPC, OTLPHTTP string
 	Jaeger, Tempo      string
-	Exited             chan error
-	Mu                 sync.Mutex
-	Log                strings.Builder
 	conn               *grpc.ClientConn
+
+	mu  sync.Mutex
+	log strings.Builder
 }
 
 // Start runs clew on dataDir with free ports, and kills it when the test ends. It returns after the WAL
@@ -87,15 +87,12 @@ func Launch(t *testing.T, bin string, env []string, dataDir string, args ...stri
 // LaunchCommand is like Launch for any command that runs clew.
 func LaunchCommand(t *testing.T, cmd *exec.Cmd) (*Process, error) {
 	t.Helper()
-	p := &Process{Cmd: cmd}
+	p, err := LaunchLogging(t, cmd, io.Discard)
 	t.Cleanup(func() {
 		if t.Failed() {
-			p.Mu.Lock()
-			defer p.Mu.Unlock()
-			t.Logf("log of clew:\n%s", p.Log.String())
+			t.Logf("log of clew:\n%s", p.Log())
 		}
 	})
-	err := p.Run(t, &p.Log)
 	if err != nil {
 		return p, err
 	}
@@ -109,70 +106,68 @@ func LaunchCommand(t *testing.T, cmd *exec.Cmd) (*Process, error) {
 // panics matches a panic that ended Clew, and one that Clew recovered from and logged.
 var panics = regexp.MustCompile(`^(panic|fatal error): | panic=`)
 
-// Run starts the process and returns when its ports are open. The process is killed when the test ends.
-// The test fails if the process has panicked.
-func (p *Process) Run(t *testing.T, log io.Writer) error {
-	p.Exited = make(chan error, 1)
-	pipe, err := p.Cmd.StderrPipe()
-	if err != nil {
-		return err
-	}
-	if err := p.Cmd.Start(); err != nil {
-		return err
-	}
+// LaunchLogging is the way in which all tests start clew. It copies the output to log, and returns when the ports are open.
+// The process is killed when the test ends. The test fails if the process has panicked.
+func LaunchLogging(t *testing.T, cmd *exec.Cmd, log io.Writer) (*Process, error) {
+	p := new(Process)
+	up := make(chan struct{})
 	var crash atomic.Pointer[string]
+	var err error
+	p.Process, err = child.Start(cmd, func(line string) {
+		fmt.Fprintln(log, line)
+		p.read(line)
+		if panics.MatchString(line) {
+			crash.CompareAndSwap(nil, &line)
+		}
+		if strings.Contains(line, "msg=started") {
+			close(up)
+		}
+	})
+	if err != nil {
+		return p, err
+	}
 	t.Cleanup(func() {
-		p.Cmd.Process.Kill()
+		cmd.Process.Kill()
 		// A cluster hides the loss of one process, so the test itself may not notice a panic.
 		if line := crash.Load(); line != nil {
 			t.Errorf("clew has panicked: %.2000s", *line) // the cause is at the top of the stack
 		}
 	})
-	up := make(chan struct{})
-	go func() {
-		lines := bufio.NewScanner(pipe)
-		for lines.Scan() {
-			line := lines.Text()
-			p.Mu.Lock()
-			fmt.Fprintln(log, line)
-			p.Mu.Unlock()
-			if panics.MatchString(line) {
-				crash.CompareAndSwap(nil, &line)
-			}
-			for prefix, to := range map[string]*string{"OTLP gRPC": &p.OTLPGRPC, "OTLP HTTP": &p.OTLPHTTP, "UI": &p.Jaeger, "Tempo API, /metrics": &p.Tempo, "/metrics, /status": &p.Tempo} {
-				if f := strings.Fields(line); strings.HasPrefix(line, prefix) && len(f) > 0 {
-					*to = f[len(f)-1]
-				}
-			}
-			if strings.Contains(line, "msg=started") {
-				close(up)
-			}
-		}
-		p.Exited <- p.Cmd.Wait()
-	}()
 	select {
 	case <-up:
-		return nil
-	case err := <-p.Exited:
-		p.Exited <- err
-		return fmt.Errorf("clew ended at start: %w", err)
+		return p, nil
+	case <-p.Done():
+		return p, fmt.Errorf("clew ended at start: %w", p.Wait())
 	case <-time.After(5 * time.Minute): // make run builds it first
-		return errors.New("clew does not start")
+		return p, errors.New("clew does not start")
 	}
+}
+
+// read keeps a line of the output, and takes an address from it.
+func (p *Process) read(line string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	fmt.Fprintln(&p.log, line)
+	for prefix, to := range map[string]*string{"OTLP gRPC": &p.OTLPGRPC, "OTLP HTTP": &p.OTLPHTTP, "UI": &p.Jaeger, "Tempo API, /metrics": &p.Tempo, "/metrics, /status": &p.Tempo} {
+		if f := strings.Fields(line); strings.HasPrefix(line, prefix) {
+			*to = f[len(f)-1]
+		}
+	}
+}
+
+// Log returns all that the process has printed.
+func (p *Process) Log() string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.log.String()
 }
 
 // Stop sends a signal, waits for the process to exit, and returns how long that took.
 func (p *Process) Stop(t *testing.T, sig syscall.Signal) time.Duration {
 	t.Helper()
 	begin := time.Now()
-	p.Cmd.Process.Signal(sig)
-	select {
-	case err := <-p.Exited:
-		if sig == syscall.SIGTERM && err != nil {
-			t.Errorf("clew ended with %v", err)
-		}
-	case <-time.After(2 * time.Minute):
-		t.Fatalf("clew runs on after %v", sig)
+	if err := p.End(sig, 2*time.Minute); err != nil {
+		t.Error(err)
 	}
 	return time.Since(begin)
 }

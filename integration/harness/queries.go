@@ -34,7 +34,7 @@ func EveryKindOfQuery(p *Process, tr *Traffic, k int) []string {
 		jaeger + "/api/traces/" + id,
 		jaeger + "/api/traces?limit=1000&service=traffic",
 		jaeger + fmt.Sprintf("/api/dependencies?endTs=%d000&lookback=3600000", now),
-		"http://" + p.addressOf("Zipkin") + "/api/v2/traces?limit=1000",
+		"http://" + p.AddressOf("Zipkin") + "/api/v2/traces?limit=1000",
 		jaeger + "/api/clew/services",
 		jaeger + "/api/clew/breakdown?q=" + q(Everything),
 		jaeger + "/api/clew/findings",

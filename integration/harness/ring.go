@@ -10,11 +10,9 @@ import (
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
-// addressOf returns the address of the port whose name starts with a prefix.
-func (p *Process) addressOf(prefix string) string {
-	p.Mu.Lock()
-	defer p.Mu.Unlock()
-	for line := range strings.Lines(p.Log.String()) {
+// AddressOf returns the address of the port whose name starts with a prefix, or "" if there is none.
+func (p *Process) AddressOf(prefix string) string {
+	for line := range strings.Lines(p.Log()) {
 		if f := strings.Fields(line); strings.HasPrefix(line, prefix) {
 			return f[len(f)-1]
 		}
@@ -25,9 +23,7 @@ func (p *Process) addressOf(prefix string) string {
 // Address returns the address of a port, given the name that the process prints for it.
 func (p *Process) Address(t *testing.T, name string) string {
 	t.Helper()
-	p.Mu.Lock()
-	defer p.Mu.Unlock()
-	m := regexp.MustCompile(`(?m)^` + regexp.QuoteMeta(name) + ` {2,}(\S+)$`).FindStringSubmatch(p.Log.String())
+	m := regexp.MustCompile(`(?m)^` + regexp.QuoteMeta(name) + ` {2,}(\S+)$`).FindStringSubmatch(p.Log())
 	if m == nil {
 		t.Fatalf("no port for %s", name)
 	}

@@ -56,7 +56,7 @@ func FailedStart(t *testing.T, dataDir string, args ...string) string {
 	if err == nil {
 		t.Fatalf("clew has started with %v", args)
 	}
-	return p.Log.String()
+	return p.Log()
 }
 
 func StoreCopy(t *testing.T, dataDir string, args ...string) *exec.Cmd {

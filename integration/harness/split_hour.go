@@ -47,9 +47,7 @@ func (h SplitHour) CheckNotesSpare(t *testing.T, querier, compactor func() *Proc
 	want, without := h.FirstGraph(t, querier())
 	p := compactor()
 	testwait.Until(t, "the compactor has noted the calls", func() bool {
-		p.Mu.Lock()
-		defer p.Mu.Unlock()
-		return strings.Contains(p.Log.String(), "updated the cross-block edge deltas")
+		return strings.Contains(p.Log(), "updated the cross-block edge deltas")
 	})
 	p.Stop(t, syscall.SIGTERM)
 	if got, noted := h.FirstGraph(t, querier()); !bytes.Equal(got, want) || 2*noted > without {

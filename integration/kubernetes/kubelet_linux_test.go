@@ -140,10 +140,10 @@ func (k *kubelet) startController(p *pod) *container {
 		}
 	})
 	return &container{ready: readiness(address), stop: func() {
-		if err := process.Process.Signal(syscall.SIGTERM); err != nil {
+		if err := process.Cmd.Process.Signal(syscall.SIGTERM); err != nil {
 			t.Errorf("%v: %s", err, process.lastWords())
 		}
-		<-process.ended
+		<-process.Done()
 	}}
 }
 

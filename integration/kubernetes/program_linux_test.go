@@ -14,6 +14,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/clewtrace/clew/internal/child"
 )
 
 // find returns where a program is that integration/kubernetes.sh gets.
@@ -32,58 +34,45 @@ func find(t *testing.T, name string) string {
 
 // program is one that runs, and ends with the test.
 type program struct {
-	*exec.Cmd
-	log   string // a file
-	ended chan struct{}
+	*child.Process
+	log string // a file
 }
 
 func run(t *testing.T, dir string, cmd *exec.Cmd) *program {
 	t.Helper()
-	p := &program{Cmd: cmd, log: filepath.Join(t.ArtifactDir(), filepath.Base(cmd.Path)+".log"), ended: make(chan struct{})}
-	log, err := os.Create(p.log)
+	log, err := os.Create(filepath.Join(t.ArtifactDir(), filepath.Base(cmd.Path)+".log"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer log.Close()
-	p.Dir, p.Stdout, p.Stderr = dir, log, log
-	p.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	if err := p.Start(); err != nil {
+	t.Cleanup(func() { log.Close() })
+	cmd.Dir = dir
+	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	p, err := child.Start(cmd, func(line string) { fmt.Fprintln(log, line) })
+	if err != nil {
 		t.Fatal(err)
 	}
-	go func() {
-		defer close(p.ended)
-		_ = p.Wait() // the log has more to say
-	}()
-	t.Cleanup(func() {
-		_ = p.Process.Kill() // it may have ended
-		<-p.ended
-	})
-	return p
+	t.Cleanup(p.Kill)
+	return &program{p, log.Name()}
 }
 
 // await returns when ready gives nil, or with an error when the program has ended.
 func (p *program) await(t *testing.T, ready func() error) error {
 	t.Helper()
 	for begin := time.Now(); ; time.Sleep(50 * time.Millisecond) {
-		select {
-		case <-p.ended:
+		if p.Exited() {
 			return errors.New(p.lastWords())
-		default:
 		}
 		err := ready()
 		if err == nil {
 			return nil
 		}
 		if time.Since(begin) > 3*time.Minute {
-			t.Fatalf("%s is not ready: %v\n%s", p.Path, err, p.lastWords())
+			t.Fatalf("%s is not ready: %v\n%s", p.Cmd.Path, err, p.lastWords())
 		}
 	}
 }
 
-func (p *program) lastWords() string {
-	b, _ := os.ReadFile(p.log)
-	return fmt.Sprintf("%s said: %s", p.Path, b[max(0, len(b)-4000):])
-}
+func (p *program) lastWords() string { return p.Cmd.Path + " said: " + p.Tail() }
 
 // onPort starts a program that wants to know its port beforehand: one that is free, and if
 // somebody else was faster, another one.

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/clewtrace/clew/integration/harness"
 )
 
 const chart = "../../deploy/helm/clew"
@@ -33,17 +35,14 @@ func mustRun(t *testing.T, cmd *exec.Cmd) string {
 	return string(out)
 }
 
-// releasedChart returns the folder of a release's chart, from the git history.
-func releasedChart(t *testing.T, commit string) string {
+// releasedChart returns the folder of the previous release's chart.
+func releasedChart(t *testing.T) string {
 	t.Helper()
-	dir := t.TempDir()
-	archive := filepath.Join(dir, "chart.tar")
-	out, err := exec.Command("git", "-C", "../..", "archive", "-o", archive, commit, "deploy/helm/clew").CombinedOutput()
+	source, err := harness.ReleasedSource()
 	if err != nil {
-		t.Fatalf("git archive %s: %v\n%s", commit, err, out)
+		t.Fatal(err)
 	}
-	mustRun(t, exec.Command("tar", "-C", dir, "-xf", archive))
-	return filepath.Join(dir, "deploy/helm/clew")
+	return filepath.Join(source, "deploy/helm/clew")
 }
 
 // release is an installation named clew, in a namespace of its own.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/clewtrace/clew/integration/harness"
 	"github.com/clewtrace/clew/storage/backend/s3test"
+	previous "github.com/clewtrace/clew/storage/storagetest/release"
 )
 
 // brokenIngesters are values with which the controller starts, and new ingesters do not.
@@ -31,16 +32,9 @@ func (c *cluster) testUpgrades(t *testing.T) {
 	var all sync.WaitGroup
 	for name, test := range map[string]func(*testing.T){
 		"writes":             c.testWrites,
-		"manifests 1f598f6c": func(t *testing.T) { c.testManifests(t, "1f598f6c") },
-		"manifests 5d311dea": func(t *testing.T) { c.testManifests(t, "5d311dea") },
-		"manifests 03fa2427": func(t *testing.T) { c.testManifests(t, "03fa2427") },
-		"manifests 4d53d9ba": func(t *testing.T) { c.testManifests(t, "4d53d9ba") },
-		"from f494173":       func(t *testing.T) { c.testFromRelease(t, "f494173", "dev", clientSide) },
-		"from bf2859b0":      func(t *testing.T) { c.testFromRelease(t, "bf2859b0", "dev", nil) },
-		"from 1f598f6c":      func(t *testing.T) { c.testFromRelease(t, "1f598f6c", "dev", nil) },
-		"from 5d311dea":      func(t *testing.T) { c.testFromRelease(t, "5d311dea", "0.4.0-dev", nil) },
-		"from 03fa2427":      func(t *testing.T) { c.testFromRelease(t, "03fa2427", "0.5.0-dev", nil) },
-		"from 4d53d9ba":      func(t *testing.T) { c.testFromRelease(t, "4d53d9ba", "0.6.0-dev", nil) },
+		"manifests":          c.testManifests,
+		"from the release":   func(t *testing.T) { c.testFromRelease(t, "from", nil) },
+		"from it, by Helm 3": func(t *testing.T) { c.testFromRelease(t, "from-client", clientSide) },
 		"permissions":        c.testPermissions,
 		"network policy":     c.testNetworkPolicy,
 		"volumes":            c.testVolumes,
@@ -110,11 +104,10 @@ func (c *cluster) testWrites(t *testing.T) {
 	traffic.Check(t, door, "after the upgrades")
 }
 
-// testManifests upgrades rendered manifests of a release, with two pods in each zone. The chart of 0.3.0 has no
-// rollout controller, and later ones have one.
-func (c *cluster) testManifests(t *testing.T, commit string) {
-	r := c.newRelease(t, "manifests-"+commit, 2)
-	r.apply(releasedChart(t, commit), r.values())
+// testManifests upgrades rendered manifests of the previous release, with two pods in each zone.
+func (c *cluster) testManifests(t *testing.T) {
+	r := c.newRelease(t, "manifests", 2)
+	r.apply(releasedChart(t), r.values())
 	r.expect("", "")
 
 	r.apply(chart, r.values("image.tag=2"))
@@ -147,11 +140,10 @@ func (c *cluster) testManifests(t *testing.T, commit string) {
 	}
 }
 
-// testFromRelease fails to upgrade from a released chart, rolls back to it, and then succeeds. tag is the
-// default image tag of that chart.
-func (c *cluster) testFromRelease(t *testing.T, commit, tag string, installFlags []string) {
-	r := c.newRelease(t, "from-"+commit, 1)
-	r.upgrade(releasedChart(t, commit), r.values(), installFlags...)
+// testFromRelease fails to upgrade from the released chart, rolls back to it, and then succeeds.
+func (c *cluster) testFromRelease(t *testing.T, namespace string, installFlags []string) {
+	r := c.newRelease(t, namespace, 1)
+	r.upgrade(releasedChart(t), r.values(), installFlags...)
 	r.expect("", "")
 
 	r.upgrade(chart, r.values(brokenIngesters...))
@@ -159,7 +151,7 @@ func (c *cluster) testFromRelease(t *testing.T, commit, tag string, installFlags
 
 	r.helm("rollback", "clew", "1")
 	r.expect("a-0", "")
-	r.expectImage(tag)
+	r.expectImage(previous.Version)
 
 	// With this flag, the defaults of values that are new since the release are missing.
 	r.upgrade(chart, []string{"--set", "image.tag=2"}, "--reuse-values")
@@ -204,7 +196,7 @@ func (c *cluster) testNetworkPolicy(t *testing.T) {
 		}
 	}
 	old := c.newRelease(t, "policy-old", 1)
-	old.upgrade(releasedChart(t, "4d53d9ba"), values)
+	old.upgrade(releasedChart(t), values)
 	for _, flag := range []string{"--reset-values", "--reuse-values", "--reset-then-reuse-values"} {
 		out, err := old.try("", "helm", append([]string{"upgrade", "clew", chart, flag}, values...)...)
 		if err == nil || !strings.Contains(out, "networkPolicy.enabled: ") {

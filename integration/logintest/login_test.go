@@ -1,8 +1,6 @@
 package logintest
 
 import (
-	"bufio"
-	"context"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -17,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clewtrace/clew/integration/harness"
 	"github.com/clewtrace/clew/storage/storagetest/effort"
 )
 
@@ -96,56 +95,17 @@ type process struct {
 // start starts a process, which ends with the test.
 func start(t *testing.T, args ...string) *process {
 	t.Helper()
-	ctx, cancel := context.WithCancel(context.Background())
-	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
-	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
-	log, err := cmd.StderrPipe()
+	p, err := harness.LaunchCommand(t, exec.Command(args[0], args[1:]...))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	up, ended := make(chan struct{}), make(chan struct{})
-	var lines strings.Builder
-	var address, internal, tempo string
-	go func() {
-		defer close(ended)
-		for in := bufio.NewScanner(log); in.Scan(); {
-			fmt.Fprintln(&lines, in.Text())
-			if f := strings.Fields(in.Text()); len(f) == 2 && f[0] == "Gateway" {
-				address = f[1]
-			} else if len(f) > 2 && f[0] == "Gateway:" {
-				internal = f[len(f)-1]
-			} else if strings.HasPrefix(in.Text(), "Tempo API, /metrics") {
-				tempo = f[len(f)-1]
-			}
-			if strings.Contains(in.Text(), "msg=started") {
-				close(up)
-			}
-		}
-	}()
 	t.Cleanup(func() {
-		cancel()
-		<-ended
-		_ = cmd.Wait()
-		if t.Failed() {
-			t.Logf("log of clew:\n%s", lines.String())
-		}
-		if TellsSecrets(lines.String()) {
-			t.Errorf("the log has a password or a token:\n%s", lines.String())
+		_ = p.End(syscall.SIGTERM, time.Minute) // the test may have killed it
+		if TellsSecrets(p.Log()) {
+			t.Error("the log has a password or a token")
 		}
 	})
-	select {
-	case <-up:
-	case <-ended:
-		t.Fatalf("clew ended:\n%s", lines.String())
-	}
-	kill := func() {
-		_ = cmd.Process.Kill()
-		<-ended
-	}
-	return &process{&url.URL{Scheme: "http", Host: address}, &url.URL{Scheme: "http", Host: internal}, tempo, kill}
+	return &process{&url.URL{Scheme: "http", Host: p.AddressOf("Gateway ")}, &url.URL{Scheme: "http", Host: p.AddressOf("Gateway:")}, p.Tempo, p.Kill}
 }
 
 // TestLogin logs people in at a real provider, and tries what they may do.

@@ -16,6 +16,8 @@ import (
 	"testing"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/clewtrace/clew/integration/harness"
 )
 
 // Password is that of everybody at the provider.
@@ -55,19 +57,14 @@ func StartProvider(t *testing.T, callbacks []string, flags ...string) (issuer st
 	return strings.TrimSpace(line)
 }
 
-// Clew builds clew into a folder, and returns its arguments for a gateway with the given
-// tenants.yaml and no port that is fixed.
+// Clew returns the command line of a gateway with the given tenants.yaml, its files in a folder, and no port that is fixed.
 func Clew(t *testing.T, dir, tenants string) (args []string) {
 	t.Helper()
-	bin, file := filepath.Join(dir, "clew"), filepath.Join(dir, "tenants.yaml")
-	if made, err := os.ReadFile("../../build/clew"); err == nil { // go build keeps it if it is up to date
-		if err := os.WriteFile(bin, made, 0o755); err != nil {
-			t.Fatal(err)
-		}
+	bin, err := harness.Clew()
+	if err != nil {
+		t.Fatal(err)
 	}
-	if out, err := exec.Command("go", "build", "-o", bin, "../../cmd/clew").CombinedOutput(); err != nil {
-		t.Fatalf("go build: %v\n%s", err, out)
-	}
+	file := filepath.Join(dir, "tenants.yaml")
 	if err := os.WriteFile(file, []byte(tenants), 0o600); err != nil {
 		t.Fatal(err)
 	}

@@ -55,7 +55,7 @@ func TestChartTLS(t *testing.T) {
 		testwait.NoError(t, p.name+" is ready", func() error {
 			code, err := answerOf(probe, url+"/ready")
 			if code != 200 {
-				return fmt.Errorf("%d, %w\n%s", code, err, p.lastWords())
+				return fmt.Errorf("%d, %w\n%s", code, err, p.Tail())
 			}
 			return nil
 		})

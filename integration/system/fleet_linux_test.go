@@ -47,9 +47,6 @@ type fleet struct {
 	// on the oldest.
 	releases []string
 	behind   *member
-
-	released    string // the program of releasedCommit. It gets no shutdown_delay, which 0.1.0 lacks
-	blockFormat int    // storage.block_format of the other programs
 }
 
 const (
@@ -244,14 +241,7 @@ func (m *member) arguments() []string {
 	for _, i := range c.of("ingester")[:3] {
 		join = append(join, i.host.addr+":7946")
 	}
-	args := harness.OnS3(&c.bucket.Server)
-	if m.bin != c.released {
-		args = append(args, "--set", "shutdown_delay="+shutdownDelay.String())
-		if c.blockFormat > 0 {
-			args = append(args, "--set", fmt.Sprint("storage.block_format=", c.blockFormat))
-		}
-	}
-	return append(args, "--target", m.target, "--data-dir", m.dir,
+	return append(harness.OnS3(&c.bucket.Server), "--target", m.target, "--data-dir", m.dir, "--set", "shutdown_delay="+shutdownDelay.String(),
 		"--set", "listen_host="+m.host.addr, "--set", "self_tracing.enabled=false",
 		"--set", "ring.enabled=true", "--set", "ring.name="+m.name, "--set", "ring.zone="+m.zone, "--set", "ring.join=["+strings.Join(join, ", ")+"]",
 		// These settings keep many spans in blocks and many live, and make followers take over from an
@@ -274,9 +264,9 @@ func (m *member) start() { m.startWith() }
 
 // startWith is start with more arguments, for this process only.
 func (m *member) startWith(more ...string) {
-	p := &harness.Process{Cmd: m.command(more...)}
-	if err := p.Run(m.fleet.t, m.log); err != nil {
-		m.fleet.t.Errorf("start %s: %v\n%s", m.name, err, m.lastWords())
+	p, err := harness.LaunchLogging(m.fleet.t, m.command(more...), m.log)
+	if err != nil {
+		m.fleet.t.Errorf("start %s: %v\n%s", m.name, err, p.Tail())
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -292,12 +282,9 @@ func (m *member) setClock(off time.Duration) {
 
 // lastWords are the last lines of the log.
 func (m *member) lastWords() string {
-	b, err := os.ReadFile(m.log.Name())
-	if err != nil {
-		return err.Error()
-	}
-	lines := strings.Split(string(b), "\n")
-	return strings.Join(lines[max(0, len(lines)-20):], "\n")
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.now.Tail()
 }
 
 // signal sends a signal to the running process.
@@ -311,14 +298,10 @@ func (m *member) signal(s syscall.Signal) {
 
 // stop ends the process.
 func (m *member) stop(s syscall.Signal) {
-	m.signal(s)
-	select {
-	case err := <-m.now.Exited:
-		if s == syscall.SIGTERM && err != nil {
-			m.fleet.t.Errorf("%s ended with %v\n%s", m.name, err, m.lastWords())
-		}
-	case <-time.After(time.Minute):
-		m.fleet.t.Errorf("%s runs on after %v\n%s", m.name, s, m.lastWords())
+	if m.now.Exited() {
+		m.fleet.t.Errorf("%s has ended by itself: %v\n%s", m.name, m.now.Wait(), m.lastWords())
+	} else if err := m.now.End(s, time.Minute); err != nil {
+		m.fleet.t.Errorf("%s: %v", m.name, err)
 	}
 }
 

@@ -53,9 +53,7 @@ func TestMakeRunOnS3(t *testing.T) {
 		if v := harness.Judge([harness.Parts]bool{true, n > 0}, p.SpansOf(t, tr.ID(0))); v != (harness.Verdict{}) {
 			t.Errorf("start %d: %v", n, v)
 		}
-		p.Mu.Lock()
-		said := regexp.MustCompile(`bucket (\S+) at (\S+), data in (\S+)`).FindStringSubmatch(p.Log.String())
-		p.Mu.Unlock()
+		said := regexp.MustCompile(`bucket (\S+) at (\S+), data in (\S+)`).FindStringSubmatch(p.Log())
 		if said == nil || !strings.HasPrefix(said[3], dir) {
 			t.Fatalf("it says of the bucket %q", said)
 		}
@@ -100,13 +98,11 @@ func interrupt(t *testing.T, p *harness.Process) {
 		t.Fatal(err)
 	}
 	select {
-	case <-p.Exited: // make calls it an error
+	case <-p.Done(): // make calls it an error
 	case <-time.After(2 * time.Minute):
 		t.Fatal("it runs on after an interrupt")
 	}
-	p.Mu.Lock()
-	defer p.Mu.Unlock()
-	if !strings.Contains(p.Log.String(), "msg=stopped") {
+	if !strings.Contains(p.Log(), "msg=stopped") {
 		t.Error("clew has not stopped in order")
 	}
 }

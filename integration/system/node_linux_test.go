@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/integration/harness"
+	"github.com/clewtrace/clew/internal/child"
 	"github.com/clewtrace/clew/storage/backend/s3test"
 	"github.com/clewtrace/clew/storage/storagetest/effort"
 )
@@ -42,29 +43,20 @@ func startNode(t *testing.T, h *host, image string) *node {
 	cmd := exec.Command("nsenter", "--net=/run/netns/"+h.name, "unshare", "--mount", "--uts", "--ipc", "--pid", "--fork", "--kill-child", "--mount-proc", "sh", script, n.dir, h.addr)
 	cmd.Env = append(os.Environ(), "PATH="+n.path)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	out := &bytes.Buffer{}
-	cmd.Stdout, cmd.Stderr = out, out
-	if err := cmd.Start(); err != nil {
+	p, err := child.Start(cmd, func(string) {})
+	if err != nil {
 		t.Fatal(err)
 	}
-	ended := make(chan struct{})
-	go func() {
-		defer close(ended)
-		_ = cmd.Wait() // it is killed
-	}()
 	t.Cleanup(func() {
-		cmd.Process.Kill()
-		<-ended
+		p.Kill()
 		n.tidy()
 	})
 	for begin := time.Now(); ; time.Sleep(200 * time.Millisecond) {
 		if _, err := os.Stat(filepath.Join(n.dir, "ready")); err == nil {
 			break
 		}
-		select {
-		case <-ended:
-			t.Fatalf("the node ended:\n%s", out)
-		default:
+		if p.Exited() {
+			t.Fatalf("the node ended:\n%s", p.Tail())
 		}
 		if time.Since(begin) > 5*time.Minute {
 			t.Fatalf("the node is not ready: see %s", t.ArtifactDir())

@@ -321,16 +321,11 @@ func (p *pod) command(args ...string) *exec.Cmd {
 func (p *pod) run(t *testing.T) {
 	t.Helper()
 	c := &p.Containers[0]
-	p.Process = &harness.Process{Cmd: p.command(slices.Concat(c.Command, c.Args)...)}
-	if err := p.Run(t, p.log); err != nil {
-		t.Fatalf("start %s: %v\n%s", p.name, err, p.lastWords())
+	var err error
+	p.Process, err = harness.LaunchLogging(t, p.command(slices.Concat(c.Command, c.Args)...), p.log)
+	if err != nil {
+		t.Fatalf("start %s: %v\n%s", p.name, err, p.Tail())
 	}
-}
-
-func (p *pod) lastWords() string {
-	b, _ := os.ReadFile(p.log.Name())
-	lines := strings.Split(string(b), "\n")
-	return strings.Join(lines[max(0, len(lines)-20):], "\n")
 }
 
 // awaitReady asks the readiness probe.
@@ -341,12 +336,12 @@ func (p *pod) awaitReady() {
 	testwait.NoError(t, p.name+" is ready", func() error {
 		res, err := client.Get(url)
 		if err != nil {
-			return fmt.Errorf("%w\n%s", err, p.lastWords())
+			return fmt.Errorf("%w\n%s", err, p.Tail())
 		}
 		b, _ := io.ReadAll(res.Body)
 		res.Body.Close()
 		if res.StatusCode != 200 {
-			return fmt.Errorf("%s\n%s", b, p.lastWords())
+			return fmt.Errorf("%s\n%s", b, p.Tail())
 		}
 		return nil
 	})

@@ -2,7 +2,6 @@ package system
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -24,17 +23,14 @@ import (
 	"github.com/clewtrace/clew/storage/versions"
 )
 
-// TestReleasedCluster does a rolling upgrade of a cluster from the released program, and a rollback, under
-// pushes and queries. While queriers and ingesters run different releases, results for the shop's traffic
-// must equal those of a single process of the queriers' release. The first upgrade keeps the release's block
-// format, so that the rollback works. After the second, the compactors must upgrade all blocks. Log records
-// are sent throughout, and must be kept. If the release has none, they must be refused as retryable until the
-// second upgrade ends. A release that reads the newest formats must never hold them back.
+// TestReleasedCluster upgrades a cluster from the previous release one process at a time, under pushes and queries. It halts
+// before the last process, goes back, and then upgrades all in the opposite order. While queriers and ingesters run different
+// releases, results for the shop's traffic must equal those of a single process of the queriers' release. Log records are sent
+// throughout, and must be kept.
 func TestReleasedCluster(t *testing.T) {
 	effort.Require(t, effort.Full)
 	old, present := bothReleases(t)
 	c := planFleet(t)
-	c.released, c.blockFormat = old, releasedFormat
 	for _, m := range c.members {
 		m.bin = old
 	}
@@ -49,34 +45,22 @@ func TestReleasedCluster(t *testing.T) {
 		r.compare(bin)
 		r.roll(bin, ingesters[0], others[0], others[2])
 		r.compare(bin)
-		r.roll(bin, ingesters[1], ingesters[2], others[1], others[3])
+		r.roll(bin, ingesters[1], ingesters[2], others[1])
 		r.compare(bin)
-		if !releasedBefore(release040) {
-			r.awaitRecords()
-		}
-		if bin == present {
-			c.awaitWrites(versions.Set{RPC: 1, Log: 1, Block: cmp.Or(releasedFormat, versions.Newest().Block), Dialects: versions.Newest().Dialects})
-		}
+		r.awaitRecords()
+		r.wantNoMigrations()
 	}
-	c.blockFormat = 0
-	r.roll(present, slices.Concat(readers, ingesters, others[:3])...)
-	newest := versions.Newest().Block
-	if blocks := c.blocks(); blocks[newest] > 0 && releasedFormat != 0 {
-		t.Errorf("while a compactor runs the earlier release, the blocks have these formats: %v", blocks)
-	}
-	if n := r.AckedRecords(); n > 0 && releasedBefore(release040) {
-		t.Errorf("%d pushes of log records were accepted while the way back was open", n)
-	}
-	r.roll(present, others[3])
+	r.roll(present, slices.Concat(others, ingesters, c.of("frontend"))...)
+	r.compare(old)
+	r.roll(present, c.of("querier")...)
 	c.awaitWrites(versions.Newest())
 	r.awaitRecords()
-	testwait.NoError(t, "all blocks are upgraded", func() error {
-		if blocks := c.blocks(); len(blocks) != 1 || blocks[newest] == 0 {
+	testwait.NoError(t, "all blocks are upgraded", func() error { // 0.6.0 begins by writing format 1
+		if blocks := c.blocks(); len(blocks) != 1 || blocks[versions.Newest().Block] == 0 {
 			return fmt.Errorf("blocks by format: %v", blocks)
 		}
 		return nil
 	})
-	r.at = r.at.Add(2 * shopWindow) // the last traffic is in upgraded blocks now
 	r.compare(present)
 	r.ends()
 }
@@ -103,19 +87,29 @@ func (r *rollingUpdate) roll(bin string, members ...*member) {
 	r.recovers()
 }
 
+// wantNoMigrations checks that no process would migrate stored data.
+func (r *rollingUpdate) wantNoMigrations() {
+	r.t.Helper()
+	for _, m := range r.members {
+		testwait.NoError(r.t, m.name+" holds migrations back", func() error {
+			var ring struct{ Versions struct{ Writes versions.Set } }
+			if err := m.ask("/status/ring.json", &ring); err != nil {
+				return err
+			}
+			if ring.Versions.Writes.MayMigrate() {
+				r.t.Errorf("%s migrates while a process of the previous release is a member", m.name)
+			}
+			return nil
+		})
+	}
+}
+
 // compare sends the same spans to the cluster and to a single process of a program, and queries both while
 // the spans are live and while they move into blocks. Some spans are pushed twice.
 func (r *rollingUpdate) compare(bin string) {
 	t := r.t
 	t.Helper()
-	if releasedFormat == 0 {
-		r.awaitWrites(versions.Newest())
-	}
-	args := []string{"--set", "self_tracing.enabled=false"}
-	if bin == r.present { // the format selects the rules by which it counts
-		args = append(args, "--set", fmt.Sprint("storage.block_format=", r.blockFormat))
-	}
-	alone, err := harness.Launch(t, bin, nil, t.TempDir(), args...)
+	alone, err := harness.Launch(t, bin, nil, t.TempDir(), "--set", "self_tracing.enabled=false")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -146,7 +140,7 @@ func (r *rollingUpdate) compare(bin string) {
 			return nil
 		})
 	}
-	for _, path := range shopQuestions(end.Add(-shopWindow-time.Minute), end.Add(shopWindow/2), bin == r.present || !releasedBefore(release030)) {
+	for _, path := range shopQuestions(end.Add(-shopWindow-time.Minute), end.Add(shopWindow/2)) {
 		port, own := ":3200", alone.Tempo
 		if strings.HasPrefix(path, "/api/dependencies") {
 			port, own = ":16686", alone.Jaeger
@@ -168,9 +162,8 @@ func (r *rollingUpdate) compare(bin string) {
 	}
 }
 
-// shopQuestions returns queries that cover every request that queriers can send to ingesters. weights
-// says whether the queriers know sampling.
-func shopQuestions(from, to time.Time, weights bool) (paths []string) {
+// shopQuestions returns queries that cover every request that queriers can send to ingesters.
+func shopQuestions(from, to time.Time) (paths []string) {
 	ask := func(path, q string, more ...string) {
 		v := url.Values{"q": {q}, "start": {fmt.Sprint(from.Unix())}, "end": {fmt.Sprint(to.Unix())}}
 		paths = append(paths, path+"?"+strings.Join(append(more, v.Encode()), "&"))
@@ -180,17 +173,11 @@ func shopQuestions(from, to time.Time, weights bool) (paths []string) {
 		`{ kind = server } | quantile_over_time(duration, .9) by (name)`,
 		`{ nestedSetParent < 0 } | histogram_over_time(duration)`,
 		`{ kind = server } >> { span.db.system != nil } | count_over_time() by (rootServiceName)`,
+		`{ } | rate() by (span:operation) with (extrapolate=true)`,
+		`{ } | rate() by (span:class)`,
+		`{ } | rate() by (span:outcome)`,
 	} {
 		ask("/api/metrics/query_range", q, "step=60", "exemplars=0")
-	}
-	if weights {
-		ask("/api/metrics/query_range", `{ } | rate() by (span:operation) with (extrapolate=true)`, "step=60", "exemplars=0")
-	}
-	if !releasedBefore(release050) {
-		ask("/api/metrics/query_range", `{ } | rate() by (span:class)`, "step=60", "exemplars=0")
-	}
-	if !releasedBefore(release060) {
-		ask("/api/metrics/query_range", `{ } | rate() by (span:outcome)`, "step=60", "exemplars=0")
 	}
 	ask("/api/metrics/query", `{ kind = server } | compare({ status = error })`)
 	ask("/api/search", `{ status = error } | select(resource.k8s.pod.name)`, "limit=50")

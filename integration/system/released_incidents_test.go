@@ -46,9 +46,6 @@ func twoOutages(t *testing.T, now time.Time) *collectortrace.ExportTraceServiceR
 // each once.
 func TestReleasedIncidents(t *testing.T) {
 	effort.Require(t, effort.Full)
-	if releasedBefore(release060) {
-		t.Skip("this release detects only one of the incidents")
-	}
 	old, present := bothReleases(t)
 	var mu sync.Mutex
 	var messages []string

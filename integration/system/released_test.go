@@ -1,15 +1,11 @@
 package system
 
 import (
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"slices"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -28,79 +24,11 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// The commits of the releases.
-const (
-	release010 = "f494173"
-	release020 = "bf2859b0"
-	release030 = "1f598f6c"
-	release040 = "5d311dea"
-	release050 = "03fa2427"
-	release060 = "4d53d9ba"
-)
-
-// releasedCommit is the release to upgrade from and roll back to: the commit in CLEW_RELEASED, or else the
-// newest release.
-var releasedCommit = cmp.Or(os.Getenv("CLEW_RELEASED"), release060)
-
-// releasedBefore reports whether releasedCommit is older than a release. A commit that is no release counts as
-// newer than all of them.
-func releasedBefore(release string) bool {
-	inOrder := []string{release010, release020, release030, release040, release050, release060}
-	return slices.Contains(inOrder[:slices.Index(inOrder, release)], releasedCommit)
-}
-
-// releasedFormat is the storage.block_format that keeps the way back to that release open. It is 0 if the
-// release reads the newest format.
-var releasedFormat = map[string]int{release010: 3, release020: 3, release030: 4, release040: 5, release050: 6}[releasedCommit]
-
-// errNoHistory means that the released program cannot be built, because the git history is missing.
-var errNoHistory = fmt.Errorf("git does not have %s here", releasedCommit)
-
-// releasedSource extracts the source of that release from the history.
-var releasedSource = sync.OnceValues(func() (string, error) {
-	dir, err := harness.BinDir()
-	if err != nil {
-		return "", err
-	}
-	source := filepath.Join(dir, "released")
-	if err := os.MkdirAll(source, 0o755); err != nil {
-		return "", err
-	}
-	archive := exec.Command("git", "archive", "--format=tar", "-o", source+".tar", releasedCommit)
-	archive.Dir = "../.." // git archives only what is below its working directory
-	if out, err := archive.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("%w: %s", errNoHistory, out)
-	}
-	if out, err := exec.Command("tar", "-xf", source+".tar", "-C", source).CombinedOutput(); err != nil {
-		return "", fmt.Errorf("tar: %w\n%s", err, out)
-	}
-	return source, nil
-})
-
-// released builds the program of that release.
-var released = sync.OnceValues(func() (string, error) { return buildReleased("clew-released") })
-
-// buildReleased inherits GOFLAGS, as harness.Build does. With the Makefile's flags, the release therefore takes
-// every package that has not changed since from the build cache.
-func buildReleased(name string, flags ...string) (string, error) {
-	source, err := releasedSource()
-	if err != nil {
-		return "", err
-	}
-	bin := filepath.Join(filepath.Dir(source), name)
-	build := exec.Command("go", slices.Concat([]string{"build", "-o", bin}, flags, []string{"./cmd/clew"})...)
-	build.Dir, build.Env = source, append(os.Environ(), "CGO_ENABLED=0")
-	if out, err := build.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("go build %s: %w\n%s", releasedCommit, err, out)
-	}
-	return bin, nil
-}
-
 // bothReleases returns the released program and the present one, for a test that runs beside others.
 func bothReleases(t *testing.T) (old, present string) {
 	t.Helper()
 	t.Parallel()
-	old, err := released()
+	old, err := harness.Released()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -115,13 +43,7 @@ func bothReleases(t *testing.T) (old, present string) {
 func bothReleasesWithFailpoints(t *testing.T) (old, present string) {
 	t.Helper()
 	bothReleases(t) // so that the release is compiled only once
-
-	// The linker ignores a variable that does not exist, so a wrong path would leave the failpoints off.
-	failpoints := "internal/failpoint"
-	if releasedBefore(release040) {
-		failpoints = "storage/base/failpoint"
-	}
-	old, err := buildReleased("clew-released-to-crash", "-ldflags", "-s -X "+harness.Module+failpoints+".armed=yes")
+	old, err := harness.ReleasedToCrash()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -131,28 +53,21 @@ func bothReleasesWithFailpoints(t *testing.T) (old, present string) {
 	return old, present
 }
 
-// TestReleased upgrades from a released program, rolls back, and upgrades again, on one data directory.
-// Each version must find everything that the others stored in blocks and in the WAL, and must merge their
-// blocks. storage.block_format keeps the way back open, and opens it again after the blocks were upgraded.
+// TestReleased lets the previous release and this version take turns on one data directory. Each must find everything that
+// the other stored in blocks and in the WAL, and must merge its blocks. A halted upgrade of a cluster depends on that.
 func TestReleased(t *testing.T) {
 	effort.Require(t, effort.Full)
 	old, present := bothReleases(t)
 	dir, tr, pushed := t.TempDir(), harness.NewTraffic(), 0
 	queries := 0
 	for round, of := range []struct {
-		bin      string
-		blocks   int
-		merges   bool // from 16 blocks on
-		format   int  // storage.block_format
-		rewrites bool // of outdated blocks
+		bin    string
+		blocks int
+		merges bool // from 16 blocks on
 	}{
-		{old, 6, false, 0, false}, {present, 8, false, releasedFormat, false}, {old, 9, true, 0, false},
-		{present, 18, true, 0, true}, {present, 0, false, releasedFormat, true}, {old, 1, false, 0, false},
+		{old, 6, false}, {present, 8, false}, {old, 9, true}, {present, 18, true}, {old, 1, false},
 	} {
 		args := []string{"--set", "compactor.interval=1s", "--set", "self_tracing.enabled=false"}
-		if of.format != 0 {
-			args = append(args, "--set", fmt.Sprint("storage.block_format=", of.format))
-		}
 		p, err := harness.Launch(t, of.bin, nil, dir, args...)
 		if err != nil {
 			t.Fatal(err)
@@ -165,25 +80,13 @@ func TestReleased(t *testing.T) {
 					t.Fatalf("round %d: trace %d: %v", round, k, v)
 				}
 			}
-			if of.bin == old && releasedBefore(release020) { // it has no edges to peers
-				return
-			}
-			want := queries * callsOfReleasedQuery()
-			if of.bin == present && of.format == 0 {
-				want = queries // a wait for a connection is no call
-			}
-			if got := callsToDatabase(t, p); got != want {
-				t.Fatalf("round %d: %d calls to the database, want %d", round, got, want)
+			if got := callsToDatabase(t, p); got != queries { // a wait for a connection is no call
+				t.Fatalf("round %d: %d calls to the database, want %d", round, got, queries)
 			}
 		}
 		p.MustSend(t, pooledQueries(t, round, time.Now().Add(-5*time.Minute)))
 		queries += len(environments)
 		check()
-		if of.rewrites && releasedFormat != 0 {
-			testwait.Until(t, "the outdated blocks are rewritten", func() bool {
-				return p.Metric(t, "clew_compactor_upgraded_blocks_total") > 0 && p.Metric(t, "clew_compactor_outdated_blocks") == 0
-			})
-		}
 		for i := range of.blocks + 1 {
 			if err := p.Send(t.Context(), tr.Request(pushed)); err != nil {
 				t.Fatal(err)
@@ -223,15 +126,6 @@ func pooledQueries(t *testing.T, n int, at time.Time) *collectortrace.ExportTrac
 	return request
 }
 
-// callsOfReleasedQuery returns how many calls the release counts for a trace of pooledQueries. Up to 0.3.0, the
-// wait for a connection is a call too.
-func callsOfReleasedQuery() int {
-	if releasedBefore(release040) {
-		return 2
-	}
-	return 1
-}
-
 // callsToDatabase returns what the service graph of the last day has counted of pooledQueries.
 func callsToDatabase(t *testing.T, p *harness.Process) (calls int) {
 	t.Helper()
@@ -254,21 +148,18 @@ func callsToDatabase(t *testing.T, p *harness.Process) (calls int) {
 }
 
 // TestReleasedThinned has the release and this version each remove spans and keep their rollups, and then goes back
-// and forward again. Each removed call must count once throughout, by the rules under which it was removed.
+// and forward again. Each removed call must count once throughout.
 func TestReleasedThinned(t *testing.T) {
 	effort.Require(t, effort.Full)
-	if releasedBefore(release030) {
-		return // they have no retention rules, and clew check-rollback refuses the way back to them
-	}
 	old, present := bothReleasesWithFailpoints(t)
 	dir, rules := t.TempDir(), filepath.Join(t.TempDir(), "rules.yaml")
 	if err := os.WriteFile(rules, []byte("rules: [{query: '{}', retention: 1d}]"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	start := func(bin string, format int) *harness.Process {
+	start := func(bin string) *harness.Process {
 		args := []string{"--set", "compactor.interval=1s", "--set", "self_tracing.enabled=false", "--set", "compactor.retention_rules_file=" + rules,
 			"--set", "compactor.retention_rules_delay=0s", "--set", "compactor.rollup_retention=720h"}
-		p, err := harness.Launch(t, bin, nil, dir, append(args, "--set", fmt.Sprint("storage.block_format=", format))...)
+		p, err := harness.Launch(t, bin, nil, dir, args...)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -284,23 +175,18 @@ func TestReleasedThinned(t *testing.T) {
 		p.Stop(t, syscall.SIGTERM)
 	}
 	for round, bin := range []string{old, present} {
-		p := start(bin, 0)
+		p := start(bin)
 		p.MustSend(t, pooledQueries(t, round, time.Now().Add(-5*time.Minute)))
 		p.Flush(t)
-		want += len(environments) * map[string]int{old: callsOfReleasedQuery(), present: 1}[bin]
+		want += len(environments)
 		check("before thinning", p)
 		ageBlocks(t, dir)
-		p = start(bin, 0)
+		p = start(bin)
 		testwait.Until(t, "the spans are removed", func() bool { return p.Metric(t, "clew_compactor_thinned_spans_total") > 0 })
 		check("thinned", p)
 	}
-	p := start(present, releasedFormat)
-	testwait.NoError(t, "the way back is open", func() error {
-		return exec.CommandContext(t.Context(), present, "check-rollback", releasedCommit, "--data-dir", dir).Run()
-	})
-	check("converted", p)
-	check("rolled back", start(old, 0))
-	check("upgraded again", start(present, 0))
+	check("rolled back", start(old))
+	check("upgraded again", start(present))
 }
 
 // ageBlocks makes the blocks of a stopped process as old as ageOfBlocks.

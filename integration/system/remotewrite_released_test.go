@@ -2,7 +2,6 @@ package system
 
 import (
 	"fmt"
-	"slices"
 	"syscall"
 	"testing"
 	"time"
@@ -17,9 +16,6 @@ import (
 // noisy service overflows and loses series to new services. Each span must count once.
 func TestReleasedRemoteWrite(t *testing.T) {
 	effort.Require(t, effort.Full)
-	if releasedBefore(release020) {
-		t.Skip("this release has no remote write")
-	}
 	old, present := bothReleases(t)
 	prometheus, dir, start := harness.StartReceiver(t), t.TempDir(), time.Now().Add(-5*time.Minute)
 	keys := "name: main, endpoint: '" + prometheus.URL + "/api/v1/write', max_series: 1200"
@@ -28,9 +24,6 @@ func TestReleasedRemoteWrite(t *testing.T) {
 		present: harness.RemoteWriteTo(t, "{"+keys+", name_label: span_name}", 2*time.Second),
 	}
 	launch := func(bin string, flags ...string) *harness.Process {
-		if bin == present {
-			flags = slices.Concat(flags, []string{"--set", fmt.Sprint("storage.block_format=", releasedFormat)})
-		}
 		p, err := harness.Launch(t, bin, nil, dir, append(flags, "--set", "self_tracing.enabled=false")...)
 		if err != nil {
 			t.Fatal(err)

@@ -295,7 +295,7 @@ func TestRemoteWriteInACluster(t *testing.T) {
 		t.Logf("%s: %d spans, each once, after %v", what, traces*spansPerCheckout, time.Since(began).Round(time.Second))
 	}
 	during("between saving and sending", func() {
-		testwait.Until(t, "the frontend has died", func() bool { return len(running["frontend-a"].Exited) > 0 })
+		testwait.Until(t, "the frontend has died", func() bool { return running["frontend-a"].Exited() })
 		run("frontend-b")
 	})
 	for _, name := range []string{"ingester-a", "ingester-b", "distributor", "querier", "compactor"} {

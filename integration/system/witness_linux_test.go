@@ -136,16 +136,12 @@ func (w *witness) crowd() {
 	}
 }
 
-// logs adds clients that push log records. Their refusals are not in the account, because records are refused for
-// as long as the cluster has a release before 0.4.0. Its distributors do not know the service, and the others
-// have pinned its block format.
+// logs adds clients that push log records.
 func (w *witness) logs() {
 	ctx, cancel := context.WithCancel(w.t.Context())
 	stopped := w.stopped
 	w.stopped = func() { cancel(); stopped() }
 	service := collectorlogs.NewLogsServiceClient(w.dialAll())
-	hasOlder := w.released != "" && releasedBefore(release040)
-	forGood := map[codes.Code]bool{codes.Unimplemented: hasOlder, codes.FailedPrecondition: hasOlder}
 	export := func(ctx context.Context, r *collectorlogs.ExportLogsServiceRequest) error {
 		ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 		defer cancel()
@@ -153,7 +149,7 @@ func (w *witness) logs() {
 		if n := res.GetPartialSuccess().GetRejectedLogRecords(); n > 0 {
 			w.wrong("%d log records of a push are rejected: %s", n, res.PartialSuccess.ErrorMessage)
 		}
-		if code := status.Code(err); err != nil && !again[code] && !forGood[code] {
+		if code := status.Code(err); err != nil && !again[code] {
 			w.wrong("log records are refused for good: %v", err)
 		}
 		return err

@@ -1,18 +1,18 @@
 package main
 
 import (
-	"bufio"
 	"context"
 	"fmt"
 	"io"
 	"net/http"
-	"os"
 	"os/exec"
 	"runtime"
 	"strings"
 	"sync"
 	"syscall"
 	"time"
+
+	"github.com/clewtrace/clew/internal/child"
 )
 
 // process is a running member. It is restarted if it exits unexpectedly.
@@ -21,8 +21,8 @@ type process struct {
 	over chan struct{} // closed when it has exited and will not be restarted
 
 	mu      sync.Mutex
-	stopped chan struct{} // closed when it is told to stop
-	running *os.Process   // nil while it is not running
+	stopped chan struct{}  // closed when it is told to stop
+	running *child.Process // the last that was started
 }
 
 // start runs a member with a command until end is called.
@@ -52,38 +52,21 @@ func start(m *member, command []string, restart time.Duration, out *output) *pro
 func (p *process) run(command []string, out *output) error {
 	cmd := exec.Command(command[0], command[1:]...)
 	cmd.SysProcAttr = attributes()
-	pipe, err := cmd.StderrPipe()
-	if err != nil {
-		return err
-	}
 	p.mu.Lock()
 	select {
 	case <-p.stopped:
-		err = context.Canceled
+		p.mu.Unlock()
+		return context.Canceled
 	default:
-		if err = cmd.Start(); err == nil {
-			p.running = cmd.Process
-		}
 	}
+	running, err := child.Start(cmd, func(line string) { out.print(p.name, line) })
+	p.running = running
 	p.mu.Unlock()
 	if err != nil {
 		return err
 	}
 	out.print(p.name, fmt.Sprintf("process %d: %s", cmd.Process.Pid, strings.Join(command, " ")))
-	for lines := bufio.NewReader(pipe); ; {
-		line, err := lines.ReadString('\n')
-		if line != "" {
-			out.print(p.name, strings.TrimSuffix(line, "\n"))
-		}
-		if err != nil {
-			break
-		}
-	}
-	err = cmd.Wait()
-	p.mu.Lock()
-	p.running = nil
-	p.mu.Unlock()
-	return err
+	return running.Wait()
 }
 
 // end tells the member to stop.
@@ -92,7 +75,7 @@ func (p *process) end() {
 	defer p.mu.Unlock()
 	close(p.stopped)
 	if p.running != nil {
-		_ = p.running.Signal(syscall.SIGTERM)
+		_ = p.running.Cmd.Process.Signal(syscall.SIGTERM) // it may have exited
 	}
 }
 

@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/integration/bench/host"
+	"github.com/clewtrace/clew/internal/child"
 )
 
 // errEnded stands in for the error of a process that unexpectedly exited with success.
@@ -28,12 +29,10 @@ var errEnded = errors.New("without an error")
 
 // Server is a clew process.
 type Server struct {
-	cmd     *exec.Cmd
+	process *child.Process
 	DataDir string
-	logFile string
 	Ports   [portCount]int
 	Started time.Time // just before the process was started
-	exited  chan error
 	Client  *http.Client
 	ops     Port         // the port of its status endpoints
 	last    atomic.Int64 // size of the last response, as a size hint for the next
@@ -42,7 +41,7 @@ type Server struct {
 // Start runs the server on free ports with its data in dataDir. It does not
 // wait for anything.
 func Start(binary, dataDir, logFile string, settings ...string) (*Server, error) {
-	s := &Server{DataDir: dataDir, logFile: logFile, exited: make(chan error, 1), Client: &http.Client{Timeout: time.Minute}, ops: PortTempo}
+	s := &Server{DataDir: dataDir, Client: &http.Client{Timeout: time.Minute}, ops: PortTempo}
 	args := []string{"--data-dir", dataDir}
 	for d, key := range portKeys {
 		for s.Ports[d] == 0 || slices.Contains(s.Ports[:d], s.Ports[d]) { // a released port may be returned again
@@ -59,12 +58,12 @@ func Start(binary, dataDir, logFile string, settings ...string) (*Server, error)
 		}
 		args = append(args, "--set", set)
 	}
-	return s.start(binary, args)
+	return s.start(binary, args, logFile)
 }
 
 // StartOther runs another program than clew, with one port for everything. args gets its address.
 func StartOther(binary, dataDir, logFile string, args func(addr string) []string) (*Server, error) {
-	s := &Server{DataDir: dataDir, logFile: logFile, exited: make(chan error, 1), Client: &http.Client{Timeout: time.Minute}}
+	s := &Server{DataDir: dataDir, Client: &http.Client{Timeout: time.Minute}}
 	port, err := freePort()
 	if err != nil {
 		return nil, err
@@ -72,22 +71,23 @@ func StartOther(binary, dataDir, logFile string, args func(addr string) []string
 	for d := range s.Ports {
 		s.Ports[d] = port
 	}
-	return s.start(binary, args(s.Addr(PortJaeger)))
+	return s.start(binary, args(s.Addr(PortJaeger)), logFile)
 }
 
-func (s *Server) start(binary string, args []string) (*Server, error) {
-	log, err := os.OpenFile(s.logFile, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o644)
+func (s *Server) start(binary string, args []string, logFile string) (*Server, error) {
+	log, err := os.OpenFile(logFile, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o644)
 	if err != nil {
 		return nil, err
 	}
-	defer func() { _ = log.Close() }()
-	s.cmd = exec.Command(binary, args...)
-	s.cmd.Stdout, s.cmd.Stderr = log, log
 	s.Started = time.Now()
-	if err := s.cmd.Start(); err != nil {
-		return nil, fmt.Errorf("start the server: %w", err)
+	s.process, err = child.Start(exec.Command(binary, args...), func(line string) { fmt.Fprintln(log, line) })
+	if err != nil {
+		return nil, errors.Join(fmt.Errorf("start the server: %w", err), log.Close())
 	}
-	go func() { s.exited <- s.cmd.Wait(); close(s.exited) }()
+	go func() {
+		<-s.process.Done()
+		_ = log.Close()
+	}()
 	return s, nil
 }
 
@@ -101,7 +101,7 @@ func freePort() (int, error) {
 	return l.Addr().(*net.TCPAddr).Port, nil
 }
 
-func (s *Server) PID() int                       { return s.cmd.Process.Pid }
+func (s *Server) PID() int                       { return s.process.Cmd.Process.Pid }
 func (s *Server) Addr(d Port) string             { return "127.0.0.1:" + strconv.Itoa(s.Ports[d]) }
 func (s *Server) URL(d Port, path string) string { return "http://" + s.Addr(d) + path }
 
@@ -153,8 +153,8 @@ func (s *Server) WaitFor(ctx context.Context, what string, within, every time.Du
 			return fmt.Errorf("%s: not after %v", what, within)
 		}
 		select {
-		case err := <-s.exited:
-			return fmt.Errorf("%s: the server ended (%w): %s", what, cmp.Or(err, errEnded), s.LogTail())
+		case <-s.process.Done():
+			return fmt.Errorf("%s: the server ended (%w): %s", what, cmp.Or(s.process.Wait(), errEnded), s.LogTail())
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-time.After(every):
@@ -291,39 +291,16 @@ func (s *Server) BlockBytes() (bytes int64, files int, err error) {
 // Stop asks the server to end and returns how long that took.
 func (s *Server) Stop() (time.Duration, error) {
 	began := time.Now()
-	if err := s.cmd.Process.Signal(syscall.SIGTERM); err != nil {
-		return 0, err
-	}
-	select {
-	case err := <-s.exited:
-		if err != nil {
-			return time.Since(began), fmt.Errorf("the server ended with %w: %s", err, s.LogTail())
-		}
-		return time.Since(began), nil
-	case <-time.After(time.Minute):
-		s.Kill()
-		return time.Since(began), errors.New("the server did not stop within a minute")
-	}
+	defer s.Kill()
+	err := s.process.End(syscall.SIGTERM, time.Minute)
+	return time.Since(began), err
 }
 
 // Kill stops the server with SIGKILL. The server may have exited already.
-func (s *Server) Kill() {
-	_ = s.cmd.Process.Kill()
-	for range s.exited { // one error, then closed
-	}
-}
+func (s *Server) Kill() { s.process.Kill() }
 
-// LogTail is the end of what the server printed, on one line.
-func (s *Server) LogTail() string {
-	b, err := os.ReadFile(s.logFile)
-	if err != nil {
-		return ""
-	}
-	if len(b) > 500 {
-		b = b[len(b)-500:]
-	}
-	return strings.Join(strings.Fields(string(b)), " ")
-}
+// LogTail is the end of what the server printed.
+func (s *Server) LogTail() string { return s.process.Tail() }
 
 // Post pushes an OTLP request.
 func (s *Server) Post(body []byte) error { return s.PostTo("/v1/traces", body) }
