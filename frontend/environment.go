@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"net/url"
 	"slices"
 	"sync"
@@ -81,8 +80,7 @@ func (f *Frontend) WithSidecars(ctx context.Context, querier any, id tenant.ID, 
 		rules := f.Traffic(id)
 		from, to := newestMinutes(v, now, rules.Affordable(ctx))
 		e, err := traffic.NewReader(call.Methods{Runner: call.To(querier)}, rules, from, to).Environment(AllEnvironments(ctx), id, name)
-		// A limit or an older querier may still allow the query itself.
-		if errors.As(err, new(*traceql.RequestError)) || errors.Is(err, rollups.ErrNoEnvironments) || errors.Is(err, rollups.ErrNoFacts) {
+		if errors.As(err, new(*traceql.RequestError)) { // a limit may still allow the query itself
 			return e, nil
 		}
 		return e, err
@@ -144,9 +142,6 @@ func InEnvironment(next call.Runner) call.Methods {
 		if sent.Start != nil && (*sent.Start != *asked.Start || *sent.End != *asked.End) { // see call.Call.Request
 			*asked.Start, *asked.End = *sent.Start, *sent.End
 		}
-		if lacksEnvironments(err) {
-			return nil, &Error{http.StatusServiceUnavailable, "a querier cannot answer: " + rollups.ErrNoEnvironments.Error()}
-		}
 		found, isSearch := answer.(*traceql.SearchAnswer)
 		if isSearch && found != nil && !traceql.Uses(*asked.Query, traceql.SpanEnvironment) {
 			dropEnvironments(found)
@@ -186,12 +181,6 @@ func restrict(kind call.AnyKind, f call.Fields, e traffic.Environment) error {
 		return BadParam(EnvironmentParam, "is not supported here, because a query of the kind %s covers all environments", kind.Method())
 	}
 	return nil
-}
-
-// lacksEnvironments reports whether a querier of a release up to 0.3.0 has refused span:environment.
-func lacksEnvironments(err error) bool {
-	var unknown *call.UnknownFieldError
-	return errors.As(err, &unknown) && unknown.Name == traceql.SpanEnvironment.String()
 }
 
 // dropEnvironments removes the attribute that spans carry only because the query was restricted.

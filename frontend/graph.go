@@ -89,13 +89,12 @@ func (f *Frontend) Graph(ctx context.Context, q Counter, id tenant.ID, r GraphRe
 		r.Back = min(r.Back, most)
 	}
 	r.End, r.Weighted = min(r.End, 1<<63-1), r.Weighted || f.opts.Limits.Of(id).Metrics.Weighted
-	if r.Links != DirectLinks {
+	if r.Links == DirectLinks {
+		g, err = f.directLinks(ctx, q, id, r)
+	} else {
 		g, err = graphOfRollups(ctx, q, id, r)
 	}
-	switch {
-	case r.Links == DirectLinks, errors.Is(err, rollups.ErrOldQuerier): // during an upgrade, queriers may have no rollups
-		g, err = f.directLinks(ctx, q, id, r)
-	case r.Links == AllLinks && err == nil:
+	if r.Links == AllLinks && err == nil {
 		err = f.addDirectLinks(ctx, q, id, r, g)
 	}
 	if refused := new(traceql.RequestError); errors.As(err, &refused) {

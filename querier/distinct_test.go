@@ -1,8 +1,6 @@
 package querier_test
 
 import (
-	"context"
-	"errors"
 	"fmt"
 	"math"
 	"math/rand/v2"
@@ -14,9 +12,7 @@ import (
 	"github.com/clewtrace/clew/frontend/dispatch"
 	"github.com/clewtrace/clew/internal/engine/enginetest"
 	"github.com/clewtrace/clew/internal/engine/pushdown"
-	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/querier/traceql"
-	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -62,21 +58,15 @@ func TestDistinctCountsInACluster(t *testing.T) {
 		blocks.writeGroups(t, rng, setOf(t, push), 1000, 500)
 	}
 	replicas := sets{setOf(t, pushes[3]), setOf(t, slices.Concat(pushes[2], pushes[3]))}
-	refusing := func(context.Context, []storage.Batch, []byte) ([]byte, error) {
-		return nil, errors.New("invalid query in a pushdown request")
+	var workers []dispatch.Worker
+	recent := overGRPC(t, replicas, pushdown.Evaluate)
+	for n := range 3 {
+		workers = append(workers, workerOf(t, n, newQuerier(recent, blocks), nil))
 	}
-	over := func(recent querier.Recent) (workers []dispatch.Worker) {
-		for n := range 3 {
-			workers = append(workers, workerOf(t, n, newQuerier(recent, blocks), nil))
-		}
-		return workers
-	}
-	workers := over(overGRPC(t, replicas, pushdown.Evaluate))
 	for name, q := range map[string]frontend.TraceQL{
-		"one querier":     newQuerier(replicas, blocks),
-		"shards":          shardedOver(1, workers...),
-		"a lead":          ledOver(workers...),
-		"older ingesters": ledOver(over(overGRPC(t, replicas, refusing))...),
+		"one querier": newQuerier(replicas, blocks),
+		"shards":      shardedOver(1, workers...),
+		"a lead":      ledOver(workers...),
 	} {
 		for selected, want := range map[string]traceql.DistinctLimits{
 			"few|most":    {},

@@ -37,7 +37,7 @@ func (p fetchedPart) Fragment(ctx context.Context, dst []byte, id trace.ID) ([]b
 }
 
 // TestDuplicatesInIngesters counts spans that are in a listed block and also in the blocks and live
-// columns of an ingester, as after a crash. Like the first release, this ingester does not send span
+// columns of an ingester, as after a crash. This ingester does not send span
 // identities, so traces are fetched for the comparison. While the columns grow, a trace is fetched at most
 // twice, because the source that holds the duplicates may change.
 func TestDuplicatesInIngesters(t *testing.T) {

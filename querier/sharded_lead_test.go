@@ -292,28 +292,3 @@ func TestFlushAfterHandover(t *testing.T) {
 		t.Errorf("%v shards ran again, want 3", n)
 	}
 }
-
-// TestShardsWithoutHandover has a querier of 0.3.0 among the shards. They then divide the live spans too.
-func TestShardsWithoutHandover(t *testing.T) {
-	f := fleetWithBlocks(t)
-	for old := range 2 { // it is the lead once
-		s := ledOver(workerOf(t, old, f.querierWithout(), lacking("LedShard")), workerOf(t, 1-old, f.querierWithout(), nil))
-		f.checkProbes(s)
-		if n := sumOf(t, s.metrics, "clew_frontend_unsharded_queries_total", ""); n > 0 {
-			t.Errorf("%v queries were not sharded", n)
-		}
-	}
-}
-
-// TestOlderFrontendsGetNoHandover sends the task of a frontend of 0.3.0, with and without live spans.
-func TestOlderFrontendsGetNoHandover(t *testing.T) {
-	l := newLargeTenant(t)
-	for _, live := range []sets{l.live, nil} {
-		w := workerOf(t, 0, querier.New(shardedConfig(), live, l.blocks, querier.Options{}), nil)
-		ctx, _ := plan.WithTask(t.Context(), plan.Task{MaxWork: 1, Totals: true})
-		_, err := w.Rollups(ctx, tenant.Single, allMinutes(rollups.Operations))
-		if !errors.As(err, new(*plan.TooMuchWorkError)) {
-			t.Errorf("with %d live sources: %v", len(live), err)
-		}
-	}
-}

@@ -397,31 +397,6 @@ func TestShardsWithOtherManifests(t *testing.T) {
 	}
 }
 
-// lacking makes a querier lack the methods that end with a suffix.
-func lacking(suffix string) func(*grpc.ClientConn) grpc.ClientConnInterface {
-	return intercepted(func(method string) (string, error) { return strings.Replace(method, suffix, "Unknown", 1), nil })
-}
-
-// TestShardsOfEarlierRelease has one querier lack the methods for shards.
-func TestShardsOfEarlierRelease(t *testing.T) {
-	f := newFleet(t, rand.New(rand.NewPCG(testseed.New(t), 0)))
-	for range 4 {
-		f.push()
-		f.cut()
-	}
-	old := lacking("Shard")
-	s := shardedOver(1, workerOf(t, 0, f.querierWithout(), old), workerOf(t, 1, f.querierWithout(), nil), workerOf(t, 2, f.querierWithout(), nil))
-	w := truthOf(f, nil)
-	for _, p := range append(randomProbes(f), againstOne(f, f.querierWithout())...) {
-		if diff, _ := p.ask(w, s); diff != "" {
-			t.Fatalf("%s: %s", p.name, diff)
-		}
-	}
-	if sumOf(t, s.metrics, "clew_frontend_unsharded_queries_total", "old_querier") == 0 {
-		t.Error("no query was counted as unsharded")
-	}
-}
-
 // withoutBlock is a querier's view of blocks of which it cannot read one.
 type withoutBlock struct {
 	*memoryBlocks

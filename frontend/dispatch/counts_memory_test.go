@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/clewtrace/clew/frontend/dispatch"
+	"github.com/clewtrace/clew/internal/engine/datum"
 	"github.com/clewtrace/clew/internal/engine/wire"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/internal/setting"
@@ -21,12 +22,12 @@ type manyCounts struct{ large }
 
 func (manyCounts) CountMetrics(_ context.Context, _ tenant.ID, r *traceql.MetricsRequest, _ func(*wire.MetricsCount)) (*wire.MetricsCount, error) {
 	steps, err := r.Steps(10_000)
-	var p wire.CounterPart
-	for i := range int32(1000) {
-		p.Groups = append(p.Groups, []traceql.Value{{Type: traceql.String, S: fmt.Sprint(i)}})
-		p.Series = append(p.Series, wire.SeriesPart{Group: i})
+	const series = 1000
+	p := wire.CounterPart{Spans: slices.Repeat([]uint64{1}, series*steps.Points)}
+	p.Sparse = &wire.SparsePart{Groups: series, Cells: make([]byte, len(p.Spans)), Last: r.Groups.Last}
+	for i := range series {
+		p.Sparse.Keys = datum.AppendKey(p.Sparse.Keys, &traceql.Value{Type: traceql.String, S: fmt.Sprint(i)})
 	}
-	p.Spans = slices.Repeat([]uint64{1}, len(p.Series)*steps.Points)
 	return &wire.MetricsCount{Part: wire.MetricsPart{p}}, err
 }
 

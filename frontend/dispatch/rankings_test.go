@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -20,19 +19,15 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// ofRelease is a querier that notes further passes. If it is earlier, it does not know of passes, like 0.5.0.
-type ofRelease struct {
+// notingPasses is a querier that counts the passes after the first.
+type notingPasses struct {
 	*querier.Querier
-	isEarlier   bool
 	laterPasses *atomic.Int32
 }
 
-func (q ofRelease) CountMetrics(ctx context.Context, id tenant.ID, r *traceql.MetricsRequest, progress func(*wire.MetricsCount)) (*wire.MetricsCount, error) {
+func (q notingPasses) CountMetrics(ctx context.Context, id tenant.ID, r *traceql.MetricsRequest, progress func(*wire.MetricsCount)) (*wire.MetricsCount, error) {
 	if r.Groups.First > 0 {
 		q.laterPasses.Add(1)
-	}
-	if q.isEarlier {
-		r.Groups = nil
 	}
 	return q.Querier.CountMetrics(ctx, id, r, progress)
 }
@@ -57,7 +52,6 @@ func requestsOfUsers(rng *rand.Rand, users int) (pushes [][]byte) {
 }
 
 // TestRankingsOfManyGroups ranks more groups than fit into the memory of a query, in one process and in a cluster.
-// With a querier of 0.5.0, the answer must be right or say that it is partial.
 func TestRankingsOfManyGroups(t *testing.T) {
 	rng := rand.New(rand.NewPCG(testseed.New(t), 0))
 	pushes := requestsOfUsers(rng, 3000)
@@ -69,18 +63,14 @@ func TestRankingsOfManyGroups(t *testing.T) {
 	limits := wide()
 	limits.MaxMemoryBytes = 1 << 20
 	var laterPasses atomic.Int32
-	cluster := func(earlier int) traceqltest.Querier {
-		var workers []dispatch.Worker
-		for i := range 3 {
-			q := ofRelease{l.NewQuerier(limits, querier.Options{}), i < earlier, &laterPasses}
-			workers = append(workers, serve(t, fmt.Sprint("querier-", i), q))
-		}
-		o := dispatch.Options{Metrics: limits.MetricsOptions(), Logger: slog.New(slog.DiscardHandler)}
-		return dispatch.New(config(), func() []dispatch.Worker { return workers }, o)
+	var workers []dispatch.Worker
+	for i := range 3 {
+		workers = append(workers, serve(t, fmt.Sprint("querier-", i), notingPasses{l.NewQuerier(limits, querier.Options{}), &laterPasses}))
 	}
+	o := dispatch.Options{Metrics: limits.MetricsOptions(), Logger: slog.New(slog.DiscardHandler)}
 	places := map[string]traceqltest.Querier{
-		"one process": l.NewQuerier(limits, querier.Options{}), "a cluster": cluster(0),
-		"some earlier queriers": cluster(2), "earlier queriers": cluster(3),
+		"one process": l.NewQuerier(limits, querier.Options{}),
+		"a cluster":   dispatch.New(config(), func() []dispatch.Worker { return workers }, o),
 	}
 	for _, text := range []string{
 		`{ } | count_over_time() by (span.user) | topk(10)`,
@@ -100,9 +90,6 @@ func TestRankingsOfManyGroups(t *testing.T) {
 			got, err := q.QueryMetrics(t.Context(), tenant.Single, r)
 			if err != nil || !got.Complete() {
 				t.Fatalf("%s, %s: %v, %+v", name, text, err, got)
-			}
-			if strings.Contains(name, "earlier") && strings.Contains(got.Truncated, "upgrade the queriers") {
-				continue
 			}
 			if diff := traceqltest.DiffMetrics(got, want) + got.Truncated; diff != "" {
 				t.Errorf("%s, %s: %s", name, text, diff)

@@ -51,7 +51,7 @@ func (r *taskRun) tryLead(ctx context.Context, how call.Sharding) (parts []any, 
 	var large *plan.TooMuchWorkError
 	if errors.As(err, &large) {
 		r.work = large.Work
-	} else if !errors.Is(err, plan.ErrNoTasks) && !errors.Is(err, errNoAgreement) {
+	} else if !errors.Is(err, errNoAgreement) {
 		r.d.metrics.shards.Observe(float64(max(len(parts)-1, 1)))
 		return parts, true, err
 	}
@@ -59,7 +59,7 @@ func (r *taskRun) tryLead(ctx context.Context, how call.Sharding) (parts []any, 
 	return nil, false, nil
 }
 
-// runScan runs a query that queriers of all releases can share by trace.
+// runScan runs a query that queriers share by trace.
 func (r *taskRun) runScan(ctx context.Context, shards []storage.Shard, mayLead bool) ([]any, error) {
 	if mayLead && len(shards) > 1 {
 		if parts, ok, err := r.tryLead(ctx, call.ByScan); ok {
@@ -73,8 +73,7 @@ func (r *taskRun) runScan(ctx context.Context, shards []storage.Shard, mayLead b
 // runTasks runs a query that is usually small. It offers the whole query to the tenant's querier, so a small one
 // takes one call.
 //
-// A query that cannot be sharded exactly runs whole: during an upgrade, or if the shards do not agree on the
-// blocks.
+// If the shards do not agree on the blocks, the query cannot be sharded exactly, and runs whole.
 func (r *taskRun) runTasks(ctx context.Context, how call.Sharding) ([]any, error) {
 	d := r.d
 	if d.maxShards() > 1 {
@@ -83,15 +82,11 @@ func (r *taskRun) runTasks(ctx context.Context, how call.Sharding) ([]any, error
 		}
 	}
 	if r.shards = d.shardsFor(r.work, minAggregateShards); len(r.shards) > 1 {
-		switch parts, err := r.runWithLive(ctx, how); {
-		case errors.Is(err, plan.ErrNoTasks):
-			d.metrics.unsharded.WithLabelValues("old_querier").Inc()
-		case errors.Is(err, errNoAgreement):
-			d.metrics.unsharded.WithLabelValues("manifest").Inc()
-		default:
+		if parts, err := r.runWithLive(ctx, how); !errors.Is(err, errNoAgreement) {
 			d.metrics.shards.Observe(float64(len(r.shards)))
 			return parts, err
 		}
+		d.metrics.unsharded.WithLabelValues("manifest").Inc()
 	}
 	d.metrics.shards.Observe(1)
 	results, err := r.runShards(ctx, shardsOf(1), plan.Task{Totals: true})
@@ -164,8 +159,8 @@ func (r *taskRun) ask(ctx context.Context, q call.Runner, p part, task plan.Task
 	task.Shard, p.task = p.shard, true
 	ctx, report := plan.WithTask(ctx, task)
 	answer, err := r.do(ctx, q, p)
-	if err == nil && report.Basis == "" && !p.shard.All() {
-		err = plan.ErrNoTasks
+	if err == nil && report.Basis == "" && !p.shard.All() { // it has ignored the task, so its answer is no part
+		err = errNoAgreement
 	}
 	return reported{answer, *report}, err
 }

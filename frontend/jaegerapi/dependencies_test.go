@@ -24,14 +24,6 @@ import (
 type evaluated struct {
 	ft.TraceQL
 	data *traceqltest.Data
-	old  bool // it knows no minutes
-}
-
-func (e *evaluated) Rollups(ctx context.Context, id tenant.ID, r *rollups.Request) (*rollups.Answer, error) {
-	if e.old {
-		return nil, rollups.ErrOldQuerier
-	}
-	return e.TraceQL.Rollups(ctx, id, r)
 }
 
 func (e *evaluated) QueryMetrics(_ context.Context, _ tenant.ID, r *traceql.MetricsRequest) (*traceql.MetricsAnswer, error) {
@@ -72,23 +64,19 @@ func TestDependencies(t *testing.T) {
 	for _, c := range []struct {
 		query   string
 		options frontend.Options
-		old     bool   // the queriers are of a release without minutes
 		want    string // data
 		end     time.Time
 		back    time.Duration
 	}{
-		{"", frontend.Options{}, false, shop + "," + zipkin, now, 24 * time.Hour},
-		{"?endTs=1700000030000&lookback=60000", frontend.Options{}, false, shop, time.Unix(1700000030, 0), time.Minute},
-		{"?service=backend", frontend.Options{}, false, zipkin, now, 24 * time.Hour},
-		{"?service=nobody", frontend.Options{}, false, "", now, 24 * time.Hour},
+		{"", frontend.Options{}, shop + "," + zipkin, now, 24 * time.Hour},
+		{"?endTs=1700000030000&lookback=60000", frontend.Options{}, shop, time.Unix(1700000030, 0), time.Minute},
+		{"?service=backend", frontend.Options{}, zipkin, now, 24 * time.Hour},
+		{"?service=nobody", frontend.Options{}, "", now, 24 * time.Hour},
 		// What Jaeger's UI asks for.
-		{"?lookback=604800000&links=graph", frontend.Options{MaxMetricsRange: 24 * time.Hour}, false, shop + "," + zipkin, now, 7 * 24 * time.Hour},
-		{"?lookback=604800000", frontend.Options{MaxMetricsRange: 24 * time.Hour, Limits: own}, false, shop + "," + zipkin, now, time.Hour},
-		{"?lookback=604800000", frontend.Options{MaxMetricsRange: 24 * time.Hour}, true, shop + "," + zipkin, now, 24 * time.Hour},
-		{"?service=backend", frontend.Options{}, true, zipkin, now, 24 * time.Hour},
+		{"?lookback=604800000&links=graph", frontend.Options{MaxMetricsRange: 24 * time.Hour}, shop + "," + zipkin, now, 7 * 24 * time.Hour},
+		{"?lookback=604800000", frontend.Options{MaxMetricsRange: 24 * time.Hour, Limits: own}, shop + "," + zipkin, now, time.Hour},
 	} {
 		q := newEvaluated(t)
-		q.old = c.old
 		w := ft.Get(handlerOf(&ft.Querier{}, q, frontend.DefaultConfig(), c.options), "/api/dependencies"+c.query)
 		if w.Code != 200 || !strings.HasPrefix(w.Body.String(), `{"data":[`+c.want+`],"total":`) {
 			t.Errorf("%s: %d %s, want %s", c.query, w.Code, w.Body, c.want)
@@ -96,10 +84,7 @@ func TestDependencies(t *testing.T) {
 		if w.Header().Get(frontend.LookbackHeader) != c.back.String() {
 			t.Errorf("%s: %s of %s", c.query, frontend.LookbackHeader, w.Header().Get(frontend.LookbackHeader))
 		}
-		if m := q.Metrics; c.old && (m.End != uint64(c.end.UnixNano()) || m.End-m.Start != uint64(c.back)) {
-			t.Errorf("%s: asked for %d to %d", c.query, m.Start, m.End)
-		}
-		if m := q.Counts; !c.old && (m.From != rollups.Of(c.end.Add(-c.back)) || m.To != rollups.Of(c.end)+1) {
+		if m := q.Counts; m.From != rollups.Of(c.end.Add(-c.back)) || m.To != rollups.Of(c.end)+1 {
 			t.Errorf("%s: asked for the minutes %d to %d", c.query, m.From, m.To)
 		}
 	}

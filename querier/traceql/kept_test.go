@@ -9,22 +9,19 @@ import (
 	"github.com/clewtrace/clew/storage/storagetest/wiretest"
 )
 
-// TestKept checks the wire encoding of fields and values against a file that release f494173 wrote, in
+// TestKept checks the wire encoding of fields and values against a file that the previous release wrote, in
 // which each is named as in the language. If a number changed, two processes would mean different fields
 // by it.
 func TestKept(t *testing.T) {
-	const file = "testdata/f494173.txt"
-	if wiretest.Recording() {
-		lines := map[string][]byte{}
+	kept := wiretest.Recorded(t, func(lines map[string][]byte) {
 		texts := []string{".a", "span.a", "resource.a", "event.a", "link.a", "instrumentation.a", "parent.a", "parent.span:id",
 			"nil", "7", "1.5", `"a"`, "true", "false", "5ms", "unset", "ok", "error", "unspecified", "internal", "server", "client", "producer", "consumer"}
 		for _, text := range append(texts, fieldWords...) {
 			lines[text] = onWire(t, text)
 		}
-		wiretest.Write(t, file, lines)
-	}
+	})
 	numbers := map[Intrinsic]bool{}
-	for text, old := range wiretest.Lines(t, file) {
+	for text, old := range kept {
 		if lost := wiretest.Lost(t, old, onWire(t, text)); len(lost) > 0 {
 			t.Errorf("%s is sent with another %s", text, lost)
 		}

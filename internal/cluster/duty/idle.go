@@ -13,7 +13,7 @@ import (
 //
 //   - Runner.Wake is called for it, which ingesters cause for every tenant with new spans;
 //   - the time that it has asked for has come;
-//   - this process may miss notifications, because an ingester runs an earlier release; or
+//   - this process may miss notifications, because it does not know all ingesters yet; or
 //   - it has been idle the longest. One tenant is checked per recheckInterval, for the spans that no ingester
 //     reports, such as imports.
 

@@ -91,6 +91,6 @@ func TestIdle(t *testing.T) {
 		mu.Unlock()
 		after("in a later hour", time.Hour, int(time.Hour/recheckInterval))
 		deaf.Store(true)
-		after("beside an earlier release", time.Minute, tenants+1)
+		after("while notifications may be missed", time.Minute, tenants+1)
 	})
 }

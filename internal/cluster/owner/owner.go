@@ -32,7 +32,7 @@ const (
 	Patience = 25 * time.Second
 	// retryInterval is the pause between a newcomer's reads, and after a failed request.
 	retryInterval = time.Second
-	// rosterInterval is how often the owner looks for a cluster that did not ask, as earlier releases do not.
+	// rosterInterval is how often the owner looks for a cluster that did not ask.
 	rosterInterval = 2 * time.Minute
 	// stepTimeout is how long a start waits for the store at a time. Later requests have only the limits of the
 	// store's client, because a slow store must not stop commits.

@@ -153,11 +153,7 @@ func notInRing(list *roster.List, members []ring.Member) (waitingFor []string) {
 
 func (c *Cluster) call(ctx context.Context, m *ring.Member, r *request) (waitingFor []string) {
 	var answer response
-	if err := c.invoke(ctx, m.Address, r, &answer); status.Code(err) == codes.Unimplemented {
-		return []string{m.Name + " runs a release that cannot delete data: upgrade it"}
-	} else if status.Code(err) == codes.InvalidArgument && r.Tenant.IsLogs() {
-		return []string{m.Name + " runs a release that knows no log records: upgrade it"}
-	} else if err != nil {
+	if err := c.invoke(ctx, m.Address, r, &answer); err != nil {
 		return []string{fmt.Sprintf("%s cannot be reached: %v", m.Name, rpc.Reason(err))}
 	}
 	for _, w := range answer.WaitingFor {

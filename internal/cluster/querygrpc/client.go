@@ -13,7 +13,6 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/clewtrace/clew/internal/engine/call"
-	"github.com/clewtrace/clew/internal/engine/plan"
 	"github.com/clewtrace/clew/internal/engine/wire"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/storage/blocklist"
@@ -44,20 +43,7 @@ func (c *Client) Run(ctx context.Context, q call.Call) (any, error) {
 	if q.Kind == call.Traces {
 		return c.traces(ctx, q)
 	}
-	if countsDistinct(q) {
-		q.Kind = countDistinct
-	}
-	if extrapolates(q) {
-		q.Kind = countWeighted
-	}
-	if q.Kind == call.Rollups {
-		q.Kind = kindOfRollups(q)
-	}
-	answer, err := c.ask(ctx, q)
-	if unimplemented(err) {
-		return c.withoutMethod(ctx, q, err)
-	}
-	return answer, err
+	return c.ask(ctx, q)
 }
 
 // ask sends a call to the method of its kind.
@@ -66,25 +52,26 @@ func (c *Client) ask(ctx context.Context, q call.Call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return c.exchange(ctx, q, req)
+	return c.exchange(ctx, q, methodOf(q), req)
 }
 
 // exchange is ask for an encoded request.
-func (c *Client) exchange(ctx context.Context, q call.Call, req []byte) (any, error) {
+func (c *Client) exchange(ctx context.Context, q call.Call, method string, req []byte) (any, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel() // ends the stream
 	stream, suffix, err := sendTask(outgoing(ctx, q.Tenant))
 	if err != nil {
 		return nil, err
 	}
-	out, err := c.receive(stream, q, q.Kind.Method()+suffix, req)
+	method += suffix
+	out, err := c.receive(stream, q, method, req)
 	var broken *streamError
 	if errors.As(err, &broken) {
 		if ctx.Err() != nil {
 			return nil, context.Cause(ctx)
 		}
-		if suffix != "" && status.Code(broken.err) == codes.Unimplemented {
-			return nil, plan.ErrNoTasks
+		if status.Code(broken.err) == codes.Unimplemented { // another querier may have it
+			return nil, &Unavailable{c.name, fmt.Errorf("it lacks the method %s: upgrade the queriers", method)}
 		}
 		return nil, &Unavailable{c.name, broken.err}
 	}
@@ -181,7 +168,6 @@ func (c *Client) receive(ctx context.Context, q call.Call, method string, req []
 		if err := wire.Decoding.Unmarshal(all, out); err != nil {
 			return nil, &streamError{fmt.Errorf("answer to %s: %w", method, err)}
 		}
-		upgrade(ctx, q.Kind.BasisOf(out))
 		if kind == kindLast {
 			return out, nil
 		}

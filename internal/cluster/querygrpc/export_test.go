@@ -11,7 +11,7 @@ import (
 
 // Raw sends a request as it is.
 func Raw(ctx context.Context, conn grpc.ClientConnInterface, method string, req []byte) error {
-	_, err := NewClient("x", conn, 1<<20).exchange(ctx, call.Call{Kind: call.Defined()[method], Tenant: "a"}, req)
+	_, err := NewClient("x", conn, 1<<20).exchange(ctx, call.Call{Kind: call.Defined()[method], Tenant: "a"}, method, req)
 	return err
 }
 

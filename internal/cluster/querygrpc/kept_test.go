@@ -10,10 +10,10 @@ import (
 	"github.com/clewtrace/clew/storage/storagetest/wiretest"
 )
 
-// TestKept checks the messages and method names between frontends and queriers against the files that
-// releases wrote.
+// TestKept checks the messages and method names between frontends and queriers against the recording
+// of the previous release.
 func TestKept(t *testing.T) {
-	wiretest.CheckReleases(t, map[string]any{
+	wiretest.Check(t, map[string]any{
 		"ask Traces":           call.Lookup{},
 		"ask Search":           call.Conditions{},
 		"ask Operations":       "",
@@ -32,10 +32,11 @@ func TestKept(t *testing.T) {
 		"answer TagNames":      traceql.TagNamesAnswer{},
 		"answer TagValues":     traceql.TagValuesAnswer{},
 		"failure":              failure{},
-	})
-	for _, name := range []string{"Traces", "Search", "Services", "Operations", "Rows", "SearchTraceQL", "CountMetrics", "TagNames", "TagValues",
-		"Minutes", "Rollups", "CountWeightedMetrics", "CountErrors"} {
-		if call.Defined()[name] == nil {
+	}, ".Part[].g", ".Part[].f", ".Part[].k") // of dense counts
+	for _, name := range []string{"Traces", "Search", "Services", "Operations", "Rows", "SearchTraceQL", "TagNames", "TagValues",
+		"CountMetrics", "CountWeightedMetrics", "CountDistinctMetrics", "Rollups", "RollupsWithEnvironments", "RollupsWithFacts",
+		"CountErrors", "StampTraces", "SampleCalls"} {
+		if servedKinds()[name] == nil {
 			t.Errorf("frontends of the release before ask %s", name)
 		}
 	}

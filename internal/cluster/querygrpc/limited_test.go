@@ -25,14 +25,6 @@ func (readers) Services(ctx context.Context, _ tenant.ID) ([]string, storage.Com
 	return []string{"all"}, storage.Completeness{}, nil
 }
 
-// older connects to a querier that does not support namespace-restricted users, and so has only one
-// service.
-type older struct{ *grpc.ClientConn }
-
-func (o older) NewStream(ctx context.Context, d *grpc.StreamDesc, method string, opts ...grpc.CallOption) (grpc.ClientStream, error) {
-	return o.ClientConn.NewStream(ctx, d, strings.Replace(method, "LimitedQuerier", "NotThere", 1), opts...)
-}
-
 // careless sends the queries of namespace-restricted users to the unrestricted service.
 type careless struct{ *grpc.ClientConn }
 
@@ -49,7 +41,7 @@ func TestLimitedReader(t *testing.T) {
 		want   string // empty: no answer
 	}{
 		{conn, nil, "all"}, {conn, redact.Parse("b,a"), "limited to a,b"}, {conn, redact.Parse(""), "limited to "},
-		{older{conn}, nil, "all"}, {older{conn}, redact.Parse("a"), ""}, {careless{conn}, redact.Parse("a"), ""},
+		{careless{conn}, redact.Parse("a"), ""},
 	} {
 		ctx := t.Context()
 		if c.reader != nil {

@@ -114,9 +114,7 @@ func failureOf(err error) failure {
 	return f
 }
 
-func (f *failure) error() error { return withOlderType(f.decode()) }
-
-func (f *failure) decode() error {
+func (f *failure) error() error {
 	if f.OtherManifest {
 		return plan.ErrOtherManifest
 	}

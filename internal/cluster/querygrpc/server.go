@@ -2,6 +2,7 @@ package querygrpc
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"runtime/debug"
@@ -15,6 +16,7 @@ import (
 	"github.com/clewtrace/clew/internal/engine/call"
 	"github.com/clewtrace/clew/internal/engine/wire"
 	"github.com/clewtrace/clew/internal/memory"
+	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/blocklist"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/redact"
@@ -27,7 +29,7 @@ const tenantKey = "clew-tenant"
 // readerKey is the metadata key for the namespaces that a namespace-restricted user sees unredacted.
 const readerKey = "clew-namespaces-bin"
 
-// manifestAgeKey is the metadata for blocklist.WithMaxAge. Older queriers ignore it.
+// manifestAgeKey is the metadata for blocklist.WithMaxAge.
 const manifestAgeKey = "clew-manifest-age"
 
 // Register serves all kinds of queries from q on a gRPC server. Any client that can reach the server can read
@@ -35,7 +37,7 @@ const manifestAgeKey = "clew-manifest-age"
 func Register(s grpc.ServiceRegistrar, q Querier, budget *memory.Budget, log *slog.Logger) {
 	for _, as := range []string{service, limitedService} {
 		d := &grpc.ServiceDesc{ServiceName: as, HandlerType: (*any)(nil)}
-		for name, kind := range call.Defined() {
+		for name, kind := range servedKinds() {
 			handler := func(_ any, stream grpc.ServerStream) error {
 				ctx, err := readerOf(stream.Context(), as == limitedService)
 				if err == nil {
@@ -77,6 +79,8 @@ func withManifestAge(ctx context.Context) context.Context {
 	return ctx
 }
 
+var errField = errors.New("a frontend asks for a field that this querier does not know: upgrade the queriers")
+
 // serve decodes a request and runs it. c has no request yet, and its Progress is used if the client wants that.
 func serve(ctx context.Context, q call.Runner, c call.Call, encoded []byte) (any, error) {
 	req, progress, err := decodeRequest(c.Kind, encoded)
@@ -87,8 +91,8 @@ func serve(ctx context.Context, q call.Runner, c call.Call, encoded []byte) (any
 	if !progress {
 		c.Progress = nil
 	}
-	if err := checkRelease(c); err != nil {
-		return nil, err
+	if r, ok := req.(*traceql.TagValuesRequest); ok && (r.Field == nil || !r.Field.Known()) {
+		return nil, errField
 	}
 	return q.Run(ctx, c)
 }

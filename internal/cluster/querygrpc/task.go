@@ -12,17 +12,8 @@ import (
 	"github.com/clewtrace/clew/internal/engine/wire"
 )
 
-// taskKey is the metadata key for the plan.Task of a request. Earlier releases ignore it, and answer the
-// whole query.
+// taskKey is the metadata key for the plan.Task of a request.
 const taskKey = "clew-task-bin"
-
-// shardSuffix ends the name of a method if its task is a shard. Earlier releases lack these methods, so they
-// refuse the shard and do not answer the whole query in its place.
-const shardSuffix = "Shard"
-
-// ledSuffix does the same for the tasks that releases up to 0.3.0 would misread: a shard without live spans, and a
-// scan that must not be answered whole.
-const ledSuffix = "LedShard"
 
 // sendTask adds the task of ctx, if it has one, to the metadata of a call. suffix ends the name of its method.
 func sendTask(ctx context.Context) (_ context.Context, suffix string, err error) {
@@ -50,7 +41,6 @@ func receiveTask(ctx context.Context, stream grpc.ServerStream) (context.Context
 		if err != nil {
 			return nil, status.Error(codes.InvalidArgument, taskKey+": "+err.Error())
 		}
-		classifyBlocks(task.Without)
 		task.HandOver = func(h *plan.Handover) { _ = sendAs(stream, kindHandover, h) } // if the client is gone, ctx ends
 		ctx, _ = plan.WithTask(ctx, task)
 	}
@@ -79,9 +69,5 @@ func receiveHandover(ctx context.Context, b []byte) error {
 // receiveReport decodes the report for the task of ctx.
 func receiveReport(ctx context.Context, b []byte) error {
 	_, report := plan.TaskOf(ctx)
-	if err := wire.Decoding.Unmarshal(b, report); err != nil { // it refuses a nil report
-		return err
-	}
-	classifyBlocks(report.Failed)
-	return nil
+	return wire.Decoding.Unmarshal(b, report) // it refuses a nil report
 }

@@ -11,7 +11,7 @@ import (
 const service = "clew.querier.v1.Querier"
 
 // limitedService is the service name for the queries of namespace-restricted users. It is a separate name
-// so that an older querier, which cannot redact, does not answer them.
+// so that a call that has lost its namespaces is refused, and not answered in full.
 const limitedService = "clew.querier.v1.LimitedQuerier"
 
 // maxMessageBytes is the size of the messages that an answer is split into.

@@ -16,17 +16,16 @@ import (
 // batch is a storage.Batch in another process.
 type batch struct {
 	*fetcher
-	times    storage.Times
-	mark     uint64 // cache key of the traces; see storage.TraceRows.Mark
-	excerpts bool   // the server supports excerpts
-	traces   atomic.Pointer[storage.TraceRows]
+	times  storage.Times
+	mark   uint64 // cache key of the traces; see storage.TraceRows.Mark
+	traces atomic.Pointer[storage.TraceRows]
 }
 
 var _ storage.Evaluator = (*batch)(nil)
 
 func newBatch(o *remoteSession, m *remotepb.Batch) *batch {
 	return &batch{
-		fetcher: newFetcher(o, &remotepb.BatchAt{Session: o.id, Batch: m.GetNumber()}, int(m.GetRows())), mark: m.GetTraces(), excerpts: m.GetExcerpts(),
+		fetcher: newFetcher(o, &remotepb.BatchAt{Session: o.id, Batch: m.GetNumber()}, int(m.GetRows())), mark: m.GetTraces(),
 		times: storage.Times{MinStart: m.GetMinStart(), MaxStart: m.GetMaxStart(), MinDuration: m.GetMinDuration(), MaxDuration: m.GetMaxDuration()},
 	}
 }

@@ -305,8 +305,7 @@ func (s *source) Batches(ctx context.Context) ([]storage.Batch, error) {
 	}
 	out := make([]storage.Batch, len(r.GetBatches()))
 	for i, b := range r.Batches {
-		one := newBatch(s.remoteSession, b)
-		one.source, one.tracesOf, out[i] = s, one.Traces, one
+		out[i] = newBatch(s.remoteSession, b)
 	}
 	return out, nil
 }

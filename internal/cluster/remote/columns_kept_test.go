@@ -15,13 +15,11 @@ import (
 	"github.com/clewtrace/clew/storage/storagetest/wiretest"
 )
 
-// TestKeptColumns decodes columns from a file that release f494173 wrote, by their field numbers at the
+// TestKeptColumns decodes columns from a file that the previous release wrote, by their field numbers at the
 // time. Each must equal the column that has that number now.
 func TestKeptColumns(t *testing.T) {
-	const file = "testdata/f494173.txt"
 	b := keptBatch(t)
-	if wiretest.Recording() {
-		lines := map[string][]byte{}
+	kept := wiretest.Recorded(t, func(lines map[string][]byte) {
 		for of := storage.OfStart; of <= storage.OfLinkSpan; of++ {
 			f := storage.Field{Of: of}
 			switch of {
@@ -36,10 +34,9 @@ func TestKeptColumns(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		wiretest.Write(t, file, lines)
-	}
+	})
 	seen := map[string]int{}
-	for name, old := range wiretest.Lines(t, file) {
+	for name, old := range kept {
 		var of uint32
 		var key string
 		if _, err := fmt.Sscanf(name, "%d %s", &of, &key); err != nil && key != "" {

@@ -19,7 +19,7 @@ type excerpt struct {
 
 // Excerpt implements storage.Excerpter.
 func (b *batch) Excerpt(ctx context.Context, places []uint32, fields []storage.Field) (storage.Batch, error) {
-	if !b.excerpts || len(places) == 0 {
+	if len(places) == 0 {
 		return nil, nil
 	}
 	all, err := b.Traces(ctx)
@@ -35,7 +35,6 @@ func (b *batch) Excerpt(ctx context.Context, places []uint32, fields []storage.F
 		t.Start, t.End = append(t.Start, all.Start[at]), append(t.End, all.End[at])
 	}
 	e.fetcher = newFetcher(b.remoteSession, &remotepb.BatchAt{Session: b.id, Batch: b.at.GetBatch(), Rows: put64(e.picked)}, int(t.First[len(places)]))
-	e.source, e.tracesOf = b.source, e.Traces
 	if len(fields) > 0 {
 		if _, err := e.Column(storage.WithFields(ctx, fields), fields[0]); err != nil {
 			return nil, err

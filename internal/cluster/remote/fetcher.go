@@ -2,7 +2,6 @@ package remote
 
 import (
 	"context"
-	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -20,9 +19,6 @@ type fetcher struct {
 	*remoteSession
 	at   *remotepb.BatchAt
 	rows int
-	// The source and the traces of the rows; see fetchWithoutWeights.
-	source   *source
-	tracesOf func(context.Context) (*storage.TraceRows, error)
 
 	tree atomic.Pointer[storage.Tree]
 
@@ -123,9 +119,6 @@ func (b *fetcher) fetch(ctx context.Context, fields []storage.Field) (first stor
 	var begun columnChunk // the rows received so far of an incomplete column
 	for first == nil {
 		r, err := b.rpc.Columns(ctx, &remotepb.ColumnsRequest{At: b.at, Fields: fromFields(fields), From: uint32(len(begun.numbers)), OmitNulls: true})
-		if lacksWeights(err) && slices.Contains(fields, weightField) {
-			return b.fetchWithoutWeights(ctx, fields)
-		}
 		if err != nil {
 			return nil, rpc.Reason(err)
 		}

@@ -41,8 +41,7 @@ func (s *Server) Fragment(m *remotepb.FragmentRequest, stream grpc.ServerStreami
 	return nil
 }
 
-// overBudgetKey is the trailer of a call that failed because the memory budget was exhausted. Releases up to 0.3.0
-// do not send it.
+// overBudgetKey is the trailer of a call that failed because the memory budget was exhausted.
 const overBudgetKey = "clew-over-budget"
 
 // sendFragment sends a source's spans of one trace, once the memory budget allows it.

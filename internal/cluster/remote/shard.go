@@ -9,8 +9,7 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// shardKey is the metadata of the method Batches that asks only for the traces of a shard. Earlier releases
-// ignore it, and send the batches of all traces.
+// shardKey is the metadata of the method Batches that asks only for the traces of a shard.
 const shardKey = "clew-shard"
 
 // BatchesOfShard is Batches for a query that needs only the traces of a shard. The batches may have others too.

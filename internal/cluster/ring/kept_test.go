@@ -10,10 +10,9 @@ import (
 	"github.com/clewtrace/clew/storage/versions"
 )
 
-// TestKept reads gossip recorded from release f494173, with members in each state and role. A record must
+// TestKept reads gossip recorded from the previous release, with members in each state and role. A record must
 // encode to the same bytes in every release, because members compare the bytes.
 func TestKept(t *testing.T) {
-	const file = "testdata/f494173.txt"
 	said := map[string]*message{"pulse": {sender: "run 7", heartbeats: []heartbeat{{"in-0", 3, 4}}}}
 	for i, state := range []string{"JOINING", "ACTIVE", "LEAVING", "LEFT"} {
 		m := &Instance{Name: "in-0", Address: "10.0.0.7:7946", Zone: "a", State: State(i + 1), Registered: time.Unix(1_700_000_000, 0), Tokens: []uint32{5, 1 << 31},
@@ -26,14 +25,12 @@ func TestKept(t *testing.T) {
 	for i, role := range []string{"distributor", "ingester", "frontend", "querier", "compactor", "gateway"} {
 		said[role] = &message{sender: "run 7", records: []*Instance{{Name: role, State: Active, Roles: 1 << i, Registered: time.Unix(5, 0)}}}
 	}
-	if wiretest.Recording() {
-		lines := map[string][]byte{}
+	kept := wiretest.Recorded(t, func(lines map[string][]byte) {
 		for name, m := range said {
 			lines[name] = m.encode()
 		}
-		wiretest.Write(t, file, lines)
-	}
-	for name, old := range wiretest.Lines(t, file) {
+	})
+	for name, old := range kept {
 		want := said[name]
 		if got, err := decodeMessage(old); err != nil || !reflect.DeepEqual(got, want) {
 			t.Errorf("%s: %v, read as %+v, want %+v", name, err, got, want)
@@ -43,7 +40,7 @@ func TestKept(t *testing.T) {
 			t.Errorf("%s is said as %x, and was %x", name, now, old)
 		}
 		if len(want.records) == 1 && want.records[0].State.String() != name && want.records[0].Roles.String() != name {
-			t.Errorf("%s has another number than in f494173", name)
+			t.Errorf("%s has another number than in the previous release", name)
 		}
 	}
 }

@@ -152,7 +152,7 @@ func finishedPoints(m *metrics.Aggregator, parts []*wire.MetricsCount, shards in
 			if i < len(p.Finished) {
 				finished[i] &= p.Finished[i]
 			} else {
-				finished[i] = 0 // queriers of the previous release do not report this
+				finished[i] = 0
 			}
 		}
 	}

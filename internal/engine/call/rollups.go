@@ -36,7 +36,7 @@ func splitRollups(req *rollups.Request, l Limits) (Split, error) {
 		return memory.Of(ctx).Charge(total.Bytes())
 	}
 	s.Merge = Merging(func(ctx context.Context, parts []*rollups.Answer, all traceql.Completeness) (out *rollups.Answer, err error) {
-		if len(parts) == 1 && parts[0].Total == nil { // exemplars, or series from a querier of an earlier release
+		if len(parts) == 1 && parts[0].Total == nil { // exemplars, or an empty time range
 			return parts[0], nil
 		}
 		out = &rollups.Answer{Rules: parts[0].Rules, Completeness: all.Completeness}

@@ -21,7 +21,6 @@ const (
 	// ByID has one querier answer, which Split.IDs choose, so that each caches the Bloom filters for its own IDs.
 	ByID
 	// ByScan divides the query into ranges of trace IDs, as many as Split.Within and Split.Cost call for.
-	// Queriers of all releases can run them.
 	ByScan
 	// ByTrace is for queries that read spans and are usually small. A querier gets the whole query first.
 	ByTrace

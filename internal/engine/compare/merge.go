@@ -117,7 +117,7 @@ func (c *Counter) Load(ctx context.Context, p *wire.CounterPart) error {
 				break
 			}
 			counts := of.counts[int(place)*width:][:width]
-			if !isZero(counts) && !c.rounds {
+			if !isZero(counts) {
 				return wire.ErrBadPart // the value occurs twice
 			}
 			c.addAll(counts, f.Counts[k*width:][:width])

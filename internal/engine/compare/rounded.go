@@ -11,8 +11,7 @@ import (
 )
 
 // With the hint round_numbers=true, compare() counts only numbers, and rounds each down to two significant
-// digits. That is a histogram of every numeric attribute, however many distinct values it has. A process of an
-// earlier release ignores the hint, so its counts are rounded and filtered when they are merged.
+// digits. That is a histogram of every numeric attribute, however many distinct values it has.
 
 func roundsNumbers(hints []traceql.Hint) bool {
 	return slices.ContainsFunc(hints, func(h traceql.Hint) bool {

@@ -15,8 +15,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clewtrace/clew/internal/engine/datum"
 	"github.com/clewtrace/clew/internal/engine/enginetest"
 	"github.com/clewtrace/clew/internal/engine/exactsum"
+	"github.com/clewtrace/clew/internal/engine/quantiles"
 	"github.com/clewtrace/clew/internal/engine/tags"
 	"github.com/clewtrace/clew/internal/engine/wire"
 	"github.com/clewtrace/clew/querier/traceql"
@@ -126,26 +128,28 @@ func manySeries(q *traceql.Query, series, points int) wire.MetricsPart {
 		}
 		return wire.MetricsPart{out}
 	}
-	out := wire.CounterPart{}
-	if p.Func == traceql.AvgOverTime {
-		series /= 10 // each cell takes more
-	}
-	buckets := 1
-	if p.Func == traceql.QuantileOverTime {
-		buckets = 8
-	}
-	for i := range series / buckets {
-		out.Groups = append(out.Groups, []traceql.Value{text(i)})
-		for b := range buckets {
-			s := wire.SeriesPart{Group: int32(i)}
-			if buckets > 1 {
-				s.Bucket = int32(80 + b)
-			}
-			out.Series = append(out.Series, s)
-		}
-	}
-	cells := len(out.Series) * points
+	const buckets = 8 // of each quantile's histogram
 	switch p.Func {
+	case traceql.AvgOverTime:
+		series /= 10 // each cell takes more
+	case traceql.QuantileOverTime:
+		series /= buckets
+	}
+	cells := series * points
+	out := wire.CounterPart{Sparse: &wire.SparsePart{Groups: series, Cells: make([]byte, cells), Last: math.MaxUint64}}
+	for i := range series {
+		out.Sparse.Keys = datum.AppendKey(out.Sparse.Keys, new(text(i)))
+	}
+	switch p.Func {
+	case traceql.QuantileOverTime:
+		var h quantiles.Histogram
+		for b := range int32(buckets) {
+			h.Add(quantiles.BinAt(80+b, 0), 1)
+		}
+		for range cells {
+			out.Sparse.Bins = h.Append(out.Sparse.Bins)
+		}
+		return wire.MetricsPart{out}
 	case traceql.MaxOverTime:
 		for i := range cells {
 			out.Best = append(out.Best, float64(i))

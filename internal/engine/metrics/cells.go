@@ -34,7 +34,6 @@ type counts struct {
 
 	length int   // of those slices
 	bytes  int64 // of what the cells refer to
-	coarse bool  // some bins are estimates; see loadSlices
 }
 
 type seriesOf struct{ group, bucket int32 }

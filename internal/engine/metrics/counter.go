@@ -22,9 +22,7 @@ type seriesCounter struct {
 	counts
 	exemplars *exemplarSlots // nil if the query has none, or if they did not fit
 
-	// These fields select the groups that are counted; see enforceLimit.
-	groups      traceql.GroupRange
-	droppedFrom []traceql.Attribute // if not nil, the rank of the first dropped group
+	groups traceql.GroupRange // those that are counted; see enforceLimit
 
 	exemplarsOnly bool   // the spans have already been counted; see FindExemplars
 	chunk         *chunk // scratch space
@@ -115,7 +113,7 @@ func (t *seriesCounter) Count(r *scan.Scan, rows storage.Bitmap) error {
 		} else {
 			t.pointsOf(at, starts)
 		}
-		if !t.groups.IsAll() || t.droppedFrom != nil {
+		if !t.groups.IsAll() {
 			at = c.keepCounted(at)
 		}
 		if err := t.addChunk(len(at), weights); err != nil {
@@ -221,7 +219,7 @@ const (
 
 // groupIfCounted is groupOf for any group. It returns notCounted for one that the counter does not select.
 func (t *seriesCounter) groupIfCounted(key groupkeys.Key) int32 {
-	if !t.selects(key) {
+	if !t.groups.Has(key.Hash) {
 		return notCounted
 	}
 	return t.groupOf(key)

@@ -99,21 +99,9 @@ func (e *evaluation) memoryUsed() (n int64) {
 func (e *evaluation) add(ctx context.Context, m *Aggregator) error {
 	for t := range m.seriesCounters {
 		t.distinctLimits(&e.distinct)
-		if t.coarse {
-			e.warn(coarseQuantiles)
-		}
-		if t.droppedFrom != nil {
-			e.warn(droppedLabels)
-		}
 	}
 	return e.each(ctx, m, e.steps[0], func(c *timeseries.Candidate) error { return e.collector.Add(ctx, c) })
 }
-
-const (
-	coarseQuantiles = "some queriers run an earlier release, so quantiles may be between half and twice the true value: upgrade the queriers"
-	droppedLabels   = "by() finds more series than fit into " + memoryBudget + ", and some queriers run an earlier release, " +
-		"which counts only the first by their labels: upgrade the queriers, or " + howToShrink
-)
 
 func (e *evaluation) warn(text string) {
 	if !slices.Contains(e.warnings, text) {

@@ -125,7 +125,7 @@ func (l *lookups) flush() {
 	}
 	t.keys.Prefetch(l.keys)
 	for i, key := range l.keys {
-		if t.selects(key) {
+		if t.groups.Has(key.Hash) {
 			t.chunk.groupIndexes[l.numbers[i]] = t.groupWithoutCells(key)
 		}
 	}

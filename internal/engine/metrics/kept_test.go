@@ -2,7 +2,6 @@ package metrics
 
 import (
 	"reflect"
-	"strings"
 	"testing"
 	"time"
 
@@ -14,10 +13,9 @@ import (
 	"github.com/clewtrace/clew/storage/storagetest/wiretest"
 )
 
-// TestKeptCounts imports counts that release f494173 made for each function. Buckets, digits of sums and
+// TestKeptCounts imports counts that the previous release made for each function. Buckets, digits of sums and
 // exemplar slots must still mean the same.
 func TestKeptCounts(t *testing.T) {
-	const file = "testdata/f494173-counts.txt"
 	var spans []enginetest.Span
 	for i := range 12 {
 		n := time.Duration(i)
@@ -30,7 +28,7 @@ func TestKeptCounts(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		m, err := New(&traceql.MetricsRequest{Query: q, Start: enginetest.Epoch - 1e9, End: enginetest.Epoch + 15e9, Step: 4e9, Exemplars: 5}, Options{})
+		m, err := New(&traceql.MetricsRequest{Query: q, Start: enginetest.Epoch - 1e9, End: enginetest.Epoch + 15e9, Step: 4e9, Exemplars: 5, Groups: new(allGroups)}, Options{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -43,12 +41,12 @@ func TestKeptCounts(t *testing.T) {
 		}
 		return m
 	}
-	if wiretest.Recording() {
-		lines := map[string][]byte{}
+	kept := wiretest.Recorded(t, func(lines map[string][]byte) {
 		for _, text := range []string{
 			`{} | rate()`, `{} | count_over_time() by (name, .ok, kind)`, `{} | min_over_time(.n)`, `{} | max_over_time(duration) by (status)`,
 			`{} | avg_over_time(.x)`, `{} | sum_over_time(.x) by (name)`, `{} | quantile_over_time(duration, 0.5, 0.9)`, `{} | histogram_over_time(.n)`,
 			`{} | compare({ status = error })`, `({} | rate()) / ({ kind = server } | rate())`,
+			`{} | count_distinct_over_time(.n)`, `{} | rate() by (name) with (extrapolate=true)`,
 		} {
 			part, err := counted(text).Part(t.Context())
 			if err != nil {
@@ -58,9 +56,8 @@ func TestKeptCounts(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		wiretest.Write(t, file, lines)
-	}
-	for text, old := range wiretest.Lines(t, file) {
+	})
+	for text, old := range kept {
 		var part wire.MetricsPart
 		if err := wire.Decoding.Unmarshal(old, &part); err != nil {
 			t.Fatal(err)
@@ -77,24 +74,6 @@ func TestKeptCounts(t *testing.T) {
 		want, err := counted(text).Answer(t.Context())
 		if err != nil {
 			t.Fatal(err)
-		}
-		if strings.Contains(text, "compare") { // which had no exemplars then
-			for i := range want.Series {
-				want.Series[i].Exemplars = nil
-			}
-		}
-		if strings.Contains(text, "quantile") { // which were coarse then
-			for i, s := range got.Series {
-				for k, p := range s.Points {
-					if fine := &want.Series[i].Points[k].Value; p.Value > *fine/2 && p.Value < *fine*2 {
-						*fine = p.Value
-					}
-				}
-			}
-			want.Truncated = coarseQuantiles
-			if !m.needsColumns(part) {
-				t.Error("a querier would accept these counts from an ingester")
-			}
 		}
 		if len(want.Series) == 0 || !reflect.DeepEqual(got, want) {
 			t.Errorf("%s\ngot  %+v\nwant %+v", text, got, want)

@@ -4,14 +4,9 @@ import (
 	"context"
 	"fmt"
 	"math"
-	"slices"
 	"unsafe"
 
-	"github.com/clewtrace/clew/internal/ctxsort"
-	"github.com/clewtrace/clew/internal/engine/datum"
 	"github.com/clewtrace/clew/internal/engine/exemplars"
-	"github.com/clewtrace/clew/internal/engine/groupkeys"
-	"github.com/clewtrace/clew/internal/engine/timeseries"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/querier/traceql"
 )
@@ -19,9 +14,6 @@ import (
 // A counter that exceeds its memory limit first drops its exemplars. It then narrows the range of hashes whose groups
 // it counts, and a merge keeps the narrower of two ranges. The groups in the range of the total therefore have all
 // their spans. Passes counts the other groups later, and finds exemplars for the series that the answer has.
-//
-// Releases up to 0.5.0 know no passes. They keep the first groups in label order, and so does a counter that works for
-// them.
 
 // MemoryUsed returns the size of the counts.
 func (t *seriesCounter) MemoryUsed() int64 {
@@ -65,8 +57,8 @@ func (t *seriesCounter) dropExemplars() { t.exemplars = nil }
 
 // dropGroups drops some groups, but not all.
 func (t *seriesCounter) dropGroups(ctx context.Context) error {
-	if t.query.request.Groups == nil {
-		return t.dropLastLabels(ctx)
+	if t.query.request.Groups == nil { // no later pass would count them
+		return t.tooMuchError()
 	}
 	lowest := uint64(math.MaxUint64)
 	highest := uint64(0)
@@ -77,37 +69,15 @@ func (t *seriesCounter) dropGroups(ctx context.Context) error {
 	if lowest >= highest {
 		return t.tooMuchError()
 	}
-	return t.narrow(ctx, lowest+(highest-lowest)/2, nil)
+	return t.narrow(ctx, lowest+(highest-lowest)/2)
 }
 
-func (t *seriesCounter) dropLastLabels(ctx context.Context) error {
-	if t.keys.Len() < 2 || !t.query.request.Partial {
-		return t.tooMuchError()
-	}
-	ranks := make([][]traceql.Attribute, t.keys.Len())
-	for g, key := range t.keys.All {
-		ranks[g] = t.rank(key)
-	}
-	if err := ctxsort.Func(ctx, ranks, timeseries.CompareLabels); err != nil {
-		return err
-	}
-	first := slices.Clone(ranks[len(ranks)*3/4])
-	for i := range first {
-		first[i].Value = datum.Clone(first[i].Value)
-	}
-	return t.narrow(ctx, t.groups.Last, first)
-}
-
-// narrow drops the groups whose hashes are above last, and those from a rank on unless that is nil.
-func (t *seriesCounter) narrow(ctx context.Context, last uint64, droppedFrom []traceql.Attribute) error {
-	dropsMore := droppedFrom != nil && (t.droppedFrom == nil || timeseries.CompareLabels(droppedFrom, t.droppedFrom) < 0)
-	if last >= t.groups.Last && !dropsMore {
+// narrow drops the groups whose hashes are above last.
+func (t *seriesCounter) narrow(ctx context.Context, last uint64) error {
+	if last >= t.groups.Last {
 		return nil
 	}
-	t.groups.Last = min(last, t.groups.Last)
-	if dropsMore {
-		t.droppedFrom = droppedFrom
-	}
+	t.groups.Last = last
 	if t.chunk != nil {
 		t.chunk.forgetGroups()
 	}
@@ -116,26 +86,6 @@ func (t *seriesCounter) narrow(ctx context.Context, last uint64, droppedFrom []t
 	t.clear()
 	m := merging{seriesCounter: t, from: &before, within: pointRange{to: t.points}, mayMove: true}
 	return m.run(ctx, func() error { return nil })
-}
-
-// selects reports whether a group is counted.
-func (t *seriesCounter) selects(key groupkeys.Key) bool {
-	if !t.groups.Has(key.Hash) {
-		return false
-	}
-	return t.droppedFrom == nil || timeseries.CompareLabels(t.rank(key), t.droppedFrom) < 0
-}
-
-// rank returns the labels by which the series of a group are sorted in an answer.
-func (t *seriesCounter) rank(key groupkeys.Key) []traceql.Attribute {
-	labels := t.appendLabels(nil, key)
-	switch t.Func {
-	case traceql.QuantileOverTime:
-		return append(labels, traceql.Attribute{Name: traceql.LabelQuantile})
-	case traceql.HistogramOverTime:
-		return append(labels, traceql.Attribute{Name: traceql.LabelBucket})
-	}
-	return labels
 }
 
 const (

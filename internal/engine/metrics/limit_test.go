@@ -228,32 +228,6 @@ func TestPassesEndInTime(t *testing.T) {
 	}
 }
 
-// TestGroupsForEarlierRelease counts without passes, as 0.5.0 asks for. The first groups in label order must be whole.
-func TestGroupsForEarlierRelease(t *testing.T) {
-	rng := rand.New(rand.NewPCG(testseed.New(t), 0))
-	batches, truth := manyGroups(t, rng)
-	for _, function := range []string{
-		`rate()`, `avg_over_time(span.v)`, `max_over_time(span.v)`, `quantile_over_time(duration, .5, .9)`, `histogram_over_time(span.v)`,
-	} {
-		m := limited(t, "{} | "+function+" by (span.k)"+pickOf(rng, "", extrapolate), 20_000, true)
-		if err := countInParts(t.Context(), rng, m, batches); err != nil {
-			t.Fatal(err)
-		}
-		got, err := m.Answer(t.Context())
-		if err != nil || got.Truncated != droppedLabels || len(got.Series) == 0 {
-			t.Fatalf("%s: %v, %+v", function, err, got)
-		}
-		want := truth.Metrics(m.query.request)
-		want.Series = want.Series[:len(got.Series)]
-		if diff := traceqltest.DiffMetrics(got, want); diff != "" {
-			t.Errorf("%s: %s", m.query.request.Query, diff)
-		}
-		if part, err := m.Part(t.Context()); err != nil || !m.needsColumns(part) {
-			t.Errorf("%s: a querier would accept these counts from an ingester, or %v", function, err)
-		}
-	}
-}
-
 // TestPageHasImportantSeries cuts a chart of latencies, whose slowest and busiest groups have the last labels.
 func TestPageHasImportantSeries(t *testing.T) {
 	var spans []enginetest.Span
@@ -280,7 +254,7 @@ func TestPageHasImportantSeries(t *testing.T) {
 	}
 }
 
-// TestTooMuchToCount expects an error if the request does not allow a partial answer, if the query has no
+// TestTooMuchToCount expects an error if the request is not counted in passes, if the query has no
 // by(), or if even one group is too large.
 func TestTooMuchToCount(t *testing.T) {
 	spans := make([]enginetest.Span, 200)

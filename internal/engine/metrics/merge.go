@@ -14,7 +14,7 @@ func (t *seriesCounter) merge(ctx context.Context, o *seriesCounter) error {
 	if o.exemplars == nil {
 		t.dropExemplars()
 	}
-	if err := t.narrow(ctx, o.groups.Last, o.droppedFrom); err != nil {
+	if err := t.narrow(ctx, o.groups.Last); err != nil {
 		return err
 	}
 	m := merging{seriesCounter: t, from: &o.counts, within: pointRange{to: t.points}, mayMove: true}
@@ -42,13 +42,12 @@ type merging struct {
 // run adds all groups that the counter selects, and calls grown after each.
 func (m *merging) run(ctx context.Context, grown func() error) error {
 	check := storage.NewCancelCheck(ctx)
-	m.coarse = m.coarse || m.from.coarse
 	for g, key := range m.from.keys.All {
 		if g%groupkeys.MaxPrefetched == 0 {
 			m.prefetch(g)
 		}
 		work := 1
-		if m.selects(key) {
+		if m.groups.Has(key.Hash) {
 			work += m.addGroup(int32(g), key)
 			if err := grown(); err != nil {
 				return err

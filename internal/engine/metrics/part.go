@@ -45,12 +45,8 @@ func (m *Aggregator) Add(ctx context.Context, p wire.MetricsPart) error {
 	return nil
 }
 
-func (t *seriesCounter) Part(ctx context.Context) (p wire.CounterPart, err error) {
-	if t.query.request.Groups == nil {
-		p, err = t.densePart(ctx)
-	} else {
-		p, err = t.sparsePart(ctx)
-	}
+func (t *seriesCounter) Part(ctx context.Context) (wire.CounterPart, error) {
+	p, err := t.sparsePart(ctx)
 	if err != nil || t.exemplars == nil {
 		return p, err
 	}
@@ -145,11 +141,7 @@ func (t *seriesCounter) appendCell(p *wire.CounterPart, cell int32) {
 // Load fills an empty counter with the counts of another process. The counter can then only be merged into another.
 func (t *seriesCounter) Load(ctx context.Context, p *wire.CounterPart) error {
 	check := storage.NewCancelCheck(ctx)
-	load := t.loadSparse
-	if p.Sparse == nil {
-		load = t.loadDense
-	}
-	if err := load(&check, p); err != nil || t.exemplars == nil {
+	if err := t.loadSparse(&check, p); err != nil || t.exemplars == nil {
 		return err
 	}
 	for i := range p.Examples {
@@ -172,7 +164,7 @@ func isIndex(i int32, length int) bool { return i >= 0 && int(i) < length }
 
 func (t *seriesCounter) loadSparse(check *storage.CancelCheck, p *wire.CounterPart) error {
 	s := p.Sparse
-	if s.Last < t.groups.First || len(t.By) == 0 && s.Last != t.groups.Last {
+	if s == nil || s.Last < t.groups.First || len(t.By) == 0 && s.Last != t.groups.Last {
 		return wire.ErrBadPart
 	}
 	t.groups.Last = s.Last
@@ -230,7 +222,10 @@ func (t *seriesCounter) loadKeys(check *storage.CancelCheck, s *wire.SparsePart)
 			}
 			key.Add(&v)
 		}
-		if err := t.loadGroup(check, key.Key()); err != nil {
+		if next := t.keys.Len(); int(t.groupOf(key.Key())) != next { // the group occurs twice
+			return wire.ErrBadPart
+		}
+		if err := check.Step(2); err != nil {
 			return err
 		}
 	}
@@ -238,14 +233,6 @@ func (t *seriesCounter) loadKeys(check *storage.CancelCheck, s *wire.SparsePart)
 		return wire.ErrBadPart
 	}
 	return nil
-}
-
-// loadGroup adds a group, which must be new.
-func (t *seriesCounter) loadGroup(check *storage.CancelCheck, key groupkeys.Key) error {
-	if next := t.keys.Len(); int(t.groupOf(key)) != next {
-		return wire.ErrBadPart
-	}
-	return check.Step(2)
 }
 
 // loadSeries adds series with buckets, which keep their numbers.

@@ -58,16 +58,8 @@ func TestQuantilesAreClose(t *testing.T) {
 				if err != nil || sent.counts[0].MemoryUsed() != scanned.counts[0].MemoryUsed() {
 					t.Fatalf("%s: the sent counts have another size, or %v", name, err)
 				}
-				m.query.request.Groups = nil // as between 0.5.0 and this release
-				sentDense := m.Fork()
-				if err := send(t.Context(), scanned, sentDense); err != nil {
-					t.Fatal(err)
-				}
-				if c := sentDense.counts[0].(*seriesCounter); c.bytes != c.bins[0].Bytes() {
-					t.Fatalf("%s: a histogram of %d bytes counts as %d", name, c.bins[0].Bytes(), c.bytes)
-				}
 				want := durations[max(percent*len(durations)/100, 1)-1].Seconds()
-				for i, from := range []*Aggregator{scanned, fromRollup, sent, sentDense} {
+				for i, from := range []*Aggregator{scanned, fromRollup, sent} {
 					if a := answerOf(t, from); math.Abs(a[0].Points[0].Value/want-1) > 0.011 {
 						t.Errorf("%s, p%d, way %d: %+v, want %v", name, percent, i, a, want)
 					}

@@ -7,7 +7,6 @@ import (
 	"github.com/clewtrace/clew/internal/engine/compare"
 	"github.com/clewtrace/clew/internal/engine/scan"
 	"github.com/clewtrace/clew/internal/engine/wire"
-	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 )
 
@@ -18,7 +17,7 @@ func (m *Aggregator) ObserveRemote(ctx context.Context, batches []storage.Batch,
 	if q.noPushdown.Load() {
 		return false, nil
 	}
-	req := &wire.Request{What: q.requestName(wire.Count, wire.WeightedCount), Query: q.request.Query.String(), Metrics: q.sentRequest(), Options: wire.Options(q.options)}
+	req := &wire.Request{What: q.requestName(wire.Count, wire.WeightedCount), Query: q.request.Query.String(), Metrics: q.request, Options: wire.Options(q.options)}
 	var asked []storage.Batch
 	for n, b := range batches {
 		if only := rows[n].Only; !q.mayCount(b) || only != nil && !only.Any() {
@@ -42,19 +41,7 @@ func (m *Aggregator) ObserveRemote(ctx context.Context, batches []storage.Batch,
 	if !done || err != nil {
 		return done, err
 	}
-	if m.needsColumns(r.Metrics) {
-		q.noPushdown.Store(true)
-		return false, nil
-	}
 	return true, m.Add(ctx, r.Metrics)
-}
-
-// sentRequest returns the request for an ingester. If that is of an earlier release and has too many groups, it must
-// not fail, because the querier can count its columns in passes.
-func (q *metricsQuery) sentRequest() *traceql.MetricsRequest {
-	req := *q.request
-	req.Partial = true
-	return &req
 }
 
 // requestName chooses the name of a pushdown request.
@@ -71,12 +58,12 @@ func (m *Aggregator) pushDownCount(ctx context.Context, b storage.Batch, only st
 		return nil, false, nil
 	}
 	r, done, err := wire.Call(ctx, b, func() *wire.Request {
-		return &wire.Request{What: m.query.requestName(wire.Metrics, wire.WeightedMetrics), Query: m.query.request.Query.String(), Only: only, Metrics: m.query.sentRequest(), Options: wire.Options(m.query.options)}
+		return &wire.Request{What: m.query.requestName(wire.Metrics, wire.WeightedMetrics), Query: m.query.request.Query.String(), Only: only, Metrics: m.query.request, Options: wire.Options(m.query.options)}
 	})
 	if err != nil {
 		return nil, done, err
 	}
-	if !done || m.needsColumns(r.Metrics) {
+	if !done {
 		if _, remote := b.(storage.Evaluator); remote {
 			m.query.noPushdown.Store(true)
 		}

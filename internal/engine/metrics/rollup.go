@@ -111,29 +111,10 @@ func (q *metricsQuery) hourly() bool {
 	return q.steps.First%uint64(time.Hour) == 0 && q.steps.Step%uint64(time.Hour) == 0
 }
 
-// hasFactsIn reports whether the rollups of some rules have the facts that the query needs.
-func (m *Aggregator) hasFactsIn(rules *derived.Rules) bool {
-	if rules.HasOutcomes() {
-		return true
-	}
-	needsOutcomes := false
-	note := func(f *traceql.Field) {
-		needsOutcomes = needsOutcomes || f.Intrinsic == traceql.SpanOutcome || f.Intrinsic == traceql.SpanCode
-	}
-	for _, p := range m.query.pipelines {
-		for _, f := range p.By {
-			note(f)
-		}
-		p.program.EachField(note)
-	}
-	return !needsOutcomes && (rules.HasFacts() || !m.RollupView().ExactFacts)
-}
-
 // ObserveRollup counts a source from its rollup instead of its spans. If ok is false, it has counted
 // nothing, and the spans must be scanned.
 func (m *Aggregator) ObserveRollup(ctx context.Context, stored rollups.Stored) (ok bool, err error) {
-	// A block may have facts while the cluster writes an earlier format, under which spans have none.
-	if stored.Folded || !m.hasFactsIn(derived.FromContext(ctx)) {
+	if stored.Folded {
 		return false, nil
 	}
 	if len(stored.Hidden) > 0 {
@@ -199,8 +180,7 @@ func (m *Aggregator) ObserveRemoved(ctx context.Context, series rollups.Packed) 
 		return r.State&rollups.Unusual != 0 && (byStatus || r.Service == trace.UnknownService && r.State&rollups.NoServiceName == 0)
 	})
 	divided, err := m.observeRollup(ctx, b)
-	lacksFacts := len(b.list) > 0 && !m.hasFactsIn(derived.FromContext(ctx))
-	return !inexact && !divided && !lacksFacts, err
+	return !inexact && !divided, err
 }
 
 // rollupRows returns the entries that have spans in the query's range.

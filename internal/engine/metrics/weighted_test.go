@@ -3,6 +3,7 @@ package metrics
 import (
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"reflect"
 	"slices"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	"github.com/clewtrace/clew/internal/engine/plan"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
 const extrapolate = " with (extrapolate=true)"
@@ -87,24 +89,17 @@ func TestOddWeights(t *testing.T) {
 	}
 }
 
-// TestWeightsOfTruncatedAnswer checks that weights move with their series when others are dropped.
-func TestWeightsOfTruncatedAnswer(t *testing.T) {
+// TestWeightsInPasses checks that weights move with their series when others are dropped.
+func TestWeightsInPasses(t *testing.T) {
 	var spans []enginetest.Span
 	for i := 200; i > 0; i-- {
 		spans = append(spans, sampledSpan(byte(201-i), []string{"ot=th:8", "ot=th:c", ""}[i%3], 0, i))
 	}
 	b := enginetest.BatchOf(t, spans)
 	full := metricsOf(t, "{ } | count_over_time() by (.x)"+extrapolate, func(r *traceql.MetricsRequest) { r.Partial = true })
-	m, err := New(full.query.request, Options{MaxBytes: 10_000})
-	if err == nil {
-		err = m.Observe(t.Context(), b, nil)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	got, err := m.Answer(t.Context())
-	if err != nil || got.Truncated == "" || len(got.Series) < 10 || !reflect.DeepEqual(got.Series, answerOf(t, full, b)[:len(got.Series)]) {
-		t.Errorf("%+v, %v", got, err)
+	got, passes, err := inPasses(t.Context(), rand.New(rand.NewPCG(testseed.New(t), 0)), full.query.request, 10_000, []storage.Batch{b})
+	if err != nil || passes < 2 || len(got.Series) != len(spans) || !reflect.DeepEqual(got.Series, answerOf(t, full, b)) {
+		t.Errorf("%d passes: %+v, %v", passes, got, err)
 	}
 }
 

@@ -2,7 +2,6 @@ package plan
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/clewtrace/clew/storage"
@@ -97,9 +96,6 @@ func TaskOf(ctx context.Context) (Task, *Report) {
 	}
 	return Task{}, nil
 }
-
-// ErrNoTasks means that a querier runs a release that cannot answer the shard of a Task.
-var ErrNoTasks = errors.New("the querier runs an earlier release, which cannot answer a shard of this query")
 
 // TooMuchWorkError refuses a query that exceeds Task.MaxWork.
 type TooMuchWorkError struct{ Work int64 }

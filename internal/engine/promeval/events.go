@@ -54,7 +54,7 @@ func (e *Engine) EventFamilies() []Family {
 }
 
 // NamesEvents reports whether a selector spells out the name of a metric of events. Any other selector gets no events,
-// so that the queries of earlier releases keep their results and their cost.
+// so that a selector that matches many names does not scan spans for them.
 func NamesEvents(matchers []*labels.Matcher, metric string) bool {
 	return slices.Contains(onlyValues(matchers, nameLabel), metric) && accepts(matchers, nameLabel, metric)
 }

@@ -19,9 +19,6 @@ import (
 // wire.MetricsPart, and encoded.
 const copiesOfCounts = 3
 
-// errOldQuerier refuses the hint extrapolate=true from a querier that would ignore it for its own spans.
-var errOldQuerier = &traceql.RequestError{Field: "q", Reason: "with(extrapolate=true) is not supported by a querier that runs an earlier release: upgrade the queriers"}
-
 // serveMetrics is serveCount for a request about one batch.
 func serveMetrics(ctx context.Context, b storage.Batch, req *wire.Request, q *traceql.Query) (*wire.Response, error) {
 	req.Batches = []wire.Rows{{Only: req.Only}}
@@ -32,9 +29,6 @@ func serveMetrics(ctx context.Context, b storage.Batch, req *wire.Request, q *tr
 func serveCount(ctx context.Context, batches []storage.Batch, req *wire.Request, q *traceql.Query) (*wire.Response, error) {
 	if req.Metrics == nil || len(req.Batches) != len(batches) {
 		return nil, errRequest
-	}
-	if q.Extrapolates() && req.What != wire.WeightedMetrics && req.What != wire.WeightedCount {
-		return nil, errOldQuerier
 	}
 	req.Metrics.Query, req.Options.MaxPoints = q, min(req.Options.MaxPoints, maxPushdownPoints)
 	m, err := metrics.New(req.Metrics, metrics.Options(req.Options))

@@ -7,11 +7,10 @@ import (
 	"github.com/clewtrace/clew/storage/storagetest/wiretest"
 )
 
-// TestKept checks that the messages between queriers and ingesters are compatible with the releases
-// that wrote the files.
+// TestKept checks that the messages between queriers and ingesters are compatible with the previous release.
 func TestKept(t *testing.T) {
-	wiretest.CheckReleases(t, map[string]any{"request": wire.Request{}, "response": wire.Response{}})
-	for _, what := range []string{"match", "touch", "spansets", "metrics", "names", "values"} {
+	wiretest.Check(t, map[string]any{"request": wire.Request{}, "response": wire.Response{}}, ".Metrics[].g", ".Metrics[].f", ".Metrics[].k") // of dense counts
+	for _, what := range []string{"match", "touch", "spansets", "metrics", "weighted metrics", "names", "values"} {
 		if evaluators[what] == nil {
 			t.Errorf("queriers of the release before ask for %s", what)
 		}

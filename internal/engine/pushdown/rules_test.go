@@ -3,6 +3,7 @@ package pushdown
 import (
 	"cmp"
 	"context"
+	"errors"
 	"reflect"
 	"slices"
 	"strings"
@@ -115,11 +116,12 @@ func TestRulesReachOtherProcesses(t *testing.T) {
 			err = v.Observe(ctx, b, nil)
 			return v.Answer(ctx), err
 		}, []traceql.Value{{Type: traceql.String, S: "GET /users/{name}"}, {Type: traceql.String, S: "job {id}"}}},
-		"by":      {count(`{ } | count_over_time() by (span:operation)`), []float64{20, 10}},
-		"class":   {count(`{ span:class = "wait" } | count_over_time()`), []float64{30}},
-		"outcome": {count(`{ span:outcome = "ok" && span:code = nil } | count_over_time()`), []float64{30}},
-		"weights": {count(`{ } | count_over_time() with (extrapolate=true)`), []float64{150}},
-		"weight":  {count(`{ span:weight > 1 } | sum_over_time(span:weight)`), []float64{150}},
+		"by":          {count(`{ } | count_over_time() by (span:operation)`), []float64{20, 10}},
+		"class":       {count(`{ span:class = "wait" } | count_over_time()`), []float64{30}},
+		"outcome":     {count(`{ span:outcome = "ok" && span:code = nil } | count_over_time()`), []float64{30}},
+		"environment": {count(`{ span:environment = "prod" } | count_over_time()`), []float64(nil)},
+		"weights":     {count(`{ } | count_over_time() with (extrapolate=true)`), []float64{150}},
+		"weight":      {count(`{ span:weight > 1 } | sum_over_time(span:weight)`), []float64{150}},
 		"edges": {func(b storage.Batch) (any, error) {
 			table := rollups.NewTable(rollups.Finest)
 			done, err := CountEdges(ctx, b, nil, table)
@@ -142,9 +144,69 @@ func TestRulesReachOtherProcesses(t *testing.T) {
 				t.Errorf("%s on %T: %+v, %v; want %+v", name, b, got, err, c.want)
 			}
 		}
-		prefix := cmp.Or(map[string]string{"class": "with classes: ", "outcome": "with outcomes: "}[name], "with rules: ")
+		prefix := cmp.Or(map[string]string{"class": "with classes: ", "outcome": "with outcomes: ", "environment": "with environments: "}[name], "with rules: ")
 		if len(same.whats) != 1 || !strings.HasPrefix(same.whats[0], prefix) {
-			t.Errorf("%s was sent as %q, which an earlier release would evaluate", name, same.whats)
+			t.Errorf("%s was sent as %q, but release 0.6.0 sends the prefix %q", name, same.whats, prefix)
+		}
+	}
+}
+
+// TestRequestsWithoutRules covers the requests that release 0.6.0 sends without rules, and by which it means those of
+// block format 4. Of these only edges are counted otherwise today.
+func TestRequestsWithoutRules(t *testing.T) {
+	var spans []enginetest.Span
+	for i := range 20 {
+		spans = append(spans, enginetest.Span{ID: byte(i + 1), TraceState: "ot=th:c"}) // each stands for 4
+	}
+	here, ctx := enginetest.BatchOf(t, spans), derived.NewContext(t.Context(), nil)
+	for text, want := range map[string]struct {
+		what  string
+		spans float64
+	}{
+		`{ } | count_over_time()`:                         {"metrics", 20},
+		`{ } | count_over_time() with (extrapolate=true)`: {"weighted metrics", 80},
+	} {
+		q, err := traceql.Parse(text)
+		if err != nil {
+			t.Fatal(err)
+		}
+		m, err := metrics.New(&traceql.MetricsRequest{Query: q, Start: enginetest.Epoch - 1e9, End: enginetest.Epoch + 1e9, Instant: true}, metrics.Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		other := &otherProcess{remoteBatch: remoteBatch{Batch: here}}
+		if err := m.Observe(ctx, other, nil); err != nil {
+			t.Fatal(err)
+		}
+		if a, err := m.Answer(ctx); err != nil || a.Series[0].Points[0].Value != want.spans || !slices.Equal(other.whats, []string{want.what}) {
+			t.Errorf("%s was sent as %q: %+v, %v", text, other.whats, a, err)
+		}
+	}
+
+	// Release 0.6.0 counts edges by the rules of block format 4 if it gets none, so even the defaults must be sent.
+	var sent wire.Request
+	other := &otherProcess{remoteBatch: remoteBatch{Batch: here}, change: func(r *wire.Request) { sent = *r }}
+	done, err := CountEdges(ctx, other, nil, rollups.NewTable(rollups.Finest))
+	if !done || err != nil || sent.What != "with rules: edges 2" || sent.RulesID == "" {
+		t.Errorf("edges were sent as %+v: %t, %v", sent, done, err)
+	}
+	other.change = func(r *wire.Request) { *r = wire.Request{What: "edges 2"} }
+	if done, err := CountEdges(ctx, other, nil, rollups.NewTable(rollups.Finest)); done || err != nil {
+		t.Errorf("edges without rules: %t, %v, but the querier must count them itself", done, err)
+	}
+}
+
+// TestRulesOfOtherIDsAreNotEvaluated names the rules that release 0.6.0 has for block formats 4 to 6 and for the first
+// table of dialects, and rules that nobody has.
+func TestRulesOfOtherIDsAreNotEvaluated(t *testing.T) {
+	here := enginetest.BatchOf(t, []enginetest.Span{{ID: 1}})
+	for _, id := range []string{"1/1", "2/1/1", "3/1/1", "4.1/1/1", "99/1/1", ""} {
+		request, err := wire.Encoding.Marshal(wire.Request{What: "with rules: match", Query: `{ span:operation = "a" }`, RulesID: id})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := Evaluate(t.Context(), []storage.Batch{here}, request); !errors.Is(err, storage.ErrNotEvaluated) {
+			t.Errorf("rules %q: %v", id, err)
 		}
 	}
 }

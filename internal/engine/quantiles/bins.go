@@ -93,9 +93,6 @@ func (b Bin) Bucket() int32 { return int32(b / Slices) }
 // Slice returns the place of the bin in its bucket.
 func (b Bin) Slice() int { return int(b % Slices) }
 
-// Share returns the part of its bucket that the bin covers on a logarithmic scale.
-func (b Bin) Share() float64 { return math.Log2(sliceBounds[b.Slice()+1] / sliceBounds[b.Slice()]) }
-
 // Middle returns the number that stands for the bin.
 func (b Bin) Middle() float64 {
 	return UpperBound(b.Bucket()) / (1/sliceBounds[b.Slice()] + 1/sliceBounds[b.Slice()+1])

@@ -41,7 +41,6 @@ func DerivedIn(nodes ...traceql.Node) (used derived.Parts) {
 		used.Weights = used.Weights || f.Intrinsic == traceql.SpanWeight
 		used.Environments = used.Environments || f.Intrinsic == traceql.SpanEnvironment
 		used.Facts = used.Facts || isFromFacts(f.Intrinsic)
-		used.Outcomes = used.Outcomes || isFromFacts(f.Intrinsic) && f.Intrinsic != traceql.SpanClass
 	}
 	return used
 }
@@ -109,7 +108,7 @@ func readColumn(ctx context.Context, b storage.Batch, f storage.Field, rows stor
 	case outcomeField:
 		return endColumn(ctx, b, derived.OutcomeFacts, outcomeValue)
 	case callOutcomeField:
-		return rollups.CallOutcomes(withOutcomes(ctx), b, rows)
+		return rollups.CallOutcomes(ctx, b, rows)
 	case codeField:
 		return endColumn(ctx, b, derived.CodeFacts, codeValue)
 	}
@@ -164,8 +163,7 @@ func classColumn(ctx context.Context, b storage.Batch) (storage.Column, error) {
 	return column.NewColumnOf(byRow, len(classes), value), nil
 }
 
-// endColumn returns a value for each distinct combination of some facts that say how a span has ended. While the cluster
-// writes a format without them, spans have those that they will get.
+// endColumn returns a value for each distinct combination of some facts that say how a span has ended.
 func endColumn(ctx context.Context, b storage.Batch, some derived.Facts, valueOf func(derived.Facts) storage.Value) (storage.Column, error) {
 	ends, err := endsOf(ctx, b)
 	if err != nil {
@@ -202,11 +200,7 @@ func endsOf(ctx context.Context, b storage.Batch) (derived.Ends, error) {
 	if known, ok := b.(FactLister); ok {
 		return derived.Ends{Facts: known.Facts()}, nil
 	}
-	return derived.ReadOutcomes(withOutcomes(ctx), b)
-}
-
-func withOutcomes(ctx context.Context) context.Context {
-	return derived.NewContext(ctx, derived.FromContext(ctx).WithOutcomes())
+	return derived.ReadOutcomes(ctx, b)
 }
 
 func outcomeValue(f derived.Facts) storage.Value {

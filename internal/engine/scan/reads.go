@@ -20,7 +20,7 @@ func Reads(f *traceql.Field) []storage.Field {
 	case traceql.SpanEnvironment: // so is its environment attribute
 		return derived.EnvironmentFields(context.Background())
 	case traceql.SpanClass, traceql.SpanCallOutcome:
-		return classReads
+		return slices.Clip(derived.FactFields(context.Background()))
 	case traceql.SpanOutcome, traceql.SpanCode:
 		return derived.OutcomeFields()
 	}
@@ -30,18 +30,13 @@ func Reads(f *traceql.Field) []storage.Field {
 	return nil
 }
 
-// classReads lacks the flags, because an ingester of 0.4.0 refuses a request that names them, even as a hint.
-var classReads = slices.Clip(slices.DeleteFunc(slices.Clone(derived.FactFields(context.Background())), func(f storage.Field) bool {
-	return f.Of == storage.OfFlags
-}))
-
 // Hints returns what must be prefetched beside Reads, as for a field that depends on other spans. b may be nil.
 func Hints(f *traceql.Field, b storage.Batch) []storage.Field {
 	switch _, listed := b.(storage.Counted); {
 	case f.Intrinsic == traceql.SpanCallOutcome:
 		return slices.Concat(rollups.CallFields(context.Background()), Hints(&traceql.Field{Intrinsic: traceql.SpanClass, Parent: true}, b))
 	case f.Intrinsic == traceql.SpanClass:
-		return append(Hints(&traceql.Field{Parent: f.Parent}, b), storage.Field{Of: storage.OfParentless}, storage.Field{Of: storage.OfFlags})
+		return append(Hints(&traceql.Field{Parent: f.Parent}, b), storage.Field{Of: storage.OfParentless})
 	case !DependsOnTrace(*f), f.Intrinsic == traceql.TraceDuration, IsTraceField(f.Intrinsic) && listed:
 		return nil
 	case IsTraceField(f.Intrinsic):

@@ -24,25 +24,19 @@ type MetricsCount struct {
 // added there. It has one CounterPart for each pipeline of the query.
 type MetricsPart []CounterPart
 
-// CounterPart holds the counts of one pipeline. A cell is one point of one series. Cells are ordered by
-// series, then by point.
+// CounterPart holds the counts of one pipeline. A cell is one point of one series. It has only the cells with spans,
+// ordered by series, then by point.
 //
-// A request with traceql.MetricsRequest.Groups gets only the cells that have spans, and Sparse. Releases up to
-// 0.5.0 send and expect all cells, and Groups, Slices and Cut instead.
+// The keys g, f and k are reserved: release 0.6.0 gives them a meaning.
 type CounterPart struct {
 	// These fields are for all functions except compare().
-	Groups   [][]traceql.Value `json:"g,omitempty"` // the by() values of each group
-	Series   []SeriesPart      `json:"s,omitempty"`
-	Spans    []uint64          `json:"n,omitempty"` // by cell
-	Weights  []weight.Sum      `json:"w,omitempty"` // by cell, if spans are weighted
-	Best     []float64         `json:"b,omitempty"` // by cell
-	Sums     []SumPart         `json:"u,omitempty"` // by cell
-	Slices   []byte            `json:"f,omitempty"` // the fine histograms of quantiles; earlier releases send none
-	Examples []ExemplarPart    `json:"x,omitempty"`
-	// Cut is set if groups were dropped to stay within the memory limit. It has the labels of the first
-	// dropped group.
-	Cut []traceql.Attribute `json:"k,omitempty"`
-	// Sets has an encoded distinct.Set by cell, or nothing for a cell without spans.
+	Series   []SeriesPart   `json:"s,omitempty"`
+	Spans    []uint64       `json:"n,omitempty"` // by cell
+	Weights  []weight.Sum   `json:"w,omitempty"` // by cell, if spans are weighted
+	Best     []float64      `json:"b,omitempty"` // by cell
+	Sums     []SumPart      `json:"u,omitempty"` // by cell
+	Examples []ExemplarPart `json:"x,omitempty"`
+	// Sets has an encoded distinct.Set by cell.
 	Sets   [][]byte    `json:"d,omitempty"`
 	Sparse *SparsePart `json:"z,omitempty"`
 	// Compared is for compare().
@@ -144,9 +138,6 @@ func (p MetricsPart) MemoryUsed() int64 {
 		n += 24*len(c.Sets) + c.bytesOfSets()
 		if s := c.Sparse; s != nil {
 			n += len(s.Keys) + len(s.Cells) + len(s.Bins)
-		}
-		for _, values := range c.Groups {
-			n += 24 + len(values)*value
 		}
 		for k := range c.Compared {
 			of := &c.Compared[k]

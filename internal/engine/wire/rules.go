@@ -2,6 +2,7 @@ package wire
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"github.com/clewtrace/clew/internal/engine/scan"
@@ -10,64 +11,55 @@ import (
 	"github.com/clewtrace/clew/storage/derived"
 )
 
-// withRules precedes Request.What if the answer depends on the tenant's derived.Rules. A process that would
-// ignore the rules, or cannot parse span:operation or span:weight, does not know such a name, and sends columns instead.
-const withRules = "with rules: "
+// rulesPrefixes precede Request.What if the answer depends on the tenant's derived.Rules. All mean the same. Release
+// 0.6.0 sends the first whose fields the request has, and otherwise the last.
+var rulesPrefixes = []struct {
+	text   string
+	fields []traceql.Intrinsic
+}{
+	{"with outcomes: ", []traceql.Intrinsic{traceql.SpanOutcome, traceql.SpanCode, traceql.SpanCallOutcome}},
+	{"with classes: ", []traceql.Intrinsic{traceql.SpanClass}},
+	{"with environments: ", []traceql.Intrinsic{traceql.SpanEnvironment}},
+	{"with rules: ", nil},
+}
 
-// withEnvironments takes the place of withRules if the request has span:environment, which 0.3.0 cannot parse.
-const withEnvironments = "with environments: "
-
-// withClasses takes the place of both if the request has span:class, which 0.4.0 cannot parse.
-const withClasses = "with classes: "
-
-// withOutcomes takes the place of all three if the request has span:outcome or span:code, which 0.5.0 cannot parse.
-const withOutcomes = "with outcomes: "
-
-// formatWithoutRules selects the generation for a request without rules, as 0.3.0 sends and understands it.
-const formatWithoutRules = 4
-
-// withRulesOf returns the request with the rules of a context, if its answer depends on them.
+// withRulesOf returns the request with the rules of a context, if its answer depends on them. The default weights
+// need none, because they follow from the span's trace state alone.
 func (r *Request) withRulesOf(ctx context.Context) *Request {
 	rules := derived.FromContext(ctx)
-	weighs := r.What == Edges || r.What == WeightedMetrics || r.What == WeightedCount
 	query, _ := traceql.ParseSent(r.Query) // it is nil if there is no text, and the receiver reports an invalid one
-	weighs = weighs || query != nil && query.ReadsWeights()
-	used := scan.DerivedIn(query, &r.Field)
-	hasDerivedField := used != derived.Parts{}
-	hasStages := r.What == Edges && !rules.Earlier()
-	if !hasDerivedField && !hasStages && (!weighs || rules.String() == "") {
+	hasOwnWeights := query != nil && query.ReadsWeights() && rules.String() != ""
+	hasDerivedField := scan.DerivedIn(query, &r.Field) != derived.Parts{}
+	if r.What != Edges && !hasDerivedField && !hasOwnWeights {
 		return r
 	}
 	out := *r
-	out.What, out.Rules, out.RulesID = withRules+r.What, rules.String(), rules.ID()
-	if used.Environments {
-		out.What = withEnvironments + r.What
-	}
-	if used.Facts {
-		out.What = withClasses + r.What
-	}
-	if used.Outcomes {
-		out.What = withOutcomes + r.What
+	out.Rules, out.RulesID = rules.String(), rules.ID()
+	fields := traceql.Fields(query, &r.Field)
+	for _, prefix := range rulesPrefixes {
+		out.What = prefix.text + r.What
+		if slices.ContainsFunc(fields, func(f *traceql.Field) bool { return slices.Contains(prefix.fields, f.Intrinsic) }) {
+			break
+		}
 	}
 	return &out
 }
 
 // OpenRules removes the rules from a request that was received, and returns a context that has them. It
-// returns storage.ErrNotEvaluated if this release would compute other operations or weights from them.
+// returns storage.ErrNotEvaluated if this process would compute something else than the sender.
 func (r *Request) OpenRules(ctx context.Context) (context.Context, error) {
-	what, has := strings.CutPrefix(r.What, withRules)
-	for _, prefix := range []string{withEnvironments, withClasses, withOutcomes} {
-		if !has {
-			what, has = strings.CutPrefix(r.What, prefix)
+	for _, prefix := range rulesPrefixes {
+		if what, has := strings.CutPrefix(r.What, prefix.text); has {
+			rules, err := derived.ParseID(r.Rules, r.RulesID)
+			if err != nil {
+				return nil, storage.ErrNotEvaluated
+			}
+			r.What = what
+			return derived.NewContext(ctx, rules), nil
 		}
 	}
-	if !has {
-		return derived.NewContext(ctx, (*derived.Rules)(nil).ForFormat(formatWithoutRules)), nil
-	}
-	rules, err := derived.ParseID(r.Rules, r.RulesID)
-	if err != nil {
+	if r.What == Edges { // without rules, release 0.6.0 means the edges of block format 4
 		return nil, storage.ErrNotEvaluated
 	}
-	r.What = what
-	return derived.NewContext(ctx, rules), nil
+	return derived.NewContext(ctx, nil), nil
 }

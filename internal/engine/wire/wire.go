@@ -42,7 +42,7 @@ type Request struct {
 
 	Everywhere bool
 
-	// Rules and RulesID are the tenant's derived.Rules, if What has the prefix withRules.
+	// Rules and RulesID are the tenant's derived.Rules, if What has one of rulesPrefixes.
 	Rules, RulesID string `cbor:",omitempty"`
 }
 
@@ -58,7 +58,7 @@ const (
 	// values, which cost more to send than to count.
 	Count = "count"
 	// WeightedMetrics and WeightedCount are Metrics and Count for a query with the hint extrapolate=true.
-	// They have their own names because earlier releases would ignore the hint.
+	// Release 0.6.0 refuses that hint under the other names.
 	WeightedMetrics = "weighted metrics"
 	WeightedCount   = "weighted count"
 	// Edges counts the edges of the service graph. The querier later subtracts the fragments of split
@@ -111,8 +111,7 @@ func Call(ctx context.Context, b storage.Batch, req func() *Request, with ...sto
 		return nil, true, err
 	}
 	raw, err := e.Evaluate(ctx, encoded, with...)
-	mayBeOlder := err != nil && traceql.HasRecentSyntax(request.Query) // up to 0.5.0, it refuses the query like an invalid one
-	if mayBeOlder || errors.Is(err, storage.ErrNotEvaluated) {
+	if errors.Is(err, storage.ErrNotEvaluated) {
 		return nil, false, nil
 	}
 	if err != nil {

@@ -1,4 +1,4 @@
-// Package wiretest checks CBOR messages for compatibility with recordings from an earlier release.
+// Package wiretest checks CBOR messages for compatibility with the recordings of the previous release.
 // Processes of adjacent releases decode each other's messages by field name, so a released field must keep
 // its name, type and position.
 package wiretest
@@ -9,6 +9,7 @@ import (
 	"flag"
 	"fmt"
 	"hash/fnv"
+	"maps"
 	"os"
 	"reflect"
 	"slices"
@@ -18,31 +19,28 @@ import (
 	"github.com/fxamacker/cbor/v2"
 )
 
-var record = flag.Bool("record", false, "write the messages of this release to a new file; those of releases stay as they are")
+var record = flag.Bool("record", false, "write the messages of this checkout as those of wiretest.Release; an existing file stays as it is")
 
-// releases are the commits whose messages are recorded.
-var releases = []string{"f494173", "5d311dea", "03fa2427", "4d53d9ba"}
+// Release is the commit of the previous release. To record a new one, change it, and run the tests TestKept… of the
+// packages that import this one with -record.
+const Release = "4d53d9ba"
 
-// CheckReleases calls Check with testdata/COMMIT.txt for each recorded release, in a subtest named COMMIT.
-func CheckReleases(t *testing.T, messages map[string]any) {
-	t.Helper()
-	for _, commit := range releases {
-		t.Run(commit, func(t *testing.T) { Check(t, "testdata/"+commit+".txt", messages) })
-	}
-}
+// file holds the recordings of a package. Each line has a name, a tab, and the message in base64.
+const file = "testdata/" + Release + ".txt"
 
-// Check compares the current message types with the recordings in file. messages holds a zero value of
+// Check compares the current message types with their recordings. messages holds a zero value of
 // each type. Check tests both directions: each recording must decode without loss, and each current
 // message must contain everything that its recording has.
 //
-// Each line of the file has a message name and the message in base64. With -record, Check writes the file,
-// which must not exist yet.
-func Check(t *testing.T, file string, messages map[string]any) {
+// unused has the ends of the paths, such as ".Part[].g", of fields that the release declares, but neither
+// sends to its own kind nor needs.
+func Check(t *testing.T, messages map[string]any, unused ...string) {
 	t.Helper()
-	if *record {
-		write(t, file, messages)
-	}
-	kept := Lines(t, file)
+	kept := Recorded(t, func(lines map[string][]byte) {
+		for name, m := range messages {
+			lines[name] = marshal(t, filled(m))
+		}
+	})
 	for name, old := range kept {
 		m := messages[name]
 		if m == nil {
@@ -56,7 +54,9 @@ func Check(t *testing.T, file string, messages map[string]any) {
 		}
 		for what, v := range map[string]any{"is not read": read.Interface(), "is not sent as it was": filled(m)} {
 			for _, lost := range Lost(t, old, marshal(t, v)) {
-				t.Errorf("%s%s %s", name, lost, what)
+				if !slices.ContainsFunc(unused, func(end string) bool { return strings.HasSuffix(lost, end) }) {
+					t.Errorf("%s%s %s", name, lost, what)
+				}
 			}
 		}
 	}
@@ -67,9 +67,15 @@ func Check(t *testing.T, file string, messages map[string]any) {
 	}
 }
 
-// Lines returns the recordings in a file by name. See Check for the format.
-func Lines(t *testing.T, file string) map[string][]byte {
+// Recorded returns the recordings of the calling package by name. With -record, it first stores the messages that
+// current adds to a map.
+func Recorded(t *testing.T, current func(lines map[string][]byte)) map[string][]byte {
 	t.Helper()
+	if *record {
+		lines := map[string][]byte{}
+		current(lines)
+		write(t, lines)
+	}
 	b, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
@@ -87,19 +93,11 @@ func Lines(t *testing.T, file string) map[string][]byte {
 	return out
 }
 
-// Recording reports whether -record is set, in which case the test should call Write.
-func Recording() bool { return *record }
-
-// Write writes a file that Lines can read. It never overwrites an existing file.
-func Write(t *testing.T, file string, lines map[string][]byte) {
+// write stores the recordings. It never overwrites an existing file.
+func write(t *testing.T, lines map[string][]byte) {
 	t.Helper()
 	var out bytes.Buffer
-	var names []string
-	for name := range lines {
-		names = append(names, name)
-	}
-	slices.Sort(names)
-	for _, name := range names {
+	for _, name := range slices.Sorted(maps.Keys(lines)) {
 		fmt.Fprintf(&out, "%s\t%s\n", name, base64.StdEncoding.EncodeToString(lines[name]))
 	}
 	f, err := os.OpenFile(file, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
@@ -112,15 +110,6 @@ func Write(t *testing.T, file string, lines map[string][]byte) {
 	if err := f.Close(); err != nil {
 		t.Fatal(err)
 	}
-}
-
-func write(t *testing.T, file string, messages map[string]any) {
-	t.Helper()
-	lines := map[string][]byte{}
-	for name, m := range messages {
-		lines[name] = marshal(t, filled(m))
-	}
-	Write(t, file, lines)
 }
 
 func marshal(t *testing.T, v any) []byte {

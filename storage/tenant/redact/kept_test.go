@@ -6,9 +6,9 @@ import (
 	"github.com/clewtrace/clew/storage/storagetest/wiretest"
 )
 
-// TestKept checks the request for a namespace-restricted user against the files that releases wrote.
+// TestKept checks the request for a namespace-restricted user against the recording of the previous release.
 func TestKept(t *testing.T) {
-	wiretest.CheckReleases(t, map[string]any{"request": limited{}})
+	wiretest.Check(t, map[string]any{"request": limited{}})
 	if What != "redacted" {
 		t.Error("the release before calls it redacted")
 	}

@@ -1234,7 +1234,7 @@ type Batch struct {
 	MinDuration   int64                  `protobuf:"zigzag64,5,opt,name=min_duration,json=minDuration,proto3" json:"min_duration,omitempty"`
 	MaxDuration   int64                  `protobuf:"zigzag64,6,opt,name=max_duration,json=maxDuration,proto3" json:"max_duration,omitempty"`
 	Traces        uint64                 `protobuf:"fixed64,7,opt,name=traces,proto3" json:"traces,omitempty"`    // storage.TraceRows.Mark
-	Excerpts      bool                   `protobuf:"varint,8,opt,name=excerpts,proto3" json:"excerpts,omitempty"` // BatchAt.rows is understood
+	Excerpts      bool                   `protobuf:"varint,8,opt,name=excerpts,proto3" json:"excerpts,omitempty"` // always true; release 0.6.0 sets BatchAt.rows only then
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1639,7 +1639,7 @@ type EvaluateRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	At    *BatchAt               `protobuf:"bytes,1,opt,name=at,proto3" json:"at,omitempty"`
 	Ask   []byte                 `protobuf:"bytes,2,opt,name=ask,proto3" json:"ask,omitempty"` // of engine
-	// More batches of the session. The first release passes over them, and knows no ask that has some.
+	// More batches of the session.
 	With          []uint32 `protobuf:"varint,3,rep,packed,name=with,proto3" json:"with,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -57,7 +57,6 @@ type SourcesClient interface {
 	Keys(ctx context.Context, in *KeysRequest, opts ...grpc.CallOption) (*KeysResponse, error)
 	Columns(ctx context.Context, in *ColumnsRequest, opts ...grpc.CallOption) (*ColumnsResponse, error)
 	Evaluate(ctx context.Context, in *EvaluateRequest, opts ...grpc.CallOption) (*EvaluateResponse, error)
-	// The first release does not know it.
 	Identities(ctx context.Context, in *IdentitiesRequest, opts ...grpc.CallOption) (*IdentitiesResponse, error)
 }
 
@@ -228,7 +227,6 @@ type SourcesServer interface {
 	Keys(context.Context, *KeysRequest) (*KeysResponse, error)
 	Columns(context.Context, *ColumnsRequest) (*ColumnsResponse, error)
 	Evaluate(context.Context, *EvaluateRequest) (*EvaluateResponse, error)
-	// The first release does not know it.
 	Identities(context.Context, *IdentitiesRequest) (*IdentitiesResponse, error)
 	mustEmbedUnimplementedSourcesServer()
 }

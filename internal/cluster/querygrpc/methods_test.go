@@ -1,0 +1,109 @@
+package querygrpc_test
+
+import (
+	"context"
+	"errors"
+	"path"
+	"strings"
+	"testing"
+
+	"google.golang.org/grpc"
+
+	"github.com/clewtrace/clew/internal/cluster/querygrpc"
+	"github.com/clewtrace/clew/internal/cluster/querygrpc/querygrpctest"
+	"github.com/clewtrace/clew/internal/engine/call"
+	"github.com/clewtrace/clew/internal/engine/plan"
+	"github.com/clewtrace/clew/internal/engine/wire"
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// countsNothing is a querier that answers every metrics query, and every request for rollups.
+type countsNothing struct{ querygrpc.Querier }
+
+func (countsNothing) CountMetrics(context.Context, tenant.ID, *traceql.MetricsRequest, func(*wire.MetricsCount)) (*wire.MetricsCount, error) {
+	return &wire.MetricsCount{}, nil
+}
+
+func (countsNothing) Rollups(_ context.Context, _ tenant.ID, r *rollups.Request) (*rollups.Answer, error) {
+	a := new(rollups.Answer)
+	if r.Environment != nil {
+		a.Rules = "only " + *r.Environment
+	}
+	return a, nil
+}
+
+// watched notes the method of the last call, and appends a suffix to its name.
+type watched struct {
+	*grpc.ClientConn
+	method, suffix string
+}
+
+func (w *watched) NewStream(ctx context.Context, d *grpc.StreamDesc, method string, opts ...grpc.CallOption) (grpc.ClientStream, error) {
+	w.method = path.Base(method)
+	return w.ClientConn.NewStream(ctx, d, method+w.suffix, opts...)
+}
+
+// TestMethodsOfRelease checks that calls are sent and served under the names that release 0.6.0 uses for them.
+func TestMethodsOfRelease(t *testing.T) {
+	served, _ := querygrpctest.Serve(t, countsNothing{})
+	conn := &watched{ClientConn: served}
+	client := querygrpc.NewClient("q", conn, 1<<20)
+	count := func(text string) call.Call {
+		q, err := traceql.Parse(text)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return call.Call{Kind: call.CountMetrics, Tenant: "t", Request: &call.Count{MetricsRequest: traceql.MetricsRequest{Query: q}}}
+	}
+	rollUp := func(r rollups.Request) call.Call { return call.Call{Kind: call.Rollups, Tenant: "t", Request: &r} }
+	half := storage.Shard{N: 1, Of: 2}
+	for _, c := range []struct {
+		call call.Call
+		want string
+	}{
+		{count("{ } | rate()"), "CountMetrics"},
+		{count("{ } | rate() with (extrapolate=false)"), "CountMetrics"},
+		{count("{ } | rate() with (extrapolate=true)"), "CountWeightedMetrics"},
+		{count("({ } | rate()) / ({ } | count_distinct_over_time(.user)) with (extrapolate=true)"), "CountDistinctMetrics"},
+		{rollUp(rollups.Request{By: rollups.ByAll | rollups.ByOperation}), "Rollups"},
+		{rollUp(rollups.Request{Environment: new("")}), "RollupsWithEnvironments"},
+		{rollUp(rollups.Request{By: rollups.ByEnvironment}), "RollupsWithEnvironments"},
+		{rollUp(rollups.Request{By: rollups.ByStage}), "RollupsWithEnvironments"},
+		{rollUp(rollups.Request{By: rollups.ByNoParent}), "RollupsWithEnvironments"},
+		{rollUp(rollups.Request{By: rollups.ByFacts | rollups.ByNoParent}), "RollupsWithFacts"},
+	} {
+		for _, with := range []struct {
+			task   plan.Task
+			suffix string
+		}{
+			{plan.Task{Totals: true}, ""},
+			{plan.Task{Shard: half}, "Shard"},
+			{plan.Task{Shard: half, Handover: &plan.Handover{}}, "LedShard"},
+			{plan.Task{Large: true}, "LedShard"},
+		} {
+			ctx, _ := plan.WithTask(t.Context(), with.task)
+			if _, err := client.Run(ctx, c.call); err != nil || conn.method != c.want+with.suffix {
+				t.Errorf("sent as %s, want %s: %v", conn.method, c.want+with.suffix, err)
+			}
+		}
+	}
+}
+
+func TestEnvironmentWithoutNameArrives(t *testing.T) {
+	c, _, _ := dial(t, countsNothing{}, 1<<20)
+	if a, err := c.Rollups(t.Context(), "t", &rollups.Request{Environment: new("")}); err != nil || a.Rules != "only " {
+		t.Errorf("%+v, %v", a, err)
+	}
+}
+
+// A querier that lacks a method is unavailable, so that another one is tried.
+func TestUnknownMethodAsksForUpgrade(t *testing.T) {
+	served, _ := querygrpctest.Serve(t, countsNothing{})
+	_, err := querygrpc.NewClient("q", &watched{ClientConn: served, suffix: "OfTomorrow"}, 1<<20).Rollups(t.Context(), "t", &rollups.Request{})
+	if !errors.As(err, new(*querygrpc.Unavailable)) || !strings.HasSuffix(err.Error(), "upgrade the queriers") {
+		t.Errorf("got %v", err)
+	}
+}
