@@ -12,11 +12,9 @@ import (
 
 	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/querier"
-	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/backend/backendtest"
 	"github.com/clewtrace/clew/storage/blocklist"
 	"github.com/clewtrace/clew/storage/derived"
-	"github.com/clewtrace/clew/storage/dialect"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/storagetest/spans"
@@ -288,11 +286,6 @@ func TestNewDialect(t *testing.T) {
 // TestNewDialectThatRenames follows a row by which the spans named GET have their route in an attribute of their library,
 // from version 2 on. Retention rules remove one such span of the service shop, and all spans of the service bank.
 func TestNewDialectThatRenames(t *testing.T) {
-	t.Cleanup(derived.AddDialectForTest(dialect.Dialect{
-		Since: 2,
-		When:  []dialect.Test{{Field: storage.Field{Of: storage.OfName}, Values: []string{"GET"}}},
-		Means: []dialect.Meaning{{Field: storage.Field{Of: storage.OfSpan, Key: "http.route"}, Key: "router.path"}},
-	}))
 	testwait.Bubble(t, func(t *testing.T) {
 		l := newDialectLab(t)
 		l.knows(1, 1)
@@ -359,7 +352,7 @@ func newDialectLab(t *testing.T) *dialectLab {
 	const rules = `rules: [{query: '{ name = "kept" || span.kept }', retention: 9d}, {query: '{}', retention: 1h}]`
 	l := &dialectLab{rulesLab: newRulesLab(t, 1, rules, func(c *Config) { c.RollupRetention = 400 * day }), cluster: versions.Newest()}
 	l.c.env.Writes = func() versions.Set { return l.cluster }
-	source, err := limits.New(limits.DefaultConfig(), limits.Options{Store: new(backendtest.Memory), Counts: l.c.env.Writes})
+	source, err := limits.New(limits.DefaultConfig(), limits.Options{Store: new(backendtest.Memory)})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -29,12 +29,11 @@ import (
 	"github.com/clewtrace/clew/storage/tenant/limits"
 	"github.com/clewtrace/clew/storage/tenant/redact"
 	"github.com/clewtrace/clew/storage/trace"
-	"github.com/clewtrace/clew/storage/versions"
 )
 
 // withLimits gives the fleet a querier whose tenants' limits can be changed.
 func (f *fleet) withLimits(cfg querier.Config) *limits.Source {
-	source, err := limits.New(limits.DefaultConfig(), limits.Options{Store: new(backendtest.Memory), Counts: func() versions.Set { return versions.Set{Block: f.format, Dialects: f.dialects} }})
+	source, err := limits.New(limits.DefaultConfig(), limits.Options{Store: new(backendtest.Memory)})
 	if err != nil {
 		f.t.Fatal(err)
 	}

@@ -40,7 +40,7 @@ func (p *process) openLimits(context.Context) error {
 		copyFile = filepath.Join(p.c.DataDir, limits.CopyFile)
 	}
 	var err error
-	p.limits, err = limits.New(p.c.Limits, limits.Options{Store: p.store, CopyFile: copyFile, Counts: p.writes.Writes, AllPeersNotify: p.allPeersNotify(ring.LimitsChanged), Notify: p.notifier(ring.LimitsChanged), Logger: p.component("limits"), Registerer: p.reg})
+	p.limits, err = limits.New(p.c.Limits, limits.Options{Store: p.store, CopyFile: copyFile, AllPeersNotify: p.allPeersNotify(ring.LimitsChanged), Notify: p.notifier(ring.LimitsChanged), Logger: p.component("limits"), Registerer: p.reg})
 	if err != nil && !p.hasRole(config.LimitedRoles) { // compactors of earlier releases ran without the file
 		p.log.Warn("cannot load the tenants' limits, so merged blocks get the default operations and weights, and queries may have to scan them", "err", err)
 		p.limits = nil

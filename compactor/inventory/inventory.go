@@ -58,7 +58,7 @@ type kind struct {
 	applied                      uint64
 	at, until                    time.Duration
 	rules, share, weight, policy uint32
-	dialects                     uint16
+	dialects                     uint32
 	level, minReader             uint8
 	hasTraces, rollupsOnly       bool
 	judged, waiting              bool

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/clewtrace/clew/compactor/job"
 	"github.com/clewtrace/clew/internal/engine/scan"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/derived"
@@ -15,7 +14,7 @@ import (
 // meanings returns a retention.Configured.MeaningOf, by the rules with which a thinning would judge the tenant's spans now.
 func (k *Keeper) meanings() func(query string) string {
 	rules := sync.OnceValue(func() *derived.Rules { // most tenants never need them
-		return k.Rules(k.ID.Owner()).ForFormat(max(k.Writes().Block, job.FirstFormatWithThinning))
+		return k.Rules(k.ID.Owner())
 	})
 	return func(query string) string { return meaningOf(query, rules) }
 }
@@ -32,14 +31,14 @@ func meaningOf(query string, rules func() *derived.Rules) string {
 	if used.Operations {
 		ids = append(ids, "operations "+rules().OperationsID())
 	}
-	if used.Facts { // they have the version of the operations, but no settings of a tenant
-		ids = append(ids, "facts "+rules().Shared(nil).OperationsID())
+	if used.Facts {
+		ids = append(ids, "facts "+derived.FactsID())
 	}
 	if used.Weights {
 		ids = append(ids, "weights "+rules().WeightsID())
 	}
 	if used.Environments {
-		ids = append(ids, "environments "+rules().ForFormat(derived.FirstFormatWithOutcomes).EnvironmentsID())
+		ids = append(ids, "environments "+rules().EnvironmentsID())
 	}
 	return strings.Join(ids, ", ")
 }

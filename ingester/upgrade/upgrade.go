@@ -46,7 +46,7 @@ type Choice struct {
 type Status struct {
 	Writes versions.Set `json:"writes"`
 	Reads  versions.Set `json:"reads"` // the newest versions that this process reads
-	// Older names the processes that cannot read every version that this process reads.
+	// Older names the processes that cannot read every version that this process reads, or have another table of dialects.
 	Older []string `json:"older"`
 }
 
@@ -55,7 +55,7 @@ type Status struct {
 // maxBlock, unless it is 0, is the newest block format to write.
 func New(alone bool, maxBlock int, log *slog.Logger, reg prometheus.Registerer) *Choice {
 	c := &Choice{log: log, maxBlock: maxBlock, metric: promauto.With(reg).NewGaugeVec(prometheus.GaugeOpts{Name: "clew_ingester_upgrade_written_version",
-		Help: "Format version that this process writes for RPC messages (rpc), the WAL (log), blocks (block), the table of dialects (dialects) and migrations of stored data (migrations). It is the newest version that all processes in the cluster can read."}, []string{"of"})}
+		Help: "Format version that this process writes for RPC messages (rpc), the WAL (log), blocks (block), the table of dialects (dialects) and migrations of stored data (migrations). It is the newest version that all processes in the cluster can read. For dialects it is the ID of the table, or 0 while the processes have different ones."}, []string{"of"})}
 	s := &Status{Writes: versions.Oldest, Reads: versions.Newest(), Older: []string{}}
 	if alone {
 		s.Writes = c.allowed(s.Reads)

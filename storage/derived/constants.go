@@ -7,7 +7,7 @@ import (
 )
 
 // Some attributes declare a part of a span name constant: a route has placeholders for all that varies, and a
-// model's name includes its version. Version 2 of operations replaces no IDs in such a part.
+// model's name includes its version. No IDs are replaced in such a part.
 //
 // But some instrumentations put the raw path into http.route, and one span cannot prove that they have not.
 // So only a model is trusted as a whole. Elsewhere only short numbers stay, and the fewer the more the text
@@ -30,8 +30,8 @@ var declaring = [...]attribute{
 }
 
 // hasReplacedIDs reports whether constants could change what a text was rewritten to.
-func (w *rewriter) hasReplacedIDs(text string, rewritten []byte) bool {
-	return !w.earlier && text != string(rewritten) && bytes.Contains(rewritten, []byte(idText))
+func hasReplacedIDs(text string, rewritten []byte) bool {
+	return text != string(rewritten) && bytes.Contains(rewritten, []byte(idText))
 }
 
 // findDeclarations returns where a text has the values of declaring attributes.

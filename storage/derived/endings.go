@@ -22,9 +22,9 @@ type decodedScope struct {
 // maxDecodedScopes bounds the memory of Endings.
 const maxDecodedScopes = 256
 
-// EndingsOf returns the Endings of a trace. Under rules without outcomes, spans have those that they will get, as in TraceQL.
+// EndingsOf returns the Endings of a trace.
 func EndingsOf(r *Rules, t *trace.Trace) *Endings {
-	return &Endings{rules: r.WithOutcomes(), trace: t, scopes: map[int32]decodedScope{}}
+	return &Endings{rules: r, trace: t, scopes: map[int32]decodedScope{}}
 }
 
 // Of returns facts that have only the outcome and the code of the i-th span. s is its decoded form.

@@ -10,9 +10,6 @@ import (
 	"github.com/clewtrace/clew/storage/column"
 )
 
-// The functions of this file give the same results in both generations of rules. A cluster that still writes
-// format 4 can therefore answer for one environment, by reading resources or spans.
-
 // No span has one of these as its environment.
 const (
 	// OtherEnvironments stands for the rare environments that rollups count together.

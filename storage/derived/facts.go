@@ -40,7 +40,7 @@ const (
 	// ProxyProduct holds a number for the product of a Proxy, so that proxies in a row can be counted apart. Envoy has 0.
 	ProxyProduct Facts = 7 << 20
 
-	// The following facts exist from block format 7 on. A span has at most one of the first four: see Facts.Outcome.
+	// A span has at most one of the next four: see Facts.Outcome.
 	Failed    Facts = 1 << 23
 	Refused   Facts = 1 << 24
 	Cancelled Facts = 1 << 25

@@ -2,7 +2,6 @@ package derived_test
 
 import (
 	"context"
-	"fmt"
 	"testing"
 
 	"github.com/clewtrace/clew/internal/loadgen"
@@ -37,17 +36,12 @@ func BenchmarkFacts(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	for _, format := range []int{derived.FirstFormatWithFacts, derived.FirstFormatWithOutcomes} {
-		b.Run(fmt.Sprint("format ", format), func(b *testing.B) {
-			ctx := derived.NewContext(b.Context(), (*derived.Rules)(nil).ForFormat(format))
-			for b.Loop() {
-				for _, batch := range batches {
-					if _, err := derived.ReadFacts(ctx, forgetfulBatch{batch.(liveBatch)}); err != nil {
-						b.Fatal(err)
-					}
-				}
+	for b.Loop() {
+		for _, batch := range batches {
+			if _, err := derived.ReadFacts(b.Context(), forgetfulBatch{batch.(liveBatch)}); err != nil {
+				b.Fatal(err)
 			}
-			b.ReportMetric(float64(b.Elapsed())/float64(b.N)/float64(cfg.Spans), "ns/span")
-		})
+		}
 	}
+	b.ReportMetric(float64(b.Elapsed())/float64(b.N)/float64(cfg.Spans), "ns/span")
 }

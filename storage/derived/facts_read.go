@@ -19,9 +19,6 @@ import (
 
 // SpanFacts returns the facts of a span.
 func SpanFacts(r *Rules, s ptrace.Span, scope pcommon.InstrumentationScope, res pcommon.Resource) Facts {
-	if !r.HasFacts() {
-		return 0
-	}
 	service := trace.ServiceName(res.Attributes())
 	get := ConventionalSpan(r, s, scope, res)
 	first := signOfKind(int32(get(kindField).Num)) | isParentless.when(s.ParentSpanID().IsEmpty())
@@ -30,10 +27,7 @@ func SpanFacts(r *Rules, s ptrace.Span, scope pcommon.InstrumentationScope, res 
 		has |= signs(MeshName).when(has.has(signs(Proxy)) && isMeshName(service, f, get(f)))
 	}
 	has |= signs(Staged).when(has.has(isParentless) && SpanStage(r, s, scope) != NoStage)
-	if !r.HasOutcomes() {
-		return has.facts()
-	}
-	return first.tested(meaningTests, get).meaning(has.facts())
+	return evidence{has, first.tested(meaningTests, get)}.facts()
 }
 
 // tested adds the signs that some tests find in a span.
@@ -54,7 +48,7 @@ func GuessFacts(name, operation string, kind int32) Facts {
 	has := signOfKind(kind) | signsOfName(name) | signsOfName(operation)
 	// A CONSUMER span of such a name may cover the processing, and a client may poll other things than a queue.
 	has |= hasMessagingSystem.when(has.has(isClient) && strings.Contains(cmp.Or(name, operation), "receive"))
-	return has.facts()
+	return evidence{work: has}.facts()
 }
 
 // SpanRevision returns the version that a mesh gives to the workload of a span with Proxy, or "".
@@ -94,8 +88,7 @@ func Revisions(ctx context.Context, b storage.Batch) (storage.Column, error) {
 var kindField = storage.Field{Of: storage.OfKind}
 
 var (
-	factFields    = withTested([]storage.Field{kindField, revisionField, namespaceFields[0]}, signTests)
-	meaningFields = withTested(factFields, meaningTests)
+	factFields    = withTested([]storage.Field{kindField, revisionField, namespaceFields[0]}, slices.Concat(signTests, meaningTests))
 	outcomeFields = withTested([]storage.Field{kindField}, slices.Concat(endTests, []signTest{methodTest}))
 )
 
@@ -117,20 +110,14 @@ func withTested(fields []storage.Field, tests []signTest) []storage.Field {
 // FactFields returns the fields that are worth fetching ahead for ReadFacts and Revisions. URLs, statements and the
 // attributes of dialects are read on demand. The caller must not modify the result.
 func FactFields(ctx context.Context) []storage.Field {
-	switch rules := FromContext(ctx); {
-	case rules.HasOutcomes():
-		return meaningFields
-	case rules.HasFacts():
-		return factFields
-	}
-	return nil
+	return factFields
 }
 
 // IsFactKey reports whether facts or revisions may depend on an attribute of spans or resources.
 func IsFactKey(key string) bool {
 	hasKey := func(f storage.Field) bool { return f.Key == key && key != "" }
 	reads := func(t signTest) bool { return slices.ContainsFunc(t.fields, hasKey) }
-	others := slices.Concat([]storage.Field{revisionField}, namespaceFields, dialect.Version(dialect.Newest).Fields())
+	others := slices.Concat([]storage.Field{revisionField}, namespaceFields, dialect.Current().Fields())
 	return slices.ContainsFunc(others, hasKey) || slices.ContainsFunc(slices.Concat(signTests, meaningTests), reads)
 }
 
@@ -143,8 +130,8 @@ func MeshNamespaceKey() string { return namespaceFields[0].Key }
 // IsRevisionKey reports whether revisions are the values of a span attribute.
 func IsRevisionKey(key string) bool { return key == revisionField.Key }
 
-// ReadFacts returns the facts of each row of a batch, or nil if no span has any. It reads a column only if some row
-// needs it. The caller must not modify the result.
+// ReadFacts returns the facts of each row of a batch. It reads a column only if some row needs it.
+// The caller must not modify the result.
 func ReadFacts(ctx context.Context, b storage.Batch) ([]Facts, error) {
 	return keptFacts(ctx, b, 0, anyKind)
 }
@@ -158,15 +145,12 @@ func keptFacts(ctx context.Context, b storage.Batch, slot int, kinds signs) ([]F
 }
 
 func keptIn[T any](ctx context.Context, b storage.Batch, slot int, compute func() (_ T, bytes int, _ error)) (result T, err error) {
-	if !FromContext(ctx).HasFacts() {
-		return result, nil
-	}
 	k, keeps := b.(factKeeper)
 	if !keeps {
 		result, _, err = compute()
 		return result, err
 	}
-	kept, err := k.KeepFacts(ctx, int(FromContext(ctx).orDefaults().generation)*factSlots+slot, func() (any, int64, error) {
+	kept, err := k.KeepFacts(ctx, slot, func() (any, int64, error) {
 		computed, bytes, err := compute()
 		return computed, 48 + int64(bytes), err
 	})
@@ -186,13 +170,13 @@ func ReadFactsOfKind(ctx context.Context, b storage.Batch, kind int32) ([]Facts,
 }
 
 // factKeeper is a batch that keeps its facts for later queries. They depend on no setting of the tenant. A view that
-// hides fields must not pass this method on. Each generation has one slot for all spans, one for each kind, and one for outcomes.
+// hides fields must not pass this method on. It has one slot for all spans, one for each kind, and one for outcomes.
 type factKeeper interface {
 	KeepFacts(ctx context.Context, slot int, compute func() (facts any, bytes int64, err error)) (any, error)
 }
 
-// factSlots is the number of slots of a generation.
-const factSlots = 7
+// outcomesSlot follows the slots of the kinds.
+const outcomesSlot = 6
 
 func computeFacts(ctx context.Context, b storage.Batch, kinds signs) ([]Facts, error) {
 	r := signReaders.Get().(*signReader)
@@ -211,8 +195,8 @@ func computeFacts(ctx context.Context, b storage.Batch, kinds signs) ([]Facts, e
 }
 
 func (r *signReader) rowsOfKinds() storage.Bitmap {
-	rows := storage.NewBitmap(len(r.byRow))
-	for row, s := range r.byRow {
+	rows := storage.NewBitmap(len(r.work.byRow))
+	for row, s := range r.work.byRow {
 		if s != 0 {
 			rows.Set(row)
 		}
@@ -221,65 +205,36 @@ func (r *signReader) rowsOfKinds() storage.Bitmap {
 }
 
 func (r *signReader) readFacts(ctx context.Context) ([]Facts, error) {
-	r.tests = signTests
-	for _, step := range []func(context.Context) error{r.applyTests, r.readParents, r.readMeshNames} {
-		if err := step(ctx); err != nil {
-			return nil, err
-		}
-	}
-	facts := r.facts()
-	if !FromContext(ctx).HasOutcomes() {
-		return facts, nil
-	}
-	return r.addMeaning(ctx, facts)
-}
-
-// addMeaning is the second pass. facts may be nil.
-func (r *signReader) addMeaning(ctx context.Context, facts []Facts) ([]Facts, error) {
-	if err := r.readMeaning(ctx); err != nil {
+	r.meaning.byRow = append(r.meaning.byRow[:0], r.work.byRow...)
+	r.meaning.seen = r.work.seen
+	if err := r.applyTests(ctx, signTests, &r.work); err != nil {
 		return nil, err
 	}
-	if facts == nil {
-		facts = make([]Facts, len(r.byRow))
+	if err := r.applyTests(ctx, meaningTests, &r.meaning); err != nil {
+		return nil, err
 	}
-	var recent [256]struct {
-		signs         signs
-		before, after Facts
+	if err := r.readParents(ctx); err != nil {
+		return nil, err
 	}
-	for row, s := range r.byRow {
-		e := &recent[(s^signs(facts[row]))*0x9e3779b97f4a7c15>>56]
-		if e.signs != s || e.before != facts[row] {
-			e.signs = s
-			e.before = facts[row]
-			e.after = s.meaning(e.before)
-		}
-		facts[row] = e.after
+	if err := r.readMeshNames(ctx); err != nil {
+		return nil, err
 	}
-	return facts, nil
+	return r.facts(), nil
 }
 
-// readMeaning replaces the signs of version 1 by those of meaningTests.
-func (r *signReader) readMeaning(ctx context.Context) error {
-	for row := range r.byRow {
-		r.byRow[row] &= anyKind | isParentless
-	}
-	r.seen &= anyKind
-	r.tests = meaningTests
-	if err := r.applyTests(ctx); err != nil || !r.seen.has(hasRemoteParent|isWholeProbe|isStep|isClosed) {
-		return err
-	}
-	_, err := r.markParentless(ctx)
-	return err
+// signColumn has one word of the evidence for the rows of a batch.
+type signColumn struct {
+	byRow []signs
+	seen  signs // the union of byRow
 }
 
 // signReader collects the signs of the rows of a batch.
 type signReader struct {
 	sent  storage.Batch
 	batch storage.Batch // what the spans stand for
-	tests []signTest
-	kinds signs // no test applies to the spans of other kinds
-	byRow []signs
-	seen  signs // the union of byRow
+	kinds signs         // no test applies to the spans of other kinds
+
+	work, meaning signColumn
 
 	rows, numbers, services []int32           // scratch
 	byValue                 []signs           // scratch
@@ -305,27 +260,27 @@ func (r *signReader) readKinds(ctx context.Context) error {
 		r.byValue = append(r.byValue, r.kinds&signOfKind(int32(kinds.Value(i).Num)))
 	}
 	rows := r.batch.Rows()
-	r.byRow = slices.Grow(r.byRow[:0], rows)[:rows]
+	r.work.byRow = slices.Grow(r.work.byRow[:0], rows)[:rows]
 	r.numbers = slices.Grow(r.numbers[:0], rows)[:rows]
 	r.rows = slices.Grow(r.rows[:0], rows)[:rows]
 	kinds.Numbers(r.numbers)
 	var seen signs
 	for row, n := range r.numbers {
-		r.byRow[row] = r.byValue[1+n]
+		r.work.byRow[row] = r.byValue[1+n]
 		seen |= r.byValue[1+n]
 	}
-	r.seen = seen
+	r.work.seen = seen
 	return nil
 }
 
-func (r *signReader) applyTests(ctx context.Context) error {
-	for i := range r.tests {
-		t := &r.tests[i]
+func (r *signReader) applyTests(ctx context.Context, tests []signTest, to *signColumn) error {
+	for i := range tests {
+		t := &tests[i]
 		for _, f := range t.fields {
-			if !r.seen.has(t.on) || r.isRuledOut(t, f) {
+			if !to.seen.has(t.on) || r.isRuledOut(t, f) {
 				continue
 			}
-			if err := r.apply(ctx, t, f); err != nil {
+			if err := r.apply(ctx, t, f, to); err != nil {
 				return err
 			}
 		}
@@ -334,7 +289,7 @@ func (r *signReader) applyTests(ctx context.Context) error {
 }
 
 // isFew reports whether it is cheaper to test so many values than to find out which of them are needed.
-func (r *signReader) isFew(values int) bool { return values <= len(r.byRow)/32 }
+func (r *signReader) isFew(values int) bool { return values <= len(r.work.byRow)/32 }
 
 // isRuledOut reports whether the batch knows that no value of a field gives a sign.
 func (r *signReader) isRuledOut(t *signTest, f storage.Field) bool {
@@ -352,8 +307,8 @@ func (t *signTest) appliesToAny(byRow []signs) bool {
 	return false
 }
 
-func (r *signReader) apply(ctx context.Context, t *signTest, f storage.Field) error {
-	if !t.appliesToAny(r.byRow) {
+func (r *signReader) apply(ctx context.Context, t *signTest, f storage.Field, to *signColumn) error {
+	if !t.appliesToAny(to.byRow) {
 		return nil
 	}
 	c, err := r.batch.Column(ctx, f)
@@ -368,19 +323,19 @@ func (r *signReader) apply(ctx context.Context, t *signTest, f storage.Field) er
 	switch {
 	case few && !r.examine(t, c):
 	case few && f.Of != storage.OfSpan:
-		r.applyToAll(t, c)
+		r.applyToAll(t, c, to)
 	default:
-		r.applyToSome(t, c)
+		r.applyToSome(t, c, to)
 	}
 	return ctx.Err()
 }
 
 // applyToAll is for a field that most rows have, and whose values are examined. It has no branch, which the CPU could
 // not predict.
-func (r *signReader) applyToAll(t *signTest, c storage.Column) {
+func (r *signReader) applyToAll(t *signTest, c storage.Column, to *signColumn) {
 	c.Numbers(r.numbers)
 	byValue := r.byValue
-	byRow := r.byRow[:len(r.numbers)]
+	byRow := to.byRow[:len(r.numbers)]
 	var seen signs
 	for row, n := range r.numbers {
 		has := byRow[row]
@@ -388,20 +343,20 @@ func (r *signReader) applyToAll(t *signTest, c storage.Column) {
 		byRow[row] = has
 		seen |= has
 	}
-	r.seen = seen
+	to.seen = seen
 }
 
 // applyToSome remembers recent values only, because a live column may have far more values than rows.
-func (r *signReader) applyToSome(t *signTest, c storage.Column) {
-	rows, numbers := r.rowsToTest(t, c)
+func (r *signReader) applyToSome(t *signTest, c storage.Column, to *signColumn) {
+	rows, numbers := r.rowsToTest(t, c, to)
 	recent := r.recentFor(len(rows))
 	for i, n := range numbers {
 		e := &recent[int(n)&(len(recent)-1)]
 		if e.key != uint64(1+n) {
 			*e = recentSigns{uint64(1 + n), t.signsOf(c.Value(int(n)))}
 		}
-		r.byRow[rows[i]] |= e.signs
-		r.seen |= e.signs
+		to.byRow[rows[i]] |= e.signs
+		to.seen |= e.signs
 	}
 }
 
@@ -419,11 +374,11 @@ func (r *signReader) recentFor(rows int) []recentSigns {
 }
 
 // rowsToTest returns the rows that have a value and to which a test applies, and the numbers of their values.
-func (r *signReader) rowsToTest(t *signTest, c storage.Column) (rows, numbers []int32) {
+func (r *signReader) rowsToTest(t *signTest, c storage.Column, to *signColumn) (rows, numbers []int32) {
 	if l, ok := c.(storage.RowLister); ok {
 		rows = r.rows[:0]
 		for _, row := range l.RowsWithValue(r.rows) {
-			if t.appliesTo(r.byRow[row]) {
+			if t.appliesTo(to.byRow[row]) {
 				rows = append(rows, row)
 			}
 		}
@@ -432,7 +387,7 @@ func (r *signReader) rowsToTest(t *signTest, c storage.Column) (rows, numbers []
 	c.Numbers(r.numbers)
 	found := 0
 	for row, n := range r.numbers {
-		if n >= 0 && t.appliesTo(r.byRow[row]) {
+		if n >= 0 && t.appliesTo(to.byRow[row]) {
 			r.rows[found] = int32(row)
 			r.numbers[found] = n
 			found++
@@ -455,7 +410,7 @@ func (r *signReader) examine(t *signTest, c storage.Column) bool {
 
 // readParents marks the spans without a parent ID, and those of them that have a stage.
 func (r *signReader) readParents(ctx context.Context) error {
-	if !r.seen.has(needsParent) {
+	if !r.work.seen.has(needsParent) && !r.meaning.seen.has(meansOtherAsRoot) {
 		return nil
 	}
 	ofRoots, err := r.markParentless(ctx)
@@ -464,8 +419,8 @@ func (r *signReader) readParents(ctx context.Context) error {
 	}
 	stages, err := Stages(ctx, r.sent)
 	for row, stage := range stages {
-		has := r.byRow[row]
-		r.byRow[row] |= signs(Staged).when(stage != NoStage && has.has(isParentless) && has.has(r.kinds))
+		has := r.work.byRow[row]
+		r.work.byRow[row] |= signs(Staged).when(stage != NoStage && has.has(isParentless) && has.has(r.kinds))
 	}
 	return err
 }
@@ -477,14 +432,15 @@ func (r *signReader) markParentless(ctx context.Context) (ofRoots signs, err err
 		return 0, err
 	}
 	for row := range parentless.Each {
-		r.byRow[row] |= isParentless
-		ofRoots |= r.byRow[row]
+		r.work.byRow[row] |= isParentless
+		r.meaning.byRow[row] |= isParentless
+		ofRoots |= r.work.byRow[row]
 	}
 	return ofRoots, nil
 }
 
 func (r *signReader) readMeshNames(ctx context.Context) error {
-	if !r.seen.has(signs(Proxy)) {
+	if !r.work.seen.has(signs(Proxy)) {
 		return nil
 	}
 	services, err := r.batch.Column(ctx, serviceField)
@@ -500,10 +456,10 @@ func (r *signReader) readMeshNames(ctx context.Context) error {
 	if slices.Max(dotted) == "" {
 		return nil
 	}
-	r.services = slices.Grow(r.services[:0], len(r.byRow))[:len(r.byRow)]
+	r.services = slices.Grow(r.services[:0], len(r.work.byRow))[:len(r.work.byRow)]
 	services.Numbers(r.services)
 	rows := r.rows[:0]
-	for row, s := range r.byRow {
+	for row, s := range r.work.byRow {
 		if s.has(signs(Proxy)) && dotted[1+r.services[row]] != "" {
 			rows = append(rows, int32(row))
 		}
@@ -533,7 +489,7 @@ func (r *signReader) markMeshNames(rows []int32, dotted []string, f storage.Fiel
 		if e.key != key {
 			*e = recentSigns{key, signs(MeshName).when(n >= 0 && isMeshName(dotted[service], f, c.Value(int(n))))}
 		}
-		r.byRow[row] |= e.signs
+		r.work.byRow[row] |= e.signs
 		if e.signs == 0 {
 			left = append(left, row)
 		}
@@ -541,23 +497,19 @@ func (r *signReader) markMeshNames(rows []int32, dotted []string, f storage.Fiel
 	return left
 }
 
-func (r *signReader) facts() (byRow []Facts) {
+func (r *signReader) facts() []Facts {
 	var recent [256]struct { // a batch has few distinct sets of signs
-		signs signs
-		facts Facts
+		evidence evidence
+		facts    Facts
 	}
-	for row, s := range r.byRow {
-		e := &recent[s*0x9e3779b97f4a7c15>>56]
-		if e.signs != s {
-			e.signs = s
-			e.facts = s.facts()
+	byRow := make([]Facts, len(r.work.byRow))
+	for row, work := range r.work.byRow {
+		e := evidence{work, r.meaning.byRow[row]}
+		known := &recent[(e.work*31+e.meaning)*0x9e3779b97f4a7c15>>56]
+		if known.evidence != e {
+			known.evidence, known.facts = e, e.facts()
 		}
-		if byRow == nil && e.facts != 0 {
-			byRow = make([]Facts, len(r.byRow))
-		}
-		if byRow != nil {
-			byRow[row] = e.facts
-		}
+		byRow[row] = known.facts
 	}
 	return byRow
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// This file and facts_texts.go are part of the block format: see "Facts" in storage/FORMAT.md. A request that is taken
+// This file, meaning_table.go and facts_texts.go are part of the block format: see "Facts" in storage/FORMAT.md. A request that is taken
 // for a probe or a wait hides an outage, so what is ambiguous gives no fact.
 
 // signs is a set of things that single fields of a span show. The low bits are Facts, which other signs may refute.
@@ -24,7 +24,7 @@ const (
 	isProducer
 	isConsumer
 	isInternal
-	isParentless // known only for spans with a sign of needsParent
+	isParentless // known only for spans with a sign of needsParent or meansOtherAsRoot
 	doubtfulFlags
 
 	// The products of proxies, in the order of their numbers from 1. Caddy is last, because it reports success when
@@ -40,6 +40,8 @@ const (
 	readingMethod
 	writingMethod
 	scraperAgent
+	byBrowser
+	byGRPCClient
 
 	waitingCall   // it blocks if the span is the caller's
 	streamRead    // XREAD or XREADGROUP
@@ -142,15 +144,21 @@ var signTests = []signTest{
 	{fields: ofSpan("faas.coldstart"), on: anyKind, read: signsOfColdStart},
 }
 
+// evidence is all that the fields of a span show. One word does not hold it.
+type evidence struct {
+	work    signs // of signTests: what the span does
+	meaning signs // of meaningTests: what it stands for, and how it has ended
+}
+
 // facts weighs the signs of a span.
-func (s signs) facts() Facts {
-	s |= s.implied()
+func (e evidence) facts() Facts {
+	s := e.work | e.work.implied()
 	s &^= s.refuted()
 	if !s.has(signs(Receive | Blocking)) {
 		s &^= signs(NoMessage)
 	}
 	product := Facts(bits.Len64(uint64(s & anyProduct / byLinkerd)))
-	return Facts(s&(1<<factBits-1)) | product<<bits.TrailingZeros64(uint64(ProxyProduct))
+	return Facts(s&(1<<factBits-1)) | product<<bits.TrailingZeros64(uint64(ProxyProduct)) | e.roles() | e.meaning.ending()
 }
 
 // implied returns the facts that take several signs.
@@ -173,6 +181,7 @@ func (s signs) refuted() signs {
 		signs(Framework).when(s.has(signs(RemoteParent))) |
 		signs(ProbeFacts).when(s.has(isProducer|isConsumer)) |
 		signs(ProberAgent|HealthPath).when(s.has(writingMethod)) |
+		signs(HealthPath).when(s.has(byBrowser) && !s.has(signs(ProberAgent))) |
 		signs(Blocking|Receive).when(s.has(isProducer)) |
 		signs(Receive).when(s.has(isConsumer) && s.has(standsForMessage|hasPosition)) |
 		signs(NoMessage).when(!s.has(mayReceive)) |

@@ -198,7 +198,7 @@ func (s *spans) facts(t *testing.T, rules *Rules) []Facts {
 			t.Fatalf("%v %q with %v differs among its kind", span.Kind(), span.Name(), span.Attributes().AsRaw())
 		}
 		differs := (outcomes.At(row) ^ all[place]).Has(OutcomeFacts|CodeFacts) || refused.Has(row) != all[place].Has(Refused)
-		if rules == nil && differs {
+		if differs {
 			t.Fatalf("%v %q with %v differs among the outcomes", span.Kind(), span.Name(), span.Attributes().AsRaw())
 		}
 		if byRow != nil && byRow[row] != all[place] || storage.ValueAt(revisions, row).Text != SpanRevision(span) {
@@ -222,13 +222,10 @@ func allFactExamples() (lines []string) {
 func TestFactsOfInstrumentations(t *testing.T) {
 	for want, lines := range factExamples {
 		for line := range strings.SplitSeq(lines, "\n") {
-			if got := spansOfLines(t, line).facts(t, defaults.ForFormat(6))[0]; got != want {
+			if got := spansOfLines(t, line).facts(t, nil)[0] & (Failed - 1); got != want {
 				t.Errorf("%s: got %#x, want %#x", line, got, want)
 			}
 		}
-	}
-	if got := slices.Max(spansOfLines(t, allFactExamples()...).facts(t, defaults.ForFormat(5))); got != 0 {
-		t.Errorf("under format 5, a span has the facts %#x", got)
 	}
 }
 
@@ -249,13 +246,12 @@ func TestFactsOfBatchesAreThoseOfSpans(t *testing.T) {
 				span.SetKind(ptrace.SpanKind(rng.IntN(8) - 1))
 				span.SetFlags(rng.Uint32())
 			}
-			key := meaningFields[rng.IntN(len(meaningFields))].Key
+			key := factFields[rng.IntN(len(factFields))].Key
 			if err := span.Attributes().PutEmpty(key).FromRaw(odd[rng.IntN(len(odd))]); err != nil {
 				t.Fatal(err)
 			}
 		}
 		all.facts(t, nil)
-		all.facts(t, defaults.ForFormat(6))
 	}
 }
 

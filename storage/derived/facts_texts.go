@@ -157,13 +157,14 @@ var (
 
 func signsOfAgent(agent string) signs {
 	isPart := func(part string) bool { return strings.Contains(agent, part) }
+	client := byBrowser.when(strings.HasPrefix(agent, "Mozilla/")) | byGRPCClient.when(isPart("grpc-"))
 	if beginsWithAny(agent, proberAgents) || slices.ContainsFunc(proberAgentParts, isPart) {
-		return signs(ProberAgent)
+		return client | signs(ProberAgent)
 	}
 	// The HTTP request below a long poll of SQS lasts as long, and names no action. The span of the SDK above it has
 	// the latency of the other actions.
 	isOfSQS := strings.HasPrefix(agent, "aws-sdk-js/") && strings.Contains(agent, " api/sqs#")
-	return scraperAgent.when(beginsWithAny(agent, scraperAgents)) | waitingCall.when(isOfSQS)
+	return client | scraperAgent.when(beginsWithAny(agent, scraperAgents)) | waitingCall.when(isOfSQS)
 }
 
 // signsOfRoute leaves the path open if the route may stand for all paths below it.

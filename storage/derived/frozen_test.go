@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clewtrace/clew/storage/dialect"
-	"github.com/clewtrace/clew/storage/versions"
+	"go.opentelemetry.io/collector/pdata/pcommon"
+	"go.opentelemetry.io/collector/pdata/ptrace"
 )
 
 // mixedSpans returns spans whose names and attributes are joined from the pieces that the rules look for.
@@ -42,66 +42,95 @@ func mixedSpans(rng *rand.Rand, n int) []example {
 
 var mixedPatterns = []string{"/users/{name}", `(import|export) \S+$ => \1 {file}`, `^GET /Home.* => $0`}
 
-// TestEarlierGenerationIsFrozen compares with what this test has printed in release 1f598f6c. Never change
-// these values: that release reads the blocks and answers the queries of a cluster that writes format 4.
-func TestEarlierGenerationIsFrozen(t *testing.T) {
-	checkFrozen(t, 4, []frozen{
-		{Config{}, `cfb5dcf163074417 1/1 `},
-		{Config{OperationPatterns: mixedPatterns}, `542538730c46aba4 1-9c00146a0a64c88c/1 {"operation_patterns":["/users/{name}","(import|export) \\S+$ =\u003e \\1 {file}","^GET /Home.* =\u003e $0"]}`},
-		{Config{WeightAttribute: "SampleRate"}, `cfb5dcf163074417 1/1-650d9a0dd93bc4be {"weight_attribute":".SampleRate","weight_attribute_is":"one_in_n"}`},
-	})
-}
-
-// TestGenerationOfFormat5IsFrozen does the same for release 5d311dea, which writes format 5.
-func TestGenerationOfFormat5IsFrozen(t *testing.T) {
-	checkFrozen(t, 5, []frozen{
-		{Config{}, `c502c02c2e6a289d 2/1/1 `},
-		{Config{OperationPatterns: mixedPatterns}, `c1ebc4185915f0a6 2-9c00146a0a64c88c/1/1 {"operation_patterns":["/users/{name}","(import|export) \\S+$ =\u003e \\1 {file}","^GET /Home.* =\u003e $0"]}`},
-		{Config{WeightAttribute: "SampleRate"}, `c502c02c2e6a289d 2/1-650d9a0dd93bc4be/1 {"weight_attribute":".SampleRate","weight_attribute_is":"one_in_n"}`},
-	})
-}
-
-// TestGenerationOfFormat6IsFrozen does the same for release 03fa2427, which writes format 6.
-func TestGenerationOfFormat6IsFrozen(t *testing.T) {
-	checkFrozen(t, 6, []frozen{
-		{Config{}, `c502c02c2e6a289d 3/1/1 `},
-		{Config{OperationPatterns: mixedPatterns}, `c1ebc4185915f0a6 3-9c00146a0a64c88c/1/1 {"operation_patterns":["/users/{name}","(import|export) \\S+$ =\u003e \\1 {file}","^GET /Home.* =\u003e $0"]}`},
-		{Config{WeightAttribute: "SampleRate"}, `c502c02c2e6a289d 3/1-650d9a0dd93bc4be/1 {"weight_attribute":".SampleRate","weight_attribute_is":"one_in_n"}`},
-	})
-}
-
-// TestGenerationOfFormat7IsFrozen does the same for release 4d53d9ba, which writes format 7 with version 2 of the dialects.
-func TestGenerationOfFormat7IsFrozen(t *testing.T) {
-	checkFrozen(t, 7, []frozen{
-		{Config{}, `c502c02c2e6a289d 4.2/1/1 `},
-		{Config{OperationPatterns: mixedPatterns}, `c1ebc4185915f0a6 4.2-9c00146a0a64c88c/1/1 {"operation_patterns":["/users/{name}","(import|export) \\S+$ =\u003e \\1 {file}","^GET /Home.* =\u003e $0"]}`},
-		{Config{WeightAttribute: "SampleRate"}, `c502c02c2e6a289d 4.2/1-650d9a0dd93bc4be/1 {"weight_attribute":".SampleRate","weight_attribute_is":"one_in_n"}`},
-	})
-}
-
-// frozen has what a release gives for a configuration: a digest of the operations of mixedSpans, the ID of the
-// rules, and their text.
-type frozen struct {
-	config Config
-	want   string
-}
-
-func checkFrozen(t *testing.T, blockFormat int, cases []frozen) {
-	t.Helper()
-	for _, c := range cases {
-		rules, err := Compile(c.config)
-		if err != nil {
-			t.Fatal(err)
+// TestResultsAreThoseOfTheirID compares with what 0.6.0 has computed. Blocks and other processes rely on an ID standing for the
+// same results, so a change needs a new operationsVersion. The functions are also tried without dialects, because a
+// corrected table has an ID of its own.
+func TestResultsAreThoseOfTheirID(t *testing.T) {
+	const released = "4.2"
+	if FactsID() == released {
+		checkOperations(t)
+		if got := digestOfFacts(t); got != "800a2d62bd3a4625" {
+			t.Errorf("with the table of 0.6.0, the facts have the digest %s", got)
 		}
-		rules = rules.For(versions.Set{Block: blockFormat, Dialects: dialect.FirstReleased})
+	}
+	t.Cleanup(useDialects(nil))
+	checkOperations(t)
+	if got := digestOfFacts(t); got != "4387107a8ebbb367" {
+		t.Errorf("without dialects, the facts have the digest %s", got)
+	}
+}
+
+// checkOperations compares a digest of the operations of mixedSpans, the ID of the rules after the FactsID, and their text.
+func checkOperations(t *testing.T) {
+	t.Helper()
+	for want, config := range map[string]Config{
+		`c502c02c2e6a289d /1/1 `: {},
+		`c1ebc4185915f0a6 -9c00146a0a64c88c/1/1 {"operation_patterns":["/users/{name}","(import|export) \\S+$ =\u003e \\1 {file}","^GET /Home.* =\u003e $0"]}`: {OperationPatterns: mixedPatterns},
+		`c502c02c2e6a289d /1-650d9a0dd93bc4be/1 {"weight_attribute":".SampleRate","weight_attribute_is":"one_in_n"}`:                                           {WeightAttribute: "SampleRate"},
+	} {
+		rules := mustCompile(t, config)
 		spans, all, results := mixedSpans(rand.New(rand.NewPCG(5, 6)), 10_000), newSpans(), sha256.New()
 		for i, e := range spans {
 			spans[i].want = SpanOperation(rules, all.add(t, e.name, e.attributes, nil))
 			fmt.Fprintln(results, spans[i].want)
 		}
-		if got := fmt.Sprintf("%.8x %s %s", results.Sum(nil), rules.ID(), rules.String()); got != c.want {
-			t.Errorf("\n got %s\nwant %s", got, c.want)
+		if got := fmt.Sprintf("%.8x %s %s", results.Sum(nil), strings.TrimPrefix(rules.ID(), FactsID()), rules.String()); got != want {
+			t.Errorf("\n got %s\nwant %s", got, want)
 		}
 		check(t, rules, spans)
 	}
+}
+
+// mixedValues has values of the attributes on which facts and stages depend. The keys of resources begin with "r:".
+var mixedValues = [][2]string{
+	{"http.response.status_code|http.status_code|status", "200|101|302|304|404|499|503|0"},
+	{"rpc.grpc.status_code|rpc.response.status_code|grpc.status_code|rpc.status_code", "0|1|2|5|14|UNAVAILABLE|canceled"},
+	{"http.request.method|http.method|method", "GET|POST|HEAD"},
+	{"http.route|url.path|http.target|uri", "/healthz|/api/health|/users/{id}|/*|/graphql|/metrics|/api|/"},
+	{"user_agent.original|http.user_agent|user_agent", "kube-probe/1|Mozilla/5.0|Mozilla/5.0 UptimeRobot|grpc-go/1|Prometheus/2"},
+	{"rpc.system|rpc.system.name|messaging.system", "grpc|jsonrpc|kafka"},
+	{"rpc.service|rpc.method", "grpc.health.v1.Health|SQS|ReceiveMessage"},
+	{"server.address|net.peer.name", "localhost|shop:80"},
+	{"url.scheme|http.response.header.content-type", "ws|https|text/event-stream"},
+	{"error.type|error|canceled|faas.coldstart", "timeout|cancelled|_OTHER|true"},
+	{"component|response_flags|istio.namespace", "proxy|proxy|UH|DC|DR|-|prod"},
+	{"messaging.operation|messaging.operation.type|messaging.batch.message_count", "receive|process|ack|0"},
+	{"db.operation|db.statement|db.system|jdbc.datasource.name", "BRPOP|XREAD STREAMS s 0|postgresql"},
+	{"graphql.operation.type|graphql.field.path|job.system|outcome|code.function", "query|items.0.price"},
+	{"spring.security.reached.filter.section|target", "before|after|tower_http::trace::make_span"},
+	{"r:telemetry.sdk.language|r:telemetry.sdk.name", "go|python|rust|php|envoy"},
+	{"r:service.name", "shop.prod|linkerd-proxy"},
+}
+
+// digestOfFacts returns a digest of the facts and stages of spans that are joined from what the rules look for.
+func digestOfFacts(t *testing.T) string {
+	rng, all, results := rand.New(rand.NewPCG(7, 8)), newSpans(), sha256.New()
+	pick := func(list string) string {
+		words := strings.Split(list, "|")
+		return words[rng.IntN(len(words))]
+	}
+	for i := range 10_000 {
+		own, ofResource := attrs{}, attrs{}
+		for range rng.IntN(9) {
+			some := mixedValues[rng.IntN(len(mixedValues))]
+			if key, isOfResource := strings.CutPrefix(pick(some[0]), "r:"); isOfResource {
+				ofResource[key] = pick(some[1])
+			} else {
+				own[key] = pick(some[1])
+			}
+		}
+		name := pick("GET|GET /users/{id}|GET /healthz|http get|request|orders receive|brpop|query|connection|tcp.connect|" +
+			"dns.lookup|graphql.execute|task run|router a|pubsub/a|BackgroundTask a|shop.prod.svc.cluster.local:80/*")
+		span := all.add(t, name, own, ofResource)
+		scope := all.td.ResourceSpans().At(i).ScopeSpans().At(0).Scope()
+		scope.SetName(pick("|shop|envoy|next.js|dapr-diagnostics|io.quarkus.opentelemetry|io.opentelemetry.quartz|opentelemetry.instrumentation.fastapi"))
+		span.SetKind(ptrace.SpanKind(rng.IntN(6)))
+		span.SetFlags(uint32(rng.IntN(4)) << 8)
+		span.SetParentSpanID(pcommon.SpanID{byte(rng.IntN(2))})
+		span.Status().SetCode(ptrace.StatusCode(rng.IntN(3)))
+		span.Status().SetMessage(pick("||context canceled|deadline exceeded|ClientDisconnect"))
+		fmt.Fprintln(results, SpanStage(nil, span, scope))
+	}
+	fmt.Fprintln(results, all.facts(t, nil))
+	return fmt.Sprintf("%.8x", results.Sum(nil))
 }

@@ -88,7 +88,7 @@ func isModel(s string) bool {
 
 // appendWithoutIDs appends s[from:] with each ID replaced. IDs that only punctuation separates, as in
 // 10.0.0.1:80 or 1,2,3, become one. It stops when out is too long for an operation.
-func appendWithoutIDs(out []byte, s string, from int, style idStyle, keepsPorts bool) []byte {
+func appendWithoutIDs(out []byte, s string, from int, style idStyle) []byte {
 	copied := from // s[from:copied] has been handled
 	lastID := -2   // the end of the previous ID
 	tokenEnd := 0  // the end of the last token that was examined as a whole
@@ -121,7 +121,7 @@ func appendWithoutIDs(out []byte, s string, from int, style idStyle, keepsPorts 
 				start, end = i+at, wordEnd
 			}
 		}
-		if end == 0 || keepsPorts && has&letter == 0 && !follows && isPort(s[:i], s[i:wordEnd], s[wordEnd:]) {
+		if end == 0 || has&letter == 0 && !follows && isPort(s[:i], s[i:wordEnd], s[wordEnd:]) {
 			i = wordEnd
 			continue
 		}

@@ -9,8 +9,7 @@ import (
 	"github.com/clewtrace/clew/storage/rollups/naming"
 )
 
-// Version 2 of the facts is found in two passes over what package dialect makes of a span: signTests as in version 1, and
-// then meaningTests. This file is part of block format 7: see "Facts" in storage/FORMAT.md. It knows only the conventions.
+// The tests of this file find what a span stands for, and how it has ended. They know only the conventions.
 
 // The signs of meaningTests. They share only the kinds and isParentless with those of signTests.
 const (
@@ -31,7 +30,6 @@ const (
 
 	actsAsServer
 	actsAsConsumer
-	hasRemoteParent
 	isMount
 	isWholeProbe
 	isStep
@@ -42,11 +40,11 @@ const (
 	hasOwnRoute // it is no catch-all
 	namedByRoute
 	hasRPC
-	byBrowser
-	byGRPCClient
 	toOwnHost
 	isSocket
 	sendsEvents
+
+	meansOtherAsRoot = isWholeProbe | isStep | isClosed
 )
 
 var meaningTests = slices.Concat(endTests, []signTest{timeoutTest}, roleTests, []signTest{methodTest})
@@ -76,14 +74,12 @@ var roleTests = []signTest{
 	traitTest(dialect.Step, isStep),
 	traitTest(dialect.Own, isOwn),
 	traitTest(dialect.Late, isLate),
-	{fields: builtIn(storage.OfFlags), on: actsAsServer, read: signsOfRemoteParent},
 
 	// How well it names a request.
 	{fields: ofSpan("http.route"), on: isServer, read: inText(signsOfOwnRoute)},
 	{fields: builtIn(storage.OfName), on: isServer, unless: hasRoute, read: inText(signsOfRouteInName)},
 	{fields: ofSpan("rpc.system.name", "rpc.system"), on: eitherEnd, unless: hasRPC, read: present(hasRPC)},
 	{fields: ofSpan("server.address", "net.peer.name"), on: hasRPC, unless: isServer, read: inText(signsOfAddress)},
-	{fields: ofSpan("user_agent.original", "http.user_agent", "user_agent", "http.request.header.user-agent"), on: eitherEnd, read: inText(signsOfClient)},
 
 	// Streams.
 	{fields: ofSpan("url.scheme", "http.scheme"), on: eitherEnd, read: oneOf(isSocket, "ws wss")},
@@ -94,17 +90,15 @@ func traitTest(trait storage.Field, s signs) signTest {
 	return signTest{fields: []storage.Field{trait}, on: anyKind, read: present(s), onDemand: true}
 }
 
-// meaning adds what the signs of meaningTests show to the facts of version 1.
-func (s signs) meaning(f Facts) Facts {
-	if s.has(byBrowser) && !f.Has(ProberAgent) {
-		f &^= HealthPath
-	}
+// roles returns the facts that say what a span stands for.
+func (e evidence) roles() Facts {
+	s := e.meaning
 	isRoot := s.has(isParentless)
 	isRPCServer := s.has(isServer) && s.has(hasRPC)
 	isRouted := s.has(hasOwnRoute|namedByRoute) && !s.has(isMount)
-	f |= Serves.when(s.has(actsAsServer)) |
+	return Serves.when(s.has(actsAsServer)) |
 		Consumes.when(s.has(actsAsConsumer)) |
-		RemoteParent.when(s.has(hasRemoteParent) && !isRoot) |
+		RemoteParent.when(s.has(actsAsServer) && e.work.has(signs(RemoteParent)) && !isRoot) |
 		HealthPath.when(s.has(isWholeProbe) && isRoot) |
 		Step.when(s.has(isStep) && isRoot) |
 		Own.when(s.has(isOwn) && s.has(isInternal)) |
@@ -112,10 +106,9 @@ func (s signs) meaning(f Facts) Facts {
 		Routed.when(isRouted || isRPCServer) |
 		Mount.when(s.has(isMount) && s.has(isServer)) |
 		RPC.when(isRPCServer) |
-		CarriesRPC.when(s.has(byGRPCClient) && s.isPlainHTTP()) |
+		CarriesRPC.when(e.work.has(byGRPCClient) && s.isPlainHTTP()) |
 		CallsOwnHost.when(s.has(toOwnHost) && s.has(isClient)) |
 		Stream.when(s.isStream())
-	return f | s.ending()
 }
 
 // ending returns the outcome and the code.
@@ -199,10 +192,6 @@ func signsOfError(text string) signs {
 	return timedOut.when(slices.ContainsFunc([]string{"timeout", "timed out", "deadline"}, isPart))
 }
 
-func signsOfRemoteParent(v storage.Value) signs {
-	return hasRemoteParent.when(signsOfFlags(v).has(signs(RemoteParent)))
-}
-
 func signsOfOwnRoute(route string) signs {
 	_, last := cutLast(strings.TrimSuffix(route, "/"), '/')
 	return hasRoute | hasOwnRoute.when(!isAnyCatchAll(last))
@@ -216,10 +205,6 @@ func signsOfRouteInName(name string) signs {
 func signsOfAddress(address string) signs {
 	host, _ := naming.SplitPort(address)
 	return toOwnHost.when(host == "" || naming.IsLocal(host))
-}
-
-func signsOfClient(agent string) signs {
-	return byBrowser.when(strings.HasPrefix(agent, "Mozilla/")) | byGRPCClient.when(strings.Contains(agent, "grpc-"))
 }
 
 func signsOfContentType(name string) signs {

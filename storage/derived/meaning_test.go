@@ -171,15 +171,6 @@ func TestOnlyAwaitedWorkIsCancelled(t *testing.T) {
 	}
 }
 
-func TestOutcomesBeforeTheirFormat(t *testing.T) {
-	span := newSpans().add(t, "a span", attrs{"rpc.status_code": "UNAVAILABLE"}, nil)
-	rules := (*Rules)(nil).ForFormat(FirstFormatWithFacts).WithOutcomes()
-	got := SpanFacts(rules, span, pcommon.NewInstrumentationScope(), pcommon.NewResource())
-	if got.Outcome() != OutcomeFailed {
-		t.Errorf("got %s", got.Outcome())
-	}
-}
-
 func TestClassesByMeaning(t *testing.T) {
 	const browser = "Mozilla/5.0 (X11; Linux x86_64) Chrome/140.0"
 	events := []any{"text/event-stream; charset=utf-8"}
@@ -220,7 +211,7 @@ func TestCatchAllsKeepNames(t *testing.T) {
 	}
 }
 
-// SpanOperation has no scope and no resource, and stored rollups show only by span names what a row may change.
+// SpanOperation has no scope and no resource, and redaction knows only by span names where a row may apply.
 func TestDialectsThatNameTestOnlyTheSpan(t *testing.T) {
 	isName := func(test dialect.Test) bool { return test.Field.Of == storage.OfName }
 	isOutside := func(test dialect.Test) bool {

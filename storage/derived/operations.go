@@ -41,7 +41,7 @@ func (w *rewriter) operation(text string, get getter) []byte {
 		text = string(better)
 	}
 	rewritten := w.rewrite(text)
-	if w.hasReplacedIDs(text, rewritten) {
+	if hasReplacedIDs(text, rewritten) {
 		if declared := findDeclarations(text, get); declared != (declarations{}) {
 			rewritten = w.rewriteAround(text, declared)
 		}
@@ -62,9 +62,6 @@ var operationFields = func() []storage.Field {
 // OperationFields returns the fields that Operations may read, except for those of PathKeys. These are large
 // and seldom needed, so they are read on demand. The caller must not modify the result.
 func OperationFields(ctx context.Context) []storage.Field {
-	if FromContext(ctx).Earlier() {
-		return slices.Clip(operationFields[:1+responseModel])
-	}
 	return operationFields
 }
 
@@ -214,7 +211,7 @@ func (n *numbering) of(text string, known *rewriting, get getter) int32 {
 	var rewritten []byte
 	if !known.examined {
 		rewritten = n.rewrite(text)
-		known.examined, known.hasIDs = true, n.hasReplacedIDs(text, rewritten)
+		known.examined, known.hasIDs = true, hasReplacedIDs(text, rewritten)
 	}
 	if known.hasIDs {
 		if number, ok := n.ofDeclared(declaredText{text, findDeclarations(text, get)}); ok {

@@ -1,7 +1,6 @@
 package derived
 
 import (
-	"fmt"
 	"math"
 	"strconv"
 	"strings"
@@ -164,27 +163,9 @@ func numberIn(v storage.Value) (n int64, ok bool) {
 	return 0, false
 }
 
-// OutcomeCondition returns the TraceQL condition for the spans with an outcome. It can be an operand of &&. Under rules
-// without outcomes it names only stored fields, and a span has either failed or not.
+// OutcomeCondition returns the TraceQL condition for the spans with an outcome. It can be an operand of &&.
 func (r *Rules) OutcomeCondition(o Outcome) string {
-	switch {
-	case r.HasOutcomes():
-		return "span:outcome = " + strconv.Quote(string(o))
-	case o == OutcomeFailed:
-		return failedBeforeOutcomes
-	case o == OutcomeOK:
-		return "!" + failedBeforeOutcomes
-	}
-	return "false"
-}
-
-// failedBeforeOutcomes is the frozen rule of the formats up to 6: the status is error, or it is unset in a SERVER span
-// whose first code of HTTP is 500 to 599.
-var failedBeforeOutcomes = "(status = error || (kind = server && status = unset && (" + isServerError("http.response.status_code") +
-	" || (span.http.response.status_code = nil && (" + isServerError("http.status_code") + ")))))"
-
-func isServerError(key string) string {
-	return fmt.Sprintf(`(span.%[1]s >= 500 && span.%[1]s < 600) || span.%[1]s =~ "5[0-9][0-9]"`, key)
+	return "span:outcome = " + strconv.Quote(string(o))
 }
 
 // FailedByHTTPStatus is the second half of failedBeforeOutcomes. It returns the attribute by which a span without a status

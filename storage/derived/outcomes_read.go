@@ -42,13 +42,13 @@ func (e *Ends) Having(some Facts, rows int) storage.Bitmap {
 	return found
 }
 
-// ReadOutcomes is like ReadFacts, but needs few columns and less memory. The rules must have outcomes.
+// ReadOutcomes is like ReadFacts, but needs few columns and less memory.
 func ReadOutcomes(ctx context.Context, b storage.Batch) (Ends, error) {
 	if _, isLive := b.(keeper); isLive {
 		facts, err := ReadFacts(ctx, b)
 		return Ends{Facts: facts}, err
 	}
-	return keptIn(ctx, b, factSlots-1, func() (Ends, int, error) {
+	return keptIn(ctx, b, outcomesSlot, func() (Ends, int, error) {
 		r := &endReader{sent: b, batch: Conventional(ctx, b), marked: storage.NewBitmap(b.Rows())}
 		if err := r.read(storage.WithRowByRow(ctx)); err != nil {
 			return Ends{}, 0, err

@@ -101,7 +101,7 @@ func compileRegexp(expr, replacement string) (p pattern, err error) {
 var backslashReference = regexp.MustCompile(`\\(?:\\|\d|g<\w+>)`)
 
 // withBackslashGroups returns patterns in whose replacements \1 and \g<name> are groups, as in sed and Python.
-// Version 1 takes them as text. So does version 2 after another backslash, and if there is no such group,
+// They are text after another backslash, and if there is no such group,
 // because a configuration that was valid must stay so.
 func withBackslashGroups(patterns []pattern) []pattern {
 	patterns = slices.Clone(patterns)

@@ -37,7 +37,7 @@ const (
 	oldIsTemporary
 	isAnonymous
 
-	// Version 1 does not read the following.
+	// These declare constants, or have the selectors of a conventional route.
 	responseModel
 	requestModel
 	openInferenceModel
@@ -97,8 +97,8 @@ const (
 	rawPath      // "GET /users/alice"
 	statement    // "SELECT * FROM users WHERE id = 7"
 	destination  // "send inbox.alice", "inbox.alice receive"
-	conventional // "GET {controller=Home}/{action=Index}/{id?}", since version 2
-	execution    // "graphql.execute", since version 3
+	conventional // "GET {controller=Home}/{action=Index}/{id?}"
+	execution    // "graphql.execute"
 )
 
 // bareNames has the poor names that say at most what kind of call a span is, in lower case.
@@ -127,10 +127,10 @@ var messagingVerbList = strings.Split(messagingVerbs, ",")
 func isMessagingVerb(word string) bool { return slices.Contains(messagingVerbList, word) }
 
 func (w *rewriter) classify(name string) nameClass {
-	if !w.earlier && isConventional(name) {
+	if isConventional(name) {
 		return conventional
 	}
-	if w.third && isUnnamedExecution(name) {
+	if isUnnamedExecution(name) {
 		return execution
 	}
 	method, rest := cutMethod(name)
@@ -253,17 +253,15 @@ func (w *rewriter) ofPath(name string, get getter) []byte {
 	if !isTemplate(route) || strings.Trim(route, "/*") == "" || strings.HasSuffix(path, route) {
 		return nil
 	}
-	if !w.earlier {
-		if broad := w.broadRoute(route); broad != nil && !isFile(path) {
-			return w.withVariables(method, path, broad)
-		}
+	if broad := w.broadRoute(route); broad != nil && !isFile(path) {
+		return w.withVariables(method, path, broad)
 	}
 	return w.withRoute(method, route, get)
 }
 
 // ofCallBehind returns the name of the call that a broad route has served, such as an RPC, or nil.
 func (w *rewriter) ofCallBehind(route, method string, get getter) []byte {
-	if w.earlier || w.broadRoute(route) == nil {
+	if w.broadRoute(route) == nil {
 		return nil
 	}
 	return w.ofCall(method, get)

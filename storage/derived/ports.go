@@ -45,17 +45,3 @@ func isHost(before, word, after string) bool {
 	isDomain := labels != "" && end == len(last) && (usualDomains.has(last) || strings.HasPrefix(after, "/"))
 	return isDomain || word == "localhost" || strings.HasPrefix(after, "/*")
 }
-
-// mayHavePort reports whether an ID in an operation of version 2 may stand for a port.
-func mayHavePort(operation string) bool {
-	if strings.Contains(operation, "|{") {
-		return true
-	}
-	before := operation[:max(0, strings.LastIndex(operation, ":{"))]
-	for _, sign := range []string{".", "//", "localhost", "egress ", "CONNECT "} {
-		if strings.Contains(before, sign) {
-			return true
-		}
-	}
-	return before != "" && (strings.Contains(operation, "/*") || strings.HasSuffix(operation, "…"))
-}

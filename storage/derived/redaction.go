@@ -11,14 +11,14 @@ func (r *Rules) OperationOfName(name string) string {
 	return string(w.rewrite(name))
 }
 
-// IsOperationKey reports whether operations may depend on a span attribute, in any generation.
+// IsOperationKey reports whether operations may depend on a span attribute.
 func IsOperationKey(key string) bool {
 	standsIn := func(d namingDialect) bool { return d.Key == key && key != "" }
 	return slices.Contains(attributeKeys[:], key) || slices.ContainsFunc(namingDialects, standsIn)
 }
 
 // MayShow reports whether the operation of a span with this name can contain a part of the value of a span
-// attribute that the name lacks, in any generation. An empty name stands for any.
+// attribute that the name lacks. An empty name stands for any.
 func MayShow(name, key string) bool {
 	for _, d := range namingDialects {
 		applies := name == "" || d.MayApplyTo(name)
@@ -29,10 +29,9 @@ func MayShow(name, key string) bool {
 	if slices.Contains(attributeKeys[urlPath:], key) {
 		return name == "" || isConventional(name)
 	}
-	// Version 2 takes the other attributes only where version 1 does, and version 3 adds a class of names. Each is
-	// tried alone, and with each other one, because some are used only in pairs.
+	// Each other attribute is tried alone, and with each other one, because some are used only in pairs.
 	const value = "/{value}" // a route must look like a template
-	w := rewriter{earlier: true, third: true}
+	w := rewriter{}
 	wanted, class := slices.Index(attributeKeys[:], key), w.classify(name)
 	if wanted < 0 || class == good {
 		return false

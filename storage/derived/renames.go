@@ -28,24 +28,16 @@ const (
 // It also finds the former names of peers; the zero value finds none.
 type Renames struct {
 	present *Rules
-	others  []*Rules
+	others  []rewriter
 	peers   []peerRename
 }
 
 // Renames returns the renames between r and all generations from that of a block format on.
 func (r *Rules) Renames(sinceFormat int) Renames {
-	families := []*Rules{r}
-	if len(r.orDefaults().patterns) > 0 {
-		families = append(families, nil)
-	}
 	n := Renames{present: r}
 	n.peers = slices.DeleteFunc(slices.Clone(peerRenames), func(p peerRename) bool { return p.format <= sinceFormat })
-	for _, family := range families {
-		for g := r.ForFormat(sinceFormat).orDefaults().generation; g < generations; g++ {
-			if other := family.in(g); other.OperationsID() != r.OperationsID() {
-				n.others = append(n.others, other)
-			}
-		}
+	if len(r.orDefaults().patterns) > 0 {
+		n.others = []rewriter{{}}
 	}
 	return n
 }
@@ -73,8 +65,7 @@ func (n Renames) OfSpans(name, operation string, spelled []string) (names []stri
 			continue
 		}
 		overrulesRoute := spans[i][httpRoute] != "" && len(w.match(name)) > 0
-		for _, rules := range n.others {
-			other := rules.rewriter()
+		for _, other := range n.others {
 			renamed := string(other.operation(name, spans[i].get))
 			if renamed == operation || slices.Contains(names, renamed) {
 				continue
@@ -104,7 +95,7 @@ func (n Renames) MaySplit(name string) bool {
 // isNamedByDialect reports whether a span name says nothing, and a dialect may find a route for it.
 func (n Renames) isNamedByDialect(name string) bool {
 	w := n.present.rewriter()
-	return w.classify(name) == meaningless && dialectMayRename(name, 0, n.present.Dialects())
+	return w.classify(name) == meaningless && slices.ContainsFunc(namingDialects, func(d namingDialect) bool { return d.MayApplyTo(name) })
 }
 
 // Split reports whether an operation looks like one of those into which a poor span name was divided, such as

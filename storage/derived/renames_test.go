@@ -6,8 +6,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-
-	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
 func TestRenames(t *testing.T) {
@@ -155,31 +153,6 @@ func routedSpan(rng *rand.Rand) example {
 		{name: pick("SELECT * FROM t WHERE a = 5|SELECT|send inbox.7"), attributes: attrs{"db.sql.table": "t2024", "messaging.destination.template": "inbox.{user}"}},
 	}
 	return all[max(0, rng.IntN(2*len(all))-len(all))]
-}
-
-// TestRenamesOfRandomSpans compares with what the frozen generations make of the spans themselves.
-func TestRenamesOfRandomSpans(t *testing.T) {
-	rng := rand.New(rand.NewPCG(testseed.New(t), 0))
-	renames := (*Rules)(nil).Renames(OldestFormatOfRules)
-	for g := range ofFormat7 {
-		for renamed := 0; renamed < 1000; {
-			e := routedSpan(rng)
-			span := newSpans().add(t, e.name, e.attributes, nil)
-			former := SpanOperation((*Rules)(nil).in(g), span)
-			operation := SpanOperation(nil, span)
-			if former != operation {
-				renamed++
-			}
-			if former == operation || slices.Contains(renames.OfAll(operation), former) {
-				continue
-			}
-			ofSpans := renames.OfSpans(e.name, operation, []string{former})
-			ofSome := renames.Suspects([]string{former}).Of(operation)
-			if !slices.Contains(ofSpans, former) || !slices.Contains(ofSome, former) {
-				t.Errorf("%q %v: %q was %q, but is taken for %q, and without its name for %q", e.name, e.attributes, operation, former, ofSpans, ofSome)
-			}
-		}
-	}
 }
 
 // The former names are those that bf2859b0 makes of the attributes: the address, the destination, or else the database

@@ -18,9 +18,6 @@ const (
 // rewriter replaces the IDs in span names. It reuses its buffers, so it does not allocate.
 type rewriter struct {
 	patterns      []pattern
-	earlier       bool // version 1
-	third         bool // version 3
-	fourth        bool // version 4
 	out, improved []byte
 	matches       []match
 	segments      []segment
@@ -29,9 +26,7 @@ type rewriter struct {
 	lastBroad     []segment // see broadRoute
 }
 
-func (r *Rules) rewriter() rewriter {
-	return rewriter{patterns: r.orDefaults().patterns, earlier: r.Earlier(), third: r.HasFacts(), fourth: r.HasOutcomes()}
-}
+func (r *Rules) rewriter() rewriter { return rewriter{patterns: r.orDefaults().patterns} }
 
 // match is the part [at[0], at[1]) of a text that a pattern replaces. The rest of at has the groups.
 type match struct {
@@ -48,7 +43,7 @@ func (w *rewriter) rewrite(text string) []byte { return w.rewriteAround(text, de
 // text between them.
 func (w *rewriter) rewriteAround(text string, declared declarations) []byte {
 	w.out = w.out[:0]
-	sql, end := isSQL(text) || w.savepointName(text) > 0, len(text)
+	sql, end := isSQL(text) || savepointName(text) > 0, len(text)
 	var style idStyle
 	if !sql {
 		end = queryStart(text)
@@ -57,9 +52,9 @@ func (w *rewriter) rewriteAround(text string, declared declarations) []byte {
 	from := 0
 	builtIn := func(to int) {
 		if sql {
-			w.out = w.appendSQL(w.out, text[from:to])
+			w.out = appendSQL(w.out, text[from:to])
 		} else {
-			w.out = appendWithoutIDs(w.out, text[:to], from, style, w.third)
+			w.out = appendWithoutIDs(w.out, text[:to], from, style)
 		}
 	}
 	w.match(text)
@@ -157,7 +152,7 @@ func (w *rewriter) matchedBy(name string) matchKind {
 // A template that also matches the better text gets its way there, and the rest of that text may have
 // placeholders that the name lacks.
 func (w *rewriter) overrules(name string, matched *matchKind, better []byte) bool {
-	if w.earlier || len(w.patterns) == 0 {
+	if len(w.patterns) == 0 {
 		return false
 	}
 	if *matched == notYetMatched {

@@ -8,8 +8,7 @@ import (
 )
 
 // Most routes stand for one endpoint. A broad route stands for many, because it ends with a catch-all, as
-// /api/** does, or because a placeholder selects the code that runs, as in {controller}/{action}. Only
-// version 2 of operations knows that.
+// /api/** does, or because a placeholder selects the code that runs, as in {controller}/{action}.
 
 // segmentKind says what the part of a route between two slashes matches.
 type segmentKind uint8
@@ -55,7 +54,7 @@ func (w *rewriter) parseBroadRoute(route string) []segment {
 		return nil
 	}
 	last := &all[len(all)-1]
-	if isCatchAll(last.text) || w.fourth && isAnyCatchAll(last.text) {
+	if isAnyCatchAll(last.text) {
 		last.kind, last.optional = catchAll, true
 	}
 	if !markSelectors(all) && last.kind != catchAll {
@@ -128,14 +127,14 @@ func isCatchAll(s string) bool {
 	return strings.HasSuffix(s, "*") || strings.HasPrefix(s, ":") && strings.HasSuffix(s, "+") // /api*, Koa's :path+
 }
 
-// moreCatchAlls are the ends of the catch-alls that version 4 adds, such as {proxy+}, <rest..>, <rest:path> and $rest<.+>.
+// moreCatchAlls are the ends of further catch-alls, such as {proxy+}, <rest..>, <rest:path> and $rest<.+>.
 // A further spelling needs no version: a dialect can give its spans the route /*.
 var moreCatchAlls = []string{"+}", "..>", ":path>", "<.+>", "(:any)", "$default"}
 
 // namedRest matches a placeholder for any text whose name says that it is more than one segment.
 var namedRest = regexp.MustCompile(`((?i:path|catchall|[{_](rest|tail|any|all|proxy|uri|url))|[a-z](Rest|Tail|Any|All|Ur[il]|UR[IL])) *: *\.\+}$`)
 
-// isAnyCatchAll is isCatchAll from version 4 on.
+// isAnyCatchAll is isCatchAll with moreCatchAlls.
 func isAnyCatchAll(s string) bool {
 	isExpression := strings.HasPrefix(s, "{") && strings.Contains(s, ":") // such as {id:[0-9]+}
 	hasEnd := slices.ContainsFunc(moreCatchAlls, func(end string) bool { return strings.HasSuffix(s, end) })

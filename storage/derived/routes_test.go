@@ -150,7 +150,6 @@ GET /errors/404 | /errors/404 → GET /errors/{code}
 import a.csv → import {file}
 load-abc → loadax \\1 \3
 `), example{"GET {controller}/{action}", attrs{"url.path": "/a/b"}, "MVC"}))
-	check(t, rules.ForFormat(4), examplesOf(`import a.csv → \1 {file}`))
 }
 
 // TestBatchesAgreeWithSingleSpans checks what Operations caches about names and texts.
@@ -169,7 +168,7 @@ func TestBatchesAgreeWithSingleSpans(t *testing.T) {
 	}
 }
 
-// BenchmarkOperations compares the generations, for a batch of spans as stock instrumentations name them, and
+// BenchmarkOperations is for a batch of spans as stock instrumentations name them, and
 // for one with an ID in each name.
 func BenchmarkOperations(b *testing.B) {
 	const rows = 10_000
@@ -198,16 +197,14 @@ func BenchmarkOperations(b *testing.B) {
 			all.add(b, e.name, e.attributes, nil)
 		}
 		batch, _ := all.batch(b)
-		for _, format := range []int{4, 5} {
-			b.Run(fmt.Sprint(kind, "/format", format), func(b *testing.B) {
-				ctx := NewContext(b.Context(), (*Rules)(nil).ForFormat(format))
-				for b.Loop() {
-					if _, err := computeOperations(ctx, batch, nil); err != nil {
-						b.Fatal(err)
-					}
+		b.Run(kind, func(b *testing.B) {
+			ctx := NewContext(b.Context(), nil)
+			for b.Loop() {
+				if _, err := computeOperations(ctx, batch, nil); err != nil {
+					b.Fatal(err)
 				}
-				b.ReportMetric(float64(b.Elapsed())/float64(b.N*rows), "ns/span")
-			})
-		}
+			}
+			b.ReportMetric(float64(b.Elapsed())/float64(b.N*rows), "ns/span")
+		})
 	}
 }

@@ -5,9 +5,8 @@
 // is stored. A block records the rules by which its rollups were counted. A query with other rules scans
 // the block instead.
 //
-// Rules come in generations. The block format that a cluster writes selects one, and from format 7 on so does
-// the version of the dialects that all its processes know. All but the newest are frozen,
-// because processes of earlier releases compute the same results and IDs.
+// The ID of the rules covers the tenant's settings, the versions of the built-in functions and the content of the table of
+// dialects. A process computes only by its own functions and its own table, and refuses a call that names another ID.
 package derived
 
 import (
@@ -26,40 +25,11 @@ import (
 // The versions of the built-in functions. A change of any result needs a new version, because blocks and
 // other processes would otherwise mix old and new results.
 const (
+	operationsVersion     = "4" // it stands for facts and stages too, and is followed by the ID of the dialects
 	weightsVersion        = "1"
 	sidecarWeightsVersion = "2" // only rules that give sidecars a ratio have it, so that others keep their ID
 	environmentsVersion   = "1"
 )
-
-// operationsVersion returns the version of the function for operations. That of format 7 ends with that of the dialects.
-func (g generation) operationsVersion() string {
-	if g < ofFormat7 {
-		return strconv.Itoa(int(g) + 1)
-	}
-	return "4." + strconv.Itoa(int(g-ofFormat7)+1)
-}
-
-// generation is a set of versions of the built-in functions.
-type generation int
-
-const (
-	upToFormat4 generation = iota // the "earlier" generation
-	ofFormat5
-	ofFormat6
-	ofFormat7 // with version 1 of the dialects; each later version is one more generation
-
-	generations      = ofFormat7 + dialect.Newest
-	newestGeneration = generations - 1
-)
-
-// lastEarlierFormat is the last block format that has the earlier generation of rules.
-const lastEarlierFormat = 4
-
-// FirstFormatWithFacts is the first block format whose rules have Facts.
-const FirstFormatWithFacts = 6
-
-// FirstFormatWithOutcomes is the first block format whose rules have outcomes and dialects.
-const FirstFormatWithOutcomes = 7
 
 // Config is the part of a tenant's settings that Rules are compiled from. See limits.Metrics. Blocks store
 // it as JSON, so the tags must not change.
@@ -68,8 +38,7 @@ type Config struct {
 	WeightAttribute      string   `json:"weight_attribute,omitempty"`
 	WeightAttributeIs    string   `json:"weight_attribute_is,omitempty"`
 	EnvironmentAttribute string   `json:"environment_attribute,omitempty"`
-	// SamplingRatios has the share of the traces that were kept, by service name or AllServices. The earlier
-	// generation ignores them, because a compactor of an earlier release would count the blocks again without.
+	// SamplingRatios has the share of the traces that were kept, by service name or AllServices.
 	SamplingRatios map[string]float64 `json:"sampling_ratios,omitempty"`
 }
 
@@ -78,23 +47,17 @@ type ConfigError struct{ Key, Problem string }
 
 func (e *ConfigError) Error() string { return e.Key + ": " + e.Problem }
 
-// Rules are a tenant's rules for operations, weights and environments, in one generation. They are
-// immutable. nil means the defaults of the newest generation. Those of the others are not nil, so
-// the test for defaults is that String is empty.
+// Rules are a tenant's rules for operations, weights and environments. They are immutable. nil means the defaults.
 type Rules struct {
 	config       Config
 	patterns     []pattern
 	weightFields []storage.Field // a span's weight is in the first of these that it has
 
-	generation generation
-	family     *[generations]Rules // the same configuration in each generation
-
 	text, operationsID, weightsID, environmentsID string
 	mixed                                         Parts
 }
 
-// Compile checks a configuration, and returns its newest generation. It returns nil for the defaults. An
-// error is a *ConfigError.
+// Compile checks a configuration. It returns nil for the defaults. An error is a *ConfigError.
 func Compile(c Config) (*Rules, error) {
 	r, err := compile(c)
 	if err != nil || r.text == "" {
@@ -103,7 +66,7 @@ func Compile(c Config) (*Rules, error) {
 	return r, nil
 }
 
-// compile returns the newest generation, also for the defaults.
+// compile is Compile, but returns rules for the defaults too.
 func compile(c Config) (*Rules, error) {
 	patterns, err := compilePatterns(c.OperationPatterns)
 	if err != nil {
@@ -121,18 +84,9 @@ func compile(c Config) (*Rules, error) {
 		return nil, &ConfigError{"sampling_ratios", err.Error()}
 	}
 	c.SamplingRatios = maps.Clone(c.SamplingRatios)
-	family := new([generations]Rules)
-	withGroups := withBackslashGroups(patterns)
-	for g := range generations {
-		r := &family[g]
-		*r = Rules{config: c, patterns: withGroups, weightFields: weightFields, generation: g, family: family}
-		if r.Earlier() {
-			r.patterns = patterns
-			r.config.SamplingRatios = nil
-		}
-		r.identify()
-	}
-	return &family[newestGeneration], nil
+	r := &Rules{config: c, patterns: withBackslashGroups(patterns), weightFields: weightFields}
+	r.identify()
+	return r, nil
 }
 
 // identify sets the text and the IDs.
@@ -146,15 +100,15 @@ func (r *Rules) identify() {
 	if r.weighsSidecars() {
 		r.weightsID = idOf(sidecarWeightsVersion, c.weightTexts()...)
 	}
-	r.operationsID = idOf(r.generation.operationsVersion(), c.OperationPatterns...)
-	if r.Earlier() {
-		return
-	}
+	r.operationsID = idOf(FactsID(), c.OperationPatterns...)
 	r.environmentsID = environmentsVersion
 	if c.EnvironmentAttribute != "" {
 		r.environmentsID = idOf(environmentsVersion, c.EnvironmentAttribute)
 	}
 }
+
+// FactsID identifies the functions that give spans their facts and stages, on which no setting of a tenant has an effect.
+func FactsID() string { return operationsVersion + "." + strconv.Itoa(dialect.Current().ID()) }
 
 // idOf returns the ID of a function that a tenant has configured with some texts, or with none.
 func idOf(version string, texts ...string) string {
@@ -184,47 +138,14 @@ func (r *Rules) orDefaults() *Rules {
 	return r
 }
 
-// ForFormat returns the rules as a cluster that writes a block format applies them. r may be of any
-// generation, and keeps its version of the dialects if it has one. It does not allocate.
-func (r *Rules) ForFormat(blockFormat int) *Rules {
-	if blockFormat >= FirstFormatWithOutcomes {
-		if r.HasOutcomes() {
-			return r
-		}
-		return r.in(newestGeneration)
-	}
-	return r.in(generation(max(blockFormat-lastEarlierFormat, 0)))
-}
-
-func (r *Rules) in(g generation) *Rules {
-	other := &r.orDefaults().family[g]
-	if other == defaults {
-		return nil
-	}
-	return other
-}
-
-// Earlier reports whether the rules are those of block formats up to 4.
-func (r *Rules) Earlier() bool { return r != nil && r.generation == upToFormat4 }
-
-// HasFacts reports whether spans have Facts under the rules, which they do from block format 6 on.
-func (r *Rules) HasFacts() bool { return r == nil || r.generation >= ofFormat6 }
-
-// HasOutcomes reports whether the facts include outcomes, which they do from block format 7 on. Only then may queries
-// for other processes name span:outcome and span:code.
-func (r *Rules) HasOutcomes() bool { return r == nil || r.generation >= ofFormat7 }
-
-// Config returns the configuration that this generation applies. In it, the weight attribute begins with
+// Config returns the configuration that the rules apply. In it, the weight attribute begins with
 // "span.", "resource." or ".", and the environment attribute is a bare key. The caller must not modify it.
 func (r *Rules) Config() Config { return r.orDefaults().config }
 
-// String encodes Config for Parse. It is empty for the defaults, and does not say the generation.
-//
-// The earlier generation includes the environment attribute, so that other processes can select spans by it.
-// Earlier releases skip that key, and arrive at the same ID, which does not depend on it.
+// String encodes Config for Parse. It is empty for the defaults.
 func (r *Rules) String() string { return r.orDefaults().text }
 
-// Parse decodes the result of String, and returns the newest generation.
+// Parse decodes the result of String.
 func Parse(text string) (*Rules, error) {
 	var c Config
 	if text != "" {
@@ -235,58 +156,48 @@ func Parse(text string) (*Rules, error) {
 	return Compile(c)
 }
 
-// ParseID decodes the results of String and ID, as another process has sent them. It returns the generation
-// that has this ID, and fails if this release would compute something else from the text.
+// ParseID decodes the results of String and ID, as another process has sent them. It fails if this process
+// would compute something else from the text, as it does if it has another table of dialects.
 func ParseID(text, id string) (*Rules, error) {
 	r, err := Parse(text)
 	if err != nil {
 		return nil, err
 	}
-	for g := range generations {
-		if r.in(g).ID() == id {
-			return r.in(g), nil
-		}
+	if r.ID() != id {
+		return nil, fmt.Errorf("the processes differ in what spans mean (%.80q and %q): run one release on all of them", id, r.ID())
 	}
-	return nil, fmt.Errorf("rules for operations and weights: this release does not know the version %.80q", id)
+	return r, nil
 }
 
-// OperationsID identifies the function that gives spans their operations: its version, and the tenant's
-// patterns.
+// OperationsID identifies the function that gives spans their operations: its version, the table of dialects,
+// and the tenant's patterns.
 func (r *Rules) OperationsID() string { return r.orDefaults().operationsID }
 
 // WeightsID identifies the function that gives spans their weights.
 func (r *Rules) WeightsID() string { return r.orDefaults().weightsID }
 
-// EnvironmentsID identifies the function by which blocks store environments. It is empty for the earlier
-// generation, whose blocks store none. Spans have the same environments in all generations, so a cache of
-// answers that depend on environments must have EnvironmentKeys in its key: ID is not enough.
+// EnvironmentsID identifies the function by which blocks store environments.
 func (r *Rules) EnvironmentsID() string { return r.orDefaults().environmentsID }
 
-// ID identifies the generation, and all functions whose results its blocks store.
+// ID identifies all functions whose results blocks store.
 func (r *Rules) ID() string {
-	if r.Earlier() {
-		return r.operationsID + "/" + r.weightsID
-	}
 	return r.OperationsID() + "/" + r.WeightsID() + "/" + r.EnvironmentsID()
 }
 
-// Parts is a set of the parts of Rules. Facts depend only on the generation, so tenants never differ in them. Outcomes are
-// those of the facts that came with block format 7.
+// Parts is a set of the parts of Rules. Tenants never differ in Facts, or in Outcomes, which are the facts that say how
+// a span has ended.
 type Parts struct{ Operations, Weights, Environments, Facts, Outcomes bool }
 
-// Shared returns the rules for a query over two tenants, in the generation of r: the patterns and the
+// Shared returns the rules for a query over two tenants: the patterns and the
 // ratios that both have, and each attribute if they name the same.
 func (r *Rules) Shared(o *Rules) *Rules {
-	a := r.orDefaults().family
-	b := o.orDefaults().family
-	shared, _ := compile(a[newestGeneration].config.shared(b[newestGeneration].config)) // a part of a valid configuration is valid
-	for g := range generations {
-		shared.family[g].mixed = a[g].differences(&b[g])
-	}
+	a, b := r.orDefaults(), o.orDefaults()
+	shared, _ := compile(a.config.shared(b.config)) // a part of a valid configuration is valid
+	shared.mixed = a.differences(b)
 	if shared.text == "" && shared.mixed == (Parts{}) {
-		shared = nil
+		return nil
 	}
-	return shared.in(r.orDefaults().generation)
+	return shared
 }
 
 func (c Config) shared(o Config) Config {
@@ -303,7 +214,7 @@ func (c Config) shared(o Config) Config {
 	return c
 }
 
-// differences returns the parts in which the tenants of two rules of one generation differ.
+// differences returns the parts in which the tenants of two rules differ.
 func (r *Rules) differences(o *Rules) Parts {
 	return Parts{
 		Operations:   r.mixed.Operations || o.mixed.Operations || r.operationsID != o.operationsID,

@@ -1,6 +1,7 @@
 package derived
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -19,43 +20,46 @@ func mustCompile(t *testing.T, c Config) *Rules {
 	return rules
 }
 
-func TestGenerations(t *testing.T) {
+func TestIDs(t *testing.T) {
 	newKeys := mustCompile(t, Config{EnvironmentAttribute: "resource.k8s.cluster.name", SamplingRatios: map[string]float64{"shop": 0.25}})
 	for rules, want := range map[*Rules]string{
-		nil:     "3/1/1",
-		newKeys: "3/1-" + digest("", "", "shop", "0.25") + "/1-" + digest("k8s.cluster.name"),
+		nil:     FactsID() + "/1/1",
+		newKeys: FactsID() + "/2-" + digest("", "", "shop", "0.25") + "/1-" + digest("k8s.cluster.name"),
 	} {
-		earlier := rules.ForFormat(4)
-		withFacts := rules.ForFormat(6)
-		if withFacts.ID() != want || earlier.ID() != "1/1" || earlier.ForFormat(7) != rules || rules.Earlier() || !earlier.Earlier() {
-			t.Errorf("the IDs are %s and %s, want %s and 1/1", withFacts.ID(), earlier.ID(), want)
+		if rules.ID() != want || DialectsIn(want) != dialect.Current().ID() || DialectsIn("3/1/1") != 0 {
+			t.Errorf("the ID is %s with the dialects %d, want %s", rules.ID(), DialectsIn(want), want)
 		}
-		first := rules.WithDialects(1)
-		if first.ID() != "4.1"+strings.Replace(want[1:], "/1-", "/2-", 1) || withFacts.HasOutcomes() || !first.HasOutcomes() {
-			t.Errorf("format 7 has the ID %s, and outcomes: %v", first.ID(), first.HasOutcomes())
+		back, err := ParseID(rules.String(), want)
+		if err != nil || back.ID() != want || back.EnvironmentKeys()[0] != rules.EnvironmentKeys()[0] {
+			t.Errorf("%s %s is parsed as %s: %v", want, rules, back, err)
 		}
-		if DialectsIn(rules.ID()) != dialect.Newest || DialectsIn(first.ID()) != 1 || DialectsIn(want) != 0 {
-			t.Errorf("the dialects are not found in %s, %s and %s", rules.ID(), first.ID(), want)
-		}
-		released := rules.ForFormat(5)
-		if released.ID() != "2"+want[1:] || released.Earlier() || released.HasFacts() || earlier.HasFacts() || !rules.HasFacts() {
-			t.Errorf("format 5 has the ID %s, and facts: %v", released.ID(), released.HasFacts())
-		}
-		for _, r := range []*Rules{rules, first, withFacts, released, earlier} {
-			back, err := ParseID(r.String(), r.ID())
-			if err != nil || back.ID() != r.ID() || back.EnvironmentKeys()[0] != rules.EnvironmentKeys()[0] {
-				t.Errorf("%s %s is parsed as %s: %v", r.ID(), r, back, err)
+		for _, other := range []string{"1/1", "3/1/1", "4.99/1/1"} {
+			if _, err := ParseID(rules.String(), other); err == nil {
+				t.Errorf("the ID %s is accepted", other)
 			}
-		}
-		if _, err := ParseID(rules.String(), "4.99/1/1"); err == nil {
-			t.Error("a later version is accepted")
 		}
 	}
 	if shared := newKeys.Shared(nil); shared.ID() != (*Rules)(nil).ID() || shared.Mixed() != (Parts{Weights: true, Environments: true}) {
 		t.Errorf("shared: %s %+v", shared.ID(), shared.Mixed())
 	}
-	if shared := newKeys.ForFormat(4).Shared(nil); shared.ID() != "1/1" || shared.Mixed() != (Parts{Environments: true}) {
-		t.Errorf("shared in format 4: %s %+v", shared.ID(), shared.Mixed())
+}
+
+func TestCorrectedRowChangesTheID(t *testing.T) {
+	var rules *Rules
+	span := newSpans().add(t, "request", attrs{"target": "tower_http::trace::make_span", "method": "GET", "uri": "/cart", "path": "/basket"}, nil)
+	before, weights := rules.ID(), rules.WeightsID()
+	t.Cleanup(CorrectDialectForTest("tower-http gives all requests one name", func(d *dialect.Dialect) {
+		d.Means = slices.Clone(d.Means)
+		d.Means[0].Key = "path"
+	}))
+	if got := SpanOperation(rules, span); got != "GET /basket" {
+		t.Errorf("the operation is %q", got)
+	}
+	if DialectsIn(rules.ID()) == DialectsIn(before) || DialectsIn(rules.OperationsID()) != rules.Dialects() || rules.WeightsID() != weights {
+		t.Errorf("the ID was %s, and is %s", before, rules.ID())
+	}
+	if _, err := ParseID("", before); err == nil {
+		t.Error("the ID of the former table is accepted")
 	}
 }
 
@@ -84,7 +88,7 @@ func TestEnvironments(t *testing.T) {
 			}
 		}
 		b, places := all.batch(t)
-		for _, rules := range []*Rules{nil, own, own.ForFormat(4)} {
+		for _, rules := range []*Rules{nil, own} {
 			c, err := Environments(NewContext(t.Context(), rules), b)
 			if err != nil {
 				t.Fatal(err)

@@ -79,7 +79,7 @@ const (
 func (r *Rules) weighsSidecars() bool {
 	ratios := r.config.SamplingRatios
 	_, hasAll := ratios[AllServices]
-	return r.HasOutcomes() && (len(ratios) > 1 || len(ratios) == 1 && !hasAll)
+	return len(ratios) > 1 || len(ratios) == 1 && !hasAll
 }
 
 // weightOfSidecar is WeightOfService for the spans of a sidecar. One that is named APPLICATION.NAMESPACE and has no ratio of
@@ -91,17 +91,6 @@ func (r *Rules) weightOfSidecar(service string) float64 {
 		return r.WeightOfService(service)
 	}
 	return r.WeightOfService(service[:dot])
-}
-
-// KeepsWeights returns the test whether the spans of a service keep the weights that they got from the function of an ID. It
-// returns nil unless that function has the same settings as the rules, and differs at most in how it treats sidecars.
-func (r *Rules) KeepsWeights(id string) func(service string) bool {
-	without := r.ForFormat(FirstFormatWithFacts)
-	with := r.ForFormat(FirstFormatWithOutcomes)
-	if r.Earlier() || id != without.WeightsID() && id != with.WeightsID() {
-		return nil
-	}
-	return func(service string) bool { return with.weightOfSidecar(service) == with.WeightOfService(service) }
 }
 
 func ratioOf(ratios map[string]float64, service string) float64 {

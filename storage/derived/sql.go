@@ -46,8 +46,8 @@ var beforeSavepoint = [...]string{
 
 // savepointName returns the offset of the name in a statement about a savepoint, or 0. Programs number those
 // names. In lower case and without a digit, the text may be English.
-func (w *rewriter) savepointName(s string) int {
-	if w.earlier || s == "" || toLower(s[0]) != 's' && toLower(s[0]) != 'r' {
+func savepointName(s string) int {
+	if s == "" || toLower(s[0]) != 's' && toLower(s[0]) != 'r' {
 		return 0
 	}
 	for _, start := range beforeSavepoint {
@@ -78,16 +78,16 @@ func hasWord(s, word string) bool {
 // hasLiterals reports whether a statement has something that appendSQL replaces.
 func (w *rewriter) hasLiterals(s string) bool {
 	var buffer [256]byte
-	return string(w.appendSQL(buffer[:0], s)) != s
+	return string(appendSQL(buffer[:0], s)) != s
 }
 
 // appendSQL appends a statement with ? for each literal. A list after IN or ARRAY becomes one ?, and of
 // equal rows after VALUES one remains. It stops when out is too long for an operation.
-func (w *rewriter) appendSQL(out []byte, s string) []byte {
-	if at := w.savepointName(s); at > 0 {
+func appendSQL(out []byte, s string) []byte {
+	if at := savepointName(s); at > 0 {
 		return append(append(out, s[:at]...), '?')
 	}
-	start, q := len(out), quoting{earlier: w.earlier, block: blockQuote(s)}
+	start, q := len(out), quoting{block: blockQuote(s)}
 	out, hasLists := q.appendStatement(out, s, false)
 	if hasLists && strings.ContainsAny(s, "$:@") { // the numbers of parameters depend on the lengths of lists
 		out, _ = q.appendStatement(out[:start], s, true)
@@ -119,7 +119,7 @@ func (q quoting) appendStatement(out []byte, s string, withoutParameters bool) (
 		if end := identifierEnd(s, i); end > i {
 			word := s[i:end]
 			if _, has := run(word, 0, alnum|joiner); has&digit != 0 {
-				out = appendWithoutIDs(out, word, 0, longNumbers, false)
+				out = appendWithoutIDs(out, word, 0, longNumbers)
 			} else {
 				out = append(out, word...)
 			}
@@ -186,13 +186,13 @@ func (q quoting) literalEnd(s string, i int, before byte) int {
 		}
 	case i+1 < len(s) && s[i+1] == '\'' && strings.IndexByte("benx", toLower(b)) >= 0: // N'text'
 		return stringEnd(s, i+1)
-	case b == '$' && !q.earlier:
+	case b == '$':
 		if quote := dollarQuote(s, i); quote != "" && quote != q.block {
 			return endAfter(s, i+len(quote), quote)
 		}
-	case toLower(b) == 'q' && !q.earlier:
+	case toLower(b) == 'q':
 		return chosenQuoteEnd(s, i)
-	case toLower(b) == 'n' && !q.earlier && chosenQuoteEnd(s, i+1) > i+1:
+	case toLower(b) == 'n' && chosenQuoteEnd(s, i+1) > i+1:
 		return chosenQuoteEnd(s, i+1)
 	case i+8 < len(s) && s[i+8] == '-' && hasShape(s[i:], uuid): // Cassandra does not quote UUIDs
 		return i + len(uuid)
@@ -208,8 +208,7 @@ func (q quoting) literalEnd(s string, i int, before byte) int {
 
 // quoting says which strings a statement can have.
 type quoting struct {
-	earlier bool   // version 1 knows neither $$text$$ nor q'[text]'
-	block   string // encloses code, not a string
+	block string // encloses code, not a string
 }
 
 // blockQuote returns the dollar quote around the code of PostgreSQL's DO, or "".

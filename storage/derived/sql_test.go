@@ -11,7 +11,6 @@ SELECT q'[it's ann]', Nq'!bob!', qty FROM dual → SELECT ?, ?, qty FROM dual
 SELECT a FROM v$session, sys$a$b
 DO $$ BEGIN UPDATE u SET n = $n$ann$n$; END $$ → DO $$ BEGIN UPDATE u SET n = ?; END $$
 `))
-	check(t, defaults.ForFormat(4), examplesOf("SELECT $$ann$$, q'[bob]' FROM u → SELECT $$ann$$, q'[bob]?"))
 }
 
 func TestSavepoints(t *testing.T) {
@@ -23,5 +22,4 @@ ROLLBACK TO sp_a → ROLLBACK TO ?
 savepoint created
 SAVEPOINT
 `))
-	check(t, defaults.ForFormat(4), examplesOf("SAVEPOINT trx7"))
 }

@@ -47,7 +47,7 @@ func SpanStage(r *Rules, s ptrace.Span, scope pcommon.InstrumentationScope) Stag
 		return stage
 	}
 	rules := rulesNamed(s.Name())
-	if rules == 0 || r.Earlier() {
+	if rules == 0 {
 		return NoStage
 	}
 	var has marks
@@ -129,13 +129,7 @@ var stageFields = func() []storage.Field {
 
 // StageFields returns the fields that Stages may read. The caller must not modify them.
 func StageFields(ctx context.Context) []storage.Field {
-	switch rules := FromContext(ctx); {
-	case rules.Earlier():
-		return nil
-	case rules.HasOutcomes():
-		return withDialectStageFields
-	}
-	return stageFields
+	return withDialectStageFields
 }
 
 var withDialectStageFields = func() []storage.Field {
@@ -153,9 +147,6 @@ var withDialectStageFields = func() []storage.Field {
 // Stages returns the stage of each row of a batch, or nil if no span has one. It looks at each distinct name
 // once, and reads only the other fields that the rules for these names need.
 func Stages(ctx context.Context, b storage.Batch) ([]Stage, error) {
-	if FromContext(ctx).Earlier() {
-		return nil, nil
-	}
 	stages, err := stagesByRules(ctx, b)
 	if err != nil {
 		return nil, err

@@ -95,13 +95,6 @@ func TestStagesOfInstrumentations(t *testing.T) {
 	}
 }
 
-func TestEarlierRulesHaveNoStages(t *testing.T) {
-	var rules *derived.Rules
-	if stage := slices.Max(stagesOf(t, rules.ForFormat(4), allStageExamples())); stage != derived.NoStage {
-		t.Errorf("a span has the stage %q", stage)
-	}
-}
-
 func TestOrdinaryNamesHaveNoStage(t *testing.T) {
 	for _, name := range []string{
 		"", "GET", "GET /connect", "CONNECT BY PRIOR id", "SELECT shop.connect", "pg.query:SELECT shop", "Connect", "open",

@@ -3,6 +3,7 @@ package derived
 import (
 	"context"
 	"math"
+	"strings"
 	"testing"
 )
 
@@ -76,31 +77,27 @@ func TestSamplingRatios(t *testing.T) {
 	examples := []struct {
 		service, state string
 		attributes     attrs
-		want, earlier  float64
+		want           float64
 	}{
-		{"shop", "", nil, 10, 1},
-		{"pay", "", nil, 1, 1},
-		{"mail", "", nil, 2, 1},
-		{"shop", "ot=th:c", nil, 4, 4},
-		{"shop", "ot=th:0", nil, 1, 1},
-		{"shop", "", attrs{"SampleRate": int64(3)}, 3, 3},
+		{"shop", "", nil, 10},
+		{"pay", "", nil, 1},
+		{"mail", "", nil, 2},
+		{"shop", "ot=th:c", nil, 4},
+		{"shop", "ot=th:0", nil, 1},
+		{"shop", "", attrs{"SampleRate": int64(3)}, 3},
 	}
 	all := newSpans()
 	for _, e := range examples {
 		all.add(t, "a", e.attributes, attrs{"service.name": e.service}).TraceState().FromRaw(e.state)
 	}
 	b, places := all.batch(t)
-	newest, err := ReadWeights(NewContext(t.Context(), rules), b)
-	if err != nil {
-		t.Fatal(err)
-	}
-	earlier, err := ReadWeights(NewContext(t.Context(), rules.ForFormat(4)), b)
+	weights, err := ReadWeights(NewContext(t.Context(), rules), b)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for row, place := range places {
-		if e := examples[place]; newest.Of(row) != e.want || earlier.Of(row) != e.earlier {
-			t.Errorf("%+v weighs %v, and %v in format 4", e, newest.Of(row), earlier.Of(row))
+		if e := examples[place]; weights.Of(row) != e.want {
+			t.Errorf("%+v weighs %v", e, weights.Of(row))
 		}
 	}
 }
@@ -109,41 +106,37 @@ func TestRatiosCoverSidecars(t *testing.T) {
 	rules := mustCompile(t, Config{SamplingRatios: map[string]float64{"shop": 0.1, "shop.canary": 0.25, "pay": 1, AllServices: 0.5}})
 	proxy := attrs{"component": "proxy"}
 	examples := []struct {
-		service         string
-		attributes      attrs
-		want, inFormat6 float64
+		service    string
+		attributes attrs
+		want       float64
 	}{
-		{"shop.prod", proxy, 10, 2},
-		{"pay.prod", proxy, 1, 2},
-		{"shop", proxy, 10, 10},
-		{"shop.canary", proxy, 4, 4},
-		{"mail.prod", proxy, 2, 2},
-		{"shop.prod", nil, 2, 2},
-		{"shop.worker", attrs{"component": "queue"}, 2, 2},
+		{"shop.prod", proxy, 10},
+		{"pay.prod", proxy, 1},
+		{"shop", proxy, 10},
+		{"shop.canary", proxy, 4},
+		{"mail.prod", proxy, 2},
+		{"shop.prod", nil, 2},
+		{"shop.worker", attrs{"component": "queue"}, 2},
 	}
 	all := newSpans()
 	for _, e := range examples {
 		all.add(t, "a", e.attributes, attrs{"service.name": e.service})
 	}
 	b, places := all.batch(t)
-	newest, err := ReadWeights(NewContext(t.Context(), rules), b)
-	if err != nil {
-		t.Fatal(err)
-	}
-	older, err := ReadWeights(NewContext(t.Context(), rules.ForFormat(6)), b)
+	weights, err := ReadWeights(NewContext(t.Context(), rules), b)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for row, place := range places {
-		if e := examples[place]; newest.Of(row) != e.want || older.Of(row) != e.inFormat6 {
-			t.Errorf("%+v weighs %v, and %v in format 6", e, newest.Of(row), older.Of(row))
+		if e := examples[place]; weights.Of(row) != e.want {
+			t.Errorf("%+v weighs %v", e, weights.Of(row))
 		}
 	}
-	if rules.WeightsID() == rules.ForFormat(6).WeightsID() {
-		t.Error("both functions have the same ID")
+	if !strings.HasPrefix(rules.WeightsID(), "2-") {
+		t.Error("the ID is that of blocks whose sidecars have no ratio")
 	}
 	ofAll := mustCompile(t, Config{SamplingRatios: map[string]float64{AllServices: 0.5}})
-	if ofAll.WeightsID() != ofAll.ForFormat(6).WeightsID() {
+	if !strings.HasPrefix(ofAll.WeightsID(), "1-") {
 		t.Error("a ratio for all services has got another ID")
 	}
 }

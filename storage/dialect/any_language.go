@@ -17,53 +17,53 @@ var libraryScopes = scope(
 // Most of these rows are for spans whose attributes follow the conventions, and whose kind does not.
 var anyLanguage = []Dialect{
 	{
-		Library: "Timers of Go and Node have no instrumentation, so programs make the span of a run", Shown: "echo-chi", Since: 2,
+		Library: "Timers of Go and Node have no instrumentation, so programs make the span of a run", Shown: "echo-chi",
 		When:  []Test{isInternal, scope("*"), not(libraryScopes), not(language("rust"))},
 		Means: []Meaning{is(Own)},
 	},
 	{
-		Library: "OpenInference records the call of a model as an INTERNAL span", Shown: "models-openinference", Since: 2,
+		Library: "OpenInference records the call of a model as an INTERNAL span", Shown: "models-openinference",
 		When:  []Test{has("openinference.span.kind", "LLM", "EMBEDDING"), isInternal},
 		Means: []Meaning{is(Calls)},
 	},
 	{
-		Library: "A router records its request as an INTERNAL span", Shown: "fastapi-python-m", Since: 1,
+		Library: "A router records its request as an INTERNAL span", Shown: "fastapi-python-m",
 		When:  []Test{has(httpRoute), isInternal, has(httpMethod)},
 		Means: asServer,
 	},
 	{
-		Library: "A router records its request as an INTERNAL span, by the earlier conventions", Shown: "fastapi-python-m", Since: 1,
+		Library: "A router records its request as an INTERNAL span, by the earlier conventions", Shown: "fastapi-python-m",
 		When:  []Test{has("http.method"), isInternal, has(httpRoute)},
 		Means: asServer,
 	},
 	{
-		Library: "A server of MCP records a method as an INTERNAL span", Since: 1,
-		Shown: "https://opentelemetry.io/docs/specs/semconv/gen-ai/mcp/",
-		When:  []Test{has("mcp.method.name"), isInternal},
-		Means: append([]Meaning{sets("rpc.system.name", "jsonrpc")}, asServer...),
+		Library: "A server of MCP records a method as an INTERNAL span",
+		Shown:   "https://opentelemetry.io/docs/specs/semconv/gen-ai/mcp/",
+		When:    []Test{has("mcp.method.name"), isInternal},
+		Means:   append([]Meaning{sets("rpc.system.name", "jsonrpc")}, asServer...),
 	},
 	{
-		Library: "A server of JSON-RPC or tRPC records a procedure as an INTERNAL span", Shown: rpcConventions, Since: 1,
+		Library: "A server of JSON-RPC or tRPC records a procedure as an INTERNAL span", Shown: rpcConventions,
 		When:  []Test{has("rpc.system", "jsonrpc", "trpc"), isInternal},
 		Means: asServer,
 	},
 	{
-		Library: "A server of JSON-RPC or tRPC records a procedure as an INTERNAL span, by the newer conventions", Shown: rpcConventions, Since: 1,
+		Library: "A server of JSON-RPC or tRPC records a procedure as an INTERNAL span, by the newer conventions", Shown: rpcConventions,
 		When:  []Test{has("rpc.system.name", "jsonrpc", "trpc"), isInternal},
 		Means: asServer,
 	},
 	{
-		Library: "The codes of JSON-RPC are the application's own, and not those of gRPC", Shown: rpcConventions, Since: 2,
+		Library: "The codes of JSON-RPC are the application's own, and not those of gRPC", Shown: rpcConventions,
 		When:  []Test{has("rpc.system.name", "jsonrpc"), has(rpcCode)},
 		Means: []Meaning{sets(rpcCode, "")},
 	},
 	{
-		Library: "A library delivers a message in a span of another kind than CONSUMER", Shown: messagingConventions, Since: 1,
+		Library: "A library delivers a message in a span of another kind than CONSUMER", Shown: messagingConventions,
 		When:  []Test{has("messaging.operation.type", "process", "deliver"), isNoConsumer},
 		Means: asConsumer,
 	},
 	{
-		Library: "A library delivers a message in a span of another kind, by the earlier conventions", Shown: messagingConventions, Since: 1,
+		Library: "A library delivers a message in a span of another kind, by the earlier conventions", Shown: messagingConventions,
 		When:  []Test{has("messaging.operation", "process", "deliver"), isNoConsumer},
 		Means: asConsumer,
 	},

@@ -13,9 +13,6 @@ import (
 // rule out most rows by their domains, so no column is read for those. The result is not safe for concurrent use, and
 // has none of the optional methods of the batch.
 func (t *Table) Batch(sent storage.Batch) storage.Batch {
-	if t == nil {
-		return sent
-	}
 	return &batch{Batch: sent, table: t, rows: map[*Dialect]storage.Bitmap{}, found: map[testKey]storage.Bitmap{}, tested: map[storage.Field]storage.Column{}}
 }
 

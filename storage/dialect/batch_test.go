@@ -90,7 +90,7 @@ func nearRows(t *testing.T, rng *rand.Rand) storage.Batch {
 
 func TestBatchAgreesWithSpan(t *testing.T) {
 	rng := rand.New(rand.NewPCG(testseed.New(t), 0))
-	table := dialect.Version(dialect.Newest)
+	table := dialect.Current()
 	columnOf := func(ctx context.Context, b storage.Batch, f storage.Field) storage.Column {
 		c, err := b.Column(ctx, f)
 		if err != nil {

@@ -4,9 +4,9 @@
 //
 //	span ─► Table.Span, Table.Batch ─► package derived ─► operation, stage, facts, outcome
 //
-// The rows are in one file for each ecosystem. A released row never changes, because the processes of two releases
-// must agree during an upgrade. To add one, raise Newest if the present version has been released, and give the row
-// that version. It needs no new block format.
+// The rows are in one file for each ecosystem. To add or correct one, edit it: nothing else is needed. The table's content
+// gives it its ID, which is part of the ID of derived.Rules. Queries then scan the blocks that another table has counted,
+// and the compactor counts them again once all processes have the same table. No older table is kept.
 package dialect
 
 import (
@@ -15,20 +15,12 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// Newest is the newest version of the table.
-const Newest = 2
-
-// FirstReleased is the version that every process with a table knows.
-const FirstReleased = 2
-
 // A Dialect is a row of the table.
 type Dialect struct {
 	// Library names the library, and what it does differently.
 	Library string
 	// Shown is a folder of integration/testdata/programs, or the public source that shows the difference.
 	Shown string
-	// Since is the first version of the table that has the row.
-	Since int
 	// When has the tests that a span passes as it was sent. The attribute that fewest spans have should be first.
 	When []Test
 	// Means has what such a span stands for. For each field, the first row that gives a value counts.
@@ -79,11 +71,12 @@ func trait(name string) storage.Field { return storage.Field{Of: ofTrait, Key: n
 // IsTrait reports whether a field exists only in the results of a Table.
 func IsTrait(f storage.Field) bool { return f.Of == ofTrait }
 
-// All has the rows of all versions. Do not modify it.
+// All has the rows. Do not modify it.
 var All = slices.Concat(java, python, rust, golang, javaScript, proxies, anyLanguage)
 
-// Table is one version of the table. nil has no rows.
+// Table has rows, by the fields that they give.
 type Table struct {
+	id     int
 	giving map[storage.Field][]given
 	// fields has the fields of spans that the rows read.
 	fields []storage.Field
@@ -97,31 +90,21 @@ type given struct {
 	cheapFirst []Test
 }
 
-var tables = newTables()
+var current = newTable(All)
 
-func newTables() (tables [1 + Newest]*Table) {
-	for version := 1; version <= Newest; version++ {
-		tables[version] = newTable(version)
-	}
-	return tables
-}
+// Current returns the table of All.
+func Current() *Table { return current }
 
-// ReplaceForTest replaces All. Nothing may read spans meanwhile. Call it through derived.AddDialectForTest.
+// ReplaceForTest replaces All. Nothing may read spans meanwhile. Call it through derived.CorrectDialectForTest.
 func ReplaceForTest(rows []Dialect) {
 	All = rows
-	tables = newTables()
+	current = newTable(rows)
 }
 
-// Version returns a version of the table, up to Newest. Version 0 is nil.
-func Version(version int) *Table { return tables[version] }
-
-func newTable(version int) *Table {
-	t := &Table{giving: map[storage.Field][]given{}}
-	for i := range All {
-		d := &All[i]
-		if d.Since > version {
-			continue
-		}
+func newTable(rows []Dialect) *Table {
+	t := &Table{id: idOf(digestOf(rows)), giving: map[storage.Field][]given{}}
+	for i := range rows {
+		d := &rows[i]
 		cheapFirst := slices.Clone(d.When)
 		slices.SortStableFunc(cheapFirst, func(a, b Test) int { return a.cost() - b.cost() })
 		for _, m := range d.Means {
@@ -153,24 +136,12 @@ func (d *Dialect) fields() (fields []storage.Field) {
 }
 
 // Fields returns the fields of spans that the table may read. The caller must not modify them.
-func (t *Table) Fields() []storage.Field {
-	if t == nil {
-		return nil
-	}
-	return slices.Clip(t.fields)
-}
-
-func (t *Table) rowsGiving(f storage.Field) []given {
-	if t == nil {
-		return nil
-	}
-	return t.giving[f]
-}
+func (t *Table) Fields() []storage.Field { return slices.Clip(t.fields) }
 
 // Giving yields the rows that give a field, each with its meaning for it.
 func (t *Table) Giving(f storage.Field) func(yield func(*Dialect, Meaning) bool) {
 	return func(yield func(*Dialect, Meaning) bool) {
-		for _, g := range t.rowsGiving(f) {
+		for _, g := range t.giving[f] {
 			if !yield(g.by, g.Meaning) {
 				return
 			}
@@ -198,7 +169,7 @@ func (t *Table) Span(sent Getter) Getter {
 		if !IsTrait(f) {
 			own = sent(f)
 		}
-		for _, g := range t.rowsGiving(f) {
+		for _, g := range t.giving[f] {
 			meant := g.valueOf(own, sent)
 			if meant.Type != storage.None && g.by.appliesTo(sent) {
 				return meant

@@ -21,7 +21,7 @@ var libraryWord = regexp.MustCompile(`["'` + "`" + `](span\.)?(jdbc|` + librarie
 // mayNameLibraries has the beginnings of the paths that are excepted.
 var mayNameLibraries = []string{
 	"storage/dialect/",
-	// The frozen rules of released formats.
+	// These are part of the block format.
 	"storage/derived/facts_table.go", "storage/derived/facts_texts.go", "storage/derived/stages_table.go",
 	// It only dims the lines of a text, also in files that no server sees, and so interprets no span.
 	"frontend/ui/src/model/layout/stack.ts",
@@ -55,7 +55,7 @@ func TestNoOtherCodeNamesALibrary(t *testing.T) {
 		}
 		return err
 	}
-	for _, folder := range []string{"analysis", "cmd", "engine", "frontend", "querier", "ruler", "remotewrite", "storage"} {
+	for _, folder := range []string{"cmd", "frontend", "internal/engine", "internal/usage", "querier", "storage"} {
 		if err := fs.WalkDir(root, folder, check); err != nil {
 			t.Fatal(err)
 		}

@@ -9,22 +9,22 @@ const (
 
 var java = slices.Concat(micrometer, jdbcSystems(), []Dialect{
 	{
-		Library: "Quarkus marks a request whose client has closed the connection as an error", Shown: "quarkus", Since: 1,
+		Library: "Quarkus marks a request whose client has closed the connection as an error", Shown: "quarkus",
 		When:  []Test{has(errorType, "io.vertx.core.http.HttpClosedException", "java.net.SocketException"), scope("io.quarkus.opentelemetry"), isServer},
 		Means: []Meaning{is(Closed)},
 	},
 	{
-		Library: "Quarkus gives a scheduled run no attributes, unlike a method with @WithSpan", Shown: "quarkus", Since: 1,
+		Library: "Quarkus gives a scheduled run no attributes, unlike a method with @WithSpan", Shown: "quarkus",
 		When:  []Test{scope("io.quarkus.opentelemetry"), isInternal, not(has("code.function")), not(has("code.function.name"))},
 		Means: []Meaning{sets("job.system", "quarkus")},
 	},
 	{
-		Library: "The Java agent ends the span of Netty without an error when the channel closes", Shown: "agent-webflux-grpc", Since: 1,
+		Library: "The Java agent ends the span of Netty without an error when the channel closes", Shown: "agent-webflux-grpc",
 		When:  []Test{has(errorType, "_OTHER"), scope("io.opentelemetry.netty-*"), isServer, not(isError)},
 		Means: []Meaning{is(Closed)},
 	},
 	{
-		Library: "The Java agent marks a call of WebClient whose subscription has ended", Shown: "agent-webflux-grpc", Since: 1,
+		Library: "The Java agent marks a call of WebClient whose subscription has ended", Shown: "agent-webflux-grpc",
 		When:  []Test{has(errorType, "cancelled"), scope("io.opentelemetry.spring-webflux-*", "io.opentelemetry.reactor-netty-*"), isClient},
 		Means: []Meaning{is(Closed)},
 	},
@@ -32,42 +32,42 @@ var java = slices.Concat(micrometer, jdbcSystems(), []Dialect{
 
 var micrometer = []Dialect{
 	{
-		Library: "Micrometer has its own names for HTTP", Shown: springBoot3, Since: 1,
+		Library: "Micrometer has its own names for HTTP", Shown: springBoot3,
 		When:  []Test{has("outcome"), has("uri"), has("method")},
 		Means: []Meaning{reads(httpCode, "status")},
 	},
 	{
-		Library: "Micrometer has the route in uri, unless none has matched", Shown: springBoot3, Since: 1,
+		Library: "Micrometer has the route in uri, unless none has matched", Shown: springBoot3,
 		When:  []Test{has("outcome"), has("uri", "/*"), named("http *"), isServer},
 		Means: []Meaning{reads(httpRoute, "uri"), reads(httpMethod, "method")},
 	},
 	{
-		Library: "Micrometer records a method with @Scheduled as a task", Shown: springBoot3, Since: 1,
+		Library: "Micrometer records a method with @Scheduled as a task", Shown: springBoot3,
 		When:  []Test{has("outcome"), named("task *"), has("code.function")},
 		Means: []Meaning{sets("job.system", "spring")},
 	},
 	{
-		Library: "Spring Security's first filters have no server span above them on the management port", Shown: springBoot3, Since: 1,
+		Library: "Spring Security's first filters have no server span above them on the management port", Shown: springBoot3,
 		When:  []Test{has("spring.security.reached.filter.section", "before")},
 		Means: []Meaning{is(Probe)},
 	},
 	{
-		Library: "Spring Security's last filters are a second trace on the management port", Shown: springBoot3, Since: 1,
+		Library: "Spring Security's last filters are a second trace on the management port", Shown: springBoot3,
 		When:  []Test{has("spring.security.reached.filter.section", "after")},
 		Means: []Meaning{is(Step)},
 	},
 	{
-		Library: "datasource-micrometer has its own names for a statement", Shown: springBoot3, Since: 1,
+		Library: "datasource-micrometer has its own names for a statement", Shown: springBoot3,
 		When:  []Test{has("jdbc.datasource.name"), named("query", "connection", "result-set", "generated-keys")},
 		Means: []Meaning{reads("db.query.text", "jdbc.query[0]"), reads("db.namespace", "jdbc.datasource.name")},
 	},
 	{
-		Library: "datasource-micrometer fails the span of a connection that it cannot get", Shown: springBoot3, Since: 1,
+		Library: "datasource-micrometer fails the span of a connection that it cannot get", Shown: springBoot3,
 		When:  []Test{has("jdbc.datasource.name"), named("connection"), isError},
 		Means: []Meaning{stage("pool")},
 	},
 	{
-		Library: "datasource-micrometer has spans for holding a connection and for fetching rows", Shown: springBoot3, Since: 1,
+		Library: "datasource-micrometer has spans for holding a connection and for fetching rows", Shown: springBoot3,
 		When:  []Test{has("jdbc.datasource.name"), named("connection", "result-set", "generated-keys")},
 		Means: []Meaning{stage("part")},
 	},
@@ -82,7 +82,7 @@ func jdbcSystems() (rows []Dialect) {
 		{"com.microsoft.sqlserver.*", "microsoft.sql_server"},
 	} {
 		rows = append(rows, Dialect{
-			Library: "datasource-micrometer names the driver instead of the system", Shown: springBoot3, Since: 1,
+			Library: "datasource-micrometer names the driver instead of the system", Shown: springBoot3,
 			When:  []Test{has(jdbcDriver, driver.class), not(has("db.system"))},
 			Means: []Meaning{sets("db.system.name", driver.system)},
 		})

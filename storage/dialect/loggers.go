@@ -1,7 +1,7 @@
 package dialect
 
 // A Logger is a row of the table of loggers, which says what the fields of their JSON lines hold. Package record reads
-// it. The table has no version: a record is stored with the conventions' fields, so processes need not agree on it.
+// it. It is no part of Table.ID: a record is stored with the conventions' fields, so processes need not agree on it.
 type Logger struct {
 	// Library and Shown are those of a Dialect.
 	Library, Shown string

@@ -1,7 +1,7 @@
 package dialect
 
 // This file has the libraries whose spans of language models depart from the conventions. Package genai applies it when it
-// reads whole traces, so it needs no version.
+// reads whole traces, so it is no part of Table.ID.
 
 // OperationOfSpan maps the names of spans that have no operation of a model to one.
 var OperationOfSpan = map[string]string{"claude_code.interaction": "invoke_agent", "claude_code.tool": "execute_tool"}

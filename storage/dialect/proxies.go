@@ -32,40 +32,40 @@ var (
 
 var proxies = []Dialect{
 	{
-		Library: "Envoy and ASP.NET Core have the result of gRPC under another name, beside HTTP's 200", Shown: envoy, Since: 1,
+		Library: "Envoy and ASP.NET Core have the result of gRPC under another name, beside HTTP's 200", Shown: envoy,
 		When:  []Test{has("grpc.status_code")},
 		Means: []Meaning{reads(grpcCode, "grpc.status_code")},
 	},
 	{
-		Library: "Envoy has the flag DC if its client has closed the connection", Shown: envoy, Since: 1,
+		Library: "Envoy has the flag DC if its client has closed the connection", Shown: envoy,
 		When:  []Test{clientHasClosed, isProxied},
 		Means: []Meaning{is(Left)},
 	},
 	{
-		Library: "Envoy marks an attempt that it has given up", Shown: envoy, Since: 1,
+		Library: "Envoy marks an attempt that it has given up", Shown: envoy,
 		When:  []Test{isGivenUp, has("component", "proxy"), isProxied},
 		Means: []Meaning{is(Closed)},
 	},
 	{
-		Library: "Envoy has the flag DR if its client has reset the stream", Shown: envoyFlags, Since: 2,
+		Library: "Envoy has the flag DR if its client has reset the stream", Shown: envoyFlags,
 		When:  []Test{clientHasReset, isProxied},
 		Means: []Meaning{is(Left)},
 	},
 	{
-		Library: "Envoy gives no status to an attempt that has got no answer", Shown: envoyAttempts, Since: 2,
+		Library: "Envoy gives no status to an attempt that has got no answer", Shown: envoyAttempts,
 		When:  unanswered(named("router *", "async *"), has("component", "proxy")),
 		Means: []Meaning{asError},
 	},
 	{
-		Library: "Envoy gives no status to a request that it has ended without an answer", Shown: envoyAttempts, Since: 2,
+		Library: "Envoy gives no status to a request that it has ended without an answer", Shown: envoyAttempts,
 		When:  unanswered(scope("envoy"), not(has(ProxyFlags, "-"))),
 		Means: []Meaning{asError},
 	},
 	{
-		Library: "Dapr hands a message or an event to its application in a CLIENT span", Since: 2,
-		Shown: "https://github.com/dapr/dapr/issues/9032",
-		When:  []Test{scope("dapr-diagnostics"), named("pubsub/*", "bindings/*"), isClient},
-		Means: asConsumer,
+		Library: "Dapr hands a message or an event to its application in a CLIENT span",
+		Shown:   "https://github.com/dapr/dapr/issues/9032",
+		When:    []Test{scope("dapr-diagnostics"), named("pubsub/*", "bindings/*"), isClient},
+		Means:   asConsumer,
 	},
 }
 

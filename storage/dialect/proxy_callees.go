@@ -9,7 +9,8 @@ import (
 // ProxyInstance is the attribute in which Envoy names its own process.
 const ProxyInstance = "node_id"
 
-// The patterns in this file are for TraceQL too, so they match whole values.
+// The patterns in this file are for TraceQL too, so they match whole values. The service graph depends on them, so digestOf
+// must have each.
 
 // meshPrefix comes before the host in Istio's outbound|PORT|SUBSET|HOST.
 const meshPrefix = `outbound\|[^|]*\|[^|]*\|`

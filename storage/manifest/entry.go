@@ -30,8 +30,9 @@ type Entry struct {
 	Cuts                  []Cut   `json:",omitempty"`
 	Level                 uint8   // 0 if an ingester built the block; merges produce higher levels
 	MinReader             uint8   // oldest format version that can read the block
-	// Dialects is the version of the table of dialects in block.Meta.Rules. It is 0 before format 7.
-	Dialects uint16 `json:",omitempty"`
+	// Dialects is the ID of the table of dialects in block.Meta.Rules. It is 0 before format 7. A process of 0.6.0 cuts the
+	// ID of a later table to 65535 when it writes the manifest, and the block then counts as that of another table.
+	Dialects uint32 `json:",omitempty"`
 	// Rules is the RulesChecksum of block.Meta.Rules. It is 0 before format 4.
 	Rules uint32 `json:",omitempty"`
 	// Removed is the number of removed spans that the block's rollups count.
@@ -97,7 +98,7 @@ type Cut struct {
 func NewEntry(m *block.Meta, committed time.Time) *Entry {
 	e := &Entry{ID: m.Block, Committed: committed.UnixNano(), Normal: newPart(&m.Normal), OutOfWindow: newPart(&m.Wild),
 		Level: uint8(min(m.Level, math.MaxUint8)), MinReader: uint8(min(m.MinReader, math.MaxUint8)), Rules: RulesChecksum(m.Rules),
-		Dialects: uint16(min(derived.DialectsIn(m.Rules), math.MaxUint16)), Removed: m.Removed, Thinning: m.Thinning}
+		Dialects: uint32(derived.DialectsIn(m.Rules)), Removed: m.Removed, Thinning: m.Thinning}
 	if m.Origin != nil { // the block may have been written months after its data
 		e.Committed = m.Origin.Stored
 	}

@@ -119,7 +119,7 @@ func decodeEntry(b []byte) (*Entry, error) {
 		case 14:
 			e.Thinning, err = decodeThinning(f.Bytes)
 		case 15:
-			e.Dialects = uint16(min(f.Value, math.MaxUint16))
+			e.Dialects = uint32(f.Value)
 		}
 		return err
 	})

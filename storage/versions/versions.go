@@ -25,7 +25,8 @@ type Set struct {
 	RPC   int `json:"rpc"`   // messages between processes
 	Log   int `json:"log"`   // segments of the write-ahead log
 	Block int `json:"block"` // blocks
-	// Dialects is the version of the table of dialects.
+	// Dialects is the ID of the table of dialects. IDs have no order, and a process counts only by its own table. So what a
+	// cluster writes has 0 while its processes have different tables, and the compactor then counts no block again.
 	Dialects int `json:"dialects,omitempty"`
 	// Migrations is the version of the migrations of stored data whose results a process can use. It is 0 in 0.6.0.
 	Migrations int `json:"migrations,omitempty"`
@@ -51,7 +52,7 @@ var newest = "1 1 7"
 var own = parse(newest)
 
 func parse(s string) Set {
-	v := Set{Dialects: dialect.Newest, Migrations: migrations}
+	v := Set{Dialects: dialect.Current().ID(), Migrations: migrations}
 	if _, err := fmt.Sscan(s, &v.RPC, &v.Log, &v.Block); err != nil || v.TooOld() {
 		panic(fmt.Sprintf("versions %q: want those of messages, log and blocks, at least %v", s, Oldest))
 	}
@@ -69,9 +70,14 @@ func (s Set) atLeastOldest() Set {
 	return Set{max(s.RPC, o.RPC), max(s.Log, o.Log), max(s.Block, o.Block), max(s.Dialects, o.Dialects), max(s.Migrations, o.Migrations)}
 }
 
-// Common returns the newest versions that both sets support, but none below Oldest.
+// Common returns the newest versions that both sets support, but none below Oldest. Its Dialects is 0 if theirs differ.
 func (s Set) Common(o Set) Set {
-	return Set{min(s.RPC, o.RPC), min(s.Log, o.Log), min(s.Block, o.Block), min(s.Dialects, o.Dialects), min(s.Migrations, o.Migrations)}.atLeastOldest()
+	c := Set{min(s.RPC, o.RPC), min(s.Log, o.Log), min(s.Block, o.Block), 0, min(s.Migrations, o.Migrations)}.atLeastOldest()
+	c.Dialects = s.Dialects
+	if s.Dialects != o.Dialects {
+		c.Dialects = 0
+	}
+	return c
 }
 
 // LogValue implements slog.LogValuer.

@@ -168,12 +168,9 @@ func serviceWeight(rules *derived.Rules) string {
 		fmt.Fprintf(&b, " WHEN %s THEN %s", literal(service), weight(service))
 	}
 	cases := b.String()
-	otherwise := weight(derived.AllServices)
-	if rules.HasOutcomes() {
-		isSidecar := fmt.Sprintf("json_extract_string(attributes, '/%s') = %s", derived.SidecarMark, literal(derived.SidecarMarkValue))
-		application := `CASE WHEN ` + isSidecar + ` THEN regexp_extract(service, '(?s)^(.+)\.[^.]+$', 1) END`
-		otherwise = fmt.Sprintf("CASE %s%s ELSE %s END", application, cases, otherwise)
-	}
+	isSidecar := fmt.Sprintf("json_extract_string(attributes, '/%s') = %s", derived.SidecarMark, literal(derived.SidecarMarkValue))
+	application := `CASE WHEN ` + isSidecar + ` THEN regexp_extract(service, '(?s)^(.+)\.[^.]+$', 1) END`
+	otherwise := fmt.Sprintf("CASE %s%s ELSE %s END", application, cases, weight(derived.AllServices))
 	return fmt.Sprintf("CASE service%s ELSE %s END", cases, otherwise)
 }
 

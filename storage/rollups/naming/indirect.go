@@ -63,7 +63,7 @@ func PrefersUpstream(upstream, urlHost string) bool {
 // dialectKeys returns the attributes from which dialects read one of the conventions. They are for readers of spans as they
 // were sent, because the graph reads through the dialects.
 func dialectKeys(key string) (keys []string) {
-	for _, m := range dialect.Version(dialect.Newest).Giving(storage.Field{Of: storage.OfSpan, Key: key}) {
+	for _, m := range dialect.Current().Giving(storage.Field{Of: storage.OfSpan, Key: key}) {
 		if m.Key != "" {
 			keys = append(keys, m.Key)
 		}

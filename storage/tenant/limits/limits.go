@@ -174,8 +174,8 @@ func (i *Ingest) Rate(n int) (perSecond, burst float64) {
 // Rules returns the rules for individual spans and attributes, or nil if there are none.
 func (l *Limits) Rules() *Rules { return l.rules }
 
-// Derived returns the rules that give spans their operations, weights and environments, in their newest
-// generation. For several tenants, see derived.Rules.Shared.
+// Derived returns the rules that give spans their operations, weights and environments.
+// For several tenants, see derived.Rules.Shared.
 func (l *Limits) Derived() *derived.Rules { return l.derived }
 
 // strictest sets l to the stricter of l and o, for a multi-tenant query.

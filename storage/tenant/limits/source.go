@@ -22,7 +22,6 @@ import (
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/prices"
-	"github.com/clewtrace/clew/storage/versions"
 )
 
 // Options are the dependencies of a Source.
@@ -38,9 +37,7 @@ type Options struct {
 	AllPeersNotify func() bool
 	// Notify tells the other processes that the limits of a tenant were changed; it may be
 	// nil, and does not block.
-	Notify func(tenant.ID)
-	// Counts returns the versions that select the generation of Source.Derived. Nil means the newest.
-	Counts     func() versions.Set
+	Notify     func(tenant.ID)
 	Logger     *slog.Logger          // may be nil
 	Registerer prometheus.Registerer // may be nil
 }
@@ -136,14 +133,8 @@ const missingGroup = "a pattern names a group that it lacks, which is taken as t
 
 var none = &Limits{Ingest: Ingest{RateStrategy: "local"}}
 
-// Derived returns Limits.Derived in the generation by which the cluster counts.
-func (s *Source) Derived(id tenant.ID) *derived.Rules {
-	rules := s.Of(id).Derived()
-	if s == nil || s.opts.Counts == nil {
-		return rules
-	}
-	return rules.For(s.opts.Counts())
-}
+// Derived returns the Limits.Derived of a tenant.
+func (s *Source) Derived(id tenant.ID) *derived.Rules { return s.Of(id).Derived() }
 
 // Of returns a tenant's limits. For a multi-tenant ID it returns the strictest value of each limit. If the
 // limits may have changed since the tenant was last active, it waits up to one second for the store.
