@@ -57,7 +57,6 @@ type Ingester struct {
 	ledger  *ledger.Ledger
 	flushed *flushed.Journal
 	recover []string // Config.RecoverFromWAL
-	writes  func() versions.Set
 	m       *metrics
 
 	member   *membership.Member
@@ -97,7 +96,7 @@ func Open(fs vfs.FS, dir string, cfg Config, blocks *blocklist.List, opts Option
 	if err != nil {
 		return nil, err
 	}
-	i := &Ingester{logger: opts.Logger, disk: fs, dir: dir, recover: cfg.RecoverFromWAL, writes: opts.Writes}
+	i := &Ingester{logger: opts.Logger, disk: fs, dir: dir, recover: cfg.RecoverFromWAL}
 	if err := i.loadIdentity(log, opts.Roster); err != nil {
 		return nil, errors.Join(err, log.Close())
 	}
@@ -110,7 +109,7 @@ func Open(fs vfs.FS, dir string, cfg Config, blocks *blocklist.List, opts Option
 	i.spans, err = live.Open(fs, dir, live.Options{
 		MaxBytes: int64(cfg.MaxLiveBytes), Block: cfg.Block,
 		Log: i.log, Ledger: i.ledger, Flushed: i.flushed, Blocks: blocks, Stage: opts.Stage, ClusterID: opts.ClusterID,
-		Writes: opts.Writes, Limits: opts.Limits, Active: opts.Active, Logger: opts.Logger, Registerer: opts.Registerer,
+		Limits: opts.Limits, Active: opts.Active, Logger: opts.Logger, Registerer: opts.Registerer,
 	})
 	if err != nil {
 		return nil, errors.Join(err, log.Close())

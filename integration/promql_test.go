@@ -19,6 +19,7 @@ import (
 	"time"
 
 	collectortrace "go.opentelemetry.io/proto/otlp/collector/trace/v1"
+	commonpb "go.opentelemetry.io/proto/otlp/common/v1"
 	resourcepb "go.opentelemetry.io/proto/otlp/resource/v1"
 	tracepb "go.opentelemetry.io/proto/otlp/trace/v1"
 
@@ -188,4 +189,8 @@ func compareSamples(t *testing.T, e expression, asked url.Values, got, want map[
 			}
 		}
 	}
+}
+
+func textAttribute(key, value string) []*commonpb.KeyValue {
+	return []*commonpb.KeyValue{{Key: key, Value: &commonpb.AnyValue{Value: &commonpb.AnyValue_StringValue{StringValue: value}}}}
 }

@@ -5,17 +5,14 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/cmd/internal/commands/checkrollback"
 	"github.com/clewtrace/clew/cmd/internal/commands/inspect"
 	"github.com/clewtrace/clew/cmd/internal/config"
 	it "github.com/clewtrace/clew/internal/transfer/importer/importertest"
 	"github.com/clewtrace/clew/internal/transfer/importer/tempo/tempotest"
-	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
 // printing runs a command, and checks how often some texts are in its output.
@@ -200,37 +197,3 @@ func testCommandsWithRecords(t *testing.T, dir string) {
 		t.Errorf("a damaged block of records: %v\n%s", err, out)
 	}
 }
-
-// TestRollbackWithRecordsInTheWAL follows the manual's rollback to 0.3.0. The restart moves the newest record into the
-// WAL's open segment, because the rest of its own is in blocks.
-func TestRollbackWithRecordsInTheWAL(t *testing.T) {
-	cfg := recordsConfig(t)
-	runFor(t, cfg, func(addr map[string]string) {
-		pushSpans(t, addr["ports.otlp_http"], "a", 3000)
-		flushAll(t, addr)
-		logsClient{t, addr, time.Now().UnixNano()}.logSecret("a", "a")
-	})
-	hasObstacle := func() bool {
-		out, err := clew(t, "check-rollback", "0.3.0", "--data-dir", cfg.DataDir, "--set", "storage.block_format=4")
-		if err != nil && !errors.Is(err, checkrollback.ErrObstacle) {
-			t.Fatal(err)
-		}
-		return strings.Contains(out, "The WAL has log records")
-	}
-	if !hasObstacle() {
-		t.Error("the check has missed the record")
-	}
-	cfg.Storage.BlockFormat = 4
-	runFor(t, cfg, func(addr map[string]string) {
-		testwait.Until(t, "the record is in the open segment", func() bool {
-			_, metrics := send(t, "GET", "http://"+addr["ports.tempo"]+"/metrics", "")
-			return cleanedSome.MatchString(metrics)
-		})
-		flushAll(t, addr)
-	})
-	if hasObstacle() {
-		t.Error("the flush has left the record in the WAL")
-	}
-}
-
-var cleanedSome = regexp.MustCompile(`(?m)^clew_ingester_log_cleaned\w* [1-9]`)

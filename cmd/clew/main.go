@@ -17,7 +17,6 @@ import (
 	"google.golang.org/grpc/grpclog"
 
 	"github.com/clewtrace/clew/cmd/internal/buildinfo"
-	"github.com/clewtrace/clew/cmd/internal/commands/checkrollback"
 	"github.com/clewtrace/clew/cmd/internal/commands/configure"
 	"github.com/clewtrace/clew/cmd/internal/commands/demo"
 	"github.com/clewtrace/clew/cmd/internal/commands/hash"
@@ -55,7 +54,7 @@ func exitStatus(err error) int {
 	switch {
 	case err == nil:
 		return 0
-	case errors.Is(err, checkrollback.ErrObstacle), errors.Is(err, requests.ErrNoVerdict), errors.Is(err, requests.ErrNotExact):
+	case errors.Is(err, requests.ErrNoVerdict), errors.Is(err, requests.ErrNotExact):
 		return 2
 	}
 	return 1
@@ -90,7 +89,7 @@ process, stores its data in ./clew-data and listens on localhost only.`,
 	help.AddGroup(root, "Keep and delete traces", requests.NewArchiveCommand(), requests.NewDeleteCommand(), trial.NewCommand())
 	help.AddGroup(root, "Move data in and out", spans.NewImportCommand(), spans.NewExportCommand(), spans.NewSQLCommand(), spans.NewStoreCommand())
 	help.AddGroup(root, "Operate", configure.NewCommand(), hash.NewCommand(), traffic.NewVerifyCommand(), inspect.NewCommand(),
-		checkrollback.NewCommand(), leave.NewCommand(), rollout.NewCommand())
+		leave.NewCommand(), rollout.NewCommand())
 	help.AddGroup(root, "About this program", newVersionCommand(), help.NewManCommand(build))
 	help.AddOwnCommands(root)
 	help.SuggestForMistakes(root)

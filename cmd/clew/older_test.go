@@ -21,6 +21,7 @@ import (
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/trace"
 	"github.com/clewtrace/clew/storage/trace/tracetest"
+	"github.com/clewtrace/clew/storage/versions"
 )
 
 // dataOfRelease is a data directory that a release left after being killed. Its archive, testdata/COMMIT.tar.zst, is
@@ -33,28 +34,26 @@ type dataOfRelease struct {
 	release string
 	commit  string
 	tenants []string // those in pushed/
-	// format is a storage.block_format for the first runs, so that the blocks are read before they are rewritten.
-	format int
-	check  func(c logsClient, dir string)
+	check   func(c logsClient, dir string)
 }
 
 var dataOfReleases = []dataOfRelease{
 	// Blocks of versions 1 and 2, a WAL, manifests with a pin, and a tenant's overrides.
-	{release: "0.1.0", commit: "f494173", tenants: []string{"a", "b"}, format: 3, check: checkPinsAndLimits},
+	{release: "0.1.0", commit: "f494173", tenants: []string{"a", "b"}, check: checkPinsAndLimits},
 	// Blocks of version 3 with split traces and duplicates, a WAL, overrides and a saved query.
-	{release: "0.2.0", commit: "bf2859b0", tenants: []string{"shop"}, format: 3, check: func(c logsClient, _ string) {
+	{release: "0.2.0", commit: "bf2859b0", tenants: []string{"shop"}, check: func(c logsClient, _ string) {
 		checkOrders(c, 1799167200, `"span.http.route"`)
 	}},
 	// The same in version 4, and removed spans, deletions, an archived trace, and stored rules of version 1.
-	{release: "0.3.0", commit: "1f598f6c", tenants: []string{"shop", "thinned", "erased"}, format: 4, check: func(c logsClient, _ string) {
+	{release: "0.3.0", commit: "1f598f6c", tenants: []string{"shop", "thinned", "erased"}, check: func(c logsClient, _ string) {
 		checkOrders(c, 1799167800, `"/users/{name}"`)
 		checkRemovedOrders(c, 1798908600)
 		c.expect("shop", "", "ports.jaeger", "/api/clew/rules/export", http.StatusOK, map[string]int{"checkout works": 1, "status = error": 1})
 	}},
 	// Log records in blocks, in the WAL and in the archive, a deletion, and stored rules of version 2.
-	{release: "0.4.0", commit: "5d311dea", format: 5, check: checkLogRecords},
+	{release: "0.4.0", commit: "5d311dea", check: checkLogRecords},
 	// A block of version 6 with probes, waits and a sidecar, overrides with a role, and stored rules of version 3.
-	{release: "0.5.0", commit: "03fa2427", tenants: []string{"shop"}, format: 6, check: checkPushedRequests},
+	{release: "0.5.0", commit: "03fa2427", tenants: []string{"shop"}, check: checkPushedRequests},
 	// What 0.3.0 has, in version 7 and with stored rules of version 4. Also outcomes, a dialect and log records.
 	{release: "0.6.0", commit: "4d53d9ba", tenants: []string{"shop", "thinned", "erased"}, check: func(c logsClient, _ string) {
 		checkOrders(c, 1799167920, `"ledger | * | 503 => refused"`)
@@ -82,15 +81,11 @@ func TestDataOfReleases(t *testing.T) {
 				c.Compactor.RetentionRulesFile = rules
 			}
 			// From the release's blocks and WAL, after this version has flushed and stopped, and in the newest format.
-			for _, format := range []int{data.format, data.format, 0} {
-				report, err := clew(t, "check-rollback", data.release, "--data-dir", c.DataDir)
-				if err != nil || strings.Contains(report, "Warning") {
-					t.Errorf("a rollback to the release that wrote the data: %v\n%s", err, report)
-				}
-				c.Storage.BlockFormat = format
-				rewrites := format != data.format
+			rate := c.Compactor.UpgradeRateBytes
+			c.Compactor.UpgradeRateBytes = 0 // so that the blocks are read before they are rewritten
+			for _, rewrites := range []bool{false, false, data.release != versions.OldestRelease} {
 				if rewrites {
-					c.Compactor.Interval = time.Second
+					c.Compactor.UpgradeRateBytes, c.Compactor.Interval = rate, time.Second
 				}
 				runFor(t, c, func(addr map[string]string) {
 					api := "http://" + addr["ports.tempo"]

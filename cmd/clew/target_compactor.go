@@ -6,8 +6,6 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/clewtrace/clew/cmd/internal/commands/checkrollback"
-	"github.com/clewtrace/clew/cmd/internal/rollback"
 	"github.com/clewtrace/clew/compactor"
 	"github.com/clewtrace/clew/internal/cluster/ring"
 	"github.com/clewtrace/clew/internal/memory"
@@ -61,7 +59,6 @@ func (p *process) buildCompactor(ctx context.Context) error {
 			p.component("compactor").Warn("log records may show deleted data until the compactor has retried", "err", err)
 		}
 	}
-	p.warnOfRollback(owns)
 	if p.c.Ring.Enabled {
 		p.background(func(ctx context.Context) error {
 			select {
@@ -98,22 +95,4 @@ func (o *ops) confirmClock(w http.ResponseWriter, r *http.Request) {
 	default:
 		fmt.Fprintf(w, "jumps of %s now count toward retention; the time is %s\n", total.Round(time.Minute), time.Now().UTC().Format(time.RFC3339))
 	}
-}
-
-// warnOfRollback logs what stands in the way of the rollback for which storage.block_format is set. owns may be nil.
-func (p *process) warnOfRollback(owns func(string) bool) {
-	release := rollback.ForBlockFormat(p.c.Storage.BlockFormat)
-	if release == nil {
-		return
-	}
-	checker := checkrollback.NewChecker(p.c, release, p.stores.Store, p.manifests)
-	checker.Includes = func(id tenant.ID) bool { return owns == nil || owns(string(id)) }
-	p.background(func(ctx context.Context) error {
-		select {
-		case <-p.bucketIsOwn:
-			checker.Warn(ctx, p.component("compactor"))
-		case <-ctx.Done():
-		}
-		return nil
-	})
 }

@@ -11,7 +11,6 @@ import (
 
 	"go.opentelemetry.io/collector/pdata/pcommon"
 
-	"github.com/clewtrace/clew/cmd/internal/commands/checkrollback"
 	"github.com/clewtrace/clew/cmd/internal/config"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
@@ -86,23 +85,6 @@ func TestSettingsFollowTheNameOfTheLogin(t *testing.T) {
 	})
 	if n := strings.Count(log, `level=WARN msg="limits.file: tenant store`); n != 1 {
 		t.Errorf("the warning is logged %d times:\n%s", n, log)
-	}
-}
-
-func TestRollbackWithSettingsUnderTheName(t *testing.T) {
-	c := loginConfig(t)
-	runFor(t, c, func(map[string]string) {})
-	for name, prevents := range map[string]bool{"b": true, "single-tenant": false} {
-		var out strings.Builder
-		cmd := checkrollback.NewCommand()
-		cmd.SetOut(&out)
-		cmd.SetErr(&out)
-		cmd.SetArgs([]string{"0.5.0", "--data-dir", c.DataDir, "--set", "gateway.tenants_file=" + c.Gateway.TenantsFile,
-			"--config", file(t, "compactor: {tenant_retention: {"+name+": 90d}}")})
-		err := cmd.ExecuteContext(t.Context())
-		if (err != nil) != prevents || strings.Contains(out.String(), "compactor.tenant_retention") != prevents {
-			t.Errorf("under %s: %v\n%s", name, err, &out)
-		}
 	}
 }
 

@@ -47,12 +47,11 @@ func (s *Spans) build(ctx context.Context, of *sealedHead) error {
 			return err
 		}
 	}
-	writes := s.opts.Writes()
 	var m *block.Meta
 	var err error
 	s.attempts.build(h.records, of.crashes, func() {
-		m, err = s.blocks.Build(ctx, s.stage, h.set, block.WriteOptions{Tenant: t.id, ClusterID: s.opts.ClusterID, Format: writes.Block,
-			Rules: s.opts.Limits.Known(t.id).Derived().For(writes), Coverage: h.coverage()})
+		m, err = s.blocks.Build(ctx, s.stage, h.set, block.WriteOptions{Tenant: t.id, ClusterID: s.opts.ClusterID,
+			Rules: s.opts.Limits.Known(t.id).Derived(), Coverage: h.coverage()})
 	})
 	switch {
 	case errors.Is(err, block.ErrEmpty):

@@ -42,7 +42,6 @@ import (
 	"github.com/clewtrace/clew/storage/blocklist"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
-	"github.com/clewtrace/clew/storage/versions"
 )
 
 // Options configures Spans. All fields except Limits, Active and Registerer are required.
@@ -58,7 +57,6 @@ type Options struct {
 	// blocks are uploaded.
 	Stage     backend.Store
 	ClusterID string // written into blocks
-	Writes    func() versions.Set
 	Limits    *limits.Source
 	// Active is called within announceEvery after a tenant has got new spans. It must not block.
 	Active     func(tenant.ID)

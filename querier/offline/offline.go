@@ -72,7 +72,6 @@ func Open(ctx context.Context, store backend.Store, o Options) (_ *Reader, err e
 	if r.Manifest, err = manifests.Read(ctx, r.Tenant, 0); err != nil {
 		return nil, err
 	}
-	r.Rules = r.Rules.For(r.Manifest.Written())
 	if r.cache, err = block.NewCache(int64(o.Memory/8), nil); err != nil {
 		return nil, err
 	}

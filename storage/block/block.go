@@ -228,6 +228,23 @@ const (
 	Fixed16   = page.Fixed16
 )
 
+// The contents of a block's index. The types of their fields are in storage/block/index.
+type (
+	Index       = index.Index
+	IndexHeader = index.Header
+	Column      = index.Column
+)
+
+// The sections of an index that are read by themselves.
+const (
+	SectionTables = index.SectionTables
+	SectionLinked = index.SectionLinked
+	SectionValues = index.SectionValues
+)
+
+// ParseIndexHeader reads the header from the front of an index object.
+func ParseIndexHeader(b []byte) (*IndexHeader, error) { return index.ParseHeader(b) }
+
 // DecodeIndex decodes a whole index object. The Index aliases data.
 func DecodeIndex(data []byte) (*Index, error) { return index.Decode(data) }
 

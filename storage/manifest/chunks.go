@@ -115,7 +115,7 @@ func (l *tenantManifest) writeChunks(ctx context.Context, p *items, out *[]Chunk
 		return l.writeChunks(ctx, p, out)
 	}
 	c := describe(p)
-	c.CRC = seal(b, chunkMagic, headerFor(p.tombstones))
+	c.CRC = seal(b, chunkMagic, written)
 	*out = append(*out, c)
 	return l.store.Put(ctx, l.key(c.Name.String()), b)
 }

@@ -172,7 +172,7 @@ func (l *tenantManifest) save(ctx context.Context, next *State, old backend.Tag)
 	if s.format.minWriter > format {
 		return nil, "", fmt.Errorf("%w: writing it takes format %d, and this version has %d", ErrNewer, s.format.minWriter, format)
 	}
-	s.format = headerFor(s.Tombstones)
+	s.format = written
 	r := newRoot(&s)
 	r.tenant = l.id
 	if l.listMode {

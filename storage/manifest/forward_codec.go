@@ -55,7 +55,7 @@ func encodeChanges(batch []*change) (b []byte, ok bool) {
 		}
 		b = protofield.AppendBytes(b, 1, ops)
 	}
-	seal(b, changesMagic, header{1, 1, 1})
+	seal(b, changesMagic, written)
 	return b, true
 }
 

@@ -40,9 +40,6 @@ func describe(p *items) Chunk {
 	return c
 }
 
-// minReader returns the oldest format whose readers can read the chunk.
-func (c *Chunk) minReader() uint16 { return headerFor(c.items.tombstones).minReader }
-
 func (c *Chunk) encode() []byte {
 	b := protofield.AppendBytes(make([]byte, 0, 256), 1, c.Name[:])
 	b = protofield.AppendNumber(b, 2, uint64(c.CRC))
@@ -108,14 +105,7 @@ func newRoot(s *State) *root {
 	}
 	for i, c := range s.chunks {
 		c.dropped, c.Dropped = gone[i], gone[i].count()
-		switch {
-		case c.Dropped == c.Items:
-		case c.minReader() > s.format.minReader: // a dropped tombstone must not keep earlier releases out
-			rest := new(items) // r.rest may share its lists with s
-			rest.add(r.rest)
-			rest.add(c.items.without(c.dropped))
-			r.rest = rest
-		default:
+		if c.Dropped < c.Items {
 			r.state.chunks = append(r.state.chunks, c)
 		}
 	}

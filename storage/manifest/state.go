@@ -7,7 +7,6 @@ import (
 	"github.com/oklog/ulid/v2"
 
 	"github.com/clewtrace/clew/storage/block"
-	"github.com/clewtrace/clew/storage/versions"
 )
 
 // State is one version of a tenant's manifest. It is immutable: callers must not modify it.
@@ -43,35 +42,6 @@ type State struct {
 
 // Chunks returns the chunks that this version references. Callers must not modify them.
 func (s *State) Chunks() []Chunk { return s.chunks }
-
-// Written guesses from the blocks which block format and which dialects the cluster writes, for a command that does not
-// join the ring. They are the newest if no block has spans.
-func (s *State) Written() versions.Set {
-	written := versions.Newest()
-	var reader, dialects int
-	for _, e := range s.Blocks {
-		if !e.RollupsOnly() {
-			reader = max(reader, int(e.MinReader))
-			dialects = max(dialects, int(e.Dialects))
-		}
-	}
-	if reader == 0 {
-		return written
-	}
-	const readByAllReleases = 3
-	written.Block = min(written.Block, max(reader, readByAllReleases))
-	written.Dialects = min(written.Dialects, dialects)
-	return written
-}
-
-// MinReader returns the oldest manifest format whose readers can read this version as it is stored.
-func (s *State) MinReader() int {
-	oldest := max(s.format.minReader, headerFor(s.Tombstones).minReader)
-	for i := range s.chunks {
-		oldest = max(oldest, s.chunks[i].minReader())
-	}
-	return int(oldest)
-}
 
 // Stream is the coverage of one stream of portions.
 type Stream struct {

@@ -93,7 +93,7 @@ func (l *tenantManifest) writeTimes(ctx context.Context, times blockTimes) error
 			b = append(b, id[:]...)
 			b = binary.LittleEndian.AppendUint64(b, uint64(times[id]))
 		}
-		seal(b, timesMagic, header{1, 1, 1})
+		seal(b, timesMagic, written)
 		if err := l.store.Put(ctx, timesPrefix(l.id)+ulid.Make().String(), b); err != nil {
 			return err
 		}

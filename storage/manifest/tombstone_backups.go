@@ -55,7 +55,7 @@ func encodeBackup(add AddTombstone) []byte {
 	t := add.tombstone(0)
 	b := protofield.AppendBytes(make([]byte, headerBytes), 1, t.encode())
 	b = putIDs(b, 2, slices.Compact(slices.SortedFunc(slices.Values(add.Blocks), ulid.ULID.Compare)))
-	seal(b, backupMagic, header{format, format, format})
+	seal(b, backupMagic, written)
 	return b
 }
 

@@ -49,14 +49,6 @@ func (t *Tombstone) Count() int {
 // size grows with each version of a deletion's tombstone.
 func (t *Tombstone) size() int { return t.Count() + len(t.Rollups) }
 
-// needsFormat2 reports whether a release that knows only format 1 would misread the tombstone.
-func needsFormat2(t Tombstone) bool {
-	return len(t.Runs) > 0 || t.StoredBefore != 0 || t.Attribute != "" || len(t.Rollups) > 0
-}
-
-// MinReader returns the oldest manifest format that can express the tombstone.
-func (t *Tombstone) MinReader() int { return int(headerFor([]Tombstone{*t}).minReader) }
-
 // Tombstone returns the tombstone of a deletion, or nil.
 func (s *State) Tombstone(id ulid.ULID) *Tombstone {
 	for i := len(s.Tombstones) - 1; i >= 0; i-- {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
-	"slices"
 
 	"google.golang.org/protobuf/encoding/protowire"
 
@@ -19,14 +18,8 @@ import (
 // with a higher minReader, or replace a root with a higher minWriter.
 const format = 2
 
-// headerFor returns the header of an object with these tombstones. It has the oldest format that can
-// express them, so that earlier releases can use every manifest that they understand.
-func headerFor(tombstones []Tombstone) header {
-	if slices.ContainsFunc(tombstones, needsFormat2) {
-		return header{2, 2, 2}
-	}
-	return header{1, 1, 1}
-}
+// written is the header of the objects that this release writes.
+var written = header{format, format, format}
 
 var (
 	// ErrNewer reports a manifest that only a newer version of Clew can read or write.

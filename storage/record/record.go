@@ -2,7 +2,6 @@ package record
 
 import (
 	"cmp"
-	"errors"
 	"slices"
 	"strings"
 
@@ -16,10 +15,6 @@ const Share = 4
 
 // MemoryShare is Share for the budgets that are derived from the memory limit, which has no room for more.
 const MemoryShare = 10
-
-// ErrUnavailable is the error of a query of a companion while the cluster has processes that know none. An
-// analysis should go on without records.
-var ErrUnavailable = errors.New("log records cannot be read while the cluster has processes of an earlier release")
 
 // Kind is the name of the span that stores a record, so that a query can select records by it.
 type Kind string

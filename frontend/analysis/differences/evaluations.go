@@ -3,7 +3,6 @@ package differences
 import (
 	"cmp"
 	"context"
-	"errors"
 	"slices"
 	"strconv"
 	"strings"
@@ -13,7 +12,6 @@ import (
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/record"
 	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -78,9 +76,6 @@ func (q *Query) search(ctx context.Context, inRecords bool, s spans.Selection) (
 		reader.Tenant = q.Tenant.Logs()
 	}
 	found, err := reader.First(ctx, s)
-	if errors.Is(err, record.ErrUnavailable) {
-		return nil, nil
-	}
 	if err != nil {
 		return nil, err
 	}

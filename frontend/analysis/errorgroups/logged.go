@@ -69,7 +69,6 @@ func (f *finder) joinLogged(ctx context.Context, req *errorcount.Request, where 
 	switch {
 	case ctx.Err() != nil:
 		return nil, context.Cause(ctx)
-	case errors.Is(err, record.ErrUnavailable):
 	case j.outOfTime || errors.Is(err, context.DeadlineExceeded) || err != nil && half.Err() != nil:
 		j.cut = append(j.cut, figure.Sprintf("The query ran out of time (frontend.query_timeout) after the logged exceptions of %d traces. Other spans are grouped without them. %s, or ask for less time.", len(j.traces), j.adviceOnTime()))
 	case errors.Is(err, errTooMany):

@@ -439,7 +439,6 @@ func testLoggedBounds(t *testing.T, l *fixture) {
 		{func(f *finder) { f.joinedTraces = 4 }, "E|gone| 4, |unexplained| 6", "Only the logged exceptions of the newest 4 traces"},
 		{func(f *finder) { f.joinedSpans, f.MaxTraces = 3, 3 }, "E|gone| 3, |unexplained| 7", "Only the logged exceptions of the newest 3 traces"},
 		{func(f *finder) { f.joinedOfTrace = 1 }, "E|gone| 9, |unexplained| 1", "The logged exceptions of 1 traces are left out"},
-		{func(f *finder) { f.q = withoutRecords(f.q, record.ErrUnavailable) }, "|unexplained| 10", ""},
 		{func(f *finder) { f.q = withoutRecords(f.q, &traceql.MemoryError{}) }, "|unexplained| 10", "Some logged exceptions could not be read"},
 	} {
 		a := l.find(t.Context(), c.change)

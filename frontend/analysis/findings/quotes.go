@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/hex"
-	"errors"
 	"maps"
 	"math"
 	"slices"
@@ -230,9 +229,6 @@ func (f *finder) findLoggedException(ctx context.Context, found *Finding, query 
 	reader := spans.Reader{Source: f.source, Tenant: f.tenant.Logs(), OnRead: f.addCompleteness}
 	logged, err := reader.First(ctx, spans.Selection{Query: loggedExceptions, Sample: spans.ByID(ids), Page: len(ids), SpansOfTrace: maxJudgedCalls,
 		Within: storage.TimeRange{Start: during.from, End: during.to + traceMargin}})
-	if errors.Is(err, record.ErrUnavailable) {
-		return nil
-	}
 	if err != nil {
 		return err
 	}
@@ -268,9 +264,6 @@ func (f *finder) addException(ctx context.Context, found *Finding, withRecords b
 	}
 	for _, of := range tenants {
 		read, err := spans.Reader{Source: f.source, Tenant: of, OnRead: f.addCompleteness}.First(ctx, stacks)
-		if errors.Is(err, record.ErrUnavailable) {
-			break
-		}
 		if err != nil {
 			return err
 		}

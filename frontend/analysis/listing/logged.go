@@ -2,7 +2,6 @@ package listing
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -43,9 +42,6 @@ func AddLogged(ctx context.Context, r spans.Reader, outcomes map[trace.ID]*Outco
 		}
 		return nil
 	})
-	if errors.Is(err, record.ErrUnavailable) {
-		return nil
-	}
 	return err
 }
 

@@ -105,9 +105,9 @@ func newGenerator(p Plan) *generator {
 	return g
 }
 
-// Write adds the missing blocks of the first periods of a plan to the store, in a block format, and stores their truth
+// Write adds the missing blocks of the first periods of a plan to the store, and stores their truth
 // in dir. It calls written after each block, and returns the number of periods that the store has.
-func Write(ctx context.Context, p Plan, periods, format int, store backend.Store, dir string, written func(period int, m *block.Meta)) (int, error) {
+func Write(ctx context.Context, p Plan, periods int, store backend.Store, dir string, written func(period int, m *block.Meta)) (int, error) {
 	manifests, err := manifest.Open(store, manifest.Options{})
 	if err != nil {
 		return 0, err
@@ -126,7 +126,7 @@ func Write(ctx context.Context, p Plan, periods, format int, store backend.Store
 		if err != nil {
 			return 0, err
 		}
-		o := block.WriteOptions{Tenant: tenant.Single, Format: format, Level: 3, Origin: &block.Origin{Stored: p.startOf(period+1).UnixNano() - 1}}
+		o := block.WriteOptions{Tenant: tenant.Single, Level: 3, Origin: &block.Origin{Stored: p.startOf(period+1).UnixNano() - 1}}
 		if p.Period == time.Hour {
 			o.Level = 2
 		}

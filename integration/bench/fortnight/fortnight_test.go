@@ -34,7 +34,7 @@ func TestTruth(t *testing.T) {
 	defer func() { _ = store.Close() }()
 	p, rows := Plan{Seed: 1, Spans: 15_000_000, From: time.Date(2026, 3, 2, 0, 0, 0, 0, time.UTC), Period: time.Hour}, int64(0)
 	for want := range periods {
-		_, err := Write(ctx, p, want+1, block.FormatVersion(), store, dir, func(period int, m *block.Meta) {
+		_, err := Write(ctx, p, want+1, store, dir, func(period int, m *block.Meta) {
 			if rows += int64(m.Rows); period != want {
 				t.Errorf("run %d writes period %d", want, period)
 			}

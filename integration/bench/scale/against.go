@@ -2,27 +2,22 @@ package scale
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"maps"
 	"math"
-	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/clewtrace/clew/integration/bench/harness"
-	"github.com/clewtrace/clew/storage/block"
 )
 
-// addOther prepares the server of -against. If it cannot read the blocks of this binary, it gets the same spans in its
-// own format: fill stores those that are missing.
-func (d *Day) addOther(fill func(other *Day, format int) error) error {
+// addOther prepares the server of -against, which reads the blocks of this binary.
+func (d *Day) addOther() error {
 	if d.l.Against == "" {
 		return nil
 	}
@@ -32,41 +27,7 @@ func (d *Day) addOther(fill func(other *Day, format int) error) error {
 	if err := os.RemoveAll(l.Dir); err != nil {
 		return err
 	}
-	format := block.FormatVersion()
-	for format > oldestFormat && !writesFormat(l, format) {
-		format--
-	}
-	d.otherFormat = format
-	if format == block.FormatVersion() {
-		return d.linkStore()
-	}
-	d.other.dir = filepath.Join(d.dir, fmt.Sprint("against-format-", format))
-	if err := errors.Join(os.MkdirAll(l.Dir, 0o755), os.MkdirAll(d.other.dir, 0o755)); err != nil {
-		return err
-	}
-	if err := fill(d.other, format); err != nil {
-		return err
-	}
-	return d.other.compactAll()
-}
-
-// oldestFormat is the block format of the oldest release that can be compared.
-const oldestFormat = 4
-
-func writesFormat(l *harness.Rig, format int) bool {
-	return exec.CommandContext(l.Ctx, l.Binary, "--verify-config", "--set", fmt.Sprint("storage.block_format=", format)).Run() == nil
-}
-
-// compactAll restarts the compactor until it finds nothing to do. Only the binary itself knows what it has to build.
-func (d *Day) compactAll() error {
-	const runs, idle = 20, time.Second
-	for range runs {
-		used, err := d.compactUntilIdle()
-		if err != nil || used < idle {
-			return err
-		}
-	}
-	return errors.New("the compactor of -against does not come to an end")
+	return d.linkStore()
 }
 
 // linkStore gives the other server hard links to the objects of the store, because two processes cannot share a data
@@ -88,41 +49,6 @@ func (d *Day) linkStore() error {
 		return nil
 	})
 }
-
-// newRoutes are the routes of the pages that release 0.3.0 lacks.
-var newRoutes = []string{"check", "environments", "instrumentation", "names", "namespaces", "notifications", "rules/chart", "span", "spans"}
-
-// leaveOutNewRoutes has neither server asked for the routes that the binary of -against lacks, so that both do the
-// same work. The other server must be running.
-func (d *Day) leaveOutNewRoutes() {
-	if d.other == nil || d.unasked != nil {
-		return
-	}
-	d.unasked = map[string]bool{}
-	d.other.unasked = d.unasked
-	for _, name := range newRoutes {
-		route := "/api/clew/" + name
-		_, err := d.other.server.Ask(d.l.Ctx, harness.PortJaeger, route+"?start=never")
-		var refusal *harness.StatusError
-		d.unasked[route] = errors.As(err, &refusal) && (refusal.Code == http.StatusNotFound || refusal.Code == http.StatusMethodNotAllowed)
-	}
-}
-
-// newParam returns a parameter that release 0.3.0 lacks, or nothing beside that release, which would ignore it and so
-// answer another question.
-func (d *Day) newParam(name, value string) []string {
-	if d.besideOldest() {
-		return nil
-	}
-	return []string{name, value}
-}
-
-// besideOldest reports whether the binary of -against is release 0.3.0.
-func (d *Day) besideOldest() bool { return d.otherFormat == oldestFormat }
-
-// besideRelease reports whether that binary is release 0.4.0 or older. Both are then asked as the pages of 0.4.0 ask,
-// without roles, outcomes and the order by span.
-func (d *Day) besideRelease() bool { return d.besideOldest() || d.otherFormat == oldestFormat+1 }
 
 // slowerRatio is the ratio of CPU times above which a query counts as slower than on the other binary.
 const slowerRatio = 1.15

@@ -88,7 +88,7 @@ func newBillion(l *harness.Rig, out io.Writer) (*Billion, error) {
 	if l.DataSize != 0 && l.DataSize != plan.Spans {
 		return nil, fmt.Errorf("%s is for %d spans: leave out -spans, or give -data another folder", b.dir, plan.Spans)
 	}
-	periods, err := b.generate(plan, block.FormatVersion())
+	periods, err := b.generate(plan)
 	if err != nil {
 		return nil, err
 	}
@@ -104,11 +104,7 @@ func newBillion(l *harness.Rig, out io.Writer) (*Billion, error) {
 	if err := b.settleIndexes(periods); err != nil {
 		return nil, err
 	}
-	err = b.addOther(func(other *Day, format int) error {
-		_, err := other.generate(plan, format)
-		return err
-	})
-	if err != nil {
+	if err := b.addOther(); err != nil {
 		return nil, err
 	}
 	if err := b.writeHistory(false); err != nil {
@@ -154,7 +150,7 @@ func (b *Billion) newestHours(length time.Duration) Interval {
 }
 
 // generate writes the blocks that are missing, up to -blocks, and returns how many the store then has.
-func (d *Day) generate(plan fortnight.Plan, format int) (periods int, err error) {
+func (d *Day) generate(plan fortnight.Plan) (periods int, err error) {
 	truthDir := filepath.Join(d.dir, truthFolder)
 	if err := os.MkdirAll(truthDir, 0o755); err != nil {
 		return 0, err
@@ -165,7 +161,7 @@ func (d *Day) generate(plan fortnight.Plan, format int) (periods int, err error)
 	}
 	defer func() { err = errors.Join(err, store.Close()) }()
 	wanted := min(cmp.Or(d.l.Blocks, plan.Periods()), plan.Periods())
-	return fortnight.Write(d.l.Ctx, plan, wanted, format, store, truthDir, func(period int, m *block.Meta) {
+	return fortnight.Write(d.l.Ctx, plan, wanted, store, truthDir, func(period int, m *block.Meta) {
 		d.l.Progress("block %d of %d: %d spans", period+1, wanted, m.Rows)
 	})
 }

@@ -51,10 +51,6 @@ type Day struct {
 	faults      []error // answers that are wrong, or that lack something that they must have
 	// latest has the last answer of each route, for Question.follows.
 	latest map[string][]byte
-	// unasked has the routes that are left out, because the binary of -against lacks them.
-	unasked map[string]bool
-	// otherFormat is the newest block format of that binary, or 0.
-	otherFormat int
 }
 
 // newDay opens the dataset in -data, and generates it if it does not exist.
@@ -76,12 +72,7 @@ func newDay(l *harness.Rig) (*Day, error) {
 	if err := d.measure(); err != nil {
 		return nil, err
 	}
-	return d, d.addOther(func(other *Day, _ int) error {
-		if d.Truth == nil {
-			return errors.New("the binary of -against cannot read the blocks of -data")
-		}
-		return other.make(d.to)
-	})
+	return d, d.addOther()
 }
 
 // make sends the day of spans before a time to a server as fast as it accepts them, unless there is a store already.

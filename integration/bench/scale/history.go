@@ -107,9 +107,6 @@ func (d *Day) storeHistory(history []byte) (err error) {
 // checkHistory checks that an answer has the newest stored incidents of its range, and that nothing was detected for it.
 func (b *Billion) checkHistory(limit int) func([]byte, Interval) error {
 	return func(body []byte, in Interval) error {
-		if b.besideOldest() { // its pages detect incidents in any case
-			return errNotChecked
-		}
 		var got struct {
 			Findings, Incidents []struct{ ID, IncidentID string }
 			Incomplete          string

@@ -122,13 +122,10 @@ func (b *Billion) Pages(out io.Writer) error {
 	}, b.alerts())
 }
 
-// pastIncidents returns the page Incidents. Release 0.3.0 has no detection in the gaps of the record.
+// pastIncidents returns the page Incidents.
 func (b *Billion) pastIncidents() visit {
-	requests := []Question{timed("/api/clew/incidents", "limit", "500").checkedInPart(b.checkHistory(500)), namespacePicker()}
-	if !b.besideOldest() {
-		requests = append(requests, timed("/api/clew/incidents", "limit", "500", "examine", "true").checkedInPart(b.checkHistory(500)))
-	}
-	return pageOf("Incidents", requests...)
+	return pageOf("Incidents", timed("/api/clew/incidents", "limit", "500").checkedInPart(b.checkHistory(500)), namespacePicker(),
+		timed("/api/clew/incidents", "limit", "500", "examine", "true").checkedInPart(b.checkHistory(500)))
 }
 
 // withHealth returns the visit of a page that also shows open incidents and firing alerts.
@@ -150,27 +147,17 @@ func namespacePicker() Question { return timed("/api/clew/namespaces", "recent",
 
 // listOf returns a request for a list of traces, whose rows say whether each request has failed.
 func (b *Billion) listOf(route string, params ...string) Question {
-	if !b.besideRelease() {
-		params = append(params, "outcomes", "true")
-	}
-	return timed(route, params...)
+	return timed(route, append(params, "outcomes", "true")...)
 }
 
 // requests adds the parameters that select the requests to the service that fails.
 func (b *Billion) requests(params ...string) []string {
-	if b.besideRelease() {
-		return append(params, "service", failing, "incoming", "true")
-	}
 	return append(params, "service", failing, "role", "request")
 }
 
 // slowestCalls returns the request for the traces with the longest of those.
 func (b *Billion) slowestCalls(route string, limit int, params ...string) Question {
-	order := "slowest-span"
-	if b.besideRelease() {
-		order = "slowest"
-	}
-	return b.listOf(route, append(b.requests(params...), "sort", order, "limit", fmt.Sprint(limit))...).checked(b.checkSlowestCalls(limit))
+	return b.listOf(route, append(b.requests(params...), "sort", "slowest-span", "limit", fmt.Sprint(limit))...).checked(b.checkSlowestCalls(limit))
 }
 
 // spansOf returns the request of a tab Traces, or of the link behind a count.
@@ -208,9 +195,6 @@ func (b *Billion) service() []visit {
 
 func (b *Billion) breakdown() []visit {
 	requests := b.requests()
-	if b.besideOldest() { // it ignores incoming
-		requests = []string{"q", fmt.Sprintf("{ resource.service.name = %q && kind = server }", failing)}
-	}
 	of := func(params ...string) Question {
 		return timed("/api/clew/breakdown", slices.Concat(params, requests, []string{"wholeTraces", "false"})...)
 	}
@@ -239,7 +223,7 @@ func (b *Billion) errors() []visit {
 	return []visit{
 		b.withHealth("Errors", namespacePicker(), errorsOf().checkedInPart(b.checkErrors), timed("/api/clew/deployments")),
 		visitOf("… one group", ofGroup(func(id string) Question {
-			return timed("/api/clew/errors", append(b.newParam("echoes", "true"), "group", id, "stacks", "true")...)
+			return timed("/api/clew/errors", "echoes", "true", "group", id, "stacks", "true")
 		})),
 		visitOf("… its traces", ofGroup(func(id string) Question { return b.spansOf("group", id).checked(b.checkLimitedCount(serverErrors)) })),
 	}
@@ -283,8 +267,7 @@ func (b *Billion) dependencies() []visit {
 // search returns the page Traces with some searches, and the search box of all pages.
 func (b *Billion) search() []visit {
 	search := func(params ...string) Question {
-		params = append(params, b.newParam("match", "trace")...)
-		return b.listOf("/api/clew/search", append(params, "limit", "100")...)
+		return b.listOf("/api/clew/search", append(params, "match", "trace", "limit", "100")...)
 	}
 	ofUser := b.ofColumn(func(e fortnight.Example) Question {
 		return search("service", fortnight.ServiceName(e.Service), "tags", fmt.Sprintf(`{"user.id":%q}`, fortnight.UserID(e.User))).checked(b.checkTracesOfUser(e))

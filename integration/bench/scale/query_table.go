@@ -61,7 +61,6 @@ func (t *queryTable) run(out io.Writer, visits []visit) error {
 				return err
 			}
 		}
-		t.day.leaveOutNewRoutes()
 		last := round == rounds-1
 		if last {
 			t.printHead(out)

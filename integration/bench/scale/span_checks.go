@@ -143,9 +143,6 @@ func (b *Billion) checkSlowest(limit int, selected func(*fortnight.Span) bool) f
 
 // checkSlowestCalls checks the traces with the longest requests to the service that fails.
 func (b *Billion) checkSlowestCalls(limit int) func([]byte, Interval) error {
-	if b.besideRelease() {
-		return b.checkSlowest(limit, servesFailing)
-	}
 	return func(body []byte, in Interval) error {
 		var got struct{ Traces []struct{ TraceID string } }
 		if err := json.Unmarshal(body, &got); err != nil {

@@ -127,7 +127,7 @@ func (d *Day) toSend(stage []Question, in Interval) (out []Question) {
 		if q.follows != nil {
 			q, ok = q.follows(d.latest)
 		}
-		if ok && !d.unasked[q.route(in)] {
+		if ok {
 			out = append(out, q)
 		}
 	}

@@ -1,7 +1,6 @@
 package importer
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"path"
@@ -11,7 +10,6 @@ import (
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/columns"
 	"github.com/clewtrace/clew/storage/retention"
-	"github.com/clewtrace/clew/storage/versions"
 )
 
 const (
@@ -135,9 +133,8 @@ func (j *Job) build(ctx context.Context, h *hourBatch) (err error) {
 	for row := range set.Len() {
 		stored = max(stored, set.Row(uint32(row)).Start)
 	}
-	writes := cmp.Or(j.o.Writes, versions.Newest())
-	m, err := j.blocks.Build(ctx, withoutMeta{j.o.Store}, set, block.WriteOptions{Tenant: j.o.Tenant, ClusterID: j.o.Cluster, Format: writes.Block,
-		Rules: j.o.Limits.Derived().For(writes), Origin: &block.Origin{Stored: int64(stored)}})
+	m, err := j.blocks.Build(ctx, withoutMeta{j.o.Store}, set, block.WriteOptions{Tenant: j.o.Tenant, ClusterID: j.o.Cluster,
+		Rules: j.o.Limits.Derived(), Origin: &block.Origin{Stored: int64(stored)}})
 	if err != nil {
 		return fmt.Errorf("write a block: %w", err)
 	}

@@ -24,7 +24,6 @@ import (
 	"github.com/clewtrace/clew/storage/retention"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
-	"github.com/clewtrace/clew/storage/versions"
 )
 
 // Unit is a piece of a source, such as a file or a block.
@@ -71,7 +70,6 @@ type Options struct {
 	Tenant    tenant.ID
 	Limits    *limits.Limits
 	Policy    *retention.Policy
-	Writes    versions.Set // the block format and the dialects; unset means the newest
 
 	Now   time.Time
 	Range Range // the start times that the user has asked for

@@ -202,14 +202,14 @@ func (s *Stores) claimBucket(ctx context.Context) error {
 	}); err != nil {
 		return err
 	}
-	// Earlier releases take the cluster ID from stage/, so going back needs it. This version does
-	// not, and the bucket may be claimed by now: an error must not fail the start.
+	// If the record is lost, inferStore takes the cluster ID from stage/. The bucket may be claimed by now, so an
+	// error must not fail the start.
 	id, tag, err := backend.ReadIdentity(ctx, s.Staging)
 	if err == nil && (id == nil || id.Cluster != s.Cluster) {
 		err = backend.WriteIdentity(ctx, s.Staging, backend.NewIdentity(s.Cluster), tag)
 	}
 	if err != nil {
-		s.log.Warn("the cluster ID cannot be kept for earlier releases: set storage.cluster_id before you go back to one", "cluster", s.Cluster, "err", err)
+		s.log.Warn("cannot keep a second copy of the cluster ID in the data directory", "cluster", s.Cluster, "err", err)
 	}
 	return nil
 }

@@ -164,7 +164,7 @@ func try(ctx context.Context, blocks *blocklist.List, id tenant.ID, p *retention
 			job.Blocks = append(job.Blocks, e)
 		}
 	}
-	outcomes, err := thin.Try(derived.NewContext(ctx, derived.FromContext(ctx).For(s.Written())), blocks, id, s, job)
+	outcomes, err := thin.Try(ctx, blocks, id, s, job)
 	if errors.As(err, new(*retention.UnreadableError)) {
 		return nil, fmt.Errorf("%w; if compaction has removed the block meanwhile, use --start to read less", err)
 	} else if err != nil {

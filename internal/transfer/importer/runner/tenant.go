@@ -1,7 +1,6 @@
 package runner
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,7 +13,6 @@ import (
 	"github.com/clewtrace/clew/storage/retention"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
-	"github.com/clewtrace/clew/storage/versions"
 )
 
 // tenantFor returns the tenant that gets the spans. inSource is its name in the source, if it has one there.
@@ -50,10 +48,6 @@ func (r *Runner) options(ctx context.Context, id tenant.ID, p *importer.Printer)
 		return o, err
 	}
 	o.Policy, err = r.policy(ctx, id)
-	if err != nil {
-		return o, err
-	}
-	o.Writes, err = r.written(ctx, id)
 	if err != nil || r.IncludeRecent {
 		return o, err
 	}
@@ -94,19 +88,4 @@ func (r *Runner) policy(ctx context.Context, id tenant.ID) (*retention.Policy, e
 	p := history.Policy(time.Duration(configured.Value))
 	p.Lists = append(p.Lists, retention.Rules{List: r.Compactor.RulesOf(file.File(), id), Rollups: r.Compactor.RollupRetentionOf(id)})
 	return p, nil
-}
-
-// written returns the versions to write. An import does not join the ring, so it judges by the tenant's
-// blocks whether the cluster may still have an earlier release. The compactor upgrades the blocks later.
-func (r *Runner) written(ctx context.Context, id tenant.ID) (versions.Set, error) {
-	written := versions.Newest()
-	if r.Storage.Shared() {
-		s, err := r.manifests.Read(ctx, id, 0)
-		if err != nil {
-			return written, err
-		}
-		written = s.Written()
-	}
-	written.Block = cmp.Or(r.Storage.BlockFormat, written.Block)
-	return written, nil
 }
