@@ -3,6 +3,8 @@ package loadgen
 import (
 	"container/heap"
 	"slices"
+
+	"google.golang.org/protobuf/encoding/protowire"
 )
 
 // A node batches the spans of its pods and sends them when it has enough, like a per-node collector. One
@@ -97,7 +99,7 @@ func (g *Generator) appendPod(b []byte, p *pod) []byte {
 	for i := range p.groups {
 		if len(p.groups[i].spans) > 0 {
 			n := len(svc.scopes[i].field) + len(p.groups[i].spans)
-			size += 1 + uvarintLen(uint64(n)) + n
+			size += 1 + protowire.SizeVarint(uint64(n)) + n
 		}
 	}
 	if size == 0 {

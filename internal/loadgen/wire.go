@@ -3,6 +3,8 @@ package loadgen
 import (
 	"encoding/binary"
 	"math"
+
+	"google.golang.org/protobuf/encoding/protowire"
 )
 
 // Tags of the OTLP protobuf fields that the generator writes.
@@ -40,14 +42,6 @@ const (
 	flagsRemote = 0x301
 )
 
-func uvarintLen(v uint64) int {
-	n := 1
-	for ; v >= 0x80; v >>= 7 {
-		n++
-	}
-	return n
-}
-
 func appendUvarint(b []byte, v uint64) []byte {
 	if v < 0x80 {
 		return append(b, byte(v))
@@ -71,8 +65,8 @@ func keyPart(key string) []byte { return appendText(nil, 0x0a, key) }
 // appendString appends a KeyValue whose value is a string; key is a keyPart.
 func appendString[S string | []byte](b []byte, tag byte, key []byte, value S) []byte {
 	n := len(value)
-	anyLen := 1 + uvarintLen(uint64(n)) + n
-	b = appendUvarint(append(b, tag), uint64(len(key)+1+uvarintLen(uint64(anyLen))+anyLen))
+	anyLen := 1 + protowire.SizeVarint(uint64(n)) + n
+	b = appendUvarint(append(b, tag), uint64(len(key)+1+protowire.SizeVarint(uint64(anyLen))+anyLen))
 	b = append(b, key...)
 	b = appendUvarint(append(b, 0x12), uint64(anyLen))
 	b = appendUvarint(append(b, 0x0a), uint64(n))
@@ -80,7 +74,7 @@ func appendString[S string | []byte](b []byte, tag byte, key []byte, value S) []
 }
 
 func appendInt(b []byte, tag byte, key []byte, value int64) []byte {
-	n := uvarintLen(uint64(value))
+	n := protowire.SizeVarint(uint64(value))
 	b = appendUvarint(append(b, tag), uint64(len(key)+3+n))
 	b = append(b, key...)
 	b = append(b, 0x12, byte(1+n), 0x18)

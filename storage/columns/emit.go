@@ -5,6 +5,8 @@ import (
 	"context"
 	"encoding/binary"
 
+	"google.golang.org/protobuf/encoding/protowire"
+
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/trace"
@@ -115,13 +117,13 @@ func appendAnyValue(n []byte, typ ValueType, bits uint64, val []byte) []byte {
 		if typ == Bytes {
 			tag = 7<<3 | 2
 		}
-		n = binary.AppendUvarint(n, uint64(1+uvarintLen(uint64(len(val)))+len(val)))
+		n = binary.AppendUvarint(n, uint64(1+protowire.SizeVarint(uint64(len(val)))+len(val)))
 		n = binary.AppendUvarint(append(n, tag), uint64(len(val)))
 		return append(n, val...)
 	case Bool:
 		return append(n, 2, 2<<3, byte(bits))
 	case Int:
-		n = append(n, byte(1+uvarintLen(bits)), 3<<3)
+		n = append(n, byte(1+protowire.SizeVarint(bits)), 3<<3)
 		return binary.AppendUvarint(n, bits)
 	case Double:
 		return binary.LittleEndian.AppendUint64(append(n, 9, 4<<3|1), bits)
@@ -185,15 +187,6 @@ func appendBytesField(b []byte, field byte, val []byte) []byte {
 	}
 	b = binary.AppendUvarint(append(b, field<<3|2), uint64(len(val)))
 	return append(b, val...)
-}
-
-func uvarintLen(v uint64) int {
-	n := 1
-	for v >= 0x80 {
-		v >>= 7
-		n++
-	}
-	return n
 }
 
 // Span returns the body of the span that Begin, Attr and Raw have built so

@@ -59,19 +59,14 @@ func (p *valueParser) take(n uint64) string {
 	return out
 }
 
-func (p *valueParser) uvarint() (v uint64) {
-	for shift := 0; shift < 64; shift += 7 {
-		b := p.take(1)
-		if p.bad {
-			return 0
-		}
-		v |= uint64(b[0]&0x7f) << shift
-		if b[0] < 0x80 {
-			return v
-		}
+func (p *valueParser) uvarint() uint64 {
+	v, n := binary.Uvarint([]byte(p.rest[:min(len(p.rest), binary.MaxVarintLen64)]))
+	if p.bad || n <= 0 {
+		p.bad = true
+		return 0
 	}
-	p.bad = true
-	return 0
+	p.rest = p.rest[n:]
+	return v
 }
 
 // list reads n values. Each takes at least one byte.

@@ -94,17 +94,18 @@ func (r *Reader) More() bool { return r.rest != "" }
 func (r *Reader) fail() { r.rest, r.failed = "", true }
 
 // Uint reads a number.
-func (r *Reader) Uint() (n uint64) {
-	for i := range min(len(r.rest), binary.MaxVarintLen64) {
-		b := r.rest[i]
-		n |= uint64(b&0x7f) << (7 * i)
-		if b < 0x80 {
-			r.rest = r.rest[i+1:]
-			return n
-		}
+func (r *Reader) Uint() uint64 {
+	if rest := r.rest; rest != "" && rest[0] < 0x80 { // most numbers, in half the time
+		r.rest = rest[1:]
+		return uint64(rest[0])
 	}
-	r.fail()
-	return 0
+	n, size := binary.Uvarint([]byte(r.rest[:min(len(r.rest), binary.MaxVarintLen64)]))
+	if size <= 0 {
+		r.fail()
+		return 0
+	}
+	r.rest = r.rest[size:]
+	return n
 }
 
 // Index reads a number that must be below a limit.

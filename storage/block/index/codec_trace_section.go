@@ -38,10 +38,6 @@ func uvarintAt(b []byte, i int) (v uint64, next int) {
 	if uint(i) < uint(len(b)) && b[i] < 0x80 {
 		return uint64(b[i]), i + 1
 	}
-	return longUvarintAt(b, i)
-}
-
-func longUvarintAt(b []byte, i int) (uint64, int) {
 	if i < 0 || i > len(b) {
 		return 0, -1
 	}
