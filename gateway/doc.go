@@ -53,6 +53,6 @@
 // an issuer. The exception is the list of logouts: a gateway that cannot read it goes on with those that it knows.
 // On a reload, unchanged tenants keep their sessions and counters.
 //
-// While gRPC pushes wait for authorization, the gateway buffers up to four times gateway.max_body_bytes. Beyond that,
-// or if a component is unavailable, the gateway tells exporters when to retry.
+// Of the gRPC pushes that it relays, the gateway buffers up to four times gateway.max_body_bytes, and half of that for
+// one tenant. Beyond that, or if a component is unavailable, it tells exporters when to retry.
 package gateway

@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"strconv"
 	"strings"
@@ -10,8 +11,6 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
-
-	"github.com/clewtrace/clew/gateway/relay"
 )
 
 // writeError answers in the protocol of the request: gRPC, OTLP, or Observatorium's JSON.
@@ -20,7 +19,7 @@ func writeError(w http.ResponseWriter, r *http.Request, code int, msg string) {
 	if isGRPC(r) {
 		h.Set("Content-Type", "application/grpc")
 		h.Set("Grpc-Status", strconv.Itoa(int(grpcCode(code))))
-		h.Set("Grpc-Message", relay.EscapeMessage(msg))
+		h.Set("Grpc-Message", escapeGRPCMessage(msg))
 		w.WriteHeader(http.StatusOK)
 		return
 	}
@@ -52,6 +51,19 @@ func writeOTLPError(w http.ResponseWriter, r *http.Request, code int, msg string
 	w.Header().Set("Content-Type", kind)
 	w.WriteHeader(code)
 	_, _ = w.Write(b) // the client may be gone
+}
+
+// escapeGRPCMessage percent-encodes an error's text for the header grpc-message.
+func escapeGRPCMessage(s string) string {
+	var b strings.Builder
+	for _, c := range []byte(s) {
+		if c < ' ' || c > '~' || c == '%' {
+			fmt.Fprintf(&b, "%%%02X", c)
+		} else {
+			b.WriteByte(c)
+		}
+	}
+	return b.String()
 }
 
 func isGRPC(r *http.Request) bool {

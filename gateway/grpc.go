@@ -2,14 +2,11 @@ package gateway
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
+	"maps"
 	"net/http"
-	"slices"
-	"strings"
 	"time"
 
-	"golang.org/x/net/http2/hpack"
 	"google.golang.org/genproto/googleapis/rpc/errdetails"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -21,7 +18,6 @@ import (
 
 	"github.com/clewtrace/clew/gateway/access"
 	"github.com/clewtrace/clew/gateway/authz"
-	"github.com/clewtrace/clew/gateway/relay"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/reasons"
 )
@@ -30,17 +26,11 @@ import (
 // tenant from the metadata of the returned context. Errors carry a gRPC status.
 func (g *Gateway) AuthorizeExport(ctx context.Context) (context.Context, error) {
 	md, _ := metadata.FromIncomingContext(ctx)
-	var state *tls.ConnectionState
-	if p, ok := peer.FromContext(ctx); ok {
-		if t, ok := p.AuthInfo.(credentials.TLSInfo); ok {
-			state = &t.State
-		}
-	}
 	method := exportMethod
 	if called, _ := grpc.Method(ctx); called == exportLogsMethod {
 		method = called
 	}
-	p, err := g.authorizePush(ctx, method, md, state)
+	p, err := g.authorizePush(ctx, method, md)
 	if err != nil {
 		return nil, err
 	}
@@ -49,32 +39,27 @@ func (g *Gateway) AuthorizeExport(ctx context.Context) (context.Context, error) 
 
 // AuthorizeRelayedExport authorizes a gRPC push to a distributor in another process. It implements
 // relay.Options.Authorize.
-func (g *Gateway) AuthorizeRelayedExport(ctx context.Context, c *relay.Call) ([]hpack.HeaderField, error) {
-	md := metadata.MD{}
-	for _, f := range c.Fields {
-		md.Append(f.Name, f.Value)
-	}
-	path := md.Get(":path")
-	if len(path) != 1 || path[0] != exportMethod && path[0] != exportLogsMethod {
+func (g *Gateway) AuthorizeRelayedExport(ctx context.Context, method string, md metadata.MD) (metadata.MD, error) {
+	if method != exportMethod && method != exportLogsMethod {
 		return nil, status.Errorf(codes.Unimplemented, "this port only accepts spans and their log records: %s, %s", exportMethod, exportLogsMethod)
 	}
-	p, err := g.authorizePush(ctx, path[0], md, c.TLS)
+	p, err := g.authorizePush(ctx, method, md)
 	if err != nil {
 		return nil, err
 	}
+	maps.DeleteFunc(md, func(name string, _ []string) bool {
+		return name == "authorization" || name == "cookie" || name == "x-forwarded-access-token" || name == jaegerTokenKey || isIdentityHeader(name)
+	})
 	h := http.Header{}
 	setIdentityHeaders(h, p)
-	out := slices.DeleteFunc(c.Fields, func(f hpack.HeaderField) bool {
-		return f.Name == "authorization" || f.Name == "cookie" || f.Name == "x-forwarded-access-token" || f.Name == jaegerTokenKey || isIdentityHeader(f.Name)
-	})
 	for name, v := range h {
-		out = append(out, hpack.HeaderField{Name: strings.ToLower(name), Value: v[0]})
+		md.Set(name, v[0])
 	}
-	return out, nil
+	return md, nil
 }
 
 // authorizePush decides on a push by its metadata and the client's certificates. Errors have a status.
-func (g *Gateway) authorizePush(ctx context.Context, method string, md metadata.MD, state *tls.ConnectionState) (*access.Grant, error) {
+func (g *Gateway) authorizePush(ctx context.Context, method string, md metadata.MD) (*access.Grant, error) {
 	names := g.grpcTenants(md.Get, authz.Write)
 	if len(names) != 1 {
 		return nil, status.Error(codes.InvalidArgument, tenant.MetadataKey+": must name exactly one tenant")
@@ -86,8 +71,10 @@ func (g *Gateway) authorizePush(ctx context.Context, method string, md metadata.
 			a.Credentials.Header.Set(name, v[0])
 		}
 	}
-	if state != nil {
-		a.Credentials.Certificates = state.PeerCertificates
+	if client, ok := peer.FromContext(ctx); ok {
+		if t, ok := client.AuthInfo.(credentials.TLSInfo); ok {
+			a.Credentials.Certificates = t.State.PeerCertificates
+		}
 	}
 	p, err := g.access.Authorize(ctx, &a)
 	if err != nil {

@@ -4,32 +4,28 @@ import (
 	"slices"
 	"testing"
 
-	"golang.org/x/net/http2/hpack"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
-
-	"github.com/clewtrace/clew/gateway/relay"
 )
 
 // TestAuthorizeRelayedExport looks at what a distributor is told of who pushes, whatever the client says.
 func TestAuthorizeRelayedExport(t *testing.T) {
 	g, _ := newGateway(t, write(t, t.TempDir(), twoTenants, roles))
 	push := func(method string, md ...string) ([]string, error) {
-		c := &relay.Call{Fields: []hpack.HeaderField{{Name: ":path", Value: method}}}
-		for i := 0; i < len(md); i += 2 {
-			c.Fields = append(c.Fields, hpack.HeaderField{Name: md[i], Value: md[i+1]})
-		}
-		fields, err := g.AuthorizeRelayedExport(t.Context(), c)
+		forwarded, err := g.AuthorizeRelayedExport(t.Context(), method, metadata.Pairs(md...))
 		var got []string
-		for _, f := range fields {
-			got = append(got, f.Name+"="+f.Value)
+		for name, values := range forwarded {
+			for _, value := range values {
+				got = append(got, name+"="+value)
+			}
 		}
 		slices.Sort(got)
 		return got, err
 	}
 	got, err := push(exportMethod, "x-scope-orgid", "a", "authorization", "Bearer ann", "cookie", "c", "x-forwarded-access-token", "t", "clew-namespaces", "z",
-		"x-tenant", "b", "user-agent", "exporter", "grpc-encoding", "zstd", "many", "1", "many", "2")
-	want := []string{":path=" + exportMethod, "clew-several-tenants=true", "grpc-encoding=zstd", "many=1", "many=2", "user-agent=exporter", "x-scope-orgid=id-a"}
+		"x-tenant", "b", "user-agent", "exporter", "many", "1", "many", "2")
+	want := []string{"clew-several-tenants=true", "many=1", "many=2", "user-agent=exporter", "x-scope-orgid=id-a"}
 	if err != nil || !slices.Equal(got, want) {
 		t.Errorf("the distributor gets %q, %v, want %q", got, err, want)
 	}

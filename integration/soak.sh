@@ -52,8 +52,6 @@ campaigns() {
     'go test -count 1 -timeout 60m -v -run "OddRequests|Marker" ./cmd/clew'
   $1 config '--verify-config against a real start, for every key' \
     'go test -count 1 -timeout 30m -run TestVerifyConfigAgreesOnEveryKey ./cmd/clew'
-  $1 h2spec 'HTTP/2 conformance of the gateway' \
-    'GOBIN="$PWD/build" go install github.com/summerwind/h2spec/cmd/h2spec@v2.2.1+incompatible && CLEW_H2SPEC="$PWD/build/h2spec" go test -count 1 -v -run H2Spec ./gateway/relay'
   $1 mesh 'the Envoy and Istio examples in the manual' \
     'go test -C integration/mesh -count 1 -v ./...'
   $1 ring 'the ring against that of dskit' \

@@ -67,7 +67,7 @@ func TestMetrics(t *testing.T) {
 	defer member.Close()
 	rpc.New(rpc.Options{Registerer: bucket})
 	dispatch.New(dispatch.DefaultConfig(), nil, dispatch.Options{Registerer: bucket})
-	relay.New(relay.Options{Registerer: bucket}).Stop(t.Context())
+	relay.New(relay.Options{Registerer: bucket}).Stop()
 	for _, m := range bucket.Metrics() {
 		if strings.HasPrefix(m.Name, "clew_storage_s3_") || strings.HasPrefix(m.Name, "clew_storage_breaker_") || strings.HasPrefix(m.Name, "clew_storage_disk_cache_") || strings.HasPrefix(m.Name, "clew_storage_rpc_") || strings.HasPrefix(m.Name, "clew_ingester_ring_") || strings.HasPrefix(m.Name, "clew_frontend_") || strings.HasPrefix(m.Name, "clew_gateway_") {
 			all = append(all, m)

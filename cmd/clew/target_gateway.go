@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/tls"
 	"fmt"
-	"net"
 	"net/http"
 	"time"
 
@@ -141,7 +140,12 @@ func (p *process) openGatewayGRPC(host string, secure *tls.Config, g *gateway.Ga
 		return fmt.Errorf("gateway: %w", err)
 	}
 	if p.distributor == nil {
-		p.listeners = append(p.listeners, p.newRelayListener(l, name, key, g, secure))
+		s := relay.New(relay.Options{
+			Dial: p.c.Gateway.Upstreams.DialOTLP(p.clientTLS()), Authorize: g.AuthorizeRelayedExport, TLS: secure,
+			MaxRequestBytes: int(max(p.c.Gateway.MaxBodyBytes, p.c.Distributor.MaxRequestBytes)),
+			Logger:          p.component("gateway"), Registerer: p.reg,
+		})
+		p.listeners = append(p.listeners, newGRPCListener(l, name, key, s))
 		return nil
 	}
 	o := p.distributor.GRPCOptions()
@@ -152,25 +156,4 @@ func (p *process) openGatewayGRPC(host string, secure *tls.Config, g *gateway.Ga
 	p.distributor.RegisterOTLP(s, g.AuthorizeExport)
 	p.listeners = append(p.listeners, newGRPCListener(l, name, key, s))
 	return nil
-}
-
-// newRelayListener relays OTLP/gRPC requests to the distributors.
-func (p *process) newRelayListener(l net.Listener, name, key string, g *gateway.Gateway, secure *tls.Config) *listener {
-	log := p.component("gateway")
-	s := relay.New(relay.Options{
-		Dial: p.c.Gateway.Upstreams.DialOTLP(p.clientTLS()), Authorize: g.AuthorizeRelayedExport, Logger: log,
-		MaxHeld: 4 * int64(p.c.Gateway.MaxBodyBytes), Registerer: p.reg,
-	})
-	open := l
-	if secure != nil {
-		open = tls.NewListener(l, secure)
-	}
-	return &listener{
-		name: name, key: key, socket: l,
-		serve: func() error { return s.Serve(open) },
-		stop: func(ctx context.Context) {
-			l.Close()
-			s.Stop(ctx)
-		},
-	}
 }

@@ -1,163 +1,170 @@
-// Package relay is a reverse proxy for gRPC that costs little more than reading and writing the
-// bytes. A gateway in a process of its own uses it between exporters and distributors:
+// Package relay is a reverse proxy for unary gRPC calls. A gateway in a process of its own uses it between exporters
+// and distributors. It authorizes a call before it reads the request, and forwards the request as it was sent: neither
+// decoded nor decompressed.
 //
-//	exporter ══ conn.client ── Options.Authorize ── conn.server ══ distributor
-//
-// Each client's connection has its own connection to the server. For a new call the relay decodes
-// the header fields, has them authorized, opens a stream at the server with the fields that
-// Authorize returns, and from then on copies DATA frames in both directions without looking at
-// messages. Framing and HPACK are those of golang.org/x/net/http2.
-//
-// A proxy that uses grpc-go on both sides needs about half as much CPU again.
+// Responses are small. They pass through the compressors that are registered with gRPC, and a call with any other
+// encoding is refused.
 package relay
 
 import (
 	"context"
 	"crypto/tls"
-	"errors"
-	"io"
 	"log/slog"
-	"math"
 	"net"
-	"sync"
+	"runtime"
 	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
-	"golang.org/x/net/http2"
-	"golang.org/x/net/http2/hpack"
+	"google.golang.org/genproto/googleapis/rpc/errdetails"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/experimental/credentials"
+	"google.golang.org/grpc/keepalive"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// Call describes a call to Options.Authorize.
-type Call struct {
-	// Fields are the header fields, pseudo-headers such as :path included.
-	Fields []hpack.HeaderField
-	// TLS is the state of the client's connection, nil if it uses none.
-	TLS *tls.ConnectionState
-}
+// Clients meet the same limits as at a distributor.
+const (
+	maxStreams       = 128
+	maxHeaderBytes   = 64 << 10
+	streamWindow     = 256 << 10 // what a client may send of a request that is not read yet
+	connectionWindow = 4 << 20
+	handshakeTimeout = 10 * time.Second
+	readTimeout      = 2 * time.Minute
+	maxIdle          = 5 * time.Minute
+)
 
-// Options configure a Server.
+// Options configure a relay.
 type Options struct {
-	// Dial connects to the server behind the relay, ready for the preface of HTTP/2.
+	// Dial connects to a server behind the relay, with TLS if that needs it.
 	Dial func(context.Context) (net.Conn, error)
-	// Authorize returns the header fields to forward a call with. If it returns an error, the client
-	// receives the error's gRPC status and the server never sees the call.
-	Authorize func(context.Context, *Call) ([]hpack.HeaderField, error)
-	// MaxHeld limits the total bytes buffered for calls that wait for Authorize. Calls beyond the limit
-	// fail with UNAVAILABLE.
-	MaxHeld    int64
-	Logger     *slog.Logger
-	Registerer prometheus.Registerer // nil: none
+	// Authorize returns the metadata to forward a call with, which names the tenant. It may change md. If it returns
+	// an error, the client receives the error's gRPC status and the server never sees the call.
+	Authorize func(ctx context.Context, method string, md metadata.MD) (metadata.MD, error)
+	// TLS is for clients; nil: without TLS.
+	TLS *tls.Config
+	// MaxRequestBytes limits a request before decompression. The relay buffers four times as much, or at least 64 MiB.
+	MaxRequestBytes int
+	Logger          *slog.Logger
+	Registerer      prometheus.Registerer // nil: none
 }
 
-// Server accepts the connections of clients.
-type Server struct {
+type relay struct {
 	Options
-	heldBytes    atomic.Int64 // of calls that wait for Authorize
-	fallback     *unavailableServer
-	unreachable  atomic.Bool // whether the last connection to the server failed
-	dialFailures prometheus.Counter
-	ctx          context.Context // ends when Stop waits no longer
-	cancel       context.CancelFunc
-
-	mu      sync.Mutex
-	conns   map[*conn]struct{}
-	closed  bool
-	serving sync.WaitGroup
+	budget      *budget
+	readTimeout time.Duration
+	unreachable atomic.Bool // whether the last call got no answer
+	unanswered  prometheus.Counter
 }
 
-// New returns a Server, on which Stop must be called.
-func New(o Options) *Server {
+// New returns a server that relays every call.
+func New(o Options) *grpc.Server { return newRelay(o).server() }
+
+func newRelay(o Options) *relay {
+	r := &relay{Options: o, budget: newBudget(max(4*o.MaxRequestBytes, 2*maxStreams*streamWindow)), readTimeout: readTimeout}
 	f := promauto.With(o.Registerer)
-	s := &Server{Options: o, fallback: newUnavailableServer(), conns: map[*conn]struct{}{}}
-	s.ctx, s.cancel = context.WithCancel(context.Background())
-	s.dialFailures = f.NewCounter(prometheus.CounterOpts{Name: "clew_gateway_distributor_away_total", Help: "OTLP gRPC connections for which a standalone gateway could not reach a distributor."})
-	f.NewGaugeFunc(prometheus.GaugeOpts{Name: "clew_gateway_held_bytes", Help: "Bytes of OTLP gRPC requests that a standalone gateway buffers while they wait for authorization."},
-		func() float64 { return float64(s.heldBytes.Load()) })
-	return s
+	r.unanswered = f.NewCounter(prometheus.CounterOpts{Name: "clew_gateway_distributor_away_total", Help: "OTLP gRPC requests for which a standalone gateway could not reach a distributor."})
+	f.NewGaugeFunc(prometheus.GaugeOpts{Name: "clew_gateway_held_bytes", Help: "Bytes that a standalone gateway has reserved for OTLP gRPC requests that wait for authorization or for a distributor."},
+		func() float64 { return float64(r.budget.held()) })
+	return r
 }
 
-// Serve accepts connections until the listener is closed.
-func (s *Server) Serve(l net.Listener) error {
-	for {
-		c, err := l.Accept()
-		if errors.Is(err, net.ErrClosed) {
-			return nil
-		}
-		if err != nil {
-			s.Logger.Warn("a connection could not be accepted", "err", err)
-			time.Sleep(10 * time.Millisecond) // out of file descriptors, most likely
-			continue
-		}
-		s.mu.Lock()
-		if s.closed {
-			s.mu.Unlock()
-			c.Close()
-			return nil
-		}
-		s.serving.Go(func() {
-			defer c.Close()
-			if err := s.serveConn(c); err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, net.ErrClosed) {
-				s.Logger.Debug("a connection ended early", "client", c.RemoteAddr(), "err", err)
-			}
-		})
-		s.mu.Unlock()
+func (r *relay) server() *grpc.Server {
+	o := []grpc.ServerOption{
+		grpc.UnknownServiceHandler(r.handle), grpc.ForceServerCodecV2(codec{}), grpc.StatsHandler(connections{r.Dial}),
+		grpc.MaxConcurrentStreams(maxStreams), grpc.MaxHeaderListSize(maxHeaderBytes),
+		grpc.StaticStreamWindowSize(streamWindow), grpc.StaticConnWindowSize(connectionWindow),
+		grpc.ReadBufferSize(largeBuffer), grpc.WriteBufferSize(smallBuffer),
+		grpc.NumStreamWorkers(uint32(2 * runtime.GOMAXPROCS(0))), // their stacks have already grown
+		grpc.ConnectionTimeout(handshakeTimeout),
+		grpc.KeepaliveParams(keepalive.ServerParameters{Time: time.Minute, Timeout: 20 * time.Second, MaxConnectionIdle: maxIdle}),
 	}
+	if r.TLS != nil {
+		o = append(o, grpc.Creds(credentials.NewTLSWithALPNDisabled(r.TLS))) // proxies in front of the gateway may not offer ALPN
+	}
+	return grpc.NewServer(o...)
 }
 
-// Stop sends GOAWAY to all clients, and waits for their calls until ctx ends. The listener must
-// have been closed.
-func (s *Server) Stop(ctx context.Context) {
-	s.mu.Lock()
-	s.closed = true
-	for c := range s.conns {
-		go c.goAway(math.MaxInt32, http2.ErrCodeNo) // not here: it may block on the client
-	}
-	s.mu.Unlock()
-	done := make(chan struct{})
-	go func() { s.serving.Wait(); close(done) }()
-	select {
-	case <-done:
-	case <-ctx.Done():
-	}
-	s.cancel()
-	<-done
-	s.fallback.server.Stop()
-}
-
-// serveConn relays one client's connection until it ends.
-func (s *Server) serveConn(client net.Conn) error {
-	ctx, cancel := context.WithCancel(s.ctx)
-	defer cancel()
-	defer context.AfterFunc(ctx, func() { client.Close() })()
-	c := &conn{srv: s, ctx: ctx, cancelCtx: cancel, client: newH2Conn(client, largeBuffer, smallBuffer), window: newSendWindow(), clientDone: make(chan error, 1), nextServerID: 1}
-	err := c.handshake()
-	if c.server != nil { // also if the client has left meanwhile
-		defer c.server.Close()
-	}
+// handle serves one call.
+func (r *relay) handle(_ any, client grpc.ServerStream) error {
+	ctx := client.Context()
+	method, _ := grpc.Method(ctx)
+	md, err := r.authorize(ctx, method)
 	if err != nil {
 		return err
 	}
-	if !s.trackConn(c) {
-		return nil
+	memory := r.budget.reservation(first(md, tenant.MetadataKey))
+	defer memory.release()
+	req, err := r.readRequest(ctx, memory)
+	if err != nil {
+		return err
 	}
-	defer s.untrackConn(c)
-	return c.run()
+	defer req.data.Free()
+	return r.forward(client, method, md, req)
 }
 
-// trackConn notes a connection for Stop. It returns false if that was called.
-func (s *Server) trackConn(c *conn) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if !s.closed {
-		s.conns[c] = struct{}{}
+// authorize calls Authorize, with memory reserved for what the client may send meanwhile.
+func (r *relay) authorize(ctx context.Context, method string) (metadata.MD, error) {
+	memory := r.budget.reservation(noTenant)
+	defer memory.release()
+	if err := memory.grow(streamWindow); err != nil {
+		return nil, err
 	}
-	return !s.closed
+	md, _ := metadata.FromIncomingContext(ctx)
+	return r.Authorize(ctx, method, md)
 }
 
-func (s *Server) untrackConn(c *conn) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	delete(s.conns, c)
+// forward sends a request to the server, and gives the client its headers, response, trailers and status.
+func (r *relay) forward(client grpc.ServerStream, method string, md metadata.MD, req *request) error {
+	ctx := client.Context()
+	server, err := upstreamOf(ctx).conn(req.encoding, md)
+	if err != nil {
+		return err
+	}
+	for _, own := range []string{":authority", "user-agent", "grpc-accept-encoding"} { // the connection sends these
+		delete(md, own)
+	}
+	var response message
+	var header, trailer metadata.MD
+	err = server.Invoke(metadata.NewOutgoingContext(ctx, md), method, &req.message, &response, grpc.Header(&header), grpc.Trailer(&trailer))
+	answered := len(header)+len(trailer) > 0 // every answer has a content-type
+	if !answered && status.Code(err) == codes.Unavailable {
+		r.unanswered.Inc()
+		if !r.unreachable.Swap(true) {
+			r.Logger.Warn("the distributor does not answer: clients are told to send spans again", "err", err)
+		}
+		return unavailable("the distributor does not answer: try again")
+	}
+	if answered && r.unreachable.Swap(false) {
+		r.Logger.Info("the distributor answers again")
+	}
+	_ = client.SetHeader(header) // the client may be gone
+	client.SetTrailer(trailer)
+	if err != nil {
+		return err
+	}
+	return client.SendMsg(&response)
+}
+
+// unavailable returns a status that makes exporters retry after one second.
+func unavailable(why string) error {
+	st := status.New(codes.Unavailable, why)
+	if with, err := st.WithDetails(&errdetails.RetryInfo{RetryDelay: durationpb.New(time.Second)}); err == nil {
+		st = with
+	}
+	return st.Err()
+}
+
+// first returns the first value of a key, or "".
+func first(md metadata.MD, key string) string {
+	if values := md.Get(key); len(values) > 0 {
+		return values[0]
+	}
+	return ""
 }

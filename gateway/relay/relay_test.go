@@ -4,36 +4,29 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"encoding/binary"
-	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"math/rand/v2"
 	"net"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"go.uber.org/goleak"
-	"golang.org/x/net/http2"
-	"golang.org/x/net/http2/hpack"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials/insecure"
 	_ "google.golang.org/grpc/encoding/gzip" // clients use it
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
-	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"github.com/clewtrace/clew/internal/cluster/rpc/porttest"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
+	"github.com/clewtrace/clew/storage/tenant"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -55,6 +48,47 @@ func echo(t testing.TB) string {
 			}
 			return in, nil
 		}}}}, nil)
+	return serve(t, s)
+}
+
+// servers are those of serve, by address.
+var servers = map[string]*grpc.Server{}
+
+// open starts a relay to an address.
+func open(t testing.TB, to func() string) (r *relay, address string) {
+	t.Helper()
+	return start(t, Options{
+		Dial:      func(context.Context) (net.Conn, error) { return net.Dial("tcp", to()) },
+		Authorize: decide,
+	})
+}
+
+// decide lets through who has no bad secret, as ann.
+func decide(_ context.Context, _ string, md metadata.MD) (metadata.MD, error) {
+	if secret := first(md, "secret"); secret != "good" && secret != "slow" {
+		return nil, status.Error(codes.PermissionDenied, "100 % no")
+	}
+	md.Delete("secret")
+	md.Set("who", "ann")
+	md.Set(tenant.MetadataKey, cmp.Or(first(md, tenant.MetadataKey), "a"))
+	return md, nil
+}
+
+// start starts a relay, after adjust has changed it.
+func start(t testing.TB, o Options, adjust ...func(*relay)) (r *relay, address string) {
+	t.Helper()
+	o.Logger = slog.New(slog.DiscardHandler)
+	o.MaxRequestBytes = cmp.Or(o.MaxRequestBytes, 64<<20)
+	r = newRelay(o)
+	for _, change := range adjust {
+		change(r)
+	}
+	return r, serve(t, r.server())
+}
+
+// serve runs a server until the test ends, and returns its address.
+func serve(t testing.TB, s *grpc.Server) string {
+	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -63,54 +97,6 @@ func echo(t testing.TB) string {
 	t.Cleanup(s.Stop)
 	servers[l.Addr().String()] = s
 	return l.Addr().String()
-}
-
-// servers are those of echo, by address.
-var servers = map[string]*grpc.Server{}
-
-// open starts a relay to an address.
-func open(t testing.TB, to func() string) (s *Server, address string) {
-	t.Helper()
-	return start(t, Options{
-		Dial:      func(context.Context) (net.Conn, error) { return net.Dial("tcp", to()) },
-		Authorize: func(_ context.Context, c *Call) ([]hpack.HeaderField, error) { return decide(c) },
-	})
-}
-
-// decide lets through who has no bad secret, as ann.
-func decide(c *Call) (out []hpack.HeaderField, err error) {
-	for _, f := range c.Fields {
-		switch {
-		case f.Name == "secret" && f.Value != "good" && f.Value != "slow":
-			return nil, status.Error(codes.PermissionDenied, "100 % no")
-		case f.Name != "secret":
-			out = append(out, f)
-		}
-	}
-	return append(out, hpack.HeaderField{Name: "who", Value: "ann"}), nil
-}
-
-func start(t testing.TB, o Options) (s *Server, address string) {
-	t.Helper()
-	o.Logger = slog.New(slog.DiscardHandler)
-	o.MaxHeld = cmp.Or(o.MaxHeld, 64<<20)
-	s = New(o)
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	served := make(chan error, 1)
-	go func() { served <- s.Serve(l) }()
-	t.Cleanup(func() {
-		l.Close()
-		ctx, cancel := context.WithCancel(context.Background())
-		cancel()
-		s.Stop(ctx)
-		if err := <-served; err != nil {
-			t.Error(err)
-		}
-	})
-	return s, l.Addr().String()
 }
 
 func dial(t testing.TB, address string) *grpc.ClientConn {
@@ -247,16 +233,16 @@ func TestServerFails(t *testing.T) {
 func TestSlowAuthorize(t *testing.T) {
 	to := echo(t)
 	answer := make(chan struct{})
-	s, at := start(t, Options{
+	r, at := start(t, Options{
 		Dial: func(context.Context) (net.Conn, error) { return net.Dial("tcp", to) },
-		Authorize: func(ctx context.Context, c *Call) ([]hpack.HeaderField, error) {
-			if slices.Contains(c.Fields, hpack.HeaderField{Name: "secret", Value: "slow"}) {
+		Authorize: func(ctx context.Context, method string, md metadata.MD) (metadata.MD, error) {
+			if first(md, "secret") == "slow" {
 				select {
 				case <-answer:
 				case <-ctx.Done():
 				}
 			}
-			return decide(c)
+			return decide(ctx, method, md)
 		},
 	})
 	c := dial(t, at)
@@ -275,7 +261,7 @@ func TestSlowAuthorize(t *testing.T) {
 			t.Fatalf("another call waits: %v", err)
 		}
 	}
-	testwait.Until(t, "more than the window of a connection is held", func() bool { return s.heldBytes.Load() >= connectionWindow })
+	testwait.Until(t, "more than the window of a connection is held", func() bool { return r.budget.held() >= connectionWindow })
 	left, leave := context.WithTimeout(ctx, 10*time.Millisecond)
 	defer leave()
 	if err := say(left, c, "slow", make([]byte, 1<<20)); status.Code(err) != codes.DeadlineExceeded {
@@ -283,7 +269,7 @@ func TestSlowAuthorize(t *testing.T) {
 	}
 	close(answer)
 	slow.Wait()
-	if n := s.heldBytes.Load(); n != 0 {
+	if n := r.budget.held(); n != 0 {
 		t.Errorf("%d bytes are held when all calls have ended", n)
 	}
 }
@@ -293,9 +279,9 @@ func TestSlowAuthorize(t *testing.T) {
 func TestClientCancels(t *testing.T) {
 	to := echo(t)
 	asked, left := make(chan struct{}), make(chan struct{})
-	s, at := start(t, Options{
+	r, at := start(t, Options{
 		Dial: func(context.Context) (net.Conn, error) { return net.Dial("tcp", to) },
-		Authorize: func(ctx context.Context, _ *Call) ([]hpack.HeaderField, error) {
+		Authorize: func(ctx context.Context, _ string, _ metadata.MD) (metadata.MD, error) {
 			close(asked)
 			<-ctx.Done()
 			close(left)
@@ -308,7 +294,7 @@ func TestClientCancels(t *testing.T) {
 		t.Errorf("the client has left: %v", err)
 	}
 	<-left
-	testwait.Until(t, "nothing is held", func() bool { return s.heldBytes.Load() == 0 })
+	testwait.Until(t, "nothing is held", func() bool { return r.budget.held() == 0 })
 }
 
 // TestServerShutdown has servers stop and others take their place, while clients call: a call goes
@@ -321,7 +307,7 @@ func TestServerShutdown(t *testing.T) {
 	slow := make(chan chan struct{}) // who gets one decides when it is closed
 	_, at := start(t, Options{
 		Dial: func(context.Context) (net.Conn, error) { return net.Dial("tcp", to.Load().(string)) },
-		Authorize: func(ctx context.Context, c *Call) ([]hpack.HeaderField, error) {
+		Authorize: func(ctx context.Context, method string, md metadata.MD) (metadata.MD, error) {
 			select {
 			case until := <-slow:
 				select {
@@ -330,7 +316,7 @@ func TestServerShutdown(t *testing.T) {
 				}
 			default:
 			}
-			return decide(c)
+			return decide(ctx, method, md)
 		},
 	})
 	c := dial(t, at)
@@ -370,193 +356,6 @@ func TestServerShutdown(t *testing.T) {
 	}
 	close(stop)
 	all.Wait()
-}
-
-// TestPadding sends more padding than the windows of a stream and of a connection let pass, if
-// nobody says that it has been taken.
-func TestPadding(t *testing.T) {
-	to := echo(t)
-	_, at := open(t, func() string { return to })
-	c, err := net.Dial("tcp", at)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer c.Close()
-	_ = c.SetDeadline(time.Now().Add(time.Minute))
-	f := http2.NewFramer(c, c)
-	f.ReadMetaHeaders = hpack.NewDecoder(headerTableSize, nil)
-	_, _ = io.WriteString(c, http2.ClientPreface)
-	_ = f.WriteSettings()
-	var fields bytes.Buffer
-	enc := hpack.NewEncoder(&fields)
-	for _, h := range [][2]string{{":method", "POST"}, {":scheme", "http"}, {":path", "/echo/Say"}, {":authority", "x"}, {"content-type", "application/grpc"}, {"te", "trailers"}} {
-		_ = enc.WriteField(hpack.HeaderField{Name: h[0], Value: h[1]})
-	}
-	_ = f.WriteHeaders(http2.HeadersFrameParam{StreamID: 1, BlockFragment: fields.Bytes(), EndHeaders: true})
-	const frames = 3000
-	message, _ := proto.Marshal(&wrapperspb.BytesValue{Value: make([]byte, frames)})
-	body := append(binary.BigEndian.AppendUint32([]byte{0}, uint32(len(message))), message...)
-	room := map[uint32]int{0: initialWindow, 1: initialWindow}
-	for len(body) > 0 || room[2] == 0 {
-		for len(body) > 0 && min(room[0], room[1]) > 257 {
-			part := body[:1]
-			if len(body) < 10 {
-				part = body
-			}
-			body = body[len(part):]
-			if err := f.WriteDataPadded(1, len(body) == 0, part, make([]byte, 255)); err != nil {
-				t.Fatal(err)
-			}
-			room[0], room[1] = room[0]-256-len(part), room[1]-256-len(part)
-		}
-		got, err := f.ReadFrame()
-		if err != nil {
-			t.Fatalf("%d bytes are left: %v", len(body), err)
-		}
-		switch got := got.(type) {
-		case *http2.WindowUpdateFrame:
-			room[got.StreamID] += int(got.Increment)
-		case *http2.SettingsFrame:
-			if v, ok := got.Value(http2.SettingInitialWindowSize); ok {
-				room[1] += int(v) - initialWindow
-			}
-		case *http2.MetaHeadersFrame:
-			if got.StreamEnded() {
-				room[2] = 1
-				for _, h := range got.Fields {
-					if h.Name == "grpc-status" && h.Value != "0" {
-						t.Errorf("the call fails: %v", got.Fields)
-					}
-				}
-			}
-		}
-	}
-}
-
-// TestMaxHeld has more wait for decisions than may.
-func TestMaxHeld(t *testing.T) {
-	to := echo(t)
-	_, at := start(t, Options{
-		MaxHeld: 50_000,
-		Dial:    func(context.Context) (net.Conn, error) { return net.Dial("tcp", to) },
-		Authorize: func(ctx context.Context, c *Call) ([]hpack.HeaderField, error) {
-			<-ctx.Done()
-			return nil, ctx.Err()
-		},
-	})
-	err := say(t.Context(), dial(t, at), "good", make([]byte, 60_000))
-	if st := status.Convert(err); st.Code() != codes.Unavailable || len(st.Details()) != 1 {
-		t.Errorf("%v, want a status that clients try again after", err)
-	}
-}
-
-// TestStop lets a call end that is under way.
-func TestStop(t *testing.T) {
-	to := echo(t)
-	s, at := open(t, func() string { return to })
-	c := dial(t, at)
-	if err := say(t.Context(), c, "good", nil); err != nil {
-		t.Fatal(err)
-	}
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	s.Stop(ctx)
-	if ctx.Err() != nil {
-		t.Error("a client without calls holds up the end")
-	}
-}
-
-// TestMalformedFrames sends what is no HTTP/2, or bad HTTP/2.
-func TestMalformedFrames(t *testing.T) {
-	to := echo(t)
-	_, at := open(t, func() string { return to })
-	settings := "\x00\x00\x00\x04\x00\x00\x00\x00\x00"
-	for name, bytes := range map[string]string{
-		"HTTP/1":           "GET / HTTP/1.1\r\nHost: x\r\n\r\n",
-		"no settings":      http2.ClientPreface + "\x00\x00\x08\x06\x00\x00\x00\x00\x00\x01\x02\x03\x04\x05\x06\x07\x08",
-		"a giant frame":    http2.ClientPreface + settings + "\xff\xff\xff\x00\x00\x00\x00\x00\x01",
-		"giant headers":    http2.ClientPreface + settings + "\x0f\xff\xff\x01\x04\x00\x00\x00\x01",
-		"bad headers":      http2.ClientPreface + settings + "\x00\x00\x03\x01\x04\x00\x00\x00\x01\xff\xff\xff",
-		"padding alone":    http2.ClientPreface + settings + "\x00\x00\x01\x01\x0c\x00\x00\x00\x01\x05",
-		"continuation":     http2.ClientPreface + settings + "\x00\x00\x00\x09\x04\x00\x00\x00\x01",
-		"settings of 5 by": http2.ClientPreface + settings + "\x00\x00\x05\x04\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00",
-	} {
-		c, err := net.Dial("tcp", at)
-		if err != nil {
-			t.Fatal(err)
-		}
-		_ = c.SetDeadline(time.Now().Add(time.Minute))
-		if _, err := io.WriteString(c, bytes); err != nil {
-			t.Error(err)
-		}
-		if err := untilReset(c); isTimeout(err) {
-			t.Errorf("%s: the connection stays", name)
-		}
-		c.Close()
-	}
-}
-
-// untilReset reads until the connection ends, or a stream is reset.
-func untilReset(c net.Conn) error {
-	r := http2.NewFramer(nil, c)
-	for {
-		f, err := r.ReadFrame()
-		if _, reset := f.(*http2.RSTStreamFrame); reset || err != nil {
-			return err
-		}
-	}
-}
-
-func isTimeout(err error) bool {
-	var n net.Error
-	return errors.As(err, &n) && n.Timeout()
-}
-
-// TestClientLeavesInHandshake: the connection that was made for it is closed.
-func TestClientLeavesInHandshake(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		const settings = "\x00\x00\x00\x04\x00\x00\x00\x00\x00"
-		client, near := net.Pipe()
-		server, far := net.Pipe()
-		defer far.Close()
-		s := New(Options{Logger: slog.New(slog.DiscardHandler), MaxHeld: 1 << 20, Dial: func(context.Context) (net.Conn, error) { return server, nil }})
-		defer s.Stop(t.Context())
-		var closed atomic.Bool
-		go func() { _, _ = io.WriteString(far, settings) }()
-		go func() { _, _ = io.Copy(io.Discard, far); closed.Store(true) }()
-		go func() { _, _ = io.WriteString(client, http2.ClientPreface+settings) }()
-		time.AfterFunc(time.Second, func() { client.Close() }) // it has not read the answer
-		err := s.serveConn(near)
-		if synctest.Wait(); err == nil || !closed.Load() {
-			t.Errorf("the client ends with %v; its server's connection is closed: %t", err, closed.Load())
-		}
-	})
-}
-
-// FuzzFrames sends a client's bytes to the relay, whose server reads everything.
-func FuzzFrames(f *testing.F) {
-	settings := "\x00\x00\x00\x04\x00\x00\x00\x00\x00"
-	f.Add([]byte(settings + "\x00\x00\x01\x01\x05\x00\x00\x00\x01\x82"))
-	s := New(Options{Logger: slog.New(slog.DiscardHandler), MaxHeld: 1 << 20, Authorize: func(_ context.Context, c *Call) ([]hpack.HeaderField, error) { return c.Fields, nil },
-		Dial: func(context.Context) (net.Conn, error) {
-			server, far := net.Pipe()
-			go func() {
-				go func() { _, _ = io.WriteString(far, settings) }()
-				_, _ = io.Copy(io.Discard, far)
-				far.Close()
-			}()
-			return server, nil
-		}})
-	f.Cleanup(func() { s.Stop(context.Background()) })
-	f.Fuzz(func(t *testing.T, b []byte) {
-		client, near := net.Pipe()
-		var all sync.WaitGroup
-		all.Go(func() { _ = s.serveConn(near); near.Close() })
-		all.Go(func() { _, _ = io.Copy(io.Discard, client) })
-		_, _ = client.Write(append([]byte(http2.ClientPreface), b...))
-		client.Close()
-		all.Wait()
-	})
 }
 
 func BenchmarkRelay(b *testing.B) {
