@@ -78,7 +78,7 @@ func checkFlagHabits(t *testing.T, c *cobra.Command) {
 	}
 	for _, name := range otherSpellings {
 		if shown(name) {
-			t.Errorf("--%s: use the flag of package sharedflags, and keep a released one as an alias", name)
+			t.Errorf("--%s: use the flag of package sharedflags", name)
 		}
 	}
 	for name, commands := range serverFlags {
@@ -157,14 +157,14 @@ func TestMistakesRepeatNoToken(t *testing.T) {
 	}
 }
 
-// TestReleasedSpellings runs commands as earlier releases wanted them. TestStable checks that all such flags exist.
-func TestReleasedSpellings(t *testing.T) {
+// TestSharedFlags runs commands with the shared flags for the server and the time range.
+func TestSharedFlags(t *testing.T) {
 	c := testConfig(t)
 	rules := file(t, `rules: [{query: '{ status = error }', retention: 90d}]`)
 	runFor(t, c, func(addr map[string]string) {
 		otlp, tempo := addr["ports.otlp_grpc"], "http://"+addr["ports.tempo"]
-		_, loaded := clew(t, "load", "--endpoint", otlp, "--url", otlp, "--replay", "--spans", "100", "--at", "now-1h")
-		_, verified := clew(t, "verify", "--endpoint", otlp, "--query", tempo, "--wait", "0")
+		_, loaded := clew(t, "load", "--url", otlp, "--replay", "--spans", "100", "--at", "now-1h")
+		_, verified := clew(t, "verify", "--otlp-url", otlp, "--url", tempo, "--wait", "0")
 		_, throughApp := clew(t, "verify", "--otlp-url", otlp, "--url", addr["ports.jaeger"], "--wait", "0")
 		err := errors.Join(loaded, verified, throughApp)
 		if err != nil {
@@ -180,8 +180,8 @@ func TestReleasedSpellings(t *testing.T) {
 			try + "--start now":               `"blocks": 0`,
 			try + "--end now-1h":              `"blocks": 0`,
 			try + "--since 1h --start now-2h": "give only one of them",
-			"verify --endpoint " + otlp + " --query " + tempo + " --url " + tempo + "/other":  "give only one of them",
-			"load --endpoint " + otlp + " --url " + tempo:                                     "give only one of them",
+			"verify --endpoint " + otlp:       "--otlp-url",
+			"load --endpoint " + otlp:         "did you mean --url?",
 			"import jaeger " + tempo + " --url " + tempo + "/other --data-dir " + t.TempDir(): "give only one of them",
 			"delete --url " + tempo + " --query {} --since 1h --yes":                          "unknown flag",
 		} {

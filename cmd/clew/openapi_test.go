@@ -118,7 +118,7 @@ func recordedHour() string {
 }
 
 func (c *apiClient) readModels(otlp string) {
-	_, err := clew(c.t, "load", "--assistant", "--replay", "--spans", "300", "--window", "10m", "--endpoint", otlp, "--tenant", "shop", "--quiet", "--seed", "1")
+	_, err := clew(c.t, "load", "--assistant", "--replay", "--spans", "300", "--window", "10m", "--url", otlp, "--tenant", "shop", "--quiet", "--seed", "1")
 	if err != nil {
 		c.t.Fatal(err)
 	}

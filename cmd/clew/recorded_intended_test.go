@@ -8,6 +8,12 @@ import "regexp"
 // intendedBreaks has the names that are gone or have another definition, as TestStable prints them, each with what users
 // gain. An example of a name is "key compactor.retention".
 var intendedBreaks = map[string]string{
+	"flag clew load --endpoint":   "each flag has one spelling, which the help shows",
+	"flag clew load --tls":        "each flag has one spelling, which the help shows",
+	"flag clew verify --endpoint": "each flag has one spelling, which the help shows",
+	"flag clew verify --query":    "each flag has one spelling, which the help shows",
+	"flag clew verify --tls":      "each flag has one spelling, which the help shows",
+
 	"chart value .networkPolicy.enabled": "with the gateway, no pod can go around the login",
 	"chart value .distributor":           "it has publishWithoutLogin, so that no receiver is published by accident",
 	"chart value .frontend":              "it has publishWithoutLogin, so that no traces are published by accident",

@@ -70,9 +70,9 @@ func steadyCPU(l *lab) (measured, error) {
 }
 
 // verify runs clew verify against a server until stop is called. stop returns its argument if that is not
-// nil, and otherwise the result of the command. The binary may be a release, which knows only these spellings.
+// nil, and otherwise the result of the command.
 func (l *lab) verify(s *harness.Server) (stop func(err error) error, err error) {
-	cmd := exec.CommandContext(l.Ctx, l.Binary, "verify", "--endpoint", s.Addr(harness.PortOTLPGRPC), "--query", s.URL(harness.PortTempo, ""), "--every", steadyVerify.String(), "--listen", "")
+	cmd := exec.CommandContext(l.Ctx, l.Binary, "verify", "--otlp-url", s.Addr(harness.PortOTLPGRPC), "--url", s.URL(harness.PortTempo, ""), "--every", steadyVerify.String(), "--listen", "")
 	var out bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &out
 	if err := cmd.Start(); err != nil {

@@ -1925,8 +1925,8 @@ spec:
       imagePullPolicy: IfNotPresent
       command: [clew, verify]
       args:
-        - --endpoint=clew-distributor:4317
-        - --query=http://clew-frontend:3200
+        - --otlp-url=clew-distributor:4317
+        - --url=http://clew-frontend:3200
         - --wait=30s
         - --tenant=clew-verify
       securityContext:

@@ -1484,8 +1484,8 @@ spec:
       imagePullPolicy: IfNotPresent
       command: [clew, verify]
       args:
-        - --endpoint=traces-distributor:4317
-        - --query=https://traces-frontend:3200
+        - --otlp-url=traces-distributor:4317
+        - --url=https://traces-frontend:3200
         - --wait=30s
         - --ca=/etc/clew/tls/ca.crt
         - --cert=/etc/clew/tls/tls.crt

@@ -1998,8 +1998,8 @@ spec:
       imagePullPolicy: IfNotPresent
       command: [clew, verify]
       args:
-        - --endpoint=traces-clew-distributor:4317
-        - --query=https://traces-clew-frontend:3200
+        - --otlp-url=traces-clew-distributor:4317
+        - --url=https://traces-clew-frontend:3200
         - --wait=30s
         - --tenant=clew-verify
         - --ca=/etc/clew/tls/ca.crt

@@ -270,8 +270,8 @@ spec:
       imagePullPolicy: IfNotPresent
       command: [clew, verify]
       args:
-        - --endpoint=traces-clew-distributor:4317
-        - --query=http://traces-clew-frontend:3200
+        - --otlp-url=traces-clew-distributor:4317
+        - --url=http://traces-clew-frontend:3200
         - --wait=30s
       securityContext:
         allowPrivilegeEscalation: false

@@ -417,8 +417,8 @@ spec:
       imagePullPolicy: IfNotPresent
       command: [clew, verify]
       args:
-        - --endpoint=traces-distributor:4317
-        - --query=http://traces-frontend:3200
+        - --otlp-url=traces-distributor:4317
+        - --url=http://traces-frontend:3200
         - --wait=30s
       securityContext:
         allowPrivilegeEscalation: false

@@ -12,10 +12,11 @@ import (
 
 // otherWords has the words that other programs use for Clew's flags.
 var otherWords = map[string][]string{
-	"url":    {"endpoint", "server", "host", "addr", "address"},
-	"start":  {"since", "from", "last"},
-	"end":    {"until", "to", "at", "time"},
-	"output": {"json", "format", "o"},
+	"url":      {"endpoint", "server", "host", "addr", "address"},
+	"otlp-url": {"endpoint"},
+	"start":    {"since", "from", "last"},
+	"end":      {"until", "to", "at", "time"},
+	"output":   {"json", "format", "o"},
 }
 
 // SuggestForMistakes makes every unknown command and flag an error that says what to type instead. Call it after all

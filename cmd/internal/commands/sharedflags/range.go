@@ -28,9 +28,13 @@ func (r *Range) Register(f *pflag.FlagSet, startHelp, endHelp string) {
 // Since adds --since DURATION, which other programs have, as a spelling of --start. zero is the start that 0 stands
 // for. A command that deletes does not take it: "since 30d" is too easily read as "older than 30 days".
 func Since(f *pflag.FlagSet, zero string) {
-	flag := Alias(f, "since", "start")
-	flag.Value = since{flag.Value, zero}
-	flag.DefValue = "0s"
+	start := f.Lookup("start")
+	last := new(string)
+	f.AddFlag(&pflag.Flag{
+		Name: "since", Usage: "the same as --start", DefValue: "0s", Hidden: true,
+		Value: since{spelling{start.Value, "since", last}, zero},
+	})
+	start.Value = spelling{start.Value, "start", last}
 }
 
 type since struct {
@@ -49,6 +53,26 @@ func (s since) Set(text string) error {
 		return s.Value.Set(s.zero)
 	}
 	return s.Value.Set("now-" + text)
+}
+
+// spelling is one name of a value that has two. It is an error to give both with different values.
+type spelling struct {
+	pflag.Value
+	name string
+	last *string // the name that has set the value, if any
+}
+
+func (s spelling) Set(text string) error {
+	before := s.String()
+	err := s.Value.Set(text)
+	if err != nil {
+		return err
+	}
+	if *s.last != "" && *s.last != s.name && s.String() != before {
+		return fmt.Errorf("--%s means the same and has another value: give only one of them", *s.last)
+	}
+	*s.last = s.name
+	return nil
 }
 
 // Parse returns the range. An end that is not given is 0.

@@ -20,22 +20,26 @@ func parseServer(args ...string) (*Server, error) {
 	f := pflag.NewFlagSet("", pflag.ContinueOnError)
 	f.SetOutput(io.Discard)
 	s.Register(f, "the server")
-	Alias(f, "endpoint", "url")
 	return s, f.Parse(args)
 }
 
-func TestAlias(t *testing.T) {
+func TestSince(t *testing.T) {
 	for args, want := range map[string]string{
-		"":                           "default",
-		"--endpoint a":               "a",
-		"--endpoint a --url a":       "a",
-		"--endpoint a --endpoint b":  "b",
-		"--endpoint a --url b":       "--endpoint means the same",
-		"--url default --endpoint b": "--url means the same",
+		"--since 0":                 "now",
+		"--since 1h":                "now-1h",
+		"--since 1h --start now-1h": "now-1h",
+		"--since 1h --since 2h":     "now-2h",
+		"--since 1h --start now-2h": "--since means the same",
+		"--start now-2h --since 1h": "--start means the same",
 	} {
-		s, err := parseServer(strings.Fields(args)...)
-		if s.URL != want && !strings.Contains(fmt.Sprint(err), want) || s.URL == want && err != nil {
-			t.Errorf("%s: %q, %v; want %q", args, s.URL, err, want)
+		var r Range
+		f := pflag.NewFlagSet("", pflag.ContinueOnError)
+		f.SetOutput(io.Discard)
+		r.Register(f, "", "")
+		Since(f, "now")
+		err := f.Parse(strings.Fields(args))
+		if err == nil && r.Start != want || err != nil && (want[0] != '-' || !strings.Contains(err.Error(), want)) {
+			t.Errorf("%s: %q, %v; want %q", args, r.Start, err, want)
 		}
 	}
 }

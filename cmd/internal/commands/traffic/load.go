@@ -180,7 +180,6 @@ Progress goes to standard error once a second, and the report to standard output
 	f := cmd.Flags()
 	f.SortFlags = false
 	o.register(f, otlpHelp)
-	sharedflags.Alias(f, "endpoint", "url")
 	f.StringVar(&o.fleet, "fleet", string(loadgen.Shop), "the simulated system: shop, large-shop or mesh")
 	f.Float64Var(&o.rate, "rate", 1000, "spans per second; 0 means full speed")
 	f.Int64Var(&o.spans, "spans", 0, "stop after the trace that reaches this many spans; 0 means no limit")

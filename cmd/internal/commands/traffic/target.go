@@ -15,7 +15,6 @@ import (
 type targetFlags struct {
 	server sharedflags.Server
 	target drive.Target
-	tls    bool
 }
 
 const otlpHelp = "host:port or URL that receives OTLP (default localhost:4317, or :4318 over HTTP)"
@@ -25,8 +24,6 @@ func (o *targetFlags) register(f *pflag.FlagSet, urlHelp string) {
 	o.server.Register(f, urlHelp)
 	f.StringVar(&o.target.Protocol, "protocol", drive.GRPC, "grpc, http/protobuf or http/json")
 	f.StringVar(&o.target.Compression, "compression", "none", "none, gzip, zstd or snappy")
-	f.BoolVar(&o.tls, "tls", false, "the same as https:// in the URL that receives OTLP")
-	f.Lookup("tls").Hidden = true
 	o.target.RetryFor = time.Minute
 	f.Var(setting.Duration{To: &o.target.RetryFor}, "retry-for", "how long to retry a refused request")
 }
@@ -41,7 +38,7 @@ func (o *targetFlags) complete(endpoint string) error {
 	for key := range header {
 		o.target.Headers[strings.ToLower(key)] = header.Get(key) // as gRPC wants them
 	}
-	if o.tls || o.server.HasTLSFlags() {
+	if o.server.HasTLSFlags() {
 		o.target.TLS, err = o.server.TLS()
 		if err != nil {
 			return err

@@ -31,7 +31,7 @@ type verifyFlags struct {
 	listen      string
 	output      string
 	retried     bool
-	mayBeWebApp bool // false for the released --query, which names Tempo's API itself
+	mayBeWebApp bool // false for the default URL, which is that of Tempo's API
 }
 
 // NewVerifyCommand returns clew verify.
@@ -72,8 +72,6 @@ clew-verify-payment.`,
 	o.register(f, "URL to read from: that of the web app, of a tenant at the gateway, or of Tempo's API")
 	f.Lookup("protocol").Usage = "grpc or http/protobuf"
 	f.StringVar(&o.otlpURL, "otlp-url", "", otlpHelp)
-	sharedflags.Alias(f, "query", "url")
-	sharedflags.Alias(f, "endpoint", "otlp-url")
 	f.IntVar(&o.traces, "traces", 3, "traces to write in each round")
 	o.wait = 5 * time.Second
 	f.Var(setting.Duration{To: &o.wait}, "wait", "how long a result may be wrong before the check fails")

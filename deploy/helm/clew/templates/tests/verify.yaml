@@ -1,5 +1,4 @@
-{{- /* helm test writes traces and reads them back with each kind of query. The image may be of an earlier release,
-so the flags have the spellings that all releases know. */}}
+{{- /* helm test writes traces and reads them back with each kind of query. */}}
 {{- include "clew.normalize" . }}
 {{- $name := include "clew.fullname" . }}
 {{- $tls := and (include "clew.tls" .) (eq .Values.mode "cluster") }}
@@ -35,8 +34,8 @@ spec:
       imagePullPolicy: {{ .Values.image.pullPolicy }}
       command: [clew, verify]
       args:
-        - --endpoint={{ $name }}-distributor:4317
-        - --query={{ ternary "https" "http" (not (not $tls)) }}://{{ $name }}-frontend:3200
+        - --otlp-url={{ $name }}-distributor:4317
+        - --url={{ ternary "https" "http" (not (not $tls)) }}://{{ $name }}-frontend:3200
         - --wait=30s
         {{- if .Values.multitenancy }}
         - --tenant=clew-verify
