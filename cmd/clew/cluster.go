@@ -132,6 +132,12 @@ func (c *cluster) queriers() map[string]string {
 	return out
 }
 
+// tablesDiffer reports whether the available queriers have different tables of dialects.
+func (c *cluster) tablesDiffer() bool {
+	all := c.ring.View().With(ring.Querier)
+	return slices.ContainsFunc(all, func(i *ring.Instance) bool { return i.Reads.Dialects != all[0].Reads.Dialects })
+}
+
 // died reports whether a process disappeared without leaving the ring.
 func (c *cluster) died(name string) bool {
 	return slices.ContainsFunc(c.ring.View().All(), func(m ring.Member) bool { return m.Name == name && !m.Alive })

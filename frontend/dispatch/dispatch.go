@@ -64,6 +64,9 @@ type Options struct {
 	MaxLiveWork int64
 	// RowGroupRows is the usual size of a row group. 0 selects the default of blocks.
 	RowGroupRows int64
+	// TablesDiffer reports whether the queriers have different tables of dialects, as during some upgrades. No query is
+	// sharded then, because its parts would count by different meanings. Nil means that they never differ.
+	TablesDiffer func() bool
 	Logger       *slog.Logger
 	Registerer   prometheus.Registerer // may be nil
 }

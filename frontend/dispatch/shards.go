@@ -19,7 +19,12 @@ import (
 const minAggregateShards = 8
 
 // maxShards returns the number of shards of the largest queries.
-func (d *Dispatcher) maxShards() int { return min(len(d.workers()), d.cfg.MaxShards) }
+func (d *Dispatcher) maxShards() int {
+	if d.opts.TablesDiffer != nil && d.opts.TablesDiffer() {
+		return 1
+	}
+	return min(len(d.workers()), d.cfg.MaxShards)
+}
 
 // shardsFor returns the shards for some work, in the unit of plan.Cost. Their number is a power of two or the
 // maximum, so that it seldom changes: queriers cache their results by shard.

@@ -3,6 +3,7 @@ package dispatch_test
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -74,6 +75,25 @@ func searchOn(t *testing.T, id tenant.ID, query string, rows int64, takes func(s
 	}
 	slices.Sort(counts)
 	return counts
+}
+
+func TestQueriersWithDifferentTablesShareNoQuery(t *testing.T) {
+	for differ, want := range map[bool]int{false: 4, true: 1} {
+		synctest.Test(t, func(t *testing.T) {
+			f, querier := &fleet{}, &searches{rows: 1e12, takes: func(storage.Shard) time.Duration { return time.Second }}
+			for n := range 4 {
+				f.all = append(f.all, dispatch.Worker{Name: fmt.Sprint("querier-", n), Querier: querier})
+			}
+			d := dispatch.New(dispatch.DefaultConfig(), f.workers, dispatch.Options{Logger: slog.New(slog.DiscardHandler), TablesDiffer: func() bool { return differ }})
+			q, err := traceql.Parse(`{ span:outcome = "failed" }`)
+			if err == nil {
+				_, err = d.SearchTraceQL(t.Context(), "shop", &traceql.SearchRequest{Query: q, Limit: 1})
+			}
+			if synctest.Wait(); err != nil || len(querier.shards) != want {
+				t.Errorf("the tables differ: %t. The search has the shards %v, and the error %v", differ, querier.shards, err)
+			}
+		})
+	}
 }
 
 // TestShardsGoToDifferentQueriers also checks that the number of shards follows the work.
