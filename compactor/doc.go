@@ -35,8 +35,8 @@
 // # Several compactors
 //
 // The compactors of a cluster divide the tenants among themselves. All compactors share the work for a large tenant,
-// which has 128 times compactor.block_bytes or more. Sharing needs conditional writes, and block format 4 or later. If
-// two compactors run the same merge, the manifest accepts only one result.
+// which has 128 times compactor.block_bytes or more. Sharing needs conditional writes. If two
+// compactors run the same merge, the manifest accepts only one result.
 //
 // Every compactor needs the same limits as the ingesters and queriers. With other limits the blocks are still correct,
 // but queries must scan them. A compactor downsamples nothing while its retention rules differ from those of the
@@ -48,8 +48,7 @@
 // a billion traces, 4 million fragments of split traces or 32,768 blocks gets an index of immutable segments instead.
 // The change needs no action. storage/crossblock/segments describes how the compactors add a segment.
 //
-// A tenant that outgrows the single index gets no index while the cluster writes block format 3. Neither does a tenant
-// with more than 32,768 blocks but under 4 million traces.
+// A tenant with more than 32,768 blocks but under 4 million traces gets no index.
 //
 // # Stored summaries
 //

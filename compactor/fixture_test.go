@@ -34,8 +34,7 @@ type lab struct {
 	reg       prometheus.Registerer
 	boot      uuid.UUID
 	seq       uint64
-	format    int            // of the blocks that are added; 0 is the newest
-	counted   *derived.Rules // by which they are counted
+	counted   *derived.Rules // by which the blocks that are added are counted
 	// stored says of the identity of each span when it was stored last.
 	stored map[tenant.ID]map[[32]byte]time.Time
 }
@@ -96,7 +95,7 @@ func (l *lab) buildOf(id tenant.ID, requests [][]byte) (manifest.Add, map[[32]by
 	}
 	set.Seal()
 	l.seq++
-	o := block.WriteOptions{ID: ulid.Make(), Tenant: id, ClusterID: "lab", Created: l.now, Format: l.format, Rules: l.counted,
+	o := block.WriteOptions{ID: ulid.Make(), Tenant: id, ClusterID: "lab", Created: l.now, Rules: l.counted,
 		Coverage: []block.Coverage{{Boot: l.boot, Builder: "lab", Intervals: block.Intervals{{From: l.seq, To: l.seq}}}}}
 	s, err := l.manifests.Commit(ctx, id)
 	if err != nil {

@@ -27,7 +27,6 @@ import (
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
-	"github.com/clewtrace/clew/storage/versions"
 )
 
 // allowSegments lets a tenant of any size have a segmented trace index. The test must not be parallel.
@@ -319,19 +318,6 @@ func TestOwnerFinishesForOthers(t *testing.T) {
 	}
 	if w.turns(stalledAfter); p.receipt().State != deletion.Finished {
 		t.Errorf("%+v", p.receipt().Purge)
-	}
-}
-
-// TestNoSharingBesideEarlierReleases checks that the owner does the work for a large tenant as earlier releases
-// expect, while one of them is in the cluster.
-func TestNoSharingBesideEarlierReleases(t *testing.T) {
-	w := largeCrew(t)
-	c := w.all["a"]
-	w.alive, c.env.Owns = w.alive[:1], func(work string) bool { return work == "a" }
-	c.env.Writes = func() versions.Set { return versions.Set{RPC: 1, Log: 1, Block: 3} }
-	w.anHour("a", 3)
-	if w.turns(time.Hour); len(w.blocks("a")) != 1 || c.tenant("a").traces.Segments() != nil {
-		t.Errorf("%d blocks are left; the index is segmented: %v", len(w.blocks("a")), c.tenant("a").traces.Segments() != nil)
 	}
 }
 

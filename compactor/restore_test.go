@@ -22,11 +22,11 @@ import (
 	"github.com/clewtrace/clew/storage/backend/backendtest"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/deletion"
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
-	"github.com/clewtrace/clew/storage/versions"
 )
 
 // backup has the objects of a store, without their modification times.
@@ -145,7 +145,7 @@ func (l *rulesLab) pushTrace(n int) { l.push(spanOf(n, 1, "a", ptrace.StatusCode
 // If earlier is set, an earlier release has done that, and this one has started since.
 func upgradedLab(t *testing.T, earlier bool) *rulesLab {
 	l := newRulesLab(t, 1, "rules: []", func(c *Config) { c.Retention = 6 * day })
-	l.format = 3
+	l.counted = otherRules()
 	for n := 1; n <= 4; n++ {
 		l.pushTrace(n)
 		time.Sleep(day)
@@ -377,8 +377,8 @@ func TestRewritesRecordTheAge(t *testing.T) {
 	}
 	for name, cause := range map[string]func(*purgeLab){
 		"merge": func(l *purgeLab) { l.now = l.now.Add(2 * time.Hour) },
-		"conversion to format 3": func(l *purgeLab) {
-			l.c.env.PinnedFormat, l.c.env.Writes = 3, func() versions.Set { return versions.Set{Block: 3} }
+		"upgrade": func(l *purgeLab) {
+			l.c.env.Rules = func(tenant.ID) *derived.Rules { return otherRules() }
 		},
 		"deletion": func(l *purgeLab) { l.delete(true) },
 		"redaction": func(l *purgeLab) {

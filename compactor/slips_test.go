@@ -14,7 +14,6 @@ import (
 	"github.com/clewtrace/clew/storage/retention"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/tenant"
-	"github.com/clewtrace/clew/storage/versions"
 )
 
 // restartWith continues with the default configuration and some changes to it, of which rules are the file's text.
@@ -280,13 +279,6 @@ func TestChangedMeaningWaits(t *testing.T) {
 		"patterns and a name": {`{ name = "job" }`, withoutPatterns, false},
 		"dialects": {`{ span:outcome = "failed" }`, func(o *Options) {
 			o.Rules = func(tenant.ID) *derived.Rules { return patterns.WithDialects(1) }
-		}, true},
-		"block format": {`{ span:class = "http" }`, func(o *Options) {
-			o.Writes = func() versions.Set {
-				written := versions.Newest()
-				written.Block = derived.FirstFormatWithFacts
-				return written
-			}
 		}, true},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -17,6 +17,7 @@ import (
 	"github.com/clewtrace/clew/compactor/thin"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/backend/local"
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/retention"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -127,11 +128,11 @@ func decodeSpan(b []byte) decodedSpan {
 	return decodedSpan{s, trace.ID(s.TraceID())}
 }
 
-// arrive pushes the spans of an hour, in one or two blocks of any format.
+// arrive pushes the spans of an hour, in one or two blocks, of which some are outdated.
 func (o *oracle) arrive(hour int) {
 	spans := o.waiting[hour]
 	for some := range slices.Chunk(spans, 1+len(spans)/2+o.rng.IntN(1+len(spans))) {
-		o.format = []int{0, 0, 0, 3, 4}[o.rng.IntN(5)]
+		o.counted = []*derived.Rules{nil, nil, nil, otherRules(), otherRules()}[o.rng.IntN(5)]
 		o.push(some...)
 		o.addRequests("b", some...)
 	}

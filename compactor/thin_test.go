@@ -32,7 +32,6 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/redact"
 	"github.com/clewtrace/clew/storage/trace"
-	"github.com/clewtrace/clew/storage/versions"
 )
 
 const (
@@ -413,13 +412,7 @@ func TestThinningWithDeletionAndUpgrade(t *testing.T) {
 		}
 		check()
 
-		// While an earlier release is in the cluster, nothing is thinned, and nothing expires early.
-		l.c.env.Writes = func() versions.Set { s := versions.Newest(); s.Block = 3; return s }
-		l.at(40 * day)
-		if check(); !strings.Contains(l.logged.String(), "cannot read block format 4") {
-			t.Error(l.logged.String())
-		}
-		l.c.env.Writes, others = versions.Newest, 0
+		others = 0
 		l.at(41 * day)
 		check()
 	})

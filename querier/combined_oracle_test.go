@@ -83,15 +83,6 @@ func truthOf(f *fleet, namespaces []string) *truth {
 	return w
 }
 
-// exactEdges has the blocks of other dialects scanned, so that their edges can be compared with the truth.
-type exactEdges struct{ rollups.Source }
-
-func (s exactEdges) Rollups(ctx context.Context, id tenant.ID, req *rollups.Request) (*rollups.Answer, error) {
-	exact := *req
-	exact.ExactFacts = true
-	return s.Source.Rollups(ctx, id, &exact)
-}
-
 // probe asks a querier one question, and says how the answer differs from the truth.
 type probe struct {
 	name string
@@ -182,7 +173,7 @@ func randomProbes(f *fleet) []probe {
 				}
 				return r
 			}
-			got := evaluate(exactEdges{q})
+			got := evaluate(q)
 			return w.diffCounts(got.Completeness.Estimated, func(w *truth) string {
 				return differ(got.Value.String(), evaluate(w.traces).Value.String(), got.Completeness, nil)
 			}), nil

@@ -102,8 +102,6 @@ func (o *objects) Local() bool { return o.local }
 // memoryBlocks is a Blocks over in-memory blocks. Its state changes as a manifest does, and blocks are
 // opened from its entries.
 type memoryBlocks struct {
-	format int // that writeGroups writes; 0 is the newest
-
 	cache *block.Cache
 	read  func() // the read hook for new blocks
 
@@ -193,7 +191,7 @@ func (s *memoryBlocks) writeGroups(t testing.TB, rng *rand.Rand, set *columns.Se
 	set.Seal()
 	id, o := s.create(rng)
 	m, err := block.Write(t.Context(), o, set, set.Order(), block.WriteOptions{ID: id, Tenant: tenant.Single, ClusterID: "c",
-		RowGroupRows: group, PageRows: page, Format: s.format})
+		RowGroupRows: group, PageRows: page})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -15,7 +15,6 @@ import (
 	"github.com/clewtrace/clew/querier/offline"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/crossblock/corrections"
-	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/rollups/rollupstest"
@@ -57,11 +56,8 @@ func (s *memoryBlocks) storeCorrections(ctx context.Context) (more bool, err err
 	return offline.StoreCorrections(ctx, s, nil, tenant.Single, s.notes)
 }
 
-func (f *fleet) note() { f.noteUnder(f.t.Context()) }
-
-// noteUnder stores the corrections for the rules of a context.
-func (f *fleet) noteUnder(ctx context.Context) {
-	if more, err := f.blocks.storeCorrections(ctx); more || err != nil {
+func (f *fleet) note() {
+	if more, err := f.blocks.storeCorrections(f.t.Context()); more || err != nil {
 		f.t.Fatal(more, err)
 	}
 }
@@ -81,15 +77,15 @@ func TestStoredCorrectionsOracle(t *testing.T) {
 		f := newFleet(t, rng)
 		for change := range 25 {
 			f.change()
-			noted, generation := rng.IntN(2) == 0, f.anyGeneration()
+			noted := rng.IntN(2) == 0
 			if noted {
-				f.noteUnder(generation)
+				f.note()
 			}
 			outOfWindow := slices.ContainsFunc(f.blocks.list(), func(e *manifest.Entry) bool { return e.OutOfWindow.Traces > 0 })
 			noted = noted && len(f.inLive[0])+len(f.inLive[1])+len(f.deleted) == 0 && !outOfWindow
 			all := f.traces(nil)
 			for range 3 {
-				ctx, req := generation, rollupstest.RandomRequest(rng, minutesBegin)
+				ctx, req := t.Context(), rollupstest.RandomRequest(rng, minutesBegin)
 				if req.Attributes, req.Explain = nil, true; rng.IntN(3) > 0 {
 					req.Subject = rollups.Edges
 				}
@@ -103,8 +99,7 @@ func TestStoredCorrectionsOracle(t *testing.T) {
 				if how := f.differs(ctx, req, got, all); how != "" {
 					t.Fatalf("round %d, change %d: %s", round, change, how)
 				}
-				notStored := derived.FromContext(ctx).Earlier() && req.View().Needs()&rollups.ByEnvironment != 0
-				if noted && !notStored && redact.FromContext(ctx) == nil {
+				if noted && redact.FromContext(ctx) == nil {
 					if spared++; readsSpans(got.Plan) {
 						t.Fatalf("round %d, change %d: spans are read: %v", round, change, got.Plan)
 					}
@@ -132,31 +127,14 @@ func callsBetweenBlocks(t *testing.T) *fleet {
 	return f
 }
 
-// notedVersion2 holds the corrections of callsBetweenBlocks. Any change of their names or counts needs a
-// new format version.
+// notedVersion2 holds the corrections of callsBetweenBlocks, as 0.6.0 has stored them. Any change of their names or
+// counts needs a new format version.
 var notedVersion2 = notes{
-	{Block: ulid.ULID{15: 1}, Kind: "links2", Digest: 0x27d0ee25f8d03bb3}: nil,
-	{Block: ulid.ULID{15: 2}, Kind: "links2", Digest: 0x27d0ee25f8d03bb3}: nil,
-	{Block: ulid.ULID{15: 3}, Kind: "links2", Digest: 0x27d0ee25f8d03bb3}: fromHex("1f000000000000f03f00000000000473686f7000046d61696c000000000000000f9ce8850e020000000500d00ffe0200"),
-	{Block: ulid.ULID{15: 3}, Kind: "split2", Digest: 0x51c29ef6b28596a1}: fromHex("30000000000000f03f00000000000473686f70000977617265686f757365000c7669727475616c5f6e6f646500000000082398e8850e010000000901ffa7d6b907c50f010102010000000901ffa7d6b907c50f0101" +
+	{Block: ulid.ULID{15: 1}, Kind: "links2", Digest: 0x923ebe2c84860416}: nil,
+	{Block: ulid.ULID{15: 2}, Kind: "links2", Digest: 0x923ebe2c84860416}: nil,
+	{Block: ulid.ULID{15: 3}, Kind: "links2", Digest: 0x923ebe2c84860416}: fromHex("1f000000000000f03f00000000000473686f7000046d61696c000000000000000f9ce8850e020000000500d00ffe0200"),
+	{Block: ulid.ULID{15: 3}, Kind: "split2", Digest: 0xbc306efd3e3b5f04}: fromHex("30000000000000f03f00000000000473686f70000977617265686f757365000c7669727475616c5f6e6f646500000000082398e8850e010000000901ffa7d6b907c50f010102010000000901ffa7d6b907c50f0101" +
 		"20000000000000f03f00000000000473686f70000573746f636b00000000000000139ce8850e04000000090080d0acf30ec50f0401"),
-}
-
-// These are notedVersion2 under the rules of later formats. The spans have no environments and no facts, so only the
-// digests differ.
-var (
-	notedForFormat5 = notedWithDigests(0x7d144e8b5d51a5d9, 0xa705ff5c170700c7)
-	notedForFormat6 = notedWithDigests(0xb3fe1f50395f1049, 0xddefd020f3146b37)
-)
-
-func notedWithDigests(links, split uint64) notes {
-	digests := map[corrections.Kind]uint64{"links2": links, "split2": split}
-	out := notes{}
-	for n, counts := range notedVersion2 {
-		n.Digest = digests[n.Kind]
-		out[n] = counts
-	}
-	return out
 }
 
 func fromHex(s string) []byte {
@@ -170,14 +148,8 @@ func fromHex(s string) []byte {
 // TestCorrectionsVersion2 checks that stored corrections serve every minute, including minutes in which
 // their block has no span. Unreadable corrections are computed again.
 func TestCorrectionsVersion2(t *testing.T) {
-	t.Run("format 4", func(t *testing.T) { checkKeptCorrections(t, 4, notedVersion2) })
-	t.Run("format 5", func(t *testing.T) { checkKeptCorrections(t, 5, notedForFormat5) })
-	t.Run("format 6", func(t *testing.T) { checkKeptCorrections(t, 6, notedForFormat6) })
-}
-
-func checkKeptCorrections(t *testing.T, format int, kept notes) {
-	f, ctx := callsBetweenBlocks(t), derived.NewContext(t.Context(), (*derived.Rules)(nil).ForFormat(format))
-	f.noteUnder(ctx)
+	f, ctx, kept := callsBetweenBlocks(t), t.Context(), notedVersion2
+	f.note()
 	maps.DeleteFunc(f.blocks.notes, func(n corrections.Name, _ []byte) bool { return isDay(n) })
 	if !maps.EqualFunc(f.blocks.notes, kept, func(a, b []byte) bool { return len(a) == len(b) }) { // series are in any order
 		for n, counts := range f.blocks.notes {

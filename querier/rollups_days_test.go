@@ -21,7 +21,6 @@ import (
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/crossblock/corrections"
 	"github.com/clewtrace/clew/storage/crossblock/days"
-	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/rollups/rollupstest"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
@@ -86,7 +85,6 @@ func (f *fleet) longProbes(daysBefore int) (probes []probe) {
 func fleetOfDays(t *testing.T, rng *rand.Rand) *fleet {
 	f := newFleet(t, rng)
 	f.spans = nil
-	f.formats = []int{0, 0, 0, 0, 0, 0, 5, 5, 4}
 	f.blocks.notes = notes{}
 	for hours := 72; hours >= 0; hours -= 1 + rng.IntN(9) {
 		at := minutesBegin.Truncate(time.Hour).Add(-time.Duration(pick(rng, hours, hours, hours/24*24+3)) * time.Hour)
@@ -218,13 +216,7 @@ func (f *fleet) blockReads() (n int64) {
 // steadyDays has a block for each six hours of some days before minutesBegin. Each service has a call in each hour.
 // The last spans of a block are in the next one too.
 func steadyDays(t *testing.T, count, services int) (f *fleet, from rollups.Minute) {
-	return steadyDaysIn(t, 0, count, services)
-}
-
-// steadyDaysIn is steadyDays with blocks of a format.
-func steadyDaysIn(t *testing.T, format, count, services int) (f *fleet, from rollups.Minute) {
 	f = newFleet(t, rand.New(rand.NewPCG(1, 0)))
-	f.blocks.format = format
 	begin := minutesBegin.Truncate(24*time.Hour).AddDate(0, 0, -count)
 	var inBlock [][]byte
 	for hour := range 24 * count {
@@ -338,18 +330,10 @@ func TestDamagedDays(t *testing.T) {
 
 var keepDays = flag.Bool("keep-days", false, "write the fixture of a new version of the summaries of days")
 
-// TestKeptDays checks the names and the bytes of version 1. Any change of them needs new kinds.
+// TestKeptDays checks the names and the bytes of version 1, as 0.6.0 has written them. Any change of them needs new kinds.
 func TestKeptDays(t *testing.T) {
-	t.Run("format 5", func(t *testing.T) { checkKeptDays(t, 5) })
-	t.Run("format 6", func(t *testing.T) { checkKeptDays(t, 6) })
-}
-
-func checkKeptDays(t *testing.T, format int) {
-	f, from := steadyDaysIn(t, format, 2, 3)
+	f, from := steadyDays(t, 2, 3)
 	dir, w := filepath.Join("testdata", "days1"), truthOf(f, nil)
-	w.ctx = derived.NewContext(w.ctx, (*derived.Rules)(nil).ForFormat(format))
-	clear(f.blocks.notes)
-	f.noteUnder(w.ctx)
 	for n, made := range f.blocks.notes {
 		if !isDay(n) {
 			continue
@@ -375,5 +359,15 @@ func checkKeptDays(t *testing.T, format int) {
 		if diff != "" || countSteps(steps, view.DayStep) != 2 || countSteps(steps, "count from the index") > 0 {
 			t.Errorf("%+v: %s; the steps are %v", req, diff, steps)
 		}
+	}
+}
+
+// 0.6.0 also stores the summary of a day with an old block, under the same name, but with that block's counts.
+func TestDaysWithOldBlocksAreNotUsed(t *testing.T) {
+	f, from := steadyDays(t, 2, 3)
+	req := &rollups.Request{From: from, To: from + 2*days.Minutes, Step: 60, By: rollups.ByService}
+	f.blocks.list()[0].Dialects = 0
+	if diff, steps := f.rollupsProbe(req).ask(truthOf(f, nil), f.querierWithout()); diff != "" || countSteps(steps, view.DayStep) != 1 {
+		t.Errorf("%s; the steps are %v", diff, steps)
 	}
 }

@@ -60,7 +60,7 @@ func (f *fleet) cutWith(from int, rules *derived.Rules, groupRows int) *manifest
 	set := f.live.sets[from]
 	set.Seal()
 	id, o := f.blocks.create(f.rng)
-	m, err := block.Write(f.t.Context(), o, set, set.Order(), block.WriteOptions{ID: id, Tenant: tenant.Single, ClusterID: "c", RowGroupRows: groupRows, Rules: rules, Format: f.format})
+	m, err := block.Write(f.t.Context(), o, set, set.Order(), block.WriteOptions{ID: id, Tenant: tenant.Single, ClusterID: "c", RowGroupRows: groupRows, Rules: rules})
 	if err != nil {
 		f.t.Fatal(err)
 	}
@@ -70,7 +70,7 @@ func (f *fleet) cutWith(from int, rules *derived.Rules, groupRows int) *manifest
 }
 
 // TestRollupsWhileRulesChange is TestRollupsOracle for a tenant that changes its operation patterns and its
-// attributes for weights and environments, in a cluster that changes its block format. Every answer must follow the current rules, whatever its blocks were counted by.
+// attributes for weights and environments. Every answer must follow the current rules, whatever its blocks were counted by.
 func TestRollupsWhileRulesChange(t *testing.T) {
 	seed, fromIndex := testseed.New(t), 0
 	for round := range (minutesRounds(t) + 2) / 3 {
@@ -89,8 +89,6 @@ func TestRollupsWhileRulesChange(t *testing.T) {
 		}
 		for change := range 25 {
 			if change%6 == 0 {
-				f.format = pick(rng, 4, 5, 6, 7, 7)
-				f.dialects = pick(rng, 1, 2)
 				setRules(t, source, tenant.Single, pick(rng,
 					`"environment_attribute": `+pick(rng, `null`, `"k8s.namespace.name"`, `"service.version"`),
 					`"operation_patterns": `+pick(rng, `null`, `["/users/{name}"]`, `["^(get|put)$ => access", "job {n}"]`),

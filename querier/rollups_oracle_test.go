@@ -18,7 +18,6 @@ import (
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/block"
-	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/rollups/rollupstest"
@@ -28,7 +27,6 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/redact"
 	"github.com/clewtrace/clew/storage/trace"
-	"github.com/clewtrace/clew/storage/versions"
 )
 
 var minutesBegin = time.Unix(0, int64(base)).Truncate(time.Minute)
@@ -43,9 +41,6 @@ type fleet struct {
 	querier *querier.Querier
 	spans   [][]byte // not pushed yet
 
-	format, dialects int   // that the cluster writes, for withLimits
-	formats          []int // from which cut picks; 0 is the newest
-
 	pushed  [][]byte
 	inLive  [2][][]byte
 	inBlock map[*manifest.Entry][][]byte // only for blocks whose spans are known
@@ -53,7 +48,7 @@ type fleet struct {
 }
 
 func newFleet(t *testing.T, rng *rand.Rand) *fleet {
-	f := &fleet{t: t, rng: rng, format: block.FormatVersion(), dialects: versions.Newest().Dialects, formats: []int{0, 0, 0, 0, 0, 1, 2, 3, 4, 4, 5, 5, 6, 6},
+	f := &fleet{t: t, rng: rng,
 		live: new(changingSets), blocks: newMemoryBlocks(newCache(t, rng)), inBlock: map[*manifest.Entry][][]byte{},
 		spans: rollupstest.RandomSpans(rng, minutesBegin, 3+rng.IntN(25))}
 	for i := range f.spans { // most come with their neighbours
@@ -96,7 +91,7 @@ func (f *fleet) cut() {
 	set.Seal()
 	id, o := f.blocks.create(f.rng)
 	m, err := block.Write(f.t.Context(), o, set, set.Order(), block.WriteOptions{ID: id, Tenant: tenant.Single, ClusterID: "c",
-		RowGroupRows: pick(f.rng, 3, 20, 0), Format: pick(f.rng, f.formats...)})
+		RowGroupRows: pick(f.rng, 3, 20, 0)})
 	if err != nil {
 		f.t.Fatal(err)
 	}
@@ -181,7 +176,7 @@ func (f *fleet) differs(ctx context.Context, req *rollups.Request, got *rollups.
 	if redact.FromContext(ctx) != nil && sampledCalls(got.Series) > sampledCalls(want.Series) {
 		return fmt.Sprintf("%+v tells reader %v that hidden spans are sampled", req, redact.FromContext(ctx))
 	}
-	if rollupstest.IsOutdatedForm(req, got, want.Series) || rollupstest.FoldsRemovedEdges(req, got, want.Series) {
+	if rollupstest.FoldsRemovedEdges(req, got, want.Series) {
 		return ""
 	}
 	a, b := lines(rollupstest.Comparable(req, got.Series, want.Series)), lines(want.Series)
@@ -194,11 +189,6 @@ func (f *fleet) differs(ctx context.Context, req *rollups.Request, got *rollups.
 	return fmt.Sprintf("%+v, reader %v: has\n%s\nand lacks\n%s", req, redact.FromContext(ctx), only(a, b), only(b, a))
 }
 
-// anyGeneration returns a context with the default rules of a cluster that writes format 7, or sometimes 6, 5 or 4.
-func (f *fleet) anyGeneration() context.Context {
-	return derived.NewContext(f.t.Context(), (*derived.Rules)(nil).ForFormat(pick(f.rng, 7, 7, 7, 6, 5, 4)))
-}
-
 func sampledCalls(list []rollups.Series) (n float64) {
 	for _, s := range list {
 		n += s.Total().Sampled
@@ -208,9 +198,8 @@ func sampledCalls(list []rollups.Series) (n float64) {
 
 func minutesRounds(t *testing.T) int { return oracleRounds(t, 6, 20, 1000) }
 
-// TestRollupsOracle queries one querier repeatedly while spans arrive late and twice, are flushed in every
-// block format, merged, expired and deleted, under all generations of rules. The cache must never serve an
-// outdated result.
+// TestRollupsOracle queries one querier repeatedly while spans arrive late and twice, are flushed,
+// merged, expired and deleted. The cache must never serve an outdated result.
 func TestRollupsOracle(t *testing.T) {
 	seed, steps := testseed.New(t), map[string]int{}
 	for round := range minutesRounds(t) {
@@ -224,7 +213,7 @@ func TestRollupsOracle(t *testing.T) {
 			f.change()
 			all := f.traces(nil)
 			for _, req := range append(usual[:3:3], rollupstest.RandomRequest(rng, minutesBegin)) {
-				ctx := f.anyGeneration()
+				ctx := t.Context()
 				if rng.IntN(5) == 0 {
 					ctx = redact.NewContext(ctx, redact.Parse(pick(rng, "n1", "n2")))
 				}
@@ -291,22 +280,18 @@ func TestRollupsOfFailingBlocks(t *testing.T) {
 // TestEnvironmentsFromTheIndex checks which blocks answer for environments and stages without reading spans.
 func TestEnvironmentsFromTheIndex(t *testing.T) {
 	for _, c := range []struct {
-		name                 string
-		format, environments int
-		spanName             string
-		req                  rollups.Request
-		scans                bool
+		name         string
+		environments int
+		spanName     string
+		req          rollups.Request
+		scans        bool
 	}{
-		{"two", 5, 2, "query", rollups.Request{Environment: new("e1")}, false},
-		{"edges of two", 5, 2, "pg.connect", rollups.Request{Subject: rollups.Edges, By: rollups.ByEnvironment}, false},
-		{"a busy one of many", 5, 40, "query", rollups.Request{Subject: rollups.Edges, Environment: new("e0")}, false},
-		{"a rare one of many", 5, 40, "query", rollups.Request{Environment: new("e9")}, true},
-		{"a list of many", 5, 40, "query", rollups.Request{By: rollups.ByEnvironment}, false},
-		{"edges of many", 5, 40, "query", rollups.Request{Subject: rollups.Edges, By: rollups.ByEnvironment}, true},
-		{"one in format 4", 4, 1, "query", rollups.Request{Subject: rollups.Edges, By: rollups.ByEnvironment}, false},
-		{"two in format 4", 4, 2, "query", rollups.Request{By: rollups.ByEnvironment}, true},
-		{"no stage in format 4", 4, 2, "query", rollups.Request{By: rollups.ByStage | rollups.ByFacts}, false},
-		{"a stage in format 4", 4, 1, "pg.connect", rollups.Request{Subject: rollups.Edges}, true},
+		{"two", 2, "query", rollups.Request{Environment: new("e1")}, false},
+		{"edges of two", 2, "pg.connect", rollups.Request{Subject: rollups.Edges, By: rollups.ByEnvironment}, false},
+		{"a busy one of many", 40, "query", rollups.Request{Subject: rollups.Edges, Environment: new("e0")}, false},
+		{"a rare one of many", 40, "query", rollups.Request{Environment: new("e9")}, true},
+		{"a list of many", 40, "query", rollups.Request{By: rollups.ByEnvironment}, false},
+		{"edges of many", 40, "query", rollups.Request{Subject: rollups.Edges, By: rollups.ByEnvironment}, true},
 	} {
 		f, batch := newFleet(t, rand.New(rand.NewPCG(1, 1))), spans.New()
 		for n := range c.environments + 1 { // the first is the busiest, and ties go to the smaller name
@@ -316,7 +301,7 @@ func TestEnvironmentsFromTheIndex(t *testing.T) {
 		if _, err := f.live.sets[0].Append(batch.OTLP(), base); err != nil {
 			t.Fatal(err)
 		}
-		f.inLive[0], f.format = [][]byte{batch.OTLP()}, c.format
+		f.inLive[0] = [][]byte{batch.OTLP()}
 		f.cutWith(0, nil, 0)
 		req := &c.req
 		req.From, req.To, req.Step, req.Explain = rollups.Of(minutesBegin), rollups.Of(minutesBegin)+1, 1, true

@@ -23,7 +23,6 @@ import (
 	"github.com/clewtrace/clew/storage/backend/backendtest"
 	"github.com/clewtrace/clew/storage/crossblock/corrections"
 	"github.com/clewtrace/clew/storage/crossblock/segments"
-	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -290,9 +289,9 @@ func TestCorrectionsSurviveSegments(t *testing.T) {
 	useSegments(t, 1, 1<<20)
 	TestCorrectionsVersion2(t)
 	f := callsBetweenBlocks(t)
-	f.blocks.notes = maps.Clone(notedForFormat6)
-	f.noteUnder(derived.NewContext(t.Context(), (*derived.Rules)(nil).ForFormat(6)))
-	if names := slices.Collect(maps.Keys(f.blocks.notes)); slices.ContainsFunc(names, func(n corrections.Name) bool { _, ok := notedForFormat6[n]; return !ok && !isDay(n) }) {
+	f.blocks.notes = maps.Clone(notedVersion2)
+	f.note()
+	if names := slices.Collect(maps.Keys(f.blocks.notes)); slices.ContainsFunc(names, func(n corrections.Name) bool { _, ok := notedVersion2[n]; return !ok && !isDay(n) }) {
 		t.Errorf("the names have changed: %v", names)
 	}
 }

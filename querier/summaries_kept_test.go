@@ -12,19 +12,12 @@ import (
 
 	"github.com/clewtrace/clew/querier/exec"
 	"github.com/clewtrace/clew/storage/crossblock/corrections"
-	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/storagetest/spans"
 )
 
 // TestKeptSummaries pins the stored formats, and how some errors are classified. Summaries are never computed again,
 // so if it fails, give the kind a new version, or raise errorkind.Grouping. A missing file is written.
 func TestKeptSummaries(t *testing.T) {
-	checkKeptSummaries(t, 5, "")
-	checkKeptSummaries(t, 6, "-with-facts") // the ID of the rules is in the name of a summary
-}
-
-// checkKeptSummaries applies the rules of a block format. suffix ends the name of the file with the errors.
-func checkKeptSummaries(t *testing.T, format int, suffix string) {
 	f, batch := newFleet(t, rand.New(rand.NewPCG(1, 0))), spans.New()
 	s := spans.Span{Trace: spans.TraceID(1), ID: spans.ID(1), Service: "cart", Version: "1.2", Name: "GET /cart/42", Kind: ptrace.SpanKindServer, Start: minutesBegin,
 		Duration: time.Second, TraceState: "ot=th:c", Resource: spans.Attributes{"deployment.environment.name": "production"}, Attributes: spans.Attributes{"http.response.status_code": 503}}
@@ -38,7 +31,7 @@ func checkKeptSummaries(t *testing.T, format int, suffix string) {
 	event.PutStr("exception.message", "order 17 is unpaid")
 	event.PutStr("exception.stacktrace", "shop.PayError: order 17 is unpaid\n\tat shop.Cart.pay(Cart.java:1)\nCaused by: java.io.IOException: reset\n\tat shop.Bank.call(Bank.java:2)")
 	f.blocks.writeGroups(t, f.rng, setOf(t, batch.OTLP()), 0, 0)
-	f.summarizeBy((*derived.Rules)(nil).ForFormat(format))
+	f.summarizeBy(nil)
 	byKind := map[corrections.Kind][]byte{}
 	for name, stored := range f.blocks.notes {
 		byKind[name.Kind] = stored
@@ -49,9 +42,6 @@ func checkKeptSummaries(t *testing.T, format int, suffix string) {
 			t.Fatal(err)
 		}
 		file := filepath.Join("testdata", string(kind))
-		if kind == exec.ErrorsSummary.Kind {
-			file += suffix
-		}
 		want, err := os.ReadFile(file)
 		if os.IsNotExist(err) {
 			t.Errorf("%s was missing; writing it: %v", file, os.WriteFile(file, got, 0o644))

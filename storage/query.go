@@ -178,7 +178,7 @@ type Completeness struct {
 	// Estimated is true if the answer needs spans that retention rules have removed. Its counts are then
 	// estimated from the traces that were kept. Such an answer can still be Complete.
 	Estimated bool `json:",omitempty"`
-	// Outdated is true if some edges are as another version of the dialects has counted them. Nothing is missing for that.
+	// Outdated is true if a querier of 0.6.0 has answered with edges as an older block has counted them. Nothing is missing.
 	Outdated bool `json:"-" cbor:",omitempty"`
 	// NoRecords is true if a lookup has found that the tenant has no log records, which saves looking them up.
 	NoRecords bool `json:"-" cbor:",omitempty"`

@@ -11,7 +11,6 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/frontend"
-	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/storagetest/spans"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
@@ -36,19 +35,19 @@ groups:
         expr: '{ span:outcome = "failed" } | count_over_time() > 0'
 `
 
-// TestFailuresBesideOutdatedBlocks lets a service fail after an upgrade, while the block with its past is not counted again.
+// TestFailuresBesideOutdatedBlocks lets a service fail after a change of its rules, while the block with its past is not counted again.
 func TestFailuresBesideOutdatedBlocks(t *testing.T) {
 	c := testConfig(t)
 	c.SelfTracing.Enabled = false
-	c.Storage.BlockFormat = 6
-	upgrade := time.Now().Add(-15 * time.Minute)
+	c.Limits.Metrics.OperationPatterns = []string{"/cart/{id}"}
+	changed := time.Now().Add(-15 * time.Minute)
 	runFor(t, c, func(addr map[string]string) {
-		pushCallsOfShop(t, addr, upgrade.Add(-time.Hour), upgrade, false)
+		pushCallsOfShop(t, addr, changed.Add(-time.Hour), changed, false)
 		flushAll(t, addr)
 	})
-	c.Storage.BlockFormat = 0
+	c.Limits.Metrics.OperationPatterns = nil
 	c.Compactor.UpgradeRateBytes = 0
-	runFor(t, c, func(addr map[string]string) { pushCallsOfShop(t, addr, upgrade, time.Now(), true) }) // before an SLO counts
+	runFor(t, c, func(addr map[string]string) { pushCallsOfShop(t, addr, changed, time.Now(), true) }) // before an SLO counts
 	c.Ruler.Path = file(t, rulesOfFailures)
 	c.Ruler.EvaluationInterval = time.Second
 	runFor(t, c, func(addr map[string]string) {
@@ -59,10 +58,6 @@ func TestFailuresBesideOutdatedBlocks(t *testing.T) {
 		if !strings.Contains(body, `"kind":"errors","service":"shop"`) {
 			t.Errorf("shop has no incident: %s", body)
 		}
-		_, body = send(t, "GET", api+"/prometheus/api/v1/query?query=traces_service_graph_request_total", "")
-		if !strings.Contains(body, fmt.Sprintf(`"warnings":[%q]`, storage.OutdatedWarning)) {
-			t.Errorf("PromQL does not warn: %s", body)
-		}
 		res, err := http.Get(api + "/api/dependencies")
 		if err != nil {
 			t.Fatal(err)
@@ -70,7 +65,7 @@ func TestFailuresBesideOutdatedBlocks(t *testing.T) {
 		defer res.Body.Close()
 		var links struct{ Data, Errors []any }
 		err = json.NewDecoder(res.Body).Decode(&links)
-		if err != nil || len(links.Data) == 0 || len(links.Errors) > 0 || res.Header.Get(frontend.WarningHeader) == "" {
+		if err != nil || len(links.Data) == 0 || len(links.Errors) > 0 || res.Header.Get(frontend.WarningHeader) != "" {
 			t.Errorf("the dependencies are %+v, with the headers %v: %v", links, res.Header, err)
 		}
 	})

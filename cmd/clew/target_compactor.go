@@ -46,10 +46,10 @@ func (p *process) buildCompactor(ctx context.Context) error {
 		Clock:   p.clock,
 		Judge:   thin.New,
 		Archive: p.archive,
-		Writes:  p.writes.Writes, NewestDialects: p.writes.NewestDialects, PinnedFormat: p.c.Storage.BlockFormat,
-		Rules:  p.limits.Derived,
-		Purge:  p.purgeOptions(),
-		Logger: p.component("compactor"), Registerer: p.reg,
+		Writes:  p.writes.Writes,
+		Rules:   p.limits.Derived,
+		Purge:   p.purgeOptions(),
+		Logger:  p.component("compactor"), Registerer: p.reg,
 	})
 	if err != nil {
 		return err

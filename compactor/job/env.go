@@ -27,8 +27,6 @@ import (
 )
 
 const (
-	// FirstFormatWithThinning is the first block format that can record a thinning.
-	FirstFormatWithThinning = 4
 	// PurgeInterval is how often the compactor looks for new tombstones in the manifests that it has. A job that
 	// must notice a deletion accepts a manifest of this age.
 	PurgeInterval = time.Second
@@ -86,9 +84,6 @@ func NewEnv(manifests *manifest.Manifests, store backend.Store, cfg Config, o Op
 	}
 	if o.Writes == nil {
 		o.Writes = versions.Newest
-	}
-	if o.NewestDialects == nil {
-		o.NewestDialects = func() int { return versions.Newest().Dialects }
 	}
 	if o.Rules == nil {
 		o.Rules = func(tenant.ID) *derived.Rules { return nil }

@@ -48,17 +48,10 @@ type Options struct {
 	Judge NewJudge
 	// Archive gets the late spans of archived traces before retention removes them. It may be nil.
 	Archive *archive.Store
-	// Writes returns the format versions to write. If it is nil, no other process reads the store, and the
-	// compactor writes the newest versions.
+	// Writes returns the versions that the cluster writes, which say whether outdated blocks may be rewritten. If it is
+	// nil, no other process reads the store.
 	Writes func() versions.Set
-	// NewestDialects returns the newest version of the table of dialects that any process knows. Blocks that were counted
-	// by it are not counted again by an earlier one. If it is nil, no process knows more than this one.
-	NewestDialects func() int
-	// PinnedFormat is the block format that the operator has chosen, or 0. Blocks of later formats are then
-	// outdated.
-	PinnedFormat int
-	// Rules returns a tenant's rules, in the generation by which queriers count. Blocks get the generation of their
-	// format. If it is nil, the defaults apply.
+	// Rules returns a tenant's rules. If it is nil, the defaults apply.
 	Rules func(tenant.ID) *derived.Rules
 	// Purge lets the compactor finish deletions. If it is nil, it only rewrites blocks for their tombstones.
 	Purge      *PurgeOptions

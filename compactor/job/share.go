@@ -29,7 +29,7 @@ func (t *Tenant) Owned() bool { return t.Owns == nil || t.Owns(string(t.ID)) }
 
 // CheckShared records and reports whether the tenant is large, so that several compactors share its work.
 func (t *Tenant) CheckShared(s *manifest.State) (shared bool) {
-	if t.Owns != nil && !t.Manifests.ListMode() && t.AllShare() {
+	if t.Owns != nil && !t.Manifests.ListMode() {
 		bytes := uint64(0)
 		shared = slices.ContainsFunc(s.Blocks, func(e *manifest.Entry) bool {
 			bytes += e.Bytes()
@@ -48,10 +48,6 @@ func (t *Tenant) Shared() bool {
 	defer t.mu.Unlock()
 	return t.shared
 }
-
-// AllShare reports whether every process is of a release that knows large tenants and their indexes. These are the
-// releases that read block format 4.
-func (e *Env) AllShare() bool { return e.Writes().Block >= FirstFormatWithThinning }
 
 // OwnerOf returns a function that reports whether this compactor has the piece of some work with a number. The
 // function caches its results, so use it for one decision only.

@@ -124,16 +124,7 @@ func (mg *Merger) Run(ctx context.Context, p *job.Pass, jobs []plan.Job) (change
 
 // Merge writes the outputs of a job, and swaps them for the inputs in the manifest. id names that change.
 func (mg *Merger) Merge(ctx context.Context, s *manifest.State, j *plan.Job, id ulid.ULID) (*block.Merged, error) {
-	o := block.MergeOptions{Level: j.Level, Format: mg.Writes().Block, MaxRows: j.MaxSpans, Origin: rewrite.OriginOf(j.Inputs...)}
-	if j.Inputs[0].RollupsOnly() {
-		// An earlier format would lose their environments for good, and the older process may soon be gone.
-		for _, e := range j.Inputs {
-			o.Format = max(o.Format, int(e.MinReader))
-		}
-		if mg.PinnedFormat != 0 {
-			o.Format = min(o.Format, mg.PinnedFormat)
-		}
-	}
+	o := block.MergeOptions{Level: j.Level, MaxRows: j.MaxSpans, Origin: rewrite.OriginOf(j.Inputs...)}
 	if err := keepThinning(&o, j.Inputs, id); err != nil {
 		return nil, err
 	}
@@ -154,10 +145,7 @@ func keepThinning(o *block.MergeOptions, inputs []*manifest.Entry, id ulid.ULID)
 			return fmt.Errorf("blocks %s and %s cannot be merged: retention rules have downsampled them differently", first.ID, e.ID)
 		}
 	}
-	if first.NeedsThinningFormat() {
-		o.Format = max(o.Format, job.FirstFormatWithThinning)
-	}
-	if first.Thinning == nil || o.Format < job.FirstFormatWithThinning {
+	if first.Thinning == nil {
 		return nil
 	}
 	t := *first.Thinning

@@ -10,12 +10,9 @@ import (
 	"github.com/clewtrace/clew/storage/manifest"
 )
 
-// A block is outdated if it has an earlier format, or if its rollups were counted under other rules than
-// its tenant has now. Queries must scan such a block for what it lacks. The compactor rewrites outdated
-// blocks when it has nothing else to do, at a limited rate.
-
-// firstFormatWithRules is the first block format that is worth a rewrite.
-const firstFormatWithRules = 4
+// A block is outdated if it has an earlier format, or if its rollups were counted under other rules than its tenant has
+// now. Queries must scan such a block, and convert its counts of removed spans. The compactor rewrites outdated blocks
+// when it has nothing else to do, at a limited rate. That is a merge with one input, so a crash leaves either block.
 
 // UpgradeRate limits the rewrites of outdated blocks of all tenants together. Env.Working guards it.
 type UpgradeRate struct {
@@ -24,35 +21,23 @@ type UpgradeRate struct {
 
 // outdatedBlocks returns a tenant's blocks that need a rewrite.
 func (mg *Merger) outdatedBlocks(blocks *inventory.Inventory) []*manifest.Entry {
-	format := mg.Writes().Block
-	rules := mg.Rules(mg.ID).ForFormat(format)
-	reader := block.MinReaderOf(format)
+	rules := mg.Rules(mg.ID)
 	checksum := manifest.RulesChecksum(rules.ID())
-	newestDialects := mg.NewestDialects()
 	return blocks.Select(func(e *manifest.Entry) bool {
-		has := int(e.MinReader)
-		dialects := int(e.Dialects)
 		switch {
-		case has > block.FormatVersion():
+		case int(e.MinReader) > block.FormatVersion():
 			return false
-		case has > reader: // a process of an earlier release may also hold the format back, but only for a while
-			return mg.PinnedFormat == format && (!e.NeedsThinningFormat() || has > job.FirstFormatWithThinning)
-		case e.RollupsOnly(): // its spans cannot be counted again
-			return false
-		case dialects > rules.Dialects(): // the cluster returns to that version, unless all processes that know it have gone
-			return dialects > newestDialects
-		case dialects < rules.Dialects():
-			return true
-		default:
-			return format >= firstFormatWithRules && (has < reader || e.Rules != checksum)
+		case e.RollupsOnly(): // only rollups.Built.Converted can change it, and the tenant's settings have no part in that
+			return int(e.Dialects) != rules.Dialects()
 		}
+		return e.Rules != checksum // each format has its own
 	})
 }
 
 // NextUpgrade returns the job that rewrites the newest outdated block, because the newest are
-// queried most. It returns nil if there is none, or if the rate does not allow one yet.
+// queried most. It returns nil if there is none, if the rate does not allow one yet, or if the cluster may not migrate.
 func (mg *Merger) NextUpgrade(p *job.Pass) []plan.Job {
-	if mg.Config.UpgradeRateBytes == 0 || mg.Now().Before(mg.upgrades.next) {
+	if !mg.mayUpgrade() || mg.Config.UpgradeRateBytes == 0 || mg.Now().Before(mg.upgrades.next) {
 		return nil
 	}
 	var newest *manifest.Entry
@@ -67,6 +52,13 @@ func (mg *Merger) NextUpgrade(p *job.Pass) []plan.Job {
 	j := plan.JobOf([]*manifest.Entry{newest}, newest.Level, uint64(mg.Config.BlockBytes))
 	j.Upgrade = true
 	return []plan.Job{j}
+}
+
+// mayUpgrade reports whether no member is of 0.6.0, and all count by one table of dialects. Compactors with different
+// tables would undo each other's work.
+func (mg *Merger) mayUpgrade() bool {
+	written := mg.Writes()
+	return written.MayMigrate() && written.Dialects == mg.Rules(mg.ID).Dialects()
 }
 
 // chargeUpgrade delays the next upgrade by the time that this one takes at the allowed rate. The pause

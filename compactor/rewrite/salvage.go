@@ -62,7 +62,7 @@ func (rw *Rewriter) Salvage(ctx context.Context, e *manifest.Entry, note func(co
 func (r *Rewrite) writeSalvaged(ctx context.Context, e *manifest.Entry) (outputs []*block.Meta, err error) {
 	rw := r.rw
 	o := block.WriteOptions{Tenant: rw.ID, ClusterID: rw.ClusterID, Level: int(e.Level), Lineage: r.Replaced,
-		Format: rw.Writes().Block, Rules: rw.Rules(rw.ID), Thinning: e.Thinning, Origin: OriginOf(e)}
+		Rules: rw.Rules(rw.ID), Thinning: e.Thinning, Origin: OriginOf(e)}
 	if o.Origin.Ancestors, err = rw.ancestorsOf(ctx, r.Replaced); err != nil {
 		return nil, err
 	}
@@ -89,7 +89,7 @@ func (rw *Rewriter) copyWhole(ctx context.Context, e *manifest.Entry, objects bl
 		return nil, err
 	}
 	m, err := block.Merge(ctx, []*block.Block{b}, next, block.MergeOptions{Tenant: o.Tenant, ClusterID: o.ClusterID, Level: o.Level, Lineage: o.Lineage,
-		Format: o.Format, Rules: o.Rules, Thinning: o.Thinning, Origin: o.Origin, Scratch: rw.Scratch})
+		Rules: o.Rules, Thinning: o.Thinning, Origin: o.Origin, Scratch: rw.Scratch})
 	if err != nil {
 		return nil, err
 	}

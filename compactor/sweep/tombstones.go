@@ -21,8 +21,7 @@ import (
 // spans may reappear.
 const tombstoneGrace = 7 * 24 * time.Hour
 
-// TombstoneLifetime returns how long the tombstone of a tenant with some retention is kept at least. Unlike a
-// block, a tombstone cannot be converted for an earlier release.
+// TombstoneLifetime returns how long the tombstone of a tenant with some retention is kept at least.
 func TombstoneLifetime(retention time.Duration) time.Duration { return retention + tombstoneGrace }
 
 // ExpiredTombstones returns operations that drop the tombstones that are no longer needed. A tombstone is

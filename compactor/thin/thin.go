@@ -67,11 +67,6 @@ func (th *Thinner) Next(ctx context.Context, in *job.Pass) (jobs []plan.Job, thi
 	l.Now = in.Clock.For(p.Ends()...).Due
 	due, alone := th.own(in, withoutMisdated(Due(in.Blocks, p, l), in, p), p, l.Now)
 	switch {
-	case th.Writes().Block < job.FirstFormatWithThinning:
-		if len(due) > 0 && th.LogLimit.Allow("thinning") {
-			th.Logger.Warn("retention rules are not applied, because some process of the cluster cannot read block format 4: upgrade it", "tenant", th.ID, "blocks", len(due))
-		}
-		return nil, false, nil
 	case len(due) == 0:
 		jobs = th.ownMerges(in.Ready(planThinned(in.Blocks, p, l)))
 		return jobs[:min(len(jobs), 1)], false, nil

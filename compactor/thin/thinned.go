@@ -55,12 +55,15 @@ func planThinned(blocks *inventory.Inventory, p *retention.Policy, l plan.Limits
 	return jobs
 }
 
+// firstFormatWithThinning is the first block format that can record a thinning.
+const firstFormatWithThinning = 4
+
 // Restore copies thinning records from meta.json into the manifest entries that an earlier release has
 // rewritten without them. It reports whether the manifest has changed.
 func (th *Thinner) Restore(ctx context.Context, blocks *inventory.Inventory) (bool, error) {
 	restored, checked := manifest.Judge{}, map[ulid.ULID]bool{}
 	mayLackRecord := func(e *manifest.Entry) bool {
-		return e.Rules == 0 && e.Thinning == nil && e.MinReader >= job.FirstFormatWithThinning && int(e.MinReader) <= block.FormatVersion()
+		return e.Rules == 0 && e.Thinning == nil && e.MinReader >= firstFormatWithThinning && int(e.MinReader) <= block.FormatVersion()
 	}
 	for _, e := range blocks.Select(mayLackRecord) {
 		checked[e.ID] = true

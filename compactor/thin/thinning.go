@@ -33,14 +33,13 @@ func (th *Thinner) Thin(ctx context.Context, s *manifest.State, order retention.
 			return nil, err
 		}
 	}
-	format := max(th.Writes().Block, job.FirstFormatWithThinning)
-	rules := th.Rules(th.ID).ForFormat(format)
+	rules := th.Rules(th.ID)
 	if !th.ID.IsLogs() && policy.MeansOtherwise(order.Policy, rules) { // the next pass begins the delay
 		return nil, manifest.ErrChanged
 	}
 	ctx = derived.NewContext(ctx, rules)
 	budget := memory.NewForRequests(setting.Bytes(memory.Fit(thinBytes)), "memory_limit_bytes", nil, nil)
-	t := &thinning{th: th, order: order, format: format, readable: th.withoutDamaged(s), judge: th.Judge(th.Blocklist(cache), budget, th.ID)}
+	t := &thinning{th: th, order: order, readable: th.withoutDamaged(s), judge: th.Judge(th.Blocklist(cache), budget, th.ID)}
 	if t.Selection, err = t.judge.Select(ctx, t.readable, order); err != nil {
 		return nil, err
 	}
@@ -65,9 +64,8 @@ func (th *Thinner) Thin(ctx context.Context, s *manifest.State, order retention.
 // thinning is a rewrite by retention rules.
 type thinning struct {
 	*rewrite.Rewrite
-	th     *Thinner
-	order  retention.Job
-	format int // of all outputs; it has selected the rules by which the removed spans are counted
+	th    *Thinner
+	order retention.Job
 	*retention.Selection
 	judge      retention.Judge
 	readable   *manifest.State
@@ -174,7 +172,7 @@ func (t *thinning) writeRollups(ctx context.Context) error {
 
 // add writes outputs that are as old as the newest of some blocks.
 func (t *thinning) add(ctx context.Context, inputs, asOldAs []*manifest.Entry, o block.MergeOptions) error {
-	o.Format, o.Origin = t.format, rewrite.OriginOf(asOldAs...)
+	o.Origin = rewrite.OriginOf(asOldAs...)
 	o.Origin.Job = t.Job
 	if len(inputs) == 0 {
 		o.Origin.JobRows = new(t.sum.Spans)

@@ -80,7 +80,7 @@ func (e edge) called() (string, error) {
 			terms = append(terms, below(sidecar))
 		}
 	}
-	return traffic.And(e.callee.Spans(), traffic.Or(terms...), spanfilter.NoRepeat(e.rules)), err
+	return traffic.And(e.callee.Spans(), traffic.Or(terms...), spanfilter.NoRepeat), err
 }
 
 // maxHosts limits the names by which one service calls another, because each makes the query longer.

@@ -119,10 +119,8 @@ func withoutOutgoing(ctx context.Context, b storage.Batch, rows storage.Bitmap) 
 }
 
 func (c *counts) observeEdges(ctx context.Context, b *view.Batch) error {
-	if !c.q.exceedsFormat() {
-		if done, err := pushdown.CountEdges(ctx, b.Spans, b.Traces, c.spans); done {
-			return err
-		}
+	if done, err := pushdown.CountEdges(ctx, b.Spans, b.Traces, c.spans); done {
+		return err
 	}
 	return rollups.CountEdges(ctx, b.Spans, func(at int) *rollups.Table {
 		if b.Traces != nil && !b.Traces.Has(at) {
@@ -197,8 +195,7 @@ func (q *query) reduceOperations(ctx context.Context, from rollups.Block, stored
 		return stored.In(in), nil, true, nil
 	}
 	usual, err := rollups.ReadUsualAttributes(ctx, from, attributes, q.req.Services)
-	hasOtherKeys := stored.Folded || stored.Guessed || stored.Outdated
-	if err != nil || usual.Others && hasOtherKeys { // the remainder could not be subtracted
+	if err != nil || usual.Others && stored.Folded { // the remainder could not be subtracted
 		return nil, nil, false, err
 	}
 	// No pod is usual among several, and moving most spans costs more than counting all.

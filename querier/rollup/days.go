@@ -90,7 +90,7 @@ func summarize(ctx context.Context, s *view.Set, d *view.Day) ([]byte, error) {
 	if err := d.Begin(ctx); err != nil {
 		return nil, err
 	}
-	all := rollups.FinestUnder(s.Derived).By
+	all := rollups.Finest.By
 	for _, by := range []rollups.Fields{all, all &^ days.Details} {
 		summary, err := (&daySum{set: s, day: d, by: by}).encode(ctx)
 		if err != nil || summary != nil && len(summary) <= corrections.MaxDayBytes {
@@ -161,7 +161,6 @@ func (sum *daySum) add(ctx context.Context, v view.View) error {
 		if !has {
 			sum.by &^= optionalFields[k]
 		}
-		required |= sum.by & rollups.ByFacts // an outdated block serves nothing without them
 	}
 	if err != nil {
 		return err

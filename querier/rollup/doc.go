@@ -26,12 +26,11 @@
 // A block is scanned if its index cannot answer exactly. For example, the index has no span attributes, and may have an
 // older format or have been counted under other rules. The compactor rewrites outdated blocks in the background.
 //
-// # Guessed facts
+// # Removed spans
 //
-// Rollups of format 6, or of another version of the dialects, answer with their own facts and errors, marked as
-// outdated. Rollups before format 6 answer with the facts that their names show, marked as guessed. A request for exact
-// facts scans such blocks, but removed spans stay guessed. Duplicates are subtracted with the same guesses. Edge deltas
-// have exact facts, so a step of an edge that would be negative joins its guessed counts.
+// Removed spans cannot be scanned. If an older format or another table of dialects has counted them, their keys are
+// marked as guessed or outdated (rollups.Built.Converted). An answer without facts says instead that it is an estimate,
+// if it depends on them. Edge deltas have exact facts, so a step of an edge that would be negative joins its marked counts.
 //
 // # Summaries of days
 //

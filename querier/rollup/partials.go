@@ -54,7 +54,7 @@ func newPartials(s *view.Set, req *rollups.Request, store bool) partials {
 	named := func(v rollups.View) resolution {
 		return resolution{v, cache.With(s.Digest(), fmt.Sprintf("%d %#v %q %#v", req.Subject, req.Attributes, req.Ordinary, v))}
 	}
-	fine, whole := rollups.FinestUnder(s.Derived), req.View()
+	fine, whole := rollups.Finest, req.View()
 	if req.Subject == rollups.Operations { // there may be as many names as spans, and attributes take time to read
 		fine = whole
 		fine.By |= rollups.ByService | rollups.ByKind | rollups.ByStatus

@@ -48,7 +48,7 @@ func (q *query) ofUnknownEnvironment(series rollups.Packed, in rollups.View) rol
 	return rollups.Reduce(in, series)
 }
 
-// SumEdges adds up some of the terms that make all edges of the set, in the view rollups.FinestUnder: the edges
+// SumEdges adds up some of the terms that make all edges of the set, in the view rollups.Finest: the edges
 // within each part, and the corrections. It calls wanted for each term. Terms with the same digest have the
 // same value, in any snapshot. Unless withLinks is set, it leaves out the calls that only span links show.
 func SumEdges(ctx context.Context, s *view.Set, withLinks bool, wanted func(term cache.Digest) bool) (rollups.Packed, error) {
@@ -62,12 +62,10 @@ func SumEdges(ctx context.Context, s *view.Set, withLinks bool, wanted func(term
 			sources = append(sources, p.Source)
 		}
 	}
-	finest := rollups.FinestUnder(s.Derived)
-	q := newQuery(s, &rollups.Request{Subject: rollups.Edges, To: math.MaxUint32, Step: 1, By: finest.By, Percentiles: true, HTTPErrors: true, Weighted: true,
-		ExactFacts: true}) // the kept spans of an older block must cancel those of its rewrite
+	q := newQuery(s, &rollups.Request{Subject: rollups.Edges, To: math.MaxUint32, Step: 1, By: rollups.Finest.By, Percentiles: true, HTTPErrors: true, Weighted: true})
 	q.wanted = wanted
 	j := q.job(sources)
-	j.BeforePass, j.Unit, j.AfterPass = func() { q.total = rollups.NewTable(finest) }, view.Fragments, q.correct
+	j.BeforePass, j.Unit, j.AfterPass = func() { q.total = rollups.NewTable(rollups.Finest) }, view.Fragments, q.correct
 	if !withLinks {
 		q.parts, j.AfterPass = parts, q.addSplitEdges
 	}

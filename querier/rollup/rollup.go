@@ -49,10 +49,6 @@ func costOf(req *rollups.Request) plan.Cost {
 
 // Answer answers a request that has passed its Check.
 func Answer(ctx context.Context, s *view.Set, req *rollups.Request) (*rollups.Answer, error) {
-	if req.By&rollups.ByFacts != 0 && !s.Derived.HasFacts() { // some blocks may have facts, but no scan would agree with them
-		req = new(*req)
-		req.By &^= rollups.ByFacts
-	}
 	if req.Subject == rollups.Edges {
 		s.OpenLiveWhole()
 		leadEdges(ctx, s, req)
@@ -63,9 +59,6 @@ func Answer(ctx context.Context, s *view.Set, req *rollups.Request) (*rollups.An
 	sources, err := s.WithSpansIn(ctx, req.Within(), snapshot.Encloses)
 	if err != nil {
 		return nil, err
-	}
-	if req.Subject == rollups.Edges && !req.ExactFacts { // an edge that other dialects lack has no key to say so
-		s.NoteOutdatedEdges(sources)
 	}
 	q, out := newQuery(s, req), &rollups.Answer{Rules: s.Derived.ID()}
 	if err := q.findDays(ctx, sources); err != nil {
@@ -124,12 +117,6 @@ type query struct {
 func newQuery(s *view.Set, req *rollups.Request) *query {
 	p := plan.Build(Needs(req), nil, s.Rules)
 	return &query{set: s, req: req, within: req.Within(), plan: p, partials: newPartials(s, req, p.Store)}
-}
-
-// exceedsFormat reports whether the request needs environments while the cluster writes a format without them.
-// Stored corrections and the counts of ingesters then lack them too.
-func (q *query) exceedsFormat() bool {
-	return q.set.Derived.Earlier() && q.stepped.Needs()&rollups.ByEnvironment != 0
 }
 
 // count sets total.

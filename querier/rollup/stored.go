@@ -36,20 +36,9 @@ func (q *query) correctionOf(kind corrections.Kind, p *snapshot.Part, digest uin
 }
 
 // rulesDigest is added to the digest of every correction, which depends on all rules except those for operations.
-// It keeps the generations apart, so that no process reads what it cannot use.
 func rulesDigest(rules *derived.Rules) uint64 {
-	id := rules.WeightsID()
-	if !rules.Earlier() {
-		id = fmt.Sprintf("%s/%s/%d", id, rules.EnvironmentsID(), rollups.GraphUnder(rules))
-	}
-	if rules.HasFacts() {
-		id = fmt.Sprintf("%s/%d", id, rollups.FactsUnder(rules))
-	}
-	if rules.HasOutcomes() {
-		id = fmt.Sprintf("%s/%d", id, rules.Dialects())
-	}
 	h := fnv.New64a()
-	h.Write([]byte(id))
+	fmt.Fprintf(h, "%s/%s/%d/%d/%d", rules.WeightsID(), rules.EnvironmentsID(), rollups.OutcomeGraph, rollups.OutcomeFacts, rules.Dialects())
 	return h.Sum64()
 }
 
@@ -81,7 +70,7 @@ func addCached[T any](ctx context.Context, q *query, list []T, of func(T) correc
 }
 
 func (q *query) mayBeStored(p *snapshot.Part) bool {
-	return q.plan.StoredCorrections && !q.exceedsFormat() && q.set.MayHaveCorrections(p)
+	return q.plan.StoredCorrections && q.set.MayHaveCorrections(p)
 }
 
 // addStored adds the corrections of some items that the store has, and returns the other items.

@@ -18,7 +18,6 @@ import (
 	"github.com/clewtrace/clew/storage/cache"
 	"github.com/clewtrace/clew/storage/crossblock/corrections"
 	"github.com/clewtrace/clew/storage/crossblock/days"
-	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -122,7 +121,7 @@ func (s *Set) anchorOf(blocks []int32) int32 {
 func (d *Day) setName() {
 	s := d.set
 	rules := fnv.New64a()
-	fmt.Fprintf(rules, "%s/%d/%d", s.Derived.ID(), rollups.GraphUnder(s.Derived), d.Subject)
+	fmt.Fprintf(rules, "%s/%d/%d", s.Derived.ID(), rollups.OutcomeGraph, d.Subject)
 	d.Name = corrections.Name{Block: s.Sources[d.Anchor].Entry.ID, Kind: corrections.DayOperations, Digest: rules.Sum64()}
 	if d.Subject == rollups.Edges {
 		d.Name.Kind = corrections.DayEdges
@@ -165,10 +164,7 @@ func (s *Set) StoredDays(ctx context.Context, sources []int32, q DayQuery) ([]*D
 		return nil, nil
 	}
 	list, err := s.DaysOf(ctx, sources, q.Subject, func(d *Day) bool {
-		if !d.hasFactsFor(&q.View) {
-			return false
-		}
-		return store.MayHaveCorrections(s.Sources[d.Anchor].Entry) && q.Steps.Allow(d.Starts.From, d.Starts.To)
+		return d.isCurrent() && store.MayHaveCorrections(s.Sources[d.Anchor].Entry) && q.Steps.Allow(d.Starts.From, d.Starts.To)
 	})
 	if err != nil {
 		return nil, err
@@ -187,12 +183,10 @@ func (s *Set) StoredDays(ctx context.Context, sources []int32, q DayQuery) ([]*D
 	return list, nil
 }
 
-// hasFactsFor reports whether the rollups of every block were counted by rules that a view accepts.
-func (d *Day) hasFactsFor(v *rollups.View) bool {
-	return !slices.ContainsFunc(d.Blocks, func(i int32) bool {
-		e := d.set.Sources[i].Entry
-		return v.ExactFacts && e.MinReader < derived.FirstFormatWithFacts || !v.Accepts(d.set.Derived, d.Subject, int(e.Dialects))
-	})
+// isCurrent reports whether all blocks were counted by the present table of dialects. 0.6.0 also stores summaries of
+// other days, with counts that are not exact.
+func (d *Day) isCurrent() bool {
+	return !slices.ContainsFunc(d.Blocks, func(i int32) bool { return int(d.set.Sources[i].Entry.Dialects) != d.set.Derived.Dialects() })
 }
 
 // offers reports whether the query may use the rollups of every block.

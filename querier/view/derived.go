@@ -1,8 +1,6 @@
 package view
 
 import (
-	"slices"
-
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/derived"
 )
@@ -22,16 +20,5 @@ func (s *Set) DependsOn(used derived.Parts) {
 	if used.Weights && mixed.Weights {
 		s.NameMissing(storage.FailedSource{Name: "weights from attributes", Kind: storage.FailureOther,
 			Reason: "the tenants differ in limits.metrics.weight_attribute or sampling_ratios, so only thresholds in trace states and what all of them have set were used: query them one by one"})
-	}
-}
-
-// NoteOutdatedEdges makes the answer say so if one of some sources was counted by other dialects.
-func (s *Set) NoteOutdatedEdges(sources []int32) {
-	isOutdated := func(i int32) bool {
-		e := s.Sources[i].Entry
-		return e != nil && !e.RollupsOnly() && int(e.Dialects) != s.Derived.Dialects()
-	}
-	if s.Derived.HasOutcomes() && slices.ContainsFunc(sources, isOutdated) {
-		s.Completeness.Outdated = true
 	}
 }

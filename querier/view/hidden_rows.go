@@ -22,7 +22,7 @@ var cachedHidden = cache.Kind[rollups.Packed]{Name: "hidden_rows", Size: func(p 
 
 // hiddenRows returns the negated rollup of the rows that the view hides. Most queries share one result.
 func (v View) hiddenRows(ctx context.Context, want rollups.View) (rollups.Packed, error) {
-	fine, finest := rollups.Finest, rollups.FinestUnder(v.set.Derived)
+	fine := rollups.Finest
 	fine.By &^= (rollups.ByFormat5 | rollups.ByFacts) &^ want.Needs()
 	if !want.UsesAttributes() {
 		fine.By, fine.HTTPErrors, fine.Weighted = fine.By&^(rollups.ByOperation|rollups.ByNamespace), false, false
@@ -36,14 +36,12 @@ func (v View) hiddenRows(ctx context.Context, want rollups.View) (rollups.Packed
 	if hidden, cached := cachedHidden.Get(v.set.Cache, key(fine)); cached {
 		return hidden, nil
 	}
-	if fine.By&^finest.By == 0 { // the stored counts have all that is wanted
-		if hidden, cached := cachedHidden.Get(v.set.Cache, key(finest)); cached {
-			return hidden, nil
-		}
-		if hidden, ok := v.storedHiddenRows(ctx); ok {
-			cachedHidden.Put(v.set.Cache, key(finest), hidden)
-			return hidden, nil
-		}
+	if hidden, cached := cachedHidden.Get(v.set.Cache, key(rollups.Finest)); cached {
+		return hidden, nil
+	}
+	if hidden, ok := v.storedHiddenRows(ctx); ok {
+		cachedHidden.Put(v.set.Cache, key(rollups.Finest), hidden)
+		return hidden, nil
 	}
 	hidden, err := v.countHidden(ctx, fine)
 	if err == nil {
@@ -120,7 +118,7 @@ func (v View) storeDuplicates(ctx context.Context, notes corrections.Sink) error
 	}
 	var hidden rollups.Packed
 	err := s.ReadOne(ctx, v.Source, func(ctx context.Context, _ storage.Source) (err error) {
-		hidden, err = v.countHidden(ctx, rollups.FinestUnder(s.Derived))
+		hidden, err = v.countHidden(ctx, rollups.Finest)
 		return err
 	})
 	if err != nil || s.Sources[v.Source].Failed {

@@ -95,7 +95,7 @@ func (r Removed) manifest() *snapshot.Manifest { return &r.set.Manifests[r.set.M
 
 // Rollup returns counts from which a view can be derived. If exact is false, the totals are right, but the
 // view needs span names, operations, weights, stages or peers that the counts lack. Missing environments are
-// derived.UnknownEnvironment instead, and a view with facts gets derived.InexactFacts.
+// derived.UnknownEnvironment instead, and converted counts have derived.InexactFacts.
 func (r Removed) Rollup(ctx context.Context, subject rollups.Subject, v rollups.View) (series rollups.Packed, exact bool, err error) {
 	s := r.set
 	b, err := s.Blocks.Open(r.manifest().Tenant, r.entry)
@@ -113,7 +113,6 @@ func (r Removed) Rollup(ctx context.Context, subject rollups.Subject, v rollups.
 	stored, exact, err := part.RemovedRollup(ctx, subject, v)
 	stored.Series = stored.Series.Edited(stored.Info, subject, edit)
 	stored.Series = stored.WithKnownEnvironments(s.Derived, &v)
-	stored = stored.WithFacts(s.Derived, subject, &v)
 	switch {
 	case err != nil:
 		return nil, false, err

@@ -52,34 +52,12 @@ func (r rollup) Rollup(ctx context.Context, subject rollups.Subject, want rollup
 	if !ok || err != nil || subject == rollups.Edges || len(v.hiddenDuplicates()) == 0 && !v.set.tombstones.mayHold(v.Source) {
 		return stored, ok, err
 	}
-	var hidden rollups.Packed
-	if stored.Guessed {
-		hidden, ok, err = r.hiddenWithGuesses(ctx, want)
-	} else {
-		hidden, err = v.hiddenRows(ctx, want)
-	}
+	hidden, err := v.hiddenRows(ctx, want)
 	// A span may have been counted in other rows than those from which it would be subtracted.
-	differs := !ok || stored.Folded || stored.Outdated && !stored.Guessed
-	differs = differs || want.Weighted && (stored.Series.HasExtra() || hidden.HasExtra())
+	differs := stored.Folded || want.Weighted && (stored.Series.HasExtra() || hidden.HasExtra())
 	if len(hidden) == 0 || differs || err != nil {
 		return stored, len(hidden) == 0 && err == nil, err
 	}
 	stored.Hidden = hidden
 	return stored, true, nil
-}
-
-// hiddenWithGuesses is hiddenRows for a block whose facts are guessed. Guesses depend on operations, so ok is false if
-// the block's rollup may have other operations, stages or errors than its spans have now.
-func (r rollup) hiddenWithGuesses(ctx context.Context, want rollups.View) (hidden rollups.Packed, ok bool, err error) {
-	want.By = want.By&^rollups.ByFacts | rollups.ByOperation
-	stored, ok, err := r.Block.Rollup(ctx, rollups.Operations, want)
-	if err != nil {
-		return nil, false, err
-	}
-	want.By |= rollups.ByName
-	hidden, err = r.view.hiddenRows(ctx, want)
-	if !ok || stored.Folded {
-		return hidden, false, err
-	}
-	return stored.Info.GuessFacts(rollups.Operations, hidden), true, err
 }

@@ -51,7 +51,7 @@ const (
 type Set struct {
 	*snapshot.Snapshot
 	Split *split.Finder
-	// Derived are the tenant's rules, in the generation by which the cluster counts. The context of the query has them too.
+	// Derived are the tenant's rules. The context of the query has them too.
 	Derived *derived.Rules
 
 	reader     *redact.Reader // nil: the user sees everything
@@ -175,7 +175,6 @@ func (s *Set) Stale() bool {
 func (s *Set) Digest() cache.Digest {
 	d := cache.DigestOf(storage.Shard{N: s.Shard.N, Of: max(s.Shard.Of, 1)})
 	d = cache.With(cache.With(d, s.Derived.ID()), s.redactions.digest)
-	d = cache.With(d, s.Derived.Config().EnvironmentAttribute) // the ID of the earlier generation lacks it
 	if s.reader != nil {
 		return cache.With(d, s.reader.String())
 	}

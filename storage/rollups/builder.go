@@ -48,7 +48,7 @@ func (b *Builder) table(part int, subject Subject) *Table {
 		s.spill()
 	}
 	if s.table == nil {
-		s.table = NewTable(FinestUnder(b.rules))
+		s.table = NewTable(Finest)
 		s.table.folding = folding{dropsNames: true, censuses: b.censuses}
 		s.table.logs, s.table.recent = len(s.packed) > 0, s.spare
 	}

@@ -31,8 +31,7 @@ type columns struct {
 	batch storage.Batch
 	err   error
 
-	hasOutcomes bool          // the rules are those of version 4 of the graph
-	meant       storage.Batch // see derived.Conventional
+	meant storage.Batch // see derived.Conventional
 	// sentKinds has the kinds of the spans, and meantKinds those that they stand for, once they are needed.
 	sentKinds, meantKinds numbering.Column
 	callers               storage.Column // dialect.Calls, or nil if no span has it
@@ -40,7 +39,6 @@ type columns struct {
 	service, kind, status storage.Column
 	starts, durations     []int64
 	parentIDs             storage.Column
-	httpStatus            []numbering.Column // nil until httpFailed reads the columns
 	others                map[storage.Field]storage.Column
 	environments          numbering.Column                   // see readEnvironments
 	factsByKind           [kindConsumer + 1]*[]derived.Facts // see factsOfFew
@@ -82,7 +80,6 @@ func readColumns(ctx context.Context, b storage.Batch, more ...storage.Field) (*
 		c.batch = shared.Batch
 		c.computed = &shared.computed
 	}
-	c.hasOutcomes = derived.FromContext(ctx).HasOutcomes()
 	c.meant = derived.Conventional(ctx, c.batch)
 	c.service, c.kind, c.status = c.column(storage.Field{Of: storage.OfService}), c.column(storage.Field{Of: storage.OfKind}), c.column(storage.Field{Of: storage.OfStatus})
 	starts, durations := c.column(storage.Field{Of: storage.OfStart}), c.column(storage.Field{Of: storage.OfDuration})
@@ -155,9 +152,6 @@ func (c *columns) readStages() {
 }
 
 func (c *columns) readCallers() {
-	if !c.hasOutcomes {
-		return
-	}
 	if _, _, isRuledOut := c.meant.Domain(dialect.Calls); isRuledOut {
 		return
 	}
@@ -207,8 +201,7 @@ func (c *columns) sentKind(row int) int32 { return c.sentKinds.At(row) }
 // meantKind is derived.KindOf without the facts, for a row of some kind. No dialect changes the kind of a SERVER, PRODUCER
 // or CONSUMER span.
 func (c *columns) meantKind(row int, kind int32) int32 {
-	isSure := IsIncoming(kind) || kind == kindProducer
-	if isSure || !c.hasOutcomes {
+	if IsIncoming(kind) || kind == kindProducer {
 		return kind
 	}
 	if c.meantKinds.Source == nil {

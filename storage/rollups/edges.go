@@ -43,19 +43,8 @@ func EdgeFields(ctx context.Context) []storage.Field {
 // CallFields returns the fields that EachStoreCall usually reads.
 func CallFields(ctx context.Context) []storage.Field {
 	fields := slices.Concat(SpanFields, []storage.Field{{Of: storage.OfParentID}, namespaceField}, usualPeerFields, httpStatusFields[:], derived.WeightFields(ctx),
-		derived.EnvironmentFields(ctx), usualStageFields(ctx))
-	if !derived.FromContext(ctx).HasOutcomes() {
-		return fields
-	}
+		derived.EnvironmentFields(ctx), []storage.Field{nameField})
 	return withFields(fields, slices.Concat(derived.OutcomeFields(), providerFields, []storage.Field{scopeField}))
-}
-
-// usualStageFields returns what is read for the stages of any batch. Few names need more.
-func usualStageFields(ctx context.Context) []storage.Field {
-	if derived.FromContext(ctx).Earlier() {
-		return nil
-	}
-	return []storage.Field{nameField}
 }
 
 // usualPeerFields leaves out what few spans need, and the URLs, which are large.
@@ -192,7 +181,7 @@ func (n *node) set(s service, kind int32) {
 
 // addTrace queues the rows of a trace to be counted in e.table. countWaiting flushes the queue.
 func (e *edgeCounter) addTrace(from, to int) {
-	if e.hasOutcomes && from < to && int(e.subtrees[from]) < to-from {
+	if from < to && int(e.subtrees[from]) < to-from {
 		e.broken = append(e.broken, rowRange{from, to})
 	}
 	if last := len(e.waiting) - 1; last >= 0 && e.waiting[last].table == e.table && e.waiting[last].to == from {
@@ -209,9 +198,7 @@ func (e *edgeCounter) countWaiting() {
 	if e.waitingRows == 0 {
 		return
 	}
-	if e.hasOutcomes {
-		e.readFacts()
-	}
+	e.readFacts()
 	if e.err != nil {
 		return
 	}
@@ -243,10 +230,8 @@ func (e *edgeCounter) countTraces(from int, nodes []node) {
 		ends[n] = int32(i)
 		n += int(call)
 	}
-	if e.hasOutcomes {
-		e.markRepeats(from, nodes)
-	}
-	if e.hasOutcomes && e.dependOnRequests(from, nodes) {
+	e.markRepeats(from, nodes)
+	if e.dependOnRequests(from, nodes) {
 		e.judgeRequests(from, nodes)
 	}
 	if e.judged != nil {
@@ -268,9 +253,7 @@ func (e *edgeCounter) countTraces(from int, nodes []node) {
 	if e.judged != nil {
 		return
 	}
-	if e.hasOutcomes {
-		e.countUnreached(from, nodes)
-	}
+	e.countUnreached(from, nodes)
 	n = 0
 	for i := range nodes {
 		alone := nodes[i].sides &^ nodes[i].paired
@@ -297,7 +280,7 @@ func (e *edgeCounter) countCall(from int, nodes []node, up, at int) {
 	if parent.inner != 0 {
 		outer = e.nested.answer(up, nodes)
 	}
-	mayRetry := e.hasOutcomes && parent.kind == kindClient && parent.paired&callsAgain != 0
+	mayRetry := parent.kind == kindClient && parent.paired&callsAgain != 0
 	switch to := e.queueOf(from+at, child.kind); {
 	case child.kind == kindConsumer || to.role.Consumes():
 		child.paired |= asCaller

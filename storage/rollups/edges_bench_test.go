@@ -1,7 +1,6 @@
 package rollups_test
 
 import (
-	"fmt"
 	"testing"
 
 	"github.com/clewtrace/clew/internal/loadgen"
@@ -29,17 +28,13 @@ func BenchmarkEdges(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	for _, format := range []int{derived.FirstFormatWithFacts, derived.FirstFormatWithOutcomes} {
-		b.Run(fmt.Sprint("format ", format), func(b *testing.B) {
-			ctx := derived.NewContext(b.Context(), (*derived.Rules)(nil).ForFormat(format))
-			for b.Loop() {
-				table := rollups.NewTable(rollups.Finest)
-				for _, batch := range batches {
-					if err := rollups.CountEdges(ctx, batch, func(int) *rollups.Table { return table }); err != nil {
-						b.Fatal(err)
-					}
-				}
+	ctx := derived.NewContext(b.Context(), nil)
+	for b.Loop() {
+		table := rollups.NewTable(rollups.Finest)
+		for _, batch := range batches {
+			if err := rollups.CountEdges(ctx, batch, func(int) *rollups.Table { return table }); err != nil {
+				b.Fatal(err)
 			}
-		})
+		}
 	}
 }

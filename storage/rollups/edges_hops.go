@@ -183,7 +183,7 @@ func (c *columns) isOwnReply(row int) bool { return c.text(row, naming.Reply) ==
 // callsNobody reports whether the CLIENT span of a proxy is no call. Its own failure is none of the callee. A gateway that
 // has chosen no callee names only the site itself.
 func (c *columns) callsNobody(row int, facts derived.Facts) bool {
-	if !c.hasOutcomes || !facts.Has(derived.Proxy) || c.first(row, naming.Reply) == 0 {
+	if !facts.Has(derived.Proxy) || c.first(row, naming.Reply) == 0 {
 		return false
 	}
 	return facts.Has(derived.Failed) && c.isOwnReply(row) || c.first(row, naming.Upstream) == 0 && !c.namesParent(row)

@@ -216,7 +216,7 @@ func (e *edgeCounter) compareAttempts(a, b *attempt) int {
 }
 
 // compare orders spans by their start times, then by their other fields except facts. Those must break only the last
-// ties, so that the generations of rules choose the same spans.
+// ties, so that the same spans are always chosen.
 func (s *span) compare(o *span) int {
 	return cmp.Or(cmp.Compare(s.start, o.start), s.service.Compare(o.service), cmp.Compare(s.kind, o.kind), cmp.Compare(s.duration, o.duration),
 		failedFirst(s.failed, o.failed), failedFirst(s.facts.Has(derived.Failed), o.facts.Has(derived.Failed)), cmp.Compare(s.weight, o.weight), cmp.Compare(s.environment, o.environment))

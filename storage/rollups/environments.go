@@ -73,12 +73,10 @@ func (e Entry) environment() []byte {
 	return u.keyEnd().environment
 }
 
-// hasEnvironmentsOf reports whether the keys have the environments that some rules of any generation give.
+// hasEnvironmentsOf reports whether the keys have the environments that some rules give.
 func (i *Info) hasEnvironmentsOf(rules *derived.Rules) bool {
-	return i.EnvironmentsID == rules.ForFormat(firstFormatWithEnvironments).EnvironmentsID()
+	return i.EnvironmentsID == rules.EnvironmentsID()
 }
-
-const firstFormatWithEnvironments = 5
 
 // mayHaveFolded reports whether derived.OtherEnvironments may include spans of an environment.
 func (i *Info) mayHaveFolded(environment string) bool {

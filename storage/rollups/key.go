@@ -26,7 +26,7 @@ type Key struct {
 	// Environment is that of the span's resource, and may be empty. An edge has that of its caller, or that of
 	// the called span if the caller is no Service. See also derived.OtherEnvironments and UnknownEnvironment.
 	Environment string `cbor:",omitempty"`
-	// Stage says how an operation prepares a call. No span has one under the earlier generation of rules.
+	// Stage says how an operation prepares a call.
 	Stage derived.Stage `cbor:",omitempty"`
 	// Facts are those of an operation's spans. An edge has only derived.ProbeFacts, if either end is a probe,
 	// derived.Blocking, if either end waits for work or is a stream, derived.Proxy, if a proxy calls its own service,
@@ -162,13 +162,13 @@ const (
 	ByEnvironment Fields = 1 << 10
 	ByStage       Fields = 1 << 11 // ByServer applies to operations only together with it
 	ByNoParent    Fields = 1 << 12
-	// ByFacts is for Facts and Revision. It has no effect under rules without facts. See also MaxRevisions.
+	// ByFacts is for Facts and Revision. See also MaxRevisions.
 	ByFacts Fields = 1 << 13
 
 	// ByAll is the fields of Tempo's labels.
 	ByAll        Fields = 1<<7 - 1
 	byEverything Fields = 1<<14 - 1
-	// ByFormat5 is the fields that blocks lack before format 5, and that releases up to 0.3.0 do not know.
+	// ByFormat5 is the fields that blocks lack before format 5.
 	ByFormat5 = ByEnvironment | ByStage | ByNoParent
 )
 

@@ -37,18 +37,13 @@ func OperationFields(ctx context.Context, v View, attributes []storage.Field) []
 	if v.Needs()&ByEnvironment != 0 {
 		fields = append(fields, derived.EnvironmentFields(ctx)...)
 	}
-	if v.By&ByFacts != 0 || countsOutcomes(ctx, &v) {
+	if v.By&ByFacts != 0 || v.HTTPErrors {
 		fields = withFields(fields, derived.FactFields(ctx))
 	}
 	if v.HTTPErrors {
 		fields = withFields(fields, httpStatusFields[:])
 	}
 	return fields
-}
-
-// countsOutcomes reports whether the errors of a view depend on the facts.
-func countsOutcomes(ctx context.Context, v *View) bool {
-	return v.HTTPErrors && derived.FromContext(ctx).HasOutcomes()
 }
 
 var (
@@ -130,7 +125,7 @@ func readOperations(ctx context.Context, b storage.Batch, v View, attributes []s
 		o.withPeers = v.By&ByServer != 0
 	}
 	o.byFacts = v.By&ByFacts != 0
-	if o.byFacts || countsOutcomes(ctx, &v) {
+	if o.byFacts || v.HTTPErrors {
 		c.readFacts()
 	}
 	if o.byFacts {
@@ -326,8 +321,8 @@ func (o *operations) key(s *series, row int) Key {
 
 // countedSeries is what CountOperations needs to know of a series.
 type countedSeries struct {
-	row             *row // nil if the series is not counted
-	failed, mayFail bool // mayFail: an HTTP status can make a span an error
+	row    *row // nil if the series is not counted
+	failed bool
 }
 
 // CountOperations counts some rows of a batch into a table. After an error, the table holds incomplete
@@ -343,18 +338,16 @@ func CountOperations(ctx context.Context, b storage.Batch, rows storage.Bitmap, 
 	if err != nil {
 		return err
 	}
-	byOutcome := countsOutcomes(ctx, &into.view)
+	byOutcome := into.view.HTTPErrors
 	var all []countedSeries // by number
 	err = o.each(rows, func(k Key) {
-		all = append(all, countedSeries{into.row(k), k.Status == storage.StatusError, into.view.HTTPErrors && k.Kind == kindServer && k.Status == 0})
+		all = append(all, countedSeries{into.row(k), k.Status == storage.StatusError})
 	}, func(rows, numbers []int32) {
 		for i, row := range rows {
 			s := &all[numbers[i]]
 			c := call{start: uint64(o.starts[row]), weight: o.weight(int(row)), failed: s.failed, duration: o.durations[row], client: noDuration}
 			if byOutcome {
 				c.setOutcome(o.facts[row])
-			} else {
-				c.httpFailed = s.mayFail && o.httpFailed(int(row))
 			}
 			s.row.count(c)
 		}
@@ -465,7 +458,7 @@ func textOf(v storage.Value) string {
 // unawaitedRows returns the rows that get unawaitedFact, or nil. It needs the facts. A span whose ancestors are in another
 // source gets no mark, so package traffic decides for a whole operation.
 func (c *columns) unawaitedRows() storage.Bitmap {
-	if c.err != nil || !c.hasOutcomes || c.facts == nil {
+	if c.err != nil || c.facts == nil {
 		return nil
 	}
 	producers := c.producerRows()

@@ -2,16 +2,12 @@ package rollups
 
 import (
 	"context"
-	"math"
 	"slices"
-	"strconv"
-	"strings"
 
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/column"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups/naming"
-	"github.com/clewtrace/clew/storage/rollups/numbering"
 )
 
 // This file decides how a call has ended. Before version 4 of the graph, a span has only the outcome failed: by its
@@ -26,12 +22,9 @@ const (
 	endFacts = derived.ProbeFacts | derived.Proxy | derived.OutcomeFacts | derived.CodeFacts | derived.RPC | derived.CarriesRPC
 )
 
-// factsOfEnd returns the endFacts among those of a row, with Blocking for a wait or a stream. s needs its kind and status.
+// factsOfEnd returns the endFacts among those of a row, with Blocking for a wait or a stream. s needs its kind.
 func (c *columns) factsOfEnd(all derived.Facts, row int, s *span) derived.Facts {
 	facts := all & endFacts
-	if !c.hasOutcomes && (s.failed || s.kind == kindServer && c.httpFailed(row)) {
-		facts |= derived.Failed
-	}
 	const mayWait = derived.Blocking | derived.Receive | derived.NoMessage | derived.Stream
 	if !all.Has(mayWait) {
 		return facts
@@ -207,54 +200,8 @@ func (n *node) judged(facts derived.Facts) derived.Facts {
 
 func (n *node) outcome(facts derived.Facts) derived.Facts { return n.judged(facts) & callOutcomes }
 
-// httpStatusFields are the current and the earlier name of the HTTP status. The first that is a number
-// counts.
+// httpStatusFields are the current and the earlier name of the HTTP status.
 var httpStatusFields = [...]storage.Field{{Of: storage.OfSpan, Key: "http.response.status_code"}, {Of: storage.OfSpan, Key: "http.status_code"}}
-
-// The classes of HTTP statuses.
-const noHTTPStatus, httpNoServerError, httpServerError = 0, 1, 2
-
-// httpStatusClass accepts a status as a number or, as Envoy and Zipkin's clients send it, as a string.
-func httpStatusClass(v storage.Value, _ bool) int32 {
-	var status float64
-	switch v.Type {
-	case storage.Int:
-		status = float64(int64(v.Num))
-	case storage.Double:
-		status = math.Float64frombits(v.Num)
-	case storage.Text:
-		n, err := strconv.Atoi(strings.TrimSpace(v.Text))
-		if err != nil {
-			return noHTTPStatus
-		}
-		status = float64(n)
-	default:
-		return noHTTPStatus
-	}
-	if status >= 500 && status < 600 {
-		return httpServerError
-	}
-	return httpNoServerError
-}
-
-// httpFailed reports whether a span has an HTTP status of 500 to 599 and no span status. The columns are
-// read on first use.
-func (c *columns) httpFailed(row int) bool {
-	if c.httpStatus == nil {
-		c.httpStatus = []numbering.Column{}
-		for _, f := range httpStatusFields {
-			if col := c.column(f); col != nil && col.Values() > 0 {
-				c.httpStatus = append(c.httpStatus, numbering.NewColumn(col, httpStatusClass))
-			}
-		}
-	}
-	for i := range c.httpStatus {
-		if class := c.httpStatus[i].At(row); class != noHTTPStatus {
-			return class == httpServerError && storage.ValueAt(c.status, row).Num == 0
-		}
-	}
-	return false
-}
 
 // The value numbers of CallOutcomes.
 const (

@@ -132,7 +132,7 @@ type keyEnd[T string | []byte] struct {
 	revision    T
 }
 
-// appendTo omits the empty fields of the last formats, so that readers of earlier ones accept the key.
+// appendTo omits the empty fields at the end.
 func (k *keyEnd[T]) appendTo(b []byte) []byte {
 	hasFacts := k.facts != 0 || len(k.revision) > 0
 	if hasFacts || len(k.environment) > 0 || k.stage != derived.NoStage {

@@ -81,9 +81,6 @@ func (c *columns) externalName(row int) numbering.Name {
 // requestedHost returns the host of a span's URL, or the callee that a proxy has chosen for it.
 func (c *columns) requestedHost(row int) numbering.Name {
 	host := c.first(row, naming.URLHost)
-	if !c.hasOutcomes {
-		return host
-	}
 	if upstream := c.first(row, naming.Upstream); naming.PrefersUpstream(c.names.Text(upstream), c.names.Text(host)) {
 		return upstream
 	}
@@ -92,9 +89,6 @@ func (c *columns) requestedHost(row int) numbering.Name {
 
 // dataSource returns the host in the connection string or the URL of a call to a database, unless it is local.
 func (c *columns) dataSource(row int) numbering.Name {
-	if !c.hasOutcomes {
-		return 0
-	}
 	name := c.first(row, naming.DataSource, naming.URLHost)
 	if host, _ := naming.SplitPort(c.names.Text(name)); naming.IsLocal(host) {
 		return 0

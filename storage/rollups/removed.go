@@ -11,122 +11,66 @@ import (
 
 // Retention rules remove spans and keep their rollups, which cannot be counted again.
 
-// Sum adds up rollups whose spans no longer exist, within the same bounds as a Builder. The result has the form
-// that blocks have under the generation of rules. Its ID for operations or weights is empty if the rollups were
-// counted under different ones. The sum of no rollups is nil.
+// Sum adds up rollups whose spans no longer exist, within the same bounds as a Builder. It converts those that are not
+// current. Its ID for operations or weights is empty if the rollups were counted under different ones. The sum of no
+// rollups is nil.
 func Sum(rules *derived.Rules, list ...*Built) *Built {
 	if len(list) == 0 {
 		return nil
 	}
+	list = slices.Clone(list)
+	for i, one := range list {
+		list[i] = one.Converted(rules)
+	}
 	b, environmentsID := NewBuilder(rules), environmentsOfSum(rules, list)
-	dialects := dialectsOfSum(rules, list)
 	for _, one := range list {
-		b.addBuilt(one.asPartOfSum(environmentsID, rules.HasFacts(), dialects))
+		b.addBuilt(one.withEnvironmentsID(environmentsID))
 	}
 	slices.SortFunc(b.uncounted, func(x, y trace.ID) int { return bytes.Compare(x[:], y[:]) })
 	b.uncounted = slices.Compact(b.uncounted)
 	out := b.Finish()
-	out.OperationsID = operationsOfSum(rules, list)
-	out.WeightsID = weightsOfSum(rules, list)
-	out.EnvironmentsID = environmentsID
-	out.Dialects = dialects
-	if !out.IsFormat4() {
-		for _, one := range list {
-			out.inheritGaps(one)
-		}
+	out.OperationsID, out.WeightsID, out.EnvironmentsID = list[0].OperationsID, list[0].WeightsID, environmentsID
+	for _, one := range list {
+		out.inheritGaps(one)
 	}
 	return out
-}
-
-// operationsOfSum returns the OperationsID of a sum. Parts of older generations do not make it inexact if their
-// operations are the same in the newest.
-func operationsOfSum(rules *derived.Rules, list []*Built) string {
-	outdated := func(b *Built) bool {
-		return slices.ContainsFunc(b.Series[Operations][FineMinutes][:], func(p Packed) bool { return !b.hasOperationsOf(rules, &Finest, p) })
-	}
-	switch first := list[0].OperationsID; {
-	case !slices.ContainsFunc(list, func(b *Built) bool { return b.OperationsID != first }):
-		return first
-	case rules.HasFacts() && !slices.ContainsFunc(list, outdated):
-		return rules.OperationsID()
-	}
-	return ""
-}
-
-// weightsOfSum is like operationsOfSum, for the WeightsID.
-func weightsOfSum(rules *derived.Rules, list []*Built) string {
-	outdated := func(b *Built) bool {
-		return slices.ContainsFunc(b.Series[Operations][FineMinutes][:], func(p Packed) bool { return !b.hasWeightsOf(rules, p) })
-	}
-	switch {
-	case !slices.ContainsFunc(list, outdated):
-		return rules.WeightsID()
-	case slices.ContainsFunc(list, func(b *Built) bool { return b.WeightsID != list[0].WeightsID }):
-		return ""
-	}
-	return list[0].WeightsID
-}
-
-// dialectsOfSum returns the Dialects of a sum. It is the newest version of any part, because an older process holds the
-// cluster back only for a while, and derived.Outdated stays for good.
-func dialectsOfSum(rules *derived.Rules, list []*Built) int {
-	if !rules.HasOutcomes() {
-		return 0
-	}
-	newest := slices.MaxFunc(list, func(a, b *Built) int { return cmp.Compare(a.Dialects, b.Dialects) })
-	return cmp.Or(newest.Dialects, rules.Dialects())
 }
 
 // environmentsOfSum returns the EnvironmentsID of a sum. A tenant that has changed its attribute may change it
 // back, so the stored environments are given up only for those of the current rules.
 func environmentsOfSum(rules *derived.Rules, list []*Built) string {
-	stored := slices.IndexFunc(list, func(b *Built) bool { return !b.IsFormat4() })
-	if rules.Earlier() || stored < 0 || slices.ContainsFunc(list, func(b *Built) bool { return b.hasEnvironmentsOf(rules) }) {
+	if slices.ContainsFunc(list, func(b *Built) bool { return b.hasEnvironmentsOf(rules) }) {
 		return rules.EnvironmentsID()
 	}
-	return list[stored].EnvironmentsID
+	return list[0].EnvironmentsID
 }
 
-// asPartOfSum returns the rollups with the keys that a sum has. Only their FineMinutes are valid.
-func (b *Built) asPartOfSum(environmentsID string, hasFacts bool, dialects int) *Built {
-	kept := byEverything // whatever the format of b is, because WithEdges may have added keys of a later one
-	if environmentsID == "" {
-		kept &^= ByFormat5
-	}
-	if !hasFacts {
-		kept &^= ByFacts
-	}
-	sameEnvironments := b.EnvironmentsID == environmentsID
-	sameFacts := b.Facts != 0 && b.Dialects == dialects
-	if kept == byEverything && sameEnvironments && sameFacts {
+// withEnvironmentsID returns the rollups without their environments, unless those have an ID. Only their FineMinutes
+// are valid.
+func (b *Built) withEnvironmentsID(id string) *Built {
+	if b.EnvironmentsID == id {
 		return b
 	}
 	out := &Built{Info: b.Info}
 	for subject := range Subject(Subjects) {
 		for part, series := range b.Series[subject][FineMinutes] {
-			out.Series[subject][FineMinutes][part] = b.amongDialects(dialects, series).rekeyed(func(k *Key) {
-				if !sameEnvironments {
-					forgetEnvironment(k)
-				}
-				if b.Facts == 0 {
-					b.guessFactsOf(subject, k)
-				}
-				*k = k.Only(kept)
-			})
+			out.Series[subject][FineMinutes][part] = series.rekeyed(forgetEnvironment)
 		}
 	}
 	return out
 }
 
-// inheritGaps records in a sum of format 5 or later what one of its parts lacks.
+// inheritGaps records in a sum what one of its parts lacks.
 func (i *Info) inheritGaps(part *Built) {
-	i.LacksNoParent = i.LacksNoParent || part.LacksNoParent || part.IsFormat4()
-	if i.Facts != 0 {
-		i.FoldedRevisions = sortedSet(append(i.FoldedRevisions, part.FoldedRevisions...))
+	if part.OperationsID != i.OperationsID {
+		i.OperationsID = ""
 	}
-	if part.graph() <= EarlierGraph && part.MayHaveStages(part.Series[Operations][FineMinutes]) {
-		i.Graph = 0
+	if part.WeightsID != i.WeightsID {
+		i.WeightsID = ""
 	}
+	i.Graph = min(i.Graph, part.Graph)
+	i.LacksNoParent = i.LacksNoParent || part.LacksNoParent
+	i.FoldedRevisions = sortedSet(append(i.FoldedRevisions, part.FoldedRevisions...))
 	if !part.FoldedEnvironments || part.EnvironmentsID != i.EnvironmentsID {
 		return
 	}

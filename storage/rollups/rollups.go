@@ -27,7 +27,6 @@ package rollups
 import (
 	"context"
 	"math"
-	"strings"
 	"time"
 	"unsafe"
 
@@ -90,7 +89,7 @@ type Request struct {
 	// OfResource. They require reading spans.
 	Attributes []storage.Field
 	// Ordinary are values of span attributes that the caller ignores. The answer may leave out the spans whose
-	// Attributes have no other value, which are then not counted. Earlier releases leave out none.
+	// Attributes have no other value, which are then not counted.
 	Ordinary []string `cbor:",omitempty"`
 	// Durations asks for Point.Durations and Point.ClientDurations as coarse histograms. Percentiles asks
 	// for fine ones, which can be 30 times as large.
@@ -99,13 +98,12 @@ type Request struct {
 	// larger weight of its two ends.
 	Weighted bool
 	// HTTPErrors has Point.Errors count the spans and calls whose outcome is a failure, instead of those with the error
-	// status. Key.Status stays as it was sent. Under rules without outcomes, failures are the spans with that status, and
-	// the SERVER spans with an HTTP status of 500 to 599 and no span status.
+	// status. Key.Status stays as it was sent.
 	HTTPErrors bool
 	// Exemplars, if not 0, asks for exemplars instead of series: one span for the whole range from each of
 	// at most this many operations. It requires reading spans.
 	Exemplars int
-	// MaxBytes, if not 0, lowers the limit on the memory of the answer. Earlier releases ignore it.
+	// MaxBytes, if not 0, lowers the limit on the memory of the answer.
 	MaxBytes int64
 	// Narrow has spans counted only for the services, steps and histograms of this request, which is several
 	// times faster. Their cached counts then serve no other request. It does not change the answer.
@@ -117,9 +115,8 @@ type Request struct {
 	// NoOutgoing says that the caller ignores the operations of kind CLIENT and PRODUCER, so the answer may lack some or
 	// all of their spans. It has an effect only for operations by kind.
 	NoOutgoing bool `cbor:",omitempty"`
-	// ExactFacts has the blocks scanned for ByFacts whose rollups lack facts or some revisions, or are derived.Outdated.
-	// Only removed spans then have derived.InexactFacts. Without ByFacts, the operations of stored spans are always
-	// exact. Edges then need ExactFacts, or else those of other dialects answer, and Completeness is Outdated.
+	// ExactFacts has the blocks scanned for ByFacts whose rollups lack some revisions. Removed spans may have
+	// derived.InexactFacts all the same.
 	ExactFacts bool `cbor:",omitempty"`
 	Explain    bool
 }
@@ -132,8 +129,7 @@ type Answer struct {
 	Total        *PackedTotal `cbor:",omitempty"`
 	Completeness storage.Completeness
 	Plan         []storage.PlanStep // for Request.Explain
-	// Rules is the derived.Rules.ID by which the querier counted. It is empty if the querier runs an earlier
-	// release, or if the request's range is empty.
+	// Rules is the derived.Rules.ID by which the querier counted. It is empty if the request's range is empty.
 	Rules string
 }
 
@@ -150,20 +146,8 @@ func (a *Answer) Bytes() (n int64) {
 // Graph returns GraphOf the rules by which the querier has found edges.
 func (a *Answer) Graph() int { return GraphOf(a.Rules) }
 
-// GraphOf identifies the edges under the ID of some derived.Rules. It is the version of the graph's rules, plus 100 times
-// that of the dialects.
-func GraphOf(rulesID string) int {
-	if dialects := derived.DialectsIn(rulesID); dialects > 0 {
-		return OutcomeGraph + 100*dialects
-	}
-	switch strings.Count(rulesID, "/") {
-	case 0:
-		return FirstGraph
-	case 1: // no ID for environments
-		return EarlierGraph
-	}
-	return StagedGraph
-}
+// GraphOf identifies the edges under the ID of some derived.Rules: by the graph's rules, and by the table of dialects.
+func GraphOf(rulesID string) int { return OutcomeGraph + 100*derived.DialectsIn(rulesID) }
 
 // Series has the points that have calls, in time order.
 type Series struct {
@@ -180,7 +164,7 @@ type Point struct {
 	// Extrapolated and ExtrapolatedErrors are the parts of Calls and Errors that weights have added.
 	Extrapolated, ExtrapolatedErrors float64
 	// Sampled counts the stored spans or calls whose weight is above 1, even if the request is not weighted.
-	// It may then lack those of blocks that were written before format 4, or under other rules for weights.
+	// It may then lack those of blocks that were counted under other rules for weights.
 	// It is 0 for a namespace-restricted user if the request needs no attributes of operations.
 	Sampled float64
 	// httpErrors is what Request.HTTPErrors adds to Errors, and may be negative. A total moves it there.

@@ -74,9 +74,6 @@ func EachStoreCall(ctx context.Context, b storage.Batch, yield func(*StoreCall))
 // judgeStoreCalls returns the judgements of some CLIENT spans. Most batches need only the outcomes of these rows, which cost
 // a fraction of the edges.
 func (c *columns) judgeStoreCalls(rows storage.Bitmap, parents []uint32) (judgements, error) {
-	if !c.hasOutcomes {
-		return c.judgeByStatus(rows), c.err
-	}
 	ends, err := derived.ReadOutcomes(c.ctx, c.batch)
 	if err != nil {
 		return nil, err
@@ -89,16 +86,6 @@ func (c *columns) judgeStoreCalls(rows storage.Bitmap, parents []uint32) (judgem
 		judged.set(row, ends.At(row))
 	}
 	return judged, c.err
-}
-
-func (c *columns) judgeByStatus(rows storage.Bitmap) judgements {
-	judged := make(judgements, c.batch.Rows())
-	for row := range rows.Each {
-		if storage.ValueAt(c.status, row).Num == storage.StatusError {
-			judged[row] = failedCall
-		}
-	}
-	return judged
 }
 
 // dependOnOthers reports whether other spans may change the judgement of any of some rows: if it is cancelled, lies

@@ -1,10 +1,6 @@
 package rollups
 
-import (
-	"slices"
-
-	"github.com/clewtrace/clew/storage/derived"
-)
+import "slices"
 
 // View is the resolution of a Table. The fields mean what they do in Request.
 type View struct {
@@ -20,7 +16,6 @@ type View struct {
 	HTTPErrors             bool
 	Weighted               bool // spans of different weights are counted apart
 	ExactFacts             bool
-	OutdatedEdges          bool // edges of other dialects may answer without ByFacts
 	// Only Reduce makes use of these.
 	IncomingSuffice, NoOutgoing bool
 	// If To is not 0, Reduce may leave out the steps outside [From, To). Both must be where steps begin.
@@ -30,18 +25,6 @@ type View struct {
 // Finest is the view from which every other view can be derived.
 var Finest = View{By: byEverything, Step: 1, Durations: true, Percentiles: true, HTTPErrors: true, Weighted: true}
 
-// FinestUnder returns as much of Finest as blocks, stored corrections and other processes have under some rules.
-func FinestUnder(rules *derived.Rules) View {
-	v := Finest
-	if rules.Earlier() {
-		v.By &^= ByFormat5
-	}
-	if !rules.HasFacts() {
-		v.By &^= ByFacts
-	}
-	return v
-}
-
 // View returns the view of the answer.
 func (r *Request) View() View {
 	v := View{By: r.By, Services: r.Services, Step: r.Step, Phase: uint32(r.From) % r.Step,
@@ -50,8 +33,6 @@ func (r *Request) View() View {
 	if r.By&ByFacts != 0 {
 		needed |= ByNoParent // the class of a span depends on it
 		v.ExactFacts = r.ExactFacts
-	} else {
-		v.OutdatedEdges = r.Subject == Edges && !r.ExactFacts
 	}
 	v.IncomingSuffice = r.IncomingSuffice && r.Subject == Operations && r.By&needed == needed && len(r.Attributes) == 0
 	v.NoOutgoing = r.NoOutgoing && r.Subject == Operations && r.By&ByKind != 0

@@ -74,7 +74,6 @@ func (ix *Index) advanceSegments(ctx context.Context, s *manifest.State) (segmen
 	}
 	traces := uint64(0)
 	needed := ix.whole.over || slices.ContainsFunc(s.Blocks, func(e *manifest.Entry) bool { traces += e.Traces(); return traces > ix.SegmentedTraces })
-	needed = needed && ix.AllShare()
 	if known.absent && !needed {
 		return false, nil
 	}

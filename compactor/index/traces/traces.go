@@ -140,7 +140,7 @@ func (ix *Index) buildTraceIndex(ctx context.Context, s *manifest.State, n *whol
 	}
 	made, err := traceindex.Build(ctx, ix.Store, ix.ID, blocks)
 	if errors.Is(err, traceindex.ErrTooLarge) {
-		if !n.over && (!segments.Possible(s.Blocks) || !ix.AllShare()) { // otherwise advanceSegments takes over
+		if !n.over && !segments.Possible(s.Blocks) { // otherwise advanceSegments takes over
 			ix.Logger.Warn("cannot build the trace index; searches check all blocks for the spans of traces that pause", "tenant", ix.ID, "err", err)
 		}
 		n.over = true

@@ -11,7 +11,6 @@ import (
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
@@ -86,7 +85,7 @@ func checkRows(ctx context.Context, r *wire.Rows, b storage.Batch) error {
 
 // CountEdges asks the process that holds a batch to count its service graph edges, and adds them to a
 // table. If only is not nil, it selects the traces. If done is false, nothing was added and the caller must
-// count them. The table must need no more than rollups.FinestUnder has.
+// count them.
 //
 // Edges need about twenty columns, so pushdown pays. Operations need six, which are smaller than their
 // series.
@@ -107,7 +106,7 @@ func serveEdges(ctx context.Context, b storage.Batch, only storage.Bitmap) (*wir
 	if err := checkRows(ctx, &wire.Rows{Only: only}, b); err != nil {
 		return nil, err
 	}
-	t := rollups.NewTable(rollups.FinestUnder(derived.FromContext(ctx)))
+	t := rollups.NewTable(rollups.Finest)
 	err := rollups.CountEdges(ctx, b, func(at int) *rollups.Table {
 		if only != nil && !only.Has(at) {
 			return nil

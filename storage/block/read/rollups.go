@@ -2,7 +2,6 @@ package read
 
 import (
 	"context"
-	"slices"
 
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block/cache"
@@ -11,7 +10,6 @@ import (
 	"github.com/clewtrace/clew/storage/columns"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
-	"github.com/clewtrace/clew/storage/rollups/format3"
 )
 
 var _ rollups.Block = (*Part)(nil)
@@ -53,13 +51,8 @@ type storedRollup struct {
 func (p *Part) Rollup(ctx context.Context, subject rollups.Subject, v rollups.View) (r rollups.Stored, ok bool, err error) {
 	tier := v.Tier()
 	section := index.RollupSection(subject, tier)
-	if ok, err = p.b.hasSection(ctx, section); err != nil {
+	if ok, err := p.b.hasSection(ctx, section); !ok {
 		return r, false, err
-	} else if !ok {
-		if subject == rollups.Operations && format3.Fits(&v) {
-			r.Series, ok, err = p.format3Rollup(ctx)
-		}
-		return r, ok, err
 	}
 	s, err := cache.Load(ctx, p.b.Cache, p.b.Key(cache.Rollup, 0, int(section)), func() (*storedRollup, int64, error) {
 		x, bytes, err := p.b.DecodeSections(ctx, 1<<index.SectionRollupInfo|1<<section)
@@ -71,40 +64,15 @@ func (p *Part) Rollup(ctx context.Context, subject rollups.Subject, v rollups.Vi
 	if err != nil {
 		return r, false, p.b.IndexError(err)
 	}
-	if s.info == nil || v.ExactFacts && !s.info.HasExactFacts(subject, &v) {
-		return r, false, nil
-	}
 	rules := derived.FromContext(ctx)
-	if !v.Accepts(rules, subject, s.info.Dialects) {
+	if s.info == nil || !s.info.IsCurrent(rules) {
 		return r, false, nil
 	}
 	r, ok = s.info.Serves(rules, subject, &v, s.parts[index.PartNumber(p.outOfWindow)])
 	if !ok {
 		return r, false, nil
 	}
-	if s.info.DiffersInStages(rules, subject, &v) {
-		if may, err := p.b.mayHaveStages(ctx); may || err != nil {
-			return r, false, err
-		}
-	}
-	return r.WithFacts(rules, subject, &v).WithEnvironments(ctx, p, subject, &v)
-}
-
-// mayHaveStages reports whether the names of the block's spans allow that one has a stage.
-func (b *Block) mayHaveStages(ctx context.Context) (bool, error) {
-	listed, err := b.ListedOperations(ctx)
-	named := slices.ContainsFunc(listed.operations, func(o index.OperationStats) bool { return derived.MayHaveStage(o.Name) })
-	return named || len(listed.WithoutNames) > 0, err
-}
-
-// Minutes returns the part's operations by minute, with coarse histograms. ok is false if the block does
-// not have them. The result is not cached: queries use Rollup.
-func (p *Part) Minutes(ctx context.Context) (list []storage.SpanMinutes, ok bool, err error) {
-	r, ok, err := p.Rollup(ctx, rollups.Operations, rollups.View{By: rollups.ByName, Step: 1})
-	if ok {
-		list, ok = format3.ToMinutes(r.Series)
-	}
-	return list, ok, err
+	return r.WithEnvironments(ctx, p, subject, &v)
 }
 
 // EachResource implements rollups.Block.

@@ -47,8 +47,8 @@ func (b *Block) Removed(ctx context.Context) (*rollups.Built, error) {
 // from Rollup or by scanning.
 //
 // Removed spans cannot be counted again. exact is false if the view needs other rules than those that they
-// were counted by, or span names or edges that were not kept. The answer must then say so. For a
-// view that needs environments or facts, see Stored.WithKnownEnvironments and Stored.WithFacts.
+// were counted by, or span names or edges that were not kept. The answer must then say so. Counts
+// that are not current are converted. For a view that needs environments, see Stored.WithKnownEnvironments.
 func (p *Part) RemovedRollup(ctx context.Context, subject rollups.Subject, v rollups.View) (r rollups.Stored, exact bool, err error) {
 	if ok, err := p.b.hasRemoved(ctx); err != nil {
 		return r, false, p.b.IndexError(err)
@@ -61,19 +61,10 @@ func (p *Part) RemovedRollup(ctx context.Context, subject rollups.Subject, v rol
 		return r, false, err
 	}
 	rules := derived.FromContext(ctx)
+	removed = removed.Converted(rules)
 	series := removed.Series[subject][tier][index.PartNumber(p.outOfWindow)]
-	if v.By&rollups.ByFacts != 0 { // derived.Guessed marks the spans that lack this state
-		v.By &^= rollups.ByNoParent
-	}
 	r, exact = removed.Serves(rules, subject, &v, series)
-	exact = exact && !removed.HidesOtherDialects(rules, subject, v, series)
-	if exact && removed.DiffersInStages(rules, subject, &v) {
-		named, err := p.b.removedSection(ctx, rollups.Operations, rollups.FineHours)
-		if err != nil {
-			return r, false, err
-		}
-		exact = !named.MayHaveStages(named.Series[rollups.Operations][rollups.FineHours])
-	}
+	exact = exact && !removed.HidesConversion(subject, &v, series)
 	if subject == rollups.Edges && v.By&rollups.ByEnvironment != 0 && !v.OneEnvironment && removed.FoldedEnvironments {
 		exact = false // negative counts that were folded no longer cancel those of other blocks
 	}

@@ -56,7 +56,7 @@ func (s *span) kind() ptrace.SpanKind {
 }
 
 func (s *span) standsForClient() bool {
-	return s.Kind() != client && s.rules.HasOutcomes() && s.meant(dialect.Calls).Type != storage.None
+	return s.Kind() != client && s.meant(dialect.Calls).Type != storage.None
 }
 
 func (s *span) is(kinds ...ptrace.SpanKind) bool { return slices.Contains(kinds, s.kind()) }

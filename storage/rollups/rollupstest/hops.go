@@ -44,9 +44,6 @@ func (s *span) hopEnd() derived.HopEnd {
 
 // hops counts the calls to the orphans of a trace.
 func (g *graph) hops(trace []*span) {
-	if !trace[0].rules.HasOutcomes() {
-		return
-	}
 	trace = slices.SortedFunc(slices.Values(trace), func(a, b *span) int {
 		idA := a.SpanID()
 		idB := b.SpanID()
@@ -98,7 +95,7 @@ func (g *graph) unreached(s *span) {
 }
 
 func (s *span) callsNobody() bool {
-	if !s.rules.HasOutcomes() || !s.facts.Has(derived.Proxy) || s.text("response_flags") == "" {
+	if !s.facts.Has(derived.Proxy) || s.text("response_flags") == "" {
 		return false
 	}
 	return s.failed() && s.isOwnReply() || s.text("upstream_cluster") == "" && s.ParentSpanID().IsEmpty()

@@ -100,9 +100,6 @@ func text(m pcommon.Map, keys ...string) string {
 
 // outcome is never derived.OutcomeUnknown.
 func (s *span) outcome() derived.Outcome {
-	if !s.rules.HasOutcomes() && (s.isError || s.httpFailed()) {
-		return derived.OutcomeFailed
-	}
 	return (s.facts &^ derived.NoCode).Outcome()
 }
 
@@ -127,21 +124,6 @@ func (r result) and(o result) result {
 }
 
 func (s *span) duration() int64 { return int64(s.EndTimestamp() - s.StartTimestamp()) }
-
-// httpFailed reports whether a span is an error only by its HTTP status.
-func (s *span) httpFailed() bool {
-	if !s.is(server) || s.hidden || s.Status().Code() != ptrace.StatusCodeUnset {
-		return false
-	}
-	for _, key := range []string{"http.response.status_code", "http.status_code"} {
-		if v, ok := s.Attributes().Get(key); ok {
-			if status, err := strconv.ParseFloat(v.AsString(), 64); err == nil {
-				return status >= 500 && status < 600
-			}
-		}
-	}
-	return false
-}
 
 // weight returns how many spans a span stands for.
 func (s *span) weight() float64 {
@@ -174,7 +156,7 @@ func (s *span) weight() float64 {
 func (s *span) statedWeight() float64 {
 	ratios := s.rules.Config().SamplingRatios
 	var ofApplication float64
-	if dot := strings.LastIndex(s.service, "."); dot > 0 && s.rules.HasOutcomes() && text(s.shown().Attributes(), "component") == "proxy" {
+	if dot := strings.LastIndex(s.service, "."); dot > 0 && text(s.shown().Attributes(), "component") == "proxy" {
 		ofApplication = ratios[s.service[:dot]]
 	}
 	return math.Round(1/cmp.Or(ratios[s.service], ofApplication, ratios[derived.AllServices], 1)*(1<<32)) / (1 << 32)
@@ -343,13 +325,10 @@ func histogramOf(s *span, weight float64) (h rollups.Histogram) {
 
 // Comparable returns a copy of the series that answer a request. It takes from want what may depend on the
 // layout of blocks: the count of sampled spans if the request is not weighted, and else the last digits of sums.
-// If the series are what blocks may make of want by folding environments or by guessing facts, it returns want.
+// If the series are what blocks may make of want by folding environments, it returns want.
 func Comparable(req *rollups.Request, list []rollups.Series, want []rollups.Series) []rollups.Series {
 	list = withoutLayoutFacts(req, list)
 	if req.Subject == rollups.Operations && req.Environment == nil && foldsEnvironments(req, list, want) {
-		return want
-	}
-	if !req.ExactFacts && guessesFacts(req, list, want) {
 		return want
 	}
 	list = slices.Clone(list)
@@ -421,57 +400,6 @@ func foldsEnvironments(req *rollups.Request, list, want []rollups.Series) bool {
 		}
 	}
 	return agreeWithout(rollups.ByEnvironment, req, list, want)
-}
-
-// guessesFacts reports whether some series have guessed facts, and differ from want only by calls that have moved
-// there.
-func guessesFacts(req *rollups.Request, list, want []rollups.Series) bool {
-	isGuessed := func(s rollups.Series) bool { return s.Facts.Has(derived.InexactFacts) }
-	if !slices.ContainsFunc(list, isGuessed) {
-		return false
-	}
-	calls := map[rollups.Key]float64{}
-	for _, s := range want {
-		calls[s.Key] = s.Total().Calls
-	}
-	for _, s := range list {
-		isExact := !isGuessed(s) && s.Environment != derived.OtherEnvironments
-		if isExact && s.Total().Calls > calls[s.Key] || slices.ContainsFunc(s.Points, hasNegative) {
-			return false
-		}
-	}
-	return agreeWithout(rollups.ByFacts, req, list, want)
-}
-
-// IsOutdatedForm reports whether an answer says that other dialects have counted some of it, and is what those may make of
-// want. They find other edges, but the same spans for each operation.
-func IsOutdatedForm(req *rollups.Request, got *rollups.Answer, want []rollups.Series) bool {
-	isMarked := func(s rollups.Series) bool { return s.Facts.Has(derived.InexactFacts) }
-	isImpossible := func(s rollups.Series) bool { return slices.ContainsFunc(s.Points, hasNegative) }
-	saysSo := got.Completeness.Outdated || slices.ContainsFunc(got.Series, isMarked)
-	switch {
-	case req.ExactFacts || derived.DialectsIn(got.Rules) == 0 || !saysSo:
-		return false
-	case slices.ContainsFunc(got.Series, isImpossible):
-		return false
-	case req.Subject == rollups.Edges:
-		return true
-	}
-	const byDialects = rollups.ByFacts | rollups.ByStage | rollups.ByServer
-	list := sumOver(byDialects, req, got.Series)
-	want = sumOver(byDialects, req, want)
-	for _, s := range slices.Concat(list, want) {
-		for i := 0; i < len(s.Points) && req.HTTPErrors; i++ {
-			s.Points[i].Errors = 0
-			s.Points[i].ExtrapolatedErrors = 0
-		}
-	}
-	return agreeWithout(0, req, list, want)
-}
-
-func hasNegative(p rollups.Point) bool {
-	buckets := slices.Concat(p.Durations.Counts, p.ClientDurations.Counts)
-	return p.Errors < 0 || p.Errors > p.Calls || slices.ContainsFunc(buckets, func(c rollups.BucketCount) bool { return c.Count < 0 })
 }
 
 // agreeWithout reports whether two answers have the same sums over some fields.

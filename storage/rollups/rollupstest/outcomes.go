@@ -57,7 +57,7 @@ func (g *graph) mayRetry(s *span) bool {
 			called++
 		}
 	}
-	return called > 1 && s.is(client) && s.rules.HasOutcomes()
+	return called > 1 && s.is(client)
 }
 
 // withoutCarriers takes attempts in the order of time. The last carrier of an RPC adds its result to the last such RPC.
@@ -84,7 +84,7 @@ func withoutCarriers(called []*span) (rest []*span) {
 }
 
 func (s *span) system() string {
-	if !s.is(client) || !s.rules.HasOutcomes() {
+	if !s.is(client) {
 		return ""
 	}
 	return cmp.Or(s.databaseSystem(), strings.ToLower(s.text("gen_ai.provider.name", "gen_ai.system")))
@@ -164,9 +164,6 @@ func (s *span) isWithinProcessing() bool {
 
 // judgeRequests fails the requests of which a layer has failed, and then the calls that have timed out.
 func (g *graph) judgeRequests(spans []*span) {
-	if len(spans) == 0 || !spans[0].rules.HasOutcomes() {
-		return
-	}
 	hasFailedCall := map[*span]bool{}
 	failed := slices.DeleteFunc(slices.Clone(spans), func(s *span) bool { return !s.failed() })
 	unserved := slices.DeleteFunc(slices.Clone(spans), func(s *span) bool { return !s.facts.Has(derived.Refused | derived.Cancelled) })

@@ -168,7 +168,7 @@ func (s *span) urlHost() string {
 // upstream returns the callee that a proxy has chosen.
 func (s *span) upstream() string {
 	parts := strings.Split(s.text("upstream_cluster"), "|")
-	if !s.rules.HasOutcomes() || parts[0] == "inbound" || parts[0] == "PassthroughCluster" {
+	if parts[0] == "inbound" || parts[0] == "PassthroughCluster" {
 		return ""
 	}
 	return parts[len(parts)-1]
@@ -176,9 +176,6 @@ func (s *span) upstream() string {
 
 // dataSource returns the remote host in the connection string or the URL of a database.
 func (s *span) dataSource() string {
-	if !s.rules.HasOutcomes() {
-		return ""
-	}
 	u, err := url.Parse(strings.TrimPrefix(s.text("db.connection_string"), "jdbc:"))
 	if err == nil && u.Host != "" && !isLocal(u.Hostname()) {
 		return u.Hostname()

@@ -32,7 +32,7 @@ type EdgeFilter struct {
 }
 
 // Condition returns a TraceQL condition for the spans that count as calls of the edges. It follows the
-// naming rules of package rollups, in the generation of rules.
+// naming rules of package rollups.
 //
 // One span cannot tell everything. A client span also matches the peer that it names if the peer's server
 // span has arrived, or if it is within another client span. A create or receive span also matches if
@@ -57,50 +57,36 @@ func (f EdgeFilter) Condition(rules *derived.Rules) (string, error) {
 	default:
 		return "", fmt.Errorf("%s is %.40q: want none, %s, %s or %s", TagConnection, f.Connection, rollups.ToDatabase, rollups.MessagingSystem, rollups.VirtualNode)
 	}
-	return allOf(calls, NoRepeat(rules)), nil
+	return allOf(calls, NoRepeat), nil
 }
 
 const isRoot, parentIsClient = "nestedSetParent < 0", "parent.span:kind = client"
 
-// graph has the conditions that depend on the generation of rules.
+// graph has the conditions that are shared among the kinds of connections.
 type graph struct {
 	own, parent    spanNames
 	noStage        string // the span does not prepare a call
 	parentIsClient string // the parent is a CLIENT span without a stage
-	hasOutcomes    bool
 }
 
 func graphOf(rules *derived.Rules) graph {
-	g := graph{own: ownSpan, parent: parentSpan, noStage: "true", parentIsClient: parentIsClient}
+	g := graph{own: ownSpan, parent: parentSpan, noStage: derived.NoStageCondition(), parentIsClient: allOf(parentIsClient, derived.NoParentStageCondition())}
 	g.own.rules = rules
 	g.parent.rules = rules
-	g.hasOutcomes = rules.HasOutcomes()
-	if !rules.Earlier() {
-		g.noStage = derived.NoStageCondition()
-		g.parentIsClient = allOf(parentIsClient, derived.NoParentStageCondition())
-	}
 	return g
 }
 
-// NoRepeat returns the condition that no other span stands for the call of a span. It may be "true".
-func NoRepeat(rules *derived.Rules) string {
-	if !rules.HasOutcomes() {
-		return "true"
-	}
-	return CallOutcome + " != " + strconv.Quote(string(derived.RoleRepeat))
-}
+// NoRepeat is the condition that no other span stands for the call of a span.
+const NoRepeat = CallOutcome + ` != "` + string(derived.RoleRepeat) + `"`
 
-// CallOutcome is the TraceQL field of rollups.CallOutcomes. Only rules with outcomes may use it.
+// CallOutcome is the TraceQL field of rollups.CallOutcomes.
 const CallOutcome = "span:callOutcome"
 
-// HasCallOutcome returns the condition that edges count the call of a span with an outcome, under rules with outcomes.
+// HasCallOutcome returns the condition that edges count the call of a span with an outcome.
 func HasCallOutcome(o derived.Outcome) string { return CallOutcome + " = " + strconv.Quote(string(o)) }
 
 // is returns the condition that a span has a kind, or has the class by which a span of another kind stands for it.
 func (g graph) is(kind string, class derived.Class) string {
-	if !g.hasOutcomes {
-		return "kind = " + kind
-	}
 	return anyOf("kind = "+kind, "span:class = "+strconv.Quote(string(class)))
 }
 
@@ -165,7 +151,7 @@ func (f EdgeFilter) mayBeLinked() string {
 
 // mayBeOrphan matches the SERVER spans whose parent has not arrived. It has the same limits as mayBeLinked.
 func (f EdgeFilter) mayBeOrphan(g graph) string {
-	if !g.hasOutcomes || f.mayBeLinked() == "false" {
+	if f.mayBeLinked() == "false" {
 		return "false"
 	}
 	return allOf(g.isServer(), "nestedSetParent = 0")
@@ -174,9 +160,6 @@ func (f EdgeFilter) mayBeOrphan(g graph) string {
 // orUnreached adds the SERVER spans of proxies that have no span below them to the calls to a peer, and removes the failures
 // that are a proxy's own.
 func (g graph) orUnreached(name, calls string) string {
-	if !g.hasOutcomes {
-		return calls
-	}
 	failed := g.own.rules.OutcomeCondition(derived.OutcomeFailed)
 	isNoCall := allOf(g.own.isOwnReply(), anyOf(failed, "kind = server"))
 	return allOf(anyOf(calls, allOf(g.own.isRoutedTo(name), "span:childCount = 0")), not(isNoCall))

@@ -17,7 +17,7 @@ import (
 // span that has a stage under the rules.
 func Calls(rules *derived.Rules, n rollups.Node) string {
 	g := graphOf(rules)
-	return allOf(g.namesCalled(n), g.noStage, NoRepeat(rules))
+	return allOf(g.namesCalled(n), g.noStage, NoRepeat)
 }
 
 // CallsAndStages is Calls without the tests for stages, so it also selects CLIENT spans that only prepare a call to

@@ -122,9 +122,6 @@ func (scope spanNames) namesExternal(name string) string {
 
 // orUpstream adds naming.PrefersUpstream to the condition that the URL or the socket of a span has a name.
 func (scope spanNames) orUpstream(name, byURL string) string {
-	if !scope.rules.HasOutcomes() {
-		return byURL
-	}
 	forms := naming.ShortForms(name)
 	for i := range forms {
 		forms[i] = regexp.QuoteMeta(forms[i])
@@ -144,10 +141,7 @@ func (scope spanNames) hasURLHost(host string) string {
 
 // namesUpstream is the condition that a proxy has chosen a callee.
 func (scope spanNames) namesUpstream(name string) string {
-	switch {
-	case !scope.rules.HasOutcomes():
-		return "false"
-	case name == "":
+	if name == "" {
 		return scope.some(" !~ "+strconv.Quote(dialect.NoCalleePattern), naming.Upstream)
 	}
 	return scope.some(matches(dialect.CalleePattern(regexp.QuoteMeta(name))), naming.Upstream)
@@ -156,7 +150,7 @@ func (scope spanNames) namesUpstream(name string) string {
 // orDataSource is the condition that the connection string or the URL of a span has a name or, if neither has any, that the
 // span passes another test.
 func (scope spanNames) orDataSource(name, otherwise string) string {
-	if !scope.rules.HasOutcomes() || strings.ContainsAny(name, "/ ") || naming.IsLocalAddress(name) {
+	if strings.ContainsAny(name, "/ ") || naming.IsLocalAddress(name) {
 		return otherwise
 	}
 	hasHost := func(host string) string {

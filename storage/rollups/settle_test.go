@@ -46,7 +46,7 @@ func TestGuessedEdgesCancel(t *testing.T) {
 	}
 }
 
-// A refused call that an older block has counted as an error is subtracted as none.
+// A refused call that converted counts have as an error is subtracted as none.
 func TestOutdatedErrorsStayPossible(t *testing.T) {
 	total := NewTotal(&Request{Subject: Edges, Step: 1, By: ByFacts, HTTPErrors: true})
 	stored := NewTable(Finest)
@@ -58,58 +58,5 @@ func TestOutdatedErrorsStayPossible(t *testing.T) {
 	got := total.Series()
 	if len(got) != 1 || got[0].Total().Calls != 2 || got[0].Total().Errors != 2 {
 		t.Errorf("got %+v, want two failed calls", got)
-	}
-}
-
-// Rollups of a version of the table that this release does not know answer a request for facts, and one for span metrics.
-func TestUnknownDialects(t *testing.T) {
-	info := infoOf(nil)
-	info.Dialects++
-	counts := NewTable(Finest)
-	counts.row(Key{Facts: derived.Failed}).count(call{client: noDuration})
-	series := counts.Pack()
-	for _, c := range []struct {
-		view View
-		want bool
-	}{
-		{View{By: ByAll}, true},
-		{View{By: ByFacts, HTTPErrors: true}, true},
-		{View{By: ByFacts, ExactFacts: true}, false},
-		{View{By: ByStage}, false},
-		{View{HTTPErrors: true}, false},
-	} {
-		if c.view.Accepts(nil, Operations, info.Dialects) != c.want {
-			t.Errorf("%+v: want %t", c.view, c.want)
-		}
-	}
-	for e := range (Stored{Series: series, Info: &info}).WithFacts(nil, Operations, &View{By: ByFacts}).Series.Entries {
-		if got := e.Key().Facts; got != derived.Failed|derived.Outdated {
-			t.Errorf("the facts are %x", got)
-		}
-	}
-}
-
-// The ratio of an application covers its sidecar only from format 7 on. That must not cost other services their rollups.
-func TestWeightsOfFormat6(t *testing.T) {
-	rules, err := derived.Compile(derived.Config{SamplingRatios: map[string]float64{"reviews": 0.1}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	info := infoOf(rules.ForFormat(6))
-	for _, c := range []struct {
-		key    Key
-		serves bool
-	}{
-		{Key{Service: "reviews"}, true},
-		{Key{Service: "ratings.shop"}, true},
-		{Key{Service: "reviews.shop"}, false},
-		{Key{Client: Node{Name: "gateway"}, Server: Node{Name: "reviews.shop"}}, false},
-		{Key{Client: Node{Name: "gateway"}, Server: Node{Name: "reviews.db", Kind: Database}}, true},
-	} {
-		counts := NewTable(Finest)
-		counts.row(c.key).count(call{client: noDuration})
-		if _, serves := info.Serves(rules, Operations, &View{Weighted: true}, counts.Pack()); serves != c.serves {
-			t.Errorf("%+v: want %t", c.key, c.serves)
-		}
 	}
 }
