@@ -293,16 +293,3 @@ func (m *memo) number(key uint64, next int) (n int32, known bool) {
 	e.key, e.number = key, int32(next)+1
 	return int32(next), false
 }
-
-// weights reads the weights from the spans' extra bytes.
-func (b *batch) weights(ctx context.Context) (storage.Column, error) {
-	if !b.r.mayHaveWeights {
-		return column.NewSparse(len(b.r.rows)), nil
-	}
-	return column.NewWeights(ctx, len(b.r.rows), func(row int) []byte {
-		if b.r.flags[row]&hasExtra == 0 {
-			return nil
-		}
-		return b.s.ExtraOf(b.s.Row(b.r.rows[row]))
-	})
-}
