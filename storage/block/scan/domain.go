@@ -175,6 +175,11 @@ func (r *columnReader) columnsOf(rg *index.RowGroup, f storage.Field) []int {
 	if col, _ := r.plainColumn(f.Of); col >= 0 {
 		return []int{col}
 	}
+	// A tag of Jaeger, or an attribute without a scope, asks for its key in places that mostly lack it. Such a field is
+	// answered without a read, so a column that was prefetched for it would never reach the cache.
+	if f.Key != "" && f.Of != storage.OfSpan && !r.x.Named(scopeOf(f.Of), f.Key) {
+		return nil
+	}
 	switch f.Of {
 	case storage.OfDuration:
 		return []int{r.f.Duration}
