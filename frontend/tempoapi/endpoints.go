@@ -184,13 +184,13 @@ func (a *api) tagValues(ctx context.Context, who tenant.ID, v url.Values, field 
 		return answer{}, err
 	}
 	got := &traceql.TagValuesAnswer{}
-	if hasUsefulValues(f) {
+	if f.Intrinsic.Info().Suggested {
 		if got, err = a.ql.TagValues(ctx, who, req); err != nil {
 			return answer{}, err
 		}
 		// If the name has no values, the client may have escaped it twice. Try it unescaped.
 		if again, err := field(unescapeName(name)); len(got.Values) == 0 && err == nil && *again != *f {
-			if req.Field = again; hasUsefulValues(again) {
+			if req.Field = again; again.Intrinsic.Info().Suggested {
 				if got, err = a.ql.TagValues(ctx, who, req); err != nil {
 					return answer{}, err
 				}

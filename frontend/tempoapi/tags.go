@@ -20,24 +20,6 @@ var scopes = map[string]traceql.Scope{
 	"link": traceql.ScopeLink, "instrumentation": traceql.ScopeInstrumentation,
 }
 
-// intrinsicNames are the fields that clients suggest, as Tempo lists them.
-var intrinsicNames = []string{
-	"duration", "event:name", "event:timeSinceStart", "instrumentation:name", "instrumentation:version", "kind", "link:spanID", "link:traceID",
-	"name", "rootName", "rootServiceName", "span:duration", "span:id", "span:kind", "span:name", "span:parentID", "span:status",
-	"span:statusMessage", "status", "statusMessage", "trace:duration", "trace:id", "trace:rootName", "trace:rootService", "traceDuration",
-}
-
-// hasUsefulValues reports whether the values of a field are worth suggesting. Fields that differ for
-// almost every span, such as IDs, are not.
-func hasUsefulValues(f *traceql.Field) bool {
-	switch f.Intrinsic {
-	case traceql.NotIntrinsic, traceql.SpanName, traceql.SpanOperation, traceql.SpanEnvironment, traceql.SpanStatus, traceql.SpanStatusMessage, traceql.SpanKind, traceql.TraceRootName,
-		traceql.SpanClass, traceql.SpanOutcome, traceql.TraceRootService, traceql.EventName, traceql.InstrumentationName, traceql.InstrumentationVersion:
-		return true
-	}
-	return false
-}
-
 // tagNamesRequest parses a request for tag names. intrinsic reports whether the result includes the
 // intrinsic fields. r is nil if only those are requested.
 func tagNamesRequest(v url.Values) (r *traceql.TagNamesRequest, intrinsic bool, err error) {
@@ -81,7 +63,7 @@ func withScopeNames(found []traceql.ScopeNames, intrinsic bool) []tempopb.Scoped
 		out = append(out, tempopb.ScopedNames{Scope: s.Scope.String(), Names: s.Names})
 	}
 	if intrinsic {
-		out = append(out, tempopb.ScopedNames{Scope: scopeIntrinsic, Names: intrinsicNames})
+		out = append(out, tempopb.ScopedNames{Scope: scopeIntrinsic, Names: traceql.ListedIntrinsics()})
 	}
 	return out
 }

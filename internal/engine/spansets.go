@@ -233,14 +233,7 @@ func nameOf(f *traceql.Field) string {
 }
 
 // isAlwaysInAnswer reports whether every span or trace of an answer has the field anyway.
-func isAlwaysInAnswer(f *traceql.Field) bool {
-	switch f.Intrinsic {
-	case traceql.SpanName, traceql.SpanDuration, traceql.SpanID,
-		traceql.TraceDuration, traceql.TraceRootName, traceql.TraceRootService, traceql.TraceID:
-		return !f.Parent
-	}
-	return false
-}
+func isAlwaysInAnswer(f *traceql.Field) bool { return !f.Parent && f.Intrinsic.Info().InAnswers }
 
 // fieldsOf returns the distinct fields that the spans of an answer carry as attributes, in the order in
 // which the pipeline names them.

@@ -42,7 +42,7 @@ func typeOf(e FieldExpr) Type {
 	case *Literal:
 		return e.Value.Type
 	case *Field:
-		return e.Intrinsic.valueType()
+		return e.Intrinsic.Info().Type
 	case *Has:
 		return Bool
 	case *Unary:
@@ -108,36 +108,6 @@ func isText(e FieldExpr) bool {
 	return !isField && typeOf(e) == String
 }
 
-// valueType is the type of an intrinsic field, or of its elements if a span can have
-// several.
-func (i Intrinsic) valueType() Type {
-	switch i {
-	case NotIntrinsic:
-		return anyType
-	case SpanDuration, TraceDuration, EventTimeSinceStart:
-		return Duration
-	case SpanStatus:
-		return Status
-	case SpanKind:
-		return Kind
-	case SpanWeight:
-		return Float
-	case SpanChildCount, SpanCode, SpanStart, NestedSetLeft, NestedSetRight, NestedSetParent:
-		return Int
-	}
-	return String
-}
-
-// always reports whether every span has the field.
-func (i Intrinsic) always() bool {
-	switch i {
-	case SpanDuration, SpanName, SpanOperation, SpanWeight, SpanEnvironment, SpanClass, SpanOutcome, SpanCallOutcome, SpanStatus, SpanKind, SpanID, SpanChildCount,
-		TraceDuration, TraceID, NestedSetLeft, NestedSetRight, NestedSetParent:
-		return true
-	}
-	return false
-}
-
 // takes reports whether an operator is defined for a type.
 func (o Op) takes(t Type) bool {
 	switch {
@@ -174,7 +144,7 @@ func (p *parser) checkBinary(pos int, o Op, l, r FieldExpr) {
 	if lt == Nil && rt != Nil {
 		l, r, lt, rt = r, l, rt, lt
 	}
-	if f, ok := l.(*Field); ok && rt == Nil && o == OpEqual && !f.Parent && f.Intrinsic.always() {
+	if f, ok := l.(*Field); ok && rt == Nil && o == OpEqual && !f.Parent && f.Intrinsic.Info().always {
 		p.fail(pos, "every span has a `%s`: it is never nil", f)
 		return
 	}
@@ -189,11 +159,6 @@ func (p *parser) checkBinary(pos int, o Op, l, r FieldExpr) {
 	}
 }
 
-var outcomesOf = map[Intrinsic][]string{
-	SpanOutcome:     {"ok", "failed", "refused", "cancelled", "unknown"},
-	SpanCallOutcome: {"ok", "failed", "refused", "cancelled", "repeat"},
-}
-
 // checkOutcome refuses a word that would match no span, such as "error" or "canceled".
 func (p *parser) checkOutcome(pos int, field, word FieldExpr) {
 	f, isField := field.(*Field)
@@ -201,7 +166,7 @@ func (p *parser) checkOutcome(pos int, field, word FieldExpr) {
 	if !isField || !isLiteral || l.Value.Type != String {
 		return
 	}
-	known := outcomesOf[f.Intrinsic]
+	known := f.Intrinsic.Info().words
 	if known != nil && !slices.Contains(known, l.Value.S) {
 		p.fail(pos, "`%s` is never %s: it is one of %s", f, shorten.Runes(l.String(), maxShown), strings.Join(known, ", "))
 	}
@@ -215,14 +180,7 @@ func completeID(field, id FieldExpr) {
 	if !isField || !isLiteral || l.Value.Type != String || strings.Trim(l.Value.S, "0123456789abcdefABCDEF") != "" {
 		return
 	}
-	size := 0
-	switch f.Intrinsic {
-	case SpanID, SpanParentID, LinkSpanID:
-		size = 16
-	case TraceID, LinkTraceID:
-		size = 32
-	}
-	if missing := size - len(l.Value.S); missing >= 0 && l.Value.S != "" {
+	if missing := f.Intrinsic.Info().IDDigits - len(l.Value.S); missing >= 0 && l.Value.S != "" {
 		l.Value.S = strings.Repeat("0", missing) + strings.ToLower(l.Value.S)
 	}
 }

@@ -33,13 +33,6 @@ func TestKept(t *testing.T) {
 	if len(numbers) < int(NestedSetParent) { // all but SpanStart, and none
 		t.Errorf("%d numbers of fields are in the file", len(numbers))
 	}
-	given := map[Intrinsic]string{}
-	for _, n := range intrinsicNames {
-		if other := given[n.field]; other != "" {
-			t.Errorf("%s and %s have the same number", n.names[0], other)
-		}
-		given[n.field] = n.names[0]
-	}
 	// What the language has no word for.
 	for what, is := range map[string]bool{"SpanStart": SpanStart == 9, "Array": Array == 8, "ScopeNone": ScopeNone == 0} {
 		if !is {

@@ -245,7 +245,7 @@ func (l *lexer) parent(t *token) *Error {
 	switch scope := scopeOf(word); {
 	case strings.HasPrefix(after, ":"):
 		name := word + ":" + letters(after[1:])
-		i := intrinsics[name]
+		i := intrinsicByName[name]
 		if i == NotIntrinsic || scope == ScopeNone {
 			return l.errorf(l.next, "a parent has no field `%s`", name)
 		}

@@ -68,7 +68,7 @@ func (p *parser) fieldOperand() FieldExpr {
 func (p *parser) field() *Field {
 	f := p.tok.field
 	if p.tok.kind == tokenWord {
-		f.Intrinsic = intrinsics[p.tok.text]
+		f.Intrinsic = intrinsicByName[p.tok.text]
 		if f.Intrinsic == NotIntrinsic {
 			p.unknownField()
 		}

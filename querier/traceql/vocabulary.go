@@ -61,43 +61,6 @@ const (
 	ScopeInstrumentation Scope = 5
 )
 
-// Intrinsic is a field that every span, event or link has.
-type Intrinsic uint8
-
-// Intrinsic fields. The numbers must not change.
-const (
-	NotIntrinsic           Intrinsic = 0
-	SpanDuration           Intrinsic = 1
-	SpanName               Intrinsic = 2
-	SpanStatus             Intrinsic = 3
-	SpanStatusMessage      Intrinsic = 4
-	SpanKind               Intrinsic = 5
-	SpanID                 Intrinsic = 6
-	SpanParentID           Intrinsic = 7
-	SpanChildCount         Intrinsic = 8
-	SpanStart              Intrinsic = 9 // used only in answers, not in queries
-	TraceDuration          Intrinsic = 10
-	TraceRootName          Intrinsic = 11
-	TraceRootService       Intrinsic = 12
-	TraceID                Intrinsic = 13
-	EventName              Intrinsic = 14
-	EventTimeSinceStart    Intrinsic = 15
-	LinkTraceID            Intrinsic = 16
-	LinkSpanID             Intrinsic = 17
-	InstrumentationName    Intrinsic = 18
-	InstrumentationVersion Intrinsic = 19
-	NestedSetLeft          Intrinsic = 20
-	NestedSetRight         Intrinsic = 21
-	NestedSetParent        Intrinsic = 22
-	SpanOperation          Intrinsic = 23 // a Clew extension: the span name without IDs
-	SpanWeight             Intrinsic = 24 // a Clew extension: how many spans a sampled span stands for
-	SpanEnvironment        Intrinsic = 25 // a Clew extension: the environment that the span's resource names, or ""
-	SpanClass              Intrinsic = 26 // a Clew extension: what the span says that it is, such as "probe"
-	SpanOutcome            Intrinsic = 27 // a Clew extension: how the span has ended, such as "refused"
-	SpanCode               Intrinsic = 28 // a Clew extension: the span's code of HTTP or gRPC, unless that is one for success
-	SpanCallOutcome        Intrinsic = 29 // a Clew extension: the outcome that edges give the span's call, or "repeat"
-)
-
 // AggregateFunc is a function over the spans of a spanset.
 type AggregateFunc uint8
 

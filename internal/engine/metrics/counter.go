@@ -34,12 +34,7 @@ func newSeriesCounter(p *metricsPipeline) *seriesCounter {
 	if len(p.By) > 0 {
 		t.groups = p.query.groups
 	}
-	if p.Attr != nil && !p.countsDistinct() {
-		switch p.Attr.Intrinsic {
-		case traceql.SpanDuration, traceql.TraceDuration, traceql.EventTimeSinceStart:
-			t.seconds = true
-		}
-	}
+	t.seconds = p.Attr != nil && !p.countsDistinct() && p.Attr.Intrinsic.Info().Type == traceql.Duration
 	if n := p.query.maxExemplars; n > 0 {
 		t.exemplars = newExemplarSlots(p, n)
 	}

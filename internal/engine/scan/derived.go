@@ -12,24 +12,38 @@ import (
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
-// The pseudo-fields of span:operation, span:weight, span:environment, span:class, span:outcome, span:code and
-// span:callOutcome. No batch has them: Scan.Column computes them, and Reads returns the fields that they need.
-var (
-	callOutcomeField = storage.Field{Of: 249}
-	codeField        = storage.Field{Of: 250}
-	outcomeField     = storage.Field{Of: 251}
-	classField       = storage.Field{Of: 252}
-	environmentField = storage.Field{Of: 253}
-	operationField   = storage.Field{Of: 254}
-	weightField      = storage.Field{Of: 255}
-)
+// derivation says how the values of a field that is traceql.Derived come about.
+type derivation struct {
+	// uses are the parts of the tenant's rules that the values depend on.
+	uses derived.Parts
+	// reads returns the columns that compute needs. A tenant's own weight or environment attribute is read on demand.
+	reads func(context.Context) []storage.Field
+	// compute returns the column. Only some rows need a value, unless rows is nil.
+	compute func(ctx context.Context, b storage.Batch, rows storage.Bitmap) (storage.Column, error)
+}
+
+var derivations = [...]derivation{
+	traceql.SpanOperation:   {derived.Parts{Operations: true}, derived.OperationFields, operationColumn},
+	traceql.SpanWeight:      {derived.Parts{Weights: true}, derived.WeightFields, weightColumn},
+	traceql.SpanEnvironment: {derived.Parts{Environments: true}, derived.EnvironmentFields, environmentColumn},
+	traceql.SpanClass:       {derived.Parts{Facts: true}, derived.FactFields, classColumn},
+	traceql.SpanOutcome:     {derived.Parts{Facts: true}, outcomeFields, outcomeColumn},
+	traceql.SpanCode:        {derived.Parts{Facts: true}, outcomeFields, codeColumn},
+	traceql.SpanCallOutcome: {derived.Parts{Facts: true}, derived.FactFields, rollups.CallOutcomes},
+}
+
+// firstDerived lies above all fields and pseudo-fields of package storage.
+const firstDerived storage.FieldOf = 160
+
+// derivedField returns the pseudo-field of a derived field. No batch has it: Scan.Column computes it.
+func derivedField(i traceql.Intrinsic) storage.Field {
+	return storage.Field{Of: firstDerived + storage.FieldOf(i)}
+}
+
+var operationField = derivedField(traceql.SpanOperation)
 
 // IsDerived reports whether a field of Columns is computed. It must not be passed to a storage.Batch.
-func IsDerived(f storage.Field) bool { return f.Of >= callOutcomeField.Of }
-
-func isFromFacts(i traceql.Intrinsic) bool {
-	return i == traceql.SpanClass || i == traceql.SpanOutcome || i == traceql.SpanCode || i == traceql.SpanCallOutcome
-}
+func IsDerived(f storage.Field) bool { return f.Of >= firstDerived }
 
 // IsByRow reports whether a field is computed only for the rows that Scan.ColumnOf is given.
 func IsByRow(f storage.Field) bool { return f == operationField }
@@ -37,10 +51,14 @@ func IsByRow(f storage.Field) bool { return f == operationField }
 // DerivedIn returns the parts of the tenant's rules that the fields in a query, or in parts of one, depend on.
 func DerivedIn(nodes ...traceql.Node) (used derived.Parts) {
 	for _, f := range traceql.Fields(nodes...) {
-		used.Operations = used.Operations || f.Intrinsic == traceql.SpanOperation
-		used.Weights = used.Weights || f.Intrinsic == traceql.SpanWeight
-		used.Environments = used.Environments || f.Intrinsic == traceql.SpanEnvironment
-		used.Facts = used.Facts || isFromFacts(f.Intrinsic)
+		if f.Intrinsic.Info().Origin != traceql.Derived {
+			continue
+		}
+		uses := derivations[f.Intrinsic].uses
+		used.Operations = used.Operations || uses.Operations
+		used.Weights = used.Weights || uses.Weights
+		used.Environments = used.Environments || uses.Environments
+		used.Facts = used.Facts || uses.Facts
 	}
 	return used
 }
@@ -87,30 +105,8 @@ func (r *Scan) OnlyTraces(traces []uint32) {
 
 // readColumn is Batch.Column, for the pseudo-fields too. Only some rows need a value, unless rows is nil.
 func readColumn(ctx context.Context, b storage.Batch, f storage.Field, rows storage.Bitmap) (storage.Column, error) {
-	switch f {
-	case operationField:
-		if known, ok := b.(OperationLister); ok {
-			return known.Operations(), nil
-		}
-		return derived.OperationsOf(ctx, b, rows)
-	case weightField:
-		return weightColumn(ctx, b)
-	case environmentField:
-		if known, ok := b.(EnvironmentLister); ok {
-			return known.Environments(), nil
-		}
-		return derived.Environments(ctx, b)
-	case classField:
-		if known, ok := b.(ClassLister); ok {
-			return known.Classes(), nil
-		}
-		return classColumn(ctx, b)
-	case outcomeField:
-		return endColumn(ctx, b, derived.OutcomeFacts, outcomeValue)
-	case callOutcomeField:
-		return rollups.CallOutcomes(ctx, b, rows)
-	case codeField:
-		return endColumn(ctx, b, derived.CodeFacts, codeValue)
+	if IsDerived(f) {
+		return derivations[f.Of-firstDerived].compute(ctx, b, rows)
 	}
 	return b.Column(ctx, f)
 }
@@ -118,7 +114,7 @@ func readColumn(ctx context.Context, b storage.Batch, f storage.Field, rows stor
 // domainOf is Batch.Domain, for the pseudo-fields too.
 func domainOf(ctx context.Context, b storage.Batch, f storage.Field) (d Domain) {
 	switch {
-	case f == environmentField:
+	case f == derivedField(traceql.SpanEnvironment):
 		d.Values, d.Known = derived.EnvironmentDomain(ctx, b)
 	case !IsDerived(f):
 		d.Values, d.Null, d.Known = b.Domain(f)
@@ -126,7 +122,24 @@ func domainOf(ctx context.Context, b storage.Batch, f storage.Field) (d Domain) 
 	return d
 }
 
-func classColumn(ctx context.Context, b storage.Batch) (storage.Column, error) {
+func operationColumn(ctx context.Context, b storage.Batch, rows storage.Bitmap) (storage.Column, error) {
+	if known, ok := b.(OperationLister); ok {
+		return known.Operations(), nil
+	}
+	return derived.OperationsOf(ctx, b, rows)
+}
+
+func environmentColumn(ctx context.Context, b storage.Batch, _ storage.Bitmap) (storage.Column, error) {
+	if known, ok := b.(EnvironmentLister); ok {
+		return known.Environments(), nil
+	}
+	return derived.Environments(ctx, b)
+}
+
+func classColumn(ctx context.Context, b storage.Batch, _ storage.Bitmap) (storage.Column, error) {
+	if known, ok := b.(ClassLister); ok {
+		return known.Classes(), nil
+	}
 	facts, err := derived.ReadFacts(ctx, b)
 	if err != nil {
 		return nil, err
@@ -161,6 +174,16 @@ func classColumn(ctx context.Context, b storage.Batch) (storage.Column, error) {
 	}
 	value := func(i int) storage.Value { return storage.Value{Type: storage.Text, Text: string(classes[i])} }
 	return column.NewColumnOf(byRow, len(classes), value), nil
+}
+
+func outcomeFields(context.Context) []storage.Field { return derived.OutcomeFields() }
+
+func outcomeColumn(ctx context.Context, b storage.Batch, _ storage.Bitmap) (storage.Column, error) {
+	return endColumn(ctx, b, derived.OutcomeFacts, outcomeValue)
+}
+
+func codeColumn(ctx context.Context, b storage.Batch, _ storage.Bitmap) (storage.Column, error) {
+	return endColumn(ctx, b, derived.CodeFacts, codeValue)
 }
 
 // endColumn returns a value for each distinct combination of some facts that say how a span has ended.
@@ -214,7 +237,7 @@ func codeValue(f derived.Facts) storage.Value {
 	return storage.Value{Type: storage.Int, Num: uint64(f.Code())}
 }
 
-func weightColumn(ctx context.Context, b storage.Batch) (storage.Column, error) {
+func weightColumn(ctx context.Context, b storage.Batch, _ storage.Bitmap) (storage.Column, error) {
 	weights, err := derived.ReadWeights(ctx, b)
 	if err != nil {
 		return nil, err

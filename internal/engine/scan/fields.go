@@ -15,29 +15,25 @@ type Columns struct {
 	Convert func(*storage.Value) traceql.Value
 }
 
-// intrinsics are the intrinsic fields that are stored as columns.
-var intrinsics = map[traceql.Intrinsic]Columns{
-	traceql.SpanStart:              {columnOf(storage.OfStart), datum.FromNumber(traceql.Int)},
-	traceql.SpanDuration:           {columnOf(storage.OfDuration), datum.FromNumber(traceql.Duration)},
-	traceql.SpanName:               {columnOf(storage.OfName), datum.FromAttribute},
-	traceql.SpanOperation:          {[]storage.Field{operationField}, datum.FromAttribute},
-	traceql.SpanWeight:             {[]storage.Field{weightField}, datum.FromAttribute},
-	traceql.SpanEnvironment:        {[]storage.Field{environmentField}, datum.FromAttribute},
-	traceql.SpanClass:              {[]storage.Field{classField}, datum.FromAttribute},
-	traceql.SpanOutcome:            {[]storage.Field{outcomeField}, datum.FromAttribute},
-	traceql.SpanCode:               {[]storage.Field{codeField}, datum.FromAttribute},
-	traceql.SpanCallOutcome:        {[]storage.Field{callOutcomeField}, datum.FromAttribute},
-	traceql.SpanStatus:             {columnOf(storage.OfStatus), datum.FromNumber(traceql.Status)},
-	traceql.SpanStatusMessage:      {columnOf(storage.OfStatusMessage), datum.FromAttribute},
-	traceql.SpanKind:               {columnOf(storage.OfKind), datum.FromNumber(traceql.Kind)},
-	traceql.SpanID:                 {columnOf(storage.OfSpanID), datum.FromID},
-	traceql.SpanParentID:           {columnOf(storage.OfParentID), datum.FromID},
-	traceql.EventName:              {columnOf(storage.OfEventName), elements(datum.FromAttribute)},
-	traceql.EventTimeSinceStart:    {columnOf(storage.OfEventTime), elements(datum.FromNumber(traceql.Duration))},
-	traceql.LinkTraceID:            {columnOf(storage.OfLinkTrace), elements(datum.FromID)},
-	traceql.LinkSpanID:             {columnOf(storage.OfLinkSpan), elements(datum.FromID)},
-	traceql.InstrumentationName:    {columnOf(storage.OfScopeName), datum.FromAttribute},
-	traceql.InstrumentationVersion: {columnOf(storage.OfScopeVersion), datum.FromAttribute},
+// columnsOfIntrinsic returns nil for a field that is traceql.Computed.
+func columnsOfIntrinsic(i traceql.Intrinsic) *Columns {
+	info := i.Info()
+	switch info.Origin {
+	case traceql.Computed:
+		return nil
+	case traceql.Derived:
+		return &Columns{[]storage.Field{derivedField(i)}, datum.FromAttribute}
+	}
+	convert := datum.FromAttribute
+	if info.IDDigits > 0 {
+		convert = datum.FromID
+	} else if info.Type != traceql.String {
+		convert = datum.FromNumber(info.Type)
+	}
+	if info.Extent == traceql.PerEvent {
+		convert = elements(convert)
+	}
+	return &Columns{columnOf(info.Column), convert}
 }
 
 func columnOf(f storage.FieldOf) []storage.Field { return []storage.Field{{Of: f}} }
@@ -56,10 +52,7 @@ func elements(convert func(*storage.Value) traceql.Value) func(*storage.Value) t
 // ColumnsOf returns where a field is stored, or nil if the field is computed.
 func ColumnsOf(f *traceql.Field) *Columns {
 	if f.Intrinsic != traceql.NotIntrinsic {
-		if from, ok := intrinsics[f.Intrinsic]; ok {
-			return &from
-		}
-		return nil
+		return columnsOfIntrinsic(f.Intrinsic)
 	}
 	places := map[traceql.Scope][]storage.FieldOf{
 		traceql.ScopeNone:            {storage.OfSpan, storage.OfResource},
@@ -81,28 +74,17 @@ func ColumnsOf(f *traceql.Field) *Columns {
 
 // IsPerEvent reports whether a span has one value of the field for each of its events or links.
 func IsPerEvent(f *traceql.Field) bool {
-	switch f.Intrinsic {
-	case traceql.NotIntrinsic:
+	if f.Intrinsic == traceql.NotIntrinsic {
 		return f.Scope == traceql.ScopeEvent || f.Scope == traceql.ScopeLink
-	case traceql.EventName, traceql.EventTimeSinceStart, traceql.LinkTraceID, traceql.LinkSpanID:
-		return true
 	}
-	return false
+	return f.Intrinsic.Info().Extent == traceql.PerEvent
 }
 
 // IsTraceField reports whether a field has the same value for all spans of a trace.
-func IsTraceField(i traceql.Intrinsic) bool {
-	return i == traceql.TraceDuration || i == traceql.TraceRootName || i == traceql.TraceRootService || i == traceql.TraceID
-}
+func IsTraceField(i traceql.Intrinsic) bool { return i.Info().Extent == traceql.PerTrace }
 
 // DependsOnTrace reports whether a span's value of the field depends on other spans.
-func DependsOnTrace(f traceql.Field) bool {
-	switch f.Intrinsic {
-	case traceql.SpanChildCount, traceql.SpanCallOutcome, traceql.NestedSetLeft, traceql.NestedSetRight, traceql.NestedSetParent:
-		return true
-	}
-	return f.Parent || IsTraceField(f.Intrinsic) && f.Intrinsic != traceql.TraceID
-}
+func DependsOnTrace(f traceql.Field) bool { return f.Parent || f.Intrinsic.Info().NeedsTrace }
 
 // Scopes maps the attribute scopes of TraceQL to those of storage, in the order of traceql's constants.
 var Scopes = []struct {

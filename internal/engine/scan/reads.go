@@ -6,23 +6,13 @@ import (
 
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
 // Reads returns the columns that hold the values of a field. Fields that depend on other spans have none.
 func Reads(f *traceql.Field) []storage.Field {
-	switch f.Intrinsic {
-	case traceql.SpanOperation:
-		return derived.OperationFields(context.Background())
-	case traceql.SpanWeight: // a tenant's weight attribute is read on demand
-		return derived.WeightFields(context.Background())
-	case traceql.SpanEnvironment: // so is its environment attribute
-		return derived.EnvironmentFields(context.Background())
-	case traceql.SpanClass, traceql.SpanCallOutcome:
-		return slices.Clip(derived.FactFields(context.Background()))
-	case traceql.SpanOutcome, traceql.SpanCode:
-		return derived.OutcomeFields()
+	if f.Intrinsic.Info().Origin == traceql.Derived {
+		return slices.Clip(derivations[f.Intrinsic].reads(context.Background()))
 	}
 	if from := ColumnsOf(f); from != nil {
 		return from.Fields

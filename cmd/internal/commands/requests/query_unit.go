@@ -32,7 +32,7 @@ func (q *parsedQuery) bucketUnit() string {
 }
 
 func isDuration(f *traceql.Field) bool {
-	return f != nil && slices.Contains([]traceql.Intrinsic{traceql.SpanDuration, traceql.TraceDuration, traceql.EventTimeSinceStart}, f.Intrinsic)
+	return f != nil && f.Intrinsic.Info().Type == traceql.Duration
 }
 
 func traceQLInSeconds(e traceql.MetricsExpr) bool {
