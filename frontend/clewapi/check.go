@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -73,6 +74,7 @@ func (a *api) runCheck(r *http.Request, t tenant.ID, req releasecheck.Request, t
 	case err != nil:
 		_, msg := a.fe.Status(r, err)
 		found = releasecheck.NoVerdict("The spans could not be read: " + msg)
+		found.TimedOut = errors.Is(err, context.DeadlineExceeded)
 	}
 	found.TimedOut = found.TimedOut || err != nil && ctx.Err() != nil
 	return found

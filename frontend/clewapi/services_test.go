@@ -23,6 +23,8 @@ import (
 	ft "github.com/clewtrace/clew/frontend/frontendtest"
 	"github.com/clewtrace/clew/integration/lab"
 	"github.com/clewtrace/clew/querier"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/rollups"
 	testspans "github.com/clewtrace/clew/storage/storagetest/spans"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -247,18 +249,33 @@ func TestVersionsAgreeWithTheReleaseCheck(t *testing.T) {
 	}
 }
 
+// hurried is a querier that gives up on a source.
+type hurried struct{ frontend.FullQuerier }
+
+func (h hurried) Rollups(ctx context.Context, id tenant.ID, r *rollups.Request) (*rollups.Answer, error) {
+	a, err := h.FullQuerier.Rollups(ctx, id, r)
+	if err == nil {
+		a.Completeness.Failed = []storage.FailedSource{{Name: "a block", Reason: "no time"}}
+	}
+	return a, err
+}
+
 func TestVersionsSayThatACheckHasNotFinished(t *testing.T) {
 	cfg := frontend.DefaultConfig()
 	q := lab.QuerierOver(t, querier.DefaultConfig(), lab.SetOf(t, batchOf(fleet()), fleetStart))
-	a := &api{cfg: cfg, fe: frontend.New(cfg, frontend.Options{}), q: q, now: func() time.Time { return fleetStart.Add(20 * time.Minute) }}
-	for left, isLate := range map[time.Duration]bool{time.Hour: false, 0: true} {
-		ctx, cancel := context.WithTimeout(t.Context(), left)
+	for _, c := range []struct {
+		q      frontend.FullQuerier
+		left   time.Duration
+		isLate bool
+	}{{q, time.Hour, false}, {q, 0, true}, {hurried{q}, time.Hour, true}} {
+		a := &api{cfg: cfg, fe: frontend.New(cfg, frontend.Options{}), q: c.q, now: func() time.Time { return fleetStart.Add(20 * time.Minute) }}
+		ctx, cancel := context.WithTimeout(t.Context(), c.left)
 		t.Cleanup(cancel)
 		out := &versionsAnswer{Versions: []checkedVersion{{Version: servicemap.Version{Against: new("1")}}}}
 		out.Versions[0].Name = "2"
 		a.checkVersions(httptest.NewRequestWithContext(ctx, http.MethodGet, "/?service=deployed", nil), tenant.Single, out)
-		if out.Lacks.Has(findings.LackCheckFailed) != isLate {
-			t.Errorf("with %s left, the check says %+v, and the answer lacks %q", left, out.Versions[0].Check, out.Lacks)
+		if out.Lacks.Has(findings.LackCheckFailed) != c.isLate {
+			t.Errorf("%T with %s left: the check says %+v, and the answer lacks %q", c.q, c.left, out.Versions[0].Check, out.Lacks)
 		}
 	}
 }

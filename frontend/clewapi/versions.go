@@ -172,7 +172,7 @@ func (a *api) checkVersions(r *http.Request, t tenant.ID, out *versionsAnswer) {
 			req.Environment = &v.Environment
 		}
 		v.Check = a.runCheck(r, t, req, timeout)
-		if v.Check.TimedOut {
+		if v.Check.TimedOut || !v.Check.Completeness.Complete() { // a querier gives up on sources shortly before the timeout
 			out.Lacks.Add(findings.NewLack(findings.LackCheckFailed, "a release check has not finished: ask again"))
 		}
 		if v.Check.Baseline != nil {

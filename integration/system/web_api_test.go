@@ -78,18 +78,18 @@ func TestWebAPIInACluster(t *testing.T) {
 		var want string
 		testwait.Until(t, c[0]+" is whole in one process", func() bool { // a release check has a time limit
 			want = ask(alone, c[0])
-			return !strings.Contains(want, `"check_failed"`)
+			return !strings.Contains(want, `"check_failed"`) && !strings.Contains(want, "could not be read")
 		})
 		if !strings.HasPrefix(want, "200 ") || !strings.Contains(want, c[1]) {
 			t.Errorf("%s: want %s in %.1000s", c[0], c[1], want)
 			continue
 		}
-		// Processes take a while to learn of each other and of new blocks. Until then, results are marked
-		// incomplete.
+		// Processes take a while to learn of each other and of new blocks, and a busy machine lets a release check run out
+		// of time. Results are then marked incomplete.
 		var got string
 		testwait.Until(t, c[0]+" is whole", func() bool {
 			got = ask(running["frontend-a"], c[0])
-			return !strings.HasPrefix(got, "503 ") && !strings.Contains(got, `"incomplete"`)
+			return !strings.HasPrefix(got, "503 ") && !strings.Contains(got, `"incomplete"`) && !strings.Contains(got, "could not be read")
 		})
 		if got != want {
 			at := 0
