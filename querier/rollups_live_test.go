@@ -384,37 +384,6 @@ func TestRollupsSkipLateSpansOfOtherTimes(t *testing.T) {
 	}
 }
 
-// endlessBatch is a batch from an ingester of the first release, which does not send end times.
-type endlessBatch struct{ storage.Batch }
-
-func (b endlessBatch) Traces(ctx context.Context) (*storage.TraceRows, error) {
-	t, err := b.Batch.Traces(ctx)
-	if err != nil {
-		return nil, err
-	}
-	told := *t
-	told.Source, told.End = 0, make([]uint64, len(t.End))
-	return &told, nil
-}
-
-// TestLateSpansWithoutEnds sends a late server span to an ingester that cannot tell when its trace ends.
-func TestLateSpansWithoutEnds(t *testing.T) {
-	f := newFleet(t, rand.New(rand.NewPCG(testseed.New(t), 0)))
-	f.inBlock[nil], f.inLive[0] = [][]byte{callOfTrace(t, 1, false, 0, time.Second)}, [][]byte{callOfTrace(t, 1, true, time.Minute, 0)}
-	f.blocks.writeGroups(t, f.rng, setOf(t, f.inBlock[nil][0]), 100, 0)
-	now, req := momentOf(f, setOf(t, f.inLive[0][0])), allMinutes(rollups.Edges)
-	batches := now.sources[0].(*openedSource).batches
-	batches[0] = endlessBatch{batches[0]}
-	req.From++
-	got, err := newCaching(&now, f.blocks, 64<<20).Rollups(t.Context(), tenant.Single, req)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if how := f.differs(t.Context(), req, got, now.traces); how != "" {
-		t.Error(how)
-	}
-}
-
 // TestLiveBatchesAreOneWave continues a block's traces in more live batches than are read concurrently.
 // The block must be read once for all of them.
 func TestLiveBatchesAreOneWave(t *testing.T) {

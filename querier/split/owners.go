@@ -157,9 +157,6 @@ func (o *Owners) liveFragments(ctx context.Context) (map[uint64]liveFragments, e
 			for at := range t.IDs {
 				if hash := traceindex.Hash(&t.IDs[at]); len(f.unindexed.of(hash)) > 0 && f.s.LiveShard().Has(&t.IDs[at]) {
 					known, starts := out[hash&f.mask], snapshot.Extent{From: t.Start[at], To: t.End[at]}
-					if t.Source == 0 { // an ingester of the first release may report an end before the start
-						starts = p.Starts
-					}
 					out[hash&f.mask] = liveFragments{append(known.parts, p), known.inRange || starts.In(o.within)}
 				}
 			}

@@ -87,7 +87,7 @@ func (ix *Index) advanceSegments(ctx context.Context, s *manifest.State) (segmen
 		ix.setSegments(nil)
 		return false, nil
 	}
-	if known.index == nil { // an earlier release may have written them since the last time
+	if known.index == nil { // the segmented index replaces them
 		if err := errors.Join(traceindex.Delete(ctx, ix.Store, ix.ID), ix.Store.Delete(ctx, duplicates.TableKey(ix.ID))); err != nil {
 			return true, err
 		}
