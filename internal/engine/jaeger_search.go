@@ -12,9 +12,10 @@ import (
 	"github.com/clewtrace/clew/storage/valuefilter"
 )
 
-// NewSearch compiles a Jaeger search for evaluation on columns. A source's own Search method reads less,
-// but sees spans only as they are stored. If a span has several attributes with the same key, the first
-// one counts, as it does everywhere in columns.
+// NewSearch compiles a Jaeger search for evaluation on columns. A source's own Search method is cheaper (see
+// storage/block/search), but sees spans only as they are stored.
+//
+// If a span has several attributes with the same key, the first one counts, as it does everywhere in columns.
 func NewSearch(q *storage.Query) *Program {
 	var all condition = constant(true)
 	var reads []storage.Field

@@ -11,6 +11,9 @@ import (
 	"github.com/clewtrace/clew/storage/valuefilter"
 )
 
+// AlwaysOnColumns has the engine evaluate every search, instead of the sources. Only benchmarks change it.
+var AlwaysOnColumns bool
+
 // ByConditions returns the summaries of the newest traces with a span that matches a query, at
 // most limit. Jaeger's and Zipkin's searches use it. A shard returns the traces with a match in its own
 // sources, and sums up all their fragments.
@@ -21,7 +24,7 @@ func ByConditions(ctx context.Context, set *view.Set, query *storage.Query, limi
 		return nil, err
 	}
 	s := &search{set: set, finder: conditionFinder{query}, filter: set.NewValueFilter(valuefilter.Search(query)), newest: &newestTraces{limit: limit}}
-	if !set.CanSearch(query) {
+	if AlwaysOnColumns || !set.CanSearch(query) {
 		s.finder = newColumnFinder(set, engine.NewSearch(query))
 	}
 	found, err := s.run(ctx, within)

@@ -9,6 +9,10 @@
 // Shapes make the columns lossless, because they preserve attribute order and repeated keys. They also
 // reduce decoding and searching to comparisons of small integers. Memory is allocated in pointer-free
 // chunks, so growing never moves data and the garbage collector has nothing to scan.
+//
+// Part.Search evaluates Jaeger's searches on the rows. engine.NewSearch could replace it, but must first turn rows into
+// columns: most searches for a tag then take 2 to 6 times the CPU, and 3 to 13 times if a querier fetches the columns
+// from an ingester. See BenchmarkTwoSearches in package querier.
 package columns
 
 import (

@@ -1,5 +1,11 @@
 // Package search finds the traces of a block that match a storage.Query. It prunes row groups by the index, and
 // then scans only the columns in which a tag can match.
+//
+// engine.NewSearch evaluates the same queries, and does so where attributes may be redacted. This package stays because
+// it skips pages by their times and durations, and fetches a column only once a row needs it. With the engine, a
+// repeated search for a service and a duration takes 2.7 to 3 times the CPU, and requests the unused columns from the
+// bucket each time. Eleven typical searches together take 1.1 times the CPU at first, and 1.7 times when repeated. That
+// is 1.05 and 1.1 times if their traces are fetched too. See BenchmarkTwoSearches in package querier.
 package search
 
 import (

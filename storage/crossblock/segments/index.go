@@ -8,6 +8,10 @@
 //
 // A round adds one segment for the new blocks (round.go). It consists of tasks that any compactor can run in
 // bounded memory (tasks.go). storage/FORMAT.md describes the format.
+//
+// It does not replace package traceindex, whose comment has the figures. Nor can it go, because its tenants would have no
+// index. Without one, a first search that joins split traces sends 9 times the requests and takes 4 times the CPU at
+// only 200 blocks, since it reads the IDs of every block. See BenchmarkTwoTraceIndexes in package querier.
 package segments
 
 import (

@@ -4,6 +4,11 @@
 //
 // The compactor writes the index. A query checks a block directly if the index is unreadable or does not
 // cover that block. storage/FORMAT.md describes the format.
+//
+// Package segments could index every tenant, but it answers from the bucket which traces a block shares, where this index
+// has them all in memory. With it, a metrics query that joins split traces over all of 12 or 200 blocks sends 2.7 times
+// the requests at first, and takes 1.4 to 1.9 times the CPU when repeated. A search for spans sends 16 to 32 more
+// requests each time. So both stay. See BenchmarkTwoTraceIndexes in package querier.
 package traceindex
 
 import (
