@@ -10,7 +10,6 @@ import (
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/querier/view"
-	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -24,9 +23,6 @@ func (q *Querier) Enumerate(ctx context.Context, id tenant.ID, query *traceql.Qu
 		}
 	}
 	env := *q.env
-	if env.Limits != nil {
-		ctx = derived.NewContext(ctx, env.Limits.Derived(id))
-	}
 	env.Limits, env.MaxReadBytes = nil, math.MaxInt64
 	_, err = view.Run(ctx, &env, snapshot.Request{Tenant: id, Kind: "deletion"}, func(ctx context.Context, s *view.Set) (err error) {
 		if query != nil {

@@ -11,6 +11,7 @@ import (
 	"github.com/clewtrace/clew/storage/backend/backendtest"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/blocklist"
+	"github.com/clewtrace/clew/storage/derived/derivedtest"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/retention"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -29,7 +30,7 @@ func (f *fleet) thin() (removed int) {
 	for len(f.inLive[0])+len(f.inLive[1]) > 0 {
 		f.cut()
 	}
-	ctx, store := f.t.Context(), new(backendtest.Memory)
+	ctx, store := derivedtest.Context(f.t), new(backendtest.Memory)
 	before, _ := f.blocks.View(ctx, tenant.Single, 0)
 	if len(before.Blocks) == 0 {
 		return 0

@@ -16,6 +16,8 @@ import (
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/cache"
+	"github.com/clewtrace/clew/storage/derived"
+	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 )
 
@@ -33,6 +35,8 @@ type Options struct {
 	Memory     *memory.Budget       // of all queries together; nil: no bound
 	Compute    *storage.ComputePool // nil: each query may use all processors
 	Idle       *idlecache.Evictor   // hears of all queries; nil: only a full cache evicts
+	// Derived returns the rules by which a tenant's spans are read. Nil selects those of Limits. A context has no say.
+	Derived func(tenant.ID) *derived.Rules
 	// ProgressEvery is the interval between intermediate answers, by default half a second.
 	ProgressEvery time.Duration
 	// WithoutRules names rules of the planner that are turned off. Answers do not depend on it.
@@ -56,8 +60,11 @@ func New(cfg Config, recent Recent, blocks Blocks, o Options) *Querier {
 	if cfg.CountsCacheBytes == 0 {
 		rules = rules.Without(plan.CacheRule)
 	}
+	if o.Derived == nil {
+		o.Derived = o.Limits.Derived
+	}
 	env := &snapshot.Env{
-		Recent: recent, Blocks: blocks, Limits: o.Limits, Memory: o.Memory, Compute: o.Compute, Idle: o.Idle, Rules: rules,
+		Recent: recent, Blocks: blocks, Limits: o.Limits, Derived: o.Derived, Memory: o.Memory, Compute: o.Compute, Idle: o.Idle, Rules: rules,
 		Cache:       cache.New(int64(cfg.CountsCacheBytes)+int64(memory.Fit(indexCacheBytes)), o.Registerer),
 		Report:      snapshot.NewReporter(o.Logger, o.Registerer),
 		Concurrency: cfg.Concurrency, MaxReadBytes: cfg.MaxReadBytes, MaxMemoryBytes: cfg.MaxMemoryBytes,

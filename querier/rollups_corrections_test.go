@@ -15,6 +15,7 @@ import (
 	"github.com/clewtrace/clew/querier/offline"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/crossblock/corrections"
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/rollups/rollupstest"
@@ -53,7 +54,7 @@ func (s *memoryBlocks) storeCorrections(ctx context.Context) (more bool, err err
 	if s.notes == nil {
 		s.notes = notes{}
 	}
-	return offline.StoreCorrections(ctx, s, nil, tenant.Single, s.notes)
+	return offline.StoreCorrections(derived.NewContext(ctx, nil), s, nil, tenant.Single, s.notes)
 }
 
 func (f *fleet) note() {

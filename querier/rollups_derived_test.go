@@ -20,6 +20,7 @@ import (
 	"github.com/clewtrace/clew/storage/backend/backendtest"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/derived"
+	"github.com/clewtrace/clew/storage/derived/derivedtest"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/rollups/rollupstest"
@@ -311,7 +312,7 @@ func TestNamesThatDefeatPatterns(t *testing.T) {
 		t.Fatalf("merged from %d blocks: %+v, %v", len(inputs), info, err)
 	}
 	part, _ := b.Part(false)
-	stored, ok, err := part.Rollup(t.Context(), rollups.Operations, rollups.View{By: rollups.ByService | rollups.ByOperation, Step: 1})
+	stored, ok, err := part.Rollup(derivedtest.Context(t), rollups.Operations, rollups.View{By: rollups.ByService | rollups.ByOperation, Step: 1})
 	entries := 0
 	for range stored.Series.Entries {
 		entries++

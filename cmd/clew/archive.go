@@ -34,7 +34,7 @@ func (p *process) openArchive(context.Context) (err error) {
 
 // withArchive returns a querier whose lookups by ID include the archive.
 func (p *process) withArchive(q frontend.FullQuerier) *archived.Service {
-	return archived.New(q, archived.Options{Store: p.archive, Ready: p.storeReady("the archive"), Logger: p.component("frontend"), Registerer: p.reg})
+	return archived.New(q, archived.Options{Store: p.archive, Limits: p.limits, Ready: p.storeReady("the archive"), Logger: p.component("frontend"), Registerer: p.reg})
 }
 
 // storeReady returns a function that fails until the store is known to belong to this process. what names the

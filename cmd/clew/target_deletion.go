@@ -30,7 +30,7 @@ func (p *process) buildDeleter(context.Context) error {
 	o.Announce = func(ctx context.Context, r *deletion.Record) []string {
 		return p.askPlaces(ctx, deletion.Hiding, r.Tenant, []*deletion.Record{r})
 	}
-	kept, queries := archived.New(p.querier, archived.Options{Store: p.archive}), savedqueries.New(p.store)
+	kept, queries := archived.New(p.querier, archived.Options{Store: p.archive, Limits: p.limits}), savedqueries.New(p.store)
 	o.Also, o.Archived, o.Retention = kept.Match, kept.IDs, p.retentionPolicy
 	o.DeleteDocuments = func(ctx context.Context, r *deletion.Record) error {
 		return errors.Join(queries.DeleteAll(ctx, r.Tenant), p.eraseStoredRules(ctx, r), incidents.DeleteReviews(ctx, p.store, r.Tenant))

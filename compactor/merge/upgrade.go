@@ -30,7 +30,7 @@ func (mg *Merger) outdatedBlocks(blocks *inventory.Inventory) []*manifest.Entry 
 		case e.RollupsOnly(): // only rollups.Built.Converted can change it, and the tenant's settings have no part in that
 			return int(e.Dialects) != rules.Dialects()
 		}
-		return e.Rules != checksum // each format has its own
+		return e.Rules != checksum || int(e.Dialects) != rules.Dialects() // each format has its own checksum
 	})
 }
 

@@ -24,6 +24,7 @@ import (
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/archive"
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/limits"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -38,7 +39,9 @@ type Options struct {
 	// Store is nil if the process has no store.
 	Store *archive.Store
 	// Ready explains to users why the store cannot be used, or not yet. It returns nil otherwise.
-	Ready      func() error
+	Ready func() error
+	// Limits has the rules by which Match reads spans. Nil means that no tenant has settings.
+	Limits     *limits.Source
 	Logger     *slog.Logger
 	Registerer prometheus.Registerer // may be nil
 }

@@ -24,6 +24,7 @@ import (
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/redact"
+	"github.com/clewtrace/clew/storage/tenant/limits"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -166,6 +167,19 @@ func TestMatch(t *testing.T) {
 		if len(got) != len(c.want) || slices.ContainsFunc(c.want, func(n int) bool { return !slices.Contains(got, at.ID(n)) }) {
 			t.Errorf("%s from %s: %v, want traces %v", c.query, c.start, got, c.want)
 		}
+	}
+}
+
+func TestMatchAppliesTheTenantsPatterns(t *testing.T) {
+	f := newFixture(t, traceOf(1, 1))
+	f.archive(1)
+	cfg := limits.DefaultConfig()
+	cfg.Metrics.OperationPatterns = []string{"^.+$ => any"}
+	source := at.Must(limits.New(cfg, limits.Options{Store: f.Store}))
+	store := archive.New(f.Store, archive.Config{MaxTraces: 3, MaxBytes: 1 << 20}, f.Manifest)
+	s := archived.New(f.Service, archived.Options{Store: store, Limits: source})
+	if got := at.Must(s.Match(t.Context(), at.Tenant, `{ span:operation = "any" }`, 0, 0)); len(got) != 1 {
+		t.Errorf("a deletion by operation finds the archived traces %v", got)
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/columns"
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -35,6 +36,7 @@ func (s *Service) Match(ctx context.Context, t tenant.ID, query string, start, e
 	if err != nil {
 		return nil, err
 	}
+	ctx = derived.NewContext(ctx, s.o.Limits.Derived(t))
 	var out []trace.ID
 	for i := range entries {
 		id, err := trace.ParseID(entries[i].TraceID)

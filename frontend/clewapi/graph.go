@@ -103,7 +103,7 @@ func (out *graphAnswer) setFailed(ctx context.Context, t tenant.ID, rules *deriv
 	overrules, err := out.reader.Overrules(ctx, t, names...)
 	out.reader.AddUnanswered(overrules)
 	overrules, _ = overrules.Only(func(service, _ string) bool { return slices.Contains(names, service) })
-	if failed := overrules.Outcome(derived.OutcomeFailed); failed != rules.OutcomeCondition(derived.OutcomeFailed) {
+	if failed := overrules.Outcome(derived.OutcomeFailed); failed != derived.OutcomeCondition(derived.OutcomeFailed) {
 		out.Failed = failed
 	}
 	return out.unlessRefused(err, traffic.LacksOverrules)

@@ -110,7 +110,7 @@ func (s subject) withOutcome() []string {
 	case s.outcome == "":
 		return nil
 	case s.service == nil:
-		return []string{s.rules.OutcomeCondition(s.outcome)}
+		return []string{derived.OutcomeCondition(s.outcome)}
 	}
 	return []string{s.service.Outcome(s.outcome)}
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/clewtrace/clew/internal/engine/metrics"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/storagetest/spans"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -45,6 +46,7 @@ type counting struct {
 }
 
 func (c *counting) QueryMetrics(ctx context.Context, _ tenant.ID, r *traceql.MetricsRequest) (*traceql.MetricsAnswer, error) {
+	ctx = derived.NewContext(ctx, nil)
 	c.length = time.Duration(r.End - r.Start)
 	m, err := metrics.New(r, metrics.Options{})
 	if err != nil {

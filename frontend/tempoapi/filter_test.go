@@ -57,6 +57,7 @@ func TestSpansOfATrace(t *testing.T) {
 		{c, "&keep_hierarchy=true&match_depth=-1", "abcef"}, {cd, "", "cd"}, {cd, "&keep_hierarchy=true&ancestor_depth=1", "abcd"},
 		{cd, "&match_depth=1", "cde"}, {cd, "&keep_hierarchy=true&match_depth=-1", "abcdef"},
 		{"{ name = `b` } >> { }", "", "cef"}, {"{ } | count() > 6", "", ""}, {"{ rootName = `a` && span:childCount = 0 }", "", "df"},
+		{"{ span:operation = `c` }", "", "c"},
 	} {
 		target := "/api/v2/traces/1?q=" + url.QueryEscape(tc.q) + tc.with
 		partial := tc.want != "abcdef"

@@ -9,6 +9,7 @@ import (
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/jsonenc"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -88,7 +89,7 @@ func (a *api) traceV2(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	t, less, err := f.apply(r.Context(), whole)
+	t, less, err := f.apply(derived.NewContext(r.Context(), a.fe.Derived(frontend.TenantOf(r))), whole)
 	if err != nil {
 		return err
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/cache"
 	"github.com/clewtrace/clew/storage/crossblock/segments"
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/storagetest/effort"
@@ -154,7 +155,7 @@ func planningCost(t *testing.T, s setup) map[string]cost {
 			for _, id := range []tenant.ID{big, big + "|other"} {
 				sources := 0
 				query := func() {
-					c := must(view.Run(w.ctx, env, snapshot.Request{Tenant: id}, func(ctx context.Context, s *view.Set) error {
+					c := must(view.Run(derived.NewContext(w.ctx, nil), env, snapshot.Request{Tenant: id}, func(ctx context.Context, s *view.Set) error {
 						traces, err := plan(ctx, s, hour)
 						if sources = len(s.Sources); traces != want+1 || sources > 3*want {
 							t.Fatalf("%s of %s has %d split traces in %d sources, and two hours have %d blocks", name, id, traces, sources, want)

@@ -13,6 +13,7 @@ import (
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/columns"
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -87,7 +88,7 @@ func TestNamesTakeNoAllocations(t *testing.T) {
 				for i := 0; i < len(batches) && err == nil; i++ {
 					rows := storage.NewBitmap(batches[i].Rows())
 					rows.SetRange(0, batches[i].Rows())
-					err = rollups.CountOperations(ctx, batches[i], rows, nil, table)
+					err = rollups.CountOperations(derived.NewContext(ctx, nil), batches[i], rows, nil, table)
 				}
 				return err
 			}},

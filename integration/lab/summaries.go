@@ -10,6 +10,7 @@ import (
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/blocklist"
 	"github.com/clewtrace/clew/storage/crossblock/corrections"
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -24,7 +25,7 @@ func (l *Lab) Summarize(id tenant.ID) {
 	for _, e := range s.Blocks {
 		notes.blocks = append(notes.blocks, e.ID)
 	}
-	must(l, offline.StoreSummaries(l.Context(), l.Blocks, nil, id, notes))
+	must(l, offline.StoreSummaries(derived.NewContext(l.Context(), nil), l.Blocks, nil, id, notes))
 	l.Querier = querier.New(querier.DefaultConfig(), l.Live, summarized{l.Blocks}, querier.Options{})
 }
 

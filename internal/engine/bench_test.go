@@ -1,12 +1,12 @@
 package engine
 
 import (
-	"context"
 	"testing"
 
 	"github.com/clewtrace/clew/internal/engine/enginetest"
 	"github.com/clewtrace/clew/querier/traceql/traceqltest"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/derived/derivedtest"
 )
 
 // BenchmarkProgram searches a million spans, in live columns and in a block, both in memory.
@@ -35,7 +35,7 @@ func BenchmarkProgram(b *testing.B) {
 		} {
 			b.Run(place.name+"/"+q.name, func(b *testing.B) {
 				p := compile(b, q.query, storage.TimeRange{})
-				ctx := context.Background()
+				ctx := derivedtest.Context(b)
 				matches, spans := 0, 0
 				b.ReportAllocs()
 				for b.Loop() {

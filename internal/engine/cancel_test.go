@@ -10,6 +10,7 @@ import (
 	"github.com/clewtrace/clew/internal/engine/enginetest"
 	"github.com/clewtrace/clew/querier/traceql/traceqltest"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/derived/derivedtest"
 )
 
 // countdown is a context that becomes canceled after a number of checks.
@@ -39,7 +40,7 @@ func TestCancelled(t *testing.T) {
 		`{ } | by(resource.service.name) | count() > 1 | { } > { } | avg(duration) > 1ms`,
 	} {
 		p := compile(t, query, storage.TimeRange{})
-		want, err := p.Match(t.Context(), batch, nil)
+		want, err := p.Match(derivedtest.Context(t), batch, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -54,7 +55,7 @@ func TestCancelled(t *testing.T) {
 		looks := 0
 		for {
 			left := looks
-			got, err := ask(countdown{t.Context(), &left})
+			got, err := ask(countdown{derivedtest.Context(t), &left})
 			if err == nil {
 				if !reflect.DeepEqual(got, want) {
 					t.Errorf("%s: cancelled after %d looks: %d traces, want %d", query, looks, len(got), len(want))
@@ -81,7 +82,7 @@ func TestManyGoroutines(t *testing.T) {
 		`{ -span.n < 0 && trace:rootName = "a" } &>> { parent.span.k != nil } | count() + 1 > 1`,
 	} {
 		p := compile(t, query, storage.TimeRange{})
-		want, err := p.Match(t.Context(), b, nil)
+		want, err := p.Match(derivedtest.Context(t), b, nil)
 		if err != nil || len(want) == 0 {
 			t.Fatalf("%s matches %v: %v", query, want, err)
 		}
@@ -89,9 +90,9 @@ func TestManyGoroutines(t *testing.T) {
 		for range 8 {
 			wg.Go(func() {
 				for range 50 {
-					got, err := p.Match(t.Context(), b, nil)
+					got, err := p.Match(derivedtest.Context(t), b, nil)
 					if err == nil {
-						_, err = p.Spansets(t.Context(), b, got, 1)
+						_, err = p.Spansets(derivedtest.Context(t), b, got, 1)
 					}
 					if err != nil || !reflect.DeepEqual(got, want) {
 						t.Errorf("%s matches %v, want %v: %v", query, got, want, err)

@@ -12,6 +12,7 @@ import (
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/columns"
+	"github.com/clewtrace/clew/storage/derived/derivedtest"
 )
 
 // TestFilters selects spans of one trace: 1 is the root of 2 and 4, 3 is below 2, and
@@ -183,7 +184,7 @@ func TestRareServiceOfALargeFleet(t *testing.T) {
 		}
 		spans, read := 0, 0
 		for _, b := range enginetest.BatchesOf(t, enginetest.PartsOf(t, set, block.WriteOptions{RowGroupRows: perGroup})[0]) {
-			rows, err := compile(t, query, storage.TimeRange{}).SelectRows(t.Context(), columnCounter{b.(storage.Prober), &read}, nil)
+			rows, err := compile(t, query, storage.TimeRange{}).SelectRows(derivedtest.Context(t), columnCounter{b.(storage.Prober), &read}, nil)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -1,13 +1,13 @@
 package engine
 
 import (
-	"context"
 	"fmt"
 	"testing"
 
 	"github.com/clewtrace/clew/internal/engine/scan"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/derived/derivedtest"
 )
 
 func compile(t testing.TB, query string, within storage.TimeRange) *Program {
@@ -32,7 +32,7 @@ func selected(t testing.TB, b storage.Batch, query string) string {
 
 func selectedWithin(t testing.TB, b storage.Batch, query string, within storage.TimeRange) string {
 	t.Helper()
-	ctx := context.Background()
+	ctx := derivedtest.Context(t)
 	rows, err := compile(t, query, within).SelectRows(ctx, b, nil)
 	if err != nil {
 		t.Fatalf("%s: %v", query, err)

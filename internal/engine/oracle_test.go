@@ -13,6 +13,7 @@ import (
 	"github.com/clewtrace/clew/querier/traceql/traceqltest"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/columns"
+	"github.com/clewtrace/clew/storage/derived/derivedtest"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -86,11 +87,11 @@ func TestTouchOracle(t *testing.T) {
 				touched, matched := map[trace.ID]bool{}, map[trace.ID]bool{}
 				for _, b := range parts {
 					for into, judge := range map[*map[trace.ID]bool]func(context.Context, storage.Batch, storage.Bitmap) ([]uint32, error){&touched: p.MayMatch, &matched: p.Match} {
-						traces, err := judge(t.Context(), b, nil)
+						traces, err := judge(derivedtest.Context(t), b, nil)
 						if err != nil {
 							t.Fatal(err)
 						}
-						rows, _ := b.Traces(t.Context())
+						rows, _ := b.Traces(derivedtest.Context(t))
 						for _, i := range traces {
 							(*into)[rows.IDs[i]] = true
 						}
@@ -127,15 +128,15 @@ func search(t testing.TB, batches []storage.Batch, r *traceql.SearchRequest) *tr
 	}
 	a := &traceql.SearchAnswer{}
 	for _, b := range batches {
-		matches, err := p.Match(t.Context(), b, nil)
+		matches, err := p.Match(derivedtest.Context(t), b, nil)
 		if err != nil {
 			t.Fatalf("%v: %v", r.Query, err)
 		}
-		sets, err := p.Spansets(t.Context(), b, matches, r.SpansPerSpanset)
+		sets, err := p.Spansets(derivedtest.Context(t), b, matches, r.SpansPerSpanset)
 		if err != nil {
 			t.Fatalf("%v: %v", r.Query, err)
 		}
-		rows, err := b.Traces(t.Context())
+		rows, err := b.Traces(derivedtest.Context(t))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"context"
 	"strings"
 	"testing"
 	"time"
@@ -10,6 +9,7 @@ import (
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/querier/traceql/traceqltest"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/derived/derivedtest"
 )
 
 // TestOrder has the order in which Tempo's engine puts the spans of a trace that came by their
@@ -53,7 +53,7 @@ func TestOrder(t *testing.T) {
 		{`{ name = "d" } &~ { }`, 0, "d4 c3"},
 	} {
 		p := compile(t, c.query, storage.TimeRange{})
-		sets, err := p.Spansets(context.Background(), b, []uint32{0}, c.most)
+		sets, err := p.Spansets(derivedtest.Context(t), b, []uint32{0}, c.most)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/clewtrace/clew/internal/engine/enginetest"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/derived/derivedtest"
 )
 
 func pipelineBatch(t testing.TB) storage.Batch {
@@ -75,11 +76,11 @@ func TestSpansets(t *testing.T) {
 func spansetsText(t *testing.T, b storage.Batch, query string, most int) string {
 	t.Helper()
 	p := compile(t, query, storage.TimeRange{})
-	traces, err := p.Match(t.Context(), b, nil)
+	traces, err := p.Match(derivedtest.Context(t), b, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	sets, err := p.Spansets(t.Context(), b, traces, most)
+	sets, err := p.Spansets(derivedtest.Context(t), b, traces, most)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -136,7 +137,7 @@ func TestTouch(t *testing.T) {
 		{`{ !(trace:duration > 0 || name = "b") }`, []uint32{0, 1}, false},
 	} {
 		p := compile(t, c.query, storage.TimeRange{})
-		got, err := p.MayMatch(context.Background(), b, nil)
+		got, err := p.MayMatch(derivedtest.Context(t), b, nil)
 		if err != nil || !reflect.DeepEqual(got, c.want) || p.PerSpan() != c.local {
 			t.Errorf("%s touches %v, want %v; local: %t, %v", c.query, got, c.want, p.PerSpan(), err)
 		}
@@ -148,7 +149,7 @@ func TestOnly(t *testing.T) {
 	only := storage.NewBitmap(2)
 	only.Set(1)
 	for _, query := range []string{`{ }`, `{ name = "a" }`, `{ } >> { }`, `{ } | count() > 1`} {
-		got, err := compile(t, query, storage.TimeRange{}).Match(context.Background(), b, only)
+		got, err := compile(t, query, storage.TimeRange{}).Match(derivedtest.Context(t), b, only)
 		if err != nil || len(got) != 1 || got[0] != 1 {
 			t.Errorf("%s matches %v of trace 1: %v", query, got, err)
 		}
@@ -161,13 +162,13 @@ func TestSpansetsKeepNoColumns(t *testing.T) {
 	b := enginetest.BatchOf(t, []enginetest.Span{{ID: 1, Name: text, Attrs: map[string]any{"k": text}}})
 	inColumns := map[*byte]bool{}
 	for _, f := range []storage.Field{{Of: storage.OfName}, {Of: storage.OfSpan, Key: "k"}} {
-		c, err := b.Column(t.Context(), f)
+		c, err := b.Column(derivedtest.Context(t), f)
 		if err != nil {
 			t.Fatal(err)
 		}
 		inColumns[unsafe.StringData(c.Value(c.Number(0)).Text)] = true
 	}
-	sets, err := compile(t, `{ span.k != "" } | by(span.k)`, storage.TimeRange{}).Spansets(t.Context(), b, []uint32{0}, 0)
+	sets, err := compile(t, `{ span.k != "" } | by(span.k)`, storage.TimeRange{}).Spansets(derivedtest.Context(t), b, []uint32{0}, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -200,7 +201,7 @@ func TestTracesOfMatches(t *testing.T) {
 		{`{ span.user = "u2" }`, 0}, {`{ span.user = "u2" } >> { name = "get" }`, 0}, {`{ span.user =~ "u[2-9]" } | count() > 1`, 0}, {`{ span.user = "u1" }`, 1},
 	} {
 		b.asked = 0
-		if _, err := compile(t, c.query, storage.TimeRange{}).Match(t.Context(), b, nil); err != nil {
+		if _, err := compile(t, c.query, storage.TimeRange{}).Match(derivedtest.Context(t), b, nil); err != nil {
 			t.Fatal(err)
 		}
 		if b.asked != c.asked {
@@ -229,7 +230,7 @@ func TestStartsAreReadOnlyForMatches(t *testing.T) {
 		`{ name = "a" && duration > 2s }`: "[] false", `{ name = "a" }`: "[] true", `{ duration > 0s }`: "[1] true",
 	} {
 		b := &watchedStarts{Batch: batch}
-		found, err := compile(t, query, secondHalf).Match(t.Context(), b, nil)
+		found, err := compile(t, query, secondHalf).Match(derivedtest.Context(t), b, nil)
 		if got := fmt.Sprint(found, b.read); err != nil || got != want {
 			t.Errorf("%s: %s, %v, want %s", query, got, err, want)
 		}

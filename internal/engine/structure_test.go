@@ -1,13 +1,13 @@
 package engine
 
 import (
-	"context"
 	"math/rand/v2"
 	"testing"
 	"time"
 
 	"github.com/clewtrace/clew/internal/engine/enginetest"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/derived/derivedtest"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
@@ -76,7 +76,7 @@ func TestStructureByPairs(t *testing.T) {
 		traces = append(traces, spans)
 	}
 	b := enginetest.BatchOf(t, traces...)
-	tree, err := b.Tree(context.Background())
+	tree, err := b.Tree(derivedtest.Context(t))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -98,7 +98,7 @@ func TestStructureByPairs(t *testing.T) {
 		"~":  func(l, r int) bool { return l != r && parent(l) != l && parent(r) != r && parent(l) == parent(r) },
 	}
 	rows := func(query string) storage.Bitmap {
-		out, err := compile(t, query, storage.TimeRange{}).SelectRows(context.Background(), b, nil)
+		out, err := compile(t, query, storage.TimeRange{}).SelectRows(derivedtest.Context(t), b, nil)
 		if err != nil {
 			t.Fatal(err)
 		}

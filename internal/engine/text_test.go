@@ -14,6 +14,7 @@ import (
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/columns"
+	"github.com/clewtrace/clew/storage/derived/derivedtest"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
@@ -66,7 +67,7 @@ func TestTextsInStoredBytes(t *testing.T) {
 						}
 					}
 					query := fmt.Sprintf("{ %s %s %s }", field, op, strconv.Quote(text))
-					got, err := compile(t, query, storage.TimeRange{}).Match(t.Context(), b, nil)
+					got, err := compile(t, query, storage.TimeRange{}).Match(derivedtest.Context(t), b, nil)
 					if err != nil || !slices.Equal(got, want) {
 						t.Errorf("%s finds %v, want %v: %v", query, got, want, err)
 					}
@@ -82,7 +83,7 @@ func TestOnlyTextsWithTheNeedleAreTested(t *testing.T) {
 	for n := range 250 {
 		texts = append(texts, []string{fmt.Sprint("deadlock detected by process ", 1000+n)})
 	}
-	r, err := scan.Begin(t.Context(), blockOfTexts(t, texts))
+	r, err := scan.Begin(derivedtest.Context(t), blockOfTexts(t, texts))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/clewtrace/clew/internal/engine/enginetest"
 	"github.com/clewtrace/clew/querier/traceql/traceqltest"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/derived/derivedtest"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -34,7 +35,7 @@ func TestSpansOracle(t *testing.T) {
 				t.Fatal(err)
 			}
 			tr, with := traces[rng.IntN(len(traces))], Relatives{rng.IntN(4) - 1, rng.IntN(4) - 1}
-			got, err := p.Spans(t.Context(), tr, with)
+			got, err := p.Spans(derivedtest.Context(t), tr, with)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -185,7 +185,7 @@ func (s *Service) profile(ctx context.Context, t tenant.ID, state *manifest.Stat
 
 // sampleAll gives the chosen blocks the profiles of their samples. It names in c those that are left without any.
 func (s *Service) sampleAll(ctx context.Context, t tenant.ID, state *manifest.State, blocks []blockUsage, missing []choice, c *storage.Completeness) error {
-	operations := derived.FromContext(ctx)
+	operations := s.o.Limits.Derived(t)
 	keyOf := func(ch choice) cache.Key {
 		e, tombstones := blocks[ch.block].Entry, uint64(0)
 		if e.AppliedTombstones < state.LastTombstone {

@@ -91,7 +91,11 @@ func (s *sampler) profile(ctx context.Context) (*profile, error) {
 	if err := s.choose(ctx, x); err != nil {
 		return nil, err
 	}
-	c := newCounter(derived.FromContext(ctx), storedAt(s.entry))
+	rules, err := derived.FromContext(ctx)
+	if err != nil {
+		return nil, err
+	}
+	c := newCounter(rules, storedAt(s.entry))
 	var counts *census
 	err = s.countPages(ctx, x, c)
 	if err == nil && s.census && c.spans < s.entry.Rows() {

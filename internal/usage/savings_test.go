@@ -21,6 +21,7 @@ import (
 	at "github.com/clewtrace/clew/storage/archive/archivetest"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/columns"
+	"github.com/clewtrace/clew/storage/derived/derivedtest"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/retention"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -40,7 +41,7 @@ func savingOf(t *testing.T, r *Report, kind string) Saving {
 func matching(t *testing.T, query string, otlp []byte) (n int) {
 	program := at.Must(engine.New(at.Must(traceql.Parse(query)).Pipeline, storage.TimeRange{}))
 	for _, b := range at.Must(at.Must(columns.Assemble(otlp)).Batches(t.Context())) {
-		n += len(at.Must(program.Match(t.Context(), b, nil)))
+		n += len(at.Must(program.Match(derivedtest.Context(t), b, nil)))
 	}
 	return n
 }

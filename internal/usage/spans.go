@@ -2,7 +2,6 @@ package usage
 
 import (
 	"cmp"
-	"context"
 	"slices"
 	"strings"
 	"sync"
@@ -299,7 +298,7 @@ func (c *counter) origin(o origin) int32 {
 
 var operationKeys = sync.OnceValue(func() map[string]bool {
 	keys := map[string]bool{}
-	for _, f := range derived.OperationFields(context.Background()) {
+	for _, f := range derived.OperationFields() {
 		if f.Key != "" {
 			keys[f.Key] = true
 		}

@@ -12,7 +12,6 @@ import (
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/cache"
 	"github.com/clewtrace/clew/storage/crossblock/corrections"
-	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -86,7 +85,7 @@ func (s *Service) readSummaries(ctx context.Context, t tenant.ID, state *manifes
 
 // summary returns nil if a block's summary is missing or unusable. A sample then takes its place.
 func (s *Service) summary(ctx context.Context, t tenant.ID, e *manifest.Entry, withTimes bool) *profile {
-	name := corrections.SummaryName(e.ID, SummaryKind, derived.FromContext(ctx), "")
+	name := corrections.SummaryName(e.ID, SummaryKind, s.o.Limits.Derived(t), "")
 	key := cache.Key{Tenant: t, Query: cache.DigestOf(withTimes), Inputs: cache.With(cache.DigestOf(name), extentOf(e))}
 	if p, ok := cachedProfile.Get(s.profiles, key); ok {
 		return p

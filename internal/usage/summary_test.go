@@ -16,6 +16,7 @@ import (
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/crossblock/corrections"
+	"github.com/clewtrace/clew/storage/derived/derivedtest"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/trace"
@@ -27,7 +28,7 @@ func (f *fixture) summarize(e *manifest.Entry) []byte {
 	corrections.MinRows = 1
 	f.T.Cleanup(func() { corrections.MinRows = before })
 	b := at.Must(block.Open(f.T.Context(), backend.BlockObjects(f.Store, at.Tenant, e.ID), e.Meta(at.Tenant), nil))
-	summary := at.Must(Summarize(f.T.Context(), b, e))
+	summary := at.Must(Summarize(derivedtest.Context(f.T), b, e))
 	f.putSummary(e, corrections.Compress(summary))
 	return summary
 }

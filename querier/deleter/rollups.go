@@ -134,6 +134,7 @@ func (j *job) matchRollups(ctx context.Context, s *manifest.State) (missing inco
 		}
 		j.rollups = m
 	}
+	ctx = derived.NewContext(ctx, j.o.Limits.Derived(j.tenant))
 	m, covered, spans := j.rollups, false, uint64(0)
 	for _, e := range s.Blocks {
 		if !m.selection.Covers(e) {

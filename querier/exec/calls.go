@@ -13,16 +13,20 @@ import (
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/querier/view"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/derived"
 )
 
 // CallsSummary has a sample of a block's calls to databases and caches.
-var CallsSummary = view.Summary{Kind: "own-calls1", Rules: callsample.SummaryRules, Begin: func(context.Context, view.View) (view.Summarizer, error) {
-	return callsSummarizer{callsample.NewSummarizer()}, nil
+var CallsSummary = view.Summary{Kind: "own-calls1", Rules: callsample.SummaryRules, Begin: func(rules *derived.Rules, _ view.View) (view.Summarizer, error) {
+	return callsSummarizer{callsample.NewSummarizer(), rules}, nil
 }}
 
-type callsSummarizer struct{ *callsample.Sampler }
+type callsSummarizer struct {
+	*callsample.Sampler
+	rules *derived.Rules
+}
 
-func (callsSummarizer) Fields(ctx context.Context) []storage.Field { return callsample.Fields(ctx) }
+func (s callsSummarizer) Fields() []storage.Field { return callsample.Fields(s.rules) }
 
 func (s callsSummarizer) Add(ctx context.Context, b storage.Batch) error { return s.Read(ctx, b, nil) }
 
@@ -43,7 +47,7 @@ func Calls(ctx context.Context, s *view.Set, req callsample.Request) (*callsampl
 	}
 	s.PlanRemoved(plan.Counts{}, storage.TimeRange{Start: req.Start, End: req.End})
 	var scannable atomic.Int64 // for the blocks whose summaries turn out to be missing
-	j := &Job[callsFork]{Set: s, Unit: view.Spans, Sources: sources, Empty: callsFork{callsample.New(&req), &req}, Observe: observeCalls,
+	j := &Job[callsFork]{Set: s, Unit: view.Spans, Sources: sources, Empty: callsFork{callsample.New(&req), &req, callsample.Fields(s.Derived)}, Observe: observeCalls,
 		Multiply: callsFork.Multiply, BeforePass: func() { scannable.Store(req.MaxScanned) }}
 	enough := func(context.Context, []int32) error {
 		if scannable.Load() < 0 {
@@ -101,23 +105,20 @@ func narrowToSummaries(s *view.Set, sources []int32, req *callsample.Request) []
 // callsFork is the Aggregator of Calls.
 type callsFork struct {
 	*callsample.Sampler
-	req *callsample.Request
+	req    *callsample.Request
+	fields []storage.Field
 }
 
-func (f callsFork) Fork() callsFork { return callsFork{callsample.New(f.req), f.req} }
+func (f callsFork) Fork() callsFork { return callsFork{callsample.New(f.req), f.req, f.fields} }
 
 func (f callsFork) Merge(_ context.Context, o callsFork) error {
 	f.Sampler.Merge(o.Sampler)
 	return nil
 }
 
-func (f callsFork) Reads(ctx context.Context, _ storage.Batch) []storage.Field {
-	return callsample.Fields(ctx)
-}
+func (f callsFork) Reads(context.Context, storage.Batch) []storage.Field { return f.fields }
 
-func (f callsFork) Bytes(b storage.Batch) int64 {
-	return scan.Bytes(b, callsample.Fields(context.Background()))
-}
+func (f callsFork) Bytes(b storage.Batch) int64 { return scan.Bytes(b, f.fields) }
 
 // MemoryUsed has the query charged for the fork.
 func (f callsFork) MemoryUsed() int64 { return f.Sampler.Bytes() }

@@ -22,8 +22,8 @@ const ErrorPartials = "error_partials"
 var cachedErrors = cache.Kind[*errorcount.List]{Name: ErrorPartials, Size: (*errorcount.List).Bytes}
 
 // ErrorsSummary has all errors of a block.
-var ErrorsSummary = view.Summary{Kind: "own-errors2", Rules: errorcount.SummaryRules, Begin: func(ctx context.Context, v view.View) (view.Summarizer, error) {
-	return errorcount.NewSummarizer(derived.FromContext(ctx), v.Bounds().MinStart)
+var ErrorsSummary = view.Summary{Kind: "own-errors2", Rules: errorcount.SummaryRules, Begin: func(rules *derived.Rules, v view.View) (view.Summarizer, error) {
+	return errorcount.NewSummarizer(rules, v.Bounds().MinStart)
 }}
 
 // errorQuery is a request for errors while it is answered. All goroutines add to one table, because tables

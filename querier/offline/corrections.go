@@ -16,7 +16,7 @@ import (
 const correctionsCacheBytes = 128 << 20
 
 // StoreCorrections computes the corrections of a tenant's blocks that notes wants, within a memory
-// budget. The compactor calls it. See rollup.Precompute.
+// budget. The compactor calls it, with the derived.Rules in ctx. See rollup.Precompute.
 func StoreCorrections(ctx context.Context, blocks snapshot.Blocks, budget *memory.Budget, id tenant.ID, notes corrections.Sink) (more bool, err error) {
 	_, err = view.Run(ctx, compactorEnv(blocks, budget), snapshot.Request{Tenant: id, Kind: "minutes"}, func(ctx context.Context, s *view.Set) (err error) {
 		more, err = rollup.Precompute(ctx, s, notes)

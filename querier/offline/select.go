@@ -16,6 +16,7 @@ import (
 	"github.com/clewtrace/clew/querier/view"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/derived"
+	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -86,9 +87,10 @@ func (s *selector) applyLimit(ctx context.Context) error {
 	if order == nil || order.Limit == 0 {
 		return nil
 	}
-	q := querier.New(querier.DefaultConfig(), s.env.Recent, s.env.Blocks, querier.Options{Memory: s.env.Memory})
+	rules := func(tenant.ID) *derived.Rules { return s.Rules }
+	q := querier.New(querier.DefaultConfig(), s.env.Recent, s.env.Blocks, querier.Options{Memory: s.env.Memory, Derived: rules})
 	request := &traceql.SearchRequest{Query: s.query, Start: s.within.Start, End: s.within.End, Limit: order.Limit, SpansPerSpanset: 1}
-	answer, err := q.SearchTraceQL(derived.NewContext(ctx, s.Rules), s.Tenant, request)
+	answer, err := q.SearchTraceQL(ctx, s.Tenant, request)
 	if err != nil {
 		return err
 	}

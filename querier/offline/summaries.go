@@ -17,7 +17,7 @@ import (
 var summaries = []view.Summary{exec.ErrorsSummary, exec.CallsSummary, view.BlockSummary(usage.SummaryKind, usage.Summarize)}
 
 // StoreSummaries computes the summaries that notes wants of its blocks, within a memory budget. The compactor
-// calls it.
+// calls it, with the derived.Rules in ctx.
 func StoreSummaries(ctx context.Context, blocks snapshot.Blocks, budget *memory.Budget, id tenant.ID, notes corrections.Sink) error {
 	_, err := view.Run(ctx, compactorEnv(blocks, budget), snapshot.Request{Tenant: id, Kind: "summaries"}, func(ctx context.Context, s *view.Set) error {
 		err := s.StoreSummaries(ctx, s.AddByID(notes.Blocks()), summaries, notes)

@@ -50,11 +50,11 @@ func (c *counts) checkSize() error {
 	return c.q.checkSize(c.spans.Bytes())
 }
 
-func (c *counts) Reads(ctx context.Context, _ storage.Batch) []storage.Field {
+func (c *counts) Reads(context.Context, storage.Batch) []storage.Field {
 	if c.q.req.Subject == rollups.Edges {
-		return rollups.EdgeFields(ctx)
+		return rollups.EdgeFields(c.q.set.Derived)
 	}
-	return rollups.OperationFields(ctx, c.q.fine.View, c.q.req.Attributes)
+	return rollups.OperationFields(c.q.set.Derived, c.q.fine.View, c.q.req.Attributes)
 }
 
 func (c *counts) Bytes(storage.Batch) int64 { return 0 }
@@ -203,7 +203,7 @@ func (q *query) reduceOperations(ctx context.Context, from rollups.Block, stored
 		return nil, nil, false, nil
 	}
 	if usual.Others {
-		rest = &remainder{"count", rollups.OperationFields(ctx, q.fine.View, attributes), func(ctx context.Context, b storage.Batch, counted storage.Bitmap, to *rollups.Table) error {
+		rest = &remainder{"count", rollups.OperationFields(q.set.Derived, q.fine.View, attributes), func(ctx context.Context, b storage.Batch, counted storage.Bitmap, to *rollups.Table) error {
 			rows, err := usual.OtherRows(ctx, b)
 			for w := range rows {
 				rows[w] &= counted[w]

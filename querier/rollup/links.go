@@ -171,7 +171,7 @@ func (q *query) readLinks(ctx context.Context, round []*linking) error {
 	}
 	return q.set.ReadViews(ctx, views, func(ctx context.Context, k int) error {
 		l := unknown[k]
-		if err := q.each(memory.With(ctx, held), views[k], "read links", q.prefetched(rollups.LinkFields, rollups.AllLinkFields(ctx)), l.links, l.links.Gather); err != nil {
+		if err := q.each(memory.With(ctx, held), views[k], "read links", q.prefetched(rollups.LinkFields, rollups.AllLinkFields(q.set.Derived)), l.links, l.links.Gather); err != nil {
 			return err
 		}
 		if l.links.Bytes() > 0 {
@@ -249,7 +249,7 @@ func (q *query) findIn(ctx context.Context, links *rollups.Links, v view.View, s
 	if live {
 		usual = rollups.TargetFields
 	}
-	return v.EachExcerpt(ctx, ordinals, q.prefetched(usual(ctx), rollups.AllLinkFields(ctx)), links.Find)
+	return v.EachExcerpt(ctx, ordinals, q.prefetched(usual(q.set.Derived), rollups.AllLinkFields(q.set.Derived)), links.Find)
 }
 
 // partsByTime gives the sum of the digests of the parts that have spans in any extent.

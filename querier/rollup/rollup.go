@@ -228,7 +228,7 @@ func (q *query) exemplars(ctx context.Context, sources []int32) ([]rollups.Exemp
 	found := rollups.NewExemplars(q.req)
 	for k := 0; k < len(views) && err == nil; k++ {
 		err = q.set.ReadOne(ctx, views[k].Source, func(ctx context.Context, _ storage.Source) error {
-			return q.each(ctx, views[k], "find exemplars", rollups.OperationFields(ctx, q.req.View(), q.req.Attributes), found,
+			return q.each(ctx, views[k], "find exemplars", rollups.OperationFields(q.set.Derived, q.req.View(), q.req.Attributes), found,
 				func(ctx context.Context, _ int, b storage.Batch, rows storage.Bitmap) error {
 					return found.Find(ctx, b, rows)
 				})

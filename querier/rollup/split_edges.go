@@ -129,7 +129,7 @@ func (q *query) correctOwners(ctx context.Context, owners []*split.Owner, traces
 // join counts the edges of some whole traces and those of their fragments, and applies them to sum.
 func (q *query) join(ctx context.Context, sum *splitEdges, traces []split.Trace, whole, fragments func(*rollups.Table, rollups.Packed)) error {
 	return q.set.Join(ctx, traces, view.Joining{
-		Fields: q.prefetched(rollups.EdgeFields(ctx), rollups.AllEdgeFields(ctx)),
+		Fields: q.prefetched(rollups.EdgeFields(q.set.Derived), rollups.AllEdgeFields(q.set.Derived)),
 		Whole:  func(ctx context.Context, b storage.Batch) error { return sum.count(ctx, b, nil, whole) },
 		Fragments: func(ctx context.Context, b storage.Batch, traces []uint32) error {
 			ctx, leave := q.set.EnterBatch(ctx, b)

@@ -26,6 +26,7 @@ import (
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/cache"
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
@@ -60,6 +61,8 @@ type Env struct {
 	Cache   *cache.Cache
 	Rules   plan.Rules
 	Report  *Reporter
+	// Derived returns the rules by which a tenant's spans are read. If it is nil, the context of each query must have them.
+	Derived func(tenant.ID) *derived.Rules
 
 	Concurrency     int           // querier.concurrency
 	MaxReadBytes    setting.Bytes // querier.max_read_bytes

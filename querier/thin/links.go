@@ -171,7 +171,7 @@ func (r *linkReader) findTargets(ctx context.Context) error {
 		if err != nil || len(ordinals) == 0 {
 			return nil, err
 		}
-		err = v.EachExcerpt(ctx, ordinals, rollups.TargetFields(ctx), func(ctx context.Context, b storage.Batch, places []uint32) error {
+		err = v.EachExcerpt(ctx, ordinals, rollups.TargetFields(r.set.Derived), func(ctx context.Context, b storage.Batch, places []uint32) error {
 			t, err := storage.TraceIDsOf(ctx, b)
 			if err != nil {
 				return err
@@ -225,7 +225,7 @@ func (r *linkReader) gather(ctx context.Context, parts []*snapshot.Part, wanted 
 	}
 	return inTurns(ctx, r.set, parts, func(ctx context.Context, p *snapshot.Part) (*rollups.Links, error) {
 		links := new(rollups.Links)
-		fields := rollups.RemovalFields(ctx)
+		fields := rollups.RemovalFields(r.set.Derived)
 		var byBatch [][]uint32
 		if wanted != nil {
 			ordinals, err := r.ordinalsOf(ctx, p, wanted)

@@ -37,7 +37,11 @@ type logged struct {
 
 // Select implements retention.Judge.
 func (j *recordsJudge) Select(ctx context.Context, state *manifest.State, job retention.Job) (*retention.Selection, error) {
-	out := &retention.Selection{Unchanged: manifest.Judge{}, Removed: rollups.NewBuilder(derived.FromContext(ctx))}
+	rules, err := derived.FromContext(ctx)
+	if err != nil {
+		return nil, err
+	}
+	out := &retention.Selection{Unchanged: manifest.Judge{}, Removed: rollups.NewBuilder(rules)}
 	age := job.Now.Sub(retention.HourOf(job.Blocks[0]))
 	judged := block.Thinning{Share: retention.All, Weight: 1, Policy: job.Policy.Checksum(), At: job.Policy.LastEnded(age)}
 	kept := &retention.Output{Thinning: judged}

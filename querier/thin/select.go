@@ -252,7 +252,7 @@ func hasRemoved(batch []fragment) bool {
 }
 
 func (s *selector) countPart(ctx context.Context, p part, to *rollups.Builder) error {
-	fields, number := rollups.OperationFields(ctx, rollups.Finest, nil), 0
+	fields, number := rollups.OperationFields(s.set.Derived, rollups.Finest, nil), 0
 	if s.set.Sources[p.source].OutOfWindow {
 		number = 1
 	}

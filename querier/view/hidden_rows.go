@@ -133,7 +133,7 @@ func (v View) countHidden(ctx context.Context, in rollups.View) (rollups.Packed,
 	if err != nil {
 		return nil, err
 	}
-	fields, into := rollups.OperationFields(ctx, in, nil), rollups.NewTable(in)
+	fields, into := rollups.OperationFields(v.set.Derived, in, nil), rollups.NewTable(in)
 	batches = slices.DeleteFunc(batches, func(b Batch) bool { return b.Traces == nil && b.Except == nil })
 	err = v.set.Step(ctx, "count copies", v.Name(), func(ctx context.Context, step *traceql.PlanStep) error {
 		prefetch := snapshot.NewPrefetch(SpansOf(batches), func(context.Context, int) []storage.Field { return fields }).Start(ctx)

@@ -78,10 +78,14 @@ type prepared struct {
 // Run takes a snapshot and calls answer with its views. See snapshot.Env.Run.
 func Run(ctx context.Context, env *snapshot.Env, req snapshot.Request, answer func(context.Context, *Set) error) (storage.Completeness, error) {
 	return env.Run(ctx, req, func(ctx context.Context, snap *snapshot.Snapshot) error {
-		if env.Limits != nil { // otherwise the caller's rules apply
-			ctx = derived.NewContext(ctx, env.Limits.Derived(req.Tenant))
+		if env.Derived != nil {
+			ctx = derived.NewContext(ctx, env.Derived(req.Tenant))
 		}
-		s := &Set{Snapshot: snap, Derived: derived.FromContext(ctx), Split: split.NewFinder(snap), reader: redact.FromContext(ctx)}
+		rules, err := derived.FromContext(ctx)
+		if err != nil {
+			return err
+		}
+		s := &Set{Snapshot: snap, Derived: rules, Split: split.NewFinder(snap), reader: redact.FromContext(ctx)}
 		snap.CountBy(s.Derived.ID())
 		s.tombstones.init(snap)
 		s.leaveToLead(snap.Handover())

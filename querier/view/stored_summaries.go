@@ -10,6 +10,7 @@ import (
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/crossblock/corrections"
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/manifest"
 )
 
@@ -22,7 +23,7 @@ type Summary struct {
 	// Rules identifies what the contents depend on, besides the rows and the tenant's derived.Rules.
 	Rules string
 	// Begin returns a Summarizer for a view that hides nothing.
-	Begin func(ctx context.Context, v View) (Summarizer, error)
+	Begin func(rules *derived.Rules, v View) (Summarizer, error)
 	// whole takes the place of Begin in a BlockSummary.
 	whole func(context.Context, *block.Block, *manifest.Entry) ([]byte, error)
 }
@@ -30,7 +31,7 @@ type Summary struct {
 // A Summarizer makes a summary of the batches that it gets.
 type Summarizer interface {
 	// Fields returns the fields that Add is likely to read.
-	Fields(ctx context.Context) []storage.Field
+	Fields() []storage.Field
 	Add(ctx context.Context, b storage.Batch) error
 	// Bytes returns the memory that it needs so far.
 	Bytes() int64
@@ -151,7 +152,7 @@ func (v View) summarize(ctx context.Context, all []Summary) (results [][]byte, e
 		if of.whole != nil {
 			results[i], err = v.summarizeBlock(ctx, of)
 		} else {
-			active[i], err = of.Begin(ctx, v)
+			active[i], err = of.Begin(v.set.Derived, v)
 		}
 		if err != nil {
 			return nil, err
@@ -184,7 +185,7 @@ func (v View) feed(ctx context.Context, active []Summarizer) error {
 	var fields []storage.Field
 	for _, s := range active {
 		if s != nil {
-			fields = append(fields, s.Fields(ctx)...)
+			fields = append(fields, s.Fields()...)
 		}
 	}
 	if fields == nil {

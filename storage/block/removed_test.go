@@ -18,6 +18,7 @@ import (
 	"github.com/clewtrace/clew/storage/block/index"
 	"github.com/clewtrace/clew/storage/columns"
 	"github.com/clewtrace/clew/storage/derived"
+	"github.com/clewtrace/clew/storage/derived/derivedtest"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -34,7 +35,7 @@ func openStored(t *testing.T, objects blocktest.Memory) storedBlock {
 	if err != nil {
 		t.Fatal(err)
 	}
-	b, err := Open(t.Context(), objects, m, nil)
+	b, err := Open(derivedtest.Context(t), objects, m, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -56,7 +57,7 @@ func mergeStored(t *testing.T, o MergeOptions, inputs ...storedBlock) (out []sto
 	}
 	var written []blocktest.Memory
 	o.Tenant = "tenant"
-	merged, err := Merge(t.Context(), blocks, func() (ulid.ULID, Output, error) {
+	merged, err := Merge(derivedtest.Context(t), blocks, func() (ulid.ULID, Output, error) {
 		written = append(written, blocktest.Memory{})
 		return ulid.ULID{byte(len(written) - 1)}, &blocktest.MemoryOutput{Objects: written[len(written)-1]}, nil
 	}, o)
@@ -65,12 +66,12 @@ func mergeStored(t *testing.T, o MergeOptions, inputs ...storedBlock) (out []sto
 	}
 	for _, objects := range written {
 		b := openStored(t, objects)
-		if errs := Check(t.Context(), objects, b.Meta()); len(errs) > 0 {
+		if errs := Check(derivedtest.Context(t), objects, b.Meta()); len(errs) > 0 {
 			t.Fatal(errs)
 		}
 		out = append(out, b)
 	}
-	return out, merged.Verify(t.Context(), func(m *Meta) (*Block, error) { return out[m.Block[0]].Block, nil })
+	return out, merged.Verify(derivedtest.Context(t), func(m *Meta) (*Block, error) { return out[m.Block[0]].Block, nil })
 }
 
 // builtOf returns the rollups of a block's rows.
@@ -126,8 +127,8 @@ func totals(t *testing.T, blocks ...storedBlock) (lines []string) {
 
 func addPart(t *testing.T, table *rollups.Table, p *Part, subject rollups.Subject, v rollups.View) {
 	t.Helper()
-	kept, ok, err := p.Rollup(t.Context(), subject, v)
-	removed, exact, removedErr := p.RemovedRollup(t.Context(), subject, v)
+	kept, ok, err := p.Rollup(derivedtest.Context(t), subject, v)
+	removed, exact, removedErr := p.RemovedRollup(derivedtest.Context(t), subject, v)
 	if err := errors.Join(err, removedErr); err != nil || !ok || !exact {
 		t.Fatalf("%s: stored %t, exact %t, %v", p.Name(), ok, exact, err)
 	}
@@ -159,7 +160,7 @@ func TestRemovedRollups(t *testing.T) {
 		counted := uint64(0)
 		for _, b := range blocks {
 			counted += b.Meta().Rows + b.Meta().Removed
-			if rebuilt, err := RebuildIndex(t.Context(), b.objects, b.Meta()); err != nil || !slices.Equal(rebuilt, b.objects[IndexObject]) {
+			if rebuilt, err := RebuildIndex(derivedtest.Context(t), b.objects, b.Meta()); err != nil || !slices.Equal(rebuilt, b.objects[IndexObject]) {
 				t.Errorf("%s: the rebuilt index differs: %v", step, err)
 			}
 		}
@@ -193,7 +194,7 @@ func TestWithoutRows(t *testing.T) {
 	opts := formattest.TestOptions()
 	opts.Removed = builtOf(t, randomBlock(t, 1))
 	objects, _ := formattest.WriteSet(t, s, opts)
-	b, ctx := openStored(t, objects), t.Context()
+	b, ctx := openStored(t, objects), derivedtest.Context(t)
 	if got, want := totals(t, b), totals(t, randomBlock(t, 1)); !slices.Equal(got, want) {
 		t.Errorf("%d points, want %d, or they differ", len(got), len(want))
 	}
@@ -222,7 +223,7 @@ func TestRemovedNeedFormat4(t *testing.T) {
 	s, opts := blocktest.RandomSet(t, 2, 1), formattest.TestOptions()
 	s.Seal()
 	opts.Format, opts.Removed = 3, builtOf(t, b)
-	if _, err := Write(t.Context(), blocktest.Nowhere{}, s, s.Order(), opts); !errors.Is(err, ErrOldFormat) {
+	if _, err := Write(derivedtest.Context(t), blocktest.Nowhere{}, s, s.Order(), opts); !errors.Is(err, ErrOldFormat) {
 		t.Errorf("write: %v", err)
 	}
 }
@@ -238,7 +239,7 @@ func TestRemovedUnderOtherRules(t *testing.T) {
 	}
 	p, _ := out[0].Part(false)
 	for by, want := range map[rollups.Fields]bool{rollups.ByService | rollups.ByName: true, rollups.ByService | rollups.ByOperation: false} {
-		r, exact, err := p.RemovedRollup(t.Context(), rollups.Operations, rollups.View{By: by, Weighted: true})
+		r, exact, err := p.RemovedRollup(derivedtest.Context(t), rollups.Operations, rollups.View{By: by, Weighted: true})
 		if err != nil || exact != want || len(r.Series) == 0 {
 			t.Errorf("by %b: %d bytes, exact %t, %v", by, len(r.Series), exact, err)
 		}
@@ -283,12 +284,12 @@ func TestRemovedStayBounded(t *testing.T) {
 func TestWeightColumn(t *testing.T) {
 	weights := func(b storedBlock) (sum float64) {
 		p, _ := b.Part(false)
-		batches, err := p.Batches(t.Context())
+		batches, err := p.Batches(derivedtest.Context(t))
 		if err != nil {
 			t.Fatal(err)
 		}
 		for _, batch := range batches {
-			w, err := derived.ReadWeights(t.Context(), batch)
+			w, err := derived.ReadWeights(derivedtest.Context(t), batch)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -306,7 +307,7 @@ func TestWeightColumn(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	x, _ := newer[0].Index(t.Context())
+	x, _ := newer[0].Index(derivedtest.Context(t))
 	f, _ := x.Fixed()
 	from, to := x.RowGroups[0].Chunks[f.SpanRest].Extent()
 	clear(newer[0].objects[DataObject][from:to])
@@ -350,8 +351,8 @@ func TestMalformedRollups(t *testing.T) {
 			list[slices.IndexFunc(list, func(s index.Packed) bool { return s.ID == id })] = index.Pack(id, e.B)
 			return list
 		})
-		_, verifyErr := b.Verify(t.Context())
-		errs := []error{verifyErr, errors.Join(Check(t.Context(), b.objects, b.Meta())...)}
+		_, verifyErr := b.Verify(derivedtest.Context(t))
+		errs := []error{verifyErr, errors.Join(Check(derivedtest.Context(t), b.objects, b.Meta())...)}
 		if index.RemovedSections.Has(id) {
 			_, err := mergeStored(t, MergeOptions{}, b)
 			errs = append(errs, err)
@@ -366,7 +367,7 @@ func TestMalformedRollups(t *testing.T) {
 
 func TestRebuildLosesRemoved(t *testing.T) {
 	b := thinned(t, randomBlock(t, 1), oddTraces)
-	rebuilt, err := RebuildIndex(t.Context(), blocktest.Memory{DataObject: b.objects[DataObject]}, b.Meta())
+	rebuilt, err := RebuildIndex(derivedtest.Context(t), blocktest.Memory{DataObject: b.objects[DataObject]}, b.Meta())
 	if !errors.Is(err, ErrRemovedLost) {
 		t.Fatal(err)
 	}
@@ -392,7 +393,7 @@ func TestUnknownSections(t *testing.T) {
 			"check":  func(ctx context.Context) error { return errors.Join(Check(ctx, b.objects, b.Meta())...) },
 			"merge":  func(context.Context) error { _, err := mergeStored(t, MergeOptions{}, b); return err },
 		} {
-			err := use(t.Context())
+			err := use(derivedtest.Context(t))
 			if refused := errors.Is(err, ErrNewer) && strings.Contains(err.Error(), "section 59"); refused != required || !required && err != nil {
 				t.Errorf("%s, required %t: %v", name, required, err)
 			}

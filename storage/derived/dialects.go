@@ -27,12 +27,12 @@ func DialectsIn(id string) (table int) {
 
 // Conventional returns a batch whose columns have what the spans would have sent by the conventions, such as a library's
 // own attribute for a statement under db.query.text. See dialect.Table.Batch.
-func Conventional(ctx context.Context, b storage.Batch) storage.Batch {
+func Conventional(b storage.Batch) storage.Batch {
 	return dialect.Current().Batch(b)
 }
 
 // ConventionalSpan is Conventional for one span.
-func ConventionalSpan(r *Rules, s ptrace.Span, scope pcommon.InstrumentationScope, res pcommon.Resource) dialect.Getter {
+func ConventionalSpan(s ptrace.Span, scope pcommon.InstrumentationScope, res pcommon.Resource) dialect.Getter {
 	return dialect.Current().Span(func(f storage.Field) storage.Value {
 		switch f.Of {
 		case storage.OfService:
@@ -45,7 +45,7 @@ func ConventionalSpan(r *Rules, s ptrace.Span, scope pcommon.InstrumentationScop
 }
 
 // KeysFor returns the key of a span attribute of the conventions, and then those from which dialects read it.
-func KeysFor(r *Rules, key string) []string {
+func KeysFor(key string) []string {
 	keys := []string{key}
 	for _, m := range dialect.Current().Giving(storage.Field{Of: storage.OfSpan, Key: key}) {
 		if m.Key != "" && !slices.Contains(keys, m.Key) {
@@ -56,7 +56,7 @@ func KeysFor(r *Rules, key string) []string {
 }
 
 // withoutResource is ConventionalSpan for operations and stages, whose dialects never test the resource.
-func withoutResource(r *Rules, s ptrace.Span, scope pcommon.InstrumentationScope) dialect.Getter {
+func withoutResource(s ptrace.Span, scope pcommon.InstrumentationScope) dialect.Getter {
 	return dialect.Current().Span(func(f storage.Field) storage.Value { return fieldOf(s, scope, f) })
 }
 
@@ -112,7 +112,7 @@ func stageIn(v storage.Value) Stage { return Stage(max(slices.Index(stageNames[:
 
 // withDialectStages adds the stages that dialects give to those of the rules. stages may be nil.
 func withDialectStages(ctx context.Context, b storage.Batch, stages []Stage) ([]Stage, error) {
-	meant := Conventional(ctx, b)
+	meant := Conventional(b)
 	if lacks(meant, dialect.Stage) {
 		return stages, nil
 	}

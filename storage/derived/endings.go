@@ -9,7 +9,6 @@ import (
 
 // Endings says how the spans of one whole trace have ended. It is not safe for concurrent use.
 type Endings struct {
-	rules  *Rules
 	trace  *trace.Trace
 	scopes map[int32]decodedScope
 }
@@ -23,14 +22,14 @@ type decodedScope struct {
 const maxDecodedScopes = 256
 
 // EndingsOf returns the Endings of a trace.
-func EndingsOf(r *Rules, t *trace.Trace) *Endings {
-	return &Endings{rules: r, trace: t, scopes: map[int32]decodedScope{}}
+func EndingsOf(t *trace.Trace) *Endings {
+	return &Endings{trace: t, scopes: map[int32]decodedScope{}}
 }
 
 // Of returns facts that have only the outcome and the code of the i-th span. s is its decoded form.
 func (e *Endings) Of(i int, s ptrace.Span) Facts {
 	of := e.scope(e.trace.Spans[i].Scope)
-	return SpanFacts(e.rules, s, of.scope, of.resource) & (OutcomeFacts | CodeFacts)
+	return SpanFacts(s, of.scope, of.resource) & (OutcomeFacts | CodeFacts)
 }
 
 func (e *Endings) scope(i int32) decodedScope {

@@ -67,9 +67,9 @@ func NamesEnvironments(key, environmentsID string) bool {
 }
 
 // EnvironmentFields returns the fields that Environments may read.
-func EnvironmentFields(ctx context.Context) []storage.Field {
+func (r *Rules) EnvironmentFields() []storage.Field {
 	var fields []storage.Field
-	for _, key := range FromContext(ctx).EnvironmentKeys() {
+	for _, key := range r.EnvironmentKeys() {
 		fields = append(fields, storage.Field{Of: storage.OfResource, Key: key})
 	}
 	return fields
@@ -112,8 +112,12 @@ func environmentIn(v storage.Value) string {
 // be empty, and spans of one environment have the same value number. There may be values that no row has.
 // It reads no column if the batch knows that all its spans have one environment, or none.
 func Environments(ctx context.Context, b storage.Batch) (storage.Column, error) {
+	rules, err := FromContext(ctx)
+	if err != nil {
+		return nil, err
+	}
 	e := environmentNumbers{rows: b.Rows(), values: []storage.Value{{Type: storage.Text}}}
-	for _, f := range EnvironmentFields(ctx) {
+	for _, f := range rules.EnvironmentFields() {
 		domain, null, known := b.Domain(f)
 		if known && len(domain) == 0 {
 			continue
@@ -146,7 +150,11 @@ func namesNone(v storage.Value) bool { return environmentIn(v) == "" }
 // EnvironmentDomain returns the environments that the spans of a batch may have, if that is known without reading
 // a column. Like storage.Batch.Domain, it may include values that no row has.
 func EnvironmentDomain(ctx context.Context, b storage.Batch) (values []storage.Value, ok bool) {
-	for _, f := range EnvironmentFields(ctx) {
+	rules, err := FromContext(ctx)
+	if err != nil { // Environments returns it
+		return nil, false
+	}
+	for _, f := range rules.EnvironmentFields() {
 		domain, someLack, known := b.Domain(f)
 		if !known {
 			return nil, false

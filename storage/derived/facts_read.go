@@ -18,15 +18,15 @@ import (
 )
 
 // SpanFacts returns the facts of a span.
-func SpanFacts(r *Rules, s ptrace.Span, scope pcommon.InstrumentationScope, res pcommon.Resource) Facts {
+func SpanFacts(s ptrace.Span, scope pcommon.InstrumentationScope, res pcommon.Resource) Facts {
 	service := trace.ServiceName(res.Attributes())
-	get := ConventionalSpan(r, s, scope, res)
+	get := ConventionalSpan(s, scope, res)
 	first := signOfKind(int32(get(kindField).Num)) | isParentless.when(s.ParentSpanID().IsEmpty())
 	has := first.tested(signTests, get)
 	for _, f := range namespaceFields {
 		has |= signs(MeshName).when(has.has(signs(Proxy)) && isMeshName(service, f, get(f)))
 	}
-	has |= signs(Staged).when(has.has(isParentless) && SpanStage(r, s, scope) != NoStage)
+	has |= signs(Staged).when(has.has(isParentless) && SpanStage(s, scope) != NoStage)
 	return evidence{has, first.tested(meaningTests, get)}.facts()
 }
 
@@ -109,9 +109,7 @@ func withTested(fields []storage.Field, tests []signTest) []storage.Field {
 
 // FactFields returns the fields that are worth fetching ahead for ReadFacts and Revisions. URLs, statements and the
 // attributes of dialects are read on demand. The caller must not modify the result.
-func FactFields(ctx context.Context) []storage.Field {
-	return factFields
-}
+func FactFields() []storage.Field { return factFields }
 
 // IsFactKey reports whether facts or revisions may depend on an attribute of spans or resources.
 func IsFactKey(key string) bool {
@@ -181,7 +179,7 @@ const outcomesSlot = 6
 func computeFacts(ctx context.Context, b storage.Batch, kinds signs) ([]Facts, error) {
 	r := signReaders.Get().(*signReader)
 	r.sent = b
-	r.batch = Conventional(ctx, b)
+	r.batch = Conventional(b)
 	r.kinds = kinds
 	defer r.release()
 	ctx = storage.WithRowByRow(ctx) // live spans then copy no values

@@ -193,7 +193,7 @@ func (s *spans) facts(t *testing.T, rules *Rules) []Facts {
 		rs := s.td.ResourceSpans().At(place)
 		scope := rs.ScopeSpans().At(0)
 		span := scope.Spans().At(0)
-		all[place] = SpanFacts(rules, span, scope.Scope(), rs.Resource())
+		all[place] = SpanFacts(span, scope.Scope(), rs.Resource())
 		if some := byKind[ptrace.SpanKind(KindOf(all[place], int32(span.Kind())))]; some == nil && all[place] != 0 || some != nil && some[row] != all[place] {
 			t.Fatalf("%v %q with %v differs among its kind", span.Kind(), span.Name(), span.Attributes().AsRaw())
 		}

@@ -129,7 +129,7 @@ func digestOfFacts(t *testing.T) string {
 		span.SetParentSpanID(pcommon.SpanID{byte(rng.IntN(2))})
 		span.Status().SetCode(ptrace.StatusCode(rng.IntN(3)))
 		span.Status().SetMessage(pick("||context canceled|deadline exceeded|ClientDisconnect"))
-		fmt.Fprintln(results, SpanStage(nil, span, scope))
+		fmt.Fprintln(results, SpanStage(span, scope))
 	}
 	fmt.Fprintln(results, all.facts(t, nil))
 	return fmt.Sprintf("%.8x", results.Sum(nil))

@@ -21,7 +21,7 @@ import (
 // of pdata makes every package that uses Rules compile the generic types inside pdata again.
 func SpanOperation(r *Rules, s ptrace.Span) string {
 	w := r.rewriter()
-	meant := withoutResource(r, s, noScope)
+	meant := withoutResource(s, noScope)
 	return string(w.operation(s.Name(), func(a attribute) string {
 		v := meant(storage.Field{Of: storage.OfSpan, Key: attributeKeys[a]})
 		if v.Type == storage.Bool {
@@ -61,9 +61,7 @@ var operationFields = func() []storage.Field {
 
 // OperationFields returns the fields that Operations may read, except for those of PathKeys. These are large
 // and seldom needed, so they are read on demand. The caller must not modify the result.
-func OperationFields(ctx context.Context) []storage.Field {
-	return operationFields
-}
+func OperationFields() []storage.Field { return operationFields }
 
 // PathKeys returns the span attributes besides OperationFields that the operation of a span with this name
 // may depend on. The caller must not modify them.
@@ -89,31 +87,35 @@ type keeper interface {
 
 // OperationsOf is like Operations, but rows outside a set may have no value. A nil set has all rows.
 func OperationsOf(ctx context.Context, b storage.Batch, rows storage.Bitmap) (storage.Column, error) {
+	rules, err := FromContext(ctx)
+	if err != nil {
+		return nil, err
+	}
 	k, keeps := b.(keeper)
 	if !keeps {
-		return computeOperations(ctx, b, rows)
+		return rules.computeOperations(ctx, b, rows)
 	}
-	id := FromContext(ctx).OperationsID()
+	id := rules.OperationsID()
 	if c := k.KeptColumn(id); c != nil {
 		return c, nil
 	}
 	if rows != nil && rows.Count() < b.Rows()/2 {
-		return computeOperations(ctx, b, rows)
+		return rules.computeOperations(ctx, b, rows)
 	}
-	c, err := computeOperations(ctx, b, nil)
+	c, err := rules.computeOperations(ctx, b, nil)
 	if err == nil && c.Values() <= b.Rows()/32 { // otherwise its texts would take too much memory
 		k.KeepColumn(id, c)
 	}
 	return c, err
 }
 
-func computeOperations(ctx context.Context, b storage.Batch, rows storage.Bitmap) (storage.Column, error) {
+func (r *Rules) computeOperations(ctx context.Context, b storage.Batch, rows storage.Bitmap) (storage.Column, error) {
 	names, err := b.Column(ctx, nameField)
 	if err != nil {
 		return nil, err
 	}
-	n := numbering{rewriter: FromContext(ctx).rewriter(), byImproved: map[string]*knownText{}}
-	attributes := attributeColumns{ctx: ctx, batch: Conventional(ctx, b)}
+	n := numbering{rewriter: r.rewriter(), byImproved: map[string]*knownText{}}
+	attributes := attributeColumns{ctx: ctx, batch: Conventional(b)}
 	dialect.Narrow(attributes.batch, rows)
 	get, check := attributes.get, storage.NewCancelCheck(ctx)
 	byName := make([]knownName, 1+names.Values())

@@ -164,7 +164,7 @@ func numberIn(v storage.Value) (n int64, ok bool) {
 }
 
 // OutcomeCondition returns the TraceQL condition for the spans with an outcome. It can be an operand of &&.
-func (r *Rules) OutcomeCondition(o Outcome) string {
+func OutcomeCondition(o Outcome) string {
 	return "span:outcome = " + strconv.Quote(string(o))
 }
 

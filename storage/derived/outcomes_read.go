@@ -49,7 +49,7 @@ func ReadOutcomes(ctx context.Context, b storage.Batch) (Ends, error) {
 		return Ends{Facts: facts}, err
 	}
 	return keptIn(ctx, b, outcomesSlot, func() (Ends, int, error) {
-		r := &endReader{sent: b, batch: Conventional(ctx, b), marked: storage.NewBitmap(b.Rows())}
+		r := &endReader{sent: b, batch: Conventional(b), marked: storage.NewBitmap(b.Rows())}
 		if err := r.read(storage.WithRowByRow(ctx)); err != nil {
 			return Ends{}, 0, err
 		}

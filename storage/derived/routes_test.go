@@ -198,9 +198,8 @@ func BenchmarkOperations(b *testing.B) {
 		}
 		batch, _ := all.batch(b)
 		b.Run(kind, func(b *testing.B) {
-			ctx := NewContext(b.Context(), nil)
 			for b.Loop() {
-				if _, err := computeOperations(ctx, batch, nil); err != nil {
+				if _, err := defaults.computeOperations(b.Context(), batch, nil); err != nil {
 					b.Fatal(err)
 				}
 			}

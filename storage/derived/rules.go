@@ -13,6 +13,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -234,8 +235,15 @@ func NewContext(ctx context.Context, r *Rules) context.Context {
 	return context.WithValue(ctx, rulesKey{}, r)
 }
 
-// FromContext returns the rules of a context.
-func FromContext(ctx context.Context) *Rules {
-	r, _ := ctx.Value(rulesKey{}).(*Rules)
-	return r
+// ErrNoRules says that a caller has forgotten NewContext. The defaults would give a tenant with settings wrong answers.
+var ErrNoRules = errors.New("the tenant's rules for operations, weights and environments were not passed on: this is a bug in Clew, please report it")
+
+// FromContext returns the rules of a context, or ErrNoRules. The context carries them only through the interfaces of
+// storage, such as Batch. Other functions take them as an argument.
+func FromContext(ctx context.Context) (*Rules, error) {
+	r, ok := ctx.Value(rulesKey{}).(*Rules)
+	if !ok {
+		return nil, ErrNoRules
+	}
+	return r, nil
 }

@@ -1,6 +1,7 @@
 package derived
 
 import (
+	"errors"
 	"slices"
 	"strings"
 	"testing"
@@ -60,6 +61,21 @@ func TestCorrectedRowChangesTheID(t *testing.T) {
 	}
 	if _, err := ParseID("", before); err == nil {
 		t.Error("the ID of the former table is accepted")
+	}
+}
+
+func TestMissingRulesAreAnError(t *testing.T) {
+	b, _ := spansOfLines(t, "Server GET").batch(t)
+	_, ofOperations := Operations(t.Context(), b)
+	_, ofWeights := ReadWeights(t.Context(), b)
+	_, ofEnvironments := Environments(t.Context(), b)
+	for i, err := range []error{ofOperations, ofWeights, ofEnvironments} {
+		if !errors.Is(err, ErrNoRules) {
+			t.Errorf("function %d returns %v", i, err)
+		}
+	}
+	if rules, err := FromContext(NewContext(t.Context(), nil)); rules != nil || err != nil {
+		t.Errorf("the defaults come back as %v, %v", rules, err)
 	}
 }
 

@@ -42,8 +42,8 @@ func MayHaveStage(spanName string) bool {
 }
 
 // SpanStage returns the stage of a span.
-func SpanStage(r *Rules, s ptrace.Span, scope pcommon.InstrumentationScope) Stage {
-	if stage := stageIn(withoutResource(r, s, scope)(dialect.Stage)); stage != NoStage {
+func SpanStage(s ptrace.Span, scope pcommon.InstrumentationScope) Stage {
+	if stage := stageIn(withoutResource(s, scope)(dialect.Stage)); stage != NoStage {
 		return stage
 	}
 	rules := rulesNamed(s.Name())
@@ -128,9 +128,7 @@ var stageFields = func() []storage.Field {
 }()
 
 // StageFields returns the fields that Stages may read. The caller must not modify them.
-func StageFields(ctx context.Context) []storage.Field {
-	return withDialectStageFields
-}
+func StageFields() []storage.Field { return withDialectStageFields }
 
 var withDialectStageFields = func() []storage.Field {
 	fields := stageFields

@@ -54,7 +54,7 @@ func stagesOf(t *testing.T, rules *derived.Rules, examples []stageExample) []der
 	for i, resource := range traces.ResourceSpans().All() {
 		scope := resource.ScopeSpans().At(0)
 		span := scope.Spans().At(0)
-		stages = append(stages, derived.SpanStage(rules, span, scope.Scope()))
+		stages = append(stages, derived.SpanStage(span, scope.Scope()))
 		index[span.TraceID()] = i
 		if stages[i] != derived.NoStage && !derived.MayHaveStage(span.Name()) {
 			t.Errorf("%+v has a stage, but MayHaveStage denies it", examples[i])
@@ -150,7 +150,7 @@ func TestStagesReadFewColumns(t *testing.T) {
 		t.Errorf("a name that is clear: read %v", fields)
 	}
 	for _, f := range read(allStageExamples()...) {
-		if !slices.Contains(derived.StageFields(ctx), f) {
+		if !slices.Contains(derived.StageFields(), f) {
 			t.Errorf("%v is read, but is not in StageFields", f)
 		}
 	}
@@ -179,7 +179,7 @@ func mutatedExamples(rng *rand.Rand) []stageExample {
 	known := len(all)
 	values := []any{nil, "", "connect", "CONNECT", 0, true, 1.5, []byte("connect"), attrs{}, []any{}, []any{1, "connect"}, []any{[]any{"connect"}}}
 	affixes := []string{" ", "x", "\n", "é", "*", ".getConnection", "DataSource.getConnection", "CONNECT ", "DNS lookup "}
-	fields := derived.StageFields(context.Background())
+	fields := derived.StageFields()
 	for range 300 {
 		e := all[rng.IntN(len(all))]
 		other := all[rng.IntN(known)]

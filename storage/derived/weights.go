@@ -84,8 +84,8 @@ func (r *Rules) weightOf(v storage.Value) float64 {
 var thresholdField, serviceField = storage.Field{Of: storage.OfWeight}, storage.Field{Of: storage.OfService}
 
 // WeightFields returns the fields that ReadWeights may read, in order of precedence.
-func WeightFields(ctx context.Context) []storage.Field {
-	r := FromContext(ctx).orDefaults()
+func (r *Rules) WeightFields() []storage.Field {
+	r = r.orDefaults()
 	fields := append([]storage.Field{thresholdField}, r.weightFields...)
 	if len(r.config.SamplingRatios) > 0 {
 		fields = append(fields, serviceField)
@@ -110,9 +110,13 @@ type weightSource struct {
 // tenant's weight attribute, and without that from the sampling ratio of its service, or of its application
 // if it is a sidecar's.
 func ReadWeights(ctx context.Context, b storage.Batch) (*Weights, error) {
+	rules, err := FromContext(ctx)
+	if err != nil {
+		return nil, err
+	}
 	var w Weights
-	rules, sampled := FromContext(ctx), false
-	for _, f := range WeightFields(ctx) {
+	sampled := false
+	for _, f := range rules.WeightFields() {
 		if f != thresholdField && lacks(b, f) {
 			continue
 		}
@@ -133,7 +137,7 @@ func ReadWeights(ctx context.Context, b storage.Batch) (*Weights, error) {
 			sampled = sampled || s.byNumber[i] != 1
 		}
 		if f == serviceField {
-			sidecars, err := readSidecarWeights(ctx, b, s)
+			sidecars, err := readSidecarWeights(ctx, rules, b, s)
 			if err != nil {
 				return nil, err
 			}
@@ -156,8 +160,7 @@ var sidecarField = storage.Field{Of: storage.OfSpan, Key: SidecarMark}
 
 // readSidecarWeights returns the weights of the spans of sidecars, or nil if all have those of their services. It reads a
 // column only if the name of some service could make a difference.
-func readSidecarWeights(ctx context.Context, b storage.Batch, services weightSource) (*weightSource, error) {
-	rules := FromContext(ctx)
+func readSidecarWeights(ctx context.Context, rules *Rules, b storage.Batch, services weightSource) (*weightSource, error) {
 	byNumber := make([]float64, len(services.byNumber))
 	for i := range byNumber {
 		byNumber[i] = rules.weightOfSidecar(services.column.Value(i).Text)

@@ -80,7 +80,7 @@ func readColumns(ctx context.Context, b storage.Batch, more ...storage.Field) (*
 		c.batch = shared.Batch
 		c.computed = &shared.computed
 	}
-	c.meant = derived.Conventional(ctx, c.batch)
+	c.meant = derived.Conventional(c.batch)
 	c.service, c.kind, c.status = c.column(storage.Field{Of: storage.OfService}), c.column(storage.Field{Of: storage.OfKind}), c.column(storage.Field{Of: storage.OfStatus})
 	starts, durations := c.column(storage.Field{Of: storage.OfStart}), c.column(storage.Field{Of: storage.OfDuration})
 	if c.err != nil {
@@ -324,19 +324,19 @@ func (c *columns) text(row int, list ...naming.Attribute) string {
 // each batch. A caller that goes through large blocks alone prefetches these lists instead.
 
 // AllEdgeFields returns the fields that CountEdges may read.
-func AllEdgeFields(ctx context.Context) []storage.Field {
-	fields := append(EdgeFields(ctx), linkTraces)
+func AllEdgeFields(rules *derived.Rules) []storage.Field {
+	fields := append(EdgeFields(rules), linkTraces)
 	for a := range naming.NumAttributes {
 		fields = withFields(fields, naming.FieldsOf(a))
 	}
-	return withFields(fields, derived.StageFields(ctx))
+	return withFields(fields, derived.StageFields())
 }
 
 // AllLinkFields returns the fields that Links.Gather and Links.Find may read.
-func AllLinkFields(ctx context.Context) []storage.Field {
+func AllLinkFields(rules *derived.Rules) []storage.Field {
 	urls := naming.FieldsOf(naming.URLHost) // they are large, and name no queue
-	fields := slices.DeleteFunc(AllEdgeFields(ctx), func(f storage.Field) bool { return slices.Contains(urls, f) })
-	return withFields(fields, append(slices.Concat(LinkFields, TargetFields(ctx)), linkSpans))
+	fields := slices.DeleteFunc(AllEdgeFields(rules), func(f storage.Field) bool { return slices.Contains(urls, f) })
+	return withFields(fields, append(slices.Concat(LinkFields, TargetFields(rules)), linkSpans))
 }
 
 func withFields(fields, more []storage.Field) []storage.Field {

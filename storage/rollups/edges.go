@@ -36,14 +36,14 @@ func kindsCall(parent, child int32) bool {
 }
 
 // EdgeFields returns the fields that CountEdges usually reads. It reads others on demand.
-func EdgeFields(ctx context.Context) []storage.Field {
-	return withFields(CallFields(ctx), derived.FactFields(ctx))
+func EdgeFields(rules *derived.Rules) []storage.Field {
+	return withFields(CallFields(rules), derived.FactFields())
 }
 
 // CallFields returns the fields that EachStoreCall usually reads.
-func CallFields(ctx context.Context) []storage.Field {
-	fields := slices.Concat(SpanFields, []storage.Field{{Of: storage.OfParentID}, namespaceField}, usualPeerFields, httpStatusFields[:], derived.WeightFields(ctx),
-		derived.EnvironmentFields(ctx), []storage.Field{nameField})
+func CallFields(rules *derived.Rules) []storage.Field {
+	fields := slices.Concat(SpanFields, []storage.Field{{Of: storage.OfParentID}, namespaceField}, usualPeerFields, httpStatusFields[:], rules.WeightFields(),
+		rules.EnvironmentFields(), []storage.Field{nameField})
 	return withFields(fields, slices.Concat(derived.OutcomeFields(), providerFields, []storage.Field{scopeField}))
 }
 
@@ -54,7 +54,11 @@ var usualPeerFields = naming.FieldsOf(naming.PeerService, naming.Database, namin
 // CountEdges counts the calls in the traces of a batch. into returns the table for the trace at an index,
 // or nil to skip the trace. After an error, the tables hold incomplete counts.
 func CountEdges(ctx context.Context, b storage.Batch, into func(trace int) *Table) error {
-	read, err := readEnds(ctx, b, EdgeFields(ctx)[len(SpanFields):]...)
+	rules, err := derived.FromContext(ctx)
+	if err != nil {
+		return err
+	}
+	read, err := readEnds(ctx, b, EdgeFields(rules)[len(SpanFields):]...)
 	if err != nil {
 		return err
 	}

@@ -6,7 +6,7 @@ import (
 	"github.com/clewtrace/clew/internal/loadgen"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/columns"
-	"github.com/clewtrace/clew/storage/derived"
+	"github.com/clewtrace/clew/storage/derived/derivedtest"
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
@@ -24,11 +24,11 @@ func BenchmarkEdges(b *testing.B) {
 			b.Fatal(err)
 		}
 	}
-	batches, err := set.Parts()[0].(storage.Scanner).Batches(b.Context())
+	batches, err := set.Parts()[0].(storage.Scanner).Batches(derivedtest.Context(b))
 	if err != nil {
 		b.Fatal(err)
 	}
-	ctx := derived.NewContext(b.Context(), nil)
+	ctx := derivedtest.Context(b)
 	for b.Loop() {
 		table := rollups.NewTable(rollups.Finest)
 		for _, batch := range batches {

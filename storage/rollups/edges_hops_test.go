@@ -9,6 +9,7 @@ import (
 	"github.com/clewtrace/clew/internal/loadgen"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/columns"
+	"github.com/clewtrace/clew/storage/derived/derivedtest"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/trace"
@@ -61,13 +62,13 @@ func withoutLateServices(t *testing.T, rng *rand.Rand, isLate map[string]bool, b
 }
 
 func directCalls(t *testing.T, set *columns.Set) map[[2]string]float64 {
-	batches, err := set.Parts()[0].(storage.Scanner).Batches(t.Context())
+	batches, err := set.Parts()[0].(storage.Scanner).Batches(derivedtest.Context(t))
 	if err != nil {
 		t.Fatal(err)
 	}
 	table := rollups.NewTable(rollups.Finest)
 	for _, batch := range batches {
-		if err := rollups.CountEdges(t.Context(), batch, func(int) *rollups.Table { return table }); err != nil {
+		if err := rollups.CountEdges(derivedtest.Context(t), batch, func(int) *rollups.Table { return table }); err != nil {
 			t.Fatal(err)
 		}
 	}

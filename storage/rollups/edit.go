@@ -130,7 +130,7 @@ var namingAttributes = func() map[NodeKind][]naming.Attribute {
 
 // PeerKindsNamedBy returns the kinds of nodes whose names can contain the value of a span attribute.
 func PeerKindsNamedBy(key string) (kinds []NodeKind) {
-	readsKey := func(f storage.Field) bool { return slices.Contains(derived.KeysFor(nil, f.Key), key) }
+	readsKey := func(f storage.Field) bool { return slices.Contains(derived.KeysFor(f.Key), key) }
 	for kind, list := range namingAttributes {
 		if slices.ContainsFunc(naming.FieldsOf(list...), readsKey) {
 			kinds = append(kinds, kind)

@@ -87,7 +87,10 @@ func (i *Info) mayHaveFolded(environment string) bool {
 // context. Those that the keys lack come from the block's resources. ok is false if the spans must be scanned,
 // because a service has several.
 func (s Stored) WithEnvironments(ctx context.Context, from Block, subject Subject, v *View) (_ Stored, ok bool, err error) {
-	rules := derived.FromContext(ctx)
+	rules, err := derived.FromContext(ctx)
+	if err != nil {
+		return s, false, err
+	}
 	switch {
 	case v.Needs()&ByEnvironment == 0:
 		return s, true, nil
@@ -99,7 +102,7 @@ func (s Stored) WithEnvironments(ctx context.Context, from Block, subject Subjec
 		return s, true, nil
 	}
 	keys, byService, several := rules.EnvironmentKeys(), map[string]string{}, false
-	err = from.EachResource(ctx, derived.EnvironmentFields(ctx), func(service string, values []storage.Value) {
+	err = from.EachResource(ctx, rules.EnvironmentFields(), func(service string, values []storage.Value) {
 		name := rules.EnvironmentOf(func(key string) storage.Value { return values[slices.Index(keys, key)] })
 		other, seen := byService[service]
 		byService[service], several = name, several || seen && other != name

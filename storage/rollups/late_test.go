@@ -10,6 +10,7 @@ import (
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/columns"
 	"github.com/clewtrace/clew/storage/derived"
+	"github.com/clewtrace/clew/storage/derived/derivedtest"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/storagetest/spans"
 )
@@ -58,14 +59,14 @@ func TestLateWork(t *testing.T) {
 	if _, err := set.Append(sent.OTLP(), uint64(time.Unix(1_700_000_001, 0).UnixNano())); err != nil {
 		t.Fatal(err)
 	}
-	batches, err := set.Parts()[0].(storage.Scanner).Batches(t.Context())
+	batches, err := set.Parts()[0].(storage.Scanner).Batches(derivedtest.Context(t))
 	if err != nil {
 		t.Fatal(err)
 	}
 	all := storage.NewBitmap(batches[0].Rows())
 	all.SetRange(0, batches[0].Rows())
 	table := rollups.NewTable(rollups.Finest)
-	if err := rollups.CountOperations(t.Context(), batches[0], all, nil, table); err != nil {
+	if err := rollups.CountOperations(derivedtest.Context(t), batches[0], all, nil, table); err != nil {
 		t.Fatal(err)
 	}
 	var late []string

@@ -94,18 +94,18 @@ var linkTraces, linkSpans = storage.Field{Of: storage.OfLinkTrace}, storage.Fiel
 var LinkFields = append(naming.FieldsOf(naming.Operation, naming.MessagingSystem), linkTraces)
 
 // TargetFields returns the fields that Find usually reads.
-func TargetFields(ctx context.Context) []storage.Field {
-	return withFields(BlockTargetFields(ctx), derived.FactFields(ctx))
+func TargetFields(rules *derived.Rules) []storage.Field {
+	return withFields(BlockTargetFields(rules), derived.FactFields())
 }
 
 // BlockTargetFields is TargetFields for a block. Its index rules out most fields of facts, so they are read on demand.
-func BlockTargetFields(ctx context.Context) []storage.Field {
-	return append(endFields(ctx), storage.Field{Of: storage.OfSpanID})
+func BlockTargetFields(rules *derived.Rules) []storage.Field {
+	return append(endFields(rules), storage.Field{Of: storage.OfSpanID})
 }
 
-func endFields(ctx context.Context) []storage.Field {
+func endFields(rules *derived.Rules) []storage.Field {
 	return slices.Concat(SpanFields, []storage.Field{namespaceField, nameField, scopeField},
-		naming.FieldsOf(naming.Template, naming.Destination, naming.Operation), derived.EnvironmentFields(ctx))
+		naming.FieldsOf(naming.Template, naming.Destination, naming.Operation), rules.EnvironmentFields())
 }
 
 // Gather records the links of some rows of batch n, and the create and receive spans among these rows.
@@ -127,9 +127,13 @@ func (l *Links) Gather(ctx context.Context, n int, b storage.Batch, rows storage
 		return err
 	}
 	places := tracesWith(own, linking)
-	fields := endFields(ctx)
+	rules, err := derived.FromContext(ctx)
+	if err != nil {
+		return err
+	}
+	fields := endFields(rules)
 	if _, remote := b.(storage.Evaluator); remote { // it rules out no field
-		fields = withFields(fields, derived.FactFields(ctx))
+		fields = withFields(fields, derived.FactFields())
 	}
 	few, in, err := storage.ExcerptOf(ctx, b, places, fields)
 	if err != nil {
@@ -139,7 +143,7 @@ func (l *Links) Gather(ctx context.Context, n int, b storage.Batch, rows storage
 	if err != nil {
 		return err
 	}
-	c, err := readEnds(ctx, few, derived.FactFields(ctx)...)
+	c, err := readEnds(ctx, few, derived.FactFields()...)
 	if err != nil {
 		return err
 	}
@@ -168,7 +172,7 @@ func linkingRows(ctx context.Context, b storage.Batch, rows storage.Bitmap) (sto
 		return nil, err
 	}
 	ctx = storage.WithFields(ctx, fields)
-	b = derived.Conventional(ctx, b)
+	b = derived.Conventional(b)
 	out := storage.NewBitmap(b.Rows())
 	for _, f := range fields {
 		selects := func(v storage.Value) bool {
@@ -336,7 +340,11 @@ func (l *Links) Find(ctx context.Context, b storage.Batch, places []uint32) erro
 	if err != nil {
 		return err
 	}
-	c, err := readEnds(ctx, b, TargetFields(ctx)...)
+	rules, err := derived.FromContext(ctx)
+	if err != nil {
+		return err
+	}
+	c, err := readEnds(ctx, b, TargetFields(rules)...)
 	if err != nil {
 		return err
 	}

@@ -1,10 +1,10 @@
 package rollups
 
 import (
-	"context"
 	"slices"
 
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups/naming"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -14,8 +14,8 @@ import (
 // computed from a few spans, and computed again in memory if other traces have been removed meanwhile.
 
 // RemovalFields returns the fields that Links.Gather reads of the batches that have links.
-func RemovalFields(ctx context.Context) []storage.Field {
-	return slices.Concat(LinkFields, []storage.Field{linkSpans}, TargetFields(ctx))
+func RemovalFields(rules *derived.Rules) []storage.Field {
+	return slices.Concat(LinkFields, []storage.Field{linkSpans}, TargetFields(rules))
 }
 
 // LinkRemoval holds the spans with links whose counts depend on some traces that are about to be removed. Call

@@ -17,13 +17,13 @@ import (
 )
 
 // OperationFields returns the fields that CountOperations reads for a view.
-func OperationFields(ctx context.Context, v View, attributes []storage.Field) []storage.Field {
-	fields := slices.Concat(SpanFields, derived.WeightFields(ctx), attributes)
+func OperationFields(rules *derived.Rules, v View, attributes []storage.Field) []storage.Field {
+	fields := slices.Concat(SpanFields, rules.WeightFields(), attributes)
 	if v.By&(ByName|ByStage) != 0 {
 		fields = append(fields, nameField)
 	}
 	if v.By&ByOperation != 0 {
-		fields = append(fields, derived.OperationFields(ctx)...)
+		fields = append(fields, derived.OperationFields()...)
 	}
 	if v.By&ByNamespace != 0 {
 		fields = append(fields, namespaceField)
@@ -35,10 +35,10 @@ func OperationFields(ctx context.Context, v View, attributes []storage.Field) []
 		fields = append(fields, storage.Field{Of: storage.OfParentID})
 	}
 	if v.Needs()&ByEnvironment != 0 {
-		fields = append(fields, derived.EnvironmentFields(ctx)...)
+		fields = append(fields, rules.EnvironmentFields()...)
 	}
 	if v.By&ByFacts != 0 || v.HTTPErrors {
-		fields = withFields(fields, derived.FactFields(ctx))
+		fields = withFields(fields, derived.FactFields())
 	}
 	if v.HTTPErrors {
 		fields = withFields(fields, httpStatusFields[:])
@@ -99,7 +99,11 @@ type admission struct {
 // readOperations reads the columns of a batch that a view needs, except for the operations; see
 // readOperationsOf.
 func readOperations(ctx context.Context, b storage.Batch, v View, attributes []storage.Field) (*operations, error) {
-	c, err := readColumns(ctx, b, OperationFields(ctx, v, attributes)[len(SpanFields):]...)
+	rules, err := derived.FromContext(ctx)
+	if err != nil {
+		return nil, err
+	}
+	c, err := readColumns(ctx, b, OperationFields(rules, v, attributes)[len(SpanFields):]...)
 	if err != nil {
 		return nil, err
 	}

@@ -221,10 +221,14 @@ var callOutcomeValues = []storage.Value{
 }
 
 // CallOutcomes returns TraceQL's span:callOutcome: the outcome with which edges count the call that a span makes or
-// answers, or "repeat" if another span stands for that call. The rules of ctx must have outcomes. Only the traces that
+// answers, or "repeat" if another span stands for that call. Only the traces that
 // begin in some rows get their values. A nil set has all rows.
 func CallOutcomes(ctx context.Context, b storage.Batch, rows storage.Bitmap) (storage.Column, error) {
-	read, err := readEnds(ctx, b, EdgeFields(ctx)[len(SpanFields):]...)
+	rules, err := derived.FromContext(ctx)
+	if err != nil {
+		return nil, err
+	}
+	read, err := readEnds(ctx, b, EdgeFields(rules)[len(SpanFields):]...)
 	if err != nil {
 		return nil, err
 	}

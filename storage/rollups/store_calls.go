@@ -27,7 +27,7 @@ var storeFields = naming.FieldsOf(naming.Database, naming.DatabaseSystem)
 // EachStoreCall yields the calls to databases and caches in a batch, in the order of their rows. Like
 // spanfilter.Calls, it leaves out a span that has a stage, a repeat, and one whose parent stands for the same call.
 func EachStoreCall(ctx context.Context, b storage.Batch, yield func(*StoreCall)) error {
-	stores, err := rowsWithAny(ctx, derived.Conventional(ctx, b), storeFields)
+	stores, err := rowsWithAny(ctx, derived.Conventional(b), storeFields)
 	if err != nil || !stores.Any() {
 		return err
 	}
@@ -35,7 +35,11 @@ func EachStoreCall(ctx context.Context, b storage.Batch, yield func(*StoreCall))
 	if err != nil {
 		return err
 	}
-	c, err := readEnds(ctx, b, CallFields(ctx)[len(SpanFields):]...)
+	rules, err := derived.FromContext(ctx)
+	if err != nil {
+		return err
+	}
+	c, err := readEnds(ctx, b, CallFields(rules)[len(SpanFields):]...)
 	if err != nil {
 		return err
 	}

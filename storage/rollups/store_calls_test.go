@@ -8,6 +8,7 @@ import (
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/columns"
 	"github.com/clewtrace/clew/storage/derived"
+	"github.com/clewtrace/clew/storage/derived/derivedtest"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/rollups/rollupstest"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
@@ -25,18 +26,18 @@ func TestStoreCallsAgreeWithEdges(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		batches, err := set.Parts()[0].(storage.Scanner).Batches(t.Context())
+		batches, err := set.Parts()[0].(storage.Scanner).Batches(derivedtest.Context(t))
 		if err != nil {
 			t.Fatal(err)
 		}
 		if len(batches) == 0 { // the clock of the trace is far off
 			continue
 		}
-		ofEdges, err := rollups.CallOutcomes(t.Context(), batches[0], nil)
+		ofEdges, err := rollups.CallOutcomes(derivedtest.Context(t), batches[0], nil)
 		if err != nil {
 			t.Fatal(err)
 		}
-		err = rollups.EachStoreCall(t.Context(), batches[0], func(call *rollups.StoreCall) {
+		err = rollups.EachStoreCall(derivedtest.Context(t), batches[0], func(call *rollups.StoreCall) {
 			want := storage.ValueAt(ofEdges, call.Row).Text
 			outcomes[want]++
 			if want == string(derived.RoleRepeat) || call.Failed != (want == string(derived.OutcomeFailed)) {

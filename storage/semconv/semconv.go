@@ -46,7 +46,7 @@ func Quoted(key string) string {
 // withDialects adds the attributes from which the dialects read those of a fact.
 func withDialects(f Fact) (all Fact) {
 	for _, key := range f {
-		all = append(all, derived.KeysFor(nil, key)...)
+		all = append(all, derived.KeysFor(key)...)
 	}
 	return all
 }

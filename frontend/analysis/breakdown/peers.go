@@ -24,7 +24,7 @@ var peerKeys = func() (keys [naming.NumAttributes]semconv.Fact) {
 		naming.PeerService, naming.Address, naming.Upstream, naming.URLHost, naming.DataSource, naming.NetworkAddress, naming.Database, naming.MessagingSystem,
 	} {
 		for _, key := range naming.Attributes[a].Keys {
-			keys[a] = append(keys[a], derived.KeysFor(nil, key)...)
+			keys[a] = append(keys[a], derived.KeysFor(key)...)
 		}
 	}
 	return keys

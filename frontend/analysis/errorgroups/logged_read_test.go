@@ -272,9 +272,7 @@ func TestCachedTracesFollowChanges(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	withRules := call.RunnerFunc(func(ctx context.Context, c call.Call) (any, error) {
-		return call.To(l.Querier).Run(derived.NewContext(ctx, rules), c)
-	})
+	withRules := call.To(querier.New(querier.DefaultConfig(), l.Live, l.Blocks, querier.Options{Derived: func(tenant.ID) *derived.Rules { return rules }}))
 	deletion := manifest.Tombstone{Traces: []trace.ID{trace.ID(spans.TraceID(1))}}
 	companion := tenant.ID("a").Logs()
 	for name, c := range map[string]struct {

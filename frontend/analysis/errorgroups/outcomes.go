@@ -41,7 +41,7 @@ func (r *Request) unanswered() string { return r.Overrules.UnansweredTo(r.outcom
 
 // withOutcome returns the condition for the spans that have the outcome of the request by themselves.
 func (r *Request) withOutcome() string {
-	return r.Overrules.Correct(r.Rules.OutcomeCondition(r.outcome()), r.outcome())
+	return r.Overrules.Correct(derived.OutcomeCondition(r.outcome()), r.outcome())
 }
 
 // endedLike is withOutcome, and also selects the spans of a group that count with that outcome without having it.

@@ -144,7 +144,7 @@ func (f *finder) sampleStatements(ctx context.Context, g *ranked, selection stri
 		for _, set := range listed.Traces[i].Spansets {
 			for j := range set.Spans {
 				call := spans.Of(&set.Spans[j])
-				text := statements.Of(&call, derived.FromContext(ctx))
+				text := statements.Of(&call, f.request.Rules.Derived)
 				calls[text] += float64(set.Matched) / float64(len(set.Spans))
 				durations[text] = append(durations[text], float64(trace.Duration(set.Spans[j].Start, set.Spans[j].End)))
 			}

@@ -178,7 +178,7 @@ func OfTrace(t *trace.Trace) ([]Span, error) {
 	}
 	var all []Span
 	scopes := map[int32]string{}
-	endings := derived.EndingsOf(nil, t)
+	endings := derived.EndingsOf(t)
 	for ; len(queue) > 0; queue = queue[1:] {
 		i, parent := int(queue[0].span), queue[0].parent
 		raw := &t.Spans[i]

@@ -104,7 +104,7 @@ var routeKey = semconv.Fact{semconv.HTTPRoute}
 // keysOf adds the attributes from which dialects read a fact.
 func (c *checker) keysOf(fact semconv.Fact) (keys semconv.Fact) {
 	for _, key := range fact {
-		keys = append(keys, derived.KeysFor(c.Rules.Derived, key)...)
+		keys = append(keys, derived.KeysFor(key)...)
 	}
 	slices.Sort(keys)
 	return slices.Compact(keys)

@@ -82,7 +82,7 @@ func TestOneRuleForFailure(t *testing.T) {
 			t.Fatal(err)
 		}
 		decoded, err := Decode(whole, 0)
-		if err != nil || derived.EndingsOf(rules, whole).Of(0, decoded).Has(derived.Failed) != c.want {
+		if err != nil || derived.EndingsOf(whole).Of(0, decoded).Has(derived.Failed) != c.want {
 			t.Errorf("%v: the decoded span is wrong: %v", c, err)
 		}
 		counted, err := l.Querier.Rollups(t.Context(), "a", &rollups.Request{Subject: rollups.Operations, From: rollups.Of(start), To: rollups.Of(start) + 1, Step: 1,

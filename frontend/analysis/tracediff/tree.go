@@ -32,7 +32,7 @@ func NewTree(t *trace.Trace, rules *derived.Rules) *Tree {
 	nodes := t.Nodes(nil)
 	order, size := l.Preorder(nodes, l.Parents(nodes, t.Less), t.Less)
 	tr := &Tree{t: t, rules: rules, operations: make([]string, len(t.Spans)), endings: make([]derived.Facts, len(t.Spans)), order: order, size: size}
-	endings := derived.EndingsOf(rules, t)
+	endings := derived.EndingsOf(t)
 	for i, s := range trace.DecodeSpans(t, order) {
 		tr.operations[i] = derived.SpanOperation(rules, s)
 		tr.endings[i] = endings.Of(i, s)

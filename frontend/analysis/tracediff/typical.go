@@ -83,7 +83,7 @@ func (tr *Tree) probeCondition(resource pcommon.Resource) string {
 	root := tr.span(tr.root)
 	scope := trace.DecodeScope(tr.t, int(root.Scope)).Scope()
 	s, err := spans.Decode(tr.t, int(tr.order[tr.root]))
-	if err == nil && derived.ClassOf(derived.SpanFacts(tr.rules, s, scope, resource), root.Kind, !root.Parent.IsZero()) == derived.ClassProbe {
+	if err == nil && derived.ClassOf(derived.SpanFacts(s, scope, resource), root.Kind, !root.Parent.IsZero()) == derived.ClassProbe {
 		return traffic.OfClasses(derived.ClassProbe)
 	}
 	return traffic.ExceptProbes
@@ -91,7 +91,7 @@ func (tr *Tree) probeCondition(resource pcommon.Resource) string {
 
 // successCondition also admits the spans without a code, because some operations never have one.
 func (tr *Tree) successCondition() string {
-	is := tr.rules.OutcomeCondition
+	is := derived.OutcomeCondition
 	return "!(" + is(derived.OutcomeFailed) + " || " + is(derived.OutcomeRefused) + " || " + is(derived.OutcomeCancelled) + ")"
 }
 

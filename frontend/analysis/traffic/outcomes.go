@@ -158,7 +158,7 @@ func (r *Reader) droppedCalls(edges []rollups.Series) map[rollups.Node]amounts {
 // Outcome returns the condition for the spans among Spans that count with an outcome. Under rules without outcomes, none
 // is refused or cancelled.
 func (p *Profile) Outcome(o derived.Outcome) string {
-	own := p.reader.rules.Derived.OutcomeCondition(o)
+	own := derived.OutcomeCondition(o)
 	var gained, lost []string
 	for _, c := range p.changes {
 		spans := c.condition(len(p.nodes) > 1)

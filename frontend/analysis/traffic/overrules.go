@@ -198,7 +198,7 @@ func (o Overrules) HasUnanswered(service, operation string) bool {
 // InTrace returns a function for the outcome and the code of the i-th span of a trace. s is its decoded form. The function
 // is not safe for concurrent use.
 func (o Overrules) InTrace(t *trace.Trace) func(i int, s ptrace.Span) (derived.Outcome, derived.Code) {
-	endings := derived.EndingsOf(o.rules, t)
+	endings := derived.EndingsOf(t)
 	return func(i int, s ptrace.Span) (derived.Outcome, derived.Code) {
 		facts := endings.Of(i, s)
 		if len(o.changes) == 0 {
@@ -242,7 +242,7 @@ func (o Overrules) Correct(condition string, outcome derived.Outcome) string {
 
 // Outcome returns the condition for all spans that count with an outcome.
 func (o Overrules) Outcome(outcome derived.Outcome) string {
-	return Either(o.Correct(o.rules.OutcomeCondition(outcome), outcome), o.UnansweredTo(outcome))
+	return Either(o.Correct(derived.OutcomeCondition(outcome), outcome), o.UnansweredTo(outcome))
 }
 
 // Either joins two conditions, of which the second may be empty.

@@ -19,6 +19,7 @@ import (
 	"github.com/clewtrace/clew/storage/backend/local"
 	"github.com/clewtrace/clew/storage/blocklist"
 	"github.com/clewtrace/clew/storage/crossblock/corrections"
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -91,7 +92,7 @@ func (d *stored) summarize() (err error) {
 	if err != nil {
 		return err
 	}
-	return offline.StoreSummaries(d.rig.Ctx, blocklist.New(store, manifests, blocklist.Options{}), nil, tenant.Single, usageSink{store, state})
+	return offline.StoreSummaries(derived.NewContext(d.rig.Ctx, nil), blocklist.New(store, manifests, blocklist.Options{}), nil, tenant.Single, usageSink{store, state})
 }
 
 // usageSink is a corrections.Sink.

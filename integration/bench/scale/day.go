@@ -22,6 +22,7 @@ import (
 	"github.com/clewtrace/clew/storage/blocklist"
 	"github.com/clewtrace/clew/storage/crossblock/corrections"
 	"github.com/clewtrace/clew/storage/crossblock/duplicates"
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -178,11 +179,11 @@ func (d *Day) corrected(at time.Time) bool {
 			deltas.stored, err = corrections.List(d.l.Ctx, store, tenant.Single)
 		}
 		if err == nil {
-			_, err = offline.StoreCorrections(d.l.Ctx, blocklist.New(store, lists, blocklist.Options{}), nil, tenant.Single, &deltas)
+			_, err = offline.StoreCorrections(derived.NewContext(d.l.Ctx, nil), blocklist.New(store, lists, blocklist.Options{}), nil, tenant.Single, &deltas)
 		}
 		if err == nil {
 			deltas.blocks = job.IDsOf(list.Blocks)
-			err = offline.StoreSummaries(d.l.Ctx, blocklist.New(store, lists, blocklist.Options{}), nil, tenant.Single, &deltas)
+			err = offline.StoreSummaries(derived.NewContext(d.l.Ctx, nil), blocklist.New(store, lists, blocklist.Options{}), nil, tenant.Single, &deltas)
 		}
 		return err
 	})

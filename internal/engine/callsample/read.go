@@ -22,12 +22,12 @@ var (
 )
 
 // Fields returns the fields that Read is likely to read.
-func Fields(ctx context.Context) []storage.Field {
-	return slices.Concat(rollups.CallFields(ctx), detailFields(ctx), []storage.Field{{Of: storage.OfTree}})
+func Fields(rules *derived.Rules) []storage.Field {
+	return slices.Concat(rollups.CallFields(rules), detailFields(), []storage.Field{{Of: storage.OfTree}})
 }
 
-func detailFields(ctx context.Context) []storage.Field {
-	list := slices.Concat(derived.OperationFields(ctx), []storage.Field{serviceField, kindField, namespaceField, spanIDField})
+func detailFields() []storage.Field {
+	list := slices.Concat(derived.OperationFields(), []storage.Field{serviceField, kindField, namespaceField, spanIDField})
 	for _, key := range semconv.DBQuery {
 		list = append(list, storage.Field{Of: storage.OfSpan, Key: key})
 	}
@@ -54,7 +54,7 @@ func (s *Sampler) Read(ctx context.Context, b storage.Batch, rows storage.Bitmap
 	if err != nil || len(found.list) == 0 {
 		return err
 	}
-	few, places, err := storage.ExcerptOf(ctx, b, found.traces, detailFields(ctx))
+	few, places, err := storage.ExcerptOf(ctx, b, found.traces, detailFields())
 	if err != nil {
 		return err
 	}

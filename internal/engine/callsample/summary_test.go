@@ -6,6 +6,7 @@ import (
 
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/internal/setting"
+	"github.com/clewtrace/clew/storage/derived/derivedtest"
 )
 
 // A summary has each text once, and the calls that are read from it have their own copies.
@@ -18,7 +19,7 @@ func TestSummaryIsCharged(t *testing.T) {
 	}
 	summary := all.Summary()
 	for budget, fits := range map[setting.Bytes]bool{64 << 20: true, setting.Bytes(10 * len(summary)): false} {
-		ctx, leave := memory.New(budget, "budget", nil, nil).Account(t.Context())
+		ctx, leave := memory.New(budget, "budget", nil, nil).Account(derivedtest.Context(t))
 		s := New(&Request{End: calls, MaxCalls: calls})
 		err := s.AddSummary(ctx, summary, func(_, _ uint32) bool { return false })
 		if held := memory.Of(ctx).Held(); (err == nil) != fits || fits && held < s.Bytes()+int64(len(summary)) {

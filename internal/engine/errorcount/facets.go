@@ -63,7 +63,7 @@ func readFacets(ctx context.Context, b storage.Batch, c *columns) (out facetColu
 
 // readFactsFacet returns factsFacet for some ascending rows.
 func readFactsFacet(ctx context.Context, b storage.Batch, rows []int32) (storage.Column, error) {
-	facts, err := derived.ReadFacts(storage.WithFields(ctx, derived.FactFields(ctx)), b)
+	facts, err := derived.ReadFacts(storage.WithFields(ctx, derived.FactFields()), b)
 	if err != nil {
 		return nil, err
 	}

@@ -119,17 +119,18 @@ var fields = func() []storage.Field {
 
 var startField, spanIDField = storage.Field{Of: storage.OfStart}, storage.Field{Of: storage.OfSpanID}
 
-func detailFields(ctx context.Context) []storage.Field {
+func detailFields(rules *derived.Rules) []storage.Field {
 	return slices.Concat(fields, calleeNameFields, []storage.Field{startField, spanIDField},
-		derived.OperationFields(ctx), derived.WeightFields(ctx), derived.OutcomeFields())
+		derived.OperationFields(), rules.WeightFields(), derived.OutcomeFields())
 }
 
 // Reads returns the fields that Read is likely to read of a batch.
 func (r *Reader) Reads(ctx context.Context, b storage.Batch) []storage.Field {
-	if r.filter.Excludes(ctx, b) {
+	rules, err := derived.FromContext(ctx)
+	if err != nil || r.filter.Excludes(ctx, b) { // Read returns the error
 		return nil
 	}
-	return append(r.filter.ReadsIn(b), detailFields(ctx)...)
+	return append(r.filter.ReadsIn(b), detailFields(rules)...)
 }
 
 // Bytes estimates how much Read reads of a batch.
@@ -154,7 +155,11 @@ func (r *Reader) Read(ctx context.Context, b storage.Batch, traces, except stora
 	if !rows.Any() {
 		return nil
 	}
-	details := detailFields(ctx)
+	rules, err := derived.FromContext(ctx)
+	if err != nil {
+		return err
+	}
+	details := detailFields(rules)
 	ctx = storage.WithFields(ctx, details)
 	own, apart, err := r.divide(ctx, b, rows, to.Apart != nil)
 	if err != nil {

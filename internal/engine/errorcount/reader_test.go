@@ -14,6 +14,7 @@ import (
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/block/blocktest"
 	live "github.com/clewtrace/clew/storage/columns"
+	"github.com/clewtrace/clew/storage/derived/derivedtest"
 )
 
 func must[T any](v T, err error) T {
@@ -49,9 +50,9 @@ func oneFailedCall(t *testing.T, kept *block.Cache) storage.Batch {
 	set.Seal()
 	objects := blocktest.Memory{}
 	opts := block.WriteOptions{ID: [16]byte{1}, Tenant: "tenant", ClusterID: "cluster", PageRows: 100}
-	meta := must(block.Write(t.Context(), &blocktest.MemoryOutput{Objects: objects}, set, set.Order(), opts))
-	part, _ := must(block.Open(t.Context(), blocktest.LocalMemory{Memory: objects}, meta, kept)).Part(false)
-	return must(part.Batches(t.Context()))[0]
+	meta := must(block.Write(derivedtest.Context(t), &blocktest.MemoryOutput{Objects: objects}, set, set.Order(), opts))
+	part, _ := must(block.Open(derivedtest.Context(t), blocktest.LocalMemory{Memory: objects}, meta, kept)).Part(false)
+	return must(part.Batches(derivedtest.Context(t)))[0]
 }
 
 // TestFewRowsCostFewPages counts the pages that are decoded on their own. A column that is decoded whole is missing
@@ -61,7 +62,7 @@ func TestFewRowsCostFewPages(t *testing.T) {
 	var ofErrors, ofSearch block.Usage
 	found := NewBuilder(0)
 	reader := must(NewReader(&Request{Where: errorkind.AnyError(nil)}))
-	if err := reader.Read(block.WithUsage(t.Context(), &ofErrors), b, nil, nil, found); err != nil {
+	if err := reader.Read(block.WithUsage(derivedtest.Context(t), &ofErrors), b, nil, nil, found); err != nil {
 		t.Fatal(err)
 	}
 	if kinds := found.List().kinds; len(kinds) != 1 || kinds[0].Peer != "redis" {
@@ -71,7 +72,7 @@ func TestFewRowsCostFewPages(t *testing.T) {
 	if got := ofErrors.Pages.Load(); got != 7 {
 		t.Errorf("the error takes %d pages, want 7", got)
 	}
-	must(reader.filter.Spansets(block.WithUsage(t.Context(), &ofSearch), b, []uint32{0}, 0))
+	must(reader.filter.Spansets(block.WithUsage(derivedtest.Context(t), &ofSearch), b, []uint32{0}, 0))
 	// Name and span ID, and the status and the kind, which the condition names.
 	if got := ofSearch.Pages.Load(); got != 4 {
 		t.Errorf("the search result takes %d pages, want 4", got)
@@ -88,7 +89,7 @@ func TestTransientPages(t *testing.T) {
 	for i, want := range []int64{1, 1, 0} {
 		var usage block.Usage
 		var scratch storage.Scratch
-		ctx := storage.WithScratch(block.WithUsage(t.Context(), &usage), &scratch)
+		ctx := storage.WithScratch(block.WithUsage(derivedtest.Context(t), &usage), &scratch)
 		name := storage.ValueAt(must(scan.Narrow(b, rows).Column(ctx, storage.Field{Of: storage.OfName})), 150).Text
 		if got := usage.Pages.Load(); got != want || name != "charge" {
 			t.Errorf("read %d gives %q from %d pages, want %d pages", i, name, got, want)

@@ -9,6 +9,7 @@ import (
 	"github.com/clewtrace/clew/internal/engine/errorkind"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/internal/setting"
+	"github.com/clewtrace/clew/storage/derived/derivedtest"
 )
 
 // A summary has each text once, and the errors that are read from it have their own copies.
@@ -27,7 +28,7 @@ func TestSummaryIsCharged(t *testing.T) {
 		t.Fatal(err)
 	}
 	for budget, fits := range map[setting.Bytes]bool{64 << 20: true, setting.Bytes(10 * len(summary)): false} {
-		ctx, leave := memory.New(budget, "budget", nil, nil).Account(t.Context())
+		ctx, leave := memory.New(budget, "budget", nil, nil).Account(derivedtest.Context(t))
 		b, ok := r.FromSummary(ctx, summary, func(_, _ uint32) bool { return false })
 		if held := memory.Of(ctx).Held(); ok != fits || ok && held < b.Bytes() {
 			t.Errorf("with a budget of %d: read %t, and %d bytes are charged for %d stored ones", budget, ok, held, len(summary))
@@ -50,7 +51,7 @@ func FuzzSummary(f *testing.F) {
 		f.Fatal(err)
 	}
 	f.Fuzz(func(t *testing.T, summary []byte) {
-		b, ok := r.FromSummary(t.Context(), summary, func(_, _ uint32) bool { return false })
+		b, ok := r.FromSummary(derivedtest.Context(t), summary, func(_, _ uint32) bool { return false })
 		if string(summary) == string(kept) && (!ok || len(b.List().starts) != 1) {
 			t.Errorf("the kept summary is read as %+v, %t", b, ok)
 		}

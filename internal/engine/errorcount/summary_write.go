@@ -36,6 +36,7 @@ const summaryErrorBytes, summaryCellBytes = 16, 300
 
 // Summarizer makes the summary of a block. It is not safe for concurrent use.
 type Summarizer struct {
+	rules    *derived.Rules
 	reader   *Reader
 	classes  []*errorkind.Class
 	kindAt   map[errorkind.Variant]int32
@@ -53,12 +54,12 @@ type Summarizer struct {
 // NewSummarizer returns a Summarizer for a block whose spans start at base or later.
 func NewSummarizer(rules *derived.Rules, base uint64) (*Summarizer, error) {
 	r, err := NewReader(&Request{Where: errorkind.AnyError(rules)})
-	return &Summarizer{reader: r, base: base, kindAt: map[errorkind.Variant]int32{}, cellAt: map[summaryCell]int{}}, err
+	return &Summarizer{rules: rules, reader: r, base: base, kindAt: map[errorkind.Variant]int32{}, cellAt: map[summaryCell]int{}}, err
 }
 
 // Fields returns the fields that Add is likely to read.
-func (s *Summarizer) Fields(ctx context.Context) []storage.Field {
-	return slices.Concat(s.reader.filter.Columns(), detailFields(ctx), derived.EnvironmentFields(ctx), facetFields[:firstPeerFacet])
+func (s *Summarizer) Fields() []storage.Field {
+	return slices.Concat(s.reader.filter.Columns(), detailFields(s.rules), s.rules.EnvironmentFields(), facetFields[:firstPeerFacet])
 }
 
 // Bytes estimates the memory of the Summarizer, which exceeds the size of the summary.
@@ -70,8 +71,8 @@ func (s *Summarizer) Add(ctx context.Context, b storage.Batch) error {
 	if err != nil || !rows.Any() {
 		return err
 	}
-	ctx = storage.WithFields(ctx, s.Fields(ctx))
-	b, rows, err = excerptOf(ctx, b, rows, detailFields(ctx))
+	ctx = storage.WithFields(ctx, s.Fields())
+	b, rows, err = excerptOf(ctx, b, rows, detailFields(s.rules))
 	if err != nil {
 		return err
 	}

@@ -3,7 +3,6 @@
 package metrics
 
 import (
-	"context"
 	"syscall"
 	"testing"
 	"time"
@@ -12,6 +11,7 @@ import (
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/querier/traceql/traceqltest"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/derived/derivedtest"
 )
 
 // BenchmarkMetrics counts a million spans over an hour, live and in a block, both in
@@ -42,7 +42,7 @@ func BenchmarkMetrics(b *testing.B) {
 			{"compare", `{ } | compare({ status = error })`, 0},
 		} {
 			b.Run(place.name+"/"+c.name, func(b *testing.B) {
-				ctx := context.Background()
+				ctx := derivedtest.Context(b)
 				q, err := traceql.Parse(c.query)
 				if err != nil {
 					b.Fatal(err)

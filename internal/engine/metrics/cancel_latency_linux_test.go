@@ -24,6 +24,7 @@ import (
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/querier/traceql/traceqltest"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/derived/derivedtest"
 	"github.com/clewtrace/clew/storage/storagetest/effort"
 )
 
@@ -83,7 +84,7 @@ func checksOften(t *testing.T, name string, work func(ctx context.Context) error
 	defer runtime.UnlockOSThread()
 	var l *checkTimer
 	for range 5 {
-		l = &checkTimer{Context: t.Context(), thread: syscall.Gettid(), last: threadTime()}
+		l = &checkTimer{Context: derivedtest.Context(t), thread: syscall.Gettid(), last: threadTime()}
 		if err := work(l); err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}

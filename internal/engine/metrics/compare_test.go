@@ -17,6 +17,7 @@ import (
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/columns"
+	"github.com/clewtrace/clew/storage/derived/derivedtest"
 	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
@@ -32,7 +33,7 @@ func liveBatches(t *testing.T, s *columns.Set) []storage.Batch {
 
 // TestCounted checks that counting by row groupings and by column gives the same answers and exemplars.
 func TestCounted(t *testing.T) {
-	ctx, rng := t.Context(), rand.New(rand.NewPCG(testseed.New(t), 0))
+	ctx, rng := derivedtest.Context(t), rand.New(rand.NewPCG(testseed.New(t), 0))
 	many, paging, random, fine := 20_000, 3000, 10, time.Second
 	if !effort.AtLeast(t, effort.Full) {
 		many, paging, random, fine = 2000, 500, 3, 20*time.Second
@@ -206,7 +207,7 @@ func TestCompareOfKeysWithIDs(t *testing.T) {
 			t.Fatal(err)
 		}
 		before, w := heapInUse(), &weighed{Batch: b}
-		if err := m.Observe(t.Context(), w, nil); err != nil || w.columns < 2*n {
+		if err := m.Observe(derivedtest.Context(t), w, nil); err != nil || w.columns < 2*n {
 			t.Fatalf("%s: %d columns are read: %v", name, w.columns, err)
 		}
 		if held := max(w.most, before) - before; held > n*bytesOfSpan {

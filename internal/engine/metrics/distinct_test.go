@@ -7,6 +7,7 @@ import (
 
 	"github.com/clewtrace/clew/internal/engine/enginetest"
 	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage/derived/derivedtest"
 )
 
 func TestDistinctValuesOfAnyType(t *testing.T) {
@@ -33,7 +34,7 @@ func TestDistinctCountOfThinnedTracesIsALowerBound(t *testing.T) {
 	m := metricsOf(t, `{} | count_distinct_over_time(name)`, instantly)
 	answerOf(t, m, enginetest.BatchOf(t, []enginetest.Span{{ID: 1, Name: "a", At: enginetest.At(time.Second)}}))
 	m.Multiply(8)
-	a, err := m.Answer(t.Context())
+	a, err := m.Answer(derivedtest.Context(t))
 	if err != nil || a.Series[0].Points[0].Value != 1 || a.Distinct != (traceql.DistinctLimits{AtLeast: true}) {
 		t.Errorf("%+v, %v", a, err)
 	}

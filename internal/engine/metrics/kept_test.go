@@ -10,6 +10,7 @@ import (
 	"github.com/clewtrace/clew/internal/engine/enginetest"
 	"github.com/clewtrace/clew/internal/engine/wire"
 	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage/derived/derivedtest"
 	"github.com/clewtrace/clew/storage/storagetest/wiretest"
 )
 
@@ -36,7 +37,7 @@ func TestKeptCounts(t *testing.T) {
 	}
 	counted := func(text string) *Aggregator {
 		m := counter(text)
-		if err := m.Observe(t.Context(), b, nil); err != nil {
+		if err := m.Observe(derivedtest.Context(t), b, nil); err != nil {
 			t.Fatal(err)
 		}
 		return m
@@ -48,7 +49,7 @@ func TestKeptCounts(t *testing.T) {
 			`{} | compare({ status = error })`, `({} | rate()) / ({ kind = server } | rate())`,
 			`{} | count_distinct_over_time(.n)`, `{} | rate() by (name) with (extrapolate=true)`,
 		} {
-			part, err := counted(text).Part(t.Context())
+			part, err := counted(text).Part(derivedtest.Context(t))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -63,15 +64,15 @@ func TestKeptCounts(t *testing.T) {
 			t.Fatal(err)
 		}
 		m := counter(text)
-		if err := m.Add(t.Context(), part); err != nil {
+		if err := m.Add(derivedtest.Context(t), part); err != nil {
 			t.Errorf("%s: %v", text, err)
 			continue
 		}
-		got, err := m.Answer(t.Context())
+		got, err := m.Answer(derivedtest.Context(t))
 		if err != nil {
 			t.Fatal(err)
 		}
-		want, err := counted(text).Answer(t.Context())
+		want, err := counted(text).Answer(derivedtest.Context(t))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/querier/traceql/traceqltest"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/derived/derivedtest"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
@@ -145,7 +146,7 @@ func TestGroupsInLittleMemory(t *testing.T) {
 		req.Step = pickOf[uint64](rng, 2e9, 10e9)
 		req.Instant = rng.IntN(4) == 0
 		req.Exemplars = rng.IntN(3)
-		got, passes, err := inPasses(t.Context(), rng, req, 35_000+rng.Int64N(5_000), batches)
+		got, passes, err := inPasses(derivedtest.Context(t), rng, req, 35_000+rng.Int64N(5_000), batches)
 		if err != nil || got.Truncated != "" || passes < 2 {
 			t.Fatalf("%s: %d passes: %v, %+v", req.Query, passes, err, got)
 		}
@@ -162,7 +163,7 @@ func TestExemplarsInLittleMemory(t *testing.T) {
 	for _, query := range []string{`{} | rate() by (span.k) | topk(1)`, `{} | quantile_over_time(duration, 1) by (span.k) | topk(1)`} {
 		m := limited(t, query, 1<<30, true)
 		want := answerOf(t, m, batches...)
-		got, _, err := inPasses(t.Context(), rng, m.query.request, 50_000, batches)
+		got, _, err := inPasses(derivedtest.Context(t), rng, m.query.request, 50_000, batches)
 		hasExemplars := slices.ContainsFunc(want, func(s traceql.Series) bool { return len(s.Exemplars) > 0 })
 		if err != nil || !hasExemplars || !reflect.DeepEqual(got.Series, want) {
 			t.Errorf("%s: %v\ngot  %+v\nwant %+v", query, err, got, want)
@@ -178,7 +179,7 @@ func TestPassesBesideLargeTotal(t *testing.T) {
 		req := limited(t, `({} | rate() by (span.k, name)) / ({} | `+total+`) | topk(3)`, 0, false).query.request
 		req.Instant = true
 		req.Exemplars = 0
-		ctx, cancel := context.WithTimeout(t.Context(), time.Minute) // the passes might never end
+		ctx, cancel := context.WithTimeout(derivedtest.Context(t), time.Minute) // the passes might never end
 		defer cancel()
 		_, passes, err := inPasses(ctx, rng, req, 17_000, batches)
 		if err != nil {
@@ -198,7 +199,7 @@ func TestNoPassForExemplarsThatCannotFit(t *testing.T) {
 	rng := rand.New(rand.NewPCG(testseed.New(t), 0))
 	batches, _ := manyGroups(t, rng)
 	req := limited(t, `{} | histogram_over_time(duration)`, 0, false).query.request
-	got, passes, err := inPasses(t.Context(), rng, req, 3_000, batches)
+	got, passes, err := inPasses(derivedtest.Context(t), rng, req, 3_000, batches)
 	if err != nil || passes != 1 || len(got.Series[0].Exemplars) > 0 {
 		t.Errorf("%d passes: %+v, %v", passes, got, err)
 	}
@@ -207,7 +208,7 @@ func TestNoPassForExemplarsThatCannotFit(t *testing.T) {
 // TestPassesEndInTime gives a query the time for one pass.
 func TestPassesEndInTime(t *testing.T) {
 	batches, _ := manyGroups(t, rand.New(rand.NewPCG(testseed.New(t), 0)))
-	ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+	ctx, cancel := context.WithTimeout(derivedtest.Context(t), time.Hour)
 	defer cancel()
 	for _, isPartial := range []bool{true, false} {
 		passes := NewPasses(limited(t, `{} | rate() by (span.k) | topk(3)`, 0, isPartial).query.request)
@@ -242,10 +243,10 @@ func TestPageHasImportantSeries(t *testing.T) {
 	add("y slow", time.Minute, 1)
 	add("z busy", time.Millisecond, 30)
 	m := metricsOf(t, `{} | quantile_over_time(duration, .99) by (name)`, func(r *traceql.MetricsRequest) { r.MaxSeries = 2 })
-	if err := m.Observe(t.Context(), enginetest.BatchOf(t, spans), nil); err != nil {
+	if err := m.Observe(derivedtest.Context(t), enginetest.BatchOf(t, spans), nil); err != nil {
 		t.Fatal(err)
 	}
-	a, err := m.Answer(t.Context())
+	a, err := m.Answer(derivedtest.Context(t))
 	if err != nil || !strings.HasPrefix(a.Truncated, "there are 52 series") {
 		t.Fatalf("%+v, %v", a, err)
 	}
@@ -271,9 +272,9 @@ func TestTooMuchToCount(t *testing.T) {
 		`{} | count_over_time() by (span.k)`: {100, true},
 	} {
 		m := limited(t, query, c.bytes, c.partial)
-		err := m.Observe(context.Background(), b, nil)
+		err := m.Observe(derivedtest.Context(t), b, nil)
 		if err == nil {
-			_, err = m.Answer(context.Background())
+			_, err = m.Answer(derivedtest.Context(t))
 		}
 		var bad *traceql.RequestError
 		if !errors.As(err, &bad) || !strings.Contains(bad.Reason, "querier.max_memory_bytes") {

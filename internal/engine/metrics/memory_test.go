@@ -15,11 +15,12 @@ import (
 	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/derived/derivedtest"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
 func withBudget(t *testing.T, bytes setting.Bytes) context.Context {
-	ctx, leave, err := memory.New(bytes, "some.key", nil, nil).Enter(t.Context(), "t")
+	ctx, leave, err := memory.New(bytes, "some.key", nil, nil).Enter(derivedtest.Context(t), "t")
 	if err != nil {
 		t.Fatal(err)
 	}

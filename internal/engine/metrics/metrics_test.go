@@ -1,7 +1,6 @@
 package metrics
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"math"
@@ -13,6 +12,7 @@ import (
 	"github.com/clewtrace/clew/internal/engine/enginetest"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/derived/derivedtest"
 )
 
 func metricsOf(t testing.TB, query string, change func(*traceql.MetricsRequest)) *Aggregator {
@@ -35,11 +35,11 @@ func metricsOf(t testing.TB, query string, change func(*traceql.MetricsRequest))
 func answerOf(t testing.TB, m *Aggregator, batches ...storage.Batch) []traceql.Series {
 	t.Helper()
 	for _, b := range batches {
-		if err := m.Observe(context.Background(), b, nil); err != nil {
+		if err := m.Observe(derivedtest.Context(t), b, nil); err != nil {
 			t.Fatal(err)
 		}
 	}
-	a, err := m.Answer(context.Background())
+	a, err := m.Answer(derivedtest.Context(t))
 	if err != nil || a.Truncated != "" || a.Next != nil {
 		t.Fatalf("%+v, %v", a, err)
 	}
@@ -284,7 +284,7 @@ func TestMetricsLimits(t *testing.T) {
 	for i := range 100 {
 		spans = append(spans, enginetest.Span{ID: byte(i + 1), Name: fmt.Sprintf("%02d", i), At: enginetest.At(time.Duration(i) * 100 * time.Millisecond), Attrs: map[string]any{"part": 0.1}})
 	}
-	b, ctx := enginetest.BatchOf(t, spans), context.Background()
+	b, ctx := enginetest.BatchOf(t, spans), derivedtest.Context(t)
 	q, err := traceql.Parse(`{} | rate() by (name)`)
 	if err != nil {
 		t.Fatal(err)

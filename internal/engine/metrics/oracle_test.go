@@ -10,6 +10,7 @@ import (
 	"github.com/clewtrace/clew/querier/traceql/traceqltest"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/columns"
+	"github.com/clewtrace/clew/storage/derived/derivedtest"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
@@ -54,7 +55,7 @@ func inLeastMemory(t testing.TB, rng *rand.Rand, r *traceql.MetricsRequest, batc
 		bytes = 64 << 20 // it has no passes
 	}
 	for ; ; bytes *= 2 {
-		a, _, err := inPasses(t.Context(), rng, r, bytes, batches)
+		a, _, err := inPasses(derivedtest.Context(t), rng, r, bytes, batches)
 		if err == nil && a.Truncated == "" {
 			return a
 		}

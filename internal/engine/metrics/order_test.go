@@ -16,6 +16,7 @@ import (
 	"github.com/clewtrace/clew/internal/engine/enginetest"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/derived/derivedtest"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
@@ -55,7 +56,7 @@ var orderQueries = []string{
 // batches, in whatever order these are counted, and by however many forks.
 func TestMetricsOrder(t *testing.T) {
 	seed := testseed.New(t)
-	rng, ctx := rand.New(rand.NewPCG(seed, 0)), context.Background()
+	rng, ctx := rand.New(rand.NewPCG(seed, 0)), derivedtest.Context(t)
 	for range 20 {
 		traces := make([][]enginetest.Span, 40)
 		for i := range traces {
@@ -83,13 +84,13 @@ func TestMetricsOrder(t *testing.T) {
 					t.Fatal(err)
 				}
 				if rng.IntN(2) == 0 {
-					if err := m.Merge(t.Context(), f); err != nil {
+					if err := m.Merge(derivedtest.Context(t), f); err != nil {
 						t.Fatal(err)
 					}
 				}
 			}
 			for _, f := range forks {
-				if err := m.Merge(t.Context(), f); err != nil {
+				if err := m.Merge(derivedtest.Context(t), f); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -115,7 +116,7 @@ func hasSpans(traces [][]enginetest.Span) bool {
 // What is counted is what Select finds, point by point.
 func TestMetricsCountWhatIsSelected(t *testing.T) {
 	seed := testseed.New(t)
-	rng, ctx := rand.New(rand.NewPCG(seed, 0)), context.Background()
+	rng, ctx := rand.New(rand.NewPCG(seed, 0)), derivedtest.Context(t)
 	traces := make([][]enginetest.Span, 200)
 	for i := range traces {
 		traces[i] = randomTrace(rng)
@@ -259,7 +260,7 @@ func TestExemplarsOfCompare(t *testing.T) {
 
 func TestMetricsEndWithContext(t *testing.T) {
 	b := enginetest.BatchOf(t, []enginetest.Span{{ID: 1, At: enginetest.At(time.Second)}})
-	ctx, cancel := context.WithCancel(context.Background())
+	ctx, cancel := context.WithCancel(derivedtest.Context(t))
 	cancel()
 	m := metricsOf(t, `{} | rate()`, nil)
 	if err := m.Observe(ctx, b, nil); !errors.Is(err, context.Canceled) {
@@ -300,7 +301,7 @@ func TestExemplarsThatAreLost(t *testing.T) {
 // with any number of processes.
 func TestCompareInLittleMemory(t *testing.T) {
 	seed := testseed.New(t)
-	rng, ctx := rand.New(rand.NewPCG(seed, 0)), t.Context()
+	rng, ctx := rand.New(rand.NewPCG(seed, 0)), derivedtest.Context(t)
 	kept, lost := 0, 0
 	for range 60 {
 		var batches []storage.Batch

@@ -12,6 +12,7 @@ import (
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/columns"
+	"github.com/clewtrace/clew/storage/derived/derivedtest"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
@@ -47,14 +48,14 @@ func TestQuantilesAreClose(t *testing.T) {
 				})
 				scanned, fromRollup, sent := m.Fork(), m.Fork(), m.Fork()
 				answerOf(t, scanned, enginetest.BatchesOf(t, part)...)
-				stored, ok, err := part.(rollups.Block).Rollup(t.Context(), rollups.Operations, m.RollupView())
+				stored, ok, err := part.(rollups.Block).Rollup(derivedtest.Context(t), rollups.Operations, m.RollupView())
 				if ok {
-					ok, err = fromRollup.ObserveRollup(t.Context(), stored)
+					ok, err = fromRollup.ObserveRollup(derivedtest.Context(t), stored)
 				}
 				if !ok || (m.RollupView().Step == 60) != (minutes == 60) {
 					t.Fatalf("%d minutes: view %+v, %v", minutes, m.RollupView(), err)
 				}
-				err = send(t.Context(), scanned, sent)
+				err = send(derivedtest.Context(t), scanned, sent)
 				if err != nil || sent.counts[0].MemoryUsed() != scanned.counts[0].MemoryUsed() {
 					t.Fatalf("%s: the sent counts have another size, or %v", name, err)
 				}

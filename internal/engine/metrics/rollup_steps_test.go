@@ -8,6 +8,7 @@ import (
 
 	"github.com/clewtrace/clew/internal/engine/enginetest"
 	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage/derived/derivedtest"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
@@ -44,12 +45,12 @@ func TestRemovedSpansWithAnySteps(t *testing.T) {
 			r.End, r.Step = r.Start+1+rng.Uint64N(3000e9), pickOf[uint64](rng, 7e9, 15e9, 90e9, 601e9, 0, 0)
 			r.Instant = r.Step == 0
 		})
-		stored, _, err := part.(rollups.Block).Rollup(t.Context(), rollups.Operations, m.RollupView())
+		stored, _, err := part.(rollups.Block).Rollup(derivedtest.Context(t), rollups.Operations, m.RollupView())
 		if err != nil || !m.CountsRemoved() {
 			t.Fatal(query, err)
 		}
 		fork := m.Fork()
-		exact, err := fork.ObserveRemoved(t.Context(), stored.In(m.RollupView()))
+		exact, err := fork.ObserveRemoved(derivedtest.Context(t), stored.In(m.RollupView()))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/columns"
+	"github.com/clewtrace/clew/storage/derived/derivedtest"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
@@ -67,13 +68,13 @@ func TestRollups(t *testing.T) {
 			}
 			want := text(answerOf(t, m.Fork(), enginetest.BatchesOf(t, part)...))
 			fork := m.Fork()
-			stored, ok, err := part.(rollups.Block).Rollup(t.Context(), rollups.Operations, m.RollupView())
+			stored, ok, err := part.(rollups.Block).Rollup(derivedtest.Context(t), rollups.Operations, m.RollupView())
 			if rng.IntN(2) == 0 { // as if the block had each span twice
 				copies := stored.In(m.RollupView())
 				stored.Series, stored.Hidden = slices.Concat(stored.Series, copies), copies.Negated(m.RollupView())
 			}
 			if ok {
-				ok, err = fork.ObserveRollup(t.Context(), stored)
+				ok, err = fork.ObserveRollup(derivedtest.Context(t), stored)
 			}
 			if err != nil || !ok {
 				t.Fatal(query, ok, err)

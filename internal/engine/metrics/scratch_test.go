@@ -14,6 +14,7 @@ import (
 	"github.com/clewtrace/clew/querier/traceql/traceqltest"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
+	"github.com/clewtrace/clew/storage/derived/derivedtest"
 )
 
 // localMemory is an in-memory store that claims to be a local disk.
@@ -55,12 +56,12 @@ func TestMetricsInUsedMemory(t *testing.T) {
 	} {
 		queries.Go(func() {
 			for range 2 {
-				want, err := count(t.Context(), query, stay)
+				want, err := count(derivedtest.Context(t), query, stay)
 				if err != nil {
 					t.Errorf("%s: %v", query, err)
 					return
 				}
-				got, err := count(t.Context(), query, pass)
+				got, err := count(derivedtest.Context(t), query, pass)
 				if err != nil || len(want.Series) == 0 || !sameSeries(got, want) {
 					t.Errorf("%s: %d series, %v; want %d, the same", query, len(got.Series), err, len(want.Series))
 				}
@@ -76,7 +77,7 @@ func localBlock(t *testing.T) (enginetest.InMemory, *block.Meta) {
 	set := traceqltest.ManySpans(t, 20_000, enginetest.Epoch)
 	set.Seal()
 	objects := enginetest.InMemory{}
-	meta, err := block.Write(t.Context(), objects, set, set.Order(), block.WriteOptions{Tenant: "t", ClusterID: "c", RowGroupRows: 2000})
+	meta, err := block.Write(derivedtest.Context(t), objects, set, set.Order(), block.WriteOptions{Tenant: "t", ClusterID: "c", RowGroupRows: 2000})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -91,11 +92,11 @@ func openedBatches(t *testing.T, o block.Objects, meta *block.Meta, cacheBytes i
 		t.Fatal(err)
 	}
 	t.Cleanup(cache.Close)
-	b, err := block.Open(t.Context(), o, meta, cache)
+	b, err := block.Open(derivedtest.Context(t), o, meta, cache)
 	if err != nil {
 		t.Fatal(err)
 	}
-	parts, err := b.Parts(t.Context())
+	parts, err := b.Parts(derivedtest.Context(t))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -122,7 +123,7 @@ func TestMetricsReadIndexOnce(t *testing.T) {
 	}
 	read.index.Store(0)
 	for _, b := range batches {
-		if err := m.Observe(t.Context(), b, nil); err != nil {
+		if err := m.Observe(derivedtest.Context(t), b, nil); err != nil {
 			t.Fatal(err)
 		}
 	}

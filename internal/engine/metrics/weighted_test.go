@@ -14,6 +14,7 @@ import (
 	"github.com/clewtrace/clew/internal/engine/plan"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/derived/derivedtest"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
@@ -84,7 +85,7 @@ func TestOddWeights(t *testing.T) {
 		}
 	}
 	huge := enginetest.BatchOf(t, []enginetest.Span{sampledSpan(1, rarest, 0, 1e300)})
-	if err := metricsOf(t, "{ } | avg_over_time(.x)"+extrapolate, nil).Observe(t.Context(), huge, nil); !errors.As(err, new(*traceql.RequestError)) {
+	if err := metricsOf(t, "{ } | avg_over_time(.x)"+extrapolate, nil).Observe(derivedtest.Context(t), huge, nil); !errors.As(err, new(*traceql.RequestError)) {
 		t.Errorf("a product beyond the range of floats: %v", err)
 	}
 }
@@ -97,7 +98,7 @@ func TestWeightsInPasses(t *testing.T) {
 	}
 	b := enginetest.BatchOf(t, spans)
 	full := metricsOf(t, "{ } | count_over_time() by (.x)"+extrapolate, func(r *traceql.MetricsRequest) { r.Partial = true })
-	got, passes, err := inPasses(t.Context(), rand.New(rand.NewPCG(testseed.New(t), 0)), full.query.request, 10_000, []storage.Batch{b})
+	got, passes, err := inPasses(derivedtest.Context(t), rand.New(rand.NewPCG(testseed.New(t), 0)), full.query.request, 10_000, []storage.Batch{b})
 	if err != nil || passes < 2 || len(got.Series) != len(spans) || !reflect.DeepEqual(got.Series, answerOf(t, full, b)) {
 		t.Errorf("%d passes: %+v, %v", passes, got, err)
 	}

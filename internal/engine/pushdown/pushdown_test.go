@@ -14,6 +14,7 @@ import (
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/querier/traceql/traceqltest"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/derived/derivedtest"
 )
 
 // remoteBatch is a batch in another process, whose columns must not be read. If old is true, that process
@@ -46,7 +47,7 @@ func (e *remoteBatch) Column(ctx context.Context, f storage.Field) (storage.Colu
 // TestRemoteBatches expects the same answers from a local batch, a remote one, and one in an older
 // process.
 func TestRemoteBatches(t *testing.T) {
-	ctx := t.Context()
+	ctx := derivedtest.Context(t)
 	here := enginetest.BatchesOf(t, traceqltest.ManySpans(t, 5000, enginetest.Epoch).Parts()[0])[0]
 	traces, err := here.Traces(ctx)
 	if err != nil {
@@ -141,7 +142,7 @@ func FuzzEvaluate(f *testing.F) {
 		f.Add(request)
 	}
 	f.Fuzz(func(t *testing.T, request []byte) {
-		answer, err := Evaluate(t.Context(), []storage.Batch{b}, request)
+		answer, err := Evaluate(derivedtest.Context(t), []storage.Batch{b}, request)
 		if err == nil && wire.Decoding.Unmarshal(answer, new(wire.Response)) != nil {
 			t.Errorf("an answer that cannot be read: %x", answer)
 		}

@@ -20,6 +20,7 @@ import (
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/columns"
 	"github.com/clewtrace/clew/storage/derived"
+	"github.com/clewtrace/clew/storage/derived/derivedtest"
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
@@ -158,7 +159,7 @@ func TestRequestsWithoutRules(t *testing.T) {
 	for i := range 20 {
 		spans = append(spans, enginetest.Span{ID: byte(i + 1), TraceState: "ot=th:c"}) // each stands for 4
 	}
-	here, ctx := enginetest.BatchOf(t, spans), derived.NewContext(t.Context(), nil)
+	here, ctx := enginetest.BatchOf(t, spans), derivedtest.Context(t)
 	for text, want := range map[string]struct {
 		what  string
 		spans float64
@@ -205,7 +206,7 @@ func TestRulesOfOtherIDsAreNotEvaluated(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := Evaluate(t.Context(), []storage.Batch{here}, request); !errors.Is(err, storage.ErrNotEvaluated) {
+		if _, err := Evaluate(derivedtest.Context(t), []storage.Batch{here}, request); !errors.Is(err, storage.ErrNotEvaluated) {
 			t.Errorf("rules %q: %v", id, err)
 		}
 	}

@@ -17,18 +17,21 @@ type derivation struct {
 	// uses are the parts of the tenant's rules that the values depend on.
 	uses derived.Parts
 	// reads returns the columns that compute needs. A tenant's own weight or environment attribute is read on demand.
-	reads func(context.Context) []storage.Field
+	reads func() []storage.Field
 	// compute returns the column. Only some rows need a value, unless rows is nil.
 	compute func(ctx context.Context, b storage.Batch, rows storage.Bitmap) (storage.Column, error)
 }
 
+// usualRules are the defaults. They say only what to prefetch.
+var usualRules *derived.Rules
+
 var derivations = [...]derivation{
 	traceql.SpanOperation:   {derived.Parts{Operations: true}, derived.OperationFields, operationColumn},
-	traceql.SpanWeight:      {derived.Parts{Weights: true}, derived.WeightFields, weightColumn},
-	traceql.SpanEnvironment: {derived.Parts{Environments: true}, derived.EnvironmentFields, environmentColumn},
+	traceql.SpanWeight:      {derived.Parts{Weights: true}, usualRules.WeightFields, weightColumn},
+	traceql.SpanEnvironment: {derived.Parts{Environments: true}, usualRules.EnvironmentFields, environmentColumn},
 	traceql.SpanClass:       {derived.Parts{Facts: true}, derived.FactFields, classColumn},
-	traceql.SpanOutcome:     {derived.Parts{Facts: true}, outcomeFields, outcomeColumn},
-	traceql.SpanCode:        {derived.Parts{Facts: true}, outcomeFields, codeColumn},
+	traceql.SpanOutcome:     {derived.Parts{Facts: true}, derived.OutcomeFields, outcomeColumn},
+	traceql.SpanCode:        {derived.Parts{Facts: true}, derived.OutcomeFields, codeColumn},
 	traceql.SpanCallOutcome: {derived.Parts{Facts: true}, derived.FactFields, rollups.CallOutcomes},
 }
 
@@ -175,8 +178,6 @@ func classColumn(ctx context.Context, b storage.Batch, _ storage.Bitmap) (storag
 	value := func(i int) storage.Value { return storage.Value{Type: storage.Text, Text: string(classes[i])} }
 	return column.NewColumnOf(byRow, len(classes), value), nil
 }
-
-func outcomeFields(context.Context) []storage.Field { return derived.OutcomeFields() }
 
 func outcomeColumn(ctx context.Context, b storage.Batch, _ storage.Bitmap) (storage.Column, error) {
 	return endColumn(ctx, b, derived.OutcomeFacts, outcomeValue)

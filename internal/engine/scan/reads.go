@@ -1,7 +1,6 @@
 package scan
 
 import (
-	"context"
 	"slices"
 
 	"github.com/clewtrace/clew/querier/traceql"
@@ -12,7 +11,7 @@ import (
 // Reads returns the columns that hold the values of a field. Fields that depend on other spans have none.
 func Reads(f *traceql.Field) []storage.Field {
 	if f.Intrinsic.Info().Origin == traceql.Derived {
-		return slices.Clip(derivations[f.Intrinsic].reads(context.Background()))
+		return slices.Clip(derivations[f.Intrinsic].reads())
 	}
 	if from := ColumnsOf(f); from != nil {
 		return from.Fields
@@ -24,7 +23,7 @@ func Reads(f *traceql.Field) []storage.Field {
 func Hints(f *traceql.Field, b storage.Batch) []storage.Field {
 	switch _, listed := b.(storage.Counted); {
 	case f.Intrinsic == traceql.SpanCallOutcome:
-		return slices.Concat(rollups.CallFields(context.Background()), Hints(&traceql.Field{Intrinsic: traceql.SpanClass, Parent: true}, b))
+		return slices.Concat(rollups.CallFields(usualRules), Hints(&traceql.Field{Intrinsic: traceql.SpanClass, Parent: true}, b))
 	case f.Intrinsic == traceql.SpanClass:
 		return append(Hints(&traceql.Field{Parent: f.Parent}, b), storage.Field{Of: storage.OfParentless})
 	case !DependsOnTrace(*f), f.Intrinsic == traceql.TraceDuration, IsTraceField(f.Intrinsic) && listed:

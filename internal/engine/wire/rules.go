@@ -25,13 +25,16 @@ var rulesPrefixes = []struct {
 
 // withRulesOf returns the request with the rules of a context, if its answer depends on them. The default weights
 // need none, because they follow from the span's trace state alone.
-func (r *Request) withRulesOf(ctx context.Context) *Request {
-	rules := derived.FromContext(ctx)
+func (r *Request) withRulesOf(ctx context.Context) (*Request, error) {
+	rules, err := derived.FromContext(ctx)
+	if err != nil {
+		return nil, err
+	}
 	query, _ := traceql.ParseSent(r.Query) // it is nil if there is no text, and the receiver reports an invalid one
 	hasOwnWeights := query != nil && query.ReadsWeights() && rules.String() != ""
 	hasDerivedField := scan.DerivedIn(query, &r.Field) != derived.Parts{}
 	if r.What != Edges && !hasDerivedField && !hasOwnWeights {
-		return r
+		return r, nil
 	}
 	out := *r
 	out.Rules, out.RulesID = rules.String(), rules.ID()
@@ -42,7 +45,7 @@ func (r *Request) withRulesOf(ctx context.Context) *Request {
 			break
 		}
 	}
-	return &out
+	return &out, nil
 }
 
 // OpenRules removes the rules from a request that was received, and returns a context that has them. It

@@ -105,7 +105,10 @@ func Call(ctx context.Context, b storage.Batch, req func() *Request, with ...sto
 	if !ok {
 		return nil, false, nil
 	}
-	request := req().withRulesOf(ctx)
+	request, err := req().withRulesOf(ctx)
+	if err != nil {
+		return nil, true, err
+	}
 	encoded, err := Encoding.Marshal(request)
 	if err != nil {
 		return nil, true, err

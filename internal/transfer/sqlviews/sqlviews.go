@@ -142,7 +142,7 @@ func rangeCondition(t storage.TimeRange) string {
 
 func (s *script) useWeightAttribute(ctx context.Context, rules *derived.Rules) {
 	var values []string
-	for _, f := range derived.WeightFields(derived.NewContext(ctx, rules)) {
+	for _, f := range rules.WeightFields() {
 		pointer := literal("/" + strings.NewReplacer("~", "~0", "/", "~1").Replace(f.Key))
 		switch f.Of {
 		case storage.OfSpan:

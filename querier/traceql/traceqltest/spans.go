@@ -102,7 +102,7 @@ func newSpan(r pcommon.Resource, scope pcommon.InstrumentationScope, sp ptrace.S
 		start: uint64(sp.StartTimestamp()), end: max(uint64(sp.StartTimestamp()), uint64(sp.EndTimestamp())),
 		name: sp.Name(), kind: int64(sp.Kind()), status: int64(sp.Status().Code()), message: sp.Status().Message(),
 		scope: [2]string{scope.Name(), scope.Version()}, traceState: sp.TraceState().AsRaw(), operation: derived.SpanOperation(nil, sp),
-		facts: derived.SpanFacts(nil, sp, scope, r),
+		facts: derived.SpanFacts(sp, scope, r),
 		attributes: map[traceql.Scope]map[string]traceql.Value{
 			traceql.ScopeSpan:            valuesOf(sp.Attributes()),
 			traceql.ScopeResource:        valuesOf(r.Attributes()),
@@ -285,5 +285,5 @@ func (s *span) deriveAsRedacted() {
 	resource := pcommon.NewResource()
 	resource.Attributes().PutStr("service.name", s.attributes[traceql.ScopeResource]["service.name"].S)
 	s.operation = derived.SpanOperation(nil, shown)
-	s.facts = derived.SpanFacts(nil, shown, pcommon.NewInstrumentationScope(), resource)
+	s.facts = derived.SpanFacts(shown, pcommon.NewInstrumentationScope(), resource)
 }

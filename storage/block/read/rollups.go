@@ -64,7 +64,10 @@ func (p *Part) Rollup(ctx context.Context, subject rollups.Subject, v rollups.Vi
 	if err != nil {
 		return r, false, p.b.IndexError(err)
 	}
-	rules := derived.FromContext(ctx)
+	rules, err := derived.FromContext(ctx)
+	if err != nil {
+		return r, false, err
+	}
 	if s.info == nil || !s.info.IsCurrent(rules) {
 		return r, false, nil
 	}

@@ -60,7 +60,10 @@ func (p *Part) RemovedRollup(ctx context.Context, subject rollups.Subject, v rol
 	if err != nil {
 		return r, false, err
 	}
-	rules := derived.FromContext(ctx)
+	rules, err := derived.FromContext(ctx)
+	if err != nil {
+		return r, false, err
+	}
 	removed = removed.Converted(rules)
 	series := removed.Series[subject][tier][index.PartNumber(p.outOfWindow)]
 	r, exact = removed.Serves(rules, subject, &v, series)

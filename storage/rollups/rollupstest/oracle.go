@@ -44,7 +44,7 @@ type span struct {
 	isError bool
 }
 
-// Rollups implements rollups.Source. It uses the derived.Rules of the context.
+// Rollups implements rollups.Source. It stands for a querier whose tenants have no settings, unless the context has derived.Rules.
 func (all Traces) Rollups(ctx context.Context, _ tenant.ID, req *rollups.Request) (*rollups.Answer, error) {
 	if err := req.Check(); err != nil {
 		return nil, err
@@ -53,8 +53,9 @@ func (all Traces) Rollups(ctx context.Context, _ tenant.ID, req *rollups.Request
 	for _, t := range all {
 		spans = append(spans, spansOf(t, redact.FromContext(ctx))...)
 	}
+	rules, _ := derived.FromContext(ctx)
 	for _, s := range spans {
-		s.rules = derived.FromContext(ctx)
+		s.rules = rules
 		s.stage = s.findStage()
 		s.findMeaning()
 	}
@@ -186,9 +187,9 @@ func (s *span) operation() string { return derived.SpanOperation(s.rules, s.show
 
 func (s *span) findStage() derived.Stage {
 	if s.hidden {
-		return derived.SpanStage(s.rules, s.shown(), pcommon.NewInstrumentationScope())
+		return derived.SpanStage(s.shown(), pcommon.NewInstrumentationScope())
 	}
-	return derived.SpanStage(s.rules, s.Span, s.scope)
+	return derived.SpanStage(s.Span, s.scope)
 }
 
 func (s *span) findMeaning() {
@@ -199,9 +200,9 @@ func (s *span) findMeaning() {
 		resource.Attributes().RemoveIf(func(key string, _ pcommon.Value) bool { return key != "service.name" && key != "k8s.namespace.name" })
 		scope = pcommon.NewInstrumentationScope()
 	}
-	s.facts = derived.SpanFacts(s.rules, s.shown(), scope, resource)
+	s.facts = derived.SpanFacts(s.shown(), scope, resource)
 	s.ownFacts = s.facts
-	s.meant = derived.ConventionalSpan(s.rules, s.shown(), scope, resource)
+	s.meant = derived.ConventionalSpan(s.shown(), scope, resource)
 	s.isError = s.Status().Code() == ptrace.StatusCodeError
 }
 

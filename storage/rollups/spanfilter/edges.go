@@ -160,7 +160,7 @@ func (f EdgeFilter) mayBeOrphan(g graph) string {
 // orUnreached adds the SERVER spans of proxies that have no span below them to the calls to a peer, and removes the failures
 // that are a proxy's own.
 func (g graph) orUnreached(name, calls string) string {
-	failed := g.own.rules.OutcomeCondition(derived.OutcomeFailed)
+	failed := derived.OutcomeCondition(derived.OutcomeFailed)
 	isNoCall := allOf(g.own.isOwnReply(), anyOf(failed, "kind = server"))
 	return allOf(anyOf(calls, allOf(g.own.isRoutedTo(name), "span:childCount = 0")), not(isNoCall))
 }

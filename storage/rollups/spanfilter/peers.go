@@ -38,7 +38,7 @@ func (scope spanNames) keysFor(key string) []string {
 	if scope.isPlain {
 		return []string{key}
 	}
-	return derived.KeysFor(scope.rules, key)
+	return derived.KeysFor(key)
 }
 
 // first is the condition that the first of some attributes with a value passes a comparison.
