@@ -32,7 +32,7 @@ const (
 	allOptions options = 1<<6 - 1
 
 	// operationAsName is withoutSpanName without withOperation: the label span_name then has the operation. It has no bit
-	// of its own, because earlier releases would take the state for damaged.
+	// of its own, because 0.6.0 would take the state for damaged.
 	operationAsName = withoutSpanName
 )
 

@@ -119,7 +119,11 @@ func (c *client) post(ctx context.Context, version int, id tenant.ID, samples []
 	if version == 1 {
 		encode, contentType, protocol = encodeV1, "application/x-protobuf", "0.1.0"
 	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, c.Endpoint, bytes.NewReader(s2.EncodeSnappy(nil, encode(samples, c.labelsOf(id)))))
+	body, err := encode(samples, c.labelsOf(id))
+	if err != nil {
+		return fmt.Errorf("encode %d samples: %w", len(samples), err)
+	}
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, c.Endpoint, bytes.NewReader(s2.EncodeSnappy(nil, body)))
 	if err != nil {
 		return err
 	}

@@ -322,8 +322,8 @@ func (f *feed) sendAll(ctx context.Context, entries []*entry, what sampling, don
 // save stores the ledger, and then the watermark if that is due.
 func (f *feed) save(ctx context.Context) error {
 	write := func() error {
-		data, version := f.encode()
-		return f.retryStore(ctx, func() error { return f.state.Save(ctx, version, data) })
+		data := f.encode()
+		return f.retryStore(ctx, func() error { return f.state.Save(ctx, stateVersion, data) })
 	}
 	err := write()
 	if errors.Is(err, duty.ErrTooLarge) && len(f.parked) > 0 {

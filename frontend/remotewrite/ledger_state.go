@@ -10,8 +10,8 @@ import (
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
-// stateVersion is the newest version of the stored ledger; see storage/FORMAT.md. Other histogram buckets need
-// a new one. The oldest version that can hold the ledger is written, so that earlier releases can take over.
+// stateVersion is the version of the stored ledger; see storage/FORMAT.md. Other histogram buckets need a new one.
+// decodeLedger also reads the earlier ones.
 const stateVersion = 3
 
 func appendText(b []byte, s string) []byte {
@@ -20,26 +20,6 @@ func appendText(b []byte, s string) []byte {
 
 func (e *entry) allCounters() [tiers + 2]*counters {
 	return [...]*counters{e.tier[lastMinute], e.tier[hours], e.tier[days], e.total, e.sent}
-}
-
-// version returns the oldest version that can hold the ledger.
-func (l *ledger) version() uint32 {
-	if l.options.has(withEnvironment) {
-		return 3
-	}
-	if l.options != 0 {
-		return 2
-	}
-	for e := range l.all {
-		for _, c := range e.allCounters() {
-			for i, v := range c.classic {
-				if !isSum(i) && !isWhole(v) { // from a time with weights
-					return 2
-				}
-			}
-		}
-	}
-	return 1
 }
 
 // storedEntries returns all entries in terms of the state object, in which every entry inherits from the
@@ -80,9 +60,8 @@ func (l *ledger) storedEntries() []*entry {
 	return out
 }
 
-func (l *ledger) encode() (b []byte, version uint32) {
-	version = l.version()
-	b = binary.AppendUvarint(nil, uint64(l.at))
+func (l *ledger) encode() []byte {
+	b := binary.AppendUvarint(nil, uint64(l.at))
 	for _, m := range l.edges {
 		b = binary.AppendUvarint(b, uint64(m))
 	}
@@ -90,16 +69,14 @@ func (l *ledger) encode() (b []byte, version uint32) {
 	for _, a := range l.attributes {
 		b = appendText(b, a)
 	}
-	if version > 1 {
-		b = appendText(append(b, byte(l.options), byte(l.kinds)), l.rules)
-	}
+	b = appendText(append(b, byte(l.options), byte(l.kinds)), l.rules)
 	for _, e := range l.storedEntries() {
-		b = e.appendTo(b, version)
+		b = e.appendTo(b)
 	}
-	return b, version
+	return b
 }
 
-func (e *entry) appendTo(b []byte, version uint32) []byte {
+func (e *entry) appendTo(b []byte) []byte {
 	var active uint64
 	if e.active {
 		active = 1
@@ -112,8 +89,6 @@ func (e *entry) appendTo(b []byte, version uint32) []byte {
 	}
 	for _, c := range e.allCounters() {
 		switch {
-		case version == 1:
-			b = c.appendWhole(b)
 		case c != e.sent:
 			b = c.appendTo(b)
 		case slices.Equal(c.classic, e.total.classic) && slices.Equal(c.native, e.total.native):
@@ -129,19 +104,7 @@ func appendFloat(b []byte, v float64) []byte {
 	return binary.LittleEndian.AppendUint64(b, math.Float64bits(v))
 }
 
-// appendWhole appends a row of version 1.
-func (c *counters) appendWhole(b []byte) []byte {
-	for i, v := range c.classic {
-		if isSum(i) {
-			b = appendFloat(b, v)
-		} else {
-			b = binary.AppendVarint(b, int64(v))
-		}
-	}
-	return b
-}
-
-// appendTo appends a row of version 2.
+// appendTo appends a row.
 func (c *counters) appendTo(b []byte) []byte {
 	for _, v := range c.classic {
 		b = appendValue(b, v)
@@ -230,7 +193,7 @@ func decodeLedger(data []byte, version uint32) (*ledger, error) {
 			l.add(e)
 		}
 	}
-	// An earlier release counts all overflow as shared, and clears the bits that storedEntries has set.
+	// Release 0.2.0 has saved a state without the bits that storedEntries sets.
 	for _, e := range l.entries {
 		if e.level == serviceOverflow {
 			l.markInherited(e)
@@ -258,6 +221,7 @@ func (d *decoder) value() float64 {
 	return d.float()
 }
 
+// wholeRow reads a row of version 1.
 func (d *decoder) wholeRow(c *counters) {
 	for i := range c.classic {
 		if isSum(i) {

@@ -39,27 +39,35 @@ func someLedger(version uint32) *ledger {
 	return l
 }
 
-// TestKeptState reads what each version saved, and saves it with the same version.
+// TestKeptState reads what each version saved, and saves all of it again.
 func TestKeptState(t *testing.T) {
 	for version := uint32(1); version <= stateVersion; version++ {
 		kept, err := os.ReadFile(fmt.Sprint("testdata/state-v", version))
 		must(t, err)
 		l, err := decodeLedger(kept, version)
 		must(t, err)
-		if again, as := l.encode(); !reflect.DeepEqual(l, someLedger(version)) || !bytes.Equal(again, kept) || as != version {
-			t.Errorf("version %d is read as %+v, and saved as version %d", version, l, as)
+		again, err := decodeLedger(l.encode(), stateVersion)
+		must(t, err)
+		if !reflect.DeepEqual(l, someLedger(version)) || !reflect.DeepEqual(again, l) {
+			t.Errorf("version %d is read as %+v, and saved as %+v", version, l, again)
+		}
+		if version == stateVersion && !bytes.Equal(l.encode(), kept) {
+			t.Error("the present version is saved in other bytes")
 		}
 	}
 }
 
 func FuzzDecodeLedger(f *testing.F) {
 	for version := uint32(1); version <= stateVersion; version++ {
-		data, _ := someLedger(version).encode()
+		data, err := os.ReadFile(fmt.Sprint("testdata/state-v", version))
+		if err != nil {
+			f.Fatal(err)
+		}
 		f.Add(data, version > 1)
 	}
 	f.Fuzz(func(t *testing.T, data []byte, second bool) {
 		if l, err := decodeLedger(data, map[bool]uint32{false: 1, true: 2}[second]); err == nil {
-			_, err = decodeLedger(l.encode())
+			_, err = decodeLedger(l.encode(), stateVersion)
 			must(t, err)
 		}
 	})
@@ -67,8 +75,7 @@ func FuzzDecodeLedger(f *testing.F) {
 
 func saveLedger(t *testing.T, l *ledger) {
 	t.Helper()
-	data, version := l.encode()
-	must(t, duty.NewState(&backendtest.Memory{}, "t", "x").Save(t.Context(), version, data))
+	must(t, duty.NewState(&backendtest.Memory{}, "t", "x").Save(t.Context(), stateVersion, l.encode()))
 }
 
 // TestMostSeriesAreSaved has as many as a target may, with long names and billions of calls each.

@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/internal/cluster/duty"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/rollups/promnames"
@@ -23,13 +22,6 @@ func weighted() *limits.Limits { return &limits.Limits{Metrics: limits.Metrics{W
 
 func (w *world) useKeys(keys string) {
 	w.configure("{name: main, endpoint: 'http://receiver.example/write', " + keys + "}")
-}
-
-func (w *world) wantVersion(want uint32) {
-	w.Helper()
-	if _, got, err := duty.NewState(&w.store, tenant.Single, "remote_write.main").Load(w.Context(), stateVersion); got != want {
-		w.Errorf("the state has version %d, want %d: %v", got, want, err)
-	}
 }
 
 func (w *world) wantAbout(want float64, texts ...string) {
@@ -115,8 +107,8 @@ func TestSwitchHistograms(t *testing.T) {
 		for _, step := range []struct {
 			histograms string
 			series     int
-			version    uint32
-		}{{"classic", 24, 1}, {"both", 25, 2}, {"native", 2, 2}, {"Both", 25, 2}, {"classic", 24, 1}} {
+			isNative   bool
+		}{{"classic", 24, false}, {"both", 25, true}, {"native", 2, true}, {"Both", 25, true}, {"classic", 24, false}} {
 			w.useKeys("name_label: span_name, histograms: " + step.histograms)
 			time.Sleep(3 * time.Minute)
 			for range 3 {
@@ -124,13 +116,12 @@ func TestSwitchHistograms(t *testing.T) {
 				time.Sleep(time.Minute)
 			}
 			time.Sleep(2 * time.Minute)
-			if spans += 3; step.version == 2 {
+			if spans += 3; step.isNative {
 				natives += 3
 			}
 			w.wantIncrease(spans, calls)
 			w.wantIncrease(natives, latency)
 			w.wantLive(step.series)
-			w.wantVersion(step.version)
 		}
 		w.wantIncrease(spans, `le="+Inf"`)
 		if got := w.to.find(latency)[0].exemplars; len(got) != 9 || w.to.refused > 0 {
@@ -181,7 +172,6 @@ func TestWeights(t *testing.T) {
 
 		w.limits.Store(&limits.Limits{})
 		traffic(100.1, 1)
-		w.wantVersion(2) // the counters have fractions
 	})
 }
 
@@ -270,11 +260,9 @@ func TestEnvironmentsThatMove(t *testing.T) {
 			w.wantIncrease(want+want/10, calls)
 			w.wantIncrease(want, promnames.MetricRequests)
 		}
-		w.wantVersion(3)
 		w.useKeys("name_label: span_name")
 		w.add(span("op", time.Now().Add(2*time.Minute)))
 		time.Sleep(5 * time.Minute)
-		w.wantVersion(1)
 	})
 }
 

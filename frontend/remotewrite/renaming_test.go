@@ -26,7 +26,6 @@ func TestSwitchToOperations(t *testing.T) {
 			w.add(callOfUser(minute%7, time.Now()), span("pay", time.Now()))
 			time.Sleep(time.Minute)
 		}
-		w.wantVersion(1)
 		p.kill()
 		w.configure("{name: main, endpoint: 'http://receiver.example/write'}")
 		late := func() {
@@ -49,7 +48,6 @@ func TestSwitchToOperations(t *testing.T) {
 		w.wantIncrease(151, calls, `span_name="pay"`)
 		w.wantIncrease(6, calls, `span_name="GET /users/{id}"`) // two are of the minute that was not counted yet, and two late ones overflow
 		w.wantIncrease(0, "/users/99")
-		w.wantVersion(2)
 		w.wantLogged(0, "restart at 0")
 	})
 }

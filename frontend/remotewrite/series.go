@@ -1,6 +1,8 @@
 package remotewrite
 
 import (
+	"github.com/prometheus/common/model"
+
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/rollups/promnames"
 )
@@ -13,15 +15,15 @@ type shape struct {
 
 var shapes = [...]shape{
 	rollups.Operations: {
-		calls:      &family{promnames.MetricCalls, kindCounter, "Spans.", ""},
-		histograms: []*family{{promnames.MetricLatency, kindHistogram, "Durations of spans.", "seconds"}},
+		calls:      &family{promnames.MetricCalls, model.MetricTypeCounter, "Spans.", ""},
+		histograms: []*family{{promnames.MetricLatency, model.MetricTypeHistogram, "Durations of spans.", "seconds"}},
 	},
 	rollups.Edges: {
-		calls:  &family{promnames.MetricRequests, kindCounter, "Calls from one node of the service graph to another.", ""},
-		errors: &family{promnames.MetricFailed, kindCounter, "Calls from one node of the service graph to another that failed.", ""},
+		calls:  &family{promnames.MetricRequests, model.MetricTypeCounter, "Calls from one node of the service graph to another.", ""},
+		errors: &family{promnames.MetricFailed, model.MetricTypeCounter, "Calls from one node of the service graph to another that failed.", ""},
 		histograms: []*family{
-			{promnames.MetricServerSeconds, kindHistogram, "Durations of calls as the server saw them.", "seconds"},
-			{promnames.MetricClientSeconds, kindHistogram, "Durations of calls as the client saw them.", "seconds"},
+			{promnames.MetricServerSeconds, model.MetricTypeHistogram, "Durations of calls as the server saw them.", "seconds"},
+			{promnames.MetricClientSeconds, model.MetricTypeHistogram, "Durations of calls as the client saw them.", "seconds"},
 		},
 	},
 }

@@ -345,7 +345,7 @@ func (a *admission) account(e *entry, sign float64) {
 func (l *ledger) fitState() {
 	var scratch []byte
 	storedSize := func(e *entry) int {
-		scratch = e.appendTo(scratch[:0], stateVersion)
+		scratch = e.appendTo(scratch[:0])
 		return len(scratch)
 	}
 	parkedRoom := maxParkedBytes

@@ -342,7 +342,6 @@ func TestEvictionsKeepTotals(t *testing.T) {
 			w.change(func() { w.hidden = nil })
 			time.Sleep(settlingOfEdges)
 			w.wantTotals()
-			w.wantVersion(2)
 		})
 	}
 }
@@ -364,8 +363,7 @@ func TestStateOfEarlierRelease(t *testing.T) {
 		}
 		counts.serial = l.serial
 		l.extend(l.edges[0]+1, counts)
-		data, version := l.encode()
-		must(w, duty.NewState(&w.store, tenant.Single, "remote_write.main").Save(w.Context(), version, data))
+		must(w, duty.NewState(&w.store, tenant.Single, "remote_write.main").Save(w.Context(), stateVersion, l.encode()))
 		time.Sleep(time.Minute)
 		w.start(nil)
 		time.Sleep(3 * time.Minute)
@@ -375,13 +373,12 @@ func TestStateOfEarlierRelease(t *testing.T) {
 		time.Sleep(settling)
 		w.wantIncrease(1, calls, `"hello"`)
 		w.wantTotals()
-		w.wantVersion(2)
 	})
 }
 
-// TestStateFromRollback has a state with a service's overflow that bf2859b0 has saved again. Its recounts have
+// TestStateWithoutInheritance has a state with a service's overflow that bf2859b0 has saved again. Its recounts have
 // cleared what the entries inherit.
-func TestStateFromRollback(t *testing.T) {
+func TestStateWithoutInheritance(t *testing.T) {
 	inBubble(t, "max_series: 480, name_label: span_name", func(w *world) {
 		p := w.start(nil)
 		for minute := range 8 {
@@ -391,15 +388,14 @@ func TestStateFromRollback(t *testing.T) {
 			}
 			p.kill()
 			state := duty.NewState(&w.store, tenant.Single, "remote_write.main")
-			data, version, err := state.Load(w.Context(), 1)
+			data, version, err := state.Load(w.Context(), stateVersion)
 			must(t, err)
 			l, err := decodeLedger(data, version)
 			must(t, err)
 			for _, e := range l.entries {
 				e.inherits = 0
 			}
-			data, version = l.encode()
-			must(t, state.Save(w.Context(), version, data))
+			must(t, state.Save(w.Context(), stateVersion, l.encode()))
 			w.start(nil)
 		}
 		time.Sleep(settling)
