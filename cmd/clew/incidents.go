@@ -27,9 +27,9 @@ func (p *process) buildIncidents(context.Context) error {
 		Querier: frontend.InEnvironment(call.To(p.duties.querier)), Store: p.store, Clock: p.clock, Limits: p.limits.Of, Multitenancy: p.c.Multitenancy, QueryOffset: cfg.QueryOffset,
 		RetentionIsSet: p.c.Origin("limits.findings.retention") != "", RetentionDelay: p.c.Compactor.RetentionRulesDelay,
 		Notifier: p.notifications, ExternalLabels: cfg.ExternalLabels, Logger: p.component("findings"), Registerer: p.reg,
-		OlderFrontend: func() bool { return p.olderFrontend() != nil }, MaxMetricsRange: p.c.Querier.MaxMetricsRange,
-		Traffic: func(id tenant.ID) traffic.Rules { return traffic.RulesOf(p.limits, id) },
-		Link:    func(id tenant.ID, incident string) string { return cfg.UIOf(id) + page + incident },
+		MaxMetricsRange: p.c.Querier.MaxMetricsRange,
+		Traffic:         func(id tenant.ID) traffic.Rules { return traffic.RulesOf(p.limits, id) },
+		Link:            func(id tenant.ID, incident string) string { return cfg.UIOf(id) + page + incident },
 		Tombstones: func(ctx context.Context, id tenant.ID) (out []incidents.Tombstone, _ error) {
 			s, err := p.newestManifest(ctx, id)
 			if err != nil {

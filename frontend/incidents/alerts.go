@@ -16,8 +16,7 @@ import (
 const (
 	alertName     = receivers.IncidentAlert
 	incidentLabel = "incident"
-	// placeLabel is only stored, and has the name of a label that repeats the dependency: node or zone. After a rollback,
-	// the deletions of release 0.5.0 would miss the value of that label.
+	// placeLabel is only stored, and has the name of a label that repeats the dependency: node or zone.
 	placeLabel = "place"
 	// validity is how long a resolved alert is offered, in case Alertmanager was down.
 	validity = notify.Validity
@@ -124,7 +123,7 @@ func (r *record) needsAlert(least findings.Severity) bool {
 // alert returns the latest alert of an incident.
 func (r *record) alert() storedAlert {
 	a := storedAlert{ID: r.alertID(), Labels: r.Labels, End: r.AlertEnd, Outcome: r.Outcome, Shared: r.AlertShared}
-	if r.Dismissed { // release 0.4.0 stores no outcome
+	if r.Dismissed {
 		a.Outcome = NoProblem
 	}
 	return a
@@ -260,7 +259,7 @@ func (r *record) sidecarLabel(service string) string {
 	return strings.Join(names[:min(len(names), maxSidecars)], receivers.SidecarSeparator)
 }
 
-// erased is the value of a label that a deletion has removed. Alertmanager ignores such a label if release 0.4.0 sends it.
+// erased is the value of a label that a deletion has removed.
 const erased = ""
 
 // eraseLabels removes the names that are not known from the alerts of an incident. The alerts go on.

@@ -375,8 +375,7 @@ func TestIncidentOfRelease050KeepsItsAlert(t *testing.T) {
 	}
 }
 
-// TestReleasedIncidents in integration/system rolls back with the real program. This is the way forward again.
-func TestUnexplainedIncidentKeepsItsAlertAcrossARollback(t *testing.T) {
+func TestUnexplainedIncidentOfRelease050KeepsItsAlert(t *testing.T) {
 	inPagedShop(t, func(t *testing.T, p *pagedShop) {
 		p.send(visits{to: 55, faults: []fault{down("db1", 30, 44)}})
 		p.failToExplain()

@@ -3,7 +3,6 @@ package incidents
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -28,11 +27,8 @@ const environmentShare = 0.75
 // maxRepeats limits how often a detection is repeated because it has shown that environments are connected.
 const maxRepeats = 2
 
-var omittedEnvironments = findings.Lack{
-	Kind:  findings.LackEnvironmentsOmitted,
-	Text:  fmt.Sprintf("only %d environments were examined, production first and temporary ones last: select one of the others", maxEnvironments),
-	Brief: olderOmittedEnvironments,
-}
+var omittedEnvironments = findings.NewLack(findings.LackEnvironmentsOmitted,
+	"only %d environments were examined, production first and temporary ones last: select one of the others", maxEnvironments)
 
 type finder func(context.Context, spans.Counter, tenant.ID, findings.Request) (*findings.Answer, error)
 
@@ -138,11 +134,8 @@ func (d *detector) layoutFor(ctx context.Context, r findings.Request, period fin
 	if err != nil && ctx.Err() == nil { // the range may exceed a limit, which the detection then names
 		c, err = d.readCensus(ctx, findings.Period{Start: r.End.Add(-time.Hour), End: r.End}, count)
 	}
-	if err != nil && !errors.Is(err, rollups.ErrNoEnvironments) {
-		return nil, err
-	}
 	if err != nil {
-		c = &census{step: 1}
+		return nil, err
 	}
 	temporary := d.lifetimes(period)
 	return &layout{period: period, all: c, recent: c, temporary: temporary, heirs: map[deployment]string{}, links: map[link]float64{}}, nil

@@ -117,8 +117,6 @@ type Options struct {
 	// Notifier gets the alerts.
 	Notifier       *notify.Notifier
 	ExternalLabels map[string]string
-	// OlderFrontend, if not nil, reports whether the cluster has a frontend of a release without this package.
-	OlderFrontend func() bool
 	// Link returns the URL at which a person can see an incident.
 	Link func(id tenant.ID, incident string) string
 

@@ -15,7 +15,6 @@ const maxLacks, bytesOfLack = 40, 200
 
 // lack is something that the rounds between two times, in milliseconds, have not examined.
 type lack struct {
-	// Kind is empty in a record that release 0.4.0 has written. Read it with the method kind.
 	Kind  findings.LackKind `json:"kind,omitempty"`
 	Text  string            `json:"text"`
 	From  int64             `json:"from"`
@@ -25,7 +24,7 @@ type lack struct {
 }
 
 // isLike reports whether two lacks differ only in their times.
-func (l *lack) isLike(other lack) bool { return l.kind() == other.kind() && l.Text == other.Text }
+func (l *lack) isLike(other lack) bool { return l.Kind == other.Kind && l.Text == other.Text }
 
 // lacksOf returns what a detection has left out in a period. It keeps only the brief texts, because a reason may quote
 // spans, and advice is for a request.
@@ -86,11 +85,7 @@ func (c *coverage) lacksIn(p findings.Period) findings.Lacks {
 	var all findings.Lacks
 	for _, l := range c.Lacks {
 		if l.From < p.End.UnixMilli() && (l.Until > p.Start.UnixMilli() || l.Until == c.Until) {
-			text := l.Text
-			if l.Kind == omittedEnvironments.Kind && text == omittedEnvironments.Brief { // these words are for release 0.4.0
-				text = omittedEnvironments.Text
-			}
-			all.Add(findings.Lack{Kind: l.kind(), From: l.From, Until: l.Until, Text: text, Brief: l.Text})
+			all.Add(findings.Lack{Kind: l.Kind, From: l.From, Until: l.Until, Text: l.Text, Brief: l.Text})
 		}
 	}
 	return all

@@ -213,28 +213,16 @@ func TestLacksOfRelease040(t *testing.T) {
 		"causes or examples are missing":                                                                                                           findings.LackDetails,
 		"words that 0.4.0 has only copied":                                                                                                         findings.LackOther,
 	} {
-		var c coverage
-		err := json.Unmarshal(fmt.Appendf(nil, `{"until":2000,"lacks":[{"text":%q,"from":1000,"until":2000}]}`, text), &c)
-		got := c.lacksIn(findings.Period{Start: time.UnixMilli(0), End: time.UnixMilli(3000)})
+		var s state
+		err := json.Unmarshal(fmt.Appendf(nil, `{"until":2000,"lacks":[{"text":%q,"from":1000,"until":2000}]}`, text), &s.Examined)
+		s.upgrade()
+		if want == findings.LackEnvironmentsOmitted {
+			text = omittedEnvironments.Text
+		}
+		got := s.Examined.lacksIn(findings.Period{Start: time.UnixMilli(0), End: time.UnixMilli(3000)})
 		if err != nil || !got.Has(want) || got.String() != text {
 			t.Errorf("got %+v, want the kind %s: %v", got, want, err)
 		}
-	}
-}
-
-// Release 0.4.0 reads text, from and until, and knows the omitted environments by their words.
-func TestRelease040ReadsTheLacks(t *testing.T) {
-	reworded := omittedEnvironments
-	reworded.Text = "other words"
-	p := findings.Period{Start: time.UnixMilli(1000), End: time.UnixMilli(2000)}
-	got, err := json.Marshal(lacksOf(&findings.Answer{Lacks: findings.Lacks{reworded}}, p, false))
-	const want = `[{"kind":"environments_omitted","text":"only the 16 busiest environments were examined: select one of the others","from":1000,"until":2000}]`
-	if err != nil || string(got) != want {
-		t.Errorf("got %s: %v", got, err)
-	}
-	c := coverage{Lacks: lacksOf(&findings.Answer{Lacks: findings.Lacks{reworded}}, p, false)}
-	if shown := c.lacksIn(p).String(); shown != omittedEnvironments.Text {
-		t.Errorf("a reader gets %q", shown)
 	}
 }
 

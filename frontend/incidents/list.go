@@ -71,9 +71,6 @@ type History struct {
 // for that user.
 func (k *Keeper) List(ctx context.Context, source frontend.Counter, tenants tenant.ID, q *Query) (*History, error) {
 	h := &History{Incidents: []Incident{}, Notify: true}
-	if k.o.OlderFrontend != nil && k.o.OlderFrontend() {
-		h.Lacks.Add(findings.NewLack(findings.LackOlderFrontend, "a frontend runs an earlier release, which neither stores nor sends the incidents of its tenants; upgrade all frontends"))
-	}
 	for i, id := range tenants.Each() {
 		l := k.o.Limits(id).Findings
 		h.Notify = h.Notify && l.Notify && k.o.Notifier.Notifies(id)

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/clewtrace/clew/frontend/analysis/findings"
@@ -124,12 +123,7 @@ func (p pair) untoldOfPlace() int {
 	return max(rankOf(p.found.Severity)-rankOf(p.toldSeverity()), 0)
 }
 
-func (p pair) changesEnvironment() bool {
-	if p.Standing == nil { // after a rollback, only the ID may tell its environment
-		return !strings.HasSuffix(p.ID, placeOf(p.found))
-	}
-	return p.Finding.Environment != p.found.Environment
-}
+func (p pair) changesEnvironment() bool { return p.Finding.Environment != p.found.Environment }
 
 // isHole reports whether a finding only shows that the spans of another incident were deleted.
 func (s *state) isHole(f *findings.Finding) (is bool) {

@@ -20,8 +20,7 @@ import (
 )
 
 // This file copies the resource attributes of limits.findings.label_attributes from the blamed service to an incident.
-// They are stored apart from the labels of its alerts, where the deletions of release 0.5.0 would miss them after a
-// rollback. That release drops them instead.
+// They are stored apart from the labels of its alerts.
 
 const (
 	// ownerMinutes is how many minutes of spans say who owns a service.

@@ -475,8 +475,8 @@ func TestIncidentsOfEarlierReleaseAreContinued(t *testing.T) {
 	})
 }
 
-// Release 0.3.0 reads only version 1, and drops the fields that it does not know.
-func TestAlertsKeepTheirEnvironmentsAcrossARollback(t *testing.T) {
+// Release 0.3.0 has stored the environment only in the labels of an alert.
+func TestAlertsOfEarlierReleaseKeepTheirEnvironments(t *testing.T) {
 	inShop(t, 1, func(t *testing.T, s *shop) {
 		for _, environment := range []string{"production", "staging"} {
 			s.send(visits{to: 42, environment: environment, faults: []fault{{place: "s1", from: 30, to: 60, failing: 1, message: environment}}})
@@ -494,30 +494,6 @@ func TestAlertsKeepTheirEnvironmentsAcrossARollback(t *testing.T) {
 		got := s.stored().Incidents
 		if len(got) != 2 || slices.ContainsFunc(got, func(r *record) bool { return r.Finding.Message != r.Labels["environment"] }) {
 			t.Errorf("%+v", got)
-		}
-	})
-}
-
-func TestIncidentsWithoutAlertsKeepTheirEnvironmentsAcrossARollback(t *testing.T) {
-	inShop(t, 1, func(t *testing.T, s *shop) {
-		s.limits.Notify = false
-		for _, environment := range []string{"production", "staging"} {
-			s.send(visits{to: 46, environment: environment, faults: []fault{{place: "s1", from: 25, to: 30, failing: 1, message: environment}}})
-		}
-		s.roundAt(40)
-		for m := 41.0; m <= 42; m++ { // in both orders
-			old, want := &state{Incidents: s.stored().Incidents}, map[string]string{}
-			slices.Reverse(old.Incidents)
-			for _, r := range old.Incidents {
-				want[r.ID] = r.Finding.Environment
-				r.Finding.Environment, r.Standing = "", nil
-			}
-			s.store(old)
-			s.roundAt(m)
-			got := s.stored().Incidents
-			if len(got) != 2 || slices.ContainsFunc(got, func(r *record) bool { return r.Finding.Message != want[r.ID] || r.Finding.Environment != want[r.ID] }) {
-				t.Errorf("want %v: %+v", want, got)
-			}
 		}
 	})
 }

@@ -11,14 +11,11 @@ import (
 	"github.com/clewtrace/clew/frontend/analysis/conditions"
 	"github.com/clewtrace/clew/frontend/analysis/findings"
 	"github.com/clewtrace/clew/internal/cluster/duty"
-	"github.com/clewtrace/clew/internal/mask"
 	"github.com/clewtrace/clew/storage/retention"
 )
 
 const (
-	// dutyName is also the name of the tenant's state object, and version is the version of its format. Release 0.3.0
-	// reads it too, and drops the fields that it does not know. So all text from spans must be in the list of
-	// incidents, which the deletions of that release reach.
+	// dutyName is also the name of the tenant's state object, and version is the version of its format.
 	dutyName = "findings"
 	version  = 1
 
@@ -46,7 +43,7 @@ type state struct {
 	Deleted downtime `json:"deleted,omitzero"`
 	// Downtime is the last one. It is stored because frontends that start in turn pass the tenant on.
 	Downtime downtime `json:"downtime,omitzero"`
-	// Retention is the record of limits.findings.retention. Releases up to 0.6.0 drop it.
+	// Retention is the record of limits.findings.retention. 0.6.0 drops it.
 	Retention retention.Limit `json:"retention,omitzero"`
 
 	// unsettled is set in a reader's copy that has newer deletions than the stored state. Queriers may not obey them yet.
@@ -92,15 +89,14 @@ type record struct {
 	Rival string `json:"rival,omitempty"`
 	// Dismissed is set while a review holds back its alert.
 	Dismissed bool `json:"dismissed,omitempty"`
-	// Conditions are those that its findings have explained. Releases up to 0.5.0 drop them, and the detection then
-	// finds them again.
+	// Conditions are those that its findings have explained.
 	Conditions []conditions.Condition `json:"conditions,omitempty"`
 	// These four are those of Finding, whose JSON lacks them.
 	Provisional bool               `json:"provisional,omitempty"`
 	Facts       *findings.Facts    `json:"facts,omitempty"`
 	Standing    *findings.Standing `json:"standing,omitempty"`
 	Hourly      bool               `json:"hourly,omitempty"`
-	// Masked is set if Finding has been masked. Releases up to 0.6.0 do not mask, and drop it.
+	// Masked is set if Finding has been masked. 0.6.0 does not mask, and drops it.
 	Masked bool `json:"masked,omitempty"`
 	// OngoingTitle is the title in the present tense, which releases up to 0.5.0 store instead of Facts.
 	OngoingTitle string `json:"ongoingTitle,omitempty"`
@@ -167,23 +163,11 @@ func load(ctx context.Context, object *duty.State) (*state, error) {
 		r.Finding.IncidentID, r.Finding.Hourly = cmp.Or(r.PartOf, r.ID), r.Hourly
 		r.Finding.Facts = r.Facts
 		r.Finding.Provisional = r.Provisional
-		if !r.Masked {
-			r.Finding.Mask(nil)
-			r.OngoingTitle = mask.Text(r.OngoingTitle)
-		}
-		if r.AlertSince == 0 { // release 0.4.0 stores the first guess as Since, and corrects it in answers
-			r.AlertSince = r.Since
-			if elapsed(r.Since, r.Finding.Since).Abs() <= settlesAfter {
-				r.Since = r.Finding.Since
-			}
-		}
-		r.Finding.Standing = findings.Standing{}.Ended() // release 0.3.0 has stored none
 		if r.Standing != nil {
 			r.Finding.Standing = *r.Standing
-		} else { // it drops the environment of a finding, but keeps the labels of its alert
-			r.Finding.Environment = cmp.Or(r.Finding.Environment, r.Labels["environment"])
 		}
 	}
+	s.upgrade()
 	return s, nil
 }
 
@@ -216,7 +200,7 @@ func (s *state) encode(now time.Time, maxBytes int) ([]byte, error) {
 	size := 200 + len(s.Examined.Spans)*bytesOfHour + len(s.Examined.Lacks)*bytesOfLack
 	for _, r := range s.Incidents {
 		r.Finding.Series = shortened(r.Finding.Series)
-		r.Finding.Describe(now) // releases up to 0.5.0 read only the sentences
+		r.Finding.Describe(now) // so that the stored sentences agree with the facts
 		r.Finding.ShortDetails = nil
 		r.Facts = r.Finding.Facts
 		r.Masked = true // by Find or by load

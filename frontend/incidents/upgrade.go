@@ -1,12 +1,43 @@
 package incidents
 
 import (
+	"cmp"
 	"strings"
 
 	"github.com/clewtrace/clew/frontend/analysis/findings"
+	"github.com/clewtrace/clew/internal/mask"
 )
 
-// olderOmittedEnvironments is the text by which release 0.4.0 recognises findings.LackEnvironmentsOmitted in a record.
+// upgrade fills in what an earlier release has not stored.
+func (s *state) upgrade() {
+	for _, r := range s.Incidents {
+		if !r.Masked { // up to 0.6.0
+			r.Finding.Mask(nil)
+			r.OngoingTitle = mask.Text(r.OngoingTitle)
+		}
+		if r.AlertSince == 0 { // 0.4.0 stores the first guess as Since, and corrects it in answers
+			r.AlertSince = r.Since
+			if elapsed(r.Since, r.Finding.Since).Abs() <= settlesAfter {
+				r.Since = r.Finding.Since
+			}
+		}
+		if r.Standing == nil { // 0.3.0 has the environment only in the labels of the alert
+			r.Finding.Standing = findings.Standing{}.Ended()
+			r.Finding.Environment = cmp.Or(r.Finding.Environment, r.Labels["environment"])
+		}
+	}
+	for i := range s.Examined.Lacks {
+		l := &s.Examined.Lacks[i]
+		if l.Kind == "" { // 0.4.0
+			l.Kind = kindOfOlderLack(l.Text)
+		}
+		if l.Text == olderOmittedEnvironments {
+			l.Text = omittedEnvironments.Brief
+		}
+	}
+}
+
+// olderOmittedEnvironments is the text that releases up to 0.6.0 store for omittedEnvironments.
 const olderOmittedEnvironments = "only the 16 busiest environments were examined: select one of the others"
 
 // olderLacks has a part of each text that release 0.4.0 stores. The first match counts. Where that release stores one
@@ -33,14 +64,9 @@ var olderLacks = []struct {
 	{"percentiles may be off", findings.LackDetails},
 }
 
-// kind returns the kind of a stored lack. Release 0.4.0 stores none, and drops those of a record that it rewrites, so
-// this is the one place that derives a kind from a stored text.
-func (l *lack) kind() findings.LackKind {
-	if l.Kind != "" {
-		return l.Kind
-	}
+func kindOfOlderLack(text string) findings.LackKind {
 	for _, older := range olderLacks {
-		if strings.Contains(l.Text, older.words) {
+		if strings.Contains(text, older.words) {
 			return older.kind
 		}
 	}
