@@ -17,7 +17,7 @@ import (
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
-// TestRulesOfRenamedOperations evaluates the rules that release 5d311dea has stored for the operations graphql.execute
+// TestRulesOfRenamedOperations migrates and evaluates the rules that release 5d311dea has stored for the operations graphql.execute
 // and HOST:{id}/*, as it named them: an alert in PromQL, one in TraceQL, and an SLO for each. The file is never regenerated.
 func TestRulesOfRenamedOperations(t *testing.T) {
 	c := testConfig(t)
@@ -40,6 +40,7 @@ func TestRulesOfRenamedOperations(t *testing.T) {
 				Rules []struct {
 					Name, State string
 					Warnings    []string
+					Stored      struct{ Revision int }
 					Objective   *struct{ Total struct{ Calls float64 } }
 				}
 			}
@@ -47,8 +48,8 @@ func TestRulesOfRenamedOperations(t *testing.T) {
 				return fmt.Errorf("want 6 rules: %s", body)
 			}
 			for _, r := range overview.Rules {
-				if r.State != "firing" || len(r.Warnings) > 0 {
-					return fmt.Errorf("%s is %s, with the warnings %q", r.Name, r.State, r.Warnings)
+				if r.State != "firing" || len(r.Warnings) > 0 || r.Stored.Revision != 2 {
+					return fmt.Errorf("revision %d of %s is %s, with the warnings %q", r.Stored.Revision, r.Name, r.State, r.Warnings)
 				}
 				if r.Objective != nil && r.Objective.Total.Calls != minutes*20 {
 					return fmt.Errorf("%s counts %+v, want %d calls", r.Name, r.Objective.Total, minutes*20)
@@ -84,38 +85,23 @@ func pushRenamedFailures(t *testing.T, addr map[string]string, minutes int) {
 	pushBatch(t, addr, batch.OTLP())
 }
 
-// TestRulesOfRenamedPeers evaluates a rule file of release bf2859b0. A rule must have the value that this release gives
-// it, or a warning.
+// TestRulesOfRenamedPeers has a rule file of release bf2859b0. A rule whose text shows a former name must not be healthy.
 func TestRulesOfRenamedPeers(t *testing.T) {
 	c := testConfig(t)
 	c.SelfTracing.Enabled = false
-	runFor(t, c, func(addr map[string]string) {
-		pushFailuresOfPeers(t, addr)
-		flushAll(t, addr)
-	})
-	want := map[string]struct {
-		value   float64
-		warning string
-	}{
-		"Local":    {value: 7},
-		"Recorded": {value: 7},
-		"Replies":  {value: 16},
-		"Orders":   {value: 32},
-		"Others":   {value: 64},
-		"Cache":    {8, `also selects "redis"`},
-		"Anyone":   {15, `also selects "redis"`},
-		"OneOrder": {0, `such as "orders.{id}", so change the rule`},
-		"Exchange": {0, "so change the rule to the names"},
+	want := map[string]string{
+		"Local":    `localhost(:[0-9]+)?`,
+		"Recorded": `localhost(:[0-9]+)?`,
+		"Others":   `localhost(:[0-9]+)?`,
+		"Anyone":   `localhost(:[0-9]+)?`,
+		"Cache":    `1(:[0-9]+)?`,
+		"Replies":  `temporary`,
 	}
 	c.Ruler.Path = "testdata/bf2859b0.rules.yaml"
 	runFor(t, c, func(addr map[string]string) {
-		testwait.NoError(t, "the rules watch their calls", func() error {
+		testwait.NoError(t, "the rules have their present names in an error", func() error {
 			_, body := send(t, "GET", "http://"+addr["ports.tempo"]+"/prometheus/api/v1/rules", "")
-			type rule struct {
-				Name     string
-				Warnings []string
-				Alerts   []struct{ Value json.Number }
-			}
+			type rule struct{ Name, Health, LastError string }
 			var answer struct {
 				Data struct{ Groups []struct{ Rules []rule } }
 			}
@@ -123,51 +109,13 @@ func TestRulesOfRenamedPeers(t *testing.T) {
 				return fmt.Errorf("want one group: %s", body)
 			}
 			for _, r := range answer.Data.Groups[0].Rules {
-				var value float64
-				if len(r.Alerts) == 1 {
-					value, _ = r.Alerts[0].Value.Float64()
-				}
-				w := want[r.Name]
-				warnings := strings.Join(r.Warnings, "\n")
-				if value != w.value || !strings.Contains(warnings, w.warning) || (warnings == "") != (w.warning == "") {
-					return fmt.Errorf("%s has the value %v and the warnings %q, want %+v", r.Name, value, warnings, w)
+				if spelling := want[r.Name]; spelling != "" && (r.Health != "err" || !strings.Contains(r.LastError, spelling)) {
+					return fmt.Errorf("got %+v, want an error with %s", r, spelling)
 				}
 			}
 			return nil
 		})
 	})
-}
-
-// pushFailuresOfPeers gives each peer another power of two, so that a sum shows which of them were counted.
-func pushFailuresOfPeers(t *testing.T, addr map[string]string) {
-	const (
-		client   = ptrace.SpanKindClient
-		producer = ptrace.SpanKindProducer
-		consumer = ptrace.SpanKindConsumer
-	)
-	batch := spans.New()
-	var n uint64
-	for power, s := range []spans.Span{
-		{Service: "shop", Kind: client, Attributes: spans.Attributes{"server.address": "localhost", "db.system": "postgresql", "db.name": "orders"}},
-		{Service: "shop", Kind: client, Attributes: spans.Attributes{"server.address": "localhost", "server.port": 3307, "db.system": "mysql", "db.name": "users"}},
-		{Service: "shop", Kind: client, Attributes: spans.Attributes{"server.address": "localhost", "server.port": 8081}},
-		{Service: "cart", Kind: client, Attributes: spans.Attributes{"server.address": "127.0.0.1", "db.system": "redis"}},
-		{Service: "shop", Kind: producer, Attributes: spans.Attributes{"messaging.system": "rabbitmq", "messaging.destination.name": "amq.gen-Xa2"}},
-		{Service: "mail", Kind: consumer, Attributes: spans.Attributes{"messaging.destination.name": "orders.42", "messaging.destination.template": "orders.{id}"}},
-		{Service: "shop", Kind: client, Attributes: spans.Attributes{"server.address": "db.example", "db.system": "postgresql", "db.name": "orders"}},
-		{Service: "bank", Kind: producer, Attributes: spans.Attributes{"messaging.destination.name": "<default>", "messaging.rabbitmq.destination.routing_key": "tasks"}},
-	} {
-		s.Name = "call"
-		s.Start = time.Now().Add(-3 * time.Minute)
-		s.Status = spans.ErrorIf(true)
-		for range 1 << power {
-			n++
-			s.Trace = spans.TraceID(n)
-			s.ID = spans.ID(n)
-			batch.Add(s)
-		}
-	}
-	pushBatch(t, addr, batch.OTLP())
 }
 
 func pushBatch(t *testing.T, addr map[string]string, otlp []byte) {

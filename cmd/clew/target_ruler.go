@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"net/http"
 	"net/url"
 
@@ -22,8 +21,9 @@ func (p *process) buildRuler(context.Context) (err error) {
 		PromQL: p.c.Frontend.PromQL, Memory: p.queryMemory(), Limits: p.limits, Store: p.store, Clock: p.clock, Multitenancy: p.c.Multitenancy,
 		MaxMetricsRange: p.c.Querier.MaxMetricsRange, JaegerUI: p.c.UI.Path != "", Notifier: p.notifications, Logger: p.component("ruler"), Registerer: p.reg,
 		Origin: p.c.Origin, RetentionDelay: p.c.Compactor.RetentionRulesDelay,
-		// Stored rules share the topic of limits, which frontends of every release can receive.
-		Notify: p.notifier(ring.LimitsChanged), StoreProblem: func() error { return p.storeProblem("rules") }, ClusterProblem: p.frontendWithoutRules}
+		// Stored rules share the topic of limits.
+		Notify: p.notifier(ring.LimitsChanged), StoreProblem: func() error { return p.storeProblem("rules") },
+		MayMigrate: func() bool { return p.writes.Writes().MayMigrate() }}
 	o.Events = p.events(o.Querier)
 	if p.remoteWrite != nil {
 		o.Record = p.remoteWrite.Record
@@ -49,35 +49,6 @@ func (p *process) previewRulesDeletion(ctx context.Context, r *deletion.Record) 
 // eraseStoredRules removes the values that a deletion's query names from the stored rules.
 func (p *process) eraseStoredRules(ctx context.Context, r *deletion.Record) error {
 	return ruler.EraseStoredRules(ctx, ruler.Options{Store: p.store, Limits: p.limits, Logger: p.component("ruler")}, r.Tenant, r)
-}
-
-// storedRulesReaders describes the first release that reads each version of stored rules. The ring knows a
-// release only by its block format.
-var storedRulesReaders = map[uint32]struct {
-	blockFormat int
-	what        string
-}{
-	1: {4, "stored rules"},
-	2: {5, "stored rules with an environment"},
-	3: {6, "stored rules with requests or span:class"},
-	4: {7, "stored rules with span:outcome, span:callOutcome, span:code, the class stream, + on strings or count_distinct_over_time()"},
-}
-
-// olderFrontend returns an error if the ring has a frontend that would ignore the stored rules of its tenants.
-func (p *process) olderFrontend() error { return p.frontendWithoutRules(1) }
-
-// frontendWithoutRules returns an error if the ring has a frontend that cannot read a version of stored rules.
-func (p *process) frontendWithoutRules(version uint32) error {
-	if p.cluster == nil {
-		return nil
-	}
-	reader := storedRulesReaders[version]
-	for _, i := range p.cluster.ring.View().With(ring.Frontend) {
-		if i.Reads.Block < reader.blockFormat {
-			return fmt.Errorf("the frontend %s runs an earlier release, which does not evaluate %s: upgrade all frontends first", i.Name, reader.what)
-		}
-	}
-	return nil
 }
 
 // rulerRoutes returns the ruler's routes, under the prefix of the Prometheus API.

@@ -50,9 +50,6 @@ func (m *Mute) selectsNoEnvironment() bool {
 	return m.Environment == derived.NoEnvironment && !m.noneIsLiteral
 }
 
-// IsNarrowed reports whether a mute has a condition that releases up to 0.5.0 do not know.
-func (m *Mute) IsNarrowed() bool { return m.ServiceNamespace != nil || m.selectsNoEnvironment() }
-
 func (m *Mute) isActive(now time.Time) bool { return now.UnixMilli() < m.Until }
 
 // Matches reports whether an alert meets all conditions.

@@ -1,7 +1,6 @@
 package notify
 
 import (
-	"encoding/json"
 	"slices"
 	"strings"
 	"testing"
@@ -67,8 +66,9 @@ func TestMuteOfNoEnvironment(t *testing.T) {
 func wantMuted(t *testing.T, conditions string, alerts map[string]Alert, want string) {
 	inLab(t, func(l *lab) {
 		l.mute(l.start(), `{"for": "1h", `+conditions+`}`)
-		mutes, err := ActiveMutes(l.Context(), l.store, acme)
+		stored, err := read(l.Context(), l.store, acme)
 		must(l, err)
+		mutes := stored.Mutes
 		var muted []string
 		for name, a := range alerts {
 			if mutes[0].Matches(a.details()) {
@@ -90,39 +90,6 @@ func TestStoredMutesKeepTheirMeaning(t *testing.T) {
 		l.mute(f, `{"for": "1h", "name": "Other"}`) // which writes them again
 		f.offer(firing("Bank", "service", "api", "service_namespace", "bank"), incident("service", "pay"))
 		l.want(time.Minute, "chat firing ClewFinding")
-	})
-}
-
-// Release 0.5.0 reads version 1 of the outbox, and keeps only the fields that it knows.
-func TestEarlierReleaseKeepsANarrowMuteAndDoesNotWidenIt(t *testing.T) {
-	type earlierOutbox struct {
-		Mutes []struct {
-			ID, Name, Service, Environment string
-			Until                          int64
-		}
-	}
-	earlier := duty.Document(acme, Object, 1,
-		func(o earlierOutbox) ([]byte, uint32, error) { return []byte(asJSON(o)), 1, nil },
-		func(data []byte) (o earlierOutbox, err error) {
-			err = json.Unmarshal(data, &o)
-			return o, err
-		})
-	inLab(t, func(l *lab) {
-		f := l.start()
-		l.mute(f, `{"for": "1h", "service": "api", "serviceNamespace": "shop"}`)
-		l.mute(f, `{"for": "1h", "serviceNamespace": "shop"}`)
-		_, err := earlier.Update(l.Context(), l.store, func(o earlierOutbox) (earlierOutbox, bool, error) {
-			for _, m := range o.Mutes {
-				if m.Service == "" || receivers.Meets("api", m.Service) {
-					l.Errorf("it mutes bank/api with %+v", m)
-				}
-			}
-			return o, true, nil
-		})
-		must(l, err)
-		f.offer(firing("Shop", "service", "api", "service_namespace", "shop"), firing("Bank", "service", "api", "service_namespace", "bank"))
-		l.want(time.Minute, "chat firing Bank")
-		l.wantStatus(f, `"service":"api","serviceNamespace":"shop"`)
 	})
 }
 

@@ -161,23 +161,18 @@ func unmarshal(data []byte) (o outbox, _ error) {
 	return o, nil
 }
 
-// conditionMark ends a stored condition that releases up to 0.5.0 do not know. They trim what users write, so none of
-// their mutes has it. They keep such a mute, and it selects nothing there. With a new field they would mute every
-// namespace, and with a new version of the outbox they would notify nobody.
+// conditionMark ends a stored condition that has another meaning without it. No user's text has it, because those are trimmed.
 const conditionMark = "\n"
 
 // encode gives a mute its stored form.
 func (m *Mute) encode() {
-	if m.ServiceNamespace != nil {
-		m.Service += conditionMark + *m.ServiceNamespace + conditionMark
-		m.ServiceNamespace = nil
-	}
 	if m.selectsNoEnvironment() {
 		m.Environment += conditionMark
 	}
 }
 
-// decode undoes encode.
+// decode undoes encode, and upgrades the mutes of earlier releases: 0.6.0 appends the namespace to the service, and those
+// before it take the environment <none> literally.
 func (m *Mute) decode() {
 	both, isMarked := strings.CutSuffix(m.Service, conditionMark)
 	if at := strings.LastIndex(both, conditionMark); isMarked && at >= 0 {
@@ -215,37 +210,16 @@ func (n *Notifier) update(ctx context.Context, id tenant.ID, change func(*outbox
 	return err
 }
 
-// Unfinished counts the alerts of a tenant of which a receiver has not had the resolution. source selects those
-// of one Source, unless it is empty.
+// Unfinished counts the alerts of a Source of which a receiver has not had the resolution.
 func Unfinished(ctx context.Context, store backend.Store, id tenant.ID, source string) (alerts int, err error) {
 	o, err := read(ctx, store, id)
 	if errors.Is(err, duty.ErrDamaged) {
 		return 0, nil // it will be replaced
 	}
 	for _, e := range o.Entries {
-		if len(e.To) > 0 && (source == "" || e.Source == source) {
+		if len(e.To) > 0 && e.Source == source {
 			alerts++
 		}
 	}
 	return alerts, err
-}
-
-// ActiveMutes returns the mutes of a tenant that have not ended.
-func ActiveMutes(ctx context.Context, store backend.Store, id tenant.ID) ([]Mute, error) {
-	o, err := read(ctx, store, id)
-	if errors.Is(err, duty.ErrDamaged) {
-		return nil, nil // it will be replaced
-	}
-	o.removeExpiredMutes(time.Now())
-	return o.Mutes, err
-}
-
-// MutedPatterns returns the conditions of a tenant's active mutes that have a wildcard.
-func MutedPatterns(ctx context.Context, store backend.Store, id tenant.ID) ([]string, error) {
-	mutes, err := ActiveMutes(ctx, store, id)
-	var conditions []string
-	for _, m := range mutes {
-		conditions = append(conditions, m.Name, m.Service, m.Environment, m.Severity)
-	}
-	return receivers.PatternsAmong(conditions), err
 }

@@ -4,7 +4,7 @@ import (
 	"encoding/json"
 	"os"
 	"path"
-	"slices"
+	"strings"
 	"testing"
 
 	"github.com/clewtrace/clew/frontend/notify/receivers"
@@ -14,12 +14,9 @@ import (
 // TestOutboxOfRelease reads the objects that releases have stored. Each has the delivered alerts of an SLO and of an
 // incident, and a mute: with wildcards in 03fa2427, and of a service namespace in 4d53d9ba.
 func TestOutboxOfRelease(t *testing.T) {
-	for commit, mute := range map[string]struct {
-		patterns []string
-		narrowed bool
-	}{
-		"03fa2427": {patterns: []string{"many*", "pr-*"}},
-		"4d53d9ba": {narrowed: true},
+	for commit, mute := range map[string]string{
+		"03fa2427": `"name":"many*"`,
+		"4d53d9ba": `"serviceNamespace":"`,
 	} {
 		inLab(t, func(l *lab) {
 			raw, err := os.ReadFile("testdata/" + commit + ".state")
@@ -29,17 +26,16 @@ func TestOutboxOfRelease(t *testing.T) {
 			must(l, err)
 			stored, err := read(l.Context(), l.store, acme)
 			must(l, err)
-			if stored.Mutes[0].IsNarrowed() != mute.narrowed {
-				l.Errorf("%s has the mute %+v", commit, stored.Mutes[0])
+			m := &stored.Mutes[0]
+			if got := asJSON(m); !strings.Contains(got, mute) || strings.Contains(got, `\n`) {
+				l.Errorf("%s has the mute %s", commit, got)
 			}
-			stored.Mutes[0].encode()
+			m.encode()
+			if m.ServiceNamespace != nil { // as 0.6.0 has stored it
+				m.Service, m.ServiceNamespace = m.Service+"\n"+*m.ServiceNamespace+"\n", nil
+			}
 			if got := asJSON(stored); got != string(want) {
 				l.Errorf("%s: got\n%s\nwant\n%s", commit, got, want)
-			}
-			patterns, err := MutedPatterns(l.Context(), l.store, acme)
-			must(l, err)
-			if !slices.Equal(patterns, mute.patterns) {
-				l.Errorf("the mute of %s has the patterns %q", commit, patterns)
 			}
 		})
 	}

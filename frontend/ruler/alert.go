@@ -40,7 +40,7 @@ type alert struct {
 	// Unsent is set if the alert would repeat that of an incident; see rulefile.Set.RepeatsIncidents.
 	Unsent bool `cbor:",omitempty"`
 	// Unasked names the labels that must be masked when it is sent. Masked is set if that is known, and Annotations and
-	// Link have nothing of their values. Releases up to 0.6.0 drop both.
+	// Link have nothing of their values. 0.6.0 drops both.
 	Unasked []string `cbor:",omitempty"`
 	Masked  bool     `cbor:",omitempty"`
 	// LastCalls says which operations of the rule had calls when the alert was last found; see subject.lastCalls.

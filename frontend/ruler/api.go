@@ -43,6 +43,9 @@ func (v *view) warningsOf(rule *rulefile.Rule) []string {
 	return slices.Concat(v.rules.check(v.metrics).warnings[rule], v.state.vanishedAmong(vanished.OfRule(rule, v.metrics), rule.Requests))
 }
 
+// formerNamesOf says why a *rulefile.Rule or a *rulefile.Objective is not healthy although it is evaluated, or returns "".
+func (v *view) formerNamesOf(rule any) string { return v.rules.check(v.metrics).formerNames[rule] }
+
 // viewOf returns the view of the user in ctx. After an error it has no state.
 func (r *Ruler) viewOf(ctx context.Context, id tenant.ID) (v *view, err error) {
 	v = &view{ui: r.searchPageOf(id), rules: r.rulesOf(id), limited: isRestricted(ctx), metrics: &r.o.Limits.Of(id).Metrics}

@@ -41,30 +41,10 @@ func (r *Ruler) mayChange(ctx context.Context, id tenant.ID) error {
 	case !r.cfg.Stored.Enabled:
 		return stored.Errorf(http.StatusForbidden, "this Clew takes rules only from files (ruler.stored.enabled is false)")
 	}
-	return unavailable(r.o.StoreProblem)
-}
-
-// mayWrite is like mayChange, but for adding or editing a rule, which somebody must then evaluate.
-func (r *Ruler) mayWrite(ctx context.Context, id tenant.ID) error {
-	if err := r.mayChange(ctx, id); err != nil {
-		return err
-	}
-	return r.clusterReads()
-}
-
-// clusterReads returns an error unless every frontend can read stored rules that include the given ones.
-func (r *Ruler) clusterReads(rules ...*stored.Rule) error {
-	if r.o.ClusterProblem == nil {
+	if r.o.StoreProblem == nil {
 		return nil
 	}
-	return unavailable(func() error { return r.o.ClusterProblem(stored.List{Rules: rules}.Version()) })
-}
-
-func unavailable(problem func() error) error {
-	if problem == nil {
-		return nil
-	}
-	if err := problem(); err != nil {
+	if err := r.o.StoreProblem(); err != nil {
 		return stored.Errorf(http.StatusServiceUnavailable, "%v", err)
 	}
 	return nil
@@ -184,7 +164,7 @@ func (a *WebAPI) Routing(ctx context.Context, id tenant.ID, body []byte) (any, e
 // Save stores the rule in body and returns it. It replaces the rule with ruleID, or adds one if that is empty.
 // If body has a revision, it must be that of the replaced rule.
 func (a *WebAPI) Save(ctx context.Context, id tenant.ID, ruleID, user string, body []byte) (any, error) {
-	if err := a.mayWrite(ctx, id); err != nil {
+	if err := a.mayChange(ctx, id); err != nil {
 		return nil, err
 	}
 	rule, err := a.decode(body, "")
@@ -192,9 +172,6 @@ func (a *WebAPI) Save(ctx context.Context, id tenant.ID, ruleID, user string, bo
 		return nil, err
 	}
 	rule.ReadsEnvironments = rule.rule != nil && rule.rule.ReadsEnvironments(&a.o.Limits.Of(id).Metrics)
-	if err := a.clusterReads(rule.Rule); err != nil {
-		return nil, err
-	}
 	if ruleID != "" && rule.ID != "" && rule.ID != ruleID {
 		return nil, stored.Errorf(http.StatusBadRequest, "id: the body and the URL name different rules")
 	}

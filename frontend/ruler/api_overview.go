@@ -31,9 +31,9 @@ type overviewJSON struct {
 	Removed []episodeJSON `json:"removed"`
 	MayEdit bool          `json:"mayEdit"`
 	Reason  string        `json:"reason,omitempty"` // why MayEdit is false
-	// CanCountRequests is set if all frontends can evaluate a rule with `requests`.
+	// CanCountRequests is always set: a rule may have `requests`.
 	CanCountRequests bool `json:"canCountRequests,omitempty"`
-	// CanUseOutcomes is set if all frontends can evaluate a query with span:outcome.
+	// CanUseOutcomes is always set: a query may have span:outcome.
 	CanUseOutcomes bool `json:"canUseOutcomes,omitempty"`
 	// Notifies is false if the tenant has neither an Alertmanager nor a receiver.
 	Notifies   bool     `json:"notifies"`
@@ -165,6 +165,14 @@ func (v *view) addState(e *entryJSON, key string) {
 	}
 }
 
+// addFormerNames keeps a rule that has a name of an earlier release from being ok.
+func (v *view) addFormerNames(e *entryJSON, rule any) {
+	if problem := v.formerNamesOf(rule); problem != "" {
+		e.Error = cmp.Or(e.Error, v.reason(problem))
+		e.State = worse(e.State, "failing")
+	}
+}
+
 func (a *alert) episode(rule string) episodeJSON {
 	e := episodeOf(rule, a.state(), a.Labels, searchOfLink(a.Link))
 	e.Summary, e.Description, e.Since = a.Annotations["summary"], a.Annotations["description"], later(a.ActiveAt, a.FiredAt).UnixMilli()
@@ -219,6 +227,7 @@ func (v *view) entries() []*entryJSON {
 		}
 		add(e, rule, rule.Place)
 		v.addState(e, rule.Key)
+		v.addFormerNames(e, rule)
 	}
 	for _, o := range v.objectives() {
 		shown := v.objective(o)
@@ -230,6 +239,7 @@ func (v *view) entries() []*entryJSON {
 		for _, b := range burnRules(o) {
 			v.addState(e, b.key())
 		}
+		v.addFormerNames(e, o)
 		add(e, o, o.Place)
 	}
 	return out
@@ -272,12 +282,10 @@ func (a *WebAPI) Rules(ctx context.Context, id tenant.ID, readOnly string) (any,
 	if id.Many() {
 		return nil, errManyTenants
 	}
-	out := overviewJSON{Reason: readOnly, Notifies: a.o.Notifier.Notifies(id)}
-	if err := a.mayWrite(ctx, id); err != nil {
+	out := overviewJSON{Reason: readOnly, Notifies: a.o.Notifier.Notifies(id), CanCountRequests: true, CanUseOutcomes: true}
+	if err := a.mayChange(ctx, id); err != nil {
 		out.Reason = err.Error()
 	}
-	out.CanCountRequests = a.clusterReads(&stored.Rule{Requests: true}) == nil
-	out.CanUseOutcomes = a.clusterReads(&stored.Rule{Alert: &stored.Alert{Query: "span:outcome"}}) == nil
 	unread := a.refreshStored(ctx, id) // another frontend may have saved a rule just now
 	v, err := a.viewOf(ctx, id)
 	if err != nil {

@@ -1,6 +1,7 @@
 package ruler
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"net/http"
@@ -69,9 +70,10 @@ func alertsJSON(alerts []alert) []alertJSON {
 	return out
 }
 
-// add adds a rule to a group, and fills in its state, which is stored under key.
-func (v *view) add(g *groupJSON, key string, rule *ruleJSON) {
+// add adds a rule to a group, and fills in its state, which is stored under key. formerNames is the result of formerNamesOf.
+func (v *view) add(g *groupJSON, key, formerNames string, rule *ruleJSON) {
 	rs := v.state.rule(key)
+	rs.Error = cmp.Or(rs.Error, formerNames)
 	rule.Type, rule.Health, rule.LastError, rule.LastEvaluation = "recording", "ok", v.reason(rs.Error), rs.Evaluated.UTC()
 	if rs.Evaluated.IsZero() {
 		rule.Health = "unknown"
@@ -114,7 +116,7 @@ func (v *view) groups() []*groupJSON {
 			if rule.Alerting {
 				shown.alertingJSON = &alertingJSON{Duration: rule.For.Seconds(), KeepFiringFor: rule.KeepFiringFor.Seconds(), Annotations: rule.Annotations}
 			}
-			v.add(g, rule.Key, shown)
+			v.add(g, rule.Key, v.formerNamesOf(rule), shown)
 		}
 		out = append(out, g)
 	}
@@ -122,7 +124,7 @@ func (v *view) groups() []*groupJSON {
 		g := &groupJSON{File: o.File, Interval: time.Minute.Seconds()}
 		for _, b := range burnRules(o) {
 			g.Name = b.group()
-			v.add(g, b.key(), &ruleJSON{Name: b.name(), Query: b.query(), Labels: b.labels(), Warnings: v.state.silenceOf(o), alertingJSON: &alertingJSON{Annotations: o.Annotations}})
+			v.add(g, b.key(), v.formerNamesOf(o), &ruleJSON{Name: b.name(), Query: b.query(), Labels: b.labels(), Warnings: v.state.silenceOf(o), alertingJSON: &alertingJSON{Annotations: o.Annotations}})
 		}
 		out = append(out, g)
 	}

@@ -25,6 +25,8 @@ type checkedRules struct {
 	byName   map[string][]*rulefile.Rule // the recording rules
 	shapes   map[*rulefile.Rule]promeval.Shape
 	warnings map[*rulefile.Rule][]string
+	// formerNames says how to change each *rulefile.Rule and *rulefile.Objective that has a name of an earlier release.
+	formerNames map[any]string
 }
 
 // check returns the result for some limits. The last one is cached, since every query asks for it.
@@ -40,6 +42,16 @@ func (t *tenantRules) check(m *limits.Metrics) *checkedRules {
 	}
 	for rule := range t.Rules {
 		c.shapeOf(rule)
+	}
+	c.formerNames = map[any]string{}
+	for rule := range t.Rules {
+		c.formerNames[rule] = formerNamesOfRule(rule)
+	}
+	for _, o := range t.Objectives {
+		isFollowed := t.unmigrated != "" && slices.ContainsFunc(t.stored, func(s storedRule) bool { return s.objective == o })
+		if !isFollowed {
+			c.formerNames[o] = formerNameOfObjective(o)
+		}
 	}
 	t.checked.Store(c)
 	return c
@@ -102,11 +114,19 @@ func (c *checkedRules) named(matchers []*labels.Matcher) (rules []*rulefile.Rule
 	return rules
 }
 
-// lines returns the warnings of all rules, each with its file and line.
+// lines returns the warnings of all rules and objectives, each with its file and line.
 func (c *checkedRules) lines() (lines []string) {
 	for rule := range c.set.Rules {
 		for _, w := range c.warnings[rule] {
 			lines = append(lines, fmt.Sprintf("%s: rule %.80q: %s", rule.Place, rule.Name, w))
+		}
+		if problem := c.formerNames[rule]; problem != "" {
+			lines = append(lines, fmt.Sprintf("%s: rule %.80q: %s", rule.Place, rule.Name, problem))
+		}
+	}
+	for _, o := range c.set.Objectives {
+		if problem := c.formerNames[o]; problem != "" {
+			lines = append(lines, fmt.Sprintf("%s: SLO %.80q: %s", o.Place, o.Name, problem))
 		}
 	}
 	return lines

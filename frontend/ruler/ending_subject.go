@@ -142,9 +142,6 @@ type subjectCalls struct {
 
 // readCalls fails instead of giving an incomplete answer.
 func readCalls(ctx context.Context, f *follower, req *rollups.Request) (*subjectCalls, error) {
-	if req.Subject == rollups.Edges && slices.ContainsFunc(req.Services, f.IsFormerPeer) {
-		req.Services = nil
-	}
 	a, err := f.source.Rollups(ctx, f.id, req)
 	if err == nil {
 		err = f.AddSpanNames(ctx, req, a)
@@ -174,7 +171,7 @@ func (s *subject) startsOf(tests []nameTest, calls *subjectCalls) (byTest [][]ro
 	byTest = make([][]rollups.Minute, len(tests))
 	for i := range calls.series {
 		k := &calls.series[i].Key
-		if !s.isOfService(k, calls.follower) {
+		if !slices.Contains([]string{"", k.Service, k.Client.Name}, s.service) {
 			continue
 		}
 		hasService = true
@@ -186,17 +183,6 @@ func (s *subject) startsOf(tests []nameTest, calls *subjectCalls) (byTest [][]ro
 		}
 	}
 	return byTest, hasService
-}
-
-func (s *subject) isOfService(k *rollups.Key, f *follower) bool {
-	if slices.Contains([]string{"", k.Service, k.Client.Name}, s.service) {
-		return true
-	}
-	if k.Client.Kind == rollups.Service {
-		return false
-	}
-	client := labelTests{tests: []nameTest{equalTo(clientLabel, s.service)}}
-	return len(client.formerPeers(f.renames, k.Client)) > 0
 }
 
 // lastCalls returns the next value for alert.LastCalls: the last step with calls, by the text of an operation's test.
@@ -295,8 +281,7 @@ func appendMinutes(minutes []rollups.Minute, points []rollups.Point) []rollups.M
 func (s *subject) namesIn(k *rollups.Key, f *follower) []string {
 	switch {
 	case s.by&rollups.ByServer != 0:
-		server := labelTests{joined: s.tests}
-		return append(server.formerPeers(f.renames, k.Server), k.Server.Name)
+		return []string{k.Server.Name}
 	case s.by&rollups.ByName != 0:
 		return []string{k.Name}
 	}

@@ -221,10 +221,11 @@ func TestAlertOfRenamedGroupIsNoRecovery(t *testing.T) {
 func TestRecoveryOfRenamedOperation(t *testing.T) {
 	testwait.Bubble(t, func(t *testing.T) {
 		l := newLab(t)
+		l.patterns = stepPatterns
 		l.write("a.yaml", `groups: [{name: g, rules: [
-  {alert: A, expr: 'sum(rate(traces_spanmetrics_calls_total{operation="graphql.execute", status_code="STATUS_CODE_ERROR"}[1m])) > 0'},
-  {alert: B, expr: '{ span:operation = "graphql.execute" && status = error } | rate() by (span:operation) > 0'}]}]`)
-		query := span{service: "shop", name: "graphql.execute", query: "Cart"}
+  {alert: A, expr: 'sum(rate(traces_spanmetrics_calls_total{operation="step {id}", status_code="STATUS_CODE_ERROR"}[1m])) > 0'},
+  {alert: B, expr: '{ span:operation = "step {id}" && status = error } | rate() by (span:operation) > 0'}]}]`)
+		query := span{service: "shop", name: "step 1"}
 		l.calls(tenant.Single, -9, 9, 1, query)
 		query.status = ptrace.StatusCodeError
 		l.calls(tenant.Single, -9, 1, 1, query)

@@ -1,9 +1,7 @@
 package ruler
 
 import (
-	"errors"
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 	"testing"
@@ -65,12 +63,6 @@ func TestRulesOfOneEnvironment(t *testing.T) {
 		if got := asJSON(api.Rules(restricted, tenant.Single, "")); strings.Contains(got, "staging") {
 			t.Errorf("a namespace-restricted user sees %s", got)
 		}
-
-		r.o.ClusterProblem = func(version uint32) error {
-			return map[uint32]error{2: errors.New("an earlier release")}[version]
-		}
-		wantRefusal(t, http.StatusServiceUnavailable, "an earlier release")(api.Save(t.Context(), tenant.Single, "", "", []byte(rulesIn("test")[0])))
-		l.save(r, tenant.Single, "", alwaysFires)
 	})
 }
 
@@ -117,39 +109,33 @@ func TestDeletedEnvironmentLeavesAlertsAndRules(t *testing.T) {
 	})
 }
 
-func TestQueryDecidesTheVersion(t *testing.T) {
+func TestQueryDecidesWhetherARuleReadsEnvironments(t *testing.T) {
 	testwait.Bubble(t, func(t *testing.T) {
 		l := newLab(t)
 		r, _ := l.start(nil)
 		id := ""
 		for _, c := range []struct {
 			query string
-			want  uint32
+			want  bool
 		}{
-			{`sum(rate(traces_spanmetrics_calls_total{environment="prod"}[5m]))`, 2},
-			{`sum(rate(traces_spanmetrics_calls_total[5m]))`, 1},
-			{`sum by (environment) (rate(traces_llm_calls_total[5m]))`, 2},
-			{`{ span.environment = "prod" } | rate()`, 1},
-			{`{ } | rate() by (span:environment)`, 2},
-			{`ALERTS{environment="prod"}`, 1},
-			{`{ span:class = "call" && name = "stream" } | rate()`, 3},
-			{`{ span:class =~ "wait|stream" } | rate()`, 4},
-			{`{ span:outcome = "refused" } | rate()`, 4},
-			{`{ } | rate() by (span:code)`, 4},
-			{`{ } | rate() by (span:callOutcome)`, 4},
+			{`sum(rate(traces_spanmetrics_calls_total{environment="prod"}[5m]))`, true},
+			{`sum(rate(traces_spanmetrics_calls_total[5m]))`, false},
+			{`sum by (environment) (rate(traces_llm_calls_total[5m]))`, true},
+			{`{ span.environment = "prod" } | rate()`, false},
+			{`{ } | rate() by (span:environment)`, true},
+			{`ALERTS{environment="prod"}`, false},
 		} {
 			l.save(r, tenant.Single, id, fmt.Sprintf(`{"name": "a", "readsEnvironments": true, "alert": {"query": %q, "op": ">", "threshold": 0}}`, c.query))
 			list, err := stored.Load(t.Context(), r.o.Store, tenant.Single)
 			must(t, err)
 			id = list.Rules[0].ID
-			if list.Version() != c.want {
-				t.Errorf("%s: version %d, want %d", c.query, list.Version(), c.want)
+			if list.Rules[0].ReadsEnvironments != c.want {
+				t.Errorf("%s reads environments: want %t", c.query, c.want)
 			}
 		}
 	})
 }
 
-// 0.3.0 can evaluate a rule about an attribute that is called environment.
 func TestAttributeLabelIsNoEnvironment(t *testing.T) {
 	for metric, want := range map[string]bool{"traces_spanmetrics_calls_total": false, "traces_service_graph_request_total": true} {
 		text := `groups: [{name: g, rules: [{alert: A, expr: '` + metric + `{environment="prod"}'}]}]`

@@ -19,7 +19,6 @@ import (
 	"github.com/clewtrace/clew/internal/engine/promeval"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -29,15 +28,13 @@ type evaluator struct {
 	ruler   *Ruler
 	querier Querier
 	engine  *promeval.Engine
-	// oldestFormat is the oldest block format by whose names its rules may have been written.
-	oldestFormat int
 	// requests is for the rules that count requests. It has none itself.
 	requests *evaluator
 }
 
 func (r *Ruler) newEvaluator(q Querier) *evaluator {
-	e := &evaluator{ruler: r, querier: q, oldestFormat: derived.OldestFormatOfRules}
-	e.requests = &evaluator{ruler: r, querier: onlyRequests{e.withRoles()}, oldestFormat: derived.OldestFormatOfRoles}
+	e := &evaluator{ruler: r, querier: q}
+	e.requests = &evaluator{ruler: r, querier: onlyRequests{e.withRoles()}}
 	for _, each := range []*evaluator{e, e.requests} {
 		each.engine = promeval.New(r.o.PromQL, promeval.Options{Source: each.querier, Limits: r.o.Limits, MaxMetricsRange: r.o.MaxMetricsRange,
 			Models: genai.Series(q, r.o.Limits), Events: r.o.Events, Extra: each.series, Follow: each.follow, SkipCheck: true, Logger: r.o.Logger})

@@ -8,7 +8,7 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// changeAlerts changes the saved alerts as a frontend of another release does while it owns the tenant.
+// changeAlerts changes the saved alerts as if another release had saved them.
 func (l *lab) changeAlerts(change func(*alert)) {
 	saved := duty.NewState(l.store, tenant.Single, dutyName)
 	s, err := loadState(l.Context(), saved)
@@ -24,33 +24,20 @@ func (l *lab) changeAlerts(change func(*alert)) {
 	must(l, s.save(l.Context(), saved, nil))
 }
 
-// savedBy030 drops the fields that 0.3.0 does not know.
-func savedBy030(a *alert) {
-	a.Nonce = 0
-	a.URLs = nil
-}
-
 // firedIn030 gives an alert of alwaysRule the form that it has if 0.3.0 has fired it.
 func firedIn030(a *alert) {
 	a.FiredAt = a.ActiveAt
 	a.Nonce = 0
 }
 
-// evaluatedBy040 repeats the first evaluation of an alert of alwaysRule as 0.4.0 does.
-func evaluatedBy040(a *alert) {
-	if a.Nonce == 0 && a.FiredAt.Equal(a.ActiveAt) {
-		a.Nonce = 4
-	}
-}
-
 // firedIn040 gives an alert of alwaysRule the form that it has if 0.4.0 has fired it.
 func firedIn040(a *alert) {
 	firedIn030(a)
-	evaluatedBy040(a)
+	a.Nonce = 4
 }
 
 // A new owner repeats the last evaluation, so that the alert seems to fire at that very time.
-func TestAlertOfAnOlderFrontendOpensOnce(t *testing.T) {
+func TestAlertOfAnEarlierReleaseOpensOnce(t *testing.T) {
 	for release, fired := range map[string]func(*alert){"0.3.0": firedIn030, "0.4.0": firedIn040} {
 		t.Run(release, func(t *testing.T) {
 			withWebhook(t, "", func(l *lab) {
@@ -68,32 +55,6 @@ func TestAlertOfAnOlderFrontendOpensOnce(t *testing.T) {
 				stop()
 				l.start(nil)
 				l.wantMessages(time.Hour, "")
-			})
-		})
-	}
-}
-
-func TestReceiversHearNothingOfAnOlderOwner(t *testing.T) {
-	for release, owned := range map[string]func(*alert){"0.3.0": savedBy030, "0.4.0": evaluatedBy040} {
-		t.Run(release, func(t *testing.T) {
-			withWebhook(t, "", func(l *lab) {
-				l.until(1)
-				l.write("a.yaml", alwaysRule)
-				_, stop := l.start(nil)
-				lend := func() {
-					stop()
-					l.changeAlerts(owned)
-					_, stop = l.start(nil)
-				}
-				l.wantMessages(time.Minute, "firing Always")
-				lend()
-				l.wantMessages(time.Hour, "")
-				lend()
-				l.wantMessages(5*time.Minute, "")
-				l.write("a.yaml", "groups: [{name: g, rules: [{alert: Never, expr: vector(1) > 1}]}]")
-				l.wantMessages(time.Minute, "resolved Always")
-				lend()
-				l.wantMessages(5*time.Minute, "")
 			})
 		})
 	}

@@ -27,7 +27,7 @@ type pastAlert struct {
 	FiredAt, ResolvedAt time.Time
 	// Erased is set if a deletion has removed the labels and the link.
 	Erased bool `cbor:",omitempty"`
-	// Outcome is set if it may not have recovered. Earlier releases drop it.
+	// Outcome is set if it may not have recovered.
 	Outcome string `cbor:",omitempty"`
 }
 

@@ -16,6 +16,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -83,6 +84,9 @@ func (s *span) operation() string {
 	if strings.HasPrefix(s.name, "load user ") {
 		return userOperation
 	}
+	if strings.HasPrefix(s.name, "GET /users/") && len(s.name) == len("GET /users/")+36 { // by stepPatterns
+		return "GET /user"
+	}
 	if s.query != "" {
 		return "query " + s.query
 	}
@@ -99,8 +103,9 @@ type spans struct {
 	noSpans   bool // TraceQL fails
 	noRollups bool // rollups fail
 	traceQLs  int
-	rules     string // Answer.Rules
-	folds     bool   // calls in odd minutes are among the other operations, unless span names are asked for
+	rules     string         // Answer.Rules
+	derived   *derived.Rules // for TraceQL
+	folds     bool           // calls in odd minutes are among the other operations, unless span names are asked for
 	// delay is how long a query of rollups takes.
 	delay time.Duration
 }
@@ -207,6 +212,7 @@ func (s *spans) QueryMetrics(ctx context.Context, id tenant.ID, req *traceql.Met
 	ctx = derived.NewContext(ctx, nil)
 	m, err := enginemetrics.New(req, enginemetrics.Options{})
 	s.do(func() {
+		ctx = derived.NewContext(ctx, s.derived)
 		if s.traceQLs++; s.noSpans {
 			err = errors.New("too much to read")
 		}
@@ -314,8 +320,9 @@ type lab struct {
 	*testing.T
 	cfg      Config
 	many     bool
-	cluster  bool // rulers notify each other
-	weighted bool // for the next start
+	cluster  bool     // rulers notify each other
+	weighted bool     // for the next start
+	patterns []string // for the next start
 	jaegerUI bool
 	began    time.Time
 	spans    *spans
@@ -334,6 +341,8 @@ type lab struct {
 	holdSamples bool
 	rulers      []*Ruler
 	loseNotices bool
+	// hasOlderMember holds back migrations.
+	hasOlderMember atomic.Bool
 }
 
 func newLab(t *testing.T) *lab {
@@ -352,6 +361,10 @@ func (l *lab) write(name, text string) {
 func (l *lab) start(owns func(tenant.ID) bool) (r *Ruler, stop func()) {
 	cfg := limits.DefaultConfig()
 	cfg.Metrics.Weighted = l.weighted
+	cfg.Metrics.OperationPatterns = l.patterns
+	rules, err := derived.Compile(derived.Config{OperationPatterns: l.patterns})
+	must(l, err)
+	l.spans.do(func() { l.spans.derived = rules })
 	cfg.Findings.Notify = l.notifiesIncidents
 	tenantLimits, err := limits.New(cfg, limits.Options{Store: &backendtest.Memory{}})
 	must(l, err)
@@ -359,7 +372,7 @@ func (l *lab) start(owns func(tenant.ID) bool) (r *Ruler, stop func()) {
 		File: l.cfg.ReceiversFile, Transport: l.transport, Store: l.store, UIOf: l.cfg.UIOf})
 	must(l, err)
 	r, err = New(l.cfg, Options{Notifier: notifier, Limits: tenantLimits, Querier: l.spans, PromQL: promeval.DefaultConfig(), Store: l.store, Multitenancy: l.many,
-		Events: l.events, Record: l.record, InEnvironment: inEnvironment, JaegerUI: l.jaegerUI})
+		Events: l.events, Record: l.record, InEnvironment: inEnvironment, JaegerUI: l.jaegerUI, MayMigrate: func() bool { return !l.hasOlderMember.Load() }})
 	must(l, err)
 	if l.cluster {
 		r.o.Notify = l.notify

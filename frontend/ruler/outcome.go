@@ -78,8 +78,8 @@ func (w *worker) enter(o outcome) (good bool) {
 }
 
 // distinguish gives the alerts that have just fired an ID of their own, because a rule that is removed and added
-// again can fire twice at one evaluation time. It adds a random part of a millisecond to FiredAt, which every release
-// keeps as it is. An older owner would drop a new field, and receivers would take the alert for another one.
+// again can fire twice at one evaluation time. It adds a random part of a millisecond to FiredAt, which is a part
+// of the ID.
 func distinguish(active, old []alert) {
 	fired := map[string]bool{}
 	for i := range old {

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/prometheus/prometheus/model/labels"
-	"github.com/prometheus/prometheus/promql/parser"
 
 	"github.com/clewtrace/clew/frontend/ruler/rulefile"
 	"github.com/clewtrace/clew/internal/engine/promeval"
@@ -17,100 +16,20 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// A rule does not say by which release it names its operations and peers. So a name selects the spans that have it now, and
-// those that had it before a release or a pattern renamed them. The rule sees these under the name that it uses.
+// A new pattern of the tenant renames operations. So in a rule, a name selects the spans that have it now, and those that
+// would have it without the patterns. The rule sees these under the name that it uses.
 
-const (
-	clientLabel = "client"
-	serverLabel = "server"
-)
-
-// followedLabels have the names that Clew derives.
-var followedLabels = []string{promnames.LabelOperation, clientLabel, serverLabel}
-
-// nameTest is a condition of a rule on one of followedLabels, without its negation.
-type nameTest struct {
-	label   string
-	matches func(name string) bool
-	// spelled has the names that match, unless they cannot be listed.
-	spelled []string
-	// excludes is set if the rule negates the test.
-	excludes bool
-	text     string // of the name or the regular expression
-}
-
-// spells reports whether a name is written out in the test. People seldom escape its dots.
-func (t nameTest) spells(name string) bool {
-	return strings.Contains(strings.ReplaceAll(t.text, `\`, ""), name)
-}
-
-// gains reports whether spans pass the test only by a former name.
-func (t nameTest) gains(former, present string) bool {
-	return t.matches(former) && !t.matches(present)
-}
-
-func equalTo(label, name string) nameTest {
-	return nameTest{label: label, matches: func(other string) bool { return other == name }, spelled: []string{name}, text: name}
-}
-
-// testsOf returns the tests among the matchers of a selector.
-func testsOf(selector []*labels.Matcher) (tests []nameTest) {
-	for _, m := range selector {
-		if slices.Contains(followedLabels, m.Name) {
-			tests = append(tests, testOf(m))
-		}
-	}
-	return tests
-}
-
-func testOf(m *labels.Matcher) nameTest {
-	excludes := m.Type == labels.MatchNotEqual || m.Type == labels.MatchNotRegexp
-	spelled := m.SetMatches()
-	if m.Type == labels.MatchEqual || m.Type == labels.MatchNotEqual {
-		spelled = []string{m.Value}
-	}
-	return nameTest{m.Name, func(name string) bool { return m.Matches(name) != excludes }, spelled, excludes, m.Value}
-}
-
-// testsOfRule returns the tests that a rule has itself.
-func testsOfRule(rule *rulefile.Rule) (tests []nameTest) {
-	if rule.PromQL != nil {
-		return testsOf(slices.Concat(parser.ExtractSelectors(rule.PromQL)...))
-	}
-	for _, c := range comparisonsOf(rule.TraceQL) {
-		tests = append(tests, c.nameTest)
-	}
-	return tests
-}
-
-// selecting returns the tests that do not exclude.
-func selecting(tests []nameTest) []nameTest {
-	return slices.DeleteFunc(slices.Clone(tests), func(t nameTest) bool { return t.excludes })
-}
-
-// onLabel returns the tests of one label.
-func onLabel(label string, tests []nameTest) []nameTest {
-	return slices.DeleteFunc(slices.Clone(tests), func(t nameTest) bool { return t.label != label })
-}
-
-// labelTests has the tests of one label.
-type labelTests struct {
-	// tests all apply to the spans. joined are those of the rule's other selectors, whose series may be matched by label.
-	tests, joined []nameTest
-	// asked are tests that only keep the present names that they ask for.
-	asked []nameTest
-}
-
-// follower is a promeval.Follower for some tests. It serves one query.
+// follower is a promeval.Follower for some tests of the operation. It serves one query.
 type follower struct {
 	source  rollups.Source
 	id      tenant.ID
 	renames derived.Renames
-	// The embedded tests are those of the operation, and so are spelled and suspects.
-	labelTests
-	client, server labelTests
-	spelled        []string
-	suspects       *derived.Suspects
+	// tests all apply to the spans. joined are those of the rule's other selectors, whose series may be matched by label.
+	tests, joined []nameTest
+	// asked are tests that only keep the present names that they ask for.
+	asked    []nameTest
+	spelled  []string
+	suspects *derived.Suspects
 	// service, if set, is the only one whose operations it follows.
 	service string
 	report  *renameReport // may be nil
@@ -119,15 +38,19 @@ type follower struct {
 	needs map[string]bool
 }
 
+// renamesOf returns what the rules of a tenant follow.
+func (r *Ruler) renamesOf(id tenant.ID) derived.Renames {
+	return r.o.Limits.Derived(id).Renames().WithFormer(r.rulesOf(id).unmigratedOperations)
+}
+
 func (e *evaluator) newFollower(ctx context.Context, id tenant.ID, tests, joined []nameTest) *follower {
-	f := &follower{source: e.querier, id: id, known: map[[2]string][]string{}, needs: map[string]bool{}}
-	of := func(label string) labelTests {
-		return labelTests{tests: onLabel(label, tests), joined: onLabel(label, joined)}
-	}
-	f.labelTests = of(promnames.LabelOperation)
-	f.client = of(clientLabel)
-	f.server = of(serverLabel)
-	f.renames = e.ruler.o.Limits.Derived(id).Renames(e.oldestFormat)
+	return e.followerBy(ctx, id, e.ruler.renamesOf(id), tests, joined)
+}
+
+func (e *evaluator) followerBy(ctx context.Context, id tenant.ID, renames derived.Renames, tests, joined []nameTest) *follower {
+	f := &follower{source: e.querier, id: id, renames: renames, known: map[[2]string][]string{}, needs: map[string]bool{}}
+	f.tests = onLabel(promnames.LabelOperation, tests)
+	f.joined = onLabel(promnames.LabelOperation, joined)
 	f.report, _ = ctx.Value(renameReportKey{}).(*renameReport)
 	for _, test := range slices.Concat(f.tests, f.joined) {
 		f.spelled = append(f.spelled, test.spelled...)
@@ -163,44 +86,35 @@ func testsWithin(ctx context.Context, selector []*labels.Matcher) []nameTest {
 func (e *evaluator) follow(ctx context.Context, id tenant.ID, selector []*labels.Matcher) promeval.Follower {
 	tests := testsWithin(ctx, selector)
 	joined, _ := ctx.Value(joinedTestsKey{}).([]nameTest)
-	if len(tests)+len(joined) == 0 {
+	if len(tests)+len(joined) == 0 || e.ruler.renamesOf(id).IsEmpty() {
 		return nil
 	}
 	return e.newFollower(ctx, id, tests, joined)
 }
 
+// spells reports whether a name is written out in the test. People seldom escape its dots.
+func (t nameTest) spells(name string) bool {
+	return strings.Contains(strings.ReplaceAll(t.text, `\`, ""), name)
+}
+
 // matters reports whether the rule must see some spans under a former name. isWhole says that all spans of their
 // present name had it.
-func (l *labelTests) matters(former, present string, isWhole bool) bool {
+func (f *follower) matters(former, present string, isWhole bool) bool {
 	needsPresent := func(t nameTest) bool { return t.gains(present, former) }
-	if slices.ContainsFunc(l.tests, needsPresent) || slices.ContainsFunc(l.asked, needsPresent) {
+	if slices.ContainsFunc(f.tests, needsPresent) || slices.ContainsFunc(f.asked, needsPresent) {
 		return false
 	}
 	var gains bool
-	for _, t := range l.tests {
+	for _, t := range f.tests {
 		switch {
 		case !t.gains(former, present):
-		case t.excludes && !isWhole && !t.spells(former): // graphql.* may be meant for the steps of a query
+		case t.excludes && !isWhole && !t.spells(former): // a regular expression may be meant for other operations
 			return false
 		default:
 			gains = true
 		}
 	}
-	return gains || slices.ContainsFunc(l.joined, func(t nameTest) bool { return t.gains(former, present) })
-}
-
-// formerPeers returns the former names of a node that matter. Only a sure one can exclude it.
-func (l *labelTests) formerPeers(renames derived.Renames, node rollups.Node) (names []string) {
-	peer := derived.Peer{Name: node.Name, Kind: node.Kind.String()}
-	for _, t := range slices.Concat(l.tests, l.joined) {
-		for _, former := range renames.OfPeer(peer, t.text, t.spelled) {
-			isFollowed := former.Certainty == derived.Sure || former.Certainty == derived.Likely && !t.excludes
-			if isFollowed && t.gains(former.Name, node.Name) && l.matters(former.Name, node.Name, true) {
-				names = append(names, former.Name)
-			}
-		}
-	}
-	return names
+	return gains || slices.ContainsFunc(f.joined, func(t nameTest) bool { return t.gains(former, present) })
 }
 
 func (f *follower) thatMatter(former []string, operation string, isWhole bool) []string {
@@ -282,20 +196,12 @@ func (f *follower) AddSpanNames(ctx context.Context, req *rollups.Request, a *ro
 
 // Rename implements promeval.Follower.
 func (f *follower) Rename(k rollups.Key) rollups.Key {
-	rename := func(name *string, former []string) {
-		if len(former) > 0 {
-			f.report.add(&k, former[0])
-			*name = former[0]
-		}
+	if former := f.formerNames(&k); len(former) > 0 {
+		f.report.add(&k, former[0])
+		k.Operation = former[0]
 	}
-	rename(&k.Operation, f.formerNames(&k))
-	rename(&k.Client.Name, f.client.formerPeers(f.renames, k.Client))
-	rename(&k.Server.Name, f.server.formerPeers(f.renames, k.Server))
 	return k
 }
-
-// IsFormerPeer implements promeval.Follower.
-func (f *follower) IsFormerPeer(name string) bool { return f.renames.IsFormerPeer(name) }
 
 // copiesOf returns a copy of each series under each former name.
 func (f *follower) copiesOf(series []rollups.Series) (copies []rollups.Series) {

@@ -5,11 +5,10 @@ import (
 	"sync"
 
 	"github.com/clewtrace/clew/storage/rollups"
-	"github.com/clewtrace/clew/storage/rollups/spanfilter"
 )
 
 // renameReport collects the former names by which the search page would not find the spans, because it knows only
-// span names, present operations and present peers. It is carried in the context.
+// span names and present operations. It is carried in the context.
 type renameReport struct {
 	mu    sync.Mutex
 	names map[string]bool
@@ -30,15 +29,10 @@ func (r *renameReport) add(k *rollups.Key, former string) {
 	r.names[former] = true
 }
 
-// dropRenamed removes the former names from a search, which then shows more.
+// dropRenamed removes a former name from a search, which then shows more.
 func (s *search) dropRenamed(ctx context.Context) {
 	if isRenamed(ctx, s.operation) {
 		s.operation = ""
-	}
-	for _, tag := range []string{spanfilter.TagClient, spanfilter.TagServer} {
-		if isRenamed(ctx, s.tags[tag]) {
-			delete(s.tags, tag)
-		}
 	}
 }
 

@@ -90,7 +90,7 @@ func testOfComparison(b *traceql.Binary) (_ nameTest, ok bool) {
 // QueryMetrics implements Querier. It looks up the operations of the query's time range, and adds the renamed ones to
 // the comparisons.
 func (q following) QueryMetrics(ctx context.Context, id tenant.ID, req *traceql.MetricsRequest) (*traceql.MetricsAnswer, error) {
-	if len(comparisonsOf(req.Query)) == 0 {
+	if len(comparisonsOf(req.Query)) == 0 || q.evaluator.ruler.renamesOf(id).IsEmpty() {
 		return q.source.QueryMetrics(ctx, id, req)
 	}
 	query, err := traceql.ParseSent(req.Query.String()) // a copy, since the query of a rule is shared

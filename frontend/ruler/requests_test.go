@@ -1,7 +1,6 @@
 package ruler
 
 import (
-	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -80,11 +79,6 @@ func TestRulesThatCountRequests(t *testing.T) {
 
 		const inTraceQL = `{"name": "T", "requests": %t, "alert": {"query": "{ span:class = \"call\" } | rate()", "op": ">", "threshold": 0}}`
 		wantRefusal(t, http.StatusBadRequest, "PromQL")(api.Save(t.Context(), tenant.Single, "", "", fmt.Appendf(nil, inTraceQL, true)))
-		r.o.ClusterProblem = func(version uint32) error { return map[uint32]error{3: errors.New("an earlier release")}[version] }
-		wantRefusal(t, http.StatusServiceUnavailable, "an earlier release")(api.Save(t.Context(), tenant.Single, "", "", fmt.Appendf(nil, inTraceQL, false)))
-		if l.overview(t.Context(), r, tenant.Single).CanCountRequests {
-			t.Error("requests are offered beside an earlier release")
-		}
 	})
 }
 

@@ -20,14 +20,12 @@
 //     an outage.
 //   - A message to a receiver is claimed before it is sent. The claim is a conditional write to the tenant's outbox, so
 //     the next owner continues with the same queue.
-//   - An alert keeps its ID at a handover, also through an older frontend. The ID has only fields that every release
-//     saves, apart from the Nonce of an alert that 0.4.0 has fired.
+//   - An alert keeps its ID at a handover, because the ID has only fields that are saved.
 //   - An exported rule behaves like the stored rule. The ruler turns each rule from the UI into the text of a rule
 //     file, and parses that text (frontend/ruler/stored).
-//   - A rule keeps its spans when their operation is renamed. Nothing records which release a rule was written for.
-//     storage/derived/renames.go derives the former names from a span name and its present operation, with the frozen
-//     rules of each generation. Routes and roles use it too. Former names of peers come from the shape of the present
-//     one (renames_peers.go).
+//   - A rule keeps its spans when a new pattern of the tenant renames their operation (renames.go).
+//   - A stored rule on a name of an earlier release gets the present name once (migrate.go). Any other rule on such a name
+//     is never reported as healthy (former_names.go).
 //   - An SLO's window may be longer than the retention. The counts are stored in a ledger, and stay when their spans
 //     expire (frontend/ruler/objective).
 //   - A deletion also reaches alerts. A deletion does not say which label values it removes, so the ruler evaluates all
@@ -43,8 +41,6 @@
 //   - A clock is wrong: for shifts by at most two minutes or one interval, because the active time is summed from one
 //     evaluation to the next.
 //   - The notification of a changed rule is lost: frontends find the change within ruler.stored.poll_interval.
-//   - A frontend of 0.3.0 is in the cluster: a rule that names an environment cannot be saved, because that frontend
-//     could not read the rule.
 package ruler
 
 import (
@@ -108,11 +104,11 @@ type Options struct {
 	// environment of an alerting rule. If it is nil, such rules fail.
 	// The empty name lifts the restriction.
 	InEnvironment func(ctx context.Context, name string) (context.Context, error)
-	// StoreProblem returns why this process cannot use Store for stored rules, and ClusterProblem why some frontend
-	// would not evaluate those of a version. Users see these errors. Both may be nil, but without a Store there is a
-	// StoreProblem.
-	StoreProblem   func() error
-	ClusterProblem func(version uint32) error
+	// StoreProblem returns why this process cannot use Store for stored rules. Users see that error. It may be nil if
+	// there is a Store.
+	StoreProblem func() error
+	// MayMigrate reports whether every process can use migrated rules. If it is nil, they can.
+	MayMigrate func() bool
 
 	Logger     *slog.Logger          // may be nil
 	Registerer prometheus.Registerer // may be nil
@@ -153,6 +149,9 @@ func New(cfg Config, o Options) (*Ruler, error) {
 	}
 	if o.Clock == nil {
 		o.Clock = storeclock.New(o.Store, storeclock.Options{})
+	}
+	if o.MayMigrate == nil {
+		o.MayMigrate = func() bool { return true }
 	}
 	if o.Notifier == nil {
 		o.Notifier, _ = notify.New(notify.Options{}) // only a file can be invalid

@@ -9,7 +9,6 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
-	"github.com/clewtrace/clew/internal/cluster/duty"
 	"github.com/clewtrace/clew/internal/engine/promeval"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -107,23 +106,6 @@ func TestWeightsKeepTheLedger(t *testing.T) {
 		l.until(15)
 		if o := objectiveOf(l, r); o.Total.Calls < 23.33 || o.Total.Calls > 23.34 || o.Total.StoredCalls != 20 {
 			t.Errorf("with other weights: %+v", o.Total)
-		}
-
-		// An earlier release has only integers.
-		var released struct {
-			Ledgers map[string]struct {
-				Slots []struct {
-					_                                                struct{} `cbor:",toarray"`
-					Start, Calls, Errors, Slow, Near, Read, NearSlow uint64
-					Expired                                          bool
-				}
-			}
-		}
-		data, _, err := duty.NewState(l.store, tenant.Single, dutyName).Load(t.Context(), 1)
-		must(t, err)
-		must(t, decoding.Unmarshal(data, &released))
-		if slots := released.Ledgers[`"shop" "" 36 0 false`].Slots; len(slots) != 2 || slots[1].Calls != 10 {
-			t.Errorf("an earlier release reads %+v", released)
 		}
 	})
 }

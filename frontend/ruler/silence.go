@@ -114,7 +114,6 @@ func (w *worker) updateWatch(ctx context.Context, watch *vanished.Watch, request
 	if requests {
 		e = w.own.requests
 	}
-	watch.Renames = w.o.Limits.Derived(w.id).Renames(e.oldestFormat)
 	ask := func(ctx context.Context, req *rollups.Request) (*rollups.Answer, error) {
 		source := e.querier
 		if requests && req.By&rollups.ByStage != 0 { // what prepares a call is no request

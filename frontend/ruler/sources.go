@@ -17,6 +17,9 @@ type tenantRules struct {
 	*rulefile.Set
 	files  []rulefile.File
 	stored []storedRule
+	// unmigrated is the stamp of the stored rules until they are migrated, and unmigratedOperations are those that they name.
+	unmigrated           string
+	unmigratedOperations []string
 	// replaced is closed when another version replaces this one.
 	replaced chan struct{}
 	// goneAt is when the tenant's last rule was removed. Its worker keeps running for a while, to resolve its
@@ -30,7 +33,8 @@ type storedRule struct {
 	*stored.Rule
 	rule      *rulefile.Rule
 	objective *rulefile.Objective
-	unused    error // why it is not evaluated
+	unused    error             // why it is not evaluated
+	former    *stored.Objective // see stored.List.Former
 }
 
 var noRules = &tenantRules{Set: &rulefile.Set{}}
@@ -103,6 +107,10 @@ func (r *Ruler) update(change func() []tenant.ID) {
 	maps.DeleteFunc(rules, func(_ tenant.ID, t *tenantRules) bool { return !t.goneAt.IsZero() && time.Since(t.goneAt) >= validity })
 	for _, id := range ids {
 		t := merge(r.fromFiles[id], r.fromStore[id].rules)
+		if !r.fromStore[id].migrated {
+			t.unmigrated = r.fromStore[id].stamp
+			t.unmigratedOperations = operationsOf(r.fromStore[id].rules)
+		}
 		if rules[id] = t; len(t.files)+len(t.stored) == 0 {
 			t.goneAt = time.Now()
 		}

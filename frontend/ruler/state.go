@@ -31,11 +31,11 @@ type state struct {
 	Ledgers map[string]*objective.Ledger // by Indicator.Key
 	// Resolved lists recently resolved alerts that Alertmanager may still consider firing, oldest first.
 	Resolved []alert
-	// History lists resolved alerts, oldest first. It is replaced, never modified. Earlier releases drop it.
+	// History lists resolved alerts, oldest first. It is replaced, never modified.
 	History []pastAlert `cbor:",omitempty"`
-	// Retention and MaxAlerts are the records of the keys of ruler.history. Releases up to 0.6.0 drop them.
+	// Retention and MaxAlerts are the records of the keys of ruler.history. 0.6.0 drops them.
 	Retention, MaxAlerts retention.Limit `cbor:",omitzero"`
-	// HadFiles is set once the tenant has had objectives while ruler.path was set. Releases up to 0.6.0 drop it.
+	// HadFiles is set once the tenant has had objectives while ruler.path was set. 0.6.0 drops it.
 	HadFiles bool `cbor:",omitempty"`
 	// Deletions has the IDs of the deletions that were applied, and is replaced like History. DeletedAt is the time
 	// of the latest.
@@ -61,7 +61,7 @@ type ruleState struct {
 	Lapsed bool
 	// Failing is the alert about the rule itself, while it has an Error.
 	Failing []alert
-	// Unweighted is set if the last attempt counted sampled spans without their weights. Earlier releases drop it.
+	// Unweighted is set if the last attempt counted sampled spans without their weights.
 	Unweighted bool `cbor:",omitempty"`
 }
 

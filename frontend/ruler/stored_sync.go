@@ -25,8 +25,9 @@ import (
 
 // storedVersion is one version of a tenant's stored rules, parsed.
 type storedVersion struct {
-	stamp string
-	rules []storedRule
+	stamp    string
+	rules    []storedRule
+	migrated bool
 }
 
 func (r *Ruler) usesStore() bool { return r.cfg.Stored.Enabled && r.o.Store != nil }
@@ -154,9 +155,16 @@ func (r *Ruler) useStored(id tenant.ID, list stored.List) {
 	if unchanged {
 		return
 	}
-	v := storedVersion{stamp: list.Stamp}
+	v := storedVersion{stamp: list.Stamp, migrated: list.Migrated}
 	for _, rule := range list.Rules {
-		v.rules = append(v.rules, r.parseStored(rule))
+		evaluated := rule
+		if !list.Migrated && rule.Alert != nil { // an SLO must keep the key of its ledger
+			evaluated = r.withPresentNames(rule, nil)
+		}
+		parsed := r.parseStored(evaluated)
+		parsed.Rule = rule
+		parsed.former = list.Former[rule.ID]
+		v.rules = append(v.rules, parsed)
 	}
 	r.update(func() []tenant.ID {
 		r.fromStore[id] = v

@@ -245,8 +245,6 @@ func TestStoredRulesRefusals(t *testing.T) {
 			}
 		}
 
-		r.o.ClusterProblem = func(uint32) error { return errors.New("an earlier release") }
-		wantRefusal(t, 503, "an earlier release")(api.Save(ctx, id, rule.ID, "", []byte(byRoute)))
 		_, err := api.Delete(ctx, id, rule.ID, "")
 		must(t, err)
 	})

@@ -113,6 +113,7 @@ func (r *Ruler) work(ctx context.Context, id tenant.ID, saved *duty.State) error
 
 // evaluateAll evaluates rules until they are replaced or ctx ends.
 func (w *worker) evaluateAll(ctx context.Context, rules *tenantRules) {
+	w.inheritLedgers(rules)
 	w.applyDeletions(rules)
 	w.keepOnly(rules)
 	w.expireLedgers(ctx, rules)
@@ -123,6 +124,9 @@ func (w *worker) evaluateAll(ctx context.Context, rules *tenantRules) {
 		wg.Go(func() { w.runGroup(ctx, rules, g) })
 	}
 	wg.Go(func() { w.watchNames(ctx, rules) })
+	if rules.unmigrated != "" {
+		wg.Go(func() { w.keepMigrating(ctx, rules) })
+	}
 	shared := byIndicator(rules.Objectives)
 	// Each rule of a group queues anew for its slot, and must not wait behind all objectives every time. So the objectives
 	// get as many places in the queue as the groups have, or enough to use all slots.

@@ -7,73 +7,61 @@ import (
 	"strings"
 )
 
-// Rules, routes and roles name operations, and do not say by which generation. Rollups have a span's name and its
+// Rules and roles name operations, and a new pattern of the tenant renames some. Rollups have a span's name and its
 // present operation, but not its attributes. So Renames makes up spans that have that name and that operation, and
-// has the other generations name them:
+// names them without the patterns:
 //
-//	span name, operation ─► attributes that explain the operation ─► each generation, with and without patterns ─► names
-//
-// A new generation needs code here only if it drops an attribute other than the route, or reads a new kind of name.
-// TestRenamesOfRandomSpans shows whether it does, once it has such spans.
+//	span name, operation ─► attributes that explain the operation ─► the default rules ─► names
 
-// The oldest block formats by whose names something may have been written. Roles, and rules that count requests, came
-// with format 6, but in a release whose upgrade holds the format at 5.
-const (
-	OldestFormatOfRules  = 3
-	OldestFormatOfRoutes = 5
-	OldestFormatOfRoles  = 5
-)
-
-// Renames finds the other names of operations: those of other generations, and those without the tenant's patterns.
-// It also finds the former names of peers; the zero value finds none.
+// Renames finds the other names of operations. The zero value finds none.
 type Renames struct {
-	present *Rules
-	others  []rewriter
-	peers   []peerRename
+	present    *Rules
+	byPatterns bool
+	former     []formerOperation
 }
 
-// Renames returns the renames between r and all generations from that of a block format on.
-func (r *Rules) Renames(sinceFormat int) Renames {
-	n := Renames{present: r}
-	n.peers = slices.DeleteFunc(slices.Clone(peerRenames), func(p peerRename) bool { return p.format <= sinceFormat })
-	if len(r.orDefaults().patterns) > 0 {
-		n.others = []rewriter{{}}
-	}
-	return n
+// Renames finds the names that operations have without the tenant's patterns.
+func (r *Rules) Renames() Renames {
+	return Renames{present: r, byPatterns: len(r.orDefaults().patterns) > 0}
 }
 
-// OfAll returns the other names that all spans of an operation have, such as HOST:{id}/* for HOST:9080/*.
+// IsEmpty reports whether no operation has another name.
+func (n Renames) IsEmpty() bool { return !n.byPatterns && len(n.former) == 0 }
+
+// OfAll returns the other names that all spans of an operation have.
 func (n Renames) OfAll(operation string) []string { return n.OfSpans(operation, operation, nil) }
 
 // OfSpans returns the other names of the spans that have a span name and an operation. A name that was made of a route
 // which the operation no longer shows is found only if it is among spelled. It is found for all spans that fit the route.
 func (n Renames) OfSpans(name, operation string, spelled []string) (names []string) {
-	w := n.present.rewriter()
-	method, path := cutMethod(operation)
-	spans := []madeUpSpan{{httpMethod: method}}
-	if n.isNamedByDialect(name) && isPath(path) {
-		names = append(names, string(w.rewrite(name))) // without the dialect, the span has no attribute that names it
+	if n.IsEmpty() {
+		return nil
 	}
+	w := n.present.rewriter()
+	for _, former := range n.former {
+		if w.wasNamed(former, name, operation, spelled) {
+			names = append(names, former.name)
+		}
+	}
+	if !n.byPatterns {
+		return names
+	}
+	method, _ := cutMethod(operation)
+	spans := []madeUpSpan{{httpMethod: method}}
 	for _, former := range spelled {
 		formerMethod, route := cutMethod(former)
 		if w.mayHaveRoute(name, route) {
 			spans = append(spans, madeUpSpan{httpMethod: cmp.Or(method, formerMethod), httpRoute: route})
 		}
 	}
+	withoutPatterns := (*Rules)(nil).rewriter()
 	for i := range spans {
 		if !w.explain(&spans[i], name, operation) {
 			continue
 		}
-		overrulesRoute := spans[i][httpRoute] != "" && len(w.match(name)) > 0
-		for _, other := range n.others {
-			renamed := string(other.operation(name, spans[i].get))
-			if renamed == operation || slices.Contains(names, renamed) {
-				continue
-			}
-			isByPattern := overrulesRoute || len(other.patterns) < len(w.patterns)
-			if !isByPattern || w.replacesAll(renamed) {
-				names = append(names, renamed)
-			}
+		renamed := string(withoutPatterns.operation(name, spans[i].get))
+		if renamed != operation && !slices.Contains(names, renamed) && w.replacesAll(renamed) {
+			names = append(names, renamed)
 		}
 	}
 	return names
@@ -85,47 +73,25 @@ func (w *rewriter) replacesAll(operation string) bool {
 	return slices.ContainsFunc(sampleIDs, func(id string) bool { return len(w.match(withID(operation, id))) > 0 })
 }
 
-// MaySplit reports whether a span name is so poor that only some generations leave it as the operation.
-func (n Renames) MaySplit(name string) bool {
-	w := n.present.rewriter()
-	class := w.classify(name)
-	return class == execution || class == conventional || n.isNamedByDialect(name)
-}
-
-// isNamedByDialect reports whether a span name says nothing, and a dialect may find a route for it.
-func (n Renames) isNamedByDialect(name string) bool {
-	w := n.present.rewriter()
-	return w.classify(name) == meaningless && slices.ContainsFunc(namingDialects, func(d namingDialect) bool { return d.MayApplyTo(name) })
-}
-
-// Split reports whether an operation looks like one of those into which a poor span name was divided, such as
-// "query Cart" for graphql.execute. Other spans may always have had that operation.
-func (n Renames) Split(name, operation string) bool {
-	return n.MaySplit(name) && slices.Contains(n.OfSpans(name, operation, nil), name)
-}
-
-// SplitNames lists the usual span names for which Split can hold. Do not modify.
-var SplitNames = []string{"graphql.execute", "graphql.execute_query", "graphql query", "graphql mutation", "graphql subscription"}
-
 // Suspects tells which operations may have had one of some names. It spares callers the span names of all others.
 type Suspects struct {
 	renames Renames
 	// merged has the names by the operation that spans of such a name have now.
 	merged map[string][]string
-	// poor has the names that generations improve in different ways, and routes those that may have been made of a route.
+	// poor has the span names that attributes may replace, and routes the names that may have been made of a route.
 	poor, routes []string
 }
 
-// Suspects returns the suspects for some names, and for SplitNames.
+// Suspects returns the suspects for some names.
 func (n Renames) Suspects(spelled []string) *Suspects {
-	s := &Suspects{renames: n, merged: map[string][]string{}, poor: slices.Clone(SplitNames)}
+	s := &Suspects{renames: n, merged: map[string][]string{}}
 	w := n.present.rewriter()
 	for _, former := range spelled {
 		_, route := cutMethod(former)
 		if w.broadRoute(route) != nil || isTemplate(route) && w.replacesAll(former) {
 			s.routes = append(s.routes, former)
 		}
-		if n.MaySplit(former) {
+		if IsPoorName(former) {
 			s.poor = append(s.poor, former)
 		}
 		for _, id := range sampleIDs {

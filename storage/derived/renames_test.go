@@ -2,9 +2,8 @@ package derived
 
 import (
 	"fmt"
-	"math/rand/v2"
+	"regexp"
 	"slices"
-	"strings"
 	"testing"
 )
 
@@ -43,8 +42,14 @@ func TestRenames(t *testing.T) {
 			t.Fatal(err)
 		}
 		check(t, rules, []example{{c.name, c.attributes, c.operation}})
-		renames := rules.Renames(OldestFormatOfRules)
 		spelled := []string{c.former}
+		renames := rules.Renames()
+		if c.patterns == nil {
+			if got := renames.OfSpans(c.name, c.operation, spelled); len(got) > 0 {
+				t.Errorf("%q is followed without a migration", got)
+			}
+			renames = rules.FormerRenames(spelled)
+		}
 		if got := renames.OfSpans(c.name, c.operation, spelled); !slices.Contains(got, c.former) {
 			t.Errorf("the spans %q of %q were named %q, want %q", c.name, c.operation, got, c.former)
 		}
@@ -58,8 +63,8 @@ func TestRenames(t *testing.T) {
 }
 
 func TestWhatWasNotRenamed(t *testing.T) {
-	renames := (*Rules)(nil).Renames(OldestFormatOfRules)
 	spelled := []string{"graphql.execute", "GET", "GET /*", "GET /api/**", "GET /users/{id}", "GET /{id}"}
+	renames := (*Rules)(nil).FormerRenames(spelled)
 	for name, operation := range map[string]string{
 		"query Cart":          "query Cart",
 		"GET":                 "GET /users/me",
@@ -73,14 +78,6 @@ func TestWhatWasNotRenamed(t *testing.T) {
 			t.Errorf("the spans %q of %q were named %q", name, operation, got)
 		}
 	}
-	for operation, want := range map[string]bool{"query Cart": true, "mutation Pay": true, "SELECT users": false, "Cart": true, "GET /a": false} {
-		if renames.Split("graphql.execute", operation) != want {
-			t.Errorf("%q is a part of graphql.execute: want %t", operation, want)
-		}
-	}
-	if got := (*Rules)(nil).Renames(OldestFormatOfRoles).OfAll("GET /errors/404"); len(got) > 0 {
-		t.Errorf("since format 5, GET /errors/404 was named %q", got)
-	}
 }
 
 func TestPatternTakesSpansOutOfAnOperation(t *testing.T) {
@@ -89,7 +86,7 @@ func TestPatternTakesSpansOutOfAnOperation(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, name := range []string{"GET /users/0", "GET /pages/home"} {
-		got := rules.Renames(OldestFormatOfRules).OfSpans(name, name, []string{"GET /users/{id}", "GET /pages/:slug"})
+		got := rules.Renames().OfSpans(name, name, []string{"GET /users/{id}", "GET /pages/:slug"})
 		if len(got) > 0 {
 			t.Errorf("%q still counts as %q", name, got)
 		}
@@ -98,12 +95,16 @@ func TestPatternTakesSpansOutOfAnOperation(t *testing.T) {
 
 // A rule may spell out many names, and looks at every operation of its services.
 func TestSuspectsCostNothingForOrdinaryNames(t *testing.T) {
+	rules, err := Compile(Config{OperationPatterns: []string{"/shops/{name}"}})
+	if err != nil {
+		t.Fatal(err)
+	}
 	allocations := func(names int) float64 {
 		var spelled []string
 		for i := range names {
 			spelled = append(spelled, fmt.Sprintf("GET /api/v%d/users/{id}", i))
 		}
-		suspects := (*Rules)(nil).Renames(OldestFormatOfRules).Suspects(spelled)
+		suspects := rules.Renames().Suspects(spelled)
 		return testing.AllocsPerRun(10, func() { suspects.Of("GET /api/orders/{id}/items") })
 	}
 	if many := allocations(100); many > allocations(1) {
@@ -111,93 +112,27 @@ func TestSuspectsCostNothingForOrdinaryNames(t *testing.T) {
 	}
 }
 
-// routedSpan returns a span whose name and attributes agree, as those of a real program do.
-func routedSpan(rng *rand.Rand) example {
-	pick := func(list string) string {
-		all := strings.Split(list, "|")
-		return all[rng.IntN(len(all))]
-	}
-	// A route has numbers or is broad. With both, the operation of 0.3.0 no longer fits the path, and is not found.
-	isBroad := rng.IntN(2) == 0
-	special := "404|2024-01"
-	if isBroad {
-		special = "{controller}=Home|{action}=Show"
-	}
-	var route, path string
-	for range 1 + rng.IntN(3) {
-		segment, value, isVariable := strings.Cut(pick("api|users|errors|v1.2|{id}=7|:name=alice|"+special), "=")
-		if !isVariable {
-			value = segment
-		}
-		route += "/" + segment
-		path += "/" + value
-	}
-	if isBroad && rng.IntN(3) > 0 {
-		route += pick("/**|/{*rest}|/(.*)|/[...slug]")
-		path += pick("/cart|/orders/12345|/a.png")
-	}
-	if !isBroad && rng.IntN(4) == 0 && !strings.ContainsAny(route, "0") {
-		route += pick("/{proxy+}|/<rest..>")
-		path += pick("/cart|/orders/12345|/a.png")
-	}
-	method := pick("GET|POST")
-	http := attrs{"http.request.method": method, pick("http.route|url.template"): route, "url.path": path}
-	model := pick("acme-7b-2024-05|gpt-4o-2024-08-06")
-	all := []example{
-		{name: pick(method + " " + path + "|" + path + "|" + method + " " + route + "|" + method + "|HTTP"), attributes: http},
-		{name: pick("GET http://api:8080|db.internal:5432|egress pay:443") + pick("|/*|"+path)},
-		{name: pick("graphql.execute|GraphQL query"), attributes: attrs{"graphql.operation.type": "query", "graphql.operation.name": pick("Cart|Report2024|top10")}},
-		{name: method, attributes: attrs{"http.route": route, "rpc.service": "shop.v1.Cart", "rpc.method": "Add"}},
-		{name: "request", attributes: attrs{"target": "tower_http::trace::make_span", "method": method, "uri": path}},
-		{name: "chat " + model, attributes: attrs{"gen_ai.request.model": model}},
-		{name: pick("SELECT * FROM t WHERE a = 5|SELECT|send inbox.7"), attributes: attrs{"db.sql.table": "t2024", "messaging.destination.template": "inbox.{user}"}},
-	}
-	return all[max(0, rng.IntN(2*len(all))-len(all))]
-}
-
-// The former names are those that bf2859b0 makes of the attributes: the address, the destination, or else the database
-// or the system.
-func TestFormerPeers(t *testing.T) {
-	const never Certainty = -1
+func TestFormerNames(t *testing.T) {
 	for _, c := range []struct {
-		Peer
-		former string
-		want   Certainty
+		of              func(string) FormerName
+		name            string
+		matches, spares string
 	}{
-		{Peer{"localhost:8081", "external"}, "localhost", Sure},
-		{Peer{"[::1]:8081", "external"}, "::1", Sure},
-		{Peer{"localhost:8081", "external"}, "127.0.0.1", never},
-		{Peer{"localhost:8081", "service"}, "localhost", never},
-		{Peer{"bank.example:8081", "external"}, "bank.example", never},
-		{Peer{"postgresql/orders", "database"}, "127.0.0.1", Sure},
-		{Peer{"postgresql/orders", "database"}, "localhost:5432", Sure},
-		{Peer{"postgresql/orders", "database"}, "localhost:8081", never},
-		{Peer{"postgresql/orders", "database"}, "orders", Possible},
-		{Peer{"mysql:3307/users", "database"}, "localhost", Sure},
-		{Peer{"clickhouse:8123", "database"}, "localhost", Likely},
-		{Peer{"redis", "cache"}, "localhost", Likely},
-		{Peer{"orders", "database"}, "localhost", never},
-		{Peer{"db.example:5432", "database"}, "localhost", never},
-		{Peer{"rabbitmq (temporary)", "queue"}, "(temporary)", Sure},
-		{Peer{"rabbitmq (temporary)", "queue"}, "amq.rabbitmq.reply-to", Likely},
-		{Peer{"orders.{id}", "queue"}, "orders.42", Possible},
-		{Peer{"orders.{id}", "queue"}, "invoices.42", never},
-		{Peer{"tasks", "queue"}, "<default>", Possible},
-		{Peer{"cart.shop.svc.cluster.local", "external"}, "shop.example", Possible},
-		{Peer{"cart.shop.svc.cluster.local", "external"}, "stock.shop.svc.cluster.local", never},
-		{Peer{"db.example", "database"}, "postgresql", Possible},
-		{Peer{"mysql", "database"}, "postgresql", never},
+		{FormerOperation, "ratings.shop.svc:{id}/*", "ratings.shop.svc:9080/*", "reviews.shop.svc:9080/*"},
+		{FormerOperation, "GET http://api:{id}/users/{id}", "GET http://api:8080/users/{id}", "GET http://api:8080/users/me"},
+		{FormerOperation, "graphql.execute", "mutation Pay", "graphql.parse"},
+		{FormerOperation, "GET /users/{id}", "", ""},
+		{FormerOperation, "HGET cart:{id}", "", ""},
+		{FormerPeer, "localhost", "localhost:8081", "localhost.example"},
+		{FormerPeer, "127.0.0.1", "mysql:3307/users", "orders/new"},
+		{FormerPeer, "amq.gen-.*", "rabbitmq (temporary)", "tasks"},
+		{FormerPeer, "localhost:8081", "", ""},
+		{FormerPeer, "(temporary)", "", ""},
 	} {
-		for format, want := range map[int]Certainty{OldestFormatOfRules: c.want, 7: never} {
-			renames := (*Rules)(nil).Renames(format)
-			names := renames.OfPeer(c.Peer, c.former, []string{c.former})
-			got := never
-			if i := slices.IndexFunc(names, func(f FormerPeer) bool { return f.Name == c.former }); i >= 0 {
-				got = names[i].Certainty
-			}
-			if got != want || got >= Likely && !renames.IsFormerPeer(c.former) {
-				t.Errorf("since format %d, %v was %q with the certainty %d, want %d and a former peer", format, c.Peer, c.former, got, want)
-			}
+		f := c.of(c.name)
+		pattern := regexp.MustCompile("^(?:" + f.Pattern + ")$")
+		if (f == FormerName{}) != (c.matches == "") || !pattern.MatchString(c.matches) || !pattern.MatchString(f.Sample) || c.spares != "" && pattern.MatchString(c.spares) {
+			t.Errorf("%q has become %+v, want a pattern for %q and not for %q", c.name, f, c.matches, c.spares)
 		}
 	}
 }

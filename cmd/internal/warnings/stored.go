@@ -57,8 +57,7 @@ func (list StoredTenants) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	_ = json.NewEncoder(w).Encode(ids) // the client may be gone
 }
 
-// AskFrontend returns the StoredTenants of the frontend at host:port. One of release 0.5.0 or earlier names none.
-// secure is nil for plaintext connections.
+// AskFrontend returns the StoredTenants of the frontend at host:port. secure is nil for plaintext connections.
 func AskFrontend(address string, secure *tls.Config) StoredTenants {
 	scheme := "http://"
 	if secure != nil {
@@ -75,13 +74,10 @@ func AskFrontend(address string, secure *tls.Config) StoredTenants {
 			return nil, err
 		}
 		defer resp.Body.Close()
-		switch resp.StatusCode {
-		case http.StatusOK:
-			err = json.NewDecoder(io.LimitReader(resp.Body, maxTenantsAnswer)).Decode(&ids)
-			return ids, err
-		case http.StatusNotFound:
-			return nil, nil
+		if resp.StatusCode != http.StatusOK {
+			return nil, fmt.Errorf("%s answers %s", req.URL, resp.Status)
 		}
-		return nil, fmt.Errorf("%s answers %s", req.URL, resp.Status)
+		err = json.NewDecoder(io.LimitReader(resp.Body, maxTenantsAnswer)).Decode(&ids)
+		return ids, err
 	}
 }

@@ -82,7 +82,7 @@ func (p *part) earlierOutcome() derived.Outcome {
 }
 
 func (r *Reader) isNamed(operation string, name limits.Glob) bool {
-	return name.Matches(operation) || slices.ContainsFunc(r.renames().OfAll(operation), name.Matches)
+	return name.Matches(operation) || slices.ContainsFunc(r.rules.Derived.Renames().OfAll(operation), name.Matches)
 }
 
 // mayChangeOutcomes reports whether the tenant has a rule that may apply to spans with a service name.

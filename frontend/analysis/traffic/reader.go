@@ -72,8 +72,6 @@ type Reader struct {
 	hasServed map[rollups.Node]bool
 	// earlier has the totals within Rules.Recall, for the owners that need them.
 	earlier map[rollups.Node][]rollups.Series
-	// splits has the span names that were the operation of some spans. It has an entry once findSplits has looked.
-	splits map[serviceOperation][]string
 	// guessedUntil is the end of the last step that had guessed facts, and outdatedUntil the same for outdated ones.
 	guessedUntil, outdatedUntil rollups.Minute
 }
@@ -85,7 +83,7 @@ func NewReader(source rollups.Source, rules Rules, from, to rollups.Minute) *Rea
 		surveyed: map[string]bool{}, totals: map[rollups.Node][]rollups.Series{}, owners: map[rollups.Node]rollups.Node{},
 		members: map[string][]rollups.Node{}, habits: map[rollups.Node]*habits{}, hasServed: map[rollups.Node]bool{},
 		owned: map[rollups.Node][]rollups.Node{}, meshNamed: map[string]rollups.Node{},
-		splits: map[serviceOperation][]string{}, earlier: map[rollups.Node][]rollups.Series{},
+		earlier: map[rollups.Node][]rollups.Series{},
 	}
 }
 
@@ -163,7 +161,7 @@ func (q *reading) storedOperations(req rollups.Request) (*rollups.Answer, error)
 		return nil, err
 	}
 	if req.By&rollups.ByOperation != 0 {
-		return a, q.findSplits(&req, a.Series)
+		return a, nil
 	}
 	req.Services = q.needOperations(a.Series)
 	if len(req.Services) == 0 {
@@ -180,7 +178,7 @@ func (q *reading) storedOperations(req rollups.Request) (*rollups.Answer, error)
 		return replaced
 	})
 	a.Series = append(a.Series, detailed.Series...)
-	return a, q.findSplits(&req, detailed.Series)
+	return a, nil
 }
 
 // needOperations returns the sorted names of the services whose roles depend on operations.

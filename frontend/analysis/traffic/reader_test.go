@@ -274,28 +274,25 @@ func TestConditionForALargeMeshParses(t *testing.T) {
 	}
 }
 
-// TestRolesFollowRenamedOperations has entries that were written while the cluster wrote block format 5.
-func TestRolesFollowRenamedOperations(t *testing.T) {
-	const host = "a.shop.svc:9080/*"
+func TestRolesFollowNewPatterns(t *testing.T) {
+	patterns, err := derived.Compile(derived.Config{OperationPatterns: []string{`^step \d+$ => $0`}})
+	if err != nil {
+		t.Fatal(err)
+	}
 	for _, c := range []struct {
-		entries         []string
-		name, operation string
-		want            derived.Role
+		entries []string
+		want    derived.Role
 	}{
-		{[]string{"a | a.shop.svc:{id}/* => probe"}, host, host, derived.RoleProbe},
-		{[]string{"b | a.shop.svc:{id}/* => probe"}, host, host, derived.RoleRequest},
-		{[]string{"*:{id}/* => probe", "*:9080/* => wait"}, host, host, derived.RoleWait},
-		{[]string{"graphql.execute => probe"}, "graphql.execute", "query Cart", derived.RoleProbe},
-		{[]string{"graphql.execute => probe"}, "query Cart", "query Cart", derived.RoleRequest},
-		{[]string{"graphql.* => none"}, "graphql.execute", "query Cart", derived.RoleRequest},
-		{[]string{"GET /errors/{id} => probe"}, "GET", "GET /errors/404", derived.RoleRequest}, // roles came after that change
+		{[]string{"a | step {id} => probe"}, derived.RoleProbe},
+		{[]string{"b | step {id} => probe"}, derived.RoleRequest},
+		{[]string{"* {id} => probe", "step 1 => wait"}, derived.RoleWait},
 	} {
-		calls := spansOf(10, "a", c.operation, server, 0)
-		calls.Name = c.name
 		for _, by := range []rollups.Fields{ByService, ByOperation} {
-			got := readSlices(t, readerOf([]row{calls}, c.entries...), rollups.Request{By: by})
+			r := readerOf([]row{spansOf(10, "a", "step 1", server, 0)}, c.entries...)
+			r.rules.Derived = patterns
+			got := readSlices(t, r, rollups.Request{By: by})
 			if len(got) != 1 || got[0].Role != c.want {
-				t.Errorf("%q, spans named %q: got %s, want the role %s", c.entries, c.name, describe(got), c.want)
+				t.Errorf("%q: got %s, want the role %s", c.entries, describe(got), c.want)
 			}
 		}
 	}

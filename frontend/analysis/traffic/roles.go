@@ -151,7 +151,7 @@ func (r *Reader) mayOverrule(name string) bool {
 }
 
 // overruled returns the role that the tenant gives an operation, or "". A rule may name its owner or its sender. A rule
-// for its present name comes before any for a former one.
+// for its present name comes before any for the name that it has without the tenant's patterns.
 func (r *Reader) overruled(owner, sender, operation string) derived.Role {
 	var ofService []limits.RoleRule
 	for _, rule := range r.rules.Roles {
@@ -166,11 +166,9 @@ func (r *Reader) overruled(owner, sender, operation string) derived.Role {
 	if len(ofService) == 0 {
 		return ""
 	}
-	former := r.renames().OfAll(operation)
-	splits := r.splits[serviceOperation{sender, operation}]
+	former := r.rules.Derived.Renames().OfAll(operation)
 	for _, rule := range ofService {
-		// A wildcard does not reach the parts of a split name: graphql.* may be meant for the steps of a query.
-		if slices.ContainsFunc(former, rule.Operation.Matches) || slices.Contains(splits, string(rule.Operation)) {
+		if slices.ContainsFunc(former, rule.Operation.Matches) {
 			return rule.Role
 		}
 	}

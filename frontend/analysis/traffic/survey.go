@@ -221,7 +221,6 @@ func (q *reading) recall(nodes []rollups.Node) error {
 	rules := q.rules
 	rules.Exact = false // the time is too long to be scanned
 	past := &reading{Reader: NewReader(q.source, rules, req.From, req.To), ctx: q.ctx, tenant: q.tenant}
-	past.splits = q.splits
 	a, err := past.storedOperations(*req)
 	if err != nil {
 		return err

@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/clewtrace/clew/storage/derived"
 )
 
 // Meets reports whether a value of an alert meets a condition of a route or a mute. Case is ignored, and a * stands
@@ -14,11 +16,6 @@ func Meets(value, condition string) bool {
 		return condition == ""
 	}
 	return matchesPattern(strings.ToLower(condition), strings.ToLower(value))
-}
-
-// PatternsAmong returns the conditions that have a wildcard.
-func PatternsAmong(conditions []string) []string {
-	return slices.DeleteFunc(slices.Clone(conditions), func(c string) bool { return !strings.Contains(c, "*") })
 }
 
 // foreignSyntax has what other programs understand in a condition. A real name may look the same, so these
@@ -51,6 +48,20 @@ func ConditionWarning(subject, condition string) string {
 		return ""
 	}
 	return fmt.Sprintf("the severity %.40q is none of %s, so it selects only rules with that label", condition, strings.Join(usualSeverities, ", "))
+}
+
+// operationLabels have the operation in the alerts of rules in PromQL and in TraceQL.
+var operationLabels = []string{"operation", "span_operation"}
+
+// formerOperationWarning says what to add to a route for a name that an earlier release gave an operation, or returns "".
+func formerOperationWarning(label, condition string) string {
+	for _, name := range []string{condition, "graphql.execute"} {
+		former := derived.FormerOperation(name)
+		if slices.Contains(operationLabels, label) && former.Sample != "" && Meets(name, condition) && !Meets(former.Sample, condition) {
+			return fmt.Sprintf("the %s %.80q is a name of an earlier release, and misses alerts: write the present names, such as %.80q", label, condition, former.Wildcard)
+		}
+	}
+	return ""
 }
 
 // matchesPattern reports whether a whole name fits a pattern in which * stands for any text.

@@ -1,12 +1,10 @@
 package receivers
 
 import (
+	"github.com/clewtrace/clew/storage/tenant"
 	"strconv"
 	"strings"
 	"testing"
-
-	"github.com/clewtrace/clew/storage/derived"
-	"github.com/clewtrace/clew/storage/tenant"
 )
 
 func routeWith(t *testing.T, conditions string, multitenancy bool) *File {
@@ -84,59 +82,20 @@ func TestForeignSyntaxGetsAWarning(t *testing.T) {
 	}
 }
 
-// TestRoutesFollowRenamedOperations has conditions that were written for the operations of 0.4.0.
-func TestRoutesFollowRenamedOperations(t *testing.T) {
-	for _, c := range []struct {
-		condition, operation string
-		want                 bool
-	}{
-		{"graphql.execute", "query Cart", true},
-		{"GraphQL*", "mutation Pay", true},
-		{"graphql.execute", "graphql.execute", true},
-		{"graphql.execute", "SELECT carts", false},
-		{"graphql.execute", "connect", false},
-		{"graphql.execute", "", false},
-		{"ratings.shop.svc:{id}/*", "ratings.shop.svc:9080/*", true},
-		{"ratings.shop.svc:{id}/*", "reviews.shop.svc:9080/*", false},
-		{"GET /errors/{id}", "GET /errors/404", false}, // routes came after that change
+func TestRoutesOfFormerOperationsAreNamed(t *testing.T) {
+	for condition, want := range map[string]string{
+		"graphql.execute":         `such as "query *"`,
+		"GraphQL*":                `such as "query *"`,
+		"ratings.shop.svc:{id}/*": `such as "ratings.shop.svc:*/*"`,
+		"ratings.shop.svc:*/*":    "",
+		"GET /users/{id}":         "",
+		"*":                       "",
 	} {
-		for _, label := range []string{"operation", "span_operation"} {
-			route := Route{Labels: map[string]string{label: c.condition}}
-			if route.Matches(&Details{Labels: map[string]string{label: c.operation}}) != c.want {
-				t.Errorf("%s %q meets %q: want %t", label, c.operation, c.condition, c.want)
-			}
-		}
-	}
-}
-
-// Peers were last renamed before there were routes and mutes, so the test also tries them as if they were older.
-func TestRoutesAndMutesOfRenamedPeers(t *testing.T) {
-	present := renames
-	t.Cleanup(func() { renames = present })
-	for _, c := range []struct {
-		label, peer, condition string
-		routed, muted          bool
-	}{
-		{"dependency", "postgresql/orders", "localhost", true, true},
-		{"server", "localhost:8081", "LocalHost", true, true},
-		{"client", "rabbitmq (temporary)", "amq.gen-*", true, true},
-		{"dependency", "redis", "localhost", true, false}, // may be a host
-		{"dependency", "postgresql/orders", "orders", false, false},
-		{"service", "postgresql/orders", "localhost", false, false},
-	} {
-		d := &Details{Labels: map[string]string{c.label: c.peer}}
-		for _, isOlder := range []bool{false, true} {
-			renames = present
-			if isOlder {
-				renames = (*derived.Rules)(nil).Renames(derived.OldestFormatOfRules)
-			}
-			for _, route := range []Route{{Services: []string{c.condition}}, {Labels: map[string]string{c.label: c.condition}}} {
-				if got := route.Matches(d); got != (c.routed && isOlder) {
-					t.Errorf("the route %+v gets %v: %t, if it is older: %t", route, d.Labels, got, isOlder)
-				}
-			}
-			if got := d.IsSurelyAbout(c.condition, nil); got != (c.muted && isOlder) {
-				t.Errorf("a mute of %q silences %v: %t, if it is older: %t", c.condition, d.Labels, got, isOlder)
+		for _, label := range operationLabels {
+			f := File{Routes: []Route{{Labels: map[string]string{label: condition, "team": condition}}}}
+			got := f.Warnings()
+			if want == "" && len(got) > 0 || want != "" && (len(got) != 1 || !strings.Contains(got[0], want)) {
+				t.Errorf("%s %q has the warnings %q, want %q", label, condition, got, want)
 			}
 		}
 	}

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -64,22 +63,15 @@ func (f *File) Warnings() (warnings []string) {
 				subject = name
 			}
 			check(subject, r.Labels[name])
+			if warning := formerOperationWarning(name, r.Labels[name]); warning != "" {
+				warnings = append(warnings, fmt.Sprintf("route number %d: %s", i+1, warning))
+			}
 			if strings.Contains(name, "*") {
 				warnings = append(warnings, fmt.Sprintf("route number %d: the label name %.40q is taken literally: * works only in values", i+1, name))
 			}
 		}
 	}
 	return warnings
-}
-
-// Patterns returns the conditions of all routes that have a wildcard, apart from the one for all tenants.
-func (f *File) Patterns() (patterns []string) {
-	for _, r := range f.Routes {
-		tenants := slices.DeleteFunc(slices.Clone(r.Tenants), func(s string) bool { return s == "*" })
-		conditions := slices.Concat(tenants, r.Severities, r.Services, r.Environments, slices.Sorted(maps.Values(r.Labels)))
-		patterns = append(patterns, PatternsAmong(conditions)...)
-	}
-	return patterns
 }
 
 // Route sends the alerts that meet all its conditions to some receivers. An absent condition is always met.
@@ -166,74 +158,28 @@ func (d *Details) sidecars(label string) []string {
 	return nil
 }
 
-// operationLabels have the operation in the alerts of rules in PromQL and in TraceQL.
-var operationLabels = []string{"operation", "span_operation"}
-
-// peerLabels have the nodes of the service graph in the alerts of rules and of incidents.
-var peerLabels = []string{"server", "dependency", "client"}
-
-// renames are those since the first release with routes and mutes.
-var renames = (*derived.Rules)(nil).Renames(derived.OldestFormatOfRoutes)
-
-// formerPeers returns the names that earlier releases gave a node, with at least some certainty.
-func formerPeers(name, condition string, least derived.Certainty) (names []string) {
-	for _, former := range renames.OfPeer(derived.Peer{Name: name}, condition, []string{condition}) {
-		if former.Certainty >= least {
-			names = append(names, former.Name)
-		}
-	}
-	return names
-}
-
-// formerOperations returns the names that earlier releases may have given an operation.
-func formerOperations(operation, condition string) []string {
-	names := renames.OfAll(operation)
-	if !strings.Contains(operation, " ") { // a single word may come from anywhere
-		return names
-	}
-	for _, name := range append([]string{condition}, derived.SplitNames...) {
-		if renames.Split(name, operation) {
-			names = append(names, name)
-		}
-	}
-	return names
-}
-
-// furtherValues returns what a route with a condition accepts for a label, beside its value.
-func (d *Details) furtherValues(label, condition string) []string {
-	if slices.Contains(operationLabels, label) {
-		return formerOperations(d.Labels[label], condition)
-	}
+// furtherValues returns what a route accepts for a label, beside its value.
+func (d *Details) furtherValues(label string) []string {
 	if label == namespaceLabel && d.ServiceNamespace != "" {
 		return []string{d.ServiceNamespace}
 	}
-	sidecars := d.sidecars(strings.TrimSuffix(label, SidecarSuffix))
-	if slices.Contains(peerLabels, label) {
-		return append(sidecars, formerPeers(d.Labels[label], condition, derived.Likely)...)
-	}
-	return sidecars
+	return d.sidecars(strings.TrimSuffix(label, SidecarSuffix))
 }
 
 // subject is one of the services that an alert is about.
 type subject struct {
 	name, namespace string
 	sidecars        []string
-	mayBePeer       bool
-}
-
-// isNamed reports whether the name meets a condition, or a former name of at least some certainty does.
-func (s subject) isNamed(condition string, least derived.Certainty) bool {
-	return Meets(s.name, condition) || s.mayBePeer && anyMeets(formerPeers(s.name, condition, least), condition)
 }
 
 // subjects returns the services that an alert is about, the main one first.
 func (d *Details) subjects() []subject {
 	all := []subject{
-		{d.Labels[serviceLabel], d.namespace(), d.sidecars(serviceLabel), false},
-		{d.Service, d.namespace(), nil, false},
-		{d.Labels["server"], d.Labels["server_"+namespaceLabel], nil, true},
-		{d.Labels["dependency"], d.DependencyNamespace, d.sidecars("dependency"), true},
-		{d.Labels["client"], d.Labels["client_"+namespaceLabel], nil, true},
+		{d.Labels[serviceLabel], d.namespace(), d.sidecars(serviceLabel)},
+		{d.Service, d.namespace(), nil},
+		{d.Labels["server"], d.Labels["server_"+namespaceLabel], nil},
+		{d.Labels["dependency"], d.DependencyNamespace, d.sidecars("dependency")},
+		{d.Labels["client"], d.Labels["client_"+namespaceLabel], nil},
 	}
 	return slices.DeleteFunc(all, func(s subject) bool { return s.name == "" && s.sidecars == nil })
 }
@@ -242,7 +188,7 @@ func (d *Details) subjects() []subject {
 // sidecar, but a mute of one must not silence the fault of another.
 func (s subject) isSurely(condition string) bool {
 	differs := func(name string) bool { return !Meets(name, condition) }
-	return s.isNamed(condition, derived.Sure) || len(s.sidecars) > 0 && !slices.ContainsFunc(s.sidecars, differs)
+	return Meets(s.name, condition) || len(s.sidecars) > 0 && !slices.ContainsFunc(s.sidecars, differs)
 }
 
 // IsSurelyAbout reports whether one service of an alert meets both conditions of a mute. An empty service and a nil
@@ -332,13 +278,13 @@ func lacksValue(condition any) bool {
 // Matches reports whether an alert meets the conditions, apart from Tenants.
 func (r *Route) Matches(d *Details) bool {
 	for name, value := range r.Labels {
-		if !Meets(d.Labels[name], value) && !anyMeets(d.furtherValues(name, value), value) {
+		if !Meets(d.Labels[name], value) && !anyMeets(d.furtherValues(name), value) {
 			return false
 		}
 	}
 	isSeverity := func(s string) bool { return Meets(d.Labels[SeverityLabel], s) }
 	isService := func(condition string) bool {
-		return slices.ContainsFunc(d.subjects(), func(s subject) bool { return s.isNamed(condition, derived.Likely) || anyMeets(s.sidecars, condition) })
+		return slices.ContainsFunc(d.subjects(), func(s subject) bool { return Meets(s.name, condition) || anyMeets(s.sidecars, condition) })
 	}
 	isEnvironment := func(s string) bool { return Meets(d.environment(), s) }
 	isAboutAll := d.Labels[NameLabel] == IncidentAlert && d.Labels[KindLabel] == Stalled

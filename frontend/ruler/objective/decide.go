@@ -56,7 +56,7 @@ func (q query) nearAndSlow(ctx context.Context, from, to rollups.Minute) (slow N
 	req := q.request(from, to, uint32(to-from))
 	req.Percentiles = true
 	series, lacks, err := q.calls(ctx, req)
-	if err != nil || lacks != "" { // a querier of an earlier release has only spans
+	if err != nil || lacks != "" { // the spans may still be readable
 		return q.slowSpans(ctx, from, to, 1<<coarse)
 	}
 	var near rollups.Histogram

@@ -33,7 +33,7 @@ type Ledger struct {
 	// MinutesLack and HoursLack describe what is missing from the slots of each size. Empty means nothing.
 	MinutesLack, HoursLack string
 
-	// Earlier releases drop the following fields, and they are counted again from the spans.
+	// If a stored ledger lacks the following fields, they are counted again from the spans.
 
 	// LastSampled is the start of the latest slot with sampled calls, or 0.
 	LastSampled rollups.Minute `cbor:",omitempty"`

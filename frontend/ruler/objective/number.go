@@ -9,7 +9,7 @@ import (
 // Number is a number of calls. Only weights give it a fraction.
 type Number float64
 
-// MarshalCBOR stores a whole number as an integer. Earlier releases can read nothing else.
+// MarshalCBOR stores a whole number as an integer, which mostly takes far less than the nine bytes of a float.
 func (n Number) MarshalCBOR() ([]byte, error) {
 	if f := float64(n); f < 0 || f > 1<<53 || f != math.Trunc(f) {
 		return cbor.Marshal(f)

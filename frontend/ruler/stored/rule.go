@@ -21,7 +21,6 @@ import (
 	"github.com/prometheus/common/model"
 
 	"github.com/clewtrace/clew/internal/setting"
-	"github.com/clewtrace/clew/querier/traceql"
 )
 
 // Limits of one rule. Lengths are in characters.
@@ -59,28 +58,6 @@ type Rule struct {
 	// Exactly one of Alert and Objective is set.
 	Alert     *Alert     `json:"alert,omitempty"`
 	Objective *Objective `json:"objective,omitempty"`
-}
-
-// Version returns the oldest version of the format that can hold the rule. A release that reads only older ones would
-// ignore one of its fields, or could not evaluate its query.
-func (r *Rule) Version() uint32 {
-	switch {
-	case r.Alert != nil && NeedsVersion4(r.Alert.Query):
-		return 4
-	case r.Requests, r.Alert != nil && strings.Contains(r.Alert.Query, "span:class"):
-		return 3
-	case r.Environment != "", r.ReadsEnvironments:
-		return 2
-	}
-	return 1
-}
-
-var outcomeWords = regexp.MustCompile(`span:outcome|span:callOutcome|span:code|span:class[^&}]*stream`)
-
-// NeedsVersion4 reports whether a query may have something that came with block format 7: a field, a class, + on strings,
-// or count_distinct_over_time().
-func NeedsVersion4(query string) bool {
-	return outcomeWords.MatchString(query) || traceql.HasRecentSyntax(query)
 }
 
 // Alert fires for each series of a query that stays above or below a threshold.

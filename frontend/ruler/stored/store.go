@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -17,9 +18,10 @@ import (
 )
 
 const (
-	// object is the name of the tenant's state object, and newestVersion is the newest version of its format.
-	object        = "stored_rules"
-	newestVersion = 4
+	// object is the name of the tenant's state object, and version is the version of its format. Earlier
+	// versions only lack fields.
+	object  = "stored_rules"
+	version = 4
 
 	// MaxBytes limits the JSON of all stored rules of a tenant.
 	MaxBytes = 1 << 20
@@ -34,15 +36,10 @@ type List struct {
 	Stamp string `json:"stamp,omitempty"`
 	// Rules are sorted by name.
 	Rules []*Rule `json:"rules"`
-}
-
-// Version returns the oldest version of the format that can hold the rules.
-func (l List) Version() uint32 {
-	version := uint32(1)
-	for _, r := range l.Rules {
-		version = max(version, r.Version())
-	}
-	return version
+	// Migrated is set if no rule is left that was written for the names of an earlier release.
+	Migrated bool `json:"migrated,omitempty"`
+	// Former has the settings that Migrate has replaced, by the ID of their SLO, until that is edited.
+	Former map[string]*Objective `json:"former,omitempty"`
 }
 
 // NewID returns a random ID.
@@ -67,7 +64,39 @@ func change(ctx context.Context, store backend.Store, doc document.Doc[List], ed
 		if err != nil || slices.Equal(rules, old.Rules) {
 			return old, false, err
 		}
-		return newList(rules), true, nil
+		next := newList(rules)
+		next.Migrated = old.Migrated || len(old.Rules) == 0
+		next.Former = maps.Clone(old.Former)
+		for _, r := range old.Rules {
+			if !slices.Contains(rules, r) {
+				delete(next.Former, r.ID)
+			}
+		}
+		return next, true, nil
+	})
+	return v.Value, explain(err)
+}
+
+// Migrate replaces each rule with the result of upgrade, which is a copy if it differs, and sets List.Migrated. All that
+// is one conditional write. If the rules no longer have the stamp, it only returns them.
+func Migrate(ctx context.Context, store backend.Store, id tenant.ID, stamp string, upgrade func(*Rule) *Rule) (List, error) {
+	v, err := listDoc(id).Update(ctx, store, func(old List) (List, bool, error) {
+		if old.Stamp != stamp {
+			return old, false, nil
+		}
+		next := newList(slices.Clone(old.Rules))
+		next.Migrated = true
+		next.Former = map[string]*Objective{}
+		for i, r := range next.Rules {
+			if next.Rules[i] = upgrade(r); next.Rules[i] == r {
+				continue
+			}
+			next.Rules[i].Revision++
+			if r.Objective != nil {
+				next.Former[r.ID] = r.Objective
+			}
+		}
+		return next, true, nil
 	})
 	return v.Value, explain(err)
 }
@@ -82,7 +111,7 @@ func newList(rules []*Rule) List {
 }
 
 func listDoc(id tenant.ID) document.Doc[List] {
-	return duty.Document(id, object, newestVersion, marshalList, unmarshalList)
+	return duty.Document(id, object, version, marshalList, unmarshalList)
 }
 
 func marshalList(l List) ([]byte, uint32, error) {
@@ -90,7 +119,7 @@ func marshalList(l List) ([]byte, uint32, error) {
 	if len(data) > MaxBytes {
 		return nil, 0, Errorf(http.StatusConflict, "the stored rules of the tenant would exceed 1 MiB: delete some, or move them to files")
 	}
-	return data, l.Version(), err
+	return data, version, err
 }
 
 func unmarshalList(data []byte) (l List, err error) {

@@ -187,24 +187,6 @@ func TestEraseChangesOnlyWhatIsDeleted(t *testing.T) {
 	}
 }
 
-// TestVersionFollowsTheEnvironments: 0.3.0 reads version 1, and must not see a rule with an environment.
-func TestVersionFollowsTheEnvironments(t *testing.T) {
-	store := &backendtest.Memory{}
-	for _, environment := range []string{"", "prod", "", derived.NoEnvironment} {
-		rule := &Rule{Name: "a", Environment: environment, Objective: &Objective{Service: "s", Target: 0.9}}
-		if _, err := Change(t.Context(), store, "t", func([]*Rule) ([]*Rule, error) { return []*Rule{rule}, nil }); err != nil {
-			t.Fatal(err)
-		}
-		_, _, err := duty.NewState(store, "t", object).Load(t.Context(), 1)
-		if errors.Is(err, duty.ErrLaterVersion) != (environment != "") {
-			t.Errorf("%q: a reader of version 1 gets %v", environment, err)
-		}
-		if l, err := Load(t.Context(), store, "t"); err != nil || l.Rules[0].Environment != environment {
-			t.Errorf("%q: %+v, %v", environment, l, err)
-		}
-	}
-}
-
 func TestEraseEnvironments(t *testing.T) {
 	byQuery := func(q string) deletion.Record { return deletion.Record{Kind: deletion.ByQuery, Query: q} }
 	byCluster, err := derived.Compile(derived.Config{EnvironmentAttribute: "k8s.cluster.name"})

@@ -2,14 +2,12 @@ package vanished
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/model/labels"
 
-	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
@@ -59,20 +57,18 @@ func (r reading) findNodes(ctx context.Context, found *sightings, list []Name, f
 		}
 	}
 	for _, n := range list {
-		if err := r.addCallsOfNodes(found, n, byService[n.Service]); err != nil {
+		if err := found.addCallsOfNodes(n, byService[n.Service]); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// addCallsOfNodes adds the calls that a rule counts for a name, and notes in its history what else it may stand for.
-func (r reading) addCallsOfNodes(found *sightings, n Name, nodes map[rollups.Node]period) error {
+// addCallsOfNodes adds the calls that a rule counts for a name.
+func (f *sightings) addCallsOfNodes(n Name, nodes map[rollups.Node]period) error {
 	matchType := labels.MatchEqual
-	spelled := []string{n.Value}
 	if n.Kind == PeerPattern || n.Kind == CallerPattern {
 		matchType = labels.MatchRegexp
-		spelled = nil
 	}
 	m, err := labels.NewMatcher(matchType, "", n.Value)
 	if err != nil {
@@ -80,28 +76,8 @@ func (r reading) addCallsOfNodes(found *sightings, n Name, nodes map[rollups.Nod
 	}
 	for node, calls := range nodes {
 		if m.Matches(node.Name) || node.Name == rollups.OtherPeers {
-			found.calls[n] = found.calls[n].union(calls)
-			continue
-		}
-		former := r.Renames.OfPeer(derived.Peer{Name: node.Name, Kind: node.Kind.String()}, n.Value, spelled)
-		i := slices.IndexFunc(former, func(f derived.FormerPeer) bool { return m.Matches(f.Name) })
-		if i < 0 {
-			continue
-		}
-		if former[i].Certainty >= derived.Likely {
-			found.calls[n] = found.calls[n].union(calls)
-		}
-		switch h := r.names[n]; former[i].Certainty {
-		case derived.Likely:
-			h.likelyPeer = max(h.likelyPeer, node.Name)
-		case derived.Possible:
-			h.possiblePeer = max(h.possiblePeer, node.Name)
+			f.calls[n] = f.calls[n].union(calls)
 		}
 	}
 	return nil
-}
-
-func likelyPeerWarning(n Name, peer string) string {
-	return fmt.Sprintf("the %s %.200q also selects %.200q, whose calls may have had another name before an upgrade: "+
-		"change the rule to the names that the service graph shows now", n.Kind, n.Value, peer)
 }

@@ -33,9 +33,6 @@ type Source func(context.Context, *rollups.Request) (*rollups.Answer, error)
 
 // Watch follows the calls of some names. It is not safe for concurrent use.
 type Watch struct {
-	// Renames are those by which the rules follow peers.
-	Renames derived.Renames
-
 	names map[Name]*history
 	// connectors says when each was last seen. It is filled only for names of the kind FailedCalls.
 	connectors map[link]map[connector]rollups.Minute
@@ -53,8 +50,6 @@ type history struct {
 	// prepared is set for a peer that spans with a stage name.
 	prepared  bool
 	successor successor
-	// likelyPeer and possiblePeer are nodes that have the name among their former ones, with that derived.Certainty.
-	likelyPeer, possiblePeer string
 }
 
 // period is the first and the last hour with calls. It is zero without calls.
@@ -161,8 +156,6 @@ func (w *Watch) Warning(n Name) (text string, known bool) {
 	case n.Kind == FailedCalls:
 		text = w.connectionsWarning(n)
 		return text, text != "" || w.complete
-	case h.likelyPeer != "":
-		return likelyPeerWarning(n, h.likelyPeer), true
 	case h.calls.last == 0 && !w.complete:
 		return "", false
 	case !h.isVanished():
@@ -180,7 +173,7 @@ func (h *history) isVanished() bool {
 	if h.calls.last != 0 {
 		return h.serviceCalls.last > h.calls.last+longSilence
 	}
-	isExplained := h.prepared || h.successor.operation != "" || h.possiblePeer != ""
+	isExplained := h.prepared || h.successor.operation != ""
 	return isExplained || h.serviceCalls.last >= h.serviceCalls.first+shortestHistory
 }
 
@@ -194,9 +187,6 @@ func describe(n Name, h *history, since time.Time) string {
 	switch {
 	case h.successor.operation != "":
 		return fmt.Sprintf("%s: it is probably named %q now, so change the rule", problem, h.successor.operation)
-	case h.possiblePeer != "":
-		return fmt.Sprintf("%s: its calls may have another name since an upgrade, such as %.200q, so change the rule to the names that the service graph shows now",
-			problem, h.possiblePeer)
 	case h.prepared:
 		return problem + ": only spans that prepare a call name it, such as DNS lookups and connects, and those are not calls. Change the rule to the peer that the calls name"
 	}

@@ -71,15 +71,11 @@ func (q *query) fill(ctx context.Context) error {
 
 // follow gives a part its Follower, if it has one, and asks for the series that this may rename.
 func (q *query) follow(ctx context.Context, p *part) {
-	if q.opts.Follow != nil && p.by&(rollups.ByOperation|rollups.ByClient|rollups.ByServer) != 0 {
+	if q.opts.Follow != nil && p.by&rollups.ByOperation != 0 {
 		p.follower = q.opts.Follow(ctx, q.id, p.matchers)
 	}
-	switch {
-	case p.follower == nil:
-	case p.by&rollups.ByOperation != 0:
+	if p.follower != nil {
 		p.by |= rollups.ByService
-	case slices.ContainsFunc(p.services, p.follower.IsFormerPeer):
-		p.services = nil
 	}
 }
 

@@ -53,13 +53,11 @@ func DefaultConfig() Config {
 	return Config{MaxSeries: 200_000, MaxSamples: 10_000_000, MaxLLMSpans: 1_000_000}
 }
 
-// A Follower shows a selector the operations and peers that were renamed under the names that the selector has for them.
+// A Follower shows a selector the operations that were renamed under the names that the selector has for them.
 type Follower interface {
 	// AddSpanNames divides those series of an answer by span name for which Rename needs it.
 	AddSpanNames(context.Context, *rollups.Request, *rollups.Answer) error
 	Rename(rollups.Key) rollups.Key
-	// IsFormerPeer reports whether Rename may give a name to a node that has another one.
-	IsFormerPeer(name string) bool
 }
 
 // Options are the dependencies of an Engine. Only Source is required.
@@ -78,7 +76,7 @@ type Options struct {
 	// not use a name for which IsOwn is true. The ID may name several tenants. Extra is called only for
 	// queries that may select such series, and never for namespace-restricted users.
 	Extra func(context.Context, tenant.ID) promstorage.Queryable
-	// Follow, if not nil, returns the Follower for a selector of operations or nodes, or nil.
+	// Follow, if not nil, returns the Follower for a selector of operations, or nil.
 	Follow func(context.Context, tenant.ID, []*labels.Matcher) Follower
 	// SkipCheck omits the warnings of Check, for queries that were already checked.
 	SkipCheck bool
