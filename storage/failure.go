@@ -39,19 +39,13 @@ const (
 	FailureHung FailureKind = 7
 )
 
-// The texts of ErrNoTime and ErrAbandoned. Frontends of earlier releases recognize failures by them.
-const (
-	ReasonNoTime    = "not read: the query was about to time out"
-	ReasonAbandoned = "read abandoned to respond before the query timeout"
-)
-
 // AdviceShorterRange is the advice for an answer that exceeded a limit on memory or on bytes read.
 const AdviceShorterRange = "use a shorter time range"
 
 // The errors for what a query had no time to read.
 var (
-	ErrNoTime    = errors.New(ReasonNoTime)
-	ErrAbandoned = errors.New(ReasonAbandoned)
+	ErrNoTime    = errors.New("not read: the query was about to time out")
+	ErrAbandoned = errors.New("read abandoned to respond before the query timeout")
 	ErrAskAgain  = fmt.Errorf("%w; retry, because the data read so far is cached", ErrNoTime)
 	// ErrHung is ErrAbandoned for a read that made no progress.
 	ErrHung = fmt.Errorf("%w", ErrAbandoned)

@@ -7,7 +7,7 @@ import (
 )
 
 // Identifier is a Batch that hashes its spans, so that duplicates can be detected across batches. A remote
-// batch returns ErrNotEvaluated if its process runs a release without this feature.
+// batch returns ErrNotEvaluated if its process computes other hashes.
 type Identifier interface {
 	Batch
 	// Identities returns a hash for each of the rows, which must be ascending. If by is trace.SameMeaning,

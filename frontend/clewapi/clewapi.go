@@ -63,7 +63,7 @@ func New(cfg frontend.Config, q frontend.FullQuerier, o frontend.Options, more .
 
 // NewWithRecord is New with stored findings.
 func NewWithRecord(record Record, cfg frontend.Config, q frontend.FullQuerier, o frontend.Options, more ...Route) http.Handler {
-	a := &api{cfg, frontend.New(cfg, o), withOlderQueriers(frontend.InEnvironment(frontend.Instrument(q))), time.Now, record,
+	a := &api{cfg, frontend.New(cfg, o), frontend.InEnvironment(frontend.Instrument(q)), time.Now, record,
 		cache.New(int64(memory.Fit(errorgroups.CacheBytes)), nil)}
 	if record != nil {
 		more = append(more, a.incidentRoutes()...)

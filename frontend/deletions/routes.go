@@ -25,7 +25,6 @@ func (a *API) routes() []route {
 			Also: map[int]string{http.StatusAccepted: matching},
 			Errors: map[int]string{
 				http.StatusForbidden:          "Deletion is disabled, or the caller may not delete.",
-				http.StatusConflict:           "An earlier release is in the cluster.",
 				http.StatusTooManyRequests:    "200 requests of the tenant are still matching.",
 				http.StatusServiceUnavailable: "The store is unavailable.",
 			},

@@ -138,8 +138,8 @@ type MetricsRequest struct {
 	// take too long. If it is set, the answer holds what fits and is Truncated. Otherwise the query fails,
 	// which suits callers that cannot handle partial answers.
 	Partial bool
-	// Groups is set by the process that builds the answer, for each pass of the query. Releases up to 0.5.0
-	// neither send nor heed it.
+	// Groups is set by the process that builds the answer, for each pass of the query. If it is nil, a query whose
+	// groups do not fit into memory together fails.
 	Groups *GroupRange `json:",omitempty"`
 	// After is a pagination cursor from an earlier answer to the same request. If it is nil, the answer
 	// starts at the beginning.

@@ -48,7 +48,6 @@ type TagValuesRequest struct {
 	// Limit is the maximum number of values in the answer. 0 means no limit.
 	Limit int
 	// MaxSpans, if above 0, lets the answer come from a sample as TraceFilter.MaxSpans does. Its Truncated then says so.
-	// A querier of an earlier release ignores it.
 	MaxSpans int64 `json:",omitempty"`
 	// Shard selects the traces to read when several processes share a query.
 	Shard storage.Shard

@@ -11,8 +11,7 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// TraceFilter narrows a search by trace ID. A querier of an earlier release ignores it, so a caller must
-// skip the traces that it did not ask for.
+// TraceFilter narrows a search by trace ID.
 type TraceFilter struct {
 	// IDs, if not empty, lists the only traces to return, in ascending order.
 	IDs []trace.ID

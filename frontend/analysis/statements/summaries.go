@@ -7,6 +7,7 @@ import (
 	"math"
 	"time"
 
+	enginecall "github.com/clewtrace/clew/internal/engine/call"
 	"github.com/clewtrace/clew/internal/engine/callsample"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/querier/traceql"
@@ -36,7 +37,7 @@ func (f *finder) readSummaries(ctx context.Context, c *calls) (rest [2]Period, e
 	most := f.MaxSpans / 3 // for each period, and at least as many are left for the searches
 	for i := 0; i < len(rest) && !rest[i].isEmpty(); i++ {
 		p := &rest[i]
-		a, err := callsample.Ask(ctx, f.reader.Source, f.reader.Tenant, &callsample.Request{
+		a, err := enginecall.SampleCalls.Ask(ctx, f.reader.Source, f.reader.Tenant, &callsample.Request{
 			Node: f.Node, Start: uint64(max(p.From.UnixNano(), 1)), End: uint64(p.To.UnixNano()), MaxCalls: most, MaxScanned: f.mostSearched()})
 		var refused *traceql.RequestError
 		if errors.As(err, &refused) && refused.Field == "q" {

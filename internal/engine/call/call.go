@@ -56,14 +56,3 @@ func To(querier any) Runner {
 	}
 	return RunnerFunc(func(ctx context.Context, c Call) (any, error) { return c.Kind.compute(ctx, querier, c) })
 }
-
-// UnknownFieldError reports that a querier of an earlier release has refused a query because of one of its fields.
-type UnknownFieldError struct {
-	Name string // such as span:weight
-	Err  error
-}
-
-func (e *UnknownFieldError) Error() string { return e.Err.Error() }
-
-// Unwrap returns the querier's error.
-func (e *UnknownFieldError) Unwrap() error { return e.Err }

@@ -8,7 +8,6 @@ package callsample
 
 import (
 	"context"
-	"errors"
 	"strings"
 
 	"github.com/clewtrace/clew/querier/traceql"
@@ -21,18 +20,6 @@ import (
 // Source samples the calls of a tenant. Queriers and their clients implement it.
 type Source interface {
 	SampleCalls(context.Context, tenant.ID, *Request) (*Answer, error)
-}
-
-// ErrUnsupported means that a querier runs a release that cannot sample calls.
-var ErrUnsupported = errors.New("the querier cannot sample calls")
-
-// Ask asks q if it is a Source, and otherwise returns ErrUnsupported.
-func Ask(ctx context.Context, q any, id tenant.ID, r *Request) (*Answer, error) {
-	s, ok := q.(Source)
-	if !ok {
-		return nil, ErrUnsupported
-	}
-	return s.SampleCalls(ctx, id, r)
 }
 
 // Request asks for the calls to a database or a cache that start in [Start, End), in Unix nanoseconds. Processes

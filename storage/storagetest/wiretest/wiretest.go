@@ -6,7 +6,6 @@ package wiretest
 import (
 	"bytes"
 	"encoding/base64"
-	"flag"
 	"fmt"
 	"hash/fnv"
 	"maps"
@@ -17,16 +16,12 @@ import (
 	"testing"
 
 	"github.com/fxamacker/cbor/v2"
+
+	"github.com/clewtrace/clew/storage/storagetest/release"
 )
 
-var record = flag.Bool("record", false, "write the messages of this checkout as those of wiretest.Release; an existing file stays as it is")
-
-// Release is the commit of the previous release. To record a new one, change it, and run the tests TestKept… of the
-// packages that import this one with -record.
-const Release = "4d53d9ba"
-
 // file holds the recordings of a package. Each line has a name, a tab, and the message in base64.
-const file = "testdata/" + Release + ".txt"
+const file = "testdata/" + release.Commit + ".txt"
 
 // Check compares the current message types with their recordings. messages holds a zero value of
 // each type. Check tests both directions: each recording must decode without loss, and each current
@@ -67,11 +62,11 @@ func Check(t *testing.T, messages map[string]any, unused ...string) {
 	}
 }
 
-// Recorded returns the recordings of the calling package by name. With -record, it first stores the messages that
-// current adds to a map.
+// Recorded returns the recordings of the calling package by name. While a release is recorded, it first stores the
+// messages that current adds to a map. The name of the calling test must begin with TestKept.
 func Recorded(t *testing.T, current func(lines map[string][]byte)) map[string][]byte {
 	t.Helper()
-	if *record {
+	if release.Recording() {
 		lines := map[string][]byte{}
 		current(lines)
 		write(t, lines)

@@ -59,7 +59,7 @@ func (o *lister) listIncidents(cmd *cobra.Command, service string) error {
 	return o.print(cmd, data, table, "incidents", append(reasons.footnotes(), o.linesOfOpen(list)...)...)
 }
 
-// linesOfOpen returns a paragraph for each open incident. A server of an earlier release sends no lines.
+// linesOfOpen returns a paragraph for each open incident.
 func (o *lister) linesOfOpen(list []incidents.Incident) (paragraphs []string) {
 	for _, i := range list {
 		f := i.Finding
@@ -103,7 +103,7 @@ func (o *lister) incidents(ctx context.Context, service string) ([]incidents.Inc
 	if err != nil {
 		return nil, err
 	}
-	o.addLacks(h.Lacks, h.Incomplete)
+	o.addLacks(h.Lacks)
 	if h.More > 0 {
 		o.addIncomplete("it lacks " + plural.Of(h.More, "earlier incident") + ": shorten the time range")
 	}

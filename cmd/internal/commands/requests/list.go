@@ -66,11 +66,8 @@ func (o *lister) ask(ctx context.Context, route string, v url.Values, answer any
 	return o.api.call(ctx, http.MethodGet, "/api/clew/"+route+"?"+v.Encode(), nil, answer)
 }
 
-// addLacks notes what an answer lacks. A server of an earlier release sends only the text.
-func (o *lister) addLacks(lacks findings.Lacks, text string) {
-	if len(lacks) == 0 {
-		o.addIncomplete(text)
-	}
+// addLacks notes what an answer lacks.
+func (o *lister) addLacks(lacks findings.Lacks) {
 	for _, lack := range lacks {
 		text := findings.Lacks{lack}.String()
 		switch lack.Kind {

@@ -18,7 +18,7 @@ import (
 const outcomesAtOnce = 100
 
 // addOutcomes counts the failed spans of the traces, and says how those with errors have ended. Tempo's API knows only the
-// status of spans, so this takes more requests. The list is complete without them, and an earlier release may lack the route.
+// status of spans, so this takes more requests. The list is complete without them.
 func (o *queryFlags) addOutcomes(ctx context.Context, a *queryAnswer) {
 	for some := range slices.Chunk(a.Traces, outcomesAtOnce) {
 		if o.readOutcomes(ctx, a, some) != nil {
@@ -61,11 +61,7 @@ func outcomeText(o *listing.Outcome) string {
 	if o == nil {
 		return "-"
 	}
-	text := "ok"
-	if o.Failed {
-		text = "failed"
-	}
-	text = cmp.Or(string(o.Outcome), text) // a server of 0.5.0 sends none
+	text := cmp.Or(string(o.Outcome), "ok") // a trace without a root has none
 	if o.Status != "" {
 		text += " " + o.Status
 	}

@@ -161,8 +161,8 @@ func TestEstimated(t *testing.T) {
 func TestOutcomes(t *testing.T) {
 	id := strings.Repeat("0", 30) + "a1"
 	for outcome, want := range map[string]string{
-		`{"failed":true,"status":"502","origin":{"service":"cart","message":"no such item"}}`: "failed 502, cart: no such item\n",
-		`{"origin":{"service":"cart","name":"GET"}}`:                                          "ok, cart: GET\n",
+		`{"failed":true,"outcome":"failed","status":"502","origin":{"service":"cart","message":"no such item"}}`: "failed 502, cart: no such item\n",
+		`{"origin":{"service":"cart","name":"GET"}}`:                                                             "ok, cart: GET\n",
 		"unreadable": "MATCHING SPAN\n",
 	} {
 		address := serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -28,7 +28,7 @@ type foundTrace struct {
 	TraceID    string    `json:"traceId"`
 	Start      time.Time `json:"start"`
 	DurationMs int64     `json:"durationMs"`
-	// DurationNanos is exact, while DurationMs is rounded down. A server of an earlier release does not send it.
+	// DurationNanos is exact, while DurationMs is rounded down.
 	DurationNanos uint64 `json:"durationNanos,omitempty"`
 	RootService   string `json:"rootService"`
 	RootName      string `json:"rootName"`

@@ -59,11 +59,10 @@ has Clew's own service, and its durations are seconds.
 
 func (o *lister) listServices(cmd *cobra.Command) error {
 	var got struct {
-		Services   []*listedService
-		Omitted    int
-		Shortened  bool
-		Incomplete string
-		Lacks      findings.Lacks
+		Services  []*listedService
+		Omitted   int
+		Shortened bool
+		Lacks     findings.Lacks
 	}
 	err := o.ask(cmd.Context(), "services", url.Values{}, &got)
 	if err == nil && len(got.Services) == 0 {
@@ -72,7 +71,7 @@ func (o *lister) listServices(cmd *cobra.Command) error {
 	if err != nil {
 		return err
 	}
-	o.addLacks(got.Lacks, got.Incomplete)
+	o.addLacks(got.Lacks)
 	if got.Omitted > 0 {
 		o.addIncomplete("it lacks " + plural.Of(got.Omitted, "more service"))
 	}

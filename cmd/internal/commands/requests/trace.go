@@ -160,7 +160,7 @@ func (o *traceFlags) fetch(ctx context.Context, ids []trace.ID) (*trace.Trace, e
 	return nil, exactness{}, fmt.Errorf("trace %s was not found: it may not have arrived yet, or have been sampled out, deleted, expired or sent to another tenant", ids[0])
 }
 
-// outcomes returns waterfall.Options.Outcomes, or nil if the server cannot tell all, as one of an earlier release.
+// outcomes returns waterfall.Options.Outcomes, or nil if the server cannot tell all.
 func (o *traceFlags) outcomes(ctx context.Context, id trace.ID) map[string]derived.Outcome {
 	var got struct {
 		Spans []struct {

@@ -5425,16 +5425,6 @@ export interface operations {
                     "text/plain": string;
                 };
             };
-            /** @description An earlier release is in the cluster. */
-            409: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["Error"];
-                    "text/plain": string;
-                };
-            };
             /** @description 200 requests of the tenant are still matching. */
             429: {
                 headers: {
