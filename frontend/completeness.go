@@ -142,9 +142,6 @@ func limitText(c *storage.Completeness) string {
 // an estimate.
 func SetCompleteness(h http.Header, c *storage.Completeness) {
 	reads := fmt.Sprintf("gets=%d; bytes=%d", c.Gets, c.Bytes)
-	if c.Horizon > 0 {
-		reads += fmt.Sprintf("; horizon=%s", c.Horizon)
-	}
 	h.Set(ReadsHeader, reads)
 	if c.Ahead > 0 {
 		h.Set(AheadHeader, c.Ahead.String())

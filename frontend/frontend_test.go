@@ -298,7 +298,7 @@ func TestMergedFailuresOfDifferentSources(t *testing.T) {
 }
 
 func TestCompleteness(t *testing.T) {
-	c := storage.Completeness{SourcesPlanned: 9, SourcesRead: 2, Replaying: true, Gets: 7, Bytes: 1234, Horizon: time.Hour}
+	c := storage.Completeness{SourcesPlanned: 9, SourcesRead: 2, Replaying: true, Gets: 7, Bytes: 1234}
 	for i := range 7 {
 		c.Failed = append(c.Failed, storage.FailedSource{Name: fmt.Sprint("block", i), Reason: "timeout"})
 	}
@@ -307,14 +307,14 @@ func TestCompleteness(t *testing.T) {
 	if got, want := h.Get(CompletenessHeader), "incomplete; planned=9; read=2; pruned=0; failed=7; replaying"; got != want {
 		t.Errorf("header %q, want %q", got, want)
 	}
-	if got, want := h.Get(ReadsHeader), "gets=7; bytes=1234; horizon=1h0m0s"; got != want {
+	if got, want := h.Get(ReadsHeader), "gets=7; bytes=1234"; got != want {
 		t.Errorf("reads %q, want %q", got, want)
 	}
 	msg := IncompleteMessage(&c)
 	if !strings.Contains(msg, "7 of 9 sources") || !strings.Contains(msg, "block0 (timeout)") || !strings.Contains(msg, "and 2 more") {
 		t.Errorf("message %q", msg)
 	}
-	if both := storage.MergeCompleteness(&c, &storage.Completeness{Failed: c.Failed[:1]}); len(both.Failed) != 7 || !both.Replaying || both.Gets != 7 || both.Horizon != time.Hour {
+	if both := storage.MergeCompleteness(&c, &storage.Completeness{Failed: c.Failed[:1]}); len(both.Failed) != 7 || !both.Replaying || both.Gets != 7 {
 		t.Errorf("both: %+v", both)
 	}
 	whole := storage.Completeness{}

@@ -47,14 +47,14 @@ func TestPauses(t *testing.T) {
 			query := &storage.Query{Service: pick(rng, "", "a"), Operation: pick(rng, "", "get"), Start: base + uint64(rng.Int64N(int64(5*24*time.Hour)))}
 			query.End = query.Start + uint64(rng.Int64N(int64(2*24*time.Hour)))
 			got, c, err := q.Search(t.Context(), tenant.Single, query, 100)
-			if want := oracleSearch(spans, query, 100); err != nil || !c.Complete() || c.Horizon != 0 || fmt.Sprint(got) != fmt.Sprint(want) {
+			if want := oracleSearch(spans, query, 100); err != nil || !c.Complete() || fmt.Sprint(got) != fmt.Sprint(want) {
 				t.Fatalf("round %d: %+v: %v, %+v\ngot  %+v\nwant %+v", round, *query, err, c, got, want)
 			}
 		}
 		for _, s := range spans {
 			id := trace.ID(s.trace)
 			tr, c, err := q.Trace(t.Context(), tenant.Single, id, storage.TimeRange{})
-			if err != nil || c.Horizon != 0 || len(tr.Spans) != countSpans(spans, id) {
+			if err != nil || !c.Complete() || len(tr.Spans) != countSpans(spans, id) {
 				t.Fatalf("round %d: trace %s: %v, %+v", round, id, err, c)
 			}
 			from, to := tr.Bounds()

@@ -16,8 +16,8 @@ type FailedSource struct {
 	Block [16]byte `json:"-" cbor:",omitzero"`
 }
 
-// FailureKind says why an answer lacks something. Queriers give each failure a kind, except those of earlier
-// releases. The numbers travel between processes and must not change.
+// FailureKind says why an answer lacks something. Queriers give each failure a kind. The numbers travel between
+// processes and must not change.
 type FailureKind uint8
 
 // The kinds of failures.

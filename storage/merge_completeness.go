@@ -13,7 +13,6 @@ func MergeCompleteness(a, b *Completeness) Completeness {
 		Replaying:      a.Replaying || b.Replaying,
 		Estimated:      a.Estimated || b.Estimated,
 		Outdated:       a.Outdated || b.Outdated,
-		Horizon:        max(a.Horizon, b.Horizon),
 		Ahead:          max(a.Ahead, b.Ahead),
 		Gets:           a.Gets + b.Gets,
 		Bytes:          a.Bytes + b.Bytes,

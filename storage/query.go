@@ -162,9 +162,6 @@ type Completeness struct {
 	SourcesPlanned, SourcesRead, SourcesPruned int
 	// BlockBytes is the total size of the planned blocks.
 	BlockBytes int64
-	// Horizon is the distance in time within which the fragments of a trace are guaranteed to be found, or
-	// 0 if there is no such limit. Only earlier releases set it.
-	Horizon time.Duration
 	// Gets and Bytes count the query's reads from blocks.
 	Gets, Bytes int64
 	// Ahead is an upper bound on how far in the future the spans known to the querier are, because of

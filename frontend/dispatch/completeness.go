@@ -30,7 +30,6 @@ func (s *splitCall) completenessOf(parts []any, led bool) traceql.Completeness {
 		out.SourcesRead += c.SourcesRead
 		out.SourcesPruned += c.SourcesPruned
 		out.BlockBytes = max(out.BlockBytes, c.BlockBytes) // every shard plans the same blocks
-		out.Horizon = max(out.Horizon, c.Horizon)
 		out.Ahead = max(out.Ahead, c.Ahead)
 		out.Gets += c.Gets
 		out.Bytes += c.Bytes

@@ -24,15 +24,15 @@ import (
 )
 
 func ingester(name string) *ring.Instance {
-	return &ring.Instance{Name: name, Roles: ring.Ingester, State: ring.Active, Topics: ring.ForwardedChanges}
+	return &ring.Instance{Name: name, Roles: ring.Ingester, State: ring.Active}
 }
 
 func allAlive(*ring.Instance) bool { return true }
 
 func TestWhoIsAsked(t *testing.T) {
-	earlier, leaving, querier := ingester("earlier"), ingester("leaving"), ingester("querier")
-	earlier.Topics, leaving.State, querier.Roles = ring.BlocksChanged, ring.Leaving, ring.Querier
-	members := []*ring.Instance{ingester("a"), ingester("b"), ingester("c"), earlier, leaving, querier}
+	leaving, querier := ingester("leaving"), ingester("querier")
+	leaving.State, querier.Roles = ring.Leaving, ring.Querier
+	members := []*ring.Instance{ingester("a"), ingester("b"), ingester("c"), leaving, querier}
 	order := ring.NewView(members, allAlive).Committers("x")
 	if len(order) != 3 {
 		t.Fatalf("there are %d committers", len(order))

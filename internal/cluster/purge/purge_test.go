@@ -86,7 +86,7 @@ func TestAsk(t *testing.T) {
 	}
 	got := c.Ask(t.Context(), deletion.Erasing, "acme", []*deletion.Record{{Purge: deletion.Purge{Round: "first"}}})
 	slices.Sort(got)
-	want := []string{"busy: WAL: still flushing", "dead-ingester is dead", "dead-querier is dead", "moved cannot be reached: its address now belongs to other", "old runs a release",
+	want := []string{"busy: WAL: still flushing", "dead-ingester is dead", "dead-querier is dead", "moved cannot be reached: its address now belongs to other", "old cannot be reached: the other process does not know this request",
 		"timed-out is not in the ring: start it, or if its disk is gone, send POST /ring/forget with name=timed-out", "unknown is not in the ring"}
 	if !slices.EqualFunc(got, want, strings.HasPrefix) || erased.Load() != 3 {
 		t.Errorf("%d places were called, and the receipt waits for\n%s", erased.Load(), strings.Join(got, "\n"))

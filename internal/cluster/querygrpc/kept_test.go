@@ -32,7 +32,7 @@ func TestKept(t *testing.T) {
 		"answer TagNames":      traceql.TagNamesAnswer{},
 		"answer TagValues":     traceql.TagValuesAnswer{},
 		"failure":              failure{},
-	}, ".Part[].g", ".Part[].f", ".Part[].k") // of dense counts
+	}, ".Part[].g", ".Part[].f", ".Part[].k", ".Horizon") // for peers before 0.6.0
 	for _, name := range []string{"Traces", "Search", "Services", "Operations", "Rows", "SearchTraceQL", "TagNames", "TagValues",
 		"CountMetrics", "CountWeightedMetrics", "CountDistinctMetrics", "Rollups", "RollupsWithEnvironments", "RollupsWithFacts",
 		"CountErrors", "StampTraces", "SampleCalls"} {

@@ -65,7 +65,7 @@ func TestRequests(t *testing.T) {
 			}}}}},
 		}},
 		Next:         &traceql.Key{Start: 1, ID: trace.ID{3}},
-		Completeness: traceql.Completeness{Completeness: storage.Completeness{Horizon: time.Hour, Failed: []storage.FailedSource{{Name: "block 1", Reason: "gone", Kind: storage.FailureLimit, Block: [16]byte{1}}}}, Spans: 5, Oldest: 1},
+		Completeness: traceql.Completeness{Completeness: storage.Completeness{Ahead: time.Hour, Failed: []storage.FailedSource{{Name: "block 1", Reason: "gone", Kind: storage.FailureLimit, Block: [16]byte{1}}}}, Spans: 5, Oldest: 1},
 		Plan:         []traceql.PlanStep{{Step: "match", Bytes: 5}},
 	}
 	e := &echo{search: func(_ context.Context, id tenant.ID, got *traceql.SearchRequest) (*traceql.SearchAnswer, error) {

@@ -19,12 +19,13 @@ const (
 	DeletionRequested Topic = 4
 	// SpansArrived means that an ingester has new spans, so that the tenant is not idle.
 	SpansArrived Topic = 8
-	// ForwardedChanges has no notices. It says that an ingester accepts the calls of package committer.
-	ForwardedChanges Topic = 16
+	// forwardedChanges has no notices. Release 0.6.0 has its changes committed only by ingesters that announce it.
+	forwardedChanges Topic = 16
 )
 
-// allTopics is the set of topics that this version sends and receives.
-const allTopics = LimitsChanged | BlocksChanged | DeletionRequested | SpansArrived | ForwardedChanges
+// allTopics is the set of topics that this version sends and receives. Release 0.6.0 notifies a member only of those
+// that it announces.
+const allTopics = LimitsChanged | BlocksChanged | DeletionRequested | SpansArrived | forwardedChanges
 
 // String returns the topic's label value in metrics.
 func (n Topic) String() string {
@@ -109,12 +110,10 @@ func (r *Ring) Notify(of Topic, tenant string) {
 }
 
 // HearsAll reports whether this member is notified of every change in a topic. It must know all other
-// members, and every publisher among them must send notices, which earlier versions do not. For limits,
-// every publisher must also be reachable, because an unreachable one can still set limits.
+// members. For limits, every publisher must also be reachable, because an unreachable one can still set limits.
 func (r *Ring) HearsAll(of Topic) bool {
-	return r.Complete() && !slices.ContainsFunc(r.View().all, func(m Member) bool {
-		return m.hasRole(of.publishers()) && (m.Topics&of == 0 || of == LimitsChanged && !m.Alive && m.State != Leaving)
-	})
+	isAway := func(m Member) bool { return m.hasRole(of.publishers()) && !m.Alive && m.State != Leaving }
+	return r.Complete() && (of != LimitsChanged || !slices.ContainsFunc(r.View().all, isAway))
 }
 
 // addressNotices assigns the queued notices to their subscribers. The caller holds the outbox lock.
@@ -125,7 +124,7 @@ func (r *Ring) addressNotices(v *View) {
 			continue
 		}
 		for n := range r.outbox.unaddressed {
-			if m.Topics&n.topic == 0 || !m.hasRole(n.topic.subscribers()) {
+			if !m.hasRole(n.topic.subscribers()) {
 				continue
 			}
 			l := r.outbox.to[m.Name]

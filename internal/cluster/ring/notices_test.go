@@ -71,16 +71,6 @@ func TestNotices(t *testing.T) {
 	testwait.Until(t, "f is told of spans", func() bool { return of[0].heard() == "spans of z" })
 	f.kill()
 	testwait.Until(t, "b does not count on f", func() bool { return !b.HearsAll(LimitsChanged) && c.HearsAll(BlocksChanged) })
-	// An ingester of f494173 has no topics.
-	c.mu.Lock()
-	old := *c.known["a"]
-	old.Name, old.member, old.Topics, old.Roles = "old", "another", 0, Ingester
-	c.known.merge(&old)
-	c.refresh(time.Now())
-	c.mu.Unlock()
-	if c.HearsAll(BlocksChanged) || c.HearsAll(SpansArrived) {
-		t.Error("an ingester that does not tell of blocks goes unnoticed")
-	}
 }
 
 const everyRole = Distributor | Ingester | Frontend | Querier | Compactor

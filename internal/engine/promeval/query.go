@@ -178,7 +178,7 @@ func (q *query) addCompleteness(o *storage.Completeness) {
 	c := &q.notes.Completeness
 	c.SourcesPlanned, c.SourcesRead, c.SourcesPruned = c.SourcesPlanned+o.SourcesPlanned, c.SourcesRead+o.SourcesRead, c.SourcesPruned+o.SourcesPruned
 	c.BlockBytes, c.Gets, c.Bytes = c.BlockBytes+o.BlockBytes, c.Gets+o.Gets, c.Bytes+o.Bytes
-	c.Horizon, c.Ahead, c.Replaying = max(c.Horizon, o.Horizon), max(c.Ahead, o.Ahead), c.Replaying || o.Replaying
+	c.Ahead, c.Replaying = max(c.Ahead, o.Ahead), c.Replaying || o.Replaying
 	c.Estimated = c.Estimated || o.Estimated
 	c.AddFailed(o.Failed)
 	if o.Outdated {

@@ -116,11 +116,14 @@ func TestRemoteBatches(t *testing.T) {
 		t.Errorf("too many series: %v, want %v", got, wrong)
 	}
 
-	// With many points the counts are larger than the columns, so the columns are read instead.
-	m, there := metrics(1e7, 0), &remoteBatch{Batch: here}
+	// With a group for each span the counts are larger than the columns, so the columns are read instead.
+	if query, err = traceql.Parse(`{ } | rate() by (trace:id, span:id)`); err != nil {
+		t.Fatal(err)
+	}
+	m, there := metrics(10e9, 0), &remoteBatch{Batch: here}
 	first, second := m.Observe(ctx, there, nil), m.Observe(ctx, there, nil)
 	if first == nil || second == nil || there.asked != 1 {
-		t.Errorf("many points were counted elsewhere: asked %d times, %v, %v", there.asked, first, second)
+		t.Errorf("many groups were counted elsewhere: asked %d times, %v, %v", there.asked, first, second)
 	}
 }
 

@@ -120,7 +120,7 @@ func TestRulesReachOtherProcesses(t *testing.T) {
 		"by":          {count(`{ } | count_over_time() by (span:operation)`), []float64{20, 10}},
 		"class":       {count(`{ span:class = "wait" } | count_over_time()`), []float64{30}},
 		"outcome":     {count(`{ span:outcome = "ok" && span:code = nil } | count_over_time()`), []float64{30}},
-		"environment": {count(`{ span:environment = "prod" } | count_over_time()`), []float64(nil)},
+		"environment": {count(`{ span:environment = "prod" } | count_over_time()`), []float64{0}},
 		"weights":     {count(`{ } | count_over_time() with (extrapolate=true)`), []float64{150}},
 		"weight":      {count(`{ span:weight > 1 } | sum_over_time(span:weight)`), []float64{150}},
 		"edges": {func(b storage.Batch) (any, error) {
