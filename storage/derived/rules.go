@@ -185,9 +185,8 @@ func (r *Rules) ID() string {
 	return r.OperationsID() + "/" + r.WeightsID() + "/" + r.EnvironmentsID()
 }
 
-// Parts is a set of the parts of Rules. Tenants never differ in Facts, or in Outcomes, which are the facts that say how
-// a span has ended.
-type Parts struct{ Operations, Weights, Environments, Facts, Outcomes bool }
+// Parts is a set of the parts of Rules. Tenants never differ in Facts.
+type Parts struct{ Operations, Weights, Environments, Facts bool }
 
 // Shared returns the rules for a query over two tenants: the patterns and the
 // ratios that both have, and each attribute if they name the same.

@@ -33,7 +33,7 @@ package errorcount
 
 import (
 	"context"
-	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -47,15 +47,12 @@ type Source interface {
 	CountErrors(context.Context, tenant.ID, *Request) (*Answer, error)
 }
 
-// ErrUnsupported means that a querier runs a release that cannot count errors, or cannot stamp traces.
-var ErrUnsupported = errors.New("the querier cannot count errors")
-
-// Ask asks q if it is a Source, and otherwise returns ErrUnsupported.
+// Ask asks q, which must be a Source.
 func Ask(ctx context.Context, q any, id tenant.ID, r *Request) (*Answer, error) {
 	if s, ok := q.(Source); ok {
 		return s.CountErrors(ctx, id, r)
 	}
-	return nil, ErrUnsupported
+	return nil, fmt.Errorf("bug: %T cannot count errors", q)
 }
 
 // Request asks for the errors of the spans that start in [Start, End), in Unix nanoseconds. Processes exchange

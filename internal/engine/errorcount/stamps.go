@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"unsafe"
 
@@ -22,12 +23,12 @@ type Stamper interface {
 	StampTraces(context.Context, tenant.ID, *StampRequest) (*StampAnswer, error)
 }
 
-// AskStamps asks q if it is a Stamper, and otherwise returns ErrUnsupported.
+// AskStamps asks q, which must be a Stamper.
 func AskStamps(ctx context.Context, q any, id tenant.ID, r *StampRequest) (*StampAnswer, error) {
 	if s, ok := q.(Stamper); ok {
 		return s.StampTraces(ctx, id, r)
 	}
-	return nil, ErrUnsupported
+	return nil, fmt.Errorf("bug: %T cannot stamp traces", q)
 }
 
 // StampRequest selects spans that start in [Start, End), in Unix nanoseconds. Processes exchange it and the answer
