@@ -70,7 +70,7 @@ type totals struct {
 
 func (*totals) Rows(context.Context, tenant.ID, storage.TimeRange) (int64, error) { return 256, nil }
 
-func (q *totals) Total(_ context.Context, _ tenant.ID, r *totalRequest) (*totalAnswer, error) {
+func (q *totals) Total(ctx context.Context, _ tenant.ID, r *totalRequest) (*totalAnswer, error) {
 	q.asked.Add(1)
 	a := &totalAnswer{Filter: r.Filter.String()}
 	if r.Progress != nil {
@@ -81,6 +81,9 @@ func (q *totals) Total(_ context.Context, _ tenant.ID, r *totalRequest) (*totalA
 			a.Total += n
 			a.Spans++
 		}
+	}
+	if redact.FromContext(ctx) != nil { // as snapshot.Snapshot.Reported does
+		a.Spans = 0
 	}
 	return a, nil
 }

@@ -3,7 +3,6 @@ package atscale
 import (
 	"context"
 	"fmt"
-	"strings"
 	"testing"
 	"time"
 
@@ -186,25 +185,11 @@ func TestCommitsAtTenMillion(t *testing.T) {
 func TestCommitsWithoutForwardingFallBehind(t *testing.T) {
 	effort.Require(t, effort.Full)
 	s := million()
-	s.days, s.earlier = fewDays, func(string) bool { return true }
+	s.days, s.noForwarding = fewDays, true
 	simulate(t, s, func(w *world) {
 		w.commitFigures(lasting(time.Minute, 20*time.Minute))
 		if w.keepsUp(10*time.Second) == "" {
 			t.Error("the commits keep up")
-		}
-		w.checkAdded()
-	})
-}
-
-// During an upgrade or a downgrade, some ingesters write the manifest themselves.
-func TestCommitsInAMixedCluster(t *testing.T) {
-	effort.Require(t, effort.Full)
-	s := million()
-	s.days, s.earlier = fewDays, func(name string) bool { return strings.HasPrefix(name, "ingester-") && name < "ingester-025" }
-	simulate(t, s, func(w *world) {
-		w.commitFigures(lasting(2*time.Minute, 20*time.Minute))
-		if c := &w.ingest.commits; c.count() == 0 || c.quantile(0.5) > 30*time.Second { // the slowest ones are the earlier releases
-			t.Errorf("adding a block takes %s", c)
 		}
 		w.checkAdded()
 	})

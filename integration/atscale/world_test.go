@@ -38,9 +38,8 @@ type setup struct {
 	noneRemoved bool
 	// aged returns what retention rules have made of a block that was stored some time ago. It may be nil.
 	aged func(e *manifest.Entry, age time.Duration) []*manifest.Entry
-	// earlier reports whether a process runs a release that neither forwards manifest changes nor accepts them.
-	// It may be nil.
-	earlier func(name string) bool
+	// noForwarding has each process write the manifest itself.
+	noForwarding bool
 	// before, if not nil, runs before the manifest is written. It must end on the hour.
 	before func(w *world)
 }
@@ -140,8 +139,7 @@ func (w *world) newProcess(name string, roles ring.Roles, decoded *manifest.Deco
 	p := &process{w: w, store: w.server.client(name), Instance: &ring.Instance{Name: name, State: ring.Active, Roles: roles}}
 	p.ctx, p.stop = context.WithCancel(w.ctx)
 	o := manifest.Options{Decoded: decoded}
-	if w.earlier == nil || !w.earlier(name) {
-		p.Topics = ring.ForwardedChanges
+	if !w.noForwarding {
 		o.Forward = (&committer.Forwarder{Self: name, View: w.view.Load, Send: w.send}).Forward
 	}
 	p.manifests = must(manifest.Open(p.store, o))
