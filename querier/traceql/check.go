@@ -65,15 +65,6 @@ func typeOf(e FieldExpr) Type {
 // maxJoins limits the operators of a query that join texts. Each keeps a copy of the text so far.
 const maxJoins = 32
 
-// HasRecentSyntax reports whether a query is valid, and has something that releases up to 0.5.0 cannot parse: + on
-// texts, or count_distinct_over_time().
-func HasRecentSyntax(query string) bool {
-	p := parser{lexer: lexer{text: query}, limits: sentLimits()}
-	p.advance()
-	p.query()
-	return p.err == nil && p.joins+p.distincts > 0
-}
-
 // binary checks and returns an operation on two expressions.
 func (p *parser) binary(pos int, o Op, l, r FieldExpr) *Binary {
 	e := &Binary{Op: o, L: l, R: r, joins: o == OpAdd && areJoined(l, r)}

@@ -18,9 +18,6 @@ func TestPlusJoinsAnAttributeAndAString(t *testing.T) {
 		if (err == nil) != isValid {
 			t.Errorf("%s: %v", text, err)
 		}
-		if HasRecentSyntax(text) != isValid {
-			t.Errorf("%s: HasRecentSyntax is wrong", text)
-		}
 		if err != nil {
 			continue
 		}
@@ -38,7 +35,7 @@ func TestJoinsAreLimited(t *testing.T) {
 		}
 	}
 	sum := "{ .a" + strings.Repeat(" + .a", 2*maxJoins) + " > 1 }"
-	if _, err := Parse(sum); err != nil || HasRecentSyntax(sum) {
+	if _, err := Parse(sum); err != nil {
 		t.Errorf("a sum of numbers is taken for a text: %v", err)
 	}
 }

@@ -81,7 +81,6 @@ type parser struct {
 	filters   int // read so far
 	hasCalls  int // has() and tag() read so far
 	joins     int // operators that join texts, read so far
-	distincts int // calls of count_distinct_over_time(), read so far
 	inFilter  bool
 	err       *Error
 }

@@ -16,7 +16,6 @@ func (p *parser) metrics(pipe *Pipeline, f MetricsFunc) *MetricsPipeline {
 		m.Compare = p.compare()
 	case CountDistinctOverTime:
 		m.Attr = p.field()
-		p.distincts++
 	default:
 		pos := p.tok.pos
 		m.Attr = p.field()

@@ -1,21 +1,11 @@
 package rollups
 
 import (
-	"errors"
 	"fmt"
 	"math"
 
 	"github.com/clewtrace/clew/storage"
 )
-
-// ErrOldQuerier means that a querier runs a release without rollups.
-var ErrOldQuerier = errors.New("it runs an earlier release that has no span metrics: upgrade the queriers")
-
-// ErrNoEnvironments means that a querier would ignore Request.Environment, or a field of ByFormat5.
-var ErrNoEnvironments = errors.New("it runs an earlier release that does not tell environments, stages of connections and entry points apart: upgrade the queriers")
-
-// ErrNoFacts means that a querier would ignore ByFacts.
-var ErrNoFacts = errors.New("it runs an earlier release that does not tell requests from probes, waits and repeats: upgrade the queriers")
 
 // Check returns a *storage.RequestError for a request that cannot be answered.
 func (r *Request) Check() error {

@@ -87,16 +87,6 @@ func (b *Builder) OfTexts(list []Key, texts []string) []Key {
 
 func textOf(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
 
-// AppendValues appends the values of the key, which refer to its text.
-func (k Key) AppendValues(values []traceql.Value) []traceql.Value {
-	for rest := k.Text; rest != ""; {
-		var v traceql.Value
-		v, rest, _ = datum.ReadKey(rest)
-		values = append(values, v)
-	}
-	return values
-}
-
 // Table numbers keys from 0, in the order in which they are added. The zero value is empty. It has no pointers for the
 // garbage collector to follow.
 type Table struct {
