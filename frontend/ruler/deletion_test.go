@@ -40,7 +40,7 @@ func (l *lab) purge(d *deletion.Record, deleted func(span) bool, frontends ...*R
 // objects returns the uncompressed state and stored rules.
 func (l *lab) objects() (text string) {
 	for _, name := range []string{dutyName, "stored_rules"} {
-		data, _, err := duty.NewState(l.store, tenant.Single, name).Load(l.Context(), 2)
+		data, _, err := duty.NewState(l.store, tenant.Single, name).Load(l.Context(), 4)
 		must(l, err)
 		text += string(data)
 	}
