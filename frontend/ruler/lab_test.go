@@ -209,7 +209,6 @@ func (s *spans) Rollups(ctx context.Context, id tenant.ID, req *rollups.Request)
 }
 
 func (s *spans) QueryMetrics(ctx context.Context, id tenant.ID, req *traceql.MetricsRequest) (*traceql.MetricsAnswer, error) {
-	ctx = derived.NewContext(ctx, nil)
 	m, err := enginemetrics.New(req, enginemetrics.Options{})
 	s.do(func() {
 		ctx = derived.NewContext(ctx, s.derived)
