@@ -8,8 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clewtrace/clew/frontend/analysis/conditions"
-	"github.com/clewtrace/clew/frontend/analysis/findings"
 	"github.com/clewtrace/clew/internal/cluster/duty"
 	"github.com/clewtrace/clew/storage/retention"
 )
@@ -52,91 +50,6 @@ type state struct {
 	isUnjudged bool
 	// full is set once encode has removed something to keep to the limit on bytes.
 	full bool
-}
-
-// record is a stored Incident.
-type record struct {
-	Incident
-	// Key is the findings.Finding.Incident that it had last.
-	Key string `json:"key"`
-	// Namespaces has, for each service that the finding names, the k8s.namespace.name values of its spans. An
-	// empty name stands for spans without one.
-	Namespaces map[string][]string `json:"namespaces,omitempty"`
-	// AffectedIn is the same for Finding.Affected.Services. It is apart, because Namespaces also says whom the incident involves.
-	AffectedIn map[string][]string `json:"affectedIn,omitempty"`
-	// Owners has one for each place that it has blamed.
-	Owners []owner `json:"owners,omitempty"`
-	// AlertSince is the first guess at Since, which its alerts keep.
-	AlertSince int64 `json:"alertSince,omitempty"`
-	// FoundSince is the start that the detection gave Finding, which may have kept another.
-	FoundSince int64 `json:"foundSince,omitempty"`
-	// Lasted is the time up to which the problem is known to have lasted.
-	Lasted int64 `json:"lasted"`
-	// Quiet is the first of the latest computations that did not find the problem to be ongoing.
-	Quiet int64 `json:"quiet,omitempty"`
-	// Labels are those of its latest alert, without the external ones. AlertNumber grows with each of its alerts.
-	Labels      map[string]string `json:"labels,omitempty"`
-	AlertNumber int64             `json:"reopened,omitempty"`
-	// AlertShared is the storedAlert.Shared of that alert.
-	AlertShared bool `json:"alertShared,omitempty"`
-	// Earlier has the recently resolved alerts before the latest one.
-	Earlier []storedAlert `json:"earlier,omitempty"`
-	// PagedWith is the ID of another incident of the same fault, whose alert has stood for both.
-	PagedWith string `json:"pagedWith,omitempty"`
-	// MergedInto is the ID of the incident of a place that has taken this one in.
-	MergedInto string `json:"mergedInto,omitempty"`
-	// Rival is the Key of another place that the last round has blamed, although Finding stays.
-	Rival string `json:"rival,omitempty"`
-	// Dismissed is set while a review holds back its alert.
-	Dismissed bool `json:"dismissed,omitempty"`
-	// Conditions are those that its findings have explained.
-	Conditions []conditions.Condition `json:"conditions,omitempty"`
-	// These four are those of Finding, whose JSON lacks them.
-	Provisional bool               `json:"provisional,omitempty"`
-	Facts       *findings.Facts    `json:"facts,omitempty"`
-	Standing    *findings.Standing `json:"standing,omitempty"`
-	Hourly      bool               `json:"hourly,omitempty"`
-	// Masked is set if Finding has been masked. 0.6.0 does not mask, and drops it.
-	Masked bool `json:"masked,omitempty"`
-	// OngoingTitle is the title in the present tense, which releases up to 0.5.0 store instead of Facts.
-	OngoingTitle string `json:"ongoingTitle,omitempty"`
-	// PartOf is set if this is an earlier spell of the incident with that ID, which returned before it was resolved.
-	PartOf string `json:"partOf,omitempty"`
-	// Recompute is set from a deletion until the remaining spans of its time have been examined.
-	Recompute bool `json:"recompute,omitempty"`
-	// Retries counts the rounds that have read its traces again, because it had ended with CauseUnread.
-	Retries int `json:"retries,omitempty"`
-	// Counts are those of the final form of Finding. They are empty if its spans allow none. CountFailed is set instead
-	// if the spans could not be read.
-	Counts      *findings.Counts `json:"counts,omitempty"`
-	CountFailed bool             `json:"countFailed,omitempty"`
-
-	// worst is the highest severity of all spells. Only Keeper.list sets it.
-	worst findings.Severity
-	// standIns is the result of state.standInsOf. Only Keeper.list sets it.
-	standIns []string
-}
-
-// end returns when the problem ended, or 0 if it goes on. It may have ended before the incident is resolved.
-func (r *record) end() int64 { return cmp.Or(r.Finding.Until, r.Until) }
-
-func (r *record) foundSince() int64 { return cmp.Or(r.FoundSince, r.Finding.Since) }
-
-// earliestSince is the start of the time that the finding describes, which may be before the start that it shows.
-func (r *record) earliestSince() int64 { return min(r.Finding.Since, r.foundSince()) }
-
-// overlaps reports whether the finding of an incident was present at any time in a period.
-func (r *record) overlaps(p findings.Period) bool {
-	return r.Finding.Since < p.End.UnixMilli() && (r.end() == 0 || r.end() > p.Start.UnixMilli())
-}
-
-func (r *record) isOpen() bool { return r.Until == 0 }
-
-// soFar returns the finding of an incident as it was at an earlier time.
-func (r *record) soFar(at time.Time) *findings.Finding {
-	f := r.Finding.Copy()
-	f.Title = cmp.Or(r.OngoingTitle, f.Title)
-	return f.SoFar(at, time.UnixMilli(cmp.Or(r.end(), r.Lasted)))
 }
 
 // open counts the open incidents.

@@ -1,19 +1,14 @@
 package ruler
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"net/http"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/clewtrace/clew/frontend/notify"
-	"github.com/clewtrace/clew/frontend/ruler/propose"
 	"github.com/clewtrace/clew/frontend/ruler/rulefile"
 	"github.com/clewtrace/clew/frontend/ruler/stored"
 	"github.com/clewtrace/clew/internal/shorten"
@@ -72,93 +67,6 @@ func (a *WebAPI) parseDraft(rule *stored.Rule, unnamed string) (storedRule, erro
 	}
 	parsed := a.parseStored(rule)
 	return parsed, parsed.unused
-}
-
-// Preview returns when the rule in body would have fired in the last week.
-func (a *WebAPI) Preview(ctx context.Context, id tenant.ID, body []byte) (any, error) {
-	if err := a.mayChange(ctx, id); err != nil {
-		return nil, err
-	}
-	rule, err := a.decode(body, "preview")
-	if err != nil {
-		return nil, err
-	}
-	return a.previews.preview(ctx, id, rule)
-}
-
-// maxProposalIncidents is as many as one list of incidents has.
-const maxProposalIncidents = 1000
-
-// proposalRequest asks for the threshold of an alert, or for the target of an SLO.
-type proposalRequest struct {
-	// Rule has a first guess as its threshold, which stays if it is quiet. The target of an SLO is ignored.
-	Rule stored.Rule `json:"rule"`
-	// Incidents are the times in which the rule may fire, at most 1,000. All other times count as calm.
-	Incidents []propose.Period `json:"incidents,omitempty"`
-	// Watched is an incident during which the alert should fire without a break.
-	Watched *propose.Period `json:"watched,omitempty"`
-}
-
-// proposalJSON has the values with which a rule would have been quiet in the calm times of the last week. It is empty if
-// there are no spans to judge by.
-type proposalJSON struct {
-	Threshold *float64 `json:"threshold,omitempty"`
-	// Noise is set if no useful threshold is quiet and steady. It counts the unwanted alerts. A longer window may help.
-	Noise int `json:"noise,omitempty"`
-	// Target and MinCalls are those of an SLO, and Calls and BadCalls its totals.
-	Target   float64 `json:"target,omitempty"`
-	MinCalls uint64  `json:"minCalls,omitempty"`
-	Calls    float64 `json:"calls,omitempty"`
-	BadCalls float64 `json:"badCalls,omitempty"`
-}
-
-// Propose returns the values for the rule of the proposalRequest in body.
-func (a *WebAPI) Propose(ctx context.Context, id tenant.ID, body []byte) (any, error) {
-	if err := a.mayChange(ctx, id); err != nil {
-		return nil, err
-	}
-	var req proposalRequest
-	if err := strict.JSON(body, &req, strict.AnyKey); err != nil {
-		return nil, stored.Errorf(http.StatusBadRequest, `want JSON such as {"rule": {"objective": {"service": "checkout", "target": 0.99}}}: %.200v`, err)
-	}
-	if len(req.Incidents) > maxProposalIncidents {
-		return nil, stored.Errorf(http.StatusBadRequest, "incidents: want at most %d: join those that overlap", maxProposalIncidents)
-	}
-	rule, err := a.parseDraft(&req.Rule, "proposal")
-	if err != nil {
-		return nil, err
-	}
-	if req.Watched != nil {
-		req.Incidents = append(req.Incidents, *req.Watched)
-	}
-	p, err := a.previews.replay(ctx, id, rule)
-	switch {
-	case err != nil:
-		return nil, err
-	case p == nil:
-		return proposalJSON{}, nil
-	case rule.objective != nil:
-		return p.proposeTarget(rule.objective, req.Incidents), nil
-	}
-	open := propose.Alert{
-		Past: p.past(a.hintsOf(id, rule.rule).window, req.Incidents), Values: p.values[p.known:], Watched: req.Watched,
-		Guess: *rule.Alert.Threshold, IsBelow: p.lowest, IsRatio: rule.Alert.Unit == "ratio", For: rule.rule.For,
-	}
-	threshold, noise := open.Threshold()
-	return proposalJSON{Threshold: finite(threshold), Noise: noise}, nil
-}
-
-// Routing returns who would get the alerts of the rule in body.
-func (a *WebAPI) Routing(ctx context.Context, id tenant.ID, body []byte) (any, error) {
-	if err := a.mayChange(ctx, id); err != nil {
-		return nil, err
-	}
-	rule, err := a.decode(body, "unnamed")
-	if err != nil {
-		return nil, err
-	}
-	routing, _ := a.routingOf(ctx, id, rule.rule, rule.objective)
-	return cmp.Or(routing, &notify.Routing{}), nil
 }
 
 // Save stores the rule in body and returns it. It replaces the rule with ruleID, or adds one if that is empty.
@@ -299,60 +207,4 @@ func (a *WebAPI) change(ctx context.Context, id tenant.ID, action string, edit f
 	}
 	a.m.storedChanges.WithLabelValues(string(id), action).Inc()
 	return nil
-}
-
-type exportJSON struct {
-	Files []fileJSON `json:"files"`
-}
-
-type fileJSON struct {
-	Name string `json:"name"`
-	Text string `json:"text"`
-}
-
-// Export returns all rules of a tenant as files for ruler.path: its own files, and one with the stored rules.
-func (a *WebAPI) Export(ctx context.Context, id tenant.ID) (any, error) {
-	switch {
-	case id.Many():
-		return nil, errManyTenants
-	case isRestricted(ctx):
-		return nil, stored.Errorf(http.StatusForbidden, "namespace-restricted users cannot export rules, which may mention data that is hidden from them")
-	}
-	if err := a.refreshStored(ctx, id); err != nil {
-		return nil, stored.Errorf(http.StatusServiceUnavailable, "cannot read the stored rules: %v", err)
-	}
-	files, err := a.rulesOf(id).export()
-	return exportJSON{files}, err
-}
-
-// export leaves out the stored rules that are not evaluated, so that the files load together.
-func (t *tenantRules) export() ([]fileJSON, error) {
-	files := []fileJSON{}
-	for _, f := range t.files {
-		files = append(files, fileJSON{exportName(f.Name), f.UTF8()})
-	}
-	var used []*stored.Rule
-	for _, s := range t.stored {
-		if s.unused == nil {
-			used = append(used, s.Rule)
-		}
-	}
-	if len(used) == 0 {
-		return files, nil
-	}
-	name := stored.FileName
-	for n := 2; slices.ContainsFunc(files, func(f fileJSON) bool { return strings.EqualFold(f.Name, name) }); n++ {
-		name = fmt.Sprintf("%s-%d.yaml", strings.TrimSuffix(stored.FileName, ".yaml"), n)
-	}
-	text, err := stored.File(used)
-	return append(files, fileJSON{name, text}), err
-}
-
-// exportName returns a name under which a folder of rule files loads a file.
-func exportName(path string) string {
-	name := strings.TrimLeft(filepath.Base(path), ".")
-	if !rulefile.HasExtension(name) {
-		name += ".yaml"
-	}
-	return name
 }
