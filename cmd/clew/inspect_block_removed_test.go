@@ -10,11 +10,11 @@ import (
 	"github.com/clewtrace/clew/storage/block"
 )
 
-// TestRebuildIndexWithRemovedRows uses a block of format 4, whose index has rollups that data.parquet lacks.
+// TestRebuildIndexWithRemovedRows uses a block whose index has rollups that data.parquet lacks.
 func TestRebuildIndexWithRemovedRows(t *testing.T) {
 	dir := t.TempDir()
 	folder := filepath.Join(dir, "block")
-	if err := os.CopyFS(folder, os.DirFS(filepath.Join(filepath.Dir(keptBlock), "v4"))); err != nil {
+	if err := os.CopyFS(folder, os.DirFS(filepath.Join(filepath.Dir(keptBlock), "v7"))); err != nil {
 		t.Fatal(err)
 	}
 	if out, err := clew(t, "inspect", "block", folder); err != nil || !strings.Contains(out, "spans, which the rollups still count") {

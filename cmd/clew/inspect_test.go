@@ -92,13 +92,28 @@ func TestInspectBlockVerify(t *testing.T) {
 	}
 }
 
+func TestRebuildIndexOfEarlierFormat(t *testing.T) {
+	_, err := clew(t, "inspect", "block", keptBlock, "--rebuild-index", filepath.Join(t.TempDir(), "index"))
+	if err == nil || !strings.Contains(err.Error(), "run this command with clew 0.6.0") {
+		t.Error(err)
+	}
+}
+
 func TestRebuildIndex(t *testing.T) {
-	dir, folder := copyBlock(t)
+	dir := t.TempDir()
+	folder := filepath.Join(dir, "block")
+	if err := os.CopyFS(folder, os.DirFS(filepath.Join(filepath.Dir(keptBlock), "v7"))); err != nil {
+		t.Fatal(err)
+	}
 	was, err := os.ReadFile(filepath.Join(folder, "index"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	flip(t, filepath.Join(folder, "index"))
+	damaged := bytes.Clone(was)
+	damaged[len(was)-1] ^= 1 // not in the rollups of removed spans, which cannot be rebuilt
+	if err := os.WriteFile(filepath.Join(folder, "index"), damaged, 0o600); err != nil {
+		t.Fatal(err)
+	}
 	name := filepath.Join(dir, "index")
 	if out, err := clew(t, "inspect", "block", folder, "--rebuild-index", name); err != nil {
 		t.Errorf("%v\n%s", err, out)

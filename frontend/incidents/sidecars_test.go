@@ -6,17 +6,10 @@ import (
 	"testing"
 	"time"
 
-	"go.opentelemetry.io/collector/pdata/ptrace"
-
-	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/analysis/findings"
 	"github.com/clewtrace/clew/frontend/notify"
 	"github.com/clewtrace/clew/frontend/notify/receivers"
-	testlab "github.com/clewtrace/clew/integration/lab"
-	"github.com/clewtrace/clew/internal/engine/call"
-	testspans "github.com/clewtrace/clew/storage/storagetest/spans"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
-	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/redact"
 )
 
@@ -83,37 +76,6 @@ func TestSidecarsWithoutEnvironmentAddNoHarm(t *testing.T) {
 			t.Errorf("sidecar admin%s: %v requests are lost in the record and on demand, want %v", suffix, got, want)
 		}
 	}
-}
-
-// The rollups of format 5 cannot tell these sidecars and probes from requests, so most requests seem to end with it.
-func TestNewBlockFormatRaisesNothing(t *testing.T) {
-	inShop(t, testseed.New(t), func(t *testing.T, s *shop) {
-		l := testlab.New(t)
-		s.o.Querier = frontend.InEnvironment(call.To(l.Querier))
-		write := func(format int, from, to float64) {
-			w := in(production).between(from, to)
-			w.sidecarSuffix = new("")
-			s.seed++ // for other trace IDs
-			l.Next = s.spansOf(w)
-			for at := minute(from); at.Before(minute(to)); at = at.Add(time.Second) {
-				l.Next.Join(testspans.Span{
-					Trace: testspans.TraceID(uint64(at.Unix())), ID: testspans.ID(1), Service: "admin", Name: "GET", Kind: ptrace.SpanKindServer,
-					Start: at, Duration: time.Millisecond, Attributes: testspans.Attributes{"http.user_agent": "kube-probe/1.33"},
-					Resource: testspans.Attributes{"deployment.environment.name": "production"},
-				})
-			}
-			time.Sleep(time.Until(minute(to)))
-			l.Format = format
-			l.AddBlock(tenant.Single, 0)
-			s.roundAt(to)
-		}
-		write(5, 0, 30)
-		write(6, 30, 37)
-		write(6, 37, storyEnd)
-		if found := slices.Concat(s.page(), s.ask(nil, opening, time.Now())); len(found) > 0 {
-			t.Errorf("the change of format has findings:%s", summaries(found))
-		}
-	})
 }
 
 func TestViewsOfLargeMesh(t *testing.T) {

@@ -33,8 +33,6 @@ type Lab struct {
 	Next *spans.Batch
 	// Received is the arrival time of pushes. If it is zero, they arrive at the current time.
 	Received time.Time
-	// Format is the block format that AddBlock writes. 0 means the newest.
-	Format int
 
 	ingester *ingestertest.Instance
 	boot     uuid.UUID
@@ -94,7 +92,7 @@ func (l *Lab) PushOTLP(id tenant.ID, otlp []byte, flush bool) {
 // It replaces Next with an empty batch.
 func (l *Lab) AddBlock(id tenant.ID, rowGroupRows int) {
 	l.Helper()
-	addBlock(l, l.Blocks, SetOf(l, l.Next, l.received()), block.WriteOptions{Tenant: id, Format: l.Format, RowGroupRows: rowGroupRows})
+	addBlock(l, l.Blocks, SetOf(l, l.Next, l.received()), block.WriteOptions{Tenant: id, RowGroupRows: rowGroupRows})
 	l.Next = spans.New()
 }
 

@@ -132,12 +132,12 @@ func write(t *testing.T, dir string, opts block.WriteOptions, requests ...[]byte
 	return f, m
 }
 
-// writeMerged writes one request in format 3 and one in the newest format, and merges them into dir.
-func writeMerged(t *testing.T, dir string, older, newer []byte) {
+// writeMerged writes a block for each request, and merges them into dir.
+func writeMerged(t *testing.T, dir string, requests ...[]byte) {
 	t.Helper()
 	var inputs []*block.Block
-	for format, request := range map[int][]byte{3: older, block.FormatVersion(): newer} {
-		f, m := write(t, t.TempDir(), block.WriteOptions{Format: format}, request)
+	for _, request := range requests {
+		f, m := write(t, t.TempDir(), block.WriteOptions{}, request)
 		b, err := block.Open(t.Context(), f, m, nil)
 		if err != nil {
 			t.Fatal(err)

@@ -227,12 +227,15 @@ func TestTimeRangeAndTenants(t *testing.T) {
 func TestNeverLess(t *testing.T) {
 	effort.RequireSuite(t, effort.DuckDB)
 	l := newLab(t)
-	l.add(block.WriteOptions{Format: 3}, theShop.request(t, 0, 30))
+	begun := must(l.blocks.BeginBlock(l.Context(), l.tenant))
+	old := l.build(smallPages, theShop.request(t, 0, 30))
+	old.Format, old.MinReader = 3, 2 // the manifest then lists it as a block that SQL engines cannot read
+	must(l.blocks.Add(l.Context(), old, begun))
 	l.add(smallPages, theShop.request(t, 30, 45))
 	last := l.add(smallPages, theShop.request(t, 45, sessions))
 	l.refuses("leave them out with --start 2023-11-14T19:58:01Z", "sql", "views")
 	if got := l.sql(exported(l.export(), "") + "SELECT count(*) FROM spans"); got != fmt.Sprint(shopSpans) {
-		t.Errorf("an export with a block of format 3 has %s spans", got)
+		t.Errorf("an export with that block has %s spans", got)
 	}
 
 	views := l.views("--start", "2023-11-14T19:58:01Z") + "SELECT count(*) FROM spans"

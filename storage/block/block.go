@@ -50,8 +50,6 @@ var (
 	ErrNewer = object.ErrNewer
 	// ErrEmpty reports an attempt to write a block from a Set without spans.
 	ErrEmpty = write.ErrEmpty
-	// ErrOldFormat reports an attempt to write rollups of removed rows in a format that cannot hold them.
-	ErrOldFormat = write.ErrOldFormat
 	// ErrRemovedLost reports that a rebuilt index lacks the rollups of the block's removed rows.
 	ErrRemovedLost = inspect.ErrRemovedLost
 )
@@ -76,12 +74,11 @@ type (
 // WholeShare is the Thinning.Share of a block whose traces were all kept.
 const WholeShare = meta.WholeShare
 
-// FormatVersion is the newest format version that this process can read. It is also the default version
-// for writing.
+// FormatVersion is the format version that this process writes. It also reads all older ones.
 func FormatVersion() int { return meta.FormatVersion() }
 
 // MinReaderOf returns the oldest format version whose readers can read blocks of the given format.
-func MinReaderOf(format int) int { return meta.MinReaderOf(format) }
+func MinReaderOf(format int) int { return format }
 
 // ParseMeta parses meta.json and verifies its checksum.
 func ParseMeta(b []byte) (*Meta, error) { return meta.Parse(b) }

@@ -10,6 +10,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"testing"
 	"time"
@@ -40,6 +41,9 @@ const (
 	keptRequests = "requests.otlp.zst" // each behind its length as a uvarint
 	keptAnswers  = "answers.txt"
 )
+
+// unreadSections matches the answers from sections 13 to 15 of format 3, which are skipped.
+var unreadSections = regexp.MustCompile(`(?m)^(operation \d+ in state|callers of edge|peers of) .*\n(  minute .*\n)*`)
 
 // newestReleased is the newest format version that a release has written.
 const newestReleased = 7
@@ -99,8 +103,8 @@ func keptBlock(t *testing.T, objects blocktest.Memory) {
 	if !maps.Equal(got, want) {
 		t.Errorf("%d spans, want %d, or they differ", len(got), len(want))
 	}
-	if text := answers(t, objects); text != string(objects[keptAnswers]) {
-		t.Errorf("%s differs:\n%s", keptAnswers, firstDifference(text, string(objects[keptAnswers])))
+	if text, want := answers(t, objects), unreadSections.ReplaceAllString(string(objects[keptAnswers]), ""); text != want {
+		t.Errorf("%s differs:\n%s", keptAnswers, firstDifference(text, want))
 	}
 	x, err := index.Decode(objects[object.Index])
 	if err != nil {
@@ -197,18 +201,6 @@ func answers(t *testing.T, objects blocktest.Memory) string {
 	for _, e := range x.Edges {
 		line("edge %+q %+q %d", e.Client, e.Server, e.Kind)
 		minutes(e.Minutes)
-	}
-	for _, s := range x.States {
-		line("operation %d in state %d", s.Operation, s.State)
-		minutes(s.Minutes)
-	}
-	for _, c := range x.Callers {
-		line("callers of edge %d", c.Edge)
-		minutes(c.Minutes)
-	}
-	for _, p := range x.Peers {
-		line("peers of %+q %d: %+q", p.Service, p.Kind, p.Names)
-		minutes(p.Minutes)
 	}
 	for _, h := range x.HalfEdges {
 		line("half-edge %s %s %s %+q %d %t %d %d", h.Trace, h.Parent, h.Span, h.Server, h.Kind, h.Error, h.Start, h.EndTime)
@@ -377,12 +369,11 @@ func writeKept(t *testing.T, dir string) {
 		Promotion: write.Promotion{MaxColumns: 6, MinShare: 0.03, OperationShare: 2, ConventionShare: 2}, RowGroupRows: 40, PageRows: 11, ShardTraces: 6}
 	opts.Rules = formattest.TestRules(t)
 	removed, _ := formattest.WriteSet(t, blocktest.RandomSet(t, 4, 2), opts)
-	earlier := opts
-	earlier.Format = 4
-	removedEarlier, _ := formattest.WriteSet(t, blocktest.RandomSet(t, 5, 1), earlier)
-	earlier.Format = 6
-	outdated, _ := formattest.WriteSet(t, blocktest.RandomSet(t, 6, 1), earlier)
-	opts.Removed = rollups.Sum(opts.Rules, builtOf(t, openStored(t, removed)), builtOf(t, openStored(t, removedEarlier)), builtOf(t, openStored(t, outdated)))
+	list := []*rollups.Built{builtOf(t, openStored(t, removed))}
+	for _, earlier := range []string{"testdata/v4", "testdata/v6"} {
+		list = append(list, builtOf(t, openStored(t, blocktest.ReadFolder(t, earlier))))
+	}
+	opts.Removed = rollups.Sum(opts.Rules, list...)
 	objects, _ := formattest.WriteSet(t, s, opts)
 	compressed, err := zstd.NewWriter(nil)
 	if err != nil {

@@ -21,8 +21,8 @@ import (
 	"github.com/clewtrace/clew/storage/columns"
 )
 
-// mergedSample is random spans in two blocks of different formats that were merged, and the same spans as a Set.
-func mergedSample(t *testing.T, format int) (*columns.Set, blocktest.Memory, *block.Meta) {
+// mergedSample is random spans in two blocks that were merged, and the same spans as a Set.
+func mergedSample(t *testing.T) (*columns.Set, blocktest.Memory, *block.Meta) {
 	t.Helper()
 	all := columns.New("all", columns.DefaultOptions())
 	halves := [2]*columns.Set{columns.New("a", columns.DefaultOptions()), columns.New("b", columns.DefaultOptions())}
@@ -37,7 +37,7 @@ func mergedSample(t *testing.T, format int) (*columns.Set, blocktest.Memory, *bl
 	var inputs []*block.Block
 	for i, s := range halves {
 		opts := formattest.TestOptions()
-		opts.ID, opts.Format = ulid.ULID{byte(i + 1)}, block.FormatVersion()-i
+		opts.ID = ulid.ULID{byte(i + 1)}
 		objects, m := formattest.WriteSet(t, s, opts)
 		b, err := block.Open(t.Context(), objects, m, nil)
 		if err != nil {
@@ -49,7 +49,7 @@ func mergedSample(t *testing.T, format int) (*columns.Set, blocktest.Memory, *bl
 	next := func() (ulid.ULID, block.Output, error) {
 		return ulid.ULID{9}, &blocktest.MemoryOutput{Objects: out}, nil
 	}
-	m, err := block.Merge(t.Context(), inputs, next, block.MergeOptions{Tenant: "tenant", Format: format})
+	m, err := block.Merge(t.Context(), inputs, next, block.MergeOptions{Tenant: "tenant"})
 	if err == nil {
 		err = m.Verify(t.Context(), func(m *block.Meta) (*block.Block, error) { return block.Open(t.Context(), out, m, nil) })
 	}
@@ -72,13 +72,7 @@ func describes(t *testing.T, cell string) bool {
 // TestEveryColumn detects a step that was forgotten when a column was added to index.ColumnList. It passes
 // the values of each column through the writer, a merge, lookups and an index rebuild.
 func TestEveryColumn(t *testing.T) {
-	for _, format := range []int{3, 4} {
-		t.Run(fmt.Sprint("format ", format), func(t *testing.T) { everyColumn(t, format) })
-	}
-}
-
-func everyColumn(t *testing.T, format int) {
-	all, objects, m := mergedSample(t, format)
+	all, objects, m := mergedSample(t)
 	x, err := block.DecodeIndex(objects[block.IndexObject])
 	if err != nil {
 		t.Fatal(err)
@@ -89,9 +83,6 @@ func everyColumn(t *testing.T, format int) {
 	}
 	truth := formattest.Truth(all, all.Order(), x, 0)
 	for _, c := range index.ColumnList {
-		if c.Since > format {
-			continue
-		}
 		if _, ok := truth[c.Name]; !ok {
 			t.Errorf("%s: formattest/truth.go does not say what it must hold", c.Name)
 		}
@@ -156,22 +147,15 @@ func distinctValues(t *testing.T, f *parquet.File, name string) int {
 
 // TestEverySection is like TestEveryColumn, but for the sections of the index.
 func TestEverySection(t *testing.T) {
-	var raw index.RawSections // of the newest format that has each
-	for _, format := range []int{3, 4} {
-		_, objects, m := mergedSample(t, format)
-		for id, section := range formattest.RawIndex(t, objects[block.IndexObject]) {
-			if section != nil {
-				raw[id] = section
-			}
-		}
-		rebuilt, err := block.RebuildIndex(t.Context(), objects, m)
-		if err != nil {
-			t.Fatal(err)
-		}
-		formattest.SameIndex(t, rebuilt, objects[block.IndexObject])
-		for _, err := range block.Check(t.Context(), objects, m) {
-			t.Error(err)
-		}
+	_, objects, m := mergedSample(t)
+	raw := formattest.RawIndex(t, objects[block.IndexObject])
+	rebuilt, err := block.RebuildIndex(t.Context(), objects, m)
+	if err != nil {
+		t.Fatal(err)
+	}
+	formattest.SameIndex(t, rebuilt, objects[block.IndexObject])
+	for _, err := range block.Check(t.Context(), objects, m) {
+		t.Error(err)
 	}
 	for id := index.SectionTables; id <= index.LastSection; id++ {
 		if !id.Known() {

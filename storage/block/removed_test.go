@@ -215,19 +215,6 @@ func TestWithoutRows(t *testing.T) {
 	}
 }
 
-func TestRemovedNeedFormat4(t *testing.T) {
-	b := randomBlock(t, 1)
-	if _, err := mergeStored(t, MergeOptions{Format: 3}, thinned(t, b, oddTraces)); !errors.Is(err, ErrOldFormat) {
-		t.Errorf("merge: %v", err)
-	}
-	s, opts := blocktest.RandomSet(t, 2, 1), formattest.TestOptions()
-	s.Seal()
-	opts.Format, opts.Removed = 3, builtOf(t, b)
-	if _, err := Write(derivedtest.Context(t), blocktest.Nowhere{}, s, s.Order(), opts); !errors.Is(err, ErrOldFormat) {
-		t.Errorf("write: %v", err)
-	}
-}
-
 // TestRemovedUnderOtherRules checks that a sum of rollups under different rules is exact only for the views
 // that do not depend on those rules.
 func TestRemovedUnderOtherRules(t *testing.T) {
@@ -299,11 +286,8 @@ func TestWeightColumn(t *testing.T) {
 		}
 		return sum
 	}
-	older, err := mergeStored(t, MergeOptions{Format: 3}, randomBlock(t, 1))
-	if err != nil {
-		t.Fatal(err)
-	}
-	newer, err := mergeStored(t, MergeOptions{}, older...)
+	older := openStored(t, blocktest.ReadFolder(t, "testdata/v3"))
+	newer, err := mergeStored(t, MergeOptions{}, older)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -311,7 +295,7 @@ func TestWeightColumn(t *testing.T) {
 	f, _ := x.Fixed()
 	from, to := x.RowGroups[0].Chunks[f.SpanRest].Extent()
 	clear(newer[0].objects[DataObject][from:to])
-	if got, want := weights(newer[0]), weights(older[0]); got != want || want == 0 {
+	if got, want := weights(newer[0]), weights(older); got != want || want == 0 {
 		t.Errorf("the weights add %g spans, want %g", got, want)
 	}
 }

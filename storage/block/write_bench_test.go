@@ -4,7 +4,6 @@ package block
 
 import (
 	"context"
-	"fmt"
 	"testing"
 
 	"github.com/clewtrace/clew/storage/block/blocktest"
@@ -13,19 +12,16 @@ import (
 	"github.com/clewtrace/clew/storage/block/write"
 )
 
-// BenchmarkStudyWrite times ordering and writing, without a disk, in this format and the one before.
+// BenchmarkStudyWrite times ordering and writing, without a disk.
 func BenchmarkStudyWrite(b *testing.B) {
 	for _, name := range blocktest.Studied {
-		for _, format := range []int{meta.FormatVersion() - 1, meta.FormatVersion()} {
-			b.Run(fmt.Sprintf("%s/format-%d", name, format), func(b *testing.B) { studyWrite(b, name, format) })
-		}
+		b.Run(name, func(b *testing.B) { studyWrite(b, name) })
 	}
 }
 
-func studyWrite(b *testing.B, name string, format int) {
+func studyWrite(b *testing.B, name string) {
 	tr := blocktest.TrafficOf(b, name)
 	opts := formattest.TestOptions()
-	opts.Format = format
 	var order, writeCPU float64
 	var m *meta.Meta
 	for b.Loop() {

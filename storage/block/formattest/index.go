@@ -13,7 +13,7 @@ func SameIndex(t testing.TB, got, want []byte) {
 	t.Helper()
 	g, w := RawIndex(t, got), RawIndex(t, want)
 	for id := index.SectionTables; id <= index.LastSection; id++ {
-		if early := id >= index.SectionCuts && w[id] == nil; !early && !bytes.Equal(g[id], w[id]) {
+		if !bytes.Equal(g[id], w[id]) {
 			t.Errorf("section %s: %d bytes, want %d, or they differ", id, len(g[id]), len(w[id]))
 		}
 	}

@@ -40,7 +40,7 @@ func AsReleased(t testing.TB) {
 // TestMeta is a meta.json with something in every field.
 func TestMeta() *meta.Meta {
 	return &meta.Meta{
-		Format: meta.FormatVersion(), MinReader: meta.MinReaderOf(meta.FormatVersion()), Block: ulid.ULID{1, 2}, Tenant: "tenant", Cluster: `a "cluster"`, Level: 2,
+		Format: meta.FormatVersion(), MinReader: meta.FormatVersion(), Block: ulid.ULID{1, 2}, Tenant: "tenant", Cluster: `a "cluster"`, Level: 2,
 		Created: time.Date(2026, 1, 2, 3, 4, 5, 6, time.UTC), Rows: 10, Traces: 3, Duplicates: 1,
 		Normal:    meta.Part{Rows: 9, Traces: 2, MinStart: 1, MaxStart: 2, MaxEnd: 3, MaxTraceStart: 2, IDs: meta.IDRange{Min: trace.ID{1}, Max: trace.ID{9}}},
 		Wild:      meta.Part{Rows: 1, Traces: 1, MaxStart: 1<<64 - 1, MaxEnd: 1<<64 - 1, IDs: meta.IDRange{Min: trace.ID{0xff}, Max: trace.ID{0xff}}},

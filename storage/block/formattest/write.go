@@ -47,19 +47,14 @@ func WriteSet(t testing.TB, s *columns.Set, opts write.Options) (blocktest.Memor
 	return out.Objects, m
 }
 
-// WriteCases calls check with blocks of unusual data, written in the three newest formats, with
-// various row group and page sizes.
+// WriteCases calls check with blocks of unusual data and various row group and page sizes.
 func WriteCases(t *testing.T, check func(t *testing.T, s *columns.Set, objects blocktest.Memory, m *meta.Meta, x *index.Index)) {
 	rules := []write.Promotion{write.DefaultPromotion(), {}, {MaxColumns: 3, MinShare: 0.0001}, {MaxColumns: 1, MinShare: 2}, {MaxColumns: 1000, MinShare: 1e-9}}
-	for n := range len(rules) + 3 {
-		seed, format := n%len(rules), meta.FormatVersion()
-		if n >= len(rules) { // a cluster can be kept on an earlier format
-			seed, format = []int{0, 3, 1}[seed], []int{3, 3, 4}[seed]
-		}
-		t.Run(fmt.Sprintf("%d/format %d", seed, format), func(t *testing.T) {
+	for seed := range rules {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			s := blocktest.RandomSet(t, 900+uint64(seed), effort.Size(t, 50, 250))
 			opts := TestOptions()
-			opts.Promotion, opts.Format = rules[seed], format
+			opts.Promotion = rules[seed]
 			opts.PageBytes = []int{0, 300}[seed%2]
 			opts.RowGroupRows, opts.PageRows = []int{200, 1000, 1 << 20, 70, 400}[seed], []int{64, 33, 2000, 100, 7}[seed]
 			if seed%2 == 1 {

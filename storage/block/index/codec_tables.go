@@ -45,12 +45,12 @@ func (u *References) of(table func(*References) []uint32) tableReferences {
 	if u == nil {
 		return tableReferences{all: true}
 	}
-	return tableReferences{list: table(u), whole: u.Whole}
+	return tableReferences{list: table(u)}
 }
 
 // count encodes and returns how many of the table's n entries are written.
 func (u *tableReferences) count(e *Encoder, n int) int {
-	if !u.all && !u.whole {
+	if !u.all {
 		n = int(u.list[len(u.list)-1]) + 1
 	}
 	e.Uvarint(uint64(n))
@@ -101,7 +101,7 @@ func (p *Parser) entry() (raw []byte, ok bool) {
 }
 
 // AppendShapes encodes the columns and the shapes. If use is not nil, it encodes only the used shapes, and
-// omits their row counts unless use.Whole is set.
+// omits their row counts.
 //
 //	rows of the block
 //	keys:    count, per key its bytes
@@ -152,7 +152,7 @@ func AppendShapes(e *Encoder, rows uint32, cols []Column, shapes []Shape, use *R
 			list.Uvarint(0)
 			continue
 		}
-		if use == nil || use.Whole {
+		if use == nil {
 			list.Uvarint(uint64(s.Rows))
 		} else {
 			list.Uvarint(0)

@@ -100,18 +100,16 @@ func (x *Index) Fixed() (f FixedColumns, err error) {
 	return f, nil
 }
 
-// WithAttributes returns the columns of a block of the given format with the promoted attributes attrs, and
+// WithAttributes returns the columns of a new block with the promoted attributes attrs, and
 // the position of the first promoted column.
-func WithAttributes(attrs []Column, format int) (cols []Column, first int) {
+func WithAttributes(attrs []Column) (cols []Column, first int) {
 	for i := range ColumnList {
 		c := &ColumnList[i]
 		if !c.First && first == 0 {
 			first = len(cols)
 			cols = append(cols, attrs...)
 		}
-		if c.Since <= format {
-			cols = append(cols, Column{Name: c.Name, Physical: c.Physical, Optional: c.Optional})
-		}
+		cols = append(cols, Column{Name: c.Name, Physical: c.Physical, Optional: c.Optional})
 	}
 	return cols, first
 }

@@ -71,13 +71,10 @@ func OpenRowGroupIndex(b []byte) (*RowGroupIndex, error) {
 // References lists the numbers of the table entries that a row group refers to, in ascending order.
 type References struct {
 	Resources, Scopes, Shapes []uint32
-	// Whole makes the encoded tables as long as the block's and includes the row counts of shapes, as
-	// version 1 requires.
-	Whole bool
 }
 
-// AppendRowGroupIndex encodes the row-group index of one row group. For a version 1 bloom object it
-// encodes the same data for several consecutive row groups.
+// AppendRowGroupIndex encodes the row-group index of one row group. A version 1 bloom object has
+// the same data for several consecutive row groups.
 //
 //	number of the first row group | its first row | behind their length each: the forms of
 //	SectionShapes, SectionTables, SectionRowGroups, SectionPages | IDs of the first

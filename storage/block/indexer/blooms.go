@@ -15,9 +15,6 @@ import (
 // given number of traces. If an object would exceed the given bytes, it and all later objects cover fewer
 // traces.
 func (b *Builder) Blooms(ctx context.Context, traces, bytes int, write func(name string, object []byte) error) (out []meta.Bloom, err error) {
-	if b.format == 1 {
-		return b.bloomsV1(ctx, traces, bytes, write)
-	}
 	ids, normal := b.IDs(), int(b.stats.Normal.Traces)
 	for last := bloom.NoShard(normal); last.Normal[1] < normal || last.OutOfWindow[1] < len(ids); {
 		if err := ctx.Err(); err != nil {

@@ -26,49 +26,35 @@ import (
 // Builder builds the index and the bloom objects of a block from its row groups, either while they are
 // written or from an existing data.parquet.
 type Builder struct {
-	format             int // of the block
 	Layout             *Layout
 	Index              index.Index // Columns, Tables, RowGroups, Rows
 	stats              *collector
 	refs               *references
-	rollups            *rollupBuilder     // nil before format 4
-	values             *valueBuilder      // likewise
-	rowGroupIndexBytes []uint64           // sizes of the row groups' row-group indexes
-	references         []index.References // in version 1: by row group
+	rollups            *rollupBuilder
+	values             *valueBuilder
+	rowGroupIndexBytes []uint64 // sizes of the row groups' row-group indexes
 }
 
-// New returns a Builder for a block of the given version of the format. rules may be nil, and of either
-// generation.
-func New(l *Layout, format int, rules *derived.Rules) *Builder {
-	b := &Builder{format: format, Layout: l, Index: index.Index{Columns: l.Columns}, stats: newCollector(l, format), refs: newReferences(l)}
-	if format >= 4 {
-		b.rollups = &rollupBuilder{Builder: rollups.NewBuilder(rules.ForFormat(format)), batch: batch{l: l}}
-		b.values = newValueBuilder(l)
-	}
-	return b
+// New returns a Builder. rules say how the rollups are counted, and may be nil.
+func New(l *Layout, rules *derived.Rules) *Builder {
+	return &Builder{Layout: l, Index: index.Index{Columns: l.Columns}, stats: newCollector(l), refs: newReferences(l),
+		rollups: &rollupBuilder{Builder: rollups.NewBuilder(rules), batch: batch{l: l}}, values: newValueBuilder(l)}
 }
 
-// Add adds a row group and returns its uncompressed row-group index, or nil in version 1.
-// RowGroupIndexSize must be called next.
+// Add adds a row group and returns its uncompressed row-group index. RowGroupIndexSize must be called next.
 func (b *Builder) Add(ctx context.Context, rg *index.RowGroup, g *RowGroup) ([]byte, error) {
 	if err := b.collect(ctx, g); err != nil {
 		return nil, err
 	}
 	use := b.refs.of(g)
-	if b.values != nil {
-		if err := b.values.add(g, &use); err != nil {
-			return nil, err
-		}
+	if err := b.values.add(g, &use); err != nil {
+		return nil, err
 	}
 	rg.Shapes = use.Shapes
 	n := len(b.Index.RowGroups)
 	b.Index.Rows += rg.Rows
 	b.Index.Tables = b.Layout.Tables // the tables grow during a merge
 	b.Index.RowGroups = append(b.Index.RowGroups, *rg)
-	if b.format == 1 {
-		b.references = append(b.references, use)
-		return nil, nil
-	}
 	var e index.Encoder
 	index.AppendRowGroupIndex(&e, &b.Index, n, b.Index.RowGroups[n:], &use, g.pageIDs())
 	return e.B, nil
@@ -79,11 +65,8 @@ func (b *Builder) RowGroupIndexSize(n int) {
 	b.rowGroupIndexBytes = append(b.rowGroupIndexBytes, uint64(n))
 }
 
-// collect passes the traces, events, links and peers of a row group to the collector.
+// collect passes the traces, events and links of a row group to the collector, and counts its rollups.
 func (b *Builder) collect(ctx context.Context, g *RowGroup) error {
-	if b.stats.more != nil {
-		b.stats.more.begin(g)
-	}
 	at := 0
 	for i := range g.Traces {
 		t := &g.Traces[i]
@@ -94,13 +77,7 @@ func (b *Builder) collect(ctx context.Context, g *RowGroup) error {
 		}
 	}
 	b.stats.addEventsAndLinks(g)
-	if b.stats.more != nil {
-		return b.stats.more.addPeers(g)
-	}
-	if b.rollups != nil {
-		return b.rollups.add(ctx, g)
-	}
-	return nil
+	return b.rollups.add(ctx, g)
 }
 
 // IsOpen reports whether the given trace is the current one and may continue in the next row group.
@@ -118,14 +95,7 @@ func (b *Builder) Sections() []index.Packed {
 	}
 	s, x := b.stats, &b.Index
 	s.names.tables(b.Layout)
-	var operations []byte
-	var newer []index.Packed
-	if b.rollups != nil {
-		operations, newer = b.rollups.finish()
-		newer = append(newer, b.values.finish())
-	} else {
-		operations = s.finishOperations()
-	}
+	operations, counted := b.rollups.finish()
 	out := []index.Packed{
 		section(index.SectionTables, func() { index.AppendTables(&e, &x.Tables, nil) }),
 		section(index.SectionShapes, func() { index.AppendShapes(&e, x.Rows, x.Columns, x.Tables.Shapes, nil) }),
@@ -140,12 +110,7 @@ func (b *Builder) Sections() []index.Packed {
 		section(index.SectionNames, func() { index.AppendNames(&e, s.names.sorted()) }),
 		section(index.SectionCuts, func() { index.AppendCuts(&e, x.RowGroups, s.firsts) }),
 	}
-	if s.more != nil {
-		out = append(out, index.Pack(index.SectionStates, s.more.finishStates()), index.Pack(index.SectionCallers, s.more.finishCallers()),
-			index.Pack(index.SectionPeers, s.more.finishPeers()), index.Pack(index.SectionMorePeers, s.more.peers.finishMore()),
-			index.Pack(index.SectionLinkEnds, s.more.peers.ends.out.Finish()))
-	}
-	return append(out, newer...)
+	return append(append(out, counted...), b.values.finish())
 }
 
 // Parts returns the summaries of the normal and the out-of-window traces for meta.json.

@@ -44,15 +44,13 @@ type TracePart struct {
 
 // Ancestor holds the fields of a parent span that are needed to index its children.
 type Ancestor struct {
-	ID       trace.SpanID
-	Op       uint32
-	Failed   bool
-	Duration int64
+	ID trace.SpanID
+	Op uint32
 }
 
 // AncestorOf returns the Ancestor of a row.
 func AncestorOf(r *columns.Row) Ancestor {
-	return Ancestor{ID: r.SpanID, Op: r.Op, Failed: r.Status == storage.StatusError, Duration: r.Duration()}
+	return Ancestor{ID: r.SpanID, Op: r.Op}
 }
 
 // AttrValues are the values of one promoted attribute in one row group.

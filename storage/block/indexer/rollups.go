@@ -7,7 +7,7 @@ import (
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
-// rollupBuilder collects the rollups of a block of format 4 or later.
+// rollupBuilder collects the rollups of a block.
 type rollupBuilder struct {
 	*rollups.Builder
 	batch     batch

@@ -17,14 +17,11 @@ import (
 // collector visits the rows of each row group once and collects the index sections that describe spans and
 // traces, as opposed to columns. It needs only the layout's operations, services and tables, not the Set.
 type collector struct {
-	l      *Layout
-	format int
+	l *Layout
 
 	traces      index.TraceEncoder
 	halfEdges   index.HalfEdgeEncoder
-	operations  rollupTable
 	edges       rollupTable
-	more        *moreStats // only in format 3
 	edgeNumber  numbering.Memo[edgeKey, uint32]
 	edgeKeys    []edgeKey // by number
 	linked      []index.LinkedEntry
@@ -67,18 +64,8 @@ type parentlessSpan struct {
 
 type serviceCount struct{ spans, errors uint32 }
 
-func newCollector(l *Layout, format int) *collector {
-	c := &collector{l: l, format: format, services: make([]serviceCount, len(l.Services)),
-		serviceTexts: make([]uint32, len(l.Services))}
-	if format == 3 {
-		c.more = newMoreStats(l)
-	}
-	if format < 4 { // their trace tables begin with all services of the layout
-		for s := range l.Services {
-			c.serviceText(uint32(s))
-		}
-	}
-	return c
+func newCollector(l *Layout) *collector {
+	return &collector{l: l, services: make([]serviceCount, len(l.Services)), serviceTexts: make([]uint32, len(l.Services))}
 }
 
 // serviceText returns the text number of a service in the trace table, and adds the text on first use. The
@@ -122,13 +109,6 @@ func (c *collector) addRows(t *traceRows) {
 			n.errors++
 		}
 		c.spanIDs = append(c.spanIDs, r.SpanID)
-		bucket := durationBucket(r.Duration())
-		if c.format < 4 { // later formats derive the section from their rollups
-			c.operations.add(r.Op, r.Start, bucket, failed, r.Duration())
-		}
-		if c.more != nil {
-			c.more.state(r, bucket, failed)
-		}
 		if p := t.parents[i]; p != 0 {
 			var parent Ancestor
 			if p > t.first {
@@ -136,9 +116,7 @@ func (c *collector) addRows(t *traceRows) {
 			} else {
 				parent = t.before(p - 1)
 			}
-			if c.edge(&parent, r, bucket, failed) && c.more != nil {
-				c.more.call(p-1, t.first+uint32(i))
-			}
+			c.edge(&parent, r, failed)
 			if parent.ID == r.Parent {
 				continue
 			}
@@ -174,9 +152,6 @@ func (c *collector) end() {
 		n := &c.services[s]
 		e.Services = append(e.Services, index.TraceService{Service: c.serviceText(s), Spans: n.spans, Errors: n.errors})
 		*n = serviceCount{}
-	}
-	if c.more != nil {
-		c.more.endTrace()
 	}
 	c.touched, c.spanIDs, c.begun = c.touched[:0], c.spanIDs[:0], false
 	c.traces.Add(e)

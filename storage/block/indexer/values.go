@@ -11,7 +11,7 @@ import (
 	"github.com/clewtrace/clew/storage/valuefilter"
 )
 
-// valueBuilder collects the value filter of a block of format 4 or later. It must add every value that
+// valueBuilder collects the value filter of a block. It must add every value that
 // valuefilter.Covers, or queries miss spans.
 type valueBuilder struct {
 	l       *Layout

@@ -171,7 +171,7 @@ func (c *checker) index(ctx context.Context) error {
 	compared := ^index.RemovedSections
 	if rebuilt, err := want.Decode(1 << index.SectionRollupInfo); err != nil {
 		return err
-	} else if a, b := x.RollupInfo, rebuilt.RollupInfo; a != nil && b != nil && (a.OperationsID != b.OperationsID || a.WeightsID != b.WeightsID || a.EnvironmentsID != b.EnvironmentsID || a.Graph != b.Graph) {
+	} else if a, b := x.RollupInfo, rebuilt.RollupInfo; a == nil || !countedAlike(a, b) {
 		compared &^= index.CountedSections // another release has counted them, by other functions
 	}
 	for _, s := range h.Sections {
@@ -180,6 +180,12 @@ func (c *checker) index(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// countedAlike reports whether the same functions have counted two rollups.
+func countedAlike(a, b *rollups.Info) bool {
+	return a.OperationsID == b.OperationsID && a.WeightsID == b.WeightsID && a.EnvironmentsID == b.EnvironmentsID &&
+		a.Graph == b.Graph && a.Facts == b.Facts && a.Dialects == b.Dialects
 }
 
 // sameTraces reports whether two trace tables are equivalent. Their strings may be numbered differently,

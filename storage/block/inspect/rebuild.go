@@ -23,7 +23,8 @@ import (
 var ErrRemovedLost = errors.New("the rollups of removed rows cannot be rebuilt from data.parquet")
 
 // RebuildIndex rebuilds the index of a block from data.parquet. The result is identical to the original
-// index if the same version of zstd compresses it.
+// index if the block has the present format, the same dialects count it, and the same version of zstd compresses it. A
+// block of an earlier format gets an index of the present one, with which a merge can copy it.
 //
 // The rollups of removed rows are copied from the old index. If they cannot be read there, RebuildIndex
 // returns an index without them, and an error that wraps ErrRemovedLost.
@@ -42,20 +43,11 @@ func RebuildIndex(ctx context.Context, objects object.Objects, meta *meta.Meta) 
 		return nil, fmt.Errorf("rebuild the index of block %s: %s: %w", b.Meta().Block, object.Data, err)
 	}
 	sections := r.index.Sections()
-	removed, err := r.removed(ctx)
+	removed, err := r.removedSections(ctx)
 	if err != nil {
 		return index.Append(nil, sections), fmt.Errorf("rebuild the index of block %s: %w, and the old index does not have them: %w", meta.Block, ErrRemovedLost, err)
 	}
-	sections = index.WithRemoved(sections, index.PackRemoved(removed))
-	rebuilt := index.Append(nil, sections)
-	if was, _ := meta.Object(object.Index); uint64(len(rebuilt)) != was.Size {
-		// Early blocks lack SectionCuts.
-		early := index.Append(nil, slices.DeleteFunc(sections, func(s index.Packed) bool { return s.ID == index.SectionCuts }))
-		if uint64(len(early)) == was.Size {
-			return early, nil
-		}
-	}
-	return rebuilt, nil
+	return index.Append(nil, index.WithRemoved(sections, removed)), nil
 }
 
 // removed reads the rollups of removed rows from the block's index, if the footer says that it has some.
@@ -68,6 +60,23 @@ func (r *rebuilder) removed(ctx context.Context) (*rollups.Built, error) {
 		err = object.Corruptf("section %d is missing", index.SectionRemovedInfo)
 	}
 	return removed, err
+}
+
+// removedSections returns those rollups as they are stored, in the form of the block's format.
+func (r *rebuilder) removedSections(ctx context.Context) (list []index.Packed, err error) {
+	if removed, err := r.removed(ctx); removed == nil || err != nil {
+		return nil, err
+	}
+	raw, err := r.b.Sections(ctx, index.RemovedSections)
+	if err != nil {
+		return nil, err
+	}
+	for id := index.SectionTables; id <= index.LastSection; id++ {
+		if index.RemovedSections.Has(id) {
+			list = append(list, index.Pack(id, raw[id]))
+		}
+	}
+	return list, nil
 }
 
 // rebuilder reads data.parquet and collects the same index data as the writer did.
@@ -142,7 +151,6 @@ func (r *rebuilder) open(ctx context.Context, f *parquet.Footer) error {
 	if err != nil {
 		return err
 	}
-	rules = rules.WithDialects(derived.DialectsIn(r.b.Meta().Rules))
-	r.index = indexer.New(indexer.LayoutOf(x), r.format, rules)
+	r.index = indexer.New(indexer.LayoutOf(x), rules)
 	return nil
 }

@@ -35,7 +35,7 @@ func tablesOf(ctx context.Context, b *read.Block, f *parquet.Footer, format int)
 		return x, bloomTables(ctx, b, x)
 	}
 	if len(f.Groups) == 0 {
-		x.Columns, _ = index.WithAttributes(nil, format)
+		x.Columns, _ = index.WithAttributes(nil)
 	}
 	for g := range f.Groups {
 		a, err := rowGroupIndexOf(ctx, b, f, g)

@@ -1,6 +1,7 @@
 package inspect
 
 import (
+	"bytes"
 	"reflect"
 	"testing"
 
@@ -20,6 +21,8 @@ func TestRebuildIndex(t *testing.T) {
 	})
 }
 
+// TestRebuildKept checks that the rows of every format give the sections that their release wrote. The counts of
+// earlier formats followed other rules.
 func TestRebuildKept(t *testing.T) {
 	for _, dir := range formattest.KeptFolders() {
 		objects := blocktest.ReadFolder(t, dir)
@@ -27,7 +30,13 @@ func TestRebuildKept(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		formattest.SameIndex(t, rebuilt(t, objects, m), objects[object.Index])
+		got, want := formattest.RawIndex(t, rebuilt(t, objects, m)), formattest.RawIndex(t, objects[object.Index])
+		for id := index.SectionTables; id <= index.LastSection; id++ {
+			differs := m.Format < meta.FormatVersion() && (want[id] == nil || index.CountedSections.Has(id))
+			if id.Known() && !differs && !bytes.Equal(got[id], want[id]) && (id != index.SectionTraces || !sameTraces(&got, &want)) {
+				t.Errorf("%s: section %s differs", dir, id)
+			}
+		}
 	}
 }
 

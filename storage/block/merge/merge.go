@@ -36,10 +36,10 @@ type Options struct {
 	Level     int            // of the outputs, see Meta
 	Lineage   []ulid.ULID    // see Meta
 	Format    int            // of the outputs, see WriteOptions
-	Rules     *derived.Rules // likewise
+	Rules     *derived.Rules // of the outputs, see write.Options
 	// Removed has the rollups of spans that retention removes in this merge, or is nil. The caller must
 	// drop those spans with Hidden. The first output keeps the sum of these rollups and of those of the
-	// inputs' removed rows. If there are any, a Format below 4 fails with write.ErrOldFormat.
+	// inputs' removed rows.
 	Removed *rollups.Built
 	// EditRemoved, if not nil, changes the inputs' rollups of removed rows.
 	EditRemoved rollups.Edit
@@ -95,9 +95,6 @@ type Merged struct {
 func Merge(ctx context.Context, inputs []*read.Block, next func() (ulid.ULID, object.Output, error), o Options) (*Merged, error) {
 	if o.Promotion == (write.Promotion{}) {
 		o.Promotion = write.DefaultPromotion()
-	}
-	if o.Format <= 0 {
-		o.Format = meta.FormatVersion()
 	}
 	m := &merger{blocks: inputs, next: next, opts: o}
 	if err := m.run(ctx); err != nil {

@@ -142,7 +142,7 @@ func openMemory(t testing.TB, objects blocktest.Memory, m *meta.Meta, local bool
 
 // options are those of a merge into one block.
 func (c *mergeCase) options(t testing.TB) Options {
-	return Options{Format: 1 + c.rng.IntN(2), Scratch: []string{"", t.TempDir(), "/no/such/folder"}[c.rng.IntN(3)], Promotion: mergeRules[c.rng.IntN(len(mergeRules))], rowGroupRows: 1 + c.rng.IntN(300), pageRows: 1 + c.rng.IntN(90), shardTraces: 1 + c.rng.IntN(50), idleBytes: 1 << c.rng.IntN(27)}
+	return Options{Scratch: []string{"", t.TempDir(), "/no/such/folder"}[c.rng.IntN(3)], Promotion: mergeRules[c.rng.IntN(len(mergeRules))], rowGroupRows: 1 + c.rng.IntN(300), pageRows: 1 + c.rng.IntN(90), shardTraces: 1 + c.rng.IntN(50), idleBytes: 1 << c.rng.IntN(27)}
 }
 
 // TestMerge merges random blocks and compares the result with the same spans in memory and with a block

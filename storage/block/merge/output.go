@@ -51,7 +51,7 @@ const maxMergeShapes = 1 << 16
 func newMergeOutput(m *merger, removed *rollups.Built) *outputWriter {
 	o := &outputWriter{m: m, texts: make([]*textTable, len(m.tables.cols)), maxShapes: cmp.Or(m.opts.maxShapes, maxMergeShapes)}
 	base := write.Options{Tenant: m.opts.Tenant, ClusterID: m.opts.ClusterID, Created: m.opts.Created, Level: m.opts.Level,
-		Lineage: m.opts.Lineage, Format: m.opts.Format, Rules: m.opts.Rules, Removed: removed, Promotion: m.opts.Promotion,
+		Lineage: m.opts.Lineage, Rules: m.opts.Rules, Removed: removed, Promotion: m.opts.Promotion,
 		Thinning: m.opts.Thinning, Origin: m.opts.Origin,
 		RowGroupRows: m.opts.rowGroupRows, PageRows: m.opts.pageRows, ShardTraces: m.opts.shardTraces}
 	o.opts = base.WithDefaults()

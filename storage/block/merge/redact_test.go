@@ -76,7 +76,7 @@ func TestMergeRedacts(t *testing.T) {
 			rules = append(rules, redactiontest.RandomRule(c.rng, keys, blocktest.TraceIDs(c.all), times))
 		}
 		o := c.options(t)
-		o.Redactions, o.Format = rules.List(), []int{0, 0, 2, 3}[seed%4]
+		o.Redactions = rules.List()
 		m := mergeBlocks(t, c.inputs, o)
 
 		stripped, err := o.Redactions.Strip(t.Context(), before)

@@ -2,7 +2,6 @@ package merge
 
 import (
 	"context"
-	"fmt"
 
 	"github.com/clewtrace/clew/storage/block/write"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -25,10 +24,7 @@ func (m *merger) sumRemoved(ctx context.Context) (*rollups.Built, error) {
 		}
 		add(r.Edited(m.opts.EditRemoved))
 	}
-	if len(list) > 0 && m.opts.Format < 4 {
-		return nil, fmt.Errorf("format %d: %w", m.opts.Format, write.ErrOldFormat)
-	}
-	return rollups.Sum(m.opts.Rules.ForFormat(m.opts.Format), list...), nil
+	return rollups.Sum(m.opts.Rules, list...), nil
 }
 
 // finishRemoved writes a block without rows if no output has taken the rollups of removed rows.

@@ -54,7 +54,7 @@ func (m *merger) run(ctx context.Context) error {
 		return err
 	}
 	m.tables.withoutColumns(m.opts.WithoutColumns)
-	if err := m.tables.finish(&m.opts.Promotion, m.opts.Format); err != nil {
+	if err := m.tables.finish(&m.opts.Promotion); err != nil {
 		return err
 	}
 	for _, in := range m.inputs {

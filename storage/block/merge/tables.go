@@ -102,10 +102,7 @@ func (t *mergedTables) attr(k attrKind) uint32 {
 }
 
 // finish chooses the columns of the outputs, and orders the services.
-func (t *mergedTables) finish(rule *write.Promotion, format int) error {
-	if format < 4 {
-		t.rows *= 2 // bf2859b0 counts them twice when it promotes attributes, and its format keeps its exact bytes
-	}
+func (t *mergedTables) finish(rule *write.Promotion) error {
 	t.keyNumber = nil // attrNumber is needed once more
 	for i := range t.resources {
 		t.services = append(t.services, t.resources[i].Service)
@@ -121,7 +118,7 @@ func (t *mergedTables) finish(rule *write.Promotion, format int) error {
 	for i, a := range chosen {
 		promoted[i] = index.AttrColumn(t.attrs[a].key, t.attrs[a].typ)
 	}
-	t.cols, t.first = index.WithAttributes(promoted, format)
+	t.cols, t.first = index.WithAttributes(promoted)
 	for i, a := range chosen {
 		t.attrs[a].column = int32(t.first + i)
 	}

@@ -24,18 +24,8 @@ import (
 	"github.com/clewtrace/clew/storage/versions"
 )
 
-// FormatVersion is the newest format version that this process can read. It is also the default version
-// for writing. A reader of one version can read all older versions.
+// FormatVersion is the format version that this process writes. It also reads all older ones.
 func FormatVersion() int { return versions.Newest().Block }
-
-// MinReaderOf returns the oldest reader version that can read blocks of the given format. Version 3 only
-// adds index sections, which readers of version 2 skip.
-func MinReaderOf(format int) int {
-	if format == 3 {
-		return 2
-	}
-	return format
-}
 
 // maxMetaBytes limits the size of the input that Parse accepts.
 const maxMetaBytes = 64 << 20

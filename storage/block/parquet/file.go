@@ -82,21 +82,19 @@ type (
 
 const Magic = "PAR1"
 
-// NewWriter begins a file with the given columns. forSQL adds the SQLColumns, and declares the promoted
+// NewWriter begins a file with the given columns and the SQLColumns. It declares the promoted
 // attributes of type any as strings, because their readable copies are.
-func NewWriter(out *object.Writer, cols []index.Column, forSQL bool) (*Writer, error) {
+func NewWriter(out *object.Writer, cols []index.Column) (*Writer, error) {
 	own := len(cols)
-	if forSQL {
-		cols = slices.Clone(cols)
-		for _, name := range SQLColumns {
-			cols = append(cols, index.Column{Name: name, Physical: page.ByteArray, Optional: true})
-		}
+	cols = slices.Clone(cols)
+	for _, name := range SQLColumns {
+		cols = append(cols, index.Column{Name: name, Physical: page.ByteArray, Optional: true})
 	}
 	f := &Writer{Out: out, cols: cols, Pages: newPageWriter(out), meta: parquetMeta{Version: 2, CreatedBy: "clew"}}
 	f.meta.Schema = append(f.meta.Schema, format.SchemaElement{Name: "span", NumChildren: thrift.New(int32(len(cols)))})
 	for i := range cols {
 		c := &cols[i]
-		e, err := schemaOf(c, c.IsText() || i >= own || forSQL && c.Attr && c.Type == columns.Any)
+		e, err := schemaOf(c, c.IsText() || i >= own || c.Attr && c.Type == columns.Any)
 		if err != nil {
 			return nil, fmt.Errorf("column %s: %w", cols[i].Name, err)
 		}

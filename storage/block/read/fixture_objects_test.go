@@ -108,7 +108,7 @@ func bloomObject(x *index.Index, outOfWindow bool) []byte {
 	}
 	var e index.Encoder
 	index.AppendRowGroupIndex(&e, x, first, groups, &index.References{Resources: all(len(x.Tables.Resources)), Scopes: all(len(x.Tables.Scopes)),
-		Shapes: all(len(x.Tables.Shapes)), Whole: true}, pageIDs)
+		Shapes: all(len(x.Tables.Shapes))}, pageIDs)
 	ids := x.Traces.IDs[from:to]
 	k, words := bloom.BuildFilter(func(yield func(*trace.ID) bool) {
 		for i := range ids {

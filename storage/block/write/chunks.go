@@ -21,7 +21,6 @@ type chunkWriter struct {
 	weightRows []uint32 // see indexer.RowGroup.Weights
 	weights    []uint64
 
-	forSQL     bool        // chunks get statistics, and readable copies where they need them
 	bounds     valueBounds // of the current chunk
 	unreadable []int       // the columns of the row group that need a readable copy
 	// convert is set while a readable copy is written. It appends the readable form of a value.

@@ -19,17 +19,14 @@ func (m *chunkWriter) rowGroup(ctx context.Context, l *indexer.Layout, g *indexe
 	m.rows, m.pages = len(g.Rows), g.Pages
 	g.ReadFields(l)
 	m.fields = &g.Fields
-	column := m.column
-	if m.forSQL {
-		var err error
-		if m.weightRows, m.weights, err = g.Weights(ctx); err != nil {
-			return rg, err
-		}
-		column, m.unreadable = m.describedColumn, m.unreadable[:0]
+	var err error
+	if m.weightRows, m.weights, err = g.Weights(ctx); err != nil {
+		return rg, err
 	}
+	m.unreadable = m.unreadable[:0]
 	m.file.BeginGroup(len(g.Rows))
 	for i := range l.Columns {
-		c, err := column(l, g, i)
+		c, err := m.describedColumn(l, g, i)
 		if err == nil {
 			err = cmp.Or(m.file.Out.Err, ctx.Err())
 		}

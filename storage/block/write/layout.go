@@ -51,18 +51,18 @@ type attrPlace struct {
 	large bool // some values are large
 }
 
-func newSetLayout(set *columns.Set, rule *Promotion, format int) *setLayout {
+func newSetLayout(set *columns.Set, rule *Promotion) *setLayout {
 	l := &setLayout{set: set}
 	var c shapeCounts
 	c.count(set, rule.OperationShare)
 	l.attrs = rule.choose(set, &c)
-	l.columns(format)
+	l.columns()
 	l.number(&c)
 	return l
 }
 
 // columns fills Columns and shapes.
-func (l *setLayout) columns(format int) {
+func (l *setLayout) columns() {
 	set := l.set
 	var attrs []index.Column
 	places := make(map[uint32]attrPlace, len(l.attrs)) // by attribute; slot is not set
@@ -72,7 +72,7 @@ func (l *setLayout) columns(format int) {
 		attrs = append(attrs, index.AttrColumn(attr.Key, attr.Type))
 		l.MaxDict = max(l.MaxDict, attr.Dict.Len())
 	}
-	l.Columns, l.FirstAttribute = index.WithAttributes(attrs, format)
+	l.Columns, l.FirstAttribute = index.WithAttributes(attrs)
 	l.shapes = make([]shapeLayout, set.NumShapes())
 	for s, firsts := range firstEntries(set) {
 		sl := &l.shapes[s]

@@ -17,7 +17,7 @@ func (m *chunkWriter) numbers(physical page.Physical, rows indexer.Presence, val
 	if len(vals) == 0 {
 		return m.nulls(physical)
 	}
-	if physical == page.Double && m.forSQL {
+	if physical == page.Double {
 		m.bounds.setDoubles(vals)
 	}
 	lo, hi := bounds(vals)

@@ -35,7 +35,7 @@ func BenchmarkStudyRest(b *testing.B) {
 }
 
 func studyRest(b *testing.B, set *columns.Set, rule *Promotion) {
-	l := newSetLayout(set, rule, 4)
+	l := newSetLayout(set, rule)
 	z := page.Compressors.Get().(*zstd.Encoder)
 	defer page.Compressors.Put(z)
 	var bodies [3][]byte // of the page being written

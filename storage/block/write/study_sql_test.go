@@ -16,7 +16,7 @@ func BenchmarkStudySQL(b *testing.B) {
 			opts := new(Options).WithDefaults()
 			var bytes, cpu float64
 			for b.Loop() {
-				l := newSetLayout(set, &opts.Promotion, opts.Format)
+				l := newSetLayout(set, &opts.Promotion)
 				w, err := NewWriter(blocktest.Nowhere{}, &opts, &l.Layout)
 				if err != nil {
 					b.Fatal(err)

@@ -35,9 +35,6 @@ import (
 // ErrEmpty reports an attempt to write a block from a Set without spans.
 var ErrEmpty = errors.New("no spans")
 
-// ErrOldFormat reports an attempt to write rollups of removed rows in a format that cannot hold them.
-var ErrOldFormat = errors.New("rollups of removed rows need block format 4 or later")
-
 // Options holds the identity of a block and the parameters for writing it.
 type Options struct {
 	ID        ulid.ULID
@@ -46,15 +43,13 @@ type Options struct {
 	Created   time.Time   // zero: now
 	Level     int         // see Meta
 	Lineage   []ulid.ULID // see Meta
-	// Format is the format version to write; 0 means FormatVersion. Every readable version can be written,
-	// because other processes may not read newer ones yet.
-	Format int
-	// Rules say how the rollups are counted. nil means the defaults. Format selects their generation.
+	Format    int
+	// Rules say how the rollups are counted. nil means the defaults.
 	Rules *derived.Rules
 	// Removed has the rollups of spans that retention has removed, or is nil. The block keeps them, and may
-	// then have no rows. They need format 4 or later, and the form that rollups.Sum gives them for it.
+	// then have no rows. They need the form that rollups.Sum gives them.
 	Removed *rollups.Built
-	// Thinning and Origin are recorded in meta.json. Thinning needs format 4 too.
+	// Thinning and Origin are recorded in meta.json.
 	Thinning *meta.Thinning
 	Origin   *meta.Origin
 
@@ -84,8 +79,6 @@ func (o *Options) WithDefaults() Options {
 			*v = d
 		}
 	}
-	set(&out.Format, meta.FormatVersion())
-	out.Rules = out.Rules.ForFormat(out.Format)
 	set(&out.RowGroupRows, storage.RowGroupRows)
 	set(&out.RowGroupBytes, 16<<20)
 	set(&out.PageRows, 8_000)
@@ -128,7 +121,7 @@ type Writer struct {
 	data    *object.Writer // data.parquet; nil once it is complete or abandoned
 	file    *parquet.Writer
 	chunks  *chunkWriter
-	sql     *sqlWriter // nil before format 4
+	sql     *sqlWriter
 	index   *indexer.Builder
 	objects []object.Info
 	blooms  []meta.Bloom
@@ -139,7 +132,7 @@ func writeSet(ctx context.Context, out object.Output, set *columns.Set, order *c
 	if len(order.Rows) == 0 {
 		return WithoutRows(ctx, out, opts)
 	}
-	l := newSetLayout(set, &opts.Promotion, opts.Format)
+	l := newSetLayout(set, &opts.Promotion)
 	w, err := NewWriter(out, opts, &l.Layout)
 	if err != nil {
 		return nil, err
@@ -159,7 +152,7 @@ func WithoutRows(ctx context.Context, out object.Output, opts *Options) (*meta.M
 		return nil, ErrEmpty
 	}
 	var l indexer.Layout
-	l.Columns, l.FirstAttribute = index.WithAttributes(nil, opts.Format)
+	l.Columns, l.FirstAttribute = index.WithAttributes(nil)
 	w, err := NewWriter(out, opts, &l)
 	if err != nil {
 		return nil, err
@@ -169,22 +162,16 @@ func WithoutRows(ctx context.Context, out object.Output, opts *Options) (*meta.M
 
 // NewWriter starts data.parquet. opts must come from WithDefaults.
 func NewWriter(out object.Output, opts *Options, l *indexer.Layout) (*Writer, error) {
-	if (opts.Removed != nil || opts.Thinning != nil) && opts.Format < 4 {
-		return nil, fmt.Errorf("format %d: %w", opts.Format, ErrOldFormat)
-	}
-	forSQL := opts.Format >= 4
-	w := &Writer{out: out, opts: opts, layout: l, index: indexer.New(l, opts.Format, opts.Rules)}
+	w := &Writer{out: out, opts: opts, layout: l, index: indexer.New(l, opts.Rules)}
 	var err error
 	if w.data, err = object.Create(out, object.Data); err != nil {
 		return nil, err
 	}
-	if w.file, err = parquet.NewWriter(w.data, l.Columns, forSQL); err != nil {
+	if w.file, err = parquet.NewWriter(w.data, l.Columns); err != nil {
 		return nil, w.data.Abandon(err)
 	}
-	w.chunks = &chunkWriter{file: w.file, remap: make([]uint32, l.MaxDict), forSQL: forSQL}
-	if forSQL {
-		w.sql = &sqlWriter{m: w.chunks, pageBytes: opts.PageBytes, withoutEvents: opts.Tenant.IsLogs()}
-	}
+	w.chunks = &chunkWriter{file: w.file, remap: make([]uint32, l.MaxDict)}
+	w.sql = &sqlWriter{m: w.chunks, pageBytes: opts.PageBytes, withoutEvents: opts.Tenant.IsLogs()}
 	return w, nil
 }
 
@@ -210,17 +197,13 @@ func (w *Writer) rowGroup(ctx context.Context, g *indexer.RowGroup) error {
 	if err != nil {
 		return err
 	}
-	if w.opts.Format > 1 {
-		groupIndex := index.PackRowGroupIndex(raw)
-		w.index.RowGroupIndexSize(len(groupIndex))
-		if _, err := w.data.Write(groupIndex); err != nil {
-			return err
-		}
+	groupIndex := index.PackRowGroupIndex(raw)
+	w.index.RowGroupIndexSize(len(groupIndex))
+	if _, err := w.data.Write(groupIndex); err != nil {
+		return err
 	}
-	if w.sql != nil {
-		if err := w.sql.rowGroup(ctx, w.layout, g); err != nil {
-			return err
-		}
+	if err := w.sql.rowGroup(ctx, w.layout, g); err != nil {
+		return err
 	}
 	return w.file.EndGroup()
 }
@@ -281,14 +264,11 @@ func (w *Writer) object(name string, b []byte) error {
 }
 
 func (w *Writer) footer(file *parquet.Writer, required string) error {
-	file.AddKeyValue("clew.format", fmt.Sprint(w.opts.Format))
+	file.AddKeyValue("clew.format", fmt.Sprint(meta.FormatVersion()))
 	file.AddKeyValue("clew.block", w.opts.ID.String())
 	normal, _ := w.index.Parts()
 	file.AddKeyValue("clew.normal_rows", fmt.Sprint(normal.Rows))
-	if w.opts.Format == 1 {
-		w.index.EachFooterTable(file.AddKeyValue)
-	}
-	if w.opts.Format >= 4 && w.opts.Rules.String() != "" {
+	if w.opts.Rules.String() != "" {
 		file.AddKeyValue("clew.rules", w.opts.Rules.String())
 	}
 	if required != "" {
@@ -301,13 +281,11 @@ func (w *Writer) meta(duplicates int) *meta.Meta {
 	normal, outOfWindow := w.index.PartsWith(w.opts.Removed)
 	o := w.opts
 	m := &meta.Meta{
-		Format: o.Format, MinReader: meta.MinReaderOf(o.Format), Block: o.ID, Tenant: o.Tenant, Cluster: o.ClusterID, Level: o.Level,
+		Format: meta.FormatVersion(), MinReader: meta.FormatVersion(), Block: o.ID, Tenant: o.Tenant, Cluster: o.ClusterID, Level: o.Level,
 		Created: o.Created, Rows: uint64(w.index.Index.Rows), Traces: normal.Traces + outOfWindow.Traces, Duplicates: uint64(duplicates),
 		Normal: normal, Wild: outOfWindow, Codec: page.Codec, Promotion: o.Promotion.String(), Objects: w.objects, Blooms: w.blooms,
 		Coverage: meta.MergeCoverage(o.Coverage), Quarantined: meta.MergeCoverage(o.Quarantined), Lineage: o.Lineage, Origin: o.Origin,
-	}
-	if o.Format >= 4 {
-		m.Rules, m.Removed, m.Thinning = o.Rules.ID(), o.Removed.Spans(), o.Thinning
+		Rules: o.Rules.ID(), Removed: o.Removed.Spans(), Thinning: o.Thinning,
 	}
 	first := true
 	for _, p := range []*meta.Part{&m.Normal, &m.Wild} {

@@ -20,6 +20,7 @@ import (
 	"github.com/clewtrace/clew/storage/backend/local"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/versions"
 )
 
 func newBlockCommand() *cobra.Command {
@@ -162,6 +163,10 @@ func (o *flags) verifyBlock(cmd *cobra.Command, b *storedBlock) error {
 
 // rebuildIndex writes the index to a new file.
 func (b *storedBlock) rebuildIndex(cmd *cobra.Command, name string) error {
+	if b.meta.Format < block.FormatVersion() {
+		return fmt.Errorf("block %s has format %d, which this release reads but does not write: run this command with clew %s, and replace the index with its result; "+
+			"the compactor then rewrites the block in format %d", b.meta.Block, b.meta.Format, versions.OldestRelease, block.FormatVersion())
+	}
 	index, err := block.RebuildIndex(cmd.Context(), b, b.meta)
 	lost := err
 	if err != nil && !errors.Is(err, block.ErrRemovedLost) {

@@ -11,9 +11,11 @@ import (
 	"github.com/clewtrace/clew/storage/rollups/numbering"
 )
 
-// rollupTable counts spans by number (of an operation or an edge), minute and duration bucket. It keeps
+// No query reads SectionEdges. It is written because 0.6.0 takes an index without it for damaged.
+
+// rollupTable counts calls by the number of their edge, minute and duration bucket. It keeps
 // one small entry per combination that occurs, so its size is bounded by the number of spans even if a
-// block has a million operations.
+// block has a million edges.
 type rollupTable struct {
 	slots   []uint32 // 1 + index of entries; power of two, at most half full
 	entries []rollupEntry
@@ -95,22 +97,6 @@ func (t *rollupTable) each(order func(a, b uint32) int, yield func(n uint32, min
 	*t = rollupTable{}
 }
 
-// finishOperations encodes SectionOperations.
-func (c *collector) finishOperations() []byte {
-	var out index.OperationEncoder
-	l := c.l
-	name := func(op uint32) string { return index.UnsafeString(l.Names[l.OpName[op]]) }
-	c.operations.each(func(a, b uint32) int { // services are numbered by name
-		return cmp.Or(cmp.Compare(l.OpService[a], l.OpService[b]), cmp.Compare(name(a), name(b)), cmp.Compare(l.OpKind[a], l.OpKind[b]))
-	}, func(n uint32, minutes []index.MinuteStats) {
-		if c.more != nil {
-			c.more.operationPlace[n] = uint32(len(c.more.operationPlace))
-		}
-		out.Add(l.Services[l.OpService[n]], name(n), l.OpKind[n], minutes)
-	})
-	return out.Finish()
-}
-
 // edgeKey identifies an edge by two indexes into Layout.Services and the kind of the child span.
 type edgeKey struct {
 	client, server uint32
@@ -125,32 +111,24 @@ func (c *collector) finishEdges() []byte {
 		return cmp.Or(cmp.Compare(x.client, y.client), cmp.Compare(x.server, y.server), cmp.Compare(x.kind, y.kind))
 	}, func(n uint32, minutes []index.MinuteStats) {
 		k := c.edgeKeys[n]
-		if c.more != nil {
-			c.more.edgePlace[n] = uint32(len(c.more.edgePlace))
-		}
 		out.Add(c.l.Services[k.client], c.l.Services[k.server], k.kind, minutes)
 	})
 	return out.Finish()
 }
 
-// edge reports whether parent and child form a call, and counts the call if they do.
-func (c *collector) edge(parent *Ancestor, child *columns.Row, bucket uint8, failed bool) bool {
+// edge counts the call that parent and child form, if they form one.
+func (c *collector) edge(parent *Ancestor, child *columns.Row, failed bool) {
 	l := c.l
 	k := edgeKey{l.OpService[parent.Op], l.OpService[child.Op], l.OpKind[child.Op]}
 	if k.client == k.server && !isCall(l.OpKind[parent.Op], k.kind) {
-		return false
+		return
 	}
 	number, known := c.edgeNumber.Of(k, numbering.Mix(numbering.Mix(0, int32(k.client), int32(k.server)), k.kind, 0))
 	if !known {
 		*number = uint32(len(c.edgeKeys))
 		c.edgeKeys = append(c.edgeKeys, k)
 	}
-	n := *number
-	c.edges.add(n, child.Start, bucket, failed, child.Duration())
-	if kind := l.OpKind[parent.Op]; c.more != nil && (kind == kindClient || kind == kindProducer) {
-		c.more.callers.add(n, child.Start, durationBucket(parent.Duration), parent.Failed && !failed, parent.Duration)
-	}
-	return true
+	c.edges.add(*number, child.Start, durationBucket(child.Duration()), failed, child.Duration())
 }
 
 // isCall reports whether a parent and a child with these span kinds form a call even within one service.
