@@ -233,12 +233,13 @@ func tracesOfSearch(ctx context.Context, t *testing.T, q *querier.Querier, query
 	return ids
 }
 
-// orderBlocks returns blocks of the given formats. In block b, span n is trace {b+1, n>>8, n} and has the
+// orderBlocks returns a block for each element of filtered. If that is false, the block is listed as one of format 3,
+// which has no value filter. In block b, span n is trace {b+1, n>>8, n} and has the
 // attributes order0, order1 and so on, with the values "o-b-n-0", "o-b-n-1" and so on. The first half of the
 // spans is in the namespace "mine".
-func orderBlocks(t *testing.T, cache *block.Cache, spans, attributes int, formats ...int) *memoryBlocks {
+func orderBlocks(t *testing.T, cache *block.Cache, spans, attributes int, filtered ...bool) *memoryBlocks {
 	blocks, rng := newMemoryBlocks(cache), rand.New(rand.NewPCG(1, 0))
-	for b, format := range formats {
+	for b, hasFilter := range filtered {
 		var list []*oSpan
 		for n := range spans {
 			start := base - uint64(b)*uint64(time.Hour)
@@ -253,9 +254,12 @@ func orderBlocks(t *testing.T, cache *block.Cache, spans, attributes int, format
 		set.Seal()
 		id, o := blocks.create(rng)
 		o.local, o.cached = false, nil
-		m, err := block.Write(t.Context(), o, set, set.Order(), block.WriteOptions{ID: id, Tenant: tenant.Single, RowGroupRows: spans / 4, Format: format})
+		m, err := block.Write(t.Context(), o, set, set.Order(), block.WriteOptions{ID: id, Tenant: tenant.Single, RowGroupRows: spans / 4})
 		if err != nil {
 			t.Fatal(err)
+		}
+		if !hasFilter {
+			m.Format, m.MinReader = 3, 2
 		}
 		blocks.replace(nil, m)
 	}
@@ -284,7 +288,7 @@ func readsOf(blocks *memoryBlocks, ask func()) (gets, bytes int64) {
 // TestValueFilterReads uses a remote block with four row groups in two segments.
 func TestValueFilterReads(t *testing.T) {
 	const spans = 8000
-	blocks, ctx := orderBlocks(t, nil, spans, 50, 4), t.Context()
+	blocks, ctx := orderBlocks(t, nil, spans, 50, true), t.Context()
 	q := newQuerier(sets{}, blocks)
 	const header, piece = 2 << 10, 8 << 10
 	for text, values := range map[string]int64{`{ has("nothing") }`: 1, `{ has("987654321") }`: 1, `{ has("abcdef0123456789") }`: 1, `{ tag("order1", "nothing") }`: 1,
@@ -346,7 +350,7 @@ func TestValueFilterReads(t *testing.T) {
 }
 
 func TestBlocksWithoutUsableFilterAreScanned(t *testing.T) {
-	blocks, reg := orderBlocks(t, nil, 8, 1, 3, 4, 4, 4), prometheus.NewRegistry()
+	blocks, reg := orderBlocks(t, nil, 8, 1, false, true, true, true), prometheus.NewRegistry()
 	damaged := blocks.objects(blocks.list()[1].ID).data[block.IndexObject].Bytes()
 	h, err := block.ParseIndexHeader(damaged)
 	if err != nil {
@@ -403,7 +407,7 @@ func TestValueFilterRevealsNothing(t *testing.T) {
 			t.Errorf("a hidden value gives\n%s\nand an absent one\n%s", hidden, absent)
 		}
 	}
-	blocks := orderBlocks(t, nil, 2000, 1, 4)
+	blocks := orderBlocks(t, nil, 2000, 1, true)
 	blocks.objects(blocks.list()[0].ID).local = true // without prefetches, the number of reads is deterministic
 	same(redact.NewContext(t.Context(), redact.Parse("mine")), blocks)
 	blocks.markDeleted(trace.ID{1, 1500 >> 8, 1500 & 0xff})

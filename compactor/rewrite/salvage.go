@@ -66,7 +66,7 @@ func (r *Rewrite) writeSalvaged(ctx context.Context, e *manifest.Entry) (outputs
 	if o.Origin.Ancestors, err = rw.ancestorsOf(ctx, r.Replaced); err != nil {
 		return nil, err
 	}
-	objects, err := rw.withIndex(ctx, e)
+	e, objects, err := rw.withIndex(ctx, e)
 	if err != nil {
 		return nil, err
 	}
@@ -169,24 +169,26 @@ func (rw *Rewriter) eachReadable(ctx context.Context, e *manifest.Entry, objects
 	return nil
 }
 
-// withIndex returns the objects of a block. If the data is intact, their index is rebuilt from it, in case the
-// stored one is what is damaged.
-func (rw *Rewriter) withIndex(ctx context.Context, e *manifest.Entry) (block.Objects, error) {
+// withIndex returns the entry and the objects by which to read a block. If the data is intact, their index is rebuilt
+// from it, in case the stored one is what is damaged. In a block of an earlier format, it then has another size.
+func (rw *Rewriter) withIndex(ctx context.Context, e *manifest.Entry) (*manifest.Entry, block.Objects, error) {
 	objects := backend.BlockObjects(rw.Reads, rw.ID, e.ID)
 	m, err := rw.ReadMeta(ctx, e.ID)
 	if job.IsDamage(err) {
 		m = e.Meta(rw.ID)
 	} else if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	index, err := block.RebuildIndex(ctx, objects, m)
 	switch {
-	case err == nil && uint64(len(index)) == e.IndexBytes:
-		return rebuiltIndex{objects, index}, nil
-	case err == nil, job.IsDamage(err), errors.Is(err, block.ErrRemovedLost):
-		return objects, nil
+	case err == nil:
+		rebuilt := *e
+		rebuilt.IndexBytes = uint64(len(index))
+		return &rebuilt, rebuiltIndex{objects, index}, nil
+	case job.IsDamage(err), errors.Is(err, block.ErrRemovedLost):
+		return e, objects, nil
 	}
-	return nil, err
+	return nil, nil, err
 }
 
 // rebuiltIndex replaces the index of a block.

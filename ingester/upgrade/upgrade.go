@@ -31,11 +31,10 @@ const (
 
 // Choice holds the versions that a process writes. It is safe for concurrent use.
 type Choice struct {
-	log            *slog.Logger
-	now            atomic.Pointer[Status]
-	maxBlock       int // 0 if the operator has not limited the block format
-	metric         *prometheus.GaugeVec
-	newestDialects atomic.Int64 // the newest version of the dialects that any process knows
+	log      *slog.Logger
+	now      atomic.Pointer[Status]
+	maxBlock int // 0 if the operator has not limited the block format
+	metric   *prometheus.GaugeVec
 
 	// Only Follow uses these fields.
 	seen  versions.Set
@@ -61,7 +60,6 @@ func New(alone bool, maxBlock int, log *slog.Logger, reg prometheus.Registerer) 
 		s.Writes = c.allowed(s.Reads)
 	}
 	c.set(s)
-	c.newestDialects.Store(int64(s.Reads.Dialects))
 	return c
 }
 
@@ -88,9 +86,6 @@ func (c *Choice) Status() Status { return *c.now.Load() }
 // Writes returns the versions to write now.
 func (c *Choice) Writes() versions.Set { return c.now.Load().Writes }
 
-// NewestDialects returns the newest version of the table of dialects that any member of the ring knows.
-func (c *Choice) NewestDialects() int { return int(c.newestDialects.Load()) }
-
 // Follow keeps the choice in line with the versions that the ring's members and the roster's ingesters can
 // read. The roster may be nil. Follow returns when ctx ends.
 func (c *Choice) Follow(ctx context.Context, r *ring.Ring, ingesters *roster.Roster) {
@@ -101,19 +96,9 @@ func (c *Choice) Follow(ctx context.Context, r *ring.Ring, ingesters *roster.Ros
 			list, err = ingesters.Read(ctx, maxRosterAge)
 			all = all && err == nil
 		}
-		view := r.View()
-		c.newestDialects.Store(int64(newestDialects(view)))
-		reads, older := common(view, list)
+		reads, older := common(r.View(), list)
 		c.step(time.Now(), reads, older, all)
 	}
-}
-
-func newestDialects(v *ring.View) int {
-	newest := versions.Newest().Dialects
-	for _, m := range v.All() {
-		newest = max(newest, m.Reads.Dialects)
-	}
-	return newest
 }
 
 // common returns the versions that every process can read, including processes that may come back. It also

@@ -20,7 +20,7 @@ import (
 )
 
 // These programs simulate two consecutive releases. The older one is this release, which refuses later format
-// versions by name. The newer one also knows a next version of each format, in which only the number differs. If a
+// versions by name. The newer one also knows a next version of messages and of the WAL, in which only the number differs. If a
 // process writes a new version too early, the reader therefore detects it.
 var (
 	before, after = versions.Newest(), nextVersions()
@@ -31,7 +31,7 @@ var (
 
 func nextVersions() versions.Set {
 	v := versions.Newest()
-	v.RPC, v.Log, v.Block = v.RPC+1, v.Log+1, v.Block+1
+	v.RPC, v.Log = v.RPC+1, v.Log+1
 	return v
 }
 
@@ -74,7 +74,7 @@ func (c *fleet) update(to versions.Set) {
 }
 
 // TestUpdate runs half of the processes of each role on the previous release, under pushes and queries,
-// and then upgrades all. In the soak tier, some roll back before that, and one after it. No process may
+// and then upgrades all. In the soak tier, some roll back before that. No process may
 // write a format that a running process cannot read.
 func TestUpdate(t *testing.T) {
 	effort.Require(t, effort.Full)
@@ -117,25 +117,12 @@ func TestUpdate(t *testing.T) {
 		w.recovers()
 	}
 	c.awaitWrites(before)
-	c.awaitBlock(before.Block)
-	if blocks := c.blocks(); len(blocks) > 1 {
-		t.Errorf("blocks by version, while some processes read only the older: %v", blocks)
-	}
 	restart(c.bin, half...)
 	if long {
 		c.awaitWrites(after)
-		c.awaitBlock(after.Block)
-		w.recovers()
-		// It is too late to roll back: this process can no longer read all blocks, and says so.
-		late := c.of("querier")[1]
-		restart(previous, late)
-		c.awaitWrites(before)
-		testwait.Until(t, "an answer says that a querier cannot read all blocks", func() bool { return w.since().partial > 0 })
-		restart(c.bin, late)
 	}
 	w.recovers()
 	w.ends()
-	t.Logf("blocks by version: %v", c.blocks())
 }
 
 // awaitWrites waits until all members write some versions.
@@ -166,17 +153,6 @@ func (m *member) ask(path string, to any) error {
 	}
 	defer res.Body.Close()
 	return json.NewDecoder(res.Body).Decode(to)
-}
-
-// awaitBlock waits for a block of a version.
-func (c *fleet) awaitBlock(version int) {
-	c.t.Helper()
-	testwait.NoError(c.t, fmt.Sprintf("there is a block of version %d", version), func() error {
-		if all := c.blocks(); all[version] == 0 {
-			return fmt.Errorf("blocks by version: %v", all)
-		}
-		return nil
-	})
 }
 
 // blocks counts the blocks in the manifest by format version.

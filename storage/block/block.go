@@ -77,9 +77,6 @@ const WholeShare = meta.WholeShare
 // FormatVersion is the format version that this process writes. It also reads all older ones.
 func FormatVersion() int { return meta.FormatVersion() }
 
-// MinReaderOf returns the oldest format version whose readers can read blocks of the given format.
-func MinReaderOf(format int) int { return format }
-
 // ParseMeta parses meta.json and verifies its checksum.
 func ParseMeta(b []byte) (*Meta, error) { return meta.Parse(b) }
 

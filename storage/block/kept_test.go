@@ -396,3 +396,29 @@ func writeKept(t *testing.T, dir string) {
 	}
 	t.Logf("%s: %d bytes in %d files", dir, total, len(objects))
 }
+
+// TestKeptBlockWithRebuiltIndex copies the golden block of each format into a new one, with an index that was rebuilt
+// from its data.
+func TestKeptBlockWithRebuiltIndex(t *testing.T) {
+	for _, dir := range formattest.KeptFolders() {
+		objects := blocktest.ReadFolder(t, dir)
+		m := *openStored(t, objects).Meta()
+		rebuilt, err := RebuildIndex(t.Context(), objects, &m)
+		if err != nil {
+			t.Fatal(err)
+		}
+		objects[IndexObject] = rebuilt
+		m.Objects[slices.IndexFunc(m.Objects, func(o ObjectMeta) bool { return o.Name == IndexObject })].Size = uint64(len(rebuilt))
+		b, err := Open(t.Context(), objects, &m, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		out, err := mergeStored(t, MergeOptions{}, storedBlock{b, objects})
+		if err != nil {
+			t.Fatalf("%s: %v", dir, err)
+		}
+		if got := out[0].Meta(); got.Format != 7 || got.Rows != m.Rows || got.Traces != m.Traces || got.Removed != m.Removed {
+			t.Errorf("%s: %+v, want the spans of %+v", dir, got, m)
+		}
+	}
+}

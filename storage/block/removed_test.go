@@ -286,7 +286,7 @@ func TestWeightColumn(t *testing.T) {
 		}
 		return sum
 	}
-	older := openStored(t, blocktest.ReadFolder(t, "testdata/v3"))
+	older := randomBlock(t, 1)
 	newer, err := mergeStored(t, MergeOptions{}, older)
 	if err != nil {
 		t.Fatal(err)

@@ -50,9 +50,6 @@ func (e *Entry) RollupsOnly() bool {
 	return e.Traces() == 0 && (e.Normal.MaxEnd > 0 || e.OutOfWindow.MaxEnd > 0)
 }
 
-// NeedsThinningFormat reports whether the block would give wrong answers in a format without thinning.
-func (e *Entry) NeedsThinningFormat() bool { return e.RollupsOnly() || e.Share() < block.WholeShare }
-
 // Share returns the probability, in millionths, with which retention rules have kept the block's traces.
 func (e *Entry) Share() uint32 {
 	if e.Thinning == nil {

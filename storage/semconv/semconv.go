@@ -5,9 +5,8 @@
 // These names are applied when spans are read, so a new one also applies to old spans. The names from which
 // Clew computes what it stores are part of the format instead. They are frozen, and stay with their encoders:
 //
-//	storage.PeerAttributes, package indexer   the peers in a block's index
-//	package rollups                           the peers and the HTTP status in rollups
-//	package derived                           the names of operations and of environments
+//	package rollups   the peers and the HTTP status in rollups
+//	package derived   the names of operations and of environments
 //
 // testdata/stored.txt records them. A change needs a new version of the format, in storage/FORMAT.md.
 package semconv

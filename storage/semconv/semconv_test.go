@@ -73,9 +73,6 @@ func declared(t *testing.T, file, table string) (lines []string) {
 func TestStoredNamesAreFrozen(t *testing.T) {
 	var got strings.Builder
 	for _, c := range []struct{ file, table string }{
-		{"storage/rollups.go", "NewerPeerService"},
-		{"storage/rollups.go", "PeerAttributes"},
-		{"storage/block/indexer/peer_names.go", "peerAttributes"},
 		{"storage/rollups/outcomes.go", "httpStatusFields"},
 		{"storage/derived/poor_names.go", "attributeKeys"},
 		{"storage/derived/environments.go", "environmentKeys"},

@@ -12,9 +12,9 @@ import (
 	"github.com/clewtrace/clew/frontend/analysis/findings/parts"
 	"github.com/clewtrace/clew/frontend/analysis/findings/words"
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
-	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/semconv"
 )
 
 // maxOperations limits the operations that a finding's statistics and queries cover.
@@ -278,15 +278,15 @@ func (s *subject) callsByKeys(keys ...string) string {
 
 // peerKeys returns the attributes that may hold the address of the dependency.
 func (s *subject) peerKeys() []string {
-	names := &storage.PeerAttributes
-	keys := slices.Concat(names[storage.PeerAddress], names[storage.PeerService])
+	names := &semconv.Peer
+	keys := slices.Concat(names.Address, names.Service)
 	switch s.dependency.Kind {
 	case rollups.Database:
-		return slices.Concat(keys, names[storage.PeerDatabase], names[storage.PeerSystem])
+		return slices.Concat(keys, names.Database, names.System)
 	case rollups.Queue:
-		return slices.Concat(keys, names[storage.PeerDestination], names[storage.PeerSystem])
+		return slices.Concat(keys, names.Destination, names.System)
 	case rollups.Cache:
-		return slices.Concat(keys, names[storage.PeerSystem])
+		return slices.Concat(keys, names.System)
 	}
 	return keys
 }

@@ -74,7 +74,6 @@ const (
 	TraceTimes               // *load.TraceTimes
 	TraceEnds                // []uint64, by first row group, see load.Block.TraceEnds
 	Operations               // []OperationStats
-	Minutes                  // *format3Rollup
 	RollupInfo               // *rollups.Info
 	Rollup                   // *storedRollup, by section
 	StartMinutes             // *StartMinutes
@@ -100,7 +99,7 @@ const (
 )
 
 var (
-	partitionOf = [numParts]partition{Header: partitionIndex, Index: partitionIndex, TraceIDs: partitionIndex, Traces: partitionIndex, TraceRows: partitionIndex, TraceTimes: partitionIndex, TraceEnds: partitionIndex, Operations: partitionIndex, Minutes: partitionIndex, RollupInfo: partitionIndex, Rollup: partitionIndex, StartMinutes: partitionIndex,
+	partitionOf = [numParts]partition{Header: partitionIndex, Index: partitionIndex, TraceIDs: partitionIndex, Traces: partitionIndex, TraceRows: partitionIndex, TraceTimes: partitionIndex, TraceEnds: partitionIndex, Operations: partitionIndex, RollupInfo: partitionIndex, Rollup: partitionIndex, StartMinutes: partitionIndex,
 		Bloom: partitionLookup, Shard: partitionLookup, Values: partitionLookup, RowGroup: partitionColumns, Dict: partitionColumns, Vector: partitionColumns, Tree: partitionColumns, Facts: partitionColumns}
 	// partitionShares are in eighths of the budget. Bloom filters take 2 bytes per trace, search indexes
 	// 70 bytes per trace, and a column up to 8 bytes per span.

@@ -40,7 +40,7 @@ func rollupSection(name string, s rollups.Subject, t rollups.Tier) sectionInfo {
 	}}
 }
 
-// AppendRollupInfo encodes SectionRollupInfo.
+// AppendRollupInfo encodes SectionRollupInfo. i must be of the present format.
 func AppendRollupInfo(e *Encoder, i *rollups.Info) {
 	e.string(i.OperationsID)
 	e.string(i.WeightsID)
@@ -50,21 +50,14 @@ func AppendRollupInfo(e *Encoder, i *rollups.Info) {
 	for _, id := range i.Uncounted {
 		e.Raw(id[:])
 	}
-	if i.IsFormat4() {
-		return
-	}
 	e.string(i.EnvironmentsID)
 	e.Uvarint(uint64(i.Graph))
 	e.Bool(i.LacksNoParent)
 	e.Bool(i.FoldedEnvironments)
 	appendTexts(e, i.Environments)
-	if i.Facts != 0 {
-		e.Uvarint(uint64(i.Facts))
-		appendTexts(e, i.FoldedRevisions)
-	}
-	if i.Facts >= rollups.OutcomeFacts {
-		e.Uvarint(uint64(i.Dialects))
-	}
+	e.Uvarint(uint64(i.Facts))
+	appendTexts(e, i.FoldedRevisions)
+	e.Uvarint(uint64(i.Dialects))
 }
 
 func appendTexts(e *Encoder, list []string) {

@@ -35,9 +35,8 @@ func AppendTables(e *Encoder, t *Tables, use *References) {
 
 // tableReferences lists the used entries of a table in ascending order.
 type tableReferences struct {
-	list  []uint32
-	all   bool // all are used
-	whole bool // also write the entries after the last used one
+	list []uint32
+	all  bool // all are used
 }
 
 // of returns the used entries of one table. A nil u means all entries.

@@ -36,14 +36,6 @@ type Index struct {
 	// Cuts lists the row groups that begin in the middle of a trace, in ascending order. It is nil if the
 	// block lacks the section.
 	Cuts []uint32
-	// States, Callers and Peers refine Operations and Edges. Blocks before format 3 lack them.
-	States  []StateStats  // by (operation, state)
-	Callers []CallerStats // by edge
-	Peers   []PeerStats   // by (service, kind, names)
-	// MorePeers is the zero value where a block lacks it.
-	MorePeers MorePeers
-	// LinkEnds is nil where a block lacks it.
-	LinkEnds *LinkEnds
 	// RollupInfo is nil, and Rollups are empty, before format 4.
 	RollupInfo *rollups.Info
 	Rollups    [rollups.Subjects][rollups.Tiers]Rollup

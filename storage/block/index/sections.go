@@ -11,25 +11,21 @@ type Section uint16
 
 // The sections of version 1.
 const (
-	SectionTables      Section = 1 // Tables.Resources, Tables.Scopes
-	SectionShapes      Section = 2 // Columns, Tables.Shapes, Rows
-	SectionRowGroups   Section = 3 // RowGroups, except for page locations
-	SectionPages       Section = 4 // page locations
-	SectionTraceIDs    Section = 5 // Traces.IDs
-	SectionTraces      Section = 6 // the other fields of Traces
-	SectionOperations  Section = 7
-	SectionEdges       Section = 8
-	SectionHalfEdges   Section = 9
-	SectionLinked      Section = 10
-	SectionNames       Section = 11
-	SectionCuts        Section = 12 // Cuts; early blocks lack it
-	SectionStates      Section = 13 // this and the following sections exist from format 3 on
-	SectionCallers     Section = 14
-	SectionPeers       Section = 15
-	SectionMorePeers   Section = 16 // early blocks of format 3 lack this and the following section
-	SectionLinkEnds    Section = 17
+	SectionTables     Section = 1 // Tables.Resources, Tables.Scopes
+	SectionShapes     Section = 2 // Columns, Tables.Shapes, Rows
+	SectionRowGroups  Section = 3 // RowGroups, except for page locations
+	SectionPages      Section = 4 // page locations
+	SectionTraceIDs   Section = 5 // Traces.IDs
+	SectionTraces     Section = 6 // the other fields of Traces
+	SectionOperations Section = 7
+	SectionEdges      Section = 8
+	SectionHalfEdges  Section = 9
+	SectionLinked     Section = 10
+	SectionNames      Section = 11
+	SectionCuts       Section = 12 // Cuts; early blocks lack it
+	// 13 to 17 occur in blocks of format 3, and are skipped. Their numbers must not be used again.
 	SectionRemovedInfo Section = 18 // only in blocks with rollups of removed rows
-	SectionRollupInfo  Section = 19 // from format 4 on, this and the following sections replace 13 to 17
+	SectionRollupInfo  Section = 19 // from format 4 on, like the following sections
 	SectionRollups     Section = 20 // the first of six; see RollupSection
 
 	SectionValues  Section = 26 // the value filter, which queries read in ranges
@@ -71,11 +67,6 @@ var sections = [LastSection + 1]sectionInfo{
 	SectionLinked:      {name: "links", needs: []Section{SectionTraceIDs}, decode: func(p *Parser, x *Index) { x.Linked = parseLinked(p, x.Traces.IDs) }},
 	SectionNames:       {name: "names", decode: func(p *Parser, x *Index) { x.Names = parseNames(p) }},
 	SectionCuts:        {name: "cuts", needs: []Section{SectionShapes, SectionRowGroups}, optional: true, decode: func(p *Parser, x *Index) { x.Cuts = parseCuts(p, len(x.RowGroups)) }},
-	SectionStates:      {name: "states", needs: []Section{SectionOperations}, optional: true, decode: func(p *Parser, x *Index) { x.States = parseStates(p, len(x.Operations)) }},
-	SectionCallers:     {name: "callers", needs: []Section{SectionEdges}, optional: true, decode: func(p *Parser, x *Index) { x.Callers = parseCallers(p, len(x.Edges)) }},
-	SectionPeers:       {name: "peers", optional: true, decode: func(p *Parser, x *Index) { x.Peers = parsePeers(p) }},
-	SectionMorePeers:   {name: "more_peers", optional: true, decode: func(p *Parser, x *Index) { x.MorePeers = parseMorePeers(p) }},
-	SectionLinkEnds:    {name: "link_ends", needs: []Section{SectionShapes, SectionRowGroups}, optional: true, decode: func(p *Parser, x *Index) { x.LinkEnds = parseLinkEnds(p, x.RowGroups) }},
 	SectionRemovedInfo: {name: "removed_info", optional: true, required: true, decode: parseRemovedInfo},
 	SectionRollupInfo:  {name: "rollup_info", optional: true, decode: func(p *Parser, x *Index) { x.RollupInfo = parseRollupInfo(p) }},
 	SectionRollups:     rollupSection("operations_coarse", rollups.Operations, rollups.CoarseMinutes),

@@ -35,7 +35,6 @@ type Options struct {
 	Created   time.Time      // zero: now
 	Level     int            // of the outputs, see Meta
 	Lineage   []ulid.ULID    // see Meta
-	Format    int            // of the outputs, see WriteOptions
 	Rules     *derived.Rules // of the outputs, see write.Options
 	// Removed has the rollups of spans that retention removes in this merge, or is nil. The caller must
 	// drop those spans with Hidden. The first output keeps the sum of these rollups and of those of the

@@ -43,7 +43,6 @@ type Options struct {
 	Created   time.Time   // zero: now
 	Level     int         // see Meta
 	Lineage   []ulid.ULID // see Meta
-	Format    int
 	// Rules say how the rollups are counted. nil means the defaults.
 	Rules *derived.Rules
 	// Removed has the rollups of spans that retention has removed, or is nil. The block keeps them, and may
