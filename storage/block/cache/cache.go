@@ -107,7 +107,7 @@ var (
 )
 
 func (p Part) String() string {
-	return [numParts]string{"index_header", "index", "trace_ids", "traces", "trace_rows", "trace_times", "trace_ends", "operations", "minutes", "rollup_info", "rollup", "start_minutes", "bloom", "shard", "value_filter", "row_group", "dictionary", "column", "tree", "facts"}[p]
+	return [numParts]string{"index_header", "index", "trace_ids", "traces", "trace_rows", "trace_times", "trace_ends", "operations", "rollup_info", "rollup", "start_minutes", "bloom", "shard", "value_filter", "row_group", "dictionary", "column", "tree", "facts"}[p]
 }
 
 type cacheEntry struct {
