@@ -21,9 +21,6 @@ import (
 // spans may reappear.
 const tombstoneGrace = 7 * 24 * time.Hour
 
-// TombstoneLifetime returns how long the tombstone of a tenant with some retention is kept at least.
-func TombstoneLifetime(retention time.Duration) time.Duration { return retention + tombstoneGrace }
-
 // ExpiredTombstones returns operations that drop the tombstones that are no longer needed. A tombstone is
 // dropped when it has expired, has been applied to every block that was stored before its expiry, and its
 // deletion has nothing left to purge.

@@ -78,9 +78,6 @@ func (c *counts) observeOperations(ctx context.Context, b *view.Batch) error {
 	if err == nil && c.clipsSpans() {
 		rows, err = startingIn(ctx, b.Spans, rows, c.q.within)
 	}
-	if err == nil {
-		rows, err = c.q.req.NotOrdinary(ctx, b.Spans, rows)
-	}
 	if err == nil && c.q.fine.NoOutgoing {
 		rows, err = withoutOutgoing(ctx, b.Spans, rows)
 	}

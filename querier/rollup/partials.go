@@ -52,7 +52,7 @@ type inputs struct {
 
 func newPartials(s *view.Set, req *rollups.Request, store bool) partials {
 	named := func(v rollups.View) resolution {
-		return resolution{v, cache.With(s.Digest(), fmt.Sprintf("%d %#v %q %#v", req.Subject, req.Attributes, req.Ordinary, v))}
+		return resolution{v, cache.With(s.Digest(), fmt.Sprintf("%d %#v %#v", req.Subject, req.Attributes, v))}
 	}
 	fine, whole := rollups.Finest, req.View()
 	if req.Subject == rollups.Operations { // there may be as many names as spans, and attributes take time to read

@@ -363,28 +363,6 @@ func CountOperations(ctx context.Context, b storage.Batch, rows storage.Bitmap, 
 	return err
 }
 
-// NotOrdinary returns those of some rows that Request.Ordinary does not leave out.
-func (r *Request) NotOrdinary(ctx context.Context, b storage.Batch, rows storage.Bitmap) (storage.Bitmap, error) {
-	if len(r.Ordinary) == 0 || !r.ScansSpans() {
-		return rows, nil
-	}
-	others := storage.NewBitmap(b.Rows())
-	for _, f := range r.Attributes {
-		c, err := b.Column(ctx, f)
-		if err != nil {
-			return nil, err
-		}
-		wanted := make([]uint8, c.Values())
-		for i := range wanted {
-			if !slices.Contains(r.Ordinary, textOf(c.Value(i))) {
-				wanted[i] = 1
-			}
-		}
-		c.Select(wanted, rows, others)
-	}
-	return others, nil
-}
-
 // attributeSets numbers the combinations of values of several attributes.
 type attributeSets struct {
 	columns []storage.Column

@@ -156,20 +156,6 @@ func (p Packed) rekeyed(change func(*Key)) (out Packed) {
 	return out
 }
 
-// WithSeries appends some series without weights, in the resolution of a tier.
-func (p Packed) WithSeries(tier Tier, list ...Series) Packed {
-	out := packer{out: p}
-	t := &Table{view: tier.view()}
-	for i := range list {
-		r := &row{table: t, key: weightedKey{list[i].Key, 1}}
-		for k := range list[i].Points {
-			r.add(&list[i].Points[k])
-		}
-		out.row(r)
-	}
-	return out.out
-}
-
 // Add adds packed counts, whose view must be at least as fine as the table's.
 func (t *Table) Add(p Packed) { t.add(p, 1, nil) }
 

@@ -88,9 +88,6 @@ type Request struct {
 	// Attributes are additional fields to group operations by; see Key.Attributes. Each is OfSpan or
 	// OfResource. They require reading spans.
 	Attributes []storage.Field
-	// Ordinary are values of span attributes that the caller ignores. The answer may leave out the spans whose
-	// Attributes have no other value, which are then not counted.
-	Ordinary []string `cbor:",omitempty"`
 	// Durations asks for Point.Durations and Point.ClientDurations as coarse histograms. Percentiles asks
 	// for fine ones, which can be 30 times as large.
 	Durations, Percentiles bool

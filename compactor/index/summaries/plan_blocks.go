@@ -51,7 +51,7 @@ func (k *Keeper) UpdateBlocks(ctx context.Context) error {
 
 func (k *Keeper) planBlocks(ctx context.Context, s *manifest.State, own *pieces) ([]group, error) {
 	p := k.blocks
-	// Another compactor may have stored some since the last listing, and one of an earlier release deletes them.
+	// Another compactor may have stored some since the last listing.
 	if k.Now().Sub(p.listed) >= k.Config.CorrectionsInterval {
 		p.catalog.valid = false
 		p.listed = k.Now()

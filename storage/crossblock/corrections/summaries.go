@@ -13,8 +13,8 @@ import (
 	"github.com/clewtrace/clew/storage/manifest"
 )
 
-// A summary is a partial aggregate of one block's own rows. It is stored like a correction, so that every release
-// which purges corrections erases it too. It depends on no other block, and is therefore computed only once.
+// A summary is a partial aggregate of one block's own rows. It is stored like a correction, so that a purge
+// erases it too. It depends on no other block, and is therefore computed only once.
 
 // IsSummary reports whether objects of the kind are summaries.
 func (k Kind) IsSummary() bool { return strings.HasPrefix(string(k), "own-") }
