@@ -48,9 +48,6 @@ const (
 // look for it. Only tests change it.
 var MinTraces uint64 = 4 << 20
 
-// RootKey returns the key of the object that exists while a tenant has an index.
-func RootKey(id tenant.ID) string { return traceindex.Prefix(id) + rootObject }
-
 // Possible reports whether a tenant with some blocks may have an index.
 func Possible(blocks []*manifest.Entry) bool {
 	traces := uint64(0)
