@@ -87,36 +87,21 @@ type span struct {
 // spanTree holds the spans of one trace. Its memory is reused for the next trace.
 type spanTree struct {
 	list   []span
+	links  spans.Tree
 	roots  []int32
-	byLeft []int32 // 1 + the index of the span with each nested set number, or 0
 	frames []frame // the stack of criticalPath
 	byEnd  []int32 // the children of those frames
 }
 
 // load replaces the spans.
-func (t *spanTree) load(spans []spanFields) {
-	t.list = slices.Grow(t.list[:0], len(spans))[:len(spans)]
-	t.roots = t.roots[:0]
-	last := 0
-	for i := range spans {
-		t.list[i] = span{spanFields: spans[i], children: t.list[i].children[:0]}
-		last = max(last, spans[i].left, spans[i].parentLeft)
+func (t *spanTree) load(read []spanFields) {
+	t.list = slices.Grow(t.list[:0], len(read))[:len(read)]
+	t.links.LinkNumbers(len(read), func(i int) (left, parentLeft int64) { return int64(read[i].left), int64(read[i].parentLeft) })
+	for i := range read {
+		t.list[i] = span{spanFields: read[i], children: t.links.Children(i)}
 	}
-	t.byLeft = append(t.byLeft[:0], make([]int32, last+1)...)
-	for i := range t.list {
-		t.byLeft[t.list[i].left] = int32(i) + 1
-	}
-	for i := range t.list {
-		if up := t.list[i].parentLeft; up > 0 && t.byLeft[up] > 0 {
-			parent := &t.list[t.byLeft[up]-1]
-			parent.children = append(parent.children, int32(i))
-		} else {
-			t.roots = append(t.roots, int32(i))
-		}
-	}
-	for i := range t.list {
-		slices.SortFunc(t.list[i].children, t.compareStarts)
-	}
+	t.links.SortSiblings(t.compareStarts)
+	t.roots = t.links.Children(spans.None)
 	t.nameInstances()
 }
 

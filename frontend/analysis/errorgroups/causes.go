@@ -57,15 +57,12 @@ func (t *tracer) nodesOf(id trace.ID, matches []traceql.SpanMatch) []*node {
 		if last != origin.None {
 			nodes[i].origin = nodes[last]
 		}
-		if parent := list[i].Parent; parent != origin.None {
-			nodes[parent].children = append(nodes[parent].children, nodes[i])
-		}
 	}
-	for i, n := range nodes {
-		n.foldPreparations()
-		if list[i].Parent == origin.None {
-			n.claimRepeats()
-		}
+	spans.Attach(&causes.Tree, func(i int) *node { return nodes[i] }, func(n, _ *node, children []*node) { n.children = children })
+	order, _ := causes.Tree.Preorder()
+	for _, i := range order {
+		nodes[i].foldPreparations()
+		nodes[i].claimRepeats()
 	}
 	return nodes
 }
@@ -131,14 +128,13 @@ func (t *tracer) nodeOf(s *span, of *spans.Span) *node {
 func (n *node) class() *errorkind.Class { return n.classes[len(n.classes)-1] }
 
 // claimRepeats makes a failed probe the origin of the SERVER spans that repeat it. A framework's span lacks the user
-// agent, so no condition can count it with the probes.
+// agent, so no condition can count it with the probes. Parents must claim before their children.
 func (n *node) claimRepeats() {
 	for _, c := range n.children {
 		if n.probe != nil && n.hasError() && c.probe == nil && c.Kind == ptrace.SpanKindServer {
 			c.probe = n.probe
 			c.origin = n.probe
 		}
-		c.claimRepeats()
 	}
 }
 

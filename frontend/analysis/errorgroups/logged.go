@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clewtrace/clew/frontend/analysis/spans"
 	"github.com/clewtrace/clew/internal/engine/errorcount"
 	"github.com/clewtrace/clew/internal/engine/errorkind"
 	"github.com/clewtrace/clew/internal/figure"
@@ -36,7 +37,8 @@ const (
 // joiner counts the logged exceptions for one errorcount.Request.
 type joiner struct {
 	*finder
-	req *errorcount.Request
+	links spans.Tree // of the trace that is being joined
+	req   *errorcount.Request
 	// recordsWhere is the condition for the records to read.
 	recordsWhere string
 	classifier   *errorkind.Worker

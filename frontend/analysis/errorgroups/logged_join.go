@@ -135,16 +135,23 @@ func (j *joiner) joinTrace(ctx context.Context, match *traceql.TraceMatch, recor
 	if slices.ContainsFunc(list, isUnpaired) {
 		return nil, lookedUp, nil
 	}
-	t := newTree(list)
+	j.links.LinkIDs(len(list)+len(records.Spans), func(i int) trace.Node {
+		if i < len(list) {
+			return list[i].node()
+		}
+		return trace.Node{Parent: parentOf(&records.Spans[i-len(list)])} // a record is a child of its span, and has none
+	})
+	t := newTree(list, &j.links)
 	for i := range records.Spans {
 		r := spanOf(match.ID, &records.Spans[i])
 		record := spans.Of(&records.Spans[i])
+		m := t.at(j.links.Parent(len(list) + i))
 		if len(r.Exceptions) > 0 { // those of other namespaces are hidden
-			t.place(r.parent, r.Exceptions[0], false)
+			t.place(m, r.Exceptions[0], false)
 			continue
 		}
 		if stack := record.AsText(semconv.ExceptionStack); stack != "" {
-			t.place(r.parent, errorkind.InStack(stack), true)
+			t.place(m, errorkind.InStack(stack), true)
 		}
 	}
 	return t.members, lookedUp, nil

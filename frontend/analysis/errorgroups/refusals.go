@@ -33,28 +33,20 @@ type spanID struct {
 	span  trace.SpanID
 }
 
-// addWithinRefusals adds the inner spans that belong to a refusal. The list must have their ancestors, with parent IDs.
+// addWithinRefusals adds the inner spans that belong to a refusal. The list has spans of one trace with their ancestors, and
+// with parent IDs.
 func addWithinRefusals(within map[spanID]bool, list []span) {
-	var open []spanID
-	children := map[spanID][]spanID{}
 	if !slices.ContainsFunc(list, func(s span) bool { return s.isRefused }) {
 		return
 	}
-	for i := range list {
-		s := &list[i]
-		parent := spanID{s.trace, s.parent}
-		if s.isRefused {
-			open = append(open, spanID{s.trace, s.id})
-		} else if s.isInner {
-			children[parent] = append(children[parent], spanID{s.trace, s.id})
+	var tree spans.Tree
+	tree.LinkIDs(len(list), func(i int) trace.Node { return list[i].node() })
+	order, _ := tree.Preorder()
+	for _, i := range order {
+		s, above := &list[i], tree.Parent(int(i))
+		if s.isInner && !s.isRefused && above != spans.None && (list[above].isRefused || within[spanID{s.trace, list[above].id}]) {
+			within[spanID{s.trace, s.id}] = true
 		}
-	}
-	for n := 0; n < len(open); n++ {
-		for _, child := range children[open[n]] {
-			within[child] = true
-			open = append(open, child)
-		}
-		delete(children, open[n]) // IDs may repeat
 	}
 }
 
@@ -97,8 +89,10 @@ func (f *finder) settle(ctx context.Context, list []span) error {
 	reader := f.reader()
 	reader.OnRead = nil
 	_, err := reader.Each(ctx, &selection, func(_ context.Context, page *traceql.SearchAnswer) error {
-		all, _ := f.spansOfPage(page.Traces)
-		addWithinRefusals(within, all)
+		for i := range page.Traces {
+			ofTrace, _ := f.spansOfPage(page.Traces[i : i+1])
+			addWithinRefusals(within, ofTrace)
+		}
 		return nil
 	})
 	f.dropMisplaced(list, within)

@@ -86,6 +86,10 @@ func (s *span) key() errorcount.SpanKey {
 	return errorcount.SpanKey{Start: s.Start, Trace: s.trace, Span: s.id}
 }
 
+func (s *span) node() trace.Node {
+	return trace.Node{ID: s.id, Parent: s.parent, Start: s.Start, Kind: int32(s.Kind)}
+}
+
 // classes returns the kinds of the span's errors, the last one last.
 func (s *span) classes(classifier *errorkind.Worker) (classes []*errorkind.Class) {
 	if s.failed && len(s.Exceptions) == 0 {
@@ -117,9 +121,17 @@ func (r *Request) spansOfPage(page []traceql.TraceMatch) (list []span, skipped i
 	return list, skipped
 }
 
+// parentOf returns the parent ID of a span or a record. It is zero for a root, and if the search has not selected it.
+func parentOf(m *traceql.SpanMatch) (parent trace.SpanID) {
+	of := spans.Span{SpanMatch: m}
+	id, _ := hex.DecodeString(of.Value("span:parentID").S)
+	copy(parent[:], id)
+	return parent
+}
+
 func spanOf(id trace.ID, m *traceql.SpanMatch) span {
 	of := spans.Of(m)
-	s := span{trace: id, id: m.ID, end: m.End}
+	s := span{trace: id, id: m.ID, parent: parentOf(m), end: m.End}
 	s.Start, s.Service, s.Operation, s.Extra = m.Start, of.Service, of.Operation, of.Weight-1
 	s.Unmarked = of.Status != ptrace.StatusCodeError
 	s.Answer = of.Code()
@@ -139,9 +151,6 @@ func spanOf(id trace.ID, m *traceql.SpanMatch) span {
 		switch v := &m.Attributes[i].Value; m.Attributes[i].Name {
 		case "statusMessage":
 			s.StatusMessage = v.S
-		case "span:parentID":
-			parent, _ := hex.DecodeString(v.S) // a root has none
-			copy(s.parent[:], parent)
 		case semconv.ErrorType:
 			s.ErrorType = *v
 		case semconv.ServiceVersion:

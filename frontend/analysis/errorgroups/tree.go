@@ -6,8 +6,8 @@ import (
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
+	"github.com/clewtrace/clew/frontend/analysis/spans"
 	"github.com/clewtrace/clew/internal/engine/errorkind"
-	"github.com/clewtrace/clew/storage/trace"
 )
 
 // tree decides for which span of a trace each logged exception counts.
@@ -17,7 +17,6 @@ import (
 // fails, such as that of a middleware.
 type tree struct {
 	members []member
-	byID    map[trace.SpanID]*member
 	// ofSpans and ofRequests have the exceptions that spans have recorded themselves.
 	ofSpans, ofRequests events
 	// recorded lists them. inChains has them by their causes too, once that is needed.
@@ -61,15 +60,18 @@ type event struct {
 	index int
 }
 
-func newTree(list []span) *tree {
-	t := &tree{members: make([]member, len(list)), byID: make(map[trace.SpanID]*member, len(list)), ofSpans: events{}, ofRequests: events{}}
-	for i := range list {
-		t.members[i].span = &list[i]
-		t.byID[list[i].id] = &t.members[i]
+// newTree arranges some spans. links has them first, and then the records.
+func newTree(list []span, links *spans.Tree) *tree {
+	t := &tree{members: make([]member, len(list)), ofSpans: events{}, ofRequests: events{}}
+	order, _ := links.Preorder()
+	for _, i := range order {
+		if int(i) < len(list) {
+			t.members[i].span = &list[i]
+			t.members[i].join(t.at(links.Parent(int(i))))
+		}
 	}
 	for i := range t.members {
 		m := &t.members[i]
-		t.link(m)
 		for k := range m.Exceptions {
 			t.ofSpans.add(m, event{m, k})
 			t.ofRequests.add(m.request, event{m, k})
@@ -79,16 +81,19 @@ func newTree(list []span) *tree {
 	return t
 }
 
-// link sets the request and the owner of a span and of its ancestors. A cycle of parents ends where it was entered.
-func (t *tree) link(m *member) {
-	if m.request != nil {
-		return
+// at returns the member with an index, or nil for spans.None.
+func (t *tree) at(i int) *member {
+	if i == spans.None {
+		return nil
 	}
+	return &t.members[i]
+}
+
+// join sets the request and the owner of a span. Its parent has them already, or is nil.
+func (m *member) join(parent *member) {
 	m.request = m
-	parent := t.byID[m.parent]
 	isEntry := m.Kind == ptrace.SpanKindServer || m.Kind == ptrace.SpanKindConsumer
 	if !isEntry && parent != nil && parent.Service == m.Service {
-		t.link(parent)
 		m.request, m.owner = parent.request, parent.owner
 	}
 	if m.failed {
@@ -98,8 +103,7 @@ func (t *tree) link(m *member) {
 
 // place adds an exception that was logged in a span. Without that span it has neither a weight nor an outcome, and
 // is left out. onlyStack says that its type and message are those in its stack trace, and no attributes of the record.
-func (t *tree) place(id trace.SpanID, e errorkind.Exception, onlyStack bool) {
-	m := t.byID[id]
+func (t *tree) place(m *member, e errorkind.Exception, onlyStack bool) {
 	if m == nil {
 		return
 	}

@@ -228,6 +228,7 @@ type sample struct {
 	waits   []place // the keys of ofPlace between two services
 	stalls  []stall
 	drains  []*episode // see drainsAmong
+	tree    spans.Tree // of the trace that is being added
 }
 
 func newSample(fl *fleet) *sample {
@@ -366,31 +367,24 @@ func (sm *sample) add(t *traceql.TraceMatch) {
 		return
 	}
 	matches := t.Spansets[0].Spans
-	spans := make([]span, len(matches))
-	parents := make([]int64, len(matches))
-	byLeft := make(map[int64]*span, len(matches))
-	for i := range matches {
-		var left int64
-		spans[i], left, parents[i] = sm.fleet.spanOf(&matches[i])
-		spans[i].trace, byLeft[left] = t.ID, &spans[i]
-		spans[i].index = i
+	all := make([]span, len(matches))
+	sm.tree.LinkNumbers(len(matches), func(i int) (left, parentLeft int64) {
+		all[i], left, parentLeft = sm.fleet.spanOf(&matches[i])
+		all[i].trace, all[i].index = t.ID, i
+		return left, parentLeft
+	})
+	spans.Attach(&sm.tree, func(i int) *span { return &all[i] }, func(s, parent *span, children []*span) { s.parent, s.children = parent, children })
+	if slices.ContainsFunc(all, func(s span) bool { return s.isOrphan }) {
+		adoptOrphans(all)
 	}
-	for i := range spans { // in the order of their starts
-		if parent := byLeft[parents[i]]; parents[i] > 0 && parent != nil {
-			spans[i].parent, parent.children = parent, append(parent.children, &spans[i])
-		}
+	for i := range all {
+		all[i].failIfDropped()
 	}
-	if slices.ContainsFunc(spans, func(s span) bool { return s.isOrphan }) {
-		adoptOrphans(spans)
+	for i := range all {
+		all[i].awaited = all[i].isAwaited()
 	}
-	for i := range spans {
-		spans[i].failIfDropped()
-	}
-	for i := range spans {
-		spans[i].awaited = spans[i].isAwaited()
-	}
-	for i := range spans {
-		s := &spans[i]
+	for i := range all {
+		s := &all[i]
 		s.own, s.place = s.ownTime(), s.placeOfOwnTime()
 		if s.place.Origin == Wait && sm.ofPlace[s.place] == nil {
 			sm.waits = append(sm.waits, s.place)
@@ -398,7 +392,7 @@ func (sm *sample) add(t *traceql.TraceMatch) {
 		sm.ofCalls[s.identity] = append(sm.ofCalls[s.identity], s)
 		sm.ofPlace[s.place] = append(sm.ofPlace[s.place], s)
 	}
-	sm.traces[t.ID] = spans
+	sm.traces[t.ID] = all
 }
 
 // adoptOrphans joins the parts of a trace between which a proxy has sent no span, or the calls would seem unanswered.

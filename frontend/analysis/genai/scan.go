@@ -175,7 +175,7 @@ func (r *Reader) Scan(ctx context.Context, within storage.TimeRange, identities 
 		return spans.Coverage{}, err
 	}
 	s.Query = r.query(&selected, identities)
-	pages := scan{r, within, factsAmong(selected.known), selected.unknown, visit}
+	pages := scan{Reader: r, within: within, facts: factsAmong(selected.known), unknown: selected.unknown, visit: visit}
 	return r.reader().Each(ctx, &s, func(ctx context.Context, page *traceql.SearchAnswer) error {
 		err := pages.add(ctx, page.Traces)
 		if err == nil && r.spans >= r.MaxSpans {
@@ -196,6 +196,7 @@ type scan struct {
 	facts   *facts
 	unknown []string
 	visit   func(*Span) error
+	tree    spans.Tree
 }
 
 // add visits the spans of one page.
@@ -248,14 +249,12 @@ func (s *scan) ofMatch(t *traceql.TraceMatch) []Span {
 	found := spans.In(t)
 	slices.SortFunc(found, func(a, b spans.Span) int { return cmp.Compare(a.Left, b.Left) })
 	found = slices.CompactFunc(found, func(a, b spans.Span) bool { return a.Left == b.Left }) // both sides of || selected it
+	s.tree.LinkAncestors(found)
 	list := make([]Span, len(found))
 	for i := range found {
-		m, up := &found[i], i-1
-		for up >= 0 && found[up].Right < m.Left {
-			up = list[up].Parent
-		}
+		m := &found[i]
 		list[i] = Span{Trace: t.ID, ID: m.ID, Start: m.Start, End: max(m.Start, m.End), Service: m.AsText(semconv.ServiceName),
-			Environment: m.AsText(environmentField), Failed: hasFailed(m.Outcome()), Weight: m.Weight, Parent: up, parentID: derived.ParentNumbered(m.ParentLeft)}
+			Environment: m.AsText(environmentField), Failed: hasFailed(m.Outcome()), Weight: m.Weight, Parent: s.tree.Parent(i), parentID: derived.ParentNumbered(m.ParentLeft)}
 		list[i].read(&fields{facts: s.facts, name: m.Name, scope: m.AsText(scopeName), get: m.AsText, unknown: s.unknown})
 	}
 	count(list)

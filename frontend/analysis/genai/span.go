@@ -162,19 +162,15 @@ func fieldsOf(span ptrace.Span, scope string) *fields {
 
 // OfTrace returns the counted spans of a whole trace, ancestors first. Each has the weight 1.
 func OfTrace(t *trace.Trace) ([]Span, error) {
-	children := make([][]int32, len(t.Spans))
+	var tree spans.Tree
+	tree.LinkTrace(t)
 	type visit struct {
 		span   int32
 		parent int // in all
 	}
 	var queue []visit
-	parents := t.Parents()
-	for i, parent := range parents {
-		if parent == trace.NoParent {
-			queue = append(queue, visit{int32(i), -1})
-		} else {
-			children[parent] = append(children[parent], int32(i))
-		}
+	for _, root := range tree.Children(spans.None) {
+		queue = append(queue, visit{root, spans.None})
 	}
 	var all []Span
 	scopes := map[int32]string{}
@@ -188,14 +184,14 @@ func OfTrace(t *trace.Trace) ([]Span, error) {
 				return nil, err
 			}
 			s := Span{Trace: t.ID, ID: raw.ID, Start: raw.Start, End: max(raw.Start, raw.End), Service: strings.Clone(t.Service(raw)),
-				Failed: hasFailed(endings.Of(i, decoded).Outcome()), Weight: 1, Parent: parent, Index: i, parentID: derived.ParentNumbered(int64(parents[i]))}
+				Failed: hasFailed(endings.Of(i, decoded).Outcome()), Weight: 1, Parent: parent, Index: i, parentID: derived.ParentNumbered(int64(tree.Parent(i)))}
 			if _, ok := scopes[raw.Scope]; !ok {
 				scopes[raw.Scope] = trace.DecodeScope(t, int(raw.Scope)).Scope().Name()
 			}
 			s.read(fieldsOf(decoded, scopes[raw.Scope]))
 			all, parent = append(all, s), len(all)
 		}
-		for _, child := range children[i] {
+		for _, child := range tree.Children(i) {
 			queue = append(queue, visit{child, parent})
 		}
 	}

@@ -61,7 +61,7 @@ func (s *Span) attempt() attempt { return attempt{s.Operation, s.Peer} }
 // answeredAttempt tells the calls that name no peer apart by the span that has answered them.
 func (t *Trace) answeredAttempt(i int) attempt {
 	s := &t.Spans[i]
-	children := t.children[i]
+	children := t.Tree.Children(i)
 	if s.Kind != ptrace.SpanKindClient || strings.TrimSpace(s.Peer) != "" || len(children) == 0 {
 		return s.attempt()
 	}
@@ -72,19 +72,19 @@ func (t *Trace) answeredAttempt(i int) attempt {
 // failedChildren returns the children whose failures may have made a span fail, by start. It gives the reports among the
 // other children their cause.
 func (t *Trace) failedChildren(i int) (failed []int) {
-	if !slices.ContainsFunc(t.children[i], func(c int) bool { return t.failure[c] != None }) {
+	if !slices.ContainsFunc(t.Tree.Children(i), func(c int32) bool { return t.failure[c] != None }) {
 		return nil
 	}
 	parent := t.work(i)
 	succeeded := map[attempt]int64{} // the start of the last such call
 	lastSuccess := int64(0)
-	for _, c := range t.children[i] {
+	for c := range t.children(i) {
 		if s := &t.Spans[c]; t.failure[c] == None && !s.isInner() {
 			succeeded[t.answeredAttempt(c)] = s.Start
 			lastSuccess = s.Start
 		}
 	}
-	for _, c := range t.children[i] {
+	for c := range t.children(i) {
 		s := &t.Spans[c]
 		if t.failure[c] == None {
 			continue

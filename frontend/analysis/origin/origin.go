@@ -13,11 +13,12 @@ import (
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
+	"github.com/clewtrace/clew/frontend/analysis/spans"
 	"github.com/clewtrace/clew/storage/derived"
 )
 
 // None stands for no span.
-const None = -1
+const None = spans.None
 
 // BytesPerSpan is about the most memory that a Trace takes for a span, with its words.
 const BytesPerSpan = 250 + 2*MaxWords
@@ -58,42 +59,47 @@ func (s *Span) isInner() bool {
 type Trace struct {
 	Spans []Span
 
-	children [][]int // by start
-	cause    []int
-	failure  []int
+	// Tree has the parents of Spans, with siblings by their start.
+	Tree spans.Tree
+
+	cause   []int
+	failure []int
 }
 
 // New applies the rule. It keeps the spans, and calls Adopt on them.
-func New(spans []Span) *Trace {
-	Adopt(spans)
-	t := &Trace{Spans: spans, children: make([][]int, len(spans)), cause: make([]int, len(spans)), failure: make([]int, len(spans))}
-	var order []int
-	for _, i := range byStart(spans) {
-		if p := spans[i].Parent; p != None {
-			t.children[p] = append(t.children[p], i)
-		} else {
-			order = append(order, i)
-		}
-	}
-	for n := 0; n < len(order); n++ {
-		order = append(order, t.children[order[n]]...)
-	}
+func New(list []Span) *Trace {
+	Adopt(list)
+	t := &Trace{Spans: list, cause: make([]int, len(list)), failure: make([]int, len(list))}
+	t.Tree.Link(len(list), func(i int) int { return list[i].Parent })
+	t.Tree.SortSiblings(func(a, b int32) int { return cmp.Compare(list[a].Start, list[b].Start) })
+	order, _ := t.Tree.Preorder()
 	for _, i := range slices.Backward(order) {
-		t.judge(i)
+		t.judge(int(i))
 	}
 	// A report takes the failure of what it reports. That may be its parent's, which is known only now.
 	for _, i := range order {
-		t.resolve(i)
+		t.resolve(int(i))
 	}
 	return t
 }
 
-func byStart(spans []Span) []int {
-	order := make([]int, len(spans))
+// children yields the children of a span by their start.
+func (t *Trace) children(i int) iter.Seq[int] {
+	return func(yield func(int) bool) {
+		for _, c := range t.Tree.Children(i) {
+			if !yield(int(c)) {
+				return
+			}
+		}
+	}
+}
+
+func byStart(list []Span) []int {
+	order := make([]int, len(list))
 	for i := range order {
 		order[i] = i
 	}
-	slices.SortStableFunc(order, func(a, b int) int { return cmp.Compare(spans[a].Start, spans[b].Start) })
+	slices.SortStableFunc(order, func(a, b int) int { return cmp.Compare(list[a].Start, list[b].Start) })
 	return order
 }
 

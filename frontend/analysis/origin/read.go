@@ -65,25 +65,14 @@ func (s *Span) setTimes(start, end uint64) {
 // Link sets the parents of list, which has the results of OfMatch for matches. If the search has left out a span's parent,
 // its nearest ancestor in the same service stands in.
 func Link(list []Span, matches []spans.Span) {
-	order := make([]int, len(list))
-	for i := range order {
-		order[i] = i
-	}
-	slices.SortFunc(order, func(a, b int) int { return cmp.Compare(matches[a].Left, matches[b].Left) })
-	var above []int
-	for _, i := range order {
-		m := &matches[i]
-		for len(above) > 0 && matches[above[len(above)-1]].Right <= m.Left {
-			above = above[:len(above)-1]
+	var tree spans.Tree
+	tree.LinkAncestors(matches)
+	for i := range list {
+		list[i].IsOrphan = matches[i].ParentLeft == 0 // a root has -1
+		nearest := tree.Parent(i)
+		if nearest != None && (matches[nearest].Left == matches[i].ParentLeft || list[nearest].Service == list[i].Service) {
+			list[i].Parent = nearest
 		}
-		list[i].IsOrphan = m.ParentLeft == 0 // a root has -1
-		if len(above) > 0 {
-			nearest := above[len(above)-1]
-			if matches[nearest].Left == m.ParentLeft || list[nearest].Service == list[i].Service {
-				list[i].Parent = nearest
-			}
-		}
-		above = append(above, i)
 	}
 }
 
@@ -92,8 +81,13 @@ type Ending func(i int, s ptrace.Span) (derived.Outcome, derived.Code)
 
 // OfTrace applies the rule to a whole trace. The indexes are those of t.Spans.
 func OfTrace(t *trace.Trace, endingOf Ending) *Trace {
-	var linker trace.Linker
-	parents := linker.Parents(t.Nodes(nil), t.Less)
+	var tree spans.Tree
+	tree.LinkTrace(t)
+	return OfTree(t, &tree, endingOf)
+}
+
+// OfTree is OfTrace for a caller that has the tree of the trace.
+func OfTree(t *trace.Trace, tree *spans.Tree, endingOf Ending) *Trace {
 	all := make([]int32, len(t.Spans))
 	for i := range all {
 		all[i] = int32(i)
@@ -109,16 +103,13 @@ func OfTrace(t *trace.Trace, endingOf Ending) *Trace {
 		attributes := decoded.Attributes()
 		s := &list[i]
 		*s = Span{
-			Parent: None, Service: services[t.Scopes[stored.Scope].Resource], Operation: stored.Name(), Kind: decoded.Kind(),
+			Parent: tree.Parent(i), Service: services[t.Scopes[stored.Scope].Resource], Operation: stored.Name(), Kind: decoded.Kind(),
 			Peer:       peerOf(textIn(attributes, semconv.Callee...), textIn(attributes, semconv.URL...)),
 			CallsStore: textIn(attributes, storeKeys...) != "",
 		}
 		s.setTimes(stored.Start, stored.End)
 		s.Outcome, s.Code = endingOf(i, decoded)
 		s.readError(decoded)
-		if parents[i] != trace.NoParent {
-			s.Parent = int(parents[i])
-		}
 		s.IsOrphan = s.Parent == None && !stored.Parent.IsZero()
 	}
 	return New(list)

@@ -48,7 +48,7 @@ func (t *Trace) longestChild(i int) int {
 	parent := t.work(i)
 	longest := None
 	most := s.Duration / 2
-	for _, c := range t.children[i] {
+	for c := range t.children(i) {
 		child := &t.Spans[c]
 		if child.Duration > most && spans.Awaits(parent, spans.Work{Kind: child.Kind, Start: child.Start, Duration: child.Duration}, child.Service == s.Service) {
 			longest = c

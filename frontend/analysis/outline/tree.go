@@ -9,6 +9,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/frontend/analysis/origin"
+	"github.com/clewtrace/clew/frontend/analysis/spans"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/trace"
@@ -78,12 +79,11 @@ func (n *Node) IsOrphan() bool { return n.Above == nil && !n.Parent.IsZero() }
 
 // New returns the tree of a trace, with corrected clocks.
 func New(t *trace.Trace, endingOf origin.Ending) *Tree {
-	var linker trace.Linker
-	links := t.Nodes(nil)
-	parents := linker.Parents(links, t.Less)
-	order, sizes := linker.Preorder(links, parents, t.Less)
+	links := spans.TreeOf(t)
+	order, sizes := links.Preorder()
 	nodes := make([]Node, len(t.Spans))
-	var all, roots, orphans []*Node
+	all := make([]*Node, 0, len(nodes))
+	var roots, orphans []*Node
 	for i, decoded := range trace.DecodeSpans(t, order) {
 		s := &t.Spans[i]
 		n := &nodes[i]
@@ -98,17 +98,16 @@ func New(t *trace.Trace, endingOf origin.Ending) *Tree {
 		}
 		all = append(all, n)
 		switch {
-		case parents[i] != trace.NoParent:
-			n.Above = &nodes[parents[i]]
-			n.Above.Children = append(n.Above.Children, n)
+		case links.Parent(i) != spans.None:
 		case n.IsOrphan():
 			orphans = append(orphans, n)
 		default:
 			roots = append(roots, n)
 		}
 	}
+	spans.Attach(links, func(i int) *Node { return &nodes[i] }, func(n, parent *Node, children []*Node) { n.Above, n.Children = parent, children })
 	alignClocks(t, all)
-	tree := &Tree{All: all, Roots: append(roots, orphans...), Origin: markOrigins(t, nodes)}
+	tree := &Tree{All: all, Roots: append(roots, orphans...), Origin: markOrigins(t, links, nodes)}
 	for _, n := range slices.Backward(all) {
 		n.addChildren()
 	}
@@ -116,11 +115,11 @@ func New(t *trace.Trace, endingOf origin.Ending) *Tree {
 }
 
 // markOrigins sets IsOrigin, and returns Tree.Origin. nodes are in the order of t.Spans.
-func markOrigins(t *trace.Trace, nodes []Node) *Node {
+func markOrigins(t *trace.Trace, links *spans.Tree, nodes []Node) *Node {
 	if !slices.ContainsFunc(nodes, func(n Node) bool { return n.Failed }) {
 		return nil
 	}
-	causes := origin.OfTrace(t, func(i int, _ ptrace.Span) (derived.Outcome, derived.Code) { return nodes[i].Outcome, nodes[i].Code })
+	causes := origin.OfTree(t, links, func(i int, _ ptrace.Span) (derived.Outcome, derived.Code) { return nodes[i].Outcome, nodes[i].Code })
 	for i, is := range causes.Origins() {
 		nodes[i].IsOrigin = is
 	}

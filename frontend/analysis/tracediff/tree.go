@@ -7,6 +7,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/frontend/analysis/origin"
+	"github.com/clewtrace/clew/frontend/analysis/spans"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -20,17 +21,16 @@ type Tree struct {
 	operations []string
 	endings    []derived.Facts
 	origins    []bool
-	order      []int32  // indexes into t.Spans
-	size       []uint32 // size of the subtree at each position
-	waits      []int64  // how long the span at each position waited in a queue; see waitOf
-	root       int      // the root whose duration counts; a trace with missing parents has several roots
+	order      []int32 // indexes into t.Spans
+	size       []int32 // size of the subtree at each position
+	waits      []int64 // how long the span at each position waited in a queue; see waitOf
+	root       int     // the root whose duration counts; a trace with missing parents has several roots
 }
 
 // NewTree returns the tree of a whole trace, which must have a span.
 func NewTree(t *trace.Trace, rules *derived.Rules) *Tree {
-	var l trace.Linker
-	nodes := t.Nodes(nil)
-	order, size := l.Preorder(nodes, l.Parents(nodes, t.Less), t.Less)
+	links := spans.TreeOf(t)
+	order, size := links.Preorder()
 	tr := &Tree{t: t, rules: rules, operations: make([]string, len(t.Spans)), endings: make([]derived.Facts, len(t.Spans)), order: order, size: size}
 	endings := derived.EndingsOf(t)
 	for i, s := range trace.DecodeSpans(t, order) {
@@ -38,7 +38,7 @@ func NewTree(t *trace.Trace, rules *derived.Rules) *Tree {
 		tr.endings[i] = endings.Of(i, s)
 	}
 	if slices.ContainsFunc(tr.endings, func(f derived.Facts) bool { return f.Has(derived.Failed) }) {
-		tr.origins = failuresOf(origin.OfTrace(t, func(i int, _ ptrace.Span) (derived.Outcome, derived.Code) {
+		tr.origins = failuresOf(origin.OfTree(t, links, func(i int, _ ptrace.Span) (derived.Outcome, derived.Code) {
 			return tr.endings[i].Outcome(), tr.endings[i].Code()
 		}))
 	}

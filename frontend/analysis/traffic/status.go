@@ -17,15 +17,3 @@ func IsNotableStatus(code string) bool {
 	}
 	return code != "" && code != "OK"
 }
-
-// IsRedirect reports whether a notable status code is a redirect.
-func IsRedirect(code string) bool { return len(code) == 3 && code[0] == '3' }
-
-// HasStatus returns the TraceQL condition for a status code, which may have been sent as a number or as a string.
-func HasStatus(key, code string) string {
-	is := "span." + key + " = "
-	if n, err := strconv.Atoi(code); err == nil {
-		return "(" + is + strconv.Itoa(n) + " || " + is + strconv.Quote(code) + ")"
-	}
-	return is + strconv.Quote(code)
-}
