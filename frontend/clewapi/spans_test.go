@@ -18,6 +18,7 @@ import (
 	"github.com/clewtrace/clew/frontend/analysis/errorgroups"
 	"github.com/clewtrace/clew/frontend/analysis/llm"
 	"github.com/clewtrace/clew/frontend/analysis/servicemap"
+	"github.com/clewtrace/clew/internal/engine/errorcount"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -356,6 +357,14 @@ func (q overLongRange) SearchTraceQL(ctx context.Context, id tenant.ID, req *tra
 		a.Traces, a.Sampled = a.Traces[:len(a.Traces)/10], true
 	}
 	return a, err
+}
+
+func (q overLongRange) CountErrors(ctx context.Context, id tenant.ID, req *errorcount.Request) (*errorcount.Answer, error) {
+	return errorcount.Ask(ctx, q.FullQuerier, id, req)
+}
+
+func (q overLongRange) StampTraces(ctx context.Context, id tenant.ID, req *errorcount.StampRequest) (*errorcount.StampAnswer, error) {
+	return errorcount.AskStamps(ctx, q.FullQuerier, id, req)
 }
 
 func (overLongRange) QueryMetrics(context.Context, tenant.ID, *traceql.MetricsRequest) (*traceql.MetricsAnswer, error) {

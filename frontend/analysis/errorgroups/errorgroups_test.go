@@ -157,6 +157,10 @@ func (q refusing) SearchTraceQL(ctx context.Context, id tenant.ID, r *traceql.Se
 	return q.Querier.SearchTraceQL(ctx, id, r)
 }
 
+func (q refusing) StampTraces(ctx context.Context, id tenant.ID, r *errorcount.StampRequest) (*errorcount.StampAnswer, error) {
+	return errorcount.AskStamps(ctx, q.Querier, id, r)
+}
+
 func (q refusing) CountErrors(ctx context.Context, id tenant.ID, r *errorcount.Request) (*errorcount.Answer, error) {
 	if r.Start < uint64(q.from.UnixNano()) {
 		return nil, &traceql.RequestError{Field: "q", Reason: "too much to read"}
@@ -336,6 +340,10 @@ func (q damaged) SearchTraceQL(ctx context.Context, id tenant.ID, r *traceql.Sea
 	return a, err
 }
 
+func (q damaged) StampTraces(ctx context.Context, id tenant.ID, r *errorcount.StampRequest) (*errorcount.StampAnswer, error) {
+	return errorcount.AskStamps(ctx, q.Querier, id, r)
+}
+
 func (q damaged) CountErrors(ctx context.Context, id tenant.ID, r *errorcount.Request) (*errorcount.Answer, error) {
 	a, err := errorcount.Ask(ctx, q.Querier, id, r)
 	if err == nil {
@@ -357,6 +365,10 @@ func TestNothingIsNewInAnIncompleteAnswer(t *testing.T) {
 
 // slowLookback has no time to read the blocks of the lookback period.
 type slowLookback struct{ Querier }
+
+func (q slowLookback) StampTraces(ctx context.Context, id tenant.ID, r *errorcount.StampRequest) (*errorcount.StampAnswer, error) {
+	return errorcount.AskStamps(ctx, q.Querier, id, r)
+}
 
 func (q slowLookback) CountErrors(ctx context.Context, id tenant.ID, r *errorcount.Request) (*errorcount.Answer, error) {
 	a, err := errorcount.Ask(ctx, q.Querier, id, r)

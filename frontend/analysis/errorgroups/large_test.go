@@ -217,6 +217,10 @@ type countingSpans struct {
 	estimated bool // some answer was an estimate
 }
 
+func (q *countingSpans) StampTraces(ctx context.Context, id tenant.ID, r *errorcount.StampRequest) (*errorcount.StampAnswer, error) {
+	return errorcount.AskStamps(ctx, q.Querier, id, r)
+}
+
 func (q *countingSpans) CountErrors(ctx context.Context, id tenant.ID, r *errorcount.Request) (*errorcount.Answer, error) {
 	a, err := errorcount.Ask(ctx, q.Querier, id, r)
 	if err == nil {

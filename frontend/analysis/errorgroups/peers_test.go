@@ -100,6 +100,10 @@ func TestPeersAreBounded(t *testing.T) {
 // regroupedLookback has a querier with another errorkind.Grouping read the lookback period, which knows none of the IDs.
 type regroupedLookback struct{ Querier }
 
+func (q regroupedLookback) StampTraces(ctx context.Context, id tenant.ID, r *errorcount.StampRequest) (*errorcount.StampAnswer, error) {
+	return errorcount.AskStamps(ctx, q.Querier, id, r)
+}
+
 func (q regroupedLookback) CountErrors(ctx context.Context, id tenant.ID, r *errorcount.Request) (*errorcount.Answer, error) {
 	a, err := errorcount.Ask(ctx, q.Querier, id, r)
 	if err == nil && len(r.Known) > 0 {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/clewtrace/clew/frontend/analysis/spans"
 	"github.com/clewtrace/clew/integration/lab"
+	"github.com/clewtrace/clew/internal/engine/callsample"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/rollups"
 	testspans "github.com/clewtrace/clew/storage/storagetest/spans"
@@ -30,6 +31,11 @@ func (w *watched) SearchTraceQL(ctx context.Context, id tenant.ID, r *traceql.Se
 		w.spans = max(w.spans, a.Spans)
 	}
 	return a, err
+}
+
+// SampleCalls refuses, as at a limit, so that all calls are searched for.
+func (*watched) SampleCalls(context.Context, tenant.ID, *callsample.Request) (*callsample.Answer, error) {
+	return nil, &traceql.RequestError{Field: "q", Reason: "reads too much"}
 }
 
 // The statements of a long period come from some of its row groups, unless there are few enough calls to read all.
