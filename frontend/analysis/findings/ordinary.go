@@ -3,14 +3,12 @@ package findings
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"math"
 	"slices"
 
 	"github.com/clewtrace/clew/frontend/analysis/findings/changes"
 	"github.com/clewtrace/clew/frontend/analysis/findings/parts"
 	"github.com/clewtrace/clew/frontend/analysis/findings/tally"
-	"github.com/clewtrace/clew/frontend/analysis/spans"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 )
@@ -124,46 +122,6 @@ func withoutRepairs(episodes []*episode) []*episode {
 		repaired := e.usual.Share(tally.Failed) - e.during.Share(tally.Failed)
 		return e.what() == Slow && !e.fires && repaired >= max(changes.LargeErrorShare, (e.during.Share(e.test)-e.usual.Share(e.test))/2)
 	})
-}
-
-// One run of a batch job can make more calls than a service otherwise gets in minutes. In rollups that looks like a
-// surge, or like more calls for each request.
-
-// withoutBursts drops the rises of counts that a few traces have made. Episodes must be sorted by evidence.
-func (f *finder) withoutBursts(ctx context.Context, fl *fleet, episodes []*episode, withTraces bool) []*episode {
-	checks := 0
-	return slices.DeleteFunc(episodes, func(e *episode) bool {
-		if !e.isSurge() && e.what() != Calls {
-			return false
-		}
-		checks++
-		if withTraces && checks <= maxReads {
-			is, err := f.isBurst(ctx, fl, e)
-			if err == nil {
-				return is
-			}
-			f.Lacks.Add(NewLack(LackCheckFailed, "surges were not checked for bursts").Because(Reason(ctx, err)))
-		}
-		return false
-	})
-}
-
-func (f *finder) isBurst(ctx context.Context, fl *fleet, e *episode) (bool, error) {
-	from, to := fl.readable(e, e.from, e.to, e.ongoing)
-	added := e.during.StoredCalls * (1 - e.before/e.now) * to.Sub(from).Seconds() / (float64(e.to-e.from) * fl.line.seconds())
-	query := fmt.Sprintf("%s | count() >= %.0f", fl.countedSpans(e), max(added/(4*maxBurstTraces), minBurstCalls))
-	found, err := f.search(ctx, periodOf(from, to), spans.Selection{Query: query, Page: 4 * maxBurstTraces, SpansOfTrace: 1})
-	if err != nil {
-		return false, err
-	}
-	var sizes []float64
-	for i := range found {
-		for _, set := range found[i].Spansets {
-			sizes = append(sizes, float64(set.Matched))
-		}
-	}
-	slices.Sort(sizes)
-	return tally.Total(sizes[max(len(sizes)-maxBurstTraces, 0):]) >= added/2, nil
 }
 
 // The spans below a probe or a wait have no role that says so, and nor have the callers of a function that starts cold.

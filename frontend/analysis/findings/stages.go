@@ -8,14 +8,16 @@
 //
 //	stage     takes                   returns       files
 //	judge     rollups                 conditions    join.go
-//	read      rollups                 a fleet       subjects.go roles.go connections.go screen.go
-//	detect    a fleet                 []*episode    episodes.go counts.go parts.go status.go baselines.go
-//	sift      []*episode, conditions  []*episode    moves.go ordinary.go
-//	trace     []*episode              []*traced     sampling.go traces.go split.go origins.go failures.go
-//	link      []*traced               []*linked     anchors.go links.go connections.go
-//	fold      []*linked               []*group      fold.go harm.go environment.go sites.go
+//	read      rollups                 a fleet       timeline.go subjects.go roles.go connections.go screen.go uneven.go
+//	detect    a fleet                 []*episode    episodes.go counts.go silence.go parts.go status.go baselines.go
+//	                                                strays.go streams.go unnamed.go
+//	sift      []*episode, conditions  []*episode    moves.go ordinary.go bursts.go
+//	trace     []*episode              []*traced     sampling.go confirm.go traces.go split.go origins.go failures.go outcomes.go
+//	link      []*traced               []*linked     anchors.go timing.go links.go effects.go versions.go pools.go
+//	fold      []*linked               []*group      fold.go callers.go harm.go environment.go endings.go sites.go
 //	join      []*group, conditions    []*ranked     join.go severity.go
-//	describe  []*ranked               []*Finding    describe.go measure.go explain.go quotes.go requests.go facts.go
+//	describe  []*ranked               []*Finding    describe.go queries.go measure.go explain.go examples.go quotes.go
+//	                                                statement.go requests.go facts.go sentences.go
 //
 // No stage changes what it takes. Each type embeds the one before it, so a stage cannot name what a later one finds
 // out, and a stage that corrects an earlier result returns a copy. The stages share only caches, such as

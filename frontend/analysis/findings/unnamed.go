@@ -1,0 +1,73 @@
+package findings
+
+import (
+	"slices"
+
+	"github.com/clewtrace/clew/frontend/analysis/findings/changes"
+	"github.com/clewtrace/clew/frontend/analysis/findings/tally"
+	"github.com/clewtrace/clew/storage/rollups"
+)
+
+// A handler that crashes may not get to name its span after the route. Such an operation has only failures, and so no
+// baseline. Nor has one that a faulty release has added or renamed. Their share shows among all calls of the service.
+
+// addUnnamedFailures adds a subject for all calls of a service, if one of its operations has never been healthy.
+func (fl *fleet) addUnnamedFailures(sv *service) {
+	var unnamed []rollups.Point
+	for _, s := range sv.operations {
+		hasOthers := slices.ContainsFunc(s.points, func(p rollups.Point) bool { return p.Errors < p.Calls })
+		if s.entry && !s.wrapper && (!hasOthers || fl.failsFromTheStart(sv, s)) {
+			unnamed = append(unnamed, s.points...)
+		}
+	}
+	if unnamed == nil {
+		return
+	}
+	all := fl.allEntries(sv.whole.service)
+	all.unnamed = unnamed
+	fl.subjects = append(fl.subjects, all)
+}
+
+// failsFromTheStart reports whether an operation is new, and has had its failures before it could get a baseline.
+func (fl *fleet) failsFromTheStart(sv *service, s *subject) bool {
+	if !s.hasErrors() {
+		return false
+	}
+	calls := fl.line.countsOf(s).Calls
+	first := tally.FirstPositive(calls)
+	missed := tally.Mean(calls[first:]) * float64(first-tally.FirstPositive(sv.requests.Calls))
+	if missed < changes.MinBaselineCalls { // it may only be rare
+		return false
+	}
+	to := min(first+changes.MinBaselineSteps, len(calls))
+	for to < len(calls) && tally.Total(calls[:to]) < changes.MinBaselineCalls {
+		to++
+	}
+	early := fl.sumOf(s.points, func(step int) bool { return step < to })
+	all := fl.sumOf(s.points, func(int) bool { return true })
+	return changes.ErrorFactor*early.Share(tally.Failed) >= all.Share(tally.Failed)
+}
+
+// clearOtherFaults empties the steps of such a subject in which only its other operations have a fault. A fault just
+// before would otherwise swallow this one. The episodes of those operations are the last in the list.
+func (fl *fleet) clearOtherFaults(s *subject, steps []tally.Calls, earlier []*episode) {
+	unnamed := fl.line.countsOf(&subject{points: s.unnamed}).Calls
+	for _, e := range slices.Backward(earlier) {
+		if e.service != s.service {
+			return
+		}
+		for step := e.from; step < e.to; step++ {
+			if e.entry && e.reported() == Errors && unnamed[step] == 0 {
+				steps[step] = tally.Calls{}
+			}
+		}
+	}
+}
+
+// ofUnnamedFailures drops the episodes of such a subject that its other operations account for.
+func (fl *fleet) ofUnnamedFailures(episodes []*episode) []*episode {
+	return slices.DeleteFunc(episodes, func(e *episode) bool {
+		usual := fl.sumOf(e.unnamed, e.inBaseline).Bad[tally.Failed] * e.during.Calls / e.usual.Calls
+		return fl.sumOf(e.unnamed, e.includes).Bad[tally.Failed]-usual <= e.during.Excess(&e.usual, tally.Failures)/2
+	})
+}
