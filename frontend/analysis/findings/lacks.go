@@ -48,8 +48,6 @@ const (
 	LackIncidentLimit LackKind = "incident_limit"
 	// LackStalled is for background detection that has not finished a round for some minutes.
 	LackStalled LackKind = "stalled"
-	// LackOlderFrontend is for a frontend of a release that stores no incidents.
-	LackOlderFrontend LackKind = "older_frontend"
 	// LackReviews is for reviews that could not be read.
 	LackReviews LackKind = "reviews"
 	// LackOther is for what an earlier release has stored without a kind, if its text is not known.

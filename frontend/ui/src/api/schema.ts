@@ -1092,8 +1092,6 @@ export interface components {
             /** @description `isStage` marks spans that only prepare a call, or are a part of one. */
             isStage?: boolean;
             kind?: string;
-            /** @description `morePeers` is set only by releases up to 0.5.0, which merged the calls to several peers. */
-            morePeers?: boolean;
             operation: string;
             /** @description `other` marks the entry for the call paths that exceed the limit. All of its time is own time. */
             other?: boolean;
@@ -1836,8 +1834,6 @@ export interface components {
             exception: boolean;
             /** Format: int64 */
             first: number;
-            /** @description `formerId` is set if an earlier release gave these errors another `id`. */
-            formerId?: string;
             id: string;
             /** Format: int64 */
             last: number;
@@ -1957,8 +1953,6 @@ export interface components {
             lacks?: components["schemas"]["FindingsLack"][];
             /** @description `nothingBefore` is set if the lookback period has no spans, or only in its last 10 minutes. */
             nothingBefore?: boolean;
-            /** @description `outcome` is set if the parameter group names errors of an earlier release, which now have this outcome. The answer is then that for the outcome. */
-            outcome?: components["schemas"]["DerivedOutcome"];
             /** @description `probes` has the errors of health checks. They are in no other count, and their state is unknown. One may have the ID of another group. */
             probes?: components["schemas"]["ErrorcountGroup"][];
             /** @description `sidecars` has the other names under which the services of the groups have spans. */
@@ -2208,7 +2202,7 @@ export interface components {
          * @description `FindingsLackKind` says what an answer lacks. Later releases may add kinds, so show the text of one that you do not know.
          * @enum {string}
          */
-        FindingsLackKind: "check_failed" | "coarse" | "details" | "environment_failed" | "environments_omitted" | "estimated" | "incident_limit" | "more_findings" | "not_examined" | "older_frontend" | "only_stored" | "other" | "removed" | "reviews" | "roles" | "screened" | "stalled" | "truncated" | "unread" | "unrecorded";
+        FindingsLackKind: "check_failed" | "coarse" | "details" | "environment_failed" | "environments_omitted" | "estimated" | "incident_limit" | "more_findings" | "not_examined" | "only_stored" | "other" | "removed" | "reviews" | "roles" | "screened" | "stalled" | "truncated" | "unread" | "unrecorded";
         /** @description `FindingsLines` say in a sentence or two each who was hit, why, and what shows it. They are the same on every page, in the terminal and in messages. Their words may change in any release. */
         FindingsLines: {
             cause: string;
@@ -5712,7 +5706,7 @@ export interface operations {
                 failed?: boolean;
                 /** @description Which spans to group. */
                 outcome?: "failed" | "refused" | "cancelled";
-                /** @description Selects one group by its `id`. The groups whose errors had that ID in an earlier release follow it. */
+                /** @description Selects one group by its `id`. */
                 group?: string;
                 /** @description Adds the stack traces of the examples. */
                 stacks?: boolean;
