@@ -129,6 +129,7 @@ func TestVerifyConfig(t *testing.T) {
 		"ui.config_file=" + f:              "ui.config_file: applies only to a stock Jaeger UI",
 		"gateway.tenants_file=" + f:        "gateway.tenants_file: " + f + ": ",
 		"limits.file=" + f:                 "limits.file: " + f + ": ",
+		"storage.block_format=6":           "check those rules, then remove the key",
 		"ui.base_path=clew":                "ui.base_path: \"clew\" does not begin with a slash (--set)",
 	} {
 		if _, err := clew(t, "run", "--verify-config", "--set", "multitenancy=true", "--set", set); err == nil || !strings.Contains(err.Error(), want) {

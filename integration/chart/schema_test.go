@@ -142,6 +142,7 @@ func TestRefused(t *testing.T) {
 		{"a zone that loses its zero", bucket + "ingester: {zones: [{name: a}, {name: 1.10}]}", "put the value of ingester.zones[1].name in quotes"},
 		{"a zone that is no label", bucket + "ingester: {zones: [{name: a}, {name: 'b c'}]}", "'b c' does not match"},
 		{"zones of one StatefulSet", bucket + "ingester: {zones: [{name: eu-1}, {name: EU_1}]}", "ingester.zones: the names must differ"},
+		{"a block format that is not written", bucket + "config: {storage: {block_format: 6}}", "config.storage.block_format: formats before 7"},
 		{"zones for no quorum", bucket + "ingester: {zones: [{name: a}]}", "config.ring.replication_factor=3 ingesters in 1 zones"},
 		{"ingesters for no quorum", bucket + "ingester: {replicas: 1}", "config.ring.replication_factor=3 ingesters in 1 zones"},
 	} {

@@ -39,6 +39,7 @@
 //     allow a match.
 //   - A scan cannot evict filters and indexes. Bloom filters get 1/8 of storage.cache_bytes, indexes get 3/8, and
 //     columns get 1/2.
+//   - Only format 7 is written, and the rows of all formats are read.
 //   - Any Parquet reader can read a block of format 4 or later, except for trace states and the counts of dropped
 //     attributes. Blocks can hold duplicates and deleted traces, so users should query views or exports.
 //
@@ -76,5 +77,6 @@
 // Everything that a query reads has a checksum. A response omits only the corrupt part, and names it.
 //
 // A damaged index can be rebuilt from data.parquet. The exception is the rollups of spans that retention rules have
-// removed, because only the index has them.
+// removed, because only the index has them. A block of an earlier format gets an index of the present one, which
+// serves only to copy it into a new block.
 package block

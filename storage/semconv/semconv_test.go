@@ -96,7 +96,7 @@ func TestStoredNamesAreFrozen(t *testing.T) {
 var conventional = regexp.MustCompile(`(?:^|[^\w./]|\b(?:span|resource|event)\.)((?:cloud|code|container|db|deployment|enduser|error|exception|gen_ai|graphql|host|http|k8s|llm|messaging|net|network|peer|rpc|server|service|session|url|user|user_agent)\.[a-z][\w.]*)`)
 
 func TestNamesAreSpelledOnlyHere(t *testing.T) {
-	for _, dir := range []string{"analysis", "engine"} {
+	for _, dir := range []string{"frontend/analysis", "internal/engine"} {
 		err := fs.WalkDir(os.DirFS(root), dir, func(name string, _ fs.DirEntry, err error) error {
 			isTest := strings.HasSuffix(name, "_test.go") || strings.HasSuffix(filepath.Dir(name), "test")
 			if err != nil || isTest || !strings.HasSuffix(name, ".go") {

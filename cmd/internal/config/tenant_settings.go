@@ -66,16 +66,6 @@ func (c *Config) tenantSettings() []tenantSetting {
 	return slices.DeleteFunc(all, func(s tenantSetting) bool { return c.Roles()&s.of == 0 })
 }
 
-// KeysWithAliases returns the keys whose settings reach tenant.Single through one of its tenant.Aliases.
-func (c *Config) KeysWithAliases() (keys []string) {
-	for _, s := range c.tenantSettings() {
-		if s.naming == byAlias && slices.ContainsFunc(s.tenants(), c.IsAlias) {
-			keys = append(keys, s.key)
-		}
-	}
-	return keys
-}
-
 // WarningSources returns what Warnings depends on, apart from the keys. It is much cheaper to read than they are.
 func (c *Config) WarningSources() (texts [][]byte) {
 	for _, path := range []string{

@@ -166,13 +166,6 @@ func TestRulesUnderTheNameDeleteNothing(t *testing.T) {
 	}
 }
 
-func TestKeysWithAliases(t *testing.T) {
-	c := loaded(t, login, "compactor: {tenant_retention: {shop: 90d}, tenant_retention_bytes: {single-tenant: 0}}\nlimits: {file: f}", "f", "shop: {}")
-	if got := fmt.Sprint(c.KeysWithAliases()); got != "[limits.file compactor.tenant_retention]" {
-		t.Errorf("got %s", got)
-	}
-}
-
 func TestRenamedTenantKeepsItsSettings(t *testing.T) {
 	c := loaded(t, login, "compactor: {tenant_retention: {shop: 90d}}\ningester: {recover_from_wal: [shop]}")
 	if !slices.Contains(c.IngesterConfig().RecoverFromWAL, "single-tenant") {

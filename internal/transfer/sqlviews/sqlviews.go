@@ -122,7 +122,7 @@ func checkFormats(m *manifest.State, within storage.TimeRange) error {
 	}
 	after := time.Unix(int64(last/1e9)+1, 0).UTC().Format(time.RFC3339)
 	return fmt.Errorf(`SQL cannot read the resources, events and links in blocks before format %d, and the time range has %d of them, such as %s
-the compactor rewrites them, unless storage.block_format or a process of an earlier release prevents that
+the compactor rewrites them, unless compactor.upgrade_rate_bytes is 0
 until then, leave them out with --start %s, or use clew export, which reads every format`, firstFormat, len(old), old[0].ID, after)
 }
 

@@ -87,16 +87,6 @@ func (p Presence) word(n uint32) (w uint64) {
 	return w
 }
 
-// ranks appends, for each word of 64 rows, the number of values that precede it.
-func (p Presence) ranks(dst []uint32) []uint32 {
-	sum := uint32(0)
-	for n := range uint32(len(p)+7) / 8 {
-		dst = append(dst, sum)
-		sum += uint32(bits.OnesCount64(p.word(n)))
-	}
-	return dst
-}
-
 // AppendRange appends the bits of the rows [from, to) to dst, padded with zeros, and returns how many are
 // set.
 func (p Presence) AppendRange(dst []byte, from, to int) (out []byte, n int) {

@@ -101,12 +101,6 @@ func (s *Source) checkSent(doc []byte) error {
 	return nil
 }
 
-// DoubtsIn describes the values in a tenant's overrides that are replaced by safe ones. doc is JSON.
-func DoubtsIn(doc []byte) ([]error, error) {
-	l, err := limitsIn(doc)
-	return l.doubts, err
-}
-
 // limitsIn returns only the limits that a document sets.
 func limitsIn(doc []byte) (l Limits, err error) {
 	d, err := parse(doc, fromClient)

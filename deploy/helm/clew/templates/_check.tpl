@@ -105,6 +105,10 @@
 {{- fail (printf "ingester: the replicas of a span must be in different zones, so with config.ring.replication_factor=%d ingesters in %d zones cannot form a quorum: add zones and replicas, or lower the factor" $replicas $zones) -}}
 {{- end -}}
 {{- end -}}
+{{- $format := get (get ($v.config | default dict) "storage" | default dict) "block_format" | int -}}
+{{- if and (gt $format 0) (lt $format 7) -}}
+{{- fail "config.storage.block_format: formats before 7 are no longer written: check your retention rules and remove the key while the pods still run 0.6.0; see docs/upgrade.md" -}}
+{{- end -}}
 {{- include "clew.checkMode" . -}}
 {{- include "clew.checkWaysIn" . -}}
 {{- end -}}
