@@ -1,4 +1,4 @@
-import type { Problem } from '../model/health';
+import type { Graph } from '../model/service-map';
 import { rangeParams } from '../model/time-range';
 import { asOfNow } from '../model/trouble';
 import { getJSON, type Answer } from './http';
@@ -7,13 +7,7 @@ import type * as api from './schema';
 export type NodeKind = api.ServicemapNode['kind'];
 export type Figures = api.ServicemapFigures;
 export type Estimate = Pick<api.GraphResponse, 'estimatedFrom'>;
-export type Trouble = NonNullable<Health['trouble']>[number];
 export type StageName = api.ServicemapFailedStage['stage'];
-/** The page sets problem. */
-export type Health = Omit<api.ServicemapEdge, 'from' | 'to'> & { problem?: Problem };
-export type GraphNode = api.ServicemapNode & Health;
-export type GraphEdge = api.ServicemapEdge & Health;
-export type Graph = Omit<api.GraphResponse, 'nodes' | 'edges'> & { nodes: GraphNode[]; edges: GraphEdge[] };
 
 /** Fetches the whole service graph, or only the callers and callees of one service. */
 export async function getGraph(range: { from: number; to: number }, service?: string, signal?: AbortSignal, namespaces = ''): Promise<Answer<Graph>> {

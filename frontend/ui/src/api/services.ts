@@ -1,4 +1,3 @@
-import type { Problem } from '../model/health';
 import { serviceParams, type ServiceID } from '../model/services';
 import { rangeParams } from '../model/time-range';
 import { rowAsOfNow } from '../model/trouble';
@@ -7,11 +6,6 @@ import type * as api from './schema';
 
 export type Line = Lines['rate'];
 export type Lines = api.ServicemapLines;
-export type Change = api.ServicemapChange;
-export type Row = api.ServicemapRow & {
-  /** Set by the page. */
-  problem?: Problem;
-};
 
 export type Points = Pick<Overview, 'start' | 'end' | 'step'>;
 export type Overview = api.ServicesResponse;

@@ -2,7 +2,7 @@ import { useMemo } from 'preact/hooks';
 import { severalEnvironments } from '../app/environments';
 import { useRange, type ShownRange } from '../app/range';
 import { useStore } from '../app/store';
-import { earlierEnd, keptSince, type Release } from '../model/release';
+import { earlierEnd, keptSince, type Check, type Release } from '../model/release';
 import { serviceParams, type ServiceID } from '../model/services';
 import { rangeParams, type TimeRange } from '../model/time-range';
 import { getJSON, type Answer } from './http';
@@ -35,9 +35,6 @@ export type Versions = api.VersionsResponse;
 
 export const getVersions = (range: ShownRange, service: ServiceID, signal?: AbortSignal): Promise<Answer<Versions>> =>
   getJSON<Versions>('api/clew/versions', { ...rangeParams(range), ...serviceParams(service), check: 'false' }, signal);
-
-export type Check = api.CheckResponse;
-export type CheckSide = api.ReleasecheckSide;
 
 let queue: Promise<unknown> = Promise.resolve();
 

@@ -12,7 +12,7 @@ interface Case {
 }
 
 // The server's breakdown is tested with the same file, so that both follow one rule.
-const cases = JSON.parse(readFileSync('../../analysis/breakdown/testdata/critical_paths.json', 'utf8')) as Case[];
+const cases = JSON.parse(readFileSync('../analysis/breakdown/testdata/critical_paths.json', 'utf8')) as Case[];
 
 test('critical path and self times equal those of the breakdown', () => {
   assert.ok(cases.length > 0);

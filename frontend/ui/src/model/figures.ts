@@ -1,6 +1,6 @@
 // Formats rates, ratios and times for the metrics pages.
-import type { Change } from '../api/services';
 import { formatDuration, groupDigits, plural, two } from './format';
+import type { Change } from './service-map';
 
 export const formatSeconds = (s: number): string => formatDuration(s * 1e9);
 

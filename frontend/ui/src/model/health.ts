@@ -2,10 +2,9 @@
 // looks normal.
 import type { Episode } from '../api/alerts';
 import type { Finding } from '../api/findings';
-import type { Health } from '../api/graph';
-import type { Row } from '../api/services';
 import { changeValues, clockTime, formatFigure } from './figures';
 import { blamedService, blames, concerns, hasBefore, isOfAllServices, isSameService, nameInText, wordsOf } from './findings';
+import type { Health, Problem, Row } from './service-map';
 import { serviceLabel, type ServiceID } from './services';
 import { hadTrouble } from './trouble';
 
@@ -23,20 +22,6 @@ export interface Known {
   silent?: ServiceID[];
   /** On a service's page, reports whether traces show that an incident affects an operation. */
   affects?: (f: Finding, operation: Row) => boolean;
-}
-
-/** The worst that is known of a service, an operation or a dependency. */
-export interface Problem {
-  text: string;
-  /** The higher, the more urgent. */
-  rank: number;
-  /** The incident that it causes, or else those that affect it. */
-  incidents: Finding[];
-  isCause?: boolean;
-  minor?: boolean;
-  silent?: boolean;
-  /** The figures of an operation that incidents affect. */
-  figures?: (keyof Row['lines'])[];
 }
 
 /** Reports whether the cause of a finding is in a service or a dependency. */

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ErrorGroups } from '../api/errors';
-import type { Graph } from '../api/graph';
 import { errorsOfOthers, mapOfOthers, otherSpans, usersPart } from './own-service';
+import type { Graph } from './service-map';
 import { suitedLookback } from './time-range';
 import { measureQuery } from './traceql-measure';
 import { narrow } from './traceql-query';

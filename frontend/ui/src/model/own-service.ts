@@ -1,5 +1,5 @@
 import type { ErrorGroups } from '../api/errors';
-import type { Graph } from '../api/graph';
+import type { Graph } from './service-map';
 
 /** The service of the spans that Clew makes about its own work. Default views leave it out. */
 export const ownService = 'clew';

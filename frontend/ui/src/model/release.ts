@@ -1,10 +1,13 @@
 // What the pages ask the release check about, and how they word its answer.
 import type { Finding } from '../api/findings';
-import type { Check, CheckSide } from '../api/versions';
+import type * as api from '../api/schema';
 import { clockRange } from './figures';
 import type { ServiceID } from './services';
 import { fixedRange, type TimeRange } from './time-range';
 import { plainValue } from './traceql-query';
+
+export type Check = api.CheckResponse;
+export type CheckSide = api.ReleasecheckSide;
 
 export interface Release {
   service: ServiceID;

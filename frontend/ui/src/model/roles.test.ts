@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Row } from '../api/services';
 import { findOperation, mainOperations, type Role } from './roles';
+import type { Row } from './service-map';
 
 test('an address finds its operation, also without a role or with an outdated one', () => {
   const found = (roles: Role[], role?: Role) => findOperation(roles.map((r) => ({ name: 'GET', role: r })), { operation: 'GET', role })?.role;

@@ -1,5 +1,5 @@
 // What a span counts as. The server decides that, and the pages only name it.
-import type { Row } from '../api/services';
+import type { Row } from './service-map';
 import { isUnhealthy } from './trouble';
 
 export type Role = NonNullable<Row['role']>;

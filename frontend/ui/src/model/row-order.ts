@@ -1,6 +1,5 @@
-import type { Health } from '../api/graph';
-import type { Row } from '../api/services';
 import { plural } from './format';
+import type { Health, Row } from './service-map';
 
 const figures = {
   rate: (r: Row) => r.now.rate,

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Row } from '../api/services';
+import type { Row } from './service-map';
 import { endedBriefly, endedWords, hadTrouble, isUnhealthy, rowAsOfNow } from './trouble';
 
 const today = (hour: number, minute: number): number => new Date().setHours(hour, minute, 0, 0);

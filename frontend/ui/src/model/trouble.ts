@@ -1,7 +1,6 @@
 // Tells the trouble that goes on from that which has ended. Only the former is red, and has the present tense.
-import type { Health, Trouble } from '../api/graph';
-import type { Row } from '../api/services';
 import { clockTime } from './figures';
+import type { Health, Row, Trouble } from './service-map';
 
 const hasEnded = (h: Health, trouble: Trouble): boolean => Boolean(h.ended?.some((e) => e.trouble === trouble));
 

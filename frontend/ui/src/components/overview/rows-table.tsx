@@ -1,14 +1,14 @@
 import type { ComponentChildren } from 'preact';
 import { useMemo } from 'preact/hooks';
-import type { Health } from '../../api/graph';
-import type { Change, Points, Row } from '../../api/services';
+import type { Points } from '../../api/services';
 import type { Deployment } from '../../api/versions';
 import { setQuery, useLocation } from '../../app/router';
 import { changeValues, changeWords, formatCalls, formatCallsBefore, formatPercent, formatSeconds } from '../../model/figures';
 import { wordsOf } from '../../model/findings';
-import { incidentFigure, type Problem } from '../../model/health';
+import { incidentFigure } from '../../model/health';
 import { roleOrder, roles, type Role } from '../../model/roles';
 import { failedWaitsText, readOrder, sortRows, type Order } from '../../model/row-order';
+import type { Change, Health, Problem, Row } from '../../model/service-map';
 import type { Subject } from '../../model/subject';
 import { endedWords, isUnhealthy, marksFigure } from '../../model/trouble';
 import { Count, OtherOutcomes } from '../doors';

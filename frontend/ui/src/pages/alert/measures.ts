@@ -1,9 +1,9 @@
 // The queries that the editor offers for a subject. origin.ts recognizes a stored rule by the text of its query, so
 // a changed text needs its old form there.
 import type { Unit } from '../../api/alerts';
-import type { Row } from '../../api/services';
 import type { Subject } from '../../model/alert-subject';
 import { isApart } from '../../model/roles';
+import type { Row } from '../../model/service-map';
 import { inService, serviceLabel } from '../../model/services';
 import { failedBeforeOutcomes, failedCondition, ofOperation, quote, spanset } from '../../model/traceql';
 import { measureQuery } from '../../model/traceql-measure';

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { StoredAlert, StoredRule } from '../../api/alerts';
-import type { Row } from '../../api/services';
 import type { Subject } from '../../model/alert-subject';
+import type { Row } from '../../model/service-map';
 import { blank, conditionOf, isTraceQL, keepUnchanged, readEdits } from './draft';
 import { failedInRule, hasRequests, measuresOf } from './measures';
 import { draftFor, originOf } from './origin';

@@ -1,5 +1,5 @@
-import type { Check, Version } from '../../api/versions';
-import { minutesOf } from '../../model/release';
+import type { Version } from '../../api/versions';
+import { minutesOf, type Check } from '../../model/release';
 import { serviceParams, type ServiceID } from '../../model/services';
 import { callsSelection, selectionOf, type TabProps } from '../../model/subject';
 import { fixedRange, rangeBefore, rangeParams, type TimeRange } from '../../model/time-range';

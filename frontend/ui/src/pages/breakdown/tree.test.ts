@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { PathFigures, PathNode, Pattern } from '../../api/breakdown';
-import type { Check, Version } from '../../api/versions';
+import type { Version } from '../../api/versions';
+import type { Check } from '../../model/release';
 import { fixedRange } from '../../model/time-range';
 import { readView, requestOf, withVersions } from './address';
 import { buildPaths, fitLabel, isTelling, largestChanges, layOut, neighbour } from './tree';

@@ -1,8 +1,8 @@
 import type { ComponentChildren } from 'preact';
-import type { Health } from '../../api/graph';
 import { Ended } from '../../components/overview/rows-table';
 import { useVisibleRows } from '../../components/use-visible-rows';
 import type { CountedSpans } from '../../model/counted';
+import type { Health } from '../../model/service-map';
 import { FailedStage, Figure } from '../map/node-name';
 import { beforeText, figures, toneOfFigure } from '../map/words';
 

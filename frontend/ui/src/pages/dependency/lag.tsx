@@ -1,4 +1,3 @@
-import type { GraphNode } from '../../api/graph';
 import type { Lag } from '../../api/statements';
 import { alertHref } from '../../components/alert-link';
 import { Count, subjectHref } from '../../components/doors';
@@ -8,6 +7,7 @@ import { TimeChart } from '../../components/time-chart';
 import { edgeSpans } from '../../model/counted';
 import { formatSeconds } from '../../model/figures';
 import { groupDigits, plural } from '../../model/format';
+import type { GraphNode } from '../../model/service-map';
 import { serviceSubject } from '../../model/subject';
 import type { Counted } from '../../model/time-range';
 import { Examples } from './examples';

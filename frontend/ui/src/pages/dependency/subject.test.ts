@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Health, StageName } from '../../api/graph';
+import type { StageName } from '../../api/graph';
 import { readSubject, subjectParams } from '../../model/alert-subject';
+import type { Health } from '../../model/service-map';
 import { measuresOf } from '../alert/measures';
 import { figures, toneOfFigure } from '../map/words';
 import { connectionsOf } from './subject';

@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks';
-import type { GraphEdge, GraphNode } from '../../api/graph';
 import { subjectHref } from '../../components/doors';
 import { Ended, ProblemTag } from '../../components/overview/rows-table';
+import type { GraphEdge, GraphNode } from '../../model/service-map';
 import { nodeSubject } from '../../model/subject';
 import { endedBriefly } from '../../model/trouble';
 import { otherPeers } from './calls';

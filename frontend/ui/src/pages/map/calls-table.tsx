@@ -1,10 +1,10 @@
 import { Fragment } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
-import type { GraphEdge } from '../../api/graph';
 import { Ended, IncidentFigure } from '../../components/overview/rows-table';
 import { useGradual } from '../../components/use-gradual';
 import { edgeSpans } from '../../model/counted';
 import { groupDigits } from '../../model/format';
+import type { GraphEdge } from '../../model/service-map';
 import type { Links } from './links';
 import { FailedStage, Figure, NodeName } from './node-name';
 import { beforeText, figures, toneOf, toneOfFigure, toneOfTrouble } from './words';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { GraphEdge, GraphNode } from '../../api/graph';
+import type { GraphEdge, GraphNode } from '../../model/service-map';
 import { callsQuery, unhealthyCallsQuery } from './calls';
 
 const cart = { name: 'cart', kind: 'service', now: {} } as GraphNode;

@@ -1,5 +1,5 @@
 // The spans behind an edge, as TraceQL.
-import type { GraphEdge, GraphNode } from '../../api/graph';
+import type { GraphEdge, GraphNode } from '../../model/service-map';
 import { inNode } from '../../model/services';
 import { failedCondition, ofService, quote, spanset } from '../../model/traceql';
 import { hadTrouble } from '../../model/trouble';

@@ -1,12 +1,12 @@
 import type { VNode } from 'preact';
 import { useMemo, useRef, useState } from 'preact/hooks';
-import type { GraphNode } from '../../api/graph';
 import { useShortcuts } from '../../app/keyboard';
 import { IconButton } from '../../components/icon-button';
 import { useGradual } from '../../components/use-gradual';
 import { useSize } from '../../components/use-size';
 import { plural } from '../../model/format';
 import { incidentFigure } from '../../model/health';
+import type { GraphNode } from '../../model/service-map';
 import { endedBriefly, isUnhealthy } from '../../model/trouble';
 import { draw, gapFor, layOut, placeLabels, strokes, type Point } from './drawing';
 import type { Box, Fleet } from './fleet';

@@ -1,9 +1,9 @@
 import { useMemo } from 'preact/hooks';
-import type { Graph, GraphNode } from '../../api/graph';
 import { href, navigate, useLocation } from '../../app/router';
 import type { Found } from '../../components/overview/use-health';
 import { pause, useGradual } from '../../components/use-gradual';
 import { plural } from '../../model/format';
+import type { Graph, GraphNode } from '../../model/service-map';
 import { isUnhealthy } from '../../model/trouble';
 import { CallsTable } from './calls-table';
 import { fleetOf, manyNodes, namespacesOf } from './fleet';

@@ -1,7 +1,8 @@
 // Selects what the all-services map shows: every node, the search matches, the unhealthy nodes, or namespaces
 // instead of their services.
-import type { Figures, Graph, GraphEdge, GraphNode, Health } from '../../api/graph';
+import type { Figures } from '../../api/graph';
 import { noCalls } from '../../model/health';
+import type { Graph, GraphEdge, GraphNode, Health } from '../../model/service-map';
 import { isUnhealthy } from '../../model/trouble';
 import { byUrgency } from './words';
 

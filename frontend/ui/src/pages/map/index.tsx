@@ -1,5 +1,5 @@
 import { useEffect, useMemo, useRef } from 'preact/hooks';
-import { getGraph, type Graph } from '../../api/graph';
+import { getGraph } from '../../api/graph';
 import { hidesIncidents, warningsOf } from '../../api/lacks';
 import { useCached } from '../../api/use-cached';
 import { announce } from '../../app/announce';
@@ -18,6 +18,7 @@ import { RolesNote } from '../../components/roles-note';
 import { clockRange, clockTime } from '../../model/figures';
 import { plural } from '../../model/format';
 import { mapOfOthers } from '../../model/own-service';
+import type { Graph } from '../../model/service-map';
 import { Around } from './around';
 import { CallsTable } from './calls-table';
 import { findNodes } from './fleet';

@@ -1,9 +1,9 @@
 import { useMemo } from 'preact/hooks';
-import type { Graph, GraphEdge, GraphNode } from '../../api/graph';
 import { getJSON } from '../../api/http';
 import { useCached } from '../../api/use-cached';
 import { countedHref, rangeHref, type ShownRange } from '../../app/range';
 import { subjectHref } from '../../components/doors';
+import type { Graph, GraphEdge, GraphNode } from '../../model/service-map';
 import { nodeSubject } from '../../model/subject';
 import { fixedRange, rangeParams, type Counted } from '../../model/time-range';
 import { callsQuery, unhealthyCallsQuery } from './calls';

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Graph, GraphNode, NodeKind, Trouble } from '../../api/graph';
+import type { NodeKind } from '../../api/graph';
+import type { Graph, GraphNode, Trouble } from '../../model/service-map';
 import { draw, placeLabels } from './drawing';
 import { findNodes, fleetOf, namespacesOf, type FleetChoice, type Line } from './fleet';
 import { layers, nodeHeight } from './layers';

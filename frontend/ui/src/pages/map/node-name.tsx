@@ -1,8 +1,9 @@
-import type { GraphNode, Health, NodeKind } from '../../api/graph';
+import type { NodeKind } from '../../api/graph';
 import { serviceColor } from '../../app/service-colors';
 import { Count, OtherOutcomes } from '../../components/doors';
 import type { CountedSpans } from '../../model/counted';
 import { groupDigits } from '../../model/format';
+import type { GraphNode, Health } from '../../model/service-map';
 import { failedStageText, failsInStages, type figures, kindWords, mainFigures, toneOf, toneOfFigure } from './words';
 
 // Drawn as icons are: on a grid of 16, with one stroke.

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Finding } from '../../api/findings';
-import type { Graph } from '../../api/graph';
 import { silentServices } from '../../model/health';
+import type { Graph } from '../../model/service-map';
 import { markedGraph } from './problems';
 import { toneOf } from './words';
 

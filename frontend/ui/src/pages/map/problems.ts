@@ -1,7 +1,7 @@
 import type { Finding } from '../../api/findings';
-import type { Graph, GraphEdge, GraphNode } from '../../api/graph';
 import { concerns, wordsOf } from '../../model/findings';
 import { isCause, missingFrom, noCalls, problemOf, withEndedSlowdown, worstProblem, type Known } from '../../model/health';
+import type { Graph, GraphEdge, GraphNode } from '../../model/service-map';
 import { serviceLabel, serviceOfNode } from '../../model/services';
 
 export const markedNode = (n: GraphNode, known: Known): GraphNode =>

@@ -1,8 +1,9 @@
-import type { Figures, Health, NodeKind } from '../../api/graph';
+import type { Figures, NodeKind } from '../../api/graph';
 import { formatCalls, formatCallsBefore, formatPercent, formatSeconds } from '../../model/figures';
 import { plural } from '../../model/format';
 import { byProblem, incidentFigure } from '../../model/health';
 import { failedWaitsText } from '../../model/row-order';
+import type { Health } from '../../model/service-map';
 import { endedWords, marksFigure } from '../../model/trouble';
 
 export const kindWords: Record<NodeKind, string> = {

@@ -1,5 +1,5 @@
 import type { ComponentChildren } from 'preact';
-import type { Lines, Overview, Row } from '../../api/services';
+import type { Lines, Overview } from '../../api/services';
 import type { Deployment } from '../../api/versions';
 import { countedHref } from '../../app/range';
 import { alertHref } from '../../components/alert-link';
@@ -7,6 +7,7 @@ import { Count, ErrorShare, OtherOutcomes, subjectHref } from '../../components/
 import { TimeChart, type ChartLine } from '../../components/time-chart';
 import { roundDuration } from '../../model/durations';
 import { formatCalls, formatNumber, formatPercent, formatSeconds } from '../../model/figures';
+import type { Row } from '../../model/service-map';
 import { inService, type ServiceID } from '../../model/services';
 import { rowSubject } from '../../model/subject';
 import { failedCondition, otherOperations, spanset } from '../../model/traceql';

@@ -1,5 +1,4 @@
 import type { Finding } from '../../api/findings';
-import type { Row } from '../../api/services';
 import { getMatches } from '../../api/span-matches';
 import { useCached } from '../../api/use-cached';
 import type { Deployment } from '../../api/versions';
@@ -7,6 +6,7 @@ import type { ShownRange } from '../../app/range';
 import { Findings, IncidentLink } from '../../components/overview/findings';
 import type { Found } from '../../components/overview/use-health';
 import { blames, concerns, wordsOf } from '../../model/findings';
+import type { Row } from '../../model/service-map';
 import type { ServiceSubject } from '../../model/subject';
 import { otherOperations } from '../../model/traceql';
 import { narrow } from '../../model/traceql-query';

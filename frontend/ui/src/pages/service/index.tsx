@@ -1,5 +1,5 @@
 import { useEffect, useMemo } from 'preact/hooks';
-import { getOverview, type Overview, type Row } from '../../api/services';
+import { getOverview, type Overview } from '../../api/services';
 import { getTotals, labelText } from '../../api/span-metrics';
 import { useCached, type Cached } from '../../api/use-cached';
 import { useDeployments } from '../../api/versions';
@@ -19,6 +19,7 @@ import { blames } from '../../model/findings';
 import { concerns } from '../../model/findings';
 import { isSilence, problemOf, type Known } from '../../model/health';
 import { findOperation, readRole, roles } from '../../model/roles';
+import type { Row } from '../../model/service-map';
 import { readService, serviceLabel, type ServiceID } from '../../model/services';
 import { readTab, serviceSubject, type ServiceSubject } from '../../model/subject';
 import { rangeUpTo, rangeWords } from '../../model/time-range';

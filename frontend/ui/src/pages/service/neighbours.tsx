@@ -1,5 +1,5 @@
 import type { ComponentChildren } from 'preact';
-import { getGraph, type Graph, type GraphEdge, type GraphNode } from '../../api/graph';
+import { getGraph } from '../../api/graph';
 import { useCached } from '../../api/use-cached';
 import { rangeHref, type ShownRange } from '../../app/range';
 import { Answered } from '../../components/answered';
@@ -10,6 +10,7 @@ import { useVisibleRows } from '../../components/use-visible-rows';
 import { edgeSpans } from '../../model/counted';
 import { formatCalls, formatCallsBefore, formatPercent, formatSeconds } from '../../model/figures';
 import { byProblem, type Known } from '../../model/health';
+import type { Graph, GraphEdge, GraphNode } from '../../model/service-map';
 import { serviceOfNode, type ServiceID } from '../../model/services';
 import { nodeSubject } from '../../model/subject';
 import { marksFigure } from '../../model/trouble';

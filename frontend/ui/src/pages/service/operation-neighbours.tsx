@@ -1,7 +1,7 @@
 import { getBreakdown } from '../../api/breakdown';
 import { getGraph } from '../../api/graph';
 import type { Answer } from '../../api/http';
-import type { Overview, Row } from '../../api/services';
+import type { Overview } from '../../api/services';
 import { getTotals, labelText, lacksOf, type Metrics } from '../../api/span-metrics';
 import { weighted } from '../../api/totals';
 import { useCached } from '../../api/use-cached';
@@ -12,6 +12,7 @@ import { ServiceName } from '../../components/service-name';
 import type { CountedSpans } from '../../model/counted';
 import { formatNumber, formatPercent, formatSeconds } from '../../model/figures';
 import { plural } from '../../model/format';
+import type { Row } from '../../model/service-map';
 import { inService, serviceOfNode, type ServiceID } from '../../model/services';
 import { rowSubject, serviceSubject } from '../../model/subject';
 import { rangeParams, type Counted } from '../../model/time-range';

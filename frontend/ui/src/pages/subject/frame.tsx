@@ -1,6 +1,5 @@
 import type { ComponentChildren, ComponentType } from 'preact';
 import type { Finding } from '../../api/findings';
-import type { Health } from '../../api/graph';
 import { useCached } from '../../api/use-cached';
 import { severalEnvironments } from '../../app/environments';
 import { setEnvironment, useEnvironment, useLocation } from '../../app/router';
@@ -12,6 +11,7 @@ import { Loading } from '../../components/message';
 import { useTitle } from '../../components/use-title';
 import { inEnvironment } from '../../model/alerts';
 import { plural } from '../../model/format';
+import type { Health } from '../../model/service-map';
 import { isFolded, readTab, subjectLabel, tabs, type Subject, type Tab, type TabProps } from '../../model/subject';
 import type { Counted } from '../../model/time-range';
 import { otherOperations } from '../../model/traceql';
