@@ -20,12 +20,14 @@ import (
 	"google.golang.org/genproto/googleapis/rpc/errdetails"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/experimental"
 	"google.golang.org/grpc/experimental/credentials"
 	"google.golang.org/grpc/keepalive"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/durationpb"
 
+	"github.com/clewtrace/clew/internal/cluster/rpc"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -58,6 +60,7 @@ type Options struct {
 type relay struct {
 	Options
 	budget      *budget
+	buffers     *rpc.Buffers // gRPC's own pool would clear a megabyte for most requests
 	readTimeout time.Duration
 	unreachable atomic.Bool // whether the last call got no answer
 	unanswered  prometheus.Counter
@@ -67,7 +70,10 @@ type relay struct {
 func New(o Options) *grpc.Server { return newRelay(o).server() }
 
 func newRelay(o Options) *relay {
-	r := &relay{Options: o, budget: newBudget(max(4*o.MaxRequestBytes, 2*maxStreams*streamWindow)), readTimeout: readTimeout}
+	r := &relay{
+		Options: o, buffers: rpc.NewBuffers(o.MaxRequestBytes), readTimeout: readTimeout,
+		budget: newBudget(max(4*o.MaxRequestBytes, 2*maxStreams*streamWindow)),
+	}
 	f := promauto.With(o.Registerer)
 	r.unanswered = f.NewCounter(prometheus.CounterOpts{Name: "clew_gateway_distributor_away_total", Help: "OTLP gRPC requests for which a standalone gateway could not reach a distributor."})
 	f.NewGaugeFunc(prometheus.GaugeOpts{Name: "clew_gateway_held_bytes", Help: "Bytes that a standalone gateway has reserved for OTLP gRPC requests that wait for authorization or for a distributor."},
@@ -77,10 +83,10 @@ func newRelay(o Options) *relay {
 
 func (r *relay) server() *grpc.Server {
 	o := []grpc.ServerOption{
-		grpc.UnknownServiceHandler(r.handle), grpc.ForceServerCodecV2(codec{}), grpc.StatsHandler(connections{r.Dial}),
+		grpc.UnknownServiceHandler(r.handle), grpc.ForceServerCodecV2(codec{}), grpc.StatsHandler(connections{r}),
 		grpc.MaxConcurrentStreams(maxStreams), grpc.MaxHeaderListSize(maxHeaderBytes),
 		grpc.StaticStreamWindowSize(streamWindow), grpc.StaticConnWindowSize(connectionWindow),
-		grpc.ReadBufferSize(largeBuffer), grpc.WriteBufferSize(smallBuffer),
+		grpc.ReadBufferSize(largeBuffer), grpc.WriteBufferSize(smallBuffer), experimental.BufferPool(r.buffers),
 		grpc.NumStreamWorkers(uint32(2 * runtime.GOMAXPROCS(0))), // their stacks have already grown
 		grpc.ConnectionTimeout(handshakeTimeout),
 		grpc.KeepaliveParams(keepalive.ServerParameters{Time: time.Minute, Timeout: 20 * time.Second, MaxConnectionIdle: maxIdle}),

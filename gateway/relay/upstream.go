@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/experimental"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/stats"
 	"google.golang.org/grpc/status"
@@ -25,7 +26,7 @@ const (
 // upstream is the way of one client's connection to a server. Clients share no connection, so that they spread over
 // the servers also if those have a single address.
 type upstream struct {
-	dial func(context.Context) (net.Conn, error)
+	relay *relay
 
 	mu         sync.Mutex
 	byEncoding map[string]*grpc.ClientConn // nil once the client has left
@@ -43,14 +44,14 @@ func (u *upstream) conn(encoding string, md metadata.MD) (*grpc.ClientConn, erro
 		return c, nil
 	}
 	o := []grpc.DialOption{
-		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return u.dial(ctx) }),
-		grpc.WithTransportCredentials(insecure.NewCredentials()), // dial adds TLS
+		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return u.relay.Dial(ctx) }),
+		grpc.WithTransportCredentials(insecure.NewCredentials()), // Dial adds TLS
 		grpc.WithAuthority(first(md, ":authority")), grpc.WithUserAgent(first(md, "user-agent")),
 		grpc.WithConnectParams(grpc.ConnectParams{
 			Backoff:           backoff.Config{BaseDelay: time.Second, Multiplier: 1, Jitter: 0.2, MaxDelay: time.Second},
 			MinConnectTimeout: handshakeTimeout,
 		}),
-		grpc.WithWriteBufferSize(largeBuffer), grpc.WithReadBufferSize(smallBuffer),
+		grpc.WithWriteBufferSize(largeBuffer), grpc.WithReadBufferSize(smallBuffer), experimental.WithBufferPool(u.relay.buffers),
 		grpc.WithStaticStreamWindowSize(streamWindow), grpc.WithMaxHeaderListSize(maxHeaderBytes),
 		// A request of any size that a stopping server has not begun goes to another.
 		grpc.WithDefaultCallOptions(grpc.ForceCodecV2(codec{}), grpc.MaxRetryRPCBufferSize(math.MaxInt)),
@@ -82,11 +83,11 @@ func upstreamOf(ctx context.Context) *upstream { return ctx.Value(upstreamKey{})
 
 // connections is the stats.Handler that gives each client's connection an upstream, and closes both together.
 type connections struct {
-	dial func(context.Context) (net.Conn, error)
+	relay *relay
 }
 
 func (c connections) TagConn(ctx context.Context, _ *stats.ConnTagInfo) context.Context {
-	return context.WithValue(ctx, upstreamKey{}, &upstream{dial: c.dial, byEncoding: map[string]*grpc.ClientConn{}})
+	return context.WithValue(ctx, upstreamKey{}, &upstream{relay: c.relay, byEncoding: map[string]*grpc.ClientConn{}})
 }
 
 func (connections) HandleConn(ctx context.Context, s stats.ConnStats) {
