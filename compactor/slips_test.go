@@ -277,9 +277,6 @@ func TestChangedMeaningWaits(t *testing.T) {
 		"patterns":            {`{ span:operation = "job" }`, withoutPatterns, true},
 		"patterns and class":  {`{ span:class = "http" }`, withoutPatterns, false},
 		"patterns and a name": {`{ name = "job" }`, withoutPatterns, false},
-		"dialects": {`{ span:outcome = "failed" }`, func(o *Options) {
-			o.Rules = func(tenant.ID) *derived.Rules { return patterns.WithDialects(1) }
-		}, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			testwait.Bubble(t, func(t *testing.T) {

@@ -60,7 +60,7 @@ const (
 
 	// Dropped marks an edge whose server's span has NoCode, while its caller's span has a code from 500 on.
 	Dropped Facts = 1 << 36
-	// Outdated marks counts that were stored under another version of the facts or of the dialects.
+	// Outdated marks counts that were stored under another version of the facts, or another table of dialects.
 	Outdated Facts = 1 << 37
 
 	// CodeFacts holds the number that Facts.Code returns.

@@ -27,7 +27,7 @@ const (
 // Outcomes lists the outcomes of requests.
 var Outcomes = []Outcome{OutcomeOK, OutcomeFailed, OutcomeRefused, OutcomeCancelled}
 
-// Outcome returns the outcome of a span. It is OutcomeOK for all facts from before block format 7.
+// Outcome returns the outcome of a span.
 func (f Facts) Outcome() Outcome {
 	switch {
 	case f.Has(Failed):
@@ -168,8 +168,8 @@ func OutcomeCondition(o Outcome) string {
 	return "span:outcome = " + strconv.Quote(string(o))
 }
 
-// FailedByHTTPStatus is the second half of failedBeforeOutcomes. It returns the attribute by which a span without a status
-// has failed, or "". asText returns an attribute of the span, or "".
+// FailedByHTTPStatus returns the attribute by which a SERVER span without a status has failed, because its first code of
+// HTTP is 500 to 599, or "". asText returns an attribute of the span, or "".
 func FailedByHTTPStatus(kind ptrace.SpanKind, status ptrace.StatusCode, asText func(key string) string) string {
 	if kind != ptrace.SpanKindServer || status != ptrace.StatusCodeUnset {
 		return ""
