@@ -333,7 +333,7 @@ func TestConditionsOfPeers(t *testing.T) {
 		t.Fatal(edges, err)
 	}
 	for _, s := range edges.Series {
-		condition, err := spanfilter.EdgeFilter{Client: s.Client.Name, Server: s.Server.Name}.Condition(nil)
+		condition, err := spanfilter.EdgeFilter{Client: s.Client.Name, Server: s.Server.Name}.Condition()
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -89,7 +89,7 @@ func withErrors(f *fleet) {
 	}
 }
 
-var allErrors = errorkind.AnyError(nil)
+var allErrors = errorkind.AnyError()
 
 // randomErrorsRequest has the conditions of the pages, and some that summaries cannot answer.
 func randomErrorsRequest(f *fleet) *errorcount.Request {

@@ -99,7 +99,7 @@ func (a *api) errorsWithinService(ctx context.Context, t tenant.ID, s subject, s
 	if !hasProxy {
 		return s.withinService(), out.unlessRefused(err, "the errors of proxies may be missing")
 	}
-	return append(slices.Clone(s.operation), spanfilter.NamingWithProxies(s.rules, s.dependency)), nil
+	return append(slices.Clone(s.operation), spanfilter.NamingWithProxies(s.dependency)), nil
 }
 
 // errorsRequest reads the parameters that say whose errors are wanted. If it leaves out failed probes, ofProbes is the

@@ -84,7 +84,7 @@ func (a *api) graph(r *http.Request, t tenant.ID) (answerer, error) {
 		return nil, err
 	}
 	out.SetClientCalls(operations)
-	if err := out.setFailed(r.Context(), t, a.fe.Derived(t)); err != nil {
+	if err := out.setFailed(r.Context(), t); err != nil {
 		return nil, err
 	}
 	out.EstimatedFrom = servicemap.EstimatedFrom(out.Edges, func(e *servicemap.Edge) *servicemap.Figures { return &e.Now })
@@ -95,7 +95,7 @@ func (a *api) graph(r *http.Request, t tenant.ID) (answerer, error) {
 	return out, nil
 }
 
-func (out *graphAnswer) setFailed(ctx context.Context, t tenant.ID, rules *derived.Rules) error {
+func (out *graphAnswer) setFailed(ctx context.Context, t tenant.ID) error {
 	names := out.NamesOfFailing()
 	if len(names) == 0 {
 		return nil

@@ -19,7 +19,7 @@ func edgeConditions(tags map[string]string, s subject) ([]string, error) {
 	if f.Failed = tags["error"] == "true"; f.Failed {
 		delete(tags, "error")
 	}
-	condition, err := f.Condition(s.rules)
+	condition, err := f.Condition()
 	if err != nil {
 		return nil, frontend.BadParam("tags", "%v", err)
 	}

@@ -19,13 +19,12 @@ type edge struct {
 	caller, callee *traffic.Profile
 	// isVirtual is set if the caller sends no spans.
 	isVirtual bool
-	rules     *derived.Rules
 }
 
 // edgeCalls returns the TraceQL for the calls from the parameter caller to a subject.
 func (c *spanCount) edgeCalls(ctx context.Context, s subject) (query string, err error) {
 	v := c.params
-	e := edge{isVirtual: cmp.Or(v.Get("callerKind"), "service") != "service", rules: c.fe.Derived(c.tenant)}
+	e := edge{isVirtual: cmp.Or(v.Get("callerKind"), "service") != "service"}
 	c.out.reader = s.reader
 	caller := traffic.Service{Name: v.Get("caller"), Namespace: v.Get("callerNamespace"), Ambiguous: v.Has("callerNamespace")}
 	if err := s.reader.Survey(ctx, c.tenant, caller.Name, v.Get("service")); err != nil {
@@ -54,7 +53,7 @@ func (c *spanCount) edgeCalls(ctx context.Context, s subject) (query string, err
 	hosts, err := c.hostsOf(ctx, s, e)
 	query = filterOf(called)
 	for _, host := range hosts {
-		query += " || " + traffic.Unanswered(filterOf(calling, spanfilter.Calls(e.rules, host)))
+		query += " || " + traffic.Unanswered(filterOf(calling, spanfilter.Calls(host)))
 	}
 	return "(" + query + ")", err
 }
@@ -63,10 +62,10 @@ func (c *spanCount) edgeCalls(ctx context.Context, s subject) (query string, err
 func (e edge) called() (string, error) {
 	caller := e.caller.Service
 	if e.isVirtual {
-		condition, err := spanfilter.EdgeFilter{Client: caller.Name, Connection: string(rollups.VirtualNode)}.Condition(e.rules)
+		condition, err := spanfilter.EdgeFilter{Client: caller.Name, Connection: string(rollups.VirtualNode)}.Condition()
 		return traffic.And(e.callee.Spans(), "kind != client", condition), err
 	}
-	condition, err := spanfilter.EdgeFilter{Client: caller.Name, Server: e.callee.Service.Name}.Condition(e.rules)
+	condition, err := spanfilter.EdgeFilter{Client: caller.Name, Server: e.callee.Service.Name}.Condition()
 	below := func(name string) string { return "parent.resource.service.name = " + strconv.Quote(name) }
 	if len(e.callee.Sidecars) > 0 && caller != e.callee.Service {
 		condition = traffic.Or(condition, "kind = server && "+below(caller.Name))

@@ -31,7 +31,6 @@ type subject struct {
 	role derived.Role
 	// outcome is empty if the request names none. Only calls and withOutcome select by it.
 	outcome derived.Outcome
-	rules   *derived.Rules
 	// operation has TraceQL conditions. It is empty if the request names none.
 	operation []string
 	// kind is the span kind among those conditions, or empty.
@@ -127,13 +126,12 @@ func (s subject) callOutcomeAt(caller *traffic.Profile) string {
 	return caller.CallOutcome(s.outcome)
 }
 
-// findService sets the service, the reader, the rules and the window of a subject that has its role and its outcome.
+// findService sets the service, the reader and the window of a subject that has its role and its outcome.
 func (a *api) findService(ctx context.Context, t tenant.ID, v url.Values, s *subject, out *answer) (err error) {
 	if s.window, _, err = a.window(v, t, 0); err != nil {
 		return err
 	}
 	s.reader = a.newReader(t, s.window)
-	s.rules = a.fe.Derived(t)
 	if s.role != "" {
 		out.reader = s.reader
 	}
@@ -248,7 +246,6 @@ func (s subject) query(conditions ...string) string {
 // calls returns the TraceQL for the spans that the pages count as the subject's calls. It is empty if the request names
 // nothing.
 func (s subject) calls(v url.Values) (string, error) {
-	rules := s.rules
 	outcome := s.withOutcome()
 	if s.dependency.Name != "" && s.outcome != "" {
 		outcome = []string{s.callOutcomeAt(s.service)}
@@ -262,11 +259,11 @@ func (s subject) calls(v url.Values) (string, error) {
 	case side == "consumers":
 		return own(spanfilter.Consumers(s.dependency)), nil
 	case side == "both":
-		return own(fmt.Sprintf("(%s || %s)", spanfilter.Calls(rules, s.dependency), spanfilter.Consumers(s.dependency))), nil
+		return own(fmt.Sprintf("(%s || %s)", spanfilter.Calls(s.dependency), spanfilter.Consumers(s.dependency))), nil
 	case side != "":
 		return "", frontend.BadParam("side", "%.40q: want consumers or both", side)
 	case s.dependency.Kind == rollups.External:
-		return traffic.Unanswered(own(spanfilter.Calls(rules, s.dependency), traffic.ExceptProbes)), nil
+		return traffic.Unanswered(own(spanfilter.Calls(s.dependency), traffic.ExceptProbes)), nil
 	}
-	return own(spanfilter.Calls(rules, s.dependency)), nil
+	return own(spanfilter.Calls(s.dependency)), nil
 }

@@ -24,7 +24,7 @@ func (r *Request) anyError() string { return traffic.Either(r.ownErrors(), r.una
 
 // ownErrors is anyError for the spans that show by themselves how they have ended. Only those can be counted by a querier.
 func (r *Request) ownErrors() string {
-	errors := errorkind.AnyError(r.Rules)
+	errors := errorkind.AnyError()
 	switch {
 	case r.wantsRefusals():
 		return r.Overrules.Correct(traffic.Either(errorkind.Refused, errorkind.And(errorkind.Inner, errors)), derived.OutcomeRefused)

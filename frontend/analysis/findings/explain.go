@@ -182,7 +182,7 @@ func (fl *fleet) callsByRules(s *subject) string {
 	if s.role == answered {
 		return s.clients()
 	}
-	named := spanfilter.CallsAndStages(fl.rules, rollups.Node{Name: s.address, Kind: s.dependency.Kind})
+	named := spanfilter.CallsAndStages(rollups.Node{Name: s.address, Kind: s.dependency.Kind})
 	if s.dependency.Kind == rollups.Queue || s.clients() == traffic.AnyClient {
 		return named
 	}

@@ -32,7 +32,7 @@ func (fl *fleet) failedCalls(s *subject) string {
 	case s.thrown != "":
 		return s.thrown
 	case s.dependency.Name != "" && fl.service(s.service).cancelsCalls: // edges take such a call for a timeout
-		return traffic.Or(profile.Failed(), traffic.And(profile.Outcome(derived.OutcomeCancelled), "parent."+spans.Failed(fl.rules)))
+		return traffic.Or(profile.Failed(), traffic.And(profile.Outcome(derived.OutcomeCancelled), "parent."+spans.Failed()))
 	}
 	return traffic.And(s.unopened, profile.Failed())
 }

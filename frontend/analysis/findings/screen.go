@@ -191,7 +191,7 @@ func (f *finder) readStandingOut(ctx context.Context, line *timeline, withAttrib
 
 // readSome restricts a timeline to some services of a fleet in long steps, and reads them.
 func (f *finder) readSome(ctx context.Context, line *timeline, services []string, coarse *fleet) (fl *fleet, err error) {
-	fl = &fleet{line: line, reader: coarse.reader, rules: coarse.rules}
+	fl = &fleet{line: line, reader: coarse.reader}
 	if len(services) > 0 {
 		line.services = services
 		if fl, err = f.readFleet(ctx, line, coarse); err != nil {

@@ -179,7 +179,6 @@ type fleet struct {
 	namespaces traffic.Namespaces
 	reader     *traffic.Reader
 	profiles   map[traffic.Service]*traffic.Profile
-	rules      *derived.Rules
 	// traits has what the rollups say of the spans of an operation, unless that is nothing.
 	traits map[sentOperation]derived.Facts
 	// coded has the series of operations with a notable code. From the step codesFrom on, no code is missing in the rollups.
@@ -328,7 +327,6 @@ func (f *finder) readFleet(ctx context.Context, line *timeline, like *fleet) (*f
 	fl.reader = reader
 	fl.partial = f.partialReads > partialBefore
 	fl.profiles = map[traffic.Service]*traffic.Profile{}
-	fl.rules = f.request.Rules.Derived
 	fl.traits = map[sentOperation]derived.Facts{}
 	if like != nil {
 		fl.traits = like.traits

@@ -35,7 +35,7 @@ type Rules struct {
 
 // failures is the condition for the roots, and the spans that may have failed.
 func (r Rules) failures() string {
-	return fmt.Sprintf("nestedSetParent < 0 || %s || (%s)", spans.Failed(r.Derived), cmp.Or(r.Overrules.To(derived.OutcomeFailed), "false"))
+	return fmt.Sprintf("nestedSetParent < 0 || %s || (%s)", spans.Failed(), cmp.Or(r.Overrules.To(derived.OutcomeFailed), "false"))
 }
 
 func (r Rules) query(condition string) string {

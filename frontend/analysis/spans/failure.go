@@ -10,7 +10,7 @@ import (
 
 // Failed returns the TraceQL condition for the spans whose own outcome is a failure. For requests, see traffic.Profile.Failed,
 // which also knows the tenant's rules.
-func Failed(r *derived.Rules) string { return derived.OutcomeCondition(derived.OutcomeFailed) }
+func Failed() string { return derived.OutcomeCondition(derived.OutcomeFailed) }
 
 // OutcomeFields are the fields that a query must select for Span.Outcome, Span.Failed and Span.Code.
 const OutcomeFields = "span:outcome, span:code"

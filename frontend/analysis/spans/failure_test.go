@@ -61,7 +61,6 @@ func TestOneRuleForFailure(t *testing.T) {
 		}
 	}
 	l.Push("a", false)
-	var rules *derived.Rules
 	r := Reader{Source: l.Querier, Tenant: "a"}
 	for i, c := range cases {
 		service := fmt.Sprint("case", i)
@@ -73,9 +72,9 @@ func TestOneRuleForFailure(t *testing.T) {
 		if s := Of(&found.Traces[0].Spansets[0].Spans[0]); s.Failed() != c.want {
 			t.Errorf("%v: Span.Failed is wrong by %s", c, OutcomeFields)
 		}
-		found, err = r.First(t.Context(), Selection{Query: "{ " + is + " && " + Failed(rules) + " }", Page: 1})
+		found, err = r.First(t.Context(), Selection{Query: "{ " + is + " && " + Failed() + " }", Page: 1})
 		if err != nil || (len(found.Traces) == 1) != c.want {
-			t.Errorf("%v: %s is wrong: %v", c, Failed(rules), err)
+			t.Errorf("%v: %s is wrong: %v", c, Failed(), err)
 		}
 		whole, _, err := l.Querier.Trace(t.Context(), "a", trace.ID(testspans.TraceID(uint64(i+1))), storage.TimeRange{})
 		if err != nil {

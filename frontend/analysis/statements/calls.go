@@ -102,7 +102,7 @@ func (f *finder) readCalls(ctx context.Context) (*calls, error) {
 		return nil, err
 	}
 	c.sample = f.planSample(rest)
-	conditions := []string{spanfilter.Calls(f.Rules, f.Node)}
+	conditions := []string{spanfilter.Calls(f.Node)}
 	if f.Node.Kind == rollups.Queue {
 		conditions = append(conditions, spanfilter.Consumers(f.Node))
 	}

@@ -231,7 +231,7 @@ func sendersOf(id trace.ID, span *spans.Span) []message {
 
 // findSenders reads the spans that sent to the queue until it has found those of all deliveries.
 func (f *finder) findSenders(ctx context.Context, d *deliveries, period Period) (stopped string, err error) {
-	for i, where := range []string{spanfilter.Calls(f.Rules, f.Node), spanfilter.UnnamedProducer()} {
+	for i, where := range []string{spanfilter.Calls(f.Node), spanfilter.UnnamedProducer()} {
 		wanted := map[message][]*delivery{}
 		earliest := uint64(math.MaxUint64)
 		for k := range d.list {

@@ -159,7 +159,7 @@ func columnOf(rows int, valueOf func(row int) (_ storage.Value, ok bool)) storag
 }
 
 // anyErrorTerm is errorkind.AnyError as the parser prints it.
-var anyErrorTerm = termsOf(errorkind.AnyError(nil))[0].String()
+var anyErrorTerm = termsOf(errorkind.AnyError())[0].String()
 
 // summaryProgram returns the program that selects the cells of a request, or nil if its condition tests more than
 // summaries have.

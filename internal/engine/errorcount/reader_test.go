@@ -61,7 +61,7 @@ func TestFewRowsCostFewPages(t *testing.T) {
 	b := oneFailedCall(t, nil)
 	var ofErrors, ofSearch block.Usage
 	found := NewBuilder(0)
-	reader := must(NewReader(&Request{Where: errorkind.AnyError(nil)}))
+	reader := must(NewReader(&Request{Where: errorkind.AnyError()}))
 	if err := reader.Read(block.WithUsage(derivedtest.Context(t), &ofErrors), b, nil, nil, found); err != nil {
 		t.Fatal(err)
 	}

@@ -23,7 +23,7 @@ func TestSummaryIsCharged(t *testing.T) {
 		s.add(summaryCell{cell: cell{kind: kind}}, &example{stack: strings.Repeat("at shop.Cart.add\n", 200)}, n, 0)
 	}
 	summary := s.Summary()
-	r, err := NewReader(&Request{Where: errorkind.AnyError(nil)})
+	r, err := NewReader(&Request{Where: errorkind.AnyError()})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -46,7 +46,7 @@ func FuzzSummary(f *testing.F) {
 	for n := len(kept); n >= 0; n -= 13 {
 		f.Add(kept[:n])
 	}
-	r, err := NewReader(&Request{Where: "(" + errorkind.AnyError(nil) + `) && kind = client && span.server.port = 5432`})
+	r, err := NewReader(&Request{Where: "(" + errorkind.AnyError() + `) && kind = client && span.server.port = 5432`})
 	if err != nil {
 		f.Fatal(err)
 	}

@@ -53,7 +53,7 @@ type Summarizer struct {
 
 // NewSummarizer returns a Summarizer for a block whose spans start at base or later.
 func NewSummarizer(rules *derived.Rules, base uint64) (*Summarizer, error) {
-	r, err := NewReader(&Request{Where: errorkind.AnyError(rules)})
+	r, err := NewReader(&Request{Where: errorkind.AnyError()})
 	return &Summarizer{rules: rules, reader: r, base: base, kindAt: map[errorkind.Variant]int32{}, cellAt: map[summaryCell]int{}}, err
 }
 

@@ -25,7 +25,7 @@ func IsInner(kind ptrace.SpanKind, outcome derived.Outcome, code derived.Code) b
 
 // AnyError returns the TraceQL condition for all spans that have errors: those that have failed, and those with an exception,
 // unless that belongs to a refusal or to a client that has left. It also has RefusedCall. It can be an operand of &&.
-func AnyError(r *derived.Rules) string {
+func AnyError() string {
 	isNoFault := derived.OutcomeCondition(derived.OutcomeRefused) + " || " + derived.OutcomeCondition(derived.OutcomeCancelled)
 	thrown := "((" + HasException + " || " + hasErrorLog + ") && !(" + isNoFault + ")) || (" + RefusedCall + ")"
 	return "(" + derived.OutcomeCondition(derived.OutcomeFailed) + " || " + thrown + ")"

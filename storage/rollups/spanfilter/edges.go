@@ -39,8 +39,8 @@ type EdgeFilter struct {
 // another span counts its message. A call that is known only from a span link matches by the linking span
 // alone, and one whose parent never arrives by the called span. Without a Connection, a CLIENT span with a stage counts as a client for the SERVER and CONSUMER spans
 // directly below it, which no instrumentation is known to make.
-func (f EdgeFilter) Condition(rules *derived.Rules) (string, error) {
-	g := graphOf(rules)
+func (f EdgeFilter) Condition() (string, error) {
+	g := newGraph()
 	var calls string
 	switch f.Connection {
 	case "":
@@ -69,11 +69,8 @@ type graph struct {
 	parentIsClient string // the parent is a CLIENT span without a stage
 }
 
-func graphOf(rules *derived.Rules) graph {
-	g := graph{own: ownSpan, parent: parentSpan, noStage: derived.NoStageCondition(), parentIsClient: allOf(parentIsClient, derived.NoParentStageCondition())}
-	g.own.rules = rules
-	g.parent.rules = rules
-	return g
+func newGraph() graph {
+	return graph{own: ownSpan, parent: parentSpan, noStage: derived.NoStageCondition(), parentIsClient: allOf(parentIsClient, derived.NoParentStageCondition())}
 }
 
 // NoRepeat is the condition that no other span stands for the call of a span.

@@ -4,7 +4,6 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/rollups/naming"
 )
@@ -14,16 +13,16 @@ import (
 
 // Calls returns the condition for the spans that call a database, a cache or an external service, or that
 // send messages to a queue. It leaves out a client span whose parent or sibling stands for the same call, and a
-// span that has a stage under the rules.
-func Calls(rules *derived.Rules, n rollups.Node) string {
-	g := graphOf(rules)
+// span that has a stage.
+func Calls(n rollups.Node) string {
+	g := newGraph()
 	return allOf(g.namesCalled(n), g.noStage, NoRepeat)
 }
 
 // CallsAndStages is Calls without the tests for stages, so it also selects CLIENT spans that only prepare a call to
 // the node. It is less than half as long, which a condition in a link must be.
-func CallsAndStages(rules *derived.Rules, n rollups.Node) string {
-	g := graphOf(rules)
+func CallsAndStages(n rollups.Node) string {
+	g := newGraph()
 	g.parentIsClient = parentIsClient
 	return g.namesCalled(n)
 }
@@ -45,8 +44,8 @@ func Naming(n rollups.Node) string {
 
 // NamingWithProxies adds to Naming the SERVER spans of proxies that pass their request on to an external node, also those that
 // have a span for that call. Summaries of blocks cannot answer that, so it is only for spans among which are those of a proxy.
-func NamingWithProxies(rules *derived.Rules, n rollups.Node) string {
-	return anyOf(Naming(n), graphOf(rules).own.passesOn(n.Name))
+func NamingWithProxies(n rollups.Node) string {
+	return anyOf(Naming(n), newGraph().own.passesOn(n.Name))
 }
 
 func (g graph) namesCalled(n rollups.Node) string {

@@ -15,8 +15,7 @@ import (
 // spanNames builds the conditions that a span names a peer as package rollups does. An empty name stands for any name.
 type spanNames struct {
 	prefix string // of the span's TraceQL fields
-	// rules has the dialects whose attributes count too, unless isPlain is set.
-	rules   *derived.Rules
+	// isPlain leaves out the attributes from which dialects read those of the conventions.
 	isPlain bool
 }
 
