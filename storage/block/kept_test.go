@@ -31,6 +31,7 @@ import (
 	"github.com/clewtrace/clew/storage/columns"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/storagetest/release"
 	"github.com/clewtrace/clew/storage/storagetest/rowstest"
 	"github.com/clewtrace/clew/storage/storagetest/spans"
 	"github.com/clewtrace/clew/storage/trace"
@@ -45,9 +46,6 @@ const (
 // unreadSections matches the answers from sections 13 to 15 of format 3, which are skipped.
 var unreadSections = regexp.MustCompile(`(?m)^(operation \d+ in state|callers of edge|peers of) .*\n(  minute .*\n)*`)
 
-// newestReleased is the newest format version that a release has written.
-const newestReleased = 7
-
 // The golden block of a format version may be regenerated until that version is released.
 var update = flag.Bool("update", false, "write the newest testdata again")
 
@@ -55,7 +53,7 @@ var update = flag.Bool("update", false, "write the newest testdata again")
 func TestKeptBlock(t *testing.T) {
 	if *update {
 		folders := formattest.KeptFolders()
-		if len(folders) <= newestReleased {
+		if len(folders) <= release.BlockFormat {
 			t.Fatalf("format %d is released, so its golden block must stay as it is", len(folders))
 		}
 		writeKept(t, folders[len(folders)-1])

@@ -177,7 +177,7 @@ ingester:
 # The controller that updates ingesters one zone at a time. Without it, a failed upgrade stops all zones.
 rollout:
   enabled: true
-  image: ""              # REPOSITORY:TAG; empty: the image above. Required if that is of 0.3.0 or earlier
+  image: ""              # REPOSITORY:TAG; empty: the image above
   resources: {}
 # The pod of mode: single.
 single:
