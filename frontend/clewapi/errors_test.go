@@ -9,23 +9,32 @@ import (
 
 	"github.com/clewtrace/clew/frontend"
 	ft "github.com/clewtrace/clew/frontend/frontendtest"
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/internal/engine/errorcount"
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/trace"
 )
 
-// oneFailure has a failed span at the start of every search, and notes how long their times are.
+// oneFailure has a failed span at the start of every request, and notes how long their times are.
 type oneFailure struct {
 	noRollups
 	asked []time.Duration
 }
 
-func (q *oneFailure) SearchTraceQL(_ context.Context, id tenant.ID, r *traceql.SearchRequest) (*traceql.SearchAnswer, error) {
-	if id.IsLogs() {
-		return &traceql.SearchAnswer{}, nil
-	}
+func (q *oneFailure) CountErrors(_ context.Context, _ tenant.ID, r *errorcount.Request) (*errorcount.Answer, error) {
 	q.asked = append(q.asked, time.Duration(r.End-r.Start))
-	span := traceql.SpanMatch{Name: "get", Start: r.Start, Attributes: []traceql.Attribute{{Name: "status", Value: traceql.Value{Type: traceql.Status, N: 2}}}}
-	return &traceql.SearchAnswer{Traces: []traceql.TraceMatch{{Spansets: []traceql.Spanset{{Matched: 1, Spans: []traceql.SpanMatch{span}}}}}, Completeness: ft.Partial()}, nil
+	span := errorcount.Span{Start: r.Start}
+	span.Operation = "get"
+	list := errorcount.NewBuilder(r.End)
+	list.Add(1, func(int) *errorcount.Span { return &span }, func(int) (trace.ID, trace.SpanID) { return trace.ID{1}, trace.SpanID{1} })
+	table := errorcount.NewTable(r)
+	table.Add(list.List())
+	a := table.Answer()
+	a.Completeness = ft.Partial()
+	return a, nil
+}
+
+func (*oneFailure) StampTraces(context.Context, tenant.ID, *errorcount.StampRequest) (*errorcount.StampAnswer, error) {
+	return &errorcount.StampAnswer{}, nil
 }
 
 func TestParametersOfErrors(t *testing.T) {

@@ -63,8 +63,12 @@ func (g graph) namesCalled(n rollups.Node) string {
 	case rollups.Database, rollups.Cache:
 		return allOf("kind = client", own.isStore(n.Kind), not(own.isMessaging()), own.namesDatabase(n.Name), not(nested(parent.isStore(n.Kind))))
 	}
-	return g.orUnreached(n.Name, allOf("kind = client", not(own.isMessaging()), not(own.isDatabase()), own.namesExternal(n.Name),
-		not(nested(anyOf(parent.isDatabase(), parent.isMessaging(), parent.namesExternal(""))))))
+	calls := allOf("kind = client", not(own.isMessaging()), not(own.isDatabase()), own.namesExternal(n.Name),
+		not(nested(anyOf(parent.isDatabase(), parent.isMessaging(), parent.namesExternal("")))))
+	if g.parentIsClient == "" { // Naming looks at single spans, so it cannot ask for children either
+		return calls
+	}
+	return g.orUnreached(n.Name, calls)
 }
 
 // StageNames returns the condition that a span with a stage has a node as its rollups.Key.Server. The zero node
