@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clewtrace/clew/internal/engine/call"
 	"github.com/clewtrace/clew/internal/engine/errorcount"
 	"github.com/clewtrace/clew/internal/engine/errorkind"
 	"github.com/clewtrace/clew/querier/traceql"
@@ -158,7 +159,7 @@ func (q refusing) SearchTraceQL(ctx context.Context, id tenant.ID, r *traceql.Se
 }
 
 func (q refusing) StampTraces(ctx context.Context, id tenant.ID, r *errorcount.StampRequest) (*errorcount.StampAnswer, error) {
-	return errorcount.AskStamps(ctx, q.Querier, id, r)
+	return call.StampTraces.Ask(ctx, q.Querier, id, r)
 }
 
 func (q refusing) CountErrors(ctx context.Context, id tenant.ID, r *errorcount.Request) (*errorcount.Answer, error) {
@@ -341,7 +342,7 @@ func (q damaged) SearchTraceQL(ctx context.Context, id tenant.ID, r *traceql.Sea
 }
 
 func (q damaged) StampTraces(ctx context.Context, id tenant.ID, r *errorcount.StampRequest) (*errorcount.StampAnswer, error) {
-	return errorcount.AskStamps(ctx, q.Querier, id, r)
+	return call.StampTraces.Ask(ctx, q.Querier, id, r)
 }
 
 func (q damaged) CountErrors(ctx context.Context, id tenant.ID, r *errorcount.Request) (*errorcount.Answer, error) {
@@ -367,7 +368,7 @@ func TestNothingIsNewInAnIncompleteAnswer(t *testing.T) {
 type slowLookback struct{ Querier }
 
 func (q slowLookback) StampTraces(ctx context.Context, id tenant.ID, r *errorcount.StampRequest) (*errorcount.StampAnswer, error) {
-	return errorcount.AskStamps(ctx, q.Querier, id, r)
+	return call.StampTraces.Ask(ctx, q.Querier, id, r)
 }
 
 func (q slowLookback) CountErrors(ctx context.Context, id tenant.ID, r *errorcount.Request) (*errorcount.Answer, error) {

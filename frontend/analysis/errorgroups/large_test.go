@@ -12,6 +12,7 @@ import (
 	"github.com/oklog/ulid/v2"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
+	"github.com/clewtrace/clew/internal/engine/call"
 	"github.com/clewtrace/clew/internal/engine/errorcount"
 	"github.com/clewtrace/clew/internal/engine/plan"
 	"github.com/clewtrace/clew/internal/setting"
@@ -218,7 +219,7 @@ type countingSpans struct {
 }
 
 func (q *countingSpans) StampTraces(ctx context.Context, id tenant.ID, r *errorcount.StampRequest) (*errorcount.StampAnswer, error) {
-	return errorcount.AskStamps(ctx, q.Querier, id, r)
+	return call.StampTraces.Ask(ctx, q.Querier, id, r)
 }
 
 func (q *countingSpans) CountErrors(ctx context.Context, id tenant.ID, r *errorcount.Request) (*errorcount.Answer, error) {

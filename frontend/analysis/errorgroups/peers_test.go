@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clewtrace/clew/internal/engine/call"
 	"github.com/clewtrace/clew/internal/engine/errorcount"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/storagetest/spans"
@@ -101,7 +102,7 @@ func TestPeersAreBounded(t *testing.T) {
 type regroupedLookback struct{ Querier }
 
 func (q regroupedLookback) StampTraces(ctx context.Context, id tenant.ID, r *errorcount.StampRequest) (*errorcount.StampAnswer, error) {
-	return errorcount.AskStamps(ctx, q.Querier, id, r)
+	return call.StampTraces.Ask(ctx, q.Querier, id, r)
 }
 
 func (q regroupedLookback) CountErrors(ctx context.Context, id tenant.ID, r *errorcount.Request) (*errorcount.Answer, error) {
